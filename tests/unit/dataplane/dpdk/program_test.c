@@ -66,6 +66,20 @@ static struct dp_dpdk counted(void)
 	return now;
 }
 
+/* A frame is counted after it has left, or has begun to wait: later than the test may see it. */
+static struct dp_dpdk counted_once(uint64_t sent, uint64_t waited)
+{
+	struct dp_dpdk now = counted();
+
+	for (int i = 0; i < 5000 && (now.sent < sent || now.waited < waited); i++) {
+		usleep(1000);
+		now = counted();
+	}
+	assert_int_equal(now.sent, sent);
+	assert_int_equal(now.waited, waited);
+	return counted();
+}
+
 static void it_says_what_it_runs_on(void **state)
 {
 	const struct dp_dpdk now = counted();
@@ -84,7 +98,7 @@ static void published_traffic_for_another_node_is_its_own(void **state)
 {
 	struct packet_spec s = from_client(false);
 	const struct dp_dpdk before = counted();
-	struct dp_dpdk after = before;
+	struct dp_dpdk after;
 	struct packet p;
 
 	(void)state;
@@ -94,11 +108,8 @@ static void published_traffic_for_another_node_is_its_own(void **state)
 		wire_take(OUTSIDE, &p, NULL);
 		assert_tunnelled(&p, &s);
 	}
-	/* A frame is counted when it has left. */
-	for (int i = 0; i < 5000 && (after = counted()).sent - before.sent < 3; i++)
-		usleep(1000);
+	after = counted_once(before.sent + 3, before.waited);
 	assert_int_equal(after.received - before.received, 3);
-	assert_int_equal(after.sent - before.sent, 3);
 	assert_int_equal(after.lost, 0);
 	assert_int_equal(after.lcores[0].received, after.received);
 }
@@ -139,6 +150,7 @@ static void answers_wait_until_the_client_is_found(void **state)
 {
 	static const uint8_t there[6] = {2, 0, 0, 0, 0, 0x77};
 	const uint32_t client = IP4(192, 0, 2, 77);
+	const struct dp_dpdk before = counted();
 	struct packet sent[3], p;
 
 	(void)state;
@@ -146,6 +158,7 @@ static void answers_wait_until_the_client_is_found(void **state)
 	assert_returned(&sent[0], packet_mac_router);
 	for (int i = 0; i < 3; i++)
 		send_return(client, &sent[i]);
+	counted_once(before.sent + 1, before.waited + 4);
 	wire_take(OUTSIDE, &p, NULL);
 	assert_int_equal(get16(packet_at(&p, 12)), 0x0806);
 	assert_int_equal(get32(packet_at(&p, 38)), client);
@@ -158,6 +171,7 @@ static void answers_wait_until_the_client_is_found(void **state)
 		assert_returned(&sent[i], there);
 	send_return(client, &sent[0]);
 	assert_returned(&sent[0], there);
+	counted_once(before.sent + 5, before.waited + 4);
 }
 
 static void all_else_is_the_kernels(void **state)
@@ -213,8 +227,7 @@ static void telemetry_has_the_same_figures(void **state)
 	(void)state;
 	assert_says("/fairlead/frames", "received", now.received);
 	assert_says("/fairlead/frames", "sent", now.sent);
-	assert_says("/fairlead/frames", "resolved",
-		    3 + 1); /* the test above: the router's was asked too */
+	assert_says("/fairlead/frames", "resolved", now.waited);
 	assert_says("/fairlead/frames", "waited", now.waited);
 	assert_says("/fairlead/lcores", "cpu", now.lcores[0].cpu);
 	assert_says("/fairlead/lcores", "received", now.received);
