@@ -64,6 +64,8 @@ if cmocka_dep.found()
   if dpdk_dep.found()
     test('spread', executable('test_spread', 'unit/dataplane/dpdk/spread_test.c', '../dataplane/dpdk/device.c',
       dependencies: [dpdk_forward_dep, lbtables_dep, unit_deps, cc.find_library('rte_net_ring')]), timeout: 300)
+    test('dpdk_resolve', executable('test_dpdk_resolve', 'unit/dataplane/dpdk/resolve_test.c', '../dataplane/dpdk/resolve.c',
+      link_args: '-Wl,--wrap=clock_gettime', dependencies: [dpdk_forward_dep, unit_deps]), timeout: 300)
     test('dpdk_program', executable('test_dpdk_program', 'unit/dataplane/dpdk/program_test.c', link_with: wire,
       dependencies: [dataplane_dep, unit_deps]), args: fairlead_dpdk, timeout: 300)
     test('dpdk', executable('test_dpdk', 'unit/dataplane/dpdk/differential_test.c', 'unit/dataplane/dpdk/dpdk_side.c',

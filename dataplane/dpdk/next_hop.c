@@ -28,7 +28,8 @@ struct next_hops *next_hops_open(uint32_t count)
 	    .key_len = sizeof(uint32_t),
 	    .hash_func = rte_hash_crc,
 	    .socket_id = SOCKET_ID_ANY,
-	    .extra_flag = RTE_HASH_EXTRA_FLAGS_RW_CONCURRENCY_LF,
+	    /* Without the extension a cuckoo table is full before it has count entries. */
+	    .extra_flag = RTE_HASH_EXTRA_FLAGS_RW_CONCURRENCY_LF | RTE_HASH_EXTRA_FLAGS_EXT_TABLE,
 	};
 	struct rte_hash_rcu_config rcu = {
 	    .mode = RTE_HASH_QSBR_MODE_SYNC, /* the writer waits; entries are ours to free */

@@ -28,6 +28,7 @@ struct place {
 
 struct waiting {
 	struct rte_mbuf *frame;
+	uint32_t addr_be;
 	uint64_t since_ms, again_ms;
 };
 
@@ -180,7 +181,7 @@ static void let_go(struct resolver *r, struct rte_mbuf *frame, const struct next
 /* True: the frame is done with. */
 static bool try_frame(struct resolver *r, struct waiting *w, uint64_t now)
 {
-	uint32_t addr_be = place_of(w->frame)->addr_be;
+	uint32_t addr_be = w->addr_be;
 	const struct next_hop *known = next_hops_find(r->hops, addr_be);
 	struct next_hop hop;
 	int err = 0;
@@ -215,7 +216,21 @@ static void take_asked(struct resolver *r, uint64_t now)
 
 	while (r->waiting_count < RESOLVE_WAITING_MAX && !rte_ring_dequeue(r->asked, &frame)) {
 		r->counters.asked++;
-		r->waiting[r->waiting_count++] = (struct waiting){.frame = frame, .since_ms = now};
+		r->waiting[r->waiting_count++] = (struct waiting){
+		    .frame = frame, .addr_be = place_of(frame)->addr_be, .since_ms = now};
+	}
+}
+
+/* A frame stays behind an earlier one for its client: in order, and with one question for both. */
+static void line_up(const struct resolver *r, uint32_t earlier, struct waiting *w)
+{
+	while (earlier--) {
+		const struct waiting *ahead = &r->waiting[earlier];
+
+		if (ahead->addr_be == w->addr_be) {
+			w->again_ms = ahead->again_ms;
+			return;
+		}
 	}
 }
 
@@ -226,6 +241,8 @@ static void try_waiting(struct resolver *r, uint64_t now)
 	for (uint32_t i = 0; i < r->waiting_count; i++) {
 		struct waiting *w = &r->waiting[i];
 
+		if (w->again_ms <= now)
+			line_up(r, left, w);
 		if (w->again_ms > now || !try_frame(r, w, now))
 			r->waiting[left++] = *w;
 	}

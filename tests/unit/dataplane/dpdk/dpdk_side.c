@@ -3,7 +3,6 @@
 
 #include <limits.h>
 #include <rte_dev.h>
-#include <rte_eal.h>
 #include <rte_ethdev.h>
 #include <rte_mempool.h>
 #include <stdio.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "dataplane/dpdk/worker.h"
+#include "tests/unit/dataplane/dpdk/eal.h"
 
 enum { POOL = 4095, FRAME_MAX = 4096, DATA_ROOM = 2048 + RTE_PKTMBUF_HEADROOM };
 
@@ -35,15 +35,10 @@ static struct {
 
 bool dpdk_side_open(const char *folder)
 {
-	char *arguments[] = {"test",          "--no-huge",   "-m",        "256",
-			     "--no-pci",      "--no-shconf", "-l",        "0",
-			     "--no-telemetry", "--log-level", "lib.eal:error", NULL};
-	int count = (int)(sizeof(arguments) / sizeof(*arguments)) - 1;
-
 	snprintf(side.in, sizeof(side.in), "%s/in.pcap", folder);
 	snprintf(side.out[0], sizeof(side.out[0]), "%s/out.pcap", folder);
 	snprintf(side.out[1], sizeof(side.out[1]), "%s/kernel.pcap", folder);
-	if (rte_eal_init(count, arguments) < 0)
+	if (!eal_start())
 		return false;
 	side.pool = rte_pktmbuf_pool_create("frames", POOL, 0, 0, DATA_ROOM, SOCKET_ID_ANY);
 	side.next_hops = next_hops_open(64);

@@ -8,7 +8,6 @@
 #include <stddef.h>
 /* order matters */
 #include <cmocka.h>
-#include <rte_eal.h>
 #include <rte_eth_ring.h>
 #include <rte_ethdev.h>
 #include <rte_mempool.h>
@@ -22,6 +21,7 @@
 #include "dataplane/dpdk/worker.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_packet.h"
+#include "tests/unit/dataplane/dpdk/eal.h"
 
 enum { POOL = 8191, WORKERS = 3, LENGTH = 64, TCP = 6, UDP = 17, ICMP = 1 };
 
@@ -454,21 +454,8 @@ static void test_umem_has_no_gaps(void **state)
 
 static int setup(void **state)
 {
-	char *arguments[] = {"test",
-			     "--no-huge",
-			     "-m",
-			     "128",
-			     "--no-pci",
-			     "--no-shconf",
-			     "-l",
-			     "0",
-			     "--no-telemetry",
-			     "--log-level",
-			     "lib.eal:error",
-			     NULL};
-
 	(void)state;
-	if (rte_eal_init((int)(sizeof(arguments) / sizeof(*arguments)) - 1, arguments) < 0)
+	if (!eal_start())
 		return -1;
 	pool =
 	    rte_pktmbuf_pool_create("frames", POOL, 0, 0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
