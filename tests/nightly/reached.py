@@ -36,6 +36,10 @@ class Reached:
         lines = self._tests.get(name, {}).get("lines")
         return lines.get(path, 0) >> line & 1 == 1 if lines else None
 
+    def seconds(self, name):
+        """How long a test took there; None: not known."""
+        return self._tests.get(name, {}).get("seconds")
+
     @functools.cache
     def _hash(self, path):
         file = self.root / path
@@ -60,20 +64,21 @@ class Reached:
                     running[pool.submit(self._run, test)] = name
             for done in concurrent.futures.as_completed(running):
                 name = running[done]
-                found[name] = {"stamp": self._stamp(name), "lines": done.result()}
+                found[name] = {"stamp": self._stamp(name), **done.result()}
                 self._kept.write_text(json.dumps({**known, **found}))
         return found
 
     def _run(self, test):
-        """Runs a test; the lines of each file, as the bits of a number."""
-        with tempfile.TemporaryDirectory(prefix="reached-") as folder:
-            command.run(["env", "-C", test["workdir"] or self.build, *test["cmd"]], TIMES_SLOWER * test["timeout"],
-                        {**test["env"], "GCOV_PREFIX": folder})
+        """Runs a test: its time, and the lines of each file as the bits of a number."""
+        # Not in /tmp, because many tests mount their own.
+        with tempfile.TemporaryDirectory(prefix="counters-", dir=self.build) as folder:
+            outcome = command.run(["env", "-C", test["workdir"] or self.build, *test["cmd"]], TIMES_SLOWER * test["timeout"],
+                                  {**test["env"], "GCOV_PREFIX": folder})
             counters = list(pathlib.Path(folder).rglob("*.gcda"))
             for file in counters:  # gcov wants both parts side by side
                 notes = pathlib.Path("/", file.relative_to(folder)).with_suffix(".gcno")
                 shutil.copy(notes, file.with_suffix(".gcno"))
-            return self._count(counters)
+            return {"seconds": outcome.seconds, "lines": self._count(counters)}
 
     def _count(self, counters):
         if not counters:

@@ -19,6 +19,7 @@ from run import ASAN, DAEMONS, LONG
 from runner import command
 
 BUILD_S_MAX, TEST_S_MAX, TEST_S_MIN, TIMES_SLOWER, WITH_BUILDS = 3600, 90, 20, 10, 3
+LINES_BACK = 4
 # No process, mount, interface or file of the machine's is in reach: what is written goes to /tmp and /run, which are new.
 ALONE = ("unshare", "--mount", "--propagation", "private", "--pid", "--net", "--ipc", "--uts", "--fork", "--kill-child",
          "--mount-proc", "sh", "-c", """set -e
@@ -72,6 +73,8 @@ class Tree:
         self._made_of = self._read_edges()
         self.tests = list(self._find_tests())
         self._reached = Reached(root, reached, {test.name: test.sources for test in self.tests})
+        for test in self.tests:
+            test.seconds = self._reached.seconds(test.name) or test.seconds
 
     def _copy(self):
         """What git has or would take; a file that is the same is left as it is, so that nothing is built again."""
@@ -158,8 +161,9 @@ class Tree:
     def _run(self, test):
         limit_s = test.limit_s if test.passes is None else max(TEST_S_MIN, TIMES_SLOWER * test.seconds)
         sanitizer = {"ASAN_OPTIONS": "detect_leaks=0"} if test.name in DAEMONS else ASAN
-        outcome = command.run([*ALONE, "env", "-C", test.folder, *test.command], limit_s,
-                              {**test.env, **sanitizer, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1"})
+        # FL_SANITIZED would leave out cases that tests/all runs without the sanitizer. The first failure is enough.
+        outcome = command.run([*ALONE, "env", "-u", "FL_SANITIZED", "-C", test.folder, *test.command], limit_s,
+                              {**test.env, **sanitizer, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1", "CMOCKA_TEST_ABORT": "1"})
         if outcome.ok:
             test.passes, test.seconds = True, outcome.seconds
         return outcome.ok
@@ -197,13 +201,19 @@ class Tree:
         finally:
             put(None)
 
+    def _runs(self, tests, path, line):
+        """Whether each test runs a line. The compiler counts many a line, `return false;` above all, with one before it."""
+        for counted in range(line, max(line - LINES_BACK, 0), -1):
+            runs = {test.name: self._reached.runs(test.name, path, counted) for test in tests}
+            if any(runs.values()):
+                return runs
+        return dict.fromkeys(runs)  # a constant, say
+
     def _concerned(self, path, line):
-        """The tests that have a file: first those that run the line, among them those that are for the file."""
+        """The tests that have a file: last those that are known not to run the line; the near and the quick ones first."""
         concerned = [test for test in self.tests if test.passes is not False and path in test.sources]
-        runs = {test.name: self._reached.runs(test.name, path, line) for test in concerned}
-        if not any(runs.values()):  # a constant, say
-            runs = dict.fromkeys(runs)
-        return sorted(concerned, key=lambda test: (not runs[test.name], runs[test.name] is False, _distance(path, test), test.seconds))
+        runs = self._runs(concerned, path, line)
+        return sorted(concerned, key=lambda test: (runs[test.name] is False, _distance(path, test), test.seconds))
 
     def _judge(self, path, line, put, text, left_s):
         ran, end = [], time.monotonic() + WITH_BUILDS * left_s
@@ -239,7 +249,7 @@ class Tree:
 
 
 def _distance(path, test):
-    """How little a file has in common with what a test is for: what that says of itself, folders, then letters."""
+    """How little a file has in common with what a test is for: what that says of itself, then folders."""
     own = path.rsplit(".", 1)[0]
     is_own = own == test.mirrors or os.path.basename(path) in test.named
-    return not is_own, -len(os.path.commonprefix([own.split("/"), test.mirrors.split("/")])), -len(os.path.commonprefix([own, test.mirrors]))
+    return not is_own, -len(os.path.commonprefix([own.split("/"), test.mirrors.split("/")]))
