@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "dataplane/machine/rtnl.h"
+#include "dataplane/machine/uplink.h"
 
 #define OUT "flcut0"
 #define IN  "flcut1"
@@ -55,19 +56,30 @@ static int set_up(void)
 	return rc;
 }
 
+static int find(struct cutter *cutter)
+{
+	struct cutter found;
+	int rc = uplink_index(OUT, &found.out);
+
+	rc = rc ? rc : uplink_index(IN, &found.in);
+	if (!rc)
+		*cutter = found;
+	return rc;
+}
+
 int cutter_follow(struct cutter *cutter)
 {
-	int rc = 0;
+	int rc = find(cutter);
 
-	*cutter = (struct cutter){if_nametoindex(OUT), if_nametoindex(IN)};
-	if (cutter->out && cutter->in)
-		return 0;
+	if (rc || (cutter->out && cutter->in))
+		return rc;
 	cutter_remove(); /* half of one */
+	*cutter = (struct cutter){0};
 	rc = make_pair();
 	rc = rc ? rc : set_up();
+	rc = rc ? rc : find(cutter);
 	if (rc)
 		cutter_remove();
-	*cutter = (struct cutter){if_nametoindex(OUT), if_nametoindex(IN)};
 	return rc;
 }
 

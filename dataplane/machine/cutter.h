@@ -12,7 +12,8 @@ struct cutter {
 	uint32_t out, in; /* flcut0, flcut1 */
 };
 
-/* As it is, or made anew. -errno: there is none, and *cutter is all 0. */
+/* As it is, or made anew. -errno: there is none, and *cutter is all 0; or it cannot be looked up,
+ * and *cutter stays. */
 int cutter_follow(struct cutter *cutter);
 void cutter_remove(void);
 #endif

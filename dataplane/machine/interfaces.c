@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "dataplane/machine/uplink.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
 
@@ -56,11 +57,12 @@ static void insert(struct interfaces *all, struct interface new)
 int interfaces_read(uint32_t uplink, struct interfaces *out)
 {
 	struct ifaddrs *all;
+	int err = 0;
 
 	memset(out, 0, sizeof(*out));
 	if (getifaddrs(&all))
 		return -errno;
-	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+	for (const struct ifaddrs *a = all; a && !err; a = a->ifa_next) {
 		char name[IF_NAMESIZE];
 		uint32_t ifindex;
 
@@ -69,10 +71,10 @@ int interfaces_read(uint32_t uplink, struct interfaces *out)
 		if (!a->ifa_addr || a->ifa_addr->sa_family != AF_INET || is_ours(a->ifa_addr) ||
 		    !(a->ifa_flags & IFF_UP) || a->ifa_flags & IFF_LOOPBACK)
 			continue;
-		ifindex = if_nametoindex(name);
-		if (ifindex && ifindex != uplink)
+		err = uplink_index(name, &ifindex);
+		if (!err && ifindex && ifindex != uplink)
 			insert(out, (struct interface){ifindex, is_raw(all, name)});
 	}
 	freeifaddrs(all);
-	return 0;
+	return err;
 }

@@ -26,7 +26,7 @@ static int read_list(uint64_t *ports)
 {
 	FILE *f = fopen(path, "re");
 	unsigned int first, last;
-	int separator = ',';
+	int separator = ',', err;
 
 	if (!f)
 		return -errno;
@@ -41,8 +41,9 @@ static int read_list(uint64_t *ports)
 		for (uint32_t p = first; p <= last && p < 65536; p++)
 			ports[p / 64] |= 1ULL << (p % 64);
 	}
+	err = ferror(f) ? -EIO : 0;
 	fclose(f);
-	return 0;
+	return err;
 }
 
 static int write_list(const uint64_t *ports)

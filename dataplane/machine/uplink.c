@@ -33,16 +33,31 @@ static bool has_big_frames(const char *driver)
 	return false;
 }
 
+int uplink_index(const char *name, uint32_t *ifindex)
+{
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), err;
+	struct ifreq ifr = {0};
+
+	if (fd < 0)
+		return -errno;
+	err = strlen(name) < IF_NAMESIZE ? interface_ioctl(fd, name, SIOCGIFINDEX, &ifr) : -ENODEV;
+	close(fd);
+	if (err && err != -ENODEV)
+		return err;
+	*ifindex = err ? 0 : (uint32_t)ifr.ifr_ifindex;
+	return 0;
+}
+
 int uplink_read(const char *name, struct uplink *out)
 {
 	struct ethtool_drvinfo driver = {.cmd = ETHTOOL_GDRVINFO};
 	struct ethtool_channels channels = {.cmd = ETHTOOL_GCHANNELS};
-	struct uplink u = {.ifindex = if_nametoindex(name), .xsk_queues = 1};
+	struct uplink u = {.xsk_queues = 1};
 	struct ifreq ifr = {0};
-	int fd, err;
+	int fd, err = uplink_index(name, &u.ifindex);
 
 	if (!u.ifindex)
-		return -ENODEV;
+		return err ? err : -ENODEV;
 	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;

@@ -18,6 +18,9 @@ struct uplink {
 	uint32_t xsk_queues; /* that net_af_xdp knows of: combined channels, else 1 */
 };
 
+/* 0 and its number, which is 0 where there is no such interface; or a negative errno.
+ * if_nametoindex() answers 0 also where the daemon is out of descriptors. */
+int uplink_index(const char *name, uint32_t *ifindex);
 /* 0, or a negative errno (-ENODEV: no such interface). */
 int uplink_read(const char *name, struct uplink *out);
 /* The same for the interface on which the kernel sees what comes in there: when it was made a port

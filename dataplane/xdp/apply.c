@@ -93,10 +93,12 @@ static int reserve_published(struct dataplane *dp, struct error *error)
 /* The uplink as it is now: it may have been made anew, or into a port of a bridge. */
 static int follow_uplink(struct dataplane *dp, struct error *error)
 {
-	int err;
+	int err = uplink_follow(dp->uplink_name, &dp->uplink);
 
-	if (uplink_follow(dp->uplink_name, &dp->uplink))
-		return error_set(error, -ENODEV, "uplink %s is gone", dp->uplink_name);
+	if (err == -ENODEV)
+		return error_set(error, err, "uplink %s is gone", dp->uplink_name);
+	if (err)
+		return error_set(error, err, "uplink %s: %s", dp->uplink_name, strerror(-err));
 	if (dp->uplink.mtu < LB_MTU_MIN + LB_OUTER_LEN)
 		return error_set(error, -EINVAL, "uplink %s has an MTU of %u; %u is the least",
 				 dp->uplink.name, dp->uplink.mtu, LB_MTU_MIN + LB_OUTER_LEN);
@@ -112,7 +114,7 @@ static int follow_uplink(struct dataplane *dp, struct error *error)
 static void follow_cutter(struct dataplane *dp)
 {
 	const uint32_t key = 0;
-	struct cutter now;
+	struct cutter now = dp->cutter;
 
 	(void)cutter_follow(&now);
 	if (memcmp(&now, &dp->cutter, sizeof(now)))
@@ -209,7 +211,9 @@ static int apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_app
 		return err;
 	error_set(error, 0, "out of memory or room in the tables");
 	err = tasks_collect(dp, mesh, &tasks);
-	if (!err) {
+	if (err) {
+		error_set(error, err, "cannot list the tasks' interfaces: %s", strerror(-err));
+	} else {
 		follow_cutter(dp);
 		err = follow_others(dp, &tasks, error);
 	}

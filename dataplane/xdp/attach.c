@@ -340,13 +340,14 @@ static void remove_decision(unsigned int ifindex)
 	tc_remove(ifindex, "fl_uplink_raw");
 }
 
-void attach_remove_tc(const struct interfaces *but)
+void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct interfaces *others)
 {
 	libbpf_print_fn_t print = libbpf_set_print(quiet);
 	struct if_nameindex *all = if_nameindex();
 
 	for (const struct if_nameindex *i = all; i && i->if_index; i++)
-		if (!interfaces_have(but, i->if_index))
+		if (i->if_index != uplink && i->if_index != cutter &&
+		    !interfaces_have(others, i->if_index))
 			remove_decision(i->if_index);
 	if_freenameindex(all);
 	libbpf_set_print(print);

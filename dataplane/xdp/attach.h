@@ -32,7 +32,7 @@ int attach_tc(unsigned int ifindex, int prog_fd, struct error *error);
 /* Beside that one: gets what it leaves to others. */
 int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error);
 /* Takes the uplink's tc program off all interfaces but these. */
-void attach_remove_tc(const struct interfaces *but);
+void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct interfaces *others);
 /* Takes our XDP programs off all interfaces but one (0: off that, too); the pinned link's stays. */
 void attach_remove_xdp(unsigned int but);
 

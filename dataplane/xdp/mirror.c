@@ -92,6 +92,8 @@ int mirror_read(struct mirror *m, int map)
 	mirror_free(m);
 	while (!err && !bpf_map_get_next_key(map, m->count ? key : NULL, key))
 		err = bpf_map_lookup_elem(map, key, value) ? -errno : mirror_add(m, key, value);
+	if (!err && errno != ENOENT) /* that is the map's end */
+		err = -errno;
 	mirror_sort(m);
 	m->known = !err;
 	return err;

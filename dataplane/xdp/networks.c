@@ -3,7 +3,6 @@
 
 #include <bpf/bpf.h>
 #include <errno.h>
-#include <net/if.h>
 #include <string.h>
 
 #include "dataplane/xdp/links.h"
@@ -12,16 +11,18 @@
 /* A task of this node. -ENODEV: its interface is not there. */
 static int add_here(const struct dataplane *dp, const struct dp_endpoint *from, struct networks *to)
 {
-	const uint32_t ifindex = from->interface ? if_nametoindex(from->interface) : 0;
+	uint32_t ifindex = 0;
+	int err = from->interface ? uplink_index(from->interface, &ifindex) : 0;
 	const struct lb_endpoint_key key = {LB_VNI_BE(from->vni), from->address.s_addr};
 	const struct lb_link *known = mirror_find(&dp->networks.links, &ifindex);
 	struct lb_endpoint endpoint = {.kind = LB_ENDPOINT_HERE, .ifindex = ifindex};
 	struct lb_link link = {.vni_be = key.vni_be, .addr_be = key.addr_be};
 	struct uplink veth;
-	int err;
 
-	if (!ifindex || (!known && uplink_read(from->interface, &veth)))
-		return -ENODEV;
+	if (ifindex && !known)
+		err = uplink_read(from->interface, &veth);
+	if (err || !ifindex)
+		return err ? err : -ENODEV;
 	memcpy(link.gateway_mac, known ? known->gateway_mac : veth.mac, 6);
 	memcpy(endpoint.mac, from->mac, 6);
 	err = mirror_add(&to->links, &ifindex, &link);

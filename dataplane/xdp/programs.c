@@ -208,7 +208,6 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 
 int programs_attach_others(struct dataplane *dp, struct error *error)
 {
-	struct interfaces ours = dp->others;
 	int err = 0;
 
 	for (uint32_t i = 0; i < dp->others.count && !err; i++) {
@@ -217,11 +216,7 @@ int programs_attach_others(struct dataplane *dp, struct error *error)
 	}
 	if (dp->cutter.in && !err)
 		err = attach_decision(dp, (struct interface){.ifindex = dp->cutter.in}, error);
-	if (ours.count < INTERFACES_MAX)
-		ours.at[ours.count++].ifindex = dp->uplink.ifindex;
-	if (ours.count < INTERFACES_MAX)
-		ours.at[ours.count++].ifindex = dp->cutter.in;
-	attach_remove_tc(&ours);
+	attach_remove_tc(dp->uplink.ifindex, dp->cutter.in, &dp->others);
 	return err;
 }
 

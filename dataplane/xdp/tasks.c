@@ -8,13 +8,14 @@
 #include "dataplane/xdp/xdp.h"
 #include "lbtables/lb_bytes.h"
 
-/* A task's side of a local backend. False: its interface is not there. */
-static bool task_of(const struct dataplane *dp, const struct dp_backend *b, struct lb_task *task)
+/* A task's side of a local backend. -ENODEV: its interface is not there. */
+static int task_of(const struct dataplane *dp, const struct dp_backend *b, struct lb_task *task)
 {
 	struct uplink veth;
+	const int err = b->interface ? uplink_read(b->interface, &veth) : -ENODEV;
 
-	if (!b->interface || uplink_read(b->interface, &veth))
-		return false;
+	if (err)
+		return err;
 	memset(task, 0, sizeof(*task));
 	task->addr_be = b->address.s_addr;
 	task->ifindex = veth.ifindex;
@@ -23,7 +24,7 @@ static bool task_of(const struct dataplane *dp, const struct dp_backend *b, stru
 	task->gateway_be = b->gateway.s_addr;
 	task->mtu = (uint16_t)(dp->uplink.mtu - LB_OUTER_LEN);
 	task->drains = b->state != DP_ACTIVE;
-	return true;
+	return 0;
 }
 
 void tasks_free(struct task_list *l)
@@ -73,10 +74,13 @@ static int collect_tasks_of(struct dataplane *dp, const struct dp_backend *backe
 
 		if (!backends[i].local || xdp_is_gone(&backends[i]))
 			continue;
-		if (task_of(dp, &backends[i], &task))
+		err = task_of(dp, &backends[i], &task);
+		if (!err) {
 			err = task_list_add(l, &task);
-		else
+		} else if (err == -ENODEV) {
 			dp->missing++;
+			err = 0;
+		}
 	}
 	return err;
 }
