@@ -162,6 +162,7 @@ int image_store_remove(struct image_store *store, const char *name, bool force, 
 	json_t *list = json_array();
 	struct store_swept swept = {0};
 	struct image *image;
+	bool written = true;
 	int rc = -ENOENT;
 
 	pthread_mutex_lock(&store->lock);
@@ -179,12 +180,19 @@ int image_store_remove(struct image_store *store, const char *name, bool force, 
 		if (!rc && !image->name_count && !image->owner_count)
 			delete_image(store, image, list);
 		if (!rc)
-			rc = store_index_write(store, error);
+			written = !store_index_write(store, NULL);
 		if (!rc && !store->imports)
 			swept = store_sweep(store);
 	}
 	pthread_mutex_unlock(&store->lock);
 	store_delete_swept(store, swept);
+	/* A full disk has room for the index only now. After a crash in between, the next start
+	 * drops the image, because its files are gone. */
+	if (!written) {
+		pthread_mutex_lock(&store->lock);
+		rc = store_index_write(store, error);
+		pthread_mutex_unlock(&store->lock);
+	}
 	if (rc < 0)
 		json_decref(list);
 	else
