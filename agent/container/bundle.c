@@ -105,14 +105,15 @@ static int open_volume(const struct making *at, const struct container_mount *mo
 	return rc < 0 ? rc : volume_mount(at->place->volumes, mount->source, at->error);
 }
 
-static bool is_empty(const char *folder)
+/* 0: it is empty; -ENOTEMPTY; another errno: that is not known. */
+static int check_empty(const char *folder)
 {
 	AUTO_DIR DIR *dir = opendir(folder);
 	unsigned int names = 0;
 
-	while (dir && names < 3 && readdir(dir))
+	while (dir && names < 3 && (errno = 0, readdir(dir)))
 		names++;
-	return names < 3; /* "." and ".." */
+	return names < 3 ? -errno : -ENOTEMPTY; /* "." and ".." */
 }
 
 /* Containers that start at once wait for the one that fills it. */
@@ -125,7 +126,10 @@ static int fill_volume(const struct making *at, const struct container_mount *mo
 		return error_set(at->error, -errno, "%s: %s", folder, strerror(errno));
 	(void)flock(lock, LOCK_EX); /* not all servers know locks */
 	/* Docker fills whatever is empty, be it ever so old. */
-	return is_empty(folder) ? rootfs_copy_out(at->root, mount->target, folder, at->error) : 0;
+	const int rc = check_empty(folder);
+	if (!rc)
+		return rootfs_copy_out(at->root, mount->target, folder, at->error);
+	return rc == -ENOTEMPTY ? 0 : error_set(at->error, rc, "%s: %s", folder, strerror(-rc));
 }
 
 static int find_volume(const struct making *at, unsigned int which,

@@ -12,20 +12,27 @@
 #include <sys/syscall.h>
 
 #include "control/base/cleanup.h"
+#include "control/base/durable.h"
+
+/* After a call that failed: -ESRCH, unless the failure says nothing of the process. */
+static int gone_or_unknown(void)
+{
+	return durable_is_transient(-errno) ? -errno : -ESRCH;
+}
 
 /* Files of /proc have no size: read until they end. */
 static int read_small(const char *path, char *text, size_t size)
 {
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC);
 	size_t used = 0;
-	ssize_t got;
+	ssize_t got = 0;
 
 	if (fd < 0)
-		return -errno;
+		return gone_or_unknown();
 	while (used < size - 1 && (got = read(fd, text + used, size - 1 - used)) > 0)
 		used += (size_t)got;
 	text[used] = '\0';
-	return 0;
+	return got < 0 ? gone_or_unknown() : 0;
 }
 
 int process_identify(int pid, struct process_id *out)
@@ -33,10 +40,12 @@ int process_identify(int pid, struct process_id *out)
 	struct process_id id = {.pid = pid};
 	char path[32], text[1024];
 	const char *at;
+	int rc;
 
 	snprintf(path, sizeof(path), "/proc/%d/stat", pid);
-	if (read_small(path, text, sizeof(text)) < 0)
-		return -ESRCH;
+	rc = read_small(path, text, sizeof(text));
+	if (rc < 0)
+		return rc;
 	/* The second field is the program's name and may hold anything; the last ")" ends it. */
 	at = strrchr(text, ')');
 	if (!at ||
@@ -45,8 +54,9 @@ int process_identify(int pid, struct process_id *out)
 		   "%" SCNu64,
 		   &id.start_ticks) != 1)
 		return -ESRCH;
-	if (read_small("/proc/sys/kernel/random/boot_id", text, sizeof(id.boot_id)) < 0)
-		return -ESRCH;
+	rc = read_small("/proc/sys/kernel/random/boot_id", text, sizeof(id.boot_id));
+	if (rc < 0)
+		return rc;
 	text[strcspn(text, "\n")] = '\0';
 	memcpy(id.boot_id, text, strlen(text) + 1);
 	*out = id;
@@ -55,13 +65,18 @@ int process_identify(int pid, struct process_id *out)
 
 int process_open(const struct process_id *id)
 {
-	AUTO_FD int fd = id->pid > 0 ? (int)syscall(SYS_pidfd_open, id->pid, 0) : -1;
+	AUTO_FD int fd = (int)syscall(SYS_pidfd_open, id->pid, 0);
 	struct process_id now;
+	int rc;
 
+	if (fd < 0)
+		return gone_or_unknown();
 	/* In this order: what the descriptor stands for cannot change any more when it is looked
 	 * at. */
-	if (fd < 0 || process_identify(id->pid, &now) < 0 || now.start_ticks != id->start_ticks ||
-	    strcmp(now.boot_id, id->boot_id) != 0)
+	rc = process_identify(id->pid, &now);
+	if (rc < 0)
+		return rc;
+	if (now.start_ticks != id->start_ticks || strcmp(now.boot_id, id->boot_id) != 0)
 		return -ESRCH;
 	return steal_fd(&fd);
 }

@@ -14,10 +14,10 @@ struct process_id {
 	char boot_id[37];
 };
 
-/* Of a process that exists (a zombie does). -ESRCH otherwise. */
+/* Of a process that exists (a zombie does). -ESRCH: it does not; another errno: not known. */
 int process_identify(int pid, struct process_id *out);
 
-/* A pidfd of that very process, or -ESRCH if it is gone. */
+/* A pidfd of that very process. -ESRCH: it is gone; another errno: not known. */
 int process_open(const struct process_id *id);
 
 /* Through the pidfd, so that it reaches nobody else. -ESRCH: it is gone. */

@@ -14,17 +14,18 @@
 
 enum { LOOK_EVERY_MS = 20 };
 
-enum monitor container_monitor(const struct container *container)
+int container_monitor(const struct container *container)
 {
 	AUTO_FREE char *path = NULL;
 
 	if (asprintf(&path, "%s/" SHIM_LOCK, container->folder) < 0)
-		return MONITOR_NEVER;
+		return -ENOMEM;
 	AUTO_FD int fd = open(path, O_RDWR | O_CLOEXEC);
 	if (fd < 0)
-		return MONITOR_NEVER;
-	return flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK ? MONITOR_ALIVE
-									: MONITOR_GONE;
+		return durable_is_transient(-errno) ? -errno : MONITOR_NEVER;
+	if (!flock(fd, LOCK_EX | LOCK_NB))
+		return MONITOR_GONE;
+	return errno == EWOULDBLOCK ? MONITOR_ALIVE : -errno;
 }
 
 /* A container runs once: a start that failed, or was cut short by a reboot, is its end. */
@@ -50,36 +51,57 @@ static bool never_began(const struct container *container)
 	       access(path, F_OK) < 0 && errno == ENOENT;
 }
 
-/* True when it is known what became of it. */
-static bool look(struct container *container)
+/* One that has begun to run: it still does, or has ended. */
+static int look_at_process(struct container *container, bool has_monitor)
 {
-	/* The lock first: what a monitor writes, it writes before it lets go. */
-	const enum monitor monitor = container_monitor(container);
-	const int rc = shim_read_running(container->folder, &container->running);
+	int rc;
 
-	if (monitor == MONITOR_ALIVE && rc == -ENOENT) {
-		container->state = CONTAINER_STARTING;
-		return false;
-	}
-	if (monitor == MONITOR_ALIVE && !rc && !container_watch(container)) {
+	if (container->init_fd < 0)
+		container->init_fd = process_open(&container->running.init);
+	if (durable_is_transient(container->init_fd))
+		return container->init_fd;
+	rc = has_monitor ? container_watch(container) : -ESRCH;
+	if (!rc) {
 		/* An older release left it in the daemon's own group. */
 		monitors_enter(container->runtime->options.cgroup_parent,
 			       container->running.monitor.pid);
 		container->paused = cgroup_is_frozen(container->runtime->place.cgroups,
 						     container->record.cgroup_path);
 		container_begin_running(container);
-		return true;
+		return 0;
 	}
-	if (!rc) {
-		if (container->init_fd < 0)
-			container->init_fd = process_open(&container->running.init);
+	if (rc == -ESRCH)
+		rc = shim_read_exit(container->folder, &container->exit);
+	if (durable_is_transient(rc))
+		return rc;
+	if (rc)
 		container_ended(container);
-	} else if (monitor == MONITOR_NEVER || never_began(container)) {
-		container->state = CONTAINER_CREATED;
-	} else {
-		start_failed(container);
+	else
+		container_exited(container);
+	return 0;
+}
+
+/* 0: it is known what became of it; -EINPROGRESS: it is starting; another errno: not known. */
+static int look(struct container *container)
+{
+	/* The lock first: what a monitor writes, it writes before it lets go. */
+	const int monitor = container_monitor(container);
+	const int rc =
+	    monitor < 0 ? monitor : shim_read_running(container->folder, &container->running);
+
+	if (monitor < 0 || durable_is_transient(rc))
+		return rc;
+	if (!rc)
+		return look_at_process(container, monitor == MONITOR_ALIVE);
+	if (monitor == MONITOR_ALIVE && rc == -ENOENT) {
+		container->state = CONTAINER_STARTING;
+		return -EINPROGRESS;
 	}
-	return true;
+	if (monitor == MONITOR_NEVER || never_began(container))
+		container->state = CONTAINER_CREATED;
+	else
+		start_failed(container);
+	return 0;
 }
 
 static void look_again(uv_timer_t *timer)
@@ -91,7 +113,7 @@ static void look_again(uv_timer_t *timer)
 		/* Those of our own starts have a callback that waits. */
 		if (at->state != CONTAINER_STARTING || at->operation.done)
 			continue;
-		if (!look(at))
+		if (look(at) < 0)
 			any = true;
 		else
 			container_tell(at, at->state == CONTAINER_RUNNING ? CONTAINER_EVENT_STARTED
@@ -119,7 +141,11 @@ static int pin(struct container *container)
  */
 static int remove_leftover(struct container *container)
 {
-	if (container_monitor(container) != MONITOR_ALIVE)
+	const int monitor = container_monitor(container);
+
+	if (monitor < 0)
+		return monitor;
+	if (monitor != MONITOR_ALIVE)
 		return bundle_remove_folder(container->folder);
 	if (!shim_read_running(container->folder, &container->running)) {
 		AUTO_FD int init = process_open(&container->running.init);
@@ -141,6 +167,8 @@ static int adopt_one(struct runtime *runtime, const char *id, struct runtime_rep
 		return -ENOMEM;
 	(void)chmod(container->folder, 0700); /* older releases let others pass */
 	rc = record_read(container->folder, &record);
+	if (durable_is_transient(rc))
+		return rc;
 	if (rc < 0 || strcmp(record.id, id) != 0) {
 		if (!rc)
 			record_release(&record);
@@ -151,10 +179,13 @@ static int adopt_one(struct runtime *runtime, const char *id, struct runtime_rep
 	}
 	container->record = record;
 	(void)pin(container); /* its root is mounted, so it can go on without */
-	if (!look(container)) {
+	rc = look(container);
+	if (rc == -EINPROGRESS) {
 		container->starter = process_find(container->folder, id);
 		container_limit_start(container);
 		uv_timer_start(&runtime->adopt_timer, look_again, LOOK_EVERY_MS, LOOK_EVERY_MS);
+	} else if (rc < 0) {
+		return rc;
 	}
 	if (container->state == CONTAINER_RUNNING || container->state == CONTAINER_STARTING)
 		report->adopted++;

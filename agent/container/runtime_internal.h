@@ -109,6 +109,8 @@ int container_signal_early(const struct container *container, int signal);
 void container_begin_running(struct container *container);
 int container_watch(struct container *container);
 void container_ended(struct container *container);
+/* The same where `exit` has been read. */
+void container_exited(struct container *container);
 void container_tell(struct container *container, enum container_event event);
 /* Ends the operation that is under way: its callback comes now (the caller is the queue's). */
 void container_finish(struct container *container, int rc, const struct error *error);
@@ -117,7 +119,8 @@ void container_finish(struct container *container, int rc, const struct error *e
 /* The lock is made when a start begins, and held as long as the monitor lives, be it ever so young.
  */
 enum monitor { MONITOR_NEVER, MONITOR_GONE, MONITOR_ALIVE };
-enum monitor container_monitor(const struct container *container);
+/* One of these, or a negative errno. */
+int container_monitor(const struct container *container);
 int runtime_adopt(struct runtime *runtime, struct runtime_report *report, struct error *error);
 
 /* runtime_probe.c */

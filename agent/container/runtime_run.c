@@ -43,6 +43,11 @@ static void read_end(struct container *container)
 void container_ended(struct container *container)
 {
 	read_end(container);
+	container_exited(container);
+}
+
+void container_exited(struct container *container)
+{
 	container->oom_killed =
 	    cgroup_oom_kills(container->runtime->place.cgroups, container->record.cgroup_path) > 0;
 	container->state = CONTAINER_EXITED;
@@ -77,10 +82,11 @@ static void monitor_gone(uv_poll_t *poll, int status, int events)
 /* -- running ---------------------------------------------------------------------------------- */
 int container_watch(struct container *container)
 {
-	container->init_fd = process_open(&container->running.init);
+	if (container->init_fd < 0)
+		container->init_fd = process_open(&container->running.init);
 	container->monitor_fd = process_open(&container->running.monitor);
 	if (container->monitor_fd < 0)
-		return -ESRCH;
+		return container->monitor_fd;
 	uv_poll_init(container->runtime->options.loop, &container->monitor, container->monitor_fd);
 	container->monitor.data = container;
 	container->handles++;

@@ -34,21 +34,24 @@ struct layer_name layer_name_of(const struct digest *chain)
 	return name;
 }
 
-bool layers_have(const struct layers *layers, const struct digest *chain, uint64_t *size_bytes)
+int layers_find(const struct layers *layers, const struct digest *chain, uint64_t *size_bytes)
 {
 	AUTO_FREE char *path = NULL, *text = NULL;
 	size_t length;
 	uint64_t size;
+	int rc;
 
-	if (asprintf(&path, "%s/layers/%s/chain", layers->folder, layer_name_of(chain).text) < 0 ||
-	    durable_read(path, DIGEST_SIZE + 32, &text, &length) < 0)
-		return false;
-	if (strncmp(text, chain->text, DIGEST_TEXT) != 0 ||
+	if (asprintf(&path, "%s/layers/%s/chain", layers->folder, layer_name_of(chain).text) < 0)
+		return -ENOMEM;
+	rc = durable_read(path, DIGEST_SIZE + 32, &text, &length);
+	if (durable_is_transient(rc))
+		return rc;
+	if (rc < 0 || strncmp(text, chain->text, DIGEST_TEXT) != 0 ||
 	    sscanf(text + DIGEST_TEXT, " %" SCNu64, &size) != 1)
-		return false;
+		return -ENOENT;
 	if (size_bytes)
 		*size_bytes = size;
-	return true;
+	return 0;
 }
 
 /* Unpacks it, and notes how its tar is made again. */
@@ -110,7 +113,7 @@ static int give_name(const struct layers *layers, const char *from, const struct
 		return error_set(error, -ENOMEM, "out of memory");
 	rc = rename(from, to) < 0 ? -errno : durable_sync_folder(folder);
 	/* Another unpacked the same one meanwhile. */
-	if ((rc == -ENOTEMPTY || rc == -EEXIST) && layers_have(layers, chain, NULL))
+	if ((rc == -ENOTEMPTY || rc == -EEXIST) && !layers_find(layers, chain, NULL))
 		return 0;
 	return rc < 0 ? error_set(error, rc, "%s: %s", to, strerror(-rc)) : 0;
 }
@@ -123,7 +126,7 @@ int layers_add(const struct layers *layers, const struct digest *chain,
 	int rc;
 
 	*left_out = 0;
-	if (layers_have(layers, chain, NULL))
+	if (!layers_find(layers, chain, NULL))
 		return 0;
 	if (asprintf(&beside, "%s/tmp/layer-XXXXXX", layers->folder) < 0)
 		return error_set(error, -ENOMEM, "out of memory");

@@ -36,8 +36,8 @@ int layers_open(struct layers *layers, char *folder, struct error *error);
 
 struct layer_name layer_name_of(const struct digest *chain);
 
-/* Whether it is there; its size then. */
-bool layers_have(const struct layers *layers, const struct digest *chain, uint64_t *size_bytes);
+/* 0 and its size (may be NULL); -ENOENT: it is not there; another errno: that is not known. */
+int layers_find(const struct layers *layers, const struct digest *chain, uint64_t *size_bytes);
 
 /*
  * Unpacks blob as the layer `chain`, whose tar must have the digest diff_id (-EBADMSG). There

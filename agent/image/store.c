@@ -58,17 +58,21 @@ int store_load_image(struct image_store *store, struct image *image, struct erro
 	int rc = blobs_read_all(&store->blobs, &image->id, IMAGE_CONFIG_MAX, &bytes, &length);
 
 	if (rc < 0)
-		return error_set(error, rc, "image %s: its config: %s", image->id.text,
-				 strerror(-rc));
+		return error_set(error, rc, "image %s: its config in %s/blobs: %s", image->id.text,
+				 store->folder, strerror(-rc));
 	rc = image_config_parse(bytes, length, &image->config, error);
 	image->size_bytes = 0;
 	for (unsigned int i = 0; !rc && i < image->config.layer_count; i++) {
 		const struct digest *diff = &image->config.diff_ids[i];
 		rc = i ? digest_chain(&image->chains[i - 1], diff, &image->chains[i])
 		       : (image->chains[0] = *diff, 0);
-		if (!rc && !layers_have(&store->layers, &image->chains[i], &size))
-			rc = error_set(error, -ENOENT, "image %s: layer %s is not there",
-				       image->id.text, diff->text);
+		rc = rc ? rc : layers_find(&store->layers, &image->chains[i], &size);
+		if (rc == -ENOENT)
+			error_set(error, rc, "image %s: layer %s is not there", image->id.text,
+				  diff->text);
+		else if (rc)
+			error_set(error, rc, "%s/layers/%s/chain: %s", store->folder,
+				  layer_name_of(&image->chains[i]).text, strerror(-rc));
 		image->size_bytes += rc ? 0 : size;
 	}
 	return rc;
@@ -134,7 +138,7 @@ void image_store_import_end(struct image_store *store)
 
 bool image_store_has_layer(struct image_store *store, const struct digest *chain)
 {
-	return layers_have(&store->layers, chain, NULL);
+	return !layers_find(&store->layers, chain, NULL);
 }
 
 int image_store_add_layer(struct image_store *store, const struct digest *chain,

@@ -38,7 +38,8 @@ int store_index_write(struct image_store *store, struct error *error)
 	return rc < 0 ? error_set(error, rc, "%s/index.json: %s", store->folder, strerror(-rc)) : 0;
 }
 
-static int decode_image(struct image_store *store, const json_t *json, struct image *image)
+static int decode_image(struct image_store *store, const json_t *json, struct image *image,
+			struct error *error)
 {
 	const json_t *names = json_object_get(json, "names"), *name;
 	const char *manifest = json_text(json, "manifest");
@@ -59,10 +60,11 @@ static int decode_image(struct image_store *store, const json_t *json, struct im
 		if (rc < 0)
 			return rc;
 	}
-	return store_load_image(store, image, NULL);
+	return store_load_image(store, image, error);
 }
 
-static int decode(struct image_store *store, const json_t *root, struct image_store_report *report)
+static int decode(struct image_store *store, const json_t *root, struct image_store_report *report,
+		  struct error *error)
 {
 	const json_t *images = json_object_get(root, "images"), *json;
 	size_t i;
@@ -72,13 +74,16 @@ static int decode(struct image_store *store, const json_t *root, struct image_st
 		return -EINVAL;
 	json_array_foreach (images, i, json) {
 		struct image *image = calloc(1, sizeof(*image));
-		if (!image)
-			return -ENOMEM;
-		if (!decode_image(store, json, image)) {
+		struct error why = {.message = "out of memory"};
+		const int rc = image ? decode_image(store, json, image, &why) : -ENOMEM;
+
+		if (!rc) {
 			store->images[store->image_count++] = image;
 			continue;
 		}
 		store_free_image(image);
+		if (durable_is_transient(rc)) /* the layers of a dropped image are deleted */
+			return error_set(error, rc, "%s", why.message);
 		report->images_dropped++;
 	}
 	return 0;
@@ -116,8 +121,8 @@ int store_index_read(struct image_store *store, struct image_store_report *repor
 	if (rc < 0 && rc != -EFBIG && rc != -EINVAL && rc != -ELOOP)
 		return error_set(error, rc, "%s: %s", path, strerror(-rc));
 	root = rc < 0 ? NULL : json_loadb(text, length, 0, NULL);
-	rc = root ? decode(store, root, report) : -EINVAL;
-	if (rc == -ENOMEM)
-		return error_set(error, rc, "out of memory");
+	rc = root ? decode(store, root, report, error) : -EINVAL;
+	if (durable_is_transient(rc))
+		return rc;
 	return rc < 0 ? put_aside(store, path, report, error) : 0;
 }

@@ -84,7 +84,7 @@ static json_int_t layer_size(const struct image_store *store, const struct image
 {
 	uint64_t size_bytes = 0;
 
-	layers_have(&store->layers, &image->chains[which], &size_bytes);
+	layers_find(&store->layers, &image->chains[which], &size_bytes);
 	return (json_int_t)size_bytes;
 }
 

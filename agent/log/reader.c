@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "control/base/cleanup.h"
+#include "control/base/durable.h"
 
 enum { BLOCK = 64 << 10 };
 
@@ -26,13 +27,14 @@ struct log_reader {
 	bool seeks, newest; /* newest: no entry was seen yet */
 	int64_t wanted;     /* lines */
 	uint64_t damaged;
+	int trouble; /* a file could not be read: to go on would leave a gap */
 	char buffer[2 * LOG_ENTRY_MAX];
 };
 
 _Static_assert(sizeof(((struct log_reader *)0)->buffer) >= BLOCK + LOG_ENTRY_MAX,
 	       "a block, and the rest of an entry that begins in it");
 
-static int open_file(const struct log_reader *reader, unsigned int number)
+static int open_file(struct log_reader *reader, unsigned int number)
 {
 	char path[PATH_MAX];
 
@@ -41,11 +43,13 @@ static int open_file(const struct log_reader *reader, unsigned int number)
 	else
 		snprintf(path, sizeof(path), "%s", reader->path);
 	const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	if (fd < 0 && durable_is_transient(-errno))
+		reader->trouble = -errno;
 	return fd < 0 ? -errno : fd;
 }
 
 /* Number of the oldest file that is there, -1: none. */
-static int oldest(const struct log_reader *reader)
+static int oldest(struct log_reader *reader)
 {
 	int found = -1;
 
@@ -91,7 +95,7 @@ static bool ends_line(const char *text, size_t length)
 }
 
 /* The file that was rotated before the one that is read; -1: none. */
-static int find_older(const struct log_reader *reader)
+static int find_older(struct log_reader *reader)
 {
 	bool passed = false;
 
@@ -138,7 +142,10 @@ static void seek_back(struct log_reader *reader, size_t *budget)
 	memmove(reader->buffer + length, reader->buffer, reader->end);
 	reader->at -= (off_t)length;
 	spend(budget, length);
-	if (pread(reader->fd, reader->buffer, length, reader->at) != (ssize_t)length) {
+	const ssize_t got = pread(reader->fd, reader->buffer, length, reader->at);
+	if (got < 0) {
+		reader->trouble = -errno;
+	} else if (got != (ssize_t)length) {
 		reader->at = 0; /* emptied meanwhile */
 		reader->seeks = false;
 	} else if (count_back(reader, length + reader->end)) {
@@ -318,6 +325,8 @@ static bool take_entry(struct log_reader *reader, const char *line, size_t lengt
 int log_reader_next(struct log_reader *reader, size_t *budget, struct log_entry *entry)
 {
 	while (*budget) {
+		if (reader->trouble)
+			return reader->trouble;
 		if (reader->seeks) {
 			seek_back(reader, budget);
 			continue;
@@ -328,7 +337,7 @@ int log_reader_next(struct log_reader *reader, size_t *budget, struct log_entry 
 		const char *end = memchr(at, '\n', reader->end - reader->start);
 		if (!end) {
 			const ssize_t got = fill(reader, budget);
-			if (got <= 0)
+			if (got <= 0 && !reader->trouble)
 				return (int)got;
 			continue;
 		}

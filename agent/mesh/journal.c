@@ -53,7 +53,7 @@ int mesh_journal_open(struct mesh_journal *file, const char *folder,
 	}
 	rc = durable_read(file->path, FILE_SIZE_MAX, &bytes, &length);
 	if (rc)
-		return rc == -ENOMEM ? rc : 0;
+		return durable_is_transient(rc) ? rc : 0;
 	while ((update = read_next((const uint8_t *)bytes, length, &at))) {
 		each(context, update);
 		fl__mesh_update__free_unpacked(update, NULL);

@@ -88,7 +88,7 @@ static int read_one(struct message_files *files, const char *name)
 	if (asprintf(&path, "%s/%s", files->folder, name) < 0)
 		return -ENOMEM;
 	rc = durable_read(path, FILE_MAX, &bytes, &length);
-	if (rc == -ENOMEM)
+	if (durable_is_transient(rc))
 		return rc;
 	message =
 	    rc < 0 ? NULL
@@ -118,11 +118,11 @@ int message_files_open(struct message_files *files, const ProtobufCMessageDescri
 	AUTO_DIR DIR *dir = opendir(files->folder);
 	if (!dir)
 		return -errno;
-	while (!rc && (entry = readdir(dir))) {
+	while (!rc && (errno = 0, entry = readdir(dir))) {
 		if (entry->d_name[0] != '.')
 			rc = read_one(files, entry->d_name);
 	}
-	return rc;
+	return rc ? rc : -errno;
 }
 
 void message_files_close(struct message_files *files)

@@ -5,8 +5,19 @@
  * Files that are there whole or not at all, also after a power cut: written beside, synced,
  * renamed, the folder synced. All functions block, and return 0 or a negative errno.
  */
+#include <errno.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
+
+/*
+ * Whether a negative errno tells of the machine and not of the file: the next try may succeed.
+ * A file that failed so must not be taken for missing or damaged.
+ */
+static inline bool durable_is_transient(int rc)
+{
+	return rc == -EMFILE || rc == -ENFILE || rc == -ENOMEM || rc == -EIO;
+}
 
 /* mkdir -p of a path, mode 0755 for what is missing above it; the last part gets `mode`. */
 int durable_make_folder(const char *path, mode_t mode);

@@ -87,11 +87,22 @@ static int open_folder(int folder, const char *name, struct stat *stat)
 	return fd < 0 || fstat(fd, stat) < 0 ? -errno : steal_fd(&fd);
 }
 
+/* The descriptor stays the caller's. NULL: errno says why. */
+static DIR *list_folder(int folder)
+{
+	AUTO_FD int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+
+	if (dir)
+		steal_fd(&fd);
+	return dir;
+}
+
 static int remove_below(int folder, const char *name, dev_t device, int depth);
 
 static int remove_all_in(int folder, dev_t device, int depth)
 {
-	AUTO_DIR DIR *dir = fdopendir(dup(folder));
+	AUTO_DIR DIR *dir = list_folder(folder);
 	const struct dirent *entry;
 
 	if (!dir)
@@ -202,7 +213,7 @@ static int copy_one(int from, const char *name, int into, int depth)
 
 static int copy_all(int from, int into, int depth)
 {
-	AUTO_DIR DIR *dir = fdopendir(dup(from));
+	AUTO_DIR DIR *dir = list_folder(from);
 	const struct dirent *entry;
 	struct stat stat;
 
@@ -210,7 +221,6 @@ static int copy_all(int from, int into, int depth)
 		return -errno;
 	if (depth > TREE_DEPTH_MAX)
 		return -ELOOP;
-	rewinddir(dir); /* its place is the descriptor's, which may have been read before */
 	while ((errno = 0, entry = readdir(dir))) {
 		if (!strcmp(entry->d_name, ".") || !strcmp(entry->d_name, ".."))
 			continue;

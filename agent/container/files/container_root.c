@@ -37,10 +37,10 @@ static int open_target(int root, const char *source, const char *target)
 	struct stat stat_;
 	const int fd = tree_open(root, target, O_PATH, 0);
 
-	if (fd != -ENOENT || stat(source, &stat_) < 0 || !S_ISDIR(stat_.st_mode) ||
-	    tree_make_folder(root, target, 0755) < 0)
+	if (fd != -ENOENT || stat(source, &stat_) < 0 || !S_ISDIR(stat_.st_mode))
 		return fd;
-	return tree_open(root, target, O_PATH, 0);
+	const int rc = tree_make_folder(root, target, 0755);
+	return rc < 0 ? rc : tree_open(root, target, O_PATH, 0);
 }
 
 static int bind_at(int fd, const char *source, unsigned long flags)
@@ -61,7 +61,7 @@ static int bind(int root, const json_t *mount)
 		return 0;
 	AUTO_FD int fd = open_target(root, source, target);
 	if (fd < 0)
-		return 0;
+		return durable_is_transient(fd) ? fd : 0;
 	rc = bind_at(fd, source, MS_BIND | MS_REC);
 	if (rc < 0 || (!has_option(mount, "ro") && !has_option(mount, "rro")))
 		return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc;

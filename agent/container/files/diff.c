@@ -11,6 +11,7 @@
 
 #include "agent/image/image_limits.h"
 #include "control/base/cleanup.h"
+#include "control/base/durable.h"
 #include "control/base/rooted.h"
 
 enum kind { MODIFIED, ADDED, DELETED };
@@ -20,6 +21,7 @@ struct look {
 	unsigned int layer_count;
 	json_t *found;
 	json_t *said; /* folders that are in `found`: {path: true} */
+	int trouble;  /* a negative errno: the list is not the whole truth */
 };
 
 static int open_layers(struct look *look, const char *folder, const char *lower)
@@ -48,11 +50,13 @@ static bool is_whiteout(const struct stat *stat)
 }
 
 /* As the image has it; false: it has not. */
-static bool find_below(const struct look *look, const char *path, struct stat *stat)
+static bool find_below(struct look *look, const char *path, struct stat *stat)
 {
 	for (unsigned int i = 0; i < look->layer_count; i++) {
 		AUTO_FD int fd = tree_open(look->layers[i], path, O_PATH | O_NOFOLLOW, 0);
 
+		if (durable_is_transient(fd))
+			look->trouble = fd;
 		if (fd >= 0 && !fstat(fd, stat))
 			return !is_whiteout(stat);
 	}
@@ -122,9 +126,12 @@ static int walk(struct look *look, const char *upper)
 
 	if (!tree)
 		return -errno;
-	while ((entry = fts_read(tree))) {
+	while ((errno = 0, entry = fts_read(tree))) {
 		const char *path = entry->fts_path + strlen(upper);
 
+		if (durable_is_transient(
+			-errno)) /* fts takes a failed readdir for a folder's end */
+			look->trouble = -errno;
 		if (entry->fts_info == FTS_DP || !*path || entry->fts_info == FTS_NS)
 			continue;
 		if (is_given(path))
@@ -133,7 +140,7 @@ static int walk(struct look *look, const char *upper)
 			look_at(look, path, entry->fts_statp);
 	}
 	fts_close(tree);
-	return 0;
+	return look->trouble;
 }
 
 int container_diff(const char *upper, const char *layers_folder, const char *lower, json_t **out)

@@ -125,7 +125,7 @@ static int read_file(int root, const char *path, char **text)
 	AUTO_FD int fd = tree_open_file(root, path);
 	size_t length;
 
-	if (fd == -EINVAL)
+	if (fd == -EINVAL || durable_is_transient(fd))
 		return fd;
 	if (fd < 0) {
 		*text = strdup("");
@@ -158,6 +158,9 @@ int rootfs_copy_out(int root, const char *path, const char *into, struct error *
 		return 0;
 	rc = from < 0 ? from : to < 0 ? -errno : tree_copy(from, to);
 	return rc < 0
-		   ? error_set(error, rc, "cannot fill the volume for %s: %s", path, strerror(-rc))
+		   ? error_set(error, rc,
+			       "cannot fill the volume for %s: %s; a named one may be half filled, "
+			       "remove it with `docker volume rm` before the next try",
+			       path, strerror(-rc))
 		   : 0;
 }

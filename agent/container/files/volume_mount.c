@@ -101,6 +101,9 @@ int volume_mount(const char *folder, const char *name, struct error *error)
 	char *save = NULL;
 	int rc;
 
+	if (!options)
+		return error_set(error, -EIO, "volume %s: cannot read %s/%s/options.json", name,
+				 folder, name);
 	if (!order.type || !order.device)
 		return 0;
 	if (!copy || asprintf(&path, "%s/%s/_data", folder, name) < 0) {

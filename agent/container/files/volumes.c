@@ -106,13 +106,18 @@ int volume_open(const char *folder, const char *name, const struct volume_wish *
 json_t *volume_read_object(const char *folder, const char *name, const char *file)
 {
 	AUTO_FREE char *path = NULL, *text = NULL;
-	json_t *object = NULL;
+	json_t *object;
 	size_t length;
+	int rc;
 
-	if (asprintf(&path, "%s/%s/%s", folder, name, file) < 0)
+	if (asprintf(&path, "%s/%s/%s", folder, name, file) < 0) {
 		path = NULL;
-	else if (!durable_read(path, OBJECT_SIZE_MAX, &text, &length))
-		object = json_loadb(text, length, 0, NULL);
+		return NULL;
+	}
+	rc = durable_read(path, OBJECT_SIZE_MAX, &text, &length);
+	if (durable_is_transient(rc))
+		return NULL;
+	object = rc ? NULL : json_loadb(text, length, 0, NULL);
 	return object ? object : json_null();
 }
 

@@ -30,12 +30,13 @@ int volume_open(const char *folder, const char *name, const struct volume_wish *
 int volume_mount(const char *folder, const char *name, struct error *error);
 int volume_unmount(const char *folder, const char *name, struct error *error);
 
-/* One of its files, or null; a new reference. */
+/* One of its files, or null; a new reference. NULL: it cannot be read now. */
 json_t *volume_read_object(const char *folder, const char *name, const char *file);
 
 /* -ENOENT "get X: no such volume". That no container uses it is the caller's to know. */
 int volume_remove(const char *folder, const char *name, struct error *error);
 
-/* A new list, as GET /volumes has it; NULL: out of memory. */
+/* A new list, as GET /volumes has it, without those whose files cannot be read now: they must not be
+ * pruned for lack of a label. NULL: out of memory. */
 json_t *volumes_list(const char *folder);
 #endif

@@ -12,6 +12,7 @@
 
 #include "agent/image/image_limits.h"
 #include "control/base/cleanup.h"
+#include "control/base/durable.h"
 #include "control/base/rooted.h"
 
 enum {
@@ -387,7 +388,7 @@ static int join_file(const struct joining *joining)
 	path[length] = '\0';
 	AUTO_FD int file = tree_open_file(joining->root, path);
 	if (file < 0)
-		return -EBADMSG;
+		return durable_is_transient(file) ? file : -EBADMSG;
 	while (!rc && left) {
 		const ssize_t got = read(file, joining->block, left < COPY ? left : COPY);
 		if (joining->cancel && *joining->cancel)
@@ -405,13 +406,16 @@ static int join_file(const struct joining *joining)
 static int join_all(const struct joining *joining)
 {
 	char kind;
-	int got, rc = 0;
+	int got, trouble, rc = 0;
 
 	while (!rc && (got = gzread(joining->record, &kind, 1)) == 1) {
 		rc = kind == 'R' ? join_raw(joining) : kind == 'F' ? join_file(joining) : -EBADMSG;
 		if (!rc && joining->cancel && *joining->cancel)
 			rc = -ECANCELED;
 	}
+	gzerror(joining->record, &trouble);
+	if (trouble == Z_ERRNO)
+		return -EIO;
 	return rc ? rc : got < 0 ? -EBADMSG : 0;
 }
 
