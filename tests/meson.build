@@ -5,6 +5,8 @@ lb_tests = ['ring', 'ring_rebuild', 'extent', 'access', 'tables', 'tables_access
   'decide', 'fast', 'icmp', 'reply', 'flow', 'flows', 'fragment', 'second_chance', 'socket', 'overlay', 'vip']
 if cmocka_dep.found()
   unit_deps = [cmocka_dep, m_dep, threads_dep]
+  alone = files('unit/alone.c')
+  refusal = static_library('refusal', 'unit/refusal.c', dependencies: [unit_deps, seccomp_dep, zlib_dep])
   foreach name : lb_tests
     test(name, executable('test_' + name, 'unit/lbtables' / name + '_test.c',
       dependencies: [lbtables_dep, unit_deps]), timeout: 300)
@@ -41,6 +43,8 @@ if cmocka_dep.found()
     test(name.split('/')[1], executable('test_' + name.split('/')[1], 'unit/dataplane' / name + '_test.c', link_with: wire,
       dependencies: [dataplane_dep, unit_deps]), timeout: 300)
   endforeach
+  test('xdp_refused', executable('test_xdp_refused', 'unit/dataplane/xdp/refused_test.c', link_with: [wire, refusal],
+    dependencies: [dataplane_dep, unit_deps]), timeout: 300)
   test('steer', executable('test_steer', 'unit/bpf/steer_test.c', bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   foreach name : ['wire', 'answers']

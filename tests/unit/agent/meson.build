@@ -5,6 +5,10 @@ if cmocka_dep.found()
   foreach name : ['reference', 'platform', 'manifest', 'layer']
     test(name, executable('test_' + name, 'image' / name + '_test.c', dependencies: [image_dep, unit_deps]))
   endforeach
+  foreach name, dependency : {'image': image_dep, 'worker': worker_dep}
+    test(name + '_refused', executable('test_' + name + '_refused', name / 'refused_test.c', alone, link_with: refusal,
+      dependencies: [dependency, unit_deps]), timeout: 300)
+  endforeach
   test('tar_split', executable('test_tar_split', 'image/tar/split_test.c', dependencies: [image_dep, unit_deps]))
   test('image_blobs', executable('test_image_blobs', 'image/blobs_test.c', power, dependencies: [image_dep, unit_deps],
     link_args: power_cut))
@@ -26,7 +30,7 @@ if cmocka_dep.found()
     test(name, executable('test_' + name, 'oci' / name + '_test.c', dependencies: [container_dep, unit_deps]))
   endforeach
   foreach name : ['cgroup', 'host_devices']
-    test(name, executable('test_' + name, 'oci' / name + '_test.c', 'container/alone.c', dependencies: [container_dep, unit_deps]))
+    test(name, executable('test_' + name, 'oci' / name + '_test.c', alone, dependencies: [container_dep, unit_deps]))
   endforeach
   test('seccomp', executable('test_seccomp', 'oci/seccomp_test.c', dependencies: [container_dep, unit_deps]),
     args: files('oci/moby_seccomp.json'))
@@ -63,14 +67,14 @@ if cmocka_dep.found()
   foreach name : ['asker', 'close', 'cookie', 'endpoint', 'link', 'member', 'names', 'near', 'open', 'subnet']
     overlay_view_wraps += '-Wl,--wrap=overlay_view_' + name
   endforeach
-  test('show_dial', executable('test_show_dial', 'show/dial_test.c', 'show/view.c', 'container/alone.c',
+  test('show_dial', executable('test_show_dial', 'show/dial_test.c', 'show/view.c', alone,
     dependencies: [local_view_dep, unit_deps], link_args: view_wraps + overlay_view_wraps))
   test('metrics_data_plane', executable('test_metrics_data_plane', 'metrics/data_plane_test.c', 'show/view.c',
     dependencies: [metrics_dep, local_view_dep, unit_deps], link_args: view_wraps))
   test('metrics_server', executable('test_metrics_server', 'metrics/server_test.c', dependencies: [metrics_dep, unit_deps]))
   # As the kernel has it, in a machine of their own.
   foreach name : ['firewall', 'firewall_sets', 'forwarding', 'network']
-    test('network_' + name, executable('test_network_' + name, 'network' / name + '_test.c', 'container/alone.c',
+    test('network_' + name, executable('test_network_' + name, 'network' / name + '_test.c', alone,
       dependencies: [firewall_dep, task_network_dep, unit_deps]))
   endforeach
   test('access_file', executable('test_access_file', 'network/access_file_test.c',
@@ -99,7 +103,7 @@ if cmocka_dep.found()
       dependencies: [worker_dep, unit_deps], link_args: worker_bed_wraps))
   endforeach
   # Opened as the daemon does.
-  test('worker', executable('test_worker', 'worker/worker_test.c', 'container/alone.c', dependencies: [worker_dep, unit_deps]))
+  test('worker', executable('test_worker', 'worker/worker_test.c', alone, dependencies: [worker_dep, unit_deps]))
   test('worker_alone', executable('test_worker_alone', 'worker/alone_test.c', link_whole: worker_bed,
     dependencies: [worker_dep, unit_deps],
     link_args: worker_bed_wraps + ['-Wl,--wrap=connect', '-Wl,--wrap=freeifaddrs', '-Wl,--wrap=getifaddrs']))

@@ -201,6 +201,11 @@ void wire_take(enum wire_end end, struct packet *p, struct wire_aside *aside)
 		fail_msg("nothing came out at %s", end_names[end]);
 }
 
+bool wire_try_take(enum wire_end end, struct packet *p)
+{
+	return take(end, p, NULL, PATIENCE_MS);
+}
+
 uint32_t wire_forget(void)
 {
 	uint32_t count = 0;

@@ -35,6 +35,8 @@ void wire_send(enum wire_end end, const struct packet *p, const struct wire_asid
 /* The next frame that comes out there, and an open checksum completed; fails the test if none
  * does. aside: may be NULL. */
 void wire_take(enum wire_end end, struct packet *p, struct wire_aside *aside);
+/* The same; false if none does. */
+bool wire_try_take(enum wire_end end, struct packet *p);
 /* Fails the test if anything comes out anywhere. */
 void wire_silent(void);
 /* Takes all that came out. Returns how many frames that were. */

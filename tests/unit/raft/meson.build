@@ -18,6 +18,8 @@ if cmocka_dep.found()
 
   # The log and the snapshots, on a disk in memory that loses what was not synced.
   raft_story = static_library('raft_story', 'disk/fake_disk.c', 'disk/story.c', dependencies: [raft_disk_dep])
+  test('raft_disk_refused', executable('test_raft_disk_refused', 'disk/refused_test.c', alone,
+    link_with: [raft_story, refusal], dependencies: [raft_disk_dep, base_dep, unit_deps]), timeout: 300)
   disk_tests = {'disk': 'disk_test.c'}
   if not tsan
     disk_tests += {'record': 'record_test.c', 'replay': 'replay_test.c', 'disk_recover': 'recover_test.c',

@@ -12,7 +12,7 @@
  */
 #include "agent/container/runtime.h"
 #include "agent/log/entry.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define BED_FOLDER "/tmp/bed" /* with images, tasks, volumes and run */
 #define BED_IMAGE  "web:1"    /* busybox, a user "web" (1000, 1001), and /data/seed of that user */

@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "agent/container/process.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 struct bed {
 	uv_loop_t loop;

@@ -13,7 +13,7 @@
 
 #include "agent/oci/capabilities.h"
 #include "control/base/json_auto.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define FOLDER "/tmp/container"
 #define SPEC   "/tmp/exec.json"

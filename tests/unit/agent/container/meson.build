@@ -2,13 +2,15 @@
 crun_bare = executable('crun-bare', 'crun_bare.c', link_args: ['-static'], pie: false, override_options: ['b_sanitize=none'])
 container_programs = [crun_bare, fairlead_shim, fairlead_init]
 container_bed_dep = declare_dependency(dependencies: [container_dep, unit_deps],
-  link_with: static_library('container_bed', 'alone.c', 'bed.c', dependencies: [container_dep, unit_deps]))
+  link_with: static_library('container_bed', alone, 'bed.c', dependencies: [container_dep, unit_deps]))
 
 foreach name : ['attach', 'bundle', 'exec', 'runtime', 'runtime_adopt', 'runtime_change', 'runtime_probe', 'runtime_renew',
     'runtime_run', 'runtime_start']
   test('container_' + name, executable('test_container_' + name, name + '_test.c', dependencies: container_bed_dep),
     depends: container_programs, timeout: 120)
 endforeach
+test('container_refused', executable('test_container_refused', 'refused_test.c', link_with: refusal,
+  dependencies: container_bed_dep), depends: container_programs, timeout: 300)
 test('container_monitor', executable('test_container_monitor', 'shim/monitor_test.c', dependencies: container_bed_dep),
   depends: container_programs, timeout: 120)
 foreach name : ['command', 'events', 'exec_spec', 'health', 'inspect', 'monitors', 'process', 'sealed', 'files/container_root',

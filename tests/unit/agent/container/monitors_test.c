@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "control/base/rooted.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define TOP  "/sys/fs/cgroup"
 #define UNIT "/fairlead.slice/fairlead-containers.service"

@@ -17,7 +17,7 @@
 #include <sys/prctl.h>
 
 #include "agent/container/process.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 static void test_found_again(void **state)
 {

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #include "control/base/cleanup.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 static void it_runs_and_stays_as_it_is(void **state)
 {

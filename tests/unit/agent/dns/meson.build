@@ -7,5 +7,5 @@ foreach name : ['zone', 'cache', 'message']
   test('dns_' + name, executable('test_dns_' + name, name + '_test.c',
     dependencies: [dns_dep, unit_deps]), timeout: 300)
 endforeach
-test('dns_resolver', executable('test_dns_resolver', 'resolver_test.c', '../container/alone.c',
+test('dns_resolver', executable('test_dns_resolver', 'resolver_test.c', alone,
   dependencies: [dns_dep, unit_deps]))

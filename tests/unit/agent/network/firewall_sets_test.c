@@ -8,7 +8,7 @@
 #include <errno.h>
 
 #include "agent/network/firewall.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 static struct firewall_sets sets;
 

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define LIST "nft list table ip fairlead"
 

@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define CONF "/proc/sys/net/ipv4/conf/"
 

@@ -18,7 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define FOLDER  "/run/netns"
 #define IN_TASK "nsenter --net=" FOLDER "/t1 "

@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define GROUPS     "/sys/fs/cgroup"
 #define EVERYTHING "rm -rf " GROUPS "/*"

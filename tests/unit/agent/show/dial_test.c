@@ -21,7 +21,7 @@
 
 #include "agent/network/network.h"
 #include "dataplane/overlay_view.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 enum { BACK = 4097, OTHER = 4098 };
 #define AT(c, d) BE32(IP4(10, 0, (c), (d)))

@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 static uv_loop_t loop;
 static struct worker *worker;

@@ -18,7 +18,7 @@
 #include "agent/container/files/rootfs.h"
 #include "control/base/cleanup.h"
 #include "control/base/rooted.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define LAYERS "/tmp/layers"
 #define FOLDER "/tmp/container"

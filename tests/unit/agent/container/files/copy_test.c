@@ -23,7 +23,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/rooted.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define ROOT "/tmp/root"
 

@@ -17,7 +17,7 @@
 
 #include "control/base/json_auto.h"
 #include "control/base/rooted.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define LAYERS "/tmp/diff/layers"
 #define UPPER  "/tmp/diff/upper"

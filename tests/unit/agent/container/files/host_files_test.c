@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 /* docker's */
 #define LOCAL                                                                                      \

@@ -17,7 +17,7 @@
 
 #include "control/base/cleanup.h"
 #include "control/base/rooted.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define LAYERS "/tmp/layers"
 #define FOLDER "/tmp/container"

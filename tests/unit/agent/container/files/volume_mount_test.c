@@ -17,7 +17,7 @@
 #include "agent/container/files/volumes.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #define FOLDER "/tmp/volumes"
 #define DATA   FOLDER "/name/_data"

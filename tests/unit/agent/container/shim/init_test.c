@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 static const char *program;
 

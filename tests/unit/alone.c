@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#include "tests/unit/agent/container/alone.h"
+#include "tests/unit/alone.h"
 
 #include <errno.h>
 #include <sched.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_TESTS_UNIT_AGENT_CONTAINER_ALONE_H
-#define FL_TESTS_UNIT_AGENT_CONTAINER_ALONE_H
+#ifndef FL_TESTS_UNIT_ALONE_H
+#define FL_TESTS_UNIT_ALONE_H
 /*
  * A machine of the test's own: its processes, mounts, network and names. Nothing that it or its containers do reaches the
  * real one, and nothing is left when it ends, however it does.
