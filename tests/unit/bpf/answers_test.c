@@ -38,8 +38,8 @@ static void test_icmp_errors(void **state)
 	assert_icmp(TASK1, &reply, 3, 4, 1450);
 }
 
-/* About TCP whose checksum was left open the error quotes the whole header, and is right when
- * somebody has filled it in. */
+/* About TCP whose checksum was left open the error is right when somebody has filled it in. It
+ * quotes the whole header where the kernel does not cut a frame before that checksum. */
 static void test_icmp_about_open_checksum(void **state)
 {
 	const struct wire_aside open = {.open = true};
@@ -53,7 +53,7 @@ static void test_icmp_about_open_checksum(void **state)
 	packet_build(&cause, &s);
 	wire_send(OUTSIDE, &cause, &open);
 	wire_take(OUTSIDE, &p, NULL);
-	assert_int_equal(p.length, 14 + 20 + 8 + 40);
+	assert_true(p.length == 14 + 20 + 8 + 40 || p.length == 14 + 20 + 8 + 28);
 	assert_int_equal(get16(packet_at(&p, 16)), p.length - 14);
 	assert_true(ip_check_valid(packet_at(&p, 14)) && icmp_check_valid(packet_at(&p, 14)));
 	assert_int_equal(get16(packet_at(&p, 34)), 11 << 8);

@@ -12,6 +12,7 @@
 
 #include <cmocka.h>
 
+#include <linux/if_xdp.h>
 #include <sys/socket.h>
 
 #include "bpf/steer_limits.h"
@@ -55,10 +56,12 @@ static void set_socket(bool there)
 	if (fd >= 0)
 		close(fd);
 	fd = there ? socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0) : -1;
-	if (there)
-		assert_int_equal(
-		    bpf_map_update_elem(bpf_map__fd(bpf.xdp->maps.xsks_map), &queue, &fd, BPF_ANY),
-		    0);
+	if (!there)
+		return;
+	/* Newer kernels take no socket that cannot receive. */
+	assert_int_equal(setsockopt(fd, SOL_XDP, XDP_RX_RING, &(int){64}, sizeof(int)), 0);
+	assert_int_equal(
+	    bpf_map_update_elem(bpf_map__fd(bpf.xdp->maps.xsks_map), &queue, &fd, BPF_ANY), 0);
 }
 
 static struct packet out;

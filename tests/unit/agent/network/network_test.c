@@ -55,7 +55,10 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
 	(void)state;
-	return network_remove(FOLDER, "t1");
+	assert_int_equal(network_remove(FOLDER, "t1"), 0);
+	/* The kernel takes a namespace's links away some time after it. */
+	shell("timeout 20 sh -c 'while ip link | grep -q flt1; do sleep 0.01; done'");
+	return 0;
 }
 
 static void make(void)
