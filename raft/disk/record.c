@@ -155,6 +155,8 @@ size_t record_search(const uint8_t *file, size_t size, size_t position)
 	struct record_header h;
 
 	assert(position % RECORD_ALIGN == 0);
+	if (position >= size || bytes_zero(file + position, size - position)) /* the usual end */
+		return 0;
 	for (position += RECORD_ALIGN; position + RECORD_HEADER_SIZE <= size;
 	     position += RECORD_ALIGN)
 		if (header_good(file, position, &h))

@@ -27,6 +27,8 @@
 #include <uv.h>
 
 enum { BUDGET_MS = 50, TICK_MS = 10, FRAMES_MAX = 24, LINE_BYTES = 1024, BUCKETS = 1 << 12 };
+/* With system calls, which take longer where the machine is short of memory or its disk is busy. */
+enum { WITH_CALLS_MS = 250 };
 _Static_assert(FRAMES_MAX * sizeof(" +0xffffffffffffffff") + 64 < LINE_BYTES,
 	       "a line has room for all");
 
@@ -72,7 +74,7 @@ static __thread struct {
 	const uintptr_t *bottom; /* of the callback's part of the stack */
 	uintptr_t frames[FRAMES_MAX];
 	volatile int count; /* 0: there is time left */
-	volatile int ticks;
+	volatile int ticks, own_ticks; /* own: outside system calls */
 	bool goes_on;       /* since the callback before this one nobody else had a turn */
 	bool in_call;       /* ... and it was the kernel that used it up */
 	long since_ms;
@@ -121,7 +123,9 @@ static void used_up(int number, siginfo_t *info, void *context)
 	(void)number;
 	/* The kernel gives them together, after its call. */
 	watch.ticks += 1 + (in_call ? info->si_overrun : 0);
-	if (watch.count || watch.ticks * TICK_MS < BUDGET_MS)
+	watch.own_ticks += !in_call;
+	if (watch.count ||
+	    (watch.own_ticks * TICK_MS < BUDGET_MS && watch.ticks * TICK_MS < WITH_CALLS_MS))
 		return;
 	watch.frames[count++] = (uintptr_t)state->uc_mcontext.gregs[REG_RIP];
 	for (; at < watch.bottom && count < FRAMES_MAX; at++)
@@ -182,7 +186,7 @@ static void begin(const void *bottom)
 	watch.bottom = bottom;
 	if (watch.goes_on)
 		return;
-	watch.count = watch.ticks = 0;
+	watch.count = watch.ticks = watch.own_ticks = 0;
 	watch.since_ms = thread_ms();
 	set_alarm(TICK_MS);
 }

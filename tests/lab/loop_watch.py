@@ -7,8 +7,7 @@ import subprocess
 
 from .tools import BUILD
 
-HELD = re.compile(rb"event loop held for (\d+) ms of CPU time(, in a system call)?:")
-CALL_MS_MAX = 250  # a system call takes longer where the machine is short of memory, or its disk is busy
+HELD = b"event loop held for "
 DAEMON = BUILD / "control/daemon/fairleadd"
 
 
@@ -27,15 +26,8 @@ def _name(address, program):
     return names[at] if at >= 0 else hex(address)
 
 
-def _is_long(line):
-    found = HELD.search(line)
-    if not found:
-        return False
-    return not found[2] or int(found[1]) > CALL_MS_MAX
-
-
 def findings(log_path, program=DAEMON):
     """Each callback that took too long, with the functions that were running then, the innermost first."""
     with open(log_path, "rb") as log:
-        lines = [line.decode(errors="replace").strip() for line in log if _is_long(line)]
+        lines = [line.decode(errors="replace").strip() for line in log if HELD in line]
     return [re.sub(r"\+0x([0-9a-f]+)", lambda match: _name(int(match[1], 16), program), line) for line in lines]
