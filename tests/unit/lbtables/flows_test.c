@@ -204,6 +204,48 @@ static void the_size_follows_the_flows(void **state)
 	assert_int_equal(flows_wanted(&config, sample, FLOWS_SAMPLE, 105), 1 << 15);
 }
 
+/* A packet on its way has seen the step before: each grace period must find exactly one done. */
+static void one_step_is_done(void *context)
+{
+	(void)context;
+	graces++;
+	assert_true(a.tables.config->flags & LB_CONFIG_FLOWS_SHRINK);
+	assert_int_equal(a.tables.config->flow_mask + 1, graces == 1 ? BUCKETS : BUCKETS / 2);
+	assert_int_equal(count_flows() > clients, graces == 3); /* some are at both places */
+}
+
+static void a_grace_period_follows_each_step(void **state)
+{
+	(void)state;
+	assert_int_equal(flows_resize(&a.tables, BUCKETS / 2, one_step_is_done, NULL), 0);
+	assert_int_equal(graces, STEPS_MAX);
+}
+
+static uint32_t reachable;
+
+static int reach(struct lb_tables *tables, enum lb_part part, uint32_t count)
+{
+	(void)tables;
+	assert_int_equal(part, LB_PART_FLOWS);
+	return count <= reachable ? 0 : -ENOMEM;
+}
+
+static void nothing_moves_unless_all_buckets_can_be_mapped(void **state)
+{
+	(void)state;
+	a.tables.reach = reach;
+	reachable = BUCKETS - 1;
+	assert_int_equal(flows_resize(&a.tables, BUCKETS, grace, NULL), 0);
+	assert_int_equal(flows_recover(&a.tables, grace, NULL), 0);
+	assert_int_equal(flows_resize(&a.tables, BUCKETS / 2, grace, NULL), -ENOMEM);
+	check_in_place(BUCKETS);
+	reachable++;
+	die_at(2, BUCKETS / 2);
+	reachable--;
+	assert_int_equal(flows_recover(&a.tables, grace, NULL), -ENOMEM);
+	hear_all();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,6 +254,9 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(room_is_for_connections, start, stop),
 	    cmocka_unit_test_setup_teardown(senseless_sizes_are_refused, start, stop),
 	    cmocka_unit_test(the_size_follows_the_flows),
+	    cmocka_unit_test_setup_teardown(a_grace_period_follows_each_step, start, stop),
+	    cmocka_unit_test_setup_teardown(nothing_moves_unless_all_buckets_can_be_mapped, start,
+					    stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
