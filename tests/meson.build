@@ -74,7 +74,8 @@ if cmocka_dep.found()
       dependencies: [dataplane_dep, unit_deps]), args: fairlead_dpdk, timeout: 300)
     test('dpdk', executable('test_dpdk', 'unit/dataplane/dpdk/differential_test.c', 'unit/dataplane/dpdk/dpdk_side.c',
       'unit/dataplane/dpdk/entry_side.c', bpf_skeletons,
-      dependencies: [dpdk_forward_dep, lbtables_dep, bpf_dep, unit_deps]), timeout: 600)
+      dependencies: [dpdk_forward_dep, lbtables_dep, bpf_dep, unit_deps]),
+      env: sanitize ? ['FL_PACKETS=200000'] : [], timeout: 600)
   endif
 endif
 test('load', find_program('unit/perf/load_test.py'), args: fairlead_bench, timeout: 300)

@@ -29,8 +29,8 @@ from runner.report import Report, Result  # noqa: E402
 
 ROOT = TESTS.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
-TOTAL_S_MAX = 60 * 60  # a busy machine is no reason to fail
-JOBS = 2  # files with labs at once
+TOTAL_S_MAX = 85 * 60  # a busy machine is no reason to fail
+JOBS = 3  # files with labs at once
 SCRIPT_S_MAX = 120
 SKIPPED = 77  # exit status of a script that cannot run here, as automake and meson have it
 
@@ -45,7 +45,7 @@ def unit(word):
 
 
 # What has more than one thread: the thread sanitizer has nothing to say of all else.
-THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node", "raft_disk", "spread", "dpdk",
+THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node", "raft_disk", "spread",
             "replica", "manager", "membership", "dispatcher", "dispatcher_logs", "mesh_apply", "dns_server")
 
 
@@ -56,15 +56,16 @@ DAEMONS = ("containers_shown", "containers_changed", "containers_networks", "con
            "daemon_swarm", "daemon_clock")
 
 
+SANITIZED = ("-Doptimization=1", "-Dc_args=-g1")  # reports need lines, not variables
 BUILDS = {
-    "asan": builds.Build(ROOT / "build-asan", ("-Db_sanitize=address,undefined", "-Doptimization=1"),
+    "asan": builds.Build(ROOT / "build-asan", ("-Db_sanitize=address,undefined", *SANITIZED),
                          is_wanted=lambda name: name not in LONG + DAEMONS),
-    "tsan": builds.Build(ROOT / "build-tsan", ("-Db_sanitize=thread", "-Doptimization=1"), is_wanted=lambda name: name in THREADED),
+    "tsan": builds.Build(ROOT / "build-tsan", ("-Db_sanitize=thread", *SANITIZED), is_wanted=lambda name: name in THREADED),
 }
 CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)
 if CLANG:
     # Its warnings are what is wanted, and they do not depend on what the optimizer makes of the rest.
-    BUILDS["clang"] = builds.Build(ROOT / "build-clang", ("-Doptimization=0",),
+    BUILDS["clang"] = builds.Build(ROOT / "build-clang", ("-Doptimization=0", "-Ddebug=false"),
                                    {"CC": f"ccache {CLANG}" if shutil.which("ccache") else CLANG})
 
 

@@ -31,6 +31,11 @@ SETTLE_S = 3
 VERSION = "/v1.41"  # of the API: what it was recorded with
 
 
+def is_settled(task):
+    """One that was replaced before it had an address stays new."""
+    return task["Status"]["State"] in SETTLED or (task["Status"]["State"], task["DesiredState"]) == ("new", "shutdown")
+
+
 class Replay:
     """is_toy: the node can be made what a step needs; else such steps are left out."""
 
@@ -72,7 +77,7 @@ class Replay:
         deadline = time.monotonic() + SETTLE_S
         while time.monotonic() < deadline:
             status, tasks = self.api.ask("GET", "/tasks")
-            if status != 200 or all(task["Status"]["State"] in SETTLED for task in tasks):
+            if status != 200 or all(map(is_settled, tasks)):
                 return
             time.sleep(0.02)
 

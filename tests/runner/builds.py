@@ -12,6 +12,7 @@ from .report import Result
 
 ROOT = pathlib.Path(command.ROOT)
 SETUP_S_MAX, BUILD_S_MAX, TESTS_S_MAX = 120, 1200, 900
+TESTS_AT_ONCE = os.cpu_count() + 1  # many of them wait
 STATUS = {"OK": "passed", "EXPECTEDFAIL": "passed", "SKIP": "skipped"}  # all else: failed
 
 
@@ -72,7 +73,7 @@ def run_tests(group, folder, word, env=None, slower=1, wrapper=(), only=None):
     for log in (folder / "meson-logs").glob("run*.json"):
         log.unlink()
     outcome = command.run(["meson", "test", "-C", folder, "--print-errorlogs", "--logbase", "run",
-                           "--timeout-multiplier", slower,
+                           "--timeout-multiplier", slower, "--num-processes", TESTS_AT_ONCE,
                            *(["--wrapper", " ".join(wrapper)] if wrapper else []), *names],
                           BUILD_S_MAX + TESTS_S_MAX, env)
     count = 0

@@ -20,12 +20,33 @@ enum { SEEDS_MAX = 6000, STEPS = 5000 };
 
 /* Shared with the child. */
 struct outcome {
-	uint64_t seeds; /* played, with the one under way */
+	uint64_t seed; /* under way */
 	char check[32];
 	char failure[400];
 };
 
 static const unsigned sizes[] = {3, 5, 3, 7, 5};
+
+/* Where rare bugs were found: the hunt begins there. One that is out of date only costs time. */
+static const struct {
+	const char *name;
+	uint64_t seed;
+} hints[] = {
+    {"runtime_entries_before_hard_state", 559},
+    {"commit_old_term", 399},
+    {"own_vote_before_persist", 1208},
+    {"no_term_check_on_append", 379},
+    {"commit_past_match", 1855},
+    {"read_round_reused", 1933},
+};
+
+static uint64_t first_seed(const char *name)
+{
+	for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++)
+		if (!strcmp(hints[i].name, name))
+			return hints[i].seed;
+	return 1;
+}
 
 static bool play(uint64_t seed, struct outcome *outcome)
 {
@@ -57,9 +78,11 @@ static void hunt(const char *name, struct outcome *outcome)
 	if (!freopen("/dev/null", "w", stderr))
 		_exit(2);
 	sim_mutation_choose(name);
-	for (outcome->seeds = 1; outcome->seeds <= SEEDS_MAX; outcome->seeds++)
-		if (!play(outcome->seeds, outcome))
-			_exit(is_sound(outcome->seeds) ? 1 : 3);
+	for (uint64_t i = 0; i < SEEDS_MAX; i++) {
+		outcome->seed = (first_seed(name) - 1 + i) % SEEDS_MAX + 1;
+		if (!play(outcome->seed, outcome))
+			_exit(is_sound(outcome->seed) ? 1 : 3);
+	}
 	_exit(0);
 }
 
@@ -79,7 +102,7 @@ static bool check_mutation(const char *name, struct outcome *outcome)
 		exit(2);
 	}
 	if (WIFEXITED(status) && WEXITSTATUS(status) == 3) {
-		printf("%-34s seed %" PRIu64 " fails without it\n", name, outcome->seeds);
+		printf("%-34s seed %" PRIu64 " fails without it\n", name, outcome->seed);
 		return false;
 	}
 	if (WIFSIGNALED(status)) {
@@ -91,7 +114,7 @@ static bool check_mutation(const char *name, struct outcome *outcome)
 		printf("%-34s NOT CAUGHT by %d seeds\n", name, SEEDS_MAX);
 		return false;
 	}
-	printf("%-34s seeds %4" PRIu64 "  %-22s %s\n", name, outcome->seeds, outcome->check,
+	printf("%-34s seed %4" PRIu64 "  %-22s %s\n", name, outcome->seed, outcome->check,
 	       outcome->failure);
 	return true;
 }

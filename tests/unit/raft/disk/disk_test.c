@@ -615,5 +615,8 @@ int main(void)
 	    cmocka_unit_test(core_opens_it),
 	};
 
+#ifdef __SANITIZE_THREAD__
+	cmocka_set_test_filter("snapshot_beside_the_log"); /* the others have one thread */
+#endif
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
