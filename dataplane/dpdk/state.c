@@ -59,8 +59,10 @@ int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count,
 
 	if (!err && dpdk_state_alive(&old))
 		err = error_set(error, -EBUSY, "another fairlead-dpdk runs, pid %d", old.shared->pid);
-	else
-		err = err == -EACCES ? error_set(error, err, "cannot open %s", path) : 0;
+	else if (err == -ENOENT || err == -EPROTO)
+		err = 0;
+	else if (err)
+		error_set(error, err, "cannot open %s: %s", path, strerror(-err));
 	if (err)
 		goto close_old;
 	/* A new file, never the old one cut short: somebody may have that mapped. */
@@ -133,7 +135,7 @@ bool dpdk_state_alive(const struct dpdk_state *s)
 	if (!s->shared)
 		return false;
 	if (flock(s->fd, LOCK_SH | LOCK_NB))
-		return errno == EWOULDBLOCK;
+		return true; /* or not known: then its lcores may still read */
 	flock(s->fd, LOCK_UN);
 	return false;
 }

@@ -237,10 +237,10 @@ int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t if
 	hop = route.gateway.s_addr ? route.gateway : address;
 	err = request(n, neighbour_message(buffer, RTM_GETNEIGH, NLM_F_REQUEST, hop, ifindex),
 		      parse_neighbour, &neighbour);
-	if (!neighbour.permanent) /* which the kernel would forget, and ask for */
-		use(n, hop, ifindex);
 	if (err && err != -ENOENT)
 		return err;
+	if (!neighbour.permanent) /* which the kernel would forget, and ask for */
+		use(n, hop, ifindex);
 	if (!neighbour.valid)
 		return -ENOENT;
 	memcpy(mac, neighbour.mac, sizeof(neighbour.mac));
