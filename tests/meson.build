@@ -2,7 +2,7 @@
 tsan = get_option('b_sanitize') == 'thread' # has nothing to say of programs with one thread
 lb_tests = ['ring', 'ring_rebuild', 'extent', 'access', 'tables', 'tables_access', 'tables_service', 'tables_regions',
   'tables_index', 'tables_given', 'tables_room', 'weights',
-  'decide', 'fast', 'icmp', 'reply', 'flow', 'flows', 'fragment', 'second_chance', 'socket', 'overlay', 'vip']
+  'hash', 'parse', 'decide', 'fast', 'icmp', 'reply', 'flow', 'flows', 'fragment', 'second_chance', 'socket', 'overlay', 'vip']
 if cmocka_dep.found()
   unit_deps = [cmocka_dep, m_dep, threads_dep]
   alone = files('unit/alone.c')
@@ -43,8 +43,12 @@ if cmocka_dep.found()
     test(name.split('/')[1], executable('test_' + name.split('/')[1], 'unit/dataplane' / name + '_test.c', link_with: wire,
       dependencies: [dataplane_dep, unit_deps]), timeout: 300)
   endforeach
-  test('xdp_refused', executable('test_xdp_refused', 'unit/dataplane/xdp/refused_test.c', link_with: [wire, refusal],
-    dependencies: [dataplane_dep, unit_deps]), timeout: 300)
+  foreach name : ['machine', 'xdp']
+    test(name + '_refused', executable('test_' + name + '_refused', 'unit/dataplane' / name / 'refused_test.c',
+      link_with: [wire, refusal], dependencies: [dataplane_dep, unit_deps]), timeout: 300)
+  endforeach
+  test('dpdk_state', executable('test_dpdk_state', 'unit/dataplane/dpdk/state_test.c', alone, link_with: refusal,
+    dependencies: [dataplane_dep, base_dep, unit_deps]))
   test('steer', executable('test_steer', 'unit/bpf/steer_test.c', bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   foreach name : ['wire', 'answers']
@@ -68,6 +72,8 @@ if cmocka_dep.found()
   if dpdk_dep.found()
     test('spread', executable('test_spread', 'unit/dataplane/dpdk/spread_test.c', '../dataplane/dpdk/device.c',
       dependencies: [dpdk_forward_dep, lbtables_dep, unit_deps, cc.find_library('rte_net_ring')]), timeout: 300)
+    test('dpdk_device', executable('test_dpdk_device', 'unit/dataplane/dpdk/device_test.c', '../dataplane/dpdk/device.c',
+      dependencies: [dpdk_forward_dep, unit_deps, cc.find_library('rte_net_ring')]), timeout: 300)
     test('dpdk_resolve', executable('test_dpdk_resolve', 'unit/dataplane/dpdk/resolve_test.c', '../dataplane/dpdk/resolve.c',
       link_args: '-Wl,--wrap=clock_gettime', dependencies: [dpdk_forward_dep, unit_deps]), timeout: 300)
     test('dpdk_program', executable('test_dpdk_program', 'unit/dataplane/dpdk/program_test.c', link_with: wire,

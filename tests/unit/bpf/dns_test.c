@@ -129,6 +129,18 @@ static void all_else_is_the_agents(void **state)
 	question = message(RD, "known", A, 0, false);
 	put(&question, 0, 1); /* something behind it */
 	assert_agents(&question);
+	for (int count = 7; count <= 11; count += 2) { /* answers, authorities, additionals */
+		question = message(RD, "known", A, 0, true);
+		put_opt(&question, 0);
+		question.bytes[count]++;
+		assert_agents(&question);
+	}
+	for (size_t i = 0; i < 4; i++) { /* OPT with a name, of another type, version, length */
+		question = message(RD, "known", A, 0, true);
+		put_opt(&question, 0);
+		question.bytes[question.size - (const size_t[]){11, 9, 5, 1}[i]]++;
+		assert_agents(&question);
+	}
 	question.size = 5; /* no message at all */
 	assert_agents(&question);
 }

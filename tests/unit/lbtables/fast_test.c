@@ -222,10 +222,109 @@ static void a_port_used_for_two_connections(void **state)
 			    general.node.tables.flow_buckets * sizeof(struct lb_flow_bucket));
 }
 
+/* Each byte of the headers with each value, and the frame cut at each length. */
+static void compare_neighbours_of(const struct packet *opening, const struct packet *good)
+{
+	for (uint32_t at = 0; at < good->length && at < 110; at++) {
+		struct packet p = *good;
+
+		for (uint32_t value = 0; value < 256; value++) {
+			compare(opening); /* the last one may have closed the flow */
+			*packet_at(&p, at) = (uint8_t)value;
+			compare(&p);
+		}
+		p = *good;
+		p.length = at;
+		compare(&p);
+	}
+	assert_memory_equal(general.node.tables.flows, quick.node.tables.flows,
+			    general.node.tables.flow_buckets * sizeof(struct lb_flow_bucket));
+}
+
+static void packets_that_are_nearly_the_common_one(void **state)
+{
+	uint32_t *const ways[] = {&by_entry, &by_task, &by_task_here};
+	uint64_t seed = 1;
+
+	stop(state);
+	start(state);
+	/* For each way a packet that takes it: without data, as short as can be, and with some. */
+	for (uint32_t found = 0, tries = 0; found < 6; tries++) {
+		struct corpus_choice c = {0};
+		struct packet opening, good;
+
+		assert_true(tries < 10000);
+		choose(next_random(&seed), &c);
+		c.shape = SHAPE_SYN;
+		corpus_build(&opening, &c);
+		compare(&opening);
+		c.shape = found % 2 ? SHAPE_DATA : SHAPE_ACK;
+		corpus_build(&good, &c);
+		*ways[found / 2] = 0;
+		compare(&good);
+		if (*ways[found / 2]) {
+			compare_neighbours_of(&opening, &good);
+			found++;
+		}
+	}
+}
+
+static void a_flow_is_found_in_each_way_of_its_bucket(void **state)
+{
+	(void)state;
+	for (int i = 0; i < LB_WAYS; i++) {
+		struct lb_flow_bucket bucket = {0};
+		uint64_t value;
+
+		bucket.way[i] = (struct lb_flow){.key = 7, .value = 9};
+		assert_ptr_equal(lb_task_fast_flow(&bucket, 7, &value), &bucket.way[i]);
+		assert_int_equal(value, 9);
+	}
+}
+
+/* Both ways share the first look, so their comparison says nothing of it. */
+static void the_first_look_takes_unicast_ipv4_alone(void **state)
+{
+	struct lb_env *env = &quick.node.env;
+	struct lb_frame frame;
+	struct packet p;
+	uint8_t reason;
+
+	(void)state;
+	packet_build(&p, &(struct packet_spec){.saddr = CLIENT, .daddr = NODE_ADDR(0)});
+	frame = (struct lb_frame){packet_at(&p, 0), packet_at(&p, 33), p.length};
+	assert_false(lb_is_for_node(env, env->tables->config, &frame, &reason));
+	frame.end++;
+	assert_true(lb_is_for_node(env, env->tables->config, &frame, &reason));
+	frame.data[0] ^= 1;
+	assert_false(lb_is_for_node(env, env->tables->config, &frame, &reason));
+	frame.data[0] ^= 1;
+	put16(frame.data + 12, 0x86dd);
+	assert_false(lb_is_for_node(env, env->tables->config, &frame, &reason));
+	assert_int_equal(reason, LB_REASON_NOT_OURS);
+}
+
+static void a_frame_without_room_in_front_is_dropped(void **state)
+{
+	struct packet p = {.head = LB_ICMP_ROOM - 1, .length = 100};
+	struct lb_host_frame f = frame_of(&p);
+
+	(void)state;
+	assert_false(lb_host_apply(&quick.node.env, &f, &(struct lb_verdict){.action = LB_ICMP}));
+	f.head = LB_OUTER_LEN - 1;
+	assert_false(lb_host_apply(&quick.node.env, &f, &(struct lb_verdict){.action = LB_ENCAP}));
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(same_as_the_general_way),
-					   cmocka_unit_test(a_port_used_for_two_connections)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(same_as_the_general_way),
+	    cmocka_unit_test(a_port_used_for_two_connections),
+	    cmocka_unit_test(packets_that_are_nearly_the_common_one),
+	    cmocka_unit_test(a_flow_is_found_in_each_way_of_its_bucket),
+	    cmocka_unit_test(the_first_look_takes_unicast_ipv4_alone),
+	    cmocka_unit_test(a_frame_without_room_in_front_is_dropped),
+	};
 
 	return cmocka_run_group_tests(tests, start, stop);
 }
