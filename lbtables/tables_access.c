@@ -26,33 +26,40 @@ static uint32_t access_of(const struct tables *t, uint32_t port)
 	return u.port.access;
 }
 
-/* How many rows there are from here to the end of the last list, heads too; 0: they contradict
- * themselves. */
-static uint32_t measure(const struct tables *t, uint32_t first)
+/* How many rows there are from here to the end of the last list, heads too. -EUCLEAN: they
+ * contradict themselves. */
+static int measure(const struct tables *t, uint32_t first, uint32_t *count)
 {
 	uint32_t at = first;
 
-	for (int i = 0; i < LB_ACCESS_LISTS_MAX; i++) {
+	for (int i = 0; i < LB_ACCESS_LISTS_MAX && at < LB_ACCESS_ROWS; i++) {
 		const struct lb_access *head = &t->l->access[at];
+		const int err = tables_reach(t, LB_PART_ACCESS, at + 1);
 
-		if (at >= LB_ACCESS_ROWS || tables_reach(t, LB_PART_ACCESS, at + 1) ||
-		    !head->value || head->value >= LB_ACCESS_ROWS - at)
-			return 0;
+		if (err)
+			return err;
+		if (!head->value || head->value >= LB_ACCESS_ROWS - at)
+			break;
 		at += 1 + head->value;
-		if (!head->key)
-			return tables_reach(t, LB_PART_ACCESS, at) ? 0 : at - first;
+		if (!head->key) {
+			*count = at - first;
+			return tables_reach(t, LB_PART_ACCESS, at);
+		}
 	}
-	return 0;
+	return -EUCLEAN;
 }
 
 static int adopt(struct tables *t, uint32_t unit)
 {
-	uint32_t count;
+	uint32_t count = 0;
+	int err;
 
 	if (!unit || (unit < UNITS && t->access_rows[unit]))
 		return 0;
-	count = unit < UNITS ? measure(t, unit * LB_ACCESS_UNIT) : 0;
-	if (!count || extent_mark(&t->access, unit * LB_ACCESS_UNIT, count))
+	err = unit < UNITS ? measure(t, unit * LB_ACCESS_UNIT, &count) : -EUCLEAN;
+	if (err)
+		return err;
+	if (extent_mark(&t->access, unit * LB_ACCESS_UNIT, count))
 		return -EUCLEAN;
 	t->access_rows[unit] = count;
 	return 0;

@@ -245,6 +245,7 @@ int record_read(const char *folder, struct container_record *out)
 	rc = durable_read(path, RECORD_SIZE_MAX, &text, &length);
 	if (rc < 0)
 		return rc;
+	errno = 0;
 	json = json_loadb(text, length, 0, NULL);
 	made.created_ns = json_number_or(json, "created_ns", 0);
 	made.stop_grace_ns = json_number_or(json, "stop_grace_ns", 10 * NS_PER_S);
@@ -266,8 +267,9 @@ int record_read(const char *folder, struct container_record *out)
 	if (!json || !take_texts(json, &made) ||
 	    !take_health(json_object_get(json, "health"), &made.health) || made.stop_signal < 1 ||
 	    made.stop_signal > 64 || made.stop_grace_ns < 0) {
+		rc = errno == ENOMEM ? -ENOMEM : -EINVAL;
 		record_release(&made);
-		return -EINVAL;
+		return rc;
 	}
 	*out = made;
 	return 0;

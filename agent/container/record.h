@@ -47,6 +47,6 @@ int record_make(const struct container_options *options, const json_t *image,
 void record_release(struct container_record *record);
 
 int record_write(const char *folder, const struct container_record *record, struct error *error);
-/* -ENOENT: there is none; -EINVAL: it is damaged. */
+/* -ENOENT: there is none; -EINVAL: it is damaged; another errno: it cannot be read now. */
 int record_read(const char *folder, struct container_record *out);
 #endif

@@ -136,7 +136,7 @@ static int pin(struct container *container)
 }
 
 /*
- * A folder without a record that can be read: half made, or damaged. Nothing says how what runs in
+ * A folder whose record is missing (it is half made) or damaged. Nothing says how what runs in
  * it is to be treated, so it is ended; the next open removes the folder.
  */
 static int remove_leftover(struct container *container)

@@ -85,6 +85,8 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	if (err)
 		return err;
 	err = tables_open(&dp->maps.tables, grace, dp, &dp->tables);
+	if (err && err != -EUCLEAN)
+		return error_set(error, err, "cannot map the tables: %s", strerror(-err));
 	if (err)
 		return error_set(error, err,
 				 "the tables pinned under %s contradict themselves; remove them with: "
