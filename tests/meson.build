@@ -6,7 +6,8 @@ lb_tests = ['ring', 'ring_rebuild', 'extent', 'access', 'tables', 'tables_access
 if cmocka_dep.found()
   unit_deps = [cmocka_dep, m_dep, threads_dep]
   alone = files('unit/alone.c')
-  refusal = static_library('refusal', 'unit/refusal.c', dependencies: [unit_deps, seccomp_dep, zlib_dep])
+  refusal_dep = declare_dependency(link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=reallocarray,--wrap=strdup',
+    link_with: static_library('refusal', 'unit/refusal.c', dependencies: [unit_deps, seccomp_dep, zlib_dep]))
   foreach name : lb_tests
     test(name, executable('test_' + name, 'unit/lbtables' / name + '_test.c',
       dependencies: [lbtables_dep, unit_deps]), timeout: 300)
@@ -45,10 +46,10 @@ if cmocka_dep.found()
   endforeach
   foreach name : ['machine', 'xdp']
     test(name + '_refused', executable('test_' + name + '_refused', 'unit/dataplane' / name / 'refused_test.c',
-      link_with: [wire, refusal], dependencies: [dataplane_dep, unit_deps]), timeout: 300)
+      link_with: wire, dependencies: [refusal_dep, dataplane_dep, unit_deps]), timeout: 300)
   endforeach
-  test('dpdk_state', executable('test_dpdk_state', 'unit/dataplane/dpdk/state_test.c', alone, link_with: refusal,
-    dependencies: [dataplane_dep, base_dep, unit_deps]))
+  test('dpdk_state', executable('test_dpdk_state', 'unit/dataplane/dpdk/state_test.c', alone,
+    dependencies: [refusal_dep, dataplane_dep, base_dep, unit_deps]))
   test('steer', executable('test_steer', 'unit/bpf/steer_test.c', bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   foreach name : ['wire', 'answers']
@@ -60,7 +61,7 @@ if cmocka_dep.found()
       dependencies: [dataplane_dep, unit_deps]), timeout: 300)
   endforeach
   test('dns_port', executable('test_dns_port', 'unit/dataplane/xdp/dns_port_test.c',
-    dependencies: [dataplane_dep, unit_deps]), timeout: 300)
+    dependencies: [refusal_dep, dataplane_dep, unit_deps]), timeout: 300)
   test('overlay_bpf', executable('test_overlay_bpf', 'unit/bpf/overlay_test.c', bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 600)
   test('pktgen', executable('test_pktgen', 'unit/perf/pktgen_test.c', '../perf/pktgen_frames.c',

@@ -61,6 +61,7 @@ struct run {
 	int listener, err;
 };
 
+static __thread struct run *running;
 static char *first_text;
 static int last_errno;
 
@@ -88,6 +89,7 @@ static void *operate(void *context)
 
 	run->listener = filter_this_thread();
 	sem_post(&run->filtered);
+	running = run;
 	run->err = run->trial->run();
 	return NULL;
 }
@@ -100,14 +102,8 @@ static bool is_spared(const struct seccomp_data *call)
 }
 
 /* The errno of this call; 0: it goes through. */
-static int decide(struct run *run, const struct seccomp_data *data)
+static int decide(struct run *run, const struct call *call)
 {
-	const struct call *call = calls;
-
-	if (is_spared(data))
-		return 0;
-	while (call->number != data->nr)
-		call++;
 	run->repeats = call == run->last[1] ? run->repeats + 1 : 0;
 	run->last[1] = run->last[0];
 	run->last[0] = call;
@@ -116,6 +112,39 @@ static int decide(struct run *run, const struct seccomp_data *data)
 	run->refused = call;
 	return call->error;
 }
+
+static int decide_system_call(struct run *run, const struct seccomp_data *data)
+{
+	const struct call *call = calls;
+
+	while (call->number != data->nr)
+		call++;
+	return is_spared(data) ? 0 : decide(run, call);
+}
+
+/* The project's own allocations come here by the linker's --wrap; those of libraries do not. */
+static bool has_memory(void)
+{
+	static const struct call allocation = {"allocation", 0, ENOMEM};
+
+	if (!running || !decide(running, &allocation))
+		return true;
+	errno = ENOMEM;
+	return false;
+}
+
+#define WRAP(name, parameters, ...)                                                                \
+	void *__real_##name parameters;                                                            \
+	void *__wrap_##name parameters;                                                            \
+	void *__wrap_##name parameters                                                             \
+	{                                                                                          \
+		return has_memory() ? __real_##name(__VA_ARGS__) : NULL;                           \
+	}
+WRAP(malloc, (size_t size), size)
+WRAP(calloc, (size_t count, size_t size), count, size)
+WRAP(realloc, (void *old, size_t size), old, size)
+WRAP(reallocarray, (void *old, size_t count, size_t size), old, count, size)
+WRAP(strdup, (const char *text), text)
 
 /* Until no thread has the filter. It allocates nothing, because the caller may hold malloc's lock. */
 static void answer_calls(struct run *run)
@@ -130,7 +159,7 @@ static void answer_calls(struct run *run)
 		    ioctl(run->listener, SECCOMP_IOCTL_NOTIF_RECV, &question))
 			continue;
 		answer.id = question.id;
-		answer.error = -decide(run, &question.data);
+		answer.error = -decide_system_call(run, &question.data);
 		if (!answer.error)
 			answer.flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE;
 		ioctl(run->listener, SECCOMP_IOCTL_NOTIF_SEND, &answer);

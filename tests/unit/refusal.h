@@ -4,7 +4,8 @@
 /*
  * Runs an operation again and again, and each time the kernel refuses another of its system calls,
  * as a machine in trouble would: no descriptor, no room, no memory, a bad disk. It works by seccomp's
- * user notification, so the calls of libraries are refused too.
+ * user notification, so the calls of libraries are refused too. The project's own allocations fail
+ * in the same way.
  *
  * The first run has nothing refused. Of a loop that repeats one or two calls, only the first rounds
  * are tried.

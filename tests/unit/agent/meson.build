@@ -6,8 +6,8 @@ if cmocka_dep.found()
     test(name, executable('test_' + name, 'image' / name + '_test.c', dependencies: [image_dep, unit_deps]))
   endforeach
   foreach name, dependency : {'image': image_dep, 'worker': worker_dep}
-    test(name + '_refused', executable('test_' + name + '_refused', name / 'refused_test.c', alone, link_with: refusal,
-      dependencies: [dependency, unit_deps]), timeout: 300)
+    test(name + '_refused', executable('test_' + name + '_refused', name / 'refused_test.c', alone,
+      dependencies: [refusal_dep, dependency, unit_deps]), timeout: 300)
   endforeach
   test('tar_split', executable('test_tar_split', 'image/tar/split_test.c', dependencies: [image_dep, unit_deps]))
   test('image_blobs', executable('test_image_blobs', 'image/blobs_test.c', power, dependencies: [image_dep, unit_deps],

@@ -37,8 +37,8 @@ if cmocka_dep.found()
   power_cut = '-Wl,--wrap=fsync,--wrap=syncfs,--wrap=rename,--wrap=renameat'
   test('durable', executable('test_durable', 'base/durable_test.c', power, dependencies: [base_dep, unit_deps],
     link_args: power_cut))
-  test('base_refused', executable('test_base_refused', 'base/refused_test.c', alone, link_with: refusal,
-    dependencies: [base_dep, unit_deps]), timeout: 300)
+  test('base_refused', executable('test_base_refused', 'base/refused_test.c', alone,
+    dependencies: [refusal_dep, base_dep, unit_deps]), timeout: 300)
   test('rooted', executable('test_rooted', 'base/rooted_test.c', dependencies: [base_dep, unit_deps]))
   test('json_map', executable('test_json_map', 'json/map_test.c', dependencies: [json_map_dep, unit_deps]),
     args: files('json/golden/objects.json', 'json/golden/requests.json'))

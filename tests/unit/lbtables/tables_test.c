@@ -285,6 +285,33 @@ static void test_random(void **state)
 	world_free(w);
 }
 
+static int reaches_left;
+
+static int reach_but_once(struct lb_tables *l, enum lb_part part, uint32_t count)
+{
+	(void)l, (void)part, (void)count;
+	return reaches_left-- ? 0 : -ENOMEM;
+}
+
+/* A part that is not mapped must not be read, and that is no contradiction. */
+static void test_adoption_without_memory(void **state)
+{
+	struct world *w = world_full();
+	struct tables *t = NULL;
+
+	(void)state;
+	w->b->l.reach = reach_but_once;
+	for (int fails_at = 0; !t; fails_at++) {
+		reaches_left = fails_at;
+		const int err = tables_open(&w->b->l, bed_grace, w->b, &t);
+
+		assert_int_equal(err, reaches_left < 0 ? -ENOMEM : 0);
+		world_check(w);
+	}
+	tables_close(t);
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -294,6 +321,7 @@ int main(void)
 	    cmocka_unit_test(test_wild_slots),
 	    cmocka_unit_test(test_adoption),
 	    cmocka_unit_test(test_random),
+	    cmocka_unit_test(test_adoption_without_memory),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,7 @@
 raft_pki = files('transport/pki.c')
 
 if cmocka_dep.found()
-  foreach name : ['wire', 'address', 'handshake_queue']
+  foreach name : ['wire', 'wire_check', 'address', 'handshake_queue']
     test('raft_' + name, executable('test_raft_' + name, 'transport' / name + '_test.c',
       dependencies: [raft_transport_dep, unit_deps]), timeout: 300)
   endforeach
@@ -19,11 +19,14 @@ if cmocka_dep.found()
   # The log and the snapshots, on a disk in memory that loses what was not synced.
   raft_story = static_library('raft_story', 'disk/fake_disk.c', 'disk/story.c', dependencies: [raft_disk_dep])
   test('raft_disk_refused', executable('test_raft_disk_refused', 'disk/refused_test.c', alone,
-    link_with: [raft_story, refusal], dependencies: [raft_disk_dep, base_dep, unit_deps]), timeout: 300)
+    link_with: raft_story, dependencies: [refusal_dep, raft_disk_dep, base_dep, unit_deps]), timeout: 300)
+  test('raft_disk_format', executable('test_raft_disk_format', 'disk/format_test.c', alone, link_with: raft_story,
+    dependencies: [raft_disk_dep, base_dep, unit_deps]), args: files('disk/53aaa27.tar.gz'))
   disk_tests = {'disk': 'disk_test.c'}
   if not tsan
     disk_tests += {'record': 'record_test.c', 'replay': 'replay_test.c', 'disk_recover': 'recover_test.c',
-      'disk_crash': 'crash_test.c', 'disk_full': 'full_test.c'}
+      'disk_crash': 'crash_test.c', 'disk_full': 'full_test.c', 'disk_folder': 'folder_test.c',
+      'disk_headers': 'headers_test.c'}
   endif
   foreach name, source : disk_tests
     test('raft_' + name, executable('test_raft_' + name, 'disk' / source,
@@ -33,7 +36,7 @@ endif
 
 # The core. Stories (golden scripts) run against it, and against each bug of raft/core/mutation.h.
 if cmocka_dep.found() and not tsan
-  foreach name : ['types', 'log', 'progress', 'batches', 'open']
+  foreach name : ['types', 'log', 'progress', 'batches', 'open', 'step']
     test('raft_' + name, executable('test_raft_' + name, 'core' / name + '_test.c',
       dependencies: [raft_dep, unit_deps]), timeout: 300)
   endforeach

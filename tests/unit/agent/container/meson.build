@@ -9,8 +9,8 @@ foreach name : ['attach', 'bundle', 'exec', 'runtime', 'runtime_adopt', 'runtime
   test('container_' + name, executable('test_container_' + name, name + '_test.c', dependencies: container_bed_dep),
     depends: container_programs, timeout: 120)
 endforeach
-test('container_refused', executable('test_container_refused', 'refused_test.c', link_with: refusal,
-  dependencies: container_bed_dep), depends: container_programs, timeout: 300)
+test('container_refused', executable('test_container_refused', 'refused_test.c',
+  dependencies: [refusal_dep, container_bed_dep]), depends: container_programs, timeout: 300)
 test('container_monitor', executable('test_container_monitor', 'shim/monitor_test.c', dependencies: container_bed_dep),
   depends: container_programs, timeout: 120)
 foreach name : ['command', 'events', 'exec_spec', 'health', 'inspect', 'monitors', 'process', 'sealed', 'files/container_root',

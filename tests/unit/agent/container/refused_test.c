@@ -142,7 +142,7 @@ static int diff(void)
 	AUTO_FREE char *layers = image_store_layers_folder(bed->images);
 	AUTO_FREE char *lower = image_store_lower(bed->images, &record.image);
 
-	return container_diff(FOLDER "/upper", layers, lower, &answer);
+	return lower ? container_diff(FOLDER "/upper", layers, lower, &answer) : -ENOMEM;
 }
 
 static const char *is_the_same_answer(int err)

@@ -2,7 +2,7 @@
 /* What tasks may do, as nft shows it. */
 #include "agent/network/firewall_sets.h"
 
-#include "tests/unit/agent/network/shell.h"
+#include "tests/unit/shell.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
 /* The rules for tasks, applied by nft and shown by it: step by step, and beside others' chains. */
 #include "agent/network/firewall.h"
 
-#include "tests/unit/agent/network/shell.h"
+#include "tests/unit/shell.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

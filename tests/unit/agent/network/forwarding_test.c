@@ -2,7 +2,7 @@
 /* Which interfaces' packets a node passes on, and whether it is a router anyway. */
 #include "agent/network/forwarding.h"
 
-#include "tests/unit/agent/network/shell.h"
+#include "tests/unit/shell.h"
 
 #include <errno.h>
 #include <unistd.h>

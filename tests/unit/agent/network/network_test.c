@@ -8,7 +8,7 @@
  */
 #include "agent/network/network.h"
 
-#include "tests/unit/agent/network/shell.h"
+#include "tests/unit/shell.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -12,9 +12,9 @@
 #include "agent/mesh/journal.h"
 #include "agent/network/network.h"
 #include "agent/worker/message_files.h"
-#include "tests/unit/agent/network/shell.h"
 #include "tests/unit/alone.h"
 #include "tests/unit/refusal.h"
+#include "tests/unit/shell.h"
 
 static size_t found;
 

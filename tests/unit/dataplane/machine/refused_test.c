@@ -15,9 +15,9 @@
 #include "dataplane/machine/reserve.h"
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/machine/uplink.h"
-#include "tests/unit/agent/network/shell.h"
 #include "tests/unit/bpf/wire.h"
 #include "tests/unit/refusal.h"
+#include "tests/unit/shell.h"
 
 static struct cutter cutter;
 

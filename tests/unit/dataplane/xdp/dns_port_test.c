@@ -9,6 +9,7 @@
 
 #include "dataplane/overlay_view.h"
 #include "dataplane/xdp/pins.h"
+#include "tests/unit/refusal.h"
 
 static const struct in_addr addresses[2] = {{0x0100000a}, {0x0200000a}}; /* 10.0.0.1, .2 */
 
@@ -182,6 +183,28 @@ static void tables_of_another_version_are_made_anew(void **state)
 	assert_int_equal(dp_dns_read_counters(DP_PIN_DIR).addresses, 1);
 }
 
+static int add_again(void)
+{
+	return dp_dns_add(dns, &task, &cookie, &error);
+}
+
+static const char *answers_after_another_try(int err)
+{
+	if (err != -refusal_errno())
+		return "the caller is not told the kernel's reason";
+	return !add_again() && is_answered("web") ? NULL : "the task gets no answer";
+}
+
+static void what_the_kernel_refuses_is_told(void **state)
+{
+	struct dp_dns *other;
+
+	(void)state;
+	assert_int_equal(dp_dns_open("/proc/fairlead", &other, &error), -ENODEV);
+	name(101, "web", addresses, 1);
+	refuse_each_call(&(struct trial){NULL, add_again, answers_after_another_try});
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, end)
@@ -192,6 +215,7 @@ int main(void)
 	    TEST(tasks_do_not_share_a_number),
 	    TEST(a_look_from_outside_shows_the_names),
 	    TEST(tables_of_another_version_are_made_anew),
+	    TEST(what_the_kernel_refuses_is_told),
 	};
 
 	if (!make_task()) {

@@ -20,7 +20,9 @@ static const struct dp_endpoint endpoints[] = {
     {VNI, {BE32(AT(1))}, {0}, "task1", {2, 0, 0, 0, 7, 1}},
     {VNI, {BE32(AT(2))}, {0}, "task2", {2, 0, 0, 0, 7, 2}},
 };
-static struct dp_overlay overlay = {.endpoints = endpoints};
+static const struct in_addr members[] = {{BE32(AT(1))}, {BE32(AT(2))}};
+static struct dp_vip vip = {VNI, {BE32(AT(100))}, members, 0};
+static struct dp_overlay overlay = {.endpoints = endpoints, .vips = &vip, .vip_count = 1};
 static struct dp_backend second;
 static struct error error;
 static uint32_t cutter;
@@ -28,14 +30,14 @@ static uint32_t cutter;
 static void tell_before(void)
 {
 	tell();
-	overlay.endpoint_count = 1;
+	overlay.endpoint_count = vip.member_count = 1;
 	told.mesh.overlay = &overlay;
 }
 
 static void tell_after(void)
 {
 	tell_before();
-	overlay.endpoint_count = 2;
+	overlay.endpoint_count = vip.member_count = 2;
 	second = told.here;
 	second.address = ADDR(TASK_ADDR(0, 2));
 	second.interface = "task2";
@@ -62,11 +64,14 @@ static bool is_on_overlay(uint8_t task)
 {
 	const struct lb_endpoint_key key = {LB_VNI_BE(VNI), BE32(AT(task))};
 	const uint32_t ifindex = if_nametoindex(endpoints[task - 1].interface);
+	const struct lb_member_key place = {{key.vni_be, vip.address.s_addr}, htonl(task - 1U)};
 	struct lb_endpoint endpoint;
 	struct lb_link link;
+	uint32_t member;
 
 	return !bpf_map_lookup_elem(dp->maps.fd[XDP_MAP_ENDPOINTS], &key, &endpoint) &&
 	       endpoint.kind == LB_ENDPOINT_HERE &&
+	       !bpf_map_lookup_elem(dp->maps.fd[XDP_MAP_MEMBERS], &place, &member) &&
 	       !bpf_map_lookup_elem(dp->maps.fd[XDP_MAP_LINKS], &ifindex, &link);
 }
 

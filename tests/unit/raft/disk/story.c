@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ENTRIES_AT_ONCE_MAX = 16 };
+enum { ENTRIES_AT_ONCE_MAX = 16, STATE_SIZE_MAX = 150000 };
 
 const struct disk_keyring story_ring = {
     .active = 1, .count = 2, .keys = {{1, "the first key"}, {2, "another key"}}};
@@ -54,8 +54,7 @@ struct raft_entry story_entry(uint64_t index, uint64_t term, size_t size)
 		return e;
 	e.type = RAFT_ENTRY_COMMAND;
 	e.data = raft_bytes_new(NULL, size);
-	assert(e.data);
-	for (size_t i = 0; i < size; i++)
+	for (size_t i = 0; e.data && i < size; i++)
 		e.data->data[i] = content(index, term, i);
 	return e;
 }
@@ -122,9 +121,9 @@ const struct story_state *story_after(int step)
 
 static uint8_t *make_state(const struct step *s)
 {
-	uint8_t *state = malloc(s->size + 1);
+	static uint8_t state[STATE_SIZE_MAX];
 
-	assert(state);
+	assert(s->size <= sizeof(state));
 	for (size_t i = 0; i < s->size; i++)
 		state[i] = content(s->index, s->term, i);
 	return state;
@@ -133,11 +132,8 @@ static uint8_t *make_state(const struct step *s)
 static int step_bootstrap(struct disk *d, const struct step *s)
 {
 	struct raft_snapshot snapshot = snapshot_of(s);
-	uint8_t *state = make_state(s);
-	int err = disk_bootstrap(d, &snapshot, state, s->size, NULL);
 
-	free(state);
-	return err;
+	return disk_bootstrap(d, &snapshot, make_state(s), s->size, NULL);
 }
 
 /* One batch, or as many as there are entries. */
@@ -146,16 +142,18 @@ static int step_append(struct disk *d, const struct step *s, const struct raft_h
 	struct raft_entry entries[ENTRIES_AT_ONCE_MAX];
 	struct disk_batch batches[ENTRIES_AT_ONCE_MAX] = {0};
 	size_t count = s->kind == GROUP ? s->count : 1, done;
-	int err;
+	int err = 0;
 
-	for (uint64_t i = 0; i < s->count; i++)
+	for (uint64_t i = 0; i < s->count; i++) {
 		entries[i] = story_entry(s->index + i, s->term, s->size);
+		err = s->size && !entries[i].data ? -ENOMEM : err;
+	}
 	for (size_t i = 0; i < count; i++) {
 		batches[i].entries = entries + i;
 		batches[i].entry_count = s->kind == GROUP ? 1 : s->count;
 	}
 	batches[0].hard_state = h;
-	err = disk_write(d, batches, count, &done, NULL);
+	err = err ? err : disk_write(d, batches, count, &done, NULL);
 	assert(err || done == count);
 	for (uint64_t i = 0; i < s->count; i++)
 		raft_bytes_release(entries[i].data);
@@ -179,7 +177,6 @@ static int step_snapshot(struct disk *d, const struct step *s)
 		if (err)
 			disk_snapshot_abort(d, w);
 	}
-	free(state);
 	return err;
 }
 
@@ -206,10 +203,10 @@ static int step_chunks(struct disk *d, const struct step *s)
 		batch.install = &snapshot;
 		batch.hard_state = &hard_state;
 	}
-	err = disk_write(d, &batch, 1, &done, NULL);
+	err = chunks[0].data && chunks[batch.chunk_count - 1].data ? 0 : -ENOMEM;
+	err = err ? err : disk_write(d, &batch, 1, &done, NULL);
 	raft_bytes_release(chunks[0].data);
 	raft_bytes_release(chunks[1].data);
-	free(state);
 	return err;
 }
 

@@ -57,6 +57,7 @@ static void a_follower_knows_who_leads(void **state)
 	(void)state;
 	assert_int_equal(put(follows, 5, 1, &answers), RAFT_NOT_LEADER);
 	assert_int_equal(answers.count, 0);
+	assert_int_equal(raft_node_transfer(follows->node, follows->id), RAFT_NOT_LEADER);
 	wait_for(raft_node_leader(follows->node));
 	assert_int_equal(raft_node_leader(follows->node), leader()->id);
 }
@@ -184,6 +185,10 @@ static void a_broken_disk_ends_the_member(void **state)
 	wait_for(broken->failed);
 	assert_int_equal(broken->failed, -EIO);
 	assert_int_equal(put(broken, 1, 3, &answers), -ESHUTDOWN);
+	assert_int_equal(raft_node_read(broken->node, NULL, NULL), -ESHUTDOWN);
+	assert_int_equal(raft_node_transfer(broken->node, 1), -ESHUTDOWN);
+	assert_int_equal(raft_node_change(broken->node, &(struct raft_change){0}, NULL, NULL),
+			 -ESHUTDOWN);
 	close_box(broken);
 	assert_int_equal(answers.count, 1);
 	assert_int_equal(answers.err, RAFT_UNKNOWN);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_TESTS_UNIT_AGENT_NETWORK_SHELL_H
-#define FL_TESTS_UNIT_AGENT_NETWORK_SHELL_H
+#ifndef FL_TESTS_UNIT_SHELL_H
+#define FL_TESTS_UNIT_SHELL_H
 /* What the system's own tools (ip, nft) make and see, in a machine of the test's own (tests/unit/alone.h). */
 #include <setjmp.h>
 #include <stdarg.h>
