@@ -129,8 +129,8 @@ static int walk(struct look *look, const char *upper)
 	while ((errno = 0, entry = fts_read(tree))) {
 		const char *path = entry->fts_path + strlen(upper);
 
-		if (durable_is_transient(
-			-errno)) /* fts takes a failed readdir for a folder's end */
+		/* fts takes a failed readdir for a folder's end. */
+		if (durable_is_transient(-errno))
 			look->trouble = -errno;
 		if (entry->fts_info == FTS_DP || !*path || entry->fts_info == FTS_NS)
 			continue;

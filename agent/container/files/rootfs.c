@@ -150,6 +150,8 @@ int rootfs_user(int root, const char *spec, const char *const *groups, struct pa
 
 int rootfs_copy_out(int root, const char *path, const char *into, struct error *error)
 {
+	static const char half_filled[] = "; a named one is half filled: make room, and remove it "
+					  "with `docker volume rm` before the next try";
 	AUTO_FD int from = tree_open(root, path, O_RDONLY | O_DIRECTORY, 0);
 	AUTO_FD int to = open(into, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	int rc;
@@ -157,10 +159,8 @@ int rootfs_copy_out(int root, const char *path, const char *into, struct error *
 	if (from == -ENOENT || from == -ENOTDIR)
 		return 0;
 	rc = from < 0 ? from : to < 0 ? -errno : tree_copy(from, to);
-	return rc < 0
-		   ? error_set(error, rc,
-			       "cannot fill the volume for %s: %s; a named one may be half filled, "
-			       "remove it with `docker volume rm` before the next try",
-			       path, strerror(-rc))
-		   : 0;
+	if (!rc)
+		return 0;
+	return error_set(error, rc, "cannot fill the volume for %s: %s%s", path, strerror(-rc),
+			 rc == -ENOSPC || rc == -EDQUOT ? half_filled : "");
 }
