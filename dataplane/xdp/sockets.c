@@ -234,7 +234,8 @@ int sockets_attach(const char *pin_dir, const char *cgroup, bool all, const stru
 	fl_socket__destroy(socket);
 	if (!err)
 		return 0;
-	sockets_detach(pin_dir); /* all of them or none */
+	if (!sockets_try_again(err))
+		sockets_detach(pin_dir); /* all of them or none */
 	return error_set(error, err, "the kernel refuses the hooks for sockets: %s",
 			 strerror(-err));
 }

@@ -6,6 +6,8 @@
  * every socket that is made in it or below. Their links are pinned under <pin_dir>/sockets and
  * outlive the daemon; the next one replaces each program in one step.
  */
+#include <errno.h>
+
 #include "dataplane/xdp/maps.h"
 #include "lbtables/error.h"
 
@@ -13,6 +15,12 @@
 int sockets_namespace(uint64_t *cookie);
 /* The map of tasks' namespaces by cookie (namespaces.h): a file descriptor, or a negative errno. */
 int sockets_namespaces_map(const char *pin_dir);
+
+/* The daemon was short of descriptors: hooks that are there stay, and the next try may succeed. */
+static inline bool sockets_try_again(int err)
+{
+	return err == -EMFILE || err == -ENFILE;
+}
 
 /* cgroup: its folder; "": the root of cgroup2, wherever that is mounted. all: lead the sockets of
  * every network namespace, not only the node's own and those in the map. The tables are open.

@@ -105,13 +105,18 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	return 0;
 }
 
-/* The mesh works without them; the description then says what does not. */
-static void attach_sockets(struct dataplane *dp, const char *cgroup)
+/* The mesh works on a machine that cannot have them; the description then says what does not. */
+static int attach_sockets(struct dataplane *dp, const struct dp_options *o, struct error *error)
 {
-	struct error error = {0};
+	struct error why = {0};
+	const int err =
+	    o->cgroup ? sockets_attach(dp->pin_dir, o->cgroup, !o->namespaces, &dp->maps, &why) : 0;
 
-	if (cgroup && sockets_attach(dp->pin_dir, cgroup, !dp->namespaces.folder, &dp->maps, &error))
-		snprintf(dp->no_sockets, sizeof(dp->no_sockets), "%s", error.message);
+	if (sockets_try_again(err))
+		return error_set(error, err, "%s", why.message);
+	if (err)
+		snprintf(dp->no_sockets, sizeof(dp->no_sockets), "%s", why.message);
+	return 0;
 }
 
 int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
@@ -148,14 +153,16 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		err = open_tables(dp, error);
 	if (!err)
 		err = programs_attach_uplink(dp, error);
+	if (!err) {
+		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
+		err = attach_sockets(dp, o, error);
+	}
 	if (err) {
 		xdp_close(dp);
 		return err;
 	}
-	xdp_maps_note_aliases(&dp->maps); /* now that no program of an older release makes any */
 	dp->namespaces.folder = o->namespaces;
 	dp->namespaces.pin_dir = dp->pin_dir;
-	attach_sockets(dp, o->cgroup);
 	namespaces_follow(&dp->namespaces);
 	dp->attached = dp->uplink.ifindex;
 	programs_describe(dp);

@@ -3,6 +3,8 @@
  * its own (unit/bpf/socket_test.c). */
 #include "tests/unit/bpf/socket_node.h"
 
+#include <sys/resource.h>
+
 static void open_with(const char *cgroup)
 {
 	struct dp_options o = options(DP_UPLINK_TC);
@@ -62,6 +64,29 @@ static void the_hooks_outlive_the_daemon_and_the_next_one_replaces_them(void **s
 	assert_int_equal(dataplane_xdp.detach(NULL, "/nowhere", &error), 0);
 	assert_false(is_led());
 	assert_int_not_equal(access(PINS "/sockets", F_OK), 0);
+}
+
+static void a_daemon_short_of_descriptors_leaves_them_working(void **state)
+{
+	struct dp_options o = options(DP_UPLINK_TC);
+	struct rlimit before, few;
+	int err;
+
+	(void)state;
+	o.cgroup = "";
+	open_with(o.cgroup);
+	getrlimit(RLIMIT_NOFILE, &before);
+	few = before;
+	few.rlim_cur = 8; /* beyond what a running driver keeps; the hooks need more for a moment */
+	for (int fd = 0; fd < 1024; fd++)
+		few.rlim_cur += fcntl(fd, F_GETFD) >= 0;
+	close_node();
+	setrlimit(RLIMIT_NOFILE, &few);
+	err = xdp_open_with(&o, NULL, &dp, &error);
+	setrlimit(RLIMIT_NOFILE, &before);
+	assert_true(is_led());
+	assert_int_equal(err, -EMFILE);
+	assert_non_null(strstr(error.message, "hooks for sockets"));
 }
 
 /* --socket-cgroup: "names a group, and then only processes in that group are served". */
@@ -188,6 +213,7 @@ static int tests(void)
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
 	const struct CMUnitTest all[] = {
 	    TEST(the_hooks_outlive_the_daemon_and_the_next_one_replaces_them),
+	    TEST(a_daemon_short_of_descriptors_leaves_them_working),
 	    TEST(another_group_gets_them_instead),
 	    TEST(the_root_is_found_wherever_it_is_mounted),
 	    TEST(what_is_no_group_is_refused_and_nothing_is_attached),
