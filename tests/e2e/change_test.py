@@ -61,6 +61,9 @@ class Traffic:
         broken = [client for client in self._keepalive.clients if client.broken and client.task in keep]
         self._case.assertEqual([str(client) for client in broken], [])
 
+    def keep_alive(self):
+        self._downloads.keep_alive()
+
     def ends_well(self):
         """The silent ones speak, the downloads end, and nothing broke."""
         self.goes_on()
@@ -253,6 +256,8 @@ class EntryTest(ChangeCase):
             self.lab.host(3).link(up=False)
             self.addCleanup(self.lab.host(3).link, up=True)
             self.route(self.lab.host(2))
+            if self.ret == "symmetric":  # replies go to the dead node until the client's next packet
+                traffic.keep_alive()
             traffic.ends_well()
 
 

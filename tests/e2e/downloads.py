@@ -98,6 +98,13 @@ class Downloads:
                  or all(download.got >= self._half for download in self._all) or not self.open,
                  LIMIT_S, "downloads go on")
 
+    def keep_alive(self):
+        """From now on a client that hears nothing for a second asks, by TCP's keep-alive."""
+        for download in self._all:
+            download.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
+            download.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1)
+            download.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+
     def close(self):
         """Lets go of those that are open: of a task that is gone they would never end."""
         self._closing.set()

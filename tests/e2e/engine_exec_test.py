@@ -93,9 +93,11 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
         for text in ("40 150", "/dev/pts/0", "xterm"):
             self.assertIn(text, done.stdout)
 
-    def test_terminal_has_its_size_at_once(self):
+    def test_terminal_has_its_size_without_a_resize(self):
+        """The daemon sets it when crun hands the terminal over, and by then the program may run."""
+        script = 'for i in $(seq 200); do stty size 2>/dev/null | grep . && break; sleep 0.05; done'
         _, made = self.api("POST", f"/containers/{self.container}/exec", {
-            "Tty": True, "AttachStdout": True, "Cmd": ["stty", "size"], "ConsoleSize": [41, 151]})
+            "Tty": True, "AttachStdout": True, "Cmd": ["sh", "-c", script], "ConsoleSize": [41, 151]})
         text = self.host.output(["curl", "-s", "--unix-socket", SOCKET, "-H", "Content-Type: application/json", "-d", '{"Tty":true}',
                                  f"http://x/exec/{made['Id']}/start"])
         self.assertEqual(text.split(), ["41", "151"])

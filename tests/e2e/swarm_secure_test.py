@@ -40,8 +40,13 @@ class SecureTest(Swarm):
         host.engine.ask("GET", "/swarm")  # a manager answers when it knows what the others know
         host.engine.stop()
         host.engine.start()
-        state = host.docker("info", "--format", "{{.Swarm.LocalNodeState}} {{.Swarm.Error}}")
-        self.assertEqual(state, f"locked {LOCKED}" if locked else "active ")
+
+        def state():
+            return host.docker("info", "--format", "{{.Swarm.LocalNodeState}} {{.Swarm.Error}}")
+        if locked:
+            self.assertEqual(state(), f"locked {LOCKED}")
+        else:
+            wait_for(lambda: state() == "active ", 30, "it is active, and has heard of the leader")
 
     def unlock(self, host, key, says=""):
         self.assertEqual(host.docker("swarm", "unlock", input=f"{key}\n", check=False), says)

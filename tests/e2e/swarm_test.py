@@ -174,7 +174,7 @@ class RefusalTest(Swarm):
         self.assertEqual([self.manager.engine.get(path) for path in ("/services", "/networks", "/secrets")], before)
 
     def test_command_line(self):
-        self.docker("service", "create", "--detach", "--name=web", "-p", "8000:80", "nginx")
+        self.docker("service", "create", "--name=web", "-p", "8000:80", "nginx")
         for words, says in (
                 (["--name=web", "nginx"], "name conflicts with an existing object: service web already exists"),
                 (["--name=a/b", "nginx"], "name must be valid as a DNS name component"),
