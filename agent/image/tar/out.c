@@ -2,13 +2,16 @@
 #include "agent/image/tar/out.h"
 
 #include <errno.h>
+#include <stdbool.h>
 
 enum { BLOCK = 64 << 10 };
+
+static __thread bool discards; /* during give_up() */
 
 static la_ssize_t put(struct archive *tar, void *arg, const void *bytes, size_t size)
 {
 	const struct tar_sink *sink = arg;
-	const int rc = sink->put(sink->arg, bytes, size);
+	const int rc = discards ? 0 : sink->put(sink->arg, bytes, size);
 
 	if (!rc)
 		return (la_ssize_t)size;
@@ -39,10 +42,19 @@ int tar_out_error(struct archive *tar, int result)
 	return archive_errno(tar) > 0 ? -archive_errno(tar) : -EIO;
 }
 
+/* libarchive frees its buffer only when it writes the archive's end, which the reader must not get. */
+static void give_up(struct archive *tar)
+{
+	archive_write_fail(tar); /* or the entry would be filled up first */
+	discards = true;
+	archive_write_close(tar);
+	discards = false;
+}
+
 int tar_out_close(struct archive *tar, int rc)
 {
 	if (rc < 0)
-		archive_write_fail(tar); /* or its end would be written */
+		give_up(tar);
 	else
 		rc = tar_out_error(tar, archive_write_close(tar));
 	archive_write_free(tar);
