@@ -35,7 +35,8 @@ class Ahead:
         with self._lock:
             if self._stopped:
                 return False
-            self._process = subprocess.Popen([*NICE, *map(str, command)], env={**os.environ, **(env or {})}, start_new_session=True,
+            # In the tests' session: the scheduler (autogroup) compares niceness only within one.
+            self._process = subprocess.Popen([*NICE, *map(str, command)], env={**os.environ, **(env or {})}, process_group=0,
                                              stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         return self._process.wait() == 0
 
