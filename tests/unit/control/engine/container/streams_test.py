@@ -64,7 +64,8 @@ class StreamsTest(BoxTest):
         alone = self.exec("plain", "sh", "-c", "exit 4")
         self.assertEqual(self.node.ask("POST", f"/exec/{alone}/start", {"Detach": True}), (200, None))
         eventually(lambda: self.node.get(f"/exec/{alone}/json")["ExitCode"] == 4, "its end")
-        terminal = self.exec("plain", "stty", "size", Tty=True, ConsoleSize=[41, 151])
+        sized = 'until [ "$(stty size 2>/dev/null)" ]; do sleep 0.01; done; stty size'  # it may begin before its size is set
+        terminal = self.exec("plain", "sh", "-c", sized, Tty=True, ConsoleSize=[41, 151])
         self.assertEqual(self.node.ask("POST", f"/exec/{terminal}/start", {"Tty": True}), (200, b"41 151\r\n"))
 
     def test_exec_of_much_both_ways(self):
