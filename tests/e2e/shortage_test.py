@@ -10,7 +10,7 @@ class DescriptorsTest(Swarm):
     hosts = 1
 
     def all_there_is(self):
-        return self.docker("ps", "--quiet"), self.docker("images", "--quiet")
+        return [sorted(self.docker(command, "--quiet").split()) for command in ("ps", "images")]
 
     def test_starts_that_fail_change_nothing(self):
         self.docker("service", "create", "--name=web", "--replicas=3", "-p", "8000:80", "nginx")
