@@ -47,6 +47,7 @@ static void test_encoding(void **state)
 	check_entry("\xff\xc3", 2, ENTRY("\\ufffd\\ufffd"));
 	check_entry("\xed\xa0\x80", 3, ENTRY("\\ufffd\\ufffd\\ufffd")); /* a surrogate */
 	check_entry("\xc0\x80", 2, ENTRY("\\ufffd\\ufffd"));            /* longer than need be */
+	check_entry("\xe2\x82\"", 3, ENTRY("\\ufffd\\ufffd\\\"")); /* cut, before a quote */
 	check_entry("\xe2\x80\xa8", 3, ENTRY("\\u2028"));
 }
 
