@@ -30,7 +30,7 @@ from runner.report import Report, Result  # noqa: E402
 ROOT = TESTS.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 TOTAL_S_MAX = 85 * 60  # a busy machine is no reason to fail
-JOBS = 2  # files with labs at once; with more, tests that send at a rate lose packets on 2 cores
+JOBS = 2  # files with labs at once
 SCRIPT_S_MAX = 120
 SKIPPED = 77  # exit status of a script that cannot run here, as automake and meson have it
 
