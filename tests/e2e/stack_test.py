@@ -71,7 +71,10 @@ class StackTest(Swarm):
 
     def setUp(self):
         self.docker("stack", "deploy", "-c", self.lab.dir / "stack.yml", "shop", timeout=120)
-        wait_for(lambda: self.visit(self.manager), 90, "the page comes")
+        self.running("shop_app", 3, timeout=90)
+        self.running("shop_web", 2, timeout=90)
+        for host in self.lab.hosts:
+            wait_for(lambda host=host: self.is_whole(host), 90, f"the page comes by {host.name}")
 
     def tearDown(self):
         self.docker("stack", "rm", "shop", timeout=60)
@@ -82,6 +85,11 @@ class StackTest(Swarm):
         said = self.lab.client.curl(f"http://{host.ip}:8000/", check=False, timeout=10)
         found = re.fullmatch(r"visit (\d+) of (\d+) by (\w+)", said.strip())
         return found and (int(found[1]), int(found[2]), found[3])
+
+    def is_whole(self, host):
+        """Each of the two fronts takes the application's tasks in turn, so of six visits one has three."""
+        visits = [self.visit(host) for _ in range(6)]
+        return all(visits) and len({visit[2] for visit in visits}) == 3
 
     def test_each_tier_finds_the_next(self):
         first = self.visit(self.manager)
