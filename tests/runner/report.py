@@ -3,7 +3,8 @@
 import collections
 import dataclasses
 
-OUTPUT_BYTES_MAX = 20000  # of one failed test; its end says most
+OUTPUT_BYTES_MAX = 20000  # of one failed test; its beginning and its end say most
+AGAIN_MAX, AGAIN_BYTES_MAX = 3, 3000  # the first failures once more at the end, which is all that many a CI keeps
 
 
 @dataclasses.dataclass
@@ -25,20 +26,22 @@ class Report:
         reason = f"  ({result.output.strip()})" if result.status == "skipped" and result.output else ""
         print(f"{result.status:<8}{result.seconds:8.2f} s  {result.name}{reason}", flush=True)
         if result.status == "failed":
-            self._failed.append(result.name)
-            print(indent(result.output), flush=True)
+            self._failed.append(result)
+            print(indent(result.output, OUTPUT_BYTES_MAX), flush=True)
 
     def finish(self):
         """Prints the sums and returns the exit status."""
         if self._failed:
-            print("\nfailed:\n" + "\n".join(f"    {name}" for name in self._failed))
+            for result in self._failed[:AGAIN_MAX]:
+                print(f"\n{result.name}\n{indent(result.output, AGAIN_BYTES_MAX)}")
+            print("\nfailed:\n" + "\n".join(f"    {result.name}" for result in self._failed))
         print("{} passed, {} failed, {} skipped".format(
             *(self.counts[status] for status in ("passed", "failed", "skipped"))), flush=True)
         return 0 if self.counts["passed"] and not self.counts["failed"] else 1
 
 
-def indent(text):
+def indent(text, size_max):
     text = text.rstrip()
-    if len(text) > OUTPUT_BYTES_MAX:
-        text = "[...]\n" + text[-OUTPUT_BYTES_MAX:]
+    if len(text) > size_max:
+        text = f"{text[:size_max // 3]}\n[...]\n{text[size_max // 3 - size_max:]}"
     return "\n".join(f"    {line}" for line in text.splitlines())
