@@ -6,7 +6,6 @@ whose daemon has no business on a developer's machine. It is kept in the build f
 import functools
 import os
 import pathlib
-import shutil
 import subprocess
 import tempfile
 
@@ -24,8 +23,7 @@ def program():
             os.chmod(folder, 0o755)
             _fetch(pathlib.Path(folder))
             ready.parent.mkdir(exist_ok=True)
-            shutil.copy(pathlib.Path(folder) / "tree/usr/bin/docker", ready.with_suffix(".new"))
-            ready.with_suffix(".new").rename(ready)
+            (pathlib.Path(folder) / "tree/usr/bin/docker").rename(ready)  # other labs may do the same
     return ready
 
 
