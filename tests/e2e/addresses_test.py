@@ -90,7 +90,8 @@ class OwnAddressesTest(Swarm):
         try:
             for address in addresses:
                 wait_for(lambda address=address: self.answer(address), 20, f"{address} answers")
-                self.assertEqual(len({self.answer(address)[0] for _ in range(12)}), 2, address)
+                first = self.answer(address)[0]
+                self.assertTrue(any(self.answer(address)[0] != first for _ in range(40)), f"both tasks at {address}")
         finally:
             self.manager.ip_batch(*(f"address del {address}/24 dev eth0" for address in addresses))
 
@@ -133,6 +134,7 @@ class OwnAddressesTest(Swarm):
         client = self.lab.client
         dropped = lambda: reasons(second)["drop_new_address"]  # noqa: E731
         first.run(f"ip address add {FLOATING}/32 dev eth0")
+        announce(first, FLOATING)
         try:
             wait_for(lambda: self.answer(FLOATING), 20, "it answers on the first node")
             opened = Http(client, FLOATING, 8000)

@@ -27,8 +27,7 @@ class AttachedTest(Swarm):
             cls.docker("service", "create", "-d", "--name", {"app": "web", "other": "far"}[name], "--network", name,
                        "--hostname", name, "--constraint", "node.hostname==host1", "web:1")
         cls.docker("network", "create", "-d", "overlay", "shut")
-        cls.tasks = {name: wait_for(lambda name=name: cls.manager.engine.tasks(name), 60, f"{name} runs")[0]
-                     for name in ("web", "far")}
+        cls.tasks = {name: cls.serving(name) for name in ("web", "far")}
         cls.host = cls.lab.hosts[1]
 
     def tearDown(self):
@@ -74,7 +73,8 @@ class AttachedTest(Swarm):
         self.assertEqual(self.from_service("curl", "-s", "-m", "2", f"http://{address}/", service="far"), "")
         self.assertEqual(self.box_asks("far"), "")
         # Its first packet is answered: a second one would come after a second.
-        self.host.docker("run", "-d", "--name", "box1", "--network", "app", "web:1", "curl", "-s", "-m", "0.9", "http://web/")
+        self.host.docker("run", "-d", "--name", "box1", "--network", "app", "web:1", "curl", "-s", "--connect-timeout", "0.9",
+                         "-m", "20", "http://web/")
         self.assertEqual(self.host.docker("wait", "box1"), "0")
         self.assertEqual(self.host.docker("logs", "box1").partition(" ")[0], "app")
 
@@ -117,7 +117,7 @@ class AttachedTest(Swarm):
         leader = next(host for host in self.lab.hosts
                       if "Leader" in self.manager.docker("node", "ls", "--filter", f"name={host.name}"))
         leader.engine.kill()
-        wait_for(lambda: "Leader" in next(h for h in self.lab.hosts if h is not leader).docker("node", "ls"), 20,
+        wait_for(lambda: "Leader" in next(h for h in self.lab.hosts if h is not leader).docker("node", "ls", check=False), 20,
                  "another one leads")
         leader.engine.start()
         self.assertEqual(self.box_asks(), "app")

@@ -80,6 +80,7 @@ class LocalhostSwarmTest(Swarm):
         names = []
         for host in self.lab.hosts:
             wait_for(lambda host=host: "8080" in host.fairlead("services"), 30, "it is published")
+            self.curl(host, host.ip, 8080, "--retry", "5", "--retry-connrefused")  # it runs before it listens
             names += {self.curl(host, address, 8080).split()[0] for address in ("localhost", host.ip) for _ in range(10)}
         self.assertEqual(len(set(names)), 2)
         self.assertEqual(len(names), 2)
@@ -106,11 +107,11 @@ class LocalhostSwarmTest(Swarm):
         hooks = "bpftool -j cgroup show /run/fairlead-cgroup2"
         wait_for(lambda: len(json.loads(worker.output(hooks) or "[]")) == 7, 30, "the hooks are there")
         token = self.manager.engine.get("/swarm")["JoinTokens"]["Worker"]
+        left = worker.engine.get("/info")["Swarm"]["NodeID"]
         worker.docker("swarm", "leave")
         wait_for(lambda: not json.loads(worker.output(hooks) or "[]"), 30, "the hooks are gone")
         worker.docker("swarm", "join", "--token", token, f"{self.manager.ip}:2377")
-        left = next(node for node in self.manager.engine.get("/nodes") if node["Status"]["State"] != "ready")
-        self.docker("node", "rm", "--force", left["ID"])
+        self.docker("node", "rm", "--force", left)
 
 
 if __name__ == "__main__":

@@ -154,6 +154,7 @@ class ClusterTest(Swarm):
         before = self.page()
         self.docker("service", "create", "--name=web", "--replicas=3", "-p", "8000:80", "nginx")
         self.running("web", 3)
+        wait_for(lambda: len(self.manager.backends("web")) == 3, 30, "the node knows all")
         page, worker = self.page(), self.page(2)
         self.assertEqual((page.check(), worker.check()), ("", ""))
         self.assertEqual((page["fairlead_service_tasks_running", "web"], page["fairlead_service_tasks_wanted", "web"]),

@@ -46,7 +46,7 @@ class Networks(Swarm):
     def task(cls, service):
         """The first that runs, as it was then."""
         if service not in cls.tasks:
-            cls.tasks[service] = wait_for(lambda: cls.host.engine.tasks(service), 60, f"{service} runs")[0]
+            cls.tasks[service] = cls.serving(service)
         return cls.tasks[service]
 
     @classmethod

@@ -50,8 +50,10 @@ class Overlay(Swarm):
         for name, (number, network) in SERVICES.items():
             cls.docker("service", "create", "-d", "--name", name, "--hostname", HOSTNAMES.get(name, name),
                        "--network", network, "--constraint", f"node.hostname==host{number}", "web:1")
-        cls.tasks = {name: wait_for(lambda name=name: cls.manager.engine.tasks(name), 60, f"{name} runs")[0]
-                     for name in SERVICES}
+        cls.tasks = {name: cls.serving(name) for name in SERVICES}
+        for host in cls.lab.hosts:
+            wait_for(lambda host=host: all(f"tasks.{name}" in host.fairlead("names") for name in SERVICES), 30,
+                     f"{host.name} has heard of all")
 
     def tearDown(self):
         """The services stay for the next test."""

@@ -17,6 +17,11 @@ from lab import CommandError, Lab, image, wait_for  # noqa: E402
 from swarm_support import Swarm  # noqa: E402
 
 
+def listens(host, name):
+    """Waits until a container's server does, at port 80: `docker run -d` does not."""
+    wait_for(lambda: ":80 " in host.docker("exec", name, "netstat", "-ltn"), 30, f"{name} listens")
+
+
 class Run(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -62,6 +67,7 @@ class Run(unittest.TestCase):
         self.docker("stop", "-t", "0", "solo")
         self.assertEqual(self.state("solo"), "exited 137 0")
         self.docker("start", "solo")
+        wait_for(lambda: len(self.docker("logs", "solo").splitlines()) == 6, 5, "it has run twice")
         self.docker("restart", "-t", "0", "solo")
         said = wait_for(lambda: (lines := self.docker("logs", "solo").splitlines()) and len(lines) == 9 and lines, 5,
                         "it has run three times")
@@ -139,6 +145,7 @@ class Run(unittest.TestCase):
     # -- ports and restarts ----------------------------------------------------------------------
     def test_ports_in_a_swarm_and_in_none(self):
         self.docker("run", "-d", "--name", "web", "-p", "8000:80", "--restart", "always", "web:1")
+        listens(self.host, "web")
         self.assertTrue(self.answers(8000))
         self.assertEqual(self.docker("port", "web"), "80/tcp -> 0.0.0.0:8000")
         self.assertIn("port is already allocated", self.refused("run", "-d", "-p", "8000:80", "web:1"))
@@ -148,6 +155,7 @@ class Run(unittest.TestCase):
         self.host.engine.start()
         self.assertTrue(self.answers(8000))
         self.docker("restart", "-t", "0", "web")
+        listens(self.host, "web")
         self.assertTrue(self.answers(8000))
         self.docker("swarm", "leave", "--force")
         wait_for(lambda: self.answers(8000), 10, "it answers after the swarm")
@@ -165,8 +173,11 @@ class Run(unittest.TestCase):
             return by.run(["curl", "-s", "-m", "2", "-o", "/dev/null", "-w", "%{http_code} %{exitcode}",
                            f"http://{address}:{port}/"], check=False).stdout
         refused, there = "000 7", "404 0"  # exit code 7: at once, not after a timeout
+        wait_for(lambda: asked(other, 8003) == "200 0", 30, "the node's own server listens")
         self.docker("run", "-d", "--name", "local", "-p", "127.0.0.1:8001:80", "web:1")
         self.docker("run", "-d", "--name", "two", "-p", f"{self.host.ip}:8003:80", "-p", "127.0.0.1:8003:80", "web:1")
+        for name in ("local", "two"):
+            listens(self.host, name)
         self.assertEqual([asked(address, 8001) for address in ("127.0.0.1", "localhost", self.host.ip, other)],
                          [there, there, refused, refused])
         self.assertEqual(asked(self.host.ip, 8001, self.lab.client), refused)
@@ -227,17 +238,21 @@ class Networks(Swarm):
         self.docker("network", "create", "-d", "overlay", "closed")
         self.docker("service", "create", "--detach", "--name", "web", "--network", "app", "--constraint",
                     "node.hostname==host1", "nginx")
-        self.running("web", 1)
+        self.serving("web")
         there("run", "-d", "--name", "solo", "--network", "app", "--network-alias", "other", "--ip", "10.0.1.77", "web:1",
               "sh", "-c", "echo it is me > /index.html; httpd -f -h / -p 80")
         self.assertIn("10.0.1.77", there("exec", "solo", "wget", "-qO-", "http://web/"))  # whom it saw
-        ask = "run", "--rm", "--network", "app", "web:1", "wget", "-qO-"
-        self.assertEqual(self.docker(*ask, "http://other/"), "it is me")
+
+        def is_reached(name):
+            ask = "run", "--rm", "--network", "app", "web:1", "wget", "-qO-", f"http://{name}/"
+            listens(self.lab.hosts[1], "solo")
+            self.assertEqual(self.docker(*ask), "it is me")
+        is_reached("other")
         there("restart", "-t", "0", "solo")
-        self.assertEqual(self.docker(*ask, "http://solo/"), "it is me")
+        is_reached("solo")
         self.lab.hosts[1].engine.kill()
         self.lab.hosts[1].engine.start()
-        self.assertEqual(self.docker(*ask, "http://10.0.1.77/"), "it is me")
+        is_reached("10.0.1.77")
         there("rm", "-f", "solo")
         for network, words in ("closed", "not manually attachable"), ("nowhere", "network nowhere not found"):
             with self.assertRaises(CommandError) as caught:

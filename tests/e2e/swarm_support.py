@@ -53,6 +53,17 @@ class Swarm(unittest.TestCase):
             return tasks if len(tasks) == count else None
         return wait_for(fits, timeout, f"{count} tasks of {service} run") if count else []
 
+    @classmethod
+    def serving(cls, service):
+        """
+        A task of the service, once it listens on port 80. One that has neither a published port nor a health check counts as
+        running before that.
+        """
+        task = wait_for(lambda: cls.manager.engine.tasks(service), 60, f"{service} runs")[0]
+        host = cls.lab.host(cls.manager.engine.get(f"/nodes/{task['NodeID']}")["Description"]["Hostname"])
+        wait_for(lambda: host.output("ss -Hltn sport = :80", net=f"/run/fairlead/netns/{task['ID']}"), 30, f"{service} listens")
+        return task
+
     def answers(self, port, host=None):
         """The words of one answer: host name of the task, client's address, version."""
         return self.lab.client.curl(f"http://{(host or self.manager).ip}:{port}/").split()

@@ -99,6 +99,8 @@ class LoadTest(Swarm):
         self.docker("service", "create", "-d", "--name=web", "--mode=global", "--network=open", "--publish=8000:80", "nginx")
         self.docker("service", "create", "-d", "--name=inner", "--mode=global", "--network=closed", "nginx")
         self.docker("service", "create", "--name=alone", "--mode=global", "nginx")
+        for name in ("web", "inner"):
+            self.running(name, 3)
         for host in self.lab.hosts:
             shown = json.loads(host.docker("network", "inspect", "docker_gwbridge"))[0]["Containers"]
             container = host.docker("ps", "-q", "--no-trunc", "--filter", "name=web")

@@ -5,8 +5,9 @@ from .daemon import Daemon
 from .flows import Flows
 from .host import Host
 from .lab import Lab
-from .machine import CommandError, Machine, wait_for
+from .machine import CommandError, Machine
 from .task import Request, Task
+from .waiting import wait_for
 
 __all__ = ["Capture", "CommandError", "Daemon", "Flows", "Host", "Lab", "Machine", "Request", "Task",
            "wait_for"]

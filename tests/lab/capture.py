@@ -5,6 +5,8 @@ import re
 import signal
 import subprocess
 
+from .waiting import wait_for
+
 _number = itertools.count(1)
 
 
@@ -18,8 +20,6 @@ class Capture:
 
     def __init__(self, machine, expression="", interface="eth0", snaplen=None, netns=None,
                  options=()):
-        from .machine import wait_for  # machine.py needs Capture
-        self._wait_for = wait_for
         self.path = machine.folder / f"{interface}-{next(_number)}.pcap"
         self._log = self.path.with_suffix(".log")
         # -Z root: the file belongs to the lab. Immediate: nothing waits in a ring at the end. The ring
@@ -48,14 +48,14 @@ class Capture:
     def _drain(self):
         """tcpdump throws away what is still in its ring when it ends: let it catch up first."""
         try:
-            self._wait_for(self._caught_up, 2, "tcpdump catches up", every=0.02)
+            wait_for(self._caught_up, 2, "tcpdump catches up", every=0.02)
         except TimeoutError:
             pass  # traffic goes on, and so there is no end to catch up with
 
     def _caught_up(self):
         since = self._log.stat().st_size
         self._process.send_signal(signal.SIGUSR1)  # it tells its counters
-        self._wait_for(lambda: "by kernel\n" in self._log.read_text()[since:], 2, "tcpdump's counters")
+        wait_for(lambda: "by kernel\n" in self._log.read_text()[since:], 2, "tcpdump's counters")
         captured, received, dropped = map(int, re.findall(r"(\d+) packets?", self._log.read_text()[since:]))
         return captured + dropped >= received
 

@@ -5,8 +5,8 @@ import os
 import re
 import signal
 
-from .machine import wait_for
 from .tools import BUILD
+from .waiting import wait_for
 
 LOG_TAIL_BYTES = 8000
 

@@ -6,7 +6,7 @@ entrypoint that begins as root and goes on as the server's user, a volume, a sto
 import pathlib
 import subprocess
 
-from .image import NGINX_CONF, busybox_entries, config, entry, layer, save
+from .image import NGINX_CONF, busybox_entries, config, entry, late_entries, layer, save
 
 PYTHON = pathlib.Path("/usr/lib/python3.11")
 POSTGRES = pathlib.Path("/usr/lib/postgresql/15")
@@ -128,7 +128,7 @@ def prometheus(path, name):
 def web(path, name="web:1"):
     """nginx as image.nginx has it, and what asks others: curl, getent, dig."""
     layers = [base(), layer([*files("/usr/sbin/nginx", "/usr/bin/curl", "/usr/bin/dig"), entry("var/lib/nginx"),
-                             entry("etc/nginx"), entry("var/log/nginx"),
+                             entry("etc/nginx"), entry("var/log/nginx"), *late_entries(pathlib.Path(path).parent),
                              entry("etc/nginx/nginx.conf", NGINX_CONF, mode=0o644)])]
     save(path, [([name], config(layers, Env=[f"{PATH}:/usr/sbin"], Cmd=["nginx", "-c", "/etc/nginx/nginx.conf"],
                                 StopSignal="SIGQUIT", ExposedPorts={"80/tcp": {}}), layers)])

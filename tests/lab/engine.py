@@ -14,9 +14,10 @@ import termios
 import urllib.parse
 
 from . import dockercli
-from .machine import CommandError, wait_for
+from .machine import CommandError
 from .screen import Screen
-from .tools import BUILD
+from .tools import BUILD, LATE
+from .waiting import wait_for
 
 SOCKET = "/run/fairlead/fairlead.sock"
 LOG_TAIL_BYTES = 8000
@@ -52,9 +53,9 @@ class Engine:
         self.arguments = arguments or self.arguments
         cgroup = f"/{self.host.lab.name}/{self.host.name}"
         environment = {**os.environ, **self.environment}
-        if self.host.lab.watch_loops:
-            others = environment.get("LD_PRELOAD", "")
-            environment["LD_PRELOAD"] = f"{self.host.lab.tools / 'loop_watch.so'}:{others}".rstrip(":")
+        for name, is_wanted in (("late.so", LATE), ("loop_watch.so", self.host.lab.watch_loops)):
+            if is_wanted:
+                environment["LD_PRELOAD"] = f"{self.host.lab.tools / name}:{environment.get('LD_PRELOAD', '')}".rstrip(":")
         since = self.log_path.stat().st_size
         with open(self.log_path, "ab") as log:
             self.process = self.host.popen(

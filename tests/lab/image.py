@@ -9,6 +9,8 @@ import random
 import subprocess
 import tarfile
 
+from . import tools
+
 BUSYBOX = pathlib.Path("/bin/busybox")
 
 
@@ -46,6 +48,14 @@ def busybox_entries():
             entry("etc/group", "root:x:0:\nweb:x:1001:\nextra:x:1002:web\n", mode=0o644),
             entry("www/index.html", "hello\n", mode=0o644),
             entry("data/seed", "from the image\n", mode=0o600, uid=1000, gid=1001)]
+
+
+def late_entries(folder):
+    """With LAB_LATE: what makes an image's server late. folder: the lab's."""
+    if not tools.LATE:
+        return []
+    return [entry("late.so", (tools.prepare(folder) / "late.so").read_bytes()),
+            entry("etc/ld.so.preload", "/late.so\n", mode=0o644)]
 
 
 def digest(data):
@@ -154,7 +164,7 @@ def nginx(path, rootfs, names=("nginx:latest",), version="1.23.1", **run):
             files.append(entry(name))
         else:
             files.append(entry(name, found.read_bytes(), mode=found.stat().st_mode & 0o777))
-    below = layer(files)
+    below = layer(files + late_entries(pathlib.Path(path).parent))
     above = layer([entry("etc/nginx/nginx.conf", NGINX_CONF.replace("VERSION", version), mode=0o644),
                    entry("data/file", FILE, mode=0o644)])
     run = {"Cmd": ["/usr/sbin/nginx", "-c", "/etc/nginx/nginx.conf"], "StopSignal": "SIGQUIT",

@@ -3,7 +3,6 @@
 import pathlib
 import signal
 import subprocess
-import time
 
 from . import stats
 from .capture import Capture
@@ -42,18 +41,6 @@ class CommandError(Exception):
 
 def _words(command):
     return command if isinstance(command, str) else " ".join(map(str, command))
-
-
-def wait_for(condition, timeout, what, every=0.005):
-    """Polls until condition() is true and returns its value; TimeoutError after timeout seconds."""
-    end = time.monotonic() + timeout
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > end:
-            raise TimeoutError(f"{what}: not within {timeout} s")
-        time.sleep(every)
 
 
 class Machine:

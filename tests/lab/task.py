@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from . import bundle, stats
-from .machine import wait_for
+from .waiting import wait_for
 
 NETWORK = """set -e
 ip netns add {name}

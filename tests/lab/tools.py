@@ -12,7 +12,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 PROGRAMS = ("hold.c", "udpecho.c", "flows.c")
-PRELOADED = ("clock.c", "loop_watch.c")
+PRELOADED = ("clock.c", "late.c", "loop_watch.c")
+LATE = os.environ.get("LAB_LATE") == "1"  # daemons and servers: late.c
 NGINX = pathlib.Path("/usr/sbin/nginx")
 BUSYBOX = pathlib.Path("/bin/busybox")
 FOLDERS = ("bin", "data", "dev", "etc/nginx", "proc", "run", "static", "sys", "tmp", "usr/sbin",
@@ -21,7 +22,7 @@ FOLDERS = ("bin", "data", "dev", "etc/nginx", "proc", "run", "static", "sys", "t
 
 def prepare(fallback):
     """
-    Returns the folder that holds the programs (hold, udpecho, flows), clock.so, loop_watch.so and rootfs/. It lies in
+    Returns the folder that holds the programs (hold, udpecho, flows), what is preloaded and rootfs/. It lies in
     the build folder under a name made from its inputs, or in `fallback` where nothing is built yet.
     """
     parent = BUILD if BUILD.is_dir() else pathlib.Path(fallback)
