@@ -145,6 +145,13 @@ static json_t *number(struct walk *w)
 	return value;
 }
 
+static bool is_boolean(const char *at)
+{
+	const size_t length = name_length(at);
+
+	return (length == 4 && !memcmp(at, "true", 4)) || (length == 5 && !memcmp(at, "false", 5));
+}
+
 /* One operand; NULL with an error if there is none. */
 static json_t *operand(struct walk *w, const json_t *dot, bool silent)
 {
@@ -155,6 +162,11 @@ static json_t *operand(struct walk *w, const json_t *dot, bool silent)
 			return follow(w, json_incref((json_t *)dot), silent);
 		w->at++;
 		return json_incref((json_t *)dot);
+	}
+	if (is_boolean(w->at)) {
+		value = json_boolean(*w->at == 't');
+		w->at += name_length(w->at);
+		return value;
 	}
 	if (*w->at == '$')
 		return variable(w, silent);
@@ -185,7 +197,7 @@ static json_t *command(struct walk *w, const json_t *dot, json_t *piped, bool si
 	const char *name = w->at;
 	json_t *value;
 
-	if (isdigit((unsigned char)*name) || !length) {
+	if (isdigit((unsigned char)*name) || !length || is_boolean(name)) {
 		value = operand(w, dot, silent);
 		skip_blanks(w);
 		if (value && *w->at == '"') {
@@ -204,10 +216,6 @@ static json_t *command(struct walk *w, const json_t *dot, json_t *piped, bool si
 		return value;
 	}
 	w->at += length;
-	if (length == 4 && !memcmp(name, "true", 4))
-		return json_true();
-	if (length == 5 && !memcmp(name, "false", 5))
-		return json_false();
 	for (skip_blanks(w); *w->at && !strchr("|)}", *w->at) && strncmp(w->at, "-}}", 3);
 	     skip_blanks(w)) {
 		value = operand(w, dot, silent);

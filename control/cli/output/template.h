@@ -4,7 +4,7 @@
 /*
  * What people write behind --format: Go's text/template over JSON. Fields and chains of them,
  * variables, pipes, if / else if / else, range, with, {{- trimming -}}, comments; and of functions
- * json, join, split, lower, upper, title, truncate, pad, print, println, printf (%s %v %d %q), len,
+ * json, join, split, lower, upper, title, truncate, pad, print, println, printf (template_printf.h), len,
  * index, slice, and, or, not, eq, ne, lt, le, gt, ge. Not there: define, template, block, break.
  */
 #include <jansson.h>

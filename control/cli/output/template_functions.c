@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "control/base/cleanup.h"
+#include "control/cli/output/template_printf.h"
 
 void template_print(const json_t *value, FILE *out)
 {
@@ -127,7 +128,7 @@ static void write_title(const json_t *arguments, FILE *out)
 
 	for (const char *at = text_of(arguments, 0); *at; at++) {
 		fputc(first ? toupper((unsigned char)*at) : *at, out);
-		first = isspace((unsigned char)*at);
+		first = isascii(*at) && !isalnum((unsigned char)*at) && *at != '_';
 	}
 }
 
@@ -172,23 +173,6 @@ static void write_println(const json_t *arguments, FILE *out)
 	fputc('\n', out);
 }
 
-static void write_printf(const json_t *arguments, FILE *out)
-{
-	size_t next = 1;
-
-	for (const char *at = text_of(arguments, 0); *at; at++) {
-		if (*at != '%' || !at[1]) {
-			fputc(*at, out);
-		} else if (*++at == '%') {
-			fputc('%', out);
-		} else {
-			fputs(*at == 'q' ? "\"" : "", out);
-			template_print(nth(arguments, next++), out);
-			fputs(*at == 'q' ? "\"" : "", out);
-		}
-	}
-}
-
 static json_t *call_split(const json_t *arguments, struct error *error)
 {
 	const char *at = text_of(arguments, 0), *mark = text_of(arguments, 1), *next;
@@ -224,7 +208,7 @@ static json_t *call_index(const json_t *arguments, struct error *error)
 		const json_t *key = nth(arguments, i);
 
 		if (json_is_array(value) &&
-		    json_integer_value(key) >= (json_int_t)json_array_size(value)) {
+		    (size_t)json_integer_value(key) >= json_array_size(value)) {
 			error_set(
 			    error, -EINVAL,
 			    "template: :1: error calling index: reflect: slice index out of range");
@@ -239,15 +223,23 @@ static json_t *call_index(const json_t *arguments, struct error *error)
 
 static json_t *call_slice(const json_t *arguments, struct error *error)
 {
-	const char *text = text_of(arguments, 0);
-	const size_t length = strlen(text), from = (size_t)json_integer_value(nth(arguments, 1));
+	const json_t *whole = nth(arguments, 0);
+	const size_t length = json_string_length(whole) + json_array_size(whole);
+	const size_t from = (size_t)json_integer_value(nth(arguments, 1));
 	const size_t to =
 	    nth(arguments, 2) ? (size_t)json_integer_value(nth(arguments, 2)) : length;
+	json_t *part;
 
-	if (from <= to && to <= length)
-		return json_stringn(text + from, to - from);
-	error_set(error, -EINVAL, "template: :1: error calling slice: index out of range");
-	return NULL;
+	if (from > to || to > length) {
+		error_set(error, -EINVAL, "template: :1: error calling slice: index out of range");
+		return NULL;
+	}
+	if (!json_is_array(whole))
+		return json_stringn(text_of(arguments, 0) + from, to - from);
+	part = json_array();
+	for (size_t i = from; i < to; i++)
+		json_array_append(part, json_array_get(whole, i));
+	return part;
 }
 
 static json_t *call_and(const json_t *arguments, struct error *error)
@@ -276,9 +268,10 @@ static json_t *call_not(const json_t *arguments, struct error *error)
 	return json_boolean(!template_truth(nth(arguments, 0)));
 }
 
-static int compare(const json_t *arguments)
+/* The first with another. */
+static int compare(const json_t *arguments, size_t other)
 {
-	const json_t *a = nth(arguments, 0), *b = nth(arguments, 1);
+	const json_t *a = nth(arguments, 0), *b = nth(arguments, other);
 
 	if (json_is_number(a) && json_is_number(b))
 		return (json_number_value(a) > json_number_value(b)) -
@@ -291,37 +284,40 @@ static int compare(const json_t *arguments)
 static json_t *call_eq(const json_t *arguments, struct error *error)
 {
 	(void)error;
-	return json_boolean(compare(arguments) == 0);
+	for (size_t i = 1; i < json_array_size(arguments); i++)
+		if (compare(arguments, i) == 0)
+			return json_true();
+	return json_false();
 }
 
 static json_t *call_ne(const json_t *arguments, struct error *error)
 {
 	(void)error;
-	return json_boolean(compare(arguments) != 0);
+	return json_boolean(compare(arguments, 1) != 0);
 }
 
 static json_t *call_lt(const json_t *arguments, struct error *error)
 {
 	(void)error;
-	return json_boolean(compare(arguments) < 0);
+	return json_boolean(compare(arguments, 1) < 0);
 }
 
 static json_t *call_le(const json_t *arguments, struct error *error)
 {
 	(void)error;
-	return json_boolean(compare(arguments) <= 0);
+	return json_boolean(compare(arguments, 1) <= 0);
 }
 
 static json_t *call_gt(const json_t *arguments, struct error *error)
 {
 	(void)error;
-	return json_boolean(compare(arguments) > 0);
+	return json_boolean(compare(arguments, 1) > 0);
 }
 
 static json_t *call_ge(const json_t *arguments, struct error *error)
 {
 	(void)error;
-	return json_boolean(compare(arguments) >= 0);
+	return json_boolean(compare(arguments, 1) >= 0);
 }
 
 static const struct function {
@@ -330,17 +326,28 @@ static const struct function {
 	void (*write)(const json_t *arguments, FILE *out);
 	json_t *(*call)(const json_t *arguments, struct error *error);
 } functions[] = {
-    {"json", true, write_json, NULL},      {"join", true, write_join, NULL},
-    {"lower", true, write_lower, NULL},    {"upper", true, write_upper, NULL},
-    {"title", true, write_title, NULL},    {"truncate", true, write_truncate, NULL},
-    {"pad", true, write_pad, NULL},        {"split", true, NULL, call_split},
-    {"print", false, write_print, NULL},   {"println", false, write_println, NULL},
-    {"printf", false, write_printf, NULL}, {"len", false, NULL, call_len},
-    {"index", false, NULL, call_index},    {"slice", false, NULL, call_slice},
-    {"and", false, NULL, call_and},        {"or", false, NULL, call_or},
-    {"not", false, NULL, call_not},        {"eq", false, NULL, call_eq},
-    {"ne", false, NULL, call_ne},          {"lt", false, NULL, call_lt},
-    {"le", false, NULL, call_le},          {"gt", false, NULL, call_gt},
+    {"json", true, write_json, NULL},
+    {"join", true, write_join, NULL},
+    {"lower", true, write_lower, NULL},
+    {"upper", true, write_upper, NULL},
+    {"title", true, write_title, NULL},
+    {"truncate", true, write_truncate, NULL},
+    {"pad", true, write_pad, NULL},
+    {"split", true, NULL, call_split},
+    {"print", false, write_print, NULL},
+    {"println", false, write_println, NULL},
+    {"printf", false, template_printf, NULL},
+    {"len", false, NULL, call_len},
+    {"index", false, NULL, call_index},
+    {"slice", false, NULL, call_slice},
+    {"and", false, NULL, call_and},
+    {"or", false, NULL, call_or},
+    {"not", false, NULL, call_not},
+    {"eq", false, NULL, call_eq},
+    {"ne", false, NULL, call_ne},
+    {"lt", false, NULL, call_lt},
+    {"le", false, NULL, call_le},
+    {"gt", false, NULL, call_gt},
     {"ge", false, NULL, call_ge},
 };
 
