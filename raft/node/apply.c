@@ -243,22 +243,35 @@ void node_apply_installed(struct raft_node *node, const struct raft_snapshot *sn
 			item->installed = true;
 }
 
+/* The first snapshot behind an item, or NULL. */
+static const struct apply_item *next_install(const struct apply_item *item)
+{
+	do
+		item = item->next;
+	while (item && item->entries);
+	return item;
+}
+
 /* true: it stands in the way until the store is restored. */
 static bool restore_first(struct raft_node *node, struct apply_item *item)
 {
 	struct raft_error error = {.text = "cannot be read"};
+	const struct apply_item *newer = next_install(item);
 	int err;
 
 	if (item->install.index <= node->applied)
 		return false;
 	if (node->restore.reader || !item->installed)
 		return true;
-	/* A newer one is there already: this one may be gone from the disk. */
-	for (struct apply_item *later = item->next; later; later = later->next)
-		if (!later->entries && later->installed)
-			return false;
+	/* The newer one replaces it on disk, maybe at this moment. It stands for the entries
+	 * between the two as well, which the store could not take without this one. */
+	if (newer) {
+		while (node->apply_first->next != newer)
+			drop_first(node);
+		return false;
+	}
 	err = begin_restore(node, &item->install, &error);
-	if (err == -ENOMEM)
+	if (err == -ENOMEM || err == -EMFILE || err == -ENFILE)
 		return true; /* again with the next tick */
 	if (err)
 		node_fail(node, err, "snapshot at %" PRIu64 ": %s", item->install.index,
@@ -289,11 +302,12 @@ int node_restore_now(struct raft_node *node, const struct raft_snapshot *snapsho
 		     struct raft_error *error)
 {
 	struct restore_job *restore = &node->restore;
-	int err = begin_restore(node, snapshot, &restore->error);
+	struct raft_error why = {.text = "cannot be read"};
+	int err = begin_restore(node, snapshot, &why);
 
 	if (err)
 		return raft_error_set(error, err, "snapshot at %" PRIu64 ": %s", snapshot->index,
-				      restore->error.text);
+				      why.text);
 	do {
 		err = disk_reader_read(restore->reader, restore->offset, restore->piece,
 				       NODE_PIECE_SIZE, &restore->got, &restore->error);

@@ -1,7 +1,7 @@
 raft_pki = files('transport/pki.c')
 
 if cmocka_dep.found()
-  foreach name : ['wire', 'wire_check', 'address', 'handshake_queue']
+  foreach name : ['wire', 'wire_check', 'address', 'handshake_queue', 'outbox']
     test('raft_' + name, executable('test_raft_' + name, 'transport' / name + '_test.c',
       dependencies: [raft_transport_dep, unit_deps]), timeout: 300)
   endforeach
@@ -11,9 +11,16 @@ if cmocka_dep.found()
     test('raft_' + name, executable('test_raft_' + name, 'transport' / source, 'transport/ends.c', raft_pki,
       dependencies: [raft_transport_dep, unit_deps]), timeout: 300)
   endforeach
-  foreach name : ['node', 'snapshot']
+  foreach name, wraps : {'node': ['-Wl,--wrap=uv_hrtime,--wrap=raft_tick'], 'snapshot': []}
     test('raft_' + name, executable('test_raft_' + name, 'node' / name + '_test.c', '../../fault/raft/kv/kv_store.c',
-      raft_pki, dependencies: [raft_node_dep, unit_deps]), timeout: 600)
+      raft_pki, link_args: wraps, dependencies: [raft_node_dep, unit_deps]), timeout: 600)
+  endforeach
+  # Parts of a member, and which of their neighbours the test stands in for.
+  foreach name, others : {'apply': [], 'send': ['raft_send_chunk', 'raft_unreachable', 'raft_get_progress'],
+      'disk_writer': ['disk_write', 'disk_compact', 'uv_cond_timedwait', 'uv_thread_create']}
+    wraps = ['disk_reader_open', 'disk_reader_snapshot', 'disk_reader_read', 'disk_reader_close'] + others
+    test('raft_' + name, executable('test_raft_' + name, 'node' / name + '_test.c', 'node/parts.c',
+      link_args: '-Wl,--wrap=' + ',--wrap='.join(wraps), dependencies: [raft_node_dep, unit_deps]))
   endforeach
 
   # The log and the snapshots, on a disk in memory that loses what was not synced.
@@ -26,7 +33,7 @@ if cmocka_dep.found()
   if not tsan
     disk_tests += {'record': 'record_test.c', 'replay': 'replay_test.c', 'disk_recover': 'recover_test.c',
       'disk_crash': 'crash_test.c', 'disk_full': 'full_test.c', 'disk_folder': 'folder_test.c',
-      'disk_headers': 'headers_test.c'}
+      'disk_headers': 'headers_test.c', 'disk_snapshots': 'snapshots_test.c'}
   endif
   foreach name, source : disk_tests
     test('raft_' + name, executable('test_raft_' + name, 'disk' / source,

@@ -375,6 +375,54 @@ static void who_was_removed_for_good_is_not_heard(void **state)
 
 #define member_test(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static uint64_t own_ns, ticks_counted; /* own_ns not 0: what the clock says */
+
+typeof(uv_hrtime) __real_uv_hrtime, __wrap_uv_hrtime;
+uint64_t __wrap_uv_hrtime(void)
+{
+	return own_ns ?: __real_uv_hrtime();
+}
+
+typeof(raft_tick) __real_raft_tick, __wrap_raft_tick;
+int __wrap_raft_tick(struct raft *r)
+{
+	ticks_counted++;
+	return __real_raft_tick(r);
+}
+
+/* How many ticks a member counts when its timer comes so much after the last one. */
+static uint64_t ticks_after(struct raft_node *node, uint64_t ms)
+{
+	own_ns = node->ticked_at + ms * 1000000;
+	ticks_counted = 0;
+	node->tick.timer_cb(&node->tick);
+	own_ns = 0;
+	return ticks_counted;
+}
+
+static void late_ticks_are_made_up_for_but_a_sleep_is_one(void **state)
+{
+	struct raft_node *node = boxes[0].node;
+
+	(void)state;
+	assert_int_equal(ticks_after(node, 9), 0);
+	assert_int_equal(ticks_after(node, 10), 1);
+	assert_int_equal(ticks_after(node, 249), 24);
+	assert_int_equal(ticks_after(node, 250), 1);
+}
+
+static void a_small_log_brings_no_snapshot(void **state)
+{
+	struct snapshot_reader *reader;
+	struct disk *disk = leader()->node->disk;
+
+	(void)state;
+	write_much();
+	assert_int_equal(disk_reader_open(disk, 0, &reader, NULL), 0);
+	assert_int_equal(disk_reader_snapshot(reader)->index, 1);
+	disk_reader_close(disk, reader);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -398,6 +446,8 @@ int main(void)
 	    member_test(the_key_changes_while_it_runs),
 	    member_test(who_was_removed_for_good_is_not_heard),
 	    cmocka_unit_test(waiters_keep_their_order),
+	    member_test(late_ticks_are_made_up_for_but_a_sleep_is_one),
+	    member_test(a_small_log_brings_no_snapshot),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

@@ -298,6 +298,57 @@ static void where_nobody_listens_it_says_so(void **state)
 	assert_closed(&writer, -ECONNREFUSED, "refused");
 }
 
+static void read_option(uv_handle_t *handle, void *option)
+{
+	int *name_and_value = option, fd;
+
+	if (handle->data == writer.stream && !uv_fileno(handle, &fd))
+		getsockopt(fd, IPPROTO_TCP, name_and_value[0], &name_and_value[1],
+			   &(socklen_t){sizeof(int)});
+}
+
+static int writers_option(int name)
+{
+	int name_and_value[] = {name, -1};
+
+	uv_walk(&loop, read_option, name_and_value);
+	return name_and_value[1];
+}
+
+static void the_kernel_is_to_notice_a_dead_member_soon(void **state)
+{
+	(void)state;
+	connect_sides();
+	assert_int_equal(writers_option(TCP_KEEPIDLE), 2);
+	assert_int_equal(writers_option(TCP_KEEPINTVL), 1);
+	assert_int_equal(writers_option(TCP_USER_TIMEOUT), 2000);
+	assert_int_equal(writers_option(TCP_NOTSENT_LOWAT), 128 << 10);
+}
+
+static void a_client_may_be_away_for_a_minute(void **state)
+{
+	(void)state;
+	home.patient = true;
+	connect_sides();
+	assert_int_equal(writers_option(TCP_KEEPIDLE) +
+			     writers_option(TCP_KEEPCNT) * writers_option(TCP_KEEPINTVL),
+			 60);
+	assert_int_equal(writers_option(TCP_USER_TIMEOUT), 0);
+}
+
+static void what_cannot_begin_leaves_no_stream(void **state)
+{
+	const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+	uv_stream_t *nobody = (uv_stream_t *)&listener;
+
+	(void)state;
+	assert_int_equal(stream_accept(&home, nobody, tls[1], 1, &events, &reader, &reader.stream),
+			 -EAGAIN);
+	assert_int_equal(stream_dial(&home, &nowhere, tls[0], 1, &events, &writer, &writer.stream),
+			 -EINVAL);
+	assert_true(!reader.stream && !writer.stream);
+}
+
 int main(void)
 {
 #define ALONE(name) cmocka_unit_test_setup_teardown(name, listen_for_one, close_both_sides)
@@ -313,6 +364,9 @@ int main(void)
 	    ALONE(where_nobody_listens_it_says_so),
 	    BOTH(a_full_socket_takes_it_later),
 	    BOTH(a_broken_socket_is_told_of_at_once),
+	    ALONE(the_kernel_is_to_notice_a_dead_member_soon),
+	    ALONE(a_client_may_be_away_for_a_minute),
+	    ALONE(what_cannot_begin_leaves_no_stream),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -404,6 +404,56 @@ static void names_are_looked_up(void **state)
 	close_both();
 }
 
+static void there_is_room_for_so_many_peers(void **state)
+{
+	(void)state;
+	open_end(&a, 0xa);
+	for (uint64_t i = 0; i < TRANSPORT_PEERS_MAX; i++)
+		assert_int_equal(transport_set_peer(a.transport, 100 + i, "127.0.0.1:1"), 0);
+	assert_int_equal(transport_set_peer(a.transport, 99, "127.0.0.1:1"), -ENOBUFS);
+	assert_int_equal(transport_set_peer(a.transport, 0xa, "127.0.0.1:1"), 0); /* itself */
+	assert_int_equal(transport_set_peer(a.transport, 100, "odd"), -EINVAL);
+	close_end(&a);
+}
+
+static void where_it_cannot_listen_it_does_not_open(void **state)
+{
+	struct transport_options options;
+	struct transport *other;
+
+	(void)state;
+	open_end(&a, 0xa);
+	options = options_of(&a, pki_ca(pki));
+	options.advertised = "odd";
+	assert_int_equal(transport_open(&options, &other, NULL), -EINVAL);
+	options.advertised = NULL;
+	options.listen = "localhost:0";
+	assert_int_equal(transport_open(&options, &other, NULL), -EINVAL);
+	options.listen = transport_address(a.transport);
+	assert_int_equal(transport_open(&options, &other, NULL), -EADDRINUSE);
+	close_end(&a);
+}
+
+static void members_may_have_ipv6(void **state)
+{
+	struct transport_options options;
+
+	(void)state;
+	open_end(&b, 0xb);
+	transport_close(b.transport);
+	b.transport = NULL;
+	options = options_of(&b, pki_ca(pki));
+	options.listen = "[::1]:0";
+	if (transport_open(&options, &b.transport, NULL)) { /* this machine has none */
+		close_end(&b);
+		skip();
+	}
+	open_end(&a, 0xa);
+	introduce(&a, 0xb, &b);
+	wait_for(transport_is_up(a.transport, 0xb));
+	close_both();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -421,6 +471,9 @@ int main(void)
 	    cmocka_unit_test(a_mute_listener_is_given_up),
 	    cmocka_unit_test(addresses_are_looked_at),
 	    cmocka_unit_test(names_are_looked_up),
+	    cmocka_unit_test(there_is_room_for_so_many_peers),
+	    cmocka_unit_test(where_it_cannot_listen_it_does_not_open),
+	    cmocka_unit_test(members_may_have_ipv6),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

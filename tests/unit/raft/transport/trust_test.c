@@ -106,7 +106,7 @@ static void a_member_needs_its_name(void **state)
 
 static void a_clusters_name_is_plain(void **state)
 {
-	static const char *const names[] = {"cl\x01ster", "cl\x7fster"};
+	static const char *const names[] = {"cl\x01ster", "cl\x7fster", NULL};
 
 	(void)state;
 	for (unsigned int i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -128,6 +128,8 @@ static void impostors_are_cut_off(void **state)
 	open_both();
 	wait_for(transport_is_up(a.transport, 0xb));
 	assert_int_equal(send_plain(&a, 0xc, 0xb, RAFT_HEARTBEAT, 0), 0);
+	assert_int_equal(send_plain(&a, 0xa, 0xb, RAFT_HEARTBEAT, 0),
+			 0); /* too late to be honest */
 	transport_flush(a.transport);
 	wait_for(transport_counters(b.transport)->impostors == 1);
 	assert_int_equal(b.received, 0);
@@ -307,6 +309,7 @@ static void malformed_frames_end_the_connection(void **state)
 	    {"\0\0\0\3a\0b", 7, "its address is none"},           /* a NUL */
 	    {"\0\0\0\0\x7f\xff\xff\xff", 8, "too large a frame"}, /* a message of 2 GiB */
 	    {"\0\0\0\0\0\0\0\4junk", 12, "not a message"},        /* */
+	    {"\0\0\0\0\0\0\0\1a\0\0\0\1b", 14, "not a message"},  /* nothing behind it is read */
 	    {"\0\0\0\0\0\0\0\0", 8, "not a message"},             /* an empty one */
 	    {"\0\0\0\0\0\x50\0\1", 8, "too large a frame"},       /* one byte too many */
 	};
@@ -360,6 +363,36 @@ static void our_own_certificate_is_refused(void **state)
 	close_end(&a);
 }
 
+static void a_key_has_to_be_the_certificates(void **state)
+{
+	struct pki_pair own = pki_member(pki, cluster, 0xa), other = pki_member(pki, cluster, 0xb);
+	const struct tls_pem pems[] = {{pki_ca(pki), own.certificate, other.key},
+				       {pki_ca(pki), own.certificate, "odd"},
+				       {pki_ca(pki), "odd", own.key},
+				       {"odd", own.certificate, own.key}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(pems) / sizeof(*pems); i++) {
+		struct tls_context *context;
+
+		assert_int_equal(tls_context_new(&pems[i], &context, NULL), -EINVAL);
+		assert_int_equal(tls_context_new_service(&pems[i], &context, NULL), -EINVAL);
+	}
+	pki_pair_free(&own);
+	pki_pair_free(&other);
+}
+
+static void a_clusters_name_may_be_as_long_as_x509_allows(void **state)
+{
+	char name[65];
+
+	(void)state;
+	snprintf(name, sizeof(name), "a%63s", "~");
+	open_with(&b, pki_ca(pki), pki_member(pki, name, 0xb));
+	assert_string_equal(transport_identity(b.transport)->cluster, name);
+	close_end(&b);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -378,6 +411,8 @@ int main(void)
 	    cmocka_unit_test(many_come_in_one_after_the_other),
 	    cmocka_unit_test(malformed_frames_end_the_connection),
 	    cmocka_unit_test(a_newer_connection_replaces_the_older),
+	    cmocka_unit_test(a_key_has_to_be_the_certificates),
+	    cmocka_unit_test(a_clusters_name_may_be_as_long_as_x509_allows),
 	};
 
 	signal(SIGPIPE, SIG_IGN);
