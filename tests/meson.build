@@ -34,6 +34,7 @@ if cmocka_dep.found()
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 600)
   test('dpdk_driver', executable('test_dpdk_driver', 'unit/dataplane/dpdk/driver_test.c',
     '../dataplane/dpdk/driver.c', '../dataplane/dpdk/state.c', bpf_skeletons,
+    link_args: '-Wl,--wrap=clock_gettime,--wrap=nanosleep',
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   test('mirror', executable('test_mirror', 'unit/dataplane/xdp/mirror_test.c', '../dataplane/xdp/mirror.c',
     dependencies: [bpf_dep, unit_deps]))
@@ -42,14 +43,18 @@ if cmocka_dep.found()
   foreach name : ['machine/links', 'machine/neighbours', 'xdp/programs', 'xdp/sockets',
       'xdp/networks', 'xdp/view', 'xdp/flow_room']
     test(name.split('/')[1], executable('test_' + name.split('/')[1], 'unit/dataplane' / name + '_test.c', link_with: wire,
+      link_args: name == 'xdp/sockets' ? '-Wl,--wrap=bpf_link_create,--wrap=bpf_link_update,--wrap=bpf_obj_pin' : [],
       dependencies: [dataplane_dep, unit_deps]), timeout: 300)
   endforeach
   foreach name : ['machine', 'xdp']
     test(name + '_refused', executable('test_' + name + '_refused', 'unit/dataplane' / name / 'refused_test.c',
       link_with: wire, dependencies: [refusal_dep, dataplane_dep, unit_deps]), timeout: 300)
   endforeach
-  test('dpdk_state', executable('test_dpdk_state', 'unit/dataplane/dpdk/state_test.c', alone,
-    dependencies: [refusal_dep, dataplane_dep, base_dep, unit_deps]))
+  foreach name, source : {'dpdk_state': 'dpdk/state', 'orphans': 'machine/orphans', 'namespaces': 'xdp/namespaces'}
+    test(name, executable('test_' + name, 'unit/dataplane' / source + '_test.c', alone,
+      link_args: name == 'orphans' ? '-Wl,--wrap=mnl_socket_sendto' : [],
+      dependencies: [refusal_dep, dataplane_dep, base_dep, unit_deps]))
+  endforeach
   test('steer', executable('test_steer', 'unit/bpf/steer_test.c', bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   foreach name : ['wire', 'answers']

@@ -91,8 +91,12 @@ static void end_kind(struct mnl_socket *netlink, uint8_t family, struct look *lo
 	do {
 		look->count = 0;
 		ended = !ask(netlink, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &all, take_socket, look);
-		for (uint32_t i = 0; i < look->count && ended; i++)
-			ended = !ask(netlink, SOCK_DESTROY, NLM_F_ACK, &look->found[i], NULL, NULL);
+		for (uint32_t i = 0; i < look->count && ended; i++) {
+			const int err =
+			    ask(netlink, SOCK_DESTROY, NLM_F_ACK, &look->found[i], NULL, NULL);
+
+			ended = !err || err == -ENOENT; /* its program has closed it meanwhile */
+		}
 	} while (ended && look->count == BATCH);
 }
 
@@ -149,8 +153,12 @@ void orphans_work(struct orphans *orphans)
 	for (uint32_t i = 0; i < orphans->count; i++) {
 		const struct orphans_task task = orphans->task[i];
 
-		if (!if_indextoname(task.ifindex, name))
-			continue;
+		if (!if_indextoname(task.ifindex, name)) {
+			if (errno == ENXIO)
+				continue;
+			orphans->late = true; /* asking needs a descriptor */
+			return;
+		}
 		orphans->task[i] = orphans->task[here];
 		orphans->task[here++] = task;
 	}

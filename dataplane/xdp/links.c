@@ -15,7 +15,7 @@ static bool is_sending(uint32_t ifindex, const struct lb_link *link, const struc
 	char name[IF_NAMESIZE];
 
 	return endpoints->count && (!now || now->kind == LB_ENDPOINT_GONE) &&
-	       if_indextoname(ifindex, name);
+	       (if_indextoname(ifindex, name) || errno != ENXIO);
 }
 
 static int keep_sending(const struct mirror *now, const struct mirror *endpoints,

@@ -3,6 +3,7 @@
 
 #include <bpf/bpf.h>
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <sched.h>
@@ -18,31 +19,32 @@ struct cookies {
 	uint32_t count, size;
 };
 
-/* 0: it is none, or not yet. The thread is in that namespace afterwards. */
-static uint64_t cookie_of(int folder, const char *name)
+/* -EINVAL: it is none, or not yet. The thread is in that namespace afterwards. */
+static int cookie_of(int folder, const char *name, uint64_t *cookie)
 {
-	int fd = openat(folder, name, O_RDONLY | O_CLOEXEC);
-	uint64_t cookie = 0;
+	const int fd = openat(folder, name, O_RDONLY | O_CLOEXEC);
+	int err;
 
-	if (fd >= 0 && !setns(fd, CLONE_NEWNET) && sockets_namespace(&cookie))
-		cookie = 0;
-	if (fd >= 0)
-		close(fd);
-	return cookie;
+	if (fd < 0)
+		return -errno;
+	err = setns(fd, CLONE_NEWNET) ? -errno : sockets_namespace(cookie);
+	close(fd);
+	return err;
 }
 
-static void add(struct cookies *all, uint64_t cookie)
+static int add(struct cookies *all, uint64_t cookie)
 {
 	if (all->count == all->size) {
 		const uint32_t size = all->size ? all->size * 2 : 64;
 		uint64_t *larger = reallocarray(all->of, size, sizeof(*larger));
 
 		if (!larger)
-			return;
+			return -ENOMEM;
 		all->of = larger;
 		all->size = size;
 	}
 	all->of[all->count++] = cookie;
+	return 0;
 }
 
 static bool has(const struct cookies *all, uint64_t cookie)
@@ -53,15 +55,12 @@ static bool has(const struct cookies *all, uint64_t cookie)
 	return false;
 }
 
-/* New ones first, then those that are gone: nobody who stays is missing for a moment. */
-static void write_cookies(int map, const struct cookies *all)
+/* One that is missed goes next time: the kernel gives no cookie twice. */
+static void remove_others(int map, const struct cookies *all)
 {
-	const uint8_t here = 1;
 	struct cookies gone = {0};
 	uint64_t key;
 
-	for (uint32_t i = 0; i < all->count; i++)
-		bpf_map_update_elem(map, &all->of[i], &here, BPF_ANY);
 	for (int err = bpf_map_get_next_key(map, NULL, &key); !err;
 	     err = bpf_map_get_next_key(map, &key, &key))
 		if (!has(all, key))
@@ -71,46 +70,67 @@ static void write_cookies(int map, const struct cookies *all)
 	free(gone.of);
 }
 
+/* Those that are gone go last, and only if all could be read: who stays is never missing. Returns
+ * whether each file of the folder is in the map. */
+static bool write_cookies(int map, DIR *folder)
+{
+	const uint8_t here = 1;
+	struct cookies all = {0};
+	const struct dirent *entry;
+	bool all_read = true, all_written = true;
+
+	for (errno = 0; (entry = readdir(folder)); errno = 0) {
+		uint64_t cookie = 0;
+		int err;
+
+		if (entry->d_name[0] == '.')
+			continue;
+		err = cookie_of(dirfd(folder), entry->d_name, &cookie) ?: add(&all, cookie);
+		all_read &= !err || err == -EINVAL || err == -ENOENT;
+		all_written &= !err && !bpf_map_update_elem(map, &cookie, &here, BPF_ANY);
+	}
+	all_read &= !errno;
+	if (all_read)
+		remove_others(map, &all);
+	free(all.of);
+	return all_read && all_written;
+}
+
 /* On a thread that ends with it, so that it need not come back from where it was last. */
 static void look(void *context)
 {
 	struct namespaces *namespaces = context;
 	const int map = sockets_namespaces_map(namespaces->pin_dir);
-	DIR *folder = opendir(namespaces->folder);
-	struct cookies all = {0};
-	const struct dirent *entry;
+	DIR *folder;
 
-	namespaces->unfinished = false;
-	while (folder && map >= 0 && (entry = readdir(folder))) {
-		uint64_t cookie;
-
-		if (entry->d_name[0] == '.')
-			continue;
-		cookie = cookie_of(dirfd(folder), entry->d_name);
-		if (cookie)
-			add(&all, cookie);
-		else
-			namespaces->unfinished = true;
+	if (map < 0) {
+		namespaces->unfinished = map != -ENOENT; /* else this node has no hooks */
+		return;
 	}
-	if (folder && map >= 0)
-		write_cookies(map, &all);
+	folder = opendir(namespaces->folder);
+	namespaces->unfinished = !folder || !write_cookies(map, folder);
 	if (folder)
 		closedir(folder);
-	if (map >= 0)
-		close(map);
-	free(all.of);
+	close(map);
+}
+
+static bool is_same(const struct timespec *a, const struct timespec *b)
+{
+	return a->tv_sec == b->tv_sec && a->tv_nsec == b->tv_nsec;
 }
 
 void namespaces_follow(struct namespaces *namespaces)
 {
+	struct timespec tick;
 	struct stat now;
 
 	if (!namespaces->folder || stat(namespaces->folder, &now) ||
 	    !aside_is_free(&namespaces->aside) ||
-	    (!namespaces->unfinished && now.st_mtim.tv_sec == namespaces->seen.tv_sec &&
-	     now.st_mtim.tv_nsec == namespaces->seen.tv_nsec))
+	    (!namespaces->unfinished && is_same(&now.st_mtim, &namespaces->seen)))
 		return;
-	if (aside_begin(&namespaces->aside, look, namespaces))
+	/* Files have their times by ticks: another change in this one would leave no trace. */
+	clock_gettime(CLOCK_REALTIME_COARSE, &tick);
+	if (aside_begin(&namespaces->aside, look, namespaces) && !is_same(&now.st_mtim, &tick))
 		namespaces->seen = now.st_mtim;
 }
 

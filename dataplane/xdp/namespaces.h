@@ -15,7 +15,7 @@ struct namespaces {
 	const char *folder; /* a file for each; NULL: all that there are */
 	const char *pin_dir;
 	struct timespec seen; /* the folder's last change that was looked at */
-	bool unfinished;      /* then there was a file that is no namespace yet */
+	bool unfinished;      /* then a file was no namespace yet, or could not be read */
 	struct aside aside;
 };
 

@@ -21,10 +21,12 @@
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/xdp/xdp.h"
+#include "tests/unit/shell.h"
 
 enum { BACKENDS = 8, LIFE_MS = 30000 };
 
 static char folder[64], self[PATH_MAX], text[1024];
+static const char *program = self;
 static struct dataplane *dp;
 static struct error error;
 
@@ -109,6 +111,33 @@ void attach_remove_afxdp(unsigned int ifindex)
 	note("no-afxdp ");
 }
 
+/* Not 0: the time, which passes only in pauses, and at once. */
+static int64_t own_ns;
+static unsigned int pauses;
+
+typeof(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+	*now = (struct timespec){own_ns / 1000000000, own_ns % 1000000000};
+	return own_ns ? 0 : __real_clock_gettime(clock, now);
+}
+
+typeof(nanosleep) __real_nanosleep, __wrap_nanosleep;
+int __wrap_nanosleep(const struct timespec *pause, struct timespec *left)
+{
+	if (!own_ns)
+		return __real_nanosleep(pause, left);
+	own_ns += pause->tv_sec * 1000000000 + pause->tv_nsec;
+	pauses++;
+	return 0;
+}
+
+static void take_the_clock(void)
+{
+	own_ns = 1;
+	pauses = 0;
+}
+
 static void pause_ms(long ms)
 {
 	const struct timespec pause = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
@@ -132,17 +161,19 @@ static int forward(int argc, char **argv)
 	bool stuck = false;
 	FILE *f;
 
+	if (!strcmp(argv[argc - 1], "--fail")) {
+		fprintf(stderr, "no hugepages\n");
+		return 1;
+	}
 	snprintf(folder, sizeof(folder), "%s", argv[6]);
 	f = fopen(path("arguments"), "we");
 	for (int i = 1; i < argc; i++) {
 		fprintf(f, "%s ", argv[i]);
 		stuck |= !strcmp(argv[i], "--stuck");
-		if (!strcmp(argv[i], "--fail")) {
-			fprintf(stderr, "no hugepages\n");
-			return 1;
-		}
 	}
 	fclose(f);
+	if (stuck)
+		signal(SIGTERM, SIG_IGN);
 	if (dpdk_state_create(path("dpdk.state"), 1, BACKENDS, &state, NULL))
 		return 1;
 	strcpy(state.shared->description, "two queues");
@@ -161,16 +192,16 @@ static int open_with(char *const *arguments)
 	const struct dp_options o = {.uplink = "up0",
 				     .pin_dir = "/pins",
 				     .run_dir = folder,
-				     .dpdk_program = self,
+				     .dpdk_program = program,
 				     .dpdk_arguments = arguments};
 
 	error = (struct error){0};
 	return dataplane_dpdk.open(&o, &dp, &error);
 }
 
-static const char *arguments_given(void)
+static const char *contents(const char *name)
 {
-	FILE *f = fopen(path("arguments"), "re");
+	FILE *f = fopen(path(name), "re");
 	size_t length = f ? fread(text, 1, sizeof(text) - 1, f) : 0;
 
 	text[length] = 0;
@@ -193,6 +224,7 @@ static int pid(void)
 
 static void wait_gone(int which)
 {
+	own_ns = 0;
 	for (int i = 0; i < 5000 && pid() == which; i++)
 		pause_ms(1);
 	assert_int_not_equal(pid(), which);
@@ -212,6 +244,7 @@ static int teardown(void **state)
 	if (dp)
 		dataplane_dpdk.close(dp);
 	dp = NULL;
+	own_ns = 0;
 	dpdk_stop(folder);
 	unlink(path("arguments"));
 	unlink(path("dpdk.log"));
@@ -229,7 +262,7 @@ static void test_what_it_is_given(void **state)
 	assert_int_equal(open_with(more), 0);
 	snprintf(expected, sizeof(expected),
 		 "--uplink up0 --pin-dir /pins --run-dir %s --queues 2 ", folder);
-	assert_string_equal(arguments_given(), expected);
+	assert_string_equal(contents("arguments"), expected);
 	/* The uplink is free for its program when it starts. */
 	assert_string_equal(below.log, "open no-link no-afxdp ");
 	assert_true(below.hooks.steer);
@@ -319,32 +352,33 @@ static void test_killed(void **state)
 static void test_stuck(void **state)
 {
 	char *const more[] = {(char *)"--stuck", NULL};
-	struct timespec start, now;
 	int first;
 
 	(void)state;
 	assert_int_equal(open_with(more), 0);
 	first = pid();
-	clock_gettime(CLOCK_MONOTONIC, &start);
+	take_the_clock();
 	below.hooks.grace(below.hooks.context);
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	assert_in_range((now.tv_sec - start.tv_sec) * 1000 +
-			    (now.tv_nsec - start.tv_nsec) / 1000000,
-			1990, 10000);
+	assert_in_range(own_ns / 1000000, 2000, 2010);
+	assert_in_range(pauses, 10000,
+			200000); /* a change waits for microseconds, and does not spin */
 	wait_gone(first);
 	/* The same where nothing changes in the tables. */
 	dataplane_dpdk.work(dp);
 	first = pid();
 	assert_int_not_equal(first, 0);
+	take_the_clock();
 	dataplane_dpdk.work(dp); /* raises a token */
+	pause_ms(1999);
 	dataplane_dpdk.work(dp);
+	usleep(20000);
 	assert_int_equal(pid(), first);
-	pause_ms(2100);
+	pause_ms(2);
 	dataplane_dpdk.work(dp);
 	wait_gone(first);
 }
 
-/* Where it does not run the kernel forwards, and it is tried again, not all the time. */
+/* Where it does not run the kernel forwards. */
 static void test_fails(void **state)
 {
 	char *const more[] = {(char *)"--fail", NULL};
@@ -354,13 +388,62 @@ static void test_fails(void **state)
 	assert_string_equal(below.log, "open no-link no-afxdp plain ");
 	assert_string_equal(dataplane_dpdk.describe(dp),
 			    "dpdk (not running, the kernel forwards); xdp on up0");
-	*below.log = 0;
-	dataplane_dpdk.work(dp);
-	assert_string_equal(below.log, "work ");
-	pause_ms(1010);
-	*below.log = 0;
-	dataplane_dpdk.work(dp);
-	assert_string_equal(below.log, "no-link no-afxdp plain work ");
+	assert_string_equal(contents("dpdk.log"), "no hugepages\n");
+}
+
+static void test_tries_get_rarer(void **state)
+{
+	static const long pauses_s[] = {1, 2, 4, 8, 16, 30, 30};
+	char *const more[] = {(char *)"--fail", NULL};
+
+	(void)state;
+	take_the_clock();
+	assert_int_equal(open_with(more), 0);
+	assert_in_range(own_ns / 1000000, 2000, 2020); /* for a first sign of life */
+	assert_in_range(pauses, 20, 2000);
+	for (size_t i = 0; i < sizeof(pauses_s) / sizeof(*pauses_s); i++) {
+		*below.log = 0;
+		pause_ms(pauses_s[i] * 1000 - 1);
+		dataplane_dpdk.work(dp);
+		pause_ms(1);
+		dataplane_dpdk.work(dp);
+		assert_string_equal(below.log, "work no-link no-afxdp plain work ");
+	}
+}
+
+/* After an upgrade it would decide as the release before did. */
+static void test_outdated(void **state)
+{
+	char copy[128];
+	int first;
+
+	(void)state;
+	snprintf(copy, sizeof(copy), "%s", path("older"));
+	shell("cp %s %s", self, copy);
+	program = copy;
+	assert_int_equal(open_with(NULL), 0);
+	program = self;
+	first = pid();
+	dataplane_dpdk.close(dp);
+	assert_int_equal(unlink(copy), 0);
+	assert_int_equal(open_with(NULL), 0);
+	assert_true(first && pid() && pid() != first);
+}
+
+static void test_one_that_does_not_end_is_killed(void **state)
+{
+	struct dpdk_state shared;
+
+	(void)state;
+	assert_int_equal(open_with((char *[]){(char *)"--stuck", NULL}), 0);
+	assert_int_equal(dpdk_state_open(path("dpdk.state"), &shared), 0);
+	take_the_clock();
+	dpdk_stop(folder);
+	assert_in_range(own_ns / 1000000, 5000, 5020);
+	for (int i = 0; i < 10000 && dpdk_state_alive(&shared); i++)
+		usleep(1000);
+	assert_false(dpdk_state_alive(&shared));
+	dpdk_state_close(&shared);
 }
 
 static void test_many_arguments(void **state)
@@ -386,6 +469,9 @@ int main(int argc, char **argv)
 	    TEST(test_killed),
 	    TEST(test_stuck),
 	    TEST(test_fails),
+	    TEST(test_tries_get_rarer),
+	    TEST(test_outdated),
+	    TEST(test_one_that_does_not_end_is_killed),
 	    TEST(test_many_arguments),
 	};
 

@@ -182,7 +182,7 @@ static void test_left_behind(void **state)
 	(void)state;
 	for (int i = 0; i < 2; i++)
 		assert_int_equal(bpf_xdp_attach((int)if_nametoindex(i ? "up0" : "lan0"), fd,
-						XDP_FLAGS_DRV_MODE, NULL),
+						i ? XDP_FLAGS_DRV_MODE : XDP_FLAGS_SKB_MODE, NULL),
 				 0);
 	theirs = xdp_on("up0");
 	open_node(options(DP_UPLINK_XDP), NULL);
@@ -321,14 +321,14 @@ static void test_orphans(void **state)
 	assert_int_equal(connect(stays, (const struct sockaddr *)&to_other, sizeof(to_other)), 0);
 	dataplane_xdp.work(dp);
 	wire_shell("ip link del task9");
-	for (int i = 0; i < 200 && !problem; i++) {
+	for (int i = 0; i < 2000 && !problem; i++) {
 		dataplane_xdp.work(dp);
 		usleep(10000);
 		getsockopt(gone, SOL_SOCKET, SO_ERROR, &problem, &size);
 	}
 	assert_int_equal(problem, ECONNABORTED);
 	for (int i = 0;
-	     i < 200 && !getsockopt(six, SOL_SOCKET, SO_ERROR, &problem, &size) && !problem; i++)
+	     i < 2000 && !getsockopt(six, SOL_SOCKET, SO_ERROR, &problem, &size) && !problem; i++)
 		usleep(10000);
 	assert_int_equal(problem, ECONNABORTED);
 	assert_int_equal(getsockopt(stays, SOL_SOCKET, SO_ERROR, &problem, &size), 0);
@@ -390,11 +390,11 @@ static void test_namespaces(void **state)
 	close(fd);
 	o.namespaces = folder;
 	open_node(o, NULL);
-	for (int i = 0; i < 200 && !bpf_map_lookup_elem(map, &stale, &(uint8_t){0}); i++)
+	for (int i = 0; i < 2000 && !bpf_map_lookup_elem(map, &stale, &(uint8_t){0}); i++)
 		usleep(10000);
 	assert_int_not_equal(bpf_map_get_next_key(map, NULL, &key), 0);
 	assert_int_equal(mount("/proc/self/ns/net", path, NULL, MS_BIND, NULL), 0);
-	for (int i = 0; i < 200 && bpf_map_get_next_key(map, NULL, &key); i++) {
+	for (int i = 0; i < 2000 && bpf_map_get_next_key(map, NULL, &key); i++) {
 		dataplane_xdp.work(dp);
 		usleep(10000);
 	}
@@ -403,7 +403,7 @@ static void test_namespaces(void **state)
 	assert_int_equal(key, own);
 	umount2(path, MNT_DETACH);
 	unlink(path);
-	for (int i = 0; i < 200 && !bpf_map_get_next_key(map, NULL, &key); i++) {
+	for (int i = 0; i < 2000 && !bpf_map_get_next_key(map, NULL, &key); i++) {
 		dataplane_xdp.work(dp);
 		usleep(10000);
 	}

@@ -208,6 +208,48 @@ static int start(void **state)
 	return 0;
 }
 
+static enum { NONE, UPDATE, CREATE, PIN } refused;
+static int until_refused;
+
+static bool is_refused(unsigned int call)
+{
+	errno = EPERM;
+	return call == refused && !until_refused--;
+}
+
+typeof(bpf_link_create) __real_bpf_link_create, __wrap_bpf_link_create;
+int __wrap_bpf_link_create(int program, int target, enum bpf_attach_type type,
+			   const struct bpf_link_create_opts *opts)
+{
+	return is_refused(CREATE) ? -errno : __real_bpf_link_create(program, target, type, opts);
+}
+
+typeof(bpf_link_update) __real_bpf_link_update, __wrap_bpf_link_update;
+int __wrap_bpf_link_update(int link, int program, const struct bpf_link_update_opts *opts)
+{
+	return is_refused(UPDATE) ? -errno : __real_bpf_link_update(link, program, opts);
+}
+
+typeof(bpf_obj_pin) __real_bpf_obj_pin, __wrap_bpf_obj_pin;
+int __wrap_bpf_obj_pin(int fd, const char *path)
+{
+	return is_refused(PIN) ? -errno : __real_bpf_obj_pin(fd, path);
+}
+
+/* Else a program could be led to a task, and not be told whom it had asked for. */
+static void all_hooks_are_there_or_none(void **state)
+{
+	(void)state;
+	open_with("");
+	for (refused = UPDATE; refused <= PIN; refused++) {
+		until_refused = 5; /* after the one for connect() */
+		assert_int_equal(sockets_attach(PINS, "", true, &dp->maps, &error), -EPERM);
+		assert_false(is_led());
+		assert_int_not_equal(access(PINS "/sockets", F_OK), 0);
+	}
+	refused = NONE;
+}
+
 static int tests(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
@@ -219,6 +261,7 @@ static int tests(void)
 	    TEST(what_is_no_group_is_refused_and_nothing_is_attached),
 	    TEST(tables_of_another_version_give_way),
 	    TEST(whose_namespace_is_no_tasks_is_left_alone),
+	    TEST(all_hooks_are_there_or_none),
 	};
 
 	if (!wire_make() || !mount_groups())
