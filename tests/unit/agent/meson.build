@@ -71,6 +71,8 @@ if cmocka_dep.found()
     dependencies: [local_view_dep, unit_deps], link_args: view_wraps + overlay_view_wraps))
   test('metrics_data_plane', executable('test_metrics_data_plane', 'metrics/data_plane_test.c', 'show/view.c',
     dependencies: [metrics_dep, local_view_dep, unit_deps], link_args: view_wraps))
+  test('page_traffic', executable('test_page_traffic', '../control/page/traffic_test.c', 'show/view.c',
+    dependencies: [page_dep, local_view_dep, unit_deps], link_args: view_wraps + ['-Wl,--wrap=uv_hrtime']))
   test('metrics_server', executable('test_metrics_server', 'metrics/server_test.c', dependencies: [metrics_dep, unit_deps]))
   # As the kernel has it, in a machine of their own.
   foreach name : ['firewall', 'firewall_sets', 'forwarding', 'network']

@@ -145,6 +145,12 @@ class Node(Api):
     def swarm(self):
         return self.get("/info")["Swarm"]
 
+    def serve(self, name, replicas, node, *command, **template):
+        """A service of web:1, whose tasks are for the node of that name."""
+        container = {"Image": "web:1", "Args": list(command), "StopGracePeriod": 1}
+        return self.post("/services/create", {"Name": name, "Mode": {"Replicated": {"Replicas": replicas}}, "TaskTemplate": {
+            "ContainerSpec": container, "Placement": {"Constraints": [f"node.hostname=={node}"]}, **template}})["ID"]
+
     def update(self, target, change, query=""):
         """change(spec) of a node, a service or the swarm; again if somebody else was quicker."""
         while True:

@@ -7,7 +7,8 @@ subdir('cli')
 # fairleadd as it is, in a box: box.py.
 foreach test : [['containers_shown', 'engine/container/show'], ['containers_changed', 'engine/container/life'],
   ['containers_networks', 'engine/container/networks'], ['containers_streams', 'engine/container/streams'],
-  ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm']]
+  ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm'],
+  ['page', 'page/page'], ['metrics_cluster', 'metrics/cluster']]
   test(test[0], find_program('python3'), args: [files(test[1] + '_test.py'), fairleadd],
     depends: [fairlead_shim, fairlead_init], timeout: 300)
 endforeach

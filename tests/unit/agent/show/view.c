@@ -77,8 +77,9 @@ int __wrap_dp_view_backend(const struct dp_view *at, uint32_t index,
 			   struct lb_backend_counters *out)
 {
 	(void)at;
-	*out = (struct lb_backend_counters){
-	    .packets = index, .bytes = 100 * index, .flows = 1000 + index};
+	*out = (struct lb_backend_counters){.packets = index,
+					    .bytes = 100 * index * view.times,
+					    .flows = (1000 + index) * view.times};
 	return 0;
 }
 
@@ -97,10 +98,10 @@ int __wrap_dp_view_task(const struct dp_view *at, uint32_t id, struct lb_task_co
 {
 	(void)at;
 	*out = (struct lb_task_counters){.rx_packets = id,
-					 .rx_bytes = 10 * id,
+					 .rx_bytes = 10 * id * view.times,
 					 .tx_packets = 100 * id,
-					 .tx_bytes = 1000 * id,
-					 .flows = 7 * id};
+					 .tx_bytes = 1000 * id * view.times,
+					 .flows = 7 * id * view.times};
 	return 0;
 }
 
@@ -182,7 +183,7 @@ static int leave_names(void)
 int view_set_up(void **state)
 {
 	(void)state;
-	view = (struct view_bed){.run_dir = "/tmp/view-test-XXXXXX"};
+	view = (struct view_bed){.run_dir = "/tmp/view-test-XXXXXX", .times = 1};
 	node_start(&view.node, 0, 16);
 	put_services(&view.node);
 	return !mkdtemp(view.run_dir) || leave_names();

@@ -30,6 +30,7 @@ struct view_bed {
 	int refused; /* what opening it returns */
 	int unread;  /* and reading the counters */
 	struct lb_reason_counters reasons;
+	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
 	struct lb_sample sample;

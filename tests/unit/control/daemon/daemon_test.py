@@ -13,7 +13,7 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from box import PATIENCE_S, Api, BoxTest, Node, eventually, main  # noqa: E402
+from box import PATIENCE_S, Api, BoxTest, Node, eventually, image, main  # noqa: E402
 
 
 class Case(unittest.TestCase):
@@ -144,6 +144,22 @@ class AnswerTest(Case):
         url, trust = f"https://{self.node.address}:2376/_ping", ("--cacert", base / "ca.pem")
         self.assertEqual(self.curl(*trust, "--cert", base / "client.pem", "--key", base / "client.key", url), (0, "OK"))
         self.assertNotEqual(self.curl(*trust, url)[0], 0)
+
+    def test_much_over_tls(self):
+        """Either side has to wait for the other, and those who never shake hands take nobody's place."""
+        base, archive = self.certificates(), self.folder / "large.tar"
+        self.again("--host", "tcp://0.0.0.0:2376", "--tlsverify", "--tlscacert", base / "ca.pem",
+                   "--tlscert", base / "server.pem", "--tlskey", base / "server.key")
+        for _ in range(40):
+            self.addCleanup(socket.create_connection((self.node.address, 2376)).close)
+        tar = image.layer([image.entry("file", os.urandom(16 << 20))])
+        image.save(archive, [(["large:1"], image.config([tar]), [tar])])
+        url = f"https://{self.node.address}:2376/images"
+        known = "--cacert", base / "ca.pem", "--cert", base / "client.pem", "--key", base / "client.key"
+        self.assertIn("Loaded image: large:1", self.curl(*known, "-X", "POST", "-T", archive, f"{url}/load")[1])
+        archive.unlink()
+        self.assertEqual(self.curl(*known, "--limit-rate", "20M", "-o", archive, f"{url}/large:1/get"), (0, ""))
+        self.assertTrue(tar in archive.read_bytes())
 
     def test_page(self):
         said = self.again("--page-addr", "127.0.0.1:9324")

@@ -19,8 +19,6 @@ foreach name : ['callers', 'impostor']
     dependencies: [dispatcher_dep, membership_dep, joining_dep, session_dep, unit_deps]), timeout: 300)
 endforeach
 # Preloaded into fairleadd.
-if not sanitize
-  moved_clock = shared_library('moved_clock', 'moved_clock.c')
-  test('daemon_clock', find_program('python3'), args: [files('clock_test.py'), fairleadd, moved_clock],
-    depends: [fairlead_shim, fairlead_init], timeout: 300)
-endif
+moved_clock = shared_library('moved_clock', 'moved_clock.c', override_options: ['b_sanitize=none'])
+test('daemon_clock', find_program('python3'), args: [files('clock_test.py'), fairleadd, moved_clock],
+  depends: [fairlead_shim, fairlead_init], timeout: 300)

@@ -6,6 +6,7 @@ life_test.py FAIRLEADD
 """
 import json
 import pathlib
+import select
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
@@ -99,6 +100,23 @@ class LifeTest(BoxTest):
         self.assertEqual(json.loads(waiting.read()), {"Error": None, "StatusCode": 5})
         self.assertEqual(self.node.ask("POST", "/containers/stopped/stop"), (304, None))
         self.refuse("POST", "/containers/nope/stop", None, 404, "No such container: nope")
+
+    def test_stop_waits_for_its_own_container(self):
+        self.once("slow", "sleep", "1000")
+        events, connection = self.events(), Connection(self.node.path)
+        self.addCleanup(connection.close)
+        connection.request("POST", "/containers/slow/stop?t=1000")
+        events.until("container", "kill")
+        waiting = self.wait("slow")
+        for target in ("stop?t=1000", "wait"):  # of clients that give up
+            impatient = Connection(self.node.path)
+            impatient.request("POST", f"/containers/slow/{target}")
+            self.node.get("/_ping")
+            impatient.close()
+        self.node.post(f"/containers/{self.once('other', 'true')}/wait")
+        self.assertEqual(select.select([connection.sock], [], [], 0)[0], [])
+        self.node.post("/containers/slow/kill")
+        self.assertEqual((connection.getresponse().status, json.loads(waiting.read())["StatusCode"]), (204, 137))
 
     def test_stop_with_another_signal(self):
         made = self.patient("signalled")

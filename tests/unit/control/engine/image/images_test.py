@@ -8,6 +8,7 @@ import pathlib
 import sys
 import tarfile
 import threading
+import time
 import urllib.parse
 
 HERE = pathlib.Path(__file__).resolve()
@@ -218,13 +219,14 @@ class RegistryTest(ImageTest):
         """HOST:PORT of a registry with them."""
         server = registries.Server((HERE_ADDRESS, 0), registries.Handler)
         server.answers = {"/v2/": (200, b"{}"), **answers}
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         self.addCleanup(lambda: (server.shutdown(), server.server_close()))
         return f"{HERE_ADDRESS}:{server.server_port}"
 
-    def pull(self, query):
+    def pull(self, query, **credentials):
         """(status, the lines)"""
-        status, said = self.node.ask("POST", f"/images/create?{query}")
+        header = base64.urlsafe_b64encode(json.dumps(credentials).encode()).rstrip(b"=")
+        status, said = self.node.ask("POST", f"/images/create?{query}", headers={"X-Registry-Auth": header})
         return status, [json.loads(line) for line in said.splitlines()] if isinstance(said, bytes) else said
 
     def test_pull(self):
@@ -269,6 +271,75 @@ class RegistryTest(ImageTest):
         status, said = self.pull(f"fromImage={host}/web&tag=1")
         self.assertEqual(status, 200)
         self.assertEqual(said[-1]["errorDetail"], {"message": said[-1]["error"]})
+
+    def last_word(self, name, **credentials):
+        """Of a pull."""
+        self.forget(name)
+        said = self.pull(f"fromImage={name}", **credentials)[1]
+        return said["message"] if isinstance(said, dict) else said[-1].get("status") or said[-1]["error"]
+
+    def test_pull_with_a_token(self):
+        """For a password, for an identity token, or as the client gave it."""
+        password = ">>>???"  # the two alphabets of base64 differ here
+        basic = "Basic " + base64.b64encode(f"me:{password}".encode()).decode()
+        query = "service=a%20b&scope=repository%3Aweb%3Apull"
+        form = f"grant_type=refresh_token&client_id=fairlead&refresh_token=i%26d&{query}"
+        realm = self.serve({
+            f"/token?{query}": lambda headers: (200, b'{"token": "t"}') if headers["Authorization"] == basic else (401, b"{}"),
+            "POST /token": lambda _, body: (200, b'{"access_token": "t"}' if body == form else b"{}")})
+        refusal = 401, b"{}", ("WWW-Authenticate", f'Bearer realm="http://{realm}/token",service="a b",scope="repository:web:pull"')
+        host = self.serve({path: lambda headers, answer=answer: answer if headers["Authorization"] == "Bearer t" else refusal
+                           for path, answer in registries.made("guarded")[0].items()})
+        for credentials in ({"username": "me", "password": password}, {"identitytoken": "i&d"}, {"registrytoken": "t"}):
+            with self.subTest(credentials):
+                self.assertIn("Status: ", self.last_word(f"{host}/web:1", **credentials))
+                wrong = {name: f"{value}x" for name, value in credentials.items()}
+                self.assertRegex(self.last_word(f"{host}/web:1", **wrong), "denied|nauthorized|no token")
+
+    def test_pull_goes_on_where_it_broke_off(self):
+        answers, _ = registries.made("x" * (5 << 19))
+        (manifest, _, _, layer), asked = answers, []
+        tar, replies = answers[layer][1], [answers[manifest], (503, b"busy")]
+
+        def in_two_parts(headers):
+            asked.append((headers["Range"], time.monotonic()))
+            if not headers["Range"]:
+                return 200, tar[:1000], ("Content-Length", str(len(tar)))
+            return 206, tar[1000:], ("Content-Range", f"bytes 1000-{len(tar) - 1}/{len(tar)}")
+        host = self.serve({**answers, manifest: lambda _: replies.pop(), layer: in_two_parts})
+        self.forget(f"{host}/web:1")
+        self.assertEqual([line["status"] for line in self.pull(f"fromImage={host}/web:1")[1][1:-2]],
+                         ["Pulling fs layer", "Retrying in 1 second", "Downloading", "Downloading", "Download complete", "Pull complete"])
+        self.assertEqual([part for part, _ in asked], [None, "bytes=1000-"])
+        self.assertGreater(asked[1][1] - asked[0][1], 0.1, "it paused")
+
+    def test_pull_all_tags(self):
+        answers = {**registries.made("same", "1")[0], **registries.made("same", "2", author="other")[0]}
+        host = self.serve({**answers, "/v2/web/tags/list?last=1": (200, b'{"tags": ["2"]}'),
+                           "/v2/web/tags/list": (200, b'{"tags": ["1"]}', ("Link", '</v2/web/tags/list?last=1>; rel="next"'))})
+        for tag in "12":
+            self.forget(f"{host}/web:{tag}")
+        self.assertIn("Already exists", [line["status"] for line in self.pull(f"fromImage={host}/web")[1]])
+        self.assertNotEqual(*(self.node.get(f"/images/{host}/web:{tag}/json")["Id"] for tag in "12"))
+        for answer, says in (((200, b"[]"), "no list of tags"), ((200, b'{"tags": ["a b"]}'), "what is no tag"),
+                             ((200, b'{"tags": ["3", "1"]}'), "not found"), ((404, b"{}"), "not found")):
+            with self.subTest(answer):
+                self.assertIn(says, self.last_word(self.serve({**answers, "/v2/web/tags/list": answer}) + "/web"))
+
+    def test_pull_by_way_of_lists(self):
+        answers, manifest = registries.made("listed")
+        for says in ("Downloaded newer image", "Status: ", "leads to another manifest list"):
+            listed = {"digest": image.digest(manifest), "size": len(manifest), "platform": json.loads(AMD64)}
+            manifest = json.dumps({"schemaVersion": 2, "manifests": [listed]}).encode()
+            answers["/v2/web/manifests/1"] = answers[f"/v2/web/manifests/{image.digest(manifest)}"] = 200, manifest
+            self.assertIn(says, self.last_word(f"{self.serve(answers)}/web:1"))
+
+    def test_pull_takes_no_other_than_was_named(self):
+        digest = image.digest(b"another")
+        host = self.serve(registries.made("forged", digest)[0])
+        self.assertIn(f"manifest verification failed for digest {digest}", self.last_word(f"{host}/web@{digest}"))
+        host = self.serve(registries.made("short", rootfs={"type": "layers", "diff_ids": [digest] * 2})[0])
+        self.assertIn("layers length mismatch", self.last_word(f"{host}/web:1"))
 
     def test_digest_for_a_service(self):
         answers, manifest = registries.made("asked")
