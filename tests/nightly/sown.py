@@ -37,8 +37,9 @@ exit $?""", "alone")
 
 
 EDGE = re.compile(r"^build ((?:[^:$]|\$.)+): \S+ ?(.*)$", re.MULTILINE)
-COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
+COMMENT = re.compile(r'/\*.*?\*/|"{3}.*?"{3}', re.DOTALL)
 NAMED = re.compile(r"[\w.-]+\.[ch]\b")
+CONSTANT = re.compile(r"(?<=^#define )\w+|\b[A-Z][A-Z0-9_]+(?= =(?: |$))")
 INCLUDE = re.compile(r'^\s*#\s*include "([^"]+)"', re.MULTILINE)
 
 
@@ -160,7 +161,7 @@ class Tree:
 
     def _run(self, test):
         limit_s = test.limit_s if test.passes is None else max(TEST_S_MIN, TIMES_SLOWER * test.seconds)
-        sanitizer = {"ASAN_OPTIONS": "detect_leaks=0"} if test.name in DAEMONS else ASAN
+        sanitizer = {"ASAN_OPTIONS": "detect_leaks=0:verify_asan_link_order=0"} if test.name in DAEMONS else ASAN
         # FL_SANITIZED would leave out cases that tests/all runs without the sanitizer. The first failure is enough.
         outcome = command.run([*ALONE, "env", "-u", "FL_SANITIZED", "-C", test.folder, *test.command], limit_s,
                               {**test.env, **sanitizer, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1", "CMOCKA_TEST_ABORT": "1"})
@@ -209,11 +210,26 @@ class Tree:
                 return runs
         return dict.fromkeys(runs)  # a constant, say
 
+    def _uses(self, path, line):
+        """(file, line) of each use of the constants that a line defines: it has no counter itself."""
+        names = CONSTANT.findall((self.folder / path).read_text().split("\n")[line - 1])
+        if not names:
+            return []
+        places = [path] if path.endswith(".c") else ["--exclude-dir=build", "--exclude-dir=tests", "--include=*.[ch]"]
+        found = subprocess.run(["grep", "-rHnwoE", "|".join(names), *places], cwd=self.folder, stdout=subprocess.PIPE, text=True,
+                               check=False).stdout
+        return [(name, int(number)) for name, number, _ in (use.split(":") for use in found.splitlines())]
+
     def _concerned(self, path, line):
         """The tests that have a file: last those that are known not to run the line; the near and the quick ones first."""
         concerned = [test for test in self.tests if test.passes is not False and path in test.sources]
-        runs = self._runs(concerned, path, line)
-        return sorted(concerned, key=lambda test: (runs[test.name] is False, _distance(path, test), test.seconds))
+        places = self._uses(path, line) or [(path, line)]
+        counted = [runs for runs in (self._runs(concerned, *place) for place in places) if any(runs.values())]
+
+        def rank(test):
+            is_aside = bool(counted) and all(runs[test.name] is False for runs in counted)
+            return is_aside, min(_distance(name, test) for name, _ in places), test.seconds
+        return sorted(concerned, key=rank)
 
     def _judge(self, path, line, put, text, left_s):
         ran, end = [], time.monotonic() + WITH_BUILDS * left_s
