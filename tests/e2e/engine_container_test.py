@@ -154,8 +154,11 @@ class Containers(Engine):
         self.assertEqual(self.docker("logs", container), "hi")
 
     def test_stop_kill_wait(self):
-        good = "trap 'exit 5' TERM USR1; while :; do sleep 0.01; done"
-        container = self.run_it("sh", "-c", good)
+        def trapping():
+            made = self.run_it("sh", "-c", "trap 'exit 5' TERM USR1; echo ready; while :; do sleep 0.01; done")
+            wait_for(lambda: self.docker("logs", made), 10, "its traps are set")
+            return made
+        container = trapping()
         with self.host.popen(self.command("wait", container), stdout=subprocess.PIPE, text=True) as waiting:
             time.sleep(0.2)
             self.assertEqual(self.docker("stop", container), container)
@@ -164,17 +167,16 @@ class Containers(Engine):
         self.assertEqual(self.docker("stop", container), container)  # again: fine
         self.assertIn(f"Cannot kill container: {container}: Container {container} is not running",
                       self.refused("kill", container))
-        container = self.run_it("sh", "-c", good)
+        container = trapping()
         self.docker("kill", "-s", "USR1", container)
         self.assertEqual(self.docker("wait", container), "5")
         container = self.run_it("sleep", "100")
         self.assertIn("Invalid signal: ODD", self.refused("kill", "-s", "ODD", container))
         self.docker("kill", container)
         self.assertEqual(self.docker("inspect", "-f", "{{.State.ExitCode}}", container), "137")
-        container = self.run_it("sleep", "100")
-        began = time.monotonic()
+        container = trapping()
         self.docker("stop", "-t", "0", container)
-        self.assertLess(time.monotonic() - began, 5)
+        self.assertEqual(self.docker("wait", container), "137", "it is given no time")
 
     def test_pause(self):
         container = self.run_it("sh", "-c", "while :; do echo tick; sleep 0.01; done",
@@ -284,10 +286,10 @@ class Containers(Engine):
         container = self.run_it("sleep", "100")
         self.assertIn(f"You cannot remove a running container {container}. Stop the container before attempting "
                       "removal or force remove", self.refused("rm", container))
-        with self.host.popen([*map(str, ("curl", "-s", "-X", "POST", "--unix-socket", SOCKET,
+        with self.host.popen([*map(str, ("curl", "-sv", "-X", "POST", "--unix-socket", SOCKET,
                                          f"http://x/containers/{container}/wait?condition=removed"))],
-                             stdout=subprocess.PIPE, text=True) as waiting:
-            time.sleep(0.2)
+                             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as waiting:
+            self.assertTrue(any(line.startswith("< HTTP/1.1 200") for line in waiting.stderr), "it waits")
             self.assertEqual(self.docker("rm", "-f", container), container)
             self.assertEqual(json.loads(waiting.stdout.read()), {"Error": None, "StatusCode": 137})
         self.assertFalse((self.state / "tasks" / container).exists())

@@ -5,7 +5,6 @@ docker exec, with pipes and with a terminal (engine.py).
 import pathlib
 import subprocess
 import sys
-import time
 import unittest
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[level]) for level in (0, 1)]
@@ -110,8 +109,8 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
         wait_for(lambda: "777" not in self.exec(self.container, "ps").stdout, 10, "its end")
 
     def test_container_ends_below_it(self):
-        with self.host.popen(self.command("exec", self.container, "sleep", "100")) as client:
-            time.sleep(0.5)
+        with self.host.popen(self.command("exec", self.container, "sleep", "778")) as client:
+            wait_for(lambda: "778" in self.exec(self.container, "ps").stdout, 10, "the command")
             self.docker("kill", self.container)
             self.assertEqual(client.wait(10), 137)
 

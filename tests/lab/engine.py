@@ -130,7 +130,19 @@ class Engine:
         return self.host.popen([dockercli.program(), *words], env=environment, **options)
 
     def docker(self, *words, check=True, timeout=60, input=None):
-        """What it prints, both streams in one, as a person sees it; without the final line end."""
+        """
+        What it prints, both streams in one, as a person sees it; without the final line end. The client reads an object and
+        writes it back: where the cluster has changed it in between, the command is typed again, twice at most.
+        """
+        for _ in range(3):
+            code, output = self._type(words, timeout, input)
+            if not (check and code and "update out of sequence" in output):
+                break
+        if check and code:
+            raise CommandError(self.host.name, ["docker", *words], code, output, "")
+        return output.rstrip("\n")
+
+    def _type(self, words, timeout, input):
         options = {"stdin": subprocess.PIPE} if input is not None else {}
         with self.popen_docker(*words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                                **options) as child:
@@ -139,9 +151,7 @@ class Engine:
             except BaseException:
                 child.kill()
                 raise
-        if check and child.returncode:
-            raise CommandError(self.host.name, ["docker", *words], child.returncode, output, "")
-        return output.rstrip("\n")
+        return child.returncode, output
 
     def docker_on_terminal(self, *words, timeout=120, typed=""):
         """What is on the terminal when the command has ended: progress is drawn over itself there."""
