@@ -59,7 +59,7 @@ void page_number(FILE *page, const char *name, double value, ...)
 	va_start(labels, value);
 	print_series(page, name, labels);
 	va_end(labels);
-	fprintf(page, " %.9g\n", value);
+	fprintf(page, " %.15g\n", value); /* seconds since 1970 have ten digits */
 }
 
 void page_histogram(FILE *page, const char *name, const struct histogram *histogram,

@@ -41,10 +41,11 @@ static void labels_are_escaped(void **state)
 	begin(&text);
 	page_family(text.file, "a_total", PAGE_COUNTER, "Help.");
 	page_count(text.file, "a_total", UINT64_MAX, "x", "say \"\\\n\"", "y", "", NULL);
-	page_number(text.file, "b", 0.25, NULL);
-	assert_is(&text,
-		  "# HELP a_total Help.\n# TYPE a_total counter\n"
-		  "a_total{x=\"say \\\"\\\\\\n\\\"\",y=\"\"} 18446744073709551615\nb 0.25\n");
+	page_number(text.file, "b", 1800000001.25, NULL);
+	assert_is(
+	    &text,
+	    "# HELP a_total Help.\n# TYPE a_total counter\n"
+	    "a_total{x=\"say \\\"\\\\\\n\\\"\",y=\"\"} 18446744073709551615\nb 1800000001.25\n");
 }
 
 static void buckets_add_up(void **state)
@@ -65,7 +66,8 @@ static void buckets_add_up(void **state)
 	assert_non_null(strstr(text.bytes, "t_bucket{le=\"0.01\",kind=\"k\"} 3\n"));
 	assert_non_null(strstr(text.bytes, "t_bucket{le=\"60\",kind=\"k\"} 3\n"));
 	assert_non_null(strstr(text.bytes, "t_bucket{le=\"+Inf\",kind=\"k\"} 4\n"));
-	assert_non_null(strstr(text.bytes, "t_sum{kind=\"k\"} 3600.01\nt_count{kind=\"k\"} 4\n"));
+	assert_non_null(
+	    strstr(text.bytes, "t_sum{kind=\"k\"} 3600.010000001\nt_count{kind=\"k\"} 4\n"));
 	fclose(text.file);
 	free(text.bytes);
 }
