@@ -5,11 +5,11 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/container/inspect.h"
 #include "agent/oci/spec.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
@@ -117,7 +117,6 @@ int record_make(const struct container_options *options, const json_t *image,
 	    .log_size_bytes_max = options->log_size_bytes_max,
 	    .log_files_max = options->log_files_max ? options->log_files_max : 1,
 	    .stop_grace_ns = options->stop_grace_ns < 0 ? 10 * NS_PER_S : options->stop_grace_ns};
-	struct timespec now;
 	int rc = check_id(options->id, error);
 
 	if (rc < 0)
@@ -126,8 +125,7 @@ int record_make(const struct container_options *options, const json_t *image,
 	made.stop_signal = stop && *stop ? spec_signal(stop) : SIGTERM;
 	if (!made.stop_signal)
 		return error_set(error, -EINVAL, "Invalid signal: %.40s", stop);
-	clock_gettime(CLOCK_REALTIME, &now);
-	made.created_ns = now.tv_sec * NS_PER_S + now.tv_nsec;
+	made.created_ns = clock_wall_ns();
 	rc = make_health(&options->health, image, &made.health, error);
 	if (rc < 0)
 		return rc;

@@ -14,17 +14,8 @@
 #include "agent/oci/cgroup.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
-#include "control/base/nanoseconds.h"
 
 enum { DELETE_MS_MAX = 10000 }; /* of crun; what it leaves then is removed all the same */
-
-int64_t runtime_now_ns(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_REALTIME, &time);
-	return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
-}
 
 const char *container_state_text(enum container_state state)
 {

@@ -76,8 +76,6 @@ struct runtime {
 	void *closed_arg;
 };
 
-int64_t runtime_now_ns(void);
-
 /* runtime.c */
 void container_handle_closed(uv_handle_t *handle);
 struct container *runtime_add(struct runtime *runtime, const char *id);

@@ -9,6 +9,7 @@
 
 #include "agent/container/runtime_internal.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
@@ -19,7 +20,7 @@ static void probe(uv_timer_t *timer);
 
 void container_schedule_probe(struct container *container)
 {
-	const int64_t wait_ns = container->health.next_ns - runtime_now_ns();
+	const int64_t wait_ns = container->health.next_ns - clock_wall_ns();
 	const struct health_config *config = &container->record.health;
 	/* The clock may have been set back; a probe is never further away than its interval. */
 	const int64_t most = config->interval_ns > config->start_interval_ns
@@ -47,7 +48,7 @@ static void probed(struct command *command)
 		return;
 	}
 	result = (struct health_result){.start_ns = container->probe_start_ns,
-					.end_ns = runtime_now_ns(),
+					.end_ns = clock_wall_ns(),
 					.exit_code = command->exit_code};
 	if (command->timed_out)
 		snprintf(result.output, sizeof(result.output),
@@ -116,7 +117,7 @@ static void probe(uv_timer_t *timer)
 	const json_t *word;
 	size_t i, count = 7;
 
-	container->probe_start_ns = runtime_now_ns();
+	container->probe_start_ns = clock_wall_ns();
 	if (container->paused || !command ||
 	    asprintf(&pid_file, "%s/" PROBE_PID, container->folder) < 0) {
 		free(command);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/container/runtime_internal.h"
+#include "control/base/clock.h"
 #include "control/base/nanoseconds.h"
 
 enum { CODE_UNKNOWN = 255 };
@@ -29,13 +30,13 @@ static void read_end(struct container *container)
 	 */
 	if (container->init_fd < 0) {
 		container->exit =
-		    (struct shim_exit){.exit_code = CODE_UNKNOWN, .finished_ns = runtime_now_ns()};
+		    (struct shim_exit){.exit_code = CODE_UNKNOWN, .finished_ns = clock_wall_ns()};
 		return;
 	}
 	/* The monitor was killed: nobody is left to take its output or to know its end. */
 	process_signal(container->init_fd, SIGKILL);
 	container->exit =
-	    (struct shim_exit){.exit_code = 128 + SIGKILL, .finished_ns = runtime_now_ns()};
+	    (struct shim_exit){.exit_code = 128 + SIGKILL, .finished_ns = clock_wall_ns()};
 	snprintf(container->error, sizeof(container->error),
 		 "its monitor was lost, so it was killed");
 }
@@ -99,7 +100,7 @@ void container_begin_running(struct container *container)
 	uv_timer_stop(&container->start_timer);
 	if (container->late_signal)
 		container_kill(container, container->late_signal);
-	health_begin(&container->health, &container->record.health, runtime_now_ns());
+	health_begin(&container->health, &container->record.health, clock_wall_ns());
 	container_schedule_probe(container);
 }
 

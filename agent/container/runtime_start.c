@@ -13,6 +13,7 @@
 #include "agent/container/child.h"
 #include "agent/container/runtime_internal.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
 
 enum {
@@ -85,7 +86,7 @@ void container_not_started(struct container *container, const char *words, struc
 	/* A crun that was killed leaves what it had begun, and nobody would watch over it. */
 	cgroup_end(place->cgroups, container->record.cgroup_path);
 	container->state = CONTAINER_EXITED;
-	container->exit = (struct shim_exit){.finished_ns = runtime_now_ns(),
+	container->exit = (struct shim_exit){.finished_ns = clock_wall_ns(),
 					     .exit_code = missing   ? CODE_NO_PROGRAM
 							  : refused ? CODE_NOT_RUNNABLE
 								    : CODE_NOT_STARTED};

@@ -6,22 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "control/base/clock.h"
 #include "control/base/json_auto.h"
 
 /* A GELF message that does not fit into a datagram comes in pieces, each after 12 bytes: two of
  * magic, eight that all pieces share, the piece's number and how many there are. */
 enum { GELF_DATAGRAM_MAX = 1420, GELF_HEAD = 12, GELF_PIECES_MAX = 128 };
-
-static int64_t now_ms(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (int64_t)time.tv_sec * 1000 + time.tv_nsec / 1000000;
-}
 
 /* {"network": "udp", "address": "192.0.2.1" or a path, "port": 514}. */
 static int take_address(struct log_sender *sender, const json_t *remote)
@@ -75,7 +67,7 @@ static bool is_connected(struct log_sender *sender)
 
 	if (sender->fd >= 0)
 		return true;
-	if (now_ms() < sender->paused_until_ms)
+	if (clock_steady_ms() < sender->paused_until_ms)
 		return false;
 	sender->fd = socket(sender->address.ss_family, sender->type | SOCK_CLOEXEC, 0);
 	if (sender->fd < 0)
@@ -85,7 +77,7 @@ static bool is_connected(struct log_sender *sender)
 	if (!connect(sender->fd, (struct sockaddr *)&sender->address, sender->address_size))
 		return true;
 	log_sender_close(sender);
-	sender->paused_until_ms = now_ms() + SENDER_PAUSE_MS;
+	sender->paused_until_ms = clock_steady_ms() + SENDER_PAUSE_MS;
 	return false;
 }
 
@@ -108,7 +100,7 @@ static int send_in_pieces(const struct log_sender *sender, const char *bytes, si
 {
 	enum { ROOM = GELF_DATAGRAM_MAX - GELF_HEAD };
 	const size_t count = (length + ROOM - 1) / ROOM;
-	const int64_t id = now_ms() << 20 ^ sender->wire.pid;
+	const int64_t id = clock_steady_ms() << 20 ^ sender->wire.pid;
 	char piece[GELF_DATAGRAM_MAX] = {0x1e, 0x0f};
 	int rc = 0;
 
@@ -148,7 +140,7 @@ void log_sender_send(struct log_sender *sender, const struct log_message *messag
 			return;
 		log_sender_close(sender);
 		if (rc == -EAGAIN)
-			sender->paused_until_ms = now_ms() + SENDER_PAUSE_MS;
+			sender->paused_until_ms = clock_steady_ms() + SENDER_PAUSE_MS;
 	}
 }
 

@@ -5,7 +5,6 @@
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/mesh/names.h"
 #include "agent/metrics/page.h"
@@ -14,6 +13,7 @@
 #include "lbtables/lb_backend.h"
 #include "lbtables/lb_host.h"
 
+#include "control/base/clock.h"
 #include "lbtables/lb_flow.h"
 #include "lbtables/lb_reason_text.h"
 
@@ -173,14 +173,6 @@ static void read_services(struct reading *r)
 	free(seen);
 }
 
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
-}
-
 /* Connections that are neither closed nor forgotten, by the task's number; some seconds old. NULL: no memory. */
 static const uint32_t *count_open(const struct reading *r)
 {
@@ -189,7 +181,7 @@ static const uint32_t *count_open(const struct reading *r)
 	const uint32_t now = dp_view_ticks(r->view, &seconds);
 	uint32_t *open = r->metrics->open;
 
-	if (open && now_ms() - r->metrics->counted_ms < COUNT_OPEN_MS)
+	if (open && clock_steady_ms() - r->metrics->counted_ms < COUNT_OPEN_MS)
 		return open;
 	if (dp_view_reach(r->view, LB_PART_FLOWS, t->flow_buckets))
 		return NULL;
@@ -197,7 +189,7 @@ static const uint32_t *count_open(const struct reading *r)
 	open = r->metrics->open = calloc(LB_TASKS_MAX, sizeof(*open));
 	if (!open)
 		return NULL;
-	r->metrics->counted_ms = now_ms();
+	r->metrics->counted_ms = clock_steady_ms();
 	for (uint32_t i = 0; i < t->flow_buckets; i++) {
 		for (int w = 0; w < LB_WAYS; w++) {
 			const struct lb_flow *flow = &t->flows[i].way[w];

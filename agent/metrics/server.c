@@ -11,8 +11,9 @@
 #include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "control/base/clock.h"
 
 enum {
 	CONNECTIONS_MAX = 32,
@@ -102,14 +103,6 @@ static int listen_at(const char *text, int *out, struct error *error)
 
 /* -- the page ---------------------------------------------------------------------------------- */
 
-static int64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
-}
-
 static struct MHD_Response *respond(char *text, size_t size, enum MHD_ResponseMemoryMode mode,
 				    const char *type)
 {
@@ -146,11 +139,11 @@ static struct MHD_Response *make_page(const struct metrics_server *server)
 
 static enum MHD_Result answer_page(struct metrics_server *server, struct MHD_Connection *client)
 {
-	if (!server->page || now_ms() - server->made_ms >= PAGE_MS) {
+	if (!server->page || clock_steady_ms() - server->made_ms >= PAGE_MS) {
 		if (server->page)
 			MHD_destroy_response(server->page);
 		server->page = make_page(server);
-		server->made_ms = now_ms();
+		server->made_ms = clock_steady_ms();
 	}
 	return server->page ? MHD_queue_response(client, MHD_HTTP_OK, server->page) : MHD_NO;
 }

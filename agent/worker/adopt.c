@@ -10,6 +10,7 @@
 #include "agent/worker/internal.h"
 #include "agent/worker/task_files.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/json_auto.h"
 
 #define TASK_LABEL "com.docker.swarm.task.id"
@@ -110,16 +111,16 @@ static void adopt(struct task *task)
 	    task->status.state < FL__TASK_STATE__READY)
 		return;
 	if (!task->container) {
-		task_status_fail(&task->status, "its container is gone", worker_now_ns());
+		task_status_fail(&task->status, "its container is gone", clock_wall_ns());
 		return;
 	}
 	switch (container_view(task->container).state) {
 	case CONTAINER_CREATED:
 		if (!task->belongings && !task->order->own)
-			task_status_fail(&task->status, "the node was restarted", worker_now_ns());
+			task_status_fail(&task->status, "the node was restarted", clock_wall_ns());
 		return;
 	case CONTAINER_STARTING: /* an event will tell */
-		task_status_set(&task->status, FL__TASK_STATE__STARTING, worker_now_ns());
+		task_status_set(&task->status, FL__TASK_STATE__STARTING, clock_wall_ns());
 		break;
 	default:
 		task_settle(task);
@@ -164,7 +165,7 @@ static void add_lost(void *arg, struct container *container)
 		return;
 	task->container = container;
 	task->removed = task->belongings = true;
-	task_status_set(&task->status, FL__TASK_STATE__STARTING, worker_now_ns());
+	task_status_set(&task->status, FL__TASK_STATE__STARTING, clock_wall_ns());
 }
 
 int worker_adopt(struct worker *worker, struct error *error)

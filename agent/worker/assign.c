@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/worker/internal.h"
+#include "control/base/clock.h"
 
 static int put_all(struct message_files *kept, ProtobufCMessage *const *list, size_t count,
 		   char *const *removed, size_t removed_count, bool complete)
@@ -67,7 +68,7 @@ static int take_new(struct worker *worker, const Fl__Task *order)
 	if (order->status && order->status->state > FL__TASK_STATE__ASSIGNED) {
 		task_status_read(order->status, &task->status);
 		if (task->status.state <= FL__TASK_STATE__RUNNING)
-			task_status_fail(&task->status, "the node has lost it", worker_now_ns());
+			task_status_fail(&task->status, "the node has lost it", clock_wall_ns());
 		else
 			task->told = true;
 	}

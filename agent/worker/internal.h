@@ -122,7 +122,6 @@ struct worker {
 	void *closed_context;
 };
 
-int64_t worker_now_ns(void);
 __attribute__((format(printf, 2, 3))) void worker_say(const struct worker *worker,
 						      const char *format, ...);
 

@@ -10,6 +10,7 @@
 #include "agent/worker/internal.h"
 #include "agent/worker/task_files.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 
 #define NODE_NETWORK "/proc/self/ns/net"
 #define MTU_OPTION   "com.docker.network.driver.mtu"
@@ -311,7 +312,7 @@ void task_part_done(struct task *task)
 		task_reject(task, error.message);
 		return;
 	}
-	task_status_set(&task->status, FL__TASK_STATE__READY, worker_now_ns());
+	task_status_set(&task->status, FL__TASK_STATE__READY, clock_wall_ns());
 	task_report(task);
 	task_push(task);
 	if (task->order->own && !task->made) {

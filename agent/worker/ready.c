@@ -17,6 +17,7 @@
 
 #include "agent/worker/internal.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 
 enum {
 	LOOK_MS = 10,
@@ -161,7 +162,7 @@ static bool advance(struct task *task)
 	if (!is_reachable(task))
 		return say_why(task) || !was_healthy;
 	status->error[0] = '\0';
-	task_status_set(status, FL__TASK_STATE__RUNNING, worker_now_ns());
+	task_status_set(status, FL__TASK_STATE__RUNNING, clock_wall_ns());
 	return true;
 }
 

@@ -9,6 +9,7 @@
 
 #include "agent/worker/internal.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
 #include "control/base/nanoseconds.h"
 
@@ -166,7 +167,7 @@ static void begin_again(struct task *task)
 	uv_timer_stop(&task->timer);
 	task->desired = FL__TASK_STATE__RUNNING;
 	if (status->state > FL__TASK_STATE__RUNNING) {
-		task_status_set(status, FL__TASK_STATE__READY, worker_now_ns());
+		task_status_set(status, FL__TASK_STATE__READY, clock_wall_ns());
 		status->error[0] = '\0';
 		status->port_count = 0; /* those that were chosen may be others' by now */
 		status->exit_code = 0;
@@ -206,7 +207,7 @@ static void call_off(struct task *task)
 	} else if (state == CONTAINER_CREATED || state == CONTAINER_EXITED) {
 		task->desired = FL__TASK_STATE__READY;
 		if (task->status.state == FL__TASK_STATE__STARTING)
-			task_status_set(&task->status, FL__TASK_STATE__READY, worker_now_ns());
+			task_status_set(&task->status, FL__TASK_STATE__READY, clock_wall_ns());
 	}
 }
 

@@ -3,26 +3,17 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/dns/dns.h"
 #include "agent/worker/internal.h"
 #include "agent/worker/task_files.h"
 #include "control/base/cleanup.h"
-#include "control/base/nanoseconds.h"
+#include "control/base/clock.h"
 
 enum {
 	RETRY_MS = 1000, /* what the machine refused: a deletion, a full disk */
 	JOIN_MS = 2,
 };
-
-int64_t worker_now_ns(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_REALTIME, &time);
-	return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
-}
 
 /* -- the list --------------------------------------------------------------------------------- */
 static enum task_container container_of(const struct task *task)
@@ -56,7 +47,7 @@ int task_add(struct worker *worker, Fl__Task *order, struct task **out)
 	task->worker = worker;
 	task->order = order;
 	task->desired = order->desired_state;
-	task_status_set(&task->status, FL__TASK_STATE__ASSIGNED, worker_now_ns());
+	task_status_set(&task->status, FL__TASK_STATE__ASSIGNED, clock_wall_ns());
 	uv_timer_init(worker->options.loop, &task->timer);
 	task->timer.data = task;
 	worker->timers++;
@@ -135,7 +126,7 @@ void task_report(struct task *task)
 
 static void move_to(struct task *task, Fl__TaskState state)
 {
-	task_status_set(&task->status, state, worker_now_ns());
+	task_status_set(&task->status, state, clock_wall_ns());
 	task_report(task);
 }
 
@@ -148,8 +139,8 @@ void task_reject(struct task *task, const char *error)
 			   task->order->service_name ? task->order->service_name : "no service",
 			   error);
 	if (task->made) /* its container stays */
-		task_status_set(&task->status, FL__TASK_STATE__STARTING, worker_now_ns());
-	task_status_fail(&task->status, error, worker_now_ns());
+		task_status_set(&task->status, FL__TASK_STATE__STARTING, clock_wall_ns());
+	task_status_fail(&task->status, error, clock_wall_ns());
 	task_report(task);
 	task_push(task);
 	if (task->order->own)
@@ -180,7 +171,7 @@ static void settle_run(struct task *task, const struct container_view *view)
 {
 	task->status.pid = view->pid;
 	if (task->status.state < FL__TASK_STATE__STARTING)
-		task_status_set(&task->status, FL__TASK_STATE__STARTING, worker_now_ns());
+		task_status_set(&task->status, FL__TASK_STATE__STARTING, clock_wall_ns());
 	task_await_ready(task);
 }
 
@@ -199,7 +190,7 @@ static void settle_end(struct task *task, const struct container_view *view)
 
 	uv_timer_stop(&task->timer);
 	task->status.error[0] = '\0'; /* what it waited for */
-	task_status_end(&task->status, &end, worker_now_ns());
+	task_status_end(&task->status, &end, clock_wall_ns());
 }
 
 void task_settle(struct task *task)

@@ -4,9 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "control/base/nanoseconds.h"
+#include "control/base/clock.h"
 #include "control/daemon/this_node.h"
 
 /* A copy that lives by itself. NULL: no memory. */
@@ -168,11 +167,8 @@ void node_happened_here(void *context, const char *type, const char *action, con
 			const char *const *attributes)
 {
 	const struct node *node = context;
-	struct timespec now;
 
-	clock_gettime(CLOCK_REALTIME, &now);
-	event_hub_tell(node->engine.events, type, action, "local", id, attributes,
-		       (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec);
+	event_hub_tell(node->engine.events, type, action, "local", id, attributes, clock_wall_ns());
 }
 
 void node_happened(void *context, const char *type, const char *action, const char *id,

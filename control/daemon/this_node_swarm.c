@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "agent/worker/options/template.h"
+#include "control/base/clock.h"
 #include "control/base/nanoseconds.h"
 #include "control/ca/signer.h"
 #include "control/daemon/this_node.h"
@@ -173,7 +174,7 @@ static int found(struct node *node, const Fl__SwarmInitRequest *request, struct 
 	    .address = node->record.addresses.host,
 	    .manager_addr = node->record.addresses.advertise,
 	    .random = id_random_system,
-	    .now = local_now_ns(),
+	    .now = clock_wall_ns(),
 	};
 	int rc = description ? 0 : -ENOMEM;
 

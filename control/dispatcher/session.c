@@ -4,10 +4,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "control/base/clock.h"
 #include "control/base/id.h"
-#include "control/base/nanoseconds.h"
 #include "control/dispatcher/session_finder.h"
 #include "control/dispatcher/session_logs.h"
 #include "control/dispatcher/session_news.h"
@@ -416,14 +415,6 @@ static void hurry(struct session *s)
 }
 
 /* Which the worker's times are from. */
-static int64_t wall_clock(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_REALTIME, &time);
-	return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
-}
-
 /* One at a time: who comes meanwhile is asked for with the next. */
 static void ask_barrier(struct session *s)
 {
@@ -453,7 +444,7 @@ static void turn(uv_prepare_t *prepare)
 	if (s->asked != s->tickets && !s->barrier)
 		ask_barrier(s);
 	if (s->reporting ||
-	    !(bytes = session_reports_pack(&s->reports, s->calls + 1, wall_clock(), &size)))
+	    !(bytes = session_reports_pack(&s->reports, s->calls + 1, clock_wall_ns(), &size)))
 		return;
 	s->reporting = ++s->calls;
 	if (link_send_bytes(s->link, FL__KIND__TASK_REPORT, s->reporting, bytes, size)) {

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "control/base/nanoseconds.h"
+#include "control/base/clock.h"
 #include "control/manager/internal.h"
 #include "control/manager/memory_trim.h"
 
@@ -45,11 +45,7 @@ void manager_fail(struct manager *manager, int code, const char *why)
 
 int64_t manager_now(struct manager *manager)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return manager_clock_read(&manager->clock, now.tv_sec * NS_PER_S + now.tv_nsec,
-				  uv_hrtime());
+	return manager_clock_read(&manager->clock, clock_wall_ns(), uv_hrtime());
 }
 
 /* -- the tick ---------------------------------------------------------------------------------- */

@@ -25,7 +25,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/container/monitors.h"
@@ -33,8 +32,8 @@
 #include "agent/container/shim/files.h"
 #include "agent/log/sender.h"
 #include "agent/log/writer.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
-#include "control/base/nanoseconds.h"
 
 enum {
 	/* How long after the container's end its output is waited for: somebody outside may hold
@@ -58,14 +57,6 @@ struct shim {
 	struct log_writer log;
 	struct shim_attach attach;
 };
-
-static int64_t now_ns(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_REALTIME, &time);
-	return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
-}
 
 /* Tells the agent, which may be gone, and that the start is over. */
 static void tell(const char *text)
@@ -250,7 +241,7 @@ static int write_running(const struct shim *shim)
 			  ",\"boot_id\":\"%s\",\"monitor_pid\":%d,"
 			  "\"monitor_start_ticks\":%" PRIu64 ",\"started_ns\":%" PRId64 "}\n",
 			  shim->init.pid, shim->init.start_ticks, shim->init.boot_id, self.pid,
-			  self.start_ticks, now_ns());
+			  self.start_ticks, clock_wall_ns());
 	return durable_replace(".", SHIM_RUNNING, text, (size_t)length, 0600);
 }
 
@@ -260,7 +251,7 @@ static int write_exit(const struct shim *shim)
 	const int length = snprintf(text, sizeof(text),
 				    "{\"exit_code\":%d,\"finished_ns\":%" PRId64
 				    ",\"log_lost_bytes\":%" PRIu64 "}\n",
-				    shim->exit_code, now_ns(), shim->log.lost_bytes);
+				    shim->exit_code, clock_wall_ns(), shim->log.lost_bytes);
 
 	return durable_replace(".", SHIM_EXIT, text, (size_t)length, 0600);
 }
@@ -315,12 +306,12 @@ static void take_output(struct shim *shim, enum log_stream stream)
 	const ssize_t got = read(shim->output[stream], bytes, SHIM_PACKET_MAX);
 
 	if (got > 0) {
-		log_writer_add(&shim->log, stream, bytes, (size_t)got, now_ns());
+		log_writer_add(&shim->log, stream, bytes, (size_t)got, clock_wall_ns());
 		shim_attach_say(&shim->attach, (int)stream, (size_t)got);
 	}
 	if (got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR)))
 		return;
-	log_writer_end(&shim->log, stream, now_ns());
+	log_writer_end(&shim->log, stream, clock_wall_ns());
 	if (shim->attach.input == shim->output[stream])
 		shim->attach.input = -1;
 	close(shim->output[stream]);
@@ -348,8 +339,8 @@ static void reap(struct shim *shim)
 static bool is_too_late(const struct shim *shim, int ready, int64_t *until)
 {
 	if (!*until || shim->attach.held)
-		*until = now_ns() + (int64_t)DRAIN_MS * 1000000;
-	return !ready || now_ns() > *until;
+		*until = clock_steady_ms() + DRAIN_MS;
+	return !ready || clock_steady_ms() > *until;
 }
 
 static void watch(struct shim *shim)
@@ -383,7 +374,7 @@ static void watch(struct shim *shim)
 	}
 	for (int i = 0; i < 2; i++) {
 		if (shim->output[i] >= 0)
-			log_writer_end(&shim->log, i ? LOG_STDERR : LOG_STDOUT, now_ns());
+			log_writer_end(&shim->log, i ? LOG_STDERR : LOG_STDOUT, clock_wall_ns());
 	}
 }
 

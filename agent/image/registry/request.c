@@ -4,12 +4,12 @@
 #include <inttypes.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "agent/image/registry/insecure.h"
 #include "agent/image/registry/internal.h"
 #include "agent/image/registry/link.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 
 struct transfer {
 	struct registry *registry;
@@ -21,21 +21,13 @@ struct transfer {
 	size_t refusal_length;
 };
 
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
 /* libcurl calls it each second, also when nothing comes. */
 static int look(void *arg, curl_off_t all, curl_off_t down, curl_off_t c, curl_off_t d)
 {
 	struct registry *registry = arg;
 
 	(void)all, (void)c, (void)d;
-	if (registry_pace_look(&registry->pace, now_ms(), (uint64_t)down) &&
+	if (registry_pace_look(&registry->pace, (uint64_t)clock_steady_ms(), (uint64_t)down) &&
 	    registry->options.paced)
 		registry->options.paced(registry->options.paced_arg, registry->pace.slow);
 	return registry->cancel && *registry->cancel;
@@ -161,7 +153,7 @@ bool registry_takes_tls(struct registry *registry, const char *url)
 
 	curl_easy_setopt(registry->curl, CURLOPT_URL, url);
 	curl_easy_setopt(registry->curl, CURLOPT_CONNECT_ONLY, 1L);
-	registry_pace_begin(&registry->pace, now_ms());
+	registry_pace_begin(&registry->pace, (uint64_t)clock_steady_ms());
 	code = curl_easy_perform(registry->curl);
 	curl_easy_setopt(registry->curl, CURLOPT_CONNECT_ONLY, 0L);
 	return code == CURLE_OK;
@@ -216,7 +208,7 @@ int registry_request(struct registry *registry, const struct request *request, s
 		curl_easy_setopt(curl, CURLOPT_COPYPOSTFIELDS, request->form);
 	else
 		curl_easy_setopt(curl, CURLOPT_HTTPGET, 1L);
-	registry_pace_begin(&registry->pace, now_ms());
+	registry_pace_begin(&registry->pace, (uint64_t)clock_steady_ms());
 	registry->ending.code = curl_easy_perform(curl);
 	registry->ending.status = 0;
 	registry->ending.after_s = 0;

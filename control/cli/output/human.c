@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "control/base/clock.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
 #include "control/base/rfc3339.h"
@@ -42,10 +43,7 @@ void human_duration(int64_t ns, char text[HUMAN_SIZE])
 
 static void write_ago(int64_t then_ns, char text[HUMAN_SIZE])
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	human_duration(now.tv_sec * NS_PER_S + now.tv_nsec - then_ns, text);
+	human_duration(clock_wall_ns() - then_ns, text);
 	strcat(text, " ago");
 }
 

@@ -4,9 +4,9 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "control/base/clock.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
 #include "control/cli/api.h"
@@ -33,14 +33,6 @@ struct watch {
 	const char *last; /* what to say when it is done; in `farewell` */
 	char farewell[256];
 };
-
-static int64_t now(void)
-{
-	struct timespec at;
-
-	clock_gettime(CLOCK_MONOTONIC, &at);
-	return at.tv_sec * NS_PER_S + at.tv_nsec;
-}
 
 /* What an update's state means: 0 to go on, 1 to end well, -1 to end with an error that is printed.
  */
@@ -86,8 +78,8 @@ static void verify(struct watch *w, int64_t monitor)
 		return;
 	}
 	if (!w->since)
-		w->since = now();
-	left = monitor - (now() - w->since);
+		w->since = clock_steady_ns();
+	left = monitor - (clock_steady_ns() - w->since);
 	snprintf(text, sizeof(text), "Waiting %lld seconds to verify that tasks are stable...",
 		 (long long)(left / NS_PER_S + 1));
 	if (left >= 0)
@@ -111,7 +103,7 @@ static int look(struct watch *w)
 	end = read_update(w, json_object_get(service, "UpdateStatus"));
 	if (end)
 		return end;
-	if (w->converged && now() - w->since >= monitor) {
+	if (w->converged && clock_steady_ns() - w->since >= monitor) {
 		snprintf(text, sizeof(text), "Service %s converged", w->name);
 		converge_show(&w->tasks, "verify", text);
 		if (w->last)

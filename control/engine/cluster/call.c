@@ -4,9 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#include "control/base/nanoseconds.h"
+#include "control/base/clock.h"
 #include "control/store/object.h"
 
 /* A request that waits for the manager. */
@@ -19,14 +18,6 @@ struct call {
 	enum store_table table;
 	char name[STORE_NAME_LENGTH_MAX + 1];
 };
-
-int64_t call_now(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return (int64_t)now.tv_sec * NS_PER_S + now.tv_nsec;
-}
 
 void call_fail(struct api_request *request, int err)
 {
@@ -222,7 +213,7 @@ static void propose_one(struct engine *engine, struct api_request *request,
 void call_create(struct engine *engine, struct api_request *request, const ProtobufCMessage *object,
 		 const char *name, struct call_answer answer)
 {
-	struct transaction *transaction = transaction_new(call_now(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
 	const int rc = transaction ? transaction_create(transaction, object) : -ENOMEM;
 
 	propose_one(engine, request, transaction, rc, store_table_of(object->descriptor), name,
@@ -232,7 +223,7 @@ void call_create(struct engine *engine, struct api_request *request, const Proto
 void call_update(struct engine *engine, struct api_request *request, const ProtobufCMessage *object,
 		 struct call_answer answer)
 {
-	struct transaction *transaction = transaction_new(call_now(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
 	const int rc = transaction ? transaction_update(transaction, object) : -ENOMEM;
 
 	propose_one(engine, request, transaction, rc, store_table_of(object->descriptor),
@@ -242,7 +233,7 @@ void call_update(struct engine *engine, struct api_request *request, const Proto
 void call_delete(struct engine *engine, struct api_request *request, enum store_table table,
 		 const char *id, struct call_answer answer)
 {
-	struct transaction *transaction = transaction_new(call_now(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
 	const int rc = transaction ? transaction_delete(transaction, table, id, 0) : -ENOMEM;
 
 	propose_one(engine, request, transaction, rc, table, id, answer);

@@ -46,8 +46,6 @@ json_t *call_new_id(struct api_request *request, const char *key, char id[ID_SIZ
 /* A negative errno that no user can do anything about. */
 void call_fail(struct api_request *request, int err);
 
-int64_t call_now(void); /* nanoseconds since 1970 */
-
 /* Text for a message's field; who gets the message does not change it. */
 static inline char *call_text(const char *text)
 {

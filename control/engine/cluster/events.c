@@ -11,6 +11,7 @@
 
 #include "control/api/media_type.h"
 #include "control/api/stream.h"
+#include "control/base/clock.h"
 #include "control/base/moment.h"
 #include "control/base/nanoseconds.h"
 #include "control/engine/cluster/endpoints.h"
@@ -185,7 +186,7 @@ static void on_until(uv_timer_t *timer)
 /* The stream has begun. */
 static void follow(struct engine *engine, struct follower *follower)
 {
-	const int64_t left = follower->until - call_now();
+	const int64_t left = follower->until - clock_wall_ns();
 
 	follower->events = engine->events;
 	follower->next =
@@ -213,7 +214,7 @@ static int read_times(struct api_request *request, struct follower *follower,
 		      struct error *error)
 {
 	const struct api_query *query = api_request_query(request);
-	const int64_t now = call_now();
+	const int64_t now = clock_wall_ns();
 
 	if (moment_parse(api_query_get(query, "since"), now, &follower->since, error) ||
 	    moment_parse(api_query_get(query, "until"), now, &follower->until, error))

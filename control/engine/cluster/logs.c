@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "control/api/stream.h"
+#include "control/base/clock.h"
 #include "control/base/moment.h"
 #include "control/base/nanoseconds.h"
 #include "control/engine/cluster/endpoints.h"
@@ -141,7 +142,7 @@ static int read_tail(const char *text, int64_t *tail, struct error *problem)
 static int read_request(const struct api_query *query, Fl__LogsRequest *wanted,
 			struct error *problem)
 {
-	const int64_t now = call_now();
+	const int64_t now = clock_wall_ns();
 
 	wanted->has_follow = wanted->has_stdout = wanted->has_stderr = wanted->has_tail = true;
 	wanted->has_since = wanted->has_until = true;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/allocator.h"
+#include "control/base/clock.h"
 #include "control/base/moment.h"
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
@@ -276,7 +277,7 @@ static void prune_fitting(struct engine *engine, struct api_request *request,
 			  const struct store_view *view, const struct api_filters *filters,
 			  int64_t until)
 {
-	struct transaction *transaction = transaction_new(call_now(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
 	json_t *names = json_array();
 	struct store_iterator networks;
 	const Fl__Network *network;
@@ -316,7 +317,7 @@ static void prune(struct engine *engine, struct api_request *request, const stru
 	if (!lookup_filters(request, accepted, &filters))
 		return;
 	term = api_filters_term(filters, "until", 0);
-	if (term && moment_parse(term, call_now(), &until, &error))
+	if (term && moment_parse(term, clock_wall_ns(), &until, &error))
 		api_reply_problem(request, &error);
 	else
 		prune_fitting(engine, request, view, filters, until);

@@ -4,10 +4,11 @@
 #include <string.h>
 
 #include "control/allocator/allocator.h"
+#include "control/base/clock.h"
+#include "control/base/random_name.h"
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/network_check.h"
-#include "control/base/random_name.h"
 #include "control/engine/cluster/service_spec.h"
 #include "control/store/message.h"
 
@@ -203,7 +204,7 @@ void services_create(struct engine *engine, struct api_request *request,
 		service.id = id;
 		service.spec = spec;
 		job.has_job_iteration = job.has_last_execution = true;
-		job.last_execution = call_now();
+		job.last_execution = clock_wall_ns();
 		service.job_status = is_job(spec) ? &job : NULL;
 		call_create(engine, request, &service.base, spec->name,
 			    (struct call_answer){201, body});
@@ -243,7 +244,7 @@ static int count_run(const Fl__Service *service, Fl__Service *changed, Fl__JobSt
 		*job = *service->job_status;
 	job->has_job_iteration = job->has_last_execution = true;
 	job->job_iteration++;
-	job->last_execution = call_now();
+	job->last_execution = clock_wall_ns();
 	changed->job_status = job;
 	return 0;
 }
@@ -277,7 +278,7 @@ static void roll_back(struct engine *engine, struct api_request *request,
 	}
 	status.has_state = status.has_started_at = true;
 	status.state = FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED;
-	status.started_at = call_now();
+	status.started_at = clock_wall_ns();
 	status.message = call_text("manually requested rollback");
 	changed.version = version;
 	changed.spec = service->previous_spec;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "control/base/clock.h"
 #include "control/base/nanoseconds.h"
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
@@ -48,7 +49,7 @@ static int change_authority(const Fl__Cluster *cluster, const Fl__ClusterSpec *s
 		wish.key = pem_of(ca->signing_ca_key);
 		wish.force_rotate = ca->force_rotate;
 	}
-	rc = cluster_ca_update(&now, &wish, call_now() / NS_PER_S, out, error);
+	rc = cluster_ca_update(&now, &wish, clock_wall_ns() / NS_PER_S, out, error);
 	cluster_ca_clear(&now);
 	if (rc || (!worker && !manager))
 		return rc;

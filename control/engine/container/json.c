@@ -8,6 +8,7 @@
 
 #include "agent/oci/apparmor.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
@@ -129,7 +130,7 @@ json_t *container_json_summary(const struct local *local, const struct container
 	char status[CONTAINER_STATUS_SIZE];
 	json_t *made;
 
-	container_status(&view, local_now_ns(), status);
+	container_status(&view, clock_wall_ns(), status);
 	made = json_pack(
 	    "{s:s, s:[o], s:s, s:s, s:o, s:I, s:o, s:o, s:s, s:s, s:{s:s}, s:{s:o}}", "Id",
 	    record->id, "Names", json_sprintf("/%s", record->name), "Image", record->image_name,

@@ -8,6 +8,7 @@
 #include "agent/log/attributes.h"
 #include "agent/log/reader.h"
 #include "control/api/stream.h"
+#include "control/base/clock.h"
 #include "control/base/list.h"
 #include "control/base/moment.h"
 #include "control/base/nanoseconds.h"
@@ -171,7 +172,7 @@ static void until_came(uv_timer_t *timer)
 
 static int begin_following(struct logs *logs, const struct container_view *view)
 {
-	const int64_t left_ns = logs->until_ns - local_now_ns();
+	const int64_t left_ns = logs->until_ns - clock_wall_ns();
 
 	if (logs->until_ns)
 		uv_timer_start(&logs->timer, until_came,
@@ -191,7 +192,7 @@ static int64_t read_tail(const struct api_query *query)
 static int read_query(const struct api_query *query, const struct container_view *view,
 		      struct log_query *wanted, struct error *error)
 {
-	const int64_t now = local_now_ns();
+	const int64_t now = clock_wall_ns();
 
 	*wanted = (struct log_query){.stdout_ = api_query_bool(query, "stdout", false),
 				     .stderr_ = api_query_bool(query, "stderr", false),

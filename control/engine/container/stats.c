@@ -6,6 +6,7 @@
 
 #include "control/api/stream.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/json_auto.h"
 #include "control/base/rfc3339.h"
 #include "control/engine/container/cgroup_stats.h"
@@ -81,7 +82,7 @@ static json_t *sample(struct stats *stats, const struct container_view *view)
 {
 	const enum cgroup_kind kind = cgroup_kind_of_host();
 	const char *path = view->record->cgroup_path;
-	const int64_t now_ns = local_now_ns();
+	const int64_t now_ns = clock_wall_ns();
 	const bool runs = view->state == CONTAINER_RUNNING;
 	json_t *cpu = runs ? cgroup_stats_cpu(kind, path) : no_cpu();
 	json_t *shown = json_pack(

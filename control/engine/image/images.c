@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "control/base/clock.h"
 #include "control/base/json_auto.h"
 #include "control/base/moment.h"
 #include "control/base/nanoseconds.h"
@@ -136,7 +137,7 @@ void local_image_list(struct api_request *request, void *context)
 	list = local_list_images(local, request);
 	until = api_filters_term(terms, "until", 0);
 	if (api_filters_bool(terms, "dangling", false, &bounds.dangling, &problem) < 0 ||
-	    (until && moment_parse(until, local_now_ns(), &bounds.until_ns, &problem) < 0))
+	    (until && moment_parse(until, clock_wall_ns(), &bounds.until_ns, &problem) < 0))
 		api_reply_problem(request, &problem);
 	else if (find_bound(local, request, terms, "before", times, &bounds.before) &&
 		 find_bound(local, request, terms, "since", times, &bounds.since))

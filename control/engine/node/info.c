@@ -9,6 +9,7 @@
 #include "agent/image/registry/insecure.h"
 #include "agent/oci/apparmor.h"
 #include "control/base/cleanup.h"
+#include "control/base/clock.h"
 #include "control/base/durable.h"
 #include "control/base/json_auto.h"
 #include "control/base/rfc3339.h"
@@ -172,7 +173,7 @@ static void add_machine(const struct local *local, json_t *info)
 
 	uname(&host);
 	sysinfo(&memory);
-	rfc3339_format(local_now_ns(), now);
+	rfc3339_format(clock_wall_ns(), now);
 	json_object_update_new(
 	    info,
 	    json_pack("{s:o, s:s, s:s, s:o, s:o, s:s, s:s, s:i, s:I, s:s, s:s}", "ID", machine_id(),

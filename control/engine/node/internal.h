@@ -48,7 +48,6 @@ void local_pruned(const struct local *local, const char *type, json_int_t reclai
 void local_container_happened(const struct local *local, const struct container *container,
 			      const char *action, const char *const *more);
 
-int64_t local_now_ns(void);
 /* Of text that programs wrote: what is no UTF-8 becomes '?'. */
 json_t *local_text(const char *text);
 

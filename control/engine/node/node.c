@@ -3,12 +3,10 @@
 #include <openssl/rand.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/container/events.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
-#include "control/base/nanoseconds.h"
 #include "control/engine/node/internal.h"
 
 enum { LABELS_MAX = 64 }; /* of an image, in an event */
@@ -212,14 +210,6 @@ void local_random_id(char id[LOCAL_ID + 1])
 	RAND_bytes(bytes, sizeof(bytes));
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		snprintf(id + 2 * i, 3, "%02x", bytes[i]);
-}
-
-int64_t local_now_ns(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_REALTIME, &time);
-	return (int64_t)time.tv_sec * NS_PER_S + time.tv_nsec;
 }
 
 json_t *local_text(const char *text)

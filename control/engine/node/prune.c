@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What `docker ... prune --filter` says: label, label!, until, and of images dangling. */
+#include "control/base/clock.h"
 #include "control/base/moment.h"
 #include "control/engine/node/internal.h"
 
@@ -15,7 +16,7 @@ bool local_prune_filter_read(struct api_request *request, struct local_prune_fil
 		return false;
 	until = api_filters_term(made.terms, "until", 0);
 	if (api_filters_bool(made.terms, "dangling", true, &dangling, &error) < 0 ||
-	    (until && moment_parse(until, local_now_ns(), &made.until_ns, &error) < 0)) {
+	    (until && moment_parse(until, clock_wall_ns(), &made.until_ns, &error) < 0)) {
 		api_reply_problem(request, &error);
 	} else {
 		made.all = !dangling;

@@ -6,6 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "control/base/clock.h"
+
 #define UP                                                                                         \
 	"t1 is ACCEPTED; t1 is PREPARING; create t1; network t1 1; allow 3; t1 is READY; "         \
 	"t1 is STARTING; start t1; t1 is RUNNING"
@@ -222,7 +224,7 @@ static void its_disk_is_full(void **state)
 static void now_is_now(void **state)
 {
 	const time_t before = time(NULL);
-	const int64_t now = worker_now_ns();
+	const int64_t now = clock_wall_ns();
 
 	(void)state;
 	assert_in_range(now, before * 1000000000, (time(NULL) + 1) * 1000000000);
