@@ -53,7 +53,7 @@ THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node"
 LONG = ("raft_mutants", "tables_room", "scheduler_scale", "orchestrator_scale", "store_scale")
 # Whole daemons (unit/control/box.py): what their threads have in hand at the end looks like a leak.
 DAEMONS = ("containers_shown", "containers_changed", "containers_networks", "containers_streams", "images", "node", "daemon",
-           "daemon_swarm", "daemon_clock", "page", "metrics_cluster")
+           "daemon_swarm", "daemon_clock", "daemon_sizes", "daemon_times", "daemon_clients", "page", "metrics_cluster")
 
 
 SANITIZED = ("-Doptimization=1", "-Dc_args=-g1")  # reports need lines, not variables

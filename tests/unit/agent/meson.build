@@ -29,7 +29,7 @@ if cmocka_dep.found()
   foreach name : ['apparmor', 'capabilities', 'mounts', 'passwd', 'spec']
     test(name, executable('test_' + name, 'oci' / name + '_test.c', dependencies: [container_dep, unit_deps]))
   endforeach
-  foreach name : ['cgroup', 'host_devices']
+  foreach name : ['apparmor_load', 'cgroup', 'host_devices']
     test(name, executable('test_' + name, 'oci' / name + '_test.c', alone, dependencies: [container_dep, unit_deps]))
   endforeach
   test('seccomp', executable('test_seccomp', 'oci/seccomp_test.c', dependencies: [container_dep, unit_deps]),

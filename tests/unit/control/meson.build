@@ -8,6 +8,7 @@ subdir('cli')
 foreach test : [['containers_shown', 'engine/container/show'], ['containers_changed', 'engine/container/life'],
   ['containers_networks', 'engine/container/networks'], ['containers_streams', 'engine/container/streams'],
   ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm'],
+  ['daemon_sizes', 'daemon/sizes'], ['daemon_times', 'daemon/times'], ['daemon_clients', 'daemon/clients'],
   ['page', 'page/page'], ['metrics_cluster', 'metrics/cluster']]
   test(test[0], find_program('python3'), args: [files(test[1] + '_test.py'), fairleadd],
     depends: [fairlead_shim, fairlead_init], timeout: 300)
@@ -33,6 +34,7 @@ if cmocka_dep.found()
   foreach name : ['codecs', 'moment', 'notify']
     test(name, executable('test_' + name, 'base' / name + '_test.c', dependencies: [base_dep, unit_deps]))
   endforeach
+  test('clock', executable('test_clock', 'base/clock_test.c', link_args: '-Wl,--wrap=clock_gettime', dependencies: [base_dep, unit_deps]))
   # A disk that loses what was not synced: control/base/power.h.
   power = files('base/power.c')
   power_cut = '-Wl,--wrap=fsync,--wrap=syncfs,--wrap=rename,--wrap=renameat'

@@ -99,12 +99,42 @@ static void to_nobody(void **state)
 	assert_shown("trace --udp --src 203.0.113.7:40000 --dst 192.0.2.10:9000", "; no backend\n");
 }
 
+static void a_trace_names_the_rule_that_decides(void **state)
+{
+	static const struct {
+		uint32_t rule;
+		const char *words;
+	} all[] = {
+	    {LB_ACCESS_NO_RULE, "let in, as no rule is about such clients"},
+	    {7, "let in by line 7 of this node's access rules"},
+	    {LB_ACCESS_SERVICE, "let in, being on the service's list"},
+	    {LB_ACCESS_SERVICE | LB_ACCESS_DROP, "kept out, not being on the service's list"},
+	    {LB_ACCESS_ELSEWHERE, "not published at 192.0.2.10"},
+	    {7 | LB_ACCESS_DROP, "kept out by line 7"},
+	};
+	static const char trace[] = "trace --src 203.0.113.7:40000 --dst host0:8000";
+	struct lb_tables *tables = &view.node.tables;
+	struct lb_access *of_port = &tables->access[LB_ACCESS_UNIT],
+			 *of_nodes = of_port + LB_ACCESS_UNIT;
+
+	(void)state;
+	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
+		tables->ports[i].access = tables->ports[i].ring != 0;
+	of_port[0].value = of_nodes[0].value = 1; /* row, for every client */
+	for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
+		of_port[1].value = all[i].rule;
+		assert_shown(trace, all[i].words);
+	}
+	tables->access[0].value = 2;
+	assert_shown(trace, "let in, as 203.0.113.7 is a node of this mesh");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, view_tear_down)
 	const struct CMUnitTest tests[] = {
 	    CASE(words),          CASE(no_data_plane), CASE(a_new_connection),
-	    CASE(to_a_task_here), CASE(to_nobody),
+	    CASE(to_a_task_here), CASE(to_nobody),     CASE(a_trace_names_the_rule_that_decides),
 	};
 
 	return cmocka_run_group_tests_name("local_view", tests, NULL, NULL);

@@ -348,13 +348,27 @@ static void names_first_duplicate(void **state)
 	check_faults(faults, COUNT(faults));
 }
 
+static void allow_faults(void **state)
+{
+	static const struct fault faults[] = {
+	    {"'name': 'web'", "'name': 'web', 'allow': []", "services[0].allow: "},
+	    {"'name': 'web'", "'name': 'web', 'allow': [7, '10.0.0.0/8']",
+	     "services[0].allow[0]: "},
+	    {"'name': 'web'", "'name': 'web', 'allow': ['10.0.0.0/8', 'all']",
+	     "services[0].allow[1]: 'all' is no IPv4"},
+	};
+
+	(void)state;
+	check_faults(faults, sizeof(faults) / sizeof(faults[0]));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(syntax_faults),         cmocka_unit_test(top_faults),
 	    cmocka_unit_test(node_faults),           cmocka_unit_test(address_faults),
 	    cmocka_unit_test(service_faults),        cmocka_unit_test(backend_faults),
-	    cmocka_unit_test(names_first_duplicate),
+	    cmocka_unit_test(names_first_duplicate), cmocka_unit_test(allow_faults),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

@@ -199,6 +199,20 @@ class SwarmTest(unittest.TestCase):
         self.assertEqual(self.two.ask("GET", "/nodes")[0], 503)
 
     # -- what lasts ------------------------------------------------------------------------------
+    def test_manager_whose_log_is_damaged(self):
+        """It says where, and changes nothing: with the file put back all is there."""
+        made = self.one.init()
+        self.assertEqual(self.one.stop(), 0)
+        log = min((self.one.folder / "state/raft").glob("*.wal"))
+        whole = log.read_bytes()
+        log.write_bytes(whole[:20] + bytes(byte ^ 1 for byte in whole[20:40]) + whole[40:])
+        status, said = self.one.fail_to_start()
+        log.write_bytes(whole)
+        self.one.start()
+        self.assertEqual(status, 1)
+        self.assertIn(f"{log}, offset 0: the header is damaged", said)
+        self.assertEqual([node["ID"] for node in self.one.get("/nodes")], [made])
+
     def test_restarts(self):
         self.one.init()
         self.joined(self.two, self.one)

@@ -8,6 +8,7 @@ import json
 import pathlib
 import select
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 from box import BoxTest, Connection, eventually, filters, main  # noqa: E402
@@ -117,6 +118,19 @@ class LifeTest(BoxTest):
         self.assertEqual(select.select([connection.sock], [], [], 0)[0], [])
         self.node.post("/containers/slow/kill")
         self.assertEqual((connection.getresponse().status, json.loads(waiting.read())["StatusCode"]), (204, 137))
+
+    def test_events_by_what_they_are_about(self):
+        since, made = time.time(), self.once("about-a", start=False, Labels={"team": "a"})
+        self.once("about-b", start=False, Labels={"teams": "a"})
+        target = f"/events?since={since:.6f}&until={time.time():.6f}&"
+        for terms, names in (({"label": ["team"]}, "a"), ({"label": ["teams=a"]}, "b"), ({"label": ["team=b"]}, ""),
+                             ({"image": ["web"]}, "ab"), ({"image": ["web:1"]}, "ab"), ({"image": ["web:2"]}, ""),
+                             ({"container": [made[:12]]}, "a"), ({"container": ["about-b"]}, "b"), ({"network": ["about-b"]}, "")):
+            with self.subTest(terms):
+                told = str(self.node.get(target + filters(**terms)))
+                self.assertEqual("".join(name for name in "ab" if f"about-{name}" in told), names)
+        for query in ("since=2&until=1", "filters=odd"):
+            self.assertEqual(self.node.ask("GET", f"/events?{query}")[0], 400)
 
     def test_stop_with_another_signal(self):
         made = self.patient("signalled")
