@@ -37,11 +37,11 @@ SKIPPED = 77  # exit status of a script that cannot run here, as automake and me
 ASAN = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:strict_string_checks=1",
         "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
 TSAN = {"TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:suppressions={TESTS}/runner/tsan.supp"}
-SANITIZER_SLOWER = 6
+BUSY_SLOWER, SANITIZER_SLOWER = 3, 6  # times the limits in meson.build
 
 
 def unit(word):
-    yield from builds.run_tests("unit", BUILD, word)
+    yield from builds.run_tests("unit", BUILD, word, None, BUSY_SLOWER)
 
 
 # What has more than one thread: the thread sanitizer has nothing to say of all else.

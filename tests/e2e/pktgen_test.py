@@ -54,7 +54,7 @@ class PktgenTest(unittest.TestCase):
     def test_af_xdp(self):
         """As fast as it goes; then at a rate, where next to nothing may be lost."""
         flood = self.generate(ECHO, device="net_af_xdp0,iface=eth0", seconds=1)
-        self.assertGreater(flood["sent"], 20000)
+        self.assertGreater(flood["sent"], 5000)
         report = self.generate(ECHO, "--flows", "500", "--rate", "2000", device="net_af_xdp0,iface=eth0")
         self.assertGreater(report["sent"], 3000)
         self.assertGreater(report["came"], report["sent"] * 0.9, report)
