@@ -37,6 +37,7 @@ if cmocka_dep.found()
   test('log', executable('test_log', 'log/log_test.c', dependencies: [container_dep, unit_deps]))
   test('log_attributes', executable('test_log_attributes', 'log/attributes_test.c', dependencies: [container_dep, unit_deps]))
   test('log_remote', executable('test_log_remote', 'log/remote_test.c', dependencies: [container_dep, unit_deps]))
+  test('log_wire', executable('test_log_wire', 'log/wire_test.c', dependencies: [container_dep, unit_deps]))
   test('metrics_page', executable('test_metrics_page', 'metrics/page_test.c', dependencies: [metrics_dep, unit_deps]))
   foreach name : ['describe', 'task']
     test('worker_' + name, executable('test_worker_' + name, 'worker' / name + '_test.c',

@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "tests/unit/lbtables/tables_fixture.h"
 #include "tests/unit/lbtables/tables_world.h"
 
 #include "lbtables/tables_internal.h"
@@ -18,8 +19,23 @@ enum { KILLED = 99 };
 
 static uint64_t stores_left = UINT64_MAX;
 
+static const struct lb_tables *watched; /* by a reader that comes between any two stores */
+
+static void check_port_leads_to_the_living(void)
+{
+	const struct lb_ring *ring = &watched->rings[watched->ports[8].ring];
+
+	for (uint32_t i = 0; i < ring->size; i++) {
+		const uint32_t owner = ring->backends + watched->slots[ring->slots + i];
+
+		assert_int_not_equal(lb_backend_kind(&watched->backends[owner]), LB_BACKEND_DOWN);
+	}
+}
+
 static void count_store(void)
 {
+	if (watched)
+		check_port_leads_to_the_living();
 	if (!stores_left--)
 		_exit(KILLED);
 }
@@ -189,12 +205,31 @@ static void test_given_rings(void **state)
 	run("given rings", 100, false, true);
 }
 
+/* Who comes back is up before it has a slot; who goes has none before it is down. */
+static void test_no_moment_leads_to_who_is_down(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	fixture_new(&f, (struct lb_tables){0}, 3);
+	apply(&f);
+	watched = f.b->t->l;
+	for (uint32_t round = 0; round < 6; round++) {
+		for (uint32_t i = 0; i < 3; i++)
+			f.s->backends[i].down = i == round % 3;
+		assert_true(apply(&f) > 0);
+	}
+	watched = NULL;
+	fixture_free(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_each_store),
 	    cmocka_unit_test(test_random_stores),
 	    cmocka_unit_test(test_given_rings),
+	    cmocka_unit_test(test_no_moment_leads_to_who_is_down),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,7 @@
 #include "tests/unit/agent/show/view.h"
 
 #include "agent/show/local_view.h"
+#include "agent/show/trace.h"
 
 static void words(void **state)
 {
@@ -129,12 +130,47 @@ static void a_trace_names_the_rule_that_decides(void **state)
 	assert_shown(trace, "let in, as 203.0.113.7 is a node of this mesh");
 }
 
+/* RFC 1071, byte by byte. */
+static uint32_t sum_of(const uint8_t *bytes, size_t length)
+{
+	uint32_t sum = 0;
+
+	for (size_t i = 0; i < length; i++)
+		sum += i % 2 ? bytes[i] : bytes[i] * 256U;
+	return sum;
+}
+
+static void a_trace_begins_with_a_packet_that_is_valid(void **state)
+{
+	(void)state;
+	for (int udp = 0; udp < 2; udp++) {
+		const struct trace trace = {.saddr_be = 0x01020304,
+					    .daddr_be = 0x05060708,
+					    .sport_be = 9,
+					    .dport_be = 10,
+					    .protocol = udp ? 17 : 6,
+					    .payload = 3};
+		const uint32_t length = (udp ? 8U : 20U) + 3;
+		uint8_t frame[64] = {0};
+
+		assert_int_equal(trace_frame(frame, &trace), 34 + length);
+		assert_int_equal(sum_of(frame + 14, 20) % 0xffff, 0);
+		assert_int_equal(
+		    (sum_of(frame + 26, 8 + length) + trace.protocol + length) % 0xffff, 0);
+	}
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, view_tear_down)
 	const struct CMUnitTest tests[] = {
-	    CASE(words),          CASE(no_data_plane), CASE(a_new_connection),
-	    CASE(to_a_task_here), CASE(to_nobody),     CASE(a_trace_names_the_rule_that_decides),
+	    CASE(words),
+	    CASE(no_data_plane),
+	    CASE(a_new_connection),
+	    CASE(to_a_task_here),
+	    CASE(to_nobody),
+	    CASE(a_trace_names_the_rule_that_decides),
+	    CASE(a_trace_begins_with_a_packet_that_is_valid),
 	};
 
 	return cmocka_run_group_tests_name("local_view", tests, NULL, NULL);

@@ -84,9 +84,40 @@ static void test_bad(void **state)
 	assert_int_equal(time_ns, 7);
 }
 
+/* As dockerd: a day in winter is read with the summer's offset, if it is summer. */
+static void test_the_offset_is_todays(void **state)
+{
+	(void)state;
+	setenv("TZ", "WIN-1SUM,M3.5.0,M10.5.0", 1);
+	tzset();
+	for (int64_t day = 0; day < 150; day += 10) { /* summer time begins on the 55th */
+		struct error error;
+		int64_t time_ns;
+
+		assert_int_equal(
+		    moment_parse("2026-01-31T13", NOW + day * 86400 * S, &time_ns, &error), 0);
+		assert_int_equal(time_ns, day < 55 ? NOON : NOON - 3600 * S);
+	}
+}
+
+static void test_seconds_that_no_time_holds(void **state)
+{
+	struct error error;
+	int64_t time_ns;
+
+	(void)state;
+	assert_int_equal(moment_parse("9223372035.9", NOW, &time_ns, &error), 0);
+	assert_true(moment_parse("9223372036.9", NOW, &time_ns, &error) < 0);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_good), cmocka_unit_test(test_bad)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_good),
+	    cmocka_unit_test(test_bad),
+	    cmocka_unit_test(test_the_offset_is_todays),
+	    cmocka_unit_test(test_seconds_that_no_time_holds),
+	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,16 +6,18 @@
 #include "tests/unit/bpf/wire_node.h"
 
 #include <limits.h>
+#include <sched.h>
 #include <sys/mount.h>
 #include <sys/un.h>
 
 static char *program;
-static char run_dir[] = "/tmp/fl-dpdk-XXXXXX";
+static char run_dir[32];
+static char cores[32]; /* "": its own choice */
 
 static int start(void **state)
 {
-	char *const more[] = {(char *)"--idle", (char *)"20", (char *)"--memory", (char *)"64",
-			      NULL};
+	char *const more[] = {(char *)"--idle", (char *)"20",          (char *)"--memory",
+			      (char *)"64",     *cores ? cores : NULL, NULL};
 	const struct dp_options options = {.uplink = "up0",
 					   .run_dir = run_dir,
 					   .dpdk_program = program,
@@ -27,6 +29,7 @@ static int start(void **state)
 	struct error error = {0};
 
 	(void)state;
+	snprintf(run_dir, sizeof(run_dir), "/tmp/fl-dpdk-XXXXXX");
 	if (!mkdtemp(run_dir) || dataplane_dpdk.open(&options, &dp, &error)) {
 		print_error("%s\n", error.message);
 		return -1;
@@ -111,7 +114,7 @@ static void published_traffic_for_another_node_is_its_own(void **state)
 	after = counted_once(before.sent + 3, before.waited);
 	assert_int_equal(after.received - before.received, 3);
 	assert_int_equal(after.lost, 0);
-	assert_int_equal(after.lcores[0].received, after.received);
+	assert_int_equal(after.lcores[after.lcore_count - 1].received, after.received);
 }
 
 static void send_return(uint32_t client, struct packet *sent)
@@ -278,6 +281,38 @@ static void what_it_cannot_do_it_says(void **state)
 	}
 }
 
+/* The link has one queue. */
+static void one_core_receives_for_the_other(void **state)
+{
+	const struct dp_dpdk now = counted();
+	char words[80];
+
+	(void)state;
+	assert_int_equal(now.lcore_count, 2);
+	snprintf(words, sizeof(words), "CPU %u receiving for CPU %u,", now.lcores[0].cpu,
+		 now.lcores[1].cpu);
+	assert_non_null(strstr(now.description, words));
+}
+
+static int on_two_cores(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(one_core_receives_for_the_other),
+	    WIRE_TEST(published_traffic_for_another_node_is_its_own),
+	};
+	size_t cpus[2], count = 0;
+	cpu_set_t allowed;
+
+	sched_getaffinity(0, sizeof(allowed), &allowed);
+	for (size_t cpu = 0; cpu < CPU_SETSIZE && count < 2; cpu++)
+		if (CPU_ISSET(cpu, &allowed))
+			cpus[count++] = cpu;
+	if (count < 2)
+		return 0;
+	snprintf(cores, sizeof(cores), "--cores=%zu,%zu", cpus[0], cpus[1]);
+	return cmocka_run_group_tests(tests, start, end);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -295,5 +330,5 @@ int main(int argc, char **argv)
 		printf("1..0 # SKIP bpf() and network namespaces need root\n");
 		return 77;
 	}
-	return cmocka_run_group_tests(tests, start, end);
+	return cmocka_run_group_tests(tests, start, end) || on_two_cores();
 }

@@ -178,6 +178,54 @@ static void a_leader_holds_64_mib_that_are_not_committed(void **state)
 	raft_close(r);
 }
 
+/* Does what is to be done. Returns the bytes of entries for member 2; *largest: of one message. */
+static size_t sent_to_2(struct raft *r, size_t *largest)
+{
+	struct raft_effects effects;
+	size_t all = 0;
+
+	assert_int_equal(raft_take(r, &effects), 0);
+	for (size_t i = 0; i < effects.now_count; i++) {
+		const struct raft_message *sent = &effects.now[i];
+		size_t size = 0;
+
+		for (uint32_t e = 0; sent->to == 2 && e < sent->entry_count; e++)
+			size += sent->entries[e].data ? sent->entries[e].data->size : 0;
+		*largest = size > *largest ? size : *largest;
+		all += size;
+	}
+	if (effects.sequence)
+		assert_int_equal(raft_persisted(r, effects.sequence), 0);
+	raft_effects_clear(&effects);
+	return all;
+}
+
+/* A link with a long way is kept full, in messages that hold up no heartbeat for long. */
+static void a_leader_sends_megabytes_ahead_of_answers(void **state)
+{
+	static const uint8_t replies[] = {RAFT_PREVOTE_REPLY, RAFT_VOTE_REPLY, RAFT_APPEND_REPLY};
+	struct raft_bytes *command = raft_bytes_new(NULL, 100000);
+	struct raft *r = open_member(3);
+	size_t largest = 0;
+	uint64_t index, term;
+
+	(void)state;
+	while (status_of(r).state == RAFT_FOLLOWER)
+		assert_int_equal(raft_tick(r), 0);
+	for (size_t i = 0; i < sizeof(replies); i++) {
+		m = (struct raft_message){
+		    .type = replies[i], .from = 2, .to = 1, .term = 2, .index = 2};
+		assert_int_equal(raft_step(r, &m), 0);
+		sent_to_2(r, &largest);
+	}
+	for (int i = 0; i < 200; i++)
+		assert_int_equal(raft_propose(r, command, &index, &term), 0);
+	assert_in_range(sent_to_2(r, &largest), 7 << 20, 9 << 20);
+	assert_int_equal(largest, 1000000);
+	raft_bytes_release(command);
+	raft_close(r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -187,6 +235,7 @@ int main(void)
 	    cmocka_unit_test(a_term_has_one_leader),
 	    cmocka_unit_test(a_leader_takes_no_entries_of_its_own_term),
 	    cmocka_unit_test(a_leader_holds_64_mib_that_are_not_committed),
+	    cmocka_unit_test(a_leader_sends_megabytes_ahead_of_answers),
 	};
 	int failed;
 
