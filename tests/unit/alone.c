@@ -2,6 +2,8 @@
 #include "tests/unit/alone.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -9,6 +11,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,6 +28,30 @@ static void must(int rc, const char *what)
 	exit(1);
 }
 
+/* A checkout may lie there: what has this program in it stays in sight, to be read only. */
+static void make_empty(const char *place)
+{
+	const size_t length = strlen(place);
+	char own[PATH_MAX] = "", source[32], *end = NULL;
+	AUTO_FD int fd = -1;
+
+	must((int)readlink("/proc/self/exe", own, sizeof(own) - 1), "/proc/self/exe");
+	if (!strncmp(own, place, length) && own[length] == '/')
+		end = strchr(own + length + 1, '/');
+	if (end) {
+		*end = '\0';
+		fd = open(own, O_PATH | O_CLOEXEC);
+		must(fd, own);
+	}
+	must(mount("tmpfs", place, "tmpfs", 0, "mode=1777"), place);
+	if (!end)
+		return;
+	snprintf(source, sizeof(source), "/proc/self/fd/%d", fd);
+	must(mkdir(own, 0755), own);
+	must(mount(source, own, NULL, MS_BIND, NULL), own);
+	must(mount(NULL, own, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL), own);
+}
+
 static void mount_all(void)
 {
 	/* Of /sys/module: whether the kernel has AppArmor, which all machines share. */
@@ -34,7 +61,7 @@ static void mount_all(void)
 	must(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), "/");
 	must(mount("proc", "/proc", "proc", 0, NULL), "/proc");
 	for (size_t i = 0; i < sizeof(empty) / sizeof(empty[0]); i++)
-		must(mount("tmpfs", empty[i], "tmpfs", 0, "mode=1777"), empty[i]);
+		make_empty(empty[i]);
 }
 
 static void exit_as(int status)

@@ -5,7 +5,7 @@
  * A machine of the test's own: its processes, mounts, network and names. Nothing that it or its containers do reaches the
  * real one, and nothing is left when it ends, however it does.
  *
- *	/tmp, /run, /var/tmp	empty
+ *	/tmp, /run, /var/tmp	empty, but for a checkout that lies there
  *	/sys/fs/cgroup		an empty folder to write to, which looks like version 1's without a controller
  *
  * Call it first in main: what returns is another process, in that machine. Ends with 77 (skipped) for all but root.
