@@ -37,6 +37,12 @@ static int get_of_type(struct cli *cli, const struct type *type, const char *nam
 	return api_get(cli->api, query, thing, type->folder, name, type->after);
 }
 
+/* Not there, no name for this type, or no such type here. Any other error leaves that open. */
+static bool says_it_is_none(long status)
+{
+	return status == 404 || status == 400 || status == 501;
+}
+
 static int get_any(struct cli *cli, const char *name, json_t **thing)
 {
 	const char *wanted = cli_text(cli, "type");
@@ -56,7 +62,7 @@ static int get_any(struct cli *cli, const char *name, json_t **thing)
 		if (types[i].swarm && !manager)
 			continue;
 		code = get_of_type(cli, &types[i], name, thing);
-		if (!code || *wanted || !api_status(cli->api))
+		if (!code || *wanted || !says_it_is_none(api_status(cli->api)))
 			break;
 	}
 	return code;

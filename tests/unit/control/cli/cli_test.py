@@ -68,13 +68,16 @@ def expected(recording):
     return comparable(recording, (recording["rc"], recording["stdout"], recording["stderr"], asked))
 
 
+def environment(clock, now):
+    return {"LD_PRELOAD": clock, "FIXED_CLOCK": repr(now), "GCOV_PREFIX": os.environ.get("GCOV_PREFIX", ""),
+            "ASAN_OPTIONS": "verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", "")}
+
+
 def run(socket, program, clock, recording, world):
     """What differs: {"stdout": (docker's, ours)}; empty if nothing does."""
     wanted, best = expected(recording), None
     for step in [0] if "asked" in recording else CLOCK_STEPS:
-        env = {"LD_PRELOAD": clock, "FIXED_CLOCK": repr(recording["now"] + step),
-               "ASAN_OPTIONS": "verify_asan_link_order=0:" + os.environ.get("ASAN_OPTIONS", ""),
-               "GCOV_PREFIX": os.environ.get("GCOV_PREFIX", "")}
+        env = environment(clock, recording["now"] + step)
         said = comparable(recording, replay.ask(socket, program, recording, env, None if "exchanges" in recording else world))
         best = {key: (wanted[key], said[key]) for key in wanted if wanted[key] != said[key]}
         if not best or set(best) != {"stdout"}:
