@@ -22,6 +22,8 @@ if cmocka_dep.found()
     dependencies: [node_api_dep, unit_deps]))
   test('cgroup_stats', executable('test_cgroup_stats', 'engine/container/cgroup_stats_test.c',
     dependencies: [node_api_dep, unit_deps]))
+  test('cgroup_v2', executable('test_cgroup_v2', 'engine/container/cgroup_v2_test.c', alone,
+    dependencies: [node_api_dep, unit_deps]))
   test('image_change', executable('test_image_change', 'engine/image/change_test.c',
     dependencies: [node_api_dep, unit_deps]))
   test('event_hub', executable('test_event_hub', 'engine/event_hub_test.c', dependencies: [cluster_api_dep, unit_deps]))

@@ -187,6 +187,14 @@ class RequestTest(ApiTest):
         self.assertEqual(toy.json("/toy/echo/x", "-d", "y" * 999, "-H", "Transfer-Encoding: chunked")[1]
                          ["Body"], 999)
 
+    def test_the_bound_is_for_all_chunks_together(self):
+        toy = self.start(body=1000)
+        for more, status in ((b"", b"200"), (b"1\r\ny\r\n", b"413")):
+            with toy.connect() as client:
+                client.sendall(b"POST /toy/echo/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
+                               + 100 * b"a\r\nyyyyyyyyyy\r\n" + more + b"0\r\n\r\n")
+                self.assertEqual(read_all(client).split()[1], status)
+
     def test_endless_body(self):
         """Of a body without an end no more than the bound is kept, or listened to."""
         toy = self.start(body=1000)
