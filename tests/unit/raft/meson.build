@@ -11,10 +11,12 @@ if cmocka_dep.found()
     test('raft_' + name, executable('test_raft_' + name, 'transport' / source, 'transport/ends.c', raft_pki,
       dependencies: [raft_transport_dep, unit_deps]), timeout: 300)
   endforeach
-  foreach name, wraps : {'node': ['-Wl,--wrap=uv_hrtime,--wrap=raft_tick'], 'snapshot': []}
+  foreach name, wraps : {'node': ['-Wl,--wrap=uv_hrtime,--wrap=raft_tick,--wrap=raft_step'], 'snapshot': []}
     test('raft_' + name, executable('test_raft_' + name, 'node' / name + '_test.c', '../../fault/raft/kv/kv_store.c',
       raft_pki, link_args: wraps, dependencies: [raft_node_dep, unit_deps]), timeout: 600)
   endforeach
+  test('raft_node_refused', executable('test_raft_node_refused', 'node/refused_test.c', '../../fault/raft/kv/kv_store.c',
+    raft_pki, dependencies: [refusal_dep, raft_node_dep, unit_deps]), timeout: 300)
   # Parts of a member, and which of their neighbours the test stands in for.
   foreach name, others : {'apply': [], 'send': ['raft_send_chunk', 'raft_unreachable', 'raft_get_progress'],
       'disk_writer': ['disk_write', 'disk_compact', 'uv_cond_timedwait', 'uv_thread_create']}

@@ -189,7 +189,7 @@ static inline void node_turned(void *context)
 	((struct box *)context)->turns++;
 }
 
-static inline int try_open(struct box *box, bool join)
+static inline int open_with_store(struct box *box, bool join)
 {
 	static const struct disk_keyring keyring = {
 	    .active = 1, .count = 2, .keys = {{.id = 1, .bytes = {7}}, {.id = 2, .bytes = {9}}}};
@@ -203,7 +203,6 @@ static inline int try_open(struct box *box, bool join)
 	    .path = box->path, .keyring = &keyring, .segment_size = 1 << 20, .io = &box->disk.io};
 	options.pem = (struct tls_pem){pki_ca(pki), box->pair.certificate, box->pair.key};
 	options.listen = box->address;
-	box->store = kv_store_new();
 	box->frail.whole = kv_store_seam(box->store);
 	options.store = frail_seam(&box->frail);
 	options.events = (struct raft_node_events){.changed = node_changed,
@@ -221,6 +220,12 @@ static inline int try_open(struct box *box, bool join)
 	if (err)
 		snprintf(box->why, sizeof(box->why), "%s", error.text);
 	return err;
+}
+
+static inline int try_open(struct box *box, bool join)
+{
+	box->store = kv_store_new();
+	return open_with_store(box, join);
 }
 
 static inline void open_box(struct box *box, bool join)

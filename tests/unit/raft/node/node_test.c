@@ -423,6 +423,47 @@ static void a_small_log_brings_no_snapshot(void **state)
 	disk_reader_close(disk, reader);
 }
 
+static const struct raft *hearer;
+static uint64_t speaker, steps;
+
+typeof(raft_step) __real_raft_step, __wrap_raft_step;
+int __wrap_raft_step(struct raft *r, const struct raft_message *message)
+{
+	steps += r == hearer && message->from == speaker;
+	return __real_raft_step(r, message);
+}
+
+/* Whether a member's next message gets as far as another's core. */
+static bool reaches(const struct box *from, const struct raft_node *to)
+{
+	const uint64_t since = uv_now(&loop);
+
+	hearer = to->raft;
+	speaker = from->id;
+	steps = 0;
+	wait_for(raft_node_silence_ms(to, from->id) < uv_now(&loop) - since);
+	return steps;
+}
+
+static void the_last_who_were_shut_out_reach_no_core(void **state)
+{
+	struct box *out = follower();
+	struct raft_node *node = leader()->node;
+
+	(void)state;
+	raft_node_shut_out(node, out->id);
+	assert_true(reaches(out, node)); /* as long as it is a member */
+	close_box(out);
+	change(RAFT_REMOVE, out);
+	open_box(out, false);
+	for (uint64_t i = 0; i < UINT64_C(2) * (NODE_LOST_MAX - 1); i++)
+		raft_node_shut_out(node, 1000 + i / 2);
+	raft_node_shut_out(node, 0);
+	assert_false(reaches(out, node));
+	raft_node_shut_out(node, 999);
+	assert_true(reaches(out, node));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -448,6 +489,7 @@ int main(void)
 	    cmocka_unit_test(waiters_keep_their_order),
 	    member_test(late_ticks_are_made_up_for_but_a_sleep_is_one),
 	    member_test(a_small_log_brings_no_snapshot),
+	    member_test(the_last_who_were_shut_out_reach_no_core),
 	};
 
 	signal(SIGPIPE, SIG_IGN);

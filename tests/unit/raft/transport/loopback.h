@@ -6,19 +6,28 @@
 #include <stdint.h>
 #include <unistd.h>
 
-/* One that nobody had a moment ago; 0: there is none. */
+/*
+ * 0: there is none. The last ones stay bound, so that the kernel gives none of them twice, nor to
+ * another test while a member is down. Who sets SO_REUSEADDR, as libuv does, can listen there.
+ */
 static inline uint16_t loopback_free_port(void)
 {
+	static int held[32];
+	static unsigned int count;
+	int *place = &held[count++ % (sizeof(held) / sizeof(*held))];
 	struct sockaddr_in address = {.sin_family = AF_INET,
 				      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	socklen_t size = sizeof(address);
-	const int fd = socket(AF_INET, SOCK_STREAM, 0);
+	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	uint16_t port = 0;
 
 	if (!bind(fd, (struct sockaddr *)&address, sizeof(address)) &&
 	    !getsockname(fd, (struct sockaddr *)&address, &size))
 		port = ntohs(address.sin_port);
-	close(fd);
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+	if (*place)
+		close(*place);
+	*place = fd;
 	return port;
 }
 #endif
