@@ -3,8 +3,8 @@
  * A writer is killed before any of its stores that readers can see, again and again; the next one
  * finishes what it did. The tables must then be those of a writer that never died.
  *
- * The writer's source is compiled into this file so that its stores can be counted. A child process
- * shares the tables and ends before its nth store. FL_SEED=<seed> replays.
+ * The writer's source (tables.c, tables_access.c, tables_index.c, tables_service.c) is compiled into
+ * this file so that its stores can be counted. A child process shares the tables and ends before its nth store. FL_SEED=<seed> replays.
  */
 #include <sys/mman.h>
 #include <sys/wait.h>

@@ -136,6 +136,7 @@ static void a_port_at_one_address(void **state)
 	char text[256];
 
 	(void)state;
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
 	assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof(address)), 0);
 	assert_int_equal(listen(fd, 1), 0);
 	ask_at(&tasks[0], "127.0.0.2", free_port);
