@@ -135,7 +135,8 @@ class Hanging(Swarm):
         self.docker("service", "create", "--detach", "--name=web", *options, "nginx")
         container = wait_for(lambda: self.docker("ps", "-aq", "--no-trunc", "--filter", "status=created"), 20, "its container")
         wait_for(lambda: self.processes(container), 20, "its program runs")
-        self.assertEqual(self.manager.engine.tasks("web", "starting")[0]["Status"]["ContainerStatus"]["ContainerID"], container)
+        task, = wait_for(lambda: self.manager.engine.tasks("web", "starting"), 20, "the manager has heard that it starts")
+        self.assertEqual(task["Status"]["ContainerStatus"]["ContainerID"], container)
         return container
 
     def processes(self, container):
