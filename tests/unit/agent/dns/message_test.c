@@ -171,6 +171,8 @@ static void passed_on(void **state)
 	    bytes, "\x12\x34\x81\x80\0\1\0\2\0\0\0\1" ASKED A("\0\x0a") A("\0\3") OPT, size);
 	assert_int_equal(relay(other, sizeof(other) - 1, 0, 512), 0);
 	assert_int_equal(relay(answer, 20, 0, 512), 0);
+	/* An answer that names no question is none to this one. */
+	assert_int_equal(relay("\0\0\x81\x80\0\0\0\0\0\0\0\0", 12, 0, 512), 0);
 }
 
 static void passed_on_in_part(void **state)

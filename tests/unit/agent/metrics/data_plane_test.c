@@ -154,6 +154,14 @@ static void what_forwards(void **state)
 	assert_null(strstr(page, "fairlead_dataplane_info"));
 }
 
+static void flows_that_cannot_be_mapped_are_not_counted(void **state)
+{
+	(void)state;
+	view.flows_unmapped = -ENOMEM;
+	assert_null(strstr(print(), "fairlead_task_open_connections{"));
+	says("fairlead_packets_total{");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, tear_down)
@@ -163,6 +171,7 @@ int main(void)
 	    CASE(what_has_the_same_labels),
 	    CASE(verdicts),
 	    CASE(what_forwards),
+	    CASE(flows_that_cannot_be_mapped_are_not_counted),
 	};
 
 	return cmocka_run_group_tests_name("data_plane", tests, NULL, NULL);

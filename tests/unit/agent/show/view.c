@@ -36,8 +36,8 @@ int __wrap_dp_view_glance(const char *pin_dir, const char *run_dir, struct dp_vi
 int __wrap_dp_view_reach(struct dp_view *at, enum lb_part part, uint32_t count);
 int __wrap_dp_view_reach(struct dp_view *at, enum lb_part part, uint32_t count)
 {
-	(void)at, (void)part, (void)count;
-	return 0;
+	(void)at, (void)count;
+	return part == LB_PART_FLOWS ? view.flows_unmapped : 0;
 }
 
 void __wrap_dp_view_close(struct dp_view *at);

@@ -31,6 +31,7 @@ struct view_bed {
 	int unread;  /* and reading the counters */
 	struct lb_reason_counters reasons;
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
+	int flows_unmapped; /* what reaching the flow table returns */
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
 	struct lb_sample sample;

@@ -143,6 +143,18 @@ static void a_folder_that_is_not_there(void **state)
 			    "cannot write /no/such/node.json: No such file or directory");
 }
 
+static void the_fullest_record_is_read(void **state)
+{
+	static struct node_record full = {.manager_count = NODE_MANAGERS_MAX};
+
+	(void)state;
+	for (int i = 0; i < NODE_MANAGERS_MAX; i++)
+		snprintf(full.managers[i], NODE_ADDRESS_SIZE, "m%0252d:2377", i);
+	assert_int_equal(node_record_write(folder, &full, &error), 0);
+	assert_int_equal(node_record_read(folder, &record, &error), 0);
+	assert_memory_equal(record.managers, full.managers, sizeof(full.managers));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -153,6 +165,7 @@ int main(void)
 	    cmocka_unit_test(texts_that_are_too_long),
 	    cmocka_unit_test(more_managers_than_there_is_room_for),
 	    cmocka_unit_test(a_folder_that_is_not_there),
+	    cmocka_unit_test(the_fullest_record_is_read),
 	};
 
 	return cmocka_run_group_tests(tests, set_up, tear_down);

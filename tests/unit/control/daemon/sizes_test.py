@@ -4,7 +4,7 @@
 What is large but allowed goes through a whole daemon, and is still there after its restart: sizes_test.py FAIRLEADD
 
 For the limits in exec_spec.c, container_root.c, volumes.c, record.h, passwd.h, json.c, image_limits.h, split.c,
-message_files.c, secrets.c, session.c, session_logs.c, settings.c and access_file.c.
+message_files.c, secrets.c, session.c, session_logs.c, logs.c, settings.c and access_file.c.
 """
 import base64
 import hashlib

@@ -250,6 +250,19 @@ static void all_hooks_are_there_or_none(void **state)
 	refused = NONE;
 }
 
+/* They would get tables of their own, which nobody fills. */
+static void no_hooks_without_the_nodes_tables(void **state)
+{
+	struct xdp_maps closed;
+
+	(void)state;
+	open_with("");
+	closed = dp->maps;
+	closed.fd[XDP_MAP_PORTS] = -1;
+	assert_true(sockets_attach(PINS, "", true, &closed, &error) < 0);
+	assert_int_not_equal(access(PINS "/sockets", F_OK), 0);
+}
+
 static int tests(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, teardown)
@@ -262,6 +275,7 @@ static int tests(void)
 	    TEST(tables_of_another_version_give_way),
 	    TEST(whose_namespace_is_no_tasks_is_left_alone),
 	    TEST(all_hooks_are_there_or_none),
+	    TEST(no_hooks_without_the_nodes_tables),
 	};
 
 	if (!wire_make() || !mount_groups())

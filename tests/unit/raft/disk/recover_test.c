@@ -397,6 +397,29 @@ static void leftovers_removed(void **unused)
 	fake_clear(&fake);
 }
 
+/* Files of two backups, say: each is whole, and the log does not go on from this one. */
+static void another_snapshot_under_its_name(void **unused)
+{
+	struct fake_name *found[2] = {0};
+	struct raft_error error;
+	struct fake_disk fake;
+	int count = 0, file;
+
+	(void)unused;
+	story_folder(&fake, 10);
+	for (int i = 0; i < FAKE_FILES_MAX && count < 2; i++)
+		if (fake.names[i].file >= 0 && strstr(fake.names[i].name, ".snapshot"))
+			found[count++] = &fake.names[i];
+	assert_int_equal(count, 2);
+	file = found[0]->file;
+	found[0]->file = found[1]->file;
+	found[1]->file = file;
+	assert_int_equal(entries_of(&fake, NULL, &error), -EBADMSG);
+	assert_non_null(strstr(error.text, "it is another snapshot"));
+	assert_int_equal(fake_count(&fake, ".snapshot"), 2);
+	fake_clear(&fake);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -409,6 +432,7 @@ int main(void)
 	    cmocka_unit_test(wrong_keys),
 	    cmocka_unit_test(swapped_segment),
 	    cmocka_unit_test(leftovers_removed),
+	    cmocka_unit_test(another_snapshot_under_its_name),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
