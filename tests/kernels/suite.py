@@ -17,6 +17,7 @@ TESTS = {  # words for guest/init
     "objects": "objects",
     "differential": "test_differential",
     "virtio_net": "uplink,virtio_net",
+    "xdp": "uplink,virtio_net,xdp",
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",
 }
