@@ -232,6 +232,7 @@ class Overlay(unittest.TestCase):
         for gone in (other, self.members["red4"]):
             with make_socket(gone) as listening, make_socket(one) as asking, \
                     make_socket(one, socket.SOCK_DGRAM) as datagrams:
+                listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # an earlier test's connection may linger
                 listening.bind((gone.address, PORT))
                 listening.listen()
                 asking.connect((gone.address, PORT))

@@ -63,10 +63,12 @@ static void who_has_ended_meanwhile(void **state)
 	struct bed *bed = *state;
 	struct container *container =
 	    bed_run(bed, "ended", "while [ ! -e /end ]; do sleep 0.01; done; exit 3");
+	struct shim_running running;
 
+	assert_int_equal(shim_read_running(TASKS "ended", &running), 0);
 	bed_close(bed);
 	alone_write(TASKS "ended/merged/end", "");
-	bed_until(bed, !access(TASKS "ended/" SHIM_EXIT, F_OK));
+	bed_until(bed, kill(running.monitor.pid, 0) < 0);
 	bed_open(bed);
 	assert_report(bed, 0, 1, 0);
 	container = find(bed, "ended");
