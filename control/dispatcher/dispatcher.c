@@ -266,16 +266,11 @@ static void build_mesh(struct dispatcher *d)
 		d->mesh_at = now;
 }
 
-/* Before the loop sleeps. What fails for want of memory is tried again when it has woken. */
-static void turn(uv_prepare_t *prepare)
+/* What fails for want of memory is tried again when the loop has woken. */
+static void tell_nodes(struct dispatcher *d)
 {
-	struct dispatcher *d = prepare->data;
-	const struct store_view *view;
+	const struct store_view *view = manager_view(d->manager);
 
-	dispatcher_logs_turn(d);
-	if (!d->leads)
-		return;
-	view = manager_view(d->manager);
 	while (!list_is_empty(&d->looks)) {
 		struct dispatcher_node *node =
 		    LIST_ENTRY(d->looks.next, struct dispatcher_node, look);
@@ -297,6 +292,16 @@ static void turn(uv_prepare_t *prepare)
 	dispatcher_connection_pass(d);
 }
 
+/* Before the loop sleeps. Logs last: a node hears no request before it has heard of its session. */
+static void turn(uv_prepare_t *prepare)
+{
+	struct dispatcher *d = prepare->data;
+
+	if (d->leads)
+		tell_nodes(d);
+	dispatcher_logs_turn(d);
+}
+
 /* -- its life */
 
 static void free_dispatcher(struct dispatcher *d)
@@ -312,9 +317,11 @@ static void handle_closed(uv_handle_t *handle)
 {
 	struct dispatcher *d = handle->data;
 
-	if (--d->handles)
-		return;
-	dispatcher_logs_turn(d); /* readers hear that it is over */
+	/* Readers hear that it is over while this handle still counts: the last to leave would
+	 * free the dispatcher. */
+	if (d->handles == 1)
+		dispatcher_logs_turn(d);
+	d->handles--;
 	dispatcher_release(d);
 }
 

@@ -12,6 +12,7 @@ import os
 import pathlib
 import socket
 import sys
+import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from box import PATIENCE_S, BoxTest, Connection, Node, Wire, eventually, image, main  # noqa: E402
@@ -124,6 +125,21 @@ class SwarmTest(Clients):
         eventually(lambda: open_files(self.worker, "json.log") == 1, "the node reads for one")
         self.worker.process.kill()
         self.assertIn(f"node {task['NodeID']} disconnected unexpectedly", answers[1].read().decode(errors="replace"))
+
+
+class ShortSwarmsTest(Clients):
+    def test_logs_while_a_session_begins_and_a_swarm_ends(self):
+        """Once in ten rounds a request comes in the very turn in which the node's session begins."""
+        for _ in range(25):
+            self.node.init()
+            self.node.serve("web", 1, self.node.name, "sh", "-c", "echo said; exec sleep 1000")
+            end = time.monotonic() + PATIENCE_S
+            while b"said" not in (self.node.get("/services/web/logs?stdout=1") or b""):
+                self.assertLess(time.monotonic(), end)
+            follower = self.begin("GET", "/services/web/logs?stdout=1&follow=1").getresponse()
+            self.assertIn(b"said", follower.readline())
+            self.node.post("/swarm/leave?force=1")
+            self.assertIn(b"incomplete log stream", follower.read())
 
 
 if __name__ == "__main__":
