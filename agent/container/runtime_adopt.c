@@ -97,7 +97,8 @@ static int look(struct container *container)
 		container->state = CONTAINER_STARTING;
 		return -EINPROGRESS;
 	}
-	if (monitor == MONITOR_NEVER || never_began(container))
+	if (container->state != CONTAINER_STARTING &&
+	    (monitor == MONITOR_NEVER || never_began(container)))
 		container->state = CONTAINER_CREATED;
 	else
 		start_failed(container);

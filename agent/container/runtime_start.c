@@ -3,11 +3,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/container/child.h"
@@ -75,6 +77,17 @@ int container_signal_early(const struct container *container, int signal)
 }
 
 /* -- how it ends ------------------------------------------------------------------------------ */
+/* For the next agent, where crun has left none: it would take the start for one still to come. */
+static void keep_words(const struct container *container, const char *words)
+{
+	char path[PATH_MAX];
+	struct stat status;
+
+	snprintf(path, sizeof(path), "%s/" SHIM_WORDS, container->folder);
+	if (stat(path, &status) < 0 ? errno == ENOENT : !status.st_size)
+		(void)durable_replace(container->folder, SHIM_WORDS, words, strlen(words), 0600);
+}
+
 void container_not_started(struct container *container, const char *words, struct error *error)
 {
 	const struct bundle_place *place = &container->runtime->place;
@@ -85,6 +98,7 @@ void container_not_started(struct container *container, const char *words, struc
 	uv_timer_stop(&container->stop_timer);
 	/* A crun that was killed leaves what it had begun, and nobody would watch over it. */
 	cgroup_end(place->cgroups, container->record.cgroup_path);
+	keep_words(container, words);
 	container->state = CONTAINER_EXITED;
 	container->exit = (struct shim_exit){.finished_ns = clock_wall_ns(),
 					     .exit_code = missing   ? CODE_NO_PROGRAM

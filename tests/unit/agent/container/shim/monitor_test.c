@@ -235,8 +235,13 @@ static void a_terminal_that_does_not_come(void **state)
 	assert_int_equal(bed_start(bed, container, &error), -EIO);
 	assert_string_equal(error.message,
 			    "starting container failed: " BED_FOLDER "/crun.sh: Protocol error");
+	/* The next agent knows it too, though crun has written nothing. */
 	bed_reopen_with(bed, NULL);
-	bed_remove(bed, runtime_find(bed->runtime, "watched"));
+	container = runtime_find(bed->runtime, "watched");
+	bed_until(bed, container_view(container).state != CONTAINER_STARTING);
+	assert_int_equal(container_view(container).state, CONTAINER_EXITED);
+	assert_string_equal(container_view(container).error, error.message);
+	bed_remove(bed, container);
 }
 
 static void it_is_started_by_the_daemon(void **state)
