@@ -161,8 +161,9 @@ static void a_child_has_what_it_is_given_alone(void **state)
 {
 	static const char *const words[] = {
 	    "sh", "-c",
-	    "ls /proc/$$/fd | tr '\\n' ' ' >&4; readlink /proc/$$/fd/2 >&4; "
-	    "grep Sig /proc/$$/status >&4; cut -d' ' -f6 /proc/$$/stat >&3; exit 7",
+	    "exec >&4; ls /proc/$$/fd; readlink /proc/$$/fd/2; "
+	    "while read -r line; do echo \"$line\"; done </proc/$$/status; "
+	    "cut -d' ' -f6 /proc/$$/stat >&3; exit 7",
 	    NULL};
 	struct bed *bed = *state;
 	int out = open("/tmp/out", O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -200,7 +201,7 @@ static void a_child_has_what_it_is_given_alone(void **state)
 	sigprocmask(SIG_UNBLOCK, &some, NULL);
 	signal(SIGPIPE, SIG_DFL);
 	text = alone_read("/tmp/out");
-	assert_memory_equal(text, "0 1 2 3 4 /dev/null\n", 20);
+	assert_memory_equal(text, "0\n1\n2\n3\n4\n/dev/null\n", 20);
 	assert_non_null(strstr(text, "SigBlk:\t0000000000000000\n"));
 	assert_int_equal(strtoull(strstr(text, "SigIgn:") + 7, NULL, 16) & 1 << (SIGPIPE - 1), 0);
 	close(out);
