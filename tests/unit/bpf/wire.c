@@ -83,7 +83,11 @@ bool wire_make(void)
 	    "ip neighbour add 192.0.2.1 lladdr 02:00:00:00:00:fe dev up0 nud permanent\n"
 	    "ip neighbour add 10.9.0.11 lladdr 02:00:00:00:01:01 dev up0 nud permanent\n"
 	    "ip neighbour add 192.168.7.1 lladdr 02:00:00:00:07:01 dev lan0 nud permanent\n"
-	    "ip route add default via 192.0.2.1\n";
+	    "ip route add default via 192.0.2.1\n"
+	    /* The kernel takes up to a second to act on a carrier, and tells of it then. */
+	    "for i in up0 lan0 task1 task2; do\n"
+	    "  until ip link show dev $i | grep -q 'state UP'; do sleep 0.01; done\n"
+	    "done\n";
 	char command[sizeof(links) + 64];
 	int near;
 

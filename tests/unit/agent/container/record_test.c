@@ -105,7 +105,7 @@ static void docker_has_defaults(void **state)
 
 	(void)state;
 	make(&plain, &made);
-	assert_in_range(made.created_ns / NS_PER_S, now, time(NULL));
+	assert_in_range(made.created_ns / NS_PER_S, now, time(NULL) + 1); /* time() lags a tick */
 	assert_string_equal(made.name, "a");
 	assert_int_equal(made.stop_signal, SIGTERM);
 	assert_int_equal(made.stop_grace_ns, 10 * NS_PER_S);

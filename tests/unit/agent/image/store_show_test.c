@@ -27,7 +27,7 @@ static void listed(void **state)
 	assert_string_equal(
 	    json_string_value(json_array_get(json_object_get(image, "RepoTags"), 0)), "web:1");
 	assert_int_equal(json_array_size(json_object_get(image, "RepoDigests")), 0);
-	assert_in_range(number_of(image, "Created"), now - 600, now);
+	assert_in_range(number_of(image, "Created"), now - 600, now + 1); /* time() lags a tick */
 	assert_int_equal(number_of(times, web.text) / 1000000000, number_of(image, "Created"));
 	assert_true(number_of(image, "Size") > 0);
 	assert_int_equal(number_of(image, "SharedSize"), -1);

@@ -227,7 +227,7 @@ static void now_is_now(void **state)
 	const int64_t now = clock_wall_ns();
 
 	(void)state;
-	assert_in_range(now, before * 1000000000, (time(NULL) + 1) * 1000000000);
+	assert_in_range(now / 1000000000, before, time(NULL) + 1); /* time() lags a tick */
 }
 
 static void a_stop_that_fails_is_tried_again(void **state)

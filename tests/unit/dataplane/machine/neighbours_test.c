@@ -111,12 +111,13 @@ static void test_news(void **state)
 	assert_false(heard("true", &addresses));
 	assert_true(heard("ip address add 192.0.2.50/24 dev up0", &addresses) && addresses);
 	assert_true(heard("ip address del 192.0.2.50/24 dev up0", &addresses) && addresses);
-	assert_true(heard("ip link set lan0 down", &addresses) && addresses);
-	heard("ip link set lan0 up", &addresses);
 	assert_true(
 	    heard("ip neighbour add 192.0.2.51 lladdr 02:00:00:00:00:51 dev up0", &addresses));
 	assert_false(addresses);
 	assert_true(heard("ip route add 203.0.113.0/24 via 192.0.2.1", &addresses) && !addresses);
+	/* Last: the kernel goes on telling of a link for up to a second. */
+	assert_true(heard("ip link set lan0 down", &addresses) && addresses);
+	wire_shell("ip link set lan0 up");
 }
 
 /* Nothing else leaves by the link from that address, and nobody else is there. */

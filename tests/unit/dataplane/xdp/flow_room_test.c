@@ -5,7 +5,7 @@
 #include "lbtables/flows.h"
 #include "lbtables/lb_host.h"
 
-enum { FLOWS = 60000, LOOKS = 60 };
+enum { FLOWS = 47000, LOOKS = 60 }; /* 1 << 15 buckets are for 32,769 to 65,536 flows */
 
 static uint64_t key_of(uint32_t flow)
 {
@@ -60,6 +60,8 @@ static void test_it_grows_and_shrinks(void **state)
 
 	(void)state;
 	open_large();
+	/* The flows are counted by a sample, and the key says which are in it. */
+	dp->maps.tables.config->table_key = 0x9e3779b97f4a7c15;
 	now = dp_view_ticks(NULL, &seconds);
 	room = dp->flow_room;
 	assert_int_equal(dp->maps.tables.flow_buckets, 1 << 17);
@@ -74,7 +76,7 @@ static void test_it_grows_and_shrinks(void **state)
 		    lb_flow_value(1, BE16(WEB), now, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED)};
 		kept++;
 	}
-	assert_in_range(kept, FLOWS * 9 / 10, FLOWS); /* half full, some buckets are */
+	assert_in_range(kept, FLOWS * 9 / 10, FLOWS); /* some buckets are full */
 	assert_int_equal(look(&room), 1 << 15);
 	for (uint32_t i = 0; i < FLOWS; i++)
 		kept -= find(i, key_of(i)) != NULL;
