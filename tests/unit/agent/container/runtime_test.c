@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "agent/container/files/rootfs.h"
@@ -241,6 +242,8 @@ static void no_descriptor_stays_open(void **state)
 	unsigned int before;
 
 	bed_reopen(bed);
+	/* The monitor of a start that failed may outlive its container, and is watched so long. */
+	bed_until(bed, waitid(P_ALL, 0, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT) < 0);
 	before = count_descriptors();
 	for (int i = 0; i < 3; i++) {
 		struct container *container = bed_run(bed, "once", "while :; do sleep 0.01; done");
