@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -65,12 +66,19 @@ static void tell(const char *text)
 	close(SHIM_STATUS_FD);
 }
 
+/* The agent may start the container again at once, before this process has ended. */
+static void let_go_and_tell(const char *text)
+{
+	(void)flock(SHIM_LOCK_FD, LOCK_UN);
+	tell(text);
+}
+
 static void tell_failure(const char *what, int code)
 {
 	char text[512];
 
 	snprintf(text, sizeof(text), "failed\n%s: %s", what, strerror(code));
-	tell(text);
+	let_go_and_tell(text);
 }
 
 static int make_pipes(struct shim *shim)
@@ -214,7 +222,7 @@ static void tell_words(struct shim *shim)
 		used += got > 0 ? (size_t)got : 0;
 	}
 	text[used] = '\0';
-	tell(text);
+	let_go_and_tell(text);
 }
 
 static int read_init(struct shim *shim)

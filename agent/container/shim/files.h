@@ -6,7 +6,7 @@
  * container's folder, so that either may be dead while the other writes.
  *
  *   lock           flock()ed by the agent before it starts the monitor, which inherits it: locked
- *                  as long as the monitor lives
+ *                  as long as the monitor lives, or until it tells that the start has failed
  *   init.pid       crun's
  *   running.json   when the container runs: {"pid","start_ticks","boot_id","monitor_pid",
  *                  "monitor_start_ticks","started_ns"}

@@ -9,13 +9,17 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/container/shim/files.h"
 #include "control/base/cleanup.h"
 #include "tests/unit/agent/container/bed.h"
 
@@ -255,6 +259,37 @@ static void it_is_started_by_the_daemon(void **state)
 			    "fairlead-shim is started by fairleadd, one for each container\n");
 }
 
+/* The agent may start the container again as soon as it hears: here it cannot hear yet. */
+static void its_lock_is_free_before_it_tells_of_a_failure(void **state)
+{
+	struct bed *bed = *state;
+	const int lock = open("/tmp/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	const int next = open("/tmp/lock", O_RDWR | O_CLOEXEC);
+	int status[2];
+	pid_t monitor;
+
+	assert_int_equal(flock(lock, LOCK_EX), 0);
+	assert_int_equal(pipe2(status, O_CLOEXEC | O_NONBLOCK), 0);
+	while (write(status[1], (char[PIPE_BUF]){0}, PIPE_BUF) > 0)
+		;
+	assert_int_equal(fcntl(status[1], F_SETFL, 0), 0);
+	monitor = fork();
+	if (!monitor) {
+		dup2(status[1], SHIM_STATUS_FD);
+		dup2(lock, SHIM_LOCK_FD);
+		execl(bed->options.shim, "shim", "/absent", "id", "crun", "root", "log", "0", "0",
+		      "pipe", NULL);
+		_exit(127);
+	}
+	close(lock);
+	close(status[1]);
+	bed_until(bed, flock(next, LOCK_EX | LOCK_NB) == 0);
+	assert_int_equal(waitpid(monitor, NULL, WNOHANG), 0);
+	close(status[0]);
+	assert_int_equal(waitpid(monitor, NULL, 0), monitor);
+	close(next);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -268,6 +303,7 @@ int main(void)
 	    cmocka_unit_test(a_crun_that_is_gone),
 	    cmocka_unit_test(a_terminal_that_does_not_come),
 	    cmocka_unit_test(it_is_started_by_the_daemon),
+	    cmocka_unit_test(its_lock_is_free_before_it_tells_of_a_failure),
 	};
 
 	alone_enter();
