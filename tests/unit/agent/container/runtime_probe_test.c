@@ -104,8 +104,10 @@ static void none_while_it_stands_still(void **state)
 	assert_int_equal(health(container)->state, HEALTH_STARTING);
 	assert_int_equal(container_pause(container, false), 0);
 	unlink("/sys/fs/cgroup/freezer/fairlead/still/freezer.state");
+	assert_string_equal(bed->heard, "still started, ");
+	/* The check dies with its container; either end may be heard of first. */
 	bed_remove(bed, container);
-	assert_string_equal(bed->heard, "still started, still exited, ");
+	assert_string_equal(strstr(bed->heard, "still exited"), "still exited, ");
 }
 
 static void the_next_agent_goes_on_checking(void **state)
