@@ -1,4 +1,5 @@
 # Unit tests mirror sources: unit/lbtables/ring_test.c is for lbtables/ring.c.
+add_test_setup('own_network', exe_wrapper: find_program('runner/own-network'), is_default: true)
 tsan = get_option('b_sanitize') == 'thread' # has nothing to say of programs with one thread
 lb_tests = ['ring', 'ring_rebuild', 'extent', 'access', 'tables', 'tables_access', 'tables_service', 'tables_regions',
   'tables_index', 'tables_given', 'tables_room', 'weights',

@@ -32,16 +32,14 @@ BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 TOTAL_S_MAX = 85 * 60  # a busy machine is no reason to fail
 JOBS = 2  # files with labs at once
 SCRIPT_S_MAX = 120
-SKIPPED = 77  # exit status of a script that cannot run here, as automake and meson have it
 
 ASAN = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:strict_string_checks=1",
         "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
 TSAN = {"TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:suppressions={TESTS}/runner/tsan.supp"}
-BUSY_SLOWER, SANITIZER_SLOWER = 3, 6  # times the limits in meson.build
 
 
 def unit(word):
-    yield from builds.run_tests("unit", BUILD, word, None, BUSY_SLOWER)
+    yield from builds.run_tests("unit", BUILD, word, None, builds.BUSY_SLOWER)
 
 
 # What has more than one thread: the thread sanitizer has nothing to say of all else.
@@ -82,7 +80,7 @@ def sanitizer(group, env):
             return
         # gcc's TSan does not know the layout that much address randomization gives.
         wrapper = ("setarch", "-R") if group == "tsan" else ()
-        yield from builds.run_tests(group, build.folder, word, env, SANITIZER_SLOWER, wrapper, only)
+        yield from builds.run_tests(group, build.folder, word, env, builds.SANITIZER_SLOWER, wrapper, only)
     return run
 
 
@@ -100,7 +98,7 @@ def lint(word):
     for path in sorted((TESTS / "lint").glob("*.sh")):
         if word in f"lint/{path.stem}":
             outcome = command.run([path], SCRIPT_S_MAX)
-            status = {0: "passed", SKIPPED: "skipped"}.get(outcome.code, "failed")
+            status = {0: "passed", command.SKIPPED: "skipped"}.get(outcome.code, "failed")
             yield Result(f"lint/{path.stem}", status, outcome.seconds, outcome.output)
 
 

@@ -14,7 +14,7 @@ import shutil
 import subprocess
 import tempfile
 
-from runner import command
+from runner import builds, command
 
 SETUP_S_MAX, BUILD_S_MAX, TESTS_AT_ONCE, TIMES_SLOWER = 300, 3600, 2, 4
 
@@ -54,7 +54,7 @@ class Reached:
         found = {}
         with concurrent.futures.ThreadPoolExecutor(TESTS_AT_ONCE) as pool:
             running = {}
-            for test in json.loads(command.must(["meson", "introspect", self.build, "--tests"], SETUP_S_MAX)):
+            for test in builds.introspect(self.build, "tests"):
                 name = test["name"]
                 if name not in self._sources:
                     continue
@@ -72,8 +72,7 @@ class Reached:
         """Runs a test: its time, and the lines of each file as the bits of a number."""
         # Not in /tmp, because many tests mount their own.
         with tempfile.TemporaryDirectory(prefix="counters-", dir=self.build) as folder:
-            outcome = command.run(["env", "-C", test["workdir"] or self.build, *test["cmd"]], TIMES_SLOWER * test["timeout"],
-                                  {**test["env"], "GCOV_PREFIX": folder})
+            outcome = builds.run_one(self.build, test, TIMES_SLOWER, {"GCOV_PREFIX": folder})
             counters = list(pathlib.Path(folder).rglob("*.gcda"))
             for file in counters:  # gcov wants both parts side by side
                 notes = pathlib.Path("/", file.relative_to(folder)).with_suffix(".gcno")

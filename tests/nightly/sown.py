@@ -6,7 +6,6 @@ root that cannot be written to, because a program with a slip may delete, write 
 import dataclasses
 import functools
 import hashlib
-import json
 import os
 import re
 import shutil
@@ -16,7 +15,7 @@ import time
 
 from reached import Reached
 from run import ASAN, DAEMONS, LONG
-from runner import command
+from runner import builds, command
 
 BUILD_S_MAX, TEST_S_MAX, TEST_S_MIN, TIMES_SLOWER, WITH_BUILDS = 3600, 90, 20, 10, 3
 LINES_BACK = 4
@@ -99,11 +98,9 @@ class Tree:
         return command.run(["ninja", "-C", self.build, *words], BUILD_S_MAX, self._env)
 
     def _find_tests(self):
-        def introspect(what):
-            return json.loads(subprocess.run(["meson", "introspect", self.build, what], stdout=subprocess.PIPE, check=True).stdout)
         files = {target["id"]: [os.path.relpath(name, self.build) for name in target["filename"]]
-                 for target in introspect("--targets")}
-        for test in introspect("--tests"):
+                 for target in builds.introspect(self.build, "targets")}
+        for test in builds.introspect(self.build, "tests"):
             if test["name"] in LONG:
                 continue
             programs = [name for target in test["depends"] for name in files[target]]

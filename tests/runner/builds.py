@@ -13,6 +13,7 @@ from .report import Result
 ROOT = pathlib.Path(command.ROOT)
 SETUP_S_MAX, BUILD_S_MAX, TESTS_S_MAX = 120, 1200, 900
 TESTS_AT_ONCE = os.cpu_count() + 1  # many of them wait
+BUSY_SLOWER, SANITIZER_SLOWER = 3, 6  # times the limits in meson.build
 STATUS = {"OK": "passed", "EXPECTEDFAIL": "passed", "SKIP": "skipped"}  # all else: failed
 
 
@@ -42,12 +43,23 @@ def setup(build):
     return outcome
 
 
+def introspect(folder, what):
+    """Meson's list of "tests" or of "targets"."""
+    return json.loads(command.must(["meson", "introspect", folder, f"--{what}"], SETUP_S_MAX))
+
+
+def run_one(folder, test, slower, env):
+    """Runs a test of introspect's list as meson would, with more in its environment."""
+    settings = [f"{name}={value}" for name, value in env.items()]
+    return command.run([ROOT / "tests/runner/own-network", "env", "-C", test["workdir"] or folder, *settings, *test["cmd"]],
+                       test["timeout"] * slower, test["env"])
+
+
 def test_targets(build):
     """Files that the wanted tests need; none: all."""
     if not build.is_wanted:
         return []
-    tests, targets = (json.loads(command.run(["meson", "introspect", build.folder, what], SETUP_S_MAX).output)
-                      for what in ("--tests", "--targets"))
+    tests, targets = introspect(build.folder, "tests"), introspect(build.folder, "targets")
     needed = {target for test in tests if build.is_wanted(test["name"]) for target in test["depends"]}
     return [os.path.relpath(file, build.folder) for target in targets if target["id"] in needed for file in target["filename"]]
 
@@ -72,9 +84,8 @@ def run_tests(group, folder, word, env=None, slower=1, wrapper=(), only=None):
         return
     for log in (folder / "meson-logs").glob("run*.json"):
         log.unlink()
-    outcome = command.run(["meson", "test", "-C", folder, "--print-errorlogs", "--logbase", "run",
-                           "--timeout-multiplier", slower, "--num-processes", TESTS_AT_ONCE,
-                           *(["--wrapper", " ".join(wrapper)] if wrapper else []), *names],
+    outcome = command.run([*wrapper, "meson", "test", "-C", folder, "--print-errorlogs", "--logbase", "run",
+                           "--timeout-multiplier", slower, "--num-processes", TESTS_AT_ONCE, *names],
                           BUILD_S_MAX + TESTS_S_MAX, env)
     count = 0
     for result in _read_logs(group, folder):

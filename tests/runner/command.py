@@ -7,6 +7,7 @@ import subprocess
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+SKIPPED = 77  # exit status of a test that cannot run here, as automake and meson have it
 
 
 @dataclasses.dataclass
