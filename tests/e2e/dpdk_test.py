@@ -107,6 +107,20 @@ def lcores(host, before=None):
     return [tuple(a - b for a, b in zip(*pair)) for pair in zip(now, before)] if before else now
 
 
+def check_spread(case, port):
+    """The first lcore of the entry node hands each frame to one of the two others, and both get a share."""
+    def all_taken():
+        (_, handed), *workers = lcores(case.entry)
+        return sum(count for count, _ in workers) == handed
+
+    before = lcores(case.entry)
+    case.assertEqual(case.client.flows(f"{case.entry.ip}:{port}", 200).errors, {})
+    wait_for(all_taken, 20, "the workers have taken all that they were handed")
+    (received, handed), *workers = lcores(case.entry, before)
+    case.assertEqual((received, len(workers)), (0, 2))
+    case.assertGreater(min(count for count, _ in workers), handed / 4)
+
+
 @needs_dpdk
 class DpdkSpreadTest(DpdkEntry, unittest.TestCase):
     """One queue and three lcores: the first receives for the others (RSS in software)."""
@@ -114,12 +128,7 @@ class DpdkSpreadTest(DpdkEntry, unittest.TestCase):
                             f"{IDLE} --cores {CPUS[0]},{CPUS[-1]},{CPUS[-1]}"]}
 
     def test_all_work(self):
-        before = lcores(self.entry)
-        self.assertEqual(self.client.flows(f"{self.entry.ip}:{WEB}", 200).errors, {})
-        (received, handed), *workers = lcores(self.entry, before)
-        self.assertEqual((received, len(workers)), (0, 2))
-        self.assertGreater(min(count for count, _ in workers), handed / 4)
-        self.assertAlmostEqual(sum(count for count, _ in workers), handed, delta=100)  # some are on their way
+        check_spread(self, WEB)
         self.assertIn(f"1 queue, CPU {CPUS[0]} receiving for CPU {CPUS[-1]},{CPUS[-1]}",
                       forwarder(self.entry)["description"])
 
@@ -380,12 +389,7 @@ class OwnDeviceSpreadTest(OwnDeviceTest):
     more = f"--cores {CPUS[0]},{CPUS[-1]},{CPUS[-1]}"
 
     def test_all_work(self):
-        before = lcores(self.entry)
-        self.assertEqual(self.client.flows(f"{self.entry.ip}:{WEB + 1}", 200).errors, {})
-        (received, handed), *workers = lcores(self.entry, before)
-        self.assertEqual(received, 0)
-        self.assertAlmostEqual(sum(count for count, _ in workers), handed, delta=100)  # some are on their way
-        self.assertGreater(min(count for count, _ in workers), handed / 4)
+        check_spread(self, WEB + 1)
 
 
 @needs_dpdk
