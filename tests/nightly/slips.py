@@ -4,8 +4,11 @@ Plausible slips in C: where a text has room for one, and what it then says. No p
 strings and assertions blanked out. What does not compile, or compiles to the same, is for the caller to put aside.
 """
 import dataclasses
+import pathlib
 import re
+import tomllib
 
+KNOWN = pathlib.Path(__file__).with_name("known_slips.toml")
 KINDS = {
     "condition": "a condition turned",
     "bound": "a bound off by one",
@@ -74,6 +77,18 @@ def find(path, text):
         for kind, start, end, new in finder(text, code):
             if kind != "check" or not path.startswith(("lbtables/lb_", "bpf/")) or not FOR_VERIFIER.fullmatch(text, start, end):
                 yield Slip(kind, path, start, end, new)
+
+
+def known(root):
+    """The slips of KNOWN, by what goes wrong."""
+    found = {}
+    for what, entry in tomllib.loads(KNOWN.read_text()).items():
+        path, old = entry["path"], entry["old"]
+        text = (root / path).read_text() if (root / path).is_file() else ""
+        if text.count(old) != 1:
+            raise SystemExit(f"{KNOWN.name}: {what}: {path} has {old!r} {text.count(old)} times, not once; say where it is now")
+        found[what] = Slip("known", path, text.index(old), text.index(old) + len(old), entry["new"])
+    return found
 
 
 def _words(_text, code):

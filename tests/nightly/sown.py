@@ -19,16 +19,17 @@ from runner import builds, command
 
 BUILD_S_MAX, TEST_S_MAX, TEST_S_MIN, TIMES_SLOWER, WITH_BUILDS = 3600, 90, 20, 10, 3
 LINES_BACK = 4
-# No process, mount, interface or file of the machine's is in reach: what is written goes to /tmp and /run, which are new.
+# No process, mount, interface or file of the machine's is in reach: what is written goes to these folders, which are new.
+EMPTY = ("/tmp", "/var/tmp", "/run")
 ALONE = ("unshare", "--mount", "--propagation", "private", "--pid", "--net", "--ipc", "--uts", "--fork", "--kill-child",
-         "--mount-proc", "sh", "-c", """set -e
+         "--mount-proc", "sh", "-c", f"""set -e
 ip link set lo up
 for place in $(findmnt --list --noheadings --output TARGET | grep -vE '^/(proc|dev|sys)(/|$)' | sort -u); do
     mount -o remount,bind,ro "$place" 2>/dev/null || true
 done
 umount --recursive --lazy /sys
 mount -t sysfs -o ro sysfs /sys
-for place in /tmp /var/tmp /run; do mount -t tmpfs -o mode=1777 tmpfs $place; done
+for place in {' '.join(EMPTY)}; do mount -t tmpfs -o mode=1777 tmpfs $place; done
 ! touch /etc/written 2>/dev/null
 set +e
 "$@"
@@ -61,6 +62,8 @@ class Test:
 class Tree:
     def __init__(self, root, folder, reached):
         self.root, self.folder, self.build = root, folder / "tree", folder / "tree/build"
+        if any(self.folder.is_relative_to(place) for place in EMPTY):
+            raise SystemExit(f"{folder}: the tests get their own {', '.join(EMPTY)}; set FAIRLEAD_BUILD to a folder elsewhere")
         self.folder.mkdir(parents=True, exist_ok=True)
         self._copy()
         # Else the BPF programs in a test's program carry the sources' lines, and every slip would be one.
@@ -183,8 +186,8 @@ class Tree:
     def try_slip(self, path, line, text, limit_s):
         """
         Puts text, which has a slip at that line, in the place of a file and says what came of it: "no slip" if it does not
-        compile or is the same code, "noticed" and by which test, "survived" and which tests ran. limit_s: when these have run
-        for that long, or have been built and run for WITH_BUILDS times that, no other is begun.
+        compile or is the same code, "noticed" and by which test, "survived" and which tests ran. limit_s: when those after
+        the nearest have run for that long, or have been built and run for WITH_BUILDS times that, no other is begun.
         """
         file = self.folder / path
         clean = file.read_text()
@@ -229,7 +232,7 @@ class Tree:
         return sorted(concerned, key=rank)
 
     def _judge(self, path, line, put, text, left_s):
-        ran, end = [], time.monotonic() + WITH_BUILDS * left_s
+        ran, end = [], None
         for test in self._concerned(path, line):
             if ran and (left_s < 0 or time.monotonic() > end):
                 break
@@ -243,7 +246,10 @@ class Tree:
                 continue
             begin = time.monotonic()
             passes = self._run(test)
-            left_s -= time.monotonic() - begin
+            if ran:
+                left_s -= time.monotonic() - begin
+            else:  # the nearest may be slow, and must not keep the others from their turn
+                end = time.monotonic() + WITH_BUILDS * left_s
             if passes:
                 ran.append(test.name)
             elif test.passes or self._passes_clean(test, put):
