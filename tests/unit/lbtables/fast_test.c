@@ -175,6 +175,30 @@ static void same_as_the_general_way(void **state)
 	assert_in_range(by_task_here, TAKEN_MIN / 4, PACKETS);
 }
 
+/* The general way would answer the same, only later. */
+static void whom_the_rules_let_in_takes_the_short_way(void **state)
+{
+	enum { REMOTE = 6 }; /* the corpus' port whose one task is on another node */
+
+	stop(state);
+	start(state);
+	for (uint32_t access = 0; access <= CORPUS_ACCESS; access++) {
+		general.node.tables.ports[CORPUS_PORT + REMOTE].access = access & 0xfff;
+		quick.node.tables.ports[CORPUS_PORT + REMOTE].access = access & 0xfff;
+		for (uint32_t client = 0; client < 4; client++) {
+			const struct corpus_choice c = {
+			    .shape = SHAPE_DATA, .port = REMOTE, .client = client};
+			struct packet p;
+
+			corpus_build(&p, &c);
+			by_entry = 0;
+			compare(&p);
+			assert_int_equal(by_entry,
+					 !corpus_keeps_out(access, CLIENT + client, NODE_ADDR(0)));
+		}
+	}
+}
+
 /* Instead of the flow, two of the same key in its bucket, to ports that have all its port's bits between them. */
 static void split_flow(const struct lb_tables *t)
 {
@@ -319,6 +343,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(same_as_the_general_way),
+	    cmocka_unit_test(whom_the_rules_let_in_takes_the_short_way),
 	    cmocka_unit_test(a_port_used_for_two_connections),
 	    cmocka_unit_test(packets_that_are_nearly_the_common_one),
 	    cmocka_unit_test(a_flow_is_found_in_each_way_of_its_bucket),

@@ -327,6 +327,12 @@ static uint32_t flows_of(const struct bed *b, uint32_t task)
 	return n;
 }
 
+static int reach_no_flows(struct lb_tables *l, enum lb_part part, uint32_t count)
+{
+	(void)l, (void)count;
+	return part == LB_PART_FLOWS ? -ENOMEM : 0;
+}
+
 /* Ids are given again only when all were used; the flows of the one before are forgotten. */
 static void test_task_ids_wrap(void **state)
 {
@@ -347,6 +353,10 @@ static void test_task_ids_wrap(void **state)
 	b->l.flows[2].way[1].key = lb_flow_key(1, 2, 1, true);
 	b->l.flows[2].way[2].key = lb_flow_key(1, 2, 2, true);
 	s->task[s->count++] = task_of(40000, 40000);
+	b->l.reach = reach_no_flows; /* flows that are not mapped must not be read */
+	assert_int_equal(set_tasks(b, s), -ENOSPC);
+	assert_int_equal(flows_of(b, 1), 2);
+	b->l.reach = NULL;
 	graces = b->graces;
 	assert_int_equal(set_tasks(b, s), 0);
 	check_tasks(b, s);
