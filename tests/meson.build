@@ -70,6 +70,17 @@ if cmocka_dep.found()
     dependencies: [refusal_dep, dataplane_dep, unit_deps]), timeout: 300)
   test('overlay_bpf', executable('test_overlay_bpf', 'unit/bpf/overlay_test.c', bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 600)
+  refusing = []
+  foreach name : ['xdp', 'tc', 'dns']
+    stem = 'refusing_' + name
+    object = custom_target(stem + '.bpf.o', input: ['../bpf' / name + '.bpf.c', 'unit/bpf/refusing.bpf.h'],
+      output: stem + '.bpf.o', depfile: stem + '.bpf.d',
+      command: [bpf_clang, bpf_args, '-include', '@INPUT1@', '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT0@', '-o', '@OUTPUT@'])
+    refusing += custom_target(stem + '.skel.h', input: object, output: stem + '.skel.h',
+      capture: true, command: [bpftool, 'gen', 'skeleton', '@INPUT@', 'name', 'fl_' + name])
+  endforeach
+  test('bpf_refused', executable('test_bpf_refused', 'unit/bpf/refused_test.c', bpf_skeletons, refusing,
+    dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   test('pktgen', executable('test_pktgen', 'unit/perf/pktgen_test.c', '../perf/pktgen_frames.c',
     '../perf/histogram.c',
     dependencies: [lbtables_dep, unit_deps]), timeout: 300)

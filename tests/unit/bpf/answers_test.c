@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What a node says itself to frames on its wires, and what it counts. icmp.h, new_address.h,
- * made_up.h. */
+ * made_up.h, skb.h. */
+#include <arpa/inet.h>
+
 #include "tests/unit/bpf/wire_node.h"
 
 static void test_icmp_errors(void **state)
@@ -105,6 +107,17 @@ static struct counted count(void)
 	return c;
 }
 
+enum { NO_WAYS = 3 };
+static const char *const no_ways[NO_WAYS] = {"blackhole", "unreachable", "prohibit"};
+
+static void set_route(const char *verb, const char *type, uint32_t addr)
+{
+	char command[80];
+
+	snprintf(command, sizeof(command), "ip route %s %s %s", verb, type, inet_ntoa(ADDR(addr)));
+	wire_shell(command);
+}
+
 /* Nodes know each other by address: by an interface that leads to nobody of that address none speaks. */
 static void test_made_up_tunnel(void **state)
 {
@@ -121,8 +134,34 @@ static void test_made_up_tunnel(void **state)
 	wire_shell("echo 1 >/proc/sys/net/ipv4/conf/lan0/forwarding");
 	wire_send(LAN, &p, NULL);
 	wire_silent();
+	for (size_t i = 0; i < NO_WAYS; i++) {
+		set_route("add", no_ways[i], NODE_VTEP(1));
+		wire_send(LAN, &p, NULL);
+		wire_silent();
+		set_route("del", no_ways[i], NODE_VTEP(1));
+	}
 	wire_shell("echo 0 >/proc/sys/net/ipv4/conf/lan0/forwarding");
-	assert_int_equal(count().reasons.packets[LB_REASON_DROP_UNKNOWN_NODE], before + 1);
+	assert_int_equal(count().reasons.packets[LB_REASON_DROP_UNKNOWN_NODE],
+			 before + 1 + NO_WAYS);
+}
+
+/* Whom the node's routes shut out hears no task, and is not asked for by ARP. */
+static void test_client_without_a_route(void **state)
+{
+	const struct packet_spec s = from_client(false), reply = from_task(false);
+	struct packet p;
+
+	(void)state;
+	send_spec(OUTSIDE, &s);
+	wire_take(TASK1, &p, NULL);
+	for (size_t i = 0; i < NO_WAYS; i++) {
+		set_route("add", no_ways[i], CLIENT);
+		send_spec(TASK1, &reply);
+		wire_silent();
+		set_route("del", no_ways[i], CLIENT);
+	}
+	send_spec(TASK1, &reply);
+	wire_take(OUTSIDE, &p, NULL);
 }
 
 static void test_counters(void **state)
@@ -323,6 +362,7 @@ int main(void)
 	    WIRE_TEST(test_arp),         WIRE_TEST(test_made_up_tunnel),
 	    WIRE_TEST(test_counters),    WIRE_TEST(test_cut_counts),
 	    WIRE_TEST(test_age),         WIRE_TEST(test_new_address),
+	    WIRE_TEST(test_client_without_a_route),
 	    WIRE_TEST(test_icmp_limit), /* last: nothing is left of this second */
 	};
 

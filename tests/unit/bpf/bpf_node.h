@@ -42,6 +42,7 @@ struct bpf_run {
 	uint8_t bytes[PACKET_HEAD + PACKET_MAX];
 	uint32_t length;
 	uint32_t retval;
+	uint32_t duration_ns;
 };
 
 static inline bool shell(const char *command)
@@ -179,35 +180,45 @@ static inline int bpf_node_load(struct bpf_node *b)
 	return bpf_node_attach(b);
 }
 
-static inline int bpf_node_run(const struct bpf_node *b, enum hook hook, uint32_t ifindex,
-			       const struct packet *in, struct bpf_run *out)
+/* context: the program's, of that size. */
+static inline int bpf_run(const struct bpf_program *program, const void *context, uint32_t size,
+			  const struct packet *in, struct bpf_run *out)
 {
-	const struct bpf_program *program = hook == HOOK_UPLINK ? b->xdp->progs.fl_uplink
-					    : hook == HOOK_TASK ? b->tc->progs.fl_task
-								: b->tc->progs.fl_uplink_skb;
-	struct xdp_md md = {.data_end = in->length, .ingress_ifindex = b->uplink};
-	struct __sk_buff skb = {.ifindex = hook == HOOK_TASK ? ifindex : b->uplink};
 	struct bpf_test_run_opts opts = {
 	    .sz = sizeof(opts),
 	    .data_in = in->bytes + in->head,
 	    .data_size_in = in->length,
 	    .data_out = out->bytes,
 	    .data_size_out = sizeof(out->bytes),
+	    .ctx_in = context,
+	    .ctx_size_in = size,
 	    .repeat = 1,
 	};
-	int err;
+	const int err = bpf_prog_test_run_opts(bpf_program__fd(program), &opts);
 
-	if (hook == HOOK_UPLINK) {
-		opts.ctx_in = &md;
-		opts.ctx_size_in = sizeof(md);
-	} else {
-		opts.ctx_in = &skb;
-		opts.ctx_size_in = sizeof(skb);
-	}
-	err = bpf_prog_test_run_opts(bpf_program__fd(program), &opts);
 	out->length = opts.data_size_out;
 	out->retval = opts.retval;
+	out->duration_ns = opts.duration;
 	return err;
+}
+
+static inline int bpf_run_tc(const struct bpf_program *program, uint32_t ifindex, uint32_t mark,
+			     const struct packet *in, struct bpf_run *out)
+{
+	const struct __sk_buff skb = {.ifindex = ifindex, .mark = mark};
+
+	return bpf_run(program, &skb, sizeof(skb), in, out);
+}
+
+static inline int bpf_node_run(const struct bpf_node *b, enum hook hook, uint32_t ifindex,
+			       const struct packet *in, struct bpf_run *out)
+{
+	const struct xdp_md md = {.data_end = in->length, .ingress_ifindex = b->uplink};
+
+	if (hook == HOOK_UPLINK)
+		return bpf_run(b->xdp->progs.fl_uplink, &md, sizeof(md), in, out);
+	return hook == HOOK_TASK ? bpf_run_tc(b->tc->progs.fl_task, ifindex, 0, in, out)
+				 : bpf_run_tc(b->tc->progs.fl_uplink_skb, b->uplink, 0, in, out);
 }
 
 /* Counters so far, over all CPUs. */

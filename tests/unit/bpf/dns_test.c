@@ -33,6 +33,17 @@ static void a_name_becomes_its_address(void **state)
 	assert_same(&got, &want);
 }
 
+/* A socket counts its packets' IDs up, so each IP checksum comes once; the kernel drops a wrong one. */
+static void each_checksum_is_put_right(void **state)
+{
+	const struct message question = message(RD, "web", A, 0, false);
+
+	(void)state;
+	name(101, "web", addresses, 1);
+	for (uint32_t i = 0; i <= UINT16_MAX; i++)
+		assert_int_equal(ask(&question).size, question.size + 16);
+}
+
 /* RFC 2308: the name is there, and has nothing of that type. */
 static void another_type_has_no_data(void **state)
 {
@@ -197,6 +208,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_name_becomes_its_address),
+	    cmocka_unit_test(each_checksum_is_put_right),
 	    cmocka_unit_test(another_type_has_no_data),
 	    cmocka_unit_test(several_addresses_take_turns),
 	    cmocka_unit_test(the_first_network_that_has_a_name_wins),

@@ -17,8 +17,7 @@
 #include <time.h>
 
 #include "lbtables/lb_reason_text.h"
-#include "tests/unit/bpf/bpf_node.h"
-#include "tests/unit/lbtables/overlay_bed.h"
+#include "tests/unit/bpf/overlay_node.h"
 
 enum { MUTATIONS = 100000, SHAPES_MAX = 6, ROUNDS = 200000 };
 
@@ -75,29 +74,6 @@ static const struct bpf_program *program_of(bool from_task)
 	return from_task ? bpf.tc->progs.fl_overlay : bpf.tc->progs.fl_uplink_skb;
 }
 
-static int run(const struct bpf_program *program, uint32_t ifindex, const struct packet *in,
-	       struct bpf_run *out, uint32_t *duration_ns)
-{
-	struct __sk_buff skb = {.ifindex = ifindex};
-	struct bpf_test_run_opts opts = {
-	    .sz = sizeof(opts),
-	    .data_in = in->bytes + in->head,
-	    .data_size_in = in->length,
-	    .data_out = out->bytes,
-	    .data_size_out = sizeof(out->bytes),
-	    .ctx_in = &skb,
-	    .ctx_size_in = sizeof(skb),
-	    .repeat = 1,
-	};
-	int err = bpf_prog_test_run_opts(bpf_program__fd(program), &opts);
-
-	out->length = opts.data_size_out;
-	out->retval = opts.retval;
-	if (duration_ns)
-		*duration_ns = opts.duration;
-	return err;
-}
-
 /* What is for nobody on the network goes on to the program behind. */
 static uint32_t expected(const struct lb_verdict *v)
 {
@@ -115,7 +91,7 @@ static void compare(bool from_task, const struct packet *in)
 	struct bpf_run got;
 	struct lb_verdict v;
 
-	assert_int_equal(run(program_of(from_task), ifindex, in, &got, NULL), 0);
+	assert_int_equal(bpf_run_tc(program_of(from_task), ifindex, 0, in, &got), 0);
 	v = from_task ? bed_from_task(&host, &out, ifindex) : bed_uplink(&host, &out);
 	if (got.retval != expected(&v))
 		fail_msg("%s: host says action %u, BPF %u", lb_reason_name(v.reason), v.action,
@@ -195,8 +171,8 @@ static uint32_t median_cost(const struct bpf_program *program, uint32_t ifindex,
 
 	memset(cost, 0, sizeof(cost));
 	for (uint32_t i = 0; i < ROUNDS; i++) {
-		run(program, ifindex, p, &out, &ns);
-		cost[ns < 4095 ? ns : 4095]++;
+		bpf_run_tc(program, ifindex, 0, p, &out);
+		cost[out.duration_ns < 4095 ? out.duration_ns : 4095]++;
 	}
 	for (ns = 0; seen < ROUNDS / 2; ns++)
 		seen += cost[ns];
@@ -241,13 +217,7 @@ static int setup(void **state)
 	node_start(&host, 0, CORPUS_FLOW_BUCKETS);
 	host.tables.config->uplink_ifindex = bpf.uplink;
 	bed_start(&bed, &host, ifindex);
-	bpf_node_fill(&bpf, &host.tables);
-	for (int i = 0; i < BED_ENDPOINTS; i++)
-		bpf_map_update_elem(bpf_map__fd(bpf.tc->maps.fl_endpoints), &bed.endpoints[i].key,
-				    &bed.endpoints[i].endpoint, BPF_ANY);
-	for (int i = 0; i < BED_LINKS; i++)
-		bpf_map_update_elem(bpf_map__fd(bpf.tc->maps.fl_links), &bed.links[i].ifindex,
-				    &bed.links[i].link, BPF_ANY);
+	overlay_node_fill(&bpf, &host, &bed);
 	return 0;
 }
 

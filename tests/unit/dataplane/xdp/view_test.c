@@ -63,6 +63,26 @@ static void test_glance(void **state)
 	dp_view_close(view);
 }
 
+/* The package is new, and the first release's daemon still runs: it has pinned fewer maps. */
+static void test_first_release(void **state)
+{
+	struct lb_reason_counters reasons;
+	struct dp_view *view;
+
+	(void)state;
+	open_node(options(DP_UPLINK_TC), NULL);
+	apply();
+	wire_shell("cd " DP_PIN_DIR "/maps && ls | grep -vxE 'fl_(config|ports|rings|slots|backends|"
+		   "tasks|vias|index|flows|fragments|aliases|reasons|backend_stats|task_stats|"
+		   "samples)' | xargs rm");
+	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), 0);
+	assert_int_not_equal(dp_view_tables(view)->ports[WEB].ring, 0);
+	assert_int_equal(dp_view_reasons(view, &reasons), 0);
+	dp_view_close(view);
+	wire_shell("rm " DP_PIN_DIR "/maps/fl_samples");
+	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), -ENOENT);
+}
+
 /* The kernel's coarse clock goes by its jiffies. */
 static void test_clock(void **state)
 {
@@ -213,7 +233,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 	    TEST(test_reach),        TEST(test_glance),  TEST(test_clock),
-	    TEST(test_view_of_dpdk), TEST(test_samples),
+	    TEST(test_view_of_dpdk), TEST(test_samples), TEST(test_first_release),
 	};
 
 	if (!wire_make()) {
