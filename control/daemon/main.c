@@ -62,6 +62,8 @@ static void worker_closed(void *context)
 {
 	struct program *program = context;
 
+	node_free(program->node);
+	program->node = NULL;
 	for (int i = 0; i < SIGNALS; i++)
 		uv_close((uv_handle_t *)&program->signals[i], NULL);
 }

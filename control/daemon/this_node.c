@@ -278,15 +278,8 @@ static void handle_closed(uv_handle_t *handle)
 {
 	struct node *node = handle->data;
 
-	if (--node->closing_parts)
-		return;
-	certificates_close(node->certificates);
-	link_identity_release(node->identity);
-	json_map_free((struct json_map *)node->engine.json);
-	event_hub_free(node->engine.events);
-	cluster_counters_release(&node->counters);
-	node->closed(node->closed_context);
-	free(node);
+	if (!--node->closing_parts)
+		node->closed(node->closed_context);
 }
 
 static void close_rest(struct node *node)
@@ -501,4 +494,14 @@ void node_close(struct node *node, void (*closed)(void *context), void *context)
 	node->closed_context = context;
 	node_withdraw(node, false);
 	close_rest(node);
+}
+
+void node_free(struct node *node)
+{
+	certificates_close(node->certificates);
+	link_identity_release(node->identity);
+	json_map_free((struct json_map *)node->engine.json);
+	event_hub_free(node->engine.events);
+	cluster_counters_release(&node->counters);
+	free(node);
 }

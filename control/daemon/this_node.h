@@ -109,6 +109,8 @@ int node_open(const struct settings *settings, uv_loop_t *loop, struct worker *w
 	      struct node **out, struct error *error);
 /* Containers and the data plane go on. The worker is the caller's. */
 void node_close(struct node *node, void (*closed)(void *context), void *context);
+/* When the worker and the local API are closed, too: until then they tell the node what happens. */
+void node_free(struct node *node);
 
 /* The Engine API of the node's own things (control/engine/node/node.h). registry outlives the process's threads. */
 struct local;

@@ -30,7 +30,7 @@ class Case(unittest.TestCase):
 
     def again(self, *flags, **options):
         """Starts with these flags; what it says until it is ready."""
-        self.assertEqual(self.node.stop(), 0)
+        self.assertEqual(self.node.stop(), 0, self.node.said())
         since = len(self.node.said())
         self.node.start(*flags, **options)
         return self.node.said()[since:]
@@ -91,7 +91,7 @@ class StartTest(Case):
 
     def test_log_levels(self):
         self.assertRegex(self.again(), r"(?m)^20\d\d-\d\d-\d\dT\d\d:\d\d:\d\dZ info  ready$")
-        self.assertEqual(self.node.stop(), 0)
+        self.assertEqual(self.node.stop(), 0, self.node.said())
         since = len(self.node.said())
         process = subprocess.Popen(self.node.enter_words(*self.node.words(), "-l", "error"), stderr=subprocess.PIPE)
         eventually(lambda: pathlib.Path(self.node.path).exists(), "it answers")
@@ -334,6 +334,15 @@ class SupervisedTest(Case):
         self.again()
         self.assertEqual([state["Pid"] for state in self.states()], pids)
         self.assertIn("ending; containers and the data plane go on\n", self.node.said())
+
+    def test_it_ends_while_containers_are_removed(self):
+        """What happens to them is still told, to parts that are closed by then."""
+        self.node.load()
+        made = [self.node.run(f"brief{i}", "sleep", "1000", HostConfig={"AutoRemove": True}) for i in range(6)]
+        for container in made:
+            self.node.post(f"/containers/{container}/kill", status=204)
+        self.again()
+        eventually(lambda: not {one["Id"] for one in self.node.get("/containers/json?all=1")} & set(made), "they are gone")
 
     def test_containers_end_with_the_machine(self):
         self.run_two()
