@@ -42,6 +42,7 @@ struct container_exec {
 	struct exec_events events;
 	bool tty, paused, full, reported, closed;
 	bool running, exited;  /* running: crun is ours to reap */
+	bool just_heard;       /* the last read gave bytes */
 	unsigned int speaking; /* outputs that have not ended */
 	int exit_code;
 	struct winsize size;
@@ -136,11 +137,17 @@ static void drained(uv_timer_t *timer)
 	report(timer->data);
 }
 
+/* Timers come before reads: a loop that stood still has yet to look whether it was silence. */
+static void silent(uv_timer_t *timer)
+{
+	uv_timer_start(timer, drained, 1, 0);
+}
+
 /* Somebody else may hold the outputs open: silence is the end too, but not while nobody listens. */
 static void look(struct container_exec *exec)
 {
 	if (exec->exited && !exec->closed && !exec->paused)
-		uv_timer_start(&exec->timer, drained, exec->speaking ? DRAIN_MS : 0, 0);
+		uv_timer_start(&exec->timer, silent, exec->speaking ? DRAIN_MS : 0, 0);
 }
 
 static void reaped(struct child *child)
@@ -173,8 +180,14 @@ static void give_room(uv_handle_t *handle, size_t wanted, uv_buf_t *buffer)
 static void take(uv_stream_t *stream, ssize_t got, const uv_buf_t *buffer)
 {
 	struct container_exec *exec = stream->data;
+	/* libuv takes a short read after a hang-up for the end, but a terminal gives 4,095 bytes at
+	 * a time. Its real end is EIO. */
+	const bool too_early = exec->tty && got == UV_EOF && exec->just_heard;
 
-	if (got < 0) { /* of a terminal that is EIO */
+	exec->just_heard = got > 0;
+	if (too_early && !uv_read_start(stream, give_room, take))
+		return;
+	if (got < 0) {
 		uv_read_stop(stream);
 		exec->speaking--;
 		close_handle(stream);
@@ -341,6 +354,7 @@ static void handed_over(uv_poll_t *poll, int status, int events)
 	close_handle(poll);
 	if (fd >= 0)
 		open_terminal(exec, fd);
+	look(exec);
 }
 
 static void called(uv_poll_t *poll, int status, int events)
@@ -356,6 +370,7 @@ static void called(uv_poll_t *poll, int status, int events)
 	uv_poll_init(poll->loop, &exec->console, exec->console_fd);
 	keep_handle(exec, &exec->console);
 	uv_poll_start(&exec->console, UV_READABLE, handed_over);
+	look(exec);
 }
 
 static int listen_for_terminal(struct container_exec *exec, uv_loop_t *loop)

@@ -227,6 +227,43 @@ static void nothing_is_lost_while_nobody_listens(void **state)
 	assert_int_equal(client.exit_code, 3);
 }
 
+/* A terminal gives 4,095 bytes at a time, also after its program has hung up. */
+static void a_terminal_is_read_to_its_end(void **state)
+{
+	struct bed *bed = *state;
+	struct client client;
+	int pid;
+
+	begin_script(bed, &client, "echo; read x; head -c 6000 /dev/zero", true, true);
+	bed_until(bed, client.heard == 2 && (pid = container_exec_pid(client.exec)) > 0);
+	container_exec_pause(client.exec, true);
+	assert_int_equal(container_exec_write(client.exec, "\n", 1), 0);
+	bed_until(bed, kill(pid, 0) < 0);
+	container_exec_pause(client.exec, false);
+	end(bed, &client);
+	assert_int_equal(client.heard, 2 + 2 + 6000);
+}
+
+/* Timers come before reads: what waits is no silence. */
+static void a_loop_that_stood_still_reads_on(void **state)
+{
+	struct bed *bed = *state;
+	struct client client;
+	int pid;
+
+	begin_script(bed, &client, "echo; read x; echo last", true, false);
+	bed_until(bed, client.heard && (pid = container_exec_pid(client.exec)) > 0);
+	container_exec_pause(client.exec, true);
+	assert_int_equal(container_exec_write(client.exec, "\n", 1), 0);
+	bed_until(bed, kill(pid, 0) < 0);
+	bed_end(bed, bed_run(bed, "meanwhile", "true")); /* crun has ended, too */
+	bed_remove(bed, runtime_find(bed->runtime, "meanwhile"));
+	container_exec_pause(client.exec, false);
+	usleep(300000);
+	end(bed, &client);
+	assert_string_equal(client.out, "\nlast\n");
+}
+
 /* Who is left behind by the command may hold its output open. */
 static void its_end_is_not_that_of_its_children(void **state)
 {
@@ -330,6 +367,8 @@ int main(void)
 	    cmocka_unit_test(what_is_refused_at_once),
 	    cmocka_unit_test(what_is_typed),
 	    cmocka_unit_test(nothing_is_lost_while_nobody_listens),
+	    cmocka_unit_test(a_terminal_is_read_to_its_end),
+	    cmocka_unit_test(a_loop_that_stood_still_reads_on),
 	    cmocka_unit_test(its_end_is_not_that_of_its_children),
 	    cmocka_unit_test(a_terminal),
 	    cmocka_unit_test(too_much_before_there_is_a_terminal),
