@@ -49,15 +49,12 @@ THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node"
 
 # What asks whether other tests would notice a fault, or how long something takes: minutes here, and no new code.
 LONG = ("raft_mutants", "tables_room", "scheduler_scale", "orchestrator_scale", "store_scale")
-# Whole daemons (unit/control/box.py): what their threads have in hand at the end looks like a leak.
-DAEMONS = ("containers_shown", "containers_changed", "containers_networks", "containers_streams", "images", "node", "daemon",
-           "daemon_swarm", "daemon_clock", "daemon_sizes", "daemon_times", "daemon_clients", "page", "metrics_cluster")
 
 
 SANITIZED = ("-Doptimization=1", "-Dc_args=-g1")  # reports need lines, not variables
 BUILDS = {
     "asan": builds.Build(ROOT / "build-asan", ("-Db_sanitize=address,undefined", *SANITIZED),
-                         is_wanted=lambda name: name not in LONG + DAEMONS),
+                         is_wanted=lambda name: name not in LONG),
     "tsan": builds.Build(ROOT / "build-tsan", ("-Db_sanitize=thread", *SANITIZED), is_wanted=lambda name: name in THREADED),
 }
 CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)

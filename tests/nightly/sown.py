@@ -14,8 +14,9 @@ import tempfile
 import time
 
 from reached import Reached
-from run import ASAN, DAEMONS, LONG
+from run import ASAN, LONG
 from runner import builds, command
+from runner.report import OUTPUT_BYTES_MAX, indent
 
 BUILD_S_MAX, TEST_S_MAX, TEST_S_MIN, TIMES_SLOWER, WITH_BUILDS = 3600, 90, 20, 10, 3
 LINES_BACK = 4
@@ -161,13 +162,12 @@ class Tree:
 
     def _run(self, test):
         limit_s = test.limit_s if test.passes is None else max(TEST_S_MIN, TIMES_SLOWER * test.seconds)
-        sanitizer = {"ASAN_OPTIONS": "detect_leaks=0:verify_asan_link_order=0"} if test.name in DAEMONS else ASAN
         # FL_SANITIZED would leave out cases that tests/all runs without the sanitizer. The first failure is enough.
         outcome = command.run([*ALONE, "env", "-u", "FL_SANITIZED", "-C", test.folder, *test.command], limit_s,
-                              {**test.env, **sanitizer, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1", "CMOCKA_TEST_ABORT": "1"})
+                              {**ASAN, **test.env, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1", "CMOCKA_TEST_ABORT": "1"})
         if outcome.ok:
             test.passes, test.seconds = True, outcome.seconds
-        return outcome.ok
+        return outcome
 
     def _clean_code(self, names):
         outcome = self._ninja(*names)
@@ -245,7 +245,7 @@ class Tree:
             if self._code(test.programs) == test.code:
                 continue
             begin = time.monotonic()
-            passes = self._run(test)
+            passes = self._run(test).ok
             if ran:
                 left_s -= time.monotonic() - begin
             else:  # the nearest may be slow, and must not keep the others from their turn
@@ -261,9 +261,10 @@ class Tree:
     def _passes_clean(self, test, put):
         put(None)
         self._clean_code(test.programs)
-        test.passes = self._run(test)
+        outcome = self._run(test)
+        test.passes = outcome.ok
         if not test.passes:
-            print(f"{test.name} fails without a slip: left out", flush=True)
+            print(f"{test.name} fails without a slip: left out\n{indent(outcome.output, OUTPUT_BYTES_MAX)}", flush=True)
         return test.passes
 
 

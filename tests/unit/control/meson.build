@@ -4,14 +4,16 @@ subdir('api')
 subdir('engine/cluster')
 subdir('cli')
 
-# fairleadd as it is, in a box: box.py.
+# fairleadd as it is, in a box: box.py. What its threads have in hand at the end would look like a leak, and a test may
+# preload a library.
+box_env = sanitize ? ['ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0'] : []
 foreach test : [['containers_shown', 'engine/container/show'], ['containers_changed', 'engine/container/life'],
   ['containers_networks', 'engine/container/networks'], ['containers_streams', 'engine/container/streams'],
   ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm'],
   ['daemon_sizes', 'daemon/sizes'], ['daemon_times', 'daemon/times'], ['daemon_clients', 'daemon/clients'],
   ['page', 'page/page'], ['metrics_cluster', 'metrics/cluster']]
   test(test[0], find_program('python3'), args: [files(test[1] + '_test.py'), fairleadd],
-    depends: [fairlead_shim, fairlead_init], timeout: 300)
+    depends: [fairlead_shim, fairlead_init], env: box_env, timeout: 300)
 endforeach
 if cmocka_dep.found()
   subdir('ca')

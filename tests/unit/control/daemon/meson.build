@@ -21,4 +21,4 @@ endforeach
 # Preloaded into fairleadd.
 moved_clock = shared_library('moved_clock', 'moved_clock.c', override_options: ['b_sanitize=none'])
 test('daemon_clock', find_program('python3'), args: [files('clock_test.py'), fairleadd, moved_clock],
-  depends: [fairlead_shim, fairlead_init], timeout: 300)
+  depends: [fairlead_shim, fairlead_init], env: box_env, timeout: 300)
