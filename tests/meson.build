@@ -35,7 +35,7 @@ if cmocka_dep.found()
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 600)
   test('dpdk_driver', executable('test_dpdk_driver', 'unit/dataplane/dpdk/driver_test.c',
     '../dataplane/dpdk/driver.c', '../dataplane/dpdk/state.c', bpf_skeletons,
-    link_args: '-Wl,--wrap=clock_gettime,--wrap=nanosleep',
+    link_args: '-Wl,--wrap=clock_gettime,--wrap=nanosleep,--wrap=readlink',
     dependencies: [lbtables_dep, bpf_dep, unit_deps]), timeout: 300)
   test('mirror', executable('test_mirror', 'unit/dataplane/xdp/mirror_test.c', '../dataplane/xdp/mirror.c',
     dependencies: [bpf_dep, unit_deps]))

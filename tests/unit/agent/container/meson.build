@@ -16,7 +16,8 @@ test('container_monitor', executable('test_container_monitor', 'shim/monitor_tes
 foreach name : ['command', 'events', 'exec_spec', 'health', 'inspect', 'monitors', 'process', 'sealed', 'files/container_root',
     'files/copy', 'files/diff', 'files/host_files', 'files/rootfs', 'files/volume_mount', 'files/volumes', 'shim/files']
   word = name.replace('files/', '').replace('shim/', 'shim_')
-  test('container_' + word, executable('test_container_' + word, name + '_test.c', dependencies: container_bed_dep))
+  test('container_' + word, executable('test_container_' + word, name + '_test.c',
+    dependencies: [word == 'volume_mount' ? refusal_dep : [], container_bed_dep]))
 endforeach
 test('container_init', executable('test_container_init', 'shim/init_test.c', dependencies: container_bed_dep),
   args: fairlead_init)

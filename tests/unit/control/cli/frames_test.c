@@ -72,12 +72,32 @@ static void test_lines_in_pieces(void **state)
 	}
 }
 
+static int refuse_line(void *user, const json_t *line)
+{
+	(void)line;
+	++*(int *)user;
+	return -EPIPE;
+}
+
+/* As when whoever reads `fairlead events` has gone. */
+static void test_a_line_that_is_refused_ends_the_stream(void **state)
+{
+	int asked = 0;
+	struct json_lines lines = {.take = refuse_line, .user = &asked};
+
+	(void)state;
+	assert_int_equal(json_lines_feed(&lines, "{}\n{}\n", 6), -EPIPE);
+	assert_int_equal(asked, 1);
+	json_lines_close(&lines);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_frames_in_pieces),
 	    cmocka_unit_test(test_frame_too_long),
 	    cmocka_unit_test(test_lines_in_pieces),
+	    cmocka_unit_test(test_a_line_that_is_refused_ends_the_stream),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* How a card and the kernel's device are configured. Both are DPDK's devices of rings. */
+/* How a card and the kernel's device are configured. Both are DPDK's virtual devices. */
+#define ALLOW_EXPERIMENTAL_API /* rte_eth_dev_conf_get */
 #include "dataplane/dpdk/device.h"
 
 #include <setjmp.h>
@@ -78,6 +79,25 @@ static void further_lcores_are_workers_that_send_by_themselves(void **state)
 	stop();
 }
 
+/* Without it a card fills its first queue alone. net_null says that it can. */
+static void a_card_that_has_rss_is_asked_for_it(void **state)
+{
+	const uint64_t flows = RTE_ETH_RSS_NONFRAG_IPV4_TCP | RTE_ETH_RSS_NONFRAG_IPV4_UDP;
+	struct rte_eth_conf conf;
+
+	(void)state;
+	for (uint16_t lcores = 1; lcores <= 2; lcores++) {
+		assert_int_equal(rte_dev_probe("net_null0"), 0);
+		assert_int_equal(start((struct device_want){.lcores = lcores}), 0);
+		assert_int_equal(rte_eth_dev_conf_get(device.port, &conf), 0);
+		assert_int_equal(conf.rxmode.mq_mode,
+				 lcores > 1 ? RTE_ETH_MQ_RX_RSS : RTE_ETH_MQ_RX_NONE);
+		assert_int_equal(conf.rx_adv_conf.rss_conf.rss_hf & flows, lcores > 1 ? flows : 0);
+		stop();
+		assert_int_equal(rte_eal_hotplug_remove("vdev", "net_null0"), 0);
+	}
+}
+
 static void what_is_not_there_is_named(void **state)
 {
 	(void)state;
@@ -96,6 +116,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(each_lcore_has_a_queue_where_the_card_has_enough),
 	    cmocka_unit_test(further_lcores_are_workers_that_send_by_themselves),
+	    cmocka_unit_test(a_card_that_has_rss_is_asked_for_it),
 	    cmocka_unit_test(what_is_not_there_is_named),
 	};
 	int failed;

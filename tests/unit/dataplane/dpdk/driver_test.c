@@ -132,6 +132,17 @@ int __wrap_nanosleep(const struct timespec *pause, struct timespec *left)
 	return 0;
 }
 
+static bool others_are_hidden;
+
+typeof(readlink) __real_readlink, __wrap_readlink;
+ssize_t __wrap_readlink(const char *link, char *target, size_t size)
+{
+	if (!others_are_hidden || !strcmp(link, "/proc/self/exe"))
+		return __real_readlink(link, target, size);
+	errno = EACCES;
+	return -1;
+}
+
 static void take_the_clock(void)
 {
 	own_ns = 1;
@@ -426,6 +437,11 @@ static void test_outdated(void **state)
 	first = pid();
 	dataplane_dpdk.close(dp);
 	assert_int_equal(unlink(copy), 0);
+	others_are_hidden = true; /* in doubt it goes on forwarding */
+	assert_int_equal(open_with(NULL), 0);
+	others_are_hidden = false;
+	assert_int_equal(pid(), first);
+	dataplane_dpdk.close(dp);
 	assert_int_equal(open_with(NULL), 0);
 	assert_true(first && pid() && pid() != first);
 }

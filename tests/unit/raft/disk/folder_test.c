@@ -94,6 +94,24 @@ static void a_path_that_is_too_long_is_refused(void **state)
 	assert_int_equal(folder_open(&other, path, &fake.io, &story_ring, NULL), -ENAMETOOLONG);
 }
 
+static int refuse_folder(void *context, const char *path)
+{
+	(void)context, (void)path;
+	return -EACCES;
+}
+
+static void a_folder_that_does_not_open_says_why(void **state)
+{
+	struct disk_io io = fake.io;
+	struct disk_folder other;
+	struct raft_error error;
+
+	(void)state;
+	io.open_folder = refuse_folder;
+	assert_int_equal(folder_open(&other, "raft", &io, &story_ring, &error), -EACCES);
+	assert_string_equal(error.text, "raft: Permission denied");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -102,6 +120,7 @@ int main(void)
 	    TEST(after_a_failed_sync_nothing_is_tried),
 	    TEST(shortages_may_pass),
 	    TEST(a_path_that_is_too_long_is_refused),
+	    TEST(a_folder_that_does_not_open_says_why),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "raft/transport/wire.h"
 #include "tests/unit/raft/transport/ends.h"
 
 static struct tls_context *tls[2];
@@ -145,6 +146,23 @@ static void a_full_socket_takes_it_later(void **state)
 	answer = 0;
 	wait_for(reader.received == sizeof(bytes) && writer.drained == 1);
 	assert_false(stream_busy(writer.stream));
+}
+
+/* With TLS's records it is more than the largest message that waits. */
+static void who_reads_the_largest_message_late_may_speak(void **state)
+{
+	static uint8_t largest[WIRE_PAYLOAD_MAX];
+
+	(void)state;
+	stream_pause(reader.stream, true);
+	assert_int_equal(stream_write(reader.stream, "?", 1), 0);
+	answer = UV_EAGAIN;
+	assert_int_equal(stream_write(writer.stream, largest, sizeof(largest)), 0);
+	answer = 0;
+	wait_for(writer.received);
+	assert_int_equal(writer.err, 0);
+	stream_pause(reader.stream, false);
+	wait_for(reader.received == sizeof(largest));
 }
 
 static void a_broken_socket_is_told_of_at_once(void **state)
@@ -367,6 +385,7 @@ int main(void)
 	    ALONE(the_kernel_is_to_notice_a_dead_member_soon),
 	    ALONE(a_client_may_be_away_for_a_minute),
 	    ALONE(what_cannot_begin_leaves_no_stream),
+	    BOTH(who_reads_the_largest_message_late_may_speak),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,6 +18,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "tests/unit/alone.h"
+#include "tests/unit/refusal.h"
 
 #define FOLDER "/tmp/volumes"
 #define DATA   FOLDER "/name/_data"
@@ -139,6 +140,36 @@ static void a_folder_of_the_machine(void **state)
 	}
 }
 
+static void unmount_it(void)
+{
+	struct error error;
+
+	assert_int_equal(volume_unmount(FOLDER, "name", &error), 0);
+}
+
+static int mount_it(void)
+{
+	struct error error;
+
+	return volume_mount(FOLDER, "name", &error);
+}
+
+static const char *is_read_only_or_refused(int err)
+{
+	if (err)
+		return *mounted() ? "it stays mounted" : NULL;
+	return strncmp(mounted(), "ro,", 3) != 0 ? "it is not mounted, or can be written to" : NULL;
+}
+
+static void a_bind_is_never_half_made(void **state)
+{
+	(void)state;
+	alone_write("/tmp/shared/file", "text\n");
+	make("none", "/tmp/shared", "bind,ro");
+	refuse_each_call(&(struct trial){unmount_it, mount_it, is_read_only_or_refused});
+	unmade();
+}
+
 static void who_serves_it_is_told_by_address(void **state)
 {
 	struct error error;
@@ -166,6 +197,7 @@ int main(void)
 	    cmocka_unit_test(one_without_options_is_a_folder),
 	    cmocka_unit_test(a_folder_of_the_machine),
 	    cmocka_unit_test(who_serves_it_is_told_by_address),
+	    cmocka_unit_test(a_bind_is_never_half_made),
 	};
 
 	alone_enter();

@@ -24,10 +24,10 @@ class ImageTest(BoxTest):
     def forget(self, name):
         self.addCleanup(self.node.ask, "DELETE", f"/images/{name}?force=1")
 
-    def load(self, name, content="x", **more):
-        """An image with one file; its ID."""
-        tar = image.layer([entry("file", content)])
-        image.save(self.node.folder / "made.tar", [([name], {**image.config([tar]), **more}, [tar])])
+    def load(self, name, *contents, **more):
+        """An image with one file, and a layer for each of its contents; its ID."""
+        tars = [image.layer([entry("file", content)]) for content in contents or ["x"]]
+        image.save(self.node.folder / "made.tar", [([name], {**image.config(tars), **more}, tars)])
         self.node.post("/images/load", (self.node.folder / "made.tar").read_bytes())
         self.forget(name)
         return self.node.get(f"/images/{name}/json")["Id"]
@@ -136,6 +136,13 @@ class ImagesTest(ImageTest):
         self.assertEqual([(action, more["name"]) for _, action, more in told],
                          [("tag", "second:2"), ("tag", "third:latest"), ("untag", made), ("untag", made), ("untag", made), ("delete", made)])
         self.refuse("DELETE", "/images/first:1", None, 404, "No such image: first:1")
+
+    def test_rmi_tells_of_the_image_and_not_of_its_layers(self):
+        made = self.load("layered:1", "lowest", "middle", "top")
+        events = self.events()
+        self.assertEqual(len([one for one in self.node.ask("DELETE", "/images/layered:1")[1] if "Deleted" in one]), 4)
+        self.load("next:1")
+        self.assertEqual([action for _, action, more in events.until("image", "load") if more["ID"] == made], ["untag", "delete"])
 
     def test_rmi_of_one_in_use(self):
         self.once("user", start=False)
