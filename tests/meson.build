@@ -3,7 +3,8 @@ add_test_setup('own_network', exe_wrapper: find_program('runner/own-network'), i
 tsan = get_option('b_sanitize') == 'thread' # has nothing to say of programs with one thread
 lb_tests = ['ring', 'ring_rebuild', 'extent', 'access', 'tables', 'tables_access', 'tables_service', 'tables_regions',
   'tables_index', 'tables_given', 'tables_room', 'weights',
-  'hash', 'parse', 'decide', 'fast', 'icmp', 'reply', 'flow', 'flows', 'fragment', 'second_chance', 'socket', 'overlay', 'vip']
+  'hash', 'parse', 'decide', 'fast', 'icmp', 'reply', 'flow', 'flows', 'fragment', 'second_chance', 'socket', 'overlay', 'vip',
+  'reason_text']
 if cmocka_dep.found()
   unit_deps = [cmocka_dep, m_dep, threads_dep]
   alone = files('unit/alone.c')

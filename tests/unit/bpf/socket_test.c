@@ -120,6 +120,12 @@ static void others_are_left_alone(void **state)
 	close(fd);
 	assert_int_equal(try_dial(SOCK_STREAM, "127.0.0.1", WEB + 2), ECONNREFUSED);
 	assert_int_equal(try_dial(SOCK_STREAM, "127.0.0.1", DNS), ECONNREFUSED); /* UDP's alone */
+	/* ping connects to some port, which means nothing. */
+	wire_shell("echo 0 0 >/proc/sys/net/ipv4/ping_group_range");
+	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, IPPROTO_ICMP);
+	assert_int_equal(dial(fd, "127.0.0.1", WEB), 0);
+	assert_string_equal(peer_of(fd), "127.0.0.1:8000");
+	close(fd);
 }
 
 static struct lb_reason_counters counted(void)

@@ -6,6 +6,8 @@
 #include "tests/unit/lbtables/golden.h"
 
 #include <errno.h>
+#include <signal.h>
+#include <sys/mman.h>
 
 #include "lbtables/flows.h"
 
@@ -158,6 +160,43 @@ static void a_writer_may_die(void **state)
 		}
 }
 
+static sigjmp_buf fault;
+
+static void die_of_fault(int number)
+{
+	siglongjmp(fault, number);
+}
+
+/* After the last grace period no flow can be written to. */
+static void lock_flows(void *context)
+{
+	if (++graces == STEPS_MAX)
+		assert_int_equal(mprotect(context, BUCKETS * sizeof(*a.tables.flows), PROT_READ), 0);
+}
+
+/* Else old places would keep their flows for ever. */
+static void a_writer_may_die_while_it_empties(void **state)
+{
+	const size_t size = BUCKETS * sizeof(*a.tables.flows);
+	struct lb_flow_bucket *const own = a.tables.flows;
+	void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	struct sigaction before;
+
+	(void)state;
+	assert_ptr_not_equal(pages, MAP_FAILED);
+	a.tables.flows = memcpy(pages, own, size);
+	sigaction(SIGSEGV, &(struct sigaction){.sa_handler = die_of_fault}, &before);
+	if (!sigsetjmp(fault, 1)) {
+		flows_resize(&a.tables, BUCKETS / 2, lock_flows, pages);
+		fail_msg("it emptied nothing");
+	}
+	sigaction(SIGSEGV, &before, NULL);
+	a.tables.flows = memcpy(own, pages, size);
+	munmap(pages, size);
+	assert_int_equal(flows_recover(&a.tables, grace, NULL), 0);
+	check_in_place(BUCKETS / 2);
+}
+
 /* What ended gives way to what goes on; that, in a full bucket, to nobody. */
 static void room_is_for_connections(void **state)
 {
@@ -251,6 +290,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(all_are_heard_meanwhile, start, stop),
 	    cmocka_unit_test_setup_teardown(a_writer_may_die, start, stop),
+	    cmocka_unit_test_setup_teardown(a_writer_may_die_while_it_empties, start, stop),
 	    cmocka_unit_test_setup_teardown(room_is_for_connections, start, stop),
 	    cmocka_unit_test_setup_teardown(senseless_sizes_are_refused, start, stop),
 	    cmocka_unit_test(the_size_follows_the_flows),

@@ -226,6 +226,7 @@ class LifeTest(BoxTest):
         self.assertEqual(self.node.get("/containers/after/json")["Id"], made)
         [told] = events.until("container", "rename", made)
         self.assertEqual(told[2], {"ID": made, "image": "web:1", "name": "after", "oldName": "/before", "of": "image"})
+        self.assertEqual([self.node.ask("POST", f"/containers/{made}/rename?name={'n' * size}")[0] for size in (256, 255)], [400, 204])
 
     # -- rm, prune -------------------------------------------------------------------------------
     def test_rm(self):
