@@ -182,7 +182,7 @@ static void a_copy_is_the_same(void **state)
 	assert_int_equal(tree_copy(root, copy), 0);
 	shell("rm root/d/pipe && touch -d @1200000000 root/d copy/d && "
 	      "list() { (cd $1 && find . -printf '%p %y %m %U:%G %l\\n' | sort; find d -type f -o "
-	      "-type l | xargs -n 1 stat -c %Y; "
+	      "-type l | sort | xargs -n 1 stat -c %Y; "
 	      "cat d/file); } && list root > a && list copy > b && cmp a b");
 	assert_int_equal(tree_copy(root, copy), -EEXIST); /* nothing is written over */
 	close(copy);
