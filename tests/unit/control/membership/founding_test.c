@@ -281,6 +281,9 @@ static void a_root_that_is_given_is_taken(void **state)
 	    founding_create_ca(&request, BED_NOW, bed_random, &seed, &created, &error), -EINVAL);
 	assert_string_equal(error.message, "if a signing CA key is provided, the signing CA cert "
 					     "must also be provided");
+	request.spec = NULL;
+	assert_int_equal(
+	    founding_create_ca(&request, BED_NOW, bed_no_random, NULL, &created, &error), -ENOSYS);
 }
 
 static void refuse(const char *pools, uint32_t subnet_size, uint32_t port, const char *words)
