@@ -30,13 +30,21 @@ extern int mallctl(const char *name, void *old, size_t *old_size, void *new, siz
     __attribute__((weak));
 #define PURGE_ALL_ARENAS "arena.4096.purge"
 
+/* A sanitizer has its own heap. glibc's is then never set up, and two threads that trim it race to
+ * do so. */
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+enum { HEAP_IS_SANITIZED = 1 };
+#else
+enum { HEAP_IS_SANITIZED = 0 };
+#endif
+
 static void give_back(uv_work_t *work)
 {
 	(void)work;
 	dl_iterate_phdr(give_back_code, NULL);
 	if (mallctl)
 		mallctl(PURGE_ALL_ARENAS, NULL, NULL, NULL, 0);
-	else
+	else if (!HEAP_IS_SANITIZED)
 		malloc_trim(0);
 }
 
