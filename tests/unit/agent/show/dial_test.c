@@ -326,6 +326,8 @@ static void addresses(void **state)
 		     "packet: 10.0.1.3 -> 10.0.1.4 on network back, by flt1abc0\n");
 	assert_shown("trace --from web.1 --dst 10.0.1.4:80 --json",
 		     "\"name\": null,\n\"virtual_ip\": null,");
+	assert_shown("trace --from web.1 --dst 192.0.2.10:8000",
+		     "socket: port 8000 of 192.0.2.10 is published\n");
 	assert_refused("trace --from web.1 --dst web", 2,
 		       "trace --from needs --dst NAME:PORT or ADDRESS:PORT, not web");
 	assert_refused("trace --from web.1", 2, "not nothing");

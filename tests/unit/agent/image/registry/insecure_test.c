@@ -58,6 +58,7 @@ static void test_loopback(void **state)
 static void test_entries(void **state)
 {
 	static const char *const good[][2] = {{"registry:5000", "registry:5000"},
+					      {"registry:65535", "registry:65535"},
 					      {"HTTP://registry", "registry"},
 					      {"https://10.0.0.1:5000", "10.0.0.1:5000"},
 					      {"[fd00::1]:5000", "[fd00::1]:5000"},
