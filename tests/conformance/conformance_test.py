@@ -15,25 +15,27 @@ import re
 import shutil
 import sys
 import tempfile
-import time
 import urllib.parse
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "unit/control/engine/cluster"))
 
-from bed import Api, Toy  # noqa: E402
+from bed import Api, Toy, eventually  # noqa: E402
 from distil import class_of  # noqa: E402
 from shape import differences, shape_of  # noqa: E402
 
 TOKEN = re.compile(r"<(\w+):(?:<service:)?([^<>]*)>+|<gone>")
 SETTLED = {"running", "complete", "shutdown", "failed", "rejected", "orphaned", "pending"}
-SETTLE_S = 3
 VERSION = "/v1.41"  # of the API: what it was recorded with
 
 
 def is_settled(task):
     """One that was replaced before it had an address stays new."""
     return task["Status"]["State"] in SETTLED or (task["Status"]["State"], task["DesiredState"]) == ("new", "shutdown")
+
+
+def has_its_ports(service):
+    return service["Endpoint"]["Spec"].get("Ports") == service["Spec"].get("EndpointSpec", {}).get("Ports")
 
 
 class Replay:
@@ -73,13 +75,16 @@ class Replay:
         target = "/swarm" if path.startswith("/swarm") else path.split("/update")[0]
         return str(self.api.get(target)["Version"]["Index"])
 
-    def settle(self):
-        deadline = time.monotonic() + SETTLE_S
-        while time.monotonic() < deadline:
-            status, tasks = self.api.ask("GET", "/tasks")
-            if status != 200 or all(map(is_settled, tasks)):
-                return
-            time.sleep(0.02)
+    def is_at_rest(self):
+        """A change is answered before its consequences are stored: subnets, ports, tasks. The recordings were made after them."""
+        status, services = self.api.ask("GET", "/services")
+        if status != 200:
+            return True
+        tasks = self.api.get("/tasks")
+        served = {task["ServiceID"] for task in tasks}
+        return (all(map(is_settled, tasks))
+                and all(service["ID"] in served and has_its_ports(service) for service in services)
+                and all(network["Options"] for network in self.api.get("/networks") if network["Driver"] == "overlay"))
 
     def become(self, needs, over=False):
         kind, _, name = (needs or "").partition(":")
@@ -97,6 +102,7 @@ class Replay:
         return False
 
     def ask(self, step):
+        eventually(self.is_at_rest, f"the swarm is at rest before {step['from']}")
         path = self.resolve(step["path"])
         if path.startswith("/nodes/Master"):
             path = path.replace("Master", self.api.get("/info")["Name"])
@@ -104,8 +110,6 @@ class Replay:
         versioned = path
         if "version=N" in path:
             path = versioned.replace("version=N", "version=" + self.version(path))
-        if step["method"] == "GET" and "/tasks" in path + "/tasks" * ("status=true" in path):
-            self.settle()
         self.become(step.get("needs"))
         answer = self.api.ask(step["method"], VERSION + urllib.parse.quote(path, safe="/?&=:,"), body)
         while versioned != path and step["status"] == 200 and "out of sequence" in str(answer[1]):

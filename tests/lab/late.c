@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
  * To be preloaded (LAB_LATE=1): what a busy machine does once in a hundred runs happens in each. A
- * daemon hears of things later than others do, and a server listens well after it was started. A
- * test that fails then has taken one state for another, which usually comes with it.
+ * daemon hears of things later than others do, its disk is slow, and a server listens well after it
+ * was started. A test that fails then has taken one state for another, which usually comes with it.
  */
 #include <errno.h>
 #include <stdbool.h>
@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 /* Well below the silence after which a node is suspect. */
-enum { TURN_US_MAX = 60000, TURNS_ONE_IN = 4, LISTEN_US_MAX = 800000 };
+enum { TURN_US_MAX = 60000, TURNS_ONE_IN = 4, SYNC_US_MAX = 80000, LISTEN_US_MAX = 800000 };
 
 static unsigned int draw(unsigned int below)
 {
@@ -40,6 +40,14 @@ int epoll_wait(int epfd, struct epoll_event *events, int maxevents, int timeout)
 	if (count > 0 && is_program("fairleadd") && draw(TURNS_ONE_IN) == 0)
 		usleep(draw(TURN_US_MAX));
 	return count;
+}
+
+/* Raft's log. A command is answered after one write; what follows from it takes several more. */
+int fdatasync(int fildes)
+{
+	if (is_program("fairleadd"))
+		usleep(draw(SYNC_US_MAX));
+	return (int)syscall(SYS_fdatasync, fildes);
 }
 
 int listen(int fd, int n)

@@ -91,6 +91,11 @@ int rename(const char *old, const char *new)
 	THEN_STUMBLE(OFTEN, rename, old, new);
 }
 
+int fdatasync(int fildes)
+{
+	THEN_STUMBLE(OFTEN, fdatasync, fildes);
+}
+
 int shutdown(int fd, int how)
 {
 	THEN_STUMBLE(OFTEN, shutdown, fd, how);
