@@ -75,13 +75,24 @@ void pktgen_stamp(const struct pktgen_plan *plan, uint8_t *p, uint64_t time)
 	lb_store16(check, plan->kind == PKTGEN_UDP && !now ? 0xffff : now);
 }
 
+/* What an IPv4 frame carries; 0: it is none. */
+static uint8_t protocol_of(const uint8_t *p, uint32_t length)
+{
+	return length >= ETH + IP && lb_load16(p + 12) == htons(0x0800) ? p[ETH + 9] : 0;
+}
+
 bool pktgen_read(const struct pktgen_plan *plan, const uint8_t *p, uint32_t length, uint64_t *time)
 {
 	uint32_t at = ETH + IP + l4_length(plan);
 
-	if (length >= at + STAMP + VXLAN && lb_load16(p + 12) == htons(0x0800) && p[ETH + 9] == 17 &&
-	    lb_load16(p + ETH + IP + 2) == htons(4789))
-		at += VXLAN;
+	if (length >= at + STAMP + VXLAN && protocol_of(p, length) == IPPROTO_UDP &&
+	    lb_load16(p + ETH + IP + 2) == htons(4789)) {
+		p += VXLAN;
+		length -= VXLAN;
+	}
+	/* An error quotes the packet, mark and all, and says that it did not arrive. */
+	if (protocol_of(p, length) == IPPROTO_ICMP)
+		return false;
 	/* An echo may have put words of its own before it: the mark is looked for in the first of them. */
 	for (uint32_t end = at + 64; at + STAMP <= length && at < end; at++)
 		if (!memcmp(p + at, &plan->mark, sizeof(plan->mark))) {

@@ -126,6 +126,27 @@ static void test_read_elsewhere(void **state)
 		assert_false(pktgen_read(&plan, p, length, &time));
 }
 
+/* RFC 792: 8 bytes of ICMP, then the packet from its IP header on. */
+static void test_a_refusal_is_no_answer(void **state)
+{
+	struct pktgen_plan plan = plan_of(PKTGEN_UDP, 100);
+	uint8_t p[200] = {0}, *error = p + 50;
+	uint64_t time;
+
+	(void)state;
+	pktgen_make(&plan, 7, error + 28);
+	pktgen_stamp(&plan, error + 28, 4711);
+	memcpy(error, error + 28, 28);
+	error[23] = 1;
+	assert_false(pktgen_read(&plan, error, 128, &time));
+	lb_store16(p + 12, htons(0x0800)); /* and through a tunnel */
+	p[23] = 17;
+	lb_store16(p + 36, htons(4789));
+	assert_false(pktgen_read(&plan, p, 178, &time));
+	error[23] = 17;
+	assert_true(pktgen_read(&plan, p, 178, &time));
+}
+
 static void test_arp(void **state)
 {
 	static const uint8_t request[42] = {
@@ -176,7 +197,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_frames), cmocka_unit_test(test_flows_differ),
 	    cmocka_unit_test(test_read_elsewhere), cmocka_unit_test(test_arp),
-	    cmocka_unit_test(test_histogram),
+	    cmocka_unit_test(test_histogram), cmocka_unit_test(test_a_refusal_is_no_answer),
 	};
 
 	return cmocka_run_group_tests_name("pktgen", tests, NULL, NULL);
