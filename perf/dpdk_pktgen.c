@@ -40,6 +40,8 @@ static const char usage[] =
     "  --size BYTES     of the frame without its checksum, 70 to 1514 (70)\n"
     "  --rate PPS       (0: as fast as it goes)\n"
     "  --seconds N      (5)\n"
+    "  --count N        send no more, and end as soon as all are back (no limit)\n"
+    "  --window N       packets under way at most; a lost one keeps its place (no limit)\n"
     "  --eal ARGS       more for EAL, in one argument; \"--no-huge\" if there are no hugepages\n";
 
 struct pktgen {
@@ -48,6 +50,7 @@ struct pktgen {
 	char *eal;
 	double rate;
 	uint32_t seconds;
+	uint64_t count, window;
 	uint16_t tx_port, rx_port;
 	struct rte_mempool *pool;
 	uint8_t (*frames)[128]; /* headers and stamp of each flow */
@@ -125,6 +128,15 @@ static bool parse_count(const char *text, uint32_t least, uint32_t most, uint32_
 	return *text && !*end && n >= least && n <= most;
 }
 
+static bool parse_limit(const char *text, uint64_t *out)
+{
+	uint32_t n;
+	const bool good = parse_count(text, 1, UINT32_MAX, &n);
+
+	*out = n;
+	return good;
+}
+
 static bool parse(int argc, char **argv, struct pktgen *g)
 {
 	static const struct option options[] = {
@@ -133,6 +145,7 @@ static bool parse(int argc, char **argv, struct pktgen *g)
 	    {"from", required_argument, NULL, 'f'},   {"kind", required_argument, NULL, 'k'},
 	    {"flows", required_argument, NULL, 'n'},  {"size", required_argument, NULL, 's'},
 	    {"rate", required_argument, NULL, 'p'},   {"seconds", required_argument, NULL, 'c'},
+	    {"count", required_argument, NULL, 'N'},  {"window", required_argument, NULL, 'w'},
 	    {"eal", required_argument, NULL, 'e'},    {0},
 	};
 	struct rte_ether_addr mac;
@@ -143,6 +156,7 @@ static bool parse(int argc, char **argv, struct pktgen *g)
 	parse_source("198.18.0.0/15", &g->plan); /* RFC 2544 */
 	g->plan.flows = 1024;
 	g->seconds = 5;
+	g->count = g->window = UINT64_MAX;
 	while (good && (c = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (c == 'd') {
 			g->device = optarg;
@@ -166,6 +180,10 @@ static bool parse(int argc, char **argv, struct pktgen *g)
 			good = g->rate >= 0;
 		} else if (c == 'c') {
 			good = parse_count(optarg, 1, 86400, &g->seconds);
+		} else if (c == 'N') {
+			good = parse_limit(optarg, &g->count);
+		} else if (c == 'w') {
+			good = parse_limit(optarg, &g->window);
 		} else if (c == 'e') {
 			g->eal = optarg;
 		} else {
@@ -324,19 +342,30 @@ static void receive_burst(struct pktgen *g, uint16_t port, double ns_per_tick)
 		receive_frame(g, port, frames[i], ns_per_tick);
 }
 
+/* The size of the next burst, so many seconds after the start. */
+static uint32_t due(const struct pktgen *g, double seconds)
+{
+	const double by_rate = g->rate > 0 ? seconds * g->rate - (double)(g->sent + g->refused) : BURST;
+	/* A balancer that doubles packets returns more than it was sent. */
+	const uint64_t under_way = g->sent - RTE_MIN(g->received, g->sent);
+	const uint64_t allowed = RTE_MIN(g->count - g->sent, g->window - under_way);
+
+	if (by_rate < 1)
+		return 0;
+	return (uint32_t)RTE_MIN(allowed, by_rate > BURST ? BURST : (uint64_t)by_rate);
+}
+
 /* Sends what is due, receives what is there. Seconds that it took. */
 static double run(struct pktgen *g)
 {
 	double hz = (double)rte_get_tsc_hz(), ns_per_tick = 1e9 / hz, took;
 	uint64_t start = rte_rdtsc(), end = start + (uint64_t)(hz * g->seconds), now = start;
 
-	while (now < end && !stopping) {
-		double due = g->rate > 0 ? (double)(now - start) / hz * g->rate -
-					       (double)(g->sent + g->refused)
-					 : BURST;
+	while (now < end && g->received < g->count && !stopping) {
+		const uint32_t count = due(g, (double)(now - start) / hz);
 
-		if (due >= 1)
-			send_burst(g, due > BURST ? BURST : (uint32_t)due);
+		if (count)
+			send_burst(g, count);
 		receive_burst(g, g->rx_port, ns_per_tick);
 		if (g->rx_port != g->tx_port)
 			receive_burst(g, g->tx_port, ns_per_tick);

@@ -15,6 +15,7 @@ import unittest
 from support import BUILD, ECHO, WEB, checksum_errors, reasons, start_lab, wait_for
 
 EAL = "--no-huge -m 128 --no-pci --no-telemetry --log-level lib.eal:error"
+LIMIT_S = 50
 
 
 @unittest.skipUnless((BUILD / "perf/fairlead-bench-dpdk").exists(), "built without DPDK")
@@ -36,28 +37,34 @@ class PktgenTest(unittest.TestCase):
             *options])
         return {word: int(count) for word, count in re.findall(r"^(\w+).*?(\d+)", report, re.M)}
 
+    def assert_none_is_lost(self, count, **options):
+        """The window is smaller than any queue on the way, so it does not matter who waits for a CPU."""
+        report = self.generate(ECHO, "--flows", "500", "--count", count, "--window", "64", seconds=LIMIT_S, **options)
+        self.assertEqual((report["sent"], report["came"], report["refused"]), (count, count, 0))
+
     def test_udp_comes_back(self):
         before = reasons(self.entry)["entry_remote"]
-        report = self.generate(ECHO, "--flows", "500", "--rate", "2000")
-        self.assertGreater(report["sent"], 3000)
-        self.assertGreater(report["came"], report["sent"] * 0.9, report)
-        self.assertGreaterEqual(reasons(self.entry)["entry_remote"] - before, report["sent"])
+        self.assert_none_is_lost(4000)
+        self.assertGreaterEqual(reasons(self.entry)["entry_remote"] - before, 4000)
         self.assertEqual(checksum_errors(self.lab), {})
+
+    def test_what_is_lost_fills_the_window(self):
+        """Nobody listens there, and the node's ICMP errors are no answers."""
+        report = self.generate(ECHO + 1, "--window", "5", seconds=1)
+        self.assertEqual((report["sent"], report["came"]), (5, 0))
 
     def test_a_flood_of_connections(self):
         """Each SYN is the first of its flow, and nginx's host counts them as such."""
         before = reasons(self.entry)["entry_remote"]
         report = self.generate(WEB, "--kind", "syn", "--flows", "4000", "--rate", "2000", "--size", "100")
+        self.assertIn(report["sent"], range(1, 4001), "no more than its rate allows in 2 s")
         self.assertGreaterEqual(reasons(self.entry)["entry_remote"] - before, report["sent"])
         self.assertEqual(checksum_errors(self.lab), {})
 
     def test_af_xdp(self):
-        """As fast as it goes; then at a rate, where next to nothing may be lost."""
-        flood = self.generate(ECHO, device="net_af_xdp0,iface=eth0", seconds=1)
-        self.assertGreater(flood["sent"], 5000)
-        report = self.generate(ECHO, "--flows", "500", "--rate", "2000", device="net_af_xdp0,iface=eth0")
-        self.assertGreater(report["sent"], 3000)
-        self.assertGreater(report["came"], report["sent"] * 0.9, report)
+        """With more packets than it has buffers; then as fast as it goes."""
+        self.assert_none_is_lost(20000, device="net_af_xdp0,iface=eth0")
+        self.assertGreater(self.generate(WEB + 1, device="net_af_xdp0,iface=eth0", seconds=1)["sent"], 64)
         self.assertNotIn("xdp", self.lab.client.output("ip link show eth0"), "it takes its program off")
 
     def test_memif(self):
@@ -70,12 +77,7 @@ class PktgenTest(unittest.TestCase):
             shown = wait_for(lambda: json.loads(self.entry.fairlead("dataplane", "show", "--json"))["dpdk"], 20,
                              "the forwarder runs")
             self.assertIn("net_memif0", shown["description"])
-            report = self.generate(ECHO, "--flows", "500", "--rate", "20000", where=self.entry,
-                                   device="net_memif1,role=client,socket=/run/memif.sock")
-            self.assertGreater(report["sent"], 30000)
-            self.assertGreater(report["came"], report["sent"] * 0.9, report)
-            # The ring is full, too, whenever the forwarder has no CPU for a moment.
-            self.assertLess(report["refused"], report["sent"] * 0.1, "it waited for its peer")
+            self.assert_none_is_lost(10000, where=self.entry, device="net_memif1,role=client,socket=/run/memif.sock")
         finally:
             forwarder.terminate()
             forwarder.wait(20)
