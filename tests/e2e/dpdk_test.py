@@ -12,7 +12,6 @@ import json
 import os
 import signal
 import socket
-import time
 import unittest
 
 from downloads import Downloads
@@ -27,6 +26,7 @@ DPDK = ["--dataplane", "dpdk", "--dpdk", IDLE]
 CPUS = sorted(os.sched_getaffinity(0))
 MIB = 1 << 20
 IP_MTU_DISCOVER, IP_PMTUDISC_DO = 10, 2  # Python 3.11 does not name them
+TCP_INFO_RETRANSMITS = slice(100, 104)  # tcpi_total_retrans
 
 needs_dpdk = unittest.skipUnless((BUILD / "dataplane/dpdk/fairlead-dpdk").exists(), "built without DPDK")
 
@@ -235,21 +235,14 @@ class DpdkLifeTest(unittest.TestCase):
         self.assertEqual(self.client.flows(f"{self.entry.ip}:{WEB}", 50).errors, {})
 
     def test_takeover_is_at_once(self):
-        """A connection asks every millisecond or so while the forwarder dies; the longest wait counts."""
-        with Http(self.client, self.entry.ip) as http:
-            http.whoami()
-            waits, end = [], time.monotonic() + 1.5
-            killed = False
-            while time.monotonic() < end:
-                if not killed and time.monotonic() > end - 1.2:
-                    self.kill_forwarder()
-                    killed = True
-                start = time.monotonic()
-                http.whoami()
-                waits.append(time.monotonic() - start)
-        print(f"longest answer across the forwarder's death: {max(waits) * 1000:.0f} ms", flush=True)
-        self.assertTrue(killed)
-        self.assertLess(max(waits), 1)  # TCP sends again after 0.2 s and 0.6 s
+        """The first SYN after the forwarder's death is answered, with no daemon to help and no second try."""
+        pid = forwarder(self.entry)["pid"]
+        self.entry.kill_daemon()
+        self.kill_forwarder()
+        wait_for(lambda: self.entry.run(f"test -e /proc/{pid}", check=False).returncode, 20, "it has ended")
+        with connect(self.client, self.entry.ip) as made:
+            info = made.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO_RETRANSMITS.stop)
+        self.assertEqual(info[TCP_INFO_RETRANSMITS], bytes(4))
 
     def test_change_of_driver(self):
         """From dpdk to xdp and back, as a restart with another option."""

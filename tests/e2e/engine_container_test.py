@@ -146,6 +146,7 @@ class Containers(Engine):
 
     def test_logs_until_a_moment_to_come(self):
         container = self.run_it("sh", "-c", "echo tick; sleep 100")
+        wait_for(lambda: self.docker("logs", container), 10, "it has said it")
         self.assertEqual(self.docker("logs", "-f", "--until", int(time.time()) + 2, container), "tick")
 
     def test_terminal(self):

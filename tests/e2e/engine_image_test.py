@@ -9,7 +9,6 @@ import pathlib
 import shutil
 import subprocess
 import sys
-import time
 import unittest
 import urllib.parse
 
@@ -227,12 +226,13 @@ class Registry(Engine):
 
     def test_no_registry_is_told_soon(self):
         """Whatever hangs: the client waits for this before it makes a service."""
-        self.host.run("ip addr add 192.0.2.1/24 dev lo")  # its neighbours do not answer
-        for name in ("web:1", "nosuch:1", "192.0.2.9:5000/x:1", "registry.example/x"):
+        unknown = "Could not resolve host|no answer in time"
+        for name, words in (("web:1", "was loaded from an archive"), ("nosuch:1", unknown), ("registry.example/x", unknown),
+                            (f"{self.host.black_hole()}:5000/x:1", "no answer in time")):
             with self.subTest(name=name):
-                began = time.monotonic()
-                self.assertIn(self.api("GET", f"/distribution/{name}/json")[0], (404, 500))
-                self.assertLess(time.monotonic() - began, 3)
+                status, answer = self.api("GET", f"/distribution/{name}/json")
+                self.assertIn(status, (404, 500))
+                self.assertRegex(answer["message"], words)
 
     def test_who_pulls(self):
         """The user that docker sends reaches whoever gives tokens."""

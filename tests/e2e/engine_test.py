@@ -81,13 +81,13 @@ class Node(Engine):
 
     def test_server_ends_while_clients_wait(self):
         """All of them are let go, containers run on, and the next server finds them."""
-        self.host.run("ip addr add 192.0.2.1/24 dev lo")  # its neighbours do not answer
+        silent = self.host.black_hole()
         container = self.run_it("sleep", "100", labels=["a=b"])
         clients = [self.host.popen(self.command(*words), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                    stderr=subprocess.PIPE)
                    for words in (("logs", "-f", container), ("wait", container), ("stop", "-t", "50", container),
                                  ("exec", container, "sleep", "100"),
-                                 ("exec", "-i", container, "cat"), ("pull", "192.0.2.9:5000/x:1"), ("load",))]
+                                 ("exec", "-i", container, "cat"), ("pull", f"{silent}:5000/x:1"), ("load",))]
         time.sleep(0.5)
         self.stop_server()
         for client in clients:

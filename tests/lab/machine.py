@@ -97,6 +97,12 @@ class Machine:
         """Many `ip` commands by one process."""
         self.run(["ip", "-batch", "-"], input="\n".join(lines) + "\n")
 
+    def black_hole(self):
+        """An address from which this machine gets no answer at all, not even an error."""
+        self.run("ip link add hole up type veth peer hole-end && ip link set hole-end up && ip address add 192.0.2.1/24 dev hole"
+                 " && ip neighbour add 192.0.2.9 lladdr 02:00:00:00:00:09 dev hole")
+        return "192.0.2.9"
+
     def ping(self, address, count=1, size=None, dont_fragment=False, timeout=2):
         """True if each ping was answered."""
         command = ["ping", "-n", "-q", "-i", "0.02", "-c", count, "-W", timeout, address]
