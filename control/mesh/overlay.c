@@ -5,7 +5,9 @@
  *
  *   networks   those that the service asks for, and those where it still has tasks. The latter have
  *              no virtual IP: it may be another's by now
- *   tasks      as for published ports (mesh_task_standing), each with all its addresses
+ *   tasks      as for published ports (mesh_task_standing), each with all its addresses. And those
+ *              that are on their way up, without names: what they ask of others must be answered,
+ *              or one whose health check needs a database would never be healthy
  *   name       none once the service was removed: another may have it. Its tasks keep theirs
  *
  * A container of no service is told as a service without a name and with one task, which is found by the
@@ -191,6 +193,16 @@ static int add_member(struct draft *draft, const Fl__Task *task, enum mesh_stand
 	return 0;
 }
 
+static enum mesh_standing standing_of(const struct draft *draft, const Fl__Task *task)
+{
+	enum mesh_standing standing;
+
+	if (mesh_task_is_coming(task))
+		return mesh_node_of(draft->table, task) ? MESH_DRAINS : MESH_GONE;
+	standing = mesh_task_standing(draft->table, task);
+	return standing > MESH_DRAINS && !draft->service ? MESH_DRAINS : standing;
+}
+
 static int add_members(struct draft *draft, const char *service_id)
 {
 	const Fl__Task *task = store_get(draft->table->view, STORE_TASK, service_id);
@@ -204,10 +216,8 @@ static int add_members(struct draft *draft, const char *service_id)
 	}
 	store_iterate_index(draft->table->view, STORE_TASKS_BY_SERVICE, service_id, &i);
 	while (!rc && draft->member_count < MESH_MEMBERS_MAX && (task = store_next(&i))) {
-		enum mesh_standing standing = mesh_task_standing(draft->table, task);
+		const enum mesh_standing standing = standing_of(draft, task);
 
-		if (standing > MESH_DRAINS && !draft->service)
-			standing = MESH_DRAINS;
 		if (standing != MESH_GONE)
 			rc = add_member(draft, task, standing);
 	}
@@ -312,11 +322,13 @@ static int tell_member(const struct draft *draft, const struct member *member,
 	message.names = names;
 	message.endpoints = list;
 	if (names && endpoints && list) {
-		add_name(&message, title);
-		add_name(&message, short_id);
-		add_name(&message, hostname_of(task));
-		for (size_t i = 0; i < aliases; i++)
-			add_name(&message, task->networks_attachments[0]->aliases[i]);
+		if (task_is_up(task)) {
+			add_name(&message, title);
+			add_name(&message, short_id);
+			add_name(&message, hostname_of(task));
+			for (size_t i = 0; i < aliases; i++)
+				add_name(&message, task->networks_attachments[0]->aliases[i]);
+		}
 		fill_endpoints(&message, draft, task, endpoints);
 		rc = mesh_telling_add(telling, &message);
 	}
@@ -371,6 +383,13 @@ int mesh_overlay_build(struct mesh_overlay *overlay, const struct mesh_table *ta
 }
 
 /* -- whom a change concerns ------------------------------------------------------------------- */
+
+bool mesh_task_is_coming(const Fl__Task *task)
+{
+	return task->service_id && !task_is_attachment(task) && !task_is_up(task) &&
+	       task_state(task) >= FL__TASK_STATE__ASSIGNED &&
+	       task_state(task) < FL__TASK_STATE__RUNNING;
+}
 
 bool mesh_is_on_overlay(const struct mesh_table *table, const Fl__Task *task)
 {

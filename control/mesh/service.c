@@ -88,11 +88,18 @@ static bool find_address(const Fl__Task *task, const char *ingress, struct mesh_
 	return false;
 }
 
-enum mesh_standing mesh_task_standing(const struct mesh_table *table, const Fl__Task *task)
+const struct mesh_node *mesh_node_of(const struct mesh_table *table, const Fl__Task *task)
 {
 	const struct mesh_node *node = id_map_get(&table->nodes, task_node_id(task));
 
-	if (!task_is_up(task) || !node || !node->vtep || node->down)
+	return node && node->vtep && !node->down ? node : NULL;
+}
+
+enum mesh_standing mesh_task_standing(const struct mesh_table *table, const Fl__Task *task)
+{
+	const struct mesh_node *node = mesh_node_of(table, task);
+
+	if (!task_is_up(task) || !node)
 		return MESH_GONE;
 	/* COMPLETE is what a job's task is to become by itself. */
 	if (task_desired(task) > FL__TASK_STATE__COMPLETE || !task_takes_connections(task))
@@ -337,9 +344,7 @@ static int take_backends(struct mesh_service *service, const struct mesh_table *
 
 static bool is_starting(const Fl__Task *task)
 {
-	return task_desired(task) == FL__TASK_STATE__RUNNING && !task_is_up(task) &&
-	       task_state(task) >= FL__TASK_STATE__ASSIGNED &&
-	       task_state(task) < FL__TASK_STATE__RUNNING;
+	return task_desired(task) == FL__TASK_STATE__RUNNING && mesh_task_is_coming(task);
 }
 
 bool mesh_service_grows(const struct mesh_service *service, const struct mesh_table *table)

@@ -202,6 +202,8 @@ enum mesh_standing {
 			 */
 	MESH_SERVES,
 };
+/* NULL: no packet gets there. */
+const struct mesh_node *mesh_node_of(const struct mesh_table *table, const Fl__Task *task);
 enum mesh_standing mesh_task_standing(const struct mesh_table *table, const Fl__Task *task);
 
 /* -- ports.c */
@@ -248,6 +250,8 @@ int mesh_overlay_build(struct mesh_overlay *overlay, const struct mesh_table *ta
 		       uint64_t change, bool *listed);
 /* The first of IPv4, in network byte order; 0: there is none. */
 in_addr_t mesh_attachment_address(const Fl__NetworkAttachment *attachment);
+/* Of a service: it has its node, and is not up yet. Its program may be running. */
+bool mesh_task_is_coming(const Fl__Task *task);
 /* Whether it has an address on another network than the one for published ports. */
 bool mesh_is_on_overlay(const struct mesh_table *table, const Fl__Task *task);
 /* A network came, went or got its VNI: marks whom it concerns. -ENOMEM. */

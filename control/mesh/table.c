@@ -101,6 +101,11 @@ static bool is_up(const Fl__Task *task)
 	return task && task_is_up(task);
 }
 
+static bool is_coming(const Fl__Task *task)
+{
+	return task && mesh_task_is_coming(task);
+}
+
 static const char *container_of(const Fl__Task *task)
 {
 	const Fl__ContainerStatus *container = task->status->container_status;
@@ -152,9 +157,12 @@ static int handle_event(struct mesh_table *table, const struct store_event *even
 	case STORE_TASK: {
 		const Fl__Task *task = object;
 
-		if (!task_matters(event->before, event->after))
-			return 0;
-		return mesh_mark_service_of(table, task);
+		if (task_matters(event->before, event->after))
+			return mesh_mark_service_of(table, task);
+		if (is_coming(event->before) != is_coming(event->after) &&
+		    mesh_is_on_overlay(table, task))
+			return mesh_mark(table, MESH_OVERLAY, task->service_id);
+		return 0;
 	}
 	case STORE_SERVICE:
 		mark_left_ports(table);
@@ -294,7 +302,7 @@ static int mark_all(struct mesh_table *table)
 	/* Of a service that was removed, tasks may be left. */
 	store_iterate(table->view, STORE_TASK, &i);
 	while (!rc && (task = store_next(&i)))
-		if (task_is_up(task))
+		if (task_is_up(task) || mesh_task_is_coming(task))
 			rc = mesh_mark_service_of(table, task);
 	/* Of what was inherited, some may be gone. */
 	for (enum mesh_kind kind = 0; kind < MESH_KINDS; kind++)

@@ -184,14 +184,36 @@ static void test_names(void **state)
 	assert_string_equal(names("s2"), "s2.n1.b fedcba987654 host1");
 }
 
+/* Others have to answer it before it is up, but do not find it. */
+static void test_a_task_on_its_way_up(void **state)
+{
+	(void)state;
+	assert_string_equal(tasks("db"), "");
+	place_task(c, "a", "db", "n1");
+	move_task(c, "a", FL__TASK_STATE__PENDING, FL__TASK_STATE__RUNNING);
+	assert_string_equal(tasks("db"), "");
+	move_task(c, "a", FL__TASK_STATE__ASSIGNED, FL__TASK_STATE__RUNNING);
+	assert_string_equal(tasks("db"), "a@n1:drain 5001=172.16.1.3");
+	move_task(c, "a", FL__TASK_STATE__STARTING, FL__TASK_STATE__RUNNING);
+	assert_int_equal(tell(&bed, &node), 0);
+	assert_string_equal(names("db"), "");
+	put_node(c, "n1", "192.0.2.1", true);
+	assert_string_equal(tasks("db"), "");
+	put_node(c, "n1", "192.0.2.1", false);
+	cluster_delete(c, STORE_SERVICE, "db");
+	assert_int_equal(mesh_table_reset(bed.table, view(c), NULL), 0);
+	assert_string_equal(tasks("db"), "a@n1:drain 5001=172.16.1.3");
+	move_task(c, "a", FL__TASK_STATE__FAILED, FL__TASK_STATE__RUNNING);
+	assert_string_equal(tasks("db"), "none");
+}
+
 /* As for published ports. */
 static void test_life_of_a_task(void **state)
 {
 	(void)state;
 	place_task(c, "a", "db", "n1");
-	assert_string_equal(tasks("db"), "");
 	move_task(c, "a", FL__TASK_STATE__STARTING, FL__TASK_STATE__RUNNING);
-	assert_string_equal(tasks("db"), "");
+	assert_string_equal(tasks("db"), "a@n1:drain 5001=172.16.1.3");
 	set_health(c, "a", true); /* its agent calls it running when it is led to */
 	assert_string_equal(tasks("db"), "a@n1 5001=172.16.1.3");
 	move_task(c, "a", FL__TASK_STATE__RUNNING, FL__TASK_STATE__RUNNING);
@@ -534,6 +556,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    OVERLAY_TEST(test_a_service),
 	    OVERLAY_TEST(test_names),
+	    OVERLAY_TEST(test_a_task_on_its_way_up),
 	    OVERLAY_TEST(test_life_of_a_task),
 	    OVERLAY_TEST(test_suspects),
 	    OVERLAY_TEST(test_removed_service),
