@@ -255,12 +255,12 @@ static void build_mesh(struct dispatcher *d)
 	mesh_table_be_patient(d->mesh,
 			      !d->gathers_at || now < d->gathers_at + DISPATCHER_GATHER_MS);
 	d->mesh_broken = mesh_table_build(d->mesh) != 0;
-	d->mesh_changed = mesh_table_gathers(d->mesh);
-	if (!d->mesh_changed)
+	d->mesh_changed = false;
+	if (!mesh_table_gathers(d->mesh))
 		d->gathers_at = 0;
 	else if (!d->gathers_at)
 		d->gathers_at = now;
-	if (d->mesh_changed)
+	if (d->gathers_at)
 		turn_at(d, d->gathers_at + DISPATCHER_GATHER_MS);
 	if (mesh_table_version(d->mesh) != version)
 		d->mesh_at = now;
@@ -283,7 +283,7 @@ static void tell_nodes(struct dispatcher *d)
 	}
 	if (d->mesh_broken && begin_mesh(d, view))
 		return;
-	if (d->mesh_changed && may_change(d))
+	if ((d->mesh_changed || d->gathers_at) && may_change(d))
 		build_mesh(d);
 	if (d->mesh_broken)
 		return;

@@ -96,7 +96,7 @@ void dispatcher_node_in_force(struct dispatcher *d, struct dispatcher_node *node
 	if (!told->failed)
 		node->in_force = told->version;
 	d->mesh_broken |= look_at_mesh(d, node) != 0;
-	if (d->mesh_changed || !list_is_empty(&d->waits))
+	if (d->mesh_changed || d->gathers_at || !list_is_empty(&d->waits))
 		dispatcher_hurry(d);
 }
 

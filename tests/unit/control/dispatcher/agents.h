@@ -32,6 +32,7 @@ struct node {
 	char id[ID_SIZE];
 	struct link_identity *identity;
 	struct sim_agent *agent; /* NULL: not running */
+	uint32_t start_ms;       /* of its tasks */
 };
 static struct node nodes[AGENTS];
 
@@ -55,6 +56,7 @@ static inline void start_as(struct node *node, bool lags)
 {
 	const struct sim_agent_options options = {.loop = &loop,
 						  .lags = lags,
+						  .start_ms = node->start_ms,
 						  .identity = node->identity,
 						  .manager = first->address,
 						  .hostname = node->id,

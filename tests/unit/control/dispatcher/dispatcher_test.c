@@ -345,6 +345,44 @@ static void the_mesh_is_everywhere_when_all_have_followed(void **state)
 	assert_true(holds(has_passed, &ticket));
 }
 
+/* Has the service looked at, as any change of a task does, until it waits for its other tasks; then for an hour. */
+static bool gathers_for_long(void *context)
+{
+	struct dispatcher *d = first->dispatcher;
+	const bool gathers = d->gathers_at != 0;
+	bool *suspect = context;
+
+	if (gathers) {
+		d->gathers_at += 3600 * 1000;
+		return true;
+	}
+	assert_int_equal(mesh_table_suspect(d->mesh, nodes[1].id, *suspect ^= true), 0);
+	d->mesh_changed = true;
+	return false;
+}
+
+/* A task that asks before it starts may be the one that the ring waits for. */
+static void a_ring_that_waits_for_tasks_holds_up_nobody(void **state)
+{
+	bool suspect = false;
+	uint64_t ticket;
+
+	(void)state;
+	start(&nodes[0]);
+	test_host_scale(first, "web", 2, 8000);
+	assert_true(holds(both_serve, NULL));
+	nodes[1].start_ms = UINT32_MAX;
+	start(&nodes[1]);
+	nodes[1].start_ms = 0;
+	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__READY);
+	test_host_scale(first, "web", 3, 8000);
+	wait_for_tasks(&nodes[1], 1, FL__TASK_STATE__STARTING);
+	assert_true(holds(gathers_for_long, &suspect));
+	ticket = session_await_mesh(sim_agent_session(nodes[0].agent));
+	assert_true(holds(has_passed, &ticket));
+	assert_true(mesh_table_gathers(first->dispatcher->mesh));
+}
+
 /* Its machine has stopped: the connection stays, nothing comes. */
 static void a_silent_node_is_down(void **state)
 {
@@ -458,6 +496,7 @@ int main(void)
 	    TEST(new_connections_avoid_a_killed_node_before_it_is_down),
 	    TEST(who_was_away_serves_when_it_has_followed),
 	    TEST(the_mesh_is_everywhere_when_all_have_followed),
+	    TEST(a_ring_that_waits_for_tasks_holds_up_nobody),
 	    TEST(all_are_told_of_a_nodes_own_addresses),
 	    TEST(a_silent_node_is_down),
 	    TEST(a_leader_that_stood_still_takes_nobody_for_dead),
