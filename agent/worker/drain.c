@@ -47,6 +47,8 @@ void worker_task_drained(void *worker, const char *task_id)
 void worker_mesh_everywhere(struct worker *worker, uint64_t ticket)
 {
 	for (struct task *task = worker->first; task; task = task->next) {
+		if (task->joins_ticket <= ticket)
+			task->joins_ticket = 0;
 		if (!task->ticket || task->ticket > ticket)
 			continue;
 		task->ticket = 0;

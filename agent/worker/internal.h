@@ -61,6 +61,8 @@ struct task {
 	uint64_t drain_by;    /* by the loop's clock */
 	uint64_t waits_since; /* by the loop's clock: to be fit, then to be reachable */
 	uint64_t joins_since; /* the same: to reach others on overlay networks; 0: it is on none */
+	uint64_t joins_ticket; /* as `ticket`: until the others know where to answer it */
+	bool announced;        /* the leader knew of it when that was asked for */
 	bool stays; /* through its next end, --rm or not */
 	bool removed, belongings, published, draining, drained, stopping, unhealthy, told;
 	bool sends;       /* finish.c */
@@ -164,10 +166,10 @@ void task_part_done(struct task *task); /* one of those that its preparation wai
 /* Where the mesh finds it, and the ports of host mode, which are chosen now unless its status has
  * them. -EADDRINUSE: one is taken. */
 int task_publish(struct task *task, struct error *error);
-/* It is on overlay networks, and the data plane does not lead it to others there yet: its programs may ask for them at
- * once. Only for a while, where there is none to wait for. Or its user will ask for its ports as soon as it is said to run
- * (standalone.h). */
-bool task_awaits_networks(const struct task *task);
+/* It is on overlay networks, and the data planes do not lead it to others there, or their answers back, yet: its programs
+ * may ask at once. Only for a while, where there is none to wait for. Or its user will ask for its ports as soon as it is
+ * said to run (standalone.h). */
+bool task_awaits_networks(struct task *task);
 /* That was in vain: nobody reaches its ports. */
 bool task_lacks_ports(const struct task *task, struct error *error);
 

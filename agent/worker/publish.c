@@ -214,6 +214,8 @@ int task_publish(struct task *task, struct error *error)
 		rc = take_ports(task, error);
 	if (rc < 0)
 		return rc;
+	task->joins_ticket = 0;
+	task->announced = !task_has_names(&plan);
 	if (task_has_names(&plan)) {
 		rc = mesh_apply_join(mesh, &plan);
 		task->joins_since = uv_now(task->worker->options.loop);
@@ -243,12 +245,46 @@ static bool awaits_ports(const struct task *task)
 	return task->order->own && task->status.port_count;
 }
 
-bool task_awaits_networks(const struct task *task)
+/* A service's task is in the mesh since it was assigned; a container of this node's own only when the leader has stored that
+ * it starts. */
+static bool is_known_to_leader(const struct task *task)
 {
-	return task->joins_since &&
-	       mesh_apply_way(task->worker->mesh, task->order->id) == MESH_WAY_NONE &&
-	       uv_now(task->worker->options.loop) - task->joins_since <
-		   (awaits_ports(task) ? PORTS_MS_MAX : JOINS_MS_MAX);
+	const Fl__MeshUpdate *mesh;
+
+	if (!task->order->own)
+		return true;
+	mesh = mesh_apply_current(task->worker->mesh);
+	for (size_t i = 0; mesh && i < mesh->n_overlay_services; i++) {
+		const Fl__OverlayService *service = mesh->overlay_services[i];
+
+		if (service->n_tasks == 1 && !strcmp(service->tasks[0]->id, task->order->id))
+			return true;
+	}
+	return false;
+}
+
+/* Nodes drop what is for an address that they have not heard of. Without a leader there is nothing to wait for. */
+static bool awaits_other_nodes(struct task *task)
+{
+	const struct worker_events *events = &task->worker->options.events;
+
+	if (!task->joins_ticket && !task->announced && events->await_mesh) {
+		task->announced = is_known_to_leader(task);
+		task->joins_ticket = events->await_mesh(events->context);
+	}
+	return task->joins_ticket != 0;
+}
+
+bool task_awaits_networks(struct task *task)
+{
+	const uint64_t waited_ms = uv_now(task->worker->options.loop) - task->joins_since;
+
+	if (!task->joins_since)
+		return false;
+	if (waited_ms < JOINS_MS_MAX && awaits_other_nodes(task))
+		return true;
+	return mesh_apply_way(task->worker->mesh, task->order->id) == MESH_WAY_NONE &&
+	       waited_ms < (awaits_ports(task) ? PORTS_MS_MAX : JOINS_MS_MAX);
 }
 
 bool task_lacks_ports(const struct task *task, struct error *error)

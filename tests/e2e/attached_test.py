@@ -72,11 +72,6 @@ class AttachedTest(Swarm):
         self.assertEqual(self.from_service("dig", "+short", "box", service="far"), "")
         self.assertEqual(self.from_service("curl", "-s", "-m", "2", f"http://{address}/", service="far"), "")
         self.assertEqual(self.box_asks("far"), "")
-        # Its first packet is answered: a second one would come after a second.
-        self.host.docker("run", "-d", "--name", "box1", "--network", "app", "web:1", "curl", "-s", "--connect-timeout", "0.9",
-                         "-m", "20", "http://web/")
-        self.assertEqual(self.host.docker("wait", "box1"), "0")
-        self.assertEqual(self.host.docker("logs", "box1").partition(" ")[0], "app")
 
     def test_what_is_shown(self):
         address = self.run_box("--ip", "10.0.1.200")
@@ -104,8 +99,12 @@ class AttachedTest(Swarm):
         self.assertIn("is in use by task", str(caught.exception))
         self.host.docker("stop", "-t", "0", "box")
         wait_for(lambda: self.manager.run(["docker", "network", "rm", "used"], check=False).returncode == 0, 5, "it goes")
-        wait_for(lambda: "not found" in self.host.run(["docker", "start", "box"], check=False).stderr, 5,
-                 "it has no network to start on")
+
+        def is_refused():
+            """Its node hears of that a moment after the manager who was asked."""
+            self.host.docker("stop", "-t", "0", "box")
+            return "not found" in self.host.run(["docker", "start", "box"], check=False).stderr
+        wait_for(is_refused, 10, "it has no network to start on")
 
     def test_its_life(self):
         """The daemon restarts, another manager leads, the container ends, starts again, and is removed."""

@@ -299,6 +299,93 @@ static void led_to_others_first(void **state)
 	assert_true(bed_has("start t2"));
 }
 
+static uint64_t tickets; /* that were given; 0: there is no leader */
+
+static uint64_t await_mesh(void *context)
+{
+	(void)context;
+	return tickets ? ++tickets : 0;
+}
+
+static void with_a_leader_on_a_network(void)
+{
+	tickets = 1;
+	worker->options.events.await_mesh = await_mesh;
+	bed_network("back", "overlay", 4097, "10.0.1.0/24", "10.0.1.1");
+	bed_attach("back", "10.0.1.3/24");
+}
+
+/* ... and the answer has to find its way back. */
+static void known_to_others_first(void **state)
+{
+	(void)state;
+	with_a_leader_on_a_network();
+	bed_task("t1");
+	bed_pass(100);
+	worker_mesh_everywhere(worker, 1); /* somebody's who asked earlier */
+	bed_pass(100);
+	assert_false(bed_has("start t1"));
+	worker_mesh_everywhere(worker, 2);
+	bed_pass(2);
+	assert_true(bed_has("start t1"));
+	assert_int_equal(tickets, 2);
+
+	bed_task("t2"); /* a node says nothing */
+	bed_pass(1998);
+	assert_false(bed_has("start t2"));
+	bed_pass(2);
+	assert_true(bed_has("start t2"));
+
+	tickets = 0;
+	bed_task("t3");
+	bed_run();
+	assert_true(bed_has("start t3"));
+}
+
+static void off_such_networks_nobody_is_awaited(void **state)
+{
+	(void)state;
+	tickets = 1;
+	worker->options.events.await_mesh = await_mesh;
+	bed.worker.in_cluster = true;
+	bed_port(80, free_port, BED_HOST, BED_TCP);
+	struct task *task = bed_own("c1");
+	bed_run();
+	assert_int_equal(worker_standalone_start(worker, task->container, bed_done, NULL), 0);
+	bed_run();
+	assert_true(bed_has("start c1"));
+	assert_int_equal(tickets, 1);
+}
+
+/* docker run --network: the leader hears of its start only now. */
+static void known_to_the_leader_first(void **state)
+{
+	Fl__OverlayTask told = FL__OVERLAY_TASK__INIT, *members = &told;
+	Fl__OverlayService service = FL__OVERLAY_SERVICE__INIT, *services = &service;
+	Fl__MeshUpdate mesh = FL__MESH_UPDATE__INIT;
+	char id[] = "c2";
+	struct task *task;
+
+	(void)state;
+	told.id = id;
+	service.tasks = &members;
+	service.n_tasks = mesh.n_overlay_services = 1;
+	mesh.overlay_services = &services;
+	bed.mesh = &mesh;
+	with_a_leader_on_a_network();
+	task = bed_own("c1");
+	bed_run();
+	assert_int_equal(worker_standalone_start(worker, task->container, bed_done, NULL), 0);
+	bed_pass(10);
+	strcpy(id, "c1"); /* after the question, so others may not have it */
+	worker_mesh_everywhere(worker, tickets);
+	bed_pass(10);
+	assert_false(bed_has("start c1"));
+	worker_mesh_everywhere(worker, tickets);
+	bed_pass(2);
+	assert_true(bed_has("start c1"));
+}
+
 /* docker run -p: its user asks at once. */
 static void ports_that_nobody_answers(void **state)
 {
@@ -379,6 +466,9 @@ int main(void)
 	    BED_TEST(on_the_nodes_own_network),
 	    BED_TEST(a_mesh_that_refuses),
 	    BED_TEST(led_to_others_first),
+	    BED_TEST(known_to_others_first),
+	    BED_TEST(off_such_networks_nobody_is_awaited),
+	    BED_TEST(known_to_the_leader_first),
 	    BED_TEST(ports_that_nobody_answers),
 	    BED_TEST(what_others_are_told_of_its_ports),
 	};
