@@ -252,6 +252,15 @@ static void note_hostname(struct task *task)
 		strcpy(to, made);
 }
 
+/* What its host name stands for. Programs give that address to their peers, who cannot reach one of the ingress network. */
+static const struct in_addr *own_address(const struct network_plan *plan)
+{
+	for (size_t i = 0; i < plan->link_count; i++)
+		if (plan->links[i].vni)
+			return &plan->links[i].address;
+	return &plan->links[0].address;
+}
+
 static int make_options(struct task *task, struct error *error)
 {
 	const struct worker *worker = task->worker;
@@ -279,10 +288,9 @@ static int make_options(struct task *task, struct error *error)
 			  ? NODE_NETWORK
 			  : text_pool_print(texts, "%s/%s", worker->namespaces, task->order->id);
 	if (preparation->plan.link_count)
-		input.address =
-		    text_pool_print(texts, "%s",
-				    inet_ntop(AF_INET, &preparation->plan.links[0].address, address,
-					      sizeof(address)));
+		input.address = text_pool_print(
+		    texts, "%s",
+		    inet_ntop(AF_INET, own_address(&preparation->plan), address, sizeof(address)));
 	node = task->order->own ? worker_own_address(worker) : worker->address;
 	if (node.s_addr)
 		input.node_address = text_pool_print(

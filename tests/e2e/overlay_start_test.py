@@ -37,8 +37,11 @@ class StartTest(Swarm):
         self.docker("service", "create", "-d", "--name", name, "--network=app", "--constraint=node.hostname==host3", *words)
         self.addCleanup(self.docker, "service", "rm", name)
 
+    def in_db(self, *words):
+        return self.lab.hosts[1].docker("exec", self.db["Status"]["ContainerStatus"]["ContainerID"], *words)
+
     def found_by_db(self, name):
-        return self.lab.hosts[1].docker("exec", self.db["Status"]["ContainerStatus"]["ContainerID"], "dig", "+short", name).split()
+        return self.in_db("dig", "+short", name).split()
 
     def test_health_check_that_needs_the_database(self):
         """It is answered from the start, and found only when it is healthy."""
@@ -52,6 +55,13 @@ class StartTest(Swarm):
         [task] = self.running("api", 1)
         address = task["NetworksAttachments"][0]["Addresses"][0].split("/")[0]
         wait_for(lambda: self.found_by_db("tasks.api") == self.found_by_db("box") == [address], 10, "it is found")
+
+    def test_address_that_it_gives_to_peers(self):
+        """Members of a cluster say where they are by `hostname -i`. One with a published port has another address first."""
+        self.create("member", "--hostname=member", "--publish=8000:80", "web:1")
+        container = self.serving("member")["Status"]["ContainerStatus"]["ContainerID"]
+        address = self.host.docker("exec", container, "hostname", "-i")
+        self.assertRegex(self.in_db("curl", "-sS", "-m", "10", f"http://{address}/"), "^member ")
 
     def test_first_packet_of_a_job(self):
         self.create("migrate", "--mode=replicated-job", "--replicas=4", "--max-concurrent=2", "--restart-condition=none", "web:1",

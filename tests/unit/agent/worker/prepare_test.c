@@ -211,6 +211,22 @@ static void note_made(const struct container_options *options)
 		 options->nameservers[0], options->name_server ? options->name_server : "-");
 }
 
+static void its_name_stands_for_an_address_that_peers_reach(void **state)
+{
+	(void)state;
+	bed.made = note_made;
+	bed_network("ing", "ingress", 4096, "10.0.0.0/24", "10.0.0.1");
+	bed_network("back", "overlay", 4097, "10.0.1.0/24", "10.0.1.1");
+	bed_attach("ing", "10.0.0.5/24");
+	bed_task("t1");
+	bed_run();
+	assert_non_null(strstr(made, " 10.0.0.5 ")); /* it has no other */
+	bed_attach("back", "10.0.1.3/24");
+	bed_task("t2");
+	bed_run();
+	assert_non_null(strstr(made, " 10.0.1.3 "));
+}
+
 static void its_container(void **state)
 {
 	char *hosts[] = {text("host-gateway gw")};
@@ -391,6 +407,7 @@ int main(void)
 	    BED_TEST(an_mtu_that_its_user_gave),
 	    BED_TEST(what_others_are_told_of_its_links),
 	    BED_TEST(its_container),
+	    BED_TEST(its_name_stands_for_an_address_that_peers_reach),
 	    BED_TEST(on_the_nodes_own_network),
 	    BED_TEST(on_no_network),
 	    BED_TEST(what_may_fail),
