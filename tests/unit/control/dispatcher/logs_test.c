@@ -98,6 +98,32 @@ static void who_follows_reads_later_tasks_too(void **state)
 	dispatcher_logs_close(reader.logs);
 }
 
+static bool is_asked(void *connection)
+{
+	return !list_is_empty(&((struct connection *)connection)->parts);
+}
+
+/* The error ends its connection. Else lines would be lost without a word, or fill the manager's memory. */
+static void a_node_that_heeds_no_receipts_is_refused(void **state)
+{
+	static const uint8_t message[] = {0x08, 1}; /* of subscription 1 */
+	const struct dispatcher_node *node;
+	struct reader reader = {0};
+	int rc = 0;
+
+	(void)state;
+	start(&nodes[0]);
+	test_host_scale(first, "web", 1, 0);
+	wait_for_tasks(NULL, 1, FL__TASK_STATE__RUNNING);
+	node = id_map_get(&first->dispatcher->nodes, nodes[0].id);
+	read_logs(first, &reader, true);
+	assert_true(holds(is_asked, node->connection));
+	for (uint64_t call = 1; !rc && call < 100; call++)
+		rc = dispatcher_logs_take(node->connection, call, message, sizeof(message));
+	assert_int_equal(rc, -ENOBUFS);
+	dispatcher_logs_close(reader.logs);
+}
+
 static void a_follower_reads_what_the_leader_gathers(void **state)
 {
 	struct reader reader = {.room = 500, .wanted = 400};
@@ -174,6 +200,7 @@ int main(void)
 #define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 	    TEST(a_follower_reads_what_the_leader_gathers),
 	    TEST(lines_of_all_nodes_come_as_the_reader_takes_them),
+	    TEST(a_node_that_heeds_no_receipts_is_refused),
 	    TEST(who_follows_reads_later_tasks_too),
 	    TEST(who_was_a_manager_reads_no_logs),
 	};

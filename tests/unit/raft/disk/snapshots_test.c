@@ -108,6 +108,20 @@ static void a_chunk_that_found_no_room_is_not_acknowledged(void **state)
 	check_whole();
 }
 
+/* Its last block is sealed by then, and other bytes under the same nonce would give the key stream away. */
+static void nothing_is_added_after_an_end_that_failed(void **state)
+{
+	(void)state;
+	snapshot.size = 300;
+	assert_int_equal(comes(0, 100, false), 0);
+	fake.full = true;
+	assert_int_equal(comes(100, 200, true), -ENOSPC);
+	fake.full = false;
+	assert_int_equal(comes(300, 10, false), -EINVAL);
+	assert_int_equal(comes(100, 200, true), 0);
+	check_whole();
+}
+
 /* Else its end would hold up the log; more often, and each block would wait for the disk. */
 static void a_large_one_is_synced_every_4_mib(void **state)
 {
@@ -136,6 +150,8 @@ int main(void)
 					    close_disk),
 	    cmocka_unit_test_setup_teardown(a_chunk_that_found_no_room_is_not_acknowledged,
 					    open_disk, close_disk),
+	    cmocka_unit_test_setup_teardown(nothing_is_added_after_an_end_that_failed, open_disk,
+					    close_disk),
 	    cmocka_unit_test_setup_teardown(a_large_one_is_synced_every_4_mib, open_disk,
 					    close_disk),
 	    cmocka_unit_test_setup_teardown(a_new_folder_takes_the_room_that_the_readme_states,
