@@ -361,6 +361,8 @@ static double run(struct pktgen *g)
 	double hz = (double)rte_get_tsc_hz(), ns_per_tick = 1e9 / hz, took;
 	uint64_t start = rte_rdtsc(), end = start + (uint64_t)(hz * g->seconds), now = start;
 
+	/* memif gives its peer room to send only when it is first asked for frames. */
+	receive_burst(g, g->rx_port, ns_per_tick);
 	while (now < end && g->received < g->count && !stopping) {
 		const uint32_t count = due(g, (double)(now - start) / hz);
 

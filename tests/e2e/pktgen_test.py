@@ -19,7 +19,7 @@ LIMIT_S = 50
 
 
 @unittest.skipUnless((BUILD / "perf/fairlead-bench-dpdk").exists(), "built without DPDK")
-class PktgenTest(unittest.TestCase):
+class Pktgen(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.lab = start_lab(cls, hosts=2)
@@ -37,10 +37,12 @@ class PktgenTest(unittest.TestCase):
             *options])
         return {word: int(count) for word, count in re.findall(r"^(\w+).*?(\d+)", report, re.M)}
 
+
+class AnswersTest(Pktgen):
     def assert_none_is_lost(self, count, **options):
         """The window is smaller than any queue on the way, so it does not matter who waits for a CPU."""
         report = self.generate(ECHO, "--flows", "500", "--count", count, "--window", "64", seconds=LIMIT_S, **options)
-        self.assertEqual((report["sent"], report["came"], report["refused"]), (count, count, 0))
+        self.assertEqual((report["sent"], report["came"], report["refused"]), (count, count, 0), report)
 
     def test_udp_comes_back(self):
         before = reasons(self.entry)["entry_remote"]
@@ -52,14 +54,6 @@ class PktgenTest(unittest.TestCase):
         """Nobody listens there, and the node's ICMP errors are no answers."""
         report = self.generate(ECHO + 1, "--window", "5", seconds=1)
         self.assertEqual((report["sent"], report["came"]), (5, 0))
-
-    def test_a_flood_of_connections(self):
-        """Each SYN is the first of its flow, and nginx's host counts them as such."""
-        before = reasons(self.entry)["entry_remote"]
-        report = self.generate(WEB, "--kind", "syn", "--flows", "4000", "--rate", "2000", "--size", "100")
-        self.assertIn(report["sent"], range(1, 4001), "no more than its rate allows in 2 s")
-        self.assertGreaterEqual(reasons(self.entry)["entry_remote"] - before, report["sent"])
-        self.assertEqual(checksum_errors(self.lab), {})
 
     def test_af_xdp(self):
         """With more packets than it has buffers; then as fast as it goes."""
@@ -81,6 +75,18 @@ class PktgenTest(unittest.TestCase):
         finally:
             forwarder.terminate()
             forwarder.wait(20)
+
+
+class FloodTest(Pktgen):
+    """In a lab of its own: the answers are sent again for a minute, and would fill the queues of other tests."""
+
+    def test_a_flood_of_connections(self):
+        """Each SYN is the first of its flow, and nginx's host counts them as such."""
+        before = reasons(self.entry)["entry_remote"]
+        report = self.generate(WEB, "--kind", "syn", "--flows", "4000", "--rate", "2000", "--size", "100")
+        self.assertIn(report["sent"], range(1, 4001), "no more than its rate allows in 2 s")
+        self.assertGreaterEqual(reasons(self.entry)["entry_remote"] - before, report["sent"])
+        self.assertEqual(checksum_errors(self.lab), {})
 
 
 if __name__ == "__main__":
