@@ -142,6 +142,18 @@ static void states(void **state)
 	}
 }
 
+/* No handshake: whatever stands where TCP has its flags means nothing, and a client's second datagram proves nothing. */
+static void states_of_udp(void **state)
+{
+	(void)state;
+	for (unsigned int flags = 0; flags <= UINT8_MAX; flags++) {
+		assert_int_equal(lb_flow_next_state(0, true, (uint8_t)flags, false), 0);
+		assert_int_equal(lb_flow_next_state(0, true, (uint8_t)flags, true), LB_FLOW_REPLIED);
+		assert_int_equal(lb_flow_next_state(LB_FLOW_REPLIED, true, (uint8_t)flags, false),
+				 LB_FLOW_REPLIED);
+	}
+}
+
 /* Stamps move with packets of either side. */
 static void stamps(void **state)
 {
@@ -441,6 +453,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    GOLDEN(sixteen_bytes),
 	    GOLDEN(states),
+	    GOLDEN(states_of_udp),
 	    GOLDEN(stamps),
 	    GOLDEN(eviction_order),
 	    GOLDEN(ageing),

@@ -9,9 +9,11 @@
 
 #include <cmocka.h>
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -155,6 +157,25 @@ static void who_dies_while_it_replaces_it(void **state)
 	holds(1, 3, 3);
 }
 
+/* The same for one that lacks a change; who keeps it has to hear of that, and write it whole. */
+static void a_full_disk(void **state)
+{
+	struct rlimit before, none;
+	int rc;
+
+	(void)state;
+	assert_int_equal(add(1), 0);
+	assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+	none = (struct rlimit){0, before.rlim_max};
+	signal(SIGXFSZ, SIG_IGN);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &none), 0);
+	rc = add(2);
+	assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+	assert_int_equal(rc, -EFBIG);
+	open_again();
+	assert_int_equal(count, 0);
+}
+
 static void it_is_long_when_most_of_it_is_old(void **state)
 {
 	Fl__MeshUpdate update = FL__MESH_UPDATE__INIT;
@@ -182,7 +203,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(in_the_order_in_which_it_came),     CASE(a_damaged_end_is_cut_off),
 	    CASE(a_wrong_byte_is_noticed),           CASE(who_dies_while_it_replaces_it),
-	    CASE(it_is_long_when_most_of_it_is_old),
+	    CASE(it_is_long_when_most_of_it_is_old), CASE(a_full_disk),
 	};
 
 	return cmocka_run_group_tests_name("journal", tests, NULL, NULL);

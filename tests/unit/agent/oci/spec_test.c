@@ -171,6 +171,18 @@ static void test_command_line(void **state)
 	json_decref(bed.image);
 }
 
+static void test_label_without_a_key(void **state)
+{
+	static const char *const labels[] = {"=value", NULL};
+	struct bed bed = make_bed();
+
+	(void)state;
+	bed.options.labels = labels;
+	assert_null(make(&bed));
+	assert_string_equal(bed.error.message, "invalid label: \"=value\"");
+	json_decref(bed.image);
+}
+
 static void test_everything(void **state)
 {
 	static const char *const env[] = {"A=mine", "B=2", "PATH", NULL}, *const labels[] = {
@@ -547,6 +559,7 @@ int main(void)
 					   cmocka_unit_test(test_a_hundred_thousand_variables),
 					   cmocka_unit_test(test_command_line),
 					   cmocka_unit_test(test_everything),
+	    cmocka_unit_test(test_label_without_a_key),
 					   cmocka_unit_test(test_refused),
 					   cmocka_unit_test(test_swap),
 					   cmocka_unit_test(test_signals),

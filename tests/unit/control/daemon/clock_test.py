@@ -95,6 +95,15 @@ class ClockTest(unittest.TestCase):
         days = [time.strftime("%Y-%m-%d", time.gmtime(time.time() + day * DAY_S)) for day in (29, 30, 31)]
         self.assertIn(self.end_of(self.one).split("=")[1][:10], days)
 
+    def test_a_certificate_serves_for_half_of_its_time_at_least(self):
+        self.one.init()
+        before = self.end_of(self.one)
+        self.one.set_date(40 * DAY_S)
+        self.one.later(40 * DAY_S)
+        for turn in range(20):  # more writes to the log than a renewal takes
+            self.one.post("/configs/create", {"Name": f"turn{turn}", "Data": "eA=="})
+        self.assertEqual(self.end_of(self.one), before)
+
     def test_certificates_are_renewed_in_time(self):
         """While they are good, and again if it fails."""
         self.one.init()

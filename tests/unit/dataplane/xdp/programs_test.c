@@ -261,6 +261,16 @@ static void test_sizes(void **state)
 	assert_int_equal(dp->maps.tables.backend_count, 1000);
 }
 
+static void test_many_flows(void **state)
+{
+	struct dp_options o = options(DP_UPLINK_TC);
+
+	(void)state;
+	o.flows = 10000000;
+	open_node(o, NULL);
+	assert_int_equal(dp->maps.tables.flow_buckets, 1 << 21);
+}
+
 static void test_refusals(void **state)
 {
 	struct dp_options o = options(DP_UPLINK_TC);
@@ -424,6 +434,7 @@ int main(void)
 	    TEST(test_link_without_ethernet),
 	    TEST(test_steering),
 	    TEST(test_sizes),
+	    TEST(test_many_flows),
 	    TEST(test_refusals),
 	    TEST(test_orphans),
 	    TEST(test_aliases),

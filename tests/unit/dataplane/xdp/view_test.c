@@ -228,12 +228,60 @@ static void test_samples(void **state)
 	wire_forget();
 }
 
+static int count_sample(void *count, const struct lb_sample *sample)
+{
+	(void)sample;
+	++*(int *)count;
+	return 0;
+}
+
+static void interrupted(int number)
+{
+	(void)number;
+}
+
+/* A busy node is watched by a few of its packets: here one in a thousand million. */
+static void test_few_are_sampled(void **state)
+{
+	const struct packet_spec s = {
+	    .saddr = CLIENT, .daddr = NODE_ADDR(0), .sport = 40000, .dport = WEB};
+	const pid_t watcher = getpid();
+	struct dp_view *view;
+	struct packet p;
+	int count = 0;
+	pid_t sender;
+
+	(void)state;
+	open_node(options(DP_UPLINK_TC), NULL);
+	apply();
+	packet_build(&p, &s);
+	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), 0);
+	signal(SIGUSR1, interrupted);
+	sender = fork();
+	if (!sender) {
+		while (!dp_view_tables(view)->config->sample_mask)
+			usleep(1000);
+		for (int i = 0; i < 20; i++)
+			wire_send(OUTSIDE, &p, NULL);
+		while (!usleep(10000) && !kill(watcher, SIGUSR1))
+			;
+		_exit(0);
+	}
+	assert_int_equal(dp_view_samples(view, 1 << 30, count_sample, &count, &error), 0);
+	kill(sender, SIGKILL);
+	waitpid(sender, NULL, 0);
+	dp_view_close(view);
+	assert_int_equal(count, 0);
+	wire_forget();
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 	    TEST(test_reach),        TEST(test_glance),  TEST(test_clock),
 	    TEST(test_view_of_dpdk), TEST(test_samples), TEST(test_first_release),
+	    TEST(test_few_are_sampled),
 	};
 
 	if (!wire_make()) {
