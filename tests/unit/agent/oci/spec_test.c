@@ -73,6 +73,7 @@ static json_t *make(struct bed *bed)
 					 .mount_flags = flags};
 	if (spec_make(&bed->input, &spec, &bed->error) < 0)
 		return NULL;
+	assert_non_null(spec);
 	return spec;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* What a look from outside shows: view.c, maps.c, probe.c. */
+/* What a look from outside shows: view.c, maps.c, probe.c, sample.h. */
 #include "lbtables/lb_backend.h"
 #include "tests/unit/dataplane/xdp/driver_node.h"
 
