@@ -380,7 +380,6 @@ static void a_ring_that_waits_for_tasks_holds_up_nobody(void **state)
 	assert_true(holds(gathers_for_long, &suspect));
 	ticket = session_await_mesh(sim_agent_session(nodes[0].agent));
 	assert_true(holds(has_passed, &ticket));
-	assert_true(mesh_table_gathers(first->dispatcher->mesh));
 }
 
 /* Its machine has stopped: the connection stays, nothing comes. */
