@@ -18,12 +18,13 @@ static int allocate(const struct mesh *mesh, struct static_mesh *m)
 	m->addresses = calloc(addresses + 1, sizeof(*m->addresses));
 	m->peers = calloc(mesh->node_count + 1, sizeof(*m->peers));
 	m->peer_mtus = calloc(mesh->node_count + 1, sizeof(*m->peer_mtus));
+	m->peers_down = calloc(mesh->node_count + 1, sizeof(*m->peers_down));
 	m->vias = calloc(addresses + 1, sizeof(*m->vias));
 	m->services = calloc(mesh->service_count + 1, sizeof(*m->services));
 	m->ports = calloc(ports + 1, sizeof(*m->ports));
 	m->backends = calloc(backends + 1, sizeof(*m->backends));
 	return m->addresses && m->peers && m->peer_mtus && m->vias && m->services && m->ports &&
-		       m->backends
+		       m->backends && m->peers_down
 		   ? 0
 		   : -ENOMEM;
 }
@@ -49,6 +50,7 @@ static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 		if (n == mesh->self)
 			continue;
 		m->peer_mtus[peers] = node->mtu;
+		m->peers_down[peers] = node->down;
 		m->peers[peers++] = node->vtep;
 	}
 	m->dp.vtep = self->vtep;
@@ -58,15 +60,17 @@ static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 	m->dp.via_count = vias;
 	m->dp.peers = m->peers;
 	m->dp.peer_mtus = m->peer_mtus;
+	m->dp.peers_down = m->peers_down;
 	m->dp.peer_count = peers;
 }
 
 static struct dp_backend backend_of(const struct mesh *mesh, const struct mesh_backend *b)
 {
+	const enum mesh_state state = mesh_backend_state(mesh, b);
 	struct dp_backend out = {
 	    .address = b->address,
 	    .weight = b->weight,
-	    .state = b->state == MESH_ACTIVE ? DP_ACTIVE : b->state == MESH_DRAIN ? DP_DRAIN : DP_DOWN,
+	    .state = state == MESH_ACTIVE ? DP_ACTIVE : state == MESH_DRAIN ? DP_DRAIN : DP_DOWN,
 	    .vtep = mesh->nodes[b->node].vtep,
 	    .local = b->node == mesh->self,
 	    .interface = b->interface,
@@ -128,6 +132,7 @@ int static_mesh_make(const struct mesh *mesh, struct static_mesh *out)
 void static_mesh_free(struct static_mesh *m)
 {
 	free(m->addresses);
+	free(m->peers_down);
 	free(m->peer_mtus);
 	free(m->peers);
 	free(m->vias);

@@ -10,6 +10,7 @@ struct static_mesh {
 	/* What dp points to; names and interfaces are the mesh's own. */
 	struct in_addr *addresses, *peers;
 	uint32_t *peer_mtus;
+	bool *peers_down;
 	struct lb_via *vias;
 	struct dp_service *services;
 	struct dp_port *ports;

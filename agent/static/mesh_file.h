@@ -13,7 +13,8 @@
  *     "nodes": [
  *       {"name": "host1", "vtep": "10.99.0.1",
  *        "addresses": ["10.99.0.1"],        optional, default: the VTEP
- *        "mtu": 1500}                       optional, of its uplink; default: this node's
+ *        "mtu": 1500,                       optional, of its uplink; default: this node's
+ *        "state": "up"}                     or "down": it is given up; default up
  *     ],
  *     "services": [
  *       {"name": "web",
@@ -60,6 +61,7 @@ struct mesh_node {
 	struct in_addr *addresses;
 	uint32_t address_count;
 	uint32_t mtu; /* 0: not given */
+	bool down;
 };
 
 struct mesh_backend {
@@ -103,6 +105,16 @@ struct mesh {
 	uint32_t service_count;
 	uint64_t flows_max, slots_max, backends_max; /* 0: default */
 };
+
+/* The state in force: a backend goes down with its node. A node that reads its own entry as down is
+ * evidently alive, so its backends keep their open connections. */
+static inline enum mesh_state mesh_backend_state(const struct mesh *mesh,
+						 const struct mesh_backend *backend)
+{
+	if (backend->state == MESH_DOWN || !mesh->nodes[backend->node].down)
+		return backend->state;
+	return backend->node == mesh->self ? MESH_DRAIN : MESH_DOWN;
+}
 
 /*
  * Reads and checks the whole file. node and uplink (either may be NULL) come before what the file

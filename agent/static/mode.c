@@ -109,14 +109,15 @@ static void keep_names(const struct daemon *d)
 				service->ports[p].published);
 		for (uint32_t b = 0; b < service->backend_count; b++) {
 			const struct mesh_backend *backend = &service->backends[b];
+			const enum mesh_state state = mesh_backend_state(m, backend);
 			const uint8_t *mac = backend->mac;
 
 			fprintf(f, "backend %s %s %08x %02x%02x%02x%02x%02x%02x %u %s\n",
 				service->name, m->nodes[backend->node].name, backend->address.s_addr,
 				mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], backend->weight,
-				backend->state == MESH_ACTIVE ? "active"
-				: backend->state == MESH_DRAIN ? "drain"
-							       : "down");
+				state == MESH_ACTIVE  ? "active"
+				: state == MESH_DRAIN ? "drain"
+						      : "down");
 		}
 	}
 	fclose(f);

@@ -9,14 +9,26 @@
 
 enum { NODES_SHOWN_MAX = 8 };
 
+static int read_node_state(const struct json_place *place, struct mesh_node *node)
+{
+	enum { UP, DOWN };
+	static const char *const states[] = {[UP] = "up", [DOWN] = "down", NULL};
+	unsigned int state = UP;
+	const int rc = json_place_given(place) ? json_place_choice(place, states, &state) : 0;
+
+	node->down = state == DOWN;
+	return rc;
+}
+
 static int read_node(const struct json_place *place, struct mesh_node *node)
 {
-	static const char *const keys[] = {"name", "vtep", "addresses", "mtu", NULL};
+	static const char *const keys[] = {"name", "vtep", "addresses", "mtu", "state", NULL};
 	int rc = json_place_object(place, keys);
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place vtep = json_place_member(place, "vtep");
 	const struct json_place addresses = json_place_member(place, "addresses");
 	const struct json_place mtu = json_place_member(place, "mtu");
+	const struct json_place state = json_place_member(place, "state");
 
 	if (rc == 0)
 		rc = mesh_field_name(&name, node->name);
@@ -24,6 +36,8 @@ static int read_node(const struct json_place *place, struct mesh_node *node)
 		rc = mesh_field_address(&vtep, &node->vtep);
 	if (rc == 0 && json_place_given(&mtu))
 		rc = mesh_field_mtu(&mtu, &node->mtu);
+	if (rc == 0)
+		rc = read_node_state(&state, node);
 	if (rc < 0)
 		return rc;
 	if (json_place_given(&addresses))

@@ -62,6 +62,32 @@ static void addresses(void **unused)
 	assert_int_equal(make()->addresses[0].s_addr, self.tunnel.s_addr);
 }
 
+static void a_peer_is_down(void **unused)
+{
+	Fl__MeshNode again = told.nodes[1], *nodes[] = {&told.nodes[0], &told.nodes[1], &again};
+	Fl__MeshUpdate *saved;
+	struct mesh_state loaded = {0};
+
+	(void)unused;
+	assert_false(make()->peers_down[0]);
+	told.nodes[1].has_down = told.nodes[1].down = true;
+	assert_int_equal(mesh_state_update(&state, &told.update), 0);
+	assert_true(make()->peers_down[0]);
+	/* The journal is rewritten from this message. */
+	saved = mesh_state_message(&state);
+	assert_int_equal(mesh_state_update(&loaded, saved), 0);
+	assert_true(mesh_state_node(&loaded, "n2")->down);
+	free(saved);
+	mesh_state_clear(&loaded);
+	/* The same machine joins under a new ID. */
+	again.id = text("n3");
+	told.update.nodes = nodes;
+	told.update.n_nodes = 3;
+	assert_int_equal(mesh_state_update(&state, &told.update), 0);
+	assert_int_equal(make()->peer_count, 2);
+	assert_false(plan.dp.peers_down[0] || plan.dp.peers_down[1]);
+}
+
 static void services_and_tasks(void **unused)
 {
 	const struct dp_service *web = &make()->services[0];
@@ -148,7 +174,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
 	const struct CMUnitTest tests[] = {
 	    CASE(addresses),          CASE(services_and_tasks),       CASE(one_that_drains),
-	    CASE(generations_before), CASE(ports_of_this_node_alone),
+	    CASE(generations_before), CASE(ports_of_this_node_alone), CASE(a_peer_is_down),
 	};
 
 	return cmocka_run_group_tests_name("plan", tests, NULL, NULL);

@@ -100,10 +100,42 @@ static void services(void **state)
 	is_address(db->backends[1].address, "10.1.2.2");
 }
 
+static void remake(const char *from, const char *to)
+{
+	char *json = edited(full, from, to);
+
+	tear_down(NULL);
+	assert_int_equal(parse(json, strlen(json), &mesh, NULL), 0);
+	free(json);
+	assert_int_equal(static_mesh_make(mesh, &made), 0);
+}
+
+static void a_peer_is_down(void **state)
+{
+	(void)state;
+	assert_false(made.dp.peers_down[0]);
+	remake("'up'", "'down'");
+	assert_true(made.dp.peers_down[0]);
+	assert_false(made.dp.peers_down[1]);
+	assert_int_equal(made.dp.services[1].backends[1].state, DP_DOWN);
+	assert_int_equal(made.dp.services[0].backends[0].state, DP_ACTIVE);
+	assert_int_equal(made.dp.services[0].backends[1].state, DP_DOWN);
+}
+
+static void this_node_is_down(void **state)
+{
+	(void)state;
+	remake("'name': 'host1',", "'name': 'host1', 'state': 'down',");
+	assert_false(made.dp.peers_down[0]);
+	assert_int_equal(made.dp.services[0].backends[0].state, DP_DRAIN);
+	assert_int_equal(made.dp.services[1].backends[0].state, DP_DOWN);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-	const struct CMUnitTest tests[] = {CASE(the_node), CASE(ways_in), CASE(services)};
+	const struct CMUnitTest tests[] = {CASE(the_node), CASE(ways_in), CASE(services),
+					   CASE(a_peer_is_down), CASE(this_node_is_down)};
 
 	return cmocka_run_group_tests_name("convert", tests, NULL, NULL);
 }

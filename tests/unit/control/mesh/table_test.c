@@ -406,6 +406,26 @@ static void test_mtu(void **state)
 	assert_int_equal(mesh_state_node(&node, "n2")->mtu, 0);
 }
 
+/* The mark reaches all nodes, also for a node without tasks, and outlives the leader. */
+static void test_down_nodes_are_marked(void **state)
+{
+	(void)state;
+	put_node(c, "n9", "192.0.2.9", false);
+	tell(&bed, &node);
+	assert_false(mesh_state_node(&node, "n9")->has_down);
+	put_node(c, "n9", "192.0.2.9", true);
+	assert_in_range(tell(&bed, &node), 10, 150);
+	assert_true(mesh_state_node(&node, "n9")->down);
+	assert_false(mesh_state_node(&node, "n1")->down);
+	change_leader(&node);
+	assert_in_range(tell(&bed, &node), 1, 30); /* only the new version */
+	assert_true(mesh_state_node(&node, "n9")->down);
+	put_node(c, "n9", "192.0.2.9", false);
+	change_leader(&node);
+	tell(&bed, &node);
+	assert_false(mesh_state_node(&node, "n9")->down);
+}
+
 /* All of them have to fit into the data planes' index. */
 static void test_many_addresses_of_many_nodes(void **state)
 {
@@ -486,6 +506,7 @@ int main(void)
 	    MESH_TEST(test_same_bytes_for_all),
 	    MESH_TEST(test_own_addresses),
 	    MESH_TEST(test_mtu),
+	    MESH_TEST(test_down_nodes_are_marked),
 	    MESH_TEST(test_many_addresses_of_many_nodes),
 	    MESH_TEST(test_who_is_far_behind),
 	};
