@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "tests/unit/lbtables/cluster/check.h"
+
+#include <stdio.h>
+
+#include "tests/unit/lbtables/cluster/cluster.h"
+
+enum {
+	FAULTS_SHOWN = 3,   /* of each kind, in a scenario */
+	PATIENCE_TICKS = 8, /* retransmissions that a connection may need once nodes agree */
+};
+
+void check_fail(struct cluster *c, enum fault fault, struct label label, const char *text)
+{
+	cluster_trace(c, label, "FAULT: %s", text);
+	if (c->figures->faults[fault]++ < FAULTS_SHOWN)
+		printf("%s: tick %u, connection %u (FL_TRACE=%u): %s\n", c->scenario->name, c->now,
+		       label.serial, label.client_port, text);
+}
+
+void check_arrival_at_task(struct cluster *c, const struct task *t, const struct frame *f)
+{
+	if (!frame_checksums_valid(f) || tuple_of(frame_ip(f)).daddr != task_address(t))
+		check_fail(c, FAULT_CORRUPT, f->label, "a task got a wrong checksum or address");
+}
+
+/* The sender of f, if that connection is open at both ends. */
+static const struct client *open_connection_of(struct cluster *c, const struct frame *f)
+{
+	const struct client *client = &c->clients[f->label.client];
+
+	return client->label.serial == f->label.serial && client->tcp.state == TCP_OPEN &&
+		       client_socket(c, client)
+		   ? client
+		   : NULL;
+}
+
+/* Sequence numbers would hide nearly every mix-up, so arriving at the wrong socket is the fault. */
+void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s,
+			     const struct frame *f)
+{
+	struct figures *figures = c->figures;
+
+	if (s->label.serial != f->label.serial) {
+		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN &&
+		    client_of_socket(c, t, s) && open_connection_of(c, f))
+			check_fail(c, FAULT_CROSSED, f->label, "data reached another's socket");
+	} else if (f->measured) {
+		figures->arrived++;
+		figures->extra_hops += f->extra_hops;
+		if (f->extra_hops > figures->extra_hops_worst)
+			figures->extra_hops_worst = f->extra_hops;
+	}
+}
+
+void check_arrival_at_client(struct cluster *c, const struct frame *f)
+{
+	const struct client *own = segment_of(frame_ip(f)).length ? open_connection_of(c, f) : NULL;
+
+	if (own && !tuple_equal(own->tuple, tuple_reverse(tuple_of(frame_ip(f)))))
+		check_fail(c, FAULT_CROSSED, f->label,
+			   "a reply left with another's address or port");
+}
+
+void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s)
+{
+	const struct client *client = client_of_socket(c, t, s);
+	const bool had_finished =
+	    s->tcp.fin_sent && s->tcp.fin_received && s->tcp.snd_una == s->tcp.snd_nxt;
+
+	if (client && client->tcp.state == TCP_OPEN && !had_finished)
+		check_fail(c, FAULT_RESET, s->label, "the server was reset while its client lives");
+}
+
+void check_client_reset(struct cluster *c, const struct client *client, enum tcp_state before)
+{
+	if (before == TCP_SYN_SENT)
+		check_fail(c, FAULT_NOT_OPENED, client->label, "a connect was reset");
+	else if (before == TCP_OPEN && client_socket(c, client))
+		check_fail(c, FAULT_RESET, client->label,
+			   "the client was reset while its task lives");
+}
+
+/* A node knows of its own tasks that they drain or have ended before its view says so. */
+static bool knows_active_backend(struct cluster *c, const struct node *n, uint32_t service)
+{
+	const struct view_service *s = &n->view.services[service];
+
+	for (const struct view_backend *b = s->backends; b < s->backends + s->backend_count; b++) {
+		const struct task *t = task_find(c, b->task);
+
+		if (b->weight && !b->down &&
+		    (b->vtep != n->self.vtep || (t && t->alive && !t->drains)))
+			return true;
+	}
+	return false;
+}
+
+void check_unreachable(struct cluster *c, const struct node *n, const struct frame *f)
+{
+	const uint8_t *quote = frame_ip(f) + 28;
+	const uint32_t service =
+	    cluster_find_port(tuple_of(quote).dport, quote[9] == PROTO_UDP)->service;
+
+	if (!n->writing && knows_active_backend(c, n, service))
+		check_fail(c, FAULT_NOT_OPENED, f->label, "refused although a backend is active");
+}
+
+static bool is_served(struct cluster *c, uint32_t service)
+{
+	return view_active_backends(&cluster_newest_view(c)->services[service]);
+}
+
+/* A known limit: the socket that an earlier connection of the same tuple left on another task. */
+static bool has_stale_twin(struct cluster *c, const struct client *client)
+{
+	for (const struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
+		for (const struct socket *s = t->sockets; s && s < t->sockets + t->socket_count;
+		     s++)
+			if (t->serial != client->task && s->tcp.state == TCP_OPEN &&
+			    s->label.serial != client->label.serial &&
+			    tuple_equal(s->dialed, client->tuple))
+				return true;
+	return false;
+}
+
+/* FAULTS if the connection waits for nothing. */
+static enum fault waits_for(struct cluster *c, const struct client *client, bool probed)
+{
+	const struct socket *s;
+
+	if (client->tcp.state == TCP_SYN_SENT)
+		return is_served(c, client->service) ? FAULT_NOT_OPENED : FAULTS;
+	if (client->tcp.state != TCP_OPEN)
+		return FAULTS;
+	s = client_socket(c, client);
+	if (!s)
+		return probed || tcp_has_unacked(&client->tcp) ? FAULT_NOT_RESET : FAULTS;
+	return tcp_has_unacked(&client->tcp) || tcp_has_unacked(&s->tcp) ? FAULT_STALLED : FAULTS;
+}
+
+/* Lets time pass until no connection waits. probed: by client, or NULL if clients only answer. */
+static void await_connections(struct cluster *c, const bool *probed)
+{
+	for (uint32_t tick = 0, waiting = 1; waiting; tick++) {
+		wire_run(c);
+		waiting = 0;
+		for (uint32_t i = 0; i < CLIENTS; i++) {
+			struct client *client = &c->clients[i];
+			const enum fault fault = waits_for(c, client, probed && probed[i]);
+
+			if (fault == FAULTS)
+				continue;
+			if (tick < PATIENCE_TICKS) {
+				waiting++;
+				if (fault == FAULT_NOT_RESET && !tcp_has_unacked(&client->tcp))
+					client_talk(c, client);
+				continue;
+			}
+			if (has_stale_twin(c, client))
+				c->figures->stalled_by_twin++;
+			else
+				check_fail(c, fault, client->label, fault_name(fault));
+			client_vanish(client);
+		}
+		if (waiting)
+			cluster_tick(c);
+	}
+}
+
+static void await_udp(struct cluster *c)
+{
+	for (struct udp_flow *flow = c->udp_flows; flow < c->udp_flows + UDP_FLOWS; flow++) {
+		if (!wire_has_frontend(c, flow->tuple.daddr) || !is_served(c, flow->service))
+			continue;
+		flow->answered = false;
+		for (uint32_t tick = 0; !flow->answered && tick < PATIENCE_TICKS; tick++) {
+			if (tick)
+				cluster_tick(c);
+			udp_send(c, flow);
+			wire_run(c);
+		}
+		if (!flow->answered)
+			check_fail(c, FAULT_UDP_SILENT, flow->label, "a UDP flow gets no answer");
+	}
+}
+
+void check_progress(struct cluster *c, uint32_t probe_one_in)
+{
+	bool probed[CLIENTS];
+
+	c->wire.lossless = true;
+	for (uint32_t i = 0; i < CLIENTS; i++) {
+		probed[i] = c->clients[i].tcp.state == TCP_OPEN && cluster_one_in(c, probe_one_in);
+		if (probed[i] && cluster_one_in(c, 2))
+			client_make_server_talk(c, &c->clients[i]);
+	}
+	await_connections(c, NULL);
+	for (uint32_t i = 0; i < CLIENTS; i++)
+		if (probed[i] && c->clients[i].tcp.state == TCP_OPEN)
+			client_talk(c, &c->clients[i]);
+	await_connections(c, probed);
+	await_udp(c);
+	c->wire.lossless = false;
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_FIGURES_H
+#define FL_TESTS_UNIT_LBTABLES_CLUSTER_FIGURES_H
+/* The counts that a run prints. */
+#include <stdint.h>
+
+enum fault {
+	FAULT_RESET,
+	FAULT_STALLED,
+	FAULT_NOT_RESET,
+	FAULT_NOT_OPENED,
+	FAULT_CROSSED,
+	FAULT_UDP_SILENT,
+	FAULT_CORRUPT,
+	FAULT_LOOP,
+	FAULTS,
+};
+
+struct figures {
+	uint64_t faults[FAULTS];
+	uint64_t changes, opened;
+	uint64_t stalled_by_twin; /* a known limit: see check.c */
+	/* Clients' segments for open sockets. Those that do not arrive wait for a retransmission. */
+	uint64_t segments, arrived, extra_hops, extra_hops_worst;
+	uint64_t udp_flows, udp_moved;
+	uint64_t strays, stray_hops;
+};
+
+const char *fault_name(enum fault fault);
+uint64_t figures_faults(const struct figures *f);
+void figures_add(struct figures *sum, const struct figures *f);
+void figures_print(const struct figures *f, const char *name);
+#endif

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "tests/unit/lbtables/cluster/task.h"
+
+#include "tests/unit/lbtables/cluster/cluster.h"
+
+/* In ticks. The last two apply only to sockets whose client has gone. */
+enum { TIME_WAIT_TICKS = 60, RETRANSMIT_TICKS = 15, KEEPALIVE_TICKS = 200 };
+
+uint32_t task_address(const struct task *t)
+{
+	return IP4(10, 128, 0, 0) + t->serial;
+}
+
+struct task *task_find(struct cluster *c, uint32_t serial)
+{
+	struct task *t = &c->tasks[serial % TASKS_MAX];
+
+	return serial && t->serial == serial ? t : NULL;
+}
+
+struct socket *task_find_socket(struct task *t, struct tuple from_task)
+{
+	for (uint32_t i = 0; i < t->socket_count; i++)
+		if (tuple_equal(t->sockets[i].tuple, from_task) &&
+		    t->sockets[i].tcp.state != TCP_CLOSED)
+			return &t->sockets[i];
+	return NULL;
+}
+
+void task_end(struct task *t)
+{
+	free(t->sockets);
+	t->sockets = NULL;
+	t->socket_count = t->socket_capacity = 0;
+	t->alive = false;
+}
+
+void task_free(struct task *t)
+{
+	task_end(t);
+	*t = (struct task){0};
+}
+
+void task_send(struct cluster *c, struct task *t, const struct socket *s, struct segment segment)
+{
+	wire_from_task(c, t, frame_tcp(s->label, s->tuple, &segment));
+}
+
+static struct socket *add_socket(struct task *t)
+{
+	if (t->socket_count == t->socket_capacity) {
+		t->socket_capacity = 2 * t->socket_capacity + 16;
+		t->sockets = reallocarray(t->sockets, t->socket_capacity, sizeof(*t->sockets));
+		if (!t->sockets)
+			abort();
+	}
+	return &t->sockets[t->socket_count++];
+}
+
+static void listener_receive(struct cluster *c, struct task *t, const struct frame *f)
+{
+	const struct tuple back = tuple_reverse(tuple_of(frame_ip(f)));
+	const struct segment in = segment_of(frame_ip(f));
+	struct segment reset;
+
+	if (in.flags == TCP_SYN) {
+		struct socket *s = add_socket(t);
+
+		*s = (struct socket){.tuple = back,
+				     .dialed = c->clients[f->label.client].tuple,
+				     .label = f->label,
+				     .heard_at = c->now};
+		tcp_accept(&s->tcp, &in, (uint32_t)cluster_random(c), INNER_MTU - TCP_HEADERS);
+		task_send(c, t, s, tcp_output(&s->tcp));
+	} else if (tcp_refuse(&in, &reset)) {
+		wire_from_task(c, t, frame_tcp(f->label, back, &reset));
+	}
+}
+
+static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f)
+{
+	struct socket *s = task_find_socket(t, tuple_reverse(tuple_of(frame_ip(f))));
+	const struct segment in = segment_of(frame_ip(f));
+	struct segment out;
+	enum tcp_result result;
+
+	if (s && tcp_reopens(&s->tcp, &in)) {
+		s->tcp.state = TCP_CLOSED;
+		s = NULL;
+	}
+	if (!s) {
+		listener_receive(c, t, f);
+		return;
+	}
+	check_arrival_at_socket(c, t, s, f);
+	if (s->label.serial == f->label.serial)
+		s->heard_at = c->now;
+	result = tcp_input(&s->tcp, &in, c->now, &out);
+	if (result == TCP_WAS_RESET)
+		check_socket_reset(c, t, s);
+	else if (result == TCP_ANSWER)
+		task_send(c, t, s, out);
+}
+
+/* RFC 1191. The node quotes the segment as the task sent it. */
+static void receive_icmp(struct task *t, const struct frame *f)
+{
+	const uint8_t *icmp = frame_ip(f) + 20;
+	struct socket *s = task_find_socket(t, tuple_of(icmp + 8));
+
+	if (s && icmp[0] == 3 && icmp[1] == 4)
+		s->tcp.mss = (uint16_t)(get16(icmp + 6) - TCP_HEADERS);
+}
+
+void task_receive(struct cluster *c, struct task *t, const struct frame *f)
+{
+	const uint8_t *ip = frame_ip(f);
+
+	check_arrival_at_task(c, t, f);
+	if (ip[9] == PROTO_TCP)
+		receive_tcp(c, t, f);
+	else if (ip[9] == PROTO_UDP)
+		udp_task_receive(c, t, f);
+	else
+		receive_icmp(t, f);
+}
+
+/* A socket with a client never gives up, so that the checks see every stall. */
+static bool has_timed_out(struct cluster *c, const struct task *t, const struct socket *s)
+{
+	const uint32_t silence = c->now - s->heard_at;
+
+	if (s->tcp.state == TCP_TIME_WAIT)
+		return silence >= TIME_WAIT_TICKS;
+	if (client_of_socket(c, t, s))
+		return false;
+	return silence >= (tcp_has_unacked(&s->tcp) ? RETRANSMIT_TICKS : KEEPALIVE_TICKS);
+}
+
+void task_run_timers(struct cluster *c, struct task *t)
+{
+	for (uint32_t i = t->socket_count; i-- > 0;) {
+		struct socket *s = &t->sockets[i];
+
+		if (s->tcp.state == TCP_CLOSED || has_timed_out(c, t, s)) {
+			*s = t->sockets[--t->socket_count];
+			continue;
+		}
+		/* Most servers close when they read the end; the others leave it half open a while. */
+		if (s->tcp.fin_received && (s->label.serial % 4 || cluster_one_in(c, 16)))
+			tcp_shutdown(&s->tcp);
+		if (tcp_has_unacked(&s->tcp))
+			task_send(c, t, s, tcp_output(&s->tcp));
+	}
+}

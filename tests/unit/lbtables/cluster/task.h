@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_TASK_H
+#define FL_TESTS_UNIT_LBTABLES_CLUSTER_TASK_H
+/* A task and its kernel: a listener on each target port, TCP sockets, and a UDP echo server. */
+#include "tests/unit/lbtables/cluster/frame.h"
+
+struct cluster;
+struct node;
+
+struct socket {
+	struct tuple tuple;  /* from the task, with the client's port as the task sees it */
+	struct tuple dialed; /* the client's own, for the checks */
+	struct label label;
+	struct tcp tcp;
+	uint32_t heard_at; /* tick of the last valid segment */
+};
+
+struct task {
+	uint32_t serial; /* also its ifindex; 0: this place is unused */
+	uint32_t service;
+	uint32_t id; /* in its node's tables */
+	struct node *node;
+	bool alive, drains;
+	struct socket *sockets;
+	uint32_t socket_count, socket_capacity;
+};
+
+uint32_t task_address(const struct task *t);
+/* NULL: its node has forgotten it. */
+struct task *task_find(struct cluster *c, uint32_t serial);
+/* Pointers to sockets last until the task next receives a frame or runs its timers. */
+struct socket *task_find_socket(struct task *t, struct tuple from_task);
+/* The task vanishes with its sockets and sends nothing. */
+void task_end(struct task *t);
+void task_free(struct task *t);
+
+void task_receive(struct cluster *c, struct task *t, const struct frame *f);
+void task_send(struct cluster *c, struct task *t, const struct socket *s, struct segment segment);
+/* Once a tick: retransmits, and removes sockets that have timed out. */
+void task_run_timers(struct cluster *c, struct task *t);
+#endif
