@@ -19,10 +19,7 @@
 #include "control/base/durable.h"
 #include "control/base/retry.h"
 
-enum {
-	TICK_MS = 1000,
-	ENDED_MS = 60000, /* so long other nodes may take to hear that a task has ended */
-};
+enum { TICK_MS = 1000 };
 
 struct mesh_apply {
 	struct mesh_apply_options options;
@@ -289,8 +286,8 @@ static void forget_ended(struct mesh_apply *mesh)
 	const uint64_t now = uv_now(mesh->options.loop);
 
 	/* While the thread is at work it reads their names. */
-	if (!mesh->thread.busy && now > ENDED_MS &&
-	    mesh_tasks_forget(&mesh->node.tasks, now - ENDED_MS))
+	if (!mesh->thread.busy && now > MESH_ENDED_MS &&
+	    mesh_tasks_forget(&mesh->node.tasks, now - MESH_ENDED_MS))
 		changed(mesh);
 }
 

@@ -27,6 +27,8 @@
 
 #include "control/proto/cluster.pb-c.h"
 
+enum { MESH_ENDED_MS = 60000 }; /* so long other nodes may take to hear that a task has ended */
+
 struct mesh_apply;
 
 struct mesh_apply_options {

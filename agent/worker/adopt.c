@@ -130,6 +130,31 @@ static void adopt(struct task *task)
 	adopt_names(task);
 	if (task_publish(task, &error) < 0)
 		worker_say(task->worker, "task %s: %s", id, error.message);
+	/* It may have closed its listener already. The first apply, which comes before the task's
+	 * first step, must not hand it new connections again. */
+	if (task->published && task->desired > FL__TASK_STATE__COMPLETE)
+		task_drain(task);
+}
+
+/* Other nodes may still send new connections to a task that has ended. The data plane passes them
+ * on only if it knows the task. */
+static void adopt_ended(struct task *task)
+{
+	const int64_t age_ms = (clock_wall_ns() - task->status.at_ns) / 1000000;
+	struct mesh_apply *mesh = task->worker->mesh;
+	const char *id = task->order->id;
+	char interface[IF_NAMESIZE];
+	struct network_plan plan;
+	int link;
+
+	if (task->status.state <= FL__TASK_STATE__RUNNING || age_ms > MESH_ENDED_MS)
+		return;
+	link = task_plan(task, &plan);
+	if (link < 0)
+		return;
+	network_interface(id, (unsigned int)link, interface);
+	if (!mesh_apply_set_task(mesh, id, interface, &plan.links[link]))
+		mesh_apply_remove_task(mesh, id);
 }
 
 static void adopt_own(struct task *task)
@@ -183,10 +208,12 @@ int worker_adopt(struct worker *worker, struct error *error)
 	for (size_t i = 0; i < worker->networks.count; i++)
 		worker_warn_of_network(worker, (const Fl__Network *)worker->networks.items[i]);
 	for (struct task *task = worker->first; task; task = task->next) {
-		if (task->order->own)
+		if (task->order->own) {
 			adopt_own(task);
-		else if (!task->removed)
+		} else if (!task->removed) {
 			adopt(task);
+			adopt_ended(task);
+		}
 		has_links |= task->allowed.count > 0;
 		task_push(task);
 	}

@@ -157,8 +157,6 @@ static bool advance(struct task *task)
 		status->healthy = true;
 		task->waits_since = uv_now(task->worker->options.loop);
 	}
-	if (status->state == FL__TASK_STATE__RUNNING)
-		return !was_healthy;
 	if (!is_reachable(task))
 		return say_why(task) || !was_healthy;
 	status->error[0] = '\0';
@@ -172,7 +170,7 @@ static void look_again(struct task *task)
 {
 	const struct task_status *status = &task->status;
 
-	if (status->state == FL__TASK_STATE__RUNNING && status->healthy)
+	if (status->state == FL__TASK_STATE__RUNNING)
 		return;
 	/* Of its health check there will be an event. */
 	if (!status->healthy && container_view(task->container).record->health.test)
@@ -184,7 +182,7 @@ static void look(uv_timer_t *timer)
 {
 	struct task *task = timer->data;
 
-	if (!task->container || task->status.state > FL__TASK_STATE__RUNNING)
+	if (!task->container || task->status.state >= FL__TASK_STATE__RUNNING)
 		return;
 	if (advance(task))
 		task_report(task);
@@ -197,12 +195,10 @@ void task_await_ready(struct task *task)
 
 	if (status->state > FL__TASK_STATE__RUNNING || task->draining)
 		return;
-	if (status->state == FL__TASK_STATE__RUNNING) { /* adopted */
-		if (container_view(task->container).record->health.test)
-			return;
-		status->healthy = listens(task);
-	}
-	if (!status->healthy)
+	/* An adopted task is not examined again: the daemon's restart would change its rings. */
+	if (status->state == FL__TASK_STATE__RUNNING)
+		return;
+	if (!status->healthy || !task->waits_since)
 		task->waits_since = uv_now(task->worker->options.loop);
 	advance(task);
 	look_again(task);

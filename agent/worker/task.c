@@ -106,6 +106,8 @@ void task_status_read(const Fl__TaskStatus *message, struct task_status *status)
 	const Fl__PortStatus *ports = message->port_status;
 
 	task_status_set(status, message->state, message->timestamp);
+	/* The leader makes a backend of a healthy task before it runs. */
+	status->healthy |= message->state == FL__TASK_STATE__STARTING && message->healthy;
 	for (size_t i = 0; message->message && i < sizeof(messages) / sizeof(messages[0]); i++) {
 		if (!strcmp(messages[i].message, message->message))
 			status->message = messages[i].message;

@@ -127,6 +127,18 @@ static void one_that_drains(void **unused)
 		assert_int_equal(given->owners[i], 1);
 }
 
+/* Without a leader, its slots would lead nowhere for good. */
+static void one_that_has_ended(void **unused)
+{
+	const struct tables_given *given;
+
+	(void)unused;
+	locals[0].ended = 1;
+	given = make()->services[0].given;
+	for (uint32_t i = 0; i < given->size; i++)
+		assert_int_equal(given->owners[i], 1);
+}
+
 static void generations_before(void **unused)
 {
 	uint32_t moved[] = {0, !told.owners[0]};
@@ -175,6 +187,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(addresses),          CASE(services_and_tasks),       CASE(one_that_drains),
 	    CASE(generations_before), CASE(ports_of_this_node_alone), CASE(a_peer_is_down),
+	    CASE(one_that_has_ended),
 	};
 
 	return cmocka_run_group_tests_name("plan", tests, NULL, NULL);

@@ -116,6 +116,63 @@ static void what_has_ended_meanwhile(void **state)
 	assert_false(bed_has("start t3"));
 }
 
+static void attach_to_ingress(void)
+{
+	bed_network("ing", "ingress", 0, "10.0.0.0/24", "10.0.0.1");
+	bed_attach("ing", "10.0.0.5/24");
+}
+
+/* Before the loop turns, because the data plane is applied first. */
+static void a_stopping_task_keeps_draining(void **state)
+{
+	(void)state;
+	attach_to_ingress();
+	bed.order.task.desired_state = FL__TASK_STATE__SHUTDOWN;
+	leave("t1", FL__TASK_STATE__RUNNING, true);
+	contain("t1", CONTAINER_RUNNING);
+	adopt();
+	assert_true(bed_has("drain t1"));
+}
+
+static void the_data_plane_hears_of_tasks_that_just_ended(void **state)
+{
+	struct task *old;
+
+	(void)state;
+	attach_to_ingress();
+	leave("t1", FL__TASK_STATE__RUNNING, true);
+	contain("t1", CONTAINER_EXITED);
+	leave("t2", FL__TASK_STATE__SHUTDOWN, false);
+	old = bed_task("t3");
+	task_status_set(&old->status, FL__TASK_STATE__SHUTDOWN, 1);
+	assert_int_equal(task_keep(old), 0);
+	task_drop(old);
+	adopt();
+	assert_true(bed_has("lead to t1") && bed_has("lead no more to t1"));
+	assert_true(bed_has("lead to t2") && bed_has("lead no more to t2"));
+	assert_false(bed_has("lead to t3"));
+}
+
+/* The leader has made a backend of it, and the restart must not take that back. */
+static void a_starting_task_stays_healthy(void **state)
+{
+	struct task *task;
+
+	(void)state;
+	attach_to_ingress();
+	bed_port(1, 8000, BED_INGRESS, BED_TCP); /* it does not listen */
+	bed.way = MESH_WAY_HERE;
+	task = bed_task("t1");
+	task->status.state = FL__TASK_STATE__STARTING;
+	task->status.healthy = true;
+	assert_int_equal(task_keep(task), 0);
+	task_drop(task);
+	make_folder(bed.worker.namespaces, "t1");
+	contain("t1", CONTAINER_RUNNING);
+	adopt();
+	assert_true(adopted("t1")->healthy);
+}
+
 /* What was half prepared is thrown away, and prepared again. */
 static void what_was_half_made(void **state)
 {
@@ -237,6 +294,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(what_runs_goes_on),
 	    CASE(what_has_ended_meanwhile),
+	    CASE(a_stopping_task_keeps_draining),
+	    CASE(the_data_plane_hears_of_tasks_that_just_ended),
+	    CASE(a_starting_task_stays_healthy),
 	    CASE(what_was_half_made),
 	    CASE(one_that_was_starting),
 	    CASE(of_no_task),
