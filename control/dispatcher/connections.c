@@ -88,6 +88,9 @@ static int update_mesh(struct connection *connection)
 	struct mesh_table *mesh = connection->dispatcher->mesh;
 	int rc = 0;
 
+	/* An inherited ring may be empty or name ended tasks. All nodes get the first build. */
+	if (connection->dispatcher->mesh_unbuilt)
+		return 0;
 	while (!rc && connection->mesh != mesh_table_version(mesh)) {
 		uint64_t version = connection->mesh;
 		const void *bytes;

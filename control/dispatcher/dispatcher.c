@@ -50,7 +50,7 @@ static int begin_mesh(struct dispatcher *d, const struct store_view *view)
 	if (!rc)
 		rc = dispatcher_nodes_tell_mesh(d);
 	d->mesh_broken = rc != 0;
-	d->mesh_changed = true;
+	d->mesh_changed = d->mesh_unbuilt = true;
 	return rc;
 }
 
@@ -234,8 +234,8 @@ static void turn_at(struct dispatcher *d, uint64_t at)
 }
 
 /*
- * One change of the rings after the other: as long as nodes are at most one apart, no connection is
- * lost (lbtables/README.md). Who is slow is waited for as long as a client would hardly notice.
+ * One change of the rings after the other, because packets take the fewest extra hops while nodes
+ * agree. A slow node is waited for as long as a client would hardly notice.
  */
 static bool may_change(struct dispatcher *d)
 {
@@ -256,6 +256,7 @@ static void build_mesh(struct dispatcher *d)
 			      !d->gathers_at || now < d->gathers_at + DISPATCHER_GATHER_MS);
 	d->mesh_broken = mesh_table_build(d->mesh) != 0;
 	d->mesh_changed = false;
+	d->mesh_unbuilt &= d->mesh_broken;
 	if (!mesh_table_gathers(d->mesh))
 		d->gathers_at = 0;
 	else if (!d->gathers_at)

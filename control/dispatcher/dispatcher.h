@@ -12,9 +12,9 @@
  *     | <--------------- TASK_REPORT_REPLY    | when it is committed
  *
  * **A node that is silent.** Its connection closed, or nothing came for three heartbeats: it is
- * *suspect*, new connections go to other nodes' tasks, those it has stay. Silent for
- * DISPATCHER_DOWN_MS: it is DOWN, and its tasks are made elsewhere. Where only the daemon is away
- * (it restarts, is upgraded, waits to be unlocked), its machine answers, and its tasks are left
+ * *suspect*. If its machine does not answer either, new connections go to other nodes' tasks, and
+ * after DISPATCHER_DOWN_MS it is DOWN and its tasks are made elsewhere. Where only the daemon is
+ * away (it restarts, is upgraded, waits to be unlocked), no ring changes, and its tasks are left
  * alone for five times as long.
  *
  * On managers that do not lead, sessions are answered with REDIRECT. All on the loop's thread.

@@ -34,7 +34,6 @@ enum {
 	DISPATCHER_MESH_MS =
 	    250, /* so long a change of the mesh waits for all to have the one before */
 	DISPATCHER_GATHER_MS = 1000,     /* so long a service's first new task waits for the next */
-	DISPATCHER_PROBE_MS = 500,       /* a silent node's machine is asked so often */
 	DISPATCHER_NODES_A_PERIOD = 200, /* more of them: rarer heartbeats */
 	DISPATCHER_NODE_MS = 5, /* what one needs to come back to a new leader, among many */
 };
@@ -45,10 +44,12 @@ struct dispatcher_node {
 	struct dispatcher *dispatcher;
 	struct presence_times times;
 	enum presence presence;
-	struct machine_probe *probe; /* while it is suspect */
+	struct machine_probe *probe; /* while its daemon is late */
 	int64_t probe_at;            /* the next one */
 	uint64_t in_force;   /* version of the mesh in its data plane */
-	uint64_t due; /* having been away, it has to have this before connections are sent to it */
+	uint64_t due; /* a daemon that returns is behind until it has this version in force */
+	bool silent;  /* neither its daemon nor its machine answers */
+	bool behind;  /* its tables are not kept up to date; the mesh table knows */
 	bool cannot;  /* its data plane cannot be brought to what it was told */
 	bool away;    /* no new connections are sent to it; the mesh table knows */
 	struct connection *connection;    /* its session; NULL */
@@ -117,6 +118,7 @@ struct dispatcher {
 	bool busy;          /* a transaction is on its way */
 	struct mesh_table *mesh;
 	bool mesh_changed, mesh_broken; /* broken: to be begun anew */
+	bool mesh_unbuilt;              /* only inherited so far: no node may get it */
 	uint64_t mesh_at;               /* when the last change was made; ms of the loop */
 	uint64_t gathers_at;            /* since when services wait for more tasks; 0: none does */
 	uint64_t info;                  /* version of what all are told */
@@ -169,8 +171,8 @@ void dispatcher_node_in_force(struct dispatcher *dispatcher, struct dispatcher_n
 /* It says which addresses it has; NULL: it does not. -ENOMEM, -EMSGSIZE. */
 int dispatcher_node_addresses(struct dispatcher *dispatcher, struct dispatcher_node *node,
 			      const Fl__NodeAddresses *told);
-/* Have all data planes this version in force? Who is away is not asked: it is sent nobody, and
- * sends to whom it knew. */
+/* Have all data planes this version in force? A node that is behind is not waited for: it
+ * sends to the backends that it knew, whose nodes pass new connections on. */
 bool dispatcher_mesh_is_everywhere(const struct dispatcher *dispatcher, uint64_t version);
 /* The mesh table has begun anew, and is told what only the dispatcher knows. -ENOMEM. */
 int dispatcher_nodes_tell_mesh(struct dispatcher *dispatcher);

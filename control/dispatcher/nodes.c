@@ -60,33 +60,44 @@ static void probe(struct dispatcher_node *node, int64_t *next)
 
 	if (!d->machine_port)
 		return;
+	if (!node->probe_at)
+		presence_probing(&node->times, dispatcher_period(d), now);
 	if (now >= node->probe_at) {
 		stop_probing(node);
 		/* If it cannot be asked, it has not answered. */
 		(void)machine_probe_begin(d->loop, node->address, d->machine_port, machine_answered,
 					  node, &node->probe);
-		node->probe_at = now + DISPATCHER_PROBE_MS;
+		node->probe_at = now + PRESENCE_PROBE_MS;
 	}
 	if (node->probe_at < *next)
 		*next = node->probe_at;
 }
 
+static int tell_standing(struct dispatcher *d, const struct dispatcher_node *node)
+{
+	const int rc = mesh_table_behind(d->mesh, node->id, node->behind);
+
+	return rc ? rc : mesh_table_suspect(d->mesh, node->id, node->away);
+}
+
 /*
- * New connections go to its tasks, or no longer. Having been away, its data plane knows less of the
- * rings than the others' do: packets of connections that changed their slot meanwhile would find
- * nobody there who knows whose they are. So it has to follow first.
+ * An absent daemon alone changes no ring, because the kernel goes on forwarding. A machine that has
+ * been silent may have rebooted and lost its data plane, so its answers to probes prove nothing: it
+ * stays away until its daemon has the mesh in force.
  */
 static int look_at_mesh(struct dispatcher *d, struct dispatcher_node *node)
 {
-	const bool away = node->presence != PRESENCE_HERE || node->cannot ||
-			  (node->away && !mesh_version_covers(node->in_force, node->due));
+	const bool behind = node->presence != PRESENCE_HERE || node->cannot ||
+			    (node->behind && !mesh_version_covers(node->in_force, node->due));
+	const bool away = node->silent || node->cannot || (node->away && behind);
 
-	if (away == node->away)
+	if (behind == node->behind && away == node->away)
 		return 0;
+	node->behind = behind;
 	node->away = away;
 	d->mesh_changed = true;
 	dispatcher_hurry(d);
-	return mesh_table_suspect(d->mesh, node->id, away);
+	return tell_standing(d, node);
 }
 
 void dispatcher_node_in_force(struct dispatcher *d, struct dispatcher_node *node,
@@ -105,7 +116,7 @@ bool dispatcher_mesh_is_everywhere(const struct dispatcher *d, uint64_t version)
 	const struct dispatcher_node *node;
 
 	for (size_t slot = 0; (node = id_map_next(&d->nodes, &slot));) {
-		if (!node->away && node->connection &&
+		if (!node->behind && node->connection &&
 		    !mesh_version_covers(node->in_force, version))
 			return false;
 	}
@@ -146,8 +157,7 @@ int dispatcher_nodes_tell_mesh(struct dispatcher *d)
 
 	for (size_t slot = 0; !rc && (node = id_map_next(&d->nodes, &slot));) {
 		node->due = mesh_table_version(d->mesh);
-		if (node->away)
-			rc = mesh_table_suspect(d->mesh, node->id, true);
+		rc = tell_standing(d, node);
 		/* Of others the leader before may have known more. */
 		if (!rc && node->connection)
 			rc = tell_addresses(d, node);
@@ -158,19 +168,22 @@ int dispatcher_nodes_tell_mesh(struct dispatcher *d)
 /* Whether the node is there may have changed. */
 static void judge(struct dispatcher *d, struct dispatcher_node *node, int64_t *next)
 {
-	const enum presence presence = presence_at(&node->times, (int64_t)uv_now(d->loop), next);
+	const int64_t now = (int64_t)uv_now(d->loop);
+	const enum presence before = node->presence, presence = presence_at(&node->times, now, next);
 
-	if (presence == PRESENCE_SUSPECT)
+	if (presence != PRESENCE_DOWN && presence_is_due(node->times.probe, now, next))
 		probe(node, next);
 	else
 		stop_probing(node);
-	if (presence == node->presence)
-		return;
-	dispatcher_hurry(d);
 	node->presence = presence;
-	node->due = mesh_table_version(d->mesh);
+	node->silent = presence == PRESENCE_DOWN || presence_is_due(node->times.silent, now, next);
+	if (presence != before)
+		node->due = mesh_table_version(d->mesh);
 	/* No memory: the table has said so to nobody, and is begun anew. */
 	d->mesh_broken |= look_at_mesh(d, node) != 0;
+	if (presence == before)
+		return;
+	dispatcher_hurry(d);
 	if (presence == PRESENCE_DOWN && node->connection) {
 		/* It hangs; should it wake, it comes anew. */
 		struct connection *connection = node->connection;
@@ -212,7 +225,7 @@ void dispatcher_node_heard(struct dispatcher *d, struct dispatcher_node *node)
 {
 	presence_heard(&node->times, dispatcher_period(d), dispatcher_down(d),
 		       (int64_t)uv_now(d->loop));
-	if (node->presence != PRESENCE_HERE)
+	if (node->presence != PRESENCE_HERE || node->probe_at)
 		judge_soon(d, node);
 }
 
@@ -265,6 +278,8 @@ static int add_node(struct dispatcher *d, const Fl__Node *stored, int64_t patien
 		d->info++; /* the period is another */
 	presence_lost(&node->times, dispatcher_down(d), now + patience);
 	node->times.suspect += DISPATCHER_SUSPECT_MS;
+	node->times.silent = node->times.suspect;
+	node->times.probe = node->times.suspect - dispatcher_period(d) * 3 / 2;
 	if (stored->status && stored->status->addr)
 		snprintf(node->address, sizeof(node->address), "%s", stored->status->addr);
 	if (stored->status && stored->status->state == FL__NODE_STATUS__STATE__DOWN)

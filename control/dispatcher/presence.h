@@ -5,10 +5,12 @@
  * Whether a node is there, judged by when it was heard of, and what the store says of it then.
  *
  *        heard            3.5 heartbeats, or its connection is lost          DISPATCHER_DOWN_MS
- *   HERE <---- (any) ----> SUSPECT: new connections go elsewhere ----> DOWN: its tasks do, too
+ *   HERE <---- (any) ----> SUSPECT: its daemon is away ----> DOWN: its tasks are made elsewhere
  *
- * A machine that answers though its daemon does not still has its tasks: they are made elsewhere
- * only if that lasts PRESENCE_PATIENCE times as long.
+ * The leader probes the machine of a late daemon, early enough to have the answer by the time the
+ * node is suspect. A machine that answers still forwards, so its tasks keep their share of the
+ * rings, and it is down only after PRESENCE_PATIENCE times as long. A machine that does not answer
+ * is silent, and gets no new connections.
  *
  * Pure: times are given, in ms of any one clock.
  */
@@ -18,10 +20,16 @@
 #include "control/proto/objects.pb-c.h"
 
 enum presence { PRESENCE_HERE, PRESENCE_SUSPECT, PRESENCE_DOWN };
-enum { PRESENCE_PATIENCE = 5 };
+enum {
+	PRESENCE_PATIENCE = 5,
+	PRESENCE_PROBE_MS = 500, /* between two probes of a machine */
+	PRESENCE_TRUST_MS = PRESENCE_PROBE_MS * 5 / 2,
+};
 
 /* From when on it is what. */
 struct presence_times {
+	int64_t probe;  /* the machine is probed */
+	int64_t silent; /* neither daemon nor machine has answered for too long */
 	int64_t suspect, down;
 	int64_t latest; /* down, whatever its machine answers */
 };
@@ -30,53 +38,69 @@ struct presence_times {
 static inline void presence_heard(struct presence_times *times, int64_t period, int64_t down,
 				  int64_t now)
 {
-	times->suspect = now + period * 7 / 2;
+	times->probe = now + period * 2;
+	times->suspect = times->silent = now + period * 7 / 2;
 	times->down = now + (down > period * 9 / 2 ? down : period * 9 / 2);
 	times->latest = now + (times->down - now) * PRESENCE_PATIENCE;
 }
 
-/* Its connection has closed. */
+/* Its connection has closed, which says nothing about its machine. */
 static inline void presence_lost(struct presence_times *times, int64_t down, int64_t now)
 {
-	times->suspect = now;
+	times->probe = times->suspect = now;
 	times->down = now + down;
 	times->latest = now + down * PRESENCE_PATIENCE;
 }
 
-/* Its machine answers. */
+/* The first probe goes out. The machine gets a round trip's time, even if the leader is late. */
+static inline void presence_probing(struct presence_times *times, int64_t period, int64_t now)
+{
+	if (times->silent < now + period * 3 / 2)
+		times->silent = now + period * 3 / 2;
+}
+
+/* Its machine answers. It stays trusted through one lost probe. */
 static inline void presence_answered(struct presence_times *times, int64_t down, int64_t now)
 {
 	const int64_t later = now + down < times->latest ? now + down : times->latest;
 
 	if (later > times->down)
 		times->down = later;
+	if (times->silent < now + PRESENCE_TRUST_MS)
+		times->silent = now + PRESENCE_TRUST_MS;
 }
 
 /* It has said that it goes. */
 static inline void presence_left(struct presence_times *times, int64_t now)
 {
-	times->suspect = times->down = times->latest = now;
+	times->probe = times->silent = times->suspect = times->down = times->latest = now;
 }
 
 /* Who looks has been asleep itself: nobody is to blame for what was not heard meanwhile. */
 static inline void presence_excuse(struct presence_times *times, int64_t slept)
 {
+	times->probe += slept;
+	times->silent += slept;
 	times->suspect += slept;
 	times->down += slept;
 	times->latest += slept;
+}
+
+/* Whether `at` has come. If not, *next is lowered to it. */
+static inline bool presence_is_due(int64_t at, int64_t now, int64_t *next)
+{
+	if (now < at && at < *next)
+		*next = at;
+	return now >= at;
 }
 
 /* *next is lowered to when that changes by itself. */
 static inline enum presence presence_at(const struct presence_times *times, int64_t now,
 					int64_t *next)
 {
-	const int64_t at = now < times->suspect ? times->suspect : times->down;
-
-	if (now >= times->down)
+	if (presence_is_due(times->down, now, next))
 		return PRESENCE_DOWN;
-	if (at < *next)
-		*next = at;
-	return now < times->suspect ? PRESENCE_HERE : PRESENCE_SUSPECT;
+	return presence_is_due(times->suspect, now, next) ? PRESENCE_SUSPECT : PRESENCE_HERE;
 }
 
 /* -- in the store */

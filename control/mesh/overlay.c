@@ -52,7 +52,7 @@ void mesh_overlay_free(struct mesh_overlay *overlay)
 struct presence {
 	const char *network_id;
 	Fl__OverlayPresence message;
-	bool is_served; /* by a task whose node is not suspect */
+	bool is_served; /* by a task whose node is neither suspect nor behind */
 };
 
 struct member {
@@ -200,6 +200,8 @@ static enum mesh_standing standing_of(const struct draft *draft, const Fl__Task 
 	if (mesh_task_is_coming(task))
 		return mesh_node_of(draft->table, task) ? MESH_DRAINS : MESH_GONE;
 	standing = mesh_task_standing(draft->table, task);
+	if (standing == MESH_SERVES && mesh_node_of(draft->table, task)->behind)
+		standing = MESH_MAY_SERVE;
 	return standing > MESH_DRAINS && !draft->service ? MESH_DRAINS : standing;
 }
 

@@ -223,6 +223,16 @@ int mesh_table_suspect(struct mesh_table *table, const char *node_id, bool suspe
 	return mesh_mark_services_on(table, node_id);
 }
 
+int mesh_table_behind(struct mesh_table *table, const char *node_id, bool behind)
+{
+	struct mesh_node *node = id_map_get(&table->nodes, node_id);
+
+	if (!node || node->behind == behind)
+		return 0;
+	node->behind = behind;
+	return mesh_mark_services_on(table, node_id);
+}
+
 /* -- a new leader ----------------------------------------------------------------------------- */
 
 static int inherit_node(struct mesh_table *table, const Fl__MeshNode *from)

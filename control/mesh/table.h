@@ -42,8 +42,12 @@ int mesh_table_reset(struct mesh_table *table, const struct store_view *view,
 		     const Fl__MeshUpdate *inherited);
 int mesh_table_handle(struct mesh_table *table, const struct store_view *view,
 		      const struct store_event *events, size_t count);
-/* A node's connection is lost, or is back. After a reset nobody is suspect. */
+/* A node may not forward any more, or does again. After a reset no node is suspect. */
 int mesh_table_suspect(struct mesh_table *table, const char *node_id, bool suspect);
+/* A node forwards by tables that no daemon updates, or is up to date again. Rings ignore this.
+ * Overlay networks avoid its tasks, because it cannot answer tasks that have started since. After a
+ * reset no node is behind. */
+int mesh_table_behind(struct mesh_table *table, const char *node_id, bool behind);
 /* What a node says of itself: its own IPv4 addresses, on which it answers as well; in network byte
  * order, good for the call. Two nodes may have the same one. -ENOMEM. */
 int mesh_table_set_addresses(struct mesh_table *table, const char *node_id,

@@ -284,7 +284,7 @@ static void follow(const struct node *node)
 			      mesh_table_version(first->dispatcher->mesh), false);
 }
 
-/* Its data plane has old rings until then. */
+/* Its machine was silent, and may have lost its data plane. */
 static void who_was_away_serves_when_it_has_followed(void **state)
 {
 	struct wish ready = {&nodes[1], 0, FL__NODE_STATUS__STATE__READY};
@@ -343,6 +343,108 @@ static void the_mesh_is_everywhere_when_all_have_followed(void **state)
 	stop(&nodes[1], false);
 	ticket = session_await_mesh(sim_agent_session(nodes[0].agent));
 	assert_true(holds(has_passed, &ticket));
+}
+
+static struct dispatcher_node *node_of(const struct node *node)
+{
+	return id_map_get(&first->dispatcher->nodes, node->id);
+}
+
+static uint32_t generation(void)
+{
+	size_t slot = 0;
+	const struct mesh_service *web = id_map_next(&first->dispatcher->mesh->services, &slot);
+
+	return web->generation;
+}
+
+static bool has_passed_time(void *context)
+{
+	return (int64_t)uv_now(&loop) > *(int64_t *)context;
+}
+
+static bool is_behind(void *context)
+{
+	return node_of(context)->behind;
+}
+
+static bool is_up_to_date(void *context)
+{
+	return is_connected(context) && !is_behind(context);
+}
+
+static bool is_away(void *context)
+{
+	return node_of(context)->away;
+}
+
+/* Two tasks on two nodes, of which the second loses its daemon. Its machine answers. */
+static uint32_t lose_a_daemon(void)
+{
+	uint32_t before;
+	int64_t silent;
+
+	first->dispatcher->patience *= 3;
+	first->dispatcher->machine_port = 1; /* loopback refuses it */
+	start(&nodes[0]);
+	start(&nodes[1]);
+	wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__READY);
+	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__READY);
+	test_host_scale(first, "web", 2, 8000);
+	assert_true(holds(both_serve, NULL));
+	before = generation();
+	stop(&nodes[1], false);
+	assert_true(holds(is_behind, &nodes[1]));
+	silent = node_of(&nodes[1])->times.silent; /* unless its machine answers */
+	assert_true(holds(has_passed_time, &silent));
+	return before;
+}
+
+static void a_restart_changes_no_ring(void **state)
+{
+	const uint32_t before = lose_a_daemon();
+	uint64_t ticket;
+
+	(void)state;
+	ticket = session_await_mesh(sim_agent_session(nodes[0].agent));
+	assert_true(holds(has_passed, &ticket));
+	start_as(&nodes[1], true);
+	assert_true(holds(is_connected, &nodes[1]));
+	follow(&nodes[1]);
+	assert_true(holds(is_up_to_date, &nodes[1]));
+	assert_int_equal(generation(), before);
+	assert_int_equal(counts(&nodes[0]).drained, 0);
+}
+
+/* It may have rebooted, and its kernel then answers without a data plane. */
+static void a_machine_that_fell_silent_waits_for_its_daemon(void **state)
+{
+	const uint32_t before = lose_a_daemon();
+	int64_t answered;
+
+	(void)state;
+	first->dispatcher->machine_port = 0;
+	assert_true(holds(is_away, &nodes[1]));
+	first->dispatcher->machine_port = 1;
+	dispatcher_node_lost(first->dispatcher, node_of(&nodes[1]));
+	answered = (int64_t)uv_now(&loop) + 2 * PRESENCE_PROBE_MS;
+	assert_true(holds(has_passed_time, &answered));
+	assert_true(is_away(&nodes[1]));
+	assert_int_equal(generation(), before + 1);
+}
+
+static void a_data_plane_that_fails_gets_no_new_connections(void **state)
+{
+	(void)state;
+	lose_a_daemon();
+	start_as(&nodes[1], true);
+	assert_true(holds(is_connected, &nodes[1]));
+	session_mesh_in_force(sim_agent_session(nodes[1].agent),
+			      mesh_table_version(first->dispatcher->mesh), true);
+	assert_true(holds(is_away, &nodes[1]));
+	follow(&nodes[1]);
+	assert_true(holds(is_up_to_date, &nodes[1]));
+	assert_false(is_away(&nodes[1]));
 }
 
 /* Has the service looked at, as any change of a task does, until it waits for its other tasks; then for an hour. */
@@ -495,6 +597,9 @@ int main(void)
 	    TEST(new_connections_avoid_a_killed_node_before_it_is_down),
 	    TEST(who_was_away_serves_when_it_has_followed),
 	    TEST(the_mesh_is_everywhere_when_all_have_followed),
+	    TEST(a_restart_changes_no_ring),
+	    TEST(a_machine_that_fell_silent_waits_for_its_daemon),
+	    TEST(a_data_plane_that_fails_gets_no_new_connections),
 	    TEST(a_ring_that_waits_for_tasks_holds_up_nobody),
 	    TEST(all_are_told_of_a_nodes_own_addresses),
 	    TEST(a_silent_node_is_down),

@@ -78,6 +78,43 @@ static void a_machine_that_answers_is_waited_for(void **state)
 	assert_int_equal(presence_at(&times, 600, &next), PRESENCE_DOWN);
 }
 
+static bool is_silent(const struct presence_times *times, int64_t now)
+{
+	int64_t next = INT64_MAX;
+
+	return presence_is_due(times->silent, now, &next);
+}
+
+static void a_dead_machine_is_silent_as_soon_as_it_is_suspect(void **state)
+{
+	struct presence_times times;
+
+	(void)state;
+	presence_heard(&times, PERIOD, DOWN, 0);
+	presence_probing(&times, PERIOD, times.probe);
+	assert_int_equal(times.silent, times.suspect);
+	/* A leader that probes late waits for the answer all the same. */
+	presence_probing(&times, PERIOD, 690);
+	assert_false(is_silent(&times, 900));
+	assert_true(is_silent(&times, 990));
+}
+
+static void a_machine_that_answers_is_never_silent(void **state)
+{
+	struct presence_times times;
+	int64_t now = 100;
+
+	(void)state;
+	presence_heard(&times, PERIOD, DOWN, 0);
+	presence_lost(&times, DOWN, now);
+	assert_int_equal(times.probe, now);
+	for (; now < 10000; now += 2 * PRESENCE_PROBE_MS) { /* every other probe is lost */
+		assert_false(is_silent(&times, now));
+		presence_answered(&times, DOWN, now);
+	}
+	assert_true(is_silent(&times, now + PRESENCE_PROBE_MS));
+}
+
 static void the_store_says_what_swarm_says(void **state)
 {
 	Fl__NodeDescription description = FL__NODE_DESCRIPTION__INIT;
@@ -115,6 +152,8 @@ int main(void)
 	    cmocka_unit_test(rare_heartbeats_give_more_time),
 	    cmocka_unit_test(a_lost_connection_is_suspect_and_a_farewell_is_final),
 	    cmocka_unit_test(a_machine_that_answers_is_waited_for),
+	    cmocka_unit_test(a_dead_machine_is_silent_as_soon_as_it_is_suspect),
+	    cmocka_unit_test(a_machine_that_answers_is_never_silent),
 	    cmocka_unit_test(the_store_says_what_swarm_says),
 	};
 

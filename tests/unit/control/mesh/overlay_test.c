@@ -241,6 +241,12 @@ static void test_suspects(void **state)
 	assert_string_equal(tasks("db"), "a@n1 5001=172.16.1.3, b@n2 5001=172.16.1.4");
 	mesh_table_suspect(bed.table, "n1", false);
 	assert_string_equal(tasks("db"), "a@n1 5001=172.16.1.3, b@n2:drain 5001=172.16.1.4");
+	/* A node without its daemon cannot answer tasks that start meanwhile. */
+	mesh_table_suspect(bed.table, "n2", false);
+	mesh_table_behind(bed.table, "n1", true);
+	assert_string_equal(tasks("db"), "a@n1:drain 5001=172.16.1.3, b@n2 5001=172.16.1.4");
+	mesh_table_behind(bed.table, "n1", false);
+	mesh_table_suspect(bed.table, "n2", true);
 	/* Nobody else is on that one yet. */
 	put_service(c, (struct test_service){.id = "db", .networks = "back,front"});
 	cluster_run(c);

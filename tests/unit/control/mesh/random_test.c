@@ -15,6 +15,7 @@ struct history {
 	struct mesh_state followers[FOLLOWERS];
 	char tasks[TASKS_MAX][16]; /* "" none */
 	bool suspects[NODES];
+	bool behind[NODES];
 	bool down[NODES];
 	uint32_t next;
 };
@@ -116,6 +117,43 @@ static void change_leader(struct history *h)
 	assert_int_equal(mesh_table_reset(h->bed.table, view(&h->bed.c), mesh), 0);
 	free(mesh);
 	memset(h->suspects, 0, sizeof(h->suspects));
+	memset(h->behind, 0, sizeof(h->behind));
+}
+
+static void assert_same_rings(const struct mesh_state *a, const struct mesh_state *b)
+{
+	assert_int_equal(a->services.count, b->services.count);
+	for (size_t i = 0; i < a->services.count; i++) {
+		const Fl__MeshRing *x = mesh_state_service(a, i)->ring;
+		const Fl__MeshRing *y = mesh_state_service(b, i)->ring;
+
+		assert_int_equal(x->generation, y->generation);
+		assert_int_equal(x->checksum, y->checksum);
+	}
+}
+
+/* A daemon goes or returns, perhaps the leader's, and its machine answers throughout. */
+static void restart_daemon(struct history *h)
+{
+	const uint32_t node = below(h, NODES);
+	struct mesh_state before = {0}, after = {0};
+
+	tell(&h->bed, &before);
+	if (below(h, 2)) {
+		Fl__MeshUpdate *mesh = mesh_state_message(&before);
+
+		assert_int_equal(mesh_table_reset(h->bed.table, view(&h->bed.c), mesh), 0);
+		free(mesh);
+	}
+	h->behind[node] = !h->behind[node];
+	for (uint32_t i = 0; i < NODES; i++) {
+		mesh_table_suspect(h->bed.table, name_of('n', i), h->suspects[i]);
+		mesh_table_behind(h->bed.table, name_of('n', i), h->behind[i]);
+	}
+	tell(&h->bed, &after);
+	assert_same_rings(&before, &after);
+	mesh_state_clear(&before);
+	mesh_state_clear(&after);
 }
 
 /* -- by the store ----------------------------------------------------------------------------- */
@@ -197,6 +235,13 @@ static void check_service(const struct history *h, const Fl__MeshService *known)
 
 static const char *const overlays[] = {"back", "front"};
 
+static bool is_avoided(const struct history *h, const Fl__Task *task)
+{
+	const int node = atoi(task->node_id + 1);
+
+	return h->suspects[node] || h->behind[node];
+}
+
 /* Of a service's tasks on a network, one that is not on a suspect node. */
 static bool is_served(const struct history *h, const char *service_id, const char *network_id)
 {
@@ -206,14 +251,14 @@ static bool is_served(const struct history *h, const char *service_id, const cha
 	store_iterate_index(view(&h->bed.c), STORE_TASKS_BY_SERVICE, service_id, &i);
 	while ((task = store_next(&i)))
 		if (can_run(h, task) && wanted(task) && is_on(task, network_id) &&
-		    !h->suspects[atoi(task->node_id + 1)])
+		    !is_avoided(h, task))
 			return true;
 	return false;
 }
 
 static bool is_chosen(const struct history *h, const Fl__Task *task)
 {
-	bool chosen = !h->suspects[atoi(task->node_id + 1)];
+	bool chosen = !is_avoided(h, task);
 
 	for (size_t i = 0; i < COUNT(overlays); i++)
 		chosen = chosen ||
@@ -301,6 +346,8 @@ static void test_any_history(void **state)
 			change_node(h);
 		else if (what < 12)
 			change_service(h);
+		else if (what < 16)
+			restart_daemon(h);
 		else
 			change_task(h);
 		if (what % 3)
