@@ -261,8 +261,6 @@ static void applied(void *context, const struct error *error, bool opened)
 	} else {
 		mesh->error = (struct error){0};
 		mesh->retry = (struct retry){0};
-		if (!mesh->stale)
-			mesh_state_forget_older(&mesh->state);
 	}
 	if (mesh->leaves)
 		take_off(mesh);

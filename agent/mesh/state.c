@@ -195,25 +195,6 @@ static bool are_allowed_good(const Fl__MeshService *service)
 	return true;
 }
 
-static bool is_history_good(const Fl__MeshService *service)
-{
-	const Fl__MeshRing *ring = service->ring;
-
-	if (ring->n_older >= LB_GENERATIONS_MAX)
-		return false;
-	for (size_t i = 0; i < ring->n_older; i++) {
-		const Fl__MeshRingStep *step = ring->older[i];
-
-		if (step->n_moved % 2 != 0)
-			return false;
-		for (size_t m = 0; m < step->n_moved; m += 2)
-			if (step->moved[m] >= ring->size ||
-			    step->moved[m + 1] >= service->n_backends)
-				return false;
-	}
-	return true;
-}
-
 static int check(const Fl__MeshService *service)
 {
 	const Fl__MeshRing *ring = service->ring;
@@ -222,7 +203,7 @@ static int check(const Fl__MeshService *service)
 
 	if (!service->name || !are_ports_good(service) || !are_allowed_good(service) || !ring ||
 	    service->n_backends >= LB_SERVICE_BACKENDS_MAX || ring->size > LB_RING_SIZE_MAX ||
-	    ring->owners.len != ring->size * sizeof(uint16_t) || !is_history_good(service))
+	    ring->owners.len != ring->size * sizeof(uint16_t))
 		return -EBADMSG;
 	names = calloc(service->n_backends + 1, sizeof(*names));
 	if (!names)
@@ -506,20 +487,6 @@ void mesh_state_clear(struct mesh_state *state)
 	drop_all(state, &state->services);
 	drop_all(state, &state->overlay);
 	*state = (struct mesh_state){.lent = state->lent, .gone = state->gone};
-}
-
-void mesh_state_forget_older(struct mesh_state *state)
-{
-	for (size_t i = 0; i < state->services.count; i++) {
-		Fl__MeshRing *ring =
-		    ((Fl__MeshService *)state->services.items[i].kept->message)->ring;
-
-		for (size_t step = 0; step < ring->n_older; step++)
-			fl__mesh_ring_step__free_unpacked(ring->older[step], NULL);
-		free(ring->older);
-		ring->older = NULL;
-		ring->n_older = 0;
-	}
 }
 
 const Fl__MeshNode *mesh_state_node(const struct mesh_state *state, const char *id)

@@ -70,9 +70,6 @@ static inline const Fl__MeshNode *mesh_state_node_at(const struct mesh_state *st
 void mesh_state_lend(struct mesh_state *state);
 void mesh_state_take_back(struct mesh_state *state);
 
-/* Histories of rings are for tables that do not know the service yet, and are not kept up. */
-void mesh_state_forget_older(struct mesh_state *state);
-
 /* All of it as one message, which borrows from the state. free() gives it back. NULL: no memory. */
 Fl__MeshUpdate *mesh_state_message(const struct mesh_state *state);
 #endif

@@ -9,34 +9,6 @@
 #include "lbtables/lb_backend.h"
 #include "lbtables/ring.h"
 
-/* Does one of its ports have a ring of its own? */
-static bool is_known(const struct dataplane *dp, const struct tables_service *s)
-{
-	const struct lb_tables *l = &dp->maps.tables;
-
-	for (uint32_t i = 0; i < s->port_count; i++) {
-		uint32_t ring = l->ports[s->ports[i].index].ring;
-
-		if (ring && l->rings[ring].service == s->name)
-			return true;
-	}
-	return false;
-}
-
-static int write_service(struct dataplane *dp, const struct dp_service *s,
-			 struct tables_service *service, uint32_t *moved)
-{
-	int err = 0;
-
-	/* Connections that are older than this node have to find their tasks, too. */
-	for (uint32_t i = 0; i < s->older_count && !err && (i || !is_known(dp, service)); i++) {
-		service->given = &s->older[i];
-		err = tables_set_service(dp->tables, service, moved);
-	}
-	service->given = s->given;
-	return err ? err : tables_set_service(dp->tables, service, moved);
-}
-
 static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s,
 		       const struct task_list *l, uint64_t *keep, struct dp_applied *applied)
 {
@@ -77,7 +49,7 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 		err = compiled_port(&dp->compiled, dp->tables, mesh, s, p, &ports[i].access);
 	}
 	if (!err && !seen_service(&dp->seen, &dp->maps.tables, &service))
-		err = write_service(dp, s, &service, &moved);
+		err = tables_set_service(dp->tables, &service, &moved);
 	applied->slots_moved += moved;
 	applied->generations += moved != 0;
 	applied->services++;

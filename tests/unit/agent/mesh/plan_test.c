@@ -139,27 +139,6 @@ static void one_that_has_ended(void **unused)
 		assert_int_equal(given->owners[i], 1);
 }
 
-static void generations_before(void **unused)
-{
-	uint32_t moved[] = {0, !told.owners[0]};
-	Fl__MeshRingStep step = FL__MESH_RING_STEP__INIT, *steps[] = {&step};
-	const struct dp_service *web;
-
-	(void)unused;
-	step.moved = moved;
-	step.n_moved = 2;
-	told.ring.older = steps;
-	told.ring.n_older = 1;
-	told.ring.generation = 5;
-	assert_int_equal(mesh_state_update(&state, &told.update), 0);
-	web = &make()->services[0];
-	assert_int_equal(web->older_count, 1);
-	assert_int_equal(web->older[0].generation, 4);
-	assert_int_equal(web->older[0].owners[0], moved[1]);
-	assert_memory_equal(web->older[0].owners + 1, told.owners + 1, sizeof(told.owners) - 2);
-	assert_int_not_equal(web->older[0].checksum, web->given->checksum);
-}
-
 /* --publish mode=host */
 static void ports_of_this_node_alone(void **unused)
 {
@@ -185,9 +164,8 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
 	const struct CMUnitTest tests[] = {
-	    CASE(addresses),          CASE(services_and_tasks),       CASE(one_that_drains),
-	    CASE(generations_before), CASE(ports_of_this_node_alone), CASE(a_peer_is_down),
-	    CASE(one_that_has_ended),
+	    CASE(addresses),       CASE(a_peer_is_down),     CASE(services_and_tasks),
+	    CASE(one_that_drains), CASE(one_that_has_ended), CASE(ports_of_this_node_alone),
 	};
 
 	return cmocka_run_group_tests_name("plan", tests, NULL, NULL);

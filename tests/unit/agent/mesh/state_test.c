@@ -32,9 +32,7 @@ static void it_is_taken(void **unused)
 /* One thing is wrong each time; then all is to be told again. */
 static void what_contradicts_itself(void **unused)
 {
-	static uint32_t odd[] = {1}, turned[] = {2, 1}, far_slot[] = {RING, 0},
-			far_owner[] = {0, 2}, good[] = {0, 1};
-	Fl__MeshRingStep step = FL__MESH_RING_STEP__INIT, *steps[LB_GENERATIONS_MAX];
+	static uint32_t odd[] = {1}, turned[] = {2, 1}, good[] = {0, 1};
 	Fl__MeshService *const s = &told.service;
 
 	(void)unused;
@@ -71,22 +69,8 @@ static void what_contradicts_itself(void **unused)
 	BAD(told.ring.size = RING - 1);
 	BAD(told.ring.checksum++);
 	BAD(told.owners[0] = 2);
-	for (size_t i = 0; i < LB_GENERATIONS_MAX; i++)
-		steps[i] = &step;
-	BAD((told.ring.older = steps, told.ring.n_older = LB_GENERATIONS_MAX));
-	step.moved = odd;
-	step.n_moved = 1;
-	BAD((told.ring.older = steps, told.ring.n_older = 1));
-	step.n_moved = 2;
-	step.moved = far_slot;
-	BAD((told.ring.older = steps, told.ring.n_older = 1));
-	step.moved = far_owner;
-	BAD((told.ring.older = steps, told.ring.n_older = 1));
 	/* And these are as good. */
 	set_up(NULL);
-	step.moved = good;
-	told.ring.older = steps;
-	told.ring.n_older = LB_GENERATIONS_MAX - 1;
 	s->allowed = good;
 	s->n_allowed = 2;
 	told.port.published = told.port.target = told.update.vxlan_port = 65535;
@@ -95,8 +79,21 @@ static void what_contradicts_itself(void **unused)
 	told.backends[0].task_id = told.backends[0].node_id = NULL;
 	told.backends[0].address = 0;
 	assert_int_equal(take(), 0);
-	mesh_state_forget_older(&state);
-	assert_int_equal(mesh_state_service(&state, 0)->ring->n_older, 0);
+}
+
+/* Leaders and journals of earlier releases have older generations in field 6 of a ring. */
+static void a_ring_with_older_generations(void **unused)
+{
+	uint8_t step[] = {4, 0x0a, 2, 0, 1}; /* its length; field 1, packed: slot 0 was place 1's */
+	ProtobufCMessageUnknownField older = {6, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, sizeof(step),
+					      step};
+
+	(void)unused;
+	told.ring.base.unknown_fields = &older;
+	told.ring.base.n_unknown_fields = 1;
+	assert_int_equal(take(), 0); /* which packs and unpacks it */
+	assert_memory_equal(mesh_state_service(&state, 0)->ring->owners.data, told.owners,
+			    sizeof(told.owners));
 }
 
 static void changes_of_another_version(void **unused)
@@ -224,6 +221,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(it_is_taken),
 	    CASE(what_contradicts_itself),
+	    CASE(a_ring_with_older_generations),
 	    CASE(changes_of_another_version),
 	    CASE(told_in_several_messages),
 	    CASE(what_goes),

@@ -136,15 +136,13 @@ static inline size_t tell(struct mesh_bed *bed, struct mesh_state *node)
 	return total;
 }
 
-/* They know the same, whatever way it came; but for history, which only a new one is told. */
+/* They know the same, whatever way it came. */
 static inline void assert_same_mesh(struct mesh_state *a, struct mesh_state *b)
 {
 	Fl__MeshUpdate *messages[2];
 	uint8_t *bytes[2];
 	size_t sizes[2];
 
-	mesh_state_forget_older(a);
-	mesh_state_forget_older(b);
 	for (int i = 0; i < 2; i++) {
 		messages[i] = mesh_state_message(i ? b : a);
 		assert_non_null(messages[i]);

@@ -376,14 +376,12 @@ static void test_steering(void **state)
 	assert_int_equal(port_of(WEB, false).flags, 0); /* nobody would take it */
 }
 
-/* Of a service that the tables do not know older generations come first; of others they are
- * known. */
-static void test_older_generations(void **state)
+/* The leader's ring keeps its number, however often the service is written. */
+static void test_given_ring(void **state)
 {
-	uint16_t first[] = {0}, second[] = {1};
+	uint16_t second[] = {1};
 	const struct ring_backend names[] = {{ring_name((uint8_t[]){2, 0, 0, 0, 9, 1}, 6), 1},
 					     {ring_name((uint8_t[]){2, 0, 0, 0, 9, 2}, 6), 1}};
-	const struct tables_given older = {3, 1, first, ring_checksum(names, first, 1)};
 	const struct tables_given given = {4, 1, second, ring_checksum(names, second, 1)};
 	const struct lb_tables *t = &dp->maps.tables;
 	uint32_t ring;
@@ -391,13 +389,10 @@ static void test_older_generations(void **state)
 	(void)state;
 	told.service.backend_count = 2;
 	told.backends[1] = task(2, DP_ACTIVE);
-	told.service.older = &older;
-	told.service.older_count = 1;
 	told.service.given = &given;
 	apply();
 	ring = port_of(WEB, false).ring;
 	assert_int_equal(t->rings[ring].generation, 4);
-	assert_int_equal(t->rings[t->rings[ring].prev].generation, 3);
 	assert_int_equal(verdict_on(TCP_SYN).ifindex, LINK + 2);
 	told.service.dsr = true; /* something new */
 	apply();
@@ -545,7 +540,7 @@ int main(void)
 	    TEST(test_little_room_for_ways),
 	    TEST(test_ports),
 	    TEST(test_steering),
-	    TEST(test_older_generations),
+	    TEST(test_given_ring),
 	    TEST(test_what_does_not_fit),
 	    TEST(test_too_many_tasks),
 	    TEST(test_reserved_ports),
