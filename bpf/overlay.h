@@ -79,10 +79,10 @@ int fl_drop(struct __sk_buff *skb)
 	return TC_ACT_SHOT;
 }
 
-/* Of fl_uplink_frame: VXLAN for this node, but not the ingress network's. */
+/* Of fl_uplink_tunnel: VXLAN for this node, but not the ingress network's. */
 enum { FL_ACT_OVERLAY = 64 };
 
-/* After fl_uplink_frame, which has pulled the headers. */
+/* After fl_uplink_tunnel, which has pulled the headers. */
 __noinline int fl_overlay_arrived(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);

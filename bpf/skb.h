@@ -7,14 +7,18 @@
 	(BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 | BPF_F_ADJ_ROOM_ENCAP_L4_UDP |   \
 	 BPF_F_ADJ_ROOM_ENCAP_L2(LB_ETH_LEN) | BPF_F_ADJ_ROOM_ENCAP_L2_ETH)
 
+/* The frame of an skb whose headers have been pulled. */
+static __always_inline struct lb_frame fl_skb_pulled(const struct __sk_buff *skb)
+{
+	return (struct lb_frame){(uint8_t *)(long)skb->data, (uint8_t *)(long)skb->data_end, skb->len};
+}
+
 static __always_inline void fl_skb_frame(struct __sk_buff *skb, struct lb_frame *frame)
 {
 	/* Room for the longest headers that the decision reads. */
 	if (skb->data_end - skb->data < FL_HEADERS_MAX && skb->len > skb->data_end - skb->data)
 		bpf_skb_pull_data(skb, skb->len < FL_HEADERS_MAX ? skb->len : FL_HEADERS_MAX);
-	frame->data = (uint8_t *)(long)skb->data;
-	frame->end = (uint8_t *)(long)skb->data_end;
-	frame->length = skb->len;
+	*frame = fl_skb_pulled(skb);
 }
 
 /* Transport checksum by the kernel's helper, which knows CHECKSUM_PARTIAL. */

@@ -10,6 +10,7 @@
 #define LB_ENV_SKB      0
 #define LB_ENV_TASKS    1
 #define LB_ENV_RESOLVES 0
+#define LB_ENV_HOOK     struct bpf_sock_addr
 #include "bpf/env.h"
 
 #include "lbtables/lb_socket.h"

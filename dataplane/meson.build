@@ -1,9 +1,9 @@
 dataplane = static_library('dataplane',
   'machine/cutter.c', 'machine/interfaces.c', 'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'xdp/apply.c', 'xdp/attach.c', 'xdp/compiled.c',
-  'xdp/dns_names.c', 'xdp/dns_port.c', 'xdp/flow_room.c', 'xdp/links.c', 'xdp/maps.c', 'xdp/mirror.c', 'xdp/namespaces.c', 'xdp/networks.c',
+  'xdp/dns_names.c', 'xdp/dns_port.c', 'xdp/flow_room.c', 'xdp/links.c', 'xdp/liveness.c', 'xdp/maps.c', 'xdp/mirror.c', 'xdp/namespaces.c', 'xdp/networks.c',
   'xdp/overlay_view.c', 'xdp/peers.c', 'xdp/pins.c', 'xdp/programs.c', 'xdp/seen.c',
-  'xdp/services.c', 'xdp/sockets.c', 'xdp/spaces.c', 'xdp/tasks.c', 'xdp/tunnel_port.c',
+  'xdp/services.c', 'xdp/sockets.c', 'xdp/spaces.c', 'xdp/sweep.c', 'xdp/tasks.c', 'xdp/tunnel_port.c',
   'xdp/view.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/state.c', bpf_skeletons,
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, mnl_dep, cc.find_library('elf'), zlib_dep])

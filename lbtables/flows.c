@@ -12,14 +12,18 @@ static struct lb_flow_bucket *place_of(const struct lb_tables *l, uint64_t key)
 	return &l->flows[lb_table_hash(l->config->table_key, key) & l->config->flow_mask];
 }
 
-/* How much is lost with it: nothing, the last words of what ended, a connection. */
+enum worth { NOTHING, ENDED, LIVE, ESTABLISHED };
+
+/* How much is lost with a flow. */
 static int worth(uint64_t key, uint64_t value)
 {
 	if (!key)
-		return 0;
-	return !lb_flow_is_udp(key) && (lb_flow_state(value) & LB_FLOW_CLOSED) == LB_FLOW_CLOSED
-		   ? 1
-		   : 2;
+		return NOTHING;
+	if (lb_flow_is_udp(key))
+		return LIVE;
+	if (!lb_flow_is_open(value))
+		return ENDED;
+	return value & LB_FLOW_ESTABLISHED ? ESTABLISHED : LIVE;
 }
 
 static bool holds(struct lb_flow_bucket *bucket, uint64_t key, uint64_t value)
@@ -110,6 +114,26 @@ static void step(struct lb_tables *l, bool grows, void (*grace)(void *context), 
 	finish(l, before + 1, grace, context);
 }
 
+/* Is there room for every established flow when the buckets are merged in pairs? */
+static bool fits_in_half(const struct lb_tables *l)
+{
+	const uint32_t half = (l->config->flow_mask + 1) / 2;
+
+	for (uint32_t b = 0; b < half; b++) {
+		int established = 0;
+
+		for (int i = 0; i < 2 * LB_WAYS; i++) {
+			const struct lb_flow *way = &l->flows[i < LB_WAYS ? b : b + half].way[i % LB_WAYS];
+
+			established +=
+			    worth(lb_read_once(&way->key), lb_read_once(&way->value)) == ESTABLISHED;
+		}
+		if (established > LB_WAYS)
+			return false;
+	}
+	return true;
+}
+
 int flows_resize(struct lb_tables *l, uint32_t buckets, void (*grace)(void *context), void *context)
 {
 	struct lb_config *c = l->config;
@@ -120,8 +144,13 @@ int flows_resize(struct lb_tables *l, uint32_t buckets, void (*grace)(void *cont
 	if (c->flow_mask + 1 == buckets)
 		return 0;
 	err = reach(l, buckets > c->flow_mask ? buckets : c->flow_mask + 1);
-	while (!err && c->flow_mask + 1 != buckets)
-		step(l, c->flow_mask < buckets, grace, context);
+	while (!err && c->flow_mask + 1 != buckets) {
+		const bool grows = c->flow_mask < buckets;
+
+		if (!grows && !fits_in_half(l))
+			return -ENOSPC;
+		step(l, grows, grace, context);
+	}
 	return err;
 }
 

@@ -17,7 +17,8 @@ enum {
 	FLOWS_SAMPLE = 64, /* buckets say how full the table is */
 };
 
-/* Uses so many buckets, a power of two. 0 or a negative errno; the number is then another or as before, and no flow lost. */
+/* Uses so many buckets, a power of two. 0 or a negative errno; the number is then another or as before, and no flow lost.
+ * -ENOSPC: so few buckets would not hold all established flows. */
 int flows_resize(struct lb_tables *l, uint32_t buckets, void (*grace)(void *context),
 		 void *context);
 /* Ends what a writer before did not live to end. */

@@ -3,6 +3,7 @@
 #define FL_LBTABLES_LB_BACKEND_H
 /* Reading a backend's entry, which its writer may be changing; where a port's entry is. */
 #include "lbtables/lb_bytes.h"
+#include "lbtables/lb_packet.h"
 #include "lbtables/lb_types.h"
 
 /* enum lb_backend_kind, from one load. */
@@ -19,6 +20,11 @@ lb_inline uint32_t lb_backend_kind(const union lb_backend *backend)
 lb_inline uint32_t lb_backend_mtu(const union lb_backend *backend)
 {
 	return (uint16_t)~(backend->word[4] >> 48);
+}
+/* The node that a remote backend runs on. */
+lb_inline uint32_t lb_backend_vtep(const union lb_backend *backend)
+{
+	return lb_load32(backend->t.ip + LB_IP_DADDR);
 }
 /* Index into ports[] of a published port. */
 lb_inline uint32_t lb_port_index(uint16_t port_be, bool udp)

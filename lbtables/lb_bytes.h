@@ -119,6 +119,14 @@ lb_inline uint32_t lb_read_once32(const uint32_t *p)
 {
 	return *(const volatile uint32_t *)p;
 }
+lb_inline uint16_t lb_read_once16(const uint16_t *p)
+{
+	return *(const volatile uint16_t *)p;
+}
+lb_inline void lb_write_once8(uint8_t *p, uint8_t v)
+{
+	*(volatile uint8_t *)p = v;
+}
 lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 {
 	*(volatile uint64_t *)p = v;
@@ -131,6 +139,14 @@ lb_inline uint64_t lb_read_once(const uint64_t *p)
 lb_inline uint32_t lb_read_once32(const uint32_t *p)
 {
 	return __atomic_load_n(p, __ATOMIC_ACQUIRE);
+}
+lb_inline uint16_t lb_read_once16(const uint16_t *p)
+{
+	return __atomic_load_n(p, __ATOMIC_ACQUIRE);
+}
+lb_inline void lb_write_once8(uint8_t *p, uint8_t v)
+{
+	__atomic_store_n(p, v, __ATOMIC_RELEASE);
 }
 lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 {

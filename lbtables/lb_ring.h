@@ -22,6 +22,12 @@ lb_inline struct lb_port lb_port_read(struct lb_env *env, uint32_t index)
 	return u.port;
 }
 
+/* On another node. A backend whose next hop is not known counts too: the kernel finds the way. */
+lb_inline bool lb_is_elsewhere(uint32_t kind)
+{
+	return kind == LB_BACKEND_REMOTE || kind == LB_BACKEND_UNRESOLVED;
+}
+
 /* Index of the backend that owns a hash in a ring. */
 lb_inline uint32_t lb_ring_pick(struct lb_env *env, const struct lb_ring *ring, uint64_t hash)
 {

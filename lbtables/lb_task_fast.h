@@ -13,22 +13,27 @@ lb_inline bool lb_task_fast_tunnel(struct lb_env *env, const struct lb_config *c
 				   const struct lb_frame *frame, uint32_t *via, uint32_t *task)
 {
 	const uint8_t *p = frame->data, *eth = p + LB_OUTER_LEN;
-	const uint32_t sender_be = lb_load32(p + 26), daddr_be = lb_load32(eth + 30);
-	const uint32_t head = lb_load32(eth + 12);
-	const uint32_t total = lb_swap16(lb_load16(p + 16)), udp = lb_swap16(lb_load16(p + 38));
+	const uint8_t *ip = p + LB_AT_IP, *source = eth + LB_ETH_SOURCE;
+	const uint32_t sender_be = lb_load32(ip + LB_IP_SADDR);
+	const uint32_t daddr_be = lb_load32(eth + LB_AT_IP + LB_IP_DADDR);
+	const uint32_t head = lb_load32(eth + LB_ETH_TYPE);
+	const uint32_t total = lb_swap16(lb_load16(ip + LB_IP_TOTAL));
+	const uint32_t udp = lb_swap16(lb_load16(p + LB_AT_L4 + LB_UDP_LENGTH));
 
-	if ((lb_load32(p + 12) & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | 0x45 << 16) ||
-	    p[23] != LB_PROTO_UDP || lb_load16(p + 36) != config->vxlan_port_be ||
-	    lb_load32(p + 30) != config->tunnel_be || (lb_load16(p + 20) & LB_BE16(0x3fff)))
+	if ((lb_load32(p + LB_ETH_TYPE) & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
+	    ip[LB_IP_PROTO] != LB_PROTO_UDP ||
+	    lb_load16(p + LB_AT_L4 + LB_L4_DPORT) != config->vxlan_port_be ||
+	    lb_load32(ip + LB_IP_DADDR) != config->tunnel_be ||
+	    (lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)))
 		return false;
 	if (total != udp + LB_IP_MIN || total + LB_ETH_LEN > frame->length ||
-	    !(lb_load32(p + 42) & LB_VXLAN_FLAGS_BE) ||
-	    (lb_load32(p + 46) & LB_BE32(0xffffff00U)) != config->vni_be)
+	    !(lb_load32(p + LB_AT_VXLAN) & LB_VXLAN_FLAGS_BE) ||
+	    (lb_load32(p + LB_AT_VXLAN + LB_VXLAN_VNI) & LB_VXLAN_VNI_MASK_BE) != config->vni_be)
 		return false;
 	/* Equal ECN bits need no look at RFC 6040. */
-	if ((head & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | 0x45 << 16) ||
-	    ((p[15] ^ (head >> 24)) & 3) || !lb_is_mesh_mac(eth + 6, LB_MAC_ENTRY) ||
-	    lb_load32(eth + 8) != sender_be || lb_is_mesh_mac(eth, LB_MAC_RETURN))
+	if ((head & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
+	    ((ip[LB_IP_TOS] ^ (head >> 24)) & 3) || !lb_is_mesh_mac(source, LB_MAC_ENTRY) ||
+	    lb_load32(source + LB_MESH_MAC_WORD) != sender_be || lb_is_mesh_mac(eth, LB_MAC_RETURN))
 		return false;
 	*via = lb_via_find(env, config, sender_be, sender_be); /* it is one of the nodes */
 	if (*via && daddr_be != sender_be)
@@ -43,27 +48,29 @@ lb_inline struct lb_ip lb_task_fast_ip(uint8_t *eth, uint32_t total)
 	struct lb_ip q = {
 	    .ip = eth + LB_ETH_LEN,
 	    .l4 = eth + LB_ETH_LEN + LB_IP_MIN,
-	    .check = eth + LB_ETH_LEN + LB_IP_MIN + 16,
-	    .sport_be = lb_load16(eth + 34),
-	    .dport_be = lb_load16(eth + 36),
+	    .check = eth + LB_ETH_LEN + LB_IP_MIN + LB_TCP_CHECK,
+	    .sport_be = lb_load16(eth + LB_AT_L4 + LB_L4_SPORT),
+	    .dport_be = lb_load16(eth + LB_AT_L4 + LB_L4_DPORT),
 	    .total = (uint16_t)total,
 	    .proto = LB_PROTO_TCP,
-	    .ttl = eth[22],
+	    .ttl = eth[LB_AT_IP + LB_IP_TTL],
 	};
 
-	q.addrs = ((const struct lb_u64 *)(eth + 26))->v;
+	q.addrs = ((const struct lb_u64 *)(eth + LB_AT_IP + LB_IP_SADDR))->v;
 	return q;
 }
 
 /* The segment inside, at eth; udp: the tunnel's length. */
 lb_inline bool lb_task_fast_segment(uint8_t *eth, uint32_t udp, struct lb_ip *q)
 {
-	const uint32_t total = lb_swap16(lb_load16(eth + 16)),
-		       offset = (uint32_t)(eth[46] >> 4) * 4;
+	const uint32_t total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL)),
+		       offset = (uint32_t)(eth[LB_AT_L4 + LB_TCP_OFFSET] >> 4) * 4;
 
-	if (total + LB_UDP_LEN + 8 + LB_ETH_LEN > udp || offset < LB_TCP_MIN ||
-	    offset + LB_IP_MIN > total || (lb_load16(eth + 20) & LB_BE16(0x3fff)) ||
-	    eth[23] != LB_PROTO_TCP || (eth[47] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
+	if (total + LB_UDP_LEN + LB_VXLAN_LEN + LB_ETH_LEN > udp || offset < LB_TCP_MIN ||
+	    offset + LB_IP_MIN > total ||
+	    (lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) ||
+	    eth[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP ||
+	    (eth[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
 		return false;
 	*q = lb_task_fast_ip(eth, total);
 	return true;
@@ -133,9 +140,9 @@ lb_inline bool lb_task_fast(struct lb_env *env, const struct lb_config *config,
 	struct lb_ip q;
 
 	if (eth + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end ||
-	    (eth[47] & LB_TCP_SYN) || /* before anything is looked up for it */
+	    (eth[LB_AT_L4 + LB_TCP_FLAGS] & LB_TCP_SYN) || /* before anything is looked up for it */
 	    !lb_task_fast_tunnel(env, config, frame, &via, &task) ||
-	    !lb_task_fast_segment(eth, lb_swap16(lb_load16(p + 38)), &q))
+	    !lb_task_fast_segment(eth, lb_swap16(lb_load16(p + LB_AT_L4 + LB_UDP_LENGTH)), &q))
 		return false;
 	v->reason = LB_REASON_TUNNEL_DELIVER;
 	v->strip = LB_OUTER_LEN;
@@ -150,8 +157,9 @@ lb_inline bool lb_task_fast_here(struct lb_env *env, const struct lb_config *con
 	uint8_t *p = frame->data;
 	struct lb_ip q;
 
-	if (!via || p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end || p[23] != LB_PROTO_TCP ||
-	    (p[47] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
+	if (!via || p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end ||
+	    p[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP ||
+	    (p[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
 		return false;
 	q = lb_task_fast_ip(p, fast->total);
 	v->reason = LB_REASON_ENTRY_LOCAL;

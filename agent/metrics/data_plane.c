@@ -11,10 +11,9 @@
 #include "control/base/text_pool.h"
 #include "dataplane/dataplane.h"
 #include "lbtables/lb_backend.h"
-#include "lbtables/lb_host.h"
 
 #include "control/base/clock.h"
-#include "lbtables/lb_flow.h"
+#include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason_text.h"
 
 /* One that this node leads connections to, or a task of this node. */
@@ -173,12 +172,29 @@ static void read_services(struct reading *r)
 	free(seen);
 }
 
-/* Connections that are neither closed nor forgotten, by the task's number; some seconds old. NULL: no memory. */
+struct open_count {
+	const struct lb_config *config;
+	uint32_t now;
+	uint32_t *by_task;
+};
+
+/* A handshake that the client has not completed is no connection. */
+static void count_flow(void *context, const struct lb_flow *flow)
+{
+	const struct open_count *count = context;
+	const uint64_t key = lb_read_once(&flow->key);
+
+	if (lb_flow_task(key) &&
+	    lb_flow_rank(count->config, key, lb_read_once(&flow->value), count->now) <= LB_RANK_UDP)
+		count->by_task[lb_flow_task(key)]++;
+}
+
+/* Established TCP connections and live UDP flows, by the task's number; some seconds old. NULL: no memory. */
 static const uint32_t *count_open(const struct reading *r)
 {
 	const struct lb_tables *t = r->tables;
 	double seconds;
-	const uint32_t now = dp_view_ticks(r->view, &seconds);
+	struct open_count count = {t->config, dp_view_ticks(r->view, &seconds), NULL};
 	uint32_t *open = r->metrics->open;
 
 	if (open && clock_steady_ms() - r->metrics->counted_ms < COUNT_OPEN_MS)
@@ -190,17 +206,11 @@ static const uint32_t *count_open(const struct reading *r)
 	if (!open)
 		return NULL;
 	r->metrics->counted_ms = clock_steady_ms();
-	for (uint32_t i = 0; i < t->flow_buckets; i++) {
-		for (int w = 0; w < LB_WAYS; w++) {
-			const struct lb_flow *flow = &t->flows[i].way[w];
-			const uint64_t key = lb_read_once(&flow->key);
-
-			if (lb_flow_task(key) &&
-			    lb_flow_rank(t->config, key, lb_read_once(&flow->value), now) <=
-				LB_RANK_HALF_OPEN)
-				open[lb_flow_task(key)]++;
-		}
-	}
+	count.by_task = open;
+	for (uint32_t i = 0; i < t->flow_buckets; i++)
+		for (int w = 0; w < LB_WAYS; w++)
+			count_flow(&count, &t->flows[i].way[w]);
+	dp_view_spilled(r->view, count_flow, &count);
 	return open;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lbtables/lb_backend.h"
+#include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason_text.h"
 #include "lbtables/lb_verdict.h"
 
@@ -338,7 +339,7 @@ static const char *state_name(uint64_t key, uint32_t state)
 {
 	if (key >> 48 & 1)
 		return state & LB_FLOW_REPLIED ? "replied" : "new";
-	if ((state & LB_FLOW_CLOSED) == LB_FLOW_CLOSED)
+	if (!lb_flow_is_open(state))
 		return "closed";
 	if (state & LB_FLOW_CLOSED)
 		return "closing";
@@ -377,40 +378,46 @@ static void flow_print(const struct show *s, json_t *all, const struct flow_row 
 		       f->value & LB_FLOW_ALIASED ? "  aliased" : "");
 }
 
+struct flow_listing {
+	const struct show *show;
+	json_t *all;
+	double tick;
+	uint32_t now;
+	uint64_t shown;
+};
+
+static void list_flow(void *context, const struct lb_flow *flow)
+{
+	struct flow_listing *l = context;
+	const struct show *s = l->show;
+	struct flow_row row = {.key = lb_read_once(&flow->key), .value = lb_read_once(&flow->value)};
+
+	if (!lb_flow_task(row.key) || lb_read_once(&flow->key) != row.key ||
+	    (s->limit && l->shown == s->limit))
+		return;
+	row.task = &s->tables->tasks[lb_flow_task(row.key)];
+	row.via = &s->tables->vias[lb_flow_via(row.value)];
+	if (!wanted(s, names_service_of_port(s->names, lb_flow_is_udp(row.key) ? IPPROTO_UDP : IPPROTO_TCP,
+					     ntohs(lb_flow_port(row.value)))))
+		return;
+	flow_print(s, l->all, &row, lb_flow_age(row.value, l->now) * l->tick);
+	l->shown++;
+}
+
 int show_flows(const struct show *s)
 {
-	json_t *all = json_array();
-	double tick;
-	uint32_t now = dp_view_ticks(s->view, &tick);
-	uint64_t shown = 0;
+	struct flow_listing l = {.show = s, .all = json_array()};
 
+	l.now = dp_view_ticks(s->view, &l.tick);
 	if (!s->json)
 		printf("%-20s %-4s %-21s %-21s %-15s %-15s %-11s %8s\n", "SERVICE", "", "CLIENT",
 		       "PUBLISHED", "ENTRY NODE", "TASK", "STATE", "IDLE (s)");
-	for (uint32_t i = 0; i < s->tables->flow_buckets * LB_WAYS; i++) {
-		const struct lb_flow *flow = &s->tables->flows[i / LB_WAYS].way[i % LB_WAYS];
-		struct flow_row row = {.key = lb_read_once(&flow->key),
-				       .value = lb_read_once(&flow->value)};
-		uint16_t published;
-		uint32_t age;
-
-		if (!(row.key >> 49) || lb_read_once(&flow->key) != row.key)
-			continue;
-		row.task = &s->tables->tasks[row.key >> 49];
-		row.via = &s->tables->vias[row.value >> 48];
-		published = ntohs((uint16_t)(row.value >> 32));
-		if (!wanted(s, names_service_of_port(s->names,
-						     row.key >> 48 & 1 ? IPPROTO_UDP : IPPROTO_TCP,
-						     published)))
-			continue;
-		age = (now - (uint32_t)(row.value >> LB_FLOW_STATE_BITS)) & LB_FLOW_TICKS_MASK;
-		flow_print(s, all, &row, age * tick);
-		if (s->limit && ++shown == s->limit)
-			break;
-	}
+	for (uint32_t i = 0; i < s->tables->flow_buckets * LB_WAYS; i++)
+		list_flow(&l, &s->tables->flows[i / LB_WAYS].way[i % LB_WAYS]);
+	dp_view_spilled(s->view, list_flow, &l);
 	if (s->json)
-		return show_json(all);
-	json_decref(all);
+		return show_json(l.all);
+	json_decref(l.all);
 	return 0;
 }
 

@@ -31,11 +31,13 @@ static uint32_t map_entries(const struct dp_options *o, const char *pin_dir, enu
 	switch (map) {
 	case XDP_MAP_FLOWS:
 		return o->flows ? power_of_two((o->flows + LB_WAYS - 1) / LB_WAYS) : 0;
+	case XDP_MAP_SPILL: /* a flow table that is filled to its size spills about an eighth */
+		return o->flows / LB_WAYS > LB_SPILL_DEFAULT ? power_of_two(o->flows / LB_WAYS) : 0;
 	case XDP_MAP_SLOTS:
 		return (uint32_t)((o->slots + 3) / 4);
 	case XDP_MAP_BACKENDS:
 	case XDP_MAP_BACKEND_STATS:
-		return (uint32_t)o->backends;
+		return (uint32_t)(o->backends ? o->backends : LB_BACKENDS_DEFAULT) + LB_ROSTER_ROOM;
 	default:
 		return 0;
 	}

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "dataplane/dns_port.h"
@@ -69,6 +70,7 @@ static void xdp_close(struct dataplane *dp)
 	free(dp->peers);
 	free(dp->peer_mtus);
 	free(dp->peer_hops);
+	liveness_free(&dp->liveness);
 	seen_free(&dp->seen);
 	compiled_free(&dp->compiled);
 	orphans_free(&dp->orphans);
@@ -184,6 +186,24 @@ static int xdp_fd(const struct dataplane *dp)
 	return neighbours_fd(dp->neighbours);
 }
 
+/* Probes the other nodes and sweeps flows. A node without published ports has no use for either. */
+static void follow_connections(struct dataplane *dp)
+{
+	struct timespec now;
+	uint64_t now_ms;
+
+	if (!tables_usage(dp->tables).ports)
+		return;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	sweep_follow(&dp->sweep, &dp->maps, bpf_program__fd(dp->tc->progs.fl_sweep), now_ms);
+	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
+		return;
+	if (!xdp_maps_wake(&dp->maps))
+		(void)liveness_write(&dp->liveness, dp->tables); /* else after the next probes */
+	xdp_maps_rest(&dp->maps);
+}
+
 static bool xdp_work(struct dataplane *dp)
 {
 	bool addresses = false, heard = neighbours_heard(dp->neighbours, &addresses);
@@ -197,6 +217,7 @@ static bool xdp_work(struct dataplane *dp)
 	xdp_set_next_hops(dp);
 	xdp_set_follows(dp);
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
+	follow_connections(dp);
 	if (!uplink_follow(dp->uplink_name, &now) &&
 	    (now.ifindex != dp->uplink.ifindex || now.mtu != dp->uplink.mtu ||
 	     memcmp(now.mac, dp->uplink.mac, 6)))

@@ -15,11 +15,13 @@
 #include "dataplane/xdp/attach.h"
 #include "dataplane/xdp/compiled.h"
 #include "dataplane/xdp/flow_room.h"
+#include "dataplane/xdp/liveness.h"
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/namespaces.h"
 #include "dataplane/xdp/networks.h"
 #include "dataplane/xdp/seen.h"
 #include "dataplane/xdp/sockets.h"
+#include "dataplane/xdp/sweep.h"
 #include "dataplane/xdp/tunnel_port.h"
 
 #pragma GCC diagnostic push
@@ -60,6 +62,8 @@ struct dataplane {
 	struct xdp_maps maps;
 	struct tables *tables;
 	struct flow_room flow_room;
+	struct sweep sweep;
+	struct liveness liveness;
 	struct neighbours *neighbours;
 	struct seen seen;
 	struct compiled compiled;

@@ -42,13 +42,13 @@ static inline void pair_forget(struct pair *p)
 
 	for (uint32_t i = 0; i < LB_HOST_FRAGMENTS && i < env->fragment_next; i++)
 		bpf_map_delete_elem(fragments, &env->fragments[i].key);
-	for (uint32_t i = 0; i < LB_HOST_ALIASES && i < env->alias_next; i++)
+	for (uint32_t i = 0; i < LB_HOST_ALIASES; i++)
 		bpf_map_delete_elem(aliases, &env->aliases[i].key);
 	if (bpf_map_update_elem(bpf_map__fd(p->bpf.xdp->maps.fl_no_alias), &zero, &none, BPF_ANY))
 		abort();
 	memset(env->fragments, 0, sizeof(env->fragments));
 	memset(env->aliases, 0, sizeof(env->aliases));
-	env->fragment_next = env->alias_next = 0;
+	env->fragment_next = 0;
 	p->oracle.fragments = 0;
 	p->forgotten++;
 }
@@ -297,8 +297,7 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 	p->out.head = host.head;
 	p->out.length = host.length;
 	memcpy(p->out.bytes + host.head, host.bytes + host.head, host.length);
-	if (p->host.env.fragment_next > 48 || p->host.env.alias_next > 48 ||
-	    p->oracle.fragments > 48)
+	if (p->host.env.fragment_next > 48 || p->oracle.fragments > 48)
 		pair_forget(p);
 	if (problem)
 		snprintf(p->problem, sizeof(p->problem),

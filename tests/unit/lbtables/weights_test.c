@@ -42,7 +42,7 @@ static void fill_syn(uint8_t *p, struct client c)
 /* Number of the backend that gets a client's first packet. */
 static uint32_t send_syn(struct lb_env *env, struct client c)
 {
-	uint8_t bytes[HEAD + FRAME];
+	uint8_t bytes[HEAD + 512];
 	struct lb_host_frame f = {
 	    .bytes = bytes, .head = HEAD, .length = FRAME, .size = sizeof(bytes)};
 	struct lb_verdict v;

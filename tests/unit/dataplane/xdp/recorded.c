@@ -11,6 +11,7 @@
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/machine/probe.h"
+#include "dataplane/machine/rtnl.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
 
@@ -182,6 +183,16 @@ void xdp_maps_note_aliases(const struct xdp_maps *maps)
 {
 	(void)maps;
 	note("aliases are looked for");
+}
+
+void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms)
+{
+	(void)sweep, (void)maps, (void)program, (void)now_ms;
+}
+
+int rtnl_peer_netns(uint32_t ifindex)
+{
+	return (int)ifindex;
 }
 
 void xdp_maps_rest(struct xdp_maps *maps)

@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/liveness.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lbtables/lb_verdict.h"
+
+enum {
+	PERIOD_MS = 900, /* work() comes once a second, and not to the millisecond */
+	PROTO_EXPERIMENT = 253, /* RFC 3692: a probe carries an IP header, and nothing in it */
+	PROBE_FRAME = LB_OUTER_LEN + LB_ETH_LEN + LB_IP_MIN,
+};
+
+static bool is_silent(const struct liveness_peer *peer)
+{
+	return peer->misses >= LIVENESS_MISSES;
+}
+
+static uint8_t flags_of(const struct liveness_peer *peer)
+{
+	return (uint8_t)((peer->down ? LB_NODE_DOWN : 0) | (is_silent(peer) ? LB_NODE_SILENT : 0) |
+			 (peer->answered ? LB_NODE_ANSWERED : 0));
+}
+
+static int compare_vteps(const void *a, const void *b)
+{
+	const struct liveness_peer *x = a, *y = b;
+
+	return (x->vtep_be > y->vtep_be) - (x->vtep_be < y->vtep_be);
+}
+
+static struct liveness_peer recall(const struct liveness *l, const struct tables *tables,
+				   uint32_t vtep_be)
+{
+	struct liveness_peer peer = {.vtep_be = vtep_be};
+	const struct liveness_peer *known =
+	    l->count ? bsearch(&peer, l->peers, l->count, sizeof(peer), compare_vteps) : NULL;
+	const struct lb_roster_node *node = tables_node(tables, vtep_be);
+
+	if (known)
+		return *known;
+	if (node) {
+		peer.misses = node->flags & LB_NODE_SILENT ? LIVENESS_MISSES : 0;
+		peer.answered = node->flags & LB_NODE_ANSWERED;
+	}
+	return peer;
+}
+
+/* A machine that has joined again is listed twice. It is down if both entries are. */
+static uint32_t merge_twins(struct liveness_peer *peers, uint32_t count)
+{
+	uint32_t kept = 0;
+
+	qsort(peers, count, sizeof(*peers), compare_vteps);
+	for (uint32_t i = 0; i < count; i++)
+		if (kept && peers[kept - 1].vtep_be == peers[i].vtep_be)
+			peers[kept - 1].down = peers[kept - 1].down && peers[i].down;
+		else
+			peers[kept++] = peers[i];
+	return kept;
+}
+
+int liveness_set(struct liveness *l, struct tables *tables, const struct dp_mesh *mesh)
+{
+	struct liveness_peer *peers = calloc(mesh->peer_count + 1, sizeof(*peers));
+
+	if (!peers)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < mesh->peer_count; i++) {
+		peers[i] = recall(l, tables, mesh->peers[i].s_addr);
+		peers[i].down = mesh->peers_down && mesh->peers_down[i];
+	}
+	free(l->peers);
+	l->peers = peers;
+	l->count = merge_twins(peers, mesh->peer_count);
+	return liveness_write(l, tables);
+}
+
+int liveness_write(const struct liveness *l, struct tables *tables)
+{
+	struct tables_node *nodes = calloc(l->count + 1, sizeof(*nodes));
+	int err;
+
+	if (!nodes)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < l->count; i++)
+		nodes[i] = (struct tables_node){l->peers[i].vtep_be, flags_of(&l->peers[i])};
+	err = tables_set_nodes(tables, nodes, l->count);
+	free(nodes);
+	return err;
+}
+
+void liveness_free(struct liveness *l)
+{
+	free(l->peers);
+	*l = (struct liveness){0};
+}
+
+/* From the address that the other nodes accept tunnels from. -1: that is not possible now. */
+static int open_socket(const struct lb_config *config)
+{
+	const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr.s_addr = config->tunnel_be};
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1;
+
+	/* The answer is the same frame, so no device may be left to write a checksum into it. */
+	if (fd < 0 || (!setsockopt(fd, SOL_SOCKET, SO_NO_CHECK, &on, sizeof(on)) &&
+		       !bind(fd, (const struct sockaddr *)&own, sizeof(own))))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* False: this node has failed to send it, so that a missing answer says nothing of the peer. */
+static bool send_probe(int fd, const struct lb_config *config, uint32_t vtep_be)
+{
+	const struct sockaddr_in to = {
+	    .sin_family = AF_INET, .sin_port = config->vxlan_port_be, .sin_addr.s_addr = vtep_be};
+	uint8_t frame[PROBE_FRAME] = {0}, *ip = frame + LB_OUTER_LEN + LB_ETH_LEN;
+	union lb_backend outer;
+
+	lb_make_outer(&outer, config, vtep_be);
+	memcpy(frame, &outer, sizeof(outer));
+	lb_write_search(frame, &(struct lb_search){.step = LB_STEP_PROBE}, config->vtep_be);
+	memcpy(ip, outer.t.ip, LB_IP_MIN);
+	lb_store16(ip + LB_IP_TOTAL, LB_BE16(LB_IP_MIN));
+	ip[LB_IP_PROTO] = PROTO_EXPERIMENT;
+	lb_store16(ip + LB_IP_CHECK,
+		   (uint16_t)~lb_fold((uint64_t)lb_load16(ip + LB_IP_CHECK) + LB_BE16(LB_IP_MIN) +
+				      LB_BE16(PROTO_EXPERIMENT - LB_PROTO_UDP)));
+	return sendto(fd, frame + LB_AT_VXLAN, sizeof(frame) - LB_AT_VXLAN, 0,
+		      (const struct sockaddr *)&to, sizeof(to)) >= 0 ||
+	       errno == EHOSTUNREACH || errno == ENETUNREACH;
+}
+
+/* True: the roster says something else of the peer. */
+static bool read_answer(struct liveness_peer *peer, struct lb_roster_node *node)
+{
+	if (!node)
+		return true;
+	if (__atomic_exchange_n(&node->heard, 0, __ATOMIC_RELAXED)) {
+		peer->misses = 0;
+		peer->answered = true;
+	} else if (peer->probed && !is_silent(peer)) {
+		peer->misses++;
+	}
+	peer->probed = false;
+	return node->flags != flags_of(peer);
+}
+
+static void send_probes(struct liveness *l, const struct lb_config *config)
+{
+	const int fd = open_socket(config);
+
+	if (fd < 0)
+		return;
+	for (uint32_t i = 0; i < l->count; i++) {
+		struct liveness_peer *peer = &l->peers[(l->turn + i) % l->count];
+
+		/* The marks disagree with the probes, or the last one is unanswered. */
+		if (i < LIVENESS_PROBES || (is_silent(peer) ? !peer->down : peer->down || peer->misses))
+			peer->probed = send_probe(fd, config, peer->vtep_be);
+	}
+	l->turn = (l->turn + LIVENESS_PROBES) % l->count;
+	close(fd);
+}
+
+bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
+		    uint64_t now_ms)
+{
+	bool stale = false;
+
+	if (!l->count || now_ms - l->probed_at_ms < PERIOD_MS)
+		return false;
+	l->probed_at_ms = now_ms;
+	for (uint32_t i = 0; i < l->count; i++)
+		stale |= read_answer(&l->peers[i], tables_node(tables, l->peers[i].vtep_be));
+	send_probes(l, config);
+	return stale;
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/sweep.h"
+
+#include <bpf/bpf.h>
+
+#include "bpf/sweep_request.h"
+
+enum { PERIOD_MS = 900 }; /* work() comes once a second, and not to the millisecond */
+
+/* A run that fails leaves its flows to the next round. */
+static void run(int program, const struct fl_sweep_request *request)
+{
+	LIBBPF_OPTS(bpf_test_run_opts, options, .data_in = request, .data_size_in = sizeof(*request));
+
+	(void)bpf_prog_test_run_opts(program, &options);
+}
+
+static void sweep_buckets(struct sweep *sweep, int program, uint32_t buckets)
+{
+	for (uint32_t done = 0; done * SWEEP_ROUND_S < buckets; done += FL_SWEEP_BUCKETS) {
+		if (sweep->bucket >= buckets)
+			sweep->bucket = 0;
+		run(program, &(struct fl_sweep_request){.first_bucket = sweep->bucket});
+		sweep->bucket += FL_SWEEP_BUCKETS;
+	}
+}
+
+static void sweep_spilled(struct sweep *sweep, int program, int map)
+{
+	if (!sweep->spilled.flow && bpf_map_get_next_key(map, NULL, &sweep->spilled))
+		return;
+	for (int i = 0; i < SWEEP_SPILLED && sweep->spilled.flow; i++) {
+		const struct fl_sweep_request request = {.spilled = sweep->spilled};
+
+		/* Before the run, which may remove the key. */
+		if (bpf_map_get_next_key(map, &request.spilled, &sweep->spilled))
+			sweep->spilled.flow = 0;
+		run(program, &request);
+	}
+}
+
+void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms)
+{
+	if (!maps->tables.config->table_key || now_ms - sweep->swept_at_ms < PERIOD_MS)
+		return;
+	sweep->swept_at_ms = now_ms;
+	sweep_buckets(sweep, program, maps->tables.config->flow_mask + 1);
+	sweep_spilled(sweep, program, maps->fd[XDP_MAP_SPILL]);
+}

@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_LB_ADMIT_H
+#define FL_LBTABLES_LB_ADMIT_H
+/* Updates or makes the flow of a packet that a task of this node is about to get. */
+#include "lbtables/lb_ask.h"
+
+lb_inline int lb_refuse_arrival(struct lb_arrival *a, int reason)
+{
+	a->reason = (uint8_t)reason;
+	return LB_REFUSE;
+}
+
+lb_inline bool lb_task_drains(struct lb_env *env, uint32_t id)
+{
+	const struct lb_task *task = lb_env_task(env, id);
+
+	return task && task->drains;
+}
+
+/* Writes a flow in this state at a->key, in place of a->value if there is one. */
+lb_inline int lb_admit_anew(struct lb_env *env, struct lb_arrival *a, uint32_t state)
+{
+	uint64_t value;
+	int refusal;
+
+	if (!a->via)
+		return lb_refuse_arrival(a, LB_REASON_DROP_UNKNOWN_ENTRY);
+	value = lb_flow_value(a->via, a->dport_be, lb_env_ticks(env), state | a->alias);
+	if (a->alias >> LB_FLOW_ALIAS_SHIFT)
+		lb_task_mark(env, a->task, 1ULL << (a->alias >> LB_FLOW_ALIAS_SHIFT));
+	if (a->value && !a->spilled)
+		refusal = lb_flow_replace(env, a->key, a->value, value);
+	else
+		refusal = lb_flow_insert(env, a->key, value);
+	if (!refusal && a->spilled)
+		lb_env_spill_remove(env, &(struct lb_spill_key){a->key, a->port.target_port_be});
+	return refusal ? lb_refuse_arrival(a, refusal) : LB_ADMIT;
+}
+
+/* The packet belongs to the connection that a->found tells of. */
+lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
+{
+	uint32_t state;
+	uint64_t value;
+
+	if (!env || !a)
+		return LB_REFUSE;
+	if (a->found == LB_FOUND_ASK_TC) {
+		a->reason = LB_REASON_NOT_OURS;
+		return LB_LEAVE;
+	}
+	/* A closed flow keeps its time: late packets must not keep it recent for ever. */
+	if (a->found == LB_FOUND_ENDED || a->icmp)
+		return LB_ADMIT;
+	if (a->found == LB_FOUND_SOCKET)
+		return lb_admit_anew(env, a, lb_flow_next_state(LB_FLOW_REPLIED, false, a->tcp_flags, false));
+	state = lb_flow_next_state(lb_flow_state(a->value), a->proto == LB_PROTO_UDP, a->tcp_flags, false);
+	/* Replies keep their old way while this node does not know the new one. */
+	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be, lb_env_ticks(env), state);
+	if (a->spilled)
+		lb_flow_unspill(env, a->key, a->port.target_port_be, value);
+	else if (value != a->value)
+		lb_flow_replace(env, a->key, a->value, value); /* the winner of a race is as right */
+	return LB_ADMIT;
+}
+
+/* Finds a port that no live connection of the client has at a->task. 0: all are taken. */
+lb_cold int lb_choose_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
+{
+	if (!env || !a)
+		return 0;
+	for (uint32_t index = 0; index <= LB_ALIAS_MAX; index++) {
+		const int seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_TAKEN;
+
+		/* After both FINs the task may still retransmit. TIME-WAIT holds no port: the task's
+		 * kernel sorts that out with the client (RFC 9293 section 3.6.1). */
+		if (seen == LB_SEEK_NOTHING ||
+		    (seen == LB_SEEK_STALE &&
+		     (a->proto != LB_PROTO_TCP ||
+		      lb_socket_state(env, hook, a->key, a->port.target_port_be) < LB_SOCKET_HANDSHAKE)))
+			return 1;
+	}
+	return 0;
+}
+
+/* Makes a flow in this state at a->task. LB_HAS: there is one already. */
+lb_cold int lb_admit_new(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a, uint32_t state)
+{
+	int seen, outcome;
+
+	if (!env || !a)
+		return LB_REFUSE;
+	if (!a->port.ring)
+		return lb_refuse_arrival(a, LB_REASON_DROP_NO_SERVICE);
+	if (!lb_task_runs(env, a->task))
+		return lb_refuse_arrival(a, LB_REASON_DROP_UNKNOWN_TASK);
+	seen = lb_flow_find(env, a);
+	if (seen == LB_SEEK_OPEN) {
+		a->found = LB_FOUND_FLOW;
+		return LB_HAS;
+	}
+	if (a->icmp)
+		return lb_refuse_arrival(a, LB_REASON_DROP_ICMP_NO_FLOW);
+	if (seen != LB_SEEK_CLOSED && !lb_choose_port(env, hook, a))
+		return lb_refuse_arrival(a, LB_REASON_DROP_FLOW_CONFLICT);
+	outcome = lb_admit_anew(env, a, state);
+	a->new_flow = state != LB_FLOW_SEARCHED;
+	if (outcome == LB_ADMIT && a->alias && seen != LB_SEEK_CLOSED)
+		lb_env_count(env, LB_REASON_FLOW_ALIASED);
+	return outcome;
+}
+#endif

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * Replies return through the node that took the client's last packet in. A client that only listens sends
+ * none when that node dies or loses the address, so the writer moves its flow to a node that has the address.
+ * The client's next packet corrects the choice.
+ */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lbtables/lb_bytes.h"
+#include "lbtables/lb_hash.h"
+#include "lbtables/tables_internal.h"
+
+enum { VIA_SHIFT = 48 }; /* in a flow's value */
+
+static bool returns_replies(const struct tables *t, uint32_t id)
+{
+	const struct lb_via *via = &t->l->vias[id];
+	const struct lb_roster_node *node = tables_node(t, via->vtep_be);
+
+	return node && !(node->flags & LB_NODE_DOWN) && (node->flags & LB_NODE_LOST) != LB_NODE_LOST &&
+	       tables_index_get(t, (uint64_t)via->vtep_be << 32 | via->addr_be, LB_INDEX_VIA) == id;
+}
+
+/* A via that returns replies, as | address | another node | id |: in ascending order this node comes first
+ * among an address's holders, because its replies take no hop. */
+static uint64_t holder_of(const struct tables *t, uint32_t id)
+{
+	const struct lb_via *via = &t->l->vias[id];
+
+	return (uint64_t)via->addr_be << 32 | (uint64_t)(via->vtep_be != t->l->config->vtep_be) << 16 | id;
+}
+
+static int compare_holders(const void *a, const void *b)
+{
+	const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+/* The id of the first holder of an address; 0: there is none. */
+static uint16_t first_holder(const uint64_t *holders, uint32_t count, uint32_t addr_be)
+{
+	uint32_t low = 0, high = count;
+
+	while (low < high) {
+		const uint32_t middle = (low + high) / 2;
+
+		if (holders[middle] >> 32 < addr_be)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low < count && holders[low] >> 32 == addr_be ? (uint16_t)holders[low] : 0;
+}
+
+/* Sets detour[id] to the via that replaces it, or leaves it 0. Returns a digest of all, 0 for none. */
+static uint64_t plan(const struct tables *t, uint64_t *holders, uint16_t *detour)
+{
+	static const uint64_t no_key[2];
+	uint64_t digest = 0;
+	uint32_t count = 0;
+
+	for (uint32_t id = 1; id <= t->via_last; id++) {
+		detour[id] = !returns_replies(t, id);
+		if (!detour[id])
+			holders[count++] = holder_of(t, id);
+	}
+	qsort(holders, count, sizeof(*holders), compare_holders);
+	for (uint32_t id = 1; id <= t->via_last; id++) {
+		if (detour[id])
+			detour[id] = first_holder(holders, count, t->l->vias[id].addr_be);
+		if (detour[id])
+			digest = lb_flow_hash_words(no_key, digest, id << 16 | detour[id]);
+	}
+	return digest;
+}
+
+static void move_flows(const struct tables *t, const uint16_t *detour)
+{
+	for (uint32_t b = 0; b <= t->l->config->flow_mask; b++)
+		for (int i = 0; i < LB_WAYS; i++) {
+			uint64_t *value = &t->l->flows[b].way[i].value;
+			uint64_t old = lb_read_once(value);
+
+			/* Again if a packet has changed the flow meanwhile. */
+			while (old >> VIA_SHIFT <= t->via_last && detour[old >> VIA_SHIFT]) {
+				const uint64_t moved = (uint64_t)detour[old >> VIA_SHIFT] << VIA_SHIFT |
+						       (old & ((1ULL << VIA_SHIFT) - 1));
+
+				if (__atomic_compare_exchange_n(value, &old, moved, false,
+								__ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE))
+					break;
+			}
+		}
+}
+
+int tables_detour(struct tables *t)
+{
+	uint64_t *holders = calloc(t->via_last + 1, sizeof(*holders));
+	uint16_t *detour = calloc(t->via_last + 1, sizeof(*detour));
+	int err = holders && detour ? 0 : -ENOMEM;
+	const uint64_t digest = err ? 0 : plan(t, holders, detour);
+
+	if (digest && digest != t->detours) {
+		err = tables_reach(t, LB_PART_FLOWS, t->l->config->flow_mask + 1);
+		if (!err)
+			move_flows(t, detour);
+	}
+	if (!err)
+		t->detours = digest;
+	free(holders);
+	free(detour);
+	return err;
+}
