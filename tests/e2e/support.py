@@ -13,12 +13,10 @@ import pathlib
 import socket
 import struct
 import sys
-import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-from lab import CommandError, Lab, Task, wait_for  # noqa: E402,F401
+from lab import CommandError, Lab, Task, namespace, wait_for  # noqa: E402,F401
 from lab.flows import too_many_lost  # noqa: E402
-from lab.namespace import setns  # noqa: E402
 from lab.tools import BUILD  # noqa: E402,F401
 
 WEB, ECHO = 8000, 7007  # published ports
@@ -52,21 +50,7 @@ def network_of(where):
 
 def inside(where, action):
     """Runs action() in a thread inside the network of a machine or task; returns what it returns."""
-    result = {}
-
-    def run():
-        try:
-            with open(network_of(where), "rb") as network:
-                setns(network.fileno())
-            result["value"] = action()
-        except BaseException as error:
-            result["error"] = error
-    thread = threading.Thread(target=run)
-    thread.start()
-    thread.join()
-    if "error" in result:
-        raise result["error"]
-    return result["value"]
+    return namespace.inside(network_of(where), action)
 
 
 def bind(made, address, port):

@@ -4,6 +4,7 @@ import json
 import resource
 
 # As many open files as may be had: raising the hard limit needs CAP_SYS_RESOURCE.
+LOCK_FILE = "lineserver.lock"  # in the lab's static folder
 FILES_MAX = min(131072, resource.getrlimit(resource.RLIMIT_NOFILE)[1])
 
 CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_FOWNER", "CAP_KILL", "CAP_NET_ADMIN",
@@ -54,7 +55,15 @@ def udpecho(task):
     return ["/bin/udpecho", task.name, str(task.ports[0])]
 
 
-IMAGES = {"nginx": (nginx, (80,)), "udpecho": (udpecho, (80,))}
+def lineserver_command(port):
+    return ["/bin/lineserver", str(port), f"/static/{LOCK_FILE}"]
+
+
+def lineserver(task):
+    return lineserver_command(task.ports[0])
+
+
+IMAGES = {"nginx": (nginx, (80,)), "udpecho": (udpecho, (80,)), "lineserver": (lineserver, (80,))}
 
 
 def write(task, command):

@@ -16,7 +16,7 @@ class Daemon:
 
     def __init__(self, host):
         self.host = host
-        self.process = None
+        self.process, self.build = None, BUILD
         self.starter = ()  # words before its own
         self.mesh_path = host.folder / "mesh.json"
         self.log_path = host.folder / "fairleadd.log"
@@ -27,7 +27,7 @@ class Daemon:
         since = self.log_path.stat().st_size
         with open(self.log_path, "ab") as log:
             self.process = self.host.popen(
-                [*self.starter, BUILD / "control/daemon/fairleadd", "--static", self.mesh_path, "--node", self.host.name,
+                [*self.starter, self.build / "control/daemon/fairleadd", "--static", self.mesh_path, "--node", self.host.name,
                  "--uplink", "eth0", *self.host.lab.uplink_arguments, *args], stdout=log, stderr=log)
         self.wait_line("ready", since, timeout)
 

@@ -55,7 +55,11 @@ class Host(Machine):
         self.uplink = lab.uplink  # the interface that has its address
         self.daemon = Daemon(self)
         self.engine = Engine(self)
-        self._next_task = 2
+        self._next_task, self._build = 2, BUILD
+
+    def use_build(self, folder):
+        """The build of `fairlead` from now on, and of the daemon from its next start."""
+        self._build = self.daemon.build = self.engine.build = folder
 
     def setup(self, extra=""):
         state = self.folder / "state"
@@ -96,4 +100,4 @@ class Host(Machine):
 
     def fairlead(self, *args, **options):
         """Runs the command line program in the host and returns what it prints."""
-        return self.run([BUILD / "control/cli/fairlead", *args], **options).stdout
+        return self.run([self._build / "control/cli/fairlead", *args], **options).stdout

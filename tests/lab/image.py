@@ -127,6 +127,13 @@ def busybox(path, name="web:1", **run):
     return path
 
 
+def lineserver(path, programs):
+    """An image with nothing but lineserver.c's program (programs: lab.tools)."""
+    tar = layer([entry("bin"), entry("bin/lineserver", (programs / "lineserver").read_bytes())])
+    save(path, [(["lineserver:latest"], config([tar]), [tar])])
+    return path
+
+
 NGINX_CONF = """daemon off;
 worker_processes 1;
 error_log /dev/stderr warn;
@@ -135,6 +142,7 @@ events { worker_connections 1024; }
 http {
     default_type text/plain;
     access_log /dev/stdout;
+    keepalive_timeout 1h; keepalive_requests 1000000;
     client_body_temp_path /tmp/body; proxy_temp_path /tmp/proxy; fastcgi_temp_path /tmp/fastcgi;
     uwsgi_temp_path /tmp/uwsgi; scgi_temp_path /tmp/scgi;
     server {

@@ -41,7 +41,7 @@ import signal
 import tempfile
 import threading
 
-from . import cleanup, loop_watch, tools
+from . import bundle, cleanup, loop_watch, tools
 from .host import Host
 from .machine import CommandError, Machine
 
@@ -110,6 +110,7 @@ class Lab:
         self.tools = tools.prepare(self.dir)
         self.static = self.dir / "static"
         self.static.mkdir()
+        (self.static / bundle.LOCK_FILE).touch()
         subnet = "198.51.100." if self.routed else "10.99.0.10"
         self._names = {name: f"10.99.0.{n}" for n, name in enumerate(hosts, 1)}
         self._names |= {f"client{n}": f"{subnet}{n}" for n in range(1, clients + 1)}

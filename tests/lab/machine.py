@@ -121,6 +121,11 @@ class Machine:
         return self.popen(["sh", "-c", SETUP + extra, "setup", self.name, self.lab.hosts_file()],
                           stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
 
+    @property
+    def network(self):
+        """The path of its network namespace."""
+        return f"/proc/{self.spaces.pid}/ns/net"
+
     def own(self, prefix):
         """Makes each address of a prefix local, so that flows can come from many addresses."""
         self.run(["ip", "route", "replace", "local", prefix, "dev", "lo"])

@@ -6,6 +6,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 
 _libc = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNS, CLONE_NEWUTS, CLONE_NEWPID, CLONE_NEWNET = 0x20000, 0x4000000, 0x20000000, 0x40000000
@@ -26,6 +27,25 @@ def setns(fd):
 
 def unshare(flags):
     _check(_libc.unshare(flags))
+
+
+def inside(path, action):
+    """Runs action() in a thread inside the network namespace at this path; returns what it returns."""
+    result = {}
+
+    def run():
+        try:
+            with open(path, "rb") as network:
+                setns(network.fileno())
+            result["value"] = action()
+        except BaseException as error:
+            result["error"] = error
+    thread = threading.Thread(target=run)
+    thread.start()
+    thread.join()
+    if "error" in result:
+        raise result["error"]
+    return result["value"]
 
 
 @contextlib.contextmanager

@@ -48,7 +48,7 @@ class Request:
 class Task:
     """
     image     "nginx" (answers / with its name; /whoami with name, client and own address; files made
-              by Lab.blob; PUT to /upload/NAME, stored in .uploads), "udpecho", or a list of words,
+              by Lab.blob; PUT to /upload/NAME, stored in .uploads), "udpecho", "lineserver", or a list of words,
               run in a root file system with busybox, nginx and udpecho
     port(s)   where it listens; waited for before the constructor returns (a list of words: none)
     gateway   "mesh": nobody but the mesh answers ARP for the gateway;  "host": the kernel does

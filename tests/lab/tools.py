@@ -11,7 +11,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
-PROGRAMS = ("hold.c", "udpecho.c", "flows.c")
+PROGRAMS = ("hold.c", "udpecho.c", "flows.c", "lineserver.c")
 PRELOADED = ("clock.c", "late.c", "loop_watch.c", "stumble.c")
 LATE = os.environ.get("LAB_LATE") == "1"  # daemons and servers: late.c
 NGINX = pathlib.Path("/usr/sbin/nginx")
@@ -22,7 +22,7 @@ FOLDERS = ("bin", "data", "dev", "etc/nginx", "proc", "run", "static", "sys", "t
 
 def prepare(fallback):
     """
-    Returns the folder that holds the programs (hold, udpecho, flows), what is preloaded and rootfs/. It lies in
+    Returns the folder that holds the programs (PROGRAMS), what is preloaded and rootfs/. It lies in
     the build folder under a name made from its inputs, or in `fallback` where nothing is built yet.
     """
     parent = BUILD if BUILD.is_dir() else pathlib.Path(fallback)
@@ -33,7 +33,7 @@ def prepare(fallback):
     try:
         os.chmod(work, 0o755)
         _compile(work)
-        _make_rootfs(work / "rootfs", work / "udpecho")
+        _make_rootfs(work / "rootfs", work)
         _publish(work, ready)
     finally:
         shutil.rmtree(work, ignore_errors=True)
@@ -68,8 +68,8 @@ def _compile(folder):
         raise RuntimeError("the lab's programs do not compile")
 
 
-def _make_rootfs(rootfs, udpecho):
-    """nginx with the libraries it needs, busybox for a shell, the UDP echo; nothing else."""
+def _make_rootfs(rootfs, programs):
+    """nginx with the libraries it needs, busybox for a shell, the lab's own servers; nothing else."""
     for folder in FOLDERS:
         (rootfs / folder).mkdir(parents=True)
     for path in _libraries(NGINX):
@@ -77,7 +77,8 @@ def _make_rootfs(rootfs, udpecho):
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(path, target)
     shutil.copy2(NGINX, rootfs / "usr/sbin/nginx")
-    shutil.copy2(udpecho, rootfs / "bin/udpecho")
+    for name in ("udpecho", "lineserver"):
+        shutil.copy2(programs / name, rootfs / "bin" / name)
     shutil.copy2(BUSYBOX, rootfs / "bin/busybox")
     for name in subprocess.check_output([BUSYBOX, "--list"], text=True).split():
         link = rootfs / "bin" / name
