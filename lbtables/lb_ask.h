@@ -45,12 +45,24 @@ lb_inline bool lb_sequence_is_near(uint32_t number, uint32_t expected)
 	return number - expected + LB_SEQUENCE_SLACK < 2 * LB_SEQUENCE_SLACK;
 }
 
+/* Differs between tasks, and between retransmissions. */
+lb_inline bool lb_coin_for_task(struct lb_env *env, const struct lb_arrival *a)
+{
+	const struct lb_config *config = lb_env_config(env);
+
+	return config && (lb_table_hash(config->table_key, (uint64_t)a->coin << 32 | a->task) & 1);
+}
+
 /*
- * Is the socket at a->key, which has no flow, the packet's? enum lb_found. The socket does not know the
+ * Is the socket at a->key, which has no open flow, the packet's? enum lb_found. The socket does not know the
  * frontend address, so it may be that of another connection from the same port: the sequence numbers
  * tell. If they do not fit, the task is passed over, but a walk proves nothing any more.
+ *
+ * A request socket shows no numbers. closed: a closed flow has a->key, probably because
+ * the task has refused an ACK: a repeated SYN can leave a request socket on a second task for a minute.
+ * Such a socket gets half of the packets, so that the others find the connection and leave a redirect.
  */
-lb_cold int lb_ask_socket(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
+lb_cold int lb_ask_socket(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a, uint32_t closed)
 {
 	struct lb_socket_query query = {0};
 	int state;
@@ -60,13 +72,15 @@ lb_cold int lb_ask_socket(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriv
 	state = lb_flow_socket(env, hook, a->key, a->port.target_port_be, &query);
 	if (state < LB_SOCKET_HANDSHAKE)
 		return LB_FOUND_NOT;
-	if (state == LB_SOCKET_HANDSHAKE)
-		return LB_FOUND_SOCKET;
-	if (!LB_ENV_SEQUENCES)
+	if (state == LB_SOCKET_HANDSHAKE) {
+		if (!closed || lb_coin_for_task(env, a))
+			return LB_FOUND_SOCKET;
+	} else if (!LB_ENV_SEQUENCES) {
 		return LB_FOUND_ASK_TC;
-	if (lb_sequence_is_near(a->seq, query.rcv_nxt) &&
-	    (!(a->tcp_flags & LB_TCP_ACK) || lb_sequence_is_near(a->ack_seq, query.snd_una)))
+	} else if (lb_sequence_is_near(a->seq, query.rcv_nxt) &&
+		   (!(a->tcp_flags & LB_TCP_ACK) || lb_sequence_is_near(a->ack_seq, query.snd_una))) {
 		return LB_FOUND_SOCKET;
+	}
 	if (lb_is_walking(a))
 		a->search.word = 0;
 	return LB_FOUND_NOT;
@@ -88,7 +102,7 @@ lb_inline int lb_ask_closed(struct lb_env *env, LB_ENV_HOOK *hook, const struct 
 	state = lb_socket_state(env, hook, a->key, a->port.target_port_be);
 	if (state == LB_SOCKET_CLOSING || (recent && state == LB_SOCKET_UNKNOWN && !lb_is_walking(a)))
 		return LB_FOUND_ENDED;
-	return state >= LB_SOCKET_HANDSHAKE ? LB_FOUND_SOCKET : LB_FOUND_NOT;
+	return state > LB_SOCKET_HANDSHAKE ? LB_FOUND_SOCKET : LB_FOUND_NOT;
 }
 
 /* Asks a->task by its flows alone, and by the socket of a closed flow. Sets and returns a->found. */
@@ -117,9 +131,12 @@ lb_cold int lb_ask_sockets(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 	    !lb_task_runs(env, a->task))
 		return found;
 	marks = lb_task_marks(env, a->task) | 1;
-	for (uint32_t index = 0; index <= LB_ALIAS_MAX && marks >> index && !found; index++)
-		if (lb_alias_choose(env, a, index) && lb_flow_seek(env, a) < LB_SEEK_TAKEN)
-			found = lb_ask_socket(env, hook, a);
+	for (uint32_t index = 0; index <= LB_ALIAS_MAX && marks >> index && !found; index++) {
+		const int seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_TAKEN;
+
+		if (seen != LB_SEEK_TAKEN)
+			found = lb_ask_socket(env, hook, a, seen != LB_SEEK_NOTHING);
+	}
 	a->found = (uint32_t)found;
 	return found;
 }
