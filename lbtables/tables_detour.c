@@ -18,17 +18,23 @@ static bool returns_replies(const struct tables *t, uint32_t id)
 	const struct lb_via *via = &t->l->vias[id];
 	const struct lb_roster_node *node = tables_node(t, via->vtep_be);
 
-	return node && !(node->flags & LB_NODE_DOWN) && (node->flags & LB_NODE_LOST) != LB_NODE_LOST &&
+	return node && (node->flags & LB_NODE_LOST) != LB_NODE_LOST &&
 	       tables_index_get(t, (uint64_t)via->vtep_be << 32 | via->addr_be, LB_INDEX_VIA) == id;
 }
 
-/* A via that returns replies, as | address | another node | id |: in ascending order this node comes first
- * among an address's holders, because its replies take no hop. */
+static bool is_down(const struct tables *t, uint32_t id)
+{
+	return tables_node(t, t->l->vias[id].vtep_be)->flags & LB_NODE_DOWN;
+}
+
+/* A via that returns replies, as | address | down | another node | id |: in ascending order this node comes
+ * first among an address's holders, because its replies take no hop. A node that is marked down comes last. */
 static uint64_t holder_of(const struct tables *t, uint32_t id)
 {
 	const struct lb_via *via = &t->l->vias[id];
 
-	return (uint64_t)via->addr_be << 32 | (uint64_t)(via->vtep_be != t->l->config->vtep_be) << 16 | id;
+	return (uint64_t)via->addr_be << 32 | (uint64_t)is_down(t, id) << 17 |
+	       (uint64_t)(via->vtep_be != t->l->config->vtep_be) << 16 | id;
 }
 
 static int compare_holders(const void *a, const void *b)
@@ -68,8 +74,10 @@ static uint64_t plan(const struct tables *t, uint64_t *holders, uint16_t *detour
 	}
 	qsort(holders, count, sizeof(*holders), compare_holders);
 	for (uint32_t id = 1; id <= t->via_last; id++) {
-		if (detour[id])
+		if (detour[id] || is_down(t, id))
 			detour[id] = first_holder(holders, count, t->l->vias[id].addr_be);
+		if (detour[id] == id)
+			detour[id] = 0;
 		if (detour[id])
 			digest = lb_flow_hash_words(no_key, digest, id << 16 | detour[id]);
 	}
