@@ -6,8 +6,11 @@
 #include "tests/unit/lbtables/cluster/cluster.h"
 
 enum {
-	FAULTS_SHOWN = 3,   /* of each kind, in a scenario */
-	PATIENCE_TICKS = 8, /* retransmissions that a connection may need once nodes agree */
+	FAULTS_SHOWN = 3,    /* of each kind, in a scenario */
+	PATIENCE_TICKS = 12, /* once nodes agree; probes take 3 of them */
+	/* A client that shares a flood's account on some node waits 9 ticks for the next hash. */
+	FLOOD_PATIENCE_TICKS = 8 * 9,
+	FLOWS_END_TICKS = 300, /* more than the timers of task.c and of flows */
 };
 
 void check_fail(struct cluster *c, enum fault fault, struct label label, const char *text)
@@ -39,13 +42,18 @@ static const struct client *open_connection_of(struct cluster *c, const struct f
 void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s,
 			     const struct frame *f)
 {
+	struct client *sender = &c->clients[f->label.client];
 	struct figures *figures = c->figures;
 
+	if (sender->label.serial == f->label.serial && s->tcp.state == TCP_OPEN &&
+	    t->serial != sender->task && tuple_equal(s->dialed, sender->tuple))
+		sender->misled_at = c->now;
 	if (s->label.serial != f->label.serial) {
 		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN &&
 		    client_of_socket(c, t, s) && open_connection_of(c, f))
 			check_fail(c, FAULT_CROSSED, f->label, "data reached another's socket");
-	} else if (f->measured) {
+	} else if (f->measured && client_of_socket(c, t, s)) {
+		sender->entry_vtep = f->entry_vtep;
 		figures->arrived++;
 		figures->extra_hops += f->extra_hops;
 		if (f->extra_hops > figures->extra_hops_worst)
@@ -68,7 +76,11 @@ void check_socket_reset(struct cluster *c, const struct task *t, const struct so
 	const bool had_finished =
 	    s->tcp.fin_sent && s->tcp.fin_received && s->tcp.snd_una == s->tcp.snd_nxt;
 
-	if (client && client->tcp.state == TCP_OPEN && !had_finished)
+	if (!client || client->tcp.state != TCP_OPEN || had_finished)
+		return;
+	if (s->forgotten)
+		c->figures->limits[LIMIT_FORGOTTEN_RESET]++;
+	else
 		check_fail(c, FAULT_RESET, s->label, "the server was reset while its client lives");
 }
 
@@ -111,17 +123,59 @@ static bool is_served(struct cluster *c, uint32_t service)
 	return view_active_backends(&cluster_newest_view(c)->services[service]);
 }
 
-/* A known limit: the socket that an earlier connection of the same tuple left on another task. */
+/* A socket of no connection, which the client's segments could be meant for. */
 static bool has_stale_twin(struct cluster *c, const struct client *client)
 {
 	for (const struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
 		for (const struct socket *s = t->sockets; s && s < t->sockets + t->socket_count;
 		     s++)
-			if (t->serial != client->task && s->tcp.state == TCP_OPEN &&
-			    s->label.serial != client->label.serial &&
-			    tuple_equal(s->dialed, client->tuple))
+			if (s->tcp.state != TCP_CLOSED && s->tcp.state != TCP_TIME_WAIT &&
+			    s->dialed.saddr == client->tuple.saddr &&
+			    s->dialed.sport == client->tuple.sport &&
+			    t->service == client->service && !client_of_socket(c, t, s))
 				return true;
 	return false;
+}
+
+/* The limit that explains a fault of a connection that waited too long, or LIMITS. */
+static enum limit limit_behind(struct cluster *c, const struct client *client, enum fault fault,
+			       bool client_spoke)
+{
+	const struct socket *s = client_socket(c, client);
+	const struct task *t = task_find(c, client->task);
+
+	if (fault != FAULT_NOT_OPENED && c->now - client->misled_at < PATIENCE_TICKS / 2)
+		return LIMIT_STALE_SOCKET;
+	if (fault == FAULT_NOT_RESET && has_stale_twin(c, client))
+		return LIMIT_RESET_DELAYED;
+	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
+		return LIMITS;
+	if (s->forgotten)
+		return LIMIT_FORGOTTEN;
+	if ((lb_task_marks(&t->node->env, t->id) & LB_MARK_SPILLED) &&
+	    wire_entry_vtep(c, client->tuple) != client->entry_vtep)
+		return LIMIT_SPILLED_DETOUR;
+	return LIMITS;
+}
+
+static void give_up(struct cluster *c, struct client *client, enum fault fault, bool client_spoke)
+{
+	const enum limit limit = limit_behind(c, client, fault, client_spoke);
+
+	if (limit == LIMITS)
+		check_fail(c, fault, client->label, fault_name(fault));
+	else
+		c->figures->limits[limit]++;
+	client_vanish(client);
+}
+
+/* By design no reset leaves while a node that might have the connection cannot be asked. */
+static bool reset_is_provable(const struct cluster *c)
+{
+	for (uint32_t i = 0; i < NODES_MAX; i++)
+		if (c->draft.nodes[i].vtep && !c->draft.nodes[i].down && !c->nodes[i].alive)
+			return false;
+	return true;
 }
 
 /* FAULTS if the connection waits for nothing. */
@@ -134,6 +188,8 @@ static enum fault waits_for(struct cluster *c, const struct client *client, bool
 	if (client->tcp.state != TCP_OPEN)
 		return FAULTS;
 	s = client_socket(c, client);
+	if (!s && !reset_is_provable(c))
+		return FAULTS;
 	if (!s)
 		return probed || tcp_has_unacked(&client->tcp) ? FAULT_NOT_RESET : FAULTS;
 	return tcp_has_unacked(&client->tcp) || tcp_has_unacked(&s->tcp) ? FAULT_STALLED : FAULTS;
@@ -142,6 +198,8 @@ static enum fault waits_for(struct cluster *c, const struct client *client, bool
 /* Lets time pass until no connection waits. probed: by client, or NULL if clients only answer. */
 static void await_connections(struct cluster *c, const bool *probed)
 {
+	const uint32_t patience = c->scenario->ack_flood ? FLOOD_PATIENCE_TICKS : PATIENCE_TICKS;
+
 	for (uint32_t tick = 0, waiting = 1; waiting; tick++) {
 		wire_run(c);
 		waiting = 0;
@@ -151,17 +209,13 @@ static void await_connections(struct cluster *c, const bool *probed)
 
 			if (fault == FAULTS)
 				continue;
-			if (tick < PATIENCE_TICKS) {
+			if (tick < patience) {
 				waiting++;
 				if (fault == FAULT_NOT_RESET && !tcp_has_unacked(&client->tcp))
 					client_talk(c, client);
 				continue;
 			}
-			if (has_stale_twin(c, client))
-				c->figures->stalled_by_twin++;
-			else
-				check_fail(c, fault, client->label, fault_name(fault));
-			client_vanish(client);
+			give_up(c, client, fault, probed && probed[i]);
 		}
 		if (waiting)
 			cluster_tick(c);
@@ -202,4 +256,36 @@ void check_progress(struct cluster *c, uint32_t probe_one_in)
 	await_connections(c, probed);
 	await_udp(c);
 	c->wire.lossless = false;
+}
+
+static uint32_t established_flows(const struct node *n, uint32_t now)
+{
+	const struct lb_config *config = n->tables.config;
+	uint32_t count = n->env.spilled_count;
+
+	for (uint32_t b = 0; b <= config->flow_mask; b++)
+		for (int i = 0; i < LB_WAYS; i++) {
+			const struct lb_flow *way = &n->tables.flows[b].way[i];
+
+			count +=
+			    lb_flow_rank(config, way->key, way->value, now) == LB_RANK_ESTABLISHED;
+		}
+	return count;
+}
+
+void check_flows_end(struct cluster *c)
+{
+	for (uint32_t i = 0; i < CLIENTS; i++)
+		client_vanish(&c->clients[i]);
+	for (uint32_t tick = 0; tick < FLOWS_END_TICKS; tick++) {
+		cluster_tick(c);
+		wire_run(c);
+	}
+	for (struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++) {
+		if (!n->alive)
+			continue;
+		daemon_sweep(n);
+		if (established_flows(n, c->now))
+			check_fail(c, FAULT_LEAK, (struct label){0}, "flows outlive their sockets");
+	}
 }

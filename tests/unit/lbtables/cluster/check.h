@@ -10,6 +10,7 @@
  *  - data gets through in both directions, also where only the server speaks;
  *  - a client whose task or socket is gone is reset;
  *  - connects succeed, and UDP requests are answered.
+ * Failures that a known limit explains (README.md) are counted apart, and do not fail the test.
  */
 #include "tests/unit/lbtables/cluster/figures.h"
 #include "tests/unit/lbtables/cluster/frame.h"
@@ -33,5 +34,7 @@ void check_unreachable(struct cluster *c, const struct node *n, const struct fra
 
 /* Call when all nodes agree. Probes one in so many connections; the others stay idle. */
 void check_progress(struct cluster *c, uint32_t probe_one_in);
+/* All clients vanish. Once the tasks have given them up, no flow may count as established. */
+void check_flows_end(struct cluster *c);
 
 #endif

@@ -176,19 +176,6 @@ void clients_retransmit(struct cluster *c)
 	}
 }
 
-void clients_send_stray(struct cluster *c, uint32_t address)
-{
-	const struct tuple tuple = {.saddr = address,
-				    .daddr = cluster_pick_frontend(c),
-				    .sport = (uint16_t)(1024 + cluster_below(c, 30000)),
-				    .dport = cluster_pick_port(c, false)->port};
-	const uint64_t numbers = cluster_random(c);
-	const struct segment ack = {
-	    .seq = (uint32_t)numbers, .ack = (uint32_t)(numbers >> 32), .flags = TCP_ACK};
-
-	wire_from_client(c, frame_tcp((struct label){.client_port = tuple.sport}, tuple, &ack));
-}
-
 /* Linux ignores an error whose sequence number is not in flight, and ends only a connect for one. */
 static void receive_icmp(struct cluster *c, const struct frame *f)
 {
@@ -214,6 +201,7 @@ static void receive_tcp(struct cluster *c, const struct frame *f)
 	struct segment out;
 
 	check_arrival_at_client(c, f);
+	c->figures->stray_answers += !f->label.serial;
 	if (!client) {
 		if (f->label.serial && tcp_refuse(&in, &out))
 			wire_from_client(c, frame_tcp(f->label, back, &out));
@@ -239,18 +227,4 @@ void clients_receive(struct cluster *c, const struct frame *f)
 		receive_icmp(c, f);
 	else
 		receive_tcp(c, f);
-}
-
-/* The client's kernel resets the stranger, and conntrack leads that reset back to the task. */
-void clients_receive_masqueraded(struct cluster *c, struct task *t, const struct frame *f)
-{
-	const struct segment in = segment_of(frame_ip(f));
-	struct segment out;
-	struct frame *reset;
-
-	if (c->clients[f->label.client].vanished || !tcp_refuse(&in, &out))
-		return;
-	reset = frame_tcp(f->label, tuple_reverse(tuple_of(frame_ip(f))), &out);
-	task_receive(c, t, reset);
-	free(reset);
 }

@@ -18,9 +18,12 @@ struct client {
 	struct label label;
 	struct tcp tcp;
 	uint32_t service;
-	uint32_t task;  /* serial of the task whose SYN-ACK it accepted */
-	uint32_t pause; /* mean ticks between two actions */
-	bool vanished;  /* it answers nothing, until it connects again */
+	uint32_t task;       /* serial of the task whose SYN-ACK it accepted */
+	uint32_t entry_vtep; /* of its last segment that arrived */
+	uint32_t pause;      /* mean ticks between two actions */
+	uint32_t
+	    misled_at; /* tick at which a stale socket of the same tuple last got its segment */
+	bool vanished; /* it answers nothing, until it connects again */
 };
 
 /* The task's end of a client's connection, if that is still open; else NULL. */
@@ -35,11 +38,7 @@ void client_talk(struct cluster *c, struct client *client);
 void client_make_server_talk(struct cluster *c, struct client *client);
 /* The client loses its connection without a word. */
 void client_vanish(struct client *client);
-/* An ACK of no connection, from this address. */
-void clients_send_stray(struct cluster *c, uint32_t address);
 
 /* A TCP segment or an ICMP error that has left the mesh. */
 void clients_receive(struct cluster *c, const struct frame *f);
-/* The same for a segment that left by masquerade, from an address that no client dialed. */
-void clients_receive_masqueraded(struct cluster *c, struct task *t, const struct frame *f);
 #endif

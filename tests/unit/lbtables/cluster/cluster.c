@@ -4,9 +4,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "tests/unit/lbtables/cluster/flood.h"
 #include "tests/unit/lbtables/cluster/history.h"
 
-enum { CHANGES_BETWEEN_CHECKS = 40, HOPS_BEFORE_CHANGE_MAX = 1000, STRAYS_A_TICK = 2 };
+enum { CHANGES_BETWEEN_CHECKS = 40, HOPS_BEFORE_CHANGE_MAX = 1000 };
 
 /* Two ports lead to one target port, so that a task can see one client port twice. */
 const struct published_port published_ports[PUBLISHED_PORTS] = {
@@ -111,6 +112,14 @@ const struct published_port *cluster_find_port(uint16_t port, bool udp)
 	abort();
 }
 
+uint32_t cluster_find_target(uint16_t target)
+{
+	for (uint32_t i = 0; i < PUBLISHED_PORTS; i++)
+		if (published_ports[i].target == target && !published_ports[i].udp)
+			return published_ports[i].service;
+	return SERVICES;
+}
+
 const struct published_port *cluster_pick_port(struct cluster *c, bool udp)
 {
 	for (;;) {
@@ -134,6 +143,10 @@ uint32_t cluster_pick_frontend(struct cluster *c)
 void cluster_tick(struct cluster *c)
 {
 	c->now++;
+	flood_tick(c);
+	for (struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++)
+		if (n->alive && !n->frozen)
+			daemon_tick(n);
 	clients_retransmit(c);
 	for (struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
 		if (t->alive)
@@ -146,11 +159,12 @@ static void play_change(struct cluster *c)
 	cluster_tick(c);
 	clients_act(c);
 	udp_act(c);
-	for (uint32_t i = 0; i < STRAYS_A_TICK; i++)
-		clients_send_stray(c, IP4(100, 66, 0, 0) + cluster_below(c, 1 << 16));
 	wire_run_some(c, cluster_below(c, HOPS_BEFORE_CHANGE_MAX));
 	history_change(c);
 	history_spread(c);
+	for (struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++)
+		if (n->alive && c->scenario->spill_full)
+			node_fill_spill(n);
 	wire_run(c);
 }
 
@@ -176,7 +190,9 @@ void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t chang
 		history_agree(c);
 		check_progress(c, left ? 4 : 1);
 	}
-	wire_run(c);
+	if (scenario->ack_flood)
+		flood_check_bound(c);
+	check_flows_end(c);
 	for (struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
 		task_free(t);
 	for (struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++)

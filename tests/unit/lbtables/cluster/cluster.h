@@ -29,6 +29,8 @@ enum {
 	VIRTUAL_IPS = 2,
 	PUBLISHED_PORTS = 5,
 	TASKS_MAX = 64,
+	BUCKETS_ROOMY = 1024, /* of a flow table */
+	BUCKETS_TINY = 16,
 	LAG_MAX = 10,
 	VIEWS_KEPT = LAG_MAX + 1,
 	UPLINK_MTU = 1500,
@@ -47,7 +49,12 @@ struct scenario {
 	uint32_t flow_buckets; /* at most; a node also runs with a half and a quarter */
 	bool has_leader;       /* else each node builds its own rings, as in static mode */
 	bool nodes_die;
+	bool
+	    deaths_unmarked; /* only probes tell of most dead nodes: their backends go, they stay */
+	bool down_but_alive; /* living nodes are marked down */
 	bool narrow_paths;
+	bool spill_full; /* but for a few places, except while the checks wait */
+	bool syn_flood, ack_flood;
 };
 
 struct cluster {
@@ -79,6 +86,8 @@ const struct view *cluster_newest_view(const struct cluster *c);
 /* NULL: dead or unknown. */
 struct node *cluster_find_node(struct cluster *c, uint32_t vtep);
 const struct published_port *cluster_find_port(uint16_t port, bool udp);
+/* The service that listens on a TCP target port. */
+uint32_t cluster_find_target(uint16_t target);
 const struct published_port *cluster_pick_port(struct cluster *c, bool udp);
 uint32_t cluster_pick_frontend(struct cluster *c);
 

@@ -7,10 +7,16 @@
 #include "tests/unit/lbtables/cluster/cluster.h"
 
 static const struct scenario scenarios[] = {
-    {.name = "leader", .flow_buckets = 1024, .has_leader = true},
-    {.name = "static", .flow_buckets = 1024},
-    {.name = "leader-deaths", .flow_buckets = 1024, .has_leader = true, .nodes_die = true},
-    {.name = "static-deaths", .flow_buckets = 1024, .nodes_die = true},
+    {"leader", BUCKETS_ROOMY, .has_leader = true},
+    {"static", BUCKETS_ROOMY, .has_leader = false},
+    {"leader-deaths", BUCKETS_ROOMY, .has_leader = true, .nodes_die = true},
+    {"static-deaths", BUCKETS_ROOMY, .nodes_die = true},
+    {"unmarked", BUCKETS_ROOMY, .nodes_die = true, .deaths_unmarked = true},
+    {"down-alive", BUCKETS_ROOMY, .has_leader = true, .nodes_die = true, .down_but_alive = true},
+    {"narrow", BUCKETS_ROOMY, .nodes_die = true, .narrow_paths = true},
+    {"flood", BUCKETS_ROOMY, .has_leader = true, .ack_flood = true},
+    {"tiny", BUCKETS_TINY, .has_leader = true, .nodes_die = true, .syn_flood = true},
+    {"spill-full", BUCKETS_TINY, .spill_full = true},
 };
 enum { SCENARIOS = sizeof(scenarios) / sizeof(*scenarios) };
 

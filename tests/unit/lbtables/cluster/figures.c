@@ -4,13 +4,27 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+static const char *const limit_names[LIMITS] = {
+    [LIMIT_STALE_SOCKET] = "stale socket",
+    [LIMIT_RESET_DELAYED] = "reset delayed",
+    [LIMIT_FORGOTTEN] = "evicted and stalled",
+    [LIMIT_FORGOTTEN_RESET] = "evicted and reset",
+    [LIMIT_SPILLED_DETOUR] = "spilled flow not detoured",
+};
+
 const char *fault_name(enum fault fault)
 {
 	static const char *const names[FAULTS] = {
-	    [FAULT_RESET] = "reset",         [FAULT_STALLED] = "stalled",
-	    [FAULT_NOT_RESET] = "not reset", [FAULT_NOT_OPENED] = "not opened",
-	    [FAULT_CROSSED] = "crossed",     [FAULT_UDP_SILENT] = "UDP unanswered",
-	    [FAULT_CORRUPT] = "corrupt",     [FAULT_LOOP] = "loops",
+	    [FAULT_RESET] = "reset",
+	    [FAULT_STALLED] = "stalled",
+	    [FAULT_NOT_RESET] = "not reset",
+	    [FAULT_NOT_OPENED] = "not opened",
+	    [FAULT_CROSSED] = "crossed",
+	    [FAULT_UDP_SILENT] = "UDP unanswered",
+	    [FAULT_CORRUPT] = "corrupt",
+	    [FAULT_LOOP] = "loops",
+	    [FAULT_UNBOUNDED] = "unbounded floods",
+	    [FAULT_LEAK] = "leaked flows",
 	};
 
 	return names[fault];
@@ -31,7 +45,8 @@ void figures_add(struct figures *sum, const struct figures *f)
 		sum->faults[i] += f->faults[i];
 	sum->changes += f->changes;
 	sum->opened += f->opened;
-	sum->stalled_by_twin += f->stalled_by_twin;
+	for (int i = 0; i < LIMITS; i++)
+		sum->limits[i] += f->limits[i];
 	sum->segments += f->segments;
 	sum->arrived += f->arrived;
 	sum->extra_hops += f->extra_hops;
@@ -41,6 +56,7 @@ void figures_add(struct figures *sum, const struct figures *f)
 	sum->udp_moved += f->udp_moved;
 	sum->strays += f->strays;
 	sum->stray_hops += f->stray_hops;
+	sum->stray_answers += f->stray_answers;
 }
 
 static double ratio(uint64_t part, uint64_t whole)
@@ -57,8 +73,9 @@ void figures_print(const struct figures *f, const char *name)
 	       ratio(f->extra_hops, f->arrived), f->extra_hops_worst,
 	       100 * ratio(f->segments - f->arrived, f->segments), f->udp_moved, f->udp_flows,
 	       ratio(f->stray_hops, f->strays));
-	if (f->stalled_by_twin)
-		printf("; %" PRIu64 " behind a stale socket", f->stalled_by_twin);
+	for (int i = 0; i < LIMITS; i++)
+		if (f->limits[i])
+			printf("; (%s %" PRIu64 ")", limit_names[i], f->limits[i]);
 	for (int i = 0; i < FAULTS; i++)
 		if (f->faults[i])
 			printf("; %s %" PRIu64, fault_name((enum fault)i), f->faults[i]);

@@ -13,17 +13,29 @@ enum fault {
 	FAULT_UDP_SILENT,
 	FAULT_CORRUPT,
 	FAULT_LOOP,
+	FAULT_UNBOUNDED,
+	FAULT_LEAK,
 	FAULTS,
+};
+
+/* Failures that the design accepts. README.md describes them, and check.c tells them from faults. */
+enum limit {
+	LIMIT_STALE_SOCKET,
+	LIMIT_RESET_DELAYED,
+	LIMIT_FORGOTTEN,
+	LIMIT_FORGOTTEN_RESET,
+	LIMIT_SPILLED_DETOUR,
+	LIMITS,
 };
 
 struct figures {
 	uint64_t faults[FAULTS];
 	uint64_t changes, opened;
-	uint64_t stalled_by_twin; /* a known limit: see check.c */
+	uint64_t limits[LIMITS];
 	/* Clients' segments for open sockets. Those that do not arrive wait for a retransmission. */
 	uint64_t segments, arrived, extra_hops, extra_hops_worst;
 	uint64_t udp_flows, udp_moved;
-	uint64_t strays, stray_hops;
+	uint64_t strays, stray_hops, stray_answers;
 };
 
 const char *fault_name(enum fault fault);

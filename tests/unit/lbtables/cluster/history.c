@@ -188,9 +188,51 @@ static struct node *list_node(struct cluster *c)
 	return NULL;
 }
 
+/*
+ * A known limit: a node that is marked down keeps its connections only while it answers every
+ * node's probes, and it answers only nodes that it knows. So no node joins meanwhile.
+ */
+static bool living_node_is_down(const struct cluster *c)
+{
+	for (uint32_t i = 0; i < NODES_MAX; i++)
+		if (c->nodes[i].alive && c->draft.nodes[i].down)
+			return true;
+	return false;
+}
+
+static bool all_hear_each_other(const struct cluster *c)
+{
+	for (const struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++)
+		for (uint32_t i = 0; n->alive && i < NODES_MAX; i++)
+			if (c->nodes[i].alive &&
+			    (n->probes[i].vtep != c->nodes[i].self.vtep || n->probes[i].missed))
+				return false;
+	return true;
+}
+
+/* Marks a living node and its backends down, as after a partition from the leader, or up again. */
+static bool toggle_down(struct cluster *c)
+{
+	const uint32_t i = cluster_below(c, NODES_MAX);
+	struct view_node *listed = &c->draft.nodes[i];
+
+	if (!c->scenario->down_but_alive || !c->nodes[i].alive ||
+	    (!listed->down && (!cluster_one_in(c, 8) || !all_hear_each_other(c))))
+		return false;
+	listed->down = !listed->down;
+	cluster_log(c, "living node %u is marked %s", NODE_NUMBER(listed->vtep),
+		    listed->down ? "down" : "up");
+	for (struct view_service *s = c->draft.services; s < c->draft.services + SERVICES; s++)
+		for (uint32_t b = 0; b < s->backend_count; b++)
+			if (s->backends[b].vtep == listed->vtep)
+				s->backends[b].down = listed->down;
+	return true;
+}
+
 static bool join_node(struct cluster *c)
 {
-	struct node *n = living_nodes(c) < NODES_FIRST + 2 ? list_node(c) : NULL;
+	const bool may_join = living_nodes(c) < NODES_FIRST + 2 && !living_node_is_down(c);
+	struct node *n = may_join ? list_node(c) : NULL;
 
 	if (!n)
 		return false;
@@ -208,9 +250,9 @@ static void move_floating(struct cluster *c)
 	c->draft.floating_vtep = c->floating->self.vtep;
 	cluster_log(c, "the floating address moves to node %u",
 		    NODE_NUMBER(c->floating->self.vtep));
+	tell_node(c->floating);
 	if (before)
 		tell_node(before);
-	tell_node(c->floating);
 }
 
 static bool reroute(struct cluster *c)
@@ -260,7 +302,8 @@ static bool report_death(struct cluster *c)
 	const uint32_t i = cluster_below(c, NODES_MAX);
 	struct view_node *listed = &c->draft.nodes[i];
 
-	if (!listed->vtep || c->nodes[i].alive)
+	if (!listed->vtep || c->nodes[i].alive ||
+	    (c->scenario->deaths_unmarked && !cluster_one_in(c, 16)))
 		return false;
 	if (!listed->down) {
 		mark_dead(c, listed);
@@ -317,7 +360,7 @@ static const struct {
     {start_task, 60},   {drain_task, 24},   {end_task, 44},    {reweigh_task, 20},
     {rescale, 3},       {reroute, 8},       {join_node, 3},    {kill_node, 3},
     {report_death, 30}, {change_leader, 6}, {freeze_node, 20}, {restart_writer, 3},
-    {resize_flows, 6},
+    {resize_flows, 6},  {toggle_down, 20},
 };
 
 static bool try_event(struct cluster *c)
@@ -365,12 +408,18 @@ void history_spread(struct cluster *c)
 
 void history_agree(struct cluster *c)
 {
-	for (uint32_t i = 0; i < NODES_MAX; i++)
-		if (c->draft.nodes[i].vtep && !c->nodes[i].alive)
+	for (uint32_t i = 0; i < NODES_MAX; i++) {
+		if (!c->draft.nodes[i].vtep || c->nodes[i].alive)
+			continue;
+		if (c->scenario->deaths_unmarked)
+			unlist_ended(c, c->draft.nodes[i].vtep);
+		else
 			mark_dead(c, &c->draft.nodes[i]);
+	}
 	publish(c, cluster_newest_view(c));
 	for (struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++) {
 		n->frozen = false;
+		node_free_spill(n);
 		if (n->alive)
 			apply_view(c, n, c->draft.version);
 	}

@@ -11,6 +11,6 @@ void history_begin(struct cluster *c);
 void history_change(struct cluster *c);
 /* Lets some nodes apply a newer view, and all but a frozen one stay within LAG_MAX changes. */
 void history_spread(struct cluster *c);
-/* Reports every death, and lets all nodes apply the newest view. */
+/* Unlists the backends of dead nodes, and lets all nodes apply the newest view. */
 void history_agree(struct cluster *c);
 #endif

@@ -6,7 +6,7 @@
 #include "lbtables/lb_task_fast.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
 
-enum { VNI = 4096, VXLAN_PORT = 4789, FRAMES_IN_GRACE = 6 };
+enum { VNI = 4096, VXLAN_PORT = 4789, FRAMES_IN_GRACE = 6, SPILL_LEFT = 4 };
 
 static uint32_t be32(uint32_t x)
 {
@@ -101,6 +101,7 @@ static void write_tasks(struct node *n)
 		list[count] = (struct lb_task){.addr_be = be32(task_address(t)),
 					       .ifindex = t->alive ? t->serial : 0,
 					       .mtu = INNER_MTU,
+					       .netns = t->alive,
 					       .drains = t->drains || !t->alive};
 		view_task_mac(t->serial, list[count].mac);
 		listed[count++] = t;
@@ -170,6 +171,7 @@ void node_write_tables(struct node *n)
 	write_tasks(n);
 	for (uint32_t i = 0; i < SERVICES; i++)
 		write_service(n, i);
+	daemon_write_roster(n);
 	n->writing = false;
 }
 
@@ -188,6 +190,8 @@ void node_start(struct cluster *c, struct node *n, struct view_node self)
 	n->tables.config->table_key = cluster_random(c) | 1;
 	n->env.tables = &n->tables;
 	n->env.paths = n->paths;
+	n->env.socket = task_lookup_socket;
+	n->env.socket_context = c;
 	MUST(tables_open(&n->tables, grace, n, &n->writer));
 	write_config(n);
 	node_write_tables(n);
@@ -211,7 +215,29 @@ void node_restart_writer(struct node *n)
 
 void node_resize_flows(struct node *n, uint32_t buckets)
 {
-	MUST(flows_resize(&n->tables, buckets, grace, n));
+	const int err = flows_resize(&n->tables, buckets, grace, n);
+
+	MUST(err == -ENOSPC ? 0 : err);
+}
+
+void node_fill_spill(struct node *n)
+{
+	for (uint64_t i = 0; !n->spill_filled && i < LB_HOST_SPILLED - SPILL_LEFT; i++)
+		lb_env_spill_put(&n->env, &(struct lb_spill_key){.flow = i}, 1);
+	n->spill_filled = true;
+}
+
+void node_free_spill(struct node *n)
+{
+	for (uint64_t i = 0; n->spill_filled && i < LB_HOST_SPILLED; i++)
+		lb_env_spill_remove(&n->env, &(struct lb_spill_key){.flow = i});
+	n->spill_filled = false;
+}
+
+void node_set_clock(struct node *n)
+{
+	n->env.ticks = n->cluster->now;
+	n->env.now_ns = n->cluster->now * 1000000000ULL;
 }
 
 static struct lb_host_frame host_frame(struct packet *p)
@@ -250,7 +276,7 @@ struct lb_verdict node_from_uplink(struct node *n, struct frame *f)
 	struct lb_host_frame host = host_frame(&f->packet);
 	struct lb_verdict v = {0};
 
-	n->env.ticks = n->cluster->now;
+	node_set_clock(n);
 	if (!decide_fast(n, &host, &v))
 		lb_host_uplink(&n->env, &host, &v);
 	f->packet.head = host.head;
@@ -263,7 +289,7 @@ struct lb_verdict node_from_task(struct node *n, struct frame *f, uint32_t ifind
 	struct lb_host_frame host = host_frame(&f->packet);
 	struct lb_verdict v;
 
-	n->env.ticks = n->cluster->now;
+	node_set_clock(n);
 	lb_host_task(&n->env, &host, ifindex, &v);
 	f->packet.head = host.head;
 	f->packet.length = host.length;

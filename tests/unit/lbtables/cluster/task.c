@@ -3,8 +3,8 @@
 
 #include "tests/unit/lbtables/cluster/cluster.h"
 
-/* In ticks. The last two apply only to sockets whose client has gone. */
-enum { TIME_WAIT_TICKS = 60, RETRANSMIT_TICKS = 15, KEEPALIVE_TICKS = 200 };
+/* In ticks. All but the first apply only to sockets that have no client. */
+enum { TIME_WAIT_TICKS = 60, HANDSHAKE_TICKS = 63, RETRANSMIT_TICKS = 15, KEEPALIVE_TICKS = 200 };
 
 uint32_t task_address(const struct task *t)
 {
@@ -63,7 +63,11 @@ static void listener_receive(struct cluster *c, struct task *t, const struct fra
 	const struct segment in = segment_of(frame_ip(f));
 	struct segment reset;
 
-	if (in.flags == TCP_SYN) {
+	if (in.flags == TCP_SYN && !f->label.serial) { /* a flood gets SYN cookies */
+		const struct segment cookie = {.ack = in.seq + 1, .flags = TCP_SYN | TCP_ACK};
+
+		wire_from_task(c, t, frame_tcp(f->label, back, &cookie));
+	} else if (in.flags == TCP_SYN) {
 		struct socket *s = add_socket(t);
 
 		*s = (struct socket){.tuple = back,
@@ -75,6 +79,14 @@ static void listener_receive(struct cluster *c, struct task *t, const struct fra
 	} else if (tcp_refuse(&in, &reset)) {
 		wire_from_task(c, t, frame_tcp(f->label, back, &reset));
 	}
+}
+
+/* Call on a sign that the socket has lost its flow. Only these states excuse that. */
+static void note_eviction(const struct cluster *c, struct socket *s)
+{
+	if (c->scenario->flow_buckets == BUCKETS_TINY &&
+	    (s->tcp.state == TCP_SYN_RECEIVED || (s->tcp.fin_sent && s->tcp.fin_received)))
+		s->forgotten = true;
 }
 
 static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f)
@@ -92,10 +104,12 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 		listener_receive(c, t, f);
 		return;
 	}
+	if (in.flags == TCP_SYN && s->label.serial != f->label.serial)
+		note_eviction(c, s);
 	check_arrival_at_socket(c, t, s, f);
-	if (s->label.serial == f->label.serial)
-		s->heard_at = c->now;
 	result = tcp_input(&s->tcp, &in, c->now, &out);
+	if (s->label.serial == f->label.serial && s->tcp.state != TCP_SYN_RECEIVED)
+		s->heard_at = c->now;
 	if (result == TCP_WAS_RESET)
 		check_socket_reset(c, t, s);
 	else if (result == TCP_ANSWER)
@@ -125,6 +139,27 @@ void task_receive(struct cluster *c, struct task *t, const struct frame *f)
 		receive_icmp(t, f);
 }
 
+/*
+ * Conntrack picks a connection up by a plain ACK, which then leaves by masquerade. The client's
+ * kernel resets the stranger, and conntrack leads that reset back to the task.
+ */
+void task_lacks_flow(struct cluster *c, struct task *t, const struct frame *f)
+{
+	const struct segment in = segment_of(frame_ip(f));
+	struct socket *s = task_find_socket(t, tuple_of(frame_ip(f)));
+	struct segment out;
+	struct frame *reset;
+
+	if (s)
+		note_eviction(c, s);
+
+	if (c->clients[f->label.client].vanished || in.flags != TCP_ACK || !tcp_refuse(&in, &out))
+		return;
+	reset = frame_tcp(f->label, tuple_reverse(tuple_of(frame_ip(f))), &out);
+	task_receive(c, t, reset);
+	free(reset);
+}
+
 /* A socket with a client never gives up, so that the checks see every stall. */
 static bool has_timed_out(struct cluster *c, const struct task *t, const struct socket *s)
 {
@@ -134,6 +169,8 @@ static bool has_timed_out(struct cluster *c, const struct task *t, const struct 
 		return silence >= TIME_WAIT_TICKS;
 	if (client_of_socket(c, t, s))
 		return false;
+	if (s->tcp.state == TCP_SYN_RECEIVED)
+		return silence >= HANDSHAKE_TICKS;
 	return silence >= (tcp_has_unacked(&s->tcp) ? RETRANSMIT_TICKS : KEEPALIVE_TICKS);
 }
 
@@ -152,4 +189,25 @@ void task_run_timers(struct cluster *c, struct task *t)
 		if (tcp_has_unacked(&s->tcp))
 			task_send(c, t, s, tcp_output(&s->tcp));
 	}
+}
+
+int task_lookup_socket(void *cluster, const struct lb_task *task, struct lb_socket_query *query)
+{
+	const struct tuple tuple = {LB_BE32(query->task_be), LB_BE32(query->client_be),
+				    lb_swap16(query->port_be), lb_swap16(query->client_port_be)};
+	struct task *t = task_find(cluster, task->ifindex);
+	const struct socket *s;
+
+	if (!t || !t->alive || cluster_find_target(tuple.sport) != t->service)
+		return LB_SOCKET_UNKNOWN;
+	s = task_find_socket(t, tuple);
+	if (!s)
+		return LB_SOCKET_NONE;
+	if (s->tcp.state == TCP_TIME_WAIT)
+		return LB_SOCKET_TIME_WAIT;
+	if (s->tcp.state == TCP_SYN_RECEIVED)
+		return LB_SOCKET_HANDSHAKE;
+	query->rcv_nxt = s->tcp.rcv_nxt;
+	query->snd_una = s->tcp.snd_una;
+	return s->tcp.fin_sent && s->tcp.fin_received ? LB_SOCKET_CLOSING : LB_SOCKET_ESTABLISHED;
 }

@@ -5,6 +5,8 @@
 #include "tests/unit/lbtables/cluster/frame.h"
 
 struct cluster;
+struct lb_socket_query;
+struct lb_task;
 struct node;
 
 struct socket {
@@ -12,6 +14,7 @@ struct socket {
 	struct tuple dialed; /* the client's own, for the checks */
 	struct label label;
 	struct tcp tcp;
+	bool forgotten; /* its flow was evicted before the handshake was over, or after both FINs */
 	uint32_t heard_at; /* tick of the last valid segment */
 };
 
@@ -30,11 +33,15 @@ uint32_t task_address(const struct task *t);
 struct task *task_find(struct cluster *c, uint32_t serial);
 /* Pointers to sockets last until the task next receives a frame or runs its timers. */
 struct socket *task_find_socket(struct task *t, struct tuple from_task);
+/* For lb_env.socket, as bpf/env.h answers. */
+int task_lookup_socket(void *cluster, const struct lb_task *task, struct lb_socket_query *query);
 /* The task vanishes with its sockets and sends nothing. */
 void task_end(struct task *t);
 void task_free(struct task *t);
 
 void task_receive(struct cluster *c, struct task *t, const struct frame *f);
+/* The mesh has left this segment of the task to the kernel of its node. */
+void task_lacks_flow(struct cluster *c, struct task *t, const struct frame *f);
 void task_send(struct cluster *c, struct task *t, const struct socket *s, struct segment segment);
 /* Once a tick: retransmits, and removes sockets that have timed out. */
 void task_run_timers(struct cluster *c, struct task *t);

@@ -5,18 +5,18 @@
 
 enum {
 	LOSS_ONE_IN = 300,
-	EXTRA_HOPS_MAX = 2 * NODES_MAX + 8, /* beyond it, a frame is in a loop */
+	EXTRA_HOPS_MAX = NODES_MAX + 24, /* a walk, and all hints and redirects; more is a loop */
 	HOPS_IN_RUN_MAX = 1 << 22,
 };
 
-static void enqueue(struct wire *w, struct frame *f)
+static void enqueue(struct frame_queue *q, struct frame *f)
 {
 	f->next = NULL;
-	if (w->first)
-		w->last->next = f;
+	if (q->first)
+		q->last->next = f;
 	else
-		w->first = f;
-	w->last = f;
+		q->first = f;
+	q->last = f;
 }
 
 /* Routers spread a virtual IP over the entry nodes by rendezvous hashing. */
@@ -45,6 +45,13 @@ static struct node *entry_node(struct cluster *c, struct tuple tuple)
 	return best;
 }
 
+uint32_t wire_entry_vtep(struct cluster *c, struct tuple tuple)
+{
+	const struct node *n = entry_node(c, tuple);
+
+	return n ? n->self.vtep : 0;
+}
+
 bool wire_has_frontend(struct cluster *c, uint32_t address)
 {
 	return address - VIRTUAL_IP(0) < VIRTUAL_IPS ||
@@ -70,15 +77,15 @@ void wire_from_client(struct cluster *c, struct frame *f)
 	}
 	c->figures->segments += f->measured;
 	c->figures->strays += !f->label.serial;
-	f->to_vtep = n->self.vtep;
-	enqueue(&c->wire, f);
+	f->to_vtep = f->entry_vtep = n->self.vtep;
+	enqueue(&c->wire.uplinks, f);
 }
 
 void wire_from_task(struct cluster *c, const struct task *t, struct frame *f)
 {
 	f->task = t->serial;
 	cluster_trace_frame(c, f, "task sends");
-	enqueue(&c->wire, f);
+	enqueue(&c->wire.veths, f);
 }
 
 static void to_client(struct cluster *c, const struct frame *f)
@@ -124,18 +131,18 @@ static bool to_tunnel(struct cluster *c, const struct node *from, struct frame *
 		return false;
 	}
 	f->to_vtep = to->self.vtep;
-	enqueue(&c->wire, f);
+	enqueue(&c->wire.uplinks, f);
 	return true;
 }
 
 /* No socket of the node itself listens on a published port. */
-static void to_node_kernel(struct cluster *c, const struct frame *f)
+static void to_node_kernel(struct cluster *c, const struct node *n, const struct frame *f)
 {
 	const uint8_t *ip = frame_ip(f);
 	struct segment in, out;
 	struct frame *reset;
 
-	if (ip[9] != PROTO_TCP)
+	if (ip[9] != PROTO_TCP || (tuple_of(ip).daddr == FLOATING_IP && c->floating != n))
 		return;
 	in = segment_of(ip);
 	if (!tcp_refuse(&in, &out))
@@ -167,12 +174,16 @@ static bool hop_from_uplink(struct cluster *c, struct node *n, struct frame *f)
 	case LB_REENCAP:
 		f->extra_hops += v.reason != LB_REASON_ENTRY_REMOTE;
 		c->figures->stray_hops += !f->label.serial;
+		cluster_trace(c, f->label, "    step %x, asked %x, word %x", v.search.step,
+			      v.search.asked, v.search.word);
 		return to_tunnel(c, n, f);
 	case LB_DELIVER:
 		to_task(c, n, v.ifindex, f);
 		return false;
 	case LB_PASS:
-		to_node_kernel(c, f);
+		f->packet.head += v.strip;
+		f->packet.length -= v.strip;
+		to_node_kernel(c, n, f);
 		return false;
 	case LB_DROP:
 		return false;
@@ -196,7 +207,7 @@ static bool hop_from_task(struct cluster *c, struct task *t, struct frame *f)
 	else if (v.action == LB_ICMP)
 		task_receive(c, t, f);
 	else if (v.action == LB_PASS && frame_ip(f)[9] == PROTO_TCP)
-		clients_receive_masqueraded(c, t, f);
+		task_lacks_flow(c, t, f);
 	return false;
 }
 
@@ -215,10 +226,11 @@ static bool hop(struct cluster *c, struct frame *f)
 
 void wire_run_some(struct cluster *c, uint32_t hops)
 {
-	for (; hops && c->wire.first; hops--) {
-		struct frame *f = c->wire.first;
+	while (c->wire.veths.first || (c->wire.uplinks.first && hops--)) {
+		struct frame_queue *q = c->wire.veths.first ? &c->wire.veths : &c->wire.uplinks;
+		struct frame *f = q->first;
 
-		c->wire.first = f->next;
+		q->first = f->next;
 		if (!hop(c, f))
 			free(f);
 	}
@@ -227,5 +239,5 @@ void wire_run_some(struct cluster *c, uint32_t hops)
 void wire_run(struct cluster *c)
 {
 	wire_run_some(c, HOPS_IN_RUN_MAX);
-	MUST(c->wire.first ? -ELOOP : 0);
+	MUST(c->wire.uplinks.first ? -ELOOP : 0);
 }

@@ -2,7 +2,7 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_WIRE_H
 #define FL_TESTS_UNIT_LBTABLES_CLUSTER_WIRE_H
 /*
- * The network between clients, nodes and tasks: one queue, in which a frame makes one hop at a
+ * The network between clients, nodes and tasks: queues, in which a frame makes one hop at a
  * time. It loses frames at random, those for dead nodes, and those that are too long for a path.
  */
 #include "tests/unit/lbtables/cluster/frame.h"
@@ -10,9 +10,14 @@
 struct cluster;
 struct task;
 
-struct wire {
+struct frame_queue {
 	struct frame *first, *last;
-	uint64_t ecmp_key; /* a new one moves flows between entry nodes */
+};
+
+struct wire {
+	struct frame_queue uplinks;
+	struct frame_queue veths; /* from tasks. These go first: a kernel answers at once */
+	uint64_t ecmp_key;        /* a new one moves flows between entry nodes */
 	bool lossless;
 };
 
@@ -23,6 +28,8 @@ void wire_from_task(struct cluster *c, const struct task *t, struct frame *f);
 void wire_run_some(struct cluster *c, uint32_t hops);
 /* Until no frame is left. */
 void wire_run(struct cluster *c);
+/* The node to which routers send these packets now; 0: none. */
+uint32_t wire_entry_vtep(struct cluster *c, struct tuple tuple);
 /* True if a living node takes traffic for this address. */
 bool wire_has_frontend(struct cluster *c, uint32_t address);
 #endif

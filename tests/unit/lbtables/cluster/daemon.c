@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "tests/unit/lbtables/cluster/daemon.h"
+
+#include "lbtables/lb_sweep.h"
+#include "tests/unit/lbtables/cluster/cluster.h"
+
+enum { SWEEP_ONE_IN = 32 };
+
+static uint8_t probe_flags(const struct probe_state *p)
+{
+	return (p->missed >= PROBES_MISSED_MAX ? LB_NODE_SILENT : 0) |
+	       (p->answered ? LB_NODE_ANSWERED : 0);
+}
+
+void daemon_write_roster(struct node *n)
+{
+	struct tables_node others[NODES_MAX] = {0};
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < NODES_MAX; i++) {
+		const struct view_node *peer = &n->view.nodes[i];
+
+		if (n->probes[i].vtep != peer->vtep)
+			n->probes[i] = (struct probe_state){.vtep = peer->vtep};
+		if (peer->vtep && peer->vtep != n->self.vtep)
+			others[count++] = (struct tables_node){
+			    .vtep_be = LB_BE32(peer->vtep),
+			    .flags = probe_flags(&n->probes[i]) | (peer->down ? LB_NODE_DOWN : 0)};
+	}
+	MUST(tables_set_nodes(n->writer, others, count));
+}
+
+static struct frame *probe_frame(const struct node *n, uint32_t vtep)
+{
+	struct frame *f =
+	    frame_udp((struct label){0}, (struct tuple){n->self.vtep, vtep, 0, 0}, 0, 0);
+	const struct lb_verdict v = {
+	    .template = (const void *)tables_node(n->writer, LB_BE32(vtep)),
+	    .vtep_be = n->tables.config->vtep_be,
+	    .search.step = LB_STEP_PROBE,
+	};
+
+	f->packet.head -= LB_OUTER_LEN;
+	lb_write_outer(packet_at(&f->packet, 0), &v, f->packet.length);
+	f->packet.length += LB_OUTER_LEN;
+	return f;
+}
+
+/* Both nodes decide on real frames, but these do not queue and are never lost. */
+static bool answers_probe(struct node *n, uint32_t vtep)
+{
+	struct lb_roster_node *entry = tables_node(n->writer, LB_BE32(vtep));
+	struct node *peer = cluster_find_node(n->cluster, vtep);
+	struct frame *f = probe_frame(n, vtep);
+
+	entry->heard = 0;
+	if (peer && node_from_uplink(peer, f).action == LB_REENCAP &&
+	    tuple_of(frame_ip(f)).daddr == n->self.vtep)
+		node_from_uplink(n, f);
+	free(f);
+	return entry->heard;
+}
+
+static void probe_peers(struct node *n)
+{
+	bool changed = false;
+
+	for (struct probe_state *p = n->probes; p < n->probes + NODES_MAX; p++) {
+		const uint8_t before = probe_flags(p);
+
+		if (!p->vtep || p->vtep == n->self.vtep)
+			continue;
+		p->missed = answers_probe(n, p->vtep) ? 0 : p->missed + 1;
+		p->answered |= !p->missed;
+		changed |= probe_flags(p) != before;
+	}
+	if (changed)
+		daemon_write_roster(n);
+}
+
+void daemon_sweep(struct node *n)
+{
+	node_set_clock(n);
+	for (uint32_t i = 0; i <= n->tables.config->flow_mask; i++)
+		lb_sweep_bucket(&n->env, NULL, i);
+	for (uint32_t i = n->env.spilled_count; i-- > 0;) {
+		const struct lb_spill_key key = n->env.spilled[i].key;
+
+		if (lb_flow_task(key.flow))
+			lb_sweep_spilled(&n->env, NULL, &key);
+	}
+}
+
+void daemon_tick(struct node *n)
+{
+	probe_peers(n);
+	if (cluster_one_in(n->cluster, SWEEP_ONE_IN))
+		daemon_sweep(n);
+}
