@@ -158,7 +158,7 @@ void wire_send(enum wire_end end, const struct packet *p, const struct wire_asid
 }
 
 /* False: nothing came in that time. */
-static bool take(enum wire_end end, struct packet *p, struct wire_aside *aside, int patience_ms)
+static bool take_any(enum wire_end end, struct packet *p, struct wire_aside *aside, int patience_ms)
 {
 	struct pollfd ready = {.fd = ends[end], .events = POLLIN};
 	char control[CMSG_SPACE(sizeof(struct tpacket_auxdata))] __attribute__((aligned(8)));
@@ -197,6 +197,23 @@ static bool take(enum wire_end end, struct packet *p, struct wire_aside *aside, 
 			aside->vlan = data.tp_vlan_tci;
 	}
 	return true;
+}
+
+/* The driver sends these whenever it works, once a second. */
+static bool is_probe(struct packet *p)
+{
+	const uint8_t *frame = packet_at(p, 0);
+
+	return p->length >= 64 && frame[23] == PROTO_UDP && get16(frame + 36) == 4789 &&
+	       frame[50] == 0x0a && frame[51] == STEP_PROBE;
+}
+
+static bool take(enum wire_end end, struct packet *p, struct wire_aside *aside, int patience_ms)
+{
+	while (take_any(end, p, aside, patience_ms))
+		if (!is_probe(p))
+			return true;
+	return false;
 }
 
 void wire_take(enum wire_end end, struct packet *p, struct wire_aside *aside)

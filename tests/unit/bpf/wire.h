@@ -10,6 +10,7 @@
  *
  * The default route leads to 192.0.2.1, where the client is; node 1's VTEP is on up0's network.
  * What leaves by up0 or lan0 is a frame as a card sends it: cut to size, with all checksums.
+ * The driver's liveness probes are left out.
  */
 #include "dataplane/dataplane.h"
 #include "tests/unit/lbtables/nodes.h"

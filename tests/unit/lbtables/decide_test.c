@@ -11,6 +11,7 @@ static int start(void **state)
 {
 	(void)state;
 	node_start(&a, 0, 16);
+	node_roster_alone(&a);
 	return 0;
 }
 static int stop(void **state)
@@ -219,7 +220,7 @@ static void backends_of_other_kinds(void **state)
 static void newest_ring_is_empty(void **state)
 {
 	struct packet_spec syn = request(NODE_ADDR(0), TCP_SYN);
-	struct packet_spec ack = request(NODE_ADDR(0), TCP_ACK);
+	struct packet_spec ack = request(NODE_ADDR(0), TCP_ACK), udp = query(NODE_ADDR(0));
 	struct packet p;
 
 	(void)state;
@@ -229,16 +230,19 @@ static void newest_ring_is_empty(void **state)
 	publish(&a, 3, 0);
 	packet_build(&p, &syn);
 	assert_verdict(node_uplink(&a, &p), LB_ICMP, LB_REASON_ICMP_UNREACHABLE);
+	for (unsigned int owner = 1; owner <= 2; owner++) {
+		packet_build(&p, &ack);
+		assert_verdict(node_uplink(&a, &p), LB_ENCAP, LB_REASON_TUNNEL_SECOND_CHANCE);
+		assert_int_equal(get32(packet_at(&p, 30)), NODE_VTEP(owner));
+		packet_build(&p, &udp);
+		assert_verdict(node_uplink(&a, &p), LB_ENCAP, LB_REASON_ENTRY_REMOTE);
+		assert_int_equal(get32(packet_at(&p, 30)), NODE_VTEP(owner));
+		node_backend_kind(&a, owner == 1 ? BACKEND(1, 1) : BACKEND(2, 3), LB_BACKEND_DOWN);
+	}
 	packet_build(&p, &ack);
-	assert_verdict(node_uplink(&a, &p), LB_ENCAP, LB_REASON_ENTRY_REMOTE);
-	assert_int_equal(get32(packet_at(&p, 30)), NODE_VTEP(1));
-	node_backend_kind(&a, BACKEND(1, 1), LB_BACKEND_DOWN);
-	packet_build(&p, &ack);
-	assert_verdict(node_uplink(&a, &p), LB_ENCAP, LB_REASON_ENTRY_REMOTE);
-	assert_int_equal(get32(packet_at(&p, 30)), NODE_VTEP(2));
-	node_backend_kind(&a, BACKEND(2, 3), LB_BACKEND_DOWN);
-	packet_build(&p, &ack);
-	assert_verdict(node_uplink(&a, &p), LB_PASS, LB_REASON_NOT_OURS); /* to be reset */
+	assert_verdict(node_uplink(&a, &p), LB_PASS, LB_REASON_SEARCH_UNKNOWN); /* to be reset */
+	packet_build(&p, &udp);
+	assert_verdict(node_uplink(&a, &p), LB_ICMP, LB_REASON_ICMP_UNREACHABLE);
 }
 
 /* Out of the tunnel: as entry_local, 50 bytes less; whichever node took it in. */
@@ -330,7 +334,7 @@ static void tunnel_refused(void **state)
 	    {48, 0x01, LB_PASS, LB_REASON_TUNNEL_NOT_OURS}, /* another VNI */
 	    {42, 0x00, LB_PASS, LB_REASON_TUNNEL_NOT_OURS}, /* I flag not set */
 	    {63, 0xdd, LB_PASS, LB_REASON_TUNNEL_NOT_OURS}, /* not IPv4 inside */
-	    {55, 0x09, LB_DROP, LB_REASON_DROP_UNKNOWN_TASK},
+	    {55, 0x09, LB_DELIVER, LB_REASON_TUNNEL_DELIVER}, /* unknown task: the slot's owner gets a SYN */
 	    {61, 0x63, LB_DROP, LB_REASON_DROP_UNKNOWN_ENTRY},
 	    {64, 0x65, LB_DROP, LB_REASON_DROP_MALFORMED},  /* version 6 inside */
 	    {64, 0x44, LB_DROP, LB_REASON_DROP_MALFORMED},  /* header of 16 bytes */
@@ -354,6 +358,11 @@ static void tunnel_refused(void **state)
 		assert_verdict(node_uplink(&a, &p), cases[i].action, cases[i].reason);
 	}
 	a.tables.tasks[3].addr_be = 0; /* the task has gone, its MAC is still in the index */
+	packet_build(&p, &s);
+	tunnelled(&p, 1, 0, 3, 0);
+	assert_verdict(node_uplink(&a, &p), LB_DELIVER, LB_REASON_TUNNEL_DELIVER);
+	assert_delivered(&p, &s, 0, 2, WEB_TARGET);
+	a.tables.tasks[2].addr_be = 0; /* and the slot's owner too */
 	packet_build(&p, &s);
 	tunnelled(&p, 1, 0, 3, 0);
 	assert_verdict(node_uplink(&a, &p), LB_DROP, LB_REASON_DROP_UNKNOWN_TASK);

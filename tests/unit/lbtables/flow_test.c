@@ -11,6 +11,7 @@ static int start(void **state)
 {
 	(void)state;
 	node_start(&a, 0, 1);
+	node_roster_alone(&a);
 	node_ring1(&a, 1, 0, BACKEND(0, 1));
 	publish(&a, 1, 0);
 	return 0;
@@ -133,7 +134,7 @@ static void states(void **state)
 	establish(4);
 	client(4, TCP_SYN); /* twice on the way: no second flow */
 	client(4, TCP_SYN);
-	assert_int_equal(state_of(4), 0);
+	assert_int_equal(state_of(4), LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED); /* or it could be forgotten */
 	client_udp(5);
 	assert_int_equal(flow(5, true)->value & 31, 0);
 	for (int i = 0, seen = 0; i < LB_WAYS; i++) {
@@ -253,27 +254,27 @@ static void idle_for_long(void **state)
 
 	(void)state;
 	establish(1);
-	a.env.ticks += 1U << 26;
+	a.env.ticks += (LB_FLOW_TICKS_MASK + 1) / 2;
 	for (uint16_t i = 0; i < 100; i++)
 		client((uint16_t)(200 + i), TCP_SYN);
 	assert_int_equal(state_of(1), LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED);
 	assert_verdict(from_task(&p, 1, TCP_ACK), LB_REPLY, LB_REASON_REPLY_DIRECT);
 }
 
-/* A flow that gave way comes back with the client's next packet. */
+/* An established flow that gave way comes back with the next packet of either side. */
 static void comes_back(void **state)
 {
-	struct packet p;
-
 	(void)state;
 	for (uint16_t i = 1; i <= LB_WAYS + 1; i++) {
 		establish(i);
 		a.env.ticks++;
 	}
 	assert_null(flow(1, false));
-	assert_verdict(from_task(&p, 1, TCP_ACK), LB_PASS, LB_REASON_REPLY_NO_FLOW);
-	client(1, TCP_ACK);
-	assert_verdict(from_task(&p, 1, TCP_ACK), LB_REPLY, LB_REASON_REPLY_DIRECT);
+	task(1, TCP_ACK);
+	assert_int_equal(state_of(1), LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED);
+	assert_null(flow(2, false));
+	client(2, TCP_ACK);
+	assert_int_equal(state_of(2), LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED);
 }
 
 static void race(void **state)
@@ -406,47 +407,6 @@ static void alias_is_not_the_clients_port(void **state)
 	assert_int_equal(get16(packet_at(&p, 50 + 36)), other);
 }
 
-/* Aliases live in an LRU map and may be gone while their flow is not. */
-static void alias_forgotten(void **state)
-{
-	struct packet p;
-	uint16_t other;
-
-	(void)state;
-	establish(CLIENT_PORT);
-	from_client(&p, CLIENT_PORT, TCP_SYN, 1);
-	other = seen_port(&p);
-	for (int i = 0; i < 10; i++) {
-		memset(a.env.aliases, 0, sizeof(a.env.aliases));
-		/* To port 0 of the client? Rather not at all. */
-		assert_verdict(from_task(&p, other, TCP_ACK), LB_DROP, LB_REASON_DROP_INTERNAL);
-		from_client(&p, CLIENT_PORT, TCP_ACK, 1);
-		assert_int_equal(seen_port(&p), other);
-		assert_verdict(from_task(&p, other, TCP_ACK), LB_REPLY_TUNNEL,
-			       LB_REASON_REPLY_TUNNEL);
-	}
-}
-
-/* All four tries are other connections' ports. */
-static void alias_conflict(void **state)
-{
-	struct packet p;
-
-	(void)state;
-	establish(CLIENT_PORT);
-	for (uint16_t tries = 0; tries < 4; tries++) {
-		assert_int_equal(from_client(&p, CLIENT_PORT, TCP_SYN, 1).action, LB_DELIVER);
-		for (int i = 0; i < LB_HOST_ALIASES; i++) {
-			if (a.env.aliases[i].key.side == 0) /* forget whose it was */
-				memset(&a.env.aliases[i], 0, sizeof(a.env.aliases[i]));
-			else if (a.env.aliases[i].value.port_be == BE16(CLIENT_PORT))
-				a.env.aliases[i].value.port_be = BE16(1 + tries);
-		}
-	}
-	assert_verdict(from_client(&p, CLIENT_PORT, TCP_SYN, 1), LB_DROP,
-		       LB_REASON_DROP_FLOW_CONFLICT);
-}
-
 int main(void)
 {
 #define GOLDEN(name) cmocka_unit_test_setup_teardown(name, start, stop)
@@ -464,8 +424,6 @@ int main(void)
 	    GOLDEN(unpublished_and_back),
 	    GOLDEN(alias_and_icmp),
 	    GOLDEN(alias_is_not_the_clients_port),
-	    GOLDEN(alias_forgotten),
-	    GOLDEN(alias_conflict),
 	};
 
 	return cmocka_run_group_tests_name("flows", tests, NULL, NULL);

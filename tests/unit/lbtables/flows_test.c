@@ -210,6 +210,36 @@ static void room_is_for_connections(void **state)
 	hear_all();
 }
 
+/* 300 established flows do not fit into 16 buckets: the table shrinks as far as all of them fit. */
+static void shrinking_stops_before_a_flow_is_lost(void **state)
+{
+	(void)state;
+	assert_int_equal(flows_resize(&a.tables, 16, grace, NULL), -ENOSPC);
+	assert_in_range(a.tables.config->flow_mask + 1, 64, BUCKETS / 2);
+	check_in_place(a.tables.config->flow_mask + 1);
+}
+
+static void no_grace(void *context)
+{
+	(void)context;
+}
+
+/* The bound is exact: eight established flows merge into one bucket, nine do not. */
+static void one_bucket_takes_eight_established_flows(void **state)
+{
+	for (uint32_t count = LB_WAYS; count <= LB_WAYS + 1; count++) {
+		stop(state);
+		start(state);
+		memset(a.tables.flows, 0, BUCKETS * sizeof(*a.tables.flows));
+		for (clients = 0; clients < count;)
+			connect_one();
+		send_in(count, TCP_SYN); /* half-open: may be lost */
+		assert_int_equal(flows_resize(&a.tables, 1, no_grace, NULL), count > LB_WAYS ? -ENOSPC : 0);
+		assert_int_equal(a.tables.config->flow_mask, count > LB_WAYS);
+		hear_all();
+	}
+}
+
 static void senseless_sizes_are_refused(void **state)
 {
 	static const uint32_t sizes[] = {0, 3, 2 * BUCKETS, UINT32_MAX};
@@ -292,6 +322,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_writer_may_die, start, stop),
 	    cmocka_unit_test_setup_teardown(a_writer_may_die_while_it_empties, start, stop),
 	    cmocka_unit_test_setup_teardown(room_is_for_connections, start, stop),
+	    cmocka_unit_test_setup_teardown(shrinking_stops_before_a_flow_is_lost, start, stop),
+	    cmocka_unit_test_setup_teardown(one_bucket_takes_eight_established_flows, start, stop),
 	    cmocka_unit_test_setup_teardown(senseless_sizes_are_refused, start, stop),
 	    cmocka_unit_test(the_size_follows_the_flows),
 	    cmocka_unit_test_setup_teardown(a_grace_period_follows_each_step, start, stop),

@@ -12,6 +12,7 @@ static int start(void **state)
 	(void)state;
 	for (unsigned int i = 0; i < NODES; i++) {
 		node_start(&node[i], i, 16);
+		node_roster(&node[i], NULL);
 		node_ring1(&node[i], 1, 0, BACKEND(2, 1));
 		publish(&node[i], 1, 0);
 	}
@@ -60,7 +61,7 @@ static unsigned int travel(struct packet *p, unsigned int entry, struct lb_verdi
 		*v = node_uplink(&node[where], p);
 		if (v->action != LB_ENCAP && v->action != LB_REENCAP)
 			return where;
-		if (++hops > 8)
+		if (++hops > UINT8_MAX) /* a later fragment counts its hops in a byte */
 			fail_msg("a fragment travels for ever");
 		where = packet_at(p, 33)[0] - 10U;
 	}
@@ -204,6 +205,46 @@ static void later_ends(void **state)
 	assert_int_equal(v.action, LB_DELIVER);
 }
 
+/* The ring has no hint: a whole datagram has left a redirect, and both fragments follow it. */
+static void fragments_follow_a_redirect(void **state)
+{
+	const struct packet_spec whole = query(NODE_ADDR(0));
+	struct lb_verdict v;
+	struct packet p;
+
+	(void)state;
+	assert_together(1, 2, 1);
+	rings(2, 1, BACKEND(1, 1));
+	packet_build(&p, &whole);
+	assert_int_equal(travel(&p, 0, &v), 2);
+	rings(3, 0, BACKEND(1, 1));
+	assert_together(2, 2, 1);
+}
+
+/* Only a walk finds the connection, in either direction. */
+static void fragments_of_tcp_follow_a_walk(void **state)
+{
+	const struct packet_spec syn = request(NODE_ADDR(0), TCP_SYN);
+	struct lb_verdict v;
+	struct packet p;
+
+	(void)state;
+	packet_build(&p, &syn);
+	assert_int_equal(travel(&p, 0, &v), 2);
+	rings(2, 0, BACKEND(1, 1));
+	for (uint16_t id = 1; id <= 32; id++)
+		for (int later = 0; later < 2; later++) {
+			struct packet_spec s = later ? later_of(id) : first_of(id);
+
+			s.proto = PROTO_TCP;
+			s.dport = WEB;
+			packet_build(&p, &s);
+			assert_int_equal(travel(&p, 0, &v), 2);
+			assert_verdict(v, LB_DELIVER, LB_REASON_TUNNEL_DELIVER);
+			assert_delivered(&p, &s, 2, 1, WEB_TARGET);
+		}
+}
+
 static void of_replies(void **state)
 {
 	struct packet_spec s = query(NODE_ADDR(0)), first = answer(2, 1, true), later;
@@ -249,6 +290,8 @@ int main(void)
 	    GOLDEN(older_owner_next_door),
 	    GOLDEN(id_reused),
 	    GOLDEN(later_ends),
+	    GOLDEN(fragments_follow_a_redirect),
+	    GOLDEN(fragments_of_tcp_follow_a_walk),
 	    GOLDEN(of_replies),
 	};
 

@@ -11,6 +11,7 @@ static int start(void **state)
 {
 	(void)state;
 	node_start(&a, 0, 16);
+	node_roster_alone(&a);
 	node_ring1(&a, 1, 0, BACKEND(0, 1));
 	publish(&a, 1, 0);
 	return 0;

@@ -29,6 +29,9 @@ enum {
 	VIA_VIP = 16, /* via ids: 1 + n; 16 + n for the virtual IP, 32 + n for the VTEP itself */
 	VIA_VTEP = 32,
 	VIAS = VIA_VTEP + NODES,
+	NODE_ROSTER = 32,         /* backend of the roster's head */
+	NODE_DIGEST = 0x51de0000, /* plus a bit for each node that is not marked down */
+	NODE_ABSENT = 0x80,       /* for node_roster, in place of LB_NODE_*: not listed */
 };
 #define CLIENT             IP4(203, 0, 113, 7)
 #define VIP                IP4(198, 51, 100, 80)
@@ -77,6 +80,53 @@ static inline const uint8_t *asked_mac(uint8_t mac[6], uint8_t asked, uint32_t v
 	return mac;
 }
 
+/* lb_types.h's steps, as they stand in the second byte of the inner destination. */
+enum {
+	STEP_REDIRECT = 0x81,
+	STEP_FOUND = 0x82,
+	STEP_WALK = 0x83,
+	STEP_UP = 0x84,
+	STEP_DOWN = 0x85,
+	STEP_UNKNOWN = 0x86,
+	STEP_TOO_BIG = 0x87,
+	STEP_PROBE = 0x88,
+	STEP_ANSWER = 0x89,
+	STEP_ASIDE = 0x40,
+};
+/* A frame of a search, by the table in lb_types.h. VTEPs are in host order. */
+struct search_spec {
+	uint32_t from, to, origin, entry;
+	uint32_t word; /* step 0: the task, as BACKEND() names it */
+	uint8_t step;  /* 0: HINT or KEEP */
+	uint8_t asked;
+	uint8_t tos;
+};
+/* The origin stands in the reserved bytes of the VXLAN header: three after the flags, one after the VNI. */
+static inline uint32_t search_origin(const uint8_t *frame)
+{
+	return get32(frame + 42) << 8 | frame[49];
+}
+static inline void search_origin_put(uint8_t *frame, uint32_t origin)
+{
+	put32(frame + 42, 0x08000000 | origin >> 8);
+	frame[49] = (uint8_t)origin;
+}
+static inline void packet_search(struct packet *p, const struct search_spec *s)
+{
+	uint8_t dst[6], src[6];
+	const struct tunnel_spec t = {s->from, s->to, NODE_VNI, s->tos, dst, src};
+
+	asked_mac(src, s->asked, s->entry);
+	if (s->step) {
+		mesh_mac(dst, s->step, s->word);
+		src[0] = 0x12;
+	} else {
+		task_mac(dst, (s->word - BACKEND(0, 0)) / 4, s->word % 4);
+	}
+	packet_tunnel(p, &t);
+	search_origin_put(packet_at(p, 0), s->origin);
+}
+
 static inline void node_index(struct node *n, uint64_t key, enum lb_index_kind kind, uint32_t value)
 {
 	struct lb_index_bucket *bucket =
@@ -108,6 +158,7 @@ static inline void node_task(struct node *n, uint32_t id, uint32_t addr, const u
 	gateway_mac(task->gateway_mac, n->self);
 	task->gateway_be = BE32(TASK_GATEWAY(n->self));
 	task->mtu = NODE_INNER_MTU;
+	n->tables.tasks[id - 1].next = (uint16_t)id;
 	node_index(n, mac_key(mac), LB_INDEX_TASK_MAC, id);
 	node_index(n, task->addr_be, LB_INDEX_TASK_ADDR, id);
 }
@@ -146,6 +197,58 @@ static inline void node_backend_kind(struct node *n, uint32_t index, enum lb_bac
 {
 	n->tables.backends[index].local.outer_type_be = 0;
 	n->tables.backends[index].local.kind = (uint8_t)kind;
+}
+
+static inline struct lb_roster_node *node_roster_entry(struct node *n, uint32_t position)
+{
+	return lb_roster_node(&n->tables.backends[NODE_ROSTER + 1 + position]);
+}
+/* The next position that is not silent, in steps of 1 or count - 1. */
+static inline uint16_t node_roster_next(struct node *n, uint32_t from, uint32_t step, uint32_t count)
+{
+	do
+		from = (from + step) % count;
+	while (node_roster_entry(n, from)->flags & LB_NODE_SILENT);
+	return (uint16_t)from;
+}
+/* Writes the roster. flags: LB_NODE_* or NODE_ABSENT for each other node; NULL: all are well. */
+static inline void node_roster(struct node *n, const uint8_t flags[NODES])
+{
+	struct lb_roster roster = {.first = NODE_ROSTER};
+	struct lb_roster_head head = {.digest = NODE_DIGEST};
+
+	for (uint32_t i = 0; i < NODES; i++) {
+		const uint8_t marks = flags && i != n->self ? flags[i] : 0;
+		const uint32_t index = NODE_ROSTER + 1U + roster.count;
+		union lb_backend *b = &n->tables.backends[index];
+
+		if (marks & NODE_ABSENT)
+			continue;
+		lb_make_outer(b, n->tables.config, BE32(NODE_VTEP(i)));
+		memcpy(b->t.dst, (const uint8_t[]){0x02, 0, 0, 0, 1, (uint8_t)i}, 6);
+		memcpy(b->t.src, packet_mac_node, 6);
+		lb_roster_node(b)->flags = marks;
+		if (i == n->self) {
+			roster.own = roster.count;
+			node_backend_kind(n, index, LB_BACKEND_DOWN);
+		}
+		if (!(marks & LB_NODE_DOWN)) {
+			head.digest |= 1U << i;
+			head.witnesses += i != n->self;
+		}
+		roster.count++;
+	}
+	for (uint32_t at = 0; at < roster.count; at++) {
+		node_roster_entry(n, at)->next[0] = node_roster_next(n, at, 1, roster.count);
+		node_roster_entry(n, at)->next[1] = node_roster_next(n, at, roster.count - 1U, roster.count);
+	}
+	memcpy(&n->tables.backends[NODE_ROSTER], &head, sizeof(head));
+	memcpy(&n->tables.backends[0], &roster, sizeof(roster));
+}
+/* The roster of a mesh that has no other node. */
+static inline void node_roster_alone(struct node *n)
+{
+	node_roster(n, (const uint8_t[NODES]){NODE_ABSENT, NODE_ABSENT, NODE_ABSENT, NODE_ABSENT});
 }
 
 /* A ring of count slots that name backends by index; prev: the generation before it, 0 none. */

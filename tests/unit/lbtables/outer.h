@@ -10,6 +10,7 @@ struct outer_expected {
 	uint32_t inner_length; /* inner frame with its Ethernet header */
 	const uint8_t *inner_dst, *inner_src;
 	uint32_t vni; /* 0: the ingress network's */
+	uint32_t origin; /* of a search */
 };
 
 /* The first field that is wrong, by name; NULL: all is right. Sources: RFC 7348 section 5, RFC 791,
@@ -49,10 +50,12 @@ static inline const char *outer_problem(const uint8_t *frame, uint32_t length,
 		return "UDP length";
 	if (get16(udp + 6) != 0)
 		return "UDP checksum";
-	if (get32(vxlan) != 0x08000000)
+	if (vxlan[0] != 0x08)
 		return "VXLAN flags";
-	if (get32(vxlan + 4) != (e->vni ? e->vni : NODE_VNI) << 8)
+	if (get32(vxlan + 4) >> 8 != (e->vni ? e->vni : NODE_VNI))
 		return "VNI";
+	if (search_origin(frame) != e->origin)
+		return "reserved bytes of VXLAN";
 	if (e->inner_dst && memcmp(inner, e->inner_dst, 6))
 		return "inner destination MAC";
 	if (e->inner_src && memcmp(inner + 6, e->inner_src, 6))

@@ -107,10 +107,8 @@ BED_INLINE void bed_pin_ring(struct bed *b, uint32_t ring)
 	const struct lb_ring *r = &b->l.rings[ring];
 
 	assert_in_range(ring, 1, b->l.ring_count - 1);
-	if (b->pin_ring[ring]) { /* older ones take up owners */
-		memcpy(b->copy.slots + r->slots, b->l.slots + r->slots, r->size * sizeof(uint16_t));
+	if (b->pin_ring[ring])
 		return;
-	}
 	b->pin_ring[ring] = 1;
 	b->copy.rings[ring] = *r;
 	assert_true(r->slots <= b->l.slot_count && r->size <= b->l.slot_count - r->slots);
@@ -167,15 +165,6 @@ BED_INLINE void bed_verify_way(const struct bed *b, uint32_t i)
 	}
 }
 
-/* Is it an older generation of another ring? These take up owners that would be forgotten. */
-BED_INLINE bool bed_is_older(const struct bed *b, uint32_t ring)
-{
-	for (uint32_t i = 1; i < b->l.ring_count; i++)
-		if (b->l.rings[i].prev == ring)
-			return true;
-	return false;
-}
-
 /* Nothing pinned has changed, except for what readers read in one word. */
 BED_INLINE void bed_verify(const struct bed *b)
 {
@@ -187,9 +176,8 @@ BED_INLINE void bed_verify(const struct bed *b)
 		if (!b->l.rings[i].prev)
 			was.prev = 0; /* trimmed */
 		assert_memory_equal(&was, &b->l.rings[i], sizeof(was));
-		if (!bed_is_older(b, i))
-			assert_memory_equal(b->copy.slots + was.slots, b->l.slots + was.slots,
-					    was.size * sizeof(uint16_t));
+		assert_memory_equal(b->copy.slots + was.slots, b->l.slots + was.slots,
+				    was.size * sizeof(uint16_t));
 	}
 	for (uint32_t i = 0; i < b->l.backend_count; i++) {
 		const union lb_backend *was = &b->copy.backends[i], *is = &b->l.backends[i];
@@ -205,6 +193,19 @@ BED_INLINE void bed_verify(const struct bed *b)
 	for (uint32_t i = 0; i < b->l.index_buckets * LB_WAYS; i++)
 		if (b->pin_way[i])
 			bed_verify_way(b, i);
+}
+
+/* The chain that a walk follows has every task, in ascending order, and no other entry. */
+BED_INLINE void bed_check_task_chain(const struct bed *b)
+{
+	uint32_t last = 0;
+
+	for (uint32_t id = 1; id < LB_TASKS_MAX; id++)
+		if (b->l.tasks[id].addr_be) {
+			assert_int_equal(b->l.tasks[last].next, id);
+			last = id;
+		}
+	assert_int_equal(b->l.tasks[last].next, 0);
 }
 
 BED_INLINE void bed_step(struct bed *b)
