@@ -10,11 +10,13 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 from lab import CommandError, Lab, cleanup, dockercli, image  # noqa: E402
+from lab.connections import Connections  # noqa: E402
 from lab.load import Load  # noqa: E402
 
 PORT = 8000
 PATIENCE_S = 30
 SCENE_SECONDS = 3
+LONG_CONNECTIONS = 120
 BAR = 24
 
 PICTURE = """
@@ -50,6 +52,27 @@ class Screen:
 
     def dim(self, text):
         return self.paint(2, text)
+
+
+class Nginx:
+    """The protocol of the long connections: HTTP with keep-alive. See LineServer in connections.py."""
+    question = b"GET /word HTTP/1.1\r\nHost: lab\r\n\r\n"
+
+    def __init__(self, manager):
+        self._manager, self._stopped = manager, set()
+
+    @staticmethod
+    def parse(line):
+        return None if line.endswith("\r") else ((line.split(",")[0],), False)
+
+    def lives(self, task):
+        """Until the manager wants it stopped: nginx then closes its connections itself."""
+        if task not in self._stopped:
+            wanted = {each["Status"].get("ContainerStatus", {}).get("ContainerID", "")[:12]
+                      for each in self._manager.engine.get("/tasks") if each["DesiredState"] == "running"}
+            if task[0] not in wanted:
+                self._stopped.add(task)
+        return task not in self._stopped
 
 
 class Demo:
@@ -104,9 +127,10 @@ class Demo:
         return {container["Id"][:12]: host.name for host in self.lab.hosts if host.engine.running
                 for container in host.engine.get("/containers/json")}
 
-    def scene(self, change, may_fail=False):
+    def scene(self, change, may_fail=False, connections=None):
         """Something changes under load; what did the client see?"""
         self.load.take()
+        before = connections and connections.verdict(wake=False)
         change()
         time.sleep(SCENE_SECONDS)
         answers, errors = self.load.take()
@@ -117,10 +141,21 @@ class Demo:
         shares = ", ".join(f"nginx {version}: {count}" for version, count in sorted(versions.items(), reverse=True))
         said = f"{failed} failed {dict(errors)}" if failed else "0 failed"
         paint = self.screen.good if not failed else self.screen.bad
-        print(f"  client1 meanwhile: {total} new connections, {paint(said)}   ({shares})\n", flush=True)
+        print(f"  client1 meanwhile: {total} new connections, {paint(said)}   ({shares})")
+        if connections:
+            self.show_long_connections(before, connections.verdict())
+        print(flush=True)
         self.ok &= may_fail or not failed
         self.ok &= all(address == self.lab.client.ip for _, address, _ in answers) and total > 0
         return answers
+
+    def show_long_connections(self, before, after):
+        kept = len(set(before.fine) & set(after.fine))
+        ended, broken = len(set(before.fine) & set(after.ended)), len(after.broken) - len(before.broken)
+        paint = self.screen.bad if broken else self.screen.good
+        reopened = f", {ended} stayed until their own task stopped and were reopened" if ended else ""
+        print(f"  its {len(before.fine)} long connections: {paint(f'{broken} broken')}, {kept} still with their task{reopened}")
+        self.ok &= not broken
 
     def show_tasks(self, answers):
         places, every = self.places(), max(1, sum(answers.values()))
@@ -137,9 +172,11 @@ class Demo:
     def play(self):
         first, second, third = self.lab.hosts
         self.load.start()
-        self.show_tasks(self.scene(lambda: self.type(first, "service scale web=6")))
-        self.scene(lambda: self.type(first, "service update --image nginx:1.22.0 web"))
-        self.scene(lambda: self.type(first, "service rollback web"))
+        with Connections(self.lab.client, PORT, Nginx(first), replace=True) as connections:
+            connections.open([host.ip for host in self.lab.hosts], LONG_CONNECTIONS)
+            self.show_tasks(self.scene(lambda: self.type(first, "service scale web=6"), connections=connections))
+            self.scene(lambda: self.type(first, "service update --image nginx:1.22.0 web"), connections=connections)
+            self.scene(lambda: self.type(first, "service rollback web"), connections=connections)
         # Its address is dead, so a client goes to the others'. What was open to its tasks is lost with them.
         self.load.ask(*self.targets(first, second))
         self.scene(lambda: self.power_off(third), may_fail=True)
