@@ -1,10 +1,20 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/machine/reserve.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+enum {
+	PORTS = RESERVE_WORDS * 64,
+	LIST_SIZE_MAX = PORTS * 4, /* at worst "10000-10001," for every three ports */
+	PART_SIZE_MAX = 4095,      /* the kernel takes less than a page from one write */
+};
 
 static const char path[] = "/proc/sys/net/ipv4/ip_local_reserved_ports";
 
@@ -22,63 +32,79 @@ static bool has(const uint64_t *ports, uint32_t port)
 }
 
 /* "80,443,8000-8010" into bits. */
-static int read_list(uint64_t *ports)
+static void parse_list(const char *text, uint64_t *ports)
 {
-	FILE *f = fopen(path, "re");
-	unsigned int first, last;
-	int separator = ',', err;
+	for (char *end; isdigit((unsigned char)*text); text = end + (*end == ',')) {
+		const unsigned long first = strtoul(text, &end, 10);
+		const unsigned long last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
 
-	if (!f)
-		return -errno;
-	while (separator == ',' && fscanf(f, "%u", &first) == 1) {
-		last = first;
-		separator = fgetc(f);
-		if (separator == '-') {
-			if (fscanf(f, "%u", &last) != 1)
-				break;
-			separator = fgetc(f);
-		}
-		for (uint32_t p = first; p <= last && p < 65536; p++)
+		for (unsigned long p = first; p <= last && p < PORTS; p++)
 			ports[p / 64] |= 1ULL << (p % 64);
 	}
-	err = ferror(f) ? -EIO : 0;
-	fclose(f);
+}
+
+/* One read, because the kernel gives nothing at a later offset. */
+static int read_list(uint64_t *ports)
+{
+	char *text = malloc(LIST_SIZE_MAX + 1);
+	ssize_t length;
+	int fd, err;
+
+	if (!text)
+		return -ENOMEM;
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	length = fd < 0 ? -1 : read(fd, text, LIST_SIZE_MAX);
+	err = length < 0 ? -errno : 0;
+	if (fd >= 0)
+		close(fd);
+	if (!err) {
+		text[length] = '\0';
+		parse_list(text, ports);
+	}
+	free(text);
 	return err;
 }
 
-static int write_list(const uint64_t *ports)
+/* A line of as many whole ranges as fit, from port *next on; *next moves past them. */
+static size_t format_part(const uint64_t *ports, uint32_t *next, char text[PART_SIZE_MAX])
 {
-	char *text = NULL;
 	size_t length = 0;
-	FILE *memory = open_memstream(&text, &length), *f;
-	int err = 0;
+	uint32_t p = *next;
 
-	if (!memory)
-		return -ENOMEM;
-	for (uint32_t p = 0; p < 65536; p++) {
-		uint32_t first = p;
+	for (; p < PORTS; p++) {
+		const uint32_t first = p;
 
 		if (!has(ports, p))
 			continue;
-		while (p + 1 < 65536 && has(ports, p + 1))
+		if (length + sizeof(",65534-65535\n") > PART_SIZE_MAX)
+			break;
+		while (p + 1 < PORTS && has(ports, p + 1))
 			p++;
-		fprintf(memory, first == p ? "%s%u" : "%s%u-%u", ftell(memory) ? "," : "", first, p);
+		length += (size_t)snprintf(text + length, PART_SIZE_MAX - length,
+					   first == p ? "%s%u" : "%s%u-%u", length ? "," : "", first, p);
 	}
-	fputc('\n', memory);
-	if (fclose(memory))
-		err = -ENOMEM;
-	/* One write: the kernel takes each for the whole list. */
-	f = err ? NULL : fopen(path, "we");
-	if (f) {
-		setvbuf(f, NULL, _IOFBF, length + 1);
-		if (fwrite(text, 1, length, f) != length)
-			err = -EIO;
-		if (fclose(f) && !err)
-			err = -errno;
-	} else if (!err) {
-		err = -errno;
+	*next = p;
+	text[length++] = '\n';
+	return length;
+}
+
+/* A write at offset 0 replaces the list, and a later one adds to it (proc_do_large_bitmap). */
+static int write_list(const uint64_t *ports)
+{
+	const int fd = open(path, O_WRONLY | O_CLOEXEC);
+	int err = 0;
+
+	if (fd < 0)
+		return -errno;
+	for (uint32_t next = 0; !err && next < PORTS;) {
+		char text[PART_SIZE_MAX];
+		const size_t length = format_part(ports, &next, text);
+		const ssize_t written = write(fd, text, length);
+
+		if (written != (ssize_t)length)
+			err = written < 0 ? -errno : -EIO;
 	}
-	free(text);
+	close(fd);
 	return err;
 }
 

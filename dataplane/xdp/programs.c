@@ -262,4 +262,6 @@ void programs_describe(struct dataplane *dp)
 		    "; published ports do not answer at localhost: %s; nor do services on overlay "
 		    "networks answer at their virtual IPs",
 		    dp->no_sockets);
+	if (dp->unreserved.code)
+		add(dp, "; %s", dp->unreserved.message);
 }

@@ -75,6 +75,7 @@ struct dataplane {
 	bool narrow; /* the way to one of them carries less than the uplink */
 	unsigned int hz;
 	uint64_t reserved[RESERVE_WORDS]; /* local ports that are published */
+	struct error unreserved;          /* why they are not reserved; code 0: they are */
 	struct orphans orphans;
 	struct namespaces namespaces;
 	struct networks networks;

@@ -109,6 +109,22 @@ class CommandLine(unittest.TestCase):
         self.host.start_daemon(self.mesh)
 
 
+class ReservedPorts(unittest.TestCase):
+    def test_scattered_ports_and_a_list_that_cannot_be_written(self):
+        with Lab(hosts=1) as lab:
+            host = lab.host(1)
+            web = lab.service("web", 8000, 80, [host.task("web1")])
+            ports = range(10000, 30000, 10)
+            web["ports"] += [{"published": port, "target": 80} for port in ports]
+            host.start_daemon(lab.mesh([web]))
+            self.assertEqual(host.output(f"dd if={RESERVED} bs=1M status=none").split(","), ["8000", *map(str, ports)])
+            host.run(f"mount --bind -o ro {RESERVED} {RESERVED}")
+            web["ports"].append({"published": 9000, "target": 80})
+            host.reload(lab.mesh([web]))
+            self.assertTrue(lab.client.curl("http://10.99.0.1:9000/whoami").startswith("web1"))
+            wait_for(lambda: "cannot reserve the published ports" in host.daemon.log(), 30, "the daemon reports it")
+
+
 class Detach(unittest.TestCase):
     def test_nothing_stays(self):
         with Lab(hosts=1) as lab:

@@ -443,23 +443,26 @@ static void test_too_many_tasks(void **state)
 	assert_int_equal(verdict_on(TCP_SYN).ifindex, LINK + 1);
 }
 
-/* Published ports are not the node's own connections' any more; others' reservations stay. */
+/* Published ports are not the node's own connections' any more. */
 static void test_reserved_ports(void **state)
 {
 	(void)state;
-	strcpy(recorded.reserved, "22,7999,9000-9002\n");
 	apply();
-	assert_string_equal(recorded.reserved, "22,7999-8000,9000-9002\n");
+	assert_string_equal(recorded.reserved, "8000");
 	apply();
 	assert_null(strstr(recorded.log, "reserved"));
 	told.port.published = 63;
 	apply();
-	assert_string_equal(recorded.reserved, "22,63,7999,9000-9002\n");
+	assert_string_equal(recorded.reserved, "63");
 	assert_string_equal(recorded.forwarding, "1\n");
 	told.port.published = 64;
 	recorded.read_only = "reserved";
-	refused(-EROFS,
-		"cannot reserve the published ports in /proc/sys/net/ipv4/ip_local_reserved_ports");
+	apply(); /* the port is published all the same */
+	assert_int_equal(dp->unreserved.code, -EROFS);
+	recorded.read_only = NULL;
+	apply();
+	assert_int_equal(dp->unreserved.code, 0);
+	assert_string_equal(recorded.reserved, "64");
 	recorded.read_only = "forwarding";
 	refused(-EROFS, "cannot write 1 to /proc/sys/net/ipv4/conf/up0/forwarding");
 }

@@ -38,7 +38,6 @@ void recorded_reset(void)
 		      .backend_count = 1024,
 		      .index_buckets = 256,
 		      .flow_buckets = 16},
-	    .reserved = "\n",
 	};
 }
 
@@ -144,9 +143,7 @@ int __wrap_tables_set_next_hop(struct tables *t, uint32_t vtep_be, const uint8_t
 FILE *__wrap_fopen64(const char *path, const char *mode);
 FILE *__wrap_fopen64(const char *path, const char *mode)
 {
-	const bool ports = !strcmp(path, "/proc/sys/net/ipv4/ip_local_reserved_ports");
-
-	if (!ports && strcmp(path, "/proc/sys/net/ipv4/conf/up0/forwarding")) {
+	if (strcmp(path, "/proc/sys/net/ipv4/conf/up0/forwarding")) {
 		errno = ENOENT;
 		return NULL;
 	}
@@ -155,9 +152,28 @@ FILE *__wrap_fopen64(const char *path, const char *mode)
 		return NULL;
 	}
 	if (*mode == 'w')
-		note("%s written", ports ? "reserved ports" : "forwarding of up0");
-	return ports ? fmemopen(recorded.reserved, sizeof(recorded.reserved), mode)
-		     : fmemopen(recorded.forwarding, sizeof(recorded.forwarding), mode);
+		note("forwarding of up0 written");
+	return fmemopen(recorded.forwarding, sizeof(recorded.forwarding), mode);
+}
+
+int __wrap_reserve_ports(uint64_t *ours, const uint64_t *wanted, struct error *error);
+int __wrap_reserve_ports(uint64_t *ours, const uint64_t *wanted, struct error *error)
+{
+	if (recorded.read_only && !strcmp(recorded.read_only, "reserved"))
+		return error_set(error, -EROFS, "cannot reserve");
+	if (!memcmp(ours, wanted, RESERVE_WORDS * sizeof(*ours)))
+		return 0;
+	note("reserved ports written");
+	memcpy(ours, wanted, RESERVE_WORDS * sizeof(*ours));
+	*recorded.reserved = 0;
+	for (uint32_t port = 0; port <= UINT16_MAX; port++) {
+		const size_t length = strlen(recorded.reserved);
+
+		if (wanted[port / 64] >> port % 64 & 1)
+			snprintf(recorded.reserved + length, sizeof(recorded.reserved) - length, "%s%u",
+				 length ? "," : "", port);
+	}
+	return 0;
 }
 
 /* maps.c: the tables are on the heap, and touched only while they are mapped. */

@@ -123,6 +123,9 @@ static const char *both_meshes_work(int err)
 		return error.message;
 	if (!passes(OUTSIDE, NODE_ADDR(0), NEW_PORT, TASK2) || !is_on_overlay(2))
 		return "the new task gets no packets";
+	/* A failure to reserve is only reported, and the next apply repairs it. */
+	if (strstr(dataplane_xdp.describe(dp), "cannot reserve") && try_apply())
+		return error.message;
 	return is_reserved(",8003") ? old_mesh_works() : "the new port is not reserved";
 }
 
