@@ -8,6 +8,6 @@ firewall_lib = static_library('firewall', 'firewall.c', 'firewall_sets.c', depen
 firewall_dep = declare_dependency(link_with: firewall_lib, dependencies: firewall_deps)
 # A task's links and routes.
 task_network_deps = [base_dep, lbtables_dep, mnl_dep]
-task_network_lib = static_library('task_network', 'forwarding.c', 'netlink.c', 'network.c',
+task_network_lib = static_library('task_network', 'forwarding.c', 'listeners.c', 'netlink.c', 'network.c',
   dependencies: task_network_deps)
 task_network_dep = declare_dependency(link_with: task_network_lib, dependencies: task_network_deps)

@@ -11,12 +11,11 @@
  * after a while. One whose node has no data plane waits on, and says what for: nobody would reach
  * it.
  */
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/network/listeners.h"
 #include "agent/worker/internal.h"
-#include "control/base/cleanup.h"
 #include "control/base/clock.h"
 
 enum {
@@ -26,28 +25,6 @@ enum {
 	QUIET_MS = 2000, /* so long it waits for the data plane without a word */
 	LOOK_AGAIN_MS = 200,
 };
-
-/* How many wait to be accepted at a port, by the kernel's table of the task's namespace
- * (proc_net(5)); -1: nobody listens there. */
-static int queue_in(int64_t pid, const char *table, uint32_t port)
-{
-	char path[64], line[256];
-	AUTO_FILE FILE *file = NULL;
-	unsigned int local, state, waiting;
-
-	snprintf(path, sizeof(path), "/proc/%lld/net/%s", (long long)pid, table);
-	file = fopen(path, "re");
-	while (file && fgets(line, sizeof(line), file)) {
-		if (sscanf(line, "%*d: %*[0-9A-F]:%x %*[0-9A-F]:%*x %x %*x:%x", &local, &state,
-			   &waiting) != 3)
-			continue; /* the heading */
-		if (state != TCP_LISTEN)
-			break; /* these come first, and connections may be many */
-		if (local == port)
-			return (int)waiting;
-	}
-	return -1;
-}
 
 /* The next of its ports in the mesh that speak TCP; NULL: no more. */
 static const Fl__PortConfig *next_port(const struct task *task, size_t *i)
@@ -65,13 +42,26 @@ static const Fl__PortConfig *next_port(const struct task *task, size_t *i)
 	return NULL;
 }
 
+/* False: it has no such port. A task whose sockets cannot be read has no listener. */
+static bool read_listeners(const struct task *task, struct listeners *found)
+{
+	size_t i = 0;
+
+	if (!next_port(task, &i))
+		return false;
+	(void)listeners_read((pid_t)task->status.pid, found);
+	return true;
+}
+
 static bool listens(const struct task *task)
 {
 	const Fl__PortConfig *port;
+	struct listeners found;
 
+	if (!read_listeners(task, &found))
+		return true;
 	for (size_t i = 0; (port = next_port(task, &i));) {
-		if (queue_in(task->status.pid, "tcp", port->target_port) < 0 &&
-		    queue_in(task->status.pid, "tcp6", port->target_port) < 0)
+		if (!listeners_has(found.listening, port->target_port))
 			return false;
 	}
 	return true;
@@ -80,10 +70,12 @@ static bool listens(const struct task *task)
 bool task_has_waiting(const struct task *task)
 {
 	const Fl__PortConfig *port;
+	struct listeners found;
 
+	if (!read_listeners(task, &found))
+		return false;
 	for (size_t i = 0; (port = next_port(task, &i));) {
-		if (queue_in(task->status.pid, "tcp", port->target_port) > 0 ||
-		    queue_in(task->status.pid, "tcp6", port->target_port) > 0)
+		if (listeners_has(found.waiting, port->target_port))
 			return true;
 	}
 	return false;

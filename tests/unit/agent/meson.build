@@ -76,7 +76,7 @@ if cmocka_dep.found()
     dependencies: [page_dep, local_view_dep, unit_deps], link_args: view_wraps + ['-Wl,--wrap=uv_hrtime']))
   test('metrics_server', executable('test_metrics_server', 'metrics/server_test.c', dependencies: [metrics_dep, unit_deps]))
   # As the kernel has it, in a machine of their own.
-  foreach name : ['firewall', 'firewall_sets', 'forwarding', 'network']
+  foreach name : ['firewall', 'firewall_sets', 'forwarding', 'listeners', 'network']
     test('network_' + name, executable('test_network_' + name, 'network' / name + '_test.c', alone,
       dependencies: [firewall_dep, task_network_dep, unit_deps]))
   endforeach

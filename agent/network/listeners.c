@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/network/listeners.h"
+
+#include <arpa/inet.h>
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libmnl/libmnl.h>
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
+#include <netinet/tcp.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "control/base/cleanup.h"
+
+enum { ANSWER_SIZE = 32 << 10 }; /* as libmnl wants it for dumps */
+
+/* A socket stays in the namespace in which it was opened. NULL sets errno. */
+static struct mnl_socket *open_inside(pid_t pid)
+{
+	AUTO_FD int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+	AUTO_FD int task = -1;
+	struct mnl_socket *netlink;
+	char path[64];
+	int returned;
+
+	if (home < 0)
+		return NULL;
+	snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
+	task = open(path, O_RDONLY | O_CLOEXEC);
+	if (task < 0 || setns(task, CLONE_NEWNET) < 0)
+		return NULL;
+	netlink = mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC);
+	/* A thread that stayed there would do the node's work in a task's namespace. */
+	returned = setns(home, CLONE_NEWNET);
+	assert(returned == 0);
+	return netlink;
+}
+
+static int note_listener(const struct nlmsghdr *message, void *context)
+{
+	const struct inet_diag_msg *listener = mnl_nlmsg_get_payload(message);
+	struct listeners *all = context;
+	uint16_t port;
+
+	if (mnl_nlmsg_get_payload_len(message) < sizeof(*listener))
+		return MNL_CB_OK;
+	port = ntohs(listener->id.idiag_sport);
+	all->listening[port / 8] |= (uint8_t)(1U << port % 8);
+	if (listener->idiag_rqueue) /* of a listener: the length of its accept queue */
+		all->waiting[port / 8] |= (uint8_t)(1U << port % 8);
+	return MNL_CB_OK;
+}
+
+static int read_family(struct mnl_socket *netlink, uint8_t family, struct listeners *out)
+{
+	const struct {
+		struct nlmsghdr header;
+		struct inet_diag_req_v2 about;
+	} request = {
+	    {.nlmsg_len = sizeof(request),
+	     .nlmsg_type = SOCK_DIAG_BY_FAMILY,
+	     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+	    {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = 1U << TCP_LISTEN},
+	};
+	char answer[ANSWER_SIZE] __attribute__((aligned(8)));
+	int rc = mnl_socket_sendto(netlink, &request, sizeof(request)) < 0 ? MNL_CB_ERROR : MNL_CB_OK;
+
+	while (rc == MNL_CB_OK) {
+		const ssize_t size = mnl_socket_recvfrom(netlink, answer, sizeof(answer));
+
+		rc = size < 0 ? MNL_CB_ERROR
+			      : mnl_cb_run(answer, (size_t)size, 0, 0, note_listener, out);
+	}
+	return rc == MNL_CB_ERROR ? -errno : 0;
+}
+
+int listeners_read(pid_t pid, struct listeners *out)
+{
+	struct mnl_socket *netlink = open_inside(pid);
+	int rc = netlink ? 0 : -errno;
+
+	memset(out, 0, sizeof(*out));
+	if (!netlink)
+		return rc;
+	rc = read_family(netlink, AF_INET, out);
+	if (!rc)
+		rc = read_family(netlink, AF_INET6, out);
+	mnl_socket_close(netlink);
+	if (rc)
+		memset(out, 0, sizeof(*out));
+	return rc;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_NETWORK_LISTENERS_H
+#define FL_AGENT_NETWORK_LISTENERS_H
+/*
+ * The listening TCP sockets of a process's network namespace, IPv4 and IPv6, by sock_diag(7).
+ *
+ * The kernel walks only its table of listeners for this, so the event loop may ask. A read of
+ * /proc/PID/net/tcp runs on through the connections of all namespaces of the machine.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+/* One bit for each port. */
+struct listeners {
+	uint8_t listening[(UINT16_MAX + 1) / 8];
+	uint8_t waiting[(UINT16_MAX + 1) / 8]; /* a connection waits for accept() */
+};
+
+/* Any thread; it enters the namespace for one system call. 0 or a negative errno, and *out then
+ * has no port. */
+int listeners_read(pid_t pid, struct listeners *out);
+
+static inline bool listeners_has(const uint8_t *ports, uint32_t port)
+{
+	return port <= UINT16_MAX && (ports[port / 8] >> (port % 8) & 1);
+}
+#endif
