@@ -52,6 +52,10 @@ static const char make_rules[] =
     "}\n"
     "chain tasks {\n"
     "ip saddr . ip daddr @members accept\n"
+    /* A reply whose flow the mesh has evicted. Masqueraded, it would draw a reset; dropped, it is
+     * sent again, and the client's next packet restores the flow. Other ports keep conntrack's
+     * pickup of connections that it has forgotten. */
+    "tcp flags & (syn | ack) != syn ip saddr . meta l4proto . th sport @published drop\n"
     "ip saddr != @outgoing " REFUSE "\n"
     "ip daddr . meta l4proto . th dport @published accept\n"
     "%2$s " REFUSE "\n"

@@ -10,8 +10,11 @@ Who reaches whom on a node: what is not published is open to a task's own networ
                                none            web (-p 8000)
 """
 import re
+import socket
+import struct
 import unittest
 
+from support import inside, ip_checksum
 from swarm_support import Swarm, wait_for
 
 PORT = 8080  # of programs that are no tasks
@@ -155,6 +158,33 @@ class NetworksTest(Networks):
         self.host.run(ping, check=False, **self.inside("stranger"))
         self.host.run(["ip", "address", "delete", f"{till}/32", "dev", "eth0"], **self.inside("stranger"))
         self.assertEqual(self.echoes("shop"), before + 1, "another's address does not help")
+
+    def test_replies_without_a_flow(self):
+        """They would leave masqueraded, and the client's reset would end the task's socket."""
+        task = f"/proc/{self.host.spaces.pid}/root{self.inside('web')['net']}"
+        source, client = self.address("web", "ingress"), self.client.ip
+        syn, ack, peer_port = 0x02, 0x10, 4444
+        # Source port, flags, whether it gets out. The last one does, so all others have had their turn by then.
+        cases = [(80, ack, False), (80, syn | ack, False), (81, ack, True), (80, syn, True)]
+
+        def raw():
+            return socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP)
+
+        def segment(port, number, flags, check=0):
+            return struct.pack("!HHIIBBHHH", port, peer_port, number, 1, 5 << 4, flags, 1000, check, 0)
+
+        with inside(task, raw) as sender, inside(self.client, raw) as receiver:
+            sender.bind((source, 0))
+            receiver.settimeout(30)
+            pseudo = socket.inet_aton(source) + socket.inet_aton(client) + struct.pack("!HH", socket.IPPROTO_TCP, 20)
+            for number, (port, flags, _) in enumerate(cases):
+                check = ip_checksum(pseudo + segment(port, number, flags))
+                sender.sendto(segment(port, number, flags, check), (client, 0))
+            arrived = []
+            while len(cases) - 1 not in arrived:
+                port, number = struct.unpack_from("!HI", receiver.recv(2000), 22)
+                arrived += [number] if port == peer_port else []
+        self.assertEqual(arrived, [number for number, case in enumerate(cases) if case[2]])
 
     def test_no_way_by_ipv6(self):
         """Each link would have an address of its own there, behind which is all that listens on the node."""

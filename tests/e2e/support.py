@@ -224,6 +224,13 @@ def file_digest(path):
     return digest.hexdigest()
 
 
+def ip_checksum(header):
+    total = sum(struct.unpack(f"!{len(header) // 2}H", header))
+    while total > 0xffff:
+        total = (total & 0xffff) + (total >> 16)
+    return ~total & 0xffff
+
+
 def checksum_errors(lab):
     """Where segments came with a wrong checksum: {place: {counter: how many}}."""
     places = [*lab.hosts, *lab.clients, *(task for host in lab.hosts for task in host.tasks.values())]

@@ -24,7 +24,7 @@ import subprocess
 import threading
 import unittest
 
-from support import ECHO, WEB, Http, inside, make_socket, reasons, start_lab, wait_for
+from support import ECHO, WEB, Http, inside, ip_checksum, make_socket, reasons, start_lab, wait_for
 
 VNI, PORT = 4096, 4789
 NOT_ECT, ECT1, ECT0, CE = range(4)
@@ -175,13 +175,6 @@ class DecodeTest(unittest.TestCase):
             for capture in captures:
                 seen = [packet["ip.dsfield.ecn"] for packet in fields(capture.path)]
                 self.assertEqual(seen, [[str(ecn), str(ecn)]])
-
-
-def ip_checksum(header):
-    total = sum(struct.unpack(f"!{len(header) // 2}H", header))
-    while total > 0xffff:
-        total = (total & 0xffff) + (total >> 16)
-    return ~total & 0xffff
 
 
 def ip_packet(source, target, tos_value, protocol, payload):
