@@ -16,6 +16,7 @@ enum {
 	FLOWS_DEFAULT = 1 << 19,
 	BUCKETS_DEFAULT = 1 << 18, /* of 8 flows */
 	WARM_UP = 4096,
+	WALKS_MAX = 1 << 16, /* in one run: so many fit into a CPU's budget */
 	CHAIN_STEPS = 200000,
 	BUSY_PERCENT = 15,
 	PATIENCE_MS = 2000,
@@ -147,7 +148,8 @@ static int drive(struct bench *b, const struct packet_case *c, uint32_t mask, ui
 	uint32_t length = packet_frame_make(c->frame, frame);
 
 	packet_plan_set(b->bed.plan, c->frame, mask, c->flows == PACKET_DRAWN, next);
-	return packet_bed_run(&b->bed, b->bed.driver, frame, length, repeat, run);
+	return packet_bed_run(&b->bed, c->effect == PACKET_SENT_ON ? b->bed.tunnel_driver : b->bed.driver,
+			      frame, length, repeat, run);
 }
 
 /* That all packets had the verdict: by counters, and the last one by its bytes. */
@@ -197,6 +199,8 @@ static int measure_case(struct bench *b, uint32_t number, uint32_t mask, uint32_
 	int err = packet_bed_aim(&b->bed, c->program);
 
 	if (!err)
+		err = packet_bed_refill(&b->bed);
+	if (!err)
 		err = drive(b, c, mask, next, warm, &run);
 	if (!err)
 		err = packet_bed_reasons(&b->bed, before);
@@ -226,6 +230,8 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 	/* New flows should not fill the table: an eighth of it at most. */
 	if (c->frame == PACKET_TUNNEL_SYN && repeat > b->o.buckets)
 		repeat = b->o.buckets;
+	if (c->frame == PACKET_TUNNEL_WALK && repeat > WALKS_MAX)
+		repeat = WALKS_MAX;
 	if (c->flows == PACKET_NEW) {
 		next = b->fresh;
 		b->fresh += warm + repeat;
@@ -248,24 +254,16 @@ static size_t flows_size(const struct bench *b)
 	return b->bed.l.flow_buckets * sizeof(*b->bed.l.flows);
 }
 
-/* As many flows as "many" means, each opened by its SYN and then marked as established. */
+/* As many established flows as "many" means. The first one also gets a redirect, at another port. */
 static int establish(struct bench *b)
 {
-	const struct packet_case opening = {.frame = PACKET_TUNNEL_SYN};
+	const struct packet_case found = {.frame = PACKET_TUNNEL_FOUND, .effect = PACKET_SENT_ON};
 	struct packet_run run;
-	int err = packet_bed_aim(&b->bed, PACKET_UPLINK);
+	int err = packet_world_establish(&b->bed, b->o.flows);
 
 	if (!err)
-		err = drive(b, &opening, b->o.flows - 1, 0, b->o.flows, &run);
-	if (err)
-		return err;
-	for (uint32_t i = 0; i < b->bed.l.flow_buckets; i++)
-		for (int w = 0; w < LB_WAYS; w++)
-			if (b->bed.l.flows[i].way[w].key)
-				b->bed.l.flows[i].way[w].value |=
-				    LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED;
-	memcpy(b->established, b->bed.l.flows, flows_size(b));
-	return 0;
+		err = packet_bed_aim(&b->bed, PACKET_UPLINK);
+	return err ? err : drive(b, &found, 0, 0, 1, &run);
 }
 
 static int measure_round(struct bench *b, uint32_t round)
@@ -281,8 +279,12 @@ static int measure_round(struct bench *b, uint32_t round)
 	b->bare[round] = run.ns;
 	b->read[round] = harness_chain_ns(b->chain, CHAIN_STEPS);
 	for (uint32_t i = 0; i < b->case_count && !err; i++) {
+		const bool opens = packet_cases[i].frame == PACKET_TUNNEL_SYN;
+
+		if (opens) /* anew each time: flows move between their buckets and the spill table */
+			memcpy(b->established, b->bed.l.flows, flows_size(b));
 		err = measure(b, i, round);
-		if (packet_cases[i].frame == PACKET_TUNNEL_SYN)
+		if (opens)
 			memcpy(b->bed.l.flows, b->established, flows_size(b));
 	}
 	return err;
@@ -383,6 +385,8 @@ int bench_packet(int argc, char **argv)
 	r.case_count = packet_case_count + (o.peer.file ? PACKET_PEER_CASES : 0);
 	r.cases = calloc(r.case_count, sizeof(*r.cases));
 	err = r.cpu < 0 ? r.cpu : r.cases ? 0 : -ENOMEM;
+	if (!err)
+		err = packet_bed_isolate();
 	if (!err && o.memory) {
 		err = packet_memory(&r.memory);
 		r.memory_known = !err;

@@ -31,8 +31,7 @@ lb_inline void floors_store64(uint8_t *p, uint64_t v)
 	((struct lb_u64 *)p)->v = v;
 }
 
-SEC("xdp.frags")
-int floors_drive(struct xdp_md *ctx)
+lb_inline int floors_next(struct xdp_md *ctx)
 {
 	const uint8_t *block = floors_plan.block;
 	uint32_t length = (uint32_t)(ctx->data_end - ctx->data), mixed;
@@ -59,6 +58,26 @@ int floors_drive(struct xdp_md *ctx)
 	lb_store32(p + 50, lb_load32(block + 50));
 	bpf_tail_call(ctx, &floors_target, 0);
 	return XDP_ABORTED;
+}
+
+SEC("xdp.frags")
+int floors_drive(struct xdp_md *ctx)
+{
+	return floors_next(ctx);
+}
+
+/* For a program that sends a tunnelled frame on, and so overwrites its outer header. */
+SEC("xdp.frags")
+int floors_drive_tunnel(struct xdp_md *ctx)
+{
+	uint8_t *p = (uint8_t *)(long)ctx->data;
+
+	if (p + FLOORS_OUTER > (uint8_t *)(long)ctx->data_end)
+		return XDP_ABORTED;
+#pragma GCC unroll 8
+	for (int i = 0; i < FLOORS_OUTER / 8; i++)
+		floors_store64(p + 8 * i, floors_load64(floors_plan.tunnel + 8 * i));
+	return floors_next(ctx);
 }
 
 SEC("xdp.frags")

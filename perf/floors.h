@@ -29,6 +29,7 @@ struct floors_plan {
 	uint32_t next;   /* number of the next packet */
 	uint8_t block[64];
 	uint8_t outer[FLOORS_OUTER];
+	uint8_t tunnel[FLOORS_OUTER]; /* floors_drive_tunnel: the frame's first bytes */
 };
 
 /* Flow numbers to clients, one to one: Wang's and Wellons' 32-bit mixer, then 24 bits of address

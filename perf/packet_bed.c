@@ -3,6 +3,9 @@
 
 #include <errno.h>
 #include <linux/membarrier.h>
+#include <linux/net_namespace.h>
+#include <linux/rtnetlink.h>
+#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +16,9 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 
+#include "dataplane/machine/rtnl.h"
+#include "lbtables/lb_flow_entry.h"
+#include "lbtables/lb_hash.h"
 #include "perf/harness.h"
 
 #pragma GCC diagnostic push
@@ -134,6 +140,7 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets,
 	bed->programs[PACKET_ENCAPSULATE] = bpf_program__fd(bed->floors->progs.floors_encapsulate);
 	bed->programs[PACKET_UPLINK] = bpf_program__fd(bed->xdp->progs.fl_uplink);
 	bed->driver = bpf_program__fd(bed->floors->progs.floors_drive);
+	bed->tunnel_driver = bpf_program__fd(bed->floors->progs.floors_drive_tunnel);
 	bed->target = bpf_map__fd(bed->floors->maps.floors_target);
 	err = peer->file ? packet_peer_load(peer, &bed->peer, &bed->programs[PACKET_PEER]) : 0;
 	if (err)
@@ -178,6 +185,52 @@ int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, ui
 	out->verdict = opts.retval;
 	out->length = opts.data_size_out;
 	return 0;
+}
+
+int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint16_t target_port_be)
+{
+	const struct lb_config *c = bed->l.config;
+	struct lb_flow *way = bed->l.flows[lb_table_hash(c->table_key, flow->key) & c->flow_mask].way;
+	const struct lb_spill_key key = {flow->key, target_port_be};
+	const uint32_t task = lb_flow_task(flow->key);
+	const uint64_t marks = LB_MARK_SPILLED;
+
+	for (int i = 0; i < LB_WAYS; i++)
+		if (!way[i].key) {
+			way[i] = *flow;
+			return 0;
+		}
+	if (bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_marks), &task, &marks, BPF_ANY) ||
+	    bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_spill), &key, &flow->value, BPF_ANY))
+		return complain("so many flows need more --buckets", -errno);
+	return 0;
+}
+
+int packet_bed_refill(struct packet_bed *bed)
+{
+	const int cpus = libbpf_num_possible_cpus();
+	struct lb_budget *unspent = cpus > 0 ? calloc((size_t)cpus, sizeof(*unspent)) : NULL;
+	const uint32_t key = 0;
+	int err = -ENOMEM;
+
+	if (unspent)
+		err = bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_budget), &key, unspent, BPF_ANY);
+	free(unspent);
+	return err;
+}
+
+int packet_bed_isolate(void)
+{
+	char bytes[128] __attribute__((aligned(8)));
+	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
+	int err;
+
+	request->nlmsg_type = RTM_NEWNSID;
+	mnl_nlmsg_put_extra_header(request, sizeof(struct rtgenmsg));
+	mnl_attr_put_u32(request, NETNSA_PID, (uint32_t)getpid());
+	mnl_attr_put_u32(request, NETNSA_NSID, 0);
+	err = unshare(CLONE_NEWNET) ? -errno : rtnl_talk(request);
+	return err ? complain("cannot make a network namespace", err) : 0;
 }
 
 int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX])

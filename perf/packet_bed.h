@@ -43,7 +43,7 @@ struct packet_bed {
 		void *at;
 		size_t size;
 	} maps[PACKET_MAPS];
-	int programs[PACKET_PROGRAMS], driver, target;
+	int programs[PACKET_PROGRAMS], driver, tunnel_driver, target;
 };
 
 /* Loads everything; tables are new. flow_buckets: 0 is the default. 0 or a negative errno, said on
@@ -65,6 +65,16 @@ struct packet_run {
 /* A program by itself, or (bed->driver) what is aimed at. */
 int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, uint32_t length,
 		   uint32_t repeat, struct packet_run *out);
+
+/* Puts a flow into its bucket, or into the spill table. 0 or a negative errno, said on stderr. */
+int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint16_t target_port_be);
+
+/* Gives every CPU its whole budget for walks again. */
+int packet_bed_refill(struct packet_bed *bed);
+
+/* Moves this process into a new network namespace that has id 0 for itself, where socket lookups cost as
+ * much as in a task's. 0 or a negative errno. */
+int packet_bed_isolate(void);
 
 /* fl_reasons, summed over CPUs. */
 int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX]);

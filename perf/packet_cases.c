@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lbtables/access.h"
+#include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason.h"
 #include "lbtables/lb_verdict.h"
 
@@ -24,6 +25,7 @@ enum {
 	RULE_PORT = 8002,
 	RULES_PORT = 8003,
 	HERE_PORT = 8004,
+	MOVED_PORT = 8005, /* of HOST_PORT's task, with another target port */
 	SSH_PORT = 22,
 	TARGET_PORT = 80,
 	VXLAN_PORT = 4789,
@@ -49,6 +51,12 @@ static const uint8_t own_mac[6] = {0x02, 0, 0, 0, 0, 1}, router_mac[6] = {0x02, 
 		.name = name_, .text = text_, .program = PACKET_UPLINK, .frame = frame_,           \
 		.flows = flows_, .effect = PACKET_DELIVERED, .verdict = XDP_REDIRECT,              \
 		.reason = LB_REASON_TUNNEL_DELIVER, .goal_ns = goal, .goal_case = -1               \
+	}
+#define SEARCH(name_, text_, frame_, flows_, reason_)                                              \
+	{                                                                                          \
+		.name = name_, .text = text_, .program = PACKET_UPLINK, .frame = frame_,           \
+		.flows = flows_, .effect = PACKET_SENT_ON, .verdict = XDP_TX, .reason = reason_,   \
+		.goal_case = -1                                                                    \
 	}
 #define OTHERS(name_, text_, frame_, reason_)                                                      \
 	{                                                                                          \
@@ -94,6 +102,10 @@ const struct packet_case packet_cases[] = {
     HOST("host_many", "host side, many flows", PACKET_TUNNEL_ACK, PACKET_MANY, 150),
     HOST("host_drawn", "host side, many, by lot", PACKET_TUNNEL_ACK, PACKET_DRAWN, 0),
     HOST("host_new", "host side, new flows (SYN)", PACKET_TUNNEL_SYN, PACKET_NEW, 0),
+    SEARCH("redirect", "redirected, 1 flow", PACKET_TUNNEL_MOVED, PACKET_HOT,
+	   LB_REASON_SEARCH_REDIRECT),
+    SEARCH("search", "search, one node, 2 tasks", PACKET_TUNNEL_WALK, PACKET_NEW,
+	   LB_REASON_SEARCH_WALK),
     OTHERS("other_port", "not ours: port 22", PACKET_OTHER_PORT, -1),
     OTHERS("other_address", "not ours: address", PACKET_OTHER_ADDRESS, -1),
     OTHERS("ipv6", "not ours: IPv6", PACKET_IPV6, LB_REASON_IPV6),
@@ -126,14 +138,18 @@ static int fill_node(struct tables *t)
 	    .uplink_ifindex = 1,
 	};
 	struct lb_via vias[NODE_COUNT + 1] = {{htonl(OWN), htonl(OWN)}};
+	struct tables_node nodes[NODE_COUNT] = {0};
 	int err = tables_set_config(t, &config);
 
 	for (uint32_t n = 0; n < NODE_COUNT; n++) {
 		vias[n + 1] = (struct lb_via){htonl(NODES + n), htonl(NODES + n)};
+		nodes[n].vtep_be = htonl(NODES + n);
 		if (!err)
 			err = tables_set_next_hop(t, htonl(NODES + n), router_mac, own_mac);
 	}
-	return err ? err : tables_set_vias(t, vias, NODE_COUNT + 1);
+	if (!err)
+		err = tables_set_vias(t, vias, NODE_COUNT + 1);
+	return err ? err : tables_set_nodes(t, nodes, NODE_COUNT);
 }
 
 /* The clients' network is let in, and count - 1 others that are none of theirs. */
@@ -195,7 +211,7 @@ static int fill_host(struct tables *t)
 
 	for (uint32_t i = 0; i < TASK_COUNT; i++) {
 		tasks[i] = (struct lb_task){
-		    .addr_be = htonl(TASK + i), .ifindex = TASK_IFINDEX, .mtu = 1450};
+		    .addr_be = htonl(TASK + i), .ifindex = TASK_IFINDEX, .mtu = 1450, .netns = 1};
 		memcpy(tasks[i].mac, task_mac, 6);
 		memcpy(tasks[i].gateway_mac, gateway_mac, 6);
 		tasks[i].mac[5] = (uint8_t)(task_mac[5] + i);
@@ -203,10 +219,11 @@ static int fill_host(struct tables *t)
 	err = tables_set_tasks(t, tasks, TASK_COUNT, numbers);
 	for (uint32_t i = 0; i < TASK_COUNT && !err; i++) {
 		struct tables_backend backend = {.weight = 100, .task = numbers[i]};
-		struct tables_port port = {.index = ports[i], .target_port_be = htons(TARGET_PORT)};
+		const struct tables_port published[] = {{ports[i], htons(TARGET_PORT), 0},
+							{MOVED_PORT, htons(TARGET_PORT + 1), 0}};
 		const struct tables_service service = {.name = 2 + i,
-						       .ports = &port,
-						       .port_count = 1,
+						       .ports = published,
+						       .port_count = i ? 1 : 2,
 						       .backends = &backend,
 						       .backend_count = 1};
 
@@ -232,6 +249,26 @@ int packet_world_fill(struct packet_bed *bed)
 	memcpy(outer.t.src, own_mac, 6);
 	memcpy(bed->plan->outer, &outer, sizeof(bed->plan->outer));
 	return 0;
+}
+
+/* Ids are given in the order of fill_node and fill_host. */
+static int establish(struct packet_bed *bed, uint32_t flow, uint32_t task, uint32_t via, uint16_t port)
+{
+	const uint32_t mixed = floors_mix(flow);
+	const struct lb_flow entry = {
+	    lb_flow_key(floors_client_be(mixed), floors_port_be(mixed), task, false),
+	    lb_flow_value(via, htons(port), 0, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED)};
+
+	return packet_bed_put_flow(bed, &entry, htons(TARGET_PORT));
+}
+
+int packet_world_establish(struct packet_bed *bed, uint32_t flows)
+{
+	int err = establish(bed, 0, 2, 1, HERE_PORT);
+
+	for (uint32_t flow = 0; flow < flows && !err; flow++)
+		err = establish(bed, flow, 1, 2, HOST_PORT);
+	return err;
 }
 
 static uint64_t sum_bytes(const uint8_t *p, uint32_t length)
@@ -283,7 +320,7 @@ static void make_segment(uint8_t *eth, uint32_t daddr, uint16_t port, uint8_t fl
 	lb_store16(tcp + 16, (uint16_t)~sum_tcp(ip));
 }
 
-static uint32_t make_tunnel(uint8_t *out, uint8_t flags)
+static uint32_t make_tunnel(uint8_t *out, uint16_t port, uint8_t flags)
 {
 	uint8_t *udp = out + LB_ETH_LEN + LB_IP_MIN, *inner = out + LB_OUTER_LEN;
 
@@ -298,10 +335,18 @@ static uint32_t make_tunnel(uint8_t *out, uint8_t flags)
 	lb_store16(udp + 6, 0);
 	lb_store32(udp + 8, LB_VXLAN_FLAGS_BE);
 	lb_store32(udp + 12, htonl((uint32_t)VNI << 8));
-	make_segment(inner, NODES, HOST_PORT, flags);
+	make_segment(inner, NODES, port, flags);
 	memcpy(inner, task_mac, 6);
 	lb_write_mesh_mac(inner + 6, LB_MAC_ENTRY, htonl(NODES));
 	return LB_OUTER_LEN + FRAME_LENGTH;
+}
+
+static uint32_t make_search(uint8_t *out, enum lb_step step, uint32_t origin)
+{
+	const uint32_t length = make_tunnel(out, MOVED_PORT, LB_TCP_ACK);
+
+	lb_write_search(out, &(struct lb_search){htonl(origin), 1, (uint8_t)step, 0}, htonl(NODES));
+	return length;
 }
 
 uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
@@ -323,9 +368,15 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 		make_segment(out, OWN, HERE_PORT, LB_TCP_ACK);
 		break;
 	case PACKET_TUNNEL_ACK:
-		return make_tunnel(out, LB_TCP_ACK);
+		return make_tunnel(out, HOST_PORT, LB_TCP_ACK);
 	case PACKET_TUNNEL_SYN:
-		return make_tunnel(out, LB_TCP_SYN);
+		return make_tunnel(out, HOST_PORT, LB_TCP_SYN);
+	case PACKET_TUNNEL_MOVED:
+		return make_tunnel(out, MOVED_PORT, LB_TCP_ACK);
+	case PACKET_TUNNEL_FOUND:
+		return make_search(out, LB_STEP_FOUND, NODES);
+	case PACKET_TUNNEL_WALK:
+		return make_search(out, LB_STEP_WALK_UP, NODES + NODE_COUNT - 1);
 	case PACKET_OTHER_PORT:
 		make_segment(out, OWN, SSH_PORT, LB_TCP_ACK);
 		break;
@@ -344,7 +395,7 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 
 static uint32_t frame_block(enum packet_frame kind)
 {
-	return kind == PACKET_TUNNEL_ACK || kind == PACKET_TUNNEL_SYN ? (uint32_t)LB_OUTER_LEN : 0;
+	return kind >= PACKET_TUNNEL_ACK && kind <= PACKET_TUNNEL_WALK ? (uint32_t)LB_OUTER_LEN : 0;
 }
 
 void packet_plan_set(struct floors_plan *plan, enum packet_frame kind, uint32_t mask, bool draw,
@@ -358,6 +409,7 @@ void packet_plan_set(struct floors_plan *plan, enum packet_frame kind, uint32_t 
 	plan->draw = draw;
 	plan->next = next;
 	memcpy(plan->block, frame + plan->at, FLOORS_BLOCK);
+	memcpy(plan->tunnel, frame, FLOORS_OUTER);
 }
 
 /* The outer header, field by field (RFC 7348 section 5), around an inner frame of this length. */
@@ -407,6 +459,17 @@ static const char *check_entered(const uint8_t *p, const uint8_t *in, uint32_t l
 										: NULL;
 }
 
+/* Both searches go to the first of the other nodes: it has the connection, and follows this one in a walk. */
+static const char *check_sent_on(const uint8_t *p, const uint8_t *in, uint32_t length)
+{
+	const uint32_t inner_ip = LB_OUTER_LEN + LB_ETH_LEN;
+
+	if (lb_load32(p + LB_AT_IP + LB_IP_DADDR) != htonl(NODES) ||
+	    lb_fold(sum_bytes(p + LB_AT_IP, LB_IP_MIN)) != 0xffff)
+		return "outer IP header";
+	return memcmp(p + inner_ip, in + inner_ip, length - inner_ip) ? "inner packet" : NULL;
+}
+
 /* in: the frame that came in, or out of the tunnel. */
 static const char *check_delivered(const uint8_t *p, const uint8_t *in, uint32_t task)
 {
@@ -433,7 +496,8 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 	static const int grown[] = {[PACKET_WRAPPED] = LB_OUTER_LEN,
 				    [PACKET_ENTERED] = LB_OUTER_LEN,
 				    [PACKET_DELIVERED] = -LB_OUTER_LEN,
-				    [PACKET_DELIVERED_HERE] = 0};
+				    [PACKET_DELIVERED_HERE] = 0,
+				    [PACKET_SENT_ON] = 0};
 	uint32_t length, mixed = floors_mix(flow);
 	uint8_t in[PACKET_FRAME_MAX], *block;
 	const uint8_t *p = run->frame;
@@ -463,6 +527,8 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 		return check_delivered(p, block, 0);
 	case PACKET_DELIVERED_HERE:
 		return check_delivered(p, in, 1);
+	case PACKET_SENT_ON:
+		return check_sent_on(p, in, length);
 	case PACKET_TAKEN:
 		return run->length > length ? NULL : "length";
 	}

@@ -7,6 +7,7 @@
  *   entry      client 10.x.x.x --> 192.0.2.1:8000 (this node) ==> 100 backends on 10 other nodes
  *   task here  client 10.x.x.x --> 192.0.2.1:8004 (this node) --> task 172.30.0.3:80
  *   host side  client 10.x.x.x --> 198.51.100.1:8001 (another) ==> this node --> task 172.30.0.2:80
+ *   search     client 10.x.x.x --> 198.51.100.1:8005 (another) ==> this node ==> 198.51.100.1
  *
  * 198.51.100.1..10 are the other nodes, by tunnel address too.
  */
@@ -20,6 +21,9 @@ enum packet_frame {
 	PACKET_HERE_ACK,  /* to a port whose task is here */
 	PACKET_TUNNEL_ACK,
 	PACKET_TUNNEL_SYN,
+	PACKET_TUNNEL_MOVED, /* of a connection that a task of another node has */
+	PACKET_TUNNEL_FOUND, /* the same, back from that node: it leaves the redirect */
+	PACKET_TUNNEL_WALK,  /* of a connection that no task of this node has */
 	PACKET_OTHER_PORT, /* TCP to our address, port 22 */
 	PACKET_OTHER_ADDRESS,
 	PACKET_IPV6,
@@ -40,6 +44,7 @@ enum packet_effect {
 	PACKET_ENTERED,   /* encapsulated towards a backend */
 	PACKET_DELIVERED, /* out of the tunnel */
 	PACKET_DELIVERED_HERE,
+	PACKET_SENT_ON, /* to another node, under a new outer header */
 	PACKET_TAKEN, /* made longer, in a way of its own */
 };
 
@@ -61,6 +66,9 @@ enum { PACKET_PEER_CASES = 3 };
 
 /* Config, vias, one task, two services. 0 or a negative errno. */
 int packet_world_fill(struct packet_bed *bed);
+
+/* So many established flows for HOST_PORT's task, and one for HERE_PORT's. 0 or a negative errno. */
+int packet_world_establish(struct packet_bed *bed, uint32_t flows);
 
 /* A frame as it is before the driver gives it a flow; returns its length. */
 uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out);
