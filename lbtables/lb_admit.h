@@ -27,7 +27,7 @@ lb_inline int lb_admit_anew(struct lb_env *env, struct lb_arrival *a, uint32_t s
 		return lb_refuse_arrival(a, LB_REASON_DROP_UNKNOWN_ENTRY);
 	value = lb_flow_value(a->via, a->dport_be, lb_env_ticks(env), state | a->alias);
 	if (a->alias >> LB_FLOW_ALIAS_SHIFT)
-		lb_task_mark(env, a->task, 1ULL << (a->alias >> LB_FLOW_ALIAS_SHIFT));
+		lb_mark(env, (struct lb_mark){a->task, 1ULL << (a->alias >> LB_FLOW_ALIAS_SHIFT)});
 	if (a->value && !a->spilled)
 		refusal = lb_flow_replace(env, a->key, a->value, value);
 	else
@@ -35,6 +35,15 @@ lb_inline int lb_admit_anew(struct lb_env *env, struct lb_arrival *a, uint32_t s
 	if (!refusal && a->spilled)
 		lb_env_spill_remove(env, &(struct lb_spill_key){a->key, a->port.target_port_be});
 	return refusal ? lb_refuse_arrival(a, refusal) : LB_ADMIT;
+}
+
+/* The commonest new flow, in the fewest steps: a->absent holds for a->task. */
+lb_inline int lb_admit_first(struct lb_env *env, struct lb_arrival *a)
+{
+	a->value = 0;
+	a->spilled = false;
+	a->new_flow = true;
+	return lb_admit_anew(env, a, 0);
 }
 
 /* The packet belongs to the connection that a->found tells of. */

@@ -55,20 +55,12 @@ lb_cold uint16_t lb_alias_client_port(struct lb_env *env, uint64_t key, uint64_t
 						    (uint32_t)value >> LB_FLOW_ALIAS_SHIFT)));
 }
 
-/* Sets a->key and a->alias for an alias index; 0 is the client's own port. 0: that alias is unusable. */
-lb_cold int lb_alias_choose(struct lb_env *env, struct lb_arrival *a, uint32_t index)
+lb_cold int lb_alias_compute(struct lb_env *env, struct lb_arrival *a, uint32_t index)
 {
-	const struct lb_config *config;
+	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 	uint16_t port;
 
-	if (!env || !a)
-		return 0;
-	a->key = lb_flow_key(a->saddr_be, a->sport_be, a->task, a->proto == LB_PROTO_UDP);
-	a->alias = 0;
-	if (!index)
-		return 1;
-	config = lb_env_config(env);
-	if (!config)
+	if (!config || !a)
 		return 0;
 	port = (uint16_t)(lb_swap16(a->sport_be) +
 			  lb_alias_offset(config, a->saddr_be, a->daddr_be, a->dport_be, index));
@@ -76,6 +68,14 @@ lb_cold int lb_alias_choose(struct lb_env *env, struct lb_arrival *a, uint32_t i
 	a->alias = index << LB_FLOW_ALIAS_SHIFT | LB_FLOW_ALIASED;
 	return port >= LB_ALIAS_PORT_MIN &&
 	       !lb_alias_stored_port(env, a->key, a->port.target_port_be);
+}
+
+/* Sets a->key and a->alias for an alias index; 0 is the client's own port. False: that alias is unusable. */
+lb_inline bool lb_alias_choose(struct lb_env *env, struct lb_arrival *a, uint32_t index)
+{
+	a->key = lb_flow_key(a->saddr_be, a->sport_be, a->task, a->proto == LB_PROTO_UDP);
+	a->alias = 0;
+	return !index || lb_alias_compute(env, a, index);
 }
 
 /* Sets a->key for the alias that 6699dbd stored for this connection. 0: it stored none. */
@@ -131,7 +131,7 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 										      : LB_SEEK_TAKEN;
 }
 
-/* Raises *seen, and sets a->value, if a flow of the bucket matters more. */
+/* Returns seen, or the kind of a flow in the bucket that matters more, and then sets a->value. */
 lb_inline int lb_flow_seek_in(struct lb_env *env, struct lb_arrival *a,
 			      const struct lb_flow_bucket *bucket, int seen)
 {
@@ -177,7 +177,7 @@ lb_cold int lb_flow_seek(struct lb_env *env, struct lb_arrival *a)
  */
 lb_inline int lb_flow_find(struct lb_env *env, struct lb_arrival *a)
 {
-	const uint64_t marks = lb_task_marks(env, a->task) | 1;
+	const uint64_t marks = lb_marks(env, a->task) | 1;
 	int seen;
 
 	for (uint32_t index = 0; index <= LB_ALIAS_MAX && marks >> index; index++) {
@@ -185,7 +185,9 @@ lb_inline int lb_flow_find(struct lb_env *env, struct lb_arrival *a)
 		if (seen >= LB_SEEK_CLOSED)
 			return seen;
 	}
-	seen = lb_alias_choose_stored(env, a) ? lb_flow_seek(env, a) : LB_SEEK_NOTHING;
+	if (!lb_env_has_aliases(env) || !lb_alias_choose_stored(env, a))
+		return LB_SEEK_NOTHING;
+	seen = lb_flow_seek(env, a);
 	return seen >= LB_SEEK_CLOSED ? seen : LB_SEEK_NOTHING;
 }
 #endif

@@ -22,6 +22,7 @@ struct lb_arrival {
 	uint16_t sport_be, dport_be;
 	uint8_t proto, tcp_flags;
 	bool opening, icmp, fragment_first, tunnel;
+	bool absent; /* no flow of the addressed task has this key; in lb_arrive, no spilled or aliased one */
 
 	/* The last lookup (lb_alias.h). */
 	bool spilled; /* value is from the spill table */

@@ -130,7 +130,7 @@ lb_cold int lb_ask_sockets(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 	if (!env || !a || a->proto != LB_PROTO_TCP || a->icmp || !a->port.ring ||
 	    !lb_task_runs(env, a->task))
 		return found;
-	marks = lb_task_marks(env, a->task) | 1;
+	marks = lb_marks(env, a->task) | 1;
 	for (uint32_t index = 0; index <= LB_ALIAS_MAX && marks >> index && !found; index++) {
 		const int seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_TAKEN;
 

@@ -2,6 +2,7 @@
 #ifndef FL_LBTABLES_LB_FLOW_ENTRY_H
 #define FL_LBTABLES_LB_FLOW_ENTRY_H
 /* One flow (struct lb_flow): its fields, its states, and how readily it gives way. Needs no lb_env. */
+#include "lbtables/lb_hash.h"
 #include "lbtables/lb_packet.h"
 #include "lbtables/lb_types.h"
 
@@ -29,6 +30,20 @@ lb_inline uint16_t lb_flow_client_port(uint64_t key)
 lb_inline uint64_t lb_flow_key_port(uint64_t key, uint16_t port_be)
 {
 	return (key & ~(0xffffULL << 32)) | (uint64_t)port_be << 32;
+}
+
+/* One bit of the marks (lb_types.h). */
+struct lb_mark {
+	uint32_t index;
+	uint64_t bit;
+};
+
+/* The bit of a flow in the spill filter. Its hash needs no secret: a collision costs one lookup. */
+lb_inline struct lb_mark lb_spill_mark(uint64_t key)
+{
+	const uint32_t hash = lb_table_hash(0xd6e8feb86659fd93ULL, key);
+
+	return (struct lb_mark){LB_TASKS_MAX + hash / 64 % (LB_MARKS - LB_TASKS_MAX), 1ULL << hash % 64};
 }
 
 lb_inline uint64_t lb_flow_value(uint32_t via, uint16_t port_be, uint32_t ticks, uint32_t state)

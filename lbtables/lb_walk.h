@@ -30,7 +30,7 @@ lb_cold int lb_next_task(struct lb_env *env, struct lb_arrival *a)
 		return 0;
 	task = lb_env_task(env, a->task);
 	a->task = task ? lb_read_once16(&task->next) : 0;
-	a->lookups += 1 + (uint32_t)__builtin_popcountll(lb_task_marks(env, a->task) >> 1);
+	a->lookups += 1 + (uint32_t)__builtin_popcountll(lb_marks(env, a->task));
 	return (int)a->task;
 }
 

@@ -192,15 +192,18 @@ int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint
 	const struct lb_config *c = bed->l.config;
 	struct lb_flow *way = bed->l.flows[lb_table_hash(c->table_key, flow->key) & c->flow_mask].way;
 	const struct lb_spill_key key = {flow->key, target_port_be};
-	const uint32_t task = lb_flow_task(flow->key);
-	const uint64_t marks = LB_MARK_SPILLED;
+	const struct lb_mark mark = lb_spill_mark(flow->key);
+	const int marks = bpf_map__fd(bed->xdp->maps.fl_marks);
+	uint64_t word = 0;
 
 	for (int i = 0; i < LB_WAYS; i++)
 		if (!way[i].key) {
 			way[i] = *flow;
 			return 0;
 		}
-	if (bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_marks), &task, &marks, BPF_ANY) ||
+	(void)bpf_map_lookup_elem(marks, &mark.index, &word); /* an array has every index */
+	word |= mark.bit;
+	if (bpf_map_update_elem(marks, &mark.index, &word, BPF_ANY) ||
 	    bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_spill), &key, &flow->value, BPF_ANY))
 		return complain("so many flows need more --buckets", -errno);
 	return 0;

@@ -25,13 +25,13 @@ enum {
 	RULE_PORT = 8002,
 	RULES_PORT = 8003,
 	HERE_PORT = 8004,
-	MOVED_PORT = 8005, /* of HOST_PORT's task, with another target port */
+	MOVED_PORT = 8005,
 	SSH_PORT = 22,
 	TARGET_PORT = 80,
 	VXLAN_PORT = 4789,
 	VNI = 4096,
 	TASK_IFINDEX = 1,
-	TASK_COUNT = 2, /* of HOST_PORT, of HERE_PORT */
+	TASK_COUNT = 3, /* of HOST_PORT, HERE_PORT and MOVED_PORT */
 	TTL = 63,
 	FRAME_LENGTH = 60, /* the shortest on Ethernet, without its checksum */
 };
@@ -104,7 +104,7 @@ const struct packet_case packet_cases[] = {
     HOST("host_new", "host side, new flows (SYN)", PACKET_TUNNEL_SYN, PACKET_NEW, 0),
     SEARCH("redirect", "redirected, 1 flow", PACKET_TUNNEL_MOVED, PACKET_HOT,
 	   LB_REASON_SEARCH_REDIRECT),
-    SEARCH("search", "search, one node, 2 tasks", PACKET_TUNNEL_WALK, PACKET_NEW,
+    SEARCH("search", "search, one node, 3 tasks", PACKET_TUNNEL_WALK, PACKET_NEW,
 	   LB_REASON_SEARCH_WALK),
     OTHERS("other_port", "not ours: port 22", PACKET_OTHER_PORT, -1),
     OTHERS("other_address", "not ours: address", PACKET_OTHER_ADDRESS, -1),
@@ -204,7 +204,7 @@ static int fill_entry(struct tables *t)
 
 static int fill_host(struct tables *t)
 {
-	static const uint16_t ports[TASK_COUNT] = {HOST_PORT, HERE_PORT};
+	static const uint16_t ports[TASK_COUNT] = {HOST_PORT, HERE_PORT, MOVED_PORT};
 	struct lb_task tasks[TASK_COUNT];
 	uint32_t numbers[TASK_COUNT];
 	int err;
@@ -219,11 +219,10 @@ static int fill_host(struct tables *t)
 	err = tables_set_tasks(t, tasks, TASK_COUNT, numbers);
 	for (uint32_t i = 0; i < TASK_COUNT && !err; i++) {
 		struct tables_backend backend = {.weight = 100, .task = numbers[i]};
-		const struct tables_port published[] = {{ports[i], htons(TARGET_PORT), 0},
-							{MOVED_PORT, htons(TARGET_PORT + 1), 0}};
+		struct tables_port port = {.index = ports[i], .target_port_be = htons(TARGET_PORT)};
 		const struct tables_service service = {.name = 2 + i,
-						       .ports = published,
-						       .port_count = i ? 1 : 2,
+						       .ports = &port,
+						       .port_count = 1,
 						       .backends = &backend,
 						       .backend_count = 1};
 
@@ -337,6 +336,8 @@ static uint32_t make_tunnel(uint8_t *out, uint16_t port, uint8_t flags)
 	lb_store32(udp + 12, htonl((uint32_t)VNI << 8));
 	make_segment(inner, NODES, port, flags);
 	memcpy(inner, task_mac, 6);
+	if (port == MOVED_PORT)
+		inner[5] = (uint8_t)(task_mac[5] + 2);
 	lb_write_mesh_mac(inner + 6, LB_MAC_ENTRY, htonl(NODES));
 	return LB_OUTER_LEN + FRAME_LENGTH;
 }
