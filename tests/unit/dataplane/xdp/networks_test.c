@@ -195,6 +195,7 @@ static void assert_both_ways(void)
 	    .saddr = CLIENT, .daddr = NODE_ADDR(0), .sport = 40000, .dport = WEB, .payload = 10};
 	struct packet p;
 
+	s.tcp_flags = TCP_SYN;
 	packet_build(&p, &s);
 	wire_send(OUTSIDE, &p, NULL);
 	wire_take(TASK1, &p, NULL);

@@ -251,14 +251,14 @@ static void test_sizes(void **state)
 	t = &dp->maps.tables;
 	assert_int_equal(t->flow_buckets, 128); /* 8 in each, and a power of two */
 	assert_int_equal(t->slot_count, 1 << 20);
-	assert_int_equal(t->backend_count, 1000);
+	assert_int_equal(t->backend_count, 1000 + LB_ROSTER_ROOM);
 	assert_int_equal(t->ring_count, LB_RINGS_DEFAULT);
 	dataplane_xdp.close(dp);
 	o.flows = o.slots = o.backends = 1 << 18; /* what is there stays */
 	open_node(o, NULL);
 	assert_int_equal(dp->maps.tables.flow_buckets, 128);
 	assert_int_equal(dp->maps.tables.slot_count, 1 << 20);
-	assert_int_equal(dp->maps.tables.backend_count, 1000);
+	assert_int_equal(dp->maps.tables.backend_count, 1000 + LB_ROSTER_ROOM);
 }
 
 static void test_many_flows(void **state)

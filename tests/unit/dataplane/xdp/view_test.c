@@ -154,7 +154,8 @@ static void test_view_of_dpdk(void **state)
 	assert_int_equal(reasons.packets[LB_REASON_ENTRY_REMOTE], 121);
 	assert_int_equal(dp_view_backend(view, 999, &backend_counters), 0);
 	assert_int_equal(backend_counters.packets, 141);
-	assert_int_not_equal(dp_view_backend(view, 1000, &backend_counters), 0); /* past the last */
+	/* Past the last. */
+	assert_int_not_equal(dp_view_backend(view, 1000 + LB_ROSTER_ROOM, &backend_counters), 0);
 	dp_view_close(view);
 	dpdk_state_close(&shared);
 	unlink(path);

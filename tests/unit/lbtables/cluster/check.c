@@ -152,7 +152,7 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 		return LIMITS;
 	if (s->forgotten)
 		return LIMIT_FORGOTTEN;
-	if ((lb_task_marks(&t->node->env, t->id) & LB_MARK_SPILLED) &&
+	if (t->node->env.reasons.packets[LB_REASON_FLOW_EVICTED] &&
 	    wire_entry_vtep(c, client->tuple) != client->entry_vtep)
 		return LIMIT_SPILLED_DETOUR;
 	return LIMITS;
