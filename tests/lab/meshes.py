@@ -5,6 +5,7 @@ import time
 
 from . import bundle, image
 from .connections import Connections
+from .machine import CommandError
 from .waiting import wait_for
 
 PORT = 7000
@@ -103,12 +104,19 @@ class Cluster(Mesh):
         status, nodes = self.manager.engine.ask("GET", "/nodes")
         return {node["Description"]["Hostname"]: node["Status"]["State"] for node in nodes} if status == 200 else {}
 
+    @staticmethod
+    def _active_backends(host):
+        try:
+            return len(host.backends(SERVICE))
+        except CommandError:  # a node may load its data plane with its first published port
+            return 0
+
     def settle(self):
         """Waits until all nodes are ready, just the wanted tasks run, and each node's data plane has them as active."""
         hosts = self.lab.hosts
         wait_for(lambda: set(self.node_states().values()) == {"ready"}
                  and sum(len(self.containers(host)) for host in hosts) == self.replicas
-                 and all(len(host.backends(SERVICE)) == self.replicas for host in hosts),
+                 and all(self._active_backends(host) == self.replicas for host in hosts),
                  SETTLE_S, f"each node has {self.replicas} active backends")
 
     def restart(self, host, connections, build=None):
