@@ -211,6 +211,18 @@ class StaticTest(Case):
             wait_for(lambda: not self.lab.client.output(f"ss -Htn state connected dport = :{PORT}"), STALL_S,
                      "the connections have ended")
 
+    def test_connections_from_one_client_port_are_all_reset_when_their_task_ends(self):
+        """The three connections of a port retransmit at the same moments, and meet at the task that has to reset them."""
+        ending, heir = self.start([1, 2])
+        connections = self.open(120, [host.ip for host in self.lab.hosts], kinds=IDLE, source_ports=range(20000, 20040))
+        doomed = connections.all()
+        self.mesh.end_task_silently(ending)
+        connections.wake(doomed)
+        wait_for(lambda: all(connection.failure or connection.retransmissions >= 2 for connection in doomed), STALL_S,
+                 "the clients retransmit")
+        self.mesh.reload([heir])
+        self.assertEqual(connections.failures(doomed), {RESET: len(doomed)})
+
     def test_haproxy_loses_no_request_after_its_source_ports_were_used(self):
         """Ended connections from each of the proxy's source ports stand in for a long run."""
         task, = self.start([1], clients=2)
