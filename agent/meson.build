@@ -1,4 +1,4 @@
-# From the ground floor up. Nothing here knows of the cluster's store; worker/ is told what to do by messages.
+# From the ground floor up. Up to show/, nothing knows of the cluster's store; worker/ is told what to do by messages.
 subdir('network')
 subdir('metrics')
 subdir('static')
@@ -9,3 +9,8 @@ subdir('container')
 subdir('dns')
 subdir('worker')
 subdir('show')
+subdir('engine/node')
+subdir('page')
+subdir('daemon/metrics')
+subdir('daemon')
+subdir('cli')

@@ -1,4 +1,4 @@
-# From the ground floor up. What needs agent/ comes after it: engine/node, daemon, cli.
+# From the ground floor up.
 subdir('proto')
 subdir('base')
 subdir('json')

@@ -19,7 +19,7 @@
  * network_plan of these). Join the data plane (mesh_apply_join) under the name that is `id` here:
  * by that the leader's mesh finds the container on its own node.
  *
- * The daemon's are struct node's `attachments` (control/daemon/this_node.h).
+ * The daemon's are struct node's `attachments` (agent/daemon/this_node.h).
  *
  * The whole list is told to each leader anew, and the leader compares it with the store. So a lost
  * connection, or another leader, needs nothing of the caller. The loop's thread alone.

@@ -17,7 +17,7 @@
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
-#include "control/engine/node/node.h"
+#include "agent/engine/node/node.h"
 #include "tests/agent/options_of.h"
 
 enum { REGISTRIES_MAX = 4 };

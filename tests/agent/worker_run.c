@@ -27,8 +27,8 @@
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
-#include "control/engine/container/networks.h"
-#include "control/engine/node/node.h"
+#include "agent/engine/container/networks.h"
+#include "agent/engine/node/node.h"
 #include "tests/agent/message_of.h"
 #include "tests/agent/rings.h"
 

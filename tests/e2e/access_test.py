@@ -204,10 +204,10 @@ class AccessDpdkTest(Access, unittest.TestCase):
     def test_upgrade(self):
         """A forwarder of the release before knows no rules: it does not outlive the daemon's upgrade."""
         host = self.lab.host(3)
-        folder = host.folder / "installed/control/daemon"
+        folder = host.folder / "installed/agent/daemon"
 
         def install():
-            for path in (BUILD / "control/daemon/fairleadd", BUILD / "dataplane/dpdk/fairlead-dpdk"):
+            for path in (BUILD / "agent/daemon/fairleadd", BUILD / "dataplane/dpdk/fairlead-dpdk"):
                 shutil.copy(path, folder / "new")
                 os.replace(folder / "new", folder / path.name)
 

@@ -90,7 +90,7 @@ class CommandLine(unittest.TestCase):
     @staticmethod
     def binary():
         from lab.tools import BUILD
-        return BUILD / "control/cli/fairlead"
+        return BUILD / "agent/cli/fairlead"
 
     def test_bad_words_are_refused(self):
         for words in (["trace"], ["trace", "--src", "1.2.3.4"], ["flows", "--limit", "x"], ["--nonsense"]):

@@ -225,7 +225,7 @@ class BadFileTest(DaemonCase):
         path.write_text(json.dumps({**self.mesh, "uplink": "eth0"}))
         log = host.folder / "own.log"
         with open(log, "w") as file:
-            process = host.popen([BUILD / "control/daemon/fairleadd", "--static", path, "--node", host.name],
+            process = host.popen([BUILD / "agent/daemon/fairleadd", "--static", path, "--node", host.name],
                                  stdout=file, stderr=file)
         wait_for(lambda: "ready\n" in log.read_text(), 10, "the daemon is ready")
         path.write_text(json.dumps({**self.mesh, "uplink": "lo"}))
@@ -247,7 +247,7 @@ class BadFileTest(DaemonCase):
                 path = bare.folder / "bad.json"
                 path.write_text(bad_text(self.mesh, spoil))
                 uplink = [] if place is None else ["--uplink", "eth0"]
-                done = bare.run([BUILD / "control/daemon/fairleadd", "--static", path, "--node", bare.name, *uplink],
+                done = bare.run([BUILD / "agent/daemon/fairleadd", "--static", path, "--node", bare.name, *uplink],
                                 check=False)
                 self.assertEqual(done.returncode, 1)
                 self.assertIn("eth7" if place is None else f"{path}: {place}", done.stderr)
@@ -258,7 +258,7 @@ class BadFileTest(DaemonCase):
     def test_words_that_it_does_not_know(self):
         host = self.lab.host(1)
         for words in (["surplus"], ["--static"], ["--colour"], ["--static", "x", "y"]):
-            done = host.run([BUILD / "control/daemon/fairleadd", *words], check=False)
+            done = host.run([BUILD / "agent/daemon/fairleadd", *words], check=False)
             self.assertEqual(done.returncode, 2, words)
             self.assertIn("--help", done.stderr)
 

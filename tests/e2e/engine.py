@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-The Engine API of one node behind engine-serve (control/engine/node/node.h), which runs containers as a worker does, and
+The Engine API of one node behind engine-serve (agent/engine/node/node.h), which runs containers as a worker does, and
 docker's own command line client.
 
     host1: engine-serve on /run/engine.sock, its state in /var/lib/fairlead; docker-registry on its loopback

@@ -34,7 +34,7 @@ class EnvFileTest(Swarm):
     def test_both_clients_read_the_same(self):
         from lab import dockercli, tools
         docker = f"{dockercli.program()} -H unix:///run/fairlead/fairlead.sock"
-        fairlead = tools.BUILD / "control/cli/fairlead"
+        fairlead = tools.BUILD / "agent/cli/fairlead"
         for name, content in FILES.items():
             with self.subTest(name):
                 (self.manager.folder / name).write_bytes(content)

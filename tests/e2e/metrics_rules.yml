@@ -1,5 +1,5 @@
 # promtool test rules: each alert fires when it is to, and is quiet before.
-rule_files: [../../control/metrics/monitoring/prometheus/rules/*.yml]
+rule_files: [../../agent/daemon/metrics/monitoring/prometheus/rules/*.yml]
 evaluation_interval: 15s
 tests:
   - name: FairleadMetricsMissing

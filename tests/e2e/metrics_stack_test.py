@@ -19,7 +19,7 @@ from swarm_support import Swarm, image, wait_for
 from lab import debian
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FOLDER = ROOT / "control/metrics/monitoring"
+FOLDER = ROOT / "agent/daemon/metrics/monitoring"
 DASHBOARDS = sorted((FOLDER / "grafana/dashboards").glob("*.json"))
 CASES = pathlib.Path(__file__).with_name("metrics_rules.yml")
 DISCOVERY = """

@@ -22,7 +22,7 @@ from lab.browser import Browser  # noqa: E402
 from lab.tools import BUILD  # noqa: E402
 
 ADDRESS = "127.0.0.1:9324"
-READERS_MAX = 32  # control/page/page.h
+READERS_MAX = 32  # agent/page/page.h
 TOKEN = "0123456789abcdef0123456789abcdef"
 SCREENSHOTS = os.environ.get("FL_SCREENSHOTS")  # a folder for them, to look at
 STUBBORN = "trap '' TERM; while :; do sleep 0.2; done"
@@ -338,7 +338,7 @@ class ElsewhereTest(unittest.TestCase):
 
     def test_without_either_the_daemon_does_not_start(self):
         def say(*words):
-            done = self.host.run([BUILD / "control/daemon/fairleadd", "--validate", *words], check=False)
+            done = self.host.run([BUILD / "agent/daemon/fairleadd", "--validate", *words], check=False)
             return done.returncode, done.stderr
         code, said = say("--page-addr", "0.0.0.0:9324")
         self.assertEqual(code, 2)

@@ -115,7 +115,7 @@ class RemoteApi(unittest.TestCase):
 
     def test_without_certificates_the_daemon_does_not_start(self):
         def say(*words):
-            done = self.host.run([BUILD / "control/daemon/fairleadd", "--validate", "--host", "tcp://0.0.0.0:2375", *words],
+            done = self.host.run([BUILD / "agent/daemon/fairleadd", "--validate", "--host", "tcp://0.0.0.0:2375", *words],
                                  check=False)
             return done.returncode, done.stderr
         code, said = say()

@@ -9,7 +9,7 @@ import subprocess
 from lab import tools
 
 HERE = pathlib.Path(__file__).resolve().parent
-BUILT = ("tests/test_differential", "control/daemon/fairleadd", "control/cli/fairlead")
+BUILT = ("tests/test_differential", "agent/daemon/fairleadd", "agent/cli/fairlead")
 OBJECTS = "bpf/*.bpf.o"
 TOOLS = ("busybox", "dash", "ip", "ethtool", "bpftool")  # busybox's own shell would take its own ip
 DATA = ("/usr/lib/*/bpf/xdp-dispatcher.o",)  # libxdp loads it

@@ -5,7 +5,7 @@ import os
 import re
 import signal
 
-from .tools import BUILD
+from .tools import BUILD, program
 from .waiting import wait_for
 
 LOG_TAIL_BYTES = 8000
@@ -27,7 +27,7 @@ class Daemon:
         since = self.log_path.stat().st_size
         with open(self.log_path, "ab") as log:
             self.process = self.host.popen(
-                [*self.starter, self.build / "control/daemon/fairleadd", "--static", self.mesh_path, "--node", self.host.name,
+                [*self.starter, program(self.build, "fairleadd"), "--static", self.mesh_path, "--node", self.host.name,
                  "--uplink", "eth0", *self.host.lab.uplink_arguments, *args], stdout=log, stderr=log)
         self.wait_line("ready", since, timeout)
 

@@ -16,7 +16,7 @@ import urllib.parse
 from . import dockercli
 from .machine import CommandError
 from .screen import Screen
-from .tools import BUILD, LATE
+from .tools import BUILD, LATE, program
 from .waiting import wait_for
 
 SOCKET = "/run/fairlead/fairlead.sock"
@@ -59,7 +59,7 @@ class Engine:
         since = self.log_path.stat().st_size
         with open(self.log_path, "ab") as log:
             self.process = self.host.popen(
-                [*self.starter, self.build / "control/daemon/fairleadd", "--cgroup-parent", cgroup, "--log-level", "debug",
+                [*self.starter, program(self.build, "fairleadd"), "--cgroup-parent", cgroup, "--log-level", "debug",
                  *self.host.lab.uplink_arguments, *self.arguments], stdout=log, stderr=log, pass_fds=self.descriptors,
                 env=environment)
         wait_for(lambda: self._says("ready", since), timeout, f"{self.host.name}: fairleadd is ready")

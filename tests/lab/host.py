@@ -8,7 +8,7 @@ from .engine import Engine
 from .group import Group
 from .machine import Machine
 from .task import Task
-from .tools import BUILD
+from .tools import BUILD, program
 
 # What a node has and a client does not: cgroups as the machine has them, but without cgroup2 under
 # /sys/fs/cgroup where the machine is hybrid (crun 1.8 refuses that), a bpffs, forwarding.
@@ -100,4 +100,4 @@ class Host(Machine):
 
     def fairlead(self, *args, **options):
         """Runs the command line program in the host and returns what it prints."""
-        return self.run([self._build / "control/cli/fairlead", *args], **options).stdout
+        return self.run([program(self._build, "fairlead"), *args], **options).stdout

@@ -8,7 +8,7 @@ import subprocess
 from .tools import BUILD
 
 HELD = b"event loop held for "
-DAEMON = BUILD / "control/daemon/fairleadd"
+DAEMON = BUILD / "agent/daemon/fairleadd"
 
 
 @functools.cache

@@ -20,6 +20,12 @@ FOLDERS = ("bin", "data", "dev", "etc/nginx", "proc", "run", "static", "sys", "t
            "var/lib/nginx", "var/log/nginx")
 
 
+def program(build, name):
+    """The path of fairleadd or fairlead in a build directory. Version 0.1.0 built them in control/."""
+    path = {"fairleadd": "daemon/fairleadd", "fairlead": "cli/fairlead"}[name]
+    return build / ("agent" if (build / "agent" / path).exists() else "control") / path
+
+
 def prepare(fallback):
     """
     Returns the folder that holds the programs (PROGRAMS), what is preloaded and rootfs/. It lies in

@@ -14,10 +14,10 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(?:"([^"\n]+)"|<([^>\n]+)>)', 
 
 # Folders of one line do not use each other. What is not named here belongs to the folder that it lies in.
 FLOORS = """
-    control/daemon control/cli
-    control/page control/metrics
-    control/engine/image control/engine/container
-    control/engine/node
+    agent/daemon agent/cli
+    agent/page agent/daemon/metrics
+    agent/engine/image agent/engine/container
+    agent/engine/node
     agent/worker agent/static agent/show
     agent/metrics
     agent/container agent/mesh
@@ -41,10 +41,8 @@ FLOORS = """
 """
 FLOOR = {folder: number for number, line in enumerate(reversed(FLOORS.split("\n"))) for folder in line.split()}
 
-# control/ and agent/ know of each other what they both stand on; the programs join them.
-BASE = {"control/base", "control/proto", "lbtables"}
-JOINS = {"control/daemon", "control/page", "control/cli", "control/metrics", "control/engine/node",
-         "control/engine/container", "control/engine/image"}
+# The worker and the folders below it run on every node, so they use only these parts of control/.
+BASE = {"control/base", "control/proto"}
 # These stand alone, but for what is named.
 ALONE = {"lbtables": (), "control/proto": (), "control/base": ("lbtables",), "bpf": ("lbtables",),
          "dataplane": ("bpf", "lbtables"), "raft/proto": (), "raft/core": (), "raft/disk": ("raft/core",),
@@ -59,17 +57,14 @@ def may_use(own, target):
         return False
     if own in ALONE:
         return target in ALONE[own]
-    side = own.split("/")[0]
-    if own in JOINS or target in BASE:
-        return True
-    if side == "control":
-        return target.startswith(("control/", "raft/"))
-    return not target.startswith(("control/", "raft/"))
+    if own.startswith("agent/") and FLOOR[own] <= FLOOR["agent/worker"]:
+        return target in BASE or not target.startswith(("control/", "raft/"))
+    return True
 
 
 # What the build makes: its name tells whose it is.
 GENERATED = {".skel.h": "bpf", "raft.pb-c.h": "raft/proto", ".pb-c.h": "control/proto",
-             "assets.h": "control/page"}
+             "assets.h": "agent/page"}
 
 # lbtables stands on libc, liburcu and jemalloc; a header that is not named here is of another library.
 LIBC = {f"{name}.h" for name in (
@@ -150,7 +145,7 @@ class SelfTest(unittest.TestCase):
         "control/store/store.h": '#include "control/base/id.h"\n#include "control/proto/task.pb-c.h"\n',
         "control/manager/manager.h": '#include "raft/core/log.h"\n#include "control/store/store.h"\n',
         "agent/worker/worker.h": '#include "dataplane/dataplane.h"\n#include "control/base/id.h"\n',
-        "control/daemon/main.c": '#include "agent/worker/worker.h"\n#include "control/manager/manager.h"\n',
+        "agent/daemon/main.c": '#include "agent/worker/worker.h"\n#include "control/manager/manager.h"\n',
     }
 
     def check(self, **changed):
@@ -171,7 +166,8 @@ class SelfTest(unittest.TestCase):
                 ("raft/node/x.c", "control/base/id.h"), ("raft/disk/x.c", "lbtables/ring.h"),
                 ("raft/core/x.c", "raft/disk/wal.h"), ("raft/disk/x.c", "raft/transport/tls.h"),
                 ("control/store/x.c", "control/manager/manager.h"), ("control/json/x.c", "control/store/store.h"),
-                ("control/manager/x.c", "dataplane/dataplane.h"), ("agent/worker/x.c", "control/store/store.h"),
+                ("control/manager/x.c", "dataplane/dataplane.h"), ("control/engine/cluster/x.c", "agent/worker/worker.h"),
+                ("agent/worker/x.c", "control/store/store.h"),
                 ("agent/worker/x.c", "raft/core/log.h"), ("dataplane/x.c", "control/proto/task.pb-c.h"),
                 ("dataplane/x.c", "control/base/id.h"), ("control/proto/x.h", "lbtables/ring.h")):
             with self.subTest(file=file, include=include):

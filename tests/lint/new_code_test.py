@@ -14,6 +14,8 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
+# Folders that have moved since the first release. git misses a rename if the file has also changed much.
+MOVED = {"agent/daemon/": "control/daemon/", "agent/cli/": "control/cli/", "agent/engine/": "control/engine/"}
 BATCH = 12  # files for one clang-tidy
 
 
@@ -29,6 +31,12 @@ def tidy(build, files):
         return "".join(pool.map(lambda batch: run("clang-tidy-16", "-p", build, "--quiet", *batch), batches))
 
 
+def former_path(name):
+    for now, then in MOVED.items():
+        name = name.replace(now, then)
+    return name
+
+
 def interpreter(path):
     with open(path, "rb") as file:
         first = file.readline()
@@ -38,11 +46,13 @@ def interpreter(path):
 class NewCodeTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        listed = subprocess.run(["git", "diff", "-M", "--diff-filter=A", "--name-only", FIRST_RELEASE], cwd=ROOT,
+        # A moved file is not new. -l0: detect renames however many files have changed.
+        listed = subprocess.run(["git", "diff", "-M", "-l0", "--diff-filter=A", "--name-only", FIRST_RELEASE], cwd=ROOT,
                                 stdout=subprocess.PIPE, text=True, check=False)
         if listed.returncode:
             raise unittest.SkipTest(f"this checkout does not have the first release's commit, {FIRST_RELEASE}")
-        cls.files = [name for name in listed.stdout.splitlines() if (ROOT / name).is_file()]
+        old = set(subprocess.check_output(["git", "ls-tree", "-r", "--name-only", FIRST_RELEASE], cwd=ROOT, text=True).splitlines())
+        cls.files = [name for name in listed.stdout.splitlines() if (ROOT / name).is_file() and former_path(name) not in old]
 
     def python(self):
         return [name for name in self.files if name.endswith(".py") or "python" in interpreter(ROOT / name)]

@@ -65,7 +65,7 @@ def make_system(build):
 def _libraries(build):
     """Debian's packages with the shared libraries that the daemon and the command line program need."""
     said = "".join(subprocess.check_output(["ldd", build / name], text=True)
-                   for name in ("control/daemon/fairleadd", "control/cli/fairlead"))
+                   for name in ("agent/daemon/fairleadd", "agent/cli/fairlead"))
     paths = {os.path.realpath(path) for path in re.findall(r"=> (/\S+)", said)}
     owners = subprocess.run(["dpkg", "-S", *paths], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
     return {line.split(":")[0] for line in owners.splitlines()}

@@ -1,5 +1,33 @@
 # Unit tests of agent/.
+subdir('cli')
+
+# fairleadd as it is, in a box: box.py. What its threads have in hand at the end would look like a leak, and a test may
+# preload a library.
+box_env = sanitize ? ['ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0'] : []
+foreach test : [['containers_shown', 'engine/container/show'], ['containers_changed', 'engine/container/life'],
+  ['containers_networks', 'engine/container/networks'], ['containers_streams', 'engine/container/streams'],
+  ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm'],
+  ['daemon_sizes', 'daemon/sizes'], ['daemon_times', 'daemon/times'], ['daemon_clients', 'daemon/clients'],
+  ['page', 'page/page'], ['metrics_cluster', 'daemon/metrics/cluster']]
+  test(test[0], find_program('python3'), args: [files(test[1] + '_test.py'), fairleadd],
+    depends: [fairlead_shim, fairlead_init], env: box_env, timeout: 300)
+endforeach
 if cmocka_dep.found()
+  subdir('daemon')
+  test('container_status', executable('test_container_status', 'engine/container/status_test.c',
+    dependencies: [node_api_dep, unit_deps]))
+  test('create_order', executable('test_create_order', 'engine/container/create_order_test.c',
+    dependencies: [node_api_dep, unit_deps]))
+  test('cgroup_stats', executable('test_cgroup_stats', 'engine/container/cgroup_stats_test.c',
+    dependencies: [node_api_dep, unit_deps]))
+  test('cgroup_v2', executable('test_cgroup_v2', 'engine/container/cgroup_v2_test.c', alone,
+    dependencies: [node_api_dep, unit_deps]))
+  test('image_change', executable('test_image_change', 'engine/image/change_test.c',
+    dependencies: [node_api_dep, unit_deps]))
+  foreach name : ['board', 'describe', 'guard']
+    test('page_' + name, executable('test_page_' + name, 'page' / name + '_test.c',
+      dependencies: [page_pure_dep, unit_deps]))
+  endforeach
   subdir('container')
   subdir('dns')
   foreach name : ['reference', 'platform', 'manifest', 'layer']
@@ -72,7 +100,7 @@ if cmocka_dep.found()
     dependencies: [local_view_dep, unit_deps], link_args: view_wraps + overlay_view_wraps))
   test('metrics_data_plane', executable('test_metrics_data_plane', 'metrics/data_plane_test.c', 'show/view.c',
     dependencies: [metrics_dep, local_view_dep, unit_deps], link_args: view_wraps))
-  test('page_traffic', executable('test_page_traffic', '../control/page/traffic_test.c', 'show/view.c',
+  test('page_traffic', executable('test_page_traffic', 'page/traffic_test.c', 'show/view.c',
     dependencies: [page_dep, local_view_dep, unit_deps], link_args: view_wraps + ['-Wl,--wrap=uv_hrtime']))
   test('metrics_server', executable('test_metrics_server', 'metrics/server_test.c', dependencies: [metrics_dep, unit_deps]))
   # As the kernel has it, in a machine of their own.

@@ -2,38 +2,10 @@
 nomem = ['-Wl,--wrap=malloc', '-Wl,--wrap=calloc', '-Wl,--wrap=realloc', '-Wl,--wrap=reallocarray']
 subdir('api')
 subdir('engine/cluster')
-subdir('cli')
 
-# fairleadd as it is, in a box: box.py. What its threads have in hand at the end would look like a leak, and a test may
-# preload a library.
-box_env = sanitize ? ['ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0'] : []
-foreach test : [['containers_shown', 'engine/container/show'], ['containers_changed', 'engine/container/life'],
-  ['containers_networks', 'engine/container/networks'], ['containers_streams', 'engine/container/streams'],
-  ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm'],
-  ['daemon_sizes', 'daemon/sizes'], ['daemon_times', 'daemon/times'], ['daemon_clients', 'daemon/clients'],
-  ['page', 'page/page'], ['metrics_cluster', 'metrics/cluster']]
-  test(test[0], find_program('python3'), args: [files(test[1] + '_test.py'), fairleadd],
-    depends: [fairlead_shim, fairlead_init], env: box_env, timeout: 300)
-endforeach
 if cmocka_dep.found()
   subdir('ca')
-  subdir('daemon')
-  test('container_status', executable('test_container_status', 'engine/container/status_test.c',
-    dependencies: [node_api_dep, unit_deps]))
-  test('create_order', executable('test_create_order', 'engine/container/create_order_test.c',
-    dependencies: [node_api_dep, unit_deps]))
-  test('cgroup_stats', executable('test_cgroup_stats', 'engine/container/cgroup_stats_test.c',
-    dependencies: [node_api_dep, unit_deps]))
-  test('cgroup_v2', executable('test_cgroup_v2', 'engine/container/cgroup_v2_test.c', alone,
-    dependencies: [node_api_dep, unit_deps]))
-  test('image_change', executable('test_image_change', 'engine/image/change_test.c',
-    dependencies: [node_api_dep, unit_deps]))
   test('event_hub', executable('test_event_hub', 'engine/event_hub_test.c', dependencies: [cluster_api_dep, unit_deps]))
-
-  foreach name : ['board', 'describe', 'guard']
-    test('page_' + name, executable('test_page_' + name, 'page' / name + '_test.c',
-      dependencies: [page_pure_dep, unit_deps]))
-  endforeach
 
   foreach name : ['codecs', 'moment', 'notify']
     test(name, executable('test_' + name, 'base' / name + '_test.c', dependencies: [base_dep, unit_deps]))

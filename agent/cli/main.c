@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* `fairlead`: docker's grammar for the cluster, and what agent/show/local_view.h shows of this node. */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/show/local_view.h"
+#include "control/base/json_auto.h"
+#include "agent/cli/api.h"
+#include "agent/cli/help.h"
+
+#define HOST_STANDARD "unix:///run/fairlead/fairlead.sock"
+
+static const char *host_of_environment(void)
+{
+	const char *own = getenv("FAIRLEAD_HOST"), *docker = getenv("DOCKER_HOST");
+
+	return own && *own ? own : docker && *docker ? docker : HOST_STANDARD;
+}
+
+/* Docker's words for a wrong number of arguments. */
+static int refuse_arguments(const struct cli *cli)
+{
+	const struct command *command = cli->command;
+	const char *see = "Run", *plural = command->args_min == 1 ? "" : "s";
+
+	fprintf(stderr, "%s: '%s %s' ", cli->program, cli->program, command->name);
+	if (!command->args_max) {
+		fputs("accepts no arguments", stderr);
+	} else if (command->args_min == command->args_max) {
+		fprintf(stderr, "requires %d argument%s", command->args_min, plural);
+	} else if (command->args_max == ARGS_MANY) {
+		fprintf(stderr, "requires at least %d argument%s", command->args_min, plural);
+		see = "See";
+	} else if (!command->args_min) {
+		fprintf(stderr, "requires at most %d argument%s", command->args_max,
+			command->args_max == 1 ? "" : "s");
+	} else {
+		fprintf(stderr, "requires at least %d and at most %d arguments", command->args_min,
+			command->args_max);
+	}
+	fprintf(stderr, "\n\nUsage:  %s %s%s%s%s\n\n%s '%s %s --help' for more information\n",
+		cli->program, command->name, command->flags ? " [OPTIONS]" : "",
+		*command->arguments ? " " : "", command->arguments, see, cli->program,
+		command->name);
+	return 1;
+}
+
+static int run(struct cli *cli, int argc, char **argv)
+{
+	AUTO_JSON json_t *flags = json_object();
+	const struct command *command = cli->command;
+	struct error error = {0};
+	const int count = flags_parse(command->flags, command->stops, argc, argv, flags, &error);
+	int code;
+
+	if (count < 0) {
+		fprintf(stderr,
+			"%s\n\nUsage:  %s %s%s%s%s\n\nRun '%s %s --help' for more information\n",
+			error.message, cli->program, command->name,
+			command->flags ? " [OPTIONS]" : "", *command->arguments ? " " : "",
+			command->arguments, cli->program, command->name);
+		return 125;
+	}
+	cli->flags = flags;
+	cli->args = argv;
+	cli->arg_count = (size_t)count;
+	if (cli_true(cli, "help")) {
+		help_command(cli->program, command, stdout);
+		return 0;
+	}
+	if (count < command->args_min ||
+	    (command->args_max != ARGS_MANY && count > command->args_max))
+		return refuse_arguments(cli);
+	cli->api = api_open(cli->host);
+	if (!cli->api)
+		return cli_fail(cli, "out of memory");
+	code = command->run(cli);
+	api_close(cli->api);
+	return code;
+}
+
+static int unknown(const struct cli *cli, const char *group, const char *word)
+{
+	fprintf(stderr, "%s: unknown command: %s %s%s%s\n\n", cli->program, cli->program,
+		group ?: "", group ? " " : "", word);
+	if (group)
+		fprintf(stderr, "Usage:  %s %s\n\n", cli->program, group);
+	fprintf(stderr, "Run '%s %s%s--help' for more information\n", cli->program, group ?: "",
+		group ? " " : "");
+	return 1;
+}
+
+static int dispatch(struct cli *cli, int argc, char **argv)
+{
+	const char *word = argv[0];
+
+	if (!command_is_group(word)) {
+		cli->command = command_find(NULL, word);
+		return cli->command ? run(cli, argc - 1, argv + 1) : unknown(cli, NULL, word);
+	}
+	if (argc == 1 || !strcmp(argv[1], "--help") || !strcmp(argv[1], "help")) {
+		help_group(cli->program, word, argc == 1 ? stderr : stdout);
+		return 0;
+	}
+	cli->command = command_find(word, argv[1]);
+	return cli->command ? run(cli, argc - 2, argv + 2) : unknown(cli, word, argv[1]);
+}
+
+static int help(const struct cli *cli, const char *word)
+{
+	const struct command *command = word ? command_find(NULL, word) : NULL;
+
+	if (command) {
+		help_command(cli->program, command, stdout);
+	} else if (word && command_is_group(word)) {
+		help_group(cli->program, word, stdout);
+	} else {
+		help_all(cli->program, stdout);
+		printf("\nThis node's data plane:\n%s", strchr(local_view_usage, '\n') + 1);
+	}
+	return 0;
+}
+
+int main(int argc, char **argv)
+{
+	const char *slash = strrchr(argv[0], '/');
+	struct cli cli = {.host = host_of_environment(), .terminal = isatty(STDOUT_FILENO)};
+	int next = 1;
+
+	cli.program = strcmp(slash ? slash + 1 : argv[0], "docker") ? "fairlead" : "docker";
+	signal(SIGPIPE, SIG_IGN);
+	if (next + 1 < argc && (!strcmp(argv[next], "-H") || !strcmp(argv[next], "--host"))) {
+		cli.host = argv[next + 1];
+		next += 2;
+	} else if (next < argc && !strncmp(argv[next], "--host=", 7)) {
+		cli.host = argv[next++] + 7;
+	}
+	if (next == argc || !strcmp(argv[next], "--help") || !strcmp(argv[next], "help"))
+		return help(&cli, next + 1 < argc ? argv[next + 1] : NULL);
+	if (argv[next][0] == '-' || local_view_is_command(argv[next]))
+		return local_view_main(argc, argv);
+	return dispatch(&cli, argc - next, argv + next);
+}

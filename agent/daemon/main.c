@@ -1,0 +1,465 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+/* fairleadd: one daemon for managers and workers. */
+#include <errno.h>
+#include <malloc.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/container/monitors.h"
+#include "agent/network/access_file.h"
+#include "agent/static/mode.h"
+#include "control/api/server.h"
+#include "control/base/cleanup.h"
+#include "control/base/durable.h"
+#include "control/base/notify.h"
+#include "agent/daemon/docker_socket.h"
+#include "agent/daemon/machine_end.h"
+#include "agent/daemon/page_start.h"
+#include "agent/daemon/programs.h"
+#include "agent/daemon/secret_file.h"
+#include "agent/daemon/state_folder.h"
+#include "agent/daemon/this_node.h"
+#include "agent/engine/node/node.h"
+#include "agent/daemon/metrics/metrics.h"
+
+enum {
+	DPDK_ARGUMENTS_MAX = 32,
+	TABLES = HANDLERS_TABLES + LOCAL_TABLES,
+	SIGNALS = 3,
+	END_MS_MAX = 5000
+};
+
+struct program {
+	struct settings settings;
+	uv_loop_t loop;
+	struct worker *worker;
+	struct node *node;
+	struct local *local;
+	struct api_server *servers[SETTINGS_LIST_MAX + 1]; /* ends with NULL */
+	size_t server_count; /* and docker_socket and page, if they are open */
+	struct docker_socket docker_socket;
+	bool has_docker_socket;
+	struct page *page; /* NULL: there is none */
+	char *page_token;
+	struct api_routes tables[TABLES];
+	uv_signal_t signals[SIGNALS];
+	struct metrics *metrics; /* NULL: nobody asked for them */
+	struct machine_end machine_end;
+	uv_timer_t last_moment;
+	struct registry_options registry;
+	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
+	char *crun, *shim, *init_program;
+	bool ending;
+};
+
+/* -- the end ----------------------------------------------------------------------------------- */
+
+static void worker_closed(void *context)
+{
+	struct program *program = context;
+
+	node_free(program->node);
+	program->node = NULL;
+	for (int i = 0; i < SIGNALS; i++)
+		uv_close((uv_handle_t *)&program->signals[i], NULL);
+}
+
+static void local_closed(void *context)
+{
+	struct program *program = context;
+
+	worker_close(program->worker, worker_closed, program);
+}
+
+static void node_closed(void *context)
+{
+	struct program *program = context;
+
+	local_close(program->local, local_closed, program);
+}
+
+/* Every answer has been given: nobody asks the node any more. */
+static void served(void *context)
+{
+	struct program *program = context;
+
+	if (!--program->server_count)
+		node_close(program->node, node_closed, program);
+}
+
+/* Something hangs: a disk, a registry. State is made to stand a SIGKILL, so this is as good. */
+static void end_now(uv_timer_t *timer)
+{
+	(void)timer;
+	say(LOG_WARN, "something has not come to its end within %d s; ending without it",
+	    END_MS_MAX / 1000);
+	_exit(0);
+}
+
+static void begin_end(void *context)
+{
+	struct program *program = context;
+
+	uv_timer_init(&program->loop, &program->last_moment);
+	uv_unref((uv_handle_t *)&program->last_moment);
+	uv_timer_start(&program->last_moment, end_now, END_MS_MAX, 0);
+	metrics_close(program->metrics);
+	if (program->has_docker_socket)
+		docker_socket_close(&program->docker_socket, served, program);
+	if (program->page)
+		page_close(program->page, served, program);
+	for (size_t i = 0; program->servers[i]; i++)
+		api_server_stop(program->servers[i], served, program);
+}
+
+static void signalled(uv_signal_t *signal, int number)
+{
+	struct program *program = signal->data;
+
+	(void)number;
+	if (program->ending)
+		return;
+	program->ending = true;
+	notify_supervisor("STOPPING=1");
+	program->machine_end = (struct machine_end){.worker = program->worker,
+						    .node = program->node,
+						    .done = begin_end,
+						    .context = program};
+	machine_end_begin(&program->machine_end, &program->loop);
+}
+
+/* A file with an error changes nothing. */
+static int read_rules(const struct program *program, struct error *error)
+{
+	struct access_rules rules;
+	const int rc = access_file_read(program->settings.access_rules, &rules, error);
+
+	if (rc)
+		return rc;
+	if (rules.count)
+		say(LOG_INFO, "%zu rules say who may reach published ports by this node", rules.count);
+	worker_set_rules(program->worker, &rules);
+	return 0;
+}
+
+static void reload(uv_signal_t *signal, int number)
+{
+	const struct program *program = signal->data;
+	struct error error = {0};
+
+	(void)number;
+	if (program->ending)
+		return;
+	notify_supervisor("RELOADING=1");
+	if (read_rules(program, &error))
+		say(LOG_ERROR, "%s; the rules before stay in force", error.message);
+	else
+		say(LOG_INFO, "read the access rules again");
+	notify_supervisor("READY=1");
+}
+
+/* -- the parts --------------------------------------------------------------------------------- */
+
+static int set_dpdk(struct program *program, struct error *error)
+{
+	char *text = program->settings.dpdk ? strdup(program->settings.dpdk) : NULL, *rest = text;
+	size_t count = 0;
+
+	for (char *word; text && (word = strsep(&rest, " "));) {
+		if (!*word)
+			continue;
+		if (count == DPDK_ARGUMENTS_MAX)
+			return error_set(error, -E2BIG, "--dpdk: more than %d arguments",
+					 DPDK_ARGUMENTS_MAX);
+		program->dpdk_arguments[count++] = word;
+	}
+	return 0;
+}
+
+static int open_worker(struct program *program, struct error *error)
+{
+	const struct settings *s = &program->settings;
+	const bool dpdk = !strcmp(s->dataplane, "dpdk");
+	int rc = set_dpdk(program, error);
+	enum dp_uplink_mode uplink_mode;
+
+	if (!dp_uplink_mode_parse(s->uplink_mode, &uplink_mode))
+		return error_set(error, -EINVAL, "--uplink-mode %.40s: auto, xdp and tc are known",
+				 s->uplink_mode);
+	if (!rc && !dpdk && strcmp(s->dataplane, "xdp"))
+		return error_set(error, -EINVAL, "--dataplane %.40s: xdp and dpdk are known",
+				 s->dataplane);
+	program->crun = programs_find(s->crun);
+	program->shim = programs_find_helper("fairlead-shim");
+	program->init_program = programs_find_helper("fairlead-init");
+	if (!program->crun)
+		return error_set(error, -ENOENT,
+				 "%.100s, which runs containers, is not installed (Debian: crun)",
+				 s->crun);
+	if (!program->shim)
+		return error_set(error, -ENOENT,
+				 "fairlead-shim is not where it was installed (libexec/fairlead)");
+	program->registry = (struct registry_options){.insecure = s->insecure_registries,
+						      .ca_file = s->registry_ca};
+	if (rc)
+		return rc;
+	return worker_open(
+	    &(struct worker_options){
+		.loop = &program->loop,
+		.state = s->state_dir,
+		.run = s->run_dir,
+		.crun = program->crun,
+		.shim = program->shim,
+		.init_program = program->init_program,
+		.cgroup_parent = s->cgroup_parent ? s->cgroup_parent : monitors_find_parent(),
+		.dataplane = dpdk ? &dataplane_dpdk : &dataplane_xdp,
+		.dataplane_options = {.uplink = s->uplink,
+				      .uplink_mode = uplink_mode,
+				      .pin_dir = s->pin_dir,
+				      .run_dir = s->run_dir,
+				      .cgroup = s->socket_cgroup ? s->socket_cgroup : "",
+				      .dpdk_arguments = program->dpdk_arguments},
+		.registry = &program->registry,
+		.events = {.report = node_report,
+			   .happened = node_happened,
+			   .said = said_line,
+			   .mesh_in_force = node_mesh_in_force,
+			   .await_mesh = node_await_mesh,
+			   .context = &program->node},
+	    },
+	    &program->worker, error);
+}
+
+static void api_said(void *context, const char *line)
+{
+	(void)context;
+	say(LOG_DEBUG, "%s", line);
+}
+
+static void api_warned(void *context, const char *line)
+{
+	(void)context;
+	say(LOG_WARN, "%s", line);
+}
+
+static enum api_swarm_state swarm_state(void *context)
+{
+	const struct node *node = context;
+
+	return node->engine.state;
+}
+
+static struct api_config api_config(const struct program *program)
+{
+	return (struct api_config){.tables = program->tables,
+				   .table_count = TABLES,
+				   .swarm_state = swarm_state,
+				   .log = api_said,
+				   .warn = api_warned,
+				   .context = program->node};
+}
+
+static int serve(struct program *program, const char *host, const struct api_tcp *tcp,
+		 struct error *error)
+{
+	struct error problem = {0};
+	struct api_config config = api_config(program);
+
+	config.path = tcp ? NULL : host + strlen(SETTINGS_UNIX);
+	config.tcp = tcp;
+
+	if (!api_server_start(&program->loop, &config, &program->servers[program->server_count],
+			      &problem)) {
+		say(LOG_INFO, "the Engine API answers at %s", host);
+		program->server_count++;
+		return 0;
+	}
+	return error_set(error, problem.code, "%s", problem.message);
+}
+
+static int serve_tcp(struct program *program, const char *host, struct error *error)
+{
+	const struct settings *s = &program->settings;
+	AUTO_FREE char *ca = NULL, *certificate = NULL, *key = NULL;
+	int rc = secret_file_read(s->tls_ca, &ca, error);
+
+	if (!rc)
+		rc = secret_file_read(s->tls_certificate, &certificate, error);
+	if (!rc)
+		rc = secret_file_read(s->tls_key, &key, error);
+	if (!rc)
+		rc = serve(program, host,
+			   &(struct api_tcp){.address = host + strlen(SETTINGS_TCP),
+					     .ca = ca,
+					     .certificate = certificate,
+					     .key = key},
+			   error);
+	if (key)
+		explicit_bzero(key, strlen(key));
+	return rc;
+}
+
+static void serve_docker_socket(struct program *program)
+{
+	struct api_config config = api_config(program);
+
+	config.path = program->settings.docker_socket;
+	if (!strcmp(config.path, SETTINGS_NONE))
+		return;
+	for (const char *const *host = program->settings.hosts; *host; host++)
+		if (!strncmp(*host, SETTINGS_UNIX, strlen(SETTINGS_UNIX)) &&
+		    docker_socket_is(*host + strlen(SETTINGS_UNIX), config.path))
+			return; /* it was asked for */
+	docker_socket_open(&program->docker_socket, &program->loop, &config,
+			   program->settings.run_dir);
+	program->has_docker_socket = true;
+	program->server_count++;
+}
+
+static int open_api(struct program *program, struct error *error)
+{
+	const char *const *hosts = program->settings.hosts;
+	char *usual;
+	int rc = 0;
+
+	handlers_tables(&program->node->engine, program->tables);
+	local_tables(program->local, program->tables + HANDLERS_TABLES);
+	if (!hosts[0]) {
+		if (asprintf(&usual, "unix://%s/fairlead.sock", program->settings.run_dir) < 0)
+			return -ENOMEM;
+		rc = serve(program, usual, NULL, error);
+		free(usual);
+	}
+	for (size_t i = 0; !rc && hosts[i]; i++)
+		rc = strncmp(hosts[i], SETTINGS_TCP, strlen(SETTINGS_TCP))
+			 ? serve(program, hosts[i], NULL, error)
+			 : serve_tcp(program, hosts[i], error);
+	if (!rc && program->settings.page_address) {
+		rc = page_start(program->node, &program->page_token, &program->page, error);
+		program->server_count += !rc;
+	}
+	if (!rc)
+		serve_docker_socket(program);
+	return rc;
+}
+
+static int open_metrics(struct program *program, struct error *error)
+{
+	const struct settings *s = &program->settings;
+
+	if (!s->metrics_address)
+		return 0;
+	return metrics_open(
+	    &(struct metrics_options){.loop = &program->loop,
+				      .address = s->metrics_address,
+				      .data_plane = {.pin_dir = s->pin_dir, .run_dir = s->run_dir},
+				      .engine = &program->node->engine,
+				      .cluster_id = program->node->who.cluster,
+				      .counters = &program->node->counters,
+				      .worker = program->worker},
+	    &program->metrics, error);
+}
+
+/* A thousand strangers may be at the door of a manager, and are to shut out nobody: whoever starts
+ * us by hand has room for a thousand descriptors in all. */
+static void raise_limits(void)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files))
+		return;
+	files.rlim_cur = files.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &files);
+}
+
+static int run(struct program *program, struct error *error)
+{
+	static const struct {
+		int number;
+		uv_signal_cb act;
+	} signals[SIGNALS] = {{SIGTERM, signalled}, {SIGINT, signalled}, {SIGHUP, reload}};
+	bool shared = false;
+	int rc = state_folder_open(program->settings.state_dir, &shared, error);
+
+	if (shared)
+		say(LOG_INFO,
+		    "%s holds other files too, so its mode stays as it is; the node's own folders "
+		    "in "
+		    "it are closed to other accounts",
+		    program->settings.state_dir);
+	if (!rc) {
+		rc = durable_make_folder(program->settings.run_dir, 0755);
+		if (rc)
+			error_set(error, rc, "cannot make %s: %s", program->settings.run_dir,
+				  strerror(-rc));
+	}
+	if (!rc)
+		rc = open_worker(program, error);
+	if (!rc)
+		rc = read_rules(program, error);
+	if (!rc)
+		rc = node_open(&program->settings, &program->loop, program->worker, &program->node,
+			       error);
+	if (!rc)
+		rc = node_open_local(program->node, &program->registry, &program->local, error);
+	if (!rc)
+		rc = open_api(program, error);
+	if (!rc)
+		rc = open_metrics(program, error);
+	if (rc)
+		return rc;
+	for (int i = 0; i < SIGNALS; i++) {
+		uv_signal_init(&program->loop, &program->signals[i]);
+		program->signals[i].data = program;
+		uv_signal_start(&program->signals[i], signals[i].act, signals[i].number);
+	}
+	say(LOG_INFO, "ready");
+	notify_supervisor("READY=1");
+	uv_run(&program->loop, UV_RUN_DEFAULT);
+	return 0;
+}
+
+int main(int argc, char **argv)
+{
+	static struct program program;
+	struct error error = {0};
+
+	umask(022); /* files get the modes that the code names, whatever the caller's umask */
+	notify_open();
+	for (int i = 1; i < argc; i++)
+		if (!strcmp(argv[i], "--static") || !strncmp(argv[i], "--static=", 9))
+			return static_mode_main(argc, argv);
+	signal(SIGPIPE, SIG_IGN);
+	if (settings_read(argc, argv, &program.settings, &error)) {
+		fprintf(stderr, "fairleadd: %s\n", error.message);
+		return 2;
+	}
+	if (program.settings.help)
+		settings_usage();
+	if (program.settings.version)
+		puts("fairleadd " FL_VERSION);
+	if (program.settings.check) {
+		struct access_rules rules = {0};
+
+		if (access_file_read(program.settings.access_rules, &rules, &error)) {
+			fprintf(stderr, "fairleadd: %s\n", error.message);
+			return 2;
+		}
+		access_rules_free(&rules);
+		puts("configuration OK");
+	}
+	if (program.settings.help || program.settings.version || program.settings.check)
+		return 0;
+	said_open(program.settings.log_level);
+	raise_limits();
+	uv_loop_init(&program.loop);
+	if (run(&program, &error)) {
+		say(LOG_ERROR, "%s", error.message);
+		return 1;
+	}
+	return 0;
+}

@@ -1,0 +1,438 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/daemon/settings.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <limits.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/image/registry/insecure.h"
+#include "agent/metrics/server.h"
+#include "agent/network/access_file.h"
+#include "control/base/json_file.h"
+#include "agent/page/guard.h"
+
+enum kind { TEXT, LIST, FLAG, LEVEL };
+
+/* Each is a flag and, unless it says how to read settings, a key of the file. */
+struct setting {
+	const char *name, *argument, *help;
+	size_t offset;
+	char letter;
+	enum kind kind;
+	bool flag_only;
+};
+
+#define AT(member) offsetof(struct settings, member)
+
+static const struct setting table[] = {
+    {"host", "URL", "where the Engine API answers (unix:///run/fairlead/fairlead.sock)", AT(hosts),
+     'H', LIST, false},
+    {"docker-socket", "PATH",
+     "answers here too while no docker daemon does; none: nowhere (/var/run/docker.sock)",
+     AT(docker_socket), 0, TEXT, false},
+    {"tlsverify", NULL, "clients at tcp:// need a certificate of the CA in --tlscacert",
+     AT(tls_verify), 0, FLAG, false},
+    {"tlscacert", "FILE", "CA whose clients may come", AT(tls_ca), 0, TEXT, false},
+    {"tlscert", "FILE", "this daemon's certificate", AT(tls_certificate), 0, TEXT, false},
+    {"tlskey", "FILE", "and its key", AT(tls_key), 0, TEXT, false},
+    {"page-addr", "HOST:PORT", "where browsers see this cluster live: 127.0.0.1:9324 (nowhere)",
+     AT(page_address), 0, TEXT, false},
+    {"page-token-file", "FILE", "with the token that readers of the page need", AT(page_token_file),
+     0, TEXT, false},
+    {"state-dir", "DIR", "what lasts: images, volumes, certificates, the log (/var/lib/fairlead)",
+     AT(state_dir), 0, TEXT, false},
+    {"run-dir", "DIR", "what a reboot may empty (/run/fairlead)", AT(run_dir), 0, TEXT, false},
+    {"uplink", "NAME", "interface towards clients and nodes (the one with the node's address)",
+     AT(uplink), 0, TEXT, false},
+    {"uplink-mode", "MODE",
+     "who decides there: xdp, tc, or auto, which takes what the card does best", AT(uplink_mode), 0,
+     TEXT, false},
+    {"dataplane", "NAME", "xdp, or dpdk: beside it fairlead-dpdk takes in what is for other nodes",
+     AT(dataplane), 0, TEXT, false},
+    {"dpdk", "ARGS", "arguments for fairlead-dpdk: \"--cores 2,3 --huge\"", AT(dpdk), 0, TEXT,
+     false},
+    {"pin-dir", "DIR", "where the data plane is pinned (/sys/fs/bpf/fairlead)", AT(pin_dir), 0,
+     TEXT, false},
+    {"socket-cgroup", "DIR",
+     "whose programs reach published ports by localhost: a group of cgroup2 (its root)",
+     AT(socket_cgroup), 0, TEXT, false},
+    {"access-rules", "FILE",
+     "who may reach published ports by this node; SIGHUP reads it again (" ACCESS_FILE ")",
+     AT(access_rules), 0, TEXT, false},
+    {"member-address", "HOST:PORT", "where managers hear each other (0.0.0.0:7946)",
+     AT(member_address), 0, TEXT, false},
+    {"metrics-addr", "HOST:PORT", "where Prometheus finds /metrics: 127.0.0.1:9323 (nowhere)",
+     AT(metrics_address), 0, TEXT, false},
+    {"label", "KEY=VALUE", "of this engine, for constraints: engine.labels.KEY", AT(labels), 0,
+     LIST, false},
+    {"node-generic-resource", "KIND=VALUE", "that tasks may ask for: ssd=4, or gpu=ID1, gpu=ID2",
+     AT(generic_resources), 0, LIST, false},
+    {"insecure-registry", "HOST",
+     "or a network, 10.0.0.0/8: registries without a certificate to trust, or without TLS",
+     AT(insecure_registries), 0, LIST, false},
+    {"registry-ca", "FILE", "certificates that registries are trusted by", AT(registry_ca), 0, TEXT,
+     false},
+    {"crun", "PROGRAM", "what runs containers (crun)", AT(crun), 0, TEXT, false},
+    {"cgroup-parent", "PATH", "of the containers' cgroups (those of fairlead-containers.service)",
+     AT(cgroup_parent), 0, TEXT, false},
+    {"log-level", "LEVEL", "debug, info, warn or error (info)", AT(log_level), 'l', LEVEL, false},
+    {"config-file", "FILE", "these settings as JSON (" SETTINGS_FILE ")", AT(file), 0, TEXT, true},
+    {"validate", NULL, "read the settings, say whether they are right, and end", AT(check), 0, FLAG,
+     true},
+    {"version", NULL, "say which one this is, and end", AT(version), 'v', FLAG, true},
+    {"help", NULL, "", AT(help), 'h', FLAG, true},
+};
+enum { SETTINGS = sizeof(table) / sizeof(table[0]) };
+
+static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
+
+static int set_level(enum log_level *level, const char *text, struct error *error)
+{
+	for (int i = 0; levels[i]; i++) {
+		if (strcmp(levels[i], text))
+			continue;
+		*level = (enum log_level)i;
+		return 0;
+	}
+	return error_set(error, -EINVAL, "invalid logging level: %.40s (debug, info, warn, error)",
+			 text);
+}
+
+static int add(const char **list, const char *text, const char *name, struct error *error)
+{
+	for (int i = 0; i < SETTINGS_LIST_MAX; i++) {
+		if (list[i])
+			continue;
+		list[i] = text;
+		return 0;
+	}
+	return error_set(error, -E2BIG, "more than %d times \"%s\"", SETTINGS_LIST_MAX, name);
+}
+
+static int set(struct settings *settings, const struct setting *setting, const char *text,
+	       struct error *error)
+{
+	void *at = (char *)settings + setting->offset;
+
+	switch (setting->kind) {
+	case TEXT:
+		*(const char **)at = text;
+		return 0;
+	case FLAG:
+		*(bool *)at = true;
+		return 0;
+	case LIST:
+		return add(at, text, setting->name, error);
+	case LEVEL:
+		return set_level(at, text, error);
+	}
+	return 0;
+}
+
+static int read_flags(int argc, char **argv, struct settings *settings, bool *given,
+		      struct error *error)
+{
+	struct option options[SETTINGS + 1] = {0};
+	char letters[2 * SETTINGS + 1] = "";
+	size_t length = 0;
+	int option, rc = 0;
+
+	for (int i = 0; i < SETTINGS; i++) {
+		const struct setting *s = &table[i];
+
+		options[i] = (struct option){s->name, s->argument ? required_argument : no_argument,
+					     NULL, s->letter ? s->letter : 256 + i};
+		if (s->letter)
+			letters[length++] = s->letter;
+		if (s->letter && s->argument)
+			letters[length++] = ':';
+	}
+	while (!rc && (option = getopt_long(argc, argv, letters, options, NULL)) != -1) {
+		int i = 0;
+
+		if (option == '?')
+			return error_set(error, -EINVAL, "see fairleadd --help");
+		while (options[i].val != option)
+			i++;
+		given[i] = true;
+		rc = set(settings, &table[i], optarg, error);
+	}
+	if (!rc && optind < argc)
+		return error_set(error, -EINVAL,
+				 "unexpected argument \"%.100s\"; see fairleadd --help",
+				 argv[optind]);
+	return rc;
+}
+
+static int read_list(struct settings *settings, const struct setting *setting, const json_t *value,
+		     const char *file, struct error *error)
+{
+	const json_t *item;
+	size_t i;
+	int rc = 0;
+
+	json_array_foreach (value, i, item) {
+		if (!json_is_string(item))
+			break;
+		rc = rc ? rc : set(settings, setting, json_string_value(item), error);
+	}
+	if (!json_is_array(value) || i < json_array_size(value))
+		return error_set(error, -EINVAL, "%s: \"%s\" is to be a list of texts", file,
+				 setting->name);
+	return rc;
+}
+
+/* What dockerd calls a list in its file is known here too. */
+static const char *own_name(const char *key)
+{
+	static const char *const names[][2] = {{"hosts", "host"},
+					       {"labels", "label"},
+					       {"insecure-registries", "insecure-registry"},
+					       {"node-generic-resources", "node-generic-resource"}};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (!strcmp(names[i][0], key))
+			return names[i][1];
+	}
+	return key;
+}
+
+static int read_key(struct settings *settings, const char *key, const json_t *value,
+		    const bool *given, const char *file, struct error *error)
+{
+	int i = 0;
+
+	while (i < SETTINGS && (table[i].flag_only || strcmp(table[i].name, own_name(key))))
+		i++;
+	if (i == SETTINGS)
+		return error_set(
+		    error, -EINVAL,
+		    "%s: the following directives don't match any configuration option: "
+		    "%.60s",
+		    file, key);
+	if (table[i].kind == LIST)
+		return read_list(settings, &table[i], value, file, error);
+	if (given[i])
+		return error_set(
+		    error, -EINVAL,
+		    "%s: the following directives are specified both as a flag and in the "
+		    "configuration file: %s",
+		    file, key);
+	if (table[i].kind == FLAG) {
+		if (!json_is_boolean(value))
+			return error_set(error, -EINVAL, "%s: \"%s\" is to be true or false", file,
+					 key);
+		*(bool *)((char *)settings + table[i].offset) = json_is_true(value);
+		return 0;
+	}
+	if (!json_is_string(value))
+		return error_set(error, -EINVAL, "%s: \"%s\" is to be a text", file, key);
+	return set(settings, &table[i], json_string_value(value), error);
+}
+
+static int read_file(struct settings *settings, const bool *given, struct error *error)
+{
+	const struct json_file_name name = json_file_name(settings->file);
+	json_t *document = NULL;
+	json_t *value;
+	const char *key;
+	char *bytes = NULL;
+	size_t length;
+	int rc = json_file_read(settings->file, 1 << 20, &bytes, &length, error);
+
+	if (!rc)
+		rc = json_file_parse(bytes, length, name.text, &document, error);
+	free(bytes);
+	if (!rc && !json_is_object(document))
+		rc = error_set(error, -EINVAL, "%s: it is to be an object", name.text);
+	if (rc) {
+		json_decref(document);
+		return rc;
+	}
+	settings->document = document;
+	json_object_foreach (document, key, value)
+		rc = rc ? rc : read_key(settings, key, value, given, name.text, error);
+	return rc;
+}
+
+/* Who reaches the Engine API is root on this machine. */
+static int check_host(const struct settings *s, const char *host, struct error *error)
+{
+	if (!strncmp(host, SETTINGS_UNIX, strlen(SETTINGS_UNIX)))
+		return 0;
+	if (strncmp(host, SETTINGS_TCP, strlen(SETTINGS_TCP)) != 0)
+		return error_set(error, -EINVAL,
+				 "--host %.100s: the Engine API answers at unix://PATH and, with "
+				 "--tlsverify, at tcp://HOST:PORT",
+				 host);
+	if (s->tls_verify && s->tls_ca && s->tls_certificate && s->tls_key)
+		return 0;
+	return error_set(error, -EINVAL,
+			 "--host %.100s: whoever reached it would be root on this machine. Let in "
+			 "only clients that have a certificate: --tlsverify --tlscacert FILE "
+			 "--tlscert FILE --tlskey FILE (%s is missing)",
+			 host,
+			 !s->tls_verify        ? "--tlsverify"
+			 : !s->tls_ca          ? "--tlscacert"
+			 : !s->tls_certificate ? "--tlscert"
+					       : "--tlskey");
+}
+
+static int check_registries(const char **list, struct error *error)
+{
+	int rc = 0;
+
+	for (; !rc && *list; list++)
+		rc = insecure_registry_check(*list, list, error);
+	return rc;
+}
+
+static bool is_number(const char *text, int64_t *number)
+{
+	char *end;
+
+	*number = strtoll(text, &end, 10);
+	return end != text && !*end;
+}
+
+int64_t settings_resource_amount(const char *resource)
+{
+	int64_t amount;
+
+	return is_number(strchr(resource, '=') + 1, &amount) ? amount : -1;
+}
+
+/* An amount is of the kind alone: there are no names beside it. */
+static int check_resources(const char *const *list, struct error *error)
+{
+	for (size_t i = 0; list[i]; i++) {
+		const char *equals = strchr(list[i], '=');
+		const size_t kind = equals ? (size_t)(equals - list[i]) + 1 : 0;
+		int64_t amount;
+
+		if (kind < 2 || !equals[1] || strchr(equals + 1, '='))
+			return error_set(error, -EINVAL,
+					 "could not parse GenericResource: incorrect term %.100s, "
+					 "missing '=' or malformed expression",
+					 list[i]);
+		if (is_number(equals + 1, &amount) && amount < 0)
+			return error_set(error, -EINVAL,
+					 "could not parse GenericResource: cannot ask for negative "
+					 "resource %.*s",
+					 (int)kind - 1, list[i]);
+		for (size_t j = 0; j < i; j++)
+			if (!strncmp(list[i], list[j], kind) &&
+			    (settings_resource_amount(list[i]) >= 0 ||
+			     settings_resource_amount(list[j]) >= 0))
+				return error_set(error, -EINVAL,
+						 "could not parse GenericResource: mixed discrete "
+						 "and named resources in expression '%.100s'",
+						 list[i]);
+	}
+	return 0;
+}
+
+/* Names of nodes and services, images and traffic are nobody else's business. */
+static int check_page(const struct settings *s, struct error *error)
+{
+	const bool has_certificates =
+	    s->tls_verify && s->tls_ca && s->tls_certificate && s->tls_key;
+	bool is_loopback;
+
+	if (!s->page_address)
+		return s->page_token_file
+			   ? error_set(error, -EINVAL,
+				       "--page-token-file is for --page-addr, which is not "
+				       "set")
+			   : 0;
+	if (guard_read_address(s->page_address, &is_loopback, error))
+		return error->code;
+	if (is_loopback || s->page_token_file || has_certificates)
+		return 0;
+	return error_set(
+	    error, -EINVAL,
+	    "--page-addr %.100s: whoever reached it would see all nodes and services. Ask "
+	    "readers for a token, --page-token-file FILE, or for a certificate, --tlsverify "
+	    "--tlscacert FILE --tlscert FILE --tlskey FILE; or keep the page on this machine, "
+	    "--page-addr 127.0.0.1:9324",
+	    s->page_address);
+}
+
+static int check_docker_socket(const char *path, struct error *error)
+{
+	if (!path || *path == '/' || !strcmp(path, SETTINGS_NONE))
+		return 0;
+	return error_set(error, -EINVAL,
+			 "--docker-socket %.100s: the full path of a socket, or \"none\"", path);
+}
+
+static void set_default(const char **at, const char *text)
+{
+	if (!*at)
+		*at = text;
+}
+
+int settings_read(int argc, char **argv, struct settings *settings, struct error *error)
+{
+	bool given[SETTINGS] = {0};
+	struct metrics_address metrics;
+	int rc;
+
+	*settings = (struct settings){.log_level = LOG_INFO};
+	rc = read_flags(argc, argv, settings, given, error);
+	if (!rc && !settings->file && !access(SETTINGS_FILE, F_OK))
+		settings->file = SETTINGS_FILE;
+	if (!rc && settings->file && !settings->help && !settings->version)
+		rc = read_file(settings, given, error);
+	for (size_t i = 0; !rc && settings->hosts[i]; i++)
+		rc = check_host(settings, settings->hosts[i], error);
+	if (!rc)
+		rc = check_docker_socket(settings->docker_socket, error);
+	if (!rc && settings->metrics_address)
+		rc = metrics_address_parse(settings->metrics_address, &metrics, error);
+	if (!rc)
+		rc = check_page(settings, error);
+	if (!rc)
+		rc = check_resources(settings->generic_resources, error);
+	if (!rc)
+		rc = check_registries(settings->insecure_registries, error);
+	set_default(&settings->state_dir, "/var/lib/fairlead");
+	set_default(&settings->run_dir, "/run/fairlead");
+	set_default(&settings->member_address, "0.0.0.0:7946");
+	set_default(&settings->crun, "crun");
+	set_default(&settings->docker_socket, SETTINGS_DOCKER_SOCKET);
+	set_default(&settings->dataplane, "xdp");
+	set_default(&settings->uplink_mode, "auto");
+	return rc;
+}
+
+void settings_release(struct settings *settings)
+{
+	json_decref(settings->document);
+	settings->document = NULL;
+}
+
+void settings_usage(void)
+{
+	printf(
+	    "Usage: fairleadd [OPTIONS]\n"
+	    "       fairleadd --static FILE ...   a node of a mesh that a file describes\n"
+	    "\n"
+	    "Runs a node. `docker swarm init` or `docker swarm join` makes it one of a cluster's.\n"
+	    "Where Docker's own daemon runs too: export "
+	    "DOCKER_HOST=unix:///run/fairlead/fairlead.sock\n\n");
+	for (int i = 0; i < SETTINGS; i++) {
+		const struct setting *s = &table[i];
+		char left[64];
+
+		snprintf(left, sizeof(left), "%c%c%c --%s%s%s", s->letter ? '-' : ' ',
+			 s->letter ? s->letter : ' ', s->letter ? ',' : ' ', s->name,
+			 s->argument ? " " : "", s->argument ? s->argument : "");
+		printf("  %-33s %s\n", left, s->help);
+	}
+}

@@ -1,0 +1,451 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/engine/container/create_order.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
+#include "control/base/nanoseconds.h"
+#include "agent/engine/container/create_mounts.h"
+#include "agent/engine/container/create_support.h"
+
+enum { CPU_PERIOD_US = 100000 };
+static const struct in_addr everywhere = {INADDR_ANY};
+
+static json_t *member(const json_t *object, const char *key)
+{
+	return json_object_get(object, key);
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+	const char *text = json_text(object, key);
+
+	return text ? text : "";
+}
+
+/* A new reference, for what moves as it is. */
+static json_t *moved(const json_t *object, const char *key)
+{
+	json_t *value = member(object, key);
+
+	return value ? json_incref(value) : json_null();
+}
+
+/* -- networks --------------------------------------------------------------------------------- */
+static const char *mode_of(const json_t *body)
+{
+	const char *mode = text_of(member(body, "HostConfig"), "NetworkMode");
+
+	return *mode && strcmp(mode, "default") != 0 ? mode : "bridge";
+}
+
+const char *create_order_network(const json_t *body)
+{
+	static const char *const own[] = {"bridge", "host", "none"};
+	const char *mode = mode_of(body);
+
+	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+		if (!strcmp(mode, own[i]))
+			return NULL;
+	}
+	return mode;
+}
+
+/* The worker knows these by their driver; the bridge is what a task has that is on none. */
+static json_t *attachments_of(const char *mode)
+{
+	const char *driver = !strcmp(mode, "none") ? "null" : mode;
+
+	if (strcmp(driver, "null") != 0 && strcmp(driver, "host") != 0)
+		return json_array();
+	return json_pack("[{s:{s:s, s:{s:s}, s:{s:s}}}]", "Network", "ID", driver, "Spec", "Name",
+			 mode, "DriverState", "Name", driver);
+}
+
+/* -- ports ------------------------------------------------------------------------------------ */
+/* at: an address of the node, or everywhere. */
+static int add_port(json_t *ports, const char *key, const char *published, struct in_addr at,
+		    struct error *error)
+{
+	char protocol[8] = "tcp", *end;
+	int target = 0;
+	const long number = strtol(published, &end, 10);
+
+	if (sscanf(key, "%d/%7s", &target, protocol) < 1 || target < 1 || target > UINT16_MAX)
+		return error_set(error, -EINVAL, "Invalid port specification: \"%.40s\"", key);
+	if (*end || number < 0 || number > UINT16_MAX)
+		return error_set(error, -EINVAL,
+				 "-p %.40s:%.40s: is one port, or none for any that is free",
+				 published, key);
+	json_array_append_new(ports,
+			      json_pack("{s:s, s:i, s:i, s:s, s:I}", "Protocol", protocol,
+					"TargetPort", target, "PublishedPort", (int)number,
+					"PublishMode", "host", "Address", (json_int_t)at.s_addr));
+	return 0;
+}
+
+/* "" and 0.0.0.0 are all of the node's addresses; and so is ::, as the mesh has no IPv6. */
+static int read_address(const char *text, struct in_addr *out, struct error *error)
+{
+	struct in6_addr other;
+
+	*out = everywhere;
+	if (!*text || !strcmp(text, "::") || inet_pton(AF_INET, text, out) == 1)
+		return 0;
+	if (inet_pton(AF_INET6, text, &other) == 1)
+		return error_set(error, -EINVAL,
+				 "-p [%.50s]:...: ports are published at IPv4 addresses alone",
+				 text);
+	return error_set(error, -EINVAL, "invalid IP address: %.60s", text);
+}
+
+static int add_bindings(const json_t *host, json_t *ports, struct error *error)
+{
+	const char *key;
+	json_t *list;
+	int rc = 0;
+
+	json_object_foreach (member(host, "PortBindings"), key, list) {
+		const json_t *binding;
+		size_t i;
+
+		json_array_foreach (list, i, binding) {
+			struct in_addr at;
+
+			rc = rc < 0 ? rc : read_address(text_of(binding, "HostIp"), &at, error);
+			rc = rc < 0 ? rc
+				    : add_port(ports, key, text_of(binding, "HostPort"), at, error);
+		}
+		if (!json_array_size(list))
+			rc = rc < 0 ? rc : add_port(ports, key, "", everywhere, error);
+	}
+	return rc;
+}
+
+/* Of the image, and of the request. */
+static json_t *exposed_by(const struct create_input *input)
+{
+	json_t *all = json_copy(member(input->image, "ExposedPorts"));
+
+	all = json_is_object(all) ? all : (json_decref(all), json_object());
+	json_object_update(all, member(input->body, "ExposedPorts"));
+	return all;
+}
+
+static int make_ports(const struct create_input *input, json_t *ports, json_t *warnings,
+		      struct error *error)
+{
+	const json_t *host = member(input->body, "HostConfig");
+	AUTO_JSON json_t *exposed = exposed_by(input);
+	const char *key, *mode = mode_of(input->body);
+	int rc = add_bindings(host, ports, error);
+	json_t *value;
+
+	if (json_is_true(member(host, "PublishAllPorts"))) {
+		json_object_foreach (exposed, key, value) {
+			if (!member(member(host, "PortBindings"), key))
+				rc = rc < 0 ? rc : add_port(ports, key, "", everywhere, error);
+		}
+	}
+	if (rc < 0 || !json_array_size(ports))
+		return rc;
+	if (!strcmp(mode, "none"))
+		return error_set(error, -EINVAL,
+				 "-p: a container without a network publishes no port");
+	if (!strcmp(mode, "host")) {
+		json_array_clear(ports);
+		json_array_append_new(warnings,
+				      json_string("Published ports are discarded when using "
+						  "host network mode"));
+	}
+	return 0;
+}
+
+/* -- the spec --------------------------------------------------------------------------------- */
+/* "db:10.0.0.1" as hosts(5) has it. An IPv6 address has colons of its own. */
+static int make_hosts(const json_t *host, json_t *hosts, struct error *error)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach (member(host, "ExtraHosts"), i, entry) {
+		const char *text = json_string_value(entry) ? json_string_value(entry) : "";
+		const size_t length = strcspn(text, ":=");
+
+		if (!length || !text[length] || !text[length + 1])
+			return error_set(error, -EINVAL, "bad format for add-host: \"%.100s\"",
+					 text);
+		json_array_append_new(
+		    hosts, json_sprintf("%s %.*s", text + length + 1, (int)length, text));
+	}
+	return 0;
+}
+
+static json_int_t nano_cpus(const json_t *host)
+{
+	const json_int_t nano = json_number_or(host, "NanoCpus", 0);
+	const json_int_t quota = json_number_or(host, "CpuQuota", 0);
+	const json_int_t period = json_number_or(host, "CpuPeriod", 0);
+
+	return nano || quota <= 0 ? nano : quota * NS_PER_S / (period > 0 ? period : CPU_PERIOD_US);
+}
+
+static int make_resources(const json_t *host, json_t **out, struct error *error)
+{
+	const json_int_t memory = json_number_or(host, "Memory", 0);
+	const json_int_t both = json_number_or(host, "MemorySwap", 0);
+	const json_int_t pids = json_number_or(host, "PidsLimit", 0);
+	const json_int_t swappiness = json_number_or(host, "MemorySwappiness", -1);
+
+	if (both > 0 && !memory)
+		return error_set(
+		    error, -EINVAL,
+		    "You should always set the Memory limit when using Memoryswap limit, "
+		    "see usage");
+	if (both > 0 && both < memory)
+		return error_set(
+		    error, -EINVAL,
+		    "Minimum memoryswap limit should be larger than memory limit, see usage");
+	*out = json_pack("{s:{s:I, s:I, s:I}}", "Limits", "NanoCPUs", nano_cpus(host),
+			 "MemoryBytes", memory, "Pids", pids > 0 ? pids : 0);
+	if (both)
+		json_object_set_new(*out, "SwapBytes", json_integer(both < 0 ? -1 : both - memory));
+	if (swappiness >= 0)
+		json_object_set_new(*out, "MemorySwappiness", json_integer(swappiness));
+	return 0;
+}
+
+static json_t *log_driver(const json_t *host)
+{
+	const json_t *log = member(host, "LogConfig");
+
+	if (!*text_of(log, "Type") && !json_object_size(member(log, "Config")))
+		return json_null();
+	return json_pack("{s:s, s:o}", "Name",
+			 *text_of(log, "Type") ? text_of(log, "Type") : "json-file", "Options",
+			 moved(log, "Config"));
+}
+
+static void add_rest(const json_t *body, const json_t *host, json_t *spec)
+{
+	static const struct {
+		const char *from, *to;
+	} of_config[] = {{"Image", "Image"},
+			 {"Labels", "Labels"},
+			 {"Entrypoint", "Command"},
+			 {"Cmd", "Args"},
+			 {"Hostname", "Hostname"},
+			 {"Env", "Env"},
+			 {"WorkingDir", "Dir"},
+			 {"User", "User"},
+			 {"Tty", "TTY"},
+			 {"OpenStdin", "OpenStdin"},
+			 {"StopSignal", "StopSignal"},
+			 {"Healthcheck", "Healthcheck"}},
+	  of_host[] = {
+	      {"GroupAdd", "Groups"}, {"ReadonlyRootfs", "ReadOnly"}, {"Init", "Init"},
+	      {"Sysctls", "Sysctls"}, {"CapAdd", "CapabilityAdd"},    {"CapDrop", "CapabilityDrop"},
+	      {"Ulimits", "Ulimits"}, {"OomScoreAdj", "OomScoreAdj"}};
+
+	for (size_t i = 0; i < sizeof(of_config) / sizeof(of_config[0]); i++)
+		json_object_set_new(spec, of_config[i].to, moved(body, of_config[i].from));
+	for (size_t i = 0; i < sizeof(of_host) / sizeof(of_host[0]); i++)
+		json_object_set_new(spec, of_host[i].to, moved(host, of_host[i].from));
+	json_object_set_new(spec, "DNSConfig",
+			    json_pack("{s:o, s:o, s:o}", "Nameservers", moved(host, "Dns"),
+				      "Search", moved(host, "DnsSearch"), "Options",
+				      moved(host, "DnsOptions")));
+	if (json_is_integer(member(body, "StopTimeout")))
+		json_object_set_new(
+		    spec, "StopGracePeriod",
+		    json_integer(json_number_or(body, "StopTimeout", 0) * NS_PER_S));
+}
+
+static int make_spec(const json_t *body, json_t *task, struct error *error)
+{
+	const json_t *host = member(body, "HostConfig");
+	json_t *spec = json_object(), *hosts = json_array(), *mounts = json_array();
+	json_t *privileges = json_object(), *resources = NULL;
+	int rc;
+
+	json_object_set_new(task, "ContainerSpec", spec);
+	json_object_set_new(task, "LogDriver", log_driver(host));
+	add_rest(body, host, spec);
+	json_object_set_new(spec, "Hosts", hosts);
+	json_object_set_new(spec, "Mounts", mounts);
+	json_object_set_new(spec, "Privileges", privileges);
+	rc = make_hosts(host, hosts, error);
+	rc = rc < 0 ? rc : create_mounts(body, mounts, error);
+	rc = rc < 0 ? rc : create_privileges(host, privileges, error);
+	rc = rc < 0 ? rc : make_resources(host, &resources, error);
+	if (resources)
+		json_object_set_new(task, "Resources", resources);
+	return rc;
+}
+
+/* -- what only such containers have ----------------------------------------------------------- */
+/* What `docker inspect` shows as it was given; the rest it finds in the container. */
+static char *show(const struct create_input *input)
+{
+	static const char *const of_config[] = {"AttachStdin", "AttachStdout", "AttachStderr",
+						"StdinOnce", "Volumes"};
+	AUTO_JSON json_t *host = json_object(), *config = json_object(), *shown = NULL;
+	json_t *exposed = exposed_by(input), *value;
+	const char *key;
+
+	json_object_foreach (member(input->body, "HostConfig"), key, value) {
+		if (!create_is_empty(value) && strcmp(key, "LogConfig") != 0 &&
+		    strcmp(key, "MemorySwappiness") != 0)
+			json_object_set(host, key, value);
+	}
+	for (size_t i = 0; i < sizeof(of_config) / sizeof(of_config[0]); i++) {
+		value = member(input->body, of_config[i]);
+		if (!create_is_empty(value))
+			json_object_set(config, of_config[i], value);
+	}
+	if (json_object_size(exposed))
+		json_object_set(config, "ExposedPorts", exposed);
+	json_decref(exposed);
+	shown = json_pack("{s:O, s:O}", "Config", config, "HostConfig", host);
+	return shown ? json_dumps(shown, JSON_COMPACT) : NULL;
+}
+
+static int set_policy(const json_t *host, Fl__OwnContainer *own, struct error *error)
+{
+	static const char *const known[] = {"", "no", "always", "unless-stopped", "on-failure"};
+	const json_t *policy = member(host, "RestartPolicy");
+	const char *name = text_of(policy, "Name");
+	const json_int_t most = json_number_or(policy, "MaximumRetryCount", 0);
+	size_t i = 0;
+
+	while (i < sizeof(known) / sizeof(known[0]) && strcmp(known[i], name) != 0)
+		i++;
+	if (i == sizeof(known) / sizeof(known[0]))
+		return error_set(error, -EINVAL, "invalid restart policy '%.40s'", name);
+	if (most && strcmp(name, "on-failure") != 0)
+		return error_set(error, -EINVAL,
+				 "maximum retry count cannot be used with restart policy '%.40s'",
+				 name);
+	if (most < 0 || most > UINT32_MAX)
+		return error_set(error, -EINVAL, "maximum retry count cannot be negative");
+	own->has_remove = true;
+	own->remove = json_is_true(member(host, "AutoRemove"));
+	if (own->remove && i > 1)
+		return error_set(error, -EINVAL,
+				 "can't create 'AutoRemove' container with restart policy");
+	own->restart = strdup(name);
+	own->has_restarts_max = true;
+	own->restarts_max = (uint32_t)most;
+	return own->restart ? 0 : error_set(error, -ENOMEM, "out of memory");
+}
+
+/* --network-alias, --ip: of a network of the cluster. */
+static int set_network(const json_t *body, Fl__OwnContainer *own, struct error *error)
+{
+	const char *network = create_order_network(body);
+	const json_t *endpoint = member(member(member(body, "NetworkingConfig"), "EndpointsConfig"),
+					network ? network : "");
+	const json_t *aliases = member(endpoint, "Aliases"), *alias;
+	const char *address = text_of(member(endpoint, "IPAMConfig"), "IPv4Address");
+	size_t i;
+
+	if (!network)
+		return 0;
+	own->network = strdup(network);
+	own->address = *address ? strdup(address) : NULL;
+	own->aliases = calloc(json_array_size(aliases) + 1, sizeof(*own->aliases));
+	if (!own->network || (*address && !own->address) || !own->aliases)
+		return error_set(error, -ENOMEM, "out of memory");
+	json_array_foreach (aliases, i, alias) {
+		const char *text = json_string_value(alias);
+
+		if (!text || !(own->aliases[own->n_aliases] = strdup(text)))
+			return error_set(error, -EINVAL, "--network-alias: is no text");
+		own->n_aliases++;
+	}
+	return 0;
+}
+
+static int set_addresses(const json_t *ports, Fl__OwnContainer *own, struct error *error)
+{
+	json_t *port;
+	size_t i;
+
+	own->port_addresses = calloc(json_array_size(ports) + 1, sizeof(*own->port_addresses));
+	if (!own->port_addresses)
+		return error_set(error, -ENOMEM, "out of memory");
+	json_array_foreach (ports, i, port)
+		own->port_addresses[own->n_port_addresses++] =
+		    (uint32_t)json_number_or(port, "Address", INADDR_ANY);
+	return 0;
+}
+
+static int set_own(const struct create_input *input, const json_t *ports, Fl__Task *task,
+		   struct error *error)
+{
+	const json_t *host = member(input->body, "HostConfig");
+	const json_int_t shm = json_number_or(host, "ShmSize", 0);
+	Fl__OwnContainer *own = malloc(sizeof(*own));
+
+	if (!own)
+		return error_set(error, -ENOMEM, "out of memory");
+	fl__own_container__init(own);
+	task->own = own;
+	if (shm < 0)
+		return error_set(error, -EINVAL, "SHM size can not be less than 0");
+	own->has_privileged = own->has_shm_size = true;
+	own->privileged = json_is_true(member(host, "Privileged"));
+	own->shm_size = shm;
+	own->shown = show(input);
+	task->id = strdup(input->id);
+	task->name = strdup(input->name);
+	if (!own->shown || !task->id || !task->name)
+		return error_set(error, -ENOMEM, "out of memory");
+	if (set_network(input->body, own, error) < 0 || set_addresses(ports, own, error) < 0)
+		return error->code;
+	return set_policy(host, own, error);
+}
+
+/* -- all of it -------------------------------------------------------------------------------- */
+static int decode(const struct json_map *map, const ProtobufCMessageDescriptor *type,
+		  const json_t *json, void *out, struct error *error)
+{
+	ProtobufCMessage *message;
+	const int rc = json_map_decode(map, type, json, &message, error);
+
+	if (!rc)
+		*(ProtobufCMessage **)out = message;
+	return rc;
+}
+
+int create_order(const struct json_map *map, const struct create_input *input, Fl__Task **out,
+		 json_t **warnings, struct error *error)
+{
+	AUTO_JSON json_t *ports = json_array(), *said = json_array(), *spec = json_object();
+	AUTO_JSON json_t *json = json_pack("{s:O, s:o}", "Spec", spec, "NetworksAttachments",
+					   attachments_of(mode_of(input->body)));
+	AUTO_JSON json_t *endpoint = json_pack("{s:O}", "Ports", ports);
+	Fl__Task *task = NULL;
+	int rc = create_check_support(input->body, error);
+
+	rc = rc < 0 ? rc : make_ports(input, ports, said, error);
+	rc = rc < 0 ? rc : make_spec(input->body, spec, error);
+	rc = rc < 0 ? rc : decode(map, &fl__task__descriptor, json, &task, error);
+	rc = rc < 0 ? rc : decode(map, &fl__endpoint__descriptor, endpoint, &task->endpoint, error);
+	rc = rc < 0 ? rc : set_own(input, ports, task, error);
+	if (rc < 0) {
+		if (task)
+			fl__task__free_unpacked(task, NULL);
+		return rc;
+	}
+	task->log_driver = task->spec->log_driver;
+	task->spec->log_driver = NULL;
+	*out = task;
+	*warnings = json_incref(said);
+	return 0;
+}

@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_CONTROL_CLI_INSPECT_ANY_H
-#define FL_CONTROL_CLI_INSPECT_ANY_H
-#include "control/cli/cli.h"
-
-/* "inspect": things of any type, the first that has the name. */
-extern const struct flag inspect_any_flags[];
-int inspect_any(struct cli *cli);
-#endif

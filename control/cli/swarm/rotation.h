@@ -1,9 +1,0 @@
-/* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_CONTROL_CLI_SWARM_ROTATION_H
-#define FL_CONTROL_CLI_SWARM_ROTATION_H
-#include "control/cli/cli.h"
-
-/* Until every node has a certificate of the new root; shows how far it is unless quiet. 0, or
- * api_error says why not. */
-int swarm_rotation_wait(struct cli *cli, bool quiet);
-#endif
