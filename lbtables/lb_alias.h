@@ -111,7 +111,7 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 	const struct lb_config *config;
 	const struct lb_via *via;
 	struct lb_port port;
-	uint32_t alias_mask;
+	uint32_t alias_mask, now;
 
 	if (!env || !a)
 		return LB_SEEK_NOTHING;
@@ -127,8 +127,11 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 	/* A port that is not published now may be again, and its replies look the same then. */
 	if (port.ring && port.target_port_be != a->port.target_port_be)
 		return LB_SEEK_NOTHING;
-	return lb_flow_rank(config, a->key, value, lb_env_ticks(env)) >= LB_RANK_CLOSED ? LB_SEEK_STALE
-										      : LB_SEEK_TAKEN;
+	now = lb_env_ticks(env);
+	/* The task's reset for that other connection is on its way, and needs the flow. */
+	if (lb_flow_awaits_reset(value, now))
+		return LB_SEEK_TAKEN;
+	return lb_flow_rank(config, a->key, value, now) >= LB_RANK_CLOSED ? LB_SEEK_STALE : LB_SEEK_TAKEN;
 }
 
 /* Returns seen, or the kind of a flow in the bucket that matters more, and then sets a->value. */

@@ -93,6 +93,11 @@ lb_inline uint32_t lb_flow_age(uint64_t value, uint32_t now)
 	/* Another CPU may have read the clock a tick later. */
 	return age & ~(uint32_t)((int32_t)(LB_FLOW_TICKS_MASK - 1 - age) >> 31);
 }
+/* Has a walk just proved that no task has the connection? */
+lb_inline bool lb_flow_awaits_reset(uint64_t value, uint32_t now)
+{
+	return lb_flow_is_searched(value) && lb_flow_age(value, now) <= LB_RECENT_TICKS;
+}
 /* The same flow, closed so long ago that it takes no late packets: the next one searches. */
 lb_inline uint64_t lb_flow_ended(uint64_t value, uint32_t now)
 {
