@@ -257,17 +257,22 @@ static bool one_drains(void *context)
 	return counts(&nodes[0]).drained == 1 && node_is(context);
 }
 
-static void new_connections_avoid_a_killed_node_before_it_is_down(void **state)
+static void serve_on_both_nodes(void)
 {
-	struct wish ready = {&nodes[1], 0, FL__NODE_STATUS__STATE__READY};
-
-	(void)state;
 	start(&nodes[0]);
 	start(&nodes[1]);
 	wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__READY);
 	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__READY);
 	test_host_scale(first, "web", 2, 8000);
 	assert_true(holds(both_serve, NULL));
+}
+
+static void new_connections_avoid_a_killed_node_before_it_is_down(void **state)
+{
+	struct wish ready = {&nodes[1], 0, FL__NODE_STATUS__STATE__READY};
+
+	(void)state;
+	serve_on_both_nodes();
 	stop(&nodes[1], false);
 	assert_true(holds(one_drains, &ready));
 }
@@ -292,12 +297,7 @@ static void who_was_away_serves_when_it_has_followed(void **state)
 
 	(void)state;
 	first->dispatcher->patience *= 10; /* it is back before it is down, however busy we are */
-	start(&nodes[0]);
-	start(&nodes[1]);
-	wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__READY);
-	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__READY);
-	test_host_scale(first, "web", 2, 8000);
-	assert_true(holds(both_serve, NULL));
+	serve_on_both_nodes();
 	stop(&nodes[1], false);
 	assert_true(holds(one_drains, &ready));
 	start_as(&nodes[1], true);
@@ -386,12 +386,7 @@ static uint32_t lose_a_daemon(void)
 
 	first->dispatcher->patience *= 3;
 	first->dispatcher->machine_port = 1; /* loopback refuses it */
-	start(&nodes[0]);
-	start(&nodes[1]);
-	wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__READY);
-	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__READY);
-	test_host_scale(first, "web", 2, 8000);
-	assert_true(holds(both_serve, NULL));
+	serve_on_both_nodes();
 	before = generation();
 	stop(&nodes[1], false);
 	assert_true(holds(is_behind, &nodes[1]));
