@@ -62,7 +62,7 @@ static void test_local_tasks(void **state)
 	assert_string_equal(drained, "a");
 	assert_int_equal(plane.slots[0], 0);
 	assert_int_equal(plane.slots[1], 1031);
-	assert_int_equal(plane.generation, generation + LB_GENERATIONS_MAX);
+	assert_int_equal(plane.generation, generation + 1);
 	move_task(c, "a", FL__TASK_STATE__RUNNING, FL__TASK_STATE__SHUTDOWN);
 	assert_heard("web %u=drain,fl-a0 %u=active", a, b);
 	assert_int_equal(plane.slots[0], 0);

@@ -121,8 +121,7 @@ static void one_that_drains(void **unused)
 	given = make()->services[0].given;
 	assert_int_equal(plan.dp.services[0].backends[0].state, DP_DRAIN);
 	assert_int_equal(plan.dp.tasks[0].state, DP_DRAIN);
-	assert_int_equal(given->generation % LB_GENERATIONS_MAX, 1);
-	assert_true(given->generation > 1);
+	assert_int_equal(given->generation, told.ring.generation + 1);
 	for (uint32_t i = 0; i < given->size; i++)
 		assert_int_equal(given->owners[i], 1);
 }
