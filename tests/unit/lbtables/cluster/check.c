@@ -38,6 +38,18 @@ static const struct client *open_connection_of(struct cluster *c, const struct f
 		   : NULL;
 }
 
+/* s is left from an earlier connection of the same tuple. In TIME-WAIT only a SYN can have reopened its flow. */
+static void note_stale_socket(const struct cluster *c, struct client *sender,
+			      const struct socket *s, const struct frame *f)
+{
+	const bool time_wait = s->tcp.state == TCP_TIME_WAIT;
+
+	if (time_wait && segment_of(frame_ip(f)).flags == TCP_SYN)
+		sender->met_time_wait = true;
+	else if (s->tcp.state == TCP_OPEN || (time_wait && sender->met_time_wait))
+		sender->misled_at = c->now;
+}
+
 /* Sequence numbers would hide nearly every mix-up, so arriving at the wrong socket is the fault. */
 void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s,
 			     const struct frame *f)
@@ -45,15 +57,15 @@ void check_arrival_at_socket(struct cluster *c, const struct task *t, const stru
 	struct client *sender = &c->clients[f->label.client];
 	struct figures *figures = c->figures;
 
-	if (sender->label.serial == f->label.serial && s->tcp.state == TCP_OPEN &&
-	    t->serial != sender->task && tuple_equal(s->dialed, sender->tuple))
-		sender->misled_at = c->now;
+	if (sender->label.serial == f->label.serial && t->serial != sender->task &&
+	    tuple_equal(s->dialed, sender->tuple))
+		note_stale_socket(c, sender, s, f);
 	if (s->label.serial != f->label.serial) {
 		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN &&
 		    client_of_socket(c, t, s) && open_connection_of(c, f))
 			check_fail(c, FAULT_CROSSED, f->label, "data reached another's socket");
 	} else if (f->measured && client_of_socket(c, t, s)) {
-		sender->entry_vtep = f->entry_vtep;
+		sender->arrived_at = c->now;
 		figures->arrived++;
 		figures->extra_hops += f->extra_hops;
 		if (f->extra_hops > figures->extra_hops_worst)
@@ -123,7 +135,7 @@ static bool is_served(struct cluster *c, uint32_t service)
 	return view_active_backends(&cluster_newest_view(c)->services[service]);
 }
 
-/* A socket of no connection, which the client's segments could be meant for. */
+/* A socket without an open connection, which the client's segments could be meant for. */
 static bool has_stale_twin(struct cluster *c, const struct client *client)
 {
 	for (const struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
@@ -132,9 +144,18 @@ static bool has_stale_twin(struct cluster *c, const struct client *client)
 			if (s->tcp.state != TCP_CLOSED && s->tcp.state != TCP_TIME_WAIT &&
 			    s->dialed.saddr == client->tuple.saddr &&
 			    s->dialed.sport == client->tuple.sport &&
-			    t->service == client->service && !client_of_socket(c, t, s))
+			    t->service == client->service &&
+			    (s->tcp.state == TCP_SYN_RECEIVED || !client_of_socket(c, t, s)))
 				return true;
 	return false;
+}
+
+/* Without a backend the entry node is a walk's origin, and one that is marked down proves nothing. */
+static bool may_search_from_down_node(struct cluster *c, const struct client *client)
+{
+	const struct node *entry = wire_entry_node(c, client->tuple);
+
+	return !is_served(c, client->service) && entry && c->draft.nodes[entry - c->nodes].down;
 }
 
 /* The limit that explains a fault of a connection that waited too long, or LIMITS. */
@@ -146,14 +167,15 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 
 	if (fault != FAULT_NOT_OPENED && c->now - client->misled_at < PATIENCE_TICKS / 2)
 		return LIMIT_STALE_SOCKET;
-	if (fault == FAULT_NOT_RESET && has_stale_twin(c, client))
+	if (fault == FAULT_NOT_RESET &&
+	    (has_stale_twin(c, client) || may_search_from_down_node(c, client)))
 		return LIMIT_RESET_DELAYED;
 	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
 		return LIMITS;
 	if (s->forgotten)
 		return LIMIT_FORGOTTEN;
 	if (t->node->env.reasons.packets[LB_REASON_FLOW_EVICTED] &&
-	    wire_entry_vtep(c, client->tuple) != client->entry_vtep)
+	    client->arrived_at <= c->entry_lost_at)
 		return LIMIT_SPILLED_DETOUR;
 	return LIMITS;
 }
@@ -258,19 +280,22 @@ void check_progress(struct cluster *c, uint32_t probe_one_in)
 	c->wire.lossless = false;
 }
 
-static uint32_t established_flows(const struct node *n, uint32_t now)
+static void check_no_flow_left(struct cluster *c, const struct node *n)
 {
 	const struct lb_config *config = n->tables.config;
-	uint32_t count = n->env.spilled_count;
 
+	if (n->env.spilled_count)
+		check_fail(c, FAULT_LEAK, (struct label){0}, "a spilled flow outlives its socket");
 	for (uint32_t b = 0; b <= config->flow_mask; b++)
 		for (int i = 0; i < LB_WAYS; i++) {
 			const struct lb_flow *way = &n->tables.flows[b].way[i];
+			const struct label label = {.client_port =
+							lb_swap16(lb_flow_client_port(way->key))};
 
-			count +=
-			    lb_flow_rank(config, way->key, way->value, now) == LB_RANK_ESTABLISHED;
+			if (lb_flow_rank(config, way->key, way->value, c->now) ==
+			    LB_RANK_ESTABLISHED)
+				check_fail(c, FAULT_LEAK, label, "a flow outlives its socket");
 		}
-	return count;
 }
 
 void check_flows_end(struct cluster *c)
@@ -285,7 +310,6 @@ void check_flows_end(struct cluster *c)
 		if (!n->alive)
 			continue;
 		daemon_sweep(n);
-		if (established_flows(n, c->now))
-			check_fail(c, FAULT_LEAK, (struct label){0}, "flows outlive their sockets");
+		check_no_flow_left(c, n);
 	}
 }

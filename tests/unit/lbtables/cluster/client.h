@@ -19,7 +19,8 @@ struct client {
 	struct tcp tcp;
 	uint32_t service;
 	uint32_t task;       /* serial of the task whose SYN-ACK it accepted */
-	uint32_t entry_vtep; /* of its last segment that arrived */
+	uint32_t arrived_at; /* tick at which its socket last got its segment */
+	bool met_time_wait;  /* such a socket has refused one of its SYNs */
 	uint32_t pause;      /* mean ticks between two actions */
 	uint32_t
 	    misled_at; /* tick at which a stale socket of the same tuple last got its segment */

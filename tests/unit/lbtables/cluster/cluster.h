@@ -49,6 +49,7 @@ struct scenario {
 	uint32_t flow_buckets; /* at most; a node also runs with a half and a quarter */
 	bool has_leader;       /* else each node builds its own rings, as in static mode */
 	bool nodes_die;
+	bool churn; /* nodes join and die far more often */
 	bool
 	    deaths_unmarked; /* only probes tell of most dead nodes: their backends go, they stay */
 	bool down_but_alive; /* living nodes are marked down */
@@ -61,8 +62,9 @@ struct cluster {
 	const struct scenario *scenario;
 	struct figures *figures;
 	uint64_t random, hash_key;
-	uint32_t now;        /* in ticks, of about a second */
-	uint32_t trace_port; /* FL_TRACE; 0: none */
+	uint32_t now;           /* in ticks, of about a second */
+	uint32_t trace_port;    /* FL_TRACE; 0: none */
+	uint32_t entry_lost_at; /* tick at which a node last died or gave the floating address up */
 	uint32_t last_serial, last_task, last_node;
 	uint16_t last_ip_id;
 	uint32_t replicas_max[SERVICES];

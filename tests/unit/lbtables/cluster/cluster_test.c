@@ -11,6 +11,7 @@ static const struct scenario scenarios[] = {
     {"static", BUCKETS_ROOMY, .has_leader = false},
     {"leader-deaths", BUCKETS_ROOMY, .has_leader = true, .nodes_die = true},
     {"static-deaths", BUCKETS_ROOMY, .nodes_die = true},
+    {"churn", BUCKETS_ROOMY, .has_leader = true, .nodes_die = true, .churn = true},
     {"unmarked", BUCKETS_ROOMY, .nodes_die = true, .deaths_unmarked = true},
     {"down-alive", BUCKETS_ROOMY, .has_leader = true, .nodes_die = true, .down_but_alive = true},
     {"narrow", BUCKETS_ROOMY, .nodes_die = true, .narrow_paths = true},

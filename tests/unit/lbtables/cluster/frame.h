@@ -21,9 +21,8 @@ struct label {
 struct frame {
 	struct frame *next; /* in the wire's queue */
 	struct label label;
-	uint32_t task;    /* serial of the task that sent it, or 0 */
-	uint32_t to_vtep; /* the node whose uplink gets it next; 0: it comes from its task */
-	uint32_t entry_vtep;
+	uint32_t task;       /* serial of the task that sent it, or 0 */
+	uint32_t to_vtep;    /* the node whose uplink gets it next; 0: it comes from its task */
 	uint32_t extra_hops; /* through the tunnel, beyond the entry node's own */
 	bool measured;       /* a client's segment of a connection whose socket exists */
 	struct packet packet;

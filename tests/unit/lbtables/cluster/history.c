@@ -67,11 +67,24 @@ static void tell_node(struct node *n)
 		node_write_tables(n);
 }
 
+/* Mostly one that some node has not heard of: only the rosters' digest protects its tasks. */
+static struct node *pick_new_node(struct cluster *c)
+{
+	for (uint32_t tries = 0; tries < NODES_MAX; tries++) {
+		struct node *n = pick_node(c);
+
+		for (const struct node *other = c->nodes; other < c->nodes + NODES_MAX; other++)
+			if (other->alive && !view_find_node(&other->view, n->self.vtep))
+				return n;
+	}
+	return pick_node(c);
+}
+
 static bool start_task(struct cluster *c)
 {
 	const uint32_t service = cluster_below(c, SERVICES);
 	struct view_service *s = &c->draft.services[service];
-	struct node *n = pick_node(c);
+	struct node *n = c->scenario->churn ? pick_new_node(c) : pick_node(c);
 	struct task *t = NULL;
 
 	if (s->backend_count >= c->replicas_max[service] || !is_known(c, n, NULL) ||
@@ -246,6 +259,7 @@ static void move_floating(struct cluster *c)
 {
 	struct node *before = c->floating;
 
+	c->entry_lost_at = c->now;
 	c->floating = pick_node(c);
 	c->draft.floating_vtep = c->floating->self.vtep;
 	cluster_log(c, "the floating address moves to node %u",
@@ -283,6 +297,7 @@ static bool kill_node(struct cluster *c)
 		if (t->node == n)
 			task_free(t);
 	node_stop(n);
+	c->entry_lost_at = c->now;
 	pick_node(c)->is_entry = true;
 	if (c->floating == n)
 		move_floating(c);
@@ -352,25 +367,38 @@ static bool resize_flows(struct cluster *c)
 	return false;
 }
 
-/* Each returns true if it counts as a change. */
+/* Each returns true if it counts as a change. Shares: as a rule, and with scenario.churn. */
 static const struct {
 	bool (*happen)(struct cluster *c);
-	uint32_t share;
+	uint32_t share[2];
 } events[] = {
-    {start_task, 60},   {drain_task, 24},   {end_task, 44},    {reweigh_task, 20},
-    {rescale, 3},       {reroute, 8},       {join_node, 3},    {kill_node, 3},
-    {report_death, 30}, {change_leader, 6}, {freeze_node, 20}, {restart_writer, 3},
-    {resize_flows, 6},  {toggle_down, 20},
+    // clang-format off
+    {start_task, {60, 60}},
+    {drain_task, {24, 10}},
+    {end_task, {44, 30}},
+    {reweigh_task, {20, 5}},
+    {rescale, {3, 3}},
+    {reroute, {8, 40}},
+    {join_node, {3, 20}},
+    {kill_node, {3, 8}},
+    {report_death, {30, 200}},
+    {toggle_down, {20, 20}},
+    {change_leader, {6, 6}},
+    {freeze_node, {20, 60}},
+    {restart_writer, {3, 3}},
+    {resize_flows, {6, 6}},
+    // clang-format on
 };
 
 static bool try_event(struct cluster *c)
 {
+	const bool churn = c->scenario->churn;
 	uint32_t total = 0, i = 0;
 
 	for (size_t e = 0; e < sizeof(events) / sizeof(*events); e++)
-		total += events[e].share;
-	for (uint32_t lot = cluster_below(c, total); lot >= events[i].share; i++)
-		lot -= events[i].share;
+		total += events[e].share[churn];
+	for (uint32_t lot = cluster_below(c, total); lot >= events[i].share[churn]; i++)
+		lot -= events[i].share[churn];
 	return events[i].happen(c);
 }
 

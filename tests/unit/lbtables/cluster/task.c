@@ -85,7 +85,8 @@ static void listener_receive(struct cluster *c, struct task *t, const struct fra
 static void note_eviction(const struct cluster *c, struct socket *s)
 {
 	if (c->scenario->flow_buckets == BUCKETS_TINY &&
-	    (s->tcp.state == TCP_SYN_RECEIVED || (s->tcp.fin_sent && s->tcp.fin_received)))
+	    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset ||
+	     (s->tcp.fin_sent && s->tcp.fin_received)))
 		s->forgotten = true;
 }
 
@@ -108,6 +109,7 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 		note_eviction(c, s);
 	check_arrival_at_socket(c, t, s, f);
 	result = tcp_input(&s->tcp, &in, c->now, &out);
+	s->ignored_reset |= (in.flags & TCP_RST) && result != TCP_WAS_RESET;
 	if (s->label.serial == f->label.serial && s->tcp.state != TCP_SYN_RECEIVED)
 		s->heard_at = c->now;
 	if (result == TCP_WAS_RESET)

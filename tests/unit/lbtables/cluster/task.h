@@ -14,8 +14,9 @@ struct socket {
 	struct tuple dialed; /* the client's own, for the checks */
 	struct label label;
 	struct tcp tcp;
-	bool forgotten; /* its flow was evicted before the handshake was over, or after both FINs */
-	uint32_t heard_at; /* tick of the last valid segment */
+	bool ignored_reset; /* which has closed its flow */
+	bool forgotten;     /* its flow was evicted while it was half open or closed */
+	uint32_t heard_at;  /* tick of the last valid segment */
 };
 
 struct task {

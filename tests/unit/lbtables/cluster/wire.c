@@ -20,7 +20,7 @@ static void enqueue(struct frame_queue *q, struct frame *f)
 }
 
 /* Routers spread a virtual IP over the entry nodes by rendezvous hashing. */
-static struct node *entry_node(struct cluster *c, struct tuple tuple)
+struct node *wire_entry_node(struct cluster *c, struct tuple tuple)
 {
 	const bool is_virtual = tuple.daddr - VIRTUAL_IP(0) < VIRTUAL_IPS;
 	struct node *best = NULL;
@@ -45,17 +45,10 @@ static struct node *entry_node(struct cluster *c, struct tuple tuple)
 	return best;
 }
 
-uint32_t wire_entry_vtep(struct cluster *c, struct tuple tuple)
-{
-	const struct node *n = entry_node(c, tuple);
-
-	return n ? n->self.vtep : 0;
-}
-
 bool wire_has_frontend(struct cluster *c, uint32_t address)
 {
 	return address - VIRTUAL_IP(0) < VIRTUAL_IPS ||
-	       entry_node(c, (struct tuple){.daddr = address});
+	       wire_entry_node(c, (struct tuple){.daddr = address});
 }
 
 static bool is_lost(struct cluster *c, const struct frame *f)
@@ -68,7 +61,7 @@ static bool is_lost(struct cluster *c, const struct frame *f)
 
 void wire_from_client(struct cluster *c, struct frame *f)
 {
-	const struct node *n = entry_node(c, tuple_of(frame_ip(f)));
+	const struct node *n = wire_entry_node(c, tuple_of(frame_ip(f)));
 
 	cluster_trace_frame(c, f, "client sends");
 	if (!n || is_lost(c, f)) {
@@ -77,7 +70,7 @@ void wire_from_client(struct cluster *c, struct frame *f)
 	}
 	c->figures->segments += f->measured;
 	c->figures->strays += !f->label.serial;
-	f->to_vtep = f->entry_vtep = n->self.vtep;
+	f->to_vtep = n->self.vtep;
 	enqueue(&c->wire.uplinks, f);
 }
 

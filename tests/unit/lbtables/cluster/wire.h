@@ -8,6 +8,7 @@
 #include "tests/unit/lbtables/cluster/frame.h"
 
 struct cluster;
+struct node;
 struct task;
 
 struct frame_queue {
@@ -28,8 +29,8 @@ void wire_from_task(struct cluster *c, const struct task *t, struct frame *f);
 void wire_run_some(struct cluster *c, uint32_t hops);
 /* Until no frame is left. */
 void wire_run(struct cluster *c);
-/* The node to which routers send these packets now; 0: none. */
-uint32_t wire_entry_vtep(struct cluster *c, struct tuple tuple);
+/* The node to which routers send these packets now, or NULL. */
+struct node *wire_entry_node(struct cluster *c, struct tuple tuple);
 /* True if a living node takes traffic for this address. */
 bool wire_has_frontend(struct cluster *c, uint32_t address);
 #endif
