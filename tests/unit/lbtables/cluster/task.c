@@ -141,25 +141,12 @@ void task_receive(struct cluster *c, struct task *t, const struct frame *f)
 		receive_icmp(t, f);
 }
 
-/*
- * Conntrack picks a connection up by a plain ACK, which then leaves by masquerade. The client's
- * kernel resets the stranger, and conntrack leads that reset back to the task.
- */
 void task_lacks_flow(struct cluster *c, struct task *t, const struct frame *f)
 {
-	const struct segment in = segment_of(frame_ip(f));
 	struct socket *s = task_find_socket(t, tuple_of(frame_ip(f)));
-	struct segment out;
-	struct frame *reset;
 
 	if (s)
 		note_eviction(c, s);
-
-	if (c->clients[f->label.client].vanished || in.flags != TCP_ACK || !tcp_refuse(&in, &out))
-		return;
-	reset = frame_tcp(f->label, tuple_reverse(tuple_of(frame_ip(f))), &out);
-	task_receive(c, t, reset);
-	free(reset);
 }
 
 /* A socket with a client never gives up, so that the checks see every stall. */

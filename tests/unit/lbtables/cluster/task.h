@@ -41,7 +41,7 @@ void task_end(struct task *t);
 void task_free(struct task *t);
 
 void task_receive(struct cluster *c, struct task *t, const struct frame *f);
-/* The mesh has left this segment of the task to the kernel of its node. */
+/* This segment of the task has no flow, so the node's firewall drops it (agent/network/firewall.c). */
 void task_lacks_flow(struct cluster *c, struct task *t, const struct frame *f);
 void task_send(struct cluster *c, struct task *t, const struct socket *s, struct segment segment);
 /* Once a tick: retransmits, and removes sockets that have timed out. */
