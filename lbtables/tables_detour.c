@@ -74,12 +74,15 @@ static uint64_t plan(const struct tables *t, uint64_t *holders, uint16_t *detour
 	}
 	qsort(holders, count, sizeof(*holders), compare_holders);
 	for (uint32_t id = 1; id <= t->via_last; id++) {
-		if (detour[id] || is_down(t, id))
+		/* In the digest: clients can bring flows back to a down node, until it dies. */
+		const uint64_t dead = detour[id];
+
+		if (dead || is_down(t, id))
 			detour[id] = first_holder(holders, count, t->l->vias[id].addr_be);
 		if (detour[id] == id)
 			detour[id] = 0;
 		if (detour[id])
-			digest = lb_flow_hash_words(no_key, digest, id << 16 | detour[id]);
+			digest = lb_flow_hash_words(no_key, digest, dead << 32 | id << 16 | detour[id]);
 	}
 	return digest;
 }
