@@ -38,7 +38,7 @@ static const struct client *open_connection_of(struct cluster *c, const struct f
 		   : NULL;
 }
 
-/* s is left from an earlier connection of the same tuple. In TIME-WAIT only a SYN can have reopened its flow. */
+/* s is left from an earlier connection. In TIME-WAIT only a SYN can have reopened its flow. */
 static void note_stale_socket(const struct cluster *c, struct client *sender,
 			      const struct socket *s, const struct frame *f)
 {
@@ -46,7 +46,8 @@ static void note_stale_socket(const struct cluster *c, struct client *sender,
 
 	if (time_wait && segment_of(frame_ip(f)).flags == TCP_SYN)
 		sender->met_time_wait = true;
-	else if (s->tcp.state == TCP_OPEN || (time_wait && sender->met_time_wait))
+	else if (tuple_equal(s->dialed, sender->tuple) &&
+		 (s->tcp.state == TCP_OPEN || (time_wait && sender->met_time_wait)))
 		sender->misled_at = c->now;
 }
 
@@ -57,8 +58,7 @@ void check_arrival_at_socket(struct cluster *c, const struct task *t, const stru
 	struct client *sender = &c->clients[f->label.client];
 	struct figures *figures = c->figures;
 
-	if (sender->label.serial == f->label.serial && t->serial != sender->task &&
-	    tuple_equal(s->dialed, sender->tuple))
+	if (sender->label.serial == f->label.serial && t->serial != sender->task)
 		note_stale_socket(c, sender, s, f);
 	if (s->label.serial != f->label.serial) {
 		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN &&
@@ -105,28 +105,13 @@ void check_client_reset(struct cluster *c, const struct client *client, enum tcp
 			   "the client was reset while its task lives");
 }
 
-/* A node knows of its own tasks that they drain or have ended before its view says so. */
-static bool knows_active_backend(struct cluster *c, const struct node *n, uint32_t service)
-{
-	const struct view_service *s = &n->view.services[service];
-
-	for (const struct view_backend *b = s->backends; b < s->backends + s->backend_count; b++) {
-		const struct task *t = task_find(c, b->task);
-
-		if (b->weight && !b->down &&
-		    (b->vtep != n->self.vtep || (t && t->alive && !t->drains)))
-			return true;
-	}
-	return false;
-}
-
 void check_unreachable(struct cluster *c, const struct node *n, const struct frame *f)
 {
 	const uint8_t *quote = frame_ip(f) + 28;
 	const uint32_t service =
 	    cluster_find_port(tuple_of(quote).dport, quote[9] == PROTO_UDP)->service;
 
-	if (!n->writing && knows_active_backend(c, n, service))
+	if (!n->writing && n->active_backends[service])
 		check_fail(c, FAULT_NOT_OPENED, f->label, "refused although a backend is active");
 }
 
@@ -170,6 +155,10 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 	if (fault == FAULT_NOT_RESET &&
 	    (has_stale_twin(c, client) || may_search_from_down_node(c, client)))
 		return LIMIT_RESET_DELAYED;
+	/* SYNs evict each other's flows, so the reset that would end TIME-WAIT finds none. */
+	if (fault == FAULT_NOT_OPENED && client->met_time_wait &&
+	    c->scenario->flow_buckets == BUCKETS_TINY)
+		return LIMIT_FORGOTTEN;
 	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
 		return LIMITS;
 	if (s->forgotten)

@@ -150,6 +150,9 @@ static void write_service(struct node *n, uint32_t index)
 						 .target_port_be = lb_swap16(p->target)};
 	for (uint32_t i = 0; i < own.backend_count; i++)
 		drains_early |= correct_backend(n, &own.backends[i], &backends[i]);
+	n->active_backends[index] = 0;
+	for (uint32_t i = 0; i < own.backend_count; i++)
+		n->active_backends[index] += backends[i].weight && !backends[i].down;
 	if (n->cluster->scenario->has_leader) {
 		/* An interim ring without the draining tasks, as agent/mesh/plan.c builds it. */
 		if (drains_early && view_active_backends(&own)) {

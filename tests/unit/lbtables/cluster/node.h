@@ -17,7 +17,8 @@ struct node {
 	bool is_entry; /* routers send it traffic for the virtual IPs */
 	bool writing;  /* its tables are between two views */
 	bool spill_filled;
-	struct view view; /* the last one that it applied */
+	uint32_t active_backends[SERVICES]; /* as last written */
+	struct view view;                   /* the last one that it applied */
 	struct lb_tables tables;
 	struct tables *writer;
 	struct lb_env env;

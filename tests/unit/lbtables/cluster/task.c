@@ -105,7 +105,8 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 		listener_receive(c, t, f);
 		return;
 	}
-	if (in.flags == TCP_SYN && s->label.serial != f->label.serial)
+	if ((in.flags == TCP_SYN || s->tcp.state == TCP_SYN_RECEIVED) &&
+	    s->label.serial != f->label.serial)
 		note_eviction(c, s);
 	check_arrival_at_socket(c, t, s, f);
 	result = tcp_input(&s->tcp, &in, c->now, &out);
