@@ -80,13 +80,14 @@ lb_cold int lb_choose_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 		return 0;
 	for (uint32_t index = 0; index <= LB_ALIAS_MAX; index++) {
 		const int seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_TAKEN;
+		const bool may_have_socket =
+		    a->proto == LB_PROTO_TCP && (seen == LB_SEEK_STALE || lb_flow_may_be_evicted(env, a->key));
 
 		/* After both FINs the task may still retransmit. TIME-WAIT holds no port: the task's
 		 * kernel sorts that out with the client (RFC 9293 section 3.6.1). */
-		if (seen == LB_SEEK_NOTHING ||
-		    (seen == LB_SEEK_STALE &&
-		     (a->proto != LB_PROTO_TCP ||
-		      lb_socket_state(env, hook, a->key, a->port.target_port_be) < LB_SOCKET_HANDSHAKE)))
+		if (seen < LB_SEEK_TAKEN &&
+		    (!may_have_socket ||
+		     lb_socket_state(env, hook, a->key, a->port.target_port_be) < LB_SOCKET_HANDSHAKE))
 			return 1;
 	}
 	return 0;

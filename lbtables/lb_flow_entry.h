@@ -43,7 +43,15 @@ lb_inline struct lb_mark lb_spill_mark(uint64_t key)
 {
 	const uint32_t hash = lb_table_hash(0xd6e8feb86659fd93ULL, key);
 
-	return (struct lb_mark){LB_TASKS_MAX + hash / 64 % (LB_MARKS - LB_TASKS_MAX), 1ULL << hash % 64};
+	return (struct lb_mark){LB_TASKS_MAX + hash / 64 % LB_FILTER_WORDS, 1ULL << hash % 64};
+}
+
+/* Its bit in the eviction filter. */
+lb_inline struct lb_mark lb_eviction_mark(uint64_t key)
+{
+	const struct lb_mark spill = lb_spill_mark(key);
+
+	return (struct lb_mark){spill.index + LB_FILTER_WORDS, (uint32_t)(spill.bit | spill.bit >> 32)};
 }
 
 lb_inline uint64_t lb_flow_value(uint32_t via, uint16_t port_be, uint32_t ticks, uint32_t state)
