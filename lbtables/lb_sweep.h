@@ -41,8 +41,9 @@ lb_cold int lb_sweep_bucket(struct lb_env *env, LB_ENV_HOOK *hook, uint32_t inde
 	return 0;
 }
 
-/* Removes a spilled flow that has ended, and brings any other back if its bucket has room now. */
-lb_cold int lb_sweep_spilled(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_spill_key *key)
+/* Removes a spilled flow that has ended, and brings any other back if its bucket has room now.
+ * Inline, because Linux 6.1 takes no map key through a global function's pointer. */
+lb_inline int lb_sweep_spilled(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_spill_key *key)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 	uint64_t value;
