@@ -7,7 +7,7 @@
 
 #include "tests/unit/lbtables/corpus.h"
 
-enum { SEED_MAX = 200 };
+enum { SEED_MAX = 260 };
 
 static size_t record(uint8_t *out, uint8_t control, const struct packet *p)
 {
@@ -29,9 +29,9 @@ static int seed(const char *folder, const char *name, const struct corpus_choice
 
 	corpus_build(&p, c);
 	first.wrap = WRAP_NONE;
-	first.shape = corpus_is_udp(c->shape) ? SHAPE_UDP : SHAPE_ACK;
+	first.shape = corpus_is_udp(c->shape) ? SHAPE_UDP : SHAPE_SYN;
 	corpus_build(&opening, &first);
-	if (c->wrap == WRAP_TASK && opening.length + p.length + 6 < SEED_MAX)
+	if ((c->wrap == WRAP_TASK || c->step) && opening.length + p.length + 6 < SEED_MAX)
 		size += record(bytes, 0, &opening);
 	size += record(bytes + size, (uint8_t)(c->wrap == WRAP_TASK ? c->task : 0), &p);
 	if (size >= SEED_MAX)
@@ -75,6 +75,16 @@ int main(int argc, char **argv)
 	for (c.port = 0; c.port < CORPUS_PORTS; c.port++) {
 		c.shape = SHAPE_ACK;
 		snprintf(name, sizeof(name), "port-%u", CORPUS_PORT + c.port);
+		if (seed(argv[1], name, &c))
+			return 1;
+	}
+	c.wrap = WRAP_TUNNEL; /* each step of a search, for a flow of this node and for none */
+	c.entry = 0;
+	c.addr = 0;
+	for (uint32_t i = 0; i < 2 * CORPUS_STEPS; i++) {
+		corpus_choose_step(&c, i / 2);
+		c.port = i % 2 ? 7 : 6;
+		snprintf(name, sizeof(name), "search-%s-%u", corpus_steps[i / 2].name, CORPUS_PORT + c.port);
 		if (seed(argv[1], name, &c))
 			return 1;
 	}

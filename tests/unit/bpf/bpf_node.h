@@ -31,7 +31,10 @@ struct bpf_node {
 	struct fl_xdp *xdp;
 	struct fl_tc *tc;
 	struct lb_tables maps; /* mmapped */
+	struct lb_redirect_bucket *redirects; /* these too */
+	uint64_t *marks;
 	uint32_t uplink, task[NODE_TASKS + 1];
+	int clock; /* a program that returns lb_env_ticks */
 	int cpus;
 	struct lb_reason_counters *per_cpu;
 };
@@ -84,6 +87,9 @@ static inline void bpf_node_size(struct fl_xdp *x)
 	bpf_map__set_max_entries(x->maps.fl_backend_stats, NODE_BACKENDS);
 	bpf_map__set_max_entries(x->maps.fl_index, NODE_INDEX_BUCKETS);
 	bpf_map__set_max_entries(x->maps.fl_flows, CORPUS_FLOW_BUCKETS);
+	bpf_map__set_max_entries(x->maps.fl_spill, LB_HOST_SPILLED);
+	bpf_map__set_map_flags(x->maps.fl_redirects, BPF_F_MMAPABLE);
+	bpf_map__set_map_flags(x->maps.fl_marks, BPF_F_MMAPABLE);
 }
 
 static inline void *bpf_node_map(const struct bpf_map *map)
@@ -110,8 +116,10 @@ static inline bool bpf_node_maps(struct bpf_node *b)
 	t->index = bpf_node_map(b->xdp->maps.fl_index);
 	t->access = bpf_node_map(b->xdp->maps.fl_access);
 	t->flows = bpf_node_map(b->xdp->maps.fl_flows);
+	b->redirects = bpf_node_map(b->xdp->maps.fl_redirects);
+	b->marks = bpf_node_map(b->xdp->maps.fl_marks);
 	return t->config && t->ports && t->rings && t->slots && t->backends && t->tasks &&
-	       t->vias && t->index && t->access && t->flows;
+	       t->vias && t->index && t->access && t->flows && b->redirects && b->marks;
 }
 
 /* tc's maps are xdp's. */
@@ -145,6 +153,27 @@ static inline int bpf_node_attach(struct bpf_node *b)
 	return err;
 }
 
+static inline int bpf_node_load_clock(void)
+{
+	const struct bpf_insn ticks[] = {
+	    {.code = BPF_JMP | BPF_CALL, .imm = BPF_FUNC_jiffies64},
+	    {.code = BPF_ALU64 | BPF_RSH | BPF_K, .dst_reg = BPF_REG_0, .imm = 8},
+	    {.code = BPF_JMP | BPF_EXIT},
+	};
+
+	return bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "ticks", "BSD", ticks, 3, NULL);
+}
+
+static inline uint32_t bpf_node_ticks(const struct bpf_node *b)
+{
+	static const uint8_t frame[64];
+	struct bpf_test_run_opts opts = {.sz = sizeof(opts), .data_in = frame, .data_size_in = sizeof(frame)};
+
+	if (bpf_prog_test_run_opts(b->clock, &opts))
+		abort();
+	return opts.retval;
+}
+
 /* 0, or a negative errno; -EPERM: bpf() is not permitted here. */
 static inline int bpf_node_load(struct bpf_node *b)
 {
@@ -170,6 +199,9 @@ static inline int bpf_node_load(struct bpf_node *b)
 				  &corpus_paths[0].mtu, BPF_ANY);
 	if (err)
 		return err;
+	b->clock = bpf_node_load_clock();
+	if (b->clock < 0)
+		return b->clock;
 	b->uplink = if_nametoindex("up0");
 	for (uint32_t t = 1; t <= NODE_TASKS; t++) {
 		snprintf(name, sizeof(name), "task%u", t);
@@ -256,6 +288,8 @@ static inline void bpf_node_stop(struct bpf_node *b)
 {
 	if (b->uplink)
 		bpf_xdp_detach((int)b->uplink, XDP_FLAGS_DRV_MODE, NULL);
+	if (b->clock > 0)
+		close(b->clock);
 	free(b->per_cpu);
 	fl_tc__destroy(b->tc);
 	fl_xdp__destroy(b->xdp);

@@ -39,9 +39,9 @@ static void must_run(struct pair *p, enum hook hook, uint32_t ifindex, const str
 	show("frame", in);
 	if (c)
 		fprintf(stderr,
-			"wrap %u shape %u port %u task %u asked %x entry %u addr %u tos %u/%u\n",
+			"wrap %u shape %u port %u task %u asked %x entry %u addr %u tos %u/%u step %x\n",
 			c->wrap, c->shape, CORPUS_PORT + c->port, c->task, c->asked, c->entry,
-			c->addr, c->outer_tos, c->tos);
+			c->addr, c->outer_tos, c->tos, c->step);
 	fail_msg("hook %u: %s", hook, p->problem);
 }
 
@@ -90,8 +90,16 @@ static void run_kinds(struct pair *p)
 				c.task = tasks[i % 3];
 				c.asked = asked[i / 3 % 6];
 				c.entry = entries[i / 18];
+				c.origin = i % 5 == 4 ? NODES + 1 : i % 5;
 				must_run_choice(p, &c);
 			}
+			for (uint32_t i = 0; i < 2 * CORPUS_STEPS; i++) {
+				corpus_choose_step(&c, i / 2);
+				c.entry = i % 2;
+				c.addr = 2 * c.entry;
+				must_run_choice(p, &c);
+			}
+			c.step = 0;
 			c.wrap = WRAP_TASK;
 			for (c.task = 1; c.task < 4; c.task++)
 				must_run_choice(p, &c);
@@ -113,11 +121,12 @@ static void test_kinds(void **state)
 static void test_ecn(void **state)
 {
 	struct corpus_choice c = {
-	    .shape = SHAPE_DATA, .port = 7, .client_port = 40000, .task = 1, .addr = 2, .entry = 1};
+	    .shape = SHAPE_SYN, .port = 7, .client_port = 40000, .task = 1, .addr = 2, .entry = 1};
 	struct pair *p = *state;
 
 	pair_restart(p);
-	for (uint8_t i = 0; i < 32; i++) {
+	for (uint8_t i = 0; i < 96; i++) {
+		c.shape = i / 32 == 1 ? SHAPE_SYN : SHAPE_DATA; /* searches, opens a flow, has one */
 		c.wrap = i & 16 ? WRAP_RETURN : WRAP_TUNNEL;
 		c.addr = i & 16 ? 0 : 2;
 		c.outer_tos = i & 3;
@@ -141,6 +150,15 @@ static void each_kind(struct pair *p, void (*f)(struct pair *p, const struct cor
 				c.id++;
 				f(p, &c);
 			}
+	c.wrap = WRAP_TUNNEL;
+	for (uint32_t i = 0; i < 4 * CORPUS_STEPS; i++) {
+		corpus_choose_step(&c, i / 4);
+		c.shape = i & 1 ? SHAPE_UDP : SHAPE_DATA;
+		c.port = i & 2 ? 7 : 2;
+		c.entry = c.port == 7;
+		c.addr = 2 * c.entry;
+		f(p, &c);
+	}
 }
 
 static void run_truncated(struct pair *p, const struct corpus_choice *c)
@@ -225,6 +243,8 @@ static void run_lengths(struct pair *p, const struct corpus_choice *c)
 		if (i < 32)
 			run_value(p, c, &in, 46 + i / 8, 1, 1U << i % 8); /* VNI */
 		run_value(p, c, &in, 57, 1, i); /* kind, or whom it asked */
+		if (c->step)
+			run_value(p, c, &in, 51, 1, i);
 	}
 }
 static void test_lengths(void **state)
@@ -254,6 +274,143 @@ static void test_uplink_skb(void **state)
 	each_kind(p, run_skb);
 }
 
+static void must_end_in(struct pair *p, const struct corpus_choice *c, enum lb_reason reason)
+{
+	must_run_choice(p, c);
+	assert_string_equal(pair_reason_name[p->verdict.reason], pair_reason_name[reason]);
+}
+
+/* A handshake with task 1, straight from the client or through node 1. */
+static void establish(struct pair *p, struct corpus_choice c)
+{
+	const enum corpus_wrap wrap = c.wrap;
+	const uint32_t port = c.client_port;
+
+	c.shape = SHAPE_SYN;
+	must_end_in(p, &c, wrap ? LB_REASON_TUNNEL_DELIVER : LB_REASON_ENTRY_LOCAL);
+	c.client_port = get16(packet_at(&p->out, 34));
+	c.wrap = WRAP_TASK;
+	c.shape = SHAPE_SYN_ACK;
+	must_end_in(p, &c, wrap ? LB_REASON_REPLY_TUNNEL : LB_REASON_REPLY_DIRECT);
+	c.client_port = port;
+	c.wrap = wrap;
+	c.shape = SHAPE_ACK;
+	must_end_in(p, &c, wrap ? LB_REASON_TUNNEL_DELIVER : LB_REASON_ENTRY_LOCAL);
+}
+
+static void use_one_bucket(struct pair *p)
+{
+	p->host.tables.config->flow_mask = 0;
+	pair_tables_changed(p);
+}
+
+/* Fills one bucket and the spill table, and then uses each flow in both directions. */
+static void test_spill(void **state)
+{
+	enum { ROOM = LB_WAYS + LB_HOST_SPILLED };
+	struct corpus_choice c = {.port = 7, .task = 1};
+	struct pair *p = *state;
+
+	pair_restart(p);
+	use_one_bucket(p);
+	for (c.client_port = 1; c.client_port <= ROOM; c.client_port++) {
+		establish(p, c);
+		pair_pass_time(p, 1);
+	}
+	c.shape = SHAPE_SYN;
+	must_end_in(p, &c, LB_REASON_DROP_FLOW_FULL);
+	for (c.client_port = 1; c.client_port <= ROOM; c.client_port++) {
+		c.wrap = c.client_port & 1 ? WRAP_TASK : WRAP_NONE;
+		c.shape = c.client_port & 2 ? SHAPE_FIN : c.client_port > ROOM / 2 ? SHAPE_RST : SHAPE_DATA;
+		must_end_in(p, &c,
+			    c.wrap == WRAP_NONE    ? LB_REASON_ENTRY_LOCAL
+			    : c.shape == SHAPE_RST ? LB_REASON_RESET_WITHHELD
+						   : LB_REASON_REPLY_DIRECT);
+	}
+}
+
+/* A second connection from one port gets each of its aliases in turn, which the client then uses itself. */
+static void test_aliases(void **state)
+{
+	struct corpus_choice own = {.port = 7, .client_port = 40000, .task = 1};
+	struct corpus_choice second = {.port = 7, .client_port = 40000, .task = 1, .addr = 1};
+	struct pair *p = *state;
+
+	pair_restart(p);
+	for (uint32_t taken = 0; taken <= LB_ALIAS_MAX; taken++) {
+		establish(p, own);
+		second.shape = SHAPE_SYN;
+		must_run_choice(p, &second);
+		if (p->verdict.action != LB_DELIVER)
+			break;
+		own.client_port = get16(packet_at(&p->out, 34));
+		second.shape = SHAPE_RST;
+		must_end_in(p, &second, LB_REASON_ENTRY_LOCAL);
+	}
+	assert_int_equal(p->verdict.reason, LB_REASON_DROP_FLOW_CONFLICT);
+}
+
+static void store_alias(struct pair *p)
+{
+	node_stored_alias(&p->host, 0,
+			  &(struct stored_alias){.client_port = 40000,
+						 .alias = 40001,
+						 .port = CORPUS_PORT + 7,
+						 .target = CORPUS_TCP_TARGET,
+						 .via = 1,
+						 .ticks = 5 << 22 | (p->host.env.ticks & LB_FLOW_TICKS_MASK)});
+	mirror_all(&p->bpf, &p->host.env);
+}
+
+static void test_stored_alias(void **state)
+{
+	struct corpus_choice c = {.shape = SHAPE_DATA, .port = 7, .client_port = 40000, .task = 1};
+	struct pair *p = *state;
+
+	pair_restart(p);
+	store_alias(p);
+	must_end_in(p, &c, LB_REASON_ENTRY_LOCAL);
+	assert_int_equal(get16(packet_at(&p->out, 34)), 40001);
+	c.wrap = WRAP_TASK;
+	c.client_port = 40001;
+	must_end_in(p, &c, LB_REASON_REPLY_DIRECT);
+	assert_int_equal(get16(packet_at(&p->out, 36)), 40000);
+}
+
+/* A packet that was found leaves a redirect, which the next one follows; a walk needs budget. */
+static void test_redirect_and_budget(void **state)
+{
+	const struct corpus_choice next = {.shape = SHAPE_DATA, .port = 7, .client_port = 40000};
+	struct corpus_choice c = next;
+	struct pair *p = *state;
+
+	pair_restart(p);
+	must_end_in(p, &next, LB_REASON_SEARCH_WALK);
+	c.wrap = WRAP_TUNNEL;
+	c.step = STEP_FOUND;
+	c.origin = 2;
+	c.word = 3;
+	must_end_in(p, &c, LB_REASON_SEARCH_REDIRECT);
+	pair_set_budget(p, true);
+	must_end_in(p, &next, LB_REASON_SEARCH_REDIRECT);
+	c.step = STEP_UP;
+	must_end_in(p, &c, LB_REASON_DROP_SEARCH_BUDGET);
+}
+
+/* Each round of mutations starts from another state. */
+static void restart_mutated(struct pair *p, struct mutator *m)
+{
+	pair_restart(p);
+	if (!mutator_below(m, 3))
+		use_one_bucket(p);
+	if (!mutator_below(m, 3))
+		store_alias(p);
+	for (uint32_t i = mutator_below(m, 2) * 12; i; i--)
+		establish(p, (struct corpus_choice){.port = 7, .task = 1, .client_port = 40001 + i});
+	if (!mutator_below(m, 16))
+		pair_set_budget(p, true);
+}
+
 /* Random packets of random kinds, damaged, while tables change. */
 static void test_mutations(void **state)
 {
@@ -270,13 +427,13 @@ static void test_mutations(void **state)
 	pair_restart(p);
 	for (uint64_t i = 0; i < n; i++) {
 		if (i % 1024 == 1023)
-			pair_restart(p);
+			restart_mutated(p, &m);
 		if (!mutator_below(&m, 24)) {
 			mutate_tables(&m, &p->host);
 			pair_tables_changed(p);
 		}
 		if (!mutator_below(&m, 8))
-			p->host.env.ticks += mutator_below(&m, 3);
+			pair_pass_time(p, mutator_below(&m, 3));
 		mutate_choice(&m, &p->host, &c);
 		corpus_build(&in, &c);
 		mutate_packet(&m, &in, c.wrap == WRAP_TUNNEL || c.wrap == WRAP_RETURN);
@@ -298,6 +455,10 @@ static void test_tc_alone(void **state)
 	test_ecn(state);
 	test_truncated(state);
 	test_lengths(state);
+	test_spill(state);
+	test_aliases(state);
+	test_stored_alias(state);
+	test_redirect_and_budget(state);
 	test_mutations(state);
 	p->tc_alone = false;
 }
@@ -382,14 +543,13 @@ static void test_new_address(void **state)
 	p->bpf.maps.config->uplink_ifindex = p->host.tables.config->uplink_ifindex;
 }
 
-/* The first takes more collisions than these packets have; flow_test.c has a test of it. The others
- * are of sockets, and no packet's; the last has a test above. Overlay networks: overlay_test.c. */
+/* The first two are of sockets, and no packet's; the last has a test above. Overlay networks: overlay_test.c. */
 static bool unreachable(uint32_t reason)
 {
 	if (reason >= LB_REASON_OVERLAY_LOCAL && reason <= LB_REASON_VIP_REFUSED)
 		return true;
-	return reason == LB_REASON_DROP_FLOW_CONFLICT || reason == LB_REASON_SOCKET_LED ||
-	       reason == LB_REASON_SOCKET_REFUSED || reason == LB_REASON_DROP_NEW_ADDRESS;
+	return reason == LB_REASON_SOCKET_LED || reason == LB_REASON_SOCKET_REFUSED ||
+	       reason == LB_REASON_DROP_NEW_ADDRESS;
 }
 
 static void test_coverage(void **state)
@@ -434,7 +594,7 @@ static int setup(void **state)
 	corpus_node(&p->host);
 	bpf_node_fill(&p->bpf, &p->host.tables);
 	*state = p;
-	return pair_learn_clock(p) ? 0 : -1;
+	return 0;
 }
 static int teardown(void **state)
 {
@@ -450,11 +610,20 @@ static int teardown(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_kinds),       cmocka_unit_test(test_ecn),
-	    cmocka_unit_test(test_truncated),   cmocka_unit_test(test_lengths),
-	    cmocka_unit_test(test_uplink_skb),  cmocka_unit_test(test_busy),
-	    cmocka_unit_test(test_mutations),   cmocka_unit_test(test_tc_alone),
-	    cmocka_unit_test(test_new_address), cmocka_unit_test(test_coverage),
+	    cmocka_unit_test(test_kinds),
+	    cmocka_unit_test(test_ecn),
+	    cmocka_unit_test(test_truncated),
+	    cmocka_unit_test(test_lengths),
+	    cmocka_unit_test(test_uplink_skb),
+	    cmocka_unit_test(test_busy),
+	    cmocka_unit_test(test_spill),
+	    cmocka_unit_test(test_aliases),
+	    cmocka_unit_test(test_stored_alias),
+	    cmocka_unit_test(test_redirect_and_budget),
+	    cmocka_unit_test(test_mutations),
+	    cmocka_unit_test(test_tc_alone),
+	    cmocka_unit_test(test_new_address),
+	    cmocka_unit_test(test_coverage),
 	};
 
 	if (!bpf_node_namespace()) {

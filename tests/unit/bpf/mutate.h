@@ -21,14 +21,58 @@ static inline uint32_t mutator_below(struct mutator *m, uint32_t bound)
 	return mutator_next(m) % bound;
 }
 
-/* Few clients and ports, so that packets meet flows; some many, so that buckets fill up. */
-static inline void mutate_choice(struct mutator *m, const struct node *n, struct corpus_choice *c)
+/* Makes it a packet of a flow that the node has, if the way that is drawn holds one. */
+static inline void mutate_meet_flow(struct mutator *m, struct node *n, struct corpus_choice *c)
 {
-	uint32_t alias = mutator_below(m, LB_HOST_ALIASES);
+	static const enum corpus_shape often[] = {SHAPE_ACK, SHAPE_DATA, SHAPE_DATA, SHAPE_SYN};
+	const uint32_t at = mutator_below(m, (n->tables.config->flow_mask + 1) * LB_WAYS);
+	struct lb_flow flow = n->tables.flows[at / LB_WAYS].way[at % LB_WAYS];
+	uint32_t via;
 
+	if (n->env.spilled_count && !mutator_below(m, 4)) {
+		const uint32_t i = mutator_below(m, n->env.spilled_count);
+
+		flow = (struct lb_flow){n->env.spilled[i].key.flow, n->env.spilled[i].value};
+	}
+	if (!flow.key)
+		return;
+	via = lb_flow_via(flow.value);
+	c->client = BE32(lb_flow_client(flow.key)) - CLIENT;
+	c->client_port = BE16(lb_flow_client_port(flow.key));
+	c->task = lb_flow_task(flow.key);
+	if (mutator_below(m, 4))
+		c->shape = lb_flow_is_udp(flow.key) ? SHAPE_UDP : often[mutator_below(m, 4)];
+	if (!mutator_below(m, 8)) /* the same port towards another frontend */
+		return;
+	if (flow.value & LB_FLOW_ALIASED && c->wrap != WRAP_TASK)
+		c->client_port = BE16(lb_alias_client_port(
+		    &n->env, flow.key, flow.value,
+		    lb_flow_published(&n->env, flow.key, flow.value).target_port_be));
+	c->port = (uint32_t)(BE16(lb_flow_port(flow.value)) - CORPUS_PORT) % CORPUS_PORTS;
+	c->addr = via >= VIA_VIP ? 1 : via == 1 ? 0 : via;
+	c->entry = via >= VIA_VIP ? via % NODES : via - 1;
+}
+
+/* A step of the corpus, and now and then other numbers in it. */
+static inline void mutate_step(struct mutator *m, struct corpus_choice *c)
+{
+	corpus_choose_step(c, mutator_below(m, CORPUS_STEPS));
+	if (!mutator_below(m, 4))
+		c->origin = mutator_below(m, NODES + 2);
+	if (!mutator_below(m, 4))
+		c->asked = mutator_below(m, NODES);
+	if (c->word == CORPUS_DIGEST && !mutator_below(m, 4))
+		c->word ^= mutator_below(m, 16);
+	else if (c->word == 1)
+		c->word = c->task;
+}
+
+/* Few clients and ports, so that packets meet flows; some many, so that buckets fill up. */
+static inline void mutate_choice(struct mutator *m, struct node *n, struct corpus_choice *c)
+{
 	memset(c, 0, sizeof(*c));
 	c->wrap = mutator_below(m, WRAPS);
-	c->shape = mutator_below(m, SHAPES);
+	c->shape = mutator_below(m, 8) ? mutator_below(m, SHAPES) : SHAPE_SYN;
 	c->port = mutator_below(m, CORPUS_PORTS);
 	c->client = mutator_below(m, 4);
 	c->client_port = 40000 + mutator_below(m, mutator_below(m, 2) ? 2 : 64);
@@ -40,10 +84,11 @@ static inline void mutate_choice(struct mutator *m, const struct node *n, struct
 	c->outer_tos = (uint8_t)(mutator_below(m, 4) ? 0 : mutator_next(m));
 	c->tos = (uint8_t)(mutator_below(m, 4) ? 0 : mutator_next(m));
 	c->id = (uint16_t)mutator_below(m, 8);
-	if (n->env.aliases[alias].key.flow && !mutator_below(m, 2)) {
-		c->client_port = BE16(n->env.aliases[alias].value.port_be);
-		c->client = BE32((uint32_t)n->env.aliases[alias].key.flow) - CLIENT;
-	}
+	c->origin = mutator_below(m, NODES + 2);
+	if (!mutator_below(m, 3))
+		mutate_meet_flow(m, n, c);
+	if (c->wrap == WRAP_TUNNEL && !mutator_below(m, 3))
+		mutate_step(m, c);
 }
 
 /* A header byte is worth more than one of the payload. */
@@ -111,6 +156,21 @@ static inline void mutate_backend(struct mutator *m, struct node *n)
 	node_backend_kind(n, BACKEND(where, task), kind);
 }
 
+/* Other marks, other nodes, a next hop that is not known, or no roster at all. */
+static inline void mutate_roster(struct mutator *m, struct node *n)
+{
+	uint8_t flags[NODES] = {0};
+
+	for (uint32_t i = 1; i < NODES; i++)
+		if (mutator_below(m, 2))
+			flags[i] = (uint8_t)(mutator_below(m, 4) ? mutator_below(m, 8) : NODE_ABSENT);
+	corpus_roster(n, mutator_below(m, 3) ? flags : NULL);
+	if (!mutator_below(m, 8) && lb_roster_read(&n->env).count > 1)
+		node_backend_kind(n, NODE_ROSTER + 2, LB_BACKEND_UNRESOLVED);
+	if (!mutator_below(m, 16))
+		n->tables.backends[0].word[0] = 0;
+}
+
 static inline void mutate_index(struct mutator *m, struct node *n)
 {
 	struct lb_index_bucket *bucket = &n->tables.index[mutator_below(m, NODE_INDEX_BUCKETS)];
@@ -128,7 +188,7 @@ static inline void mutate_tables(struct mutator *m, struct node *n)
 	uint32_t ring = 1 + mutator_below(m, 19), task = 1 + mutator_below(m, NODE_TASKS);
 	uint32_t node = mutator_below(m, NODES);
 
-	switch (mutator_below(m, 13)) {
+	switch (mutator_below(m, 16)) {
 	case 0:
 	case 1:
 		port->ring = mutator_below(m, 8) ? ring : 0;
@@ -159,6 +219,13 @@ static inline void mutate_tables(struct mutator *m, struct node *n)
 		break;
 	case 11:
 		port->access = mutator_below(m, CORPUS_ACCESS_UNITS) & 7U;
+		break;
+	case 12:
+	case 13:
+		mutate_roster(m, n);
+		break;
+	case 14:
+		t->tasks[task].drains = !t->tasks[task].drains;
 		break;
 	default:
 		t->config->addrs_be[1] = t->config->addrs_be[1] ? 0 : BE32(VIP);

@@ -3,23 +3,28 @@
 #define FL_TESTS_UNIT_BPF_PAIR_H
 /*
  * The same node twice: host build and BPF, each with tables of its own. pair_run shows a frame to
- * both and compares what came out: action, bytes, counters by reason, and the flow table but for
- * the flows' stamps (BPF takes time from the kernel). Then the oracle judges.
+ * both and compares what came out: action, bytes, counters by reason, and the state that it left
+ * (mirror.h). Then the oracle judges.
+ *
+ * The host's clock follows the kernel's, and the flows' stamps move along, so that flows age only by
+ * pair_pass_time. Only the direction of a walk depends on the kernel's time.
  */
 #include <linux/pkt_cls.h>
 
-#include "tests/unit/bpf/bpf_node.h"
+#include "tests/unit/bpf/mirror.h"
 #include "tests/unit/bpf/oracle.h"
+
+enum { PAIR_BUDGET_RUNS = 256 }; /* so many packets cannot spend a budget */
 
 struct pair {
 	struct node host;
 	struct bpf_node bpf;
 	struct oracle oracle;
-	uint32_t ticks;                   /* where the host's clock starts: behind BPF's */
 	uint64_t counted[LB_REASONS_MAX]; /* BPF's counters less the host's */
 	uint64_t seen[HOOKS][LB_REASONS_MAX];
 	uint64_t runs, known_routes;
 	uint64_t forgotten;        /* how often pair_forget was called */
+	bool budget_spent;
 	bool tc_alone;             /* no XDP on the uplink */
 	struct lb_verdict verdict; /* the host's on the last packet */
 	struct packet out;         /* and what it made of it */
@@ -32,73 +37,107 @@ static const char *const pair_reason_name[LB_REASON_COUNT] = {
 #undef PAIR_NAME
 };
 
-/* Starts anew with the corpus node; flows, fragments and aliases are forgotten. */
+/* Forgets fragments and redirects, before the host's smaller tables would. */
 static inline void pair_forget(struct pair *p)
 {
-	int fragments = bpf_map__fd(p->bpf.xdp->maps.fl_fragments);
-	int aliases = bpf_map__fd(p->bpf.xdp->maps.fl_aliases);
-	const uint32_t zero = 0, none = 1;
 	struct lb_env *env = &p->host.env;
 
-	for (uint32_t i = 0; i < LB_HOST_FRAGMENTS && i < env->fragment_next; i++)
-		bpf_map_delete_elem(fragments, &env->fragments[i].key);
-	for (uint32_t i = 0; i < LB_HOST_ALIASES; i++)
-		bpf_map_delete_elem(aliases, &env->aliases[i].key);
-	if (bpf_map_update_elem(bpf_map__fd(p->bpf.xdp->maps.fl_no_alias), &zero, &none, BPF_ANY))
-		abort();
 	memset(env->fragments, 0, sizeof(env->fragments));
-	memset(env->aliases, 0, sizeof(env->aliases));
+	memset(env->redirects, 0, sizeof(env->redirects));
 	env->fragment_next = 0;
+	mirror_all(&p->bpf, env);
 	p->oracle.fragments = 0;
 	p->forgotten++;
+}
+/* The budget for walks is full or spent, whatever the kernel's clock says. */
+static inline void pair_set_budget(struct pair *p, bool spent)
+{
+	p->budget_spent = spent;
+	p->host.env.budget = (struct lb_budget){.total = spent ? INT64_MAX : 0};
+	mirror_budget(&p->bpf, &p->host.env);
+}
+static inline uint64_t pair_stamp_moved(uint64_t value, uint32_t ticks)
+{
+	const uint64_t stamp = (uint64_t)LB_FLOW_TICKS_MASK << LB_FLOW_STATE_BITS;
+
+	return (value & ~stamp) | ((value + ((uint64_t)ticks << LB_FLOW_STATE_BITS)) & stamp);
+}
+/* Makes all flows older by so many ticks. */
+static inline void pair_pass_time(struct pair *p, uint32_t ticks)
+{
+	struct lb_env *env = &p->host.env;
+
+	for (uint32_t i = 0; i < CORPUS_FLOW_BUCKETS * LB_WAYS; i++) {
+		struct lb_flow *way = &env->tables->flows[i / LB_WAYS].way[i % LB_WAYS];
+
+		way->value = pair_stamp_moved(way->value, 0 - ticks);
+	}
+	for (uint32_t i = 0; i < env->spilled_count; i++)
+		env->spilled[i].value = pair_stamp_moved(env->spilled[i].value, 0 - ticks);
+	mirror_flows(&p->bpf, env);
 }
 static inline void pair_tables_changed(struct pair *p)
 {
 	bpf_node_fill(&p->bpf, &p->host.tables);
 	oracle_forgive(&p->oracle);
 }
+/* Starts anew with the corpus node. */
 static inline void pair_restart(struct pair *p)
 {
 	struct lb_reason_counters reasons = p->host.env.reasons;
 
-	pair_forget(p);
 	node_stop(&p->host);
 	corpus_node(&p->host);
 	p->host.env.reasons = reasons;
-	p->host.env.ticks = p->ticks;
+	p->host.env.ticks = bpf_node_ticks(&p->bpf);
 	p->host.tables.config->flags = LB_CONFIG_PATHS | (p->tc_alone ? LB_CONFIG_TC_ALONE : 0);
-	if (p->tc_alone)
-		p->host.tables.config->uplink_ifindex = p->bpf.uplink;
 	p->host.tables.config->uplink_ifindex = p->bpf.uplink;
-	p->host.tables.config->ticks_new = 1 << 25;
-	p->host.tables.config->ticks_closed = 1 << 25;
-	p->host.tables.config->ticks_udp = 1 << 25;
 	for (uint32_t t = 1; t <= NODE_TASKS; t++)
 		p->host.tables.tasks[t].ifindex = p->bpf.task[t];
-	memset(p->bpf.maps.flows, 0, CORPUS_FLOW_BUCKETS * sizeof(*p->bpf.maps.flows));
+	pair_forget(p);
+	pair_set_budget(p, false);
 	pair_tables_changed(p);
 }
 
-/* The host's clock runs behind BPF's, so that stamps of either are in the past. */
-static inline bool pair_learn_clock(struct pair *p)
+/* Runs BPF at the time that the host has. If the kernel's clock has ticked, it undoes the run and repeats it. */
+static inline int pair_run_bpf(struct pair *p, enum hook hook, uint32_t ifindex, const struct packet *in,
+			       struct bpf_run *run)
 {
-	struct corpus_choice c = {.shape = SHAPE_SYN, .port = 7, .client_port = 1};
-	struct bpf_run run;
-	struct packet in;
+	struct lb_env *env = &p->host.env;
 
-	corpus_build(&in, &c);
-	if (bpf_node_run(&p->bpf, HOOK_UPLINK, 0, &in, &run))
-		return false;
-	for (uint32_t i = 0; i < CORPUS_FLOW_BUCKETS * LB_WAYS; i++) {
-		const struct lb_flow *w = &p->bpf.maps.flows[i / LB_WAYS].way[i % LB_WAYS];
+	for (;;) {
+		const int err = bpf_node_run(&p->bpf, hook, ifindex, in, run);
+		const uint32_t now = bpf_node_ticks(&p->bpf);
 
-		if (w->key) {
-			p->ticks = (uint32_t)(w->value >> 5) - (1 << 20);
-			bpf_node_reasons(&p->bpf, p->counted);
-			return true;
-		}
+		if (now == env->ticks)
+			return err;
+		mirror_all(&p->bpf, env);
+		pair_pass_time(p, env->ticks - now);
+		env->ticks = now;
+		bpf_node_reasons(&p->bpf, p->counted);
+		for (uint32_t i = 0; i < LB_REASON_COUNT; i++)
+			p->counted[i] -= env->reasons.packets[i];
 	}
-	return false;
+}
+
+/* XDP leaves an ICMP error about a tunnelled packet to tc, which can send it by route. */
+static inline bool pair_is_left_to_tc(enum hook hook, const struct lb_verdict *v)
+{
+	return hook == HOOK_UPLINK && v->action == LB_ICMP && v->strip;
+}
+
+/* As it came, but that a tunnelled packet may have taken over the tunnel's congestion mark. */
+static inline bool pair_is_untouched(const struct pair *p, const struct packet *in, const uint8_t *out,
+				     uint32_t length)
+{
+	const uint8_t *bytes = in->bytes + in->head;
+
+	if (length != in->length)
+		return false;
+	if (!oracle_is_tunnel(&p->host.tables, bytes, length) || !(bytes[15] & 1))
+		return !memcmp(bytes, out, length);
+	return !memcmp(bytes, out, 65) && !((bytes[65] ^ out[65]) & 0xfc) && !memcmp(bytes + 66, out + 66, 8) &&
+	       !memcmp(bytes + 76, out + 76, length - 76);
 }
 
 static inline bool pair_retval(const struct pair *p, enum hook hook, const struct lb_verdict *v,
@@ -106,6 +145,8 @@ static inline bool pair_retval(const struct pair *p, enum hook hook, const struc
 {
 	uint32_t out = p->host.tables.config->flags & LB_CONFIG_TX_REDIRECT ? XDP_REDIRECT : XDP_TX;
 
+	if (pair_is_left_to_tc(hook, v))
+		return got == XDP_PASS;
 	if (hook == HOOK_UPLINK) {
 		switch (v->action) {
 		case LB_PASS:
@@ -142,11 +183,17 @@ static inline const char *pair_bytes(struct pair *p, enum hook hook, const struc
 
 	if (v->action == LB_DROP)
 		return NULL;
-	if (v->action == LB_PASS || (hook == HOOK_UPLINK_SKB && run->retval == TC_ACT_OK)) {
-		/* Left to tc, a packet may have taken over the tunnel's congestion mark. */
-		if (v->action == LB_PASS && v->reason != LB_REASON_ENTRY_UNRESOLVED &&
-		    (host->length != in->length || memcmp(want, in->bytes + in->head, in->length)))
+	if (pair_is_left_to_tc(hook, v))
+		return pair_is_untouched(p, in, run->bytes, run->length) ? NULL : "XDP changed what it left to tc";
+	if (v->action == LB_PASS) {
+		if (!pair_is_untouched(p, in, want, host->length))
 			return "the host changed a frame that it passed";
+		/* tc takes the tunnel's header off a packet that the kernel is to reset. */
+		if (hook == HOOK_UPLINK_SKB && v->reason == LB_REASON_SEARCH_UNKNOWN)
+			return run->length == host->length - v->strip && !memcmp(run->bytes, want, 14) &&
+				       !memcmp(run->bytes + 14, want + v->strip + 14, run->length - 14)
+				   ? NULL
+				   : "the packet that the kernel is to reset";
 		if (hook == HOOK_UPLINK_SKB)
 			return NULL;
 	}
@@ -162,7 +209,7 @@ static inline const char *pair_bytes(struct pair *p, enum hook hook, const struc
 		p->known_routes++;
 	}
 	if (hook == HOOK_UPLINK_SKB || v->action == LB_RETURN)
-		skip = v->action == LB_DELIVER || v->action == LB_ICMP ? 0 : 12;
+		skip = v->action == LB_DELIVER || (v->action == LB_ICMP && !v->strip) ? 0 : 12;
 	if (run->length != host->length)
 		return "length";
 	return memcmp(run->bytes + skip, want + skip, host->length - skip) ? "bytes" : NULL;
@@ -182,25 +229,6 @@ static inline const char *pair_counters(struct pair *p, bool free_counts, const 
 			problem = pair_reason_name[i];
 	}
 	return problem;
-}
-
-/* Equal but for stamps; then equal, so that both see the same ages from here on. */
-static inline const char *pair_flows(struct pair *p)
-{
-	const uint64_t stamp = (uint64_t)LB_FLOW_TICKS_MASK << LB_FLOW_STATE_BITS;
-
-	for (uint32_t i = 0; i < CORPUS_FLOW_BUCKETS * LB_WAYS; i++) {
-		const struct lb_flow *h = &p->host.tables.flows[i / LB_WAYS].way[i % LB_WAYS];
-		struct lb_flow *b = &p->bpf.maps.flows[i / LB_WAYS].way[i % LB_WAYS];
-
-		if (h->key != b->key)
-			return "flow keys";
-		if ((h->value ^ b->value) & ~stamp)
-			return "flow values";
-		if (h->value != b->value)
-			b->value = h->value;
-	}
-	return NULL;
 }
 
 /* Clients whom rules keep out are dropped as such, wherever their packets would have gone, and nobody else. */
@@ -232,9 +260,10 @@ static inline const char *pair_judge(struct pair *p, enum hook hook, const struc
 	const struct lb_tables *t = &p->host.tables;
 	const uint8_t *from = in->bytes + in->head, *to = out->bytes + out->head;
 	const char *access = hook == HOOK_TASK ? NULL : pair_judge_access(t, v, from, in->length);
+	const char *unknown = hook == HOOK_TASK ? NULL : oracle_unknown(&p->oracle, t, from, in->length);
 
-	if (access)
-		return access;
+	if (access || unknown)
+		return access ? access : unknown;
 	switch (v->action) {
 	case LB_DELIVER:
 		return oracle_deliver(&p->oracle, t, from, in->length, to, v);
@@ -242,9 +271,9 @@ static inline const char *pair_judge(struct pair *p, enum hook hook, const struc
 	case LB_REENCAP:
 		return oracle_tunnel(&p->oracle, t, from, in->length, to, out->length);
 	case LB_REPLY:
-		return oracle_reply(t, from, to, 14);
+		return oracle_reply(&p->oracle, t, from, to, 14);
 	case LB_REPLY_TUNNEL:
-		return oracle_reply(t, from, to, 64);
+		return oracle_reply(&p->oracle, t, from, to, 64);
 	default:
 		if (hook != HOOK_TASK)
 			oracle_other(&p->oracle, t, from, in->length);
@@ -259,21 +288,25 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 	struct packet host;
 	struct bpf_run run;
 	struct lb_verdict v;
-	const char *problem = NULL, *flows;
+	const char *problem = NULL;
 	int err;
 
 	host.head = in->head;
 	host.length = in->length;
 	memcpy(host.bytes + host.head, in->bytes + in->head, in->length);
-	err = bpf_node_run(&p->bpf, hook, ifindex, in, &run);
+	if (p->runs % PAIR_BUDGET_RUNS == 0)
+		pair_set_budget(p, p->budget_spent);
+	err = pair_run_bpf(p, hook, ifindex, in, &run);
 	/* The kernel makes no skb of less than an IP header. */
 	if (err == -EINVAL && hook != HOOK_UPLINK &&
 	    in->length < (get16(in->bytes + in->head + 12) == 0x86dd ? 14 + 40 : 14 + 20))
 		return true;
+	oracle_begin(&p->oracle, &p->host.env);
 	v = hook == HOOK_TASK ? node_from_task(&p->host, &host, ifindex)
 			      : node_uplink(&p->host, &host);
 	p->runs++;
 	p->seen[hook][v.reason]++;
+	p->counted[v.reason] -= pair_is_left_to_tc(hook, &v); /* uncounted */
 	if (err)
 		problem = strerror(-err);
 	if (!problem && !pair_retval(p, hook, &v, run.retval))
@@ -285,9 +318,8 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 				hook == HOOK_UPLINK_SKB &&
 				    (!p->tc_alone || v.reason == LB_REASON_ENTRY_UNRESOLVED),
 				problem);
-	flows = pair_flows(p);
 	if (!problem)
-		problem = flows;
+		problem = mirror_difference(&p->bpf, &p->host.env);
 	if (!problem)
 		problem = pair_judge(p, hook, &v, in, &host);
 	if (!problem && hook == HOOK_UPLINK_SKB && v.reason == LB_REASON_ENTRY_UNRESOLVED)
@@ -297,7 +329,8 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 	p->out.head = host.head;
 	p->out.length = host.length;
 	memcpy(p->out.bytes + host.head, host.bytes + host.head, host.length);
-	if (p->host.env.fragment_next > 48 || p->oracle.fragments > 48)
+	if (p->host.env.fragment_next > 48 || p->oracle.fragments > 48 ||
+	    lb_redirects_of(&p->host.env, &p->host.env.arrival)->way[LB_REDIRECT_WAYS - 1].hash)
 		pair_forget(p);
 	if (problem)
 		snprintf(p->problem, sizeof(p->problem),

@@ -122,6 +122,13 @@ static uint32_t refuse_kinds(struct way uplink)
 							: uplink,
 				    &in);
 			}
+	c = (struct corpus_choice){.wrap = WRAP_TUNNEL, .shape = SHAPE_DATA, .client_port = 50000};
+	for (uint32_t step = 0; step < CORPUS_STEPS; step++)
+		for (c.port = 0; c.port < CORPUS_PORTS; c.port++) {
+			corpus_choose_step(&c, step);
+			corpus_build(&in, &c);
+			dropped += refuse_each(uplink, &in);
+		}
 	return dropped;
 }
 

@@ -22,4 +22,7 @@ volatile int calls_left;
 #define bpf_skb_load_bytes(...)  REFUSING(bpf_skb_load_bytes(__VA_ARGS__))
 #define bpf_skb_store_bytes(...) REFUSING(bpf_skb_store_bytes(__VA_ARGS__))
 #define bpf_clone_redirect(...)  REFUSING(bpf_clone_redirect(__VA_ARGS__))
+
+/* Time stands still, so that a packet's walk takes the same direction in each run. */
+#define bpf_jiffies64() (1000ULL << 8)
 #endif

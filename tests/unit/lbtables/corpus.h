@@ -16,7 +16,7 @@
  *   8012   0.2 <- 3.1 <- 3.2            8013   not published
  *   8014   as 8000, but not for all clients (corpus_access)
  *   8015   as 8000, but at the virtual IP alone
- *   TCP goes to port 80 of a task, UDP to 53.
+ *   TCP goes to port 80 of a task, UDP to 53. The roster lists all four nodes.
  */
 #include "tests/unit/lbtables/nodes.h"
 
@@ -80,6 +80,9 @@ struct corpus_choice {
 	uint32_t task;  /* 1 to 3, else unknown */
 	uint32_t asked; /* below 256; 256: as it left the entry node */
 	uint32_t entry; /* node; NODES: unknown; more: no mesh MAC. After its second chance another may have sent it */
+	uint32_t origin; /* of a search, likewise; beyond NODES: none, as from release 6699dbd */
+	uint32_t word;   /* with step */
+	uint8_t step;    /* STEP_*; 0: the frame names a task */
 	uint8_t outer_tos, tos;
 	uint16_t id;
 };
@@ -128,12 +131,59 @@ static inline bool corpus_keeps_out(uint32_t access, uint32_t client, uint32_t a
 	return addr == VIP ? client <= CLIENT : client != CLIENT && client != CLIENT + 1;
 }
 
+/* Of the roster that corpus_node writes. */
+enum { CORPUS_DIGEST = NODE_DIGEST | 0xf, CORPUS_WITNESSES = NODES - 1 };
+
+/* flags: as for node_roster. */
+static inline void corpus_roster(struct node *n, const uint8_t flags[NODES])
+{
+	node_roster(n, flags);
+	if (!flags || !(flags[1] & NODE_ABSENT))
+		node_backend_mtu(n, NODE_ROSTER + 2, CORPUS_NARROW_MTU);
+}
+
+/* Each step of a search, as corpus_choice has it, with the words that decide its outcome. */
+static const struct corpus_step {
+	const char *name;
+	uint8_t step, asked, origin;
+	uint32_t word;
+} corpus_steps[] = {
+    {"redirect", STEP_REDIRECT, 0, 2, 1},
+    {"redirect-found", STEP_REDIRECT, 0xff, 2, 1},
+    {"redirect-no-task", STEP_REDIRECT, 0, 2, 1 << 20},
+    {"found", STEP_FOUND, 0, 2, 1},
+    {"found-by-stranger", STEP_FOUND, 0, NODES, 1},
+    {"walk", STEP_WALK, 6, 0, 0},
+    {"up", STEP_UP, 1, 2, CORPUS_DIGEST},
+    {"down", STEP_DOWN, 1, 2, CORPUS_DIGEST},
+    {"up-last", STEP_UP, 2, 1, CORPUS_DIGEST},
+    {"up-other-digest", STEP_UP, 1, 2, 7},
+    {"up-aside", STEP_UP | STEP_ASIDE, 1, 2, 7},
+    {"proof", STEP_UP, CORPUS_WITNESSES, 0, CORPUS_DIGEST},
+    {"no-proof", STEP_DOWN, CORPUS_WITNESSES - 1, 0, CORPUS_DIGEST},
+    {"unknown", STEP_UNKNOWN, 0, 2, 0},
+    {"too-big", STEP_TOO_BIG, 0, 2, 1200},
+    {"probe", STEP_PROBE, 0, NODES + 1, 0},
+    {"answer", STEP_ANSWER, 0, NODES + 1, 0},
+    {"no-such-step", 0x9f, 0, 2, 0},
+};
+enum { CORPUS_STEPS = sizeof(corpus_steps) / sizeof(*corpus_steps) };
+
+static inline void corpus_choose_step(struct corpus_choice *c, uint32_t index)
+{
+	c->step = corpus_steps[index].step;
+	c->asked = corpus_steps[index].asked;
+	c->origin = corpus_steps[index].origin;
+	c->word = corpus_steps[index].word;
+}
+
 static inline void corpus_node(struct node *n)
 {
 	const uint32_t mixed[] = {BACKEND(1, 1), BACKEND(0, 1), BACKEND(2, 1), BACKEND(0, 2),
 				  BACKEND(1, 2), BACKEND(3, 1), BACKEND(3, 2)};
 
 	node_start(n, 0, CORPUS_FLOW_BUCKETS);
+	corpus_roster(n, NULL);
 	n->env.paths = corpus_paths;
 	n->env.path_count = 1;
 	n->tables.config->flags = LB_CONFIG_PATHS;
@@ -296,10 +346,15 @@ static inline void corpus_plain(struct packet *p, struct packet_spec *s, enum co
 	}
 }
 
+static inline uint32_t corpus_vtep(uint32_t node)
+{
+	return node == NODES ? IP4(10, 9, 0, 99) : NODE_VTEP(node % NODES);
+}
+
 static inline void corpus_wrap(struct packet *p, const struct corpus_choice *c)
 {
 	uint8_t dst[6], src[6];
-	uint32_t entry = c->entry == NODES ? IP4(10, 9, 0, 99) : NODE_VTEP(c->entry % NODES);
+	uint32_t entry = corpus_vtep(c->entry);
 	struct tunnel_spec t = {.saddr = c->asked < 256 && c->id & 4 ? NODE_VTEP(3) : entry,
 				.daddr = NODE_VTEP(0),
 				.vni = NODE_VNI,
@@ -309,6 +364,8 @@ static inline void corpus_wrap(struct packet *p, const struct corpus_choice *c)
 
 	if (c->wrap == WRAP_RETURN)
 		mesh_mac(dst, LB_MAC_RETURN, NODE_VTEP(0));
+	else if (c->step)
+		mesh_mac(dst, c->step, c->word);
 	else
 		task_mac(dst, 0, c->task);
 	if (c->entry <= NODES && c->asked < 256)
@@ -317,7 +374,11 @@ static inline void corpus_wrap(struct packet *p, const struct corpus_choice *c)
 		mesh_mac(src, LB_MAC_ENTRY, entry);
 	else
 		memcpy(src, packet_mac_router, 6);
+	if (c->step && src[0] == 0x0e)
+		src[0] = 0x12;
 	packet_tunnel(p, &t);
+	if (c->asked < 256 && c->origin <= NODES)
+		search_origin_put(packet_at(p, 0), corpus_vtep(c->origin));
 }
 
 /* The frame of a choice, as it arrives on the uplink or (WRAP_TASK) from a task's veth. */

@@ -134,6 +134,9 @@ static void choose(uint64_t random, struct corpus_choice *c)
 	c->task = 1 + (random >> 30 & 1);
 	c->asked = random >> 32 & 7 ? 256 : random >> 40 & 255;
 	c->entry = random >> 35 & 7 ? 1 : 2 + (random >> 41 & 3);
+	c->origin = random >> 54 & 3;
+	if (c->asked < 256 && random >> 56 & 1)
+		corpus_choose_step(c, (uint32_t)(random >> 57) % CORPUS_STEPS);
 	c->outer_tos = random >> 48 & 7 ? 0 : random >> 44 & 3;
 	c->tos = random >> 51 & 7 ? 0 : random >> 46 & 3;
 }

@@ -332,6 +332,30 @@ static inline void node_stop(struct node *n)
 	lb_tables_free(&n->tables);
 }
 
+/* A connection of CLIENT's to task 1 that release 6699dbd has aliased. */
+struct stored_alias {
+	uint16_t client_port, alias, port, target;
+	uint32_t via;
+	uint32_t ticks; /* 27 bits of them stood in its flows */
+};
+/* Leaves its established flow and both of its entries in the alias map, from entry at on. */
+static inline void node_stored_alias(struct node *n, uint32_t at, const struct stored_alias *s)
+{
+	const uint64_t client = 1ULL << 49 | BE32(CLIENT);
+	const uint64_t own = client | (uint64_t)BE16(s->client_port) << 32;
+	const uint64_t aliased = client | (uint64_t)BE16(s->alias) << 32;
+	struct lb_flow *way = lb_flow_bucket_of(&n->env, n->tables.config, aliased)->way;
+
+	n->env.aliases[at].key = (struct lb_alias_key){own, n->tables.vias[s->via].addr_be, BE16(s->port), 0};
+	n->env.aliases[at].value.port_be = BE16(s->alias);
+	n->env.aliases[at + 1].key = (struct lb_alias_key){aliased, 0, BE16(s->target), 1};
+	n->env.aliases[at + 1].value.port_be = BE16(s->client_port);
+	while (way->key)
+		way++;
+	way->key = aliased;
+	way->value = (uint64_t)s->via << 48 | (uint64_t)BE16(s->port) << 32 | s->ticks << 5 | 0x13;
+}
+
 /* A frame through the node; p becomes what would go out. */
 static inline struct lb_verdict node_uplink(struct node *n, struct packet *p)
 {

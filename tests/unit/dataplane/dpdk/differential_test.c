@@ -279,7 +279,7 @@ static int setup(void **state)
 	corpus_node(&bed.pair.host);
 	corpus_node(&bed.node);
 	bpf_node_fill(&bed.pair.bpf, &bed.pair.host.tables);
-	if (!pair_learn_clock(&bed.pair) || !mkdtemp(folder) || !dpdk_side_open(folder))
+	if (!mkdtemp(folder) || !dpdk_side_open(folder))
 		return -1;
 	for (uint32_t i = 0; i < 4; i++)
 		if (!dpdk_side_next_hop(BE32(CLIENT + i), client_macs))
