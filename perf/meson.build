@@ -22,6 +22,8 @@ executable('tcp-load', 'tcp_load.c')
 executable('dns-load', 'dns_load.c')
 executable('dns-node', 'dns_node.c', dependencies: dns_dep)
 executable('raft-disk-bench', 'raft_disk_bench.c', dependencies: [raft_disk_dep])
-# Many agents without containers against one manager.
-executable('fairlead-agents', 'agents_sim.c', 'sim_agent.c', '../tests/unit/control/dispatcher/host.c',
-  dependencies: [dispatcher_dep, session_dep])
+# Many agents without containers against one manager. Uses a fixture of the tests.
+if get_option('tests')
+  executable('fairlead-agents', 'agents_sim.c', 'sim_agent.c', '../tests/unit/control/dispatcher/host.c',
+    dependencies: [dispatcher_dep, session_dep])
+endif

@@ -25,8 +25,7 @@ class Reached:
     def __init__(self, root, build, sources):
         self.build, self._sources = build, sources
         self._kept = build / "reached.json"
-        if not (build / "build.ninja").exists():
-            command.must(["meson", "setup", build, root, "-Db_coverage=true", "-Doptimization=1"], SETUP_S_MAX)
+        command.must([root / "tests/lab/configure", build, "-Db_coverage=true", "-Doptimization=1"], SETUP_S_MAX)
         command.must(["ninja", "-C", build], BUILD_S_MAX)
         self.root = pathlib.Path(json.loads((build / "meson-info/meson-info.json").read_text())["directories"]["source"])
         self._tests = self._read()

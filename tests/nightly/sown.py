@@ -70,10 +70,8 @@ class Tree:
         # Else the BPF programs in a test's program carry the sources' lines, and every slip would be one.
         self._env = {"CCACHE_NOHASHDIR": "1",
                      "CCC_OVERRIDE_OPTIONS": f"# +-gno-column-info +-gdwarf-4 +-fdebug-prefix-map={self.folder}=/none"}
-        if not (self.build / "build.ninja").exists():
-            # As tests/all runs them, too. The undefined behaviour sanitizer would tell columns: every slip would be one.
-            self._must(["meson", "setup", self.build, self.folder, "-Db_sanitize=address", "-Doptimization=1"])
-        self._must(["ninja", "-C", self.build, "build.ninja"])  # it may lack tests that are new
+        # As tests/all runs them, too. The undefined behaviour sanitizer would tell columns: every slip would be one.
+        self._must([self.folder / "tests/lab/configure", self.build, "-Db_sanitize=address", "-Doptimization=1"])
         self._made_of = self._read_edges()
         self.tests = list(self._find_tests())
         self._reached = Reached(root, reached, {test.name: test.sources for test in self.tests})

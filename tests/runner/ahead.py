@@ -30,8 +30,6 @@ class Ahead:
                 ended.set()
 
     def _run(self, command, env):
-        if not command:
-            return True
         with self._lock:
             if self._stopped:
                 return False

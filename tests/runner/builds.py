@@ -11,6 +11,7 @@ from . import command
 from .report import Result
 
 ROOT = pathlib.Path(command.ROOT)
+CONFIGURE = ROOT / "tests/lab/configure"
 SETUP_S_MAX, BUILD_S_MAX, TESTS_S_MAX = 120, 1200, 900
 TESTS_AT_ONCE = os.cpu_count() + 1  # many of them wait
 BUSY_SLOWER, SANITIZER_SLOWER = 3, 6  # times the limits in meson.build
@@ -26,20 +27,17 @@ class Build:
     is_wanted: typing.Callable = None
 
     def setup_command(self):
-        """None: the folder is there."""
-        if (self.folder / "build.ninja").exists():
-            return None
-        return ["meson", "setup", self.folder, ROOT, "-Dwerror=true", *self.options]
+        return [CONFIGURE, self.folder, "-Dwerror=true", *self.options]
 
 
 def setup(build):
-    """Makes a build folder where there is none. None, or the Outcome of a failure."""
-    if not build.setup_command():
-        return None
+    """Makes a build folder, or switches the tests on in an existing one. None, or the Outcome of a failure."""
+    is_new = not (build.folder / "build.ninja").exists()
     outcome = command.run(build.setup_command(), SETUP_S_MAX, build.env)
     if outcome.ok:
         return None
-    shutil.rmtree(build.folder, ignore_errors=True)  # half a folder would be taken for a whole one
+    if is_new:
+        shutil.rmtree(build.folder, ignore_errors=True)  # half a folder would be taken for a whole one
     return outcome
 
 

@@ -32,7 +32,7 @@ LIBRARY = ("lbtables/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
            "agent/log/entry.c", "agent/oci/passwd.c", "agent/network/access_file.c",
            *(f"agent/dns/{name}.c" for name in ("answer", "cache", "message", "zone")))
 PROTO = ("control/proto", "raft/proto")  # .proto files: compiled by protoc-c first
-PACKAGES = ("liburcu", "jansson", "libcrypto", "libprotobuf-c", "libarchive", "zlib")
+PACKAGES = ("jansson", "libcrypto", "libprotobuf-c", "libarchive", "zlib")
 MEMORY_MIB_MAX = 2048
 
 
