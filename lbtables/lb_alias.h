@@ -154,7 +154,8 @@ lb_inline int lb_flow_seek_in(struct lb_env *env, struct lb_arrival *a,
 lb_cold int lb_flow_seek(struct lb_env *env, struct lb_arrival *a)
 {
 	const struct lb_config *config;
-	int seen;
+	uint64_t value;
+	int seen, kind;
 
 	if (!env || !a)
 		return LB_SEEK_NOTHING;
@@ -165,13 +166,16 @@ lb_cold int lb_flow_seek(struct lb_env *env, struct lb_arrival *a)
 	seen = lb_flow_seek_in(env, a, lb_flow_bucket_of(env, config, a->key), LB_SEEK_NOTHING);
 	if (!seen)
 		seen = lb_flow_seek_in(env, a, lb_flow_bucket_before(env, config, a->key), seen);
-	if (seen)
+	/* A flow whose port is not published may have another target port, and must not hide a spilled one. */
+	if (seen >= LB_SEEK_CLOSED || (seen && lb_flow_published(env, a->key, a->value).ring))
 		return seen;
-	a->value = lb_flow_spilled(env, a->key, a->port.target_port_be);
-	if (!a->value)
-		return LB_SEEK_NOTHING;
-	a->spilled = true;
-	return lb_flow_classify(env, a, a->value);
+	value = lb_flow_spilled(env, a->key, a->port.target_port_be);
+	kind = value ? lb_flow_classify(env, a, value) : LB_SEEK_NOTHING;
+	if (kind < seen)
+		return seen;
+	a->value = value;
+	a->spilled = value != 0;
+	return kind;
 }
 
 /*
