@@ -319,7 +319,7 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 				    (!p->tc_alone || v.reason == LB_REASON_ENTRY_UNRESOLVED),
 				problem);
 	if (!problem)
-		problem = mirror_difference(&p->bpf, &p->host.env);
+		problem = mirror_difference(&p->bpf, &p->host.env, p->runs % 64 == 0);
 	if (!problem)
 		problem = pair_judge(p, hook, &v, in, &host);
 	if (!problem && hook == HOOK_UPLINK_SKB && v.reason == LB_REASON_ENTRY_UNRESOLVED)
