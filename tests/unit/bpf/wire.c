@@ -109,6 +109,29 @@ bool wire_make(void)
 	return !setns(near, CLONE_NEWNET) && !close(near);
 }
 
+void wire_far_shell(const char *command)
+{
+	char whole[512];
+
+	snprintf(whole, sizeof(whole), "nsenter --net=/proc/%d/fd/%d sh -c '%s'", getpid(), far, command);
+	wire_shell(whole);
+}
+
+int wire_far_socket(int type)
+{
+	const int near = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+	int fd = -1;
+
+	if (near < 0)
+		return -1;
+	if (!setns(far, CLONE_NEWNET))
+		fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+	if (setns(near, CLONE_NEWNET))
+		abort();
+	close(near);
+	return fd;
+}
+
 void wire_set_mtu(uint32_t uplink_mtu)
 {
 	char command[80];

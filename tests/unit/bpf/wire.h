@@ -31,6 +31,10 @@ void wire_set_mtu(uint32_t uplink_mtu);
 /* Does OUTSIDE merge what comes there (GRO)? XDP's own frames reach it only then. */
 void wire_set_merging(bool on);
 void wire_shell(const char *command);
+/* In the namespace of the far ends, for a test that gives a task a kernel. command: without single quotes. */
+void wire_far_shell(const char *command);
+/* An IPv4 socket there; -1 on failure. */
+int wire_far_socket(int type);
 
 void wire_send(enum wire_end end, const struct packet *p, const struct wire_aside *aside);
 /* The next frame that comes out there, and an open checksum completed; fails the test if none

@@ -3,8 +3,8 @@
  * A writer is killed before any of its stores that readers can see, again and again; the next one
  * finishes what it did. The tables must then be those of a writer that never died.
  *
- * The writer's source (tables.c, tables_access.c, tables_index.c, tables_service.c) is compiled into
- * this file so that its stores can be counted. A child process shares the tables and ends before its nth store. FL_SEED=<seed> replays.
+ * The writer's source (tables.c, tables_access.c, tables_index.c, tables_roster.c, tables_service.c) is
+ * compiled into this file so that its stores can be counted. A child process shares the tables and ends before its nth store. FL_SEED=<seed> replays.
  */
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -57,6 +57,7 @@ static void counted_store32(uint32_t *p, uint32_t v)
 #include "lbtables/tables.c"
 #include "lbtables/tables_access.c"
 #include "lbtables/tables_index.c"
+#include "lbtables/tables_roster.c"
 #include "lbtables/tables_service.c"
 
 /* Tables that a child shares, in place of lb_tables.c. */
@@ -223,6 +224,41 @@ static void test_no_moment_leads_to_who_is_down(void **state)
 	fixture_free(&f);
 }
 
+/* A child sets three nodes and ends before its nth store: true if it did not get there. */
+static bool roster_killed(struct bed *b, const struct tables_node *nodes, uint64_t n)
+{
+	const pid_t child = fork();
+	int status;
+
+	assert_true(child >= 0);
+	if (!child) {
+		stores_left = n;
+		_exit(tables_set_nodes(b->t, nodes, 3) != 0);
+	}
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_true(WIFEXITED(status) && (!WEXITSTATUS(status) || WEXITSTATUS(status) == KILLED));
+	return WEXITSTATUS(status) == KILLED;
+}
+
+static void test_killed_writer_leaves_the_old_roster_or_the_new_one(void **state)
+{
+	const struct tables_node nodes[] = {{bed_vtep(2), 0}, {bed_vtep(3), 0}, {bed_vtep(4), 0}};
+	struct bed *b = bed_new((struct lb_tables){0});
+	uint64_t stores = 0;
+
+	(void)state;
+	for (bool killed = true; killed; stores++) {
+		assert_int_equal(tables_set_nodes(b->t, nodes, 1), 0);
+		killed = roster_killed(b, nodes, stores);
+		bed_reopen(b);
+		assert_non_null(tables_node(b->t, bed_vtep(2)));
+		assert_int_equal(roster_read(b->t).count, killed ? 2 : 4);
+		assert_int_equal(tables_usage(b->t).backends, TABLES_BACKEND_UNIT);
+	}
+	assert_true(stores > 1);
+	bed_free(b);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -230,6 +266,7 @@ int main(void)
 	    cmocka_unit_test(test_random_stores),
 	    cmocka_unit_test(test_given_rings),
 	    cmocka_unit_test(test_no_moment_leads_to_who_is_down),
+	    cmocka_unit_test(test_killed_writer_leaves_the_old_roster_or_the_new_one),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
