@@ -344,7 +344,7 @@ static const struct family task_families[] = {
      "TCP connections that came to the task of this node, by any node.", PAGE_COUNTER,
      offsetof(struct backend, task.flows)},
     {"fairlead_task_open_connections",
-     "Connections of clients that the task of this node has open; UDP: that were used lately.",
+     "Established TCP connections of the task, and its UDP flows used in the last 3 minutes.",
      PAGE_GAUGE, offsetof(struct backend, open)},
     {"fairlead_task_receive_packets_total", "Packets from clients to the task of this node.",
      PAGE_COUNTER, offsetof(struct backend, task.rx_packets)},
@@ -429,7 +429,7 @@ static void print_driver(const struct reading *r)
 		   "uplink", uplink, "uplink_mode",
 		   config->flags & LB_CONFIG_TC_ALONE ? "tc" : "xdp", NULL);
 	page_family(r->page, "fairlead_connections_max", PAGE_GAUGE,
-		    "Connections that the tasks of this node can have open in all.");
+		    "Capacity of this node's flow table, for all of its tasks together.");
 	page_count(r->page, "fairlead_connections_max", (uint64_t)r->tables->flow_buckets * LB_WAYS,
 		   NULL);
 	if (!has_dpdk)

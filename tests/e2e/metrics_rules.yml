@@ -49,6 +49,46 @@ tests:
       - expr: 'sum by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 8m
         exp_samples: [{labels: '{alertname="FairleadConnectionsNearlyFull"}', value: 1}]
+  # A single refusal is enough, and the alert ends by itself.
+  - name: FairleadFlowTableFull
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dropped_packets_total{instance="host1",reason="flow_full"}', values: 0x7 1x60}
+    promql_expr_test:
+      - {expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadFlowTableFull",instance="host1"}', value: 1}]
+      - {expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: []}
+  # host1: one client retransmits every 2 minutes. host2: a burst while a node dies, then probes and searches that succeed.
+  - name: FairleadSearchFails
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dropped_packets_total{instance="host1",reason="search"}', values: 0x7 1x7 2x7 3x7 4x7 5x7 6x7 7x7}
+      - {series: 'fairlead_dropped_packets_total{instance="host2",reason="search"}', values: 0x3 0+9999x4 39996x55}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="tunnel_probe"}', values: 0+9999x63}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="search_walk"}', values: 0+9999x63}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="search_unknown"}', values: 0+9999x63}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="reset_withheld"}', values: 0+9999x63}
+    promql_expr_test:
+      - {expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})', eval_time: 5m30s, exp_samples: []}
+      - {expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})', eval_time: 11m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 14m
+        exp_samples: [{labels: '{alertname="FairleadSearchFails",instance="host1"}', value: 1}]
+  # FairleadPacketsDropped does not repeat it.
+  - name: FairleadSearchBudgetExhausted
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dropped_packets_total{instance="host1",reason="search_budget"}', values: 0x7 0+9999x60}
+    promql_expr_test:
+      - {expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadSearchBudgetExhausted",instance="host1"}', value: 1}]
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="FairleadSearchBudgetExhausted",instance="host1"}', value: 1}]
   - name: FairleadPacketsDropped
     interval: 15s
     input_series:

@@ -34,15 +34,45 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the connections that it has room for"
-          description: When there are more, old ones break. Spread the tasks over more nodes.
+          summary: "The flow table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: >-
+            When it is full, the node refuses new connections; established ones continue.
+            Spread the tasks over more nodes, or make the servers close idle connections.
+      - alert: FairleadFlowTableFull
+        expr: increase(fairlead_dropped_packets_total{reason="flow_full"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses new connections because its flow table is full"
+          description: >-
+            Established connections continue. Spread the tasks over more nodes, or make the servers close idle
+            connections. In static mode, limits.flows sets the size of a new table.
+      # The window bridges TCP's longest retransmission interval, 2 minutes. "for" outlasts the window, so that the burst
+      # between a node's death and its mark stays quiet.
+      - alert: FairleadSearchFails
+        expr: rate(fairlead_dropped_packets_total{reason="search"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot ask all nodes for unknown connections, so their clients get no reset"
+          description: >-
+            A node is dead and not marked down, or the nodes have different node lists. In a cluster, check that there
+            is a leader and that every daemon runs. In static mode, set the dead node's "state" to "down", give all
+            nodes the same list, and reload.
+      - alert: FairleadSearchBudgetExhausted
+        expr: increase(fairlead_dropped_packets_total{reason="search_budget"}[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops packets that need a search, so moved connections may stall"
+          description: >-
+            A burst after a large change ends by itself. If it lasts, stray TCP packets flood a published port: find
+            their sources with `fairlead watch`, and block them in access.rules or upstream.
       - alert: FairleadPacketsDropped
-        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!="access"}[5m])) > 10
+        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|flow_full|search|search_budget"}[5m])) > 10
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} drops {{ $value | humanize }} packets/s: {{ $labels.reason }}"
-          description: "`fairlead counters` explains the reason."
+          description: The manual's page counters.md explains each reason and its fix.
       - alert: FairleadLoopBusy
         expr: fairlead_daemon_answers == 0 or fairlead_loop_delay_seconds > 0.25
         for: 1m
