@@ -8,7 +8,7 @@
  * stopped.
  *
  * The policy is docker's ("restart-..." of docker service create), with these rules of ours
- * (control/orchestrator/README.md, "Differences from Swarm"):
+ * (docs/docker-differences.md, "Tasks, restarts and updates"):
  *
  * - condition: any; on-failure: unless it completed; none: an instance has one task, whatever
  *   happens.

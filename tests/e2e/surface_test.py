@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-What a node has open towards its network, and where secrets, keys and tokens are (agent/daemon/SECURITY.md).
+What a node has open towards its network, and where secrets, keys and tokens are (docs/security.md).
 
     host1 (manager)    host2 (worker, has the task)    host3 (worker, has none)    client1: a neighbour
 """
