@@ -120,7 +120,7 @@ static bool is_served(struct cluster *c, uint32_t service)
 	return view_active_backends(&cluster_newest_view(c)->services[service]);
 }
 
-/* A socket without an open connection, which the client's segments could be meant for. */
+/* A socket without an open connection or flow, which the client's segments could be meant for. */
 static bool has_stale_twin(struct cluster *c, const struct client *client)
 {
 	for (const struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
@@ -130,7 +130,8 @@ static bool has_stale_twin(struct cluster *c, const struct client *client)
 			    s->dialed.saddr == client->tuple.saddr &&
 			    s->dialed.sport == client->tuple.sport &&
 			    t->service == client->service &&
-			    (s->tcp.state == TCP_SYN_RECEIVED || !client_of_socket(c, t, s)))
+			    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset ||
+			     !client_of_socket(c, t, s)))
 				return true;
 	return false;
 }
