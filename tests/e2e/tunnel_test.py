@@ -27,6 +27,8 @@ import unittest
 from support import ECHO, WEB, Http, inside, ip_checksum, make_socket, reasons, start_lab, wait_for
 
 VNI, PORT = 4096, 4789
+# The nodes' probes and their answers come at any time. Their inner destination begins with 0a:88 or 0a:89.
+NO_PROBE = "udp[16:2] & 0xfffe != 0x0a88"
 NOT_ECT, ECT1, ECT0, CE = range(4)
 # RFC 6040 figure 4: by inner and outer field what the packet has when it leaves the tunnel.
 DROPPED = None
@@ -87,7 +89,7 @@ class DecodeTest(unittest.TestCase):
     @contextlib.contextmanager
     def captured(self):
         """Captures of what the switch sends to each host, in the order of the hosts, stopped at the end."""
-        captures = [self.lab.capture(self.lab.switch, f"udp port {PORT} and dst host {host.ip}", host.name)
+        captures = [self.lab.capture(self.lab.switch, f"udp port {PORT} and dst host {host.ip} and {NO_PROBE}", host.name)
                     for host in self.lab.hosts]
         yield captures
         for capture in captures:
