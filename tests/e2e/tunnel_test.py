@@ -248,10 +248,10 @@ class HandMadeFrameTest(unittest.TestCase):
         self.send(b"ours")
         self.assertEqual(self.received()[0], b"ours")
 
-    def test_unknown_task_is_dropped(self):
-        before = self.counted("drop_unknown_task")
-        self.send(b"nobody", mac="02:42:0a:01:00:63")
-        wait_for(lambda: self.counted("drop_unknown_task") == before + 1, 5, "it is dropped")
+    def test_packet_for_unknown_task_goes_to_the_slots_owner(self):
+        """The entry node's ring may be older than the task's end."""
+        self.send(b"late", mac="02:42:0a:01:00:63")
+        self.assertEqual(self.received()[0], b"late")
 
     def test_who_is_no_node_is_not_heard(self):
         """Neither by a task, nor to have something sent on with the node's address as its source."""
