@@ -25,7 +25,7 @@ static const char usage[] =
     "Runs a node of the ingress mesh from a file. SIGHUP reads the files again; SIGTERM ends the\n"
     "daemon and leaves the data plane forwarding (fairlead detach takes it off).\n"
     "\n"
-    "      --static FILE     the mesh: nodes, services, backends (agent/static/README.md)\n"
+    "      --static FILE     the mesh: nodes, services, backends (docs/load-balancer.md)\n"
     "      --node NAME       which of the nodes this is; comes before the file's \"node\"\n"
     "      --uplink NAME     interface towards clients and nodes; before the file's \"uplink\"\n"
     "      --uplink-mode MODE  who decides there: xdp, tc, or auto, which takes what the card does "

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Backup, restore and removal, typed as agent/daemon/MAINTENANCE.md has it. Where it says systemctl, the lab starts and
+Backup, restore and removal, typed as docs/maintenance.md has it. Where it says systemctl, the lab starts and
 stops the daemon itself.
 
     host1: the manager      host2: a worker      host3: a machine that takes the manager's place

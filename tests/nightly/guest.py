@@ -22,7 +22,7 @@ import time
 from kernels import archive, guest
 from lab.machine import CommandError
 
-# What README.md has a node install, and what the libraries of this build are in (see _libraries).
+# What docs/install.md has a node install, and what the libraries of this build are in (see _libraries).
 NODE = ("crun", "nftables", "ca-certificates")
 SYSTEM = ("systemd-sysv", "udev", "dbus", "systemd-resolved", "apparmor", "linux-image-amd64", "qemu-guest-agent", "iproute2",
           "iputils-ping", "kmod", "procps", "curl")
