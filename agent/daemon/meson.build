@@ -9,6 +9,6 @@ fairleadd = executable('fairleadd',
                  jemalloc_dep],
   install: true, install_dir: get_option('sbindir'))
 configure_file(input: 'fairleadd.service.in', output: 'fairleadd.service',
-  configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
+  configuration: {'sbindir': get_option('prefix') / get_option('sbindir'), 'docdir': get_option('prefix') / doc_dir},
   install: true, install_dir: 'lib/systemd/system')
 install_data('fairlead-containers.service', install_dir: 'lib/systemd/system')
