@@ -1,0 +1,233 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Runs the shell blocks of README.md and of the pages on installation, the load balancer and the cluster, unchanged and in
+their order. After a block, the test waits for the state that the page promises, and does the steps that the page gives
+in prose. lab/manual.py says where each block runs.
+"""
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import unittest
+
+from swarm_support import Lab, load_images, wait_for
+from lab import dockercli, manual
+from lab.tools import BUILD, ROOT
+
+PATIENCE_S = 60
+PROGRAMS = ("agent/daemon/fairleadd", "agent/cli/fairlead")
+
+
+class Reader:
+    """Follows one page in a lab. Leaving the context fails if a block for the lab was not run."""
+
+    def __init__(self, page, hosts):
+        self.left = [block for block in manual.blocks(page) if block.machines]
+        self.variables = {}
+        self.new_lab(hosts)
+
+    def new_lab(self, hosts):
+        if hasattr(self, "lab"):
+            self.lab.close()
+        self.lab = Lab(hosts=hosts, clients=1)
+        self.machines = {machine.name: machine for machine in [*self.lab.hosts, self.lab.client]}
+        programs = " ".join(map(str, [dockercli.program(), *(BUILD / name for name in PROGRAMS)]))
+        for machine in self.machines.values():
+            # The pages write scripts to /usr/local/bin and files to /etc/fairlead. Both are the machine's own.
+            machine.run(f"set -e; mount -t tmpfs tmpfs /usr/local/bin; ln -s {programs} /usr/local/bin; rm -rf /etc/fairlead")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, *_):
+        self.lab.close()
+        if not kind and self.left:
+            raise AssertionError(f"not run: {', '.join(map(str, self.left))}")
+
+    def run(self, heading, count=1):
+        """Runs the next blocks, which must stand under this heading. Returns the output of the last."""
+        for _ in range(count):
+            block = self.left.pop(0)
+            assert block.heading == heading, f'the next block is {block}, not one of "{heading}"'
+            output = "".join(self.shell(self.machines[name], block.text, block) for name in block.machines)
+        return output
+
+    def shell(self, machine, text, source):
+        """The output goes to a file, because a daemon that the block starts would keep a pipe open."""
+        since = len(self.log(machine))
+        environment = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(machine.folder), **self.variables}
+        with open(machine.folder / "terminal", "a") as terminal:
+            done = machine.run(["bash", "-e", "-o", "pipefail", "-c", text], check=False, timeout=2 * PATIENCE_S,
+                               stdout=terminal, stderr=terminal, env=environment, cwd=machine.folder)
+        output = self.log(machine)[since:]
+        assert done.returncode == 0, f"{source} on {machine.name}: exit {done.returncode}\n{output}"
+        return output
+
+    @staticmethod
+    def log(machine):
+        path = machine.folder / "terminal"
+        path.touch()
+        return path.read_text(errors="replace")
+
+    def wait_ready(self):
+        for host in self.lab.hosts:
+            wait_for(lambda host=host: "fairleadd: ready" in self.log(host), PATIENCE_S, f"{host.name} is ready")
+
+    def reload(self, heading):
+        """Runs a block that edits the mesh file, and waits until its nodes have applied the file."""
+        hosts = [self.machines[name] for name in self.left[0].machines]
+        before = {host: self.log(host).count("applied") for host in hosts}
+        self.run(heading)
+        wait_for(lambda: all(self.log(host).count("applied") > before[host] for host in hosts), PATIENCE_S, "the reload")
+
+    def backends_at(self, address):
+        """The answers to 100 connections. They miss a backend that has a quarter of the ring once in 10^12 runs."""
+        return set(self.lab.client.curl(f"http://{address}:8000/?[1-100]", "-H", "Connection: close").split())
+
+    def start_engines(self):
+        for host in self.lab.hosts:
+            host.engine.start()
+        load_images(self.lab)
+
+    def create_cluster(self, heading):
+        self.variables["TOKEN"] = re.search(r"SWMTKN-\S+", self.run(heading))[0]
+        self.run(heading)
+
+    def wait_served(self, host, text):
+        wait_for(lambda: text in self.lab.client.curl(f"http://{host.ip}:8000/", check=False, timeout=3), PATIENCE_S,
+                 f"{host.name} answers with {text}")
+
+
+class ClaimTest(unittest.TestCase):
+    def test_every_block_has_a_runner(self):
+        self.assertEqual([str(block) for page in manual.PAGES for block in manual.unclaimed(manual.blocks(page))], [])
+
+    def test_a_block_without_a_runner_is_found(self):
+        for fence, text in (("sh", "true"), ("bash", "# on host1"), ("", "true"), ("sh", "# on each node")):
+            with self.subTest(fence=fence, text=text):
+                self.assertEqual(len(manual.unclaimed(manual.parse("README.md", f"# New\n```{fence}\n{text}\n```\n"))), 1)
+
+    def test_nightly_tests_run_their_blocks(self):
+        for runner, path, call in (("package", "package", "run_blocks package"), ("source", "package", "run_blocks source"),
+                                   ("machines", "machines", 'manual.script("machines")')):
+            with self.subTest(runner=runner):
+                self.assertTrue(manual.script(runner))
+                self.assertIn(call, (ROOT / "tests/nightly" / path).read_text())
+
+    def test_ci_runs_the_test_command(self):
+        self.assertIn(f'/../{manual.script("ci").strip()}" ', (ROOT / ".ci/run").read_text())
+
+    def test_package_names_have_this_version(self):
+        version = subprocess.check_output([BUILD / PROGRAMS[0], "--version"], text=True)
+        self.assertIn(re.search(r"fairlead_(.*)_amd64", manual.script("package"))[1], version)
+        self.assertIn(re.search(r"\((.*?)\)", (ROOT / "debian/changelog").read_text())[1], version)
+
+
+class PagesTest(unittest.TestCase):
+    def test_quickstart(self):
+        done = subprocess.run(["bash", "-ec", manual.script("quickstart")], cwd=ROOT, text=True, capture_output=True,
+                              env={**os.environ, "FAIRLEAD_BUILD": str(BUILD)}, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        rows = re.findall(r"^  (\S+):8000 +(\S+) +\d+ +(\S+)$", done.stdout, re.MULTILINE)
+        self.assertEqual(rows, 2 * [(node, backend, "10.99.0.101") for node in ("10.99.0.1", "10.99.0.2")
+                                    for backend in ("web1", "web2")])
+
+    def test_readme(self):
+        with Reader("README.md", hosts=1) as reader:
+            reader.run("A load balancer from a file")
+            reader.wait_ready()
+            self.assertEqual(reader.backends_at("10.99.0.1"), {"web1"})
+
+            reader.new_lab(hosts=2)
+            reader.start_engines()
+            reader.create_cluster("A cluster")
+            reader.run("A cluster")
+            for host in reader.lab.hosts:
+                reader.wait_served(host, reader.lab.client.ip)
+
+    def test_install(self):
+        with Reader("docs/install.md", hosts=1) as reader:
+            reader.lab.host(1).engine.start()
+            self.assertIn("Swarm: inactive", reader.run("Check the installation"))
+
+    def test_load_balancer(self):
+        with Reader("docs/load-balancer.md", hosts=2) as reader:
+            first, second = reader.lab.hosts
+
+            def column(command, key):
+                return [row[key] for row in json.loads(first.fairlead(command, "--json"))]
+
+            reader.run("Create the backends", 3)
+            reader.run("Write the mesh file")
+            reader.run("Start the daemons")
+            reader.wait_ready()
+            self.assertRegex(reader.run("Start the daemons"), r"^web[12]\nweb[12]\n$")
+            self.assertEqual(reader.backends_at(second.ip), {"web1", "web2"})
+            self.assertIn("verdict:", reader.run("Inspect the tables"))
+
+            reader.run("Change the configuration")
+            reader.reload("Weights")
+            self.assertEqual(column("backends", "weight"), [1, 3])
+            reader.run("Drain and replace a backend")
+            reader.reload("Drain and replace a backend")
+            self.assertEqual(reader.backends_at(first.ip), {"web2", "web3"})
+            reader.run("Drain and replace a backend")
+            reader.reload("Drain and replace a backend")
+            self.assertNotIn("10.1.0.2", column("backends", "address"))
+            reader.reload("Direct server return")
+            self.assertEqual(column("services", "return"), ["dsr"])
+
+            reader.reload("One address for several nodes")
+            reader.run("keepalived")
+            self.assertRegex(reader.run("ECMP"), r"^web[23]\n$")
+            for address in (first.ip, "10.99.0.200", "192.0.2.10"):
+                self.assertEqual(reader.backends_at(address), {"web2", "web3"})
+            reader.reload("When a node fails")
+            self.assertEqual(reader.backends_at(first.ip), {"web3"})
+
+            reader.run("Stop forwarding")
+            self.assertEqual(reader.lab.client.curl(f"http://{first.ip}:8000/", check=False), "")
+            drop_in, = (block for block in manual.blocks("docs/load-balancer.md") if block.language == "ini")
+            reader.shell(first, re.search(r"ExecReload=(fairleadd.*)", drop_in.text)[1].replace("%H", first.name), drop_in)
+
+    def test_cluster(self):
+        with Reader("docs/cluster.md", hosts=3) as reader:
+            first, _, third = reader.lab.hosts
+            client = reader.lab.client
+
+            def managers():
+                return sum(node.get("ManagerStatus", {}).get("Reachability") == "reachable" for node in first.engine.get("/nodes"))
+
+            reader.start_engines()
+            reader.create_cluster("Create a cluster")
+            reader.run("Create a cluster")
+            wait_for(lambda: managers() == 3, PATIENCE_S, "three managers")
+            reader.run("Run a service")
+            for host in reader.lab.hosts:
+                reader.wait_served(host, client.ip)
+            self.assertEqual(reader.run("Run a service").count(client.ip), 3)
+            reader.run("Scale, update and roll back")
+            reader.wait_served(first, "1.23.1")
+
+            reader.run("Take a node out of service")
+            wait_for(lambda: not third.docker("ps", "-q"), PATIENCE_S, "host3 has no task")
+            reader.wait_served(third, client.ip)
+            reader.run("Take a node out of service")
+            wait_for(lambda: managers() == 2 and not third.engine.get("/info")["Swarm"]["ControlAvailable"], PATIENCE_S,
+                     "host3 is a worker")
+            reader.run("Take a node out of service", 2)
+            self.assertIn("web", reader.run("Docker's socket"))
+
+            reader.run("From another host")
+            first.engine.stop()
+            first.engine.start()
+            wait_for(lambda: first.engine.ask("GET", "/nodes")[0] == 200, PATIENCE_S, "the managers have a leader")
+            shutil.copytree(f"/proc/{first.spaces.pid}/root/etc/fairlead/tls", client.folder / ".docker")
+            self.assertEqual(re.findall(r"host\d", reader.run("From another host")), ["host1", "host2"])
+
+
+if __name__ == "__main__":
+    sys.exit(unittest.main())

@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+The shell blocks of the manual, for the tests that run them. `manual.py RUNNER` prints one runner's blocks as a script.
+
+A block whose first line is "# on host1 and host2" runs on these machines of the lab. Every other block needs a whole
+machine, and ELSEWHERE must name its runner.
+"""
+import dataclasses
+import pathlib
+import re
+import sys
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PAGES = ("README.md", "docs/install.md", "docs/load-balancer.md", "docs/cluster.md")
+# A page may use no other language, or a block marked "bash" would escape the tests.
+LANGUAGES = ("sh", "text", "json", "ini")
+PART = re.compile(r"^#+ (?P<heading>[^\n]+)$|^(?P<indent> *)(?P<fence>```|~~~)(?P<language>[^\n]*)\n(?P<text>.*?)^ *(?P=fence)$",
+                  re.MULTILINE | re.DOTALL)
+WHERE = re.compile(r"# on ((?:host|client)\d(?:(?:, | and )(?:host|client)\d)*)\b")
+# Runner: the sections (page, heading) that it runs, in this order.
+ELSEWHERE = {
+    "quickstart": [("README.md", "Try it")],  # e2e/manual_test.py, outside the lab
+    "ci": [("README.md", "Run the tests")],   # .ci/run
+    "package": [("README.md", "Install the package"), ("docs/install.md", "Build and install the package")],
+    "source": [("docs/install.md", "Install from source"), ("docs/install.md", "Copy a build to other nodes")],
+    "machines": [("docs/install.md", "Start the daemon")],
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Block:
+    page: str
+    line: int
+    heading: str
+    language: str
+    text: str
+
+    @property
+    def machines(self):
+        """The names of the lab's machines that it runs on; none if it needs a whole machine."""
+        where = WHERE.match(self.text) if self.language == "sh" else None
+        return re.split(", | and ", where[1]) if where else []
+
+    def __str__(self):
+        return f"{self.page}:{self.line} ({self.heading})"
+
+
+def parse(page, text):
+    heading, found = "", []
+    for part in PART.finditer(text):
+        if part["heading"]:
+            heading = part["heading"]
+        else:
+            found.append(Block(page, text.count("\n", 0, part.start()) + 1, heading, part["language"],
+                               re.sub(f"(?m)^{part['indent']}", "", part["text"])))
+    return found
+
+
+def blocks(page):
+    return parse(page, (ROOT / page).read_text())
+
+
+def script(runner):
+    """The blocks of a runner. A block that stands on two pages runs once."""
+    texts = []
+    for page, heading in ELSEWHERE[runner]:
+        found = [block.text for block in blocks(page) if (block.heading, block.language) == (heading, "sh")]
+        if not found:
+            raise LookupError(f'{page} has no shell block under "{heading}"')
+        texts += found
+    return "".join(dict.fromkeys(texts))
+
+
+def unclaimed(found):
+    """The blocks that no test runs."""
+    claimed = {section for sections in ELSEWHERE.values() for section in sections}
+    return [block for block in found if block.language not in LANGUAGES
+            or (block.language == "sh" and not block.machines and (block.page, block.heading) not in claimed)]
+
+
+if __name__ == "__main__":
+    print(script(sys.argv[1]), end="")
