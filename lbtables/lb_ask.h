@@ -45,12 +45,12 @@ lb_inline bool lb_sequence_is_near(uint32_t number, uint32_t expected)
 	return number - expected + LB_SEQUENCE_SLACK < 2 * LB_SEQUENCE_SLACK;
 }
 
-/* Differs between tasks, and between retransmissions. */
-lb_inline bool lb_coin_for_task(struct lb_env *env, const struct lb_arrival *a)
+/* Differs between sockets, also of one task, and between retransmissions. */
+lb_inline bool lb_coin_for_socket(struct lb_env *env, const struct lb_arrival *a)
 {
 	const struct lb_config *config = lb_env_config(env);
 
-	return config && (lb_table_hash(config->table_key, (uint64_t)a->coin << 32 | a->task) & 1);
+	return config && (lb_table_hash(config->table_key, a->key ^ a->coin) & 1);
 }
 
 /*
@@ -73,7 +73,7 @@ lb_cold int lb_ask_socket(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriv
 	if (state < LB_SOCKET_HANDSHAKE)
 		return LB_FOUND_NOT;
 	if (state == LB_SOCKET_HANDSHAKE) {
-		if (!closed || lb_coin_for_task(env, a))
+		if (!closed || lb_coin_for_socket(env, a))
 			return LB_FOUND_SOCKET;
 	} else if (!LB_ENV_SEQUENCES) {
 		return LB_FOUND_ASK_TC;
