@@ -60,6 +60,9 @@ void check_arrival_at_socket(struct cluster *c, const struct task *t, const stru
 
 	if (sender->label.serial == f->label.serial && t->serial != sender->task)
 		note_stale_socket(c, sender, s, f);
+	if (s->forgotten && s->label.serial == sender->label.serial &&
+	    s->tcp.state == TCP_SYN_RECEIVED && !client_of_socket(c, t, s))
+		sender->met_evicted_at = c->now;
 	if (s->label.serial != f->label.serial) {
 		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN &&
 		    client_of_socket(c, t, s) && open_connection_of(c, f))
@@ -159,6 +162,8 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 	/* SYNs evict each other's flows, so the reset that would end TIME-WAIT finds none. */
 	if (fault == FAULT_NOT_OPENED && client->met_time_wait &&
 	    c->scenario->flow_buckets == BUCKETS_TINY)
+		return LIMIT_FORGOTTEN;
+	if (fault == FAULT_STALLED && c->now - client->met_evicted_at < PATIENCE_TICKS / 2)
 		return LIMIT_FORGOTTEN;
 	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
 		return LIMITS;

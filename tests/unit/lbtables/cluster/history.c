@@ -451,6 +451,9 @@ void history_agree(struct cluster *c)
 		if (n->alive)
 			apply_view(c, n, c->draft.version);
 	}
+	if (c->entry_lost_at > c->agreed_at) /* some nodes have heard of it only now */
+		c->entry_lost_at = c->now;
+	c->agreed_at = c->now;
 	cluster_log(c, "all nodes agree");
 }
 
