@@ -18,11 +18,6 @@
 
 #include "lbtables/error.h"
 
-enum {
-	JSON_SIZE_MAX = 4 << 20, /* of a body; a config's data takes 1000 KiB, base 64 4/3 of it */
-	JSON_DEPTH_MAX = 64,     /* of nesting, what is unknown included */
-};
-
 struct json_map;
 
 /* NULL: no memory. */
@@ -39,10 +34,4 @@ char *json_map_text(const json_t *json);
  * the problem's words, or -ENOMEM. */
 int json_map_decode(const struct json_map *map, const ProtobufCMessageDescriptor *type,
 		    const json_t *json, ProtobufCMessage **message, struct error *error);
-/* The same for a request's body. -EFBIG: larger than JSON_SIZE_MAX. An empty one is an error. */
-int json_map_parse(const struct json_map *map, const ProtobufCMessageDescriptor *type,
-		   const char *text, size_t size, ProtobufCMessage **message,
-		   struct error *error);
-/* The text alone, its depth and size bounded; for bodies that are no message. */
-int json_map_load(const char *text, size_t size, json_t **json, struct error *error);
 #endif

@@ -225,8 +225,8 @@ static int create_or_update(struct application *a, const Fl__Change *change,
 	return 0;
 }
 
-static int delete_or_check(struct application *a, const Fl__Change *change,
-			   enum store_outcome *outcome)
+static int delete_object(struct application *a, const Fl__Change *change,
+			 enum store_outcome *outcome)
 {
 	struct object *object;
 	int rc = 0;
@@ -242,8 +242,6 @@ static int delete_or_check(struct application *a, const Fl__Change *change,
 	if (change->has_base_version && object_message(object)->version != change->base_version)
 		return 0;
 	*outcome = STORE_DONE;
-	if (change->action == FL__CHANGE__ACTION__CHECK)
-		return 0;
 	object_hold(object);
 	rc = view_remove(a->draft, object);
 	if (!rc)
@@ -261,8 +259,7 @@ static int apply_change(struct application *a, const Fl__Change *change,
 	case FL__CHANGE__ACTION__UPDATE:
 		return create_or_update(a, change, outcome);
 	case FL__CHANGE__ACTION__DELETE:
-	case FL__CHANGE__ACTION__CHECK:
-		return delete_or_check(a, change, outcome);
+		return delete_object(a, change, outcome);
 	default:
 		return 0; /* of a newer manager's: alike on all that do not know it */
 	}

@@ -122,32 +122,20 @@ int transaction_update(struct transaction *transaction, const ProtobufCMessage *
 	return append_object(transaction, FL__CHANGE__ACTION__UPDATE, object);
 }
 
-static int append_id(struct transaction *transaction, Fl__Change__Action action,
-		     enum store_table table, const char *id, uint64_t version)
+int transaction_delete(struct transaction *transaction, enum store_table table, const char *id,
+		       uint64_t version)
 {
 	Fl__Change change = FL__CHANGE__INIT;
 
 	assert(table > 0 && table < STORE_TABLES);
 	change.has_action = true;
-	change.action = action;
+	change.action = FL__CHANGE__ACTION__DELETE;
 	change.has_base_version = version > 0;
 	change.base_version = version;
 	change.has_table = true;
 	change.table = table;
 	change.id = (char *)(uintptr_t)id;
 	return append(transaction, &change);
-}
-
-int transaction_delete(struct transaction *transaction, enum store_table table, const char *id,
-		       uint64_t version)
-{
-	return append_id(transaction, FL__CHANGE__ACTION__DELETE, table, id, version);
-}
-
-int transaction_check(struct transaction *transaction, enum store_table table, const char *id,
-		      uint64_t version)
-{
-	return append_id(transaction, FL__CHANGE__ACTION__CHECK, table, id, version);
 }
 
 size_t transaction_count(const struct transaction *transaction)

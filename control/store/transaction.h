@@ -8,7 +8,6 @@
  * **A change that fails, fails alone.** The scheduler places a hundred tasks in one entry; that an
  * agent's report came before one of them must not undo the others, which nothing connects to it.
  * What does stand and fall together goes into an atomic transaction: all of it or nothing.
- * transaction_check makes an atomic one depend on an object that it does not change.
  *
  * One object is to be changed once: a second update cannot know the version that the first gives
  * it.
@@ -33,9 +32,6 @@ int transaction_update(struct transaction *transaction, const ProtobufCMessage *
 /* version 0: whatever version it has by then. */
 int transaction_delete(struct transaction *transaction, enum store_table table, const char *id,
 		       uint64_t version);
-/* Fails unless the object has this version when the entry is applied. */
-int transaction_check(struct transaction *transaction, enum store_table table, const char *id,
-		      uint64_t version);
 
 size_t transaction_count(const struct transaction *transaction); /* of changes */
 /* What is to be proposed; good until the next call. */

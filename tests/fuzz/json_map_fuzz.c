@@ -12,6 +12,7 @@
 #include "control/json/map.h"
 #include "control/proto/api.pb-c.h"
 #include "control/proto/objects.pb-c.h"
+#include "tests/unit/control/json/parse.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -52,13 +53,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!map || !size)
 		return 0;
 	type = types[data[0] % (sizeof(types) / sizeof(types[0]))];
-	rc = json_map_parse(map, type, (const char *)data + 1, size - 1, &message, &error);
+	rc = parse_message(map, type, (const char *)data + 1, size - 1, &message, &error);
 	if (rc ? message || error.code != rc || !error.message[0] : !message)
 		abort();
 	if (rc)
 		return 0;
 	text = shown(map, message);
-	if (json_map_parse(map, type, text, strlen(text), &again, &error))
+	if (parse_message(map, type, text, strlen(text), &again, &error))
 		abort();
 	second = shown(map, again);
 	if (strcmp(text, second))

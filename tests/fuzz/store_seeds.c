@@ -93,10 +93,9 @@ int main(int argc, char **argv)
 	service.id = (char[]){"s"};
 	service.version = 1;
 	check(transaction && !transaction_update(transaction, &service.base) &&
-		  !transaction_check(transaction, STORE_TASK, "t", 1) &&
 		  !transaction_delete(transaction, STORE_TASK, "t", 0),
 	      "change");
-	save_entry(argv[1], "update-check-delete", transaction);
+	save_entry(argv[1], "update-delete", transaction);
 
 	snapshot = store_snapshot_new(store_now(store));
 	check(snapshot && !store_snapshot_read(snapshot, stream, sizeof(stream), &size),

@@ -19,7 +19,7 @@ if cmocka_dep.found()
   test('base_refused', executable('test_base_refused', 'base/refused_test.c', alone,
     dependencies: [refusal_dep, base_dep, unit_deps]), timeout: 300)
   test('rooted', executable('test_rooted', 'base/rooted_test.c', dependencies: [base_dep, unit_deps]))
-  test('json_map', executable('test_json_map', 'json/map_test.c', dependencies: [json_map_dep, unit_deps]),
+  test('json_map', executable('test_json_map', 'json/map_test.c', dependencies: [json_map_dep, api_pure_dep, unit_deps]),
     args: files('json/golden/objects.json', 'json/golden/requests.json'))
 
   foreach name : ['tree', 'store', 'snapshot']

@@ -19,6 +19,7 @@
 
 #include "control/proto/api.pb-c.h"
 #include "control/proto/objects.pb-c.h"
+#include "tests/unit/control/json/parse.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
@@ -117,7 +118,7 @@ static json_t *there_and_back(const ProtobufCMessageDescriptor *type, const json
 	json_t *back;
 
 	assert_non_null(text);
-	if (json_map_parse(map, type, text, strlen(text), &message, &problem))
+	if (parse_message(map, type, text, strlen(text), &message, &problem))
 		fail_msg("%s: %s", text, problem.message);
 	size = protobuf_c_message_get_packed_size(message);
 	bytes = malloc(size + 1);
@@ -182,7 +183,7 @@ static int parse(const ProtobufCMessageDescriptor *type, const char *json,
 	assert_non_null(text);
 	for (char *at = text; (at = strchr(at, '\''));)
 		*at = '"';
-	rc = json_map_parse(map, type, text, strlen(text), message, problem);
+	rc = parse_message(map, type, text, strlen(text), message, problem);
 	free(text);
 	return rc;
 }
@@ -269,37 +270,15 @@ static void test_wrong_types(void **state)
 		      "RaftConfig.Spec.Raft.ElectionTick of type int");
 }
 
+/* tests/unit/control/api/ covers the grammar, the depth and the size of a body. */
 static void test_broken_text(void **state)
 {
-	char deep[2 * (JSON_DEPTH_MAX + 1) + 20];
-	ProtobufCMessage *message;
-	struct error problem;
-	char *huge = malloc(JSON_SIZE_MAX + 1);
 	(void)state;
-
-	check_refused(&fl__service_spec__descriptor, "",
-		      "invalid JSON: got EOF while reading request body");
-	check_refused(&fl__service_spec__descriptor, "{'Name': 'x'",
-		      "invalid JSON: unexpected EOF");
-	check_refused(&fl__service_spec__descriptor, "{} {}", "unexpected content after JSON");
-	check_refused(&fl__service_spec__descriptor, "{'Name': 'a\\u0000b'}",
-		      "invalid JSON: a string holds \\u0000");
-	check_refused(&fl__service_spec__descriptor, "{'a': 99999999999999999999}",
-		      "invalid JSON: number out of range");
-	check_refused(&fl__service_spec__descriptor, "{'Name': 'a\xff'}",
-		      "invalid JSON: invalid UTF-8");
+	check_refused(&fl__service_spec__descriptor, "{'Name': 'x'", "unexpected EOF");
+	check_refused(&fl__service_spec__descriptor, "{} {}",
+		      "invalid character '{' after top-level value");
 	check_refused(&fl__service_spec__descriptor, "{!}",
-		      "invalid JSON: invalid character '!' at byte 2");
-	snprintf(deep, sizeof(deep), "{'a': %.*s", JSON_DEPTH_MAX,
-		 "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[");
-	check_refused(&fl__service_spec__descriptor, deep, "invalid JSON: exceeded max depth");
-
-	assert_non_null(huge);
-	memset(huge, '1', JSON_SIZE_MAX + 1);
-	assert_int_equal(json_map_parse(map, &fl__service_spec__descriptor, huge, JSON_SIZE_MAX + 1,
-					&message, &problem),
-			 -EFBIG);
-	free(huge);
+		      "invalid character '!' looking for beginning of object key string");
 }
 
 static Fl__ServiceSpec *service_spec(const char *json)

@@ -215,7 +215,8 @@ static void test_json(void **state)
 		map = json_map_new();
 		fail_at = 0;
 	}
-	assert_int_equal(json_map_load(text, sizeof(text) - 1, &json, NULL), 0);
+	json = json_loads(text, 0, NULL);
+	assert_non_null(json);
 	for (tries = 1; rc; tries++) {
 		struct error error = {0};
 

@@ -101,7 +101,7 @@ static enum store_outcome model_put(struct model *model, unsigned i, bool update
 	return STORE_DONE;
 }
 
-static enum store_outcome model_remove(struct model *model, unsigned i, uint64_t base, bool check)
+static enum store_outcome model_remove(struct model *model, unsigned i, uint64_t base)
 {
 	struct model_object *object = &model->object[i];
 
@@ -109,8 +109,7 @@ static enum store_outcome model_remove(struct model *model, unsigned i, uint64_t
 		return STORE_NOT_FOUND;
 	if (base && object->version != base)
 		return STORE_OUT_OF_SEQUENCE;
-	if (!check)
-		object->there = false;
+	object->there = false;
 	return STORE_DONE;
 }
 
@@ -198,15 +197,11 @@ static enum store_outcome random_change(struct transaction *transaction, struct 
 	char id[8];
 
 	id_of(i, id);
-	if (what == 0) {
-		assert_int_equal(transaction_check(transaction, table_of(i), id, base), 0);
-		return model_remove(model, i, base, true);
-	}
-	if (what <= 2) {
+	if (what < 2) {
 		const uint64_t version = below(2) ? base : 0;
 
 		assert_int_equal(transaction_delete(transaction, table_of(i), id, version), 0);
-		return model_remove(model, i, version, false);
+		return model_remove(model, i, version);
 	}
 	(i < SERVICES ? put_service : put_task)(transaction, i, update, base, &wanted);
 	return model_put(model, i, update, base, &wanted, index, now);

@@ -138,19 +138,6 @@ static void test_alone_or_all(void **state)
 	result = apply();
 	assert_memory_equal(result.outcomes, ((uint8_t[]){STORE_DONE, STORE_DONE}), 2);
 	store_result_clear(&result);
-
-	/* A check guards what is not changed. */
-	for (int stale = 0; stale < 2; stale++) {
-		begin(7, true);
-		assert_int_equal(transaction_check(transaction, STORE_SERVICE, "c",
-						   service("c")->version + (uint64_t)stale),
-				 0);
-		add_service(stale ? "g" : "h", stale ? "g" : "h");
-		result = apply();
-		assert_int_equal(result.outcomes[0], stale ? STORE_OUT_OF_SEQUENCE : STORE_DONE);
-		assert_int_equal(result.outcomes[1], stale ? STORE_ABANDONED : STORE_DONE);
-		store_result_clear(&result);
-	}
 }
 
 static void test_indexes(void **state)
