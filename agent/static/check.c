@@ -148,7 +148,7 @@ static struct where address_where(const struct claim *claim)
 }
 
 /* A node's own VTEP may stand among its addresses, once. */
-static void claim_addresses(struct claims *claims, const struct mesh_node *node, uint32_t index)
+static void claim_addresses(struct claims *claims, const struct static_node *node, uint32_t index)
 {
 	bool vtep_seen = false;
 
@@ -199,7 +199,7 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	if (rc < 0)
 		return rc;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		const struct mesh_service *service = &mesh->services[i];
+		const struct static_service *service = &mesh->services[i];
 		for (uint32_t j = 0; j < service->port_count; j++)
 			claims_add(&claims,
 				   (uint64_t)service->ports[j].protocol << 16 |
@@ -218,17 +218,17 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	    earlier->outer);
 }
 
-static const struct mesh_backend *claim_backend(const struct mesh *mesh, const struct claim *claim)
+static const struct static_backend *claim_backend(const struct mesh *mesh, const struct claim *claim)
 {
 	return &mesh->services[claim->outer].backends[claim->inner];
 }
 
-static uint64_t key_address(const struct mesh_backend *backend)
+static uint64_t key_address(const struct static_backend *backend)
 {
 	return backend->address.s_addr;
 }
 
-static uint64_t key_mac(const struct mesh_backend *backend)
+static uint64_t key_mac(const struct static_backend *backend)
 {
 	uint64_t key = 0;
 
@@ -236,12 +236,12 @@ static uint64_t key_mac(const struct mesh_backend *backend)
 	return key;
 }
 
-static bool has_interface(const struct mesh_backend *backend)
+static bool has_interface(const struct static_backend *backend)
 {
 	return backend->interface[0];
 }
 
-static bool has_gateway(const struct mesh_backend *backend)
+static bool has_gateway(const struct static_backend *backend)
 {
 	return backend->gateway.s_addr;
 }
@@ -280,8 +280,8 @@ static bool same_gateway(const struct mesh *mesh, const struct claim *a, const s
 /* One task may serve several services; each time it must be described alike. */
 static const struct backend_rule {
 	const char *field;
-	bool (*applies)(const struct mesh_backend *backend); /* NULL: to each */
-	uint64_t (*key)(const struct mesh_backend *backend);
+	bool (*applies)(const struct static_backend *backend); /* NULL: to each */
+	uint64_t (*key)(const struct static_backend *backend);
 	bool (*agree)(const struct mesh *mesh, const struct claim *a, const struct claim *b);
 	const char *fault, *cure;
 } backend_rules[] = {
@@ -304,7 +304,7 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 
 	claims->count = 0;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		const struct mesh_service *service = &mesh->services[i];
+		const struct static_service *service = &mesh->services[i];
 		for (uint32_t j = 0; j < service->backend_count; j++) {
 			if (!rule->applies || rule->applies(&service->backends[j]))
 				claims_add(claims, rule->key(&service->backends[j]), i, j);

@@ -32,7 +32,7 @@ static int allocate(const struct mesh *mesh, struct static_mesh *m)
 /* The ways in: each node's addresses with its VTEP, and each virtual IP with each VTEP. */
 static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 {
-	const struct mesh_node *self = &mesh->nodes[mesh->self];
+	const struct static_node *self = &mesh->nodes[mesh->self];
 	uint32_t vias = 0, addresses = 0, peers = 0;
 
 	for (uint32_t i = 0; i < self->address_count; i++)
@@ -40,7 +40,7 @@ static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 	for (uint32_t i = 0; i < mesh->vip_count; i++)
 		m->addresses[addresses++] = mesh->vips[i];
 	for (uint32_t n = 0; n < mesh->node_count; n++) {
-		const struct mesh_node *node = &mesh->nodes[n];
+		const struct static_node *node = &mesh->nodes[n];
 
 		for (uint32_t i = 0; i < node->address_count; i++)
 			m->vias[vias++] = (struct lb_via){node->addresses[i].s_addr,
@@ -64,7 +64,7 @@ static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 	m->dp.peer_count = peers;
 }
 
-static struct dp_backend backend_of(const struct mesh *mesh, const struct mesh_backend *b)
+static struct dp_backend backend_of(const struct mesh *mesh, const struct static_backend *b)
 {
 	const enum mesh_state state = mesh_backend_state(mesh, b);
 	struct dp_backend out = {
@@ -87,7 +87,7 @@ static void add_services(const struct mesh *mesh, struct static_mesh *m)
 	struct dp_backend *backend = m->backends;
 
 	for (uint32_t s = 0; s < mesh->service_count; s++) {
-		const struct mesh_service *from = &mesh->services[s];
+		const struct static_service *from = &mesh->services[s];
 
 		m->services[s] = (struct dp_service){
 		    .name = from->name,

@@ -55,7 +55,7 @@ enum {
 
 enum mesh_state { MESH_ACTIVE, MESH_DRAIN, MESH_DOWN };
 
-struct mesh_node {
+struct static_node {
 	char name[MESH_NAME_MAX];
 	struct in_addr vtep;
 	struct in_addr *addresses;
@@ -64,7 +64,7 @@ struct mesh_node {
 	bool down;
 };
 
-struct mesh_backend {
+struct static_backend {
 	uint32_t node; /* index into nodes */
 	struct in_addr address;
 	uint8_t mac[ETH_ALEN];
@@ -79,11 +79,11 @@ struct mesh_port {
 	uint8_t protocol;           /* IPPROTO_TCP, IPPROTO_UDP */
 };
 
-struct mesh_service {
+struct static_service {
 	char name[MESH_NAME_MAX];
 	struct mesh_port *ports;
 	uint32_t port_count;
-	struct mesh_backend *backends;
+	struct static_backend *backends;
 	uint32_t backend_count;
 	bool dsr;
 	uint32_t ring_size; /* 0: by number of backends */
@@ -99,9 +99,9 @@ struct mesh {
 	uint8_t key[16];
 	struct in_addr *vips;
 	uint32_t vip_count;
-	struct mesh_node *nodes;
+	struct static_node *nodes;
 	uint32_t node_count;
-	struct mesh_service *services;
+	struct static_service *services;
 	uint32_t service_count;
 	uint64_t flows_max, slots_max, backends_max; /* 0: default */
 };
@@ -109,7 +109,7 @@ struct mesh {
 /* The state in force: a backend goes down with its node. A node that reads its own entry as down is
  * evidently alive, so its backends keep their open connections. */
 static inline enum mesh_state mesh_backend_state(const struct mesh *mesh,
-						 const struct mesh_backend *backend)
+						 const struct static_backend *backend)
 {
 	if (backend->state == MESH_DOWN || !mesh->nodes[backend->node].down)
 		return backend->state;

@@ -102,13 +102,13 @@ static void keep_names(const struct daemon *d)
 			fprintf(f, "node %s %08x %08x%s\n", m->nodes[i].name, m->nodes[i].vtep.s_addr,
 				m->nodes[i].addresses[a].s_addr, i == m->self ? " self" : "");
 	for (uint32_t s = 0; s < m->service_count; s++) {
-		const struct mesh_service *service = &m->services[s];
+		const struct static_service *service = &m->services[s];
 
 		for (uint32_t p = 0; p < service->port_count; p++)
 			fprintf(f, "port %s %u %u\n", service->name, service->ports[p].protocol,
 				service->ports[p].published);
 		for (uint32_t b = 0; b < service->backend_count; b++) {
-			const struct mesh_backend *backend = &service->backends[b];
+			const struct static_backend *backend = &service->backends[b];
 			const enum mesh_state state = mesh_backend_state(m, backend);
 			const uint8_t *mac = backend->mac;
 

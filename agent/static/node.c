@@ -9,7 +9,7 @@
 
 enum { NODES_SHOWN_MAX = 8 };
 
-static int read_node_state(const struct json_place *place, struct mesh_node *node)
+static int read_node_state(const struct json_place *place, struct static_node *node)
 {
 	enum { UP, DOWN };
 	static const char *const states[] = {[UP] = "up", [DOWN] = "down", NULL};
@@ -20,7 +20,7 @@ static int read_node_state(const struct json_place *place, struct mesh_node *nod
 	return rc;
 }
 
-static int read_node(const struct json_place *place, struct mesh_node *node)
+static int read_node(const struct json_place *place, struct static_node *node)
 {
 	static const char *const keys[] = {"name", "vtep", "addresses", "mtu", "state", NULL};
 	int rc = json_place_object(place, keys);
@@ -52,14 +52,14 @@ static int read_node(const struct json_place *place, struct mesh_node *node)
 
 static int compare_nodes(const void *a, const void *b)
 {
-	const struct mesh_node *const *x = a, *const *y = b;
+	const struct static_node *const *x = a, *const *y = b;
 
 	return strcmp((*x)->name, (*y)->name);
 }
 
 static int compare_node_name(const void *name, const void *node)
 {
-	const struct mesh_node *const *x = node;
+	const struct static_node *const *x = node;
 
 	return strcmp(name, (*x)->name);
 }
@@ -98,7 +98,7 @@ void mesh_node_index_close(struct mesh_node_index *index)
 int mesh_node_find(const struct mesh_node_index *index, const struct json_place *place,
 		   const char *name, const char *origin, uint32_t *node)
 {
-	const struct mesh_node *const *found =
+	const struct static_node *const *found =
 	    bsearch(name, index->by_name, index->count, sizeof(*found), compare_node_name);
 	char list[NODES_SHOWN_MAX * 32] = "";
 	size_t length = 0;

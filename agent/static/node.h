@@ -9,8 +9,8 @@
 
 /* The nodes of a mesh, which owns them, sorted by name. */
 struct mesh_node_index {
-	const struct mesh_node *nodes;
-	const struct mesh_node **by_name;
+	const struct static_node *nodes;
+	const struct static_node **by_name;
 	uint32_t count;
 };
 

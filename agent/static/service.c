@@ -31,7 +31,7 @@ static int read_port(const struct json_place *place, struct mesh_port *port)
 	return 0;
 }
 
-static int read_ports(const struct json_place *place, struct mesh_service *service)
+static int read_ports(const struct json_place *place, struct static_service *service)
 {
 	size_t count = 0;
 	int rc = json_place_array(place, 1, LB_PORTS_MAX, &count);
@@ -47,7 +47,7 @@ static int read_ports(const struct json_place *place, struct mesh_service *servi
 	return rc;
 }
 
-static int read_backend_state(const struct json_place *place, struct mesh_backend *backend)
+static int read_backend_state(const struct json_place *place, struct static_backend *backend)
 {
 	static const char *const states[] = {
 	    [MESH_ACTIVE] = "active", [MESH_DRAIN] = "drain", [MESH_DOWN] = "down", NULL};
@@ -76,7 +76,7 @@ static int read_backend_state(const struct json_place *place, struct mesh_backen
 
 /* What the task's own node needs. Other nodes have no use for it, but it must be right. */
 static int read_backend_link(const struct mesh_service_reader *reader,
-			     const struct json_place *place, struct mesh_backend *backend)
+			     const struct json_place *place, struct static_backend *backend)
 {
 	const struct json_place interface = json_place_member(place, "interface");
 	const struct json_place gateway = json_place_member(place, "gateway");
@@ -98,7 +98,7 @@ static int read_backend_link(const struct mesh_service_reader *reader,
 }
 
 static int read_backend(const struct mesh_service_reader *reader, const struct json_place *place,
-			struct mesh_backend *backend)
+			struct static_backend *backend)
 {
 	static const char *const keys[] = {"node",    "address", "mac",   "interface",
 					   "gateway", "weight",  "state", NULL};
@@ -128,7 +128,7 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 }
 
 static int read_backends(struct mesh_service_reader *reader, const struct json_place *place,
-			 struct mesh_service *service)
+			 struct static_service *service)
 {
 	size_t count = 0;
 	int rc = json_place_array(place, 0, LB_SERVICE_BACKENDS_MAX - 1, &count);
@@ -165,7 +165,7 @@ static bool is_odd_prime(int64_t number)
 	return true;
 }
 
-static int read_ring_size(const struct json_place *place, struct mesh_service *service)
+static int read_ring_size(const struct json_place *place, struct static_service *service)
 {
 	static const struct json_range range = {
 	    .min = 1,
@@ -193,7 +193,7 @@ static int read_ring_size(const struct json_place *place, struct mesh_service *s
 	return 0;
 }
 
-static int read_allowed(const struct json_place *place, struct mesh_service *service)
+static int read_allowed(const struct json_place *place, struct static_service *service)
 {
 	size_t count = 0;
 	int rc = json_place_array(place, 1, ACCESS_RANGES_MAX, &count);
@@ -215,7 +215,7 @@ static int read_allowed(const struct json_place *place, struct mesh_service *ser
 }
 
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
-			struct mesh_service *service)
+			struct static_service *service)
 {
 	static const char *const keys[] = {"name",      "ports",    "allow", "return",
 					   "ring_size", "backends", NULL};

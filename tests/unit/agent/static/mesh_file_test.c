@@ -54,7 +54,7 @@ static void reads_each_key(void **state)
 static void reads_services(void **state)
 {
 	struct mesh *mesh = parse_good(full, NULL, NULL);
-	const struct mesh_service *web = &mesh->services[0], *db = &mesh->services[1];
+	const struct static_service *web = &mesh->services[0], *db = &mesh->services[1];
 
 	(void)state;
 	assert_string_equal(web->name, "web");
