@@ -1,24 +1,18 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/dns/inner_sockets.h"
 
-#include <assert.h>
-#include <fcntl.h>
-#include <sched.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
-#include "control/base/cleanup.h"
+#include "control/base/netns.h"
 
 static ares_socket_t open_inside(int family, int type, int protocol, void *namespace_)
 {
-	AUTO_FD int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-	int fd;
+	AUTO_NETNS int home = netns_enter(*(int *)namespace_);
 
-	if (home < 0 || setns(*(int *)namespace_, CLONE_NEWNET) < 0)
-		return ARES_SOCKET_BAD;
-	fd = socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
-	assert(!setns(home, CLONE_NEWNET)); /* all else that the thread opens is the node's */
-	return fd;
+	return home < 0 ? ARES_SOCKET_BAD
+			: socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
 }
 
 static int close_socket(ares_socket_t fd, void *namespace_)

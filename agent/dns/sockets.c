@@ -1,22 +1,19 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/dns/sockets.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <sched.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "control/base/cleanup.h"
+#include "control/base/netns.h"
 
 enum {
 	PORT = 300, /* IANA has given 288 to 307 to nobody: programs in a task hardly want it */
 	TRIES = 16,
 };
-
-#define OWN_NAMESPACE "/proc/thread-self/ns/net"
 
 /* port 0: any. Returns the socket. */
 static int open_socket(int type, uint16_t *port)
@@ -76,16 +73,11 @@ static int open_here(struct dp_dns *dns, struct dp_dns_task *port, struct dns_so
 int dns_sockets_open(struct dp_dns *dns, const char *namespace_, struct dp_dns_task *port,
 		     struct dns_sockets *out, struct error *error)
 {
-	AUTO_FD int home = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC);
 	AUTO_FD int task = open(namespace_, O_RDONLY | O_CLOEXEC);
-	int err;
+	AUTO_NETNS int home = task < 0 ? -1 : netns_enter(task);
 
-	if (home < 0 || task < 0 || setns(task, CLONE_NEWNET) < 0)
+	if (home < 0)
 		return error_set(error, -errno, "cannot enter the task's network (%s): %s",
 				 namespace_, strerror(errno));
-	err = open_here(dns, port, out, error);
-	assert(!setns(
-	    home,
-	    CLONE_NEWNET)); /* a thread in a stranger's namespace would do the node's work there */
-	return err;
+	return open_here(dns, port, out, error);
 }

@@ -2,41 +2,30 @@
 #include "agent/network/listeners.h"
 
 #include <arpa/inet.h>
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <libmnl/libmnl.h>
 #include <linux/inet_diag.h>
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "control/base/cleanup.h"
+#include "control/base/netns.h"
 
 enum { ANSWER_SIZE = 32 << 10 }; /* as libmnl wants it for dumps */
 
 /* A socket stays in the namespace in which it was opened. NULL sets errno. */
 static struct mnl_socket *open_inside(pid_t pid)
 {
-	AUTO_FD int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-	AUTO_FD int task = -1;
-	struct mnl_socket *netlink;
 	char path[64];
-	int returned;
 
-	if (home < 0)
-		return NULL;
 	snprintf(path, sizeof(path), "/proc/%d/ns/net", pid);
-	task = open(path, O_RDONLY | O_CLOEXEC);
-	if (task < 0 || setns(task, CLONE_NEWNET) < 0)
-		return NULL;
-	netlink = mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC);
-	/* A thread that stayed there would do the node's work in a task's namespace. */
-	returned = setns(home, CLONE_NEWNET);
-	assert(returned == 0);
-	return netlink;
+	AUTO_FD int task = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO_NETNS int home = task < 0 ? -1 : netns_enter(task);
+
+	return home < 0 ? NULL : mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC);
 }
 
 static int note_listener(const struct nlmsghdr *message, void *context)

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/network/network.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <linux/ethtool.h>
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
-#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -17,6 +15,7 @@
 #include "agent/network/forwarding.h"
 #include "agent/network/netlink.h"
 #include "control/base/cleanup.h"
+#include "control/base/netns.h"
 
 enum {
 	LOOPBACK = 1, /* the first interface of each namespace */
@@ -179,15 +178,9 @@ static int enter(struct making *at, const char *path)
 
 static int make_namespace(struct making *at, const char *path)
 {
-	AUTO_FD int home = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC);
-	int rc;
+	AUTO_NETNS int home = netns_enter_new();
 
-	if (home < 0 || unshare(CLONE_NEWNET) < 0)
-		return -errno;
-	rc = enter(at, path);
-	/* A thread in a stranger's namespace would do the node's work there. */
-	assert(!setns(home, CLONE_NEWNET));
-	return rc;
+	return home < 0 ? -errno : enter(at, path);
 }
 
 static int make(struct making *at, const char *path)
@@ -242,18 +235,15 @@ static bool is_sending(const char *table)
 
 bool network_is_sending(const char *folder, const char *task_id)
 {
-	AUTO_FD int home = open(OWN_NAMESPACE, O_RDONLY | O_CLOEXEC);
 	AUTO_FREE char *path = NULL;
-	bool is;
 
 	if (asprintf(&path, "%s/%s", folder, task_id) < 0)
 		return false;
 	AUTO_FD int task = open(path, O_RDONLY | O_CLOEXEC);
-	if (home < 0 || task < 0 || setns(task, CLONE_NEWNET) < 0)
+	AUTO_NETNS int home = task < 0 ? -1 : netns_enter(task);
+	if (home < 0)
 		return false;
-	is = is_sending("/proc/thread-self/net/tcp") || is_sending("/proc/thread-self/net/tcp6");
-	assert(!setns(home, CLONE_NEWNET)); /* as in make_namespace */
-	return is;
+	return is_sending("/proc/thread-self/net/tcp") || is_sending("/proc/thread-self/net/tcp6");
 }
 
 int network_remove(const char *folder, const char *task_id)

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/show/tasks.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +12,7 @@
 
 #include "agent/network/network.h"
 #include "control/base/cleanup.h"
+#include "control/base/netns.h"
 
 enum { SHORT_ID = 12, ID_BEGINNING_MIN = 3 };
 
@@ -187,14 +186,13 @@ const char *known_title(const struct known *known, uint32_t vni, struct in_addr 
 int known_enter(const struct known *known, const struct known_task *task,
 		void (*run)(void *context), void *context)
 {
-	AUTO_FD int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
 	char path[PATH_MAX + NAME_MAX + 2];
 
 	snprintf(path, sizeof(path), "%s/%s", known->namespaces, task->id);
 	AUTO_FD int inside = open(path, O_RDONLY | O_CLOEXEC);
-	if (home < 0 || inside < 0 || setns(inside, CLONE_NEWNET) < 0)
+	AUTO_NETNS int home = inside < 0 ? -1 : netns_enter(inside);
+	if (home < 0)
 		return -errno;
 	run(context);
-	assert(!setns(home, CLONE_NEWNET)); /* the rest is to be said of this node */
 	return 0;
 }
