@@ -1,3 +1,6 @@
+# A library of its own, because agent/network and the benchmarks use it without the driver.
+netlink_client_dep = declare_dependency(dependencies: mnl_dep,
+  link_with: static_library('netlink_client', 'machine/netlink_client.c', dependencies: mnl_dep))
 dataplane = static_library('dataplane',
   'machine/cutter.c', 'machine/interfaces.c', 'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'xdp/apply.c', 'xdp/attach.c', 'xdp/compiled.c',
@@ -6,9 +9,9 @@ dataplane = static_library('dataplane',
   'xdp/services.c', 'xdp/sockets.c', 'xdp/spaces.c', 'xdp/sweep.c', 'xdp/tasks.c', 'xdp/tunnel_port.c',
   'xdp/view.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/state.c', bpf_skeletons,
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
-  dependencies: [lbtables_dep, bpf_dep, xdp_dep, mnl_dep, cc.find_library('elf'), zlib_dep])
+  dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), zlib_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
-  dependencies: [lbtables_dep, bpf_dep, xdp_dep, mnl_dep])
+  dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep])
 if dpdk_dep.found()
   subdir('dpdk')
 endif

@@ -8,7 +8,7 @@ fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_
   'histogram.c', 'load_answer.c', 'load_run.c', 'packet_bed.c',
   'packet_cases.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', '../dataplane/machine/rtnl.c',
   floors_skeleton, bpf_skeletons,
-    dependencies: [lbtables_dep, bpf_dep, mnl_dep, jansson_dep, m_dep], install: true)
+    dependencies: [lbtables_dep, bpf_dep, netlink_client_dep, jansson_dep, m_dep], install: true)
 if dpdk_dep.found()
   executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c', 'dpdk_pktgen.c',
     'pktgen_frames.c', 'histogram.c', 'harness.c',

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/network/network.h"
+#include "dataplane/machine/netlink_client.h"
 
 enum {
 	GATHER_MS = 5, /* an interface comes with all its addresses */
@@ -101,45 +102,18 @@ static int take_address(const struct nlmsghdr *message, void *context)
 	return MNL_CB_OK;
 }
 
-static int receive_all(struct mnl_socket *socket, uint32_t port, struct own_addresses_list *list)
-{
-	char bytes[1 << 15] __attribute__((aligned(8)));
-	int rc = MNL_CB_OK;
-
-	while (rc > MNL_CB_STOP) {
-		const ssize_t size = mnl_socket_recvfrom(socket, bytes, sizeof(bytes));
-
-		if (size < 0)
-			return -errno;
-		rc = mnl_cb_run(bytes, (size_t)size, 1, port, take_address, list);
-	}
-	return rc < 0 ? -errno : 0;
-}
-
 /* The kernel has answered when the request was sent: this waits for nothing. */
 static int read_addresses(struct own_addresses_list *list)
 {
 	char bytes[256] __attribute__((aligned(8)));
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
-	struct mnl_socket *socket = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC);
-	struct ifaddrmsg *about;
-	int rc = socket ? 0 : -errno;
+	struct ifaddrmsg *about = mnl_nlmsg_put_extra_header(request, sizeof(*about));
 
 	*list = (struct own_addresses_list){0};
-	if (rc)
-		return rc;
 	request->nlmsg_type = RTM_GETADDR;
-	request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-	request->nlmsg_seq = 1;
-	about = mnl_nlmsg_put_extra_header(request, sizeof(*about));
+	request->nlmsg_flags = NLM_F_DUMP;
 	about->ifa_family = AF_INET;
-	if (mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
-	    mnl_socket_sendto(socket, request, request->nlmsg_len) < 0)
-		rc = -errno;
-	else
-		rc = receive_all(socket, mnl_socket_get_portid(socket), list);
-	mnl_socket_close(socket);
-	return rc;
+	return netlink_client_request_once(NETLINK_ROUTE, request, take_address, list);
 }
 
 /* -- following -------------------------------------------------------------------------------- */

@@ -13,11 +13,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "control/base/cleanup.h"
+#include "dataplane/machine/netlink_client.h"
 
 #define TABLE FIREWALL_TABLE
 /* Comments by which our rules in others' chains are known again. */
@@ -96,7 +96,6 @@ enum {
 	OWN_CHAINS = 5,  /* that rules for tasks are in */
 	CHAINS_MAX = 16, /* of others, at the forward hook */
 	NAME_SIZE = 64,
-	ANSWER_SIZE = 32 << 10, /* as libmnl wants it for dumps */
 	PATIENCE_S = 2,
 };
 
@@ -109,8 +108,7 @@ struct chain {
 };
 
 struct look {
-	struct mnl_socket *socket;
-	unsigned int sequence;
+	struct netlink_client netlink;
 	struct chain chains[CHAINS_MAX];
 	unsigned int chain_count, own_chains;
 	bool guards, closes_tunnels, has_sets;
@@ -133,21 +131,7 @@ static struct nlmsghdr *begin(char *buffer, uint16_t type, uint8_t family)
 
 static int dump(struct look *look, struct nlmsghdr *request, mnl_cb_t each, void *context)
 {
-	char answer[ANSWER_SIZE] __attribute__((aligned(8)));
-	int rc = MNL_CB_OK;
-
-	request->nlmsg_seq = ++look->sequence;
-	if (mnl_socket_sendto(look->socket, request, request->nlmsg_len) < 0)
-		return -errno;
-	while (rc > MNL_CB_STOP) {
-		const ssize_t got = mnl_socket_recvfrom(look->socket, answer, sizeof(answer));
-
-		if (got < 0)
-			return -errno;
-		rc = mnl_cb_run(answer, (size_t)got, look->sequence,
-				mnl_socket_get_portid(look->socket), each, context);
-	}
-	return rc < 0 ? -errno : 0;
+	return netlink_client_request(&look->netlink, request, each, context);
 }
 
 /* Into a script of nft's go only words that it reads as names. */
@@ -276,22 +260,16 @@ static int look_at_rules(struct look *look, struct chain *chain)
 
 static int look_around(struct look *look)
 {
-	const struct timeval limit = {.tv_sec = PATIENCE_S};
 	char buffer[512] __attribute__((aligned(8)));
-	int rc;
+	int rc = netlink_client_open(&look->netlink, NETLINK_NETFILTER, PATIENCE_S);
 
-	look->socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
-	if (!look->socket)
-		return -errno;
-	setsockopt(mnl_socket_get_fd(look->socket), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-	rc = mnl_socket_bind(look->socket, 0, MNL_SOCKET_AUTOPID) < 0 ? -errno : 0;
 	if (!rc)
 		rc = dump(look, begin(buffer, NFT_MSG_GETCHAIN, NFPROTO_UNSPEC), take_chain, look);
 	for (unsigned int i = 0; !rc && i < look->chain_count; i++)
 		rc = look_at_rules(look, &look->chains[i]);
 	if (!rc)
 		rc = dump(look, begin(buffer, NFT_MSG_GETSET, NFPROTO_IPV4), take_set, look);
-	mnl_socket_close(look->socket);
+	netlink_client_close(&look->netlink);
 	return rc;
 }
 

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 
 #include "agent/network/firewall.h"
+#include "dataplane/machine/netlink_client.h"
 
 enum set { ADDRESSES, MEMBERS, PUBLISHED, OUTGOING, TUNNELS, SETS };
 static const char *const names[SETS] = {"addresses", "members", "published", "outgoing", "tunnels"};
@@ -18,8 +19,6 @@ static const char *const names[SETS] = {"addresses", "members", "published", "ou
 enum {
 	KEY_MAX = IF_NAMESIZE + 4,
 	MESSAGE_MAX = 256, /* one element's */
-	ANSWER_SIZE = 8192,
-	ANSWER_ROOM = 4096, /* of the socket's buffer, for each: the kernel counts its own memory */
 };
 
 /* Keys are the parts of a set's type, each filled up to 4 bytes. */
@@ -185,53 +184,6 @@ static void put_element(struct batch *batch, uint16_t type, enum set set,
 	batch->length += message->nlmsg_len;
 }
 
-/* The kernel has answered when the message is sent: the first error is why nothing was done. */
-static int read_answers(struct mnl_socket *socket)
-{
-	char answer[ANSWER_SIZE] __attribute__((aligned(8)));
-	bool answered = false;
-	int rc = 0;
-
-	for (;;) {
-		const ssize_t got =
-		    recv(mnl_socket_get_fd(socket), answer, sizeof(answer), MSG_DONTWAIT);
-		const struct nlmsghdr *message = (const void *)answer;
-		int rest = (int)got;
-
-		if (got < 0 && errno == EINTR)
-			continue;
-		if (got < 0)
-			return rc || answered ? rc : -EIO;
-		for (; mnl_nlmsg_ok(message, rest); message = mnl_nlmsg_next(message, &rest)) {
-			const struct nlmsgerr *error = mnl_nlmsg_get_payload(message);
-
-			if (message->nlmsg_type != NLMSG_ERROR)
-				continue;
-			answered = true;
-			rc = rc ? rc : error->error;
-		}
-	}
-}
-
-static int send_batch(const struct batch *batch)
-{
-	struct mnl_socket *socket = mnl_socket_open2(NETLINK_NETFILTER, SOCK_CLOEXEC);
-	const int out = (int)batch->length * 2, in = batch->parts * ANSWER_ROOM;
-	int rc;
-
-	if (!socket)
-		return -errno;
-	/* It has to be one message, and each part of it is answered. */
-	setsockopt(mnl_socket_get_fd(socket), SOL_SOCKET, SO_SNDBUFFORCE, &out, sizeof(out));
-	setsockopt(mnl_socket_get_fd(socket), SOL_SOCKET, SO_RCVBUFFORCE, &in, sizeof(in));
-	rc = mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0 ||
-		     mnl_socket_sendto(socket, batch->bytes, batch->length) < 0
-		 ? -errno
-		 : read_answers(socket);
-	mnl_socket_close(socket);
-	return rc;
-}
-
 static int change(uint16_t type, const struct firewall_element *items, size_t count, bool replace)
 {
 	struct batch batch = {.bytes = calloc(count + SETS + 2, MESSAGE_MAX)};
@@ -245,7 +197,7 @@ static int change(uint16_t type, const struct firewall_element *items, size_t co
 	for (size_t i = 0; i < count; i++)
 		put_element(&batch, type, items[i].set, &items[i]);
 	put_frame(&batch, NFNL_MSG_BATCH_END);
-	rc = send_batch(&batch);
+	rc = netlink_client_batch(batch.bytes, batch.length, batch.parts);
 	free(batch.bytes);
 	return rc;
 }

@@ -13,11 +13,9 @@
 
 #include "control/base/cleanup.h"
 #include "control/base/netns.h"
+#include "dataplane/machine/netlink_client.h"
 
-enum { ANSWER_SIZE = 32 << 10 }; /* as libmnl wants it for dumps */
-
-/* A socket stays in the namespace in which it was opened. NULL sets errno. */
-static struct mnl_socket *open_inside(pid_t pid)
+static int open_inside(pid_t pid, struct netlink_client *netlink)
 {
 	char path[64];
 
@@ -25,7 +23,7 @@ static struct mnl_socket *open_inside(pid_t pid)
 	AUTO_FD int task = open(path, O_RDONLY | O_CLOEXEC);
 	AUTO_NETNS int home = task < 0 ? -1 : netns_enter(task);
 
-	return home < 0 ? NULL : mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC);
+	return home < 0 ? -errno : netlink_client_open(netlink, NETLINK_SOCK_DIAG, NETLINK_TIMEOUT_S);
 }
 
 static int note_listener(const struct nlmsghdr *message, void *context)
@@ -43,9 +41,9 @@ static int note_listener(const struct nlmsghdr *message, void *context)
 	return MNL_CB_OK;
 }
 
-static int read_family(struct mnl_socket *netlink, uint8_t family, struct listeners *out)
+static int read_family(struct netlink_client *netlink, uint8_t family, struct listeners *out)
 {
-	const struct {
+	struct {
 		struct nlmsghdr header;
 		struct inet_diag_req_v2 about;
 	} request = {
@@ -54,30 +52,22 @@ static int read_family(struct mnl_socket *netlink, uint8_t family, struct listen
 	     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
 	    {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = 1U << TCP_LISTEN},
 	};
-	char answer[ANSWER_SIZE] __attribute__((aligned(8)));
-	int rc = mnl_socket_sendto(netlink, &request, sizeof(request)) < 0 ? MNL_CB_ERROR : MNL_CB_OK;
 
-	while (rc == MNL_CB_OK) {
-		const ssize_t size = mnl_socket_recvfrom(netlink, answer, sizeof(answer));
-
-		rc = size < 0 ? MNL_CB_ERROR
-			      : mnl_cb_run(answer, (size_t)size, 0, 0, note_listener, out);
-	}
-	return rc == MNL_CB_ERROR ? -errno : 0;
+	return netlink_client_request(netlink, &request.header, note_listener, out);
 }
 
 int listeners_read(pid_t pid, struct listeners *out)
 {
-	struct mnl_socket *netlink = open_inside(pid);
-	int rc = netlink ? 0 : -errno;
+	struct netlink_client netlink;
+	int rc = open_inside(pid, &netlink);
 
 	memset(out, 0, sizeof(*out));
-	if (!netlink)
+	if (rc < 0)
 		return rc;
-	rc = read_family(netlink, AF_INET, out);
+	rc = read_family(&netlink, AF_INET, out);
 	if (!rc)
-		rc = read_family(netlink, AF_INET6, out);
-	mnl_socket_close(netlink);
+		rc = read_family(&netlink, AF_INET6, out);
+	netlink_client_close(&netlink);
 	if (rc)
 		memset(out, 0, sizeof(*out));
 	return rc;

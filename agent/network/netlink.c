@@ -10,33 +10,15 @@
 #include <net/if.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 
 int netlink_open(struct netlink *netlink)
 {
-	const struct timeval limit = {.tv_sec = 5};
-
-	netlink->sequence = 0;
-	netlink->socket = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC);
-	if (!netlink->socket)
-		return -errno;
-	if (mnl_socket_bind(netlink->socket, 0, MNL_SOCKET_AUTOPID) < 0) {
-		const int rc = -errno;
-		netlink_close(netlink);
-		return rc;
-	}
-	/* The kernel answers when the work is done; a lost answer must not hold a thread for ever.
-	 */
-	setsockopt(mnl_socket_get_fd(netlink->socket), SOL_SOCKET, SO_RCVTIMEO, &limit,
-		   sizeof(limit));
-	return 0;
+	return netlink_client_open(&netlink->client, NETLINK_ROUTE, NETLINK_TIMEOUT_S);
 }
 
 void netlink_close(struct netlink *netlink)
 {
-	if (netlink->socket)
-		mnl_socket_close(netlink->socket);
-	netlink->socket = NULL;
+	netlink_client_close(&netlink->client);
 }
 
 static void *begin(struct netlink *netlink, uint16_t type, uint16_t flags, size_t header_size)
@@ -45,7 +27,6 @@ static void *begin(struct netlink *netlink, uint16_t type, uint16_t flags, size_
 
 	message->nlmsg_type = type;
 	message->nlmsg_flags = (uint16_t)(NLM_F_REQUEST | NLM_F_ACK | flags);
-	message->nlmsg_seq = ++netlink->sequence;
 	return mnl_nlmsg_put_extra_header(message, header_size);
 }
 
@@ -56,20 +37,7 @@ static struct nlmsghdr *message_of(struct netlink *netlink)
 
 static int ask(struct netlink *netlink)
 {
-	char answer[4096] __attribute__((aligned(8)));
-	const struct nlmsghdr *request = message_of(netlink);
-	ssize_t got;
-
-	if (mnl_socket_sendto(netlink->socket, request, request->nlmsg_len) < 0)
-		return -errno;
-	do {
-		got = mnl_socket_recvfrom(netlink->socket, answer, sizeof(answer));
-	} while (got < 0 && errno == EINTR);
-	if (got < 0)
-		return -errno;
-	got = mnl_cb_run(answer, (size_t)got, netlink->sequence,
-			 mnl_socket_get_portid(netlink->socket), NULL, NULL);
-	return got < 0 ? -errno : 0;
+	return netlink_client_request(&netlink->client, message_of(netlink), NULL, NULL);
 }
 
 int netlink_add_veth(struct netlink *netlink, const struct netlink_veth *veth)

@@ -5,15 +5,15 @@
  * Requests to change interfaces, addresses, routes and neighbours, over libmnl. A socket belongs to
  * the network namespace in which it was opened, wherever its user is later. Blocks, briefly.
  */
-#include <libmnl/libmnl.h>
 #include <netinet/in.h>
 #include <stdint.h>
+
+#include "dataplane/machine/netlink_client.h"
 
 enum { NETLINK_REQUEST_MAX = 1024 };
 
 struct netlink {
-	struct mnl_socket *socket;
-	unsigned int sequence;
+	struct netlink_client client;
 	char bytes[NETLINK_REQUEST_MAX] __attribute__((aligned(8)));
 };
 

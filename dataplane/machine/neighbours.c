@@ -9,44 +9,30 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
+
+#include "dataplane/machine/netlink_client.h"
 
 /* mnl_attr_for_each() narrows a pointer difference. */
 #pragma GCC diagnostic ignored "-Wconversion"
 
+enum { TIMEOUT_S = 1 }; /* requests run in the daemon's event loop */
+
 struct neighbours {
-	struct mnl_socket *events, *requests;
-	unsigned int sequence;
+	struct mnl_socket *events;
+	struct netlink_client requests;
 };
-
-static struct mnl_socket *socket_open(unsigned int groups, bool blocking)
-{
-	struct mnl_socket *s =
-	    mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | (blocking ? 0 : SOCK_NONBLOCK));
-	struct timeval limit = {.tv_sec = 1};
-
-	if (!s)
-		return NULL;
-	if (mnl_socket_bind(s, groups, MNL_SOCKET_AUTOPID) < 0) {
-		mnl_socket_close(s);
-		return NULL;
-	}
-	/* The kernel answers at once; a lost answer must not stop the daemon. */
-	setsockopt(mnl_socket_get_fd(s), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-	return s;
-}
 
 struct neighbours *neighbours_open(void)
 {
+	const unsigned int groups =
+	    RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_IFADDR;
 	struct neighbours *n = calloc(1, sizeof(*n));
 
 	if (!n)
 		return NULL;
-	n->events =
-	    socket_open(RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_IFADDR, false);
-	n->requests = socket_open(0, true);
-	n->sequence = (unsigned int)time(NULL);
-	if (n->events && n->requests)
+	n->events = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	if (n->events && mnl_socket_bind(n->events, groups, MNL_SOCKET_AUTOPID) == 0 &&
+	    netlink_client_open(&n->requests, NETLINK_ROUTE, TIMEOUT_S) == 0)
 		return n;
 	neighbours_close(n);
 	return NULL;
@@ -58,8 +44,7 @@ void neighbours_close(struct neighbours *n)
 		return;
 	if (n->events)
 		mnl_socket_close(n->events);
-	if (n->requests)
-		mnl_socket_close(n->requests);
+	netlink_client_close(&n->requests);
 	free(n);
 }
 
@@ -100,25 +85,7 @@ bool neighbours_heard(struct neighbours *n, bool *addresses)
 /* Sends a request and hands the answer to parse; 0 or a negative errno. */
 static int request(struct neighbours *n, struct nlmsghdr *nlh, mnl_cb_t parse, void *context)
 {
-	char buffer[8192];
-	ssize_t length;
-	int result = MNL_CB_OK;
-
-	nlh->nlmsg_seq = ++n->sequence;
-	if (mnl_socket_sendto(n->requests, nlh, nlh->nlmsg_len) < 0)
-		return -errno;
-	while (result > MNL_CB_STOP) {
-		length = mnl_socket_recvfrom(n->requests, buffer, sizeof(buffer));
-		if (length < 0)
-			return -errno;
-		result = mnl_cb_run(buffer, (size_t)length, nlh->nlmsg_seq,
-				    mnl_socket_get_portid(n->requests), parse, context);
-		if (result < 0)
-			return -errno;
-		if (parse && !(nlh->nlmsg_flags & NLM_F_DUMP))
-			return 0;
-	}
-	return 0;
+	return netlink_client_request(&n->requests, nlh, parse, context);
 }
 
 struct route {

@@ -13,8 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 
+#include "dataplane/machine/netlink_client.h"
+
+enum { TIMEOUT_S = 1 };
 enum { BATCH = 256 }; /* sockets that are ended after one look */
 
 struct look {
@@ -55,31 +57,21 @@ static int take_socket(const struct nlmsghdr *message, void *context)
 	return MNL_CB_OK;
 }
 
-static int ask(struct mnl_socket *netlink, uint16_t type, uint16_t flags,
+static int ask(struct netlink_client *netlink, uint16_t type, uint16_t flags,
 	       const struct inet_diag_req_v2 *about, mnl_cb_t take, void *context)
 {
-	char bytes[1 << 15] __attribute__((aligned(8)));
+	char bytes[sizeof(struct nlmsghdr) + sizeof(*about)] __attribute__((aligned(8)));
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
-	int rc = MNL_CB_OK;
 
 	request->nlmsg_type = type;
 	request->nlmsg_flags = (uint16_t)(NLM_F_REQUEST | flags);
 	memcpy(mnl_nlmsg_put_extra_header(request, sizeof(*about)), about, sizeof(*about));
-	if (mnl_socket_sendto(netlink, request, request->nlmsg_len) < 0)
-		return -errno;
-	while (rc > MNL_CB_STOP) {
-		const ssize_t size = mnl_socket_recvfrom(netlink, bytes, sizeof(bytes));
-
-		if (size < 0)
-			return -errno;
-		rc = mnl_cb_run(bytes, (size_t)size, 0, 0, take, context);
-	}
-	return rc < 0 ? -errno : 0;
+	return netlink_client_request(netlink, request, take, context);
 }
 
 /* One kind of sockets. Those that were told of their task's end are in other states than
  * established. */
-static void end_kind(struct mnl_socket *netlink, uint8_t family, struct look *look)
+static void end_kind(struct netlink_client *netlink, uint8_t family, struct look *look)
 {
 	const struct inet_diag_req_v2 all = {
 	    .sdiag_family = family,
@@ -103,19 +95,17 @@ static void end_kind(struct mnl_socket *netlink, uint8_t family, struct look *lo
 static void end_all(void *context)
 {
 	const struct orphans *orphans = context;
-	const struct timeval limit = {.tv_sec = 1};
 	struct look look = {.gone = orphans->gone, .gone_count = orphans->gone_count};
-	struct mnl_socket *netlink = mnl_socket_open2(NETLINK_SOCK_DIAG, SOCK_CLOEXEC);
+	struct netlink_client netlink;
 
-	if (!netlink)
+	if (netlink_client_open(&netlink, NETLINK_SOCK_DIAG, TIMEOUT_S) < 0)
 		return;
-	setsockopt(mnl_socket_get_fd(netlink), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 	for (int i = 0; i < 2; i++) {
 		look.protocol = i ? IPPROTO_TCP : IPPROTO_UDP;
-		end_kind(netlink, AF_INET, &look);
-		end_kind(netlink, AF_INET6, &look);
+		end_kind(&netlink, AF_INET, &look);
+		end_kind(&netlink, AF_INET6, &look);
 	}
-	mnl_socket_close(netlink);
+	netlink_client_close(&netlink);
 }
 
 void orphans_watch(struct orphans *orphans, const struct lb_task *task)

@@ -14,11 +14,11 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include "bpf/dns_tables.h"
 #include "dataplane/dataplane.h"
+#include "dataplane/machine/netlink_client.h"
 #include "dataplane/xdp/dns_names.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/sockets.h"
@@ -34,7 +34,6 @@ enum {
 	TC_HANDLE = 0xd, /* ours among the filters there */
 	TC_PRIORITY = 0xd,
 	CLASS_MAJOR = 1 << 16,
-	ANSWER_S = 5,
 };
 
 _Static_assert(DP_DNS_ADDRESS == FL_DNS_RESOLVER, "the agent listens where the program looks");
@@ -230,23 +229,7 @@ static struct tcmsg *begin(char *bytes, uint16_t type, uint16_t flags, const cha
 	return tc;
 }
 
-static int ask(struct mnl_socket *socket, const char *bytes)
-{
-	const struct nlmsghdr *message = (const void *)bytes;
-	char answer[4096] __attribute__((aligned(8)));
-	ssize_t got;
-
-	if (mnl_socket_sendto(socket, message, message->nlmsg_len) < 0)
-		return -errno;
-	do {
-		got = mnl_socket_recvfrom(socket, answer, sizeof(answer));
-	} while (got < 0 && errno == EINTR);
-	if (got < 0)
-		return -errno;
-	return mnl_cb_run(answer, (size_t)got, 0, 0, NULL, NULL) < 0 ? -errno : 0;
-}
-
-static int add_filter(struct mnl_socket *socket, int program, uint32_t number)
+static int add_filter(struct netlink_client *netlink, int program, uint32_t number)
 {
 	char bytes[512] __attribute__((aligned(8)));
 	struct nlmsghdr *message = (void *)bytes;
@@ -256,7 +239,7 @@ static int add_filter(struct mnl_socket *socket, int program, uint32_t number)
 
 	tc->tcm_parent = TC_H_CLSACT;
 	tc->tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0);
-	err = ask(socket, bytes);
+	err = netlink_client_request(netlink, message, NULL, NULL);
 	if (err && err != -EEXIST)
 		return err;
 	tc = begin(bytes, RTM_NEWTFILTER, NLM_F_REPLACE, "bpf");
@@ -269,23 +252,18 @@ static int add_filter(struct mnl_socket *socket, int program, uint32_t number)
 	mnl_attr_put_u32(message, TCA_BPF_CLASSID, CLASS_MAJOR | number);
 	mnl_attr_put_u32(message, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
 	mnl_attr_nest_end(message, options);
-	return ask(socket, bytes);
+	return netlink_client_request(netlink, message, NULL, NULL);
 }
 
 /* In the namespace that the thread is in. */
 static int attach(int program, uint32_t number)
 {
-	struct mnl_socket *socket = mnl_socket_open2(NETLINK_ROUTE, SOCK_CLOEXEC);
-	const struct timeval limit = {.tv_sec = ANSWER_S};
-	int err;
+	struct netlink_client netlink;
+	int err = netlink_client_open(&netlink, NETLINK_ROUTE, NETLINK_TIMEOUT_S);
 
-	if (!socket)
-		return -errno;
-	setsockopt(mnl_socket_get_fd(socket), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-	err = mnl_socket_bind(socket, 0, MNL_SOCKET_AUTOPID) < 0
-		  ? -errno
-		  : add_filter(socket, program, number);
-	mnl_socket_close(socket);
+	if (!err)
+		err = add_filter(&netlink, program, number);
+	netlink_client_close(&netlink);
 	return err;
 }
 
