@@ -8,7 +8,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "agent/cli/output/table.h"
-#include "agent/cli/output/template.h"
+#include "control/base/template/template.h"
 
 /* A shell leaves \t and \n in a template as they are typed. */
 static char *unescape(const char *format)

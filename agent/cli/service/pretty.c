@@ -5,7 +5,7 @@
 #include "control/base/json_auto.h"
 #include "agent/cli/api.h"
 #include "agent/cli/output/human.h"
-#include "agent/cli/output/template_functions.h"
+#include "control/base/template/functions.h"
 #include "agent/cli/service/show.h"
 
 static void write_mode(const json_t *mode, FILE *out)

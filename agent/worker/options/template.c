@@ -1,385 +1,224 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/worker/options/template.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/worker/options/template_value.h"
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
+#include "control/base/template/template.h"
 
-enum {
-	BLOCKS_MAX = 64, /* one in another */
-	/* Ranges in ranges grow without end. */
-	REPEATED_ACTIONS_MAX = 10000,
-	WRITTEN_MAX = 16 << 20, /* bytes */
-};
+/* -- fields ----------------------------------------------------------------------------------- */
 
-/* How a piece of text ends. */
-enum stop { STOP_TEXT, STOP_ELSE, STOP_ELSE_IF, STOP_END };
-
-struct walk {
-	struct template_scope scope;
-	const char *at;    /* what is left of the text */
-	const char *words; /* of the action that was read last, without braces and spaces */
-	FILE *out;
-	unsigned int depth, ranges; /* that it is in */
-	unsigned int repeated;      /* actions in ranges */
-	size_t written;
-	bool trims; /* the last action takes the spaces after it */
-};
-
-static int unclosed(const struct walk *walk, const char *what)
+static const char *slot(const struct template_context *context, struct text_pool *texts)
 {
-	return error_set(walk->scope.error, -EINVAL, "template: %s", what);
+	const Fl__Task *task = context->task;
+
+	return task->slot ? text_pool_print(texts, "%llu", (unsigned long long)task->slot)
+			  : context->node_id;
 }
 
-static int put(struct walk *walk, const char *text, size_t size)
+const char *template_task_name(const struct template_context *context, struct text_pool *texts)
 {
-	walk->written += size;
-	if (walk->written > WRITTEN_MAX)
-		return unclosed(walk, "what it expands to is too long");
-	fwrite(text, 1, size, walk->out);
-	return 0;
+	const Fl__Task *task = context->task;
+
+	if (task->own)
+		return task->name;
+	if (!task->service_name || !*task->service_name)
+		return task->id ? task->id : "";
+	return text_pool_print(texts, "%s.%s.%s", task->service_name, slot(context, texts),
+			       task->id);
 }
 
-/* The end of an action, which may have braces in what is quoted. NULL: there is none. */
-static const char *find_end(const char *at)
+static json_t *string(const char *text)
 {
-	char quote = 0;
+	return json_string_nocheck(text ? text : "");
+}
 
-	if (!strncmp(at, "/*", 2) || !strncmp(at, "- /*", 4)) {
-		at = strstr(at, "*/");
-		at = at ? at + 2 : "";
+static int compare_keys(const void *a, const void *b)
+{
+	return strcmp((*(Fl__KeyValue *const *)a)->key, (*(Fl__KeyValue *const *)b)->key);
+}
+
+/* Sorted by key, because Go prints and ranges over a map in that order. */
+static json_t *labels_of(const Fl__Task *task)
+{
+	const size_t count = task->n_service_labels;
+	AUTO_FREE Fl__KeyValue **sorted = calloc(count + 1, sizeof(*sorted));
+	AUTO_JSON json_t *labels = json_object();
+
+	if (!sorted)
+		return NULL;
+	for (size_t i = 0; i < count; i++)
+		sorted[i] = task->service_labels[i];
+	qsort(sorted, count, sizeof(*sorted), compare_keys);
+	for (size_t i = 0; i < count; i++)
+		if (json_object_set_new_nocheck(labels, sorted[i]->key, string(sorted[i]->value)))
+			return NULL;
+	return json_incref(labels);
+}
+
+/* The fields are in the order of Swarm's structs, which shows when a struct is printed. */
+static json_t *fields_of(const struct template_context *context, struct text_pool *texts)
+{
+	const Fl__Task *task = context->task;
+	json_t *service = json_pack("{so so so}", "ID", string(task->service_id), "Name",
+				    string(task->service_name), "Labels", labels_of(task));
+	json_t *platform =
+	    json_pack("{so ss}", "Architecture", string(context->architecture), "OS", "linux");
+	json_t *node =
+	    json_pack("{so so so}", "ID", string(context->node_id), "Hostname",
+		      string(context->node_hostname), "Platform", template_struct(platform));
+	json_t *instance = json_pack("{so so so}", "ID", string(task->id), "Name",
+				     string(template_task_name(context, texts)), "Slot",
+				     string(slot(context, texts)));
+
+	return template_struct(json_pack("{so so so}", "Service", template_struct(service), "Node",
+					 template_struct(node), "Task", template_struct(instance)));
+}
+
+/* -- functions -------------------------------------------------------------------------------- */
+
+static const char *text_argument(const struct template_call *call, size_t index)
+{
+	return json_string_value(json_array_get(call->arguments, index)) ?: "";
+}
+
+static json_t *call_env(const struct template_call *call)
+{
+	const struct template_context *context = call->context;
+	const Fl__ContainerSpec *spec = context->task->spec->container_spec;
+	const char *name = text_argument(call, 0);
+	const size_t length = strlen(name);
+
+	for (size_t i = 0; i < spec->n_env; i++)
+		if (strncmp(spec->env[i], name, length) == 0 && spec->env[i][length] == '=')
+			return string(spec->env[i] + length + 1);
+	return string("");
+}
+
+/* Up to the first NUL, because an expansion is a C string. */
+static json_t *string_of_data(const ProtobufCBinaryData *data)
+{
+	const char *text = data->len ? (const char *)data->data : "";
+
+	return json_stringn_nocheck(text, strnlen(text, data->len));
+}
+
+/* The argument is the name of the secret's file in the task. */
+static json_t *call_secret(const struct template_call *call)
+{
+	const struct template_context *context = call->context;
+	const Fl__ContainerSpec *spec = context->task->spec->container_spec;
+	const char *target = text_argument(call, 0);
+
+	for (size_t i = 0; i < spec->n_secrets; i++) {
+		const Fl__SecretReference *at = spec->secrets[i];
+		const Fl__Secret *secret =
+		    message_files_find(context->files->secrets, at->secret_id);
+
+		if (at->file && strcmp(at->file->name, target) == 0 && secret && secret->spec)
+			return string_of_data(&secret->spec->data);
 	}
-	for (; *at; at++) {
-		if (quote && *at == '\\' && quote == '"' && at[1])
-			at++;
-		else if (quote)
-			quote = *at == quote ? 0 : quote;
-		else if (*at == '"' || *at == '`')
-			quote = *at;
-		else if (!strncmp(at, "}}", 2))
-			return at;
-	}
+	error_set(call->error, -EINVAL, "template: secret target %.100s not found", target);
 	return NULL;
 }
 
-/* Text up to the next action, whose words are taken. 0: there is none; 1; -EINVAL. */
-static int next_action(struct walk *walk, bool live)
+static json_t *call_config(const struct template_call *call)
 {
-	const char *from = walk->at, *open = strstr(from, "{{"),
-		   *to = open ? open : strchr(from, 0);
-	const char *close;
-	int rc;
+	const struct template_context *context = call->context;
+	const Fl__ContainerSpec *spec = context->task->spec->container_spec;
+	const char *target = text_argument(call, 0);
 
-	while (walk->trims && from < to && isspace((unsigned char)*from))
-		from++;
-	if (open && open[2] == '-' && isspace((unsigned char)open[3]))
-		while (to > from && isspace((unsigned char)to[-1]))
-			to--;
-	if (live && (rc = put(walk, from, (size_t)(to - from))) < 0)
-		return rc;
-	if (!open)
-		return 0;
-	close = find_end(open + 2);
-	if (!close)
-		return unclosed(walk, "unclosed action");
-	walk->at = close + 2;
-	open += open[2] == '-' && isspace((unsigned char)open[3]) ? 3 : 2;
-	walk->trims = close - open > 1 && close[-1] == '-' && isspace((unsigned char)close[-2]);
-	close -= walk->trims;
-	while (open < close && isspace((unsigned char)*open))
-		open++;
-	while (open < close && isspace((unsigned char)close[-1]))
-		close--;
-	walk->words = text_pool_print(walk->scope.texts, "%.*s", (int)(close - open), open);
-	return 1;
+	for (size_t i = 0; i < spec->n_configs; i++) {
+		const Fl__ConfigReference *at = spec->configs[i];
+		const Fl__Config *config =
+		    message_files_find(context->files->configs, at->config_id);
+
+		if (at->file && strcmp(at->file->name, target) == 0 && config && config->spec)
+			return string_of_data(&config->spec->data);
+	}
+	error_set(call->error, -EINVAL, "template: config target %.100s not found", target);
+	return NULL;
 }
 
-/* The rest after a keyword; NULL: it begins with another. */
-static const char *after(const char *words, const char *keyword)
+/* The built-in index yields "" for any scalar; a service's template must fail there. */
+static json_t *call_index(const struct template_call *call)
 {
-	const size_t length = strlen(keyword);
+	const json_t *of = json_array_get(call->arguments, 0);
 
-	if (strncmp(words, keyword, length) != 0 || isalnum((unsigned char)words[length]))
-		return NULL;
-	words += length;
-	return words + strspn(words, " \t\r\n");
+	if (json_is_array(of) || template_is_map(of))
+		return template_function_call(template_function_find(NULL, 0, "index", 5), call);
+	error_set(call->error, -EINVAL, "template: can't index item of type string");
+	return NULL;
 }
 
-static int walk_text(struct walk *walk, bool live);
-
-/* -- variables -------------------------------------------------------------------------------- */
-
-static int declare(struct walk *walk, const char *name, const struct template_value *value)
+static void write_join(const json_t *arguments, FILE *out)
 {
-	struct template_variable *variable = text_pool_take(walk->scope.texts, sizeof(*variable));
-
-	if (!variable)
-		return error_set(walk->scope.error, -ENOMEM, "out of memory");
-	*variable = (struct template_variable){walk->scope.variables, name, *value};
-	walk->scope.variables = variable;
-	return 0;
+	for (size_t i = 1; i < json_array_size(arguments); i++) {
+		if (i > 1)
+			template_print(json_array_get(arguments, 0), out);
+		template_print(json_array_get(arguments, i), out);
+	}
 }
 
-/* "$key, $value := X": the names, and X. An "=" in place of ":=" sets what there is. */
-struct declaration {
-	const char *names[2];
-	unsigned int count;
-	bool sets;
-	const char *rest;
+/* Go puts a space between two numbers. Existing services depend on there being none. */
+static void write_print(const json_t *arguments, FILE *out)
+{
+	for (size_t i = 0; i < json_array_size(arguments); i++)
+		template_print(json_array_get(arguments, i), out);
+}
+
+static const struct template_function functions[] = {
+    {"index", 2, 2, .call = call_index},
+    {"join", 1, TEMPLATE_ARGUMENTS_MAX, .write = write_join},
+    {"print", 0, TEMPLATE_ARGUMENTS_MAX, .write = write_print},
+    /* The last FILE_FUNCTIONS are for secrets and configs only. */
+    {"env", 1, 1, .call = call_env},
+    {"secret", 1, 1, .call = call_secret},
+    {"config", 1, 1, .call = call_config},
 };
+enum { FUNCTIONS = sizeof(functions) / sizeof(functions[0]), FILE_FUNCTIONS = 3 };
 
-static struct declaration read_declaration(const struct walk *walk, const char *words)
-{
-	struct declaration found = {.rest = words};
-	const char *at = words;
-
-	while (*at == '$' && found.count < 2) {
-		size_t length = 1;
-
-		while (at[length] == '_' || isalnum((unsigned char)at[length]))
-			length++;
-		found.names[found.count++] =
-		    text_pool_print(walk->scope.texts, "%.*s", (int)length, at);
-		at += length + strspn(at + length, " \t\r\n");
-		if (*at != ',')
-			break;
-		at++;
-		at += strspn(at, " \t\r\n");
-	}
-	found.sets = found.count && at[0] == '=';
-	if (!found.sets && (!found.count || strncmp(at, ":=", 2) != 0))
-		return (struct declaration){.rest = words}; /* $name is only used */
-	found.rest = at + (found.sets ? 1 : 2);
-	return found;
-}
-
-static int evaluate(struct walk *walk, const char *words, bool live, struct template_value *value)
-{
-	struct template_scope scope = walk->scope;
-
-	*value = (struct template_value){TEMPLATE_TEXT, "", NULL};
-	if (!live && !scope.context->strict)
-		return 0;
-	if (walk->ranges && ++walk->repeated > REPEATED_ACTIONS_MAX)
-		return unclosed(walk, "its ranges do too much");
-	scope.dry = !live;
-	return template_evaluate(&scope, words, value);
-}
-
-/* The value goes to the variable that the words name, if any. *named: they do. */
-static int evaluate_named(struct walk *walk, const char *words, bool live,
-			  struct template_value *value, bool *named)
-{
-	const struct declaration declaration = read_declaration(walk, words);
-	struct template_variable *variable;
-	const int rc = evaluate(walk, declaration.rest, live, value);
-
-	*named = declaration.count;
-	if (rc < 0 || !declaration.count)
-		return rc;
-	if (declaration.count > 1)
-		return unclosed(walk, "too many declarations in command");
-	if (!declaration.sets)
-		return declare(walk, declaration.names[0], value);
-	variable = template_variable(&walk->scope, declaration.names[0]);
-	if (!variable)
-		return error_set(walk->scope.error, -EINVAL,
-				 "template: undefined variable \"%.100s\"", declaration.names[0]);
-	if (live)
-		variable->value = *value;
-	return 0;
-}
-
-/* -- blocks ----------------------------------------------------------------------------------- */
-
-/* What is declared in a block ends with it. */
-static int walk_block(struct walk *walk, bool live)
-{
-	struct template_variable *const before = walk->scope.variables;
-	const int stop = walk_text(walk, live);
-
-	walk->scope.variables = before;
-	return stop;
-}
-
-/* sets_dot: `with`, else `if`. */
-static int walk_if(struct walk *walk, const char *condition, bool live, bool sets_dot)
-{
-	const struct template_value dot = walk->scope.dot;
-	bool taken = false, named;
-	int stop = STOP_ELSE_IF;
-
-	while (stop == STOP_ELSE_IF) {
-		struct template_value value;
-		const int rc = evaluate_named(walk, condition, live && !taken, &value, &named);
-		const bool is =
-		    live && !taken && rc >= 0 && template_is_true(walk->scope.context, &value);
-
-		if (rc < 0)
-			return rc;
-		if (sets_dot && is)
-			walk->scope.dot = value;
-		stop = walk_block(walk, is);
-		walk->scope.dot = dot;
-		taken |= is;
-		if (stop == STOP_ELSE_IF && sets_dot)
-			return unclosed(walk, "unexpected {{else if}} in a with");
-		if (stop == STOP_ELSE_IF)
-			condition = after(after(walk->words, "else"), "if");
-	}
-	return stop == STOP_ELSE ? walk_block(walk, live && !taken) : stop;
-}
-
-/* Once for each label; the text is read anew each time. */
-static int repeat(struct walk *walk, const struct declaration *names)
-{
-	const Fl__Task *task = walk->scope.context->task;
-	Fl__KeyValue **labels = template_labels(task, walk->scope.texts);
-	const struct walk begin = *walk;
-	int stop = STOP_END;
-
-	walk->ranges++;
-	for (size_t i = 0; labels && i < task->n_service_labels && stop >= 0; i++) {
-		const struct template_value key = {TEMPLATE_TEXT, labels[i]->key, NULL};
-		const struct template_value value = {
-		    TEMPLATE_TEXT, labels[i]->value ? labels[i]->value : "", NULL};
-		int rc = 0;
-
-		walk->at = begin.at;
-		walk->trims = begin.trims;
-		walk->scope = begin.scope;
-		walk->scope.dot = value;
-		if (names->count == 2)
-			rc = declare(walk, names->names[0], &key);
-		if (!rc && names->count)
-			rc = declare(walk, names->names[names->count - 1], &value);
-		stop = rc < 0 ? rc : walk_block(walk, true);
-	}
-	walk->ranges--;
-	walk->scope = begin.scope;
-	return stop;
-}
-
-static int walk_range(struct walk *walk, const char *words, bool live)
-{
-	const struct declaration names = read_declaration(walk, words);
-	const struct template_value none = {TEMPLATE_TEXT, "", NULL};
-	struct template_variable *const before = walk->scope.variables;
-	struct template_value value;
-	int rc = evaluate(walk, names.rest, live, &value), stop;
-	const bool some = live && rc >= 0 && template_is_true(walk->scope.context, &value);
-
-	if (rc < 0)
-		return rc;
-	if (live && value.kind != TEMPLATE_LABELS)
-		return error_set(walk->scope.error, -EINVAL,
-				 "template: range can't iterate over %.100s", value.text);
-	for (unsigned int i = 0; !some && !rc && i < names.count; i++)
-		rc = declare(walk, names.names[i], &none);
-	stop = rc < 0 ? rc : some ? repeat(walk, &names) : walk_block(walk, false);
-	walk->scope.variables = before;
-	if (stop == STOP_ELSE_IF)
-		return unclosed(walk, "unexpected {{else if}} in a range");
-	return stop == STOP_ELSE ? walk_block(walk, live && !some) : stop;
-}
-
-/* An action that goes on to its {{end}}. 1: it is none. */
-static int walk_structure(struct walk *walk, bool live)
-{
-	struct template_variable *const before = walk->scope.variables;
-	const char *const range = after(walk->words, "range"),
-			  *const with = after(walk->words, "with"),
-			  *const condition = after(walk->words, "if");
-	int stop;
-
-	if (!range && !with && !condition)
-		return 1;
-	if (walk->depth++ == BLOCKS_MAX)
-		return unclosed(walk, "too many blocks, one in another");
-	stop = range ? walk_range(walk, range, live)
-		     : walk_if(walk, with ? with : condition, live, with != NULL);
-	walk->scope.variables = before;
-	walk->depth--;
-	return stop < 0 ? stop : stop == STOP_END ? 0 : unclosed(walk, "unexpected EOF");
-}
-
-static int print_value(struct walk *walk, bool live)
-{
-	struct template_value value;
-	bool named;
-	const int rc = evaluate_named(walk, walk->words, live, &value, &named);
-
-	return rc >= 0 && live && !named ? put(walk, value.text, strlen(value.text)) : rc;
-}
-
-/* Up to what ends this piece (enum stop), written if it is live. -EINVAL. */
-static int walk_text(struct walk *walk, bool live)
-{
-	const char *rest;
-	int rc;
-
-	while ((rc = next_action(walk, live)) > 0) {
-		if (!strncmp(walk->words, "/*", 2))
-			continue;
-		if ((rest = after(walk->words, "end")))
-			return STOP_END;
-		if ((rest = after(walk->words, "else")))
-			return after(rest, "if") ? STOP_ELSE_IF : STOP_ELSE;
-		rc = walk_structure(walk, live);
-		if (rc > 0)
-			rc = print_value(walk, live);
-		if (rc < 0)
-			return rc;
-	}
-	return rc < 0 ? rc : STOP_TEXT;
-}
+/* -- expansion -------------------------------------------------------------------------------- */
 
 int template_expand(const struct template_context *context, const char *text,
 		    struct text_pool *texts, const char **out, struct error *error)
 {
-	struct walk walk = {.scope = {.context = context,
-				      .texts = texts,
-				      .error = error,
-				      .dot = {TEMPLATE_TEXT, "", ""}},
-			    .at = text};
-	char *made = NULL;
+	const struct template_options options = {
+	    .dialect = TEMPLATE_SERVICE,
+	    .functions = functions,
+	    .function_count = context->files ? FUNCTIONS : FUNCTIONS - FILE_FUNCTIONS,
+	    .context = context,
+	    .lenient = !context->strict};
+	AUTO_JSON json_t *fields = NULL;
+	AUTO_FREE char *expanded = NULL;
 	size_t length;
+	FILE *stream;
 	int rc;
 
 	if (context->task->own || !strstr(text, "{{")) { /* only services have templates */
 		*out = text;
 		return 0;
 	}
-	walk.out = open_memstream(&made, &length);
-	if (!walk.out)
+	fields = fields_of(context, texts);
+	stream = fields ? open_memstream(&expanded, &length) : NULL;
+	if (!stream)
 		return error_set(error, -ENOMEM, "out of memory");
-	rc = walk_text(&walk, true);
-	if (rc == STOP_END || rc == STOP_ELSE || rc == STOP_ELSE_IF)
-		rc = unclosed(&walk, "unexpected {{end}} or {{else}}");
-	if (fclose(walk.out) && rc >= 0)
+	rc = template_run(text, fields, &options, stream, error);
+	if (fclose(stream) && !rc)
 		rc = error_set(error, -ENOMEM, "out of memory");
 	if (!rc)
-		*out = text_pool_print(texts, "%s", made);
-	free(made);
+		*out = text_pool_print(texts, "%s", expanded);
 	return rc;
 }
 
-/* As if it stood where nothing is reached. */
 int template_check(const char *text, struct error *error)
 {
-	const struct template_files files = {0};
-	const struct template_context context = {.files = &files, .strict = true};
-	struct text_pool texts = {0};
-	struct walk walk = {.scope = {.context = &context, .texts = &texts, .error = error},
-			    .at = text};
-	int rc = walk_text(&walk, false);
+	const struct template_options options = {
+	    .dialect = TEMPLATE_SERVICE, .functions = functions, .function_count = FUNCTIONS};
 
-	if (rc == STOP_END || rc == STOP_ELSE || rc == STOP_ELSE_IF)
-		rc = unclosed(&walk, "unexpected {{end}} or {{else}}");
-	text_pool_release(&texts);
-	return rc;
+	return template_run(text, json_null(), &options, NULL, error);
 }

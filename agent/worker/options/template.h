@@ -2,20 +2,15 @@
 #ifndef FL_AGENT_WORKER_OPTIONS_TEMPLATE_H
 #define FL_AGENT_WORKER_OPTIONS_TEMPLATE_H
 /*
- * Templates of services, in as much of Go's language (text/template) as Swarm's users need:
+ * Templates of services: Swarm's fields and functions for control/base/template/.
  *
  *	{{.Service.ID}} {{.Service.Name}} {{.Service.Labels.KEY}} {{index .Service.Labels "KEY"}}
  *	{{.Node.ID}} {{.Node.Hostname}} {{.Node.Platform.OS}} {{.Node.Platform.Architecture}}
  *	{{.Task.ID}} {{.Task.Name}} {{.Task.Slot}}
  *	{{.Service}} {{.Service.Labels}} {{.Node}} {{.Node.Platform}} {{.Task}}	as Go prints them
  *	{{env "NAME"}} {{secret "TARGET"}} {{config "TARGET"}}	in secrets and configs alone
- *	{{if X}} {{else if Y}} {{else}} {{end}} {{/ * comment * /}} {{- trimmed -}}
- *	{{with X}} {{.}} {{else}} {{end}}   {{range $key, $value := .Service.Labels}} {{else}} {{end}}
- *	{{$name := X}} {{$name = X}} {{$name}} {{$.Service.ID}}   "texts" `texts` 12 true false
- *	and or not eq ne lt le gt ge len slice print println join printf (%s %v %q),
- *	(in parentheses), X | by pipe
+ *	{{join SEPARATOR A B ...}}	Swarm's join, which differs from that of --format
  *
- * The rest of it (define, template, block, break, continue, html, js, urlquery, call) is refused.
  * Pure.
  */
 #include "agent/worker/message_files.h"

@@ -18,6 +18,7 @@ if cmocka_dep.found()
     link_args: power_cut))
   test('base_refused', executable('test_base_refused', 'base/refused_test.c', alone,
     dependencies: [refusal_dep, base_dep, unit_deps]), timeout: 300)
+  test('template', executable('test_template', 'base/template/template_test.c', dependencies: [base_dep, unit_deps]))
   test('rooted', executable('test_rooted', 'base/rooted_test.c', dependencies: [base_dep, unit_deps]))
   test('json_map', executable('test_json_map', 'json/map_test.c', dependencies: [json_map_dep, api_pure_dep, unit_deps]),
     args: files('json/golden/objects.json', 'json/golden/requests.json'))

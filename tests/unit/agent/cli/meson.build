@@ -1,5 +1,5 @@
 if cmocka_dep.found()
-  foreach name : ['template', 'frames', 'human', 'swarm_flags']
+  foreach name : ['frames', 'human', 'swarm_flags']
     test('cli_' + name, executable('test_cli_' + name, name + '_test.c', dependencies: [cli_dep, cmocka_dep]))
   endforeach
 endif

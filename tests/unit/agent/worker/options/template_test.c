@@ -140,9 +140,9 @@ static void functions(void **state)
 	    {"{{join `-`}}{{join `-` 1}}{{join `-` 1 2 3}}", "11-2-3"},
 	    {"{{print}}{{print 1 `a`}}{{println}}{{println 1 2}}", "1a\n1 2\n"},
 	    {"{{printf `a%sb%vc%%` 1 `x`}}{{printf `%q` `y`}}{{printf `z`}}", "a1bxc%\"y\"z"},
-	    {"{{printf `%s%s` 1}}", NULL},
-	    {"{{printf `%d` 1}}", NULL},
-	    {"{{printf `%`}}", NULL},
+	    {"{{printf `%s%s` 1}}", "1%!s(MISSING)"},
+	    {"{{printf `%03d` 1}}", "001"},
+	    {"{{printf `%`}}", "%!(NOVERB)"},
 	    {"{{index .Service.Labels `b`}}{{index .Service.Labels `c`}}", "2"},
 	    {"{{index .Task.ID `b`}}", NULL},
 	    {"{{len}}", NULL},
@@ -150,6 +150,12 @@ static void functions(void **state)
 	    {"{{print 1 2 3 4 5 6 7 8 9 1 2 3 4 5 6 7}}", "1234567891234567"},
 	    {"{{print 1 2 3 4 5 6 7 8 9 1 2 3 4 5 6 7 8}}", NULL},
 	    {"{{call .Task}}", NULL},
+	    {"{{upper .Service.Name}}{{index (split .Task.Name `.`) 2}}", "WEBt1"},
+	    {"{{json .Node}}", "{\"ID\":\"n1\",\"Hostname\":\"host1\","
+			       "\"Platform\":{\"Architecture\":\"x86_64\",\"OS\":\"linux\"}}"},
+	    {"{{gt .Task.Slot 1}}{{eq .Task.Slot 3}}{{slice `abcd` .Task.Slot}}", "truefalsed"},
+	    {"{{9007199254740993}}{{print `\xff`}}", "9007199254740993\xff"},
+	    {"{{if false}}{{html $x}}{{end}}", ""},
 	};
 
 	(void)state;
@@ -318,7 +324,7 @@ static void bounds(void **state)
 	memset(text + 25, 'x', (8 << 20) + 1);
 	strcpy(text + 26 + (8 << 20), "{{end}}");
 	assert_int_equal(template_expand(&context, text, &texts, &out, &error), -EINVAL);
-	assert_string_equal(error.message, "template: what it expands to is too long");
+	assert_string_equal(error.message, "template: the output is too long");
 	free(text);
 }
 
@@ -385,9 +391,9 @@ static void together(void **state)
 	    {"{{.Service}}{{.Task}}", "{s1 web map[com.acme.team:blue]}{t1 web.2.t1 2}"},
 	    {"{{if .Service.Labels}}{{.Node}}{{end}}", "{n1 host1 {x86_64 linux}}"},
 	    {"{{printf \"%s-%v 100%% %q\" .Task.Slot .Node.ID \"x\"}}", "2-n1 100% \"x\""},
-	    {"{{printf \"%s\"}}", NULL},
-	    {"{{printf \"%5d\" .Task.Slot}}", NULL},
-	    {"{{printf \"%\"}}", NULL},
+	    {"{{printf \"%s\"}}", "%!s(MISSING)"},
+	    {"{{printf \"%5d\" .Task.Slot}}", "    2"},
+	    {"{{printf \"%\"}}", "%!(NOVERB)"},
 	    {"{{.Service.Labels.missing}}", NULL}, /* Swarm's missingkey=error */
 	    {"{{.Node.Platform.OS}}/{{.Node.Platform.Architecture}}", "linux/x86_64"},
 	    {"a {{- /* }} */ -}} b", "ab"},

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* template.c, template_functions.c, template_printf.c: templates as Go's text/template has them; and none of them, however odd, does harm. */
-#include "agent/cli/output/template.h"
+/* Templates as Go's text/template has them; and none of them, however odd, does harm. */
+#include "control/base/template/template.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -77,6 +77,23 @@ static void test_depth_is_bounded(void **state)
 	check(deep, "!");
 }
 
+static void test_assignment_changes_the_outer_variable(void **state)
+{
+	(void)state;
+	check("{{$x := 0}}{{range .list}}{{$x = .}}{{end}}{{if .no}}{{$x = 1}}{{end}}{{$x}}", "q");
+	check("{{$x = 1}}", "!");
+}
+
+static void test_results_of_functions_are_bounded(void **state)
+{
+	(void)state;
+	check("{{$x := `a`}}{{range split (printf `%64s` ``) ` `}}{{$x = print $x $x}}{{end}}", "!");
+	check("{{$x := printf `%4096s` ``}}{{$x = print $x $x $x $x}}"
+	      "{{len (split $x ` `)}}", "16385");
+	check("{{$x := printf `%4096s` ``}}{{$x = print $x $x $x $x}}"
+	      "{{len (split (print $x $x $x $x) ` `)}}", "!");
+}
+
 /* What docker's client prints of the same. */
 static void test_printf(void **state)
 {
@@ -136,6 +153,8 @@ int main(void)
 	    cmocka_unit_test(test_refused), cmocka_unit_test(test_depth_is_bounded),
 	    cmocka_unit_test(test_printf),  cmocka_unit_test(test_texts),
 	    cmocka_unit_test(test_parts),   cmocka_unit_test(test_logic),
+	    cmocka_unit_test(test_assignment_changes_the_outer_variable),
+	    cmocka_unit_test(test_results_of_functions_are_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

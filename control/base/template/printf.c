@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#include "agent/cli/output/template_printf.h"
+#include "control/base/template/printf.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "control/base/cleanup.h"
-#include "agent/cli/output/template_functions.h"
+#include "control/base/template/functions.h"
 
 enum { WIDTH_MAX = 4096 };
 
@@ -137,6 +137,8 @@ static void write_list(const struct verb *verb, const json_t *list, FILE *out)
 
 	fputc('[', out);
 	json_array_foreach (list, i, item) {
+		if (ftell(out) > TEMPLATE_RESULT_BYTES_MAX)
+			break; /* the caller refuses such a result */
 		fputs(i ? " " : "", out);
 		write_padded(verb, item, out);
 	}
