@@ -30,10 +30,10 @@ static int read_address(const char *text, size_t length, uint32_t *out, struct e
 		 text);
 	if (strchr(word, ':'))
 		return error_set(error, -EINVAL,
-				 "\"%s\" is no IPv4 address, and published ports have no others",
+				 "\"%s\" is not an IPv4 address; published ports support only IPv4",
 				 word);
 	if (inet_pton(AF_INET, word, &address) != 1)
-		return error_set(error, -EINVAL, "\"%s\" is no IPv4 address", word);
+		return error_set(error, -EINVAL, "\"%s\" is not an IPv4 address", word);
 	*out = ntohl(address.s_addr);
 	return 0;
 }
@@ -123,7 +123,7 @@ static int read_port(const char *word, struct access_rule *rule, struct error *e
 		at = NULL;
 	if (!at || !first || last < first)
 		return error_set(error, -EINVAL,
-				 "\"%.40s\" is no published port; 8080, 8000-8010 and 53/udp are",
+				 "\"%.40s\" is not a valid port; examples: 8080, 8000-8010, 53/udp",
 				 word);
 	rule->port = (uint16_t)first;
 	rule->port_last = (uint16_t)last;
@@ -163,7 +163,7 @@ static int read_clause(const char *kind, char **rest, struct access_rule *rule, 
 		rule->not_to = is_not;
 		if (!rc && !rule->to_be)
 			rc =
-			    error_set(error, -EINVAL, "\"%.40s\" is no address of this node", word);
+			    error_set(error, -EINVAL, "\"%.40s\" is not an address of this node", word);
 		return rc;
 	}
 	rule->not_from = is_not;

@@ -27,32 +27,32 @@ static int run_beside(const char *ending, char **argv, const char *missing)
 static int bench_dpdk(int argc, char **argv)
 {
 	(void)argc;
-	return run_beside("-dpdk", argv, "it is built where libdpdk is installed");
+	return run_beside("-dpdk", argv, "it is built only if libdpdk is installed");
 }
 
 /* Hosts out of namespaces are made by the lab, in Python. */
 static int bench_lab(int argc, char **argv)
 {
 	(void)argc;
-	return run_beside("-lab", argv, "it runs in a build folder beside its sources");
+	return run_beside("-lab", argv, "it needs a build directory and the sources");
 }
 
 static const struct {
 	const char *name, *help;
 	int (*run)(int argc, char **argv);
 } commands[] = {
-    {"packet", "what a packet costs in the XDP program, next to its floors (root)", bench_packet},
-    {"cycles", "what a packet costs in the DPDK forwarder, next to a control", bench_dpdk},
+    {"packet", "time per packet in the XDP program, compared with baselines (root)", bench_packet},
+    {"cycles", "cycles per packet in the DPDK forwarder, compared with a baseline", bench_dpdk},
     {"pktgen", "a packet generator, for any load balancer", bench_dpdk},
-    {"cluster", "how long a cluster's users wait, next to Docker Swarm (root)", bench_lab},
-    {"overlay", "TCP between tasks on an overlay network, next to Docker's way (root)", bench_lab},
-    {"dns", "what an answer at 127.0.0.11 costs, next to name servers (root)", bench_lab},
+    {"cluster", "latency of cluster operations, compared with Docker Swarm (root)", bench_lab},
+    {"overlay", "TCP on an overlay network, compared with Docker's bridge and VXLAN (root)", bench_lab},
+    {"dns", "cost of a DNS query to 127.0.0.11, compared with other DNS servers (root)", bench_lab},
     {"balancers", "new connections and requests through HAProxy, nginx and Fairlead (root)",
      bench_lab},
-    {"all", "these and whole paths, with a report as one page of HTML (root)", bench_lab},
-    {"compare", "two such reports: what became worse", bench_lab},
-    {"load", "any HTTP servers or load balancers, in one table", bench_load},
-    {"ring", "what building and rebuilding a ring takes", bench_ring},
+    {"all", "run these and the end-to-end benchmarks; write an HTML report (root)", bench_lab},
+    {"compare", "list the regressions between two reports", bench_lab},
+    {"load", "HTTP load test of any servers or load balancers", bench_load},
+    {"ring", "time to build and rebuild a ring", bench_ring},
 };
 enum { COMMANDS = sizeof(commands) / sizeof(*commands) };
 

@@ -36,22 +36,20 @@ static void usage(FILE *out)
 	fputs(
 	    "usage: fairlead-bench load --target [NAME=]HOST:PORT [--target ...] [options]\n"
 	    "\n"
-	    "Asks HTTP servers, or the load balancers before them, in turn, and prints one table.\n"
+	    "Sends requests to each HTTP server or load balancer in turn, and prints one table.\n"
 	    "\n"
-	    "  --target T        what to measure; up to 16\n"
-	    "  --mode WORD       requests: over connections that stay; connections: a new one for "
-	    "each\n"
-	    "                    request; both (both)\n"
-	    "  --connections N   open at once (50)\n"
-	    "  --rate N          requests a second; latency then counts from when each was due.\n"
-	    "                    Without it: as many as are answered\n"
-	    "  --seconds N       for each target, mode and round (3)\n"
-	    "  --rounds N        targets take turns (3)\n"
-	    "  --timeout N       seconds until a request counts as not answered (5)\n"
-	    "  --path PATH       what to ask for (/)\n"
-	    "  --id HEADER       header that says which backend answered; \"body\": the first word "
-	    "of it\n"
-	    "  --json FILE       the figures once more\n",
+	    "  --target T        server to measure; up to 16\n"
+	    "  --mode WORD       requests: keep-alive; connections: a new one per request; both\n"
+	    "                    (default: both)\n"
+	    "  --connections N   concurrent connections (default: 50)\n"
+	    "  --rate N          requests per second; latency then counts from the scheduled time\n"
+	    "                    (default: unlimited)\n"
+	    "  --seconds N       duration per target, mode and round (default: 3)\n"
+	    "  --rounds N        rounds over all targets (default: 3)\n"
+	    "  --timeout N       request timeout in seconds (default: 5)\n"
+	    "  --path PATH       request path (default: /)\n"
+	    "  --id HEADER       header that identifies the backend; \"body\": the body's first word\n"
+	    "  --json FILE       also write the results as JSON\n",
 	    out);
 }
 

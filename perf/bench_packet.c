@@ -55,19 +55,17 @@ static int usage(void)
 	    "                             [--cpu N] [--no-memory] [--json FILE]\n"
 	    "                             [--peer FILE.o [--peer-program NAME] [--peer-maps "
 	    "FOLDER]]\n"
-	    "  --rounds N   rounds, each with every case (%d)\n"
-	    "  --repeat N   packets per case and round (%d)\n"
-	    "  --flows N    what \"many flows\" means, a power of two (%d)\n"
-	    "  --buckets N  size of the flow table in buckets of 8, a power of two (%d)\n"
-	    "  --cpu N      the CPU to stay on (the last)\n"
-	    "  --no-memory  leave out the large tables\n"
-	    "  --json FILE  the figures once more\n"
-	    "  --peer FILE.o          another balancer's XDP program, on the same packets: TCP "
-	    "for\n"
-	    "                         192.0.2.1:8000. It is to make them longer and send them "
-	    "back\n"
-	    "  --peer-program NAME    which one of that file (the first)\n"
-	    "  --peer-maps FOLDER     its tables: MAP.json, as `bpftool -j map dump` writes it\n",
+	    "  --rounds N   rounds, each with every case (default: %d)\n"
+	    "  --repeat N   packets per case and round (default: %d)\n"
+	    "  --flows N    flows in the \"many flows\" cases, a power of two (default: %d)\n"
+	    "  --buckets N  size of the flow table in buckets of 8, a power of two (default: %d)\n"
+	    "  --cpu N      CPU to run on (default: the last)\n"
+	    "  --no-memory  skip the large tables\n"
+	    "  --json FILE  also write the results as JSON\n"
+	    "  --peer FILE.o          another balancer's XDP program, run on the same packets: TCP\n"
+	    "                         to 192.0.2.1:8000. It must encapsulate and send them back\n"
+	    "  --peer-program NAME    program in that file (default: the first)\n"
+	    "  --peer-maps FOLDER     its maps: MAP.json, as `bpftool -j map dump` writes it\n",
 	    ROUNDS_DEFAULT, REPEAT_DEFAULT, FLOWS_DEFAULT, BUCKETS_DEFAULT);
 	return 2;
 }

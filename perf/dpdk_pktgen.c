@@ -31,18 +31,18 @@ static const char usage[] =
     "usage: fairlead-bench pktgen --device ARGS --mac MAC --to ADDRESS:PORT [options]\n"
     "\n"
     "  --device ARGS    as EAL's --vdev (net_memif0,..., net_af_xdp0,iface=eth0) or --allow (0000:01:00.0)\n"
-    "  --receive ARGS   another device, where the packets come out (default: the same)\n"
+    "  --receive ARGS   device that receives the forwarded packets (default: the same)\n"
     "  --mac MAC        next hop\n"
     "  --to ADDR:PORT   the published port\n"
-    "  --from ADDR/LEN  clients (198.18.0.0/15); ARP for them is answered\n"
-    "  --kind KIND      udp, syn (a flood of new connections), ack (packets in the middle of some)\n"
-    "  --flows N        (1024); syn: before they come again\n"
-    "  --size BYTES     of the frame without its checksum, 70 to 1514 (70)\n"
-    "  --rate PPS       (0: as fast as it goes)\n"
-    "  --seconds N      (5)\n"
-    "  --count N        send no more, and end as soon as all are back (no limit)\n"
-    "  --window N       packets under way at most; a lost one keeps its place (no limit)\n"
-    "  --eal ARGS       more for EAL, in one argument; \"--no-huge\" if there are no hugepages\n";
+    "  --from ADDR/LEN  client addresses, for which it answers ARP (default: 198.18.0.0/15)\n"
+    "  --kind KIND      udp, syn (a flood of new connections), ack (mid-connection packets)\n"
+    "  --flows N        number of flows; syn: before the sources repeat (default: 1024)\n"
+    "  --size BYTES     frame size without the FCS, 70 to 1514 (default: 70)\n"
+    "  --rate PPS       packets per second (default: 0, unlimited)\n"
+    "  --seconds N      duration (default: 5)\n"
+    "  --count N        send N packets and exit once all have returned (default: no limit)\n"
+    "  --window N       maximum packets in flight, lost ones included (default: no limit)\n"
+    "  --eal ARGS       more EAL options, as one argument; \"--no-huge\" if there are no hugepages\n";
 
 struct pktgen {
 	struct pktgen_plan plan;

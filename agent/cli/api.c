@@ -308,7 +308,7 @@ int api_call(struct api *api, const char *method, json_t *query, json_t *body, j
 	if (!code && reply && api->size)
 		*reply = json_loadb(api->text, api->size, JSON_DECODE_ANY, NULL);
 	if (!code && reply && !*reply && api->size)
-		return fail(api, -EBADMSG, "the server's answer is no JSON");
+		return fail(api, -EBADMSG, "the server's answer is not valid JSON");
 	return code;
 }
 

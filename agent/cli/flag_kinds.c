@@ -42,7 +42,7 @@ json_t *flag_parse_string(const char *text, struct error *error)
 {
 	json_t *value = json_string(text);
 
-	return value ?: refuse(error, "it is no UTF-8");
+	return value ?: refuse(error, "it is not valid UTF-8");
 }
 
 static json_t *parse_integer(const char *text, const char *function, bool minus,

@@ -98,7 +98,7 @@ void help_group(const char *program, const char *group, FILE *out)
 
 void help_all(const char *program, FILE *out)
 {
-	fprintf(out, "Usage:  %s [OPTIONS] COMMAND\n\nThe cluster, in docker's words:\n", program);
+	fprintf(out, "Usage:  %s [OPTIONS] COMMAND\n\nCluster commands, as in docker:\n", program);
 	for (size_t i = 0; i < GROUPS; i++)
 		fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
 	fputc('\n', out);

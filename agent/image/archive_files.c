@@ -16,7 +16,7 @@ enum { BLOCK = 128 << 10, LINKS_MAX = 8 };
 static int bad(struct archive *tar, struct error *error)
 {
 	const char *why = archive_error_string(tar);
-	return error_set(error, -EBADMSG, "archive: %s", why ? why : "is no tar");
+	return error_set(error, -EBADMSG, "archive: %s", why ? why : "is not a tar archive");
 }
 
 static int add_content(const struct import *import, struct archive *tar, struct blob_writer *writer,
@@ -202,6 +202,6 @@ json_t *archive_files_json(const struct import *import, const struct archive_fil
 	}
 	json = json_loadb(bytes, length, 0, &at);
 	if (!json)
-		error_set(error, -EINVAL, "archive: %s: is no JSON: %s", path, at.text);
+		error_set(error, -EINVAL, "archive: %s: is not valid JSON: %s", path, at.text);
 	return json;
 }

@@ -79,7 +79,7 @@ static int open_inner(struct stream *stream, struct error *error)
 	archive_read_support_format_tar(inner);
 	if (archive_read_open(inner, stream, NULL, read_tar, NULL) != ARCHIVE_OK)
 		return error_set(error, stream->too_large ? -EFBIG : -EBADMSG,
-				 "layer: is no tar: %s", archive_error_string(inner));
+				 "layer: is not a tar archive: %s", archive_error_string(inner));
 	return 0;
 }
 

@@ -204,7 +204,7 @@ static int make_hard_link(const struct making *at, const char *to)
 				 "%s%.200s: is a hard link to what is not in the layer", place(at),
 				 at->path);
 	if (S_ISDIR(stat.st_mode) || is_whiteout(&stat))
-		return refuse(at, "is a hard link to something that is no file");
+		return refuse(at, "is a hard link to something other than a regular file");
 	return linkat(folder, name, at->parent, at->name, 0) < 0 ? fail(at, "cannot link it") : 0;
 }
 

@@ -97,7 +97,7 @@ int manifest_parse(const char *bytes, size_t length, const struct platform *plat
 				 IMAGE_MANIFEST_MAX >> 20);
 	root = json_loadb(bytes, length, JSON_REJECT_DUPLICATES, &at);
 	if (!json_is_object(root))
-		return error_set(error, -EINVAL, "manifest: is no JSON object: %s",
+		return error_set(error, -EINVAL, "manifest: is not a JSON object: %s",
 				 root ? "" : at.text);
 	if (json_number_or(root, "schemaVersion", 2) != 2)
 		return error_set(

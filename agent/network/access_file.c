@@ -26,7 +26,7 @@ int access_file_read(const char *path, struct access_rules *out, struct error *e
 	if (!text)
 		rc = error_set(error, -ENOMEM, "out of memory");
 	else if (strlen(text) != length)
-		rc = error_set(error, -EINVAL, "%s is no text", name.text);
+		rc = error_set(error, -EINVAL, "%s is not a text file", name.text);
 	else
 		rc = access_rules_parse(text, name.text, out, error);
 	free(text);

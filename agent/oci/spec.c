@@ -127,7 +127,7 @@ int spec_make(const struct spec_input *input, json_t **out, struct error *error)
 			 "path", input->rootfs, "readonly", options->read_only, "hostname",
 			 options->hostname, "process", process, "mounts", mounts, "linux", lin);
 	if (!spec)
-		return error_set(error, -ENOMEM, "out of memory, or text that is no UTF-8");
+		return error_set(error, -ENOMEM, "out of memory, or text that is not valid UTF-8");
 	rc = add_labels(input, spec, error);
 	if (rc < 0)
 		return rc;

@@ -202,7 +202,7 @@ int spec_process(const struct spec_input *input, uint64_t capabilities, json_t *
 			    spec_capabilities(capabilities), "oomScoreAdj", options->oom_score_adj,
 			    "noNewPrivileges", options->no_new_privileges);
 	if (!process)
-		return error_set(error, -ENOMEM, "out of memory, or text that is no UTF-8");
+		return error_set(error, -ENOMEM, "out of memory, or text that is not valid UTF-8");
 	if (input->apparmor)
 		json_object_set_new(process, "apparmorProfile", json_string(input->apparmor));
 	if (options->tty)

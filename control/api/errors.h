@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_CONTROL_API_ERRORS_H
 #define FL_CONTROL_API_ERRORS_H
-/* Answers whose words recur: as dockerd gives them, recorded in
- * docker-api/golden/objects/errors.json. */
+/* Error replies that several endpoints share, in dockerd's words. */
 #include "control/api/request.h"
 
 #define API_SWARM_EARLY_TEXT                                                                       \

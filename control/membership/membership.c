@@ -58,7 +58,7 @@ static const char *const deeds[] = {
     [RAFT_ADD_LEARNER] = "is let in, to catch up",
     [RAFT_PROMOTE] = "is a manager now",
     [RAFT_DEMOTE] = "has no vote any more",
-    [RAFT_REMOVE] = "is no manager any more",
+    [RAFT_REMOVE] = "is no longer a manager",
     [RAFT_SET_ADDRESS] = "has moved",
 };
 

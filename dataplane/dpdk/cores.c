@@ -95,7 +95,7 @@ int cores_parse(const char *list, const struct core *all, uint32_t count, struct
 		if (*at < '0' || *at > '9' || (*end && *end != ','))
 			return error_set(error, -EINVAL, "%s: not a list of CPUs like 1,3", list);
 		if (!core)
-			return error_set(error, -EINVAL, "%s: there is no CPU %lu for us", list,
+			return error_set(error, -EINVAL, "%s: CPU %lu is not in the affinity mask", list,
 					 cpu);
 		if (n == max)
 			return error_set(error, -EINVAL, "%s: more than %u CPUs", list, max);

@@ -129,7 +129,7 @@ static int pick_cores(struct program *p)
 
 	p->node = cores_device_node("/sys", p->device_arguments, p->uplink_name);
 	if (!count)
-		return complain("there is no CPU for us");
+		return complain("the affinity mask has no usable CPU");
 	p->cpu[0] = cores_choose(all, count, p->node);
 	p->lcore_count = 1;
 	if (!p->cores)

@@ -17,7 +17,7 @@ int pins_make_folder(const char *pin_dir, const char *name, struct error *error)
 	snprintf(path, sizeof(path), "%s", pin_dir);
 	slash = strrchr(path, '/');
 	if (!slash || slash == path)
-		return error_set(error, -EINVAL, "%s is no folder on a BPF file system", pin_dir);
+		return error_set(error, -EINVAL, "%s is not a directory on a BPF file system", pin_dir);
 	*slash = 0;
 	if (statfs(path, &fs) || fs.f_type != BPF_FS_MAGIC)
 		return error_set(error, -ENODEV,

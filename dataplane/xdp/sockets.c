@@ -78,7 +78,7 @@ static int open_cgroup(const char *cgroup, struct error *error)
 				 "no cgroup2 is mounted; mount it: mount -t cgroup2 cgroup2 "
 				 "/sys/fs/cgroup/unified");
 	if (!is_cgroup2(path))
-		return error_set(error, -EINVAL, "%s is no group of cgroup2", path);
+		return error_set(error, -EINVAL, "%s is not a cgroup v2 directory", path);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	return fd < 0 ? error_set(error, -errno, "cannot open %s: %s", path, strerror(errno)) : fd;
 }

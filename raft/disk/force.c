@@ -45,7 +45,7 @@ int disk_read_members(const struct disk_options *options, struct raft_members *m
 			err = raft_members_decode(entry->data->data, entry->data->size, members);
 	}
 	if (err)
-		raft_error_set(error, err, "%s: an entry is no membership", options->path);
+		raft_error_set(error, err, "%s: an entry is not a valid membership", options->path);
 	disk_restored_clear(&restored);
 	disk_close(d);
 	return err;

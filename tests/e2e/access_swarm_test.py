@@ -58,7 +58,7 @@ class AccessSwarmTest(Swarm):
         """They are refused where they are typed, and change nothing."""
         def create(*words):
             return self.docker("service", "create", "--detach", "--name", "web", *words, "nginx", check=False)
-        self.assertIn('"10.0.0" is no IPv4 address', create("--label", f"{ALLOW}=192.0.2.7,10.0.0/8", "-p", "8000:80"))
+        self.assertIn('"10.0.0" is not an IPv4 address', create("--label", f"{ALLOW}=192.0.2.7,10.0.0/8", "-p", "8000:80"))
         self.assertIn("use --label", create("--container-label", f"{ALLOW}=10.0.0.0/8", "-p", "8000:80"))
         self.assertIn("mode=host", create("--label", f"{ALLOW}=10.0.0.0/8", "-p", "mode=host,published=8080,target=80"))
         self.assertEqual(self.manager.engine.get("/services"), [])
@@ -66,7 +66,7 @@ class AccessSwarmTest(Swarm):
         self.running("web", 1)
         self.wait_until(self.guest, True)
         said = self.docker("service", "update", "--detach", "--label-add", f"{ALLOW}=all", "web", check=False)
-        self.assertIn('"all" is no IPv4', said)
+        self.assertIn('"all" is not an IPv4', said)
         self.wait_until(self.stranger, False)
 
     def test_inside(self):

@@ -204,7 +204,7 @@ class Images(Node):
                            (lambda: path.write_bytes(b"no archive"), "archive:"),
                            (lambda: path.write_bytes(b""), "archive:"),
                            (lambda: path.write_bytes(image.layer([entry("x", "1")])), "has neither manifest.json"),
-                           (lambda: path.write_bytes(image.layer([entry("manifest.json", "[")])), "is no JSON"),
+                           (lambda: path.write_bytes(image.layer([entry("manifest.json", "[")])), "is not valid JSON"),
                            (lambda: path.write_bytes(image.layer([entry(
                                "manifest.json", '[{"Config":"absent"}]')])), "which is not there"),
                            (lambda: path.write_bytes(image.layer([entry("../manifest.json", "[]")])),
@@ -537,7 +537,7 @@ class Registry(Node):
         self.assertEqual(asked, [])
 
     def test_list_of_what_is_no_tag(self):
-        self.assertIn("lists what is no tag", self.fails("pull", self.lying(lambda _, answers, *__: answers.update(
+        self.assertIn("the list contains an invalid tag", self.fails("pull", self.lying(lambda _, answers, *__: answers.update(
             {"/v2/web/tags/list": (200, b'{"tags":["a?b"]}')})).removesuffix(":1"), "all"))
 
     def test_registry_that_wants_tokens(self):

@@ -136,7 +136,7 @@ int copy_stat(const struct container_root *root, const char *path, json_t **out,
 	*out = json_pack("{s:s, s:I, s:I, s:s, s:s}", "name", name, "size",
 			 (json_int_t)stat.st_size, "mode", (json_int_t)go_mode(stat.st_mode),
 			 "mtime", time, "linkTarget", target);
-	return *out ? 0 : error_set(error, -EINVAL, "%.300s: its name is no UTF-8", path);
+	return *out ? 0 : error_set(error, -EINVAL, "%.300s: its name is not valid UTF-8", path);
 }
 
 /* -- out -------------------------------------------------------------------------------------- */

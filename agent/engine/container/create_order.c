@@ -365,7 +365,7 @@ static int set_network(const json_t *body, Fl__OwnContainer *own, struct error *
 		const char *text = json_string_value(alias);
 
 		if (!text || !(own->aliases[own->n_aliases] = strdup(text)))
-			return error_set(error, -EINVAL, "--network-alias: is no text");
+			return error_set(error, -EINVAL, "--network-alias: must be a string");
 		own->n_aliases++;
 	}
 	return 0;

@@ -217,7 +217,7 @@ static int add_health_option(json_t *check, const char *option, struct error *er
 	if (!strncmp(option, "--retries=", 10)) {
 		const long retries = strtol(option + 10, &end, 10);
 		if (!option[10] || *end || retries < 0 || retries > 1000000)
-			return error_set(error, -EINVAL, "--retries: %.100s is no number",
+			return error_set(error, -EINVAL, "--retries: %.100s is not a number",
 					   option + 10);
 		return json_object_set_new(check, "Retries", json_integer(retries));
 	}
@@ -315,7 +315,7 @@ int image_change_apply(json_t *run, const char *line, struct error *error)
 			return 0;
 		return error && error->code
 			   ? error->code
-			   : error_set(error, -EINVAL, "%.200s: is no text", line);
+			   : error_set(error, -EINVAL, "%.200s: is not valid UTF-8", line);
 	}
 	return error_set(error, -EINVAL, "%.*s is not a valid change command",
 			   (int)(length < 100 ? length : 100), name);

@@ -189,10 +189,10 @@ static int add_tags(struct registry *registry, const char *url, json_t *list, st
 	if (rc < 0)
 		return rc;
 	if (!json_is_object(json))
-		return error_set(error, -EBADMSG, "Get \"%s\": the answer is no list of tags", url);
+		return error_set(error, -EBADMSG, "Get \"%s\": the answer is not a list of tags", url);
 	json_array_foreach (json_object_get(json, "tags"), i, tag) {
 		if (!reference_is_tag(json_string_value(tag)))
-			return error_set(error, -EBADMSG, "Get \"%s\": lists what is no tag", url);
+			return error_set(error, -EBADMSG, "Get \"%s\": the list contains an invalid tag", url);
 		json_array_append(list, tag);
 	}
 	return 0;

@@ -84,7 +84,7 @@ static int add_config(const struct import *import, const json_t *json, struct di
 	int rc;
 
 	if (!text)
-		return error_set(error, -EINVAL, "image config: holds what is no text");
+		return error_set(error, -EINVAL, "image config: contains invalid UTF-8");
 	rc = blob_begin(&writer, image_store_blobs(import->store), IMAGE_CONFIG_MAX, error);
 	if (rc < 0)
 		return rc;

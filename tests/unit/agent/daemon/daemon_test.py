@@ -68,8 +68,8 @@ class StartTest(Case):
         self.assertRegex(run("--version")[1], r"^fairleadd \d+\.\d+\.\d+\n$")
         usage = run("--help")[1]
         self.assertTrue(usage.startswith("Usage: fairleadd [OPTIONS]\n"))
-        self.assertRegex(usage, r"(?m)^  -H, --host URL +where the Engine API answers")
-        self.assertRegex(usage, r"(?m)^      --tlsverify  +clients")
+        self.assertRegex(usage, r"(?m)^  -H, --host URL +Engine API listen address")
+        self.assertRegex(usage, r"(?m)^      --tlsverify  +require client")
         rules = self.folder / "some.rules"
         config = ("--config-file", self.folder / "daemon.json")
         rules.write_text("")

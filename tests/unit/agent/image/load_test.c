@@ -75,7 +75,7 @@ static void archives_that_are_none(void **state)
 	shell("cp saved/manifest.json . && echo '{}' >saved/manifest.json");
 	refused("archive: manifest.json: is not a list");
 	shell("echo '{' >saved/manifest.json");
-	refused("archive: manifest.json: is no JSON: ");
+	refused("archive: manifest.json: is not valid JSON: ");
 	shell("sed 's/\"Config\":\"/\"Config\":\"x/' manifest.json >saved/manifest.json");
 	refused("archive: manifest.json names xblobs/sha256/");
 	shell("sed 's/\"Config\"/\"C\"/' manifest.json >saved/manifest.json");

@@ -81,8 +81,8 @@ static void test_refused(void **state)
 		const char *text, *says;
 		int rc;
 	} cases[] = {
-	    {"", "is no JSON", -EINVAL},
-	    {"[]", "is no JSON object", -EINVAL},
+	    {"", "is not a JSON object", -EINVAL},
+	    {"[]", "is not a JSON object", -EINVAL},
 	    {"{\"schemaVersion\":1}", "schema version 1", -ENOTSUP},
 	    {"{}", "config: digest", -EINVAL},
 	    {"{\"config\":{\"digest\":\"sha256:../../etc\",\"size\":1},\"layers\":[]}",

@@ -357,7 +357,7 @@ static void allow_faults(void **state)
 	    {"'name': 'web'", "'name': 'web', 'allow': [7, '10.0.0.0/8']",
 	     "services[0].allow[0]: "},
 	    {"'name': 'web'", "'name': 'web', 'allow': ['10.0.0.0/8', 'all']",
-	     "services[0].allow[1]: 'all' is no IPv4"},
+	     "services[0].allow[1]: 'all' is not an IPv4"},
 	};
 
 	(void)state;

@@ -76,8 +76,8 @@ static void test_lists_that_are_refused(void **state)
 	    {"1;3", "1;3: not a list of CPUs like 1,3"},
 	    {"-1", "-1: not a list of CPUs like 1,3"},
 	    {" 1", " 1: not a list of CPUs like 1,3"},
-	    {"1,9", "1,9: there is no CPU 9 for us"},
-	    {"4294967296", "4294967296: there is no CPU 4294967296 for us"},
+	    {"1,9", "1,9: CPU 9 is not in the affinity mask"},
+	    {"4294967296", "4294967296: CPU 4294967296 is not in the affinity mask"},
 	    {"1,2,3,4,5", "1,2,3,4,5: more than 4 CPUs"},
 	};
 	struct core out[4];

@@ -148,7 +148,7 @@ static void what_is_no_group_is_refused_and_nothing_is_attached(void **state)
 {
 	(void)state;
 	open_with("/tmp");
-	assert_string_equal(dp->no_sockets, "/tmp is no group of cgroup2");
+	assert_string_equal(dp->no_sockets, "/tmp is not a cgroup v2 directory");
 	assert_int_not_equal(access(PINS "/sockets/fl_connect4", F_OK), 0);
 	assert_false(is_led());
 }

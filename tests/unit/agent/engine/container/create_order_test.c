@@ -425,7 +425,7 @@ static void test_aliases(void **state)
 		"{'Image': 'web:1', 'HostConfig': {'NetworkMode': 'app'}, 'NetworkingConfig': "
 		"{'EndpointsConfig': {'app': "
 		"{'Aliases': [5]}}}}",
-		"--network-alias: is no text");
+		"--network-alias: must be a string");
 	refused(at,
 		"{'Image': 'web:1', 'HostConfig': {'NetworkMode': 'app'}, 'NetworkingConfig': "
 		"{'EndpointsConfig': {'app': "

@@ -69,7 +69,7 @@ static void test_what_is_none(void **state)
 	    {"HEALTHCHECK --interval=x CMD true", "duration"},
 	    {"HEALTHCHECK --odd=1 CMD true", "unknown flag: --odd=1"},
 	    {"HEALTHCHECK CMD", "neither NONE nor CMD and a command"},
-	    {"USER \xff", "is no text"},
+	    {"USER \xff", "is not valid UTF-8"},
 	};
 
 	(void)state;

@@ -328,7 +328,7 @@ class RegistryTest(ImageTest):
             self.forget(f"{host}/web:{tag}")
         self.assertIn("Already exists", [line["status"] for line in self.pull(f"fromImage={host}/web")[1]])
         self.assertNotEqual(*(self.node.get(f"/images/{host}/web:{tag}/json")["Id"] for tag in "12"))
-        for answer, says in (((200, b"[]"), "no list of tags"), ((200, b'{"tags": ["a b"]}'), "what is no tag"),
+        for answer, says in (((200, b"[]"), "not a list of tags"), ((200, b'{"tags": ["a b"]}'), "an invalid tag"),
                              ((200, b'{"tags": ["3", "1"]}'), "not found"), ((404, b"{}"), "not found")):
             with self.subTest(answer):
                 self.assertIn(says, self.last_word(self.serve({**answers, "/v2/web/tags/list": answer}) + "/web"))

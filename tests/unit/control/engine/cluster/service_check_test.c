@@ -110,7 +110,7 @@ static void test_labels(void **state)
 	} cases[] = {
 	    {"zone", "x", "zone", "", false},
 	    {"fairlead.allow", "10.0.0.0/8,192.0.2.7", NULL, "", false},
-	    {"fairlead.allow", "10.0.0.0/8,office", NULL, "fairlead.allow: \"office\" is no IPv4", false},
+	    {"fairlead.allow", "10.0.0.0/8,office", NULL, "fairlead.allow: \"office\" is not an IPv4", false},
 	    {"fairlead.allow", "", NULL, "names nobody", false},
 	    {"fairlead.alow", "10.0.0.0/8", NULL, "fairlead.alow: of those", false},
 	    {"zone", "x", "fairlead.allow", "not of its containers: use --label", false},
