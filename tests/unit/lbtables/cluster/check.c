@@ -165,6 +165,10 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 		return LIMIT_FORGOTTEN;
 	if (fault == FAULT_STALLED && c->now - client->met_evicted_at < PATIENCE_TICKS / 2)
 		return LIMIT_FORGOTTEN;
+	/* An evicted handshake under an alias: another socket, at the client's own port, gets the ACKs. */
+	if (fault == FAULT_STALLED && s->forgotten && s->tcp.state == TCP_SYN_RECEIVED &&
+	    s->tuple.dport != client->tuple.sport)
+		return LIMIT_FORGOTTEN;
 	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
 		return LIMITS;
 	if (s->forgotten)
