@@ -14,7 +14,7 @@
 
 static void test_recorded(void **state)
 {
-	/* docker-api/golden/exec_stdin.json: 010000000000000868656c6c6f2d696e */
+	/* As recorded from dockerd: 010000000000000868656c6c6f2d696e */
 	static const uint8_t recorded[] = {1, 0, 0, 0, 0, 0, 0, 8};
 	uint8_t header[API_FRAME_HEADER_BYTES];
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_TESTS_UNIT_CONTROL_CA_CA_BED_H
 #define FL_TESTS_UNIT_CONTROL_CA_CA_BED_H
-/* What the tests of control/ca stand on: roots and tokens of a real swarm (docker-api/golden),
+/* What the tests of control/ca stand on: roots and tokens of a real swarm,
  * random numbers from a seed, a fixed time. */
 #include <setjmp.h>
 #include <stdarg.h>

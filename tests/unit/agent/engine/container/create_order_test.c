@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* What `docker run` sends, as a task of the node's own. The bodies are as clients send them (docker-api/golden/run_*.json),
+/* What `docker run` sends, as a task of the node's own. The bodies are as clients send them,
  * cut to what matters. */
 #include <arpa/inet.h>
 #include <errno.h>

@@ -40,7 +40,7 @@ static void test_durations(void **state)
 	}
 }
 
-/* As recorded: docker-api/golden/ps.json, ps_all_nts.json. */
+/* As recorded from dockerd. */
 static void test_status(void **state)
 {
 	struct health health = {.state = HEALTH_HEALTHY};
