@@ -53,6 +53,7 @@ lb_inline int lb_hop_to_node(struct lb_env *env, struct lb_arrival *a, uint32_t 
  */
 lb_cold int lb_hop_found(struct lb_env *env, struct lb_arrival *a)
 {
+	const union lb_backend *origin;
 	uint32_t own_be, origin_be;
 
 	if (!env || !a)
@@ -64,7 +65,9 @@ lb_cold int lb_hop_found(struct lb_env *env, struct lb_arrival *a)
 	if (origin_be == own_be)
 		lb_redirect_note(env, a, own_be, a->task);
 	a->backend = origin_be == own_be ? 0 : lb_roster_find(env, origin_be);
-	if (!a->backend)
+	origin = lb_env_backend(env, a->backend);
+	/* An origin that ignores this node's probes may not know it yet, and would drop the packet. */
+	if (!a->backend || !origin || (lb_roster_node(origin)->flags & LB_NODE_SILENT))
 		return LB_HAS;
 	a->search.origin_be = own_be;
 	a->search.word = a->task;

@@ -207,6 +207,19 @@ static void walk_passes_a_node_that_knows_neither_port_nor_frontend(void **state
 	assert_way_to_task(w, "0 1 2/up 3/up 1/found 3/redirect");
 }
 
+/* Node 1 stands still, and node 3 has joined since: it gets no answers to its probes. */
+static void finder_delivers_at_once_if_the_origin_is_silent(void **state)
+{
+	const struct packet_spec s = segment(STEP_UP);
+	struct way w;
+
+	(void)state;
+	node_roster(&node[3], (const uint8_t[NODES]){[1] = LB_NODE_SILENT});
+	open_at(3, 2, &s);
+	travel(&w, &s);
+	assert_way_to_task(w, "0 1 2/up 3/up");
+}
+
 static void walk_asks_more_tasks_than_one_batch(void **state)
 {
 	enum { LAST = LB_TASKS_MAX - 1 };
@@ -390,6 +403,7 @@ int main(void)
 	    WALK_TEST(node_without_a_roster_drops_the_packet),
 	    WALK_TEST(node_that_hears_no_witness_does_not_prove),
 	    WALK_TEST(walk_passes_a_node_that_knows_neither_port_nor_frontend),
+	    WALK_TEST(finder_delivers_at_once_if_the_origin_is_silent),
 	    WALK_TEST(walk_asks_more_tasks_than_one_batch),
 	    WALK_TEST(entry_nodes_kernel_resets_if_no_task_is_left),
 	    WALK_TEST(unknown_reset_is_dropped),
