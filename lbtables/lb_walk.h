@@ -8,7 +8,8 @@
  * A walk that returns proves that no task has the connection if
  *
  *   - it has counted as many witnesses as the origin lists: the other nodes that are not marked down;
- *   - each of them had the origin's digest, so they agree on which nodes those are.
+ *   - each of them had the origin's digest, so they agree on which nodes those are, and on which down
+ *     nodes still answer probes.
  *
  * Silent nodes are skipped, so that the walk finds connections behind them; the count then falls short
  * unless they are marked down. A node that is marked down but answers probes is asked as well, aside from

@@ -168,6 +168,14 @@ static void send_probes(struct liveness *l, const struct lb_config *config)
 	close(fd);
 }
 
+bool liveness_has_down_peer(const struct liveness *l)
+{
+	for (uint32_t i = 0; i < l->count; i++)
+		if (l->peers[i].down)
+			return true;
+	return false;
+}
+
 bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
 		    uint64_t now_ms)
 {

@@ -37,6 +37,7 @@ int liveness_set(struct liveness *l, struct tables *tables, const struct dp_mesh
  * True: the roster is out of date, call liveness_write. */
 bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
 		    uint64_t now_ms);
+bool liveness_has_down_peer(const struct liveness *l);
 int liveness_write(const struct liveness *l, struct tables *tables);
 void liveness_free(struct liveness *l);
 #endif

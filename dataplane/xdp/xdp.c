@@ -192,7 +192,8 @@ static void follow_connections(struct dataplane *dp)
 	struct timespec now;
 	uint64_t now_ms;
 
-	if (!tables_usage(dp->tables).ports)
+	/* A node without ports is still a witness, and its digest depends on the down nodes' probes. */
+	if (!tables_usage(dp->tables).ports && !liveness_has_down_peer(&dp->liveness))
 		return;
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;

@@ -131,13 +131,14 @@ static uint32_t digest_of(const char *text)
 	return head().digest;
 }
 
-static void digest_depends_only_on_the_nodes_that_are_not_down(void **state)
+static void digest_covers_all_nodes_but_silent_down_ones(void **state)
 {
 	const uint32_t digest = digest_of("2 3");
 	struct lb_config config = bed_config();
 
 	(void)state;
-	assert_int_equal(digest_of("3sa 2a 4d"), digest);
+	assert_int_equal(digest_of("3sa 2a 4ds"), digest);
+	assert_int_not_equal(digest_of("2 3 4d"), digest);
 	assert_int_not_equal(digest_of("2 3d"), digest);
 	assert_int_not_equal(digest_of("2 3 4s"), digest);
 	assert_int_not_equal(digest_of("2 4"), digest);
@@ -436,7 +437,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    BED_TEST(roster_is_sorted_and_linked_past_silent_nodes),
 	    BED_TEST(node_that_is_listed_twice_counts_once_and_as_up),
-	    BED_TEST(digest_depends_only_on_the_nodes_that_are_not_down),
+	    BED_TEST(digest_covers_all_nodes_but_silent_down_ones),
 	    BED_TEST(same_nodes_write_nothing_and_a_new_vni_does),
 	    BED_TEST(entries_follow_next_hop_and_mtu_and_keep_their_marks),
 	    BED_TEST(every_node_of_the_largest_roster_is_found),

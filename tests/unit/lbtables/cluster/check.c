@@ -85,7 +85,8 @@ void check_arrival_at_client(struct cluster *c, const struct frame *f)
 			   "a reply left with another's address or port");
 }
 
-void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s)
+void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s,
+			enum tcp_state before)
 {
 	const struct client *client = client_of_socket(c, t, s);
 	const bool had_finished =
@@ -93,7 +94,7 @@ void check_socket_reset(struct cluster *c, const struct task *t, const struct so
 
 	if (!client || client->tcp.state != TCP_OPEN || had_finished)
 		return;
-	if (s->forgotten)
+	if (s->forgotten && before == TCP_SYN_RECEIVED)
 		c->figures->limits[LIMIT_FORGOTTEN_RESET]++;
 	else
 		check_fail(c, FAULT_RESET, s->label, "the server was reset while its client lives");

@@ -8,7 +8,7 @@ static const char *const limit_names[LIMITS] = {
     [LIMIT_STALE_SOCKET] = "stale socket",
     [LIMIT_RESET_DELAYED] = "reset delayed",
     [LIMIT_FORGOTTEN] = "evicted and stalled",
-    [LIMIT_FORGOTTEN_RESET] = "evicted and reset",
+    [LIMIT_FORGOTTEN_RESET] = "handshake evicted and reset",
     [LIMIT_SPILLED_DETOUR] = "spilled flow not detoured",
 };
 

@@ -201,18 +201,6 @@ static struct node *list_node(struct cluster *c)
 	return NULL;
 }
 
-/*
- * A known limit: a node that is marked down keeps its connections only while it answers every
- * node's probes, and it answers only nodes that it knows. So no node joins meanwhile.
- */
-static bool living_node_is_down(const struct cluster *c)
-{
-	for (uint32_t i = 0; i < NODES_MAX; i++)
-		if (c->nodes[i].alive && c->draft.nodes[i].down)
-			return true;
-	return false;
-}
-
 static bool all_hear_each_other(const struct cluster *c)
 {
 	for (const struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++)
@@ -244,8 +232,7 @@ static bool toggle_down(struct cluster *c)
 
 static bool join_node(struct cluster *c)
 {
-	const bool may_join = living_nodes(c) < NODES_FIRST + 2 && !living_node_is_down(c);
-	struct node *n = may_join ? list_node(c) : NULL;
+	struct node *n = living_nodes(c) < NODES_FIRST + 2 ? list_node(c) : NULL;
 
 	if (!n)
 		return false;

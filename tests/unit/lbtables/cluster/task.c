@@ -96,6 +96,7 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 	const struct segment in = segment_of(frame_ip(f));
 	struct segment out;
 	enum tcp_result result;
+	enum tcp_state before;
 
 	if (s && tcp_reopens(&s->tcp, &in)) {
 		s->tcp.state = TCP_CLOSED;
@@ -109,12 +110,13 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 	    s->label.serial != f->label.serial)
 		note_eviction(c, s);
 	check_arrival_at_socket(c, t, s, f);
+	before = s->tcp.state;
 	result = tcp_input(&s->tcp, &in, c->now, &out);
 	s->ignored_reset |= (in.flags & TCP_RST) && result != TCP_WAS_RESET;
 	if (s->label.serial == f->label.serial && s->tcp.state != TCP_SYN_RECEIVED)
 		s->heard_at = c->now;
 	if (result == TCP_WAS_RESET)
-		check_socket_reset(c, t, s);
+		check_socket_reset(c, t, s, before);
 	else if (result == TCP_ANSWER)
 		task_send(c, t, s, out);
 }
