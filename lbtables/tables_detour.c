@@ -13,6 +13,11 @@
 
 enum { VIA_SHIFT = 48 }; /* in a flow's value */
 
+struct tables_detours {
+	const uint16_t *to; /* by via: the one that replaces it, or 0 */
+	uint32_t via_last;
+};
+
 static bool returns_replies(const struct tables *t, uint32_t id)
 {
 	const struct lb_via *via = &t->l->vias[id];
@@ -87,23 +92,41 @@ static uint64_t plan(const struct tables *t, uint64_t *holders, uint16_t *detour
 	return digest;
 }
 
-static void move_flows(const struct tables *t, const uint16_t *detour)
+uint64_t tables_detoured(const struct tables_detours *detours, uint64_t value)
 {
+	const uint64_t via = value >> VIA_SHIFT;
+
+	if (via > detours->via_last || !detours->to[via])
+		return value;
+	return (uint64_t)detours->to[via] << VIA_SHIFT | (value & ((1ULL << VIA_SHIFT) - 1));
+}
+
+static void move_flow(struct lb_flow *flow, const struct tables_detours *detours)
+{
+	uint64_t old = lb_read_once(&flow->value), moved;
+
+	/* Again if a packet has changed the flow meanwhile. */
+	while ((moved = tables_detoured(detours, old)) != old)
+		if (__atomic_compare_exchange_n(&flow->value, &old, moved, false, __ATOMIC_ACQ_REL,
+						__ATOMIC_ACQUIRE))
+			break;
+}
+
+/* The spill table comes before and after the buckets, because packets move flows both ways meanwhile. */
+static void move_flows(const struct tables *t, const struct tables_detours *detours)
+{
+	if (t->detour_spilled)
+		t->detour_spilled(t->context, detours);
 	for (uint32_t b = 0; b <= t->l->config->flow_mask; b++)
-		for (int i = 0; i < LB_WAYS; i++) {
-			uint64_t *value = &t->l->flows[b].way[i].value;
-			uint64_t old = lb_read_once(value);
+		for (int i = 0; i < LB_WAYS; i++)
+			move_flow(&t->l->flows[b].way[i], detours);
+	if (t->detour_spilled)
+		t->detour_spilled(t->context, detours);
+}
 
-			/* Again if a packet has changed the flow meanwhile. */
-			while (old >> VIA_SHIFT <= t->via_last && detour[old >> VIA_SHIFT]) {
-				const uint64_t moved = (uint64_t)detour[old >> VIA_SHIFT] << VIA_SHIFT |
-						       (old & ((1ULL << VIA_SHIFT) - 1));
-
-				if (__atomic_compare_exchange_n(value, &old, moved, false,
-								__ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE))
-					break;
-			}
-		}
+void tables_on_detour(struct tables *t, void (*detour_spilled)(void *context, const struct tables_detours *))
+{
+	t->detour_spilled = detour_spilled;
 }
 
 int tables_detour(struct tables *t)
@@ -116,7 +139,7 @@ int tables_detour(struct tables *t)
 	if (digest && digest != t->detours) {
 		err = tables_reach(t, LB_PART_FLOWS, t->l->config->flow_mask + 1);
 		if (!err)
-			move_flows(t, detour);
+			move_flows(t, &(struct tables_detours){detour, t->via_last});
 	}
 	if (!err)
 		t->detours = digest;

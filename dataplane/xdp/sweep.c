@@ -47,3 +47,23 @@ void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program,
 	sweep_buckets(sweep, program, maps->tables.config->flow_mask + 1);
 	sweep_spilled(sweep, program, maps->fd[XDP_MAP_SPILL]);
 }
+
+struct spill_detour {
+	int map;
+	const struct tables_detours *detours;
+};
+
+/* BPF_EXIST: a packet may have taken the flow back to its bucket since it was read. */
+static void detour_flow(void *context, const struct lb_spill_key *key, uint64_t value)
+{
+	const struct spill_detour *d = context;
+	const uint64_t moved = tables_detoured(d->detours, value);
+
+	if (moved != value)
+		(void)bpf_map_update_elem(d->map, key, &moved, BPF_EXIST);
+}
+
+void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detours *detours)
+{
+	xdp_maps_each_spilled(maps, detour_flow, &(struct spill_detour){maps->fd[XDP_MAP_SPILL], detours});
+}

@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_XDP_SWEEP_H
 /* Runs the sweep (lbtables/lb_sweep.h) over a part of the flows each second. */
 #include "dataplane/xdp/maps.h"
+#include "lbtables/tables.h"
 
 enum {
 	SWEEP_ROUND_S = 60,  /* for all buckets */
@@ -17,4 +18,6 @@ struct sweep {
 
 /* program: fl_sweep. Does nothing if the last call was less than a second ago. */
 void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms);
+/* For tables_on_detour. */
+void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detours *detours);
 #endif

@@ -137,25 +137,22 @@ int dp_view_backend(const struct dp_view *view, uint32_t index, struct lb_backen
 	return dp_view_backends(view, index, 1, out);
 }
 
+struct flow_visitor {
+	void (*each)(void *context, const struct lb_flow *flow);
+	void *context;
+};
+
+static void visit_spilled(void *context, const struct lb_spill_key *key, uint64_t value)
+{
+	const struct flow_visitor *visitor = context;
+
+	visitor->each(visitor->context, &(struct lb_flow){key->flow, value});
+}
+
 void dp_view_spilled(const struct dp_view *view, void (*each)(void *context, const struct lb_flow *flow),
 		     void *context)
 {
-	enum { BATCH = 1024 };
-	const int fd = view->maps.fd[XDP_MAP_SPILL];
-	struct lb_spill_key keys[BATCH];
-	uint64_t values[BATCH];
-	uint32_t position = 0;
-	bool more = fd >= 0;
-
-	for (void *from = NULL; more; from = &position) {
-		uint32_t count = BATCH;
-
-		more = !bpf_map_lookup_batch(fd, from, &position, keys, values, &count, NULL);
-		if (!more && errno != ENOENT) /* which is the table's end */
-			return;
-		for (uint32_t i = 0; i < count; i++)
-			each(context, &(struct lb_flow){keys[i].flow, values[i]});
-	}
+	xdp_maps_each_spilled(&view->maps, visit_spilled, &(struct flow_visitor){each, context});
 }
 
 int dp_view_task(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)

@@ -46,6 +46,13 @@ static void backend_moved(void *context, uint32_t from, uint32_t to)
 		dp->hooks.moved(dp->hooks.context, from, to);
 }
 
+static void detour_spilled(void *context, const struct tables_detours *detours)
+{
+	const struct dataplane *dp = context;
+
+	sweep_detour_spilled(&dp->maps, detours);
+}
+
 bool dp_uplink_mode_parse(const char *text, enum dp_uplink_mode *out)
 {
 	static const char *const names[] = {[DP_UPLINK_AUTO] = "auto", [DP_UPLINK_XDP] = "xdp", [DP_UPLINK_TC] = "tc"};
@@ -95,6 +102,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 				 "fairlead detach",
 				 dp->pin_dir);
 	tables_on_move(dp->tables, backend_moved);
+	tables_on_detour(dp->tables, detour_spilled);
 	reserve_published_ports(&dp->maps.tables, dp->reserved); /* what the daemon before us reserved */
 	dp->neighbours = neighbours_open();
 	if (!dp->neighbours)

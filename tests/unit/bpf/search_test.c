@@ -328,6 +328,28 @@ static void sweep_empties_the_spill_table(void **state)
 	vanish(&c[1]);
 }
 
+static void spilled_flow_follows_its_address_to_another_node(void **state)
+{
+	const struct connection c = connect_to_task();
+	const struct lb_spill_key key = {key_of(&c), BE16(WEB_TARGET)};
+	const int spill = bpf_map__fd(dp->tc->maps.fl_spill);
+	uint64_t value = flow_of(&c)->value;
+
+	(void)state;
+	assert_int_equal(bpf_map_update_elem(spill, &key, &value, BPF_ANY), 0);
+	lose_flow(&c);
+	told.vias[0].vtep_be = BE32(NODE_VTEP(1));
+	apply();
+	assert_int_equal(bpf_map_lookup_elem(spill, &key, &value), 0);
+	assert_int_equal(xdp_maps_wake(&dp->maps), 0);
+	assert_memory_equal(&dp->maps.tables.vias[lb_flow_via(value)], &told.vias[0],
+			    sizeof(struct lb_via));
+	assert_int_equal(bpf_map_delete_elem(spill, &key), 0);
+	tell();
+	apply();
+	vanish(&c);
+}
+
 static void probe_is_answered_and_an_answer_is_noted(void **state)
 {
 	struct search_spec probe = {NODE_VTEP(1), NODE_VTEP(0), .entry = NODE_VTEP(1),
@@ -439,6 +461,7 @@ int main(void)
 	    KERNEL_TEST(tasks_reset_reaches_the_client_only_after_a_walk),
 	    KERNEL_TEST(sweep_closes_a_flow_whose_socket_is_gone),
 	    KERNEL_TEST(sweep_empties_the_spill_table),
+	    KERNEL_TEST(spilled_flow_follows_its_address_to_another_node),
 	    KERNEL_TEST(probe_is_answered_and_an_answer_is_noted),
 	    KERNEL_TEST(kernels_reset_for_a_tunnelled_packet_reaches_the_client),
 	    KERNEL_TEST(too_big_for_a_tunnelled_packet_reaches_the_client),

@@ -201,6 +201,11 @@ void xdp_maps_note_aliases(const struct xdp_maps *maps)
 	note("aliases are looked for");
 }
 
+void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detours *detours)
+{
+	(void)maps, (void)detours;
+}
+
 void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms)
 {
 	(void)sweep, (void)maps, (void)program, (void)now_ms;

@@ -68,7 +68,6 @@ void check_arrival_at_socket(struct cluster *c, const struct task *t, const stru
 		    client_of_socket(c, t, s) && open_connection_of(c, f))
 			check_fail(c, FAULT_CROSSED, f->label, "data reached another's socket");
 	} else if (f->measured && client_of_socket(c, t, s)) {
-		sender->arrived_at = c->now;
 		figures->arrived++;
 		figures->extra_hops += f->extra_hops;
 		if (f->extra_hops > figures->extra_hops_worst)
@@ -153,7 +152,6 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 			       bool client_spoke)
 {
 	const struct socket *s = client_socket(c, client);
-	const struct task *t = task_find(c, client->task);
 
 	if (fault != FAULT_NOT_OPENED && c->now - client->misled_at < PATIENCE_TICKS / 2)
 		return LIMIT_STALE_SOCKET;
@@ -172,12 +170,7 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 		return LIMIT_FORGOTTEN;
 	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
 		return LIMITS;
-	if (s->forgotten)
-		return LIMIT_FORGOTTEN;
-	if (t->node->env.reasons.packets[LB_REASON_FLOW_EVICTED] &&
-	    client->arrived_at <= c->entry_lost_at)
-		return LIMIT_SPILLED_DETOUR;
-	return LIMITS;
+	return s->forgotten ? LIMIT_FORGOTTEN : LIMITS;
 }
 
 static void give_up(struct cluster *c, struct client *client, enum fault fault, bool client_spoke)

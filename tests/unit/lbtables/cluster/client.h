@@ -19,7 +19,6 @@ struct client {
 	struct tcp tcp;
 	uint32_t service;
 	uint32_t task;           /* serial of the task whose SYN-ACK it accepted */
-	uint32_t arrived_at;     /* tick at which its socket last got its segment */
 	uint32_t met_evicted_at; /* or a second request socket of its own, whose flow was evicted */
 	bool met_time_wait;      /* a socket in TIME-WAIT got one of its SYNs */
 	uint32_t pause;          /* mean ticks between two actions */

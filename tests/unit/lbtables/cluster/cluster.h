@@ -64,8 +64,6 @@ struct cluster {
 	uint64_t random, hash_key;
 	uint32_t now;           /* in ticks, of about a second */
 	uint32_t trace_port;    /* FL_TRACE; 0: none */
-	uint32_t entry_lost_at; /* tick at which a node last died or gave the floating address up */
-	uint32_t agreed_at;
 	uint32_t last_serial, last_task, last_node;
 	uint16_t last_ip_id;
 	uint32_t replicas_max[SERVICES];

@@ -9,7 +9,6 @@ static const char *const limit_names[LIMITS] = {
     [LIMIT_RESET_DELAYED] = "reset delayed",
     [LIMIT_FORGOTTEN] = "evicted and stalled",
     [LIMIT_FORGOTTEN_RESET] = "handshake evicted and reset",
-    [LIMIT_SPILLED_DETOUR] = "spilled flow not detoured",
 };
 
 const char *fault_name(enum fault fault)

@@ -246,7 +246,6 @@ static void move_floating(struct cluster *c)
 {
 	struct node *before = c->floating;
 
-	c->entry_lost_at = c->now;
 	c->floating = pick_node(c);
 	c->draft.floating_vtep = c->floating->self.vtep;
 	cluster_log(c, "the floating address moves to node %u",
@@ -284,7 +283,6 @@ static bool kill_node(struct cluster *c)
 		if (t->node == n)
 			task_free(t);
 	node_stop(n);
-	c->entry_lost_at = c->now;
 	pick_node(c)->is_entry = true;
 	if (c->floating == n)
 		move_floating(c);
@@ -438,9 +436,6 @@ void history_agree(struct cluster *c)
 		if (n->alive)
 			apply_view(c, n, c->draft.version);
 	}
-	if (c->entry_lost_at > c->agreed_at) /* some nodes have heard of it only now */
-		c->entry_lost_at = c->now;
-	c->agreed_at = c->now;
 	cluster_log(c, "all nodes agree");
 }
 

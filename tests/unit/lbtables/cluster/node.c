@@ -22,6 +22,20 @@ static void grace(void *context)
 		wire_run_some(n->cluster, FRAMES_IN_GRACE);
 }
 
+static void detour_spilled(void *context, const struct tables_detours *detours)
+{
+	struct node *n = context;
+
+	for (uint32_t i = 0; i < n->env.spilled_count; i++)
+		n->env.spilled[i].value = tables_detoured(detours, n->env.spilled[i].value);
+}
+
+static void open_writer(struct node *n)
+{
+	MUST(tables_open(&n->tables, grace, n, &n->writer));
+	tables_on_detour(n->writer, detour_spilled);
+}
+
 static void write_config(struct node *n)
 {
 	struct lb_config config = {
@@ -195,7 +209,7 @@ void node_start(struct cluster *c, struct node *n, struct view_node self)
 	n->env.paths = n->paths;
 	n->env.socket = task_lookup_socket;
 	n->env.socket_context = c;
-	MUST(tables_open(&n->tables, grace, n, &n->writer));
+	open_writer(n);
 	write_config(n);
 	node_write_tables(n);
 	n->alive = true;
@@ -212,7 +226,7 @@ void node_stop(struct node *n)
 void node_restart_writer(struct node *n)
 {
 	tables_close(n->writer);
-	MUST(tables_open(&n->tables, grace, n, &n->writer));
+	open_writer(n);
 	node_write_tables(n);
 }
 
