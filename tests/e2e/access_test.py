@@ -214,7 +214,7 @@ class AccessDpdkTest(Access, unittest.TestCase):
         def restart():
             """Returns the forwarder's process ID, once it forwards."""
             host.kill_daemon()
-            with mock.patch("lab.daemon.BUILD", host.folder / "installed"):
+            with mock.patch.object(host.daemon, "build", host.folder / "installed"):
                 self.start(host, self.open)
             return wait_for(lambda: json.loads(host.fairlead("dataplane", "show", "--json"))["dpdk"], 30,
                             "it forwards")["pid"]

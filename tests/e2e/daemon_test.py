@@ -196,7 +196,7 @@ class BadFileTest(DaemonCase):
         before = services(host)
         first = self.mesh["services"][0]
         more = [{**first, "name": f"more{number}", "ports": [{"published": 20000 + number, "target": 80}]}
-                for number in range(20)]
+                for number in range(600)]  # 16 entries each: more than the limit and the roster's room
         since = host.daemon.log_path.stat().st_size
         host.daemon.write_mesh({**self.mesh, "services": self.mesh["services"] + more})
         host.daemon.process.send_signal(signal.SIGHUP)
