@@ -37,6 +37,7 @@ UNBOUND = """server:
     do-daemonize: no
     username: ""
     chroot: ""
+    directory: ""
     pidfile: ""
     use-syslog: no
     num-threads: 1

@@ -254,6 +254,7 @@ static int run(struct lane *lane, enum program program, uint32_t flows, uint32_t
 	       uint32_t packets, double *cycles)
 {
 	uint8_t port = program == FLOW ? (uint8_t)FLOW_PORT : (uint8_t)PORT;
+	uint32_t missed = 0;
 	double start;
 	int err = 0;
 
@@ -269,10 +270,33 @@ static int run(struct lane *lane, enum program program, uint32_t flows, uint32_t
 		else if (program == ENTRY)
 			err = entry(lane, burst);
 		else if (program == FLOW)
-			err = flow_side_burst(bed.flow_side, burst, FORWARD_BURST) ? 0 : -EPROTO;
+			missed += FORWARD_BURST - flow_side_burst(bed.flow_side, burst, FORWARD_BURST);
 	}
 	*cycles = (harness_thread_ns() - start) * (double)rte_get_tsc_hz() / 1e9 / packets;
-	return err;
+	/* Of 1M flows, about one in 100 finds its bucket full. */
+	return missed > packets / 32 ? -EPROTO : err;
+}
+
+/* Only a SYN opens a flow. The smaller sets come last, so that they lose no flow to a full bucket. */
+static void open_flows(void)
+{
+	struct lane *lane = &bed.lanes[0];
+
+	for (int c = CASES - 1; c >= 0; c--) {
+		lane->next = 0;
+		for (uint32_t n = 0; cases[c].program == FLOW && n < cases[c].flows; n += FORWARD_BURST) {
+			make(lane, lane->frames, cases[c].flows - 1, (uint8_t)FLOW_PORT);
+			for (int i = 0; i < FORWARD_BURST; i++)
+				rte_pktmbuf_mtod(lane->frames[i], uint8_t *)[LB_ETH_LEN + LB_IP_MIN + 13] = LB_TCP_SYN;
+			flow_side_burst(bed.flow_side, lane->frames, FORWARD_BURST);
+		}
+	}
+	for (uint32_t i = 0; i < FLOW_BUCKETS * LB_WAYS; i++) {
+		struct lb_flow *flow = &bed.l.flows[i / LB_WAYS].way[i % LB_WAYS];
+
+		if (flow->key)
+			flow->value |= LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED;
+	}
 }
 
 /* Last, because it looks at what a case left: a right VXLAN frame for the last flow. */
@@ -448,6 +472,8 @@ int dpdk_cycles(int argc, char **argv)
 		snprintf(cpus, sizeof(cpus), err ? "%d,%d" : "%d", err, err - 1);
 		err = rte_eal_init((int)(sizeof(eal) / sizeof(*eal)) - 1, eal) < 0 ? -EINVAL : open_bed();
 	}
+	if (err >= 0)
+		open_flows();
 	busy = harness_wait_quiet(15, 10000);
 	for (uint32_t r = 0; r < rounds && err >= 0; r++)
 		err = measure_round(r, packets);

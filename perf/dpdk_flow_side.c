@@ -50,7 +50,7 @@ static __attribute__((noinline)) bool decide(struct flow_side *s, struct lb_fram
 }
 
 /* In three steps, so that slots and then flows come from memory while other frames are looked at. */
-bool flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t count)
+uint32_t flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t count)
 {
 	const struct lb_config *config = s->env.tables->config;
 	struct lb_fast fast[FLOW_SIDE_BURST];
@@ -90,5 +90,5 @@ bool flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t cou
 			delivered += decide(s, frame);
 		}
 	}
-	return delivered == count;
+	return delivered;
 }

@@ -15,6 +15,6 @@ enum { FLOW_SIDE_BURST = 32 }; /* frames at most */
 struct flow_side;
 
 struct flow_side *flow_side_open(struct lb_tables *tables); /* NULL: no memory */
-/* True: each found or made its flow and is rewritten for the task. */
-bool flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t count);
+/* Returns how many frames found or opened their flow and are rewritten for the task. */
+uint32_t flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t count);
 #endif

@@ -10,8 +10,8 @@ fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_
   floors_skeleton, bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, netlink_client_dep, jansson_dep, m_dep], install: true)
 if dpdk_dep.found()
-  executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c', 'dpdk_pktgen.c',
-    'pktgen_frames.c', 'histogram.c', 'harness.c',
+  fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c',
+    'dpdk_pktgen.c', 'pktgen_frames.c', 'histogram.c', 'harness.c',
     dependencies: [dpdk_forward_dep, lbtables_dep, dpdk_dep, m_dep], install: true)
 endif
 configure_file(input: 'lab.sh.in', output: 'fairlead-bench-lab',
