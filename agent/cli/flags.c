@@ -37,7 +37,8 @@ static const struct flag *find_letter(const struct flag *flags, char letter)
 static int set(const struct flag *flag, const char *text, json_t *values, struct error *error)
 {
 	struct error why = {0};
-	json_t *value = flag->kind->parse(text, &why), *list;
+	const bool refused = flag->check && flag->check(flag->place, text, &why);
+	json_t *value = refused ? NULL : flag->kind->parse(text, &why), *list;
 
 	if (!value && flag->letter)
 		return error_set(error, -EINVAL,

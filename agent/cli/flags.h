@@ -27,6 +27,8 @@ struct flag {
 	void (*put)(json_t *request, const char *place, const json_t *value);
 	const char *place;
 	const struct flag *more; /* in the end of a list: it goes on there */
+	/* A check beyond its kind's; may be NULL. */
+	int (*check)(const char *place, const char *text, struct error *error);
 };
 
 /* From one flag of a list to the next; NULL after the last, and for NULL. */

@@ -97,7 +97,7 @@ static void add_services(const struct mesh *mesh, struct static_mesh *m)
 		    .backend_count = from->backend_count,
 		    .allowed = from->allowed,
 		    .allowed_count = from->allowed_count,
-		    .dsr = from->dsr,
+		    .balancing = from->balancing,
 		    .ring_size = from->ring_size,
 		};
 		for (uint32_t i = 0; i < from->port_count; i++)

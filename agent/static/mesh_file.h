@@ -19,7 +19,7 @@
  *     "services": [
  *       {"name": "web",
  *        "ports": [{"published": 8000, "target": 80, "protocol": "tcp"}],   protocol: default tcp
- *        "return": "symmetric",             or "dsr"; default symmetric
+ *        "return": "symmetric",             optional, as all balancing options (lbtables/balancing.h)
  *        "allow": ["10.0.0.0/8"],           optional: clients that may reach its ports, default all
  *        "ring_size": 65537,                optional: 1 or a prime; default by number of backends
  *        "backends": [
@@ -42,6 +42,7 @@
 #include <stdint.h>
 
 #include "lbtables/access.h"
+#include "lbtables/balancing.h"
 #include "lbtables/error.h"
 
 enum {
@@ -85,7 +86,7 @@ struct static_service {
 	uint32_t port_count;
 	struct static_backend *backends;
 	uint32_t backend_count;
-	bool dsr;
+	struct balancing balancing;
 	uint32_t ring_size; /* 0: by number of backends */
 	struct access_range *allowed;
 	uint32_t allowed_count; /* 0: all */

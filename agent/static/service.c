@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "agent/static/balancing.h"
 #include "agent/static/field.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/tables.h"
@@ -217,32 +218,28 @@ static int read_allowed(const struct json_place *place, struct static_service *s
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
-	static const char *const keys[] = {"name",      "ports",    "allow", "return",
-					   "ring_size", "backends", NULL};
-	static const char *const returns[] = {"symmetric", "dsr", NULL};
+	const char *keys[6 + BALANCING_OPTIONS_MAX] = {"name", "ports", "allow", "ring_size", "backends"};
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place ports = json_place_member(place, "ports");
 	const struct json_place allow = json_place_member(place, "allow");
-	const struct json_place how = json_place_member(place, "return");
 	const struct json_place ring_size = json_place_member(place, "ring_size");
 	const struct json_place backends = json_place_member(place, "backends");
-	unsigned int choice = 0;
-	int rc = json_place_object(place, keys);
+	int rc;
 
+	mesh_balancing_keys(keys);
+	rc = json_place_object(place, keys);
 	if (rc == 0)
 		rc = mesh_field_name(&name, service->name);
 	if (rc == 0)
 		rc = read_ports(&ports, service);
 	if (rc == 0 && json_place_given(&allow))
 		rc = read_allowed(&allow, service);
-	if (rc == 0 && json_place_given(&how))
-		rc = json_place_choice(&how, returns, &choice);
+	if (rc == 0)
+		rc = mesh_balancing_read(place, &service->balancing);
 	if (rc == 0)
 		rc = read_ring_size(&ring_size, service);
 	if (rc == 0)
 		rc = read_backends(reader, &backends, service);
-	if (rc == 0)
-		service->dsr = choice == 1;
 	return rc;
 }
 

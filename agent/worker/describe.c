@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/worker/internal.h"
+#include "lbtables/balancing.h"
 
 int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 {
@@ -40,6 +41,8 @@ int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 	engine.plugins = list;
 	engine.n_plugins = COUNT;
 	description.hostname = (char *)worker->hostname;
+	description.has_balancing_level = true;
+	description.balancing_level = BALANCING_LEVEL;
 	description.platform = &platform;
 	description.resources = &resources;
 	description.engine = &engine;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/dispatcher/internal.h"
+#include "control/orchestrator/balancing.h"
 #include "control/store/message.h"
 
 static uint64_t hash_of(const uint8_t *bytes, size_t size)
@@ -276,6 +277,26 @@ static int begin_session(struct connection *connection, struct dispatcher_node *
 	return 0;
 }
 
+/* A node of an older release would balance differently from the others, so it gets no session and goes down. */
+static bool is_admitted(struct dispatcher_node *node, const Fl__NodeDescription *description)
+{
+	struct dispatcher *d = node->dispatcher;
+	struct error error;
+
+	if (!balancing_admit_node(manager_view(d->manager), description, &error)) {
+		free(node->refusal);
+		node->refusal = NULL;
+		return true;
+	}
+	if (node->refusal && strcmp(node->refusal, error.message) == 0)
+		return false;
+	dispatcher_say(d, "node %s is refused: %s", node->id, error.message);
+	free(node->refusal);
+	node->refusal = strdup(error.message);
+	dispatcher_node_write(d, node);
+	return false;
+}
+
 static int take_open(struct connection *connection, const Fl__SessionOpen *open)
 {
 	struct dispatcher *d = connection->dispatcher;
@@ -291,7 +312,8 @@ static int take_open(struct connection *connection, const Fl__SessionOpen *open)
 		redirect(connection);
 		return 0;
 	}
-	return begin_session(connection, node, open);
+	/* Without an answer the node waits for its timeout before it tries again. */
+	return is_admitted(node, open->description) ? begin_session(connection, node, open) : 0;
 }
 
 static int take_report(struct connection *connection, uint64_t call, const Fl__TaskReport *report)

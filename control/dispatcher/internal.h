@@ -56,6 +56,7 @@ struct dispatcher_node {
 	struct assignments *assignments;  /* since its first session */
 	char session_id[ID_SIZE];         /* whose versions are those of `assignments` */
 	Fl__NodeDescription *description; /* one block; NULL: not told yet */
+	char *refusal;                    /* why it gets no session; NULL: it does */
 	char address[64];                 /* "" */
 	Fl__NodeAddresses *addresses;     /* its own; NULL: it does not tell them */
 	bool translated;                  /* it came from another one, and the log says so */

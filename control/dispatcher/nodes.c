@@ -253,6 +253,7 @@ static void free_node(struct dispatcher_node *node)
 		node->connection->node = NULL;
 	assignments_free(node->assignments);
 	free(node->description);
+	free(node->refusal);
 	free(node->addresses);
 	free(node);
 }
@@ -380,6 +381,7 @@ int dispatcher_nodes_write(struct dispatcher *d, const struct store_view *view,
 	for (struct list *at = d->writes.next; !rc && at != &d->writes; at = next) {
 		struct dispatcher_node *node = LIST_ENTRY(at, struct dispatcher_node, write);
 		const struct presence_words words = {.description = node->description,
+						     .refusal = node->refusal,
 						     .address =
 							 node->address[0] ? node->address : NULL};
 		const Fl__Node *stored = store_get(view, STORE_NODE, node->id);

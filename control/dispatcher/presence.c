@@ -32,7 +32,7 @@ int presence_write(const Fl__Node *node, enum presence presence, const struct pr
 							  : FL__NODE_STATUS__STATE__READY;
 		/* Swarm's word, for a node that has left as well. */
 		status->message = presence == PRESENCE_DOWN
-				      ? (char *)(uintptr_t) "heartbeat failure"
+				      ? words->refusal ?: (char *)(uintptr_t) "heartbeat failure"
 				      : problem_of(words->description ?: node->description);
 	}
 	if (words->address)

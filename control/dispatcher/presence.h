@@ -109,6 +109,7 @@ static inline enum presence presence_at(const struct presence_times *times, int6
 struct presence_words {
 	Fl__NodeDescription *description;
 	const char *address; /* without port */
+	char *refusal;       /* why it got no session */
 };
 
 struct presence_draft {

@@ -14,6 +14,7 @@
 #include "control/membership/internal.h"
 #include "control/membership/quorum.h"
 #include "control/membership/roles.h"
+#include "control/orchestrator/balancing.h"
 #include "control/proto/cluster.pb-c.h"
 
 enum {
@@ -343,6 +344,9 @@ static int let_in(struct request *request, const Fl__Cluster *cluster, const str
 		return error_set(error, err,
 				   "rpc error: code = InvalidArgument desc = A valid join token is "
 				   "necessary to join this cluster");
+	err = balancing_admit_node(manager_view(m->options.manager), request->certificate->description, error);
+	if (err)
+		return err;
 	same = find_same(manager_view(m->options.manager), request);
 	if (same)
 		strcpy(request->node_id, same->id);

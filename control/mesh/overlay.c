@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "control/mesh/state.h"
+#include "control/orchestrator/balancing.h"
 #include "control/orchestrator/task.h"
 
 enum { SHORT_ID_LENGTH = 12, NAMES_MAX = 3 };
@@ -345,9 +346,13 @@ static int tell_member(const struct draft *draft, const struct member *member,
 static int tell_draft(struct mesh_overlay *overlay, const struct draft *draft, uint64_t change)
 {
 	Fl__OverlayService service = FL__OVERLAY_SERVICE__INIT;
+	const struct balancing options = service_balancing(draft->service ? draft->service->spec : NULL);
+	char balancing[BALANCING_LINE_SIZE];
 	struct mesh_telling telling;
 	int rc, changed;
 
+	balancing_format_line(&options, balancing);
+	service.balancing = *balancing ? balancing : NULL;
 	service.id = overlay->item.id;
 	service.name = draft->service && draft->service->spec ? draft->service->spec->name : NULL;
 	service.networks = calloc(draft->network_count, sizeof(*service.networks));

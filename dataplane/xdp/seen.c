@@ -36,6 +36,7 @@ static uint64_t digest_of(const struct tables_service *s)
 	const uint64_t parts[] = {
 	    ring_name(s->ports, s->port_count * sizeof(*s->ports)),
 	    ring_name(s->backends, s->backend_count * sizeof(*s->backends)),
+	    ring_name(&s->balancing, sizeof(s->balancing)),
 	    s->port_count, s->backend_count, s->ring_size, s->flags,
 	    g != NULL, g ? g->generation : 0, g ? g->size : 0, g ? g->checksum : 0,
 	};

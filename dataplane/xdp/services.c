@@ -22,7 +22,8 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 	    .backend_count = s->backend_count,
 	    .ring_size = s->ring_size,
 	    .given = s->given,
-	    .flags = s->dsr ? LB_PORT_DSR : 0,
+	    .flags = s->balancing.dsr ? LB_PORT_DSR : 0,
+	    .balancing = s->balancing,
 	};
 	uint32_t moved = 0;
 	bool here = false;

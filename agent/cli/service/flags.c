@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/cli/service/flags.h"
 
+#include "agent/cli/service/balancing.h"
 #include "agent/cli/service/kinds.h"
 #include "agent/cli/spec.h"
 
@@ -94,7 +95,7 @@ static const struct flag shared[] = {
     {"user", 'u', &flag_string, "name|uid[:group|gid]", spec_put, CONTAINER "User"},
     {"with-registry-auth", 0, &flag_bool, "Let nodes log in to the registry as you"},
     {"workdir", 'w', &flag_string, "Folder that it starts in", spec_put, CONTAINER "Dir"},
-    {0},
+    {.more = service_balancing_flags},
 };
 
 const struct flag service_create_flags[] = {

@@ -9,6 +9,7 @@
 #include "control/engine/cluster/service_spec.h"
 #include "control/scheduler/constraint.h"
 #include "lbtables/access.h"
+#include "lbtables/balancing.h"
 
 enum {
 	PORT_MAX = 65535,
@@ -371,9 +372,10 @@ static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
 
 		if (strcmp(label->key, ACCESS_LABEL) == 0)
 			allow = label->value ? label->value : "";
-		else if (strncmp(label->key, ACCESS_PREFIX, strlen(ACCESS_PREFIX)) == 0)
+		else if (strncmp(label->key, ACCESS_PREFIX, strlen(ACCESS_PREFIX)) == 0 &&
+			 strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) != 0)
 			return INVALID("label %.64s: of those that begin with " ACCESS_PREFIX " only "
-				       ACCESS_LABEL " is known", label->key);
+				       ACCESS_LABEL " and " BALANCING_LABEL_PREFIX "* are known", label->key);
 	}
 	if (!allow)
 		return 0;
@@ -404,5 +406,7 @@ int service_spec_check(const Fl__ServiceSpec *spec, struct error *problem)
 		rc = check_endpoint(spec->endpoint_spec, problem);
 	if (!rc)
 		rc = check_labels(spec, problem);
+	if (!rc)
+		rc = service_spec_check_balancing(spec, problem);
 	return rc ? rc : check_mode(spec, problem);
 }

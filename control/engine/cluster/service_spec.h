@@ -20,6 +20,12 @@ int service_spec_settle(Fl__ServiceSpec *spec, struct error *error);
 /* Whether it makes sense by itself. */
 int service_spec_check(const Fl__ServiceSpec *spec, struct error *error);
 
+/* Whether its labels fairlead.lb.* are valid; part of service_spec_check. */
+int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *error);
+/* Whether those labels fit the cluster's nodes and other services. */
+int service_spec_check_in_cluster(const struct store_view *view, const Fl__ServiceSpec *spec,
+				  struct error *error);
+
 /* Whether nodes can do all of it. Targets of mounts must be there. */
 int service_spec_check_support(const Fl__ContainerSpec *container, struct error *error);
 

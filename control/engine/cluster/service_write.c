@@ -148,7 +148,7 @@ static Fl__ServiceSpec *read_spec(struct engine *engine, struct api_request *req
 	if (!spec)
 		return NULL;
 	if ((!service_id && give_name(view, spec)) || service_spec_settle(spec, &error) ||
-	    service_spec_check(spec, &error) ||
+	    service_spec_check(spec, &error) || service_spec_check_in_cluster(view, spec, &error) ||
 	    (engine->ops->check_task && engine->ops->check_task(spec, &error)) ||
 	    allocator_check_ports(view, service_id, spec->endpoint_spec, &error) ||
 	    check_files(view, spec->task_template->container_spec, &error)) {
@@ -265,15 +265,20 @@ static void propose_update(struct engine *engine, struct api_request *request,
 			    (struct call_answer){200, json_pack("{s:n}", "Warnings")});
 }
 
-static void roll_back(struct engine *engine, struct api_request *request,
+static void roll_back(struct engine *engine, struct api_request *request, const struct store_view *view,
 		      const Fl__Service *service, uint64_t version)
 {
 	Fl__UpdateStatus status = FL__UPDATE_STATUS__INIT;
 	Fl__Service changed = *service;
+	struct error error;
 
 	if (!service->previous_spec) {
 		api_reply_rpc(request, API_RPC_FAILED_PRECONDITION,
 			      "service %s does not have a previous spec", service->id);
+		return;
+	}
+	if (service_spec_check_in_cluster(view, service->previous_spec, &error)) {
+		api_reply_rpc(request, API_RPC_FAILED_PRECONDITION, "%s", error.message);
 		return;
 	}
 	status.has_state = status.has_started_at = true;
@@ -328,7 +333,7 @@ void services_update(struct engine *engine, struct api_request *request,
 	if (!rollback || !*rollback || strcmp(rollback, "none") == 0)
 		change_spec(engine, request, view, service, version);
 	else if (strcmp(rollback, "previous") == 0)
-		roll_back(engine, request, service, version);
+		roll_back(engine, request, view, service, version);
 	else
 		api_reply_error(request, 400, "unrecognized rollback option %.64s", rollback);
 }

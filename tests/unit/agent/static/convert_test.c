@@ -75,8 +75,8 @@ static void services(void **state)
 	(void)state;
 	assert_int_equal(made.dp.service_count, 2);
 	assert_string_equal(web->name, "web");
-	assert_true(web->dsr);
-	assert_false(db->dsr);
+	assert_true(web->balancing.dsr);
+	assert_false(db->balancing.dsr);
 	assert_int_equal(web->ring_size, 1031);
 	assert_int_equal(web->port_count, 2);
 	assert_int_equal(web->ports[0].protocol, IPPROTO_TCP);

@@ -202,7 +202,7 @@ static void service_faults(void **state)
 	     "services[1].name: 'web' is already the name of services[0]; rename one"},
 	    {"'name': 'db.2_x-y'", "'name': 'd/b'", "services[1].name: 'd/b' is not a name"},
 	    {"'dsr'", "'DSR'",
-	     "services[0].return: 'DSR' is not known here; use one of 'symmetric', 'dsr'"},
+	     "services[0].return: 'DSR' is not valid; use one of symmetric, dsr"},
 	    {"'dsr'", "false", "services[0].return: is true or false; must be a string"},
 	    {"1031", "0",
 	     "services[0].ring_size: 0 is not a ring size; use 1 to 655373, 1 or an odd"},

@@ -58,7 +58,7 @@ static void reads_services(void **state)
 
 	(void)state;
 	assert_string_equal(web->name, "web");
-	assert_true(web->dsr);
+	assert_true(web->balancing.dsr);
 	assert_int_equal(web->ring_size, 1031);
 	assert_int_equal(web->port_count, 2);
 	assert_int_equal(web->ports[1].published, 8000);
@@ -79,7 +79,7 @@ static void reads_services(void **state)
 	assert_int_equal(web->backends[1].gateway.s_addr, 0);
 	assert_int_equal(web->backends[1].weight, 65535);
 	assert_int_equal(web->backends[1].state, MESH_DRAIN);
-	assert_false(db->dsr);
+	assert_false(db->balancing.dsr);
 	assert_int_equal(db->ring_size, 0);
 	assert_int_equal(db->ports[0].published, 65535);
 	assert_int_equal(db->ports[0].protocol, IPPROTO_TCP);

@@ -20,6 +20,7 @@ struct test_service {
 	/* "8000:80" ingress, ":80" of the allocator's choice, "h8000:80" host mode, "u53:53" UDP */
 	const char *ports;
 	const char *allow; /* label fairlead.allow */
+	const char *balancing; /* labels fairlead.lb.*: "canary-of=web share=10%" */
 	const char *hostname;
 	bool dnsrr, bare; /* bare: without an endpoint spec */
 };
@@ -124,6 +125,28 @@ static inline void make_port(Fl__PortConfig *port, const char *text)
 	port->target_port = (uint32_t)atoi(strchr(text, ':') + 1);
 }
 
+struct test_labels {
+	Fl__KeyValue items[PARTS_MAX], *list[PARTS_MAX];
+	char texts[PARTS_MAX][160];
+	size_t count;
+};
+
+/* Adds "name=value name=value", each name behind the prefix. words may be NULL. */
+static inline void add_labels(struct test_labels *labels, const char *prefix, const char *words)
+{
+	while (words && *words) {
+		const size_t length = strcspn(words, " "), at = labels->count++;
+		char *text = labels->texts[at];
+
+		snprintf(text, sizeof(labels->texts[at]), "%s%.*s", prefix, (int)length, words);
+		fl__key_value__init(&labels->items[at]);
+		labels->items[at].key = strsep(&text, "=");
+		labels->items[at].value = text;
+		labels->list[at] = &labels->items[at];
+		words += length + (words[length] == ' ');
+	}
+}
+
 /* A service's spec, with what an object of that id has already. */
 static inline void put_service(struct cluster *c, struct test_service from)
 {
@@ -137,14 +160,16 @@ static inline void put_service(struct cluster *c, struct test_service from)
 	struct test_attachment networks[PARTS_MAX];
 	Fl__NetworkAttachmentConfig *network_list[PARTS_MAX];
 	struct list_of_words port_words, network_words;
-	Fl__KeyValue label = FL__KEY_VALUE__INIT, *labels = &label;
+	Fl__KeyValue allow = FL__KEY_VALUE__INIT;
+	struct test_labels labels = {.list = {&allow}, .count = from.allow != NULL};
 
 	split_list(&port_words, from.ports);
 	split_list(&network_words, from.networks);
-	label.key = t("fairlead.allow");
-	label.value = t(from.allow ? from.allow : "");
-	spec.labels = &labels;
-	spec.n_labels = from.allow ? 1 : 0;
+	allow.key = t("fairlead.allow");
+	allow.value = t(from.allow ? from.allow : "");
+	add_labels(&labels, "fairlead.lb.", from.balancing);
+	spec.labels = labels.list;
+	spec.n_labels = labels.count;
 	for (size_t i = 0; i < port_words.count; i++) {
 		make_port(&ports[i], port_words.items[i]);
 		port_list[i] = &ports[i];

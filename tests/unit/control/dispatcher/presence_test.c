@@ -118,7 +118,7 @@ static void a_machine_that_answers_is_never_silent(void **state)
 static void the_store_says_what_swarm_says(void **state)
 {
 	Fl__NodeDescription description = FL__NODE_DESCRIPTION__INIT;
-	struct presence_words words = {&description, "127.0.0.2"}, nothing = {0};
+	struct presence_words words = {.description = &description, .address = "127.0.0.2"}, nothing = {0};
 	struct presence_draft ready, down, again;
 	Fl__Node node = FL__NODE__INIT;
 

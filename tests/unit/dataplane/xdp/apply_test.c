@@ -340,7 +340,7 @@ static void test_ports(void **state)
 	assert_int_equal(port_of(WEB, true).ring, 0);
 	told.port.protocol = IPPROTO_UDP;
 	told.port.target = 53;
-	told.service.dsr = true;
+	told.service.balancing.dsr = true;
 	apply();
 	assert_int_equal(port_of(WEB, false).ring, 0);
 	assert_true(port_of(WEB, true).ring);
@@ -394,7 +394,7 @@ static void test_given_ring(void **state)
 	ring = port_of(WEB, false).ring;
 	assert_int_equal(t->rings[ring].generation, 4);
 	assert_int_equal(verdict_on(TCP_SYN).ifindex, LINK + 2);
-	told.service.dsr = true; /* something new */
+	told.service.balancing.dsr = true; /* something new */
 	apply();
 	assert_int_equal(t->rings[port_of(WEB, false).ring].generation, 4);
 	assert_non_null(

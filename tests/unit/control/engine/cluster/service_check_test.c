@@ -115,6 +115,11 @@ static void test_labels(void **state)
 	    {"fairlead.alow", "10.0.0.0/8", NULL, "fairlead.alow: of those", false},
 	    {"zone", "x", "fairlead.allow", "not of its containers: use --label", false},
 	    {"fairlead.allow", "10.0.0.0/8", NULL, "port 80, which is published with mode=host", true},
+	    {"fairlead.lb.return", "dsr", NULL, "", false},
+	    {"fairlead.lb.return", "direct", NULL, "return: \"direct\" is not valid; use one of symmetric, dsr", false},
+	    {"fairlead.lb.retrun", "dsr", NULL, "retrun is not known on a service; after fairlead.lb. use", false},
+	    {"fairlead.lb.return", "dsr", NULL, "port 80, which is published with mode=host", true},
+	    {"zone", "x", "fairlead.lb.return", "not of its containers: use --label", false},
 	};
 
 	(void)state;

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+/* The API's checks of the labels fairlead.lb.*. */
+#include <errno.h>
+#include <string.h>
+
+#include "control/engine/cluster/service_spec.h"
+#include "control/orchestrator/balancing.h"
+
+static int check_placing(const Fl__ContainerSpec *container, struct error *problem)
+{
+	for (size_t i = 0; container && i < container->n_labels; i++)
+		if (strncmp(container->labels[i]->key, BALANCING_LABEL_PREFIX,
+			    strlen(BALANCING_LABEL_PREFIX)) == 0)
+			return error_set(problem, -EINVAL,
+					 "%.64s is a label of the service, not of its containers: "
+					 "use --label, or deploy.labels in a Compose file",
+					 container->labels[i]->key);
+	return 0;
+}
+
+/* Options act on ingress ports and virtual IPs. A canary uses those of its main service. */
+static int check_endpoint(const Fl__EndpointSpec *endpoint, struct balancing options, struct error *problem)
+{
+	const struct balancing_option *option;
+
+	options.canary_of[0] = '\0';
+	options.has_share = false;
+	option = balancing_unknown_at(&options, 0);
+	if (option && endpoint->mode == FL__ENDPOINT_SPEC__MODE__DNSRR)
+		return error_set(problem, -EINVAL,
+				 "label %s has no effect with endpoint mode dnsrr, where clients choose the task",
+				 option->label);
+	for (size_t i = 0; option && i < endpoint->n_ports; i++)
+		if (endpoint->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__HOST)
+			return error_set(problem, -EINVAL,
+					 "label %s does not hold for port %u, which is published with mode=host: "
+					 "publish it with mode=ingress, or leave the label out",
+					 option->label, endpoint->ports[i]->published_port);
+	return 0;
+}
+
+int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *problem)
+{
+	struct balancing options = {0};
+	int rc = check_placing(spec->task_template->container_spec, problem);
+
+	for (size_t i = 0; !rc && i < spec->n_labels; i++) {
+		const Fl__KeyValue *label = spec->labels[i];
+
+		rc = balancing_parse_label(label->key, label->value ? label->value : "", &options, problem);
+	}
+	if (!rc)
+		rc = balancing_check(&options, problem);
+	return !rc && spec->endpoint_spec ? check_endpoint(spec->endpoint_spec, options, problem) : rc;
+}
+
+int service_spec_check_in_cluster(const struct store_view *view, const Fl__ServiceSpec *spec,
+				  struct error *problem)
+{
+	const struct balancing options = service_balancing(spec);
+
+	return balancing_check_nodes(view, &options, problem);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_CONTROL_ORCHESTRATOR_BALANCING_H
+#define FL_CONTROL_ORCHESTRATOR_BALANCING_H
+/*
+ * The balancing options (lbtables/balancing.h) in the store's labels, and the nodes that know them. Pure.
+ *
+ * No node of a cluster lacks an option that is in use: the API refuses the option while there is such a
+ * node, and the leader refuses such a node while the option is in use.
+ */
+#include "control/store/store.h"
+#include "lbtables/balancing.h"
+
+/* spec may be NULL. Skips invalid labels, which an early release stored unchecked. */
+struct balancing service_balancing(const Fl__ServiceSpec *spec);
+
+/* Whether all nodes know the options. Nodes that are down count, because they may return. -EINVAL. */
+int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error);
+/* Whether a node that joins or returns knows all options in use. description may be NULL. -EINVAL. */
+int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description,
+			 struct error *error);
+#endif

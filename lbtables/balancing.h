@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_BALANCING_H
+#define FL_LBTABLES_BALANCING_H
+/*
+ * A service's balancing options (docs/balancing.md), and the one table that parses and prints them for
+ * labels, mesh.json, flags, the leader's mesh and the views.
+ *
+ * To add an option: give it a field and a row, and set the row's level in the commit that makes it work.
+ * Options travel between nodes as text ("scheduler=lc"), so no message changes.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lbtables/error.h"
+
+#define BALANCING_LABEL_PREFIX "fairlead.lb."
+
+enum {
+	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
+	BALANCING_LEVEL = 1,
+	BALANCING_OPTIONS_MAX = 16,
+	BALANCING_ADDRESSES_MAX = 8,
+	BALANCING_NAME_SIZE = 64,
+	BALANCING_TEXT_SIZE = BALANCING_ADDRESSES_MAX * 16, /* holds any formatted value */
+	BALANCING_SHARE_ALL = 10000,
+};
+
+enum balancing_scheduler {
+	BALANCING_MH,
+	BALANCING_SH,
+	BALANCING_RR,
+	BALANCING_WRR,
+	BALANCING_LC,
+	BALANCING_WLC,
+	BALANCING_SED,
+	BALANCING_NQ,
+	BALANCING_TWOS,
+	BALANCING_FO,
+};
+
+enum balancing_announce { BALANCING_ANNOUNCE_NONE, BALANCING_ANNOUNCE_ARP, BALANCING_ANNOUNCE_ROUTE };
+
+/* All zeros: no option is set. It has no pointers and no padding, so copy it by = and compare it by memcmp. */
+struct balancing {
+	uint32_t addresses_be[BALANCING_ADDRESSES_MAX]; /* ascending */
+	uint32_t address_count;                         /* 0: all addresses */
+	uint32_t affinity_s;                            /* 0: none */
+	uint32_t max_connections;                       /* for each task; 0: no limit */
+	uint32_t rate;                                  /* new connections a second from one source; 0: no limit */
+	uint32_t syn_cookies;                           /* SYNs a second above which cookies answer; 0: never */
+	uint16_t share;                                 /* of BALANCING_SHARE_ALL */
+	uint8_t has_share;
+	uint8_t affinity_prefix, rate_prefix; /* 1 to 32 where the option is set */
+	uint8_t scheduler;                    /* enum balancing_scheduler */
+	uint8_t announce;                     /* enum balancing_announce */
+	uint8_t dsr;
+	char canary_of[BALANCING_NAME_SIZE]; /* a service's name, padded with zeros */
+};
+_Static_assert(sizeof(struct balancing) == 4 * BALANCING_ADDRESSES_MAX + 28 + BALANCING_NAME_SIZE, "no padding");
+
+struct balancing_option {
+	const char *name;
+	const char *label; /* fairlead.lb.NAME */
+	const char *flag;  /* lb-NAME, of `fairlead service create` and `update` */
+	const char *key;   /* in mesh.json; NULL: for clusters only */
+	bool is_list;      /* an array in mesh.json */
+	const char *help;
+	const char *values; /* the right ones, for errors */
+	/* The feature level that every node of a cluster must report. 0: the option is not accepted yet. */
+	uint32_t level;
+	/* False: text is none of the values. */
+	bool (*parse)(const char *text, struct balancing *to);
+	/* Writes nothing if the option has its default. */
+	void (*format)(const struct balancing *from, char text[BALANCING_TEXT_SIZE]);
+};
+
+/* The accepted option after `previous`, or the first for NULL. NULL: there are no more. */
+const struct balancing_option *balancing_next(const struct balancing_option *previous);
+#define BALANCING_FOR_EACH(option) \
+	for (const struct balancing_option *option = balancing_next(NULL); option; option = balancing_next(option))
+
+/* -EINVAL leaves *to unchanged. The message lists the right values; the caller adds the label, key or flag. */
+int balancing_parse(const struct balancing_option *option, const char *text, struct balancing *to,
+		    struct error *error);
+/* The same for a label. Labels without the prefix are ignored. The message names the label. */
+int balancing_parse_label(const char *key, const char *value, struct balancing *to, struct error *error);
+/* Rules between options; call it after the last one is parsed. -EINVAL. */
+int balancing_check(const struct balancing *options, struct error *error);
+
+/* The value as balancing_parse reads it. False: the option has its default, and text is empty. */
+bool balancing_format(const struct balancing_option *option, const struct balancing *from,
+		      char text[BALANCING_TEXT_SIZE]);
+/* All options that are set, as "name=value name=value". */
+enum { BALANCING_LINE_SIZE = 512 };
+void balancing_format_line(const struct balancing *from, char line[BALANCING_LINE_SIZE]);
+/* Reads such a line. It skips what a newer release wrote and this one does not know. */
+struct balancing balancing_parse_line(const char *line);
+
+/* An option that is set and that a node of this feature level does not know, or NULL. */
+const struct balancing_option *balancing_unknown_at(const struct balancing *options, uint32_t level);
+#endif
