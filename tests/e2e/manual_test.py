@@ -112,7 +112,7 @@ class ClaimTest(unittest.TestCase):
 
     def test_nightly_tests_run_their_blocks(self):
         for runner, path, call in (("package", "package", "run_blocks package"), ("source", "package", "run_blocks source"),
-                                   ("machines", "machines", 'manual.script("machines")')):
+                                   *(("machines", "guests/package.py", f'"{heading}"') for _, heading in manual.ELSEWHERE["machines"])):
             with self.subTest(runner=runner):
                 self.assertTrue(manual.script(runner))
                 self.assertIn(call, (ROOT / "tests/nightly" / path).read_text())

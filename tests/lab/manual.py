@@ -24,7 +24,7 @@ ELSEWHERE = {
     "ci": [("README.md", "Run the tests")],   # .ci/run
     "package": [("README.md", "Install the package"), ("docs/install.md", "Build and install the package")],
     "source": [("docs/install.md", "Install from source"), ("docs/install.md", "Copy a build to other nodes")],
-    "machines": [("docs/install.md", "Start the daemon")],
+    "machines": [("docs/install.md", "Install the package on further nodes"), ("docs/install.md", "Start the daemon")],
 }
 
 

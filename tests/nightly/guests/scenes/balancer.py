@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Static mode: docs/load-balancer.md on two machines, and then the same nodes under systemd.
+
+    client1 (namespace)      host1, e1000e          host2, virtio-net
+    10.99.0.101              10.99.0.1              10.99.0.2
+"""
+from lab.load import Load
+
+from .. import package
+from ..guest import Card, Hardware
+from ..stage import TERMINAL
+
+GUESTS = 2
+PORT = 8000
+BACKENDS = {"host1": "web3 10.1.0.3 10.1.0.1", "host2": "web2 10.2.0.2 10.2.0.1"}  # at the end of the page
+
+
+class Balancer:
+    def __init__(self, stage):
+        self.stage, self.page = stage, stage.page("docs/load-balancer.md")
+        self.guests = self.first, self.second = stage.guest(1, Hardware(cards=(Card("e1000e"),))), stage.guest(2)
+
+    def backends_at(self, address):
+        """The answers to 60 connections. They miss a backend that has a quarter of the ring once in 10^7 runs."""
+        return set(self.stage.client.curl(f"http://{address}:{PORT}/?[1-60]", "-H", "Connection: close", check=False, timeout=120).split())
+
+    def wait_backends(self, names, *addresses):
+        for address in addresses:
+            self.stage.wait(lambda: self.backends_at(address) == set(names.split()), f"{names} answer at {address}",
+                            lambda: self.first.run(f"tail -n 20 {TERMINAL}"))
+
+    def follow_page(self):
+        stage, first, second = self.stage, self.first, self.second
+
+        def started(_):
+            for guest in self.guests:
+                stage.wait(lambda: guest.run(f"grep 'fairleadd: ready' {TERMINAL}"), f"{guest.name} is ready")
+            self.wait_backends("web1 web2", first.ip, second.ip)
+        for guest in self.guests:
+            stage.type(guest, "systemctl stop fairleadd")
+        count = self.page.follow({
+            ("Start the daemons", 0): started,
+            ("Drain and replace a backend", 1): lambda _: self.wait_backends("web2 web3", first.ip, second.ip),
+            ("Direct server return", 0): lambda _: self.wait_backends("web2 web3", first.ip, second.ip),
+            ("When a node fails", 0): lambda _: self.wait_backends("web3", first.ip),
+        })
+        still = [guest.name for guest in self.guests if stage.answer(guest.ip, PORT)]
+        stage.judge("docs/load-balancer.md", not still, f"{count} blocks typed; forwarding after the last: {', '.join(still) or 'none'}")
+
+    def under_systemd(self):
+        drop_in, = self.page.under("Run it under systemd", "ini")
+        for guest in self.guests:
+            guest.write("/etc/systemd/system/fairleadd.service.d/override.conf", drop_in.text)
+            self.stage.type(guest, """jq 'del(.nodes[].state, .services[0].return)' /etc/fairlead/mesh.json > mesh.json
+mv mesh.json /etc/fairlead
+for site in /run/web?; do cp $site/index.html $site/word; done
+systemctl daemon-reload
+systemctl restart fairleadd
+systemctl reload fairleadd""")
+        self.wait_backends("web2 web3", self.first.ip, self.second.ip)
+        twice = self.first.run("journalctl -u fairleadd -o cat | grep -c '^fairleadd: '", check=False)
+        self.stage.judge("static mode under systemd", twice == "0", f"both nodes serve both backends; {twice} log lines repeat the name")
+
+    def reboot(self, guest):
+        """The backend's interface appears after the daemon has started."""
+        state = guest.reboot()
+        self.stage.type(guest, f"make-backend {BACKENDS[guest.name]}\nsystemctl reload fairleadd")
+        self.wait_backends("web2 web3", self.first.ip, self.second.ip)
+        self.stage.judge(f"reboot of {guest.name}", state == "running", f"the system is {state}; both nodes serve both backends")
+
+    def remove(self, guest, before):
+        self.stage.type(guest, "apt-get remove -y fairlead")
+        answers = self.stage.answer(guest.ip, PORT)
+        self.stage.type(guest, "for name in $(ls /run/netns); do kill $(ip netns pids $name); ip netns delete $name; done\n"
+                               "umount /run/netns")
+        if answers:
+            self.stage.judge(f"apt remove on {guest.name}", False, f"port {PORT} still answers")
+        else:
+            package.judge_left(self.stage, f"apt remove on {guest.name}", guest, before, PORT)
+
+
+def play(stage):
+    balancer = Balancer(stage)
+    before = package.install(stage, balancer.guests)
+    balancer.follow_page()
+    balancer.under_systemd()
+    for guest in balancer.guests:
+        package.doctor(stage, guest)
+    load = Load(stage.client, [], requests=4, parallel=2, every_s=1, patience_s=60)
+    load.start()
+    try:
+        stage.under_load("upgrade of both nodes", load, [f"{guest.ip}:{PORT}" for guest in balancer.guests],
+                         lambda: [package.upgrade(stage, guest) for guest in balancer.guests])
+    finally:
+        load.end()
+    balancer.reboot(balancer.second)
+    stage.retire(balancer.second)
+    balancer.remove(balancer.first, before[balancer.first])
+    package.purge(stage, balancer.first)
