@@ -7,6 +7,14 @@
 	(BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 | BPF_F_ADJ_ROOM_ENCAP_L4_UDP |   \
 	 BPF_F_ADJ_ROOM_ENCAP_L2(LB_ETH_LEN) | BPF_F_ADJ_ROOM_ENCAP_L2_ETH)
 
+/* Of ipsec.h, which every packet for a peer or client must pass while LB_CONFIG_IPSEC is set. */
+enum {
+	FL_IPSEC_CLEAR = -2,   /* no tc action: no policy covers the packet */
+	FL_IPSEC_CHECKED = -3, /* nor this: the packet has passed the policies before */
+};
+int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer);
+int fl_ipsec_withholds(struct __sk_buff *skb);
+
 /* The frame of an skb whose headers have been pulled. */
 static __always_inline struct lb_frame fl_skb_pulled(const struct __sk_buff *skb)
 {
@@ -43,11 +51,25 @@ static __always_inline bool fl_skb_put_outer(struct __sk_buff *skb, const union 
 				    LB_OUTER_LEN, 0);
 }
 
-/* The same, and out: the kernel finds the next hop of the outer destination. */
-static __always_inline int fl_skb_tunnel(struct __sk_buff *skb, const struct lb_config *config,
-					 const union lb_backend *outer)
+/* The same, or else over the outer header that the frame has. */
+static __always_inline bool fl_skb_set_outer(struct __sk_buff *skb, const union lb_backend *outer, bool has_outer)
 {
-	if (!fl_skb_put_outer(skb, outer))
+	if (!has_outer)
+		return fl_skb_put_outer(skb, outer);
+	return !bpf_skb_store_bytes(skb, LB_ETH_LEN, (const uint8_t *)outer + LB_ETH_LEN, LB_OUTER_LEN, 0);
+}
+
+/* The same, and out: the kernel finds the next hop of the outer destination. outer: fl_scratch. */
+static __always_inline int fl_skb_tunnel(struct __sk_buff *skb, const struct lb_config *config,
+					 const union lb_backend *outer, bool has_outer)
+{
+	if (config->flags & LB_CONFIG_IPSEC) {
+		const int action = fl_ipsec_tunnel(skb, has_outer);
+
+		if (action != FL_IPSEC_CLEAR)
+			return action;
+	}
+	if (!fl_skb_set_outer(skb, outer, has_outer))
 		return TC_ACT_SHOT;
 	return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
 }
@@ -124,6 +146,8 @@ static __always_inline int fl_skb_to_client(struct __sk_buff *skb, const struct 
 {
 	uint32_t saddr_be;
 
+	if (config->flags & LB_CONFIG_IPSEC && fl_ipsec_withholds(skb))
+		return TC_ACT_SHOT;
 	if (!(config->flags & LB_CONFIG_ROUTES))
 		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
 	if (bpf_skb_load_bytes(skb, LB_ETH_LEN + 12, &saddr_be, sizeof(saddr_be)))

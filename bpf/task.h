@@ -29,7 +29,7 @@ int fl_task(struct __sk_buff *skb)
 	case LB_REPLY_TUNNEL:
 		fl_skb_checksum(skb, &v);
 		lb_make_return(outer, config, &v, skb->len);
-		return fl_skb_tunnel(skb, config, outer);
+		return fl_skb_tunnel(skb, config, outer, false);
 	case LB_ICMP:
 		return fl_skb_icmp(skb, &v, 0);
 	case LB_DROP:

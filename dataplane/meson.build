@@ -7,6 +7,7 @@ dataplane = static_library('dataplane',
   'xdp/dns_names.c', 'xdp/dns_port.c', 'xdp/flow_room.c', 'xdp/links.c', 'xdp/liveness.c', 'xdp/maps.c', 'xdp/mirror.c', 'xdp/namespaces.c', 'xdp/networks.c',
   'xdp/overlay_view.c', 'xdp/peers.c', 'xdp/pins.c', 'xdp/programs.c', 'xdp/seen.c',
   'xdp/services.c', 'xdp/sockets.c', 'xdp/spaces.c', 'xdp/sweep.c', 'xdp/tasks.c', 'xdp/tunnel_port.c',
+  'machine/xfrm.c', 'xdp/ipsec.c', 'xdp/ipsec_view.c', 'xdp/policy_map.c',
   'xdp/view.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/state.c', bpf_skeletons,
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), zlib_dep])

@@ -39,7 +39,7 @@ struct mesh_apply {
 	bool leaves; /* the data plane is to be taken off as soon as the thread is done */
 
 	struct error error, disk_error; /* that were said last; code 0: all is well */
-	char description[512];          /* what runs; "": nothing */
+	char description[1024];         /* what runs; "": nothing */
 	struct retry retry;
 	unsigned int uplink; /* what it looked like when that began (uplink_state) */
 	bool stale;          /* the data plane is not what it should be */

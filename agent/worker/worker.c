@@ -12,6 +12,7 @@
 #include "agent/worker/internal.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
+#include "dataplane/ipsec.h"
 
 enum { LOOK_EVERY_MS = 5 };
 
@@ -321,7 +322,13 @@ void worker_each_problem(const struct worker *worker,
 {
 	const char *mesh = mesh_apply_problem(worker->mesh);
 	char text[sizeof(((struct error *)0)->message) + 64];
+	char refusal[DP_IPSEC_TEXT_MAX];
+	struct lb_ipsec ipsec;
 
+	if (dp_ipsec_read(worker->options.dataplane_options.pin_dir, &ipsec) && dp_ipsec_refuses_peers(&ipsec)) {
+		dp_ipsec_describe(&ipsec, refusal);
+		visit(context, refusal);
+	}
 	if (*mesh) {
 		snprintf(text, sizeof(text), "the routing mesh does not work on this node: %s",
 			 mesh);

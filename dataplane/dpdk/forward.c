@@ -137,6 +137,11 @@ void forward_burst(struct forwarder *f, struct rte_mbuf **in, uint16_t count, st
 	uint8_t reason;
 
 	done->out_count = done->kernel_count = 0;
+	if (unlikely(config && config->flags & LB_CONFIG_IPSEC)) {
+		while (done->kernel_count < count)
+			done->kernel[done->kernel_count++] = *in++;
+		return;
+	}
 	for (uint32_t i = 0; i < count && i < PREFETCH; i++)
 		rte_prefetch0(rte_pktmbuf_mtod(in[i], void *));
 	for (uint32_t i = 0; i < count; i++) {

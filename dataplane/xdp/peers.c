@@ -10,9 +10,9 @@
 #include "lbtables/lb_backend.h"
 
 /* The longest packet that fits through the tunnel to a peer: what the smaller of both uplinks and
- * the route leave. A switch between them would drop longer ones without a word. UINT16_MAX: as much
+ * the route leave, less ESP. A switch between them would drop longer ones without a word. UINT16_MAX: as much
  * as the uplink carries. */
-static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t route_mtu)
+static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t route_mtu, bool esp)
 {
 	uint32_t mtu = dp->uplink.mtu;
 
@@ -20,6 +20,8 @@ static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t
 		mtu = peer_mtu;
 	if (route_mtu && route_mtu < mtu)
 		mtu = route_mtu;
+	if (esp && mtu > IPSEC_OVERHEAD)
+		mtu -= IPSEC_OVERHEAD;
 	if (mtu == dp->uplink.mtu)
 		return UINT16_MAX;
 	return (uint16_t)(mtu < LB_MTU_MIN + LB_OUTER_LEN ? LB_MTU_MIN : mtu - LB_OUTER_LEN);
@@ -61,7 +63,7 @@ void xdp_set_next_hops(struct dataplane *dp)
 		uint8_t mac[6];
 		int err = neighbours_resolve(dp->neighbours, dp->peers[i], dp->uplink.ifindex, mac,
 					     &route_mtu, &hop);
-		const uint16_t mtu = path_mtu(dp, dp->peer_mtus[i], route_mtu);
+		const uint16_t mtu = path_mtu(dp, dp->peer_mtus[i], route_mtu, ipsec_covers_peer(dp, dp->peers[i]));
 
 		tables_set_next_hop(dp->tables, dp->peers[i].s_addr, err ? NULL : mac,
 				    dp->uplink.mac);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/ipsec.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
 
@@ -247,7 +248,7 @@ __attribute__((format(printf, 2, 3))) static void add(struct dataplane *dp, cons
 void programs_describe(struct dataplane *dp)
 {
 	const struct uplink *u = &dp->uplink;
-	char name[IF_NAMESIZE];
+	char name[IF_NAMESIZE], ipsec[DP_IPSEC_TEXT_MAX];
 
 	*dp->description = 0;
 	if (dp->mode == XDP_ATTACH_NONE)
@@ -257,6 +258,9 @@ void programs_describe(struct dataplane *dp)
 	for (uint32_t i = 0; i < dp->others.count; i++)
 		if (if_indextoname(dp->others.at[i].ifindex, name))
 			add(dp, "%s%s", i ? ", " : "; tc on ", name);
+	dp_ipsec_describe(&dp->ipsec.status, ipsec);
+	if (*ipsec)
+		add(dp, "; %s", ipsec);
 	if (*dp->no_sockets)
 		add(dp,
 		    "; published ports do not answer at localhost: %s; nor do services on overlay "

@@ -40,6 +40,11 @@ void tunnel_port_follow(struct tunnel_port *port, uint16_t number, int drop)
 		tunnel_port_remove();
 }
 
+uint32_t tunnel_port_device(void)
+{
+	return if_nametoindex(DEVICE);
+}
+
 void tunnel_port_remove(void)
 {
 	(void)rtnl_delete_link(DEVICE);

@@ -16,5 +16,6 @@ struct tunnel_port {
 /* number 0: none is needed. drop: a tc program. Where another has the port it is left to that,
  * until the daemon starts anew. */
 void tunnel_port_follow(struct tunnel_port *port, uint16_t number, int drop);
+uint32_t tunnel_port_device(void); /* its index; 0: there is none */
 void tunnel_port_remove(void);
 #endif

@@ -13,6 +13,7 @@
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -72,6 +73,9 @@ static void xdp_close(struct dataplane *dp)
 	tables_close(dp->tables);
 	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
+	ipsec_close(&dp->ipsec);
+	if (dp->events >= 0)
+		close(dp->events);
 	fl_xdp__destroy(dp->xdp);
 	fl_tc__destroy(dp->tc);
 	free(dp->peers);
@@ -115,6 +119,17 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	return 0;
 }
 
+static int watch_events(struct dataplane *dp, struct error *error)
+{
+	const int fds[] = {neighbours_fd(dp->neighbours), ipsec_fd(&dp->ipsec)};
+	int rc = dp->events = epoll_create1(EPOLL_CLOEXEC);
+
+	for (size_t i = 0; rc >= 0 && i < sizeof(fds) / sizeof(fds[0]); i++)
+		if (fds[i] >= 0)
+			rc = epoll_ctl(dp->events, EPOLL_CTL_ADD, fds[i], &(struct epoll_event){.events = EPOLLIN});
+	return rc < 0 ? error_set(error, -errno, "cannot watch netlink: %s", strerror(errno)) : 0;
+}
+
 /* The mesh works on a machine that cannot have them; the description then says what does not. */
 static int attach_sockets(struct dataplane *dp, const struct dp_options *o, struct error *error)
 {
@@ -147,6 +162,7 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 	dp = calloc(1, sizeof(*dp));
 	if (!dp)
 		return error_set(error, -ENOMEM, "out of memory");
+	dp->events = -1;
 	dp->uplink_mode = o->uplink_mode;
 	if (hooks)
 		dp->hooks = *hooks;
@@ -161,6 +177,10 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		err = programs_load(dp, o, error);
 	if (!err)
 		err = open_tables(dp, error);
+	if (!err)
+		err = ipsec_open(dp, error);
+	if (!err)
+		err = watch_events(dp, error);
 	if (!err)
 		err = programs_attach_uplink(dp, error);
 	if (!err) {
@@ -191,7 +211,7 @@ static int xdp_open(const struct dp_options *o, struct dataplane **out, struct e
 
 static int xdp_fd(const struct dataplane *dp)
 {
-	return neighbours_fd(dp->neighbours);
+	return dp->events;
 }
 
 /* Probes the other nodes and sweeps flows. A node without published ports has no use for either. */
@@ -215,6 +235,7 @@ static void follow_connections(struct dataplane *dp)
 
 static bool xdp_work(struct dataplane *dp)
 {
+	const bool policies = ipsec_work(dp);
 	bool addresses = false, heard = neighbours_heard(dp->neighbours, &addresses);
 	struct interfaces others;
 	struct uplink now;
@@ -234,7 +255,7 @@ static bool xdp_work(struct dataplane *dp)
 	if (addresses && !interfaces_read(dp->uplink.ifindex, &others) &&
 	    memcmp(&others, &dp->listed, sizeof(others)))
 		return true;
-	return heard && dp->missing;
+	return policies || (heard && dp->missing);
 }
 
 static const char *xdp_describe(const struct dataplane *dp)

@@ -15,6 +15,7 @@
 #include "dataplane/xdp/attach.h"
 #include "dataplane/xdp/compiled.h"
 #include "dataplane/xdp/flow_room.h"
+#include "dataplane/xdp/ipsec.h"
 #include "dataplane/xdp/liveness.h"
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/namespaces.h"
@@ -65,6 +66,8 @@ struct dataplane {
 	struct sweep sweep;
 	struct liveness liveness;
 	struct neighbours *neighbours;
+	struct ipsec ipsec;
+	int events; /* epoll: the netlink sockets of those two */
 	struct seen seen;
 	struct compiled compiled;
 	struct in_addr *peers;

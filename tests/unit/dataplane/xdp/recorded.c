@@ -31,6 +31,7 @@ void recorded_reset(void)
 	recorded = (struct recorded){
 	    .uplink = {.name = "up0", .ifindex = 2, .mtu = 1500, .mac = {2, 0, 0, 0, 0, 0x10}},
 	    .hz = 250,
+	    .netlink = -1,
 	    .mode = XDP_ATTACH_LINK,
 	    .cutter = {7, 8},
 	    .sizes = {.ring_count = 64,
@@ -414,6 +415,44 @@ void attach_warnings_only(void)
 {
 }
 
+/* IPsec has tests of its own. */
+int ipsec_open(struct dataplane *dp, struct error *error)
+{
+	(void)dp;
+	return fails(__func__, error);
+}
+void ipsec_close(struct ipsec *ipsec)
+{
+	(void)ipsec;
+}
+int ipsec_fd(const struct ipsec *ipsec)
+{
+	(void)ipsec;
+	return -1;
+}
+bool ipsec_work(struct dataplane *dp)
+{
+	(void)dp;
+	return false;
+}
+void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	(void)dp, (void)mesh;
+}
+void ipsec_attach(struct dataplane *dp)
+{
+	(void)dp;
+}
+void ipsec_end(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	(void)dp, (void)mesh;
+}
+bool ipsec_covers_peer(const struct dataplane *dp, struct in_addr peer)
+{
+	(void)dp, (void)peer;
+	return false;
+}
+
 /* Neighbours. */
 struct neighbours {
 	int none;
@@ -431,7 +470,7 @@ void neighbours_close(struct neighbours *n)
 int neighbours_fd(const struct neighbours *n)
 {
 	(void)n;
-	return 5;
+	return recorded.netlink;
 }
 bool neighbours_heard(struct neighbours *n, bool *addresses)
 {

@@ -28,6 +28,7 @@ struct recorded {
 	int attach_err;                   /* of tasks' programs */
 	const char *fails;                /* a function: it does nothing, and returns -EIO */
 	struct recorded_hop hops[RECORDED_MANY];
+	int netlink;           /* the neighbours' socket; -1: none */
 	bool heard, addresses; /* netlink has news, and they are about addresses */
 	struct lb_tables sizes;
 	char reserved[4096], forwarding[8]; /* files under /proc/sys */

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* The driver's life: how it starts, when it wants an apply, and what it does where something
  * fails. */
+#include <poll.h>
+#include <sys/eventfd.h>
+
 #include "tests/unit/dataplane/xdp/recorded_mesh.h"
 
 /* Its interface may come later: then the mesh is to be applied again. */
@@ -136,17 +139,22 @@ static void test_counters_and_readers(void **state)
 static void test_open(void **state)
 {
 	struct dp_options options = {.uplink = "up0", .cgroup = "/none", .run_dir = "/run/x"};
+	struct pollfd ready = {.events = POLLIN};
 	char long_path[PATH_MAX];
 
 	teardown(state);
 	recorded_forget();
+	recorded.netlink = eventfd(1, EFD_CLOEXEC);
 	assert_int_equal(dataplane_xdp.open(&options, &dp, &error), 0);
 	assert_string_equal(recorded.log, "uplink 2 has its programs\n"
 					  "aliases are looked for\n"
 					  "sockets of /none in all namespaces\n"
 					  "fairlead-dpdk under /run/x stopped\n");
 	assert_string_equal(dp->no_sockets, "no cgroup2 at /none");
-	assert_int_equal(dataplane_xdp.fd(dp), 5);
+	ready.fd = dataplane_xdp.fd(dp);
+	assert_int_equal(poll(&ready, 1, 0), 1);
+	close(recorded.netlink);
+	recorded.netlink = -1;
 	teardown(state);
 	options = (struct dp_options){.uplink = "up0", .cgroup = "", .namespaces = "/run/netns"};
 	recorded_forget();

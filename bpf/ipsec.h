@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_IPSEC_H
+#define FL_BPF_IPSEC_H
+/*
+ * The host's IPsec policies at tc, while LB_CONFIG_IPSEC is set. A redirect skips the kernel's xfrm, so a covered
+ * packet (lb_policy.h) takes none:
+ *
+ *   to a peer      --> flvxlan --> the kernel adds VXLAN, and protects or discards it
+ *   from a peer    --> the kernel decrypts and checks it --> flvxlan: fl_unwrap --> the usual decision
+ *   from a client  --> left to the kernel, which has no socket for it
+ *   to a client    --> dropped
+ *
+ * The kernel's VXLAN neither sends nor accepts reserved bytes, which hold a search's origin. Such a frame travels
+ * whole inside a second VXLAN header, addressed to LB_MAC_WRAPPED.
+ */
+#include "lbtables/lb_policy.h"
+
+FL_MAP(fl_policies, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key, struct lb_policy_list,
+       BPF_F_NO_PREALLOC);
+FL_MAP(fl_ipsec, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct lb_ipsec, 0);
+/* The callers have no stack left for these. */
+FL_PER_CPU(fl_ipsec_flow, struct lb_policy_flow);
+FL_PER_CPU(fl_ipsec_key, struct bpf_tunnel_key);
+
+/* Of the flow in fl_ipsec_flow. */
+__noinline int fl_ipsec_covers(void)
+{
+	const struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+	const struct lb_policy_list *list;
+	struct lb_policy_key key = {.bits = 64};
+
+	if (!flow || !ipsec || ipsec->error)
+		return 1;
+	key.direction = flow->direction;
+	key.remote_be = flow->remote_be;
+	list = bpf_map_lookup_elem(&fl_policies, &key);
+	return list && lb_policy_covers(list, flow);
+}
+
+/* Fills fl_ipsec_flow from the packet. NULL: it is not IPv4. */
+static __always_inline struct lb_policy_flow *fl_ipsec_parse(struct __sk_buff *skb, enum lb_direction direction)
+{
+	struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+	const bool out = direction == LB_OUTBOUND;
+	uint32_t words[3]; /* the IP header up to its addresses; then those; then the ports */
+	const uint8_t *bytes = (const uint8_t *)words;
+	uint16_t source, destination;
+	uint32_t l4;
+	bool later;
+
+	if (!flow || bpf_skb_load_bytes(skb, LB_AT_IP, words, LB_IP_SADDR) || bytes[0] >> 4 != 4)
+		return (void *)0;
+	l4 = LB_AT_IP + (bytes[0] & 0xfU) * 4;
+	later = lb_load16(bytes + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
+	flow->proto = bytes[LB_IP_PROTO];
+	flow->direction = direction;
+	if (bpf_skb_load_bytes(skb, LB_AT_IP + LB_IP_SADDR, words, 8))
+		return (void *)0;
+	flow->local_be = words[!out];
+	flow->remote_be = words[out];
+	flow->ports = flow->ports_known = 0;
+	if (later || bpf_skb_load_bytes(skb, l4, words, 4))
+		return flow;
+	source = flow->proto == LB_PROTO_ICMP ? (uint16_t)(bytes[0] << 8) : lb_load16(bytes);
+	destination = flow->proto == LB_PROTO_ICMP ? (uint16_t)(bytes[1] << 8) : lb_load16(bytes + 2);
+	flow->ports = out ? lb_policy_ports(source, destination) : lb_policy_ports(destination, source);
+	flow->ports_known = ~0U;
+	return flow;
+}
+
+static __always_inline int fl_ipsec_drop(void)
+{
+	lb_env_count(&(struct lb_env){0}, LB_REASON_DROP_IPSEC);
+	return TC_ACT_SHOT;
+}
+
+/* Before the decision. TC_ACT_UNSPEC: a policy covers the packet or the reply to it, so it is the kernel's. */
+__noinline int fl_ipsec_arrived(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+	struct lb_policy_flow *flow;
+	struct lb_env env = {0};
+	uint16_t port_be;
+	bool udp;
+
+	if (!config || !ipsec)
+		return TC_ACT_UNSPEC;
+	if (skb->ifindex == ipsec->device || fl_is_cutter(skb->ifindex))
+		return FL_IPSEC_CHECKED;
+	flow = fl_ipsec_parse(skb, LB_INBOUND);
+	if (!flow)
+		return TC_ACT_UNSPEC;
+	port_be = (uint16_t)(flow->ports >> 16);
+	udp = flow->proto == LB_PROTO_UDP;
+	if (udp && port_be == config->vxlan_port_be && flow->local_be == config->tunnel_be) {
+		if (!fl_ipsec_covers())
+			return FL_IPSEC_CLEAR;
+		if (!ipsec->device)
+			lb_env_count(&env, LB_REASON_DROP_IPSEC);
+		return TC_ACT_UNSPEC;
+	}
+	if (!udp && flow->proto != LB_PROTO_TCP)
+		return fl_ipsec_covers() ? TC_ACT_UNSPEC : FL_IPSEC_CLEAR;
+	if (!fl_ipsec_covers()) {
+		flow->direction = LB_OUTBOUND;
+		if (!fl_ipsec_covers())
+			return FL_IPSEC_CLEAR;
+	}
+	if (lb_port_read(&env, lb_port_index(port_be, udp)).ring && lb_is_own(&env, config, flow->local_be))
+		lb_env_count(&env, LB_REASON_DROP_IPSEC);
+	return TC_ACT_UNSPEC;
+}
+
+/* A finished packet for a client. 1: drop it; it has been counted. */
+__noinline int fl_ipsec_withholds(struct __sk_buff *skb)
+{
+	if (fl_ipsec_parse(skb, LB_OUTBOUND) && !fl_ipsec_covers())
+		return 0;
+	fl_ipsec_drop();
+	return 1;
+}
+
+/* An ICMP error for a client, which has been redirected to the interface that it came by. */
+__noinline int fl_ipsec_icmp(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+
+	if (!config || !ipsec || fl_ipsec_withholds(skb))
+		return TC_ACT_SHOT;
+	if (skb->ifindex == ipsec->device)
+		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
+	return TC_ACT_REDIRECT;
+}
+
+static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config, uint32_t peer_be,
+						 enum lb_direction direction)
+{
+	struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+
+	if (!flow)
+		return true;
+	*flow = lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer_be, direction);
+	return fl_ipsec_covers();
+}
+
+/* A frame for the peer that the outer header in fl_scratch names. FL_IPSEC_CLEAR: the caller sends it. */
+__noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	struct bpf_tunnel_key *key = FL_LOOKUP(fl_ipsec_key, 0);
+
+	if (!config || !ipsec || !outer || !key)
+		return TC_ACT_SHOT;
+	if (!fl_ipsec_covers_peer(config, lb_load32(outer->t.ip + LB_IP_DADDR), LB_OUTBOUND))
+		return FL_IPSEC_CLEAR;
+	if (!ipsec->device)
+		return fl_ipsec_drop();
+	if (outer->t.vxlan_flags_be != LB_VXLAN_FLAGS_BE || outer->t.vxlan_vni_be & ~LB_VXLAN_VNI_MASK_BE) {
+		if (!fl_skb_set_outer(skb, outer, has_outer))
+			return TC_ACT_SHOT;
+		lb_write_mesh_mac(outer->t.inner_dst, LB_MAC_WRAPPED, 0);
+		lb_write_mesh_mac(outer->t.inner_src, LB_MAC_ENTRY, config->vtep_be);
+	} else if (has_outer && bpf_skb_adjust_room(skb, -LB_OUTER_LEN, BPF_ADJ_ROOM_MAC, BPF_F_ADJ_ROOM_FIXED_GSO)) {
+		return TC_ACT_SHOT;
+	}
+	/* Without DF: the kernel fragments a packet that ESP makes too long. */
+	*key = (struct bpf_tunnel_key){
+	    .tunnel_id = __builtin_bswap32(outer->t.vxlan_vni_be) >> 8,
+	    .remote_ipv4 = __builtin_bswap32(lb_load32(outer->t.ip + LB_IP_DADDR)),
+	    .local_ipv4 = __builtin_bswap32(config->tunnel_be),
+	    .tunnel_ttl = outer->t.ip[LB_IP_TTL],
+	};
+	skb->mark = 0; /* the daemon has left out the policies for marks */
+	if (bpf_skb_store_bytes(skb, 0, outer->t.inner_dst, LB_ETH_LEN, 0) ||
+	    bpf_skb_set_tunnel_key(skb, key, sizeof(*key), BPF_F_ZERO_CSUM_TX))
+		return TC_ACT_SHOT;
+	return (int)bpf_redirect(ipsec->device, 0);
+}
+
+/* On flvxlan, in front of fl_uplink_skb: restores the outer header of a frame that has passed the kernel's check. */
+SEC("tc")
+int fl_unwrap(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	struct bpf_tunnel_key key = {0};
+	uint32_t peer_be;
+	bool wrapped;
+
+	if (!config || !outer || !(config->flags & LB_CONFIG_IPSEC) || skb->protocol != LB_ETHERTYPE_IPV4_BE ||
+	    bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0) ||
+	    __builtin_bswap32(key.local_ipv4) != config->tunnel_be)
+		return TC_ACT_SHOT;
+	peer_be = __builtin_bswap32(key.remote_ipv4);
+	if (!fl_ipsec_covers_peer(config, peer_be, LB_INBOUND)) /* the decision has seen this frame, and left it */
+		return TC_ACT_SHOT;
+	lb_make_outer(outer, config, peer_be);
+	lb_store32(outer->t.ip + LB_IP_SADDR, peer_be);
+	lb_store32(outer->t.ip + LB_IP_DADDR, config->tunnel_be);
+	outer->t.vxlan_vni_be = __builtin_bswap32(key.tunnel_id << 8);
+	if (bpf_skb_load_bytes(skb, 0, outer->t.inner_dst, LB_ETH_LEN))
+		return TC_ACT_SHOT;
+	wrapped = lb_is_mesh_mac(outer->t.inner_dst, LB_MAC_WRAPPED) && outer->t.vxlan_vni_be == config->vni_be;
+	if (wrapped && bpf_skb_load_bytes(skb, LB_AT_VXLAN, (uint8_t *)outer + LB_AT_VXLAN, LB_VXLAN_LEN + LB_ETH_LEN))
+		return TC_ACT_SHOT;
+	lb_patch_outer((uint8_t *)outer, wrapped ? skb->len - LB_OUTER_LEN : skb->len, 0, 0);
+	/* A wrong checksum: if the decision leaves the frame to the kernel, it must not reach this device again. */
+	outer->t.ip[LB_IP_CHECK] ^= 1;
+	if (!fl_skb_set_outer(skb, outer, wrapped) || bpf_skb_change_type(skb, 0 /* PACKET_HOST */))
+		return TC_ACT_SHOT;
+	return TC_ACT_UNSPEC;
+}
+#endif

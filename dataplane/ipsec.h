@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_IPSEC_H
+#define FL_DATAPLANE_IPSEC_H
+/* What the host's IPsec policies mean for a running data plane, daemon or not. pin_dir NULL: DP_PIN_DIR. */
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lbtables/lb_policy.h"
+
+enum { DP_IPSEC_TEXT_MAX = 512 };
+
+/* False, with *out all 0: no policy touches the mesh. */
+bool dp_ipsec_read(const char *pin_dir, struct lb_ipsec *out);
+/* Is the node cut off from a peer? Refused clients alone do not count. */
+bool dp_ipsec_refuses_peers(const struct lb_ipsec *ipsec);
+/* One line on the effects, with the cure for each refusal. "": there are none. */
+void dp_ipsec_describe(const struct lb_ipsec *ipsec, char text[DP_IPSEC_TEXT_MAX]);
+
+enum dp_ipsec_way { DP_IPSEC_DIRECT, DP_IPSEC_KERNEL, DP_IPSEC_REFUSED };
+/* How tunnel packets travel between this node and a peer. */
+enum dp_ipsec_way dp_ipsec_way(const char *pin_dir, const struct lb_config *config, uint32_t peer_be);
+#endif

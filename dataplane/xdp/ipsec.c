@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/ipsec.h"
+
+#include <bpf/bpf.h>
+#include <errno.h>
+#include <string.h>
+
+#include "dataplane/xdp/policy_map.h"
+#include "dataplane/xdp/xdp.h"
+
+/* -- which policies touch the mesh ------------------------------------------------------------- */
+
+static uint32_t tunnel_of(const struct dp_mesh *mesh)
+{
+	return mesh->tunnel.s_addr ? mesh->tunnel.s_addr : mesh->vtep.s_addr;
+}
+
+static bool has_local(const struct lb_selector *s, uint32_t address_be)
+{
+	return (address_be & s->local_mask_be) == s->local_be;
+}
+
+/* Other nodes' addresses count, because direct replies leave with them. */
+static bool has_frontend_address(const struct lb_selector *s, const struct dp_mesh *mesh)
+{
+	for (uint32_t i = 0; i < mesh->via_count; i++)
+		if (has_local(s, mesh->vias[i].addr_be))
+			return true;
+	return has_local(s, tunnel_of(mesh));
+}
+
+static bool has_published_port(const struct lb_selector *s, const struct dp_mesh *mesh)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		for (uint32_t p = 0; p < mesh->services[i].port_count; p++) {
+			const struct dp_port *port = &mesh->services[i].ports[p];
+			const struct lb_policy_flow flow = {.local_be = s->local_be,
+							    .ports = lb_policy_ports(htons(port->published), 0),
+							    .ports_known = lb_policy_ports(0xffff, 0),
+							    .proto = port->protocol};
+
+			if (lb_selector_matches(s, &flow))
+				return true;
+		}
+	return false;
+}
+
+static struct lb_policy_flow tunnel_flow(const struct dp_mesh *mesh, uint32_t peer_be, uint32_t direction)
+{
+	return lb_policy_tunnel(tunnel_of(mesh), htons(mesh->vxlan_port), peer_be, (enum lb_direction)direction);
+}
+
+static void note_clients(const struct policy *policy, struct lb_ipsec *status)
+{
+	const uint16_t bits = (uint16_t)(policy->key.bits - policies_key(LB_INBOUND, 0, 0).bits);
+
+	if (!status->client_policies++) {
+		status->client_be = policy->key.remote_be;
+		status->client_bits = bits;
+	}
+	if (status->client_be != policy->key.remote_be || status->client_bits != bits)
+		status->more_clients = 1;
+}
+
+/* Bypass policies are not looked at: a policy that they shadow costs speed, and refuses nobody. */
+static void note_policy(const struct policy *policy, const struct dp_mesh *mesh, struct lb_ipsec *status)
+{
+	const struct lb_selector *s = &policy->selector;
+	const struct lb_policy_flow tunnel = tunnel_flow(mesh, 0, policy->key.direction);
+	const bool to_tunnel_port = (uint16_t)s->ports_mask && (uint16_t)s->ports == htons(mesh->vxlan_port);
+	bool published;
+
+	if (!s->covers || !has_frontend_address(s, mesh))
+		return;
+	published = has_published_port(s, mesh);
+	if (published && !to_tunnel_port)
+		note_clients(policy, status);
+	status->policies += published || !s->proto || s->proto == IPPROTO_ICMP || lb_selector_matches(s, &tunnel);
+}
+
+static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh *mesh)
+{
+	struct lb_ipsec status = {.error = ipsec->status.error};
+
+	for (uint32_t i = 0; i < ipsec->policies.count; i++)
+		note_policy(&ipsec->policies.at[i], mesh, &status);
+	for (uint32_t i = 0; status.policies && i < mesh->peer_count; i++) {
+		const struct lb_policy_flow in = tunnel_flow(mesh, mesh->peers[i].s_addr, LB_INBOUND);
+		const struct lb_policy_flow out = tunnel_flow(mesh, mesh->peers[i].s_addr, LB_OUTBOUND);
+
+		if ((policies_cover(&ipsec->policies, &in) || policies_cover(&ipsec->policies, &out)) &&
+		    !status.peers++)
+			status.peer_be = mesh->peers[i].s_addr;
+	}
+	if (status.policies || status.error)
+		status.device = ipsec->status.device;
+	return status;
+}
+
+/* -- the maps ---------------------------------------------------------------------------------- */
+
+static void set_status(struct dataplane *dp, const struct lb_ipsec *status)
+{
+	const uint32_t key = 0;
+
+	if (!memcmp(&dp->ipsec.status, status, sizeof(*status)))
+		return;
+	dp->ipsec.status = *status;
+	(void)bpf_map_update_elem(dp->maps.fd[XDP_MAP_IPSEC], &key, status, BPF_ANY); /* an array has room */
+}
+
+static void enforce(struct dataplane *dp, bool enforced)
+{
+	struct lb_config config = *dp->maps.tables.config;
+
+	dp->ipsec.enforced = enforced;
+	if (!config.vtep_be || enforced == !!(config.flags & LB_CONFIG_IPSEC))
+		return;
+	config.flags ^= LB_CONFIG_IPSEC;
+	(void)tables_set_config(dp->tables, &config); /* fails only for the first config */
+}
+
+static bool covers_any(const struct policies *policies)
+{
+	for (uint32_t i = 0; i < policies->count; i++)
+		if (policies->at[i].selector.covers)
+			return true;
+	return false;
+}
+
+/* A dump that overlaps a change may lack a policy that was only replaced. Those that covered then stay until the next
+ * dump. */
+static int read_policies(struct ipsec *ipsec, struct policies *now)
+{
+	int err = xfrm_read(&ipsec->xfrm, now);
+
+	for (int again = 0; again < 2 && !err && (ipsec->stale = xfrm_heard(&ipsec->xfrm)); again++) {
+		policies_free(now);
+		err = xfrm_read(&ipsec->xfrm, now);
+	}
+	if (!err && ipsec->stale)
+		ipsec->stale = xfrm_heard(&ipsec->xfrm);
+	for (uint32_t i = 0; !err && ipsec->stale && i < ipsec->policies.count; i++)
+		if (ipsec->policies.at[i].selector.covers && now->count < LB_POLICIES_MAX)
+			err = policies_add(now, &ipsec->policies.at[i]);
+	policies_sort(now);
+	return err;
+}
+
+static bool are_equal(const struct policies *a, const struct policies *b)
+{
+	return a->count == b->count && (!a->count || !memcmp(a->at, b->at, a->count * sizeof(*a->at)));
+}
+
+/* first: the trie holds what another daemon left. True: something has changed. */
+static bool follow(struct dataplane *dp, bool first)
+{
+	struct ipsec *ipsec = &dp->ipsec;
+	struct lb_ipsec status = ipsec->status;
+	struct policies now = {0};
+	int err = read_policies(ipsec, &now);
+	bool changed = first || status.error || !are_equal(&now, &ipsec->policies);
+
+	if (!err && changed)
+		err = policy_map_write(dp->maps.fd[XDP_MAP_POLICIES], &now);
+	if (err) {
+		policies_free(&now);
+		ipsec->stale = err != -E2BIG; /* only a change helps there */
+		changed = status.error != (uint32_t)-err;
+	}
+	policies_free(&ipsec->policies);
+	ipsec->policies = now;
+	status.error = (uint32_t)-err;
+	set_status(dp, &status);
+	if (changed && (err || covers_any(&now)))
+		enforce(dp, true);
+	return changed;
+}
+
+/* -- the driver's calls ------------------------------------------------------------------------ */
+
+int ipsec_open(struct dataplane *dp, struct error *error)
+{
+	const struct lb_config *config = dp->maps.tables.config;
+	struct ipsec *ipsec = &dp->ipsec;
+	const uint32_t key = 0;
+	const int err = xfrm_open(&ipsec->xfrm);
+
+	if (err)
+		return error_set(error, err, "cannot watch the host's IPsec policies: %s", strerror(-err));
+	(void)bpf_map_lookup_elem(dp->maps.fd[XDP_MAP_IPSEC], &key, &ipsec->status);
+	ipsec->enforced = config->flags & LB_CONFIG_IPSEC;
+	/* The device of the last daemon carries traffic: creating it anew would lose packets. */
+	if (ipsec->enforced && ipsec->status.device && ipsec->status.device == tunnel_port_device())
+		dp->tunnel_port.number = ntohs(config->vxlan_port_be);
+	follow(dp, true);
+	return 0;
+}
+
+void ipsec_close(struct ipsec *ipsec)
+{
+	xfrm_close(&ipsec->xfrm);
+	policies_free(&ipsec->policies);
+}
+
+int ipsec_fd(const struct ipsec *ipsec)
+{
+	return xfrm_fd(&ipsec->xfrm);
+}
+
+bool ipsec_work(struct dataplane *dp)
+{
+	return (xfrm_heard(&dp->ipsec.xfrm) || dp->ipsec.stale) && follow(dp, false);
+}
+
+void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	(void)ipsec_work(dp); /* the event loop does not call it while applies follow each other */
+	if (!dp->ipsec.enforced)
+		dp->ipsec.enforced = summarize(&dp->ipsec, mesh).policies;
+}
+
+void ipsec_attach(struct dataplane *dp)
+{
+	struct ipsec *ipsec = &dp->ipsec;
+	struct lb_ipsec status = ipsec->status;
+
+	if (!ipsec->enforced)
+		return;
+	status.device = tunnel_port_device();
+	/* fl_unwrap first: the decision must not see a frame without its outer header. */
+	if (status.device && status.device != ipsec->attached &&
+	    (attach_tc(status.device, bpf_program__fd(dp->tc->progs.fl_unwrap), NULL) ||
+	     attach_tc_behind(status.device, bpf_program__fd(dp->tc->progs.fl_uplink_skb), NULL)))
+		status.device = 0;
+	ipsec->attached = status.device;
+	set_status(dp, &status);
+}
+
+void ipsec_end(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	const struct lb_ipsec status = summarize(&dp->ipsec, mesh);
+
+	enforce(dp, status.policies || status.error);
+	set_status(dp, &status);
+}
+
+bool ipsec_covers_peer(const struct dataplane *dp, struct in_addr peer)
+{
+	const struct lb_config *config = dp->maps.tables.config;
+	const struct lb_policy_flow flow =
+	    lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer.s_addr, LB_OUTBOUND);
+
+	return dp->ipsec.enforced && policies_cover(&dp->ipsec.policies, &flow);
+}
