@@ -12,6 +12,7 @@
 struct lb_arrival {
 	/* The packet. */
 	uint64_t hash; /* lb_flow_hash */
+	uint64_t slot_hash; /* lb_slot_hash */
 	struct lb_port port; /* ring 0: not published here, which only a search's packet may be */
 	uint32_t saddr_be, daddr_be;
 	uint32_t entry_vtep_be;

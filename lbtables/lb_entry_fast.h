@@ -78,16 +78,22 @@ lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *co
 		out->foreign = true;
 		return;
 	}
-	if (word >> 52 && lb_access_refuses(env, (uint32_t)(word >> 52), (uint32_t)addrs, (uint32_t)(addrs >> 32)))
-		return;
+	hash = lb_flow_hash_words(config->key, addrs << 32 | addrs >> 32,
+				  (uint64_t)proto << 32 | (ports << 16 | ports >> 16));
+	out->hash = (uint32_t)hash;
+	if (word >> 51) { /* access rules or LB_PORT_SETTINGS */
+		const struct lb_port options = {.ring = (uint32_t)word, .flags = word >> 48 & 15};
+
+		if (word >> 52 &&
+		    lb_access_refuses(env, (uint32_t)(word >> 52), (uint32_t)addrs, (uint32_t)(addrs >> 32)))
+			return;
+		hash = lb_slot_hash(env, config, options, (uint32_t)addrs, hash);
+	}
 	ring = lb_env_ring(env, (uint32_t)word);
 	if (!ring || !ring->size)
 		return;
-	hash = lb_flow_hash_words(config->key, addrs << 32 | addrs >> 32,
-				  (uint64_t)proto << 32 | (ports << 16 | ports >> 16));
 	out->ring = ring;
 	out->slot = ring->slots + lb_ring_slot(hash, ring->size);
-	out->hash = (uint32_t)hash;
 	out->total = (uint16_t)total;
 	out->tos = (uint8_t)(head >> 24);
 }

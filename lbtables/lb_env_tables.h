@@ -17,6 +17,12 @@ lb_inline const struct lb_ring *lb_env_ring(struct lb_env *env, uint32_t index)
 {
 	return index < LB_ENV_TABLES(env)->ring_count ? &LB_ENV_TABLES(env)->rings[index] : NULL;
 }
+lb_inline struct lb_settings *lb_env_settings(struct lb_env *env, uint32_t ring)
+{
+	const struct lb_tables *tables = LB_ENV_TABLES(env);
+
+	return tables->settings && ring < tables->ring_count ? &tables->settings[ring] : NULL;
+}
 lb_inline uint32_t lb_env_slot(struct lb_env *env, uint32_t index)
 {
 	return index < LB_ENV_TABLES(env)->slot_count ? LB_ENV_TABLES(env)->slots[index] : 0xffff;

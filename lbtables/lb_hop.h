@@ -85,7 +85,7 @@ lb_cold int lb_newest_owner(struct lb_env *env, struct lb_arrival *a)
 	if (!env || !a)
 		return LB_REFUSE;
 	newest = lb_env_ring(env, a->port.ring);
-	a->backend = newest && a->port.ring ? lb_ring_pick(env, newest, a->hash) : LB_NO_BACKEND;
+	a->backend = newest && a->port.ring ? lb_ring_pick(env, newest, a->slot_hash) : LB_NO_BACKEND;
 	owner = lb_env_backend(env, a->backend);
 	kind = owner ? lb_backend_kind(owner) : (uint32_t)LB_BACKEND_NONE;
 	if (!owner || kind != LB_BACKEND_LOCAL)

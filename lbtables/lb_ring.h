@@ -28,6 +28,25 @@ lb_inline bool lb_is_elsewhere(uint32_t kind)
 	return kind == LB_BACKEND_REMOTE || kind == LB_BACKEND_UNRESOLVED;
 }
 
+/* The hash that picks a client's slot: of its masked address, or with prefix 0 the flow's. */
+lb_inline uint64_t lb_source_hash(const struct lb_config *config, uint32_t prefix, uint32_t saddr_be,
+				  uint64_t flow_hash)
+{
+	return prefix ? lb_flow_hash_words(config->key, saddr_be & lb_prefix_mask_be(prefix), 0) : flow_hash;
+}
+
+/* The same by a port's settings. */
+lb_inline uint64_t lb_slot_hash(struct lb_env *env, const struct lb_config *config, struct lb_port port,
+				uint32_t saddr_be, uint64_t flow_hash)
+{
+	const struct lb_settings *settings;
+
+	if (!(port.flags & LB_PORT_SETTINGS))
+		return flow_hash;
+	settings = lb_env_settings(env, port.ring);
+	return lb_source_hash(config, settings ? settings->source_prefix : 0, saddr_be, flow_hash);
+}
+
 /* Index of the backend that owns a hash in a ring. */
 lb_inline uint32_t lb_ring_pick(struct lb_env *env, const struct lb_ring *ring, uint64_t hash)
 {

@@ -40,6 +40,7 @@ int lb_tables_alloc(struct lb_tables *t)
 	t->config = table_alloc(1, sizeof(*t->config));
 	t->ports = table_alloc(LB_PORTS_MAX, sizeof(*t->ports));
 	t->rings = table_alloc(t->ring_count, sizeof(*t->rings));
+	t->settings = table_alloc(t->ring_count, sizeof(*t->settings));
 	t->slots = table_alloc(t->slot_count, sizeof(*t->slots));
 	t->backends = table_alloc(t->backend_count, sizeof(*t->backends));
 	t->tasks = table_alloc(LB_TASKS_MAX, sizeof(*t->tasks));
@@ -48,7 +49,7 @@ int lb_tables_alloc(struct lb_tables *t)
 	t->access = table_alloc(LB_ACCESS_ROWS, sizeof(*t->access));
 	t->flows = table_alloc(t->flow_buckets, sizeof(*t->flows));
 	if (t->config && t->ports && t->rings && t->slots && t->backends && t->tasks && t->vias &&
-	    t->index && t->access && t->flows)
+	    t->index && t->access && t->flows && t->settings)
 		return 0;
 	lb_tables_free(t);
 	return -ENOMEM;
@@ -59,6 +60,7 @@ void lb_tables_free(struct lb_tables *t)
 	free(t->config);
 	free(t->ports);
 	free(t->rings);
+	free(t->settings);
 	free(t->slots);
 	free(t->backends);
 	free(t->tasks);

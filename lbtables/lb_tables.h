@@ -13,6 +13,7 @@ struct lb_tables {
 	struct lb_config *config; /* one */
 	struct lb_port *ports;    /* LB_PORTS_MAX */
 	struct lb_ring *rings;
+	struct lb_settings *settings; /* as many as rings, and part of LB_PART_RINGS */
 	uint16_t *slots;
 	union lb_backend *backends;
 	struct lb_task *tasks; /* LB_TASKS_MAX */

@@ -15,6 +15,7 @@
  *
  * No I/O and no threads: one thread at a time per call. Memory is malloc's (jemalloc in releases).
  */
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -24,6 +25,12 @@ struct ring_backend {
 	uint64_t name;   /* hash of what the backend is, the same on every node (ring_name) */
 	uint16_t weight; /* 0: owns no slot (draining, down) */
 };
+
+/* scheduler: enum balancing_scheduler. */
+bool ring_ignores_weights(uint32_t scheduler);
+/* Replaces the backends' weights by their shares of the ring under that scheduler. With fo the heaviest backend
+ * owns all slots; of several, the one with the lowest name. */
+void ring_weigh(struct ring_backend *backends, uint32_t count, uint32_t scheduler);
 
 /* The smallest of {1, 1031, 3079, 8209, 16411, 32771, 65537} that holds imbalance under 0.5 % for these weights:
  * at least 256 slots for the lightest backend. 1 for at most one backend of weight > 0. */

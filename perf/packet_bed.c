@@ -94,6 +94,7 @@ static int map_tables(struct packet_bed *bed)
 	    {x->maps.fl_config, (void **)&l->config, NULL},
 	    {x->maps.fl_ports, (void **)&l->ports, NULL},
 	    {x->maps.fl_rings, (void **)&l->rings, &l->ring_count},
+	    {x->maps.fl_settings, (void **)&l->settings, NULL},
 	    {x->maps.fl_slots, (void **)&l->slots, &l->slot_count},
 	    {x->maps.fl_backends, (void **)&l->backends, &l->backend_count},
 	    {x->maps.fl_tasks, (void **)&l->tasks, NULL},

@@ -99,6 +99,8 @@ static struct ring_backend *name_places(const struct mesh_service *service, uint
 		names[i].weight = backend->state == FL__MESH_BACKEND__STATE__ACTIVE;
 		*active += names[i].weight;
 	}
+	if (names)
+		ring_weigh(names, service->place_count, service->balancing.scheduler);
 	return names;
 }
 

@@ -82,6 +82,7 @@ static inline void bpf_node_size(struct fl_xdp *x)
 
 	bpf_object__for_each_map(map, x->obj) bpf_map__set_pin_path(map, NULL);
 	bpf_map__set_max_entries(x->maps.fl_rings, NODE_RINGS);
+	bpf_map__set_max_entries(x->maps.fl_settings, NODE_RINGS);
 	bpf_map__set_max_entries(x->maps.fl_slots, NODE_RINGS * NODE_RING_MAX / 4);
 	bpf_map__set_max_entries(x->maps.fl_backends, NODE_BACKENDS);
 	bpf_map__set_max_entries(x->maps.fl_backend_stats, NODE_BACKENDS);
@@ -109,6 +110,7 @@ static inline bool bpf_node_maps(struct bpf_node *b)
 	t->config = bpf_node_map(b->xdp->maps.fl_config);
 	t->ports = bpf_node_map(b->xdp->maps.fl_ports);
 	t->rings = bpf_node_map(b->xdp->maps.fl_rings);
+	t->settings = bpf_node_map(b->xdp->maps.fl_settings);
 	t->slots = bpf_node_map(b->xdp->maps.fl_slots);
 	t->backends = bpf_node_map(b->xdp->maps.fl_backends);
 	t->tasks = bpf_node_map(b->xdp->maps.fl_tasks);
@@ -119,7 +121,7 @@ static inline bool bpf_node_maps(struct bpf_node *b)
 	b->redirects = bpf_node_map(b->xdp->maps.fl_redirects);
 	b->marks = bpf_node_map(b->xdp->maps.fl_marks);
 	return t->config && t->ports && t->rings && t->slots && t->backends && t->tasks &&
-	       t->vias && t->index && t->access && t->flows && b->redirects && b->marks;
+	       t->vias && t->index && t->access && t->flows && t->settings && b->redirects && b->marks;
 }
 
 /* tc's maps are xdp's. */
@@ -271,6 +273,7 @@ static inline void bpf_node_fill(struct bpf_node *b, const struct lb_tables *t)
 {
 	memcpy(b->maps.config, t->config, sizeof(*t->config));
 	memcpy(b->maps.rings, t->rings, NODE_RINGS * sizeof(*t->rings));
+	memcpy(b->maps.settings, t->settings, NODE_RINGS * sizeof(*t->settings));
 	memcpy(b->maps.slots, t->slots, (size_t)t->slot_count * sizeof(*t->slots));
 	memcpy(b->maps.backends, t->backends, NODE_BACKENDS * sizeof(*t->backends));
 	memcpy(b->maps.tasks, t->tasks, (NODE_TASKS + 1) * sizeof(*t->tasks));
