@@ -7,6 +7,8 @@
 #include "agent/daemon/log.h"
 #include "agent/daemon/this_node.h"
 
+#define CONTAINERS_UNIT "fairlead-containers.service"
+
 enum {
 	ANSWER_MS_MAX = 30000, /* of a manager that has a whole machine to stop */
 	LOOK_MS = 50,
@@ -41,33 +43,58 @@ static void look(uv_timer_t *timer)
 	finish(end);
 }
 
-static void answered(struct command *command)
+static void end_containers(struct machine_end *end, const char *reason)
 {
-	struct machine_end *end = command->arg;
-
-	if (strncmp(command->output, "stopping", 8) != 0) {
-		say(LOG_INFO, "ending; containers and the data plane go on");
-		finish(end);
-		return;
-	}
-	say(LOG_INFO, "the machine goes down: ending its containers");
+	say(LOG_INFO, "%s: ending its containers", reason);
 	/* First of all: the others send no more connections, and make these tasks anew. */
 	node_close_session(end->node, true);
 	worker_end_containers(end->worker);
 	uv_timer_start(&end->timer, look, LOOK_MS, LOOK_MS);
 }
 
+/* Without systemd the answer is empty. */
+static void ask(struct machine_end *end, struct command *question, const char *const *words,
+		void (*answered)(struct command *command))
+{
+	question->on_end = answered;
+	question->arg = end;
+	if (!notify_has_supervisor() ||
+	    command_run(question, &end->queue, end->timer.loop, words, ANSWER_MS_MAX) < 0)
+		answered(question);
+}
+
+/* A line is "ID UNIT TYPE STATE". The unit's job waits for our end, because we start after it. */
+static void jobs_listed(struct command *command)
+{
+	struct machine_end *end = command->arg;
+
+	if (strstr(command->output, " stop ") || strstr(command->output, " restart ")) {
+		end_containers(end, CONTAINERS_UNIT " stops");
+		return;
+	}
+	say(LOG_INFO, "ending; containers and the data plane go on");
+	finish(end);
+}
+
+static void state_told(struct command *command)
+{
+	static const char *const words[] = {"systemctl", "list-jobs", "--no-legend", CONTAINERS_UNIT,
+					    NULL};
+	struct machine_end *end = command->arg;
+
+	if (!strncmp(command->output, "stopping", 8))
+		end_containers(end, "the machine goes down");
+	else
+		ask(end, &end->jobs, words, jobs_listed);
+}
+
 void machine_end_begin(struct machine_end *end, uv_loop_t *loop)
 {
 	/* systemctl(1): "stopping" as soon as shutdown.target is to be reached. */
-	const char *const words[] = {"systemctl", "is-system-running", NULL};
+	static const char *const words[] = {"systemctl", "is-system-running", NULL};
 
 	loop_queue_open(&end->queue, loop);
 	uv_timer_init(loop, &end->timer);
 	end->timer.data = end;
-	end->question.on_end = answered;
-	end->question.arg = end;
-	if (!notify_has_supervisor() ||
-	    command_run(&end->question, &end->queue, loop, words, ANSWER_MS_MAX) < 0)
-		answered(&end->question);
+	ask(end, &end->state, words, state_told);
 }

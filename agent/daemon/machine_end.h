@@ -2,9 +2,9 @@
 #ifndef FL_AGENT_DAEMON_MACHINE_END_H
 #define FL_AGENT_DAEMON_MACHINE_END_H
 /*
- * The daemon is told to end. If systemd tells it because the machine goes down, the containers end
- * too, as `docker stop` ends them and while there is a network; the cluster moves their tasks to
- * other nodes at once. Else they go on without the daemon.
+ * The daemon is told to end. If systemd tells it because the machine goes down or the containers'
+ * unit stops, the containers end too, as `docker stop` ends them and while there is a network; the
+ * cluster moves their tasks to other nodes at once. Else they go on without the daemon.
  */
 #include "agent/container/command.h"
 
@@ -13,7 +13,7 @@ struct worker;
 
 struct machine_end {
 	struct loop_queue queue;
-	struct command question;
+	struct command state, jobs; /* questions to systemd */
 	uv_timer_t timer;
 	unsigned int looks;
 	struct worker *worker;

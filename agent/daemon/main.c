@@ -16,6 +16,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "control/base/notify.h"
+#include "agent/daemon/cleanup.h"
 #include "agent/daemon/docker_socket.h"
 #include "agent/daemon/machine_end.h"
 #include "agent/daemon/page_start.h"
@@ -454,6 +455,12 @@ int main(int argc, char **argv)
 	}
 	if (program.settings.help || program.settings.version || program.settings.check)
 		return 0;
+	if (program.settings.cleanup) {
+		if (!cleanup_node(&program.settings, &error))
+			return 0;
+		fprintf(stderr, "fairleadd: %s\n", error.message);
+		return 1;
+	}
 	said_open(program.settings.log_level);
 	raise_limits();
 	uv_loop_init(&program.loop);

@@ -93,6 +93,8 @@ static const struct setting table[] = {
     {"config-file", "FILE", "JSON configuration file (default: " SETTINGS_FILE ")",
      AT(file), 0, TEXT, true},
     {"validate", NULL, "validate the configuration and exit", AT(check), 0, FLAG, true},
+    {"cleanup", NULL, "stop all containers, remove their mounts and the data plane, and exit",
+     AT(cleanup), 0, FLAG, true},
     {"version", NULL, "print the version and exit", AT(version), 'v', FLAG, true},
     {"help", NULL, "print this help and exit", AT(help), 'h', FLAG, true},
 };

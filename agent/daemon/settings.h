@@ -42,7 +42,7 @@ struct settings {
 	const char *registry_ca, *crun, *cgroup_parent;
 	enum log_level log_level;
 	const char *file;
-	bool check, help, version;
+	bool check, cleanup, help, version;
 	json_t *document; /* the file's, whose texts are pointed to; may be NULL */
 };
 

@@ -11,8 +11,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 
-/* Two daemons in one folder would undo each other's work. The lock ends with the process. */
-static int lock(const char *folder, struct error *error)
+int state_folder_lock(const char *folder, struct error *error)
 {
 	AUTO_FREE char *path = NULL;
 	int fd;
@@ -60,7 +59,7 @@ int state_folder_open(const char *folder, bool *shared, struct error *error)
 
 	if (rc < 0)
 		return error_set(error, rc, "cannot make %s: %s", folder, strerror(-rc));
-	rc = lock(folder, error);
+	rc = state_folder_lock(folder, error);
 	if (rc < 0)
 		return rc;
 	rc = find_others(folder, shared);

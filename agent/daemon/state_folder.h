@@ -16,4 +16,7 @@
  * set: each thing that is kept in it is closed on its own, by whoever keeps it.
  */
 int state_folder_open(const char *folder, bool *shared, struct error *error);
+
+/* Only takes the lock, which ends with the process. -EBUSY: another has it; -ENOENT: no such folder. */
+int state_folder_lock(const char *folder, struct error *error);
 #endif

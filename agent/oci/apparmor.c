@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/oci/apparmor.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
 #include <spawn.h>
 #include <stdio.h>
@@ -118,6 +120,14 @@ bool apparmor_is_loaded(void)
 			return true;
 	}
 	return false;
+}
+
+int apparmor_unload(void)
+{
+	if (!apparmor_is_loaded())
+		return 0;
+	AUTO_FD int fd = open("/sys/kernel/security/apparmor/.remove", O_WRONLY | O_CLOEXEC);
+	return fd < 0 || write(fd, APPARMOR_PROFILE, strlen(APPARMOR_PROFILE)) < 0 ? -errno : 0;
 }
 
 bool apparmor_lacks_parser(void)

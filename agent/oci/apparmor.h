@@ -29,6 +29,8 @@ bool apparmor_ready(struct apparmor *apparmor);
 
 /* Whether the kernel has the profile now. */
 bool apparmor_is_loaded(void);
+/* Takes the profile out of the kernel, if it is there. 0 or a negative errno. */
+int apparmor_unload(void);
 /* The kernel would take a profile, and nothing is installed that gives it one. */
 bool apparmor_lacks_parser(void);
 

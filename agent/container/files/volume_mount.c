@@ -136,3 +136,22 @@ int volume_unmount(const char *folder, const char *name, struct error *error)
 				 strerror(errno));
 	return 0;
 }
+
+int volumes_unmount_all(const char *folder, struct error *error)
+{
+	AUTO_DIR DIR *dir = opendir(folder);
+	const struct dirent *entry;
+	struct error later;
+	int first = 0;
+
+	while (dir && (entry = readdir(dir))) {
+		AUTO_JSON json_t *options =
+		    *entry->d_name == '.' ? NULL : volume_read_object(folder, entry->d_name, "options.json");
+		const int rc = json_text(options, "type") && json_text(options, "device")
+				   ? volume_unmount(folder, entry->d_name, first ? &later : error)
+				   : 0;
+
+		first = first ? first : rc;
+	}
+	return first;
+}

@@ -29,6 +29,8 @@ int volume_open(const char *folder, const char *name, const struct volume_wish *
  */
 int volume_mount(const char *folder, const char *name, struct error *error);
 int volume_unmount(const char *folder, const char *name, struct error *error);
+/* Undoes volume_mount for all volumes; other mounts stay. Returns the first error. */
+int volumes_unmount_all(const char *folder, struct error *error);
 
 /* One of its files, or null; a new reference. NULL: it cannot be read now. */
 json_t *volume_read_object(const char *folder, const char *name, const char *file);

@@ -286,7 +286,11 @@ class SupervisedTest(Case):
         self.addCleanup(self.manager.close)
         tools = self.folder / "bin"
         tools.mkdir(exist_ok=True)
-        (tools / "systemctl").write_text(f'#!/bin/sh\ntest "$*" = is-system-running && cat {self.folder}/machine\n')
+        (tools / "systemctl").write_text(f"""#!/bin/sh
+test "$*" = is-system-running && cat {self.folder}/machine
+test "$*" = "list-jobs --no-legend fairlead-containers.service" && cat {self.folder}/jobs
+""")
+        (self.folder / "jobs").write_text("7 fairlead-containers.service start waiting\n")
         (tools / "systemctl").chmod(0o755)
         (self.folder / "machine").write_text("running\n")
         self.node.environment |= {"NOTIFY_SOCKET": f"{self.folder}/notify", "PATH": f"{tools}:{os.environ['PATH']}"}
@@ -343,6 +347,14 @@ class SupervisedTest(Case):
             self.node.post(f"/containers/{container}/kill", status=204)
         self.again()
         eventually(lambda: not {one["Id"] for one in self.node.get("/containers/json?all=1")} & set(made), "they are gone")
+
+    def test_containers_end_with_their_unit(self):
+        self.run_two()
+        (self.folder / "jobs").write_text("7 fairlead-containers.service stop waiting\n")
+        self.assertEqual(self.node.stop(), 0)
+        (self.folder / "jobs").write_text("")
+        self.node.start()
+        self.assertEqual([(state["Status"], state["ExitCode"]) for state in self.states()], [("exited", 5)] * 2)
 
     def test_containers_end_with_the_machine(self):
         self.run_two()
