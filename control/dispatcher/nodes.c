@@ -169,8 +169,12 @@ int dispatcher_nodes_tell_mesh(struct dispatcher *d)
 static void judge(struct dispatcher *d, struct dispatcher_node *node, int64_t *next)
 {
 	const int64_t now = (int64_t)uv_now(d->loop);
-	const enum presence before = node->presence, presence = presence_at(&node->times, now, next);
+	const enum presence before = node->presence;
+	enum presence presence;
 
+	if (!strcmp(node->id, d->node_id))
+		presence_own(&node->times, dispatcher_down(d), now);
+	presence = presence_at(&node->times, now, next);
 	if (presence != PRESENCE_DOWN && presence_is_due(node->times.probe, now, next))
 		probe(node, next);
 	else

@@ -32,12 +32,14 @@ struct presence_times {
 	int64_t silent; /* neither daemon nor machine has answered for too long */
 	int64_t suspect, down;
 	int64_t latest; /* down, whatever its machine answers */
+	bool left;      /* it has said that it goes */
 };
 
 /* period: of its heartbeats; down: how long it may be silent, but not less than four of them. */
 static inline void presence_heard(struct presence_times *times, int64_t period, int64_t down,
 				  int64_t now)
 {
+	times->left = false;
 	times->probe = now + period * 2;
 	times->suspect = times->silent = now + period * 7 / 2;
 	times->down = now + (down > period * 9 / 2 ? down : period * 9 / 2);
@@ -74,6 +76,14 @@ static inline void presence_answered(struct presence_times *times, int64_t down,
 static inline void presence_left(struct presence_times *times, int64_t now)
 {
 	times->probe = times->silent = times->suspect = times->down = times->latest = now;
+	times->left = true;
+}
+
+/* The leader's own machine needs no probe: this code runs on it. Only leaving takes it down. */
+static inline void presence_own(struct presence_times *times, int64_t down, int64_t now)
+{
+	if (!times->left)
+		times->probe = times->silent = times->down = times->latest = now + down;
 }
 
 /* Who looks has been asleep itself: nobody is to blame for what was not heard meanwhile. */

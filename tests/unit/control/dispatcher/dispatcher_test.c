@@ -527,6 +527,31 @@ static void a_leader_that_stood_still_takes_nobody_for_dead(void **state)
 	assert_int_equal(store_count(view(), STORE_TASK), 4);
 }
 
+/* Loopback stalls, as while a firewall reloads. The other node shows that the time was up. */
+static void a_leader_does_not_take_its_own_machine_for_dead(void **state)
+{
+	const struct dispatcher_node *own;
+
+	(void)state;
+	strcpy(first->dispatcher->node_id, nodes[0].id);
+	for (int i = 0; i < AGENTS; i++) {
+		start(&nodes[i]);
+		wait_for_node(&nodes[i], FL__NODE_STATUS__STATE__READY);
+	}
+	own = id_map_get(&first->dispatcher->nodes, nodes[0].id);
+	stop(&nodes[0], false);
+	test_holds(&loop, never, NULL, 100);
+	stop(&nodes[1], false);
+	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__DOWN);
+	assert_int_equal(own->presence, PRESENCE_SUSPECT);
+	assert_false(own->away);
+	/* A shutdown still moves its tasks. */
+	start(&nodes[0]);
+	assert_true(holds(is_connected, &nodes[0]));
+	stop(&nodes[0], true);
+	wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__DOWN);
+}
+
 static void who_leaves_is_down_at_once(void **state)
 {
 	struct dispatcher_node *node;
@@ -599,6 +624,7 @@ int main(void)
 	    TEST(all_are_told_of_a_nodes_own_addresses),
 	    TEST(a_silent_node_is_down),
 	    TEST(a_leader_that_stood_still_takes_nobody_for_dead),
+	    TEST(a_leader_does_not_take_its_own_machine_for_dead),
 	    TEST(who_leaves_is_down_at_once),
 	    TEST(who_was_removed_is_told),
 	    TEST(agents_follow_the_leader),
