@@ -411,7 +411,7 @@ struct container_view container_view(const struct container *container)
 	    .paused = container->paused && container->state == CONTAINER_RUNNING,
 	    .restarting = container->restarting && container->state != CONTAINER_RUNNING,
 	    .restarts = container->restarts,
-	    .error = container->error,
+	    .error = *container->refusal ? container->refusal : container->error,
 	    .health = &container->health};
 }
 

@@ -100,6 +100,8 @@ int container_start(struct container *container, container_done *done, void *arg
 int container_renew(struct container *container, container_done *done, void *arg);
 /* For who looks: it is about to be started again, and how often it was. */
 void container_set_restarts(struct container *container, bool restarting, unsigned int restarts);
+/* Why its last start failed, also before it reached the runtime: the view's `error` until it runs. */
+void container_set_refusal(struct container *container, const char *message);
 
 /*
  * The stop signal, and SIGKILL after the grace period; signal 0 and grace -1: as the container

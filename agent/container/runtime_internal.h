@@ -53,6 +53,7 @@ struct container {
 	struct shim_exit exit;
 	bool oom_killed;
 	char error[sizeof(((struct error *)0)->message)];
+	char refusal[sizeof(((struct error *)0)->message)]; /* container_set_refusal */
 	bool restarting;
 	unsigned int restarts;
 	struct attach_line *line; /* attach.c; NULL: nobody is attached */

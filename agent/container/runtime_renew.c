@@ -113,3 +113,8 @@ void container_set_restarts(struct container *container, bool restarting, unsign
 	container->restarting = restarting;
 	container->restarts = restarts;
 }
+
+void container_set_refusal(struct container *container, const char *message)
+{
+	snprintf(container->refusal, sizeof(container->refusal), "%s", message);
+}

@@ -96,6 +96,7 @@ int container_watch(struct container *container)
 
 void container_begin_running(struct container *container)
 {
+	container->refusal[0] = '\0';
 	container->state = CONTAINER_RUNNING;
 	uv_timer_stop(&container->start_timer);
 	if (container->late_signal)

@@ -101,7 +101,7 @@ bool forwarding_is_wanted(const char *uplink)
 
 int forwarding_watch(void)
 {
-	const struct sockaddr_nl address = {.nl_family = AF_NETLINK};
+	const struct sockaddr_nl address = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_ROUTE};
 	const int group = RTNLGRP_IPV4_NETCONF;
 	AUTO_FD int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
 
@@ -119,6 +119,13 @@ static int take_interface(const struct nlattr *attribute, void *all)
 	return MNL_CB_OK;
 }
 
+static bool is_new_default_route(const struct nlmsghdr *message)
+{
+	const struct rtmsg *route = mnl_nlmsg_get_payload(message);
+
+	return message->nlmsg_type == RTM_NEWROUTE && !route->rtm_dst_len;
+}
+
 bool forwarding_heard(int fd)
 {
 	char bytes[8192] __attribute__((aligned(8)));
@@ -132,7 +139,11 @@ bool forwarding_heard(int fd)
 		if (got < 0 && errno != ENOBUFS && errno != EINTR)
 			return all;
 		all |= got < 0 && errno == ENOBUFS; /* some were lost */
-		for (; mnl_nlmsg_ok(message, rest); message = mnl_nlmsg_next(message, &rest))
-			mnl_attr_parse(message, sizeof(struct netconfmsg), take_interface, &all);
+		for (; mnl_nlmsg_ok(message, rest); message = mnl_nlmsg_next(message, &rest)) {
+			all |= is_new_default_route(message);
+			if (message->nlmsg_type == RTM_NEWNETCONF)
+				mnl_attr_parse(message, sizeof(struct netconfmsg), take_interface,
+					       &all);
+		}
 	}
 }

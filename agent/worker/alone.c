@@ -67,7 +67,8 @@ int worker_follow_alone(struct worker *worker)
 	const struct in_addr none = {0};
 	struct in_addr address;
 
-	if (worker->in_cluster || worker->alone == wanted) {
+	/* Without an uplink, each further start of a container looks for one again. */
+	if (worker->in_cluster || (worker->alone == wanted && !(wanted && worker->lacks_uplink))) {
 		worker->alone = wanted;
 		return 0;
 	}
@@ -75,8 +76,7 @@ int worker_follow_alone(struct worker *worker)
 	if (!wanted)
 		return mesh_apply_set_node(worker->mesh, NULL, none);
 	address = worker_own_address(worker);
-	if (worker->options.dataplane_options.uplink == worker->uplink)
-		(void)network_uplink(address, worker->uplink);
+	worker_find_uplink(worker, address);
 	mesh_apply_set_tunnel(worker->mesh, address);
 	return mesh_apply_set_node(worker->mesh, NODE_ALONE, address);
 }

@@ -143,8 +143,26 @@ int worker_assign(struct worker *worker, const Fl__Assignments *assignments)
 	return 0;
 }
 
+void worker_find_uplink(struct worker *worker, struct in_addr address)
+{
+	const char *uplink = worker->options.dataplane_options.uplink;
+
+	if (uplink != worker->uplink) {
+		worker->lacks_uplink = !address.s_addr;
+		return;
+	}
+	worker->lacks_uplink = network_uplink(address, worker->uplink) != 0;
+	if (!worker->lacks_uplink)
+		worker->mtu = network_mtu(uplink);
+}
+
 int worker_set_addresses(struct worker *worker, const struct in_addr *addresses, size_t count)
 {
+	/* After a reboot the uplink may get its address later than the daemon starts. */
+	if (worker->in_cluster && worker->lacks_uplink) {
+		worker_find_uplink(worker, worker->address);
+		outside_follow_nodes(&worker->outside);
+	}
 	return mesh_apply_set_addresses(worker->mesh, addresses, count);
 }
 
@@ -163,9 +181,8 @@ int worker_set_node(struct worker *worker, const char *node_id, const char *host
 		    (task->order->node_id && strcmp(task->order->node_id, node_id) != 0))
 			remove_task(task);
 	}
-	if (node_id && worker->options.dataplane_options.uplink == worker->uplink &&
-	    !network_uplink(tunnel, worker->uplink))
-		worker->mtu = network_mtu(worker->uplink);
+	if (node_id)
+		worker_find_uplink(worker, tunnel);
 	outside_in_cluster(&worker->outside, node_id != NULL);
 	/* Whoever listens now may have missed what was said before. */
 	for (struct task *task = worker->first; task; task = task->next) {

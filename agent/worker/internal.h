@@ -115,6 +115,7 @@ struct worker {
 	struct log_turns log_turns;
 	struct outside outside;
 	bool in_cluster, told_of_names;
+	bool lacks_uplink;   /* no interface had the node's address when it was looked for */
 	bool alone;          /* alone.c: its data plane runs without a cluster */
 	unsigned int timers; /* tasks whose memory waits for the loop */
 	uv_timer_t closing_timer;
@@ -126,6 +127,9 @@ struct worker {
 
 __attribute__((format(printf, 2, 3))) void worker_say(const struct worker *worker,
 						      const char *format, ...);
+
+/* assign.c: unless the options name the uplink, it is the interface with this address. */
+void worker_find_uplink(struct worker *worker, struct in_addr address);
 
 /* steps.c */
 int task_add(struct worker *worker, Fl__Task *order, struct task **out); /* takes the order over */

@@ -283,6 +283,8 @@ bool task_awaits_networks(struct task *task)
 		return false;
 	if (waited_ms < JOINS_MS_MAX && awaits_other_nodes(task))
 		return true;
+	if (awaits_ports(task) && task->worker->lacks_uplink)
+		return false;
 	return mesh_apply_way(task->worker->mesh, task->order->id) == MESH_WAY_NONE &&
 	       waited_ms < (awaits_ports(task) ? PORTS_MS_MAX : JOINS_MS_MAX);
 }
@@ -290,7 +292,8 @@ bool task_awaits_networks(struct task *task)
 bool task_lacks_ports(const struct task *task, struct error *error)
 {
 	const struct mesh_apply *mesh = task->worker->mesh;
-	const char *problem = mesh_apply_problem(mesh);
+	const char *problem = task->worker->lacks_uplink ? "no interface has this node's address yet"
+							 : mesh_apply_problem(mesh);
 
 	if (!awaits_ports(task) || !task->joins_since ||
 	    mesh_apply_way(mesh, task->order->id) != MESH_WAY_NONE)

@@ -117,6 +117,25 @@ void standalone_tell(struct task *task, int rc, const struct error *error)
 		done(task->done_context, rc, error);
 }
 
+static void restart_later(struct task *task, bool soon, bool counts);
+
+/* After a failed start that nobody waits for. Its cause may pass: a late uplink, a busy port. */
+static void retry(struct task *task, bool after_restart)
+{
+	const Fl__OwnContainer *own = task->order->own;
+	/* Only the container's own failures use up the restarts of on-failure:N. The first always
+	 * counts, because the count tells the next daemon that the policy has taken over. */
+	const bool counts =
+	    container_view(task->container).state == CONTAINER_EXITED || !own->restarts;
+	Fl__OwnContainer before = *own;
+
+	before.restarts -= !counts;
+	if (task->worker->ends || !standalone_restarts(&before, 1, after_restart))
+		return;
+	restart_later(task, false, counts);
+	keep(task);
+}
+
 void standalone_refused(struct task *task, const char *message)
 {
 	const int code = task->refusal ? task->refusal : -EIO;
@@ -124,11 +143,15 @@ void standalone_refused(struct task *task, const char *message)
 
 	error_set(&error, code, "%s", message);
 	task->refusal = 0;
-	if (task->container)
+	if (task->container) {
 		container_set_restarts(task->container, false, task->order->own->restarts);
+		container_set_refusal(task->container, message);
+	}
 	/* One that could not be made leaves nothing, as one that is to go with its end. */
 	if (!task->made || task->order->own->remove)
 		task->removed = true;
+	if (task->container && !task->removed && !task->done)
+		retry(task, false);
 	standalone_tell(task, code, &error);
 }
 
@@ -255,28 +278,41 @@ static void restart_due(uv_timer_t *timer)
 	begin_again(task);
 }
 
-void standalone_ended(struct task *task, bool after_restart)
+static void restart_later(struct task *task, bool soon, bool counts)
 {
 	Fl__OwnContainer *own = task->order->own;
+
+	if (soon || task->backoff_ms < BACKOFF_MS)
+		task->backoff_ms = BACKOFF_MS;
+	else if ((task->backoff_ms *= 2) > BACKOFF_MS_MAX)
+		task->backoff_ms = BACKOFF_MS_MAX;
+	own->has_restarts = true;
+	own->restarts += counts;
+	own->stopped = false; /* "always" overrides its user's stop after a reboot */
+	container_set_restarts(task->container, true, own->restarts);
+	uv_timer_start(&task->timer, restart_due, task->backoff_ms, 0);
+}
+
+void standalone_ended(struct task *task, bool after_restart)
+{
+	const Fl__OwnContainer *own = task->order->own;
 	const struct container_view view = container_view(task->container);
 	const int64_t ran_ns = view.finished_ns - view.started_ns;
 
 	if (task->removed || task->worker->ends)
 		return;
+	/* The last daemon ended between two tries. */
+	if (after_restart && !view.started_ns && own->restarts) {
+		retry(task, true);
+		return;
+	}
 	if (!view.started_ns || !standalone_restarts(own, view.exit_code, after_restart)) {
 		container_set_restarts(task->container, false, own->restarts);
 		task->removed = own->remove && !task->stays;
 		task->stays = false;
 		return;
 	}
-	if (ran_ns > RAN_S * NS_PER_S || task->backoff_ms < BACKOFF_MS || after_restart)
-		task->backoff_ms = BACKOFF_MS;
-	else if ((task->backoff_ms *= 2) > BACKOFF_MS_MAX)
-		task->backoff_ms = BACKOFF_MS_MAX;
-	own->has_restarts = true;
-	own->restarts++;
-	container_set_restarts(task->container, true, own->restarts);
-	uv_timer_start(&task->timer, restart_due, task->backoff_ms, 0);
+	restart_later(task, ran_ns > RAN_S * NS_PER_S || after_restart, true);
 }
 
 /* -- after another agent ---------------------------------------------------------------------- */
@@ -285,6 +321,9 @@ void standalone_adopt(struct task *task)
 	/* Who wanted it has heard that it failed, or nothing. */
 	task->made = task->container && task->status.state >= FL__TASK_STATE__READY;
 	task->removed = !task->made;
-	if (task->made)
-		container_set_restarts(task->container, false, task->order->own->restarts);
+	if (!task->made)
+		return;
+	container_set_restarts(task->container, false, task->order->own->restarts);
+	if (task->status.state == FL__TASK_STATE__FAILED && !container_view(task->container).started_ns)
+		container_set_refusal(task->container, task->status.error);
 }

@@ -30,7 +30,7 @@ struct container {
 	struct container_record record;
 	struct container_view view;
 	struct health health;
-	char name[64], image[REFERENCE_TEXT], log[96];
+	char name[64], image[REFERENCE_TEXT], log[96], refusal[128];
 	container_done *done; /* of what is under way */
 	void *done_arg;
 	int rc;

@@ -106,6 +106,7 @@ int __wrap_container_renew(struct container *container, container_done *done, vo
 int __wrap_container_renew(struct container *container, container_done *done, void *arg)
 {
 	assert_int_equal(container->view.state, CONTAINER_EXITED);
+	container->view.started_ns = 0;
 	return begin(container, "renew", CONTAINER_EXITED, done, arg);
 }
 
@@ -132,6 +133,12 @@ void __wrap_container_set_restarts(struct container *container, bool restarting,
 {
 	container->view.restarting = restarting;
 	container->view.restarts = restarts;
+}
+
+void __wrap_container_set_refusal(struct container *container, const char *message);
+void __wrap_container_set_refusal(struct container *container, const char *message)
+{
+	snprintf(container->refusal, sizeof(container->refusal), "%s", message);
 }
 
 struct container *__wrap_runtime_find(struct runtime *runtime, const char *id);

@@ -229,6 +229,110 @@ static void test_one_that_cannot_be_started(void **state)
 	assert_string_equal(task->status.error, "");
 }
 
+/* Runs once, publishing a port, and exits with 1 while the mesh is not attached. */
+static struct task *lose_mesh(const char *policy)
+{
+	struct task *task;
+
+	bed_port(80, 40001, BED_HOST, BED_TCP);
+	bed.worker.in_cluster = true;
+	task = run(policy);
+	bed.way = MESH_WAY_NONE;
+	bed_exit(task->container, 1);
+	return task;
+}
+
+static void pass_seconds(unsigned int seconds)
+{
+	for (unsigned int i = 0; i < seconds; i++)
+		bed_pass(1000);
+}
+
+static void test_restarted_however_late_the_mesh_is(void **state)
+{
+	const enum mesh_way attached = bed.way;
+	struct task *task;
+
+	(void)state;
+	bed.order.own.has_restarts_max = true;
+	bed.order.own.restarts_max = 1; /* the wait uses up no restart */
+	task = lose_mesh("on-failure");
+	pass_seconds(200);
+	assert_false(bed_has("start c1"));
+	assert_true(task->container->view.restarting);
+	assert_non_null(strstr(task->container->refusal, "cannot publish its ports"));
+	bed.way = attached;
+	pass_seconds(61);
+	assert_int_equal(task->status.state, FL__TASK_STATE__RUNNING);
+	assert_int_equal(task->container->view.restarts, 1);
+}
+
+/* The machine reboots between two tries: the next daemon finds a container that has not run. */
+static void test_tries_go_on_after_a_reboot(void **state)
+{
+	const enum mesh_way attached = bed.way;
+	struct task *task = lose_mesh("always");
+
+	(void)state;
+	while (task->status.state != FL__TASK_STATE__FAILED || task->container->view.started_ns)
+		bed_pass(50);
+	uv_timer_stop(&task->timer);
+	task->container->refusal[0] = '\0';
+	bed.way = attached;
+	standalone_adopt(task);
+	assert_non_null(strstr(task->container->refusal, "cannot publish its ports"));
+	standalone_ended(task, true);
+	pass_seconds(1);
+	assert_int_equal(task->status.state, FL__TASK_STATE__RUNNING);
+}
+
+static void test_failed_starts_use_up_on_failure(void **state)
+{
+	struct task *task;
+
+	(void)state;
+	bed.order.own.has_restarts_max = true;
+	bed.order.own.restarts_max = 3;
+	task = run("on-failure");
+	bed_fail("later start", -ENOENT);
+	bed_exit(task->container, 1);
+	pass_seconds(100);
+	assert_int_equal(task->container->view.restarts, 3);
+	assert_false(task->container->view.restarting);
+}
+
+/* Its user has the error, and decides. */
+static void test_a_start_by_hand_is_not_repeated(void **state)
+{
+	struct task *task;
+
+	(void)state;
+	bed.order.own.restart = text("always");
+	task = bed_own("c1");
+	bed_run();
+	bed_fail("later start", -ENOENT);
+	assert_int_equal(worker_standalone_start(&bed.worker, task->container, bed_done, NULL), 0);
+	bed_run();
+	bed_forget();
+	pass_seconds(100);
+	bed_asked("");
+}
+
+/* "always" starts it after a reboot though its user had stopped it, and from then on after every exit. */
+static void test_a_reboot_ends_the_users_stop(void **state)
+{
+	struct task *task = run("always");
+
+	(void)state;
+	worker_standalone_leave(&bed.worker, task->container);
+	bed_exit(task->container, 0);
+	standalone_ended(task, true);
+	pass_seconds(1);
+	bed_exit(task->container, 0);
+	pass_seconds(1);
+	assert_int_equal(task->status.state, FL__TASK_STATE__RUNNING);
+}
+
 static void test_removed_while_it_is_started(void **state)
 {
 	struct task *task = run("no");
@@ -295,6 +399,11 @@ int main(void)
 					   BED_TEST(test_removed_with_its_end),
 					   BED_TEST(test_one_that_cannot_be_made),
 					   BED_TEST(test_one_that_cannot_be_started),
+					   BED_TEST(test_restarted_however_late_the_mesh_is),
+					   BED_TEST(test_tries_go_on_after_a_reboot),
+					   BED_TEST(test_failed_starts_use_up_on_failure),
+					   BED_TEST(test_a_start_by_hand_is_not_repeated),
+					   BED_TEST(test_a_reboot_ends_the_users_stop),
 					   BED_TEST(test_removed_while_it_is_started),
 					   BED_TEST(test_all_of_them),
 					   BED_TEST(test_not_at_the_end)};
