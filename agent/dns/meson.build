@@ -6,5 +6,7 @@ dns_deps = [image_dep, lbtables_dep, dataplane_dep, cares_dep, resolv_dep]
 dns_lib = static_library('dns',
   'answer.c', 'cache.c', 'forward.c', 'inner_sockets.c', 'listener.c', 'message.c', 'resolver.c', 'server.c',
   'sockets.c', 'stream.c', 'upstream.c', 'zone.c',
+  # c-ares 1.28 deprecates two functions whose successors Debian 12's 1.18 lacks.
+  c_args: '-DCARES_NO_DEPRECATED',
   dependencies: dns_deps)
 dns_dep = declare_dependency(link_with: dns_lib, dependencies: dns_deps)
