@@ -46,7 +46,7 @@ static void forget(struct inbound *inbound)
 static void refuse(struct inbound *inbound, const char *why)
 {
 	struct acceptor_home *home = inbound->acceptor->home;
-	char who[24] = "a stranger";
+	char who[24] = "an unidentified peer";
 
 	if (inbound->id)
 		snprintf(who, sizeof(who), "%016llx", (unsigned long long)inbound->id);

@@ -48,7 +48,7 @@ static void another_ca_is_refused(void **state)
 
 	(void)state;
 	refuse_b(pki_ca(pki), pki_member(other, cluster, 0xb), "TLS: ");
-	refused_b(pki_ca(pki), pki_member(other, cluster, 0xb), "from a stranger: TLS: ");
+	refused_b(pki_ca(pki), pki_member(other, cluster, 0xb), "from an unidentified peer: TLS: ");
 	refuse_b(pki_ca(other), pki_member(pki, cluster, 0xb), "TLS: ");
 	pki_free(other);
 }
