@@ -114,7 +114,7 @@ def make_system(cache, debs, more=()):
         (root / "etc/machine-id").write_text("")
         shutil.copy(root / "vmlinuz", work / "kernel")
         shutil.copy(root / "initrd.img", work / "initrd")
-        subprocess.run(["mke2fs", "-q", "-t", "ext4", "-d", root, work / "disk", f"{DISK_GIB}G"], check=True)
+        subprocess.run(["mke2fs", "-q", "-t", "ext4", "-d", root, work / "disk", f"{DISK_GIB}G"], check=True, stdout=subprocess.DEVNULL)
         shutil.rmtree(root)
     return System(_cached(cache / f"system-{_digest(base.name, depends)}", make), tuple(debs))
 
