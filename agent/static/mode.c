@@ -63,7 +63,8 @@ __attribute__((format(printf, 1, 2))) static void say(const char *format, ...)
 	va_list args;
 
 	va_start(args, format);
-	fputs("fairleadd: ", stderr);
+	if (!notify_has_journal()) /* the journal adds the name itself */
+		fputs("fairleadd: ", stderr);
 	vfprintf(stderr, format, args);
 	fputc('\n', stderr);
 	va_end(args);
