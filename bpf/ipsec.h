@@ -21,6 +21,12 @@ FL_MAP(fl_ipsec, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct lb_ipsec, 0);
 /* The callers have no stack left for these. */
 FL_PER_CPU(fl_ipsec_flow, struct lb_policy_flow);
 FL_PER_CPU(fl_ipsec_key, struct bpf_tunnel_key);
+FL_PER_CPU(fl_ipsec_fib, struct bpf_fib_lookup);
+
+enum {
+	FL_IPSEC_CLEAR = -2,   /* no tc action: no policy covers the packet */
+	FL_IPSEC_CHECKED = -3, /* nor this: the packet has passed the policies before */
+};
 
 /* Of the flow in fl_ipsec_flow. */
 __noinline int fl_ipsec_covers(void)
@@ -91,7 +97,7 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 		return FL_IPSEC_CHECKED;
 	flow = fl_ipsec_parse(skb, LB_INBOUND);
 	if (!flow)
-		return TC_ACT_UNSPEC;
+		return skb->protocol == LB_ETHERTYPE_ARP_BE ? FL_IPSEC_CLEAR : TC_ACT_UNSPEC;
 	port_be = (uint16_t)(flow->ports >> 16);
 	udp = flow->proto == LB_PROTO_UDP;
 	if (udp && port_be == config->vxlan_port_be && flow->local_be == config->tunnel_be) {
@@ -113,26 +119,31 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 	return TC_ACT_UNSPEC;
 }
 
-/* A finished packet for a client. 1: drop it; it has been counted. */
-__noinline int fl_ipsec_withholds(struct __sk_buff *skb)
-{
-	if (fl_ipsec_parse(skb, LB_OUTBOUND) && !fl_ipsec_covers())
-		return 0;
-	fl_ipsec_drop();
-	return 1;
-}
-
-/* An ICMP error for a client, which has been redirected to the interface that it came by. */
-__noinline int fl_ipsec_icmp(struct __sk_buff *skb)
+/* Sends the uncovered packet that fl_ipsec_flow describes, as fl_skb_route does. bpf_redirect_neigh must be given the
+ * next hop: its own lookup asks the policies without ports, and so misses a bypass for one port. */
+__noinline int fl_ipsec_bypass(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+	const struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+	struct bpf_fib_lookup *fib = FL_LOOKUP(fl_ipsec_fib, 0);
 
-	if (!config || !ipsec || fl_ipsec_withholds(skb))
+	if (!config || !flow || !fib)
 		return TC_ACT_SHOT;
-	if (skb->ifindex == ipsec->device)
-		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
-	return TC_ACT_REDIRECT;
+	*fib = (struct bpf_fib_lookup){
+	    .family = 2, /* AF_INET */
+	    .ipv4_src = flow->local_be,
+	    .ipv4_dst = flow->remote_be,
+	    .ifindex = config->uplink_ifindex,
+	};
+	return fl_skb_follow_route(skb, fib);
+}
+
+/* A finished reply or ICMP error. */
+__noinline int fl_ipsec_to_client(struct __sk_buff *skb)
+{
+	if (!fl_ipsec_parse(skb, LB_OUTBOUND) || fl_ipsec_covers())
+		return fl_ipsec_drop();
+	return fl_ipsec_bypass(skb);
 }
 
 static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config, uint32_t peer_be,
@@ -146,7 +157,7 @@ static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config,
 	return fl_ipsec_covers();
 }
 
-/* A frame for the peer that the outer header in fl_scratch names. FL_IPSEC_CLEAR: the caller sends it. */
+/* A frame for the peer that the outer header in fl_scratch names. */
 __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -157,7 +168,7 @@ __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 	if (!config || !ipsec || !outer || !key)
 		return TC_ACT_SHOT;
 	if (!fl_ipsec_covers_peer(config, lb_load32(outer->t.ip + LB_IP_DADDR), LB_OUTBOUND))
-		return FL_IPSEC_CLEAR;
+		return fl_skb_set_outer(skb, outer, has_outer) ? fl_ipsec_bypass(skb) : TC_ACT_SHOT;
 	if (!ipsec->device)
 		return fl_ipsec_drop();
 	if (outer->t.vxlan_flags_be != LB_VXLAN_FLAGS_BE || outer->t.vxlan_vni_be & ~LB_VXLAN_VNI_MASK_BE) {

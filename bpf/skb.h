@@ -8,12 +8,8 @@
 	 BPF_F_ADJ_ROOM_ENCAP_L2(LB_ETH_LEN) | BPF_F_ADJ_ROOM_ENCAP_L2_ETH)
 
 /* Of ipsec.h, which every packet for a peer or client must pass while LB_CONFIG_IPSEC is set. */
-enum {
-	FL_IPSEC_CLEAR = -2,   /* no tc action: no policy covers the packet */
-	FL_IPSEC_CHECKED = -3, /* nor this: the packet has passed the policies before */
-};
 int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer);
-int fl_ipsec_withholds(struct __sk_buff *skb);
+int fl_ipsec_to_client(struct __sk_buff *skb);
 
 /* The frame of an skb whose headers have been pulled. */
 static __always_inline struct lb_frame fl_skb_pulled(const struct __sk_buff *skb)
@@ -63,12 +59,8 @@ static __always_inline bool fl_skb_set_outer(struct __sk_buff *skb, const union 
 static __always_inline int fl_skb_tunnel(struct __sk_buff *skb, const struct lb_config *config,
 					 const union lb_backend *outer, bool has_outer)
 {
-	if (config->flags & LB_CONFIG_IPSEC) {
-		const int action = fl_ipsec_tunnel(skb, has_outer);
-
-		if (action != FL_IPSEC_CLEAR)
-			return action;
-	}
+	if (config->flags & LB_CONFIG_IPSEC)
+		return fl_ipsec_tunnel(skb, has_outer);
 	if (!fl_skb_set_outer(skb, outer, has_outer))
 		return TC_ACT_SHOT;
 	return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
@@ -119,6 +111,19 @@ static __always_inline int fl_skb_icmp(struct __sk_buff *skb, const struct lb_ve
 			      : bpf_redirect(skb->ifindex, 0));
 }
 
+static __always_inline int fl_skb_follow_route(struct __sk_buff *skb, struct bpf_fib_lookup *fib)
+{
+	struct bpf_redir_neigh next = {.nh_family = 2};
+	long found = bpf_fib_lookup(skb, fib, sizeof(*fib), 0);
+
+	/* The last: too long for the way out. Whoever sends it there says so. */
+	if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH &&
+	    found != BPF_FIB_LKUP_RET_FRAG_NEEDED)
+		return TC_ACT_SHOT;
+	next.ipv4_nh = fib->ipv4_dst;
+	return (int)bpf_redirect_neigh(fib->ifindex, &next, sizeof(next), 0);
+}
+
 /* To a client by the node's routes, as seen from the uplink. */
 __noinline int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t saddr_be,
 			    uint32_t daddr_be)
@@ -129,15 +134,8 @@ __noinline int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t sad
 	    .ipv4_dst = daddr_be,
 	    .ifindex = uplink,
 	};
-	struct bpf_redir_neigh next = {.nh_family = 2};
-	long found = bpf_fib_lookup(skb, &fib, sizeof(fib), 0);
 
-	/* The last: too long for the way out. Whoever sends it there says so. */
-	if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH &&
-	    found != BPF_FIB_LKUP_RET_FRAG_NEEDED)
-		return TC_ACT_SHOT;
-	next.ipv4_nh = fib.ipv4_dst;
-	return (int)bpf_redirect_neigh(fib.ifindex, &next, sizeof(next), 0);
+	return fl_skb_follow_route(skb, &fib);
 }
 
 /* What leaves for a client, with the address that the client used as its source. */
@@ -146,10 +144,10 @@ static __always_inline int fl_skb_to_client(struct __sk_buff *skb, const struct 
 {
 	uint32_t saddr_be;
 
-	if (config->flags & LB_CONFIG_IPSEC && fl_ipsec_withholds(skb))
-		return TC_ACT_SHOT;
-	if (!(config->flags & LB_CONFIG_ROUTES))
+	if (!(config->flags & (LB_CONFIG_ROUTES | LB_CONFIG_IPSEC)))
 		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
+	if (config->flags & LB_CONFIG_IPSEC)
+		return fl_ipsec_to_client(skb);
 	if (bpf_skb_load_bytes(skb, LB_ETH_LEN + 12, &saddr_be, sizeof(saddr_be)))
 		return TC_ACT_SHOT;
 	return fl_skb_route(skb, config->uplink_ifindex, saddr_be, daddr_be);

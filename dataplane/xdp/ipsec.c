@@ -3,6 +3,7 @@
 
 #include <bpf/bpf.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "dataplane/xdp/policy_map.h"
@@ -210,7 +211,15 @@ int ipsec_fd(const struct ipsec *ipsec)
 
 bool ipsec_work(struct dataplane *dp)
 {
-	return (xfrm_heard(&dp->ipsec.xfrm) || dp->ipsec.stale) && follow(dp, false);
+	struct ipsec *ipsec = &dp->ipsec;
+	const bool changed = (xfrm_heard(&ipsec->xfrm) || ipsec->stale) && follow(dp, false);
+
+	if (!ipsec->attached || ipsec->attached == tunnel_port_device())
+		return changed;
+	ipsec->attached = 0;
+	if (ipsec->enforced)
+		dp->tunnel_port.number = 0; /* the next apply creates the device again */
+	return changed || ipsec->enforced;
 }
 
 void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
@@ -218,6 +227,27 @@ void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 	(void)ipsec_work(dp); /* the event loop does not call it while applies follow each other */
 	if (!dp->ipsec.enforced)
 		dp->ipsec.enforced = summarize(&dp->ipsec, mesh).policies;
+}
+
+/* The decision leaves a client's packet to the kernel when it wants a reset. rp_filter lets that packet in only in loose
+ * mode, and only on a device with an address. Without them the client times out instead. */
+static void admit_clients(struct dataplane *dp, uint32_t device)
+{
+	FILE *file = fopen("/proc/sys/net/ipv4/conf/" TUNNEL_PORT_DEVICE "/rp_filter", "we");
+
+	if (file) {
+		fputs("2\n", file);
+		fclose(file);
+	}
+	(void)neighbours_set_source(dp->neighbours, (struct in_addr){LB_SOCKET_SOURCE_BE}, device);
+}
+
+static bool attach_programs(struct dataplane *dp, uint32_t device)
+{
+	admit_clients(dp, device);
+	/* fl_unwrap first: the decision must not see a frame without its outer header. */
+	return !attach_tc(device, bpf_program__fd(dp->tc->progs.fl_unwrap), NULL) &&
+	       !attach_tc_behind(device, bpf_program__fd(dp->tc->progs.fl_uplink_skb), NULL);
 }
 
 void ipsec_attach(struct dataplane *dp)
@@ -228,10 +258,7 @@ void ipsec_attach(struct dataplane *dp)
 	if (!ipsec->enforced)
 		return;
 	status.device = tunnel_port_device();
-	/* fl_unwrap first: the decision must not see a frame without its outer header. */
-	if (status.device && status.device != ipsec->attached &&
-	    (attach_tc(status.device, bpf_program__fd(dp->tc->progs.fl_unwrap), NULL) ||
-	     attach_tc_behind(status.device, bpf_program__fd(dp->tc->progs.fl_uplink_skb), NULL)))
+	if (status.device && status.device != ipsec->attached && !attach_programs(dp, status.device))
 		status.device = 0;
 	ipsec->attached = status.device;
 	set_status(dp, &status);

@@ -8,7 +8,7 @@
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/xdp/attach.h"
 
-#define DEVICE "flvxlan"
+#define DEVICE TUNNEL_PORT_DEVICE
 
 /* "external": of no VNI. One with a number would have ICMP errors about others ignored. */
 static int make(uint16_t number)

@@ -9,6 +9,8 @@
  */
 #include <stdint.h>
 
+#define TUNNEL_PORT_DEVICE "flvxlan"
+
 struct tunnel_port {
 	uint16_t number; /* that was tried; 0: none */
 };

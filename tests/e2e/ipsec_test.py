@@ -29,11 +29,13 @@ ESP = "tmpl proto esp mode transport"
 OPTIONAL = f"{ESP} level use"
 WRAPPED = "udp port 4789 and udp[16:2] = 0x0a30"
 WAIT_S = 10
+TCP_REPAIR = 19  # of tcp(7)
 
 
 def between(host, other, action):
-    """The policies of a host for all of its traffic with another machine."""
-    return [f"src {host.ip} dst {other.ip} dir out {action}", f"src {other.ip} dst {host.ip} dir in {action}"]
+    """The policies of a host for its tunnel with another one."""
+    return [f"src {source.ip} dst {target.ip} proto udp dport 4789 dir {direction} {action}"
+            for source, target, direction in ((host, other, "out"), (other, host, "in"))]
 
 
 def set_policies(host, policies, default="accept"):
@@ -124,7 +126,7 @@ class IpsecTest(unittest.TestCase):
 
     def test_reply_does_not_leave_in_the_clear(self):
         """The policy comes between the request and its reply."""
-        to_client = [f"dst {self.client.ip} dir out {ESP}"]
+        to_client = [f"dst {self.client.ip} proto udp dport {self.asking.getsockname()[1]} dir out {ESP}"]
         for port, entry, host, policies, receiver, counter in (
                 (ECHO, self.entry, self.backend, between(self.backend, self.entry, ESP), self.entry, "reply_tunnel"),
                 (DIRECT, self.entry, self.backend, to_client, self.client, "reply_direct"),
@@ -164,6 +166,13 @@ class IpsecTest(unittest.TestCase):
                 f"src {self.client.ip} proto tcp dir in {ESP}", f"src {self.client.ip} proto udp dport 53 dir in {ESP}",
                 f"src {self.client.ip} dst 192.0.2.0/24 dir in {ESP}", f"dir out mark 7 {ESP}", f"dir in if_id 7 {ESP}",
                 "dir fwd action block"]):
+            self.exchange(self.entry)
+
+    def test_bypass_for_single_ports(self):
+        """All else is blocked, also the same addresses without ports."""
+        bypass = [f"proto udp dport {ECHO} dir in", f"proto udp sport {ECHO} dir out",
+                  "proto udp dport 4789 dir in", "proto udp dport 4789 dir out"]
+        with self.policies(self.entry, bypass, "block"):
             self.exchange(self.entry)
 
     def test_foreign_policies_leave_the_fast_path_alone(self):
@@ -213,10 +222,34 @@ class IpsecTest(unittest.TestCase):
         for text in (self.entry.daemon.log(),):
             self.assertRegex(text, f"the tunnel to {self.backend.ip} is refused, .*: free the tunnel's UDP port")
 
+    def carry_by_kernel(self):
+        for host in self.lab.hosts:
+            self.enterContext(self.policies(host, [policy for other in self.lab.hosts if other is not host
+                                                   for policy in between(host, other, OPTIONAL)]))
+
+    def test_deleted_device_comes_back(self):
+        self.carry_by_kernel()
+        since = self.entry.daemon.log_path.stat().st_size
+        self.entry.run("ip link delete flvxlan")
+        self.entry.daemon.wait_line("applied", since, WAIT_S)
+        self.exchange(self.entry)
+
+    def test_unknown_connection_is_reset(self):
+        """The entry node's kernel does that, after a search that returns through the device."""
+        self.carry_by_kernel()
+        self.entry.run("echo 1 > /proc/sys/net/ipv4/conf/all/rp_filter")
+        self.addCleanup(self.entry.run, "echo 0 > /proc/sys/net/ipv4/conf/all/rp_filter")
+        with make_socket(self.client, options=[(socket.IPPROTO_TCP, TCP_REPAIR, 1)]) as stray:
+            stray.connect((self.entry.ip, WEB))  # without a handshake
+            self.lab.reload(self.mesh_of([]))
+            stray.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 0)
+            with self.assertRaises((ConnectionResetError, BrokenPipeError)):
+                stray.send(b"x")
+                stray.recv(1)
+
     def test_kernel_carries_covered_peers(self):
         """Bulk both ways, a restart of the daemon, and the search for a connection whose slot has moved."""
-        self.enterContext(self.policies(self.entry, between(self.entry, self.backend, OPTIONAL)))
-        self.enterContext(self.policies(self.backend, between(self.backend, self.entry, OPTIONAL)))
+        self.carry_by_kernel()
         self.addCleanup(self.lab.client.run, "ip route flush cache")
         before = device(self.entry)
         with Http(self.client, self.entry.ip) as http:
@@ -226,8 +259,7 @@ class IpsecTest(unittest.TestCase):
             http.whoami()
             self.entry.start_daemon(self.mesh)
             moved = self.mesh_of([self.entry.task("web1"), self.web.backend(state="drain")])
-            for host in (self.entry, self.backend):
-                host.reload(moved)
+            self.lab.reload(moved)
             with self.lab.capture(self.lab.switch, WRAPPED, self.backend.name) as capture:
                 self.assertEqual(http.whoami(), ["web2", http.own])
             self.assertGreater(capture.count(), 0)
