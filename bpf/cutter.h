@@ -43,7 +43,7 @@ __noinline int fl_cut(struct __sk_buff *skb, uint32_t mtu)
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
 
 	if (!cutter || !cutter->out)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	if (skb->ifindex != cutter->in) {
 		skb->mark = 0;
 		return (int)bpf_redirect(cutter->out, 0);

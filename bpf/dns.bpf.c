@@ -120,7 +120,7 @@ static __always_inline int lead(struct __sk_buff *skb, uint8_t protocol, uint32_
 	if (bpf_l4_csum_replace(skb, checksum, from, to, flags) ||
 	    bpf_skb_store_bytes(skb, at, &to, 2, 0))
 		return TC_ACT_SHOT;
-	return TC_ACT_OK;
+	return TC_ACT_UNSPEC;
 }
 
 /* The name and what comes behind it. False: it is not for us, or not as plain as it may be. */
@@ -240,10 +240,12 @@ static __always_inline int reply(struct __sk_buff *skb, struct message *m,
 	    (asked->edns && bpf_skb_store_bytes(skb, opt_at, &opt, sizeof(opt), 0)))
 		return TC_ACT_SHOT;
 	count_answer(count);
-	return TC_ACT_OK;
+	return TC_ACT_UNSPEC;
 }
 
-/* 127.0.0.11 port 53, UDP. -1: this is the agent's. */
+enum { FOR_AGENT = -2 }; /* no verdict of tc's */
+
+/* 127.0.0.11 port 53, UDP. */
 static __always_inline int answer(struct __sk_buff *skb, const struct fl_dns_task *task)
 {
 	const void *data = (void *)(long)skb->data, *end = (void *)(long)skb->data_end;
@@ -252,12 +254,12 @@ static __always_inline int answer(struct __sk_buff *skb, const struct fl_dns_tas
 	struct message m;
 
 	if (data + QUESTION > end)
-		return -1;
+		return FOR_AGENT;
 	m = *(const struct message *)(data + ETH_LENGTH);
 	if (!read_question(skb, &m, &asked) || asked.type == TYPE_ANY)
-		return -1;
+		return FOR_AGENT;
 	name = find(task, &asked.key);
-	return name && name->count <= FL_DNS_ADDRESSES ? reply(skb, &m, &asked, name) : -1;
+	return name && name->count <= FL_DNS_ADDRESSES ? reply(skb, &m, &asked, name) : FOR_AGENT;
 }
 
 SEC("tc")
@@ -274,17 +276,17 @@ int fl_dns(struct __sk_buff *skb)
 	if (skb->protocol != bpf_htons(0x0800) || (void *)(h + 1) > end ||
 	    h->version_and_length != 0x45 || (h->protocol != TCP && h->protocol != UDP) ||
 	    (h->destination != resolver && h->source != resolver))
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	task = bpf_map_lookup_elem(&fl_dns_tasks, &number);
 	if (!task)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	protocol = h->protocol;
 	if (h->source == resolver && h->source_port == task->port_be)
 		return lead(skb, protocol, SOURCE_PORT, task->port_be, dns);
 	if (h->destination != resolver || h->destination_port != dns)
-		return TC_ACT_OK;
-	verdict = protocol == UDP && !skb->gso_size ? answer(skb, task) : -1;
-	return verdict < 0 ? lead(skb, protocol, DESTINATION_PORT, dns, task->port_be) : verdict;
+		return TC_ACT_UNSPEC;
+	verdict = protocol == UDP && !skb->gso_size ? answer(skb, task) : FOR_AGENT;
+	return verdict == FOR_AGENT ? lead(skb, protocol, DESTINATION_PORT, dns, task->port_be) : verdict;
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -40,20 +40,17 @@ int fl_overlay(struct __sk_buff *skb)
 	struct lb_verdict v;
 
 	if (!config || !outer)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	lb_overlay_task(&env, &frame, skb->ifindex, outer, &v);
 	if (v.reason == LB_REASON_NOT_OURS)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);
 	if (config->sample_mask)
 		fl_sample(config, &frame, &v, 1);
-	/* For nobody on the network: fl_task's, which is behind this where the task publishes ports. */
-	if (v.reason == LB_REASON_OVERLAY_OUT)
-		return TC_ACT_UNSPEC;
 	switch (v.action) {
 	case LB_DELIVER:
-		return (int)bpf_redirect_peer(v.ifindex, 0);
+		return fl_skb_to_task(skb, v.ifindex);
 	case LB_TUNNEL:
 		return fl_overlay_send(skb, config, outer, v.daddr_be);
 	case LB_RESET:
@@ -66,8 +63,8 @@ int fl_overlay(struct __sk_buff *skb)
 		return fl_skb_icmp(skb, &v, 0);
 	case LB_DROP:
 		return TC_ACT_SHOT;
-	default:
-		return TC_ACT_OK;
+	default: /* on to fl_task, which is behind this where the task publishes ports */
+		return TC_ACT_UNSPEC;
 	}
 }
 
@@ -91,16 +88,16 @@ __noinline int fl_overlay_arrived(struct __sk_buff *skb)
 	struct lb_verdict v;
 
 	if (!config)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	lb_overlay_uplink(&env, &frame, &v);
 	if (v.reason == LB_REASON_TUNNEL_NOT_OURS)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);
 	if (config->sample_mask)
 		fl_sample(config, &frame, &v, 0);
 	if (v.action != LB_DELIVER)
-		return v.action == LB_DROP ? TC_ACT_SHOT : TC_ACT_OK;
+		return v.action == LB_DROP ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	/* What is taken away lies behind the outer Ethernet header. */
 	if (frame.data + LB_OUTER_LEN + LB_ETH_LEN > frame.end)
 		return TC_ACT_SHOT;
@@ -108,6 +105,6 @@ __noinline int fl_overlay_arrived(struct __sk_buff *skb)
 	lb_copy_mac(frame.data + 6, frame.data + LB_OUTER_LEN + 6);
 	if (bpf_skb_adjust_room(skb, -LB_OUTER_LEN, BPF_ADJ_ROOM_MAC, BPF_F_ADJ_ROOM_FIXED_GSO))
 		return TC_ACT_SHOT;
-	return (int)bpf_redirect_peer(v.ifindex, 0);
+	return fl_skb_to_task(skb, v.ifindex);
 }
 #endif

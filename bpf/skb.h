@@ -25,6 +25,17 @@ static __always_inline void fl_skb_frame(struct __sk_buff *skb, struct lb_frame 
 	*frame = fl_skb_pulled(skb);
 }
 
+enum { FL_PACKET_HOST = 0 };
+
+/* To the task's side of its veth. Before Linux 6.1.139 and 6.12.29 the redirect keeps the packet type, and the
+ * task's kernel drops a frame that arrived here for another host's address. */
+static __always_inline int fl_skb_to_task(struct __sk_buff *skb, uint32_t ifindex)
+{
+	if (skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST))
+		return TC_ACT_SHOT;
+	return (int)bpf_redirect_peer(ifindex, 0);
+}
+
 /* Transport checksum by the kernel's helper, which knows CHECKSUM_PARTIAL. */
 static __always_inline void fl_skb_checksum(struct __sk_buff *skb, const struct lb_verdict *v)
 {

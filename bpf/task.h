@@ -12,11 +12,11 @@ int fl_task(struct __sk_buff *skb)
 	struct lb_verdict v;
 
 	if (!config || !outer)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	lb_reply(&env, &frame, skb->ifindex, &v);
 	if (v.reason == LB_REASON_NOT_OURS)
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);
 	if (config->sample_mask)
 		fl_sample(config, &frame, &v, 1);
@@ -35,7 +35,7 @@ int fl_task(struct __sk_buff *skb)
 	case LB_DROP:
 		return TC_ACT_SHOT;
 	default:
-		return TC_ACT_OK;
+		return TC_ACT_UNSPEC;
 	}
 }
 #endif

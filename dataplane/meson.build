@@ -2,7 +2,8 @@
 netlink_client_dep = declare_dependency(dependencies: mnl_dep,
   link_with: static_library('netlink_client', 'machine/netlink_client.c', dependencies: mnl_dep))
 dataplane = static_library('dataplane',
-  'machine/cutter.c', 'machine/interfaces.c', 'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
+  'machine/cutter.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
+  'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'xdp/apply.c', 'xdp/attach.c', 'xdp/compiled.c',
   'xdp/dns_names.c', 'xdp/dns_port.c', 'xdp/flow_room.c', 'xdp/links.c', 'xdp/liveness.c', 'xdp/maps.c', 'xdp/mirror.c', 'xdp/namespaces.c', 'xdp/networks.c',
   'xdp/overlay_view.c', 'xdp/peers.c', 'xdp/pins.c', 'xdp/programs.c', 'xdp/seen.c',

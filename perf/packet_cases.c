@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bpf/handover.h"
 #include "lbtables/access.h"
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason.h"
@@ -49,7 +50,7 @@ static const uint8_t own_mac[6] = {0x02, 0, 0, 0, 0, 1}, router_mac[6] = {0x02, 
 #define HOST(name_, text_, frame_, flows_, goal)                                                   \
 	{                                                                                          \
 		.name = name_, .text = text_, .program = PACKET_UPLINK, .frame = frame_,           \
-		.flows = flows_, .effect = PACKET_DELIVERED, .verdict = XDP_REDIRECT,              \
+		.flows = flows_, .effect = PACKET_DELIVERED, .verdict = XDP_PASS,                  \
 		.reason = LB_REASON_TUNNEL_DELIVER, .goal_ns = goal, .goal_case = -1               \
 	}
 #define SEARCH(name_, text_, frame_, flows_, reason_)                                              \
@@ -95,7 +96,7 @@ const struct packet_case packet_cases[] = {
      .frame = PACKET_HERE_ACK,
      .flows = PACKET_HOT,
      .effect = PACKET_DELIVERED_HERE,
-     .verdict = XDP_REDIRECT,
+     .verdict = XDP_PASS,
      .reason = LB_REASON_ENTRY_LOCAL,
      .goal_case = -1},
     HOST("host_hot", "host side, 1 flow", PACKET_TUNNEL_ACK, PACKET_HOT, 70),
@@ -477,9 +478,8 @@ static const char *check_delivered(const uint8_t *p, const uint8_t *in, uint32_t
 	const uint8_t *ip = p + LB_ETH_LEN, *tcp = ip + LB_IP_MIN;
 	const uint8_t *in_ip = in + LB_ETH_LEN;
 
-	if (memcmp(p, task_mac, 5) || p[5] != task_mac[5] + task || memcmp(p + 6, gateway_mac, 6) ||
-	    lb_load16(p + 12) != LB_ETHERTYPE_IPV4_BE)
-		return "Ethernet header";
+	if (lb_load32(p + FL_MARK_TASK) != task + 1 || lb_load16(p + 12) != LB_ETHERTYPE_IPV4_BE)
+		return "mark for tc";
 	if (lb_load32(ip + 12) != lb_load32(in_ip + 12) ||
 	    lb_load32(ip + 16) != htonl(TASK + task) || ip[8] != TTL - 1 ||
 	    lb_load16(tcp) != lb_load16(in_ip + LB_IP_MIN) ||
@@ -496,7 +496,7 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 {
 	static const int grown[] = {[PACKET_WRAPPED] = LB_OUTER_LEN,
 				    [PACKET_ENTERED] = LB_OUTER_LEN,
-				    [PACKET_DELIVERED] = -LB_OUTER_LEN,
+				    [PACKET_DELIVERED] = 0,
 				    [PACKET_DELIVERED_HERE] = 0,
 				    [PACKET_SENT_ON] = 0};
 	uint32_t length, mixed = floors_mix(flow);
@@ -525,7 +525,7 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 	case PACKET_ENTERED:
 		return check_entered(p, in, length);
 	case PACKET_DELIVERED:
-		return check_delivered(p, block, 0);
+		return check_delivered(p + LB_OUTER_LEN, block, 0);
 	case PACKET_DELIVERED_HERE:
 		return check_delivered(p, in, 1);
 	case PACKET_SENT_ON:

@@ -90,19 +90,3 @@ uint64_t probe_jiffies(unsigned int *hz)
 	fl_probe__destroy(probe);
 	return first;
 }
-
-bool probe_meta(void)
-{
-	const struct bpf_insn ask[] = {
-	    {.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_2, .imm = 0},
-	    {.code = BPF_JMP | BPF_CALL, .imm = BPF_FUNC_xdp_adjust_meta},
-	    {.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_0, .imm = XDP_PASS},
-	    {.code = BPF_JMP | BPF_EXIT},
-	};
-	int fd = bpf_prog_load(BPF_PROG_TYPE_XDP, "fl_probe_meta", "BSD", ask, 4, NULL);
-
-	if (fd < 0)
-		return false;
-	close(fd);
-	return true;
-}

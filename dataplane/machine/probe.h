@@ -10,6 +10,4 @@
 bool probe_dispatcher(void);
 /* The kernel's jiffies now, and how many there are in a second; 0 if that cannot be told. */
 uint64_t probe_jiffies(unsigned int *hz);
-/* May XDP programs leave metadata for tc (bpf_xdp_adjust_meta)? */
-bool probe_meta(void);
 #endif

@@ -12,6 +12,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "dataplane/machine/lower.h"
+
 enum { MASTERS_MAX = 4 }; /* a card, its bond, a VLAN there, a bridge */
 
 static int interface_ioctl(int fd, const char *name, unsigned long request, struct ifreq *ifr)
@@ -74,6 +76,8 @@ int uplink_read(const char *name, struct uplink *out)
 	u.virtual_link = !strcmp(u.driver, "veth");
 	u.big_frames = has_big_frames(u.driver);
 	snprintf(u.name, sizeof(u.name), "%s", name);
+	u.card = u.ifindex;
+	memcpy(u.card_name, u.name, sizeof(u.card_name));
 	ifr.ifr_data = (void *)&channels;
 	if (!err && !interface_ioctl(fd, name, SIOCETHTOOL, &ifr) && channels.combined_count)
 		u.xsk_queues = channels.combined_count;
@@ -110,14 +114,70 @@ static bool master_of(const char *name, char master[IF_NAMESIZE])
 	return slash && snprintf(master, IF_NAMESIZE, "%s", slash + 1) < IF_NAMESIZE;
 }
 
+static int read_by_index(uint32_t ifindex, struct uplink *out)
+{
+	char name[IF_NAMESIZE];
+
+	if (!if_indextoname(ifindex, name))
+		return errno == ENXIO ? -ENODEV : -errno;
+	return uplink_read(name, out);
+}
+
+/* A parent that is a bridge's port keeps XDP off: its untagged frames are the bridge's. */
+static int look_below_vlan(struct uplink *u)
+{
+	char master[IF_NAMESIZE];
+	struct lower_vlan vlan;
+	struct uplink parent = {0};
+	int err = lower_of_vlan(u->ifindex, &vlan);
+
+	if (err || !vlan.ifindex)
+		return err;
+	err = read_by_index(vlan.ifindex, &parent);
+	if (err || master_of(parent.name, master))
+		return err;
+	u->card = parent.ifindex;
+	memcpy(u->card_name, parent.name, sizeof(u->card_name));
+	memcpy(u->driver, parent.driver, sizeof(u->driver));
+	u->virtual_link = parent.virtual_link;
+	u->big_frames = parent.big_frames;
+	u->vlan_be = vlan.tag_be;
+	return 0;
+}
+
+static int look_below_bond(struct uplink *u)
+{
+	struct lower_members members;
+	int err = lower_of_bond(u->card, &members);
+
+	for (uint32_t i = 0; !err && i < members.count; i++) {
+		struct uplink member = {0};
+
+		err = read_by_index(members.ifindex[i], &member);
+		err = err == -ENODEV ? 0 : err; /* gone since it was listed */
+		u->virtual_link |= member.virtual_link;
+		u->big_frames |= member.big_frames;
+	}
+	return err;
+}
+
 int uplink_follow(const char *name, struct uplink *out)
 {
 	char now[IF_NAMESIZE], master[IF_NAMESIZE];
+	struct uplink u;
+	int err;
 
 	snprintf(now, sizeof(now), "%s", name);
 	for (int i = 0; i < MASTERS_MAX && !has_address(now) && master_of(now, master); i++)
 		memcpy(now, master, sizeof(now));
-	return uplink_read(now, out);
+	err = uplink_read(now, &u);
+	if (!err && !strcmp(u.driver, "802.1Q VLAN Support"))
+		err = look_below_vlan(&u);
+	if (!err && !strcmp(u.driver, "bonding"))
+		err = look_below_bond(&u);
+	if (!err)
+		*out = u;
+	return err;
 }
 
 int uplink_set_mtu(const char *name, uint32_t mtu)

@@ -310,6 +310,17 @@ int attach_tc(unsigned int ifindex, int prog_fd, struct error *error)
 	return attach_at(TC_PRIORITY, ifindex, prog_fd, error);
 }
 
+bool attach_has_tc(unsigned int ifindex)
+{
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = BPF_TC_INGRESS);
+	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = TC_PRIORITY);
+	libbpf_print_fn_t print = libbpf_set_print(quiet);
+	const int err = bpf_tc_query(&hook, &opts);
+
+	libbpf_set_print(print);
+	return !err;
+}
+
 int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error)
 {
 	return attach_at(TC_PRIORITY_BEHIND, ifindex, prog_fd, error);

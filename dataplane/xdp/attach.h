@@ -29,6 +29,7 @@ int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsign
 			  struct error *error);
 
 int attach_tc(unsigned int ifindex, int prog_fd, struct error *error);
+bool attach_has_tc(unsigned int ifindex);
 /* Beside that one: gets what it leaves to others. */
 int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error);
 /* Takes the uplink's tc program off all interfaces but these. */

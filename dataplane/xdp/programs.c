@@ -90,6 +90,12 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 	return err ? load_error(error, err, dp->pin_dir) : 0;
 }
 
+/* A forwarder's sockets are bound to the uplink itself, also where that is a VLAN. */
+static uint32_t xdp_interface(const struct dataplane *dp)
+{
+	return dp->hooks.steer ? dp->uplink.ifindex : dp->uplink.card;
+}
+
 /* Opened; libxdp loads it for its dispatcher. */
 static int open_xdp(struct dataplane *dp, struct error *error)
 {
@@ -99,7 +105,7 @@ static int open_xdp(struct dataplane *dp, struct error *error)
 	dp->xdp = fl_xdp__open();
 	if (!dp->xdp)
 		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
-	dp->xdp->rodata->fl_has_meta = probe_meta();
+	dp->xdp->rodata->fl_vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
 	dp->xdp->rodata->fl_icmp_per_s = ICMP_PER_S;
 	err = prepare_maps(dp->xdp->obj, NULL, dp->pin_dir);
 	if (err)
@@ -134,7 +140,7 @@ static int attach_xdp(struct dataplane *dp, struct error *error)
 
 	if (!err && !attach_has_link(dp->pin_dir) && probe_dispatcher()) {
 		dp->mode = XDP_ATTACH_DISPATCHER;
-		err = attach_xdp_dispatcher(dp->xdp->obj, "fl_uplink", dp->uplink.ifindex, error);
+		err = attach_xdp_dispatcher(dp->xdp->obj, "fl_uplink", xdp_interface(dp), error);
 		if (!err || err == -EOPNOTSUPP)
 			return err;
 		err =
@@ -151,7 +157,7 @@ int xdp_attach_plain(struct dataplane *dp, struct error *error)
 	int err;
 
 	attach_remove_afxdp(dp->uplink.ifindex);
-	err = attach_xdp_link(dp->pin_dir, dp->uplink.ifindex,
+	err = attach_xdp_link(dp->pin_dir, xdp_interface(dp),
 			      bpf_program__fd(dp->xdp->progs.fl_uplink), error);
 	/* Without native XDP tc decides alone, also beside a forwarder that is not there. */
 	return err == -EOPNOTSUPP && dp->mode == XDP_ATTACH_JUMP ? 0 : err;
@@ -197,7 +203,7 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 		snprintf(dp->reason, sizeof(dp->reason),
 			 "%s hands on big frames, which XDP would cut", dp->uplink.driver);
 	} else if (!attach_xdp(dp, &why)) {
-		attach_remove_xdp(dp->uplink.ifindex);
+		attach_remove_xdp(xdp_interface(dp));
 		return 0;
 	} else if (why.code == -EOPNOTSUPP) {
 		snprintf(dp->reason, sizeof(dp->reason), "%s has no native XDP",
@@ -213,6 +219,8 @@ int programs_attach_others(struct dataplane *dp, struct error *error)
 {
 	int err = 0;
 
+	if (!attach_has_tc(dp->uplink.ifindex))
+		err = attach_decision(dp, (struct interface){dp->uplink.ifindex, dp->uplink.raw}, error);
 	for (uint32_t i = 0; i < dp->others.count && !err; i++) {
 		err = attach_decision(dp, dp->others.at[i], error);
 		err = err == -ENODEV ? 0 : err; /* gone since it was listed */
@@ -221,6 +229,14 @@ int programs_attach_others(struct dataplane *dp, struct error *error)
 		err = attach_decision(dp, (struct interface){.ifindex = dp->cutter.in}, error);
 	attach_remove_tc(dp->uplink.ifindex, dp->cutter.in, &dp->others);
 	return err;
+}
+
+bool programs_lack_filter(const struct dataplane *dp)
+{
+	for (uint32_t i = 0; i < dp->others.count; i++)
+		if (!attach_has_tc(dp->others.at[i].ifindex))
+			return true;
+	return !attach_has_tc(dp->uplink.ifindex);
 }
 
 static const char *mode_name(enum xdp_mode mode)

@@ -20,4 +20,7 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error);
 int programs_attach_others(struct dataplane *dp, struct error *error);
 /* "xdp on eth0, alone, MTU 1500", or why it is tc. */
 void programs_describe(struct dataplane *dp);
+/* Has the uplink or another interface lost its tc filter? `tc qdisc del` takes it along, and traffic
+ * shapers begin with that. programs_attach_others puts it back. */
+bool programs_lack_filter(const struct dataplane *dp);
 #endif

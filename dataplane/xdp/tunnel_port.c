@@ -10,8 +10,11 @@
 
 #define DEVICE TUNNEL_PORT_DEVICE
 
-/* "external": of no VNI. One with a number would have ICMP errors about others ignored. */
-static int make(uint16_t number)
+enum { UNUSED_VNI = 0xffffff };
+
+/* An "external" device has the kernel heed ICMP errors about every VNI, but shares its port with no
+ * ordinary vxlan device, such as Docker's. */
+static int make(uint16_t number, bool external)
 {
 	char bytes[256] __attribute__((aligned(8)));
 	struct nlmsghdr *request = rtnl_new_link(bytes, DEVICE);
@@ -19,7 +22,10 @@ static int make(uint16_t number)
 
 	mnl_attr_put_strz(request, IFLA_INFO_KIND, "vxlan");
 	data = mnl_attr_nest_start(request, IFLA_INFO_DATA);
-	mnl_attr_put_u8(request, IFLA_VXLAN_COLLECT_METADATA, 1);
+	if (external)
+		mnl_attr_put_u8(request, IFLA_VXLAN_COLLECT_METADATA, 1);
+	else
+		mnl_attr_put_u32(request, IFLA_VXLAN_ID, UNUSED_VNI);
 	mnl_attr_put_u8(request, IFLA_VXLAN_LEARNING, 0);
 	mnl_attr_put_u16(request, IFLA_VXLAN_PORT, htons(number));
 	mnl_attr_nest_end(request, data);
@@ -27,15 +33,15 @@ static int make(uint16_t number)
 	return rtnl_talk(request);
 }
 
-void tunnel_port_follow(struct tunnel_port *port, uint16_t number, int drop)
+void tunnel_port_follow(struct tunnel_port *port, uint16_t number, bool external, int drop)
 {
-	if (port->number == number && number)
+	if (port->number == number && port->external == external && number)
 		return;
 	/* Also one that another daemon left, of whatever port. */
 	if (if_nametoindex(DEVICE))
 		tunnel_port_remove();
-	port->number = number;
-	if (number && (make(number) || attach_tc(if_nametoindex(DEVICE), drop, NULL) ||
+	*port = (struct tunnel_port){number, external};
+	if (number && (make(number, external) || attach_tc(if_nametoindex(DEVICE), drop, NULL) ||
 		       rtnl_bring_up(DEVICE)))
 		tunnel_port_remove();
 }

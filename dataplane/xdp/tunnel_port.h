@@ -7,17 +7,20 @@
  * carries less. No packet is its own: those that are left for it are dropped. Networks work without
  * it, more slowly.
  */
+#include <stdbool.h>
 #include <stdint.h>
 
 #define TUNNEL_PORT_DEVICE "flvxlan"
 
 struct tunnel_port {
 	uint16_t number; /* that was tried; 0: none */
+	bool external;
 };
 
-/* number 0: none is needed. drop: a tc program. Where another has the port it is left to that,
- * until the daemon starts anew. */
-void tunnel_port_follow(struct tunnel_port *port, uint16_t number, int drop);
+/* number 0: none is needed. external: for overlay networks and IPsec; else other vxlan devices may share the
+ * port. drop: a tc program. Where another has the port it is left to that, until the daemon starts
+ * anew. */
+void tunnel_port_follow(struct tunnel_port *port, uint16_t number, bool external, int drop);
 uint32_t tunnel_port_device(void); /* its index; 0: there is none */
 void tunnel_port_remove(void);
 #endif

@@ -9,28 +9,26 @@
 #include <dirent.h>
 #include <errno.h>
 #include <limits.h>
-#include <linux/membarrier.h>
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/machine/grace.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
 
-/* BPF programs run under RCU; so does membarrier's global command, whose end is a grace period. */
 static void grace(void *context)
 {
 	struct dataplane *dp = context;
 
-	syscall(__NR_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
+	grace_wait();
 	if (dp->hooks.grace)
 		dp->hooks.grace(dp->hooks.context);
 }
@@ -255,6 +253,10 @@ static bool xdp_work(struct dataplane *dp)
 	if (addresses && !interfaces_read(dp->uplink.ifindex, &others) &&
 	    memcmp(&others, &dp->listed, sizeof(others)))
 		return true;
+	if (dp->followed && programs_lack_filter(dp)) {
+		dp->followed = false;
+		return true;
+	}
 	return policies || (heard && dp->missing);
 }
 

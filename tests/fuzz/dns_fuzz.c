@@ -143,7 +143,7 @@ static void try_question(struct zone *zone, const uint8_t *message, size_t size)
 	skb.data = (uint32_t)(uintptr_t)memory + 2; /* aligned behind the Ethernet header */
 	skb.len = (uint32_t)pair_frame(memory + 2, message, size);
 	skb.data_end = skb.data + skb.len;
-	need(fl_dns(&skb) == TC_ACT_OK);
+	need(fl_dns(&skb) == TC_ACT_UNSPEC);
 	need(!pair_compare(memory + 2, skb.len, reply, room));
 }
 

@@ -9,12 +9,13 @@ import subprocess
 from lab import tools
 
 HERE = pathlib.Path(__file__).resolve().parent
-BUILT = ("tests/test_differential", "agent/daemon/fairleadd", "agent/cli/fairlead")
+BUILT = ("tests/test_differential", "tests/test_cards", "agent/daemon/fairleadd", "agent/cli/fairlead")
 OBJECTS = "bpf/*.bpf.o"
-TOOLS = ("busybox", "dash", "ip", "ethtool", "bpftool")  # busybox's own shell would take its own ip
+TOOLS = ("busybox", "dash", "ip", "ethtool", "bpftool", "nsenter")  # busybox's own shell would take its own ip
 DATA = ("/usr/lib/*/bpf/xdp-dispatcher.o",)  # libxdp loads it
 # The kernel asks for the rest by itself, as on a machine.
-MODULES = ("virtio_pci", "virtio_net", "e1000e", "veth", "bridge", "sch_ingress", "cls_bpf", "nf_tables", "crc32c_generic")
+MODULES = ("virtio_pci", "virtio_net", "e1000e", "veth", "bridge", "sch_ingress", "cls_bpf", "nf_tables", "crc32c_generic",
+           "8021q", "bonding", "vxlan")
 FOLDERS = ("bin", "dev", "etc", "lib", "proc", "run", "sbin", "sys", "tmp", "usr/bin", "var/lib", "var/run")
 
 

@@ -16,7 +16,7 @@ KERNELS = ("6.1", "6.12")  # Debian 12's own, and what its backports have
 TESTS = {  # words for guest/init
     "objects": "objects",
     "differential": "test_differential",
-    "virtio_net": "uplink,virtio_net",
+    "cards": "test_cards,stacked",
     "xdp": "uplink,virtio_net,xdp",
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",

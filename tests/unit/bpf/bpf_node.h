@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/if_link.h>
+#include <linux/pkt_cls.h>
 #include <net/if.h>
 #include <sched.h>
 #include <stdio.h>
@@ -25,6 +26,7 @@
 #include "bpf/xdp.skel.h"
 #pragma GCC diagnostic pop
 
+#include "bpf/handover.h"
 #include "tests/unit/lbtables/corpus.h"
 
 struct bpf_node {
@@ -244,13 +246,34 @@ static inline int bpf_run_tc(const struct bpf_program *program, uint32_t ifindex
 	return bpf_run(program, &skb, sizeof(skb), in, out);
 }
 
+/* tc takes a frame that XDP has marked for a task. The pair's delivery is reported as XDP_REDIRECT. */
+static inline int bpf_node_take_over(const struct bpf_node *b, struct bpf_run *run)
+{
+	const struct lb_frame frame = {run->bytes, run->bytes + run->length, run->length};
+	struct packet marked;
+	int err;
+
+	if (run->retval != XDP_PASS ||
+	    (!fl_mark_read(&frame, 0, b->maps.config) && !fl_mark_read(&frame, LB_OUTER_LEN, b->maps.config)))
+		return 0;
+	marked.head = 0;
+	marked.length = run->length;
+	memcpy(marked.bytes, run->bytes, run->length);
+	err = bpf_run_tc(b->tc->progs.fl_uplink_skb, b->uplink, 0, &marked, run);
+	run->retval = run->retval == TC_ACT_REDIRECT ? XDP_REDIRECT : XDP_ABORTED;
+	return err;
+}
+
 static inline int bpf_node_run(const struct bpf_node *b, enum hook hook, uint32_t ifindex,
 			       const struct packet *in, struct bpf_run *out)
 {
 	const struct xdp_md md = {.data_end = in->length, .ingress_ifindex = b->uplink};
 
-	if (hook == HOOK_UPLINK)
-		return bpf_run(b->xdp->progs.fl_uplink, &md, sizeof(md), in, out);
+	if (hook == HOOK_UPLINK) {
+		const int err = bpf_run(b->xdp->progs.fl_uplink, &md, sizeof(md), in, out);
+
+		return err ? err : bpf_node_take_over(b, out);
+	}
 	return hook == HOOK_TASK ? bpf_run_tc(b->tc->progs.fl_task, ifindex, 0, in, out)
 				 : bpf_run_tc(b->tc->progs.fl_uplink_skb, b->uplink, 0, in, out);
 }

@@ -535,7 +535,7 @@ static void test_new_address(void **state)
 						     &cases[i].until, BPF_ANY),
 				 0);
 		assert_int_equal(ask_address(p, cases[i].addr, cases[i].port, &counted),
-				 cases[i].dropped ? TC_ACT_SHOT : TC_ACT_OK);
+				 cases[i].dropped ? TC_ACT_SHOT : (uint32_t)TC_ACT_UNSPEC);
 		assert_int_equal(counted, cases[i].dropped);
 	}
 	close(fd);

@@ -74,14 +74,12 @@ static const struct bpf_program *program_of(bool from_task)
 	return from_task ? bpf.tc->progs.fl_overlay : bpf.tc->progs.fl_uplink_skb;
 }
 
-/* What is for nobody on the network goes on to the program behind. */
+/* A packet for the kernel goes on to the filters behind. */
 static uint32_t expected(const struct lb_verdict *v)
 {
-	if (v->reason == LB_REASON_OVERLAY_OUT)
+	if (v->action == LB_PASS)
 		return (uint32_t)TC_ACT_UNSPEC;
-	return v->action == LB_PASS   ? TC_ACT_OK
-	       : v->action == LB_DROP ? TC_ACT_SHOT
-				      : TC_ACT_REDIRECT;
+	return v->action == LB_DROP ? TC_ACT_SHOT : TC_ACT_REDIRECT;
 }
 
 static void compare(bool from_task, const struct packet *in)

@@ -167,7 +167,7 @@ static inline bool pair_retval(const struct pair *p, enum hook hook, const struc
 	case LB_PASS:
 		return got == (hook == HOOK_UPLINK_SKB && v->reason == LB_REASON_ENTRY_UNRESOLVED
 				   ? TC_ACT_REDIRECT
-				   : TC_ACT_OK);
+				   : (uint32_t)TC_ACT_UNSPEC);
 	default:
 		return got == TC_ACT_REDIRECT;
 	}
@@ -306,7 +306,9 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 			      : node_uplink(&p->host, &host);
 	p->runs++;
 	p->seen[hook][v.reason]++;
-	p->counted[v.reason] -= pair_is_left_to_tc(hook, &v); /* uncounted */
+	/* tc counts what XDP leaves to it. */
+	p->counted[v.reason] -= pair_is_left_to_tc(hook, &v) ||
+				(hook == HOOK_UPLINK && v.action == LB_RETURN && run.retval == XDP_PASS);
 	if (err)
 		problem = strerror(-err);
 	if (!problem && !pair_retval(p, hook, &v, run.retval))

@@ -61,10 +61,13 @@ static struct way by_tc(const struct bpf_program *program, uint32_t ifindex)
 /* refused: which call, from 1; 0: none. False: there were fewer. */
 static bool run(const struct way *way, const struct packet *in, int refused, struct bpf_run *out)
 {
+	bpf.tc->bss->calls_left = 0; /* tc finishes XDP's deliveries */
 	*way->calls_left = refused;
 	assert_int_equal(way->ifindex ? bpf_run_tc(way->program, way->ifindex, way->mark, in, out)
 				      : bpf_node_run(&bpf, HOOK_UPLINK, 0, in, out),
 			 0);
+	/* A delivery with a foreign packet type gives 99 (refusing.bpf.h), which XDP's hand-over reports as aborted. */
+	assert_int_not_equal(out->retval, way->ifindex ? 99 : XDP_ABORTED);
 	return *way->calls_left <= 0;
 }
 
@@ -208,7 +211,7 @@ enum { AGENT = 5311, QUESTION = 14 + 20 + 8 };
 
 static bool is_led_to_the_agent(const struct packet *in, const struct bpf_run *out)
 {
-	return out->retval == TC_ACT_OK && out->length == in->length &&
+	return out->retval == (uint32_t)TC_ACT_UNSPEC && out->length == in->length &&
 	       get16(out->bytes + 36) == AGENT &&
 	       !memcmp(out->bytes + QUESTION, in->bytes + in->head + QUESTION,
 		       in->length - QUESTION);

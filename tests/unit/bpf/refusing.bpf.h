@@ -23,6 +23,10 @@ volatile int calls_left;
 #define bpf_skb_store_bytes(...) REFUSING(bpf_skb_store_bytes(__VA_ARGS__))
 #define bpf_clone_redirect(...)  REFUSING(bpf_clone_redirect(__VA_ARGS__))
 
+/* As before Linux 6.1.139: the redirect keeps the packet type, and the task's kernel drops a foreign one. */
+#define bpf_redirect_peer(...) (skb->pkt_type ? REFUSING_FOREIGN_TYPE : bpf_redirect_peer(__VA_ARGS__))
+#define REFUSING_FOREIGN_TYPE  99
+
 /* Time stands still, so that a packet's walk takes the same direction in each run. */
 #define bpf_jiffies64() (1000ULL << 8)
 #endif

@@ -117,6 +117,16 @@ void wire_far_shell(const char *command)
 	wire_shell(whole);
 }
 
+void wire_far_call(void (*function)(void))
+{
+	const int near = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+
+	assert_int_equal(setns(far, CLONE_NEWNET), 0);
+	function();
+	assert_int_equal(setns(near, CLONE_NEWNET), 0);
+	close(near);
+}
+
 int wire_far_socket(int type)
 {
 	const int near = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
@@ -210,6 +220,7 @@ static bool take_any(enum wire_end end, struct packet *p, struct wire_aside *asi
 	if (!aside)
 		return true;
 	*aside = (struct wire_aside){.open = head.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM,
+				     .checked = head.flags & VIRTIO_NET_HDR_F_DATA_VALID,
 				     .segment = head.gso_type ? head.gso_size : 0};
 	c = CMSG_FIRSTHDR(&message);
 	if (c) {

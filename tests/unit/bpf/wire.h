@@ -20,6 +20,7 @@ enum wire_end { OUTSIDE, LAN, TASK1, TASK2, WIRE_ENDS };
 /* What travels beside the bytes. */
 struct wire_aside {
 	bool open; /* the transport checksum holds the pseudo-header's sum, and is left to a card */
+	bool checked; /* taken: the kernel believes that the transport checksum is right */
 	uint16_t segment; /* TCP of several segments of that size in one piece; 0: one */
 	uint32_t linear;  /* sent: bytes in the first buffer; 0: all */
 	uint16_t vlan;    /* a tag, beside the frame as cards have it */
@@ -33,6 +34,7 @@ void wire_set_merging(bool on);
 void wire_shell(const char *command);
 /* In the namespace of the far ends, for a test that gives a task a kernel. command: without single quotes. */
 void wire_far_shell(const char *command);
+void wire_far_call(void (*function)(void));
 /* An IPv4 socket there; -1 on failure. */
 int wire_far_socket(int type);
 

@@ -27,6 +27,7 @@ enum { FAR = 1, NOBODY = 2, SERVICES = 3 }; /* added to WEB and DNS */
 static const uint8_t mac_node1[6] = {2, 0, 0, 0, 1, 1}, mac_lan[6] = {2, 0, 0, 0, 7, 0x10},
 		     mac_lan_client[6] = {2, 0, 0, 0, 7, 1};
 static enum dp_uplink_mode mode;
+static const char *uplink_name = "up0";
 static struct dataplane *dp;
 static uint16_t client_port = 20000; /* each test's own */
 
@@ -99,7 +100,7 @@ static inline void apply(void)
 
 static inline int open_node(void **state)
 {
-	const struct dp_options options = {.uplink = "up0",
+	const struct dp_options options = {.uplink = uplink_name,
 					   .uplink_mode = mode,
 					   .flows = 1024,
 					   .slots = 1 << 16,

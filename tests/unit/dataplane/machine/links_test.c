@@ -194,14 +194,14 @@ static void test_tunnel_port(void **state)
 	uint32_t made;
 
 	(void)state;
-	tunnel_port_follow(&port, 0, -1);
+	tunnel_port_follow(&port, 0, true, -1);
 	assert_int_equal(if_nametoindex("flvxlan"), 0);
-	tunnel_port_follow(&port, 4789,
+	tunnel_port_follow(&port, 4789, true,
 			   -1); /* without the program that drops it is not left there */
 	assert_int_equal(if_nametoindex("flvxlan"), 0);
 	assert_int_equal(port.number, 4789); /* nor tried each time */
 	port.number = 0;
-	tunnel_port_follow(&port, 4789, drop);
+	tunnel_port_follow(&port, 4789, true, drop);
 	made = if_nametoindex("flvxlan");
 	assert_int_not_equal(made, 0);
 	assert_says("ip -d link show flvxlan", "external");
@@ -209,11 +209,15 @@ static void test_tunnel_port(void **state)
 	assert_says("ip -d link show flvxlan", "nolearning");
 	assert_says("ip link show flvxlan", "UP,LOWER_UP");
 	assert_says("tc filter show dev flvxlan ingress", "drop_all");
-	tunnel_port_follow(&port, 4789, drop);
+	tunnel_port_follow(&port, 4789, true, drop);
 	assert_int_equal(if_nametoindex("flvxlan"), made);
-	tunnel_port_follow(&port, 4790, drop);
+	tunnel_port_follow(&port, 4790, true, drop);
 	assert_says("ip -d link show flvxlan", "dstport 4790");
-	tunnel_port_follow(&port, 0, drop);
+	/* Without overlay networks, Docker's own devices may come later and share the port. */
+	tunnel_port_follow(&port, 4790, false, drop);
+	assert_says("ip link show flvxlan", "UP,LOWER_UP");
+	assert_int_equal(system("ip link add dockers up type vxlan id 4096 dstport 4790 && ip link del dockers"), 0);
+	tunnel_port_follow(&port, 0, true, drop);
 	assert_int_equal(if_nametoindex("flvxlan"), 0);
 	close(drop);
 }

@@ -15,7 +15,7 @@ static void test_config(void **state)
 	assert_memory_equal(&c->vxlan_port_be, "\x12\xb5", 2); /* 4789 */
 	assert_int_equal(c->uplink_mtu, 1500);
 	assert_int_equal(c->inner_mtu, 1450); /* RFC 7348 section 5: 50 bytes */
-	assert_int_equal(config()->flags, LB_CONFIG_DELIVER_GRO);
+	assert_int_equal(config()->flags, 0);
 	assert_int_equal(c->addrs_be[0], BE32(VTEP(0)));
 	assert_int_equal(c->addrs_be[1], BE32(NODE(0)));
 	for (int i = 2; i < LB_ADDRS_MAX; i++) /* the rest names nobody else */
@@ -54,17 +54,17 @@ static void test_flags(void **state)
 	(void)state;
 	recorded.uplink.virtual_link = true;
 	apply();
-	assert_int_equal(config()->flags, LB_CONFIG_DELIVER_GRO | LB_CONFIG_TX_REDIRECT);
+	assert_int_equal(config()->flags, LB_CONFIG_TX_REDIRECT);
 	recorded.uplink.virtual_link = false;
 	recorded.mode = XDP_ATTACH_NONE;
 	recorded.uplink.ifindex = 3; /* made anew: it gets its programs again */
 	apply();
-	assert_int_equal(config()->flags, LB_CONFIG_DELIVER_GRO | LB_CONFIG_TC_ALONE);
+	assert_int_equal(config()->flags, LB_CONFIG_TC_ALONE);
 	assert_int_equal(config()->uplink_ifindex, 3);
 	recorded.interfaces = (struct interfaces){{{9, 0}}, 1};
 	apply();
 	assert_int_equal(config()->flags,
-			 LB_CONFIG_DELIVER_GRO | LB_CONFIG_TC_ALONE | LB_CONFIG_ROUTES);
+			 LB_CONFIG_TC_ALONE | LB_CONFIG_ROUTES);
 }
 
 /* A task's own link is no way in for clients, whatever address it has. */
@@ -130,6 +130,7 @@ static void test_order(void **state)
 					  "overlay networks' next hops\n"
 					  "task's link 101 has fl_task\n"
 					  "169.254.255.42 on 101\n"
+					  "tunnel port 4789\n"
 					  "service at 8000\n"
 					  "other ports closed\n"
 					  "tasks 10.0.0.1\n"

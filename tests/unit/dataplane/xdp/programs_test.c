@@ -97,10 +97,6 @@ static void test_xdp(void **state)
 	open_node(options(DP_UPLINK_XDP), NULL);
 	apply();
 	assert_true(has_xdp());
-	assert_int_equal(dp->xdp->rodata->fl_has_meta, probe_meta());
-	if (!probe_meta())
-		print_message(
-		    "# this kernel refuses metadata: delivery through GRO is not tested\n");
 	assert_string_equal(tc_on("up0"), "fl_uplink_skb"); /* behind it */
 	assert_non_null(strstr(dataplane_xdp.describe(dp), "xdp on up0, "));
 	dataplane_xdp.close(dp);

@@ -375,8 +375,15 @@ void cutter_remove(void)
 {
 	note("cutter removed");
 }
-void tunnel_port_follow(struct tunnel_port *port, uint16_t number, int drop)
+bool programs_lack_filter(const struct dataplane *dp)
 {
+	(void)dp;
+	return false;
+}
+
+void tunnel_port_follow(struct tunnel_port *port, uint16_t number, bool external, int drop)
+{
+	(void)external;
 	if (port->number != number)
 		note("tunnel port %u%s", number, drop == PROGRAM_DROP ? "" : ", not dropped");
 	port->number = number;
