@@ -16,7 +16,8 @@ find /sys/fs/bpf /run /sys/fs/cgroup /etc/systemd /lib/systemd/system -maxdepth 
 systemctl list-units --state=active,failed --plain --no-legend '*fairlead*' | sed 's/^/unit /'
 ps -eo comm= | grep -e fairlead -e nginx -e httpd -e crun | sed 's/^/process /'
 grep -h fairlead /sys/kernel/security/apparmor/profiles | sed 's/^/profile /'
-sysctl net.ipv4.ip_local_reserved_ports net.ipv4.conf.eth0.forwarding net.ipv4.ip_forward
+sysctl net.ipv4.ip_local_reserved_ports
+grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding
 """
 
 

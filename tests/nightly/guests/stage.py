@@ -148,9 +148,13 @@ class Stage:
         self.wait(lambda: all(self.answer(address, port, path) for _ in range(3)), f"{address}:{port} answers", guest.journal)
 
     def under_load(self, scene, load, targets, change, may_lose=False):
-        """A lab.load.Load asks these "ADDRESS:PORT" while change() runs. The verdict is good if no request was lost."""
+        """A lab.load.Load asks these "ADDRESS:PORT" while change() runs."""
         load.ask(*targets)
         change()
+        self.judge_load(scene, load, may_lose)
+
+    def judge_load(self, scene, load, may_lose=False):
+        """Good if no request was lost since load.ask(). The load then pauses."""
         answers, errors = load.take()
         load.ask()
         asked, lost = sum(answers.values()) + sum(errors.values()), sum(errors.values())
@@ -195,4 +199,6 @@ class Page:
         machines = on or [known[name] for name in block.machines]
         if not machines:
             raise LookupError(f"{block} names no machine")
-        return "\n".join(self.stage.type(machine, block.text, **self.variables) for machine in machines)
+        if len(machines) == 1:  # a process in the lab ends with the thread that started it
+            return self.stage.type(machines[0], block.text, **self.variables)
+        return "\n".join(self.stage.each(machines, lambda machine: self.stage.type(machine, block.text, **self.variables)))

@@ -35,7 +35,7 @@ class Balancer:
 
         def started(_):
             for guest in self.guests:
-                stage.wait(lambda: guest.run(f"grep 'fairleadd: ready' {TERMINAL}"), f"{guest.name} is ready")
+                stage.wait(lambda: guest.run(f"grep 'fairleadd: ready' {TERMINAL}"), f"{guest.name} is ready", seconds=900)
             self.wait_backends("web1 web2", first.ip, second.ip)
         for guest in self.guests:
             stage.type(guest, "systemctl stop fairleadd")
@@ -50,7 +50,8 @@ class Balancer:
 
     def under_systemd(self):
         drop_in, = self.page.under("Run it under systemd", "ini")
-        for guest in self.guests:
+
+        def start(guest):
             guest.write("/etc/systemd/system/fairleadd.service.d/override.conf", drop_in.text)
             self.stage.type(guest, """jq 'del(.nodes[].state, .services[0].return)' /etc/fairlead/mesh.json > mesh.json
 mv mesh.json /etc/fairlead
@@ -58,6 +59,7 @@ for site in /run/web?; do cp $site/index.html $site/word; done
 systemctl daemon-reload
 systemctl restart fairleadd
 systemctl reload fairleadd""")
+        self.stage.each(self.guests, start)
         self.wait_backends("web2 web3", self.first.ip, self.second.ip)
         twice = self.first.run("journalctl -u fairleadd -o cat | grep -c '^fairleadd: '", check=False)
         self.stage.judge("static mode under systemd", twice == "0", f"both nodes serve both backends; {twice} log lines repeat the name")
@@ -85,13 +87,12 @@ def play(stage):
     before = package.install(stage, balancer.guests)
     balancer.follow_page()
     balancer.under_systemd()
-    for guest in balancer.guests:
-        package.doctor(stage, guest)
-    load = Load(stage.client, [], requests=4, parallel=2, every_s=1, patience_s=60)
+    stage.each(balancer.guests, lambda guest: package.doctor(stage, guest))
+    load = Load(stage.client, [], requests=4, parallel=2, every_s=1, patience_s=120)
     load.start()
     try:
-        stage.under_load("upgrade of both nodes", load, [f"{guest.ip}:{PORT}" for guest in balancer.guests],
-                         lambda: [package.upgrade(stage, guest) for guest in balancer.guests])
+        stage.under_load("upgrade of the package on both nodes at once", load, [f"{guest.ip}:{PORT}" for guest in balancer.guests],
+                         lambda: stage.each(balancer.guests, lambda guest: package.upgrade(stage, guest)))
     finally:
         load.end()
     balancer.reboot(balancer.second)
