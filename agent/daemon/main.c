@@ -220,6 +220,7 @@ static int open_worker(struct program *program, struct error *error)
 		.dataplane = dpdk ? &dataplane_dpdk : &dataplane_xdp,
 		.dataplane_options = {.uplink = s->uplink,
 				      .uplink_mode = uplink_mode,
+				      .self_test = true,
 				      .pin_dir = s->pin_dir,
 				      .run_dir = s->run_dir,
 				      .cgroup = s->socket_cgroup ? s->socket_cgroup : "",

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/mesh/names.h"
+#include "agent/metrics/mode.h"
 #include "agent/metrics/page.h"
 #include "control/base/text_pool.h"
 #include "dataplane/dataplane.h"
@@ -452,6 +453,7 @@ static void print_all(struct reading *r)
 	r->backend_count = join_backends(r->backends, r->backend_count);
 	r->task_count = join_backends(r->tasks, r->task_count);
 	print_driver(r);
+	mode_metrics_print(r->page, r->view);
 	print_verdicts(r);
 	print_services(r);
 	for (size_t i = 0; i < sizeof(backend_families) / sizeof(backend_families[0]); i++)

@@ -9,6 +9,7 @@
 
 #include "agent/network/firewall.h"
 #include "agent/show/dial.h"
+#include "agent/show/doctor/doctor.h"
 #include "agent/show/local_view.h"
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
@@ -21,7 +22,8 @@ const char local_view_usage[] =
     "  backends          backends: node, share of the ring, traffic from this node\n"
     "  counters          packets by verdict\n"
     "  flows             connections of tasks on this node\n"
-    "  dataplane show    the active driver and the state of fairlead-dpdk\n"
+    "  dataplane show    the active driver and hook, the self-test, the state of fairlead-dpdk\n"
+    "  doctor            test this node, and name what costs speed or safety, with its cure\n"
     "  usage             used and total capacity of the tables\n"
     "  trace             explain the forwarding decision for one packet:\n"
     "                    --src ADDRESS:PORT --dst NODE|ADDRESS:PORT [--udp] [--mid-flow]\n"
@@ -34,7 +36,7 @@ const char local_view_usage[] =
     "      --service NAME    services, backends, flows: show only this service\n"
     "      --limit N         flows, watch: print at most N entries\n"
     "      --json            services, backends, counters, flows, dataplane, names,\n"
-    "                        trace --from: print JSON\n"
+    "                        doctor, trace --from: print JSON\n"
     "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
     "      --run-dir DIR     runtime directory of the daemon (default: /run/fairlead)\n"
     "      --version, --help\n";
@@ -168,7 +170,8 @@ static int run(const char *command, struct options *o)
 bool local_view_is_command(const char *command)
 {
 	static const char *const all[] = {"services", "backends", "counters",  "flows",  "usage",
-					  "watch",    "trace",    "dataplane", "detach", "names"};
+					  "watch",    "trace",    "dataplane", "detach", "names",
+					  "doctor"};
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		if (!strcmp(command, all[i]))
@@ -296,6 +299,8 @@ int local_view_main(int argc, char **argv)
 		fprintf(stderr, "fairlead: %s\n", error.message);
 		return 1;
 	}
+	if (!strcmp(argv[optind], "doctor"))
+		return doctor_main(o.pin_dir, o.run_dir, o.show.json);
 	if (!local_view_is_command(argv[optind]))
 		return complain("unknown command: ", argv[optind]);
 	return open_and_run(argv[optind], &o);

@@ -274,67 +274,6 @@ int show_counters(const struct show *s)
 	return 0;
 }
 
-static json_t *lcores_json(const struct dp_dpdk *d)
-{
-	json_t *all = json_array();
-
-	for (uint32_t i = 0; i < d->lcore_count; i++) {
-		const struct dp_dpdk_lcore *l = &d->lcores[i];
-
-		json_array_append_new(all, json_pack("{s:i, s:I, s:I, s:I}", "cpu", (int)l->cpu,
-						     "received", l->received, "sent", l->sent,
-						     "handed_over", l->handed_over));
-	}
-	return all;
-}
-
-static const char *uplink_name(const struct show *s, char name[IF_NAMESIZE])
-{
-	if (!if_indextoname(s->tables->config->uplink_ifindex, name))
-		snprintf(name, IF_NAMESIZE, "(gone)");
-	return name;
-}
-
-/* Who decides on what comes in there. */
-static const char *uplink_mode(const struct show *s)
-{
-	return s->tables->config->flags & LB_CONFIG_TC_ALONE ? "tc" : "xdp";
-}
-
-int show_dataplane(const struct show *s)
-{
-	struct dp_dpdk d = {0};
-	char uplink[IF_NAMESIZE];
-	bool dpdk = dp_view_dpdk(s->view, &d);
-
-	uplink_name(s, uplink);
-	if (s->json)
-		return show_json(
-		    json_pack("{s:s, s:s, s:s, s:o}", "driver", dpdk ? "dpdk" : "xdp", "uplink",
-			      uplink, "uplink_mode", uplink_mode(s), "dpdk",
-			      dpdk ? json_pack("{s:i, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o}",
-					       "pid", d.pid, "description", d.description,
-					       "uptime_seconds", d.uptime_s, "received", d.received,
-					       "sent", d.sent, "to_kernel", d.to_kernel, "waited",
-					       d.waited, "lost", d.lost, "lcores", lcores_json(&d))
-				   : json_null()));
-	printf("driver     %s\nuplink     %s, %s, MTU %u\n", dpdk ? "dpdk" : "xdp", uplink, uplink_mode(s),
-	       s->tables->config->uplink_mtu);
-	if (!dpdk)
-		return 0;
-	printf("forwarder  fairlead-dpdk, pid %d, up %" PRIu64 " s: %s\n", d.pid, d.uptime_s,
-	       d.description);
-	printf("frames     %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64
-	       " to the kernel, %" PRIu64 " waited for a next hop, %" PRIu64 " lost\n",
-	       d.received, d.sent, d.to_kernel, d.waited, d.lost);
-	for (uint32_t i = 0; d.lcore_count > 1 && i < d.lcore_count; i++)
-		printf("CPU %-6u %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64
-		       " handed to other CPUs\n",
-		       d.lcores[i].cpu, d.lcores[i].received, d.lcores[i].sent,
-		       d.lcores[i].handed_over);
-	return 0;
-}
-
 static const char *state_name(uint64_t key, uint32_t state)
 {
 	if (key >> 48 & 1)
@@ -443,7 +382,7 @@ int show_usage(const struct show *s)
 	       t->backend_count * sizeof(*t->backends));
 	printf("%-10s %12s %12u %12zu\n", "index", "", t->index_buckets * LB_WAYS,
 	       t->index_buckets * sizeof(*t->index));
-	printf("uplink: %s, %s, MTU %u\n", uplink_name(s, uplink), uplink_mode(s), t->config->uplink_mtu);
+	printf("uplink: %s, %s, MTU %u\n", show_uplink_name(s, uplink), show_uplink_mode(s), t->config->uplink_mtu);
 	return 0;
 }
 

@@ -3,6 +3,7 @@
 #define FL_AGENT_SHOW_SHOW_H
 /* What `fairlead` prints of a running data plane. Each returns an exit code. */
 #include <jansson.h>
+#include <net/if.h>
 
 #include "agent/mesh/names.h"
 #include "dataplane/dataplane.h"
@@ -29,4 +30,7 @@ int show_json(json_t *value);
 /* Text of an address, for one call of printf (eight buffers in turn). */
 const char *show_ip(uint32_t addr_be);
 const char *show_mac(const uint8_t mac[6]);
+/* The uplink's name, and the hook that decides on its frames: "xdp" or "tc". */
+const char *show_uplink_name(const struct show *s, char name[IF_NAMESIZE]);
+const char *show_uplink_mode(const struct show *s);
 #endif

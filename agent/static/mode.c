@@ -188,6 +188,7 @@ static int reload(struct daemon *d)
 	if (!err && !d->check && !d->dp) {
 		struct dp_options options = {.uplink = mesh->uplink,
 					     .uplink_mode = d->uplink_mode,
+					     .self_test = true,
 					     .pin_dir = d->pin_dir,
 					     .run_dir = d->run_dir,
 					     .cgroup = d->cgroup,

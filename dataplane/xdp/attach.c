@@ -18,7 +18,7 @@
 
 enum {
 	TC_HANDLE = 0xf1,
-	TC_PRIORITY = 0xf1,
+	TC_PRIORITY = ATTACH_TC_PRIORITY,
 	TC_PRIORITY_BEHIND,
 	DISPATCHER_PRIORITY = 20, /* before libxdp's default of 50 */
 };

@@ -28,6 +28,7 @@ int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, stru
 int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsigned int ifindex,
 			  struct error *error);
 
+enum { ATTACH_TC_PRIORITY = 0xf1 }; /* filters with a lower number run first */
 int attach_tc(unsigned int ifindex, int prog_fd, struct error *error);
 bool attach_has_tc(unsigned int ifindex);
 /* Beside that one: gets what it leaves to others. */

@@ -6,10 +6,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <zlib.h>
 
 #include "dataplane/ipsec.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
+#include "dataplane/xdp/refusal.h"
 
 enum { ICMP_PER_S = 1000 }; /* as Linux has it: net.ipv4.icmp_msgs_per_sec */
 
@@ -76,6 +78,34 @@ static int load_error(struct error *error, int err, const char *pin_dir)
 	return error_set(error, err, "the kernel refuses the BPF programs: %s", strerror(-err));
 }
 
+static uint32_t build_checksum(const struct dataplane *dp)
+{
+	const struct bpf_object_skeleton *object = dp->tc->skeleton;
+
+	return (uint32_t)crc32_z(crc32_z(0, (const Bytef *)FL_VERSION, strlen(FL_VERSION)), object->data,
+				 object->data_sz);
+}
+
+/* A result holds until the kernel or the build changes: a restart does not attach XDP that has failed. */
+static void recall_self_test(struct dataplane *dp)
+{
+	dp_status_read(dp->pin_dir, &dp->pinned_status);
+	if (!dp->tests_itself || dp->pinned_status.self_test.outcome <= SELF_TEST_RUNNING ||
+	    dp->pinned_status.build != build_checksum(dp))
+		return;
+	dp->status.build = dp->pinned_status.build;
+	dp->status.self_test = dp->pinned_status.self_test;
+}
+
+/* In the background, because it loads all programs a second time. */
+static void begin_self_test(struct dataplane *dp)
+{
+	if (!dp->tests_itself || dp->status.build)
+		return;
+	dp->status.build = build_checksum(dp);
+	self_test_begin(&dp->self_test, true, &dp->status.self_test);
+}
+
 int programs_load(struct dataplane *dp, const struct dp_options *options, struct error *error)
 {
 	int err;
@@ -84,6 +114,9 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 	if (!dp->tc)
 		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
 	dp->tc->rodata->fl_icmp_per_s = ICMP_PER_S;
+	dp->tests_itself = options->self_test && self_test_is_enabled();
+	dp->status.containers = options->namespaces != NULL;
+	recall_self_test(dp);
 	err = prepare_maps(dp->tc->obj, options, dp->pin_dir);
 	if (!err)
 		err = fl_tc__load(dp->tc);
@@ -181,6 +214,39 @@ static int attach_decision(struct dataplane *dp, struct interface to, struct err
 	    error);
 }
 
+__attribute__((format(printf, 3, 4))) static void
+note_cause(struct dataplane *dp, enum dp_tc_cause cause, const char *format, ...)
+{
+	va_list args;
+
+	dp->status.tc_cause = cause;
+	va_start(args, format);
+	vsnprintf(dp->reason, sizeof(dp->reason), format, args);
+	va_end(args);
+}
+
+/* EOPNOTSUPP is also the answer of several drivers to an MTU that is too large. */
+static void note_refusal(struct dataplane *dp, const struct error *why)
+{
+	const char *driver = *dp->uplink.driver ? dp->uplink.driver : "its driver";
+	char message[256] = "";
+
+	if (why->code == -EBUSY || why->code == -EEXIST) {
+		note_cause(dp, DP_TC_OTHER_PROGRAM, "%s", why->message);
+		return;
+	}
+	if (why->code == -EOPNOTSUPP || (dp->xdp && bpf_program__fd(dp->xdp->progs.fl_uplink) >= 0))
+		refusal_explain(xdp_interface(dp), message, sizeof(message));
+	if (strstr(message, "does not support XDP in native mode"))
+		note_cause(dp, DP_TC_NO_NATIVE_XDP, "%s has no native XDP", driver);
+	else if (*message)
+		note_cause(dp, DP_TC_REFUSED, "%s refuses XDP: %s", driver, message);
+	else if (why->code == -EOPNOTSUPP)
+		note_cause(dp, DP_TC_REFUSED, "%s refuses XDP with its present settings", driver);
+	else
+		note_cause(dp, DP_TC_REFUSED, "%s", why->message);
+}
+
 int programs_attach_uplink(struct dataplane *dp, struct error *error)
 {
 	struct error why = {0};
@@ -188,28 +254,32 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 	    attach_decision(dp, (struct interface){dp->uplink.ifindex, dp->uplink.raw}, error);
 
 	*dp->reason = 0;
+	dp->status.tc_cause = DP_TC_NONE;
 	if (err)
 		return err;
 	/* A veth's other end has in one piece what QUIC sends by one call, and loses it behind the tunnel. */
 	if (dp->uplink.virtual_link)
 		(void)offloads_switch_off(dp->uplink.name, "tx-udp-segmentation");
+	if (dp->status.self_test.outcome == SELF_TEST_XDP_FAILED && dp->uplink_mode != DP_UPLINK_TC) {
+		note_cause(dp, DP_TC_SELF_TEST, "XDP failed the self-test: %s",
+			   dp->status.self_test.detail);
+		leave_to_tc(dp);
+		return 0;
+	}
 	if (dp->hooks.steer)
 		return attach_steering(dp, error);
 	if (dp->uplink_mode == DP_UPLINK_TC) {
-		snprintf(dp->reason, sizeof(dp->reason), "as it was told");
+		note_cause(dp, DP_TC_CONFIGURED, "as it was told");
 	} else if (dp->uplink.raw) {
-		snprintf(dp->reason, sizeof(dp->reason), "a link without Ethernet");
+		note_cause(dp, DP_TC_NO_ETHERNET, "a link without Ethernet");
 	} else if (dp->uplink_mode == DP_UPLINK_AUTO && dp->uplink.big_frames) {
-		snprintf(dp->reason, sizeof(dp->reason),
-			 "%s hands on big frames, which XDP would cut", dp->uplink.driver);
+		note_cause(dp, DP_TC_BIG_FRAMES, "%s hands on big frames, which XDP would cut",
+			   dp->uplink.driver);
 	} else if (!attach_xdp(dp, &why)) {
 		attach_remove_xdp(xdp_interface(dp));
 		return 0;
-	} else if (why.code == -EOPNOTSUPP) {
-		snprintf(dp->reason, sizeof(dp->reason), "%s has no native XDP",
-			 *dp->uplink.driver ? dp->uplink.driver : "its driver");
 	} else {
-		snprintf(dp->reason, sizeof(dp->reason), "%s", why.message);
+		note_refusal(dp, &why);
 	}
 	leave_to_tc(dp);
 	return 0;
@@ -261,6 +331,16 @@ __attribute__((format(printf, 2, 3))) static void add(struct dataplane *dp, cons
 	va_end(args);
 }
 
+/* A failure is tried again with the next description. */
+static void pin_status(struct dataplane *dp)
+{
+	memcpy(dp->status.reason, dp->reason, sizeof(dp->status.reason));
+	memcpy(dp->status.no_sockets, dp->no_sockets, sizeof(dp->status.no_sockets));
+	if (memcmp(&dp->status, &dp->pinned_status, sizeof(dp->status)) &&
+	    !dp_status_write(dp->pin_dir, &dp->status))
+		dp->pinned_status = dp->status;
+}
+
 void programs_describe(struct dataplane *dp)
 {
 	const struct uplink *u = &dp->uplink;
@@ -284,4 +364,31 @@ void programs_describe(struct dataplane *dp)
 		    dp->no_sockets);
 	if (dp->unreserved.code)
 		add(dp, "; %s", dp->unreserved.message);
+	if (dp->status.self_test.outcome == SELF_TEST_FAILED)
+		add(dp, "; the self-test failed: %s", dp->status.self_test.detail);
+	pin_status(dp);
+}
+
+bool programs_follow_self_test(struct dataplane *dp)
+{
+	const struct self_test_result *result = &dp->status.self_test;
+
+	if (dp->mode != XDP_ATTACH_NONE)
+		begin_self_test(dp);
+	self_test_end(&dp->self_test, false, &dp->status.self_test);
+	if (result->outcome == dp->pinned_status.self_test.outcome)
+		return false;
+	pin_status(dp);
+	if (result->outcome == SELF_TEST_XDP_FAILED)
+		dp->attached = 0;
+	return result->outcome > SELF_TEST_PASSED;
+}
+
+void programs_cancel_self_test(struct dataplane *dp)
+{
+	if (!dp->self_test.pid)
+		return;
+	self_test_cancel(&dp->self_test);
+	dp->status.self_test = (struct self_test_result){0};
+	pin_status(dp);
 }

@@ -18,9 +18,13 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error);
 /* Onto dp->others, and off all interfaces that are neither these nor the uplink. Returns the first
  * error. */
 int programs_attach_others(struct dataplane *dp, struct error *error);
-/* "xdp on eth0, alone, MTU 1500", or why it is tc. */
+/* "xdp on eth0, alone, MTU 1500", or why it is tc. Also pins the status (status.h). */
 void programs_describe(struct dataplane *dp);
 /* Has the uplink or another interface lost its tc filter? `tc qdisc del` takes it along, and traffic
  * shapers begin with that. programs_attach_others puts it back. */
 bool programs_lack_filter(const struct dataplane *dp);
+/* Once a second: starts the self-test when XDP is attached, and takes its result. True: it has failed, apply again.
+ * If XDP alone has failed, that apply leaves the uplink to tc. */
+bool programs_follow_self_test(struct dataplane *dp);
+void programs_cancel_self_test(struct dataplane *dp);
 #endif

@@ -14,10 +14,12 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/machine/probe.h"
+#include "dataplane/status.h"
 #include "dataplane/xdp/maps.h"
 
 struct dp_view {
 	struct xdp_maps maps;
+	struct dp_status status;
 	struct dpdk_state dpdk; /* fairlead-dpdk's, living or dead; nothing of it where there is none */
 };
 
@@ -37,6 +39,7 @@ static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mod
 	}
 	snprintf(path, sizeof(path), "%s/dpdk.state", run_dir ? run_dir : DP_RUN_DIR);
 	dpdk_state_open(path, &view->dpdk);
+	dp_status_read(pin_dir ? pin_dir : DP_PIN_DIR, &view->status);
 	*out = view;
 	return 0;
 }
@@ -106,6 +109,11 @@ static void add_words(void *to, const void *from, size_t size)
 const struct lb_tables *dp_view_tables(const struct dp_view *view)
 {
 	return &view->maps.tables;
+}
+
+void dp_view_status(const struct dp_view *view, struct dp_status *out)
+{
+	*out = view->status;
 }
 
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)

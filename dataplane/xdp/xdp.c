@@ -68,6 +68,7 @@ static void xdp_close(struct dataplane *dp)
 {
 	if (!dp)
 		return;
+	programs_cancel_self_test(dp);
 	tables_close(dp->tables);
 	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
@@ -246,6 +247,8 @@ static bool xdp_work(struct dataplane *dp)
 	xdp_set_follows(dp);
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
 	follow_connections(dp);
+	if (programs_follow_self_test(dp))
+		return true;
 	if (!uplink_follow(dp->uplink_name, &now) &&
 	    (now.ifindex != dp->uplink.ifindex || now.mtu != dp->uplink.mtu ||
 	     memcmp(now.mac, dp->uplink.mac, 6)))
@@ -303,6 +306,8 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	}
 	snprintf(path, sizeof(path), "%s/maps", pin_dir);
 	rmdir(path);
+	snprintf(path, sizeof(path), "%s/status", pin_dir);
+	unlink(path);
 	attach_remove_jump(pin_dir);
 	rmdir(pin_dir);
 	return 0;

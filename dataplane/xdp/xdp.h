@@ -12,6 +12,7 @@
 #include "dataplane/machine/orphans.h"
 #include "dataplane/machine/reserve.h"
 #include "dataplane/machine/uplink.h"
+#include "dataplane/status.h"
 #include "dataplane/xdp/attach.h"
 #include "dataplane/xdp/compiled.h"
 #include "dataplane/xdp/flow_room.h"
@@ -57,6 +58,9 @@ struct dataplane {
 	char reason[512];     /* why tc is alone on the uplink */
 	char no_sockets[512]; /* why ports do not answer at localhost; empty: they do */
 	char description[1536];
+	struct dp_status status, pinned_status;
+	struct self_test self_test;
+	bool tests_itself;
 	struct fl_xdp *xdp;
 	struct fl_tc *tc;
 	enum xdp_mode mode;

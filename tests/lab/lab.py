@@ -54,6 +54,8 @@ KEY = "000102030405060708090a0b0c0d0e0f"
 # is a port of br0, which has the address and no native XDP.
 UPLINK = os.environ.get("LAB_UPLINK", "xdp")
 UPLINK_ARGUMENTS = () if UPLINK == "bridge" else ("--uplink-mode", UPLINK)
+# The daemons' self-test loads all programs a second time. Tests that are about it switch it on.
+os.environ.setdefault("FAIRLEAD_SELF_TEST", "off")
 NO_IPV6 = "echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6\n" \
           "echo 1 > /proc/sys/net/ipv6/conf/default/disable_ipv6\n"
 QUIET_IPV6 = "echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad\n" \

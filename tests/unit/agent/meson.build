@@ -85,13 +85,14 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks']
+      'ticks', 'status']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show']
     test('show_' + name, executable('test_show_' + name, 'show' / name + '_test.c', 'show/view.c',
       dependencies: [local_view_dep, unit_deps], link_args: view_wraps))
   endforeach
+  test('show_doctor', executable('test_show_doctor', 'show/doctor/findings_test.c', dependencies: [local_view_dep, unit_deps]))
   overlay_view_wraps = []
   foreach name : ['asker', 'close', 'cookie', 'endpoint', 'link', 'member', 'names', 'near', 'open', 'subnet']
     overlay_view_wraps += '-Wl,--wrap=overlay_view_' + name

@@ -64,6 +64,27 @@ static void services_and_backends(void **state)
 	assert_null(strstr(page, "fairlead_tunnel_ready{node=\"host0\"}"));
 }
 
+static void mode_and_self_test(void **state)
+{
+	(void)state;
+	print();
+	says("fairlead_dataplane_mode{mode=\"xdp\"} 1\nfairlead_dataplane_mode{mode=\"tc\"} 0\n");
+	says("fairlead_dataplane_self_test{result=\"not_run\"} 1\n");
+	view.node.tables.config->flags |= LB_CONFIG_TC_ALONE;
+	view.status.tc_cause = DP_TC_CONFIGURED;
+	print();
+	says("fairlead_dataplane_mode{mode=\"xdp\"} 0\nfairlead_dataplane_mode{mode=\"tc\"} 1\n");
+	says("fairlead_dataplane_fallback 0\n");
+	view.status = (struct dp_status){.tc_cause = DP_TC_SELF_TEST, .self_test.outcome = SELF_TEST_XDP_FAILED};
+	print();
+	says("fairlead_dataplane_fallback 1\n");
+	says("fairlead_dataplane_self_test{result=\"not_run\"} 0\n");
+	says("fairlead_dataplane_self_test{result=\"xdp_failed\"} 1\n");
+	view.has_dpdk = true;
+	print();
+	says("fairlead_dataplane_mode{mode=\"tc\"} 0\nfairlead_dataplane_mode{mode=\"dpdk\"} 1\n");
+}
+
 static void tasks(void **state)
 {
 	struct lb_flow *flows = view.node.tables.flows[0].way;
@@ -167,6 +188,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 	    CASE(services_and_backends),
+	    CASE(mode_and_self_test),
 	    CASE(tasks),
 	    CASE(what_has_the_same_labels),
 	    CASE(verdicts),

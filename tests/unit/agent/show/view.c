@@ -62,6 +62,13 @@ bool __wrap_dp_view_dpdk(const struct dp_view *at, struct dp_dpdk *out)
 	return view.has_dpdk;
 }
 
+void __wrap_dp_view_status(const struct dp_view *at, struct dp_status *out);
+void __wrap_dp_view_status(const struct dp_view *at, struct dp_status *out)
+{
+	(void)at;
+	*out = view.status;
+}
+
 int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out);
 int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out)
 {

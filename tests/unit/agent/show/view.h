@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "dataplane/dataplane.h"
+#include "dataplane/status.h"
 
 enum { WEB_BACKENDS = 40, WEB_GONE = WEB_BACKENDS + 3, ONE_BACKENDS = 50 };
 
@@ -32,6 +33,7 @@ struct view_bed {
 	struct lb_reason_counters reasons;
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
 	int flows_unmapped; /* what reaching the flow table returns */
+	struct dp_status status;
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
 	struct lb_sample sample;

@@ -339,6 +339,15 @@ void programs_describe(struct dataplane *dp)
 {
 	snprintf(dp->description, sizeof(dp->description), "MTU %u", dp->uplink.mtu);
 }
+bool programs_follow_self_test(struct dataplane *dp)
+{
+	(void)dp;
+	return false;
+}
+void programs_cancel_self_test(struct dataplane *dp)
+{
+	(void)dp;
+}
 
 /* Interfaces. */
 int uplink_follow(const char *name, struct uplink *out)

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/metrics/mode.h"
+
+#include <string.h>
+
+#include "agent/metrics/page.h"
+#include "dataplane/status.h"
+
+void mode_metrics_print(FILE *page, const struct dp_view *view)
+{
+	static const char *const modes[] = {"xdp", "tc", "dpdk"};
+	const bool tc_alone = dp_view_tables(view)->config->flags & LB_CONFIG_TC_ALONE;
+	struct dp_dpdk dpdk;
+	const char *mode = dp_view_dpdk(view, &dpdk) ? "dpdk" : tc_alone ? "tc" : "xdp";
+	struct dp_status status;
+
+	dp_view_status(view, &status);
+	page_family(page, "fairlead_dataplane_mode", PAGE_GAUGE, "1 for the mode that forwards on the uplink.");
+	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++)
+		page_count(page, "fairlead_dataplane_mode", !strcmp(mode, modes[i]), "mode", modes[i], NULL);
+	page_family(page, "fairlead_dataplane_fallback", PAGE_GAUGE,
+		    "1 if tc forwards because XDP was refused or failed the self-test.");
+	page_count(page, "fairlead_dataplane_fallback", tc_alone && dp_status_is_fallback(&status), NULL);
+	page_family(page, "fairlead_dataplane_self_test", PAGE_GAUGE, "1 for the result of the daemon's self-test.");
+	for (uint32_t i = 0; i < SELF_TEST_OUTCOMES; i++)
+		page_count(page, "fairlead_dataplane_self_test", status.self_test.outcome == i, "result",
+			   self_test_name(i), NULL);
+}

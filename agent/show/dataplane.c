@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* `fairlead dataplane show`: what really runs on the uplink, and why. */
+#include <inttypes.h>
+
+#include "agent/show/show.h"
+#include "dataplane/machine/uplink.h"
+#include "dataplane/status.h"
+
+struct running {
+	char uplink[IF_NAMESIZE];
+	struct uplink nic;
+	struct dp_status status;
+	bool has_dpdk;
+	struct dp_dpdk dpdk;
+};
+
+const char *show_uplink_name(const struct show *s, char name[IF_NAMESIZE])
+{
+	if (!if_indextoname(s->tables->config->uplink_ifindex, name))
+		snprintf(name, IF_NAMESIZE, "(gone)");
+	return name;
+}
+
+const char *show_uplink_mode(const struct show *s)
+{
+	return s->tables->config->flags & LB_CONFIG_TC_ALONE ? "tc" : "xdp";
+}
+
+static const char *or_null(const char *text)
+{
+	return *text ? text : NULL;
+}
+
+static json_t *lcores_json(const struct dp_dpdk *d)
+{
+	json_t *all = json_array();
+
+	for (uint32_t i = 0; i < d->lcore_count; i++) {
+		const struct dp_dpdk_lcore *l = &d->lcores[i];
+
+		json_array_append_new(all, json_pack("{s:i, s:I, s:I, s:I}", "cpu", (int)l->cpu,
+						     "received", l->received, "sent", l->sent,
+						     "handed_over", l->handed_over));
+	}
+	return all;
+}
+
+static json_t *dpdk_json(const struct dp_dpdk *d)
+{
+	return json_pack("{s:i, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "pid", d->pid, "description",
+			 d->description, "uptime_seconds", d->uptime_s, "received", d->received, "sent", d->sent,
+			 "to_kernel", d->to_kernel, "waited", d->waited, "lost", d->lost, "lcores",
+			 lcores_json(d));
+}
+
+static json_t *running_json(const struct show *s, const struct running *r)
+{
+	const struct self_test_result *test = &r->status.self_test;
+	json_t *all = json_pack("{s:s, s:s, s:s, s:o}", "driver", r->has_dpdk ? "dpdk" : "xdp", "uplink",
+				r->uplink, "uplink_mode", show_uplink_mode(s), "dpdk",
+				r->has_dpdk ? dpdk_json(&r->dpdk) : json_null());
+
+	json_object_set_new(all, "mode", json_string(r->has_dpdk ? "dpdk" : show_uplink_mode(s)));
+	json_object_set_new(all, "reason", json_pack("s?", or_null(r->status.reason)));
+	json_object_set_new(all, "nic_driver", json_pack("s?", or_null(r->nic.driver)));
+	json_object_set_new(all, "self_test",
+			    json_pack("{s:s, s:s?}", "result", self_test_name(test->outcome), "detail",
+				      or_null(test->detail)));
+	return all;
+}
+
+static void print_self_test(const struct self_test_result *test)
+{
+	static const char *const words[SELF_TEST_OUTCOMES] = {
+	    [SELF_TEST_NOT_RUN] = "not run (fairlead doctor runs it)",
+	    [SELF_TEST_RUNNING] = "running",
+	    [SELF_TEST_PASSED] = "passed",
+	    [SELF_TEST_XDP_FAILED] = "XDP failed, tc passed",
+	    [SELF_TEST_FAILED] = "failed",
+	};
+
+	printf("self-test  %s%s%s\n", words[test->outcome < SELF_TEST_OUTCOMES ? test->outcome : 0],
+	       *test->detail ? ": " : "", test->detail);
+}
+
+static void print_dpdk(const struct dp_dpdk *d)
+{
+	printf("forwarder  fairlead-dpdk, pid %d, up %" PRIu64 " s: %s\n", d->pid, d->uptime_s,
+	       d->description);
+	printf("frames     %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64
+	       " to the kernel, %" PRIu64 " waited for a next hop, %" PRIu64 " lost\n",
+	       d->received, d->sent, d->to_kernel, d->waited, d->lost);
+	for (uint32_t i = 0; d->lcore_count > 1 && i < d->lcore_count; i++)
+		printf("CPU %-6u %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64
+		       " handed to other CPUs\n",
+		       d->lcores[i].cpu, d->lcores[i].received, d->lcores[i].sent,
+		       d->lcores[i].handed_over);
+}
+
+int show_dataplane(const struct show *s)
+{
+	struct running r = {0};
+
+	r.has_dpdk = dp_view_dpdk(s->view, &r.dpdk);
+	dp_view_status(s->view, &r.status);
+	uplink_follow(show_uplink_name(s, r.uplink), &r.nic);
+	if (s->json)
+		return show_json(running_json(s, &r));
+	printf("driver     %s\nuplink     %s, %s, MTU %u\n", r.has_dpdk ? "dpdk" : "xdp", r.uplink,
+	       show_uplink_mode(s), s->tables->config->uplink_mtu);
+	if (*r.status.reason)
+		printf("why tc     %s\n", r.status.reason);
+	if (*r.nic.driver)
+		printf("NIC driver %s\n", r.nic.driver);
+	print_self_test(&r.status.self_test);
+	if (r.has_dpdk)
+		print_dpdk(&r.dpdk);
+	return 0;
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/show/doctor/doctor.h"
+
+#include <arpa/inet.h>
+#include <bpf/libbpf.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/show/doctor/findings.h"
+#include "agent/show/show.h"
+#include "dataplane/ipsec.h"
+#include "lbtables/lb_backend.h"
+
+/* Otherwise the daemon sends no probes, and its verdicts are old. */
+static bool publishes_ports(const struct lb_tables *tables)
+{
+	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
+		if (tables->ports[i].ring)
+			return true;
+	return false;
+}
+
+static void list_peers(struct facts *facts, const struct lb_tables *tables, const struct names *names)
+{
+	const union {
+		uint64_t word;
+		struct lb_roster roster;
+	} head = {.word = lb_read_once(&tables->backends[0].word[0])};
+	const struct lb_roster roster = head.roster;
+	const uint32_t uplink_mtu = tables->config->uplink_mtu;
+	const bool probes = publishes_ports(tables);
+
+	if (!roster.first || (uint64_t)roster.first + roster.count >= tables->backend_count)
+		return;
+	facts->peers = calloc(roster.count, sizeof(*facts->peers));
+	for (uint32_t i = 0; facts->peers && i < roster.count; i++) {
+		const union lb_backend *entry = &tables->backends[roster.first + 1 + i];
+		const uint8_t flags = ((const struct lb_roster_node *)entry)->flags;
+		const uint32_t mtu = lb_backend_mtu(entry) + LB_OUTER_LEN;
+		const char *name = names ? names_node_of_vtep(names, lb_backend_vtep(entry)) : NULL;
+		struct peer_facts *peer = &facts->peers[facts->peer_count];
+
+		if (i == roster.own)
+			continue;
+		facts->peer_count++;
+		*peer = (struct peer_facts){.vtep_be = lb_backend_vtep(entry),
+					    .down = flags & LB_NODE_DOWN,
+					    .silent = probes && flags & LB_NODE_SILENT,
+					    .mtu = mtu < uplink_mtu ? mtu : uplink_mtu};
+		snprintf(peer->name, sizeof(peer->name), "%s", name ? name : "");
+	}
+}
+
+static void read_ipsec(struct facts *facts, const struct lb_config *config, const char *pin_dir)
+{
+	struct lb_ipsec ipsec;
+
+	_Static_assert(sizeof(facts->ipsec) >= DP_IPSEC_TEXT_MAX, "");
+	if (!dp_ipsec_read(pin_dir, &ipsec))
+		return;
+	dp_ipsec_describe(&ipsec, facts->ipsec);
+	facts->ipsec_cuts_off = ipsec.error || dp_ipsec_refuses_peers(&ipsec);
+	for (size_t i = 0; i < facts->peer_count; i++)
+		facts->peers[i].ipsec = dp_ipsec_way(pin_dir, config, facts->peers[i].vtep_be) != DP_IPSEC_DIRECT;
+}
+
+static void read_mode(struct facts *facts, const struct dp_view *view)
+{
+	const struct lb_config *config = dp_view_tables(view)->config;
+
+	facts->attached = true;
+	facts->xdp = !(config->flags & LB_CONFIG_TC_ALONE);
+	facts->vxlan_port = ntohs(config->vxlan_port_be);
+	dp_view_status(view, &facts->status);
+	if (config->uplink_ifindex)
+		facts_of_uplink(facts, config->uplink_ifindex);
+	else
+		facts->uplink_gone = true;
+}
+
+static void read_peers(struct facts *facts, const struct lb_tables *tables, const char *pin_dir,
+		       const char *run_dir)
+{
+	struct names *names = names_load(run_dir);
+
+	list_peers(facts, tables, names);
+	names_free(names);
+	read_ipsec(facts, tables->config, pin_dir);
+	facts_of_paths(facts, tables->config->tunnel_be);
+}
+
+/* A node that has chosen tc is not judged by XDP. */
+static void run_self_test(struct facts *facts)
+{
+	const bool xdp = !facts->attached || facts->xdp || facts->status.tc_cause == DP_TC_SELF_TEST;
+	struct self_test test = {0};
+
+	self_test_begin(&test, xdp, &facts->self_test);
+	self_test_end(&test, true, &facts->self_test);
+}
+
+static const char *text_at(const json_t *finding, const char *key)
+{
+	return json_string_value(json_object_get(finding, key));
+}
+
+static size_t count_level(const json_t *findings, const char *level)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < json_array_size(findings); i++)
+		count += !strcmp(text_at(json_array_get(findings, i), "level"), level);
+	return count;
+}
+
+/* Takes the findings. */
+static int report(json_t *findings, bool json)
+{
+	const size_t faults = count_level(findings, FINDING_FAULT);
+	const size_t warnings = count_level(findings, FINDING_WARNING);
+
+	if (json)
+		return show_json(json_pack("{s:I, s:I, s:o}", "faults", (json_int_t)faults, "warnings",
+					   (json_int_t)warnings, "findings", findings)) ||
+		       faults;
+	for (size_t i = 0; i < json_array_size(findings); i++) {
+		const json_t *finding = json_array_get(findings, i);
+
+		printf("%-8s %-11s %s\n", text_at(finding, "level"), text_at(finding, "check"),
+		       text_at(finding, "message"));
+		if (text_at(finding, "cure"))
+			printf("%-20s cure: %s\n", "", text_at(finding, "cure"));
+	}
+	printf("\n%zu fault%s, %zu warning%s\n", faults, faults == 1 ? "" : "s", warnings,
+	       warnings == 1 ? "" : "s");
+	json_decref(findings);
+	return faults != 0;
+}
+
+int doctor_main(const char *pin_dir, const char *run_dir, bool json)
+{
+	struct dp_view *view = NULL;
+	struct error error = {0};
+	struct facts facts = {0};
+	int code;
+
+	if (geteuid()) {
+		fputs("fairlead: doctor needs root; run: sudo fairlead doctor\n", stderr);
+		return 1;
+	}
+	code = dp_view_open(pin_dir, run_dir, &view, &error);
+	if (code && code != -ENOENT) {
+		fprintf(stderr, "fairlead: %s\n", error.message);
+		return 1;
+	}
+	libbpf_set_print(NULL); /* the findings say what is missing */
+	facts_of_host(&facts, pin_dir ? pin_dir : DP_PIN_DIR);
+	if (view)
+		read_mode(&facts, view);
+	else
+		facts_of_uplink(&facts, 0);
+	run_self_test(&facts);
+	if (view)
+		read_peers(&facts, dp_view_tables(view), pin_dir, run_dir);
+	dp_view_close(view);
+	code = report(findings_of(&facts), json);
+	free(facts.peers);
+	return code;
+}

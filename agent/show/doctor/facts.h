@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_SHOW_DOCTOR_FACTS_H
+#define FL_AGENT_SHOW_DOCTOR_FACTS_H
+/*
+ * What `fairlead doctor` knows of a node. The facts_* functions gather and never judge; findings.h judges and never
+ * looks at the machine. A fact that could not be read stays 0, and 0 leads to no finding.
+ */
+#include <net/if.h>
+#include <sched.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "dataplane/status.h"
+
+enum { FACTS_NICS_MAX = 8, FACTS_FILTERS_MAX = 8 };
+
+/* The uplink, or a NIC below it. */
+struct nic_facts {
+	char name[IF_NAMESIZE], driver[32];
+	uint32_t mtu;
+	uint32_t queues, queues_max; /* receive queues */
+	bool separate_queues;        /* ethtool sets them as rx and tx, not as combined */
+	bool rss_without_udp_ports;
+	bool gro_off, lro, strips_vlan_tags;
+	bool striding_rq; /* mlx5's private flag */
+	uint32_t ring, ring_max;
+	uint64_t missed;    /* frames that found the receive ring full */
+	cpu_set_t irq_cpus; /* that get its interrupts */
+};
+
+struct filter_facts {
+	char interface[IF_NAMESIZE], kind[16]; /* "tcx" has no priority */
+	uint32_t priority;
+};
+
+struct peer_facts {
+	char name[64];
+	uint32_t vtep_be;
+	bool down;            /* the leader or the mesh file says so */
+	bool silent;          /* it does not answer the daemon's tunnel probes */
+	bool output_blocked;  /* this node's firewall refuses UDP to its tunnel port */
+	bool no_route;
+	bool ipsec;           /* a policy covers its tunnel, and takes room from the MTU */
+	bool answers_ping;
+	uint32_t mtu;         /* that the tables assume for the path */
+	uint32_t carried_mtu; /* the longest ping that returns, if that is less */
+	char route_interface[IF_NAMESIZE];
+	uint32_t gateway_be;
+};
+
+enum feature {
+	FEATURE_BPFFS,
+	FEATURE_VETH,
+	FEATURE_CLSACT,
+	FEATURE_CLS_BPF,
+	FEATURE_VXLAN,
+	FEATURE_CGROUP2,
+	FEATURE_JIT,
+	FEATURE_OVERLAYFS,
+	FEATURE_NF_TABLES,
+	FEATURE_NFT,
+	FEATURE_CRUN,
+	FEATURES,
+};
+
+enum firewall { FIREWALL_OTHER, FIREWALL_FIREWALLD, FIREWALL_UFW };
+
+struct facts {
+	/* The data plane. */
+	bool attached, xdp; /* xdp: as the tables say */
+	struct dp_status status;
+	bool uplink_gone, xdp_program_missing, tc_filter_missing;
+	uint16_t vxlan_port;
+	struct self_test_result self_test; /* of this run */
+	char dpdk_error[512];              /* fairlead-dpdk is wanted and does not run */
+	char ipsec[512];                   /* the effects of the host's IPsec policies */
+	bool ipsec_cuts_off;
+	/* Packets while the facts were gathered: for local tasks, those of them that tc did not get from XDP, all
+	 * that were balanced, and those of them that tc decided although XDP is attached. */
+	uint64_t delivered, lost_before_tc, balanced, decided_at_tc;
+
+	/* The uplink; without a data plane, the interface of the default route. "": none. */
+	char uplink[IF_NAMESIZE];
+	uint32_t mtu;
+	bool is_vlan, no_carrier, forwarding_off, strict_rp_filter;
+	struct nic_facts nics[FACTS_NICS_MAX];
+	size_t nic_count;
+	struct filter_facts filters[FACTS_FILTERS_MAX]; /* that run before Fairlead's */
+	size_t filter_count;
+
+	struct peer_facts *peers; /* the caller frees it */
+	size_t peer_count;
+
+	/* The host. */
+	bool missing[FEATURES];
+	enum firewall firewall;
+	cpu_set_t online_cpus, nohz_full_cpus;
+};
+
+/* Features, CPUs and firewall. Trying a feature loads its module. */
+void facts_of_host(struct facts *facts, const char *pin_dir);
+/* All about the uplink; ifindex 0: the interface of the default route. */
+void facts_of_uplink(struct facts *facts, uint32_t ifindex);
+/* Routes to facts->peers, and what pings and one datagram from source_be find out. Takes a few seconds at most. */
+void facts_of_paths(struct facts *facts, uint32_t source_be);
+
+/* For those three: the first line of a file in /proc or /sys; false if there is none. */
+__attribute__((format(printf, 3, 4))) bool facts_read_line(char *line, size_t size, const char *format, ...);
+/* Adds the CPUs of a list such as "0-3,8". */
+void facts_add_cpus(cpu_set_t *cpus, const char *list);
+#endif

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The rules about the paths to the other nodes. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/show/doctor/findings.h"
+
+struct peer_text {
+	char address[INET_ADDRSTRLEN];
+	char name[sizeof(((struct peer_facts *)0)->name) + INET_ADDRSTRLEN + 4]; /* with the address */
+	char via[INET_ADDRSTRLEN + 8];                                           /* for `ip route` */
+};
+
+static struct peer_text text_of(const struct peer_facts *peer)
+{
+	char address[INET_ADDRSTRLEN], gateway[INET_ADDRSTRLEN];
+	struct peer_text text = {0};
+
+	inet_ntop(AF_INET, &peer->vtep_be, address, sizeof(address));
+	memcpy(text.address, address, sizeof(address));
+	if (*peer->name)
+		snprintf(text.name, sizeof(text.name), "%s (%s)", peer->name, address);
+	else
+		snprintf(text.name, sizeof(text.name), "%s", address);
+	if (peer->gateway_be)
+		snprintf(text.via, sizeof(text.via), " via %s",
+			 inet_ntop(AF_INET, &peer->gateway_be, gateway, sizeof(gateway)));
+	return text;
+}
+
+static void judge_route(json_t *all, const struct facts *f, const struct peer_facts *peer,
+			const struct peer_text *text)
+{
+	if (peer->no_route) {
+		findings_add(all, FINDING_FAULT, "route", "there is no route to %s", text->name);
+		findings_cure(all, "ip route add %s/32 via GATEWAY dev %s", text->address, f->uplink);
+		return;
+	}
+	if (!*peer->route_interface || !strcmp(peer->route_interface, f->uplink))
+		return;
+	findings_add(all, FINDING_WARNING, "route",
+		     "the route to %s leaves by %s and not by the uplink, so XDP cannot send to that node", text->name,
+		     peer->route_interface);
+	findings_cure(all, "ip route replace %s/32 dev %s   # add \"via GATEWAY\" if it is behind a router",
+		      text->address, f->uplink);
+	/* Published ports and tunnels bypass rp_filter. ARP and the daemon's connections do not. */
+	if (f->strict_rp_filter) {
+		findings_add(all, FINDING_FAULT, "rp_filter",
+			     "strict rp_filter drops ARP and cluster traffic from %s on %s, because the route back "
+			     "leaves by %s",
+			     text->name, f->uplink, peer->route_interface);
+		findings_cure(all, "sysctl -w net/ipv4/conf/%s/rp_filter=2", f->uplink);
+	}
+}
+
+static void cure_output(json_t *all, const struct facts *f)
+{
+	if (f->firewall == FIREWALL_UFW)
+		findings_cure(all, "ufw allow out %u/udp", f->vxlan_port);
+	else
+		findings_cure(all, "nft insert rule inet filter output udp dport %u accept   # in your output chain",
+			      f->vxlan_port);
+}
+
+static void cure_tunnel_port(json_t *all, const struct facts *f)
+{
+	if (f->firewall == FIREWALL_FIREWALLD)
+		findings_cure(all, "firewall-cmd --permanent --add-port=%u/udp && firewall-cmd --reload",
+			      f->vxlan_port);
+	else if (f->firewall == FIREWALL_UFW)
+		findings_cure(all, "ufw allow %u/udp", f->vxlan_port);
+	else
+		findings_cure(all, "nft insert rule inet filter forward udp dport %u accept   # on the router",
+			      f->vxlan_port);
+}
+
+static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_facts *peer,
+			 const struct peer_text *text)
+{
+	if (peer->output_blocked) {
+		findings_add(all, FINDING_WARNING, "tunnel",
+			     "this node's firewall drops the probes to %s, so the node cannot detect that peer's death",
+			     text->name);
+		cure_output(all, f);
+	} else if (peer->silent && !peer->no_route) {
+		findings_add(all, FINDING_FAULT, "tunnel",
+			     "%s answers %s, or a firewall or security group on the path drops %u/udp", text->name,
+			     peer->answers_ping ? "ping but no tunnel probe: its data plane is not attached"
+						: "neither ping nor tunnel probes: it is offline",
+			     f->vxlan_port);
+		cure_tunnel_port(all, f);
+	}
+}
+
+static void judge_mtu(json_t *all, const struct facts *f, const struct peer_facts *peer,
+		      const struct peer_text *text)
+{
+	if (peer->carried_mtu) {
+		findings_add(all, FINDING_FAULT, "path-mtu",
+			     "the path to %s carries %u bytes and the tunnel sends %u, so large transfers hang; apply "
+			     "the cure on both nodes",
+			     text->name, peer->carried_mtu, peer->mtu);
+		findings_cure(all, "ip route replace %s/32%s dev %s mtu %u", text->address, text->via,
+			      *peer->route_interface ? peer->route_interface : f->uplink, peer->carried_mtu);
+	} else if (peer->mtu < f->mtu && !peer->ipsec) {
+		findings_add(all, FINDING_WARNING, "path-mtu",
+			     "the path to %s has an MTU of %u and the uplink of %u, so large packets need ICMP errors "
+			     "or fragments",
+			     text->name, peer->mtu, f->mtu);
+		findings_cure(all, "ip link set dev %s mtu %u", f->uplink, peer->mtu);
+	}
+}
+
+void findings_of_peers(json_t *all, const struct facts *facts)
+{
+	size_t measured = 0, unmeasured = 0;
+
+	for (const struct peer_facts *peer = facts->peers; peer < facts->peers + facts->peer_count; peer++) {
+		const struct peer_text text = text_of(peer);
+		const size_t before = json_array_size(all);
+
+		if (peer->down) {
+			findings_add(all, FINDING_WARNING, "peers", "%s is marked down, and was not checked", text.name);
+			continue;
+		}
+		judge_route(all, facts, peer, &text);
+		judge_tunnel(all, facts, peer, &text);
+		judge_mtu(all, facts, peer, &text);
+		if (json_array_size(all) == before)
+			++*(peer->answers_ping ? &measured : &unmeasured);
+	}
+	if (measured)
+		findings_add(all, FINDING_OK, "peers", "full-size packets reach %zu of %zu other nodes", measured,
+			     facts->peer_count);
+	if (unmeasured)
+		findings_add(all, FINDING_WARNING, "peers",
+			     "%zu of %zu other nodes answer no ping, so the MTU of their paths was not checked",
+			     unmeasured, facts->peer_count);
+}
