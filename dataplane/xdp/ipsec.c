@@ -81,7 +81,7 @@ static void note_policy(const struct policy *policy, const struct dp_mesh *mesh,
 
 static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh *mesh)
 {
-	struct lb_ipsec status = {.error = ipsec->status.error};
+	struct lb_ipsec status = {.device = ipsec->status.device, .error = ipsec->status.error};
 
 	for (uint32_t i = 0; i < ipsec->policies.count; i++)
 		note_policy(&ipsec->policies.at[i], mesh, &status);
@@ -93,8 +93,6 @@ static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh
 		    !status.peers++)
 			status.peer_be = mesh->peers[i].s_addr;
 	}
-	if (status.policies || status.error)
-		status.device = ipsec->status.device;
 	return status;
 }
 
@@ -193,7 +191,7 @@ int ipsec_open(struct dataplane *dp, struct error *error)
 	ipsec->enforced = config->flags & LB_CONFIG_IPSEC;
 	/* The device of the last daemon carries traffic: creating it anew would lose packets. */
 	if (ipsec->enforced && ipsec->status.device && ipsec->status.device == tunnel_port_device())
-		dp->tunnel_port.number = ntohs(config->vxlan_port_be);
+		dp->tunnel_port = (struct tunnel_port){.number = ntohs(config->vxlan_port_be), .external = true};
 	follow(dp, true);
 	return 0;
 }
@@ -217,16 +215,18 @@ bool ipsec_work(struct dataplane *dp)
 	if (!ipsec->attached || ipsec->attached == tunnel_port_device())
 		return changed;
 	ipsec->attached = 0;
-	if (ipsec->enforced)
-		dp->tunnel_port.number = 0; /* the next apply creates the device again */
-	return changed || ipsec->enforced;
+	dp->tunnel_port.number = 0; /* the next apply creates the device again */
+	return true;
 }
 
 void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 {
+	struct lb_ipsec status;
+
 	(void)ipsec_work(dp); /* the event loop does not call it while applies follow each other */
-	if (!dp->ipsec.enforced)
-		dp->ipsec.enforced = summarize(&dp->ipsec, mesh).policies;
+	status = summarize(&dp->ipsec, mesh);
+	dp->ipsec.enforced = dp->ipsec.enforced || status.policies;
+	dp->ipsec.needs_device = status.peers || status.error;
 }
 
 /* The decision leaves a client's packet to the kernel when it wants a reset. rp_filter lets that packet in only in loose
@@ -255,9 +255,7 @@ void ipsec_attach(struct dataplane *dp)
 	struct ipsec *ipsec = &dp->ipsec;
 	struct lb_ipsec status = ipsec->status;
 
-	if (!ipsec->enforced)
-		return;
-	status.device = tunnel_port_device();
+	status.device = ipsec->needs_device ? tunnel_port_device() : 0;
 	if (status.device && status.device != ipsec->attached && !attach_programs(dp, status.device))
 		status.device = 0;
 	ipsec->attached = status.device;

@@ -17,6 +17,7 @@ struct ipsec {
 	struct policies policies;
 	struct lb_ipsec status; /* as the map has it */
 	bool enforced;          /* LB_CONFIG_IPSEC */
+	bool needs_device;      /* a peer is covered, so flvxlan must be an external device */
 	bool stale;             /* read the policies again */
 	uint32_t attached;      /* the device that has this daemon's programs */
 };
@@ -29,7 +30,7 @@ int ipsec_fd(const struct ipsec *ipsec);
 /* True: the policies have changed; apply again. */
 bool ipsec_work(struct dataplane *dp);
 
-/* First in an apply: sets enforced if the mesh needs it. The apply writes the flag with the config. */
+/* First in an apply: sets enforced and needs_device for the mesh. The apply writes the flag with the config. */
 void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh);
 /* After tunnel_port_follow: has the device carry covered peers. */
 void ipsec_attach(struct dataplane *dp);

@@ -4,8 +4,8 @@
 /*
  * An idle vxlan device that opens the tunnel's UDP port to the kernel, which then merges TCP inside
  * the tunnel (GRO) before tc takes it out, and believes routers that the way to another node
- * carries less. No packet is its own: those that are left for it are dropped. Networks work without
- * it, more slowly.
+ * carries less. Packets that are left for it are dropped, unless IPsec covers their sender (ipsec.h).
+ * Networks work without it, more slowly.
  */
 #include <stdbool.h>
 #include <stdint.h>
