@@ -232,6 +232,7 @@ static int stop(void **state)
 
 static void stack(void)
 {
+	wire_far_shell("ip link set outside mtu 1500"); /* the dispatcher of libxdp takes no jumbo frames */
 	wire_shell("set -e; ip address flush dev up0; ip link set up0 down\n"
 		   "ip link add bond0 type bond mode active-backup; ip link set up0 master bond0\n"
 		   "ip link add link bond0 name bond0.7 type vlan id 7\n"
