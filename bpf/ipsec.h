@@ -114,7 +114,8 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 		if (!fl_ipsec_covers())
 			return FL_IPSEC_CLEAR;
 	}
-	if (lb_port_read(&env, lb_port_index(port_be, udp)).ring && lb_is_own(&env, config, flow->local_be))
+	if (lb_port_read(&env, lb_port_index(port_be, udp), flow->local_be).ring &&
+	    lb_is_own(&env, config, flow->local_be))
 		lb_env_count(&env, LB_REASON_DROP_IPSEC);
 	return TC_ACT_UNSPEC;
 }

@@ -58,7 +58,7 @@ __noinline int fl_is_early(struct __sk_buff *skb)
 	if (!config || ip + LB_IP_MIN + LB_TCP_MIN > (const uint8_t *)(long)skb->data_end ||
 	    lb_load16(data + 12) != LB_ETHERTYPE_IPV4_BE || ip[0] != 0x45 ||
 	    ip[9] != LB_PROTO_TCP || lb_load16(ip + 6) & LB_BE16(0x1fff) ||
-	    !lb_port_read(&env, lb_port_index(lb_load16(ip + LB_IP_MIN + 2), false)).ring ||
+	    !lb_port_read(&env, lb_port_index(lb_load16(ip + LB_IP_MIN + 2), false), lb_load32(ip + 16)).ring ||
 	    lb_is_own(&env, config, lb_load32(ip + 16)))
 		return 0;
 	until = FL_LOOKUP(fl_follows, 0);

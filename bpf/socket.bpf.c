@@ -182,7 +182,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 	if (!sk || (!dial.udp && !fl_is_tcp(ctx)))
 		return 1;
 	/* Asked first, because of nearly all sockets nothing else is to be known. */
-	if (!near && !lb_port_read(&env, lb_port_index(dial.port_be, dial.udp)).ring)
+	if (!near && !lb_port_word(&env, lb_port_index(dial.port_be, dial.udp)))
 		return 1;
 	namespace = bpf_get_netns_cookie(ctx);
 	dial.home = namespace == fl_home;

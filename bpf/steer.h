@@ -39,7 +39,7 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 	dport_be = lb_load16(ip + LB_IP_MIN + 2);
 	if (udp && dport_be == config->vxlan_port_be && lb_load32(ip + 16) == config->tunnel_be)
 		return lb_is_mesh_mac(data + LB_OUTER_LEN, LB_MAC_RETURN);
-	return lb_port_read(&env, lb_port_index(dport_be, udp)).flags & LB_PORT_STEER;
+	return lb_port_read(&env, lb_port_index(dport_be, udp), lb_load32(ip + 16)).flags & LB_PORT_STEER;
 }
 
 SEC("xdp.frags")

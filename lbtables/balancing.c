@@ -270,7 +270,7 @@ static void format_announce(const struct balancing *from, char text[BALANCING_TE
 
 static const struct balancing_option table[] = {
     {NAMED("address"), .key = "addresses", .is_list = true,
-     .level = 0,
+     .level = 1,
      .help = "Publish the ports at these addresses only: A[,B]",
      .values = "1 to 8 different unicast IPv4 addresses, such as 192.0.2.10,192.0.2.11",
      .parse = parse_addresses, .format = format_addresses},
@@ -331,6 +331,22 @@ int balancing_check(const struct balancing *options, struct error *error)
 	if (options->has_share && !*options->canary_of)
 		return error_set(error, -EINVAL, "share needs canary-of, the service whose connections are shared");
 	return 0;
+}
+
+bool balancing_has_address(const struct balancing *options, uint32_t address_be)
+{
+	for (uint32_t i = 0; i < options->address_count; i++)
+		if (options->addresses_be[i] == address_be)
+			return true;
+	return false;
+}
+
+bool balancing_addresses_collide(const struct balancing *a, const struct balancing *b)
+{
+	for (uint32_t i = 0; i < a->address_count; i++)
+		if (balancing_has_address(b, a->addresses_be[i]))
+			return true;
+	return !a->address_count && !b->address_count;
 }
 
 /* -- by the table ----------------------------------------------------------------------------- */

@@ -97,6 +97,10 @@ void balancing_format_line(const struct balancing *from, char line[BALANCING_LIN
 /* Reads such a line. It skips what a newer release wrote and this one does not know. */
 struct balancing balancing_parse_line(const char *line);
 
+bool balancing_has_address(const struct balancing *options, uint32_t address_be);
+/* Whether two services cannot have the same port: both name no address, or both name the same one. */
+bool balancing_addresses_collide(const struct balancing *a, const struct balancing *b);
+
 /* An option that is set and that a node of this feature level does not know, or NULL. */
 const struct balancing_option *balancing_unknown_at(const struct balancing *options, uint32_t level);
 #endif

@@ -32,4 +32,9 @@ lb_inline uint32_t lb_port_index(uint16_t port_be, bool udp)
 	return (uint32_t)udp << 16 | lb_swap16(port_be);
 }
 
+lb_inline bool lb_port_is_list(uint64_t word)
+{
+	return !(uint32_t)word && word;
+}
+
 #endif

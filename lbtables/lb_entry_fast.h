@@ -74,6 +74,8 @@ lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *co
 	if (!port)
 		return;
 	word = lb_read_once((const uint64_t *)port);
+	if (__builtin_expect(lb_port_is_list(word), 0))
+		word = lb_frontend_find(env, word, (uint32_t)(addrs >> 32));
 	if (!(uint32_t)word) {
 		out->foreign = true;
 		return;

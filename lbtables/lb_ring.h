@@ -4,23 +4,10 @@
 /* From a published port and a flow's hash to a backend. */
 #include "lbtables/lb_backend.h"
 #include "lbtables/lb_env.h"
+#include "lbtables/lb_frontend.h"
 #include "lbtables/lb_hash.h"
 
 enum { LB_NO_BACKEND = 0xffffffffU };
-
-/* The published port's entry, read as the one word as which it is published. ring 0: none. */
-lb_inline struct lb_port lb_port_read(struct lb_env *env, uint32_t index)
-{
-	union {
-		uint64_t word;
-		struct lb_port port;
-	} u = {0};
-	const struct lb_port *port = lb_env_port(env, index);
-
-	if (port)
-		u.word = lb_read_once((const uint64_t *)port);
-	return u.port;
-}
 
 /* On another node. A backend whose next hop is not known counts too: the kernel finds the way. */
 lb_inline bool lb_is_elsewhere(uint32_t kind)

@@ -37,7 +37,8 @@ enum lb_dialled {
 	LB_DIAL_REFUSE,  /* published, and no task is there */
 };
 
-enum { LB_DIAL_TRIES = 8 };
+/* Of a port that differs by address, only a few backends may be within reach. */
+enum { LB_DIAL_TRIES = 8, LB_DIAL_TRIES_BY_ADDRESS = 256 };
 
 /* 0.0.0.0 means the same as 127.0.0.1 to connect(). */
 lb_inline bool lb_dial_means_node(struct lb_env *env, const struct lb_config *config,
@@ -48,11 +49,16 @@ lb_inline bool lb_dial_means_node(struct lb_env *env, const struct lb_config *co
 	return lb_is_own(env, config, dial->addr_be);
 }
 
+lb_inline uint32_t lb_dial_address(const struct lb_dial *dial)
+{
+	return dial->addr_be ? dial->addr_be : LB_BE32(0x7f000001U);
+}
+
 /* The node's own sockets are under no rule, but find a port at the addresses alone at which it is published. */
 lb_inline bool lb_dial_is_elsewhere(struct lb_env *env, const struct lb_dial *dial,
 				    struct lb_port port)
 {
-	const uint32_t addr_be = dial->addr_be ? dial->addr_be : LB_BE32(0x7f000001U);
+	const uint32_t addr_be = lb_dial_address(dial);
 
 	return port.access &&
 	       lb_access_rule(env, port.access, addr_be, addr_be) == LB_ACCESS_ELSEWHERE;
@@ -82,33 +88,60 @@ lb_inline bool lb_dial_backend(struct lb_env *env, const union lb_backend *backe
 	return peer->addr_be != 0;
 }
 
+/* One try of lb_dial. A remote backend is dialled at its node's VTEP, so the port must be this service's there.
+ * 0: the backend cannot take the connection. */
+lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t word, uint32_t try,
+			struct lb_peer *peer)
+{
+	const union lb_port_word u = {.word = word};
+	const union lb_backend *backend;
+	const struct lb_config *config;
+	const struct lb_ring *ring;
+	uint64_t hash;
+
+	if (!env || !dial || !peer)
+		return 0;
+	config = lb_env_config(env);
+	ring = lb_env_ring(env, u.port.ring);
+	if (!config || !ring)
+		return 0;
+	hash = lb_flow_hash_words(config->key, dial->socket,
+				  (uint64_t)try << 32 | (uint32_t)dial->udp << 16 | dial->port_be);
+	backend = lb_env_backend(env, lb_ring_pick(env, ring, hash));
+	if (!backend)
+		return 0;
+	if (lb_is_elsewhere(lb_backend_kind(backend))) {
+		const struct lb_port there =
+		    lb_port_read(env, lb_port_index(dial->port_be, dial->udp), lb_backend_vtep(backend));
+		const struct lb_ring *its = there.ring ? lb_env_ring(env, there.ring) : (const struct lb_ring *)0;
+
+		if (!its || its->service != ring->service)
+			return 0;
+	}
+	return lb_dial_backend(env, backend, u.port, dial->port_be, try + 1 >= LB_DIAL_TRIES, peer);
+}
+
 /* The decision. peer is written with LB_DIAL_CONNECT only. */
 lb_inline enum lb_dialled lb_dial(struct lb_env *env, const struct lb_dial *dial,
 				  struct lb_peer *peer)
 {
-	struct lb_port port = lb_port_read(env, lb_port_index(dial->port_be, dial->udp));
+	union lb_port_word u = {.word = lb_port_word(env, lb_port_index(dial->port_be, dial->udp))};
+	const bool by_address = lb_port_is_list(u.word);
 	const struct lb_config *config;
-	const struct lb_ring *ring;
 
-	if (!port.ring)
+	if (by_address)
+		u.word = lb_frontend_find(env, u.word, lb_dial_address(dial));
+	if (!u.port.ring)
 		return LB_DIAL_LEAVE;
 	config = lb_env_config(env);
 	if (!config || !lb_dial_means_node(env, config, dial) ||
-	    lb_dial_is_elsewhere(env, dial, port))
+	    lb_dial_is_elsewhere(env, dial, u.port))
 		return LB_DIAL_LEAVE;
-	ring = lb_env_ring(env, port.ring);
 	/* More than once: this node is the first to know that a task of its own drains. */
-	for (uint32_t i = 0; ring && i < LB_DIAL_TRIES; i++) {
-		uint64_t hash = lb_flow_hash_words(config->key, dial->socket,
-						   (uint64_t)i << 32 | (uint32_t)dial->udp << 16 |
-						       dial->port_be);
-		const union lb_backend *backend =
-		    lb_env_backend(env, lb_ring_pick(env, ring, hash));
-
-		if (backend && lb_dial_backend(env, backend, port, dial->port_be,
-					       i + 1 == LB_DIAL_TRIES, peer))
+	for (uint32_t i = 0; i < (by_address ? LB_DIAL_TRIES_BY_ADDRESS : LB_DIAL_TRIES); i++)
+		if (lb_dial_try(env, dial, u.word, i, peer))
 			return LB_DIAL_CONNECT;
-	}
-	return LB_DIAL_REFUSE;
+	/* The kernel's routes may lead to another node that has the address. */
+	return by_address ? LB_DIAL_LEAVE : LB_DIAL_REFUSE;
 }
 #endif

@@ -111,7 +111,7 @@ lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config 
 				     const struct lb_ip *q, uint32_t via, uint32_t task,
 				     struct lb_verdict *v)
 {
-	const struct lb_port port = lb_port_read(env, lb_port_index(q->dport_be, false));
+	const struct lb_port port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
 	const uint64_t key = lb_flow_key(q->saddr_be, q->sport_be, task, false);
 	struct lb_flow_bucket *bucket = lb_flow_bucket_of(env, config, key);
 	struct lb_flow *flow;

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lbtables/lb_bytes.h"
+#include "lbtables/frontends.h"
 #include "lbtables/tables_internal.h"
 
 enum { UNITS = LB_ACCESS_ROWS / LB_ACCESS_UNIT };
@@ -14,16 +14,6 @@ enum { UNITS = LB_ACCESS_ROWS / LB_ACCESS_UNIT };
 static uint32_t inside_of(const struct tables *t)
 {
 	return t->l->access[0].value;
-}
-
-static uint32_t access_of(const struct tables *t, uint32_t port)
-{
-	union {
-		uint64_t word;
-		struct lb_port port;
-	} u = {.word = lb_read_once((const uint64_t *)&t->l->ports[port])};
-
-	return u.port.access;
 }
 
 /* How many rows there are from here to the end of the last list, heads too. -EUCLEAN: they
@@ -69,8 +59,8 @@ int tables_access_adopt(struct tables *t)
 {
 	int err = adopt(t, inside_of(t));
 
-	for (uint32_t i = 0; i < LB_PORTS_MAX && !err; i++)
-		err = adopt(t, access_of(t, i));
+	for (struct frontend f = {0}; !err && frontends_next(t->l, &f);)
+		err = adopt(t, f.port.access);
 	return err;
 }
 
@@ -107,8 +97,8 @@ void tables_forget_access(struct tables *t)
 	if (t->access.used_units == 1) /* entry 0's */
 		return;
 	used[inside_of(t)] = 1;
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
-		used[access_of(t, i)] = 1;
+	FRONTENDS_FOR_EACH (t->l, f)
+		used[f.port.access] = 1;
 	for (uint32_t unit = 1; unit < t->access.top; unit++) {
 		if (!t->access_rows[unit] || used[unit])
 			continue;

@@ -549,7 +549,15 @@ int mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan)
 	return rc;
 }
 
-bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint16_t published)
+static bool overlaps(const Fl__MeshService *service, struct in_addr at)
+{
+	const struct balancing options = balancing_parse_line(service->balancing);
+
+	return !at.s_addr || !options.address_count || balancing_has_address(&options, at.s_addr);
+}
+
+bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint16_t published,
+			  struct in_addr at)
 {
 	const Fl__PortConfig__Protocol wanted = protocol == IPPROTO_UDP
 						    ? FL__PORT_CONFIG__PROTOCOL__UDP
@@ -560,7 +568,7 @@ bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint1
 
 		for (size_t j = 0; j < service->n_ports; j++)
 			if (service->ports[j]->published == published &&
-			    service->ports[j]->protocol == wanted)
+			    service->ports[j]->protocol == wanted && overlaps(service, at))
 				return true;
 	}
 	return false;

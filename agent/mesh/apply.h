@@ -94,7 +94,8 @@ int mesh_apply_set_task(struct mesh_apply *mesh, const char *task_id, const char
  * and address once mesh_apply_way is more than MESH_WAY_NONE. */
 int mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan);
 /* Is it a service's, by the routing mesh? */
-bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint16_t published);
+bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint16_t published,
+			  struct in_addr at); /* INADDR_ANY: at any address */
 /* Ports of this node that lead to the task, and to no other (host mode). After mesh_apply_set_task.
  * -ENOENT: it is not known. */
 int mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,

@@ -15,6 +15,11 @@ struct port_name {
 	uint32_t protocol, published;
 };
 
+struct service_options {
+	char service[64];
+	struct balancing balancing;
+};
+
 struct network_name {
 	char name[64];
 	uint32_t vni;
@@ -25,7 +30,8 @@ struct names {
 	struct port_name *ports;
 	struct names_backend *backends;
 	struct network_name *networks;
-	size_t node_count, port_count, backend_count, network_count;
+	struct service_options *options; /* of the services that have any */
+	size_t node_count, port_count, backend_count, network_count, options_count;
 };
 
 /* Makes room for one more; false without memory. */
@@ -44,11 +50,13 @@ static bool grow(void **array, size_t count, size_t size)
 
 static bool parse_line(struct names *n, const char *line)
 {
+	struct service_options options;
 	struct network_name network;
 	struct names_backend b;
 	struct node_name node;
 	struct port_name port;
 	uint8_t *m = b.mac;
+	char text[BALANCING_LINE_SIZE];
 
 	if (*line == 'n' &&
 	    sscanf(line, "node %63s %x %x", node.name, &node.vtep_be, &node.addr_be) == 3) {
@@ -60,6 +68,11 @@ static bool parse_line(struct names *n, const char *line)
 		if (!grow((void **)&n->ports, n->port_count, sizeof(port)))
 			return false;
 		n->ports[n->port_count++] = port;
+	} else if (*line == 'o' && sscanf(line, "options %63s %511[^\n]", options.service, text) == 2) {
+		if (!grow((void **)&n->options, n->options_count, sizeof(options)))
+			return false;
+		options.balancing = balancing_parse_line(text);
+		n->options[n->options_count++] = options;
 	} else if (sscanf(line, "network %63s %u", network.name, &network.vni) == 2) {
 		if (!grow((void **)&n->networks, n->network_count, sizeof(network)))
 			return false;
@@ -90,10 +103,15 @@ static int compare_ports(const void *a, const void *b)
 	return (left > right) - (left < right);
 }
 
+static int compare_services(const void *a, const void *b)
+{
+	return strcmp(a, b); /* the name comes first */
+}
+
 struct names *names_load(const char *run_dir)
 {
 	struct names *n = calloc(1, sizeof(*n));
-	char path[PATH_MAX], line[512];
+	char path[PATH_MAX], line[128 + BALANCING_LINE_SIZE];
 	FILE *f;
 
 	if (!n)
@@ -109,6 +127,8 @@ struct names *names_load(const char *run_dir)
 		qsort(n->backends, n->backend_count, sizeof(*n->backends), compare_macs);
 	if (n->port_count)
 		qsort(n->ports, n->port_count, sizeof(*n->ports), compare_ports);
+	if (n->options_count)
+		qsort(n->options, n->options_count, sizeof(*n->options), compare_services);
 	return n;
 }
 
@@ -120,17 +140,50 @@ void names_free(struct names *n)
 	free(n->ports);
 	free(n->backends);
 	free(n->networks);
+	free(n->options);
 	free(n);
 }
 
-const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published)
+void names_print_options(FILE *f, const char *service, const struct balancing *options)
+{
+	char line[BALANCING_LINE_SIZE];
+
+	balancing_format_line(options, line);
+	if (*line)
+		fprintf(f, "options %s %s\n", service, line);
+}
+
+const struct balancing *names_options_of(const struct names *n, const char *service)
+{
+	static const struct balancing none;
+	const struct service_options *found =
+	    service && n->options_count
+		? bsearch(service, n->options, n->options_count, sizeof(*n->options), compare_services)
+		: NULL;
+
+	return found ? &found->balancing : &none;
+}
+
+const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published,
+				  uint32_t address_be)
 {
 	const struct port_name wanted = {.protocol = protocol, .published = published};
-	const struct port_name *found =
+	const struct port_name *at =
 	    n->port_count ? bsearch(&wanted, n->ports, n->port_count, sizeof(wanted), compare_ports)
 			  : NULL;
+	const char *elsewhere = NULL;
 
-	return found ? found->service : NULL;
+	while (at && at > n->ports && !compare_ports(at - 1, &wanted))
+		at--;
+	for (; at && at < n->ports + n->port_count && !compare_ports(at, &wanted); at++) {
+		const struct balancing *options = names_options_of(n, at->service);
+
+		if (balancing_has_address(options, address_be))
+			return at->service;
+		if (!options->address_count)
+			elsewhere = at->service;
+	}
+	return elsewhere;
 }
 
 const struct names_backend *names_backend_of(const struct names *n, const char *service,

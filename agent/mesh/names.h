@@ -9,6 +9,9 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
+
+#include "lbtables/balancing.h"
 
 struct names;
 
@@ -22,8 +25,14 @@ struct names_backend {
 	uint8_t mac[6];
 	uint32_t weight;
 };
-/* NULL: not known. */
-const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published);
+/* The file's line for a service's balancing options. */
+void names_print_options(FILE *f, const char *service, const struct balancing *options);
+/* Never NULL; service may be. */
+const struct balancing *names_options_of(const struct names *n, const char *service);
+
+/* NULL: not known. address_be 0: the service that names no address. */
+const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published,
+				  uint32_t address_be);
 const struct names_backend *names_backend_of(const struct names *n, const char *service,
 					     const uint8_t mac[6]);
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be);

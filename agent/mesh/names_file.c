@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/mesh/names.h"
 #include "control/base/durable.h"
 
 enum { BYTES_PER_MS = 1000 }; /* names are for people, and many are not written too often */
@@ -15,7 +16,9 @@ enum { BYTES_PER_MS = 1000 }; /* names are for people, and many are not written 
 static void print_service(FILE *f, const struct mesh_state *state, const Fl__MeshService *service)
 {
 	static const char *const states[] = {"active", "drain", "down"};
+	const struct balancing options = balancing_parse_line(service->balancing);
 
+	names_print_options(f, service->name, &options);
 	for (size_t i = 0; i < service->n_ports; i++)
 		fprintf(f, "port %s %u %u\n", service->name,
 			service->ports[i]->protocol == FL__PORT_CONFIG__PROTOCOL__UDP ? IPPROTO_UDP

@@ -11,6 +11,7 @@
 #include "agent/metrics/page.h"
 #include "control/base/text_pool.h"
 #include "dataplane/dataplane.h"
+#include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
 #include "control/base/clock.h"
@@ -49,15 +50,20 @@ struct reading {
 
 /* -- reading ----------------------------------------------------------------------------------- */
 
-/* The name that its daemon left, or PORT/PROTOCOL. */
-static const char *name_service(struct reading *r, uint32_t port)
+/* The name that its daemon left, or [ADDRESS:]PORT/PROTOCOL. */
+static const char *name_service(struct reading *r, const struct frontend *f)
 {
-	const bool udp = port >> 16;
+	const bool udp = f->index >> 16;
 	const char *known =
-	    names_service_of_port(r->names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)port);
+	    names_service_of_port(r->names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)f->index, f->address_be);
+	char address[INET_ADDRSTRLEN] = "";
 
-	return known ? known
-		     : text_pool_print(&r->texts, "%u/%s", port & 0xffff, udp ? "udp" : "tcp");
+	if (known)
+		return known;
+	if (f->address_be)
+		inet_ntop(AF_INET, &f->address_be, address, sizeof(address));
+	return text_pool_print(&r->texts, "%s%s%u/%s", address, *address ? ":" : "", f->index & 0xffff,
+			       udp ? "udp" : "tcp");
 }
 
 /* A task's address, or its MAC where nobody left a name. */
@@ -132,11 +138,11 @@ static bool grow(void **all, size_t *room, size_t wanted, size_t size)
 }
 
 /* False: no memory. */
-static bool read_service(struct reading *r, uint32_t port, uint32_t index)
+static bool read_service(struct reading *r, const struct frontend *f, uint32_t index)
 {
 	const struct lb_ring ring = r->tables->rings[index];
 	const size_t before = r->backend_count;
-	const char *name = name_service(r, port);
+	const char *name = name_service(r, f);
 
 	if ((uint64_t)ring.backends + ring.backend_count > r->tables->backend_count)
 		return true;
@@ -159,15 +165,13 @@ static void read_services(struct reading *r)
 {
 	uint8_t *seen = calloc(r->tables->ring_count, 1);
 
-	for (uint32_t port = 0; seen && port < LB_PORTS_MAX; port++) {
-		const union {
-			uint64_t word;
-			struct lb_port port;
-		} at = {.word = lb_read_once((const uint64_t *)&r->tables->ports[port])};
-		const uint32_t ring = at.port.ring;
+	for (struct frontend f = {0}; seen && frontends_next(r->tables, &f);) {
+		const uint32_t ring = f.port.ring;
 
-		if (ring && ring < r->tables->ring_count && !seen[ring]++ &&
-		    !read_service(r, port, ring))
+		if (!ring || ring >= r->tables->ring_count || seen[ring])
+			continue;
+		seen[ring] = true;
+		if (!read_service(r, &f, ring))
 			break;
 	}
 	free(seen);

@@ -9,6 +9,7 @@
 
 #include "control/base/cleanup.h"
 #include "dataplane/dataplane.h"
+#include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
 #define SECOND_NS 1e9
@@ -85,8 +86,8 @@ static void count_services(const struct dp_view *view, struct traffic_sample *sa
 	const struct lb_tables *tables = dp_view_tables(view);
 	bool *seen = calloc(tables->ring_count, sizeof(*seen));
 
-	for (uint32_t i = 0; seen && i < LB_PORTS_MAX; i++) {
-		const uint32_t number = __atomic_load_n(&tables->ports[i].ring, __ATOMIC_RELAXED);
+	for (struct frontend f = {0}; seen && frontends_next(tables, &f);) {
+		const uint32_t number = f.port.ring;
 		struct lb_ring ring;
 
 		if (!number || number >= tables->ring_count || seen[number])

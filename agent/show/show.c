@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason_text.h"
@@ -49,18 +50,6 @@ static const char *or_dash(const char *text)
 	return text ? text : "-";
 }
 
-static struct lb_port port_at(const struct show *s, uint32_t index)
-{
-	union {
-		uint64_t word;
-		struct lb_port port;
-	} u = {.word = lb_read_once((const uint64_t *)&s->tables->ports[index])};
-
-	if (u.port.ring >= s->tables->ring_count)
-		u.port.ring = 0;
-	return u.port;
-}
-
 static uint8_t protocol_of(uint32_t index)
 {
 	return index >> 16 ? IPPROTO_UDP : IPPROTO_TCP;
@@ -71,9 +60,9 @@ static const char *protocol_name(uint8_t protocol)
 	return protocol == IPPROTO_UDP ? "udp" : "tcp";
 }
 
-static const char *service_name(const struct show *s, uint32_t index)
+static const char *service_name(const struct show *s, const struct frontend *f)
 {
-	return names_service_of_port(s->names, protocol_of(index), (uint16_t)index);
+	return names_service_of_port(s->names, protocol_of(f->index), (uint16_t)f->index, f->address_be);
 }
 
 static bool wanted(const struct show *s, const char *service)
@@ -92,47 +81,77 @@ static uint32_t generations_of(const struct show *s, uint32_t ring)
 	return n;
 }
 
-static json_t *service_json(const struct show *s, uint32_t index, struct lb_port port)
+/* The daemon may be changing the tables, so a ring's index can be stale. */
+static bool is_shown(const struct show *s, const struct frontend *f)
 {
-	const struct lb_ring *r = &s->tables->rings[port.ring];
-	const char *name = service_name(s, index);
+	return f->port.ring && f->port.ring < s->tables->ring_count && wanted(s, service_name(s, f));
+}
 
-	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b}", "name", name, "protocol",
-			 protocol_name(protocol_of(index)), "published", (int)(index & 0xffff),
+static json_t *options_json(const struct balancing *options)
+{
+	json_t *all = json_object();
+	char text[BALANCING_TEXT_SIZE];
+
+	BALANCING_FOR_EACH (option)
+		if (balancing_format(option, options, text))
+			json_object_set_new(all, option->name, json_string(text));
+	return all;
+}
+
+static json_t *service_json(const struct show *s, const struct frontend *f)
+{
+	const struct lb_port port = f->port;
+	const struct lb_ring *r = &s->tables->rings[port.ring];
+	const char *name = service_name(s, f);
+
+	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b,s:s?,s:o}", "name", name, "protocol",
+			 protocol_name(protocol_of(f->index)), "published", (int)(f->index & 0xffff),
 			 "target", (int)ntohs(port.target_port_be), "return",
 			 port.flags & LB_PORT_DSR ? "dsr" : "symmetric", "generation",
 			 (json_int_t)r->generation, "generations",
 			 (json_int_t)generations_of(s, port.ring), "ring_size", (json_int_t)r->size,
 			 "backends", (json_int_t)r->backend_count, "checksum",
-			 json_sprintf("%08x", r->checksum), "restricted", port.access != 0);
+			 json_sprintf("%08x", r->checksum), "restricted", port.access != 0, "address",
+			 f->address_be ? show_ip(f->address_be) : NULL, "options",
+			 options_json(names_options_of(s->names, name)));
+}
+
+static void service_row(const struct show *s, const struct frontend *f, int width)
+{
+	const struct lb_ring *r = &s->tables->rings[f->port.ring];
+	const char *name = service_name(s, f);
+	struct balancing options = *names_options_of(s->names, name);
+	char published[32], line[BALANCING_LINE_SIZE];
+
+	snprintf(published, sizeof(published), "%s%s%u/%s", f->address_be ? show_ip(f->address_be) : "",
+		 f->address_be ? ":" : "", f->index & 0xffff, protocol_name(protocol_of(f->index)));
+	options.address_count = options.dsr = 0; /* they have columns of their own */
+	balancing_format_line(&options, line);
+	printf("%-20s %-*s %-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s\n", or_dash(name), width, published,
+	       ntohs(f->port.target_port_be), f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric",
+	       r->generation, generations_of(s, f->port.ring), r->size, r->backend_count, r->checksum,
+	       f->port.access ? "restricted" : "open", *line ? line : "-");
 }
 
 int show_services(const struct show *s)
 {
 	json_t *all = json_array();
+	int width = 10;
 
+	FRONTENDS_FOR_EACH (s->tables, f)
+		if (f.address_be)
+			width = (int)strlen("255.255.255.255:65535/tcp");
 	if (!s->json)
-		printf("%-20s %-10s %-6s %-9s %10s %4s %9s %8s  %-8s  %s\n", "SERVICE", "PUBLISHED",
-		       "TARGET", "RETURN", "GENERATION", "LIVE", "RING SIZE", "BACKENDS",
-		       "CHECKSUM", "ACCESS");
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++) {
-		struct lb_port port = port_at(s, i);
-		const struct lb_ring *r = &s->tables->rings[port.ring];
-		char published[16];
-
-		if (!port.ring || !wanted(s, service_name(s, i)))
+		printf("%-20s %-*s %-6s %-9s %10s %4s %9s %8s  %-8s  %-10s  %s\n", "SERVICE", width,
+		       "PUBLISHED", "TARGET", "RETURN", "GENERATION", "LIVE", "RING SIZE", "BACKENDS",
+		       "CHECKSUM", "ACCESS", "OPTIONS");
+	FRONTENDS_FOR_EACH (s->tables, f) {
+		if (!is_shown(s, &f))
 			continue;
-		if (s->json) {
-			json_array_append_new(all, service_json(s, i, port));
-			continue;
-		}
-		snprintf(published, sizeof(published), "%u/%s", i & 0xffff,
-			 protocol_name(protocol_of(i)));
-		printf("%-20s %-10s %-6u %-9s %10u %4u %9u %8u  %08x  %s\n",
-		       or_dash(service_name(s, i)), published, ntohs(port.target_port_be),
-		       port.flags & LB_PORT_DSR ? "dsr" : "symmetric", r->generation,
-		       generations_of(s, port.ring), r->size, r->backend_count, r->checksum,
-		       port.access ? "restricted" : "open");
+		if (s->json)
+			json_array_append_new(all, service_json(s, &f));
+		else
+			service_row(s, &f, width);
 	}
 	if (s->json)
 		return show_json(all);
@@ -229,15 +248,14 @@ int show_backends(const struct show *s)
 		printf("%-20s %-12s %-15s %-17s %-10s %-6s %6s %7s %12s %14s %11s\n", "SERVICE",
 		       "NODE", "ADDRESS", "MAC", "KIND", "STATE", "WEIGHT", "SHARE", "PACKETS IN",
 		       "BYTES IN", "CONNECTIONS");
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++) {
-		struct lb_port port = port_at(s, i);
-		const struct lb_ring *r = &s->tables->rings[port.ring];
+	FRONTENDS_FOR_EACH (s->tables, f) {
+		const struct lb_ring *r = is_shown(s, &f) ? &s->tables->rings[f.port.ring] : NULL;
 
-		if (!port.ring || seen[port.ring]++ || !wanted(s, service_name(s, i)) ||
-		    (uint64_t)r->backends + r->backend_count > s->tables->backend_count)
+		if (!r || seen[f.port.ring] || (uint64_t)r->backends + r->backend_count > s->tables->backend_count)
 			continue;
+		seen[f.port.ring] = true;
 		for (uint32_t o = 0; o < r->backend_count; o++)
-			backend_row(s, all, service_name(s, i), r, o);
+			backend_row(s, all, service_name(s, &f), r, o);
 	}
 	free(seen);
 	if (s->json)
@@ -297,7 +315,7 @@ static void flow_print(const struct show *s, json_t *all, const struct flow_row 
 	uint16_t published = ntohs((uint16_t)(f->value >> 32));
 	uint32_t client = (uint32_t)f->key;
 	uint16_t client_port = ntohs((uint16_t)(f->key >> 32));
-	const char *service = names_service_of_port(s->names, protocol, published);
+	const char *service = names_service_of_port(s->names, protocol, published, f->via->addr_be);
 	const char *state = state_name(f->key, (uint32_t)f->value & LB_FLOW_STATE_MASK);
 	char from[32], to[32];
 
@@ -337,7 +355,7 @@ static void list_flow(void *context, const struct lb_flow *flow)
 	row.task = &s->tables->tasks[lb_flow_task(row.key)];
 	row.via = &s->tables->vias[lb_flow_via(row.value)];
 	if (!wanted(s, names_service_of_port(s->names, lb_flow_is_udp(row.key) ? IPPROTO_UDP : IPPROTO_TCP,
-					     ntohs(lb_flow_port(row.value)))))
+					     ntohs(lb_flow_port(row.value)), row.via->addr_be)))
 		return;
 	flow_print(s, l->all, &row, lb_flow_age(row.value, l->now) * l->tick);
 	l->shown++;

@@ -93,6 +93,15 @@ static void say_ring(const struct show *s, struct lb_env *env, const char *servi
 	}
 }
 
+static void say_options(const struct show *s, const char *service)
+{
+	char line[BALANCING_LINE_SIZE];
+
+	balancing_format_line(names_options_of(s->names, service), line);
+	if (*line)
+		printf("  options: %s\n", line);
+}
+
 /* Which rule decides on the client. */
 static void say_access(struct lb_env *env, const struct trace *t, struct lb_port port)
 {
@@ -177,7 +186,7 @@ static struct lb_env *private_env(const struct lb_tables *tables, struct lb_tabl
 int trace_packet(const struct show *s, const struct trace *t)
 {
 	uint32_t index = lb_port_index(t->dport_be, t->protocol == LB_PROTO_UDP);
-	const char *service = names_service_of_port(s->names, t->protocol, ntohs(t->dport_be));
+	const char *service = names_service_of_port(s->names, t->protocol, ntohs(t->dport_be), t->daddr_be);
 	struct lb_host_frame frame = {.head = HEADROOM, .size = FRAME_MAX + HEADROOM};
 	struct lb_tables copy;
 	struct lb_env *env = private_env(s->tables, &copy);
@@ -200,13 +209,16 @@ int trace_packet(const struct show *s, const struct trace *t)
 					   : ", mid-flow");
 	if (!lb_is_own(env, s->tables->config, t->daddr_be))
 		printf("  %s is not an address of this node, nor a virtual IP\n", show_ip(t->daddr_be));
-	port = lb_port_read(env, index);
+	port = lb_port_read(env, index, t->daddr_be);
 	if (port.ring) {
 		printf("  published port %u: service %s, target port %u, return %s\n",
 		       ntohs(t->dport_be), service ? service : "?", ntohs(port.target_port_be),
 		       port.flags & LB_PORT_DSR ? "dsr" : "symmetric");
+		say_options(s, service);
 		say_access(env, t, port);
 		say_ring(s, env, service, t, port);
+	} else if (lb_port_word(env, index)) {
+		printf("  port %u is published at other addresses only\n", ntohs(t->dport_be));
 	} else {
 		printf("  port %u is not published\n", ntohs(t->dport_be));
 	}

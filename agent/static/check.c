@@ -186,6 +186,12 @@ static int check_addresses(const struct mesh *mesh, const char *file, struct err
 			 file, address_where(later).text, text, address_where(earlier).text);
 }
 
+/* Without addresses of its own a service claims address 0, which stands for all others. */
+static uint32_t frontend_addresses(const struct static_service *service)
+{
+	return service->balancing.address_count ? service->balancing.address_count : 1;
+}
+
 static int check_ports(const struct mesh *mesh, const char *file, struct error *error)
 {
 	__attribute__((cleanup(claims_release))) struct claims claims = {0};
@@ -194,17 +200,19 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	int rc;
 
 	for (uint32_t i = 0; i < mesh->service_count; i++)
-		count += mesh->services[i].port_count;
+		count += (size_t)mesh->services[i].port_count * frontend_addresses(&mesh->services[i]);
 	rc = claims_open(&claims, count, file, error);
 	if (rc < 0)
 		return rc;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct static_service *service = &mesh->services[i];
 		for (uint32_t j = 0; j < service->port_count; j++)
-			claims_add(&claims,
-				   (uint64_t)service->ports[j].protocol << 16 |
-				       service->ports[j].published,
-				   i, j);
+			for (uint32_t a = 0; a < frontend_addresses(service); a++)
+				claims_add(&claims,
+					   (uint64_t)service->balancing.addresses_be[a] << 32 |
+					       (uint64_t)service->ports[j].protocol << 16 |
+					       service->ports[j].published,
+					   i, j);
 	}
 	later = claims_conflict(&claims, mesh, NULL, &earlier);
 	if (!later)
@@ -214,8 +222,38 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	    "%s: services[%u].ports[%u]: published port %u/%s is already used by service "
 	    "\"%s\" (services[%u]); publish another",
 	    file, later->outer, later->inner, (unsigned int)(later->key & 0xffff),
-	    later->key >> 16 == IPPROTO_UDP ? "udp" : "tcp", mesh->services[earlier->outer].name,
+	    (uint8_t)(later->key >> 16) == IPPROTO_UDP ? "udp" : "tcp", mesh->services[earlier->outer].name,
 	    earlier->outer);
+}
+
+static bool is_answered(const struct mesh *mesh, uint32_t address_be)
+{
+	for (uint32_t i = 0; i < mesh->vip_count; i++)
+		if (mesh->vips[i].s_addr == address_be)
+			return true;
+	for (const struct static_node *node = mesh->nodes; node < mesh->nodes + mesh->node_count; node++)
+		for (uint32_t i = 0; i < node->address_count; i++)
+			if (node->addresses[i].s_addr == address_be)
+				return true;
+	return false;
+}
+
+/* Announced addresses need no other entry. */
+static int check_service_addresses(const struct mesh *mesh, const char *file, struct error *error)
+{
+	char text[INET_ADDRSTRLEN];
+
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		const struct balancing *options = &mesh->services[i].balancing;
+
+		for (uint32_t a = 0; !options->announce && a < options->address_count; a++)
+			if (!is_answered(mesh, options->addresses_be[a]))
+				return error_set(error, -EINVAL,
+						 "%s: services[%u].addresses: no node answers at %s; add it to "
+						 "vips or to a node's addresses",
+						 file, i, inet_ntop(AF_INET, &options->addresses_be[a], text, sizeof(text)));
+	}
+	return 0;
 }
 
 static const struct static_backend *claim_backend(const struct mesh *mesh, const struct claim *claim)
@@ -330,6 +368,8 @@ int mesh_check(const struct mesh *mesh, const char *file, struct error *error)
 		rc = check_addresses(mesh, file, error);
 	if (rc == 0)
 		rc = check_ports(mesh, file, error);
+	if (rc == 0)
+		rc = check_service_addresses(mesh, file, error);
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		backends += mesh->services[i].backend_count;
 	if (rc == 0)

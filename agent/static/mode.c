@@ -16,6 +16,7 @@
 #include "agent/metrics/data_plane.h"
 #include "agent/metrics/server.h"
 #include "agent/network/access_file.h"
+#include "agent/mesh/names.h"
 #include "agent/static/convert.h"
 #include "control/base/notify.h"
 
@@ -104,6 +105,7 @@ static void keep_names(const struct daemon *d)
 	for (uint32_t s = 0; s < m->service_count; s++) {
 		const struct static_service *service = &m->services[s];
 
+		names_print_options(f, service->name, &service->balancing);
 		for (uint32_t p = 0; p < service->port_count; p++)
 			fprintf(f, "port %s %u %u\n", service->name, service->ports[p].protocol,
 				service->ports[p].published);

@@ -1,5 +1,5 @@
 # A node's part in the cluster: assignments in, reports out; its part in the mesh.
-worker_deps = [container_dep, dns_dep, dataplane_dep, proto_dep, firewall_dep, task_network_dep, zlib_dep]
+worker_deps = [names_dep, container_dep, dns_dep, dataplane_dep, proto_dep, firewall_dep, task_network_dep, zlib_dep]
 worker_lib = static_library('worker',
   'adopt.c', 'allow.c', 'alone.c', 'assign.c', 'describe.c', 'drain.c', 'end.c', 'events.c', 'fetch.c', 'finish.c', 'logs.c',
   'message_files.c', 'names.c', 'outside.c', 'standalone.c', 'prepare.c', 'publish.c', 'ready.c', 'steps.c', 'task.c', 'task_files.c',

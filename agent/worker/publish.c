@@ -39,15 +39,14 @@ struct place {
 	struct in_addr at;
 };
 
-/* The same port of a container, at another address: -p 127.0.0.1:80:80 -p 192.0.2.1:80:80. */
+/* The same port at another address: -p 127.0.0.1:80:80 and -p 192.0.2.1:80:80. */
 static bool is_beside(const struct place *a, const struct place *b)
 {
-	return a->port->target_port == b->port->target_port && a->at.s_addr && b->at.s_addr &&
-	       a->at.s_addr != b->at.s_addr;
+	return a->at.s_addr && b->at.s_addr && a->at.s_addr != b->at.s_addr;
 }
 
-/* By a task that has begun and has not ended. The data plane has one service for each port of the node. */
-static bool has_port(const struct task *task, const struct place *wanted, uint32_t number, bool own)
+/* By a task that has begun and has not ended. */
+static bool has_port(const struct task *task, const struct place *wanted, uint32_t number)
 {
 	if (task->status.state != FL__TASK_STATE__STARTING &&
 	    task->status.state != FL__TASK_STATE__RUNNING)
@@ -56,8 +55,7 @@ static bool has_port(const struct task *task, const struct place *wanted, uint32
 		const struct place has = {&task->status.ports[i], address_of(task, i)};
 
 		if (has.port->published_port == number &&
-		    has.port->protocol == wanted->port->protocol &&
-		    !(own && is_beside(&has, wanted)))
+		    has.port->protocol == wanted->port->protocol && !is_beside(&has, wanted))
 			return true;
 	}
 	return false;
@@ -82,21 +80,21 @@ static int try_bind(const struct place *wanted, uint32_t number)
 }
 
 /* By a service, on all nodes. The leader sees to that for services' own tasks; one that runs was first. */
-static bool is_service_port(const struct task *task, const Fl__PortConfig *port, uint32_t number)
+static bool is_service_port(const struct task *task, const struct place *wanted, uint32_t number)
 {
 	return task->status.state < FL__TASK_STATE__RUNNING &&
-	       mesh_apply_publishes(task->worker->mesh, (uint8_t)protocol_of(port),
-				    (uint16_t)number);
+	       mesh_apply_publishes(task->worker->mesh, (uint8_t)protocol_of(wanted->port),
+				    (uint16_t)number, wanted->at);
 }
 
 /* 0 or as try_bind. */
 static int look_at_port(const struct task *task, const struct place *wanted, uint32_t number)
 {
 	for (const struct task *other = task->worker->first; other; other = other->next) {
-		if (has_port(other, wanted, number, other == task))
+		if (has_port(other, wanted, number))
 			return -EADDRINUSE;
 	}
-	return is_service_port(task, wanted->port, number) ? -EADDRINUSE : try_bind(wanted, number);
+	return is_service_port(task, wanted, number) ? -EADDRINUSE : try_bind(wanted, number);
 }
 
 static int refuse_port(const struct place *wanted, int rc, struct error *error)
@@ -171,7 +169,8 @@ static int add_port(struct dp_port *ports, size_t *count, const struct dp_port *
 	struct dp_port *known = ports;
 
 	while (known < ports + *count &&
-	       (known->published != port->published || known->protocol != port->protocol))
+	       (known->published != port->published || known->protocol != port->protocol ||
+		known->target != port->target))
 		known++;
 	if (known == ports + *count)
 		ports[(*count)++] = *port;

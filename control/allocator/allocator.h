@@ -67,7 +67,8 @@ void allocator_get_status(const struct allocator *allocator, struct allocator_st
 int allocator_check_network(const struct store_view *view, const Fl__NetworkSpec *spec,
 			    struct error *error);
 /* The ports a service publishes; service_id: its own when it is being updated, else NULL. -EEXIST:
- * "port '8000' is already in use by service 'web' (id) as an ingress port". */
+ * "port '8000' is already in use by service 'web' (id) as an ingress port". Services may share an
+ * ingress port at different addresses (balancing_addresses_collide). */
 int allocator_check_ports(const struct store_view *view, const char *service_id,
-			  const Fl__EndpointSpec *spec, struct error *error);
+			  const Fl__ServiceSpec *spec, struct error *error);
 #endif

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/state.h"
+#include "control/orchestrator/balancing.h"
 
 static bool is_ingress(const Fl__PortConfig *port)
 {
@@ -25,27 +26,38 @@ static bool is_same_port(const Fl__PortConfig *a, const Fl__PortConfig *b)
 /* --- Conflicts --- */
 
 /* A service's port that stands in the way of one; NULL: none. Two of host mode do not: which nodes
- * they meet on is the scheduler's business. */
+ * they meet on is the scheduler's business. apart: the two services have different addresses. */
 static const Fl__PortConfig *in_the_way(const Fl__PortConfig *port, Fl__PortConfig *const *others,
-					size_t count)
+					size_t count, bool apart)
 {
 	for (size_t i = 0; i < count; i++) {
-		if (is_same_port(port, others[i]) && (is_ingress(port) || is_ingress(others[i])))
+		const int ingress = is_ingress(port) + is_ingress(others[i]);
+
+		if (is_same_port(port, others[i]) && (ingress == 1 || (ingress == 2 && !apart)))
 			return others[i];
 	}
 	return NULL;
 }
 
-static const Fl__PortConfig *in_the_way_of_service(const Fl__PortConfig *port,
+/* wanted: the addresses that the port is to have; NULL: the number must be free at all of them. */
+static const Fl__PortConfig *in_the_way_of_service(const Fl__PortConfig *port, const struct balancing *wanted,
 						   const Fl__Service *service)
 {
 	const Fl__EndpointSpec *spec = service->spec ? service->spec->endpoint_spec : NULL;
+	const Fl__Endpoint *endpoint = service->endpoint;
 	const Fl__PortConfig *found = NULL;
+	struct balancing its;
 
-	if (spec)
-		found = in_the_way(port, spec->ports, spec->n_ports);
-	if (!found && service->endpoint)
-		found = in_the_way(port, service->endpoint->ports, service->endpoint->n_ports);
+	if (spec && in_the_way(port, spec->ports, spec->n_ports, false)) {
+		its = service_balancing(service->spec);
+		found = in_the_way(port, spec->ports, spec->n_ports,
+				   wanted && !balancing_addresses_collide(wanted, &its));
+	}
+	if (!found && endpoint && in_the_way(port, endpoint->ports, endpoint->n_ports, false)) {
+		its = service_balancing_in_force(service);
+		found = in_the_way(port, endpoint->ports, endpoint->n_ports,
+				   wanted && !balancing_addresses_collide(wanted, &its));
+	}
 	return found;
 }
 
@@ -59,8 +71,10 @@ static int complain(const Fl__PortConfig *port, const Fl__Service *service, int 
 }
 
 int allocator_check_ports(const struct store_view *view, const char *service_id,
-			  const Fl__EndpointSpec *spec, struct error *error)
+			  const Fl__ServiceSpec *service_spec, struct error *error)
 {
+	const Fl__EndpointSpec *spec = service_spec->endpoint_spec;
+	const struct balancing wanted = service_balancing(service_spec);
 	struct store_iterator services;
 	const Fl__Service *service;
 
@@ -72,7 +86,7 @@ int allocator_check_ports(const struct store_view *view, const char *service_id,
 			continue;
 		for (size_t i = 0; i < spec->n_ports; i++) {
 			const Fl__PortConfig *other =
-			    in_the_way_of_service(spec->ports[i], service);
+			    in_the_way_of_service(spec->ports[i], &wanted, service);
 
 			if (other)
 				return complain(other, service, -EEXIST, error);
@@ -82,14 +96,15 @@ int allocator_check_ports(const struct store_view *view, const char *service_id,
 }
 
 static const Fl__Service *blocking_service(const struct allocator *allocator, const char *id,
-					   const Fl__PortConfig *port, const Fl__PortConfig **other)
+					   const Fl__PortConfig *port, const struct balancing *wanted,
+					   const Fl__PortConfig **other)
 {
 	const struct allocation *service;
 	size_t slot = 0;
 
 	while ((service = id_map_next(&allocator->objects[ALLOCATION_SERVICES], &slot))) {
 		*other = strcmp(service->id, id) != 0
-			     ? in_the_way_of_service(port, service_of(service))
+			     ? in_the_way_of_service(port, wanted, service_of(service))
 			     : NULL;
 		if (*other)
 			return service_of(service);
@@ -98,6 +113,30 @@ static const Fl__Service *blocking_service(const struct allocator *allocator, co
 }
 
 /* --- Giving them out --- */
+
+/* A port is claimed once for each of the service's addresses, or else once for address 0. */
+static uint32_t claim_count(const struct balancing *at)
+{
+	return at->address_count ? at->address_count : 1;
+}
+
+static range_value claim_of(const struct balancing *at, uint32_t i, uint32_t number)
+{
+	return (range_value)at->addresses_be[i] << 32 | number;
+}
+
+static bool is_unclaimed(const struct range_set *set, const struct balancing *at, uint32_t number)
+{
+	range_value found;
+
+	for (uint32_t i = 0; i < at->address_count; i++) {
+		const range_value claim = claim_of(at, i, number);
+
+		if (range_set_find(set, claim, claim, claim, 1, &found))
+			return false;
+	}
+	return true;
+}
 
 /* What the same port had before, unless that was the user's choice, or has been kept for another.
  */
@@ -123,7 +162,8 @@ static uint32_t earlier_number(const Fl__Service *service, const Fl__PortConfig 
 }
 
 /* Host mode takes nothing from the set, but a node cannot answer one port in both modes. */
-static int choose_number(struct allocator *allocator, const char *id, Fl__PortConfig *port)
+static int choose_number(struct allocator *allocator, const char *id, const struct balancing *at,
+			 Fl__PortConfig *port)
 {
 	const struct range_set *set = set_of(allocator, port->protocol);
 	range_value from = ALLOCATOR_PORT_FIRST, found;
@@ -131,7 +171,8 @@ static int choose_number(struct allocator *allocator, const char *id, Fl__PortCo
 
 	while (!range_set_find(set, from, ALLOCATOR_PORT_LAST, from, 1, &found)) {
 		port->published_port = (uint32_t)found;
-		if (!blocking_service(allocator, id, port, &other))
+		if (is_unclaimed(set, at, port->published_port) &&
+		    !blocking_service(allocator, id, port, NULL, &other))
 			return 0;
 		from = found + 1;
 	}
@@ -140,20 +181,24 @@ static int choose_number(struct allocator *allocator, const char *id, Fl__PortCo
 }
 
 static int take_number(struct allocator *allocator, const struct allocation *service,
-		       const Fl__PortConfig *port, struct claims *claims, struct error *error)
+		       const struct balancing *at, const Fl__PortConfig *port, struct claims *claims,
+		       struct error *error)
 {
 	struct range_set *set = set_of(allocator, port->protocol);
 	const Fl__PortConfig *other;
 	const Fl__Service *blocking;
-	int rc;
+	int rc = 0;
 
-	if (claims_have(&service->claims, set, port->published_port))
-		return 0; /* as before */
-	blocking = blocking_service(allocator, service->id, port, &other);
 	/* One that has only asked for it waits in its turn; one that has it is in the set. */
-	rc = claims_take(claims, set, port->published_port, port->published_port, NULL);
+	for (uint32_t i = 0; !rc && i < claim_count(at); i++) {
+		const range_value claim = claim_of(at, i, port->published_port);
+
+		if (!claims_have(&service->claims, set, claim))
+			rc = claims_take(claims, set, claim, claim, NULL);
+	}
 	if (rc != -EEXIST)
 		return rc;
+	blocking = blocking_service(allocator, service->id, port, at, &other);
 	if (blocking)
 		return complain(other, blocking, -EINVAL, error);
 	return error_set(error, -EINVAL, "port '%u' is already in use as an ingress port",
@@ -164,6 +209,7 @@ static int allocate_one(struct allocator *allocator, const struct allocation *se
 			Fl__PortConfig *ports, size_t at, struct claims *claims,
 			struct error *error)
 {
+	const struct balancing wanted = service_balancing(service_of(service)->spec);
 	Fl__PortConfig *port = &ports[at];
 
 	if (!is_ingress(port))
@@ -172,11 +218,11 @@ static int allocate_one(struct allocator *allocator, const struct allocation *se
 		port->published_port = earlier_number(service_of(service), ports, at);
 		port->has_published_port = true;
 	}
-	if (!port->published_port && choose_number(allocator, service->id, port))
+	if (!port->published_port && choose_number(allocator, service->id, &wanted, port))
 		return error_set(error, -EINVAL,
 				   "no port is left in %d-%d to publish port %u on",
 				   ALLOCATOR_PORT_FIRST, ALLOCATOR_PORT_LAST, port->target_port);
-	return take_number(allocator, service, port, claims, error);
+	return take_number(allocator, service, &wanted, port, claims, error);
 }
 
 int ports_allocate(struct allocator *allocator, const struct allocation *service,
@@ -199,19 +245,21 @@ int ports_allocate(struct allocator *allocator, const struct allocation *service
 
 int ports_take(struct allocator *allocator, struct allocation *service)
 {
+	const struct balancing at = service_balancing_in_force(service_of(service));
 	const Fl__Endpoint *endpoint = service_of(service)->endpoint;
 
 	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++) {
 		const Fl__PortConfig *port = endpoint->ports[i];
-		int rc;
 
-		if (!is_ingress(port) || !port->published_port)
-			continue;
-		rc = claims_take(&service->claims, set_of(allocator, port->protocol),
-				 port->published_port, port->published_port, NULL);
-		if (rc == -ENOMEM)
-			return rc;
-		allocator->conflicts += rc == -EEXIST;
+		for (uint32_t a = 0; is_ingress(port) && port->published_port && a < claim_count(&at); a++) {
+			const range_value claim = claim_of(&at, a, port->published_port);
+			const int rc = claims_take(&service->claims, set_of(allocator, port->protocol), claim,
+						   claim, NULL);
+
+			if (rc == -ENOMEM)
+				return rc;
+			allocator->conflicts += rc == -EEXIST;
+		}
 	}
 	return 0;
 }

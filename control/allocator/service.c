@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/state.h"
+#include "control/orchestrator/balancing.h"
 #include "control/store/message.h"
 
 static const Fl__EndpointSpec *endpoint_spec_of(const Fl__Service *service)
@@ -111,6 +112,13 @@ static bool has_all_ports(const Fl__Endpoint *endpoint, const Fl__EndpointSpec *
 	return true;
 }
 
+static bool has_its_addresses(const Fl__Service *service)
+{
+	const struct balancing wanted = service_balancing(service->spec), has = service_balancing_in_force(service);
+
+	return memcmp(wanted.addresses_be, has.addresses_be, sizeof(has.addresses_be)) == 0;
+}
+
 int service_needs(const struct allocator *allocator, const Fl__Service *service)
 {
 	const Fl__EndpointSpec *spec = endpoint_spec_of(service);
@@ -126,7 +134,7 @@ int service_needs(const struct allocator *allocator, const Fl__Service *service)
 		same = message_equal(endpoint->spec ? &endpoint->spec->base : NULL, &spec->base);
 		if (same < 0)
 			return same;
-		if (!same || !has_all_ports(endpoint, spec))
+		if (!same || !has_all_ports(endpoint, spec) || !has_its_addresses(service))
 			return 1;
 	} else if (spec->n_ports) {
 		return 1;
@@ -230,6 +238,7 @@ static int write_endpoint(const Fl__Service *service, const struct draft *draft,
 			  struct transaction *transaction)
 {
 	const Fl__EndpointSpec *spec = endpoint_spec_of(service);
+	struct balancing options = service_balancing(service->spec);
 	Fl__Endpoint endpoint = FL__ENDPOINT__INIT;
 	Fl__Service update = *service;
 
@@ -238,6 +247,8 @@ static int write_endpoint(const Fl__Service *service, const struct draft *draft,
 	endpoint.n_ports = spec->n_ports;
 	endpoint.virtual_ips = draft->ip_list;
 	endpoint.n_virtual_ips = ips;
+	endpoint.addresses = options.addresses_be;
+	endpoint.n_addresses = options.address_count;
 	update.endpoint = &endpoint;
 	update.allocation_error = NULL;
 	return transaction_update(transaction, &update.base);

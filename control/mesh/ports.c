@@ -8,13 +8,14 @@
  *   8000:80   8001:80   both
  *   8000:80   removed   8000:80, without new connections
  *
- * A port that another service publishes by now is that one's at once.
+ * A port that another service publishes by now at one of its addresses is that one's at once.
  */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "control/mesh/state.h"
+#include "control/orchestrator/balancing.h"
 
 static bool is_in_mesh(const Fl__PortConfig *port)
 {
@@ -81,16 +82,23 @@ static bool endpoint_has(const Fl__Endpoint *endpoint, const Fl__MeshPort *port)
 	return false;
 }
 
-static bool is_anothers(const struct mesh_table *table, const char *id, const Fl__PortConfig *from)
+static bool is_anothers(const struct mesh_table *table, const struct mesh_service *own,
+			const Fl__PortConfig *from)
 {
 	const Fl__MeshPort port = mesh_port_of(from);
 	const Fl__Service *service;
 	struct store_iterator i;
 
 	store_iterate(table->view, STORE_SERVICE, &i);
-	while ((service = store_next(&i)))
-		if (strcmp(service->id, id) != 0 && endpoint_has(service->endpoint, &port))
+	while ((service = store_next(&i))) {
+		struct balancing options;
+
+		if (strcmp(service->id, own->item.id) == 0 || !endpoint_has(service->endpoint, &port))
+			continue;
+		options = service_balancing_in_force(service);
+		if (balancing_addresses_collide(&own->balancing, &options))
 			return true;
+	}
 	return false;
 }
 
@@ -103,13 +111,13 @@ static bool is_listed(const struct ports *ports, const Fl__PortConfig *port)
 }
 
 /* Those of tasks that are there, and that the service has no more. */
-static int add_left(struct ports *ports, const struct mesh_table *table, const char *id)
+static int add_left(struct ports *ports, const struct mesh_table *table, const struct mesh_service *service)
 {
 	struct store_iterator i;
 	const Fl__Task *task;
 	int rc = 0;
 
-	store_iterate_index(table->view, STORE_TASKS_BY_SERVICE, id, &i);
+	store_iterate_index(table->view, STORE_TASKS_BY_SERVICE, service->item.id, &i);
 	while (!rc && (task = store_next(&i))) {
 		const Fl__Endpoint *endpoint = task->endpoint;
 
@@ -118,7 +126,7 @@ static int add_left(struct ports *ports, const struct mesh_table *table, const c
 		for (size_t k = 0; !rc && endpoint && k < endpoint->n_ports; k++)
 			if (is_in_mesh(endpoint->ports[k]) &&
 			    !is_listed(ports, endpoint->ports[k]) &&
-			    !is_anothers(table, id, endpoint->ports[k]))
+			    !is_anothers(table, service, endpoint->ports[k]))
 				rc = add(ports, endpoint->ports[k]);
 	}
 	return rc;
@@ -171,7 +179,7 @@ int mesh_ports_take(struct mesh_service *service, const struct mesh_table *table
 
 	for (size_t i = 0; !rc && i < ports.published; i++)
 		ports.items[i].target = target_of(table, id, &ports.items[i]);
-	rc = rc ? rc : add_left(&ports, table, id);
+	rc = rc ? rc : add_left(&ports, table, service);
 	if (rc) {
 		free(ports.items);
 		return rc;

@@ -15,6 +15,17 @@ struct balancing service_balancing(const Fl__ServiceSpec *spec)
 	return options;
 }
 
+struct balancing service_balancing_in_force(const Fl__Service *service)
+{
+	const size_t granted = service->endpoint ? service->endpoint->n_addresses : 0;
+	struct balancing options = service_balancing(service->spec);
+
+	options.address_count = granted < BALANCING_ADDRESSES_MAX ? (uint32_t)granted : BALANCING_ADDRESSES_MAX;
+	for (uint32_t i = 0; i < BALANCING_ADDRESSES_MAX; i++)
+		options.addresses_be[i] = i < granted ? service->endpoint->addresses[i] : 0;
+	return options;
+}
+
 static uint32_t level_of(const Fl__NodeDescription *description)
 {
 	return description ? description->balancing_level : 0;

@@ -12,6 +12,8 @@
 
 /* spec may be NULL. Skips invalid labels, which an early release stored unchecked. */
 struct balancing service_balancing(const Fl__ServiceSpec *spec);
+/* The same with the addresses that the allocator has granted, which follow the label once they are free. */
+struct balancing service_balancing_in_force(const Fl__Service *service);
 
 /* Whether all nodes know the options. Nodes that are down count, because they may return. -EINVAL. */
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error);

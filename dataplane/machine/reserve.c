@@ -22,7 +22,7 @@ void reserve_published_ports(const struct lb_tables *tables, uint64_t ports[RESE
 {
 	memset(ports, 0, RESERVE_WORDS * sizeof(*ports));
 	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
-		if (tables->ports[i].ring)
+		if (tables->ports[i].ring || tables->ports[i].access) /* or a list by address */
 			ports[(i & 0xffff) / 64] |= 1ULL << (i % 64);
 }
 

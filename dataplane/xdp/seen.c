@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/frontends.h"
 #include "lbtables/ring.h"
 
 int seen_begin(struct seen *seen, const struct lb_config *config, uint32_t services)
@@ -35,6 +36,7 @@ static uint64_t digest_of(const struct tables_service *s)
 	const struct tables_given *g = s->given;
 	const uint64_t parts[] = {
 	    ring_name(s->ports, s->port_count * sizeof(*s->ports)),
+	    s->addresses ? ring_name(s->addresses, s->port_count * sizeof(*s->addresses)) : 0,
 	    ring_name(s->backends, s->backend_count * sizeof(*s->backends)),
 	    ring_name(&s->balancing, sizeof(s->balancing)),
 	    s->port_count, s->backend_count, s->ring_size, s->flags,
@@ -44,14 +46,22 @@ static uint64_t digest_of(const struct tables_service *s)
 	return ring_name(parts, sizeof(parts));
 }
 
+static bool has_frontend(const struct lb_tables *tables, uint32_t name, uint32_t index, uint32_t address_be)
+{
+	const struct frontend found = frontends_find(tables, index, address_be);
+
+	return found.port.ring && found.address_be == address_be && tables->rings[found.port.ring].service == name;
+}
+
 /* Another service may have taken a port meanwhile. */
 static bool has_ports(const struct lb_tables *tables, const struct tables_service *s)
 {
 	for (uint32_t i = 0; i < s->port_count; i++) {
-		uint32_t ring = tables->ports[s->ports[i].index].ring;
+		const struct tables_addresses *at = s->addresses ? &s->addresses[i] : NULL;
 
-		if (!ring || tables->rings[ring].service != s->name)
-			return false;
+		for (uint32_t a = 0; a < tables_address_count(at); a++)
+			if (!has_frontend(tables, s->name, s->ports[i].index, tables_address(at, a)))
+				return false;
 	}
 	return true;
 }

@@ -9,14 +9,69 @@
 #include "lbtables/lb_backend.h"
 #include "lbtables/ring.h"
 
-static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s,
-		       const struct task_list *l, uint64_t *keep, struct dp_applied *applied)
+_Static_assert((int)DP_PORT_ADDRESSES_MAX <= (int)BALANCING_ADDRESSES_MAX, "both fit struct tables_addresses");
+
+/* All that the mesh publishes. */
+struct published {
+	uint64_t ports[LB_PORTS_MAX / 64];
+	uint64_t shared[LB_PORTS_MAX / 64]; /* ports that it names more than once */
+	size_t count;
+	uint64_t frontends[]; /* filled service by service */
+};
+
+static uint32_t index_of(const struct dp_port *p)
 {
+	return lb_port_index(htons(p->published), p->protocol == IPPROTO_UDP);
+}
+
+static struct published *published_new(const struct dp_mesh *mesh)
+{
+	struct published *all;
+	size_t room = 0;
+
+	for (uint32_t s = 0; s < mesh->service_count; s++)
+		room += (size_t)mesh->services[s].port_count * BALANCING_ADDRESSES_MAX;
+	all = calloc(1, sizeof(*all) + room * sizeof(all->frontends[0]));
+	for (uint32_t s = 0; all && s < mesh->service_count; s++) {
+		for (uint32_t i = 0; i < mesh->services[s].port_count; i++) {
+			const uint32_t index = index_of(&mesh->services[s].ports[i]);
+			const uint64_t bit = 1ULL << (index % 64);
+
+			all->shared[index / 64] |= all->ports[index / 64] & bit;
+			all->ports[index / 64] |= bit;
+		}
+	}
+	return all;
+}
+
+/* A container's addresses become frontends only where it shares the port. Otherwise they stay in *p, for
+ * the access rows, which version 0.1.0 also understands after a downgrade. */
+static void take_addresses(struct published *all, const struct dp_service *s, struct dp_port *p,
+			   struct tables_addresses *at)
+{
+	const uint32_t index = index_of(p);
+
+	at->count = s->balancing.address_count;
+	memcpy(at->addresses_be, s->balancing.addresses_be, sizeof(at->addresses_be));
+	if (p->at_count && all->shared[index / 64] >> (index % 64) & 1) {
+		for (at->count = 0; at->count < p->at_count; at->count++)
+			at->addresses_be[at->count] = p->at[at->count].s_addr;
+		p->at_count = 0;
+	}
+	for (uint32_t i = 0; i < tables_address_count(at); i++)
+		all->frontends[all->count++] = tables_frontend_key(index, tables_address(at, i));
+}
+
+static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s,
+		       const struct task_list *l, struct published *all, struct dp_applied *applied)
+{
+	struct tables_addresses *addresses = calloc(s->port_count + 1, sizeof(*addresses));
 	struct tables_backend *backends = calloc(s->backend_count + 1, sizeof(*backends));
 	struct tables_port *ports = calloc(s->port_count + 1, sizeof(*ports));
 	struct tables_service service = {
 	    .name = (uint32_t)ring_name(s->name, strlen(s->name)),
 	    .ports = ports,
+	    .addresses = addresses,
 	    .port_count = s->port_count,
 	    .backends = backends,
 	    .backend_count = s->backend_count,
@@ -27,7 +82,7 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 	};
 	uint32_t moved = 0;
 	bool here = false;
-	int err = backends && ports ? 0 : -ENOMEM;
+	int err = backends && ports && addresses ? 0 : -ENOMEM;
 
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {
 		const struct dp_backend *b = &s->backends[i];
@@ -42,12 +97,12 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 	if (dp->hooks.steer && !here)
 		service.flags |= LB_PORT_STEER;
 	for (uint32_t i = 0; i < s->port_count && !err; i++) {
-		const struct dp_port *p = &s->ports[i];
+		struct dp_port p = s->ports[i];
 
-		ports[i].index = lb_port_index(htons(p->published), p->protocol == IPPROTO_UDP);
-		ports[i].target_port_be = htons(p->target);
-		keep[ports[i].index / 64] |= 1ULL << (ports[i].index % 64);
-		err = compiled_port(&dp->compiled, dp->tables, mesh, s, p, &ports[i].access);
+		ports[i].index = index_of(&p);
+		ports[i].target_port_be = htons(p.target);
+		take_addresses(all, s, &p, &addresses[i]);
+		err = compiled_port(&dp->compiled, dp->tables, mesh, s, &p, &ports[i].access);
 	}
 	if (!err && !seen_service(&dp->seen, &dp->maps.tables, &service))
 		err = tables_set_service(dp->tables, &service, &moved);
@@ -56,6 +111,7 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 	applied->services++;
 	applied->ports += s->port_count;
 	applied->backends += s->backend_count;
+	free(addresses);
 	free(backends);
 	free(ports);
 	return err;
@@ -75,11 +131,11 @@ static const char *scarcest(const struct dataplane *dp)
 int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct task_list *l,
 		 struct dp_applied *applied, struct error *error)
 {
-	uint64_t *keep = calloc(LB_PORTS_MAX / 64, sizeof(*keep));
-	int err = keep ? 0 : -ENOMEM;
+	struct published *all = published_new(mesh);
+	int err = all ? 0 : -ENOMEM;
 
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++) {
-		err = set_service(dp, mesh, &mesh->services[i], l, keep, applied);
+		err = set_service(dp, mesh, &mesh->services[i], l, all, applied);
 		if (err == -EINVAL)
 			error_set(error, err,
 				  "service %s: its backends or its ring contradict themselves",
@@ -90,6 +146,11 @@ int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct 
 			    "service %s: the rules on who may reach its ports do not fit into the "
 			    "tables; name fewer addresses",
 			    mesh->services[i].name);
+		else if (err == -EMLINK)
+			error_set(error, err,
+				  "service %s: its addresses do not fit into the tables; publish fewer "
+				  "ports at single addresses",
+				  mesh->services[i].name);
 		else if (err == -ENOSPC)
 			error_set(
 			    error, err,
@@ -101,9 +162,15 @@ int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct 
 				  mesh->services[i].name, strerror(-err));
 	}
 	if (!err)
-		err = tables_keep_ports(dp->tables, keep);
+		err = tables_keep_ports(dp->tables, all->ports);
+	if (!err) {
+		err = tables_keep_frontends(dp->tables, all->frontends, all->count);
+		if (err)
+			error_set(error, err, "cannot take addresses off published ports: %s",
+				  err == -EMLINK ? "the tables are full" : strerror(-err));
+	}
 	if (!err)
 		compiled_end(&dp->compiled, dp->tables);
-	free(keep);
+	free(all);
 	return err;
 }

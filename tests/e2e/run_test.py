@@ -5,6 +5,7 @@ docker run, with docker's own client: containers of one node, in no swarm and in
     host1: fairleadd; client1 asks its ports
     host1, host2: a swarm with an attachable network
 """
+import json
 import pathlib
 import subprocess
 import sys
@@ -193,9 +194,14 @@ class Run(unittest.TestCase):
                       self.refused("run", "-d", "-p", "198.51.100.9:8005:80", "web:1"))
         self.assertIn("Bind for 127.0.0.1:8003 failed: port is already allocated",
                       self.refused("run", "-d", "-p", "127.0.0.1:8003:80", "web:1"))
+        self.docker("run", "-d", "--name", "beside", "-p", "127.0.0.2:8003:81", "web:1")  # nothing listens on 81
+        self.assertEqual([asked(address, 8003) for address in ("127.0.0.1", "127.0.0.2", other)], [there, refused, "200 0"])
+        self.assertEqual([row["address"] for row in json.loads(self.host.fairlead("services", "--json"))
+                          if row["published"] == 8003], [self.host.ip, "127.0.0.1", "127.0.0.2"])
         self.host.engine.kill()
         self.host.engine.start()
         self.assertEqual([asked(address, 8001) for address in ("127.0.0.1", self.host.ip)], [there, refused])
+        self.assertEqual(asked(self.host.ip, 8003, self.lab.client), there)
 
     def test_stopped_between_restarts(self):
         self.docker("run", "-d", "--name", "loop", "--restart", "always", "web:1", "false")

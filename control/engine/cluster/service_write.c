@@ -150,7 +150,7 @@ static Fl__ServiceSpec *read_spec(struct engine *engine, struct api_request *req
 	if ((!service_id && give_name(view, spec)) || service_spec_settle(spec, &error) ||
 	    service_spec_check(spec, &error) || service_spec_check_in_cluster(view, spec, &error) ||
 	    (engine->ops->check_task && engine->ops->check_task(spec, &error)) ||
-	    allocator_check_ports(view, service_id, spec->endpoint_spec, &error) ||
+	    allocator_check_ports(view, service_id, spec, &error) ||
 	    check_files(view, spec->task_template->container_spec, &error)) {
 		if (error.code == -ENOMEM)
 			call_fail(request, -ENOMEM);

@@ -11,9 +11,9 @@ static void services(void **state)
 	(void)state;
 	assert_shown(
 	    "services",
-	    "SERVICE PUBLISHED TARGET RETURN GENERATION LIVE RING SIZE BACKENDS CHECKSUM ACCESS\n"
-	    "web 8000/tcp 80 symmetric 2 2 4 4 00000abc open\n"
-	    "one 9000/udp 53 dsr 1 1 1 1 00000000 open\n");
+	    "SERVICE PUBLISHED TARGET RETURN GENERATION LIVE RING SIZE BACKENDS CHECKSUM ACCESS OPTIONS\n"
+	    "web 8000/tcp 80 symmetric 2 2 4 4 00000abc open -\n"
+	    "one 9000/udp 53 dsr 1 1 1 1 00000000 open -\n");
 	assert_null(strstr(view_show("services --service web", &code), "one"));
 	assert_shown(
 	    "services --service web --json",

@@ -353,6 +353,10 @@ static void names_first_duplicate(void **state)
 static void allow_faults(void **state)
 {
 	static const struct fault faults[] = {
+	    {"'name': 'web'", "'name': 'web', 'addresses': '198.51.100.1'", "services[0].addresses: is a string"},
+	    {"'name': 'web'", "'name': 'web', 'addresses': ['web']", "services[0].addresses: 'web' is not valid"},
+	    {"'name': 'web'", "'name': 'web', 'addresses': ['203.0.113.77']",
+	     "services[0].addresses: no node answers at 203.0.113.77; add it to vips"},
 	    {"'name': 'web'", "'name': 'web', 'allow': []", "services[0].allow: "},
 	    {"'name': 'web'", "'name': 'web', 'allow': [7, '10.0.0.0/8']",
 	     "services[0].allow[0]: "},

@@ -137,11 +137,12 @@ int __wrap_mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,
 }
 
 bool __wrap_mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol,
-				 uint16_t published);
+				 uint16_t published, struct in_addr at);
 bool __wrap_mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol,
-				 uint16_t published)
+				 uint16_t published, struct in_addr at)
 {
 	(void)mesh;
+	(void)at;
 	return protocol == IPPROTO_TCP && published == bed.service_port;
 }
 

@@ -143,7 +143,7 @@ static void a_port_at_one_address(void **state)
 	ask_at(&tasks[0], "127.0.0.3", free_port);
 	ask_at(&tasks[1], "127.0.0.1", free_port);
 	ask_at(&tasks[2], "192.0.2.1", other_port);
-	/* A program beside it is not in the way, another task is. */
+	/* A program or a task at another address is not in the way. */
 	tasks[0].task.status.state = FL__TASK_STATE__STARTING;
 	assert_int_equal(publish(&tasks[0]), 0);
 	assert_int_equal(tasks[0].task.status.port_count, 2);
@@ -153,9 +153,10 @@ static void a_port_at_one_address(void **state)
 	    "starting container failed: Bind for 127.0.0.1:%u failed: port is already allocated",
 	    free_port);
 	assert_string_equal(error.message, text);
-	tasks[0].task.status.state = FL__TASK_STATE__COMPLETE;
-	assert_int_equal(publish(&tasks[1]), -EADDRINUSE); /* the program */
 	close(fd);
+	tasks[1].addresses[0] = inet_addr("127.0.0.3");
+	assert_int_equal(publish(&tasks[1]), -EADDRINUSE); /* the task */
+	tasks[1].addresses[0] = inet_addr("127.0.0.1");
 	assert_int_equal(publish(&tasks[1]), 0);
 	assert_int_equal(task_publish(&tasks[2].task, &error), -EADDRNOTAVAIL);
 	snprintf(text, sizeof(text),

@@ -397,6 +397,7 @@ static void test_port_conflicts(void **unused)
 	cluster_run(&c);
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		Fl__EndpointSpec spec = FL__ENDPOINT_SPEC__INIT;
+		Fl__ServiceSpec whole = FL__SERVICE_SPEC__INIT;
 		Fl__PortConfig ports[PARTS_MAX], *list[PARTS_MAX];
 		struct list_of_words words;
 		struct error error = {0};
@@ -408,12 +409,13 @@ static void test_port_conflicts(void **unused)
 		}
 		spec.ports = list;
 		spec.n_ports = words.count;
-		assert_int_equal(allocator_check_ports(view(&c), NULL, &spec, &error),
+		whole.endpoint_spec = &spec;
+		assert_int_equal(allocator_check_ports(view(&c), NULL, &whole, &error),
 				 cases[i].why ? -EEXIST : 0);
 		assert_string_equal(error.message, cases[i].why ? cases[i].why : "");
 		/* A service is not in its own way. */
 		if (!i)
-			assert_int_equal(allocator_check_ports(view(&c), service_id, &spec, NULL),
+			assert_int_equal(allocator_check_ports(view(&c), service_id, &whole, NULL),
 					 0);
 	}
 }

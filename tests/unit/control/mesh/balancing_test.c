@@ -59,6 +59,59 @@ static void options_reach_the_nodes(void **state)
 	assert_null(told("web")->balancing);
 }
 
+static const char *api_says(const char *id)
+{
+	static struct error error;
+
+	error = (struct error){0};
+	allocator_check_ports(view(&bed.c), id, get_service(&bed.c, id)->spec, &error);
+	return error.message;
+}
+
+static void services_share_a_port_at_different_addresses(void **state)
+{
+	(void)state;
+	put("shop", "443:80", "address=192.0.2.10,192.0.2.11");
+	put("blog", "443:80", "address=192.0.2.12");
+	put("rest", "443:80", NULL);
+	assert_string_equal(api_says("blog"), "");
+	assert_string_equal(api_says("rest"), "");
+	assert_string_equal(told("shop")->balancing, "address=192.0.2.10,192.0.2.11");
+	assert_string_equal(told("blog")->balancing, "address=192.0.2.12");
+	assert_null(told("rest")->balancing);
+	put("host", "h443:80", NULL);
+	assert_non_null(strstr(api_says("host"), "port '443' is already in use"));
+}
+
+/* The API refuses these changes, but two requests may race, and an automatic rollback does not ask. */
+static void an_address_that_is_taken_is_granted_once_it_is_free(void **state)
+{
+	(void)state;
+	put("shop", "443:80", "address=192.0.2.10");
+	put("blog", "443:80", "address=192.0.2.12");
+	put("rest", "443:80", NULL);
+	put("blog", "443:80", NULL);
+	assert_non_null(strstr(api_says("blog"), "by service 'rest'"));
+	assert_string_equal(told("blog")->balancing, "address=192.0.2.12");
+	put("blog", "443:80", "address=192.0.2.10,192.0.2.12");
+	assert_non_null(strstr(api_says("blog"), "by service 'shop'"));
+	assert_non_null(strstr(get_service(&bed.c, "blog")->allocation_error, "by service 'shop'"));
+	assert_string_equal(told("blog")->balancing, "address=192.0.2.12");
+	put("shop", "443:80", "address=192.0.2.11");
+	bed.c.now += INT64_C(60000000000);
+	cluster_run(&bed.c);
+	assert_string_equal(told("blog")->balancing, "address=192.0.2.10,192.0.2.12");
+}
+
+static void chosen_ports_differ_at_one_address(void **state)
+{
+	(void)state;
+	put_service(&bed.c, (struct test_service){.id = "a", .ports = ":80", .balancing = "address=192.0.2.10"});
+	put("b", ":80", "address=192.0.2.10");
+	tell(&bed, &node);
+	assert_int_equal(service_of(&node, "a")->ports[0]->published + service_of(&node, "b")->ports[0]->published, 30000 + 30001);
+}
+
 static void upgrade(const char *id)
 {
 	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
@@ -98,6 +151,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(options_reach_the_nodes),
+	    TEST(services_share_a_port_at_different_addresses),
+	    TEST(an_address_that_is_taken_is_granted_once_it_is_free),
+	    TEST(chosen_ports_differ_at_one_address),
 	    TEST(an_older_node_and_an_option_exclude_each_other),
 	};
 

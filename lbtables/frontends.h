@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_FRONTENDS_H
+#define FL_LBTABLES_FRONTENDS_H
+/*
+ * The published frontends of a set of tables (lb_frontend.h), for the writer and for views. A view is
+ * no reader that the writer waits for, so it must check a ring's index before it uses it.
+ */
+#include <stdbool.h>
+
+#include "lbtables/lb_tables.h"
+
+struct frontend {
+	uint32_t index;      /* lb_port_index */
+	uint32_t address_be; /* 0: every address at which no other frontend has the port */
+	struct lb_port port;
+	bool by_address; /* it is in a list */
+	uint32_t next;   /* position of the port's next frontend */
+};
+
+/* Steps to the next frontend, by port and then by address; begin with all zeros. False: there is none. */
+bool frontends_next(const struct lb_tables *tables, struct frontend *at);
+/* The same within at->index. */
+bool frontends_next_of_port(const struct lb_tables *tables, struct frontend *at);
+#define FRONTENDS_FOR_EACH(tables, at) for (struct frontend at = {0}; frontends_next(tables, &at);)
+
+/* The frontend that a packet for this address gets. port.ring 0: none. */
+struct frontend frontends_find(const struct lb_tables *tables, uint32_t index, uint32_t address_be);
+#endif
