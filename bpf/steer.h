@@ -4,11 +4,10 @@
 /*
  * Beside fairlead-dpdk: what that forwarder takes goes to its AF_XDP sockets, all else is decided here.
  * When it dies its sockets leave the map, and the next frame is decided here too.
- *
- * net_af_xdp attaches a program of its own (afxdp.bpf.c), which jumps to this one.
+ * The program therefore stays attached whatever happens to the forwarder.
  */
 
-/* Net_af_xdp fills it; it insists on the name. */
+/* By RX queue. The forwarder fills it (dataplane/dpdk/xsk.c). */
 struct {
 	__uint(type, BPF_MAP_TYPE_XSKMAP);
 	__uint(max_entries, FL_STEER_QUEUES);

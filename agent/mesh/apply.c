@@ -198,6 +198,15 @@ static int apply_plan(struct mesh_apply *mesh)
 	return 0;
 }
 
+/* A node whose NIC belongs to DPDK needs the data plane before it can reach a cluster. */
+static bool must_open_empty(const struct mesh_apply *mesh)
+{
+	const struct dataplane_ops *ops = mesh->options.ops;
+
+	return !mesh->thread.busy && !mesh->thread.dp && ops && ops->carries_the_node &&
+	       ops->carries_the_node(&mesh->options.dataplane) && may_try(mesh);
+}
+
 static void follow(struct mesh_apply *mesh)
 {
 	const struct mesh_self self = mesh_this_node_self(&mesh->node);
@@ -215,6 +224,8 @@ static void follow(struct mesh_apply *mesh)
 		else
 			mesh->stale = false;
 	}
+	if (!rc && must_open_empty(mesh))
+		rc = mesh_thread_apply(&mesh->thread, NULL);
 	if (rc) {
 		error_set(&error, rc, "cannot apply it: %s", strerror(-rc));
 		has_failed(mesh, &error);
@@ -244,17 +255,24 @@ static void tell_overlay(struct mesh_apply *mesh)
 	mesh->overlay.told = true;
 }
 
-static void applied(void *context, const struct error *error, bool opened)
+static void end_plan(struct mesh_apply *mesh, const struct error *error)
 {
-	struct mesh_apply *mesh = context;
-	const bool changed_since = mesh->changes != mesh->planned_changes;
-
 	if (!error->code)
 		mesh_tasks_take_ways(&mesh->node.tasks, mesh->planned, mesh->planned_count);
 	tell_overlay(mesh); /* also if the data plane has failed: names are no part of it */
 	plan_free(mesh);
 	mesh_state_take_back(&mesh->state);
 	mesh->followed = mesh->planned_changes;
+}
+
+static void applied(void *context, const struct error *error, bool opened)
+{
+	struct mesh_apply *mesh = context;
+	const bool planned = mesh->thread.mesh; /* else the data plane was only opened */
+	const bool changed_since = !planned || mesh->changes != mesh->planned_changes;
+
+	if (planned)
+		end_plan(mesh, error);
 	describe(mesh, opened);
 	if (error->code) {
 		has_failed(mesh, error);
@@ -269,7 +287,8 @@ static void applied(void *context, const struct error *error, bool opened)
 		return;
 	}
 	tell_drained(mesh);
-	tell_in_force(mesh, mesh->planned_version, error->code != 0);
+	if (planned)
+		tell_in_force(mesh, mesh->planned_version, error->code != 0);
 	if (changed_since)
 		follow_soon(mesh);
 }

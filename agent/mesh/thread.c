@@ -45,7 +45,7 @@ static void run(void *context)
 		rc = thread->ops->open(thread->options, &thread->dp, &thread->error);
 	if (rc)
 		thread->opened = false;
-	else
+	else if (thread->mesh)
 		rc = thread->ops->apply(thread->dp, thread->mesh, &applied, &thread->error);
 	thread->error.code = rc;
 	uv_async_send(thread->end);

@@ -35,8 +35,8 @@ struct mesh_thread {
 };
 
 /* Attaches the data plane if it is not, and brings it to mesh, which must stay until applied is
- * called. Not while busy. 0, or a negative errno where no thread is to be had, and applied is not
- * called. */
+ * called; NULL only attaches it. Not while busy. 0, or a negative errno where no thread is to be
+ * had, and applied is not called. */
 int mesh_thread_apply(struct mesh_thread *thread, const struct dp_mesh *mesh);
 /* Each second: its next hops. Nothing while busy. */
 void mesh_thread_work(struct mesh_thread *thread);

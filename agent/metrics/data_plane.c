@@ -437,6 +437,11 @@ static void print_driver(const struct reading *r)
 		    "Capacity of this node's flow table, for all of its tasks together.");
 	page_count(r->page, "fairlead_connections_max", (uint64_t)r->tables->flow_buckets * LB_WAYS,
 		   NULL);
+	if (has_dpdk || *dpdk.down) {
+		page_family(r->page, "fairlead_dpdk_up", PAGE_GAUGE,
+			    "Whether fairlead-dpdk runs, on a node that is configured for DPDK.");
+		page_count(r->page, "fairlead_dpdk_up", has_dpdk, NULL);
+	}
 	if (!has_dpdk)
 		return;
 	page_family(r->page, "fairlead_dpdk_received_frames_total", PAGE_COUNTER,

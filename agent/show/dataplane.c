@@ -62,6 +62,7 @@ static json_t *running_json(const struct show *s, const struct running *r)
 
 	json_object_set_new(all, "mode", json_string(r->has_dpdk ? "dpdk" : show_uplink_mode(s)));
 	json_object_set_new(all, "reason", json_pack("s?", or_null(r->status.reason)));
+	json_object_set_new(all, "dpdk_error", json_pack("s?", or_null(r->dpdk.down)));
 	json_object_set_new(all, "nic_driver", json_pack("s?", or_null(r->nic.driver)));
 	json_object_set_new(all, "self_test",
 			    json_pack("{s:s, s:s?}", "result", self_test_name(test->outcome), "detail",
@@ -115,5 +116,7 @@ int show_dataplane(const struct show *s)
 	print_self_test(&r.status.self_test);
 	if (r.has_dpdk)
 		print_dpdk(&r.dpdk);
+	else if (*r.dpdk.down)
+		printf("forwarder  %s\n", r.dpdk.down);
 	return 0;
 }

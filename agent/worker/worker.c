@@ -322,7 +322,7 @@ void worker_each_problem(const struct worker *worker,
 {
 	const char *mesh = mesh_apply_problem(worker->mesh);
 	char text[sizeof(((struct error *)0)->message) + 64];
-	char refusal[DP_IPSEC_TEXT_MAX];
+	char refusal[DP_IPSEC_TEXT_MAX], dpdk[DP_DPDK_WHY_MAX];
 	struct lb_ipsec ipsec;
 
 	if (dp_ipsec_read(worker->options.dataplane_options.pin_dir, &ipsec) && dp_ipsec_refuses_peers(&ipsec)) {
@@ -334,6 +334,8 @@ void worker_each_problem(const struct worker *worker,
 			 mesh);
 		visit(context, text);
 	}
+	if (dp_dpdk_down(worker->options.dataplane_options.run_dir, dpdk))
+		visit(context, dpdk);
 	if (*worker->outside.problem) {
 		snprintf(text, sizeof(text), "tasks have no way out of this node: %s",
 			 worker->outside.problem);

@@ -9,6 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dataplane/dpdk/devargs.h"
+
 enum { NODES_MAX = 64 };
 
 /* A CPU's folder has a link to its node: cpu3/node1. */
@@ -52,14 +54,14 @@ static int read_node(const char *path)
 
 int cores_device_node(const char *sys, const char *device, const char *interface)
 {
-	char path[PATH_MAX];
+	char path[PATH_MAX], name[DEVARGS_NAME_MAX];
 	const char *iface = device ? strstr(device, "iface=") : NULL;
 
 	if (iface)
 		interface = iface + strlen("iface=");
 	if (device && !iface)
-		snprintf(path, sizeof(path), "%s/bus/pci/devices/%.*s/numa_node", sys,
-			 (int)strcspn(device, ","), device);
+		snprintf(path, sizeof(path), "%s/bus/pci/devices/%s/numa_node", sys,
+			 devargs_name(device, name));
 	else
 		snprintf(path, sizeof(path), "%s/class/net/%.*s/device/numa_node", sys,
 			 (int)strcspn(interface, ","), interface);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/dpdk/devargs.h"
 #include "dataplane/dpdk/pool.h"
 #include "dataplane/dpdk/worker.h"
 
@@ -31,16 +32,50 @@ uint32_t device_mtu_max(const struct rte_eth_dev_info *info)
 	return RTE_MIN((uint32_t)info->max_mtu, info->max_rx_pktlen - overhead);
 }
 
+uint16_t device_find(const char *arguments)
+{
+	char name[DEVARGS_NAME_MAX];
+
+	devargs_name(arguments, name);
+	/* By the name on the bus, because some drivers give their ports other names. */
+	for (uint16_t port = 0; port < RTE_MAX_ETHPORTS; port++) {
+		struct rte_eth_dev_info info;
+
+		if (rte_eth_dev_is_valid_port(port) && !rte_eth_dev_info_get(port, &info) &&
+		    !strcmp(rte_dev_name(info.device), name))
+			return port;
+	}
+	return WORKER_NO_PORT;
+}
+
 static int find(const struct device_want *want, struct device *d, struct rte_eth_dev_info *info,
 		struct error *error)
 {
-	uint64_t port = rte_eth_find_next(0);
-
-	if (port >= RTE_MAX_ETHPORTS || rte_eth_dev_info_get((uint16_t)port, info))
+	d->port = device_find(want->device);
+	if (d->port == WORKER_NO_PORT || rte_eth_dev_info_get(d->port, info))
 		return error_set(error, -ENODEV, "%s: no such device, or it does not start",
 				 want->name);
-	d->port = (uint16_t)port;
 	return 0;
+}
+
+static bool is_af_xdp(const struct device_want *want)
+{
+	return !strncmp(want->device, "net_af_xdp", strlen("net_af_xdp"));
+}
+
+static uint32_t frames_for(uint32_t queues, struct spread_plan plan)
+{
+	return FRAMES_A_QUEUE * queues + (uint32_t)FRAMES_A_WORKER * plan.workers;
+}
+
+uint32_t device_memory_mib(const struct device_want *want, bool huge)
+{
+	const uint32_t queues = want->queues ? want->queues : want->lcores;
+	const uint64_t frames = frames_for(queues, spread_plan(queues, want->lcores));
+	const uint32_t size = pool_buffer_size(want->mtu, is_af_xdp(want));
+
+	/* A pool has a ring and a cache for each possible lcore, too. */
+	return (uint32_t)(frames * pool_frame_bytes(size, huge) >> 20) + 2 * queues;
 }
 
 static int plan_queues(const struct device_want *want, struct device *d,
@@ -58,27 +93,33 @@ static int plan_queues(const struct device_want *want, struct device *d,
 	return 0;
 }
 
-static int make_pool(const struct device_want *want, struct device *d, bool af_xdp,
-		     struct error *error)
+/*
+ * net_af_xdp registers a queue's whole pool with the kernel, which pins and indexes it. With one pool
+ * for all queues, that cost would grow with the square of their number.
+ */
+static int make_pools(const struct device_want *want, struct device *d, struct error *error)
 {
-	uint32_t size = pool_buffer_size(d->mtu, af_xdp);
+	const uint32_t size = pool_buffer_size(d->mtu, is_af_xdp(want));
+	const uint32_t frames = frames_for(d->queues, d->plan);
 
 	if (!size)
 		return error_set(error, -EMSGSIZE,
 				 "MTU %u: AF_XDP's buffers are a page, %d is the most; give the "
 				 "interface less, or the card to DPDK's own driver",
 				 d->mtu, POOL_AF_XDP_MTU_MAX);
-	d->pool = pool_create((uint32_t)FRAMES_A_QUEUE * d->queues +
-				  (uint32_t)FRAMES_A_WORKER * d->plan.workers,
-			      size, want->node);
-	if (!d->pool)
-		return error_set(error, -ENOMEM,
-				 "no memory for frames: %s; give it more with --memory",
-				 rte_strerror(rte_errno));
+	d->pool_count = is_af_xdp(want) ? least(d->queues, DEVICE_POOLS_MAX) : 1;
+	for (uint16_t i = 0; i < d->pool_count; i++) {
+		d->pools[i] = pool_create(frames / d->pool_count, size, want->node);
+		if (!d->pools[i])
+			return error_set(error, -ENOMEM,
+					 "no memory for the frames of %u queues: %s; raise or omit "
+					 "--memory, or lower --queues",
+					 d->queues, rte_strerror(rte_errno));
+	}
 	return 0;
 }
 
-static int start_port(const struct device_want *want, struct rte_mempool *pool, uint16_t port,
+static int start_port(const struct device_want *want, const struct device *d, uint16_t port,
 		      uint16_t rx_queues, uint16_t tx_queues, struct error *error)
 {
 	uint16_t descriptors = DESCRIPTORS, tx_descriptors = DESCRIPTORS;
@@ -86,7 +127,8 @@ static int start_port(const struct device_want *want, struct rte_mempool *pool, 
 	int err = rte_eth_dev_adjust_nb_rx_tx_desc(port, &descriptors, &tx_descriptors);
 
 	for (uint16_t q = 0; q < rx_queues && !err; q++)
-		err = rte_eth_rx_queue_setup(port, q, descriptors, node, NULL, pool);
+		err = rte_eth_rx_queue_setup(port, q, descriptors, node, NULL,
+					     d->pools[q % d->pool_count]);
 	for (uint16_t q = 0; q < tx_queues && !err; q++)
 		err = rte_eth_tx_queue_setup(port, q, tx_descriptors, node, NULL);
 	if (!err)
@@ -95,7 +137,8 @@ static int start_port(const struct device_want *want, struct rte_mempool *pool, 
 	 * be asked. */
 	if (!err)
 		(void)rte_eth_allmulticast_enable(port);
-	return err ? error_set(error, err, "device %u does not start: %s", port, rte_strerror(-err))
+	return err ? error_set(error, err, "%s does not start: %s",
+			       port == d->port ? want->name : want->kernel, rte_strerror(-err))
 		   : 0;
 }
 
@@ -140,9 +183,9 @@ static int start_uplink(const struct device_want *want, struct device *d,
 		conf.rxmode.offloads |= RTE_ETH_RX_OFFLOAD_IPV4_CKSUM;
 	err = try_queues(d, &conf);
 	if (err)
-		return error_set(error, err, "device %u does not start: %s", d->port,
+		return error_set(error, err, "%s does not start: %s", want->name,
 				 rte_strerror(-err));
-	return start_port(want, d->pool, d->port, d->queues, d->tx_queues, error);
+	return start_port(want, d, d->port, d->queues, d->tx_queues, error);
 }
 
 /* The kernel's end. Its frames are spread by its own hash; each lcore takes and sends by a queue.
@@ -151,14 +194,12 @@ static int start_kernel(const struct device_want *want, struct device *d, struct
 {
 	struct rte_eth_dev_info info;
 	struct rte_eth_conf conf = {0};
-	char name[64];
 	int err;
 
 	if (!want->kernel)
 		return 0;
-	snprintf(name, sizeof(name), "%.*s", (int)strcspn(want->kernel, ","), want->kernel);
-	if (rte_eth_dev_get_port_by_name(name, &d->kernel_port) ||
-	    rte_eth_dev_info_get(d->kernel_port, &info))
+	d->kernel_port = device_find(want->kernel);
+	if (d->kernel_port == WORKER_NO_PORT || rte_eth_dev_info_get(d->kernel_port, &info))
 		return error_set(error, -ENODEV, "--kernel %s: no such device", want->kernel);
 	d->kernel_queues = least(want->lcores, least(info.max_rx_queues, info.max_tx_queues));
 	d->kernel_mtu = RTE_MIN(d->mtu, device_mtu_max(&info));
@@ -167,7 +208,7 @@ static int start_kernel(const struct device_want *want, struct device *d, struct
 	if (err)
 		return error_set(error, err, "--kernel %s does not start: %s", want->kernel,
 				 rte_strerror(-err));
-	return start_port(want, d->pool, d->kernel_port, d->kernel_queues, d->kernel_queues, error);
+	return start_port(want, d, d->kernel_port, d->kernel_queues, d->kernel_queues, error);
 }
 
 int device_start(const struct device_want *want, struct device *out, struct error *error)
@@ -179,15 +220,12 @@ int device_start(const struct device_want *want, struct device *out, struct erro
 	if (!err)
 		err = plan_queues(want, &d, &info, error);
 	if (!err)
-		err = make_pool(want, &d, !strcmp(info.driver_name, "net_af_xdp"), error);
+		err = make_pools(want, &d, error);
 	if (!err)
 		err = start_kernel(want, &d, error);
 	if (!err)
 		err = start_uplink(want, &d, &info, error);
-	if (err)
-		device_stop(&d);
-	else
-		*out = d;
+	*out = d;
 	return err;
 }
 
@@ -202,5 +240,5 @@ static void stop_port(uint16_t port)
 void device_stop(const struct device *d)
 {
 	stop_port(d->kernel_port);
-	stop_port(d->port); /* takes the XDP program off */
+	stop_port(d->port);
 }

@@ -5,6 +5,8 @@
 #include <rte_ether.h>
 #include <rte_mbuf.h>
 #include <rte_mbuf_pool_ops.h>
+#include <stdio.h>
+#include <string.h>
 
 enum {
 	CACHE = 250,
@@ -29,15 +31,35 @@ uint32_t pool_buffer_size(uint32_t mtu, bool af_xdp)
 	return room > UINT16_MAX ? 0 : room;
 }
 
+uint32_t pool_frame_bytes(uint32_t buffer_size, bool huge)
+{
+	const uint32_t element =
+	    RTE_CACHE_LINE_ROUNDUP(buffer_size) + (uint32_t)(PAGE - XDP_BUFFER);
+
+	return huge ? element : RTE_ALIGN_CEIL(element, (uint32_t)PAGE);
+}
+
+bool pool_has_driver(void)
+{
+	for (uint32_t i = 0; i < rte_mempool_ops_table.num_ops; i++)
+		if (!strcmp(rte_mempool_ops_table.ops[i].name, rte_mbuf_best_mempool_ops()))
+			return true;
+	return false;
+}
+
 /* rte_pktmbuf_pool_create, but for its padding of elements, which would make a page a little more. */
 static struct rte_mempool *create_on(uint32_t frames, uint32_t buffer_size, int node)
 {
 	struct rte_pktmbuf_pool_private room = {.mbuf_data_room_size = (uint16_t)buffer_size};
-	struct rte_mempool *pool = rte_mempool_create_empty(
-	    "frames", frames, (unsigned int)sizeof(struct rte_mbuf) + buffer_size, CACHE,
-	    sizeof(room), node, RTE_MEMPOOL_F_NO_SPREAD);
+	static unsigned int made;
+	char name[RTE_MEMPOOL_NAMESIZE];
+	struct rte_mempool *pool;
 	int err;
 
+	snprintf(name, sizeof(name), "frames%u", made++);
+	pool = rte_mempool_create_empty(name, frames,
+					(unsigned int)sizeof(struct rte_mbuf) + buffer_size, CACHE,
+					sizeof(room), node, RTE_MEMPOOL_F_NO_SPREAD);
 	if (!pool)
 		return NULL;
 	err = rte_mempool_set_ops_byname(pool, rte_mbuf_best_mempool_ops(), NULL);

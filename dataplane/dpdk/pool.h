@@ -16,6 +16,11 @@ enum { POOL_AF_XDP_MTU_MAX = 3506 };
 /* Bytes of a buffer, headroom included, for frames of this MTU. 0: there is none so long. */
 uint32_t pool_buffer_size(uint32_t mtu, bool af_xdp);
 
+/* The memory that such a buffer takes in a pool. Without hugepages, no two share a page. */
+uint32_t pool_frame_bytes(uint32_t buffer_size, bool huge);
+/* Has EAL found the plug-in that pools need? */
+bool pool_has_driver(void);
+
 /* node: NUMA node, -1: any; where that one has no memory, any. NULL: rte_errno says why. */
 struct rte_mempool *pool_create(uint32_t frames, uint32_t buffer_size, int node);
 #endif

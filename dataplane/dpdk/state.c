@@ -76,6 +76,7 @@ int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count,
 		goto close_old;
 	}
 	s.shared->pid = getpid();
+	s.shared->ends_gently = 1;
 	s.shared->lcores = lcores;
 	s.shared->backend_count = backend_count;
 	s.shared->started_s = (uint64_t)time(NULL);
@@ -138,6 +139,11 @@ bool dpdk_state_alive(const struct dpdk_state *s)
 		return true; /* or not known: then its lcores may still read */
 	flock(s->fd, LOCK_UN);
 	return false;
+}
+
+bool dpdk_state_runs(const struct dpdk_state *s)
+{
+	return dpdk_state_alive(s) && __atomic_load_n(&s->shared->running, __ATOMIC_ACQUIRE);
 }
 
 struct dpdk_counters *dpdk_state_counters(const struct dpdk_state *s, uint32_t lcore)

@@ -43,8 +43,12 @@ struct dpdk_shared {
 	uint64_t token;
 	char description[256]; /* device, queues, memory */
 	uint32_t cpu[DPDK_LCORES_MAX];
+	/* These two lie in what was padding, so a forwarder of an earlier release has 0 in them. */
+	uint32_t ends_gently;    /* SIGTERM leaves the XDP program attached and the tap up */
+	uint32_t uplink_changed; /* since it started; it asks the daemon for a successor */
 	struct dpdk_quiet quiet[DPDK_LCORES_MAX];
 };
+_Static_assert(__builtin_offsetof(struct dpdk_shared, quiet) == 576, "shared between releases");
 
 struct dpdk_state {
 	int fd;
@@ -61,6 +65,8 @@ int dpdk_state_open(const char *path, struct dpdk_state *out);
 void dpdk_state_close(struct dpdk_state *s);
 
 bool dpdk_state_alive(const struct dpdk_state *s);
+/* It lives, and has finished its start. */
+bool dpdk_state_runs(const struct dpdk_state *s);
 struct dpdk_counters *dpdk_state_counters(const struct dpdk_state *s, uint32_t lcore);
 
 /* An lcore, between two bursts. */

@@ -2,6 +2,7 @@
 #include "dataplane/dpdk/telemetry.h"
 
 #include <rte_telemetry.h>
+#include <rte_version.h>
 #include <stdio.h>
 
 #include "lbtables/lb_reason_text.h"
@@ -11,6 +12,15 @@ static struct {
 	const struct dpdk_state *state;
 	const struct resolver *resolver;
 } told;
+
+static void add_number(struct rte_tel_data *data, const char *name, uint64_t value)
+{
+#if RTE_VERSION >= RTE_VERSION_NUM(23, 11, 0, 0)
+	rte_tel_data_add_dict_uint(data, name, value);
+#else
+	rte_tel_data_add_dict_u64(data, name, value);
+#endif
+}
 
 static void add_counters(struct dpdk_counters *sum, const struct dpdk_counters *c)
 {
@@ -27,15 +37,15 @@ static void add_counters(struct dpdk_counters *sum, const struct dpdk_counters *
 
 static void add_frames(struct rte_tel_data *data, const struct dpdk_counters *c)
 {
-	rte_tel_data_add_dict_u64(data, "received", c->received);
-	rte_tel_data_add_dict_u64(data, "sent", c->sent);
-	rte_tel_data_add_dict_u64(data, "to_kernel", c->to_kernel);
-	rte_tel_data_add_dict_u64(data, "no_room", c->no_room);
-	rte_tel_data_add_dict_u64(data, "not_sent", c->not_sent);
-	rte_tel_data_add_dict_u64(data, "waited", c->no_next_hop);
-	rte_tel_data_add_dict_u64(data, "handed_over", c->handed_over);
-	rte_tel_data_add_dict_u64(data, "ring_full", c->ring_full);
-	rte_tel_data_add_dict_u64(data, "bad_checksum", c->bad_checksum);
+	add_number(data, "received", c->received);
+	add_number(data, "sent", c->sent);
+	add_number(data, "to_kernel", c->to_kernel);
+	add_number(data, "no_room", c->no_room);
+	add_number(data, "not_sent", c->not_sent);
+	add_number(data, "waited", c->no_next_hop);
+	add_number(data, "handed_over", c->handed_over);
+	add_number(data, "ring_full", c->ring_full);
+	add_number(data, "bad_checksum", c->bad_checksum);
 }
 
 static int frames(const char *command, const char *arguments, struct rte_tel_data *data)
@@ -48,9 +58,9 @@ static int frames(const char *command, const char *arguments, struct rte_tel_dat
 		add_counters(&sum, dpdk_state_counters(told.state, i));
 	rte_tel_data_start_dict(data);
 	add_frames(data, &sum);
-	rte_tel_data_add_dict_u64(data, "resolved", r.resolved);
-	rte_tel_data_add_dict_u64(data, "unreachable", r.unreachable);
-	rte_tel_data_add_dict_u64(data, "timed_out", r.timed_out);
+	add_number(data, "resolved", r.resolved);
+	add_number(data, "unreachable", r.unreachable);
+	add_number(data, "timed_out", r.timed_out);
 	return 0;
 }
 
@@ -69,7 +79,7 @@ static int lcores(const char *command, const char *arguments, struct rte_tel_dat
 			return -1;
 		snprintf(name, sizeof(name), "lcore_%u", i);
 		rte_tel_data_start_dict(one);
-		rte_tel_data_add_dict_u64(one, "cpu", shared->cpu[i]);
+		add_number(one, "cpu", shared->cpu[i]);
 		add_frames(one, dpdk_state_counters(told.state, i));
 		rte_tel_data_add_dict_container(data, name, one, 0);
 	}
@@ -85,7 +95,7 @@ static int reasons(const char *command, const char *arguments, struct rte_tel_da
 
 		for (uint32_t i = 0; i < told.state->shared->lcores; i++)
 			packets += dpdk_state_counters(told.state, i)->reasons.packets[reason];
-		rte_tel_data_add_dict_u64(data, lb_reason_name(reason), packets);
+		add_number(data, lb_reason_name(reason), packets);
 	}
 	return 0;
 }

@@ -92,16 +92,70 @@ static unsigned int link_ifindex(int link_fd)
 	return bpf_obj_get_info_by_fd(link_fd, &info, &length) ? 0 : info.xdp.ifindex;
 }
 
-int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, struct error *error)
+static bool is_named(uint32_t prog_id, const char *name)
 {
-	LIBBPF_OPTS(bpf_link_create_opts, opts, .flags = XDP_FLAGS_DRV_MODE);
+	struct bpf_prog_info info = {0};
+	uint32_t length = sizeof(info);
+	int fd = bpf_prog_get_fd_by_id(prog_id);
+	bool same = false;
+
+	if (fd < 0)
+		return false;
+	if (!bpf_obj_get_info_by_fd(fd, &info, &length))
+		same = !strcmp(info.name, name);
+	close(fd);
+	return same;
+}
+
+/*
+ * The forwarder of release 0.2 attached fl_afxdp by netlink. A link cannot replace such a program, and
+ * detaching it resets many NICs, so our programs take its place by netlink until it is detached.
+ * Puts prog_fd there, or detaches with -1. -ENOENT: the interface has no program of ours. -EBUSY: it has
+ * one by link.
+ */
+static int replace_unlinked(unsigned int ifindex, int prog_fd)
+{
+	LIBBPF_OPTS(bpf_xdp_query_opts, query);
+	LIBBPF_OPTS(bpf_xdp_attach_opts, opts);
+	libbpf_print_fn_t print;
+	uint32_t id;
+	int err;
+
+	if (bpf_xdp_query((int)ifindex, 0, &query))
+		return -ENOENT;
+	id = query.drv_prog_id ? query.drv_prog_id : query.skb_prog_id;
+	if (!id || !(is_named(id, "fl_afxdp") || is_named(id, "fl_uplink") ||
+		     is_named(id, "fl_uplink_steer")))
+		return -ENOENT;
+	opts.old_prog_fd = bpf_prog_get_fd_by_id(id);
+	if (opts.old_prog_fd < 0)
+		return -ENOENT;
+	print = libbpf_set_print(quiet);
+	err = bpf_xdp_attach((int)ifindex, prog_fd,
+			     query.drv_prog_id ? XDP_FLAGS_DRV_MODE : XDP_FLAGS_SKB_MODE, &opts);
+	libbpf_set_print(print);
+	close(opts.old_prog_fd);
+	return err;
+}
+
+static int create_link(unsigned int ifindex, int prog_fd, uint32_t mode)
+{
+	LIBBPF_OPTS(bpf_link_create_opts, opts, .flags = mode);
+
+	return bpf_link_create(prog_fd, (int)ifindex, BPF_XDP, &opts);
+}
+
+static int attach_link(const char *pin_dir, unsigned int ifindex, int prog_fd, bool or_generic,
+		       struct error *error)
+{
+	const bool mode_fits = or_generic || !is_generic(ifindex);
 	char path[PATH_MAX];
 	int fd, err = link_path(path, sizeof(path), pin_dir);
 
 	if (err)
 		return error_set(error, err, "path too long: %s", pin_dir);
 	fd = bpf_obj_get(path);
-	if (fd >= 0 && link_ifindex(fd) == ifindex && !is_generic(ifindex)) {
+	if (fd >= 0 && link_ifindex(fd) == ifindex && mode_fits) {
 		err = bpf_link_update(fd, prog_fd, NULL) ? -errno : 0;
 		close(fd);
 		return err ? error_set(error, err, "cannot replace the XDP program: %s",
@@ -113,7 +167,11 @@ int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, stru
 		close(fd);
 		unlink(path);
 	}
-	fd = bpf_link_create(prog_fd, (int)ifindex, BPF_XDP, &opts);
+	if (!replace_unlinked(ifindex, mode_fits ? prog_fd : -1) && mode_fits)
+		return 0;
+	fd = create_link(ifindex, prog_fd, XDP_FLAGS_DRV_MODE);
+	if (fd == -EOPNOTSUPP && or_generic)
+		fd = create_link(ifindex, prog_fd, XDP_FLAGS_SKB_MODE);
 	if (fd < 0)
 		return error_set(error, -errno,
 				 errno == EBUSY ? "another XDP program is there already (%s)"
@@ -122,6 +180,11 @@ int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, stru
 	err = bpf_obj_pin(fd, path) ? -errno : 0;
 	close(fd);
 	return err ? error_set(error, err, "cannot pin %s: %s", path, strerror(-err)) : 0;
+}
+
+int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, struct error *error)
+{
+	return attach_link(pin_dir, ifindex, prog_fd, false, error);
 }
 
 #if FL_HAVE_LIBXDP
@@ -190,21 +253,6 @@ static int dispatcher_remove(unsigned int ifindex)
 }
 #endif
 
-static bool is_named(uint32_t prog_id, const char *name)
-{
-	struct bpf_prog_info info = {0};
-	uint32_t length = sizeof(info);
-	int fd = bpf_prog_get_fd_by_id(prog_id);
-	bool same = false;
-
-	if (fd < 0)
-		return false;
-	if (!bpf_obj_get_info_by_fd(fd, &info, &length))
-		same = !strcmp(info.name, name);
-	close(fd);
-	return same;
-}
-
 static int pinned(char *path, size_t size, const char *pin_dir, const char *name, struct error *error)
 {
 	if (snprintf(path, size, "%s/dpdk%s%s", pin_dir, *name ? "/" : "", name) >= (int)size)
@@ -228,31 +276,15 @@ int attach_sockets_map(struct bpf_map *map, struct bpf_program *program, const c
 	return err ? err : bpf_map__set_pin_path(map, path);
 }
 
-int attach_jump(const char *pin_dir, int prog_fd, struct error *error)
+int attach_xdp_steering(const char *pin_dir, unsigned int ifindex, int prog_fd, struct error *error)
 {
-	uint32_t first = 0;
-	char path[PATH_MAX];
-	int fd, err = pinned(path, sizeof(path), pin_dir, "fl_jump", error);
-
-	if (err)
-		return err;
-	fd = bpf_obj_get(path);
-	if (fd < 0) {
-		fd = bpf_map_create(BPF_MAP_TYPE_PROG_ARRAY, "fl_jump", sizeof(uint32_t),
-				    sizeof(uint32_t), 1, NULL);
-		if (fd < 0 || bpf_obj_pin(fd, path))
-			err = -errno;
-	}
-	if (!err && bpf_map_update_elem(fd, &first, &prog_fd, BPF_ANY))
-		err = -errno;
-	if (fd >= 0)
-		close(fd);
-	return err ? error_set(error, err, "cannot pin %s: %s", path, strerror(-err)) : 0;
+	(void)dispatcher_remove(ifindex); /* of the xdp driver; from now on the link stays */
+	return attach_link(pin_dir, ifindex, prog_fd, true, error);
 }
 
-void attach_remove_jump(const char *pin_dir)
+void attach_remove_sockets_map(const char *pin_dir)
 {
-	static const char *const names[] = {"fl_jump", "xsks_map", ""};
+	static const char *const names[] = {"fl_jump" /* of release 0.2 */, "xsks_map", ""};
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
@@ -273,18 +305,6 @@ void attach_remove_link(const char *pin_dir)
 		close(fd);
 	}
 	unlink(path);
-}
-
-void attach_remove_afxdp(unsigned int ifindex)
-{
-	LIBBPF_OPTS(bpf_xdp_query_opts, query);
-
-	if (bpf_xdp_query((int)ifindex, 0, &query))
-		return;
-	if (query.drv_prog_id && is_named(query.drv_prog_id, "fl_afxdp"))
-		bpf_xdp_detach((int)ifindex, XDP_FLAGS_DRV_MODE, NULL);
-	if (query.skb_prog_id && is_named(query.skb_prog_id, "fl_afxdp"))
-		bpf_xdp_detach((int)ifindex, XDP_FLAGS_SKB_MODE, NULL);
 }
 
 static int attach_at(uint32_t priority, unsigned int ifindex, int prog_fd, struct error *error)
@@ -376,7 +396,7 @@ static unsigned int remove_xdp(const struct if_nameindex *all, unsigned int but)
 		for (const struct if_nameindex *i = all; i->if_index; i++) {
 			if (i->if_index == but)
 				continue;
-			attach_remove_afxdp(i->if_index);
+			(void)replace_unlinked(i->if_index, -1);
 			if (dispatcher_remove(i->if_index))
 				stays = i->if_index;
 		}

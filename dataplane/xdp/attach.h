@@ -5,7 +5,7 @@
  * Where the programs hang. XDP: through libxdp's dispatcher where the kernel lets programs replace
  * functions of others (freplace), so that other XDP programs live beside ours; else alone, by a
  * link pinned under <pin_dir>/xdp. tc: a clsact filter with a handle of our own, which outlives us too.
- * Each is replaced atomically when it is there already.
+ * Each is replaced atomically when it is there already: many drivers reset the NIC when XDP comes or goes.
  */
 #include <bpf/libbpf.h>
 #include <stdbool.h>
@@ -15,7 +15,7 @@
 #include "lbtables/error.h"
 
 /* NONE: tc decides alone. */
-enum xdp_mode { XDP_ATTACH_NONE, XDP_ATTACH_LINK, XDP_ATTACH_DISPATCHER, XDP_ATTACH_JUMP };
+enum xdp_mode { XDP_ATTACH_NONE, XDP_ATTACH_LINK, XDP_ATTACH_DISPATCHER, XDP_ATTACH_STEER };
 
 /* What libbpf and libxdp say on standard error is warnings from now on. */
 void attach_warnings_only(void);
@@ -38,16 +38,15 @@ void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct int
 /* Takes our XDP programs off all interfaces but one (0: off that, too); the pinned link's stays. */
 void attach_remove_xdp(unsigned int but);
 
-/* Before the object is loaded: the map of AF_XDP sockets, pinned under <pin_dir>/dpdk for the poll mode
- * driver to find; or, unless steer, a map that nobody fills, and the steering program is not loaded. */
+/* Before the object is loaded: the map of AF_XDP sockets, pinned under <pin_dir>/dpdk for the forwarder
+ * to fill; or, unless steer, a map that nobody fills, and the steering program is not loaded. */
 int attach_sockets_map(struct bpf_map *map, struct bpf_program *program, const char *pin_dir, bool steer,
 		       struct error *error);
-/* The program that net_af_xdp's own jumps to: pinned under <pin_dir>/dpdk, replaced in one step. */
-int attach_jump(const char *pin_dir, int prog_fd, struct error *error);
-void attach_remove_jump(const char *pin_dir);
-/* Makes way on the uplink for net_af_xdp: no link of ours, no program that a dead one left. */
+void attach_remove_sockets_map(const char *pin_dir);
+/* As attach_xdp_link, but in generic mode if the driver has no XDP, because AF_XDP needs a program. */
+int attach_xdp_steering(const char *pin_dir, unsigned int ifindex, int prog_fd,
+			struct error *error);
 void attach_remove_link(const char *pin_dir);
-void attach_remove_afxdp(unsigned int ifindex);
 
 /* Takes our programs off every interface; an error names one where it stayed. */
 int attach_remove_all(const char *pin_dir, struct error *error);

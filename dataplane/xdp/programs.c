@@ -154,17 +154,17 @@ static int load_xdp(struct dataplane *dp, struct error *error)
 	return err ? load_error(error, err, dp->pin_dir) : 0;
 }
 
-/* Beside another forwarder, which attaches a program of its own. */
+/* Beside another forwarder. The program decides on all frames while that has no sockets. */
 static int attach_steering(struct dataplane *dp, struct error *error)
 {
 	int err = open_xdp(dp, error);
 
 	if (!err)
 		err = load_xdp(dp, error);
-	dp->mode = XDP_ATTACH_JUMP;
+	dp->mode = XDP_ATTACH_STEER;
 	return err ? err
-		   : attach_jump(dp->pin_dir, bpf_program__fd(dp->xdp->progs.fl_uplink_steer),
-				 error);
+		   : attach_xdp_steering(dp->pin_dir, dp->uplink.ifindex,
+					 bpf_program__fd(dp->xdp->progs.fl_uplink_steer), error);
 }
 
 static int attach_xdp(struct dataplane *dp, struct error *error)
@@ -182,18 +182,9 @@ static int attach_xdp(struct dataplane *dp, struct error *error)
 	dp->mode = XDP_ATTACH_LINK;
 	if (!err)
 		err = load_xdp(dp, error);
-	return err ? err : xdp_attach_plain(dp, error);
-}
-
-int xdp_attach_plain(struct dataplane *dp, struct error *error)
-{
-	int err;
-
-	attach_remove_afxdp(dp->uplink.ifindex);
-	err = attach_xdp_link(dp->pin_dir, xdp_interface(dp),
-			      bpf_program__fd(dp->xdp->progs.fl_uplink), error);
-	/* Without native XDP tc decides alone, also beside a forwarder that is not there. */
-	return err == -EOPNOTSUPP && dp->mode == XDP_ATTACH_JUMP ? 0 : err;
+	return err ? err
+		   : attach_xdp_link(dp->pin_dir, xdp_interface(dp),
+				     bpf_program__fd(dp->xdp->progs.fl_uplink), error);
 }
 
 /* tc has its program by now: no frame meets neither. */
@@ -266,9 +257,13 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 		leave_to_tc(dp);
 		return 0;
 	}
-	if (dp->hooks.steer)
-		return attach_steering(dp, error);
-	if (dp->uplink_mode == DP_UPLINK_TC) {
+	if (dp->hooks.steer) {
+		if (!attach_steering(dp, &why)) {
+			attach_remove_xdp(dp->uplink.ifindex);
+			return 0;
+		}
+		note_refusal(dp, &why);
+	} else if (dp->uplink_mode == DP_UPLINK_TC) {
 		note_cause(dp, DP_TC_CONFIGURED, "as it was told");
 	} else if (dp->uplink.raw) {
 		note_cause(dp, DP_TC_NO_ETHERNET, "a link without Ethernet");
@@ -314,7 +309,7 @@ static const char *mode_name(enum xdp_mode mode)
 	switch (mode) {
 	case XDP_ATTACH_DISPATCHER:
 		return "through libxdp's dispatcher";
-	case XDP_ATTACH_JUMP:
+	case XDP_ATTACH_STEER:
 		return "beside fairlead-dpdk";
 	default:
 		return "alone";

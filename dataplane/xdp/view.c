@@ -21,6 +21,7 @@ struct dp_view {
 	struct xdp_maps maps;
 	struct dp_status status;
 	struct dpdk_state dpdk; /* fairlead-dpdk's, living or dead; nothing of it where there is none */
+	char run_dir[PATH_MAX / 2];
 };
 
 static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mode mode,
@@ -37,7 +38,8 @@ static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mod
 		free(view);
 		return err;
 	}
-	snprintf(path, sizeof(path), "%s/dpdk.state", run_dir ? run_dir : DP_RUN_DIR);
+	snprintf(view->run_dir, sizeof(view->run_dir), "%s", run_dir ? run_dir : DP_RUN_DIR);
+	snprintf(path, sizeof(path), "%s/dpdk.state", view->run_dir);
 	dpdk_state_open(path, &view->dpdk);
 	dp_status_read(pin_dir ? pin_dir : DP_PIN_DIR, &view->status);
 	*out = view;
@@ -77,8 +79,10 @@ bool dp_view_dpdk(const struct dp_view *view, struct dp_dpdk *out)
 {
 	const struct dpdk_shared *shared = view->dpdk.shared;
 
-	if (!dpdk_state_alive(&view->dpdk) || !__atomic_load_n(&shared->running, __ATOMIC_ACQUIRE))
+	if (!dpdk_state_runs(&view->dpdk)) {
+		dp_dpdk_down(view->run_dir, out->down);
 		return false;
+	}
 	*out = (struct dp_dpdk){.pid = shared->pid,
 				.uptime_s = (uint64_t)time(NULL) - shared->started_s,
 				.lcore_count = shared->lcores};

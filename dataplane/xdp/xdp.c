@@ -308,7 +308,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	rmdir(path);
 	snprintf(path, sizeof(path), "%s/status", pin_dir);
 	unlink(path);
-	attach_remove_jump(pin_dir);
+	attach_remove_sockets_map(pin_dir);
 	rmdir(pin_dir);
 	return 0;
 }

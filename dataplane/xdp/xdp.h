@@ -35,8 +35,7 @@
 
 /* What a driver on top of this one asks for. */
 struct xdp_hooks {
-	/* Frames for another forwarder: fl_uplink_steer is kept ready for the program that its poll mode
-	 * driver attaches (attach_jump), and no program of ours is on the uplink. */
+	/* The uplink gets fl_uplink_steer, which gives frames to the sockets of another forwarder. */
 	bool steer;
 	void (*grace)(void *context); /* waits for further readers of the tables; may be NULL */
 	/* A backend's entry is another now (tables_on_move); may be NULL. */
@@ -93,8 +92,6 @@ struct dataplane {
 /* hooks may be NULL. */
 int xdp_open_with(const struct dp_options *options, const struct xdp_hooks *hooks,
 		  struct dataplane **out, struct error *error);
-/* Puts the plain program onto the uplink, also where frames may be steered: nobody is there to take them. */
-int xdp_attach_plain(struct dataplane *dp, struct error *error);
 
 int xdp_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied,
 	      struct error *error);

@@ -21,7 +21,7 @@ from support import (BUILD, ECHO, WEB, Http, ask_udp, checksum_errors, connect, 
                      send_until_answered, services, start_lab, wait_for)
 
 # An lcore that never sleeps would have one of the few CPUs of a test machine to itself.
-IDLE = "--idle 20 --memory 256"
+IDLE = "--idle 20"
 DPDK = ["--dataplane", "dpdk", "--dpdk", IDLE]
 CPUS = sorted(os.sched_getaffinity(0))
 MIB = 1 << 20
@@ -38,6 +38,16 @@ def dataplane(host):
 
 def forwarder(host):
     return dataplane(host)["dpdk"]
+
+
+def xdp_link(host):
+    """The ID of the uplink's XDP link. Another ID means a detach and an attach, each of which resets many NICs."""
+    assert "prog/xdp" in host.output("ip link show eth0"), "the link is detached"
+    return json.loads(host.output("bpftool -j link show pinned /sys/fs/bpf/fairlead/xdp"))["id"]
+
+
+def wait_replaced(host, pid):
+    wait_for(lambda: (forwarder(host) or {"pid": pid})["pid"] != pid, 20, "another forwarder runs")
 
 
 class DpdkEntry(PublishedPort):
@@ -170,7 +180,8 @@ class DpdkLifeTest(unittest.TestCase):
         wait_for(lambda: forwarder(self.entry), 20, "the forwarder runs")
 
     def through_it(self, change):
-        """Connections of each kind are open while something happens; none breaks."""
+        """Connections of each kind are open while something happens; none breaks, and XDP stays attached."""
+        link = xdp_link(self.entry)
         idle = [Http(self.client, self.entry.ip) for _ in range(10)]
         for http in idle:
             http.task = http.whoami()[0]
@@ -181,6 +192,7 @@ class DpdkLifeTest(unittest.TestCase):
             asking.wait_answered()
             self.assertEqual([str(client) for client in asking.clients if client.broken], [])
         self.assertEqual(downloads.finish(), [])
+        self.assertEqual(xdp_link(self.entry), link)
         for http in idle:
             self.assertEqual(http.whoami()[0], http.task)
             http.close()
@@ -204,7 +216,7 @@ class DpdkLifeTest(unittest.TestCase):
         entered = reasons(self.entry)["entry_remote"]
         self.through_it(self.kill_forwarder)
         self.assertGreater(reasons(self.entry)["entry_remote"], entered)
-        wait_for(lambda: (forwarder(self.entry) or {"pid": pid})["pid"] != pid, 20, "another one runs")
+        wait_replaced(self.entry, pid)
         self.assertGreater(reasons(self.entry)["entry_remote"], entered, "counters outlive it")
 
     def test_forwarder_killed_without_a_daemon(self):
@@ -216,6 +228,19 @@ class DpdkLifeTest(unittest.TestCase):
         self.through_it(change)
         self.assertEqual(dataplane(self.entry)["driver"], "xdp")
 
+    def test_other_arguments(self):
+        """First some that fail, twice; then some that work."""
+        def change():
+            self.entry.kill_daemon()
+            self.entry.start_daemon(self.mesh, [*DPDK[:-1], "--memory 20"], timeout=60)
+            wait_for(lambda: self.entry.output("cat /run/fairlead/dpdk.log").count("no memory for") >= 2, 20, "a second try")
+            self.assertIsNone(forwarder(self.entry))
+            self.entry.kill_daemon()
+            self.entry.start_daemon(self.mesh, [*DPDK[:-1], f"{IDLE} --copy --cores {CPUS[0]}"], timeout=60)
+        self.through_it(change)
+        self.assertIn(f"AF_XDP, 1 queue, CPU {CPUS[0]},", forwarder(self.entry)["description"])
+        self.entry.kill_daemon()
+
     def test_forwarder_ends_in_order(self):
         self.through_it(lambda: self.kill_forwarder(signal.SIGTERM))
 
@@ -223,7 +248,7 @@ class DpdkLifeTest(unittest.TestCase):
         """Stopped, it takes frames and sends none: the daemon kills it, and the kernel goes on."""
         pid = forwarder(self.entry)["pid"]
         self.through_it(lambda: self.kill_forwarder(signal.SIGSTOP))
-        wait_for(lambda: (forwarder(self.entry) or {"pid": pid})["pid"] != pid, 20, "another one runs")
+        wait_replaced(self.entry, pid)
         self.assertIn("has stood still", self.entry.daemon.log())
 
     def test_change_while_it_stands_still(self):
@@ -307,6 +332,7 @@ class OwnDeviceTest(unittest.TestCase):
         wire -- eth0 -- net_af_xdp0 [fairlead-dpdk] net_tap0 -- fl0 10.99.0.3 -- kernel, XDP, web3
     """
     device, more, mtu = "net_af_xdp0,iface=eth0", "", 1500
+    has_mac = True  # the device knows the wire's address
 
     @classmethod
     def connect_wire(cls):
@@ -326,13 +352,14 @@ class OwnDeviceTest(unittest.TestCase):
             host.start_daemon(cls.mesh)
         mac = cls.entry.output("cat /sys/class/net/eth0/address").strip()
         cls.entry.run(f"ip tuntap add dev fl0 mode tap multi_queue && "
-                      f"ip link set fl0 address {mac} mtu {cls.mtu} up && "
+                      f"ip link set fl0 mtu {cls.mtu} up && "
                       f"ip address del {cls.entry.ip}/24 dev eth0 && "
                       f"ip address add {cls.entry.ip}/24 dev fl0")
         cls.connect_wire()
+        kernel = "net_tap0" if cls.has_mac else f"net_tap0,iface=fl0,mac={mac}"
         cls.entry.start_daemon(cls.mesh, [
             "--uplink", "fl0", "--dataplane", "dpdk", "--dpdk",
-            f"--device {cls.device} --kernel net_tap0,iface=fl0,mac={mac} {IDLE} {cls.more}"],
+            f"--device {cls.device} --kernel {kernel} {IDLE} {cls.more}"],
             timeout=60)
 
     def test_both_worlds(self):
@@ -384,6 +411,14 @@ class OwnDeviceSpreadTest(OwnDeviceTest):
     def test_all_work(self):
         check_spread(self, WEB + 1)
 
+    def test_routes_outlive_the_forwarder(self):
+        self.entry.run(f"ip route add 192.0.2.0/24 via {self.client.ip}")
+        pid = forwarder(self.entry)["pid"]
+        self.entry.run(f"kill {pid}")
+        wait_replaced(self.entry, pid)
+        self.assertIn("dev fl0", self.entry.output("ip route show 192.0.2.0/24"))
+        wait_for(lambda: self.client.ping(self.entry.ip), 20, "the node answers")
+
 
 @needs_dpdk
 @unittest.skipUnless(os.path.exists("/dev/net/tun"), "no tap devices here")
@@ -394,6 +429,7 @@ class OwnDeviceQueuesTest(OwnDeviceTest):
         wire -- eth0 -- bridge -- wire0 -- net_tap1 [fairlead-dpdk] net_tap0 -- fl0
     """
     device, more = "net_tap1,iface=wire0", f"--cores {CPUS[0]},{CPUS[-1]}"
+    has_mac = False
 
     @classmethod
     def connect_wire(cls):
@@ -422,6 +458,7 @@ class OwnDeviceJumboTest(OwnDeviceTest):
     net_tap, which takes 1500.
     """
     device, mtu = "net_pcap1,rx_iface_in=eth0,tx_iface=eth0", 9000
+    has_mac = False
 
     @classmethod
     def connect_wire(cls):
@@ -470,7 +507,7 @@ class OwnDeviceJumboTest(OwnDeviceTest):
             with self.subTest(device=device):
                 self.entry.run("ip link add dummy0 type veth peer name dummy1 && ip link set dummy0 up")
                 said = self.entry.run([BUILD / "dataplane/dpdk/fairlead-dpdk", "--uplink", "fl0", "--device", device,
-                                       "--memory", "128", "--run-dir", "/tmp", "--eal", "--file-prefix=other"],
+                                       "--run-dir", "/tmp", "--eal", "--file-prefix=other"],
                                       check=False)
                 self.entry.run("ip link del dummy0")
                 self.assertEqual(said.returncode, 1)
@@ -488,6 +525,9 @@ class NoForwarderTest(unittest.TestCase):
         self.assertRegex(lab.host(2).daemon.log(), "fairlead-dpdk does not run .*see /run/fairlead/dpdk.log")
         self.assertEqual(lab.client.flows(f"{lab.host(2).ip}:{WEB}", 50).answers, {"web1": 50})
         self.assertEqual(dataplane(lab.host(2))["driver"], "xdp")
+        why = dataplane(lab.host(2))["dpdk_error"]
+        self.assertRegex(why, "^fairlead-dpdk is wanted and does not run, so the kernel forwards: (--cores 4000|cannot run)")
+        self.assertIn(f"forwarder  {why}\n", lab.host(2).fairlead("dataplane", "show"))
 
 
 if __name__ == "__main__":

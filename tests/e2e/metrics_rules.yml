@@ -29,6 +29,17 @@ tests:
       - expr: 'sum by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 3m
         exp_samples: [{labels: '{alertname="FairleadDataPlaneDetached"}', value: 1}]
+  # host2's forwarder is only restarted.
+  - name: FairleadDpdkDown
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dpdk_up{instance="host1"}', values: 1x3 0x20}
+      - {series: 'fairlead_dpdk_up{instance="host2"}', values: 1x9 0 1x13}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m30s, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 2m30s
+        exp_samples: [{labels: '{alertname="FairleadDpdkDown",instance="host1"}', value: 1}]
   - name: FairleadTunnelDown
     interval: 15s
     input_series:

@@ -22,6 +22,7 @@ static struct {
 	int refused;                  /* what open returns */
 	_Atomic bool gated;           /* apply waits at the gate */
 	uv_sem_t gate;
+	bool carries_the_node;
 	int pipe[2];
 	char text[4096]; /* "web a=active,eth-a b=drain" */
 	uint32_t generation, slots[8];
@@ -140,6 +141,12 @@ static inline int plane_detach(const char *pin_dir, const char *run_dir, struct 
 	return rmdir(pin_dir);
 }
 
+static inline bool plane_carries_the_node(const struct dp_options *options)
+{
+	(void)options;
+	return plane.carries_the_node;
+}
+
 static const struct dataplane_ops ops = {.name = "noted",
 					 .open = plane_open,
 					 .apply = plane_apply,
@@ -147,7 +154,8 @@ static const struct dataplane_ops ops = {.name = "noted",
 					 .work = plane_work,
 					 .describe = plane_describe,
 					 .close = plane_close,
-					 .detach = plane_detach};
+					 .detach = plane_detach,
+					 .carries_the_node = plane_carries_the_node};
 
 static struct mesh_bed bed;
 

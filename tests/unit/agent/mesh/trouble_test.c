@@ -188,13 +188,35 @@ static void test_retry(void **state)
 	assert_int_equal(retry_wait_ms(&retry, now), 1000);
 }
 
+/* With its NIC given to DPDK, a node can join a cluster only through the data plane. */
+static void test_open_without_a_cluster(void **state)
+{
+	(void)state;
+	plane.carries_the_node = true;
+	assert_int_equal(mesh_apply_set_addresses(mesh, &vtep, 1), 0);
+	turn();
+	assert_int_equal(plane.opened, 1);
+	assert_int_equal(plane.applied, 0);
+	assert_string_equal(mesh_apply_description(mesh), "noted");
+	assert_int_equal(mesh_apply_set_node(mesh, "n1", vtep), 0);
+	assert_heard("web");
+	assert_int_equal(plane.opened, 1);
+	assert_int_equal(mesh_apply_set_node(mesh, NULL, vtep), 0);
+	turn();
+	assert_int_equal(plane.opened - plane.closed, 1);
+}
+
 int main(void)
 {
 #define MESH_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 	const struct CMUnitTest tests[] = {
-	    MESH_TEST(test_kept_on_disk),    MESH_TEST(test_bad_updates),
-	    MESH_TEST(test_slow_data_plane), MESH_TEST(test_tries_again),
-	    MESH_TEST(test_refused),         cmocka_unit_test(test_retry),
+	    MESH_TEST(test_kept_on_disk),
+	    MESH_TEST(test_bad_updates),
+	    MESH_TEST(test_slow_data_plane),
+	    MESH_TEST(test_tries_again),
+	    MESH_TEST(test_refused),
+	    cmocka_unit_test(test_retry),
+	    MESH_TEST(test_open_without_a_cluster),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -161,12 +161,16 @@ static void what_forwards(void **state)
 	says("fairlead_dataplane_info{driver=\"xdp\",uplink=\"lo\",uplink_mode=\"xdp\"} 1\n");
 	says("fairlead_connections_max 128\n");
 	assert_null(strstr(page, "fairlead_dpdk"));
+	strcpy(view.dpdk.down, "no hugepages");
+	print();
+	says("fairlead_dpdk_up 0\n");
 	view.has_dpdk = true;
 	view.dpdk.received = 5;
 	view.dpdk.lost = 6;
 	view.node.tables.config->flags |= LB_CONFIG_TC_ALONE;
 	print();
 	says("driver=\"dpdk\",uplink=\"lo\",uplink_mode=\"tc\"");
+	says("fairlead_dpdk_up 1\n");
 	says("fairlead_dpdk_received_frames_total 5\n");
 	says("fairlead_dpdk_lost_frames_total 6\n");
 	view.refused = -ENOENT;

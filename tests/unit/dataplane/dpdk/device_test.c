@@ -19,16 +19,20 @@ static struct rte_ring *ring;
 static struct device device;
 static struct error error;
 
+static char card[32]; /* the device that was plugged in last */
+
 static void plug_in(const char *name, unsigned int rx_queues, unsigned int tx_queues)
 {
 	struct rte_ring *const rings[] = {ring, ring, ring, ring};
 
 	assert_true(rte_eth_from_rings(name, rings, rx_queues, rings, tx_queues, 0) >= 0);
+	snprintf(card, sizeof(card), "net_ring_%s,key=value", name);
 }
 
 static int start(struct device_want want)
 {
 	want.name = "card";
+	want.device = want.device ? want.device : card;
 	want.node = -1;
 	want.mtu = want.mtu ? want.mtu : 1500;
 	return device_start(&want, &device, &error);
@@ -49,7 +53,7 @@ static void assert_configured(uint16_t port, int rx_queues, int tx_queues, int m
 static void stop(void)
 {
 	device_stop(&device);
-	rte_mempool_free(device.pool);
+	rte_mempool_free(device.pools[0]);
 	assert_int_equal(rte_eth_dev_count_avail(), 0);
 }
 
@@ -68,8 +72,8 @@ static void each_lcore_has_a_queue_where_the_card_has_enough(void **state)
 static void further_lcores_are_workers_that_send_by_themselves(void **state)
 {
 	(void)state;
+	plug_in("tap", 2, 2); /* the first port is not the card */
 	plug_in("small", 1, 4);
-	plug_in("tap", 2, 2);
 	assert_int_equal(start((struct device_want){
 			     .lcores = 3, .queues = 1, .mtu = 1600, .kernel = "net_ring_tap,a=b"}),
 			 0);
@@ -88,7 +92,8 @@ static void a_card_that_has_rss_is_asked_for_it(void **state)
 	(void)state;
 	for (uint16_t lcores = 1; lcores <= 2; lcores++) {
 		assert_int_equal(rte_dev_probe("net_null0"), 0);
-		assert_int_equal(start((struct device_want){.lcores = lcores}), 0);
+		assert_int_equal(
+		    start((struct device_want){.lcores = lcores, .device = "net_null0"}), 0);
 		assert_int_equal(rte_eth_dev_conf_get(device.port, &conf), 0);
 		assert_int_equal(conf.rxmode.mq_mode,
 				 lcores > 1 ? RTE_ETH_MQ_RX_RSS : RTE_ETH_MQ_RX_NONE);
@@ -105,10 +110,11 @@ static void what_is_not_there_is_named(void **state)
 	plug_in("two", 2, 4);
 	assert_int_equal(start((struct device_want){.lcores = 3, .queues = 3}), -EINVAL);
 	assert_string_equal(error.message, "--queues 3: card has 2");
+	stop();
 	plug_in("one", 1, 1);
 	assert_int_equal(start((struct device_want){.lcores = 1, .kernel = "none"}), -ENODEV);
 	assert_string_equal(error.message, "--kernel none: no such device");
-	assert_int_equal(rte_eth_dev_count_avail(), 0);
+	stop();
 }
 
 int main(void)

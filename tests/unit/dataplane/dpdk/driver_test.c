@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include <errno.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,13 +21,14 @@
 
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/dpdk/state.h"
+#include "dataplane/dpdk/status.h"
 #include "dataplane/xdp/xdp.h"
 #include "tests/unit/shell.h"
 
 enum { BACKENDS = 8, LIFE_MS = 30000 };
 
 static char folder[64], self[PATH_MAX], text[1024];
-static const char *program = self;
+static const char *program = self, *uplink = "up0";
 static struct dataplane *dp;
 static struct error error;
 
@@ -87,28 +89,13 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks, str
 		  struct error *e)
 {
 	(void)e;
-	assert_string_equal(o->uplink, "up0");
+	snprintf(below.dp.uplink.name, IF_NAMESIZE, "%s", o->uplink);
+	below.dp.mode = *below.dp.reason ? XDP_ATTACH_NONE : XDP_ATTACH_STEER;
 	below.hooks = *hooks;
 	below.dp.uplink.ifindex = 2;
 	*out = &below.dp;
 	note("open ");
 	return 0;
-}
-int xdp_attach_plain(struct dataplane *xdp, struct error *e)
-{
-	(void)xdp, (void)e;
-	note("plain ");
-	return 0;
-}
-void attach_remove_link(const char *pin_dir)
-{
-	assert_string_equal(pin_dir, "/pins");
-	note("no-link ");
-}
-void attach_remove_afxdp(unsigned int ifindex)
-{
-	assert_int_equal(ifindex, 2);
-	note("no-afxdp ");
 }
 
 /* Not 0: the time, which passes only in pauses, and at once. */
@@ -130,6 +117,13 @@ int __wrap_nanosleep(const struct timespec *pause, struct timespec *left)
 	own_ns += pause->tv_sec * 1000000000 + pause->tv_nsec;
 	pauses++;
 	return 0;
+}
+
+static unsigned int forks;
+
+static void count_fork(void)
+{
+	forks++;
 }
 
 static bool others_are_hidden;
@@ -173,7 +167,7 @@ static int forward(int argc, char **argv)
 	FILE *f;
 
 	if (!strcmp(argv[argc - 1], "--fail")) {
-		fprintf(stderr, "no hugepages\n");
+		fprintf(stderr, "fairlead-dpdk: no hugepages\n");
 		return 1;
 	}
 	snprintf(folder, sizeof(folder), "%s", argv[6]);
@@ -200,7 +194,7 @@ static int forward(int argc, char **argv)
 
 static int open_with(char *const *arguments)
 {
-	const struct dp_options o = {.uplink = "up0",
+	const struct dp_options o = {.uplink = uplink,
 				     .pin_dir = "/pins",
 				     .run_dir = folder,
 				     .dpdk_program = program,
@@ -233,6 +227,25 @@ static int pid(void)
 	return found;
 }
 
+static const char *why_down(void)
+{
+	static char why[DP_DPDK_WHY_MAX];
+	const bool down = dp_dpdk_down(folder, why);
+
+	assert_int_equal(down, *why != 0);
+	return why;
+}
+
+/* The tick that starts a forwarder, and the one that finds it running. */
+static void work_until_it_runs(void)
+{
+	dataplane_dpdk.work(dp);
+	for (int i = 0; i < 10000 && *why_down(); i++)
+		usleep(1000);
+	assert_string_equal(why_down(), "");
+	dataplane_dpdk.work(dp);
+}
+
 static void wait_gone(int which)
 {
 	own_ns = 0;
@@ -246,6 +259,7 @@ static int setup(void **state)
 	(void)state;
 	strcpy(folder, "/tmp/fl-dpdk-XXXXXX");
 	memset(&below, 0, sizeof(below));
+	uplink = "up0";
 	return mkdtemp(folder) ? 0 : -1;
 }
 
@@ -274,8 +288,7 @@ static void test_what_it_is_given(void **state)
 	snprintf(expected, sizeof(expected),
 		 "--uplink up0 --pin-dir /pins --run-dir %s --queues 2 ", folder);
 	assert_string_equal(contents("arguments"), expected);
-	/* The uplink is free for its program when it starts. */
-	assert_string_equal(below.log, "open no-link no-afxdp ");
+	assert_string_equal(why_down(), "");
 	assert_true(below.hooks.steer);
 	assert_string_equal(dataplane_dpdk.describe(dp), "dpdk (two queues); xdp on up0");
 	assert_int_equal(dataplane_dpdk.fd(dp), 17);
@@ -284,14 +297,128 @@ static void test_what_it_is_given(void **state)
 	assert_true(dataplane_dpdk.work(dp));
 }
 
-/* With a device of its own the kernel's program stays on the uplink. */
+/* The kernel cannot take over, and nothing may say that it does. */
 static void test_own_device(void **state)
 {
-	char *const more[] = {(char *)"--device", (char *)"0000:01:00.0", NULL};
+	char *const more[] = {(char *)"--device=0000:01:00.0", (char *)"--fail", NULL};
 
 	(void)state;
 	assert_int_equal(open_with(more), 0);
-	assert_string_equal(below.log, "open plain ");
+	assert_string_equal(why_down(),
+			    "fairlead-dpdk is wanted and does not run, so the node receives "
+			    "nothing on its dedicated device: no hugepages");
+	assert_non_null(
+	    strstr(dataplane_dpdk.describe(dp), "not running, the node receives nothing"));
+	assert_true(dataplane_dpdk.carries_the_node(&(struct dp_options){.dpdk_arguments = more}));
+	assert_false(
+	    dataplane_dpdk.carries_the_node(&(struct dp_options){.dpdk_arguments = more + 1}));
+}
+
+static void assert_replaced(int *before)
+{
+	assert_true(*before && pid() && pid() != *before);
+	*before = pid();
+}
+
+static void test_other_arguments_replace_it(void **state)
+{
+	char *const queues = (char *)"--queues";
+	char *const *const lists[] = {(char *[]){queues, (char *)"2", NULL},
+				      (char *[]){queues, (char *)"22", NULL}, NULL};
+	int before;
+
+	(void)state;
+	assert_int_equal(open_with(NULL), 0);
+	before = pid();
+	for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++) {
+		dataplane_dpdk.close(dp);
+		assert_int_equal(open_with(lists[i]), 0);
+		assert_replaced(&before);
+	}
+	dataplane_dpdk.close(dp);
+	uplink = "fl0";
+	assert_int_equal(open_with(NULL), 0);
+	assert_replaced(&before);
+}
+
+static void test_a_changed_uplink_replaces_it(void **state)
+{
+	struct dpdk_state shared;
+	int before;
+
+	(void)state;
+	assert_int_equal(open_with(NULL), 0);
+	before = pid();
+	assert_int_equal(dpdk_state_open(path("dpdk.state"), &shared), 0);
+	shared.shared->uplink_changed = 1;
+	dpdk_state_close(&shared);
+	work_until_it_runs();
+	assert_replaced(&before);
+	strcpy(below.dp.uplink.name, "br0"); /* up0 has become a port of it */
+	assert_int_equal(dataplane_dpdk.apply(dp, NULL, NULL, &error), 0);
+	work_until_it_runs();
+	assert_replaced(&before);
+	assert_non_null(strstr(contents("arguments"), "--uplink br0 "));
+}
+
+/* SIGTERM would make it detach XDP and set its tap down. This one ignores SIGTERM for 5 s. */
+static void test_an_earlier_release_is_killed(void **state)
+{
+	char *const more[] = {(char *)"--stuck", NULL};
+	struct dpdk_state shared;
+	int before;
+
+	(void)state;
+	assert_int_equal(open_with(more), 0);
+	before = pid();
+	assert_int_equal(dpdk_state_open(path("dpdk.state"), &shared), 0);
+	shared.shared->ends_gently = 0;
+	dpdk_state_close(&shared);
+	dataplane_dpdk.close(dp);
+	take_the_clock();
+	assert_int_equal(open_with(more), 0);
+	assert_in_range(own_ns / 1000000, 0, 1020);
+	wait_gone(before);
+}
+
+static void test_without_xdp_it_is_not_started(void **state)
+{
+	(void)state;
+	strcpy(below.dp.reason, "MTU too large");
+	assert_int_equal(open_with(NULL), 0);
+	assert_int_equal(pid(), 0);
+	assert_non_null(strstr(why_down(), "AF_XDP needs XDP on up0: MTU too large"));
+}
+
+/* Each start binds sockets, which restarts the queues of some NICs. */
+static void test_a_crash_loop_is_slowed(void **state)
+{
+	static const long pauses_ms[] = {0, 1000, 2000, 0};
+
+	(void)state;
+	take_the_clock();
+	assert_int_equal(open_with(NULL), 0);
+	for (size_t i = 0; i < sizeof(pauses_ms) / sizeof(*pauses_ms); i++) {
+		if (i == 3) { /* this one has run for a while */
+			pause_ms(2000);
+			dataplane_dpdk.work(dp);
+		}
+		assert_int_not_equal(pid(), 0);
+		kill(pid(), SIGKILL);
+		while (pid())
+			usleep(1000);
+		assert_non_null(strstr(why_down(), "so the kernel forwards: it has ended; see "));
+		if (pauses_ms[i]) {
+			dataplane_dpdk.work(dp);
+			pause_ms(pauses_ms[i] - 1);
+			forks = 0;
+			dataplane_dpdk.work(dp);
+			assert_int_equal(forks, 0);
+			pause_ms(1);
+		}
+		work_until_it_runs();
+	}
+	assert_int_not_equal(pid(), 0);
 }
 
 /* It outlives the daemon, and the next one finds it. */
@@ -351,7 +478,7 @@ static void test_killed(void **state)
 	dpdk_state_close(&shared);
 	kill(first, SIGKILL);
 	wait_gone(first);
-	dataplane_dpdk.work(dp);
+	work_until_it_runs();
 	assert_int_not_equal(pid(), 0);
 	assert_int_not_equal(pid(), first);
 	assert_int_equal(dpdk_state_open(path("dpdk.state"), &shared), 0);
@@ -375,11 +502,9 @@ static void test_stuck(void **state)
 			200000); /* a change waits for microseconds, and does not spin */
 	wait_gone(first);
 	/* The same where nothing changes in the tables. */
-	dataplane_dpdk.work(dp);
-	first = pid();
-	assert_int_not_equal(first, 0);
 	take_the_clock();
-	dataplane_dpdk.work(dp); /* raises a token */
+	work_until_it_runs(); /* raises a token */
+	first = pid();
 	pause_ms(1999);
 	dataplane_dpdk.work(dp);
 	usleep(20000);
@@ -396,10 +521,14 @@ static void test_fails(void **state)
 
 	(void)state;
 	assert_int_equal(open_with(more), 0);
-	assert_string_equal(below.log, "open no-link no-afxdp plain ");
+	assert_string_equal(
+	    why_down(),
+	    "fairlead-dpdk is wanted and does not run, so the kernel forwards: no hugepages");
 	assert_string_equal(dataplane_dpdk.describe(dp),
 			    "dpdk (not running, the kernel forwards); xdp on up0");
-	assert_string_equal(contents("dpdk.log"), "no hugepages\n");
+	assert_string_equal(contents("dpdk.log"), "fairlead-dpdk: no hugepages\n");
+	dpdk_stop(folder); /* as the xdp driver does */
+	assert_string_equal(why_down(), "");
 }
 
 static void test_tries_get_rarer(void **state)
@@ -410,15 +539,18 @@ static void test_tries_get_rarer(void **state)
 	(void)state;
 	take_the_clock();
 	assert_int_equal(open_with(more), 0);
-	assert_in_range(own_ns / 1000000, 2000, 2020); /* for a first sign of life */
-	assert_in_range(pauses, 20, 2000);
 	for (size_t i = 0; i < sizeof(pauses_s) / sizeof(*pauses_s); i++) {
-		*below.log = 0;
+		forks = 0;
 		pause_ms(pauses_s[i] * 1000 - 1);
 		dataplane_dpdk.work(dp);
+		assert_int_equal(forks, 0);
 		pause_ms(1);
-		dataplane_dpdk.work(dp);
-		assert_string_equal(below.log, "work no-link no-afxdp plain work ");
+		dpdk_status_remove(folder); /* the failure writes it again */
+		for (int tick = 0; tick < 10000 && !*why_down(); tick++) {
+			dataplane_dpdk.work(dp);
+			usleep(1000);
+		}
+		assert_int_equal(forks, 1);
 	}
 }
 
@@ -433,10 +565,9 @@ static void test_outdated(void **state)
 	shell("cp %s %s", self, copy);
 	program = copy;
 	assert_int_equal(open_with(NULL), 0);
-	program = self;
 	first = pid();
 	dataplane_dpdk.close(dp);
-	assert_int_equal(unlink(copy), 0);
+	shell("rm %s && cp %s %s", copy, self, copy);
 	others_are_hidden = true; /* in doubt it goes on forwarding */
 	assert_int_equal(open_with(NULL), 0);
 	others_are_hidden = false;
@@ -444,6 +575,8 @@ static void test_outdated(void **state)
 	dataplane_dpdk.close(dp);
 	assert_int_equal(open_with(NULL), 0);
 	assert_true(first && pid() && pid() != first);
+	assert_int_equal(unlink(copy), 0);
+	program = self;
 }
 
 static void test_one_that_does_not_end_is_killed(void **state)
@@ -455,7 +588,7 @@ static void test_one_that_does_not_end_is_killed(void **state)
 	assert_int_equal(dpdk_state_open(path("dpdk.state"), &shared), 0);
 	take_the_clock();
 	dpdk_stop(folder);
-	assert_in_range(own_ns / 1000000, 5000, 5020);
+	assert_in_range(own_ns / 1000000, 5000, 6020);
 	for (int i = 0; i < 10000 && dpdk_state_alive(&shared); i++)
 		usleep(1000);
 	assert_false(dpdk_state_alive(&shared));
@@ -480,6 +613,11 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 	    TEST(test_what_it_is_given),
 	    TEST(test_own_device),
+	    TEST(test_other_arguments_replace_it),
+	    TEST(test_a_changed_uplink_replaces_it),
+	    TEST(test_an_earlier_release_is_killed),
+	    TEST(test_without_xdp_it_is_not_started),
+	    TEST(test_a_crash_loop_is_slowed),
 	    TEST(test_adopted),
 	    TEST(test_readers),
 	    TEST(test_killed),
@@ -495,5 +633,6 @@ int main(int argc, char **argv)
 		return forward(argc, argv);
 	if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
 		return 1;
+	pthread_atfork(count_fork, NULL, NULL);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include "tests/unit/bpf/wire_node.h"
 
 #include <limits.h>
+#include <rte_build_config.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/un.h>
@@ -16,8 +17,7 @@ static char cores[32]; /* "": its own choice */
 
 static int start(void **state)
 {
-	char *const more[] = {(char *)"--idle", (char *)"20",          (char *)"--memory",
-			      (char *)"64",     *cores ? cores : NULL, NULL};
+	char *const more[] = {(char *)"--idle", (char *)"20", *cores ? cores : NULL, NULL};
 	const struct dp_options options = {.uplink = "up0",
 					   .run_dir = run_dir,
 					   .dpdk_program = program,
@@ -42,7 +42,7 @@ static int start(void **state)
 
 static int end(void **state)
 {
-	static const char *const files[] = {"dpdk.state", "dpdk.log", "afxdp.bpf.o"};
+	static const char *const files[] = {"dpdk.state", "dpdk.log"};
 	struct error error = {0};
 	char path[PATH_MAX];
 	int err;
@@ -265,6 +265,13 @@ static void what_it_cannot_do_it_says(void **state)
 	    {"--uplink up0 more", 2, "too many arguments"},
 	    {"--nonsense", 2, "See 'fairlead-dpdk --help'."},
 	    {"--uplink up0 --kernel net_tap0,iface=fl0", 2, "--kernel goes with --device"},
+	    {"--uplink up0 --device net_null0 --kernel net_tap0,iface=fl0", 2,
+	     "but the uplink is up0"},
+	    {"--uplink up0 --device net_null0 --copy", 2, "--copy is for AF_XDP"},
+	    {"--uplink up0 --memory 1G", 2, "--memory 1G: not a number from 1 to "},
+	    {"--uplink up0 --queues 65537", 2, "--queues 65537: not a number from 1 to 65535"},
+	    {"--uplink up0 --idle 1000000", 2, "--idle 1000000: not a number from 0 to 999999"},
+	    {"--uplink up0 --idle", 2, "--idle: the value is missing"},
 	    {"--uplink up0 --cores x", 1, "--cores "},
 	    {"--uplink nothing", 1, "uplink nothing: No such device"},
 	    {"--uplink up0 --queues 1000", 1, "up0 has 1000 queues, "},
@@ -279,6 +286,46 @@ static void what_it_cannot_do_it_says(void **state)
 		if (!strstr(text, cases[i].words))
 			fail_msg("%s: %s", cases[i].arguments, text);
 	}
+}
+
+/* A second forwarder with this device, which finds only these plug-ins. */
+static const char *run_beside(const char *plug_ins, const char *device)
+{
+	static char text[512];
+	char command[PATH_MAX + 1024];
+	FILE *pipe;
+
+	snprintf(command, sizeof(command),
+		 "unshare -m sh -c 'mount -t tmpfs none /run && mkdir /run/pmds && cd %s && "
+		 "for name in bus_pci bus_vdev %s; do cp -a librte_$name.so.* /run/pmds; done && "
+		 "cd - >/dev/null && mount --bind /run/pmds %s && "
+		 "{ %s --uplink up0 --run-dir /run --idle 1000 --device %s 2>/run/log & } && "
+		 "until grep -q ^fairlead-dpdk: /run/log || ! kill -0 $!; do sleep 0.05; done; "
+		 "kill $!; wait; tail -n 3 /run/log' 2>/dev/null",
+		 RTE_EAL_PMD_PATH, plug_ins, RTE_EAL_PMD_PATH, program, device);
+	pipe = popen(command, "re");
+	text[fread(text, 1, sizeof(text) - 1, pipe)] = 0;
+	pclose(pipe);
+	print_message("%s", text);
+	return text;
+}
+
+static void missing_drivers_are_named(void **state)
+{
+	(void)state;
+	assert_non_null(
+	    strstr(run_beside("net_null", "net_null0"),
+		   "mempool_ring is missing; install the package librte-mempool-ring2"));
+	assert_non_null(strstr(run_beside("mempool_ring", "net_null0"),
+			       "net_null is missing; install the package librte-net-null2"));
+}
+
+/* 16 queues need more than 512 MiB. */
+static void memory_follows_the_queues(void **state)
+{
+	(void)state;
+	assert_non_null(strstr(run_beside("mempool_ring net_null", "net_null0,no-rx=1 --queues 16"),
+			       "16 queues by RSS"));
 }
 
 /* The link has one queue. */
@@ -322,6 +369,8 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(telemetry_has_the_same_figures),
 	    WIRE_TEST(all_else_is_the_kernels),
 	    cmocka_unit_test(what_it_cannot_do_it_says),
+	    cmocka_unit_test(missing_drivers_are_named),
+	    cmocka_unit_test(memory_follows_the_queues),
 	};
 
 	program = argv[argc - 1];

@@ -184,6 +184,15 @@ static void test_left_behind(void **state)
 	open_node(options(DP_UPLINK_XDP), NULL);
 	assert_int_equal(xdp_on("lan0"), 0);
 	assert_true(xdp_on("up0") && xdp_on("up0") != theirs);
+	/* Replaced in place: a link could have come only after a detach, which resets a NIC. */
+	assert_int_not_equal(access(PINS "/xdp", F_OK), 0);
+	dataplane_xdp.close(dp);
+	theirs = xdp_on("up0");
+	open_node(options(DP_UPLINK_XDP), &(struct xdp_hooks){.steer = true});
+	assert_true(xdp_on("up0") && xdp_on("up0") != theirs);
+	assert_int_not_equal(access(PINS "/xdp", F_OK), 0);
+	assert_int_equal(dataplane_xdp.detach(NULL, "/nowhere", &error), 0);
+	assert_false(has_xdp());
 	close(fd);
 }
 
@@ -207,34 +216,73 @@ static void test_link_without_ethernet(void **state)
 	wire_shell("ip link del raw0");
 }
 
-/* Beside fairlead-dpdk: what its driver finds, and no program of ours on the uplink until it is
- * gone. */
+/* 0: there is no pinned link. */
+static uint32_t link_id(void)
+{
+	struct bpf_link_info info = {0};
+	uint32_t length = sizeof(info);
+	const int fd = bpf_obj_get(PINS "/xdp");
+
+	if (fd < 0)
+		return 0;
+	assert_int_equal(bpf_obj_get_info_by_fd(fd, &info, &length), 0);
+	close(fd);
+	return info.id;
+}
+
+static void reopen(const struct xdp_hooks *hooks, const char *program)
+{
+	dataplane_xdp.close(dp);
+	open_node(options(DP_UPLINK_XDP), hooks);
+	assert_non_null(strstr(said("ip -d link show up0"), program));
+}
+
+/* Beside fairlead-dpdk. A change of driver changes the link's program, and keeps the link. */
 static void test_steering(void **state)
 {
 	const struct xdp_hooks hooks = {.steer = true};
 	const struct dp_options o = options(DP_UPLINK_AUTO);
+	uint32_t link;
 	int fd;
 
 	(void)state;
 	open_node(o, &hooks);
-	assert_string_equal(said("ls " PINS "/dpdk"), "fl_jump\nxsks_map\n");
-	assert_false(has_xdp());
+	assert_string_equal(said("ls " PINS "/dpdk"), "xsks_map\n");
 	assert_non_null(strstr(dataplane_xdp.describe(dp), "xdp on up0, beside fairlead-dpdk"));
-	assert_int_equal(xdp_attach_plain(dp, &error), 0);
-	assert_true(has_xdp());
-	attach_remove_link(dp->pin_dir);
-	assert_false(has_xdp());
+	link = link_id();
+	assert_int_not_equal(link, 0);
+	reopen(NULL, "name fl_uplink ");
+	reopen(&hooks, "name fl_uplink_steer ");
+	assert_int_equal(link_id(), link);
 	dataplane_xdp.close(dp);
-	dp = NULL;
 	/* Sockets' map of another kind: nothing would reach them. */
 	assert_int_equal(unlink(PINS "/dpdk/xsks_map"), 0);
 	fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, "xsks_map", 4, 4, 8, NULL);
 	assert_int_equal(bpf_obj_pin(fd, PINS "/dpdk/xsks_map"), 0);
 	close(fd);
-	assert_int_equal(xdp_open_with(&o, &hooks, &dp, &error), -EINVAL);
-	assert_non_null(strstr(error.message, "are of another version; remove them with"));
+	open_node(o, &hooks);
+	assert_false(has_xdp());
+	assert_non_null(
+	    strstr(dataplane_xdp.describe(dp), "are of another version; remove them with"));
 	assert_int_equal(dataplane_xdp.detach(NULL, "/nowhere", &error), 0);
 	assert_int_not_equal(access(PINS, F_OK), 0);
+}
+
+/* AF_XDP needs a program, also where the driver has no XDP. */
+static void test_steering_without_native_xdp(void **state)
+{
+	const struct xdp_hooks hooks = {.steer = true};
+	struct dp_options o = options(DP_UPLINK_AUTO);
+
+	(void)state;
+	wire_shell("ip link add plain0 up type bridge && ip address add 10.7.0.1/24 dev plain0");
+	o.uplink = "plain0";
+	open_node(o, &hooks);
+	assert_non_null(strstr(said("ip link show plain0"), "xdpgeneric"));
+	dataplane_xdp.close(dp);
+	open_node(o, NULL);
+	assert_int_equal(xdp_on("plain0"), 0);
+	wire_shell("ip link del plain0");
 }
 
 static void test_sizes(void **state)
@@ -429,6 +477,7 @@ int main(void)
 	    TEST(test_left_behind),
 	    TEST(test_link_without_ethernet),
 	    TEST(test_steering),
+	    TEST(test_steering_without_native_xdp),
 	    TEST(test_sizes),
 	    TEST(test_many_flows),
 	    TEST(test_refusals),

@@ -423,7 +423,7 @@ int attach_remove_all(const char *pin_dir, struct error *error)
 	note("programs removed");
 	return 0;
 }
-void attach_remove_jump(const char *pin_dir)
+void attach_remove_sockets_map(const char *pin_dir)
 {
 	(void)pin_dir;
 }

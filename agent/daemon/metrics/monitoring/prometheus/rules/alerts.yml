@@ -22,6 +22,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers no published port"
           description: "`docker info` on it says why, under WARNING."
+      - alert: FairleadDpdkDown
+        expr: fairlead_dpdk_up == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The DPDK forwarder of {{ $labels.instance }} does not run"
+          description: >-
+            `fairlead dataplane show` on that node gives the reason. With AF_XDP the kernel forwards meanwhile.
+            A dedicated device receives nothing.
       - alert: FairleadTunnelDown
         expr: fairlead_tunnel_ready == 0
         for: 1m
