@@ -33,9 +33,9 @@ def fetch(series, folder):
 
 
 class Archive:
-    """apt with settings, lists and sources of its own."""
+    """apt with settings, lists and sources of its own. listed: the sources; by default this release with its backports."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, listed=None):
         self._folder = folder
         for name in ("lists/partial", "cache/archives/partial"):
             (folder / name).mkdir(parents=True)
@@ -43,7 +43,7 @@ class Archive:
             f"Dir::State::Lists={folder}/lists", f"Dir::Cache={folder}/cache", "Dir::Etc::SourceParts=/dev/null",
             f"Dir::Etc::SourceList={folder}/sources.list", "APT::Sandbox::User=root", "Acquire::Languages=none",
             "Acquire::Retries=3") for word in ("-o", setting)]
-        (folder / "sources.list").write_text(sources(backports=True)[1])
+        (folder / "sources.list").write_text(listed or sources(backports=True)[1])
         self._said = _run("apt-get", *self._options, "update", "-q", check=False)
 
     def newest(self, series):

@@ -187,6 +187,16 @@ class Lab:
             return self.hosts[which - 1]
         return next(host for host in self.hosts if host.name == which)
 
+    def add_host(self, number):
+        """hostN, in a lab that was built without it."""
+        name = f"host{number}"
+        self._names[name] = f"10.99.0.{number}"
+        host = self._add(Host(self, number, name, self._names[name]), QUIET_IPV6)
+        self.hosts.append(host)
+        self._finish(host, host.setup_process)
+        self._plug(host)
+        return host
+
     def power_off(self, host):
         """As if its plug was pulled: nothing in it gets to say goodbye. Its disk stays."""
         host.close()
