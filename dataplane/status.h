@@ -7,6 +7,7 @@
  */
 #include <stdint.h>
 
+#include "bpf/hook_counters.h"
 #include "dataplane/self_test.h"
 
 /* Why tc is alone on the uplink. The values are pinned. */
@@ -45,4 +46,6 @@ int dp_status_write(const char *pin_dir, const struct dp_status *status);
 
 struct dp_view;
 void dp_view_status(const struct dp_view *view, struct dp_status *out);
+/* Sums over CPUs. False: the release that is attached does not count them. */
+bool dp_view_hooks(const struct dp_view *view, struct hook_counters *out);
 #endif

@@ -6,6 +6,19 @@
 #include "agent/metrics/page.h"
 #include "dataplane/status.h"
 
+static void print_hooks(FILE *page, const struct dp_view *view)
+{
+	static const char name[] = "fairlead_tc_behind_xdp_packets_total";
+	struct hook_counters hooks;
+
+	if (!dp_view_hooks(view, &hooks))
+		return;
+	page_family(page, name, PAGE_COUNTER,
+		    "Packets that tc took over from XDP for a task, or decided itself although XDP is attached.");
+	page_count(page, name, hooks.taken_over, "work", "taken_over", NULL);
+	page_count(page, name, hooks.decided, "work", "decided", NULL);
+}
+
 void mode_metrics_print(FILE *page, const struct dp_view *view)
 {
 	static const char *const modes[] = {"xdp", "tc", "dpdk"};
@@ -25,4 +38,5 @@ void mode_metrics_print(FILE *page, const struct dp_view *view)
 	for (uint32_t i = 0; i < SELF_TEST_OUTCOMES; i++)
 		page_count(page, "fairlead_dataplane_self_test", status.self_test.outcome == i, "result",
 			   self_test_name(i), NULL);
+	print_hooks(page, view);
 }

@@ -10,7 +10,8 @@ struct running {
 	char uplink[IF_NAMESIZE];
 	struct uplink nic;
 	struct dp_status status;
-	bool has_dpdk;
+	struct hook_counters hooks;
+	bool has_hooks, has_dpdk;
 	struct dp_dpdk dpdk;
 };
 
@@ -67,6 +68,10 @@ static json_t *running_json(const struct show *s, const struct running *r)
 	json_object_set_new(all, "self_test",
 			    json_pack("{s:s, s:s?}", "result", self_test_name(test->outcome), "detail",
 				      or_null(test->detail)));
+	json_object_set_new(all, "behind_xdp",
+			    r->has_hooks ? json_pack("{s:I, s:I}", "taken_over", (json_int_t)r->hooks.taken_over,
+						     "decided", (json_int_t)r->hooks.decided)
+					 : json_null());
 	return all;
 }
 
@@ -104,6 +109,7 @@ int show_dataplane(const struct show *s)
 
 	r.has_dpdk = dp_view_dpdk(s->view, &r.dpdk);
 	dp_view_status(s->view, &r.status);
+	r.has_hooks = dp_view_hooks(s->view, &r.hooks);
 	uplink_follow(show_uplink_name(s, r.uplink), &r.nic);
 	if (s->json)
 		return show_json(running_json(s, &r));
@@ -114,6 +120,9 @@ int show_dataplane(const struct show *s)
 	if (*r.nic.driver)
 		printf("NIC driver %s\n", r.nic.driver);
 	print_self_test(&r.status.self_test);
+	if (r.has_hooks && !(s->tables->config->flags & LB_CONFIG_TC_ALONE))
+		printf("behind XDP tc took over %" PRIu64 " packets for tasks, and decided %" PRIu64 " itself\n",
+		       r.hooks.taken_over, r.hooks.decided);
 	if (r.has_dpdk)
 		print_dpdk(&r.dpdk);
 	else if (*r.dpdk.down)

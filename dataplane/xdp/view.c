@@ -120,6 +120,12 @@ void dp_view_status(const struct dp_view *view, struct dp_status *out)
 	*out = view->status;
 }
 
+bool dp_view_hooks(const struct dp_view *view, struct hook_counters *out)
+{
+	return view->maps.fd[XDP_MAP_HOOKS] >= 0 &&
+	       !xdp_maps_sum(&view->maps, XDP_MAP_HOOKS, 0, out, sizeof(*out));
+}
+
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
 {
 	int err = xdp_maps_sum(&view->maps, XDP_MAP_REASONS, 0, out, sizeof(*out));

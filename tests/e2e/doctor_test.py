@@ -6,11 +6,17 @@
     client --- switch --- host1 (doctor, a task)
                   `------ host2
 """
+import contextlib
 import json
+import socket
 import sys
+import threading
 import unittest
 
-from support import BUILD, WEB, start_lab, wait_for
+from support import BUILD, ECHO, WEB, Http, make_socket, start_lab, wait_for
+
+# Classic BPF: drop (2) what has the echo task's port, and leave the rest to the next filter (-1).
+DROP_ECHO = f"4,40 0 0 36,21 0 1 {ECHO},6 0 0 2,6 0 0 4294967295"
 
 
 class DoctorTest(unittest.TestCase):
@@ -20,7 +26,10 @@ class DoctorTest(unittest.TestCase):
         lab.uplink_arguments = ("--uplink-mode", "xdp")
         cls.host, cls.peer = lab.hosts
         cls.host.daemon.starter = ("env", "FAIRLEAD_SELF_TEST=on")
-        cls.mesh = lab.mesh([lab.service("web", WEB, 80, [cls.host.task("web1")])])
+        cls.mesh = lab.mesh([lab.service("web", WEB, 80, [cls.host.task("web1")]),
+                             lab.service("echo", ECHO, ECHO, [cls.host.task("echo1", "udpecho", port=ECHO)],
+                                         protocol="udp")])
+        lab.blob("file", 1)
         lab.start_daemons(cls.mesh)
 
     def doctor(self):
@@ -28,6 +37,23 @@ class DoctorTest(unittest.TestCase):
         report = json.loads(self.host.fairlead("doctor", "--json", check=False, timeout=120))
         order = ("ok", "warning", "fault")
         return {found["check"]: found for found in sorted(report["findings"], key=lambda f: order.index(f["level"]))}
+
+    @contextlib.contextmanager
+    def traffic(self):
+        """A datagram for the local task every 10 ms."""
+        done = threading.Event()
+
+        def send():
+            with make_socket(self.lab.client, socket.SOCK_DGRAM) as sender:
+                while not done.wait(0.01):
+                    sender.sendto(b"x", (self.host.ip, ECHO))
+        thread = threading.Thread(target=send)
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
 
     def text(self):
         return self.host.run([BUILD / "agent/cli/fairlead", "doctor"], check=False, timeout=120)
@@ -43,10 +69,19 @@ class DoctorTest(unittest.TestCase):
     def shown(self):
         return json.loads(self.host.fairlead("dataplane", "show", "--json"))
 
+    def counters_agree(self):
+        delivered = json.loads(self.host.fairlead("counters", "--json"))["entry_local"]
+        return delivered - 10 < self.shown()["behind_xdp"]["taken_over"] <= delivered and delivered > 500
+
     def test_1_a_healthy_node(self):
         wait_for(lambda: self.shown()["self_test"]["result"] == "passed", 60, "the daemon has tested itself")
         self.assertEqual([self.shown()[key] for key in ("mode", "nic_driver", "reason")], ["xdp", "veth", None])
-        said = wait_for(self.succeeds, 60, "the peer answers probes")
+        with Http(self.lab.client, self.host.ip) as http:
+            http.put("/upload/file", self.lab.static / "file")
+        wait_for(self.counters_agree, 20, "tc has counted each segment that GRO merged")
+        with self.traffic():
+            said = wait_for(self.succeeds, 60, "the peer answers probes")
+        self.assertRegex(said, r"ok +traffic +\d+ packets reached local tasks")
         self.assertRegex(said, r"ok +self-test .*\nok +mode +xdp on ")
         self.assertRegex(said, r"ok +peers +full-size packets reach 1 of 1 ")
         self.assertRegex(said, r"\n0 faults, ")
@@ -55,10 +90,12 @@ class DoctorTest(unittest.TestCase):
         host, uplink = self.host, self.host.uplink
         self.lab.switch.run(f"ip link set {self.peer.name} mtu 1400")
         host.run(f"set -e; echo 0 > /proc/sys/net/ipv4/conf/{uplink}/forwarding\n"
-                 f"tc filter add dev {uplink} ingress pref 7 protocol ip u32 match ip dport 9 0xffff flowid 1:1\n"
+                 f"tc filter add dev {uplink} ingress pref 7 protocol ip bpf da bytecode '{DROP_ECHO}'\n"
                  "nft 'add table inet filter; add chain inet filter output { type filter hook output priority 0; };"
                  "add rule inet filter output udp dport 4789 drop'")
-        found = self.doctor()
+        with self.traffic():
+            found = self.doctor()
+        self.assertRegex(found["traffic"]["message"], "were lost between XDP and tc")
         self.assertRegex(found["path-mtu"]["message"], r"host2 .* carries 140[04] bytes and the tunnel sends 1500")
         for check, level in (("path-mtu", "fault"), ("forwarding", "fault"), ("tc-filters", "warning"),
                              ("tunnel", "warning")):

@@ -91,6 +91,39 @@ static void read_peers(struct facts *facts, const struct lb_tables *tables, cons
 	facts_of_paths(facts, tables->config->tunnel_be);
 }
 
+struct traffic {
+	struct hook_counters hooks;
+	struct lb_reason_counters reasons;
+};
+
+/* tc's counters enclose the verdicts' in time, so that a packet on its way never counts as lost. */
+static bool begin_traffic(const struct dp_view *view, struct traffic *before)
+{
+	return dp_view_hooks(view, &before->hooks) && !dp_view_reasons(view, &before->reasons);
+}
+
+static void end_traffic(struct facts *facts, const struct dp_view *view, const struct traffic *before)
+{
+	enum { GRO_FLUSH_US = 50000 };
+	struct traffic now;
+	uint64_t *grown = now.reasons.packets, arrived;
+
+	if (dp_view_reasons(view, &now.reasons))
+		return;
+	usleep(GRO_FLUSH_US);
+	if (!dp_view_hooks(view, &now.hooks))
+		return;
+	for (int i = 0; i < LB_REASON_COUNT; i++)
+		grown[i] -= before->reasons.packets[i];
+	arrived = now.hooks.taken_over - before->hooks.taken_over + now.hooks.delivered - before->hooks.delivered;
+	facts->delivered = grown[LB_REASON_ENTRY_LOCAL] + grown[LB_REASON_TUNNEL_DELIVER];
+	facts->lost_before_tc = facts->delivered > arrived ? facts->delivered - arrived : 0;
+	facts->balanced = facts->delivered + grown[LB_REASON_ENTRY_REMOTE] + grown[LB_REASON_TUNNEL_RETURN];
+	facts->decided_at_tc = now.hooks.decided - before->hooks.decided;
+	if (facts->decided_at_tc > facts->balanced)
+		facts->decided_at_tc = facts->balanced;
+}
+
 /* A node that has chosen tc is not judged by XDP. */
 static void run_self_test(struct facts *facts)
 {
@@ -144,6 +177,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	struct dp_view *view = NULL;
 	struct error error = {0};
 	struct facts facts = {0};
+	struct traffic before;
+	bool counts;
 	int code;
 
 	if (geteuid()) {
@@ -156,6 +191,7 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 		return 1;
 	}
 	libbpf_set_print(NULL); /* the findings say what is missing */
+	counts = view && begin_traffic(view, &before);
 	facts_of_host(&facts, pin_dir ? pin_dir : DP_PIN_DIR);
 	if (view)
 		read_mode(&facts, view);
@@ -164,6 +200,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	run_self_test(&facts);
 	if (view)
 		read_peers(&facts, dp_view_tables(view), pin_dir, run_dir);
+	if (counts)
+		end_traffic(&facts, view, &before);
 	dp_view_close(view);
 	code = report(findings_of(&facts), json);
 	free(facts.peers);

@@ -260,6 +260,35 @@ static void test_what_is_below(void **state)
 
 #define CARD_TEST(name) cmocka_unit_test_setup_teardown(name, plain_card, be_silent)
 
+static struct hook_counters hooks(void)
+{
+	struct hook_counters now;
+
+	assert_int_equal(xdp_maps_sum(&dp->maps, XDP_MAP_HOOKS, 0, &now, sizeof(now)), 0);
+	return now;
+}
+
+/* With several interfaces, XDP leaves ICMP errors to tc. */
+static void test_work_at_tc_is_counted(void **state)
+{
+	const struct hook_counters before = hooks();
+	struct packet_spec s = from_client(false);
+	struct packet p;
+
+	(void)state;
+	s.sport = ++client_port;
+	packet_build(&p, &s);
+	send_to_uplink(p, true);
+	take_delivered(&s);
+	assert_int_equal(hooks().taken_over, before.taken_over + 1);
+	assert_int_equal(hooks().decided, before.decided);
+	s.dport = WEB + NOBODY;
+	packet_build(&p, &s);
+	send_to_uplink(p, true);
+	take_from_uplink(&p);
+	assert_int_equal(hooks().decided, before.decided + 1);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -268,6 +297,7 @@ int main(int argc, char **argv)
 	    CARD_TEST(test_stripped_tag_of_another_vlan),
 	    CARD_TEST(test_checksum_called_good),
 	    CARD_TEST(test_transit_stays_in_xdp),
+	    CARD_TEST(test_work_at_tc_is_counted),
 	    CARD_TEST(test_mark_needs_the_secret),
 	    CARD_TEST(test_other_filters_see_the_kernels_frames),
 	    CARD_TEST(test_deleted_filter_comes_back),

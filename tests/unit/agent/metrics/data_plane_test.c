@@ -67,7 +67,9 @@ static void services_and_backends(void **state)
 static void mode_and_self_test(void **state)
 {
 	(void)state;
+	view.hooks.decided = 6;
 	print();
+	says("fairlead_tc_behind_xdp_packets_total{work=\"decided\"} 6\n");
 	says("fairlead_dataplane_mode{mode=\"xdp\"} 1\nfairlead_dataplane_mode{mode=\"tc\"} 0\n");
 	says("fairlead_dataplane_self_test{result=\"not_run\"} 1\n");
 	view.node.tables.config->flags |= LB_CONFIG_TC_ALONE;

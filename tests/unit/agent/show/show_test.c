@@ -123,6 +123,8 @@ static void what_forwards(void **state)
 	(void)state;
 	view.node.tables.config->uplink_ifindex = 1;
 	assert_shown("dataplane show", "driver xdp\nuplink lo, xdp, MTU 1500\n");
+	view.hooks = (struct hook_counters){.taken_over = 5, .decided = 6};
+	assert_shown("dataplane", "tc took over 5 packets for tasks, and decided 6 itself\n");
 	view.node.tables.config->flags |= LB_CONFIG_TC_ALONE;
 	assert_shown("dataplane", "uplink lo, tc, MTU 1500\n");
 	assert_shown(

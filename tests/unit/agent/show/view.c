@@ -69,6 +69,14 @@ void __wrap_dp_view_status(const struct dp_view *at, struct dp_status *out)
 	*out = view.status;
 }
 
+bool __wrap_dp_view_hooks(const struct dp_view *at, struct hook_counters *out);
+bool __wrap_dp_view_hooks(const struct dp_view *at, struct hook_counters *out)
+{
+	(void)at;
+	*out = view.hooks;
+	return true;
+}
+
 int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out);
 int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out)
 {

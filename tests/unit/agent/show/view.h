@@ -34,6 +34,7 @@ struct view_bed {
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
 	int flows_unmapped; /* what reaching the flow table returns */
 	struct dp_status status;
+	struct hook_counters hooks;
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
 	struct lb_sample sample;
