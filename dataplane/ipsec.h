@@ -11,6 +11,8 @@ enum { DP_IPSEC_TEXT_MAX = 512 };
 
 /* False, with *out all 0: no policy touches the mesh. */
 bool dp_ipsec_read(const char *pin_dir, struct lb_ipsec *out);
+struct dp_view;
+bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out); /* the same */
 /* Is the node cut off from a peer? Refused clients alone do not count. */
 bool dp_ipsec_refuses_peers(const struct lb_ipsec *ipsec);
 /* One line on the effects, with the cure for each refusal. "": there are none. */

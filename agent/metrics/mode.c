@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/metrics/page.h"
+#include "dataplane/ipsec.h"
 #include "dataplane/status.h"
 
 static void print_hooks(FILE *page, const struct dp_view *view)
@@ -19,6 +20,16 @@ static void print_hooks(FILE *page, const struct dp_view *view)
 	page_count(page, name, hooks.decided, "work", "decided", NULL);
 }
 
+static void print_ipsec(FILE *page, const struct lb_ipsec *ipsec)
+{
+	page_family(page, "fairlead_ipsec_policies", PAGE_GAUGE,
+		    "IPsec policies of this host that touch the tunnel or a published port.");
+	page_count(page, "fairlead_ipsec_policies", ipsec->policies, NULL);
+	page_family(page, "fairlead_ipsec_peers", PAGE_GAUGE, "Nodes whose tunnel an IPsec policy covers.");
+	page_count(page, "fairlead_ipsec_peers", ipsec->device ? ipsec->peers : 0, "state", "protected", NULL);
+	page_count(page, "fairlead_ipsec_peers", ipsec->device ? 0 : ipsec->peers, "state", "refused", NULL);
+}
+
 void mode_metrics_print(FILE *page, const struct dp_view *view)
 {
 	static const char *const modes[] = {"xdp", "tc", "dpdk"};
@@ -26,7 +37,11 @@ void mode_metrics_print(FILE *page, const struct dp_view *view)
 	struct dp_dpdk dpdk;
 	const char *mode = dp_view_dpdk(view, &dpdk) ? "dpdk" : tc_alone ? "tc" : "xdp";
 	struct dp_status status;
+	struct lb_ipsec ipsec;
 
+	if (dp_view_ipsec(view, &ipsec))
+		mode = "tc";
+	print_ipsec(page, &ipsec);
 	dp_view_status(view, &status);
 	page_family(page, "fairlead_dataplane_mode", PAGE_GAUGE, "1 for the mode that forwards on the uplink.");
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "agent/show/show.h"
+#include "dataplane/ipsec.h"
 #include "dataplane/machine/uplink.h"
 #include "dataplane/status.h"
 
@@ -12,6 +13,7 @@ struct running {
 	struct dp_status status;
 	struct hook_counters hooks;
 	bool has_hooks, has_dpdk;
+	char ipsec[DP_IPSEC_TEXT_MAX]; /* empty: no policy applies */
 	struct dp_dpdk dpdk;
 };
 
@@ -24,7 +26,7 @@ const char *show_uplink_name(const struct show *s, char name[IF_NAMESIZE])
 
 const char *show_uplink_mode(const struct show *s)
 {
-	return s->tables->config->flags & LB_CONFIG_TC_ALONE ? "tc" : "xdp";
+	return s->tables->config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_IPSEC) ? "tc" : "xdp";
 }
 
 static const char *or_null(const char *text)
@@ -61,7 +63,7 @@ static json_t *running_json(const struct show *s, const struct running *r)
 				r->uplink, "uplink_mode", show_uplink_mode(s), "dpdk",
 				r->has_dpdk ? dpdk_json(&r->dpdk) : json_null());
 
-	json_object_set_new(all, "mode", json_string(r->has_dpdk ? "dpdk" : show_uplink_mode(s)));
+	json_object_set_new(all, "mode", json_string(r->has_dpdk && !*r->ipsec ? "dpdk" : show_uplink_mode(s)));
 	json_object_set_new(all, "reason", json_pack("s?", or_null(r->status.reason)));
 	json_object_set_new(all, "dpdk_error", json_pack("s?", or_null(r->dpdk.down)));
 	json_object_set_new(all, "nic_driver", json_pack("s?", or_null(r->nic.driver)));
@@ -72,6 +74,7 @@ static json_t *running_json(const struct show *s, const struct running *r)
 			    r->has_hooks ? json_pack("{s:I, s:I}", "taken_over", (json_int_t)r->hooks.taken_over,
 						     "decided", (json_int_t)r->hooks.decided)
 					 : json_null());
+	json_object_set_new(all, "ipsec", json_pack("s?", or_null(r->ipsec)));
 	return all;
 }
 
@@ -106,10 +109,13 @@ static void print_dpdk(const struct dp_dpdk *d)
 int show_dataplane(const struct show *s)
 {
 	struct running r = {0};
+	struct lb_ipsec ipsec;
 
 	r.has_dpdk = dp_view_dpdk(s->view, &r.dpdk);
 	dp_view_status(s->view, &r.status);
 	r.has_hooks = dp_view_hooks(s->view, &r.hooks);
+	if (dp_view_ipsec(s->view, &ipsec))
+		dp_ipsec_describe(&ipsec, r.ipsec);
 	uplink_follow(show_uplink_name(s, r.uplink), &r.nic);
 	if (s->json)
 		return show_json(running_json(s, &r));
@@ -117,6 +123,8 @@ int show_dataplane(const struct show *s)
 	       show_uplink_mode(s), s->tables->config->uplink_mtu);
 	if (*r.status.reason)
 		printf("why tc     %s\n", r.status.reason);
+	if (*r.ipsec)
+		printf("IPsec      %s\n", r.ipsec);
 	if (*r.nic.driver)
 		printf("NIC driver %s\n", r.nic.driver);
 	print_self_test(&r.status.self_test);

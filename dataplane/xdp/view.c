@@ -13,6 +13,7 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/dpdk/state.h"
+#include "dataplane/ipsec.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/status.h"
 #include "dataplane/xdp/maps.h"
@@ -124,6 +125,15 @@ bool dp_view_hooks(const struct dp_view *view, struct hook_counters *out)
 {
 	return view->maps.fd[XDP_MAP_HOOKS] >= 0 &&
 	       !xdp_maps_sum(&view->maps, XDP_MAP_HOOKS, 0, out, sizeof(*out));
+}
+
+bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out)
+{
+	const uint32_t key = 0;
+
+	if (bpf_map_lookup_elem(view->maps.fd[XDP_MAP_IPSEC], &key, out))
+		*out = (struct lb_ipsec){0};
+	return out->policies || out->error;
 }
 
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)

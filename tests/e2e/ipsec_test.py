@@ -14,7 +14,6 @@ import contextlib
 import hashlib
 import json
 import os
-import re
 import socket
 import unittest
 
@@ -180,6 +179,7 @@ class IpsecTest(unittest.TestCase):
                                         f"proto tcp dport 22 dir in {ESP}", f"src 192.0.2.0/24 dir out {ESP}",
                                         f"src ::/0 dst ::/0 dir out {ESP}"]):
             self.assertIsNone(self.shown(self.entry))
+            self.assertIn("eth0, xdp,", self.entry.fairlead("dataplane", "show"))
 
     def test_icmp_error_is_withheld(self):
         self.asking.connect((self.entry.ip, EMPTY))
@@ -192,7 +192,7 @@ class IpsecTest(unittest.TestCase):
 
     @staticmethod
     def shown(host):
-        return re.search("IPsec policies apply", re.findall("xdp on eth0.*", host.daemon.log())[-1])
+        return json.loads(host.fairlead("dataplane", "show", "--json"))["ipsec"]
 
     def test_changes_are_followed_under_traffic(self):
         """No reload here. A TCP connection waits while the policy holds, and then goes on."""
@@ -219,7 +219,7 @@ class IpsecTest(unittest.TestCase):
             self.entry.kill_daemon()
         with self.no_marker_for(self.backend):
             self.send_marker(self.entry)
-        for text in (self.entry.daemon.log(),):
+        for text in (self.entry.daemon.log(), self.entry.fairlead("dataplane", "show")):
             self.assertRegex(text, f"the tunnel to {self.backend.ip} is refused, .*: free the tunnel's UDP port")
 
     def carry_by_kernel(self):

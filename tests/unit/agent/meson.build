@@ -85,7 +85,7 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks', 'status', 'hooks']
+      'ticks', 'status', 'hooks', 'ipsec']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show']

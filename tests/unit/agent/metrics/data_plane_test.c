@@ -85,6 +85,15 @@ static void mode_and_self_test(void **state)
 	view.has_dpdk = true;
 	print();
 	says("fairlead_dataplane_mode{mode=\"tc\"} 0\nfairlead_dataplane_mode{mode=\"dpdk\"} 1\n");
+	says("fairlead_ipsec_policies 0\n");
+	view.ipsec = (struct lb_ipsec){.policies = 4, .peers = 2};
+	print();
+	says("fairlead_dataplane_mode{mode=\"tc\"} 1\nfairlead_dataplane_mode{mode=\"dpdk\"} 0\n");
+	says("fairlead_ipsec_policies 4\n");
+	says("fairlead_ipsec_peers{state=\"protected\"} 0\nfairlead_ipsec_peers{state=\"refused\"} 2\n");
+	view.ipsec.device = 9;
+	print();
+	says("fairlead_ipsec_peers{state=\"protected\"} 2\nfairlead_ipsec_peers{state=\"refused\"} 0\n");
 }
 
 static void tasks(void **state)

@@ -77,6 +77,14 @@ bool __wrap_dp_view_hooks(const struct dp_view *at, struct hook_counters *out)
 	return true;
 }
 
+bool __wrap_dp_view_ipsec(const struct dp_view *at, struct lb_ipsec *out);
+bool __wrap_dp_view_ipsec(const struct dp_view *at, struct lb_ipsec *out)
+{
+	(void)at;
+	*out = view.ipsec;
+	return out->policies;
+}
+
 int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out);
 int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out)
 {

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "dataplane/dataplane.h"
+#include "dataplane/ipsec.h"
 #include "dataplane/status.h"
 
 enum { WEB_BACKENDS = 40, WEB_GONE = WEB_BACKENDS + 3, ONE_BACKENDS = 50 };
@@ -35,6 +36,7 @@ struct view_bed {
 	int flows_unmapped; /* what reaching the flow table returns */
 	struct dp_status status;
 	struct hook_counters hooks;
+	struct lb_ipsec ipsec;
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
 	struct lb_sample sample;
