@@ -133,8 +133,8 @@ static void what_forwards(void **state)
 	assert_shown("dataplane", "self-test not run");
 	view.status = (struct dp_status){.reason = "XDP failed", .self_test = {SELF_TEST_XDP_FAILED, "no reply"}};
 	assert_shown("dataplane", "why tc XDP failed\nself-test XDP failed, tc passed: no reply\n");
-	assert_shown("dataplane --json", "\"mode\": \"tc\",\n\"reason\": \"XDP failed\",\n\"nic_driver\": null,\n"
-					 "\"self_test\": {\n\"result\": \"xdp_failed\",\n\"detail\": \"no reply\"");
+	assert_shown("dataplane --json", "\"mode\": \"tc\",\n\"reason\": \"XDP failed\",\n\"dpdk_error\": null,\n"
+					 "\"nic_driver\": null,\n\"self_test\": {\n\"result\": \"xdp_failed\",\n\"detail\": \"no reply\"");
 	assert_shown("usage", "uplink: lo, tc, MTU 1500\n");
 	view.node.tables.config->uplink_ifindex = 99999;
 	assert_shown("dataplane", "uplink (gone), ");
