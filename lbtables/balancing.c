@@ -300,7 +300,7 @@ static const struct balancing_option table[] = {
      .values = "one of symmetric, dsr",
      .parse = parse_return, .format = format_return},
     {NAMED("rate"), .key = "rate",
-     .level = 0,
+     .level = 1,
      .help = "New connections a second from one source at most: N[,/24]",
      .values = "a whole number from 1 to 1000000 and an optional prefix length, such as 100 or 100,/24",
      .parse = parse_rate, .format = format_rate},
@@ -347,6 +347,14 @@ bool balancing_addresses_collide(const struct balancing *a, const struct balanci
 		if (balancing_has_address(b, a->addresses_be[i]))
 			return true;
 	return !a->address_count && !b->address_count;
+}
+
+int balancing_check_without_tcp(const struct balancing *options, struct error *error)
+{
+	if (!options->rate && !options->syn_cookies)
+		return 0;
+	return error_set(error, -EINVAL, "%s acts on TCP SYNs, and the service publishes no TCP port; "
+			 "publish one, or leave the option out", options->rate ? "rate" : "syn-cookies");
 }
 
 /* -- by the table ----------------------------------------------------------------------------- */

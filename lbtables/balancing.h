@@ -87,6 +87,8 @@ int balancing_parse(const struct balancing_option *option, const char *text, str
 int balancing_parse_label(const char *key, const char *value, struct balancing *to, struct error *error);
 /* Rules between options; call it after the last one is parsed. -EINVAL. */
 int balancing_check(const struct balancing *options, struct error *error);
+/* The rules for a service that publishes no TCP port. -EINVAL. */
+int balancing_check_without_tcp(const struct balancing *options, struct error *error);
 
 /* The value as balancing_parse reads it. False: the option has its default, and text is empty. */
 bool balancing_format(const struct balancing_option *option, const struct balancing *from,

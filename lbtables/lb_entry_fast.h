@@ -86,6 +86,8 @@ lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *co
 	if (word >> 51) { /* access rules or LB_PORT_SETTINGS */
 		const struct lb_port options = {.ring = (uint32_t)word, .flags = word >> 48 & 15};
 
+		if (out->opening && lb_rate_is_limited(env, options.ring))
+			return;
 		if (word >> 52 &&
 		    lb_access_refuses(env, (uint32_t)(word >> 52), (uint32_t)addrs, (uint32_t)(addrs >> 32)))
 			return;

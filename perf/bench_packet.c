@@ -156,13 +156,18 @@ static int judge(const struct packet_case *c, uint32_t repeat, uint32_t flow,
 		 uint64_t *evicted)
 {
 	const char *wrong = packet_check(c, flow, run);
+	/* A source over its rate gets a SYN through now and then. */
+	const uint64_t admitted =
+	    c->reason == LB_REASON_DROP_RATE ? after[LB_REASON_ENTRY_REMOTE] - before[LB_REASON_ENTRY_REMOTE] : 0;
 
+	if (admitted > repeat / 100)
+		wrong = "count of verdicts";
 	for (int r = 0; r < LB_REASONS_MAX && !wrong; r++) {
 		uint64_t counted = after[r] - before[r];
 
 		if (r == LB_REASON_FLOW_EVICTED)
 			*evicted += counted;
-		else if (counted != (r == c->reason ? repeat : 0))
+		else if (counted != (r == c->reason ? repeat - admitted : r == LB_REASON_ENTRY_REMOTE ? admitted : 0))
 			wrong = "count of verdicts";
 	}
 	if (!wrong)

@@ -27,6 +27,8 @@ enum {
 	RULES_PORT = 8003,
 	HERE_PORT = 8004,
 	MOVED_PORT = 8005,
+	RATE_PORT = 8006,
+	OVER_PORT = 8007,
 	SSH_PORT = 22,
 	TARGET_PORT = 80,
 	VXLAN_PORT = 4789,
@@ -90,6 +92,16 @@ const struct packet_case packet_cases[] = {
 			     CASE_ENTRY_MANY),
     ENTRY("entry_rule", "entry, many, one prefix", PACKET_RULE_ACK, PACKET_MANY, 0, -1),
     ENTRY("entry_rules", "entry, many, 1000 prefixes", PACKET_RULES_ACK, PACKET_MANY, 0, -1),
+    ENTRY("entry_rate", "entry, SYN within a rate", PACKET_RATE_SYN, PACKET_NEW, 0, -1),
+    {.name = "entry_over",
+     .text = "entry, SYN over a rate",
+     .program = PACKET_UPLINK,
+     .frame = PACKET_OVER_SYN,
+     .flows = PACKET_HOT,
+     .effect = PACKET_SAME,
+     .verdict = XDP_DROP,
+     .reason = LB_REASON_DROP_RATE,
+     .goal_case = -1},
     {.name = "here_hot",
      .text = "task here, 1 flow",
      .program = PACKET_UPLINK,
@@ -200,7 +212,14 @@ static int fill_entry(struct tables *t)
 		backends[b].weight = 100;
 		backends[b].vtep_be = htonl(NODES + b % NODE_COUNT);
 	}
-	return tables_set_service(t, &service, NULL);
+	err = tables_set_service(t, &service, NULL);
+	service.port_count = 1;
+	for (uint32_t port = RATE_PORT; port <= OVER_PORT && !err; port++) {
+		service.name = ports[0].index = port;
+		service.balancing = (struct balancing){.rate = port == RATE_PORT ? 1000000 : 1, .rate_prefix = 32};
+		err = tables_set_service(t, &service, NULL);
+	}
+	return err;
 }
 
 static int fill_host(struct tables *t)
@@ -365,6 +384,12 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 		break;
 	case PACKET_RULES_ACK:
 		make_segment(out, OWN, RULES_PORT, LB_TCP_ACK);
+		break;
+	case PACKET_RATE_SYN:
+		make_segment(out, OWN, RATE_PORT, LB_TCP_SYN);
+		break;
+	case PACKET_OVER_SYN:
+		make_segment(out, OWN, OVER_PORT, LB_TCP_SYN);
 		break;
 	case PACKET_HERE_ACK:
 		make_segment(out, OWN, HERE_PORT, LB_TCP_ACK);

@@ -18,6 +18,8 @@ enum packet_frame {
 	PACKET_ENTRY_SYN,
 	PACKET_RULE_ACK,  /* to a port that a prefix of clients may reach */
 	PACKET_RULES_ACK, /* or one of 1,000 */
+	PACKET_RATE_SYN,  /* to a service with a rate limit that no client reaches */
+	PACKET_OVER_SYN,  /* to one with a rate of 1 */
 	PACKET_HERE_ACK,  /* to a port whose task is here */
 	PACKET_TUNNEL_ACK,
 	PACKET_TUNNEL_SYN,

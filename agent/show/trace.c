@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 
+#include "agent/show/trace_floods.h"
 #include "lbtables/access.h"
 #include "lbtables/lb_host.h"
 #include "lbtables/lb_reason_text.h"
@@ -200,6 +201,7 @@ int trace_packet(const struct show *s, const struct trace *t)
 		return 1;
 	}
 	env->ticks = dp_view_ticks(s->view, &tick);
+	trace_floods_begin(s, env);
 	frame.length = trace_frame(frame.bytes + frame.head, t);
 	printf("packet: %s %s:%u -> %s:%u, %u bytes%s\n", t->protocol == LB_PROTO_UDP ? "udp" : "tcp",
 	       show_ip(t->saddr_be), ntohs(t->sport_be), show_ip(t->daddr_be), ntohs(t->dport_be),
@@ -223,9 +225,11 @@ int trace_packet(const struct show *s, const struct trace *t)
 		printf("  port %u is not published\n", ntohs(t->dport_be));
 	}
 	lb_host_uplink(env, &frame, &verdict);
+	trace_floods_say(env, t, port);
 	say_verdict(s, &verdict, frame.bytes + frame.head);
 	free(frame.bytes);
 	free(copy.flows);
+	free(env->floods);
 	free(env);
 	return 0;
 }

@@ -215,6 +215,18 @@ static int read_allowed(const struct json_place *place, struct static_service *s
 	return rc;
 }
 
+static int check_protocols(const struct json_place *place, const struct static_service *service)
+{
+	struct error error;
+
+	for (size_t i = 0; i < service->port_count; i++)
+		if (service->ports[i].protocol == IPPROTO_TCP)
+			return 0;
+	return balancing_check_without_tcp(&service->balancing, &error)
+		   ? json_place_error(place, -EINVAL, "%s", error.message)
+		   : 0;
+}
+
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
@@ -236,6 +248,8 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 		rc = read_allowed(&allow, service);
 	if (rc == 0)
 		rc = mesh_balancing_read(place, &service->balancing);
+	if (rc == 0)
+		rc = check_protocols(place, service);
 	if (rc == 0)
 		rc = read_ring_size(&ring_size, service);
 	if (rc == 0)

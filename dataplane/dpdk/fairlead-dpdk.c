@@ -238,6 +238,7 @@ static int start_lcore(struct program *p, uint16_t i)
 	l->worker.forwarder.ask_context = l;
 	worker_start(&l->worker, dp_view_tables(p->view), dpdk_state_counters(&p->state, i),
 		     p->next_hops, p->fragments);
+	l->worker.forwarder.env.floods = dp_view_floods(p->view);
 	return rte_eal_remote_launch(run_lcore, l, i + 1U)
 		   ? complain("lcore %u does not start", i + 1U)
 		   : 0;
@@ -363,6 +364,8 @@ static int run(struct program *p)
 				p->o.uplink, p->queues, FL_STEER_QUEUES);
 	if (dp_view_open(p->o.pin_dir, p->o.run_dir, &p->view, &error))
 		return complain("%s", error.message);
+	if (!dp_view_floods(p->view))
+		return complain("cannot map fl_floods: %s; is fairleadd of an older release?", strerror(errno));
 	snprintf(path, sizeof(path), "%s/dpdk.state", p->o.run_dir);
 	if (dpdk_state_create(path, p->lcore_count, dp_view_tables(p->view)->backend_count,
 			      &p->state, &error))

@@ -136,6 +136,11 @@ bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out)
 	return out->policies || out->error;
 }
 
+struct lb_floods *dp_view_floods(struct dp_view *view)
+{
+	return xdp_maps_floods(&view->maps);
+}
+
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
 {
 	int err = xdp_maps_sum(&view->maps, XDP_MAP_REASONS, 0, out, sizeof(*out));

@@ -39,6 +39,14 @@ static int check_endpoint(const Fl__EndpointSpec *endpoint, struct balancing opt
 	return 0;
 }
 
+static bool publishes_tcp(const Fl__EndpointSpec *endpoint)
+{
+	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++)
+		if (endpoint->ports[i]->protocol == FL__PORT_CONFIG__PROTOCOL__TCP)
+			return true;
+	return false;
+}
+
 int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *problem)
 {
 	struct balancing options = {0};
@@ -51,6 +59,8 @@ int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *prob
 	}
 	if (!rc)
 		rc = balancing_check(&options, problem);
+	if (!rc && !publishes_tcp(spec->endpoint_spec))
+		rc = balancing_check_without_tcp(&options, problem);
 	return !rc && spec->endpoint_spec ? check_endpoint(spec->endpoint_spec, options, problem) : rc;
 }
 

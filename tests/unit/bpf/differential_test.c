@@ -543,13 +543,57 @@ static void test_new_address(void **state)
 	p->bpf.maps.config->uplink_ifindex = p->host.tables.config->uplink_ifindex;
 }
 
-/* The first two are of sockets, and no packet's; the last has a test above. Overlay networks: overlay_test.c. */
+/* Both sides get the same token buckets: full, or charged so far ahead that the kernel's clock does not matter. */
+static void run_limited(struct pair *p, struct lb_floods *mapped, const struct corpus_choice *c, bool spent)
+{
+	struct lb_env *env = &p->host.env;
+	struct timespec now;
+	struct packet in;
+
+	corpus_build(&in, c);
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	memset(env->floods->rates, 0, sizeof(env->floods->rates));
+	env->now_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec + 990000000;
+	if (spent)
+		lb_rate_charge(env, env->tables->ports[CORPUS_PORT + c->port].ring, BE32(get32(packet_at(&in, 26))), 1);
+	memcpy(mapped->rates, env->floods->rates, sizeof(mapped->rates));
+	must_run(p, hook_of(p, c), 0, &in, c);
+}
+
+static void test_rate(void **state)
+{
+	static struct lb_floods floods;
+	struct pair *p = *state;
+	struct lb_floods *mapped = bpf_node_map(p->bpf.xdp->maps.fl_floods);
+	struct corpus_choice c = {.client_port = 40000, .wrap = WRAP_NONE};
+	uint32_t unresolved = 0; /* ports whose SYNs tc charges, and the host build leaves to it */
+
+	assert_non_null(mapped);
+	for (uint32_t run = 0; run < 4; run++) {
+		p->tc_alone = run & 1;
+		pair_restart(p);
+		p->host.env.floods = &floods;
+		for (uint32_t ring = 0; ring < NODE_RINGS; ring++)
+			p->host.tables.settings[ring] = (struct lb_settings){.rate = 1, .rate_prefix = 24};
+		for (uint32_t port = CORPUS_PORT; port < CORPUS_PORT + CORPUS_PORTS; port++)
+			p->host.tables.ports[port].flags |= LB_PORT_SETTINGS;
+		pair_tables_changed(p);
+		for (c.shape = 0; c.shape < SHAPES; c.shape++)
+			for (c.port = 0; c.port < CORPUS_PORTS; c.port++, c.id++) {
+				run_limited(p, mapped, &c, run & 2 && !(p->tc_alone && unresolved >> c.port & 1));
+				unresolved |= (uint32_t)(p->verdict.reason == LB_REASON_ENTRY_UNRESOLVED) << c.port;
+			}
+	}
+	p->tc_alone = false;
+}
+
+/* The first two are of sockets, and no packet's; the third has a test above, and IPsec its own. Overlay networks: overlay_test.c. */
 static bool unreachable(uint32_t reason)
 {
 	if (reason >= LB_REASON_OVERLAY_LOCAL && reason <= LB_REASON_VIP_REFUSED)
 		return true;
 	return reason == LB_REASON_SOCKET_LED || reason == LB_REASON_SOCKET_REFUSED ||
-	       reason == LB_REASON_DROP_NEW_ADDRESS;
+	       reason == LB_REASON_DROP_NEW_ADDRESS || reason == LB_REASON_DROP_IPSEC;
 }
 
 static void test_coverage(void **state)
@@ -622,6 +666,7 @@ int main(void)
 	    cmocka_unit_test(test_redirect_and_budget),
 	    cmocka_unit_test(test_mutations),
 	    cmocka_unit_test(test_tc_alone),
+	    cmocka_unit_test(test_rate),
 	    cmocka_unit_test(test_new_address),
 	    cmocka_unit_test(test_coverage),
 	};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Frames on a node's wires, and what comes out: written down from the RFCs. uplink_skb.h, skb.h,
  * task.h, cutter.h. */
-#include "tests/unit/bpf/wire_node.h"
+#include "tests/unit/bpf/wire_rate.h"
 
 /* The client's request at the task, and the task's reply at the client. */
 static void exchange(bool udp, bool no_check)
@@ -442,6 +442,13 @@ static void test_link_without_ethernet(void **state)
 	apply();
 }
 
+static void test_rate(void **state)
+{
+	(void)state;
+	assert_rate_is_limited(&dataplane_xdp, "/nowhere", 0);
+	assert_rate_is_limited(&dataplane_xdp, "/nowhere", FAR);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -453,6 +460,7 @@ int main(void)
 	    WIRE_TEST(test_to_another_node),
 	    WIRE_TEST(test_from_another_node),
 	    WIRE_TEST(test_return),
+	    WIRE_TEST(test_rate),
 	    WIRE_TEST(test_segments),
 	    WIRE_TEST(test_fragments),
 	    WIRE_TEST(test_cut),

@@ -128,6 +128,13 @@ int __wrap_dp_view_task(const struct dp_view *at, uint32_t id, struct lb_task_co
 	return 0;
 }
 
+struct lb_floods *__wrap_dp_view_floods(struct dp_view *at);
+struct lb_floods *__wrap_dp_view_floods(struct dp_view *at)
+{
+	(void)at;
+	return view.floods ? view.floods() : NULL;
+}
+
 uint32_t __wrap_dp_view_ticks(const struct dp_view *at, double *seconds);
 uint32_t __wrap_dp_view_ticks(const struct dp_view *at, double *seconds)
 {

@@ -40,6 +40,7 @@ struct view_bed {
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
 	struct lb_sample sample;
+	struct lb_floods *(*floods)(void); /* NULL: the data plane has none */
 	uint32_t one_in; /* asked for */
 	uint32_t opened, closed;
 };

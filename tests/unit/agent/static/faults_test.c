@@ -203,6 +203,8 @@ static void service_faults(void **state)
 	    {"'name': 'db.2_x-y'", "'name': 'd/b'", "services[1].name: 'd/b' is not a name"},
 	    {"'dsr'", "'DSR'",
 	     "services[0].return: 'DSR' is not valid; use one of symmetric, dsr"},
+	    {"'target': 1}],", "'target': 1, 'protocol': 'udp'}], 'rate': 5,",
+	     "services[1]: rate acts on TCP SYNs, and the service publishes no TCP port"},
 	    {"'dsr'", "false", "services[0].return: is true or false; must be a string"},
 	    {"1031", "0",
 	     "services[0].ring_size: 0 is not a ring size; use 1 to 655373, 1 or an odd"},

@@ -3,7 +3,7 @@
  * fairlead-dpdk itself, on the uplink of wire.h by AF_XDP, with frames by hand: fairlead-dpdk.c,
  * device.c, resolve.c, telemetry.c. The program's path is the first argument.
  */
-#include "tests/unit/bpf/wire_node.h"
+#include "tests/unit/bpf/wire_rate.h"
 
 #include <limits.h>
 #include <rte_build_config.h>
@@ -115,6 +115,15 @@ static void published_traffic_for_another_node_is_its_own(void **state)
 	assert_int_equal(after.received - before.received, 3);
 	assert_int_equal(after.lost, 0);
 	assert_int_equal(after.lcores[after.lcore_count - 1].received, after.received);
+}
+
+static void it_limits_the_rate_by_the_kernels_token_buckets(void **state)
+{
+	const uint64_t received = counted().received;
+
+	(void)state;
+	assert_rate_is_limited(&dataplane_dpdk, run_dir, FAR);
+	assert_true(counted().received > received);
 }
 
 static void send_return(uint32_t client, struct packet *sent)
@@ -368,6 +377,7 @@ int main(int argc, char **argv)
 	    WIRE_TEST(answers_wait_until_the_client_is_found),
 	    cmocka_unit_test(telemetry_has_the_same_figures),
 	    WIRE_TEST(all_else_is_the_kernels),
+	    WIRE_TEST(it_limits_the_rate_by_the_kernels_token_buckets),
 	    cmocka_unit_test(what_it_cannot_do_it_says),
 	    cmocka_unit_test(missing_drivers_are_named),
 	    cmocka_unit_test(memory_follows_the_queues),

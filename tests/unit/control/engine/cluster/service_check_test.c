@@ -116,6 +116,7 @@ static void test_labels(void **state)
 	    {"zone", "x", "fairlead.allow", "not of its containers: use --label", false},
 	    {"fairlead.allow", "10.0.0.0/8", NULL, "port 80, which is published with mode=host", true},
 	    {"fairlead.lb.return", "dsr", NULL, "", false},
+	    {"fairlead.lb.rate", "100,/24", NULL, "", false},
 	    {"fairlead.lb.return", "direct", NULL, "return: \"direct\" is not valid; use one of symmetric, dsr", false},
 	    {"fairlead.lb.retrun", "dsr", NULL, "retrun is not known on a service; after fairlead.lb. use", false},
 	    {"fairlead.lb.return", "dsr", NULL, "port 80, which is published with mode=host", true},
@@ -130,6 +131,26 @@ static void test_labels(void **state)
 		if (!strstr(said, cases[i].says) || !*said != !*cases[i].says)
 			fail_msg("%s=%s: %s", cases[i].key, cases[i].value, said);
 	}
+}
+
+static void test_rate_needs_tcp(void **state)
+{
+	Fl__KeyValue label = FL__KEY_VALUE__INIT, *labels = &label;
+	Fl__PortConfig port = FL__PORT_CONFIG__INIT, *ports = &port;
+	struct whole w;
+
+	(void)state;
+	begin(&w);
+	label.key = (char *)(uintptr_t) "fairlead.lb.rate";
+	label.value = (char *)(uintptr_t) "100";
+	w.spec.labels = &labels;
+	w.spec.n_labels = 1;
+	assert_non_null(strstr(say(&w), "the service publishes no TCP port"));
+	port.target_port = port.published_port = 53;
+	port.protocol = FL__PORT_CONFIG__PROTOCOL__UDP;
+	w.endpoint.ports = &ports;
+	w.endpoint.n_ports = 1;
+	assert_non_null(strstr(say(&w), "the service publishes no TCP port"));
 }
 
 /* All ports of both protocols, the last of them as given. */
@@ -240,6 +261,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_images),
 	    cmocka_unit_test(test_labels),
+	    cmocka_unit_test(test_rate_needs_tcp),
 	    cmocka_unit_test(test_ports),
 	    cmocka_unit_test(test_numbers),
 	};

@@ -76,7 +76,7 @@ groups:
             A burst after a large change ends by itself. If it lasts, stray TCP packets flood a published port: find
             their sources with `fairlead watch`, and block them in access.rules or upstream.
       - alert: FairleadPacketsDropped
-        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|flow_full|search|search_budget"}[5m])) > 10
+        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget"}[5m])) > 10
         for: 5m
         labels: {severity: warning}
         annotations:
