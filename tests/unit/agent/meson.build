@@ -85,11 +85,7 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-<<<<<<< HEAD
-      'ticks', 'status', 'hooks', 'ipsec']
-=======
-      'ticks', 'status', 'floods']
->>>>>>> 1cd02a50 (lbtables: limit new connections a second from one source)
+      'ticks', 'status', 'hooks', 'ipsec', 'floods']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']
