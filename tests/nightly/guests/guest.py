@@ -86,6 +86,7 @@ class Guest:
         board = ["-machine", "q35,kernel-irqchip=split", "-device", "intel-iommu,intremap=on,caching-mode=on"]
         arguments = (f"root=/dev/vda rw console=ttyS0 quiet mitigations=off net.ifnames=0 systemd.hostname={self.name} "
                      "init_on_alloc=0 clearcpuid=rep_good "  # qemu interprets `rep stos` very slowly
+                     "systemd.mask=apparmor.service "  # it compiles Debian's own profiles, which takes half of the boot
                      "systemd.mask=serial-getty@ttyS0.service systemd.default_timeout_start_sec=900 "
                      f"{'intel_iommu=on iommu=pt' if hardware.iommu else ''} {hardware.kernel_arguments}")
         with open(self._folder / "qemu", "ab") as log:
