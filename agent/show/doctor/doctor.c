@@ -57,7 +57,6 @@ static void read_ipsec(struct facts *facts, const struct lb_config *config, cons
 {
 	struct lb_ipsec ipsec;
 
-	_Static_assert(sizeof(facts->ipsec) >= DP_IPSEC_TEXT_MAX, "");
 	if (!dp_ipsec_read(pin_dir, &ipsec))
 		return;
 	dp_ipsec_describe(&ipsec, facts->ipsec);
@@ -192,6 +191,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	}
 	libbpf_set_print(NULL); /* the findings say what is missing */
 	counts = view && begin_traffic(view, &before);
+	if (view)
+		dp_dpdk_down(run_dir, facts.dpdk_error);
 	facts_of_host(&facts, pin_dir ? pin_dir : DP_PIN_DIR);
 	if (view)
 		read_mode(&facts, view);

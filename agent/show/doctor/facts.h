@@ -11,6 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dataplane/dataplane.h"
+#include "dataplane/ipsec.h"
 #include "dataplane/status.h"
 
 enum { FACTS_NICS_MAX = 8, FACTS_FILTERS_MAX = 8 };
@@ -73,8 +75,8 @@ struct facts {
 	bool uplink_gone, xdp_program_missing, tc_filter_missing;
 	uint16_t vxlan_port;
 	struct self_test_result self_test; /* of this run */
-	char dpdk_error[512];              /* fairlead-dpdk is wanted and does not run */
-	char ipsec[512];                   /* the effects of the host's IPsec policies */
+	char dpdk_error[DP_DPDK_WHY_MAX];  /* fairlead-dpdk is wanted and does not run */
+	char ipsec[DP_IPSEC_TEXT_MAX];     /* the effects of the host's IPsec policies */
 	bool ipsec_cuts_off;
 	/* Packets while the facts were gathered: for local tasks, those of them that tc did not get from XDP, all
 	 * that were balanced, and those of them that tc decided although XDP is attached. */

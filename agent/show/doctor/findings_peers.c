@@ -116,7 +116,8 @@ void findings_of_peers(json_t *all, const struct facts *facts)
 {
 	size_t measured = 0, unmeasured = 0;
 
-	for (const struct peer_facts *peer = facts->peers; peer < facts->peers + facts->peer_count; peer++) {
+	for (size_t i = 0; i < facts->peer_count; i++) {
+		const struct peer_facts *peer = &facts->peers[i];
 		const struct peer_text text = text_of(peer);
 		const size_t before = json_array_size(all);
 

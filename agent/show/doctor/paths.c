@@ -199,7 +199,9 @@ static void measure(struct facts *facts, int fd)
 	setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &probe, sizeof(probe));
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof(buffer_bytes));
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof(buffer_bytes));
-	for (struct peer_facts *peer = facts->peers; peer < facts->peers + facts->peer_count; peer++) {
+	for (size_t i = 0; i < facts->peer_count; i++) {
+		struct peer_facts *peer = &facts->peers[i];
+
 		if (!peer->down && !peer->no_route)
 			p->searches[p->count++] = (struct search){.peer = peer, .too_long = peer->mtu + 1};
 		if (p->count == BATCH)
