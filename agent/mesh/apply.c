@@ -314,6 +314,8 @@ static void on_tick(uv_timer_t *timer)
 
 	forget_ended(mesh);
 	mesh_thread_work(&mesh->thread);
+	if (!mesh->thread.busy) /* fairlead-dpdk may have started or ended */
+		describe(mesh, false);
 	if (mesh->error.code && mesh->uplink != uplink_state(mesh))
 		mesh->retry.hurries = true;
 	follow(mesh);

@@ -130,7 +130,7 @@ static void keep_names(const struct daemon *d)
 	free(text);
 }
 
-/* Interfaces may have come, or changed. */
+/* Interfaces may have come or changed, and fairlead-dpdk may have started or ended. */
 static void describe(struct daemon *d)
 {
 	const char *now = d->ops->describe(d->dp);
@@ -279,6 +279,7 @@ static int run(struct daemon *d, int signals, int timer)
 			if (apply(d, d->mesh, &d->rules, &error))
 				say("%s", error.message);
 		}
+		describe(d);
 	}
 }
 
