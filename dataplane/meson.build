@@ -9,7 +9,7 @@ dataplane = static_library('dataplane',
   'xdp/overlay_view.c', 'xdp/peers.c', 'xdp/pins.c', 'xdp/programs.c', 'xdp/seen.c',
   'xdp/services.c', 'xdp/sockets.c', 'xdp/spaces.c', 'xdp/sweep.c', 'xdp/tasks.c', 'xdp/tunnel_port.c',
   'machine/xfrm.c', 'xdp/ipsec.c', 'xdp/ipsec_view.c', 'xdp/policy_map.c',
-  'xdp/view.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
+  'xdp/view.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/process.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'xdp/refusal.c', 'xdp/status.c',
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), zlib_dep])

@@ -5,20 +5,17 @@
  * This file needs no DPDK: it starts the forwarder's program, watches it and starts it again.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/dpdk/process.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
 #include "dataplane/xdp/xdp.h"
@@ -28,23 +25,17 @@ enum {
 	STOP_MS = 5000,
 	STUCK_MS = 2000, /* an lcore that says nothing for so long takes frames and sends none */
 	KILL_MS = 1000,
-	STEADY_MS =
-	    2000, /* a forwarder that ends sooner, twice in a row, is restarted with a delay */
+	STEADY_MS = 2000, /* a forwarder that keeps ending sooner is restarted with a delay */
 	BACKOFF_MS_MAX = 30000,
-	LOG_BYTES_MAX = 1 << 20,
-	ARGUMENTS_MAX = 64,
 };
 
 struct dpdk {
 	struct dataplane *xdp;
 	struct dpdk_state state;
 	char uplink[IF_NAMESIZE], pin_dir[PATH_MAX / 2], run_dir[PATH_MAX / 2];
-	char program[PATH_MAX], log[PATH_MAX], description[512];
-	char *arguments[ARGUMENTS_MAX];
-	uint64_t again_ms, backoff_ms;
-	uint64_t launched_ms, running_ms;
-	int starting;            /* a pipe that closes if it ends while it starts; else -1 */
-	off_t log_start;         /* of the last start */
+	char description[512];
+	struct dpdk_process process;
+	uint64_t again_ms, backoff_ms, launched_ms, running_ms;
 	uint64_t token, seen_ms; /* the last one raised, and when the one before had been seen by all */
 	bool lives;
 	bool ran;        /* it has been seen running, first at running_ms */
@@ -119,41 +110,6 @@ static void watch(struct dpdk *d)
 	}
 }
 
-/* Has its program been replaced since it started? It then decides as the release before did, and knows nothing of
- * what the tables say since: rules on who may reach a port, say. */
-static bool is_outdated(const struct dpdk *d)
-{
-	static const char deleted[] = " (deleted)";
-	char path[64], program[PATH_MAX];
-	ssize_t length;
-
-	snprintf(path, sizeof(path), "/proc/%d/exe", d->state.shared->pid);
-	length = readlink(path, program, sizeof(program) - 1);
-	if (length < (ssize_t)strlen(deleted))
-		return false;
-	program[length] = 0;
-	return !strcmp(program + length - strlen(deleted), deleted);
-}
-
-/* The kernel keeps the command line, also of a forwarder of an earlier release. */
-static bool has_other_arguments(const struct dpdk *d)
-{
-	char path[64], *word = NULL;
-	size_t size = 0, count = 0;
-	bool other = false;
-	FILE *f;
-
-	snprintf(path, sizeof(path), "/proc/%d/cmdline", d->state.shared->pid);
-	f = fopen(path, "re");
-	if (!f)
-		return false;
-	for (; !other && getdelim(&word, &size, 0, f) > 0; count++)
-		other = !d->arguments[count] || strcmp(word, d->arguments[count]);
-	free(word);
-	fclose(f);
-	return other || (count && d->arguments[count]);
-}
-
 static void wait_gone(const struct dpdk_state *state, uint64_t ms)
 {
 	const uint64_t end = now_ms() + ms;
@@ -192,113 +148,9 @@ static bool follow_uplink(struct dpdk *d)
 	return true;
 }
 
-/* Beside this program, or in the build folder's place for it; else PATH has it. */
-static void find_program(struct dpdk *d, const char *wanted)
-{
-	static const char *const places[] = {"%s/fairlead-dpdk",
-					     "%s/../../dataplane/dpdk/fairlead-dpdk"};
-	char self[PATH_MAX / 2] = "";
-	const char *folder;
-
-	if (wanted) {
-		snprintf(d->program, sizeof(d->program), "%s", wanted);
-		return;
-	}
-	if (readlink("/proc/self/exe", self, sizeof(self) - 1) > 0) {
-		folder = dirname(self);
-		for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral"
-			snprintf(d->program, sizeof(d->program), places[i], folder);
-#pragma GCC diagnostic pop
-			if (!access(d->program, X_OK))
-				return;
-		}
-	}
-	snprintf(d->program, sizeof(d->program), "fairlead-dpdk");
-}
-
-/* Away from this process: its end, and its terminal's, must not be the forwarder's. It keeps the
- * descriptor alive open until it ends. */
-static void launch(const struct dpdk *d, int alive)
-{
-	int log = open(d->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-	int none = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	sigset_t all;
-
-	sigemptyset(&all);
-	sigprocmask(SIG_SETMASK, &all, NULL);
-	setsid();
-	if (fork())
-		_exit(0);
-	dup2(none, STDIN_FILENO);
-	dup2(log, STDOUT_FILENO);
-	dup2(log, STDERR_FILENO);
-	fcntl(alive, F_SETFD, 0);
-	execvp(d->program, d->arguments);
-	dprintf(STDERR_FILENO, "fairlead-dpdk: cannot run %s: %s\n", d->program, strerror(errno));
-	_exit(127);
-}
-
-/* Its last words, for an error message. */
-static void last_line(const char *path, off_t since, char *line, size_t size)
-{
-	FILE *f = fopen(path, "re");
-	static const char name[] = "fairlead-dpdk: ";
-	char text[400];
-
-	snprintf(line, size, "it said nothing");
-	if (!f)
-		return;
-	if (!fseeko(f, since, SEEK_SET))
-		while (fgets(text, sizeof(text), f)) {
-			text[strcspn(text, "\n")] = 0;
-			if (*text)
-				snprintf(line, size, "%s",
-					 text + (strstr(text, name) == text ? strlen(name) : 0));
-		}
-	fclose(f);
-}
-
-/* Where the next line will begin. The log lies in memory, and failing starts add to it for ever. */
-static off_t trim_log(const struct dpdk *d)
-{
-	struct stat info;
-
-	if (stat(d->log, &info))
-		return 0;
-	return info.st_size > LOG_BYTES_MAX && !truncate(d->log, 0) ? 0 : info.st_size;
-}
-
 static bool lacks_xdp(const struct dpdk *d)
 {
 	return !d->own_device && d->xdp->mode == XDP_ATTACH_NONE;
-}
-
-static int start(struct dpdk *d, struct error *error)
-{
-	int alive[2], err;
-	pid_t child;
-
-	if (lacks_xdp(d))
-		return error_set(error, -EOPNOTSUPP, "AF_XDP needs XDP on %s: %.400s", d->uplink,
-				 d->xdp->reason);
-	if (pipe2(alive, O_CLOEXEC))
-		return error_set(error, -errno, "cannot make a pipe: %s", strerror(errno));
-	d->log_start = trim_log(d);
-	child = fork();
-	if (!child)
-		launch(d, alive[1]);
-	err = child < 0 ? error_set(error, -errno, "cannot fork: %s", strerror(errno)) : 0;
-	close(alive[1]);
-	if (err) {
-		close(alive[0]);
-		return err;
-	}
-	waitpid(child, NULL, 0);
-	d->starting = alive[0];
-	d->launched_ms = now_ms();
-	return 0;
 }
 
 /* getopt also takes --device=ARGS and abbreviations; no other option begins with d. */
@@ -310,22 +162,6 @@ static bool has_device(const struct dp_options *o)
 	return false;
 }
 
-static int fill_arguments(struct dpdk *d, char *const *more)
-{
-	char *const own[] = {d->program, (char *)"--uplink",  d->uplink,           (char *)"--pin-dir",
-			     d->pin_dir, (char *)"--run-dir", d->run_dir};
-	uint32_t n = 0;
-
-	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
-		d->arguments[n++] = own[i];
-	for (; more && *more; more++) {
-		if (n == ARGUMENTS_MAX - 1)
-			return -E2BIG;
-		d->arguments[n++] = *more;
-	}
-	return 0;
-}
-
 static void dpdk_close(struct dataplane *dp)
 {
 	struct dpdk *d = (struct dpdk *)dp;
@@ -334,8 +170,7 @@ static void dpdk_close(struct dataplane *dp)
 		return;
 	if (d->xdp)
 		dataplane_xdp.close(d->xdp);
-	if (d->starting >= 0)
-		close(d->starting);
+	dpdk_process_forget(&d->process);
 	dpdk_state_close(&d->state);
 	free(d);
 }
@@ -353,7 +188,7 @@ static void note_running(struct dpdk *d)
 {
 	char reason[PATH_MAX + 32];
 
-	snprintf(reason, sizeof(reason), "it has ended; see %s", d->log);
+	snprintf(reason, sizeof(reason), "it has ended; see %s", d->process.log);
 	dpdk_status_set(d->run_dir, d->own_device, reason);
 	d->ran = true;
 	d->token = 0;
@@ -363,26 +198,37 @@ static void note_running(struct dpdk *d)
 static void note_failure(struct dpdk *d, const char *reason)
 {
 	fprintf(stderr, "fairlead-dpdk does not run (%s), so %s; see %s\n", reason,
-		dpdk_status_effect(d->own_device), d->log);
+		dpdk_status_effect(d->own_device), d->process.log);
 	dpdk_status_set(d->run_dir, d->own_device, reason);
 	if (!d->backoff_ms)
 		d->backoff_ms = 1000;
 	back_off(d);
 }
 
+static void start(struct dpdk *d)
+{
+	struct error error = {0};
+
+	d->launched_ms = now_ms();
+	if (lacks_xdp(d))
+		error_set(&error, -EOPNOTSUPP, "AF_XDP needs XDP on %s: %.400s", d->uplink,
+			  d->xdp->reason);
+	if (error.code || dpdk_process_start(&d->process, &error))
+		note_failure(d, error.message);
+}
+
 /* Learns whether the forwarder has come up, or has ended instead. Waits at most wait_ms. */
 static void follow_start(struct dpdk *d, int wait_ms)
 {
-	const bool ended = poll(&(struct pollfd){.fd = d->starting}, 1, wait_ms) > 0;
+	const bool ended = dpdk_process_has_ended(&d->process, wait_ms);
 	char line[400];
 
 	look(d);
 	if (!ended && !dpdk_state_runs(&d->state))
 		return;
-	close(d->starting);
-	d->starting = -1;
+	dpdk_process_forget(&d->process);
 	if (ended) {
-		last_line(d->log, d->log_start, line, sizeof(line));
+		dpdk_process_last_line(&d->process, line, sizeof(line));
 		note_failure(d, line);
 	}
 }
@@ -399,9 +245,7 @@ static void supervise(struct dpdk *d)
 /* It does not wait for a start, because the caller is the daemon's event loop. */
 static void keep_running(struct dpdk *d)
 {
-	struct error error;
-
-	if (d->starting >= 0)
+	if (d->process.starting >= 0)
 		follow_start(d, 0);
 	if (look(d) && __atomic_load_n(&d->state.shared->uplink_changed, __ATOMIC_RELAXED))
 		retire(d, "the uplink has changed");
@@ -417,20 +261,21 @@ static void keep_running(struct dpdk *d)
 		d->ran = false;
 		back_off(d);
 	}
-	if (d->starting < 0 && now_ms() >= d->again_ms && start(d, &error))
-		note_failure(d, error.message);
+	if (d->process.starting < 0 && now_ms() >= d->again_ms)
+		start(d);
 }
 
 static void adopt_or_start(struct dpdk *d)
 {
 	follow_uplink(d);
 	dpdk_status_set(d->run_dir, d->own_device, "it is starting");
-	if (look(d) && (!d->state.shared->ends_gently || is_outdated(d)))
+	if (look(d) &&
+	    (!d->state.shared->ends_gently || dpdk_process_is_outdated(d->state.shared->pid)))
 		retire(d, "its program has changed");
-	else if (d->lives && has_other_arguments(d))
+	else if (d->lives && dpdk_process_differs(&d->process, d->state.shared->pid))
 		retire(d, "its arguments have changed");
 	keep_running(d);
-	while (d->starting >= 0 && now_ms() < d->launched_ms + START_MS)
+	while (d->process.starting >= 0 && now_ms() < d->launched_ms + START_MS)
 		follow_start(d, 10);
 	if (d->lives)
 		supervise(d);
@@ -444,17 +289,15 @@ static int dpdk_open(const struct dp_options *o, struct dataplane **out, struct 
 
 	if (!d)
 		return error_set(error, -ENOMEM, "out of memory");
-	d->state.fd = d->starting = -1;
+	d->state.fd = d->process.starting = -1;
 	d->own_device = has_device(o);
 	snprintf(d->uplink, sizeof(d->uplink), "%s", o->uplink ? o->uplink : "");
 	snprintf(d->pin_dir, sizeof(d->pin_dir), "%s", o->pin_dir ? o->pin_dir : DP_PIN_DIR);
 	snprintf(d->run_dir, sizeof(d->run_dir), "%s", o->run_dir ? o->run_dir : DP_RUN_DIR);
-	snprintf(d->log, sizeof(d->log), "%s/dpdk.log", d->run_dir);
 	if (mkdir(d->run_dir, 0755) && errno != EEXIST)
 		err = error_set(error, -errno, "cannot make %s: %s", d->run_dir, strerror(errno));
 	else
-		err = fill_arguments(d, o->dpdk_arguments);
-	find_program(d, o->dpdk_program);
+		err = dpdk_process_prepare(&d->process, o, d->uplink, d->pin_dir, d->run_dir);
 	look(d); /* a survivor reads the tables while they are opened */
 	if (!err)
 		err = xdp_open_with(o, &hooks, &d->xdp, error);
