@@ -33,6 +33,18 @@ void findings_cure(json_t *all, const char *format, ...)
 	va_end(args);
 }
 
+static void cure_by_tc(json_t *all, const struct facts *f)
+{
+	findings_cure(all, FINDING_RESTART "   # after adding %s",
+		      f->status.containers ? "\"uplink-mode\": \"tc\" to /etc/fairlead/daemon.json"
+					   : "--uplink-mode tc to its command line");
+}
+
+static void cure_by_kernel(json_t *all)
+{
+	findings_cure(all, "apt-get update && apt-get install linux-image-amd64 && reboot");
+}
+
 static void judge_self_test(json_t *all, const struct facts *f)
 {
 	const char *detail = f->self_test.detail;
@@ -45,12 +57,14 @@ static void judge_self_test(json_t *all, const struct facts *f)
 	case SELF_TEST_XDP_FAILED:
 		findings_add(all, f->xdp ? FINDING_FAULT : FINDING_WARNING, "self-test",
 			     "with XDP on this kernel, %s; tc works", detail);
-		findings_cure(all, f->xdp ? "restart fairleadd with --uplink-mode tc"
-					  : "apt-get update && apt-get install linux-image-amd64 && reboot");
+		if (f->xdp)
+			cure_by_tc(all, f);
+		else
+			cure_by_kernel(all);
 		break;
 	case SELF_TEST_FAILED:
 		findings_add(all, FINDING_FAULT, "self-test", "on this kernel, %s", detail);
-		findings_cure(all, "apt-get update && apt-get install linux-image-amd64 && reboot");
+		cure_by_kernel(all);
 		break;
 	default:
 		findings_add(all, f->attached ? FINDING_WARNING : FINDING_FAULT, "self-test",
@@ -108,7 +122,7 @@ static void judge_traffic(json_t *all, const struct facts *f)
 		if (f->filter_count || f->tc_filter_missing)
 			findings_cure(all, "tc filter show dev %s ingress", f->uplink);
 		else
-			findings_cure(all, "restart fairleadd with --uplink-mode tc");
+			cure_by_tc(all, f);
 	} else if (f->delivered > f->lost_before_tc) {
 		findings_add(all, FINDING_OK, "traffic", "%" PRIu64 " packets reached local tasks during this check",
 			     f->delivered - f->lost_before_tc);

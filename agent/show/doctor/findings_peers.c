@@ -63,16 +63,18 @@ static void cure_output(json_t *all, const struct facts *f)
 			      f->vxlan_port);
 }
 
+/* Tunnel packets bypass the nodes' own input chains. This node's firewall tells which tool the site uses. */
 static void cure_tunnel_port(json_t *all, const struct facts *f)
 {
+	static const char where[] = "   # on the router or hypervisor";
+
 	if (f->firewall == FIREWALL_FIREWALLD)
-		findings_cure(all, "firewall-cmd --permanent --add-port=%u/udp && firewall-cmd --reload",
-			      f->vxlan_port);
+		findings_cure(all, "firewall-cmd --permanent --add-port=%u/udp && firewall-cmd --reload%s",
+			      f->vxlan_port, where);
 	else if (f->firewall == FIREWALL_UFW)
-		findings_cure(all, "ufw allow %u/udp", f->vxlan_port);
+		findings_cure(all, "ufw route allow %u/udp%s", f->vxlan_port, where);
 	else
-		findings_cure(all, "nft insert rule inet filter forward udp dport %u accept   # on the router",
-			      f->vxlan_port);
+		findings_cure(all, "nft insert rule inet filter forward udp dport %u accept%s", f->vxlan_port, where);
 }
 
 static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_facts *peer,

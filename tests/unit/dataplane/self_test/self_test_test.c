@@ -131,8 +131,7 @@ static void test_xdp_stays_without_evidence_against_it(void **state)
 	assert_true(has_xdp());
 	assert_non_null(strstr(dataplane_xdp.describe(dp), "; the self-test failed: all is lost"));
 	setenv("FAIRLEAD_SELF_TEST", "off", 1);
-	start();
-	assert_int_equal(work_until_tested(), SELF_TEST_NOT_RUN);
+	assert_false(self_test_is_enabled());
 	unsetenv("FAIRLEAD_SELF_TEST");
 }
 

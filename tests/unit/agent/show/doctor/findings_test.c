@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define RESTART " && systemctl restart fairleadd"
+#define BY_TC   "systemctl restart fairleadd   # after adding \"uplink-mode\": \"tc\" to /etc/fairlead/daemon.json"
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static struct facts healthy(void)
@@ -148,7 +149,8 @@ static void test_peers(void **state)
 	    {{.down = true, .silent = true}, .expected = "warning peers: -"},
 	    {{.answers_ping = true}, .expected = "", .firewall = FIREWALL_FIREWALLD},
 	    {{.answers_ping = true, .silent = true},
-	     .expected = "fault tunnel: firewall-cmd --permanent --add-port=4789/udp && firewall-cmd --reload",
+	     .expected = "fault tunnel: firewall-cmd --permanent --add-port=4789/udp && firewall-cmd --reload"
+			 "   # on the router or hypervisor",
 	     .firewall = FIREWALL_FIREWALLD},
 	    {{.answers_ping = true, .output_blocked = true},
 	     .expected = "warning tunnel: ufw allow out 4789/udp",
@@ -204,7 +206,7 @@ static void test_data_plane(void **state)
 
 	(void)state;
 	f.self_test.outcome = SELF_TEST_XDP_FAILED;
-	assert_findings(&f, "fault self-test: restart fairleadd with --uplink-mode tc");
+	assert_findings(&f, "fault self-test: " BY_TC);
 	f.xdp = false;
 	f.xdp_program_missing = true;
 	f.status.tc_cause = DP_TC_SELF_TEST;
@@ -219,7 +221,7 @@ static void test_data_plane(void **state)
 	f.decided_at_tc = 500;
 	assert_findings(&f, "");
 	f.lost_before_tc = f.decided_at_tc = 5000;
-	assert_findings(&f, "fault traffic: restart fairleadd with --uplink-mode tc; warning traffic: -");
+	assert_findings(&f, "fault traffic: " BY_TC "; warning traffic: -");
 	f = healthy();
 	strcpy(f.dpdk_error, "it does not run");
 	strcpy(f.ipsec, "a peer is refused");
