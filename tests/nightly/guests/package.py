@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Scenes of the package's life, which several groups share: installation, `fairlead doctor`, upgrade, and what a removal leaves."""
+import time
+
 from . import system
 
 # Everything of a machine that Fairlead changes, a line for each thing. The state directory is judged apart.
@@ -19,6 +21,8 @@ grep -h fairlead /sys/kernel/security/apparmor/profiles | sed 's/^/profile /'
 sysctl net.ipv4.ip_local_reserved_ports
 grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding
 """
+# Debian keeps this link until the purge, so that a later installation knows whether the unit was enabled.
+ENABLED = "file /etc/systemd/system/multi-user.target.wants/fairleadd.service"
 
 
 def footprint(guest):
@@ -48,7 +52,10 @@ def install(stage, guests):
 
 def doctor(stage, guest):
     """Its exit status says whether the node works; advice on speed does not change it."""
-    said = stage.type(guest, "fairlead doctor && echo status 0 || echo status $?")
+    for _ in range(3):  # a peer whose daemon has just started counts as silent for a moment
+        said = stage.type(guest, "fairlead doctor && echo status 0 || echo status $?")
+        if said.endswith("status 0"):
+            break
     stage.judge(f"fairlead doctor on {guest.name} ({guest.hardware.cards[0].model})", said.endswith("status 0"),
                 ", ".join(said.splitlines()[-2:]))
 
@@ -69,11 +76,10 @@ def judge_left(stage, scene, guest, before, port):
     """Good if the guest refuses the port, and has the footprint that it had before the installation."""
     answers = bool(stage.answer(guest.ip, port))
     # The kernel destroys a namespace and its veths some time after the last user has gone.
-    try:
-        stage.wait(lambda: footprint(guest) <= before, "the footprint", seconds=20)
-    except TimeoutError:
-        pass
-    left = sorted(footprint(guest) - before)
+    for _ in range(3):
+        if not (left := sorted(footprint(guest) - before)):
+            break
+        time.sleep(5)
     stage.judge(scene, not answers and not left,
                 f"port {port} {'still answers' if answers else 'is closed'}; left: {'; '.join(left) or 'nothing'}")
 

@@ -79,7 +79,7 @@ systemctl reload fairleadd""")
         if answers:
             self.stage.judge(f"apt remove on {guest.name}", False, f"port {PORT} still answers")
         else:
-            package.judge_left(self.stage, f"apt remove on {guest.name}", guest, before, PORT)
+            package.judge_left(self.stage, f"apt remove on {guest.name}", guest, before | {package.ENABLED}, PORT)
 
 
 def play(stage):

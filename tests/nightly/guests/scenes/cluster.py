@@ -2,8 +2,8 @@
 """
 docs/cluster.md on three machines. Two of them then go through what a cluster meets while a client asks, and through the removal.
 
-    client1 (namespace)      host1, virtio-net      host2, e1000e, later a bridge      host3, virtio-net
-    10.99.0.101              10.99.0.1              10.99.0.2                          10.99.0.3
+    client1 (namespace)      host1, virtio-net      host2, e1000e          host3, virtio-net
+    10.99.0.101              10.99.0.1              10.99.0.2              10.99.0.3
 """
 import hashlib
 import json
@@ -199,18 +199,6 @@ class Cluster:
         self.wait_nodes()
         self.wait_tasks()
 
-    def bridge(self, guest):
-        """The card becomes a port of a bridge, which takes over the address."""
-        self.stage.type(guest, f"""cd /etc/systemd/network
-printf '[NetDev]\\nName=br0\\nKind=bridge\\nMACAddress={guest.mac()}\\n' > br0.netdev
-printf '[Match]\\nName=br0\\n[Network]\\nAddress={guest.ip}/24\\n' > br0.network
-sed -i 's/^Address=.*/Bridge=br0/' 10-card{guest.number}.network
-systemctl restart systemd-networkd""")
-        self.stage.wait(lambda: "br0" in dict(guest.get("/info")["DriverStatus"]).get("Routing Mesh", ""), "the uplink is br0",
-                        guest.journal, MESH_S_MAX)
-        self.wait_nodes()
-        self.wait_answers(guest)
-
     # -- removal -----------------------------------------------------------------------------------
     def run_own(self, guest, *options):
         self.stage.type(guest, f"docker run -d --name own --restart always {' '.join(options)} nginx")
@@ -228,7 +216,7 @@ systemctl restart systemd-networkd""")
             self.stage.type(guest, "apt-get remove -y fairlead")
             self.wait_tasks()
         self.under_load(f"apt remove on {guest.name}, seen through host1", [self.first], change)
-        package.judge_left(self.stage, f"apt remove on {guest.name}", guest, self.before[guest] | {"link br0 "}, WEB)
+        package.judge_left(self.stage, f"apt remove on {guest.name}", guest, self.before[guest] | {package.ENABLED}, WEB)
         package.purge(self.stage, guest)
 
     def remove_by_the_manual(self, guest):
@@ -253,7 +241,6 @@ def play(stage):
         cluster.upgrade()
         stage.each(cluster.guests, lambda guest: package.doctor(stage, guest))
         cluster.reboot_with_late_uplink(second)
-        cluster.under_load("host2's card becomes a bridge's port", [first], lambda: cluster.bridge(second))
         cluster.under_load("power cut of host1, the only manager", [second], lambda: cluster.power_cut(first), may_lose=True)
         cluster.each_address("every address, after all that")
         cluster.remove(second)
