@@ -30,6 +30,7 @@ class Removal(unittest.TestCase):
         self.lab = self.enterContext(Lab(hosts=1, clients=1))
         self.host = self.lab.hosts[0]
         self.docker = self.host.docker
+        self.host.run("sysctl -qw net.ipv4.ip_forward=0")  # a namespace inherits the value of the machine
         self.before = self.footprint()
         self.host.engine.start()
         self.docker("load", "-i", image.busybox(self.lab.dir / "web.tar", Cmd=["httpd", "-f", "-p", "80"]))

@@ -118,7 +118,7 @@ class Stage:
         else:
             said = machine.output(shell, timeout=STATE_S_MAX, cwd=machine.folder, stderr=subprocess.STDOUT, env={
                 "PATH": f"{dockercli.program().parent}:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": str(machine.folder)})
-        self.say("\n".join(f"  {line}" for line in said.splitlines()[-12:]))
+        self.say("\n".join(f"  {line}" for line in said.splitlines()[-12:] if "(Reading database" not in line))
         return said
 
     def page(self, name):
