@@ -12,6 +12,7 @@ clear what a policy of "level use" covers. tests/nightly/ipsec has real ESP.
 """
 import contextlib
 import hashlib
+import itertools
 import json
 import os
 import socket
@@ -56,6 +57,7 @@ class IpsecTest(unittest.TestCase):
         cls.web = cls.backend.task("web2")
         cls.echo = cls.backend.task("echo2", ["sleep", "1000"])
         cls.digest = cls.lab.blob("file", 1)
+        cls.spare_ports = {host.name: itertools.cycle(([9001], [9001, 9002])) for host in cls.lab.hosts}
         cls.mesh = cls.mesh_of([cls.web])
         for host in cls.lab.hosts:
             host.start_daemon(cls.mesh, DPDK if host.number == 3 else (), timeout=30)
@@ -73,16 +75,25 @@ class IpsecTest(unittest.TestCase):
                         for port in (ECHO, DIRECT)}
         self.asking = self.enterContext(make_socket(self.client, socket.SOCK_DGRAM))
 
+    def reload(self, hosts, mesh):
+        """A change of policies also logs "applied". The number of services tells this reload's line from that one."""
+        for host in hosts:
+            spare = [self.lab.service(f"spare{port}", port, port, []) for port in next(self.spare_ports[host.name])]
+            services = mesh["services"] + spare
+            since = host.daemon.log_path.stat().st_size
+            host.reload({**mesh, "services": services})
+            host.daemon.wait_line(f"{len(services)} services, [0-9]+ published", since, WAIT_S)
+
     @contextlib.contextmanager
     def policies(self, host, policies, default="accept"):
         """In force inside the block, because a reload reads them."""
         set_policies(host, policies, default)
         try:
-            host.reload(self.mesh)
+            self.reload([host], self.mesh)
             yield
         finally:
             set_policies(host, ())
-            host.reload(self.mesh)
+            self.reload([host], self.mesh)
 
     def request(self, entry, port=ECHO):
         """The next datagram that the task gets is this one. Returns its sender."""
@@ -157,8 +168,15 @@ class IpsecTest(unittest.TestCase):
                 self.exchange(self.entry)
         self.assertIn(f"covered clients in {self.client.ip}/32 are refused: exempt", self.entry.daemon.log())
 
+    def test_too_many_policies_refuse_every_client(self):
+        many = [f"src {self.entry.ip} dst 198.18.{number >> 8}.{number & 255} dir out {ESP}" for number in range(4097)]
+        with self.policies(self.entry, many), self.counted(self.entry, "drop_ipsec"):
+            self.assertIn("more than 4096 IPsec policies", self.shown(self.entry))
+            self.asking.sendto(MARKER, (self.entry.ip, ECHO))
+        self.exchange(self.entry)
+
     def test_other_clients_are_served(self):
-        """The first two policies have tc check each packet."""
+        """The bypass wins over the first policy, and the others match other packets."""
         client = f"src {self.client.ip} dir in"
         with self.policies(self.entry, [
                 f"src {self.client.ip}/28 dir in priority 9 {ESP}", f"{client} priority 8",
@@ -229,9 +247,9 @@ class IpsecTest(unittest.TestCase):
 
     def test_deleted_device_comes_back(self):
         self.carry_by_kernel()
-        since = self.entry.daemon.log_path.stat().st_size
         self.entry.run("ip link delete flvxlan")
-        self.entry.daemon.wait_line("applied", since, WAIT_S)
+        wait_for(lambda: "flvxlan" in self.entry.output("ip -brief link"), WAIT_S, "the device is back")
+        self.reload([self.entry], self.mesh)  # ends after the apply that created it
         self.exchange(self.entry)
 
     def test_unknown_connection_is_reset(self):
@@ -241,7 +259,7 @@ class IpsecTest(unittest.TestCase):
         self.addCleanup(self.entry.run, "echo 0 > /proc/sys/net/ipv4/conf/all/rp_filter")
         with make_socket(self.client, options=[(socket.IPPROTO_TCP, TCP_REPAIR, 1)]) as stray:
             stray.connect((self.entry.ip, WEB))  # without a handshake
-            self.lab.reload(self.mesh_of([]))
+            self.reload(self.lab.hosts, self.mesh_of([]))
             stray.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 0)
             with self.assertRaises((ConnectionResetError, BrokenPipeError)):
                 stray.send(b"x")
@@ -259,7 +277,7 @@ class IpsecTest(unittest.TestCase):
             http.whoami()
             self.entry.start_daemon(self.mesh)
             moved = self.mesh_of([self.entry.task("web1"), self.web.backend(state="drain")])
-            self.lab.reload(moved)
+            self.reload(self.lab.hosts, moved)
             with self.lab.capture(self.lab.switch, WRAPPED, self.backend.name) as capture:
                 self.assertEqual(http.whoami(), ["web2", http.own])
             self.assertGreater(capture.count(), 0)
