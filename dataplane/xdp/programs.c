@@ -143,8 +143,16 @@ static int open_xdp(struct dataplane *dp, struct error *error)
 	err = prepare_maps(dp->xdp->obj, NULL, dp->pin_dir);
 	if (err)
 		return load_error(error, err, dp->pin_dir);
+	bpf_program__set_autoload(dp->xdp->progs.fl_uplink, !dp->hooks.steer);
 	return attach_sockets_map(dp->xdp->maps.xsks_map, dp->xdp->progs.fl_uplink_steer,
 				  dp->pin_dir, dp->hooks.steer, error);
+}
+
+/* Negative unless the program for the uplink is loaded. */
+static int uplink_program(const struct dataplane *dp)
+{
+	return bpf_program__fd(dp->hooks.steer ? dp->xdp->progs.fl_uplink_steer
+					       : dp->xdp->progs.fl_uplink);
 }
 
 static int load_xdp(struct dataplane *dp, struct error *error)
@@ -163,8 +171,7 @@ static int attach_steering(struct dataplane *dp, struct error *error)
 		err = load_xdp(dp, error);
 	dp->mode = XDP_ATTACH_STEER;
 	return err ? err
-		   : attach_xdp_steering(dp->pin_dir, dp->uplink.ifindex,
-					 bpf_program__fd(dp->xdp->progs.fl_uplink_steer), error);
+		   : attach_xdp_steering(dp->pin_dir, xdp_interface(dp), uplink_program(dp), error);
 }
 
 static int attach_xdp(struct dataplane *dp, struct error *error)
@@ -182,9 +189,7 @@ static int attach_xdp(struct dataplane *dp, struct error *error)
 	dp->mode = XDP_ATTACH_LINK;
 	if (!err)
 		err = load_xdp(dp, error);
-	return err ? err
-		   : attach_xdp_link(dp->pin_dir, xdp_interface(dp),
-				     bpf_program__fd(dp->xdp->progs.fl_uplink), error);
+	return err ? err : attach_xdp_link(dp->pin_dir, xdp_interface(dp), uplink_program(dp), error);
 }
 
 /* tc has its program by now: no frame meets neither. */
@@ -226,7 +231,7 @@ static void note_refusal(struct dataplane *dp, const struct error *why)
 		note_cause(dp, DP_TC_OTHER_PROGRAM, "%s", why->message);
 		return;
 	}
-	if (why->code == -EOPNOTSUPP || (dp->xdp && bpf_program__fd(dp->xdp->progs.fl_uplink) >= 0))
+	if (why->code == -EOPNOTSUPP || (dp->xdp && uplink_program(dp) >= 0))
 		refusal_explain(xdp_interface(dp), message, sizeof(message));
 	if (strstr(message, "does not support XDP in native mode"))
 		note_cause(dp, DP_TC_NO_NATIVE_XDP, "%s has no native XDP", driver);
