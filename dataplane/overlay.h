@@ -23,7 +23,7 @@ struct dp_endpoint {
 };
 
 /* A service's virtual IP: a socket that asks for it gets one of the members as its peer, each in
- * turn. */
+ * turn. A task with more weight is listed more often. */
 struct dp_vip {
 	uint32_t vni;
 	struct in_addr address;

@@ -310,12 +310,12 @@ static const struct balancing_option table[] = {
      .values = "a whole number from 1 to 1000000",
      .parse = parse_syn_cookies, .format = format_syn_cookies},
     {NAMED("canary-of"),
-     .level = 0,
+     .level = 1,
      .help = "Take a share of this service's new connections",
      .values = "the name of a service",
      .parse = parse_canary_of, .format = format_canary_of},
     {NAMED("share"),
-     .level = 0,
+     .level = 1,
      .help = "The canary's share: 10%",
      .values = "a percentage from 0% to 100% with one decimal at most, such as 10% or 0.5%",
      .parse = parse_share, .format = format_share},
@@ -403,6 +403,21 @@ int balancing_parse_label(const char *key, const char *value, struct balancing *
 	return error_set(error, -EINVAL,
 			 "label %.64s is not known on a service; after " BALANCING_LABEL_PREFIX " use one of %s",
 			 key, known);
+}
+
+int balancing_parse_node_label(const char *key, const char *value, uint16_t *weight, struct error *error)
+{
+	uint32_t number;
+
+	if (strncmp(key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) != 0)
+		return 0;
+	if (strcmp(key, BALANCING_WEIGHT_LABEL) != 0)
+		return error_set(error, -EINVAL, "label %.64s is not known on a node; use " BALANCING_WEIGHT_LABEL, key);
+	if (!take_number(&value, 0, BALANCING_WEIGHT_MAX, &number) || *value)
+		return error_set(error, -EINVAL, "label %s: use a whole number from 0 to %d", key,
+				 BALANCING_WEIGHT_MAX);
+	*weight = (uint16_t)number;
+	return 0;
 }
 
 bool balancing_format(const struct balancing_option *option, const struct balancing *from,

@@ -15,6 +15,7 @@
 #include "lbtables/error.h"
 
 #define BALANCING_LABEL_PREFIX "fairlead.lb."
+#define BALANCING_WEIGHT_LABEL BALANCING_LABEL_PREFIX "weight" /* the one label of a node */
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
@@ -24,6 +25,9 @@ enum {
 	BALANCING_NAME_SIZE = 64,
 	BALANCING_TEXT_SIZE = BALANCING_ADDRESSES_MAX * 16, /* holds any formatted value */
 	BALANCING_SHARE_ALL = 10000,
+	BALANCING_CANARIES_MAX = 8, /* of one service */
+	BALANCING_WEIGHT_MAX = 1000,
+	BALANCING_WEIGHT_LEVEL = 1, /* as balancing_option.level */
 };
 
 enum balancing_scheduler {
@@ -85,6 +89,8 @@ int balancing_parse(const struct balancing_option *option, const char *text, str
 		    struct error *error);
 /* The same for a label. Labels without the prefix are ignored. The message names the label. */
 int balancing_parse_label(const char *key, const char *value, struct balancing *to, struct error *error);
+/* The same for a node's label. */
+int balancing_parse_node_label(const char *key, const char *value, uint16_t *weight, struct error *error);
 /* Rules between options; call it after the last one is parsed. -EINVAL. */
 int balancing_check(const struct balancing *options, struct error *error);
 /* The rules for a service that publishes no TCP port. -EINVAL. */

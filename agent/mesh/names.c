@@ -52,7 +52,7 @@ static bool parse_line(struct names *n, const char *line)
 {
 	struct service_options options;
 	struct network_name network;
-	struct names_backend b;
+	struct names_backend b = {0};
 	struct node_name node;
 	struct port_name port;
 	uint8_t *m = b.mac;
@@ -77,9 +77,9 @@ static bool parse_line(struct names *n, const char *line)
 		if (!grow((void **)&n->networks, n->network_count, sizeof(network)))
 			return false;
 		n->networks[n->network_count++] = network;
-	} else if (sscanf(line, "backend %63s %63s %x %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %u %7s",
+	} else if (sscanf(line, "backend %63s %63s %x %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %u %7s %63s",
 			  b.service, b.node, &b.address.s_addr, &m[0], &m[1], &m[2], &m[3], &m[4],
-			  &m[5], &b.weight, b.state) == 11) {
+			  &m[5], &b.weight, b.state, b.canary) >= 11) {
 		if (!grow((void **)&n->backends, n->backend_count, sizeof(b)))
 			return false;
 		n->backends[n->backend_count++] = b;

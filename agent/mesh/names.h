@@ -21,6 +21,7 @@ void names_free(struct names *n);
 
 struct names_backend {
 	char service[64], node[64], state[8];
+	char canary[64]; /* the task's own service, if that is a canary of this one; else "" */
 	struct in_addr address;
 	uint8_t mac[6];
 	uint32_t weight;

@@ -7,6 +7,16 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lbtables/lb_overlay_types.h"
+#include "lbtables/shares.h"
+
+/* A virtual IP lists a task once for each of its turns. */
+enum {
+	TURNS_ROUND = 1000, /* give shares to 0.1 % */
+	TURNS_TASK = 50,    /* give a task's weight to 2 % */
+	TURNS_PART = 16,    /* of the remaining room, which one virtual IP may take */
+};
+
 /* What an address on a network is known by: a virtual IP, or a name. Sorted, those of one stand
  * together. */
 struct entry {
@@ -14,11 +24,24 @@ struct entry {
 	struct in_addr vip;
 	const char *name;
 	struct in_addr address; /* 0: none; it is there all the same */
+	uint32_t turn;          /* of a virtual IP's members, where their weights differ */
 	bool is_own;            /* the first name of a task */
 };
 struct entries {
 	struct entry *items;
 	size_t count, room;
+};
+
+struct canary {
+	const Fl__OverlayService *service;
+	struct balancing options;
+};
+
+/* The tasks that take new connections on one network. */
+struct members {
+	struct in_addr *addresses;
+	struct share_member *weights;
+	size_t count;
 };
 
 struct making {
@@ -28,6 +51,9 @@ struct making {
 	struct dp_endpoint *endpoints;
 	size_t endpoint_count, endpoint_room;
 	struct entries vips, names;
+	struct canary *canaries;
+	size_t canary_count, canary_tasks;
+	uint32_t turns_left;
 	bool failed;
 };
 
@@ -203,12 +229,9 @@ static void add_name(struct making *at, const Fl__OverlayPresence *on, const cha
 	add_addresses(at, &at->names, entry, members, count);
 }
 
-static void add_presence(struct making *at, const Fl__OverlayService *service,
-			 const Fl__OverlayPresence *on, struct in_addr *members)
+static void add_members(const struct making *at, const Fl__OverlayService *service, uint32_t vni,
+			uint16_t group, struct members *members)
 {
-	const struct entry vip = {.vni = on->vni, .vip.s_addr = on->virtual_ip};
-	size_t count = 0;
-
 	for (size_t t = 0; t < service->n_tasks; t++) {
 		const Fl__OverlayTask *task = service->tasks[t];
 		bool serves;
@@ -216,32 +239,100 @@ static void add_presence(struct making *at, const Fl__OverlayService *service,
 		if (!is_there(at, task, &serves) || !serves)
 			continue;
 		for (size_t i = 0; i < task->n_endpoints; i++)
-			if (task->endpoints[i]->vni == on->vni) {
-				members[count++].s_addr = task->endpoints[i]->address;
+			if (task->endpoints[i]->vni == vni) {
+				members->weights[members->count] = (struct share_member){group, (uint16_t)task->weight};
+				members->addresses[members->count++].s_addr = task->endpoints[i]->address;
 				break;
 			}
 	}
-	if (on->virtual_ip)
-		add_addresses(at, &at->vips, vip, members, count);
+}
+
+static void find_canaries(struct making *at)
+{
+	at->canaries = calloc(at->state->overlay.count + 1, sizeof(*at->canaries));
+	at->failed |= !at->canaries;
+	for (size_t i = 0; at->canaries && i < at->state->overlay.count; i++) {
+		const Fl__OverlayService *service = mesh_state_overlay(at->state, i);
+		const struct canary canary = {service, balancing_parse_line(service->balancing)};
+
+		if (!*canary.options.canary_of)
+			continue;
+		at->canaries[at->canary_count++] = canary;
+		at->canary_tasks += service->n_tasks;
+	}
+}
+
+/* Adds the canaries' tasks to the service's own, and weighs them all. */
+static void add_canaries(const struct making *at, const Fl__OverlayService *service, uint32_t vni,
+			 struct members *members)
+{
+	uint16_t shares[SHARES_GROUPS_MAX] = {0}, group = SHARES_MAIN + 1;
+
+	for (size_t i = 0; service->name && i < at->canary_count && group < SHARES_GROUPS_MAX; i++) {
+		const struct canary *canary = &at->canaries[i];
+
+		if (canary->service == service || strcmp(canary->options.canary_of, service->name) != 0)
+			continue;
+		shares[group] = canary->options.share;
+		add_members(at, canary->service, vni, group++, members);
+	}
+	shares_weigh(members->weights, members->count, shares);
+}
+
+static void add_turns(struct making *at, struct entry vip, const struct members *members)
+{
+	const uint32_t room = at->turns_left / TURNS_PART;
+	const uint32_t wanted = TURNS_ROUND + TURNS_TASK * (uint32_t)members->count;
+	const uint32_t count = shares_count_turns(members->weights, members->count, wanted < room ? wanted : room);
+	const uint32_t weighted = shares_count_turns(members->weights, members->count, 0);
+	uint32_t *turns = calloc(count + 1, sizeof(*turns));
+
+	at->failed |= !turns;
+	if (!count)
+		add_entry(at, &at->vips, &vip);
+	if (turns)
+		shares_deal_turns(members->weights, members->count, turns, count);
+	for (uint32_t i = 0; turns && i < count; i++) {
+		vip.address = members->addresses[turns[i]];
+		vip.turn = count > weighted ? i : 0;
+		add_entry(at, &at->vips, &vip);
+	}
+	if (count > weighted)
+		at->turns_left -= count;
+	free(turns);
+}
+
+/* Names lead to the service's own tasks, whatever their weights. */
+static void add_presence(struct making *at, const Fl__OverlayService *service,
+			 const Fl__OverlayPresence *on, struct members members)
+{
+	add_members(at, service, on->vni, SHARES_MAIN, &members);
 	if (service->name) /* else it was removed */
-		add_name(at, on, service->name, members, count);
+		add_name(at, on, service->name, members.addresses, members.count);
 	for (size_t i = 0; i < on->n_aliases; i++)
-		add_name(at, on, on->aliases[i], members, count);
+		add_name(at, on, on->aliases[i], members.addresses, members.count);
+	if (!on->virtual_ip)
+		return;
+	add_canaries(at, service, on->vni, &members);
+	add_turns(at, (struct entry){.vni = on->vni, .vip.s_addr = on->virtual_ip}, &members);
 }
 
 static void add_service(struct making *at, const Fl__OverlayService *service)
 {
-	struct in_addr *members = calloc(service->n_tasks + 1, sizeof(*members));
+	const size_t room = service->n_tasks + at->canary_tasks + 1;
+	const struct members members = {.addresses = calloc(room, sizeof(*members.addresses)),
+					.weights = calloc(room, sizeof(*members.weights))};
 	bool serves;
 
-	at->failed |= !members;
-	for (size_t i = 0; members && i < service->n_networks; i++)
+	at->failed |= !members.addresses || !members.weights;
+	for (size_t i = 0; !at->failed && i < service->n_networks; i++)
 		if (is_here(at->self, service->networks[i]->vni))
 			add_presence(at, service, service->networks[i], members);
 	for (size_t i = 0; i < service->n_tasks; i++)
 		if (is_there(at, service->tasks[i], &serves))
 			add_task(at, service, service->tasks[i]);
-	free(members);
+	free(members.addresses);
+	free(members.weights);
 }
 
 /* -- in order --------------------------------------------------------------------------------- */
@@ -264,7 +355,7 @@ static int compare_key(const struct entry *a, const struct entry *b)
 static int compare_entries(const void *a, const void *b)
 {
 	const struct entry *x = a, *y = b;
-	const int order = compare_key(x, y);
+	const int order = compare_key(x, y) ?: compare_number(x->turn, y->turn);
 
 	return order ? order : compare_number(ntohl(x->address.s_addr), ntohl(y->address.s_addr));
 }
@@ -328,7 +419,7 @@ static void settle_entries(struct making *at, struct entries *entries,
 
 			key->is_own |= entries->items[next].is_own;
 			if (address.s_addr &&
-			    (!count || addresses[count - 1].s_addr != address.s_addr))
+			    (!count || entries->items[next].turn || addresses[count - 1].s_addr != address.s_addr))
 				addresses[count++] = address;
 		}
 		take(&at->plan->dp, key, addresses, count);
@@ -373,13 +464,16 @@ static void settle(struct making *at)
 int overlay_plan_make(const struct mesh_state *state, const struct mesh_self *self,
 		      struct overlay_plan *out)
 {
-	struct making at = {.state = state, .self = self, .plan = out};
+	struct making at = {.state = state, .self = self, .plan = out, .turns_left = LB_MEMBERS_MAX / 2};
 
 	*out = (struct overlay_plan){0};
 	add_own(&at);
+	if (out->dp.space_count)
+		find_canaries(&at);
 	for (size_t i = 0; out->dp.space_count && i < state->overlay.count; i++)
 		add_service(&at, mesh_state_overlay(state, i));
 	settle(&at);
+	free(at.canaries);
 	free(at.endpoints);
 	free(at.vips.items);
 	free(at.names.items);

@@ -374,7 +374,8 @@ static bool is_vni(uint32_t vni)
 
 static bool is_task_good(const Fl__OverlayTask *task)
 {
-	if (!task->id || !task->node_id || task->state > FL__MESH_BACKEND__STATE__DOWN)
+	if (!task->id || !task->node_id || task->state > FL__MESH_BACKEND__STATE__DOWN ||
+	    task->weight > LB_WEIGHT_MAX)
 		return false;
 	for (size_t i = 0; i < task->n_endpoints; i++)
 		if (!is_vni(task->endpoints[i]->vni) || !task->endpoints[i]->address)

@@ -107,7 +107,7 @@ struct way {
 
 	enum peer_rule rule;
 	enum lb_dialled dialled;
-	uint32_t vni, members; /* of the virtual IP */
+	uint32_t vni, members, turns; /* of the virtual IP */
 	struct lb_peer peer;
 
 	struct in_addr source;
@@ -168,6 +168,26 @@ static void ask_name_server(void *context)
 	free(bytes);
 }
 
+/* A virtual IP lists a task once for each of its turns. */
+static uint32_t count_tasks(struct lb_env *env, const struct lb_endpoint_key *vip, uint32_t turns)
+{
+	uint32_t *seen = calloc(turns + 1, sizeof(*seen)), count = 0;
+
+	if (!seen)
+		return turns;
+	for (uint32_t turn = 0; turn < turns; turn++) {
+		const uint32_t *addr_be = lb_env_member(env, &(struct lb_member_key){*vip, htonl(turn)});
+		uint32_t at = 0;
+
+		while (addr_be && at < count && seen[at] != *addr_be)
+			at++;
+		if (addr_be && at == count)
+			seen[count++] = *addr_be;
+	}
+	free(seen);
+	return count;
+}
+
 /* As fl_dial of bpf/socket.bpf.c asks them. */
 static void find_peer(struct way *way)
 {
@@ -188,7 +208,8 @@ static void find_peer(struct way *way)
 	}
 	way->rule = PEER_VIRTUAL_IP;
 	way->vni = ntohl(key.vni_be) >> 8;
-	way->members = vip->members;
+	way->turns = vip->members;
+	way->members = count_tasks(way->env, &key, way->turns);
 	way->peer.addr_be = lb_vip_pick(way->env, &key, vip);
 	way->dialled = way->peer.addr_be ? LB_DIAL_CONNECT : LB_DIAL_REFUSE;
 }
@@ -316,9 +337,9 @@ static void say_peer(const struct way *way)
 	const char *asked = show_ip(way->answers[0].s_addr), *peer = name_of_peer(way);
 
 	if (way->rule == PEER_VIRTUAL_IP)
-		printf("  socket: %s is a virtual IP on network %s of %u task%s, each in turn\n",
+		printf("  socket: %s is a virtual IP on network %s of %u task%s, %s\n",
 		       asked, show_network(way->show, way->vni), way->members,
-		       way->members == 1 ? "" : "s");
+		       way->members == 1 ? "" : "s", way->turns == way->members ? "each in turn" : "by weight");
 	else if (way->rule == PEER_PUBLISHED)
 		printf("  socket: port %u of %s is published\n", ntohs(way->dial->port_be), asked);
 	if (way->dialled == LB_DIAL_REFUSE)

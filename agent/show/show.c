@@ -214,25 +214,27 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	struct lb_backend_counters c = {0};
 	double share = r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0;
 	const char *node = name ? name->node : names_node_of_vtep(s->names, vtep_of(s, b));
+	const char *canary = name && *name->canary ? name->canary : NULL;
 
 	dp_view_backend(s->view, r->backends + ordinal, &c);
 	if (s->json) {
 		json_array_append_new(
 		    all,
-		    json_pack("{s:s?,s:s?,s:s?,s:s,s:s,s:s?,s:i,s:f,s:I,s:I,s:I}", "service",
+		    json_pack("{s:s?,s:s?,s:s?,s:s,s:s,s:s?,s:i,s:f,s:I,s:I,s:I,s:s?}", "service",
 			      service, "node", node, "address",
 			      name ? show_ip(name->address.s_addr) : NULL, "mac",
 			      show_mac(b->t.inner_dst), "kind", kind_name(b), "state",
 			      name ? name->state : NULL, "weight", name ? (int)name->weight : 0,
 			      "share", share, "packets", (json_int_t)c.packets, "bytes",
-			      (json_int_t)c.bytes, "connections", (json_int_t)c.flows));
+			      (json_int_t)c.bytes, "connections", (json_int_t)c.flows, "canary", canary));
 		return;
 	}
 	printf("%-20s %-12s %-15s %-17s %-10s %-6s %6u %6.2f%% %12" PRIu64 " %14" PRIu64
-	       " %11" PRIu64 "\n",
+	       " %11" PRIu64 "%s%s\n",
 	       or_dash(service), or_dash(node), name ? show_ip(name->address.s_addr) : "-",
 	       show_mac(b->t.inner_dst), kind_name(b), name ? name->state : "gone",
-	       name ? name->weight : 0, share, c.packets, c.bytes, c.flows);
+	       name ? name->weight : 0, share, c.packets, c.bytes, c.flows, canary ? "  canary " : "",
+	       canary ? canary : "");
 }
 
 int show_backends(const struct show *s)

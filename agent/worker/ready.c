@@ -26,15 +26,23 @@ enum {
 	LOOK_AGAIN_MS = 200,
 };
 
+/* Its service's ports, then those of the service whose canary it is; NULL: past the last. */
+static const Fl__PortConfig *port_at(const struct task *task, size_t i)
+{
+	const Fl__Endpoint *endpoint = task->order->endpoint;
+	const size_t own = endpoint && endpoint->spec ? endpoint->spec->n_ports : 0;
+
+	if (i < own)
+		return endpoint->spec->ports[i];
+	return endpoint && i - own < endpoint->n_main_ports ? endpoint->main_ports[i - own] : NULL;
+}
+
 /* The next of its ports in the mesh that speak TCP; NULL: no more. */
 static const Fl__PortConfig *next_port(const struct task *task, size_t *i)
 {
-	const Fl__Endpoint *endpoint = task->order->endpoint;
-	const Fl__EndpointSpec *spec = endpoint ? endpoint->spec : NULL;
+	const Fl__PortConfig *port;
 
-	while (spec && *i < spec->n_ports) {
-		const Fl__PortConfig *port = spec->ports[(*i)++];
-
+	while ((port = port_at(task, (*i)++))) {
 		if (port->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__INGRESS &&
 		    port->protocol == FL__PORT_CONFIG__PROTOCOL__TCP)
 			return port;
@@ -99,12 +107,11 @@ static bool is_fit(const struct task *task)
 
 static bool is_in_mesh(const struct task *task)
 {
-	const Fl__Endpoint *endpoint = task->order->endpoint;
-	const Fl__EndpointSpec *spec = endpoint ? endpoint->spec : NULL;
+	const Fl__PortConfig *port;
 
-	for (size_t i = 0; spec && i < spec->n_ports; i++) {
-		if (spec->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__INGRESS &&
-		    spec->ports[i]->protocol != FL__PORT_CONFIG__PROTOCOL__SCTP)
+	for (size_t i = 0; (port = port_at(task, i)); i++) {
+		if (port->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__INGRESS &&
+		    port->protocol != FL__PORT_CONFIG__PROTOCOL__SCTP)
 			return true;
 	}
 	return false;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/state.h"
+#include "control/orchestrator/balancing.h"
 
 enum { FAMILIES = 2, MAC_SIZE = 6 };
 
@@ -105,13 +106,28 @@ static int attach(struct allocator *allocator, const char *network_id,
 	return take_addresses(network, config ? config->address : NULL, draft, claims, error);
 }
 
+/* The ports of a canary's main service; NULL: it has none, or this is no canary. */
+static const Fl__EndpointSpec *main_ports_of(const struct allocator *allocator, const char *main)
+{
+	const struct allocation *other;
+
+	for (size_t slot = 0; *main && (other = id_map_next(&allocator->objects[ALLOCATION_SERVICES], &slot));) {
+		const Fl__ServiceSpec *spec = service_of(other)->spec;
+
+		if (spec && spec->name && strcmp(spec->name, main) == 0)
+			return spec->endpoint_spec;
+	}
+	return NULL;
+}
+
 /* Nobody has to place a container that its node has already. */
-static int write_allocated(const Fl__Task *task, const Fl__Service *service,
+static int write_allocated(const Fl__Task *task, const Fl__Service *service, const Fl__EndpointSpec *main,
 			   Fl__NetworkAttachment **attachments, size_t count, int64_t now,
 			   struct transaction *transaction)
 {
 	const bool is_placed = task_is_attachment(task);
 	Fl__TaskStatus status = *task->status;
+	Fl__Endpoint endpoint = FL__ENDPOINT__INIT;
 	Fl__Task update = *task;
 
 	status.has_state = status.has_timestamp = true;
@@ -124,6 +140,12 @@ static int write_allocated(const Fl__Task *task, const Fl__Service *service,
 	update.n_networks_attachments = count;
 	if (service && service->endpoint) /* else it has its spec's */
 		update.endpoint = service->endpoint;
+	if (main) {
+		endpoint = update.endpoint ? *update.endpoint : endpoint;
+		endpoint.main_ports = main->ports;
+		endpoint.n_main_ports = main->n_ports;
+		update.endpoint = &endpoint;
+	}
 	return transaction_update(transaction, &update.base);
 }
 
@@ -135,11 +157,13 @@ static int attach_all(struct allocator *allocator, struct allocation *record,
 	const Fl__Task *task = record->object;
 	struct draft *drafts = calloc(targets + 1, sizeof(*drafts));
 	Fl__NetworkAttachment **list = calloc(targets + 1, sizeof(Fl__NetworkAttachment *));
+	const struct balancing options = service_balancing(service ? service->spec : NULL);
 	struct claims claims = {0};
 	size_t count = 0;
 	int rc = drafts && list ? 0 : -ENOMEM;
 
-	if (!rc && service && service_publishes(service)) {
+	/* A canary's main service may publish ports, now or later. */
+	if (!rc && service && (service_publishes(service) || (*options.canary_of && allocator->ingress))) {
 		rc = attach(allocator, allocator->ingress ? allocator->ingress->id : NULL, NULL,
 			    &drafts[0], &claims, error);
 		list[count++] = &drafts[0].message;
@@ -153,7 +177,8 @@ static int attach_all(struct allocator *allocator, struct allocation *record,
 		count++;
 	}
 	if (!rc)
-		rc = write_allocated(task, service, list, count, now, transaction);
+		rc = write_allocated(task, service, main_ports_of(allocator, options.canary_of), list, count, now,
+				     transaction);
 	if (!rc)
 		rc = claims_move(&record->claims, &claims);
 	claims_cancel(&claims); /* what is left of them: it did not come to be */

@@ -119,6 +119,8 @@ int mesh_mark_service_of(struct mesh_table *table, const Fl__Task *task)
 	if (!task->service_id)
 		return 0;
 	rc = mesh_mark(table, MESH_SERVICE, task->service_id);
+	if (!rc)
+		rc = mesh_canaries_mark(table, task);
 	if (!rc && mesh_is_on_overlay(table, task))
 		rc = mesh_mark(table, MESH_OVERLAY, task->service_id);
 	return rc;

@@ -181,7 +181,7 @@ static int add_member(struct draft *draft, const Fl__Task *task, enum mesh_stand
 		if (!presence)
 			continue;
 		is_on_any = true;
-		presence->is_served |= standing == MESH_SERVES;
+		presence->is_served |= standing == MESH_SERVES && mesh_node_of(draft->table, task)->weight;
 	}
 	if (!is_on_any)
 		return 0;
@@ -322,6 +322,8 @@ static int tell_member(const struct draft *draft, const struct member *member,
 	message.has_state = true;
 	message.state = is_active(draft, member) ? FL__MESH_BACKEND__STATE__ACTIVE
 						 : FL__MESH_BACKEND__STATE__DRAIN;
+	message.weight = mesh_node_of(draft->table, task)->weight;
+	message.has_weight = message.weight != 1;
 	message.names = names;
 	message.endpoints = list;
 	if (names && endpoints && list) {

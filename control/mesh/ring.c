@@ -96,8 +96,8 @@ static struct ring_backend *name_places(const struct mesh_service *service, uint
 		const struct mesh_backend *backend = service->places[i];
 
 		names[i].name = ring_name(backend->mac, MESH_MAC_SIZE);
-		names[i].weight = backend->state == FL__MESH_BACKEND__STATE__ACTIVE;
-		*active += names[i].weight;
+		names[i].weight = backend->state == FL__MESH_BACKEND__STATE__ACTIVE ? backend->weight : 0;
+		*active += names[i].weight != 0;
 	}
 	if (names)
 		ring_weigh(names, service->place_count, service->balancing.scheduler);

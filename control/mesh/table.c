@@ -33,6 +33,7 @@ static void clear(struct mesh_table *table)
 {
 	mesh_items_clear(table);
 	mesh_packed_clear(table);
+	mesh_canaries_clear(table);
 	store_view_release(table->view);
 	free(table->ingress);
 	table->view = NULL;
@@ -89,9 +90,10 @@ static int take_settings(struct mesh_table *table)
 static int node_build(struct mesh_table *table, struct mesh_node *node, bool *listed)
 {
 	const bool was_down = node->down, was_there = node->vtep != 0;
+	const uint16_t weight = node->weight;
 	const int rc = mesh_node_build(node, table, listed);
 
-	if (rc < 0 || (node->down == was_down && (node->vtep != 0) == was_there))
+	if (rc < 0 || (node->down == was_down && (node->vtep != 0) == was_there && node->weight == weight))
 		return rc;
 	return mesh_mark_services_on(table, node->item.id) ? -ENOMEM : rc;
 }
@@ -144,7 +146,7 @@ static void mark_left_ports(struct mesh_table *table)
 
 static int mark_service(struct mesh_table *table, const char *id)
 {
-	const int rc = mesh_mark(table, MESH_SERVICE, id);
+	const int rc = mesh_canaries_follow(table, id) ?: mesh_mark(table, MESH_SERVICE, id);
 
 	return rc ? rc : mesh_mark(table, MESH_OVERLAY, id);
 }
@@ -371,6 +373,8 @@ static int item_build(struct mesh_table *table, struct mesh_item *item)
 					&listed);
 	if (rc < 0)
 		return rc;
+	if (item->kind == MESH_SERVICE)
+		table->had_canary_tasks |= ((struct mesh_service *)item)->has_canary_tasks;
 	if (!listed)
 		return mesh_item_remove(table, item);
 	if (rc || !item->changed)

@@ -7,7 +7,7 @@
  * change moves as few flows as it must; it is therefore sent as data.
  *
  *   task                                        backend
- *   running, and healthy if it has a check      ACTIVE, weight 1
+ *   running, and healthy if it has a check      ACTIVE, with a weight by its node and its share (shares.h)
  *   told to stop, unhealthy, or node suspect    DRAIN: keeps its connections
  *   over, or its node down                      none: nobody is sent there any more
  *

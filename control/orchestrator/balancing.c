@@ -2,6 +2,7 @@
 #include "control/orchestrator/balancing.h"
 
 #include <errno.h>
+#include <string.h>
 
 struct balancing service_balancing(const Fl__ServiceSpec *spec)
 {
@@ -26,6 +27,30 @@ struct balancing service_balancing_in_force(const Fl__Service *service)
 	return options;
 }
 
+const Fl__Service *service_named(const struct store_view *view, const char *name)
+{
+	struct store_iterator services;
+	const Fl__Service *service;
+
+	store_iterate_index(view, STORE_SERVICES_BY_NAME, name, &services);
+	service = store_next(&services);
+	return service && strcmp(service->spec->name, name) == 0 ? service : NULL;
+}
+
+static int parse_node_label(const Fl__KeyValue *label, uint16_t *weight, struct error *error)
+{
+	return balancing_parse_node_label(label->key, label->value ? label->value : "", weight, error);
+}
+
+uint16_t node_weight(const Fl__NodeSpec *spec)
+{
+	uint16_t weight = 1;
+
+	for (size_t i = 0; spec && i < spec->n_labels; i++)
+		(void)parse_node_label(spec->labels[i], &weight, NULL);
+	return weight;
+}
+
 static uint32_t level_of(const Fl__NodeDescription *description)
 {
 	return description ? description->balancing_level : 0;
@@ -34,6 +59,30 @@ static uint32_t level_of(const Fl__NodeDescription *description)
 static const char *name_of(const Fl__Node *node)
 {
 	return node->description && node->description->hostname ? node->description->hostname : node->id;
+}
+
+static int refuse_label(const char *label, const Fl__Node *node, struct error *error)
+{
+	return error_set(error, -EINVAL,
+			 "label %s: node %.64s runs an older release that does not know it; "
+			 "upgrade all nodes first, or remove that node",
+			 label, name_of(node));
+}
+
+int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpec *spec, struct error *error)
+{
+	struct store_iterator nodes;
+	const Fl__Node *node;
+	uint16_t weight = 1;
+
+	for (size_t i = 0; i < spec->n_labels; i++)
+		if (parse_node_label(spec->labels[i], &weight, error))
+			return -EINVAL;
+	store_iterate(view, STORE_NODE, &nodes);
+	while (weight != 1 && (node = store_next(&nodes)))
+		if (level_of(node->description) < BALANCING_WEIGHT_LEVEL)
+			return refuse_label(BALANCING_WEIGHT_LABEL, node, error);
+	return 0;
 }
 
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error)
@@ -46,33 +95,40 @@ int balancing_check_nodes(const struct store_view *view, const struct balancing 
 		const struct balancing_option *option = balancing_unknown_at(options, level_of(node->description));
 
 		if (option)
-			return error_set(error, -EINVAL,
-					 "label %s: node %.64s runs an older release that does not know it; "
-					 "upgrade all nodes first, or remove that node",
-					 option->label, name_of(node));
+			return refuse_label(option->label, node, error);
 	}
 	return 0;
+}
+
+static int refuse_node(const char *label, const char *kind, const char *name, struct error *error)
+{
+	return error_set(error, -EINVAL,
+			 "this node's release does not know the label %s, which %s %.64s has; "
+			 "upgrade the node, or remove the label",
+			 label, kind, name);
 }
 
 int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description,
 			 struct error *error)
 {
 	const uint32_t level = level_of(description);
-	struct store_iterator services;
+	struct store_iterator i;
 	const Fl__Service *service;
+	const Fl__Node *node;
 
 	if (level >= BALANCING_LEVEL)
 		return 0;
-	store_iterate(view, STORE_SERVICE, &services);
-	while ((service = store_next(&services))) {
+	store_iterate(view, STORE_SERVICE, &i);
+	while ((service = store_next(&i))) {
 		const struct balancing options = service_balancing(service->spec);
 		const struct balancing_option *option = balancing_unknown_at(&options, level);
 
 		if (option)
-			return error_set(error, -EINVAL,
-					 "this node's release does not know the label %s, which service %s has; "
-					 "upgrade the node, or remove the label",
-					 option->label, service->spec->name);
+			return refuse_node(option->label, "service", service->spec->name, error);
 	}
+	store_iterate(view, STORE_NODE, &i);
+	while (level < BALANCING_WEIGHT_LEVEL && (node = store_next(&i)))
+		if (node_weight(node->spec) != 1)
+			return refuse_node(BALANCING_WEIGHT_LABEL, "node", name_of(node), error);
 	return 0;
 }

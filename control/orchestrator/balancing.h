@@ -14,7 +14,13 @@
 struct balancing service_balancing(const Fl__ServiceSpec *spec);
 /* The same with the addresses that the allocator has granted, which follow the label once they are free. */
 struct balancing service_balancing_in_force(const Fl__Service *service);
+/* The service of exactly this name, as canary-of means it; NULL: there is none. */
+const Fl__Service *service_named(const struct store_view *view, const char *name);
+/* Of the node's tasks; 1 without a valid label. spec may be NULL. */
+uint16_t node_weight(const Fl__NodeSpec *spec);
 
+/* Whether a node may get these labels. -EINVAL. */
+int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpec *spec, struct error *error);
 /* Whether all nodes know the options. Nodes that are down count, because they may return. -EINVAL. */
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error);
 /* Whether a node that joins or returns knows all options in use. description may be NULL. -EINVAL. */

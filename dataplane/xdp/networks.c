@@ -117,6 +117,24 @@ static int add_gone(const struct mirror *now, struct networks *to)
 	return err;
 }
 
+/* A virtual IP's entry says how many members it has. Until it says fewer, those past the new end must stay. */
+static int apply_members_with_old(struct mirror *now, int map, struct mirror *wanted)
+{
+	struct mirror both = mirror_like(wanted);
+	int err = mirror_read(now, map);
+
+	mirror_sort(wanted);
+	for (uint32_t i = 0; !err && i < wanted->count; i++)
+		err = mirror_add(&both, mirror_at(wanted, i), (char *)mirror_at(wanted, i) + wanted->key_size);
+	for (uint32_t i = 0; !err && i < now->count && both.count < LB_MEMBERS_MAX; i++)
+		if (!mirror_find(wanted, mirror_at(now, i)))
+			err = mirror_add(&both, mirror_at(now, i), (char *)mirror_at(now, i) + now->key_size);
+	if (!err)
+		err = mirror_apply(now, map, LB_MEMBERS_MAX, &both);
+	mirror_free(&both);
+	return err;
+}
+
 static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct networks *wanted,
 		 struct error *error)
 {
@@ -129,11 +147,13 @@ static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct 
 	if (!err)
 		err = add_gone(&now->endpoints, wanted);
 	if (!err)
-		err = mirror_apply(&now->members, map[XDP_MAP_MEMBERS], LB_MEMBERS_MAX,
-				   &wanted->members);
+		err = apply_members_with_old(&now->members, map[XDP_MAP_MEMBERS], &wanted->members);
 	if (!err)
 		err = mirror_apply(&now->endpoints, map[XDP_MAP_ENDPOINTS], LB_ENDPOINTS_MAX,
 				   &wanted->endpoints);
+	if (!err)
+		err = mirror_apply(&now->members, map[XDP_MAP_MEMBERS], LB_MEMBERS_MAX,
+				   &wanted->members);
 	if (!err)
 		err = spaces_apply(&now->spaces, map[XDP_MAP_SUBNETS], map[XDP_MAP_NEAR], overlay,
 				   &dp->missing);

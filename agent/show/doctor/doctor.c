@@ -11,15 +11,13 @@
 #include "agent/show/doctor/findings.h"
 #include "agent/show/show.h"
 #include "dataplane/ipsec.h"
+#include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
 /* Otherwise the daemon sends no probes, and its verdicts are old. */
 static bool publishes_ports(const struct lb_tables *tables)
 {
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
-		if (tables->ports[i].ring)
-			return true;
-	return false;
+	return frontends_next(tables, &(struct frontend){0});
 }
 
 static void list_peers(struct facts *facts, const struct lb_tables *tables, const struct names *names)

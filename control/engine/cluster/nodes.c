@@ -2,6 +2,7 @@
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
 #include "control/membership/quorum.h"
+#include "control/orchestrator/balancing.h"
 
 static Fl__NodeSpec__Role role_of(const Fl__Node *node)
 {
@@ -79,10 +80,15 @@ static bool may_become(struct api_request *request, const struct store_view *vie
 		       const Fl__Node *node, const Fl__NodeSpec *spec)
 {
 	const struct quorum quorum = quorum_count(view, node->id);
+	struct error error;
 
 	if (!spec->has_role || !spec->has_availability) {
 		api_reply_error(request, 400, "invalid %s: \"\"",
 				spec->has_role ? "Availability" : "Role");
+		return false;
+	}
+	if (balancing_check_node_labels(view, spec, &error)) {
+		api_reply_rpc(request, API_RPC_INVALID_ARGUMENT, "%s", error.message);
 		return false;
 	}
 	if (!is_manager(node->spec) || is_manager(spec))

@@ -69,5 +69,5 @@ int service_spec_check_in_cluster(const struct store_view *view, const Fl__Servi
 {
 	const struct balancing options = service_balancing(spec);
 
-	return balancing_check_nodes(view, &options, problem);
+	return balancing_check_nodes(view, &options, problem) ?: service_spec_check_canaries(view, spec, problem);
 }

@@ -25,6 +25,10 @@ int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *erro
 /* Whether those labels fit the cluster's nodes and other services. */
 int service_spec_check_in_cluster(const struct store_view *view, const Fl__ServiceSpec *spec,
 				  struct error *error);
+/* The part of that about canaries. */
+int service_spec_check_canaries(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error);
+/* True: the spec is accepted with a warning. A stack creates a canary and its main service in any order. */
+bool service_spec_warns(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *warning);
 
 /* Whether nodes can do all of it. Targets of mounts must be there. */
 int service_spec_check_support(const Fl__ContainerSpec *container, struct error *error);

@@ -166,6 +166,16 @@ static Fl__ServiceSpec *read_spec(struct engine *engine, struct api_request *req
 	return NULL;
 }
 
+/* Returns the answer's body, which may be NULL. */
+static json_t *with_warnings(json_t *body, const struct store_view *view, const Fl__ServiceSpec *spec)
+{
+	struct error warning;
+
+	if (body && service_spec_warns(view, spec, &warning))
+		json_object_set_new(body, "Warnings", json_pack("[s]", warning.message));
+	return body;
+}
+
 /* --- Create --- */
 
 static bool is_job(const Fl__ServiceSpec *spec)
@@ -207,7 +217,7 @@ void services_create(struct engine *engine, struct api_request *request,
 		job.last_execution = clock_wall_ns();
 		service.job_status = is_job(spec) ? &job : NULL;
 		call_create(engine, request, &service.base, spec->name,
-			    (struct call_answer){201, body});
+			    (struct call_answer){201, with_warnings(body, view, spec)});
 	}
 	fl__service_spec__free_unpacked(spec, NULL);
 }
@@ -249,7 +259,7 @@ static int count_run(const Fl__Service *service, Fl__Service *changed, Fl__JobSt
 	return 0;
 }
 
-static void propose_update(struct engine *engine, struct api_request *request,
+static void propose_update(struct engine *engine, struct api_request *request, const struct store_view *view,
 			   const Fl__Service *service, Fl__Service *changed)
 {
 	Fl__JobStatus job = FL__JOB_STATUS__INIT;
@@ -262,7 +272,7 @@ static void propose_update(struct engine *engine, struct api_request *request,
 		call_fail(request, rc);
 	else
 		call_update(engine, request, &changed->base,
-			    (struct call_answer){200, json_pack("{s:n}", "Warnings")});
+			    (struct call_answer){200, with_warnings(json_pack("{s:n}", "Warnings"), view, changed->spec)});
 }
 
 static void roll_back(struct engine *engine, struct api_request *request, const struct store_view *view,
@@ -288,7 +298,7 @@ static void roll_back(struct engine *engine, struct api_request *request, const 
 	changed.version = version;
 	changed.spec = service->previous_spec;
 	changed.update_status = &status;
-	propose_update(engine, request, service, &changed);
+	propose_update(engine, request, view, service, &changed);
 }
 
 static void change_spec(struct engine *engine, struct api_request *request,
@@ -313,7 +323,7 @@ static void change_spec(struct engine *engine, struct api_request *request,
 		changed.version = version;
 		changed.spec = spec;
 		changed.update_status = NULL;
-		propose_update(engine, request, service, &changed);
+		propose_update(engine, request, view, service, &changed);
 	}
 	fl__service_spec__free_unpacked(spec, NULL);
 }

@@ -194,6 +194,43 @@ static int tear_down(void **unused)
 	return 0;
 }
 
+/* Tells a known service again, with options and with the weight of its first task. */
+static void balance(const char *id, const char *options, uint32_t weight)
+{
+	for (size_t i = 0; i < state.overlay.count; i++) {
+		Fl__OverlayService service = *mesh_state_overlay(&state, i);
+		Fl__OverlayTask task, *list = &task;
+
+		if (strcmp(service.id, id) != 0)
+			continue;
+		task = *service.tasks[0];
+		task.has_weight = service.has_change = service.change = true;
+		task.weight = weight;
+		service.tasks = &list;
+		service.n_tasks = 1;
+		service.balancing = (char *)(uintptr_t)options;
+		assert_int_equal(tell(&service), 0);
+	}
+}
+
+static void test_weights_and_canaries_at_a_virtual_ip(void **unused)
+{
+	(void)unused;
+	join("a", FRONT, "10.0.1.3");
+	balance("Web", NULL, 2);
+	assert_non_null(strstr(planned(), "vip 4097/2: 3 3 4; tasks.web: 3 4;"));
+	balance("Web", NULL, 0);
+	assert_non_null(strstr(planned(), "vip 4097/2: 4; tasks.web: 3 4;"));
+	balance("Web", NULL, 1);
+	tell_service("next", "10.0.1.8", FRONT, NULL, (const char *[]){"n n2 active 10.0.1.9", NULL});
+	balance("next", "canary-of=Web share=20%", 1);
+	assert_non_null(strstr(planned(), "vip 4097/2: 3 4 3 9 4; vip 4097/8: 9;"));
+	assert_non_null(strstr(planned(), "; tasks.web: 3 4;"));
+	/* A canary on another network is out of the clients' reach. */
+	balance("db", "canary-of=Web share=50%", 1);
+	assert_non_null(strstr(planned(), "vip 4097/2: 3 4 3 9 4;"));
+}
+
 static void test_networks_without_a_task_here(void **unused)
 {
 	(void)unused;
@@ -309,6 +346,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_service_without_virtual_ip, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_draining_tasks_are_reached_but_not_chosen, set_up,
 					    tear_down),
+	    cmocka_unit_test_setup_teardown(test_weights_and_canaries_at_a_virtual_ip, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_ended_task, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_name_that_two_services_have, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_removed_service, set_up, tear_down),

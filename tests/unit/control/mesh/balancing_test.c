@@ -112,6 +112,132 @@ static void chosen_ports_differ_at_one_address(void **state)
 	assert_int_equal(service_of(&node, "a")->ports[0]->published + service_of(&node, "b")->ports[0]->published, 30000 + 30001);
 }
 
+static void run(const char *id, const char *service, const char *on)
+{
+	place_task(&bed.c, id, service, on);
+	move_task(&bed.c, id, FL__TASK_STATE__RUNNING, FL__TASK_STATE__RUNNING);
+}
+
+static void end(const char *id)
+{
+	move_task(&bed.c, id, FL__TASK_STATE__SHUTDOWN, FL__TASK_STATE__SHUTDOWN);
+}
+
+static void weigh(const char *id, const char *label)
+{
+	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
+	Fl__NodeSpec spec = FL__NODE_SPEC__INIT;
+	struct test_labels labels = {0};
+
+	add_labels(&labels, BALANCING_LABEL_PREFIX, label);
+	spec.labels = labels.list;
+	spec.n_labels = labels.count;
+	changed.spec = &spec;
+	cluster_put(&bed.c, &changed.base);
+}
+
+/* "a:95 b:drain ": each task's percent of the ring. */
+static const char *percents(const char *id)
+{
+	static char text[256];
+	const Fl__MeshService *service = told(id);
+	const uint16_t *owners = (const uint16_t *)(const void *)service->ring->owners.data;
+	FILE *f = fmemopen(text, sizeof(text), "w");
+
+	for (size_t i = 0; i < service->n_backends; i++) {
+		const Fl__MeshBackend *backend = service->backends[i];
+		uint32_t slots = 0;
+
+		for (uint32_t s = 0; s < service->ring->size; s++)
+			slots += owners[s] == i;
+		if (backend->state == FL__MESH_BACKEND__STATE__DRAIN && !slots)
+			fprintf(f, "%s:drain ", backend->task_id);
+		else if (backend->task_id)
+			fprintf(f, "%s:%.0f ", backend->task_id, slots ? 100.0 * slots / service->ring->size : 0);
+	}
+	fclose(f);
+	return text;
+}
+
+static void tasks_have_their_nodes_weight(void **state)
+{
+	(void)state;
+	put("web", "8000:80", NULL);
+	run("a", "web", "n1");
+	run("b", "web", "n2");
+	assert_string_equal(percents("web"), "a:50 b:50 ");
+	weigh("n2", "weight=3");
+	assert_string_equal(percents("web"), "a:25 b:75 ");
+	assert_int_equal(balancing_admit_node(view(&bed.c), NULL, NULL), -EINVAL);
+	weigh("n2", "weight=0");
+	assert_string_equal(percents("web"), "a:100 b:0 ");
+	assert_int_equal(mesh_table_suspect(bed.table, "n1", true), 0);
+	assert_string_equal(percents("web"), "a:100 b:0 ");
+	end("a");
+	assert_string_equal(percents("web"), "b:0 ");
+}
+
+static void a_canary_takes_its_share(void **state)
+{
+	uint64_t generation;
+
+	(void)state;
+	put("next", NULL, "canary-of=web share=6%");
+	put("web", "8000:80", NULL);
+	run("a", "web", "n1");
+	run("b", "web", "n2");
+	assert_string_equal(percents("web"), "a:50 b:50 ");
+	run("c", "next", "n2");
+	assert_int_equal(get_task(&bed.c, "c")->endpoint->main_ports[0]->target_port, 80);
+	assert_string_equal(percents("web"), "a:47 b:47 c:6 ");
+	assert_string_equal(told("web")->backends[2]->canary, "next");
+	generation = told("web")->ring->generation;
+	change_leader();
+	assert_int_equal(told("web")->ring->generation, generation);
+
+	put("next", NULL, "canary-of=web share=100%");
+	assert_string_equal(percents("web"), "a:0 b:0 c:100 ");
+	assert_int_equal(mesh_table_suspect(bed.table, "n2", true), 0);
+	assert_string_equal(percents("web"), "a:100 b:drain c:drain ");
+	assert_int_equal(mesh_table_suspect(bed.table, "n2", false), 0);
+	put("next", NULL, "canary-of=web share=6%");
+	end("a");
+	end("b");
+	assert_string_equal(percents("web"), "c:100 ");
+	put("next", NULL, "canary-of=web share=0%");
+	assert_string_equal(percents("web"), "c:0 ");
+}
+
+static void a_former_canary_drains_until_its_task_ends(void **state)
+{
+	(void)state;
+	put("web", "8000:80", NULL);
+	put("next", NULL, "canary-of=web share=50%");
+	run("a", "web", "n1");
+	run("c", "next", "n2");
+	assert_string_equal(percents("web"), "a:50 c:50 ");
+	put("next", NULL, NULL);
+	assert_string_equal(percents("web"), "a:100 c:drain ");
+	change_leader();
+	assert_string_equal(percents("web"), "a:100 c:drain ");
+	end("c");
+	assert_string_equal(percents("web"), "a:100 ");
+}
+
+static void a_cycle_of_canaries_leads_no_further(void **state)
+{
+	(void)state;
+	put("web", "8000:80", "canary-of=next share=10%");
+	put("next", "8001:80", "canary-of=web share=20%");
+	put("self", "8002:80", "canary-of=self share=30%");
+	run("a", "web", "n1");
+	run("b", "next", "n1");
+	run("c", "self", "n1");
+	assert_string_equal(percents("web"), "a:80 b:20 ");
+	assert_string_equal(percents("next"), "b:90 a:10 ");
+	assert_string_equal(percents("self"), "c:100 ");
+}
+
 static void upgrade(const char *id)
 {
 	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
@@ -154,6 +280,10 @@ int main(void)
 	    TEST(services_share_a_port_at_different_addresses),
 	    TEST(an_address_that_is_taken_is_granted_once_it_is_free),
 	    TEST(chosen_ports_differ_at_one_address),
+	    TEST(tasks_have_their_nodes_weight),
+	    TEST(a_canary_takes_its_share),
+	    TEST(a_former_canary_drains_until_its_task_ends),
+	    TEST(a_cycle_of_canaries_leads_no_further),
 	    TEST(an_older_node_and_an_option_exclude_each_other),
 	};
 

@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+A cluster's balancing options: addresses, node weights, direct server return and a canary.
+
+    client1      host1 (manager)             host2
+                   web    8000, "net"          web
+                   asker  "net"                next   the canary, "net"
+"""
+import concurrent.futures
+import json
+import threading
+import types
+import unittest
+
+from support import WEB, reasons, services
+from swarm_support import Swarm, wait_for
+
+from lab.flows import run_flows
+
+FLOWS = 3000
+TOLERANCE = 0.02
+HASHED_TOLERANCE = 0.04  # 4.4 standard deviations of so many connections, at worst
+
+
+class BalancingTest(Swarm):
+    hosts = 2
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.one, cls.two = cls.lab.hosts
+        cls.lab.client.own("10.99.0.128/25")
+        cls.docker("network", "create", "-d", "overlay", "net")
+        cls.create("web", "--mode", "global", "--hostname", "web-{{.Node.Hostname}}", "-p", f"{WEB}:80")
+        cls.create("asker", "--constraint", "node.hostname==host1")
+        netns = f"/run/fairlead/netns/{cls.serving('asker')['ID']}"
+        cls.asker = types.SimpleNamespace(lab=cls.lab, run=lambda *words, **more: cls.one.run(*words, net=netns, **more))
+        cls.vip = cls.manager.engine.get("/services/web")["Endpoint"]["VirtualIPs"][-1]["Addr"].split("/")[0]
+        cls.wait_weights([1, 1])
+        cls.tasks = wait_for(lambda: len(ids := cls.task_ids("web")) == 2 and ids, 60, "web runs")
+
+    def tearDown(self):
+        self.assertEqual(self.task_ids("web"), self.tasks, "no option restarts a task")
+
+    @classmethod
+    def task_ids(cls, service):
+        return sorted(task["ID"] for task in cls.manager.engine.tasks(service))
+
+    @classmethod
+    def create(cls, name, *flags, **options):
+        return cls.docker("service", "create", "-d", "--name", name, "--network", "net", *flags, "nginx", **options)
+
+    @classmethod
+    def wait_weights(cls, weights):
+        for host in cls.lab.hosts:
+            wait_for(lambda host=host: sorted(b["weight"] for b in host.backends("web") if b["share"]) == weights, 60,
+                     f"{host.name} has the weights {weights}")
+
+    def update(self, *words):
+        self.manager.fairlead("service", "update", "-d", *words)
+
+    def ask(self, count):
+        """The answers at the published port and at the virtual IP."""
+        found = [run_flows(self.lab.client, f"{self.one.ip}:{WEB}", count, parallel=32, timeout=120, wait_ms=30000,
+                           sources=("10.99.0.128", "10.99.0.227")),
+                 run_flows(self.asker, f"{self.vip}:80", min(count, 400), parallel=32, timeout=120, wait_ms=30000)]
+        self.assertEqual([flows.errors for flows in found], [{}, {}])
+        return [flows.answers for flows in found]
+
+    def assert_share(self, name, share):
+        exact = share in (0, 1)
+        for answers, tolerance in zip(self.ask(200 if exact else FLOWS), (HASHED_TOLERANCE, TOLERANCE)):
+            self.assertAlmostEqual(answers.get(name, 0) / sum(answers.values()), share, delta=0 if exact else tolerance,
+                                   msg=answers)
+
+    def under_load(self, change):
+        """Requests go on at the port and at the virtual IP while change() runs, and none may fail."""
+        done = threading.Event()
+
+        def load():
+            while not done.is_set():
+                self.ask(100)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            loading = pool.submit(load)
+            try:
+                change()
+            finally:
+                done.set()
+            loading.result()
+
+    def test_canary(self):
+        def begin():
+            self.create("next", "--hostname", "next", "--constraint", "node.hostname==host2",
+                        "--label", "fairlead.lb.canary-of=web", "--label", "fairlead.lb.share=5%")
+            self.wait_weights([2, 19, 19])
+
+        def share(percent, weights):
+            self.update("--lb-share", percent, "next")
+            self.wait_weights(weights)
+
+        def remove():
+            self.docker("service", "rm", "next")
+            wait_for(lambda: len(self.manager.engine.get("/tasks")) == 3, 60, "the canary's task has ended")
+
+        self.under_load(begin)
+        self.assert_share("next", 0.05)
+        self.assertEqual([b["canary"] for b in self.one.backends("web") if b["weight"] == 2], ["next"])
+        for words, message in ((("--label-add=fairlead.lb.canary-of=next", "web"), "cannot both be a canary"),
+                               (("--label-add=fairlead.lb.canary-of=web", "web"), "its own canary"),
+                               (("--label-add=fairlead.lb.canary-of=web", "asker"), "have 5% already")):
+            self.assertIn(message, self.docker("service", "update", "-d", "--label-add=fairlead.lb.share=96%", *words,
+                                               check=False))
+        for percent, weights, part in (("100%", [1], 1), ("0%", [1, 1], 0), ("100%", [1], 1)):
+            self.under_load(lambda percent=percent, weights=weights: share(percent, weights))
+            self.assert_share("next", part)
+        self.under_load(remove)
+        self.assert_share("next", 0)
+
+    def test_a_canary_that_cannot_work_yet(self):
+        labels = ("--label-add=fairlead.lb.share=5%", "asker")
+        self.assertIn("add --force", self.docker("service", "update", "-d", "--label-add=fairlead.lb.canary-of=web",
+                                                 *labels, check=False))
+        said = self.manager.run(["docker", "service", "update", "-d", "--label-add=fairlead.lb.canary-of=wbe", *labels])
+        self.assertIn("service wbe does not exist", said.stdout + said.stderr)
+        self.update("--lb-canary-of=", "--lb-share=", "asker")
+
+    def test_node_weights(self):
+        def weigh(weight, weights):
+            self.docker("node", "update", "--label-add", f"fairlead.lb.weight={weight}", "host2")
+            self.wait_weights(weights)
+
+        self.assertIn("from 0 to 1000", self.docker("node", "update", "--label-add", "fairlead.lb.weight=heavy", "host2",
+                                                    check=False))
+        self.addCleanup(weigh, 1, [1, 1])
+        self.under_load(lambda: weigh(3, [1, 3]))
+        self.assert_share("web-host2", 0.75)
+        self.under_load(lambda: weigh(0, [1]))
+        self.assert_share("web-host2", 0)
+
+    def test_direct_server_return(self):
+        def returns(how):
+            self.update("--lb-return", how, "web")
+            wait_for(lambda: all(services(host)["web"]["return"] == how for host in self.lab.hosts), 60, how)
+
+        self.addCleanup(returns, "symmetric")
+        self.under_load(lambda: returns("dsr"))
+        before = reasons(self.one)["tunnel_return"]
+        self.assertIn("web-host2", self.ask(100)[0])
+        self.assertEqual(reasons(self.one)["tunnel_return"], before)
+
+    def test_addresses(self):
+        def frontends(host):
+            return {row["address"]: row["name"] for row in json.loads(host.fairlead("services", "--json"))}
+
+        words = ("--hostname", "blog", "--constraint", "node.hostname==host1", "-p", f"{WEB}:80")
+        self.assertIn("already in use by service 'web'", self.create("blog", *words, check=False))
+        self.create("blog", *words, "--label", f"fairlead.lb.address={self.two.ip}")
+        wait_for(lambda: all(host.backends("blog") for host in self.lab.hosts), 60, "blog serves")
+        self.assertEqual(frontends(self.two), {None: "web", self.two.ip: "blog"})
+        self.assertEqual([self.answers(WEB, host)[0][:4] for host in self.lab.hosts], ["web-", "blog"])
+        self.assertEqual({self.one.output(f"curl -sSf -m 20 http://localhost:{WEB}/").split()[0] for _ in range(8)},
+                         {"web-host1"}, "host2's address leads to blog")
+        self.assertIn("already in use by service 'blog'", self.docker(
+            "service", "update", "-d", "--label-add", f"fairlead.lb.address={self.two.ip}", "web", check=False))
+        self.docker("service", "rm", "blog")
+        wait_for(lambda: all(frontends(host) == {None: "web"} for host in self.lab.hosts), 60, "blog is gone")
+        self.assertEqual(self.answers(WEB, self.two)[0][:4], "web-")
+
+
+if __name__ == "__main__":
+    unittest.main()
