@@ -43,6 +43,7 @@ class Balancer:
             ("Start the daemons", 0): started,
             ("Drain and replace a backend", 1): lambda _: self.wait_backends("web2 web3", first.ip, second.ip),
             ("Direct server return", 0): lambda _: self.wait_backends("web2 web3", first.ip, second.ip),
+            ("keepalived", 0): lambda _: self.wait_backends("web2 web3", "10.99.0.200"),
             ("When a node fails", 0): lambda _: self.wait_backends("web3", first.ip),
         })
         still = [guest.name for guest in self.guests if stage.answer(guest.ip, PORT)]
