@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_ANNOUNCE_H
+#define FL_LBTABLES_ANNOUNCE_H
+/*
+ * The daemon's half of announcing an address by ARP (lb_announce.h): when a node probes, takes the address
+ * and announces it. Pure, and the same in a cluster and in static mode.
+ *
+ * Two holders are harmless, because every node forwards every packet to the same task. No holder is an
+ * outage. So nothing expires: a holder keeps its address until it hears a claim that beats its own.
+ */
+#include "lbtables/lb_announce.h"
+
+enum {
+	ANNOUNCE_TICK_MS = 100,
+	ANNOUNCE_READY_MS = 10000, /* the other nodes wait this long for a holder's daemon */
+};
+
+/* Of one address; all zeros at first. Counts are in ticks, so a daemon that was paused concludes nothing. */
+struct announce_timers {
+	uint64_t heard_ms;
+	uint32_t unanswered, outranking;      /* a standby's */
+	uint32_t to_probe, to_announce, pause; /* a holder's; pause 0: it was no holder at the last tick */
+	uint32_t challenges;
+	uint8_t readiness;
+};
+
+enum { ANNOUNCE_SEND_PROBE = 1, ANNOUNCE_SEND_ANNOUNCEMENT = 2 };
+
+/* Call it every ANNOUNCE_TICK_MS. Returns the ANNOUNCE_SEND_* frames to broadcast. */
+unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry,
+			   struct announce_timers *timers, uint64_t now_ms);
+/* kind: one ANNOUNCE_SEND_*. */
+void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table,
+			  const struct lb_announced *entry, unsigned int kind, uint64_t now_ms);
+
+/* The holder's VTEP as far as this node knows, or 0. */
+uint32_t announce_holder(const struct lb_announce *table, const struct lb_announced *entry, uint64_t now_ms);
+/* Has a machine outside the cluster claimed the address lately? */
+bool announce_has_foreign(const struct lb_announced *entry, uint64_t now_ms);
+#endif

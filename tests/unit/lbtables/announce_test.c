@@ -1,0 +1,473 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+/*
+ * The election of an address's holder, on a link in memory: nodes with the kernel's half and the daemon's
+ * half, a router with an ARP cache that never expires, and a foreign machine. FL_SEED replays a history.
+ */
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+/* order matters */
+#include <cmocka.h>
+
+#include "lbtables/announce.h"
+
+enum { NODES = 5, ROUTER = NODES, FOREIGN, NOBODY = -1, LINK = 2, STEP_MS = 10, FAILOVER_MS = 4000 };
+enum { HISTORIES = 60, EVENTS = 40, SETTLE_MS = 18000, LOSS_PERCENT = 30 };
+#define ADDRESS        LB_BE32(0x0a6300c8U)
+#define ROUTER_ADDRESS LB_BE32(0x0a6300feU)
+
+static struct node {
+	struct lb_announce table;
+	struct announce_timers timers;
+	bool powered, runs; /* the machine, and its daemon */
+	bool cut_off;       /* from the link, with a carrier */
+	uint8_t readiness;
+	uint64_t next_tick_ms;
+} nodes[NODES];
+static uint64_t now_ms, random_state;
+static uint32_t loss_percent, broadcasts;
+static int router_cache;
+static bool has_foreign;
+
+static uint32_t random_below(uint32_t bound)
+{
+	random_state = random_state * 6364136223846793005ULL + 1442695040888963407ULL;
+	return (uint32_t)(random_state >> 33) % bound;
+}
+
+static struct lb_announced *entry_of(int node)
+{
+	return &nodes[node].table.entries[0];
+}
+
+static struct lb_announced station(int number)
+{
+	return (struct lb_announced){.addr_be = ADDRESS, .ifindex = LINK, .mac = {2, 0, 0, 0, 0, (uint8_t)number}};
+}
+
+static bool is_on_link(int number)
+{
+	return number >= NODES || (nodes[number].powered && !nodes[number].cut_off);
+}
+
+/* Returns the frame's answer in place, as each kind of station gives it. */
+static bool receive(int to, uint8_t *frame)
+{
+	const struct lb_frame parsed = {frame, frame + LB_ANNOUNCE_FRAME, LB_ANNOUNCE_FRAME};
+	const uint8_t *arp = frame + LB_ETH_LEN;
+	const bool claims = lb_load32(arp + LB_ARP_SENDER) == ADDRESS;
+
+	if (to < NODES)
+		return lb_announce_receive(&nodes[to].table, &parsed, LINK, now_ms);
+	if (to == ROUTER && claims)
+		router_cache = arp[LB_ARP_SENDER_MAC + 5];
+	if (to == ROUTER || !has_foreign || claims || !lb_is_arp_request(&parsed))
+		return false;
+	lb_write_arp_reply(frame, station(FOREIGN).mac);
+	memset(frame + LB_TAG_MAGIC, 0, LB_ANNOUNCE_FRAME - LB_TAG_MAGIC);
+	return true;
+}
+
+/* Each receiver's answer goes back to the sender, and so on. */
+static void broadcast(int from, const uint8_t *frame)
+{
+	broadcasts++;
+	for (int to = 0; to <= FOREIGN; to++) {
+		uint8_t copy[LB_ANNOUNCE_FRAME];
+		int at = to, hops = 0;
+
+		if (to == from || !is_on_link(to) || !is_on_link(from))
+			continue;
+		memcpy(copy, frame, sizeof(copy));
+		while (random_below(100) >= loss_percent && receive(at, copy)) {
+			assert_int_equal(copy[LB_ETH_SOURCE + 5], at);
+			at = at == to ? from : to;
+			assert_int_equal(copy[5], at);
+			assert_true(++hops <= 3);
+		}
+	}
+}
+
+/* An ordinary request of the router. Returns the station that answers last. */
+static int resolve(void)
+{
+	const struct lb_announced router = station(ROUTER);
+	uint8_t frame[LB_ANNOUNCE_FRAME] = {0};
+
+	lb_write_arp_request(frame, &router, ROUTER_ADDRESS);
+	router_cache = NOBODY;
+	broadcast(ROUTER, frame);
+	return router_cache;
+}
+
+static void tick(int number)
+{
+	struct node *node = &nodes[number];
+	uint8_t frame[LB_ANNOUNCE_FRAME];
+	unsigned int send;
+
+	node->next_tick_ms = now_ms + ANNOUNCE_TICK_MS + (random_below(4) ? 0 : STEP_MS);
+	node->table.readiness = node->readiness;
+	node->table.ready_until_ms = now_ms + ANNOUNCE_READY_MS;
+	send = announce_tick(&node->table, entry_of(number), &node->timers, now_ms);
+	for (unsigned int kind = ANNOUNCE_SEND_ANNOUNCEMENT; kind; kind >>= 1)
+		if (send & kind) {
+			announce_write_frame(frame, &node->table, entry_of(number), kind, now_ms);
+			broadcast(number, frame);
+		}
+}
+
+static void run(uint32_t ms)
+{
+	for (const uint64_t end = now_ms + ms; now_ms < end; now_ms += STEP_MS)
+		for (int i = 0; i < NODES; i++)
+			if (nodes[i].runs && now_ms >= nodes[i].next_tick_ms)
+				tick(i);
+}
+
+static void start_daemon(int number)
+{
+	struct node *node = &nodes[number];
+
+	if (!node->powered) {
+		node->table = (struct lb_announce){.vtep_be = LB_BE32(0x0a630001U + (uint32_t)number), .cluster = 7, .count = 1};
+		*entry_of(number) = station(number);
+	}
+	node->table.leaving_ms = 0;
+	node->timers = (struct announce_timers){0};
+	node->powered = node->runs = true;
+	node->next_tick_ms = now_ms + STEP_MS * (uint64_t)random_below(10);
+}
+
+static void power_off(int number)
+{
+	nodes[number].powered = nodes[number].runs = false;
+}
+
+static int count_holders(void)
+{
+	int count = 0;
+
+	for (int i = 0; i < NODES; i++)
+		count += is_on_link(i) && entry_of(i)->term;
+	return count;
+}
+
+/* The only holder on the link, to which the router sends. */
+static int holder(void)
+{
+	assert_int_equal(count_holders(), 1);
+	assert_in_range(router_cache, 0, NODES - 1);
+	assert_true(is_on_link(router_cache) && entry_of(router_cache)->term);
+	return router_cache;
+}
+
+static void begin(bool foreign)
+{
+	memset(nodes, 0, sizeof(nodes));
+	now_ms = 1000;
+	loss_percent = 0;
+	router_cache = NOBODY;
+	has_foreign = foreign;
+	for (int i = 0; i < NODES; i++) {
+		nodes[i].readiness = LB_NODE_READY;
+		start_daemon(i);
+	}
+	run(FAILOVER_MS);
+}
+
+/* -- the model: the holder is a best node on the link, and changes only when it ceases to be one ---------- */
+
+/* -1: it is not on the link. */
+static int rank_of(int number)
+{
+	if (number == NOBODY || !is_on_link(number))
+		return -1;
+	return nodes[number].runs && !nodes[number].table.leaving_ms ? nodes[number].readiness : LB_NODE_LEAVING;
+}
+
+static int best_rank(void)
+{
+	int best = -1;
+
+	for (int i = 0; i < NODES; i++)
+		best = rank_of(i) > best ? rank_of(i) : best;
+	return best;
+}
+
+enum event { POWER_OFF, START, START_TOO, KILL, STOP, CHANGE_READINESS, CUT_OR_HEAL, EVENT_KINDS };
+
+static void happen(enum event event, int number)
+{
+	struct node *node = &nodes[number];
+
+	if (event == POWER_OFF)
+		power_off(number);
+	else if (event == START || event == START_TOO)
+		start_daemon(number);
+	else if (event == KILL)
+		node->runs = false;
+	else if (event == STOP && node->runs)
+		node->table.leaving_ms = now_ms;
+	else if (event == CHANGE_READINESS)
+		node->readiness = (uint8_t)(LB_NODE_ISOLATED + random_below(3));
+	else if (event == CUT_OR_HEAL)
+		node->cut_off = !node->cut_off && !random_below(2);
+}
+
+static void expect_best_holder(void)
+{
+	int found;
+
+	if (best_rank() <= LB_NODE_LEAVING)
+		return;
+	found = holder();
+	assert_int_equal(rank_of(found), best_rank());
+	assert_int_equal(resolve(), found);
+	for (int i = 0; i < NODES; i++)
+		if (rank_of(i) > LB_NODE_LEAVING)
+			assert_int_equal(announce_holder(&nodes[i].table, entry_of(i), now_ms), nodes[found].table.vtep_be);
+}
+
+static void check_one_event(void)
+{
+	const int before = best_rank() > LB_NODE_LEAVING ? holder() : NOBODY;
+	const int number = before != NOBODY && random_below(2) ? before : (int)random_below(NODES);
+	const bool was_cut_off = nodes[number].cut_off;
+
+	happen((enum event)random_below(EVENT_KINDS), number);
+	for (uint32_t ms = 0; ms < SETTLE_MS; ms += ANNOUNCE_TICK_MS) {
+		run(ANNOUNCE_TICK_MS);
+		/* A handover has no gap, and a failover ends in time. */
+		if (rank_of(before) >= 0 ||
+		    (ms + ANNOUNCE_TICK_MS >= FAILOVER_MS && !was_cut_off && best_rank() > LB_NODE_LEAVING))
+			assert_true(count_holders() && rank_of(router_cache) >= 0);
+	}
+	expect_best_holder();
+	/* A node that was cut off may have claimed the address meanwhile, with a later term. */
+	if (before != NOBODY && !was_cut_off && rank_of(before) >= 0 && rank_of(before) == best_rank())
+		assert_int_equal(holder(), before);
+}
+
+static void test_single_events_follow_the_model(void **state)
+{
+	(void)state;
+	for (int history = 0; history < HISTORIES; history++) {
+		begin(false);
+		for (int i = 0; i < EVENTS; i++)
+			check_one_event();
+	}
+}
+
+static void test_overlapping_events_with_loss_converge(void **state)
+{
+	(void)state;
+	for (int history = 0; history < HISTORIES; history++) {
+		begin(false);
+		for (int round = 0; round < 10; round++) {
+			loss_percent = LOSS_PERCENT;
+			for (int i = 0; i < 10; i++) {
+				happen((enum event)random_below(EVENT_KINDS), (int)random_below(NODES));
+				run(random_below(3000));
+			}
+			loss_percent = 0;
+			run(2 * SETTLE_MS);
+			expect_best_holder();
+		}
+	}
+}
+
+/* -- scenarios --------------------------------------------------------------------------------- */
+
+static void test_restart_keeps_the_address(void **state)
+{
+	int first;
+
+	(void)state;
+	begin(false);
+	first = holder();
+	nodes[first].runs = false;
+	run(ANNOUNCE_READY_MS - 1000);
+	assert_int_equal(resolve(), first);
+	start_daemon(first);
+	run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
+static void test_holder_without_daemon_yields_after_a_partition(void **state)
+{
+	int first, second;
+
+	(void)state;
+	begin(false);
+	first = holder();
+	nodes[first].runs = false;
+	nodes[first].cut_off = true;
+	run(SETTLE_MS);
+	second = holder();
+	nodes[first].cut_off = false;
+	router_cache = first; /* it has answered a request before it heard its successor */
+	run(1200);
+	assert_int_equal(holder(), second);
+}
+
+static void test_returning_node_waits_for_an_isolated_holder(void **state)
+{
+	int first;
+
+	(void)state;
+	begin(false);
+	first = holder();
+	for (int i = 0; i < NODES; i++)
+		if (i != first)
+			power_off(i);
+	nodes[first].readiness = LB_NODE_ISOLATED;
+	run(SETTLE_MS);
+	start_daemon((first + 1) % NODES);
+	run(3000);
+	nodes[first].readiness = LB_NODE_READY;
+	run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
+static void test_foreign_address_is_reported_and_left_alone(void **state)
+{
+	(void)state;
+	begin(true);
+	for (int i = 0; i < 200; i++) {
+		run(ANNOUNCE_TICK_MS);
+		assert_int_equal(count_holders(), 0);
+		assert_true(announce_has_foreign(entry_of(i % NODES), now_ms));
+	}
+	assert_int_equal(entry_of(0)->foreign_mac, lb_load_mac(station(FOREIGN).mac));
+	assert_int_equal(resolve(), FOREIGN);
+	has_foreign = false;
+	run(8000);
+	assert_false(announce_has_foreign(entry_of(holder()), now_ms));
+}
+
+static void test_holder_reports_a_newcomer_and_does_not_fight(void **state)
+{
+	int first;
+
+	(void)state;
+	begin(false);
+	run(SETTLE_MS);
+	first = holder();
+	has_foreign = true;
+	run(1200);
+	assert_true(announce_has_foreign(entry_of(first), now_ms));
+	router_cache = FOREIGN;
+	run(SETTLE_MS);
+	assert_int_equal(router_cache, FOREIGN);
+	has_foreign = false;
+	run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
+static void test_owner_of_a_contested_address_gets_answers(void **state)
+{
+	struct lb_announce *table;
+
+	(void)state;
+	begin(false);
+	table = &nodes[holder()].table;
+	table->entries[table->count++] = (struct lb_announced){.addr_be = ROUTER_ADDRESS, .ifindex = LINK};
+	assert_ptr_equal(&nodes[resolve()].table, table);
+	assert_true(announce_has_foreign(&table->entries[1], now_ms));
+}
+
+static void test_another_cluster_is_foreign(void **state)
+{
+	int other;
+
+	(void)state;
+	begin(false);
+	other = (holder() + 1) % NODES;
+	power_off(other);
+	start_daemon(other);
+	nodes[other].table.cluster++;
+	run(SETTLE_MS);
+	assert_int_not_equal(holder(), other);
+	assert_true(announce_has_foreign(entry_of(other), now_ms));
+}
+
+static void test_terms_wrap_around(void **state)
+{
+	(void)state;
+	begin(false);
+	entry_of(holder())->term = UINT32_MAX;
+	run(1200);
+	nodes[holder()].readiness = LB_NODE_DRAINED;
+	run(1200);
+	assert_int_equal(entry_of(holder())->term, 1);
+}
+
+static void test_only_the_holder_broadcasts(void **state)
+{
+	(void)state;
+	begin(false);
+	run(SETTLE_MS);
+	broadcasts = 0;
+	run(100000);
+	assert_in_range(broadcasts, 100, 125);
+}
+
+static void test_other_frames_are_left_alone(void **state)
+{
+	const struct lb_announced router = station(ROUTER);
+	uint8_t frame[LB_ETH_LEN + LB_ARP_LEN] = {0};
+	struct lb_frame parsed = {frame, frame + sizeof(frame), sizeof(frame)};
+	struct lb_announce *table;
+
+	(void)state;
+	begin(false);
+	table = &nodes[holder()].table;
+	lb_write_arp_request(frame, &router, 1);
+	assert_false(lb_announce_receive(table, &parsed, LINK + 1, now_ms));
+	parsed.end--;
+	assert_false(lb_announce_receive(table, &parsed, LINK, now_ms));
+	parsed.end++;
+	frame[LB_ETH_LEN + LB_ARP_TARGET]++;
+	assert_false(lb_announce_receive(table, &parsed, LINK, now_ms));
+	frame[LB_ETH_LEN + LB_ARP_TARGET]--;
+	assert_true(lb_announce_receive(table, &parsed, LINK, now_ms));
+}
+
+static int seed(void **state)
+{
+	static uint64_t first;
+	const char *given = getenv("FL_SEED");
+
+	(void)state;
+	if (!first) {
+		first = given ? strtoull(given, NULL, 0) : (uint64_t)time(NULL);
+		print_message("FL_SEED=%" PRIu64 "\n", first);
+	}
+	random_state = first;
+	return 0;
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup(test_single_events_follow_the_model, seed),
+	    cmocka_unit_test_setup(test_overlapping_events_with_loss_converge, seed),
+	    cmocka_unit_test_setup(test_restart_keeps_the_address, seed),
+	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
+	    cmocka_unit_test_setup(test_returning_node_waits_for_an_isolated_holder, seed),
+	    cmocka_unit_test_setup(test_foreign_address_is_reported_and_left_alone, seed),
+	    cmocka_unit_test_setup(test_holder_reports_a_newcomer_and_does_not_fight, seed),
+	    cmocka_unit_test_setup(test_owner_of_a_contested_address_gets_answers, seed),
+	    cmocka_unit_test_setup(test_another_cluster_is_foreign, seed),
+	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
+	    cmocka_unit_test_setup(test_only_the_holder_broadcasts, seed),
+	    cmocka_unit_test_setup(test_other_frames_are_left_alone, seed),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
