@@ -275,7 +275,7 @@ static const struct balancing_option table[] = {
      .values = "1 to 8 different unicast IPv4 addresses, such as 192.0.2.10,192.0.2.11",
      .parse = parse_addresses, .format = format_addresses},
     {NAMED("announce"), .key = "announce",
-     .level = 0,
+     .level = 1,
      .help = "How the cluster announces those addresses: arp or route",
      .values = "one of none, arp, route",
      .parse = parse_announce, .format = format_announce},

@@ -26,6 +26,7 @@
 #include "agent/daemon/this_node.h"
 #include "agent/engine/node/node.h"
 #include "agent/daemon/metrics/metrics.h"
+#include "dataplane/addresses.h"
 
 enum {
 	DPDK_ARGUMENTS_MAX = 32,
@@ -50,7 +51,7 @@ struct program {
 	uv_signal_t signals[SIGNALS];
 	struct metrics *metrics; /* NULL: nobody asked for them */
 	struct machine_end machine_end;
-	uv_timer_t last_moment;
+	uv_timer_t hand_over, last_moment;
 	struct registry_options registry;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
 	char *crun, *shim, *init_program;
@@ -117,11 +118,21 @@ static void begin_end(void *context)
 		api_server_stop(program->servers[i], served, program);
 }
 
+static void poll_hand_over(uv_timer_t *timer)
+{
+	struct program *program = timer->data;
+
+	if (!dp_addresses_hand_over(program->settings.pin_dir))
+		return;
+	uv_close((uv_handle_t *)timer, NULL);
+	machine_end_begin(&program->machine_end, &program->loop);
+}
+
+/* SIGINT means that a restart follows (RestartKillSignal in the unit), so announced addresses stay here. */
 static void signalled(uv_signal_t *signal, int number)
 {
 	struct program *program = signal->data;
 
-	(void)number;
 	if (program->ending)
 		return;
 	program->ending = true;
@@ -130,7 +141,13 @@ static void signalled(uv_signal_t *signal, int number)
 						    .node = program->node,
 						    .done = begin_end,
 						    .context = program};
-	machine_end_begin(&program->machine_end, &program->loop);
+	if (number == SIGINT || dp_addresses_hand_over(program->settings.pin_dir)) {
+		machine_end_begin(&program->machine_end, &program->loop);
+		return;
+	}
+	uv_timer_init(&program->loop, &program->hand_over);
+	program->hand_over.data = program;
+	uv_timer_start(&program->hand_over, poll_hand_over, DP_HAND_OVER_POLL_MS, DP_HAND_OVER_POLL_MS);
 }
 
 /* A file with an error changes nothing. */

@@ -18,6 +18,7 @@
 #include "agent/mesh/thread.h"
 #include "control/base/durable.h"
 #include "control/base/retry.h"
+#include "dataplane/addresses.h"
 
 enum { TICK_MS = 1000 };
 
@@ -36,7 +37,7 @@ struct mesh_apply {
 	uint64_t planned_changes, planned_version;
 	uint64_t in_force; /* as it was told, and whether it had failed */
 	bool failed;
-	bool leaves; /* the data plane is to be taken off as soon as the thread is done */
+	bool leaves; /* the data plane is to be taken off once the thread is done and addresses are handed over */
 
 	struct error error, disk_error; /* that were said last; code 0: all is well */
 	char description[1024];         /* what runs; "": nothing */
@@ -216,8 +217,8 @@ static void follow(struct mesh_apply *mesh)
 	if (mesh->node.id)
 		names_file_follow(&mesh->names, run_folder(mesh), &mesh->state, &self,
 				  uv_now(mesh->options.loop));
-	if (mesh->thread.busy)
-		return; /* applied() goes on */
+	if (mesh->thread.busy || mesh->leaves)
+		return; /* applied() or the next tick goes on */
 	if (mesh->stale && mesh->node.id && may_try(mesh)) {
 		if (mesh->thread.dp || (mesh->options.ops && is_wanted(mesh)))
 			rc = apply_plan(mesh);
@@ -313,6 +314,8 @@ static void on_tick(uv_timer_t *timer)
 	struct mesh_apply *mesh = timer->data;
 
 	forget_ended(mesh);
+	if (mesh->leaves)
+		take_off(mesh);
 	mesh_thread_work(&mesh->thread);
 	if (!mesh->thread.busy) /* fairlead-dpdk may have started or ended */
 		describe(mesh, false);
@@ -411,6 +414,8 @@ void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), vo
 	mesh->closed_context = context;
 	uv_timer_stop(&mesh->soon);
 	uv_timer_stop(&mesh->tick);
+	if (mesh->leaves)
+		take_off(mesh);
 	if (!mesh->thread.busy)
 		close_timers(mesh);
 }
@@ -422,7 +427,8 @@ static void take_off(struct mesh_apply *mesh)
 	const struct dp_options *options = &mesh->options.dataplane;
 	struct error error = {0};
 
-	mesh->leaves = mesh->thread.busy;
+	mesh->leaves = mesh->thread.busy ||
+		       (mesh->options.ops && !mesh->closing && !dp_addresses_hand_over(options->pin_dir));
 	if (mesh->leaves)
 		return;
 	mesh_thread_let_go(&mesh->thread);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "agent/mesh/names.h"
+#include "agent/metrics/addresses.h"
 #include "agent/metrics/mode.h"
 #include "agent/metrics/page.h"
 #include "control/base/text_pool.h"
@@ -495,6 +496,7 @@ void data_plane_print(void *context, FILE *page)
 	if (r.names && !dp_view_reach(r.view, LB_PART_RINGS, r.tables->ring_count) &&
 	    !dp_view_reach(r.view, LB_PART_BACKENDS, r.tables->backend_count))
 		print_all(&r);
+	addresses_print(metrics->pin_dir, page);
 	names_free(r.names);
 	text_pool_release(&r.texts);
 	free(r.services);

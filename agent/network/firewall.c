@@ -37,6 +37,8 @@ static const char make_sets[] = "table ip " TABLE " {\n"
 				"set tunnels { type ipv4_addr . inet_service; }\n"
 				"}\n";
 
+#define CUTTER_OUT "flcut0" /* dataplane/machine/cutter.c */
+
 /* In one step: there is never a moment without the rules. What the mesh brings does not come by
  * here, nor do replies to it. %1$s: comes from a task's link; %2$s: goes to one. */
 static const char make_rules[] =
@@ -58,6 +60,7 @@ static const char make_rules[] =
     "tcp flags & (syn | ack) != syn ip saddr . meta l4proto . th sport @published drop\n"
     "ip saddr != @outgoing " REFUSE "\n"
     "ip daddr . meta l4proto . th dport @published accept\n"
+    "oifname \"" CUTTER_OUT "\" accept\n" /* the route to announced addresses */
     "%2$s " REFUSE "\n"
     "}\n"
     "chain inside {\n"
@@ -68,6 +71,7 @@ static const char make_rules[] =
     "}\n"
     "chain outside {\n"
     "type nat hook postrouting priority 100\n"
+    "%1$s oifname \"" CUTTER_OUT "\" masquerade\n"
     "%2$s accept\n"
     "%1$s masquerade\n"
     "}\n"

@@ -125,6 +125,15 @@ function drawTask(element, task) {
 	spark(element, address);
 }
 
+// The addresses that a node holds. Routes and conflicts are known only for the page's own node.
+function announces(node, own) {
+	return [...known.traffic.values()].filter(one => one.address).flatMap(one => [
+		one.holder && one.holder === node.address && `holds ${one.address}`,
+		own && one.state === "exported" && `exports ${one.address}`,
+		own && one.conflict && `${one.address} conflicts with ${one.conflict}`,
+	]).filter(Boolean).join(", ");
+}
+
 function drawNode(element, node) {
 	const way = `link/${node.address}`, link = known.traffic.get(way);
 	const drains = node.availability !== "active";
@@ -133,7 +142,7 @@ function drawNode(element, node) {
 	fill(element, {
 		name: node.name, role: node.leader ? "leader" : node.role, address: node.address,
 		state: node.state !== "ready" ? node.state : drains ? { drain: "draining", pause: "paused" }[node.availability] : "",
-		message: node.message,
+		message: node.message, announces: announces(node, own),
 		link: own ? "this node" : link || history.has(way) ? `→ ${size(link?.in || 0)}${link?.new ? `, ${link.new} new/s` : ""}` : "",
 	});
 	spark($(".link", element), way);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/base/cleanup.h"
+#include "dataplane/addresses.h"
 #include "dataplane/dataplane.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
@@ -142,6 +143,7 @@ static void count(uv_work_t *work)
 	count_services(view, &traffic->now);
 	dp_view_close(view);
 	merge(&traffic->now);
+	traffic->addresses = dp_addresses_read(traffic->pin_dir);
 }
 
 /* -- the loop: rates --------------------------------------------------------------------------- */
@@ -219,6 +221,21 @@ static void put_rates(const struct traffic *traffic)
 	free(rates);
 }
 
+static void put_addresses(struct board *board, const struct dp_addresses *all)
+{
+	for (const struct dp_address *a = all->at; a < all->at + all->count; a++) {
+		char key[BOARD_KEY_SIZE], address[INET_ADDRSTRLEN], holder[INET_ADDRSTRLEN] = "", value[160];
+
+		inet_ntop(AF_INET, &a->addr_be, address, sizeof(address));
+		if (a->holder_be)
+			inet_ntop(AF_INET, &a->holder_be, holder, sizeof(holder));
+		snprintf(key, sizeof(key), "%s/%s", a->method, address);
+		snprintf(value, sizeof(value), "{\"address\":\"%s\",\"state\":\"%s\",\"holder\":\"%s\",\"conflict\":\"%s\"}",
+			 address, dp_address_state_name(a->state), holder, a->conflict);
+		board_write(board, key, 0, 0, value);
+	}
+}
+
 static void counted(uv_work_t *work, int status)
 {
 	struct traffic *traffic = work->data;
@@ -228,7 +245,11 @@ static void counted(uv_work_t *work, int status)
 	board_begin(traffic->board);
 	if (traffic->now.time_ns && traffic->before.time_ns)
 		put_rates(traffic);
+	if (traffic->addresses)
+		put_addresses(traffic->board, traffic->addresses);
 	board_end(traffic->board);
+	free(traffic->addresses);
+	traffic->addresses = NULL;
 	free(traffic->before.counts);
 	traffic->before = traffic->now;
 	traffic->now = (struct traffic_sample){0};

@@ -8,11 +8,13 @@
 #include <string.h>
 
 #include "agent/network/firewall.h"
+#include "agent/show/addresses.h"
 #include "agent/show/dial.h"
 #include "agent/show/doctor/doctor.h"
 #include "agent/show/local_view.h"
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
+#include "dataplane/addresses.h"
 #include "lbtables/lb_packet.h"
 
 const char local_view_usage[] =
@@ -20,6 +22,7 @@ const char local_view_usage[] =
     "\n"
     "  services          published ports: target, return mode, ring generation and checksum\n"
     "  backends          backends: node, share of the ring, traffic from this node\n"
+    "  addresses         announced addresses: holders, routes and conflicts\n"
     "  counters          packets by verdict\n"
     "  flows             connections of tasks on this node\n"
     "  dataplane show    the active driver and hook, the self-test, the state of fairlead-dpdk\n"
@@ -36,7 +39,7 @@ const char local_view_usage[] =
     "      --service NAME    services, backends, flows: show only this service\n"
     "      --limit N         flows, watch: print at most N entries\n"
     "      --json            services, backends, counters, flows, dataplane, names,\n"
-    "                        doctor, trace --from: print JSON\n"
+    "                        addresses, doctor, trace --from: print JSON\n"
     "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
     "      --run-dir DIR     runtime directory of the daemon (default: /run/fairlead)\n"
     "      --version, --help\n";
@@ -154,6 +157,8 @@ static int run(const char *command, struct options *o)
 		return show_services(&o->show);
 	if (!strcmp(command, "backends"))
 		return show_backends(&o->show);
+	if (!strcmp(command, "addresses"))
+		return show_addresses(&o->show, o->pin_dir);
 	if (!strcmp(command, "counters"))
 		return show_counters(&o->show);
 	if (!strcmp(command, "flows"))
@@ -171,7 +176,7 @@ bool local_view_is_command(const char *command)
 {
 	static const char *const all[] = {"services", "backends", "counters",  "flows",  "usage",
 					  "watch",    "trace",    "dataplane", "detach", "names",
-					  "doctor"};
+					  "doctor",   "addresses"};
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		if (!strcmp(command, all[i]))
@@ -293,6 +298,7 @@ int local_view_main(int argc, char **argv)
 		return complain(optind < argc ? "too many arguments: " : "which command?",
 				optind < argc ? argv[optind + 1] : "");
 	if (!strcmp(argv[optind], "detach")) {
+		dp_addresses_hand_over_and_wait(o.pin_dir);
 		if (!dataplane_dpdk.detach(o.pin_dir, o.run_dir, &error) &&
 		    !firewall_remove(&error))
 			return 0;

@@ -54,6 +54,7 @@ static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 		m->peers[peers++] = node->vtep;
 	}
 	m->dp.vtep = self->vtep;
+	m->dp.drained = self->drained || self->down;
 	m->dp.addresses = m->addresses;
 	m->dp.address_count = addresses;
 	m->dp.vias = m->vias;

@@ -14,7 +14,7 @@
  *       {"name": "host1", "vtep": "10.99.0.1",
  *        "addresses": ["10.99.0.1"],        optional, default: the VTEP
  *        "mtu": 1500,                       optional, of its uplink; default: this node's
- *        "state": "up"}                     or "down": it is given up; default up
+ *        "state": "up"}                     or "drain", or "down": it is given up; default up
  *     ],
  *     "services": [
  *       {"name": "web",
@@ -62,7 +62,7 @@ struct static_node {
 	struct in_addr *addresses;
 	uint32_t address_count;
 	uint32_t mtu; /* 0: not given */
-	bool down;
+	bool drained, down;
 };
 
 struct static_backend {
@@ -112,6 +112,8 @@ struct mesh {
 static inline enum mesh_state mesh_backend_state(const struct mesh *mesh,
 						 const struct static_backend *backend)
 {
+	if (backend->state == MESH_ACTIVE && mesh->nodes[backend->node].drained)
+		return MESH_DRAIN;
 	if (backend->state == MESH_DOWN || !mesh->nodes[backend->node].down)
 		return backend->state;
 	return backend->node == mesh->self ? MESH_DRAIN : MESH_DOWN;

@@ -19,6 +19,7 @@
 #include "agent/mesh/names.h"
 #include "agent/static/convert.h"
 #include "control/base/notify.h"
+#include "dataplane/addresses.h"
 
 static const char usage[] =
     "Usage: fairleadd --static FILE [--node NAME] [--uplink INTERFACE]\n"
@@ -261,6 +262,8 @@ static int run(struct daemon *d, int signals, int timer)
 			if (read(signals, &info, sizeof(info)) != sizeof(info))
 				continue;
 			if (info.ssi_signo != SIGHUP) {
+				if (info.ssi_signo == SIGTERM) /* SIGINT: a restart follows */
+					dp_addresses_hand_over_and_wait(d->pin_dir);
 				say("ending; the data plane goes on forwarding");
 				return 0;
 			}

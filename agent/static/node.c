@@ -11,11 +11,12 @@ enum { NODES_SHOWN_MAX = 8 };
 
 static int read_node_state(const struct json_place *place, struct static_node *node)
 {
-	enum { UP, DOWN };
-	static const char *const states[] = {[UP] = "up", [DOWN] = "down", NULL};
+	enum { UP, DRAIN, DOWN };
+	static const char *const states[] = {[UP] = "up", [DRAIN] = "drain", [DOWN] = "down", NULL};
 	unsigned int state = UP;
 	const int rc = json_place_given(place) ? json_place_choice(place, states, &state) : 0;
 
+	node->drained = state == DRAIN;
 	node->down = state == DOWN;
 	return rc;
 }

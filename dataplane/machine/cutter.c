@@ -56,7 +56,7 @@ static int set_up(void)
 	return rc;
 }
 
-static int find(struct cutter *cutter)
+int cutter_find(struct cutter *cutter)
 {
 	struct cutter found;
 	int rc = uplink_index(OUT, &found.out);
@@ -69,7 +69,7 @@ static int find(struct cutter *cutter)
 
 int cutter_follow(struct cutter *cutter)
 {
-	int rc = find(cutter);
+	int rc = cutter_find(cutter);
 
 	if (rc || (cutter->out && cutter->in))
 		return rc;
@@ -77,7 +77,7 @@ int cutter_follow(struct cutter *cutter)
 	*cutter = (struct cutter){0};
 	rc = make_pair();
 	rc = rc ? rc : set_up();
-	rc = rc ? rc : find(cutter);
+	rc = rc ? rc : cutter_find(cutter);
 	if (rc)
 		cutter_remove();
 	return rc;

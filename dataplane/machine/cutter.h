@@ -15,5 +15,7 @@ struct cutter {
 /* As it is, or made anew. -errno: there is none, and *cutter is all 0; or it cannot be looked up,
  * and *cutter stays. */
 int cutter_follow(struct cutter *cutter);
+/* Only looks; a missing link is 0. */
+int cutter_find(struct cutter *cutter);
 void cutter_remove(void);
 #endif

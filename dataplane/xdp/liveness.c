@@ -176,6 +176,14 @@ bool liveness_has_down_peer(const struct liveness *l)
 	return false;
 }
 
+bool liveness_is_alone(const struct liveness *l)
+{
+	for (uint32_t i = 0; i < l->count; i++)
+		if (!l->peers[i].down && !is_silent(&l->peers[i]))
+			return false;
+	return true;
+}
+
 bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
 		    uint64_t now_ms)
 {

@@ -38,6 +38,8 @@ int liveness_set(struct liveness *l, struct tables *tables, const struct dp_mesh
 bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
 		    uint64_t now_ms);
 bool liveness_has_down_peer(const struct liveness *l);
+/* Is every other node down or silent? */
+bool liveness_is_alone(const struct liveness *l);
 int liveness_write(const struct liveness *l, struct tables *tables);
 void liveness_free(struct liveness *l);
 #endif

@@ -69,6 +69,7 @@ static void xdp_close(struct dataplane *dp)
 	if (!dp)
 		return;
 	programs_cancel_self_test(dp);
+	announcer_close(dp->announcer);
 	tables_close(dp->tables);
 	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
@@ -247,6 +248,7 @@ static bool xdp_work(struct dataplane *dp)
 	xdp_set_follows(dp);
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
 	follow_connections(dp);
+	announcer_work(dp->announcer, addresses, liveness_is_alone(&dp->liveness));
 	if (programs_follow_self_test(dp))
 		return true;
 	if (!uplink_follow(dp->uplink_name, &now) &&
@@ -292,6 +294,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	(void)run_dir;
 	if (!pin_dir)
 		pin_dir = DP_PIN_DIR;
+	announcer_detach(pin_dir);
 	sockets_detach(pin_dir);
 	dp_dns_detach(pin_dir);
 	err = attach_remove_all(pin_dir, error);

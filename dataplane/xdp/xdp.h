@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <net/if.h>
 
+#include "dataplane/announce/announcer.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/machine/cutter.h"
 #include "dataplane/machine/interfaces.h"
@@ -68,6 +69,7 @@ struct dataplane {
 	struct flow_room flow_room;
 	struct sweep sweep;
 	struct liveness liveness;
+	struct announcer *announcer;
 	struct neighbours *neighbours;
 	struct ipsec ipsec;
 	int events; /* epoll: the netlink sockets of those two */

@@ -146,7 +146,7 @@ if cmocka_dep.found()
   test('static_convert', executable('test_static_convert', 'static/convert_test.c',
     dependencies: [static_mode_dep, mesh_file_dep, unit_deps]))
   test('static_mode', executable('test_static_mode', 'static/mode_test.c', dependencies: [static_mode_dep, unit_deps],
-    link_args: '-Wl,--wrap=dataplane_xdp'))
+    link_args: '-Wl,--wrap=dataplane_xdp,--wrap=dp_addresses_hand_over_and_wait'))
   foreach name : ['apply', 'trouble']
     test('mesh_' + name, executable('test_mesh_' + name, 'mesh' / name + '_test.c',
       dependencies: [worker_dep, mesh_table_dep, unit_deps]))

@@ -33,6 +33,17 @@ static const struct dp_mesh *make(void)
 	return &plan.dp;
 }
 
+static void drained(void **unused)
+{
+	(void)unused;
+	told.nodes[1].has_drained = told.nodes[1].drained = true;
+	assert_int_equal(mesh_state_update(&state, &told.update), 0);
+	assert_false(make()->drained);
+	told.nodes[0].has_drained = told.nodes[0].drained = true;
+	assert_int_equal(mesh_state_update(&state, &told.update), 0);
+	assert_true(make()->drained);
+}
+
 static void addresses(void **unused)
 {
 	const struct in_addr own[] = {{htonl(0xcb007107)}};
@@ -165,6 +176,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(addresses),       CASE(a_peer_is_down),     CASE(services_and_tasks),
 	    CASE(one_that_drains), CASE(one_that_has_ended), CASE(ports_of_this_node_alone),
+	    CASE(drained),
 	};
 
 	return cmocka_run_group_tests_name("plan", tests, NULL, NULL);

@@ -131,11 +131,21 @@ static void this_node_is_down(void **state)
 	assert_int_equal(made.dp.services[1].backends[0].state, DP_DOWN);
 }
 
+static void this_node_is_drained(void **state)
+{
+	(void)state;
+	assert_false(made.dp.drained);
+	remake("'name': 'host1',", "'name': 'host1', 'state': 'drain',");
+	assert_true(made.dp.drained);
+	assert_int_equal(made.dp.services[0].backends[0].state, DP_DRAIN);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {CASE(the_node), CASE(ways_in), CASE(services),
-					   CASE(a_peer_is_down), CASE(this_node_is_down)};
+					   CASE(a_peer_is_down), CASE(this_node_is_down),
+					   CASE(this_node_is_drained)};
 
 	return cmocka_run_group_tests_name("convert", tests, NULL, NULL);
 }

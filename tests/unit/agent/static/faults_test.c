@@ -150,7 +150,7 @@ static void node_faults(void **state)
 	    {"['198.51.100.2']", "['10.99.0.2', '10.99.0.2']",
 	     "nodes[1].addresses[1]: 10.99.0.2 is already used by nodes[1].vtep"},
 	    {"['198.51.100.2']", "'198.51.100.2'", "nodes[1].addresses: is a string; must be an"},
-	    {"'up'", "'drain'", "nodes[1].state: 'drain' is not known here; use one of 'up', 'down'"},
+	    {"'up'", "'gone'", "nodes[1].state: 'gone' is not known here; use one of 'up', 'drain', 'down'"},
 	    {"'up'", "false", "nodes[1].state: is true or false; must be a string"},
 	    {"1400", "500", "nodes[1].mtu: 500 is not an uplink's MTU; use 626 to 65535"},
 	    {"['198.51.100.2']", "[[]]", "nodes[1].addresses[0]: is an array; must be a string"},

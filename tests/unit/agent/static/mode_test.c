@@ -69,6 +69,13 @@ static const char *plane_describe(const struct dataplane *dp)
 	return "it forwards";
 }
 
+void __wrap_dp_addresses_hand_over_and_wait(const char *pin_dir);
+void __wrap_dp_addresses_hand_over_and_wait(const char *pin_dir)
+{
+	(void)pin_dir;
+	fputs("handed over\n", stderr);
+}
+
 static void plane_close(struct dataplane *dp)
 {
 	(void)dp;
@@ -216,6 +223,7 @@ static void a_life(void **state)
 	says("apply app rules 1");
 	says("fairleadd: applied ");
 	kill(daemon_, SIGTERM);
+	says("handed over");
 	says("fairleadd: ending; the data plane goes on forwarding");
 	says("closed");
 	assert_int_equal(ends(), 0);

@@ -426,6 +426,31 @@ static void test_down_nodes_are_marked(void **state)
 	assert_false(mesh_state_node(&node, "n9")->down);
 }
 
+static void set_availability(const char *id, Fl__NodeSpec__Availability availability)
+{
+	Fl__Node changed = *(const Fl__Node *)store_get(view(c), STORE_NODE, id);
+	Fl__NodeSpec spec = FL__NODE_SPEC__INIT;
+
+	spec.has_availability = true;
+	spec.availability = availability;
+	changed.spec = &spec;
+	cluster_put(c, &changed.base);
+}
+
+static void test_drained_nodes_are_marked(void **state)
+{
+	(void)state;
+	put_node(c, "n9", "192.0.2.9", false);
+	tell(&bed, &node);
+	set_availability("n9", FL__NODE_SPEC__AVAILABILITY__DRAIN);
+	tell(&bed, &node);
+	assert_true(mesh_state_node(&node, "n9")->drained);
+	change_leader(&node);
+	set_availability("n9", FL__NODE_SPEC__AVAILABILITY__PAUSE);
+	tell(&bed, &node);
+	assert_false(mesh_state_node(&node, "n9")->drained);
+}
+
 /* All of them have to fit into the data planes' index. */
 static void test_many_addresses_of_many_nodes(void **state)
 {
@@ -507,6 +532,7 @@ int main(void)
 	    MESH_TEST(test_own_addresses),
 	    MESH_TEST(test_mtu),
 	    MESH_TEST(test_down_nodes_are_marked),
+	    MESH_TEST(test_drained_nodes_are_marked),
 	    MESH_TEST(test_many_addresses_of_many_nodes),
 	    MESH_TEST(test_who_is_far_behind),
 	};

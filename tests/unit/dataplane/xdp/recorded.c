@@ -212,6 +212,30 @@ void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program,
 	(void)sweep, (void)maps, (void)program, (void)now_ms;
 }
 
+int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
+		    bool is_alone, struct error *error)
+{
+	(void)announcer, (void)pin_dir, (void)is_alone, (void)error;
+	if (list->count)
+		note("%u addresses announced", list->count);
+	return 0;
+}
+
+void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone)
+{
+	(void)announcer, (void)links_changed, (void)is_alone;
+}
+
+void announcer_close(struct announcer *announcer)
+{
+	(void)announcer;
+}
+
+void announcer_detach(const char *pin_dir)
+{
+	(void)pin_dir;
+}
+
 int rtnl_peer_netns(uint32_t ifindex)
 {
 	return (int)ifindex;

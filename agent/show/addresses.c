@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/show/addresses.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dataplane/addresses.h"
+
+#define ROW "%-15s  %-8s  %-9s  %-15s  %-20s  %s\n"
+
+static const char *or_else(const char *text, const char *missing)
+{
+	return text && *text ? text : missing;
+}
+
+static const char *holder_of(const struct show *s, const struct dp_address *address)
+{
+	if (!address->holder_be)
+		return NULL;
+	return or_else(names_node_of_vtep(s->names, address->holder_be), show_ip(address->holder_be));
+}
+
+static int print_json(const struct show *s, const struct dp_addresses *all)
+{
+	json_t *rows = json_array();
+
+	for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
+		json_array_append_new(rows, json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?,s:I}", "address", show_ip(a->addr_be),
+						      "announce", a->method, "state", dp_address_state_name(a->state),
+						      "interface", or_else(a->interface, NULL), "holder", holder_of(s, a),
+						      "conflict", or_else(a->conflict, NULL), "takeovers",
+						      (json_int_t)a->takeovers));
+	return show_json(rows);
+}
+
+static int print_table(const struct show *s, const struct dp_addresses *all)
+{
+	printf(ROW, "ADDRESS", "ANNOUNCE", "STATE", "INTERFACE", "HOLDER", "CONFLICT");
+	for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
+		printf(ROW, show_ip(a->addr_be), a->method, dp_address_state_name(a->state), or_else(a->interface, "-"),
+		       or_else(holder_of(s, a), "-"), or_else(a->conflict, "-"));
+	return 0;
+}
+
+int show_addresses(const struct show *s, const char *pin_dir)
+{
+	struct dp_addresses *all = dp_addresses_read(pin_dir);
+	int code;
+
+	if (!all) {
+		fprintf(stderr, "fairlead: cannot read the announced addresses: %s\n", strerror(errno));
+		return 1;
+	}
+	code = s->json ? print_json(s, all) : print_table(s, all);
+	if (all->skipped)
+		fprintf(stderr, "fairlead: %u more addresses are beyond the limit, and are not announced\n", all->skipped);
+	free(all);
+	return code;
+}

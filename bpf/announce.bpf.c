@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+/* ARP for announced addresses. Its tc filter matches only ARP, so other packets never run it. */
+#include <stdint.h>
+/* order matters */
+#include <linux/bpf.h>
+#include <linux/if_packet.h>
+#include <linux/pkt_cls.h>
+/* order matters */
+#include <bpf/bpf_helpers.h>
+
+#include "lbtables/lb_announce.h"
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__uint(max_entries, 1);
+	__type(key, uint32_t);
+	__type(value, struct lb_announce);
+} fl_announced SEC(".maps");
+
+SEC("tc")
+int fl_arp(struct __sk_buff *skb)
+{
+	const uint32_t key = 0;
+	struct lb_announce *table = bpf_map_lookup_elem(&fl_announced, &key);
+	struct lb_frame frame;
+
+	if (!table || skb->pkt_type == PACKET_OTHERHOST ||
+	    bpf_skb_pull_data(skb, skb->len < LB_ANNOUNCE_FRAME ? skb->len : LB_ANNOUNCE_FRAME))
+		return TC_ACT_UNSPEC;
+	frame = (struct lb_frame){(uint8_t *)(long)skb->data, (uint8_t *)(long)skb->data_end, skb->len};
+	if (!lb_announce_receive(table, &frame, skb->ifindex, bpf_ktime_get_ns() / 1000000))
+		return TC_ACT_UNSPEC;
+	return (int)bpf_redirect(skb->ifindex, 0);
+}
+
+char LICENSE[] SEC("license") = "Dual BSD/GPL";

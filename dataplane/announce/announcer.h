@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_ANNOUNCE_ANNOUNCER_H
+#define FL_DATAPLANE_ANNOUNCE_ANNOUNCER_H
+/*
+ * The driver's part in announcing addresses: it keeps the pinned table, the ARP filters and the routes in
+ * line with the mesh and the machine's interfaces. All three outlive the daemon. One thread at a time.
+ */
+#include "dataplane/announce/list.h"
+
+struct announcer; /* NULL while no address is announced */
+
+/* Call it once the tables forward the list's addresses. It creates, adopts or removes *announcer.
+ * is_alone: no other node is alive. pin_dir must outlive the announcer. */
+int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
+		    bool is_alone, struct error *error);
+/* At least once a second. links_changed: interfaces or their addresses may have changed. */
+void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone);
+/* The addresses stay announced. */
+void announcer_close(struct announcer *announcer);
+/* Removes routes, filters and the table at once. */
+void announcer_detach(const char *pin_dir);
+#endif

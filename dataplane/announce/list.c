@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/announce/list.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+static int compare_items(const void *a, const void *b)
+{
+	const uint32_t x = ntohl(((const struct announce_item *)a)->addr_be);
+	const uint32_t y = ntohl(((const struct announce_item *)b)->addr_be);
+
+	return (x > y) - (x < y);
+}
+
+static bool has(const struct in_addr *addresses, uint32_t count, uint32_t addr_be)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (addresses[i].s_addr == addr_be)
+			return true;
+	return false;
+}
+
+/* Returns their number, with duplicates. items NULL: only counts. */
+static uint32_t collect(const struct dp_mesh *mesh, struct announce_item *items)
+{
+	uint32_t count = 0;
+
+	for (uint32_t s = 0; s < mesh->service_count; s++) {
+		const struct balancing *options = &mesh->services[s].balancing;
+		const uint8_t method = options->announce == BALANCING_ANNOUNCE_ARP ? LB_ANNOUNCE_ARP : LB_ANNOUNCE_ROUTE;
+
+		for (uint32_t i = 0; options->announce && i < options->address_count; i++, count++)
+			if (items)
+				items[count] = (struct announce_item){.addr_be = options->addresses_be[i], .methods = method};
+	}
+	return count;
+}
+
+static void merge_and_limit(struct announce_list *list, uint32_t count, uint32_t nodes)
+{
+	const uint32_t room = ANNOUNCE_VIAS_MAX / nodes < LB_ANNOUNCED_MAX ? ANNOUNCE_VIAS_MAX / nodes : LB_ANNOUNCED_MAX;
+	uint32_t kept = 0;
+
+	qsort(list->items, count, sizeof(*list->items), compare_items);
+	for (uint32_t i = 0; i < count; i++)
+		if (kept && list->items[kept - 1].addr_be == list->items[i].addr_be)
+			list->items[kept - 1].methods |= list->items[i].methods;
+		else
+			list->items[kept++] = list->items[i];
+	list->count = kept < room ? kept : room;
+	list->skipped = kept - list->count;
+}
+
+static void add_own(struct announce_list *list, uint32_t addr_be)
+{
+	if (!has(list->addresses, list->mesh.address_count, addr_be))
+		list->addresses[list->mesh.address_count++].s_addr = addr_be;
+}
+
+/* The first addresses get the fast path: the node's main one, then the announced ones. */
+static int add_addresses(struct announce_list *list, const struct dp_mesh *mesh)
+{
+	list->addresses = calloc(mesh->address_count + list->count + 1, sizeof(*list->addresses));
+	if (!list->addresses)
+		return -ENOMEM;
+	list->mesh.addresses = list->addresses;
+	list->mesh.address_count = 0;
+	if (mesh->address_count)
+		add_own(list, mesh->addresses[0].s_addr);
+	for (uint32_t i = 0; i < list->count; i++)
+		add_own(list, list->items[i].addr_be);
+	for (uint32_t i = 0; i < mesh->address_count; i++)
+		add_own(list, mesh->addresses[i].s_addr);
+	return 0;
+}
+
+static int add_vias(struct announce_list *list, const struct dp_mesh *mesh)
+{
+	uint32_t count = 0;
+
+	list->vias = calloc(mesh->via_count + (size_t)list->count * (mesh->peer_count + 1) + 1, sizeof(*list->vias));
+	if (!list->vias)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < mesh->via_count; i++)
+		list->vias[count++] = mesh->vias[i];
+	for (uint32_t i = 0; i < list->count; i++) {
+		const uint32_t addr_be = list->items[i].addr_be;
+
+		list->items[i].is_vtep = has(mesh->peers, mesh->peer_count, addr_be);
+		list->vias[count++] = (struct lb_via){addr_be, mesh->vtep.s_addr};
+		for (uint32_t p = 0; p < mesh->peer_count; p++)
+			list->vias[count++] = (struct lb_via){addr_be, mesh->peers[p].s_addr};
+	}
+	list->mesh.vias = list->vias;
+	list->mesh.via_count = count;
+	return 0;
+}
+
+int announce_list_make(const struct dp_mesh *mesh, struct announce_list *list)
+{
+	const uint32_t count = collect(mesh, NULL);
+	int err;
+
+	*list = (struct announce_list){.mesh = *mesh};
+	if (!count)
+		return 0;
+	list->items = calloc(count, sizeof(*list->items));
+	if (!list->items)
+		return -ENOMEM;
+	collect(mesh, list->items);
+	merge_and_limit(list, count, mesh->peer_count + 1);
+	err = add_addresses(list, mesh);
+	return err ? err : add_vias(list, mesh);
+}
+
+void announce_list_free(struct announce_list *list)
+{
+	free(list->items);
+	free(list->addresses);
+	free(list->vias);
+	*list = (struct announce_list){0};
+}

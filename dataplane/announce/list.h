@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_ANNOUNCE_LIST_H
+#define FL_DATAPLANE_ANNOUNCE_LIST_H
+/*
+ * The addresses that a mesh's services announce, and the mesh in which every node has them. A node forwards
+ * an address whether or not it announces it, so a takeover changes no table. Pure.
+ */
+#include "dataplane/dataplane.h"
+#include "lbtables/lb_announce.h"
+
+/* Addresses times nodes: each pair is a via, and takes an entry of the index. */
+enum { ANNOUNCE_VIAS_MAX = 4096 };
+
+struct announce_item {
+	uint32_t addr_be;
+	uint8_t methods; /* LB_ANNOUNCE_* */
+	bool is_vtep;    /* of a node: a mistake, which must not cut that node off */
+};
+
+struct announce_list {
+	struct dp_mesh mesh;
+	struct announce_item *items; /* ascending */
+	uint32_t count, skipped;     /* all nodes skip the same ones: the highest */
+	struct in_addr *addresses;   /* for mesh */
+	struct lb_via *vias;
+};
+
+/* mesh must outlive the list. 0 or -ENOMEM; free the list in both cases. */
+int announce_list_make(const struct dp_mesh *mesh, struct announce_list *list);
+void announce_list_free(struct announce_list *list);
+#endif

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/announce/speaker.h"
+
+#include <errno.h>
+#include <netpacket/packet.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "dataplane/announce/pinned.h"
+
+struct speaker {
+	struct lb_announce *table;
+	int socket; /* bound to no protocol, so it receives nothing */
+	pthread_t thread;
+	pthread_mutex_t lock;
+	pthread_cond_t wake;
+	bool stops;
+	struct announce_timers timers[LB_ANNOUNCED_MAX];
+};
+
+/* A frame that cannot be sent counts as lost, which the election allows for. */
+static void send_frame(const struct speaker *s, const struct lb_announced *entry, unsigned int kind, uint64_t now_ms)
+{
+	const struct sockaddr_ll to = {
+	    .sll_family = AF_PACKET, .sll_protocol = LB_ETHERTYPE_ARP_BE, .sll_ifindex = (int)entry->ifindex};
+	uint8_t frame[LB_ANNOUNCE_FRAME];
+
+	announce_write_frame(frame, s->table, entry, kind, now_ms);
+	(void)sendto(s->socket, frame, sizeof(frame), 0, (const struct sockaddr *)&to, sizeof(to));
+}
+
+static void tick(struct speaker *s, uint64_t now_ms)
+{
+	for (uint32_t i = 0; i < s->table->count; i++) {
+		struct lb_announced *entry = &s->table->entries[i];
+		const unsigned int send = announce_tick(s->table, entry, &s->timers[i], now_ms);
+
+		if (send & ANNOUNCE_SEND_ANNOUNCEMENT)
+			send_frame(s, entry, ANNOUNCE_SEND_ANNOUNCEMENT, now_ms);
+		if (send & ANNOUNCE_SEND_PROBE)
+			send_frame(s, entry, ANNOUNCE_SEND_PROBE, now_ms);
+	}
+}
+
+static void *run(void *context)
+{
+	struct speaker *s = context;
+
+	pthread_mutex_lock(&s->lock);
+	while (!s->stops) {
+		const uint64_t now_ms = pinned_announce_now_ms(), next_ms = now_ms + ANNOUNCE_TICK_MS;
+		const struct timespec next = {(time_t)(next_ms / 1000), (long)(next_ms % 1000) * 1000000};
+
+		tick(s, now_ms);
+		while (!s->stops && !pthread_cond_timedwait(&s->wake, &s->lock, &next))
+			continue;
+	}
+	pthread_mutex_unlock(&s->lock);
+	return NULL;
+}
+
+static void release(struct speaker *s)
+{
+	if (s->socket >= 0)
+		close(s->socket);
+	pthread_cond_destroy(&s->wake);
+	pthread_mutex_destroy(&s->lock);
+	free(s);
+}
+
+/* Signals are for the daemon's own threads. */
+static int start_thread(struct speaker *s)
+{
+	sigset_t all, before;
+	int err;
+
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	err = -pthread_create(&s->thread, NULL, run, s);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return err;
+}
+
+int speaker_start(struct lb_announce *table, struct speaker **out)
+{
+	struct speaker *s = calloc(1, sizeof(*s));
+	pthread_condattr_t monotonic;
+	int err;
+
+	if (!s)
+		return -ENOMEM;
+	s->table = table;
+	pthread_mutex_init(&s->lock, NULL);
+	pthread_condattr_init(&monotonic);
+	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+	pthread_cond_init(&s->wake, &monotonic);
+	pthread_condattr_destroy(&monotonic);
+	s->socket = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	err = s->socket < 0 ? -errno : start_thread(s);
+	if (err)
+		release(s);
+	else
+		*out = s;
+	return err;
+}
+
+void speaker_stop(struct speaker *s)
+{
+	if (!s)
+		return;
+	pthread_mutex_lock(&s->lock);
+	s->stops = true;
+	pthread_cond_signal(&s->wake);
+	pthread_mutex_unlock(&s->lock);
+	pthread_join(s->thread, NULL);
+	release(s);
+}
+
+void speaker_lock(struct speaker *s)
+{
+	pthread_mutex_lock(&s->lock);
+}
+
+void speaker_unlock(struct speaker *s)
+{
+	pthread_mutex_unlock(&s->lock);
+}
+
+void speaker_reset(struct speaker *s, uint32_t entry)
+{
+	s->timers[entry] = (struct announce_timers){0};
+}

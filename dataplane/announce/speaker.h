@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_ANNOUNCE_SPEAKER_H
+#define FL_DATAPLANE_ANNOUNCE_SPEAKER_H
+/*
+ * Runs announce_tick for each address and sends its frames. It has a thread of its own, because a takeover
+ * must not wait for an apply, and the death of a node causes applies.
+ */
+#include "lbtables/announce.h"
+
+struct speaker;
+
+/* The table must outlive it. 0 or a negative errno. */
+int speaker_start(struct lb_announce *table, struct speaker **out);
+void speaker_stop(struct speaker *speaker); /* NULL is fine */
+/* Hold the lock to change the table's entries or readiness. */
+void speaker_lock(struct speaker *speaker);
+void speaker_unlock(struct speaker *speaker);
+/* With the lock: the entry has another address or interface now. */
+void speaker_reset(struct speaker *speaker, uint32_t entry);
+#endif

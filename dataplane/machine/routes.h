@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_MACHINE_ROUTES_H
+#define FL_DATAPLANE_MACHINE_ROUTES_H
+/* The host routes of an announced address. Users configure these numbers (docs/addresses.md). */
+#include <stdint.h>
+
+enum { ROUTES_TABLE = 241, ROUTES_PROTOCOL = 241 };
+
+enum route_kind {
+	/* In ROUTES_TABLE, which no rule uses: a routing daemon exports it. */
+	ROUTE_EXPORTED = 1,
+	/* In the main table, into the data plane by the cutter's link. It serves the node's own connections that
+	 * no socket hook has redirected, and drops packets for unpublished ports, which would loop otherwise. */
+	ROUTE_INWARD = 2,
+};
+
+/* Both return 0, also if it was so already, or a negative errno. */
+int routes_add(uint32_t addr_be, enum route_kind kind);
+int routes_delete(uint32_t addr_be, enum route_kind kind);
+#endif

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/machine/subnets.h"
+
+#include <net/if.h>
+#include <net/if_arp.h>
+#include <netinet/in.h>
+#include <netpacket/packet.h>
+#include <string.h>
+
+static uint32_t address_of(const struct sockaddr *address)
+{
+	return ntohl(((const struct sockaddr_in *)(const void *)address)->sin_addr.s_addr);
+}
+
+/* label: an interface's name, or one like eth0:1. NULL: it is no Ethernet. */
+static const struct sockaddr_ll *ethernet_of(const struct ifaddrs *all, const char *label)
+{
+	const size_t length = strcspn(label, ":");
+
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		const struct sockaddr_ll *link = (const void *)a->ifa_addr;
+
+		if (link && link->sll_family == AF_PACKET && !strncmp(a->ifa_name, label, length) &&
+		    !a->ifa_name[length])
+			return link->sll_hatype == ARPHRD_ETHER ? link : NULL;
+	}
+	return NULL;
+}
+
+/* Subnets of more than two addresses reserve their first and last (RFC 3021). */
+static bool is_host(uint32_t address, uint32_t mask)
+{
+	return ~mask <= 1 || ((address & ~mask) && (address & ~mask) != ~mask);
+}
+
+struct subnet_link subnets_find(const struct ifaddrs *all, uint32_t addr_be)
+{
+	const uint32_t address = ntohl(addr_be);
+	struct subnet_link found = {0};
+	uint32_t longest = 0;
+
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		const struct sockaddr_ll *link;
+		uint32_t mask;
+
+		if (!a->ifa_addr || a->ifa_addr->sa_family != AF_INET || !a->ifa_netmask)
+			continue;
+		mask = address_of(a->ifa_netmask);
+		if ((address_of(a->ifa_addr) ^ address) & mask)
+			continue;
+		found.is_local |= address_of(a->ifa_addr) == address;
+		if ((a->ifa_flags & (IFF_RUNNING | IFF_NOARP)) != IFF_RUNNING || mask <= longest ||
+		    !is_host(address, mask))
+			continue;
+		link = ethernet_of(all, a->ifa_name);
+		if (!link)
+			continue;
+		longest = mask;
+		found.ifindex = (uint32_t)link->sll_ifindex;
+		memcpy(found.mac, link->sll_addr, sizeof(found.mac));
+	}
+	return found;
+}
