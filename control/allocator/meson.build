@@ -1,4 +1,4 @@
 allocator_lib = static_library('allocator',
   'address.c', 'allocator.c', 'claim.c', 'network.c', 'port.c', 'range.c', 'service.c', 'task.c',
-  dependencies: orchestrator_dep)
-allocator_dep = declare_dependency(link_with: allocator_lib, dependencies: orchestrator_dep)
+  dependencies: store_balancing_dep)
+allocator_dep = declare_dependency(link_with: allocator_lib, dependencies: store_balancing_dep)

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/state.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 #include "control/store/message.h"
 
 static const Fl__EndpointSpec *endpoint_spec_of(const Fl__Service *service)

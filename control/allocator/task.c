@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/state.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 enum { FAMILIES = 2, MAC_SIZE = 6 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "control/dispatcher/internal.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 #include "control/store/message.h"
 
 static uint64_t hash_of(const uint8_t *bytes, size_t size)

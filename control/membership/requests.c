@@ -14,8 +14,8 @@
 #include "control/membership/internal.h"
 #include "control/membership/quorum.h"
 #include "control/membership/roles.h"
-#include "control/orchestrator/balancing.h"
 #include "control/proto/cluster.pb-c.h"
+#include "control/store/balancing.h"
 
 enum {
 	REQUESTS_MAX = 1024,

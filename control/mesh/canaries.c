@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "control/mesh/state.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 struct mesh_canary {
 	const char *id; /* first: control/base/id_map.h */

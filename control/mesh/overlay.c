@@ -21,8 +21,8 @@
 #include <string.h>
 
 #include "control/mesh/state.h"
-#include "control/orchestrator/balancing.h"
 #include "control/orchestrator/task.h"
+#include "control/store/balancing.h"
 
 enum { SHORT_ID_LENGTH = 12, NAMES_MAX = 3 };
 

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "control/mesh/state.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 static bool is_in_mesh(const Fl__PortConfig *port)
 {

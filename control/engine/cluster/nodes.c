@@ -2,7 +2,7 @@
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
 #include "control/membership/quorum.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 static Fl__NodeSpec__Role role_of(const Fl__Node *node)
 {

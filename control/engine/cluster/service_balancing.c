@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "control/engine/cluster/service_spec.h"
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 static int check_placing(const Fl__ContainerSpec *container, struct error *problem)
 {

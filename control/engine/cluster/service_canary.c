@@ -5,8 +5,8 @@
 
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/service_spec.h"
-#include "control/orchestrator/balancing.h"
 #include "control/orchestrator/task.h"
+#include "control/store/balancing.h"
 #include "control/store/message.h"
 #include "lbtables/ring.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Balancing options on their way from labels to the nodes. */
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 #include <errno.h>
 
@@ -238,6 +238,90 @@ static void a_cycle_of_canaries_leads_no_further(void **state)
 	assert_string_equal(percents("self"), "c:100 ");
 }
 
+enum { SERVICES = 4, TASKS = 16, STEPS = 300 };
+
+static void change_service(uint64_t *seed, uint32_t number)
+{
+	static const char *const shares[] = {"0", "25", "50", "100"};
+	char id[16], ports[16], options[48] = "";
+
+	snprintf(id, sizeof(id), "s%u", number);
+	snprintf(ports, sizeof(ports), "%u:80", 8000 + number);
+	if (random_next(seed) % 2)
+		snprintf(options, sizeof(options), "canary-of=s%u share=%s%%", (uint32_t)(random_next(seed) % SERVICES),
+			 shares[random_next(seed) % 4]);
+	if (get_service(&bed.c, id) && random_next(seed) % 5 == 0)
+		cluster_delete(&bed.c, STORE_SERVICE, id);
+	else
+		put(id, ports, options);
+}
+
+static void change_anything(uint64_t *seed, char tasks[TASKS][16], int step)
+{
+	const uint32_t what = (uint32_t)(random_next(seed) % 10), number = (uint32_t)(random_next(seed) % SERVICES);
+	const char *on = random_next(seed) % 2 ? "n1" : "n2";
+	char *task = tasks[random_next(seed) % TASKS], text[24];
+
+	snprintf(text, sizeof(text), "%s%u", what == 3 ? "weight=" : "s", number);
+	if (what < 3) {
+		change_service(seed, number);
+	} else if (what == 3) {
+		weigh(on, text);
+	} else if (*task) {
+		end(task);
+		*task = '\0';
+	} else if (get_service(&bed.c, text)) {
+		snprintf(task, sizeof(tasks[0]), "t%d", step);
+		run(task, text, on);
+	}
+}
+
+/* Each backend that takes connections in a is the same in b, and none is a task that has ended. */
+static void assert_weights_within(const struct mesh_state *a, const struct mesh_state *b)
+{
+	for (size_t s = 0; s < a->services.count; s++) {
+		const Fl__MeshService *ours = mesh_state_service(a, s), *theirs = service_of(b, ours->id);
+
+		for (size_t i = 0; i < ours->n_backends; i++) {
+			const Fl__MeshBackend *x = ours->backends[i];
+			bool found = x->state != FL__MESH_BACKEND__STATE__ACTIVE;
+
+			if (x->task_id)
+				assert_int_equal(get_task(&bed.c, x->task_id)->status->state, FL__TASK_STATE__RUNNING);
+			for (size_t k = 0; !found && k < theirs->n_backends; k++) {
+				const Fl__MeshBackend *y = theirs->backends[k];
+
+				found = y->state == x->state && y->weight == x->weight && !strcmp(y->task_id, x->task_id);
+			}
+			assert_true(found);
+		}
+	}
+}
+
+/* A leader that follows each change tells the same weights as one that reads the store afresh. */
+static void any_history_gives_the_weights_of_the_store(void **state)
+{
+	uint64_t seed = random_seed();
+	char tasks[TASKS][16] = {""};
+
+	(void)state;
+	for (int step = 0; step < STEPS; step++) {
+		struct mesh_bed fresh = {.table = mesh_table_new()};
+		struct mesh_state expected = {0};
+
+		change_anything(&seed, tasks, step);
+		tell(&bed, &node);
+		assert_int_equal(mesh_table_reset(fresh.table, view(&bed.c), NULL), 0);
+		tell(&fresh, &expected);
+		assert_weights_within(&node, &expected);
+		assert_weights_within(&expected, &node);
+		mesh_state_clear(&expected);
+		mesh_table_free(fresh.table);
+		if (step % 50 == 49)
+			change_leader();
+	}
+}
+
 static void upgrade(const char *id)
 {
 	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
@@ -284,6 +368,7 @@ int main(void)
 	    TEST(a_canary_takes_its_share),
 	    TEST(a_former_canary_drains_until_its_task_ends),
 	    TEST(a_cycle_of_canaries_leads_no_further),
+	    TEST(any_history_gives_the_weights_of_the_store),
 	    TEST(an_older_node_and_an_option_exclude_each_other),
 	};
 

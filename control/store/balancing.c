@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#include "control/orchestrator/balancing.h"
+#include "control/store/balancing.h"
 
 #include <errno.h>
 #include <string.h>

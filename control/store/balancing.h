@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_CONTROL_ORCHESTRATOR_BALANCING_H
-#define FL_CONTROL_ORCHESTRATOR_BALANCING_H
+#ifndef FL_CONTROL_STORE_BALANCING_H
+#define FL_CONTROL_STORE_BALANCING_H
 /*
  * The balancing options (lbtables/balancing.h) in the store's labels, and the nodes that know them. Pure.
  *
