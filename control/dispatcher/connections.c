@@ -312,8 +312,11 @@ static int take_open(struct connection *connection, const Fl__SessionOpen *open)
 		redirect(connection);
 		return 0;
 	}
-	/* Without an answer the node waits for its timeout before it tries again. */
-	return is_admitted(node, open->description) ? begin_session(connection, node, open) : 0;
+	if (!is_admitted(node, open->description)) {
+		dispatcher_connection_free(connection); /* it tries again, with a growing delay */
+		return 0;
+	}
+	return begin_session(connection, node, open);
 }
 
 static int take_report(struct connection *connection, uint64_t call, const Fl__TaskReport *report)

@@ -604,6 +604,43 @@ static void agents_follow_the_leader(void **state)
 	assert_int_equal(counts(&nodes[0]).connections, 2);
 }
 
+static void weigh(const struct node *node, char *weight)
+{
+	struct transaction *transaction = transaction_new(manager_now(first->manager), false);
+	Fl__Node changed = *(const Fl__Node *)store_get(view(), STORE_NODE, node->id);
+	Fl__KeyValue label = FL__KEY_VALUE__INIT, *labels = &label;
+	Fl__NodeSpec spec = *changed.spec;
+
+	label.key = (char *)(uintptr_t) "fairlead.lb.weight";
+	label.value = weight;
+	spec.labels = &labels;
+	spec.n_labels = 1;
+	changed.spec = &spec;
+	assert_int_equal(transaction_update(transaction, &changed.base), 0);
+	assert_int_equal(test_host_propose(first, transaction), 0);
+}
+
+static bool is_refused(void *context)
+{
+	const struct dispatcher_node *there = id_map_get(&first->dispatcher->nodes, ((struct node *)context)->id);
+
+	return there->refusal;
+}
+
+/* The simulated agent reports no feature level, as one of version 0.1.0. */
+static void an_old_node_gets_a_session_once_no_option_is_in_use(void **state)
+{
+	(void)state;
+	start(&nodes[1]);
+	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__READY);
+	weigh(&nodes[1], (char[]){"2"});
+	start(&nodes[0]);
+	assert_true(holds(is_refused, &nodes[0]));
+	assert_false(is_connected(&nodes[0]));
+	weigh(&nodes[1], (char[]){"1"});
+	assert_null(wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__READY)->status->message);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -628,6 +665,7 @@ int main(void)
 	    TEST(who_leaves_is_down_at_once),
 	    TEST(who_was_removed_is_told),
 	    TEST(agents_follow_the_leader),
+	    TEST(an_old_node_gets_a_session_once_no_option_is_in_use),
 	};
 
 	signal(SIGPIPE, SIG_IGN);
