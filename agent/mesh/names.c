@@ -164,6 +164,17 @@ const struct balancing *names_options_of(const struct names *n, const char *serv
 	return found ? &found->balancing : &none;
 }
 
+const char *names_service_with_options(const struct names *n, size_t i)
+{
+	return i < n->options_count ? n->options[i].service : NULL;
+}
+
+const struct names_backend *names_backends(const struct names *n, size_t *count)
+{
+	*count = n->backend_count;
+	return n->backends;
+}
+
 const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published,
 				  uint32_t address_be)
 {

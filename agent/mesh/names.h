@@ -30,6 +30,10 @@ struct names_backend {
 void names_print_options(FILE *f, const char *service, const struct balancing *options);
 /* Never NULL; service may be. */
 const struct balancing *names_options_of(const struct names *n, const char *service);
+/* The services that have any, one by one; NULL: past the last. */
+const char *names_service_with_options(const struct names *n, size_t i);
+/* Of all services. */
+const struct names_backend *names_backends(const struct names *n, size_t *count);
 
 /* NULL: not known. address_be 0: the service that names no address. */
 const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published,

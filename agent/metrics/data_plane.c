@@ -8,6 +8,7 @@
 
 #include "agent/mesh/names.h"
 #include "agent/metrics/addresses.h"
+#include "agent/metrics/balancing.h"
 #include "agent/metrics/mode.h"
 #include "agent/metrics/page.h"
 #include "control/base/text_pool.h"
@@ -238,7 +239,7 @@ static void read_tasks(struct reading *r)
 		if (!task.addr_be || dp_view_task(r->view, i, &b->task))
 			continue;
 		known = names_backend_of(r->names, NULL, task.mac);
-		b->service = known ? known->service : "";
+		b->service = !known ? "" : *known->canary ? known->canary : known->service;
 		b->node = "";
 		inet_ntop(AF_INET, &task.addr_be, b->name, sizeof(b->name));
 		b->open = open[i];
@@ -466,6 +467,7 @@ static void print_all(struct reading *r)
 	mode_metrics_print(r->page, r->view);
 	print_verdicts(r);
 	print_services(r);
+	balancing_metrics_print(r->page, r->names);
 	for (size_t i = 0; i < sizeof(backend_families) / sizeof(backend_families[0]); i++)
 		print_family(r->page, &backend_families[i], r->backends, r->backend_count,
 			     "backend");

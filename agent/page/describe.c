@@ -8,6 +8,7 @@
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
 #include "control/orchestrator/task.h"
+#include "control/store/balancing.h"
 
 enum {
 	WORD_SIZE = 32,
@@ -72,16 +73,17 @@ char *describe_node(const Fl__Node *node)
 			      : status                            ? status->message
 								  : NULL;
 	const char *vtep = description ? description->vtep : NULL;
+	const uint16_t weight = node_weight(node->spec);
 
 	return print(
-	    json_pack("{s:o*, s:o, s:o, s:o, s:b, s:s*, s:o*}", "name", said(name), "state",
+	    json_pack("{s:o*, s:o, s:o, s:o, s:b, s:s*, s:o*, s:o*}", "name", said(name), "state",
 		      word(&fl__node_status__state__descriptor, status ? (int)status->state : 0),
 		      "availability",
 		      word(&fl__node_spec__availability__descriptor,
 			   node->spec ? (int)node->spec->availability : 0),
 		      "role", word(&fl__node_spec__role__descriptor, (int)node->role), "leader",
 		      node->manager_status && node->manager_status->leader, "address", vtep,
-		      "message", said(message)));
+		      "message", said(message), "weight", weight != 1 ? json_integer(weight) : NULL));
 }
 
 static json_t *ports(const Fl__Service *service)
@@ -113,6 +115,8 @@ char *describe_service(const Fl__Service *service)
 {
 	const Fl__ServiceSpec *spec = service->spec;
 	const Fl__ServiceMode *mode = spec ? spec->mode : NULL;
+	const struct balancing options = service_balancing_in_force(service);
+	char line[BALANCING_LINE_SIZE];
 	const bool is_job = mode && (mode->replicated_job || mode->global_job);
 	json_t *object = json_pack("{s:o*, s:o*, s:b, s:o, s:o*, s:o*}", "name",
 				   said(spec && spec->name ? spec->name : service->id), "image",
@@ -120,6 +124,9 @@ char *describe_service(const Fl__Service *service)
 				   ports(service), "update", update(service->update_status),
 				   "message", said(service->allocation_error));
 
+	balancing_format_line(&options, line);
+	if (object && *line)
+		json_object_set_new(object, "options", json_string(line));
 	if (object && mode && mode->replicated)
 		json_object_set_new(object, "replicas",
 				    json_integer((json_int_t)mode->replicated->replicas));

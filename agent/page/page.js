@@ -143,6 +143,7 @@ function drawNode(element, node) {
 		name: node.name, role: node.leader ? "leader" : node.role, address: node.address,
 		state: node.state !== "ready" ? node.state : drains ? { drain: "draining", pause: "paused" }[node.availability] : "",
 		message: node.message, announces: announces(node, own),
+		weight: node.weight === undefined ? "" : `weight ${node.weight}`,
 		link: own ? "this node" : link || history.has(way) ? `→ ${size(link?.in || 0)}${link?.new ? `, ${link.new} new/s` : ""}` : "",
 	});
 	spark($(".link", element), way);
@@ -161,6 +162,7 @@ function drawService(element, service) {
 		count: service.job ? plural(tasks.length, "task") : `${tasks.filter(task => task.state === "running").length}/${wanted}`,
 		ports: service.ports.map(port => `${port.published}→${port.target}${port.protocol === "tcp" ? "" : "/" + port.protocol}`)
 			.join(" "),
+		options: service.options,
 		image: lastName(service.image),
 		update: going ? `${state === "updating" ? "updating" : "rolling back"}: ${fresh} of ${wanted} new` : stands ? "update paused" : "",
 		message: service.message || (stands ? service.update.message : ""),

@@ -64,6 +64,24 @@ static void services_and_backends(void **state)
 	assert_null(strstr(page, "fairlead_tunnel_ready{node=\"host0\"}"));
 }
 
+static void options_weights_and_shares(void **state)
+{
+	char path[80];
+	FILE *names;
+
+	(void)state;
+	snprintf(path, sizeof(path), "%s/names", view.run_dir);
+	names = fopen(path, "a");
+	assert_non_null(names);
+	fputs("options web return=dsr\nbackend web host2 0902ff0a 020000ff0209 6 active next\n", names);
+	fclose(names);
+	print();
+	says("fairlead_service_option_info{service=\"web\",option=\"return\",value=\"dsr\"} 1\n");
+	says("fairlead_backend_weight{service=\"web\",backend=\"10.255.0.1\",node=\"host0\"} 2\n");
+	says("fairlead_backend_share_ratio{service=\"web\",backend=\"10.255.1.1\",node=\"host1\"} 0\n"
+	     "fairlead_backend_share_ratio{service=\"web\",backend=\"10.255.2.9\",node=\"host2\",canary=\"next\"} 0.75\n");
+}
+
 static void mode_and_self_test(void **state)
 {
 	(void)state;
@@ -203,6 +221,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, tear_down)
 	const struct CMUnitTest tests[] = {
 	    CASE(services_and_backends),
+	    CASE(options_weights_and_shares),
 	    CASE(mode_and_self_test),
 	    CASE(tasks),
 	    CASE(what_has_the_same_labels),

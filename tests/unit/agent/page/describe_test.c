@@ -27,6 +27,7 @@ static void a_service(void **state)
 	Fl__ServiceSpec spec = FL__SERVICE_SPEC__INIT;
 	Fl__UpdateStatus update = FL__UPDATE_STATUS__INIT;
 	Fl__Service service = FL__SERVICE__INIT;
+	Fl__KeyValue label = FL__KEY_VALUE__INIT, *labels = &label;
 	char *environment[] = {text("PASSWORD=secret")};
 	AUTO_FREE char *said = NULL;
 
@@ -42,6 +43,10 @@ static void a_service(void **state)
 	container.n_env = 1;
 	template.container_spec = &container;
 	spec.name = text("web");
+	label.key = text("fairlead.lb.return");
+	label.value = text("dsr");
+	spec.labels = &labels;
+	spec.n_labels = 1;
 	spec.mode = &mode;
 	spec.task_template = &template;
 	update.state = FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED;
@@ -56,7 +61,7 @@ static void a_service(void **state)
 	    "{\"name\":\"web\",\"image\":\"nginx:1.22.0\",\"job\":false,"
 	    "\"ports\":[{\"published\":8000,\"target\":80,\"protocol\":\"tcp\",\"host\":false}],"
 	    "\"update\":{\"state\":\"rollback_started\",\"message\":\"too many failed\"},"
-	    "\"replicas\":3}");
+	    "\"options\":\"return=dsr\",\"replicas\":3}");
 }
 
 static void a_task(void **state)

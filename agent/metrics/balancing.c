@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/metrics/balancing.h"
+
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/metrics/page.h"
+#include "lbtables/ring.h"
+
+struct row {
+	const struct names_backend *backend;
+	double share;
+};
+
+static int compare_rows(const void *a, const void *b)
+{
+	const struct names_backend *x = ((const struct row *)a)->backend, *y = ((const struct row *)b)->backend;
+	const int order = strcmp(x->service, y->service);
+
+	return order ? order : memcmp(&x->address, &y->address, sizeof(x->address));
+}
+
+/* The shares of one service's backends, by the weights that its ring is built from. */
+static void share_out(struct row *rows, uint32_t count, uint32_t scheduler, struct ring_backend *scratch)
+{
+	double total = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct names_backend *b = rows[i].backend;
+
+		scratch[i] = (struct ring_backend){ring_name(b->mac, sizeof(b->mac)),
+						   (uint16_t)(strcmp(b->state, "active") == 0 ? b->weight : 0)};
+	}
+	ring_weigh(scratch, count, scheduler);
+	for (uint32_t i = 0; i < count; i++)
+		total += scratch[i].weight;
+	for (uint32_t i = 0; i < count; i++)
+		rows[i].share = scratch[i].weight ? scratch[i].weight / total : 0;
+}
+
+static void print_options(FILE *page, const struct names *names)
+{
+	static const char name[] = "fairlead_service_option_info";
+	char text[BALANCING_TEXT_SIZE];
+	const char *service;
+
+	page_family(page, name, PAGE_GAUGE, "A balancing option that the service sets, and its value.");
+	for (size_t i = 0; (service = names_service_with_options(names, i)); i++)
+		BALANCING_FOR_EACH (option)
+			if (balancing_format(option, names_options_of(names, service), text))
+				page_count(page, name, 1, "service", service, "option", option->name, "value", text, NULL);
+}
+
+static void print_row(FILE *page, const char *name, const struct names_backend *b, double value)
+{
+	char address[INET_ADDRSTRLEN];
+
+	inet_ntop(AF_INET, &b->address, address, sizeof(address));
+	page_number(page, name, value, "service", b->service, "backend", address, "node", b->node,
+		    *b->canary ? "canary" : NULL, b->canary, NULL);
+}
+
+static void print_rows(FILE *page, const struct row *rows, size_t count)
+{
+	static const char weight[] = "fairlead_backend_weight", share[] = "fairlead_backend_share_ratio";
+
+	page_family(page, weight, PAGE_GAUGE, "The backend's weight among those of the service.");
+	for (size_t i = 0; i < count; i++)
+		print_row(page, weight, rows[i].backend, rows[i].backend->weight);
+	page_family(page, share, PAGE_GAUGE, "The backend's intended share of the service's new connections.");
+	for (size_t i = 0; i < count; i++)
+		print_row(page, share, rows[i].backend, rows[i].share);
+}
+
+void balancing_metrics_print(FILE *page, const struct names *names)
+{
+	size_t count;
+	const struct names_backend *backends = names_backends(names, &count);
+	struct row *rows = calloc(count + 1, sizeof(*rows));
+	struct ring_backend *scratch = calloc(count + 1, sizeof(*scratch));
+
+	print_options(page, names);
+	if (rows && scratch) {
+		for (size_t i = 0; i < count; i++)
+			rows[i].backend = &backends[i];
+		qsort(rows, count, sizeof(*rows), compare_rows);
+		for (size_t first = 0, end = 0; first < count; first = end) {
+			const char *service = rows[first].backend->service;
+
+			while (end < count && strcmp(rows[end].backend->service, service) == 0)
+				end++;
+			share_out(&rows[first], (uint32_t)(end - first), names_options_of(names, service)->scheduler,
+				  scratch);
+		}
+		print_rows(page, rows, count);
+	}
+	free(scratch);
+	free(rows);
+}
