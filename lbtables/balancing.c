@@ -266,7 +266,7 @@ static void format_announce(const struct balancing *from, char text[BALANCING_TE
 		FORMAT(text, "%s", announcements[from->announce]);
 }
 
-#define NAMED(suffix) .name = suffix, .label = BALANCING_LABEL_PREFIX suffix, .flag = "lb-" suffix
+#define NAMED(suffix) .name = (suffix), .label = BALANCING_LABEL_PREFIX suffix, .flag = "lb-" suffix
 
 static const struct balancing_option table[] = {
     {NAMED("address"), .key = "addresses", .is_list = true,
