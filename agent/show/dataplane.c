@@ -119,8 +119,12 @@ int show_dataplane(const struct show *s)
 	uplink_follow(show_uplink_name(s, r.uplink), &r.nic);
 	if (s->json)
 		return show_json(running_json(s, &r));
-	printf("driver     %s\nuplink     %s, %s, MTU %u\n", r.has_dpdk ? "dpdk" : "xdp", r.uplink,
-	       show_uplink_mode(s), s->tables->config->uplink_mtu);
+	printf("driver     %s\n", r.has_dpdk ? "dpdk" : "xdp");
+	if (s->tables->config->uplink_ifindex)
+		printf("uplink     %s, %s, MTU %u\n", r.uplink, show_uplink_mode(s),
+		       s->tables->config->uplink_mtu);
+	else /* a dedicated device's forwarder runs outside a cluster too */
+		puts("uplink     passes all traffic to the kernel, because this node has no mesh yet");
 	if (*r.status.reason)
 		printf("why tc     %s\n", r.status.reason);
 	if (*r.ipsec)

@@ -138,6 +138,8 @@ static void what_forwards(void **state)
 	assert_shown("usage", "uplink: lo, tc, MTU 1500\n");
 	view.node.tables.config->uplink_ifindex = 99999;
 	assert_shown("dataplane", "uplink (gone), ");
+	view.node.tables.config->uplink_ifindex = 0;
+	assert_shown("dataplane", "uplink passes all traffic to the kernel");
 	view.has_dpdk = true;
 	view.dpdk = (struct dp_dpdk){.pid = 7,
 				     .uptime_s = 8,
