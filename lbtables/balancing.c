@@ -280,17 +280,17 @@ static const struct balancing_option table[] = {
      .values = "one of none, arp, route",
      .parse = parse_announce, .format = format_announce},
     {NAMED("scheduler"), .key = "scheduler",
-     .level = 0,
+     .level = 1,
      .help = "How a new connection gets its task (mh)",
      .values = "one of mh, sh, rr, wrr, lc, wlc, sed, nq, twos, fo",
      .parse = parse_scheduler, .format = format_scheduler},
     {NAMED("affinity"), .key = "affinity",
-     .level = 0,
+     .level = 1,
      .help = "Keep a client on its task for this long: 10m[,/24]",
      .values = "a time from 1s to 24h and an optional prefix length, such as 10m or 10m,/24",
      .parse = parse_affinity, .format = format_affinity},
     {NAMED("max-connections"), .key = "max_connections",
-     .level = 0,
+     .level = 1,
      .help = "Open connections of each task at most",
      .values = "a whole number from 1 to 1000000",
      .parse = parse_max_connections, .format = format_max_connections},
@@ -326,6 +326,9 @@ int balancing_check(const struct balancing *options, struct error *error)
 {
 	if (options->announce && !options->address_count)
 		return error_set(error, -EINVAL, "announce needs the addresses to announce; set them too");
+	if (options->scheduler == BALANCING_FO && options->max_connections)
+		return error_set(error, -EINVAL, "the scheduler fo uses one task, and cannot spill over at max-connections; "
+						 "use wlc or no limit");
 	if (*options->canary_of && !options->has_share)
 		return error_set(error, -EINVAL, "canary-of needs a share, such as share=10%%");
 	if (options->has_share && !*options->canary_of)

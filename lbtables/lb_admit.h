@@ -3,6 +3,7 @@
 #define FL_LBTABLES_LB_ADMIT_H
 /* Updates or makes the flow of a packet that a task of this node is about to get. */
 #include "lbtables/lb_ask.h"
+#include "lbtables/lb_load.h"
 
 lb_inline int lb_refuse_arrival(struct lb_arrival *a, int reason)
 {
@@ -34,7 +35,11 @@ lb_inline int lb_admit_anew(struct lb_env *env, struct lb_arrival *a, uint32_t s
 		refusal = lb_flow_insert(env, a->key, value);
 	if (!refusal && a->spilled)
 		lb_env_spill_remove(env, &(struct lb_spill_key){a->key, a->port.target_port_be});
-	return refusal ? lb_refuse_arrival(a, refusal) : LB_ADMIT;
+	if (refusal)
+		return lb_refuse_arrival(a, refusal);
+	if (lb_flow_is_active(a->key, value))
+		lb_load_add(env, a->port.ring, a->task, 1);
+	return LB_ADMIT;
 }
 
 /* The commonest new flow, in the fewest steps: a->absent holds for a->task. */
@@ -68,8 +73,10 @@ lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
 	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be, lb_env_ticks(env), state);
 	if (a->spilled)
 		lb_flow_unspill(env, a->key, a->port.target_port_be, value);
-	else if (value != a->value)
-		lb_flow_replace(env, a->key, a->value, value); /* the winner of a race is as right */
+	else if (value != a->value && lb_flow_replace(env, a->key, a->value, value))
+		return LB_ADMIT; /* the winner of the race is as right */
+	if (lb_flow_deactivates(a->value, value))
+		lb_load_release(env, a->port.ring, a->task);
 	return LB_ADMIT;
 }
 

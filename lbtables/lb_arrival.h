@@ -9,6 +9,17 @@
 
 #include "lbtables/lb_types.h"
 
+/* The choice among a service's local tasks (lb_locals.h). Backends are indexes. */
+struct lb_choice {
+	uint64_t rank;    /* of the best one: its load in the upper half */
+	uint64_t client;  /* key in the affinity table; 0: the service has no affinity */
+	uint64_t binding; /* lb_binding_find */
+	uint32_t region, next;
+	uint32_t drawn[2];
+	uint32_t best; /* 0: none takes the connection */
+	bool full;     /* one is at its limit */
+};
+
 struct lb_arrival {
 	/* The packet. */
 	uint64_t hash; /* lb_flow_hash */
@@ -34,6 +45,8 @@ struct lb_arrival {
 	uint32_t found; /* enum lb_found */
 	uint32_t lookups; /* that a walk has made on this node */
 
+	struct lb_choice choice;
+
 	/* The outcome. */
 	struct lb_search search; /* as it arrived; with LB_FORWARD, as it leaves */
 	uint32_t backend;        /* LB_FORWARD */
@@ -57,8 +70,10 @@ enum lb_outcome {
 	LB_REFUSE,
 	LB_LEAVE,   /* to tc, or to the kernel */
 	LB_TOO_BIG, /* answer by ICMP; the MTU is in search.word */
+	LB_FULL,    /* answer by ICMP: all tasks are at their limit */
 	/* Inside the slow path: */
 	LB_GO_ON,     /* no outcome yet */
+	LB_PLACE,     /* lb_schedule decides */
 	LB_HAS,       /* task has the connection, as found says */
 	LB_HAS_MOVED, /* the same, and the search's origin does not know it */
 	LB_OPEN,      /* task gets the packet, and a flow for it if it has none */

@@ -51,4 +51,14 @@ lb_inline struct lb_flow_bucket *lb_env_flows(struct lb_env *env, uint32_t bucke
 {
 	return bucket < LB_ENV_TABLES(env)->flow_buckets ? &LB_ENV_TABLES(env)->flows[bucket] : NULL;
 }
+lb_inline int64_t *lb_env_load(struct lb_env *env, uint32_t task)
+{
+	return LB_ENV_TABLES(env)->loads && task < LB_TASKS_MAX ? &LB_ENV_TABLES(env)->loads[task] : NULL;
+}
+lb_inline struct lb_flow_bucket *lb_env_bindings(struct lb_env *env, uint32_t bucket)
+{
+	const struct lb_tables *tables = LB_ENV_TABLES(env);
+
+	return tables->binding_buckets ? &tables->bindings[bucket % tables->binding_buckets] : NULL;
+}
 #endif

@@ -153,6 +153,18 @@ lb_inline void lb_flow_update(struct lb_flow *way, uint64_t old_value, uint64_t 
 		__sync_val_compare_and_swap(&way->value, old_value, new_value);
 }
 
+/* The larger of two numbers below 2^63 without a branch: the verifier would otherwise follow each
+ * of the many orders of eight entries. */
+lb_inline uint64_t lb_max(uint64_t a, uint64_t b)
+{
+	uint64_t below = a - b, mask = (uint64_t)((int64_t)below >> 63);
+
+#ifdef __bpf__
+	__asm__ __volatile__("" : "+r"(mask));
+#endif
+	return b + (below & ~mask);
+}
+
 enum lb_flow_rank {
 	LB_RANK_ESTABLISHED = 1,
 	LB_RANK_UDP,

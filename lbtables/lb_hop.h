@@ -46,6 +46,12 @@ lb_inline int lb_hop_to_node(struct lb_env *env, struct lb_arrival *a, uint32_t 
 	return lb_hop(env, a, step, reason);
 }
 
+lb_inline bool lb_may_hint(struct lb_env *env, const union lb_backend *owner)
+{
+	return lb_is_elsewhere(lb_backend_kind(owner)) &&
+	       (lb_roster_flags(env, lb_backend_vtep(owner)) & LB_NODE_LOST) != LB_NODE_LOST;
+}
+
 /*
  * a->task has the connection. XDP cannot send a second packet, so the packet itself goes back to tell the
  * origin, which notes a redirect and sends it here again. A fragment is delivered at once, because the
@@ -72,6 +78,28 @@ lb_cold int lb_hop_found(struct lb_env *env, struct lb_arrival *a)
 	a->search.origin_be = own_be;
 	a->search.word = a->task;
 	return lb_hop(env, a, LB_STEP_FOUND, LB_REASON_SEARCH_FOUND);
+}
+
+/* The owner of a hash in the ring at that depth of the history. Sets a->backend and returns the generation's
+ * bit in lb_search.asked; 0: there is no such ring. */
+lb_cold uint32_t lb_older_owner(struct lb_env *env, struct lb_arrival *a, uint32_t depth, uint64_t hash)
+{
+	const struct lb_ring *ring = (const struct lb_ring *)0;
+	uint32_t id;
+
+	if (!env || !a)
+		return 0;
+	id = a->port.ring;
+	for (uint32_t i = 0; i <= depth && i < LB_GENERATIONS_MAX; i++) {
+		ring = id ? lb_env_ring(env, id) : (const struct lb_ring *)0;
+		if (!ring)
+			return 0;
+		id = ring->prev;
+	}
+	if (!ring)
+		return 0;
+	a->backend = lb_ring_pick(env, ring, hash);
+	return 1U << (ring->generation % 8);
 }
 
 /* The slot's owner in the newest ring: LB_ADMIT for a task of this node, by now a->task; LB_FORWARD for

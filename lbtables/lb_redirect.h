@@ -20,6 +20,14 @@ lb_inline const struct lb_redirect *lb_redirect_find(struct lb_env *env, const s
 	return (const struct lb_redirect *)0;
 }
 
+lb_inline void lb_redirect_forget(struct lb_env *env, const struct lb_arrival *a)
+{
+	struct lb_redirect *redirect = (struct lb_redirect *)lb_redirect_find(env, a);
+
+	if (redirect)
+		lb_write_once(&redirect->hash, 0);
+}
+
 lb_cold int lb_redirect_note(struct lb_env *env, const struct lb_arrival *a, uint32_t vtep_be,
 			     uint32_t task)
 {

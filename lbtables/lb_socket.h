@@ -107,6 +107,8 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 		return 0;
 	hash = lb_flow_hash_words(config->key, dial->socket,
 				  (uint64_t)try << 32 | (uint32_t)dial->udp << 16 | dial->port_be);
+	if (!try) /* another node sees the connection come from the VTEP */
+		hash = lb_slot_hash(env, config, u.port, config->vtep_be, hash);
 	backend = lb_env_backend(env, lb_ring_pick(env, ring, hash));
 	if (!backend)
 		return 0;

@@ -48,8 +48,12 @@ int lb_tables_alloc(struct lb_tables *t)
 	t->index = table_alloc(t->index_buckets, sizeof(*t->index));
 	t->access = table_alloc(LB_ACCESS_ROWS, sizeof(*t->access));
 	t->flows = table_alloc(t->flow_buckets, sizeof(*t->flows));
+	t->loads = table_alloc(LB_TASKS_MAX, sizeof(*t->loads));
+	t->binding_buckets = or_default(t->binding_buckets,
+					t->flow_buckets < LB_BINDING_BUCKETS ? t->flow_buckets : LB_BINDING_BUCKETS);
+	t->bindings = table_alloc(t->binding_buckets, sizeof(*t->bindings));
 	if (t->config && t->ports && t->rings && t->slots && t->backends && t->tasks && t->vias &&
-	    t->index && t->access && t->flows && t->settings)
+	    t->index && t->access && t->flows && t->settings && t->loads && t->bindings)
 		return 0;
 	lb_tables_free(t);
 	return -ENOMEM;
@@ -68,5 +72,7 @@ void lb_tables_free(struct lb_tables *t)
 	free(t->index);
 	free(t->access);
 	free(t->flows);
+	free(t->loads);
+	free(t->bindings);
 	memset(t, 0, sizeof(*t));
 }

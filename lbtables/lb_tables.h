@@ -21,6 +21,10 @@ struct lb_tables {
 	struct lb_index_bucket *index;
 	struct lb_access *access; /* LB_ACCESS_ROWS */
 	struct lb_flow_bucket *flows;
+	/* The data plane writes these two, like the flows. reach does not map them. */
+	int64_t *loads; /* LB_TASKS_MAX */
+	struct lb_flow_bucket *bindings;
+	uint32_t binding_buckets; /* on the heap: as many as flow buckets, up to LB_BINDING_BUCKETS */
 	uint32_t ring_count, slot_count, backend_count, index_buckets, flow_buckets;
 	/* The big tables may be here only as far as somebody asked: the first count entries of the
 	 * part can be used from then on. 0 or a negative errno. NULL: all is here. */

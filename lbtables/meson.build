@@ -1,5 +1,5 @@
 lbtables = static_library('lbtables', 'announce.c', 'ring.c', 'ring_checksum.c', 'ring_weigh.c', 'tables.c', 'tables_index.c', 'tables_service.c',
-  'tables_settings.c', 'tables_roster.c', 'tables_detour.c', 'tables_access.c', 'access.c', 'access_text.c', 'balancing.c', 'extent.c', 'flows.c', 'lb_tables.c',
+  'tables_settings.c', 'tables_roster.c', 'tables_detour.c', 'tables_access.c', 'access.c', 'access_text.c', 'balancing.c', 'census.c', 'extent.c', 'flows.c', 'lb_tables.c',
   'policies.c',
   'frontends.c', 'shares.c', 'tables_frontends.c',
   dependencies: [jemalloc_dep, m_dep])

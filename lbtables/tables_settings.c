@@ -65,6 +65,7 @@ static void inherit_hints(struct lb_settings *s, const struct lb_settings *old, 
 		return;
 	s->flags |= (uint8_t)((old->flags & LB_SETTINGS_HINTS) | (rehashed ? LB_SETTINGS_HINT_FORMER : 0));
 	s->former_prefix = rehashed ? old->source_prefix : old->former_prefix;
+	s->former_depth = (uint8_t)((rehashed ? 0 : old->former_depth) + new_generation);
 }
 
 static uint32_t weight_of(const struct tables_service *service, const struct tables_backend *b)

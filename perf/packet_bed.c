@@ -101,6 +101,8 @@ static int map_tables(struct packet_bed *bed)
 	    {x->maps.fl_vias, (void **)&l->vias, NULL},
 	    {x->maps.fl_index, (void **)&l->index, &l->index_buckets},
 	    {x->maps.fl_access, (void **)&l->access, NULL},
+	    {x->maps.fl_loads, (void **)&l->loads, NULL},
+	    {x->maps.fl_bindings, (void **)&l->bindings, &l->binding_buckets},
 	    {x->maps.fl_flows, (void **)&l->flows, &l->flow_buckets},
 	};
 	int err = 0;

@@ -28,7 +28,7 @@ enum packet_program {
 };
 
 enum {
-	PACKET_MAPS = 11, /* the arrays of struct lb_tables */
+	PACKET_MAPS = 13, /* the arrays of struct lb_tables */
 	PACKET_FRAME_MAX = 256,
 };
 

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "agent/show/trace_floods.h"
 #include "lbtables/access.h"
@@ -74,8 +75,9 @@ static void say_ring(const struct show *s, struct lb_env *env, const char *servi
 		     const struct trace *t, struct lb_port port)
 {
 	const struct lb_config *c = s->tables->config;
-	uint64_t hash =
-	    lb_flow_hash(c->key, t->saddr_be, t->daddr_be, t->sport_be, t->dport_be, t->protocol);
+	const uint64_t hash =
+	    lb_slot_hash(env, c, port, t->saddr_be,
+			 lb_flow_hash(c->key, t->saddr_be, t->daddr_be, t->sport_be, t->dport_be, t->protocol));
 	uint32_t depth = 0;
 
 	for (uint32_t id = port.ring; id && id < s->tables->ring_count && depth < LB_GENERATIONS_MAX;
@@ -166,22 +168,82 @@ static void say_verdict(const struct show *s, const struct lb_verdict *v, const 
 	(void)s;
 }
 
-/* Flows are written by the decision: it gets a copy of them. */
+/* NULL: no memory, or the data plane is of a release without that table. */
+static void *copy_of(const void *table, size_t bytes)
+{
+	void *copy = table ? aligned_alloc(64, (bytes + 63) / 64 * 64) : NULL;
+
+	return copy ? memcpy(copy, table, bytes) : NULL;
+}
+
+static void free_env(struct lb_env *env)
+{
+	free(env->tables->flows);
+	free(env->tables->backends);
+	free(env->tables->settings);
+	free(env->tables->loads);
+	free(env->tables->bindings);
+	free(env->floods);
+	free(env);
+}
+
+/* The decision gets copies of the tables that it writes. */
 static struct lb_env *private_env(const struct lb_tables *tables, struct lb_tables *copy)
 {
 	struct lb_env *env = calloc(1, sizeof(*env));
-	size_t bytes = tables->flow_buckets * sizeof(*tables->flows);
+	struct timespec now;
 
-	*copy = *tables;
-	copy->flows = aligned_alloc(64, bytes);
-	if (!env || !copy->flows) {
-		free(env);
-		free(copy->flows);
+	if (!env)
 		return NULL;
-	}
-	memcpy(copy->flows, tables->flows, bytes);
+	*copy = *tables;
+	copy->flows = copy_of(tables->flows, tables->flow_buckets * sizeof(*tables->flows));
+	copy->backends = copy_of(tables->backends, tables->backend_count * sizeof(*tables->backends));
+	copy->settings = copy_of(tables->settings, tables->ring_count * sizeof(*tables->settings));
+	copy->loads = copy_of(tables->loads, LB_TASKS_MAX * sizeof(*tables->loads));
+	copy->bindings = copy_of(tables->bindings, tables->binding_buckets * sizeof(*tables->bindings));
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	env->now_ns = (uint64_t)now.tv_sec * 1000000000;
 	env->tables = copy;
-	return env;
+	if (copy->flows && copy->backends && !copy->settings == !tables->settings &&
+	    !copy->loads == !tables->loads && !copy->bindings == !tables->bindings)
+		return env;
+	free_env(env);
+	return NULL;
+}
+
+/* What the scheduler will compare on this node. */
+static void say_settings(const struct show *s, struct lb_env *env, const char *service, const struct trace *t,
+			 struct lb_port port)
+{
+	const struct lb_settings *settings = lb_env_settings(env, port.ring);
+	const struct lb_ring *ring = lb_env_ring(env, port.ring);
+	uint32_t ordinal;
+	uint64_t binding;
+
+	if (!settings || !ring)
+		return;
+	if (settings->source_prefix)
+		printf("  hash: of the source %s/%u alone\n",
+		       show_ip(t->saddr_be & lb_prefix_mask_be(settings->source_prefix)), settings->source_prefix);
+	if (settings->flags & LB_SETTINGS_PLACES)
+		printf("  the node of the slot's owner schedules a new connection, and may choose another task\n");
+	binding = settings->affinity_s
+		      ? lb_binding_find(env, lb_binding_key(ring, settings, t->saddr_be), settings->affinity_s)
+		      : 0;
+	if ((binding & LB_BINDING_HELD) && lb_task_runs(env, (uint32_t)binding))
+		printf("  affinity: bound to task %s on this node\n", show_ip(s->tables->tasks[(uint32_t)binding].addr_be));
+	else if (binding && !(binding & LB_BINDING_HELD))
+		printf("  affinity: bound to a task at VTEP %s\n", show_ip((uint32_t)binding));
+	ordinal = settings->first_local;
+	for (uint32_t i = 0; (settings->flags & LB_SETTINGS_COUNTS) && i < settings->local_count; i++) {
+		const union lb_backend *entry = lb_local_at(env, ring->backends + ordinal);
+
+		if (!entry)
+			return;
+		printf("  %u active connections: ", lb_load_of(env, entry->local.task));
+		say_backend(s, service, ring->backends + ordinal);
+		ordinal = entry->turn.next;
+	}
 }
 
 int trace_packet(const struct show *s, const struct trace *t)
@@ -218,6 +280,7 @@ int trace_packet(const struct show *s, const struct trace *t)
 		       port.flags & LB_PORT_DSR ? "dsr" : "symmetric");
 		say_options(s, service);
 		say_access(env, t, port);
+		say_settings(s, env, service, t, port);
 		say_ring(s, env, service, t, port);
 	} else if (lb_port_word(env, index)) {
 		printf("  port %u is published at other addresses only\n", ntohs(t->dport_be));
@@ -228,8 +291,6 @@ int trace_packet(const struct show *s, const struct trace *t)
 	trace_floods_say(env, t, port);
 	say_verdict(s, &verdict, frame.bytes + frame.head);
 	free(frame.bytes);
-	free(copy.flows);
-	free(env->floods);
-	free(env);
+	free_env(env);
 	return 0;
 }

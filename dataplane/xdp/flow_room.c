@@ -7,7 +7,7 @@
 #include "dataplane/xdp/maps.h"
 #include "lbtables/flows.h"
 
-enum { CALM_MIN = 60 };
+enum { CALM_MIN = 60, AHEAD_S = 5 };
 
 static uint64_t seconds_now(void)
 {
@@ -25,6 +25,11 @@ void flow_room_begin(struct flow_room *room, const struct xdp_maps *maps, uint64
 	*room = (struct flow_room){.hz = jiffies ? hz : 0, .jiffies = jiffies - seconds_now() * hz};
 	if (room->hz && !l->config->table_key && l->flow_buckets > FLOWS_BUCKETS_LEAST)
 		l->config->flow_mask = FLOWS_BUCKETS_LEAST - 1;
+}
+
+uint32_t flow_room_ticks(const struct flow_room *room, uint64_t now_ms)
+{
+	return (uint32_t)((room->jiffies + (now_ms / 1000 + AHEAD_S) * room->hz) >> 8) & LB_FLOW_TICKS_MASK;
 }
 
 /* Here and there in the part that is in use; by system calls, which leave no pages mapped. */

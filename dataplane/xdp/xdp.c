@@ -251,6 +251,7 @@ static bool xdp_work(struct dataplane *dp)
 	announcer_work(dp->announcer, addresses, liveness_is_alone(&dp->liveness));
 	if (programs_follow_self_test(dp))
 		return true;
+	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);
 	if (!uplink_follow(dp->uplink_name, &now) &&
 	    (now.ifindex != dp->uplink.ifindex || now.mtu != dp->uplink.mtu ||
 	     memcmp(now.mac, dp->uplink.mac, 6)))

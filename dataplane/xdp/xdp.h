@@ -24,6 +24,7 @@
 #include "dataplane/xdp/networks.h"
 #include "dataplane/xdp/seen.h"
 #include "dataplane/xdp/sockets.h"
+#include "dataplane/xdp/recount.h"
 #include "dataplane/xdp/sweep.h"
 #include "dataplane/xdp/tunnel_port.h"
 
@@ -68,6 +69,7 @@ struct dataplane {
 	struct tables *tables;
 	struct flow_room flow_room;
 	struct sweep sweep;
+	struct recount recount;
 	struct liveness liveness;
 	struct announcer *announcer;
 	struct neighbours *neighbours;

@@ -158,12 +158,13 @@ class StaticMesh(Mesh):
         super().__init__(lab)
         self.tasks = [lab.host(number).task(f"line{i}", "lineserver") for i, number in enumerate(places, 1)]
         self.keys, self.arguments = {"vips": [VIP], **keys}, arguments
+        self.options = {}  # the service's balancing options, by their keys in the mesh file
         self.file = self.mesh_file(self.tasks[:1])
         lab.start_daemons(self.file, arguments)
         self.wait_reachable()
 
     def mesh_file(self, backends, down=()):
-        service = self.lab.service(SERVICE, PORT, 80, backends)
+        service = self.lab.service(SERVICE, PORT, 80, backends) | self.options
         service["ports"].append({"published": PORT, "target": 80, "protocol": "udp"})
         mesh = self.lab.mesh([service], **self.keys)
         for host in down:

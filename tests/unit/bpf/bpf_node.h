@@ -120,10 +120,12 @@ static inline bool bpf_node_maps(struct bpf_node *b)
 	t->index = bpf_node_map(b->xdp->maps.fl_index);
 	t->access = bpf_node_map(b->xdp->maps.fl_access);
 	t->flows = bpf_node_map(b->xdp->maps.fl_flows);
+	t->loads = bpf_node_map(b->xdp->maps.fl_loads);
+	t->bindings = bpf_node_map(b->xdp->maps.fl_bindings);
 	b->redirects = bpf_node_map(b->xdp->maps.fl_redirects);
 	b->marks = bpf_node_map(b->xdp->maps.fl_marks);
 	return t->config && t->ports && t->rings && t->slots && t->backends && t->tasks &&
-	       t->vias && t->index && t->access && t->flows && t->settings && b->redirects && b->marks;
+	       t->vias && t->index && t->access && t->flows && t->settings && t->loads && t->bindings && b->redirects && b->marks;
 }
 
 /* tc's maps are xdp's. */

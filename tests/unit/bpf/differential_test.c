@@ -592,6 +592,8 @@ static bool unreachable(uint32_t reason)
 {
 	if (reason >= LB_REASON_OVERLAY_LOCAL && reason <= LB_REASON_VIP_REFUSED)
 		return true;
+	if (reason == LB_REASON_SEARCH_SCHEDULER || reason == LB_REASON_TASKS_FULL) /* schedule_test.c */
+		return true;
 	return reason == LB_REASON_SOCKET_LED || reason == LB_REASON_SOCKET_REFUSED ||
 	       reason == LB_REASON_DROP_NEW_ADDRESS || reason == LB_REASON_DROP_IPSEC;
 }

@@ -25,6 +25,7 @@ struct pair {
 	uint64_t runs, known_routes;
 	uint64_t forgotten;        /* how often pair_forget was called */
 	bool budget_spent;
+	bool unjudged;             /* the oracle knows no schedulers */
 	bool tc_alone;             /* no XDP on the uplink */
 	struct lb_verdict verdict; /* the host's on the last packet */
 	struct packet out;         /* and what it made of it */
@@ -322,9 +323,9 @@ static inline bool pair_run(struct pair *p, enum hook hook, uint32_t ifindex,
 				problem);
 	if (!problem)
 		problem = mirror_difference(&p->bpf, &p->host.env, p->runs % 64 == 0);
-	if (!problem)
+	if (!problem && !p->unjudged)
 		problem = pair_judge(p, hook, &v, in, &host);
-	if (!problem && hook == HOOK_UPLINK_SKB && v.reason == LB_REASON_ENTRY_UNRESOLVED)
+	if (!problem && !p->unjudged && hook == HOOK_UPLINK_SKB && v.reason == LB_REASON_ENTRY_UNRESOLVED)
 		problem = oracle_tunnel(&p->oracle, &p->host.tables, in->bytes + in->head,
 					in->length, run.bytes, run.length);
 	p->verdict = v;

@@ -131,6 +131,7 @@ static void some_options_need_others(void **state)
 	(void)state;
 	assert_int_equal(balancing_check(&(struct balancing){.canary_of = "web", .has_share = true}, NULL), 0);
 	assert_int_equal(balancing_check(&(struct balancing){.canary_of = "web"}, NULL), -EINVAL);
+	assert_int_equal(balancing_check(&(struct balancing){.scheduler = BALANCING_FO, .max_connections = 1}, NULL), -EINVAL);
 	assert_int_equal(balancing_check(&(struct balancing){.has_share = true}, NULL), -EINVAL);
 	assert_int_equal(balancing_check(&(struct balancing){.announce = BALANCING_ANNOUNCE_ARP}, NULL), -EINVAL);
 }

@@ -211,7 +211,8 @@ static inline void corpus_node(struct node *n)
 	node_ring1(n, 18, 19, BACKEND(3, 1));
 	node_ring1(n, 17, 18, BACKEND(0, 2));
 	corpus_service(n, 0, 1, 0);
-	corpus_service(n, 1, 1, LB_PORT_DSR);
+	corpus_service(n, 1, 1, LB_PORT_DSR | LB_PORT_SETTINGS);
+	n->tables.settings[1].source_prefix = 31; /* the four clients are in three of these */
 	corpus_service(n, 2, 4, 0);
 	corpus_service(n, 3, 8, 0);
 	corpus_service(n, 4, 7, 0);

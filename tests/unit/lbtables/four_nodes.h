@@ -80,7 +80,9 @@ static inline void way_note_step(struct way *w, const uint8_t *frame)
 	char *at = w->text + strlen(w->text);
 
 	at += sprintf(at, " %u", w->last);
-	if (frame[56] == 0x12) {
+	if (frame[56] == 0x12 && (frame[51] & 0xb8) == 0x90) {
+		sprintf(at, "/schedule");
+	} else if (frame[56] == 0x12) {
 		assert_in_range(frame[51] & ~STEP_ASIDE, STEP_REDIRECT, STEP_ANSWER);
 		sprintf(at, "/%s%s", names[(frame[51] & ~STEP_ASIDE) - STEP_REDIRECT],
 			frame[51] & STEP_ASIDE ? "*" : "");

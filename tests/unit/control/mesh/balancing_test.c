@@ -322,6 +322,31 @@ static void any_history_gives_the_weights_of_the_store(void **state)
 	}
 }
 
+static uint32_t slots_of_first_task(void)
+{
+	const Fl__MeshRing *ring = told("web")->ring;
+	uint32_t slots = 0;
+
+	for (uint32_t s = 0; s < ring->size; s++)
+		slots += !((const uint16_t *)(const void *)ring->owners.data)[s];
+	return slots;
+}
+
+static void fo_gives_the_ring_to_one_task(void **state)
+{
+	(void)state;
+	put("web", "8000:80", NULL);
+	place_task(&bed.c, "a", "web", "n1");
+	move_task(&bed.c, "a", FL__TASK_STATE__RUNNING, FL__TASK_STATE__RUNNING);
+	place_task(&bed.c, "b", "web", "n2");
+	move_task(&bed.c, "b", FL__TASK_STATE__RUNNING, FL__TASK_STATE__RUNNING);
+	assert_in_range(slots_of_first_task(), 1031 / 2, 1031 / 2 + 1);
+	put("web", "8000:80", "scheduler=fo");
+	assert_int_equal(slots_of_first_task() % 1031, 0);
+	put("web", "8000:80", "scheduler=lc");
+	assert_in_range(slots_of_first_task(), 1031 / 2, 1031 / 2 + 1);
+}
+
 static void upgrade(const char *id)
 {
 	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
@@ -361,6 +386,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(options_reach_the_nodes),
+	    TEST(fo_gives_the_ring_to_one_task),
 	    TEST(services_share_a_port_at_different_addresses),
 	    TEST(an_address_that_is_taken_is_granted_once_it_is_free),
 	    TEST(chosen_ports_differ_at_one_address),

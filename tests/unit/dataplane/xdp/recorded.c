@@ -207,6 +207,16 @@ void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detou
 	(void)maps, (void)detours;
 }
 
+void recount_set(struct recount *recount, const struct dp_mesh *mesh)
+{
+	(void)recount, (void)mesh;
+}
+
+void recount_follow(struct recount *recount, struct xdp_maps *maps, const struct flow_room *clock)
+{
+	(void)recount, (void)maps, (void)clock;
+}
+
 void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms)
 {
 	(void)sweep, (void)maps, (void)program, (void)now_ms;

@@ -304,5 +304,9 @@ void check_flows_end(struct cluster *c)
 			continue;
 		daemon_sweep(n);
 		check_no_flow_left(c, n);
+		daemon_census(n);
+		for (uint32_t task = 0; task < LB_TASKS_MAX; task++)
+			if (n->tables.loads[task])
+				check_fail(c, FAULT_LEAK, (struct label){0}, "a task's load outlives its connections");
 	}
 }

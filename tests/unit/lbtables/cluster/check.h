@@ -35,7 +35,7 @@ void check_unreachable(struct cluster *c, const struct node *n, const struct fra
 
 /* Call when all nodes agree. Probes one in so many connections; the others stay idle. */
 void check_progress(struct cluster *c, uint32_t probe_one_in);
-/* All clients vanish. Once the tasks have given them up, no flow may count as established. */
+/* All clients vanish. Once the tasks have given them up, no flow may count as established or active. */
 void check_flows_end(struct cluster *c);
 
 #endif

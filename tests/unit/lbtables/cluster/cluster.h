@@ -54,6 +54,7 @@ struct scenario {
 	    deaths_unmarked; /* only probes tell of most dead nodes: their backends go, they stay */
 	bool down_but_alive; /* living nodes are marked down */
 	bool narrow_paths;
+	bool options; /* schedulers, affinity and limits change */
 	bool spill_full; /* but for a few places, except while the checks wait */
 	bool syn_flood, ack_flood;
 };

@@ -18,6 +18,9 @@ static const struct scenario scenarios[] = {
     {"flood", BUCKETS_ROOMY, .has_leader = true, .ack_flood = true},
     {"tiny", BUCKETS_TINY, .has_leader = true, .nodes_die = true, .syn_flood = true},
     {"spill-full", BUCKETS_TINY, .spill_full = true},
+    {"options", BUCKETS_ROOMY, .has_leader = true, .options = true},
+    {"options-static", BUCKETS_ROOMY, .nodes_die = true, .narrow_paths = true, .options = true},
+    {"options-churn", BUCKETS_ROOMY, .has_leader = true, .nodes_die = true, .churn = true, .options = true},
 };
 enum { SCENARIOS = sizeof(scenarios) / sizeof(*scenarios) };
 

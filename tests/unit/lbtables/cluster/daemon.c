@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "tests/unit/lbtables/cluster/daemon.h"
 
+#include "lbtables/census.h"
 #include "lbtables/lb_sweep.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
 
-enum { SWEEP_ONE_IN = 32 };
+enum { SWEEP_ONE_IN = 32, CENSUS_ONE_IN = 8 };
 
 static uint8_t probe_flags(const struct probe_state *p)
 {
@@ -91,9 +92,23 @@ void daemon_sweep(struct node *n)
 	}
 }
 
+void daemon_census(struct node *n)
+{
+	struct census *census;
+
+	node_set_clock(n);
+	census = census_begin(&n->tables, n->env.ticks, n->env.now_ns);
+	MUST(census ? 0 : -ENOMEM);
+	for (uint32_t i = 0; i < n->env.spilled_count; i++)
+		census_add_flow(census, n->env.spilled[i].key.flow, n->env.spilled[i].value);
+	census_end(census);
+}
+
 void daemon_tick(struct node *n)
 {
 	probe_peers(n);
+	if (n->cluster->scenario->options && cluster_one_in(n->cluster, CENSUS_ONE_IN))
+		daemon_census(n);
 	if (cluster_one_in(n->cluster, SWEEP_ONE_IN))
 		daemon_sweep(n);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_DAEMON_H
 #define FL_TESTS_UNIT_LBTABLES_CLUSTER_DAEMON_H
-/* The periodic work of a node's daemon: it probes the other nodes, and sweeps its flows. */
+/* The periodic work of a node's daemon: it probes the other nodes, sweeps its flows, and counts them. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,4 +19,5 @@ void daemon_tick(struct node *n);
 /* Writes the roster from the node's view and from its probes. */
 void daemon_write_roster(struct node *n);
 void daemon_sweep(struct node *n);
+void daemon_census(struct node *n);
 #endif

@@ -3,7 +3,7 @@
 
 #include "tests/unit/lbtables/cluster/cluster.h"
 
-enum { NODES_FIRST = 8, NODES_MIN = 4, WEIGHT_MAX = 2, NARROW_MTU = 1200 };
+enum { NODES_FIRST = 8, NODES_MIN = 4, WEIGHT_MAX = 2, NARROW_MTU = 1200, OPTIONS_ONE_IN = 6 };
 
 static uint32_t living_nodes(const struct cluster *c)
 {
@@ -387,12 +387,32 @@ static bool try_event(struct cluster *c)
 	return events[i].happen(c);
 }
 
+static void change_options(struct cluster *c)
+{
+	const uint32_t service = cluster_below(c, SERVICES);
+	struct balancing *options = &c->draft.services[service].balancing;
+	char line[BALANCING_LINE_SIZE];
+
+	*options = (struct balancing){.scheduler = (uint8_t)cluster_below(c, BALANCING_FO + 1)};
+	if (cluster_one_in(c, 3)) {
+		options->affinity_s = 1 + cluster_below(c, 60);
+		options->affinity_prefix = cluster_one_in(c, 2) ? 32 : 24;
+	}
+	if (options->scheduler != BALANCING_FO && cluster_one_in(c, 4))
+		options->max_connections = 1 + cluster_below(c, CLIENTS / 4);
+	balancing_format_line(options, line);
+	cluster_log(c, "service %u gets the options \"%s\"", service, line);
+}
+
 void history_change(struct cluster *c)
 {
 	const uint32_t version = c->draft.version;
 
-	while (!try_event(c))
-		continue;
+	if (c->scenario->options && cluster_one_in(c, OPTIONS_ONE_IN))
+		change_options(c);
+	else
+		while (!try_event(c))
+			continue;
 	if (c->draft.version == version)
 		publish(c, cluster_newest_view(c));
 	c->figures->changes++;

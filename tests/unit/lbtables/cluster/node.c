@@ -153,7 +153,8 @@ static void write_service(struct node *n, uint32_t index)
 	struct tables_service service = {.name = index + 1,
 					 .ports = ports,
 					 .backends = backends,
-					 .backend_count = own.backend_count};
+					 .backend_count = own.backend_count,
+					 .balancing = own.balancing};
 	bool drains_early = false;
 
 	for (const struct published_port *p = published_ports;

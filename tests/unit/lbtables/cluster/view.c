@@ -73,6 +73,7 @@ void view_plan_ring(struct view_service *s, const struct view_service *previous)
 	s->ring_size = 0;
 	if (view_active_backends(s)) {
 		name_backends(s, names);
+		ring_weigh(names, s->backend_count, s->balancing.scheduler);
 		inherit_owners(s, previous, inherited);
 		s->ring_size = ring_size_fit(names, s->backend_count);
 		if (s->ring_size < old_size)

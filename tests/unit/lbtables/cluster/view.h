@@ -34,6 +34,7 @@ struct view_backend {
 struct view_service {
 	struct view_backend backends[BACKENDS_MAX];
 	uint32_t backend_count;
+	struct balancing balancing;
 	uint32_t generation, ring_size;
 	uint16_t owners[VIEW_RING_MAX]; /* indexes into backends */
 };

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/recount.h"
+
+#include <time.h>
+
+#include "dataplane/xdp/maps.h"
+#include "lbtables/census.h"
+
+enum { PERIOD_MS = 900 }; /* work() comes once a second, and not to the millisecond */
+
+void recount_set(struct recount *recount, const struct dp_mesh *mesh)
+{
+	const uint32_t before = recount->services;
+
+	recount->services = 0;
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		recount->services += tables_needs_census(&mesh->services[i].balancing);
+	if (recount->services > before)
+		recount->next_ms = 0;
+}
+
+static void add_spilled(void *census, const struct lb_spill_key *key, uint64_t value)
+{
+	census_add_flow(census, key->flow, value);
+}
+
+/* Without memory the counts stay as they are until the next census. */
+void recount_follow(struct recount *recount, struct xdp_maps *maps, const struct flow_room *clock)
+{
+	const uint32_t buckets = maps->tables.config->flow_mask + 1;
+	struct census *census = NULL;
+	struct timespec now;
+	uint64_t now_ms;
+
+	if (!recount->services)
+		return;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	if (now_ms < recount->next_ms)
+		return;
+	/* A table beyond the default size takes the same share of the daemon's time. */
+	recount->next_ms = now_ms + (uint64_t)PERIOD_MS * ((buckets - 1) / LB_FLOW_BUCKETS_DEFAULT + 1);
+	if (!xdp_maps_wake(maps) && !xdp_maps_reach_census(maps))
+		census = census_begin(&maps->tables, flow_room_ticks(clock, now_ms), now_ms * 1000000);
+	if (census) {
+		xdp_maps_each_spilled(maps, add_spilled, census);
+		census_end(census);
+	}
+	xdp_maps_rest(maps);
+}

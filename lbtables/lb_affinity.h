@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_LB_AFFINITY_H
+#define FL_LBTABLES_LB_AFFINITY_H
+/*
+ * The affinity table: bindings of clients to tasks. Its buckets are laid out and written like flows
+ * (lb_flow.h), and in a full bucket the binding that was used least recently gives way.
+ *
+ *   key   63        32 31           0      value 63        34  33    32     31    0
+ *         | service   | masked client |          | last use, s | new | held | place |
+ *
+ * A held binding names a task of this node, and is the truth. Any other caches the VTEP of the node that
+ * holds it; a new one may not have reached that node yet. For a virtual IP (lb_vip.h) the key is a hash, and
+ * the place is a task's address.
+ */
+#include "lbtables/lb_env.h"
+#include "lbtables/lb_flow_entry.h"
+
+#define LB_BINDING_HELD (1ULL << 32)
+#define LB_BINDING_NEW  (1ULL << 33)
+enum { LB_BINDING_TIME_SHIFT = 34 };
+
+lb_inline uint64_t lb_binding_key(const struct lb_ring *ring, const struct lb_settings *settings,
+				  uint32_t client_be)
+{
+	return (uint64_t)ring->service << 32 | (client_be & lb_prefix_mask_be(settings->source_prefix));
+}
+
+/* Never 0, so that no binding is. */
+lb_inline uint64_t lb_binding_now(struct lb_env *env)
+{
+	return lb_env_now_ns(env) / 1000000000 + 1;
+}
+
+lb_inline struct lb_flow_bucket *lb_bindings_of(struct lb_env *env, uint64_t key)
+{
+	const struct lb_config *config = lb_env_config(env);
+
+	return config ? lb_env_bindings(env, lb_table_hash(config->table_key, key) % LB_BINDING_BUCKETS)
+		      : (struct lb_flow_bucket *)0;
+}
+
+/* The binding's bits and place; 0: there is none, or it has not been used for timeout_s. */
+lb_cold uint64_t lb_binding_find(struct lb_env *env, uint64_t key, uint32_t timeout_s)
+{
+	const struct lb_flow_bucket *bucket = env ? lb_bindings_of(env, key) : (struct lb_flow_bucket *)0;
+
+	for (int i = 0; bucket && i < LB_WAYS; i++) {
+		const uint64_t value = lb_flow_peek(&bucket->way[i], key);
+
+		if (value && (value >> LB_BINDING_TIME_SHIFT) + timeout_s >= lb_binding_now(env))
+			return value & ((1ULL << LB_BINDING_TIME_SHIFT) - 1);
+	}
+	return 0;
+}
+
+/* The way that has key, else the one that was used least recently. Its answer is any number to the verifier. */
+lb_cold uint32_t lb_binding_way(struct lb_env *env, uint64_t key)
+{
+	const struct lb_flow_bucket *bucket = env ? lb_bindings_of(env, key) : (struct lb_flow_bucket *)0;
+	uint64_t oldest = 0;
+
+	for (uint32_t i = 0; bucket && i < LB_WAYS; i++) {
+		if (lb_read_once(&bucket->way[i].key) == key)
+			return i;
+		oldest = lb_max(oldest, ~lb_read_once(&bucket->way[i].value) >> LB_BINDING_TIME_SHIFT << 3 | i);
+	}
+	return (uint32_t)oldest;
+}
+
+/* Makes, renews or, with binding 0, removes. If another CPU writes the same way, its binding stays. */
+lb_cold int lb_binding_store(struct lb_env *env, uint64_t key, uint64_t binding)
+{
+	struct lb_flow_bucket *bucket = env ? lb_bindings_of(env, key) : (struct lb_flow_bucket *)0;
+	struct lb_flow *way;
+	uint64_t old_key, value;
+
+	if (!bucket)
+		return 0;
+	way = &bucket->way[lb_binding_way(env, key) & (LB_WAYS - 1)];
+	old_key = lb_read_once(&way->key);
+	value = binding ? lb_binding_now(env) << LB_BINDING_TIME_SHIFT | binding : 0;
+	if (old_key == key) {
+		const uint64_t old_value = lb_flow_peek(way, key);
+
+		lb_flow_update(way, old_value, value);
+	} else if (binding && old_key != LB_FLOW_BUSY &&
+		   __sync_val_compare_and_swap(&way->key, old_key, LB_FLOW_BUSY) == old_key) {
+		lb_write_once(&way->value, value);
+		lb_barrier();
+		lb_write_once(&way->key, key);
+	}
+	return 0;
+}
+#endif
