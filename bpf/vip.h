@@ -63,9 +63,10 @@ static __always_inline enum lb_dialled fl_dial_vip(struct bpf_sock *sk, uint64_t
 		to->addr_be = known->addr_be;
 		return LB_DIAL_CONNECT;
 	}
-	to->addr_be = lb_vip_pick(&env, &key, vip);
+	to->addr_be = lb_vip_pick(&env, namespace, &key, vip);
 	if (!to->addr_be)
 		return LB_DIAL_REFUSE;
+	lb_vip_bind(&env, namespace, &key, vip, to->addr_be);
 	if (known)
 		known->addr_be = to->addr_be;
 	else

@@ -30,6 +30,8 @@ struct dp_vip {
 	const struct in_addr
 	    *members; /* endpoints that take new connections; none: who asks is refused */
 	uint32_t member_count;
+	uint32_t affinity_s; /* a calling task keeps its member for so long; 0: it does not */
+	bool by_source;      /* by a hash of the calling task, instead of in turn */
 };
 
 /* What a name stands for: a virtual IP, or tasks. */

@@ -42,14 +42,23 @@ struct lb_endpoint {
 		uint32_t hop_be; /* ELSEWHERE: next hop towards the node; 0: the kernel finds it */
 		uint32_t turn;   /* VIP: counts up with each connection */
 	};
-	uint8_t mac[6]; /* HERE, ELSEWHERE: the task's */
-	uint8_t reserved[2];
+	union {
+		struct {
+			uint8_t mac[6]; /* HERE, ELSEWHERE: the task's */
+			uint8_t reserved[2];
+		};
+		struct { /* VIP */
+			uint32_t affinity_s; /* 0: none */
+			uint32_t by_source;  /* not 0: by a hash of the calling task, instead of in turn */
+		};
+	};
 };
 _Static_assert(sizeof(struct lb_endpoint) == 20, "no padding: entries are compared as bytes");
 
 struct lb_member_key {
 	struct lb_endpoint_key vip;
-	uint32_t index_be; /* below lb_endpoint.members */
+	/* Below lb_endpoint.members. With affinity each member is also listed under its address, which is higher. */
+	uint32_t index_be;
 };
 
 /* A task's link to an overlay network, by its host side's interface. */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lbtables/balancing.h"
 #include "lbtables/lb_overlay_types.h"
 #include "lbtables/shares.h"
 
@@ -26,6 +27,8 @@ struct entry {
 	struct in_addr address; /* 0: none; it is there all the same */
 	uint32_t turn;          /* of a virtual IP's members, where their weights differ */
 	bool is_own;            /* the first name of a task */
+	bool by_source;         /* these two: as in struct dp_vip */
+	uint32_t affinity_s;
 };
 struct entries {
 	struct entry *items;
@@ -302,6 +305,16 @@ static void add_turns(struct making *at, struct entry vip, const struct members 
 	free(turns);
 }
 
+static struct entry vip_entry(const Fl__OverlayService *service, const Fl__OverlayPresence *on)
+{
+	const struct balancing options = balancing_parse_line(service->balancing);
+
+	return (struct entry){.vni = on->vni,
+			      .vip.s_addr = on->virtual_ip,
+			      .by_source = options.scheduler == BALANCING_SH,
+			      .affinity_s = options.affinity_s};
+}
+
 /* Names lead to the service's own tasks, whatever their weights. */
 static void add_presence(struct making *at, const Fl__OverlayService *service,
 			 const Fl__OverlayPresence *on, struct members members)
@@ -314,7 +327,7 @@ static void add_presence(struct making *at, const Fl__OverlayService *service,
 	if (!on->virtual_ip)
 		return;
 	add_canaries(at, service, on->vni, &members);
-	add_turns(at, (struct entry){.vni = on->vni, .vip.s_addr = on->virtual_ip}, &members);
+	add_turns(at, vip_entry(service, on), &members);
 }
 
 static void add_service(struct making *at, const Fl__OverlayService *service)
@@ -431,7 +444,8 @@ static void take_vip(struct dp_overlay *dp, const struct entry *key,
 		     const struct in_addr *addresses, uint32_t count)
 {
 	((struct dp_vip *)(uintptr_t)dp->vips)[dp->vip_count++] = (struct dp_vip){
-	    .vni = key->vni, .address = key->vip, .members = addresses, .member_count = count};
+	    .vni = key->vni, .address = key->vip, .members = addresses, .member_count = count,
+	    .affinity_s = key->affinity_s, .by_source = key->by_source};
 }
 
 static void take_name(struct dp_overlay *dp, const struct entry *key,

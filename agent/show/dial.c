@@ -9,6 +9,7 @@
 #include <resolv.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "agent/show/trace.h"
@@ -107,6 +108,7 @@ struct way {
 
 	enum peer_rule rule;
 	enum lb_dialled dialled;
+	const char *order; /* in which a virtual IP's tasks are picked */
 	uint32_t vni, members, turns; /* of the virtual IP */
 	struct lb_peer peer;
 
@@ -210,7 +212,10 @@ static void find_peer(struct way *way)
 	way->vni = ntohl(key.vni_be) >> 8;
 	way->turns = vip->members;
 	way->members = count_tasks(way->env, &key, way->turns);
-	way->peer.addr_be = lb_vip_pick(way->env, &key, vip);
+	way->order = way->turns == way->members ? "each in turn" : "by weight";
+	if (vip->affinity_s || vip->by_source)
+		way->order = vip->affinity_s ? "with affinity" : "by a hash of the caller";
+	way->peer.addr_be = lb_vip_pick(way->env, way->asker.cookie, &key, vip);
 	way->dialled = way->peer.addr_be ? LB_DIAL_CONNECT : LB_DIAL_REFUSE;
 }
 
@@ -339,7 +344,7 @@ static void say_peer(const struct way *way)
 	if (way->rule == PEER_VIRTUAL_IP)
 		printf("  socket: %s is a virtual IP on network %s of %u task%s, %s\n",
 		       asked, show_network(way->show, way->vni), way->members,
-		       way->members == 1 ? "" : "s", way->turns == way->members ? "each in turn" : "by weight");
+		       way->members == 1 ? "" : "s", way->order);
 	else if (way->rule == PEER_PUBLISHED)
 		printf("  socket: port %u of %s is published\n", ntohs(way->dial->port_be), asked);
 	if (way->dialled == LB_DIAL_REFUSE)
@@ -435,6 +440,7 @@ int show_dial(const struct show *show, const struct known *known, const struct d
 	struct way way = {.show = show, .known = known, .dial = dial};
 	struct lb_tables copy = *show->tables; /* nothing of it is written */
 	struct error error = {0};
+	struct timespec now;
 	int rc;
 
 	way.from = known_task(known, dial->task, &error);
@@ -446,6 +452,8 @@ int show_dial(const struct show *show, const struct known *known, const struct d
 	if (way.env) {
 		way.env->tables = &copy;
 		way.env->overlay = &tables;
+		clock_gettime(CLOCK_MONOTONIC, &now);
+		way.env->now_ns = (uint64_t)now.tv_sec * 1000000000;
 	}
 	rc = way.env ? go(&way) : -ENOMEM;
 	if (rc)

@@ -52,11 +52,17 @@ static int add_vip(const struct dp_vip *from, struct networks *to)
 {
 	struct lb_member_key key = {.vip = {LB_VNI_BE(from->vni), from->address.s_addr}};
 	const struct lb_endpoint endpoint = {.kind = LB_ENDPOINT_VIP,
-					     .members = from->member_count};
+					     .members = from->member_count,
+					     .affinity_s = from->affinity_s,
+					     .by_source = from->by_source};
 	int err = mirror_add(&to->endpoints, &key.vip, &endpoint);
 
 	for (uint32_t i = 0; i < from->member_count && !err; i++) {
 		key.index_be = htonl(i);
+		err = mirror_add(&to->members, &key, &from->members[i].s_addr);
+	}
+	for (uint32_t i = 0; from->affinity_s && i < from->member_count && !err; i++) {
+		key.index_be = from->members[i].s_addr;
 		err = mirror_add(&to->members, &key, &from->members[i].s_addr);
 	}
 	return err;

@@ -175,7 +175,7 @@ enum { VNI = 5000 };
 #define ON_NETWORK(n) IP4(10, 20, 0, (n))
 
 static struct in_addr members[2] = {{BE32(ON_NETWORK(1))}, {BE32(ON_NETWORK(2))}};
-static struct dp_vip vip = {VNI, {BE32(ON_NETWORK(100))}, members, 2};
+static struct dp_vip vip = {VNI, {BE32(ON_NETWORK(100))}, members, 2, 0, false};
 static struct dp_endpoint endpoints[2] = {
     {VNI, {BE32(ON_NETWORK(1))}, {BE32(NODE_VTEP(1))}, NULL, {2, 0, 0, 0, 9, 1}},
     {VNI, {BE32(ON_NETWORK(2))}, {BE32(NODE_VTEP(1))}, NULL, {2, 0, 0, 0, 9, 2}},
@@ -203,6 +203,41 @@ static int member_asked(int fd)
 	return (int)(ntohl(info.ipi_addr.s_addr) & 0xff);
 }
 
+static int member_of_new_socket(void)
+{
+	const int fd = new_socket("127.0.0.1", SOCK_DGRAM), member = member_asked(fd);
+
+	close(fd);
+	return member;
+}
+
+static void set_vip(uint32_t first, uint32_t count, uint32_t affinity_s, bool by_source)
+{
+	vip = (struct dp_vip){VNI, vip.address, members + first, count, affinity_s, by_source};
+	enter(HERE);
+	apply();
+	enter(IN_TASK);
+}
+
+static void check_sh_and_affinity(void)
+{
+	int member;
+
+	set_vip(0, 2, 0, true);
+	member = member_of_new_socket();
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(member_of_new_socket(), member);
+	/* The caller keeps its task when another one comes, and leaves it when it drains. */
+	for (uint32_t only = 0; only < 2; only++) {
+		set_vip(only, 1, 600, false);
+		assert_int_equal(member_of_new_socket(), 1 + only);
+		set_vip(0, 2, 600, false);
+		for (int i = 0; i < 3; i++)
+			assert_int_equal(member_of_new_socket(), 1 + only);
+	}
+	set_vip(0, 2, 0, false);
+}
+
 static void a_virtual_ip_leads_to_each_task_in_turn(void **state)
 {
 	const struct dp_overlay overlay = {endpoints, 2, &vip, 1, NULL, 0, &space, 1};
@@ -224,6 +259,7 @@ static void a_virtual_ip_leads_to_each_task_in_turn(void **state)
 	assert_int_equal(member_asked(two), 3 - first);
 	for (int i = 0; i < 3; i++) /* who is with a task stays there */
 		assert_int_equal(member_asked(one), first);
+	check_sh_and_affinity();
 	/* ... until it is gone. */
 	enter(HERE);
 	members[0] = (struct in_addr){BE32(ON_NETWORK((unsigned)(3 - first)))};

@@ -75,6 +75,8 @@ struct told {
 	Fl__OverlayEndpoint endpoint, *endpoints[1];
 };
 
+static char *balancing; /* of the services that are told */
+
 static void tell_service(const char *name, const char *vip, uint32_t vni, const char *alias,
 			 const char *const *lines)
 {
@@ -117,6 +119,7 @@ static void tell_service(const char *name, const char *vip, uint32_t vni, const 
 	presence.aliases = &aliases;
 	presence.n_aliases = alias != NULL;
 	service.id = service.name = (char *)(uintptr_t)name;
+	service.balancing = balancing;
 	service.networks = &presences;
 	service.n_networks = 1;
 	service.tasks = list;
@@ -338,6 +341,20 @@ static void test_message_has_them(void **unused)
 	free(message);
 }
 
+static void test_virtual_ip_follows_sh_and_affinity(void **unused)
+{
+	(void)unused;
+	join("a", FRONT, "10.0.1.3");
+	planned();
+	assert_false(plan.dp.vips[0].by_source || plan.dp.vips[0].affinity_s);
+	balancing = (char[]){"scheduler=sh affinity=2m"};
+	tell_service("Web", "10.0.1.2", FRONT, "www", (const char *[]){"a n1 active 10.0.1.3", NULL});
+	balancing = NULL;
+	planned();
+	assert_true(plan.dp.vips[0].by_source);
+	assert_int_equal(plan.dp.vips[0].affinity_s, 120);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -347,6 +364,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_draining_tasks_are_reached_but_not_chosen, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_weights_and_canaries_at_a_virtual_ip, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(test_virtual_ip_follows_sh_and_affinity, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_ended_task, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_name_that_two_services_have, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_removed_service, set_up, tear_down),

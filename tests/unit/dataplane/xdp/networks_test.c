@@ -35,7 +35,7 @@ static void tell(void)
 	endpoints[4] = endpoint(OTHER, 1, NODE_VTEP(1), NULL);
 	for (uint32_t i = 0; i < 3; i++)
 		members[i] = ADDR(AT(1 + i));
-	vip = (struct dp_vip){VNI, ADDR(AT(100)), members, 3};
+	vip = (struct dp_vip){VNI, ADDR(AT(100)), members, 3, 0, false};
 	overlay = (struct dp_overlay){
 	    .endpoints = endpoints, .endpoint_count = 5, .vips = &vip, .vip_count = 1};
 	mesh.overlay = &overlay;

@@ -21,7 +21,7 @@ static const struct dp_endpoint endpoints[] = {
     {VNI, {BE32(AT(2))}, {0}, "task2", {2, 0, 0, 0, 7, 2}},
 };
 static const struct in_addr members[] = {{BE32(AT(1))}, {BE32(AT(2))}};
-static struct dp_vip vip = {VNI, {BE32(AT(100))}, members, 0};
+static struct dp_vip vip = {VNI, {BE32(AT(100))}, members, 0, 0, false};
 static struct dp_overlay overlay = {.endpoints = endpoints, .vips = &vip, .vip_count = 1};
 static struct dp_backend second;
 static struct error error;
