@@ -231,7 +231,7 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 	int err;
 
 	/* New flows should not fill the table: an eighth of it at most. */
-	if (c->frame == PACKET_TUNNEL_SYN && repeat > b->o.buckets)
+	if (packet_opens_flow(c->frame) && repeat > b->o.buckets)
 		repeat = b->o.buckets;
 	if (c->frame == PACKET_TUNNEL_WALK && repeat > WALKS_MAX)
 		repeat = WALKS_MAX;
@@ -282,7 +282,7 @@ static int measure_round(struct bench *b, uint32_t round)
 	b->bare[round] = run.ns;
 	b->read[round] = harness_chain_ns(b->chain, CHAIN_STEPS);
 	for (uint32_t i = 0; i < b->case_count && !err; i++) {
-		const bool opens = packet_cases[i].frame == PACKET_TUNNEL_SYN;
+		const bool opens = packet_opens_flow(packet_cases[i].frame);
 
 		if (opens) /* anew each time: flows move between their buckets and the spill table */
 			memcpy(b->established, b->bed.l.flows, flows_size(b));

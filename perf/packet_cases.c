@@ -29,6 +29,10 @@ enum {
 	MOVED_PORT = 8005,
 	RATE_PORT = 8006,
 	OVER_PORT = 8007,
+	SH_PORT = 8010,
+	LC_PORT = 8011,
+	AFFINITY_PORT = 8012,
+	OFFER_PORT = 8013,
 	SSH_PORT = 22,
 	TARGET_PORT = 80,
 	VXLAN_PORT = 4789,
@@ -102,6 +106,7 @@ const struct packet_case packet_cases[] = {
      .verdict = XDP_DROP,
      .reason = LB_REASON_DROP_RATE,
      .goal_case = -1},
+    ENTRY("entry_sh", "entry, many, sh", PACKET_SH_ACK, PACKET_MANY, 0, -1),
     {.name = "here_hot",
      .text = "task here, 1 flow",
      .program = PACKET_UPLINK,
@@ -115,6 +120,10 @@ const struct packet_case packet_cases[] = {
     HOST("host_many", "host side, many flows", PACKET_TUNNEL_ACK, PACKET_MANY, 150),
     HOST("host_drawn", "host side, many, by lot", PACKET_TUNNEL_ACK, PACKET_DRAWN, 0),
     HOST("host_new", "host side, new flows (SYN)", PACKET_TUNNEL_SYN, PACKET_NEW, 0),
+    HOST("host_new_lc", "host side, new, lc", PACKET_LC_SYN, PACKET_NEW, 0),
+    HOST("host_new_affinity", "host side, new, affinity", PACKET_AFFINITY_SYN, PACKET_NEW, 0),
+    SEARCH("offer", "lc, to the second node", PACKET_OFFER_SYN, PACKET_NEW,
+	   LB_REASON_SEARCH_SCHEDULER),
     SEARCH("redirect", "redirected, 1 flow", PACKET_TUNNEL_MOVED, PACKET_HOT,
 	   LB_REASON_SEARCH_REDIRECT),
     SEARCH("search", "search, one node, 3 tasks", PACKET_TUNNEL_WALK, PACKET_NEW,
@@ -219,6 +228,43 @@ static int fill_entry(struct tables *t)
 		service.balancing = (struct balancing){.rate = port == RATE_PORT ? 1000000 : 1, .rate_prefix = 32};
 		err = tables_set_service(t, &service, NULL);
 	}
+	ports[0].index = SH_PORT;
+	service.name = SH_PORT;
+	service.balancing = (struct balancing){.scheduler = BALANCING_SH};
+	return err ? err : tables_set_service(t, &service, NULL);
+}
+
+/* Services with options, whose local task is HOST_PORT's. */
+static int fill_scheduled(struct tables *t, uint32_t task)
+{
+	static const struct {
+		uint16_t port;
+		uint32_t backend_count;
+		struct balancing balancing;
+	} services[] = {
+	    {LC_PORT, 1, {.scheduler = BALANCING_LC}},
+	    {AFFINITY_PORT, 1, {.affinity_s = 600, .affinity_prefix = 32}},
+	    {OFFER_PORT, BACKEND_COUNT, {.scheduler = BALANCING_LC}},
+	};
+	struct tables_backend backends[BACKEND_COUNT] = {{.weight = 100, .task = task}};
+	int err = 0;
+
+	memcpy(backends[0].mac, task_mac, 6);
+	for (uint32_t b = 1; b < BACKEND_COUNT; b++) {
+		backends[b] = (struct tables_backend){.weight = 100, .vtep_be = htonl(NODES)};
+		backend_mac(backends[b].mac, b);
+	}
+	for (size_t i = 0; i < sizeof(services) / sizeof(*services) && !err; i++) {
+		const struct tables_port port = {.index = services[i].port, .target_port_be = htons(TARGET_PORT)};
+		const struct tables_service service = {.name = services[i].port,
+						       .ports = &port,
+						       .port_count = 1,
+						       .backends = backends,
+						       .backend_count = services[i].backend_count,
+						       .balancing = services[i].balancing};
+
+		err = tables_set_service(t, &service, NULL);
+	}
 	return err;
 }
 
@@ -249,7 +295,7 @@ static int fill_host(struct tables *t)
 		memcpy(backend.mac, tasks[i].mac, 6);
 		err = tables_set_service(t, &service, NULL);
 	}
-	return err;
+	return err ? err : fill_scheduled(t, numbers[0]);
 }
 
 int packet_world_fill(struct packet_bed *bed)
@@ -391,6 +437,9 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 	case PACKET_OVER_SYN:
 		make_segment(out, OWN, OVER_PORT, LB_TCP_SYN);
 		break;
+	case PACKET_SH_ACK:
+		make_segment(out, OWN, SH_PORT, LB_TCP_ACK);
+		break;
 	case PACKET_HERE_ACK:
 		make_segment(out, OWN, HERE_PORT, LB_TCP_ACK);
 		break;
@@ -398,6 +447,12 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 		return make_tunnel(out, HOST_PORT, LB_TCP_ACK);
 	case PACKET_TUNNEL_SYN:
 		return make_tunnel(out, HOST_PORT, LB_TCP_SYN);
+	case PACKET_LC_SYN:
+		return make_tunnel(out, LC_PORT, LB_TCP_SYN);
+	case PACKET_AFFINITY_SYN:
+		return make_tunnel(out, AFFINITY_PORT, LB_TCP_SYN);
+	case PACKET_OFFER_SYN:
+		return make_tunnel(out, OFFER_PORT, LB_TCP_SYN);
 	case PACKET_TUNNEL_MOVED:
 		return make_tunnel(out, MOVED_PORT, LB_TCP_ACK);
 	case PACKET_TUNNEL_FOUND:
@@ -486,7 +541,7 @@ static const char *check_entered(const uint8_t *p, const uint8_t *in, uint32_t l
 										: NULL;
 }
 
-/* Both searches go to the first of the other nodes: it has the connection, and follows this one in a walk. */
+/* To the first of the other nodes: it has the connection, follows this one in a walk, and is the second candidate. */
 static const char *check_sent_on(const uint8_t *p, const uint8_t *in, uint32_t length)
 {
 	const uint32_t inner_ip = LB_OUTER_LEN + LB_ETH_LEN;

@@ -20,9 +20,13 @@ enum packet_frame {
 	PACKET_RULES_ACK, /* or one of 1,000 */
 	PACKET_RATE_SYN,  /* to a service with a rate limit that no client reaches */
 	PACKET_OVER_SYN,  /* to one with a rate of 1 */
+	PACKET_SH_ACK,    /* to a service with scheduler=sh */
 	PACKET_HERE_ACK,  /* to a port whose task is here */
 	PACKET_TUNNEL_ACK,
 	PACKET_TUNNEL_SYN,
+	PACKET_LC_SYN,       /* with scheduler=lc, and one task, which is here */
+	PACKET_AFFINITY_SYN, /* with affinity, likewise */
+	PACKET_OFFER_SYN,    /* with scheduler=lc, and further tasks on another node */
 	PACKET_TUNNEL_MOVED, /* of a connection that a task of another node has */
 	PACKET_TUNNEL_FOUND, /* the same, back from that node: it leaves the redirect */
 	PACKET_TUNNEL_WALK,  /* of a connection that no task of this node has */
@@ -71,6 +75,12 @@ int packet_world_fill(struct packet_bed *bed);
 
 /* So many established flows for HOST_PORT's task, and one for HERE_PORT's. 0 or a negative errno. */
 int packet_world_establish(struct packet_bed *bed, uint32_t flows);
+
+/* Does each such frame make a flow? */
+static inline bool packet_opens_flow(enum packet_frame kind)
+{
+	return kind >= PACKET_TUNNEL_SYN && kind <= PACKET_AFFINITY_SYN;
+}
 
 /* A frame as it is before the driver gives it a flow; returns its length. */
 uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out);
