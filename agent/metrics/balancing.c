@@ -73,28 +73,54 @@ static void print_rows(FILE *page, const struct row *rows, size_t count)
 		print_row(page, share, rows[i].backend, rows[i].share);
 }
 
+/* Equal weights without options tell nothing, and would double the page of a large cluster. */
+static bool is_plain(const struct names *names, const struct names_backend *b)
+{
+	static const struct balancing none;
+
+	return b->weight == 1 && !*b->canary && !memcmp(names_options_of(names, b->service), &none, sizeof(none));
+}
+
+/* Fills rows with the backends of the services that have any backend that is not plain. Returns their number. */
+static size_t collect_rows(const struct names *names, struct row *rows, struct ring_backend *scratch)
+{
+	size_t count, kept = 0;
+	const struct names_backend *backends = names_backends(names, &count);
+	bool plain = true;
+
+	for (size_t i = 0; i < count; i++) {
+		rows[i].backend = &backends[i];
+		plain = plain && is_plain(names, &backends[i]);
+	}
+	if (plain)
+		return 0;
+	qsort(rows, count, sizeof(*rows), compare_rows);
+	for (size_t first = 0, end = 0; first < count; first = end) {
+		const char *service = rows[first].backend->service;
+
+		for (plain = true; end < count && strcmp(rows[end].backend->service, service) == 0; end++)
+			plain = plain && is_plain(names, rows[end].backend);
+		if (plain)
+			continue;
+		memmove(&rows[kept], &rows[first], (end - first) * sizeof(*rows));
+		share_out(&rows[kept], (uint32_t)(end - first), names_options_of(names, service)->scheduler, scratch);
+		kept += end - first;
+	}
+	return kept;
+}
+
 void balancing_metrics_print(FILE *page, const struct names *names)
 {
+	struct ring_backend *scratch;
+	struct row *rows;
 	size_t count;
-	const struct names_backend *backends = names_backends(names, &count);
-	struct row *rows = calloc(count + 1, sizeof(*rows));
-	struct ring_backend *scratch = calloc(count + 1, sizeof(*scratch));
 
+	names_backends(names, &count);
+	rows = calloc(count + 1, sizeof(*rows));
+	scratch = calloc(count + 1, sizeof(*scratch));
 	print_options(page, names);
-	if (rows && scratch) {
-		for (size_t i = 0; i < count; i++)
-			rows[i].backend = &backends[i];
-		qsort(rows, count, sizeof(*rows), compare_rows);
-		for (size_t first = 0, end = 0; first < count; first = end) {
-			const char *service = rows[first].backend->service;
-
-			while (end < count && strcmp(rows[end].backend->service, service) == 0)
-				end++;
-			share_out(&rows[first], (uint32_t)(end - first), names_options_of(names, service)->scheduler,
-				  scratch);
-		}
-		print_rows(page, rows, count);
-	}
+	if (rows && scratch)
+		print_rows(page, rows, collect_rows(names, rows, scratch));
 	free(scratch);
 	free(rows);
 }

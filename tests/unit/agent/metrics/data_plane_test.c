@@ -80,6 +80,7 @@ static void options_weights_and_shares(void **state)
 	says("fairlead_backend_weight{service=\"web\",backend=\"10.255.0.1\",node=\"host0\"} 2\n");
 	says("fairlead_backend_share_ratio{service=\"web\",backend=\"10.255.1.1\",node=\"host1\"} 0\n"
 	     "fairlead_backend_share_ratio{service=\"web\",backend=\"10.255.2.9\",node=\"host2\",canary=\"next\"} 0.75\n");
+	assert_null(strstr(page, "fairlead_backend_weight{service=\"one\""));
 }
 
 static void mode_and_self_test(void **state)
