@@ -7,7 +7,8 @@
 enum { ROUTES_TABLE = 241, ROUTES_PROTOCOL = 241 };
 
 enum route_kind {
-	/* In ROUTES_TABLE, which no rule uses: a routing daemon exports it. */
+	/* In ROUTES_TABLE, which no rule uses: a routing daemon exports it. It leads inward too, because FRR
+	 * copies it into the main table. */
 	ROUTE_EXPORTED = 1,
 	/* In the main table, into the data plane by the cutter's link. It serves the node's own connections that
 	 * no socket hook has redirected, and drops packets for unpublished ports, which would loop otherwise. */
