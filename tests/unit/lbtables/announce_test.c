@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
  * The election of an address's holder, on a link in memory: nodes with the kernel's half and the daemon's
- * half, a router with an ARP cache that never expires, and a foreign machine. FL_SEED replays a history.
+ * half, a router with an ARP cache that never expires, and a foreign machine. FL_SEED chooses the histories.
  */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -9,7 +9,6 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 /* order matters */
 #include <cmocka.h>
 
@@ -440,15 +439,11 @@ static void test_other_frames_are_left_alone(void **state)
 
 static int seed(void **state)
 {
-	static uint64_t first;
 	const char *given = getenv("FL_SEED");
 
 	(void)state;
-	if (!first) {
-		first = given ? strtoull(given, NULL, 0) : (uint64_t)time(NULL);
-		print_message("FL_SEED=%" PRIu64 "\n", first);
-	}
-	random_state = first;
+	random_state = given ? strtoull(given, NULL, 0) : 1;
+	print_message("FL_SEED=%" PRIu64 "\n", random_state);
 	return 0;
 }
 
