@@ -15,6 +15,7 @@ from .guest import Guest, Hardware
 
 STATE_S_MAX = 300  # an interpreted CPU is slow, and the machine may be busy
 TERMINAL = "/root/terminal"
+IMAGES = (("nginx:latest", "1.23.1"), ("nginx:1.22.0", "1.22.0"))
 SUM = "#!/bin/sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\n'\nmd5sum\n"
 
 Verdict = collections.namedtuple("Verdict", "group scene good words")
@@ -49,6 +50,18 @@ class Stage:
         guest.power_on()
         return guest
 
+    def native_host(self, number):
+        """hostN as namespaces of this machine, which cost no interpreter. It runs the package's daemon, and has the images."""
+        host, deb = self.lab.add_host(number), system.deb(self._packages, "fairlead")
+        subprocess.run(["dpkg-deb", "--extract", deb, host.folder / "package"], check=True)
+        (host.folder / "agent/daemon").mkdir(parents=True)
+        (host.folder / "agent/daemon/fairleadd").symlink_to(host.folder / "package/usr/sbin/fairleadd")
+        host.engine.build = host.folder
+        host.engine.start(timeout=STATE_S_MAX)
+        for name, version in IMAGES:
+            host.docker("load", "-i", image.nginx(host.folder / "nginx.tar", self.lab.tools / "rootfs", [name], version))
+        return host
+
     def _payload(self, debs):
         """What a person brings along: the packages, their next version, docker's client and images."""
         path = self.lab.dir / f"payload-{'-'.join(deb.name for deb in debs)}.tar"
@@ -63,7 +76,7 @@ class Stage:
             system.next_version(deb, home / "next")
         shutil.copy(dockercli.program(), programs)
         shutil.copy(BUILD / "tests/call", home)
-        for name, version in (("nginx:latest", "1.23.1"), ("nginx:1.22.0", "1.22.0")):
+        for name, version in IMAGES:
             image.nginx(home / f"nginx-{version}.tar", self.lab.tools / "rootfs", [name], version)
         layer = image.layer([*image.busybox_entries(), image.entry("www/cgi-bin"), image.entry("www/cgi-bin/sum", SUM)])
         command = {"Cmd": ["httpd", "-f", "-p", "80", "-h", "/www"]}
@@ -108,7 +121,7 @@ class Stage:
 
     # -- typing ------------------------------------------------------------------------------------
     def type(self, machine, text, **variables):
-        """Types shell commands on a guest or on the client, prints them with their output, and returns the output."""
+        """Types shell commands on a guest or a machine of the lab, prints them with their output, and returns the output."""
         self.say("\n".join(f"{machine.name}# {line}" for line in text.splitlines()[:8]))
         shell = shlex.join(["env", *(f"{name}={value}" for name, value in variables.items()), "bash", "-eo", "pipefail", "-c", text])
         if isinstance(machine, Guest):
@@ -195,7 +208,7 @@ class Page:
         return seen.total()
 
     def _type(self, block, on=None):
-        known = {**self.stage.guests, self.stage.client.name: self.stage.client}
+        known = {machine.name: machine for machine in [*self.stage.lab.machines, *self.stage.guests.values()]}
         machines = on or [known[name] for name in block.machines]
         if not machines:
             raise LookupError(f"{block} names no machine")

@@ -13,6 +13,7 @@ from ..stage import TERMINAL
 
 GUESTS = 2
 PORT = 8000
+DROP_INS = "/etc/systemd/system/fairleadd.service.d"
 BACKENDS = {"host1": "web3 10.1.0.3 10.1.0.1", "host2": "web2 10.2.0.2 10.2.0.1"}  # at the end of the page
 
 
@@ -53,7 +54,7 @@ class Balancer:
         drop_in, = self.page.under("Run it under systemd", "ini")
 
         def start(guest):
-            guest.write("/etc/systemd/system/fairleadd.service.d/override.conf", drop_in.text)
+            guest.write(f"{DROP_INS}/override.conf", drop_in.text)
             self.stage.type(guest, """jq 'del(.nodes[].state, .services[0].return)' /etc/fairlead/mesh.json > mesh.json
 mv mesh.json /etc/fairlead
 for site in /run/web?; do cp $site/index.html $site/word; done
@@ -72,15 +73,25 @@ systemctl reload fairleadd""")
         self.wait_backends("web2 web3", self.first.ip, self.second.ip)
         self.stage.judge(f"reboot of {guest.name}", state == "running", f"the system is {state}; both nodes serve both backends")
 
-    def remove(self, guest, before):
-        self.stage.type(guest, "apt-get remove -y fairlead")
-        answers = self.stage.answer(guest.ip, PORT)
+    def judge_removal(self, scene, guest, allowed):
+        """The backends are the user's, and must outlive the removal."""
+        if self.stage.answer(guest.ip, PORT):
+            self.stage.judge(scene, False, f"port {PORT} still answers")
+            return
         self.stage.type(guest, "for name in $(ls /run/netns); do kill $(ip netns pids $name); ip netns delete $name; done\n"
                                "umount /run/netns")
-        if answers:
-            self.stage.judge(f"apt remove on {guest.name}", False, f"port {PORT} still answers")
-        else:
-            package.judge_left(self.stage, f"apt remove on {guest.name}", guest, before | {package.ENABLED}, PORT)
+        package.judge_left(self.stage, scene, guest, allowed, PORT)
+
+    def remove_package(self, guest, before):
+        self.stage.type(guest, "apt-get remove -y fairlead")
+        self.judge_removal(f"apt remove on {guest.name}", guest, before | {package.ENABLED, f"file {DROP_INS}"})
+        package.purge(self.stage, guest)
+
+    def remove_as_from_source(self, guest, before):
+        """The package stands in for the installed files, which `ninja uninstall` would delete."""
+        self.stage.page("docs/maintenance.md").type("Remove an installation from source", on=[guest])
+        self.stage.type(guest, f"rm -r /var/lib/fairlead /lib/systemd/system/fairlead* {DROP_INS}")
+        self.judge_removal(f"removal as from source on {guest.name}", guest, before)
 
 
 def play(stage):
@@ -97,6 +108,5 @@ def play(stage):
     finally:
         load.end()
     balancer.reboot(balancer.second)
-    stage.retire(balancer.second)
-    balancer.remove(balancer.first, before[balancer.first])
-    package.purge(stage, balancer.first)
+    removals = {balancer.first: balancer.remove_package, balancer.second: balancer.remove_as_from_source}
+    stage.each(balancer.guests, lambda guest: removals[guest](guest, before[guest]))

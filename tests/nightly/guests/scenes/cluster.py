@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-docs/cluster.md on three machines. Two of them then go through what a cluster meets while a client asks, and through the removal.
+docs/cluster.md on two guests and a namespace. The guests then go through what a cluster meets while a client asks, and through the removal.
 
-    client1 (namespace)      host1, virtio-net      host2, e1000e          host3, virtio-net
+    client1 (namespace)      host1, virtio-net      host2, e1000e          host3 (namespace)
     10.99.0.101              10.99.0.1              10.99.0.2              10.99.0.3
 """
 import hashlib
@@ -15,7 +15,7 @@ from lab.load import Load
 from .. import package
 from ..guest import Card, Hardware
 
-GUESTS = 3
+GUESTS = 2
 WEB, UPLOADS, OWN = 8000, 8001, 9001
 REPLICAS = 3  # after the page
 WANTED = urllib.parse.quote(json.dumps({"service": ["web"], "desired-state": ["running"]}))
@@ -26,7 +26,8 @@ MESH_S_MAX = 900  # the BPF verifier needs minutes of an interpreted CPU
 class Cluster:
     def __init__(self, stage):
         self.stage, self.client = stage, stage.client
-        self.first, self.second, self.third = stage.guest(1), stage.guest(2, Hardware(cards=(Card("e1000e"),))), stage.guest(3)
+        self.first, self.second = stage.guest(1), stage.guest(2, Hardware(cards=(Card("e1000e"),)))
+        self.third, self.nodes = stage.native_host(3), 3
         self.load = Load(self.client, [], requests=4, parallel=2, every_s=1, patience_s=120)
         self.maintenance, self.before = stage.page("docs/maintenance.md"), {}
 
@@ -48,7 +49,7 @@ class Cluster:
     def wait_nodes(self, managers=1):
         def settled():
             nodes = self.first.get("/nodes")
-            return ([node["Status"]["State"] for node in nodes] == ["ready"] * len(self.guests)
+            return ([node["Status"]["State"] for node in nodes] == ["ready"] * self.nodes
                     and [node["ManagerStatus"]["Reachability"] for node in nodes if "ManagerStatus" in node] == ["reachable"] * managers)
         self.stage.wait(settled, f"all nodes are ready, with {managers} managers", lambda: self.first.docker("node ls", check=False))
 
@@ -78,15 +79,16 @@ class Cluster:
 
         def joined(_):
             self.wait_mesh(*self.guests)
+            stage.wait(lambda: third.engine.get("/info")["DriverStatus"], "host3 has its routing mesh", third.engine.log)
             self.wait_nodes()
 
         def demoted(_):
             self.wait_nodes(managers=2)
-            stage.wait(lambda: not third.get("/info")["Swarm"]["ControlAvailable"], "host3 is a worker")
+            stage.wait(lambda: not third.engine.get("/info")["Swarm"]["ControlAvailable"], "host3 is a worker")
 
         def removed(_):
-            self.remove_from_source(third)
-            stage.retire(third)
+            third.close()
+            self.nodes = 2
             stage.type(first, "docker node demote host2")
             self.wait_nodes()
 
@@ -103,7 +105,7 @@ class Cluster:
             ("Run a service", 0): lambda _: self.wait_answers(*self.guests),
             ("Run a service", 1): lambda _: self.load.ask(*(f"{guest.ip}:{WEB}" for guest in self.guests)),
             ("Scale, update and roll back", 0): lambda _: stage.judge_load("scale, update and roll back", self.load),
-            ("Take a node out of service", 0): lambda _: stage.wait(lambda: not third.get("/containers/json"), "host3 has no task"),
+            ("Take a node out of service", 0): lambda _: stage.wait(lambda: not third.engine.get("/containers/json"), "host3 has no task"),
             ("Take a node out of service", 1): demoted,
             ("Take a node out of service", 3): removed,
             ("From another host", 0): has_certificates,
@@ -202,13 +204,6 @@ class Cluster:
     # -- removal -----------------------------------------------------------------------------------
     def run_own(self, guest, *options):
         self.stage.type(guest, f"docker run -d --name own --restart always {' '.join(options)} nginx")
-
-    def remove_from_source(self, guest):
-        """The package stands in for the installed files, which these commands leave."""
-        self.run_own(guest)
-        self.maintenance.type("Remove an installation from source", on=[guest])
-        self.stage.type(guest, "rm -r /var/lib/fairlead /lib/systemd/system/fairlead*")
-        package.judge_left(self.stage, f"removal as from source on {guest.name}, with docker run", guest, self.before[guest], WEB)
 
     def remove(self, guest):
         """A node that is still in the cluster, with tasks and a container of its own."""
