@@ -9,6 +9,8 @@
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define FORMAT(text, ...) snprintf(text, BALANCING_TEXT_SIZE, __VA_ARGS__)
 
+#include "lbtables/lb_flood_types.h"
+
 enum { AFFINITY_S_MAX = 24 * 3600, NUMBER_MAX = 1000000, HOST_PREFIX = 32 };
 
 /* -- parts of values -------------------------------------------------------------------------- */
@@ -203,12 +205,15 @@ static void format_rate(const struct balancing *from, char text[BALANCING_TEXT_S
 
 static bool parse_syn_cookies(const char *text, struct balancing *to)
 {
-	return take_number(&text, 1, NUMBER_MAX, &to->syn_cookies) && !*text;
+	to->syn_cookies = LB_SYN_COOKIES_OFF;
+	return strcmp(text, "off") == 0 || (take_number(&text, 1, NUMBER_MAX, &to->syn_cookies) && !*text);
 }
 
 static void format_syn_cookies(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
 {
-	if (from->syn_cookies)
+	if (from->syn_cookies == LB_SYN_COOKIES_OFF)
+		FORMAT(text, "off");
+	else if (from->syn_cookies)
 		FORMAT(text, "%u", from->syn_cookies);
 }
 
@@ -305,9 +310,9 @@ static const struct balancing_option table[] = {
      .values = "a whole number from 1 to 1000000 and an optional prefix length, such as 100 or 100,/24",
      .parse = parse_rate, .format = format_rate},
     {NAMED("syn-cookies"), .key = "syn_cookies",
-     .level = 0,
-     .help = "SYNs a second above which SYN cookies answer",
-     .values = "a whole number from 1 to 1000000",
+     .level = 1,
+     .help = "SYNs a second to one task above which its node sends SYN cookies, or off (1000)",
+     .values = "off, or a whole number from 1 to 1000000",
      .parse = parse_syn_cookies, .format = format_syn_cookies},
     {NAMED("canary-of"),
      .level = 1,

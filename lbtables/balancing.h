@@ -52,7 +52,7 @@ struct balancing {
 	uint32_t affinity_s;                            /* 0: none */
 	uint32_t max_connections;                       /* for each task; 0: no limit */
 	uint32_t rate;                                  /* new connections a second from one source; 0: no limit */
-	uint32_t syn_cookies;                           /* SYNs a second above which cookies answer; 0: never */
+	uint32_t syn_cookies;                           /* SYNs a second to a task, or LB_SYN_COOKIES_OFF; 0: the default */
 	uint16_t share;                                 /* of BALANCING_SHARE_ALL */
 	uint8_t has_share;
 	uint8_t affinity_prefix, rate_prefix; /* 1 to 32 where the option is set */

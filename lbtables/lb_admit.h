@@ -66,7 +66,11 @@ lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
 	/* A closed flow keeps its time: late packets must not keep it recent for ever. */
 	if (a->found == LB_FOUND_ENDED || a->icmp)
 		return LB_ADMIT;
-	if (a->found == LB_FOUND_SOCKET)
+	if (a->found == LB_FOUND_COOKIE) {
+		a->new_flow = true;
+		lb_env_count(env, LB_REASON_SYN_COOKIE_ACCEPTED);
+	}
+	if (a->found == LB_FOUND_SOCKET || a->found == LB_FOUND_COOKIE)
 		return lb_admit_anew(env, a, lb_flow_next_state(LB_FLOW_REPLIED, false, a->tcp_flags, false));
 	state = lb_flow_next_state(lb_flow_state(a->value), a->proto == LB_PROTO_UDP, a->tcp_flags, false);
 	/* Replies keep their old way while this node does not know the new one. */

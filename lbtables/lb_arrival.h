@@ -7,6 +7,7 @@
  */
 #include <stdbool.h>
 
+#include "lbtables/lb_syn_types.h"
 #include "lbtables/lb_types.h"
 
 /* The choice among a service's local tasks (lb_locals.h). Backends are indexes. */
@@ -53,6 +54,8 @@ struct lb_arrival {
 	uint8_t outcome;         /* enum lb_outcome */
 	uint8_t reason;          /* all but LB_ADMIT */
 	bool new_flow;
+
+	struct lb_syn syn; /* lb_cookie.h */
 };
 
 /* How a task is known to have a connection. */
@@ -62,6 +65,7 @@ enum lb_found {
 	LB_FOUND_ENDED,  /* by its closed flow, which stays closed */
 	LB_FOUND_SOCKET, /* by its socket: the flow is to be made anew */
 	LB_FOUND_ASK_TC, /* perhaps by its socket, whose sequence numbers XDP cannot read */
+	LB_FOUND_COOKIE, /* by its listener: the packet completes a handshake by SYN cookie */
 };
 
 enum lb_outcome {
@@ -71,6 +75,7 @@ enum lb_outcome {
 	LB_LEAVE,   /* to tc, or to the kernel */
 	LB_TOO_BIG, /* answer by ICMP; the MTU is in search.word */
 	LB_FULL,    /* answer by ICMP: all tasks are at their limit */
+	LB_COOKIE,  /* answer by the SYN-ACK in syn */
 	/* Inside the slow path: */
 	LB_GO_ON,     /* no outcome yet */
 	LB_PLACE,     /* lb_schedule decides */

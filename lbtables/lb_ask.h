@@ -5,7 +5,7 @@
  * Does a task of this node have a packet's connection? An open flow says yes. Without one the task's
  * kernel decides, because a forged reset closes a flow, and a closed or half-open flow may be replaced.
  */
-#include "lbtables/lb_alias.h"
+#include "lbtables/lb_cookie.h"
 
 /* How far a segment's numbers may lie from the socket's. A retransmission always lies closer. */
 enum { LB_SEQUENCE_SLACK = 1 << 22 };
@@ -121,7 +121,7 @@ lb_cold int lb_ask_flows(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriva
 	return found;
 }
 
-/* Asks a->task for a socket that has lost its flow. Sets and returns a->found. */
+/* Asks a->task for a socket that has lost its flow, or that a SYN cookie is about to make. Sets and returns a->found. */
 lb_cold int lb_ask_sockets(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
 	int found = LB_FOUND_NOT;
@@ -138,7 +138,7 @@ lb_cold int lb_ask_sockets(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 			found = lb_ask_socket(env, hook, a, seen != LB_SEEK_NOTHING);
 	}
 	a->found = (uint32_t)found;
-	return found;
+	return found ? found : lb_cookie_check(env, hook, a);
 }
 
 lb_inline bool lb_ask_task(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)

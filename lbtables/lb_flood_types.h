@@ -14,6 +14,9 @@ enum {
 	LB_LISTENERS = 1 << 10,
 };
 
+/* Of lb_settings.syn_cookies, where 0 means the default. */
+enum { LB_SYN_COOKIES_DEFAULT = 1000, LB_SYN_COOKIES_OFF = INT32_MAX };
+
 /*
  * A way is one source's token bucket, kept as the time until which the source is charged.
  *

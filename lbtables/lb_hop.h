@@ -55,7 +55,7 @@ lb_inline bool lb_may_hint(struct lb_env *env, const union lb_backend *owner)
 /*
  * a->task has the connection. XDP cannot send a second packet, so the packet itself goes back to tell the
  * origin, which notes a redirect and sends it here again. A fragment is delivered at once, because the
- * other fragments follow it. LB_HAS: deliver it now.
+ * other fragments follow it, and so is a cookie's ACK, because later segments need its socket. LB_HAS: deliver it now.
  */
 lb_cold int lb_hop_found(struct lb_env *env, struct lb_arrival *a)
 {
@@ -66,7 +66,7 @@ lb_cold int lb_hop_found(struct lb_env *env, struct lb_arrival *a)
 		return LB_REFUSE;
 	own_be = lb_own_vtep(env);
 	origin_be = a->search.origin_be;
-	if (a->found == LB_FOUND_ASK_TC || a->fragment_first)
+	if (a->found == LB_FOUND_ASK_TC || a->found == LB_FOUND_COOKIE || a->fragment_first)
 		return LB_HAS;
 	if (origin_be == own_be)
 		lb_redirect_note(env, a, own_be, a->task);

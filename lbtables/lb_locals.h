@@ -101,10 +101,11 @@ lb_inline const union lb_backend *lb_local_next(struct lb_env *env, struct lb_ar
 
 lb_cold int lb_ask_next_local(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a, uint32_t asked)
 {
-	return env && a && lb_local_next(env, a) && a->task != asked && lb_ask_flows(env, hook, a);
+	return env && a && lb_local_next(env, a) && a->task != asked &&
+	       (lb_ask_flows(env, hook, a) || lb_cookie_check(env, hook, a));
 }
 
-/* Asks the local tasks other than a->task by their flows. Returns whether one has the connection. */
+/* Asks the local tasks other than a->task by their flows and SYN cookies. Returns whether one has the connection. */
 lb_inline bool lb_ask_locals(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
 	const uint32_t named = a->task, count = lb_locals_begin(env, a);

@@ -22,6 +22,7 @@ enum lb_action {
 	LB_TURN,    /* already rewritten: back where it came from */
 	LB_RESET,   /* the same, cut to LB_RESET_FRAME */
 	LB_TUNNEL,  /* 50 bytes more, an outer header that is ready, out of the uplink */
+	LB_SYN_ACK, /* becomes the arrival's SYN-ACK: lb_cookie_outer to vtep_be, or else as LB_RETURN */
 	LB_MISS,    /* of lb_uplink_begin alone: lb_arrive and lb_uplink_end go on */
 };
 

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "perf/packet_flood.h"
 #include "perf/packet_report.h"
 
 enum {
@@ -144,10 +145,11 @@ static int drive(struct bench *b, const struct packet_case *c, uint32_t mask, ui
 {
 	uint8_t frame[PACKET_FRAME_MAX];
 	uint32_t length = packet_frame_make(c->frame, frame);
+	const bool rewrites_outer = c->effect == PACKET_SENT_ON || c->effect == PACKET_ANSWERED;
 
 	packet_plan_set(b->bed.plan, c->frame, mask, c->flows == PACKET_DRAWN, next);
-	return packet_bed_run(&b->bed, c->effect == PACKET_SENT_ON ? b->bed.tunnel_driver : b->bed.driver,
-			      frame, length, repeat, run);
+	return packet_bed_run(&b->bed, rewrites_outer ? b->bed.tunnel_driver : b->bed.driver, frame, length,
+			      repeat, run);
 }
 
 /* That all packets had the verdict: by counters, and the last one by its bytes. */
@@ -252,6 +254,18 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 	return 0;
 }
 
+static int measure_flooded(struct bench *b, uint32_t number, uint32_t round)
+{
+	const int listener = packet_flood_begin(&b->bed, PACKET_FLOOD_TASK, PACKET_FLOOD_PORT);
+	int err, ended;
+
+	if (listener < 0)
+		return listener;
+	err = measure(b, number, round);
+	ended = packet_flood_end(&b->bed, listener);
+	return err ? err : ended;
+}
+
 static size_t flows_size(const struct bench *b)
 {
 	return b->bed.l.flow_buckets * sizeof(*b->bed.l.flows);
@@ -286,7 +300,7 @@ static int measure_round(struct bench *b, uint32_t round)
 
 		if (opens) /* anew each time: flows move between their buckets and the spill table */
 			memcpy(b->established, b->bed.l.flows, flows_size(b));
-		err = measure(b, i, round);
+		err = packet_cases[i].frame == PACKET_TUNNEL_FLOOD ? measure_flooded(b, i, round) : measure(b, i, round);
 		if (opens)
 			memcpy(b->bed.l.flows, b->established, flows_size(b));
 	}

@@ -34,7 +34,7 @@ enum {
 	AFFINITY_PORT = 8012,
 	OFFER_PORT = 8013,
 	SSH_PORT = 22,
-	TARGET_PORT = 80,
+	TARGET_PORT = PACKET_FLOOD_PORT,
 	VXLAN_PORT = 4789,
 	VNI = 4096,
 	TASK_IFINDEX = 1,
@@ -124,6 +124,15 @@ const struct packet_case packet_cases[] = {
     HOST("host_new_affinity", "host side, new, affinity", PACKET_AFFINITY_SYN, PACKET_NEW, 0),
     SEARCH("offer", "lc, to the second node", PACKET_OFFER_SYN, PACKET_NEW,
 	   LB_REASON_SEARCH_SCHEDULER),
+    {.name = "host_cookie",
+     .text = "host side, SYN cookie",
+     .program = PACKET_UPLINK,
+     .frame = PACKET_TUNNEL_FLOOD,
+     .flows = PACKET_NEW,
+     .effect = PACKET_ANSWERED,
+     .verdict = XDP_TX,
+     .reason = LB_REASON_SYN_COOKIE_SENT,
+     .goal_case = -1},
     SEARCH("redirect", "redirected, 1 flow", PACKET_TUNNEL_MOVED, PACKET_HOT,
 	   LB_REASON_SEARCH_REDIRECT),
     SEARCH("search", "search, one node, 3 tasks", PACKET_TUNNEL_WALK, PACKET_NEW,
@@ -408,6 +417,22 @@ static uint32_t make_tunnel(uint8_t *out, uint16_t port, uint8_t flags)
 	return LB_OUTER_LEN + FRAME_LENGTH;
 }
 
+/* The driver does not restore the options: the answer leaves the same kinds there. */
+static uint32_t make_flood(uint8_t *out)
+{
+	static const uint8_t options[20] = {2, 4, 5, 180, 4, 2, 8, 10, [16] = 1, 3, 3, 7};
+	enum { IP_LENGTH = LB_IP_MIN + LB_TCP_MIN + sizeof(options) };
+	uint8_t *ip = out + LB_OUTER_LEN + LB_ETH_LEN, *tcp = ip + LB_IP_MIN;
+
+	make_tunnel(out, HOST_PORT, LB_TCP_SYN);
+	make_ip(out + LB_AT_IP, LB_OUTER_LEN + IP_LENGTH, LB_PROTO_UDP, NODES, OWN);
+	lb_store16(out + LB_AT_L4 + LB_UDP_LENGTH, htons(LB_OUTER_LEN - LB_IP_MIN + IP_LENGTH));
+	make_ip(ip, IP_LENGTH, LB_PROTO_TCP, 0, NODES);
+	tcp[LB_TCP_OFFSET] = (IP_LENGTH - LB_IP_MIN) / 4 << 4;
+	memcpy(tcp + LB_TCP_MIN, options, sizeof(options));
+	return LB_OUTER_LEN + LB_ETH_LEN + IP_LENGTH;
+}
+
 static uint32_t make_search(uint8_t *out, enum lb_step step, uint32_t origin)
 {
 	const uint32_t length = make_tunnel(out, MOVED_PORT, LB_TCP_ACK);
@@ -453,6 +478,8 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 		return make_tunnel(out, AFFINITY_PORT, LB_TCP_SYN);
 	case PACKET_OFFER_SYN:
 		return make_tunnel(out, OFFER_PORT, LB_TCP_SYN);
+	case PACKET_TUNNEL_FLOOD:
+		return make_flood(out);
 	case PACKET_TUNNEL_MOVED:
 		return make_tunnel(out, MOVED_PORT, LB_TCP_ACK);
 	case PACKET_TUNNEL_FOUND:
@@ -552,6 +579,19 @@ static const char *check_sent_on(const uint8_t *p, const uint8_t *in, uint32_t l
 	return memcmp(p + inner_ip, in + inner_ip, length - inner_ip) ? "inner packet" : NULL;
 }
 
+static const char *check_answered(const uint8_t *p, const uint8_t *in, uint32_t length)
+{
+	const uint8_t *ip = p + LB_OUTER_LEN + LB_ETH_LEN;
+	const char *wrong = check_outer(p, length - LB_OUTER_LEN);
+
+	if (wrong)
+		return wrong;
+	if (lb_load32(ip + LB_IP_DADDR) != lb_load32(in + LB_AT_IP + LB_IP_SADDR) ||
+	    ip[LB_IP_MIN + LB_TCP_FLAGS] != (LB_TCP_SYN | LB_TCP_ACK))
+		return "no SYN-ACK for the client";
+	return lb_fold(sum_bytes(ip, LB_IP_MIN)) != 0xffff || sum_tcp(ip) != 0xffff ? "checksum" : NULL;
+}
+
 /* in: the frame that came in, or out of the tunnel. */
 static const char *check_delivered(const uint8_t *p, const uint8_t *in, uint32_t task)
 {
@@ -578,7 +618,8 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 				    [PACKET_ENTERED] = LB_OUTER_LEN,
 				    [PACKET_DELIVERED] = 0,
 				    [PACKET_DELIVERED_HERE] = 0,
-				    [PACKET_SENT_ON] = 0};
+				    [PACKET_SENT_ON] = 0,
+				    [PACKET_ANSWERED] = 0};
 	uint32_t length, mixed = floors_mix(flow);
 	uint8_t in[PACKET_FRAME_MAX], *block;
 	const uint8_t *p = run->frame;
@@ -610,6 +651,8 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 		return check_delivered(p, in, 1);
 	case PACKET_SENT_ON:
 		return check_sent_on(p, in, length);
+	case PACKET_ANSWERED:
+		return check_answered(p, block, length);
 	case PACKET_TAKEN:
 		return run->length > length ? NULL : "length";
 	}

@@ -27,6 +27,7 @@ enum packet_frame {
 	PACKET_LC_SYN,       /* with scheduler=lc, and one task, which is here */
 	PACKET_AFFINITY_SYN, /* with affinity, likewise */
 	PACKET_OFFER_SYN,    /* with scheduler=lc, and further tasks on another node */
+	PACKET_TUNNEL_FLOOD, /* a SYN with Linux's options, while the task wants cookies */
 	PACKET_TUNNEL_MOVED, /* of a connection that a task of another node has */
 	PACKET_TUNNEL_FOUND, /* the same, back from that node: it leaves the redirect */
 	PACKET_TUNNEL_WALK,  /* of a connection that no task of this node has */
@@ -51,6 +52,7 @@ enum packet_effect {
 	PACKET_DELIVERED, /* out of the tunnel */
 	PACKET_DELIVERED_HERE,
 	PACKET_SENT_ON, /* to another node, under a new outer header */
+	PACKET_ANSWERED, /* by a SYN-ACK, back through the tunnel */
 	PACKET_TAKEN, /* made longer, in a way of its own */
 };
 
@@ -81,6 +83,9 @@ static inline bool packet_opens_flow(enum packet_frame kind)
 {
 	return kind >= PACKET_TUNNEL_SYN && kind <= PACKET_AFFINITY_SYN;
 }
+
+/* The task of PACKET_TUNNEL_FLOOD, and its port. */
+enum { PACKET_FLOOD_TASK = 1, PACKET_FLOOD_PORT = 80 };
 
 /* A frame as it is before the driver gives it a flow; returns its length. */
 uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out);

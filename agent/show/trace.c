@@ -145,6 +145,7 @@ const char *trace_action(enum lb_action action)
 	    [LB_TURN] = "answer",
 	    [LB_RESET] = "reset",
 	    [LB_TUNNEL] = "encapsulate",
+	    [LB_SYN_ACK] = "answer with a SYN cookie",
 	};
 
 	return actions[action];

@@ -100,6 +100,15 @@ tests:
       - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 15m
         exp_samples: [{labels: '{alertname="FairleadSearchBudgetExhausted",instance="host1"}', value: 1}]
+  - name: FairleadSynFlood
+    interval: 1m
+    input_series:
+      - {series: 'fairlead_packets_total{instance="host1", verdict="syn_cookie_sent"}', values: 0+60000x6}
+      - {series: 'fairlead_packets_total{instance="host1", verdict="syn_cookie_declined"}', values: 0+60x6}
+    promql_expr_test:
+      - expr: count by (alertname, verdict) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: '{alertname="FairleadSynFlood",verdict="syn_cookie_sent"}', value: 1}]
   - name: FairleadPacketsDropped
     interval: 15s
     input_series:

@@ -594,6 +594,8 @@ static bool unreachable(uint32_t reason)
 		return true;
 	if (reason == LB_REASON_SEARCH_SCHEDULER || reason == LB_REASON_TASKS_FULL) /* schedule_test.c */
 		return true;
+	if (reason >= LB_REASON_SYN_COOKIE_SENT && reason <= LB_REASON_SYN_COOKIE_DECLINED)
+		return true; /* they need a listener: cookie_test.c */
 	return reason == LB_REASON_SOCKET_LED || reason == LB_REASON_SOCKET_REFUSED ||
 	       reason == LB_REASON_DROP_NEW_ADDRESS || reason == LB_REASON_DROP_IPSEC;
 }

@@ -47,6 +47,8 @@ static const struct example {
     {"rate", "-1", NULL},
     {"rate", "100/24", NULL},
     {"syn-cookies", "1000", "1000"},
+    {"syn-cookies", "off", "off"},
+    {"syn-cookies", "0", NULL},
     {"syn-cookies", "1k", NULL},
     {"canary-of", "shop_web", "shop_web"},
     {"canary-of", "shop web", NULL},

@@ -142,7 +142,7 @@ static void dropped_syn_makes_no_flow_at_a_local_task(void **state)
 static void backend_node_does_not_charge_again(void **state)
 {
 	(void)state;
-	for (uint16_t i = 0; i < 3 * RATE; i++) {
+	for (uint32_t i = 0; i < 3 * RATE; i++) {
 		struct packet_spec s = request(NODE_ADDR(1), TCP_SYN);
 		struct packet p;
 

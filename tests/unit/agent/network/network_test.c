@@ -86,6 +86,7 @@ static void links_addresses_and_routes(void **state)
 	assert_hides(IN_TASK "ip route", "10.0.0.0/24");
 	assert_shows(IN_TASK "ip neighbour",
 		     "10.0.0.1 dev eth0 lladdr 02:c2:0a:00:00:05 PERMANENT");
+	assert_shows(IN_TASK "cat /proc/sys/net/ipv4/tcp_timestamps", "1");
 	assert_shows(IN_TASK "ip link show lo", "UP");
 	/* What XDP redirects there is received only then. */
 	assert_shows(IN_TASK "ethtool -k eth0", "generic-receive-offload: on");
@@ -104,6 +105,15 @@ static void without_a_gateway(void **state)
 	make();
 	assert_shows(IN_TASK "ip route", "10.0.0.0/24 dev eth0");
 	assert_hides(IN_TASK "ip route", "default");
+}
+
+static void timestamps_have_no_offset_behind_published_ports(void **state)
+{
+	(void)state;
+	plan.publishes = true;
+	make();
+	assert_shows(IN_TASK "cat /proc/sys/net/ipv4/tcp_timestamps", "2");
+	assert_shows("cat /proc/sys/net/ipv4/tcp_timestamps", "1");
 }
 
 static void no_links(void **state)
@@ -235,6 +245,7 @@ int main(void)
 	    CASE(links_addresses_and_routes),
 	    CASE(without_a_gateway),
 	    CASE(no_links),
+	    CASE(timestamps_have_no_offset_behind_published_ports),
 	    CASE(an_interface_that_is_there),
 	    CASE(nothing_stays_of_a_failure),
 	    CASE(until_its_clients_have_all),

@@ -47,11 +47,51 @@ static void rate_limit_is_shown_and_applied_but_not_charged(void **state)
 	assert_shown(trace, "verdict: drop (drop_rate: ");
 }
 
+static struct lb_floods *unchanged(void)
+{
+	return &floods;
+}
+
+static void cookies_are_shown_with_the_reason_against_them(void **state)
+{
+	struct lb_syn_guard *guard = lb_syn_guard_of(idle(), 1);
+	const uint32_t ring = view.node.tables.ports[WEB].ring;
+
+	(void)state;
+	view.floods = unchanged;
+	node_ring1(&view.node, ring, 0, BACKEND(0, 1));
+	assert_shown(trace, "SYN cookies: above 1000 SYNs a second to a task whose SYN queue is full\n"
+			    "not for this task: its interface does not lead to another network namespace\n");
+	view.node.tables.tasks[1].netns = 1;
+	assert_shown(trace, "SYN queue is full\nverdict: deliver");
+	guard->offset_until = UINT32_MAX;
+	assert_shown(trace, "set net.ipv4.tcp_timestamps=2");
+	guard->disabled_until = UINT32_MAX;
+	assert_shown(trace, "set net.ipv4.tcp_syncookies=1");
+	web_settings()->syn_cookies = LB_SYN_COOKIES_OFF;
+	assert_shown(trace, "SYN cookies: off\nverdict: deliver");
+}
+
+static void flooded_task_gets_a_cookie_in_a_trace_too(void **state)
+{
+	const uint32_t id = lb_listener_id(1, view.node.tables.ports[WEB].target_port_be);
+
+	(void)state;
+	view.floods = unchanged;
+	node_ring1(&view.node, view.node.tables.ports[WEB].ring, 0, BACKEND(0, 1));
+	view.node.tables.tasks[1].netns = 1;
+	*lb_syn_guard_of(idle(), 1) = (struct lb_syn_guard){.over_until = UINT32_MAX, .cookies_until = UINT32_MAX};
+	*lb_listener_of(&floods, id) = (struct lb_listener){.id = id, .until = {UINT32_MAX}};
+	assert_shown(trace, "this task's SYN queue is full now\nverdict: answer with a SYN cookie (syn_cookie_sent: ");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, view_tear_down)
 	const struct CMUnitTest tests[] = {
 	    CASE(rate_limit_is_shown_and_applied_but_not_charged),
+	    CASE(cookies_are_shown_with_the_reason_against_them),
+	    CASE(flooded_task_gets_a_cookie_in_a_trace_too),
 	};
 
 	return cmocka_run_group_tests_name("trace_floods", tests, NULL, NULL);

@@ -75,6 +75,14 @@ groups:
           description: >-
             A burst after a large change ends by itself. If it lasts, stray TCP packets flood a published port: find
             their sources with `fairlead watch`, and block them in access.rules or upstream.
+      - alert: FairleadSynFlood
+        expr: rate(fairlead_packets_total{verdict=~"syn_cookie_sent|syn_cookie_declined"}[5m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} counts {{ $value | humanize }} SYNs/s as {{ $labels.verdict }}"
+          description: >-
+            Sent: a task's SYN queue is full, and the node answers with SYN cookies. Declined: the node cannot make them
+            for a task. The manual's page floods.md has the reasons.
       - alert: FairleadPacketsDropped
         expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget"}[5m])) > 10
         for: 5m
