@@ -301,7 +301,7 @@ static inline void bpf_node_fill(struct bpf_node *b, const struct lb_tables *t)
 	memcpy(b->maps.settings, t->settings, NODE_RINGS * sizeof(*t->settings));
 	for (uint32_t ring = 0; ring < NODE_RINGS; ring++) /* the default threshold would count by the kernel's clock */
 		if (!t->settings[ring].syn_cookies)
-			b->maps.settings[ring].syn_cookies = LB_SYN_COOKIES_OFF;
+			b->maps.settings[ring].syn_cookies = t->settings[ring].syn_cookies = LB_SYN_COOKIES_OFF;
 	memcpy(b->maps.slots, t->slots, (size_t)t->slot_count * sizeof(*t->slots));
 	memcpy(b->maps.backends, t->backends, NODE_BACKENDS * sizeof(*t->backends));
 	memcpy(b->maps.tasks, t->tasks, (NODE_TASKS + 1) * sizeof(*t->tasks));
