@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "tests/unit/lbtables/cluster/daemon.h"
 
+#include "tests/unit/lbtables/cluster/cluster.h"
+/* after the host's accessors */
 #include "lbtables/census.h"
 #include "lbtables/lb_sweep.h"
-#include "tests/unit/lbtables/cluster/cluster.h"
 
 enum { SWEEP_ONE_IN = 32, CENSUS_ONE_IN = 8 };
 
