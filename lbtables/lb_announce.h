@@ -189,8 +189,13 @@ lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_fr
 	claimed = lb_announce_entry(table, lb_load32(arp + LB_ARP_SENDER), ifindex);
 	if (lb_is_arp_request(frame))
 		asked = lb_announce_entry(table, lb_load32(arp + LB_ARP_TARGET), ifindex);
-	if (lb_is_tagged(table, frame))
-		return (claimed || asked) && lb_announce_from_node(table, claimed ? claimed : asked, eth, now_ms);
+	if (lb_is_tagged(table, frame)) {
+		struct lb_announced *entry = claimed ? claimed : asked;
+
+		/* Else clang tests both pointers by one OR, which Linux 6.1's verifier refuses. */
+		__asm__ __volatile__("" : "+r"(entry));
+		return entry && lb_announce_from_node(table, entry, eth, now_ms);
+	}
 	/* A switch that suppresses ARP answers in the name of the last holder, dead or alive. */
 	mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
 	if (claimed && mac != claimed->holder_mac && mac != lb_load_mac(claimed->mac)) {
