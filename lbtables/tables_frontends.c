@@ -258,7 +258,7 @@ int tables_keep_ports(struct tables *t, const uint64_t *keep)
 	return 0;
 }
 
-static int compare_keys(const void *a, const void *b)
+static int compare_frontends(const void *a, const void *b)
 {
 	const uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
 
@@ -274,7 +274,7 @@ static int list_keep(struct tables *t, uint32_t index, const uint64_t *keep, siz
 	for (uint32_t i = 0; i < list.count; i++) {
 		const uint64_t key = tables_frontend_key(index, LB_BE32(list.entries[i].address));
 
-		if (count && bsearch(&key, keep, count, sizeof(key), compare_keys))
+		if (count && bsearch(&key, keep, count, sizeof(key), compare_frontends))
 			list.entries[kept++] = list.entries[i];
 	}
 	if (kept < list.count) {
@@ -292,7 +292,7 @@ int tables_keep_frontends(struct tables *t, uint64_t *keep, size_t count)
 	int err = 0;
 
 	if (count)
-		qsort(keep, count, sizeof(*keep), compare_keys);
+		qsort(keep, count, sizeof(*keep), compare_frontends);
 	for (uint32_t i = 0; !err && i < LB_PORTS_MAX; i++)
 		if (lb_port_is_list(word_at(t, i).word))
 			err = list_keep(t, i, keep, count);

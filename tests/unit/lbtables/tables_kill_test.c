@@ -3,8 +3,8 @@
  * A writer is killed before any of its stores that readers can see, again and again; the next one
  * finishes what it did. The tables must then be those of a writer that never died.
  *
- * The writer's source (tables.c, tables_access.c, tables_index.c, tables_roster.c, tables_service.c) is
- * compiled into this file so that its stores can be counted. A child process shares the tables and ends before its nth store. FL_SEED=<seed> replays.
+ * The writer's source is compiled into this file so that its stores can be counted.
+ * A child process shares the tables and ends before its nth store. FL_SEED=<seed> replays.
  */
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -56,13 +56,16 @@ static void counted_store32(uint32_t *p, uint32_t v)
 #define store32 counted_store32
 #include "lbtables/tables.c"
 #include "lbtables/tables_access.c"
+#include "lbtables/tables_frontends.c"
 #include "lbtables/tables_index.c"
 #include "lbtables/tables_roster.c"
 #include "lbtables/tables_service.c"
+#include "lbtables/tables_settings.c"
 
 /* Tables that a child shares, in place of lb_tables.c. */
+enum { PARTS = 11 };
 struct layout {
-	size_t bytes[10];
+	size_t bytes[PARTS];
 };
 
 static struct layout layout_of(const struct lb_tables *l)
@@ -72,14 +75,15 @@ static struct layout layout_of(const struct lb_tables *l)
 	     l->ring_count * sizeof(*l->rings), l->slot_count * sizeof(*l->slots),
 	     l->backend_count * sizeof(*l->backends), LB_TASKS_MAX * sizeof(*l->tasks),
 	     LB_VIAS_MAX * sizeof(*l->vias), l->index_buckets * sizeof(*l->index),
-	     l->flow_buckets * sizeof(*l->flows), LB_ACCESS_ROWS * sizeof(*l->access)}};
+	     l->flow_buckets * sizeof(*l->flows), LB_ACCESS_ROWS * sizeof(*l->access),
+	     l->ring_count * sizeof(*l->settings)}};
 }
 
 static size_t total_of(const struct layout *layout)
 {
 	size_t total = 0;
 
-	for (int i = 0; i < 10; i++)
+	for (int i = 0; i < PARTS; i++)
 		total += (layout->bytes[i] + 63) & ~(size_t)63;
 	return total;
 }
@@ -89,10 +93,10 @@ int lb_tables_alloc(struct lb_tables *l)
 	struct layout layout = layout_of(l);
 	uint8_t *at = mmap(NULL, total_of(&layout), PROT_READ | PROT_WRITE,
 			   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	void *part[10];
+	void *part[PARTS];
 
 	assert_true(at != MAP_FAILED);
-	for (int i = 0; i < 10; i++) {
+	for (int i = 0; i < PARTS; i++) {
 		part[i] = at;
 		at += (layout.bytes[i] + 63) & ~(size_t)63;
 	}
@@ -106,6 +110,7 @@ int lb_tables_alloc(struct lb_tables *l)
 	l->index = part[7];
 	l->flows = part[8];
 	l->access = part[9];
+	l->settings = part[10];
 	return 0;
 }
 
