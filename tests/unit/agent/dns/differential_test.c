@@ -16,6 +16,7 @@
 
 #include <bpf/bpf.h>
 #include <cmocka.h>
+#include <linux/pkt_cls.h>
 
 #include "dataplane/dns_port.h"
 #include "tests/unit/agent/dns/dns_pair.h"
@@ -230,7 +231,7 @@ static void program_and_agent_answer_alike(void **unused)
 			room = 0;
 		assert_int_equal(
 		    bpf_prog_test_run_opts(bpf_program__fd(program->progs.fl_dns), &run), 0);
-		assert_int_equal(run.retval, 0);
+		assert_int_equal(run.retval, (uint32_t)TC_ACT_UNSPEC);
 		difference = pair_compare(out, run.data_size_out, reply, room);
 		if (difference)
 			fail_msg("question %" PRIu64 " of FL_SEED=%s: %s is another", i,
