@@ -134,6 +134,9 @@ static void follow_links(struct announcer *a)
 		a->repair_ms = 0;
 		return;
 	}
+	/* Each interface gets its filter anew, because `tc qdisc del` may have removed it. */
+	for (uint32_t i = 0; i < a->table->count; i++)
+		a->addresses[i].filtered = 0;
 	for (uint32_t i = 0; i < a->table->count; i++)
 		if (a->table->entries[i].addr_be)
 			follow_link(a, i, subnets_find(all, a->table->entries[i].addr_be));
@@ -206,13 +209,12 @@ static void remove_unlisted(struct announcer *a, const struct announce_list *lis
 	}
 }
 
-/* With the lock. True: the entry is new or has other methods. */
-static bool put(struct announcer *a, const struct announce_item *item)
+/* With the lock. */
+static void put(struct announcer *a, const struct announce_item *item)
 {
 	struct lb_announce *table = a->table;
 	const int found = lb_announce_find(table, item->addr_be);
 	uint32_t at = found < 0 ? 0 : (uint32_t)found;
-	bool changed;
 
 	if (found < 0) {
 		while (table->entries[at].addr_be) /* the list is no longer than the table */
@@ -221,12 +223,10 @@ static bool put(struct announcer *a, const struct announce_item *item)
 		table->entries[at] = (struct lb_announced){.addr_be = item->addr_be};
 		speaker_reset(a->speaker, at);
 	}
-	changed = table->entries[at].methods != item->methods;
 	if (item->is_vtep && !a->addresses[at].is_vtep)
 		say(&table->entries[at], "conflict: it is another node's own address; choose another one");
 	table->entries[at].methods = item->methods;
 	a->addresses[at].is_vtep = item->is_vtep;
-	return changed;
 }
 
 static int open_announcer(const char *pin_dir, struct announcer **out)
@@ -268,7 +268,6 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		    bool is_alone, struct error *error)
 {
 	struct announcer *a;
-	bool changed = false;
 	int err;
 
 	if (!list->count && !list->skipped) {
@@ -290,12 +289,10 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 	a->table->cluster = cluster_of(&list->mesh);
 	a->table->skipped = list->skipped;
 	for (uint32_t i = 0; i < list->count; i++)
-		changed |= put(a, &list->items[i]);
+		put(a, &list->items[i]);
 	speaker_unlock(a->speaker);
 	a->is_drained = list->mesh.drained;
-	for (uint32_t i = 0; i < a->table->count; i++)
-		changed |= a->addresses[i].link_error != 0; /* this apply may have added the clsact */
-	announcer_work(a, changed, is_alone);
+	announcer_work(a, true, is_alone); /* this apply may have added the clsact */
 	return 0;
 }
 

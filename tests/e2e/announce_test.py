@@ -60,6 +60,10 @@ class AnnounceTest(unittest.TestCase):
             orphan.send(b"?")
             self.assertRaises(ConnectionResetError, orphan.recv, 100)
 
+    def check_deleted_filter_comes_back(self, host):
+        host.run(f"tc qdisc del dev {host.uplink} clsact")
+        wait_for(lambda: "fl_arp" in host.output(f"tc filter show dev {host.uplink} ingress"), WAIT_S, "the ARP filter is back")
+
     def check_kernel_answers_without_daemon(self, holder):
         holder.kill_daemon(signal.SIGINT)
         self.lab.router.run(f"ip neighbour flush to {FLOATING}")
@@ -103,6 +107,7 @@ class AnnounceTest(unittest.TestCase):
         verdict = connections.verdict()
         self.assertEqual([str(connection) for connection in verdict.broken], [])
         self.assertTrue(verdict.fine)
+        self.check_deleted_filter_comes_back(next(host for host in hosts if host is not third))
 
 
 if __name__ == "__main__":
