@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 #include <zlib.h>
 
 #include "dataplane/ipsec.h"
@@ -301,12 +302,22 @@ int programs_attach_others(struct dataplane *dp, struct error *error)
 	return err;
 }
 
+/* A detach removes the status record first, and the filters later. */
+static bool is_detached(const struct dataplane *dp)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/status", dp->pin_dir);
+	return access(path, F_OK) != 0;
+}
+
 bool programs_lack_filter(const struct dataplane *dp)
 {
-	for (uint32_t i = 0; i < dp->others.count; i++)
-		if (!attach_has_tc(dp->others.at[i].ifindex))
-			return true;
-	return !attach_has_tc(dp->uplink.ifindex);
+	bool lacks = !attach_has_tc(dp->uplink.ifindex);
+
+	for (uint32_t i = 0; i < dp->others.count && !lacks; i++)
+		lacks = !attach_has_tc(dp->others.at[i].ifindex);
+	return lacks && !is_detached(dp);
 }
 
 static const char *mode_name(enum xdp_mode mode)
@@ -336,9 +347,12 @@ static void pin_status(struct dataplane *dp)
 {
 	memcpy(dp->status.reason, dp->reason, sizeof(dp->status.reason));
 	memcpy(dp->status.no_sockets, dp->no_sockets, sizeof(dp->status.no_sockets));
-	if (memcmp(&dp->status, &dp->pinned_status, sizeof(dp->status)) &&
-	    !dp_status_write(dp->pin_dir, &dp->status))
-		dp->pinned_status = dp->status;
+	if (dp->has_pinned_status && !memcmp(&dp->status, &dp->pinned_status, sizeof(dp->status)))
+		return;
+	if (dp_status_write(dp->pin_dir, &dp->status))
+		return;
+	dp->pinned_status = dp->status;
+	dp->has_pinned_status = true;
 }
 
 void programs_describe(struct dataplane *dp)

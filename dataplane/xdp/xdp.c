@@ -295,6 +295,9 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	(void)run_dir;
 	if (!pin_dir)
 		pin_dir = DP_PIN_DIR;
+	/* First: without it, a running daemon does not put the filters back. */
+	snprintf(path, sizeof(path), "%s/status", pin_dir);
+	unlink(path);
 	announcer_detach(pin_dir);
 	sockets_detach(pin_dir);
 	dp_dns_detach(pin_dir);
@@ -310,8 +313,6 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	}
 	snprintf(path, sizeof(path), "%s/maps", pin_dir);
 	rmdir(path);
-	snprintf(path, sizeof(path), "%s/status", pin_dir);
-	unlink(path);
 	attach_remove_sockets_map(pin_dir);
 	rmdir(pin_dir);
 	return 0;

@@ -60,6 +60,7 @@ struct dataplane {
 	char no_sockets[512]; /* why ports do not answer at localhost; empty: they do */
 	char description[1536];
 	struct dp_status status, pinned_status;
+	bool has_pinned_status; /* this process has written it */
 	struct self_test self_test;
 	bool tests_itself;
 	struct fl_xdp *xdp;

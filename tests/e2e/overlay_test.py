@@ -339,7 +339,8 @@ class Overlay(unittest.TestCase):
         for table in ("fl_endpoints", "fl_links", "fl_members", "fl_subnets"):
             dump = self.lab.host(1).output(f"bpftool map dump pinned /sys/fs/bpf/fairlead/maps/{table}")
             self.assertNotIn("key", dump)
-        self.assertNotIn("flvxlan", self.lab.host(1).output("ip -brief link"))
+        # XDP keeps flvxlan for GRO, as a device that shares its port.
+        self.assertNotIn("external", self.lab.host(1).output("ip -details link show type vxlan"))
         with make_socket(self.members["red1"], socket.SOCK_DGRAM) as speaks:
             speaks.settimeout(1)
             speaks.connect((address(2), PORT))
