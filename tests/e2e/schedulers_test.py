@@ -11,9 +11,10 @@ Schedulers, max-connections and affinity with real kernels, in static mode. test
 import collections
 import unittest
 
+from support import make_socket, start_lab
+
 from lab import wait_for
 from lab.meshes import PORT, VIP, StaticMesh
-from support import make_socket, start_lab
 
 TASKS, OPEN = 6, 720
 

@@ -30,9 +30,10 @@ class SurfaceTest(Swarm):
         return host.run(["grep", "-rlaF", *patterns, folder], check=False).stdout.split()
 
     def test_listening_ports(self):
-        """A worker has none: VXLAN and published ports are the data plane's."""
+        """Published ports are the data plane's. The kernel has the tunnel's port for flvxlan, which drops what it gets."""
         self.docker("service", "create", "--name=web", "--replicas=3", "-p", "8000:80", "nginx")
-        self.assertEqual([self.listening(host) for host in self.lab.hosts], [{("tcp", "2377"), ("tcp", "7946")}, set(), set()])
+        self.assertEqual([self.listening(host) - {("udp", "4789")} for host in self.lab.hosts],
+                         [{("tcp", "2377"), ("tcp", "7946")}, set(), set()])
 
     def dial(self, port, words=b""):
         """How a neighbour's connection ends that has no certificate."""
