@@ -9,7 +9,7 @@ NEVER_PLACED = ("new", "pending")  # a task that is to end before it has a node 
 UNDER_WAY = ("assigned", "accepted", "preparing", "ready", "starting", "running")
 TRACES = {  # what tasks leave on a node while they live; the same before the first and after the last
     "network namespaces": "ls /run/fairlead/netns",
-    "interfaces": "ip -o link | sed 's/^[0-9]*: //; s/[@:].*//' | grep -v ^flcut",  # those are the data plane's
+    "interfaces": "ip -o link | sed 's/^[0-9]*: //; s/[@:].*//' | grep -v -e ^flcut -e ^flvxlan",  # those are the data plane's
     "routes": "ip route",
     "neighbours": "ip neighbour show nud permanent",
     "mounts": "cut -d' ' -f2 /proc/self/mounts | grep -vx /run/fairlead/memory | sort",
