@@ -259,6 +259,10 @@ class Connections:
     def _serve(self, connection):
         if not connection.connected:
             connection.connected = True
+            # An ICMP error that arrives during connect() is a soft error, which send() would not report.
+            if error := connection.socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+                self._fail(connection, os.strerror(error))
+                return
             self._epoll.modify(connection.socket, select.EPOLLIN)
             self._send(connection, self._server.question)
             return
