@@ -1,5 +1,6 @@
 # From the ground floor up. Up to show/, nothing knows of the cluster's store; worker/ is told what to do by messages.
 subdir('network')
+subdir('checks')
 subdir('metrics')
 subdir('static')
 subdir('image')

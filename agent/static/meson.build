@@ -1,7 +1,7 @@
 # A mesh out of a file: static mode.
-mesh_file_deps = [base_dep, lbtables_dep, access_file_dep]
+mesh_file_deps = [base_dep, lbtables_dep, access_file_dep, check_spec_dep]
 mesh_file_lib = static_library('mesh_file',
-  'balancing.c', 'check.c', 'field.c', 'json_place.c', 'mesh_file.c', 'node.c', 'service.c',
+  'balancing.c', 'check.c', 'field.c', 'health.c', 'json_place.c', 'mesh_file.c', 'node.c', 'service.c',
   dependencies: mesh_file_deps)
 mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_file_deps)
 static_mode_deps = [mesh_file_dep, dataplane_dep, metrics_dep]

@@ -21,7 +21,7 @@ FLOORS = """
     agent/worker agent/static agent/show
     agent/metrics
     agent/container agent/mesh
-    agent/log agent/dns
+    agent/log agent/dns agent/checks
     agent/oci
     agent/image agent/network
     dataplane
