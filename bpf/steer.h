@@ -45,9 +45,11 @@ SEC("xdp.frags")
 int fl_uplink_steer(struct xdp_md *ctx)
 {
 	uint32_t queue = ctx->rx_queue_index;
+	int action;
 
 	if (fl_steered(ctx) && bpf_map_lookup_elem(&xsks_map, &queue))
 		return (int)bpf_redirect_map(&xsks_map, queue, 0);
-	return fl_decide(ctx);
+	action = fl_direct_first(ctx);
+	return action == FL_NOT_DIRECTED ? fl_decide(ctx) : action;
 }
 #endif

@@ -17,8 +17,10 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 /* Not static: the verifier then looks at each once and not once per call. Such functions take and
  * return no pointers into packets or maps, and check those that they take for NULL. */
 #define lb_cold __attribute__((noinline))
+#define LB_NO_UNROLL _Pragma("nounroll")
 #else
 #define lb_cold static __attribute__((noinline, unused))
+#define LB_NO_UNROLL
 #endif
 
 #define LB_BE16(x) ((uint16_t)((((x)&0xffU) << 8) | (((x) >> 8) & 0xffU)))
@@ -127,6 +129,10 @@ lb_inline void lb_write_once8(uint8_t *p, uint8_t v)
 {
 	*(volatile uint8_t *)p = v;
 }
+lb_inline void lb_write_once32(uint32_t *p, uint32_t v)
+{
+	*(volatile uint32_t *)p = v;
+}
 lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 {
 	*(volatile uint64_t *)p = v;
@@ -148,10 +154,19 @@ lb_inline void lb_write_once8(uint8_t *p, uint8_t v)
 {
 	__atomic_store_n(p, v, __ATOMIC_RELEASE);
 }
+lb_inline void lb_write_once32(uint32_t *p, uint32_t v)
+{
+	__atomic_store_n(p, v, __ATOMIC_RELEASE);
+}
 lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 {
 	__atomic_store_n(p, v, __ATOMIC_RELEASE);
 }
 #endif
+/* Orders earlier stores before later loads. BPF has no fence, so this is an atomic no-op on a word of the caller's. */
+lb_inline void lb_fence(uint64_t *own)
+{
+	(void)__sync_val_compare_and_swap(own, 0, 0);
+}
 #define lb_barrier() __asm__ __volatile__("" ::: "memory")
 #endif

@@ -4,27 +4,30 @@
 /* Names of reasons, for people and for metrics. */
 #include <stdint.h>
 
+#include "lbtables/director/lb_director_types.h"
 #include "lbtables/lb_reason.h"
+
+_Static_assert((int)LB_REASON_COUNT == (int)LB_DIRECTOR_REASON_FIRST, "the two lists are numbered as one");
 
 static inline const char *lb_reason_name(uint32_t reason)
 {
 	static const char *const names[] = {
 #define LB_REASON_NAME(name, text, help) text,
-	    LB_REASONS(LB_REASON_NAME)
+	    LB_REASONS(LB_REASON_NAME) LB_DIRECTOR_REASONS(LB_REASON_NAME)
 #undef LB_REASON_NAME
 	};
 
-	return reason < LB_REASON_COUNT ? names[reason] : "unknown";
+	return reason < LB_DIRECTOR_REASON_END ? names[reason] : "unknown";
 }
 
 static inline const char *lb_reason_help(uint32_t reason)
 {
 	static const char *const help_texts[] = {
 #define LB_REASON_HELP(name, text, help) help,
-	    LB_REASONS(LB_REASON_HELP)
+	    LB_REASONS(LB_REASON_HELP) LB_DIRECTOR_REASONS(LB_REASON_HELP)
 #undef LB_REASON_HELP
 	};
 
-	return reason < LB_REASON_COUNT ? help_texts[reason] : "";
+	return reason < LB_DIRECTOR_REASON_END ? help_texts[reason] : "";
 }
 #endif

@@ -30,7 +30,11 @@ enum {
 
 struct lb_settings {
 	uint32_t rate, syn_cookies, max_connections, affinity_s; /* as in struct balancing */
-	uint16_t first_local, local_count; /* ordinal and length of the circular list of local backends */
+	union {
+		uint16_t first_local; /* ordinal in the circular list of local backends */
+		uint16_t pool;        /* with LB_PORT_SERVERS */
+	};
+	uint16_t local_count;
 	uint8_t measure;                   /* enum lb_measure */
 	uint8_t flags;                     /* LB_SETTINGS_* */
 	uint8_t source_prefix; /* the ring's hash covers so many bits of the source; 0: the 5-tuple */

@@ -5,6 +5,7 @@
  * Where a set of tables lies in this process: mmapped BPF maps (xdp), shared memory (dpdk) or the
  * heap (sim, tests). Plain pointers and bounds, owned by whoever filled them in.
  */
+#include "lbtables/director/lb_director_tables.h"
 #include "lbtables/lb_types.h"
 
 enum lb_part { LB_PART_RINGS, LB_PART_SLOTS, LB_PART_BACKENDS, LB_PART_ACCESS, LB_PART_FLOWS, LB_PARTS };
@@ -26,6 +27,7 @@ struct lb_tables {
 	struct lb_flow_bucket *bindings;
 	uint32_t binding_buckets; /* on the heap: as many as flow buckets, up to LB_BINDING_BUCKETS */
 	uint32_t ring_count, slot_count, backend_count, index_buckets, flow_buckets;
+	struct lb_director_tables director; /* lb_tables_alloc and lb_tables_free leave these alone */
 	/* The big tables may be here only as far as somebody asked: the first count entries of the
 	 * part can be used from then on. 0 or a negative errno. NULL: all is here. */
 	int (*reach)(struct lb_tables *tables, enum lb_part part, uint32_t count);

@@ -88,11 +88,6 @@ static int request(struct neighbours *n, struct nlmsghdr *nlh, mnl_cb_t parse, v
 	return netlink_client_request(&n->requests, nlh, parse, context);
 }
 
-struct route {
-	struct in_addr gateway;
-	uint32_t ifindex, mtu;
-};
-
 static int parse_metric(const struct nlattr *attr, void *context)
 {
 	if (mnl_attr_get_type(attr) == RTAX_MTU)
@@ -102,13 +97,17 @@ static int parse_metric(const struct nlattr *attr, void *context)
 
 static int parse_route(const struct nlmsghdr *nlh, void *context)
 {
-	struct route *route = context;
+	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
+	struct neighbours_route *route = context;
 	struct nlattr *attr;
 
+	route->local = rtm->rtm_type == RTN_LOCAL;
 	mnl_attr_for_each(attr, nlh, sizeof(struct rtmsg))
 	{
 		if (mnl_attr_get_type(attr) == RTA_GATEWAY)
 			route->gateway.s_addr = mnl_attr_get_u32(attr);
+		else if (mnl_attr_get_type(attr) == RTA_PREFSRC)
+			route->source.s_addr = mnl_attr_get_u32(attr);
 		else if (mnl_attr_get_type(attr) == RTA_OIF)
 			route->ifindex = mnl_attr_get_u32(attr);
 		else if (mnl_attr_get_type(attr) == RTA_METRICS)
@@ -117,12 +116,13 @@ static int parse_route(const struct nlmsghdr *nlh, void *context)
 	return MNL_CB_OK;
 }
 
-static int route_to(struct neighbours *n, struct in_addr address, struct route *route)
+int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route)
 {
 	char buffer[256] = {0};
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
 	struct rtmsg *rtm;
 
+	*route = (struct neighbours_route){0};
 	nlh->nlmsg_type = RTM_GETROUTE;
 	nlh->nlmsg_flags = NLM_F_REQUEST;
 	rtm = mnl_nlmsg_put_extra_header(nlh, sizeof(*rtm));
@@ -186,14 +186,29 @@ static void use(struct neighbours *n, struct in_addr address, uint32_t ifindex)
 	request(n, nlh, NULL, NULL);
 }
 
+int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6])
+{
+	struct neighbour neighbour = {0};
+	char buffer[256] = {0};
+	const int err = request(n, neighbour_message(buffer, RTM_GETNEIGH, NLM_F_REQUEST, hop, ifindex),
+				parse_neighbour, &neighbour);
+
+	if (err && err != -ENOENT)
+		return err;
+	if (!neighbour.permanent) /* which the kernel would forget, and ask for */
+		use(n, hop, ifindex);
+	if (!neighbour.valid)
+		return -ENOENT;
+	memcpy(mac, neighbour.mac, sizeof(neighbour.mac));
+	return 0;
+}
+
 int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t ifindex,
 		       uint8_t mac[6], uint32_t *mtu, struct in_addr *hop_out)
 {
-	struct neighbour neighbour = {0};
-	struct route route = {0};
-	char buffer[256] = {0};
+	struct neighbours_route route;
 	struct in_addr hop;
-	int err = route_to(n, address, &route);
+	int err = neighbours_route(n, address, &route);
 
 	if (mtu)
 		*mtu = route.mtu;
@@ -202,18 +217,10 @@ int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t if
 	if (route.ifindex != ifindex)
 		return -EHOSTUNREACH;
 	hop = route.gateway.s_addr ? route.gateway : address;
-	err = request(n, neighbour_message(buffer, RTM_GETNEIGH, NLM_F_REQUEST, hop, ifindex),
-		      parse_neighbour, &neighbour);
-	if (err && err != -ENOENT)
-		return err;
-	if (!neighbour.permanent) /* which the kernel would forget, and ask for */
-		use(n, hop, ifindex);
-	if (!neighbour.valid)
-		return -ENOENT;
-	memcpy(mac, neighbour.mac, sizeof(neighbour.mac));
-	if (hop_out)
+	err = neighbours_mac(n, hop, ifindex, mac);
+	if (!err && hop_out)
 		*hop_out = hop;
-	return 0;
+	return err;
 }
 
 int neighbours_set_source(struct neighbours *n, struct in_addr address, uint32_t ifindex)

@@ -22,6 +22,17 @@ bool neighbours_heard(struct neighbours *n, bool *addresses);
  * success alone. */
 int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t ifindex,
 		       uint8_t mac[6], uint32_t *mtu, struct in_addr *hop);
+
+struct neighbours_route {
+	struct in_addr gateway; /* 0: the address is on the link */
+	struct in_addr source;
+	uint32_t ifindex, mtu; /* mtu 0: the interface's */
+	bool local;            /* the address is this machine's */
+};
+/* The two halves of that. 0, or the kernel's negative errno. */
+int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route);
+int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6]);
+
 /* What this machine sends out of the interface by itself comes from this address, and nothing else does. 0, also
  * if it has it; or a negative errno. */
 int neighbours_set_source(struct neighbours *n, struct in_addr address, uint32_t ifindex);

@@ -307,9 +307,10 @@ void attach_remove_link(const char *pin_dir)
 	unlink(path);
 }
 
-static int attach_at(uint32_t priority, unsigned int ifindex, int prog_fd, struct error *error)
+static int attach_at(enum bpf_tc_attach_point point, uint32_t priority, unsigned int ifindex, int prog_fd,
+		     struct error *error)
 {
-	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = BPF_TC_INGRESS);
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = point);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = priority,
 		    .prog_fd = prog_fd, .flags = BPF_TC_F_REPLACE);
 	libbpf_print_fn_t print = libbpf_set_print(quiet); /* "already exists" is no news */
@@ -327,12 +328,17 @@ static int attach_at(uint32_t priority, unsigned int ifindex, int prog_fd, struc
 
 int attach_tc(unsigned int ifindex, int prog_fd, struct error *error)
 {
-	return attach_at(TC_PRIORITY, ifindex, prog_fd, error);
+	return attach_at(BPF_TC_INGRESS, TC_PRIORITY, ifindex, prog_fd, error);
 }
 
-bool attach_has_tc(unsigned int ifindex)
+int attach_tc_egress(unsigned int ifindex, int prog_fd, struct error *error)
 {
-	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = BPF_TC_INGRESS);
+	return attach_at(BPF_TC_EGRESS, TC_PRIORITY, ifindex, prog_fd, error);
+}
+
+static bool has_at(enum bpf_tc_attach_point point, unsigned int ifindex)
+{
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = point);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = TC_PRIORITY);
 	libbpf_print_fn_t print = libbpf_set_print(quiet);
 	const int err = bpf_tc_query(&hook, &opts);
@@ -341,15 +347,25 @@ bool attach_has_tc(unsigned int ifindex)
 	return !err;
 }
 
+bool attach_has_tc(unsigned int ifindex)
+{
+	return has_at(BPF_TC_INGRESS, ifindex);
+}
+
+bool attach_has_tc_egress(unsigned int ifindex)
+{
+	return has_at(BPF_TC_EGRESS, ifindex);
+}
+
 int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error)
 {
-	return attach_at(TC_PRIORITY_BEHIND, ifindex, prog_fd, error);
+	return attach_at(BPF_TC_INGRESS, TC_PRIORITY_BEHIND, ifindex, prog_fd, error);
 }
 
 /* Others may have taken our handle: only the program of that name. */
-static void remove_at(uint32_t priority, unsigned int ifindex, const char *program)
+static void remove_at(enum bpf_tc_attach_point point, uint32_t priority, unsigned int ifindex, const char *program)
 {
-	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = BPF_TC_INGRESS);
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = point);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = priority);
 
 	if (bpf_tc_query(&hook, &opts) || !is_named(opts.prog_id, program))
@@ -362,7 +378,7 @@ static void remove_at(uint32_t priority, unsigned int ifindex, const char *progr
 
 static void tc_remove(unsigned int ifindex, const char *program)
 {
-	remove_at(TC_PRIORITY, ifindex, program);
+	remove_at(BPF_TC_INGRESS, TC_PRIORITY, ifindex, program);
 }
 
 static void remove_decision(unsigned int ifindex)
@@ -380,6 +396,24 @@ void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct int
 		if (i->if_index != uplink && i->if_index != cutter &&
 		    !interfaces_have(others, i->if_index))
 			remove_decision(i->if_index);
+	if_freenameindex(all);
+	libbpf_set_print(print);
+}
+
+static void remove_egress(unsigned int ifindex)
+{
+	remove_at(BPF_TC_EGRESS, TC_PRIORITY, ifindex, "fl_local");
+	remove_at(BPF_TC_EGRESS, TC_PRIORITY, ifindex, "fl_local_raw");
+}
+
+void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *others)
+{
+	libbpf_print_fn_t print = libbpf_set_print(quiet);
+	struct if_nameindex *all = if_nameindex();
+
+	for (const struct if_nameindex *i = all; i && i->if_index; i++)
+		if (i->if_index != uplink && !interfaces_have(others, i->if_index))
+			remove_egress(i->if_index);
 	if_freenameindex(all);
 	libbpf_set_print(print);
 }
@@ -431,8 +465,9 @@ int attach_remove_all(const char *pin_dir, struct error *error)
 	stays = remove_xdp(all, 0);
 	for (const struct if_nameindex *i = all; i->if_index; i++) {
 		remove_decision(i->if_index);
+		remove_egress(i->if_index);
 		tc_remove(i->if_index, "fl_task");
-		remove_at(TC_PRIORITY_BEHIND, i->if_index, "fl_task");
+		remove_at(BPF_TC_INGRESS, TC_PRIORITY_BEHIND, i->if_index, "fl_task");
 		tc_remove(i->if_index, "fl_overlay");
 	}
 	if_freenameindex(all);

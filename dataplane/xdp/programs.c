@@ -48,8 +48,9 @@ static uint32_t map_entries(const struct dp_options *o, const char *pin_dir, enu
 }
 
 /* o NULL: all of them are pinned. */
-static int prepare_maps(struct bpf_object *object, const struct dp_options *o, const char *pin_dir)
+static int prepare_maps(const struct dataplane *dp, struct bpf_object *object, const struct dp_options *o)
 {
+	const char *pin_dir = dp->pin_dir;
 	char path[PATH_MAX];
 
 	for (int i = 0; i < XDP_MAP_COUNT; i++) {
@@ -66,7 +67,7 @@ static int prepare_maps(struct bpf_object *object, const struct dp_options *o, c
 		if (err)
 			return err;
 	}
-	return 0;
+	return dp->directs ? director_maps_prepare(object, pin_dir, o ? o->flows : 0, o ? o->slots : 0) : 0;
 }
 
 static int load_error(struct error *error, int err, const char *pin_dir)
@@ -115,10 +116,13 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 	if (!dp->tc)
 		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
 	dp->tc->rodata->fl_icmp_per_s = ICMP_PER_S;
+	dp->directs = dp->tc->rodata->fl_directs = options->servers || director_maps_exist(dp->pin_dir);
+	bpf_program__set_autoload(dp->tc->progs.fl_local, dp->directs);
+	bpf_program__set_autoload(dp->tc->progs.fl_local_raw, dp->directs);
 	dp->tests_itself = options->self_test && self_test_is_enabled();
 	dp->status.containers = options->namespaces != NULL;
 	recall_self_test(dp);
-	err = prepare_maps(dp->tc->obj, options, dp->pin_dir);
+	err = prepare_maps(dp, dp->tc->obj, options);
 	if (!err)
 		err = fl_tc__load(dp->tc);
 	return err ? load_error(error, err, dp->pin_dir) : 0;
@@ -141,7 +145,8 @@ static int open_xdp(struct dataplane *dp, struct error *error)
 		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
 	dp->xdp->rodata->fl_vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
 	dp->xdp->rodata->fl_icmp_per_s = ICMP_PER_S;
-	err = prepare_maps(dp->xdp->obj, NULL, dp->pin_dir);
+	dp->xdp->rodata->fl_directs = dp->directs;
+	err = prepare_maps(dp, dp->xdp->obj, NULL);
 	if (err)
 		return load_error(error, err, dp->pin_dir);
 	bpf_program__set_autoload(dp->xdp->progs.fl_uplink, !dp->hooks.steer);
@@ -303,7 +308,7 @@ int programs_attach_others(struct dataplane *dp, struct error *error)
 }
 
 /* A detach removes the status record first, and the filters later. */
-static bool is_detached(const struct dataplane *dp)
+bool programs_are_detached(const struct dataplane *dp)
 {
 	char path[PATH_MAX];
 
@@ -317,7 +322,7 @@ bool programs_lack_filter(const struct dataplane *dp)
 
 	for (uint32_t i = 0; i < dp->others.count && !lacks; i++)
 		lacks = !attach_has_tc(dp->others.at[i].ifindex);
-	return lacks && !is_detached(dp);
+	return lacks && !programs_are_detached(dp);
 }
 
 static const char *mode_name(enum xdp_mode mode)

@@ -23,6 +23,8 @@ void programs_describe(struct dataplane *dp);
 /* Has the uplink or another interface lost its tc filter? `tc qdisc del` takes it along, and traffic
  * shapers begin with that. programs_attach_others puts it back. */
 bool programs_lack_filter(const struct dataplane *dp);
+/* Has `fairlead detach` begun? */
+bool programs_are_detached(const struct dataplane *dp);
 /* Once a second: starts the self-test when XDP is attached, and takes its result. True: it has failed, apply again.
  * If XDP alone has failed, that apply leaves the uplink to tc. */
 bool programs_follow_self_test(struct dataplane *dp);

@@ -62,7 +62,17 @@ static void take_addresses(struct published *all, const struct dp_service *s, st
 		all->frontends[all->count++] = tables_frontend_key(index, tables_address(at, i));
 }
 
-static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s,
+/* The director does the balancing. Of the options, the port's tables need only the rate limit. */
+static void take_pool(struct tables_service *service, uint16_t pool)
+{
+	service->pool = pool;
+	service->flags = LB_PORT_SERVERS;
+	service->ring_size = 0;
+	service->balancing = (struct balancing){.rate = service->balancing.rate, .rate_prefix = service->balancing.rate_prefix};
+}
+
+/* pool: 0 for a service without servers. */
+static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
 		       const struct task_list *l, struct published *all, struct dp_applied *applied)
 {
 	struct tables_addresses *addresses = calloc(s->port_count + 1, sizeof(*addresses));
@@ -94,7 +104,9 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 		backends[i].weight = b->state == DP_ACTIVE ? b->weight : 0;
 		here = here || (b->local && !xdp_is_gone(b));
 	}
-	if (dp->hooks.steer && !here)
+	if (pool)
+		take_pool(&service, pool);
+	else if (dp->hooks.steer && !here)
 		service.flags |= LB_PORT_STEER;
 	for (uint32_t i = 0; i < s->port_count && !err; i++) {
 		struct dp_port p = s->ports[i];
@@ -110,7 +122,7 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 	applied->generations += moved != 0;
 	applied->services++;
 	applied->ports += s->port_count;
-	applied->backends += s->backend_count;
+	applied->backends += s->backend_count + s->server_count;
 	free(addresses);
 	free(backends);
 	free(ports);
@@ -135,7 +147,13 @@ int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct 
 	int err = all ? 0 : -ENOMEM;
 
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++) {
-		err = set_service(dp, mesh, &mesh->services[i], l, all, applied);
+		const int pool = mesh->services[i].server_count ? servers_set(dp, &mesh->services[i], error) : 0;
+
+		if (pool < 0) {
+			err = pool;
+			break;
+		}
+		err = set_service(dp, mesh, &mesh->services[i], (uint16_t)pool, l, all, applied);
 		if (err == -EINVAL)
 			error_set(error, err,
 				  "service %s: its backends or its ring contradict themselves",

@@ -141,6 +141,20 @@ struct lb_floods *dp_view_floods(struct dp_view *view)
 	return xdp_maps_floods(&view->maps);
 }
 
+int dp_view_director_reasons(const struct dp_view *view, struct lb_director_counters *out)
+{
+	if (!view->maps.tables.director.director)
+		return -ENOENT;
+	return director_maps_sum(&view->maps.director, DIRECTOR_MAP_REASONS, 0, out, sizeof(*out));
+}
+
+int dp_view_server(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
+{
+	if (!view->maps.tables.director.director)
+		return -ENOENT;
+	return director_maps_sum(&view->maps.director, DIRECTOR_MAP_SERVER_STATS, id, out, sizeof(*out));
+}
+
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
 {
 	int err = xdp_maps_sum(&view->maps, XDP_MAP_REASONS, 0, out, sizeof(*out));

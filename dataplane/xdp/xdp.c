@@ -108,6 +108,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	tables_on_move(dp->tables, backend_moved);
 	tables_on_detour(dp->tables, detour_spilled);
 	reserve_published_ports(&dp->maps.tables, dp->reserved); /* what the daemon before us reserved */
+	servers_reserve(&dp->maps.tables.director, dp->reserved);
 	dp->neighbours = neighbours_open();
 	if (!dp->neighbours)
 		return error_set(error, -errno, "cannot open a netlink socket: %s", strerror(errno));
@@ -249,7 +250,7 @@ static bool xdp_work(struct dataplane *dp)
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
 	follow_connections(dp);
 	announcer_work(dp->announcer, addresses, liveness_is_alone(&dp->liveness));
-	if (programs_follow_self_test(dp))
+	if (servers_work(dp, heard) || programs_follow_self_test(dp))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);
 	if (!uplink_follow(dp->uplink_name, &now) &&
@@ -281,6 +282,7 @@ static void unreserve(const char *pin_dir)
 		return;
 	if (!xdp_maps_open(&dp->maps, pin_dir, 1, NULL)) { /* a writer's: not all of the big ones */
 		reserve_published_ports(&dp->maps.tables, dp->reserved);
+		servers_reserve(&dp->maps.tables.director, dp->reserved);
 		reserve_ports(dp->reserved, none, NULL);
 		xdp_maps_close(&dp->maps);
 	}
@@ -311,6 +313,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 		snprintf(path, sizeof(path), "%s/maps/%s", pin_dir, xdp_map_names[i]);
 		unlink(path);
 	}
+	director_maps_unpin(pin_dir);
 	snprintf(path, sizeof(path), "%s/maps", pin_dir);
 	rmdir(path);
 	attach_remove_sockets_map(pin_dir);

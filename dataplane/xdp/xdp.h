@@ -23,6 +23,7 @@
 #include "dataplane/xdp/namespaces.h"
 #include "dataplane/xdp/networks.h"
 #include "dataplane/xdp/seen.h"
+#include "dataplane/xdp/servers.h"
 #include "dataplane/xdp/sockets.h"
 #include "dataplane/xdp/recount.h"
 #include "dataplane/xdp/sweep.h"
@@ -42,6 +43,7 @@ struct xdp_hooks {
 	void (*grace)(void *context); /* waits for further readers of the tables; may be NULL */
 	/* A backend's entry is another now (tables_on_move); may be NULL. */
 	void (*moved)(void *context, uint32_t from, uint32_t to);
+	void (*server_added)(void *context, uint32_t id); /* its counters begin at 0; may be NULL */
 	void *context;
 };
 
@@ -70,6 +72,8 @@ struct dataplane {
 	struct tables *tables;
 	struct flow_room flow_room;
 	struct sweep sweep;
+	bool directs; /* the programs have the director */
+	struct servers servers;
 	struct recount recount;
 	struct liveness liveness;
 	struct announcer *announcer;

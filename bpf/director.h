@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_DIRECTOR_H
+#define FL_BPF_DIRECTOR_H
+/* What XDP and tc share of the director. */
+#include "bpf/director_env.h"
+/* after the accessors */
+#include "lbtables/director/lb_direct_write.h"
+
+enum { FL_NOT_DIRECTED = -16 }; /* neither an action of XDP nor of tc */
+
+/* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
+static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)
+{
+	s->fib = (struct bpf_fib_lookup){
+	    .family = 2, /* AF_INET */
+	    .tot_len = (uint16_t)length,
+	    .ipv4_src = (uint32_t)s->d.flow.conn.to_addrs,
+	    .ipv4_dst = (uint32_t)(s->d.flow.conn.to_addrs >> 32),
+	    .ifindex = config->uplink_ifindex,
+	};
+	return bpf_fib_lookup(ctx, &s->fib, sizeof(s->fib), 0);
+}
+
+/* For `fairlead watch`. The sample's backend is the server. */
+__noinline int fl_direct_sample(uint32_t action, uint32_t length)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct lb_sample *sample;
+
+	if (!config || !s || (bpf_get_prandom_u32() & (config->sample_mask >> 1)))
+		return 0;
+	sample = bpf_ringbuf_reserve(&fl_samples, sizeof(*sample), 0);
+	if (!sample)
+		return 0;
+	*sample = (struct lb_sample){
+	    .time_ns = bpf_ktime_get_ns(),
+	    .saddr_be = (uint32_t)s->d.flow.conn.addrs,
+	    .daddr_be = (uint32_t)(s->d.flow.conn.addrs >> 32),
+	    .sport_be = (uint16_t)s->d.flow.conn.ports,
+	    .dport_be = (uint16_t)(s->d.flow.conn.ports >> 16),
+	    .length = (uint16_t)length,
+	    .proto = s->d.flow.conn.word & LB_CONN_UDP ? LB_PROTO_UDP : LB_PROTO_TCP,
+	    .hook = LB_SAMPLE_DIRECTOR,
+	    .verdict = action,
+	    .reason = s->d.reason,
+	    .backend = lb_conn_server(s->d.flow.conn.word),
+	};
+	bpf_ringbuf_submit(sample, 0);
+	return 0;
+}
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_DIRECTOR_ENV_H
+#define FL_BPF_DIRECTOR_ENV_H
+/*
+ * The director's maps and accessors. On a node without servers fl_directs is false, so the verifier removes the
+ * director's code, and each map has one entry. Otherwise the driver sizes and pins them (dataplane/xdp/director_maps.h).
+ */
+#include "lbtables/director/lb_director_env.h"
+
+const volatile bool fl_directs = false;
+
+#define FL_DIRECTOR_MAP(map_name, map_type, value_type, flags)                                     \
+	struct {                                                                                   \
+		__uint(type, map_type);                                                            \
+		__uint(map_flags, flags);                                                          \
+		__uint(max_entries, 1);                                                            \
+		__type(key, uint32_t);                                                             \
+		__type(value, value_type);                                                         \
+	} map_name SEC(".maps")
+
+FL_DIRECTOR_MAP(fl_director, BPF_MAP_TYPE_ARRAY, struct lb_director, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_pools, BPF_MAP_TYPE_ARRAY, struct lb_pool, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_cells, BPF_MAP_TYPE_ARRAY, struct fl_slots, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_servers, BPF_MAP_TYPE_ARRAY, struct lb_server, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_server_loads, BPF_MAP_TYPE_ARRAY, uint64_t, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_tags, BPF_MAP_TYPE_ARRAY, uint64_t, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_conns, BPF_MAP_TYPE_ARRAY, struct lb_conn, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_director_stats, BPF_MAP_TYPE_PERCPU_ARRAY, struct lb_director_counters, 0);
+FL_DIRECTOR_MAP(fl_server_stats, BPF_MAP_TYPE_PERCPU_ARRAY, struct lb_task_counters, 0);
+
+/* The verdict, and the route of a reply. */
+struct fl_directed {
+	struct lb_directed d;
+	struct bpf_fib_lookup fib;
+};
+FL_PER_CPU(fl_directed, struct fl_directed);
+
+#define FL_ACCESSOR(type, name, map)                                                               \
+	lb_inline type *name(struct lb_env *env, uint32_t index)                                   \
+	{                                                                                          \
+		(void)env;                                                                         \
+		return FL_LOOKUP(map, index);                                                      \
+	}
+
+FL_ACCESSOR(struct lb_pool, lb_env_pool, fl_pools)
+FL_ACCESSOR(struct lb_server, lb_env_server, fl_servers)
+FL_ACCESSOR(uint64_t, lb_env_server_load, fl_server_loads)
+FL_ACCESSOR(uint64_t, lb_env_tags, fl_tags)
+FL_ACCESSOR(struct lb_conn, lb_env_conn, fl_conns)
+FL_ACCESSOR(struct lb_task_counters, lb_env_server_counters, fl_server_stats)
+
+lb_inline struct lb_director *lb_env_director(struct lb_env *env)
+{
+	(void)env;
+	return FL_LOOKUP(fl_director, 0);
+}
+lb_inline uint32_t lb_env_cell(struct lb_env *env, uint32_t index)
+{
+	const struct fl_slots *cells = FL_LOOKUP(fl_cells, index / 4);
+
+	(void)env;
+	return cells ? cells->slot[index & 3] : 0;
+}
+lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env)
+{
+	(void)env;
+	return FL_LOOKUP(fl_director_stats, 0);
+}
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_DIRECTOR_XDP_H
+#define FL_BPF_DIRECTOR_XDP_H
+/* The director in XDP. It sends what leaves by the uplink to a resolved next hop, and passes all else to tc. */
+
+static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_director *director,
+					    const struct lb_directed *d, const struct lb_server *server, uint64_t hop)
+{
+	const uint32_t headers = lb_tunnel_length(server->forward);
+	uint8_t *data;
+
+	if (headers && bpf_xdp_adjust_head(ctx, -(int)headers))
+		return XDP_DROP;
+	data = (uint8_t *)(long)ctx->data;
+	if (data + LB_AT_L4 > (uint8_t *)(long)ctx->data_end)
+		return XDP_DROP;
+	lb_direct_write_ethernet(data, director, hop);
+	if (headers)
+		lb_direct_write_tunnel(data + LB_AT_IP, d, server, headers);
+	if (headers == LB_GUE_LEN && data + LB_AT_IP + LB_GUE_LEN <= (uint8_t *)(long)ctx->data_end)
+		lb_direct_write_gue(data + LB_AT_L4, d, server);
+	return XDP_TX;
+}
+
+/* An action of XDP, or FL_NOT_DIRECTED. */
+__noinline int fl_direct(struct xdp_md *ctx)
+{
+	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_server *server = (const struct lb_server *)0;
+	struct lb_env env = {0};
+	struct lb_verdict v;
+	struct lb_ip p;
+	uint64_t hop = 0;
+	int action;
+
+	if (!config || !director || !s || (config->flags & LB_CONFIG_IPSEC) || frame.data + LB_AT_L4 > frame.end)
+		return FL_NOT_DIRECTED;
+	action = lb_direct(&env, config, director, &frame, lb_load_mac(frame.data) == director->mac, &p, &s->d);
+	if (action == LB_DIRECT_TO_SERVER) {
+		server = lb_env_server(&env, lb_conn_server(s->d.flow.conn.word));
+		hop = server ? lb_read_once(&server->hop) : 0;
+		if (!server || !(hop & LB_HOP_UPLINK))
+			return XDP_PASS;
+	} else if (action == LB_DIRECT_TO_CLIENT) {
+		if (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex)
+			return XDP_PASS;
+	} else if (action != LB_DIRECT_DROP) {
+		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : XDP_PASS;
+	}
+	if (config->sample_mask)
+		fl_direct_sample((uint32_t)action, frame.length);
+	if (action == LB_DIRECT_DROP) {
+		lb_director_count(&env, s->d.reason);
+		return XDP_DROP;
+	}
+	lb_direct_count(&env, &s->d, p.total, !server);
+	lb_direct_write(&p, &s->d, 1, &v);
+	if (!server) {
+		lb_copy_mac(frame.data, s->fib.dmac);
+		lb_copy_mac(frame.data + LB_ETH_SOURCE, s->fib.smac);
+	} else if (fl_xdp_to_server(ctx, director, &s->d, server, hop) != XDP_TX) {
+		return XDP_DROP;
+	}
+	return fl_xmit(config, ctx->ingress_ifindex);
+}
+#endif

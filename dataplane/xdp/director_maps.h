@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_XDP_DIRECTOR_MAPS_H
+#define FL_DATAPLANE_XDP_DIRECTOR_MAPS_H
+/* The director's pinned maps as struct lb_director_tables. They exist from a node's first server until a detach. */
+#include <stddef.h>
+
+#include "lbtables/director/lb_director_tables.h"
+
+enum director_map {
+	DIRECTOR_MAP_POOLS,
+	DIRECTOR_MAP_CELLS,
+	DIRECTOR_MAP_SERVERS,
+	DIRECTOR_MAP_LOADS,
+	DIRECTOR_MAP_TAGS,
+	DIRECTOR_MAP_CONNS,
+	DIRECTOR_MAP_CONFIG, /* the last that is mmapped */
+	DIRECTOR_MAP_REASONS,
+	DIRECTOR_MAP_SERVER_STATS,
+	DIRECTOR_MAP_COUNT,
+};
+
+struct director_maps {
+	int fd[DIRECTOR_MAP_COUNT]; /* valid while tables.director is set */
+	void *at[DIRECTOR_MAP_COUNT];
+	size_t bytes[DIRECTOR_MAP_COUNT];
+	struct lb_director_tables tables;
+};
+
+enum director_maps_mode {
+	DIRECTOR_MAPS_READ,
+	DIRECTOR_MAPS_WRITE,
+	DIRECTOR_MAPS_GLANCE, /* for reading, without cells, tags and conns, which take milliseconds to map */
+};
+
+struct bpf_object;
+
+bool director_maps_exist(const char *pin_dir);
+/* Before an object is loaded: pins and sizes its maps. flows, slots: for new maps; 0: the default. pin_dir NULL: the
+ * maps are not pinned. 0 or a negative errno. */
+int director_maps_prepare(struct bpf_object *object, const char *pin_dir, uint64_t flows, uint64_t slots);
+/* 0 or a negative errno. -ENOENT: the node has no director; maps->tables.director is NULL then. */
+int director_maps_open(struct director_maps *maps, const char *pin_dir, enum director_maps_mode mode);
+/* The same for a loaded object. */
+int director_maps_of_object(struct director_maps *maps, const struct bpf_object *object);
+void director_maps_close(struct director_maps *maps);
+void director_maps_unpin(const char *pin_dir);
+/* A per-CPU map's entry, summed as 64-bit counters. 0 or a negative errno. */
+int director_maps_sum(const struct director_maps *maps, enum director_map map, uint32_t index, void *out, size_t size);
+void director_maps_clear_server(const struct director_maps *maps, uint32_t id);
+#endif

@@ -1,0 +1,258 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/servers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "dataplane/xdp/programs.h"
+#include "lbtables/ring.h"
+
+enum {
+	WORK_MS = 900, /* the caller's timer is a second */
+	ROUTES_MS = 5000, /* asking keeps the kernel's neighbour entries fresh */
+	SWEEP_PARTS = 4,
+	LOCAL_FIRST_DEFAULT = 32768,
+	LOCAL_LAST_DEFAULT = 60999,
+};
+
+static struct lb_director_tables *tables_of(struct dataplane *dp)
+{
+	return dp->maps.tables.director.director ? &dp->maps.tables.director : NULL;
+}
+
+static uint64_t now_ns(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+/* Remembers the last interface and next hop, which most servers share. */
+struct router {
+	struct dataplane *dp;
+	uint32_t ifindex, mtu, hop_be;
+	uint8_t mac[6];
+	bool resolved;
+};
+
+static uint32_t interface_mtu(const struct dataplane *dp, uint32_t ifindex)
+{
+	char name[IF_NAMESIZE];
+	struct uplink link;
+
+	if (ifindex == dp->uplink.ifindex)
+		return dp->uplink.mtu;
+	return if_indextoname(ifindex, name) && !uplink_read(name, &link) ? link.mtu : 0;
+}
+
+static void route_server(struct router *r, struct lb_server *s)
+{
+	struct neighbours_route found = {0};
+	struct director_route route = {0};
+	const int err = neighbours_route(r->dp->neighbours, (struct in_addr){s->addr_be}, &found);
+
+	if (err && err != -ENETUNREACH && err != -EHOSTUNREACH && err != -EINVAL && err != -EACCES)
+		return; /* no answer, so the last one stands */
+	if (s->forward == LB_FORWARD_LOCAL) {
+		route = (struct director_route){.ifindex = r->dp->uplink.ifindex, .mtu = UINT16_MAX};
+	} else if (!err && !found.local && found.source.s_addr && !(s->forward == LB_FORWARD_DR && found.gateway.s_addr)) {
+		route.ifindex = found.ifindex;
+		route.gateway_be = found.gateway.s_addr ? found.gateway.s_addr : s->addr_be;
+		route.source_be = found.source.s_addr;
+		if (r->ifindex != route.ifindex) {
+			r->mtu = interface_mtu(r->dp, route.ifindex);
+			r->ifindex = r->mtu ? route.ifindex : 0;
+			r->hop_be = 0;
+		}
+		if (!r->mtu)
+			return;
+		if (r->hop_be != route.gateway_be) {
+			r->hop_be = route.gateway_be;
+			r->resolved = route.ifindex == r->dp->uplink.ifindex && !r->dp->uplink.raw &&
+				      !neighbours_mac(r->dp->neighbours, (struct in_addr){r->hop_be}, route.ifindex, r->mac);
+		}
+		route.mtu = found.mtu && found.mtu < r->mtu ? found.mtu : r->mtu;
+		route.mac = r->resolved ? r->mac : NULL;
+	}
+	director_set_route(s, &route);
+}
+
+static void route_all(struct dataplane *dp)
+{
+	struct lb_server *servers = tables_of(dp)->servers;
+	struct router router = {.dp = dp};
+
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+		if (servers[id].state != LB_SERVER_FREE)
+			route_server(&router, &servers[id]);
+	dp->servers.stale = false;
+	dp->servers.routed_ms = now_ns() / 1000000;
+}
+
+static void server_added(void *context, uint32_t id)
+{
+	struct router *r = context;
+
+	director_maps_clear_server(&r->dp->maps.director, id);
+	if (r->dp->hooks.server_added)
+		r->dp->hooks.server_added(r->dp->hooks.context, id);
+	route_server(r, &tables_of(r->dp)->servers[id]);
+}
+
+static bool has_forward(const struct dp_mesh *mesh, enum lb_forward forward)
+{
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		for (uint32_t i = 0; i < s->server_count; i++)
+			if (s->servers[i].forward == forward)
+				return true;
+	return false;
+}
+
+static void read_local_ports(struct director_config *config)
+{
+	FILE *file = fopen("/proc/sys/net/ipv4/ip_local_port_range", "re");
+	char line[32], *rest;
+
+	config->local_first = LOCAL_FIRST_DEFAULT;
+	config->local_last = LOCAL_LAST_DEFAULT;
+	if (file && fgets(line, sizeof(line), file)) {
+		config->local_first = (uint16_t)strtoul(line, &rest, 10);
+		config->local_last = (uint16_t)strtoul(rest, NULL, 10);
+	}
+	if (file)
+		fclose(file);
+}
+
+/* The filter translates the replies of local servers, so it stays until the last of their flows has ended. */
+static int follow_filter(struct dataplane *dp, bool wanted, struct error *error)
+{
+	const struct lb_server *all = tables_of(dp)->servers;
+	struct servers *s = &dp->servers;
+	int err = 0;
+
+	for (uint32_t id = 1; id < LB_SERVERS_MAX && !wanted; id++)
+		wanted = all[id].state != LB_SERVER_FREE && all[id].forward == LB_FORWARD_LOCAL;
+	if (wanted == s->filtered && s->uplink == dp->uplink.ifindex && !memcmp(&s->others, &dp->others, sizeof(s->others)))
+		return 0;
+	for (uint32_t i = 0; wanted && i <= dp->others.count && !err; i++) {
+		const struct interface to = i ? dp->others.at[i - 1] : (struct interface){dp->uplink.ifindex, dp->uplink.raw};
+
+		err = attach_tc_egress(to.ifindex, bpf_program__fd(to.raw ? dp->tc->progs.fl_local_raw : dp->tc->progs.fl_local),
+				       error);
+		err = err == -ENODEV ? 0 : err;
+	}
+	if (err)
+		return err;
+	attach_remove_tc_egress(wanted ? dp->uplink.ifindex : 0, wanted ? &dp->others : &(struct interfaces){0});
+	s->filtered = wanted;
+	s->uplink = dp->uplink.ifindex;
+	s->others = dp->others;
+	return 0;
+}
+
+int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	struct director_config config = {.tcp_timeout_s = mesh->tcp_timeout_s,
+					 .udp_timeout_s = mesh->udp_timeout_s,
+					 .has_fullnat = has_forward(mesh, LB_FORWARD_FULLNAT)};
+	int err;
+
+	if (!tables_of(dp))
+		return 0;
+	memset(dp->servers.kept, 0, sizeof(dp->servers.kept));
+	memcpy(config.mac, dp->uplink.mac, sizeof(config.mac));
+	read_local_ports(&config);
+	err = director_set_config(tables_of(dp), &config);
+	if (err)
+		return error_set(error, err, "cannot draw the flow table's secret: %s", strerror(-err));
+	return has_forward(mesh, LB_FORWARD_LOCAL) ? follow_filter(dp, true, error) : 0;
+}
+
+int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *error)
+{
+	const struct director_service service = {
+	    .name = ring_name(s->name, strlen(s->name)),
+	    .servers = s->servers,
+	    .server_count = s->server_count,
+	    .sources_be = s->sources_be,
+	    .source_count = s->source_count,
+	    .ring_size = s->ring_size,
+	    .balancing = s->balancing,
+	};
+	const int pool = tables_of(dp) ? director_set_service(tables_of(dp), &service, server_added, &(struct router){.dp = dp})
+				       : -EOPNOTSUPP;
+
+	switch (pool) {
+	case -EOPNOTSUPP:
+		return error_set(error, pool, "service %s has servers, but the data plane was opened without them", s->name);
+	case -E2BIG:
+		return error_set(error, pool, "service %s has more than %d servers or %d sources", s->name,
+				 LB_POOL_SERVERS_MAX, LB_POOL_SOURCES_MAX);
+	case -EINVAL:
+		return error_set(error, pool, "service %s lists a server twice", s->name);
+	case -EMFILE:
+		return error_set(error, pool, "service %s does not fit: a node takes %d services with %d servers in all",
+				 s->name, LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
+	case -ENOSPC:
+		return error_set(error, pool,
+				 "service %s does not fit into the tables; lower its ring_size, or raise limits.slots and "
+				 "start anew after: fairlead detach", s->name);
+	case -ENOMEM:
+		return error_set(error, pool, "out of memory");
+	default:
+		dp->servers.kept[pool / 64] |= 1ULL << (pool % 64);
+		return pool;
+	}
+}
+
+int servers_end(struct dataplane *dp, struct error *error)
+{
+	if (!tables_of(dp))
+		return 0;
+	director_keep(tables_of(dp), dp->servers.kept);
+	return follow_filter(dp, false, error);
+}
+
+static bool lacks_filter(const struct servers *s)
+{
+	bool lacks = !attach_has_tc_egress(s->uplink);
+
+	for (uint32_t i = 0; i < s->others.count && !lacks; i++)
+		lacks = !attach_has_tc_egress(s->others.at[i].ifindex);
+	return lacks;
+}
+
+bool servers_work(struct dataplane *dp, bool heard)
+{
+	struct lb_director_tables *t = tables_of(dp);
+	struct servers *s = &dp->servers;
+	const uint64_t now = now_ns(), now_ms = now / 1000000;
+	uint32_t part;
+
+	s->stale |= heard;
+	if (!t || !t->director->tcp_ticks || now_ms - s->swept_ms < WORK_MS)
+		return false;
+	s->swept_ms = now_ms;
+	if (s->stale || now_ms - s->routed_ms >= ROUTES_MS)
+		route_all(dp);
+	part = (t->groups + SWEEP_PARTS - 1) / SWEEP_PARTS;
+	director_sweep(t, s->next_group, part, now);
+	s->next_group = (s->next_group + part) % t->groups;
+	director_collect(t, now);
+	if (!s->filtered || !lacks_filter(s) || programs_are_detached(dp))
+		return false;
+	s->uplink = 0;
+	return true;
+}
+
+void servers_reserve(const struct lb_director_tables *t, uint64_t ports[RESERVE_WORDS])
+{
+	const struct lb_director *d = t->director;
+
+	for (uint32_t i = 0; d && d->reserves && i < d->shared_count; i++)
+		ports[(d->shared_first + i) / 64] |= 1ULL << ((d->shared_first + i) % 64);
+}

@@ -1,0 +1,407 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "lbtables/director/director.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "lbtables/extent.h"
+#include "lbtables/lb_limits.h"
+#include "lbtables/ring.h"
+
+enum {
+	CELL_UNIT = 32,
+	/* A ring keeps its size while servers come and go, because another size moves every client. */
+	RING_SIZE_SMALL = 16411,
+	RING_SMALL_SERVERS_MAX = 128,
+	SHARED_PORTS_MIN = 16384,
+	SHARED_PORTS_RESERVED = 32768 - LB_SOURCE_PORT_FIRST,
+};
+
+#define STORE(field, value) __atomic_store_n(&(field), value, __ATOMIC_RELEASE)
+
+static const uint8_t schedulers[] = {
+    [BALANCING_MH] = LB_POOL_HASH, [BALANCING_SH] = LB_POOL_HASH, [BALANCING_RR] = LB_POOL_TURN,
+    [BALANCING_WRR] = LB_POOL_TURN, [BALANCING_LC] = LB_POOL_LC,  [BALANCING_WLC] = LB_POOL_WLC,
+    [BALANCING_SED] = LB_POOL_SED, [BALANCING_NQ] = LB_POOL_NQ,   [BALANCING_TWOS] = LB_POOL_TWOS,
+    [BALANCING_FO] = LB_POOL_FO,
+};
+
+const char *director_forward_name(uint32_t forward)
+{
+	static const char *const names[] = {
+	    [LB_FORWARD_FULLNAT] = "fullnat", [LB_FORWARD_NAT] = "nat",   [LB_FORWARD_LOCAL] = "local",
+	    [LB_FORWARD_DR] = "dr",           [LB_FORWARD_IPIP] = "ipip", [LB_FORWARD_GUE] = "gue"};
+
+	return forward <= LB_FORWARD_GUE ? names[forward] : "unknown";
+}
+
+/* Rounded up, and one more, because a packet may come at the end of its tick. */
+static uint32_t ticks_of(uint32_t seconds)
+{
+	return seconds ? (uint32_t)(((uint64_t)seconds * 1000000000) >> LB_TICK_SHIFT) + 2 : 0;
+}
+
+/* The larger range that the kernel gives to no socket. If both are small, the driver reserves one. */
+static void set_shared_ports(struct lb_director *d, const struct director_config *c)
+{
+	const uint32_t below = c->local_first > LB_SOURCE_PORT_FIRST ? c->local_first - (uint32_t)LB_SOURCE_PORT_FIRST : 0;
+	const uint32_t above = 65535U - c->local_last;
+	const bool scarce = below < SHARED_PORTS_MIN && above < SHARED_PORTS_MIN;
+
+	STORE(d->shared_count, 1); /* first plus count stays a port meanwhile */
+	STORE(d->shared_first, (uint16_t)(scarce || below >= above ? LB_SOURCE_PORT_FIRST : c->local_last + 1));
+	STORE(d->shared_count, (uint16_t)(scarce ? SHARED_PORTS_RESERVED : below >= above ? below : above));
+	d->reserves = scarce && c->has_fullnat;
+}
+
+int director_set_config(struct lb_director_tables *t, const struct director_config *c)
+{
+	struct lb_director *d = t->director, next = {0};
+
+	if (!d->tcp_ticks && getrandom(d->secret, sizeof(d->secret), 0) != sizeof(d->secret))
+		return -errno;
+	STORE(d->group_mask, t->groups - 1);
+	STORE(d->mac, lb_load_mac(c->mac));
+	STORE(d->udp_ticks, ticks_of(c->udp_timeout_s ? c->udp_timeout_s : DIRECTOR_UDP_TIMEOUT_S));
+	STORE(d->tcp_ticks, ticks_of(c->tcp_timeout_s ? c->tcp_timeout_s : DIRECTOR_TCP_TIMEOUT_S));
+	set_shared_ports(&next, c);
+	if (next.shared_first != d->shared_first || next.shared_count != d->shared_count || next.reserves != d->reserves)
+		set_shared_ports(d, c);
+	return 0;
+}
+
+void director_set_route(struct lb_server *s, const struct director_route *route)
+{
+	const uint32_t headers = s->forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : s->forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
+	const uint32_t mtu = route->mtu > UINT16_MAX ? UINT16_MAX : route->mtu;
+	const uint16_t inner = (uint16_t)(mtu > LB_MTU_MIN + headers ? mtu - headers : LB_MTU_MIN);
+	const uint64_t hop = route->ifindex && route->mac ? lb_load_mac(route->mac) | LB_HOP_UPLINK : 0;
+
+	/* A store would take the entry's cache line from every CPU. */
+	if (route->ifindex && (s->mtu != inner || s->gateway_be != route->gateway_be || s->source_be != route->source_be)) {
+		STORE(s->mtu, inner);
+		STORE(s->gateway_be, route->gateway_be);
+		STORE(s->source_be, route->source_be);
+	}
+	if (s->hop != hop || s->ifindex != route->ifindex) {
+		STORE(s->hop, hop);
+		STORE(s->ifindex, route->ifindex);
+	}
+}
+
+uint32_t director_find(const struct lb_director_tables *t, uint64_t name)
+{
+	for (uint32_t id = 1; id < LB_POOLS_MAX; id++)
+		if (t->pools[id].name == name)
+			return id;
+	return 0;
+}
+
+/* What director_set_service works out before it changes anything. Servers are in the pool's order. */
+struct plan {
+	uint32_t pool, count, ring_size;
+	uint64_t members, ring, digest;
+	const struct director_server *server[LB_POOL_SERVERS_MAX];
+	uint16_t id[LB_POOL_SERVERS_MAX];
+	uint8_t state[LB_POOL_SERVERS_MAX];
+	struct ring_backend shares[LB_POOL_SERVERS_MAX];
+	uint16_t owners[]; /* ring_size; by position */
+};
+
+static bool is_same(const struct lb_server *entry, const struct director_server *s)
+{
+	return entry->addr_be == s->addr_be && entry->port_be == s->port_be && entry->forward == s->forward &&
+	       entry->tunnel_port_be == s->tunnel_port_be;
+}
+
+static uint8_t state_of(const struct director_server *s)
+{
+	return s->state == LB_SERVER_ACTIVE && !s->weight ? LB_SERVER_DRAIN : s->state;
+}
+
+/* States and shares of the ring. Names leave forward out, so that nodes that reach a server differently agree. */
+static int plan_servers(struct plan *plan, const struct director_service *service)
+{
+	bool has_primary = false;
+
+	for (uint32_t i = 0; i < plan->count; i++)
+		has_primary |= !service->servers[i].backup && state_of(&service->servers[i]) == LB_SERVER_ACTIVE;
+	for (uint32_t i = 0; i < plan->count; i++) {
+		const struct director_server *s = plan->server[i] = &service->servers[plan->count - 1 - i];
+		const uint64_t identity = (uint64_t)s->port_be << 32 | s->addr_be;
+
+		plan->state[i] = state_of(s);
+		if (s->backup && has_primary && plan->state[i] == LB_SERVER_ACTIVE)
+			plan->state[i] = LB_SERVER_STANDBY;
+		plan->shares[i].name = ring_name(&identity, sizeof(identity));
+		plan->shares[i].weight = plan->state[i] == LB_SERVER_ACTIVE ? s->weight : 0;
+		for (uint32_t j = 0; j < i; j++)
+			if (plan->shares[j].name == plan->shares[i].name)
+				return -EINVAL;
+	}
+	return 0;
+}
+
+/* A server keeps its entry, also a removed one that returns. */
+static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
+{
+	uint32_t next = t->director->next_server, looked = 0;
+
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
+		if (t->servers[id].pool != plan->pool || t->servers[id].state == LB_SERVER_FREE)
+			continue;
+		for (uint32_t i = 0; i < plan->count; i++)
+			if (is_same(&t->servers[id], plan->server[i]))
+				plan->id[i] = (uint16_t)id;
+	}
+	for (uint32_t i = plan->count; i-- > 0;) {
+		while (!plan->id[i]) {
+			if (looked++ == LB_SERVERS_MAX)
+				return -EMFILE;
+			next = (next + 1) % LB_SERVERS_MAX;
+			if (next && t->servers[next].state == LB_SERVER_FREE)
+				plan->id[i] = (uint16_t)next;
+		}
+	}
+	return 0;
+}
+
+static uint32_t units_of(uint32_t count)
+{
+	return (count + CELL_UNIT - 1) / CELL_UNIT;
+}
+
+/* A run stays in place while it needs as many units. */
+static int plan_run(struct extent *cells, uint64_t old, uint32_t count, uint64_t *run)
+{
+	uint32_t first = lb_run_first(old);
+
+	if (!count)
+		first = 0;
+	else if (units_of(count) != units_of(lb_run_count(old)))
+		first = extent_take(cells, count);
+	*run = (uint64_t)count << 32 | first;
+	return first == EXTENT_NONE ? -ENOSPC : 0;
+}
+
+static int plan_cells(const struct lb_director_tables *t, struct plan *plan)
+{
+	const struct lb_pool *pool = &t->pools[plan->pool];
+	struct extent cells;
+	int err = extent_init(&cells, t->cell_count, CELL_UNIT);
+
+	if (err)
+		return err;
+	for (const struct lb_pool *p = t->pools; p < t->pools + LB_POOLS_MAX; p++) {
+		if (lb_run_count(p->members))
+			extent_mark(&cells, lb_run_first(p->members), lb_run_count(p->members));
+		if (lb_run_count(p->ring))
+			extent_mark(&cells, lb_run_first(p->ring), lb_run_count(p->ring));
+	}
+	err = plan_run(&cells, pool->members, plan->count, &plan->members);
+	if (!err)
+		err = plan_run(&cells, pool->ring, plan->ring_size, &plan->ring);
+	extent_free(&cells);
+	return err;
+}
+
+/* Without a previous ring, so that all nodes build the same one whatever their histories. */
+static int plan_ring(struct plan *plan)
+{
+	bool usable = false;
+	int64_t built;
+
+	for (uint32_t i = 0; i < plan->count; i++)
+		usable |= plan->shares[i].weight != 0;
+	if (!plan->ring_size || !usable)
+		return 0;
+	built = ring_build(plan->shares, plan->count, plan->ring_size, NULL, 0, plan->owners);
+	return built < 0 ? (int)built : 0;
+}
+
+static uint32_t ring_size_of(const struct director_service *service)
+{
+	const uint8_t scheduler = schedulers[service->balancing.scheduler];
+
+	if (!service->server_count || (scheduler != LB_POOL_HASH && scheduler != LB_POOL_TWOS))
+		return 0;
+	if (service->ring_size)
+		return service->ring_size;
+	return service->server_count <= RING_SMALL_SERVERS_MAX ? RING_SIZE_SMALL : LB_RING_SIZE_DEFAULT;
+}
+
+static uint64_t digest_of(const struct plan *plan, const struct director_service *service)
+{
+	uint64_t parts[] = {ring_name(plan->id, plan->count * sizeof(*plan->id)), 0, plan->ring_size,
+			    service->balancing.scheduler};
+
+	for (uint32_t i = 0; i < plan->count; i++)
+		parts[1] = ring_name((uint64_t[]){parts[1], plan->shares[i].name, plan->shares[i].weight}, 3 * sizeof(uint64_t));
+	return ring_name(parts, sizeof(parts)) | 1;
+}
+
+/* Servers that gain flows change before the pool does, so that a new flow always finds one. */
+static void write_servers(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service,
+			  director_added *added, void *context)
+{
+	for (uint32_t i = plan->count; i-- > 0;) {
+		const struct director_server *s = plan->server[i];
+		struct lb_server *entry = &t->servers[plan->id[i]];
+
+		if (entry->state == LB_SERVER_FREE) {
+			*entry = (struct lb_server){.addr_be = s->addr_be,
+						    .port_be = s->port_be,
+						    .tunnel_port_be = s->tunnel_port_be,
+						    .pool = (uint16_t)plan->pool,
+						    .forward = s->forward};
+			t->director->next_server = plan->id[i];
+			added(context, plan->id[i]);
+		}
+		STORE(entry->max_connections, s->max_connections ? s->max_connections : service->balancing.max_connections);
+		if (plan->state[i] == LB_SERVER_ACTIVE)
+			STORE(entry->weight, s->weight);
+		if (plan->state[i] == LB_SERVER_ACTIVE || entry->state == LB_SERVER_FREE)
+			STORE(entry->state, plan->state[i]);
+	}
+}
+
+static void lower_servers(struct lb_director_tables *t, const struct plan *plan)
+{
+	uint64_t listed[LB_SERVERS_MAX / 64] = {0};
+
+	for (uint32_t i = 0; i < plan->count; i++) {
+		STORE(t->servers[plan->id[i]].state, plan->state[i]);
+		STORE(t->servers[plan->id[i]].weight, plan->server[i]->weight);
+		listed[plan->id[i] / 64] |= 1ULL << (plan->id[i] % 64);
+	}
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+		if (t->servers[id].pool == plan->pool && t->servers[id].state != LB_SERVER_FREE &&
+		    !(listed[id / 64] >> (id % 64) & 1))
+			STORE(t->servers[id].state, LB_SERVER_REMOVED);
+}
+
+static uint32_t common_divisor(uint32_t a, uint32_t b)
+{
+	return b ? common_divisor(b, a % b) : a;
+}
+
+/* rr continues behind the last server that it picked, or behind that one's predecessor if it is gone. */
+static uint32_t follow_position(const struct lb_director_tables *t, const struct plan *plan, uint32_t position)
+{
+	const uint64_t old = t->pools[plan->pool].members;
+
+	for (position = position < lb_run_count(old) ? position : lb_run_count(old); position; position--)
+		for (uint32_t i = 0; i < plan->count; i++)
+			if (plan->id[i] == t->cells[lb_run_first(old) + position - 1])
+				return i + 1;
+	return 0;
+}
+
+/* As in IPVS, a change sends wrr back to the list's head, in the nearest round. A new service begins in the last one. */
+static void write_cursor(struct lb_director_tables *t, const struct plan *plan, uint32_t scheduler)
+{
+	struct lb_pool *pool = &t->pools[plan->pool];
+	const uint64_t cursor = lb_read_once(&pool->cursor);
+	uint32_t step = 0, heaviest = 0, top, level = (uint32_t)(cursor >> 32);
+
+	for (uint32_t i = 0; scheduler == BALANCING_WRR && i < plan->count; i++) {
+		step = common_divisor(step, plan->shares[i].weight);
+		heaviest = plan->shares[i].weight > heaviest ? plan->shares[i].weight : heaviest;
+	}
+	top = step ? heaviest - step + 1 : 0;
+	if (step > 1 && level <= top)
+		level = level / step * step + 1;
+	level = level > top ? top : level;
+	STORE(pool->step, (uint16_t)step);
+	STORE(pool->top, (uint16_t)top);
+	STORE(pool->cursor, step ? (uint64_t)(level ? level : 1) << 32 : follow_position(t, plan, (uint32_t)cursor));
+}
+
+static void write_cells(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service)
+{
+	struct lb_pool *pool = &t->pools[plan->pool];
+	uint16_t *members = &t->cells[lb_run_first(plan->members)], *ring = &t->cells[lb_run_first(plan->ring)];
+
+	pool->digest = 0;
+	write_cursor(t, plan, service->balancing.scheduler);
+	for (uint32_t i = 0; i < plan->count; i++)
+		STORE(members[i], plan->id[i]);
+	STORE(pool->members, plan->members);
+	for (uint32_t slot = 0; slot < plan->ring_size; slot++)
+		if (ring[slot] != plan->id[plan->owners[slot]])
+			STORE(ring[slot], plan->id[plan->owners[slot]]);
+	STORE(pool->ring, plan->ring);
+	STORE(pool->scheduler, schedulers[service->balancing.scheduler]);
+	pool->digest = plan->digest;
+}
+
+static void write_options(struct lb_pool *pool, const struct director_service *service)
+{
+	const struct balancing *b = &service->balancing;
+
+	STORE(pool->prefix, b->affinity_s ? b->affinity_prefix : b->scheduler == BALANCING_SH ? 32 : 0);
+	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
+	for (uint32_t i = 0; i < service->source_count; i++)
+		STORE(pool->sources_be[i], service->sources_be[i]);
+	STORE(pool->source_count, (uint16_t)service->source_count);
+}
+
+int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
+			 void *context)
+{
+	const uint32_t ring_size = ring_size_of(service), known = director_find(t, service->name);
+	struct plan *plan;
+	bool changes = false;
+	int err;
+
+	if (service->server_count > LB_POOL_SERVERS_MAX || service->source_count > LB_POOL_SOURCES_MAX)
+		return -E2BIG;
+	plan = calloc(1, sizeof(*plan) + ring_size * sizeof(*plan->owners));
+	if (!plan)
+		return -ENOMEM;
+	plan->pool = known ? known : director_find(t, 0);
+	plan->count = service->server_count;
+	plan->ring_size = ring_size;
+	err = plan->pool ? plan_servers(plan, service) : -EMFILE;
+	if (!err)
+		err = plan_ids(t, plan);
+	if (!err) {
+		plan->digest = digest_of(plan, service);
+		changes = plan->digest != t->pools[plan->pool].digest;
+	}
+	if (changes)
+		err = plan_cells(t, plan);
+	if (changes && !err)
+		err = plan_ring(plan);
+	if (!err) {
+		t->pools[plan->pool].name = service->name;
+		write_options(&t->pools[plan->pool], service);
+		write_servers(t, plan, service, added, context);
+		if (changes)
+			write_cells(t, plan, service);
+		lower_servers(t, plan);
+		err = (int)plan->pool;
+	}
+	free(plan);
+	return err;
+}
+
+void director_keep(struct lb_director_tables *t, const uint64_t *keep)
+{
+	for (uint32_t id = 1; id < LB_POOLS_MAX; id++) {
+		struct lb_pool *pool = &t->pools[id];
+
+		if (!pool->name || keep[id / 64] >> (id % 64) & 1)
+			continue;
+		pool->digest = 0;
+		STORE(pool->members, 0);
+		STORE(pool->ring, 0);
+		STORE(pool->cursor, 0);
+		STORE(pool->affinity_ticks, 0);
+	}
+	for (struct lb_server *s = t->servers; s < t->servers + LB_SERVERS_MAX; s++)
+		if (s->state != LB_SERVER_FREE && !(keep[s->pool / 64] >> (s->pool % 64) & 1))
+			STORE(s->state, LB_SERVER_REMOVED);
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_DIRECTOR_DIRECTOR_H
+#define FL_LBTABLES_DIRECTOR_DIRECTOR_H
+/*
+ * The writer of the director's tables. It keeps no state outside them, so a new daemon continues where the old one was
+ * killed. One thread at a time; readers need no grace period.
+ */
+#include "lbtables/balancing.h"
+#include "lbtables/director/lb_director_tables.h"
+
+enum { DIRECTOR_TCP_TIMEOUT_S = 3 * 3600, DIRECTOR_UDP_TIMEOUT_S = 300, DIRECTOR_GUE_PORT = 6080 };
+
+struct director_config {
+	uint8_t mac[6];                        /* the uplink's */
+	uint32_t tcp_timeout_s, udp_timeout_s; /* 0: the default */
+	uint16_t local_first, local_last;      /* net.ipv4.ip_local_port_range */
+	bool has_fullnat;
+};
+/* Call it first. It also draws the secret of new tables. 0 or a negative errno. */
+int director_set_config(struct lb_director_tables *t, const struct director_config *config);
+
+struct director_server {
+	uint32_t addr_be;
+	uint16_t port_be;        /* 0: each published port's target */
+	uint16_t tunnel_port_be; /* LB_FORWARD_GUE */
+	uint32_t max_connections; /* 0: the service's */
+	uint16_t weight;          /* 0 drains */
+	uint8_t forward;          /* enum lb_forward */
+	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED or _DOWN */
+	bool backup;              /* takes new flows only while no other server does */
+};
+
+struct director_service {
+	uint64_t name; /* ring_name of it */
+	const struct director_server *servers;
+	uint32_t server_count;
+	const uint32_t *sources_be; /* for fullnat */
+	uint32_t source_count;      /* 0: each server's route decides */
+	uint32_t ring_size;         /* 0: by the number of servers */
+	struct balancing balancing; /* of which scheduler, affinity and max_connections count */
+};
+
+/* Called for a new server's entry before any flow can use it, to set its route and clear its counters. */
+typedef void director_added(void *context, uint32_t id);
+
+/*
+ * Brings a service's pool to this state, and returns its id for tables_service.pool. -E2BIG: too many servers or
+ * sources; -EINVAL: a server is listed twice; -EMFILE: no room for the pool or its servers; -ENOSPC: none for its
+ * cells; -ENOMEM. A failed call changes nothing.
+ */
+int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
+			 void *context);
+/* Removes the servers of all pools but these. keep: a bit for each of LB_POOLS_MAX. */
+void director_keep(struct lb_director_tables *t, const uint64_t *keep);
+/* A service's pool, or 0. */
+uint32_t director_find(const struct lb_director_tables *t, uint64_t name);
+
+struct director_route {
+	uint32_t ifindex; /* 0: there is none */
+	uint32_t gateway_be, source_be;
+	uint32_t mtu;
+	const uint8_t *mac; /* of the next hop if it is resolved and behind the uplink, else NULL */
+};
+void director_set_route(struct lb_server *server, const struct director_route *route);
+
+/* Removes expired entries of these groups, and keeps the bindings of open flows alive. */
+void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);
+/* Frees removed servers without flows and pools without servers, and forgets old path MTUs. */
+void director_collect(struct lb_director_tables *t, uint64_t now_ns);
+
+/* "fullnat", "nat", "local", "dr", "ipip", "gue" */
+const char *director_forward_name(uint32_t forward);
+#endif

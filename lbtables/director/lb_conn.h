@@ -1,0 +1,311 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_CONN_H
+#define FL_LBTABLES_DIRECTOR_LB_CONN_H
+/*
+ * The director's flow table: exact, lock-free, and shared by BPF, fairlead-dpdk and the daemon.
+ *
+ * A key may lie in either of two groups of eight entries. Each group has a word of tags, one byte for each entry: 0
+ * if it is free, else 0x80 and seven bits of the key's hash. A lookup thus reads only entries that are likely to match.
+ *
+ *   insert   claim a tag by compare-and-swap; write the entry; store its word last
+ *   remove   swap the word for 0; the winner clears the tag and lowers the server's load
+ *   read     key, word, translation, key again: an entry that was replaced meanwhile has another key
+ */
+#include "lbtables/director/lb_conn_life.h"
+#include "lbtables/lb_hash.h"
+#include "lbtables/lb_settings.h"
+
+#define LB_BYTES(byte) (0x0101010101010101ULL * (byte))
+
+enum {
+	LB_CONN_TRIES = 8,   /* of a compare-and-swap */
+	LB_CONN_CROWDED = 5, /* with fewer entries in the first group, the second is not considered */
+};
+
+lb_inline uint64_t lb_conn_tag(uint64_t hash)
+{
+	return hash >> 57 | 0x80;
+}
+
+lb_inline uint32_t lb_conn_group(const struct lb_director *director, uint64_t hash, uint32_t choice)
+{
+	return (uint32_t)(hash >> (choice * 28)) & director->group_mask;
+}
+
+/* The top bit of each byte that equals tag. */
+lb_inline uint64_t lb_tags_match(uint64_t tags, uint64_t tag)
+{
+	const uint64_t x = tags ^ LB_BYTES(tag);
+
+	return ~(((x & LB_BYTES(0x7f)) + LB_BYTES(0x7f)) | x) & LB_BYTES(0x80);
+}
+
+/* The way of the lowest such bit. */
+lb_inline uint32_t lb_tags_way(uint64_t match)
+{
+	return (uint32_t)((((match & (0 - match)) >> 7) * 0x0001020304050607ULL) >> 56) % LB_CONN_WAYS;
+}
+
+lb_inline uint32_t lb_tags_used(uint64_t tags)
+{
+	return (uint32_t)(((tags >> 7 & LB_BYTES(1)) * LB_BYTES(1)) >> 56);
+}
+
+lb_inline bool lb_conn_has_key(const struct lb_conn *entry, const struct lb_conn *key)
+{
+	return lb_read_once(&entry->addrs) == key->addrs && lb_read_once32(&entry->ports) == key->ports;
+}
+
+/* Copies the entry at index if it has the lookup's key. */
+lb_inline bool lb_conn_read(struct lb_env *env, uint32_t index, struct lb_lookup *l)
+{
+	const struct lb_conn *entry = lb_env_conn(env, index);
+	uint64_t word;
+
+	if (!entry || !lb_conn_has_key(entry, &l->conn))
+		return false;
+	word = lb_read_once(&entry->word);
+	l->conn.to_addrs = lb_read_once(&entry->to_addrs);
+	l->conn.to_ports = lb_read_once32(&entry->to_ports);
+	if (((word ^ l->conn.word) & LB_CONN_KIND) || !lb_conn_has_key(entry, &l->conn))
+		return false;
+	l->conn.word = word;
+	l->index = index;
+	return true;
+}
+
+/* Searches one group, but for the entry at skip. */
+lb_inline bool lb_conn_search(struct lb_env *env, uint32_t group, struct lb_lookup *l, uint32_t skip)
+{
+	const uint64_t *tags = lb_env_tags(env, group);
+	uint64_t match = tags ? lb_tags_match(lb_read_once(tags), lb_conn_tag(l->hash)) : 0;
+
+	LB_NO_UNROLL
+	for (int i = 0; i < LB_CONN_WAYS && match; i++, match &= match - 1) {
+		const uint32_t index = group * LB_CONN_WAYS + lb_tags_way(match);
+
+		if (index != skip && lb_conn_read(env, index, l))
+			return true;
+	}
+	return false;
+}
+
+lb_inline int lb_conn_find_but(struct lb_env *env, struct lb_lookup *l, uint32_t skip)
+{
+	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director)
+		return 0;
+	l->hash = lb_flow_hash_words(director->secret, l->conn.addrs, (l->conn.word & LB_CONN_KIND) << 32 | l->conn.ports);
+	return lb_conn_search(env, lb_conn_group(director, l->hash, 0), l, skip) ||
+	       lb_conn_search(env, lb_conn_group(director, l->hash, 1), l, skip);
+}
+
+/* 1: found, expired or not. It sets l->hash either way. */
+lb_cold int lb_conn_find(struct lb_env *env, struct lb_lookup *l)
+{
+	return lb_conn_find_but(env, l, ~0U);
+}
+
+/* Does another entry than l->index have the same key? Then *l is that one. */
+lb_cold int lb_conn_find_twin(struct lb_env *env, struct lb_lookup *l)
+{
+	return l && lb_conn_find_but(env, l, l->index);
+}
+
+lb_inline void lb_server_load_add(struct lb_env *env, uint64_t word, uint64_t change)
+{
+	uint64_t *load = change ? lb_env_server_load(env, lb_conn_server(word)) : (uint64_t *)0;
+
+	if (load)
+		__sync_fetch_and_add(load, change);
+}
+
+/* 0: the entry has changed since word was read, and stays. */
+lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
+{
+	struct lb_conn *entry = env ? lb_env_conn(env, index) : (struct lb_conn *)0;
+	uint64_t *tags = entry ? lb_env_tags(env, index / LB_CONN_WAYS) : (uint64_t *)0;
+
+	if (!entry || !tags || !word || __sync_val_compare_and_swap(&entry->word, word, 0) != word)
+		return 0;
+	__sync_fetch_and_and(tags, ~(0xffULL << (index % LB_CONN_WAYS * 8)));
+	lb_server_load_add(env, word, 0 - lb_conn_load(word));
+	return 1;
+}
+
+/* For how many ticks the entry at index has been ready to give way, plus 1, above its index. 0: it is not. */
+lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_t now)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_conn *entry = director ? lb_env_conn(env, index) : (const struct lb_conn *)0;
+	const uint64_t word = entry ? lb_read_once(&entry->word) : 0;
+	int32_t timeout, overdue;
+
+	if (!director || !entry || !word)
+		return 0;
+	timeout = lb_conn_timeout(env, director, lb_read_once(&entry->addrs), word);
+	overdue = lb_conn_idle(word, now) - lb_conn_yields_entry(word, timeout);
+	if (overdue < 0)
+		return 0;
+	if (lb_conn_idle(word, now) >= timeout)
+		overdue = 1 << 30;
+	return ((uint64_t)overdue + 1) << 32 | index;
+}
+
+/* Frees one entry in the two groups of a hash. 0: none gives way. */
+lb_cold int lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_conn *entry;
+	uint64_t best = 0, word;
+
+	if (!director)
+		return 0;
+	LB_NO_UNROLL
+	for (uint32_t i = 0; i < 2 * LB_CONN_WAYS; i++) {
+		const uint32_t index = lb_conn_group(director, hash, i / LB_CONN_WAYS) * LB_CONN_WAYS + i % LB_CONN_WAYS;
+		const uint64_t rank = lb_conn_victim_rank(env, index, now);
+		uint64_t higher = (uint64_t)((int64_t)(best - rank) >> 63); /* no branch for the verifier to follow */
+
+		__asm__ __volatile__("" : "+r"(higher));
+		best += (rank - best) & higher;
+	}
+	entry = best ? lb_env_conn(env, (uint32_t)best) : (const struct lb_conn *)0;
+	word = entry ? lb_read_once(&entry->word) : 0;
+	return word && lb_conn_idle(word, now) > 0 && lb_conn_remove(env, (uint32_t)best, word);
+}
+
+enum lb_claim { LB_CLAIMED, LB_CLAIM_RACE, LB_CLAIM_FULL };
+
+/* Takes a free tag for l->hash, and sets l->index. */
+lb_cold int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
+{
+	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
+	uint32_t group, way;
+	uint64_t *tags, old;
+
+	if (!director)
+		return LB_CLAIM_FULL;
+	group = lb_conn_group(director, l->hash, 0);
+	tags = lb_env_tags(env, group);
+	old = tags ? lb_read_once(tags) : ~0ULL;
+	if (lb_tags_used(old) >= LB_CONN_CROWDED) {
+		const uint32_t second = lb_conn_group(director, l->hash, 1);
+		uint64_t *second_tags = lb_env_tags(env, second);
+		const uint64_t second_old = second_tags ? lb_read_once(second_tags) : ~0ULL;
+
+		if (lb_tags_used(second_old) < lb_tags_used(old)) {
+			group = second;
+			tags = second_tags;
+			old = second_old;
+		}
+	}
+	if (!tags || !(~old & LB_BYTES(0x80)))
+		return LB_CLAIM_FULL;
+	way = lb_tags_way(~old & LB_BYTES(0x80));
+	l->index = group * LB_CONN_WAYS + way;
+	return __sync_val_compare_and_swap(tags, old, old | lb_conn_tag(l->hash) << (way * 8)) == old ? LB_CLAIMED
+												   : LB_CLAIM_RACE;
+}
+
+/* Adds l->conn, after lb_conn_find has missed it. 0: the table has no room. */
+lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
+{
+	struct lb_conn *entry;
+	int claim = LB_CLAIM_RACE;
+
+	if (!env || !l)
+		return 0;
+	LB_NO_UNROLL
+	for (int i = 0; i < LB_CONN_TRIES && claim != LB_CLAIMED; i++) {
+		claim = lb_conn_claim(env, l);
+		if (claim == LB_CLAIM_FULL && !lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))
+			break;
+	}
+	entry = claim == LB_CLAIMED ? lb_env_conn(env, l->index) : (struct lb_conn *)0;
+	if (!entry)
+		return 0;
+	/* Before the stores, because an atomic instruction would wait for their cache miss. */
+	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
+	lb_write_once(&entry->addrs, l->conn.addrs);
+	lb_write_once32(&entry->ports, l->conn.ports);
+	lb_write_once32(&entry->to_ports, l->conn.to_ports);
+	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
+	lb_write_once(&entry->word, l->conn.word);
+	return 1;
+}
+
+/* Sets a found entry's time, and adds state bits to it. 0: it has been removed. */
+lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now, uint32_t state)
+{
+	struct lb_conn *entry = env && l ? lb_env_conn(env, l->index) : (struct lb_conn *)0;
+
+	LB_NO_UNROLL
+	for (int i = 0; entry && i < LB_CONN_TRIES; i++) {
+		const uint64_t old = l->conn.word, next = (uint64_t)now << 32 | (uint32_t)old | state;
+
+		if (old == next)
+			return 1;
+		if (__sync_val_compare_and_swap(&entry->word, old, next) == old) {
+			lb_server_load_add(env, old, lb_conn_load(next) - lb_conn_load(old));
+			l->conn.word = next;
+			return 1;
+		}
+		if (!lb_conn_find(env, l) || lb_env_conn(env, l->index) != entry)
+			return 0;
+	}
+	return entry != (struct lb_conn *)0;
+}
+
+lb_inline uint64_t lb_swap_addrs(uint64_t addrs)
+{
+	return addrs << 32 | addrs >> 32;
+}
+lb_inline uint32_t lb_swap_ports(uint32_t ports)
+{
+	return ports << 16 | ports >> 16;
+}
+
+/* The addresses in the key of an entry's opposite direction. */
+lb_inline uint64_t lb_conn_opposite_addrs(const struct lb_conn *conn)
+{
+	const bool to_node = (conn->word & (LB_CONN_LOCAL | LB_CONN_REPLY)) == LB_CONN_LOCAL;
+
+	return to_node ? conn->to_addrs << 32 : lb_swap_addrs(conn->to_addrs);
+}
+
+lb_inline void lb_conn_key_opposite(const struct lb_conn *conn, struct lb_conn *key)
+{
+	key->addrs = lb_conn_opposite_addrs(conn);
+	key->ports = lb_swap_ports(conn->to_ports);
+	key->word = (conn->word & LB_CONN_KIND) ^ LB_CONN_REPLY;
+}
+
+/* Is other, which has the key of conn's opposite direction, of the same flow? */
+lb_inline bool lb_conn_is_mate(const struct lb_conn *conn, const struct lb_conn *other)
+{
+	return lb_conn_opposite_addrs(other) == conn->addrs && lb_swap_ports(other->to_ports) == conn->ports;
+}
+
+lb_inline void lb_conn_key_binding(uint32_t client_be, uint32_t pool, uint32_t prefix, struct lb_conn *key)
+{
+	key->addrs = (uint64_t)pool << 32 | (client_be & lb_prefix_mask_be(prefix));
+	key->ports = prefix;
+	key->word = LB_CONN_LIVE | LB_CONN_BINDING;
+}
+
+/* Keeps the binding of a flow's client alive. scratch is overwritten. */
+lb_cold int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratch, uint32_t client_be, uint32_t server_id,
+				  uint32_t now)
+{
+	const struct lb_server *server = env && scratch ? lb_env_server(env, server_id) : (const struct lb_server *)0;
+	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
+
+	if (!server || !pool || !pool->affinity_ticks)
+		return 0;
+	lb_conn_key_binding(client_be, server->pool, pool->prefix, &scratch->conn);
+	return lb_conn_find(env, scratch) && lb_conn_server(scratch->conn.word) == server_id &&
+	       lb_conn_touch(env, scratch, now, 0);
+}
+#endif

@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIRECT_H
+#define FL_LBTABLES_DIRECTOR_LB_DIRECT_H
+/*
+ * The director's decision, which runs before lb_uplink on a node that has servers.
+ *
+ * It writes nothing into the packet and counts no packet. A target that cannot carry a verdict out leaves the frame to
+ * tc, which finds the same flow again. The target that sends calls lb_direct_write.h.
+ */
+#include "lbtables/director/lb_open.h"
+#include "lbtables/lb_uplink.h"
+
+enum { LB_PROTO_IPIP = 4 };
+
+lb_inline uint32_t lb_tunnel_length(uint32_t forward)
+{
+	return forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
+}
+
+/* The state that a TCP segment adds to a flow in this state. */
+lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
+{
+	const bool reply = word & LB_CONN_REPLY;
+	uint32_t state = reply ? LB_CONN_ANSWERED : 0;
+
+	if (tcp_flags & LB_TCP_RST)
+		return state | LB_CONN_RESET;
+	if (tcp_flags & LB_TCP_FIN)
+		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
+	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
+		state |= LB_CONN_ESTABLISHED;
+	return state;
+}
+
+/* Writes the time and d->state into both directions of a flow. 0: the flow has ended. */
+lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d)
+{
+	uint64_t word;
+
+	if (!env || !d)
+		return 0;
+	word = d->flow.conn.word;
+	if (!(word & LB_CONN_ONE_WAY)) {
+		lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
+		if (!lb_conn_find(env, &d->other) || !lb_conn_is_mate(&d->flow.conn, &d->other.conn) ||
+		    !lb_conn_touch(env, &d->other, d->now, d->state)) {
+			/* Another flow may have the source port by now. A reply's entry stays, so that its port rests. */
+			if (!(word & LB_CONN_REPLY))
+				lb_conn_remove(env, d->flow.index, word);
+			return (word & LB_CONN_REPLY) && lb_conn_touch(env, &d->flow, d->now, d->state);
+		}
+	}
+	if (word & LB_CONN_BOUND)
+		lb_conn_touch_binding(env, &d->other,
+				      (uint32_t)(word & LB_CONN_REPLY ? d->flow.conn.to_addrs >> 32 : d->flow.conn.addrs),
+				      lb_conn_server(word), d->now);
+	return lb_conn_touch(env, &d->flow, d->now, d->state);
+}
+
+/* Most packets change neither the state nor the tick. */
+lb_inline bool lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
+{
+	const uint64_t word = d->flow.conn.word;
+
+	if (p->icmp)
+		return true;
+	d->state = lb_direct_state(p->tcp_flags, word);
+	return (!(d->state & ~word) && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d);
+}
+
+/* Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. */
+lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
+{
+	const uint64_t word = d->flow.conn.word;
+
+	if (word & LB_CONN_UDP)
+		return server_state > LB_SERVER_DRAIN;
+	if (!d->opening)
+		return false;
+	return (word & LB_CONN_CLOSING) || server_state == LB_SERVER_DOWN ||
+	       (server_state > LB_SERVER_DRAIN && lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED);
+}
+
+/* A client's packet for a port with servers. */
+lb_inline int lb_direct_request(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, struct lb_port port)
+{
+	d->opening = lb_is_opening(p);
+	if (lb_conn_find(env, &d->flow)) {
+		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+		const uint32_t state = server ? server->state : (uint32_t)LB_SERVER_DOWN;
+
+		if (!p->icmp && lb_direct_is_over(d, state)) {
+			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
+				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+		} else if (state == LB_SERVER_DOWN && !p->icmp) {
+			d->state = LB_CONN_RESET;
+			lb_direct_note(env, d);
+			d->state = lb_direct_state(p->tcp_flags, 0);
+			return lb_direct_reset(d);
+		} else if (lb_direct_follow(env, d, p)) {
+			return LB_DIRECT_TO_SERVER;
+		}
+	}
+	if (p->icmp)
+		return lb_direct_drop(d, LB_REASON_DROP_ICMP_NO_FLOW);
+	d->state = lb_direct_state(p->tcp_flags, 0);
+	d->ring = port.ring;
+	d->target_port_be = port.target_port_be;
+	return lb_open(env, d);
+}
+
+/* Later fragments carry no ports: they use the flow of their first one. */
+lb_inline void lb_direct_note_fragment(struct lb_env *env, const struct lb_directed *d, const struct lb_ip *p)
+{
+	const struct lb_fragment_key key = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
+	const struct lb_fragment fragment = {.backend = d->flow.conn.ports, .via = (uint16_t)(d->flow.conn.word & LB_CONN_KIND)};
+
+	lb_env_fragment_put(env, &key, &fragment);
+}
+
+lb_inline bool lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
+{
+	const struct lb_fragment_key key = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
+	struct lb_fragment fragment = {0};
+
+	if (lb_env_fragment_get(env, &key, &fragment))
+		return false;
+	d->flow.conn.ports = fragment.backend;
+	d->flow.conn.word = fragment.via;
+	return lb_conn_find(env, &d->flow);
+}
+
+/* Lowers the MTU of d->flow's server, if that is a tunnel to this address with these headers. */
+lb_cold int lb_direct_learn_mtu(struct lb_env *env, struct lb_directed *d, uint32_t server_be, uint32_t headers)
+{
+	struct lb_server *server;
+	uint32_t mtu;
+
+	if (!env || !d || !lb_conn_find(env, &d->flow))
+		return 0;
+	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	if (!server || server->addr_be != server_be || lb_tunnel_length(server->forward) != headers)
+		return 0;
+	mtu = d->icmp_mtu > LB_MTU_MIN + headers ? d->icmp_mtu - headers : LB_MTU_MIN;
+	if (mtu < server->mtu && (!server->path_mtu || mtu < server->path_mtu)) {
+		lb_write_once32(&server->path_mtu_at, (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT));
+		lb_write_once32(&server->path_mtu, mtu);
+	}
+	return 1;
+}
+
+/*
+ * "Fragmentation needed" about a packet in the tunnel to a server. The kernel has no tunnel to note that for. The
+ * quoted flow must exist, which a forger would have to guess. The client hears of the MTU with its next packet.
+ */
+lb_inline bool lb_direct_tunnel_error(struct lb_env *env, struct lb_directed *d, const uint8_t *ip, const uint8_t *end)
+{
+	const uint8_t *icmp = ip + LB_IP_MIN, *outer = icmp + LB_ICMP_LEN, *inner;
+	uint32_t headers;
+
+	if (outer + LB_IP_MIN > end || ip[0] != LB_IP_PLAIN || icmp[0] != LB_ICMP_UNREACHABLE ||
+	    icmp[LB_ICMP_CODE] != LB_ICMP_NEEDS_FRAGMENTING || outer[0] != LB_IP_PLAIN ||
+	    (outer[LB_IP_PROTO] != LB_PROTO_IPIP && outer[LB_IP_PROTO] != LB_PROTO_UDP))
+		return false;
+	headers = outer[LB_IP_PROTO] == LB_PROTO_IPIP ? LB_IPIP_LEN : LB_GUE_LEN;
+	inner = outer + headers;
+	if (inner + LB_IP_MIN + 4 > end || inner[0] != LB_IP_PLAIN)
+		return false;
+	d->flow.conn.addrs = ((const struct lb_u64 *)(inner + LB_IP_SADDR))->v;
+	d->flow.conn.ports = lb_load32(inner + LB_IP_MIN);
+	d->flow.conn.word = LB_CONN_LIVE | (inner[LB_IP_PROTO] == LB_PROTO_UDP ? LB_CONN_UDP : 0);
+	d->icmp_mtu = lb_swap16(lb_load16(icmp + LB_ICMP_MTU));
+	return lb_direct_learn_mtu(env, d, lb_load32(outer + LB_IP_DADDR), headers);
+}
+
+/* Turns a verdict into a refusal if the packet exceeds mtu. */
+lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame,
+			    const struct lb_ip *p, uint32_t mtu, int action)
+{
+	(void)env;
+	if (frame->length <= mtu + LB_ETH_LEN || lb_longest(LB_ENV_SEGMENT(env), frame) <= mtu + LB_ETH_LEN)
+		return action;
+	if (p->total <= mtu)
+		return lb_direct_drop(d, LB_REASON_DROP_TOO_BIG);
+	action = lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_NEEDS_FRAGMENTING, LB_REASON_ICMP_TOO_BIG);
+	d->icmp_mtu = (uint16_t)mtu;
+	if (!lb_may_cut(LB_ENV_SEGMENT(env), p))
+		return action;
+	d->reason = LB_REASON_ENTRY_CUT;
+	return LB_DIRECT_CUT;
+}
+
+/* The way to d->flow's server. */
+lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame,
+			      const struct lb_ip *p)
+{
+	const struct lb_server *server;
+	uint32_t path_mtu;
+
+	d->reason = LB_REASON_SERVER_REQUEST;
+	if (d->flow.conn.word & LB_CONN_LOCAL)
+		return LB_DIRECT_TO_NODE;
+	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	if (!server || !server->ifindex)
+		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
+	path_mtu = server->path_mtu;
+	return lb_direct_fit(env, d, frame, p, path_mtu && path_mtu < server->mtu ? path_mtu : server->mtu,
+			     LB_DIRECT_TO_SERVER);
+}
+
+lb_inline void lb_direct_key(struct lb_directed *d, const struct lb_ip *p, uint64_t addrs, uint32_t kind)
+{
+	d->flow.conn.addrs = addrs;
+	d->flow.conn.ports = (uint32_t)p->dport_be << 16 | p->sport_be;
+	d->flow.conn.word = LB_CONN_LIVE | kind | (p->proto == LB_PROTO_UDP ? LB_CONN_UDP : 0);
+}
+
+/* Is it a server's packet of a translated flow? addrs: as in the key. */
+lb_inline bool lb_direct_is_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
+				  const struct lb_ip *p, uint64_t addrs)
+{
+	lb_direct_key(d, p, addrs, LB_CONN_REPLY);
+	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
+		return false;
+	d->now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
+	return lb_direct_follow(env, d, p);
+}
+
+/* A packet with ports, or an ICMP error that quotes some. */
+lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			      struct lb_directed *d, const struct lb_ip *p, bool addressed)
+{
+	struct lb_port port;
+	int refusal;
+
+	if (addressed && lb_direct_is_reply(env, director, d, p, p->addrs))
+		return LB_DIRECT_TO_CLIENT;
+	if (!lb_is_own(env, config, p->daddr_be))
+		return LB_DIRECT_SKIP;
+	port = lb_port_read(env, lb_port_index(p->dport_be, p->proto == LB_PROTO_UDP), p->daddr_be);
+	if (!port.ring || !(port.flags & LB_PORT_SERVERS))
+		return LB_DIRECT_SKIP;
+	if (!addressed)
+		return LB_DIRECT_LEAVE;
+	refusal = lb_access_keeps_out(env, &port, p->saddr_be, p->daddr_be);
+	if (refusal)
+		return refusal == LB_REFUSE_ADDRESS ? LB_DIRECT_LEAVE : lb_direct_drop(d, LB_REASON_DROP_ACCESS);
+	if (p->ttl <= 1)
+		return lb_direct_icmp(d, LB_ICMP_TIME_EXCEEDED, 0, LB_REASON_ICMP_TIME_EXCEEDED);
+	d->flow.conn.word &= LB_CONN_LIVE | LB_CONN_UDP;
+	d->now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
+	return lb_direct_request(env, d, p, port);
+}
+
+/*
+ * Returns enum lb_direct_action, and fills *p and *d unless that is SKIP or LEAVE. addressed: the frame has this node's
+ * MAC. A switch floods frames that another node has sent to a dr server, and these must not be directed again.
+ */
+lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			const struct lb_frame *frame, bool addressed, struct lb_ip *p, struct lb_directed *d)
+{
+	uint8_t *ip = frame->data + LB_AT_IP;
+	int action;
+
+	if (ip + LB_IP_MIN > frame->end || (frame->data[0] & 1) ||
+	    lb_load16(frame->data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
+	    lb_parse_ip(p, ip, frame->end, frame->length - LB_ETH_LEN) != LB_PARSED_OK)
+		return LB_DIRECT_SKIP;
+	if (p->proto == LB_PROTO_ICMP && addressed && !p->fragment_later && lb_direct_tunnel_error(env, d, ip, frame->end))
+		return lb_direct_drop(d, LB_REASON_SERVER_PATH_MTU);
+	if (lb_parse_l4(p, frame->end) != LB_PARSED_OK)
+		return LB_DIRECT_SKIP;
+	if (p->fragment_later) {
+		d->flow.conn.addrs = p->addrs;
+		if (!addressed || !lb_direct_find_fragment(env, d, p))
+			return LB_DIRECT_SKIP;
+		action = d->flow.conn.word & LB_CONN_REPLY ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
+	} else {
+		action = lb_direct_ports(env, config, director, d, p, addressed);
+	}
+	if (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT)
+		return action;
+	if (p->ttl <= 1)
+		return lb_direct_drop(d, LB_REASON_DROP_TTL);
+	if (p->fragment_first)
+		lb_direct_note_fragment(env, d, p);
+	if (action == LB_DIRECT_TO_SERVER)
+		return lb_direct_route(env, d, frame, p);
+	d->reason = LB_REASON_SERVER_REPLY;
+	return d->flow.conn.word & LB_CONN_LOCAL ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
+}
+
+/* A packet that the node's own kernel sends. True: it is a local server's reply, and is to be translated. */
+lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, uint8_t *ip,
+				     const uint8_t *end, uint32_t room, struct lb_ip *p, struct lb_directed *d)
+{
+	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
+		return false;
+	d->flow.conn.addrs = (uint64_t)p->daddr_be << 32;
+	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p)
+			      : !lb_direct_is_reply(env, director, d, p, d->flow.conn.addrs))
+		return false;
+	if (p->fragment_first)
+		lb_direct_note_fragment(env, d, p);
+	d->reason = LB_REASON_SERVER_REPLY;
+	return true;
+}
+#endif

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIRECT_WRITE_H
+#define FL_LBTABLES_DIRECTOR_LB_DIRECT_WRITE_H
+/* The bytes that carry out the director's verdicts. */
+#include "lbtables/director/lb_direct.h"
+
+lb_inline uint64_t lb_diff64(uint64_t old_be, uint64_t new_be)
+{
+	return lb_diff32((uint32_t)old_be, (uint32_t)new_be) + lb_diff32((uint32_t)(old_be >> 32), (uint32_t)(new_be >> 32));
+}
+
+/* Replaces both addresses of an IP header. diff: what else has changed in it. Returns the addresses' difference. */
+lb_inline uint64_t lb_direct_write_addrs(uint8_t *ip, uint64_t addrs, uint64_t diff)
+{
+	struct lb_u64 *field = (struct lb_u64 *)(ip + LB_IP_SADDR);
+	const uint64_t addr_diff = lb_diff64(field->v, addrs);
+
+	field->v = addrs;
+	lb_store16(ip + LB_IP_CHECK, lb_csum_apply(lb_load16(ip + LB_IP_CHECK), addr_diff + diff));
+	return addr_diff;
+}
+
+/* The quoted packet went the other way. Its IP checksum makes up for its addresses, so the ICMP checksum sees the
+ * ports alone. */
+lb_inline void lb_direct_write_quote(uint8_t *icmp, const struct lb_conn *flow)
+{
+	uint8_t *quote = icmp + LB_ICMP_LEN;
+	const uint32_t ports = lb_swap_ports(flow->to_ports);
+
+	lb_direct_write_addrs(quote, lb_swap_addrs(flow->to_addrs), 0);
+	lb_store16(icmp + LB_ICMP_CHECK,
+		   lb_csum_apply(lb_load16(icmp + LB_ICMP_CHECK), lb_diff32(lb_load32(quote + LB_IP_MIN), ports)));
+	lb_store32(quote + LB_IP_MIN, ports);
+}
+
+/* Translates a packet by its flow. hop: 1 if it is forwarded. *v gets what LB_ENV_SKB leaves to the target. */
+lb_inline void lb_direct_write(const struct lb_ip *p, struct lb_directed *d, uint32_t hop, struct lb_verdict *v)
+{
+	const struct lb_conn *flow = &d->flow.conn;
+	const uint8_t ttl = (uint8_t)(p->ttl - hop);
+	uint64_t diff = lb_diff16(p->ttl, ttl);
+
+	v->l4_check = 0;
+	p->ip[LB_IP_TTL] = ttl;
+	if (flow->word & LB_CONN_ONE_WAY) {
+		const uint16_t fragment = lb_load16(p->ip + LB_IP_FRAGMENT);
+
+		lb_store16(p->ip + LB_IP_CHECK, (uint16_t)~lb_fold32((uint16_t)~lb_load16(p->ip + LB_IP_CHECK) + (uint32_t)diff));
+		d->total = p->total;
+		d->tos = p->tos;
+		d->df_be = fragment & LB_IP_DF_BE;
+		d->id_be = (uint16_t)(p->id_be + fragment + (d->flow.hash >> 16));
+		return;
+	}
+	/* Many clients share fullnat's address, and may count their IDs alike. */
+	if ((p->fragment_first || p->fragment_later) && !(flow->word & LB_CONN_REPLY)) {
+		const uint16_t id_be = (uint16_t)(p->id_be ^ d->flow.hash >> 16);
+
+		diff += lb_diff16(p->id_be, id_be);
+		lb_store16(p->ip + LB_IP_ID, id_be);
+	}
+	diff = lb_direct_write_addrs(p->ip, flow->to_addrs, diff);
+	if (p->icmp)
+		lb_direct_write_quote(p->icmp, flow);
+	if (!p->l4 || !p->check)
+		return;
+	lb_rewrite_check(p, v, diff, lb_diff32(flow->ports, flow->to_ports));
+	lb_store32(p->l4, flow->to_ports);
+}
+
+/* The outer IP header (RFC 2003), after lb_direct_write. headers: lb_tunnel_length. */
+lb_inline void lb_direct_write_tunnel(uint8_t *ip, const struct lb_directed *d, const struct lb_server *server,
+				      uint32_t headers)
+{
+	const uint32_t first = LB_IP_PLAIN | (uint32_t)d->tos << 8 | (uint32_t)lb_swap16((uint16_t)(d->total + headers)) << 16;
+	const uint32_t second = d->id_be | (uint32_t)d->df_be << 16;
+	const uint32_t third = 64 | (headers == LB_IPIP_LEN ? LB_PROTO_IPIP : LB_PROTO_UDP) << 8;
+	const uint32_t source_be = server->source_be, addr_be = server->addr_be;
+	const uint16_t check = (uint16_t)~lb_fold((uint64_t)first + second + third + source_be + addr_be);
+
+	lb_store32(ip, first);
+	lb_store32(ip + LB_IP_ID, second);
+	lb_store32(ip + LB_IP_TTL, third | (uint32_t)check << 16);
+	lb_store32(ip + LB_IP_SADDR, source_be);
+	lb_store32(ip + LB_IP_DADDR, addr_be);
+}
+
+/* The 12 bytes that follow it for GUE: UDP without a checksum, and variant 0 (draft-ietf-intarea-gue-09 section 3.1). */
+lb_inline void lb_direct_write_gue(uint8_t *udp, const struct lb_directed *d, const struct lb_server *server)
+{
+	lb_store16(udp + LB_L4_SPORT, lb_entropy_port_be((uint32_t)(d->flow.hash >> 32)));
+	lb_store16(udp + LB_L4_DPORT, server->tunnel_port_be);
+	lb_store32(udp + LB_UDP_LENGTH, lb_swap16((uint16_t)(d->total + LB_GUE_LEN - LB_IP_MIN)));
+	lb_store32(udp + LB_UDP_LEN, LB_PROTO_IPIP << 8);
+}
+
+/* The Ethernet header towards a server. hop: lb_server.hop, with LB_HOP_UPLINK. */
+lb_inline void lb_direct_write_ethernet(uint8_t *eth, const struct lb_director *director, uint64_t hop)
+{
+	const uint64_t mac = director->mac;
+
+	((struct lb_u64 *)eth)->v = (hop & (LB_HOP_UPLINK - 1)) | mac << 48;
+	lb_store32(eth + 8, (uint32_t)(mac >> 16));
+	lb_store16(eth + LB_ETH_TYPE, LB_ETHERTYPE_IPV4_BE);
+}
+
+/* Counts a packet that is forwarded. */
+lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, uint32_t bytes, bool reply)
+{
+	struct lb_task_counters *c = lb_env_server_counters(env, lb_conn_server(d->flow.conn.word));
+
+	lb_director_count(env, reply ? LB_REASON_SERVER_REPLY : LB_REASON_SERVER_REQUEST);
+	if (c && reply) {
+		c->tx_packets++;
+		c->tx_bytes += bytes;
+	} else if (c) {
+		c->rx_packets++;
+		c->rx_bytes += bytes;
+	}
+}
+
+/* Makes LB_DIRECT_ICMP a verdict for lb_write_icmp, or LB_DROP where no error may be sent. */
+lb_inline void lb_direct_answer(const struct lb_ip *p, const struct lb_directed *d, struct lb_verdict *v)
+{
+	const uint8_t unanswered = d->icmp_mtu ? LB_REASON_DROP_TOO_BIG
+				   : d->icmp_type == LB_ICMP_TIME_EXCEEDED ? LB_REASON_DROP_TTL : LB_REASON_DROP_NO_BACKEND;
+
+	lb_answer(p, d->icmp_type, d->icmp_code, d->icmp_mtu, d->reason, unanswered, v);
+}
+
+/* May LB_DIRECT_RESET be carried out by lb_write_reset? Else the packet is dropped. */
+lb_inline bool lb_direct_may_reset(const struct lb_frame *frame, const struct lb_ip *p)
+{
+	return frame->data + LB_AT_L4 + LB_TCP_MIN <= frame->end && frame->data[LB_AT_IP] == LB_IP_PLAIN && !p->fragment_first;
+}
+#endif

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIRECTOR_HOST_H
+#define FL_LBTABLES_DIRECTOR_LB_DIRECTOR_HOST_H
+/* The director on the host, for `fairlead trace`, tests and fuzzers. See lb_host.h. */
+#include "lbtables/lb_host.h"
+
+#define LB_ENV_DIRECTOR(env) (&(env)->tables->director)
+#include "lbtables/director/lb_director_env_tables.h"
+
+lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env)
+{
+	return &env->director_reasons;
+}
+lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id)
+{
+	return env->server_counters && id < LB_SERVERS_MAX ? &env->server_counters[id] : NULL;
+}
+
+#include "lbtables/director/lb_direct_write.h"
+#include "lbtables/lb_reset.h"
+
+static inline int lb_host_to_server(struct lb_env *env, struct lb_host_frame *f, const struct lb_directed *d)
+{
+	const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	const uint32_t headers = lb_tunnel_length(server->forward);
+	uint8_t *eth;
+
+	if (f->head < headers)
+		return LB_DIRECT_DROP;
+	f->head -= headers;
+	f->length += headers;
+	eth = f->bytes + f->head;
+	lb_direct_write_ethernet(eth, lb_env_director(env), lb_read_once(&server->hop));
+	if (headers)
+		lb_direct_write_tunnel(eth + LB_AT_IP, d, server, headers);
+	if (headers == LB_GUE_LEN)
+		lb_direct_write_gue(eth + LB_AT_L4, d, server);
+	return LB_DIRECT_TO_SERVER;
+}
+
+/*
+ * Decides, counts and leaves the bytes that would go out. Returns enum lb_direct_action. A reply keeps its Ethernet
+ * addresses, which a route would give, and must fit the uplink.
+ */
+static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
+{
+	const struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
+	const struct lb_director *director = lb_env_director(env);
+	struct lb_verdict v = {0};
+	struct lb_ip p = {0};
+	int action;
+
+	if (!director || f->length < LB_ETH_LEN)
+		return LB_DIRECT_SKIP;
+	action = lb_direct(env, env->tables->config, director, &frame, lb_load_mac(frame.data) == director->mac, &p, d);
+	if (action == LB_DIRECT_TO_CLIENT)
+		action = lb_direct_fit(env, d, &frame, &p, env->tables->config->uplink_mtu, action);
+	switch (action) {
+	case LB_DIRECT_SKIP:
+	case LB_DIRECT_LEAVE:
+		return action;
+	case LB_DIRECT_TO_SERVER:
+	case LB_DIRECT_TO_CLIENT:
+	case LB_DIRECT_TO_NODE:
+		lb_direct_count(env, d, p.total, action == LB_DIRECT_TO_CLIENT);
+		lb_direct_write(&p, d, action != LB_DIRECT_TO_NODE, &v);
+		return action == LB_DIRECT_TO_SERVER ? lb_host_to_server(env, f, d) : action;
+	case LB_DIRECT_ICMP:
+		lb_direct_answer(&p, d, &v);
+		d->reason = v.reason;
+		if (v.action != LB_ICMP || !lb_host_apply(env, f, &v))
+			action = LB_DIRECT_DROP;
+		break;
+	case LB_DIRECT_RESET:
+		if (!lb_direct_may_reset(&frame, &p)) {
+			action = LB_DIRECT_DROP;
+			break;
+		}
+		lb_write_reset(frame.data, &p);
+		f->length = LB_RESET_FRAME;
+		break;
+	default:
+		break;
+	}
+	lb_director_count(env, d->reason);
+	return action;
+}
+
+/* A frame that the node's kernel sends. True: it was a local server's reply, and has been translated. */
+static inline bool lb_host_local_reply(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
+{
+	const struct lb_director *director = lb_env_director(env);
+	uint8_t *eth = f->bytes + f->head;
+	struct lb_verdict v = {0};
+	struct lb_ip p;
+
+	if (!director || f->length < LB_ETH_LEN ||
+	    !lb_direct_local_reply(env, director, eth + LB_AT_IP, eth + f->length, f->length - LB_ETH_LEN, &p, d))
+		return false;
+	lb_direct_count(env, d, p.total, true);
+	lb_direct_write(&p, d, 0, &v);
+	return true;
+}
+#endif

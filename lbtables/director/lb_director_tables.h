@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIRECTOR_TABLES_H
+#define FL_LBTABLES_DIRECTOR_LB_DIRECTOR_TABLES_H
+/* Where the director's tables lie in this process: mmapped BPF maps or the heap. */
+#include "lbtables/director/lb_director_types.h"
+
+struct lb_director_tables {
+	struct lb_director *director; /* NULL: there are none */
+	struct lb_pool *pools;        /* LB_POOLS_MAX */
+	uint16_t *cells;
+	struct lb_server *servers; /* LB_SERVERS_MAX */
+	uint64_t *loads;           /* as many */
+	uint64_t *tags;            /* a word for each group */
+	struct lb_conn *conns;     /* LB_CONN_WAYS for each group */
+	uint32_t cell_count, groups;
+};
+
+/* Zeroed tables on the heap. cell_count and groups (a power of two) are kept; 0 means the default. 0 or -ENOMEM. */
+int lb_director_tables_alloc(struct lb_director_tables *tables);
+void lb_director_tables_free(struct lb_director_tables *tables);
+#endif

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIRECTOR_TYPES_H
+#define FL_LBTABLES_DIRECTOR_LB_DIRECTOR_TYPES_H
+/*
+ * The director's tables, as they lie in memory (README.md).
+ *
+ *   port word --> settings --> pools[] --> cells[] --> servers[], loads[]
+ *   tags[group] --> conns[group * 8 + way] ------------^
+ */
+#include "lbtables/lb_bytes.h"
+
+enum {
+	LB_POOLS_MAX = 1 << 11,   /* services; id 0 means "none" */
+	LB_SERVERS_MAX = 1 << 14, /* of all services, with removed ones that have flows; id 0 means "none" */
+	LB_POOL_SERVERS_MAX = 1024,
+	LB_POOL_SOURCES_MAX = 64,
+	LB_CELLS_DEFAULT = 1 << 23, /* x 2 bytes */
+	LB_CONN_WAYS = 8,
+	LB_CONN_GROUPS_DEFAULT = 1 << 18, /* x 264 bytes: 2,097,152 entries in 66 MiB */
+	LB_CONN_GROUPS_MAX = 1 << 23,
+	LB_SERVER_FILTER_WORDS = 1024,
+	LB_SOURCE_PORT_FIRST = 1024,
+	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
+	LB_IPIP_LEN = 20,
+	LB_GUE_LEN = 20 + 8 + 4,
+};
+
+/* One entry. Each field may change on its own. */
+struct lb_director {
+	uint64_t secret[2]; /* of the flow table's hash */
+	uint64_t mac;       /* the uplink's, as lb_load_mac reads it */
+	uint32_t group_mask;
+	uint32_t tcp_ticks, udp_ticks; /* idle timeouts */
+	/* fullnat's ports at an address that the node's own sockets use too. */
+	uint16_t shared_first, shared_count;
+	uint32_t reserves;    /* the writer has made those reserved local ports */
+	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
+	/* The data plane sets a bit for the address and port of each server whose replies it translates. */
+	uint64_t filter[LB_SERVER_FILTER_WORDS];
+};
+
+enum lb_pool_scheduler {
+	LB_POOL_HASH, /* mh, sh */
+	LB_POOL_TURN, /* rr, wrr */
+	LB_POOL_LC,
+	LB_POOL_WLC,
+	LB_POOL_SED,
+	LB_POOL_NQ,
+	LB_POOL_TWOS,
+	LB_POOL_FO,
+};
+
+/* A run of cells, as one word: count << 32 | first. */
+lb_inline uint32_t lb_run_first(uint64_t run)
+{
+	return (uint32_t)run;
+}
+lb_inline uint32_t lb_run_count(uint64_t run)
+{
+	return (uint32_t)(run >> 32);
+}
+
+/* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
+struct lb_pool {
+	uint64_t members; /* in the order of IPVS's list: the last configured server comes first */
+	uint64_t ring;    /* empty unless the scheduler hashes */
+	/* Written by the data plane: the least weight of this round << 32 | position of the next member. */
+	uint64_t cursor;
+	uint64_t name;   /* hash of the service's name; 0: the entry is free */
+	uint64_t digest; /* the writer's: of the input of members and ring */
+	uint32_t affinity_ticks;
+	uint16_t top, step; /* wrr: the first round's least weight, and the distance between rounds. rr: 0 */
+	uint8_t scheduler;  /* enum lb_pool_scheduler */
+	uint8_t prefix;     /* of the client's address, for affinity and the ring; 0: the ring hashes the 5-tuple */
+	uint16_t source_count;
+	uint32_t reserved[3];
+	uint32_t sources_be[LB_POOL_SOURCES_MAX];
+};
+_Static_assert(sizeof(struct lb_pool) == 320, "");
+
+enum lb_forward {
+	LB_FORWARD_FULLNAT,
+	LB_FORWARD_NAT,
+	LB_FORWARD_LOCAL,
+	LB_FORWARD_DR, /* from here on the director sees no replies */
+	LB_FORWARD_IPIP,
+	LB_FORWARD_GUE,
+};
+
+enum lb_server_state {
+	LB_SERVER_FREE,
+	LB_SERVER_ACTIVE,
+	LB_SERVER_DRAIN,   /* keeps all flows and bound clients */
+	LB_SERVER_FAILED,  /* by its health check. From here on a server keeps its TCP connections alone */
+	LB_SERVER_STANDBY, /* a backup that is not needed */
+	LB_SERVER_REMOVED, /* the entry is freed when its last flow ends */
+	LB_SERVER_DOWN,    /* its connections are reset */
+};
+
+/* In lb_server.hop, above the MAC: the next hop is resolved and lies behind the uplink. */
+#define LB_HOP_UPLINK (1ULL << 48)
+
+struct lb_server {
+	uint64_t hop;
+	/* With forward, these four are the server's identity and never change. */
+	uint32_t addr_be;
+	uint16_t port_be; /* 0: the published port's target */
+	uint16_t tunnel_port_be;
+	uint16_t pool;
+	uint8_t forward; /* enum lb_forward */
+	uint8_t state;   /* enum lb_server_state */
+	uint16_t weight;
+	uint16_t mtu;             /* of the route, less the tunnel's headers */
+	uint32_t max_connections; /* 0: no limit */
+	uint32_t ifindex;         /* 0: no route leads to it */
+	uint32_t gateway_be;      /* the next hop, which may be the server */
+	uint32_t source_be;       /* the route's */
+	uint32_t path_mtu, path_mtu_at; /* written by the data plane: what a router told a tunnel, and when; 0: nothing */
+	uint32_t reserved[4];
+};
+_Static_assert(sizeof(struct lb_server) == 64, "one cache line");
+
+/* A server's flows, in one word of an array of its own: all others << 32 | TCP flows before their first FIN or RST. */
+#define LB_LOAD_ACTIVE 1ULL
+#define LB_LOAD_INACTIVE (1ULL << 32)
+
+/*
+ * One direction of a flow, or a client's binding. Addresses and ports lie as in the packet, source first.
+ *
+ *   word  63      32 31     16 15       0
+ *         | tick    | server  | LB_CONN_* |     tick: of the last packet in either direction
+ *
+ * A binding's addrs is pool << 32 | the masked client, and its ports the prefix length.
+ */
+struct lb_conn {
+	uint64_t addrs;
+	uint32_t ports;
+	uint32_t to_ports;
+	uint64_t to_addrs;
+	uint64_t word; /* 0: the entry is free, or being written */
+};
+_Static_assert(sizeof(struct lb_conn) == 32, "two per cache line");
+
+enum {
+	LB_CONN_LIVE = 1 << 0, /* these four are part of the key */
+	LB_CONN_UDP = 1 << 1,
+	LB_CONN_REPLY = 1 << 2, /* from the server */
+	LB_CONN_BINDING = 1 << 3,
+	LB_CONN_KIND = 0xf,
+	LB_CONN_ANSWERED = 1 << 4, /* states, which are set and never cleared */
+	LB_CONN_ESTABLISHED = 1 << 5,
+	LB_CONN_FIN_CLIENT = 1 << 6,
+	LB_CONN_FIN_SERVER = 1 << 7,
+	LB_CONN_RESET = 1 << 8,
+	LB_CONN_FINS = LB_CONN_FIN_CLIENT | LB_CONN_FIN_SERVER,
+	LB_CONN_CLOSING = LB_CONN_FINS | LB_CONN_RESET,
+	LB_CONN_STATE = LB_CONN_ANSWERED | LB_CONN_ESTABLISHED | LB_CONN_CLOSING,
+	LB_CONN_ONE_WAY = 1 << 9, /* there is no entry for replies */
+	LB_CONN_LOCAL = 1 << 10,  /* the reply's key has source address 0, because the kernel chooses that address */
+	LB_CONN_BOUND = 1 << 11,  /* the flow keeps its client's binding alive */
+};
+
+lb_inline uint32_t lb_conn_server(uint64_t word)
+{
+	return (uint16_t)(word >> 16);
+}
+/* Another CPU may have read the clock later. */
+lb_inline int32_t lb_conn_idle(uint64_t word, uint32_t now)
+{
+	return (int32_t)(now - (uint32_t)(word >> 32));
+}
+
+/* The director's own reasons. They follow LB_REASONS, and new ones go to the end. */
+#define LB_DIRECTOR_REASONS(X)                                                                     \
+	X(SERVER_REQUEST, "server_request", "client's packet: forwarded to a server")              \
+	X(SERVER_REPLY, "server_reply", "server's reply: translated and forwarded to the client")  \
+	X(SERVER_RESET, "server_reset", "unknown connection, or its server is down: reset")        \
+	X(SERVER_ADOPTED, "server_adopted",                                                        \
+	  "unknown connection: continued at the server that its hash selects")                     \
+	X(SERVERS_FULL, "servers_full",                                                            \
+	  "all servers have max_connections open: answered with port unreachable")                 \
+	X(SERVER_PATH_MTU, "server_path_mtu", "a router reported the MTU of the tunnel to a server") \
+	X(DROP_SERVER_ROUTE, "drop_server_route", "no route leads to the server, or to its client") \
+	X(DROP_SOURCE_PORTS, "drop_source_ports",                                                  \
+	  "no source port towards the server is free: add addresses to the service's sources")     \
+	X(DROP_SERVER_FLOWS, "drop_server_flows",                                                  \
+	  "no capacity for a new flow to a server: raise limits.flows")
+
+enum { LB_DIRECTOR_REASON_FIRST = 64, LB_DIRECTOR_REASONS_MAX = 32 };
+enum lb_director_reason {
+	LB_DIRECTOR_REASON_BEFORE = LB_DIRECTOR_REASON_FIRST - 1,
+#define LB_REASON_ENUM(name, text, help) LB_REASON_##name,
+	LB_DIRECTOR_REASONS(LB_REASON_ENUM)
+#undef LB_REASON_ENUM
+	    LB_DIRECTOR_REASON_END
+};
+_Static_assert(LB_DIRECTOR_REASON_END <= LB_DIRECTOR_REASON_FIRST + LB_DIRECTOR_REASONS_MAX, "");
+struct lb_director_counters {
+	uint64_t packets[LB_DIRECTOR_REASONS_MAX]; /* by reason less LB_DIRECTOR_REASON_FIRST */
+};
+
+/* A lookup in the flow table. In: addrs, ports, and the kind in word. Out: the entry. */
+struct lb_lookup {
+	struct lb_conn conn;
+	uint64_t hash;
+	uint32_t index;
+};
+
+/* The state of a scheduler's scan (lb_pool.h). */
+struct lb_pick {
+	uint64_t load; /* of the best server so far */
+	uint32_t weight, server;
+	uint32_t position; /* behind it */
+	uint32_t level;    /* LB_POOL_TURN: the least weight that may be picked */
+	uint32_t heaviest; /* of the servers with room */
+	uint16_t pool;
+	uint8_t scheduler;
+	bool full; /* a server was at its limit */
+	bool unlimited; /* limits do not apply */
+};
+
+enum lb_direct_action {
+	LB_DIRECT_SKIP,  /* not the director's: lb_uplink decides */
+	LB_DIRECT_LEAVE, /* to the kernel as it is, without lb_uplink */
+	LB_DIRECT_DROP,
+	LB_DIRECT_TO_SERVER,
+	LB_DIRECT_TO_CLIENT, /* by route to the translated destination */
+	LB_DIRECT_TO_NODE,   /* translated, to the kernel */
+	LB_DIRECT_ICMP,      /* as LB_ICMP */
+	LB_DIRECT_RESET,
+	LB_DIRECT_CUT, /* to be fragmented to icmp_mtu first */
+};
+
+/* A packet in the director, and its verdict. It is this CPU's scratch space, which keeps it off BPF's stack. */
+struct lb_directed {
+	struct lb_lookup flow;  /* of the packet's direction */
+	struct lb_lookup other; /* the opposite direction, or the binding */
+	struct lb_pick pick;
+	uint32_t now;
+	uint32_t ring;  /* of the published port */
+	uint32_t state; /* LB_CONN_STATE that the packet adds */
+	uint16_t target_port_be;
+	bool opening;
+	uint8_t reason; /* enum lb_reason or enum lb_director_reason */
+	uint8_t icmp_type, icmp_code;
+	uint16_t icmp_mtu;
+	/* For lb_direct_write_tunnel. */
+	uint16_t total, id_be, df_be;
+	uint8_t tos;
+};
+#endif

@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_OPEN_H
+#define FL_LBTABLES_DIRECTOR_LB_OPEN_H
+/* Makes a flow: picks its server, takes a source port, and adds an entry for each direction. */
+#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/lb_pool.h"
+#include "lbtables/lb_packet.h"
+#include "lbtables/lb_rate.h"
+
+enum {
+	LB_PORT_PROBES = 64,
+	LB_PORT_PROBES_FREE = 8, /* after these, a port that gives way will do */
+};
+
+/* The target supplies this CPU's counters. The server's may be NULL. */
+lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env);
+lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id);
+
+lb_inline void lb_director_count(struct lb_env *env, uint32_t reason)
+{
+	struct lb_director_counters *c;
+
+	if (reason < LB_DIRECTOR_REASON_FIRST) {
+		lb_env_count(env, (enum lb_reason)reason);
+		return;
+	}
+	c = lb_env_director_counters(env);
+	if (c)
+		c->packets[reason % LB_DIRECTOR_REASONS_MAX]++;
+}
+
+lb_inline int lb_direct_drop(struct lb_directed *d, uint32_t reason)
+{
+	d->reason = (uint8_t)reason;
+	return LB_DIRECT_DROP;
+}
+
+lb_inline int lb_direct_icmp(struct lb_directed *d, uint8_t type, uint8_t code, uint32_t reason)
+{
+	d->icmp_type = type;
+	d->icmp_code = code;
+	d->icmp_mtu = 0;
+	d->reason = (uint8_t)reason;
+	return LB_DIRECT_ICMP;
+}
+
+lb_inline int lb_direct_reset(struct lb_directed *d)
+{
+	d->reason = LB_REASON_SERVER_RESET;
+	return d->state & LB_CONN_RESET ? LB_DIRECT_DROP : LB_DIRECT_RESET;
+}
+
+/* The filter's bit for a reply's source. */
+lb_inline uint32_t lb_server_filter_bit(const struct lb_conn *reply)
+{
+	return (uint32_t)((((uint64_t)(uint32_t)reply->addrs << 16 | (uint16_t)reply->ports) * 0x9e3779b97f4a7c15ULL) >> 48);
+}
+lb_inline bool lb_server_filter_has(const struct lb_director *director, uint32_t bit)
+{
+	return lb_read_once(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS]) >> (bit % 64) & 1;
+}
+
+/*
+ * Writes the source address and port of this probe into d->flow's translation. The first probes of one client never
+ * collide with each other, and a client that returns from the same port meets its former source port again.
+ */
+lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_server *server = director ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
+	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
+	uint32_t first = LB_SOURCE_PORT_FIRST, count = 65536 - LB_SOURCE_PORT_FIRST, source_be, place, sources;
+	struct lb_conn *flow;
+
+	if (!director || !server || !pool)
+		return 0;
+	flow = &d->flow.conn;
+	if (server->forward != LB_FORWARD_FULLNAT && !probe)
+		return 1;
+	place = probe ? (uint32_t)lb_flow_hash_words(director->secret, d->flow.hash, probe)
+		      : (uint32_t)(lb_flow_hash_words(director->secret, flow->addrs, flow->ports >> 16) >> 40) +
+			    lb_swap16((uint16_t)flow->ports);
+	source_be = (uint32_t)flow->addrs;
+	if (server->forward == LB_FORWARD_FULLNAT) {
+		sources = pool->source_count;
+		source_be = sources ? pool->sources_be[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX] : server->source_be;
+		if (source_be == server->source_be) {
+			first = director->shared_first;
+			count = director->shared_count;
+		}
+	}
+	if (!count)
+		return 0;
+	flow->to_addrs = flow->to_addrs >> 32 << 32 | source_be;
+	flow->to_ports = (flow->to_ports & 0xffff0000) | lb_swap16((uint16_t)(first + place % count));
+	return 1;
+}
+
+enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_BUSY, LB_PROBE_FULL };
+
+/* Removes the entry in d->other, which holds the wanted port, if it may. */
+lb_inline bool lb_port_release(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
+			       uint32_t probe)
+{
+	const uint64_t word = d->other.conn.word;
+	int32_t ticks = lb_conn_timeout(env, director, 0, word);
+
+	if (probe >= LB_PORT_PROBES_FREE && lb_conn_yields_port(word, ticks) < ticks)
+		ticks = lb_conn_yields_port(word, ticks);
+	/* The same client's sequence numbers and timestamps have risen, so the server's TIME-WAIT accepts its SYN. */
+	return (lb_conn_is_mate(&d->flow.conn, &d->other.conn) || lb_conn_idle(word, d->now) >= ticks) &&
+	       lb_conn_remove(env, d->other.index, word);
+}
+
+/* Adds the entry for replies to the source port that d->flow names. */
+lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+{
+	struct lb_director *director = env && d ? lb_env_director(env) : (struct lb_director *)0;
+	uint32_t bit, index;
+
+	if (!director)
+		return LB_PROBE_FULL;
+	lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
+	if (lb_conn_find(env, &d->other) && !lb_port_release(env, director, d, probe))
+		return LB_PROBE_BUSY;
+	d->other.conn.to_addrs = lb_swap_addrs(d->flow.conn.addrs);
+	d->other.conn.to_ports = lb_swap_ports(d->flow.conn.ports);
+	d->other.conn.word = d->flow.conn.word | LB_CONN_REPLY;
+	if (!lb_conn_insert(env, &d->other))
+		return LB_PROBE_FULL;
+	bit = lb_server_filter_bit(&d->other.conn);
+	if (!lb_server_filter_has(director, bit))
+		__sync_fetch_and_or(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
+	/* Two CPUs may take one port at once. Each publishes its entry before it looks, so at least one backs off. */
+	index = d->other.index;
+	lb_fence(&d->other.hash);
+	if (!lb_conn_find_twin(env, &d->other))
+		return LB_PROBE_TAKEN;
+	lb_conn_remove(env, index, d->flow.conn.word | LB_CONN_REPLY);
+	return LB_PROBE_BUSY;
+}
+
+/* The client's bound server, or 0. It leaves the lookup in d->other, and removes a binding that no longer holds. */
+lb_inline uint32_t lb_open_bound(struct lb_env *env, struct lb_directed *d, const struct lb_pool *pool)
+{
+	const struct lb_server *server;
+	uint64_t word;
+
+	lb_conn_key_binding((uint32_t)d->flow.conn.addrs, d->pick.pool, pool->prefix, &d->other.conn);
+	if (!lb_conn_find(env, &d->other))
+		return 0;
+	word = d->other.conn.word;
+	server = lb_env_server(env, lb_conn_server(word));
+	if (server && server->pool == d->pick.pool && server->addr_be == (uint32_t)d->other.conn.to_addrs &&
+	    (server->state == LB_SERVER_ACTIVE || server->state == LB_SERVER_DRAIN) && server->ifindex &&
+	    lb_conn_idle(word, d->now) < (int32_t)pool->affinity_ticks) {
+		lb_conn_touch(env, &d->other, d->now, 0);
+		return lb_conn_server(word);
+	}
+	lb_conn_remove(env, d->other.index, word);
+	return 0;
+}
+
+/* Binds the client to d->pick.server. If two CPUs do so at once, later flows follow the first entry. */
+lb_inline void lb_open_bind(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_server *server = lb_env_server(env, d->pick.server);
+
+	d->other.conn.to_addrs = server ? server->addr_be : 0;
+	d->other.conn.to_ports = 0;
+	d->other.conn.word = (uint64_t)d->now << 32 | d->pick.server << 16 | LB_CONN_LIVE | LB_CONN_BINDING;
+	lb_conn_insert(env, &d->other);
+}
+
+/* Sets d->pick.server; 0: there is none. An open connection goes only where every node would have sent its SYN. */
+lb_cold uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, uint32_t adopts)
+{
+	const struct lb_config *config = env && d ? lb_env_config(env) : (const struct lb_config *)0;
+	const struct lb_pool *pool = config ? lb_env_pool(env, d->pick.pool) : (const struct lb_pool *)0;
+	const struct lb_conn *flow;
+	uint64_t hash;
+
+	if (!config || !pool)
+		return 0;
+	flow = &d->flow.conn;
+	d->pick.full = false;
+	d->pick.unlimited = adopts || (flow->word & LB_CONN_UDP);
+	d->pick.server = 0;
+	if (pool->affinity_ticks) {
+		d->flow.conn.word |= LB_CONN_BOUND;
+		d->pick.server = lb_open_bound(env, d, pool);
+	}
+	if (d->pick.server || (adopts && pool->scheduler != LB_POOL_HASH && pool->scheduler != LB_POOL_FO))
+		return d->pick.server;
+	hash = lb_flow_hash_words(config->key, flow->addrs, (flow->word & LB_CONN_UDP) << 32 | flow->ports);
+	if (pool->scheduler == LB_POOL_HASH)
+		hash = lb_source_hash(config, pool->prefix, (uint32_t)flow->addrs, hash);
+	if (lb_pool_schedule(env, &d->pick, hash) && (flow->word & LB_CONN_BOUND))
+		lb_open_bind(env, d);
+	return d->pick.server;
+}
+
+/* Fills d->flow for the picked server, but for the source port. Returns its enum lb_forward. */
+lb_inline uint32_t lb_open_translate(struct lb_directed *d, const struct lb_server *server)
+{
+	struct lb_conn *flow = &d->flow.conn;
+	const uint32_t forward = server->forward;
+
+	flow->word |= (uint64_t)d->now << 32 | d->pick.server << 16 | (d->state & LB_CONN_CLOSING);
+	flow->to_addrs = flow->addrs;
+	flow->to_ports = flow->ports;
+	if (forward >= LB_FORWARD_DR) {
+		flow->word |= LB_CONN_ONE_WAY;
+		return forward;
+	}
+	if (forward == LB_FORWARD_LOCAL)
+		flow->word |= LB_CONN_LOCAL;
+	flow->to_addrs = (uint64_t)server->addr_be << 32 | (uint32_t)flow->addrs;
+	flow->to_ports = (uint32_t)(server->port_be ? server->port_be : d->target_port_be) << 16 | (uint16_t)flow->ports;
+	return forward;
+}
+
+/* enum lb_probe. An open connection must keep its client's port. */
+lb_inline int lb_open_port(struct lb_env *env, struct lb_directed *d, bool adopts)
+{
+	int result = LB_PROBE_BUSY;
+
+	LB_NO_UNROLL
+	for (uint32_t probe = 0; probe < LB_PORT_PROBES && result == LB_PROBE_BUSY; probe++) {
+		result = lb_port_candidate(env, d, probe) ? lb_port_take(env, d, probe) : LB_PROBE_BUSY;
+		if (adopts)
+			break;
+	}
+	return result;
+}
+
+/* Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER, or a refusal. */
+lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_settings *settings = env && d ? lb_env_settings(env, d->ring) : (const struct lb_settings *)0;
+	struct lb_task_counters *counters;
+	const struct lb_server *server;
+	uint32_t forward;
+	bool adopts;
+	int port;
+
+	if (!settings)
+		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
+	d->flow.conn.word &= LB_CONN_KIND;
+	d->pick.pool = settings->pool;
+	adopts = !d->opening && !(d->flow.conn.word & LB_CONN_UDP);
+	if (d->opening && settings->rate && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
+		return lb_direct_drop(d, LB_REASON_DROP_RATE);
+	server = lb_open_pick(env, d, adopts) ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
+	if (!server)
+		return adopts ? lb_direct_reset(d)
+			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,
+					       d->pick.full ? (uint32_t)LB_REASON_SERVERS_FULL : (uint32_t)LB_REASON_ICMP_UNREACHABLE);
+	forward = lb_open_translate(d, server);
+	if (adopts && (forward == LB_FORWARD_FULLNAT || forward == LB_FORWARD_LOCAL))
+		return lb_direct_reset(d);
+	port = forward < LB_FORWARD_DR ? lb_open_port(env, d, adopts) : LB_PROBE_TAKEN;
+	if (port == LB_PROBE_BUSY)
+		return adopts ? lb_direct_reset(d) : lb_direct_drop(d, LB_REASON_DROP_SOURCE_PORTS);
+	if (port == LB_PROBE_FULL || !lb_conn_insert(env, &d->flow))
+		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
+	if (adopts)
+		lb_director_count(env, LB_REASON_SERVER_ADOPTED);
+	counters = lb_env_server_counters(env, d->pick.server);
+	if (counters)
+		counters->flows++;
+	return LB_DIRECT_TO_SERVER;
+}
+#endif

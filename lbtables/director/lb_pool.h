@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_POOL_H
+#define FL_LBTABLES_DIRECTOR_LB_POOL_H
+/* The schedulers. They pick as IPVS does: members are scanned in its order, and the first of equals wins. */
+#include "lbtables/director/lb_director_env.h"
+#include "lbtables/lb_hash.h"
+
+enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4 };
+
+/* Considers one server for *pick. 1: the scan is over. */
+lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t id)
+{
+	const struct lb_server *server = lb_env_server(env, id);
+	uint32_t weight, active = 0;
+	uint64_t flows = 0, load;
+
+	if (!server || server->state != LB_SERVER_ACTIVE || server->pool != pick->pool || !server->ifindex)
+		return 0;
+	weight = server->weight;
+	if (server->max_connections || pick->scheduler > LB_POOL_TURN) {
+		const uint64_t *word = lb_env_server_load(env, id);
+
+		flows = word ? lb_read_once(word) : 0;
+		/* A close may be counted before its open, and then borrows from the upper half. */
+		active = (int32_t)flows > 0 ? (uint32_t)flows : 0;
+	}
+	if (server->max_connections && active >= server->max_connections && !pick->unlimited) {
+		pick->full = true;
+		return 0;
+	}
+	if (weight > pick->heaviest)
+		pick->heaviest = weight;
+	if (pick->scheduler <= LB_POOL_TURN || (pick->scheduler == LB_POOL_NQ && !active)) {
+		if (weight < pick->level)
+			return 0;
+		pick->server = id;
+		return 1;
+	}
+	if (pick->scheduler == LB_POOL_FO)
+		load = 1;
+	else if (pick->scheduler == LB_POOL_SED || pick->scheduler == LB_POOL_NQ)
+		load = (uint64_t)active + 1;
+	else
+		load = ((uint64_t)active << LB_POOL_ACTIVE_SHIFT) + ((int64_t)flows > 0 ? flows >> 32 : 0);
+	if (pick->scheduler == LB_POOL_LC)
+		weight = 1;
+	if (!pick->server || pick->load * weight > load * pick->weight) {
+		pick->server = id;
+		pick->load = load;
+		pick->weight = weight;
+	}
+	return 0;
+}
+
+/* Visits the member at pick->position, and steps past it. 1: the scan is over. */
+lb_cold int lb_pool_step(struct lb_env *env, struct lb_pick *pick, uint64_t members)
+{
+	if (!env || !pick || pick->position >= lb_run_count(members))
+		return 1;
+	return lb_pool_visit(env, pick, lb_env_cell(env, lb_run_first(members) + pick->position++));
+}
+
+/* From a position to the end. Returns the pick. */
+lb_cold uint32_t lb_pool_scan(struct lb_env *env, struct lb_pick *pick, uint64_t members, uint32_t from)
+{
+	if (!env || !pick)
+		return 0;
+	pick->position = from;
+	LB_NO_UNROLL
+	for (int i = 0; i < LB_POOL_SERVERS_MAX; i++)
+		if (lb_pool_step(env, pick, members))
+			break;
+	return pick->server;
+}
+
+/* wrr gives a connection to each member of at least the round's weight, in rounds of falling weight. */
+lb_inline void lb_pool_turn(struct lb_env *env, struct lb_pick *pick, struct lb_pool *pool)
+{
+	const uint64_t members = lb_read_once(&pool->members), cursor = lb_read_once(&pool->cursor);
+	const uint32_t step = pool->step;
+
+	pick->server = 0;
+	pick->level = step ? (uint32_t)(cursor >> 32) : 0;
+	if (!lb_pool_scan(env, pick, members, (uint32_t)cursor)) {
+		pick->level = pick->level > step ? pick->level - step : pool->top;
+		/* The heavier members are full: their rounds are skipped. */
+		if (!lb_pool_scan(env, pick, members, 0) && pick->heaviest && step) {
+			pick->level = (pick->heaviest - 1) / step * step + 1;
+			lb_pool_scan(env, pick, members, 0);
+		}
+	}
+	pick->load = cursor;
+}
+
+/* 0: another CPU has taken this turn. */
+lb_cold int lb_pool_take_turn(struct lb_env *env, struct lb_pick *pick)
+{
+	struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (struct lb_pool *)0;
+
+	if (!pool)
+		return 1;
+	lb_pool_turn(env, pick, pool);
+	return !pick->server || __sync_val_compare_and_swap(&pool->cursor, pick->load,
+							    (uint64_t)pick->level << 32 | pick->position) == pick->load;
+}
+
+lb_cold int lb_pool_draw(struct lb_env *env, struct lb_pick *pick, uint64_t ring, uint64_t hash)
+{
+	return env && pick && lb_run_count(ring) &&
+	       lb_pool_visit(env, pick, lb_env_cell(env, lb_run_first(ring) + lb_ring_slot(hash, lb_run_count(ring))));
+}
+
+/* A server for a new flow; 0: none takes it. In: pick->pool and unlimited. hash: for the ring. */
+lb_cold uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
+{
+	const struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
+	uint64_t members;
+
+	if (!pool)
+		return 0;
+	pick->scheduler = pool->scheduler;
+	pick->server = pick->level = pick->heaviest = 0;
+	pick->full = false;
+	members = lb_read_once(&pool->members);
+	if (pick->scheduler == LB_POOL_TURN) {
+	LB_NO_UNROLL
+		for (int i = 0; i < LB_POOL_TURN_TRIES; i++)
+			if (lb_pool_take_turn(env, pick))
+				break;
+		return pick->server;
+	}
+	if (pick->scheduler != LB_POOL_HASH && pick->scheduler != LB_POOL_TWOS)
+		return lb_pool_scan(env, pick, members, 0);
+	if (!lb_pool_draw(env, pick, lb_read_once(&pool->ring), hash) && pick->scheduler == LB_POOL_TWOS)
+		lb_pool_draw(env, pick, lb_read_once(&pool->ring), hash << 32);
+	if (pick->server || lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
+		return pick->server;
+	return lb_pool_scan(env, pick, members, 0);
+}
+#endif
