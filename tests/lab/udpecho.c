@@ -3,7 +3,7 @@
  * udpecho NAME PORT: answers each datagram with "NAME ADDRESS:PORT PAYLOAD", ADDRESS:PORT being the
  * sender as seen here, so that a test can tell which task answered and whom it saw.
  * The payload "size N" is answered with a datagram of exactly N bytes: the same words, then
- * padding.
+ * padding. An answer leaves from the address that was asked, which direct return needs.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -38,7 +38,7 @@ static size_t answer_build(char *answer, size_t room, const char *name,
 static int socket_open(uint16_t port)
 {
 	struct sockaddr_in local = {.sin_family = AF_INET, .sin_port = htons(port)};
-	int bytes = 4 << 20;
+	int bytes = 4 << 20, yes = 1;
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
@@ -46,6 +46,7 @@ static int socket_open(uint16_t port)
 	/* Thousands of flows may ask at once; the test counts answers, not socket buffers. */
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) != 0)
 		setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
+	setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &yes, sizeof(yes));
 	return bind(fd, (struct sockaddr *)&local, sizeof(local)) == 0 ? fd : -1;
 }
 
@@ -65,16 +66,19 @@ int main(int argc, char **argv)
 	}
 	for (;;) {
 		struct sockaddr_in from;
-		socklen_t from_size = sizeof(from);
-		ssize_t got = recvfrom(fd, question, sizeof(question) - 1, 0,
-				       (struct sockaddr *)&from, &from_size);
+		_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in_pktinfo))];
+		struct iovec data = {question, sizeof(question) - 1};
+		struct msghdr message = {&from, sizeof(from), &data, 1, control, sizeof(control), 0};
+		const ssize_t got = recvmsg(fd, &message, 0);
 		size_t size;
 
 		if (got < 0)
 			continue;
 		question[got] = '\0';
 		size = answer_build(answer, sizeof(answer), argv[1], &from, question, (size_t)got);
-		if (sendto(fd, answer, size, 0, (struct sockaddr *)&from, from_size) < 0)
+		data = (struct iovec){answer, size};
+		((struct in_pktinfo *)CMSG_DATA(CMSG_FIRSTHDR(&message)))->ipi_ifindex = 0;
+		if (sendmsg(fd, &message, 0) < 0)
 			perror("udpecho: send");
 	}
 }

@@ -1,0 +1,209 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Ordinary servers: machines without a daemon, in three places.
+
+    client1 -- router --+-- switch 10.99.0.0/24 --+-------------+------------------+
+    (Lab(routed=True))  |                         |             |                  | 10.99.0.253
+                        | eth0                    | eth0        |               gateway
+                      host1                     host2         "link"               | 10.98.0.254
+                        | eth1 10.97.0.1          | eth1      10.99.0.11 ...       |
+                        +-- 10.97.0.0/24 ---------+-- "inner" 10.97.0.11 ...    "routed" 10.98.0.11 ...
+
+    farm = Farm(lab)
+    web = farm.add("web1").start()
+    web.prepare("dr")
+    lab.host(1).start_daemon({"vips": [VIP], "services": [service("web", 8000, HTTP, [web], forward="dr")]})
+    farm.route(lab.hosts[:1])
+    lab.client.curl(f"http://{VIP}:8000/whoami")
+
+dr, ipip and gue cannot change the port: publish HTTP, ECHO and LINES themselves, or start the programs on other ports.
+"""
+import pathlib
+import re
+import signal
+
+from . import bundle, tools
+from .lab import BENCH, BRIDGE, NO_IPV6, WIRE
+from .machine import Machine
+from .waiting import wait_for
+
+VIP = "192.0.2.10"
+HTTP, ECHO, LINES = 80, 7007, 7000  # the ports of nginx, udpecho and lineserver
+GUE_PORT = 6080
+NETWORKS = {"link": "10.99.0", "routed": "10.98.0", "inner": "10.97.0"}
+BRIDGES = {"link": "br0", "routed": "br-routed", "inner": "br-inner"}  # in the switch
+GATEWAY, GATEWAY_INSIDE = "10.99.0.253", "10.98.0.254"
+FIRST_NUMBER = 11
+START_S = 20
+DIRECT_TABLE = 100  # routes of replies from a VIP
+
+BACKLOGS = "cd /proc/sys/net; echo 65535 > core/somaxconn; echo 65535 > ipv4/tcp_max_syn_backlog\n"
+ROUTING = "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects conf/*/rp_filter\n"
+NO_ARP = "cd /proc/sys/net/ipv4/conf; echo 1 > all/arp_ignore; echo 2 > all/arp_announce\n"
+DECAPSULATE = "ip link set tunl0 up; echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter\n"
+
+
+def service(name, published, target, servers, protocols=("tcp",), **keys):
+    """A service of a mesh file. servers: Server or Programs, or what their backend() returned."""
+    return {"name": name, **keys,
+            "ports": [{"published": published, "target": target, "protocol": protocol} for protocol in protocols],
+            "backends": [server if isinstance(server, dict) else server.backend() for server in servers]}
+
+
+class Programs:
+    """
+    nginx, udpecho and lineserver in one machine, which may be a node. They answer as in a task (task.py).
+    name: in their answers, except lineserver's, which has the machine's.
+    """
+
+    def __init__(self, machine, name=None, address=None):
+        self.machine, self.name, self.address = machine, name or machine.name, address or machine.ip
+        self.data = machine.folder / f"{self.name}-data"
+        self.data.mkdir(exist_ok=True)
+        self.uploads = self.data / "upload"
+        self._processes = []
+
+    def start(self, http=(HTTP,), echo=(ECHO,), lines=(LINES,), workers=1):
+        """Starts each program on these ports, if any, and waits until they listen."""
+        lab = self.machine.lab
+        commands = [self._nginx(http, workers)] if http else []
+        commands += [[lab.tools / "udpecho", self.name, port] for port in echo]
+        commands += [[lab.tools / "lineserver", port, lab.static / bundle.LOCK_FILE] for port in lines]
+        with open(self.data / "output.log", "ab") as log:
+            self._processes += [self.machine.popen(command, stdout=log, stderr=log) for command in commands]
+        wait_for(lambda: self._ports("tcp") >= {*http, *lines} and self._ports("udp") >= {*echo}, START_S,
+                 f"{self.name} listens")
+        return self
+
+    def stop(self):
+        """The kernel closes the programs' connections, and refuses new ones."""
+        for process in self._processes:
+            process.send_signal(signal.SIGTERM)
+        for process in self._processes:
+            process.wait(START_S)
+        self._processes = []
+
+    def backend(self, **keys):
+        return {"address": self.address, **keys}
+
+    def _nginx(self, ports, workers):
+        places = {"/data": self.data, "/tmp": self.data, "/static": self.machine.lab.static, "/etc": "/etc/nginx"}
+        text = bundle.NGINX_CONF.format(name=self.name, access_log="off", listen="\n".join(
+            f"listen {port} reuseport backlog=65535;" for port in ports))
+        text = re.sub(rf"(?<= )({'|'.join(places)})\b", lambda found: str(places[found[1]]), text)
+        text = text.replace("worker_processes 1;", f"worker_processes {workers}; worker_rlimit_nofile {bundle.FILES_MAX};")
+        (self.data / "nginx.conf").write_text(text.replace("worker_connections 65536", "worker_connections 16384"))
+        return [tools.NGINX, "-e", self.data / "error.log", "-c", self.data / "nginx.conf"]
+
+    def _ports(self, protocol):
+        if any(process.poll() is not None for process in self._processes):
+            raise RuntimeError(f"a program of {self.name} has ended: {(self.data / 'output.log').read_text()}")
+        lines = pathlib.Path(f"/proc/{self.machine.spaces.pid}/net/{protocol}").read_text().splitlines()[1:]
+        return {int(row[1].split(":")[1], 16) for row in map(str.split, lines) if protocol == "udp" or row[3] == "0A"}
+
+
+class Server(Machine):
+    """place: "link", "inner" or "routed". It has a default route where its network has a router."""
+
+    def __init__(self, farm, name, ip, place):
+        super().__init__(farm.lab, name, ip)
+        self.farm, self.place = farm, place
+        self.router = {"link": self.lab.router and self.lab.router.ip, "routed": GATEWAY_INSIDE}.get(place)
+        self.programs = Programs(self)
+
+    def start(self, **ports):
+        self.programs.start(**ports)
+        return self
+
+    def backend(self, **keys):
+        return self.programs.backend(**keys)
+
+    def link(self, up=True):
+        self.lab.switch.link_set(self.name, up)
+
+    def prepare(self, forward, via=None, vip=VIP):
+        """
+        Does what the manual asks of a server for this `forward`. The preparations add up.
+        via: for nat, the address that replies are routed to; by default the first host's.
+        """
+        if forward == "nat":
+            self.route_replies(via or self.farm.address_of(self.lab.hosts[0], self.place))
+        elif forward != "fullnat":
+            script = NO_ARP + (DECAPSULATE if forward != "dr" else "")
+            if forward == "gue":
+                script += f"ip fou show | grep -q {GUE_PORT} || ip fou add port {GUE_PORT} gue\n"
+            script += f"ip address replace {vip}/32 dev {'lo' if forward == 'dr' else 'tunl0'}\n"
+            route = f"via {self.router}" if self.router else "dev eth0"
+            self.run(f"set -e; {script}ip route replace default {route} table {DIRECT_TABLE}\n"
+                     f"ip rule show from {vip} | grep -q . || ip rule add from {vip} table {DIRECT_TABLE}")
+        return self
+
+    def route_replies(self, via):
+        """Routes what this server sends to the clients through a node."""
+        clients = ["default"] if self.lab.routed else [client.ip for client in self.lab.clients]
+        if self.place != "routed":
+            self.ip_batch(*(f"route replace {to} via {via}" for to in clients))
+            return
+        table = DIRECT_TABLE + int(self.ip.split(".")[3])
+        self.farm.gateway.ip_batch(f"route replace default via {via} table {table}",
+                                   f"rule add from {self.ip} table {table}",
+                                   f"route replace {NETWORKS['link']}.0/24 dev eth0 table {table}")
+
+
+class Farm:
+    """The servers of a lab, and their networks. gateway: the router before the "routed" servers, once there is one."""
+
+    def __init__(self, lab):
+        self.lab, self.servers, self.gateway = lab, [], None
+        self._places = {"link"}
+
+    def add(self, name, place="link"):
+        if place not in self._places:
+            self._places.add(place)
+            self.lab.switch.run(f"ip link add {BRIDGES[place]} up mtu {self.lab.mtu} {BRIDGE}")
+            (self._add_gateway if place == "routed" else self._add_second_interfaces)()
+        number = FIRST_NUMBER + sum(server.place == place for server in self.servers)
+        server = self._boot(Server(self, name, f"{NETWORKS[place]}.{number}", place), BACKLOGS)
+        self._plug(server, "eth0", name, place, server.ip, server.router)
+        self.servers.append(server)
+        return server
+
+    @staticmethod
+    def address_of(host, place):
+        """A node's address as the servers in this place see it."""
+        return f"{NETWORKS['inner']}.{host.number}" if place == "inner" else host.ip
+
+    def route(self, hosts, vip=VIP):
+        """Routes the VIP to these nodes, by ECMP if they are several."""
+        for machine in [self.lab.router] if self.lab.routed else self.lab.clients:
+            machine.run("echo 1 > /proc/sys/net/ipv4/fib_multipath_hash_policy; "
+                        f"ip route replace {vip}/32 " + " ".join(f"nexthop via {host.ip}" for host in hosts))
+
+    def _add_second_interfaces(self):
+        for host in self.lab.hosts:
+            self._plug(host, "eth1", f"{host.name}-inner", "inner", self.address_of(host, "inner"))
+
+    def _add_gateway(self):
+        self.gateway = self._boot(Machine(self.lab, "gateway", GATEWAY), ROUTING)
+        self._plug(self.gateway, "eth0", "gateway", "link", GATEWAY, self.lab.router and self.lab.router.ip)
+        self._plug(self.gateway, "eth1", "gateway-routed", "routed", GATEWAY_INSIDE)
+        for host in self.lab.hosts:
+            host.run(f"ip route add {NETWORKS['routed']}.0/24 via {GATEWAY}")
+
+    def _boot(self, machine, script):
+        self.lab.machines.append(machine)
+        process = machine.setup(NO_IPV6 + script)
+        _, errors = process.communicate()
+        if process.returncode:
+            raise RuntimeError(f"{machine.name}: {errors}")
+        return machine
+
+    def _plug(self, machine, interface, port, place, address, router=None):
+        mtu, features = self.lab.mtu, BENCH if self.lab.offloads else WIRE
+        mac = "02:00:" + ":".join(f"{int(byte):02x}" for byte in address.split("."))
+        self.lab.switch.run(f"set -e; ip link add {port} mtu {mtu} type veth peer name {interface} mtu {mtu}"
+                            f" address {mac} netns {machine.network}\n"
+                            f"ip link set {port} master {BRIDGES[place]} up; ethtool -K {port} {features}", only_net=True)
+        machine.run(f"set -e; ethtool -K {interface} {features}; ip link set {interface} up\n"
+                    f"ip address add {address}/24 brd + dev {interface}\n"
+                    + (f"ip route add default via {router}" if router else ""))
