@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/mesh/names.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,7 +32,8 @@ struct names {
 	struct names_backend *backends;
 	struct network_name *networks;
 	struct service_options *options; /* of the services that have any */
-	size_t node_count, port_count, backend_count, network_count, options_count;
+	struct names_server *servers;
+	size_t node_count, port_count, backend_count, network_count, options_count, server_count;
 };
 
 /* Makes room for one more; false without memory. */
@@ -48,11 +50,32 @@ static bool grow(void **array, size_t count, size_t size)
 	return true;
 }
 
+void names_print_server(FILE *f, const struct names_server *s)
+{
+	fprintf(f, "server %s %08x %08x %u %u %" PRId64 " -%s%s%s\n", s->service, s->address.s_addr, s->real.s_addr,
+		s->port, s->weight, s->overridden_ms, s->backup ? "b" : "", s->state_overridden ? "s" : "",
+		s->weight_overridden ? "w" : "");
+}
+
+static bool parse_server(const char *line, struct names_server *s)
+{
+	char flags[16];
+
+	if (sscanf(line, "server %63s %x %x %hu %hu %" SCNd64 " %15s", s->service, &s->address.s_addr, &s->real.s_addr,
+		   &s->port, &s->weight, &s->overridden_ms, flags) != 7)
+		return false;
+	s->backup = strchr(flags, 'b');
+	s->state_overridden = strchr(flags, 's');
+	s->weight_overridden = strchr(flags, 'w');
+	return true;
+}
+
 static bool parse_line(struct names *n, const char *line)
 {
 	struct service_options options;
 	struct network_name network;
 	struct names_backend b = {0};
+	struct names_server server;
 	struct node_name node;
 	struct port_name port;
 	uint8_t *m = b.mac;
@@ -73,6 +96,10 @@ static bool parse_line(struct names *n, const char *line)
 			return false;
 		options.balancing = balancing_parse_line(text);
 		n->options[n->options_count++] = options;
+	} else if (*line == 's' && parse_server(line, &server)) {
+		if (!grow((void **)&n->servers, n->server_count, sizeof(server)))
+			return false;
+		n->servers[n->server_count++] = server;
 	} else if (sscanf(line, "network %63s %u", network.name, &network.vni) == 2) {
 		if (!grow((void **)&n->networks, n->network_count, sizeof(network)))
 			return false;
@@ -108,6 +135,14 @@ static int compare_services(const void *a, const void *b)
 	return strcmp(a, b); /* the name comes first */
 }
 
+static int compare_servers(const void *a, const void *b)
+{
+	const struct names_server *x = a, *y = b;
+	const uint64_t left = (uint64_t)x->real.s_addr << 16 | x->port, right = (uint64_t)y->real.s_addr << 16 | y->port;
+
+	return left != right ? (left > right) - (left < right) : strcmp(x->service, y->service);
+}
+
 struct names *names_load(const char *run_dir)
 {
 	struct names *n = calloc(1, sizeof(*n));
@@ -129,6 +164,8 @@ struct names *names_load(const char *run_dir)
 		qsort(n->ports, n->port_count, sizeof(*n->ports), compare_ports);
 	if (n->options_count)
 		qsort(n->options, n->options_count, sizeof(*n->options), compare_services);
+	if (n->server_count)
+		qsort(n->servers, n->server_count, sizeof(*n->servers), compare_servers);
 	return n;
 }
 
@@ -141,6 +178,7 @@ void names_free(struct names *n)
 	free(n->backends);
 	free(n->networks);
 	free(n->options);
+	free(n->servers);
 	free(n);
 }
 
@@ -212,6 +250,17 @@ const struct names_backend *names_backend_of(const struct names *n, const char *
 		if (!service || !strcmp(at->service, service))
 			return at;
 	return NULL;
+}
+
+const struct names_server *names_server_of(const struct names *n, const char *service, struct in_addr real,
+					   uint16_t port)
+{
+	struct names_server wanted = {.real = real, .port = port};
+
+	if (!service || !n->server_count)
+		return NULL;
+	snprintf(wanted.service, sizeof(wanted.service), "%s", service);
+	return bsearch(&wanted, n->servers, n->server_count, sizeof(wanted), compare_servers);
 }
 
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be)

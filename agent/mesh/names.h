@@ -26,6 +26,23 @@ struct names_backend {
 	uint8_t mac[6];
 	uint32_t weight;
 };
+/* What the director's tables do not hold of a server. */
+struct names_server {
+	char service[64];
+	struct in_addr address; /* as in the mesh file and in the checks' verdicts */
+	struct in_addr real;    /* as in the tables: the uplink's address stands for 127.0.0.0/8 */
+	uint16_t port;          /* 0: each published port's target */
+	uint16_t weight;        /* the mesh file's */
+	bool backup;
+	bool state_overridden, weight_overridden; /* by the operator's commands */
+	int64_t overridden_ms;                    /* wall clock of the last such command; 0: not known */
+};
+/* The file's line for a server. */
+void names_print_server(FILE *f, const struct names_server *server);
+/* NULL: not known. */
+const struct names_server *names_server_of(const struct names *n, const char *service, struct in_addr real,
+					   uint16_t port);
+
 /* The file's line for a service's balancing options. */
 void names_print_options(FILE *f, const char *service, const struct balancing *options);
 /* Never NULL; service may be. */
