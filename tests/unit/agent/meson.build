@@ -13,6 +13,7 @@ foreach test : [['containers_shown', 'engine/container/show'], ['containers_chan
     depends: [fairlead_shim, fairlead_init], env: box_env, timeout: 300)
 endforeach
 if cmocka_dep.found()
+  subdir('checks')
   subdir('daemon')
   test('container_status', executable('test_container_status', 'engine/container/status_test.c',
     dependencies: [node_api_dep, unit_deps]))

@@ -1,0 +1,463 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/checks/checks.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/resource.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "agent/checks/heap.h"
+#include "agent/checks/roster.h"
+#include "agent/checks/runner.h"
+#include "control/base/clock.h"
+
+/* Checks start on this grid, so that they share wake-ups. While one runs, the timer fires at least
+ * this often, so that a stall shows. */
+#define TICK_NS (20 * NS_PER_MS)
+/* Being later than this is a stall. */
+#define STALL_NS         (20 * NS_PER_MS)
+#define RETRY_NS         NS_PER_S
+#define SAVE_STATE_NS    (100 * NS_PER_MS)
+#define SAVE_COUNTERS_NS NS_PER_S
+#define COMPLAINT_NS     (60 * NS_PER_S)
+
+enum {
+	STEPS_MAX = 32,       /* starts and timeouts in one call */
+	FIRSTS_PER_TICK = 20, /* first checks after a start or a reload */
+};
+
+struct checks {
+	struct checks_options options;
+	int epoll, timer;
+	struct check_runner *runner;
+	struct check_pool pool;
+	struct check_roster roster, staged;         /* staged.links is NULL if there is none */
+	struct check_heap heap;                     /* every probe of the roster */
+	struct check_probe *waiting, **waiting_end; /* commands, for room */
+	size_t running;
+	bool changed;
+
+	int64_t now_ns, armed_ns;
+	int64_t stalled_ns; /* in all */
+	int64_t saved_ns, save_ns;
+	int save_error;
+	int64_t complain_ns; /* the earliest time for the next line about trouble */
+};
+
+__attribute__((format(printf, 2, 3))) static void say(const struct checks *checks,
+						      const char *format, ...)
+{
+	va_list arguments;
+	char line[512];
+
+	va_start(arguments, format);
+	vsnprintf(line, sizeof(line), format, arguments);
+	va_end(arguments);
+	if (checks->options.log)
+		checks->options.log(checks->options.context, line);
+}
+
+static int64_t earlier(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
+static struct check_verdict *verdict_of(const struct checks *checks, const struct check_link *link)
+{
+	return &checks->roster.verdicts.list[link - checks->roster.links];
+}
+
+static int64_t interval_ns(const struct check_probe *probe)
+{
+	return probe->attempt.plan->spec.timing.interval_ms * NS_PER_MS;
+}
+
+static int64_t timeout_ns(const struct check_probe *probe)
+{
+	return probe->attempt.plan->spec.timing.timeout_ms * NS_PER_MS;
+}
+
+/* Trouble tends to hit every check at once, so it gets one line a minute. */
+static void complain(struct checks *checks, const struct check_probe *probe, const char *reason)
+{
+	if (checks->now_ns < checks->complain_ns)
+		return;
+	checks->complain_ns = checks->now_ns + COMPLAINT_NS;
+	say(checks, "%s was not checked, and keeps its state: %s",
+	    check_server_text(&verdict_of(checks, probe->servers)->server).text, reason);
+}
+
+static void read_clock(struct checks *checks)
+{
+	const int64_t expected =
+	    checks->armed_ns > checks->now_ns ? checks->armed_ns : checks->now_ns;
+
+	checks->now_ns = clock_steady_ns();
+	if (checks->now_ns - expected > STALL_NS)
+		checks->stalled_ns += checks->now_ns - expected;
+}
+
+static void arm(struct checks *checks, int64_t at_ns)
+{
+	struct itimerspec when = {0};
+
+	if (at_ns == checks->armed_ns)
+		return;
+	checks->armed_ns = at_ns;
+	if (at_ns != INT64_MAX)
+		when.it_value = (struct timespec){at_ns / NS_PER_S, at_ns % NS_PER_S};
+	/* This also clears an expiry, so the timer is never read. */
+	timerfd_settime(checks->timer, TFD_TIMER_ABSTIME, &when, NULL);
+}
+
+static void save(struct checks *checks)
+{
+	const int rc = check_verdicts_write(checks->options.run_dir, &checks->roster.verdicts);
+
+	if (rc < 0 && !checks->save_error)
+		say(checks, "cannot write %s/" CHECK_VERDICTS_FILE ": %s; health checks continue",
+		    checks->options.run_dir, strerror(-rc));
+	checks->save_error = rc;
+	checks->saved_ns = checks->now_ns;
+	checks->save_ns = rc < 0 ? checks->now_ns + RETRY_NS : INT64_MAX;
+}
+
+static void save_within(struct checks *checks, int64_t pause_ns)
+{
+	checks->save_ns = earlier(checks->save_ns, checks->saved_ns + pause_ns);
+}
+
+static void publish(struct checks *checks, const struct check_probe *probe, bool changed)
+{
+	const bool up = probe->health.state == CHECK_UP;
+
+	for (const struct check_link *link = probe->servers; link; link = link->next) {
+		struct check_verdict *verdict = verdict_of(checks, link);
+
+		verdict->health = probe->health;
+		if (!changed)
+			continue;
+		checks->changed |= verdict->usable != up;
+		verdict->usable = up;
+		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text,
+		    check_state_names[probe->health.state], probe->health.reason);
+	}
+	save_within(checks, changed ? SAVE_STATE_NS : SAVE_COUNTERS_NS);
+}
+
+static void conclude(struct checks *checks, struct check_probe *probe)
+{
+	const int64_t duration_us = (checks->now_ns - probe->started_ns) / NS_PER_US;
+	struct check_attempt *attempt = &probe->attempt;
+	int64_t wake_ns = probe->slot_ns;
+
+	/* The server may have tired of waiting for our request. */
+	if (attempt->result == CHECK_FAILED &&
+	    checks->stalled_ns - probe->stalled_ns > timeout_ns(probe) / 2) {
+		attempt->result = CHECK_SKIPPED;
+		strcpy(attempt->reason, "the daemon was stalled");
+	}
+	if (attempt->result == CHECK_SKIPPED) {
+		complain(checks, probe, attempt->reason);
+		wake_ns = earlier(wake_ns, checks->now_ns + RETRY_NS);
+	}
+	publish(checks, probe,
+		check_probe_record(probe, clock_wall_ns() / NS_PER_MS,
+				   (uint32_t)earlier(duration_us, UINT32_MAX)));
+	probe->phase = PROBE_IDLE;
+	checks->running--;
+	check_heap_move(&checks->heap, probe, wake_ns);
+}
+
+static void collect(struct checks *checks)
+{
+	struct check_attempt *attempt;
+
+	read_clock(checks);
+	while ((attempt = check_runner_finished(checks->runner)))
+		conclude(checks, (struct check_probe *)attempt);
+}
+
+/* Slots keep their phase, so the time that a check takes does not stretch the interval. */
+static void start(struct checks *checks, struct check_probe *probe)
+{
+	const int64_t interval = interval_ns(probe), now = checks->now_ns;
+
+	if (probe->slot_ns <= now)
+		probe->slot_ns += ((now - probe->slot_ns) / interval + 1) * interval;
+	probe->phase = PROBE_RUNNING;
+	probe->started_ns = now;
+	probe->stalled_ns = checks->stalled_ns;
+	checks->running++;
+	check_heap_move(&checks->heap, probe, now + timeout_ns(probe));
+	check_runner_start(checks->runner, &probe->attempt);
+}
+
+static void enqueue(struct checks *checks, struct check_probe *probe)
+{
+	probe->next_waiting = NULL;
+	*checks->waiting_end = probe;
+	checks->waiting_end = &probe->next_waiting;
+}
+
+static bool may_dequeue(const struct checks *checks)
+{
+	return checks->waiting && check_runner_has_room(checks->runner);
+}
+
+static void start_waiting(struct checks *checks)
+{
+	struct check_probe *probe = checks->waiting;
+
+	checks->waiting = probe->next_waiting;
+	if (!checks->waiting)
+		checks->waiting_end = &checks->waiting;
+	if (checks->now_ns - probe->slot_ns > interval_ns(probe))
+		complain(checks, probe, "too many commands are running; raise \"interval\"");
+	start(checks, probe);
+}
+
+/* A server gets at least half of its timeout while the daemon is running. */
+static void time_out(struct checks *checks, struct check_probe *probe)
+{
+	const int64_t stalled_ns = checks->stalled_ns - probe->stalled_ns;
+	const int64_t end_ns = probe->started_ns + stalled_ns + timeout_ns(probe) / 2;
+
+	if (end_ns > checks->now_ns) {
+		check_heap_move(&checks->heap, probe, end_ns);
+		return;
+	}
+	probe->stalled_ns = checks->stalled_ns; /* made up for */
+	check_runner_expire(checks->runner, &probe->attempt);
+}
+
+/* Takes the next start or timeout. False: none is due. */
+static bool step(struct checks *checks)
+{
+	struct check_probe *probe;
+
+	if (may_dequeue(checks)) {
+		start_waiting(checks);
+		return true;
+	}
+	if (check_heap_due_ns(&checks->heap) > checks->now_ns)
+		return false;
+	probe = checks->heap.probes[0];
+	if (probe->phase == PROBE_RUNNING) {
+		time_out(checks, probe);
+	} else if (probe->attempt.plan->spec.request.type == CHECK_COMMAND) {
+		probe->phase = PROBE_WAITING;
+		check_heap_move(&checks->heap, probe, INT64_MAX);
+		enqueue(checks, probe);
+	} else {
+		start(checks, probe);
+	}
+	return true;
+}
+
+/* The first check comes at once. The digest scatters the later ones over the interval. */
+static void schedule_new(struct checks *checks, struct check_probe *probe, size_t rank)
+{
+	const uint64_t scatter = probe->digest * UINT64_C(0x9e3779b97f4a7c15) >> 32;
+	const int64_t interval = interval_ns(probe);
+
+	probe->phase = PROBE_IDLE;
+	probe->wake_ns = checks->now_ns + (int64_t)(rank / FIRSTS_PER_TICK) * TICK_NS % interval;
+	probe->slot_ns =
+	    (probe->wake_ns / TICK_NS + 1 + (int64_t)scatter % (interval / TICK_NS)) * TICK_NS;
+}
+
+/* Stops the probes that no server is linked to. */
+static void stop_unlinked(struct checks *checks)
+{
+	struct check_probe *waiting = checks->waiting;
+
+	for (size_t i = 0; i < checks->heap.count; i++) {
+		struct check_probe *probe = checks->heap.probes[i];
+
+		if (!probe->servers && probe->phase == PROBE_RUNNING) {
+			check_runner_expire(checks->runner, &probe->attempt);
+			check_runner_finished(checks->runner);
+			checks->running--;
+		}
+	}
+	checks->waiting = NULL;
+	checks->waiting_end = &checks->waiting;
+	for (struct check_probe *next; waiting; waiting = next) {
+		next = waiting->next_waiting;
+		if (waiting->servers)
+			enqueue(checks, waiting);
+	}
+}
+
+/* Makes the staged roster the running one. Probes in both keep their schedule and their attempt. */
+static void commit(struct checks *checks)
+{
+	struct check_link *links = checks->staged.links;
+	const size_t count = checks->staged.verdicts.count;
+	size_t rank = 0;
+
+	for (size_t i = 0; i < checks->heap.count; i++)
+		checks->heap.probes[i]->servers = NULL;
+	for (size_t i = count; i-- > 0;) {
+		if (!links[i].probe)
+			continue;
+		links[i].next = links[i].probe->servers;
+		links[i].probe->servers = &links[i];
+	}
+	stop_unlinked(checks);
+	check_roster_free(&checks->pool, &checks->roster);
+	checks->roster = checks->staged;
+	checks->staged = (struct check_roster){0};
+	checks->heap = (struct check_heap){.probes = checks->roster.heap};
+	for (size_t i = 0; i < count; i++) {
+		struct check_probe *probe = links[i].probe;
+
+		if (!probe || probe->servers != &links[i])
+			continue;
+		if (probe->phase == PROBE_NEW)
+			schedule_new(checks, probe, rank++);
+		check_heap_add(&checks->heap, probe);
+	}
+	checks->save_ns = checks->now_ns;
+}
+
+static int64_t next_wake_ns(const struct checks *checks)
+{
+	int64_t at_ns = earlier(check_heap_due_ns(&checks->heap), checks->save_ns);
+
+	if (may_dequeue(checks))
+		return checks->now_ns;
+	if (checks->running)
+		at_ns = earlier(at_ns, (checks->now_ns / TICK_NS + 1) * TICK_NS);
+	return earlier(at_ns, check_runner_due_ns(checks->runner));
+}
+
+bool checks_work(struct checks *checks)
+{
+	bool busy;
+
+	checks->changed = false;
+	read_clock(checks);
+	if (checks->staged.links)
+		commit(checks);
+	/* Before new results: the file then never runs ahead of the caller's tables. */
+	if (checks->save_ns <= checks->now_ns)
+		save(checks);
+	/* An attempt whose answer is waiting to be read must not time out. */
+	busy = check_runner_poll(checks->runner);
+	collect(checks);
+	for (int steps = 0; !busy && steps < STEPS_MAX && step(checks); steps++)
+		collect(checks);
+	arm(checks, next_wake_ns(checks));
+	return checks->changed;
+}
+
+/* Each running check holds a descriptor, and with dead servers all run at once. */
+static void raise_file_limit(void)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files))
+		return;
+	files.rlim_cur = files.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &files);
+}
+
+int checks_open(const struct checks_options *options, struct checks **checks, struct error *error)
+{
+	struct epoll_event event = {.events = EPOLLIN, .data.u64 = CHECK_OWNER_CALLER};
+	struct checks *made = malloc(sizeof(*made));
+	int rc;
+
+	if (!made)
+		return error_set(error, -ENOMEM, "out of memory");
+	raise_file_limit();
+	/* If our parent left it ignored, the kernel would discard the commands' exit statuses. */
+	signal(SIGCHLD, SIG_DFL);
+	*made = (struct checks){.options = *options,
+				.epoll = epoll_create1(EPOLL_CLOEXEC),
+				.timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC),
+				.waiting_end = &made->waiting,
+				.armed_ns = INT64_MAX,
+				.save_ns = INT64_MAX};
+	if (made->epoll < 0 || made->timer < 0 ||
+	    epoll_ctl(made->epoll, EPOLL_CTL_ADD, made->timer, &event) ||
+	    !(made->runner = check_runner_open(made->epoll))) {
+		rc = -errno;
+		checks_close(made);
+		return error_set(error, rc, "cannot start health checks: %s", strerror(-rc));
+	}
+	rc = check_verdicts_read(options->run_dir, &made->roster.verdicts);
+	if (rc < 0)
+		say(made, "cannot read %s/" CHECK_VERDICTS_FILE ": %s; health checks start afresh",
+		    options->run_dir, strerror(-rc));
+	*checks = made;
+	return 0;
+}
+
+void checks_close(struct checks *checks)
+{
+	if (!checks)
+		return;
+	if (checks->save_ns != INT64_MAX)
+		save(checks);
+	for (size_t i = 0; i < checks->heap.count; i++)
+		checks->heap.probes[i]->servers = NULL;
+	stop_unlinked(checks);
+	check_runner_close(checks->runner);
+	check_roster_free(&checks->pool, &checks->staged);
+	check_roster_free(&checks->pool, &checks->roster);
+	if (checks->timer >= 0)
+		close(checks->timer);
+	if (checks->epoll >= 0)
+		close(checks->epoll);
+	free(checks);
+}
+
+int checks_set(struct checks *checks, const struct check_target *targets, size_t count,
+	       struct error *error)
+{
+	struct check_roster made;
+	int rc = check_roster_make(&checks->pool, &checks->roster, targets, count,
+				   clock_wall_ns() / NS_PER_MS, &made, error);
+
+	if (rc < 0)
+		return rc;
+	checks_revert(checks);
+	checks->staged = made;
+	arm(checks, earlier(checks->armed_ns, clock_steady_ns()));
+	return 0;
+}
+
+void checks_revert(struct checks *checks)
+{
+	check_roster_free(&checks->pool, &checks->staged);
+}
+
+int checks_validate(const struct check_spec *spec, struct error *error)
+{
+	struct check_user user;
+
+	return spec ? check_request_resolve(&spec->request, &user, error) : 0;
+}
+
+bool checks_usable(const struct checks *checks, const char *service, struct in_addr address,
+		   uint16_t port)
+{
+	const struct check_roster *roster =
+	    checks->staged.links ? &checks->staged : &checks->roster;
+	const struct check_verdict *verdict =
+	    check_verdicts_find(&roster->verdicts, service, address, port);
+
+	return !verdict || verdict->usable;
+}
+
+int checks_fd(const struct checks *checks)
+{
+	return checks->epoll;
+}

@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/checks/http.h"
+
+#include <arpa/inet.h>
+#include <curl/curl.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+
+#include "agent/checks/socket.h"
+#include "control/base/clock.h"
+
+enum { HEADER_BYTES_MAX = 65536 };
+
+struct check_transfer {
+	CURL *easy;
+	struct curl_slist *headers, *connect_to;
+	size_t header_bytes;
+	bool enough; /* we broke the transfer off, because the rest cannot change the result */
+	int trouble; /* an errno of this node */
+	char message[CURL_ERROR_SIZE];
+};
+
+static int on_socket(CURL *easy, curl_socket_t fd, int what, void *context, void *known)
+{
+	struct check_http *http = context;
+	struct check_attempt *attempt = NULL;
+	int rc;
+
+	if (what == CURL_POLL_REMOVE) {
+		epoll_ctl(http->io->epoll, EPOLL_CTL_DEL, fd, NULL);
+		return 0;
+	}
+	rc = check_io_watch(http->io, known ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd,
+			    (what & CURL_POLL_IN ? EPOLLIN : 0) |
+				(what & CURL_POLL_OUT ? EPOLLOUT : 0),
+			    (uint64_t)fd << CHECK_OWNER_BITS | CHECK_OWNER_HTTP);
+	if (rc == 0)
+		curl_multi_assign(http->multi, fd, http);
+	else if (!curl_easy_getinfo(easy, CURLINFO_PRIVATE, &attempt) && attempt)
+		attempt->transfer->trouble = -rc;
+	return 0; /* -1 would abort every transfer */
+}
+
+static int on_timer(CURLM *multi, long ms, void *context)
+{
+	struct check_http *http = context;
+
+	(void)multi;
+	http->due_ns = ms < 0 ? INT64_MAX : clock_steady_ns() + ms * NS_PER_MS;
+	return 0;
+}
+
+static curl_socket_t on_open(void *context, curlsocktype purpose, struct curl_sockaddr *address)
+{
+	struct check_transfer *transfer = context;
+	const int fd = check_socket_tcp();
+
+	(void)purpose;
+	(void)address;
+	if (fd >= 0)
+		return fd;
+	transfer->trouble = -fd;
+	return CURL_SOCKET_BAD;
+}
+
+static size_t on_header(char *bytes, size_t one, size_t size, void *context)
+{
+	struct check_transfer *transfer = context;
+
+	(void)bytes;
+	transfer->header_bytes += one * size;
+	return transfer->header_bytes > HEADER_BYTES_MAX ? 0 : size;
+}
+
+static size_t on_body(char *bytes, size_t one, size_t size, void *context)
+{
+	struct check_attempt *attempt = context;
+	struct check_transfer *transfer = attempt->transfer;
+
+	if (!check_attempt_reads(attempt))
+		transfer->enough = true;
+	else if (check_attempt_keep(attempt, bytes, one * size))
+		transfer->enough = attempt->answer_size == CHECK_ANSWER_BYTES_MAX;
+	else
+		transfer->trouble = ENOMEM;
+	return transfer->enough || transfer->trouble ? 0 : size;
+}
+
+static bool append(struct curl_slist **list, const char *text)
+{
+	struct curl_slist *longer = curl_slist_append(*list, text);
+
+	if (longer)
+		*list = longer;
+	return longer;
+}
+
+/* With TLS the URL has the host, for SNI and verification. libcurl never resolves it. */
+static bool set_destination(const struct check_attempt *attempt)
+{
+	const struct check_request *request = &attempt->plan->spec.request;
+	struct check_transfer *transfer = attempt->transfer;
+	char address[INET_ADDRSTRLEN], text[CHECK_LONG_SIZE + CHECK_TEXT_SIZE + 32];
+	const char *host = address;
+
+	inet_ntop(AF_INET, &attempt->address, address, sizeof(address));
+	if (request->type == CHECK_HTTPS && request->host[0]) {
+		host = request->host;
+		snprintf(text, sizeof(text), "::%s:%u", address, attempt->port);
+		if (!append(&transfer->connect_to, text) ||
+		    curl_easy_setopt(transfer->easy, CURLOPT_CONNECT_TO, transfer->connect_to))
+			return false;
+	}
+	snprintf(text, sizeof(text), "%s://%.*s:%u%s", check_type_names[request->type],
+		 (int)strcspn(host, ":"), host, attempt->port, request->path);
+	return !curl_easy_setopt(transfer->easy, CURLOPT_URL, text);
+}
+
+static bool set_request(struct check_transfer *transfer, const struct check_request *request)
+{
+	bool ok = append(&transfer->headers, "Connection: close");
+	CURL *easy = transfer->easy;
+
+	if (request->host[0]) {
+		char line[CHECK_TEXT_SIZE + 8];
+
+		snprintf(line, sizeof(line), "Host: %s", request->host);
+		ok = ok && append(&transfer->headers, line);
+	}
+	CHECK_FOR_EACH_STRING (line, &request->headers)
+		ok = ok && append(&transfer->headers, line);
+	if (!strcmp(request->method, "HEAD"))
+		curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+	else if (!strcmp(request->method, "POST") || !strcmp(request->method, "PUT"))
+		curl_easy_setopt(easy, CURLOPT_POSTFIELDS, ""); /* for Content-Length: 0 */
+	return ok && !curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers) &&
+	       !curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method) &&
+	       !curl_easy_setopt(easy, CURLOPT_USERAGENT, "fairlead-check");
+}
+
+/*
+ * Parsing the system's bundle would cost tens of milliseconds for each check. Its folder has the
+ * same certificates, of which OpenSSL reads only the issuer's.
+ */
+static bool set_tls(CURL *easy, const struct check_request *request)
+{
+	const bool system = request->verify && !request->ca[0];
+
+	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, (long)request->verify);
+	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, request->verify ? 2L : 0L);
+	curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+	curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
+	return !curl_easy_setopt(easy, CURLOPT_CAINFO, request->ca[0] ? request->ca : NULL) &&
+	       !curl_easy_setopt(easy, CURLOPT_CAPATH, system ? "/etc/ssl/certs" : NULL);
+}
+
+static bool set_options(struct check_attempt *attempt)
+{
+	const struct check_request *request = &attempt->plan->spec.request;
+	struct check_transfer *transfer = attempt->transfer;
+	CURL *easy = transfer->easy;
+
+	curl_easy_setopt(easy, CURLOPT_PRIVATE, attempt);
+	curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->message);
+	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+	curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+	curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
+	curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, (long)(request->type == CHECK_HTTPS));
+	curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	/* libcurl caches addresses too, and walks the whole cache after each transfer. */
+	curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+	curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, on_open);
+	curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, transfer);
+	curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+	curl_easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
+	curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
+	curl_easy_setopt(easy, CURLOPT_WRITEDATA, attempt);
+	return !curl_easy_setopt(easy, CURLOPT_PROXY, "") && set_destination(attempt) &&
+	       set_request(transfer, request) &&
+	       (request->type == CHECK_HTTP || set_tls(easy, request));
+}
+
+static void release(struct check_http *http, struct check_attempt *attempt)
+{
+	struct check_transfer *transfer = attempt->transfer;
+
+	if (!transfer)
+		return;
+	if (transfer->easy)
+		curl_multi_remove_handle(http->multi, transfer->easy);
+	curl_easy_cleanup(transfer->easy);
+	curl_slist_free_all(transfer->headers);
+	curl_slist_free_all(transfer->connect_to);
+	free(transfer);
+	attempt->transfer = NULL;
+}
+
+static void judge_response(struct check_io *io, struct check_attempt *attempt)
+{
+	const char *mismatch = check_attempt_mismatch(attempt);
+	long status = 0;
+
+	curl_easy_getinfo(attempt->transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+	if (!check_status_passes(&attempt->plan->spec.request, status))
+		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld", status);
+	else if (mismatch)
+		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld, but the body %s",
+				     status, mismatch);
+	else
+		check_attempt_finish(io, attempt, CHECK_PASSED, "status %ld", status);
+}
+
+static void judge(struct check_io *io, struct check_attempt *attempt, CURLcode code)
+{
+	const struct check_transfer *transfer = attempt->transfer;
+	const bool ours = code == CURLE_OUT_OF_MEMORY || code == CURLE_FAILED_INIT ||
+			  code == CURLE_SSL_CACERT_BADFILE;
+	long number = 0;
+
+	curl_easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &number);
+	if (transfer->trouble)
+		check_attempt_finish_errno(io, attempt, transfer->trouble);
+	else if (code == CURLE_OK || transfer->enough)
+		judge_response(io, attempt);
+	else if (code == CURLE_COULDNT_CONNECT && number)
+		check_attempt_finish_errno(io, attempt, (int)number);
+	else if (transfer->header_bytes > HEADER_BYTES_MAX)
+		check_attempt_finish(io, attempt, CHECK_FAILED, "more than 64 KiB of headers");
+	else if (code == CURLE_UNSUPPORTED_PROTOCOL)
+		check_attempt_finish(io, attempt, CHECK_FAILED, "the reply is not HTTP");
+	else
+		check_attempt_finish(io, attempt, ours ? CHECK_SKIPPED : CHECK_FAILED, "%s",
+				     transfer->message[0] ? transfer->message
+							  : curl_easy_strerror(code));
+}
+
+static void act(struct check_http *http, curl_socket_t fd, int events)
+{
+	const CURLMsg *message;
+	int count;
+
+	curl_multi_socket_action(http->multi, fd, events, &count);
+	while ((message = curl_multi_info_read(http->multi, &count))) {
+		struct check_attempt *attempt;
+
+		curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &attempt);
+		judge(http->io, attempt, message->data.result);
+		release(http, attempt);
+	}
+}
+
+static bool open_multi(struct check_http *http)
+{
+	if (curl_global_init(CURL_GLOBAL_DEFAULT))
+		return false;
+	http->multi = curl_multi_init();
+	if (!http->multi) {
+		curl_global_cleanup();
+		return false;
+	}
+	curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+	curl_multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
+	curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer);
+	curl_multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
+	return true;
+}
+
+void check_http_start(struct check_http *http, struct check_attempt *attempt)
+{
+	struct check_transfer *transfer = calloc(1, sizeof(*transfer));
+
+	attempt->transfer = transfer;
+	if (transfer && (http->multi || open_multi(http)) && (transfer->easy = curl_easy_init()) &&
+	    set_options(attempt) && !curl_multi_add_handle(http->multi, transfer->easy))
+		return;
+	release(http, attempt);
+	check_attempt_finish_errno(http->io, attempt, ENOMEM);
+}
+
+void check_http_ready(struct check_http *http, int fd, uint32_t events)
+{
+	act(http, fd,
+	    (events & (EPOLLIN | EPOLLERR | EPOLLHUP) ? CURL_CSELECT_IN : 0) |
+		(events & EPOLLOUT ? CURL_CSELECT_OUT : 0));
+}
+
+void check_http_tick(struct check_http *http)
+{
+	if (http->due_ns > clock_steady_ns())
+		return;
+	http->due_ns = INT64_MAX;
+	act(http, CURL_SOCKET_TIMEOUT, 0);
+}
+
+void check_http_expire(struct check_http *http, struct check_attempt *attempt)
+{
+	const struct check_transfer *transfer = attempt->transfer;
+	long sent = 0;
+
+	curl_easy_getinfo(transfer->easy, CURLINFO_REQUEST_SIZE, &sent);
+	if (transfer->trouble)
+		check_attempt_finish_errno(http->io, attempt, transfer->trouble);
+	else
+		check_attempt_finish_late(http->io, attempt,
+					  transfer->header_bytes ? "complete response"
+					  : sent                 ? "response"
+								 : "connection");
+	release(http, attempt);
+}
+
+void check_http_close(struct check_http *http)
+{
+	if (!http->multi)
+		return;
+	curl_multi_cleanup(http->multi);
+	curl_global_cleanup();
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_CHECKS_HTTP_H
+#define FL_AGENT_CHECKS_HTTP_H
+/* The checks http and https, on libcurl's multi interface. */
+#include "agent/checks/attempt.h"
+
+struct check_http {
+	struct check_io *io;
+	void *multi;    /* NULL until the first check */
+	int64_t due_ns; /* when check_http_tick has work; INT64_MAX: never */
+};
+
+void check_http_start(struct check_http *http, struct check_attempt *attempt);
+void check_http_ready(struct check_http *http, int fd, uint32_t events);
+void check_http_tick(struct check_http *http);
+void check_http_expire(struct check_http *http, struct check_attempt *attempt);
+/* No attempt may be running. */
+void check_http_close(struct check_http *http);
+#endif

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/checks/plan.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <pwd.h>
+#include <search.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agent/checks/pattern.h"
+#include "control/base/cleanup.h"
+
+static int resolve_user(const char *name, struct check_user *user, struct error *error)
+{
+	struct passwd entry, *found;
+	char strings[4096];
+	int rc = getpwnam_r(name, &entry, strings, sizeof(strings), &found);
+
+	if (rc)
+		return error_set(error, -rc, "cannot look up the check's user %s: %s", name,
+				 strerror(rc));
+	if (!found)
+		return error_set(error, -ENOENT,
+				 "the check's user %s does not exist; add it, or set \"user\"",
+				 name);
+	*user = (struct check_user){
+	    .uid = entry.pw_uid, .gid = entry.pw_gid, .group_count = CHECK_GROUPS_MAX};
+	snprintf(user->home, sizeof(user->home), "%s", entry.pw_dir);
+	if (getgrouplist(name, entry.pw_gid, user->groups, &user->group_count) < 0)
+		return error_set(
+		    error, -E2BIG,
+		    "the check's user %s is in more than %d groups; set another \"user\"", name,
+		    CHECK_GROUPS_MAX);
+	return 0;
+}
+
+static int require_file(const char *noun, const char *path, int mode, struct error *error)
+{
+	struct stat status;
+
+	if (stat(path, &status) || access(path, mode))
+		return error_set(error, -errno,
+				 "the check's %s %s: %s; correct its path or its mode", noun, path,
+				 strerror(errno));
+	if (!S_ISREG(status.st_mode))
+		return error_set(error, -EINVAL,
+				 "the check's %s %s is not a file; correct its path", noun, path);
+	return 0;
+}
+
+int check_request_resolve(const struct check_request *request, struct check_user *user,
+			  struct error *error)
+{
+	int rc;
+
+	if (request->ca[0])
+		return require_file("CA file", request->ca, R_OK, error);
+	if (request->type != CHECK_COMMAND)
+		return 0;
+	rc = require_file("program", (const char *)request->command.bytes, X_OK, error);
+	return rc < 0 ? rc : resolve_user(request->user, user, error);
+}
+
+/* FNV-1a. */
+static uint64_t digest_add(uint64_t digest, const void *bytes, size_t size)
+{
+	for (size_t i = 0; i < size; i++)
+		digest = (digest ^ ((const uint8_t *)bytes)[i]) * UINT64_C(0x100000001b3);
+	return digest;
+}
+
+uint64_t check_plan_digest(const struct check_plan *plan, struct in_addr address, uint16_t port)
+{
+	return digest_add(digest_add(plan->digest, &address, sizeof(address)), &port, sizeof(port));
+}
+
+/* A plan begins with its spec. */
+static int by_spec(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct check_spec));
+}
+
+static int add(void **plans, struct check_plan *plan, struct error *error)
+{
+	const struct check_request *request = &plan->spec.request;
+	int rc =
+	    request->regex[0] ? check_pattern_compile(request->regex, &plan->pattern, error) : 0;
+
+	if (rc < 0)
+		return rc;
+	plan->digest = digest_add(UINT64_C(0xcbf29ce484222325), request, sizeof(*request));
+	if (tsearch(plan, plans, by_spec))
+		return 0;
+	if (request->regex[0])
+		regfree(&plan->pattern);
+	return error_set(error, -ENOMEM, "out of memory");
+}
+
+int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan,
+		   struct error *error)
+{
+	AUTO_FREE struct check_plan *made = calloc(1, sizeof(*made));
+	struct check_plan **known;
+	int rc;
+
+	if (!made)
+		return error_set(error, -ENOMEM, "out of memory");
+	memcpy(&made->spec, spec, sizeof(*spec));
+	made->spec.request.address.s_addr = 0;
+	made->spec.request.port = 0;
+	rc = check_request_resolve(&spec->request, &made->user, error);
+	if (rc < 0)
+		return rc;
+	known = tfind(made, plans, by_spec);
+	if (known) {
+		*plan = *known;
+		(*plan)->user = made->user; /* a reload picks up new groups */
+	} else {
+		rc = add(plans, made, error);
+		if (rc < 0)
+			return rc;
+		*plan = steal_ptr(&made);
+	}
+	(*plan)->references++;
+	return 0;
+}
+
+void check_plan_put(void **plans, struct check_plan *plan)
+{
+	if (!plan || --plan->references)
+		return;
+	tdelete(plan, plans, by_spec);
+	if (plan->spec.request.regex[0])
+		regfree(&plan->pattern);
+	free(plan);
+}

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/checks/socket.h"
+
+#include <arpa/nameser.h>
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include "control/base/clock.h"
+
+enum { DNS_QUERY_SIZE = NS_HFIXEDSZ + CHECK_TEXT_SIZE + 1 + NS_QFIXEDSZ };
+
+int check_socket_tcp(void)
+{
+	const struct linger reset = {.l_onoff = 1, .l_linger = 0};
+	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -errno;
+	setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+	return fd;
+}
+
+static int udp_socket(void)
+{
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -errno;
+	/* Without it the kernel reports "port unreachable", but not "host unreachable". */
+	setsockopt(fd, IPPROTO_IP, IP_RECVERR, &(int){1}, sizeof(int));
+	return fd;
+}
+
+static void finish(struct check_io *io, struct check_attempt *attempt, enum check_result result,
+		   const char *subject, const char *predicate)
+{
+	check_io_close(io, &attempt->socket.fd);
+	check_attempt_finish(io, attempt, result, "%s%s", subject, predicate);
+}
+
+static void fail(struct check_io *io, struct check_attempt *attempt, int number)
+{
+	check_io_close(io, &attempt->socket.fd);
+	check_attempt_finish_errno(io, attempt, number);
+}
+
+static void watch(struct check_io *io, struct check_attempt *attempt, int operation,
+		  uint32_t events)
+{
+	const int rc = check_io_watch(io, operation, attempt->socket.fd, events,
+				      (uintptr_t)attempt | CHECK_OWNER_SOCKET);
+
+	if (rc < 0)
+		fail(io, attempt, -rc);
+}
+
+/* RFC 1035, section 4.1: one question, recursion desired. */
+static size_t dns_query(const struct check_request *request, uint16_t id,
+			uint8_t query[DNS_QUERY_SIZE])
+{
+	uint8_t *at = query + NS_HFIXEDSZ;
+
+	memcpy(query, (uint8_t[NS_HFIXEDSZ]){(uint8_t)(id >> 8), (uint8_t)id, 1, 0, 0, 1},
+	       NS_HFIXEDSZ);
+	for (const char *label = request->name; *label && *label != '.';) {
+		const size_t length = strcspn(label, ".");
+
+		*at++ = (uint8_t)length;
+		at = mempcpy(at, label, length);
+		label += length + (label[length] == '.');
+	}
+	at = mempcpy(
+	    at,
+	    (uint8_t[]){0, (uint8_t)(request->record >> 8), (uint8_t)request->record, 0, ns_c_in},
+	    1 + NS_QFIXEDSZ);
+	return (size_t)(at - query);
+}
+
+/* Only the header counts. Other datagrams than the response are ignored. */
+static void dns_response(struct check_io *io, struct check_attempt *attempt, const uint8_t *bytes,
+			 size_t size)
+{
+	static const char *const codes[16] = {"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN",
+					      "NOTIMP",  "REFUSED", "YXDOMAIN", "YXRRSET",
+					      "NXRRSET", "NOTAUTH", "NOTZONE",  "11",
+					      "12",      "13",      "14",       "15"};
+
+	if (size >= NS_HFIXEDSZ && (bytes[0] << 8 | bytes[1]) == attempt->socket.dns_id &&
+	    bytes[2] & 0x80)
+		finish(io, attempt, bytes[3] & 15 ? CHECK_FAILED : CHECK_PASSED, "response code ",
+		       codes[bytes[3] & 15]);
+}
+
+/* A new socket's buffer takes the whole request. */
+static int send_request(struct check_attempt *attempt)
+{
+	const struct check_request *request = &attempt->plan->spec.request;
+	const void *bytes = request->send.bytes;
+	size_t size = request->send.size;
+	uint8_t query[DNS_QUERY_SIZE];
+
+	attempt->socket.sent = true;
+	if (request->type == CHECK_DNS) {
+		/* It tells a late response from this one. The kernel randomises the port. */
+		attempt->socket.dns_id = (uint16_t)(clock_steady_ns() / NS_PER_US);
+		size = dns_query(request, attempt->socket.dns_id, query);
+		bytes = query;
+	}
+	if (request->type == CHECK_TCP && !size)
+		return 0;
+	return send(attempt->socket.fd, bytes, size, MSG_NOSIGNAL) < 0 ? -errno : 0;
+}
+
+void check_socket_start(struct check_io *io, struct check_attempt *attempt)
+{
+	const struct sockaddr_in to = {
+	    .sin_family = AF_INET, .sin_addr = attempt->address, .sin_port = htons(attempt->port)};
+	const struct check_request *request = &attempt->plan->spec.request;
+	const bool tcp = request->type == CHECK_TCP;
+	const int fd = tcp ? check_socket_tcp() : udp_socket();
+	int rc = fd < 0 ? fd : 0;
+
+	attempt->socket.fd = fd;
+	attempt->socket.sent = false;
+	/* As HAProxy does: the reset then overtakes the handshake's ACK, and the server's program
+	 * never sees the connection. */
+	if (rc == 0 && tcp && !check_attempt_reads(attempt))
+		setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
+	if (rc == 0 && connect(fd, (const struct sockaddr *)&to, sizeof(to)) &&
+	    errno != EINPROGRESS)
+		rc = -errno;
+	if (rc == 0 && !tcp)
+		rc = send_request(attempt);
+	if (rc < 0)
+		fail(io, attempt, -rc);
+	else
+		watch(io, attempt, EPOLL_CTL_ADD, tcp ? EPOLLOUT : EPOLLIN);
+}
+
+static void connected(struct check_io *io, struct check_attempt *attempt)
+{
+	socklen_t size = sizeof(int);
+	int number = 0;
+
+	getsockopt(attempt->socket.fd, SOL_SOCKET, SO_ERROR, &number, &size);
+	if (!number)
+		number = -send_request(attempt);
+	if (number)
+		fail(io, attempt, number);
+	else if (check_attempt_reads(attempt))
+		watch(io, attempt, EPOLL_CTL_MOD, EPOLLIN);
+	else
+		finish(io, attempt, CHECK_PASSED, "connected", "");
+}
+
+void check_socket_ready(struct check_io *io, struct check_attempt *attempt)
+{
+	const enum check_type type = attempt->plan->spec.request.type;
+	uint8_t bytes[CHECK_ANSWER_BYTES_MAX];
+	const char *mismatch;
+	ssize_t size;
+
+	if (!attempt->socket.sent) {
+		connected(io, attempt);
+		return;
+	}
+	size = recv(attempt->socket.fd, bytes, sizeof(bytes), 0);
+	if (size < 0) {
+		if (errno != EAGAIN)
+			fail(io, attempt, errno);
+	} else if (type == CHECK_DNS) {
+		dns_response(io, attempt, bytes, (size_t)size);
+	} else if (!check_attempt_keep(attempt, bytes, (size_t)size)) {
+		fail(io, attempt, ENOMEM);
+	} else if (!(mismatch = check_attempt_mismatch(attempt))) {
+		finish(io, attempt, CHECK_PASSED, "replied", "");
+	} else if (type == CHECK_TCP && !attempt->answer_size) {
+		finish(io, attempt, CHECK_FAILED, "closed the connection without a reply", "");
+	} else if (type == CHECK_UDP || !size || attempt->answer_size == CHECK_ANSWER_BYTES_MAX) {
+		finish(io, attempt, CHECK_FAILED, "the reply ", mismatch);
+	}
+}
+
+void check_socket_expire(struct check_io *io, struct check_attempt *attempt)
+{
+	const struct check_request *request = &attempt->plan->spec.request;
+
+	if (request->type == CHECK_UDP && !request->require_reply) {
+		finish(io, attempt, CHECK_PASSED, "not refused", "");
+	} else if (attempt->answer_size) {
+		finish(io, attempt, CHECK_FAILED, "the reply ", check_attempt_mismatch(attempt));
+	} else {
+		check_io_close(io, &attempt->socket.fd);
+		check_attempt_finish_late(io, attempt,
+					  attempt->socket.sent ? "reply" : "connection");
+	}
+}

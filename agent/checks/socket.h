@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_CHECKS_SOCKET_H
+#define FL_AGENT_CHECKS_SOCKET_H
+/* Checks on a plain socket: tcp, udp and dns. */
+#include "agent/checks/attempt.h"
+
+void check_socket_start(struct check_io *io, struct check_attempt *attempt);
+void check_socket_ready(struct check_io *io, struct check_attempt *attempt);
+void check_socket_expire(struct check_io *io, struct check_attempt *attempt);
+
+/*
+ * A non-blocking TCP socket that closes with a reset, or -errno. An orderly close would leave a
+ * socket in TIME-WAIT for each check: 30,000 of them for 1,000 servers.
+ */
+int check_socket_tcp(void);
+#endif
