@@ -9,6 +9,7 @@
 
 #include "perf/packet_flood.h"
 #include "perf/packet_report.h"
+#include "perf/packet_servers.h"
 
 enum {
 	ROUNDS_DEFAULT = 21,
@@ -26,7 +27,7 @@ enum {
 struct options {
 	uint32_t rounds, repeat, flows, buckets;
 	int cpu;
-	bool memory;
+	bool memory, servers;
 	const char *json;
 	struct packet_peer_options peer;
 };
@@ -53,7 +54,7 @@ static int usage(void)
 	fprintf(
 	    stderr,
 	    "usage: fairlead-bench packet [--rounds N] [--repeat N] [--flows N] [--buckets N]\n"
-	    "                             [--cpu N] [--no-memory] [--json FILE]\n"
+	    "                             [--cpu N] [--no-memory] [--servers] [--json FILE]\n"
 	    "                             [--peer FILE.o [--peer-program NAME] [--peer-maps "
 	    "FOLDER]]\n"
 	    "  --rounds N   rounds, each with every case (default: %d)\n"
@@ -62,6 +63,7 @@ static int usage(void)
 	    "  --buckets N  size of the flow table in buckets of 8, a power of two (default: %d)\n"
 	    "  --cpu N      CPU to run on (default: the last)\n"
 	    "  --no-memory  skip the large tables\n"
+	    "  --servers    measure a node that forwards to ordinary servers\n"
 	    "  --json FILE  also write the results as JSON\n"
 	    "  --peer FILE.o          another balancer's XDP program, run on the same packets: TCP\n"
 	    "                         to 192.0.2.1:8000. It must encapsulate and send them back\n"
@@ -91,6 +93,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 	    {"buckets", required_argument, NULL, 'b'},
 	    {"cpu", required_argument, NULL, 'c'},
 	    {"no-memory", no_argument, NULL, 'm'},
+	    {"servers", no_argument, NULL, 's'},
 	    {"json", required_argument, NULL, 'j'},
 	    {"peer", required_argument, NULL, 'P'},
 	    {"peer-program", required_argument, NULL, 'p'},
@@ -123,6 +126,9 @@ static bool parse_options(int argc, char **argv, struct options *o)
 			good = parse_number(optarg, 0, 4095, &cpu);
 			o->cpu = good ? (int)cpu : -1;
 		} else if (c == 'm') {
+			o->memory = false;
+		} else if (c == 's') {
+			o->servers = true;
 			o->memory = false;
 		} else if (c == 'j') {
 			o->json = optarg;
@@ -283,6 +289,20 @@ static int establish(struct bench *b)
 	return err ? err : drive(b, &found, 0, 0, 1, &run);
 }
 
+static int measure_servers(struct bench *b, uint32_t round)
+{
+	struct packet_servers_run run = {.flows = b->o.flows, .repeat = b->o.repeat, .fresh = &b->fresh};
+	int err = 0;
+
+	for (uint32_t i = 0; i < b->case_count && !err; i++) {
+		err = packet_servers_measure(&b->bed, i, &run);
+		b->cases[i].floor[round] = run.floor_ns;
+		b->cases[i].gross[round] = run.gross_ns;
+		b->cases[i].net[round] = run.gross_ns - run.floor_ns;
+	}
+	return err;
+}
+
 static int measure_round(struct bench *b, uint32_t round)
 {
 	uint8_t frame[PACKET_FRAME_MAX];
@@ -295,6 +315,8 @@ static int measure_round(struct bench *b, uint32_t round)
 			     &run);
 	b->bare[round] = run.ns;
 	b->read[round] = harness_chain_ns(b->chain, CHAIN_STEPS);
+	if (b->o.servers)
+		return err ? err : measure_servers(b, round);
 	for (uint32_t i = 0; i < b->case_count && !err; i++) {
 		const bool opens = packet_opens_flow(packet_cases[i].frame);
 
@@ -310,7 +332,7 @@ static int measure_round(struct bench *b, uint32_t round)
 static int bench_open(struct bench *b)
 {
 	uint32_t columns = 3 * b->case_count + 3;
-	int err = packet_bed_open(&b->bed, b->o.buckets, &b->o.peer);
+	int err = packet_bed_open(&b->bed, b->o.buckets, b->o.servers, &b->o.peer);
 	double *next;
 
 	if (err)
@@ -332,7 +354,9 @@ static int bench_open(struct bench *b)
 	}
 	b->fresh = b->o.flows;
 	err = packet_world_fill(&b->bed);
-	return err ? err : establish(b);
+	if (err)
+		return err;
+	return b->o.servers ? packet_servers_fill(&b->bed) : establish(b);
 }
 
 static void bench_close(struct bench *b)
@@ -399,7 +423,8 @@ int bench_packet(int argc, char **argv)
 	r.buckets = o.buckets;
 	r.cpu = harness_pin(o.cpu);
 	harness_machine(&r.machine);
-	r.case_count = packet_case_count + (o.peer.file ? PACKET_PEER_CASES : 0);
+	r.kinds = o.servers ? packet_server_cases : packet_cases;
+	r.case_count = (o.servers ? PACKET_SERVER_CASES : packet_case_count) + (o.peer.file ? PACKET_PEER_CASES : 0);
 	r.cases = calloc(r.case_count, sizeof(*r.cases));
 	err = r.cpu < 0 ? r.cpu : r.cases ? 0 : -ENOMEM;
 	if (!err)

@@ -42,7 +42,7 @@ static int complain(const char *what, int err)
 	return err;
 }
 
-static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets)
+static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets, bool servers)
 {
 	struct bpf_map *map;
 	int err = 0;
@@ -59,7 +59,12 @@ static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets)
 	}
 	if (flow_buckets)
 		err = bpf_map__set_max_entries(bed->xdp->maps.fl_flows, flow_buckets);
-	return err ? err : fl_xdp__load(bed->xdp);
+	bed->xdp->rodata->fl_directs = servers;
+	if (!err && servers)
+		err = director_maps_prepare(bed->xdp->obj, NULL, (uint64_t)flow_buckets * LB_CONN_WAYS / 2, 0);
+	if (!err)
+		err = fl_xdp__load(bed->xdp);
+	return err || !servers ? err : director_maps_of_object(&bed->director, bed->xdp->obj);
 }
 
 static int map_array(struct packet_bed *bed, int number, struct bpf_map *map, void **out,
@@ -115,13 +120,13 @@ static int map_tables(struct packet_bed *bed)
 	return err;
 }
 
-int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets,
+int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 		    const struct packet_peer_options *peer)
 {
 	int err;
 
 	*bed = (struct packet_bed){0};
-	err = load_uplink(bed, flow_buckets);
+	err = load_uplink(bed, flow_buckets, servers);
 	if (err) {
 		packet_bed_close(bed);
 		return complain("cannot load the program", err);
@@ -154,6 +159,7 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets,
 void packet_bed_close(struct packet_bed *bed)
 {
 	tables_close(bed->tables);
+	director_maps_close(&bed->director);
 	for (int i = 0; i < PACKET_MAPS; i++)
 		if (bed->maps[i].at)
 			munmap(bed->maps[i].at, bed->maps[i].size);

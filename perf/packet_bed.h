@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dataplane/xdp/director_maps.h"
 #include "lbtables/tables.h"
 #include "perf/floors.h"
 #include "perf/packet_peer.h"
@@ -39,6 +40,7 @@ struct packet_bed {
 	struct floors_plan *plan; /* the driver's, in its global data */
 	struct lb_tables l;
 	struct tables *tables;
+	struct director_maps director; /* empty without servers */
 	struct {
 		void *at;
 		size_t size;
@@ -46,9 +48,9 @@ struct packet_bed {
 	int programs[PACKET_PROGRAMS], driver, tunnel_driver, target;
 };
 
-/* Loads everything; tables are new. flow_buckets: 0 is the default. 0 or a negative errno, said on
- * stderr. */
-int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets,
+/* Loads everything; tables are new. flow_buckets: 0 is the default. servers: with the director, whose table has
+ * as many groups. 0 or a negative errno, said on stderr. */
+int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 		    const struct packet_peer_options *peer);
 void packet_bed_close(struct packet_bed *bed);
 

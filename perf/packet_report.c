@@ -13,7 +13,7 @@ static double goal_ns(const struct packet_report *r, const struct packet_case *c
 
 static enum goal goal_of(const struct packet_report *r, uint32_t i)
 {
-	double limit = goal_ns(r, &packet_cases[i]);
+	double limit = goal_ns(r, &r->kinds[i]);
 
 	if (limit <= 0)
 		return GOAL_NONE;
@@ -36,13 +36,13 @@ static void print_memory(const struct packet_memory *m, FILE *out)
 static void print_case(const struct packet_report *r, uint32_t i, FILE *out)
 {
 	static const char *const verdicts[] = {"", "met", "MISSED"};
-	const struct packet_case *c = &packet_cases[i];
+	const struct packet_case *c = &r->kinds[i];
 	const struct packet_figures *f = &r->cases[i];
 	char goal[32] = "";
 
 	if (goal_ns(r, c) > 0)
 		snprintf(goal, sizeof(goal), "<= %.0f %s", goal_ns(r, c), verdicts[goal_of(r, i)]);
-	if (c->beside)
+	if (c->program == PACKET_PEER)
 		snprintf(goal, sizeof(goal), "ours: %.2f of it",
 			 r->cases[c->beside].net.median / f->net.median);
 	fprintf(out, "%-28s %7.1f %6.1f..%-6.1f %7.1f %7.1f %6.1f..%-6.1f  %s\n", c->text,
@@ -86,7 +86,7 @@ static void json_spread(const char *name, const struct harness_spread *s, FILE *
 static void json_case(const struct packet_report *r, uint32_t i, FILE *out)
 {
 	static const char *const goals[] = {"null", "true", "false"};
-	const struct packet_case *c = &packet_cases[i];
+	const struct packet_case *c = &r->kinds[i];
 	const struct packet_figures *f = &r->cases[i];
 
 	fprintf(out, "    {\"name\": \"%s\", ", c->name);

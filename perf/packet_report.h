@@ -24,6 +24,7 @@ struct packet_report {
 	struct harness_spread bare;   /* the empty program without driver */
 	struct harness_spread read;   /* one random read in as much memory as the flow table has */
 	uint32_t case_count;
+	const struct packet_case *kinds;
 	struct packet_figures *cases; /* the caller's */
 	bool memory_known;
 	struct packet_memory memory;

@@ -35,6 +35,13 @@ class PeerTest(unittest.TestCase):
             names = [case["name"] for case in json.loads((self.folder / "figures").read_text())["cases"]]
             self.assertEqual(names[-3:], ["peer_hot", "peer_many", "peer_new"])
 
+    def test_servers(self):
+        entries = [{"key": ["0x00"] * 4, "value": ["0x14", "0x00", "0x00", "0x00"]}]
+        done = self.measure("--servers", "--buckets", "4096", "--peer-program", "balance", "--peer-maps", self.folder,
+                            table=entries)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertRegex(done.stdout, r"(?s)fullnat, reply.*peer, 1 flow .* ours: -?[\d.]+ of it")
+
     def test_refused(self):
         balance = ("--peer-program", "balance")
         maps = ("--peer-maps", self.folder)
