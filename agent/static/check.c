@@ -343,7 +343,7 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 	claims->count = 0;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct static_service *service = &mesh->services[i];
-		for (uint32_t j = 0; j < service->backend_count; j++) {
+		for (uint32_t j = 0; !service->has_servers && j < service->backend_count; j++) {
 			if (!rule->applies || rule->applies(&service->backends[j]))
 				claims_add(claims, rule->key(&service->backends[j]), i, j);
 		}
@@ -368,7 +368,7 @@ int mesh_check(const struct mesh *mesh, const char *file, struct error *error)
 		rc = check_addresses(mesh, file, error);
 	if (rc == 0)
 		rc = check_ports(mesh, file, error);
-	if (rc == 0)
+	if (rc == 0 && mesh->node_count)
 		rc = check_service_addresses(mesh, file, error);
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		backends += mesh->services[i].backend_count;

@@ -5,15 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int allocate(const struct mesh *mesh, struct static_mesh *m)
+static int allocate(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
 {
-	size_t addresses = mesh->vip_count, ports = 0, backends = 0;
+	size_t addresses = mesh->vip_count + host->address_count, ports = 0, backends = 0, sources = 0;
 
 	for (uint32_t i = 0; i < mesh->node_count; i++)
 		addresses += mesh->nodes[i].address_count + mesh->vip_count;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		ports += mesh->services[i].port_count;
 		backends += mesh->services[i].backend_count;
+		sources += mesh->services[i].source_count;
+		addresses += mesh->services[i].balancing.address_count;
 	}
 	m->addresses = calloc(addresses + 1, sizeof(*m->addresses));
 	m->peers = calloc(mesh->node_count + 1, sizeof(*m->peers));
@@ -23,8 +25,10 @@ static int allocate(const struct mesh *mesh, struct static_mesh *m)
 	m->services = calloc(mesh->service_count + 1, sizeof(*m->services));
 	m->ports = calloc(ports + 1, sizeof(*m->ports));
 	m->backends = calloc(backends + 1, sizeof(*m->backends));
+	m->servers = calloc(backends + 1, sizeof(*m->servers));
+	m->sources_be = calloc(sources + 1, sizeof(*m->sources_be));
 	return m->addresses && m->peers && m->peer_mtus && m->vias && m->services && m->ports &&
-		       m->backends && m->peers_down
+		       m->backends && m->peers_down && m->servers && m->sources_be
 		   ? 0
 		   : -ENOMEM;
 }
@@ -65,6 +69,85 @@ static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
 	m->dp.peer_count = peers;
 }
 
+static void add_address(struct static_mesh *m, struct in_addr address)
+{
+	if (mesh_addresses_have(m->addresses, m->dp.address_count, address))
+		return;
+	m->addresses[m->dp.address_count++] = address;
+	m->vias[m->dp.via_count++] = (struct lb_via){address.s_addr, m->dp.vtep.s_addr};
+}
+
+/* Without "nodes": the addresses of the file and of the machine. The driver adds those that it announces. */
+static void add_lone_node(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+{
+	m->dp.vtep = host->primary;
+	m->dp.addresses = m->addresses;
+	m->dp.vias = m->vias;
+	m->dp.follows_addresses = true;
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		for (uint32_t i = 0; !s->balancing.announce && i < s->balancing.address_count; i++)
+			add_address(m, (struct in_addr){s->balancing.addresses_be[i]});
+	for (uint32_t i = 0; i < mesh->vip_count; i++)
+		add_address(m, mesh->vips[i]);
+	for (uint32_t i = 0; i < host->address_count; i++)
+		add_address(m, host->addresses[i]);
+}
+
+struct in_addr static_server_address(const struct host *host, const struct static_backend *server)
+{
+	return mesh_is_loopback(server->address) ? host->primary : server->address;
+}
+
+uint8_t static_server_forward(const struct host *host, const struct static_backend *server)
+{
+	return mesh_is_loopback(server->address) || host_has(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
+}
+
+static struct director_server server_of(const struct host *host, const struct static_service *service,
+					const struct static_backend *b)
+{
+	static const uint8_t states[] = {
+	    [MESH_ACTIVE] = LB_SERVER_ACTIVE, [MESH_DRAIN] = LB_SERVER_DRAIN, [MESH_DOWN] = LB_SERVER_DOWN};
+	const uint8_t forward = static_server_forward(host, b);
+
+	return (struct director_server){
+	    .addr_be = static_server_address(host, b).s_addr,
+	    .port_be = htons(b->port),
+	    .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(service->gue_port) : 0,
+	    .max_connections = b->max_connections,
+	    .weight = b->weight,
+	    .forward = forward,
+	    .state = states[b->state],
+	    .backup = b->backup,
+	};
+}
+
+/* Replies to a source that the node lacks at the moment would go elsewhere, so it is left out. */
+static void add_servers(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+{
+	struct director_server *server = m->servers;
+	uint32_t *source = m->sources_be;
+
+	for (uint32_t s = 0; s < mesh->service_count; s++) {
+		const struct static_service *from = &mesh->services[s];
+		struct dp_service *to = &m->services[s];
+
+		if (!from->has_servers)
+			continue;
+		to->servers = server;
+		to->server_count = from->backend_count;
+		for (uint32_t i = 0; i < from->backend_count; i++)
+			*server++ = server_of(host, from, &from->backends[i]);
+		to->sources_be = source;
+		for (uint32_t i = 0; i < from->source_count; i++)
+			if (host_has(host, from->sources[i]))
+				source[to->source_count++] = from->sources[i].s_addr;
+		source += to->source_count;
+	}
+	m->dp.tcp_timeout_s = mesh->tcp_timeout_s;
+	m->dp.udp_timeout_s = mesh->udp_timeout_s;
+}
+
 static struct dp_backend backend_of(const struct mesh *mesh, const struct static_backend *b)
 {
 	const enum mesh_state state = mesh_backend_state(mesh, b);
@@ -95,7 +178,7 @@ static void add_services(const struct mesh *mesh, struct static_mesh *m)
 		    .ports = port,
 		    .port_count = from->port_count,
 		    .backends = backend,
-		    .backend_count = from->backend_count,
+		    .backend_count = from->has_servers ? 0 : from->backend_count,
 		    .allowed = from->allowed,
 		    .allowed_count = from->allowed_count,
 		    .balancing = from->balancing,
@@ -105,24 +188,28 @@ static void add_services(const struct mesh *mesh, struct static_mesh *m)
 			*port++ = (struct dp_port){.protocol = from->ports[i].protocol,
 						   .published = from->ports[i].published,
 						   .target = from->ports[i].target};
-		for (uint32_t i = 0; i < from->backend_count; i++)
+		for (uint32_t i = 0; i < m->services[s].backend_count; i++)
 			*backend++ = backend_of(mesh, &from->backends[i]);
 	}
 	m->dp.services = m->services;
 	m->dp.service_count = mesh->service_count;
 }
 
-int static_mesh_make(const struct mesh *mesh, struct static_mesh *out)
+int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out)
 {
 	struct static_mesh m = {0};
-	int err = allocate(mesh, &m);
+	int err = allocate(mesh, host, &m);
 
 	if (err) {
 		static_mesh_free(&m);
 		return err;
 	}
-	add_nodes(mesh, &m);
+	if (mesh->node_count)
+		add_nodes(mesh, &m);
+	else
+		add_lone_node(mesh, host, &m);
 	add_services(mesh, &m);
+	add_servers(mesh, host, &m);
 	m.dp.vni = mesh->vni;
 	m.dp.vxlan_port = mesh->vxlan_port;
 	memcpy(m.dp.key, mesh->key, sizeof(m.dp.key));
@@ -140,5 +227,7 @@ void static_mesh_free(struct static_mesh *m)
 	free(m->services);
 	free(m->ports);
 	free(m->backends);
+	free(m->servers);
+	free(m->sources_be);
 	memset(m, 0, sizeof(*m));
 }

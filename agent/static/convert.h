@@ -2,6 +2,7 @@
 #ifndef FL_AGENT_STATIC_CONVERT_H
 #define FL_AGENT_STATIC_CONVERT_H
 /* From a mesh file to what the data plane applies: the seam where the control plane plugs in too. */
+#include "agent/static/host.h"
 #include "agent/static/mesh_file.h"
 #include "dataplane/dataplane.h"
 
@@ -15,9 +16,16 @@ struct static_mesh {
 	struct dp_service *services;
 	struct dp_port *ports;
 	struct dp_backend *backends;
+	struct director_server *servers;
+	uint32_t *sources_be;
 };
 
 /* mesh must outlive out. 0 or -ENOMEM; free with static_mesh_free. */
-int static_mesh_make(const struct mesh *mesh, struct static_mesh *out);
+int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out);
 void static_mesh_free(struct static_mesh *m);
+
+/* The server's address in the tables: a loopback address stands for the uplink's. */
+struct in_addr static_server_address(const struct host *host, const struct static_backend *server);
+/* enum lb_forward: a server at one of the node's addresses is local, whatever the file says. */
+uint8_t static_server_forward(const struct host *host, const struct static_backend *server);
 #endif

@@ -6,7 +6,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lbtables/lb_limits.h"
 #include "lbtables/lb_types.h"
+
+const char *const mesh_state_names[] = {[MESH_ACTIVE] = "active", [MESH_DRAIN] = "drain", [MESH_DOWN] = "down", NULL};
 
 int mesh_field_port(const struct json_place *place, uint16_t *port)
 {
@@ -125,6 +128,21 @@ int mesh_field_address(const struct json_place *place, struct in_addr *address)
 	return 0;
 }
 
+int mesh_field_server_address(const struct json_place *place, struct in_addr *address)
+{
+	const char *text = json_string_value(place->value);
+	const char *colon = text ? strchr(text, ':') : NULL;
+	struct in_addr parsed;
+
+	if (colon && !strchr(colon + 1, ':'))
+		return json_place_error(place, -EINVAL, "\"%s\" has a port; give that as \"port\": NUMBER",
+					json_shown(text).text);
+	if (!text || inet_pton(AF_INET, text, &parsed) != 1 || !mesh_is_loopback(parsed))
+		return mesh_field_address(place, address);
+	*address = parsed;
+	return 0;
+}
+
 int mesh_field_addresses(const struct json_place *place, struct in_addr **addresses,
 			 uint32_t *address_count)
 {
@@ -227,5 +245,30 @@ int mesh_field_key(const struct json_place *place, uint8_t key[16])
 					"(make one with: openssl rand -hex 16)",
 					length, byte < 0 ? ", not all of them hex digits" : "");
 	memcpy(key, parsed, sizeof(parsed));
+	return 0;
+}
+
+int mesh_field_setting(const struct json_place *place, uint16_t weight_min, struct static_backend *backend)
+{
+	const struct json_range weight_range = {
+	    .min = weight_min,
+	    .max = LB_WEIGHT_MAX,
+	    .noun = "a weight",
+	    .hint = " (and state \"drain\" for no new flows)",
+	};
+	const struct json_place weight_place = json_place_member(place, "weight");
+	const struct json_place state_place = json_place_member(place, "state");
+	int64_t weight = 1;
+	unsigned int state = MESH_ACTIVE;
+	int rc = 0;
+
+	if (json_place_given(&weight_place))
+		rc = json_place_integer(&weight_place, &weight_range, &weight);
+	if (rc == 0 && json_place_given(&state_place))
+		rc = json_place_choice(&state_place, mesh_state_names, &state);
+	if (rc < 0)
+		return rc;
+	backend->weight = backend->file_weight = (uint16_t)weight;
+	backend->state = backend->file_state = (enum mesh_state)state;
 	return 0;
 }

@@ -20,12 +20,16 @@ int mesh_field_name(const struct json_place *place, char name[MESH_NAME_MAX]);
 int mesh_field_interface(const struct json_place *place, char name[IF_NAMESIZE]);
 /* IPv4 unicast, in network byte order. */
 int mesh_field_address(const struct json_place *place, struct in_addr *address);
+/* The same, or a loopback address. */
+int mesh_field_server_address(const struct json_place *place, struct in_addr *address);
 /* An array of them. *addresses and *count are the caller's to free on errors too. */
 int mesh_field_addresses(const struct json_place *place, struct in_addr **addresses,
 			 uint32_t *count);
 /* Unicast, and not one that the mesh makes itself (LB_MAC_PREFIX). */
 int mesh_field_mac(const struct json_place *place, uint8_t mac[ETH_ALEN]);
 int mesh_field_key(const struct json_place *place, uint8_t key[16]);
+/* "weight" and "state" of the backend at this place. */
+int mesh_field_setting(const struct json_place *place, uint16_t weight_min, struct static_backend *backend);
 
 /* What is wrong with an interface's name, or NULL. The kernel's rules (dev_valid_name). */
 const char *mesh_interface_fault(const char *name);

@@ -11,7 +11,9 @@
 #include "agent/static/json_place.h"
 #include "agent/static/node.h"
 #include "agent/static/service.h"
+#include "control/base/duration.h"
 #include "control/base/json_file.h"
+#include "control/base/nanoseconds.h"
 #include "lbtables/lb_limits.h"
 
 static void mesh_release(struct mesh **mesh)
@@ -36,6 +38,11 @@ static int read_self(struct mesh *mesh, const struct mesh_node_index *nodes,
 	char name[MESH_NAME_MAX];
 	int rc;
 
+	if (!node && !json_place_given(&place) && mesh->node_count <= 1)
+		return 0;
+	if (!mesh->node_count)
+		return json_place_error(&place, -EINVAL, "%snames one of \"nodes\", and the file has none; leave it out",
+					node ? "--node " : "");
 	if (!node && !json_place_given(&place))
 		return json_place_error(
 		    &place, -EINVAL,
@@ -55,10 +62,6 @@ static int read_uplink(struct mesh *mesh, const struct json_place *root, const c
 	const char *fault;
 	int rc;
 
-	if (!uplink && !json_place_given(&place))
-		return json_place_error(&place, -EINVAL,
-					"missing; name the node's interface to the network: add "
-					"\"uplink\": \"eth0\" or use --uplink NAME");
 	if (json_place_given(&place)) {
 		rc = mesh_field_interface(&place, mesh->uplink);
 		if (rc < 0)
@@ -89,7 +92,9 @@ static int read_tunnel(struct mesh *mesh, const struct json_place *root)
 		rc = json_place_integer(&vni_place, &vni_range, &vni);
 	if (rc == 0 && json_place_given(&port_place))
 		rc = mesh_field_port(&port_place, &mesh->vxlan_port);
-	if (rc == 0)
+	mesh->has_key = json_place_given(&key_place);
+	/* Nodes that tunnel to each other must hash alike. */
+	if (rc == 0 && (mesh->has_key || json_array_size(json_object_get(root->value, "nodes")) > 1))
 		rc = mesh_field_key(&key_place, mesh->key);
 	if (rc < 0)
 		return rc;
@@ -131,11 +136,47 @@ static int read_limits(struct mesh *mesh, const struct json_place *root)
 	return rc;
 }
 
+static int read_timeout(const struct json_place *timeouts, const char *key, uint32_t *seconds)
+{
+	enum { SECONDS_MAX = 30 * 24 * 3600 };
+	const struct json_place place = json_place_member(timeouts, key);
+	const char *text = json_string_value(place.value);
+	struct error error;
+	int64_t ns;
+
+	if (!json_place_given(&place))
+		return 0;
+	if (!text || duration_parse(text, &ns, &error) || ns < NS_PER_S || ns > SECONDS_MAX * NS_PER_S)
+		return json_place_error(&place, -EINVAL,
+					"must be a duration from 1s to 720h, with its unit, such as \"90s\" or \"3h\"");
+	*seconds = (uint32_t)((ns + NS_PER_S - 1) / NS_PER_S);
+	return 0;
+}
+
+static int read_timeouts(struct mesh *mesh, const struct json_place *root)
+{
+	static const char *const keys[] = {"tcp", "udp", NULL};
+	const struct json_place place = json_place_member(root, "timeouts");
+	bool used = !mesh->service_count;
+	int rc;
+
+	if (!json_place_given(&place))
+		return 0;
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		used |= mesh->services[i].has_servers || !mesh->services[i].backend_count;
+	if (!used)
+		return json_place_error(&place, -EINVAL, "applies only to servers, and no service has any; remove it");
+	rc = json_place_object(&place, keys);
+	if (rc == 0)
+		rc = read_timeout(&place, "tcp", &mesh->tcp_timeout_s);
+	return rc < 0 ? rc : read_timeout(&place, "udp", &mesh->udp_timeout_s);
+}
+
 static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node,
 		     const char *uplink)
 {
 	static const char *const keys[] = {"node", "uplink", "vni",      "vxlan_port", "key",
-					   "vips", "nodes",  "services", "limits",     NULL};
+					   "vips", "nodes",  "services", "limits",     "timeouts", NULL};
 	__attribute__((cleanup(mesh_node_index_close))) struct mesh_node_index index = {0};
 	const struct json_place vips = json_place_member(root, "vips");
 	const struct json_place nodes = json_place_member(root, "nodes");
@@ -151,7 +192,7 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 		rc = mesh_field_addresses(&vips, &mesh->vips, &mesh->vip_count);
 	if (rc == 0)
 		rc = read_limits(mesh, root);
-	if (rc == 0)
+	if (rc == 0 && json_place_given(&nodes))
 		rc = mesh_nodes_read(&nodes, mesh, &index);
 	if (rc == 0)
 		rc = read_self(mesh, &index, root, node);
@@ -159,7 +200,8 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 		return rc;
 	reader.self = mesh->self;
 	reader.backends_max = mesh->backends_max ? mesh->backends_max : LB_BACKENDS_DEFAULT;
-	return mesh_services_read(&services, &reader, mesh);
+	rc = mesh_services_read(&services, &reader, mesh);
+	return rc < 0 ? rc : read_timeouts(mesh, root);
 }
 
 int mesh_parse(const char *bytes, size_t length, const char *name, const char *node,
@@ -212,7 +254,11 @@ void mesh_free(struct mesh *mesh)
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		free(mesh->services[i].ports);
 		free(mesh->services[i].allowed);
+		for (uint32_t b = 0; b < mesh->services[i].backend_count; b++)
+			free(mesh->services[i].backends[b].check);
 		free(mesh->services[i].backends);
+		free(mesh->services[i].sources);
+		free(mesh->services[i].check);
 	}
 	free(mesh->nodes);
 	free(mesh->services);

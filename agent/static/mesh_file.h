@@ -2,36 +2,8 @@
 #ifndef FL_AGENT_STATIC_MESH_FILE_H
 #define FL_AGENT_STATIC_MESH_FILE_H
 /*
- * The static mesh: what `fairleadd --static mesh.json` reads.
- *
- *   {
- *     "node": "host1",                      which node this is; --node NAME comes first
- *     "uplink": "eth0",                     --uplink NAME comes first
- *     "vni": 4096, "vxlan_port": 4789,      optional
- *     "key": "32 hex digits",               flow hash secret: the same on each node
- *     "vips": ["192.0.2.10"],               optional: addresses that every node answers on
- *     "nodes": [
- *       {"name": "host1", "vtep": "10.99.0.1",
- *        "addresses": ["10.99.0.1"],        optional, default: the VTEP
- *        "mtu": 1500,                       optional, of its uplink; default: this node's
- *        "state": "up"}                     or "drain", or "down": it is given up; default up
- *     ],
- *     "services": [
- *       {"name": "web",
- *        "ports": [{"published": 8000, "target": 80, "protocol": "tcp"}],   protocol: default tcp
- *        "return": "symmetric",             optional, as all balancing options (lbtables/balancing.h)
- *        "allow": ["10.0.0.0/8"],           optional: clients that may reach its ports, default all
- *        "ring_size": 65537,                optional: 1 or a prime; default by number of backends
- *        "backends": [
- *          {"node": "host1", "address": "10.1.1.2",
- *           "mac": "02:42:0a:01:01:02",     optional, default: 02:42 and the address, as docker does
- *           "interface": "veth-web1",       host side of the task's veth; needed on the task's node
- *           "gateway": "10.1.1.1",          optional: the task's next hop, ARP for it is answered
- *           "weight": 1, "state": "active"} weight 1..65535, state active | drain | down
- *        ]}
- *     ],
- *     "limits": {"flows": 1048576, "slots": 16777216, "backends": 65536}  optional
- *   }
+ * The file that `fairleadd --static` reads. docs/load-balancer.md and docs/servers.md list its keys.
+ * Parsing is pure; fit.h compares a mesh with the machine.
  *
  * A mesh is a value: parse it, look at it, free it. One thread at a time.
  */
@@ -41,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/checks/spec.h"
 #include "lbtables/access.h"
 #include "lbtables/balancing.h"
 #include "lbtables/error.h"
@@ -50,11 +23,16 @@ enum {
 	MESH_NODES_MAX = 4096,
 	MESH_NAME_MAX = 64, /* with the final 0; [A-Za-z0-9][A-Za-z0-9_.-]* */
 	MESH_SERVICES_MAX = 65535,
+	MESH_CONNECTIONS_MAX = 1000000,
 	MESH_VNI_DEFAULT = 4096,
 	MESH_VXLAN_PORT_DEFAULT = 4789,
 };
 
+#define MESH_NO_NODE UINT32_MAX
+
 enum mesh_state { MESH_ACTIVE, MESH_DRAIN, MESH_DOWN };
+/* "active", "drain", "down"; ends with NULL. */
+extern const char *const mesh_state_names[];
 
 struct static_node {
 	char name[MESH_NAME_MAX];
@@ -65,14 +43,22 @@ struct static_node {
 	bool drained, down;
 };
 
+/* A network namespace on a node, or a server. */
 struct static_backend {
-	uint32_t node; /* index into nodes */
+	uint32_t node; /* index into nodes; MESH_NO_NODE: a server */
 	struct in_addr address;
+	uint16_t weight, file_weight; /* they differ by an override (overrides.h) */
+	enum mesh_state state, file_state;
+	/* Of a namespace. */
 	uint8_t mac[ETH_ALEN];
 	char interface[IF_NAMESIZE]; /* "" where not given */
 	struct in_addr gateway;      /* 0 where not given */
-	uint16_t weight;
-	enum mesh_state state;
+	/* Of a server. */
+	uint16_t port;   /* 0: each published port's target */
+	uint8_t forward; /* enum lb_forward, never LB_FORWARD_LOCAL */
+	bool backup;
+	uint32_t max_connections; /* 0: the service's */
+	struct check_spec *check; /* NULL: the service's */
 };
 
 struct mesh_port {
@@ -90,28 +76,83 @@ struct static_service {
 	uint32_t ring_size; /* 0: by number of backends */
 	struct access_range *allowed;
 	uint32_t allowed_count; /* 0: all */
+	bool has_servers;       /* its backends, if any, are servers; the rest is for them */
+	uint16_t gue_port;
+	struct in_addr *sources;
+	uint32_t source_count;
+	struct check_spec *check; /* NULL: none */
 };
 
 struct mesh {
-	uint32_t self; /* index into nodes */
-	char uplink[IF_NAMESIZE];
+	uint32_t self;            /* index into nodes, if there are any */
+	char uplink[IF_NAMESIZE]; /* "": not given */
 	uint32_t vni;
 	uint16_t vxlan_port;
+	bool has_key;
 	uint8_t key[16];
 	struct in_addr *vips;
 	uint32_t vip_count;
 	struct static_node *nodes;
-	uint32_t node_count;
+	uint32_t node_count; /* 0: this node is alone, and answers at all its addresses */
 	struct static_service *services;
 	uint32_t service_count;
 	uint64_t flows_max, slots_max, backends_max; /* 0: default */
+	uint32_t tcp_timeout_s, udp_timeout_s;       /* 0: default */
 };
+
+static inline bool mesh_is_loopback(struct in_addr address)
+{
+	return ntohl(address.s_addr) >> 24 == IN_LOOPBACKNET;
+}
+
+static inline bool mesh_addresses_have(const struct in_addr *addresses, uint32_t count, struct in_addr address)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (addresses[i].s_addr == address.s_addr)
+			return true;
+	return false;
+}
+
+/* Where a server listens for a published port. */
+static inline uint16_t mesh_server_port(const struct static_backend *server, const struct mesh_port *port)
+{
+	return server->port ? server->port : port->target;
+}
+
+/* Whether both listen on the same port for each of the service's ports. */
+static inline bool mesh_servers_share_ports(const struct static_service *service, const struct static_backend *a,
+					    const struct static_backend *b)
+{
+	if (!a->port == !b->port)
+		return a->port == b->port;
+	for (uint32_t i = 0; i < service->port_count; i++)
+		if (mesh_server_port(a, &service->ports[i]) != mesh_server_port(b, &service->ports[i]))
+			return false;
+	return true;
+}
+
+/* NULL: none. */
+static inline const struct check_spec *mesh_server_check(const struct static_service *service,
+							 const struct static_backend *server)
+{
+	return server->check ? server->check : service->check;
+}
+
+static inline bool mesh_has_servers(const struct mesh *mesh)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (mesh->services[i].has_servers && mesh->services[i].backend_count)
+			return true;
+	return false;
+}
 
 /* The state in force: a backend goes down with its node. A node that reads its own entry as down is
  * evidently alive, so its backends keep their open connections. */
 static inline enum mesh_state mesh_backend_state(const struct mesh *mesh,
 						 const struct static_backend *backend)
 {
+	if (backend->node == MESH_NO_NODE)
+		return backend->state;
 	if (backend->state == MESH_ACTIVE && mesh->nodes[backend->node].drained)
 		return MESH_DRAIN;
 	if (backend->state == MESH_DOWN || !mesh->nodes[backend->node].down)

@@ -7,6 +7,7 @@
 
 #include "agent/static/balancing.h"
 #include "agent/static/field.h"
+#include "agent/static/server.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/tables.h"
 
@@ -22,7 +23,8 @@ static int read_port(const struct json_place *place, struct mesh_port *port)
 
 	if (rc == 0)
 		rc = mesh_field_port(&published_place, &port->published);
-	if (rc == 0)
+	port->target = port->published;
+	if (rc == 0 && json_place_given(&target_place))
 		rc = mesh_field_port(&target_place, &port->target);
 	if (rc == 0 && json_place_given(&protocol_place))
 		rc = json_place_choice(&protocol_place, protocols, &protocol);
@@ -48,33 +50,6 @@ static int read_ports(const struct json_place *place, struct static_service *ser
 	return rc;
 }
 
-static int read_backend_state(const struct json_place *place, struct static_backend *backend)
-{
-	static const char *const states[] = {
-	    [MESH_ACTIVE] = "active", [MESH_DRAIN] = "drain", [MESH_DOWN] = "down", NULL};
-	static const struct json_range weight_range = {
-	    .min = 1,
-	    .max = LB_WEIGHT_MAX,
-	    .noun = "a weight",
-	    .hint = " (and state \"drain\" for no new flows)",
-	};
-	const struct json_place weight_place = json_place_member(place, "weight");
-	const struct json_place state_place = json_place_member(place, "state");
-	int64_t weight = 1;
-	unsigned int state = MESH_ACTIVE;
-	int rc = 0;
-
-	if (json_place_given(&weight_place))
-		rc = json_place_integer(&weight_place, &weight_range, &weight);
-	if (rc == 0 && json_place_given(&state_place))
-		rc = json_place_choice(&state_place, states, &state);
-	if (rc < 0)
-		return rc;
-	backend->weight = (uint16_t)weight;
-	backend->state = (enum mesh_state)state;
-	return 0;
-}
-
 /* What the task's own node needs. Other nodes have no use for it, but it must be right. */
 static int read_backend_link(const struct mesh_service_reader *reader,
 			     const struct json_place *place, struct static_backend *backend)
@@ -88,7 +63,8 @@ static int read_backend_link(const struct mesh_service_reader *reader,
 	else if (backend->node == reader->self && backend->state != MESH_DOWN)
 		return json_place_error(&interface, -EINVAL,
 					"missing; the task runs on this node (\"%.40s\"): name the "
-					"host side of its veth, or set state \"down\"",
+					"host side of its veth, or set state \"down\"; for an ordinary "
+					"server remove \"node\"",
 					reader->nodes->nodes[backend->node].name);
 	if (rc == 0 && json_place_given(&gateway))
 		rc = mesh_field_address(&gateway, &backend->gateway);
@@ -118,7 +94,7 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 	if (rc == 0 && json_place_given(&mac))
 		rc = mesh_field_mac(&mac, backend->mac);
 	if (rc == 0)
-		rc = read_backend_state(place, backend);
+		rc = mesh_field_setting(place, 1, backend);
 	if (rc == 0)
 		rc = read_backend_link(reader, place, backend);
 	if (rc == 0 && !json_place_given(&mac)) {
@@ -230,7 +206,8 @@ static int check_protocols(const struct json_place *place, const struct static_s
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
-	const char *keys[6 + BALANCING_OPTIONS_MAX] = {"name", "ports", "allow", "ring_size", "backends"};
+	const char *keys[10 + BALANCING_OPTIONS_MAX] = {"name",      "ports",    "allow",
+							"ring_size", "backends", MESH_SERVER_SERVICE_KEYS};
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place ports = json_place_member(place, "ports");
 	const struct json_place allow = json_place_member(place, "allow");
@@ -253,7 +230,9 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 	if (rc == 0)
 		rc = read_ring_size(&ring_size, service);
 	if (rc == 0)
-		rc = read_backends(reader, &backends, service);
+		rc = mesh_servers_recognize(place, reader->nodes->count, service);
+	if (rc == 0)
+		rc = service->has_servers ? mesh_servers_read(place, service) : read_backends(reader, &backends, service);
 	return rc;
 }
 

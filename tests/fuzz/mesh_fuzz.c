@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		abort();
 	if (rc < 0 && strncmp(error.message, "fuzz: ", 6))
 		abort();
-	if (mesh && (mesh->self >= mesh->node_count || !mesh->vni || !mesh->uplink[0]))
+	if (mesh && ((mesh->node_count && mesh->self >= mesh->node_count) || !mesh->vni))
 		abort();
 	mesh_free(mesh);
 	return 0;

@@ -26,7 +26,7 @@ LIBRARY = ("lbtables/*.c", "lbtables/director/*.c", "raft/*/*.c", "tests/unit/ra
            *(f"control/api/{name}.c" for name in ("version", "escape", "path", "query", "filters", "media_type", "pattern",
                                                   "json_text", "frame", "route")),
            *(f"agent/static/{name}.c" for name in ("balancing", "check", "field", "json_place", "mesh_file", "node", "service")),
-           "agent/static/health.c", "agent/checks/pattern.c", "agent/checks/spec.c",
+           "agent/static/health.c", "agent/static/server.c", "agent/checks/pattern.c", "agent/checks/spec.c",
            *(f"agent/mesh/{name}.c" for name in ("names", "overlay_change", "plan", "state")),
            *(f"agent/image/{name}.c" for name in ("digest", "reference", "manifest", "image_config", "platform", "layer",
                                                   "layer_entry", "tar/split")),

@@ -121,8 +121,7 @@ static void node_faults(void **state)
 {
 	static const struct fault faults[] = {
 	    {"'nodes'", "'nodess'", "nodess: unknown key; did you mean 'nodes'?"},
-	    {"", "{'uplink':'e','key':'000102030405060708090a0b0c0d0e0f','services':[]}",
-	     "nodes: missing; add 'nodes': [...]"},
+	    {"", "{'node':'a','services':[]}", "node: names one of 'nodes', and the file has none; leave it out"},
 	    {"", "{'uplink':'e','key':'000102030405060708090a0b0c0d0e0f','services':[],'nodes':[]}",
 	     "nodes: has 0 entries; needs at least 1"},
 	    {"", "{'uplink':'e','key':'000102030405060708090a0b0c0d0e0f','services':[],'nodes':{}}",
@@ -224,7 +223,6 @@ static void service_faults(void **state)
 	     "services[1].ports[0]: is a whole number; must be an object"},
 	    {"'published': 65535, ", "",
 	     "services[1].ports[0].published: missing; add 'published': NUMBER"},
-	    {", 'target': 1}", "}", "services[1].ports[0].target: missing; add 'target': NUMBER"},
 	    {"'published': 65535", "'published': 0",
 	     "services[1].ports[0].published: 0 is not a port; use 1 to 65535"},
 	    {"'published': 65535", "'published': 65536",
@@ -275,7 +273,7 @@ static void backend_faults(void **state)
 	     "services[0].backends[1].node: no node is called 'hsot2'; nodes are host1, host2, "
 	     "host3"},
 	    {"{'node': 'host2', 'address': '10.1.2.2', 'w", "{'address': '10.1.2.2', 'w",
-	     "services[0].backends[1].node: missing; add 'node': '...'"},
+	     "services[0].backends[1].node: missing, unlike in backends[0]; a service has either servers"},
 	    {"'address': '10.1.2.2', ", "",
 	     "services[0].backends[1].address: missing; add 'address': '...'"},
 	    {"'interface': 'veth-web1', ", "",

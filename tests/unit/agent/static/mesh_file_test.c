@@ -116,8 +116,8 @@ static void argument_faults(void **state)
 	static const struct {
 		const char *text, *node, *uplink, *message;
 	} cases[] = {
-	    {least, NULL, "eth0", "mesh.json: node: missing; say which node this is: add"},
-	    {least, "a", NULL, "mesh.json: uplink: missing; name the node's interface"},
+	    {"{'nodes':[{'name':'a','vtep':'10.0.0.1'},{'name':'b','vtep':'10.0.0.2'}],"
+	     "'key':'000102030405060708090a0b0c0d0e0f'}", NULL, "eth0", "mesh.json: node: missing; say which node this is: add"},
 	    {least, "b", "eth0",
 	     "mesh.json: node: no node is called \"b\" (from --node); nodes are a"},
 	    {least, "", "eth0", "mesh.json: node: no node is called \"\" (from --node); nodes are"},

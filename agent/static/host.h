@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_STATIC_HOST_H
+#define FL_AGENT_STATIC_HOST_H
+/* What a mesh file may leave to the machine: the uplink and the node's addresses. */
+#include <net/if.h>
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lbtables/error.h"
+
+struct host {
+	struct in_addr *addresses; /* but for loopback addresses; the uplink's come first */
+	uint32_t address_count;
+	struct in_addr primary; /* the first of them; 0: there is none */
+};
+
+/* The interface that has `vtep` (may be 0), else that of the default route, else the only one with an address. */
+int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error *error);
+
+/* 0 or a negative errno. The uplink need not exist. */
+int host_read(const char *uplink, struct host *host);
+void host_free(struct host *host);
+bool host_has(const struct host *host, struct in_addr address);
+bool host_equals(const struct host *a, const struct host *b);
+
+/* A descriptor that becomes readable when an address comes or goes, or a negative errno. */
+int host_watch(void);
+void host_watch_drain(int fd);
+#endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_STATIC_RUN_FILE_H
+#define FL_AGENT_STATIC_RUN_FILE_H
+/* The daemon's files in its run directory. They outlive a restart, but no reboot. Only root reads them. */
+#include <stdint.h>
+#include <stdio.h>
+
+#include "lbtables/error.h"
+
+/* NULL: errno says why. */
+FILE *run_file_open(const char *dir, const char *name);
+/* Replaces the file atomically with the output of `print`. Makes the directory if it is missing. */
+int run_file_write(const char *dir, const char *name, void (*print)(FILE *file, const void *context),
+		   const void *context, struct error *error);
+/* The flow hash's key for a mesh file without one: read from DIR/key, or drawn and stored there. */
+int run_file_key(const char *dir, uint8_t key[16], struct error *error);
+#endif

@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/static/server.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <string.h>
+
+#include "agent/static/field.h"
+#include "agent/static/health.h"
+#include "lbtables/director/director.h"
+
+static const char *const service_keys[] = {MESH_SERVER_SERVICE_KEYS, NULL};
+
+static const char *first_given(const struct json_place *object, const char *const *keys)
+{
+	for (; *keys; keys++)
+		if (json_object_get(object->value, *keys))
+			return *keys;
+	return NULL;
+}
+
+/* Refuses the first of these keys that the object has. */
+static int refuse_keys(const struct json_place *object, const char *const *keys, const char *why)
+{
+	const char *key = first_given(object, keys);
+	struct json_place place;
+
+	if (!key)
+		return 0;
+	place = json_place_member(object, key);
+	return json_place_error(&place, -EINVAL, "%s", why);
+}
+
+int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service)
+{
+	static const char *const namespace_keys[] = {"interface", "mac", "gateway", NULL};
+	static const char *const server_keys[] = {"port", "forward", "check", "backup", NULL};
+	static const char only_servers[] = "applies only to servers, which are backends without \"node\"; remove one of the two";
+	const struct json_place backends = json_place_member(place, "backends");
+
+	service->has_servers = !has_nodes || first_given(place, service_keys);
+	for (size_t i = 0; i < json_array_size(backends.value); i++) {
+		const struct json_place item = json_place_item(&backends, i);
+		const struct json_place node = json_place_member(&item, "node");
+		const bool is_server = !json_place_given(&node);
+		int rc;
+
+		if (!json_is_object(item.value))
+			return json_place_object(&item, server_keys);
+		if (!is_server && !has_nodes)
+			return json_place_error(&node, -EINVAL,
+						"the file has no \"nodes\"; for an ordinary server, give only its \"address\"");
+		if (i && is_server != service->has_servers)
+			return json_place_error(&node, -EINVAL,
+						"%s, unlike in backends[0]; a service has either servers (without "
+						"\"node\") or network namespaces (with it), so make two services",
+						is_server ? "missing" : "given");
+		service->has_servers = is_server;
+		rc = is_server ? refuse_keys(&item, namespace_keys,
+					     "applies only to a network namespace on a node; add \"node\", or remove "
+					     "this key for an ordinary server")
+			       : refuse_keys(&item, server_keys, only_servers);
+		if (rc < 0)
+			return rc;
+	}
+	return service->has_servers ? 0 : refuse_keys(place, service_keys, only_servers);
+}
+
+static int read_forward(const struct json_place *object, uint8_t *forward)
+{
+	static const char *const words[] = {"fullnat", "nat", "dr", "ipip", "gue", NULL};
+	static const uint8_t values[] = {LB_FORWARD_FULLNAT, LB_FORWARD_NAT, LB_FORWARD_DR, LB_FORWARD_IPIP,
+					 LB_FORWARD_GUE};
+	const struct json_place place = json_place_member(object, "forward");
+	unsigned int choice;
+	int rc;
+
+	if (!json_place_given(&place))
+		return 0;
+	rc = json_place_choice(&place, words, &choice);
+	if (rc == 0)
+		*forward = values[choice];
+	return rc;
+}
+
+static int read_limits(const struct json_place *object, struct static_backend *server)
+{
+	static const struct json_range range = {1, MESH_CONNECTIONS_MAX, "a number of connections", NULL};
+	const struct json_place limit = json_place_member(object, "max_connections");
+	const struct json_place backup = json_place_member(object, "backup");
+	int64_t number = 0;
+	const int rc = json_place_given(&limit) ? json_place_integer(&limit, &range, &number) : 0;
+
+	if (rc < 0)
+		return rc;
+	if (json_place_given(&backup) && !json_is_boolean(backup.value))
+		return json_place_error(&backup, -EINVAL, "must be true or false, without quotes");
+	server->max_connections = (uint32_t)number;
+	server->backup = json_is_true(backup.value);
+	return 0;
+}
+
+/* dr and the tunnels deliver the client's packet as it is. */
+static int check_port_is_kept(const struct json_place *place, const struct static_service *service,
+			      const struct static_backend *server)
+{
+	if (server->forward < LB_FORWARD_DR || mesh_is_loopback(server->address))
+		return 0;
+	for (const struct mesh_port *p = service->ports; p < service->ports + service->port_count; p++)
+		if (mesh_server_port(server, p) != p->published)
+			return json_place_error(place, -EINVAL,
+						"%s cannot change the port from %u to %u; remove %s and let the server "
+						"listen on %u, or use fullnat or nat",
+						director_forward_name(server->forward), p->published, mesh_server_port(server, p),
+						server->port ? "\"port\"" : "the port's \"target\"", p->published);
+	return 0;
+}
+
+static int read_server(const struct json_place *place, const struct static_service *service,
+		       struct static_backend *server)
+{
+	static const char *const keys[] = {"address", "port",   "weight",          "state", "forward",
+					   "check",   "backup", "max_connections", "node",  NULL};
+	const struct json_place address = json_place_member(place, "address");
+	const struct json_place port = json_place_member(place, "port");
+	const struct json_place check = json_place_member(place, "check");
+	int rc = json_place_object(place, keys);
+
+	if (rc == 0)
+		rc = mesh_field_server_address(&address, &server->address);
+	if (rc == 0 && json_place_given(&port))
+		rc = mesh_field_port(&port, &server->port);
+	if (rc == 0)
+		rc = mesh_field_setting(place, 0, server);
+	if (rc == 0)
+		rc = read_forward(place, &server->forward);
+	if (rc == 0)
+		rc = read_limits(place, server);
+	if (rc == 0)
+		rc = mesh_health_read(&check, service->check, &server->check);
+	return rc < 0 ? rc : check_port_is_kept(place, service, server);
+}
+
+static bool is_same_server(const struct static_service *service, const struct static_backend *a,
+			   const struct static_backend *b)
+{
+	return a->address.s_addr == b->address.s_addr && mesh_servers_share_ports(service, a, b);
+}
+
+static int read_servers(const struct json_place *place, uint8_t forward, struct static_service *service)
+{
+	size_t count = 0;
+	int rc = json_place_array(place, 0, LB_POOL_SERVERS_MAX, &count);
+
+	if (rc == 0)
+		rc = json_place_room(place, count, sizeof(*service->backends), &service->backends);
+	if (rc == 0)
+		service->backend_count = (uint32_t)count;
+	for (size_t i = 0; i < count && rc == 0; i++) {
+		const struct json_place item = json_place_item(place, i);
+		struct static_backend *server = &service->backends[i];
+
+		server->node = MESH_NO_NODE;
+		server->forward = forward;
+		rc = read_server(&item, service, server);
+		for (size_t earlier = 0; earlier < i && rc == 0; earlier++)
+			if (is_same_server(service, &service->backends[earlier], server))
+				rc = json_place_error(&item, -EINVAL,
+						      "has the address and port of backends[%zu]; remove one, or "
+						      "raise its weight", earlier);
+	}
+	return rc;
+}
+
+/* Refuses a key that belongs to a way of forwarding which the service does not use. */
+static int check_used(const struct json_place *place, const struct static_service *service, uint8_t by_default,
+		      uint8_t forward)
+{
+	bool used = by_default == forward;
+
+	for (uint32_t i = 0; i < service->backend_count; i++)
+		used |= service->backends[i].forward == forward;
+	return used ? 0
+		    : json_place_error(place, -EINVAL, "applies only to \"forward\": \"%s\", which no server has; remove it",
+				       director_forward_name(forward));
+}
+
+static int read_sources(const struct json_place *place, struct static_service *service)
+{
+	size_t count;
+	int rc = json_place_array(place, 1, LB_POOL_SOURCES_MAX, &count);
+
+	if (rc == 0)
+		rc = mesh_field_addresses(place, &service->sources, &service->source_count);
+	for (uint32_t i = 0; rc == 0 && i < service->source_count; i++) {
+		const struct json_place item = json_place_item(place, i);
+
+		if (mesh_addresses_have(service->sources, i, service->sources[i]))
+			rc = json_place_error(&item, -EINVAL, "is listed twice; remove one");
+	}
+	return rc;
+}
+
+static int refuse_mesh_options(const struct json_place *place, const struct static_service *service)
+{
+	static const char *const returns[] = {"return", NULL}, *const cookies[] = {"syn_cookies", NULL};
+
+	if (!service->backend_count) /* then they do no harm, and older files have them */
+		return 0;
+	if (first_given(place, returns))
+		return refuse_keys(place, returns,
+				   "does not apply to servers; for direct replies use \"forward\": \"dr\", \"ipip\" or \"gue\"");
+	return refuse_keys(place, cookies, "does not apply to servers, which send their own cookies; remove it");
+}
+
+int mesh_servers_read(const struct json_place *place, struct static_service *service)
+{
+	const struct json_place check = json_place_member(place, "check");
+	const struct json_place backends = json_place_member(place, "backends");
+	const struct json_place sources = json_place_member(place, "sources");
+	const struct json_place gue_port = json_place_member(place, "gue_port");
+	uint8_t forward = LB_FORWARD_FULLNAT;
+	int rc = read_forward(place, &forward);
+
+	service->gue_port = DIRECTOR_GUE_PORT;
+	if (rc == 0)
+		rc = mesh_health_read(&check, NULL, &service->check);
+	if (rc == 0)
+		rc = read_servers(&backends, forward, service);
+	if (rc == 0 && json_place_given(&sources))
+		rc = read_sources(&sources, service);
+	if (rc == 0 && json_place_given(&sources))
+		rc = check_used(&sources, service, forward, LB_FORWARD_FULLNAT);
+	if (rc == 0 && json_place_given(&gue_port))
+		rc = mesh_field_port(&gue_port, &service->gue_port);
+	if (rc == 0 && json_place_given(&gue_port))
+		rc = check_used(&gue_port, service, forward, LB_FORWARD_GUE);
+	return rc < 0 ? rc : refuse_mesh_options(place, service);
+}

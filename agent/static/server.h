@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_STATIC_SERVER_H
+#define FL_AGENT_STATIC_SERVER_H
+/* Reads the keys that apply only to servers: backends without "node" (docs/servers.md). */
+#include "agent/static/json_place.h"
+#include "agent/static/mesh_file.h"
+
+#define MESH_SERVER_SERVICE_KEYS "forward", "sources", "gue_port", "check"
+
+/* Sets service->has_servers, and refuses a service that mixes the two kinds of backends or their keys. */
+int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service);
+/* The service's ports and options must have been read. mesh_free frees the result, after an error too. */
+int mesh_servers_read(const struct json_place *place, struct static_service *service);
+#endif
