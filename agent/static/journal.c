@@ -15,13 +15,15 @@ struct journal {
 
 static void print_nodes(FILE *f, const struct mesh *m, const struct host *host)
 {
-	char name[MESH_NAME_MAX] = "";
+	char name[MESH_NAME_MAX];
 
 	for (uint32_t i = 0; i < m->node_count; i++)
 		for (uint32_t a = 0; a < m->nodes[i].address_count; a++)
 			fprintf(f, "node %s %08x %08x%s\n", m->nodes[i].name, m->nodes[i].vtep.s_addr,
 				m->nodes[i].addresses[a].s_addr, i == m->self ? " self" : "");
-	gethostname(name, sizeof(name) - 1);
+	memcpy(name, m->name, sizeof(name));
+	if (!*name)
+		gethostname(name, sizeof(name) - 1);
 	name[strcspn(name, " \t\n")] = 0;
 	for (uint32_t a = 0; !m->node_count && a < host->address_count; a++)
 		fprintf(f, "node %s %08x %08x self\n", *name ? name : "localhost", host->primary.s_addr,

@@ -40,9 +40,6 @@ static int read_self(struct mesh *mesh, const struct mesh_node_index *nodes,
 
 	if (!node && !json_place_given(&place) && mesh->node_count <= 1)
 		return 0;
-	if (!mesh->node_count)
-		return json_place_error(&place, -EINVAL, "%snames one of \"nodes\", and the file has none; leave it out",
-					node ? "--node " : "");
 	if (!node && !json_place_given(&place))
 		return json_place_error(
 		    &place, -EINVAL,
@@ -52,6 +49,10 @@ static int read_self(struct mesh *mesh, const struct mesh_node_index *nodes,
 		rc = mesh_field_name(&place, name);
 		if (rc < 0)
 			return rc;
+	}
+	if (!mesh->node_count) {
+		snprintf(mesh->name, sizeof(mesh->name), "%s", node ? node : name);
+		return 0;
 	}
 	return mesh_node_find(nodes, &place, node ? node : name, node ? "(from --node)" : "", &mesh->self);
 }

@@ -85,6 +85,7 @@ struct static_service {
 
 struct mesh {
 	uint32_t self;            /* index into nodes, if there are any */
+	char name[MESH_NAME_MAX]; /* of a node that is alone; "": not given */
 	char uplink[IF_NAMESIZE]; /* "": not given */
 	uint32_t vni;
 	uint16_t vxlan_port;

@@ -144,7 +144,7 @@ BAD_FILES = {
     "invalid JSON": ('{"key": "00",\n "nodes": [}', "line 2, column 12: "),
     "64 MiB of [": ("[" * (64 << 20), "holds more than"),
     "empty": ("", "is empty"),
-    "no nodes": (lambda mesh: mesh.pop("nodes"), "nodes: missing"),
+    "no nodes": (lambda mesh: mesh.pop("nodes"), 'services[0].backends[0].node: the file has no "nodes"'),
     "bad address": (lambda mesh: backend(mesh).update(address="10.1.0.999"), "services[0].backends[0].address: "),
     "bad key": (lambda mesh: mesh.update(key="xyz"), "key: "),
     "other uplink": (lambda mesh: mesh.update(uplink="eth7"), None),  # --uplink comes first: a good file

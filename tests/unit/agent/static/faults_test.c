@@ -121,7 +121,6 @@ static void node_faults(void **state)
 {
 	static const struct fault faults[] = {
 	    {"'nodes'", "'nodess'", "nodess: unknown key; did you mean 'nodes'?"},
-	    {"", "{'node':'a','services':[]}", "node: names one of 'nodes', and the file has none; leave it out"},
 	    {"", "{'uplink':'e','key':'000102030405060708090a0b0c0d0e0f','services':[],'nodes':[]}",
 	     "nodes: has 0 entries; needs at least 1"},
 	    {"", "{'uplink':'e','key':'000102030405060708090a0b0c0d0e0f','services':[],'nodes':{}}",
