@@ -217,7 +217,8 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 
 	if (!env || !l)
 		return 0;
-	LB_NO_UNROLL
+	/* As a loop it has a shape that Linux 6.1 refuses (tests/lint/bpf_stack_test.py). */
+#pragma GCC unroll 8
 	for (int i = 0; i < LB_CONN_TRIES && claim != LB_CLAIMED; i++) {
 		claim = lb_conn_claim(env, l);
 		if (claim == LB_CLAIM_FULL && !lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))

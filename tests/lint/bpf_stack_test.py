@@ -3,6 +3,7 @@
 """
 The stack of the BPF programs as Linux 6.1 adds it up: each frame of a chain of calls in steps of 32 bytes, 512 in all.
 Newer kernels, those of developers' machines among them, go in steps of 16 and take what 6.1 refuses.
+They also take loops that close without a jump, which 6.1 refuses as a "back-edge".
 """
 import collections
 import os
@@ -21,6 +22,7 @@ STACK_MAX, STEP = 512, 32
 # linux/bpf.h: classes and operations of instructions, and a call of the program's own function.
 LD, LDX, ST, STX, ALU64, MOV, ADD, REGISTER = 0x00, 0x01, 0x02, 0x03, 0x07, 0xb0, 0x00, 0x08
 CALL, OWN_FUNCTION, FRAME = 0x85, 1, 10
+JUMPS, GOTO, EXIT = (0x05, 0x06), 0x05, 0x95
 SYMBOLS, RELOCATIONS, FUNCTION = 2, 9, 2  # of ELF
 
 Section = collections.namedtuple("Section", "name kind flags address offset size link info align entry")
@@ -104,6 +106,31 @@ class Object:
         chains = [self.deepest(name) for name in self.frames]
         return [f"{size} bytes: {' > '.join(chain)}" for size, chain in chains if size > STACK_MAX]
 
+    def refused_loops(self):
+        """The functions that have one."""
+        return [self._name(symbol) for symbol in self._functions.values() if has_refused_loop(
+            [struct.unpack_from("<Bxh", self._data, self._sections[symbol.section].offset + at)
+             for at in range(symbol.value, symbol.value + symbol.size, 8)])]
+
+
+def has_refused_loop(instructions):
+    """As 6.1's check_cfg: depth first, the next instruction before a jump's target. instructions: [(code, offset)]"""
+    path, on_path, seen = [0], {0}, {0}
+    while path:
+        at = path[-1]
+        code, offset = instructions[at]
+        jumps = code & 7 in JUMPS and code not in (CALL, EXIT)
+        following = ([] if code in (EXIT, GOTO) else [at + 1]) + ([at + 1 + offset] if jumps else [])
+        if new := [place for place in following if place not in seen]:
+            path.append(new[0])
+            on_path.add(new[0])
+            seen.add(new[0])
+        elif not jumps and on_path.intersection(following):
+            return True
+        else:
+            on_path.remove(path.pop())
+    return False
+
 
 class StackTest(unittest.TestCase):
     def test_programs_fit(self):
@@ -111,7 +138,9 @@ class StackTest(unittest.TestCase):
         self.assertTrue(objects, f"{BUILD}/bpf has no objects: build first")
         for path in objects:
             with self.subTest(object=path.name):
-                self.assertEqual(Object(path.read_bytes()).too_deep(), [])
+                found = Object(path.read_bytes())
+                self.assertEqual(found.too_deep(), [])
+                self.assertEqual(found.refused_loops(), [], "the compiler enters this loop in its middle: rephrase it")
 
 
 # Frames of known sizes: a top that calls another object's section, which calls a static function beside it.
@@ -144,6 +173,11 @@ class SelfTest(unittest.TestCase):
         """504 bytes, as newer kernels take them; 544 for 6.1."""
         found = self.compiled(top=264, middle=144, leaf=96)
         self.assertEqual(found.too_deep(), ["544 bytes: top 264 > middle 144 > leaf 96"])
+
+    def test_loops(self):
+        add, unequal = (ALU64 | ADD, 0), 0x55
+        self.assertFalse(has_refused_loop([add, add, (unequal, -3), (EXIT, 0)]))
+        self.assertTrue(has_refused_loop([(GOTO, 1), add, add, (unequal, -3), (EXIT, 0)]))
 
     def test_overflow_below(self):
         found = self.compiled(top=8, middle=264, leaf=264)
