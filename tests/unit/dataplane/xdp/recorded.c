@@ -646,3 +646,33 @@ void dpdk_stop(const char *run_dir)
 {
 	note("fairlead-dpdk under %s stopped", run_dir);
 }
+
+/* The director has tests of its own. This node has no servers. */
+int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	(void)dp, (void)mesh, (void)error;
+	return 0;
+}
+int servers_set(struct dataplane *dp, const struct dp_service *service, struct error *error)
+{
+	(void)dp, (void)service, (void)error;
+	abort();
+}
+int servers_end(struct dataplane *dp, struct error *error)
+{
+	(void)dp, (void)error;
+	return 0;
+}
+bool servers_work(struct dataplane *dp, bool heard)
+{
+	(void)dp, (void)heard;
+	return false;
+}
+void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RESERVE_WORDS])
+{
+	(void)tables, (void)ports;
+}
+void director_maps_unpin(const char *pin_dir)
+{
+	(void)pin_dir;
+}
