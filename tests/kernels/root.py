@@ -32,6 +32,7 @@ def make(kernel, build, folder):
             _copy(path, root / path.relative_to("/"))
     for path in build.glob(OBJECTS):
         _copy(path, root / "objects" / path.name)
+        _switch_on(root / "objects" / path.name, "fl_directs")
     for path in (HERE / "guest").iterdir():
         _copy(path, root / ("" if path.name == "init" else "bin") / path.name)
     for name in subprocess.check_output([_which("busybox"), "--list"], text=True).split():
@@ -57,6 +58,16 @@ def _which(name):
 def _copy(path, target):
     target.parent.mkdir(parents=True, exist_ok=True)
     shutil.copy2(path, target)
+
+
+def _switch_on(path, constant):
+    """Sets a boolean in a BPF object's .rodata, if the object has it. The verifier skips the code of a false one."""
+    listing = subprocess.check_output([_which("readelf"), "--wide", "--sections", "--symbols", path], text=True)
+    if symbol := re.search(rf"^ *\d+: ([0-9a-f]+) .* {constant}$", listing, re.MULTILINE):
+        section = re.search(r"\] \.rodata +PROGBITS +[0-9a-f]+ ([0-9a-f]+)", listing)
+        with open(path, "r+b") as file:
+            file.seek(int(section[1], 16) + int(symbol[1], 16))
+            file.write(b"\1")
 
 
 def _copy_program(program, root):
