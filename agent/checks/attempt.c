@@ -8,8 +8,6 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "agent/checks/pattern.h"
-
 int check_io_watch(const struct check_io *io, int operation, int fd, uint32_t events, uint64_t data)
 {
 	struct epoll_event event = {.events = events, .data.u64 = data};
@@ -105,12 +103,15 @@ const char *check_attempt_mismatch(const struct check_attempt *attempt)
 {
 	const struct check_request *request = &attempt->plan->spec.request;
 	const char *answer = attempt->answer ? attempt->answer : "";
+	int rc;
 
 	if (request->expect.size &&
 	    !memmem(answer, attempt->answer_size, request->expect.bytes, request->expect.size))
 		return "lacks the expected text";
-	if (request->regex[0] &&
-	    !check_pattern_matches(&attempt->plan->pattern, answer, attempt->answer_size))
-		return "does not match the regex";
-	return NULL;
+	rc = request->regex[0]
+		 ? check_pattern_match(attempt->plan->pattern, answer, attempt->answer_size)
+		 : 1;
+	if (rc < 0)
+		return "is too much work for the regex";
+	return rc ? NULL : "does not match the regex";
 }

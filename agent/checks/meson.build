@@ -1,6 +1,7 @@
 # Health checks of servers. Readers of the mesh file and of the verdicts need only the first library.
-check_spec_lib = static_library('check_spec', 'pattern.c', 'spec.c', 'verdicts.c', dependencies: lbtables_dep)
-check_spec_dep = declare_dependency(link_with: check_spec_lib, dependencies: lbtables_dep)
+check_spec_deps = [lbtables_dep, dependency('libpcre2-8')]
+check_spec_lib = static_library('check_spec', 'pattern.c', 'spec.c', 'verdicts.c', dependencies: check_spec_deps)
+check_spec_dep = declare_dependency(link_with: check_spec_lib, dependencies: check_spec_deps)
 checks_deps = [check_spec_dep, dependency('libcurl', version: '>=7.85')]
 checks_lib = static_library('checks',
   'attempt.c', 'checks.c', 'command.c', 'http.c', 'plan.c', 'probe.c', 'roster.c', 'runner.c', 'socket.c',

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/checks/pattern.h"
 #include "control/base/cleanup.h"
 
 static int resolve_user(const char *name, struct check_user *user, struct error *error)
@@ -92,8 +91,7 @@ static int add(void **plans, struct check_plan *plan, struct error *error)
 	plan->digest = digest_add(UINT64_C(0xcbf29ce484222325), request, sizeof(*request));
 	if (tsearch(plan, plans, by_spec))
 		return 0;
-	if (request->regex[0])
-		regfree(&plan->pattern);
+	check_pattern_free(plan->pattern);
 	return error_set(error, -ENOMEM, "out of memory");
 }
 
@@ -131,7 +129,6 @@ void check_plan_put(void **plans, struct check_plan *plan)
 	if (!plan || --plan->references)
 		return;
 	tdelete(plan, plans, by_spec);
-	if (plan->spec.request.regex[0])
-		regfree(&plan->pattern);
+	check_pattern_free(plan->pattern);
 	free(plan);
 }

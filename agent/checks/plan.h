@@ -2,9 +2,9 @@
 #ifndef FL_AGENT_CHECKS_PLAN_H
 #define FL_AGENT_CHECKS_PLAN_H
 /* A spec made ready to run on this machine. All servers with an equal spec share one plan. */
-#include <regex.h>
 #include <sys/types.h>
 
+#include "agent/checks/pattern.h"
 #include "agent/checks/spec.h"
 #include "lbtables/error.h"
 
@@ -18,10 +18,10 @@ struct check_user {
 };
 
 struct check_plan {
-	struct check_spec spec; /* without address and port */
-	uint64_t digest;        /* of spec.request */
-	regex_t pattern;        /* if the request has a regex */
-	struct check_user user; /* of a command */
+	struct check_spec spec;        /* without address and port */
+	uint64_t digest;               /* of spec.request */
+	struct check_pattern *pattern; /* NULL without a regex */
+	struct check_user user;        /* of a command */
 	unsigned int references;
 };
 

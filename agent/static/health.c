@@ -266,15 +266,15 @@ static int read_expect(const struct json_place *place, struct check_spec *spec)
 static int read_regex(const struct json_place *place, struct check_spec *spec)
 {
 	int rc = read_text(place, spec->request.regex, sizeof(spec->request.regex));
+	struct check_pattern *pattern;
 	struct error error;
-	regex_t pattern;
 
 	if (rc < 0)
 		return rc;
 	rc = check_pattern_compile(spec->request.regex, &pattern, &error);
 	if (rc < 0)
 		return json_place_error(place, rc, "%s", error.message);
-	regfree(&pattern);
+	check_pattern_free(pattern);
 	spec->request.require_reply = spec->request.type == CHECK_UDP;
 	return 0;
 }

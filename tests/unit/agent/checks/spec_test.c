@@ -80,12 +80,7 @@ static void checks_that_cannot_work_are_refused(void **state)
 	    {"{'type':'http','status':'200-300-400'}", "must be a status"},
 	    {"{'type':'http','method':'HEAD','expect':'ok'}", "use GET"},
 	    {"{'type':'http','expect':''}", "has 0 bytes"},
-	    {"{'type':'http','regex':'\\\\d+'}", "[0-9]"},
-	    {"{'type':'http','regex':'[\\\\d]'}", "[[:digit:]]"},
-	    {"{'type':'http','regex':'(?i)ok'}", "grep -E"},
-	    {"{'type':'http','regex':'a)(b'}", "unmatched"},
-	    {"{'type':'http','regex':'[a'}", "grep -E"},
-	    {"{'type':'http','regex':'((a{99}){99}){99}'}", "too many repetitions"},
+	    {"{'type':'http','regex':'a)(b'}", "unmatched closing parenthesis, at offset 1"},
 	    {"{'type':'https','verify':'yes'}", "true or false"},
 	    {"{'type':'https','ca':'/ca.pem','verify':false}", "remove one"},
 	    {"{'type':'https','ca':'ca.pem'}", "absolute"},
@@ -111,35 +106,30 @@ static void checks_that_cannot_work_are_refused(void **state)
 	}
 }
 
-static void a_regex_matches_lines_as_grep_does(void **state)
+static int match(const char *regex, const char *bytes, size_t size)
 {
-	static const struct {
-		const char *regex, *text;
-		bool matches;
-	} cases[] = {
-	    {"^OK$", "state:\r\nOK\r\n", true},
-	    {"^OK$", "NOT OK\n", false},
-	    {"^$", "a\r\nb\r\n", false},
-	    {"up|ready", "is ready now", true},
-	    {"a.*b", "a\nb", false},
-	    {"\"load\":\\s*[0-9]{1,2}[,}]", "{\"load\": 42}", true},
-	    {"\"load\":\\s*[0-9]{1,2}[,}]", "{\"load\": 420}", false},
-	    {"[]()[:digit:]]+\\)", "x(1)", true},
-	    {"x", "", false},
-	};
+	struct check_pattern *pattern = NULL;
+	int rc;
+
+	assert_int_equal(check_pattern_compile(regex, &pattern, NULL), 0);
+	rc = check_pattern_match(pattern, bytes, size);
+	check_pattern_free(pattern);
+	return rc;
+}
+
+static void a_regex_searches_every_line_within_a_limit(void **state)
+{
+	static char body[CHECK_ANSWER_BYTES_MAX];
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		struct error error;
-		regex_t pattern;
-
-		if (check_pattern_compile(cases[i].regex, &pattern, &error))
-			fail_msg("%s: %s", cases[i].regex, error.message);
-		if (check_pattern_matches(&pattern, cases[i].text, strlen(cases[i].text)) !=
-		    cases[i].matches)
-			fail_msg("%s on %s", cases[i].regex, cases[i].text);
-		regfree(&pattern);
-	}
+	assert_int_equal(match("^OK$", "state:\r\nOK\r\n", 12), 1);
+	assert_int_equal(match("^OK$", "NOT OK\n", 7), 0);
+	assert_int_equal(match("up|(?i)READY \\d+", "\0\xff ready 42", 11), 1);
+	assert_int_equal(match("a.*b", "a\nb", 3), 0);
+	memset(body, 'a', sizeof(body));
+	assert_int_equal(match("a.*\\d", body, sizeof(body)), -E2BIG);
+	body[sizeof(body) - 1] = 'z';
+	assert_int_equal(match("(x|y|az)$", body, sizeof(body)), 1);
 }
 
 int main(void)
@@ -148,7 +138,7 @@ int main(void)
 	    cmocka_unit_test(defaults_are_those_of_the_manual),
 	    cmocka_unit_test(a_backend_changes_keys_or_replaces_the_check),
 	    cmocka_unit_test(checks_that_cannot_work_are_refused),
-	    cmocka_unit_test(a_regex_matches_lines_as_grep_does),
+	    cmocka_unit_test(a_regex_searches_every_line_within_a_limit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
