@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/mesh/names.h"
 
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,7 +32,8 @@ struct names {
 	struct network_name *networks;
 	struct service_options *options; /* of the services that have any */
 	struct names_server *servers;
-	size_t node_count, port_count, backend_count, network_count, options_count, server_count;
+	struct names_override *overrides;
+	size_t node_count, port_count, backend_count, network_count, options_count, server_count, override_count;
 };
 
 /* Makes room for one more; false without memory. */
@@ -50,23 +50,19 @@ static bool grow(void **array, size_t count, size_t size)
 	return true;
 }
 
-void names_print_server(FILE *f, const struct names_server *s)
+/* The tables have the way of forwarding and the weight, which the line repeats. */
+static bool parse_server(struct names *n, const char *line)
 {
-	fprintf(f, "server %s %08x %08x %u %u %" PRId64 " -%s%s%s\n", s->service, s->address.s_addr, s->real.s_addr,
-		s->port, s->weight, s->overridden_ms, s->backup ? "b" : "", s->state_overridden ? "s" : "",
-		s->weight_overridden ? "w" : "");
-}
+	struct names_server s = {.position = (uint32_t)n->server_count};
+	char role[8];
 
-static bool parse_server(const char *line, struct names_server *s)
-{
-	char flags[16];
-
-	if (sscanf(line, "server %63s %x %x %hu %hu %" SCNd64 " %15s", s->service, &s->address.s_addr, &s->real.s_addr,
-		   &s->port, &s->weight, &s->overridden_ms, flags) != 7)
+	if (sscanf(line, "server %63s %x %hu %x %*s %*u %7s %7s", s.service, &s.address.s_addr, &s.port, &s.real.s_addr,
+		   s.state, role) != 6)
+		return true;
+	if (!grow((void **)&n->servers, n->server_count, sizeof(s)))
 		return false;
-	s->backup = strchr(flags, 'b');
-	s->state_overridden = strchr(flags, 's');
-	s->weight_overridden = strchr(flags, 'w');
+	s.backup = strcmp(role, "backup") == 0;
+	n->servers[n->server_count++] = s;
 	return true;
 }
 
@@ -75,12 +71,14 @@ static bool parse_line(struct names *n, const char *line)
 	struct service_options options;
 	struct network_name network;
 	struct names_backend b = {0};
-	struct names_server server;
+	struct names_override o;
 	struct node_name node;
 	struct port_name port;
 	uint8_t *m = b.mac;
 	char text[BALANCING_LINE_SIZE];
 
+	if (*line == 's')
+		return parse_server(n, line);
 	if (*line == 'n' &&
 	    sscanf(line, "node %63s %x %x", node.name, &node.vtep_be, &node.addr_be) == 3) {
 		if (!grow((void **)&n->nodes, n->node_count, sizeof(node)))
@@ -96,10 +94,11 @@ static bool parse_line(struct names *n, const char *line)
 			return false;
 		options.balancing = balancing_parse_line(text);
 		n->options[n->options_count++] = options;
-	} else if (*line == 's' && parse_server(line, &server)) {
-		if (!grow((void **)&n->servers, n->server_count, sizeof(server)))
+	} else if (*line == 'o' && sscanf(line, "override %63s %x %hu %u %7s", o.service, &o.address.s_addr, &o.port,
+					  &o.weight, o.state) == 5) {
+		if (!grow((void **)&n->overrides, n->override_count, sizeof(o)))
 			return false;
-		n->servers[n->server_count++] = server;
+		n->overrides[n->override_count++] = o;
 	} else if (sscanf(line, "network %63s %u", network.name, &network.vni) == 2) {
 		if (!grow((void **)&n->networks, n->network_count, sizeof(network)))
 			return false;
@@ -179,6 +178,7 @@ void names_free(struct names *n)
 	free(n->networks);
 	free(n->options);
 	free(n->servers);
+	free(n->overrides);
 	free(n);
 }
 
@@ -261,6 +261,18 @@ const struct names_server *names_server_of(const struct names *n, const char *se
 		return NULL;
 	snprintf(wanted.service, sizeof(wanted.service), "%s", service);
 	return bsearch(&wanted, n->servers, n->server_count, sizeof(wanted), compare_servers);
+}
+
+const struct names_override *names_override_of(const struct names *n, const char *service, struct in_addr address,
+					       uint16_t port)
+{
+	for (size_t i = 0; service && i < n->override_count; i++) {
+		const struct names_override *o = &n->overrides[i];
+
+		if (o->address.s_addr == address.s_addr && o->port == port && strcmp(o->service, service) == 0)
+			return o;
+	}
+	return NULL;
 }
 
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be)

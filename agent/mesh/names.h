@@ -32,16 +32,25 @@ struct names_server {
 	struct in_addr address; /* as in the mesh file and in the checks' verdicts */
 	struct in_addr real;    /* as in the tables: the uplink's address stands for 127.0.0.0/8 */
 	uint16_t port;          /* 0: each published port's target */
-	uint16_t weight;        /* the mesh file's */
+	uint32_t position;      /* among all servers of the mesh file */
+	char state[8];          /* "active", "drain" or "down", whatever its health */
 	bool backup;
-	bool state_overridden, weight_overridden; /* by the operator's commands */
-	int64_t overridden_ms;                    /* wall clock of the last such command; 0: not known */
 };
-/* The file's line for a server. */
-void names_print_server(FILE *f, const struct names_server *server);
 /* NULL: not known. */
 const struct names_server *names_server_of(const struct names *n, const char *service, struct in_addr real,
 					   uint16_t port);
+
+/* What the mesh file says of a backend that `fairlead drain`, `enable` or `weight` has changed. */
+struct names_override {
+	char service[64];
+	struct in_addr address;
+	uint16_t port;
+	uint32_t weight;
+	char state[8];
+};
+/* NULL: the mesh file's values are in force. */
+const struct names_override *names_override_of(const struct names *n, const char *service, struct in_addr address,
+					       uint16_t port);
 
 /* The file's line for a service's balancing options. */
 void names_print_options(FILE *f, const char *service, const struct balancing *options);
