@@ -13,7 +13,9 @@
 #define LB_ENV_HOOK     struct bpf_sock_addr
 #include "bpf/env.h"
 
-#include "lbtables/lb_socket.h"
+#include "bpf/director_env.h"
+/* after the accessors */
+#include "lbtables/director/lb_dial_server.h"
 
 enum {
 	REFUSED = 111,
@@ -194,7 +196,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 		return 1;
 	if (!dial.home && !fl_all && !bpf_map_lookup_elem(&fl_namespaces, &namespace))
 		return 1;
-	verdict = lb_dial(&env, &dial, peer);
+	verdict = lb_dial_any(&env, &dial, fl_directs, peer);
 	if (verdict == LB_DIAL_CONNECT)
 		fl_remember(sk, &dial, peer, six);
 	return fl_dialled(verdict, LB_REASON_SOCKET_LED, LB_REASON_SOCKET_REFUSED);

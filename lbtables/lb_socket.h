@@ -123,27 +123,44 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 	return lb_dial_backend(env, backend, u.port, dial->port_be, try + 1 >= LB_DIAL_TRIES, peer);
 }
 
-/* The decision. peer is written with LB_DIAL_CONNECT only. */
-lb_inline enum lb_dialled lb_dial(struct lb_env *env, const struct lb_dial *dial,
-				  struct lb_peer *peer)
+/* The frontend that the socket asks for. ring 0: none of this node's. */
+lb_inline struct lb_port lb_dial_port(struct lb_env *env, const struct lb_dial *dial, bool *by_address)
 {
 	union lb_port_word u = {.word = lb_port_word(env, lb_port_index(dial->port_be, dial->udp))};
-	const bool by_address = lb_port_is_list(u.word);
 	const struct lb_config *config;
 
-	if (by_address)
+	*by_address = lb_port_is_list(u.word);
+	if (*by_address)
 		u.word = lb_frontend_find(env, u.word, lb_dial_address(dial));
 	if (!u.port.ring)
-		return LB_DIAL_LEAVE;
+		return u.port;
 	config = lb_env_config(env);
-	if (!config || !lb_dial_means_node(env, config, dial) ||
-	    lb_dial_is_elsewhere(env, dial, u.port))
-		return LB_DIAL_LEAVE;
+	if (!config || !lb_dial_means_node(env, config, dial) || lb_dial_is_elsewhere(env, dial, u.port))
+		u.word = 0;
+	return u.port;
+}
+
+/* For a frontend whose backends are tasks. lbtables/director/lb_dial_server.h has the other kind. */
+lb_inline enum lb_dialled lb_dial_task(struct lb_env *env, const struct lb_dial *dial, struct lb_port port,
+				       bool by_address, struct lb_peer *peer)
+{
+	const union lb_port_word u = {.port = port};
+
 	/* More than once: this node is the first to know that a task of its own drains. */
 	for (uint32_t i = 0; i < (by_address ? LB_DIAL_TRIES_BY_ADDRESS : LB_DIAL_TRIES); i++)
 		if (lb_dial_try(env, dial, u.word, i, peer))
 			return LB_DIAL_CONNECT;
 	/* The kernel's routes may lead to another node that has the address. */
 	return by_address ? LB_DIAL_LEAVE : LB_DIAL_REFUSE;
+}
+
+/* The decision on a node without servers. peer is written with LB_DIAL_CONNECT only. */
+lb_inline enum lb_dialled lb_dial(struct lb_env *env, const struct lb_dial *dial,
+				  struct lb_peer *peer)
+{
+	bool by_address;
+	const struct lb_port port = lb_dial_port(env, dial, &by_address);
+
+	return port.ring ? lb_dial_task(env, dial, port, by_address, peer) : LB_DIAL_LEAVE;
 }
 #endif

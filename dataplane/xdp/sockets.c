@@ -139,8 +139,11 @@ static int load(struct fl_socket **out, const struct xdp_maps *maps, const char 
 	if (!err) {
 		socket->rodata->fl_home = home;
 		socket->rodata->fl_all = all;
+		socket->rodata->fl_directs = maps->tables.director.director != NULL;
 		err = use_maps(socket, maps, pin_dir);
 	}
+	if (!err && socket->rodata->fl_directs)
+		err = director_maps_prepare(socket->obj, pin_dir, 0, 0);
 	if (!err)
 		err = fl_socket__load(socket);
 	if (err) {

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIAL_SERVER_H
+#define FL_LBTABLES_DIRECTOR_LB_DIAL_SERVER_H
+/*
+ * Connects a socket of this machine (lb_socket.h) straight to a server, at the server's own address whatever its way of
+ * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load.
+ */
+#include "lbtables/director/lb_open.h"
+#include "lbtables/lb_socket.h"
+
+/* A scan of a pool's members. */
+struct lb_dial_members {
+	uint64_t members, hash;
+	uint32_t total;  /* of the weights so far */
+	uint32_t addr_be; /* 0: loopback */
+	uint16_t port_be, target_port_be;
+	bool weighs;
+};
+
+/* 1: this member is a program on the node that listens where the socket connects. */
+lb_cold int lb_dial_is_listener(struct lb_env *env, const struct lb_dial_members *scan, uint32_t position)
+{
+	const struct lb_server *server =
+	    env && scan ? lb_env_server(env, lb_env_cell(env, lb_run_first(scan->members) + position)) : (const struct lb_server *)0;
+
+	return server && server->forward == LB_FORWARD_LOCAL && (!scan->addr_be || scan->addr_be == server->addr_be) &&
+	       (server->port_be ? server->port_be : scan->target_port_be) == scan->port_be;
+}
+
+/* Replaces the pick by this member, with the probability of its weight among those so far. */
+lb_cold int lb_dial_offer(struct lb_env *env, struct lb_dial_members *scan, struct lb_pick *pick, uint32_t position)
+{
+	const struct lb_director *director = env && scan && pick ? lb_env_director(env) : (const struct lb_director *)0;
+	uint32_t id, before, weight;
+
+	if (!director || !scan || !pick)
+		return 0;
+	id = lb_env_cell(env, lb_run_first(scan->members) + position);
+	before = pick->server;
+	pick->heaviest = 0;
+	if (!lb_pool_visit(env, pick, id))
+		return 0;
+	weight = scan->weighs ? pick->heaviest : 1;
+	scan->total += weight;
+	if (lb_ring_slot(lb_flow_hash_words(director->secret, scan->hash, id), scan->total) >= weight)
+		pick->server = before;
+	return 0;
+}
+
+/*
+ * Two cases cannot ask the scheduler. One that compares loads would give every socket the same server. And a UDP socket
+ * asks again for each datagram, so its server must follow from its hash.
+ */
+lb_inline bool lb_dial_draws(const struct lb_pool *pool, bool udp)
+{
+	return !pool->affinity_ticks && pool->scheduler != LB_POOL_HASH && pool->scheduler != LB_POOL_FO &&
+	       (udp || pool->scheduler != LB_POOL_TURN);
+}
+
+/* Schedules as for a client at the node's address, with the socket in place of its ports. 0: no server is usable. */
+lb_cold uint32_t lb_dial_schedule(struct lb_env *env, const struct lb_dial *dial, uint32_t pool, uint32_t node_be)
+{
+	struct lb_directed d = {0};
+
+	if (!env || !dial)
+		return 0;
+	d.pick.pool = (uint16_t)pool;
+	d.flow.conn.addrs = node_be;
+	d.flow.conn.ports = (uint32_t)dial->socket;
+	d.flow.conn.word = LB_CONN_LIVE | (dial->udp ? LB_CONN_UDP : 0);
+	d.now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
+	return lb_open_pick(env, &d, 0);
+}
+
+enum { LB_DIAL_SCAN_LISTENER = LB_SERVERS_MAX, LB_DIAL_SCAN_SCHEDULE };
+
+/* Returns one of these, or the id of a drawn server, or 0 if none is usable. */
+lb_cold uint32_t lb_dial_scan(struct lb_env *env, const struct lb_dial *dial, uint32_t pool_id, uint32_t target_port_be)
+{
+	const struct lb_pool *pool = env && dial ? lb_env_pool(env, pool_id) : (const struct lb_pool *)0;
+	struct lb_pick pick = {.pool = (uint16_t)pool_id};
+	struct lb_dial_members scan;
+
+	if (!dial || !pool)
+		return 0;
+	scan = (struct lb_dial_members){.members = lb_read_once(&pool->members),
+				     .hash = dial->socket,
+				     .addr_be = (uint8_t)dial->addr_be == 127 ? 0 : dial->addr_be,
+				     .port_be = dial->port_be,
+				     .target_port_be = (uint16_t)target_port_be,
+				     .weighs = pool->scheduler != LB_POOL_LC && (pool->scheduler != LB_POOL_TURN || pool->step)};
+	/* In any state, so that another server never answers this one's health check. */
+	LB_NO_UNROLL
+	for (uint32_t i = 0; i < LB_POOL_SERVERS_MAX && i < lb_run_count(scan.members); i++)
+		if (lb_dial_is_listener(env, &scan, i))
+			return LB_DIAL_SCAN_LISTENER;
+	if (!lb_dial_draws(pool, dial->udp))
+		return LB_DIAL_SCAN_SCHEDULE;
+	pick.unlimited = dial->udp;
+	LB_NO_UNROLL
+	for (uint32_t i = 0; i < LB_POOL_SERVERS_MAX && i < lb_run_count(scan.members); i++)
+		lb_dial_offer(env, &scan, &pick, i);
+	return pick.server;
+}
+
+lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dial *dial, struct lb_port port,
+					 struct lb_peer *peer)
+{
+	const struct lb_settings *settings = lb_env_settings(env, port.ring);
+	const uint32_t pool = settings ? settings->pool : 0;
+	uint32_t id = lb_dial_scan(env, dial, pool, port.target_port_be);
+	const struct lb_config *config = lb_env_config(env);
+	struct lb_task_counters *counters;
+	const struct lb_server *server;
+
+	if (id == LB_DIAL_SCAN_LISTENER || !config)
+		return LB_DIAL_LEAVE;
+	if (id == LB_DIAL_SCAN_SCHEDULE)
+		id = lb_dial_schedule(env, dial, pool, config->vtep_be);
+	server = id ? lb_env_server(env, id) : (const struct lb_server *)0;
+	if (!server)
+		return LB_DIAL_REFUSE;
+	peer->addr_be = server->addr_be;
+	peer->port_be = server->port_be ? server->port_be : port.target_port_be;
+	counters = dial->udp ? (struct lb_task_counters *)0 : lb_env_server_counters(env, id);
+	if (counters)
+		counters->flows++;
+	return LB_DIAL_CONNECT;
+}
+
+/* lb_dial for both kinds of backend. directs: the node has the director's tables. */
+lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *dial, bool directs, struct lb_peer *peer)
+{
+	bool by_address;
+	const struct lb_port port = lb_dial_port(env, dial, &by_address);
+
+	if (!port.ring)
+		return LB_DIAL_LEAVE;
+	if (directs && (port.flags & LB_PORT_SERVERS))
+		return lb_dial_server(env, dial, port, peer);
+	return lb_dial_task(env, dial, port, by_address, peer);
+}
+#endif
