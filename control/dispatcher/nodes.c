@@ -171,16 +171,18 @@ static void judge(struct dispatcher *d, struct dispatcher_node *node, int64_t *n
 	const int64_t now = (int64_t)uv_now(d->loop);
 	const enum presence before = node->presence;
 	enum presence presence;
+	bool dead;
 
 	if (!strcmp(node->id, d->node_id))
 		presence_own(&node->times, dispatcher_down(d), now);
 	presence = presence_at(&node->times, now, next);
-	if (presence != PRESENCE_DOWN && presence_is_due(node->times.probe, now, next))
+	dead = presence == PRESENCE_DOWN && (node->away || !presence_has_outlasted(&node->times, now));
+	if (!dead && presence_is_due(node->times.probe, now, next))
 		probe(node, next);
 	else
 		stop_probing(node);
 	node->presence = presence;
-	node->silent = presence == PRESENCE_DOWN || presence_is_due(node->times.silent, now, next);
+	node->silent = dead || presence_is_due(node->times.silent, now, next);
 	if (presence != before)
 		node->due = mesh_table_version(d->mesh);
 	/* No memory: the table has said so to nobody, and is begun anew. */
@@ -220,6 +222,8 @@ void dispatcher_nodes_tick(uv_timer_t *timer)
 	for (size_t slot = 0; (node = id_map_next(&d->nodes, &slot));) {
 		if (late > 2 * DISPATCHER_HEARTBEAT_MS && node->presence != PRESENCE_DOWN)
 			presence_excuse(&node->times, late);
+		else if (late > 2 * DISPATCHER_HEARTBEAT_MS && !node->away)
+			node->times.silent += late;
 		judge(d, node, &next);
 	}
 	tick_by(d, next);

@@ -10,7 +10,8 @@
  * The leader probes the machine of a late daemon, early enough to have the answer by the time the
  * node is suspect. A machine that answers still forwards, so its tasks keep their share of the
  * rings, and it is down only after PRESENCE_PATIENCE times as long. A machine that does not answer
- * is silent, and gets no new connections.
+ * is silent, and gets no new connections. The probes of a down node go on until it is silent,
+ * because its tasks are a service's last resort (control/mesh/table.h).
  *
  * Pure: times are given, in ms of any one clock.
  */
@@ -70,6 +71,12 @@ static inline void presence_answered(struct presence_times *times, int64_t down,
 		times->down = later;
 	if (times->silent < now + PRESENCE_TRUST_MS)
 		times->silent = now + PRESENCE_TRUST_MS;
+}
+
+/* The node is down although its machine has answered throughout, and still does. */
+static inline bool presence_has_outlasted(const struct presence_times *times, int64_t now)
+{
+	return times->latest <= now && now < times->silent;
 }
 
 /* It has said that it goes. */

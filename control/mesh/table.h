@@ -15,7 +15,8 @@
  * table says which of these take new connections.
  *
  * If a service has no backend left but on suspect nodes, those stay ACTIVE: a guess must not take
- * down what may well work.
+ * down what may well work. If it has none there either, its ports lead to its tasks on nodes that
+ * are down and behind, but not suspect: their machines answer, and only their daemons are away.
  *
  * A node answers published ports on its data-path address, on the one that it is known by, and on
  * all others that it tells of. The latter are not in the store: a new leader goes on with what its
@@ -44,9 +45,9 @@ int mesh_table_handle(struct mesh_table *table, const struct store_view *view,
 		      const struct store_event *events, size_t count);
 /* A node may not forward any more, or does again. After a reset no node is suspect. */
 int mesh_table_suspect(struct mesh_table *table, const char *node_id, bool suspect);
-/* A node forwards by tables that no daemon updates, or is up to date again. Rings ignore this.
- * Overlay networks avoid its tasks, because it cannot answer tasks that have started since. After a
- * reset no node is behind. */
+/* A node forwards by tables that no daemon updates, or is up to date again. Rings ignore this
+ * unless the node is down. Overlay networks avoid its tasks, because it cannot answer tasks that
+ * have started since. After a reset no node is behind. */
 int mesh_table_behind(struct mesh_table *table, const char *node_id, bool behind);
 /* What a node says of itself: its own IPv4 addresses, on which it answers as well; in network byte
  * order, good for the call. Two nodes may have the same one. -ENOMEM. */

@@ -428,6 +428,34 @@ static void a_machine_that_fell_silent_waits_for_its_daemon(void **state)
 	assert_int_equal(generation(), before + 1);
 }
 
+static bool has_empty_ring(void *context)
+{
+	size_t slot = 0;
+	const struct mesh_service *web = id_map_next(&first->dispatcher->mesh->services, &slot);
+
+	(void)context;
+	return !web->ring_size;
+}
+
+static void a_down_node_is_the_last_resort_while_its_machine_answers(void **state)
+{
+	struct presence_times *times;
+	int64_t later;
+
+	(void)state;
+	lose_a_daemon();
+	stop(&nodes[0], true);
+	wait_for_node(&nodes[0], FL__NODE_STATUS__STATE__DOWN);
+	times = &node_of(&nodes[1])->times;
+	times->down = times->latest = (int64_t)uv_now(&loop);
+	wait_for_node(&nodes[1], FL__NODE_STATUS__STATE__DOWN);
+	later = times->silent; /* unless the probes go on */
+	assert_true(holds(has_passed_time, &later));
+	assert_false(has_empty_ring(NULL));
+	first->dispatcher->machine_port = 0;
+	assert_true(holds(has_empty_ring, NULL));
+}
+
 static void a_data_plane_that_fails_gets_no_new_connections(void **state)
 {
 	(void)state;
@@ -656,6 +684,7 @@ int main(void)
 	    TEST(the_mesh_is_everywhere_when_all_have_followed),
 	    TEST(a_restart_changes_no_ring),
 	    TEST(a_machine_that_fell_silent_waits_for_its_daemon),
+	    TEST(a_down_node_is_the_last_resort_while_its_machine_answers),
 	    TEST(a_data_plane_that_fails_gets_no_new_connections),
 	    TEST(a_ring_that_waits_for_tasks_holds_up_nobody),
 	    TEST(all_are_told_of_a_nodes_own_addresses),

@@ -151,7 +151,8 @@ static void restart_daemon(struct history *h)
 		mesh_table_behind(h->bed.table, name_of('n', i), h->behind[i]);
 	}
 	tell(&h->bed, &after);
-	assert_same_rings(&before, &after);
+	if (!h->down[node])
+		assert_same_rings(&before, &after);
 	mesh_state_clear(&before);
 	mesh_state_clear(&after);
 }
@@ -201,17 +202,28 @@ static bool is_first_choice(const struct history *h, const Fl__Task *task,
 	return !h->suspects[atoi(task->node_id + 1)] && fits(task, known);
 }
 
+/* On a down node whose machine answers. */
+static bool is_stranded(const struct history *h, const Fl__Task *task, const Fl__MeshService *known)
+{
+	const int node = atoi(task->node_id + 1);
+
+	return task_serves(task) && h->down[node] && h->behind[node] && !h->suspects[node] &&
+	       is_on(task, "in") && fits(task, known);
+}
+
 static void check_service(const struct history *h, const Fl__MeshService *known)
 {
 	const Fl__Service *service = get_service(&h->bed.c, known->id);
 	struct store_iterator i;
 	const Fl__Task *task;
-	size_t running = 0, listed = 0;
-	bool trusted = false;
+	size_t running = 0, stranded = 0, listed = 0;
+	bool trusted = false, served = false;
 
 	store_iterate_index(view(&h->bed.c), STORE_TASKS_BY_SERVICE, known->id, &i);
 	while ((task = store_next(&i))) {
 		running += can_run(h, task) && is_on(task, "in");
+		stranded += service && is_stranded(h, task, known);
+		served = served || (can_run(h, task) && wanted(task) && is_on(task, "in"));
 		trusted = trusted || (can_run(h, task) && wanted(task) && is_on(task, "in") &&
 				      is_first_choice(h, task, known));
 	}
@@ -223,13 +235,15 @@ static void check_service(const struct history *h, const Fl__MeshService *known)
 			continue;
 		listed++;
 		task = get_task(&h->bed.c, backend->task_id);
-		assert_true(task && can_run(h, task));
+		assert_true(task && (can_run(h, task) || is_stranded(h, task, known)));
 		assert_string_equal(task->node_id, backend->node_id);
-		active = service && wanted(task) && (!trusted || is_first_choice(h, task, known));
+		active = !can_run(h, task) ||
+			 (service && wanted(task) && (!trusted || is_first_choice(h, task, known)));
 		assert_int_equal(backend->state, active ? FL__MESH_BACKEND__STATE__ACTIVE
 							: FL__MESH_BACKEND__STATE__DRAIN);
 	}
-	assert_int_equal(listed, running);
+	assert_int_equal(listed, running + (served ? 0 : stranded));
+	assert_int_equal(known->ring->size > 0, service && (served || stranded));
 	assert_true(service || running); /* of one that was removed the last tasks are told */
 }
 
