@@ -105,6 +105,7 @@ class Connections:
         self._epoll, self._lock, self._closing = select.epoll(), threading.RLock(), threading.Event()
         self._thread, self._error = threading.Thread(target=self._run, daemon=True), None
         self.opened, self.longest_wait_s = 0, 0.0
+        self.answering = {}  # task: (when it first answered, when it last did)
 
     def __enter__(self):
         self._thread.start()
@@ -288,6 +289,8 @@ class Connections:
             connection.pushed += 1
         else:
             connection.answered += 1
+            now = time.monotonic()
+            self.answering[task] = (self.answering.get(task, (now,))[0], now)
             self.longest_wait_s = max(self.longest_wait_s, time.monotonic() - connection.asked_at)
             if connection.kind == "short":
                 self._close(connection)
