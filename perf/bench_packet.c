@@ -150,10 +150,10 @@ static int drive(struct bench *b, const struct packet_case *c, uint32_t mask, ui
 		 uint32_t repeat, struct packet_run *run)
 {
 	uint8_t frame[PACKET_FRAME_MAX];
-	uint32_t length = packet_frame_make(c->frame, frame);
+	uint32_t length = packet_frame_make(c, frame);
 	const bool rewrites_outer = c->effect == PACKET_SENT_ON || c->effect == PACKET_ANSWERED;
 
-	packet_plan_set(b->bed.plan, c->frame, mask, c->flows == PACKET_DRAWN, next);
+	packet_plan_set(b->bed.plan, c, mask, c->flows == PACKET_DRAWN, next);
 	return packet_bed_run(&b->bed, rewrites_outer ? b->bed.tunnel_driver : b->bed.driver, frame, length,
 			      repeat, run);
 }
@@ -239,7 +239,7 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 	int err;
 
 	/* New flows should not fill the table: an eighth of it at most. */
-	if (packet_opens_flow(c->frame) && repeat > b->o.buckets)
+	if (packet_opens_flow(c) && repeat > b->o.buckets)
 		repeat = b->o.buckets;
 	if (c->frame == PACKET_TUNNEL_WALK && repeat > WALKS_MAX)
 		repeat = WALKS_MAX;
@@ -306,7 +306,7 @@ static int measure_servers(struct bench *b, uint32_t round)
 static int measure_round(struct bench *b, uint32_t round)
 {
 	uint8_t frame[PACKET_FRAME_MAX];
-	uint32_t length = packet_frame_make(PACKET_ENTRY_ACK, frame);
+	uint32_t length = packet_frame_make(&(struct packet_case){.frame = PACKET_ENTRY_ACK}, frame);
 	struct packet_run run;
 	int err;
 
@@ -318,7 +318,7 @@ static int measure_round(struct bench *b, uint32_t round)
 	if (b->o.servers)
 		return err ? err : measure_servers(b, round);
 	for (uint32_t i = 0; i < b->case_count && !err; i++) {
-		const bool opens = packet_opens_flow(packet_cases[i].frame);
+		const bool opens = packet_opens_flow(&packet_cases[i]);
 
 		if (opens) /* anew each time: flows move between their buckets and the spill table */
 			memcpy(b->established, b->bed.l.flows, flows_size(b));

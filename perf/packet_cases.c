@@ -2,50 +2,19 @@
 #include "perf/packet_cases.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
 #include <linux/bpf.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "bpf/handover.h"
-#include "lbtables/access.h"
-#include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason.h"
 #include "lbtables/lb_verdict.h"
+#include "perf/packet_options.h"
+#include "perf/packet_world.h"
 
 enum {
-	OWN = 0xc0000201,     /* 192.0.2.1 */
-	OTHER = 0xc0000263,   /* 192.0.2.99 */
-	NODES = 0xc6336401,   /* 198.51.100.1 and on */
-	TASK = 0xac1e0002,    /* 172.30.0.2 */
-	CLIENTS = 0x0a000000, /* 10.0.0.0/8 */
-	NODE_COUNT = 10,
-	BACKEND_COUNT = 100,
-	ENTRY_PORT = 8000,
-	HOST_PORT = 8001,
-	RULE_PORT = 8002,
-	RULES_PORT = 8003,
-	HERE_PORT = 8004,
-	MOVED_PORT = 8005,
-	RATE_PORT = 8006,
-	OVER_PORT = 8007,
-	SH_PORT = 8010,
-	LC_PORT = 8011,
-	AFFINITY_PORT = 8012,
-	OFFER_PORT = 8013,
-	SSH_PORT = 22,
-	TARGET_PORT = PACKET_FLOOD_PORT,
-	VXLAN_PORT = 4789,
-	VNI = 4096,
-	TASK_IFINDEX = 1,
-	TASK_COUNT = 3, /* of HOST_PORT, HERE_PORT and MOVED_PORT */
 	TTL = 63,
 	FRAME_LENGTH = 60, /* the shortest on Ethernet, without its checksum */
 };
-
-static const uint8_t own_mac[6] = {0x02, 0, 0, 0, 0, 1}, router_mac[6] = {0x02, 0, 0, 0, 0, 2},
-		     task_mac[6] = {0x02, 0x42, 0xac, 0x1e, 0, 2},
-		     gateway_mac[6] = {0x02, 0x42, 0xac, 0x1e, 0, 1};
 
 #define ENTRY(name_, text_, frame_, flows_, goal, goal_case_)                                      \
 	{                                                                                          \
@@ -96,17 +65,7 @@ const struct packet_case packet_cases[] = {
 			     CASE_ENTRY_MANY),
     ENTRY("entry_rule", "entry, many, one prefix", PACKET_RULE_ACK, PACKET_MANY, 0, -1),
     ENTRY("entry_rules", "entry, many, 1000 prefixes", PACKET_RULES_ACK, PACKET_MANY, 0, -1),
-    ENTRY("entry_rate", "entry, SYN within a rate", PACKET_RATE_SYN, PACKET_NEW, 0, -1),
-    {.name = "entry_over",
-     .text = "entry, SYN over a rate",
-     .program = PACKET_UPLINK,
-     .frame = PACKET_OVER_SYN,
-     .flows = PACKET_HOT,
-     .effect = PACKET_SAME,
-     .verdict = XDP_DROP,
-     .reason = LB_REASON_DROP_RATE,
-     .goal_case = -1},
-    ENTRY("entry_sh", "entry, many, sh", PACKET_SH_ACK, PACKET_MANY, 0, -1),
+    PACKET_ENTRY_OPTION_CASES,
     {.name = "here_hot",
      .text = "task here, 1 flow",
      .program = PACKET_UPLINK,
@@ -120,10 +79,7 @@ const struct packet_case packet_cases[] = {
     HOST("host_many", "host side, many flows", PACKET_TUNNEL_ACK, PACKET_MANY, 150),
     HOST("host_drawn", "host side, many, by lot", PACKET_TUNNEL_ACK, PACKET_DRAWN, 0),
     HOST("host_new", "host side, new flows (SYN)", PACKET_TUNNEL_SYN, PACKET_NEW, 0),
-    HOST("host_new_lc", "host side, new, lc", PACKET_LC_SYN, PACKET_NEW, 0),
-    HOST("host_new_affinity", "host side, new, affinity", PACKET_AFFINITY_SYN, PACKET_NEW, 0),
-    SEARCH("offer", "lc, to the second node", PACKET_OFFER_SYN, PACKET_NEW,
-	   LB_REASON_SEARCH_SCHEDULER),
+    PACKET_HOST_OPTION_CASES,
     {.name = "host_cookie",
      .text = "host side, SYN cookie",
      .program = PACKET_UPLINK,
@@ -145,205 +101,6 @@ const struct packet_case packet_cases[] = {
     PEER("peer_new", "peer, new flows (SYN)", PACKET_ENTRY_SYN, PACKET_NEW, CASE_ENTRY_NEW),
 };
 const uint32_t packet_case_count = sizeof(packet_cases) / sizeof(*packet_cases) - PACKET_PEER_CASES;
-
-static void backend_mac(uint8_t mac[6], uint32_t number)
-{
-	const uint8_t m[6] = {0x02, 0x42, 10, 0, (uint8_t)(number >> 8), (uint8_t)number};
-
-	memcpy(mac, m, 6);
-}
-
-static int fill_node(struct tables *t)
-{
-	struct lb_config config = {
-	    .addrs_be = {htonl(OWN)},
-	    .vtep_be = htonl(OWN),
-	    .vni_be = htonl((uint32_t)VNI << 8),
-	    .vxlan_port_be = htons(VXLAN_PORT),
-	    .inner_mtu = 1450,
-	    .uplink_mtu = 1500,
-	    .key = {0x243f6a8885a308d3, 0x13198a2e03707344},
-	    .ticks_closed = 60,
-	    .ticks_new = 60,
-	    .ticks_udp = 180,
-	    .uplink_ifindex = 1,
-	};
-	struct lb_via vias[NODE_COUNT + 1] = {{htonl(OWN), htonl(OWN)}};
-	struct tables_node nodes[NODE_COUNT] = {0};
-	int err = tables_set_config(t, &config);
-
-	for (uint32_t n = 0; n < NODE_COUNT; n++) {
-		vias[n + 1] = (struct lb_via){htonl(NODES + n), htonl(NODES + n)};
-		nodes[n].vtep_be = htonl(NODES + n);
-		if (!err)
-			err = tables_set_next_hop(t, htonl(NODES + n), router_mac, own_mac);
-	}
-	if (!err)
-		err = tables_set_vias(t, vias, NODE_COUNT + 1);
-	return err ? err : tables_set_nodes(t, nodes, NODE_COUNT);
-}
-
-/* The clients' network is let in, and count - 1 others that are none of theirs. */
-static int take_access(struct tables *t, uint32_t count, uint16_t *name)
-{
-	const struct access_port port = {.protocol = LB_PROTO_TCP, .number = ENTRY_PORT};
-	struct access_range *allowed = calloc(count, sizeof(*allowed));
-	struct lb_access *rows = NULL;
-	uint32_t row_count;
-	int err;
-
-	if (!allowed)
-		return -ENOMEM;
-	allowed[0] = (struct access_range){CLIENTS, CLIENTS | 0xffffff};
-	for (uint32_t i = 1; i < count; i++)
-		allowed[i].first = allowed[i].last = i * 0x00400000 | 1 << 24;
-	err = access_compile(NULL, allowed, count, &port, &rows, &row_count);
-	if (!err)
-		err = tables_take_access(t, rows, row_count, name);
-	free(allowed);
-	free(rows);
-	return err;
-}
-
-static int fill_entry(struct tables *t)
-{
-	struct tables_backend backends[BACKEND_COUNT] = {0};
-	struct tables_port ports[] = {
-	    {.index = ENTRY_PORT, .target_port_be = htons(TARGET_PORT)},
-	    {.index = RULE_PORT, .target_port_be = htons(TARGET_PORT)},
-	    {.index = RULES_PORT, .target_port_be = htons(TARGET_PORT)},
-	};
-	struct tables_service service = {.name = 1,
-					 .ports = ports,
-					 .port_count = 3,
-					 .backends = backends,
-					 .backend_count = BACKEND_COUNT};
-
-	int err = take_access(t, 1, &ports[1].access);
-
-	if (!err)
-		err = take_access(t, 1000, &ports[2].access);
-	if (err)
-		return err;
-	for (uint32_t b = 0; b < BACKEND_COUNT; b++) {
-		backend_mac(backends[b].mac, b);
-		backends[b].weight = 100;
-		backends[b].vtep_be = htonl(NODES + b % NODE_COUNT);
-	}
-	err = tables_set_service(t, &service, NULL);
-	service.port_count = 1;
-	for (uint32_t port = RATE_PORT; port <= OVER_PORT && !err; port++) {
-		service.name = ports[0].index = port;
-		service.balancing = (struct balancing){.rate = port == RATE_PORT ? 1000000 : 1, .rate_prefix = 32};
-		err = tables_set_service(t, &service, NULL);
-	}
-	ports[0].index = SH_PORT;
-	service.name = SH_PORT;
-	service.balancing = (struct balancing){.scheduler = BALANCING_SH};
-	return err ? err : tables_set_service(t, &service, NULL);
-}
-
-/* Services with options, whose local task is HOST_PORT's. */
-static int fill_scheduled(struct tables *t, uint32_t task)
-{
-	static const struct {
-		uint16_t port;
-		uint32_t backend_count;
-		struct balancing balancing;
-	} services[] = {
-	    {LC_PORT, 1, {.scheduler = BALANCING_LC}},
-	    {AFFINITY_PORT, 1, {.affinity_s = 600, .affinity_prefix = 32}},
-	    {OFFER_PORT, BACKEND_COUNT, {.scheduler = BALANCING_LC}},
-	};
-	struct tables_backend backends[BACKEND_COUNT] = {{.weight = 100, .task = task}};
-	int err = 0;
-
-	memcpy(backends[0].mac, task_mac, 6);
-	for (uint32_t b = 1; b < BACKEND_COUNT; b++) {
-		backends[b] = (struct tables_backend){.weight = 100, .vtep_be = htonl(NODES)};
-		backend_mac(backends[b].mac, b);
-	}
-	for (size_t i = 0; i < sizeof(services) / sizeof(*services) && !err; i++) {
-		const struct tables_port port = {.index = services[i].port, .target_port_be = htons(TARGET_PORT)};
-		const struct tables_service service = {.name = services[i].port,
-						       .ports = &port,
-						       .port_count = 1,
-						       .backends = backends,
-						       .backend_count = services[i].backend_count,
-						       .balancing = services[i].balancing};
-
-		err = tables_set_service(t, &service, NULL);
-	}
-	return err;
-}
-
-static int fill_host(struct tables *t)
-{
-	static const uint16_t ports[TASK_COUNT] = {HOST_PORT, HERE_PORT, MOVED_PORT};
-	struct lb_task tasks[TASK_COUNT];
-	uint32_t numbers[TASK_COUNT];
-	int err;
-
-	for (uint32_t i = 0; i < TASK_COUNT; i++) {
-		tasks[i] = (struct lb_task){
-		    .addr_be = htonl(TASK + i), .ifindex = TASK_IFINDEX, .mtu = 1450, .netns = 1};
-		memcpy(tasks[i].mac, task_mac, 6);
-		memcpy(tasks[i].gateway_mac, gateway_mac, 6);
-		tasks[i].mac[5] = (uint8_t)(task_mac[5] + i);
-	}
-	err = tables_set_tasks(t, tasks, TASK_COUNT, numbers);
-	for (uint32_t i = 0; i < TASK_COUNT && !err; i++) {
-		struct tables_backend backend = {.weight = 100, .task = numbers[i]};
-		struct tables_port port = {.index = ports[i], .target_port_be = htons(TARGET_PORT)};
-		const struct tables_service service = {.name = 2 + i,
-						       .ports = &port,
-						       .port_count = 1,
-						       .backends = &backend,
-						       .backend_count = 1};
-
-		memcpy(backend.mac, tasks[i].mac, 6);
-		err = tables_set_service(t, &service, NULL);
-	}
-	return err ? err : fill_scheduled(t, numbers[0]);
-}
-
-int packet_world_fill(struct packet_bed *bed)
-{
-	union lb_backend outer;
-	int err = fill_node(bed->tables);
-
-	if (!err)
-		err = fill_entry(bed->tables);
-	if (!err)
-		err = fill_host(bed->tables);
-	if (err)
-		return err;
-	lb_make_outer(&outer, bed->l.config, htonl(NODES));
-	memcpy(outer.t.dst, router_mac, 6);
-	memcpy(outer.t.src, own_mac, 6);
-	memcpy(bed->plan->outer, &outer, sizeof(bed->plan->outer));
-	return 0;
-}
-
-/* Ids are given in the order of fill_node and fill_host. */
-static int establish(struct packet_bed *bed, uint32_t flow, uint32_t task, uint32_t via, uint16_t port)
-{
-	const uint32_t mixed = floors_mix(flow);
-	const struct lb_flow entry = {
-	    lb_flow_key(floors_client_be(mixed), floors_port_be(mixed), task, false),
-	    lb_flow_value(via, htons(port), 0, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED)};
-
-	return packet_bed_put_flow(bed, &entry, htons(TARGET_PORT));
-}
-
-int packet_world_establish(struct packet_bed *bed, uint32_t flows)
-{
-	int err = establish(bed, 0, 2, 1, HERE_PORT);
-
-	for (uint32_t flow = 0; flow < flows && !err; flow++)
-		err = establish(bed, flow, 1, 2, HOST_PORT);
-	return err;
-}
 
 static uint64_t sum_bytes(const uint8_t *p, uint32_t length)
 {
@@ -441,14 +198,14 @@ static uint32_t make_search(uint8_t *out, enum lb_step step, uint32_t origin)
 	return length;
 }
 
-uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
+uint32_t packet_frame_make(const struct packet_case *c, uint8_t *out)
 {
-	switch (kind) {
+	switch (c->frame) {
 	case PACKET_ENTRY_ACK:
-		make_segment(out, OWN, ENTRY_PORT, LB_TCP_ACK);
+		make_segment(out, OWN, c->port ? c->port : ENTRY_PORT, LB_TCP_ACK);
 		break;
 	case PACKET_ENTRY_SYN:
-		make_segment(out, OWN, ENTRY_PORT, LB_TCP_SYN);
+		make_segment(out, OWN, c->port ? c->port : ENTRY_PORT, LB_TCP_SYN);
 		break;
 	case PACKET_RULE_ACK:
 		make_segment(out, OWN, RULE_PORT, LB_TCP_ACK);
@@ -456,28 +213,13 @@ uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out)
 	case PACKET_RULES_ACK:
 		make_segment(out, OWN, RULES_PORT, LB_TCP_ACK);
 		break;
-	case PACKET_RATE_SYN:
-		make_segment(out, OWN, RATE_PORT, LB_TCP_SYN);
-		break;
-	case PACKET_OVER_SYN:
-		make_segment(out, OWN, OVER_PORT, LB_TCP_SYN);
-		break;
-	case PACKET_SH_ACK:
-		make_segment(out, OWN, SH_PORT, LB_TCP_ACK);
-		break;
 	case PACKET_HERE_ACK:
 		make_segment(out, OWN, HERE_PORT, LB_TCP_ACK);
 		break;
 	case PACKET_TUNNEL_ACK:
-		return make_tunnel(out, HOST_PORT, LB_TCP_ACK);
+		return make_tunnel(out, c->port ? c->port : HOST_PORT, LB_TCP_ACK);
 	case PACKET_TUNNEL_SYN:
-		return make_tunnel(out, HOST_PORT, LB_TCP_SYN);
-	case PACKET_LC_SYN:
-		return make_tunnel(out, LC_PORT, LB_TCP_SYN);
-	case PACKET_AFFINITY_SYN:
-		return make_tunnel(out, AFFINITY_PORT, LB_TCP_SYN);
-	case PACKET_OFFER_SYN:
-		return make_tunnel(out, OFFER_PORT, LB_TCP_SYN);
+		return make_tunnel(out, c->port ? c->port : HOST_PORT, LB_TCP_SYN);
 	case PACKET_TUNNEL_FLOOD:
 		return make_flood(out);
 	case PACKET_TUNNEL_MOVED:
@@ -507,13 +249,13 @@ static uint32_t frame_block(enum packet_frame kind)
 	return kind >= PACKET_TUNNEL_ACK && kind <= PACKET_TUNNEL_WALK ? (uint32_t)LB_OUTER_LEN : 0;
 }
 
-void packet_plan_set(struct floors_plan *plan, enum packet_frame kind, uint32_t mask, bool draw,
+void packet_plan_set(struct floors_plan *plan, const struct packet_case *c, uint32_t mask, bool draw,
 		     uint32_t next)
 {
 	uint8_t frame[PACKET_FRAME_MAX];
 
-	plan->length = packet_frame_make(kind, frame);
-	plan->at = frame_block(kind);
+	plan->length = packet_frame_make(c, frame);
+	plan->at = frame_block(c->frame);
 	plan->mask = mask;
 	plan->draw = draw;
 	plan->next = next;
@@ -624,7 +366,7 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 	uint8_t in[PACKET_FRAME_MAX], *block;
 	const uint8_t *p = run->frame;
 
-	length = packet_frame_make(c->frame, in);
+	length = packet_frame_make(c, in);
 	block = in + frame_block(c->frame);
 	lb_store32(block + LB_ETH_LEN + 12, floors_client_be(mixed));
 	lb_store16(block + LB_ETH_LEN + LB_IP_MIN, floors_port_be(mixed));

@@ -18,15 +18,9 @@ enum packet_frame {
 	PACKET_ENTRY_SYN,
 	PACKET_RULE_ACK,  /* to a port that a prefix of clients may reach */
 	PACKET_RULES_ACK, /* or one of 1,000 */
-	PACKET_RATE_SYN,  /* to a service with a rate limit that no client reaches */
-	PACKET_OVER_SYN,  /* to one with a rate of 1 */
-	PACKET_SH_ACK,    /* to a service with scheduler=sh */
 	PACKET_HERE_ACK,  /* to a port whose task is here */
 	PACKET_TUNNEL_ACK,
 	PACKET_TUNNEL_SYN,
-	PACKET_LC_SYN,       /* with scheduler=lc, and one task, which is here */
-	PACKET_AFFINITY_SYN, /* with affinity, likewise */
-	PACKET_OFFER_SYN,    /* with scheduler=lc, and further tasks on another node */
 	PACKET_TUNNEL_FLOOD, /* a SYN with Linux's options, while the task wants cookies */
 	PACKET_TUNNEL_MOVED, /* of a connection that a task of another node has */
 	PACKET_TUNNEL_FOUND, /* the same, back from that node: it leaves the redirect */
@@ -60,6 +54,7 @@ struct packet_case {
 	const char *name, *text;
 	enum packet_program program;
 	enum packet_frame frame;
+	uint16_t port; /* of a service with options (packet_options.h); 0: the frame's own */
 	enum packet_flows flows;
 	enum packet_effect effect;
 	uint32_t verdict; /* enum xdp_action */
@@ -78,19 +73,19 @@ int packet_world_fill(struct packet_bed *bed);
 /* So many established flows for HOST_PORT's task, and one for HERE_PORT's. 0 or a negative errno. */
 int packet_world_establish(struct packet_bed *bed, uint32_t flows);
 
-/* Does each such frame make a flow? */
-static inline bool packet_opens_flow(enum packet_frame kind)
+/* Does each of its frames make a flow? */
+static inline bool packet_opens_flow(const struct packet_case *c)
 {
-	return kind >= PACKET_TUNNEL_SYN && kind <= PACKET_AFFINITY_SYN;
+	return c->frame == PACKET_TUNNEL_SYN && c->effect == PACKET_DELIVERED;
 }
 
 /* The task of PACKET_TUNNEL_FLOOD, and its port. */
 enum { PACKET_FLOOD_TASK = 1, PACKET_FLOOD_PORT = 80 };
 
 /* A frame as it is before the driver gives it a flow; returns its length. */
-uint32_t packet_frame_make(enum packet_frame kind, uint8_t *out);
+uint32_t packet_frame_make(const struct packet_case *c, uint8_t *out);
 /* Lets the driver start frames of this kind over and over. */
-void packet_plan_set(struct floors_plan *plan, enum packet_frame kind, uint32_t mask, bool draw,
+void packet_plan_set(struct floors_plan *plan, const struct packet_case *c, uint32_t mask, bool draw,
 		     uint32_t next);
 
 /* Is this what the case's program makes of a flow's frame? NULL, or what is wrong. */

@@ -219,7 +219,7 @@ static struct stream stream_of(enum packet_frame kind, uint16_t port, uint32_t m
 {
 	struct stream s = {.mask = mask, .next = next};
 
-	s.length = packet_frame_make(kind, s.frame);
+	s.length = packet_frame_make(&(struct packet_case){.frame = kind}, s.frame);
 	if (port)
 		lb_store16(s.frame + LB_AT_L4 + LB_L4_DPORT, htons(port));
 	return s;
@@ -230,7 +230,8 @@ static int drive(struct packet_bed *bed, enum packet_program program, const stru
 {
 	const int err = packet_bed_aim(bed, program);
 
-	packet_plan_set(bed->plan, PACKET_ENTRY_ACK, s->mask, false, s->next + skip);
+	packet_plan_set(bed->plan, &(struct packet_case){.frame = PACKET_ENTRY_ACK}, s->mask, false,
+			s->next + skip);
 	memcpy(bed->plan->block, s->frame, FLOORS_BLOCK);
 	return err ? err : packet_bed_run(bed, bed->driver, s->frame, s->length, repeat, run);
 }
