@@ -329,45 +329,66 @@ static inline int put(struct box *box, uint64_t key, uint64_t value, struct answ
 	return err;
 }
 
+/* Members that get no CPU for an election timeout lose their leader at any moment. So these helpers ask again, as a
+ * client does. */
+static inline bool met_election(int err)
+{
+	return err == RAFT_NOT_LEADER || err == RAFT_UNKNOWN;
+}
+
+/* The outcome of a call that returned err. */
+static inline int outcome_of(int err, const struct answers *answers)
+{
+	assert_int_equal(answers->count, 0); /* never out of the call */
+	if (err) {
+		uv_run(&loop, UV_RUN_ONCE);
+		return err;
+	}
+	wait_for(answers->count == 1);
+	return answers->err;
+}
+
 static inline void put_and_wait(uint64_t key, uint64_t value)
 {
-	struct answers answers = {0};
-	const int before = answers.count;
+	int err;
 
-	assert_int_equal(put(leader(), key, value, &answers), 0);
-	assert_int_equal(answers.count, before); /* never out of the call */
-	wait_for(answers.count == 1);
-	assert_int_equal(answers.err, 0);
+	do {
+		struct answers answers = {0};
+
+		err = outcome_of(put(leader(), key, value, &answers), &answers);
+	} while (met_election(err));
+	assert_int_equal(err, 0);
 }
 
 static inline uint64_t read_key(struct box *box, uint64_t key)
 {
-	struct answers answers = {0};
+	int err;
 
-	wait_for(raft_node_leader(box->node));
-	assert_int_equal(raft_node_read(box->node, answered, &answers), 0);
-	wait_for(answers.count == 1);
-	assert_int_equal(answers.err, 0);
+	do {
+		struct answers answers = {0};
+
+		wait_for(raft_node_leader(box->node));
+		err = outcome_of(raft_node_read(box->node, answered, &answers), &answers);
+	} while (met_election(err));
+	assert_int_equal(err, 0);
 	return kv_store_get(box->store, key);
 }
 
 static inline void change(enum raft_change_type type, const struct box *box)
 {
 	struct raft_change wanted = {.type = type, .member = {.id = box->id}};
-	struct answers answers = {0};
-	bool asked = false;
+	bool may_be_done = false;
+	int err;
 
 	strcpy(wanted.member.address, box->address);
-	while (!asked) {
-		const int err = raft_node_change(leader()->node, &wanted, answered, &answers);
+	do {
+		struct answers answers = {0};
 
-		/* The learner is behind, or an election came in between. */
-		assert_true(!err || err == RAFT_NOT_YET || err == RAFT_NOT_LEADER);
-		asked = !err;
-		uv_run(&loop, UV_RUN_ONCE);
-	}
-	wait_for(answers.count == 1);
-	assert_int_equal(answers.err, 0);
+		err = outcome_of(raft_node_change(leader()->node, &wanted, answered, &answers), &answers);
+		may_be_done |= err == RAFT_UNKNOWN;
+	} while (met_election(err) || err == RAFT_NOT_YET || (may_be_done && err == RAFT_BUSY));
+	if (!may_be_done || err != RAFT_INVALID) /* else the next leader has committed the first attempt */
+		assert_int_equal(err, 0);
 }
 
 /* -- set-up ------------------------------------------------------------------------------------ */
@@ -421,14 +442,20 @@ static inline int tear_down(void **state)
 /* Writes enough for a few snapshots. */
 static inline void write_much(void)
 {
-	struct answers answers = {0};
+	enum { BATCH = 100 };
 
-	for (uint64_t i = 0; i < 2000; i++) {
-		assert_int_equal(put(leader(), i, i + 1, &answers), 0);
-		if (i % 100 == 99)
-			wait_for(answers.count == (int)i + 1);
+	for (uint64_t first = 0; first < 2000;) {
+		struct box *leads = leader();
+		struct answers answers = {0};
+
+		for (uint64_t i = first; i < first + BATCH; i++)
+			assert_int_equal(put(leads, i, i + 1, &answers), 0);
+		wait_for(answers.count == BATCH);
+		if (answers.errors)
+			assert_true(met_election(answers.err));
+		else
+			first += BATCH;
 	}
-	assert_int_equal(answers.errors, 0);
 }
 
 static inline void reopen_with_small_snapshots(void)
