@@ -96,16 +96,6 @@ static int switch_ipv6_off(const char *name)
 	return write(fd, "1", 1) == 1 ? 0 : -errno;
 }
 
-/* The node's SYN cookies carry the client's options in a timestamp, which the task's kernel reads right only without
- * its random offset (lbtables/lb_listener.h). The data plane notices if this fails. */
-static void switch_timestamp_offsets_off(void)
-{
-	AUTO_FD int fd = open("/proc/sys/net/ipv4/tcp_timestamps", O_WRONLY | O_CLOEXEC);
-
-	if (fd >= 0)
-		(void)!write(fd, "2", 1);
-}
-
 static int add_routes(struct making *at, unsigned int number, int inside, const uint8_t gateway[6])
 {
 	const struct network_link *link = &at->plan->links[number];
@@ -182,8 +172,6 @@ static int enter(struct making *at, const char *path)
 	at->control = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (at->namespace_ < 0 || at->control < 0)
 		return -errno;
-	if (at->plan->publishes)
-		switch_timestamp_offsets_off();
 	rc = netlink_open(&at->task);
 	return rc < 0 ? rc : netlink_link_up(&at->task, LOOPBACK);
 }

@@ -47,7 +47,6 @@ struct network_plan {
 	const char *task_id;
 	struct network_link links[NETWORK_LINKS_MAX];
 	unsigned int link_count;
-	bool publishes; /* a link leads to published ports */
 };
 
 /* The node's side of a task's link: "fl", the beginning of its ID, the link's number. */

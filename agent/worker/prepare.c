@@ -165,7 +165,6 @@ int task_plan(const struct task *task, struct network_plan *plan)
 			name_link(network, &plan->links[plan->link_count]);
 		plan->link_count++;
 	}
-	plan->publishes = ingress >= 0;
 	return ingress;
 }
 

@@ -34,12 +34,13 @@ class FloodsTest(Swarm):
         client.own(DEAF)
         client.run(["nft", f"table ip deaf {{ chain in {{ type filter hook input priority 0; ip daddr {DEAF} drop; }}; }}"])
         self.docker("service", "create", "--detach", "--name=web", f"--publish={WEB}:80", "--label=fairlead.lb.syn-cookies=20",
-                    "--constraint=node.hostname==host2", f"--sysctl=net.core.somaxconn={BACKLOG}", "nginx")
+                    "--constraint=node.hostname==host2", f"--sysctl=net.core.somaxconn={BACKLOG}",
+                    "--sysctl=net.ipv4.tcp_timestamps=2", "nginx")
         task = self.serving("web")
         wait_for(lambda: not client.flows(f"{self.manager.ip}:{WEB}", 1, wait_ms=1000).errors, 30, "the service answers")
 
         wait_for(lambda: self.knock() or reasons(backend).get("syn_cookie_sent", 0) >= SYNS, 30,
-                 "the node answers SYNs with timestamps, so it has set the task's sysctl")
+                 "the node answers SYNs with timestamps")
         self.assertIn(client.ip, wait_for(lambda: self.connect_by_cookie(backend), 30, "a client connects by cookie"))
 
         self.docker("service", "update", "--detach", "--label-add=fairlead.lb.rate=2,/25", "web")

@@ -107,15 +107,6 @@ static void without_a_gateway(void **state)
 	assert_hides(IN_TASK "ip route", "default");
 }
 
-static void timestamps_have_no_offset_behind_published_ports(void **state)
-{
-	(void)state;
-	plan.publishes = true;
-	make();
-	assert_shows(IN_TASK "cat /proc/sys/net/ipv4/tcp_timestamps", "2");
-	assert_shows("cat /proc/sys/net/ipv4/tcp_timestamps", "1");
-}
-
 static void no_links(void **state)
 {
 	(void)state;
@@ -245,7 +236,6 @@ int main(void)
 	    CASE(links_addresses_and_routes),
 	    CASE(without_a_gateway),
 	    CASE(no_links),
-	    CASE(timestamps_have_no_offset_behind_published_ports),
 	    CASE(an_interface_that_is_there),
 	    CASE(nothing_stays_of_a_failure),
 	    CASE(until_its_clients_have_all),
