@@ -105,7 +105,7 @@ class Connections:
         self._epoll, self._lock, self._closing = select.epoll(), threading.RLock(), threading.Event()
         self._thread, self._error = threading.Thread(target=self._run, daemon=True), None
         self.opened, self.longest_wait_s = 0, 0.0
-        self.answering = {}  # task: (when it first answered, when it last did)
+        self.accepting = {}  # task: (when its first connection began, when its last one did)
 
     def __enter__(self):
         self._thread.start()
@@ -282,15 +282,15 @@ class Connections:
             self._fail(connection, "closed")
 
     def _take(self, connection, task, pushed):
-        connection.task = connection.task or task
+        if not connection.task:
+            first, last = self.accepting.get(task, (connection.asked_at,) * 2)
+            connection.task, self.accepting[task] = task, (first, max(last, connection.asked_at))
         if task != connection.task:
             self._fail(connection, "answered by another task")
         elif pushed:
             connection.pushed += 1
         else:
             connection.answered += 1
-            now = time.monotonic()
-            self.answering[task] = (self.answering.get(task, (now,))[0], now)
             self.longest_wait_s = max(self.longest_wait_s, time.monotonic() - connection.asked_at)
             if connection.kind == "short":
                 self._close(connection)
