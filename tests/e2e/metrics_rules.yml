@@ -100,6 +100,26 @@ tests:
       - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 15m
         exp_samples: [{labels: '{alertname="FairleadSearchBudgetExhausted",instance="host1"}', value: 1}]
+  - name: FairleadAddressUnannounced
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_address_announced{instance="host1", address="10.0.0.8", announce="arp"}', values: 1 1 0x10}
+      - {series: 'fairlead_address_announced{instance="host2", address="10.0.0.8", announce="arp"}', values: 0 0 0 1x9}
+      - {series: 'fairlead_address_announced{instance="host1", address="10.0.0.9", announce="arp"}', values: 1 1 0x10}
+      - {series: 'fairlead_address_announced{instance="host2", address="10.0.0.9", announce="arp"}', values: 0x12}
+    promql_expr_test:
+      - expr: count by (alertname, address) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadAddressUnannounced",address="10.0.0.9"}', value: 1}]
+  - name: FairleadAddressConflict
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_address_conflict{instance="host1", address="10.0.0.8", announce="arp"}', values: 1 1 0x14}
+      - {series: 'fairlead_address_conflict{instance="host1", address="10.0.0.9", announce="arp"}', values: 1x16}
+    promql_expr_test:
+      - expr: count by (alertname, address) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadAddressConflict",address="10.0.0.9"}', value: 1}]
   - name: FairleadSynFlood
     interval: 1m
     input_series:

@@ -75,6 +75,22 @@ groups:
           description: >-
             A burst after a large change ends by itself. If it lasts, stray TCP packets flood a published port: find
             their sources with `fairlead watch`, and block them in access.rules or upstream.
+      - alert: FairleadAddressUnannounced
+        expr: sum by (address, announce) (fairlead_address_announced) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node announces {{ $labels.address }}"
+          description: >-
+            Clients may not reach the address. `fairlead addresses` shows each node's reason. The alert also fires if the
+            holder gives no metrics.
+      - alert: FairleadAddressConflict
+        expr: max by (address) (fairlead_address_conflict) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Another machine answers ARP for {{ $labels.address }}"
+          description: "`fairlead addresses` shows its MAC. Remove the address there."
       - alert: FairleadSynFlood
         expr: rate(fairlead_packets_total{verdict=~"syn_cookie_sent|syn_cookie_declined"}[5m]) > 10
         labels: {severity: warning}
