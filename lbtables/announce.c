@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "lbtables/announce.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "lbtables/lb_hash.h"
@@ -126,4 +127,31 @@ void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_anno
 	/* The kernel may have yielded since the tick. */
 	lb_write_arp_request(frame, entry, term && kind == ANNOUNCE_SEND_ANNOUNCEMENT ? entry->addr_be : 0);
 	lb_write_tag(frame, table, term, now_ms);
+}
+
+uint32_t announce_room(uint32_t nodes)
+{
+	return nodes > ANNOUNCE_VIAS_MAX / LB_ANNOUNCED_MAX ? ANNOUNCE_VIAS_MAX / nodes : LB_ANNOUNCED_MAX;
+}
+
+void announce_tally_add(struct announce_tally *tally, const struct balancing *options)
+{
+	for (uint32_t a = 0; options->announce && a < options->address_count; a++) {
+		uint32_t i = 0;
+
+		while (i < tally->count && tally->addresses_be[i] != options->addresses_be[a])
+			i++;
+		if (i == tally->count && i <= LB_ANNOUNCED_MAX)
+			tally->addresses_be[tally->count++] = options->addresses_be[a];
+	}
+}
+
+int announce_tally_check(const struct announce_tally *tally, uint32_t nodes, struct error *error)
+{
+	if (tally->count <= announce_room(nodes))
+		return 0;
+	return error_set(error, -EINVAL,
+			 "the services would announce more than %u addresses, the limit for %u node%s; "
+			 "let services share an address",
+			 announce_room(nodes), nodes, nodes == 1 ? "" : "s");
 }

@@ -8,11 +8,13 @@
  * Two holders are harmless, because every node forwards every packet to the same task. No holder is an
  * outage. So nothing expires: a holder keeps its address until it hears a claim that beats its own.
  */
+#include "lbtables/balancing.h"
 #include "lbtables/lb_announce.h"
 
 enum {
 	ANNOUNCE_TICK_MS = 100,
 	ANNOUNCE_READY_MS = 10000, /* the other nodes wait this long for a holder's daemon */
+	ANNOUNCE_VIAS_MAX = 4096,  /* addresses times nodes: each pair takes an entry of the index */
 };
 
 /* Of one address; all zeros at first. Counts are in ticks, so a daemon that was paused concludes nothing. */
@@ -37,4 +39,15 @@ void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_anno
 uint32_t announce_holder(const struct lb_announce *table, const struct lb_announced *entry, uint64_t now_ms);
 /* Has a machine outside the cluster claimed the address lately? */
 bool announce_has_foreign(const struct lb_announced *entry, uint64_t now_ms);
+
+/* How many addresses so many nodes can announce. */
+uint32_t announce_room(uint32_t nodes);
+
+/* The different addresses that services announce, up to one too many. All zeros at first. */
+struct announce_tally {
+	uint32_t count, addresses_be[LB_ANNOUNCED_MAX + 1];
+};
+void announce_tally_add(struct announce_tally *tally, const struct balancing *options);
+/* -EINVAL: they are too many for so many nodes. */
+int announce_tally_check(const struct announce_tally *tally, uint32_t nodes, struct error *error);
 #endif

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/announce.h"
+
 /* Somebody, somewhere in the file, says that something is theirs. */
 struct claim {
 	uint64_t key;     /* what is claimed */
@@ -241,11 +243,16 @@ static bool is_answered(const struct mesh *mesh, uint32_t address_be)
 /* Announced addresses need no other entry. */
 static int check_service_addresses(const struct mesh *mesh, const char *file, struct error *error)
 {
+	struct announce_tally announced = {0};
 	char text[INET_ADDRSTRLEN];
+	struct error problem;
 
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct balancing *options = &mesh->services[i].balancing;
 
+		announce_tally_add(&announced, options);
+		if (announce_tally_check(&announced, mesh->node_count, &problem))
+			return error_set(error, -EINVAL, "%s: services[%u].addresses: %s", file, i, problem.message);
 		for (uint32_t a = 0; !options->announce && a < options->address_count; a++)
 			if (!is_answered(mesh, options->addresses_be[a]))
 				return error_set(error, -EINVAL,

@@ -38,7 +38,7 @@ static uint32_t collect(const struct dp_mesh *mesh, struct announce_item *items)
 
 static void merge_and_limit(struct announce_list *list, uint32_t count, uint32_t nodes)
 {
-	const uint32_t room = ANNOUNCE_VIAS_MAX / nodes < LB_ANNOUNCED_MAX ? ANNOUNCE_VIAS_MAX / nodes : LB_ANNOUNCED_MAX;
+	const uint32_t room = announce_room(nodes);
 	uint32_t kept = 0;
 
 	qsort(list->items, count, sizeof(*list->items), compare_items);

@@ -6,10 +6,7 @@
  * an address whether or not it announces it, so a takeover changes no table. Pure.
  */
 #include "dataplane/dataplane.h"
-#include "lbtables/lb_announce.h"
-
-/* Addresses times nodes: each pair is a via, and takes an entry of the index. */
-enum { ANNOUNCE_VIAS_MAX = 4096 };
+#include "lbtables/announce.h"
 
 struct announce_item {
 	uint32_t addr_be;

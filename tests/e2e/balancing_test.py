@@ -89,6 +89,21 @@ class BalancingTest(Swarm):
                 done.set()
             loading.result()
 
+    def test_announced_addresses_are_limited(self):
+        engine = self.manager.engine
+
+        def create(number):
+            """Without a port the nodes announce nothing."""
+            addresses = ",".join(f"198.18.{number}.{i}" for i in range(1, 9))
+            status, answer = engine.ask("POST", "/services/create", {
+                "Name": f"many{number}", "Labels": {"fairlead.lb.address": addresses, "fairlead.lb.announce": "route"},
+                "TaskTemplate": {"ContainerSpec": {"Image": "nginx"}}, "Mode": {"Replicated": {"Replicas": 0}}})
+            self.addCleanup(engine.ask, "DELETE", f"/services/many{number}")
+            return answer.get("message", status)
+        self.assertEqual([create(number) for number in range(32)], [201] * 32)
+        self.assertIn("more than 256 addresses", create(32))
+        self.update("--lb-address", "198.18.33.1", "many0")
+
     def test_canary(self):
         def begin():
             self.create("next", "--hostname", "next", "--constraint", "node.hostname==host2",

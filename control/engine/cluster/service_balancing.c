@@ -5,6 +5,7 @@
 
 #include "control/engine/cluster/service_spec.h"
 #include "control/store/balancing.h"
+#include "lbtables/announce.h"
 
 static int check_placing(const Fl__ContainerSpec *container, struct error *problem)
 {
@@ -64,10 +65,34 @@ int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *prob
 	return !rc && spec->endpoint_spec ? check_endpoint(spec->endpoint_spec, options, problem) : rc;
 }
 
+/* A service may keep its addresses, although nodes that joined later have lowered the limit. */
+static int check_announced(const struct store_view *view, const char *name, const struct balancing *options,
+			   struct error *problem)
+{
+	const Fl__Service *old = options->announce && name ? service_named(view, name) : NULL, *service;
+	const struct balancing before = service_balancing(old ? old->spec : NULL);
+	struct announce_tally tally = {0};
+	struct store_iterator services;
+
+	if (!options->announce ||
+	    (before.announce && !memcmp(before.addresses_be, options->addresses_be, sizeof(before.addresses_be))))
+		return 0;
+	announce_tally_add(&tally, options);
+	store_iterate(view, STORE_SERVICE, &services);
+	while ((service = store_next(&services))) {
+		const struct balancing others = service_balancing(service == old ? NULL : service->spec);
+
+		announce_tally_add(&tally, &others);
+	}
+	return announce_tally_check(&tally, (uint32_t)store_count(view, STORE_NODE), problem);
+}
+
 int service_spec_check_in_cluster(const struct store_view *view, const Fl__ServiceSpec *spec,
 				  struct error *problem)
 {
 	const struct balancing options = service_balancing(spec);
 
-	return balancing_check_nodes(view, &options, problem) ?: service_spec_check_canaries(view, spec, problem);
+	return balancing_check_nodes(view, &options, problem)
+		   ?: check_announced(view, spec->name, &options, problem)
+		   ?: service_spec_check_canaries(view, spec, problem);
 }

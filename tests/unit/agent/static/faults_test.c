@@ -367,12 +367,31 @@ static void allow_faults(void **state)
 	check_faults(faults, sizeof(faults) / sizeof(faults[0]));
 }
 
+static void too_many_announced_addresses(void **state)
+{
+	char services[16384] = "{'node': 'a', 'uplink': 'eth0', 'key': '000102030405060708090a0b0c0d0e0f', "
+			       "'nodes': [{'name': 'a', 'vtep': '10.0.0.1'}], 'services': [";
+	const struct fault fault = {"", services,
+				    "services[32].addresses: the services would announce more than 256"};
+
+	(void)state;
+	for (int i = 0; i <= 32; i++) {
+		sprintf(strchr(services, 0), "{'name': 's%d', 'announce': 'route', 'addresses': [", i);
+		for (int a = 1; a <= 8; a++)
+			sprintf(strchr(services, 0), "'198.18.%d.%d'%s", i, a, a < 8 ? "," : "");
+		sprintf(strchr(services, 0), "], 'ports': [{'published': 80, 'target': 80}], 'backends': []},");
+	}
+	strcpy(strrchr(services, ','), "]}");
+	check_faults(&fault, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(syntax_faults),         cmocka_unit_test(top_faults),
 	    cmocka_unit_test(node_faults),           cmocka_unit_test(address_faults),
 	    cmocka_unit_test(service_faults),        cmocka_unit_test(backend_faults),
+	    cmocka_unit_test(too_many_announced_addresses),
 	    cmocka_unit_test(names_first_duplicate), cmocka_unit_test(allow_faults),
 	};
 
