@@ -22,6 +22,11 @@ enum {
 	LB_CONN_CROWDED = 5, /* with fewer entries in the first group, the second is not considered */
 };
 
+lb_inline uint64_t lb_conn_hash(const struct lb_director *director, const struct lb_conn *key)
+{
+	return lb_flow_hash_words(director->secret, key->addrs, (key->word & LB_CONN_KIND) << 32 | key->ports);
+}
+
 lb_inline uint64_t lb_conn_tag(uint64_t hash)
 {
 	return hash >> 57 | 0x80;
@@ -96,7 +101,7 @@ lb_inline int lb_conn_find_but(struct lb_env *env, struct lb_lookup *l, uint32_t
 
 	if (!director)
 		return 0;
-	l->hash = lb_flow_hash_words(director->secret, l->conn.addrs, (l->conn.word & LB_CONN_KIND) << 32 | l->conn.ports);
+	l->hash = lb_conn_hash(director, &l->conn);
 	return lb_conn_search(env, lb_conn_group(director, l->hash, 0), l, skip) ||
 	       lb_conn_search(env, lb_conn_group(director, l->hash, 1), l, skip);
 }

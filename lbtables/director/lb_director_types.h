@@ -35,6 +35,9 @@ struct lb_director {
 	uint16_t shared_first, shared_count;
 	uint32_t reserves;    /* the writer has made those reserved local ports */
 	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
+	/* The dpdk driver's: every server lies behind the uplink and takes packets of this length. 0: not so. */
+	uint32_t steer_mtu;
+	uint32_t reserved;
 	/* The data plane sets a bit for the address and port of each server whose replies it translates. */
 	uint64_t filter[LB_SERVER_FILTER_WORDS];
 };
