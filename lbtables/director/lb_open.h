@@ -21,7 +21,8 @@ lb_inline void lb_director_count(struct lb_env *env, uint32_t reason)
 	struct lb_director_counters *c;
 
 	if (reason < LB_DIRECTOR_REASON_FIRST) {
-		lb_env_count(env, (enum lb_reason)reason);
+		__asm__("" : "+r"(reason)); /* keeps the mask: Linux 6.1 may see the comparison on another copy */
+		lb_env_count(env, (enum lb_reason)(reason % LB_DIRECTOR_REASON_FIRST));
 		return;
 	}
 	c = lb_env_director_counters(env);
