@@ -441,9 +441,7 @@ void checks_revert(struct checks *checks)
 
 int checks_validate(const struct check_spec *spec, struct error *error)
 {
-	struct check_user user;
-
-	return spec ? check_request_resolve(&spec->request, &user, error) : 0;
+	return spec ? check_request_validate(&spec->request, error) : 0;
 }
 
 bool checks_usable(const struct checks *checks, const char *service, struct in_addr address,

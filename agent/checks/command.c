@@ -4,7 +4,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -41,15 +40,6 @@ static void launch_init(struct launch *launch, const struct check_attempt *attem
 	snprintf(launch->home, sizeof(launch->home), "HOME=%s", launch->user->home);
 }
 
-static bool become(const struct check_user *user)
-{
-	if (user->uid == geteuid())
-		return true;
-	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-	return !setgroups((size_t)user->group_count, user->groups) && !setgid(user->gid) &&
-	       !setuid(user->uid);
-}
-
 /* Undoes what the daemon has set for itself. */
 static void reset_process(void)
 {
@@ -82,7 +72,7 @@ static _Noreturn void run_child(const struct launch *launch, int output, int sta
 	if (setsid() >= 0 && open("/dev/null", O_RDONLY) == STDIN_FILENO &&
 	    dup2(output, STDOUT_FILENO) >= 0 && dup2(output, STDERR_FILENO) >= 0 &&
 	    !fcntl(STDOUT_FILENO, F_SETFL, 0) && !close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) &&
-	    !chdir("/") && become(launch->user) && !prctl(PR_SET_PDEATHSIG, SIGKILL) &&
+	    !chdir("/") && check_user_become(launch->user) && !prctl(PR_SET_PDEATHSIG, SIGKILL) &&
 	    getppid() == launch->parent) {
 		reset_process();
 		execve(launch->arguments[0], (char *const *)launch->arguments,

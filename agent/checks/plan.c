@@ -6,7 +6,9 @@
 #include <pwd.h>
 #include <search.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 
 #include "control/base/cleanup.h"
 
@@ -48,8 +50,8 @@ static int require_file(const char *noun, const char *path, int mode, struct err
 	return 0;
 }
 
-int check_request_resolve(const struct check_request *request, struct check_user *user,
-			  struct error *error)
+static int resolve(const struct check_request *request, struct check_user *user,
+		   struct error *error)
 {
 	int rc;
 
@@ -59,6 +61,46 @@ int check_request_resolve(const struct check_request *request, struct check_user
 		return 0;
 	rc = require_file("program", (const char *)request->command.bytes, X_OK, error);
 	return rc < 0 ? rc : resolve_user(request->user, user, error);
+}
+
+bool check_user_become(const struct check_user *user)
+{
+	if (user->uid == geteuid())
+		return true;
+	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+	return !setgroups((size_t)user->group_count, user->groups) && !setgid(user->gid) &&
+	       !setuid(user->uid);
+}
+
+/* A script below /root is the usual mistake. Only root can ask on behalf of another user. */
+static int require_permission(const struct check_request *request, const struct check_user *user,
+			      struct error *error)
+{
+	const char *program = (const char *)request->command.bytes;
+	int status = 0;
+	pid_t child;
+
+	if (request->type != CHECK_COMMAND || geteuid())
+		return 0;
+	child = fork();
+	if (child == 0)
+		_exit(check_user_become(user) && !access(program, X_OK) ? 0 : errno);
+	if (child < 0 || waitpid(child, &status, 0) < 0 || !WIFEXITED(status) ||
+	    !WEXITSTATUS(status))
+		return 0;
+	return error_set(
+	    error, -WEXITSTATUS(status),
+	    "the check's user %s cannot run %s: %s; move the program, change its mode, or set "
+	    "\"user\"",
+	    request->user, program, strerror(WEXITSTATUS(status)));
+}
+
+int check_request_validate(const struct check_request *request, struct error *error)
+{
+	struct check_user user = {0};
+	const int rc = resolve(request, &user, error);
+
+	return rc < 0 ? rc : require_permission(request, &user, error);
 }
 
 /* FNV-1a. */
@@ -83,9 +125,10 @@ static int by_spec(const void *a, const void *b)
 static int add(void **plans, struct check_plan *plan, struct error *error)
 {
 	const struct check_request *request = &plan->spec.request;
-	int rc =
-	    request->regex[0] ? check_pattern_compile(request->regex, &plan->pattern, error) : 0;
+	int rc = require_permission(request, &plan->user, error);
 
+	if (rc == 0 && request->regex[0])
+		rc = check_pattern_compile(request->regex, &plan->pattern, error);
 	if (rc < 0)
 		return rc;
 	plan->digest = digest_add(UINT64_C(0xcbf29ce484222325), request, sizeof(*request));
@@ -107,7 +150,7 @@ int check_plan_get(void **plans, const struct check_spec *spec, struct check_pla
 	memcpy(&made->spec, spec, sizeof(*spec));
 	made->spec.request.address.s_addr = 0;
 	made->spec.request.port = 0;
-	rc = check_request_resolve(&spec->request, &made->user, error);
+	rc = resolve(&spec->request, &made->user, error);
 	if (rc < 0)
 		return rc;
 	known = tfind(made, plans, by_spec);

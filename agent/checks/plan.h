@@ -25,9 +25,11 @@ struct check_plan {
 	unsigned int references;
 };
 
-/* Asks the machine for the request's program, CA file and user. Sets *user for a command. */
-int check_request_resolve(const struct check_request *request, struct check_user *user,
-			  struct error *error);
+/* In a forked child. False sets errno. */
+bool check_user_become(const struct check_user *user);
+
+/* Whether this machine has the request's CA file, or its program and a user that may run it. */
+int check_request_validate(const struct check_request *request, struct error *error);
 
 /* Finds or adds the plan in `plans`, a tree of tsearch(3), and takes a reference. */
 int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan,

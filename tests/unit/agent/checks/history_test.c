@@ -14,7 +14,7 @@
 #include "agent/checks/runner.h"
 #include "control/base/nanoseconds.h"
 
-enum { SERVICES = 3, HOSTS = 4, ROOM = 3, CROWD = 1000 };
+enum { SERVICES = 3, HOSTS = 4, ROOM = 1, CROWD = 1000 };
 /* What a service says of a host. */
 enum listing { TCP, HTTP, COMMAND, REQUESTS, UNCHECKED = REQUESTS, ABSENT, LISTINGS };
 enum behaviour { ANSWERS, REFUSES, SILENT, NODE_TROUBLE, BEHAVIOURS };
@@ -289,7 +289,7 @@ static void assert_usable_as(const struct model *expected)
 			    expected->usable[service][host]);
 }
 
-/* Commands may have to wait for their turn, so they have no deadline. */
+/* Commands may have to wait for their turn, so they get more time. */
 static void assert_in_time(void)
 {
 	const struct check_timing *timing = &model.timing;
@@ -300,12 +300,14 @@ static void assert_in_time(void)
 		    timing->interval_ms * (alive ? timing->rise : timing->fall) +
 		    timing->timeout_ms;
 
-		for (int request = TCP; request <= HTTP; request++) {
+		for (int request = TCP; request < REQUESTS; request++) {
 			const struct expected *probe = &model.probes[host][request];
+			const int64_t limit_ns =
+			    limit_ms * NS_PER_MS * (request == COMMAND ? HOSTS + 1 : 1);
 
 			if (probe->exists && hosts[host].behaviour != NODE_TROUBLE &&
-			    now_ns - hosts[host].since_ns > limit_ms * NS_PER_MS &&
-			    now_ns - probe->begun_ns > limit_ms * NS_PER_MS)
+			    now_ns - hosts[host].since_ns > limit_ns &&
+			    now_ns - probe->begun_ns > limit_ns)
 				assert_int_equal(probe->health.state,
 						 alive ? CHECK_UP : CHECK_DOWN);
 		}

@@ -365,10 +365,13 @@ static void what_the_machine_lacks_is_refused(void **state)
 	    {"{'type':'command','command':['/etc/passwd']}", "Permission denied"},
 	    {"{'type':'command','command':['/bin/true'],'user':'no-such'}",
 	     "user no-such does not"},
+	    {"{'type':'command','command':['/tmp/private']}",
+	     "user nobody cannot run /tmp/private"},
 	    {"{'type':'https','ca':'/tmp'}", "CA file /tmp is not a file"},
 	};
 
 	(void)state;
+	shell("install -m 700 /bin/true /tmp/private");
 	expect(7001, "'type':'tcp'," PATIENT, "is down");
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		AUTO_FREE struct check_spec *spec = spec_of(cases[i][0], NULL);
@@ -414,9 +417,10 @@ static void trouble_of_the_node_is_no_verdict(void **state)
 		assert_no_verdict("keeps its state: no free local port");
 	}
 	alone_write("/proc/sys/net/ipv4/ip_local_port_range", "32768 60999");
-	shell("install -m 700 /bin/true /tmp/private");
-	begin("{'type':'command','command':['/tmp/private']}", 80, 1);
-	assert_no_verdict("cannot run /tmp/private as nobody: Permission denied");
+	shell("install /bin/true /tmp/removed");
+	begin("{'type':'command','command':['/tmp/removed']}", 80, 1);
+	unlink("/tmp/removed");
+	assert_no_verdict("cannot run /tmp/removed as nobody: No such file");
 }
 
 static enum check_state saved_state(void)
