@@ -8,6 +8,7 @@ Ordinary servers: machines without a daemon, in three places.
                       host1                     host2         "link"               | 10.98.0.254
                         | eth1 10.97.0.1          | eth1      10.99.0.11 ...       |
                         +-- 10.97.0.0/24 ---------+-- "inner" 10.97.0.11 ...    "routed" 10.98.0.11 ...
+                            (the router is on this network too)
 
     farm = Farm(lab)
     web = farm.add("web1").start()
@@ -35,11 +36,13 @@ BRIDGES = {"link": "br0", "routed": "br-routed", "inner": "br-inner"}  # in the 
 GATEWAY, GATEWAY_INSIDE = "10.99.0.253", "10.98.0.254"
 FIRST_NUMBER = 11
 START_S = 20
-DIRECT_TABLE = 100  # routes of replies from a VIP
+DIRECT_TABLE = 100  # routes replies from a VIP past the node
 
 BACKLOGS = "cd /proc/sys/net; echo 65535 > core/somaxconn; echo 65535 > ipv4/tcp_max_syn_backlog\n"
 ROUTING = "cd /proc/sys/net/ipv4; echo 1 > ip_forward; echo 0 | tee conf/*/send_redirects conf/*/rp_filter\n"
 NO_ARP = "cd /proc/sys/net/ipv4/conf; echo 1 > all/arp_ignore; echo 2 > all/arp_announce\n"
+# By the 5-tuple. Policy 1 would take the sending socket's hash, which crosses a veth and changes with each timeout.
+ECMP = "cd /proc/sys/net/ipv4; echo 0x37 > fib_multipath_hash_fields; echo 3 > fib_multipath_hash_policy\n"
 DECAPSULATE = "ip link set tunl0 up; echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter\n"
 
 
@@ -108,7 +111,7 @@ class Server(Machine):
     def __init__(self, farm, name, ip, place):
         super().__init__(farm.lab, name, ip)
         self.farm, self.place = farm, place
-        self.router = {"link": self.lab.router and self.lab.router.ip, "routed": GATEWAY_INSIDE}.get(place)
+        self.router = f"{NETWORKS[place]}.254" if self.lab.routed or place == "routed" else None
         self.programs = Programs(self)
 
     def start(self, **ports):
@@ -123,31 +126,33 @@ class Server(Machine):
 
     def prepare(self, forward, via=None, vip=VIP):
         """
-        Does what the manual asks of a server for this `forward`. The preparations add up.
+        Does what the manual asks of a server for this `forward`. The preparations add up, until reset().
         via: for nat, the address that replies are routed to; by default the first host's.
         """
         if forward == "nat":
-            self.route_replies(via or self.farm.address_of(self.lab.hosts[0], self.place))
+            self._route_replies(via or self.farm.address_of(self.lab.hosts[0], self.place))
         elif forward != "fullnat":
             script = NO_ARP + (DECAPSULATE if forward != "dr" else "")
             if forward == "gue":
                 script += f"ip fou show | grep -q {GUE_PORT} || ip fou add port {GUE_PORT} gue\n"
-            script += f"ip address replace {vip}/32 dev {'lo' if forward == 'dr' else 'tunl0'}\n"
-            route = f"via {self.router}" if self.router else "dev eth0"
-            self.run(f"set -e; {script}ip route replace default {route} table {DIRECT_TABLE}\n"
+            self.run(f"set -e; {script}ip address replace {vip}/32 dev {'lo' if forward == 'dr' else 'tunl0'}\n"
                      f"ip rule show from {vip} | grep -q . || ip rule add from {vip} table {DIRECT_TABLE}")
+            if self.place == "routed":
+                self.farm.gateway.run(f"ip rule show from {vip} | grep -q . || ip rule add from {vip} table {DIRECT_TABLE}")
         return self
 
-    def route_replies(self, via):
-        """Routes what this server sends to the clients through a node."""
+    def reset(self):
+        """Undoes prepare(). The routed servers share their gateway's routes."""
+        self.run("ip address flush dev lo scope global; ip address flush dev tunl0; ip route flush proto static; "
+                 + (f"ip route replace default via {self.router}" if self.router else ""), check=False)
+        if self.place == "routed" and self.lab.routed:
+            self.farm.gateway.run(f"ip route replace default via {self.lab.router.ip}")
+        return self
+
+    def _route_replies(self, via):
         clients = ["default"] if self.lab.routed else [client.ip for client in self.lab.clients]
-        if self.place != "routed":
-            self.ip_batch(*(f"route replace {to} via {via}" for to in clients))
-            return
-        table = DIRECT_TABLE + int(self.ip.split(".")[3])
-        self.farm.gateway.ip_batch(f"route replace default via {via} table {table}",
-                                   f"rule add from {self.ip} table {table}",
-                                   f"route replace {NETWORKS['link']}.0/24 dev eth0 table {table}")
+        machine = self.farm.gateway if self.place == "routed" else self
+        machine.ip_batch(*(f"route replace {to} via {via} proto static" for to in clients))
 
 
 class Farm:
@@ -176,12 +181,13 @@ class Farm:
     def route(self, hosts, vip=VIP):
         """Routes the VIP to these nodes, by ECMP if they are several."""
         for machine in [self.lab.router] if self.lab.routed else self.lab.clients:
-            machine.run("echo 1 > /proc/sys/net/ipv4/fib_multipath_hash_policy; "
-                        f"ip route replace {vip}/32 " + " ".join(f"nexthop via {host.ip}" for host in hosts))
+            machine.run(ECMP + f"ip route replace {vip}/32 " + " ".join(f"nexthop via {host.ip}" for host in hosts))
 
     def _add_second_interfaces(self):
         for host in self.lab.hosts:
             self._plug(host, "eth1", f"{host.name}-inner", "inner", self.address_of(host, "inner"))
+        if self.lab.routed:  # for direct return
+            self._plug(self.lab.router, "eth1", "router-inner", "inner", f"{NETWORKS['inner']}.254")
 
     def _add_gateway(self):
         self.gateway = self._boot(Machine(self.lab, "gateway", GATEWAY), ROUTING)
@@ -201,9 +207,11 @@ class Farm:
     def _plug(self, machine, interface, port, place, address, router=None):
         mtu, features = self.lab.mtu, BENCH if self.lab.offloads else WIRE
         mac = "02:00:" + ":".join(f"{int(byte):02x}" for byte in address.split("."))
+        way = f"via {router}" if router else "dev eth0"
         self.lab.switch.run(f"set -e; ip link add {port} mtu {mtu} type veth peer name {interface} mtu {mtu}"
                             f" address {mac} netns {machine.network}\n"
                             f"ip link set {port} master {BRIDGES[place]} up; ethtool -K {port} {features}", only_net=True)
         machine.run(f"set -e; ethtool -K {interface} {features}; ip link set {interface} up\n"
                     f"ip address add {address}/24 brd + dev {interface}\n"
-                    + (f"ip route add default via {router}" if router else ""))
+                    + (f"ip route add default via {router}\n" if router else "")
+                    + (f"ip route add default {way} table {DIRECT_TABLE}" if interface == "eth0" else ""))
