@@ -61,16 +61,26 @@ static void print_row(FILE *page, const char *name, const struct names_backend *
 		    *b->canary ? "canary" : NULL, b->canary, NULL);
 }
 
-static void print_rows(FILE *page, const struct row *rows, size_t count)
+static void print_server(FILE *page, const char *name, const struct server_row *server, double value)
+{
+	if (server->entry.state != LB_SERVER_REMOVED)
+		page_number(page, name, value, "service", server->service, "backend", server->name, NULL);
+}
+
+static void print_rows(FILE *page, const struct row *rows, size_t count, const struct server_list *servers)
 {
 	static const char weight[] = "fairlead_backend_weight", share[] = "fairlead_backend_share_ratio";
 
 	page_family(page, weight, PAGE_GAUGE, "The backend's weight among those of the service.");
 	for (size_t i = 0; i < count; i++)
 		print_row(page, weight, rows[i].backend, rows[i].backend->weight);
+	for (uint32_t i = 0; i < servers->count; i++)
+		print_server(page, weight, &servers->rows[i], servers->rows[i].entry.weight);
 	page_family(page, share, PAGE_GAUGE, "The backend's intended share of the service's new connections.");
 	for (size_t i = 0; i < count; i++)
 		print_row(page, share, rows[i].backend, rows[i].share);
+	for (uint32_t i = 0; i < servers->count; i++)
+		print_server(page, share, &servers->rows[i], servers->rows[i].share);
 }
 
 /* Equal weights without options tell nothing, and would double the page of a large cluster. */
@@ -109,7 +119,7 @@ static size_t collect_rows(const struct names *names, struct row *rows, struct r
 	return kept;
 }
 
-void balancing_metrics_print(FILE *page, const struct names *names)
+void balancing_metrics_print(FILE *page, const struct names *names, const struct server_list *servers)
 {
 	struct ring_backend *scratch;
 	struct row *rows;
@@ -120,7 +130,7 @@ void balancing_metrics_print(FILE *page, const struct names *names)
 	scratch = calloc(count + 1, sizeof(*scratch));
 	print_options(page, names);
 	if (rows && scratch)
-		print_rows(page, rows, collect_rows(names, rows, scratch));
+		print_rows(page, rows, collect_rows(names, rows, scratch), servers);
 	free(scratch);
 	free(rows);
 }

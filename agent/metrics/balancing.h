@@ -4,7 +4,7 @@
 /* The metrics on services' balancing options, and on their backends' weights and shares. */
 #include <stdio.h>
 
-#include "agent/mesh/names.h"
+#include "agent/mesh/server_list.h"
 
-void balancing_metrics_print(FILE *page, const struct names *names);
+void balancing_metrics_print(FILE *page, const struct names *names, const struct server_list *servers);
 #endif

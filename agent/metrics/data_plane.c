@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/mesh/names.h"
 #include "agent/metrics/addresses.h"
 #include "agent/metrics/balancing.h"
 #include "agent/metrics/mode.h"
 #include "agent/metrics/page.h"
+#include "agent/metrics/servers.h"
 #include "control/base/text_pool.h"
 #include "dataplane/dataplane.h"
 #include "lbtables/frontends.h"
@@ -20,9 +20,10 @@
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason_text.h"
 
-/* One that this node leads connections to, or a task of this node. */
+/* One that this node leads connections to, or a task of this node. A server counts as both. */
 struct backend {
 	const char *service, *node; /* "": not known */
+	const char *forward;        /* a server's as a task; else NULL */
 	char name[24];
 	bool unresolved; /* the way to its node is not known */
 	struct lb_backend_counters led;
@@ -44,6 +45,7 @@ struct reading {
 	struct dp_view *view;
 	const struct lb_tables *tables;
 	struct names *names; /* most texts are its own */
+	struct server_list servers;
 	struct text_pool texts;
 	struct service *services;
 	struct backend *backends, *tasks;
@@ -139,6 +141,54 @@ static bool grow(void **all, size_t *room, size_t wanted, size_t size)
 	return true;
 }
 
+/* A removed server is listed while it has flows, unless its successor has the same labels. */
+static bool is_listed(const struct server_list *list, const struct server_row *row)
+{
+	const struct server_row *other = &list->rows[list->pools[row->entry.pool].first];
+
+	for (; row->entry.state == LB_SERVER_REMOVED && other < row; other++)
+		if (strcmp(other->name, row->name) == 0)
+			return false;
+	return *row->service;
+}
+
+/* Call it last. */
+static void read_servers(struct reading *r)
+{
+	size_t task_room = r->task_count;
+
+	if (!grow((void **)&r->backends, &r->backend_room, r->backend_count + r->servers.count, sizeof(*r->backends)) ||
+	    !grow((void **)&r->tasks, &task_room, r->task_count + r->servers.count, sizeof(*r->tasks)))
+		return;
+	for (uint32_t i = 0; i < r->servers.count; i++) {
+		const struct server_row *row = &r->servers.rows[i];
+		const struct lb_task_counters *c = &row->traffic;
+		struct backend b = {.service = row->service,
+				    .node = "",
+				    .led = {.packets = c->rx_packets, .bytes = c->rx_bytes, .flows = c->flows},
+				    .task = *c,
+				    .open = row->active};
+
+		if (!is_listed(&r->servers, row))
+			continue;
+		snprintf(b.name, sizeof(b.name), "%s", row->name);
+		r->backends[r->backend_count++] = b;
+		b.forward = director_forward_name(row->entry.forward);
+		r->tasks[r->task_count++] = b;
+	}
+}
+
+/* Active and draining ones, as with tasks. */
+static uint32_t count_servers(const struct reading *r, const struct frontend *f)
+{
+	const uint32_t id = r->servers.pools ? server_list_pool_of(r->tables, f) : 0;
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; id && i < r->servers.pools[id].count; i++)
+		count += r->servers.rows[r->servers.pools[id].first + i].entry.state <= LB_SERVER_DRAIN;
+	return count;
+}
+
 /* False: no memory. */
 static bool read_service(struct reading *r, const struct frontend *f, uint32_t index)
 {
@@ -158,7 +208,7 @@ static bool read_service(struct reading *r, const struct frontend *f, uint32_t i
 	    (struct service){.name = name,
 			     .generation = ring.generation,
 			     .generations = count_generations(r->tables, index),
-			     .backends = (uint32_t)(r->backend_count - before)};
+			     .backends = (uint32_t)(r->backend_count - before) + count_servers(r, f)};
 	return true;
 }
 
@@ -369,8 +419,8 @@ static void print_family(FILE *page, const struct family *family, const struct b
 	page_family(page, family->name, family->type, family->help);
 	for (const struct backend *b = all; b < all + count; b++)
 		page_count(page, family->name, *(const uint64_t *)((const char *)b + family->at),
-			   "service", b->service, label, b->name, *b->node ? "node" : NULL, b->node,
-			   NULL);
+			   "service", b->service, label, b->name, b->forward ? "forward" : *b->node ? "node" : NULL,
+			   b->forward ? b->forward : b->node, NULL);
 }
 
 static int compare_nodes(const void *a, const void *b)
@@ -403,23 +453,24 @@ static void print_verdicts(const struct reading *r)
 {
 	static const char drop[] = "drop_", packets[] = "fairlead_packets_total",
 			  dropped[] = "fairlead_dropped_packets_total";
-	struct lb_reason_counters counters;
+	uint64_t counts[LB_DIRECTOR_REASON_END];
+	const int count = server_list_reasons(r->view, counts);
 
-	if (dp_view_reasons(r->view, &counters))
+	if (count < 0)
 		return;
 	page_family(
 	    r->page, packets, PAGE_COUNTER,
 	    "What became of packets, and of sockets that asked for a service, in the words of "
 	    "`fairlead counters`.");
-	for (uint32_t i = 0; i < LB_REASON_COUNT; i++)
+	for (uint32_t i = 0; i < (uint32_t)count; i++)
 		if (strncmp(lb_reason_name(i), drop, strlen(drop)) != 0)
-			page_count(r->page, packets, counters.packets[i], "verdict",
+			page_count(r->page, packets, counts[i], "verdict",
 				   lb_reason_name(i), NULL);
 	page_family(r->page, dropped, PAGE_COUNTER,
 		    "Packets that the mesh dropped, in the words of `fairlead counters`.");
-	for (uint32_t i = 0; i < LB_REASON_COUNT; i++)
+	for (uint32_t i = 0; i < (uint32_t)count; i++)
 		if (!strncmp(lb_reason_name(i), drop, strlen(drop)))
-			page_count(r->page, dropped, counters.packets[i], "reason",
+			page_count(r->page, dropped, counts[i], "reason",
 				   lb_reason_name(i) + strlen(drop), NULL);
 }
 
@@ -458,8 +509,11 @@ static void print_all(struct reading *r)
 {
 	const char *self = names_node_of_vtep(r->names, r->tables->config->vtep_be);
 
+	if (server_list_read(&r->servers, r->view, r->names, r->metrics->run_dir))
+		server_list_free(&r->servers);
 	read_services(r);
 	read_tasks(r);
+	read_servers(r);
 	r->service_count = join_services(r->services, r->service_count);
 	r->backend_count = join_backends(r->backends, r->backend_count);
 	r->task_count = join_backends(r->tasks, r->task_count);
@@ -467,7 +521,8 @@ static void print_all(struct reading *r)
 	mode_metrics_print(r->page, r->view);
 	print_verdicts(r);
 	print_services(r);
-	balancing_metrics_print(r->page, r->names);
+	balancing_metrics_print(r->page, r->names, &r->servers);
+	servers_metrics_print(r->page, &r->servers, &r->tables->director);
 	for (size_t i = 0; i < sizeof(backend_families) / sizeof(backend_families[0]); i++)
 		print_family(r->page, &backend_families[i], r->backends, r->backend_count,
 			     "backend");
@@ -499,6 +554,7 @@ void data_plane_print(void *context, FILE *page)
 	    !dp_view_reach(r.view, LB_PART_BACKENDS, r.tables->backend_count))
 		print_all(&r);
 	addresses_print(metrics->pin_dir, page);
+	server_list_free(&r.servers);
 	names_free(r.names);
 	text_pool_release(&r.texts);
 	free(r.services);

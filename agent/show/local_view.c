@@ -21,10 +21,10 @@ const char local_view_usage[] =
     "Usage: fairlead COMMAND [OPTIONS]\n"
     "\n"
     "  services          published ports: target, return mode, ring generation and checksum\n"
-    "  backends          backends: node, share of the ring, traffic from this node\n"
+    "  backends          backends and servers: state, health, weight, connections, traffic\n"
     "  addresses         announced addresses: holders, routes and conflicts\n"
     "  counters          packets by verdict\n"
-    "  flows             connections of tasks on this node\n"
+    "  flows             connections of tasks on this node, and connections to servers\n"
     "  dataplane show    the active driver and hook, the self-test, the state of fairlead-dpdk\n"
     "  doctor            test this node, and name what costs speed or safety, with its cure\n"
     "  usage             used and total capacity of the tables\n"
@@ -187,7 +187,7 @@ bool local_view_is_command(const char *command)
 static int open_and_run(const char *command, struct options *o)
 {
 	struct error error = {0};
-	int code;
+	int code = 1;
 
 	if (dp_view_open(o->pin_dir, o->run_dir, &o->show.view, &error)) {
 		fprintf(stderr, "fairlead: %s\n", error.message);
@@ -195,7 +195,11 @@ static int open_and_run(const char *command, struct options *o)
 	}
 	o->show.tables = dp_view_tables(o->show.view);
 	o->show.names = names_load(o->run_dir);
-	code = o->show.names ? run(command, o) : 1;
+	if (o->show.names && !server_list_read(&o->show.servers, o->show.view, o->show.names, o->run_dir))
+		code = run(command, o);
+	else
+		fputs("fairlead: out of memory\n", stderr);
+	server_list_free(&o->show.servers);
 	names_free(o->show.names);
 	dp_view_close(o->show.view);
 	return code;

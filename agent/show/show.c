@@ -8,7 +8,9 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
+#include "agent/show/servers.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 #include "lbtables/lb_flow_entry.h"
@@ -43,6 +45,25 @@ int show_json(json_t *value)
 	puts("");
 	json_decref(value);
 	return failed ? 1 : 0;
+}
+
+void show_override(const struct names_override *override)
+{
+	if (override)
+		printf("  (file: %s, weight %u)", override->state, override->weight);
+}
+
+json_t *show_override_json(const struct names_override *override)
+{
+	return override ? json_pack("{s:s,s:i}", "state", override->state, "weight", (int)override->weight) : NULL;
+}
+
+uint64_t show_now_ns(void)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
 static const char *or_dash(const char *text)
@@ -116,17 +137,49 @@ static json_t *service_json(const struct show *s, const struct frontend *f)
 			 options_json(names_options_of(s->names, name)));
 }
 
+/* Servers have no generations, and a ring only under a scheduler that hashes. */
+static uint32_t pool_ring_size(const struct show *s, uint32_t pool)
+{
+	return lb_run_count(lb_read_once(&s->tables->director.pools[pool].ring));
+}
+
+static json_t *with_servers(const struct show *s, const struct frontend *f, json_t *service)
+{
+	const uint32_t pool = server_list_pool_of(s->tables, f);
+	char forwards[SERVERS_FORWARDS_SIZE];
+
+	if (!pool)
+		return service;
+	show_servers_forwards(s, pool, forwards);
+	json_object_update_new(service, json_pack("{s:n,s:n,s:n,s:n,s:I,s:I,s:I,s:s}", "return", "generation", "generations",
+						  "checksum", "ring_size", (json_int_t)pool_ring_size(s, pool), "backends",
+						  (json_int_t)show_servers_count(s, pool), "usable",
+						  (json_int_t)s->servers.pools[pool].primaries + s->servers.pools[pool].backups,
+						  "forward", forwards));
+	return service;
+}
+
 static void service_row(const struct show *s, const struct frontend *f, int width)
 {
 	const struct lb_ring *r = &s->tables->rings[f->port.ring];
 	const char *name = service_name(s, f);
 	struct balancing options = *names_options_of(s->names, name);
-	char published[32], line[BALANCING_LINE_SIZE];
+	const uint32_t pool = server_list_pool_of(s->tables, f);
+	char published[32], line[BALANCING_LINE_SIZE], forwards[SERVERS_FORWARDS_SIZE], usable[32];
 
 	snprintf(published, sizeof(published), "%s%s%u/%s", f->address_be ? show_ip(f->address_be) : "",
 		 f->address_be ? ":" : "", f->index & 0xffff, protocol_name(protocol_of(f->index)));
 	options.address_count = options.dsr = 0; /* they have columns of their own */
 	balancing_format_line(&options, line);
+	if (pool) {
+		show_servers_forwards(s, pool, forwards);
+		snprintf(usable, sizeof(usable), "%u/%u", s->servers.pools[pool].primaries + s->servers.pools[pool].backups,
+			 show_servers_count(s, pool));
+		printf("%-20s %-*s %-6u %-18s - %4s %9u %8s  %-8s  %-10s  %s\n", or_dash(name), width, published,
+		       ntohs(f->port.target_port_be), forwards, "-", pool_ring_size(s, pool), usable, "-",
+		       f->port.access ? "restricted" : "open", *line ? line : "-");
+		return;
+	}
 	printf("%-20s %-*s %-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s\n", or_dash(name), width, published,
 	       ntohs(f->port.target_port_be), f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric",
 	       r->generation, generations_of(s, f->port.ring), r->size, r->backend_count, r->checksum,
@@ -149,7 +202,7 @@ int show_services(const struct show *s)
 		if (!is_shown(s, &f))
 			continue;
 		if (s->json)
-			json_array_append_new(all, service_json(s, &f));
+			json_array_append_new(all, with_servers(s, &f, service_json(s, &f)));
 		else
 			service_row(s, &f, width);
 	}
@@ -215,6 +268,7 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	double share = r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0;
 	const char *node = name ? name->node : names_node_of_vtep(s->names, vtep_of(s, b));
 	const char *canary = name && *name->canary ? name->canary : NULL;
+	const struct names_override *override = name ? names_override_of(s->names, service, name->address, 0) : NULL;
 
 	dp_view_backend(s->view, r->backends + ordinal, &c);
 	if (s->json) {
@@ -227,14 +281,26 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 			      name ? name->state : NULL, "weight", name ? (int)name->weight : 0,
 			      "share", share, "packets", (json_int_t)c.packets, "bytes",
 			      (json_int_t)c.bytes, "connections", (json_int_t)c.flows, "canary", canary));
+		if (override)
+			json_object_set_new(json_array_get(all, json_array_size(all) - 1), "file", show_override_json(override));
 		return;
 	}
 	printf("%-20s %-12s %-15s %-17s %-10s %-6s %6u %6.2f%% %12" PRIu64 " %14" PRIu64
-	       " %11" PRIu64 "%s%s\n",
+	       " %11" PRIu64 "%s%s",
 	       or_dash(service), or_dash(node), name ? show_ip(name->address.s_addr) : "-",
 	       show_mac(b->t.inner_dst), kind_name(b), name ? name->state : "gone",
 	       name ? name->weight : 0, share, c.packets, c.bytes, c.flows, canary ? "  canary " : "",
 	       canary ? canary : "");
+	show_override(override);
+	putchar('\n');
+}
+
+/* The servers' table follows that of the other backends, if there are both. */
+static bool begin_servers(const struct show *s)
+{
+	if (!s->json && show_has_servers(s) && !show_has_servers_alone(s))
+		putchar('\n');
+	return show_has_servers(s);
 }
 
 int show_backends(const struct show *s)
@@ -246,7 +312,7 @@ int show_backends(const struct show *s)
 		json_decref(all);
 		return 1;
 	}
-	if (!s->json)
+	if (!s->json && !show_has_servers_alone(s))
 		printf("%-20s %-12s %-15s %-17s %-10s %-6s %6s %7s %12s %14s %11s\n", "SERVICE",
 		       "NODE", "ADDRESS", "MAC", "KIND", "STATE", "WEIGHT", "SHARE", "PACKETS IN",
 		       "BYTES IN", "CONNECTIONS");
@@ -260,6 +326,8 @@ int show_backends(const struct show *s)
 			backend_row(s, all, service_name(s, &f), r, o);
 	}
 	free(seen);
+	if (begin_servers(s))
+		show_servers(s, all);
 	if (s->json)
 		return show_json(all);
 	json_decref(all);
@@ -268,22 +336,23 @@ int show_backends(const struct show *s)
 
 int show_counters(const struct show *s)
 {
-	struct lb_reason_counters c = {0};
+	uint64_t packets[LB_DIRECTOR_REASON_END];
+	const int count = server_list_reasons(s->view, packets);
 	json_t *all = json_object();
 	bool some = false;
 
-	if (dp_view_reasons(s->view, &c)) {
+	if (count < 0) {
 		json_decref(all);
 		fputs("fairlead: cannot read the counters\n", stderr);
 		return 1;
 	}
-	for (uint32_t i = 0; i < LB_REASON_COUNT; i++) {
-		some |= c.packets[i] != 0;
+	for (uint32_t i = 0; i < (uint32_t)count; i++) {
+		some |= packets[i] != 0;
 		if (s->json)
 			json_object_set_new(all, lb_reason_name(i),
-					    json_integer((json_int_t)c.packets[i]));
-		else if (c.packets[i])
-			printf("%-22s %14" PRIu64 "  %s\n", lb_reason_name(i), c.packets[i],
+					    json_integer((json_int_t)packets[i]));
+		else if (packets[i])
+			printf("%-22s %14" PRIu64 "  %s\n", lb_reason_name(i), packets[i],
 			       lb_reason_help(i));
 	}
 	if (!some && !s->json)
@@ -368,12 +437,16 @@ int show_flows(const struct show *s)
 	struct flow_listing l = {.show = s, .all = json_array()};
 
 	l.now = dp_view_ticks(s->view, &l.tick);
-	if (!s->json)
+	if (!s->json && !show_has_servers_alone(s))
 		printf("%-20s %-4s %-21s %-21s %-15s %-15s %-11s %8s\n", "SERVICE", "", "CLIENT",
 		       "PUBLISHED", "ENTRY NODE", "TASK", "STATE", "IDLE (s)");
-	for (uint32_t i = 0; i < s->tables->flow_buckets * LB_WAYS; i++)
-		list_flow(&l, &s->tables->flows[i / LB_WAYS].way[i % LB_WAYS]);
-	dp_view_spilled(s->view, list_flow, &l);
+	if (!show_has_servers_alone(s)) {
+		for (uint32_t i = 0; i < s->tables->flow_buckets * LB_WAYS; i++)
+			list_flow(&l, &s->tables->flows[i / LB_WAYS].way[i % LB_WAYS]);
+		dp_view_spilled(s->view, list_flow, &l);
+	}
+	if (begin_servers(s))
+		show_server_flows(s, l.all, l.shown);
 	if (s->json)
 		return show_json(l.all);
 	json_decref(l.all);
@@ -402,6 +475,7 @@ int show_usage(const struct show *s)
 	       t->backend_count * sizeof(*t->backends));
 	printf("%-10s %12s %12u %12zu\n", "index", "", t->index_buckets * LB_WAYS,
 	       t->index_buckets * sizeof(*t->index));
+	show_servers_usage(s);
 	printf("uplink: %s, %s, MTU %u\n", show_uplink_name(s, uplink), show_uplink_mode(s), t->config->uplink_mtu);
 	return 0;
 }
@@ -422,13 +496,18 @@ struct watching {
 static int on_sample(void *context, const struct lb_sample *sample)
 {
 	struct watching *w = context;
+	const bool directed = sample->hook == LB_SAMPLE_DIRECTOR;
+	const struct lb_server *servers = w->show->tables->director.servers;
 	char from[32], to[32];
 
 	snprintf(from, sizeof(from), "%s:%u", show_ip(sample->saddr_be), ntohs(sample->sport_be));
 	snprintf(to, sizeof(to), "%s:%u", show_ip(sample->daddr_be), ntohs(sample->dport_be));
-	printf("%12.6f %-6s proto %-3u %-21s -> %-21s %5u bytes  %-20s %s\n",
-	       (double)sample->time_ns / 1e9, sample->hook ? "task" : "uplink", sample->proto, from,
+	printf("%12.6f %-6s proto %-3u %-21s -> %-21s %5u bytes  %-20s %s",
+	       (double)sample->time_ns / 1e9, directed ? "server" : sample->hook ? "task" : "uplink", sample->proto, from,
 	       to, sample->length, lb_reason_name(sample->reason), lb_reason_help(sample->reason));
+	if (directed && servers && sample->backend && sample->backend < LB_SERVERS_MAX)
+		printf(" (%s, %s)", show_ip(servers[sample->backend].addr_be), director_forward_name(servers[sample->backend].forward));
+	putchar('\n');
 	fflush(stdout);
 	return stopped || (w->show->limit && ++w->seen >= w->show->limit);
 }

@@ -5,13 +5,13 @@
 #include <jansson.h>
 #include <net/if.h>
 
-#include "agent/mesh/names.h"
-#include "dataplane/dataplane.h"
+#include "agent/mesh/server_list.h"
 
 struct show {
 	struct dp_view *view;
 	const struct lb_tables *tables;
 	struct names *names;
+	struct server_list servers;
 	bool json;
 	uint64_t limit;     /* flows, samples: at most so many; 0: no limit */
 	const char *filter; /* service's name; NULL: all */
@@ -27,6 +27,11 @@ int show_watch(struct show *s, uint32_t one_in);
 
 /* Prints it and lets go of it. */
 int show_json(json_t *value);
+/* What the mesh file says of a backend that the operator has changed. With NULL: nothing, and NULL. */
+void show_override(const struct names_override *override);
+json_t *show_override_json(const struct names_override *override);
+/* The data plane's clock. */
+uint64_t show_now_ns(void);
 /* Text of an address, for one call of printf (eight buffers in turn). */
 const char *show_ip(uint32_t addr_be);
 const char *show_mac(const uint8_t mac[6]);

@@ -3,9 +3,9 @@
 
 #include <arpa/inet.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "agent/show/trace_floods.h"
+#include "agent/show/trace_servers.h"
 #include "lbtables/access.h"
 #include "lbtables/lb_host.h"
 #include "lbtables/lb_reason_text.h"
@@ -184,6 +184,7 @@ static void free_env(struct lb_env *env)
 	free(env->tables->settings);
 	free(env->tables->loads);
 	free(env->tables->bindings);
+	trace_servers_end(&env->tables->director);
 	free(env->floods);
 	free(env);
 }
@@ -192,7 +193,6 @@ static void free_env(struct lb_env *env)
 static struct lb_env *private_env(const struct lb_tables *tables, struct lb_tables *copy)
 {
 	struct lb_env *env = calloc(1, sizeof(*env));
-	struct timespec now;
 
 	if (!env)
 		return NULL;
@@ -202,10 +202,9 @@ static struct lb_env *private_env(const struct lb_tables *tables, struct lb_tabl
 	copy->settings = copy_of(tables->settings, tables->ring_count * sizeof(*tables->settings));
 	copy->loads = copy_of(tables->loads, LB_TASKS_MAX * sizeof(*tables->loads));
 	copy->bindings = copy_of(tables->bindings, tables->binding_buckets * sizeof(*tables->bindings));
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	env->now_ns = (uint64_t)now.tv_sec * 1000000000;
+	env->now_ns = show_now_ns();
 	env->tables = copy;
-	if (copy->flows && copy->backends && !copy->settings == !tables->settings &&
+	if (trace_servers_begin(&copy->director) && copy->flows && copy->backends && !copy->settings == !tables->settings &&
 	    !copy->loads == !tables->loads && !copy->bindings == !tables->bindings)
 		return env;
 	free_env(env);
@@ -256,6 +255,7 @@ int trace_packet(const struct show *s, const struct trace *t)
 	struct lb_env *env = private_env(s->tables, &copy);
 	struct lb_verdict verdict;
 	struct lb_port port;
+	uint32_t pool;
 	double tick;
 
 	frame.bytes = calloc(1, frame.size);
@@ -275,7 +275,14 @@ int trace_packet(const struct show *s, const struct trace *t)
 	if (!lb_is_own(env, s->tables->config, t->daddr_be))
 		printf("  %s is not an address of this node, nor a virtual IP\n", show_ip(t->daddr_be));
 	port = lb_port_read(env, index, t->daddr_be);
-	if (port.ring) {
+	pool = server_list_pool_of(s->tables, &(struct frontend){.port = port});
+	if (pool) {
+		printf("  published port %u: service %s, target port %u\n", ntohs(t->dport_be), service ? service : "?",
+		       ntohs(port.target_port_be));
+		say_options(s, service);
+		say_access(env, t, port);
+		trace_servers_say(s, pool);
+	} else if (port.ring) {
 		printf("  published port %u: service %s, target port %u, return %s\n",
 		       ntohs(t->dport_be), service ? service : "?", ntohs(port.target_port_be),
 		       port.flags & LB_PORT_DSR ? "dsr" : "symmetric");
@@ -288,9 +295,11 @@ int trace_packet(const struct show *s, const struct trace *t)
 	} else {
 		printf("  port %u is not published\n", ntohs(t->dport_be));
 	}
-	lb_host_uplink(env, &frame, &verdict);
-	trace_floods_say(env, t, port);
-	say_verdict(s, &verdict, frame.bytes + frame.head);
+	if (!trace_servers_decide(s, env, &frame)) {
+		lb_host_uplink(env, &frame, &verdict);
+		trace_floods_say(env, t, port);
+		say_verdict(s, &verdict, frame.bytes + frame.head);
+	}
 	free(frame.bytes);
 	free_env(env);
 	return 0;

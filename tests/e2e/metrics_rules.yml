@@ -232,3 +232,81 @@ tests:
       - expr: 'sum by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 10m
         exp_samples: [{labels: '{alertname="FairleadCommitsSlow"}', value: 1}]
+  # The operator has drained the second server, and then stopped it.
+  - name: FairleadServerDown
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_server_up{instance="host1",service="web",backend="10.0.0.11"}', values: 1x3 0x20}
+      - {series: 'fairlead_server_info{instance="host1",service="web",backend="10.0.0.11",state="failed"}', values: 1x24}
+      - {series: 'fairlead_server_up{instance="host1",service="web",backend="10.0.0.12"}', values: 0x24}
+      - {series: 'fairlead_server_info{instance="host1",service="web",backend="10.0.0.12",state="drain"}', values: 1x24}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m30s, exp_samples: []}
+      - expr: 'sum by (alertname, backend) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadServerDown",backend="10.0.0.11"}', value: 1}]
+  - name: FairleadNoUsableServer
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_service_usable_servers{instance="host1",service="web",role="primary"}', values: 2x3 0x20}
+      - {series: 'fairlead_service_usable_servers{instance="host1",service="web",role="backup"}', values: 0x24}
+      - {series: 'fairlead_service_usable_servers{instance="host1",service="db",role="primary"}', values: 1x24}
+      - {series: 'fairlead_service_usable_servers{instance="host1",service="db",role="backup"}', values: 0x24}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'sum by (alertname, service) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="FairleadNoUsableServer",service="web"}', value: 1}]
+  - name: FairleadServiceOnBackup
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_service_usable_servers{instance="host1",service="web",role="primary"}', values: 2x3 0x20}
+      - {series: 'fairlead_service_usable_servers{instance="host1",service="web",role="backup"}', values: 0x3 1x20}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'sum by (alertname, service) (ALERTS{alertstate="firing"})'
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="FairleadServiceOnBackup",service="web"}', value: 1}]
+  - name: FairleadSourcePortsNearlyExhausted
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_service_source_ports_used_ratio{instance="host1",service="web"}', values: 0.5+0x3 0.9+0x40}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'sum by (alertname, service) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="FairleadSourcePortsNearlyExhausted",service="web"}', value: 1}]
+  # FairleadPacketsDropped stays quiet.
+  - name: FairleadSourcePortsExhausted
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dropped_packets_total{instance="host1",reason="source_ports"}', values: 0x7 1000+1000x60}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: [{labels: '{alertname="FairleadSourcePortsExhausted",instance="host1"}', value: 1}]
+  # Connections to servers do not fill the tasks' table.
+  - name: FairleadServerFlowsNearlyFull
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_server_flow_entries{instance="host1",state="active"}', values: 100x3 900x40}
+      - {series: 'fairlead_server_flow_entries{instance="host2",state="inactive"}', values: 900x43}
+      - {series: 'fairlead_server_flow_entries_max{instance="host1"}', values: 1000x43}
+      - {series: 'fairlead_server_flow_entries_max{instance="host2"}', values: 1000x43}
+      - {series: 'fairlead_task_open_connections{instance="host1",task="10.0.0.11",forward="dr"}', values: 900x43}
+      - {series: 'fairlead_connections_max{instance="host1"}', values: 1000x43}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples: [{labels: '{alertname="FairleadServerFlowsNearlyFull",instance="host1"}', value: 1}]
+  - name: FairleadServerFlowsFull
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dropped_packets_total{instance="host1",reason="server_flows"}', values: 0x7 1x60}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadServerFlowsFull",instance="host1"}', value: 1}]

@@ -78,12 +78,9 @@ static void read_mode(struct facts *facts, const struct dp_view *view)
 }
 
 static void read_peers(struct facts *facts, const struct lb_tables *tables, const char *pin_dir,
-		       const char *run_dir)
+		       const struct names *names)
 {
-	struct names *names = names_load(run_dir);
-
 	list_peers(facts, tables, names);
-	names_free(names);
 	read_ipsec(facts, tables->config, pin_dir);
 	facts_of_paths(facts, tables->config->tunnel_be);
 }
@@ -174,6 +171,7 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	struct dp_view *view = NULL;
 	struct error error = {0};
 	struct facts facts = {0};
+	struct names *names;
 	struct traffic before;
 	bool counts;
 	int code;
@@ -197,12 +195,18 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	else
 		facts_of_uplink(&facts, 0);
 	run_self_test(&facts);
+	names = names_load(run_dir);
 	if (view)
-		read_peers(&facts, dp_view_tables(view), pin_dir, run_dir);
+		read_peers(&facts, dp_view_tables(view), pin_dir, names);
+	if (view && names)
+		facts_of_servers(&facts, view, names, run_dir);
 	if (counts)
 		end_traffic(&facts, view, &before);
 	dp_view_close(view);
 	code = report(findings_of(&facts), json);
 	free(facts.peers);
+	free(facts.handshakes);
+	server_list_free(&facts.servers);
+	names_free(names);
 	return code;
 }

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/dataplane.h"
+#include "agent/mesh/server_list.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/status.h"
 
@@ -49,6 +49,11 @@ struct peer_facts {
 	uint32_t carried_mtu; /* the longest ping that returns, if that is less */
 	char route_interface[IF_NAMESIZE];
 	uint32_t gateway_be;
+};
+
+/* A server's TCP flows that were used in the last minute. */
+struct handshake_facts {
+	uint32_t answered, stalled;
 };
 
 enum feature {
@@ -94,6 +99,11 @@ struct facts {
 	struct peer_facts *peers; /* the caller frees it */
 	size_t peer_count;
 
+	struct server_list servers;         /* the caller frees these two */
+	struct handshake_facts *handshakes; /* by server id */
+	uint32_t next_hops;                 /* of the servers, each once */
+	uint32_t neighbours_soft_max, neighbours_max; /* gc_thresh2 and gc_thresh3 */
+
 	/* The host. */
 	bool missing[FEATURES];
 	enum firewall firewall;
@@ -106,8 +116,10 @@ void facts_of_host(struct facts *facts, const char *pin_dir);
 void facts_of_uplink(struct facts *facts, uint32_t ifindex);
 /* Routes to facts->peers, and what pings and one datagram from source_be find out. Takes a few seconds at most. */
 void facts_of_paths(struct facts *facts, uint32_t source_be);
+/* The servers, and what their flows show. names must outlive the facts. */
+void facts_of_servers(struct facts *facts, const struct dp_view *view, const struct names *names, const char *run_dir);
 
-/* For those three: the first line of a file in /proc or /sys; false if there is none. */
+/* For those four: the first line of a file in /proc or /sys; false if there is none. */
 __attribute__((format(printf, 3, 4))) bool facts_read_line(char *line, size_t size, const char *format, ...);
 /* Adds the CPUs of a list such as "0-3,8". */
 void facts_add_cpus(cpu_set_t *cpus, const char *list);

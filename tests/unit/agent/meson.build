@@ -86,13 +86,15 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks', 'status', 'hooks', 'ipsec', 'floods']
+      'ticks', 'status', 'hooks', 'ipsec', 'floods', 'server', 'director_reasons']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']
     test('show_' + name, executable('test_show_' + name, 'show' / name + '_test.c', 'show/view.c',
       dependencies: [local_view_dep, unit_deps], link_args: view_wraps))
   endforeach
+  test('show_servers', executable('test_show_servers', 'show/servers_test.c', 'show/view.c',
+    dependencies: [metrics_dep, local_view_dep, unit_deps], link_args: view_wraps))
   test('show_doctor', executable('test_show_doctor', 'show/doctor/findings_test.c', dependencies: [local_view_dep, unit_deps]))
   overlay_view_wraps = []
   foreach name : ['asker', 'close', 'cookie', 'endpoint', 'link', 'member', 'names', 'near', 'open', 'subnet']

@@ -128,6 +128,20 @@ int __wrap_dp_view_task(const struct dp_view *at, uint32_t id, struct lb_task_co
 	return 0;
 }
 
+int __wrap_dp_view_server(const struct dp_view *at, uint32_t id, struct lb_task_counters *out);
+int __wrap_dp_view_server(const struct dp_view *at, uint32_t id, struct lb_task_counters *out)
+{
+	return __wrap_dp_view_task(at, id, out);
+}
+
+int __wrap_dp_view_director_reasons(const struct dp_view *at, struct lb_director_counters *out);
+int __wrap_dp_view_director_reasons(const struct dp_view *at, struct lb_director_counters *out)
+{
+	(void)at;
+	*out = view.director_reasons;
+	return 0;
+}
+
 struct lb_floods *__wrap_dp_view_floods(struct dp_view *at);
 struct lb_floods *__wrap_dp_view_floods(struct dp_view *at)
 {

@@ -39,7 +39,7 @@ groups:
           summary: "{{ $labels.instance }} finds no way to {{ $labels.node }}"
           description: Nobody answers ARP for that node, or the router before it.
       - alert: FairleadConnectionsNearlyFull
-        expr: sum by (instance) (fairlead_task_open_connections) / on (instance) fairlead_connections_max > 0.8
+        expr: sum by (instance) (fairlead_task_open_connections{forward=""}) / on (instance) fairlead_connections_max > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -100,7 +100,7 @@ groups:
             Sent: a task's SYN queue is full, and the node answers with SYN cookies. Declined: the node cannot make them
             for a task. The manual's page floods.md has the reasons.
       - alert: FairleadPacketsDropped
-        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget"}[5m])) > 10
+        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget|source_ports|server_flows"}[5m])) > 10
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -142,6 +142,61 @@ groups:
         annotations:
           summary: Tasks of {{ $labels.service }} end again and again
           description: "`docker service logs {{ $labels.service }}` may say why."
+
+  - name: fairlead-servers
+    rules:
+      - alert: FairleadServerDown
+        expr: fairlead_server_up == 0 unless on (instance, service, backend) fairlead_server_info{state=~"drain|down"}
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Server {{ $labels.backend }} of {{ $labels.service }} is down, as {{ $labels.instance }} sees it"
+          description: "`fairlead backends --service {{ $labels.service }}` on that node gives the reason."
+      - alert: FairleadNoUsableServer
+        expr: sum by (instance, service) (fairlead_service_usable_servers) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses new connections to {{ $labels.service }}, because no server is usable"
+          description: "`fairlead backends --service {{ $labels.service }}` on that node gives each server's state."
+      - alert: FairleadServiceOnBackup
+        expr: fairlead_service_usable_servers{role="backup"} > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sends {{ $labels.service }} to its backup servers"
+          description: "No other server is usable. `fairlead backends --service {{ $labels.service }}` gives the reasons."
+      - alert: FairleadSourcePortsNearlyExhausted
+        expr: fairlead_service_source_ports_used_ratio > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} uses {{ $value | humanizePercentage }} of the source ports of {{ $labels.instance }}"
+          description: Add addresses of the node to the service's "sources", or add servers.
+      - alert: FairleadSourcePortsExhausted
+        expr: increase(fairlead_dropped_packets_total{reason="source_ports"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} drops new connections because no source port towards a server is free"
+          description: >-
+            Established connections continue. `fairlead doctor` names the server. Add addresses of the node to the
+            service's "sources", or add servers.
+      # Inactive entries give way to new flows.
+      - alert: FairleadServerFlowsNearlyFull
+        expr: fairlead_server_flow_entries{state="active"} / on (instance) fairlead_server_flow_entries_max > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The servers' flow table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          description: Lower timeouts.tcp in the mesh file, or raise limits.flows, which sets the size of a new table.
+      - alert: FairleadServerFlowsFull
+        expr: increase(fairlead_dropped_packets_total{reason="server_flows"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} drops new connections to servers because its flow table is full"
+          description: >-
+            Established connections continue. Lower timeouts.tcp in the mesh file, or raise limits.flows, which sets
+            the size of a new table.
 
   - name: fairlead-managers
     rules:

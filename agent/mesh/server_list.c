@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/mesh/server_list.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lbtables/ring.h"
+
+uint32_t server_list_pool_of(const struct lb_tables *t, const struct frontend *f)
+{
+	if (!(f->port.flags & LB_PORT_SERVERS) || !t->director.director || !f->port.ring || f->port.ring >= t->ring_count)
+		return 0;
+	return t->settings[f->port.ring].pool % LB_POOLS_MAX;
+}
+
+/* Without names, a service is called by its first frontend, as in the metrics. */
+static void name_pools(struct server_list *list, const struct lb_tables *t, const struct names *names)
+{
+	FRONTENDS_FOR_EACH (t, f) {
+		const bool udp = f.index >> 16;
+		const char *name = names_service_of_port(names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)f.index, f.address_be);
+		uint32_t id = server_list_pool_of(t, &f);
+		char address[INET_ADDRSTRLEN] = "";
+		struct server_pool *pool;
+
+		if (!id && name) /* its last server may have been removed */
+			id = director_find(&t->director, ring_name(name, strlen(name)));
+		pool = &list->pools[id];
+		if (!id || pool->frontends++)
+			continue;
+		if (f.address_be)
+			inet_ntop(AF_INET, &f.address_be, address, sizeof(address));
+		if (name)
+			snprintf(pool->service, sizeof(pool->service), "%s", name);
+		else
+			snprintf(pool->service, sizeof(pool->service), "%s%s%u/%s", address, *address ? ":" : "",
+				 f.index & 0xffff, udp ? "udp" : "tcp");
+	}
+}
+
+/* A drained server stays "drain" when its check fails, because the operator may have stopped it. */
+static const char *state_of(const struct lb_server *entry, const struct names_server *known)
+{
+	switch (entry->state) {
+	case LB_SERVER_ACTIVE:
+		return entry->ifindex ? "active" : "no-route";
+	case LB_SERVER_DRAIN:
+		return "drain";
+	case LB_SERVER_FAILED:
+		return !entry->weight || (known && strcmp(known->state, "drain") == 0) ? "drain" : "failed";
+	case LB_SERVER_STANDBY:
+		return entry->ifindex ? "standby" : "no-route";
+	case LB_SERVER_DOWN:
+		return "down";
+	default:
+		return "removed";
+	}
+}
+
+/* Each protocol and target port has source ports of its own. This assumes that the flows are spread over them. */
+static double ports_used(const struct lb_director_tables *t, const struct server_row *row, uint32_t frontends)
+{
+	const struct lb_pool *pool = &t->pools[row->entry.pool];
+	uint64_t ports = pool->source_count ? 0 : t->director->shared_count;
+
+	for (uint32_t i = 0; i < pool->source_count && i < LB_POOL_SOURCES_MAX; i++)
+		ports += pool->sources_be[i] == row->entry.source_be ? t->director->shared_count : 65536U - LB_SOURCE_PORT_FIRST;
+	ports *= frontends;
+	return ports && row->entry.forward == LB_FORWARD_FULLNAT ? ((double)row->active + row->inactive) / (double)ports : 0;
+}
+
+static void describe(struct server_list *list, struct server_row *row, const struct lb_director_tables *t,
+		     const struct names *names)
+{
+	const struct server_pool *pool = &list->pools[row->entry.pool];
+	const uint16_t port = ntohs(row->entry.port_be);
+	const struct in_addr real = {row->entry.addr_be};
+	const struct names_server *known =
+	    row->entry.state == LB_SERVER_REMOVED ? NULL : names_server_of(names, pool->service, real, port);
+	const uint64_t load = lb_read_once(&t->loads[row->id]);
+	/* A close may be counted before its open, and then borrows from the upper half. */
+	const int32_t active = (int32_t)load, inactive = (int32_t)((load - (uint64_t)(int64_t)active) >> 32);
+	char address[INET_ADDRSTRLEN];
+
+	row->service = pool->service;
+	row->address = known ? known->address : real;
+	inet_ntop(AF_INET, &row->address, address, sizeof(address));
+	snprintf(row->name, sizeof(row->name), "%s%s%.0u", address, port ? ":" : "", port);
+	row->state = state_of(&row->entry, known);
+	row->usable = row->entry.state == LB_SERVER_ACTIVE && row->entry.ifindex;
+	row->backup = known ? known->backup : row->entry.state == LB_SERVER_STANDBY;
+	row->position = known ? known->position : (row->entry.state == LB_SERVER_REMOVED ? 2U : 1U) * LB_SERVERS_MAX + row->id;
+	row->active = active > 0 ? (uint32_t)active : 0;
+	row->inactive = inactive > 0 ? (uint32_t)inactive : 0;
+	row->ports_used = ports_used(t, row, pool->frontends);
+	if (row->entry.state == LB_SERVER_REMOVED)
+		return;
+	row->override = names_override_of(names, row->service, row->address, port);
+	row->check = check_verdicts_find(&list->verdicts, row->service, row->address, port);
+	if (row->check && row->check->health.state == CHECK_UNCHECKED)
+		row->check = NULL;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+	const struct server_row *x = a, *y = b;
+	const uint64_t left = (uint64_t)x->entry.pool << 32 | x->position, right = (uint64_t)y->entry.pool << 32 | y->position;
+	const int order = strcmp(x->service, y->service);
+
+	return order ? order : (left > right) - (left < right);
+}
+
+/* fo uses the heaviest server alone, and of equals the last in the file. */
+static void share_out(struct server_pool *pool, struct server_row *rows, const struct lb_pool *entry)
+{
+	const bool weighs = entry->scheduler != LB_POOL_LC && (entry->scheduler != LB_POOL_TURN || entry->step);
+	const struct server_row *heaviest = NULL;
+	double total = 0;
+
+	for (struct server_row *row = rows; row < rows + pool->count; row++) {
+		if (!row->usable)
+			continue;
+		*(row->backup ? &pool->backups : &pool->primaries) += 1;
+		row->share = weighs ? row->entry.weight : 1;
+		total += row->share;
+		if (!heaviest || row->entry.weight >= heaviest->entry.weight)
+			heaviest = row;
+	}
+	for (struct server_row *row = rows; total > 0 && row < rows + pool->count; row++)
+		row->share = entry->scheduler == LB_POOL_FO ? row == heaviest : row->share / total;
+}
+
+int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names,
+		     const char *run_dir)
+{
+	const struct lb_tables *tables = dp_view_tables(view);
+	const struct lb_director_tables *t = &tables->director;
+	uint32_t room = 0;
+
+	*list = (struct server_list){0};
+	if (!t->director)
+		return 0;
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+		room += t->servers[id].state != LB_SERVER_FREE;
+	list->rows = calloc(room + 1, sizeof(*list->rows));
+	list->pools = calloc(LB_POOLS_MAX, sizeof(*list->pools));
+	if (!list->rows || !list->pools || check_verdicts_read(run_dir ? run_dir : DP_RUN_DIR, &list->verdicts) == -ENOMEM)
+		return -ENOMEM;
+	name_pools(list, tables, names);
+	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
+		const struct lb_server entry = t->servers[id];
+		struct server_row *row = &list->rows[list->count];
+
+		if (entry.state == LB_SERVER_FREE || entry.pool >= LB_POOLS_MAX)
+			continue;
+		*row = (struct server_row){.id = id, .entry = entry};
+		describe(list, row, t, names);
+		dp_view_server(view, id, &row->traffic);
+		list->count++;
+	}
+	qsort(list->rows, list->count, sizeof(*list->rows), compare_rows);
+	for (uint32_t i = list->count; i-- > 0;) {
+		list->pools[list->rows[i].entry.pool].first = i;
+		list->pools[list->rows[i].entry.pool].count++;
+	}
+	for (uint32_t id = 0; id < LB_POOLS_MAX; id++)
+		if (list->pools[id].count)
+			share_out(&list->pools[id], &list->rows[list->pools[id].first], &t->pools[id]);
+	return 0;
+}
+
+void server_list_free(struct server_list *list)
+{
+	free(list->rows);
+	free(list->pools);
+	check_verdicts_free(&list->verdicts);
+	*list = (struct server_list){0};
+}
+
+const struct server_row *server_list_find(const struct server_list *list, uint32_t id)
+{
+	for (uint32_t i = 0; i < list->count; i++)
+		if (list->rows[i].id == id)
+			return &list->rows[i];
+	return NULL;
+}
+
+int server_list_reasons(const struct dp_view *view, uint64_t packets[LB_DIRECTOR_REASON_END])
+{
+	struct lb_director_counters director;
+	struct lb_reason_counters common;
+	int err = dp_view_reasons(view, &common);
+
+	if (err)
+		return err;
+	memcpy(packets, common.packets, LB_REASON_COUNT * sizeof(*packets));
+	if (!dp_view_tables(view)->director.director)
+		return LB_REASON_COUNT;
+	err = dp_view_director_reasons(view, &director);
+	if (err)
+		return err;
+	memcpy(packets + LB_DIRECTOR_REASON_FIRST, director.packets,
+	       (LB_DIRECTOR_REASON_END - LB_DIRECTOR_REASON_FIRST) * sizeof(*packets));
+	return LB_DIRECTOR_REASON_END;
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_MESH_SERVER_LIST_H
+#define FL_AGENT_MESH_SERVER_LIST_H
+/*
+ * A snapshot of this node's servers, for the commands, the metrics and the live page. It joins the director's tables,
+ * the names and the verdicts of the health checks, and needs no daemon. Any thread.
+ */
+#include "agent/checks/verdicts.h"
+#include "agent/mesh/names.h"
+#include "dataplane/dataplane.h"
+#include "lbtables/frontends.h"
+
+enum { SERVER_NAME_SIZE = sizeof("255.255.255.255:65535"), SERVER_SERVICE_SIZE = 64 };
+
+struct server_row {
+	uint32_t id;
+	struct lb_server entry;
+	const char *service;         /* "": the service has been removed */
+	char name[SERVER_NAME_SIZE]; /* ADDRESS or ADDRESS:PORT, as in the mesh file */
+	struct in_addr address;      /* likewise */
+	/* "active", "drain", "failed", "standby", "down", "removed" or "no-route" */
+	const char *state;
+	bool usable; /* it takes new connections */
+	bool backup;
+	const struct names_override *override; /* NULL: the mesh file's state and weight are in force */
+	const struct check_verdict *check;     /* NULL: it has none */
+	uint32_t position;
+	uint32_t active, inactive; /* open TCP connections; closing ones and UDP flows */
+	double share;              /* intended, of new connections */
+	double ports_used;         /* fullnat: the share of its source ports that flows hold, at least */
+	struct lb_task_counters traffic;
+};
+
+/* A service's rows, and what its frontends say. */
+struct server_pool {
+	char service[SERVER_SERVICE_SIZE];
+	uint32_t first, count;
+	uint32_t frontends;
+	uint32_t primaries, backups; /* usable ones */
+};
+
+/* Rows are sorted by service, and then as in the mesh file. Removed servers come last in their service. */
+struct server_list {
+	struct server_row *rows;
+	uint32_t count;
+	struct server_pool *pools; /* by pool id, LB_POOLS_MAX; NULL: the node has no servers */
+	struct check_verdicts verdicts;
+};
+
+/* A glance must have reached LB_PART_RINGS. names must outlive the list. 0 or -ENOMEM; free the list either way. */
+int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names,
+		     const char *run_dir);
+void server_list_free(struct server_list *list);
+
+/* NULL: no such server. */
+const struct server_row *server_list_find(const struct server_list *list, uint32_t id);
+/* The pool of a frontend with servers; else 0. */
+uint32_t server_list_pool_of(const struct lb_tables *tables, const struct frontend *f);
+/* Packets by reason, the director's included. Returns how many reasons the node has, or a negative errno. */
+int server_list_reasons(const struct dp_view *view, uint64_t packets[LB_DIRECTOR_REASON_END]);
+#endif

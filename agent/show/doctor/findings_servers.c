@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The rules about servers. Each rule names a few servers, and counts the others. */
+#include <arpa/inet.h>
+#include <string.h>
+
+#include "agent/show/doctor/findings.h"
+
+enum { NAMED_MAX = 5 };
+#define PORTS_NEARLY_USED 0.8
+
+static bool lacks_route(const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	return strcmp(row->state, "no-route") == 0 || (strcmp(row->state, "failed") == 0 && !row->entry.ifindex);
+}
+
+static void say_route(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	char address[INET_ADDRSTRLEN];
+
+	(void)f;
+	if (row->entry.forward == LB_FORWARD_DR)
+		findings_add(all, FINDING_FAULT, "server-route",
+			     "%s: server %s is on no link of this node, which dr requires; use \"forward\": \"ipip\" or \"fullnat\"",
+			     row->service, row->name);
+	else
+		findings_add(all, FINDING_FAULT, "server-route", "%s: there is no route to server %s", row->service, row->name);
+	findings_cure(all, "ip route get %s", inet_ntop(AF_INET, &row->entry.addr_be, address, sizeof(address)));
+}
+
+static bool has_failed(const struct facts *f, const struct server_row *row)
+{
+	return strcmp(row->state, "failed") == 0 && row->check && row->check->health.state == CHECK_DOWN && !lacks_route(f, row);
+}
+
+static void say_failed(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	findings_add(all, FINDING_WARNING, "health", "%s: server %s fails its check: %s", row->service, row->name,
+		     row->check->health.reason);
+}
+
+static bool is_silent(const struct facts *f, const struct server_row *row)
+{
+	return row->usable && f->handshakes && f->handshakes[row->id].stalled && !f->handshakes[row->id].answered;
+}
+
+/* Without replies to see, a port scan looks the same as a broken server. */
+static void say_silent(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	static const char *const causes[] = {
+	    [LB_FORWARD_FULLNAT] = "it is off, or a firewall drops the packets",
+	    [LB_FORWARD_NAT] = "nat requires that it routes its replies through this node",
+	    [LB_FORWARD_LOCAL] = "this node's firewall may drop the packets",
+	    [LB_FORWARD_DR] = "dr requires that it has the service's address on lo",
+	    [LB_FORWARD_IPIP] = "ipip requires that it has the service's address on tunl0, and rp_filter off",
+	    [LB_FORWARD_GUE] = "gue requires that it has a fou port, the service's address on tunl0, and rp_filter off",
+	};
+	char source[INET_ADDRSTRLEN];
+
+	findings_add(all, row->entry.forward < LB_FORWARD_DR ? FINDING_FAULT : FINDING_WARNING, "replies",
+		     "%s: no handshake with server %s has completed in the last minute, of %u; %s", row->service, row->name,
+		     f->handshakes[row->id].stalled, causes[row->entry.forward % (LB_FORWARD_GUE + 1)]);
+	if (row->entry.forward == LB_FORWARD_NAT && row->entry.gateway_be == row->entry.addr_be)
+		findings_cure(all, "ip route replace default via %s   # on the server",
+			      inet_ntop(AF_INET, &row->entry.source_be, source, sizeof(source)));
+}
+
+static bool lacks_ports(const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	return row->ports_used > PORTS_NEARLY_USED;
+}
+
+static void say_ports(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	findings_add(all, FINDING_WARNING, "source-ports",
+		     "%s: %.0f %% of the source ports towards server %s are in use; add addresses to the service's \"sources\"",
+		     row->service, 100 * row->ports_used, row->name);
+}
+
+static const struct rule {
+	bool (*applies)(const struct facts *f, const struct server_row *row);
+	void (*say)(json_t *all, const struct facts *f, const struct server_row *row);
+} rules[] = {{lacks_route, say_route}, {has_failed, say_failed}, {is_silent, say_silent}, {lacks_ports, say_ports}};
+
+static void judge_servers(json_t *all, const struct facts *f, const struct rule *rule)
+{
+	uint32_t count = 0;
+	json_t *last;
+
+	for (const struct server_row *row = f->servers.rows; row < f->servers.rows + f->servers.count; row++)
+		if (rule->applies(f, row) && count++ < NAMED_MAX)
+			rule->say(all, f, row);
+	if (count <= NAMED_MAX)
+		return;
+	last = json_array_get(all, json_array_size(all) - 1);
+	json_object_set_new(last, "message", json_sprintf("%s (and %u more servers)",
+							  json_string_value(json_object_get(last, "message")), count - NAMED_MAX));
+}
+
+static void judge_pools(json_t *all, const struct server_list *list)
+{
+	for (const struct server_pool *pool = list->pools; pool < list->pools + LB_POOLS_MAX; pool++) {
+		if (!pool->count || !pool->frontends || pool->primaries)
+			continue;
+		findings_add(all, pool->backups ? FINDING_WARNING : FINDING_FAULT, "servers", "%s: %s", pool->service,
+			     pool->backups ? "only backup servers take new connections" : "no server takes new connections");
+		findings_cure(all, "fairlead backends --service %s", pool->service);
+	}
+}
+
+/* Above the soft limit the kernel evicts entries after 5 s, and at the hard one it makes none. */
+static void judge_neighbours(json_t *all, const struct facts *f)
+{
+	if (!f->neighbours_max || f->next_hops <= (f->neighbours_soft_max < f->neighbours_max ? f->neighbours_soft_max : f->neighbours_max))
+		return;
+	findings_add(all, f->next_hops >= f->neighbours_max ? FINDING_FAULT : FINDING_WARNING, "neighbours",
+		     "the servers have %u next hops, but the kernel evicts neighbours above %u and holds at most %u",
+		     f->next_hops, f->neighbours_soft_max, f->neighbours_max);
+	findings_cure(all, "sysctl -w net.ipv4.neigh.default.gc_thresh2=%u net.ipv4.neigh.default.gc_thresh3=%u",
+		      2 * f->next_hops, 4 * f->next_hops);
+}
+
+void findings_of_servers(json_t *all, const struct facts *f)
+{
+	const size_t before = json_array_size(all);
+
+	if (!f->servers.count)
+		return;
+	judge_pools(all, &f->servers);
+	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+		judge_servers(all, f, &rules[i]);
+	judge_neighbours(all, f);
+	if (json_array_size(all) == before)
+		findings_add(all, FINDING_OK, "servers", "each service has a usable server, and no server lacks a route or fails its check");
+}

@@ -1,0 +1,273 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/show/servers.h"
+
+#include <arpa/inet.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "lbtables/director/lb_director_host.h"
+
+enum { SPAN_SIZE = 24 };
+
+static bool is_wanted(const struct show *s, const char *service)
+{
+	return !s->filter || strcmp(s->filter, service) == 0;
+}
+
+static const char *or_null(const char *text)
+{
+	return *text ? text : NULL;
+}
+
+void show_servers_forwards(const struct show *s, uint32_t pool, char text[SERVERS_FORWARDS_SIZE])
+{
+	const struct server_pool *p = &s->servers.pools[pool];
+	uint32_t used = 0;
+	int length = 0;
+
+	for (const struct server_row *row = &s->servers.rows[p->first]; row < &s->servers.rows[p->first + p->count]; row++)
+		if (row->entry.state != LB_SERVER_REMOVED && row->entry.forward <= LB_FORWARD_GUE)
+			used |= 1U << row->entry.forward;
+	*text = 0;
+	for (uint32_t forward = 0; forward <= LB_FORWARD_GUE; forward++)
+		if (used >> forward & 1)
+			length += snprintf(text + length, (size_t)(SERVERS_FORWARDS_SIZE - length), "%s%s", length ? "," : "",
+					   director_forward_name(forward));
+}
+
+uint32_t show_servers_count(const struct show *s, uint32_t pool)
+{
+	return lb_run_count(lb_read_once(&s->tables->director.pools[pool].members));
+}
+
+bool show_has_servers(const struct show *s)
+{
+	for (uint32_t i = 0; i < s->servers.count; i++)
+		if (is_wanted(s, s->servers.rows[i].service))
+			return true;
+	return false;
+}
+
+bool show_has_servers_alone(const struct show *s)
+{
+	if (!show_has_servers(s))
+		return false;
+	FRONTENDS_FOR_EACH (s->tables, f)
+		if (!s->filter && f.port.ring < s->tables->ring_count && s->tables->rings[f.port.ring].backend_count)
+			return false;
+	return true;
+}
+
+/* The two largest units: "2m5s", "3d4h". */
+static const char *span_since(int64_t then_ms, char text[SPAN_SIZE])
+{
+	const int64_t elapsed = time(NULL) - then_ms / 1000;
+	const uint32_t n = elapsed < 0 ? 0 : elapsed > UINT32_MAX ? UINT32_MAX : (uint32_t)elapsed;
+
+	if (n < 60)
+		snprintf(text, SPAN_SIZE, "%us", n);
+	else if (n < 3600)
+		snprintf(text, SPAN_SIZE, "%um%us", n / 60, n % 60);
+	else if (n < 86400)
+		snprintf(text, SPAN_SIZE, "%uh%um", n / 3600, n / 60 % 60);
+	else
+		snprintf(text, SPAN_SIZE, "%ud%uh", n / 86400, n / 3600 % 24);
+	return text;
+}
+
+/* The time of the last result is shown once it is old, because a verdict stands while no daemon runs. */
+void show_server_health(const struct server_row *row, char text[SERVER_HEALTH_SIZE])
+{
+	enum { OLD_S = 30 };
+	const struct check_health *h = row->check ? &row->check->health : NULL;
+	char since[SPAN_SIZE], checked[SPAN_SIZE], old[2 * SPAN_SIZE] = "";
+
+	if (!h || h->state == CHECK_PENDING) {
+		snprintf(text, SERVER_HEALTH_SIZE, "%s", h ? "pending" : "");
+		return;
+	}
+	if (h->checked_ms && time(NULL) - h->checked_ms / 1000 > OLD_S)
+		snprintf(old, sizeof(old), " (last checked %s ago)", span_since(h->checked_ms, checked));
+	snprintf(text, SERVER_HEALTH_SIZE, "%s for %s%s%s%s", check_state_names[h->state], span_since(h->since_ms, since),
+		 *h->reason ? ": " : "", h->reason, old);
+}
+
+static json_t *health_json(const struct check_verdict *check)
+{
+	const struct check_health *h = &check->health;
+
+	return json_pack("{s:s,s:s,s:s,s:I,s:I,s:I,s:I}", "type", check_type_names[check->type], "state",
+			 check_state_names[h->state], "reason", h->reason, "since", (json_int_t)(h->since_ms / 1000),
+			 "checked", (json_int_t)(h->checked_ms / 1000), "runs", (json_int_t)h->runs, "failures",
+			 (json_int_t)h->failures);
+}
+
+/* It has all keys of a backend in a namespace. */
+static json_t *server_json(const struct server_row *row)
+{
+	const struct lb_task_counters *c = &row->traffic;
+
+	return json_pack("{s:s?,s:n,s:s,s:n,s:s,s:s,s:i,s:f,s:I,s:I,s:I,s:n,s:i,s:s,s:b,s:I,s:I,s:I,s:I,s:I,s:o?,s:o?}",
+			 "service", or_null(row->service), "node", "address", show_ip(row->address.s_addr), "mac", "kind",
+			 "server", "state", row->state, "weight", (int)row->entry.weight, "share", 100 * row->share,
+			 "packets", (json_int_t)c->rx_packets, "bytes", (json_int_t)c->rx_bytes, "connections",
+			 (json_int_t)c->flows, "canary", "port", (int)ntohs(row->entry.port_be), "forward",
+			 director_forward_name(row->entry.forward), "backup", row->backup, "active",
+			 (json_int_t)row->active, "inactive", (json_int_t)row->inactive, "max_connections",
+			 (json_int_t)row->entry.max_connections, "reply_packets", (json_int_t)c->tx_packets, "reply_bytes",
+			 (json_int_t)c->tx_bytes, "health", row->check ? health_json(row->check) : NULL, "file",
+			 show_override_json(row->override));
+}
+
+static void print_server(const struct server_row *row, int service_width, int name_width)
+{
+	char health[SERVER_HEALTH_SIZE], replies[SPAN_SIZE] = "-";
+
+	show_server_health(row, health);
+	if (row->entry.forward < LB_FORWARD_DR)
+		snprintf(replies, sizeof(replies), "%" PRIu64, row->traffic.tx_bytes);
+	printf("%-*s  %-*s  %-7s  %-8s %6u %7u %8u %11" PRIu64 " %12" PRIu64 " %12s  %s%s", service_width,
+	       *row->service ? row->service : "-", name_width, row->name, director_forward_name(row->entry.forward),
+	       row->state, row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies,
+	       *health ? health : "-", row->backup ? "  (backup)" : "");
+	show_override(row->override);
+	putchar('\n');
+}
+
+static int wider(int width, const char *text)
+{
+	return (int)strlen(text) > width ? (int)strlen(text) : width;
+}
+
+void show_servers(const struct show *s, json_t *all)
+{
+	const struct server_row *end = s->servers.rows + s->servers.count;
+	int service_width = wider(0, "SERVICE"), name_width = wider(0, "SERVER");
+
+	for (const struct server_row *row = s->servers.rows; row < end; row++) {
+		service_width = wider(service_width, row->service);
+		name_width = wider(name_width, row->name);
+	}
+	if (!s->json)
+		printf("%-*s  %-*s  %-7s  %-8s %6s %7s %8s %11s %12s %12s  %s\n", service_width, "SERVICE", name_width, "SERVER",
+		       "FORWARD", "STATE", "WEIGHT", "ACTIVE", "INACTIVE", "CONNECTIONS", "BYTES IN", "BYTES OUT", "HEALTH");
+	for (const struct server_row *row = s->servers.rows; row < end; row++) {
+		if (!is_wanted(s, row->service))
+			continue;
+		if (s->json)
+			json_array_append_new(all, server_json(row));
+		else
+			print_server(row, service_width, name_width);
+	}
+}
+
+const char *show_server_flow_state(uint64_t word)
+{
+	if (word & LB_CONN_BINDING)
+		return "bound";
+	if (word & LB_CONN_UDP)
+		return word & LB_CONN_ANSWERED ? "replied" : "new";
+	if (lb_conn_is_open(word))
+		return word & LB_CONN_FINS ? "closing" : "established";
+	return word & LB_CONN_RESET ? "reset" : word & LB_CONN_FINS ? "closed" : "new";
+}
+
+static const char *endpoint(char text[SERVER_NAME_SIZE], uint64_t addr_be, uint32_t port_be)
+{
+	snprintf(text, SERVER_NAME_SIZE, "%s:%u", show_ip((uint32_t)addr_be), ntohs((uint16_t)port_be));
+	return text;
+}
+
+static void print_flow(const struct show *s, json_t *all, const struct lb_conn *c, const struct server_row *row, double idle)
+{
+	char client[SERVER_NAME_SIZE], published[SERVER_NAME_SIZE] = "", source[SERVER_NAME_SIZE] = "", server[SERVER_NAME_SIZE];
+	const char *protocol = c->word & LB_CONN_BINDING ? "" : c->word & LB_CONN_UDP ? "udp" : "tcp";
+	const char *forward = director_forward_name(row->entry.forward), *state = show_server_flow_state(c->word);
+
+	if (c->word & LB_CONN_BINDING) {
+		snprintf(client, sizeof(client), "%s/%u", show_ip((uint32_t)c->addrs), c->ports % 64);
+		snprintf(server, sizeof(server), "%s", row->name);
+	} else {
+		endpoint(client, c->addrs, c->ports);
+		endpoint(published, c->addrs >> 32, c->ports >> 16);
+		endpoint(source, c->to_addrs, c->to_ports);
+		endpoint(server, row->entry.addr_be, c->to_ports >> 16);
+	}
+	if (s->json)
+		json_array_append_new(all, json_pack("{s:s?,s:s?,s:s,s:s?,s:s?,s:s,s:s,s:s,s:f}", "service", or_null(row->service),
+						     "protocol", or_null(protocol), "client", client, "published",
+						     or_null(published), "source", or_null(source), "server", server, "forward",
+						     forward, "state", state, "idle_seconds", idle));
+	else
+		printf("%-20s %-4s %-21s %-21s %-21s %-21s %-7s %-11s %8.0f\n", *row->service ? row->service : "-",
+		       *protocol ? protocol : "-", client, *published ? published : "-", *source ? source : "-", server, forward,
+		       state, idle);
+}
+
+/* False: the entry is free, or has changed meanwhile. */
+static bool copy_entry(const struct lb_conn *entry, struct lb_conn *copy)
+{
+	const uint64_t word = __atomic_load_n(&entry->word, __ATOMIC_ACQUIRE);
+
+	if (!word)
+		return false;
+	*copy = *entry;
+	__atomic_thread_fence(__ATOMIC_ACQUIRE);
+	copy->word = lb_read_once(&entry->word);
+	return lb_conn_server(copy->word) == lb_conn_server(word) && !((copy->word ^ word) & LB_CONN_KIND) &&
+	       lb_read_once(&entry->addrs) == copy->addrs && lb_read_once32(&entry->ports) == copy->ports;
+}
+
+void show_server_flows(const struct show *s, json_t *all, uint64_t shown)
+{
+	const struct lb_director_tables *t = &s->tables->director;
+	const struct server_row **by_id = calloc(LB_SERVERS_MAX, sizeof(const struct server_row *));
+	const double tick_s = (double)(1U << LB_TICK_SHIFT) / 1e9;
+	const uint32_t now = (uint32_t)(show_now_ns() >> LB_TICK_SHIFT);
+
+	if (!s->json)
+		printf("%-20s %-4s %-21s %-21s %-21s %-21s %-7s %-11s %8s\n", "SERVICE", "", "CLIENT", "PUBLISHED", "SOURCE",
+		       "SERVER", "FORWARD", "STATE", "IDLE (s)");
+	for (uint32_t i = 0; by_id && i < s->servers.count; i++)
+		if (is_wanted(s, s->servers.rows[i].service))
+			by_id[s->servers.rows[i].id] = &s->servers.rows[i];
+	for (uint32_t i = 0; by_id && i < t->groups * LB_CONN_WAYS && (!s->limit || shown < s->limit); i++) {
+		const struct server_row *row;
+		struct lb_conn c;
+
+		if (!lb_read_once(&t->tags[i / LB_CONN_WAYS]) || !copy_entry(&t->conns[i], &c) || (c.word & LB_CONN_REPLY))
+			continue;
+		row = by_id[lb_conn_server(c.word) % LB_SERVERS_MAX];
+		if (!row)
+			continue;
+		print_flow(s, all, &c, row, lb_conn_idle(c.word, now) > 0 ? lb_conn_idle(c.word, now) * tick_s : 0);
+		shown++;
+	}
+	free((void *)by_id);
+}
+
+static void print_usage(const char *table, uint64_t used, uint64_t entries, size_t bytes)
+{
+	printf("%-10s %12" PRIu64 " %12" PRIu64 " %12" PRIu64 "\n", table, used, entries, entries * bytes);
+}
+
+void show_servers_usage(const struct show *s)
+{
+	const struct lb_director_tables *t = &s->tables->director;
+	uint64_t conns = 0, pools = 0, cells = 0;
+
+	if (!t->director)
+		return;
+	for (uint32_t i = 0; i < t->groups; i++)
+		conns += (uint64_t)__builtin_popcountll(lb_read_once(&t->tags[i]) & 0x8080808080808080ULL);
+	for (const struct lb_pool *pool = t->pools; pool < t->pools + LB_POOLS_MAX; pool++) {
+		pools += pool->name != 0;
+		cells += (uint64_t)lb_run_count(pool->members) + lb_run_count(pool->ring);
+	}
+	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS, sizeof(*t->conns) + 1);
+	print_usage("pools", pools, LB_POOLS_MAX, sizeof(*t->pools));
+	print_usage("servers", s->servers.count, LB_SERVERS_MAX, sizeof(*t->servers));
+	print_usage("cells", cells, t->cell_count, sizeof(*t->cells));
+}
