@@ -9,6 +9,7 @@
 #include "agent/show/local_view.h"
 #include "control/base/json_auto.h"
 #include "agent/cli/api.h"
+#include "agent/cli/balancer.h"
 #include "agent/cli/help.h"
 
 #define HOST_STANDARD "unix:///run/fairlead/fairlead.sock"
@@ -140,6 +141,8 @@ int main(int argc, char **argv)
 	}
 	if (next == argc || !strcmp(argv[next], "--help") || !strcmp(argv[next], "help"))
 		return help(&cli, next + 1 < argc ? argv[next + 1] : NULL);
+	if (balancer_is_command(argc, argv))
+		return balancer_main(argc, argv);
 	if (argv[next][0] == '-' || local_view_is_command(argv[next]))
 		return local_view_main(argc, argv);
 	return dispatch(&cli, argc - next, argv + next);

@@ -103,12 +103,13 @@ uint8_t static_server_forward(const struct host *host, const struct static_backe
 	return mesh_is_loopback(server->address) || host_has(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
 }
 
-static struct director_server server_of(const struct host *host, const struct static_service *service,
-					const struct static_backend *b)
+static struct director_server server_of(const struct host *host, const struct checks *checks,
+					const struct static_service *service, const struct static_backend *b)
 {
 	static const uint8_t states[] = {
 	    [MESH_ACTIVE] = LB_SERVER_ACTIVE, [MESH_DRAIN] = LB_SERVER_DRAIN, [MESH_DOWN] = LB_SERVER_DOWN};
 	const uint8_t forward = static_server_forward(host, b);
+	const bool failed = b->state != MESH_DOWN && checks && !checks_usable(checks, service->name, b->address, b->port);
 
 	return (struct director_server){
 	    .addr_be = static_server_address(host, b).s_addr,
@@ -117,13 +118,13 @@ static struct director_server server_of(const struct host *host, const struct st
 	    .max_connections = b->max_connections,
 	    .weight = b->weight,
 	    .forward = forward,
-	    .state = states[b->state],
+	    .state = failed ? LB_SERVER_FAILED : states[b->state],
 	    .backup = b->backup,
 	};
 }
 
 /* Replies to a source that the node lacks at the moment would go elsewhere, so it is left out. */
-static void add_servers(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+static void add_servers(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *m)
 {
 	struct director_server *server = m->servers;
 	uint32_t *source = m->sources_be;
@@ -137,7 +138,7 @@ static void add_servers(const struct mesh *mesh, const struct host *host, struct
 		to->servers = server;
 		to->server_count = from->backend_count;
 		for (uint32_t i = 0; i < from->backend_count; i++)
-			*server++ = server_of(host, from, &from->backends[i]);
+			*server++ = server_of(host, checks, from, &from->backends[i]);
 		to->sources_be = source;
 		for (uint32_t i = 0; i < from->source_count; i++)
 			if (host_has(host, from->sources[i]))
@@ -195,7 +196,7 @@ static void add_services(const struct mesh *mesh, struct static_mesh *m)
 	m->dp.service_count = mesh->service_count;
 }
 
-int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out)
+int static_mesh_make(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *out)
 {
 	struct static_mesh m = {0};
 	int err = allocate(mesh, host, &m);
@@ -209,7 +210,7 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct st
 	else
 		add_lone_node(mesh, host, &m);
 	add_services(mesh, &m);
-	add_servers(mesh, host, &m);
+	add_servers(mesh, host, checks, &m);
 	m.dp.vni = mesh->vni;
 	m.dp.vxlan_port = mesh->vxlan_port;
 	memcpy(m.dp.key, mesh->key, sizeof(m.dp.key));

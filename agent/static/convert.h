@@ -2,6 +2,7 @@
 #ifndef FL_AGENT_STATIC_CONVERT_H
 #define FL_AGENT_STATIC_CONVERT_H
 /* From a mesh file to what the data plane applies: the seam where the control plane plugs in too. */
+#include "agent/checks/checks.h"
 #include "agent/static/host.h"
 #include "agent/static/mesh_file.h"
 #include "dataplane/dataplane.h"
@@ -20,8 +21,8 @@ struct static_mesh {
 	uint32_t *sources_be;
 };
 
-/* mesh must outlive out. 0 or -ENOMEM; free with static_mesh_free. */
-int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out);
+/* mesh must outlive out. checks may be NULL. 0 or -ENOMEM; free with static_mesh_free. */
+int static_mesh_make(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *out);
 void static_mesh_free(struct static_mesh *m);
 
 /* The server's address in the tables: a loopback address stands for the uplink's. */

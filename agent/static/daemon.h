@@ -12,7 +12,7 @@ struct static_options {
 	const struct dataplane_ops *ops;
 	enum dp_uplink_mode uplink_mode;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
-	bool check;
+	bool check, await_network;
 };
 
 /* Returns the exit status. */

@@ -266,3 +266,19 @@ void mesh_free(struct mesh *mesh)
 	free(mesh->vips);
 	free(mesh);
 }
+
+const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (!strcmp(mesh->services[i].name, name))
+			return &mesh->services[i];
+	return NULL;
+}
+
+struct static_backend *mesh_find_backend(const struct static_service *service, struct in_addr address, uint16_t port)
+{
+	for (uint32_t i = 0; i < service->backend_count; i++)
+		if (service->backends[i].address.s_addr == address.s_addr && service->backends[i].port == port)
+			return &service->backends[i];
+	return NULL;
+}

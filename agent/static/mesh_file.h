@@ -173,4 +173,8 @@ int mesh_load(const char *path, const char *node, const char *uplink, struct mes
 int mesh_parse(const char *bytes, size_t length, const char *name, const char *node,
 	       const char *uplink, struct mesh **mesh, struct error *error);
 void mesh_free(struct mesh *mesh);
+
+/* NULL: there is none. port: the backend's own, or 0. */
+const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name);
+struct static_backend *mesh_find_backend(const struct static_service *service, struct in_addr address, uint16_t port);
 #endif

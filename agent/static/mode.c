@@ -27,6 +27,7 @@ static const char usage[] =
     "      --access-rules FILE  access rules for published ports (default: " ACCESS_FILE ")\n"
     "      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n"
     "      --check           validate the file and exit\n"
+    "      --await-network   start although routes or addresses that the file needs are missing\n"
     "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
     "      --socket-cgroup DIR  cgroup v2 in which processes reach published ports at localhost\n"
     "                        (default: the root)\n"
@@ -67,6 +68,7 @@ int static_mode_main(int argc, char **argv)
 	    {"pin-dir", required_argument, NULL, 'p'},
 	    {"run-dir", required_argument, NULL, 'r'},
 	    {"check", no_argument, NULL, 'c'},
+	    {"await-network", no_argument, NULL, 'w'},
 	    {"socket-cgroup", required_argument, NULL, 'g'},
 	    {"dataplane", required_argument, NULL, 'd'},
 	    {"dpdk", required_argument, NULL, 'k'},
@@ -115,6 +117,9 @@ int static_mode_main(int argc, char **argv)
 			break;
 		case 'c':
 			d.check = true;
+			break;
+		case 'w':
+			d.await_network = true;
 			break;
 		case 'd':
 			d.ops = dataplane_named(optarg);

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_STATIC_CONTROL_H
+#define FL_AGENT_STATIC_CONTROL_H
+/*
+ * RUN_DIR/control, the socket on which `fairlead` gives the daemon a command. Only root may use it.
+ * It is SOCK_SEQPACKET, with one exchange for each connection:
+ *
+ *   request   the command's words, each with its NUL
+ *   answer    '0' (done) or '1' (refused), then a line for the user
+ */
+#include <stddef.h>
+
+#include "lbtables/error.h"
+
+enum { CONTROL_WORDS_MAX = 4 };
+
+/* Returns 0 or a negative errno. Either way reply->message goes to the user. */
+typedef int control_handler(void *context, const char *const *words, size_t count, struct error *reply);
+
+/* Replaces an earlier daemon's socket. Returns the descriptor to poll. */
+int control_listen(const char *run_dir, struct error *error);
+/* Answers one waiting client. A silent one delays the caller by a second at most. */
+void control_serve(int fd, control_handler *handle, void *context);
+
+/* The client. Returns 0 or a negative errno; either way reply->message is for the user. */
+int control_ask(const char *run_dir, const char *const *words, size_t count, struct error *reply);
+#endif
