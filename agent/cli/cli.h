@@ -41,7 +41,7 @@ enum { ARGS_MANY = 255 };
 /* The commands of each file. */
 extern const struct command swarm_commands[], node_commands[], service_commands[],
     network_commands[], secret_commands[], container_commands[], image_commands[],
-    volume_commands[], system_commands[];
+    volume_commands[], system_commands[], import_commands[];
 
 /* The value of a flag; "" and 0 where it was not given. Borrowed. */
 const char *cli_text(const struct cli *cli, const char *flag);

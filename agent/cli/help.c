@@ -17,6 +17,7 @@ static const struct {
     {"image", "Manage images", image_commands},
     {"volume", "Manage volumes", volume_commands},
     {"system", "Manage the daemon", system_commands},
+    {"import", "Convert the configuration of IPVS or keepalived", import_commands},
 };
 
 enum { GROUPS = sizeof(groups) / sizeof(groups[0]) };
@@ -100,7 +101,8 @@ void help_all(const char *program, FILE *out)
 {
 	fprintf(out, "Usage:  %s [OPTIONS] COMMAND\n\nCluster commands, as in docker:\n", program);
 	for (size_t i = 0; i < GROUPS; i++)
-		fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
+		if (groups[i].commands != import_commands)
+			fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
 	fputc('\n', out);
 	for (size_t i = 0; i < GROUPS; i++)
 		for (const struct command *command = groups[i].commands; command->name; command++)
@@ -108,6 +110,8 @@ void help_all(const char *program, FILE *out)
 				fprintf(out, "  %-12s%s\n", command->name, command->about);
 	fprintf(out,
 		"\n  -H, --host string   Socket of the daemon (FAIRLEAD_HOST, DOCKER_HOST)\n"
+		"\nMesh files:\n"
+		"  import      Convert the configuration of IPVS or keepalived\n"
 		"\nRun '%s COMMAND --help' for more information on a command.\n",
 		program);
 }

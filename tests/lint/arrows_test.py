@@ -17,7 +17,7 @@ FLOORS = """
     agent/daemon agent/cli
     agent/page agent/daemon/metrics
     agent/engine/image agent/engine/container
-    agent/engine/node
+    agent/engine/node agent/import
     agent/worker agent/static agent/show
     agent/metrics
     agent/container agent/mesh

@@ -86,6 +86,7 @@ class OptionsTest(unittest.TestCase):
 
     def test_docker_commands(self):
         text, real = section(page("fairlead.md"), "Docker commands"), docker_commands()
+        text = section(page("fairlead.md"), "Import commands") + text
         service, short = rows(section(text, "Service options")), rows(section(text, "Short forms"))
         listed = {re.match(r"`([a-z-]+(?: [a-z-]+)?)", row[0])[1]: set(OPTION.findall(row[2]))
                   for row in rows(text) if row not in service + short}

@@ -8,3 +8,4 @@ fixed_clock = shared_library('fixed_clock', 'fixed_clock.c', override_options: [
 test('cli', find_program('python3'), args: [files('cli_test.py'), fairlead, fixed_clock],
   env: sanitize ? ['FL_SANITIZED=1'] : [], timeout: 600)
 test('cli_failures', find_program('python3'), args: [files('failures_test.py'), fairlead, fixed_clock], timeout: 300)
+test('import', find_program('python3'), args: [files('../import/import_test.py'), fairlead, fairleadd], timeout: 300)

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_IMPORT_KEEPALIVED_GROUP_H
+#define FL_AGENT_IMPORT_KEEPALIVED_GROUP_H
+/* virtual_server_group. `groups` is an object that holds the frontends of each group by its name. */
+#include "agent/import/keepalived/tree.h"
+#include "agent/import/rules.h"
+
+void keepalived_group_read(struct job *job, json_t *groups, const struct statement *block);
+
+/* Adds copies of the service: one for each port of the group, with as many addresses as fit. */
+void keepalived_group_add(struct rules *rules, const json_t *groups, const char *name,
+			  const struct rule_service *service);
+#endif

@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/import/mesh.h"
+
+#include <string.h>
+
+#include "agent/import/import_limits.h"
+#include "agent/static/mesh_file.h"
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
+#include "lbtables/lb_limits.h"
+
+static const char *const method_names[] = {
+    [RULE_NAT] = "nat", [RULE_DR] = "dr", [RULE_IPIP] = "ipip", [RULE_GUE] = "gue"};
+
+#define SERVERS_FOR_EACH(server, service)                                                          \
+	for (const struct rule_server *server = (service)->servers; server;                        \
+	     (server) = (server)->next)
+
+static void put(json_t *object, const char *key, json_t *value)
+{
+	job_need(json_object_set_new(object, key, value) ? NULL : object);
+}
+
+static void push(json_t *list, json_t *value)
+{
+	job_need(json_array_append_new(list, value) ? NULL : list);
+}
+
+static json_t *duration(uint32_t seconds, uint8_t prefix)
+{
+	const uint32_t unit = seconds % 60 ? 1 : seconds % 3600 ? 60 : 3600;
+	char tail[8] = "";
+
+	if (prefix && prefix < 32)
+		snprintf(tail, sizeof(tail), ",/%u", prefix);
+	return json_sprintf("%u%c%s", seconds / unit,
+			    unit == 1    ? 's'
+			    : unit == 60 ? 'm'
+					 : 'h',
+			    tail);
+}
+
+/* IPVS's sh and mh differ in their tables. Fairlead's differ in whether they hash the ports. */
+static const char *scheduler_of(const struct rule_options *options)
+{
+	const char *name = options->scheduler ?: "wlc";
+
+	if (!strcmp(name, "sh") || !strcmp(name, "mh"))
+		return options->hash_port ? "mh" : "sh";
+	return name;
+}
+
+/* Only NAT changes the port. */
+static uint16_t port_of(const struct rule_service *service, const struct rule_server *server)
+{
+	return server->forward.method == RULE_NAT && server->at.port ? server->at.port
+								     : service->port;
+}
+
+static uint32_t heaviest(const struct rule_service *service)
+{
+	uint32_t most = 0;
+
+	SERVERS_FOR_EACH (server, service)
+		most = server->weight > most ? server->weight : most;
+	return most;
+}
+
+/* Weights that are too large keep their ratios, or for fo their order. */
+static uint32_t weight_of(const struct rule_service *service, const struct rule_server *server,
+			  uint32_t most)
+{
+	uint32_t divisor = 0, rank = 1;
+
+	if (most <= LB_WEIGHT_MAX || !server->weight || server->backup)
+		return server->weight;
+	SERVERS_FOR_EACH (other, service) {
+		rank += other->weight && other->weight < server->weight;
+		for (uint32_t rest = other->backup ? 0 : other->weight; rest;) {
+			const uint32_t next = divisor % rest;
+
+			divisor = rest;
+			rest = next;
+		}
+	}
+	if (!strcmp(scheduler_of(&service->options), "fo"))
+		return rank;
+	if (most / divisor <= LB_WEIGHT_MAX)
+		return server->weight / divisor;
+	return (uint32_t)(((uint64_t)server->weight * LB_WEIGHT_MAX + most / 2) / most) ?: 1;
+}
+
+/* A check without a port goes to the server's. */
+static json_t *check_of(const struct rule_service *service, const struct rule_server *server)
+{
+	json_t *check =
+	    job_need(server->check ? json_copy(server->check) : json_pack("{ss}", "type", "none"));
+
+	if (json_number_or(check, "port", 0) == port_of(service, server))
+		json_object_del(check, "port");
+	return check;
+}
+
+/* The first server sets the service's target, method and check. The others state their differences. */
+static json_t *backend_of(const struct rule_service *service, const struct rule_server *server,
+			  uint32_t weight, uint16_t target)
+{
+	json_t *backend =
+	    job_need(json_pack("{ss}", "address", rules_address_text(server->at.address).text));
+	AUTO_JSON json_t *check = check_of(service, server),
+			 *usual = check_of(service, service->servers);
+
+	if (port_of(service, server) != target)
+		put(backend, "port", json_integer(port_of(service, server)));
+	if (server->forward.method != service->servers->forward.method)
+		put(backend, "forward", json_string(method_names[server->forward.method]));
+	if (weight != 1)
+		put(backend, "weight", json_integer(weight));
+	if (server->max_connections)
+		put(backend, "max_connections", json_integer(server->max_connections));
+	if (server->backup)
+		put(backend, "backup", json_true());
+	if (!json_equal(check, usual))
+		put(backend, "check", json_incref(check));
+	return backend;
+}
+
+/* False: the server is left out, after an error. */
+static bool fits(struct job *job, const struct rule_service *service,
+		 const struct rule_server *server, uint16_t gue_port)
+{
+	if (server->at.port && server->at.port != port_of(service, server))
+		job_note(job, server->place,
+			 "port %u is left out: as in IPVS, only NAT changes the service's port",
+			 server->at.port);
+	if (server->forward.method == RULE_GUE && server->forward.gue_port != gue_port)
+		return job_error(job, server->place,
+				 "a service has one GUE port; use %u for this server too",
+				 gue_port);
+	for (const struct rule_server *other = service->servers; other != server;
+	     other = other->next)
+		if (other->at.address == server->at.address &&
+		    port_of(service, other) == port_of(service, server))
+			return job_error(job, server->place,
+					 "the service already has this server, at %s:%u; keep one",
+					 other->place.file, other->place.line);
+	return true;
+}
+
+static uint16_t target_of(const struct rule_service *service)
+{
+	SERVERS_FOR_EACH (server, service)
+		if (server->forward.method != RULE_NAT)
+			return service->port;
+	return service->servers ? port_of(service, service->servers) : service->port;
+}
+
+static uint16_t gue_port_of(const struct rule_service *service)
+{
+	SERVERS_FOR_EACH (server, service)
+		if (server->forward.method == RULE_GUE)
+			return server->forward.gue_port;
+	return 0;
+}
+
+/* A service without its backends. */
+static json_t *head_of(const struct rule_service *service)
+{
+	json_t *head = job_need(json_object()), *addresses = json_array(), *port = json_object();
+	const struct rule_options *options = &service->options;
+	const struct rule_server *first = service->servers;
+
+	for (uint32_t i = 0; i < service->address_count; i++)
+		push(addresses, json_string(rules_address_text(service->addresses[i]).text));
+	put(port, "published", json_integer(service->port));
+	if (target_of(service) != service->port)
+		put(port, "target", json_integer(target_of(service)));
+	if (service->udp)
+		put(port, "protocol", json_string("udp"));
+	put(head, "name",
+	    json_sprintf("%s-%u%s", rules_address_text(service->addresses[0]).text, service->port,
+			 service->udp ? "-udp" : ""));
+	put(head, "addresses", addresses);
+	put(head, "ports", json_pack("[o]", port));
+	put(head, "scheduler", json_string(scheduler_of(options)));
+	if (options->persistence_s)
+		put(head, "affinity", duration(options->persistence_s, options->prefix));
+	if (first)
+		put(head, "forward", json_string(method_names[first->forward.method]));
+	if (gue_port_of(service))
+		put(head, "gue_port", json_integer(gue_port_of(service)));
+	if (first && first->check)
+		put(head, "check", check_of(service, first));
+	return head;
+}
+
+/* NULL if the daemon takes the document, else its reason, without the file's name. */
+static const char *fault_of(const json_t *document, struct error *error)
+{
+	AUTO_FREE char *text = job_need(json_dumps(document, JSON_COMPACT));
+	struct mesh *mesh = NULL;
+	const int rc = mesh_parse(text, strlen(text), "-", NULL, NULL, &mesh, error);
+
+	mesh_free(mesh);
+	return rc ? error->message + strlen("-: ") : NULL;
+}
+
+static const char *after(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) ? text : text + strlen(prefix);
+}
+
+/* Reports each backend that the daemon would refuse, and takes it out to find the next. */
+static void verify(struct job *job, struct place place, json_t *service, struct place *places)
+{
+	AUTO_JSON json_t *document = job_need(json_pack(
+	    "{sO s[O]}", "vips", json_object_get(service, "addresses"), "services", service));
+	json_t *backends = json_object_get(service, "backends");
+	struct error error;
+	const char *fault;
+
+	while (!job->stopped && (fault = fault_of(document, &error))) {
+		const char *rest = after(fault, "services[0].backends[");
+		char *end;
+		const size_t i = strtoul(rest, &end, 10), count = json_array_size(backends);
+
+		if (rest == fault || i >= count) {
+			job_error(job, place, "%s", after(after(fault, "services[0]"), "."));
+			return;
+		}
+		job_error(job, places[i], "%s", after(after(end, "]."), "]: "));
+		job_spend(job, places[i], count * IMPORT_STEP_BYTES);
+		json_array_remove(backends, i);
+		memmove(&places[i], &places[i + 1], (count - i - 1) * sizeof(*places));
+	}
+}
+
+static json_t *service_of(struct job *job, const struct rule_service *service)
+{
+	const uint16_t target = target_of(service), gue_port = gue_port_of(service);
+	json_t *made = head_of(service), *backends = json_array();
+	struct place places[IMPORT_SERVICE_SERVERS_MAX];
+	const uint32_t most = heaviest(service);
+
+	if (most > LB_WEIGHT_MAX)
+		job_note(job, service->place, "the weights are scaled down to at most %d",
+			 LB_WEIGHT_MAX);
+	if (!service->servers && !job->errors)
+		job_note(job, service->place,
+			 "the service has no servers, so it refuses connections");
+	put(made, "backends", backends);
+	SERVERS_FOR_EACH (server, service) {
+		/* A group repeats its servers in many services. */
+		if (!job_spend(job, server->place, 32 * IMPORT_STEP_BYTES) ||
+		    !fits(job, service, server, gue_port))
+			continue;
+		places[json_array_size(backends)] = server->place;
+		push(backends,
+		     backend_of(service, server, weight_of(service, server, most), target));
+	}
+	verify(job, service->place, made, places);
+	return made;
+}
+
+static void put_timeouts(const struct rules *rules, json_t *mesh)
+{
+	AUTO_JSON json_t *timeouts = job_need(json_object()), *trial = NULL;
+	struct error error;
+	const char *fault;
+
+	if (rules->tcp_timeout_s)
+		put(timeouts, "tcp", duration(rules->tcp_timeout_s, 0));
+	if (rules->udp_timeout_s)
+		put(timeouts, "udp", duration(rules->udp_timeout_s, 0));
+	if (!json_object_size(timeouts))
+		return;
+	put(mesh, "timeouts", json_incref(timeouts));
+	trial = job_need(json_pack("{sO s[]}", "timeouts", timeouts, "services"));
+	if ((fault = fault_of(trial, &error)))
+		job_error(rules->job, rules->timeouts_place, "%s", fault);
+}
+
+const json_t *import_mesh(const struct rules *rules, struct place file)
+{
+	struct job *job = rules->job;
+	json_t *mesh = job_keep(job, json_object()), *seen = job_keep(job, json_object());
+	json_t *vips = json_array(), *services = json_array();
+	struct error error;
+	const char *fault;
+
+	put(mesh, "vips", vips);
+	put_timeouts(rules, mesh);
+	put(mesh, "services", services);
+	for (const struct rule_service *at = rules->first; at && !job->stopped; at = at->next) {
+		for (uint32_t i = 0; !at->deleted && i < at->address_count; i++) {
+			const struct rule_text address = rules_address_text(at->addresses[i]);
+
+			if (!json_object_get(seen, address.text))
+				push(vips, json_string(address.text));
+			put(seen, address.text, json_true());
+		}
+		if (!at->deleted)
+			push(services, service_of(job, at));
+	}
+	if (!job->errors && !json_array_size(services))
+		job_error(job, file, "defines no virtual service, so there is nothing to import");
+	if (!job->errors && (fault = fault_of(mesh, &error)))
+		job_error(job, file, "%s", fault);
+	return mesh;
+}

@@ -1,0 +1,159 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+import_test.py FAIRLEAD FAIRLEADD: `fairlead import` as people run it.
+
+The samples are the fuzzer's corpus. expected/NAME.txt has the messages and the mesh file of each; FL_UPDATE=1 rewrites them.
+"""
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HERE = pathlib.Path(__file__).resolve().parent
+SAMPLES = HERE.parents[2] / "fuzz/corpus/import"
+FAIRLEAD, DAEMON = map(os.path.abspath, sys.argv[1:3])
+# --check looks at the machine's routes, so it gets a network of its own.
+DIRECTOR = """
+ip link set lo up; ip link add eth0 up type veth peer name switch; ip link set switch up
+ip address add 10.2.0.254/16 dev eth0; ip route add default via 10.2.0.253
+exec "$0" --static "$1" --check
+"""
+SERVICE = "virtual_server 192.0.2.10 80 {\nprotocol TCP\n%s\n}\n"
+
+
+def run(kind, path="-", text=b"", cwd=None, **options):
+    words = [FAIRLEAD, "import", kind, *(["--config-id=main"] if kind == "keepalived" else []), path]
+    done = subprocess.run(words, input=text.encode() if isinstance(text, str) else text, cwd=cwd, timeout=120,
+                          **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options})
+    return done.returncode, (done.stdout or b"").decode(), done.stderr.decode()
+
+
+def kind_of(path):
+    return "ipvsadm" if path.suffix == ".rules" else "keepalived"
+
+
+class Case(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def backends(self, *arguments, **options):
+        status, out, said = run(*arguments, **options)
+        self.assertEqual(status, 0, said)
+        return json.loads(out)["services"][0]["backends"]
+
+    def assert_refused(self, message, *arguments, **options):
+        status, out, said = run(*arguments, **options)
+        self.assertEqual((status, out), (1, ""))
+        self.assertIn(message, said)
+        return said
+
+
+class SamplesTest(Case):
+    def test_each_gives_what_is_expected_and_the_daemon_takes_it(self):
+        self.assertEqual({path.name for path in SAMPLES.iterdir()}, {path.stem for path in (HERE / "expected").iterdir()})
+        for path in SAMPLES.iterdir():
+            with self.subTest(path.name):
+                status, out, said = run(kind_of(path), path.name, cwd=SAMPLES)
+                expected = HERE / "expected" / f"{path.name}.txt"
+                if os.environ.get("FL_UPDATE"):
+                    expected.write_text(said + out)
+                self.assertEqual(said + out, expected.read_text())
+                self.assertEqual(status, path.stem == "refused")
+                if out:
+                    (self.folder / "mesh.json").write_text(out)
+                    subprocess.run(["unshare", "-rn", "sh", "-ec", DIRECTOR, DAEMON, self.folder / "mesh.json"], check=True)
+
+    def test_editors_change_neither_the_result_nor_the_line_numbers(self):
+        for path in (SAMPLES / "typed.rules", SAMPLES / "web.conf", SAMPLES / "generated.conf"):
+            text = path.read_text()
+            plain = run(kind_of(path), text=text)
+            for name, saved in {"CRLF": text.replace("\n", "\r\n"), "CR": text.replace("\n", "\r"),
+                                "CR CR LF": text.replace("\n", "\r\r\n"), "BOM": "\ufeff" + text,
+                                "UTF-16": text.encode("utf-16"), "tabs": text.replace(" ", "\t"),
+                                "no-break spaces": text.replace(" ", "\xa0"), "no last line end": text.rstrip(),
+                                "Latin-1 comment": text.encode() + b"# caf\xe9"}.items():
+                with self.subTest(path.name, saved=name):
+                    self.assertEqual(run(kind_of(path), text=saved), plain)
+
+
+class MistakesTest(Case):
+    def test_a_file_of_another_kind_gets_one_error(self):
+        listing = "IP Virtual Server version 1.2.1 (size=4096)\nProt LocalAddress:Port Scheduler Flags\nTCP  192.0.2.10:80 rr\n"
+        for kind, text, cure in (("ipvsadm", listing, "ipvsadm -S -n"), ("keepalived", listing, "ipvsadm -S -n"),
+                                 ("ipvsadm", (SAMPLES / "web.conf").read_text(), "import keepalived"),
+                                 ("keepalived", (SAMPLES / "saved.rules").read_text(), "import ipvsadm"),
+                                 ("ipvsadm", b"\x7fELF\0", "not a text file"), ("ipvsadm", "# none\n", "nothing to import")):
+            with self.subTest(cure):
+                self.assertEqual(self.assert_refused(cure, kind, text=text).count("\n"), 1)
+
+    def test_a_missing_file_and_a_full_disk_fail(self):
+        self.assert_refused("none: cannot open it", "ipvsadm", "none", cwd=self.folder)
+        with open("/dev/full", "wb") as full:
+            self.assert_refused("cannot write", "ipvsadm", SAMPLES / "saved.rules", stdout=full)
+
+    def test_messages_have_no_control_characters(self):
+        self.assert_refused('"?[2J"', "ipvsadm", text="\x1b[2J")
+
+
+class WeightsTest(Case):
+    def test_large_weights_keep_their_ratios_or_order(self):
+        for scheduler, given, expected in (("wrr", [65535, 2], [65535, 2]), ("wrr", [300000, 200000, 100000], [3, 2, 1]),
+                                           ("wlc", [2**31 - 1, 2**30, 1], [65535, 32768, 1]),
+                                           ("fo", [2**31 - 1, 5, 2**31 - 2, 5], [4, 1, 3, 1])):
+            rules = f"-A -t 192.0.2.10:80 -s {scheduler}\n" + "".join(
+                f"-a -t 192.0.2.10:80 -r 10.2.0.{n} -w {weight}\n" for n, weight in enumerate(given, 1))
+            self.assertEqual([backend.get("weight", 1) for backend in self.backends("ipvsadm", text=rules)], expected)
+
+
+class IncludesTest(Case):
+    def write(self, files):
+        for name, text in files.items():
+            path = self.folder / "etc [1]" / name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text(text)
+        return self.folder / "etc [1]/main.conf"
+
+    def test_patterns_are_sorted_and_relative_to_the_including_file(self):
+        main = self.write({"main.conf": SERVICE % 'include none.d/*\ninclude "conf.d/*"\ninclude ${_PWD}x/*\ninclude {z,y}.conf',
+                           "conf.d/b": "$N=2\ninclude more/server", "conf.d/a": "$N=1\ninclude more/server",
+                           "conf.d/more/server": "real_server 10.2.0.${N} {\n}",
+                           "y.conf": "real_server 10.2.0.4 {}", "z.conf": "real_server 10.2.0.3 {}"})
+        self.assertEqual([backend["address"][-1] for backend in self.backends("keepalived", main)], list("1234"))
+
+    def test_errors_name_the_included_file_in_the_order_of_reading(self):
+        main = self.write({"main.conf": SERVICE % "include a.conf\ninclude gone.conf\nincludea *.none\ninclude pipe",
+                           "a.conf": "\n" * 8 + "quorum 2\ninclude ../*/main.conf"})
+        os.mkfifo(main.parent / "pipe")
+        said = self.assert_refused("would include itself", "keepalived", "main.conf", cwd=main.parent)
+        self.assertEqual([line.split(": error: ")[0] for line in said.splitlines()],
+                         ["a.conf:9", "a.conf:10", "main.conf:4", "main.conf:5", "main.conf:6"])
+
+
+class BoundsTest(Case):
+    def test_input_that_grows_is_refused(self):
+        doubling = "$A0=\n" + "".join(f"$A{n + 1}=" + f"${{A{n}}}" * 30 + "\n" for n in range(20)) + "x $A20"
+        for message, text in (("uses itself", "$A=${A}${A}\nx $A"), ("uses itself", "$A=\\\n$A\\\n$A\n$A"),
+                              ("grows beyond 32 MiB", doubling),
+                              ("grows beyond 32 MiB", "~SEQ(A, 2000000000) @other " + "x" * 4000),
+                              ("grows beyond 8191", "$A=" + "x" * 5000 + "\nx $A $A"), ("more than 8191", "x" * 9000),
+                              ("nest too deeply", "a {\n" * 100), ("too many words", "a " * 100),
+                              ("at most 4096 addresses", "virtual_server_group g {\n10.0.0.0/8 80\n}"),
+                              ("at most 1024 servers", SERVICE % "~SEQ(A, 5) ~SEQ(B, 205) real_server 10.2.${A}.${B} {}"),
+                              ("stopped after 10000 errors", "x\n" * 20000)):
+            with self.subTest(message):
+                self.assert_refused(message, "keepalived", text=text)
+        self.assert_refused("32 MiB", "ipvsadm", "/dev/zero")
+
+    def test_the_largest_service_is_taken(self):
+        text = SERVICE % "~SEQ(A, 8) ~SEQ(B, 128) real_server 10.2.${A}.${B} { TCP_CHECK }"
+        self.assertEqual(len(self.backends("keepalived", text=text)), 1024)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
