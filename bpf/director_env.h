@@ -31,9 +31,26 @@ FL_DIRECTOR_MAP(fl_server_stats, BPF_MAP_TYPE_PERCPU_ARRAY, struct lb_task_count
 /* The verdict, and the route of a reply. */
 struct fl_directed {
 	struct lb_directed d;
+	uint64_t jiffies; /* when tick was read */
+	uint32_t tick;
 	struct bpf_fib_lookup fib;
 };
 FL_PER_CPU(fl_directed, struct fl_directed);
+
+/* The kernel inlines the jiffies, but the clock costs a call. */
+lb_inline uint32_t fl_director_tick(void)
+{
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+
+	if (!s)
+		return 0;
+	if (s->jiffies != bpf_jiffies64()) {
+		s->jiffies = bpf_jiffies64();
+		s->tick = (uint32_t)(bpf_ktime_get_coarse_ns() >> LB_TICK_SHIFT);
+	}
+	return s->tick;
+}
+#define LB_ENV_TICK(env) fl_director_tick()
 
 #define FL_ACCESSOR(type, name, map)                                                               \
 	lb_inline type *name(struct lb_env *env, uint32_t index)                                   \

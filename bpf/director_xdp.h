@@ -2,6 +2,7 @@
 #ifndef FL_BPF_DIRECTOR_XDP_H
 #define FL_BPF_DIRECTOR_XDP_H
 /* The director in XDP. It sends what leaves by the uplink to a resolved next hop, and passes all else to tc. */
+#include "lbtables/director/lb_direct_fast.h"
 
 static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_director *director,
 					    const struct lb_directed *d, const struct lb_server *server, uint64_t hop)
@@ -65,5 +66,36 @@ __noinline int fl_direct(struct xdp_md *ctx)
 		return XDP_DROP;
 	}
 	return fl_xmit(config, ctx->ingress_ifindex);
+}
+
+/* The same for the commonest packets, or LB_DIRECT_UNDECIDED. */
+__noinline int fl_direct_fast(struct xdp_md *ctx)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const struct lb_server *server;
+	struct lb_env env = {0};
+	struct lb_directed d;
+	struct lb_frame frame;
+	struct lb_verdict v;
+	struct lb_ip p;
+	uint64_t hop;
+	int action;
+
+	if (!config || !director || (config->flags & LB_CONFIG_IPSEC) || config->sample_mask)
+		return LB_DIRECT_UNDECIDED;
+	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
+	action = lb_direct_fast(&env, config, director, &frame, &d, &server);
+	if (action != LB_DIRECT_TO_SERVER)
+		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : LB_DIRECT_UNDECIDED;
+	hop = lb_read_once(&server->hop);
+	if (!(hop & LB_HOP_UPLINK))
+		return XDP_PASS;
+	lb_barrier(); /* reading the packet again is cheaper than spilling its fields */
+	p = lb_direct_fast_ip(frame.data + LB_AT_IP, d.flow.conn.word);
+	lb_direct_write(&p, &d, 1, &v);
+	lb_direct_count(&env, &d, p.total, false);
+	action = fl_xdp_to_server(ctx, director, &d, server, hop);
+	return action == XDP_TX ? fl_xmit(config, ctx->ingress_ifindex) : action;
 }
 #endif

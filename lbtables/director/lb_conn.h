@@ -6,6 +6,7 @@
  *
  * A key may lie in either of two groups of eight entries. Each group has a word of tags, one byte for each entry: 0
  * if it is free, else 0x80 and seven bits of the key's hash. A lookup thus reads only entries that are likely to match.
+ * Most keys lie in their home, one cache line of the first group, which a lookup reads without waiting for the tags.
  *
  *   insert   claim a tag by compare-and-swap; write the entry; store its word last
  *   remove   swap the word for 0; the winner clears the tag and lowers the server's load
@@ -35,6 +36,12 @@ lb_inline uint64_t lb_conn_tag(uint64_t hash)
 lb_inline uint32_t lb_conn_group(const struct lb_director *director, uint64_t hash, uint32_t choice)
 {
 	return (uint32_t)(hash >> (choice * 28)) & director->group_mask;
+}
+
+/* The first choice among the first group's ways. The second is its neighbour in the cache line. */
+lb_inline uint32_t lb_conn_home(uint64_t hash)
+{
+	return (uint32_t)(hash >> 24) % LB_CONN_WAYS;
 }
 
 /* The top bit of each byte that equals tag. */
@@ -95,27 +102,44 @@ lb_inline bool lb_conn_search(struct lb_env *env, uint32_t group, struct lb_look
 	return false;
 }
 
-lb_inline int lb_conn_find_but(struct lb_env *env, struct lb_lookup *l, uint32_t skip)
+/* Searches by the tags for l->hash. */
+lb_cold int lb_conn_find_but(struct lb_env *env, struct lb_lookup *l, uint32_t skip)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
 
-	if (!director)
-		return 0;
-	l->hash = lb_conn_hash(director, &l->conn);
-	return lb_conn_search(env, lb_conn_group(director, l->hash, 0), l, skip) ||
-	       lb_conn_search(env, lb_conn_group(director, l->hash, 1), l, skip);
+	return director && (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l, skip) ||
+			    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l, skip));
 }
 
-/* 1: found, expired or not. It sets l->hash either way. */
+/* It sets l->hash either way. */
+lb_inline bool lb_conn_at_home(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+{
+	const uint64_t hash =
+	    lb_flow_hash_words(director->secret, l->conn.addrs, (l->conn.word & LB_CONN_KIND) << 32 | l->conn.ports);
+	const uint32_t home = lb_conn_group(director, hash, 0) * LB_CONN_WAYS + lb_conn_home(hash);
+
+	l->hash = hash;
+	return lb_conn_read(env, home, l) || lb_conn_read(env, home ^ 1, l);
+}
+
+/* True: found, expired or not. */
+lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+{
+	return lb_conn_at_home(env, director, l) || lb_conn_find_but(env, l, ~0U);
+}
+
+/* The same, for paths that few packets take. */
 lb_cold int lb_conn_find(struct lb_env *env, struct lb_lookup *l)
 {
-	return lb_conn_find_but(env, l, ~0U);
+	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
+
+	return director && lb_conn_lookup(env, director, l);
 }
 
 /* Does another entry than l->index have the same key? Then *l is that one. */
-lb_cold int lb_conn_find_twin(struct lb_env *env, struct lb_lookup *l)
+lb_inline bool lb_conn_find_twin(struct lb_env *env, struct lb_lookup *l)
 {
-	return l && lb_conn_find_but(env, l, l->index);
+	return lb_conn_find_but(env, l, l->index);
 }
 
 lb_inline void lb_server_load_add(struct lb_env *env, uint64_t word, uint64_t change)
@@ -188,7 +212,7 @@ lb_cold int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
 	uint32_t group, way;
-	uint64_t *tags, old;
+	uint64_t *tags, old, vacant, home;
 
 	if (!director)
 		return LB_CLAIM_FULL;
@@ -206,9 +230,13 @@ lb_cold int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
 			old = second_old;
 		}
 	}
-	if (!tags || !(~old & LB_BYTES(0x80)))
+	vacant = ~old & LB_BYTES(0x80);
+	if (!tags || !vacant)
 		return LB_CLAIM_FULL;
-	way = lb_tags_way(~old & LB_BYTES(0x80));
+	way = lb_conn_home(l->hash);
+	home = vacant & 0x8080ULL << (way / 2 * 16);
+	if (!(vacant >> (way * 8) & 0x80))
+		way = lb_tags_way(home ? home : vacant);
 	l->index = group * LB_CONN_WAYS + way;
 	return __sync_val_compare_and_swap(tags, old, old | lb_conn_tag(l->hash) << (way * 8)) == old ? LB_CLAIMED
 												   : LB_CLAIM_RACE;

@@ -10,6 +10,11 @@
 #include "lbtables/director/lb_open.h"
 #include "lbtables/lb_uplink.h"
 
+/* A target whose clock is slow to read may cache the tick. */
+#ifndef LB_ENV_TICK
+#define LB_ENV_TICK(env) ((uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT))
+#endif
+
 enum { LB_PROTO_IPIP = 4 };
 
 lb_inline uint32_t lb_tunnel_length(uint32_t forward)
@@ -82,10 +87,11 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 }
 
 /* A client's packet for a port with servers. */
-lb_inline int lb_direct_request(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, struct lb_port port)
+lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
+				const struct lb_ip *p, struct lb_port port)
 {
 	d->opening = lb_is_opening(p);
-	if (lb_conn_find(env, &d->flow)) {
+	if (lb_conn_lookup(env, director, &d->flow)) {
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 		const uint32_t state = server ? server->state : (uint32_t)LB_SERVER_DOWN;
 
@@ -220,9 +226,9 @@ lb_inline bool lb_direct_is_reply(struct lb_env *env, const struct lb_director *
 				  const struct lb_ip *p, uint64_t addrs)
 {
 	lb_direct_key(d, p, addrs, LB_CONN_REPLY);
-	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
+	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_lookup(env, director, &d->flow))
 		return false;
-	d->now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
+	d->now = LB_ENV_TICK(env);
 	return lb_direct_follow(env, d, p);
 }
 
@@ -248,8 +254,8 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 	if (p->ttl <= 1)
 		return lb_direct_icmp(d, LB_ICMP_TIME_EXCEEDED, 0, LB_REASON_ICMP_TIME_EXCEEDED);
 	d->flow.conn.word &= LB_CONN_LIVE | LB_CONN_UDP;
-	d->now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
-	return lb_direct_request(env, d, p, port);
+	d->now = LB_ENV_TICK(env);
+	return lb_direct_request(env, director, d, p, port);
 }
 
 /*

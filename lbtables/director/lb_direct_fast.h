@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DIRECT_FAST_H
+#define FL_LBTABLES_DIRECTOR_LB_DIRECT_FAST_H
+/*
+ * lb_direct for the commonest packets: those that are not the director's, and a client's packets in the middle of a
+ * flow. No call takes *d, so a target can keep it in registers. The differential test holds this to lb_direct.
+ */
+#include "lbtables/director/lb_direct.h"
+
+enum { LB_DIRECT_UNDECIDED = -1 };
+
+/* Of whole TCP or UDP without IP options, for this node's MAC: its kind, with the state that it must find. Else 0. */
+lb_inline uint32_t lb_direct_fast_kind(const struct lb_director *director, const struct lb_frame *frame)
+{
+	const uint8_t *data = frame->data, *ip = data + LB_AT_IP, *l4 = data + LB_AT_L4;
+	uint32_t total, length;
+
+	if (l4 + LB_TCP_MIN > frame->end || (((const struct lb_u64 *)data)->v ^ director->mac) << 16 ||
+	    (lb_load32(data + LB_ETH_TYPE) & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
+	    (lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) || ip[LB_IP_TTL] <= 1)
+		return 0;
+	total = lb_swap16(lb_load16(ip + LB_IP_TOTAL));
+	if (total + LB_ETH_LEN > frame->length)
+		return 0;
+	if (ip[LB_IP_PROTO] == LB_PROTO_TCP) {
+		length = (uint32_t)(l4[LB_TCP_OFFSET] >> 4) * 4;
+		return length >= LB_TCP_MIN && length + LB_IP_MIN <= total ? LB_CONN_LIVE | LB_CONN_ESTABLISHED : 0;
+	}
+	length = lb_swap16(lb_load16(l4 + LB_UDP_LENGTH));
+	return ip[LB_IP_PROTO] == LB_PROTO_UDP && length >= LB_UDP_LEN && length + LB_IP_MIN <= total ? LB_CONN_LIVE | LB_CONN_UDP : 0;
+}
+
+/* Such a packet, as lb_parse_ip and lb_parse_l4 give it to lb_direct_write. */
+lb_inline struct lb_ip lb_direct_fast_ip(uint8_t *ip, uint64_t word)
+{
+	return (struct lb_ip){
+	    .ip = ip,
+	    .l4 = ip + LB_IP_MIN,
+	    .check = ip + LB_IP_MIN + (word & LB_CONN_UDP ? LB_UDP_CHECK : LB_TCP_CHECK),
+	    .total = lb_swap16(lb_load16(ip + LB_IP_TOTAL)),
+	    .id_be = lb_load16(ip + LB_IP_ID),
+	    .proto = word & LB_CONN_UDP ? LB_PROTO_UDP : LB_PROTO_TCP,
+	    .ttl = ip[LB_IP_TTL],
+	    .tos = ip[LB_IP_TOS],
+	};
+}
+
+/* Only a flow with one entry and no binding gets its new tick here. */
+lb_inline bool lb_direct_fast_touch(struct lb_env *env, const struct lb_directed *d)
+{
+	const uint64_t word = d->flow.conn.word;
+	struct lb_conn *entry;
+
+	if (lb_conn_idle(word, d->now) <= 0)
+		return true;
+	entry = (word & (LB_CONN_ONE_WAY | LB_CONN_BOUND)) == LB_CONN_ONE_WAY ? lb_env_conn(env, d->flow.index) : (struct lb_conn *)0;
+	return entry && __sync_val_compare_and_swap(&entry->word, word, (uint64_t)d->now << 32 | (uint32_t)word) == word;
+}
+
+/* Returns LB_DIRECT_TO_SERVER and sets *server, or LB_DIRECT_SKIP or LB_DIRECT_UNDECIDED. */
+lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			     const struct lb_frame *frame, struct lb_directed *d, const struct lb_server **server)
+{
+	const uint32_t kind = lb_direct_fast_kind(director, frame);
+	const uint8_t *l4 = frame->data + LB_AT_L4;
+	struct lb_conn *flow = &d->flow.conn;
+	const struct lb_server *s;
+	union lb_port_word port;
+
+	if (!kind)
+		return LB_DIRECT_UNDECIDED;
+	flow->addrs = ((const struct lb_u64 *)(frame->data + LB_AT_IP + LB_IP_SADDR))->v;
+	flow->ports = lb_load32(l4);
+	flow->word = kind & LB_CONN_KIND;
+	if (lb_server_filter_has(director, lb_server_filter_bit(flow)))
+		return LB_DIRECT_UNDECIDED;
+	port.port = lb_port_read(env, lb_port_index((uint16_t)(flow->ports >> 16), kind & LB_CONN_UDP), (uint32_t)(flow->addrs >> 32));
+	if (!(port.port.flags & LB_PORT_SERVERS) || !lb_is_own(env, config, (uint32_t)(flow->addrs >> 32)))
+		return LB_DIRECT_SKIP;
+	if (port.port.access || (!(kind & LB_CONN_UDP) && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST))) ||
+	    !lb_conn_at_home(env, director, &d->flow) || (flow->word & (kind | LB_CONN_LOCAL)) != kind)
+		return LB_DIRECT_UNDECIDED;
+	s = lb_env_server(env, lb_conn_server(flow->word));
+	if (!s || s->state > LB_SERVER_DRAIN || !s->ifindex || s->path_mtu || frame->length > s->mtu + (uint32_t)LB_ETH_LEN)
+		return LB_DIRECT_UNDECIDED;
+	*server = s;
+	d->now = LB_ENV_TICK(env);
+	return lb_direct_fast_touch(env, d) ? LB_DIRECT_TO_SERVER : LB_DIRECT_UNDECIDED;
+}
+#endif
