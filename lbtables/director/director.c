@@ -144,7 +144,7 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 	return 0;
 }
 
-/* A server keeps its entry, also a removed one that returns. */
+/* A server keeps its entry, also a removed one that returns. A free entry has a flow if a CPU was slow to add it. */
 static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
 {
 	uint32_t next = t->director->next_server, looked = 0;
@@ -161,7 +161,7 @@ static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
 			if (looked++ == LB_SERVERS_MAX)
 				return -EMFILE;
 			next = (next + 1) % LB_SERVERS_MAX;
-			if (next && t->servers[next].state == LB_SERVER_FREE)
+			if (next && t->servers[next].state == LB_SERVER_FREE && !lb_read_once(&t->loads[next]))
 				plan->id[i] = (uint16_t)next;
 		}
 	}
@@ -173,15 +173,16 @@ static uint32_t units_of(uint32_t count)
 	return (count + CELL_UNIT - 1) / CELL_UNIT;
 }
 
-/* A run stays in place while it needs as many units. */
-static int plan_run(struct extent *cells, uint64_t old, uint32_t count, uint64_t *run)
+/* A run stays in place while it needs as many units. moves: only if there is no other room. */
+static int plan_run(struct extent *cells, uint64_t old, uint32_t count, bool moves, uint64_t *run)
 {
-	uint32_t first = lb_run_first(old);
+	const bool fits = units_of(count) == units_of(lb_run_count(old));
+	uint32_t first = count ? EXTENT_NONE : 0;
 
-	if (!count)
-		first = 0;
-	else if (units_of(count) != units_of(lb_run_count(old)))
+	if (count && (moves || !fits))
 		first = extent_take(cells, count);
+	if (first == EXTENT_NONE && fits)
+		first = lb_run_first(old);
 	*run = (uint64_t)count << 32 | first;
 	return first == EXTENT_NONE ? -ENOSPC : 0;
 }
@@ -200,9 +201,9 @@ static int plan_cells(const struct lb_director_tables *t, struct plan *plan)
 		if (lb_run_count(p->ring))
 			extent_mark(&cells, lb_run_first(p->ring), lb_run_count(p->ring));
 	}
-	err = plan_run(&cells, pool->members, plan->count, &plan->members);
-	if (!err)
-		err = plan_run(&cells, pool->ring, plan->ring_size, &plan->ring);
+	err = plan_run(&cells, pool->ring, plan->ring_size, false, &plan->ring);
+	if (!err) /* a scan of members that shift in place could miss the only usable one */
+		err = plan_run(&cells, pool->members, plan->count, true, &plan->members);
 	extent_free(&cells);
 	return err;
 }

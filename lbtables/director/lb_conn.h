@@ -202,7 +202,8 @@ lb_cold int lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 	}
 	entry = best ? lb_env_conn(env, (uint32_t)best) : (const struct lb_conn *)0;
 	word = entry ? lb_read_once(&entry->word) : 0;
-	return word && lb_conn_idle(word, now) > 0 && lb_conn_remove(env, (uint32_t)best, word);
+	/* A CPU whose clock is a tick behind may have used the entry since it was ranked. */
+	return word && lb_conn_idle(word, now) >= LB_TICKS_SETTLED && lb_conn_remove(env, (uint32_t)best, word);
 }
 
 enum lb_claim { LB_CLAIMED, LB_CLAIM_RACE, LB_CLAIM_FULL };
@@ -336,9 +337,9 @@ lb_cold int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratch,
 	const struct lb_server *server = env && scratch ? lb_env_server(env, server_id) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
 
-	if (!server || !pool || !pool->affinity_ticks)
+	if (!server || !pool || !LB_ONCE(pool->affinity_ticks))
 		return 0;
-	lb_conn_key_binding(client_be, server->pool, pool->prefix, &scratch->conn);
+	lb_conn_key_binding(client_be, server->pool, LB_ONCE(pool->prefix), &scratch->conn);
 	return lb_conn_find(env, scratch) && lb_conn_server(scratch->conn.word) == server_id &&
 	       lb_conn_touch(env, scratch, now, 0);
 }

@@ -36,7 +36,7 @@ lb_inline int32_t lb_conn_timeout(struct lb_env *env, const struct lb_director *
 	if (word & LB_CONN_BINDING) {
 		const struct lb_pool *pool = lb_env_pool(env, (uint32_t)(addrs >> 32));
 
-		return pool ? (int32_t)pool->affinity_ticks : 0;
+		return pool ? (int32_t)LB_ONCE(pool->affinity_ticks) : 0;
 	}
 	if (word & LB_CONN_UDP)
 		return (int32_t)director->udp_ticks;

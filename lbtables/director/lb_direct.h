@@ -93,7 +93,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->opening = lb_is_opening(p);
 	if (lb_conn_lookup(env, director, &d->flow)) {
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
-		const uint32_t state = server ? server->state : (uint32_t)LB_SERVER_DOWN;
+		const uint32_t state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_DOWN;
 
 		if (!p->icmp && lb_direct_is_over(d, state)) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))

@@ -25,6 +25,13 @@ enum {
 	LB_GUE_LEN = 20 + 8 + 4,
 };
 
+/* Reads a field that the writer changes in place. */
+#ifdef __bpf__
+#define LB_ONCE(field) (*(const volatile __typeof__(field) *)&(field))
+#else
+#define LB_ONCE(field) __atomic_load_n(&(field), __ATOMIC_ACQUIRE)
+#endif
+
 /* One entry. Each field may change on its own. */
 struct lb_director {
 	uint64_t secret[2]; /* of the flow table's hash */

@@ -70,7 +70,7 @@ lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 	const struct lb_server *server = director ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
-	uint32_t first = LB_SOURCE_PORT_FIRST, count = 65536 - LB_SOURCE_PORT_FIRST, source_be, place, sources;
+	uint32_t first = LB_SOURCE_PORT_FIRST, count = 65536 - LB_SOURCE_PORT_FIRST, source_be, shared_be, place, sources;
 	struct lb_conn *flow;
 
 	if (!director || !server || !pool)
@@ -83,9 +83,10 @@ lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_
 			    lb_swap16((uint16_t)flow->ports);
 	source_be = (uint32_t)flow->addrs;
 	if (server->forward == LB_FORWARD_FULLNAT) {
-		sources = pool->source_count;
-		source_be = sources ? pool->sources_be[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX] : server->source_be;
-		if (source_be == server->source_be) {
+		sources = LB_ONCE(pool->source_count);
+		shared_be = LB_ONCE(server->source_be);
+		source_be = sources ? LB_ONCE(pool->sources_be[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX]) : shared_be;
+		if (source_be == shared_be) {
 			first = director->shared_first;
 			count = director->shared_count;
 		}
@@ -145,16 +146,18 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t pro
 lb_inline uint32_t lb_open_bound(struct lb_env *env, struct lb_directed *d, const struct lb_pool *pool)
 {
 	const struct lb_server *server;
+	uint32_t state;
 	uint64_t word;
 
-	lb_conn_key_binding((uint32_t)d->flow.conn.addrs, d->pick.pool, pool->prefix, &d->other.conn);
+	lb_conn_key_binding((uint32_t)d->flow.conn.addrs, d->pick.pool, LB_ONCE(pool->prefix), &d->other.conn);
 	if (!lb_conn_find(env, &d->other))
 		return 0;
 	word = d->other.conn.word;
 	server = lb_env_server(env, lb_conn_server(word));
-	if (server && server->pool == d->pick.pool && server->addr_be == (uint32_t)d->other.conn.to_addrs &&
-	    (server->state == LB_SERVER_ACTIVE || server->state == LB_SERVER_DRAIN) && server->ifindex &&
-	    lb_conn_idle(word, d->now) < (int32_t)pool->affinity_ticks) {
+	state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_FREE;
+	if (server && (state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN) && server->pool == d->pick.pool &&
+	    server->addr_be == (uint32_t)d->other.conn.to_addrs && LB_ONCE(server->ifindex) &&
+	    lb_conn_idle(word, d->now) < (int32_t)LB_ONCE(pool->affinity_ticks)) {
 		lb_conn_touch(env, &d->other, d->now, 0);
 		return lb_conn_server(word);
 	}
@@ -179,23 +182,25 @@ lb_cold uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, uint32_
 	const struct lb_config *config = env && d ? lb_env_config(env) : (const struct lb_config *)0;
 	const struct lb_pool *pool = config ? lb_env_pool(env, d->pick.pool) : (const struct lb_pool *)0;
 	const struct lb_conn *flow;
+	uint32_t scheduler;
 	uint64_t hash;
 
 	if (!config || !pool)
 		return 0;
+	scheduler = LB_ONCE(pool->scheduler);
 	flow = &d->flow.conn;
 	d->pick.full = false;
 	d->pick.unlimited = adopts || (flow->word & LB_CONN_UDP);
 	d->pick.server = 0;
-	if (pool->affinity_ticks) {
+	if (LB_ONCE(pool->affinity_ticks)) {
 		d->flow.conn.word |= LB_CONN_BOUND;
 		d->pick.server = lb_open_bound(env, d, pool);
 	}
-	if (d->pick.server || (adopts && pool->scheduler != LB_POOL_HASH && pool->scheduler != LB_POOL_FO))
+	if (d->pick.server || (adopts && scheduler != LB_POOL_HASH && scheduler != LB_POOL_FO))
 		return d->pick.server;
 	hash = lb_flow_hash_words(config->key, flow->addrs, (flow->word & LB_CONN_UDP) << 32 | flow->ports);
-	if (pool->scheduler == LB_POOL_HASH)
-		hash = lb_source_hash(config, pool->prefix, (uint32_t)flow->addrs, hash);
+	if (scheduler == LB_POOL_HASH)
+		hash = lb_source_hash(config, LB_ONCE(pool->prefix), (uint32_t)flow->addrs, hash);
 	if (lb_pool_schedule(env, &d->pick, hash) && (flow->word & LB_CONN_BOUND))
 		lb_open_bind(env, d);
 	return d->pick.server;

@@ -11,20 +11,21 @@ enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4 };
 lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t id)
 {
 	const struct lb_server *server = lb_env_server(env, id);
-	uint32_t weight, active = 0;
+	uint32_t weight, limit, active = 0;
 	uint64_t flows = 0, load;
 
-	if (!server || server->state != LB_SERVER_ACTIVE || server->pool != pick->pool || !server->ifindex)
+	if (!server || LB_ONCE(server->state) != LB_SERVER_ACTIVE || server->pool != pick->pool || !LB_ONCE(server->ifindex))
 		return 0;
-	weight = server->weight;
-	if (server->max_connections || pick->scheduler > LB_POOL_TURN) {
+	weight = LB_ONCE(server->weight);
+	limit = LB_ONCE(server->max_connections);
+	if (limit || pick->scheduler > LB_POOL_TURN) {
 		const uint64_t *word = lb_env_server_load(env, id);
 
 		flows = word ? lb_read_once(word) : 0;
 		/* A close may be counted before its open, and then borrows from the upper half. */
 		active = (int32_t)flows > 0 ? (uint32_t)flows : 0;
 	}
-	if (server->max_connections && active >= server->max_connections && !pick->unlimited) {
+	if (limit && active >= limit && !pick->unlimited) {
 		pick->full = true;
 		return 0;
 	}
@@ -77,12 +78,12 @@ lb_cold uint32_t lb_pool_scan(struct lb_env *env, struct lb_pick *pick, uint64_t
 lb_inline void lb_pool_turn(struct lb_env *env, struct lb_pick *pick, struct lb_pool *pool)
 {
 	const uint64_t members = lb_read_once(&pool->members), cursor = lb_read_once(&pool->cursor);
-	const uint32_t step = pool->step;
+	const uint32_t step = LB_ONCE(pool->step);
 
 	pick->server = 0;
 	pick->level = step ? (uint32_t)(cursor >> 32) : 0;
 	if (!lb_pool_scan(env, pick, members, (uint32_t)cursor)) {
-		pick->level = pick->level > step ? pick->level - step : pool->top;
+		pick->level = pick->level > step ? pick->level - step : LB_ONCE(pool->top);
 		/* The heavier members are full: their rounds are skipped. */
 		if (!lb_pool_scan(env, pick, members, 0) && pick->heaviest && step) {
 			pick->level = (pick->heaviest - 1) / step * step + 1;
@@ -118,12 +119,12 @@ lb_cold uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, uint
 
 	if (!pool)
 		return 0;
-	pick->scheduler = pool->scheduler;
+	pick->scheduler = LB_ONCE(pool->scheduler);
 	pick->server = pick->level = pick->heaviest = 0;
 	pick->full = false;
 	members = lb_read_once(&pool->members);
 	if (pick->scheduler == LB_POOL_TURN) {
-	LB_NO_UNROLL
+		LB_NO_UNROLL
 		for (int i = 0; i < LB_POOL_TURN_TRIES; i++)
 			if (lb_pool_take_turn(env, pick))
 				break;
