@@ -172,6 +172,12 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 	return has_forward(mesh, LB_FORWARD_LOCAL) ? follow_filter(dp, true, error) : 0;
 }
 
+bool servers_need_pool(struct dataplane *dp, const struct dp_service *s)
+{
+	return s->server_count ||
+	       (!s->backend_count && tables_of(dp) && director_find(tables_of(dp), ring_name(s->name, strlen(s->name))));
+}
+
 int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *error)
 {
 	const struct director_service service = {

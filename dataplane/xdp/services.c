@@ -147,7 +147,7 @@ int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct 
 	int err = all ? 0 : -ENOMEM;
 
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++) {
-		const int pool = mesh->services[i].server_count ? servers_set(dp, &mesh->services[i], error) : 0;
+		const int pool = servers_need_pool(dp, &mesh->services[i]) ? servers_set(dp, &mesh->services[i], error) : 0;
 
 		if (pool < 0) {
 			err = pool;
