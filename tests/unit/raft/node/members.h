@@ -247,13 +247,15 @@ static inline void wake(uv_timer_t *timer)
 	do {                                                                                       \
 		const uint64_t deadline_ = uv_hrtime() / 1000000 + PATIENCE_MS;                    \
 		static uv_timer_t timer_;                                                          \
+		bool met_;                                                                         \
 		uv_timer_init(&loop, &timer_);                                                     \
 		uv_timer_start(&timer_, wake, 5, 5);                                               \
-		while (!(condition) && uv_hrtime() / 1000000 < deadline_)                          \
+		while (!(met_ = (condition)) && uv_hrtime() / 1000000 < deadline_)                 \
 			uv_run(&loop, UV_RUN_ONCE);                                                \
 		uv_close((uv_handle_t *)&timer_, NULL);                                            \
 		uv_run(&loop, UV_RUN_NOWAIT);                                                      \
-		assert_true(condition);                                                            \
+		if (!met_)                                                                         \
+			assert_true(condition);                                                    \
 	} while (0)
 
 static inline void close_box(struct box *box)
@@ -283,7 +285,9 @@ static inline struct box *find_leader(void)
 
 static inline struct box *leader(void)
 {
-	wait_for(find_leader());
+	do /* the last turn of wait_for may end the leader's term */
+		wait_for(find_leader());
+	while (!find_leader());
 	return find_leader();
 }
 
