@@ -4,6 +4,7 @@
 /* The `check` object of a service or a backend. */
 #include "agent/checks/spec.h"
 #include "agent/static/json_place.h"
+#include "agent/static/mesh_file.h"
 
 /*
  * *spec is the caller's to free(); it is NULL if the place is absent. For a backend, `service` is
@@ -11,4 +12,9 @@
  */
 int mesh_health_read(const struct json_place *place, const struct check_spec *service,
 		     struct check_spec **spec);
+
+/* The port that a server's check goes to by default: the service's first of the check's protocol,
+ * else its first. spec may be NULL. */
+const struct mesh_port *mesh_health_port(const struct static_service *service,
+					 const struct check_spec *spec);
 #endif

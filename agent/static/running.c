@@ -9,6 +9,7 @@
 #include "agent/network/access_file.h"
 #include "agent/static/convert.h"
 #include "agent/static/fit.h"
+#include "agent/static/health.h"
 #include "agent/static/journal.h"
 #include "agent/static/overrides.h"
 #include "agent/static/run_file.h"
@@ -164,7 +165,8 @@ static int set_checks(struct running *r, const struct static_config *c, struct e
 			    .address = s->backends[i].address,
 			    .port = s->backends[i].port,
 			    .real_address = static_server_address(&c->host, &s->backends[i]),
-			    .real_port = mesh_server_port(&s->backends[i], s->ports),
+			    .real_port = mesh_server_port(&s->backends[i],
+							  mesh_health_port(s, mesh_server_check(s, &s->backends[i]))),
 			    .spec = mesh_server_check(s, &s->backends[i]),
 			};
 	err = checks_set(r->checks, targets, count, error);

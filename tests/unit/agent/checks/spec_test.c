@@ -106,6 +106,20 @@ static void checks_that_cannot_work_are_refused(void **state)
 	}
 }
 
+static void a_check_goes_to_a_port_of_its_protocol(void **state)
+{
+	struct mesh_port ports[] = {{.protocol = IPPROTO_UDP}, {.protocol = IPPROTO_TCP}};
+	struct static_service service = {.ports = ports, .port_count = 2};
+	AUTO_FREE struct check_spec *http = spec_of("{'type':'http'}", NULL);
+	AUTO_FREE struct check_spec *dns = spec_of("{'type':'dns'}", NULL);
+
+	(void)state;
+	assert_ptr_equal(mesh_health_port(&service, http), &ports[1]);
+	assert_ptr_equal(mesh_health_port(&service, dns), &ports[0]);
+	service.port_count = 1;
+	assert_ptr_equal(mesh_health_port(&service, http), &ports[0]);
+}
+
 static int match(const char *regex, const char *bytes, size_t size)
 {
 	struct check_pattern *pattern = NULL;
@@ -138,6 +152,7 @@ int main(void)
 	    cmocka_unit_test(defaults_are_those_of_the_manual),
 	    cmocka_unit_test(a_backend_changes_keys_or_replaces_the_check),
 	    cmocka_unit_test(checks_that_cannot_work_are_refused),
+	    cmocka_unit_test(a_check_goes_to_a_port_of_its_protocol),
 	    cmocka_unit_test(a_regex_searches_every_line_within_a_limit),
 	};
 
