@@ -216,7 +216,7 @@ static void start_waiting(struct checks *checks)
 	checks->waiting = probe->next_waiting;
 	if (!checks->waiting)
 		checks->waiting_end = &checks->waiting;
-	if (checks->now_ns - probe->slot_ns > interval_ns(probe))
+	if (checks->now_ns - probe->started_ns > interval_ns(probe))
 		complain(checks, probe, "too many commands are running; raise \"interval\"");
 	start(checks, probe);
 }
@@ -251,6 +251,7 @@ static bool step(struct checks *checks)
 		time_out(checks, probe);
 	} else if (probe->attempt.plan->spec.request.type == CHECK_COMMAND) {
 		probe->phase = PROBE_WAITING;
+		probe->started_ns = checks->now_ns;
 		check_heap_move(&checks->heap, probe, INT64_MAX);
 		enqueue(checks, probe);
 	} else {

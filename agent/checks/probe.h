@@ -18,7 +18,7 @@ struct check_probe {
 	size_t heap_index;
 	int64_t wake_ns;    /* the next start, or the running attempt's deadline */
 	int64_t slot_ns;    /* the next regular start */
-	int64_t started_ns; /* of the running attempt */
+	int64_t started_ns; /* of the running attempt, or of the wait for room */
 	int64_t stalled_ns; /* the checker's total at that start */
 };
 

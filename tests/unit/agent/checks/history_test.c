@@ -30,7 +30,7 @@ static struct check_spec *specs[REQUESTS];
 static struct checks *checks;
 static int64_t now_ns, wall_offset_ns, timer_ns;
 static uint64_t random_state;
-static unsigned int lines, started;
+static unsigned int lines, complaints, started;
 
 static struct host {
 	enum behaviour behaviour;
@@ -270,7 +270,7 @@ static void on_log(void *context, const char *line)
 	if (strstr(line, " is up: good") || strstr(line, " is down: bad"))
 		lines++;
 	else
-		assert_contains(line, "was not checked");
+		complaints++;
 }
 
 static void open_checks(void)
@@ -508,12 +508,32 @@ static void a_daemon_that_is_always_late_still_finds_the_dead(void **state)
 	assert_false(checks_usable(checks, "a", address_of(0), 80));
 }
 
+static void only_a_full_queue_of_commands_is_reported(void **state)
+{
+	struct check_target targets[8];
+
+	(void)state;
+	specs[COMMAND]->timing = timings[0];
+	for (uint32_t host = 0; host < 8; host++)
+		targets[host] =
+		    (struct check_target){"a", address_of(host), 80, .spec = specs[COMMAND]};
+	assert_int_equal(checks_set(checks, targets, 8, NULL), 0);
+	pass_time(1000, false);
+	stall(60000);
+	pass_time(5000, false);
+	assert_int_equal(complaints, 0);
+	for (uint32_t host = 0; host < 8; host++)
+		hosts[host].behaviour = SILENT;
+	pass_time(30000, false);
+	assert_int_equal(complaints, 1);
+}
+
 static int begin(void **state)
 {
 	(void)state;
 	now_ns = 1000 * NS_PER_S;
 	wall_offset_ns = 1800000000 * NS_PER_S;
-	lines = 0;
+	lines = complaints = 0;
 	memset(hosts, 0, sizeof(hosts));
 	model = (struct model){.timing = timings[0]};
 	for (int i = 0; i < SERVICES * HOSTS; i++) {
@@ -539,6 +559,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_stalled_daemon_condemns_no_server, begin, end),
 	    cmocka_unit_test_setup_teardown(a_daemon_that_is_always_late_still_finds_the_dead,
 					    begin, end),
+	    cmocka_unit_test_setup_teardown(only_a_full_queue_of_commands_is_reported, begin, end),
 	};
 	const char *seed = getenv("FL_SEED");
 	int failed;
