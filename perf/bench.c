@@ -49,6 +49,7 @@ static const struct {
     {"dns", "cost of a DNS query to 127.0.0.11, compared with other DNS servers (root)", bench_lab},
     {"balancers", "new connections and requests through HAProxy, nginx and Fairlead (root)",
      bench_lab},
+    {"servers", "fullnat to ordinary servers, compared with nftables and HAProxy (root)", bench_lab},
     {"all", "run these and the end-to-end benchmarks; write an HTML report (root)", bench_lab},
     {"compare", "list the regressions between two reports", bench_lab},
     {"load", "HTTP load test of any servers or load balancers", bench_load},

@@ -96,6 +96,16 @@ def say(line):
     print(line, file=sys.stderr, flush=True)
 
 
+def heading(title):
+    return (f"{title}, {time.strftime('%Y-%m-%d')}, Linux {machine.kernel()}, {machine.CORES} x "
+            f"{machine.processor()}; wrk -t1 -c{load.CONNECTIONS}; one bulk stream")
+
+
+def write_json(path, tables):
+    path.write_text(json.dumps({"date": time.strftime("%Y-%m-%dT%H:%M:%S"), "kernel": machine.kernel(),
+                                "processor": machine.processor(), "cores": machine.CORES, "tables": tables}, indent=1))
+
+
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=7)
@@ -138,8 +148,7 @@ def main():
     missing = [tool for tool in ("wrk", "nft", "haproxy", "ethtool", "bridge") if not shutil.which(tool)]
     if missing or os.geteuid():
         sys.exit(f"end_to_end.py: needs {', '.join(missing)}" if missing else "end_to_end.py: must be root")
-    print(f"end to end, {time.strftime('%Y-%m-%d')}, Linux {machine.kernel()}, {machine.CORES} x "
-          f"{machine.processor()}; wrk -t1 -c{load.CONNECTIONS}; one bulk stream")
+    print(heading("end to end"))
     stop.catch()
     tables = []
     for links in arguments.links:
@@ -153,9 +162,7 @@ def main():
         finally:
             run.close()
     if arguments.json:
-        arguments.json.write_text(json.dumps(
-            {"date": time.strftime("%Y-%m-%dT%H:%M:%S"), "kernel": machine.kernel(),
-             "processor": machine.processor(), "cores": machine.CORES, "tables": tables}, indent=1))
+        write_json(arguments.json, tables)
     return 0
 
 

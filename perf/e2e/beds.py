@@ -43,12 +43,12 @@ NFT = """table ip balance {{
     }}
     chain out {{
         type nat hook postrouting priority srcnat
-        oifname "vx0" masquerade
+        oifname "{out}" masquerade
     }}
 }}
 """
 HAPROXY = """global
-    nbthread 1
+    nbthread {threads}
     maxconn 8192
 defaults
     mode tcp
@@ -83,23 +83,24 @@ class Bed:
     A contender, built. address, web_port, bulk_port: where the client finds it; backends: how many
     tasks must answer; kinds: what is measured.
     """
+    hosts = 3  # the last is the entry
     backends = 2
     kinds = ("keepalive", "new", "download", "upload")
 
     def __init__(self, links="wire"):
         self.links = links
-        self.lab = QuietLab(hosts=3, clients=1, offloads=links == "offloads", watch_loops=False)
+        self.lab = QuietLab(hosts=self.hosts, clients=1, offloads=links == "offloads", watch_loops=False)
         try:
-            self.client, self.entry = self.lab.client, self.lab.host(3)
+            self.client, self.entry = self.lab.client, self.lab.host(self.hosts)
             self._plain_switch()
-            self.tasks = [self._task(1), self._task(2)]
+            self.tasks = [self.start_backend(1), self.start_backend(2)]
             self.address, self.web_port, self.bulk_port = self.entry.ip, PUBLISHED, BULK
             self.build()
         except BaseException:
             self.lab.close()
             raise
 
-    def _task(self, number):
+    def start_backend(self, number):
         task = self.lab.host(number).task(f"web{number}", ports=(WEB,), access_log=False,
                                           gateway=self.gateway)
         if self.links == "tasks":
@@ -196,17 +197,20 @@ class EcmpDirect(Ecmp):
 
 class Nftables(Tunnel):
     def balance(self):
-        self.entry.run(["nft", "-f", "-"], input=NFT.format(**self.places()))
+        self.entry.run(["nft", "-f", "-"], input=NFT.format(**self.places(), out="vx0"))
+
+
+def start_haproxy(entry, places, threads=1):
+    path = entry.folder / "haproxy.cfg"
+    path.write_text(HAPROXY.format(**places, threads=threads))
+    entry.run("echo '1024 65535' > /proc/sys/net/ipv4/ip_local_port_range")
+    entry.popen(["haproxy", "-db", "-f", path])
+    wait_for(lambda: f":{PUBLISHED:04X} " in entry.output("cat /proc/net/tcp"), 5, "haproxy listens", every=0.05)
 
 
 class Haproxy(Tunnel):
     def balance(self):
-        path = self.entry.folder / "haproxy.cfg"
-        path.write_text(HAPROXY.format(**self.places()))
-        self.entry.run("echo '1024 65535' > /proc/sys/net/ipv4/ip_local_port_range")
-        self.entry.popen(["haproxy", "-db", "-f", path])
-        wait_for(lambda: f":{PUBLISHED:04X} " in self.entry.output("cat /proc/net/tcp"), 5,
-                 "haproxy listens", every=0.05)
+        start_haproxy(self.entry, self.places())
 
 
 class PlainVxlan(Tunnel):
