@@ -6,6 +6,7 @@
  * When it dies its sockets leave the map, and the next frame is decided here too.
  * The program therefore stays attached whatever happens to the forwarder.
  */
+#include "bpf/steer_director.h"
 
 /* By RX queue. The forwarder fills it (dataplane/dpdk/xsk.c). */
 struct {
@@ -17,7 +18,7 @@ struct {
 
 /*
  * TCP and UDP for a published port none of whose tasks is here, and replies on their way back. Not
- * fragments (the later ones say no port), not what a socket's buffers have no room for.
+ * fragments (the later ones say no port), not what a socket's buffers have no room for. The director comes first.
  */
 static __always_inline bool fl_steered(struct xdp_md *ctx)
 {
@@ -26,14 +27,20 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 	const uint8_t *end = (const uint8_t *)(long)ctx->data_end, *ip = data + LB_ETH_LEN;
 	struct lb_env env = {0};
 	uint16_t dport_be;
+	int directed;
 	bool udp;
 
 	if (!config || config->flags & LB_CONFIG_IPSEC || data + 58 > end || data + FL_STEER_LENGTH < end ||
 	    lb_load16(data + 12) != LB_ETHERTYPE_IPV4_BE || ip[0] != 0x45 ||
-	    lb_load16(ip + 6) & LB_BE16(0x3fff) || !lb_is_own(&env, config, lb_load32(ip + 16)))
+	    lb_load16(ip + 6) & LB_BE16(0x3fff))
 		return false;
 	udp = ip[9] == LB_PROTO_UDP;
 	if (!udp && ip[9] != LB_PROTO_TCP)
+		return false;
+	directed = fl_directs ? fl_steer_director(ctx) : FL_STEER_SKIP;
+	if (directed != FL_STEER_SKIP)
+		return directed == FL_STEER_FORWARDER;
+	if (!lb_is_own(&env, config, lb_load32(ip + 16)))
 		return false;
 	dport_be = lb_load16(ip + LB_IP_MIN + 2);
 	if (udp && dport_be == config->vxlan_port_be && lb_load32(ip + 16) == config->tunnel_be)

@@ -16,6 +16,7 @@
 
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/dpdk/process.h"
+#include "dataplane/dpdk/reach.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
 #include "dataplane/xdp/xdp.h"
@@ -37,6 +38,7 @@ struct dpdk {
 	struct dpdk_process process;
 	uint64_t again_ms, backoff_ms, launched_ms, running_ms;
 	uint64_t token, seen_ms; /* the last one raised, and when the one before had been seen by all */
+	uint64_t reached_ms;     /* the servers' swept_ms when steer_mtu was last written */
 	bool lives;
 	bool ran;        /* it has been seen running, first at running_ms */
 	bool own_device; /* the forwarder has a device, and the uplink is not it */
@@ -96,6 +98,27 @@ static void moved(void *context, uint32_t from, uint32_t to)
 	struct dpdk *d = context;
 
 	dpdk_state_move(&d->state, from, to);
+}
+
+/* The kernel steers by flow until follow_servers has seen the new server. */
+static void server_added(void *context, uint32_t id)
+{
+	struct dpdk *d = context;
+
+	lb_write_once32(&d->xdp->maps.tables.director.director->steer_mtu, 0);
+	look(d);
+	dpdk_state_clear_server(&d->state, id);
+}
+
+/* Call it when the servers or their routes may have changed. */
+static void follow_servers(struct dpdk *d)
+{
+	const struct lb_director_tables *t = &d->xdp->maps.tables.director;
+	const uint32_t mtu = t->director ? reach_mtu(t, d->xdp->uplink.ifindex) : 0;
+
+	if (t->director && t->director->steer_mtu != mtu)
+		lb_write_once32(&t->director->steer_mtu, mtu);
+	d->reached_ms = d->xdp->servers.swept_ms;
 }
 
 /* Has each lcore come between two bursts since the last time? */
@@ -251,6 +274,8 @@ static void keep_running(struct dpdk *d)
 		retire(d, "the uplink has changed");
 	else if (d->lives && lacks_xdp(d))
 		retire(d, "the uplink has lost its XDP program");
+	else if (d->lives && d->xdp->directs && !d->state.shared->directs)
+		retire(d, "the node has got its first servers");
 	if (d->lives) {
 		supervise(d);
 		return;
@@ -284,7 +309,7 @@ static void adopt_or_start(struct dpdk *d)
 static int dpdk_open(const struct dp_options *o, struct dataplane **out, struct error *error)
 {
 	struct dpdk *d = calloc(1, sizeof(*d));
-	struct xdp_hooks hooks = {.steer = true, .grace = grace, .moved = moved, .context = d};
+	struct xdp_hooks hooks = {.steer = true, .grace = grace, .moved = moved, .server_added = server_added, .context = d};
 	int err;
 
 	if (!d)
@@ -311,6 +336,7 @@ static int dpdk_open(const struct dp_options *o, struct dataplane **out, struct 
 		dpdk_close((struct dataplane *)d);
 		return err;
 	}
+	follow_servers(d); /* the xdp driver may have changed them */
 	adopt_or_start(d);
 	*out = (struct dataplane *)d;
 	return 0;
@@ -322,6 +348,7 @@ static int dpdk_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct d
 	struct dpdk *d = (struct dpdk *)dp;
 	const int err = dataplane_xdp.apply(d->xdp, mesh, applied, error);
 
+	follow_servers(d);
 	if (follow_uplink(d) && look(d)) /* the next work() starts its successor */
 		retire(d, "the uplink has changed");
 	return err;
@@ -335,9 +362,13 @@ static int dpdk_fd(const struct dataplane *dp)
 static bool dpdk_work(struct dataplane *dp)
 {
 	struct dpdk *d = (struct dpdk *)dp;
+	bool again;
 
 	keep_running(d);
-	return dataplane_xdp.work(d->xdp);
+	again = dataplane_xdp.work(d->xdp);
+	if (d->reached_ms != d->xdp->servers.swept_ms)
+		follow_servers(d);
+	return again;
 }
 
 static const char *dpdk_describe(const struct dataplane *dp)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * fairlead-dpdk: takes a node's published traffic in by DPDK, beside the kernel. It reads the tables
- * that the xdp driver keeps in the kernel, and keeps nothing that would be missed: killed, the kernel's
+ * fairlead-dpdk: takes a node's published traffic in by DPDK, beside the kernel. It uses the tables
+ * that the xdp driver keeps in the kernel, and has nothing of its own that would be missed: killed, the kernel's
  * XDP program goes on with the next frame.
  */
 #include <limits.h>
@@ -26,6 +26,7 @@
 #include "dataplane/dpdk/worker.h"
 #include "dataplane/dpdk/xsk.h"
 #include "dataplane/machine/uplink.h"
+#include "dataplane/xdp/director_maps.h"
 
 enum {
 	CPUS_MAX = 1024,
@@ -49,6 +50,8 @@ struct program {
 	struct dpdk_options o;
 	struct uplink uplink;
 	struct dp_view *view;
+	struct director_maps director;
+	struct lb_tables tables; /* the view's, but with a director that can be written */
 	struct dpdk_state state;
 	struct next_hops *next_hops;
 	struct fragments *fragments;
@@ -236,9 +239,10 @@ static int start_lcore(struct program *p, uint16_t i)
 	place_worker(p, &l->worker, i);
 	l->worker.forwarder.ask = ask;
 	l->worker.forwarder.ask_context = l;
-	worker_start(&l->worker, dp_view_tables(p->view), dpdk_state_counters(&p->state, i),
+	worker_start(&l->worker, &p->tables, dpdk_state_counters(&p->state, i),
 		     p->next_hops, p->fragments);
 	l->worker.forwarder.env.floods = dp_view_floods(p->view);
+	l->worker.forwarder.env.director_counters = dpdk_state_director(&p->state, i);
 	return rte_eal_remote_launch(run_lcore, l, i + 1U)
 		   ? complain("lcore %u does not start", i + 1U)
 		   : 0;
@@ -366,8 +370,13 @@ static int run(struct program *p)
 		return complain("%s", error.message);
 	if (!dp_view_floods(p->view))
 		return complain("cannot map fl_floods: %s; is fairleadd of an older release?", strerror(errno));
+	err = director_maps_open(&p->director, p->o.pin_dir, DIRECTOR_MAPS_WRITE);
+	if (err && err != -ENOENT)
+		return complain("cannot map the servers' tables under %s/maps: %s", p->o.pin_dir, strerror(-err));
+	p->tables = *dp_view_tables(p->view);
+	p->tables.director = p->director.tables;
 	snprintf(path, sizeof(path), "%s/dpdk.state", p->o.run_dir);
-	if (dpdk_state_create(path, p->lcore_count, dp_view_tables(p->view)->backend_count,
+	if (dpdk_state_create(path, p->lcore_count, p->tables.backend_count, p->tables.director.director != NULL,
 			      &p->state, &error))
 		return complain("%s", error.message);
 	return start_eal(p) || forward(p);

@@ -2,26 +2,11 @@
 #include "dataplane/dpdk/forward.h"
 
 #include <rte_prefetch.h>
-#include <string.h>
 
+#include "dataplane/dpdk/direct.h"
 #include "lbtables/lb_entry_fast.h"
 
 enum { PREFETCH = 8 };
-
-/* A frame that waits gets its first twelve bytes from whoever finds the way. */
-static inline void send_or_ask(struct forwarder *f, struct rte_mbuf *m, uint8_t *p, uint32_t addr_be,
-			       struct forwarded *done)
-{
-	const struct next_hop *hop = next_hops_find(f->next_hops, addr_be);
-
-	if (!hop) {
-		f->env.counters->no_next_hop++;
-		f->ask(f->ask_context, addr_be, m);
-		return;
-	}
-	memcpy(p, hop->dst, 12); /* and src */
-	done->out[done->out_count++] = m;
-}
 
 static inline void take_off(struct forwarder *f, struct rte_mbuf *m, struct forwarded *done,
 			    const struct lb_verdict *v)
@@ -33,7 +18,7 @@ static inline void take_off(struct forwarder *f, struct rte_mbuf *m, struct forw
 		rte_pktmbuf_free(m);
 		return;
 	}
-	send_or_ask(f, m, p, v->daddr_be, done);
+	forward_send_or_ask(f, m, v->daddr_be, done);
 }
 
 static inline void encapsulate(struct forwarder *f, struct rte_mbuf *m, struct forwarded *done,
@@ -49,14 +34,12 @@ static inline void encapsulate(struct forwarder *f, struct rte_mbuf *m, struct f
 	}
 	lb_write_outer(p, v, inner_length);
 	if (unlikely(v->unresolved))
-		send_or_ask(f, m, p, lb_load32(p + LB_ETH_LEN + 16), done);
+		forward_send_or_ask(f, m, lb_load32(p + LB_ETH_LEN + 16), done);
 	else
 		done->out[done->out_count++] = m;
 }
 
-/* Cuts a frame to its first LB_ICMP_FRAME - LB_ICMP_ROOM bytes and puts the error in front of them. */
-static void answer(struct forwarder *f, struct rte_mbuf *m, struct forwarded *done,
-		   const struct lb_verdict *v)
+void forward_answer(struct forwarder *f, struct rte_mbuf *m, struct forwarded *done, const struct lb_verdict *v)
 {
 	uint8_t *p;
 
@@ -91,23 +74,16 @@ static inline void carry_out(struct forwarder *f, struct rte_mbuf *m, struct for
 	} else if (v->action == LB_RETURN) {
 		take_off(f, m, done, v);
 	} else if (v->action == LB_ICMP) {
-		answer(f, m, done, v);
+		forward_answer(f, m, done, v);
 	} else {
 		rte_pktmbuf_free(m);
 	}
 }
 
-static inline struct lb_frame frame_of(const struct rte_mbuf *m)
-{
-	uint8_t *data = rte_pktmbuf_mtod(m, uint8_t *);
-
-	return (struct lb_frame){.data = data, .end = data + m->data_len, .length = m->pkt_len};
-}
-
 static __attribute__((noinline)) void decide(struct forwarder *f, struct rte_mbuf *m,
 					     struct forwarded *done)
 {
-	struct lb_frame frame = frame_of(m);
+	struct lb_frame frame = forward_frame_of(m);
 	struct lb_verdict v;
 
 	lb_uplink(&f->env, &frame, &v);
@@ -142,10 +118,12 @@ void forward_burst(struct forwarder *f, struct rte_mbuf **in, uint16_t count, st
 			done->kernel[done->kernel_count++] = *in++;
 		return;
 	}
+	if (f->env.director_counters && config)
+		count = direct_burst(f, in, count, done);
 	for (uint32_t i = 0; i < count && i < PREFETCH; i++)
 		rte_prefetch0(rte_pktmbuf_mtod(in[i], void *));
 	for (uint32_t i = 0; i < count; i++) {
-		struct lb_frame frame = frame_of(in[i]);
+		struct lb_frame frame = forward_frame_of(in[i]);
 
 		if (i + PREFETCH < count)
 			rte_prefetch0(rte_pktmbuf_mtod(in[i + PREFETCH], void *));

@@ -11,7 +11,7 @@
 
 struct next_hop {
 	uint8_t dst[6], src[6];
-	uint32_t reserved;
+	uint32_t mtu; /* of the route; 0: the uplink's */
 };
 
 struct next_hops;

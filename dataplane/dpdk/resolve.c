@@ -151,7 +151,7 @@ static int ask_kernel(struct resolver *r, uint32_t addr_be, struct next_hop *hop
 	*hop = (struct next_hop){0};
 	memcpy(hop->src, r->mac, 6);
 	return neighbours_resolve(r->neighbours, (struct in_addr){addr_be}, r->ifindex, hop->dst,
-				  NULL, NULL);
+				  &hop->mtu, NULL);
 }
 
 static void learn(struct resolver *r, uint32_t addr_be, const struct next_hop *hop)
@@ -174,7 +174,7 @@ static void learn(struct resolver *r, uint32_t addr_be, const struct next_hop *h
 static void let_go(struct resolver *r, struct rte_mbuf *frame, const struct next_hop *hop)
 {
 	memcpy(rte_pktmbuf_mtod(frame, void *), hop->dst, 12); /* and src */
-	if (rte_ring_enqueue(r->ready[place_of(frame)->lcore], frame))
+	if (!frame->pkt_len || rte_ring_enqueue(r->ready[place_of(frame)->lcore], frame))
 		rte_pktmbuf_free(frame);
 }
 

@@ -20,7 +20,8 @@ struct resolver *resolver_open(struct next_hops *hops, uint32_t ifindex, const u
 			       unsigned int lcores, const int *nodes);
 void resolver_close(struct resolver *r);
 
-/* An lcore: frame waits for the way to addr_be. False: too many wait, it was freed. */
+/* An lcore: frame waits for the way to addr_be. An empty one is freed once the way is known. False: too many
+ * wait, it was freed. */
 bool resolver_ask(struct resolver *r, unsigned int lcore, uint32_t addr_be, struct rte_mbuf *frame);
 /* An lcore: frames that are ready to be sent, at most count. */
 unsigned int resolver_ready(struct resolver *r, unsigned int lcore, struct rte_mbuf **frames,

@@ -33,26 +33,34 @@ static int map(struct dpdk_state *s, uint64_t bytes)
 	return 0;
 }
 
+static uint64_t file_size(uint32_t lcores, uint32_t backend_count, bool directs)
+{
+	return sizeof(struct dpdk_shared) +
+	       lcores * (counters_size(backend_count) + (directs ? sizeof(struct dpdk_director_counters) : 0));
+}
+
+static void add_words(void *to, const void *from, uint64_t bytes)
+{
+	for (uint64_t w = 0; w < bytes / sizeof(uint64_t); w++)
+		((uint64_t *)to)[w] += ((const uint64_t *)from)[w];
+}
+
 /* Sums of a dead one's lcores become the first one's beginning. */
 static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 {
-	uint64_t words = counters_size(to->shared->backend_count) / sizeof(uint64_t);
-	uint64_t *sum = (uint64_t *)dpdk_state_counters(to, 0);
-
 	if (!from->shared || from->shared->backend_count != to->shared->backend_count)
 		return;
 	for (uint32_t i = 0; i < from->shared->lcores; i++) {
-		const uint64_t *old = (const uint64_t *)dpdk_state_counters(from, i);
-
-		for (uint64_t w = 0; w < words; w++)
-			sum[w] += old[w];
+		add_words(dpdk_state_counters(to, 0), dpdk_state_counters(from, i), counters_size(to->shared->backend_count));
+		if (from->shared->directs && to->shared->directs)
+			add_words(dpdk_state_director(to, 0), dpdk_state_director(from, i), sizeof(struct dpdk_director_counters));
 	}
 }
 
-int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count,
+int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count, bool directs,
 		      struct dpdk_state *out, struct error *error)
 {
-	uint64_t bytes = sizeof(struct dpdk_shared) + lcores * counters_size(backend_count);
+	uint64_t bytes = file_size(lcores, backend_count, directs);
 	struct dpdk_state s, old;
 	char new_path[PATH_MAX];
 	int err = dpdk_state_open(path, &old);
@@ -77,6 +85,7 @@ int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count,
 	}
 	s.shared->pid = getpid();
 	s.shared->ends_gently = 1;
+	s.shared->directs = directs;
 	s.shared->lcores = lcores;
 	s.shared->backend_count = backend_count;
 	s.shared->started_s = (uint64_t)time(NULL);
@@ -112,8 +121,7 @@ int dpdk_state_open(const char *path, struct dpdk_state *out)
 	if (!err && s.shared->magic != MAGIC)
 		err = -EPROTO;
 	if (!err && (s.shared->lcores > DPDK_LCORES_MAX ||
-		     sizeof(*s.shared) + s.shared->lcores * counters_size(s.shared->backend_count) >
-			 s.bytes))
+		     file_size(s.shared->lcores, s.shared->backend_count, s.shared->directs) > s.bytes))
 		err = -EPROTO;
 	if (err)
 		dpdk_state_close(&s);
@@ -150,6 +158,19 @@ struct dpdk_counters *dpdk_state_counters(const struct dpdk_state *s, uint32_t l
 {
 	return (struct dpdk_counters *)((uint8_t *)(s->shared + 1) +
 					lcore * counters_size(s->shared->backend_count));
+}
+
+struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, uint32_t lcore)
+{
+	if (!dpdk_state_directors(s))
+		return NULL;
+	return (struct dpdk_director_counters *)dpdk_state_counters(s, s->shared->lcores) + lcore;
+}
+
+void dpdk_state_clear_server(const struct dpdk_state *s, uint32_t id)
+{
+	for (uint32_t i = 0; i < dpdk_state_directors(s); i++)
+		dpdk_state_director(s, i)->servers[id] = (struct lb_task_counters){0};
 }
 
 void dpdk_state_move(const struct dpdk_state *s, uint32_t from, uint32_t to)

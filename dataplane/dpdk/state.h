@@ -6,7 +6,9 @@
  * have come, what they counted. A lock on it says that the process lives; the kernel takes it away with
  * the process.
  *
- *   | header: who, token | per lcore: the token it saw | counters of lcore 0 | of lcore 1 | ...
+ *   | header: who, token | per lcore: the token it saw | counters of lcore 0 | of lcore 1 | ... | the director's, likewise
+ *
+ * The last part exists only with `directs`. Readers of earlier releases ignore it.
  *
  * Grace periods. Tables are BPF maps that both map. Whoever changed them raises the token and waits
  * until each lcore has said between two bursts that it saw it: quiescent states, as in QSBR. liburcu's
@@ -15,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lbtables/director/lb_director_types.h"
 #include "lbtables/error.h"
 #include "lbtables/lb_types.h"
 
@@ -30,6 +33,11 @@ struct dpdk_counters {
 	struct lb_backend_counters backends[]; /* as many as the tables have */
 } __attribute__((aligned(64)));
 
+struct dpdk_director_counters {
+	struct lb_director_counters reasons;
+	struct lb_task_counters servers[LB_SERVERS_MAX];
+} __attribute__((aligned(64)));
+
 struct dpdk_quiet {
 	uint64_t seen; /* UINT64_MAX: reads nothing */
 } __attribute__((aligned(64)));
@@ -43,9 +51,10 @@ struct dpdk_shared {
 	uint64_t token;
 	char description[256]; /* device, queues, memory */
 	uint32_t cpu[DPDK_LCORES_MAX];
-	/* These two lie in what was padding, so a forwarder of an earlier release has 0 in them. */
+	/* These lie in what was padding, so a forwarder of an earlier release has 0 in them. */
 	uint32_t ends_gently;    /* SIGTERM leaves the XDP program attached and the tap up */
 	uint32_t uplink_changed; /* since it started; it asks the daemon for a successor */
+	uint32_t directs;        /* it has the director's tables */
 	struct dpdk_quiet quiet[DPDK_LCORES_MAX];
 };
 _Static_assert(__builtin_offsetof(struct dpdk_shared, quiet) == 576, "shared between releases");
@@ -58,7 +67,7 @@ struct dpdk_state {
 
 /* fairlead-dpdk: a new file at path, which goes on from the counters of a dead one's. -EBUSY: another one
  * runs. */
-int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count,
+int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count, bool directs,
 		      struct dpdk_state *out, struct error *error);
 /* Everybody else. -ENOENT: none was made. -EPROTO: of another version. */
 int dpdk_state_open(const char *path, struct dpdk_state *out);
@@ -68,6 +77,13 @@ bool dpdk_state_alive(const struct dpdk_state *s);
 /* It lives, and has finished its start. */
 bool dpdk_state_runs(const struct dpdk_state *s);
 struct dpdk_counters *dpdk_state_counters(const struct dpdk_state *s, uint32_t lcore);
+/* How many lcores have counters for the director: all, or none. */
+static inline uint32_t dpdk_state_directors(const struct dpdk_state *s)
+{
+	return s->shared && s->shared->directs ? s->shared->lcores : 0;
+}
+/* NULL: the forwarder has no director. */
+struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, uint32_t lcore);
 
 /* An lcore, between two bursts. */
 static inline void dpdk_state_quiet(struct dpdk_shared *shared, uint32_t lcore)
@@ -86,6 +102,9 @@ static inline void dpdk_state_offline(struct dpdk_shared *shared, uint32_t lcore
 /* The counters of a backend's entry that is no longer, or not yet, looked at follow it to another index; from
  * UINT32_MAX: they begin anew. */
 void dpdk_state_move(const struct dpdk_state *s, uint32_t from, uint32_t to);
+
+/* A server's id has been given to another one. */
+void dpdk_state_clear_server(const struct dpdk_state *s, uint32_t id);
 
 /* Has each lcore seen this token? */
 bool dpdk_state_seen(const struct dpdk_state *s, uint64_t token);

@@ -97,6 +97,13 @@ static int reasons(const char *command, const char *arguments, struct rte_tel_da
 			packets += dpdk_state_counters(told.state, i)->reasons.packets[reason];
 		add_number(data, lb_reason_name(reason), packets);
 	}
+	for (uint32_t reason = LB_DIRECTOR_REASON_FIRST; told.state->shared->directs && reason < LB_DIRECTOR_REASON_END; reason++) {
+		uint64_t packets = 0;
+
+		for (uint32_t i = 0; i < told.state->shared->lcores; i++)
+			packets += dpdk_state_director(told.state, i)->reasons.packets[reason - LB_DIRECTOR_REASON_FIRST];
+		add_number(data, lb_reason_name(reason), packets);
+	}
 	return 0;
 }
 

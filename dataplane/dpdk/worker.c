@@ -11,6 +11,7 @@ void worker_start(struct worker *w, const struct lb_tables *tables, struct dpdk_
 	w->forwarder.env =
 	    (struct lb_env){.tables = tables, .counters = counters, .fragments = fragments};
 	w->forwarder.next_hops = next_hops;
+	w->forwarder.has_kernel = w->kernel != WORKER_NO_PORT;
 	next_hops_reader(next_hops, w->lcore);
 }
 

@@ -143,16 +143,24 @@ struct lb_floods *dp_view_floods(struct dp_view *view)
 
 int dp_view_director_reasons(const struct dp_view *view, struct lb_director_counters *out)
 {
-	if (!view->maps.tables.director.director)
-		return -ENOENT;
-	return director_maps_sum(&view->maps.director, DIRECTOR_MAP_REASONS, 0, out, sizeof(*out));
+	const int err = view->maps.tables.director.director
+			    ? director_maps_sum(&view->maps.director, DIRECTOR_MAP_REASONS, 0, out, sizeof(*out))
+			    : -ENOENT;
+
+	for (uint32_t i = 0; !err && i < dpdk_state_directors(&view->dpdk); i++)
+		add_words(out, &dpdk_state_director(&view->dpdk, i)->reasons, sizeof(*out));
+	return err;
 }
 
 int dp_view_server(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
 {
-	if (!view->maps.tables.director.director)
-		return -ENOENT;
-	return director_maps_sum(&view->maps.director, DIRECTOR_MAP_SERVER_STATS, id, out, sizeof(*out));
+	const int err = view->maps.tables.director.director
+			    ? director_maps_sum(&view->maps.director, DIRECTOR_MAP_SERVER_STATS, id, out, sizeof(*out))
+			    : -ENOENT;
+
+	for (uint32_t i = 0; !err && i < dpdk_state_directors(&view->dpdk); i++)
+		add_words(out, &dpdk_state_director(&view->dpdk, i)->servers[id], sizeof(*out));
+	return err;
 }
 
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)

@@ -35,9 +35,11 @@ static struct {
 
 bool dpdk_side_open(const char *folder)
 {
-	snprintf(side.in, sizeof(side.in), "%s/in.pcap", folder);
-	snprintf(side.out[0], sizeof(side.out[0]), "%s/out.pcap", folder);
-	snprintf(side.out[1], sizeof(side.out[1]), "%s/kernel.pcap", folder);
+	if (folder) {
+		snprintf(side.in, sizeof(side.in), "%s/in.pcap", folder);
+		snprintf(side.out[0], sizeof(side.out[0]), "%s/out.pcap", folder);
+		snprintf(side.out[1], sizeof(side.out[1]), "%s/kernel.pcap", folder);
+	}
 	if (!eal_start())
 		return false;
 	side.pool = rte_pktmbuf_pool_create("frames", POOL, 0, 0, DATA_ROOM, SOCKET_ID_ANY);
@@ -177,4 +179,51 @@ bool dpdk_side_next(bool kernel, struct dpdk_side_frame *frame)
 		return false;
 	*frame = (struct dpdk_side_frame){side.frame, r.stored};
 	return true;
+}
+
+/* A frame's hash names its result, because the forwarder leaves that field to the resolver. */
+static void take(struct dpdk_side_result *results, struct rte_mbuf *frame, enum dpdk_side_fate fate)
+{
+	if (frame->pkt_len) {
+		struct dpdk_side_result *r = &results[frame->hash.usr];
+
+		r->fate = fate;
+		r->length = frame->pkt_len;
+		memcpy(r->bytes, rte_pktmbuf_mtod(frame, void *), r->length);
+	}
+	rte_pktmbuf_free(frame);
+}
+
+static void take_waiting(void *results, uint32_t addr_be, struct rte_mbuf *frame)
+{
+	(void)addr_be;
+	take(results, frame, DPDK_SIDE_WAITS);
+}
+
+bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, bool has_kernel,
+		      const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results)
+{
+	static struct dpdk_counters others;
+	struct forwarder f = {.env = {.tables = tables, .counters = &others, .director_counters = counters},
+			      .next_hops = side.next_hops,
+			      .ask = take_waiting,
+			      .ask_context = results,
+			      .has_kernel = has_kernel};
+	struct rte_mbuf *in[FORWARD_BURST];
+	struct forwarded done;
+
+	f.env.fragments = side.fragments = side.fragments ? side.fragments : fragments_open(1 << 16);
+	if (!side.fragments || rte_pktmbuf_alloc_bulk(side.pool, in, count))
+		return false;
+	for (uint32_t i = 0; i < count; i++) {
+		memcpy(rte_pktmbuf_append(in[i], (uint16_t)frames[i].length), frames[i].bytes, frames[i].length);
+		in[i]->hash.usr = i;
+		results[i].fate = DPDK_SIDE_DROPPED;
+	}
+	forward_burst(&f, in, (uint16_t)count, &done);
+	for (uint32_t i = 0; i < done.out_count; i++)
+		take(results, done.out[i], DPDK_SIDE_SENT);
+	for (uint32_t i = 0; i < done.kernel_count; i++)
+		take(results, done.kernel[i], DPDK_SIDE_KERNEL);
+	return rte_mempool_full(side.pool);
 }

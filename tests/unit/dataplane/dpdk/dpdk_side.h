@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/dpdk/state.h"
 #include "lbtables/lb_tables.h"
 
 struct dpdk_side_frame {
@@ -22,7 +23,7 @@ struct dpdk_side_counts {
 	uint64_t reasons[LB_REASONS_MAX];
 };
 
-/* Once in a process. folder: where the captures are made. */
+/* Once in a process. folder: where the captures are made; NULL for dpdk_side_direct alone. */
 bool dpdk_side_open(const char *folder);
 void dpdk_side_close(void);
 
@@ -42,4 +43,14 @@ bool dpdk_side_end(struct dpdk_side_counts *counts);
 /* What came out since begin, after end: the uplink's (kernel false) or the kernel's next frame. False:
  * there is none. bytes are valid until the next call. */
 bool dpdk_side_next(bool kernel, struct dpdk_side_frame *frame);
+
+enum dpdk_side_fate { DPDK_SIDE_DROPPED, DPDK_SIDE_SENT, DPDK_SIDE_KERNEL, DPDK_SIDE_WAITS, DPDK_SIDE_FATES };
+struct dpdk_side_result {
+	enum dpdk_side_fate fate;
+	uint32_t length;
+	uint8_t bytes[2048];
+};
+/* One burst through a forwarder with the director, without devices. Notes of fragments stay. False: a frame leaked. */
+bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, bool has_kernel,
+		      const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results);
 #endif

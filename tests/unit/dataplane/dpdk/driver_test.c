@@ -179,7 +179,7 @@ static int forward(int argc, char **argv)
 	fclose(f);
 	if (stuck)
 		signal(SIGTERM, SIG_IGN);
-	if (dpdk_state_create(path("dpdk.state"), 1, BACKENDS, &state, NULL))
+	if (dpdk_state_create(path("dpdk.state"), 1, BACKENDS, !access(path("servers"), F_OK), &state, NULL))
 		return 1;
 	strcpy(state.shared->description, "two queues");
 	state.shared->quiet[0].seen = 0;
@@ -272,6 +272,7 @@ static int teardown(void **state)
 	own_ns = 0;
 	dpdk_stop(folder);
 	unlink(path("arguments"));
+	unlink(path("servers"));
 	unlink(path("dpdk.log"));
 	return rmdir(folder);
 }
@@ -359,6 +360,38 @@ static void test_a_changed_uplink_replaces_it(void **state)
 	work_until_it_runs();
 	assert_replaced(&before);
 	assert_non_null(strstr(contents("arguments"), "--uplink br0 "));
+}
+
+static void test_servers(void **state)
+{
+	static struct lb_server servers[LB_SERVERS_MAX];
+	static struct lb_director director;
+	struct dpdk_state shared;
+	int before;
+
+	(void)state;
+	assert_int_equal(open_with(NULL), 0);
+	before = pid();
+	dataplane_dpdk.close(dp);
+	fclose(fopen(path("servers"), "we"));
+	below.dp.directs = true;
+	below.dp.maps.tables.director = (struct lb_director_tables){.director = &director, .servers = servers};
+	assert_int_equal(open_with(NULL), 0);
+	assert_replaced(&before);
+	assert_int_equal(dpdk_state_open(path("dpdk.state"), &shared), 0);
+	dpdk_state_director(&shared, 0)->servers[2].flows = 1;
+	below.hooks.server_added(below.hooks.context, 2);
+	assert_int_equal(dpdk_state_director(&shared, 0)->servers[2].flows, 0);
+	dpdk_state_close(&shared);
+	assert_int_equal(director.steer_mtu, 0);
+	servers[2] = (struct lb_server){.state = LB_SERVER_ACTIVE, .ifindex = 2, .mtu = 1480};
+	assert_int_equal(dataplane_dpdk.apply(dp, NULL, NULL, &error), 0);
+	assert_int_equal(director.steer_mtu, 1480);
+	servers[2].ifindex = 3;
+	below.dp.servers.swept_ms++;
+	dataplane_dpdk.work(dp);
+	assert_int_equal(director.steer_mtu, 0);
+	assert_int_equal(pid(), before);
 }
 
 /* SIGTERM would make it detach XDP and set its tap down. This one ignores SIGTERM for 5 s. */
@@ -615,6 +648,7 @@ int main(int argc, char **argv)
 	    TEST(test_own_device),
 	    TEST(test_other_arguments_replace_it),
 	    TEST(test_a_changed_uplink_replaces_it),
+	    TEST(test_servers),
 	    TEST(test_an_earlier_release_is_killed),
 	    TEST(test_without_xdp_it_is_not_started),
 	    TEST(test_a_crash_loop_is_slowed),

@@ -21,7 +21,7 @@ static struct dpdk_state forwarder, reader;
 
 static int start_forwarder(void)
 {
-	return dpdk_state_create(PATH, DPDK_LCORES_MAX, BACKENDS, &forwarder, NULL);
+	return dpdk_state_create(PATH, DPDK_LCORES_MAX, BACKENDS, false, &forwarder, NULL);
 }
 
 static int begin(void **state)
@@ -42,7 +42,7 @@ static int start_another(void)
 {
 	struct dpdk_state another;
 
-	return dpdk_state_create(PATH, 1, BACKENDS, &another, NULL) ? 0 : -EEXIST;
+	return dpdk_state_create(PATH, 1, BACKENDS, false, &another, NULL) ? 0 : -EEXIST;
 }
 
 static const char *was_turned_away(int err)
@@ -78,8 +78,35 @@ static void the_next_forwarder_inherits_the_sums(void **state)
 	dpdk_state_counters(&forwarder, DPDK_LCORES_MAX - 1)->sent = 7;
 	dpdk_state_close(&forwarder);
 	refuse_each_call(&(struct trial){NULL, start_forwarder, goes_on_counting});
-	assert_int_equal(dpdk_state_create(PATH, 1, BACKENDS + 1, &forwarder, NULL), 0);
+	assert_int_equal(dpdk_state_create(PATH, 1, BACKENDS + 1, false, &forwarder, NULL), 0);
 	assert_int_equal(dpdk_state_counters(&forwarder, 0)->sent, 0); /* of other tables */
+}
+
+static void the_director_has_a_part_of_its_own(void **state)
+{
+	const uint32_t id = LB_SERVERS_MAX - 1;
+	struct dpdk_state cut;
+
+	(void)state;
+	assert_null(dpdk_state_director(&forwarder, 0));
+	dpdk_state_clear_server(&reader, id);
+	dpdk_state_counters(&forwarder, 1)->sent = 5;
+	dpdk_state_close(&forwarder);
+	assert_int_equal(dpdk_state_create(PATH, 2, BACKENDS, true, &forwarder, NULL), 0);
+	for (uint32_t i = 0; i < 2; i++) {
+		dpdk_state_director(&forwarder, i)->reasons.packets[0] = 10 + i;
+		dpdk_state_director(&forwarder, i)->servers[id].flows = 20 + i;
+		dpdk_state_director(&forwarder, i)->servers[1].flows = 1;
+	}
+	dpdk_state_clear_server(&forwarder, 1);
+	dpdk_state_close(&forwarder);
+	assert_int_equal(dpdk_state_create(PATH, 1, BACKENDS, true, &forwarder, NULL), 0);
+	assert_int_equal(dpdk_state_counters(&forwarder, 0)->sent, 5);
+	assert_int_equal(dpdk_state_director(&forwarder, 0)->reasons.packets[0], 21);
+	assert_int_equal(dpdk_state_director(&forwarder, 0)->servers[id].flows, 41);
+	assert_int_equal(dpdk_state_director(&forwarder, 0)->servers[1].flows, 0);
+	assert_int_equal(truncate(PATH, (off_t)forwarder.bytes - 1), 0);
+	assert_int_equal(dpdk_state_open(PATH, &cut), -EPROTO);
 }
 
 static void files_of_another_layout_are_refused_and_replaced(void **state)
@@ -138,6 +165,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(one_forwarder_runs_at_a_time),
 	    TEST(the_next_forwarder_inherits_the_sums),
+	    TEST(the_director_has_a_part_of_its_own),
 	    TEST(files_of_another_layout_are_refused_and_replaced),
 	    TEST(counters_follow_their_backend),
 	    TEST(a_grace_period_waits_for_lcores_that_read),

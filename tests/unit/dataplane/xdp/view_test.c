@@ -116,7 +116,7 @@ static void test_view_of_dpdk(void **state)
 	assert_non_null(mkdtemp(folder));
 	snprintf(path, sizeof(path), "%s/dpdk.state", folder);
 	open_node(options(DP_UPLINK_TC), NULL);
-	assert_int_equal(dpdk_state_create(path, 2, 1000, &shared, &error), 0);
+	assert_int_equal(dpdk_state_create(path, 2, 1000, false, &shared, &error), 0);
 	strcpy(shared.shared->description, "two queues");
 	for (uint32_t i = 0; i < 2; i++) {
 		struct dpdk_counters *c = dpdk_state_counters(&shared, i);
