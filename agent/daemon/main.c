@@ -11,7 +11,6 @@
 
 #include "agent/container/monitors.h"
 #include "agent/network/access_file.h"
-#include "agent/static/mode.h"
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
@@ -23,6 +22,7 @@
 #include "agent/daemon/programs.h"
 #include "agent/daemon/secret_file.h"
 #include "agent/daemon/state_folder.h"
+#include "agent/daemon/static_page.h"
 #include "agent/daemon/this_node.h"
 #include "agent/engine/node/node.h"
 #include "agent/daemon/metrics/metrics.h"
@@ -451,7 +451,7 @@ int main(int argc, char **argv)
 	notify_open();
 	for (int i = 1; i < argc; i++)
 		if (!strcmp(argv[i], "--static") || !strncmp(argv[i], "--static=", 9))
-			return static_mode_main(argc, argv);
+			return static_mode_main(argc, argv, &static_page_ops);
 	signal(SIGPIPE, SIG_IGN);
 	if (settings_read(argc, argv, &program.settings, &error)) {
 		fprintf(stderr, "fairleadd: %s\n", error.message);

@@ -291,6 +291,14 @@ const char *names_network(const struct names *n, uint32_t vni)
 	return NULL;
 }
 
+uint32_t names_vtep_of_node(const struct names *n, const char *node)
+{
+	for (size_t i = 0; i < n->node_count; i++)
+		if (strcmp(n->nodes[i].name, node) == 0)
+			return n->nodes[i].vtep_be;
+	return 0;
+}
+
 uint32_t names_address_of_node(const struct names *n, const char *node)
 {
 	for (size_t i = 0; i < n->node_count; i++)

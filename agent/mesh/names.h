@@ -69,6 +69,8 @@ const struct names_backend *names_backend_of(const struct names *n, const char *
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be);
 /* Of an overlay network. */
 const char *names_network(const struct names *n, uint32_t vni);
+/* 0: no such node. */
+uint32_t names_vtep_of_node(const struct names *n, const char *node);
 /* First address of a node; 0: no such node. */
 uint32_t names_address_of_node(const struct names *n, const char *node);
 #endif

@@ -324,8 +324,12 @@ int page_open(const struct page_options *options, struct page **out, struct erro
 	page->options = *options;
 	page->guard =
 	    (struct guard){.token = options->token, .has_certificates = options->ca != NULL};
-	page->state = (struct page_state){
-	    .board = page->boards[0], .engine = options->engine, .worker = options->worker};
+	page->state = (struct page_state){.board = page->boards[0],
+					  .engine = options->engine,
+					  .worker = options->worker,
+					  .pin_dir = options->pin_dir,
+					  .run_dir = options->run_dir,
+					  .loop = options->loop};
 	page->traffic = (struct traffic){.loop = options->loop,
 					 .board = page->boards[1],
 					 .pin_dir = options->pin_dir,

@@ -23,7 +23,7 @@ struct page_options {
 	 * NULL: all. */
 	const char *ca, *certificate, *key;
 	const char *pin_dir, *run_dir; /* as dp_view_open has them */
-	const struct engine *engine;
+	const struct engine *engine; /* NULL, and no worker: static mode, whose reads block the loop */
 	const struct worker *worker;
 	void (*said)(void *context, const char *line); /* of readers that were refused */
 	void *context;

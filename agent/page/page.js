@@ -112,17 +112,56 @@ function drawTask(element, task) {
 	if (element.seen?.every((one, i) => one === seen[i]))
 		return; // most of a thousand are as they were
 	element.seen = seen;
-	const tag = lastName(task.image).split(":")[1] || "latest";
+	const tag = task.tag || lastName(task.image).split(":")[1] || "latest";
 	set(element, "data-stage", colour);
 	set(element, "data-old", task.current ? null : "");
 	set(element, "data-dim", picked && picked !== task.service ? "" : null);
-	set(element, "title", `${task.image}${task.current ? "" : ", to be replaced"}`);
+	set(element, "title", task.image && `${task.image}${task.current ? "" : ", to be replaced"}`);
 	fill(element, {
-		name: `${task.name}${task.slot ? `.${task.slot}` : ""}`, tag, state: word,
+		name: `${task.name}${task.slot && !task.tag ? `.${task.slot}` : ""}`, tag, state: word,
 		rate: rate ? `↓${size(rate.in)}${rate.out ? ` ↑${size(rate.out)}` : ""}` : address && size(0),
 		why: OVER.includes(task.state) || task.state === "pending" ? task.message : "",
 	});
 	spark(element, address);
+}
+
+const SERVER_STAGES = {active: "running", standby: "standby", drain: "draining", removed: "draining"};
+
+function health(server) {
+	if (!server.health || server.health === "pending")
+		return server.health && "waiting for its first check";
+	const since = new Date(server.since), today = since.toDateString() === new Date().toDateString();
+	return `${server.health} since ${today ? since.toLocaleTimeString() : since.toLocaleString()}` +
+		(server.reason ? `: ${server.reason}` : "");
+}
+
+function drawServer(element, server) {
+	const key = `server/${server.id}`, rate = known.traffic.get(key), seen = [server, picked, rate, history.has(key) && beats];
+	if (element.seen?.every((one, i) => one === seen[i]))
+		return;
+	element.seen = seen;
+	set(element, "data-stage", server.state === "failed" && server.health === "pending" ? "starting" :
+		SERVER_STAGES[server.state] || "failed");
+	set(element, "data-dim", picked && picked !== server.service ? "" : null);
+	fill(element, {
+		name: server.name, state: server.state, active: `${server.active} open`, why: health(server),
+		facts: `${server.forward}, weight ${server.weight}${server.backup ? ", backup" : ""}`,
+		rate: rate && `↓${size(rate.in)}${rate.out ? ` ↑${size(rate.out)}` : ""}`,
+	});
+	spark(element, key);
+}
+
+// One row of cards for each service. The servers of removed services come last.
+function drawServers(services, servers) {
+	const pools = new Map([...services, {name: "Removed services"}].map(({id, name}) => [id, {id: id ?? "none", name, servers: []}]));
+	for (const server of servers)
+		(pools.get(server.service) || pools.get(undefined)).servers.push(server);
+	$("#servers").hidden = !servers.length;
+	$("#legend [data-stage=standby]").hidden = !servers.some(server => server.backup);
+	sync($("#servers ul"), "#pool", [...pools.values()].filter(pool => pool.servers.length), (element, pool) => {
+		fill(element, {name: pool.name});
+		sync($(".tasks", element), "#server", pool.servers, drawServer);
+	});
 }
 
 // The addresses that a node holds. Routes and conflicts are known only for the page's own node.
@@ -159,7 +198,7 @@ function drawService(element, service) {
 	const button = $("button", element), progress = $("progress", element);
 	fill(element, {
 		name: service.name,
-		count: service.job ? plural(tasks.length, "task") : `${tasks.filter(task => task.state === "running").length}/${wanted}`,
+		count: service.servers !== undefined ? `${service.usable}/${service.servers}` : service.job ? plural(tasks.length, "task") : `${tasks.filter(task => task.state === "running").length}/${wanted}`,
 		ports: service.ports.map(port => `${port.published}→${port.target}${port.protocol === "tcp" ? "" : "/" + port.protocol}`)
 			.join(" "),
 		options: service.options,
@@ -192,6 +231,8 @@ function notice(cluster, services) {
 	if (cluster.state === "active/worker")
 		return [`${cluster.name} is a worker and knows its own tasks alone. The whole cluster is on the pages of its managers: ` +
 			cluster.managers.map(one => one.replace(/:\d+$/, "")).join(", ")];
+	if (cluster.state === "static")
+		return services.length ? [] : ["No service yet.", "Add one to the mesh file, and reload the daemon."];
 	if (!services.length)
 		return ["No service yet.", "Create one: `docker service create --name web --replicas 2 -p 8000:80 nginx`"];
 	return [];
@@ -221,6 +262,7 @@ function draw() {
 	const cluster = known.state.get("cluster") || {managers: []};
 	const tasks = present(of("task")).sort(bySlot), more = known.state.get("more");
 	const services = of("service").sort(byName), nodes = of("node").sort(byName);
+	const servers = of("server").sort((a, b) => a.position - b.position), isStatic = cluster.state === "static";
 	const places = new Map(nodes.map(node => [node.id, Object.assign(node, {tasks: []})]));
 	const nowhere = {id: "none", name: "No node yet", state: "ready", availability: "active", tasks: []};
 
@@ -236,15 +278,19 @@ function draw() {
 	drawNotice(notice(cluster, services));
 	$("#services").hidden = !services.length;
 	sync($("#services ul"), "#service", services, drawService);
+	drawServers(services, servers);
 	sync($("#nodes"), "#node", [...places.values()], drawNode);
 	sync($("#waiting"), "#node", nowhere.tasks.length ? [nowhere] : [], drawNode);
 	$("main").hidden = !places.size;
-	$("#legend").hidden = !tasks.length;
+	$("#legend").hidden = !tasks.length && !servers.length;
 	set(document.documentElement, "data-dense", [...places.values()].some(node => node.tasks.length > DENSE) ? "" : null);
-	$("#summary").textContent = nodes.length ? [plural(nodes.length, "node"), plural(services.length, "service"),
+	$("#summary").textContent = isStatic ? [cluster.name, plural(services.length, "service"),
+		...servers.length ? [`${servers.filter(server => server.state === "active").length} of ${plural(servers.length, "server")} active`] : [],
+		...more ? [`${more} more backends are not shown`] : []].join(", ") : nodes.length ? [plural(nodes.length, "node"), plural(services.length, "service"),
 		`${plural(tasks.filter(task => stage(task, places.get(task.node))[0] === "running").length, "task")} running`,
 		...more ? [`${more} more tasks are not shown`] : []].join(", ") : "";
-	$("#traffic-note").textContent = cluster.traffic ? `Traffic as ${cluster.name} counts it: → what it hands on to a node; ` +
+	$("#traffic-note").textContent = servers.length && !tasks.length ? `Traffic through ${cluster.name}: ↓ to a server, ↑ from it. ` +
+		"With dr, ipip and gue, replies bypass the node." : cluster.traffic ? `Traffic as ${cluster.name} counts it: → what it hands on to a node; ` +
 		"↓ to a task, ↑ from it. Of other nodes' tasks it sees what it hands on to them." : "";
 	document.title = cluster.name ? `${cluster.name} - Fairlead` : "Fairlead";
 }

@@ -8,6 +8,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "agent/page/describe.h"
+#include "agent/page/static_state.h"
 
 enum { OBJECTS_A_TURN = 256, CLUSTER_MS = 1000 };
 
@@ -100,7 +101,7 @@ static void end_round(struct page_state *state)
 	board_end(state->board);
 }
 
-bool page_state_look(struct page_state *state)
+static bool look_at_cluster(struct page_state *state)
 {
 	const struct manager *manager = state->engine->manager;
 	const struct store_view *now = manager ? manager_view(manager) : NULL;
@@ -124,6 +125,18 @@ bool page_state_look(struct page_state *state)
 	state->index = 0;
 	worker_each_task(state->worker, put_own_task, state);
 	end_round(state);
+	return false;
+}
+
+bool page_state_look(struct page_state *state)
+{
+	if (state->engine)
+		return look_at_cluster(state);
+	if (!state->index || uv_now(state->loop) >= state->cluster_due) {
+		page_static_round(state->board, state->pin_dir, state->run_dir);
+		state->index = 1;
+		state->cluster_due = uv_now(state->loop) + CLUSTER_MS;
+	}
 	return false;
 }
 

@@ -18,6 +18,8 @@ struct page_state {
 	struct board *board;
 	const struct engine *engine;
 	const struct worker *worker;
+	const char *pin_dir, *run_dir; /* without an engine, the state is static_state.h's */
+	uv_loop_t *loop;
 
 	const struct store_view *view; /* of the round; NULL: there is none */
 	struct store_iterator objects;

@@ -19,6 +19,7 @@
 struct traffic_count {
 	uint32_t address_be;
 	uint32_t vtep_be; /* of its node; 0: this one */
+	uint32_t server;  /* its id; 0: a task */
 	uint64_t in, out, flows;
 };
 
@@ -53,6 +54,21 @@ static void count_tasks(const struct dp_view *view, struct traffic_sample *sampl
 						.in = counters.rx_bytes,
 						.out = counters.tx_bytes,
 						.flows = counters.flows};
+	}
+}
+
+static void count_servers(const struct dp_view *view, struct traffic_sample *sample)
+{
+	const struct lb_server *servers = dp_view_tables(view)->director.servers;
+
+	for (uint32_t id = 1; servers && id < LB_SERVERS_MAX; id++) {
+		struct lb_task_counters counters;
+		struct traffic_count *count;
+
+		if (servers[id].state == LB_SERVER_FREE || dp_view_server(view, id, &counters) || !(count = add(sample)))
+			continue;
+		*count = (struct traffic_count){
+		    .server = id, .in = counters.rx_bytes, .out = counters.tx_bytes, .flows = counters.flows};
 	}
 }
 
@@ -105,6 +121,8 @@ static int compare(const void *a, const void *b)
 {
 	const struct traffic_count *left = a, *right = b;
 
+	if (left->server != right->server)
+		return (left->server > right->server) - (left->server < right->server);
 	return (left->address_be > right->address_be) - (left->address_be < right->address_be);
 }
 
@@ -120,7 +138,7 @@ static void merge(struct traffic_sample *sample)
 		struct traffic_count *last = &sample->counts[kept];
 		const struct traffic_count *next = &sample->counts[i];
 
-		if (last->address_be != next->address_be) {
+		if (compare(last, next) != 0) {
 			sample->counts[++kept] = *next;
 			continue;
 		}
@@ -136,11 +154,17 @@ static void count(uv_work_t *work)
 	struct traffic *traffic = work->data;
 	struct dp_view *view;
 
-	if (dp_view_open(traffic->pin_dir, traffic->run_dir, &view, NULL))
+	if (dp_view_glance(traffic->pin_dir, traffic->run_dir, &view, NULL))
 		return; /* none is attached */
+	if (dp_view_reach(view, LB_PART_RINGS, dp_view_tables(view)->ring_count) ||
+	    dp_view_reach(view, LB_PART_BACKENDS, dp_view_tables(view)->backend_count)) {
+		dp_view_close(view);
+		return;
+	}
 	traffic->now.time_ns = uv_hrtime();
 	count_tasks(view, &traffic->now);
 	count_services(view, &traffic->now);
+	count_servers(view, &traffic->now);
 	dp_view_close(view);
 	merge(&traffic->now);
 	traffic->addresses = dp_addresses_read(traffic->pin_dir);
@@ -149,7 +173,7 @@ static void count(uv_work_t *work)
 /* -- the loop: rates --------------------------------------------------------------------------- */
 
 struct rate {
-	uint32_t vtep_be;
+	uint32_t vtep_be, server;
 	double in, out, flows;
 };
 
@@ -161,7 +185,10 @@ static void put(struct board *board, const char *prefix, uint32_t address_be,
 	if (rate->in < 1 && rate->out < 1 && rate->flows < 1)
 		return;
 	inet_ntop(AF_INET, &address_be, address, sizeof(address));
-	snprintf(key, sizeof(key), "%s%s", prefix, address);
+	if (rate->server)
+		snprintf(key, sizeof(key), "server/%u", rate->server);
+	else
+		snprintf(key, sizeof(key), "%s%s", prefix, address);
 	snprintf(value, sizeof(value), "{\"in\":%.0f,\"out\":%.0f,\"new\":%.0f}", rate->in,
 		 rate->out, rate->flows);
 	board_write(board, key, 0, 0, value);
@@ -206,11 +233,12 @@ static void put_rates(const struct traffic *traffic)
 		static const struct traffic_count nothing;
 		const struct traffic_count *to = &now->counts[i], *from = &nothing;
 
-		while (old < before->count && before->counts[old].address_be < to->address_be)
+		while (old < before->count && compare(&before->counts[old], to) < 0)
 			old++;
-		if (old < before->count && before->counts[old].address_be == to->address_be)
+		if (old < before->count && compare(&before->counts[old], to) == 0)
 			from = &before->counts[old];
 		rates[i] = (struct rate){.vtep_be = to->vtep_be,
+					 .server = to->server,
 					 .in = per_second(from->in, to->in, seconds),
 					 .out = per_second(from->out, to->out, seconds),
 					 .flows = per_second(from->flows, to->flows, seconds)};

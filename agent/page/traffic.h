@@ -6,6 +6,7 @@
  *
  *   "10.0.0.5"         {"in", "out", "new"}   a task, by its address
  *   "link/10.99.0.2"   {"in", "out", "new"}   all that this node led to another, by its address
+ *   "server/7"         {"in", "out", "new"}   a server, by its id
  *
  * in, out: bytes, of IP packets; new: connections. Of this node's own tasks that is all they receive
  * and send, of others what this node led to them: out is 0. What rests is not there.

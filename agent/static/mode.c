@@ -26,6 +26,8 @@ static const char usage[] =
     "      --dpdk ARGS       arguments for fairlead-dpdk, e.g. \"--cores 2,3 --huge\"\n"
     "      --access-rules FILE  access rules for published ports (default: " ACCESS_FILE ")\n"
     "      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n"
+    "      --page-addr HOST:PORT  listen address of the live page (default: off)\n"
+    "      --page-token-file FILE  file with the access token of the live page\n"
     "      --check           validate the file and exit\n"
     "      --await-network   start although routes or addresses that the file needs are missing\n"
     "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
@@ -59,7 +61,25 @@ static bool split(char *text, char **words)
 	return true;
 }
 
-int static_mode_main(int argc, char **argv)
+/* The page starts first, so that a busy port changes nothing. */
+static int run_with_page(const struct static_options *d, const struct static_page_options *options,
+			 const struct static_page_ops *ops)
+{
+	struct static_page *page = NULL;
+	struct error error = {0};
+	int status = ops->check(options, &error) ? 2 : !d->check && ops->start(options, &page, &error);
+
+	if (status) {
+		fprintf(stderr, "fairleadd: %s\n", error.message);
+		return status;
+	}
+	status = static_daemon_run(d);
+	if (page)
+		ops->stop(page);
+	return status;
+}
+
+int static_mode_main(int argc, char **argv, const struct static_page_ops *page_ops)
 {
 	static const struct option options[] = {
 	    {"static", required_argument, NULL, 's'},
@@ -75,11 +95,14 @@ int static_mode_main(int argc, char **argv)
 	    {"uplink-mode", required_argument, NULL, 'm'},
 	    {"access-rules", required_argument, NULL, 'a'},
 	    {"metrics-addr", required_argument, NULL, 'M'},
+	    {"page-addr", required_argument, NULL, 'P'},
+	    {"page-token-file", required_argument, NULL, 'T'},
 	    {"version", no_argument, NULL, 'v'},
 	    {"help", no_argument, NULL, 'h'},
 	    {0},
 	};
 	struct static_options d = {.run_dir = DP_RUN_DIR, .cgroup = "", .ops = &dataplane_xdp};
+	struct static_page_options page = {0};
 	struct metrics_address address;
 	struct error error = {0};
 	int option;
@@ -114,6 +137,12 @@ int static_mode_main(int argc, char **argv)
 				fprintf(stderr, "fairleadd: %s\n", error.message);
 				return 2;
 			}
+			break;
+		case 'P':
+			page.address = optarg;
+			break;
+		case 'T':
+			page.token_file = optarg;
 			break;
 		case 'c':
 			d.check = true;
@@ -159,5 +188,7 @@ int static_mode_main(int argc, char **argv)
 			d.file ? "too many arguments" : "--static FILE is required");
 		return 2;
 	}
-	return static_daemon_run(&d);
+	page.pin_dir = d.pin_dir;
+	page.run_dir = d.run_dir;
+	return page.address || page.token_file ? run_with_page(&d, &page, page_ops) : static_daemon_run(&d);
 }

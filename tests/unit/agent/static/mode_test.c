@@ -149,7 +149,7 @@ static void start(const char *more)
 		while ((argv[argc] = strsep(&rest, " ")))
 			argc++;
 		optind = 0;
-		argc = static_mode_main(argc, argv);
+		argc = static_mode_main(argc, argv, NULL);
 		fflush(NULL);
 		_exit(argc);
 	}

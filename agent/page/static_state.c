@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/page/static_state.h"
+
+#include <arpa/inet.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/mesh/server_list.h"
+#include "agent/page/state.h"
+
+struct round {
+	struct board *board;
+	const struct lb_tables *tables;
+	const struct names *names;
+	struct server_list servers;
+	json_t *services; /* by name */
+	size_t cards;
+};
+
+/* Takes the value. A name may be too long for a key, so the values carry the names. */
+static void put(struct board *board, const char *kind, size_t number, json_t *value)
+{
+	char key[BOARD_KEY_SIZE], *text = value ? json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
+
+	snprintf(key, sizeof(key), "%s%s%.0zu", kind, number ? "/" : "", number);
+	if (text)
+		board_write(board, key, 0, 0, text);
+	free(text);
+	json_decref(value);
+}
+
+static json_t *number_text(size_t number)
+{
+	return json_sprintf("%zu", number);
+}
+
+static json_t *address_text(uint32_t address_be)
+{
+	char text[INET_ADDRSTRLEN];
+
+	return json_string(inet_ntop(AF_INET, &address_be, text, sizeof(text)));
+}
+
+/* Services are numbered in the order of their ports. NULL: no frontend has that name. */
+static json_t *key_of(const struct round *r, const char *service)
+{
+	return json_object_get(json_object_get(r->services, service), "key");
+}
+
+static json_t *new_service(const struct round *r, const char *name, const struct frontend *f)
+{
+	const uint32_t pool = server_list_pool_of(r->tables, f);
+	json_t *service = json_pack("{s:s, s:o, s:[]}", "name", name, "key", number_text(json_object_size(r->services) + 1), "ports");
+	char line[BALANCING_LINE_SIZE];
+
+	balancing_format_line(names_options_of(r->names, name), line);
+	if (*line)
+		json_object_set_new(service, "options", json_string(line));
+	if (pool && r->servers.pools) {
+		const struct server_pool *p = &r->servers.pools[pool];
+
+		json_object_update_new(service, json_pack("{s:I, s:I, s:s*}", "usable", (json_int_t)p->primaries + p->backups, "servers",
+							  (json_int_t)lb_run_count(r->tables->director.pools[pool].members), "message",
+							  p->primaries ? NULL : p->backups ? "running on its backup" : "no server is usable"));
+	}
+	return service;
+}
+
+static bool has_port(const json_t *ports, const json_t *port)
+{
+	return json_equal(json_array_get(ports, json_array_size(ports) - 1), port);
+}
+
+static void put_services(struct round *r)
+{
+	const char *name;
+	json_t *service;
+	size_t number = 0;
+
+	FRONTENDS_FOR_EACH (r->tables, f) {
+		const bool udp = f.index >> 16;
+		json_t *port, *ports;
+
+		name = names_service_of_port(r->names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)f.index, f.address_be);
+		if (!name)
+			continue;
+		if (!json_object_get(r->services, name))
+			json_object_set_new(r->services, name, new_service(r, name, &f));
+		ports = json_object_get(json_object_get(r->services, name), "ports");
+		port = json_pack("{s:i, s:i, s:s}", "published", (int)(f.index & 0xffff), "target",
+				 (int)ntohs(f.port.target_port_be), "protocol", udp ? "udp" : "tcp");
+		if (!has_port(ports, port)) /* each of a service's addresses has a frontend */
+			json_array_append(ports, port);
+		json_decref(port);
+	}
+	json_object_foreach (r->services, name, service)
+		put(r->board, "service", ++number, json_incref(service));
+}
+
+static void put_servers(struct round *r)
+{
+	for (uint32_t i = 0; i < r->servers.count && r->cards < PAGE_TASKS_MAX; i++) {
+		const struct server_row *row = &r->servers.rows[i];
+		const struct check_health *h = row->check ? &row->check->health : NULL;
+		json_t *server = json_pack("{s:O*, s:s, s:i, s:s, s:s, s:b, s:i, s:I}", "service", key_of(r, row->service), "name",
+					   row->name, "position", (int)row->position, "forward",
+					   director_forward_name(row->entry.forward), "state", row->state, "backup", row->backup,
+					   "weight", (int)row->entry.weight, "active", (json_int_t)row->active);
+
+		if (h)
+			json_object_update_new(server, json_pack("{s:s, s:s, s:I}", "health", check_state_names[h->state], "reason",
+								 h->reason, "since", (json_int_t)h->since_ms));
+		put(r->board, "server", row->id, server);
+		r->cards++;
+	}
+}
+
+/* A node's key is its VTEP as a number. */
+static void put_tasks(struct round *r)
+{
+	size_t count;
+	const struct names_backend *all = names_backends(r->names, &count);
+
+	for (size_t i = 0; i < count && r->cards < PAGE_TASKS_MAX; i++, r->cards++) {
+		const struct names_backend *b = &all[i];
+		const uint32_t vtep_be = names_vtep_of_node(r->names, b->node);
+		json_t *address = address_text(b->address.s_addr);
+
+		put(r->board, "node", vtep_be, json_pack("{s:s, s:s, s:s, s:o}", "name", b->node, "state", "ready", "availability",
+							 "active", "address", address_text(vtep_be)));
+		put(r->board, "task", i + 1,
+		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o]}", "service", key_of(r, b->service), "name",
+			      b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
+			      strcmp(b->state, "down") == 0 ? "failed" : "running", "desired",
+			      strcmp(b->state, "drain") == 0 ? "shutdown" : "running", "current", true, "since", 0, "addresses",
+			      address));
+	}
+	if (count + r->servers.count > r->cards)
+		put(r->board, "more", 0, json_integer((json_int_t)(count + r->servers.count - r->cards)));
+}
+
+void page_static_round(struct board *board, const char *pin_dir, const char *run_dir)
+{
+	struct names *names = names_load(run_dir);
+	struct round r = {.board = board, .names = names, .services = json_object()};
+	struct dp_view *view = NULL;
+	struct error error = {0};
+	const char *name = NULL;
+	uint32_t vtep_be = 0;
+
+	board_begin(board);
+	if (names && !dp_view_glance(pin_dir, run_dir, &view, &error)) {
+		r.tables = dp_view_tables(view);
+		vtep_be = r.tables->config->vtep_be;
+		name = names_node_of_vtep(names, vtep_be);
+		if (!dp_view_reach(view, LB_PART_RINGS, r.tables->ring_count) && !server_list_read(&r.servers, view, names, run_dir)) {
+			put_services(&r);
+			put_servers(&r);
+			put_tasks(&r);
+		}
+	}
+	put(board, "cluster", 0, json_pack("{s:s, s:o, s:s, s:s*, s:b, s:[]}", "state", "static", "node", number_text(vtep_be), "name",
+					   name ? name : "this node", "error", error.code ? error.message : NULL, "traffic",
+					   view != NULL, "managers"));
+	board_end(board);
+	json_decref(r.services);
+	server_list_free(&r.servers);
+	dp_view_close(view);
+	names_free(names);
+}
