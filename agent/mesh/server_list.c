@@ -16,7 +16,7 @@ uint32_t server_list_pool_of(const struct lb_tables *t, const struct frontend *f
 }
 
 /* Without names, a service is called by its first frontend, as in the metrics. */
-static void name_pools(struct server_list *list, const struct lb_tables *t, const struct names *names)
+static void name_pools(struct server_list *list, const struct lb_tables *t, const struct names *names, bool has_removed)
 {
 	FRONTENDS_FOR_EACH (t, f) {
 		const bool udp = f.index >> 16;
@@ -25,10 +25,12 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 		char address[INET_ADDRSTRLEN] = "";
 		struct server_pool *pool;
 
-		if (!id && name) /* its last server may have been removed */
+		if (id)
+			list->pools[id].frontends++;
+		else if (name && has_removed) /* backends in namespaces may have replaced its servers */
 			id = director_find(&t->director, ring_name(name, strlen(name)));
 		pool = &list->pools[id];
-		if (!id || pool->frontends++)
+		if (!id || *pool->service)
 			continue;
 		if (f.address_be)
 			inet_ntop(AF_INET, &f.address_be, address, sizeof(address));
@@ -137,18 +139,21 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;
+	bool has_removed = false;
 	uint32_t room = 0;
 
 	*list = (struct server_list){0};
 	if (!t->director)
 		return 0;
-	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
 		room += t->servers[id].state != LB_SERVER_FREE;
+		has_removed |= t->servers[id].state == LB_SERVER_REMOVED;
+	}
 	list->rows = calloc(room + 1, sizeof(*list->rows));
 	list->pools = calloc(LB_POOLS_MAX, sizeof(*list->pools));
 	if (!list->rows || !list->pools || check_verdicts_read(run_dir ? run_dir : DP_RUN_DIR, &list->verdicts) == -ENOMEM)
 		return -ENOMEM;
-	name_pools(list, tables, names);
+	name_pools(list, tables, names, has_removed);
 	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
 		const struct lb_server entry = t->servers[id];
 		struct server_row *row = &list->rows[list->count];

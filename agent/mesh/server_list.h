@@ -35,7 +35,7 @@ struct server_row {
 struct server_pool {
 	char service[SERVER_SERVICE_SIZE];
 	uint32_t first, count;
-	uint32_t frontends;
+	uint32_t frontends; /* 0: it has only removed servers, and takes no new connections by design */
 	uint32_t primaries, backups; /* usable ones */
 };
 

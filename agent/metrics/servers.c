@@ -67,7 +67,7 @@ static void print_pools(FILE *page, const struct server_list *list)
 
 	page_family(page, usable, PAGE_GAUGE, "Servers that take the service's new connections.");
 	for (const struct server_pool *pool = list->pools; pool < end; pool++) {
-		if (!pool->count || !pool->frontends)
+		if (!pool->frontends)
 			continue;
 		page_count(page, usable, pool->primaries, "service", pool->service, "role", "primary", NULL);
 		page_count(page, usable, pool->backups, "service", pool->service, "role", "backup", NULL);

@@ -286,6 +286,13 @@ static void metrics(void **state)
 	apply();
 	scrape();
 	assert_string_equal(strtok(strstr(page, total) + strlen(total), "\n"), " 35");
+	/* Backends in namespaces have replaced the servers, which is no reason for an alert. */
+	shop.server_count = 0;
+	apply();
+	node_port(&view.node, SHOP, false, RING, 80, 0);
+	scrape();
+	says("fairlead_task_open_connections{service=\"shop\",task=\"10.0.0.12:8080\",forward=\"nat\"} 1\n");
+	assert_null(strstr(page, "fairlead_service_usable_servers{"));
 }
 
 int main(void)
