@@ -58,7 +58,7 @@ static const uint8_t forwards[FIRST_OF_MESH] = {
 		.frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, __VA_ARGS__                       \
 	}
 #define OURS(name, text, flows) CASE(name, text, flows, .program = PACKET_UPLINK, .reason = LB_REASON_SERVER_REQUEST)
-#define PEER(name, text, flows, ours) CASE(name, text, flows, .program = PACKET_PEER, .effect = PACKET_TAKEN, .beside = ours)
+#define PEER(name, text, flows, ours) CASE(name, text, flows, .program = PACKET_PEER, .effect = PACKET_TAKEN, .beside = (ours))
 
 const struct packet_case packet_server_cases[] = {
     [IPIP_HOT] = OURS("ipip_hot", "ipip, 1 flow", PACKET_HOT),

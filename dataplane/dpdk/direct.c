@@ -16,6 +16,7 @@ lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, ui
 	return id < LB_SERVERS_MAX ? &env->director_counters->servers[id] : NULL;
 }
 
+#include "lbtables/director/lb_direct_fast.h"
 #include "lbtables/director/lb_direct_write.h"
 #include "lbtables/lb_reset.h"
 
@@ -39,25 +40,17 @@ static inline uint64_t guess_hash(const struct lb_director *director, const uint
 	return lb_conn_hash(director, &key);
 }
 
-/* A lookup reads a word of tags and then an entry. Here the reads of a whole burst overlap. */
+/* Lets the cache misses of a whole burst overlap. A known flow needs its home line, a new one the tags. */
 static inline void prefetch_flows(const struct lb_director_tables *t, struct rte_mbuf **in, uint16_t count)
 {
-	uint64_t hashes[FORWARD_BURST];
-
 	for (uint32_t i = 0; i < count; i++)
 		rte_prefetch0(rte_pktmbuf_mtod(in[i], void *));
 	for (uint32_t i = 0; i < count; i++) {
-		hashes[i] = in[i]->data_len >= LB_AT_L4 + 4 ? guess_hash(t->director, rte_pktmbuf_mtod(in[i], uint8_t *)) : 0;
-		rte_prefetch0(&t->tags[lb_conn_group(t->director, hashes[i], 0)]);
-	}
-	for (uint32_t i = 0; i < count; i++) {
-		const uint32_t group = lb_conn_group(t->director, hashes[i], 0);
-		const uint64_t match = lb_tags_match(lb_read_once(&t->tags[group]), lb_conn_tag(hashes[i]));
+		const uint64_t hash = in[i]->data_len >= LB_AT_L4 + 4 ? guess_hash(t->director, rte_pktmbuf_mtod(in[i], uint8_t *)) : 0;
+		const uint32_t group = lb_conn_group(t->director, hash, 0);
 
-		if (match)
-			rte_prefetch0(&t->conns[group * LB_CONN_WAYS + lb_tags_way(match)]);
-		else
-			rte_prefetch0(&t->tags[lb_conn_group(t->director, hashes[i], 1)]);
+		rte_prefetch0(&t->conns[group * LB_CONN_WAYS + lb_conn_home(hash)]);
+		rte_prefetch0(&t->tags[group]);
 	}
 }
 
@@ -72,9 +65,9 @@ static void drop(struct forwarder *f, struct directed *x)
 	rte_pktmbuf_free(x->m);
 }
 
-static inline void to_server(struct forwarder *f, struct directed *x, struct forwarded *done)
+/* Inlined, so that the fast path keeps *x in registers. */
+lb_inline void to_server(struct forwarder *f, struct directed *x, const struct lb_server *server, struct forwarded *done)
 {
-	const struct lb_server *server = lb_env_server(&f->env, lb_conn_server(x->d.flow.conn.word));
 	const uint32_t headers = lb_tunnel_length(server->forward);
 	const uint64_t hop = lb_read_once(&server->hop);
 	const bool resolved = hop & LB_HOP_UPLINK;
@@ -172,6 +165,42 @@ static void reset(struct forwarder *f, struct directed *x, struct forwarded *don
 	done->out[done->out_count++] = x->m;
 }
 
+/* Any frame. False: it is not the director's. */
+static __attribute__((noinline)) bool direct_any(struct forwarder *f, struct rte_mbuf *m, struct forwarded *done)
+{
+	const struct lb_director *director = lb_env_director(&f->env);
+	struct directed x; /* the decision fills what it reads, and clearing it would cost as much */
+
+	if (m->data_len < LB_ETH_LEN)
+		return false;
+	x.m = m;
+	x.frame = forward_frame_of(m);
+	x.p = (struct lb_ip){0};
+	switch (lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == director->mac, &x.p,
+			  &x.d)) {
+	case LB_DIRECT_SKIP:
+		return false;
+	case LB_DIRECT_TO_SERVER:
+		to_server(f, &x, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), done);
+		break;
+	case LB_DIRECT_TO_CLIENT:
+		to_client(f, &x, done);
+		break;
+	case LB_DIRECT_ICMP:
+		answer(f, &x, done);
+		break;
+	case LB_DIRECT_RESET:
+		reset(f, &x, done);
+		break;
+	case LB_DIRECT_DROP:
+		drop(f, &x);
+		break;
+	default:
+		to_kernel(m, done);
+	}
+	return true;
+}
+
 uint16_t direct_burst(struct forwarder *f, struct rte_mbuf **in, uint16_t count, struct forwarded *done)
 {
 	const struct lb_config *config = lb_env_config(&f->env);
@@ -182,33 +211,17 @@ uint16_t direct_burst(struct forwarder *f, struct rte_mbuf **in, uint16_t count,
 	f->env.now_ns = env_read_clock();
 	prefetch_flows(&f->env.tables->director, in, count);
 	for (uint32_t i = 0; i < count; i++) {
-		int action = LB_DIRECT_SKIP;
+		const struct lb_server *server = NULL;
+		int action;
 
 		x.m = in[i];
 		x.frame = forward_frame_of(x.m);
-		if (likely(x.m->data_len >= LB_ETH_LEN))
-			action = lb_direct(&f->env, config, director, &x.frame, lb_load_mac(x.frame.data) == director->mac, &x.p, &x.d);
-		switch (action) {
-		case LB_DIRECT_SKIP:
+		action = lb_direct_fast(&f->env, config, director, &x.frame, &x.d, &server);
+		if (action == LB_DIRECT_TO_SERVER) {
+			x.p = lb_direct_fast_ip(x.frame.data + LB_AT_IP, x.d.flow.conn.word);
+			to_server(f, &x, server, done);
+		} else if (action == LB_DIRECT_SKIP || !direct_any(f, x.m, done)) {
 			in[left++] = x.m;
-			break;
-		case LB_DIRECT_TO_SERVER:
-			to_server(f, &x, done);
-			break;
-		case LB_DIRECT_TO_CLIENT:
-			to_client(f, &x, done);
-			break;
-		case LB_DIRECT_ICMP:
-			answer(f, &x, done);
-			break;
-		case LB_DIRECT_RESET:
-			reset(f, &x, done);
-			break;
-		case LB_DIRECT_DROP:
-			drop(f, &x);
-			break;
-		default:
-			to_kernel(x.m, done);
 		}
 	}
 	return left;

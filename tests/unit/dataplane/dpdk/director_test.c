@@ -289,9 +289,9 @@ static void test_three_builds(void **state)
 	(void)state;
 	bed.random.state = seed ? strtoull(seed, NULL, 0) : (uint64_t)time(NULL);
 	print_message("FL_SEED=%" PRIu64 "\n", bed.random.state);
-	for (uint8_t forward = 0; forward < FORWARDS; forward++)
+	for (uint32_t forward = 0; forward < FORWARDS; forward++)
 		if (forward != LB_FORWARD_LOCAL)
-			add_service(forward);
+			add_service((uint8_t)forward);
 	for (uint32_t i = 0; i < BURSTS; i++) {
 		const bool reachable = i < BURSTS / 2;
 
