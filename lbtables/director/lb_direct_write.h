@@ -74,7 +74,7 @@ lb_inline void lb_direct_write_tunnel(uint8_t *ip, const struct lb_directed *d, 
 {
 	const uint32_t first = LB_IP_PLAIN | (uint32_t)d->tos << 8 | (uint32_t)lb_swap16((uint16_t)(d->total + headers)) << 16;
 	const uint32_t second = d->id_be | (uint32_t)d->df_be << 16;
-	const uint32_t third = 64 | (headers == LB_IPIP_LEN ? LB_PROTO_IPIP : LB_PROTO_UDP) << 8;
+	const uint32_t third = 64 | (uint32_t)(headers == LB_IPIP_LEN ? LB_PROTO_IPIP : LB_PROTO_UDP) << 8;
 	const uint32_t source_be = server->source_be, addr_be = server->addr_be;
 	const uint16_t check = (uint16_t)~lb_fold((uint64_t)first + second + third + source_be + addr_be);
 
