@@ -60,10 +60,10 @@ def doctor(stage, guest):
                 ", ".join(said.splitlines()[-2:]))
 
 
-def upgrade(stage, guest):
+def upgrade(stage, guest, unit="fairleadd"):
     """The installation line of docs/maintenance.md, with a package of a higher version. It must restart the daemon."""
     line = stage.page("docs/maintenance.md").under("Upgrade")[0].text.splitlines()[0]
-    main_pid = "systemctl show -P MainPID fairleadd"
+    main_pid = f"systemctl show -P MainPID {unit}"
     before = guest.run(main_pid)
     stage.type(guest, f"cd next\n{line}")
     wanted = system.field(guest.system.debs[0], "Version") + "+next"
@@ -88,7 +88,7 @@ def purge(stage, guest):
     """It keeps the state and the settings, and names both."""
     said = stage.type(guest, "apt-get purge -y fairlead")
     kept = guest.run("ls -d /var/lib/fairlead /etc/fairlead 2> /dev/null", check=False).split()
-    files = guest.run("find /etc /usr /var/lib/systemd -name '*fairlead*' ! -path /etc/fairlead ! -name fairleadd.service.d").split()
+    files = guest.run("find /etc /usr /var/lib/systemd -name '*fairlead*' ! -path /etc/fairlead ! -name '*.service.d'").split()
     unnamed = [path for path in kept if f"keeping {path}" not in said]
     stage.judge(f"apt purge on {guest.name}", kept and not unnamed and not files,
                 f"keeps {', '.join(kept)}; not named: {', '.join(unnamed) or 'none'}; other files: {', '.join(files) or 'none'}")

@@ -13,7 +13,9 @@ from ..stage import TERMINAL
 
 GUESTS = 2
 PORT = 8000
-DROP_INS = "/etc/systemd/system/fairleadd.service.d"
+UNIT = "fairlead-balancer"
+DROP_INS = f"/etc/systemd/system/{UNIT}.service.d"
+ENABLED = package.ENABLED.replace("fairleadd", UNIT)
 BACKENDS = {"host1": "web3 10.1.0.3 10.1.0.1", "host2": "web2 10.2.0.2 10.2.0.1"}  # at the end of the page
 
 
@@ -59,17 +61,17 @@ class Balancer:
 mv mesh.json /etc/fairlead
 for site in /run/web?; do cp $site/index.html $site/word; done
 systemctl daemon-reload
-systemctl restart fairleadd
-systemctl reload fairleadd""")
+systemctl enable --now fairlead-balancer
+systemctl reload fairlead-balancer""")  # fairleadd stays enabled: neither an upgrade nor a boot may start it
         self.stage.each(self.guests, start)
         self.wait_backends("web2 web3", self.first.ip, self.second.ip)
-        twice = self.first.run("journalctl -u fairleadd -o cat | grep -c '^fairleadd: '", check=False)
+        twice = self.first.run(f"journalctl -u {UNIT} -o cat | grep -c '^fairleadd: '", check=False)
         self.stage.judge("static mode under systemd", twice == "0", f"both nodes serve both backends; {twice} log lines repeat the name")
 
     def reboot(self, guest):
         """The backend's interface appears after the daemon has started."""
         state = guest.reboot()
-        self.stage.type(guest, f"make-backend {BACKENDS[guest.name]}\nsystemctl reload fairleadd")
+        self.stage.type(guest, f"make-backend {BACKENDS[guest.name]}\nsystemctl reload {UNIT}")
         self.wait_backends("web2 web3", self.first.ip, self.second.ip)
         self.stage.judge(f"reboot of {guest.name}", state == "running", f"the system is {state}; both nodes serve both backends")
 
@@ -84,7 +86,7 @@ systemctl reload fairleadd""")
 
     def remove_package(self, guest, before):
         self.stage.type(guest, "apt-get remove -y fairlead")
-        self.judge_removal(f"apt remove on {guest.name}", guest, before | {package.ENABLED, f"file {DROP_INS}"})
+        self.judge_removal(f"apt remove on {guest.name}", guest, before | {package.ENABLED, ENABLED, f"file {DROP_INS}"})
         package.purge(self.stage, guest)
 
     def remove_as_from_source(self, guest, before):
@@ -104,7 +106,7 @@ def play(stage):
     load.start()
     try:
         stage.under_load("upgrade of the package on both nodes at once", load, [f"{guest.ip}:{PORT}" for guest in balancer.guests],
-                         lambda: stage.each(balancer.guests, lambda guest: package.upgrade(stage, guest)))
+                         lambda: stage.each(balancer.guests, lambda guest: package.upgrade(stage, guest, UNIT)))
     finally:
         load.end()
     balancer.reboot(balancer.second)
