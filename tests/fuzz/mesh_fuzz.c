@@ -25,6 +25,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		abort();
 	if (mesh && ((mesh->node_count && mesh->self >= mesh->node_count) || !mesh->vni))
 		abort();
+	for (uint32_t s = 0; mesh && s < mesh->service_count; s++)
+		for (uint32_t b = 0; b < mesh->services[s].backend_count; b++)
+			if (mesh->services[s].has_servers ? mesh->services[s].backends[b].node != MESH_NO_NODE
+							  : mesh->services[s].backends[b].node >= mesh->node_count)
+				abort();
 	mesh_free(mesh);
 	return 0;
 }

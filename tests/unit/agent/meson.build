@@ -148,6 +148,9 @@ if cmocka_dep.found()
   endforeach
   test('static_convert', executable('test_static_convert', 'static/convert_test.c',
     dependencies: [static_mode_dep, mesh_file_dep, unit_deps]))
+  test('static_servers', executable('test_static_servers', 'static/servers_test.c', dependencies: [static_mode_dep, unit_deps]))
+  test('static_running', executable('test_static_running', 'static/running_test.c', alone,
+    dependencies: [static_mode_dep, unit_deps]), timeout: 300)
   test('static_mode', executable('test_static_mode', 'static/mode_test.c', dependencies: [static_mode_dep, unit_deps],
     link_args: '-Wl,--wrap=dataplane_xdp,--wrap=dp_addresses_hand_over_and_wait'))
   foreach name : ['apply', 'trouble']
