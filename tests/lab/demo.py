@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""What tests/demo shows: a cluster made and used with docker's own commands, and a client that never stops asking."""
+"""
+What tests/demo shows: a load balancer in front of ordinary servers (demo_servers.py). Then a cluster made and used with
+docker's own commands, and a client that never stops asking.
+"""
 import argparse
 import os
 import pathlib
@@ -9,7 +12,7 @@ import tempfile
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
-from lab import CommandError, Lab, cleanup, dockercli, image  # noqa: E402
+from lab import CommandError, Lab, cleanup, demo_servers, dockercli, image  # noqa: E402
 from lab.connections import Connections  # noqa: E402
 from lab.load import Load  # noqa: E402
 
@@ -211,8 +214,9 @@ def down():
 
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="tests/demo", description=(
-        "Makes three nodes and a client out of namespaces on this machine, and a cluster of the nodes with docker's "
-        "own commands; scales, updates and loses a node while the client asks. Everything is removed at the end."))
+        "Shows one node in front of three web servers, all made of namespaces on this machine. Then makes a cluster of three "
+        "nodes with docker's own commands; scales, updates and loses a node while a client asks. "
+        "Everything is removed at the end."))
     parser.add_argument("--seconds", type=float, default=0, help="go on asking for so long at the end")
     parser.add_argument("--keep", action="store_true", help="leave it up, and say how to look inside")
     parser.add_argument("--down", action="store_true", help="remove what --keep left")
@@ -224,6 +228,7 @@ def main():
     if arguments.down:
         down()
         return 0
+    balanced = demo_servers.play(Screen())
     with Lab(hosts=3, clients=1, keep=arguments.keep, watch_loops=False) as lab:
         try:
             (lab.dir / "demo").touch()
@@ -241,7 +246,7 @@ def main():
             raise
         if arguments.keep:
             print_how_to_enter(lab)
-    return 0 if demo.ok else 1
+    return 0 if balanced and demo.ok else 1
 
 
 if __name__ == "__main__":
