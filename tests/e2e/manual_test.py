@@ -15,6 +15,7 @@ import unittest
 
 from swarm_support import Lab, load_images, wait_for
 from lab import dockercli, manual
+from lab.servers import Farm
 from lab.tools import BUILD, ROOT
 
 PATIENCE_S = 60
@@ -24,20 +25,23 @@ PROGRAMS = ("agent/daemon/fairleadd", "agent/cli/fairlead")
 class Reader:
     """Follows one page in a lab. Leaving the context fails if a block for the lab was not run."""
 
-    def __init__(self, page, hosts):
+    def __init__(self, page, hosts, **options):
         self.left = [block for block in manual.blocks(page) if block.machines]
         self.variables = {}
-        self.new_lab(hosts)
+        self.new_lab(hosts, **options)
 
-    def new_lab(self, hosts):
+    def new_lab(self, hosts, servers=0, **options):
         if hasattr(self, "lab"):
             self.lab.close()
-        self.lab = Lab(hosts=hosts, clients=1)
+        self.lab = Lab(hosts=hosts, clients=1, **options)
         self.machines = {machine.name: machine for machine in [*self.lab.hosts, self.lab.client]}
         programs = " ".join(map(str, [dockercli.program(), *(BUILD / name for name in PROGRAMS)]))
         for machine in self.machines.values():
             # The pages write scripts to /usr/local/bin and files to /etc/fairlead. Both are the machine's own.
             machine.run(f"set -e; mount -t tmpfs tmpfs /usr/local/bin; ln -s {programs} /usr/local/bin; rm -rf /etc/fairlead")
+        farm = Farm(self.lab)
+        for name in (f"server{number + 1}" for number in range(servers)):
+            self.machines[name] = farm.add(name).start(echo=(), lines=())
 
     def __enter__(self):
         return self
@@ -86,6 +90,11 @@ class Reader:
     def backends_at(self, address):
         """The answers to 100 connections. They miss a backend that has a quarter of the ring once in 10^12 runs."""
         return set(self.lab.client.curl(f"http://{address}:8000/?[1-100]", "-H", "Connection: close").split())
+
+    def servers_at(self, place):
+        """The pairs of a server and the client's address as it sees it, in 100 connections."""
+        text = self.lab.client.curl(f"http://{place}/whoami?[1-100]", "-H", "Connection: close", check=False)
+        return set(re.findall(r"^(\S+) ([\d.]+):", text, re.MULTILINE))
 
     def start_engines(self):
         for host in self.lab.hosts:
@@ -136,10 +145,10 @@ class PagesTest(unittest.TestCase):
                                     for backend in ("web1", "web2")])
 
     def test_readme(self):
-        with Reader("README.md", hosts=1) as reader:
-            reader.run("A load balancer from a file")
+        with Reader("README.md", hosts=1, servers=2) as reader:
+            reader.run("A load balancer in front of your servers")
             reader.wait_ready()
-            self.assertEqual(reader.backends_at("10.99.0.1"), {"web1"})
+            self.assertEqual(reader.servers_at("10.99.0.1:8000"), {("server1", "10.99.0.1"), ("server2", "10.99.0.1")})
 
             reader.new_lab(hosts=2)
             reader.start_engines()
@@ -152,6 +161,21 @@ class PagesTest(unittest.TestCase):
         with Reader("docs/install.md", hosts=1) as reader:
             reader.lab.host(1).engine.start()
             self.assertIn("Swarm: inactive", reader.run("Check the installation"))
+
+    def test_servers(self):
+        with Reader("docs/servers.md", hosts=1, servers=2, routed=True) as reader:
+            reader.run("Start")
+            reader.wait_ready()
+            self.assertIn("10.99.0.12", reader.run("Day to day"))
+            self.assertEqual(reader.servers_at("10.99.0.1:8000"), {("server2", "10.99.0.1")})
+            reader.run("Day to day")
+            self.assertEqual(reader.servers_at("10.99.0.1:8000"), {("server1", "10.99.0.1"), ("server2", "10.99.0.1")})
+            reader.run("nat")
+            reader.run("dr", 2)
+            both = {(name, reader.lab.client.ip) for name in ("server1", "server2")}
+            wait_for(lambda: reader.servers_at("10.99.0.200") == both, PATIENCE_S, "both servers see the client")
+            pair, = (block for block in manual.blocks("docs/servers.md") if block.language == "json")
+            reader.lab.host(1).run([BUILD / PROGRAMS[0], "--static", "/dev/stdin", "--check"], input=pair.text)
 
     def test_load_balancer(self):
         with Reader("docs/load-balancer.md", hosts=2) as reader:
@@ -191,7 +215,9 @@ class PagesTest(unittest.TestCase):
             reader.run("Stop forwarding")
             self.assertEqual(reader.lab.client.curl(f"http://{first.ip}:8000/", check=False), "")
             drop_in, = (block for block in manual.blocks("docs/load-balancer.md") if block.language == "ini")
-            reader.shell(first, re.search(r"ExecReload=(fairleadd.*)", drop_in.text)[1].replace("%H", first.name), drop_in)
+            options = re.search(r'OPTIONS=(.*)"', drop_in.text)[1].replace("%H", first.name)
+            command = re.search(r"ExecStart=\S*/(.*)", (BUILD / "agent/static/fairlead-balancer.service").read_text())[1]
+            reader.shell(first, f"{command.replace('$OPTIONS', options)} --check", drop_in)
 
     def test_cluster(self):
         with Reader("docs/cluster.md", hosts=3) as reader:

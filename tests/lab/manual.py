@@ -12,12 +12,12 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/install.md", "docs/load-balancer.md", "docs/cluster.md")
+PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/load-balancer.md", "docs/cluster.md")
 # A page may use no other language, or a block marked "bash" would escape the tests.
 LANGUAGES = ("sh", "text", "json", "ini")
 PART = re.compile(r"^#+ (?P<heading>[^\n]+)$|^(?P<indent> *)(?P<fence>```|~~~)(?P<language>[^\n]*)\n(?P<text>.*?)^ *(?P=fence)$",
                   re.MULTILINE | re.DOTALL)
-WHERE = re.compile(r"# on ((?:host|client)\d(?:(?:, | and )(?:host|client)\d)*)\b")
+WHERE = re.compile(r"# on ((?:host|client|server)\d(?:(?:, | and )(?:host|client|server)\d)*)\b")
 # Runner: the sections (page, heading) that it runs, in this order.
 ELSEWHERE = {
     "quickstart": [("README.md", "Try it")],  # e2e/manual_test.py, outside the lab
