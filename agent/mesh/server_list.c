@@ -15,6 +15,14 @@ uint32_t server_list_pool_of(const struct lb_tables *t, const struct frontend *f
 	return t->settings[f->port.ring].pool % LB_POOLS_MAX;
 }
 
+/* Frontends come in the order of their ports. */
+static void count_port(struct server_pool *pool, uint32_t index)
+{
+	pool->ports += !pool->ports || pool->last_port != index;
+	pool->last_port = index;
+	*(index >> 16 ? &pool->udp : &pool->tcp) = true;
+}
+
 /* Without names, a service is called by its first frontend, as in the metrics. */
 static void name_pools(struct server_list *list, const struct lb_tables *t, const struct names *names, bool has_removed)
 {
@@ -26,7 +34,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 		struct server_pool *pool;
 
 		if (id)
-			list->pools[id].frontends++;
+			count_port(&list->pools[id], f.index);
 		else if (name && has_removed) /* backends in namespaces may have replaced its servers */
 			id = director_find(&t->director, ring_name(name, strlen(name)));
 		pool = &list->pools[id];
@@ -62,14 +70,14 @@ static const char *state_of(const struct lb_server *entry, const struct names_se
 }
 
 /* Each protocol and target port has source ports of its own. This assumes that the flows are spread over them. */
-static double ports_used(const struct lb_director_tables *t, const struct server_row *row, uint32_t frontends)
+static double ports_used(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service)
 {
 	const struct lb_pool *pool = &t->pools[row->entry.pool];
 	uint64_t ports = pool->source_count ? 0 : t->director->shared_count;
 
 	for (uint32_t i = 0; i < pool->source_count && i < LB_POOL_SOURCES_MAX; i++)
 		ports += pool->sources_be[i] == row->entry.source_be ? t->director->shared_count : 65536U - LB_SOURCE_PORT_FIRST;
-	ports *= frontends;
+	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
 	return ports && row->entry.forward == LB_FORWARD_FULLNAT ? ((double)row->active + row->inactive) / (double)ports : 0;
 }
 
@@ -96,7 +104,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->position = known ? known->position : (row->entry.state == LB_SERVER_REMOVED ? 2U : 1U) * LB_SERVERS_MAX + row->id;
 	row->active = active > 0 ? (uint32_t)active : 0;
 	row->inactive = inactive > 0 ? (uint32_t)inactive : 0;
-	row->ports_used = ports_used(t, row, pool->frontends);
+	row->ports_used = ports_used(t, row, pool);
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
 	row->override = names_override_of(names, row->service, row->address, port);

@@ -35,7 +35,9 @@ struct server_row {
 struct server_pool {
 	char service[SERVER_SERVICE_SIZE];
 	uint32_t first, count;
-	uint32_t frontends; /* 0: it has only removed servers, and takes no new connections by design */
+	uint32_t ports;     /* published ones, each once whatever its addresses; 0: it has only removed servers */
+	uint32_t last_port; /* the highest one's lb_port_index */
+	bool tcp, udp;
 	uint32_t primaries, backups; /* usable ones */
 };
 

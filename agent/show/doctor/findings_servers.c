@@ -103,7 +103,7 @@ static void judge_servers(json_t *all, const struct facts *f, const struct rule 
 static void judge_pools(json_t *all, const struct server_list *list)
 {
 	for (const struct server_pool *pool = list->pools; pool < list->pools + LB_POOLS_MAX; pool++) {
-		if (!pool->frontends || pool->primaries)
+		if (!pool->ports || pool->primaries)
 			continue;
 		findings_add(all, pool->backups ? FINDING_WARNING : FINDING_FAULT, "servers", "%s: %s", pool->service,
 			     pool->backups ? "only backup servers take new connections" : "no server takes new connections");

@@ -231,6 +231,8 @@ static void the_doctor(void **state)
 	assert_found(3, "fault neighbours: the servers have 4 next hops");
 	tables->loads[1] = 30000 * LB_LOAD_INACTIVE;
 	assert_found(0, "warning source-ports: shop: 95 % of the source ports towards server 10.0.0.11");
+	node_port(&view.node, SHOP + 1, false, RING, 81, LB_PORT_SERVERS);
+	assert_found(0, "ok servers");
 	tables->loads[1] = 0;
 	segment(4000, LB_TCP_SYN, 5);
 	assert_found(0, "fault replies: shop: no handshake with server 10.0.0.12:8080 has completed in the last minute, of 1; nat "
