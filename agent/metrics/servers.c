@@ -6,8 +6,8 @@
 #include "agent/metrics/page.h"
 
 #define FOR_EACH_SERVER(row, list)                                                                 \
-	for (const struct server_row *row = (list)->rows; row < (list)->rows + (list)->count; row++) \
-		if (row->entry.state != LB_SERVER_REMOVED)
+	for (const struct server_row *(row) = (list)->rows; (row) < (list)->rows + (list)->count; (row)++) \
+		if ((row)->entry.state != LB_SERVER_REMOVED)
 
 static void print_states(FILE *page, const struct server_list *list)
 {
