@@ -13,7 +13,7 @@ static const char *const method_names[] = {
     [RULE_NAT] = "nat", [RULE_DR] = "dr", [RULE_IPIP] = "ipip", [RULE_GUE] = "gue"};
 
 #define SERVERS_FOR_EACH(server, service)                                                          \
-	for (const struct rule_server *server = (service)->servers; server;                        \
+	for (const struct rule_server *(server) = (service)->servers; server;                      \
 	     (server) = (server)->next)
 
 static void put(json_t *object, const char *key, json_t *value)
