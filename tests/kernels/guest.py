@@ -28,21 +28,25 @@ def processor():
     return ["-accel", "tcg", "-cpu", "Westmere"]
 
 
-def start(kernel, initramfs, tests, folder):
+def start(kernel, initramfs, tests, folder, options=()):
     image, = (kernel / "boot").glob("vmlinuz-*")
     wire = [word for name, card in (("a", "virtio-net-pci"), ("b", "e1000e")) for word in (
         "-netdev", f"hubport,hubid=0,id={name}", "-device", f"{card},netdev={name},romfile=")]
     return subprocess.Popen(
         ["qemu-system-x86_64", "-display", "none", "-nodefaults", "-no-reboot", *processor(), "-smp", "1",
-         "-m", str(MEMORY_MIB), "-kernel", image, "-initrd", initramfs, *wire, "-serial", f"file:{folder}/console",
+         "-m", str(MEMORY_MIB), "-kernel", image, "-initrd", initramfs, *wire, *options,
+         "-serial", f"file:{folder}/console",
          "-serial", f"file:{folder}/said", "-append", f'{COMMAND_LINE} TESTS="{" ".join(tests)}"'],
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=open(folder / "qemu", "wb"))
 
 
-def run(kernel, initramfs, tests, folder, stop):
-    """Boots it and yields a Result for each test until `stop` is set. tests: {words for guest/init: name of the Result}"""
+def run(kernel, initramfs, tests, folder, stop, options=()):
+    """
+    Boots it and yields a Result for each test until `stop` is set. tests: {words for guest/init: name of the Result};
+    options: more of them for qemu.
+    """
     waiting = list(tests)
-    machine = start(kernel, initramfs, tests, folder)
+    machine = start(kernel, initramfs, tests, folder, options)
     try:
         since, told = time.monotonic(), 0
         while waiting and not stop.is_set():

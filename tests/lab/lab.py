@@ -36,6 +36,7 @@ import hashlib
 import os
 import pathlib
 import random
+import re
 import shutil
 import signal
 import tempfile
@@ -47,7 +48,9 @@ from .machine import CommandError, Machine
 
 # Everything that would let a frame cross that no wire carries.
 WIRE = ("tx off tso off gso off tx-udp-segmentation off tx-udp_tnl-segmentation off "
-        "tx-udp_tnl-csum-segmentation off tx-gso-list off tx-tcp-accecn-segmentation off gro on")
+        "tx-udp_tnl-csum-segmentation off tx-gso-list off gro on")
+if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 15):  # older kernels lack the feature
+    WIRE += " tx-tcp-accecn-segmentation off"
 BENCH = "gro on"
 KEY = "000102030405060708090a0b0c0d0e0f"
 # What the hosts' uplinks are and who decides there: "xdp", as on a card; "tc", as on a virtual one; "bridge": eth0
