@@ -12,7 +12,7 @@ import json
 import os
 import unittest
 
-from dpdk_test import IDLE, forwarder, needs_dpdk, wait_replaced
+from dpdk_test import DPDK, IDLE, forwarder, needs_dpdk, wait_replaced
 from support import Http, ask_udp, checksum_errors, file_digest, reasons, start_lab, wait_for
 from lab.servers import ECHO, HTTP, VIP, Farm, Programs, service
 
@@ -22,12 +22,7 @@ WAIT_S = 60
 
 
 class Servers:
-    """The daemon starts without servers, so the first ones need another forwarder."""
-
-    @classmethod
-    def connect(cls):
-        """Returns the daemon's arguments."""
-        return ["--dpdk", IDLE]
+    """A class supplies start(), which leaves the daemon running with mesh()."""
 
     @classmethod
     def setUpClass(cls):
@@ -38,17 +33,13 @@ class Servers:
         cls.local = Programs(cls.node, address="127.0.0.1").start(http=(8081,), echo=(), lines=())
         cls.farm.route([cls.node])
         cls.digest = cls.lab.blob("file", 1)
-        cls.node.start_daemon({"vips": [VIP], "services": []}, ["--dataplane", "dpdk", *cls.connect()], timeout=WAIT_S)
-        first = forwarder(cls.node)["pid"]
-        cls.serve()
-        wait_replaced(cls.node, first)
+        cls.start()
         wait_for(lambda: cls.client.ping(cls.node.ip) and cls.near.ping(cls.node.ip), WAIT_S, "the node answers")
 
     @classmethod
-    def serve(cls, *more):
+    def mesh(cls, *more):
         services = [service(forward, port, HTTP, [cls.near], forward=forward) for forward, port in PORTS.items()]
-        cls.node.reload({"vips": [VIP], "services": [*services, service("echo", ECHO, ECHO, [cls.near], ("udp",)), *more]},
-                        WAIT_S)
+        return {"vips": [VIP], "services": [*services, service("echo", ECHO, ECHO, [cls.near], ("udp",)), *more]}
 
     def by_forwarder(self):
         """(requests, replies): all that were counted, less the kernel's."""
@@ -97,9 +88,11 @@ class Servers:
         wait_replaced(self.node, pid)
         self.assertEqual([http.whoami() for http in connections], seen)
         self.assertGreater(self.by_forwarder()[0], before[0])
+        wait_for(lambda: sum(server["packets"] for server in json.loads(self.node.fairlead("backends", "--json")))
+                 == reasons(self.node)["server_request"], WAIT_S, "each request is counted for its server")
 
     def test_the_kernel_serves_the_other_servers(self):
-        self.serve(service("inner", INNER, HTTP, [self.inner]), service("local", LOCAL, 8081, [self.local]))
+        self.node.reload(self.mesh(service("inner", INNER, HTTP, [self.inner]), service("local", LOCAL, 8081, [self.local])), WAIT_S)
         for port, name in ((INNER, "inner"), (LOCAL, self.local.name)):
             with Http(self.client, VIP, port) as http:
                 self.assertEqual((http.whoami()[0], http.digest("/file")), (name, self.digest))
@@ -108,7 +101,13 @@ class Servers:
 
 @needs_dpdk
 class DpdkServersTest(Servers, unittest.TestCase):
-    pass
+    @classmethod
+    def start(cls):
+        """Without servers, so the first ones need another forwarder."""
+        cls.node.start_daemon({"vips": [VIP], "services": []}, DPDK, timeout=WAIT_S)
+        first = forwarder(cls.node)["pid"]
+        cls.node.reload(cls.mesh(), WAIT_S)
+        wait_replaced(cls.node, first)
 
 
 @needs_dpdk
@@ -118,10 +117,11 @@ class OwnDeviceServersTest(Servers, unittest.TestCase):
     test_killed = None  # the kernel cannot take over
 
     @classmethod
-    def connect(cls):
+    def start(cls):
         cls.node.run(f"ip tuntap add dev fl0 mode tap multi_queue && ip link set fl0 up && "
                      f"ip address del {cls.node.ip}/24 dev eth0 && ip address add {cls.node.ip}/24 dev fl0")
-        return ["--uplink", "fl0", "--dpdk", f"--device net_af_xdp0,iface=eth0 --kernel net_tap0 {IDLE}"]
+        cls.node.start_daemon(cls.mesh(), ["--uplink", "fl0", "--dataplane", "dpdk", "--dpdk",
+                                           f"--device net_af_xdp0,iface=eth0 --kernel net_tap0 {IDLE}"], timeout=WAIT_S)
 
 
 if __name__ == "__main__":
