@@ -8,12 +8,13 @@ The director's scenes, for each `forward` and by XDP or tc. real_servers*_test.p
                         | eth1
                       inner
 """
+import pathlib
 import signal
 import socket
 import unittest
 import zlib
 
-from support import (KERNEL_PORTS, Http, Lab, checksum_errors, connect, file_digest, make_socket,
+from support import (KERNEL_PORTS, OWN_PORTS, Http, Lab, checksum_errors, connect, file_digest, make_socket,
                      send_until_answered, start_lab, wait_for)
 from lab.announced import filter_macs, wait_router_sends_to
 from lab.connections import Connections
@@ -34,8 +35,8 @@ class Stage:
     """The lab of the picture. Classes of one mode share it, because loading the programs takes longer than their scenes."""
     current = None
 
-    def __init__(self, mode):
-        self.mode, self.lab = mode, Lab(hosts=1, routed=True)
+    def __init__(self, mode, offloads):
+        self.kind, self.lab = (mode, offloads), Lab(hosts=1, routed=True, offloads=offloads)
         self.lab.uplink_arguments = ("--uplink-mode", mode)
         self.node, self.client, self.farm = self.lab.host(1), self.lab.client, Farm(self.lab)
         self.client.run(f"echo '{KERNEL_PORTS}' > /proc/sys/net/ipv4/ip_local_port_range")
@@ -47,11 +48,11 @@ class Stage:
         self.digests, self.mesh = {}, None
 
     @classmethod
-    def of(cls, mode):
-        if cls.current and cls.current.mode != mode:
+    def of(cls, mode, offloads):
+        if cls.current and cls.current.kind != (mode, offloads):
             cls.close()
         if not cls.current:
-            cls.current = cls(mode)
+            cls.current = cls(mode, offloads)
             unittest.addModuleCleanup(cls.close)
         return cls.current
 
@@ -85,6 +86,7 @@ def not_for(*forwards):
 class Scene:
     """forward may be "local". Each test names its service differently, so that it inherits no server's state."""
     forward, mode = "fullnat", "xdp"
+    offloads = False  # frames cross the links merged and with unfinished checksums, as between virtual machines
 
     def __init_subclass__(cls):
         super().__init_subclass__()
@@ -94,7 +96,7 @@ class Scene:
 
     @classmethod
     def setUpClass(cls):
-        cls.stage = stage = Stage.of(cls.mode)
+        cls.stage = stage = Stage.of(cls.mode, cls.offloads)
         cls.lab, cls.node, cls.client = stage.lab, stage.node, stage.client
         cls.remote_forward = "fullnat" if cls.forward == "local" else cls.forward
         for server in stage.farm.servers:
@@ -172,6 +174,8 @@ class Forwarding(Scene):
     def forget_mtus(self):
         for machine in self.client, self.node, self.stage.near, self.stage.far:
             machine.run("ip route flush cache")
+        # bpf_fib_lookup still sees what a flush has made stale.
+        self.node.ip_batch("route delete default", f"route add default via {self.lab.router.ip}")
 
     def assert_mtu(self, machine, route, mtu):
         self.assertIn(f" mtu {mtu}", machine.output(f"ip route get {route}"))
@@ -195,6 +199,37 @@ class Forwarding(Scene):
         asking = self.udp(self.closed)
         asking.send(b"anybody?")
         self.assertRaises(ConnectionRefusedError, asking.recv, 100)
+
+    def test_client_on_a_second_interface(self):
+        self.client = self.stage.inner
+        address = self.stage.farm.address_of(self.node, "inner")
+        self.client.reset().run(f"ip route add {VIP} via {address}")
+        self.addCleanup(self.client.prepare, self.remote_forward)
+        self.addCleanup(self.client.run, f"ip route delete {VIP}")
+        self.serve()
+        self.check_all(self.server)
+
+    def test_client_returns_from_the_same_port(self):
+        """The server closes first, so each SYN meets its TIME-WAIT."""
+        self.serve()
+        before, port = self.client.snmp("TcpExtTCPSynRetrans"), next(OWN_PORTS)
+        for _ in range(20):
+            with connect(self.client, VIP, self.http, port) as asking:
+                asking.send(b"GET / HTTP/1.0\r\n\r\n")
+                self.assertIn(self.server.name.encode(), b"".join(iter(lambda: asking.recv(1000), b"")))
+            wait_for(lambda: f":{port:04X} " not in pathlib.Path(f"/proc/{self.client.spaces.pid}/net/tcp").read_text(), WAIT_S,
+                     "the connection has closed")
+        self.assertEqual(self.client.snmp("TcpExtTCPSynRetrans"), before)
+
+    @not_for(*ONE_WAY)
+    def test_one_client_port_reaches_two_published_ports(self):
+        """Both connections go to one port of the server, so one needs another source port."""
+        services = self.services([self.server])
+        services[0]["ports"].append({"published": self.http + 1, "target": HTTP})
+        self.stage.apply({"vips": [VIP], "services": services})
+        port = next(OWN_PORTS)
+        with Http(self.client, VIP, self.http, port) as first, Http(self.client, VIP, self.http + 1, port) as second:
+            self.assertNotEqual(first.whoami(), second.whoami())
 
     def test_small_mtu_behind_the_clients_router(self):
         self.narrow(self.lab.router, f"{self.client.ip} dev clients")
@@ -296,7 +331,7 @@ class Failover:
         filter_macs(lab.hosts)
         cls.farm, (cls.lost, cls.left) = Farm(lab), lab.hosts
         pairs = [(forward, scheduler) for forward in cls.forwards for scheduler in ("mh", "rr")]
-        cls.ports = {pair: LINES + i for i, pair in enumerate(pairs)}
+        cls.ports = {pair: LINES + i for i, pair in enumerate(pairs, 1)}
         cls.servers = [cls.farm.add(name).start(http=(), echo=(), lines=[*cls.ports.values()]) for name in ("one", "two")]
         local = [Programs(host, address="127.0.0.1").start(http=(), echo=()) for host in lab.hosts]
         services = [service(f"{forward}-{scheduler}", port, LINES, local[:1], scheduler=scheduler) if forward == "local" else

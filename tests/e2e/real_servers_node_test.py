@@ -45,6 +45,9 @@ class OptionsTest(NodeCase):
     def serve(self, backends=None, **keys):
         self.node.reload({"vips": [VIP], "services": [service("web", WEB, HTTP, backends or self.webs, **keys)]})
 
+    def wait_answer(self, name):
+        wait_for(lambda: self.client.flows(f"{VIP}:{WEB}", 3, wait_ms=200).answers == {name: 3}, WAIT_S, f"{name} answers")
+
     def assert_dropped(self, client, reason):
         before = reasons(self.node).get(reason, 0)
         with make_socket(client) as knocking:
@@ -79,6 +82,25 @@ class OptionsTest(NodeCase):
             with Http(self.client, VIP) as http:
                 seen.add(http.whoami()[1].split(":")[0])
         self.assertEqual(seen, set(sources))
+
+    def test_server_changes_its_mac(self):
+        web = self.webs[1]
+        self.serve([web])
+        self.answers(f"{VIP}:{WEB}")
+        web.run("echo 1 > /proc/sys/net/ipv4/conf/eth0/arp_notify; ip link set eth0 address 02:00:00:00:00:99")
+        self.wait_answer("web2")
+
+    def test_interface_comes_after_its_server(self):
+        self.serve([{"address": "10.97.0.11"}])
+        self.farm.add("late", "inner").start(echo=(), lines=())
+        self.wait_answer("late")
+
+    def test_deleted_egress_filter_comes_back(self):
+        local = Programs(self.node, address="127.0.0.1").start(echo=(), lines=())
+        self.addCleanup(local.stop)
+        self.serve([local])
+        self.node.run("tc qdisc del dev eth0 clsact")
+        self.wait_answer("host1")
 
     def test_allow(self):
         self.serve(allow=[f"{self.client.ip}/32"])
