@@ -7,7 +7,7 @@
  *   -c N          so many at once         -g PATH     what to GET
  *   -s A-B        source addresses        -p P-Q      source ports; flow i takes address A + i % n
  *   -t SECONDS    for all of it           -w MS       for one flow (UDP: for one attempt)
- *   -a N          UDP attempts per flow
+ *   -a N          UDP attempts per flow   -r N        at most so many new flows a second
  *
  *     flow:  connect --> send --> receive (TCP: to the end) --> count --> the slot's next flow
  */
@@ -33,7 +33,7 @@ static const char *const failure_names[FAILURES] = {"bind",    "refused", "reset
 
 struct options {
 	bool udp;
-	uint32_t count, parallel, attempts, wait_ms, limit_ms;
+	uint32_t count, parallel, attempts, wait_ms, limit_ms, rate;
 	const char *path;
 	uint32_t address_first, addresses; /* host byte order; 0: the kernel chooses */
 	uint32_t port_first, ports;
@@ -248,7 +248,8 @@ static void flows_run(const struct options *options)
 	struct slot *slots = calloc(options->parallel, sizeof(*slots));
 	struct epoll_event events[EVENTS_MAX];
 	int epoll = epoll_create1(EPOLL_CLOEXEC);
-	uint64_t end = now_ms() + options->limit_ms, scan = 0;
+	const uint64_t begin = now_ms(), end = begin + options->limit_ms;
+	uint64_t scan = 0;
 	uint32_t i;
 
 	if (!slots || epoll < 0)
@@ -256,12 +257,14 @@ static void flows_run(const struct options *options)
 	for (i = 0; i < options->parallel; i++)
 		slots[i].fd = -1;
 	while (finished < options->count && now_ms() < end) {
+		const uint64_t due =
+		    options->rate ? (now_ms() - begin) * options->rate / 1000 : UINT64_MAX;
 		int ready;
 
-		for (i = 0; i < options->parallel && started < options->count; i++)
+		for (i = 0; i < options->parallel && started < options->count && started < due; i++)
 			if (slots[i].fd < 0)
 				slot_start(&slots[i], epoll, options);
-		ready = epoll_wait(epoll, events, EVENTS_MAX, SCAN_MS);
+		ready = epoll_wait(epoll, events, EVENTS_MAX, options->rate ? 1 : SCAN_MS);
 		for (int e = 0; e < ready; e++)
 			slot_event(events[e].data.ptr, events[e].events, options);
 		if (now_ms() < scan)
@@ -295,7 +298,7 @@ static void report(double seconds)
 static void usage(void)
 {
 	fprintf(stderr, "usage: flows [-u] [-n N] [-c N] [-g PATH] [-s A-B] [-p P-Q] [-t SECONDS] "
-			"[-w MS] [-a N] ADDRESS:PORT\n");
+			"[-w MS] [-a N] [-r N] ADDRESS:PORT\n");
 	exit(2);
 }
 
@@ -337,7 +340,7 @@ static void options_parse(int argc, char **argv, struct options *options)
 {
 	int letter;
 
-	while ((letter = getopt(argc, argv, "un:c:g:s:p:t:w:a:")) != -1) {
+	while ((letter = getopt(argc, argv, "un:c:g:s:p:t:w:a:r:")) != -1) {
 		switch (letter) {
 		case 'u':
 			options->udp = true;
@@ -365,6 +368,9 @@ static void options_parse(int argc, char **argv, struct options *options)
 			break;
 		case 'a':
 			options->attempts = (uint32_t)strtoul(optarg, NULL, 10);
+			break;
+		case 'r':
+			options->rate = (uint32_t)strtoul(optarg, NULL, 10);
 			break;
 		default:
 			usage();
