@@ -387,8 +387,11 @@ int packet_servers_measure(struct packet_bed *bed, uint32_t number, struct packe
 	const uint32_t warm = many ? r->flows : WARM_UP, repeat = fresh && r->repeat > NEW_FLOWS_MAX ? NEW_FLOWS_MAX : r->repeat;
 	struct stream s = stream_of(c->frame, 0, many ? r->flows - 1 : fresh ? ~0U : 0, fresh ? *r->fresh : 0);
 	struct packet_run before = {0}, after = {0};
-	int err = number < FIRST_OF_MESH ? prepare(bed, number, r->flows, &s) : 0;
+	int err;
 
+	/* The reply's case marks flow 0's client as a server, which would send that flow down the slow path. */
+	memset(bed->director.tables.director->filter, 0, sizeof(bed->director.tables.director->filter));
+	err = number < FIRST_OF_MESH ? prepare(bed, number, r->flows, &s) : 0;
 	if (fresh)
 		*r->fresh += warm + repeat;
 	if (!err)

@@ -122,10 +122,20 @@ lb_inline bool lb_conn_at_home(struct lb_env *env, const struct lb_director *dir
 	return lb_conn_read(env, home, l) || lb_conn_read(env, home ^ 1, l);
 }
 
-/* True: found, expired or not. */
+lb_inline uint64_t lb_conn_candidates(struct lb_env *env, const struct lb_director *director, uint64_t hash, uint32_t choice)
+{
+	const uint64_t *tags = lb_env_tags(env, lb_conn_group(director, hash, choice));
+
+	return tags ? lb_tags_match(lb_read_once(tags), lb_conn_tag(hash)) : 0;
+}
+
+/* True: found, expired or not. Most misses end at the tags, without a call. */
 lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
 {
-	return lb_conn_at_home(env, director, l) || lb_conn_find_but(env, l, ~0U);
+	if (lb_conn_at_home(env, director, l))
+		return true;
+	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1)) &&
+	       lb_conn_find_but(env, l, ~0U);
 }
 
 /* The same, for paths that few packets take. */
@@ -209,9 +219,9 @@ lb_cold int lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 enum lb_claim { LB_CLAIMED, LB_CLAIM_RACE, LB_CLAIM_FULL };
 
 /* Takes a free tag for l->hash, and sets l->index. */
-lb_cold int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
+lb_inline int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
 {
-	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_director *director = lb_env_director(env);
 	uint32_t group, way;
 	uint64_t *tags, old, vacant, home;
 
@@ -243,21 +253,30 @@ lb_cold int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
 												   : LB_CLAIM_RACE;
 }
 
+/* The same after a failure. If the groups are full and no entry gives way, it is LB_CLAIM_FULL. */
+lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
+{
+	const int claim = env && l ? lb_conn_claim(env, l) : LB_CLAIM_FULL;
+
+	if (claim == LB_CLAIM_FULL && l && lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))
+		return LB_CLAIM_RACE;
+	return claim;
+}
+
 /* Adds l->conn, after lb_conn_find has missed it. 0: the table has no room. */
 lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 {
 	struct lb_conn *entry;
-	int claim = LB_CLAIM_RACE;
+	int claim;
 
 	if (!env || !l)
 		return 0;
+	claim = lb_conn_claim(env, l) == LB_CLAIMED ? LB_CLAIMED : LB_CLAIM_RACE;
 	/* As a loop it has a shape that Linux 6.1 refuses (tests/lint/bpf_stack_test.py). */
 #pragma GCC unroll 8
-	for (int i = 0; i < LB_CONN_TRIES && claim != LB_CLAIMED; i++) {
-		claim = lb_conn_claim(env, l);
-		if (claim == LB_CLAIM_FULL && !lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))
-			break;
-	}
+	for (int i = 0; i < LB_CONN_TRIES; i++)
+		if (claim == LB_CLAIM_RACE)
+			claim = lb_conn_claim_again(env, l);
 	entry = claim == LB_CLAIMED ? lb_env_conn(env, l->index) : (struct lb_conn *)0;
 	if (!entry)
 		return 0;

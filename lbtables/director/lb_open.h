@@ -143,12 +143,15 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t pro
 }
 
 /* The client's bound server, or 0. It leaves the lookup in d->other, and removes a binding that no longer holds. */
-lb_inline uint32_t lb_open_bound(struct lb_env *env, struct lb_directed *d, const struct lb_pool *pool)
+lb_cold uint32_t lb_open_bound(struct lb_env *env, struct lb_directed *d)
 {
+	const struct lb_pool *pool = env && d ? lb_env_pool(env, d->pick.pool) : (const struct lb_pool *)0;
 	const struct lb_server *server;
 	uint32_t state;
 	uint64_t word;
 
+	if (!pool)
+		return 0;
 	lb_conn_key_binding((uint32_t)d->flow.conn.addrs, d->pick.pool, LB_ONCE(pool->prefix), &d->other.conn);
 	if (!lb_conn_find(env, &d->other))
 		return 0;
@@ -177,9 +180,9 @@ lb_inline void lb_open_bind(struct lb_env *env, struct lb_directed *d)
 }
 
 /* Sets d->pick.server; 0: there is none. An open connection goes only where every node would have sent its SYN. */
-lb_cold uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, uint32_t adopts)
+lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, bool adopts)
 {
-	const struct lb_config *config = env && d ? lb_env_config(env) : (const struct lb_config *)0;
+	const struct lb_config *config = lb_env_config(env);
 	const struct lb_pool *pool = config ? lb_env_pool(env, d->pick.pool) : (const struct lb_pool *)0;
 	const struct lb_conn *flow;
 	uint32_t scheduler;
@@ -194,7 +197,7 @@ lb_cold uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, uint32_
 	d->pick.server = 0;
 	if (LB_ONCE(pool->affinity_ticks)) {
 		d->flow.conn.word |= LB_CONN_BOUND;
-		d->pick.server = lb_open_bound(env, d, pool);
+		d->pick.server = lb_open_bound(env, d);
 	}
 	if (d->pick.server || (adopts && scheduler != LB_POOL_HASH && scheduler != LB_POOL_FO))
 		return d->pick.server;
@@ -227,7 +230,7 @@ lb_inline uint32_t lb_open_translate(struct lb_directed *d, const struct lb_serv
 }
 
 /* enum lb_probe. An open connection must keep its client's port. */
-lb_inline int lb_open_port(struct lb_env *env, struct lb_directed *d, bool adopts)
+lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t adopts)
 {
 	int result = LB_PROBE_BUSY;
 

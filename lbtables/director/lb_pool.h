@@ -112,9 +112,9 @@ lb_cold int lb_pool_draw(struct lb_env *env, struct lb_pick *pick, uint64_t ring
 }
 
 /* A server for a new flow; 0: none takes it. In: pick->pool and unlimited. hash: for the ring. */
-lb_cold uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
+lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
 {
-	const struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
+	const struct lb_pool *pool = lb_env_pool(env, pick->pool);
 	uint64_t members;
 
 	if (!pool)
@@ -124,7 +124,7 @@ lb_cold uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, uint
 	pick->full = false;
 	members = lb_read_once(&pool->members);
 	if (pick->scheduler == LB_POOL_TURN) {
-		LB_NO_UNROLL
+			LB_NO_UNROLL
 		for (int i = 0; i < LB_POOL_TURN_TRIES; i++)
 			if (lb_pool_take_turn(env, pick))
 				break;
