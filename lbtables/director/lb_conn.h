@@ -192,10 +192,10 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_
 	return ((uint64_t)overdue + 1) << 32 | index;
 }
 
-/* Frees one entry in the two groups of a hash. 0: none gives way. */
-lb_cold int lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
+/* Frees one entry in the two groups of a hash. False: none gives way. */
+lb_inline bool lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 {
-	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_director *director = lb_env_director(env);
 	const struct lb_conn *entry;
 	uint64_t best = 0, word;
 
@@ -258,7 +258,7 @@ lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
 {
 	const int claim = env && l ? lb_conn_claim(env, l) : LB_CLAIM_FULL;
 
-	if (claim == LB_CLAIM_FULL && l && lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))
+	if (claim == LB_CLAIM_FULL && env && l && lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))
 		return LB_CLAIM_RACE;
 	return claim;
 }

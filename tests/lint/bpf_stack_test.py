@@ -17,7 +17,7 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
-STACK_MAX, STEP = 512, 32
+STACK_MAX, STEP, FRAMES_MAX = 512, 32, 8
 
 # linux/bpf.h: classes and operations of instructions, and a call of the program's own function.
 LD, LDX, ST, STX, ALU64, MOV, ADD, REGISTER = 0x00, 0x01, 0x02, 0x03, 0x07, 0xb0, 0x00, 0x08
@@ -102,6 +102,10 @@ class Object:
         frame = max(self.frames[name], 1)
         return (frame + STEP - 1) // STEP * STEP + below[0], [f"{name} {self.frames[name]}", *below[1]]
 
+    def longest(self, name):
+        """The functions of the longest chain of calls from a function on."""
+        return [name, *max((self.longest(called) for called in self.calls[name]), key=len, default=[])]
+
     def too_deep(self):
         chains = [self.deepest(name) for name in self.frames]
         return [f"{size} bytes: {' > '.join(chain)}" for size, chain in chains if size > STACK_MAX]
@@ -140,6 +144,7 @@ class StackTest(unittest.TestCase):
             with self.subTest(object=path.name):
                 found = Object(path.read_bytes())
                 self.assertEqual(found.too_deep(), [])
+                self.assertEqual([chain for chain in map(found.longest, found.frames) if len(chain) > FRAMES_MAX], [])
                 self.assertEqual(found.refused_loops(), [], "the compiler enters this loop in its middle: rephrase it")
 
 
@@ -168,6 +173,7 @@ class SelfTest(unittest.TestCase):
         found = self.compiled(top=256, middle=160, leaf=96)
         self.assertEqual(found.deepest("top"), (512, ["top 256", "middle 160", "leaf 96"]))
         self.assertEqual(found.too_deep(), [])
+        self.assertEqual(found.longest("top"), ["top", "middle", "leaf"])
 
     def test_overflow_by_steps(self):
         """504 bytes, as newer kernels take them; 544 for 6.1."""
