@@ -18,14 +18,14 @@
 #include "control/base/notify.h"
 #include "dataplane/addresses.h"
 
-/* After a refresh the next one waits PAUSE_FACTOR times as long as it took, so flaps cost a twentieth of a core. */
+/* After a refresh the next one waits PAUSE_FACTOR times its CPU time, so flaps cost a twentieth of a core. */
 enum { PAUSE_FACTOR = 19, PAUSE_MIN_MS = 20, PAUSE_MAX_MS = 1000 };
 
 struct daemon {
 	struct running running;
 	int signals, timer, addresses, control; /* -1: not open */
 	bool stale;                             /* a verdict or an address has changed since the last apply */
-	bool refresh_failed;
+	bool refresh_failed, addresses_unread;
 	int64_t pause_ends_ms;
 };
 
@@ -92,17 +92,17 @@ static bool take_signal(struct daemon *d)
 /* The first change is applied at once, and those within the pause together. A failure is logged once and retried. */
 static void refresh_if_due(struct daemon *d)
 {
-	const int64_t began_ns = clock_steady_ns();
+	const int64_t began_ns = d->stale ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 	struct error error = {0};
 	int64_t pause_ms;
 
-	if (!d->stale || began_ns / NS_PER_MS < d->pause_ends_ms)
+	if (!d->stale || clock_steady_ms() < d->pause_ends_ms)
 		return;
 	d->stale = running_refresh(&d->running, false, &error) != 0;
 	if (d->stale && !d->refresh_failed)
 		static_log("%s", error.message);
 	d->refresh_failed = d->stale;
-	pause_ms = (clock_steady_ns() - began_ns) * PAUSE_FACTOR / NS_PER_MS;
+	pause_ms = (clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns) * PAUSE_FACTOR / NS_PER_MS;
 	pause_ms = d->stale || pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : pause_ms;
 	d->pause_ends_ms = clock_steady_ms() + pause_ms;
 }
@@ -112,6 +112,17 @@ static int poll_timeout_ms(const struct daemon *d)
 	const int64_t left_ms = d->pause_ends_ms - clock_steady_ms();
 
 	return !d->stale ? -1 : left_ms > 0 ? (int)left_ms : 0;
+}
+
+static void follow_addresses(struct daemon *d)
+{
+	int changed;
+
+	host_watch_drain(d->addresses);
+	changed = running_follow_addresses(&d->running);
+	d->addresses_unread = changed < 0;
+	d->stale |= changed > 0;
+	work_on_checks(d);
 }
 
 static void work_on_data_plane(struct running *r)
@@ -144,11 +155,9 @@ static int run(struct daemon *d)
 			return -errno;
 		if (fds[TIMER].revents)
 			(void)!read(d->timer, &ticks, sizeof(ticks));
-		if (fds[ADDRESSES].revents) {
-			host_watch_drain(d->addresses);
-			d->stale |= running_follow_addresses(r);
-		}
-		if (fds[CHECKS].revents || fds[ADDRESSES].revents)
+		if (fds[ADDRESSES].revents || (fds[TIMER].revents && d->addresses_unread))
+			follow_addresses(d);
+		if (fds[CHECKS].revents)
 			work_on_checks(d);
 		refresh_if_due(d);
 		if (fds[TIMER].revents || fds[DATA_PLANE].revents)

@@ -85,7 +85,7 @@ static int check_namespace(const struct place *at)
 
 	if (!strcmp(b->interface, "lo"))
 		return refuse(at, ".interface", "is the loopback, and no veth of a network namespace; " FOR_A_SERVER);
-	if (!*b->interface && b->address.s_addr == node->vtep.s_addr)
+	if ((b->node != mesh->self || !*b->interface) && b->address.s_addr == node->vtep.s_addr)
 		return refuse(at, ".address", "%s is node %s itself, and no network namespace on it; " FOR_A_SERVER,
 			      shown(b->address).text, node->name);
 	if (b->node != mesh->self)

@@ -285,27 +285,28 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 	return 0;
 }
 
-bool running_follow_addresses(struct running *r)
+int running_follow_addresses(struct running *r)
 {
 	struct static_config *c = &r->config;
 	const struct in_addr primary = c->host.primary;
 	struct error error;
 	struct host now = {0};
+	const int err = host_read(c->mesh->uplink, &now);
 	bool changed;
 
-	if (host_read(c->mesh->uplink, &now))
-		return false;
+	if (err)
+		return err;
 	if (!now.address_count)
 		now.primary = primary;
 	changed = !host_equals(&now, &c->host);
 	host_free(&c->host);
 	c->host = now;
 	if (!changed || (c->mesh->node_count && !mesh_has_servers(c->mesh)))
-		return false;
+		return 0;
 	if (now.primary.s_addr != primary.s_addr && set_checks(r, c, &error))
 		static_log("%s", error.message);
 	write_journal(r);
-	return true;
+	return 1;
 }
 
 void running_close(struct running *r)

@@ -30,8 +30,8 @@ __attribute__((format(printf, 1, 2))) void static_log(const char *format, ...);
 int running_reload(struct running *r, struct error *error);
 /* A command of overrides.h. reply->message gets the outcome, good or bad. */
 int running_override(struct running *r, const char *const *words, size_t count, struct error *reply);
-/* Reads the node's addresses. True: the tables need running_refresh. */
-bool running_follow_addresses(struct running *r);
+/* Reads the node's addresses. 1: the tables need running_refresh; 0; or a negative errno. */
+int running_follow_addresses(struct running *r);
 /* Writes the same configuration again, with the current verdicts, addresses and interfaces. */
 int running_refresh(struct running *r, bool logs, struct error *error);
 /* Logs the data plane's description if it has changed. */

@@ -123,6 +123,7 @@ static void files_that_cannot_work(void **state)
 	    {ONE_NODE WEB("", "{'node': 'a', 'address': '10.0.0.11', 'interface': 'bridge0'}"), "bridge0 is no veth"},
 	    {TWO_NODES WEB("", "{'node': 'b', 'address': '10.0.0.2', 'interface': 'lo'}"), "interface: is the loopback"},
 	    {TWO_NODES WEB("", "{'node': 'b', 'address': '10.0.0.2'}"), "address: 10.0.0.2 is node b itself"},
+	    {TWO_NODES WEB("", "{'node': 'b', 'address': '10.0.0.2', 'interface': 'eth0'}"), "is node b itself"},
 	    {TWO_NODES WEB("", "{'address': '10.0.0.2', 'forward': 'ipip'}"), "is node b, which would balance"},
 	    {TWO_NODES WEB("", "{'address': '10.0.0.2'}"), "10.0.0.2:80 is where service web is published"},
 	    {"{" WEB("", "{'address': '127.0.0.1'}"), "10.0.0.1:80 is where service web is published"},
@@ -163,9 +164,9 @@ static void a_network_that_comes_late(void **state)
 	assert_int_equal(plane.source_count, 0);
 	assert_int_equal(load(late), 0);
 	is_refusal(load("{" WEB("", "{'address': '10.2.0.12', 'forward': 'dr'}")), "is behind the router");
-	assert_false(running_follow_addresses(&running));
+	assert_int_equal(running_follow_addresses(&running), 0);
 	shell("ip address add 10.2.0.1/24 dev eth1");
-	assert_true(running_follow_addresses(&running));
+	assert_int_equal(running_follow_addresses(&running), 1);
 	assert_int_equal(running_refresh(&running, false, &said), 0);
 	shell("ip address delete 10.2.0.1/24 dev eth1");
 	assert_int_equal(plane.source_count, 1);
