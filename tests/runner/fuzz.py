@@ -21,6 +21,7 @@ FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", '-DFL_VERSION="fuzz"', "-fn
 SANITIZERS = "address,undefined"
 # Pure code only, into an archive: the linker takes what a target needs of it.
 LIBRARY = ("lbtables/*.c", "lbtables/director/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
+           "tests/unit/lbtables/director/bed.c",
            *(f"control/{name}/*.c" for name in ("base", "json", "store", "allocator", "scheduler", "orchestrator", "mesh", "ca",
                                                 "link", "membership", "attachment", "dispatcher")),
            *(f"control/api/{name}.c" for name in ("version", "escape", "path", "query", "filters", "media_type", "pattern",

@@ -39,6 +39,7 @@ struct bpf_node {
 	int clock; /* a program that returns lb_env_ticks */
 	int cpus;
 	struct lb_reason_counters *per_cpu;
+	int (*prepare)(struct bpf_node *node); /* before the objects are loaded; may be NULL */
 };
 
 enum hook { HOOK_UPLINK, HOOK_TASK, HOOK_UPLINK_SKB, HOOKS };
@@ -191,7 +192,9 @@ static inline int bpf_node_load(struct bpf_node *b)
 	if (!b->xdp || !b->tc)
 		return -ENOMEM;
 	bpf_node_size(b->xdp);
-	err = fl_xdp__load(b->xdp);
+	err = b->prepare ? b->prepare(b) : 0;
+	if (!err)
+		err = fl_xdp__load(b->xdp);
 	if (err)
 		return err;
 	if (!bpf_node_share(b))

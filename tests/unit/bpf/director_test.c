@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * The director in XDP, in tc and on the host. Each frame of a random history (director/history.h), and a damaged copy of
+ * some, meets the same tables in all three. They must leave the same bytes, counters and tables. FL_SEED, FL_STEPS.
+ */
+#include <arpa/inet.h>
+#include <time.h>
+
+#include "dataplane/xdp/director_maps.h"
+#include "tests/unit/bpf/bpf_node.h"
+#include "tests/unit/lbtables/director/history.h"
+
+enum { GROUPS = 32, CELLS = 4096, POOLS = HISTORY_SERVICES + 2, SERVERS = 512, SKIPPED = 77 };
+
+/* All that the director reads or writes, as far as a history reaches. */
+struct state {
+	struct lb_director director;
+	struct lb_pool pools[POOLS];
+	uint16_t cells[CELLS];
+	struct lb_server servers[SERVERS];
+	uint64_t loads[SERVERS], tags[GROUPS];
+	struct lb_conn conns[GROUPS * LB_CONN_WAYS];
+};
+
+enum path { PATH_XDP, PATH_TC, PATH_EGRESS };
+
+static struct bpf_node node;
+static struct director_maps maps;
+static uint64_t seed;
+static uint32_t frames, by_xdp, actions[LB_DIRECT_CUT + 1];
+
+static void transfer(struct state *s, const struct lb_director_tables *t, bool to_tables)
+{
+#define TRANSFER(field, table) (to_tables ? memcpy(table, &(field), sizeof(field)) : memcpy(&(field), table, sizeof(field)))
+	TRANSFER(s->director, t->director);
+	TRANSFER(s->pools, t->pools);
+	TRANSFER(s->cells, t->cells);
+	TRANSFER(s->servers, t->servers);
+	TRANSFER(s->loads, t->loads);
+	TRANSFER(s->tags, t->tags);
+	TRANSFER(s->conns, t->conns);
+#undef TRANSFER
+}
+
+/* The history's time is not the kernel's. */
+static void shift(const struct lb_director_tables *t, uint32_t ticks)
+{
+	for (struct lb_conn *c = t->conns; c < t->conns + GROUPS * LB_CONN_WAYS; c++)
+		c->word += c->word ? (uint64_t)ticks << 32 : 0;
+	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++)
+		s->path_mtu_at += s->path_mtu ? ticks : 0;
+}
+
+/* The kernel's tick, once the next and the last one are far enough away for any clock that BPF reads. */
+static uint32_t kernel_tick(bool waits)
+{
+	const uint64_t margin = 25000000;
+
+	for (;; usleep(5000)) {
+		struct timespec now;
+		uint64_t ns;
+
+		clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+		ns = (uint64_t)now.tv_sec * BED_SECOND + (uint64_t)now.tv_nsec;
+		if (!waits || ns % (1U << LB_TICK_SHIFT) > margin)
+			return (uint32_t)(ns >> LB_TICK_SHIFT);
+	}
+}
+
+static void publish(const struct lb_tables *t)
+{
+	*node.maps.config = *t->config;
+	node.maps.config->uplink_ifindex = node.uplink;
+	memcpy(node.maps.rings, t->rings, BED_RINGS * sizeof(*t->rings));
+	memcpy(node.maps.settings, t->settings, BED_RINGS * sizeof(*t->settings));
+	for (uint32_t i = 0; i < 2 * HISTORY_SERVICES; i++) {
+		const uint32_t index = lb_port_index(htons((uint16_t)(BED_PORT + i / 2)), i % 2);
+
+		node.maps.ports[index] = t->ports[index];
+	}
+}
+
+static uint64_t counted(const struct outcome *o)
+{
+	struct lb_director_counters sum;
+
+	BED_CHECK(!director_maps_sum(&maps, DIRECTOR_MAP_REASONS, 0, &sum, sizeof(sum)));
+	return o->reason >= LB_DIRECTOR_REASON_FIRST ? sum.packets[o->reason - LB_DIRECTOR_REASON_FIRST] : 0;
+}
+
+/* Returns whether XDP has disposed of the frame. */
+static bool run(enum path path, const struct packet *in, struct bpf_run *out)
+{
+	const struct xdp_md md = {.data_end = in->length, .ingress_ifindex = node.uplink};
+	struct packet passed;
+
+	if (path != PATH_XDP) {
+		BED_CHECK(!bpf_run_tc(path == PATH_TC ? node.tc->progs.fl_uplink_skb : node.tc->progs.fl_local, node.uplink, 0, in, out));
+		return false;
+	}
+	BED_CHECK(!bpf_run(node.xdp->progs.fl_uplink, &md, sizeof(md), in, out));
+	if (out->retval != XDP_PASS)
+		return true;
+	passed.head = 0;
+	passed.length = out->length;
+	memcpy(passed.bytes, out->bytes, out->length);
+	return run(PATH_TC, &passed, out);
+}
+
+static const char *compare_frames(const struct outcome *o, struct packet *want, const struct bpf_run *got, bool xdp, enum path path)
+{
+	const bool stays = o->action == LB_DIRECT_TO_NODE || o->action == LB_DIRECT_LEAVE || path == PATH_EGRESS;
+	/* At tc the kernel writes the Ethernet addresses later. */
+	const uint32_t from = stays || (xdp && o->action == LB_DIRECT_TO_SERVER) ? 0 : 12;
+
+	if (o->action == LB_DIRECT_CUT || (o->action == LB_DIRECT_SKIP && path != PATH_EGRESS))
+		return NULL;
+	if (o->action == LB_DIRECT_DROP)
+		return got->retval == (xdp ? XDP_DROP : TC_ACT_SHOT) ? NULL : "not dropped";
+	if (xdp ? stays || got->retval != XDP_TX : got->retval != (uint32_t)(stays ? TC_ACT_UNSPEC : TC_ACT_REDIRECT))
+		return "the action";
+	if (xdp && o->action == LB_DIRECT_TO_CLIENT &&
+	    (memcmp(got->bytes, packet_mac_router, 6) || memcmp(got->bytes + 6, packet_mac_node, 6)))
+		return "the route's Ethernet addresses";
+	if (got->length != want->length)
+		return "the length";
+	return memcmp(got->bytes + from, packet_at(want, from), got->length - from) ? "the bytes" : NULL;
+}
+
+static void dump(const char *name, const uint8_t *bytes, uint32_t length)
+{
+	fprintf(stderr, "%s, %u bytes:", name, length);
+	for (uint32_t i = 0; i < length && i < 110; i++)
+		fprintf(stderr, "%s%02x", i % 2 ? "" : " ", bytes[i]);
+	fputc('\n', stderr);
+}
+
+static struct outcome compare(struct lb_env *env, struct packet *p, bool from_node)
+{
+	static struct state before, want, got;
+	const struct lb_director_tables *host = &env->tables->director;
+	const struct packet in = *p;
+	struct outcome o;
+
+	BED_CHECK(host->director->next_server < SERVERS);
+	publish(env->tables);
+	transfer(&before, host, false);
+	o = bed_direct(env, p, from_node);
+	transfer(&want, host, false);
+	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
+		uint32_t tick, ticks;
+		const char *problem;
+		struct bpf_run out;
+		uint64_t count;
+		bool xdp;
+
+		do {
+			tick = kernel_tick(true);
+			ticks = tick - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
+			transfer(&before, &maps.tables, true);
+			shift(&maps.tables, ticks);
+			count = counted(&o);
+			xdp = run(path, &in, &out);
+		} while (tick != kernel_tick(false));
+		shift(&maps.tables, 0 - ticks);
+		transfer(&got, &maps.tables, false);
+		problem = compare_frames(&o, p, &out, xdp, path);
+		if (!problem && counted(&o) - count != (o.reason >= LB_DIRECTOR_REASON_FIRST))
+			problem = "the counter";
+		/* tc's second decision on a frame that XDP has passed need not be idle, but changes no bytes. */
+		if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want, sizeof(got)))
+			problem = "the tables";
+		if (problem) {
+			fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem, o.action,
+				o.reason, (int)out.retval);
+			dump("in  ", in.bytes + in.head, in.length);
+			dump("host", packet_at(p, 0), p->length);
+			dump("BPF ", out.bytes, out.length);
+			abort();
+		}
+		by_xdp += xdp;
+	}
+	frames++;
+	actions[o.action]++;
+	return o;
+}
+
+/* The history does not see the damaged copy, so its effects are undone. */
+static void compare_damaged(struct lb_env *env, struct packet p, bool from_node)
+{
+	static struct state kept;
+	uint8_t *ip = packet_at(&p, 14);
+
+	transfer(&kept, &env->tables->director, false);
+	switch (bed_below(&seed, 8)) {
+	case 0: /* around the MTU */
+		memset(packet_at(&p, p.length), 0, PACKET_MAX - p.length);
+		p.length = 14 + 1460 + bed_below(&seed, 50);
+		put16(ip + 2, p.length - 14);
+		break;
+	case 1:
+		ip[8] = (uint8_t)bed_below(&seed, 3);
+		break;
+	case 2:
+		*packet_at(&p, bed_below(&seed, 6)) ^= 4;
+		break;
+	default: /* not the fragment's fields: BPF remembers more fragments than the host */
+		for (uint32_t n = 1 + bed_below(&seed, 2); n; n--) {
+			const uint32_t at = bed_below(&seed, 56);
+
+			if ((at < 4 || at > 7) && 14 + at < p.length)
+				ip[at] ^= (uint8_t)(1U << bed_below(&seed, 8));
+		}
+	}
+	if (!(get16(ip + 6) & (FRAG_MF | 0x1fff)))
+		compare(env, &p, from_node);
+	transfer(&kept, &env->tables->director, true);
+}
+
+static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
+{
+	if (!bed_below(&seed, 3))
+		compare_damaged(env, *p, from_node);
+	return compare(env, p, from_node);
+}
+
+static int switch_on(struct bpf_node *b)
+{
+	b->xdp->rodata->fl_directs = b->tc->rodata->fl_directs = true;
+	return director_maps_prepare(b->xdp->obj, NULL, GROUPS * LB_CONN_WAYS / 2, CELLS);
+}
+
+int main(void)
+{
+	struct history_figures figures = {0};
+	int err;
+
+	seed = bed_seed();
+	node.prepare = switch_on;
+	err = bpf_node_namespace() ? bpf_node_load(&node) : -EPERM;
+	if (err == -EPERM)
+		return SKIPPED;
+	BED_CHECK(!err && !director_maps_of_object(&maps, node.xdp->obj) && maps.tables.groups == GROUPS);
+	for (uint32_t round = 0; round < 4; round++) {
+		const struct history_options options = {
+		    .seed = seed + round, .steps = bed_number("FL_STEPS", 3000), .crowded = true, .few_ports = round % 2};
+		struct bed *b = bed_open(GROUPS, options.seed);
+
+		b->tables.director.cell_count = CELLS;
+		b->ifindex = node.uplink;
+		b->tap = tap;
+		history_run(b, &options, &figures);
+		bed_close(b);
+	}
+	printf("%u frames, %u of them ended in XDP\n", frames, by_xdp);
+	BED_CHECK(by_xdp > frames / 2);
+	for (int action = 0; action <= LB_DIRECT_CUT; action++)
+		BED_CHECK(actions[action] || getenv("FL_STEPS"));
+	director_maps_close(&maps);
+	bpf_node_stop(&node);
+	return 0;
+}

@@ -1,0 +1,6 @@
+director_bed_dep = declare_dependency(dependencies: lbtables_dep,
+  link_with: static_library('director_bed', 'bed.c', 'history.c', dependencies: lbtables_dep))
+foreach name : ['direct', 'history', 'pool', 'race', 'writer']
+  test('director_' + name, executable('test_director_' + name, name + '_test.c',
+    dependencies: [director_bed_dep, unit_deps]), timeout: 300)
+endforeach
