@@ -217,11 +217,33 @@ static void compare_damaged(struct lb_env *env, struct packet p, bool from_node)
 	transfer(&kept, &env->tables->director, true);
 }
 
+/* A router finds a tunnelled frame too big, and the client sends a longer one. This is undone too. */
+static void compare_path_mtu(struct lb_env *env, const struct outcome *o, const struct packet *sent)
+{
+	static struct state kept;
+	struct packet_spec s = bed_spec(o->tuple, TCP_ACK);
+	struct packet p;
+
+	transfer(&kept, &env->tables->director, false);
+	packet_icmp(&p, BED_ROUTER, BED_NODE, 3, 4, 1000, sent, 60);
+	compare(env, &p, false);
+	s.fragment = FRAG_DF;
+	s.payload = (uint16_t)(920 + bed_below(&seed, 30));
+	packet_build(&p, &s);
+	compare(env, &p, false);
+	transfer(&kept, &env->tables->director, true);
+}
+
 static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 {
+	struct outcome o;
+
 	if (!bed_below(&seed, 3))
 		compare_damaged(env, *p, from_node);
-	return compare(env, p, from_node);
+	o = compare(env, p, from_node);
+	if (o.action == LB_DIRECT_TO_SERVER && o.forward >= LB_FORWARD_IPIP && !bed_below(&seed, 16))
+		compare_path_mtu(env, &o, p);
+	return o;
 }
 
 static int switch_on(struct bpf_node *b)
