@@ -30,7 +30,7 @@ lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
 
 	if (tcp_flags & LB_TCP_RST)
 		return state | LB_CONN_RESET;
-	if (tcp_flags & LB_TCP_FIN)
+	if ((tcp_flags & (LB_TCP_FIN | LB_TCP_SYN)) == LB_TCP_FIN) /* a flow that is born closed would be scheduled twice */
 		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
 	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
 		state |= LB_CONN_ESTABLISHED;

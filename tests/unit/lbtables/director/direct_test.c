@@ -155,6 +155,15 @@ static void what_is_not_forwarded(void **state)
 	assert_int_equal(bed_audit(bed), 0);
 }
 
+/* XDP decides, and tc decides again. */
+static void a_syn_with_fin_is_scheduled_once(void **state)
+{
+	(void)state;
+	serve(BALANCING_RR, LB_FORWARD_NAT, "11");
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(server_of(client(0), TCP_SYN | TCP_FIN), 2);
+}
+
 /* Behind fullnat's one address the server would mix up the fragments of clients that count alike. */
 static void fragments_of_two_clients_get_different_ids(void **state)
 {
@@ -234,6 +243,7 @@ int main(void)
 	    CASE(a_tunnel_learns_and_forgets_its_path_mtu),
 	    CASE(translated_packets_must_fit),
 	    CASE(what_is_not_forwarded),
+	    CASE(a_syn_with_fin_is_scheduled_once),
 	    CASE(fragments_of_two_clients_get_different_ids),
 	    CASE(ports_run_out_late_and_rest_a_minute),
 	    CASE(a_flood_of_syns_evicts_no_open_connection),
