@@ -1,10 +1,14 @@
 # BPF objects and their skeletons. clang-16 by choice (a newer one is as good, 14 works too).
-bpf_clang = find_program(get_option('bpf_clang'))
+bpf_clang = [find_program(get_option('bpf_clang'))]
+ccache = find_program('ccache', required: false) # as meson does for C: the objects are the same in every build folder
+if ccache.found()
+  bpf_clang = [ccache] + bpf_clang
+endif
 bpftool = find_program('bpftool', '/usr/sbin/bpftool')
 multiarch = run_command(cc, '-print-multiarch', check: false).stdout().strip()
 bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
   '-Wno-unused-function', '-ffreestanding',
-  '-iquote' + meson.project_source_root()]
+  '-iquote' + source_root]
 foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
   if dir != ''
     bpf_args += '-I/usr/include/' + dir

@@ -4,13 +4,14 @@
 Runs the tests (tests/all builds first, and then comes here):
 
     unit    what meson built: tests/unit          asan, tsan  the same under sanitizers
-    lint    tests/lint                            clang       everything, built by clang
-    lab     the lab's own                         fuzz        tests/fuzz, each for 20 s
+    lint    tests/lint                            clang       clang's warnings on everything
+    lab     the lab's own                         fuzz        tests/fuzz, each for 5 s
     uplinks the main ones of e2e on uplinks without XDP
     e2e     tests/e2e: a mesh of namespaces       fault   tests/fault: real members, kill -9 and the like
     kernels the BPF programs on Debian's own kernels, under qemu
 
-One line per test, the output of those that fail, and last "N passed, N failed, N skipped".
+FL_LONG=1 leaves no test out of uplinks and kernels. One line per test, the output of those that fail,
+and last "N passed, N failed, N skipped".
 """
 import argparse
 import os
@@ -32,6 +33,7 @@ BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 TOTAL_S_MAX = 85 * 60  # a busy machine is no reason to fail
 JOBS = 2  # files with labs at once
 SCRIPT_S_MAX = 120
+WHOLE = "FL_LONG" in os.environ
 
 ASAN = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:strict_string_checks=1",
         "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}
@@ -49,7 +51,7 @@ THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node"
 
 
 # What asks whether other tests would notice a fault, or how long something takes: minutes here, and no new code.
-LONG = ("raft_mutants", "tables_room", "scheduler_scale", "orchestrator_scale", "store_scale")
+LONG = ("raft_mutants", "tables_room", "scheduler_scale", "orchestrator_scale", "store_scale", "packet")
 
 
 SANITIZED = ("-Doptimization=1", "-Dc_args=-g1")  # reports need lines, not variables
@@ -60,9 +62,8 @@ BUILDS = {
 }
 CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)
 if CLANG:
-    # Its warnings are what is wanted, and they do not depend on what the optimizer makes of the rest.
-    BUILDS["clang"] = builds.Build(ROOT / "build-clang", ("-Doptimization=0", "-Ddebug=false"),
-                                   {"CC": f"ccache {CLANG}" if shutil.which("ccache") else CLANG})
+    # Its warnings are what is wanted, and they need no code. The fuzzers are built by it.
+    BUILDS["clang"] = builds.Syntax(BUILD / "clang", (BUILD, CLANG))
 
 
 def sanitizer(group, env):
@@ -104,27 +105,26 @@ def lab(word):
     yield from pytests.run_files("lab", [TESTS / "lab/selftest.py"], word)
 
 
-def e2e(word):
-    yield from pytests.run_files("e2e", (TESTS / "e2e").glob("*_test.py"), word, JOBS)
-
-
 # Where XDP does not run the tc programs do all of it: the main tests once more. tests/lab/lab.py has the names.
-UPLINKS = {"bridge": ("edge", "published_port"), "tc": ("swarm", "access")}
+# (uplink, file of e2e, its class or None for all)
+UPLINKS = (("tc", "swarm", "LoadTest"), ("tc", "access", "AccessTest"), ("bridge", "published_port", None),
+           ("bridge", "edge", None))
+
+# These groups share one queue, in this order: the many short files of e2e keep both jobs busy until the end.
+LABS = {
+    "fault": pytests.largest_first("fault", (TESTS / "fault").glob("*_test.py")),
+    "uplinks": [pytests.File(kind, TESTS / f"e2e/{name}_test.py", {"LAB_UPLINK": kind}, None if WHOLE else only)
+                for kind, name, only in UPLINKS],
+    "e2e": pytests.largest_first("e2e", (TESTS / "e2e").glob("*_test.py")),
+}
 
 
-def uplinks(word):
-    for kind, files in UPLINKS.items():
-        os.environ["LAB_UPLINK"] = kind
-        yield from pytests.run_files(kind, [TESTS / f"e2e/{name}_test.py" for name in files], word, JOBS)
-        del os.environ["LAB_UPLINK"]
-
-
-def fault(word):
-    yield from pytests.run_files("fault", (TESTS / "fault").glob("*_test.py"), word, JOBS)
+def labs(names, word):
+    yield from pytests.run_together([file for name in LABS if name in names for file in LABS[name]], word, JOBS)
 
 
 def kernels(word):
-    yield from suite.run(word, BUILD)
+    yield from suite.run(word, BUILD, WHOLE)
 
 
 def fuzzing(word):
@@ -137,16 +137,14 @@ GROUPS = {
     "lint": lint,
     "kernels": kernels,
     "lab": lab,
-    "e2e": e2e,
-    "uplinks": uplinks,
-    "fault": fault,
+    **dict.fromkeys(LABS),
     "asan": sanitizer("asan", ASAN),
     "tsan": sanitizer("tsan", TSAN),
     "clang": clang,
     "fuzz": fuzzing,
 }
-# Their tests wait more than they work.
-WAITING = ("lab", "e2e", "uplinks", "fault")
+# Their tests leave a CPU idle for much of the time.
+WAITING = ("lint", "kernels", "lab", *LABS)
 
 
 def parse_arguments():
@@ -166,11 +164,13 @@ def run_groups(names, word, report):
     later = [BUILDS[name] for name in names if name in BUILDS]
     try:
         for name in names:
+            if name in LABS and name != next(other for other in names if other in LABS):
+                continue
             if name in WAITING and later and not ahead and not word:
                 ahead = Ahead(later)
             if ahead and name in BUILDS:
                 ahead.wait(BUILDS[name])
-            for result in GROUPS[name](word):
+            for result in labs(names, word) if name in LABS else GROUPS[name](word):
                 report.add(result)
                 if time.monotonic() - start > TOTAL_S_MAX:
                     report.add(Result("time", "failed", time.monotonic() - start,

@@ -19,12 +19,12 @@ MODULES = ("virtio_pci", "virtio_net", "e1000e", "veth", "bridge", "sch_ingress"
 FOLDERS = ("bin", "dev", "etc", "lib", "proc", "run", "sbin", "sys", "tmp", "usr/bin", "var/lib", "var/run")
 
 
-def make(kernel, build, folder):
-    """Writes folder/initramfs for the unpacked kernel package and returns its path."""
+def make(kernel, build, folder, more=()):
+    """Writes folder/initramfs for the unpacked kernel package and returns its path. more: as BUILT."""
     root, image = folder / "root", folder / "initramfs"
     for name in FOLDERS:
         (root / name).mkdir(parents=True)
-    programs = [build / name for name in BUILT] + [_which(name) for name in TOOLS] + [tools.prepare(folder) / "flows"]
+    programs = [*(build / name for name in (*BUILT, *more)), *map(_which, TOOLS), tools.prepare(folder) / "flows"]
     for program in programs:
         _copy_program(program, root)
     for pattern in DATA:

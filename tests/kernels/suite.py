@@ -16,16 +16,21 @@ KERNELS = ("6.1", "6.12")  # Debian 12's own, and what its backports have
 TESTS = {  # words for guest/init
     "objects": "objects",
     "differential": "test_differential",
+    "director": "test_bpf_director",
     "cards": "test_cards,stacked",
     "xdp": "uplink,virtio_net,xdp",
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",
 }
+# Each load of the programs takes an emulated CPU half a minute. The developer's own kernel runs the packets of 6.12,
+# and e1000e and bridge both end at tc.
+NIGHTLY = ("6.1.director", "6.1.e1000e", "6.12.differential", "6.12.director", "6.12.bridge")
 
 
-def run(word, build):
-    """The tests with word in kernels/SERIES.TEST; all kernels at once, each on one CPU."""
-    wanted = {series: [test for test in TESTS if word in _name(series, test)] for series in KERNELS}
+def run(word, build, whole):
+    """The tests with word in kernels/SERIES.TEST; all kernels at once, each on one CPU. NIGHTLY: if whole, or by word."""
+    wanted = {series: [test for test in TESTS if word in _name(series, test) and
+                       (whole or word or f"{series}.{test}" not in NIGHTLY)] for series in KERNELS}
     wanted = {series: tests for series, tests in wanted.items() if tests}
     if not wanted:
         return
@@ -61,7 +66,7 @@ def _boot(series, tests, build, results, stop):
         kernel = archive.fetch(series, build / "kernels")
         with tempfile.TemporaryDirectory(prefix="fairlead-kernel-") as folder:
             folder = pathlib.Path(folder)
-            initramfs = root.make(kernel, build, folder)
+            initramfs = root.make(kernel, build, folder, ["tests/test_bpf_director"] if "director" in tests else [])
             words = {TESTS[test]: _name(series, test) for test in tests}
             for result in guest.run(kernel, initramfs, words, folder, stop):
                 results.put(result)

@@ -30,6 +30,14 @@ class Build:
         return [CONFIGURE, self.folder, "-Dwerror=true", *self.options]
 
 
+@dataclasses.dataclass(frozen=True)
+class Syntax(Build):
+    """Another compiler's warnings about a finished build. options: that build's folder, and the compiler."""
+
+    def setup_command(self):
+        return [ROOT / "tests/runner/syntax.py", self.options[0], self.folder, self.options[1]]
+
+
 def setup(build):
     """Makes a build folder, or switches the tests on in an existing one. None, or the Outcome of a failure."""
     is_new = not (build.folder / "build.ninja").exists()

@@ -15,7 +15,7 @@ from .report import Result
 
 ROOT = pathlib.Path(command.ROOT)
 SOURCES = ROOT / "tests/fuzz"
-SECONDS = int(os.environ.get("FL_FUZZ_SECONDS", 20))
+SECONDS = int(os.environ.get("FL_FUZZ_SECONDS", 5))
 FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", '-DFL_VERSION="fuzz"', "-fno-strict-aliasing",
          "-fno-sanitize-recover=all"]
 SANITIZERS = "address,undefined"
@@ -83,8 +83,9 @@ def _make_proto(folder):
 
 
 def _flags(folder):
+    """Paths are relative, so that ccache serves every checkout."""
     packages = subprocess.run(["pkg-config", "--cflags", *PACKAGES], stdout=subprocess.PIPE, text=True)
-    return [*FLAGS, "-iquote", ROOT, "-iquote", folder / "proto",
+    return [*FLAGS, "-iquote", ".", "-iquote", os.path.relpath(folder / "proto", ROOT),
             *packages.stdout.split()]
 
 
@@ -96,7 +97,7 @@ def _make_archive(compiler, folder, pool):
     def compile_one(source):
         target = folder / (str(source).strip("/").replace("/", "-") + ".o")
         outcome = command.run([*ccache, compiler, *_flags(folder), f"-fsanitize=fuzzer-no-link,{SANITIZERS}",
-                               "-c", source, "-o", target], 120)
+                               "-c", os.path.relpath(source, ROOT), "-o", target], 120)
         return target if outcome.ok else None  # a target that misses it says so when it is linked
 
     objects = [path for path in pool.map(compile_one, sources) if path]

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Files of unittest cases: each file is a child process, so that one that hangs can be ended."""
 import collections
+import dataclasses
 import json
 import os
 import pathlib
@@ -21,25 +22,37 @@ SILENCE_S_MAX = 180  # a test, or the set-up of a class: much longer than any sh
 GOODBYE_S = 30       # for what it made, after SIGTERM
 
 
-def run_files(group, paths, word, jobs=1):
-    """
-    The files' tests, so many files at once: those with labs wait more than they work. Largest files first, so
-    that none of the long ones is left for the end.
-    """
-    if jobs == 1:
-        for path in sorted(paths):
-            yield from run_file(group, path, word)
-        return
-    waiting = collections.deque(sorted(paths, key=lambda path: -path.stat().st_size))
+@dataclasses.dataclass(frozen=True)
+class File:
+    """env: added to the environment. only: the class to run; None: all."""
+    group: str
+    path: pathlib.Path
+    env: dict = None
+    only: str = None
+
+
+def largest_first(group, paths):
+    """So that none of the long ones is left for the end."""
+    return [File(group, path) for path in sorted(paths, key=lambda path: -path.stat().st_size)]
+
+
+def run_files(group, paths, word):
+    for path in sorted(paths):
+        yield from run_file(File(group, path), word)
+
+
+def run_together(files, word, jobs):
+    """The files' tests in this order, so many files at once: those with labs wait more than they work."""
+    waiting = collections.deque(files)
     results, children = queue.Queue(), []
 
     def work():
         while waiting:
             try:
-                path = waiting.popleft()
+                file = waiting.popleft()
             except IndexError:  # the other was faster
                 break
-            for result in run_file(group, path, word, children):
+            for result in run_file(file, word, children):
                 results.put(result)
         results.put(None)
     threads = [threading.Thread(target=work) for _ in range(jobs)]
@@ -60,13 +73,14 @@ def run_files(group, paths, word, jobs=1):
             thread.join()
 
 
-def run_file(group, path, word, children=None):
+def run_file(file, word, children=None):
     """Runs one file's tests and yields a Result as each ends. children: its process is added to it."""
-    prefix = f"{group}/{path.stem}."
+    prefix = f"{file.group}/{file.path.stem}."
     read_end, write_end = os.pipe()
     with tempfile.TemporaryFile() as output:
         child = subprocess.Popen(
-            [sys.executable, str(CHILD), str(write_end), str(path), prefix, word], cwd=ROOT,
+            [sys.executable, str(CHILD), str(write_end), str(file.path), prefix, word, *filter(None, [file.only])],
+            cwd=ROOT, env={**os.environ, **(file.env or {})},
             stdin=subprocess.DEVNULL, stdout=output, stderr=output, pass_fds=(write_end,))
         os.close(write_end)
         if children is not None:

@@ -1,0 +1,45 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Writes FOLDER/build.ninja, which shows each C file of a finished build to another compiler, for its warnings alone.
+
+    syntax.py BUILD FOLDER COMPILER
+
+A check depends on the build's object file, which is newer whenever the source or a header has changed.
+"""
+import json
+import pathlib
+import shlex
+import sys
+
+OUTPUTS = ("-MQ", "-MF", "-o")  # each with its argument
+
+
+def arguments(command):
+    """Those of a compile command that do not name an output."""
+    words = [word for word in shlex.split(command) if word != "-MD"]
+    words = words[next(i for i, word in enumerate(words) if word.startswith("-")):]
+    return [word for before, word in zip(["", *words], words) if word not in OUTPUTS and before not in OUTPUTS]
+
+
+def rules(build, compiler):
+    yield f"rule check\n  command = (cd {shlex.quote(str(build))} && {compiler} -fsyntax-only $arguments) && touch $out\n"
+    seen = set()
+    for entry in json.loads((build / "compile_commands.json").read_text()):
+        words = arguments(entry["command"])
+        variant = tuple(word for word in words if not word.startswith("-I"))
+        if variant not in seen:
+            seen.add(variant)
+            built = build / entry["output"]
+            built = str(built).replace(" ", "$ ") if built.exists() else ""
+            yield f"build {entry['output']}.checked: check {built}\n  arguments = {shlex.join(words).replace('$', '$$')}\n"
+
+
+def main():
+    build, folder = map(pathlib.Path, sys.argv[1:3])
+    folder.mkdir(exist_ok=True)
+    (folder / "build.ninja").write_text("".join(rules(build.resolve(), sys.argv[3])))
+
+
+if __name__ == "__main__":
+    main()
