@@ -67,8 +67,8 @@ struct bed *bed_open(uint32_t groups, uint64_t secret)
 
 	BED_CHECK(b);
 	b->tables = (struct lb_tables){.ring_count = BED_RINGS,
-				       .slot_count = 512,
-				       .backend_count = 64,
+				       .slot_count = 4096,
+				       .backend_count = 1024,
 				       .index_buckets = 64,
 				       .flow_buckets = 1,
 				       .director = {.groups = groups, .cell_count = 1 << 17}};
