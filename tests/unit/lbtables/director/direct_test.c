@@ -90,7 +90,7 @@ static void assert_mtu(struct tuple t, uint32_t mtu)
 static void a_tunnel_learns_and_forgets_its_path_mtu(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_IPIP; forward <= LB_FORWARD_GUE; forward++) {
+	for (uint8_t forward = LB_FORWARD_IPIP; forward <= (uint8_t)LB_FORWARD_GUE; forward++) {
 		const uint32_t headers = forward == LB_FORWARD_IPIP ? 20 : 32;
 		const struct packet_spec s = bed_spec(client(0), TCP_ACK);
 		struct packet sent, error;
@@ -119,7 +119,7 @@ static void a_tunnel_learns_and_forgets_its_path_mtu(void **state)
 static void translated_packets_must_fit(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= (uint8_t)LB_FORWARD_NAT; forward++) {
 		serve(BALANCING_RR, forward, "1");
 		assert_mtu(tuple_reverse(establish(client(0)).tuple), 1500);
 		assert_mtu(client(0), 1500);

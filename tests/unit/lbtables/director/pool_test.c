@@ -214,7 +214,7 @@ static void a_failure_moves_few_other_clients(void **state)
 static void limits_and_backups_with_every_scheduler(void **state)
 {
 	(void)state;
-	for (uint8_t scheduler = 0; scheduler <= BALANCING_FO; scheduler++) {
+	for (uint8_t scheduler = 0; scheduler <= (uint8_t)BALANCING_FO; scheduler++) {
 		uint32_t got[5] = {0};
 
 		service.balancing.max_connections = 5;
@@ -244,7 +244,7 @@ static void limits_and_backups_with_every_scheduler(void **state)
 static void a_server_without_a_route_gets_nothing(void **state)
 {
 	(void)state;
-	for (uint8_t scheduler = 0; scheduler <= BALANCING_FO; scheduler++) {
+	for (uint8_t scheduler = 0; scheduler <= (uint8_t)BALANCING_FO; scheduler++) {
 		serve(scheduler, LB_FORWARD_NAT, "19");
 		director_set_route(&bed->tables.director.servers[bed->tables.director.director->next_server],
 				   &(struct director_route){0});
