@@ -24,6 +24,7 @@ def arguments(command):
 
 def rules(build, compiler):
     yield f"rule check\n  command = (cd {shlex.quote(str(build))} && {compiler} -fsyntax-only $arguments) && touch $out\n"
+    yield "  description = $out\n"
     seen = set()
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = arguments(entry["command"])
