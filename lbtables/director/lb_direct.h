@@ -100,9 +100,10 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 		} else if (state == LB_SERVER_DOWN && !p->icmp) {
 			d->state = LB_CONN_RESET;
-			lb_direct_note(env, d);
-			d->state = lb_direct_state(p->tcp_flags, 0);
-			return lb_direct_reset(d);
+			if (lb_direct_note(env, d)) {
+				d->state = lb_direct_state(p->tcp_flags, 0);
+				return lb_direct_reset(d);
+			}
 		} else if (lb_direct_follow(env, d, p)) {
 			return LB_DIRECT_TO_SERVER;
 		}

@@ -164,6 +164,23 @@ static void a_syn_with_fin_is_scheduled_once(void **state)
 		assert_int_equal(server_of(client(0), TCP_SYN | TCP_FIN), 2);
 }
 
+static void a_flow_that_lost_its_port_gets_one_verdict(void **state)
+{
+	int action;
+
+	(void)state;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	bed->tables.director.director->shared_count = 1;
+	assert_int_equal(server_of(client(0), TCP_SYN), 1);
+	pass(10);
+	assert_int_equal(server_of(client(1), TCP_SYN), 1);
+	servers[1].state = LB_SERVER_DOWN;
+	servers[++service.server_count] = bed_server(2, LB_FORWARD_DR, 1);
+	apply();
+	action = bed_request(bed, client(0), TCP_ACK).action;
+	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, action);
+}
+
 /* Behind fullnat's one address the server would mix up the fragments of clients that count alike. */
 static void fragments_of_two_clients_get_different_ids(void **state)
 {
@@ -244,6 +261,7 @@ int main(void)
 	    CASE(translated_packets_must_fit),
 	    CASE(what_is_not_forwarded),
 	    CASE(a_syn_with_fin_is_scheduled_once),
+	    CASE(a_flow_that_lost_its_port_gets_one_verdict),
 	    CASE(fragments_of_two_clients_get_different_ids),
 	    CASE(ports_run_out_late_and_rest_a_minute),
 	    CASE(a_flood_of_syns_evicts_no_open_connection),

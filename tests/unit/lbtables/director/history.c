@@ -142,7 +142,7 @@ static struct packet_spec vary(struct history *h, struct tuple t, uint8_t flags)
 	return s;
 }
 
-/* Now and then twice, as when XDP leaves a frame to tc, or in two fragments. */
+/* Twice, as when XDP leaves a frame to tc: always if it is answered, else now and then. Or in two fragments. */
 static struct outcome transmit(struct history *h, struct tuple t, uint8_t flags, bool from_node)
 {
 	const bool fragmented = !(flags & TCP_SYN) && !below(h, 12);
@@ -154,6 +154,10 @@ static struct outcome transmit(struct history *h, struct tuple t, uint8_t flags,
 	s.fragment = fragmented ? FRAG_MF : s.fragment;
 	packet_build(&p, &s);
 	o = bed_send(h->bed, &p, from_node);
+	if (o.action == LB_DIRECT_RESET || o.action == LB_DIRECT_ICMP) {
+		packet_build(&p, &s);
+		BED_CHECK(bed_send(h->bed, &p, from_node).action == o.action);
+	}
 	if (!bed_is_forwarded(&o) || (!fragmented && below(h, 8)))
 		return o;
 	id = get16(packet_at(&p, p.length - s.payload - (flags ? 20 + s.tcp_options * 4U : 8) - 16));
