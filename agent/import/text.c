@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/import/text.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "agent/import/import_limits.h"
@@ -38,17 +39,31 @@ bool text_open(struct job *job, const char *name, const char *bytes, size_t leng
 	return true;
 }
 
+/* Not by /dev/stdin, which cannot be opened if it is a socket or another user's pipe. */
+static bool read_stdin(struct job *job, struct text *text)
+{
+	AUTO_FREE char *bytes = job_need(malloc(IMPORT_BYTES_MAX));
+	const size_t length = fread(bytes, 1, IMPORT_BYTES_MAX, stdin);
+
+	if (ferror(stdin))
+		return job_error(job, (struct place){.file = "stdin"}, "cannot read it: %s",
+				 strerror(errno));
+	/* A full buffer exceeds the job's budget. */
+	return text_open(job, "stdin", bytes, length, text);
+}
+
 bool text_read(struct job *job, const char *path, const struct place *from, struct text *text)
 {
-	const bool piped = !from && !strcmp(path, "-");
 	AUTO_FREE char *bytes = NULL;
 	struct error error;
 	size_t length;
 
-	if (json_file_read(piped ? "/dev/stdin" : path, IMPORT_BYTES_MAX, &bytes, &length, &error))
+	if (!from && !strcmp(path, "-"))
+		return read_stdin(job, text);
+	if (json_file_read(path, IMPORT_BYTES_MAX, &bytes, &length, &error))
 		return job_error(job, from ? *from : (struct place){.file = "import"}, "%s",
 				 error.message);
-	return text_open(job, piped ? "stdin" : path, bytes, length, text);
+	return text_open(job, path, bytes, length, text);
 }
 
 static char *trim(char *line, const char *comment)

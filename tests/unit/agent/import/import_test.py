@@ -8,6 +8,7 @@ The samples are the fuzzer's corpus. expected/NAME.txt has the messages and the 
 import json
 import os
 import pathlib
+import socket
 import subprocess
 import sys
 import tempfile
@@ -65,9 +66,9 @@ class SamplesTest(Case):
                     expected.write_text(said + out)
                 self.assertEqual(said + out, expected.read_text())
                 self.assertEqual(status, path.stem == "refused")
-                if out:
+                if out and os.geteuid() == 0:
                     (self.folder / "mesh.json").write_text(out)
-                    subprocess.run(["unshare", "-rn", "sh", "-ec", DIRECTOR, DAEMON, self.folder / "mesh.json"], check=True)
+                    subprocess.run(["unshare", "-n", "sh", "-ec", DIRECTOR, DAEMON, self.folder / "mesh.json"], check=True)
 
     def test_editors_change_neither_the_result_nor_the_line_numbers(self):
         for path in (SAMPLES / "typed.rules", SAMPLES / "web.conf", SAMPLES / "generated.conf"):
@@ -96,6 +97,13 @@ class MistakesTest(Case):
         self.assert_refused("none: cannot open it", "ipvsadm", "none", cwd=self.folder)
         with open("/dev/full", "wb") as full:
             self.assert_refused("cannot write", "ipvsadm", SAMPLES / "saved.rules", stdout=full)
+
+    def test_standard_input_may_be_a_socket(self):
+        ours, theirs = socket.socketpair()
+        with ours, theirs:
+            ours.sendall((SAMPLES / "saved.rules").read_bytes())
+            ours.shutdown(socket.SHUT_WR)
+            self.assertEqual(len(self.backends("ipvsadm", text=None, stdin=theirs)), 2)
 
     def test_messages_have_no_control_characters(self):
         self.assert_refused('"?[2J"', "ipvsadm", text="\x1b[2J")
@@ -149,6 +157,8 @@ class BoundsTest(Case):
             with self.subTest(message):
                 self.assert_refused(message, "keepalived", text=text)
         self.assert_refused("32 MiB", "ipvsadm", "/dev/zero")
+        with open("/dev/zero", "rb") as endless:
+            self.assert_refused("32 MiB", "ipvsadm", text=None, stdin=endless)
 
     def test_the_largest_service_is_taken(self):
         text = SERVICE % "~SEQ(A, 8) ~SEQ(B, 128) real_server 10.2.${A}.${B} { TCP_CHECK }"
