@@ -658,6 +658,11 @@ int servers_set(struct dataplane *dp, const struct dp_service *service, struct e
 	(void)dp, (void)service, (void)error;
 	abort();
 }
+bool servers_need_pool(struct dataplane *dp, const struct dp_service *s)
+{
+	(void)dp;
+	return s->server_count;
+}
 int servers_end(struct dataplane *dp, struct error *error)
 {
 	(void)dp, (void)error;
