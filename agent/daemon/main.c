@@ -26,6 +26,7 @@
 #include "agent/daemon/this_node.h"
 #include "agent/engine/node/node.h"
 #include "agent/daemon/metrics/metrics.h"
+#include "agent/static/run_file.h"
 #include "dataplane/addresses.h"
 
 enum {
@@ -416,6 +417,8 @@ static int run(struct program *program, struct error *error)
 			error_set(error, rc, "cannot make %s: %s", program->settings.run_dir,
 				  strerror(-rc));
 	}
+	if (!rc)
+		rc = run_file_lock(program->settings.run_dir, false, error);
 	if (!rc)
 		rc = open_worker(program, error);
 	if (!rc)

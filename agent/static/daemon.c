@@ -13,6 +13,7 @@
 #include "agent/metrics/data_plane.h"
 #include "agent/metrics/server.h"
 #include "agent/static/control.h"
+#include "agent/static/run_file.h"
 #include "agent/static/running.h"
 #include "control/base/clock.h"
 #include "control/base/notify.h"
@@ -196,6 +197,8 @@ int static_daemon_run(const struct static_options *options)
 	struct error error = {0};
 	int err = open_events(&d);
 
+	if (!err && !options->check && (err = run_file_lock(options->run_dir, true, &error)))
+		static_log("%s", error.message);
 	if (!err)
 		err = running_reload(&d.running, &error);
 	if (!err && !options->check)

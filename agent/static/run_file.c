@@ -20,6 +20,26 @@ FILE *run_file_open(const char *dir, const char *name)
 	return fopen(path, "re");
 }
 
+/* A POSIX lock, because children do not inherit it. Its descriptor stays open. */
+int run_file_lock(const char *dir, bool alone, struct error *error)
+{
+	struct flock lock = {.l_type = alone ? F_WRLCK : F_RDLCK};
+	char path[PATH_MAX];
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/daemon.lock", dir);
+	fd = mkdir(dir, 0755) && errno != EEXIST ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0) /* forwarding needs no run directory, and its other users report the failure */
+		return 0;
+	if (!fcntl(fd, F_SETLK, &lock) || (errno != EAGAIN && errno != EACCES))
+		return 0;
+	(void)fcntl(fd, F_GETLK, &lock);
+	close(fd);
+	return error_set(error, -EBUSY,
+			 "another fairleadd (pid %d) runs on this node; end it first, for example with: systemctl stop %s",
+			 (int)lock.l_pid, lock.l_type == F_RDLCK ? "fairleadd" : "fairlead-balancer");
+}
+
 static int print_to(const char *path, void (*print)(FILE *file, const void *context), const void *context)
 {
 	const int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

@@ -2,6 +2,7 @@
 #ifndef FL_AGENT_STATIC_RUN_FILE_H
 #define FL_AGENT_STATIC_RUN_FILE_H
 /* The daemon's files in its run directory. They outlive a restart, but no reboot. Only root reads them. */
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -14,4 +15,9 @@ int run_file_write(const char *dir, const char *name, void (*print)(FILE *file, 
 		   const void *context, struct error *error);
 /* The flow hash's key for a mesh file without one: read from DIR/key, or drawn and stored there. */
 int run_file_key(const char *dir, uint8_t key[16], struct error *error);
+/*
+ * Keeps other daemons off the data plane until this process ends. A cluster's daemon is not `alone`: its state folder
+ * already excludes its like. -EBUSY names the daemon that runs.
+ */
+int run_file_lock(const char *dir, bool alone, struct error *error);
 #endif

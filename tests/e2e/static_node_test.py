@@ -50,6 +50,13 @@ class OneNodeTest(unittest.TestCase):
                                     check=False, timeout=timeout)
         return sorted(line.split()[0] for line in text.splitlines())
 
+    def test_a_second_daemon_is_refused(self):
+        self.load(self.web1)
+        second = self.host.run([program(BUILD, "fairleadd"), "--static", self.host.daemon.mesh_path], check=False)
+        self.assertEqual(second.returncode, 1)
+        self.assertIn("another fairleadd", second.stderr)
+        self.assertIn("state drain", self.host.fairlead("drain", "web", self.web1.ip))
+
     def test_overrides_verdicts_and_the_key_outlive_a_restart(self):
         self.load(self.web1, self.web2)
         with Http(self.lab.client, self.host.ip) as one, Http(self.lab.client, self.host.ip) as two:
