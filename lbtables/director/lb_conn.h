@@ -114,8 +114,7 @@ lb_cold int lb_conn_find_but(struct lb_env *env, struct lb_lookup *l, uint32_t s
 /* It sets l->hash either way. */
 lb_inline bool lb_conn_at_home(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
 {
-	const uint64_t hash =
-	    lb_flow_hash_words(director->secret, l->conn.addrs, (l->conn.word & LB_CONN_KIND) << 32 | l->conn.ports);
+	const uint64_t hash = lb_conn_hash(director, &l->conn);
 	const uint32_t home = lb_conn_group(director, hash, 0) * LB_CONN_WAYS + lb_conn_home(hash);
 
 	l->hash = hash;
@@ -297,7 +296,7 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 
 	LB_NO_UNROLL
 	for (int i = 0; entry && i < LB_CONN_TRIES; i++) {
-		const uint64_t old = l->conn.word, next = (uint64_t)now << 32 | (uint32_t)old | state;
+		const uint64_t old = l->conn.word, next = (uint64_t)now << 32 | (uint32_t)lb_conn_with_state(old, state);
 
 		if (old == next)
 			return 1;

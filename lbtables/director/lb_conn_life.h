@@ -13,6 +13,17 @@ enum {
 	LB_TICKS_BINDING = 10,
 };
 
+/*
+ * The word after a packet that shows this state. States only add up, but for a reset from the client's side: the director
+ * checks no sequence numbers, and a client that still acknowledges did not send it.
+ */
+lb_inline uint64_t lb_conn_with_state(uint64_t word, uint32_t state)
+{
+	const bool lives = (state & LB_CONN_ESTABLISHED) && !(word & LB_CONN_ABORTED);
+
+	return (lives ? word & ~(uint64_t)LB_CONN_RESET : word) | state;
+}
+
 /* What an entry adds to its server's load. */
 lb_inline uint64_t lb_conn_load(uint64_t word)
 {

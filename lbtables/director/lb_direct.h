@@ -29,7 +29,7 @@ lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
 	uint32_t state = reply ? LB_CONN_ANSWERED : 0;
 
 	if (tcp_flags & LB_TCP_RST)
-		return state | LB_CONN_RESET;
+		return reply ? state | LB_CONN_RESET | LB_CONN_ABORTED : LB_CONN_RESET;
 	if ((tcp_flags & (LB_TCP_FIN | LB_TCP_SYN)) == LB_TCP_FIN) /* a flow that is born closed would be scheduled twice */
 		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
 	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
@@ -70,7 +70,7 @@ lb_inline bool lb_direct_follow(struct lb_env *env, struct lb_directed *d, const
 	if (p->icmp)
 		return true;
 	d->state = lb_direct_state(p->tcp_flags, word);
-	return (!(d->state & ~word) && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d);
+	return (lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d);
 }
 
 /* Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. */

@@ -157,17 +157,17 @@ enum {
 	LB_CONN_REPLY = 1 << 2, /* from the server */
 	LB_CONN_BINDING = 1 << 3,
 	LB_CONN_KIND = 0xf,
-	LB_CONN_ANSWERED = 1 << 4, /* states, which are set and never cleared */
+	LB_CONN_ANSWERED = 1 << 4, /* states: lb_conn_with_state */
 	LB_CONN_ESTABLISHED = 1 << 5,
 	LB_CONN_FIN_CLIENT = 1 << 6,
 	LB_CONN_FIN_SERVER = 1 << 7,
 	LB_CONN_RESET = 1 << 8,
 	LB_CONN_FINS = LB_CONN_FIN_CLIENT | LB_CONN_FIN_SERVER,
 	LB_CONN_CLOSING = LB_CONN_FINS | LB_CONN_RESET,
-	LB_CONN_STATE = LB_CONN_ANSWERED | LB_CONN_ESTABLISHED | LB_CONN_CLOSING,
 	LB_CONN_ONE_WAY = 1 << 9, /* there is no entry for replies */
 	LB_CONN_LOCAL = 1 << 10,  /* the reply's key has source address 0, because the kernel chooses that address */
 	LB_CONN_BOUND = 1 << 11,  /* the flow keeps its client's binding alive */
+	LB_CONN_ABORTED = 1 << 12, /* a state: the reset was the server's */
 };
 
 lb_inline uint32_t lb_conn_server(uint64_t word)
@@ -248,7 +248,7 @@ struct lb_directed {
 	struct lb_pick pick;
 	uint32_t now;
 	uint32_t ring;  /* of the published port */
-	uint32_t state; /* LB_CONN_STATE that the packet adds */
+	uint32_t state; /* what the packet shows, for lb_conn_with_state */
 	uint16_t target_port_be;
 	bool opening;
 	uint8_t reason; /* enum lb_reason or enum lb_director_reason */

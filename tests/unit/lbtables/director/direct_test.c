@@ -155,6 +155,23 @@ static void what_is_not_forwarded(void **state)
 	assert_int_equal(bed_audit(bed), 0);
 }
 
+/* Both ends ignore a reset with a wrong sequence number. */
+static void a_connection_outlives_a_stray_reset(void **state)
+{
+	(void)state;
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
+		struct outcome first, later;
+
+		serve(BALANCING_RR, forward, "11");
+		first = establish(client(0));
+		bed_request(bed, client(0), TCP_RST);
+		bed_request(bed, client(0), TCP_ACK);
+		pass(600);
+		later = bed_request(bed, client(0), TCP_ACK);
+		assert_true(bed_is_forwarded(&later) && later.server == first.server && tuple_equals(later.tuple, first.tuple));
+	}
+}
+
 /* XDP decides, and tc decides again. */
 static void a_syn_with_fin_is_scheduled_once(void **state)
 {
@@ -260,6 +277,7 @@ int main(void)
 	    CASE(a_tunnel_learns_and_forgets_its_path_mtu),
 	    CASE(translated_packets_must_fit),
 	    CASE(what_is_not_forwarded),
+	    CASE(a_connection_outlives_a_stray_reset),
 	    CASE(a_syn_with_fin_is_scheduled_once),
 	    CASE(a_flow_that_lost_its_port_gets_one_verdict),
 	    CASE(fragments_of_two_clients_get_different_ids),
