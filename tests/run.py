@@ -63,7 +63,7 @@ BUILDS = {
 CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)
 if CLANG:
     # Its warnings are what is wanted, and they need no code. The fuzzers are built by it.
-    BUILDS["clang"] = builds.Syntax(BUILD / "clang", (BUILD, CLANG))
+    BUILDS["clang"] = builds.Syntax(BUILD / "clang", (BUILD, f"ccache {CLANG}" if shutil.which("ccache") else CLANG))
 
 
 def sanitizer(group, env):
