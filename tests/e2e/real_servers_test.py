@@ -17,7 +17,7 @@ class TcFullnatTest(Forwarding, Changes, unittest.TestCase):
     mode, forward = "tc", "fullnat"
 
 
-class TcLocalTest(Forwarding, Restarts, unittest.TestCase):
+class TcLocalTest(Forwarding, Changes, unittest.TestCase):
     mode, forward = "tc", "local"
 
 
@@ -29,11 +29,11 @@ class XdpDrTest(Forwarding, Changes, unittest.TestCase):
     mode, forward = "xdp", "dr"
 
 
-class XdpFullnatTest(Forwarding, Restarts, unittest.TestCase):
+class XdpFullnatTest(Forwarding, Changes, unittest.TestCase):
     mode, forward = "xdp", "fullnat"
 
 
-class XdpLocalTest(Forwarding, Changes, unittest.TestCase):
+class XdpLocalTest(Forwarding, Restarts, unittest.TestCase):
     mode, forward = "xdp", "local"
 
 
