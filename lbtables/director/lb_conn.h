@@ -172,7 +172,7 @@ lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
 	return 1;
 }
 
-/* For how many ticks the entry at index has been ready to give way, plus 1, above its index. 0: it is not. */
+/* How readily the entry at index gives way, above its index: mostly for how long it has been ready. 0: it is not. */
 lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_t now)
 {
 	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
@@ -186,6 +186,9 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_
 	overdue = lb_conn_idle(word, now) - lb_conn_yields_entry(word, timeout);
 	if (overdue < 0)
 		return 0;
+	/* Of a closed connection only the reply's entry is still needed: it lets the source port rest. */
+	if ((word & (LB_CONN_FINS | LB_CONN_REPLY)) == LB_CONN_FINS)
+		overdue += LB_TICKS_REST;
 	if (lb_conn_idle(word, now) >= timeout)
 		overdue = 1 << 30;
 	return ((uint64_t)overdue + 1) << 32 | index;

@@ -246,6 +246,30 @@ static void ports_run_out_late_and_rest_a_minute(void **state)
 	assert_in_range(use_up_ports(200000), 31744 * 65 / 100, 31744);
 }
 
+/* The connections of a minute fill the table so far that some find both groups full. */
+static void ports_rest_in_a_crowded_table(void **state)
+{
+	enum { RATE = 55, SECONDS = 1200 };
+	static uint64_t closed_ns[65536];
+
+	(void)state;
+	bed_close(bed);
+	bed = bed_open(1024, 1);
+	serve(BALANCING_RR, LB_FORWARD_FULLNAT, "1");
+	for (uint32_t i = 0; i < RATE * SECONDS; i++) {
+		const struct outcome o = establish(client(i));
+		uint64_t *closed = &closed_ns[o.tuple.sport];
+
+		assert_true(!*closed || bed->env.now_ns - *closed >= 60 * BED_SECOND);
+		bed_reply(bed, &o, TCP_FIN | TCP_ACK);
+		bed_request(bed, client(i), TCP_FIN | TCP_ACK);
+		*closed = bed->env.now_ns;
+		bed->env.now_ns += BED_SECOND / RATE;
+		if (i % (4 * RATE) == 0)
+			bed_sweep(bed);
+	}
+}
+
 static void a_flood_of_syns_evicts_no_open_connection(void **state)
 {
 	struct outcome open[100];
@@ -282,6 +306,7 @@ int main(void)
 	    CASE(a_flow_that_lost_its_port_gets_one_verdict),
 	    CASE(fragments_of_two_clients_get_different_ids),
 	    CASE(ports_run_out_late_and_rest_a_minute),
+	    CASE(ports_rest_in_a_crowded_table),
 	    CASE(a_flood_of_syns_evicts_no_open_connection),
 	};
 
