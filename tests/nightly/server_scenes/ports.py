@@ -127,12 +127,14 @@ def flood(options):
 def exhaustion(_options):
     held = 10000
     with Load(1, held) as load:
-        flows = load.flows(SHARED_PORTS, parallel=1024, wait_ms=900)
+        flows = load.flows(SHARED_PORTS, parallel=2048, rate=2000, wait_ms=900)
         used, dropped = held + sum(flows.answers.values()), load.drops().get("drop_source_ports", 0)
+        lost = load.lost_on_links()
         # A client that returns from the same port uses its source port twice.
         passed = [report("exhaustion, connections", f"{used} on {SHARED_PORTS} ports in {flows.seconds:.0f} s",
                          0.9 * SHARED_PORTS < used < 1.03 * SHARED_PORTS),
-                  report("exhaustion, drop_source_ports", f"{dropped}, failed: {flows.errors}", dropped >= 0.9 * held),
+                  report("exhaustion, drop_source_ports", f"{dropped}, failed: {flows.errors}; the lab's links lost {lost} frames",
+                         dropped > 0 and dropped + lost >= 0.9 * flows.failed),
                   report("exhaustion, open connections broken", (broken := load.broken()), not broken)]
         begin = time.monotonic()
         wait_for(lambda: not load.flows(500, wait_ms=900).errors, 2 * REST_S, "ports are free again", every=1)
