@@ -57,12 +57,25 @@ class NewCodeTest(unittest.TestCase):
     def python(self):
         return [name for name in self.files if name.endswith(".py") or "python" in interpreter(ROOT / name)]
 
-    def test_c(self):
+    def check_c(self, part):
+        """In four tests, because the runner gives each three minutes."""
         built = {os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
                  for entry in json.loads((BUILD / "compile_commands.json").read_text())}
         files = [name for name in self.files if name in built]
         self.assertTrue(files)
-        self.assertEqual(tidy(BUILD, files), "")
+        self.assertEqual(tidy(BUILD, files[part::4]), "")
+
+    def test_c_1(self):
+        self.check_c(0)
+
+    def test_c_2(self):
+        self.check_c(1)
+
+    def test_c_3(self):
+        self.check_c(2)
+
+    def test_c_4(self):
+        self.check_c(3)
 
     def test_python(self):
         self.assertEqual(run("flake8", *self.python()), "")
