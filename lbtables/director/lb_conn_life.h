@@ -5,7 +5,8 @@
 #include "lbtables/director/lb_director_env.h"
 
 enum {
-	LB_TICKS_REST = 58,  /* at least 61 s: Linux's TIME-WAIT, and five SYN retransmissions */
+	/* At least 66 s. Linux ends TIME-WAIT after 60 s, but its timer wheel may be 5.1 s late. */
+	LB_TICKS_REST = 63,
 	LB_TICKS_LONG = 838, /* 15 minutes */
 	LB_TICKS_SETTLED = 2, /* at least a second: no earlier packet is still on its way */
 	LB_TICKS_HANDSHAKE = 4,

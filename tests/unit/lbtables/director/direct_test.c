@@ -239,7 +239,7 @@ static void ports_run_out_late_and_rest_a_minute(void **state)
 	bed = bed_open(1 << 14, 1);
 	serve(BALANCING_RR, LB_FORWARD_FULLNAT, "1");
 	assert_in_range(use_up_ports(0), 31744 * 80 / 100, 31744);
-	bed->env.now_ns += 60 * BED_SECOND;
+	bed->env.now_ns += 66 * BED_SECOND;
 	assert_in_range(use_up_ports(100000), 0, 31744 * 15 / 100);
 	assert_int_equal(server_of(client(0), TCP_SYN), 1);
 	bed->env.now_ns += 4 * BED_SECOND;
@@ -260,7 +260,7 @@ static void ports_rest_in_a_crowded_table(void **state)
 		const struct outcome o = establish(client(i));
 		uint64_t *closed = &closed_ns[o.tuple.sport];
 
-		assert_true(!*closed || bed->env.now_ns - *closed >= 60 * BED_SECOND);
+		assert_true(!*closed || bed->env.now_ns - *closed >= 66 * BED_SECOND);
 		bed_reply(bed, &o, TCP_FIN | TCP_ACK);
 		bed_request(bed, client(i), TCP_FIN | TCP_ACK);
 		*closed = bed->env.now_ns;

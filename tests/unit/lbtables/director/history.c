@@ -193,7 +193,7 @@ static void check_port(struct history *h, const struct slot *c)
 static void rest(struct history *h, struct slot *c)
 {
 	if (!h->options.crowded && !is_one_way(c) && h->rest_count < RESTS_MAX)
-		h->rests[h->rest_count++] = (struct rest){c->seen.tuple, c, now(h) + 60 * BED_SECOND};
+		h->rests[h->rest_count++] = (struct rest){c->seen.tuple, c, now(h) + 66 * BED_SECOND};
 }
 
 static void check_refusal(struct history *h, const struct slot *c, const struct outcome *o)

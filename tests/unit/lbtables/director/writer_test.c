@@ -89,7 +89,7 @@ static void a_removed_server_stays_until_its_last_flow_ends(void **state)
 		assert_int_equal(server_of(client(0), TCP_ACK), 2);
 	}
 	bed_request(bed, client(0), TCP_FIN | TCP_ACK);
-	pass(64);
+	pass(70);
 	assert_int_equal(servers_in_use(), 1);
 }
 
@@ -162,7 +162,7 @@ static void flows_expire_at_their_timeouts(void **state)
 		uint8_t client, server; /* what they send after the handshake */
 		uint32_t seconds;
 	} ends[] = {{TCP_ACK, TCP_ACK, 2000}, {TCP_FIN, TCP_ACK, 898}, {TCP_ACK, TCP_FIN, 898},
-		    {TCP_FIN, TCP_FIN, 61},   {TCP_RST, TCP_ACK, 61},  {TCP_ACK, TCP_RST, 61}};
+		    {TCP_FIN, TCP_FIN, 66},   {TCP_RST, TCP_ACK, 66},  {TCP_ACK, TCP_RST, 66}};
 
 	(void)state;
 	serve(BALANCING_RR, LB_FORWARD_FULLNAT, "1");
@@ -183,7 +183,7 @@ static void flows_expire_at_their_timeouts(void **state)
 	assert_int_equal(bed_audit(bed), 4);
 	pass(3);
 	assert_int_equal(bed_audit(bed), 2);
-	pass(41);
+	pass(46);
 	assert_int_equal(bed_audit(bed), 0);
 }
 
