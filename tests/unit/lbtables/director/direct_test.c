@@ -159,10 +159,10 @@ static void what_is_not_forwarded(void **state)
 static void a_connection_outlives_a_stray_reset(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
+	for (int forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
 		struct outcome first, later;
 
-		serve(BALANCING_RR, forward, "11");
+		serve(BALANCING_RR, (uint8_t)forward, "11");
 		first = establish(client(0));
 		bed_request(bed, client(0), TCP_RST);
 		bed_request(bed, client(0), TCP_ACK);
