@@ -111,7 +111,7 @@ def _run(path, compiler, folder, archive):
     name, program = f"fuzz/{path.stem}", folder / path.stem
     libraries = subprocess.run(["pkg-config", "--libs", *PACKAGES], stdout=subprocess.PIPE, text=True)
     built = command.run([compiler, *_flags(folder), f"-fsanitize=fuzzer,{SANITIZERS}", path, archive, "-o",
-                         program, *libraries.stdout.split(), "-lm", "-lpthread", "-lresolv"], 120)
+                         program, *libraries.stdout.split(), "-lm", "-lpthread", "-lresolv"], 300)
     if not built.ok:
         return Result(name, "failed", built.seconds, built.output)
     with tempfile.TemporaryDirectory() as new:  # libFuzzer writes what it finds into the first folder
