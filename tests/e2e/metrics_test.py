@@ -117,7 +117,7 @@ class ScaleTest(unittest.TestCase):
         lab = start_lab(type(self), hosts=2)
         host = lab.host(1)
         services = [lab.service(f"web{s}", WEB + s, 80, [
-            {"node": "host2", "address": f"10.{s + 10}.0.{t + 2}", "gateway": f"10.{s + 10}.0.1",
+            {"node": "host2", "address": f"10.{s + 110}.0.{t + 2}", "gateway": f"10.{s + 110}.0.1",
              "interface": f"t{s}-{t}"}
             for t in range(self.TASKS)]) for s in range(self.SERVICES)]
         host.start_daemon(lab.mesh(services), ["--metrics-addr", f"127.0.0.1:{PORT}"], timeout=60)
