@@ -8,7 +8,7 @@
  * if it is free, else 0x80 and seven bits of the key's hash. A lookup thus reads only entries that are likely to match.
  * Most keys lie in their home, one cache line of the first group, which a lookup reads without waiting for the tags.
  *
- *   insert   claim a tag by compare-and-swap; write the entry; store its word last
+ *   insert   claim a tag by compare-and-swap; for a reply's entry, rule out a rival; write the entry; store its word last
  *   remove   swap the word for 0; the winner clears the tag and lowers the server's load
  *   read     key, word, translation, key again: an entry that was replaced meanwhile has another key
  */
@@ -86,29 +86,25 @@ lb_inline bool lb_conn_read(struct lb_env *env, uint32_t index, struct lb_lookup
 	return true;
 }
 
-/* Searches one group, but for the entry at skip. */
-lb_inline bool lb_conn_search(struct lb_env *env, uint32_t group, struct lb_lookup *l, uint32_t skip)
+lb_inline bool lb_conn_search(struct lb_env *env, uint32_t group, struct lb_lookup *l)
 {
 	const uint64_t *tags = lb_env_tags(env, group);
 	uint64_t match = tags ? lb_tags_match(lb_read_once(tags), lb_conn_tag(l->hash)) : 0;
 
 	LB_NO_UNROLL
-	for (int i = 0; i < LB_CONN_WAYS && match; i++, match &= match - 1) {
-		const uint32_t index = group * LB_CONN_WAYS + lb_tags_way(match);
-
-		if (index != skip && lb_conn_read(env, index, l))
+	for (int i = 0; i < LB_CONN_WAYS && match; i++, match &= match - 1)
+		if (lb_conn_read(env, group * LB_CONN_WAYS + lb_tags_way(match), l))
 			return true;
-	}
 	return false;
 }
 
 /* Searches by the tags for l->hash. */
-lb_cold int lb_conn_find_but(struct lb_env *env, struct lb_lookup *l, uint32_t skip)
+lb_cold int lb_conn_find_by_tag(struct lb_env *env, struct lb_lookup *l)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
 
-	return director && (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l, skip) ||
-			    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l, skip));
+	return director && (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) ||
+			    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l));
 }
 
 /* It sets l->hash either way. */
@@ -134,7 +130,7 @@ lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *dire
 	if (lb_conn_at_home(env, director, l))
 		return true;
 	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1)) &&
-	       lb_conn_find_but(env, l, ~0U);
+	       lb_conn_find_by_tag(env, l);
 }
 
 /* The same, for paths that few packets take. */
@@ -145,12 +141,6 @@ lb_cold int lb_conn_find(struct lb_env *env, struct lb_lookup *l)
 	return director && lb_conn_lookup(env, director, l);
 }
 
-/* Does another entry than l->index have the same key? Then *l is that one. */
-lb_inline bool lb_conn_find_twin(struct lb_env *env, struct lb_lookup *l)
-{
-	return lb_conn_find_but(env, l, l->index);
-}
-
 lb_inline void lb_server_load_add(struct lb_env *env, uint64_t word, uint64_t change)
 {
 	uint64_t *load = change ? lb_env_server_load(env, lb_conn_server(word)) : (uint64_t *)0;
@@ -159,15 +149,22 @@ lb_inline void lb_server_load_add(struct lb_env *env, uint64_t word, uint64_t ch
 		__sync_fetch_and_add(load, change);
 }
 
+lb_inline void lb_conn_free_tag(struct lb_env *env, uint32_t index)
+{
+	uint64_t *tags = lb_env_tags(env, index / LB_CONN_WAYS);
+
+	if (tags)
+		__sync_fetch_and_and(tags, ~(0xffULL << (index % LB_CONN_WAYS * 8)));
+}
+
 /* 0: the entry has changed since word was read, and stays. */
 lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
 {
 	struct lb_conn *entry = env ? lb_env_conn(env, index) : (struct lb_conn *)0;
-	uint64_t *tags = entry ? lb_env_tags(env, index / LB_CONN_WAYS) : (uint64_t *)0;
 
-	if (!entry || !tags || !word || __sync_val_compare_and_swap(&entry->word, word, 0) != word)
+	if (!entry || !word || __sync_val_compare_and_swap(&entry->word, word, 0) != word)
 		return 0;
-	__sync_fetch_and_and(tags, ~(0xffULL << (index % LB_CONN_WAYS * 8)));
+	lb_conn_free_tag(env, index);
 	lb_server_load_add(env, word, 0 - lb_conn_load(word));
 	return 1;
 }
@@ -265,23 +262,53 @@ lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
 	return claim;
 }
 
-/* Adds l->conn, after lb_conn_find has missed it. 0: the table has no room. */
+/*
+ * Does another entry of this group have l's key, or l's tag and no word yet? Two CPUs may insert one key at once. Each
+ * claims its tag before it checks, so at least one sees the other, and gives up before any lookup can find its entry.
+ */
+lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uint32_t choice)
+{
+	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
+	uint64_t match = director ? lb_conn_candidates(env, director, l->hash, choice & 1) : 0;
+
+	LB_NO_UNROLL
+	for (int i = 0; director && i < LB_CONN_WAYS && match; i++, match &= match - 1) {
+		const uint32_t index = lb_conn_group(director, l->hash, choice & 1) * LB_CONN_WAYS + lb_tags_way(match);
+		const struct lb_conn *entry = index != l->index ? lb_env_conn(env, index) : (const struct lb_conn *)0;
+		uint64_t word;
+
+		if (!entry)
+			continue;
+		word = lb_read_once(&entry->word);
+		if (!word || (!((word ^ l->conn.word) & LB_CONN_KIND) && lb_conn_has_key(entry, &l->conn)))
+			return 1;
+	}
+	return 0;
+}
+
+/* Adds l->conn, after lb_conn_find has missed it. Returns enum lb_claim; LB_CLAIM_RACE only for a reply's entry. */
 lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 {
 	struct lb_conn *entry;
 	int claim;
 
 	if (!env || !l)
-		return 0;
+		return LB_CLAIM_FULL;
 	claim = lb_conn_claim(env, l) == LB_CLAIMED ? LB_CLAIMED : LB_CLAIM_RACE;
 	/* As a loop it has a shape that Linux 6.1 refuses (tests/lint/bpf_stack_test.py). */
 #pragma GCC unroll 8
 	for (int i = 0; i < LB_CONN_TRIES; i++)
 		if (claim == LB_CLAIM_RACE)
 			claim = lb_conn_claim_again(env, l);
-	entry = claim == LB_CLAIMED ? lb_env_conn(env, l->index) : (struct lb_conn *)0;
+	if (claim != LB_CLAIMED)
+		return LB_CLAIM_FULL;
+	if ((l->conn.word & LB_CONN_REPLY) && (lb_conn_has_rival(env, l, 0) || lb_conn_has_rival(env, l, 1))) {
+		lb_conn_free_tag(env, l->index);
+		return LB_CLAIM_RACE;
+	}
+	entry = lb_env_conn(env, l->index);
 	if (!entry)
-		return 0;
+		return LB_CLAIM_FULL;
 	/* Before the stores, because an atomic instruction would wait for their cache miss. */
 	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
 	lb_write_once(&entry->addrs, l->conn.addrs);
@@ -289,7 +316,7 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 	lb_write_once32(&entry->to_ports, l->conn.to_ports);
 	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
 	lb_write_once(&entry->word, l->conn.word);
-	return 1;
+	return LB_CLAIMED;
 }
 
 /* Sets a found entry's time, and adds state bits to it. 0: it has been removed. */

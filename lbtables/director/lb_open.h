@@ -98,7 +98,7 @@ lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_
 	return 1;
 }
 
-enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_BUSY, LB_PROBE_FULL };
+enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_FULL, LB_PROBE_BUSY, LB_PROBE_RACE };
 
 /* Removes the entry in d->other, which holds the wanted port, if it may. */
 lb_inline bool lb_port_release(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
@@ -118,7 +118,8 @@ lb_inline bool lb_port_release(struct lb_env *env, const struct lb_director *dir
 lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t probe)
 {
 	struct lb_director *director = env && d ? lb_env_director(env) : (struct lb_director *)0;
-	uint32_t bit, index;
+	uint32_t bit;
+	int claim;
 
 	if (!director)
 		return LB_PROBE_FULL;
@@ -128,18 +129,13 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t pro
 	d->other.conn.to_addrs = lb_swap_addrs(d->flow.conn.addrs);
 	d->other.conn.to_ports = lb_swap_ports(d->flow.conn.ports);
 	d->other.conn.word = d->flow.conn.word | LB_CONN_REPLY;
-	if (!lb_conn_insert(env, &d->other))
-		return LB_PROBE_FULL;
+	claim = lb_conn_insert(env, &d->other);
+	if (claim != LB_CLAIMED)
+		return claim == LB_CLAIM_RACE ? LB_PROBE_RACE : LB_PROBE_FULL;
 	bit = lb_server_filter_bit(&d->other.conn);
 	if (!lb_server_filter_has(director, bit))
 		__sync_fetch_and_or(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
-	/* Two CPUs may take one port at once. Each publishes its entry before it looks, so at least one backs off. */
-	index = d->other.index;
-	lb_fence(&d->other.hash);
-	if (!lb_conn_find_twin(env, &d->other))
-		return LB_PROBE_TAKEN;
-	lb_conn_remove(env, index, d->flow.conn.word | LB_CONN_REPLY);
-	return LB_PROBE_BUSY;
+	return LB_PROBE_TAKEN;
 }
 
 /* The client's bound server, or 0. It leaves the lookup in d->other, and removes a binding that no longer holds. */
@@ -235,7 +231,7 @@ lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t ado
 	int result = LB_PROBE_BUSY;
 
 	LB_NO_UNROLL
-	for (uint32_t probe = 0; probe < LB_PORT_PROBES && result == LB_PROBE_BUSY; probe++) {
+	for (uint32_t probe = 0; probe < LB_PORT_PROBES && result >= LB_PROBE_BUSY; probe++) {
 		result = lb_port_candidate(env, d, probe) ? lb_port_take(env, d, probe) : LB_PROBE_BUSY;
 		if (adopts)
 			break;
@@ -271,7 +267,9 @@ lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
 	port = forward < LB_FORWARD_DR ? lb_open_port(env, d, adopts) : LB_PROBE_TAKEN;
 	if (port == LB_PROBE_BUSY)
 		return adopts ? lb_direct_reset(d) : lb_direct_drop(d, LB_REASON_DROP_SOURCE_PORTS);
-	if (port == LB_PROBE_FULL || !lb_conn_insert(env, &d->flow))
+	if (port == LB_PROBE_RACE)
+		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+	if (port == LB_PROBE_FULL || lb_conn_insert(env, &d->flow) != LB_CLAIMED)
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
 	if (adopts)
 		lb_director_count(env, LB_REASON_SERVER_ADOPTED);

@@ -4,15 +4,18 @@
  * one thread sweeps and writes. No open connection may change, and no two may share a port. FL_STEPS: of each thread.
  */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <pthread.h>
-#include <sched.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/time.h>
+#include <time.h>
 
 #include "tests/unit/lbtables/director/bed.h"
 
-enum { THREADS = 3, CONNECTIONS = 24, SERVERS = 4, PORTS = 64 };
+enum { THREADS = 3, CONNECTIONS = 24, SERVERS = 4, PORTS = 64, INTERRUPT_US = 100 };
 
 struct connection {
 	struct tuple tuple;
@@ -83,6 +86,16 @@ static void step(struct forwarder *f, struct connection *c)
 	}
 }
 
+/* Unlike sched_yield, it does not cost a whole time slice on a busy machine. Also a signal handler. */
+static void nap(int number)
+{
+	const int saved = errno;
+
+	(void)number;
+	nanosleep(&(struct timespec){.tv_nsec = 1000}, NULL);
+	errno = saved;
+}
+
 static void *forward(void *argument)
 {
 	struct forwarder *f = argument;
@@ -91,7 +104,7 @@ static void *forward(void *argument)
 		f->now_ns = f->env.now_ns = clock_ns;
 		step(f, &f->connections[i % CONNECTIONS]);
 		if (i % CONNECTIONS == 0)
-			sched_yield();
+			nap(0);
 	}
 	f->now_ns = 0;
 	return NULL;
@@ -129,6 +142,19 @@ static bool advance(const struct forwarder *all)
 	return earliest != UINT64_MAX;
 }
 
+/* Stops the other threads at arbitrary instructions, far more often than the scheduler does. */
+static void interrupt_others(void)
+{
+	const struct timeval period = {.tv_usec = INTERRUPT_US};
+	sigset_t alarm;
+
+	sigemptyset(&alarm);
+	sigaddset(&alarm, SIGALRM);
+	BED_CHECK(!sigaction(SIGALRM, &(struct sigaction){.sa_handler = nap, .sa_flags = SA_RESTART}, NULL));
+	BED_CHECK(!pthread_sigmask(SIG_BLOCK, &alarm, NULL));
+	BED_CHECK(!setitimer(ITIMER_REAL, &(struct itimerval){period, period}, NULL));
+}
+
 int main(void)
 {
 	struct forwarder *all = calloc(THREADS, sizeof(*all));
@@ -149,13 +175,14 @@ int main(void)
 		all[i].env.tables = &bed->tables;
 		BED_CHECK(!pthread_create(&all[i].thread, NULL, forward, &all[i]));
 	}
+	interrupt_others();
 	for (uint32_t round = 0; advance(all); round++) {
 		director_sweep(&bed->tables.director, round * 8 % 32, 8, clock_ns);
 		if (round % 32 == 0) {
 			reload(&seed);
 			reloads++;
 		}
-		sched_yield();
+		nap(0);
 	}
 	for (uint32_t i = 0; i < THREADS; i++) {
 		BED_CHECK(!pthread_join(all[i].thread, NULL));
