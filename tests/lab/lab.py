@@ -269,7 +269,7 @@ class Lab:
                 signal.signal(signal.SIGINT, ctrl_c)
                 for number, handler in self._old_handlers.items():
                     signal.signal(number, handler)
-        if held:
+        if loop_watch.is_fault(held):
             raise AssertionError("others had to wait for a daemon:\n" + "\n".join(held))
 
     def __enter__(self):

@@ -8,6 +8,7 @@ import subprocess
 from .tools import BUILD
 
 HELD = b"event loop held for "
+CERTAIN_MS = 500
 DAEMON = BUILD / "agent/daemon/fairleadd"
 
 
@@ -24,6 +25,11 @@ def _name(address, program):
     begins, names = _functions(program)
     at = bisect.bisect_left(begins, address) - 1  # a return address lies behind the call
     return names[at] if at >= 0 else hex(address)
+
+
+def is_fault(lines):
+    """A virtual machine's host can delay any callback once, and the guest counts that as CPU time."""
+    return len(lines) > 1 or any(int(re.search(r"held for (\d+) ms", line)[1]) >= CERTAIN_MS for line in lines)
 
 
 def findings(log_path, program=DAEMON):

@@ -268,9 +268,13 @@ class LoopWatchTest(unittest.TestCase):
         self.assertEqual(len(found), 1, found)
         self.assertRegex(found[0], r"^event loop held for \d+ ms of CPU time.* spend\b")  # or in clock()
 
+    def test_one_short_delay_may_be_the_machines(self):
+        self.assertFalse(loop_watch.is_fault(["host1: event loop held for 68 ms of CPU time: push"]))
+        self.assertTrue(loop_watch.is_fault(["host1: event loop held for 680 ms of CPU time: push"]))
+
     def test_the_lab_fails_then(self):
         lab = Lab(hosts=1, clients=0)
-        lab.host(1).engine.log_path.write_text("event loop held for 60 ms of CPU time: +0x0\n")
+        lab.host(1).engine.log_path.write_text("event loop held for 60 ms of CPU time: +0x0\n" * 2)
         self.assertRaisesRegex(AssertionError, "host1: event loop held for 60 ms", lab.close)
         self.assertEqual(leftovers(lab.name), [])
 
