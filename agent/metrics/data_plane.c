@@ -453,7 +453,7 @@ static void print_verdicts(const struct reading *r)
 {
 	static const char drop[] = "drop_", packets[] = "fairlead_packets_total",
 			  dropped[] = "fairlead_dropped_packets_total";
-	uint64_t counts[LB_DIRECTOR_REASON_END];
+	struct reason_count counts[LB_MORE_REASON_END];
 	const int count = server_list_reasons(r->view, counts);
 
 	if (count < 0)
@@ -463,15 +463,15 @@ static void print_verdicts(const struct reading *r)
 	    "What became of packets, and of sockets that asked for a service, in the words of "
 	    "`fairlead counters`.");
 	for (uint32_t i = 0; i < (uint32_t)count; i++)
-		if (strncmp(lb_reason_name(i), drop, strlen(drop)) != 0)
-			page_count(r->page, packets, counts[i], "verdict",
-				   lb_reason_name(i), NULL);
+		if (strncmp(lb_reason_name(counts[i].reason), drop, strlen(drop)) != 0)
+			page_count(r->page, packets, counts[i].packets, "verdict",
+				   lb_reason_name(counts[i].reason), NULL);
 	page_family(r->page, dropped, PAGE_COUNTER,
 		    "Packets that the mesh dropped, in the words of `fairlead counters`.");
 	for (uint32_t i = 0; i < (uint32_t)count; i++)
-		if (!strncmp(lb_reason_name(i), drop, strlen(drop)))
-			page_count(r->page, dropped, counts[i], "reason",
-				   lb_reason_name(i) + strlen(drop), NULL);
+		if (!strncmp(lb_reason_name(counts[i].reason), drop, strlen(drop)))
+			page_count(r->page, dropped, counts[i].packets, "reason",
+				   lb_reason_name(counts[i].reason) + strlen(drop), NULL);
 }
 
 static void print_driver(const struct reading *r)

@@ -336,8 +336,8 @@ int show_backends(const struct show *s)
 
 int show_counters(const struct show *s)
 {
-	uint64_t packets[LB_DIRECTOR_REASON_END];
-	const int count = server_list_reasons(s->view, packets);
+	struct reason_count counts[LB_MORE_REASON_END];
+	const int count = server_list_reasons(s->view, counts);
 	json_t *all = json_object();
 	bool some = false;
 
@@ -347,13 +347,14 @@ int show_counters(const struct show *s)
 		return 1;
 	}
 	for (uint32_t i = 0; i < (uint32_t)count; i++) {
-		some |= packets[i] != 0;
+		const uint64_t packets = counts[i].packets;
+		const char *name = lb_reason_name(counts[i].reason);
+
+		some |= packets != 0;
 		if (s->json)
-			json_object_set_new(all, lb_reason_name(i),
-					    json_integer((json_int_t)packets[i]));
-		else if (packets[i])
-			printf("%-22s %14" PRIu64 "  %s\n", lb_reason_name(i), packets[i],
-			       lb_reason_help(i));
+			json_object_set_new(all, name, json_integer((json_int_t)packets));
+		else if (packets)
+			printf("%-22s %14" PRIu64 "  %s\n", name, packets, lb_reason_help(counts[i].reason));
 	}
 	if (!some && !s->json)
 		puts("no packet of the mesh has come by yet");

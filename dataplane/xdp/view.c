@@ -172,6 +172,14 @@ int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
 	return err;
 }
 
+int dp_view_more_reasons(const struct dp_view *view, struct lb_more_counters *out)
+{
+	if (view->maps.fd[XDP_MAP_MORE_REASONS] >= 0)
+		return xdp_maps_sum(&view->maps, XDP_MAP_MORE_REASONS, 0, out, sizeof(*out));
+	*out = (struct lb_more_counters){0}; /* the daemon of an earlier release runs */
+	return 0;
+}
+
 int dp_view_backends(const struct dp_view *view, uint32_t first, uint32_t count,
 		     struct lb_backend_counters *out)
 {

@@ -86,7 +86,7 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks', 'status', 'hooks', 'ipsec', 'floods', 'server', 'director_reasons']
+      'ticks', 'status', 'hooks', 'ipsec', 'floods', 'server', 'director_reasons', 'more_reasons']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']

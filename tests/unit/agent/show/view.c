@@ -134,6 +134,14 @@ int __wrap_dp_view_server(const struct dp_view *at, uint32_t id, struct lb_task_
 	return __wrap_dp_view_task(at, id, out);
 }
 
+int __wrap_dp_view_more_reasons(const struct dp_view *at, struct lb_more_counters *out);
+int __wrap_dp_view_more_reasons(const struct dp_view *at, struct lb_more_counters *out)
+{
+	(void)at;
+	*out = view.more_reasons;
+	return 0;
+}
+
 int __wrap_dp_view_director_reasons(const struct dp_view *at, struct lb_director_counters *out);
 int __wrap_dp_view_director_reasons(const struct dp_view *at, struct lb_director_counters *out)
 {

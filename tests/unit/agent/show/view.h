@@ -32,6 +32,7 @@ struct view_bed {
 	int refused; /* what opening it returns */
 	int unread;  /* and reading the counters */
 	struct lb_reason_counters reasons;
+	struct lb_more_counters more_reasons;
 	struct lb_director_counters director_reasons;
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
 	int flows_unmapped; /* what reaching the flow table returns */

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_LB_MORE_REASONS_H
+#define FL_LBTABLES_LB_MORE_REASONS_H
+/*
+ * The reasons that came after the 64 of lb_reason.h, whose pinned counters cannot grow. They have an array of their
+ * own, and numbers behind the director's. Count them with lb_count. New ones go to the end.
+ */
+#include <stdint.h>
+
+#define LB_MORE_REASONS(X)                                                                         \
+	X(VIP_NO_TASK, "vip_no_task", "packet to a virtual IP without a backend: refused")         \
+	/* end of the list */
+
+enum { LB_MORE_REASON_FIRST = 96, LB_MORE_REASONS_MAX = 64 /* a power of two: BPF masks the index */ };
+enum lb_more_reason {
+	LB_MORE_REASON_BEFORE = LB_MORE_REASON_FIRST - 1,
+#define LB_REASON_ENUM(name, text, help) LB_REASON_##name,
+	LB_MORE_REASONS(LB_REASON_ENUM)
+#undef LB_REASON_ENUM
+	    LB_MORE_REASON_END
+};
+_Static_assert(LB_MORE_REASON_END <= LB_MORE_REASON_FIRST + LB_MORE_REASONS_MAX, "");
+
+struct lb_more_counters {
+	uint64_t packets[LB_MORE_REASONS_MAX]; /* by reason less LB_MORE_REASON_FIRST */
+};
+#endif
