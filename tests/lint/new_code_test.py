@@ -4,6 +4,7 @@
 Linters on new code, tests too: on files added since the first release. Those that are older get no pass for their sake.
 """
 import concurrent.futures
+import functools
 import json
 import os
 import pathlib
@@ -16,7 +17,8 @@ BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
 # Folders that have moved since the first release. git misses a rename if the file has also changed much.
 MOVED = {"agent/daemon/": "control/daemon/", "agent/cli/": "control/cli/", "agent/engine/": "control/engine/"}
-BATCH = 12  # files for one clang-tidy
+BATCH = 4  # files for one clang-tidy
+PARTS = 12
 
 
 def run(*words):
@@ -58,24 +60,12 @@ class NewCodeTest(unittest.TestCase):
         return [name for name in self.files if name.endswith(".py") or "python" in interpreter(ROOT / name)]
 
     def check_c(self, part):
-        """In four tests, because the runner gives each three minutes."""
+        """In parts, because the runner gives each three minutes."""
         built = {os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
                  for entry in json.loads((BUILD / "compile_commands.json").read_text())}
         files = [name for name in self.files if name in built]
         self.assertTrue(files)
-        self.assertEqual(tidy(BUILD, files[part::4]), "")
-
-    def test_c_1(self):
-        self.check_c(0)
-
-    def test_c_2(self):
-        self.check_c(1)
-
-    def test_c_3(self):
-        self.check_c(2)
-
-    def test_c_4(self):
-        self.check_c(3)
+        self.assertEqual(tidy(BUILD, files[part::PARTS]), "")
 
     def test_python(self):
         self.assertEqual(run("flake8", *self.python()), "")
@@ -87,6 +77,10 @@ class NewCodeTest(unittest.TestCase):
         """Of what is no test."""
         self.assertEqual(run("env", "MYPYPATH=tests:tests/e2e", "mypy", "--follow-imports=silent", "--disallow-untyped-defs",
                              *(name for name in self.python() if not name.startswith("tests/"))), "")
+
+
+for number in range(PARTS):
+    setattr(NewCodeTest, f"test_c_{number + 1:02}", functools.partialmethod(NewCodeTest.check_c, number))
 
 
 class SelfTest(unittest.TestCase):
