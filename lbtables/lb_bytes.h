@@ -11,7 +11,12 @@
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume little-endian");
 
+/* For tests, which call the decision in many places: a copy for each takes minutes to compile. */
+#ifdef LB_NO_FORCED_INLINE
+#define lb_inline static inline
+#else
 #define lb_inline static inline __attribute__((always_inline))
+#endif
 /* Rare paths: out of line so that they cost the common ones no registers. */
 #ifdef __bpf__
 /* Not static: the verifier then looks at each once and not once per call. Such functions take and

@@ -16,7 +16,7 @@ from .report import Result
 ROOT = pathlib.Path(command.ROOT)
 SOURCES = ROOT / "tests/fuzz"
 SECONDS = int(os.environ.get("FL_FUZZ_SECONDS", 5))
-FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", '-DFL_VERSION="fuzz"', "-fno-strict-aliasing",
+FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", "-DLB_NO_FORCED_INLINE", '-DFL_VERSION="fuzz"', "-fno-strict-aliasing",
          "-fno-sanitize-recover=all"]
 SANITIZERS = "address,undefined"
 # Pure code only, into an archive: the linker takes what a target needs of it.
