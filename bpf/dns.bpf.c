@@ -42,8 +42,9 @@ enum {
 	OWN_ANSWER = 0x8480, /* QR, AA, RA */
 	REPEATED = 0x0110,   /* RD, CD */
 	TYPE_A = 1,
+	TYPE_MX = 15,
+	TYPE_AAAA = 28,
 	TYPE_OPT = 41,
-	TYPE_ANY = 255,
 	CLASS_IN = 1,
 	EDNS_ROOM = 1232,
 	OPT_LENGTH = 11,
@@ -256,7 +257,9 @@ static __always_inline int answer(struct __sk_buff *skb, const struct fl_dns_tas
 	if (data + QUESTION > end)
 		return FOR_AGENT;
 	m = *(const struct message *)(data + ETH_LENGTH);
-	if (!read_question(skb, &m, &asked) || asked.type == TYPE_ANY)
+	if (!read_question(skb, &m, &asked))
+		return FOR_AGENT;
+	if (asked.type != TYPE_A && asked.type != TYPE_AAAA && asked.type != TYPE_MX)
 		return FOR_AGENT;
 	name = find(task, &asked.key);
 	return name && name->count <= FL_DNS_ADDRESSES ? reply(skb, &m, &asked, name) : FOR_AGENT;

@@ -40,34 +40,25 @@ static void add_addresses(struct dns_reply *reply, const struct in_addr *address
 		dns_reply_add(reply, ns_t_a, DNS_OWN_TTL_S, &addresses[i], sizeof(addresses[i]));
 }
 
-/* What it is called, or that it is called nothing: addresses of overlay networks mean nothing to
- * other servers. */
 static bool answer_reverse(struct zone *zone, const struct asker *asker, const char *name,
-			   struct dns_reply *reply, int *error)
+			   struct dns_reply *reply)
 {
-	const uint16_t type = reply->question->type;
 	char own[NS_MAXDNAME];
 	uint8_t data[NS_MAXCDNAME];
 	struct in_addr address;
 	int size;
 
-	if (!read_reverse(name, &address))
+	if (!read_reverse(name, &address) || !zone_find_address(zone, &asker->networks, address, own))
 		return false;
-	if (!zone_find_address(zone, &asker->networks, address, own)) {
-		if (!zone_has_subnet(zone, &asker->networks, address))
-			return false;
-		*error = ns_r_nxdomain;
-		return true;
-	}
 	size = dn_comp(own, data, sizeof(data), NULL, NULL);
-	if (size > 0 && (type == ns_t_ptr || type == ns_t_any))
+	if (size > 0)
 		dns_reply_add(reply, ns_t_ptr, DNS_OWN_TTL_S, data, (uint16_t)size);
 	return true;
 }
 
 /* "web", and "web.app" for the one on the network app, whatever another network calls web. */
-static int find_here(struct zone *zone, const struct asker *asker, char *name, struct in_addr *out,
-		     uint32_t room)
+static int find(struct zone *zone, const struct asker *asker, char *name, struct in_addr *out,
+		uint32_t room)
 {
 	int count = zone_find(zone, &asker->networks, name, out, room);
 
@@ -86,31 +77,12 @@ static int find_here(struct zone *zone, const struct asker *asker, char *name, s
 	return count;
 }
 
-/* The name as it is, then without a search domain: a resolver asks for web.example.com before web
- * if that is how its options are. */
-static int find(struct zone *zone, const struct asker *asker, char *name, struct in_addr *out,
-		uint32_t room)
-{
-	int count = find_here(zone, asker, name, out, room);
-
-	for (const char *const *domain = asker->search; domain && *domain && count < 0; domain++) {
-		size_t length;
-
-		if (!ends_with(name, *domain, &length) || length < 2 || name[length - 1] != '.')
-			continue;
-		name[length - 1] = 0;
-		count = find_here(zone, asker, name, out, room);
-		name[length - 1] = '.';
-	}
-	return count;
-}
-
-/* Known names have addresses of IPv4 alone. All else about them is "no data", and nobody else is
- * asked. */
+/* Known names have IPv4 addresses alone. An empty answer for MX makes a mailer use them (RFC 5321
+ * section 5.1). */
 static bool answer_name(struct zone *zone, const struct asker *asker, char *name,
 			struct dns_reply *reply)
 {
-	const bool wanted = reply->question->type == ns_t_a || reply->question->type == ns_t_any;
+	const bool wanted = reply->question->type == ns_t_a;
 	struct in_addr addresses[DNS_ADDRESSES_MAX];
 	const int count = find(zone, asker, name, addresses, wanted ? DNS_ADDRESSES_MAX : 0);
 
@@ -121,11 +93,28 @@ static bool answer_name(struct zone *zone, const struct asker *asker, char *name
 	return true;
 }
 
+/* The types that Docker answers. The site's servers get all others, such as the TXT and SOA queries
+ * of an ACME client for a public name that is also an alias. bpf/dns.bpf.c has the same list. */
+static bool answer_own(struct zone *zone, const struct asker *asker, char *name,
+		       struct dns_reply *reply)
+{
+	switch (reply->question->type) {
+	case ns_t_a:
+	case ns_t_aaaa:
+	case ns_t_mx:
+		return answer_name(zone, asker, name, reply);
+	case ns_t_ptr:
+		return answer_reverse(zone, asker, name, reply);
+	default:
+		return false;
+	}
+}
+
 enum dns_verdict dns_answer(struct zone *zone, const struct asker *asker, const uint8_t *message,
 			    size_t size, bool udp, struct dns_question *question, uint8_t *bytes,
 			    size_t *room)
 {
-	int error = dns_question_read(message, size, question);
+	const int error = dns_question_read(message, size, question);
 	struct dns_reply reply;
 	char name[NS_MAXDNAME];
 	bool own = false;
@@ -136,9 +125,7 @@ enum dns_verdict dns_answer(struct zone *zone, const struct asker *asker, const 
 			udp && question->room < *room ? question->room : *room);
 	if (!error) {
 		dns_question_name(question, name);
-		own = question->class == ns_c_in &&
-		      (answer_reverse(zone, asker, name, &reply, &error) ||
-		       answer_name(zone, asker, name, &reply));
+		own = question->class == ns_c_in && answer_own(zone, asker, name, &reply);
 		if (!own)
 			return DNS_ASK_OTHERS;
 	}

@@ -23,8 +23,6 @@ struct asker {
 	struct zone_networks networks;
 	/* Of each, in lower case, for web.NETWORK; NULL: they have none. */
 	const char *const *network_names;
-	const char *const *search; /* domains that its resolver may put behind a name, in lower
-				      case; ends with NULL */
 };
 
 enum dns_verdict {

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/dns/cache.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUCKETS = 4096 };
+enum { BUCKETS = 4096, ADDITIONALS = 10 /* the offset of their count in a message */ };
 
 struct kept {
-	struct kept *next;          /* in its bucket */
-	struct kept *newer, *older; /* by when it was asked for */
+	struct kept *next; /* in its bucket */
+	struct fair_item item;
 	uint64_t upstream, since, until;
 	uint32_t hash;
 	uint16_t key_size;
@@ -19,49 +18,9 @@ struct kept {
 
 struct cache {
 	struct kept *buckets[BUCKETS];
-	struct kept *newest, *oldest;
-	size_t bytes;
+	struct fair_pool bytes;
+	struct fair_holder ended;
 };
-
-struct key {
-	uint8_t bytes[DNS_ASKED_MAX + 1];
-	uint16_t size;
-	uint32_t hash;
-};
-
-static struct key key_of(uint64_t upstream, const struct dns_question *question)
-{
-	struct key key = {.size = (uint16_t)(question->asked_size + 1),
-			  .hash = (uint32_t)(upstream * 0x9e3779b97f4a7c15 >> 32)};
-
-	for (uint16_t i = 0; i < question->asked_size; i++)
-		key.bytes[i] = (uint8_t)tolower(question->asked[i]);
-	/* Type and class as they are. */
-	memcpy(key.bytes + question->asked_size - 4, question->asked + question->asked_size - 4, 4);
-	key.bytes[question->asked_size] = (uint8_t)(question->dnssec | question->unchecked << 1);
-	for (uint16_t i = 0; i < key.size; i++)
-		key.hash = (key.hash ^ key.bytes[i]) * 0x01000193;
-	return key;
-}
-
-static void unlink_age(struct cache *cache, struct kept *kept)
-{
-	*(kept->newer ? &kept->newer->older : &cache->newest) = kept->older;
-	*(kept->older ? &kept->older->newer : &cache->oldest) = kept->newer;
-}
-
-static void link_newest(struct cache *cache, struct kept *kept)
-{
-	kept->newer = NULL;
-	kept->older = cache->newest;
-	*(cache->newest ? &cache->newest->newer : &cache->oldest) = kept;
-	cache->newest = kept;
-}
-
-static size_t bytes_of(const struct kept *kept)
-{
-	return sizeof(*kept) + kept->key_size + kept->size;
-}
 
 static void drop(struct cache *cache, struct kept *kept)
 {
@@ -70,17 +29,22 @@ static void drop(struct cache *cache, struct kept *kept)
 	while (*at != kept)
 		at = &(*at)->next;
 	*at = kept->next;
-	unlink_age(cache, kept);
-	cache->bytes -= bytes_of(kept);
+	fair_remove(&kept->item);
 	free(kept);
 }
 
-static struct kept *find(const struct cache *cache, uint64_t upstream, const struct key *key)
+static void shrink(struct cache *cache, size_t bytes_max)
+{
+	while (cache->bytes.used > bytes_max)
+		drop(cache, LIST_ENTRY(fair_oldest(fair_largest(&cache->bytes)), struct kept, item));
+}
+
+static struct kept *find(const struct cache *cache, const struct dns_key *key)
 {
 	struct kept *kept = cache->buckets[key->hash % BUCKETS];
 
 	while (kept &&
-	       (kept->hash != key->hash || kept->upstream != upstream ||
+	       (kept->hash != key->hash || kept->upstream != key->upstream ||
 		kept->key_size != key->size || memcmp(kept->bytes, key->bytes, key->size) != 0))
 		kept = kept->next;
 	return kept;
@@ -88,26 +52,49 @@ static struct kept *find(const struct cache *cache, uint64_t upstream, const str
 
 struct cache *cache_open(void)
 {
-	return calloc(1, sizeof(struct cache));
+	struct cache *cache = calloc(1, sizeof(*cache));
+
+	if (!cache)
+		return NULL;
+	fair_pool_init(&cache->bytes);
+	cache_join(cache, &cache->ended);
+	return cache;
 }
 
 void cache_close(struct cache *cache)
 {
-	while (cache && cache->oldest)
-		drop(cache, cache->oldest);
+	if (cache)
+		shrink(cache, 0);
 	free(cache);
 }
 
-void cache_add(struct cache *cache, uint64_t upstream, const struct dns_question *question,
-	       const uint8_t *answer, size_t size, uint64_t now)
+void cache_join(struct cache *cache, struct fair_holder *holder)
+{
+	fair_holder_init(holder, &cache->bytes);
+}
+
+void cache_leave(struct cache *cache, struct fair_holder *holder)
+{
+	struct fair_item *item;
+
+	while ((item = fair_oldest(holder))) {
+		fair_remove(item);
+		fair_add(&cache->ended, item, item->size);
+	}
+}
+
+void cache_add(struct cache *cache, struct fair_holder *holder, uint64_t upstream,
+	       const struct dns_question *question, const uint8_t *answer, size_t size, uint64_t now)
 {
 	const uint32_t lifetime = dns_answer_lifetime(answer, size);
-	const struct key key = key_of(upstream, question);
-	struct kept *kept = find(cache, upstream, &key);
+	const size_t related = lifetime ? dns_answer_related_size(answer, size) : 0;
+	const struct dns_key key = dns_key_of(upstream, question);
+	const size_t bytes = sizeof(struct kept) + key.size + related;
+	struct kept *kept = find(cache, &key);
 
 	if (kept)
 		drop(cache, kept);
-	kept = lifetime ? malloc(sizeof(*kept) + key.size + size) : NULL;
+	kept = related ? malloc(bytes) : NULL;
 	if (!kept)
 		return;
 	*kept = (struct kept){
@@ -117,22 +104,21 @@ void cache_add(struct cache *cache, uint64_t upstream, const struct dns_question
 	    .until = now + lifetime,
 	    .hash = key.hash,
 	    .key_size = key.size,
-	    .size = size,
+	    .size = related,
 	};
 	memcpy(kept->bytes, key.bytes, key.size);
-	memcpy(kept->bytes + key.size, answer, size);
+	memcpy(kept->bytes + key.size, answer, related);
+	memset(kept->bytes + key.size + ADDITIONALS, 0, sizeof(uint16_t));
 	cache->buckets[key.hash % BUCKETS] = kept;
-	link_newest(cache, kept);
-	cache->bytes += bytes_of(kept);
-	while (cache->bytes > DNS_CACHE_BYTES_MAX)
-		drop(cache, cache->oldest);
+	fair_add(holder ? holder : &cache->ended, &kept->item, bytes);
+	shrink(cache, DNS_CACHE_BYTES_MAX);
 }
 
 size_t cache_find(struct cache *cache, uint64_t upstream, const struct dns_question *question,
 		  uint64_t now, uint8_t *bytes, size_t room)
 {
-	const struct key key = key_of(upstream, question);
-	struct kept *kept = find(cache, upstream, &key);
+	const struct dns_key key = dns_key_of(upstream, question);
+	struct kept *kept = find(cache, &key);
 
 	if (!kept)
 		return 0;
@@ -140,13 +126,12 @@ size_t cache_find(struct cache *cache, uint64_t upstream, const struct dns_quest
 		drop(cache, kept);
 		return 0;
 	}
-	unlink_age(cache, kept);
-	link_newest(cache, kept);
+	fair_touch(&kept->item);
 	return dns_answer_relay(kept->bytes + key.size, kept->size, (uint32_t)(now - kept->since),
 				question, bytes, room);
 }
 
 size_t cache_bytes(const struct cache *cache)
 {
-	return cache->bytes;
+	return cache->bytes.used;
 }

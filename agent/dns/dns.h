@@ -24,6 +24,9 @@ int dns_open(const char *pin_dir, struct dns **out, struct error *error);
  */
 void dns_close(struct dns *dns);
 
+/* Before the first dns_add_task. The server's thread calls said with each line for the log. */
+void dns_set_log(struct dns *dns, void (*said)(void *context, const char *line), void *context);
+
 /* The names that there are from now on. Copied; costs what has changed, and a look at each. One
  * call at a time. 0, or -ENOMEM, and they are as they were. */
 int dns_set_overlay(struct dns *dns, const struct dp_overlay *overlay);
@@ -34,12 +37,9 @@ struct dns_task {
 	const uint32_t *vnis;   /* its networks: the first that has a name wins */
 	uint32_t vni_count;
 	const char *const *network_names; /* of each, in the same order; "": none. NULL: of none */
-	/* Lists that end with NULL, or NULL. Servers: addresses, as --dns has them; none: the
-	 * node's own. */
+	/* Addresses, as --dns has them, ending with NULL. NULL or empty: the node's servers. */
 	const char *const *servers;
-	const char *const *search;
-	bool internal; /* all its networks are: nobody outside is asked for it, and it gets SERVFAIL
-			  at once, as with Docker */
+	bool internal; /* all its networks are: as with Docker, it reaches only servers on them */
 };
 
 /* Questions that came to the agent, by who answered; the kernel has its own (dp_dns_read_counters). */

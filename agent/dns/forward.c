@@ -1,72 +1,94 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* Questions about names that are not ours go to the task's servers, or to the node's. */
-#include <arpa/inet.h>
+/*
+ * Questions about names that are not ours go to the task's servers, or to the node's.
+ *
+ * Equal questions to the same servers share one lookup, because each further query under way would
+ * give a forged answer another chance (RFC 5452 section 5). A lookup ends with its last waiter.
+ */
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/dns/lookup.h"
 #include "agent/dns/resolver.h"
 #include "agent/dns/server.h"
 
 enum { NODE_SERVERS_MS = 2000 };
 
-struct forward {
-	struct forward *next, **at;
+struct pending {
+	struct list bucket, waiters;
 	struct dns *dns;
-	struct client client; /* listener NULL: gone */
-	struct dns_question question;
-	struct upstream *upstream;
+	struct dns_key key;
+	struct lookup *lookup; /* NULL: it has ended, and the waiters are getting their replies */
 };
 
-/* -- whom to ask --------------------------------------------------------------------------- */
+struct waiter {
+	struct fair_item item;
+	struct list entry;
+	struct pending *pending;
+	struct client client;
+	struct dns_question question;
+};
+
+/* -- the servers --------------------------------------------------------------------------- */
+static struct upstream *open_upstream(struct dns *dns, const struct upstream_list *list,
+				      unsigned int inside, int task_socket)
+{
+	return upstream_open(&(struct upstream){.loop = &dns->loop,
+						.log = dns->log,
+						.id = ++dns->upstreams,
+						.list = *list,
+						.inside = inside},
+			     task_socket);
+}
+
 /* The node's file changes with its networks, while tasks run. From the node's namespace servers on
- * its loopback (systemd-resolved, dnsmasq) can be asked. */
+ * its loopback (systemd-resolved, dnsmasq) and its link-local ones can be asked. */
 static struct upstream *node_upstream(struct dns *dns)
 {
 	struct node_servers *node = &dns->node;
 	const uint64_t now = uv_now(&dns->loop);
 	struct text_pool texts = {0};
+	struct upstream_list list;
 	struct resolver resolver;
-	const char *servers;
 
 	if (node->upstream && now - node->read_ms < NODE_SERVERS_MS)
 		return node->upstream;
-	resolver_of_node(true, &texts, &resolver);
-	servers = server_list(resolver.nameservers, &texts);
 	node->read_ms = now;
-	if (!texts.failed && (!node->upstream || !upstream_is_for(node->upstream, servers))) {
-		struct upstream *upstream =
-		    upstream_open(&dns->loop, servers, ++dns->upstreams, -1);
+	resolver_of_node(true, &texts, &resolver);
+	resolver_report(&resolver, &node->reported, dns->log.said, dns->log.context);
+	upstream_list_read(resolver.nameservers, &list);
+	if (!texts.failed && (!node->upstream || !upstream_is_for(node->upstream, &list, 0))) {
+		struct upstream *upstream = open_upstream(dns, &list, 0, -1);
 
-		if (upstream && node->upstream)
+		if (upstream) {
 			upstream_release(node->upstream);
-		node->upstream = upstream ? upstream : node->upstream;
+			node->upstream = upstream;
+		}
 	}
 	text_pool_release(&texts);
 	return node->upstream;
 }
 
-/* A server that is a task itself, or a service's virtual IP, is reached from the task's own
- * networks alone. */
-static bool is_on_networks(const struct listener *listener)
+/* A loopback address that a service names is the task's own. A server that is a task, or a virtual
+ * IP, is reachable only from the task's networks. A task on internal networks asks all its servers
+ * from there, and so reaches none outside. */
+static unsigned int servers_inside(const struct listener *listener)
 {
-	const char *server = listener->servers;
+	unsigned int inside = 0;
 
-	while (*server) {
-		const size_t length = strcspn(server, ",");
-		char text[INET_ADDRSTRLEN] = "";
-		struct in_addr address;
+	for (unsigned int i = 0; i < listener->servers.count; i++) {
+		const struct server_address *server = &listener->servers.servers[i];
 
-		if (length < sizeof(text))
-			memcpy(text, server, length);
-		if (inet_pton(AF_INET, text, &address) == 1 &&
-		    zone_has_subnet(listener->dns->zone, &listener->asker.networks, address))
-			return true;
-		server += length + (server[length] == ',');
+		if (listener->internal || server->is_loopback ||
+		    (server->any.sa_family == AF_INET &&
+		     zone_has_subnet(listener->dns->zone, &listener->asker.networks,
+				     server->v4.sin_addr)))
+			inside |= 1U << i;
 	}
-	return false;
+	return inside;
 }
 
-/* Tasks of a service have the same servers: they share what is known of them. */
+/* Tasks with the same outside servers share their health, their lookups and their cached answers. */
 static struct upstream *find_shared(struct listener *listener)
 {
 	struct dns *dns = listener->dns;
@@ -74,7 +96,7 @@ static struct upstream *find_shared(struct listener *listener)
 
 	pthread_mutex_lock(&dns->lock);
 	for (const struct listener *l = dns->listeners; l && !found; l = l->next)
-		if (l->upstream && upstream_is_for(l->upstream, listener->servers))
+		if (l->upstream && upstream_is_for(l->upstream, &listener->servers, 0))
 			found = upstream_keep(l->upstream);
 	pthread_mutex_unlock(&dns->lock);
 	return found;
@@ -83,20 +105,25 @@ static struct upstream *find_shared(struct listener *listener)
 /* Its networks may be heard of after its first question. */
 static struct upstream *task_upstream(struct listener *listener)
 {
-	struct dns *dns = listener->dns;
-	const bool inside = is_on_networks(listener);
+	const unsigned int inside = servers_inside(listener);
 
-	if (listener->upstream) {
-		if (upstream_is_for(listener->upstream, listener->servers) != inside)
-			return listener->upstream;
-		upstream_release(listener->upstream);
-		listener->upstream = NULL;
-	}
+	if (listener->upstream && listener->upstream->inside == inside)
+		return listener->upstream;
+	upstream_release(listener->upstream);
+	listener->upstream = NULL;
 	listener->upstream = inside ? NULL : find_shared(listener);
 	if (!listener->upstream)
-		listener->upstream = upstream_open(&dns->loop, listener->servers, ++dns->upstreams,
-						   inside ? listener->udp_fd : -1);
+		listener->upstream =
+		    open_upstream(listener->dns, &listener->servers, inside, listener->udp_fd);
 	return listener->upstream;
+}
+
+/* NULL: the task may ask none. */
+static struct upstream *upstream_of(struct listener *listener)
+{
+	if (listener->servers.count)
+		return task_upstream(listener);
+	return listener->internal ? NULL : node_upstream(listener->dns);
 }
 
 /* -- questions under way ------------------------------------------------------------------- */
@@ -116,90 +143,135 @@ static void reply(const struct client *client, const struct dns_question *questi
 	client_reply(client, dns->reply, length);
 }
 
-static void unlink_forward(struct forward *f)
+static void unlink_waiter(struct waiter *waiter)
 {
-	*f->at = f->next;
-	if (f->next)
-		f->next->at = f->at;
-	f->dns->under_way--;
-	if (f->client.listener)
-		f->client.listener->under_way--;
+	struct pending *pending = waiter->pending;
+
+	fair_remove(&waiter->item);
+	list_remove(&waiter->entry);
+	if (!pending->lookup || !list_is_empty(&pending->waiters))
+		return;
+	lookup_cancel(pending->lookup);
+	list_remove(&pending->bucket);
+	free(pending);
+}
+
+/* Unlink first: a reply may close a connection, which drops that connection's waiters. */
+static void answer_waiter(struct waiter *waiter, const uint8_t *answer, size_t size)
+{
+	unlink_waiter(waiter);
+	reply(&waiter->client, &waiter->question, answer, size);
+	free(waiter);
+}
+
+static struct waiter *first_waiter(const struct pending *pending)
+{
+	return LIST_ENTRY(pending->waiters.next, struct waiter, entry);
 }
 
 static void answered(void *context, const uint8_t *answer, size_t size)
 {
-	struct forward *f = context;
+	struct pending *pending = context;
+	struct dns *dns = pending->dns;
+	const struct waiter *first = first_waiter(pending);
 
+	pending->lookup = NULL;
+	list_remove(&pending->bucket);
 	if (answer)
-		cache_add(f->dns->cache, upstream_id(f->upstream), &f->question, answer, size,
-			  uv_now(&f->dns->loop) / 1000);
-	unlink_forward(f);
-	if (f->client.listener)
-		reply(&f->client, &f->question, answer, size);
-	upstream_release(f->upstream);
-	free(f);
+		cache_add(dns->cache, &first->client.listener->cached, pending->key.upstream,
+			  &first->question, answer, size, uv_now(&dns->loop) / 1000);
+	while (!list_is_empty(&pending->waiters))
+		answer_waiter(first_waiter(pending), answer, size);
+	free(pending);
 }
 
-static struct forward *begin(struct dns *dns, const struct client *client,
-			     const struct dns_question *question, struct upstream *upstream)
+/* The lookup that is under way for this question, or a new one; NULL: none could start. */
+static struct pending *join(struct dns *dns, struct upstream *upstream,
+			    const struct dns_question *question)
 {
-	struct forward *f =
-	    dns->under_way < UNDER_WAY_MAX && client->listener->under_way < UNDER_WAY_TASK_MAX
-		? malloc(sizeof(*f))
-		: NULL;
+	const struct dns_key key = dns_key_of(upstream->id, question);
+	struct list *bucket = &dns->pending[key.hash % PENDING_BUCKETS];
+	struct pending *pending;
 
-	if (!f)
+	for (struct list *at = bucket->next; at != bucket; at = at->next)
+		if (dns_key_equals(&LIST_ENTRY(at, struct pending, bucket)->key, &key))
+			return LIST_ENTRY(at, struct pending, bucket);
+	pending = malloc(sizeof(*pending));
+	if (!pending)
 		return NULL;
-	*f = (struct forward){.next = dns->forwards,
-			      .at = &dns->forwards,
-			      .dns = dns,
-			      .client = *client,
-			      .question = *question,
-			      .upstream = upstream_keep(upstream)};
-	if (f->next)
-		f->next->at = &f->next;
-	dns->forwards = f;
-	dns->under_way++;
-	client->listener->under_way++;
-	return f;
+	*pending = (struct pending){
+	    .dns = dns, .key = key, .lookup = lookup_start(upstream, question, answered, pending)};
+	if (!pending->lookup) {
+		free(pending);
+		return NULL;
+	}
+	list_init(&pending->waiters);
+	list_append(bucket, &pending->bucket);
+	return pending;
+}
+
+/* On a full node, the oldest question of the task with most fails in favour of this task's. */
+static bool make_room(struct listener *listener)
+{
+	struct dns *dns = listener->dns;
+	struct fair_holder *largest;
+
+	if (listener->waiting.used >= UNDER_WAY_TASK_MAX)
+		return false;
+	if (dns->waiting.used < dns->under_way_max)
+		return true;
+	largest = fair_largest(&dns->waiting);
+	if (largest->used <= listener->waiting.used + 1)
+		return false;
+	answer_waiter(LIST_ENTRY(fair_oldest(largest), struct waiter, item), NULL, 0);
+	return true;
+}
+
+static bool wait_for_answer(const struct client *client, const struct dns_question *question,
+			    struct upstream *upstream)
+{
+	struct listener *listener = client->listener;
+	struct waiter *waiter = make_room(listener) ? malloc(sizeof(*waiter)) : NULL;
+	struct pending *pending = waiter ? join(listener->dns, upstream, question) : NULL;
+
+	if (!pending) {
+		free(waiter);
+		return false;
+	}
+	*waiter = (struct waiter){.pending = pending, .client = *client, .question = *question};
+	list_append(&pending->waiters, &waiter->entry);
+	fair_add(&listener->waiting, &waiter->item, 1);
+	return true;
 }
 
 void forward(const struct client *client, const struct dns_question *question)
 {
-	struct listener *listener = client->listener;
-	struct dns *dns = listener->dns;
-	struct upstream *upstream =
-	    listener->servers ? task_upstream(listener) : node_upstream(dns);
+	struct dns *dns = client->listener->dns;
+	struct upstream *upstream = upstream_of(client->listener);
 	const size_t room = client->stream ? UINT16_MAX : question->room;
-	struct forward *f;
-	size_t size;
+	const size_t size = upstream ? cache_find(dns->cache, upstream->id, question,
+						  uv_now(&dns->loop) / 1000, dns->reply, room)
+				     : 0;
 
-	size = upstream ? cache_find(dns->cache, upstream_id(upstream), question,
-				     uv_now(&dns->loop) / 1000, dns->reply, room)
-			: 0;
 	if (size) {
 		dns_count(&dns->counters.cached);
 		client_reply(client, dns->reply, size);
-		return;
-	}
-	f = upstream ? begin(dns, client, question, upstream) : NULL;
-	if (f)
-		upstream_ask(upstream, question, answered, f);
-	else
+	} else if (!upstream || !wait_for_answer(client, question, upstream)) {
 		reply(client, question, NULL, 0);
+	}
 }
 
-void forward_forget(struct dns *dns, const struct listener *listener, const struct stream *stream)
+void forward_forget(struct listener *listener, const struct stream *stream)
 {
-	for (struct forward *f = dns->forwards; f; f = f->next)
-		if (f->client.listener == listener && (!stream || f->client.stream == stream)) {
-			f->client.listener->under_way--;
-			f->client.listener = NULL;
-		}
-}
+	struct list *items = &listener->waiting.items, *next;
 
-void forward_cancel(struct dns *dns)
-{
-	while (dns->forwards)
-		upstream_cancel(dns->forwards->upstream);
+	for (struct list *at = items->next; at != items; at = next) {
+		struct waiter *waiter = LIST_ENTRY(at, struct waiter, item.entry);
+
+		next = at->next;
+		if (stream && waiter->client.stream != stream)
+			continue;
+		unlink_waiter(waiter);
+		free(waiter);
+	}
 }

@@ -5,16 +5,6 @@
 
 #include "agent/dns/server.h"
 
-static void reply_fails(const struct client *client, const struct dns_question *question)
-{
-	struct dns *dns = client->listener->dns;
-	struct dns_reply reply;
-
-	dns_count(&dns->counters.failed);
-	dns_reply_begin(&reply, question, dns->reply, sizeof(dns->reply));
-	client_reply(client, dns->reply, dns_reply_end(&reply, ns_r_servfail, false));
-}
-
 void client_asks(const struct client *client, const uint8_t *message, size_t size)
 {
 	struct listener *listener = client->listener;
@@ -31,10 +21,7 @@ void client_asks(const struct client *client, const uint8_t *message, size_t siz
 		client_reply(client, dns->reply, room);
 		return;
 	case DNS_ASK_OTHERS:
-		if (listener->internal)
-			reply_fails(client, &question);
-		else
-			forward(client, &question);
+		forward(client, &question);
 	}
 }
 
@@ -103,9 +90,9 @@ void listener_end(struct loop_item *item)
 	struct listener *listener =
 	    (struct listener *)((char *)item - offsetof(struct listener, end));
 
-	forward_forget(listener->dns, listener, NULL);
-	if (listener->upstream)
-		upstream_release(listener->upstream);
+	forward_forget(listener, NULL);
+	cache_leave(listener->dns->cache, &listener->cached);
+	upstream_release(listener->upstream);
 	streams_close(listener);
 	uv_close((uv_handle_t *)&listener->udp, closed);
 	uv_close((uv_handle_t *)&listener->tcp, closed);

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 /* The header's flags, RFC 1035 section 4.1.1 and RFC 4035 section 3.2. */
 enum {
@@ -18,6 +19,8 @@ enum {
 	NAME_IS_ASKED = 0xc000 | NS_HFIXEDSZ,
 	LIFETIME_MAX_S = 3600,
 	NEGATIVE_MAX_S = 60,
+	OPCODE = 0x7800,
+	ALIASES_MAX = 16, /* in a chain of CNAME records */
 };
 /* Offsets. */
 enum { ID = 0, FLAGS = 2, QUESTIONS = 4, ANSWERS = 6, AUTHORITIES = 8, ADDITIONALS = 10 };
@@ -118,6 +121,27 @@ void dns_question_name(const struct dns_question *question, char name[NS_MAXDNAM
 		*name = 0;
 	for (char *c = name; *c; c++)
 		*c = (char)tolower((unsigned char)*c);
+}
+
+struct dns_key dns_key_of(uint64_t upstream, const struct dns_question *question)
+{
+	const uint16_t name_size = (uint16_t)(question->asked_size - NS_QFIXEDSZ);
+	struct dns_key key = {.upstream = upstream,
+			      .hash = (uint32_t)(upstream * 0x9e3779b97f4a7c15 >> 32),
+			      .size = (uint16_t)(question->asked_size + 1)};
+
+	for (uint16_t i = 0; i < name_size; i++)
+		key.bytes[i] = (uint8_t)tolower(question->asked[i]);
+	memcpy(key.bytes + name_size, question->asked + name_size, NS_QFIXEDSZ);
+	key.bytes[question->asked_size] = (uint8_t)(question->dnssec | question->unchecked << 1);
+	for (uint16_t i = 0; i < key.size; i++)
+		key.hash = (key.hash ^ key.bytes[i]) * 0x01000193;
+	return key;
+}
+
+bool dns_key_equals(const struct dns_key *a, const struct dns_key *b)
+{
+	return a->upstream == b->upstream && a->size == b->size && !memcmp(a->bytes, b->bytes, a->size);
 }
 
 size_t dns_question_write(const struct dns_question *question, uint16_t id, bool edns,
@@ -249,13 +273,95 @@ static bool is_answer_to(const uint8_t *answer, size_t size, const struct dns_qu
 {
 	const uint16_t length = asked_size(answer, size);
 
-	if (length != question->asked_size)
+	if (get16(answer + QUESTIONS) != 1 || !length || length != question->asked_size)
 		return false;
-	for (uint16_t i = 0; i < length;
-	     i++) /* lengths are below the letters; type and class are no letters */
+	for (uint16_t i = 0; i < length - NS_QFIXEDSZ; i++) /* lengths are below the letters */
 		if (tolower(answer[NS_HFIXEDSZ + i]) != tolower(question->asked[i]))
 			return false;
-	return true;
+	return !memcmp(answer + NS_HFIXEDSZ + length - NS_QFIXEDSZ,
+		       question->asked + length - NS_QFIXEDSZ, NS_QFIXEDSZ);
+}
+
+int dns_answer_code(const uint8_t *answer)
+{
+	return get16(answer + FLAGS) & RCODE;
+}
+
+bool dns_answer_matches(const uint8_t *answer, size_t size, const struct dns_question *question,
+			uint16_t id)
+{
+	ns_msg parsed;
+	int code;
+
+	if (size < NS_HFIXEDSZ || get16(answer + ID) != id ||
+	    (get16(answer + FLAGS) & (QR | OPCODE)) != QR)
+		return false;
+	code = dns_answer_code(answer);
+	if (!get16(answer + QUESTIONS))
+		return code == ns_r_formerr || code == ns_r_servfail || code == ns_r_notimpl ||
+		       code == ns_r_refused;
+	return is_answer_to(answer, size, question) &&
+	       (get16(answer + FLAGS) & TC || ns_initparse(answer, (int)size, &parsed) == 0);
+}
+
+/* The question's name, and the names that CNAME records have led to. */
+struct chain {
+	unsigned int count;
+	char names[1 + ALIASES_MAX][NS_MAXDNAME];
+};
+
+/* Names as libc prints them: no dot at the end, and "." for the root. */
+static bool is_in_zone(const char *name, const char *zone)
+{
+	const size_t length = strlen(name), zone_length = strlen(zone);
+
+	if (!strcmp(zone, ".") || !strcasecmp(name, zone))
+		return true;
+	return length > zone_length && name[length - zone_length - 1] == '.' &&
+	       !strcasecmp(name + length - zone_length, zone);
+}
+
+static bool is_related(const struct chain *chain, ns_sect section, const ns_rr *record)
+{
+	const int type = (int)ns_rr_type(*record);
+	const bool of_zone = section == ns_s_ns || type == ns_t_dname || type == ns_t_rrsig;
+
+	/* A proof that a name does not exist is about its neighbours; the task validates it. */
+	if (section == ns_s_ns && (type == ns_t_nsec || type == ns_t_nsec3 || type == ns_t_rrsig))
+		return true;
+	for (unsigned int i = 0; i < chain->count; i++)
+		if (of_zone ? is_in_zone(chain->names[i], ns_rr_name(*record))
+			    : !strcasecmp(chain->names[i], ns_rr_name(*record)))
+			return true;
+	return false;
+}
+
+size_t dns_answer_related_size(const uint8_t *answer, size_t size)
+{
+	size_t end = NS_HFIXEDSZ + asked_size(answer, size);
+	struct chain chain;
+	ns_msg parsed;
+	ns_rr record;
+
+	if (ns_initparse(answer, (int)size, &parsed) < 0 || ns_msg_count(parsed, ns_s_qd) != 1 ||
+	    end == NS_HFIXEDSZ || ns_parserr(&parsed, ns_s_qd, 0, &record) < 0)
+		return 0;
+	chain.count = 1;
+	memcpy(chain.names[0], record.name, sizeof(record.name));
+	for (size_t s = 0; sections[s] != ns_s_ar; s++)
+		for (int i = 0; i < ns_msg_count(parsed, sections[s]); i++) {
+			if (ns_parserr(&parsed, sections[s], i, &record) < 0 ||
+			    !is_related(&chain, sections[s], &record))
+				return 0;
+			end = (size_t)(ns_rr_rdata(record) + ns_rr_rdlen(record) - answer);
+			if (sections[s] != ns_s_an || ns_rr_type(record) != ns_t_cname)
+				continue;
+			if (chain.count > ALIASES_MAX ||
+			    ns_name_uncompress(answer, answer + size, ns_rr_rdata(record),
+					       chain.names[chain.count++], NS_MAXDNAME) < 0)
+				return 0;
+		}
+	return end;
 }
 
 struct relay {

@@ -16,6 +16,7 @@ enum {
 	DNS_UDP_ROOM_MAX = 16 << 10, /* the loopback interface carries more than networks do */
 	DNS_ASKED_MAX = NS_MAXCDNAME + 4,
 	DNS_SILENCE = -1,
+	DNS_TRUNCATED = 0x02, /* TC, in a message's third byte */
 };
 
 struct dns_question {
@@ -35,6 +36,16 @@ struct dns_question {
 int dns_question_read(const uint8_t *message, size_t size, struct dns_question *out);
 /* In lower case, without a dot at the end. */
 void dns_question_name(const struct dns_question *question, char name[NS_MAXDNAME]);
+
+/* Equal for questions that may share an answer: same servers, name, type, class and DNSSEC flags. */
+struct dns_key {
+	uint64_t upstream;
+	uint32_t hash;
+	uint16_t size;
+	uint8_t bytes[DNS_ASKED_MAX + 1];
+};
+struct dns_key dns_key_of(uint64_t upstream, const struct dns_question *question);
+bool dns_key_equals(const struct dns_key *a, const struct dns_key *b);
 
 /* A reply that is being written. Records that do not fit are left out, and the reply says so (TC).
  */
@@ -58,6 +69,15 @@ size_t dns_reply_end(struct dns_reply *reply, int error, bool own);
  * more. */
 size_t dns_question_write(const struct dns_question *question, uint16_t id, bool edns,
 			  uint8_t *bytes);
+/* Whether this is a response to the query with that ID and question (RFC 5452 section 9.1). A
+ * refusal may lack the question. Unless truncated, a matching response is well-formed. */
+bool dns_answer_matches(const uint8_t *answer, size_t size, const struct dns_question *question,
+			uint16_t id);
+/* The RCODE of a whole header. */
+int dns_answer_code(const uint8_t *answer);
+/* The bytes before the additional section, if every record in them belongs to the question's name
+ * or to its chain of aliases (RFC 5452 section 6); else 0. */
+size_t dns_answer_related_size(const uint8_t *answer, size_t size);
 /* Seconds for which a server's answer may be given again (RFC 2308); 0: not at all. */
 uint32_t dns_answer_lifetime(const uint8_t *answer, size_t size);
 /* A server's answer, `age` seconds old, as the reply to a question for the same name. Returns its

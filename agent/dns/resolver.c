@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/dns/resolver.h"
 
-#include <arpa/inet.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/dns/entries.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 
@@ -13,16 +14,26 @@ enum {
 	FILE_BYTES_MAX = 64 << 10,
 	NAMESERVERS_MAX = 3, /* resolv.conf(5) MAXNS */
 	WORDS_MAX = 64,
+	PROBLEMS_MAX = 16,
 };
 
-#define SPACE " \t\r"
+#define SPACE           " \t"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 struct file {
 	const char *servers[NAMESERVERS_MAX + 1], *v6[NAMESERVERS_MAX + 1];
 	const char *search[WORDS_MAX + 1], *options[WORDS_MAX + 1];
 };
 
-static void add(const char **list, size_t max, const char *word, struct text_pool *texts)
+struct reader {
+	bool shares_network;
+	struct text_pool *texts;
+	const char *path;
+	const char *problems[PROBLEMS_MAX + 1];
+};
+
+/* False: the list is full. */
+static bool add(const char **list, size_t max, const char *word, struct text_pool *texts)
 {
 	size_t count = 0;
 
@@ -30,59 +41,92 @@ static void add(const char **list, size_t max, const char *word, struct text_poo
 		count++;
 	if (count < max)
 		list[count] = text_pool_print(texts, "%s", word);
+	return count < max;
 }
 
-/* "fe80::1%eth0" means nothing in another namespace, and is no address to inet_pton either. */
-static void add_server(struct file *file, const char *word, bool all, struct text_pool *texts)
+static void ignore(struct reader *reader, const char *kind, const char *word, const char *reason)
 {
-	const struct in6_addr own = IN6ADDR_LOOPBACK_INIT;
-	struct in6_addr v6;
-	struct in_addr v4;
-
-	if (all) {
-		add(file->servers, NAMESERVERS_MAX, word, texts);
-	} else if (inet_pton(AF_INET, word, &v4) == 1) {
-		if (ntohl(v4.s_addr) >> 24 != IN_LOOPBACKNET)
-			add(file->servers, NAMESERVERS_MAX, word, texts);
-	} else if (inet_pton(AF_INET6, word, &v6) == 1 && memcmp(&v6, &own, sizeof(own)) != 0) {
-		add(file->v6, NAMESERVERS_MAX, word, texts);
-	}
+	add(reader->problems, PROBLEMS_MAX,
+	    text_pool_print(reader->texts, "%s: ignoring %s \"%.80s\": %s", reader->path, kind, word,
+			    reason),
+	    reader->texts);
 }
 
-static void read_line(struct file *file, char *line, bool all, struct text_pool *texts)
+static void add_server(struct reader *reader, struct file *file, const char *word)
+{
+	const bool is_apart = !reader->shares_network;
+	struct server_address server = {0};
+	const char *reason = entry_read_server(word, &server);
+	const char **list = is_apart && server.any.sa_family == AF_INET6 ? file->v6 : file->servers;
+
+	if (is_apart && server.is_loopback) /* the usual case; see resolver.h */
+		return;
+	if (is_apart && *server.zone)
+		reason = "a task on no overlay network cannot reach a link-local server";
+	if (!reason && !add(list, NAMESERVERS_MAX, word, reader->texts))
+		reason = "only the first 3 count";
+	if (reason)
+		ignore(reader, "nameserver", word, reason);
+}
+
+static void add_word(struct reader *reader, const char **list, const char *kind, const char *word,
+		     const char *reason)
+{
+	if (!reason && !add(list, WORDS_MAX, word, reader->texts))
+		reason = "only the first 64 count";
+	if (reason)
+		ignore(reader, kind, word, reason);
+}
+
+static void read_line(struct reader *reader, struct file *file, char *line)
 {
 	char *rest = NULL;
-	const char *keyword = strtok_r(line, SPACE, &rest), *word;
-	const bool search = keyword && (!strcmp(keyword, "search") || !strcmp(keyword, "domain"));
+	const char *keyword, *word;
 
-	if (search) /* the last one counts */
-		memset(file->search, 0, sizeof(file->search));
-	while (keyword && (word = strtok_r(NULL, SPACE, &rest)) && !strchr("#;", *word)) {
-		if (!strcmp(keyword, "nameserver")) {
-			add_server(file, word, all, texts);
-			return;
-		}
-		if (search && strcmp(word, ".") != 0)
-			add(file->search, WORDS_MAX, word, texts);
-		else if (!strcmp(keyword, "options"))
-			add(file->options, WORDS_MAX, word, texts);
+	line[strcspn(line, "#;")] = '\0';
+	keyword = strtok_r(line, SPACE, &rest);
+	if (!keyword || !strcmp(keyword, "sortlist"))
+		return;
+	if (!strcmp(keyword, "nameserver")) {
+		word = strtok_r(NULL, SPACE, &rest);
+		add_server(reader, file, word ? word : "");
+		while ((word = strtok_r(NULL, SPACE, &rest)))
+			ignore(reader, "nameserver", word, "each needs a line of its own");
+	} else if (!strcmp(keyword, "search") || !strcmp(keyword, "domain")) {
+		memset(file->search, 0, sizeof(file->search)); /* the last line counts */
+		while ((word = strtok_r(NULL, SPACE, &rest)))
+			if (strcmp(word, ".") != 0)
+				add_word(reader, file->search, "search domain", word,
+					 entry_check_domain(word));
+	} else if (!strcmp(keyword, "options")) {
+		while ((word = strtok_r(NULL, SPACE, &rest)))
+			add_word(reader, file->options, "option", word, entry_check_option(word));
+	} else {
+		ignore(reader, "keyword", keyword, "resolv.conf(5) does not know it");
 	}
 }
 
-static void read_file(const char *path, bool all, struct text_pool *texts, struct file *file)
+static void read_file(struct reader *reader, const char *path, struct file *file)
 {
-	AUTO_FREE char *text = NULL;
-	char *rest, *line;
-	size_t length;
-
-	memset(file, 0, sizeof(*file));
 	/* Often a link to what a program writes: systemd-resolved, NetworkManager, resolvconf. */
 	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	if (fd < 0 || durable_read_fd(fd, FILE_BYTES_MAX, &text, &length) < 0)
+	AUTO_FREE char *text = NULL;
+	size_t length = 0;
+	const int err = fd < 0 ? -errno : durable_read_fd(fd, FILE_BYTES_MAX, &text, &length);
+	char *rest = text, *line;
+
+	memset(file, 0, sizeof(*file));
+	reader->path = path;
+	if (err < 0 && err != -ENOENT)
+		ignore(reader, "file", path, strerror(-err));
+	if (err < 0 || !text)
 		return;
-	rest = text;
-	while ((line = strsep(&rest, "\n")))
-		read_line(file, line, all, texts);
+	if (strlen(text) < length)
+		ignore(reader, "the rest of", path, "it has a NUL byte; save it as ASCII");
+	if (!strncmp(rest, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)))
+		rest += strlen(BYTE_ORDER_MARK);
+	while ((line = strsep(&rest, "\r\n")))
+		read_line(reader, file, line);
 }
 
 static const char *const *keep(const char *const *list, struct text_pool *texts)
@@ -101,11 +145,12 @@ void resolver_of_node(bool shares_network, struct text_pool *texts, struct resol
 	static const char *const behind[] = {"/run/systemd/resolve/resolv.conf",
 					     "/run/NetworkManager/no-stub-resolv.conf",
 					     "/run/dnsmasq/resolv.conf"};
+	struct reader reader = {.shares_network = shares_network, .texts = texts};
 	struct file file, other;
 
-	read_file("/etc/resolv.conf", shares_network, texts, &file);
+	read_file(&reader, "/etc/resolv.conf", &file);
 	for (size_t i = 0; !file.servers[0] && i < sizeof(behind) / sizeof(behind[0]); i++) {
-		read_file(behind[i], shares_network, texts, &other);
+		read_file(&reader, behind[i], &other);
 		if (other.servers[0])
 			file = other;
 	}
@@ -120,4 +165,20 @@ void resolver_of_node(bool shares_network, struct text_pool *texts, struct resol
 	out->nameservers = keep(file.servers, texts);
 	out->search = keep(file.search, texts);
 	out->options = keep(file.options, texts);
+	out->problems = keep(reader.problems, texts);
+}
+
+void resolver_report(const struct resolver *resolver, uint32_t *reported,
+		     void (*said)(void *context, const char *line), void *context)
+{
+	uint32_t hash = 0;
+
+	for (const char *const *line = resolver->problems; line && *line; line++)
+		for (const char *at = *line; *at; at++)
+			hash = (hash ^ (uint8_t)*at) * 0x01000193;
+	if (hash == *reported)
+		return;
+	*reported = hash;
+	for (const char *const *line = resolver->problems; said && line && *line; line++)
+		said(context, *line);
 }

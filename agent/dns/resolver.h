@@ -11,15 +11,22 @@
  *	/run/dnsmasq/resolv.conf
  *	8.8.8.8, 8.8.4.4			as Docker has it
  */
+#include <stdint.h>
+
 #include "control/base/text_pool.h"
 
 struct resolver {
 	const char *const *nameservers, *const *search,
 					    *const *options; /* lists that end with NULL */
 	bool is_public; /* none of the node's own can be reached */
+	const char *const *problems; /* a line for the log about each entry that was left out */
 };
 
 /* shares_network: the task has the node's own, loopback included. What *out points to lives in
  * texts. */
 void resolver_of_node(bool shares_network, struct text_pool *texts, struct resolver *out);
+/* Logs the problems, unless they are those of the last call with this *reported, which begins as 0.
+ * said may be NULL. */
+void resolver_report(const struct resolver *resolver, uint32_t *reported,
+		     void (*said)(void *context, const char *line), void *context);
 #endif

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/dns/server.h"
 
-#include <ares.h>
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #include "agent/dns/dns.h"
+#include "agent/dns/lookup.h"
 #include "agent/dns/sockets.h"
 
 /* -- the thread ---------------------------------------------------------------------------- */
@@ -30,9 +30,7 @@ static void stop(struct loop_item *item)
 		dns->listeners = listener->next;
 		listener_end(&listener->end);
 	}
-	forward_cancel(dns);
-	if (dns->node.upstream)
-		upstream_release(dns->node.upstream);
+	upstream_release(dns->node.upstream);
 	loop_queue_close(&dns->queue);
 }
 
@@ -63,6 +61,24 @@ static int start(struct dns *dns)
 	return err;
 }
 
+/* Lookups and connections each get a quarter of the descriptors at most, so that a flood of queries
+ * leaves the daemon enough. */
+static void set_bounds(struct dns *dns)
+{
+	struct rlimit files = {.rlim_cur = RLIM_INFINITY};
+	rlim_t quarter, lookups;
+
+	(void)getrlimit(RLIMIT_NOFILE, &files);
+	quarter = files.rlim_cur / 4;
+	lookups = quarter / LOOKUP_SOCKETS_MAX + 1;
+	dns->under_way_max = lookups < UNDER_WAY_MAX ? lookups : UNDER_WAY_MAX;
+	dns->streams_max = quarter < STREAMS_MAX ? quarter : STREAMS_MAX;
+	fair_pool_init(&dns->waiting);
+	fair_pool_init(&dns->streams);
+	for (size_t i = 0; i < PENDING_BUCKETS; i++)
+		list_init(&dns->pending[i]);
+}
+
 int dns_open(const char *pin_dir, struct dns **out, struct error *error)
 {
 	struct dns *dns = calloc(1, sizeof(*dns));
@@ -74,9 +90,9 @@ int dns_open(const char *pin_dir, struct dns **out, struct error *error)
 	dns->stop.run = stop;
 	dns->zone = zone_open();
 	dns->cache = cache_open();
-	err = dns->zone && dns->cache && !ares_library_init(ARES_LIB_INIT_ALL)
-		  ? dp_dns_open(pin_dir, &dns->port, error)
-		  : error_set(error, -ENOMEM, "out of memory");
+	set_bounds(dns);
+	err = dns->zone && dns->cache ? dp_dns_open(pin_dir, &dns->port, error)
+				      : error_set(error, -ENOMEM, "out of memory");
 	if (!err) {
 		err = start(dns);
 		if (err)
@@ -89,6 +105,11 @@ int dns_open(const char *pin_dir, struct dns **out, struct error *error)
 	}
 	*out = dns;
 	return 0;
+}
+
+void dns_set_log(struct dns *dns, void (*said)(void *context, const char *line), void *context)
+{
+	dns->log = (struct upstream_log){said, context};
 }
 
 struct dns_counters dns_counters(const struct dns *dns)
@@ -111,7 +132,6 @@ void dns_close(struct dns *dns)
 	loop_queue_push(&dns->queue, &dns->stop);
 	uv_thread_join(&dns->thread);
 	uv_loop_close(&dns->loop);
-	ares_library_cleanup();
 	free_dns(dns);
 }
 
@@ -145,29 +165,6 @@ int dns_set_overlay(struct dns *dns, const struct dp_overlay *overlay)
 }
 
 /* -- tasks --------------------------------------------------------------------------------- */
-static bool is_address(const char *text)
-{
-	char address[INET6_ADDRSTRLEN];
-	const size_t length = strcspn(text, "%"); /* behind it, an interface */
-	struct in6_addr out;
-
-	if (length >= sizeof(address))
-		return false;
-	memcpy(address, text, length);
-	address[length] = 0;
-	return inet_pton(AF_INET, address, &out) == 1 || inet_pton(AF_INET6, address, &out) == 1;
-}
-
-const char *server_list(const char *const *servers, struct text_pool *texts)
-{
-	const char *all = "";
-
-	for (; servers && *servers; servers++)
-		if (is_address(*servers))
-			all = text_pool_print(texts, "%s%s%s", all, *all ? "," : "", *servers);
-	return all;
-}
-
 static char *copy_lower(const char *name, struct text_pool *texts)
 {
 	char *copy = text_pool_take(texts, strlen(name) + 1);
@@ -187,26 +184,6 @@ static const char *const *copy_names(const char *const *names, uint32_t count,
 	return copy;
 }
 
-/* As questions have them: in lower case, without dots at their ends. */
-static const char *const *copy_domains(const char *const *domains, struct text_pool *texts)
-{
-	size_t count = 0;
-	const char **copy;
-
-	while (domains && domains[count])
-		count++;
-	copy = text_pool_take(texts, (count + 1) * sizeof(*copy));
-	for (size_t i = 0; copy && i < count; i++) {
-		const char *domain = domains[i] + strspn(domains[i], ".");
-		char *own = copy_lower(domain, texts);
-
-		for (size_t end = own ? strlen(own) : 0; end && own[end - 1] == '.'; end--)
-			own[end - 1] = 0;
-		copy[i] = own;
-	}
-	return copy;
-}
-
 static struct listener *make_listener(struct dns *dns, const struct dns_task *task)
 {
 	struct listener *listener = calloc(1, sizeof(*listener));
@@ -223,11 +200,11 @@ static struct listener *make_listener(struct dns *dns, const struct dns_task *ta
 	listener->id = text_pool_print(&listener->texts, "%s", task->id);
 	listener->asker = (struct asker){
 	    .networks = {vnis, task->vni_count},
-	    .network_names = copy_names(task->network_names, task->vni_count, &listener->texts),
-	    .search = copy_domains(task->search, &listener->texts)};
-	listener->servers = server_list(task->servers, &listener->texts);
-	if (!*listener->servers)
-		listener->servers = NULL;
+	    .network_names = copy_names(task->network_names, task->vni_count, &listener->texts)};
+	upstream_list_read(task->servers, &listener->servers);
+	fair_holder_init(&listener->waiting, &dns->waiting);
+	fair_holder_init(&listener->streams, &dns->streams);
+	cache_join(dns->cache, &listener->cached);
 	listener->internal = task->internal;
 	if (!listener->texts.failed)
 		return listener;

@@ -18,6 +18,8 @@ enum {
 	MESSAGE_MAX = 64 << 10,
 	UNDER_WAY_MAX = 4096,      /* questions to other servers */
 	UNDER_WAY_TASK_MAX = 1024, /* of one task, as Docker has it */
+	PENDING_BUCKETS = 1024,
+	STREAMS_MAX = 4096,
 	STREAMS_TASK_MAX = 64,
 	STREAM_IDLE_MS = 10000,
 	STREAM_QUEUE_MAX = 256 << 10, /* bytes that an asker has not taken yet */
@@ -29,6 +31,7 @@ struct listener;
 struct node_servers {
 	struct upstream *upstream;
 	uint64_t read_ms;
+	uint32_t reported; /* resolver_report */
 };
 
 struct dns {
@@ -46,8 +49,10 @@ struct dns {
 	struct cache *cache;
 	struct node_servers node;
 	uint64_t upstreams; /* that there have been */
-	struct forward *forwards;
-	unsigned int under_way;
+	struct upstream_log log;
+	struct list pending[PENDING_BUCKETS]; /* lookups under way, by their question's hash */
+	struct fair_pool waiting, streams;
+	size_t under_way_max, streams_max; /* lower than the constants if descriptors are few */
 	struct dns_counters counters; /* any thread reads them */
 	uint8_t received[MESSAGE_MAX], reply[MESSAGE_MAX];
 };
@@ -60,7 +65,7 @@ struct listener {
 	struct text_pool texts; /* what follows is in there */
 	const char *id;
 	struct asker asker;
-	const char *servers; /* with commas between them; NULL: the node's */
+	struct upstream_list servers; /* none: the node's */
 	bool internal;
 
 	uint64_t cookie; /* of the namespace */
@@ -69,8 +74,7 @@ struct listener {
 	uv_tcp_t tcp;
 	unsigned int handles; /* that are open: it is freed after the last */
 	struct upstream *upstream;
-	struct stream *streams;
-	unsigned int stream_count, under_way;
+	struct fair_holder waiting, streams, cached;
 };
 
 /* Who waits for a reply. */
@@ -79,10 +83,6 @@ struct client {
 	struct stream *stream; /* NULL: by UDP, from: */
 	struct sockaddr_in from;
 };
-
-/* server.c. The addresses in a list that ends with NULL, with commas between them; what is none is
- * left out. */
-const char *server_list(const char *const *servers, struct text_pool *texts);
 
 /* listener.c */
 void listener_begin(struct loop_item *item);
@@ -103,7 +103,6 @@ void streams_close(struct listener *listener);
 
 /* forward.c: questions for other servers */
 void forward(const struct client *client, const struct dns_question *question);
-/* They are gone, and hear nothing any more. */
-void forward_forget(struct dns *dns, const struct listener *listener, const struct stream *stream);
-void forward_cancel(struct dns *dns);
+/* Drops the questions of a connection that closes, or with NULL all of the task's. */
+void forward_forget(struct listener *listener, const struct stream *stream);
 #endif

@@ -12,7 +12,7 @@ struct stream {
 	uv_tcp_t tcp;
 	uv_timer_t idle;
 	struct listener *listener;
-	struct stream *next;
+	struct fair_item item; /* a task's connections, the longest idle first */
 	unsigned int handles;
 	size_t size;
 	uint8_t bytes[LENGTH + QUESTION_MAX];
@@ -36,24 +36,23 @@ static void closed(uv_handle_t *handle)
 
 static void close_stream(struct stream *stream)
 {
-	struct listener *listener = stream->listener;
-	struct stream **at = &listener->streams;
-
 	if (uv_is_closing((uv_handle_t *)&stream->tcp))
 		return;
-	while (*at != stream)
-		at = &(*at)->next;
-	*at = stream->next;
-	listener->stream_count--;
-	forward_forget(listener->dns, listener, stream);
+	fair_remove(&stream->item);
+	forward_forget(stream->listener, stream);
 	uv_close((uv_handle_t *)&stream->tcp, closed);
 	uv_close((uv_handle_t *)&stream->idle, closed);
 }
 
+static void close_oldest(const struct fair_holder *streams)
+{
+	close_stream(LIST_ENTRY(fair_oldest(streams), struct stream, item));
+}
+
 void streams_close(struct listener *listener)
 {
-	while (listener->streams)
-		close_stream(listener->streams);
+	while (listener->streams.used)
+		close_oldest(&listener->streams);
 }
 
 static void is_idle(uv_timer_t *timer)
@@ -133,6 +132,7 @@ static void received(uv_stream_t *tcp, ssize_t size, const uv_buf_t *buffer)
 	(void)buffer;
 	if (size > 0) {
 		stream->size += (size_t)size;
+		fair_touch(&stream->item);
 		uv_timer_again(&stream->idle);
 	}
 	if (size < 0 || !take_questions(stream))
@@ -151,13 +151,13 @@ void stream_take(uv_stream_t *server, int status)
 	stream->tcp.data = stream->idle.data = stream;
 	uv_tcp_init(&listener->dns->loop, &stream->tcp);
 	uv_timer_init(&listener->dns->loop, &stream->idle);
-	stream->next = listener->streams;
-	listener->streams = stream;
-	listener->stream_count++;
+	fair_add(&listener->streams, &stream->item, 1);
 	listener->handles++;
 	uv_timer_start(&stream->idle, is_idle, STREAM_IDLE_MS, STREAM_IDLE_MS);
 	if (uv_accept(server, (uv_stream_t *)&stream->tcp) ||
-	    listener->stream_count > STREAMS_TASK_MAX ||
+	    listener->streams.used > STREAMS_TASK_MAX ||
 	    uv_read_start((uv_stream_t *)&stream->tcp, give_buffer, received))
 		close_stream(stream);
+	if (listener->dns->streams.used > listener->dns->streams_max)
+		close_oldest(fair_largest(&listener->dns->streams));
 }

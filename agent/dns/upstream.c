@@ -1,195 +1,60 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/dns/upstream.h"
 
-#include <ares.h>
+#include <arpa/inet.h>
 #include <linux/sockios.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/random.h>
 #include <unistd.h>
 
-#include "agent/dns/inner_sockets.h"
-
-enum { ROUNDS = 2, QUERY_MAX = DNS_ASKED_MAX + 32 };
-
-struct watch {
-	uv_poll_t poll;
-	struct upstream *upstream;
-	struct watch *next;
-	ares_socket_t fd;
-};
-
-struct upstream {
-	ares_channel channel;
-	struct watch *watches; /* c-ares' sockets */
-	uv_loop_t *loop;
-	uv_timer_t
-	    timer; /* for c-ares; at the end, for what may not be done from inside its callbacks */
-	uint64_t id;
-	unsigned int references;
-	unsigned int asking;
-	int namespace_;    /* a task's; -1: the thread's own */
-	char *named;       /* the servers, as they were given */
-	char *servers;     /* the same, the one that answers first */
-	unsigned int late; /* how many of them have kept somebody waiting */
-	bool plain;        /* EDNS is refused there */
-};
-
-struct ask {
-	struct upstream *upstream;
-	struct dns_question question;
-	upstream_answered answered;
-	void *context;
-	bool plain;
-};
-
-/* -- c-ares on a libuv loop ---------------------------------------------------------------- */
-static void timed_out(uv_timer_t *timer);
-
-static void arm(struct upstream *upstream)
+/* -- lists --------------------------------------------------------------------------------- */
+void upstream_list_read(const char *const *texts, struct upstream_list *out)
 {
-	struct timeval left;
-
-	if (ares_timeout(upstream->channel, NULL, &left))
-		uv_timer_start(&upstream->timer, timed_out,
-			       (uint64_t)left.tv_sec * 1000 + (uint64_t)left.tv_usec / 1000 + 1, 0);
-	else
-		uv_timer_stop(&upstream->timer);
+	out->count = 0;
+	for (; texts && *texts && out->count < UPSTREAM_SERVERS_MAX; texts++)
+		out->count += !entry_read_server(*texts, &out->servers[out->count]);
 }
 
-/* Callbacks in it may let go of the upstream. */
-static void process(struct upstream *upstream, ares_socket_t readable, ares_socket_t writable)
+static bool is_same(const struct server_address *a, const struct server_address *b)
 {
-	upstream_keep(upstream);
-	ares_process_fd(upstream->channel, readable, writable);
-	arm(upstream);
-	upstream_release(upstream);
+	if (a->any.sa_family != b->any.sa_family)
+		return false;
+	if (a->any.sa_family == AF_INET)
+		return a->v4.sin_addr.s_addr == b->v4.sin_addr.s_addr;
+	return IN6_ARE_ADDR_EQUAL(&a->v6.sin6_addr, &b->v6.sin6_addr) && !strcmp(a->zone, b->zone);
 }
 
-static void timed_out(uv_timer_t *timer)
+bool upstream_is_for(const struct upstream *upstream, const struct upstream_list *list,
+		     unsigned int inside)
 {
-	process(timer->data, ARES_SOCKET_BAD, ARES_SOCKET_BAD);
+	if (upstream->inside != inside || upstream->list.count != list->count)
+		return false;
+	for (unsigned int i = 0; i < list->count; i++)
+		if (!is_same(&upstream->list.servers[i], &list->servers[i]))
+			return false;
+	return true;
 }
 
-static void ready(uv_poll_t *poll, int status, int events)
+struct upstream *upstream_open(const struct upstream *options, int task_socket)
 {
-	const struct watch *watch = poll->data;
-	const ares_socket_t fd = watch->fd;
-
-	process(watch->upstream, status < 0 || events & UV_READABLE ? fd : ARES_SOCKET_BAD,
-		status < 0 || events & UV_WRITABLE ? fd : ARES_SOCKET_BAD);
-}
-
-static void watch_closed(uv_handle_t *handle)
-{
-	free(handle->data);
-}
-
-static void unwatch(struct watch **at)
-{
-	struct watch *watch = *at;
-
-	*at = watch->next;
-	uv_close((uv_handle_t *)&watch->poll, watch_closed);
-}
-
-/* c-ares opens and closes its sockets itself, and says what it waits for. */
-static void wants(void *context, ares_socket_t fd, int readable, int writable)
-{
-	struct upstream *upstream = context;
-	struct watch **at = &upstream->watches;
-
-	while (*at && (*at)->fd != fd)
-		at = &(*at)->next;
-	if (!readable && !writable) {
-		if (*at)
-			unwatch(at);
-		return;
-	}
-	if (!*at) {
-		struct watch *watch = calloc(1, sizeof(*watch));
-
-		if (!watch || uv_poll_init_socket(upstream->loop, &watch->poll, fd)) {
-			free(watch); /* its questions end with their time */
-			return;
-		}
-		*watch = (struct watch){.poll = watch->poll, .upstream = upstream, .fd = fd};
-		watch->poll.data = watch;
-		*at = watch;
-	}
-	uv_poll_start(&(*at)->poll, (readable ? UV_READABLE : 0) | (writable ? UV_WRITABLE : 0),
-		      ready);
-}
-
-/* -- servers ------------------------------------------------------------------------------- */
-static int count_servers(const char *servers)
-{
-	int count = 1;
-
-	while ((servers = strchr(servers, ',')))
-		count++, servers++;
-	return count;
-}
-
-/* Each server is asked once, and then once more with twice the patience. */
-static int open_channel(struct upstream *upstream, int inside)
-{
-	struct ares_options options = {
-	    .flags = ARES_FLAG_EDNS,
-	    .ednspsz = DNS_EDNS_ROOM,
-	    .timeout = UPSTREAM_DEADLINE_MS / 3 / count_servers(upstream->servers),
-	    .tries = ROUNDS,
-	    .sock_state_cb = wants,
-	    .sock_state_cb_data = upstream,
-	};
-
-	if (ares_init_options(&upstream->channel, &options,
-			      ARES_OPT_FLAGS | ARES_OPT_EDNSPSZ | ARES_OPT_TIMEOUTMS |
-				  ARES_OPT_TRIES | ARES_OPT_SOCK_STATE_CB) ||
-	    ares_set_servers_csv(upstream->channel, upstream->servers))
-		return -1;
-	if (inside < 0)
-		return 0;
-	upstream->namespace_ = ioctl(inside, SIOCGSKNS);
-	inner_sockets_use(upstream->channel, &upstream->namespace_);
-	return upstream->namespace_ < 0 ? -1 : 0;
-}
-
-static void free_upstream(struct upstream *upstream)
-{
-	if (upstream->namespace_ >= 0)
-		close(upstream->namespace_);
-	free(upstream->named);
-	free(upstream->servers);
-	free(upstream);
-}
-
-static void timer_closed(uv_handle_t *handle)
-{
-	free_upstream(handle->data);
-}
-
-struct upstream *upstream_open(uv_loop_t *loop, const char *servers, uint64_t id, int inside)
-{
-	struct upstream *upstream = calloc(1, sizeof(*upstream));
+	struct upstream *upstream = malloc(sizeof(*upstream));
 
 	if (!upstream)
 		return NULL;
-	upstream->loop = loop;
+	*upstream = *options;
 	upstream->references = 1;
-	upstream->namespace_ = -1;
-	upstream->named = strdup(servers);
-	upstream->servers = strdup(servers);
-	if (!upstream->named || !upstream->servers || open_channel(upstream, inside)) {
-		if (upstream->channel)
-			ares_destroy(upstream->channel);
-		free_upstream(upstream);
+	upstream->namespace_ = options->inside ? ioctl(task_socket, SIOCGSKNS) : -1;
+	if (options->inside && upstream->namespace_ < 0) {
+		free(upstream);
 		return NULL;
 	}
-	upstream->id = id;
-	uv_timer_init(loop, &upstream->timer);
-	upstream->timer.data = upstream;
+	for (unsigned int i = 0; i < upstream->list.count; i++)
+		upstream->servers[i] = (struct upstream_server){
+		    .upstream = upstream,
+		    .address = &upstream->list.servers[i],
+		    .namespace_ = options->inside >> i & 1 ? upstream->namespace_ : -1};
 	return upstream;
 }
 
@@ -199,110 +64,99 @@ struct upstream *upstream_keep(struct upstream *upstream)
 	return upstream;
 }
 
-static void end(uv_timer_t *timer)
-{
-	struct upstream *upstream = timer->data;
-
-	ares_destroy(upstream->channel);
-	uv_close((uv_handle_t *)timer, timer_closed);
-}
-
 void upstream_release(struct upstream *upstream)
 {
-	if (!--upstream->references)
-		uv_timer_start(&upstream->timer, end, 0, 0);
-}
-
-uint64_t upstream_id(const struct upstream *upstream)
-{
-	return upstream->id;
-}
-
-bool upstream_is_for(const struct upstream *upstream, const char *servers)
-{
-	return upstream->namespace_ < 0 && !strcmp(upstream->named, servers);
-}
-
-/* -- questions ----------------------------------------------------------------------------- */
-/* Puts those last that do not answer: c-ares does not remember them. It takes another order between
- * questions. */
-static void turn_servers(struct upstream *upstream)
-{
-	while (upstream->late) {
-		char *rest = strchr(upstream->servers, ','), *turned;
-
-		upstream->late--;
-		if (!rest || asprintf(&turned, "%s,%.*s", rest + 1, (int)(rest - upstream->servers),
-				      upstream->servers) < 0)
-			continue;
-		free(upstream->servers);
-		upstream->servers = turned;
-	}
-	ares_set_servers_csv(upstream->channel, upstream->servers);
-}
-
-static void send_question(struct ask *ask);
-
-static void answered(void *context, int status, int timeouts, uint8_t *answer, int size)
-{
-	struct ask *ask = context;
-	struct upstream *upstream = ask->upstream;
-	const bool has = status == ARES_SUCCESS && size >= NS_HFIXEDSZ;
-
-	/* c-ares itself leaves EDNS out once, and then thinks that nobody uses it. */
-	if (has && (answer[3] & 0xf) == ns_r_formerr && !ask->plain) {
-		upstream->plain = true;
-		send_question(ask);
+	if (!upstream || --upstream->references)
 		return;
+	for (unsigned int i = 0; i < upstream->list.count; i++)
+		exchange_close(upstream->servers[i].probe);
+	if (upstream->namespace_ >= 0)
+		close(upstream->namespace_);
+	free(upstream);
+}
+
+/* -- health -------------------------------------------------------------------------------- */
+static void report(const struct upstream_server *server, const char *state, const char *cause)
+{
+	const struct server_address *address = server->address;
+	const int family = address->any.sa_family;
+	const struct upstream_log *log = &server->upstream->log;
+	char text[INET6_ADDRSTRLEN] = "", line[256];
+
+	inet_ntop(family,
+		  family == AF_INET ? (const void *)&address->v4.sin_addr : &address->v6.sin6_addr,
+		  text, sizeof(text));
+	snprintf(line, sizeof(line), "name server %s%s%s %s%s", text, *address->zone ? "%" : "",
+		 address->zone, state, cause);
+	if (log->said)
+		log->said(log->context, line);
+}
+
+static void end_probe(struct upstream_server *server)
+{
+	exchange_close(server->probe);
+	server->probe = NULL;
+}
+
+void upstream_server_answered(struct upstream_server *server)
+{
+	server->answers++;
+	if (server->is_down)
+		report(server, "answers again", "");
+	server->is_down = false;
+	end_probe(server);
+}
+
+void upstream_server_failed(struct upstream_server *server, int cause)
+{
+	if (!server->is_down)
+		report(server, "is asked last until it answers: ", strerror(-cause));
+	server->is_down = true;
+	server->down_ms = uv_now(server->upstream->loop);
+}
+
+static void probe_done(void *context, const uint8_t *answer, size_t size)
+{
+	(void)size;
+	if (answer)
+		upstream_server_answered(context);
+	else
+		end_probe(context);
+}
+
+static void probe(struct upstream_server *server, const struct dns_question *question)
+{
+	const struct exchange_options options = {.server = server->address,
+						 .namespace_ = server->namespace_,
+						 .done = probe_done,
+						 .context = server};
+
+	end_probe(server);
+	server->probed = *question;
+	server->down_ms = uv_now(server->upstream->loop);
+	/* If this fails, the server stays down. */
+	(void)exchange_open(server->upstream->loop, &server->probed, &options, &server->probe);
+}
+
+void upstream_order(struct upstream *upstream, const struct dns_question *question,
+		    struct upstream_server *order[UPSTREAM_SERVERS_MAX])
+{
+	struct upstream_server *last[UPSTREAM_SERVERS_MAX];
+	const uint64_t now = uv_now(upstream->loop);
+	unsigned int up = 0, down = 0;
+
+	for (unsigned int i = 0; i < upstream->list.count; i++) {
+		struct upstream_server *server = &upstream->servers[i];
+
+		if (server->is_down && now - server->down_ms < UPSTREAM_DOWN_MS)
+			last[down++] = server;
+		else
+			order[up++] = server;
 	}
-	if (has && timeouts > 0)
-		upstream->late = (unsigned int)(timeouts % count_servers(upstream->servers));
-	upstream->asking--;
-	ask->answered(ask->context, has ? answer : NULL, has ? (size_t)size : 0);
-	free(ask);
-	upstream_release(upstream);
-}
-
-/* c-ares copies it. */
-static void send_question(struct ask *ask)
-{
-	uint8_t query[QUERY_MAX];
-	uint16_t id = 0;
-	size_t size;
-
-	if (getrandom(&id, sizeof(id), GRND_NONBLOCK) < 0)
-		id = (uint16_t)uv_hrtime();
-	ask->plain = ask->upstream->plain;
-	size = dns_question_write(&ask->question, id, !ask->plain, query);
-	ares_send(ask->upstream->channel, query, (int)size, answered, ask);
-}
-
-void upstream_ask(struct upstream *upstream, const struct dns_question *question,
-		  upstream_answered callback, void *context)
-{
-	struct ask *ask = calloc(1, sizeof(*ask));
-
-	if (!ask) {
-		callback(context, NULL, 0);
-		return;
+	for (unsigned int i = 0; i < down; i++) {
+		/* Without a server that is up, the query itself is the probe. */
+		if (up && now - last[i]->down_ms >= UPSTREAM_PROBE_MS)
+			probe(last[i], question);
+		order[up + i] = last[i];
 	}
-	if (upstream->late && !upstream->asking)
-		turn_servers(upstream);
-	*ask = (struct ask){.upstream = upstream_keep(upstream),
-			    .question = *question,
-			    .answered = callback,
-			    .context = context};
-	upstream->asking++;
-	upstream_keep(upstream);
-	send_question(ask);
-	arm(upstream);
-	upstream_release(upstream);
-}
-
-void upstream_cancel(struct upstream *upstream)
-{
-	upstream_keep(upstream);
-	ares_cancel(upstream->channel);
-	arm(upstream);
-	upstream_release(upstream);
 }

@@ -2,34 +2,71 @@
 #ifndef FL_AGENT_DNS_UPSTREAM_H
 #define FL_AGENT_DNS_UPSTREAM_H
 /*
- * Other name servers, asked by c-ares from the network namespace that the loop's thread is in, or a
- * task's: one after the other, by UDP, and by TCP where an answer is cut. All of this is for that
- * thread.
+ * A list of upstream name servers, and what is known of their health. For the loop's thread.
+ *
+ * A server is down when it left a query unanswered that a later server answered. A name that no
+ * server resolves thus counts against none. A server that is down is asked last, and is probed with
+ * a copy of a query for which no task waits. Its first answer restores its place.
  */
 #include <uv.h>
 
-#include "agent/dns/message.h"
+#include "agent/dns/exchange.h"
 
-enum { UPSTREAM_DEADLINE_MS = 4000 }; /* resolvers give up after 5 s (resolv.conf(5), timeout) */
+enum {
+	UPSTREAM_SERVERS_MAX = 8,
+	UPSTREAM_PROBE_MS = 1000,  /* between probes, while queries come */
+	UPSTREAM_DOWN_MS = 30000,  /* after the last probe; then the server gets its place back */
+	UPSTREAM_PLAIN_MS = 60000, /* without EDNS, after the server has refused it */
+};
 
-struct upstream;
+/* A line for the daemon's log. said may be NULL. */
+struct upstream_log {
+	void (*said)(void *context, const char *line);
+	void *context;
+};
 
-/* servers: addresses with commas between them. id: for upstream_id. inside: a socket in the network
- * namespace from which they are asked, -1: the thread's own. One reference is the caller's. NULL:
- * out of memory, or no such addresses. */
-struct upstream *upstream_open(uv_loop_t *loop, const char *servers, uint64_t id, int inside);
+struct upstream_list {
+	unsigned int count;
+	struct server_address servers[UPSTREAM_SERVERS_MAX];
+};
+/* texts ends with NULL, or is NULL. Skips what is no server's address, and what does not fit. */
+void upstream_list_read(const char *const *texts, struct upstream_list *out);
+
+struct upstream_server {
+	struct upstream *upstream;
+	const struct server_address *address;
+	int namespace_;    /* -1: the thread's */
+	uint64_t answers;  /* so far */
+	uint64_t down_ms;  /* when it went down or was last probed, by the loop's clock */
+	uint64_t plain_until_ms;
+	bool is_down;
+	struct exchange *probe;
+	struct dns_question probed;
+};
+
+struct upstream {
+	uv_loop_t *loop;
+	struct upstream_log log;
+	uint64_t id; /* unique; the cache keeps answers apart by it */
+	unsigned int references;
+	struct upstream_list list;
+	unsigned int inside; /* a bit for each server that is asked from the task's namespace */
+	int namespace_;      /* the task's, or -1 */
+	struct upstream_server servers[UPSTREAM_SERVERS_MAX];
+};
+
+/* Takes loop, log, id, list and inside from *options. task_socket: any socket in the task's
+ * namespace, if inside is not 0. The caller has one reference. NULL: no memory or descriptor. */
+struct upstream *upstream_open(const struct upstream *options, int task_socket);
 struct upstream *upstream_keep(struct upstream *upstream);
-/* Whoever waits for an answer still gets it. */
-void upstream_release(struct upstream *upstream);
-uint64_t upstream_id(const struct upstream *upstream);
-/* They are its servers, and anybody may share it. */
-bool upstream_is_for(const struct upstream *upstream, const char *servers);
+void upstream_release(struct upstream *upstream); /* NULL is fine */
+bool upstream_is_for(const struct upstream *upstream, const struct upstream_list *list,
+		     unsigned int inside);
 
-/* answered is called once, perhaps before this returns. answer NULL: nobody has given one in time.
- */
-typedef void (*upstream_answered)(void *context, const uint8_t *answer, size_t size);
-void upstream_ask(struct upstream *upstream, const struct dns_question *question,
-		  upstream_answered answered, void *context);
-/* Whoever waits is told at once that there is no answer. */
-void upstream_cancel(struct upstream *upstream);
+/* The servers in the order in which to ask them. Probes those that are due with the question. */
+void upstream_order(struct upstream *upstream, const struct dns_question *question,
+		    struct upstream_server *order[UPSTREAM_SERVERS_MAX]);
+void upstream_server_answered(struct upstream_server *server);
+/* cause: a negative errno, for the log. */
+void upstream_server_failed(struct upstream_server *server, int cause);
 #endif

@@ -115,6 +115,7 @@ struct worker {
 	struct log_turns log_turns;
 	struct outside outside;
 	bool in_cluster, told_of_names;
+	uint32_t resolver_reported; /* names.c */
 	bool lacks_uplink;   /* no interface had the node's address when it was looked for */
 	bool alone;          /* alone.c: its data plane runs without a cluster */
 	unsigned int timers; /* tasks whose memory waits for the loop */
@@ -182,6 +183,9 @@ bool task_has_names(const struct network_plan *plan);
 int worker_names_open(struct worker *worker, struct error *error); /* before the first of them */
 /* After its network is made, and before its first program starts; any thread. */
 int task_name(const struct task *task, const struct network_plan *plan, struct error *error);
+/* Leaves out and logs the name servers, search domains, resolver options and hosts that cannot work. */
+void task_keep_usable_names(const struct task *task, const struct resolver *node,
+			    struct text_pool *texts, struct container_options *made);
 void worker_names_tell(void *worker, const struct dp_overlay *overlay);
 
 /* allow.c: sets task->allowed. */

@@ -295,7 +295,10 @@ static int make_options(struct task *task, struct error *error)
 	if (node.s_addr)
 		input.node_address = text_pool_print(
 		    texts, "%s", inet_ntop(AF_INET, &node, address, sizeof(address)));
-	return task_options_make(&input, texts, &preparation->options, error);
+	rc = task_options_make(&input, texts, &preparation->options, error);
+	if (!rc)
+		task_keep_usable_names(task, &input.resolver, texts, &preparation->options);
+	return rc;
 }
 
 /* -- both ------------------------------------------------------------------------------------- */

@@ -35,7 +35,7 @@ struct worker_events {
 	 * "volume", "network"; action "start"; attributes: pairs, ending with NULL. */
 	void (*happened)(void *context, const char *type, const char *action, const char *id,
 			 const char *const *attributes);
-	void (*said)(void *context, const char *line);
+	void (*said)(void *context, const char *line); /* also from the name server's thread */
 	/* All of these may be NULL. The data plane has this version of the mesh in force, or
 	 * cannot. */
 	void (*mesh_in_force)(void *context, uint64_t version, bool failed);

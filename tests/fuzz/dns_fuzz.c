@@ -125,9 +125,8 @@ static struct zone *make_zone(void)
 
 static void try_question(struct zone *zone, const uint8_t *message, size_t size)
 {
-	static const char *const search[] = {"example", NULL};
 	static const uint32_t vnis[] = {1, 3};
-	const struct asker asker = {.networks = {vnis, 2}, .search = search};
+	const struct asker asker = {.networks = {vnis, 2}};
 	static uint8_t *memory; /* skb->data has 32 bits */
 	uint8_t reply[PAIR_FRAME];
 	size_t room = sizeof(reply);
@@ -162,7 +161,8 @@ static void try_answer(const uint8_t *answer, size_t size, size_t room)
 	if (!dns_question_read(asked, size, &question)) {
 		length = dns_answer_relay(answer, size, 0, &question, reply, room);
 		need(length <= room && (!length || !ns_initparse(reply, (int)length, &parsed)));
-		cache_add(cache, 1, &question, answer, size, 1000);
+		(void)dns_answer_matches(answer, size, &question, question.id);
+		cache_add(cache, NULL, 1, &question, answer, size, 1000);
 		length = cache_find(cache, 1, &question, 1007, reply, room);
 		need(length <= room && (!length || !ns_initparse(reply, (int)length, &parsed)));
 	}

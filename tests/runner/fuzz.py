@@ -33,7 +33,7 @@ LIBRARY = ("lbtables/*.c", "lbtables/director/*.c", "raft/*/*.c", "tests/unit/ra
                                                   "layer_entry", "tar/split")),
            "agent/import/*.c", "agent/import/*/*.c",
            "agent/log/entry.c", "agent/oci/passwd.c", "agent/network/access_file.c",
-           *(f"agent/dns/{name}.c" for name in ("answer", "cache", "message", "zone")))
+           *(f"agent/dns/{name}.c" for name in ("answer", "cache", "fair_share", "message", "zone")))
 PROTO = ("control/proto", "raft/proto")  # .proto files: compiled by protoc-c first
 PACKAGES = ("jansson", "libcrypto", "libprotobuf-c", "libarchive", "zlib", "libpcre2-8")
 MEMORY_MIB_MAX = 2048

@@ -242,9 +242,9 @@ static void set_names(const struct task_options_input *input, const Fl__Containe
 	options->dns_options = input->resolver.options;
 	if (dns && dns->n_nameservers)
 		options->dns = list_of(dns->nameservers, dns->n_nameservers, texts);
-	if (dns && dns->n_search) /* "." is docker's word for none */
-		options->dns_search =
-		    list_of(dns->search, strcmp(dns->search[0], ".") ? dns->n_search : 0, texts);
+	if (dns && dns->n_search) /* "." alone is docker's word for none */
+		options->dns_search = list_of(
+		    dns->search, dns->n_search > 1 || strcmp(dns->search[0], ".") ? dns->n_search : 0, texts);
 	if (dns && dns->n_options)
 		options->dns_options = list_of(dns->options, dns->n_options, texts);
 }

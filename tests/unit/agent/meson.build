@@ -118,6 +118,7 @@ if cmocka_dep.found()
   worker_bed_wraps = []
   foreach name : ['command_run', 'container_create', 'container_delete', 'container_renew', 'container_set_refusal', 'container_set_restarts',
       'container_start', 'container_stop', 'container_view', 'dns_add_task', 'dns_open', 'dns_remove_task',
+      'dns_set_log',
       'dns_set_overlay', 'firewall_heard', 'firewall_plan', 'firewall_sets_add', 'firewall_sets_address',
       'firewall_sets_member', 'firewall_sets_outgoing', 'firewall_sets_published', 'firewall_sets_remove',
       'firewall_sets_tunnel', 'firewall_watch', 'forwarding_heard', 'forwarding_is_wanted', 'forwarding_set',

@@ -38,8 +38,7 @@ static uint64_t state; /* SplitMix64 */
 
 /* The asker is on the first and the last. */
 static const uint32_t vnis[] = {101, 103};
-static const char *const search[] = {"corp.example", NULL};
-static const struct asker asker = {.networks = {vnis, 2}, .search = search};
+static const struct asker asker = {.networks = {vnis, 2}};
 
 static char texts[NETWORKS * NAMES][NS_MAXDNAME];
 static struct in_addr addresses[ADDRESSES_MAX];
@@ -237,7 +236,7 @@ static void program_and_agent_answer_alike(void **unused)
 			fail_msg("question %" PRIu64 " of FL_SEED=%s: %s is another", i,
 				 seed ? seed : "(above)", difference);
 		if (out[37] == (PAIR_AGENT & 255) && out[36] == PAIR_AGENT >> 8) {
-			if (is_plain && question.type != 255 && is_for_program(name->name))
+			if (is_plain && room && is_for_program(name->name))
 				fail_msg("question %" PRIu64 " for %s was left to the agent", i,
 					 name->name);
 		} else {

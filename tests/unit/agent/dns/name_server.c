@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <assert.h>
+#include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -68,16 +69,42 @@ static bool is_silent(const struct name_server *server, const uint8_t *question)
 	return server->silent || !memcmp(question + HEADER, "\6silent", 7);
 }
 
+/* With another ID, another name, as a query, and from another port. */
+static void send_forged(struct name_server *server, const uint8_t *question,
+			const struct sockaddr_in6 *to, socklen_t to_size)
+{
+	const int other_port = socket(to->sin6_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	uint8_t out[512];
+
+	for (int i = 0; i < 4; i++) {
+		const size_t size = answer(server, question, out, sizeof(out));
+
+		out[size - 1] = 66;
+		out[0] ^= i == 0;
+		out[HEADER + 1] ^= i == 1;
+		out[2] ^= i == 2 ? 0x80 : 0;
+		sendto(i == 3 ? other_port : server->udp, out, size, 0, (const struct sockaddr *)to,
+		       to_size);
+	}
+	close(other_port);
+}
+
 static void serve_udp(struct name_server *server)
 {
 	uint8_t question[ROOM] = {0}, out[ROOM];
-	struct sockaddr_in from;
+	struct sockaddr_in6 from = {0}; /* IPv4 has its port at the same offset */
 	socklen_t size = sizeof(from);
 
 	if (recvfrom(server->udp, question, sizeof(question), 0, (struct sockaddr *)&from, &size) <
 	    HEADER)
 		return;
+	if (server->asked < NAME_SERVER_NOTED) {
+		server->ports[server->asked] = from.sin6_port;
+		server->ids[server->asked] = (uint16_t)(question[0] << 8 | question[1]);
+	}
 	server->asked++;
+	if (!memcmp(question + HEADER, "\6forged", 7))
+		send_forged(server, question, &from, size);
 	if (!is_silent(server, question))
 		sendto(server->udp, out, answer(server, question, out, 512), 0,
 		       (struct sockaddr *)&from, size);
@@ -118,12 +145,16 @@ static void *run(void *context)
 
 static int open_socket(const char *address, int type)
 {
-	const struct sockaddr_in at = {
-	    .sin_family = AF_INET, .sin_port = htons(53), .sin_addr = {inet_addr(address)}};
-	const int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0), on = 1;
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = type};
+	const int on = 1;
+	struct addrinfo *at;
+	int fd;
 
+	assert(!getaddrinfo(address, "53", &hints, &at));
+	fd = socket(at->ai_family, type | SOCK_CLOEXEC, 0);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	assert(!bind(fd, (const struct sockaddr *)&at, sizeof(at)));
+	assert(!bind(fd, at->ai_addr, at->ai_addrlen));
+	freeaddrinfo(at);
 	return fd;
 }
 

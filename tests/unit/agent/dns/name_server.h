@@ -11,16 +11,20 @@
  *	absent.example	no such name, for 30 s
  *	broken.example	SERVFAIL
  *	silent.example	no answer at all
+ *	forged.example	192.0.2.1, after four datagrams with 192.0.2.66 that a client must ignore
  */
 #include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+enum { NAME_SERVER_NOTED = 64 };
 
 struct name_server {
 	pthread_t thread;
 	int udp, tcp, stop[2];
 	_Atomic bool silent, knows_no_edns;
 	_Atomic unsigned int asked; /* questions so far */
+	_Atomic uint16_t ports[NAME_SERVER_NOTED], ids[NAME_SERVER_NOTED]; /* of the first by UDP */
 };
 
 void name_server_open(struct name_server *server, const char *address);

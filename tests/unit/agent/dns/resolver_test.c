@@ -18,6 +18,7 @@
 #define FILE_ "/run/resolv.conf"
 
 static struct text_pool texts;
+static struct resolver resolver;
 
 static void add(char *text, const char *const *list)
 {
@@ -30,7 +31,6 @@ static void add(char *text, const char *const *list)
 static const char *read_text(const char *text, bool shares)
 {
 	static char shown[1024];
-	struct resolver resolver;
 
 	alone_write(FILE_, text);
 	resolver_of_node(shares, &texts, &resolver);
@@ -82,6 +82,26 @@ static void servers_that_tasks_do_not_reach(void **state)
 			    " 127.0.0.53 ::1;;;");
 }
 
+static void bad_entries_take_no_place(void **state)
+{
+	static const char text[] = "nameserver ns.test\nnameserver fe80::1\nnameserver 192.0.2.1:53\n"
+				   "nameserver fe80::1%eth0\nnameserver 192.0.2.1;x\n"
+				   "search a..b c\nnamserver 192.0.2.2\n";
+	size_t count = 0;
+
+	(void)state;
+	assert_string_equal(read_text(text, true), " fe80::1%eth0 192.0.2.1; c;;");
+	while (resolver.problems[count])
+		count++;
+	assert_int_equal(count, 5);
+	assert_string_equal(resolver.problems[0],
+			    "/etc/resolv.conf: ignoring nameserver \"ns.test\": it is not an IP address");
+	assert_string_equal(read_text(text, false), " 192.0.2.1; c;;");
+	assert_string_equal(read_text("\xef\xbb\xbfnameserver 192.0.2.1\rsearch a\r\n", false),
+			    " 192.0.2.1; a;;");
+	assert_null(resolver.problems[0]);
+}
+
 /* systemd-resolved: the servers that it asks itself. */
 static void behind_a_local_server(void **state)
 {
@@ -102,6 +122,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(one_file),
 	    CASE(servers_that_tasks_do_not_reach),
+	    CASE(bad_entries_take_no_place),
 	    CASE(behind_a_local_server),
 	};
 

@@ -3,7 +3,7 @@
  * The tasks' name server, asked by the programs that tasks have.
  *
  *	web1 is on the networks 100 and 200, db1 on 200, alone on an internal one.
- *	127.0.0.1 and 127.0.0.2 of the node: other servers.
+ *	127.0.0.1 and 192.0.2.53 and .54 of the node: other servers.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -12,7 +12,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -43,7 +45,6 @@ static const struct dp_overlay overlay = {
 
 static const uint32_t both[] = {100, 200};
 static const char *const both_names[] = {"Front", "back"};
-static const char *const search[] = {"Corp.Example.", NULL};
 
 static void add(const char *name, const uint32_t *vnis, uint32_t count, const char *const *servers,
 		bool internal)
@@ -58,7 +59,6 @@ static void add(const char *name, const uint32_t *vnis, uint32_t count, const ch
 				      .vni_count = count,
 				      .network_names = both_names + (vnis - both),
 				      .servers = servers,
-				      .search = search,
 				      .internal = internal};
 	if (dns_add_task(dns, &task, &error))
 		fail_msg("%s", error.message);
@@ -69,10 +69,39 @@ static void check(const char *task, const char *command, const char *wanted)
 	assert_string_equal(node_run(&node, task, command), wanted);
 }
 
+static void remove_task(const char *name)
+{
+	dns_remove_task(dns, name);
+	node_remove_task(&node, name);
+}
+
+static pthread_mutex_t log_lock = PTHREAD_MUTEX_INITIALIZER;
+static char log_text[4096];
+
+static void said(void *context, const char *line)
+{
+	(void)context;
+	pthread_mutex_lock(&log_lock);
+	snprintf(log_text + strlen(log_text), sizeof(log_text) - strlen(log_text), "%s\n", line);
+	pthread_mutex_unlock(&log_lock);
+}
+
+static bool has_said(const char *text)
+{
+	bool found;
+
+	pthread_mutex_lock(&log_lock);
+	found = strstr(log_text, text);
+	pthread_mutex_unlock(&log_lock);
+	return found;
+}
+
 static int open_node(void **state)
 {
 	(void)state;
-	return node_open(&node) ? 0 : -1;
+	if (!node_open(&node))
+		return -1;
+	return system("ip address add 192.0.2.53/24 dev lo && ip address add fe80::53/64 dev lo nodad");
 }
 
 static int close_node(void **state)
@@ -82,13 +111,22 @@ static int close_node(void **state)
 	return 0;
 }
 
+/* *state: the descriptors that the server believes to have, which set its bounds; NULL: all. */
 static int set_up(void **state)
 {
 	struct error error = {0};
+	struct rlimit files;
 
-	(void)state;
+	getrlimit(RLIMIT_NOFILE, &files);
+	files.rlim_cur = *state ? *(rlim_t *)*state : files.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &files);
 	if (dns_open(node.pins, &dns, &error))
 		fail_msg("%s", error.message);
+	files.rlim_cur = files.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &files);
+	*log_text = '\0';
+	dns_set_log(dns, said, NULL);
+	node_resolv_conf(&node, "nameserver 127.0.0.1\nsearch corp.example\n");
 	name_server_open(&other, "127.0.0.1");
 	assert_int_equal(dns_set_overlay(dns, &overlay), 0);
 	add("web1", both, 2, NULL, false);
@@ -111,7 +149,6 @@ static void names_have_addresses(void **state)
 	check("web1", DIG "+short WeB.", "10.0.1.10");
 	check("web1", DIG "+short shop_web", "10.0.1.10");
 	check("web1", DIG "+short api.v1", "10.0.2.2");
-	check("web1", DIG "+short web.corp.EXAMPLE", "10.0.1.10");
 	check("web1", DIG "+short db", "10.0.1.4"); /* of the first network */
 	check("web1", DIG "+short +tcp web", "10.0.1.10");
 	assert_int_equal(other.asked, 0);
@@ -139,7 +176,6 @@ static void answers_say_what_docker_clients_expect(void **state)
 	      "NOERROR\nANSWER: 0");
 	check("web1", DIG "+comments web MX | grep -o 'NOERROR\\|ANSWER: .'", "NOERROR\nANSWER: 0");
 	check("web1", DIG "+short -x 10.0.2.2", "api.v1.");
-	check("web1", DIG "+comments -x 10.0.2.77 | grep -o NXDOMAIN", "NXDOMAIN");
 	assert_int_equal(other.asked, 0);
 }
 
@@ -180,7 +216,6 @@ static void name_of_a_network_says_which_one_is_meant(void **state)
 	(void)state;
 	check("web1", DIG "+short db.front", "10.0.1.4");
 	check("web1", DIG "+short DB.Back", "10.0.2.10");
-	check("web1", DIG "+short db.back.corp.example", "10.0.2.10");
 	check("web1", DIG "+short api.v1.back", "10.0.2.2");
 	check("web1", DIG "+short tasks.web.front | sort", "10.0.1.2\n10.0.1.3");
 	check("web1", DIG "+comments db.back AAAA | grep -o 'NOERROR\\|ANSWER: .'",
@@ -200,7 +235,70 @@ static void other_names_are_asked_of_the_node_s_servers(void **state)
 	check("web1", DIG "+short +tcp n2.example", "192.0.2.1");
 	check("web1", DIG "+comments broken.example | grep -o SERVFAIL", "SERVFAIL");
 	check("web1", DIG "+comments absent.example | grep -o NXDOMAIN", "NXDOMAIN");
-	assert_int_equal(other.asked, 5); /* c-ares asks twice whoever fails */
+	assert_int_equal(other.asked, 4);
+}
+
+static void what_docker_forwards_is_forwarded(void **state)
+{
+	static const char *const questions[] = {
+	    "web.corp.example", "db.back.corp.example", "web TXT",      "web SOA",
+	    "web SRV",          "web TYPE65",           "+notcp web ANY", "+tcp web NS",
+	    "-x 10.0.2.77",     "2.2.0.10.in-addr.arpa TXT"};
+	char command[128];
+
+	(void)state;
+	for (size_t i = 0; i < LENGTH(questions); i++) {
+		snprintf(command, sizeof(command), DIG "+short %s", questions[i]);
+		check("web1", command, "192.0.2.1");
+	}
+}
+
+static void link_local_servers_are_asked_and_bad_entries_skipped(void **state)
+{
+	struct name_server router;
+
+	(void)state;
+	name_server_open(&router, "fe80::53%lo");
+	node_resolv_conf(&node, "nameserver bad\nnameserver fe80::1%gone0\nnameserver fe80::53%lo\n");
+	check("web1", DIG "+short one.example", "192.0.2.1");
+	check("web1", DIG "+short many.example | wc -l", "200");
+	assert_true(has_said("ignoring nameserver \"bad\""));
+	assert_true(has_said("fe80::1%gone0 is asked last until it answers: No such device"));
+	assert_int_equal(other.asked, 0);
+	name_server_close(&router);
+}
+
+/* Each server of a list is asked from its own side, and the task's answers stay its own. */
+static void loopback_server_of_a_service_is_the_task_s(void **state)
+{
+	static const char *const servers[] = {"127.0.0.1", "192.0.2.53", NULL};
+	struct name_server own, site;
+
+	(void)state;
+	add("db1", both, 1, servers, false);
+	add("db2", both, 1, servers, false);
+	name_server_open(&site, "192.0.2.53");
+	node_enter(&node, "db1");
+	name_server_open(&own, "127.0.0.1");
+	node_enter(&node, NULL);
+	check("db1", DIG "+short one.example", "192.0.2.1");
+	assert_true(own.asked > 0);
+	assert_int_equal(site.asked, 0);
+	check("db2", DIG "+short one.example", "192.0.2.1"); /* nothing listens there */
+	assert_true(site.asked > 0);
+	assert_int_equal(other.asked, 0);
+	check("web1", DIG "+short one.example", "192.0.2.1");
+	assert_true(other.asked > 0);
+	name_server_close(&own);
+	name_server_close(&site);
+	remove_task("db1");
+	remove_task("db2");
+}
+
+static void forged_answers_are_ignored(void **state)
+{
+	(void)state;
+	check("web1", DIG "+short forged.example", "192.0.2.1");
 }
 
 static void big_answers_are_cut_or_come_by_tcp(void **state)
@@ -212,27 +310,163 @@ static void big_answers_are_cut_or_come_by_tcp(void **state)
 	      "flags: qr tc");
 }
 
-static void dead_servers_do_not_hold_up_a_task(void **state)
+static int task_socket(const char *task, int type)
 {
-	static const char *const dead[] = {"127.0.0.2", "127.0.0.1", NULL}, *const none[] = {
-										"127.0.0.2", NULL};
-	struct name_server silent;
+	const struct sockaddr_in to = {
+	    .sin_family = AF_INET, .sin_port = htons(53), .sin_addr = {inet_addr("127.0.0.11")}};
+	int fd;
+
+	node_enter(&node, task);
+	fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+	node_enter(&node, NULL);
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){10, 0}, sizeof(struct timeval));
+	assert_int_equal(connect(fd, (const struct sockaddr *)&to, sizeof(to)), 0);
+	return fd;
+}
+
+/* For LABEL.NNNNN, with that ID. */
+static void ask(int fd, const char *label, unsigned int number, uint8_t id)
+{
+	uint8_t query[64] = {0, id, 1, 0, 0, 1};
+	const size_t size =
+	    12 + (size_t)sprintf((char *)query + 12, "%c%s\5%05u", (int)strlen(label), label, number);
+
+	query[size + 2] = query[size + 4] = 1;
+	assert_int_equal(send(fd, query, size + 5, 0), size + 5);
+}
+
+/* The RCODE of the reply with that ID; skips others. */
+static int await_reply(int fd, uint8_t id)
+{
+	uint8_t reply[512];
+
+	do
+		assert_true(recv(fd, reply, sizeof(reply), 0) >= 12);
+	while (reply[1] != id);
+	return reply[3] & 15;
+}
+
+static int resolve(int fd, unsigned int number)
+{
+	ask(fd, "n", number, 255);
+	return await_reply(fd, 255);
+}
+
+/* A question that no server answers is under way all the time, so there is no idle moment. */
+static void dead_server_is_asked_last_and_comes_back(void **state)
+{
+	static const char *const servers[] = {"192.0.2.54", "192.0.2.53", NULL};
+	struct name_server first, second;
+	unsigned int number = 0;
+	int fd;
 
 	(void)state;
-	name_server_open(&silent, "127.0.0.2");
-	silent.silent = true;
-	add("db1", both, 1, dead, false);
-	check("db1", DIG "+short one.example", "192.0.2.1");
-	assert_int_equal(silent.asked, 1);
-	check("db1", DIG "+short n2.example", "192.0.2.1");
-	assert_int_equal(silent.asked, 1); /* it is asked last from now on */
-	add("db2", both, 1, none, false);
-	check("db2", DIG "+comments one.example | grep -o SERVFAIL", "SERVFAIL");
-	dns_remove_task(dns, "db1");
-	dns_remove_task(dns, "db2");
-	node_remove_task(&node, "db1");
-	node_remove_task(&node, "db2");
-	name_server_close(&silent);
+	name_server_open(&first, servers[0]);
+	name_server_open(&second, servers[1]);
+	first.silent = true;
+	add("db1", both, 1, servers, false);
+	fd = task_socket("db1", SOCK_DGRAM);
+	ask(fd, "silent", 0, 1);
+	while (number < 21)
+		assert_int_equal(resolve(fd, number++), 0);
+	assert_true(has_said("192.0.2.54 is asked last"));
+	assert_true(first.asked < 15); /* two questions, a repeat, a probe each second */
+	first.silent = false;
+	while (!has_said("192.0.2.54 answers again")) {
+		assert_true(number < 1000);
+		assert_int_equal(resolve(fd, number++), 0);
+		usleep(20000);
+	}
+	number = first.asked;
+	for (unsigned int i = 0; i < 10; i++)
+		assert_int_equal(resolve(fd, 1000 + i), 0);
+	assert_true(first.asked >= number + 10);
+	close(fd);
+	remove_task("db1");
+	name_server_close(&first);
+	name_server_close(&second);
+}
+
+static void question_without_an_answer_fails_in_time(void **state)
+{
+	(void)state;
+	check("web1", DIG "+comments silent.example | grep -o SERVFAIL", "SERVFAIL");
+	assert_false(has_said("asked last"));
+}
+
+static unsigned int count_different(_Atomic uint16_t *values, unsigned int count)
+{
+	unsigned int different = 0;
+
+	for (unsigned int i = 0; i < count; i++) {
+		unsigned int first = 0;
+
+		while (values[first] != values[i])
+			first++;
+		different += first == i;
+	}
+	return different;
+}
+
+/* RFC 5452. Each resolve() shows that the server has seen all earlier queries. */
+static void queries_differ_in_port_and_id_and_equal_ones_are_joined(void **state)
+{
+	const int fd = task_socket("web1", SOCK_DGRAM);
+
+	(void)state;
+	for (uint8_t i = 0; i < 50; i++)
+		ask(fd, "silent", 0, i);
+	assert_int_equal(resolve(fd, 0), 0);
+	assert_true(other.asked <= 4); /* with repeats, on a slow machine */
+	for (uint8_t i = 1; i < 50; i++)
+		ask(fd, "silent", i, i);
+	assert_int_equal(resolve(fd, 1), 0);
+	assert_true(count_different(other.ports, 50) > 45);
+	assert_true(count_different(other.ids, 50) > 45);
+	close(fd);
+}
+
+static void all_joined_questions_are_answered(void **state)
+{
+	const int fd = task_socket("web1", SOCK_DGRAM);
+
+	(void)state;
+	other.silent = true;
+	for (uint8_t i = 0; i < 5; i++)
+		ask(fd, "n", 7, i);
+	for (int i = 0; !other.asked; i++, usleep(1000))
+		assert_true(i < 10000);
+	other.silent = false; /* for the repeat */
+	for (uint8_t i = 0; i < 5; i++)
+		assert_int_equal(await_reply(fd, i), 0);
+	close(fd);
+}
+
+/* 96 descriptors: the node has room for 9 questions and 24 connections. */
+static void full_node_serves_a_modest_task(void **state)
+{
+	const int loud = task_socket("web1", SOCK_DGRAM);
+	int modest, streams[25];
+	char byte;
+
+	(void)state;
+	add("db1", both, 1, NULL, false);
+	modest = task_socket("db1", SOCK_DGRAM);
+	for (uint8_t i = 0; i < 10; i++)
+		ask(loud, "silent", i, i);
+	assert_int_equal(await_reply(loud, 9), 2);
+	assert_int_equal(resolve(modest, 0), 0);
+	assert_int_equal(await_reply(loud, 0), 2);
+	for (size_t i = 0; i < LENGTH(streams); i++)
+		streams[i] = task_socket("web1", SOCK_STREAM);
+	assert_int_equal(recv(streams[0], &byte, 1, 0), 0);
+	check("db1", DIG "+short +tcp web", "10.0.1.10");
+	assert_int_equal(recv(streams[1], &byte, 1, MSG_DONTWAIT), 0);
+	for (size_t i = 0; i < LENGTH(streams); i++)
+		close(streams[i]);
+	close(loud);
+	close(modest);
+	remove_task("db1");
 }
 
 /* The other server is a task, too: only tasks of its network reach it. */
@@ -332,6 +566,24 @@ static void internal_tasks_ask_nobody_outside(void **state)
 	assert_int_equal(other.asked, 0);
 	dns_remove_task(dns, "db1");
 	node_remove_task(&node, "db1");
+}
+
+static void internal_tasks_reach_servers_on_their_networks(void **state)
+{
+	static const char *const servers[] = {"192.0.2.53", "10.0.1.2", NULL};
+	struct name_server inner, site;
+
+	(void)state;
+	add("db1", both, 1, servers, true);
+	name_server_open(&site, servers[0]);
+	node_enter(&node, "db1");
+	name_server_open(&inner, servers[1]);
+	node_enter(&node, NULL);
+	check("db1", DIG "+short one.example", "192.0.2.1");
+	assert_int_equal(site.asked, 0);
+	name_server_close(&inner);
+	name_server_close(&site);
+	remove_task("db1");
 }
 
 /* Port 53 is the task's: a server in it listens on all addresses, and the agent's goes on beside
@@ -442,6 +694,8 @@ static void names_follow_changes(void **state)
 
 int main(void)
 {
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+	static rlim_t few_files = 96;
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(names_have_addresses, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(real_clients_resolve, set_up, tear_down),
@@ -455,7 +709,17 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(other_names_are_asked_of_the_node_s_servers, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(big_answers_are_cut_or_come_by_tcp, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(dead_servers_do_not_hold_up_a_task, set_up, tear_down),
+	    CASE(what_docker_forwards_is_forwarded),
+	    CASE(link_local_servers_are_asked_and_bad_entries_skipped),
+	    CASE(loopback_server_of_a_service_is_the_task_s),
+	    CASE(forged_answers_are_ignored),
+	    CASE(dead_server_is_asked_last_and_comes_back),
+	    CASE(question_without_an_answer_fails_in_time),
+	    CASE(queries_differ_in_port_and_id_and_equal_ones_are_joined),
+	    CASE(all_joined_questions_are_answered),
+	    CASE(internal_tasks_reach_servers_on_their_networks),
+	    cmocka_unit_test_prestate_setup_teardown(full_node_serves_a_modest_task, set_up,
+						     tear_down, &few_files),
 	    cmocka_unit_test_setup_teardown(servers_may_be_on_overlay_networks, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(connections_are_served_and_bounded, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(questions_under_way_are_bounded, set_up, tear_down),

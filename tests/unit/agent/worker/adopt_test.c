@@ -84,7 +84,7 @@ static void what_runs_goes_on(void **state)
 	assert_int_equal(adopted("t1")->state, FL__TASK_STATE__RUNNING);
 	assert_int_equal(adopted("t1")->pid, getpid());
 	/* It can still ask for names, and is led to others. */
-	bed_asked("names; names for t1 net-back=4097 .example.org; join t1");
+	bed_asked("names; names for t1 net-back=4097; join t1");
 	assert_int_equal(bed.worker.first->allowed.count, 3);
 	bed_run();
 	bed_asked("t1 is RUNNING"); /* whoever leads now */

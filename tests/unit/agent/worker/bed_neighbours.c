@@ -214,7 +214,7 @@ void __wrap_resolver_of_node(bool shares_network, struct text_pool *texts, struc
 	static const char *const search[] = {"example.org", NULL}, *const none[] = {NULL};
 
 	(void)texts;
-	*out = (struct resolver){shares_network ? loopback : servers, search, none, false};
+	*out = (struct resolver){shares_network ? loopback : servers, search, none, false, none};
 }
 
 int __wrap_dns_open(const char *pin_dir, struct dns **out, struct error *error);
@@ -226,6 +226,13 @@ int __wrap_dns_open(const char *pin_dir, struct dns **out, struct error *error)
 	if (!rc)
 		*out = (struct dns *)&bed;
 	return bed_ask_or_say(rc, error);
+}
+
+void __wrap_dns_set_log(struct dns *dns, void (*said)(void *context, const char *line), void *context);
+void __wrap_dns_set_log(struct dns *dns, void (*said)(void *context, const char *line), void *context)
+{
+	assert_ptr_equal(dns, &bed);
+	assert_true(said == bed.worker.options.events.said && context == bed.worker.options.events.context);
 }
 
 int __wrap_dns_add_task(struct dns *dns, const struct dns_task *task, struct error *error);
@@ -240,8 +247,6 @@ int __wrap_dns_add_task(struct dns *dns, const struct dns_task *task, struct err
 	for (size_t i = 0; task->servers && task->servers[i]; i++)
 		snprintf(text + strlen(text), sizeof(text) - strlen(text), " @%s",
 			 task->servers[i]);
-	for (size_t i = 0; task->search && task->search[i]; i++)
-		snprintf(text + strlen(text), sizeof(text) - strlen(text), " .%s", task->search[i]);
 	return bed_ask_or_say(
 	    bed_ask("names for %s%s%s", task->id, text, task->internal ? " internal" : ""), error);
 }

@@ -25,30 +25,61 @@ static void its_networks(void **state)
 	bed_network("b", "internal", 4098, "10.0.2.0/24", "10.0.2.1");
 	bed_attach("ing", "10.0.0.5/24");
 	bed_attach("b", "10.0.2.3/24");
-	name("names for t1 net-b=4098 .example.org internal");
+	name("names for t1 net-b=4098 internal");
 	bed_attach("a", "10.0.1.3/24");
-	name("names for t1 net-b=4098 net-a=4097 .example.org");
+	name("names for t1 net-b=4098 net-a=4097");
 }
 
 static void what_its_user_said(void **state)
 {
 	char *servers[] = {(char *)(uintptr_t) "192.0.2.1", (char *)(uintptr_t) "192.0.2.2"};
-	char *search[] = {(char *)(uintptr_t) "a.test", (char *)(uintptr_t) "b.test"};
 	Fl__DNSConfig dns = FL__DNSCONFIG__INIT;
 
 	(void)state;
 	bed_network("a", "overlay", 4097, "10.0.1.0/24", "10.0.1.1");
 	bed_attach("a", "10.0.1.3/24");
 	bed.order.container.dns_config = &dns;
-	name("names for t1 net-a=4097 .example.org");
+	name("names for t1 net-a=4097");
 	dns.nameservers = servers;
 	dns.n_nameservers = 2;
-	dns.search = search;
-	dns.n_search = 2;
-	name("names for t1 net-a=4097 @192.0.2.1 @192.0.2.2 .a.test .b.test");
-	search[0] = (char *)(uintptr_t) ".";
-	dns.n_search = 1;
 	name("names for t1 net-a=4097 @192.0.2.1 @192.0.2.2");
+	servers[0] = (char *)(uintptr_t) "127.0.0.11";
+	name("names for t1 net-a=4097 @192.0.2.2");
+}
+
+static void check_list(const char *const *list, const char *first, const char *second)
+{
+	assert_string_equal(list[0], first);
+	assert_string_equal(list[1], second);
+	assert_null(list[2]);
+}
+
+static void bad_entries_spoil_no_list(void **state)
+{
+	const struct resolver node = {.problems = (const char *[]){"a bad line", NULL}};
+	struct container_options made = {
+	    .dns = (const char *[]){"ns.test", "192.0.2.1", "fe80::1%eth0", NULL},
+	    .dns_search = (const char *[]){"a.test", "a..test", "b.test.", NULL},
+	    .dns_options = (const char *[]){"rotate", "a\nnameserver 192.0.2.9", "ndots:2", NULL},
+	    .hosts = (const char *[]){"192.0.2.7 db", "db 192.0.2.7", "fd00::7 a b", NULL}};
+	struct task *task = bed_task("t1");
+	struct text_pool texts = {0};
+
+	(void)state;
+	bed_forget();
+	task_keep_usable_names(task, &node, &texts, &made);
+	bed_asked("say a bad line; say task t1: ignoring --dns \"ns.test\": it is not an IP address; "
+		  "say task t1: ignoring --dns-search \"a..test\": it is not a domain name; "
+		  "say task t1: ignoring --dns-option \"a\": it is not one line of at most 1,023 characters; "
+		  "say task t1: ignoring --host \"db 192.0.2.7\": it is not an IP address followed by a name");
+	check_list(made.dns, "192.0.2.1", "fe80::1%eth0");
+	check_list(made.dns_search, "a.test", "b.test.");
+	check_list(made.dns_options, "rotate", "ndots:2");
+	check_list(made.hosts, "192.0.2.7 db", "fd00::7 a b");
+	task_keep_usable_names(task, &node, &texts, &made);
+	bed_asked(""); /* the node's file is reported once */
+	text_pool_release(&texts);
+	task_drop(task);
 }
 
 static void who_asks(void **state)
@@ -96,7 +127,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    BED_TEST(its_networks), BED_TEST(what_its_user_said),   BED_TEST(who_asks),
-	    BED_TEST(opened_once),  BED_TEST(what_names_there_are),
+	    BED_TEST(opened_once),  BED_TEST(what_names_there_are), BED_TEST(bad_entries_spoil_no_list),
 	};
 
 	return cmocka_run_group_tests_name("names", tests, NULL, NULL);

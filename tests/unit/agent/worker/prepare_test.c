@@ -246,7 +246,7 @@ static void its_container(void **state)
 	assert_string_equal(bed.worker.first->status.hostname, "web-n1"); /* nobody else knows */
 	assert_int_equal(strlen(bed.worker.first->status.container_id), 64);
 	assert_true(bed_has(
-	    "names; create t1; network t1 1; names for t1 net-back=4097 .example.org; allow"));
+	    "names; create t1; network t1 1; names for t1 net-back=4097; allow"));
 }
 
 static void on_the_nodes_own_network(void **state)

@@ -398,12 +398,12 @@ static void test_what_is_said_is_passed_on(void **state)
 
 static void test_names(void **state)
 {
-	static char *words[] = {(char *)"a", (char *)"b"}, *none[] = {(char *)"."};
+	static char *words[] = {(char *)"a", (char *)"b"}, *none[] = {(char *)".", (char *)"b"};
 	static const char *const nodes[] = {"node", NULL};
 	Fl__DNSConfig dns = FL__DNSCONFIG__INIT;
 	struct fixture *at = *state;
 
-	at->input.resolver = (struct resolver){nodes, nodes, nodes, false};
+	at->input.resolver = (struct resolver){nodes, nodes, nodes, false, NULL};
 	at->container.dns_config = &dns;
 	assert_int_equal(make(at), 0);
 	assert_null(at->options.dns);
@@ -420,6 +420,9 @@ static void test_names(void **state)
 	dns.n_search = 1;
 	assert_int_equal(make(at), 0);
 	assert_true(!at->options.dns_search || !at->options.dns_search[0]);
+	dns.n_search = 2;
+	assert_int_equal(make(at), 0);
+	assert_string_equal(at->options.dns_search[1], "b");
 }
 
 /* Whichever part it is. */

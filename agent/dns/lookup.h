@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_DNS_LOOKUP_H
+#define FL_AGENT_DNS_LOOKUP_H
+/*
+ * One question to a list of upstream servers, until one answers. For the loop's thread.
+ *
+ * Each server is asked in turn, and then once more with twice the timeout. An earlier attempt stays
+ * open meanwhile, so a slow server's answer still counts. A server that is unreachable, or answers
+ * SERVFAIL, REFUSED or NOTIMP, is passed over at once. A truncated answer is fetched by TCP.
+ */
+#include "agent/dns/upstream.h"
+
+enum {
+	LOOKUP_DEADLINE_MS = 4000, /* resolvers give up after 5 s (resolv.conf(5), timeout) */
+	LOOKUP_SOCKETS_MAX = 3,    /* open attempts of one lookup */
+};
+
+struct lookup;
+
+/* Called at most once, from the loop, and ends the lookup. answer NULL: no server gave one. */
+typedef void (*lookup_done)(void *context, const uint8_t *answer, size_t size);
+
+/* Copies the question and keeps a reference to the upstream. NULL: no memory, or nothing could be
+ * sent to any server. */
+struct lookup *lookup_start(struct upstream *upstream, const struct dns_question *question,
+			    lookup_done done, void *context);
+/* Not during or after done. */
+void lookup_cancel(struct lookup *lookup);
+#endif
