@@ -434,7 +434,11 @@ static void addresses_changed(void *context)
 
 static void addresses_told(void *context)
 {
-	node_tell_addresses(context);
+	struct node *node = context;
+
+	node_tell_addresses(node);
+	if (node->session)
+		node_describe_again(node);
 }
 
 int node_open(const struct settings *settings, uv_loop_t *loop, struct worker *worker,

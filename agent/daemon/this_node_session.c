@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/base/clock.h"
+#include "agent/daemon/site_report.h"
 #include "agent/daemon/this_node.h"
 
 /* A copy that lives by itself. NULL: no memory. */
@@ -112,9 +113,11 @@ Fl__NodeDescription *node_describe(struct node *node)
 		Fl__EngineDescription engine = *copy.engine;
 		struct generic_resources generic = {.resources = *copy.resources};
 		struct joining_tls_info certificate;
+		struct site_report site;
 
 		inet_ntop(AF_INET, &node->record.addresses.data_path, vtep, sizeof(vtep));
 		copy.vtep = vtep;
+		site_report_read(&site, &copy);
 		worker_each_problem(node->worker, note_problem, problem);
 		copy.problem = *problem ? problem : NULL;
 		copy.engine = &engine;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "control/allocator/state.h"
+#include "control/allocator/survey.h"
 #include "control/store/object.h"
 
 static const enum store_table tables[ALLOCATION_KINDS] = {
@@ -32,7 +33,7 @@ static void begin(struct allocator *allocator)
 	allocator->vni_cursor = ALLOCATOR_VNI_FIRST;
 	allocator->ingress = NULL;
 	allocator->conflicts = 0;
-	network_set_pools(allocator, NULL);
+	pool_set(allocator, NULL);
 }
 
 struct allocator *allocator_new(void)
@@ -47,6 +48,8 @@ struct allocator *allocator_new(void)
 	}
 	list_init(&allocator->in_flight);
 	list_init(&allocator->gone);
+	list_init(&allocator->successors);
+	list_init(&allocator->keepers);
 	allocator->retried_at = INT64_MIN;
 	begin(allocator);
 	return allocator;
@@ -58,6 +61,7 @@ static void free_record(struct allocator *allocator, struct allocation *record)
 {
 	assert(!record->uses);
 	claims_give(&record->claims);
+	reserve_forget(record);
 	network_forget_subnets(record);
 	list_remove(&record->link);
 	if (allocator->ingress == record)
@@ -133,6 +137,7 @@ static struct allocation *new_record(struct allocator *allocator, size_t kind, c
 	if (!record)
 		return NULL;
 	list_init(&record->link);
+	list_init(&record->reserve_link);
 	record->id = id;
 	record->table = tables[kind];
 	if (id_map_add(&allocator->objects[kind], record)) {
@@ -169,11 +174,13 @@ static int sync_object(struct allocator *allocator, size_t kind, const char *id,
 		       int64_t time)
 {
 	struct allocation *record = id_map_get(&allocator->objects[kind], id);
-	const size_t had = record ? record->claims.count : 0;
+	const size_t had = record ? record->claims.count + record->reserved.count : 0;
 	int rc = 0;
 
-	if (record && kind != ALLOCATION_NETWORKS)
+	if (record && kind != ALLOCATION_NETWORKS) {
 		claims_give(&record->claims);
+		reserve_forget(record);
+	}
 	if (!is_of_interest(kind, now)) {
 		if (record)
 			remove_record(allocator, record);
@@ -211,6 +218,7 @@ static void forget_all(struct allocator *allocator)
 		id_map_clear(&allocator->objects[kind]);
 	}
 	assert(!allocator->taken_subnets.takes && !allocator->vnis.takes);
+	site_clear(&allocator->site);
 	begin(allocator);
 }
 
@@ -226,20 +234,38 @@ void allocator_free(struct allocator *allocator)
 	free(allocator);
 }
 
-int allocator_reset(struct allocator *allocator, const struct store_view *view, int64_t now)
+static int load(struct allocator *allocator, const struct store_view *view, size_t kinds, int64_t now)
 {
 	struct store_iterator iterator;
 	const struct object_message *object;
 	int rc = 0;
 
 	forget_all(allocator);
-	network_set_pools(allocator, store_cluster(view));
-	for (size_t kind = 0; kind < ALLOCATION_KINDS; kind++) {
+	pool_set(allocator, store_cluster(view));
+	store_iterate(view, STORE_NODE, &iterator);
+	while (!rc && (object = store_next(&iterator)))
+		rc = site_set_node(&allocator->site, object->id, (const void *)object);
+	for (size_t kind = 0; kind < kinds; kind++) {
 		store_iterate(view, tables[kind], &iterator);
 		while (!rc && (object = store_next(&iterator)))
 			rc = sync_object(allocator, kind, object->id, object, now);
 	}
 	return rc;
+}
+
+int allocator_reset(struct allocator *allocator, const struct store_view *view, int64_t now)
+{
+	return load(allocator, view, ALLOCATION_KINDS, now);
+}
+
+struct allocator *allocator_survey(const struct store_view *view)
+{
+	struct allocator *allocator = allocator_new();
+
+	if (allocator && !load(allocator, view, ALLOCATION_NETWORKS + 1, 0) && !site_refresh(&allocator->site))
+		return allocator;
+	allocator_free(allocator);
+	return NULL;
 }
 
 int allocator_handle(struct allocator *allocator, const struct store_event *events, size_t count,
@@ -255,8 +281,12 @@ int allocator_handle(struct allocator *allocator, const struct store_event *even
 		if (kind < ALLOCATION_KINDS) {
 			rc = sync_object(allocator, kind, object->id, after, now);
 		} else if (events[i].table == STORE_CLUSTER) {
-			network_set_pools(allocator, after);
+			pool_set(allocator, after);
 			retry_soon(allocator, now);
+		} else if (events[i].table == STORE_NODE) {
+			rc = site_set_node(&allocator->site, object->id, after);
+			if (allocator->site.stale)
+				retry_soon(allocator, now);
 		}
 	}
 	return rc;
@@ -365,11 +395,45 @@ static void retry(struct allocator *allocator, int64_t now)
 		list_splice(&allocator->ready[kind], &allocator->blocked[kind]);
 }
 
+static int decide_all(struct allocator *allocator, int64_t now, struct transaction *transaction)
+{
+	bool prepared = false;
+	int rc = 0;
+
+	for (size_t kind = 0; kind < ALLOCATION_KINDS; kind++) {
+		struct list *queue = &allocator->ready[kind];
+
+		if (!prepared && !list_is_empty(queue)) {
+			rc = site_refresh(&allocator->site) ?: reserve_take_all(allocator);
+			prepared = true;
+		}
+		while (!rc && !list_is_empty(queue))
+			rc = decide(allocator, LIST_ENTRY(queue->next, struct allocation, link),
+				    kind, now, transaction);
+	}
+	return rc;
+}
+
+static int extend_ingress(struct allocator *allocator, struct transaction *transaction)
+{
+	struct allocation *ingress = allocator->ingress;
+	int rc;
+
+	if (!ingress || (!ingress->uses && !ingress->starved))
+		return 0;
+	rc = site_refresh(&allocator->site) ?: pool_extend(allocator, ingress, transaction);
+	if (rc <= 0)
+		return rc;
+	list_remove(&ingress->link);
+	list_append(&allocator->in_flight, &ingress->link);
+	return 0;
+}
+
 int allocator_run(struct allocator *allocator, int64_t now, struct transaction **result,
 		  int64_t *next)
 {
 	struct transaction *transaction;
-	int rc = 0;
+	int rc;
 
 	*result = NULL;
 	*next = INT64_MAX;
@@ -379,13 +443,7 @@ int allocator_run(struct allocator *allocator, int64_t now, struct transaction *
 	transaction = transaction_new(now, false);
 	if (!transaction)
 		return -ENOMEM;
-	for (size_t kind = 0; kind < ALLOCATION_KINDS; kind++) {
-		struct list *queue = &allocator->ready[kind];
-
-		while (!rc && !list_is_empty(queue))
-			rc = decide(allocator, LIST_ENTRY(queue->next, struct allocation, link),
-				    kind, now, transaction);
-	}
+	rc = decide_all(allocator, now, transaction) ?: extend_ingress(allocator, transaction);
 	if ((!rc || rc == -ENOSPC) && transaction_count(transaction)) {
 		allocator->busy = true;
 		*result = transaction;

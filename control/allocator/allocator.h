@@ -8,7 +8,8 @@
  *   networks   a subnet that the user names, else the first free one of the default pools; a
  *              gateway, its first address unless named; a VNI, ALLOCATOR_VNI_INGRESS for the
  *              ingress network, from ALLOCATOR_VNI_FIRST on for the others. Drivers other than
- *              overlay get none of it.
+ *              overlay get none of it. Subnets of the pools avoid the site's (site.h). An ingress
+ *              network without a subnet of the user's gets further subnets as it fills.
  *   services   a virtual IP on each of their networks, and on the ingress network if they publish
  *              in ingress mode; none with endpoint mode dnsrr. Ports without a number get one. What
  *              is unchanged in an update keeps its addresses and ports.
@@ -38,6 +39,7 @@ enum {
 	ALLOCATOR_PORT_FIRST = 30000,
 	ALLOCATOR_PORT_LAST = 32767,
 	ALLOCATOR_POOLS_MAX = 64,
+	ALLOCATOR_SUBNETS_MAX = 64, /* of a network */
 };
 #define ALLOCATOR_VNI_OPTION "com.docker.network.driver.overlay.vxlanid_list"
 

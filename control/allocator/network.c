@@ -9,14 +9,6 @@
 /* The words of libnetwork. */
 #define OVERLAP   "invalid pool request: Pool overlaps with other one on this address space"
 #define VNI_TAKEN "VXLAN id %u is in use by another network"
-#define NO_POOL                                                                                    \
-	"could not find an available, non-overlapping IPv4 address pool among the defaults to "    \
-	"assign to the network"
-
-enum {
-	POOL_LENGTH_DEFAULT = 24,
-	CONFIGS_MAX = 64, /* of a network */
-};
 
 static const char *driver_of(const Fl__NetworkSpec *spec)
 {
@@ -35,26 +27,14 @@ bool network_needs(const Fl__Network *network)
 	return !network->driver_state && !network->pending_delete;
 }
 
+const char *network_name(const Fl__Network *network)
+{
+	return network->spec && network->spec->name ? network->spec->name : network->id;
+}
+
 static bool is_ingress(const Fl__Network *network)
 {
 	return network->spec && network->spec->ingress;
-}
-
-void network_set_pools(struct allocator *allocator, const Fl__Cluster *cluster)
-{
-	allocator->pool_count = 0;
-	allocator->subnet_size =
-	    cluster && cluster->subnet_size ? cluster->subnet_size : POOL_LENGTH_DEFAULT;
-	for (size_t i = 0; cluster && i < cluster->n_default_addr_pool; i++) {
-		struct prefix pool;
-
-		if (allocator->pool_count < ALLOCATOR_POOLS_MAX &&
-		    !prefix_parse(cluster->default_addr_pool[i], &pool) &&
-		    address_is_v4(pool.first))
-			allocator->pools[allocator->pool_count++] = pool;
-	}
-	if (!allocator->pool_count)
-		prefix_parse("10.0.0.0/8", &allocator->pools[allocator->pool_count++]);
 }
 
 /* --- Specs --- */
@@ -96,8 +76,7 @@ static int parse_gateway(const Fl__IPAMConfig *config, const struct subnet *subn
 
 /* An IPv4 subnet's first and last address are its own (RFC 919, section 7), an IPv6 one's first
  * (RFC 4291, section 2.6.1). */
-static int parse_config(const Fl__IPAMConfig *config, struct subnet *subnet, ip_address *gateway,
-			struct error *error)
+static int parse_config(const Fl__IPAMConfig *config, struct subnet *subnet, struct error *error)
 {
 	struct subnet made = {0};
 	int rc;
@@ -113,7 +92,7 @@ static int parse_config(const Fl__IPAMConfig *config, struct subnet *subnet, ip_
 	made.high = made.prefix.last - address_is_v4(made.prefix.first);
 	rc = parse_range(config, &made, error);
 	if (!rc)
-		rc = parse_gateway(config, &made, gateway, error);
+		rc = parse_gateway(config, &made, &made.gateway, error);
 	if (!rc)
 		*subnet = made;
 	return rc;
@@ -171,7 +150,7 @@ int allocator_check_network(const struct store_view *view, const Fl__NetworkSpec
 			    struct error *error)
 {
 	const Fl__IPAMOptions *ipam = spec->ipam_options;
-	struct prefix subnets[CONFIGS_MAX];
+	struct prefix subnets[ALLOCATOR_SUBNETS_MAX];
 	struct store_iterator networks;
 	const Fl__Network *network;
 	size_t count = 0;
@@ -180,14 +159,13 @@ int allocator_check_network(const struct store_view *view, const Fl__NetworkSpec
 
 	if (rc)
 		return rc;
-	if (ipam && ipam->n_configs > CONFIGS_MAX)
+	if (ipam && ipam->n_configs > ALLOCATOR_SUBNETS_MAX)
 		return error_set(error, -EINVAL, "ipam configuration: more than %d subnets",
-				   CONFIGS_MAX);
+				   ALLOCATOR_SUBNETS_MAX);
 	for (; !rc && ipam && count < ipam->n_configs; count++) {
 		struct subnet subnet;
-		ip_address gateway;
 
-		rc = parse_config(ipam->configs[count], &subnet, &gateway, error);
+		rc = parse_config(ipam->configs[count], &subnet, error);
 		if (rc)
 			return rc;
 		subnets[count] = subnet.prefix;
@@ -215,28 +193,29 @@ void network_forget_subnets(struct allocation *network)
 		range_set_clear(&network->subnets[i].used);
 	free(network->subnets);
 	network->subnets = NULL;
-	network->subnet_count = 0;
+	network->subnet_count = network->configs_read = 0;
 }
 
-/* Once: what a network was given does not change, and addresses hang on it. */
+/* Subnets are only ever added. The array never moves, because claims point into it. */
 static int make_subnets(struct allocation *network)
 {
 	const Fl__IPAMOptions *ipam = network_of(network)->ipam_options;
+	const bool grows = pool_network_grows(network_of(network));
 	int rc = 0;
 
-	if (network->subnets || !ipam || !ipam->n_configs)
+	if ((network->subnets && !grows) || !ipam || !ipam->n_configs)
 		return 0;
-	network->subnets = calloc(ipam->n_configs, sizeof(*network->subnets));
+	if (!network->subnets)
+		network->subnets = calloc(grows ? ALLOCATOR_SUBNETS_MAX : ipam->n_configs, sizeof(*network->subnets));
 	if (!network->subnets)
 		return -ENOMEM;
-	for (size_t i = 0; !rc && i < ipam->n_configs; i++) {
+	while (!rc && network->configs_read < ipam->n_configs && network->configs_read < ALLOCATOR_SUBNETS_MAX) {
 		struct subnet *subnet = &network->subnets[network->subnet_count];
-		ip_address gateway;
 
-		if (parse_config(ipam->configs[i], subnet, &gateway, NULL))
+		if (parse_config(ipam->configs[network->configs_read++], subnet, NULL))
 			continue;
 		network->subnet_count++;
-		rc = range_set_take(&subnet->used, gateway, gateway);
+		rc = range_set_take(&subnet->used, subnet->gateway, subnet->gateway);
 	}
 	return rc;
 }
@@ -300,24 +279,6 @@ static int choose_vni(struct allocator *allocator, const Fl__Network *network,
 	return rc;
 }
 
-/* The first free subnet of the pools. */
-static int default_subnet(const struct allocator *allocator, char text[ADDRESS_TEXT_SIZE],
-			  struct error *error)
-{
-	for (size_t i = 0; i < allocator->pool_count; i++) {
-		const struct prefix *pool = &allocator->pools[i];
-		range_value first;
-
-		if (allocator->subnet_size > 30 || allocator->subnet_size < pool->length ||
-		    range_set_find(&allocator->taken_subnets, pool->first, pool->last, pool->first,
-				   (range_value)1 << (32 - allocator->subnet_size), &first))
-			continue;
-		address_format(first, (int)allocator->subnet_size, text);
-		return 0;
-	}
-	return error_set(error, -EINVAL, NO_POOL);
-}
-
 /* What is to be written of one subnet. */
 struct written {
 	Fl__IPAMConfig config;
@@ -329,17 +290,18 @@ static int choose_subnet(struct allocator *allocator, const Fl__IPAMConfig *want
 {
 	Fl__IPAMConfig config = FL__IPAMCONFIG__INIT;
 	struct subnet subnet;
-	ip_address gateway;
 	int rc = 0;
 
 	if (wanted)
 		config = *wanted;
 	if (!config.subnet || !*config.subnet) {
-		rc = default_subnet(allocator, written->subnet, error);
+		rc = pool_find_subnet(allocator, &subnet.prefix, error);
+		if (rc)
+			return rc;
+		address_format(subnet.prefix.first, subnet.prefix.length, written->subnet);
 		config.subnet = written->subnet;
 	}
-	if (!rc)
-		rc = parse_config(&config, &subnet, &gateway, error);
+	rc = parse_config(&config, &subnet, error);
 	if (rc)
 		return rc;
 	rc = claims_take(claims, &allocator->taken_subnets, subnet.prefix.first, subnet.prefix.last,
@@ -347,7 +309,7 @@ static int choose_subnet(struct allocator *allocator, const Fl__IPAMConfig *want
 	if (rc)
 		return rc == -EEXIST ? error_set(error, -EINVAL, OVERLAP) : rc;
 	address_format(subnet.prefix.first, subnet.prefix.length, written->subnet);
-	address_format(gateway, -1, written->gateway);
+	address_format(subnet.gateway, -1, written->gateway);
 	written->config = config;
 	written->config.subnet = written->subnet;
 	written->config.gateway = written->gateway;
@@ -362,9 +324,9 @@ static int choose_subnets(struct allocator *allocator, const Fl__Network *networ
 	const size_t wanted = ipam && ipam->n_configs ? ipam->n_configs : 1;
 	int rc = 0;
 
-	if (wanted > CONFIGS_MAX)
+	if (wanted > ALLOCATOR_SUBNETS_MAX)
 		return error_set(error, -EINVAL, "ipam configuration: more than %d subnets",
-				   CONFIGS_MAX);
+				   ALLOCATOR_SUBNETS_MAX);
 	for (size_t i = 0; !rc && i < wanted; i++) {
 		rc = choose_subnet(allocator, ipam && ipam->n_configs ? ipam->configs[i] : NULL,
 				   &written[i], claims, error);
@@ -378,8 +340,8 @@ static int write_overlay(struct allocator *allocator, struct allocation *network
 			 struct transaction *transaction, struct claims *claims,
 			 struct error *error)
 {
-	struct written written[CONFIGS_MAX];
-	Fl__IPAMConfig *configs[CONFIGS_MAX];
+	struct written written[ALLOCATOR_SUBNETS_MAX];
+	Fl__IPAMConfig *configs[ALLOCATOR_SUBNETS_MAX];
 	Fl__Driver driver = FL__DRIVER__INIT, ipam_driver = FL__DRIVER__INIT;
 	Fl__KeyValue option = FL__KEY_VALUE__INIT, *options[] = {&option};
 	Fl__IPAMOptions ipam = FL__IPAMOPTIONS__INIT;
@@ -436,98 +398,4 @@ int network_allocate(struct allocator *allocator, struct allocation *network,
 		allocator->vni_cursor = cursor;
 	claims_give(&claims);
 	return rc;
-}
-
-/* --- Addresses --- */
-
-int network_is_ready(const struct allocation *network, struct error *error)
-{
-	const Fl__Network *object = network && !network->gone ? network_of(network) : NULL;
-
-	if (object && object->driver_state)
-		return 0;
-	if (!object || !object->allocation_error)
-		return -EAGAIN;
-	return error_set(error, -EINVAL, "network %s: %s",
-			   object->spec && object->spec->name ? object->spec->name : object->id,
-			   object->allocation_error);
-}
-
-int network_take_address(struct allocation *network, bool v4, struct claims *claims,
-			 char text[ADDRESS_TEXT_SIZE], ip_address *number, struct error *error)
-{
-	bool has_family = false;
-
-	for (size_t i = 0; i < network->subnet_count; i++) {
-		struct subnet *subnet = &network->subnets[i];
-		ip_address found;
-		int rc;
-
-		if (address_is_v4(subnet->prefix.first) != v4)
-			continue;
-		has_family = true;
-		if (range_set_find(&subnet->used, subnet->low, subnet->high, subnet->cursor, 1,
-				   &found))
-			continue;
-		rc = claims_take(claims, &subnet->used, found, found, network);
-		if (rc)
-			return rc;
-		subnet->cursor = found + 1;
-		*number = found;
-		address_format(found, subnet->prefix.length, text);
-		return 0;
-	}
-	if (!has_family)
-		return -ENOENT;
-	return error_set(error, -EINVAL,
-			   "no available %s addresses on this network's address pools: %s (%s)",
-			   v4 ? "IPv4" : "IPv6",
-			   network_of(network)->spec && network_of(network)->spec->name
-			       ? network_of(network)->spec->name
-			       : "",
-			   network->id);
-}
-
-int network_take_wish(struct allocation *network, const char *wish, struct claims *claims,
-		      char text[ADDRESS_TEXT_SIZE], ip_address *number, struct error *error)
-{
-	int rc;
-
-	if (address_parse(wish, number) || !address_is_v4(*number))
-		return error_set(error, -EINVAL, "invalid IPv4 address: %s", wish);
-	for (size_t i = 0; i < network->subnet_count; i++) {
-		struct subnet *subnet = &network->subnets[i];
-
-		if (*number <= subnet->prefix.first || *number >= subnet->prefix.last)
-			continue;
-		rc = claims_take(claims, &subnet->used, *number, *number, network);
-		if (rc == -EEXIST)
-			return error_set(error, -EINVAL, "Address already in use");
-		address_format(*number, subnet->prefix.length, text);
-		return rc;
-	}
-	return error_set(error, -EINVAL, "no configured subnet contains IP address %s", wish);
-}
-
-int network_retake_address(struct allocator *allocator, const char *network_id, const char *text,
-			   struct claims *claims)
-{
-	struct allocation *network =
-	    network_id ? id_map_get(&allocator->objects[ALLOCATION_NETWORKS], network_id) : NULL;
-	ip_address number;
-	uint8_t length;
-	int rc;
-
-	if (!network || !text || address_parse_with_length(text, &number, &length))
-		return 0;
-	for (size_t i = 0; i < network->subnet_count; i++) {
-		struct subnet *subnet = &network->subnets[i];
-
-		if (number < subnet->prefix.first || number > subnet->prefix.last)
-			continue;
-		rc = claims_take(claims, &subnet->used, number, number, network);
-		allocator->conflicts += rc == -EEXIST;
-		return rc == -ENOMEM ? rc : 0;
-	}
-	return 0;
 }

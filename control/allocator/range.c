@@ -28,11 +28,16 @@ static size_t seek(const struct range_set *set, range_value value)
 	return low;
 }
 
-bool range_set_has(const struct range_set *set, range_value first, range_value last)
+const struct range *range_set_overlap(const struct range_set *set, range_value first, range_value last)
 {
 	const size_t at = seek(set, first);
 
-	return at < set->count && set->ranges[at].first <= last;
+	return at < set->count && set->ranges[at].first <= last ? &set->ranges[at] : NULL;
+}
+
+bool range_set_has(const struct range_set *set, range_value first, range_value last)
+{
+	return range_set_overlap(set, first, last) != NULL;
 }
 
 /* As many ranges as takes: giving back may then split ranges without asking for memory. */

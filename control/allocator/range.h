@@ -27,6 +27,8 @@ struct range_set {
 void range_set_clear(struct range_set *set); /* frees; empty again */
 bool range_set_has(const struct range_set *set, range_value first,
 		   range_value last); /* any of it */
+/* The lowest range that overlaps first..last; NULL: none. */
+const struct range *range_set_overlap(const struct range_set *set, range_value first, range_value last);
 /* -EEXIST: some of it is taken already. -ENOMEM. */
 int range_set_take(struct range_set *set, range_value first, range_value last);
 /* Exactly what a take took (asserted as far as can be seen). Never needs memory. */

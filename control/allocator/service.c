@@ -184,9 +184,9 @@ static int choose_virtual_ip(struct allocator *allocator, const Fl__Service *ser
 	rc = network_is_ready(network, error);
 	if (rc)
 		return rc;
-	rc = network_take_address(network, true, claims, ip->text, &number, error);
+	rc = network_take_address(allocator, network, true, claims, ip->text, &number, error);
 	return rc == -ENOENT
-		   ? network_take_address(network, false, claims, ip->text, &number, error)
+		   ? network_take_address(allocator, network, false, claims, ip->text, &number, error)
 		   : rc;
 }
 

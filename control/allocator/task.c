@@ -1,24 +1,25 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/allocator/holding.h"
 #include "control/allocator/state.h"
 #include "control/store/balancing.h"
 
 enum { FAMILIES = 2, MAC_SIZE = 6 };
 
-bool task_needs(const Fl__Task *task)
+/* It was stopped before it had a node, so no agent will ever report its end. */
+static bool was_never_placed(const Fl__Task *task)
 {
-	return task->status && task->status->state == FL__TASK_STATE__NEW &&
-	       task->desired_state <= FL__TASK_STATE__COMPLETE;
+	return task->status && task->status->state == FL__TASK_STATE__PENDING &&
+	       task->desired_state == FL__TASK_STATE__SHUTDOWN && task->n_networks_attachments;
 }
 
-/* One that is to end keeps its addresses until it has. */
-static bool is_over(const Fl__Task *task)
+bool task_needs(const Fl__Task *task)
 {
-	return task->status && task->status->state > FL__TASK_STATE__RUNNING &&
-	       task->desired_state > FL__TASK_STATE__RUNNING;
+	return task_awaits_addresses(task) || was_never_placed(task);
 }
 
 int task_take(struct allocator *allocator, struct allocation *record)
@@ -26,7 +27,8 @@ int task_take(struct allocator *allocator, struct allocation *record)
 	const Fl__Task *task = record->object;
 	int rc = 0;
 
-	for (size_t i = 0; !is_over(task) && i < task->n_networks_attachments; i++) {
+	reserve_enlist(allocator, record);
+	for (size_t i = 0; task_holds_addresses(task) && i < task->n_networks_attachments; i++) {
 		const Fl__NetworkAttachment *attachment = task->networks_attachments[i];
 
 		for (size_t j = 0; !rc && j < attachment->n_addresses; j++)
@@ -56,17 +58,17 @@ static void write_mac(struct draft *draft, ip_address number)
 }
 
 /* On an overlay network: one of each family that it has. */
-static int take_addresses(struct allocation *network, const char *wish, struct draft *draft,
-			  struct claims *claims, struct error *error)
+static int take_addresses(const struct allocator *allocator, struct allocation *network, const char *wish,
+			  struct draft *draft, struct claims *claims, struct error *error)
 {
 	size_t count = 0;
 
 	for (int v4 = 1; v4 >= 0; v4--) {
 		ip_address number;
 		const int rc = v4 && wish
-				   ? network_take_wish(network, wish, claims, draft->texts[count],
+				   ? network_take_wish(allocator, network, wish, claims, draft->texts[count],
 						       &number, error)
-				   : network_take_address(network, v4, claims, draft->texts[count],
+				   : network_take_address(allocator, network, v4, claims, draft->texts[count],
 							  &number, error);
 
 		if (rc == -ENOENT)
@@ -103,7 +105,7 @@ static int attach(struct allocator *allocator, const char *network_id,
 	}
 	if (!network_is_overlay(network_of(network)))
 		return 0;
-	return take_addresses(network, config ? config->address : NULL, draft, claims, error);
+	return take_addresses(allocator, network, config ? config->address : NULL, draft, claims, error);
 }
 
 /* The ports of a canary's main service; NULL: it has none, or this is no canary. */
@@ -138,6 +140,8 @@ static int write_allocated(const Fl__Task *task, const Fl__Service *service, con
 	update.status = &status;
 	update.networks_attachments = attachments;
 	update.n_networks_attachments = count;
+	update.n_reserved = 0;
+	update.has_fully_reserved = update.fully_reserved = false;
 	if (service && service->endpoint) /* else it has its spec's */
 		update.endpoint = service->endpoint;
 	if (main) {
@@ -149,42 +153,128 @@ static int write_allocated(const Fl__Task *task, const Fl__Service *service, con
 	return transaction_update(transaction, &update.base);
 }
 
-/* The ingress network first, as Docker shows them. */
-static int attach_all(struct allocator *allocator, struct allocation *record,
-		      const Fl__Service *service, size_t targets, int64_t now,
-		      struct transaction *transaction, struct error *error)
+/* One decision on a task. */
+struct attempt {
+	struct allocator *allocator;
+	struct allocation *record;
+	const Fl__Service *service; /* NULL: it has none */
+	struct balancing options;
+	int64_t now;
+	struct transaction *transaction;
+	/* Room for an attachment to each network, and in list for Task.reserved as well. */
+	struct draft *drafts;
+	Fl__NetworkAttachment **list;
+	size_t count;
+};
+
+static bool has_reserved(const Fl__Task *task, const char *network_id)
 {
-	const Fl__Task *task = record->object;
-	struct draft *drafts = calloc(targets + 1, sizeof(*drafts));
-	Fl__NetworkAttachment **list = calloc(targets + 1, sizeof(Fl__NetworkAttachment *));
-	const struct balancing options = service_balancing(service ? service->spec : NULL);
-	struct claims claims = {0};
-	size_t count = 0;
-	int rc = drafts && list ? 0 : -ENOMEM;
+	for (size_t i = 0; network_id && i < task->n_reserved; i++)
+		if (task->reserved[i]->network_id && !strcmp(task->reserved[i]->network_id, network_id))
+			return true;
+	return false;
+}
 
+/* The ingress network first, as Docker shows them. only_unreserved: skips the networks in Task.reserved. */
+static int attach_all(struct attempt *at, bool only_unreserved, struct claims *claims, struct error *error)
+{
+	const Fl__Task *task = at->record->object;
+	const struct allocation *ingress = at->allocator->ingress;
 	/* A canary's main service may publish ports, now or later. */
-	if (!rc && service && (service_publishes(service) || (*options.canary_of && allocator->ingress))) {
-		rc = attach(allocator, allocator->ingress ? allocator->ingress->id : NULL, NULL,
-			    &drafts[0], &claims, error);
-		list[count++] = &drafts[0].message;
-	}
-	for (size_t i = 0; !rc && i < targets; i++) {
-		const Fl__NetworkAttachmentConfig *config =
-		    attachment_at(task->spec, service ? service->spec : NULL, i);
+	const bool on_ingress = at->service && (service_publishes(at->service) || (*at->options.canary_of && ingress));
+	int rc = 0;
 
-		rc = attach(allocator, config->target, config, &drafts[count], &claims, error);
-		list[count] = &drafts[count].message;
-		count++;
+	at->count = 0;
+	for (size_t i = on_ingress ? 0 : 1; !rc; i++) {
+		const Fl__NetworkAttachmentConfig *config =
+		    i ? attachment_at(task->spec, at->service ? at->service->spec : NULL, i - 1) : NULL;
+		const char *network_id = config ? config->target : ingress ? ingress->id : NULL;
+
+		if (i && !config)
+			break;
+		if (only_unreserved && has_reserved(task, network_id))
+			continue;
+		rc = attach(at->allocator, network_id, config, &at->drafts[at->count], claims, error);
+		at->list[at->count] = &at->drafts[at->count].message;
+		at->count++;
+	}
+	return rc;
+}
+
+static int allocate(struct attempt *at, struct error *error)
+{
+	struct claims claims = {0};
+	int rc = attach_all(at, false, &claims, error);
+
+	if (!rc)
+		rc = write_allocated(at->record->object, at->service, main_ports_of(at->allocator, at->options.canary_of),
+				     at->list, at->count, at->now, at->transaction);
+	if (!rc)
+		rc = claims_move(&at->record->claims, &claims);
+	claims_cancel(&claims); /* what is left of them: it did not come to be */
+	return rc;
+}
+
+/* Reserves an address on each network where the task inherits none. The orchestrator then stops the predecessor. */
+static int reserve_rest(struct attempt *at, struct error *error)
+{
+	Fl__Task update = *(const Fl__Task *)at->record->object;
+	struct claims claims = {0};
+	int rc = attach_all(at, true, &claims, error);
+
+	if (!rc) {
+		memcpy(at->list + at->count, update.reserved, update.n_reserved * sizeof(Fl__NetworkAttachment *));
+		update.reserved = at->list;
+		update.n_reserved += at->count;
+		update.has_fully_reserved = update.fully_reserved = true;
+		rc = transaction_update(at->transaction, &update.base);
 	}
 	if (!rc)
-		rc = write_allocated(task, service, main_ports_of(allocator, options.canary_of), list, count, now,
-				     transaction);
-	if (!rc)
-		rc = claims_move(&record->claims, &claims);
-	claims_cancel(&claims); /* what is left of them: it did not come to be */
-	free(list);
-	free(drafts);
+		rc = claims_move(&at->record->claims, &claims);
+	claims_cancel(&claims);
 	return rc;
+}
+
+static bool starts_first(const Fl__Service *service)
+{
+	const Fl__UpdateStatus__State state = service && service->update_status ? service->update_status->state : 0;
+	const Fl__UpdateConfig *config = NULL;
+
+	if (state == FL__UPDATE_STATUS__STATE__UPDATING)
+		config = service->spec->update_config;
+	else if (state == FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED)
+		config = service->spec->rollback_config;
+	return config && config->order == FL__UPDATE_CONFIG__ORDER__START_FIRST;
+}
+
+/* Reserved addresses come last, because they have had no rest. */
+static int allocate_or_reserve(struct attempt *at, struct error *error)
+{
+	const Fl__Task *task = at->record->object;
+	int rc = allocate(at, error);
+
+	if (rc == -EINVAL && reserve_open(at->allocator, at->record)) {
+		rc = allocate(at, error);
+		if (reserve_close(at->allocator, at->record))
+			return -ENOMEM;
+	}
+	if (rc != -EINVAL || !task->n_reserved)
+		return rc;
+	if (!task->fully_reserved)
+		return reserve_rest(at, error);
+	snprintf(error->message + strlen(error->message), sizeof(error->message) - strlen(error->message),
+		 starts_first(at->service) ? "; a start-first update needs a free address"
+					   : "; waiting for the address of the task that it replaces");
+	return rc;
+}
+
+/* The store must show that the addresses are free, or a leader of an older release would count them twice. */
+static int write_without_addresses(const Fl__Task *task, struct transaction *transaction)
+{
+	Fl__Task update = *task;
+
+	update.n_networks_attachments = 0;
+	return transaction_update(transaction, &update.base);
 }
 
 int task_allocate(struct allocator *allocator, struct allocation *record, int64_t now,
@@ -192,8 +282,12 @@ int task_allocate(struct allocator *allocator, struct allocation *record, int64_
 {
 	const Fl__Task *task = record->object;
 	const Fl__Service *service = NULL;
+	struct attempt at = {.allocator = allocator, .record = record, .now = now, .transaction = transaction};
 	size_t targets = 0;
+	int rc;
 
+	if (was_never_placed(task))
+		return write_without_addresses(task, transaction);
 	if (task->service_id && *task->service_id) {
 		const struct allocation *owner =
 		    id_map_get(&allocator->objects[ALLOCATION_SERVICES], task->service_id);
@@ -212,5 +306,12 @@ int task_allocate(struct allocator *allocator, struct allocation *record, int64_
 	}
 	while (attachment_at(task->spec, service ? service->spec : NULL, targets))
 		targets++;
-	return attach_all(allocator, record, service, targets, now, transaction, error);
+	at.service = service;
+	at.options = service_balancing(service ? service->spec : NULL);
+	at.drafts = calloc(targets + 1, sizeof(*at.drafts));
+	at.list = calloc(targets + 1 + task->n_reserved, sizeof(Fl__NetworkAttachment *));
+	rc = at.drafts && at.list ? allocate_or_reserve(&at, error) : -ENOMEM;
+	free(at.list);
+	free(at.drafts);
+	return rc;
 }

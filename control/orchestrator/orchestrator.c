@@ -8,6 +8,7 @@
 #include "control/orchestrator/mode.h"
 #include "control/orchestrator/reaper.h"
 #include "control/orchestrator/restart.h"
+#include "control/orchestrator/succession.h"
 #include "control/orchestrator/task.h"
 #include "control/orchestrator/updater.h"
 #include "control/orchestrator/write.h"
@@ -111,11 +112,14 @@ int orchestrator_reset(struct orchestrator *o, const struct store_view *view)
 }
 
 /* Reports on the way to RUNNING change nothing of what is to be decided. But where it was placed
- * may have ceased to be a place for it. */
+ * may have ceased to be a place for it, and an update may wait for a successor's addresses. */
 static bool concerns(const Fl__Task *before, const Fl__Task *after)
 {
 	if (!before || !after || task_desired(before) != task_desired(after) ||
 	    strcmp(task_node_id(before), task_node_id(after)) != 0)
+		return true;
+	if (task_state(before) == FL__TASK_STATE__NEW && task_desired(after) == FL__TASK_STATE__READY &&
+	    (task_state(after) != FL__TASK_STATE__NEW || before->fully_reserved != after->fully_reserved))
 		return true;
 	return task_state(after) >= FL__TASK_STATE__RUNNING &&
 	       (task_state(before) != task_state(after) ||
@@ -222,6 +226,7 @@ static int plan(struct roster *roster)
 		if (roster->instances[i].fate != INSTANCE_DROP)
 			restart_hand_over(roster, &roster->instances[i]);
 	}
+	succession_keep_spares(roster);
 	reaper_plan(roster);
 	return 0;
 }

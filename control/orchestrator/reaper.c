@@ -89,7 +89,7 @@ static void keep_to_limit(struct roster *roster, struct instance *instance, int6
 	for (size_t i = 0; i < instance->count && count > limit; i++) {
 		struct roster_task *entry = roster_task(roster, instance, i);
 
-		if (entry->delete || entry->orphan || roster_is_live(roster, entry) ||
+		if (entry->delete || entry->orphan || entry->keeps || roster_is_live(roster, entry) ||
 		    !roster_is_dead(roster, entry) || is_evidence(roster, instance, entry))
 			continue;
 		entry->delete = true;

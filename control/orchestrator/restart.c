@@ -239,7 +239,9 @@ static int64_t blocked_until(const struct roster *roster, const struct instance 
 		if (!roster_is_stopping(roster, entry) || entry->unreachable ||
 		    entry->desired == FL__TASK_STATE__REMOVE)
 			continue;
-		at = created_at + RESTART_STOP_TIMEOUT + grace_period_of(entry->task);
+		/* A successor that waited for an address is older than the order to stop. */
+		at = task_desired(entry->task) == entry->desired ? entry->task->updated_at : roster->now;
+		at = (at > created_at ? at : created_at) + RESTART_STOP_TIMEOUT + grace_period_of(entry->task);
 		if (at > until)
 			until = at;
 	}
@@ -259,11 +261,27 @@ static bool may_run(struct roster *roster, const struct instance *instance, cons
 	return false;
 }
 
+/* Under stop-first, the store does not show the order to stop the old task yet. Either the new task lacks an address,
+ * or this pass gives the order, which fails if the scheduler places the old task first. */
+static bool old_task_stays(const struct roster *roster, const struct instance *instance)
+{
+	for (size_t i = 0; roster->stop_first && i < instance->count; i++) {
+		const struct roster_task *entry = roster_task(roster, instance, i);
+
+		if (entry->dirty && (roster_is_live(roster, entry) || (task_desired(entry->task) <= roster->goal &&
+								       task_state(entry->task) < FL__TASK_STATE__ASSIGNED)))
+			return true;
+	}
+	return false;
+}
+
 Fl__TaskState restart_first_state(struct roster *roster, const struct instance *instance,
 				  const Fl__Task *successor)
 {
 	const struct roster_task *newest = roster_newest(roster, instance);
 
+	if (old_task_stays(roster, instance))
+		return FL__TASK_STATE__READY;
 	return may_run(roster, instance, successor, newest ? newest->task : NULL, roster->now)
 		   ? roster->goal
 		   : FL__TASK_STATE__READY;
@@ -311,6 +329,7 @@ void restart_hand_over(struct roster *roster, struct instance *instance)
 		struct roster_task *entry = roster_task(roster, instance, i);
 
 		if (entry->desired < roster->goal && !task_is_over(entry->task) &&
+		    (entry->dirty || !old_task_stays(roster, instance)) &&
 		    may_run(roster, instance, entry->task, predecessor_of(roster, instance, entry),
 			    entry->task->created_at))
 			entry->desired = roster->goal;

@@ -203,6 +203,8 @@ static void describe(struct roster *roster)
 	roster->iteration = status ? status->job_iteration : 0;
 	roster->goal = roster->is_job ? FL__TASK_STATE__COMPLETE : FL__TASK_STATE__RUNNING;
 	roster->task_count = roster->instance_count = roster->with_tasks = 0;
+	roster->stop_first = false;
+	roster->due = roster->spares_max = 0;
 	roster->wake = INT64_MAX;
 	roster->delete_service = roster->has_update_status = roster->roll_back = false;
 }

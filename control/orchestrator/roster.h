@@ -39,6 +39,7 @@ struct roster_task {
 	bool unreachable;      /* nobody will tell what becomes of it */
 	bool orphan;           /* decided: to be written off */
 	bool delete;           /* decided */
+	bool keeps;            /* decided: Task.keeps_addresses */
 };
 
 /* What the orchestrator wants of an instance. */
@@ -77,6 +78,10 @@ struct roster {
 	struct instance *instances; /* by slot and node id */
 	size_t instance_count, instance_capacity;
 	size_t with_tasks; /* of the instances: the first, and these are in order */
+	/* Of an update, by the updater. */
+	bool stop_first;     /* a new task may not run beside an old one */
+	uint64_t due;        /* instances that had no new task before this pass */
+	uint64_t spares_max; /* stopped tasks whose addresses a start-first update keeps */
 	/* The answer, but for what is in tasks and instances. */
 	int64_t wake; /* look again then; INT64_MAX: when something happens */
 	bool delete_service, has_update_status, roll_back;

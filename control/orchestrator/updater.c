@@ -6,6 +6,7 @@
 
 #include "control/base/nanoseconds.h"
 #include "control/orchestrator/restart.h"
+#include "control/orchestrator/succession.h"
 #include "control/orchestrator/task.h"
 
 enum { MONITOR_DEFAULT_S = 5 };
@@ -18,8 +19,9 @@ static const Fl__UpdateConfig *config_of(const struct roster *roster)
 	    .parallelism = 1,
 	};
 	const Fl__ServiceSpec *spec = roster->service->spec;
+	const Fl__UpdateStatus__State state = roster_update_state(roster);
 	const Fl__UpdateConfig *config =
-	    roster_update_state(roster) == FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED
+	    state == FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED || state == FL__UPDATE_STATUS__STATE__ROLLBACK_PAUSED
 		? spec->rollback_config
 		: spec->update_config;
 
@@ -227,7 +229,7 @@ static void stop_old(struct roster *roster, const struct instance *instance, boo
 		struct roster_task *entry = roster_task(roster, instance, i);
 
 		if (roster_is_live(roster, entry) && entry->dirty &&
-		    !(start_first && task_serves(entry->task)))
+		    !(start_first && task_serves(entry->task)) && succession_is_safe(roster, instance, entry))
 			entry->desired = FL__TASK_STATE__SHUTDOWN;
 	}
 }
@@ -247,7 +249,7 @@ static uint64_t replace(struct roster *roster, bool serving, uint64_t room, bool
 	return room;
 }
 
-/* Of stop-first, a change that was lost on its way to the log. */
+/* Of stop-first: the successor has got its addresses, or a change was lost on its way to the log. */
 static void stop_what_is_replaced(struct roster *roster)
 {
 	for (size_t i = 0; i < roster->instance_count; i++) {
@@ -266,12 +268,13 @@ static void stop_what_is_replaced(struct roster *roster)
 
 void updater_plan(struct roster *roster)
 {
-	const Fl__UpdateConfig *config;
+	const Fl__UpdateConfig *config = config_of(roster);
+	const bool start_first = config->order == FL__UPDATE_CONFIG__ORDER__START_FIRST;
 	struct tally tally;
 
+	roster->stop_first = !start_first;
 	if (roster_is_paused(roster))
 		return;
-	config = config_of(roster);
 	tally = count(roster, config);
 	if (!roster_update_state(roster) && (tally.due || tally.untried))
 		start(roster);
@@ -279,8 +282,10 @@ void updater_plan(struct roster *roster)
 		fail(roster, config, tally.failure->id);
 		return;
 	}
+	roster->due = tally.due;
+	if (start_first && roster_is_updating(roster))
+		roster->spares_max = config->parallelism ? config->parallelism : UINT64_MAX;
 	if (tally.due) {
-		const bool start_first = config->order == FL__UPDATE_CONFIG__ORDER__START_FIRST;
 		const uint64_t busy = tally.untried + tally.resting;
 		uint64_t room = config->parallelism ? config->parallelism : UINT64_MAX;
 
@@ -296,6 +301,6 @@ void updater_plan(struct roster *roster)
 		else
 			roster_wake(roster, at);
 	}
-	if (config->order != FL__UPDATE_CONFIG__ORDER__START_FIRST)
+	if (!start_first)
 		stop_what_is_replaced(roster);
 }

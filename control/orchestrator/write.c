@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "control/orchestrator/restart.h"
+#include "control/orchestrator/succession.h"
 #include "control/orchestrator/task.h"
 #include "control/store/object.h"
 
@@ -82,8 +83,9 @@ static int write_task(struct write *write, const struct roster_task *entry)
 
 	if (entry->delete)
 		return add(write, DELETE, &task.base);
-	if (entry->desired == task_desired(&task) && !entry->orphan)
+	if (entry->desired == task_desired(&task) && !entry->orphan && entry->keeps == !!task.keeps_addresses)
 		return 0;
+	task.has_keeps_addresses = task.keeps_addresses = entry->keeps;
 	task.has_desired_state = true;
 	task.desired_state = entry->desired;
 	if (entry->orphan) {
@@ -93,7 +95,8 @@ static int write_task(struct write *write, const struct roster_task *entry)
 	return add(write, UPDATE, &task.base);
 }
 
-static int create_task(struct write *write, struct roster *roster, const struct instance *instance)
+static int create_task(struct write *write, struct roster *roster, const struct instance *instance,
+		       struct succession *succession)
 {
 	const struct roster_task *newest = roster_newest(roster, instance);
 	int64_t times[RESTART_TIMES_MAX];
@@ -114,6 +117,8 @@ static int create_task(struct write *write, struct roster *roster, const struct 
 			       .job_iteration = roster->iteration,
 			       .now = write->now,
 			   });
+	draft.task.reserved = succession->list;
+	draft.task.n_reserved = succession->count;
 	restart_count(&draft.task, newest ? newest->task : NULL, write->now, times);
 	draft.task.desired_state = restart_first_state(roster, instance, &draft.task);
 	return add(write, CREATE, &draft.task.base);
@@ -122,12 +127,21 @@ static int create_task(struct write *write, struct roster *roster, const struct 
 static int write_instance(struct write *write, struct roster *roster,
 			  const struct instance *instance)
 {
+	struct succession succession;
+	bool reserves = false;
 	int rc = 0;
 
+	if (instance->create) {
+		succession_gather(roster, instance, &succession);
+		reserves = succession.count > 0;
+	}
+	/* A transaction may end after any change: the reservation must not follow the release. */
+	if (reserves)
+		rc = create_task(write, roster, instance, &succession);
 	for (size_t i = 0; !rc && i < instance->count; i++)
 		rc = write_task(write, roster_task(roster, instance, i));
-	if (!rc && instance->create)
-		rc = create_task(write, roster, instance);
+	if (!rc && instance->create && !reserves)
+		rc = create_task(write, roster, instance, &succession);
 	return rc;
 }
 

@@ -32,7 +32,7 @@ if cmocka_dep.found()
       dependencies: [store_dep, unit_deps], link_args: name == 'nomem' ? nomem : []), timeout: 300)
   endforeach
 
-  foreach name : ['random', 'range']
+  foreach name : ['pool', 'random', 'range']
     test('allocator_' + name, executable('test_allocator_' + name, 'allocator' / name + '_test.c',
       dependencies: [scheduler_dep, unit_deps]), timeout: 300)
   endforeach
@@ -57,6 +57,8 @@ if cmocka_dep.found()
     dependencies: [orchestrator_dep, unit_deps], link_args: nomem))
   test('orchestrator_scale', executable('test_orchestrator_scale', 'orchestrator/scale_test.c',
     dependencies: [orchestrator_dep, unit_deps]), timeout: 300)
+  test('succession', executable('test_succession', 'orchestrator/succession_test.c',
+    dependencies: [orchestrator_dep, scheduler_dep, unit_deps]), timeout: 300)
   test('restart', executable('test_restart', 'orchestrator/restart_test.c', dependencies: [orchestrator_dep, unit_deps]))
 
   test('link', executable('test_link', 'link/link_test.c', dependencies: [link_dep, unit_deps]), timeout: 300)
