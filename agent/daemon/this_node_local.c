@@ -4,6 +4,7 @@
 #include "agent/daemon/this_node.h"
 #include "agent/engine/container/networks.h"
 #include "agent/engine/node/node.h"
+#include "control/engine/cluster/shortage.h"
 
 static json_t *swarm_info(void *context)
 {
@@ -29,9 +30,12 @@ static void add_problem(void *context, const char *text)
 
 static json_t *problems(void *context)
 {
+	const struct node *node = context;
 	json_t *list = json_array();
 
-	worker_each_problem(((const struct node *)context)->worker, add_problem, list);
+	worker_each_problem(node->worker, add_problem, list);
+	if (node->engine.manager)
+		shortage_of_cluster(manager_view(node->engine.manager), list);
 	if (apparmor_lacks_parser())
 		add_problem(list,
 			    "containers run without an AppArmor profile: apparmor_parser is not "

@@ -9,6 +9,7 @@
 #include "control/engine/cluster/network_check.h"
 #include "control/engine/cluster/network_show.h"
 #include "control/engine/cluster/service_spec.h"
+#include "control/engine/cluster/shortage.h"
 
 enum { CONFIGS_MAX = 64 };
 
@@ -123,7 +124,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	body = call_new_id(request, "Id", id);
 	if (!body)
 		return;
-	json_object_set_new(body, "Warning", json_string(""));
+	json_object_set_new(body, "Warning", shortage_of_network(view, &draft.spec));
 	network.id = id;
 	network.spec = &draft.spec;
 	call_create(engine, request, &network.base, wanted->name, (struct call_answer){201, body});

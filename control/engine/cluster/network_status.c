@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "control/allocator/address.h"
+#include "control/allocator/holding.h"
 #include "control/engine/cluster/network_show.h"
-#include "control/orchestrator/task.h"
 
 enum { SUBNETS_MAX = 64 };
 
@@ -75,7 +75,7 @@ static void take_tasks(const struct store_view *view, const char *network_id,
 
 	store_iterate(view, STORE_TASK, &tasks);
 	while ((task = store_next(&tasks))) {
-		for (size_t i = 0; !task_is_over(task) && i < task->n_networks_attachments; i++) {
+		for (size_t i = 0; task_holds_addresses(task) && i < task->n_networks_attachments; i++) {
 			const Fl__NetworkAttachment *at = task->networks_attachments[i];
 
 			if (!at->network_id || strcmp(at->network_id, network_id) != 0)

@@ -10,6 +10,7 @@
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/network_check.h"
 #include "control/engine/cluster/service_spec.h"
+#include "control/engine/cluster/shortage.h"
 #include "control/store/message.h"
 
 /* With more services than this a random name may be taken, which is then said. */
@@ -167,12 +168,18 @@ static Fl__ServiceSpec *read_spec(struct engine *engine, struct api_request *req
 }
 
 /* Returns the answer's body, which may be NULL. */
-static json_t *with_warnings(json_t *body, const struct store_view *view, const Fl__ServiceSpec *spec)
+static json_t *with_warnings(json_t *body, const struct store_view *view, const char *service_id,
+			     const Fl__ServiceSpec *spec)
 {
+	json_t *warnings = json_array();
 	struct error warning;
 
-	if (body && service_spec_warns(view, spec, &warning))
-		json_object_set_new(body, "Warnings", json_pack("[s]", warning.message));
+	if (service_spec_warns(view, spec, &warning))
+		json_array_append_new(warnings, json_string(warning.message));
+	shortage_of_service(view, service_id, spec, warnings);
+	if (body && json_array_size(warnings))
+		json_object_set(body, "Warnings", warnings);
+	json_decref(warnings);
 	return body;
 }
 
@@ -217,7 +224,7 @@ void services_create(struct engine *engine, struct api_request *request,
 		job.last_execution = clock_wall_ns();
 		service.job_status = is_job(spec) ? &job : NULL;
 		call_create(engine, request, &service.base, spec->name,
-			    (struct call_answer){201, with_warnings(body, view, spec)});
+			    (struct call_answer){201, with_warnings(body, view, NULL, spec)});
 	}
 	fl__service_spec__free_unpacked(spec, NULL);
 }
@@ -272,7 +279,8 @@ static void propose_update(struct engine *engine, struct api_request *request, c
 		call_fail(request, rc);
 	else
 		call_update(engine, request, &changed->base,
-			    (struct call_answer){200, with_warnings(json_pack("{s:n}", "Warnings"), view, changed->spec)});
+			    (struct call_answer){200, with_warnings(json_pack("{s:n}", "Warnings"), view, service->id,
+								    changed->spec)});
 }
 
 static void roll_back(struct engine *engine, struct api_request *request, const struct store_view *view,

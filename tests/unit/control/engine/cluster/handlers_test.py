@@ -560,6 +560,62 @@ class NetworksTest(HandlersTest):
         self.assertEqual(self.api.ask("POST", "/networks/prune"), (200, {"NetworksDeleted": None}))
 
 
+class ShortagesTest(HandlersTest):
+    def warnings(self, **options):
+        status, answer = self.api.ask("POST", "/services/create", spec(**options))
+        self.assertEqual(status, 201, answer)
+        return " ".join(answer.get("Warnings") or ())
+
+    def network(self, name, *subnets, **more):
+        status, answer = self.api.ask("POST", "/networks/create", {
+            "Name": name, "Driver": "overlay", "IPAM": {"Config": [{"Subnet": subnet} for subnet in subnets]}, **more})
+        self.assertEqual(status, 201, answer)
+        return answer["Warning"]
+
+    def test_default_ingress_network_has_room(self):
+        self.init()
+        self.assertEqual(self.warnings(replicas=2000, ports=[8000]), "")
+        eventually(lambda: self.api.get("/services?status=true")[0]["ServiceStatus"]["RunningTasks"] == 2000, "all tasks run")
+        subnets = self.api.get("/v1.52/networks/ingress")["Status"]["IPAM"]["Subnets"]
+        self.assertEqual(sum(subnet["IPsInUse"] - 3 for subnet in subnets.values()), 2001)
+
+    def test_named_ingress_subnet(self):
+        self.init()
+        self.api.ask("DELETE", "/networks/ingress")
+        self.network("ingress", "10.11.0.0/29", Ingress=True)
+        eventually(lambda: self.api.get("/networks/ingress")["IPAM"]["Config"][0].get("Gateway"), "it has its subnet")
+        self.assertIn("a start-first update will wait",
+                      self.warnings(replicas=4, ports=[8000], UpdateConfig={"Order": "start-first"}))
+        self.assertIn("network ingress has addresses for 0 of the service's 2 tasks",
+                      self.warnings(name="more", replicas=2, ports=[8001]))
+        self.assertEqual(self.warnings(name="unpublished", replicas=9), "")
+
+    def test_subnets(self):
+        self.api.ask("POST", "/swarm/init", {"ListenAddr": "0.0.0.0:2377", "DefaultAddrPool": ["10.20.0.0/23"]})
+        self.assertIn("contains the address 10.99.0.", self.network("site", "10.99.0.0/24"))
+        self.assertEqual(self.network("last"), "")
+        eventually(lambda: self.api.get("/networks/last")["IPAM"]["Config"], "it has its subnet")
+        self.assertIn("have no subnet left for network late", self.network("late"))
+        self.network("barrier", "10.30.0.0/24")
+        eventually(lambda: self.api.get("/networks/barrier")["IPAM"]["Config"][0].get("Gateway"), "both are decided")
+        self.assertIn("network late has no subnet",
+                      self.warnings(TaskTemplate={"ContainerSpec": {"Image": "nginx"}, "Networks": [{"Target": "late"}]}))
+
+    def test_ports(self):
+        self.init()
+        service = self.create(replicas=0, ports=range(30001, 32768))
+        eventually(lambda: self.api.get(f"/services/{service}")["Endpoint"].get("Ports"), "it has its ports")
+        self.assertIn("1 TCP ports of 30000-32767 are free and the service needs 2", self.warnings(name="more", ports=[0, 0]))
+
+    def test_ring_slots(self):
+        """A service of 129 tasks takes 327,840 slots. Their network is full, so that none runs."""
+        self.init()
+        self.network("full", "10.30.0.0/30")
+        task = {"ContainerSpec": {"Image": "nginx"}, "Networks": [{"Target": "full"}]}
+        said = [self.warnings(name=f"s{n}", replicas=129, ports=[8000 + n], TaskTemplate=task) for n in range(52)]
+        self.assertEqual(["ring slots" in text for text in said], [False] * 51 + [True])
+
+
 class SecretsTest(HandlersTest):
     def test_data(self):
         self.init()
