@@ -72,10 +72,17 @@ int env_file_read(const struct cli *cli, const char *name, json_t *list)
 		AUTO_JSON json_t *valid = json_stringn(line, length);
 		if (!valid)
 			return refuse_bytes(cli, name, number, line, length);
+		/* Docker's client would pass all that follows as part of one value, or of a comment. */
+		if (memchr(line, '\0', length) || memchr(line, '\r', length))
+			return cli_fail(
+			    cli,
+			    "env file %s has a NUL or a CR inside line %zu: save it as UTF-8 "
+			    "with LF or CR LF line ends",
+			    name, number);
 		if (number == 1 && !strncmp(text, MARK, strlen(MARK)))
 			text += strlen(MARK);
 		if (read_line(cli, text + strspn(text, " \t\v\f\r"), list))
 			return 1;
 	}
-	return 0;
+	return ferror(file) ? cli_fail(cli, "read %s: %s", name, strerror(errno)) : 0;
 }

@@ -7,8 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "control/base/duration.h"
 #include "agent/cli/flags.h"
+#include "control/base/byte_size.h"
+#include "control/base/duration.h"
 
 enum { NANO_DIGITS = 9 };
 
@@ -105,30 +106,14 @@ static json_t *parse_duration_positive(const char *text, struct error *error)
 	return refuse(error, "duration cannot be negative");
 }
 
-/* "64M", "1.5 gb", "5kib": all of them by 1024. */
 json_t *flag_parse_bytes(const char *text, struct error *error)
 {
-	static const char prefixes[] = "bkmgtp";
-	const char *suffix = text + strlen(text), *prefix;
-	double size;
-	char *end;
+	struct error problem;
+	int64_t bytes;
 
-	while (suffix > text && !strchr("0123456789. ", suffix[-1]))
-		suffix--;
-	size = strtod(text, &end);
-	if (suffix == text || end == text || *text == '-' || end + strspn(end, " ") != suffix)
-		return refuse(error, "invalid size: '%.200s'", text);
-	prefix = *suffix ? strchr(prefixes, tolower((unsigned char)*suffix)) : prefixes;
-	if (!prefix ||
-	    (suffix[0] && suffix[1] && strcasecmp(suffix + 1, "b") &&
-	     strcasecmp(suffix + 1, "ib")) ||
-	    (prefix == prefixes && *suffix && suffix[1]))
-		return refuse(error, "invalid suffix: '%.200s'", suffix);
-	for (; prefix > prefixes; prefix--)
-		size *= 1024;
-	if (size >= (double)INT64_MAX)
-		return refuse(error, "invalid size: '%.200s'", text);
-	return json_integer((json_int_t)size);
+	if (byte_size_parse(text, &bytes, &problem) < 0)
+		return refuse(error, "%s", problem.message);
+	return json_integer(bytes);
 }
 
 /* "0.5" processors are 500,000,000 billionths. */

@@ -331,6 +331,11 @@ static int check_resources(const char *const *list, struct error *error)
 					 "could not parse GenericResource: incorrect term %.100s, "
 					 "missing '=' or malformed expression",
 					 list[i]);
+		if (is_number(equals + 1, &amount) && amount == INT64_MAX)
+			return error_set(
+			    error, -EINVAL,
+			    "could not parse GenericResource: %.100s is too large an amount",
+			    list[i]);
 		if (is_number(equals + 1, &amount) && amount < 0)
 			return error_set(error, -EINVAL,
 					 "could not parse GenericResource: cannot ask for negative "

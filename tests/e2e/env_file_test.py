@@ -42,6 +42,15 @@ class EnvFileTest(Swarm):
                 self.assertEqual(own, self.create(docker, name))
                 self.assertEqual(own[2], [GOOD[name]] if name in GOOD else [])
 
+    def test_no_line_is_lost_in_silence(self):
+        """Docker's client reads these as one comment, and as one variable."""
+        from lab import tools
+        for name, content in {"cr": b"# a comment\rA=1\r", "nul": b"A=1\0B=2\n"}.items():
+            (self.manager.folder / name).write_bytes(content)
+            code, said, created = self.create(tools.BUILD / "agent/cli/fairlead", name)
+            self.assertEqual((bool(code), created), (True, []))
+            self.assertIn("a NUL or a CR inside line 1", said)
+
 
 if __name__ == "__main__":
     unittest.main()

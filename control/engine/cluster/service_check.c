@@ -353,6 +353,19 @@ static int check_mode(const Fl__ServiceSpec *spec, struct error *problem)
 	return 0;
 }
 
+/* access_list_parse ignores what follows a blank, and stored labels must keep their meaning. */
+static bool lacks_comma(const char *list)
+{
+	for (const char *at = list; *at; at += *at == ',') {
+		at += strspn(at, " ");
+		at += strcspn(at, " ,");
+		at += strspn(at, " ");
+		if (*at && *at != ',')
+			return true;
+	}
+	return false;
+}
+
 /* Labels of ours mean something: one with a slip in its name, or in the wrong place, would leave a port open. */
 static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
 {
@@ -383,6 +396,10 @@ static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
 		return INVALID("label " ACCESS_LABEL ": %s; it is a list like 10.0.0.0/8,192.0.2.7",
 			       error.message);
 	free(ranges);
+	if (lacks_comma(allow))
+		return INVALID("label " ACCESS_LABEL
+			       ": only a comma may follow an address; it is a "
+			       "list like 10.0.0.0/8,192.0.2.7");
 	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++)
 		if (endpoint->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__HOST)
 			return INVALID("label " ACCESS_LABEL " does not hold for port %u, which is published "

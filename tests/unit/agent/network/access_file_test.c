@@ -20,9 +20,19 @@ static void read_and_refused(void **state)
 		const char *text;
 		size_t length;
 		int rc;
-	} cases[] = {{"allow from 10.0.0.0/8 port 8000\n", 32, 0},
-		     {"nonsense\n", 9, -EINVAL},
-		     {"\0\n", 2, -EINVAL}};
+		size_t rules;
+	} cases[] = {
+#define TEXT(text) text, sizeof(text) - 1
+	    {TEXT("allow from 10.0.0.0/8 port 8000\n"), 0, 1},
+	    {TEXT("# CR alone\rallow port 80\rdrop\r"), 0, 2},
+	    {TEXT("\xef\xbb\xbf# marks\r\n\xef\xbb\xbf"
+		  "drop\r\n"),
+	     0, 1},
+	    {TEXT("\xff\xfe#\0\r\0\n\0d\0r\0o\0p\0"), 0, 1},
+	    {TEXT("\xfe\xff\0#\0\r\0d\0r\0o\0p"), 0, 1},
+	    {TEXT("#\0\n\0d\0r\0o\0p\0"), -EINVAL, 0},
+	    {TEXT("nonsense\n"), -EINVAL, 0},
+	    {TEXT("\0\n"), -EINVAL, 0}};
 	char path[] = "/tmp/access-test-XXXXXX";
 	struct error error;
 
@@ -38,6 +48,7 @@ static void read_and_refused(void **state)
 		assert_int_equal(access_file_read(path, &rules, &error), cases[i].rc);
 		if (cases[i].rc)
 			assert_non_null(strstr(error.message, "access-test-"));
+		assert_int_equal(rules.count, cases[i].rules);
 		access_rules_free(&rules);
 	}
 	unlink(path);
