@@ -24,13 +24,18 @@ struct stream {
 	uint64_t left_out;
 	char block[BLOCK];
 	bool too_large;
+	bool is_empty; /* the blob has no bytes, or unpacks to none */
 };
+
+static la_ssize_t read_block(struct stream *stream)
+{
+	return stream->is_empty ? 0 : archive_read_data(stream->outer, stream->block, BLOCK);
+}
 
 static la_ssize_t read_tar(struct archive *archive, void *arg, const void **bytes)
 {
 	struct stream *stream = arg;
-	const la_ssize_t got =
-	    archive_read_data(stream->outer, stream->block, sizeof(stream->block));
+	const la_ssize_t got = read_block(stream);
 
 	if (got < 0) {
 		archive_set_error(archive, EBADMSG, "%s", archive_error_string(stream->outer));
@@ -53,6 +58,7 @@ static int open_outer(struct stream *stream, int blob, struct error *error)
 {
 	struct archive_entry *entry;
 	struct archive *outer = stream->outer = archive_read_new();
+	int rc;
 
 	if (!outer)
 		return error_set(error, -ENOMEM, "out of memory");
@@ -62,11 +68,14 @@ static int open_outer(struct stream *stream, int blob, struct error *error)
 	archive_read_support_filter_xz(outer);
 	archive_read_support_filter_bzip2(outer);
 	archive_read_support_format_raw(outer);
-	if (archive_read_open_fd(outer, blob, BLOCK) != ARCHIVE_OK ||
-	    archive_read_next_header(outer, &entry) != ARCHIVE_OK)
+	archive_read_support_format_empty(outer);
+	rc = archive_read_open_fd(outer, blob, BLOCK);
+	rc = rc == ARCHIVE_OK ? archive_read_next_header(outer, &entry) : rc;
+	stream->is_empty = rc == ARCHIVE_EOF;
+	if (rc != ARCHIVE_OK && !stream->is_empty)
 		return error_set(error, -EBADMSG, "layer: cannot be unpacked: %s",
 				 archive_error_string(outer) ? archive_error_string(outer)
-							     : "it is empty");
+							     : "it is damaged");
 	return 0;
 }
 
@@ -77,6 +86,7 @@ static int open_inner(struct stream *stream, struct error *error)
 	if (!inner)
 		return error_set(error, -ENOMEM, "out of memory");
 	archive_read_support_format_tar(inner);
+	archive_read_support_format_empty(inner);
 	if (archive_read_open(inner, stream, NULL, read_tar, NULL) != ARCHIVE_OK)
 		return error_set(error, stream->too_large ? -EFBIG : -EBADMSG,
 				 "layer: is not a tar archive: %s", archive_error_string(inner));
@@ -164,7 +174,7 @@ static int digest_tar(struct stream *stream, const atomic_bool *cancel, struct e
 	la_ssize_t got;
 	int rc = 0;
 
-	while (!rc && (got = archive_read_data(stream->outer, stream->block, BLOCK)) != 0) {
+	while (!rc && (got = read_block(stream)) != 0) {
 		if (cancel && *cancel)
 			return error_set(error, -ECANCELED, "canceled");
 		if (got < 0)

@@ -125,6 +125,44 @@ static int unpack(struct bed *bed, const struct item *items, struct error *error
 	return unpack_limited(bed, items, 1 << 20, error);
 }
 
+/* No bytes, gzip of no bytes, and a tar of nothing but its end mark. */
+static void test_empty(void **state)
+{
+	static const char none[] =
+	    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
+			  zeros[1024], gzip[20] = {0x1f, (char)0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 3};
+	static const struct {
+		const char *bytes;
+		size_t size;
+		const char *digest;
+	} cases[] = {{zeros, 0, none},
+		     {gzip, sizeof(gzip), none},
+		     {zeros, sizeof(zeros),
+		      "5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddfaf10ace3c6ef"},
+		     {gzip, sizeof(gzip) - 9, NULL}, /* cut short */
+		     {"junk", 4, NULL}};
+	const struct layer_limits limits = {1 << 20, 100, NULL, NULL};
+	struct bed *bed = *state;
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		FILE *file = tmpfile();
+		const int fd = fileno(file);
+		struct layer_result result;
+		struct error error;
+
+		assert_int_equal(pwrite(fd, cases[i].bytes, cases[i].size, 0), cases[i].size);
+		assert_int_equal(layer_unpack(fd, bed->root, &limits, &result, &error),
+				 cases[i].digest ? 0 : -EBADMSG);
+		if (cases[i].digest) {
+			assert_string_equal(digest_hex(&result.diff_id), cases[i].digest);
+			lseek(fd, 0, SEEK_SET);
+			assert_int_equal(layer_diff_id(fd, NULL, &result.diff_id, &error), 0);
+			assert_string_equal(digest_hex(&result.diff_id), cases[i].digest);
+		}
+		fclose(file);
+	}
+}
+
 static void test_ordinary(void **state)
 {
 	struct bed *bed = *state;
@@ -360,7 +398,7 @@ static void test_bounded(void **state)
 static void test_damaged(void **state)
 {
 	struct bed *bed = *state;
-	static const char *const contents[] = {"", "no tar at all", "\x1f\x8b\x08 broken gzip"};
+	static const char *const contents[] = {"no tar at all", "\x1f\x8b\x08 broken gzip"};
 
 	for (size_t i = 0; i < sizeof(contents) / sizeof(contents[0]); i++) {
 		const struct layer_limits limits = {100, 100, NULL, NULL};
@@ -395,6 +433,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {TEST(test_ordinary),
+					   TEST(test_empty),
 					   TEST(test_whiteouts),
 					   TEST(test_refused),
 					   TEST(test_contained),
