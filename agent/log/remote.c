@@ -289,6 +289,12 @@ int log_remote_make(const struct container_options *options, const struct log_su
 		      place.network, "address", place.address, "port", place.port, "tag", tag,
 		      "facility", facility, "format", log->format ? log->format : "", "fields",
 		      fields_of(options, subject, tag));
+	if (log->sub_second)
+		json_object_set_new(remote, "sub_second", json_true());
+	if (log->wants_ack)
+		json_object_set_new(remote, "ack", json_true());
+	if (log->reconnect_ms)
+		json_object_set_new(remote, "pause_ms", json_integer(log->reconnect_ms));
 	*out = remote ? json_dumps(remote, JSON_COMPACT) : NULL;
 	return *out ? 0 : error_set(error, -ENOMEM, "out of memory");
 }

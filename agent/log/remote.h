@@ -8,6 +8,8 @@
  *
  *	{"driver": "syslog", "network": "udp", "address": "192.0.2.1", "port": 514, "tag": "...",
  *	 "facility": 3, "format": "rfc5424", "fields": {"CONTAINER_ID": "...", ...}}
+ *
+ * For fluentd it may also have "sub_second": true, "ack": true and "pause_ms".
  */
 #include <jansson.h>
 #include <stdbool.h>

@@ -3,8 +3,11 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -56,14 +59,20 @@ int log_sender_open(struct log_sender *sender, const char *text)
 	memset(&sender->address, 0, sizeof(sender->address));
 	sender->fd = -1;
 	sender->paused_until_ms = 0;
+	sender->wait_ms = SENDER_WAIT_MS;
+	sender->pause_ms = json_number_or(remote, "pause_ms", SENDER_PAUSE_MS);
+	sender->wants_ack = json_is_true(json_object_get(remote, "ack"));
+	memset(sender->envelopes, 0, sizeof(sender->envelopes));
+	if (getrandom(sender->ids, sizeof(sender->ids), 0) < 0)
+		return -errno;
 	rc = take_address(sender, remote);
 	return rc < 0 ? rc : log_wire_open(&sender->wire, remote);
 }
 
 static bool is_connected(struct log_sender *sender)
 {
-	static const struct timeval wait = {.tv_sec = SENDER_WAIT_MS / 1000,
-					    .tv_usec = SENDER_WAIT_MS % 1000 * 1000};
+	const struct timeval wait = {.tv_sec = sender->wait_ms / 1000,
+				     .tv_usec = sender->wait_ms % 1000 * 1000};
 
 	if (sender->fd >= 0)
 		return true;
@@ -74,10 +83,11 @@ static bool is_connected(struct log_sender *sender)
 		return false;
 	/* It bounds connect(2), too. */
 	setsockopt(sender->fd, SOL_SOCKET, SO_SNDTIMEO, &wait, sizeof(wait));
+	setsockopt(sender->fd, SOL_SOCKET, SO_RCVTIMEO, &wait, sizeof(wait));
 	if (!connect(sender->fd, (struct sockaddr *)&sender->address, sender->address_size))
 		return true;
 	log_sender_close(sender);
-	sender->paused_until_ms = clock_steady_ms() + SENDER_PAUSE_MS;
+	sender->paused_until_ms = clock_steady_ms() + sender->pause_ms;
 	return false;
 }
 
@@ -96,11 +106,11 @@ static int send_all(const struct log_sender *sender, const char *bytes, size_t l
 	return 0;
 }
 
-static int send_in_pieces(const struct log_sender *sender, const char *bytes, size_t length)
+static int send_in_pieces(struct log_sender *sender, const char *bytes, size_t length)
 {
 	enum { ROOM = GELF_DATAGRAM_MAX - GELF_HEAD };
 	const size_t count = (length + ROOM - 1) / ROOM;
-	const int64_t id = clock_steady_ms() << 20 ^ sender->wire.pid;
+	const uint64_t id = sender->ids[1]++;
 	char piece[GELF_DATAGRAM_MAX] = {0x1e, 0x0f};
 	int rc = 0;
 
@@ -118,7 +128,7 @@ static int send_in_pieces(const struct log_sender *sender, const char *bytes, si
 	return rc;
 }
 
-static int send_message(const struct log_sender *sender, size_t length)
+static int send_message(struct log_sender *sender, size_t length)
 {
 	if (sender->wire.kind != WIRE_GELF || sender->type != SOCK_DGRAM)
 		return send_all(sender, sender->message, length);
@@ -128,19 +138,55 @@ static int send_message(const struct log_sender *sender, size_t length)
 	return send_all(sender, sender->message, length);
 }
 
+/* {"ack": ID}. The ID comes last in it, whichever MessagePack types the receiver chooses. */
+static int await_ack(const struct log_sender *sender, const char *id)
+{
+	char answer[128] = {0};
+	size_t used = 0;
+
+	while (!memmem(answer, used, id, strlen(id))) {
+		const ssize_t got = used < sizeof(answer)
+					? recv(sender->fd, answer + used, sizeof(answer) - used, 0)
+					: 0;
+
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got <= 0)
+			return got ? -errno : -ECONNRESET;
+		used += (size_t)got;
+	}
+	return 0;
+}
+
+static void new_id(struct log_sender *sender, char id[LOG_ID_SIZE])
+{
+	snprintf(id, LOG_ID_SIZE, "%016" PRIx64 "%016" PRIx64, sender->ids[0], sender->ids[1]++);
+}
+
 void log_sender_send(struct log_sender *sender, const struct log_message *message)
 {
-	const size_t length = log_wire_encode(&sender->wire, message, sender->message);
+	struct log_envelope *envelope = &sender->envelopes[message->stream];
+	size_t length;
 
+	if (message->partial && !envelope->ordinal)
+		new_id(sender, envelope->line_id);
+	envelope->ordinal += message->partial || envelope->ordinal;
+	if (sender->wants_ack)
+		new_id(sender, envelope->chunk_id);
+	length = log_wire_encode(&sender->wire, message, envelope, sender->message);
+	if (!message->partial)
+		envelope->ordinal = 0;
 	/* Once more, for a receiver that was started anew since the last. */
-	for (int tries = 0; tries < 2 && is_connected(sender); tries++) {
-		const int rc = send_message(sender, length);
+	for (int tries = 0; length && tries < 2 && is_connected(sender); tries++) {
+		int rc = send_message(sender, length);
 
+		if (!rc && sender->wants_ack)
+			rc = await_ack(sender, envelope->chunk_id);
 		if (!rc || rc == -EMSGSIZE)
 			return;
 		log_sender_close(sender);
 		if (rc == -EAGAIN)
-			sender->paused_until_ms = clock_steady_ms() + SENDER_PAUSE_MS;
+			sender->paused_until_ms = clock_steady_ms() + sender->pause_ms;
 	}
 }
 

@@ -5,7 +5,7 @@
  * Sends a container's lines to where its log driver says (remote.h), beside the log that the
  * node keeps. A receiver that is slow slows the container down, as with docker; one that takes
  * nothing for SENDER_WAIT_MS, or is not there, misses lines until it is back, and is asked again
- * every SENDER_PAUSE_MS. It allocates nothing after it was opened.
+ * every SENDER_PAUSE_MS, or as its options say. It allocates nothing after it was opened.
  */
 #include <sys/socket.h>
 
@@ -19,7 +19,10 @@ struct log_sender {
 	socklen_t address_size;
 	int type; /* SOCK_DGRAM, SOCK_STREAM */
 	int fd;   /* -1: not connected */
-	int64_t paused_until_ms;
+	int64_t wait_ms, pause_ms, paused_until_ms;
+	bool wants_ack;                   /* fluentd-request-ack */
+	uint64_t ids[2];                  /* random; the second counts up */
+	struct log_envelope envelopes[2]; /* of each stream */
 	char message[LOG_WIRE_MAX];
 };
 

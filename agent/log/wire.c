@@ -12,7 +12,14 @@
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
 
-enum { MSGPACK_ARRAY_3 = 0x93, MSGPACK_MAP_16 = 0xde };
+enum {
+	MSGPACK_MAP_1 = 0x81,
+	MSGPACK_ARRAY_3 = 0x93,
+	MSGPACK_ARRAY_4 = 0x94,
+	MSGPACK_UINT_32 = 0xce,
+	MSGPACK_EXT_8_BYTES = 0xd7,
+	MSGPACK_MAP_16 = 0xde,
+};
 
 static size_t put(char *out, const void *bytes, size_t length)
 {
@@ -111,6 +118,7 @@ int log_wire_open(struct log_wire *wire, const json_t *remote)
 	wire->kind = (enum log_wire_kind)kind;
 	wire->format = (enum log_wire_format)which;
 	wire->facility = (unsigned int)json_number_or(remote, "facility", 0);
+	wire->sub_second = json_is_true(json_object_get(remote, "sub_second"));
 	wire->pid = getpid();
 	wire->field_count = 0;
 	wire->fields_length = 0;
@@ -127,7 +135,7 @@ static int priority_of(const struct log_message *message)
 }
 
 static size_t encode_journal(const struct log_wire *wire, const struct log_message *message,
-			     char *out)
+			     const struct log_envelope *envelope, char *out)
 {
 	char time[LOG_TIME];
 	size_t used;
@@ -135,6 +143,12 @@ static size_t encode_journal(const struct log_wire *wire, const struct log_messa
 	log_time_format(message->time_ns, time);
 	used = (size_t)sprintf(out, "PRIORITY=%d\nSYSLOG_TIMESTAMP=%s\n%s", priority_of(message),
 			       time, message->partial ? "CONTAINER_PARTIAL_MESSAGE=true\n" : "");
+	if (envelope->ordinal)
+		used += (size_t)sprintf(out + used,
+					"CONTAINER_PARTIAL_ID=%s\nCONTAINER_PARTIAL_ORDINAL=%u\n"
+					"CONTAINER_PARTIAL_LAST=%s\n",
+					envelope->line_id, envelope->ordinal,
+					message->partial ? "false" : "true");
 	used += put(out + used, wire->fields, wire->fields_length);
 	return used + journal_field(out + used, "MESSAGE", message->bytes, message->length);
 }
@@ -185,37 +199,73 @@ static size_t encode_gelf(const struct log_wire *wire, const struct log_message 
 	return used;
 }
 
-/* [tag, time, {...}] */
-static size_t encode_fluentd(const struct log_wire *wire, const struct log_message *message,
-			     char *out)
+/* Seconds, or the forward protocol's EventTime: extension 0 with seconds and nanoseconds. */
+static size_t fluentd_time(const struct log_wire *wire, int64_t time_ns, char *out)
 {
-	const uint32_t seconds = htobe32((uint32_t)(message->time_ns / NS_PER_S));
-	const uint16_t count = htobe16((uint16_t)(wire->field_count + 2 + message->partial));
+	const uint32_t parts[] = {htobe32((uint32_t)(time_ns / NS_PER_S)),
+				  htobe32((uint32_t)(time_ns % NS_PER_S))};
+
+	if (!wire->sub_second) {
+		out[0] = (char)MSGPACK_UINT_32;
+		return 1 + put(out + 1, parts, sizeof(parts[0]));
+	}
+	out[0] = (char)MSGPACK_EXT_8_BYTES;
+	out[1] = 0;
+	return 2 + put(out + 2, parts, sizeof(parts));
+}
+
+enum { FLUENTD_PIECE_FIELDS = 4 };
+
+static size_t fluentd_piece(const struct log_envelope *envelope, bool is_last, char *out)
+{
+	const char *last = is_last ? "true" : "false";
+	char ordinal[16];
+	size_t used = fluentd_field(out, "partial_message", "true", 4);
+
+	snprintf(ordinal, sizeof(ordinal), "%u", envelope->ordinal);
+	used +=
+	    fluentd_field(out + used, "partial_id", envelope->line_id, strlen(envelope->line_id));
+	used += fluentd_field(out + used, "partial_ordinal", ordinal, strlen(ordinal));
+	return used + fluentd_field(out + used, "partial_last", last, strlen(last));
+}
+
+/* [tag, time, {...}], or [tag, time, {...}, {"chunk": ID}] */
+static size_t encode_fluentd(const struct log_wire *wire, const struct log_message *message,
+			     const struct log_envelope *envelope, char *out)
+{
+	const uint16_t count = htobe16(
+	    (uint16_t)(wire->field_count + 2 + (envelope->ordinal ? FLUENTD_PIECE_FIELDS : 0)));
 	const char *source = message->stream == LOG_STDERR ? "stderr" : "stdout";
+	const char *chunk = envelope->chunk_id;
 	size_t used = 0;
 
-	out[used++] = (char)MSGPACK_ARRAY_3;
+	out[used++] = (char)(*chunk ? MSGPACK_ARRAY_4 : MSGPACK_ARRAY_3);
 	used += msgpack_text(out + used, wire->tag, strlen(wire->tag));
-	out[used++] = (char)0xce; /* uint 32 */
-	used += put(out + used, &seconds, sizeof(seconds));
+	used += fluentd_time(wire, message->time_ns, out + used);
 	out[used++] = (char)MSGPACK_MAP_16;
 	used += put(out + used, &count, sizeof(count));
 	used += put(out + used, wire->fields, wire->fields_length);
 	used += fluentd_field(out + used, "source", source, strlen(source));
-	if (message->partial)
-		used += fluentd_field(out + used, "partial_message", "true", 4);
-	return used + fluentd_field(out + used, "log", message->bytes, message->length);
+	if (envelope->ordinal)
+		used += fluentd_piece(envelope, !message->partial, out + used);
+	used += fluentd_field(out + used, "log", message->bytes, message->length);
+	if (!*chunk)
+		return used;
+	out[used++] = (char)MSGPACK_MAP_1;
+	return used + fluentd_field(out + used, "chunk", chunk, strlen(chunk));
 }
 
 size_t log_wire_encode(const struct log_wire *wire, const struct log_message *message,
-		       char out[LOG_WIRE_MAX])
+		       const struct log_envelope *envelope, char out[LOG_WIRE_MAX])
 {
-	static size_t (*const encode[])(const struct log_wire *wire,
-					const struct log_message *message,
-					char *out) = {[WIRE_JOURNALD] = encode_journal,
-						      [WIRE_SYSLOG] = encode_syslog,
-						      [WIRE_GELF] = encode_gelf,
-						      [WIRE_FLUENTD] = encode_fluentd};
-
-	return encode[wire->kind](wire, message, out);
+	switch (wire->kind) {
+	case WIRE_JOURNALD:
+		return encode_journal(wire, message, envelope, out);
+	case WIRE_FLUENTD:
+		return encode_fluentd(wire, message, envelope, out);
+	case WIRE_GELF: /* Graylog refuses an empty message */
+		return message->length ? encode_gelf(wire, message, out) : 0;
+	default:
+		return message->length ? encode_syslog(wire, message, out) : 0;
+	}
 }

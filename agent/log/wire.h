@@ -22,6 +22,7 @@ struct log_wire {
 	enum log_wire_kind { WIRE_JOURNALD, WIRE_SYSLOG, WIRE_GELF, WIRE_FLUENTD } kind;
 	enum log_wire_format { WIRE_RFC3164_LOCAL, WIRE_RFC3164, WIRE_RFC5424, WIRE_RFC5424_MICRO } format;
 	unsigned int facility;
+	bool sub_second; /* fluentd: the time has nanoseconds */
 	int pid;
 	char hostname[256], tag[1024];
 	unsigned int field_count;
@@ -38,9 +39,20 @@ struct log_message {
 	int64_t time_ns;
 };
 
+enum { LOG_ID_SIZE = 33 }; /* 128 bits in hexadecimal */
+
+/* What the sender adds to a message. */
+struct log_envelope {
+	/* Receivers join the pieces of a long line by these. ordinal: from 1; 0: the line is whole. */
+	char line_id[LOG_ID_SIZE];
+	unsigned int ordinal;
+	char chunk_id[LOG_ID_SIZE]; /* fluentd is to acknowledge it by this; "": not asked for */
+};
+
 /* remote: remote.h has it. -EINVAL: it is none; -E2BIG: too much for each message. */
 int log_wire_open(struct log_wire *wire, const json_t *remote);
-/* Its length. Messages that follow each other on a connection are told apart by their ends. */
+/* Its length; 0: this receiver gets no empty lines. Messages that follow each other on a
+ * connection are told apart by their ends. */
 size_t log_wire_encode(const struct log_wire *wire, const struct log_message *message,
-		       char out[LOG_WIRE_MAX]);
+		       const struct log_envelope *envelope, char out[LOG_WIRE_MAX]);
 #endif

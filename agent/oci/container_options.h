@@ -62,6 +62,8 @@ struct container_log {
 	const char *tag; /* "{{.Name}}" */
 	/* Of a driver that sends them away (agent/log/remote.h); NULL: its default. */
 	const char *address, *facility, *format;
+	bool sub_second, wants_ack; /* fluentd's */
+	int64_t reconnect_ms;       /* 0: the default */
 };
 
 struct container_options {

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/worker/options/log.h"
 
-#include <ctype.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/log/remote.h"
+#include "control/base/boolean.h"
+#include "control/base/byte_size.h"
+#include "control/base/duration.h"
+#include "control/base/nanoseconds.h"
 
 /* Names with a space before and after each. */
 static const char everybodys[] = " labels labels-regex env env-regex tag mode max-buffer-size ";
@@ -31,7 +35,8 @@ static const struct log_driver {
      "gelf-tcp-reconnect-delay "},
     {"fluentd", 20 << 20, 5,
      " fluentd-address fluentd-async fluentd-async-connect fluentd-buffer-limit "
-     "fluentd-max-retries fluentd-retry-wait "},
+     "fluentd-max-retries fluentd-retry-wait fluentd-sub-second-precision fluentd-request-ack "
+     "fluentd-async-reconnect-interval "},
 };
 
 static const struct log_driver *find(const char *name)
@@ -58,25 +63,39 @@ static bool takes(const struct log_driver *driver, const char *key)
 	       (log_remote_is(driver->name) && lists(of_caches, key));
 }
 
-/* "10m", as docker's units have it: 1024 each. -1: it is none. */
-static int64_t size_of(const char *text)
+static int read_switch(const char *key, const char *value, bool *out, struct error *error)
 {
-	static const char units[] = "kmg";
-	const char *unit;
-	char *end;
-	const long long number = strtoll(text, &end, 10);
-	int shift = 0;
+	if (boolean_parse(value, out))
+		return 0;
+	return error_set(error, -EINVAL, "%s is true or false, not '%.100s'", key, value);
+}
 
-	if (end == text || number < 0 || number > INT64_MAX >> 30)
-		return -1;
-	unit = *end ? strchr(units, tolower((unsigned char)*end)) : NULL;
-	if (unit) {
-		shift = 10 * (int)(unit - units + 1);
-		end++;
-	}
-	if (tolower((unsigned char)*end) == 'b')
-		end++;
-	return *end ? -1 : number << shift;
+static int read_file_count(const char *key, const char *value, unsigned int *out,
+			   struct error *error)
+{
+	char *end;
+	const long count = strtol(value, &end, 10);
+
+	if (end == value || *end || count > INT_MAX)
+		return error_set(error, -EINVAL, "%s is a number of files, not '%.100s'", key,
+				 value);
+	if (count < 1)
+		return error_set(error, -EINVAL, "%s cannot be less than 1: '%.100s'", key, value);
+	*out = (unsigned int)count;
+	return 0;
+}
+
+/* The bounds are Docker's. */
+static int read_interval(const char *key, const char *value, int64_t *ms, struct error *error)
+{
+	int64_t ns;
+
+	if (duration_parse(value, &ns, error) < 0 ||
+	    (ns && (ns < 100 * NS_PER_MS || ns > 10 * NS_PER_S)))
+		return error_set(error, -EINVAL, "%s is a duration from 100ms to 10s, not '%.100s'",
+				 key, value);
+	*ms = ns / NS_PER_MS;
+	return 0;
 }
 
 /* Options that are not here are about how lines are written or sent, and not about what comes of
@@ -97,23 +116,18 @@ static int set_option(const char *key, const char *value, struct container_optio
 		     {"syslog-facility", &options->log.facility},
 		     {"syslog-format", &options->log.format}};
 
-	if (!strcmp(key, "max-size") || !strcmp(key, "cache-max-size")) {
-		options->log_size_bytes_max = size_of(value);
-		return options->log_size_bytes_max < 0
-			   ? error_set(error, -EINVAL, "invalid size: '%.100s'", value)
-			   : 0;
-	}
-	if (!strcmp(key, "max-file") || !strcmp(key, "cache-max-file")) {
-		const int count = atoi(value);
-
-		if (count < 1)
-			return error_set(error, -EINVAL, "%s cannot be less than 1: '%.100s'", key,
-					 value);
-		options->log_files_max = (unsigned int)count;
-		return 0;
-	}
+	if (lists(" max-size cache-max-size ", key))
+		return byte_size_parse(value, &options->log_size_bytes_max, error);
+	if (lists(" max-file cache-max-file ", key))
+		return read_file_count(key, value, &options->log_files_max, error);
 	if (!strcmp(key, "cache-disabled"))
-		options->no_log = !strcmp(value, "true") || !strcmp(value, "1");
+		return read_switch(key, value, &options->no_log, error);
+	if (!strcmp(key, "fluentd-sub-second-precision"))
+		return read_switch(key, value, &options->log.sub_second, error);
+	if (!strcmp(key, "fluentd-request-ack"))
+		return read_switch(key, value, &options->log.wants_ack, error);
+	if (!strcmp(key, "fluentd-async-reconnect-interval"))
+		return read_interval(key, value, &options->log.reconnect_ms, error);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		if (!strcmp(key, texts[i].key))
 			*texts[i].out = value;

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -251,6 +252,97 @@ static void test_gelf(void **state)
 	close(fd);
 }
 
+static void test_gelf_ids_and_empty_lines(void **state)
+{
+	char address[64], line[1501] = "", ids[20][8];
+	const int fd = receive_at(SOCK_DGRAM, address);
+
+	(void)state;
+	memset(line, 'x', sizeof(line) - 1);
+	open_sender("gelf", address, NULL, NULL);
+	for (size_t i = 0; i < 20; i++) {
+		say(LOG_STDOUT, "", false);
+		say(LOG_STDOUT, line, false);
+		hear(fd);
+		assert_memory_equal(heard, "\x1e\x0f", 2);
+		memcpy(ids[i], heard + 2, 8);
+		hear(fd);
+		assert_memory_equal(heard + 2, ids[i], 8);
+		for (size_t j = 0; j < i; j++)
+			assert_memory_not_equal(ids[i], ids[j], 8);
+	}
+	log_sender_close(&sender);
+	close(fd);
+}
+
+/* Of the next message; 5 bytes give a text's type and length. */
+static const char *fluentd_field(int fd, const char *name)
+{
+	return field_of(name, hear(fd)) + 5;
+}
+
+static void test_pieces_of_a_line(void **state)
+{
+	char address[64], id[LOG_ID_SIZE - 1];
+	const int fd = receive_at(SOCK_DGRAM, address);
+
+	(void)state;
+	open_sender("fluentd", address, NULL, NULL);
+	say(LOG_STDOUT, "first", true);
+	memcpy(id, fluentd_field(fd, "partial_id"), sizeof(id));
+	say(LOG_STDERR, "between", false);
+	assert_string_equal(field_of("partial", hear(fd)), "");
+	say(LOG_STDOUT, "second", true);
+	assert_memory_equal(fluentd_field(fd, "partial_id"), id, sizeof(id));
+	say(LOG_STDOUT, "", false);
+	assert_memory_equal(fluentd_field(fd, "partial_ordinal"), "3", 1);
+	say(LOG_STDOUT, "another", true);
+	assert_memory_not_equal(fluentd_field(fd, "partial_id"), id, sizeof(id));
+	log_sender_close(&sender);
+	close(fd);
+}
+
+/* The receiver takes the line, and closes without an answer. It acknowledges the second try. */
+static void test_fluentd_ack(void **state)
+{
+	const struct log_subject subject = {.image_id = "sha256:0"};
+	struct container_options options = web;
+	char address[64], *text = NULL;
+	const int fd = receive_at(SOCK_STREAM, address);
+	int status;
+	pid_t child = fork();
+
+	(void)state;
+	if (!child) {
+		alarm(30);
+		for (int tries = 0; tries < 2; tries++) {
+			const int client = accept(fd, NULL, NULL);
+			const char *id = fluentd_field(client, "chunk");
+
+			if (tries)
+				dprintf(client,
+					"\x81\xa3"
+					"ack\xd9\x20%.32s",
+					id);
+			close(client);
+		}
+		_exit(0);
+	}
+	options.log = (struct container_log){
+	    .driver = "fluentd", .address = address, .wants_ack = true, .reconnect_ms = 100};
+	assert_int_equal(log_remote_make(&options, &subject, &text, NULL), 0);
+	assert_int_equal(log_sender_open(&sender, text), 0);
+	assert_int_equal(sender.pause_ms, 100);
+	sender.wait_ms = 30000; /* the host may be busy */
+	say(LOG_STDOUT, "line", false);
+	assert_true(sender.fd >= 0);
+	assert_int_equal(waitpid(child, &status, 0), child);
+	assert_int_equal(status, 0);
+	log_sender_close(&sender);
+	free(text);
+	close(fd);
+}
+
 /* Whoever listens again hears what is said from then on, and what was said to nobody holds nobody
  * up. */
 static void test_fluentd_starts_anew(void **state)
@@ -284,9 +376,15 @@ static void test_fluentd_starts_anew(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_addresses), cmocka_unit_test(test_formats),
-	    cmocka_unit_test(test_syslog),    cmocka_unit_test(test_journal),
-	    cmocka_unit_test(test_gelf),      cmocka_unit_test(test_fluentd_starts_anew),
+	    cmocka_unit_test(test_addresses),
+	    cmocka_unit_test(test_formats),
+	    cmocka_unit_test(test_syslog),
+	    cmocka_unit_test(test_journal),
+	    cmocka_unit_test(test_gelf),
+	    cmocka_unit_test(test_fluentd_starts_anew),
+	    cmocka_unit_test(test_gelf_ids_and_empty_lines),
+	    cmocka_unit_test(test_pieces_of_a_line),
+	    cmocka_unit_test(test_fluentd_ack),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

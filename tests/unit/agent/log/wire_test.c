@@ -15,6 +15,7 @@
 #include <time.h>
 
 static struct log_wire wire;
+static struct log_envelope envelope;
 
 static int open_wire(json_t *remote)
 {
@@ -23,6 +24,7 @@ static int open_wire(json_t *remote)
 	json_decref(remote);
 	snprintf(wire.hostname, sizeof(wire.hostname), "node");
 	wire.pid = 7;
+	envelope = (struct log_envelope){.line_id = "id"};
 	return err;
 }
 
@@ -37,7 +39,7 @@ static void check(bool partial, const char *wanted, size_t length)
 	static char out[LOG_WIRE_MAX];
 	const struct log_message message = {LOG_STDERR, "hi", 2, partial, 1795244794076227202};
 
-	assert_int_equal(log_wire_encode(&wire, &message, out), length);
+	assert_int_equal(log_wire_encode(&wire, &message, &envelope, out), length);
 	assert_memory_equal(out, wanted, length);
 }
 #define CHECK(partial, wanted) check(partial, wanted, sizeof(wanted) - 1)
@@ -46,8 +48,10 @@ static void journald(void **state)
 {
 	(void)state;
 	assert_int_equal(open_with_field("journald", json_string("v")), 0);
+	envelope.ordinal = 2;
 	CHECK(true, "PRIORITY=3\nSYSLOG_TIMESTAMP=2026-11-21T07:06:34.076227202Z\n"
-		    "CONTAINER_PARTIAL_MESSAGE=true\n"
+		    "CONTAINER_PARTIAL_MESSAGE=true\nCONTAINER_PARTIAL_ID=id\n"
+		    "CONTAINER_PARTIAL_ORDINAL=2\nCONTAINER_PARTIAL_LAST=false\n"
 		    "K\n\1\0\0\0\0\0\0\0v\nMESSAGE\n\2\0\0\0\0\0\0\0hi\n");
 }
 
@@ -77,13 +81,24 @@ static void gelf(void **state)
 #define HEAD(count)        "\x93" TEXT("\3", "web") "\xce\x6b\x01\x42\xfa\xde\0" count
 #define FIELDS             TEXT("\1", "K") TEXT("\1", "v") TEXT("\6", "source") TEXT("\6", "stderr")
 #define LINE               TEXT("\3", "log") TEXT("\2", "hi")
+#define PIECE                                                                                      \
+	TEXT("\17", "partial_message")                                                             \
+	TEXT("\4", "true") TEXT("\12", "partial_id") TEXT("\2", "id")                              \
+	    TEXT("\17", "partial_ordinal") TEXT("\1", "2") TEXT("\14", "partial_last")
 
 static void fluentd(void **state)
 {
 	(void)state;
 	assert_int_equal(open_with_field("fluentd", json_string("v")), 0);
 	CHECK(false, HEAD("\3") FIELDS LINE);
-	CHECK(true, HEAD("\4") FIELDS TEXT("\17", "partial_message") TEXT("\4", "true") LINE);
+	envelope.ordinal = 2;
+	CHECK(true, HEAD("\7") FIELDS PIECE TEXT("\5", "false") LINE);
+	CHECK(false, HEAD("\7") FIELDS PIECE TEXT("\4", "true") LINE);
+	envelope = (struct log_envelope){.chunk_id = "id"};
+	wire.sub_second = true;
+	CHECK(false,
+	      "\x94" TEXT("\3", "web") "\xd7\0\x6b\x01\x42\xfa\x04\x8b\x22\x82\xde\0\3" FIELDS LINE
+				       "\x81" TEXT("\5", "chunk") TEXT("\2", "id"));
 }
 
 static void what_is_refused(void **state)

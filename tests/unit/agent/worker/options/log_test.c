@@ -41,6 +41,8 @@ static void sizes(void **state)
 		     {"5m", 5 << 20},
 		     {"5MB", 5 << 20},
 		     {"5g", 5LL << 30},
+		     {"1.5k", 1536},
+		     {"5MiB", 5 << 20},
 		     {"0", 0},
 		     {"", -1},
 		     {"m", -1},
@@ -56,7 +58,8 @@ static void sizes(void **state)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		assert_int_equal(set("json-file", "max-size", cases[i].text),
 				 cases[i].bytes < 0 ? -EINVAL : 0);
-		assert_int_equal(options.log_size_bytes_max, cases[i].bytes);
+		if (cases[i].bytes >= 0)
+			assert_int_equal(options.log_size_bytes_max, cases[i].bytes);
 	}
 	assert_int_equal(set("syslog", "cache-max-size", "1k"), 0);
 	assert_int_equal(options.log_size_bytes_max, 1024);
@@ -73,6 +76,23 @@ static void files(void **state)
 	assert_int_equal(options.log_files_max, 7);
 	assert_int_equal(set("json-file", "max-file", "0"), -EINVAL);
 	assert_string_equal(error.message, "max-file cannot be less than 1: '0'");
+}
+
+static void values_are_read_whole(void **state)
+{
+	(void)state;
+	assert_int_equal(set("json-file", "max-file", "3x"), -EINVAL);
+	assert_int_equal(set("json-file", "max-file", "4294967297"), -EINVAL);
+	assert_int_equal(set("journald", "cache-disabled", "yes"), -EINVAL);
+	assert_int_equal(set("journald", "cache-disabled", "True"), 0);
+	assert_true(options.no_log);
+	assert_int_equal(set("fluentd", "fluentd-sub-second-precision", "true"), 0);
+	assert_true(options.log.sub_second);
+	assert_int_equal(set("fluentd", "fluentd-request-ack", "true"), 0);
+	assert_true(options.log.wants_ack);
+	assert_int_equal(set("fluentd", "fluentd-async-reconnect-interval", "1.5s"), 0);
+	assert_int_equal(options.log.reconnect_ms, 1500);
+	assert_int_equal(set("fluentd", "fluentd-async-reconnect-interval", "1m"), -EINVAL);
 }
 
 static void drivers(void **state)
@@ -162,6 +182,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(sizes),
 	    cmocka_unit_test(files),
+	    cmocka_unit_test(values_are_read_whole),
 	    cmocka_unit_test(drivers),
 	    cmocka_unit_test(which_options_a_driver_takes),
 	    cmocka_unit_test(what_goes_beside_each_line),
