@@ -18,7 +18,8 @@ struct attachment {
 	Fl__AttachmentWish *wish; /* one block */
 	size_t size;              /* packed */
 	attachment_answered *answered;
-	void *context;
+	void (*revoked)(void *context);
+	void *context;       /* of `answered`, and after that of `revoked` */
 	uint64_t wait_until; /* by the loop's clock */
 	char *lost;          /* why; NULL: it is not */
 };
@@ -247,6 +248,13 @@ const char *attachment_lost(const struct attachment *attachment)
 	return attachment->lost;
 }
 
+void attachment_on_revoked(struct attachment *attachment, void (*revoked)(void *context),
+			   void *context)
+{
+	attachment->revoked = revoked;
+	attachment->context = context;
+}
+
 void attachment_close(struct attachment *attachment)
 {
 	struct attachments *all = attachment ? attachment->all : NULL;
@@ -359,6 +367,8 @@ void attachments_take(struct attachments *all, const Fl__AttachmentAnswer *answe
 	if (attachment->wish->answered) {
 		if (answer->refusal)
 			lose(attachment, why);
+		if (answer->refusal && attachment->revoked)
+			attachment->revoked(attachment->context);
 		return;
 	}
 	if (answer->refusal) {

@@ -77,6 +77,10 @@ int attachment_rename(struct attachment *attachment, const char *name);
 /* Why it has no place any more, though it had: its network was removed, the node has left the swarm. NULL: it
  * has. */
 const char *attachment_lost(const struct attachment *attachment);
+/* The leader has refused a place that was given before, so its address may be another's now. The
+ * call must not open or close attachments. attachment_lost has the reason. */
+void attachment_on_revoked(struct attachment *attachment, void (*revoked)(void *context),
+			   void *context);
 /* Gives it back; also before it was answered, which then never comes. NULL is fine. */
 void attachment_close(struct attachment *attachment);
 

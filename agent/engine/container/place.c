@@ -19,6 +19,7 @@ struct place {
 	struct attachment
 	    *attachment; /* NULL: there was no memory for it after a restart of the daemon */
 	char id[LOCAL_ID + 1];
+	bool revoked; /* by the leader */
 };
 
 static struct place *find(const struct local *local, const char *id)
@@ -30,6 +31,29 @@ static struct place *find(const struct local *local, const char *id)
 	return place;
 }
 
+/* Its network was removed while it started, so the next network may give its address away. */
+static void evict(const struct place *place, struct container *container)
+{
+	const char *why = place->revoked ? attachment_lost(place->attachment) : NULL;
+	char message[sizeof(((struct error *)0)->message)];
+
+	if (!why || !container || !local_lives(container))
+		return;
+	snprintf(message, sizeof(message), "stopped because it has lost its network: %.400s", why);
+	container_set_refusal(container, message);
+	worker_standalone_leave(place->local->options.worker, container);
+	if (!container_view(container).stopping)
+		(void)container_stop(container, 0, -1);
+}
+
+static void revoked(void *context)
+{
+	struct place *place = context;
+
+	place->revoked = true;
+	evict(place, runtime_find(place->local->options.runtime, place->id));
+}
+
 static struct place *add(struct local *local, const char *id, struct attachment *attachment)
 {
 	struct place *place = calloc(1, sizeof(*place));
@@ -38,6 +62,8 @@ static struct place *add(struct local *local, const char *id, struct attachment 
 		return NULL;
 	*place = (struct place){.next = local->places, .local = local, .attachment = attachment};
 	strncpy(place->id, id, LOCAL_ID);
+	if (attachment)
+		attachment_on_revoked(attachment, revoked, place);
 	return local->places = place;
 }
 
@@ -92,8 +118,10 @@ static void changed(struct runtime_watcher *watcher, struct container *container
 
 	if (place && gone)
 		leave(place);
-	else if (place && place->attachment)
-		attachment_set_runs(place->attachment, local_lives(container) || view.restarting);
+	if (!place || gone || !place->attachment)
+		return;
+	attachment_set_runs(place->attachment, local_lives(container) || view.restarting);
+	evict(place, container);
 }
 
 /* -- after a restart of the daemon ------------------------------------------------------------ */
@@ -121,6 +149,8 @@ static void ask(struct place *place, const Fl__Task *order, bool runs)
 	if (attachment_open(place->local->options.attachments, &wish, NULL, NULL,
 			    &place->attachment) < 0)
 		place->attachment = NULL;
+	else
+		attachment_on_revoked(place->attachment, revoked, place);
 }
 
 static void reopen(void *context, const Fl__Task *order, bool runs)
