@@ -96,7 +96,8 @@ int container_create(struct runtime *runtime, const struct container_options *op
 /* On failure the container is `exited` with 127 (no such program), 126 (may not be run) or 128. */
 int container_start(struct container *container, container_done *done, void *arg);
 
-/* One that has ended is `created` again, with the files that it wrote. Its log goes on. On failure it stays `exited`. */
+/* One that has ended is `created` again, with the files that it wrote. Its log goes on. On failure it stays `exited`.
+ * It also mounts again what a reboot took away, so it serves one that is still `created`, too. */
 int container_renew(struct container *container, container_done *done, void *arg);
 /* For who looks: it is about to be started again, and how often it was. */
 void container_set_restarts(struct container *container, bool restarting, unsigned int restarts);

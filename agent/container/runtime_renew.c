@@ -1,16 +1,21 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* A container that has ended is made ready to run again (docker start): what is left of its last run
+/* A container that does not run is made ready to (docker start): what is left of its last run
  * goes, and what a restart of the machine took away comes back. */
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/container/files/rootfs.h"
 #include "agent/container/files/volumes.h"
 #include "agent/container/runtime_internal.h"
 #include "control/base/cleanup.h"
+#include "control/base/durable.h"
 #include "control/base/json_auto.h"
+#include "control/base/rooted.h"
 
 static int remove_traces(const struct container *container, struct error *error)
 {
@@ -45,19 +50,47 @@ static int mount_root(const struct container *container, struct error *error)
 	return rootfs_mount(container->folder, layers, lower, error);
 }
 
-static int mount_volumes(const struct container *container, struct error *error)
+/* `-v` creates its source if that is missing; --mount does not. */
+static bool is_of_binds(const struct container_record *record, const char *source)
+{
+	const json_t *host = json_object_get(record->asked, "HostConfig"), *bind;
+	const size_t length = strlen(source);
+	size_t i;
+
+	json_array_foreach (json_object_get(host, "Binds"), i, bind) {
+		const char *text = json_string_value(bind) ?: "";
+
+		if (length && !strncmp(text, source, length) && text[length] == ':')
+			return true;
+	}
+	return false;
+}
+
+/* By the mount point that its last run left. */
+static bool was_file(const struct container *container, const char *target)
+{
+	char merged[PATH_MAX];
+	struct stat status;
+
+	snprintf(merged, sizeof(merged), "%s/merged", container->folder);
+	AUTO_FD int root = open(merged, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	AUTO_FD int fd = root < 0 ? -1 : tree_open(root, target, O_PATH, 0);
+	return fd >= 0 && !fstat(fd, &status) && !S_ISDIR(status.st_mode);
+}
+
+/* A reboot empties /run and /tmp. A directory must not take the place of a socket that comes late. */
+static void make_bind_sources(const struct container *container)
 {
 	const json_t *mount;
-	int rc = 0;
 	size_t i;
 
 	json_array_foreach (container->record.mounts, i, mount) {
-		const char *type = json_text(mount, "Type"), *name = json_text(mount, "Name");
+		const char *source = json_text(mount, "Source") ?: "";
 
-		if (!rc && type && !strcmp(type, "volume") && name && *name)
-			rc = volume_mount(container->runtime->place.volumes, name, error);
+		if (is_of_binds(&container->record, source) && access(source, F_OK) < 0 &&
+		    !was_file(container, json_text(mount, "Destination") ?: "/"))
+			(void)durable_make_folder(source, 0755); /* else crun names it */
 	}
-	return rc;
 }
 
 static void renew_work(uv_work_t *work)
@@ -71,7 +104,10 @@ static void renew_work(uv_work_t *work)
 	if (place->apparmor)
 		(void)apparmor_ready(place->apparmor);
 	rc = mount_root(container, &operation->error);
-	rc = rc < 0 ? rc : mount_volumes(container, &operation->error);
+	if (!rc)
+		make_bind_sources(container);
+	rc = rc < 0 ? rc
+		    : volumes_mount(place->volumes, container->record.mounts, &operation->error);
 	operation->rc = rc < 0 ? rc : remove_traces(container, &operation->error);
 }
 
@@ -102,7 +138,8 @@ static void forgotten(struct command *command)
 
 int container_renew(struct container *container, container_done *done, void *arg)
 {
-	if (container->operation.done || container->state != CONTAINER_EXITED)
+	if (container->operation.done ||
+	    (container->state != CONTAINER_EXITED && container->state != CONTAINER_CREATED))
 		return -EBUSY;
 	container->operation = (struct operation){.done = done, .arg = arg};
 	return container_forget(container, forgotten);

@@ -424,11 +424,6 @@ static int begin(struct task *task, struct error *error)
 	return make_network(task);
 }
 
-static void nothing_done(uv_timer_t *timer)
-{
-	task_part_done(timer->data);
-}
-
 static void container_renewed(void *arg, struct container *container, int rc,
 			      const struct error *error)
 {
@@ -453,14 +448,9 @@ static int begin_again(struct task *task, struct error *error)
 		return rc;
 	task->belongings = true;
 	task_allow(task);
-	if (container_view(task->container).state == CONTAINER_EXITED) {
-		rc = container_renew(task->container, container_renewed, task);
-		if (rc < 0)
-			return error_set(error, rc, "its container cannot run again: %s",
-					 strerror(-rc));
-	} else { /* of the host's network there is nothing to make */
-		uv_timer_start(&task->timer, nothing_done, 0, 0);
-	}
+	rc = container_renew(task->container, container_renewed, task);
+	if (rc < 0)
+		return error_set(error, rc, "its container cannot run again: %s", strerror(-rc));
 	task->busy++;
 	return make_network(task);
 }

@@ -123,6 +123,21 @@ int volume_mount(const char *folder, const char *name, struct error *error)
 		      : 0;
 }
 
+int volumes_mount(const char *folder, const json_t *mounts, struct error *error)
+{
+	const json_t *one;
+	int rc = 0;
+	size_t i;
+
+	json_array_foreach (mounts, i, one) {
+		const char *type = json_text(one, "Type"), *name = json_text(one, "Name");
+
+		if (!rc && type && !strcmp(type, "volume") && name && *name)
+			rc = volume_mount(folder, name, error);
+	}
+	return rc;
+}
+
 int volume_unmount(const char *folder, const char *name, struct error *error)
 {
 	AUTO_FREE char *path = NULL;

@@ -72,12 +72,8 @@ static int make(const char *top, const char *data, const struct volume_wish *wis
 	return rc < 0 ? rc : mkdir(data, 0755) < 0 && errno != EEXIST ? -errno : 0;
 }
 
-int volume_open(const char *folder, const char *name, const struct volume_wish *wish, char **path,
-		struct error *error)
+int volume_check(const char *name, const json_t *options, struct error *error)
 {
-	AUTO_FREE char *top = NULL, *data = NULL;
-	int rc;
-
 	if (strlen(name) == 1)
 		return error_set(
 		    error, -EINVAL,
@@ -91,7 +87,15 @@ int volume_open(const char *folder, const char *name, const struct volume_wish *
 		    "local volume name, only \"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. "
 		    "If you intended to pass a host directory, use absolute path",
 		    name, name);
-	rc = wish ? check_options(name, wish->options, error) : 0;
+	return check_options(name, options, error);
+}
+
+int volume_open(const char *folder, const char *name, const struct volume_wish *wish, char **path,
+		struct error *error)
+{
+	AUTO_FREE char *top = NULL, *data = NULL;
+	int rc = volume_check(name, wish ? wish->options : NULL, error);
+
 	if (rc < 0)
 		return rc;
 	if (asprintf(&top, "%s/%s", folder, name) < 0 || asprintf(&data, "%s/_data", top) < 0)

@@ -18,6 +18,8 @@ bool volume_name_valid(const char *name);
 struct volume_wish {
 	const json_t *labels, *options;
 };
+/* -EINVAL: no volume can have this name or these options. Pure. */
+int volume_check(const char *name, const json_t *options, struct error *error);
 /* Its folder, made if it is not there; one that is stays as it is. wish: may be NULL. The caller
  * frees *path. */
 int volume_open(const char *folder, const char *name, const struct volume_wish *wish, char **path,
@@ -28,6 +30,8 @@ int volume_open(const char *folder, const char *name, const struct volume_wish *
  * until the volume is removed, or the node starts anew. Of one without options: 0.
  */
 int volume_mount(const char *folder, const char *name, struct error *error);
+/* The same for each named volume among a container's mounts, as its record lists them. */
+int volumes_mount(const char *folder, const json_t *mounts, struct error *error);
 int volume_unmount(const char *folder, const char *name, struct error *error);
 /* Undoes volume_mount for all volumes; other mounts stay. Returns the first error. */
 int volumes_unmount_all(const char *folder, struct error *error);

@@ -4,16 +4,18 @@
 #include <string.h>
 
 #include "agent/container/files/copy.h"
+#include "agent/container/files/volumes.h"
+#include "agent/engine/node/transfer.h"
 #include "control/base/base64.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "control/base/json_auto.h"
-#include "agent/engine/node/transfer.h"
 
 struct copying {
 	struct local *local;
 	struct container_root_place place;
 	char *folder, *layers, *lower, *id, *path, *asked; /* owned */
+	json_t *mounts;                                    /* of its record; a copy */
 	bool keeps_kind, gives_to_user;
 	char *stat;             /* base64; owned */
 	const char *headers[3]; /* with it */
@@ -32,6 +34,7 @@ static void release(void *context)
 	free(copying->path);
 	free(copying->asked);
 	free(copying->stat);
+	json_decref(copying->mounts);
 	free(copying);
 }
 
@@ -58,6 +61,7 @@ static struct copying *new_copying(struct local *local, struct api_request *requ
 		copying->lower = image_store_lower(local->options.images, &view.record->image);
 		copying->id = strdup(view.record->id);
 		copying->path = strdup(path);
+		copying->mounts = json_deep_copy(view.record->mounts);
 		copying->asked = strdup(api_request_param(request, "id"));
 	}
 	if (copying && copying->folder && copying->layers && copying->lower && copying->id &&
@@ -92,13 +96,24 @@ static void tell(struct local *local, const struct copying *copying, const char 
 		    copying->place.bare ? NULL : (const char *[]){"path", copying->path, NULL});
 }
 
+/* After a reboot a share is not mounted yet, and a copy would land in the directory below it. */
+static int open_root(const struct copying *copying, struct container_root *root,
+		     struct error *error)
+{
+	const int rc = copying->place.bare
+			   ? 0
+			   : volumes_mount(copying->local->options.volumes, copying->mounts, error);
+
+	return rc < 0 ? rc : container_root_open(&copying->place, root, error);
+}
+
 /* -- what a path is, and its content ---------------------------------------------------------- */
 
 static int find(struct copying *copying, struct container_root *root, struct error *error)
 {
 	AUTO_JSON json_t *stat = NULL;
 	AUTO_FREE char *text = NULL;
-	int rc = container_root_open(&copying->place, root, error);
+	int rc = open_root(copying, root, error);
 
 	if (rc < 0)
 		return rc == -ENOENT ? -EIO : rc; /* it is not the path that is missing */
@@ -217,7 +232,7 @@ static int run_in(void *context, int fd, const atomic_bool *cancel, struct error
 	const struct copying *copying = context;
 	const struct copy_in wanted = {copying->path, copying->keeps_kind, copying->gives_to_user};
 	struct container_root root;
-	int rc = container_root_open(&copying->place, &root, error);
+	int rc = open_root(copying, &root, error);
 
 	if (rc < 0)
 		return rc == -ENOENT ? -EIO : rc;

@@ -105,7 +105,8 @@ int __wrap_container_start(struct container *container, container_done *done, vo
 int __wrap_container_renew(struct container *container, container_done *done, void *arg);
 int __wrap_container_renew(struct container *container, container_done *done, void *arg)
 {
-	assert_int_equal(container->view.state, CONTAINER_EXITED);
+	assert_true(container->view.state == CONTAINER_CREATED ||
+		    container->view.state == CONTAINER_EXITED);
 	container->view.started_ns = 0;
 	return begin(container, "renew", CONTAINER_EXITED, done, arg);
 }

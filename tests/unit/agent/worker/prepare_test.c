@@ -393,7 +393,7 @@ static void made_but_never_run(void **state)
 	task->belongings = false;
 	assert_int_equal(worker_standalone_start(&bed.worker, task->container, bed_done, NULL), 0);
 	bed_run();
-	bed_asked("network c1 1; allow 3; start c1; done 0");
+	bed_asked("renew c1; network c1 1; allow 3; start c1; done 0");
 }
 
 int main(void)
