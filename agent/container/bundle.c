@@ -58,6 +58,44 @@ static int make_root(struct making *at)
 			    : 0;
 }
 
+#define DOCKER_DATA    "/var/lib/docker"
+#define DOCKER_VOLUMES DOCKER_DATA "/volumes"
+
+/* The rest of a path at or below the directory; NULL: it is elsewhere. */
+static const char *below(const char *path, const char *directory)
+{
+	const size_t length = strlen(directory);
+
+	return !strncmp(path, directory, length) && (!path[length] || path[length] == '/')
+		   ? path + length
+		   : NULL;
+}
+
+/* Stacks for Docker mount its volumes' directory. Ours has the same layout. The caller frees it. */
+static char *bind_source(const struct making *at, const char *wanted)
+{
+	const char *rest = below(wanted, DOCKER_VOLUMES);
+	char *path;
+
+	if (!rest || !access(DOCKER_VOLUMES, F_OK))
+		return strdup(wanted);
+	(void)durable_make_private(at->place->volumes); /* there may be no volume yet */
+	return asprintf(&path, "%s%s", at->place->volumes, rest) < 0 ? NULL : path;
+}
+
+static int refuse_source(const struct making *at, const char *path)
+{
+	static const char words[] =
+	    "invalid mount config for type \"bind\": bind source path does not exist";
+
+	if (!below(path, DOCKER_DATA))
+		return error_set(at->error, -EINVAL, "%s: %.300s", words, path);
+	return error_set(at->error, -EINVAL,
+			 "%s: %.100s: Fairlead keeps containers and their logs in %.100s, and "
+			 "volumes in %.100s; mount one of those instead",
+			 words, path, at->place->tasks, at->place->volumes);
+}
+
 /* A bind mount's source must be there, unless it is to be made: docker stopped making folders of
  * typing errors. */
 static int find_bind(const struct making *at, const struct container_mount *mount, char **source)
@@ -70,19 +108,15 @@ static int find_bind(const struct making *at, const struct container_mount *moun
 				 "'%.200s' mount path must "
 				 "be absolute",
 				 mount->source ? mount->source : "");
-	if (mount->create && stat(mount->source, &stat_) < 0)
-		durable_make_folder(mount->source, 0755);
-	if (stat(mount->source, &stat_) < 0)
-		return error_set(at->error, -EINVAL,
-				 "invalid mount config for type \"bind\": bind source path does "
-				 "not exist: %.300s",
-				 mount->source);
-	*source = strdup(mount->source);
-	return *source ? 0 : out_of_memory(at);
+	*source = bind_source(at, mount->source);
+	if (!*source)
+		return out_of_memory(at);
+	if (mount->create && stat(*source, &stat_) < 0)
+		durable_make_folder(*source, 0755);
+	return stat(*source, &stat_) < 0 ? refuse_source(at, *source) : 0;
 }
 
-/* "KEY=VALUE" each. */
-static json_t *pairs_object(const char *const *pairs)
+json_t *bundle_pairs(const char *const *pairs)
 {
 	json_t *object = json_object();
 
@@ -97,8 +131,8 @@ static json_t *pairs_object(const char *const *pairs)
 
 static int open_volume(const struct making *at, const struct container_mount *mount, char **source)
 {
-	AUTO_JSON json_t *labels = pairs_object(mount->volume_labels);
-	AUTO_JSON json_t *options = pairs_object(mount->volume_options);
+	AUTO_JSON json_t *labels = bundle_pairs(mount->volume_labels);
+	AUTO_JSON json_t *options = bundle_pairs(mount->volume_options);
 	const struct volume_wish wish = {labels, options};
 	const int rc = volume_open(at->place->volumes, mount->source, &wish, source, at->error);
 

@@ -35,6 +35,11 @@ struct bundle_place {
 int bundle_make(const struct bundle_place *place, const struct container_options *options,
 		struct container_record *record, struct error *error);
 
+/* -EINVAL: no node can run these options, whatever the image is. Does not block. */
+int bundle_check(const struct container_options *options, struct error *error);
+/* A new object from a list of "KEY=VALUE". */
+json_t *bundle_pairs(const char *const *pairs);
+
 /* Unmounts and removes the folder, unpins the image. */
 int bundle_remove(const struct bundle_place *place, const struct container_record *record);
 int bundle_remove_folder(const char *folder);

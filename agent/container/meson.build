@@ -1,6 +1,6 @@
 container_deps = [image_dep, oci_dep, container_log_dep]
 container_lib = static_library('container',
-  'attach.c', 'bundle.c', 'child.c', 'command.c', 'events.c', 'exec.c', 'exec_spec.c', 'health.c', 'inspect.c', 'monitors.c', 'process.c',
+  'attach.c', 'bundle.c', 'bundle_check.c', 'child.c', 'command.c', 'events.c', 'exec.c', 'exec_spec.c', 'health.c', 'inspect.c', 'monitors.c', 'process.c',
   'record.c', 'runtime.c', 'runtime_adopt.c', 'runtime_change.c', 'runtime_probe.c', 'runtime_renew.c', 'runtime_run.c',
   'runtime_start.c', 'sealed.c', 'teardown.c', 'files/container_root.c', 'files/copy.c', 'files/diff.c', 'files/host_files.c', 'files/rootfs.c',
   'files/volume_mount.c', 'files/volumes.c', 'shim/files.c',

@@ -6,8 +6,11 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/worker/options/options.h"
+#include "agent/container/bundle.h"
 #include "agent/daemon/this_node.h"
+#include "agent/worker/options/options.h"
+#include "agent/worker/task.h"
+#include "agent/worker/task_files.h"
 
 struct trial {
 	struct template_context context;
@@ -39,19 +42,44 @@ static int try_mount(struct trial *trial, const Fl__Mount *mount)
 	return try(trial, mount->target, what);
 }
 
-/* All that a node makes of a task by itself: its log driver, mounts, and so on. */
+/* All that a node makes of a task by itself: its log driver, mounts, limits, and so on. */
 static int try_options(struct trial *trial)
 {
+	const Fl__ContainerSpec *container = trial->context.task->spec->container_spec;
 	const struct task_options_input input = {.context = trial->context,
 						 .container_id = "containerid0",
 						 .image = "image",
 						 .node_address = "0.0.0.0"};
 	struct container_options options;
-	struct error error;
 
-	if (!task_options_make(&input, &trial->texts, &options, &error))
-		return 0;
-	return error_set(trial->problem, error.code, "%s", error.message);
+	if (task_options_make(&input, &trial->texts, &options, trial->problem))
+		return trial->problem->code;
+	if (container->hostname && strstr(container->hostname, "{{"))
+		options.hostname = "hostname"; /* its length depends on the node */
+	return bundle_check(&options, trial->problem)
+		   ?: task_files_check(container, trial->problem);
+}
+
+static int try_ports(const Fl__EndpointSpec *endpoint, struct error *problem)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++) {
+		const Fl__PortConfig *port = endpoint->ports[i];
+
+		if (port->publish_mode != FL__PORT_CONFIG__PUBLISH_MODE__HOST)
+			continue;
+		if (port->protocol == FL__PORT_CONFIG__PROTOCOL__SCTP)
+			return error_set(problem, -EINVAL,
+					 "port %u: SCTP cannot be published: use --network host",
+					 port->target_port);
+		if (++count > TASK_PORTS_MAX)
+			return error_set(problem, -EINVAL,
+					 "more than %d ports are published with mode=host: use "
+					 "mode=ingress, or --network host",
+					 TASK_PORTS_MAX);
+	}
+	return 0;
 }
 
 int node_check_task(const Fl__ServiceSpec *spec, struct error *problem)
@@ -84,6 +112,7 @@ int node_check_task(const Fl__ServiceSpec *spec, struct error *problem)
 		rc = try_mount(&trial, container->mounts[i]);
 	rc = rc ? rc : try(&trial, container->hostname, "expanding hostname failed");
 	rc = rc ? rc : try_options(&trial);
+	rc = rc ? rc : try_ports(spec->endpoint_spec, problem);
 	text_pool_release(&trial.texts);
 	return rc;
 }

@@ -26,6 +26,11 @@ const char *spec_workdir(const struct container_options *options, const json_t *
 	return folder && *folder ? folder : "/";
 }
 
+static bool is_small_number(const char *text)
+{
+	return *text && strlen(text) <= 2 && !text[strspn(text, "0123456789")];
+}
+
 int spec_signal(const char *text)
 {
 	static const struct {
@@ -44,23 +49,21 @@ int spec_signal(const char *text)
 	const char *plain = strncasecmp(text, "SIG", 3) ? text : text + 3;
 	int offset;
 
-	if (isdigit((unsigned char)*text)) {
-		const int number = atoi(text);
-		return text[strspn(text, "0123456789")] || strlen(text) > 2 || number > 64 ? 0
-											   : number;
-	}
+	if (isdigit((unsigned char)*text))
+		return is_small_number(text) && atoi(text) <= 64 ? atoi(text) : 0;
 	for (size_t i = 0; i < sizeof(named) / sizeof(named[0]); i++) {
 		if (!strcasecmp(plain, named[i].name))
 			return named[i].number;
 	}
 	/* As `kill -l` has them; nginx, systemd and others stop on one of these. */
-	if (!strncasecmp(plain, "RTMIN+", 6))
-		offset = atoi(plain + 6);
-	else if (!strncasecmp(plain, "RTMAX-", 6))
-		offset = -atoi(plain + 6);
+	if (!strcasecmp(plain, "RTMIN") || !strcasecmp(plain, "RTMAX"))
+		return strcasecmp(plain, "RTMIN") ? 64 : 34;
+	if (!strncasecmp(plain, "RTMIN+", 6) && is_small_number(plain + 6))
+		offset = 34 + atoi(plain + 6);
+	else if (!strncasecmp(plain, "RTMAX-", 6) && is_small_number(plain + 6))
+		offset = 64 - atoi(plain + 6);
 	else
 		return 0;
-	offset += offset < 0 || plain[3] == 'A' ? 64 : 34;
 	return offset >= 34 && offset <= 64 ? offset : 0;
 }
 

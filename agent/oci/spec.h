@@ -44,6 +44,11 @@ json_t *spec_args(const struct container_options *options, const json_t *image);
 const char *spec_user(const struct container_options *options, const json_t *image);
 const char *spec_workdir(const struct container_options *options, const json_t *image);
 
+/* New lists of the paths that a container cannot read, and cannot write. cpus: as in spec_input;
+ * NULL: without the paths that depend on the machine. */
+json_t *spec_masked_paths(const char *cpus);
+json_t *spec_read_only_paths(void);
+
 /* "SIGTERM", "TERM" or "15"; 0: it is none. */
 int spec_signal(const char *text);
 #endif

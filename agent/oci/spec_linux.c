@@ -157,28 +157,39 @@ static void mask_cpus(const char *cpus, json_t *masked)
 }
 
 /* Moby's lists, as `docker inspect` shows them. */
+static const char *const masked_paths[] = {"/proc/acpi",
+					   "/proc/asound",
+					   "/proc/interrupts",
+					   "/proc/kcore",
+					   "/proc/keys",
+					   "/proc/latency_stats",
+					   "/proc/sched_debug",
+					   "/proc/scsi",
+					   "/proc/timer_list",
+					   "/proc/timer_stats",
+					   "/sys/devices/virtual/powercap",
+					   "/sys/firmware"};
+static const char *const read_only_paths[] = {"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys",
+					      "/proc/sysrq-trigger"};
+
+json_t *spec_masked_paths(const char *cpus)
+{
+	json_t *list = texts(masked_paths, sizeof(masked_paths) / sizeof(masked_paths[0]));
+
+	if (cpus)
+		mask_cpus(cpus, list);
+	return list;
+}
+
+json_t *spec_read_only_paths(void)
+{
+	return texts(read_only_paths, sizeof(read_only_paths) / sizeof(read_only_paths[0]));
+}
+
 static void add_paths(const struct spec_input *input, json_t *lin)
 {
-	static const char *const masked[] = {"/proc/acpi",
-					     "/proc/asound",
-					     "/proc/interrupts",
-					     "/proc/kcore",
-					     "/proc/keys",
-					     "/proc/latency_stats",
-					     "/proc/sched_debug",
-					     "/proc/scsi",
-					     "/proc/timer_list",
-					     "/proc/timer_stats",
-					     "/sys/devices/virtual/powercap",
-					     "/sys/firmware"};
-	static const char *const read_only[] = {"/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys",
-						"/proc/sysrq-trigger"};
-	json_t *hidden = texts(masked, sizeof(masked) / sizeof(masked[0]));
-
-	mask_cpus(input->cpus, hidden);
-	json_object_set_new(lin, "maskedPaths", hidden);
-	json_object_set_new(lin, "readonlyPaths",
-			    texts(read_only, sizeof(read_only) / sizeof(read_only[0])));
+	json_object_set_new(lin, "maskedPaths", spec_masked_paths(input->cpus));
+	json_object_set_new(lin, "readonlyPaths", spec_read_only_paths());
 }
 
 /* The root's has to be as wide as that of each bind, or nothing reaches them: as dockerd has it. */

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/worker/internal.h"
+#include "agent/worker/port_range.h"
 #include "control/base/cleanup.h"
 
 enum {
@@ -107,12 +108,24 @@ static int refuse_port(const struct place *wanted, int rc, struct error *error)
 	    rc == -EADDRINUSE ? "port is already allocated" : "cannot assign requested address");
 }
 
+static struct port_range range_of(const struct task *task, const Fl__PortConfig *port)
+{
+	struct port_range range = {port->published_port, port->published_port};
+
+	if (!port->published_port)
+		return (struct port_range){PORT_FIRST, PORT_LAST};
+	if (task->order->own && port->name)
+		(void)port_range_parse(port->name, &range);
+	return range;
+}
+
 static int take_port(struct task *task, const Fl__PortConfig *wanted, struct error *error)
 {
 	struct task_status *status = &task->status;
 	Fl__PortConfig port = *wanted;
 	const struct place place = {&port, address_of(task, status->port_count)};
-	int rc = 0;
+	const struct port_range range = range_of(task, wanted);
+	int rc;
 
 	if (port.protocol == FL__PORT_CONFIG__PROTOCOL__SCTP ||
 	    status->port_count == TASK_PORTS_MAX)
@@ -120,18 +133,16 @@ static int take_port(struct task *task, const Fl__PortConfig *wanted, struct err
 		    error, -EINVAL,
 		    "port %u: SCTP, or more than %d ports, are not supported by this node",
 		    port.target_port, TASK_PORTS_MAX);
-	if (port.published_port) {
-		rc = look_at_port(task, &place, port.published_port);
-	} else {
-		port.published_port = PORT_FIRST;
-		while (port.published_port <= PORT_LAST &&
-		       (rc = look_at_port(task, &place, port.published_port)) == -EADDRINUSE)
-			port.published_port++;
-		if (port.published_port > PORT_LAST)
-			return error_set(error, -EADDRINUSE,
-					 "starting container failed: all ports are allocated");
-		port.has_published_port = true;
-	}
+	port.has_published_port = true;
+	port.published_port = range.first;
+	while ((rc = look_at_port(task, &place, port.published_port)) == -EADDRINUSE &&
+	       port.published_port < range.last)
+		port.published_port++;
+	if (rc == -EADDRINUSE && range.first < range.last)
+		return error_set(
+		    error, rc,
+		    "starting container failed: all ports are allocated in the range %u-%u",
+		    range.first, range.last);
 	if (rc < 0)
 		return refuse_port(&place, rc, error);
 	port.name = NULL; /* not ours to keep */

@@ -28,6 +28,13 @@ bool worker_standalone_is(const struct worker *worker, const struct container *c
 	return find(worker, container) != NULL;
 }
 
+const Fl__OwnContainer *worker_standalone_order(const struct worker *worker, const char *id)
+{
+	const struct task *task = task_find(worker, id);
+
+	return task ? task->order->own : NULL;
+}
+
 void worker_standalone_each(const struct worker *worker,
 			    void (*visit)(void *context, const Fl__Task *order, bool runs),
 			    void *context)

@@ -43,6 +43,28 @@ static int read_owner(const char *text, uid_t *out)
 	return 0;
 }
 
+static int check_owner(const Fl__FileTarget *target, struct error *error)
+{
+	uid_t id;
+
+	if (!target || (!read_owner(target->uid, &id) && !read_owner(target->gid, &id)))
+		return 0;
+	return error_set(error, -EINVAL,
+			 "%.100s: uid and gid must be numbers, not '%.40s' and '%.40s'",
+			 target->name ?: "", target->uid ?: "", target->gid ?: "");
+}
+
+int task_files_check(const Fl__ContainerSpec *spec, struct error *error)
+{
+	int rc = 0;
+
+	for (size_t i = 0; !rc && i < spec->n_secrets; i++)
+		rc = check_owner(spec->secrets[i]->file, error);
+	for (size_t i = 0; !rc && i < spec->n_configs; i++)
+		rc = check_owner(spec->configs[i]->file, error);
+	return rc;
+}
+
 static int write_file(const char *path, const ProtobufCBinaryData *data,
 		      const Fl__FileTarget *target)
 {

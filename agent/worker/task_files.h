@@ -20,5 +20,7 @@ int task_files_make(const char *folder, const struct task_files_input *input,
 		    struct text_pool *texts, const struct container_mount **mounts,
 		    unsigned int *count, struct error *error);
 /* Not there: 0. */
+/* -EINVAL: no node can make the files that this spec asks for. Pure. */
+int task_files_check(const Fl__ContainerSpec *spec, struct error *error);
 int task_files_remove(const char *folder, const char *task_id);
 #endif

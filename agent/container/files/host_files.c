@@ -80,16 +80,23 @@ static int write_one(const char *folder, const char *name, const struct containe
 	return fclose(out) ? -ENOMEM : durable_replace(folder, name, text, length, 0644);
 }
 
-int host_files_write(const char *folder, const struct container_options *options,
-		     struct error *error)
+int host_files_check(const struct container_options *options, struct error *error)
 {
-	int rc;
-
 	if (!fits(options->hostname) || (options->address && !fits(options->address)) ||
 	    !all_fit(options->hosts) || !all_fit(options->dns) || !all_fit(options->nameservers) ||
 	    !all_fit(options->dns_search) || !all_fit(options->dns_options))
 		return error_set(error, -EINVAL,
 				 "a host name, host entry or DNS option is not one line");
+	return 0;
+}
+
+int host_files_write(const char *folder, const struct container_options *options,
+		     struct error *error)
+{
+	int rc = host_files_check(options, error);
+
+	if (rc < 0)
+		return rc;
 	rc = write_one(folder, "hosts", options, print_hosts);
 	rc = rc < 0 ? rc : write_one(folder, "hostname", options, print_hostname);
 	rc = rc < 0 ? rc : write_one(folder, "resolv.conf", options, print_resolv_conf);

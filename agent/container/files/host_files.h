@@ -7,6 +7,7 @@
 #include "lbtables/error.h"
 
 /* -EINVAL: a name or address has a line end in it, or is too long. */
+int host_files_check(const struct container_options *options, struct error *error);
 int host_files_write(const char *folder, const struct container_options *options,
 		     struct error *error);
 #endif

@@ -59,6 +59,27 @@ void local_container_list(struct api_request *request, void *context)
 		api_reply_json(request, 200, listing.list);
 }
 
+/* Before API 1.45 the short ID is among the aliases. Compose 1 needs it with any version, because
+ * it disconnects a container that lacks it. */
+static bool shows_short_id(const struct api_request *request, const struct container *container)
+{
+	const char *compose =
+	    json_text(container_view(container).record->labels, "com.docker.compose.version");
+
+	return api_request_version(request).minor < 45 || (compose && !strncmp(compose, "1.", 2));
+}
+
+static void add_short_id(json_t *shown)
+{
+	json_t *networks = json_object_get(json_object_get(shown, "NetworkSettings"), "Networks");
+	const char *name;
+	json_t *network;
+
+	json_object_foreach (networks, name, network)
+		json_array_append_new(json_object_get(network, "Aliases"),
+				      json_sprintf("%.12s", json_text(shown, "Id")));
+}
+
 void local_container_inspect(struct api_request *request, void *context)
 {
 	const struct container *container = local_container(context, request);
@@ -67,6 +88,8 @@ void local_container_inspect(struct api_request *request, void *context)
 	if (!container)
 		return;
 	shown = container_json_inspect(context, container);
+	if (shows_short_id(request, container))
+		add_short_id(shown);
 	if (api_query_bool(api_request_query(request), "size", false))
 		local_add_own_sizes(context, request, shown);
 	else

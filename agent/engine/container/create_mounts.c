@@ -2,11 +2,12 @@
 #include "agent/engine/container/create_mounts.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/oci/container_options.h"
+#include "control/base/byte_size.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 
@@ -74,15 +75,21 @@ static int add_bind(const char *text, json_t *mounts, struct error *error)
 }
 
 /* -- --tmpfs TARGET[:OPTIONS] ----------------------------------------------------------------- */
-/* "64m" */
-static json_int_t size_of(const char *text)
+static bool set_size(const char *text, size_t length, json_t *options)
 {
-	static const char units[] = "kmg";
-	char *end;
-	const intmax_t number = strtoimax(text, &end, 10);
-	const char *unit = *end ? strchr(units, *end | 0x20) : NULL;
+	AUTO_FREE char *copy = strndup(text, length);
+	int64_t bytes;
 
-	return (json_int_t)number << (unit ? 10 * (unit - units + 1) : 0);
+	return copy && !byte_size_parse(copy, &bytes, NULL) &&
+	       !json_object_set_new(options, "SizeBytes", json_integer(bytes));
+}
+
+static bool set_mode(const char *text, size_t length, json_t *options)
+{
+	const long mode = strtol(text, NULL, 8);
+
+	return length && strspn(text, "01234567") == length && mode <= 07777 &&
+	       !json_object_set_new(options, "Mode", json_integer(mode));
 }
 
 static int add_tmpfs(const char *target, const char *text, json_t *mounts, struct error *error)
@@ -95,18 +102,23 @@ static int add_tmpfs(const char *target, const char *text, json_t *mounts, struc
 	json_array_append_new(mounts, mount);
 	while (*text) {
 		const size_t length = strcspn(text, ",");
+		bool valid = true;
 
 		if (!strncmp(text, "size=", 5))
-			json_object_set_new(options, "SizeBytes", json_integer(size_of(text + 5)));
+			valid = set_size(text + 5, length - 5, options);
 		else if (!strncmp(text, "mode=", 5))
-			json_object_set_new(options, "Mode",
-					    json_integer(strtol(text + 5, NULL, 8)));
+			valid = set_mode(text + 5, length - 5, options);
 		else if (is_word(text, length, (const char *const[]){"ro", NULL}))
 			json_object_set_new(mount, "ReadOnly", json_true());
 		else if (!is_word(text, length, usual))
 			return error_set(error, -EINVAL,
 					 "--tmpfs %.100s: option %.*s is not supported by Fairlead",
 					 target, (int)length, text);
+		if (!valid)
+			return error_set(
+			    error, -EINVAL,
+			    "--tmpfs %.100s: invalid %.*s; examples: size=64m,mode=1777", target,
+			    (int)length, text);
 		text += length + (text[length] == ',');
 	}
 	return 0;
@@ -125,6 +137,33 @@ static bool has_target(const json_t *mounts, const char *target)
 			return true;
 	}
 	return false;
+}
+
+static bool is_same_mount(const json_t *a, const json_t *b)
+{
+	static const char *const keys[] = {"Type", "Source", "Target"};
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+		if (strcmp(json_text(a, keys[i]) ?: "", json_text(b, keys[i]) ?: "") != 0)
+			return false;
+	}
+	return json_is_true(json_object_get(a, "ReadOnly")) ==
+	       json_is_true(json_object_get(b, "ReadOnly"));
+}
+
+/* For a container of an older release, inspect repeats Binds and Tmpfs in Mounts. `given` is the
+ * number of entries that came from Mounts; they are the first. */
+static void drop_repeated(json_t *mounts, size_t given)
+{
+	for (size_t i = given; i-- > 0;) {
+		size_t j = given;
+
+		while (j < json_array_size(mounts) &&
+		       !is_same_mount(json_array_get(mounts, i), json_array_get(mounts, j)))
+			j++;
+		if (j < json_array_size(mounts) && !json_array_remove(mounts, i))
+			given--;
+	}
 }
 
 int create_mounts(const json_t *body, json_t *mounts, struct error *error)
@@ -146,6 +185,9 @@ int create_mounts(const json_t *body, json_t *mounts, struct error *error)
 			rc = add_tmpfs(key, json_is_string(value) ? json_string_value(value) : "",
 				       mounts, error);
 	}
+	if (json_array_size(mounts) > (size_t)2 * CONTAINER_MOUNTS_MAX)
+		return error_set(error, -EINVAL, "more than %d mounts", CONTAINER_MOUNTS_MAX);
+	drop_repeated(mounts, json_array_size(json_object_get(host, "Mounts")));
 	/* -v TARGET alone */
 	json_object_foreach (json_object_get(body, "Volumes"), key, value) {
 		if (!has_target(mounts, key))

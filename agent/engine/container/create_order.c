@@ -7,13 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/engine/container/create_mounts.h"
+#include "agent/engine/container/create_support.h"
+#include "agent/worker/port_range.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
-#include "agent/engine/container/create_mounts.h"
-#include "agent/engine/container/create_support.h"
 
-enum { CPU_PERIOD_US = 100000 };
+enum { CPU_PERIOD_US = 100000, YEAR_S = 365 * 24 * 3600 };
 static const struct in_addr everywhere = {INADDR_ANY};
 
 static json_t *member(const json_t *object, const char *key)
@@ -68,24 +69,37 @@ static json_t *attachments_of(const char *mode)
 }
 
 /* -- ports ------------------------------------------------------------------------------------ */
+/* "80", "80/udp" */
+static bool read_target(const char *key, long *number, const char **protocol)
+{
+	char *end;
+
+	*number = strtol(key, &end, 10);
+	*protocol = *end == '/' && end[1] ? end + 1 : "tcp";
+	return (!*end || *end == '/') && *number >= 1 && *number <= UINT16_MAX;
+}
+
 /* at: an address of the node, or everywhere. */
 static int add_port(json_t *ports, const char *key, const char *published, struct in_addr at,
 		    struct error *error)
 {
-	char protocol[8] = "tcp", *end;
-	int target = 0;
-	const long number = strtol(published, &end, 10);
+	struct port_range range = {0};
+	const char *protocol;
+	long target;
 
-	if (sscanf(key, "%d/%7s", &target, protocol) < 1 || target < 1 || target > UINT16_MAX)
+	if (!read_target(key, &target, &protocol))
 		return error_set(error, -EINVAL, "Invalid port specification: \"%.40s\"", key);
-	if (*end || number < 0 || number > UINT16_MAX)
-		return error_set(error, -EINVAL,
-				 "-p %.40s:%.40s: is one port, or none for any that is free",
-				 published, key);
-	json_array_append_new(ports,
-			      json_pack("{s:s, s:i, s:i, s:s, s:I}", "Protocol", protocol,
-					"TargetPort", target, "PublishedPort", (int)number,
-					"PublishMode", "host", "Address", (json_int_t)at.s_addr));
+	if (*published && !port_range_parse(published, &range))
+		return error_set(
+		    error, -EINVAL,
+		    "invalid host port \"%.40s\" for %.40s: use a port such as 8000, a "
+		    "range such as 8000-8010, or none",
+		    published, key);
+	json_array_append_new(ports, json_pack("{s:s*, s:s, s:i, s:i, s:s, s:I}", "Name",
+					       range.last > range.first ? published : NULL,
+					       "Protocol", protocol, "TargetPort", (int)target,
+					       "PublishedPort", (int)range.first, "PublishMode",
+					       "host", "Address", (json_int_t)at.s_addr));
 	return 0;
 }
 
@@ -127,13 +141,13 @@ static int add_bindings(const json_t *host, json_t *ports, struct error *error)
 	return rc;
 }
 
-/* Of the image, and of the request. */
-static json_t *exposed_by(const struct create_input *input)
+/* ExposedPorts or Volumes, of the image and of the request. */
+static json_t *with_image(const struct create_input *input, const char *key)
 {
-	json_t *all = json_copy(member(input->image, "ExposedPorts"));
+	json_t *all = json_copy(member(input->image, key));
 
 	all = json_is_object(all) ? all : (json_decref(all), json_object());
-	json_object_update(all, member(input->body, "ExposedPorts"));
+	json_object_update(all, member(input->body, key));
 	return all;
 }
 
@@ -141,7 +155,7 @@ static int make_ports(const struct create_input *input, json_t *ports, json_t *w
 		      struct error *error)
 {
 	const json_t *host = member(input->body, "HostConfig");
-	AUTO_JSON json_t *exposed = exposed_by(input);
+	AUTO_JSON json_t *exposed = with_image(input, "ExposedPorts");
 	const char *key, *mode = mode_of(input->body);
 	int rc = add_bindings(host, ports, error);
 	json_t *value;
@@ -192,7 +206,10 @@ static json_int_t nano_cpus(const json_t *host)
 	const json_int_t quota = json_number_or(host, "CpuQuota", 0);
 	const json_int_t period = json_number_or(host, "CpuPeriod", 0);
 
-	return nano || quota <= 0 ? nano : quota * NS_PER_S / (period > 0 ? period : CPU_PERIOD_US);
+	if (nano || quota <= 0)
+		return nano;
+	return (quota < INT64_MAX / NS_PER_S ? quota : INT64_MAX / NS_PER_S) * NS_PER_S /
+	       (period > 0 ? period : CPU_PERIOD_US);
 }
 
 static int make_resources(const json_t *host, json_t **out, struct error *error)
@@ -260,10 +277,14 @@ static void add_rest(const json_t *body, const json_t *host, json_t *spec)
 			    json_pack("{s:o, s:o, s:o}", "Nameservers", moved(host, "Dns"),
 				      "Search", moved(host, "DnsSearch"), "Options",
 				      moved(host, "DnsOptions")));
-	if (json_is_integer(member(body, "StopTimeout")))
+	if (json_is_integer(member(body, "StopTimeout"))) {
+		const json_int_t seconds = json_number_or(body, "StopTimeout", 0);
+
+		/* Below 0 means for ever. */
 		json_object_set_new(
 		    spec, "StopGracePeriod",
-		    json_integer(json_number_or(body, "StopTimeout", 0) * NS_PER_S));
+		    json_integer((seconds < 0 || seconds > YEAR_S ? YEAR_S : seconds) * NS_PER_S));
+	}
 }
 
 static int make_spec(const json_t *body, json_t *task, struct error *error)
@@ -289,28 +310,50 @@ static int make_spec(const json_t *body, json_t *task, struct error *error)
 }
 
 /* -- what only such containers have ----------------------------------------------------------- */
+/* Inspect takes these from the container, because they may differ from the request. */
+static bool is_shown_as_it_is(const char *key)
+{
+	return !strcmp(key, "LogConfig") || !strcmp(key, "MemorySwappiness") ||
+	       !strcmp(key, "MaskedPaths") || !strcmp(key, "ReadonlyPaths");
+}
+
 /* What `docker inspect` shows as it was given; the rest it finds in the container. */
 static char *show(const struct create_input *input)
 {
 	static const char *const of_config[] = {"AttachStdin", "AttachStdout", "AttachStderr",
-						"StdinOnce", "Volumes"};
+						"StdinOnce"};
+	static const char *const sets[] = {"ExposedPorts", "Volumes"};
 	AUTO_JSON json_t *host = json_object(), *config = json_object(), *shown = NULL;
-	json_t *exposed = exposed_by(input), *value;
 	const char *key;
+	json_t *value;
 
 	json_object_foreach (member(input->body, "HostConfig"), key, value) {
-		if (!create_is_empty(value) && strcmp(key, "LogConfig") != 0 &&
-		    strcmp(key, "MemorySwappiness") != 0)
+		/* The keys of these say something by themselves: -p 80, --tmpfs /run. */
+		const bool has_keys = json_object_size(value) &&
+				      (!strcmp(key, "PortBindings") || !strcmp(key, "Tmpfs"));
+
+		if (has_keys || (!create_is_empty(value) && !is_shown_as_it_is(key)))
 			json_object_set(host, key, value);
 	}
+	/* Else those of Binds and Tmpfs would be there again. */
+	if (!member(host, "Mounts"))
+		json_object_set_new(host, "Mounts", json_null());
+	/* These say something even with 0 or [""]. */
+	if (json_is_integer(member(input->body, "StopTimeout")))
+		json_object_set(config, "StopTimeout", member(input->body, "StopTimeout"));
+	if (json_array_size(member(input->body, "Entrypoint")))
+		json_object_set(config, "Entrypoint", member(input->body, "Entrypoint"));
 	for (size_t i = 0; i < sizeof(of_config) / sizeof(of_config[0]); i++) {
 		value = member(input->body, of_config[i]);
 		if (!create_is_empty(value))
 			json_object_set(config, of_config[i], value);
 	}
-	if (json_object_size(exposed))
-		json_object_set(config, "ExposedPorts", exposed);
-	json_decref(exposed);
+	for (size_t i = 0; i < sizeof(sets) / sizeof(sets[0]); i++) {
+		AUTO_JSON json_t *all = with_image(input, sets[i]);
+
+		if (json_object_size(all))
+			json_object_set(config, sets[i], all);
+	}
 	shown = json_pack("{s:O, s:O}", "Config", config, "HostConfig", host);
 	return shown ? json_dumps(shown, JSON_COMPACT) : NULL;
 }
@@ -344,12 +387,24 @@ static int set_policy(const json_t *host, Fl__OwnContainer *own, struct error *e
 	return own->restart ? 0 : error_set(error, -ENOMEM, "out of memory");
 }
 
+static const json_t *endpoint_of(const json_t *body, const char *network)
+{
+	const char *name;
+	json_t *endpoint;
+
+	json_object_foreach (member(member(body, "NetworkingConfig"), "EndpointsConfig"), name,
+			     endpoint) {
+		if (create_is_endpoint_of(network, name, endpoint))
+			return endpoint;
+	}
+	return NULL;
+}
+
 /* --network-alias, --ip: of a network of the cluster. */
 static int set_network(const json_t *body, Fl__OwnContainer *own, struct error *error)
 {
 	const char *network = create_order_network(body);
-	const json_t *endpoint = member(member(member(body, "NetworkingConfig"), "EndpointsConfig"),
-					network ? network : "");
+	const json_t *endpoint = endpoint_of(body, network);
 	const json_t *aliases = member(endpoint, "Aliases"), *alias;
 	const char *address = text_of(member(endpoint, "IPAMConfig"), "IPv4Address");
 	size_t i;

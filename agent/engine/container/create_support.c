@@ -1,11 +1,17 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/engine/container/create_support.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
+#include "agent/engine/container/create_types.h"
+#include "agent/oci/spec.h"
 #include "control/base/base64.h"
+#include "control/base/boolean.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 
@@ -97,6 +103,7 @@ static const struct known of_host[] = {
     {"Isolation", "--isolation", " default "},
     {"Links", "--link", NULL},
     {"LogConfig", NULL, NULL},
+    {"MaskedPaths", NULL, NULL},
     {"Memory", NULL, NULL},
     {"MemoryReservation", "--memory-reservation", NULL},
     {"MemorySwap", NULL, NULL},
@@ -111,6 +118,7 @@ static const struct known of_host[] = {
     {"PortBindings", NULL, NULL},
     {"Privileged", NULL, NULL},
     {"PublishAllPorts", NULL, NULL},
+    {"ReadonlyPaths", NULL, NULL},
     {"ReadonlyRootfs", NULL, NULL},
     {"RestartPolicy", NULL, NULL},
     {"Runtime", "--runtime", " crun "},
@@ -174,14 +182,28 @@ static int check_labels(const json_t *labels, struct error *error)
 	return 0;
 }
 
+/* Inspect shows the MAC that follows from the address. Sent back, it asks for nothing. */
+static bool asks_for_mac(const json_t *endpoint)
+{
+	const char *mac = json_text(endpoint, "MacAddress");
+	uint8_t address[4];
+	char derived[18];
+
+	if (create_is_empty(json_object_get(endpoint, "MacAddress")))
+		return false;
+	if (!mac || inet_pton(AF_INET, json_text(endpoint, "IPAddress") ?: "", address) != 1)
+		return true;
+	snprintf(derived, sizeof(derived), "02:42:%02x:%02x:%02x:%02x", address[0], address[1],
+		 address[2], address[3]);
+	return strcasecmp(mac, derived) != 0;
+}
+
 /* What one has on the network that it names: own, where that is one of each node's own. */
 static int check_endpoint(const json_t *endpoint, bool own, struct error *error)
 {
 	static const struct {
 		const char *key, *option;
-	} known[] = {{"Links", "--link"},
-		     {"MacAddress", "--mac-address"},
-		     {"DriverOpts", "--network driver-opt=..."}};
+	} known[] = {{"Links", "--link"}, {"DriverOpts", "--network driver-opt=..."}};
 	const json_t *addresses = json_object_get(endpoint, "IPAMConfig");
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
@@ -189,6 +211,8 @@ static int check_endpoint(const json_t *endpoint, bool own, struct error *error)
 			return error_set(error, -EINVAL, "%s is not supported by Fairlead",
 					 known[i].option);
 	}
+	if (asks_for_mac(endpoint))
+		return error_set(error, -EINVAL, "--mac-address is not supported by Fairlead");
 	if (!create_is_empty(json_object_get(addresses, "IPv6Address")) ||
 	    !create_is_empty(json_object_get(addresses, "LinkLocalIPs")))
 		return error_set(error, -EINVAL,
@@ -202,6 +226,15 @@ static int check_endpoint(const json_t *endpoint, bool own, struct error *error)
 				 "network-scoped alias is supported only for containers in user "
 				 "defined networks");
 	return 0;
+}
+
+/* Inspect lists a network by its name, also if NetworkMode has its ID. */
+bool create_is_endpoint_of(const char *network, const char *name, const json_t *endpoint)
+{
+	const char *id = json_text(endpoint, "NetworkID");
+
+	return network && *network &&
+	       (!strcmp(network, name) || (id && !strncmp(id, network, strlen(network))));
 }
 
 /* Clients name the network there again. */
@@ -222,29 +255,64 @@ static int check_endpoints(const json_t *body, struct error *error)
 		char word[80];
 
 		snprintf(word, sizeof(word), " %.70s ", name);
-		if ((!mode || strcmp(mode, name) != 0) && !strstr(own, word))
+		if (!create_is_endpoint_of(mode, name, endpoint) && !strstr(own, word))
 			return error_set(
 			    error, -EINVAL,
 			    "--network %.100s: a container that belongs to no service is on one "
-			    "network, that of HostConfig.NetworkMode",
+			    "network, that of HostConfig.NetworkMode: name only that one, or run "
+			    "it as a "
+			    "service (docker stack deploy)",
 			    name);
 		rc = rc < 0 ? rc : check_endpoint(endpoint, strstr(own, word) != NULL, error);
 	}
 	return rc;
 }
 
+static bool has_text(const json_t *list, const json_t *text)
+{
+	const json_t *one;
+	size_t i;
+
+	json_array_foreach (list, i, one) {
+		if (json_equal(one, text))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Inspect shows the default lists, and those of older releases were shorter: both may come back.
+ * An empty list would lift the protection, and another path would add to it.
+ */
+static int check_paths(const json_t *host, const char *key, const json_t *ours, struct error *error)
+{
+	const json_t *list = json_object_get(host, key), *path;
+	size_t i;
+
+	if (json_is_array(list) && !json_array_size(list))
+		return error_set(error, -EINVAL,
+				 "--security-opt systempaths is not supported by Fairlead");
+	json_array_foreach (list, i, path) {
+		const char *text = json_string_value(path) ?: "";
+
+		if (!has_text(ours, path) && fnmatch(SPEC_CPUS "/cpu*/thermal_throttle", text, 0))
+			return error_set(
+			    error, -EINVAL,
+			    "%s: %.100s is not supported by Fairlead: leave the list out", key,
+			    text);
+	}
+	return 0;
+}
+
 int create_check_support(const json_t *body, struct error *error)
 {
-	static const char *const paths[] = {"MaskedPaths", "ReadonlyPaths"};
 	const json_t *host = json_object_get(body, "HostConfig");
+	AUTO_JSON json_t *masked = spec_masked_paths(NULL), *read_only = spec_read_only_paths();
 	int rc = check(body, of_config, sizeof(of_config) / sizeof(of_config[0]), error);
 
-	/* An empty list of these takes docker's own away. */
-	for (size_t i = 0; !rc && i < sizeof(paths) / sizeof(paths[0]); i++) {
-		if (json_is_array(json_object_get(host, paths[i])))
-			rc = error_set(error, -EINVAL,
-				       "--security-opt systempaths is not supported by Fairlead");
-	}
+	rc = rc < 0 ? rc : create_check_types(body, error);
+	rc = rc < 0 ? rc : check_paths(host, "MaskedPaths", masked, error);
+	rc = rc < 0 ? rc : check_paths(host, "ReadonlyPaths", read_only, error);
 	rc = rc < 0 ? rc : check(host, of_host, sizeof(of_host) / sizeof(of_host[0]), error);
 	rc = rc < 0 ? rc : check_labels(json_object_get(body, "Labels"), error);
 	return rc < 0 ? rc : check_endpoints(body, error);
@@ -274,8 +342,14 @@ static int add_option(const char *text, json_t *privileges, struct error *error)
 	const char *value = text[length] ? text + length + 1 : "";
 
 	if (length == 17 && !strncmp(text, "no-new-privileges", length)) {
-		json_object_set_new(privileges, "NoNewPrivileges",
-				    json_boolean(strcmp(value, "false")));
+		bool wanted = true;
+
+		if (*value && !boolean_parse(value, &wanted))
+			return error_set(
+			    error, -EINVAL,
+			    "--security-opt no-new-privileges is true or false, not '%.40s'",
+			    value);
+		json_object_set_new(privileges, "NoNewPrivileges", json_boolean(wanted));
 		return 0;
 	}
 	if (length == 7 && !strncmp(text, "seccomp", length))

@@ -142,8 +142,7 @@ json_t *container_json_summary(const struct local *local, const struct container
 	    network_mode(record), "NetworkSettings", "Networks", networks_of(local, &view));
 	json_object_set_new(made, "Mounts",
 			    record->mounts ? json_incref(record->mounts) : json_array());
-	if (view.health->state != HEALTH_NONE)
-		json_object_set_new(made, "Health", health_summary(view.health));
+	json_object_set_new(made, "Health", health_summary(view.health));
 	return made;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/network/network.h"
+#include "agent/worker/standalone.h"
 #include "control/base/json_auto.h"
 
 /* A container of the node's own is a task by its own ID. */
@@ -19,6 +20,7 @@ static const char *task_of(const struct container_record *record)
 struct networks {
 	const char *bridge_id;
 	const struct container_view *container;
+	const Fl__OwnContainer *own; /* NULL: it is a service's */
 	json_t *shown;
 };
 
@@ -39,6 +41,23 @@ static void format_mac(const struct network_link *link, char text[MAC_SIZE])
 		 link->mac[2], link->mac[3], link->mac[4], link->mac[5]);
 }
 
+/* Clients send it back to recreate a container, so it has only an address that the user chose. */
+static json_t *ipam_of(const Fl__OwnContainer *own, const struct network_link *link)
+{
+	if (own && !own->address)
+		return json_null();
+	return json_pack("{s:o}", "IPv4Address", address_json(link->address));
+}
+
+static json_t *aliases_of(const Fl__OwnContainer *own)
+{
+	json_t *list = own && own->n_aliases ? json_array() : json_null();
+
+	for (size_t i = 0; own && i < own->n_aliases; i++)
+		json_array_append_new(list, json_string(own->aliases[i]));
+	return list;
+}
+
 /* One that has ended is on its networks no more: dockerd shows their names and IDs. */
 static void add(void *context, const Fl__Network *network, const struct network_link *link)
 {
@@ -52,11 +71,12 @@ static void add(void *context, const Fl__Network *network, const struct network_
 	format_mac(link, mac);
 	json_object_set_new(
 	    networks->shown, name ? name : id,
-	    json_pack("{s:{s:o}, s:n, s:n, s:s, s:s, s:o, s:o, s:i, s:s, s:s, s:i, s:s, s:n, s:n, "
+	    json_pack("{s:o, s:n, s:o, s:s, s:s, s:o, s:o, s:i, s:s, s:s, s:i, s:s, s:n, s:n, "
 		      "s:i}",
-		      "IPAMConfig", "IPv4Address", address_json(link->address), "Links", "Aliases",
-		      "NetworkID", id, "EndpointID", running ? networks->container->record->id : "",
-		      "Gateway", address_json(running ? link->gateway : none), "IPAddress",
+		      "IPAMConfig", ipam_of(networks->own, link), "Links", "Aliases",
+		      aliases_of(network ? networks->own : NULL), "NetworkID", id, "EndpointID",
+		      running ? networks->container->record->id : "", "Gateway",
+		      address_json(running ? link->gateway : none), "IPAddress",
 		      address_json(running ? link->address : none), "IPPrefixLen",
 		      running ? (int)link->prefix : 0, "IPv6Gateway", "", "GlobalIPv6Address", "",
 		      "GlobalIPv6PrefixLen", 0, "MacAddress", running ? mac : "", "DriverOpts",
@@ -66,8 +86,9 @@ static void add(void *context, const Fl__Network *network, const struct network_
 json_t *container_networks(const struct worker *worker, const struct container_view *container,
 			   const char *bridge_id)
 {
-	struct networks networks = {bridge_id, container, json_object()};
 	const char *task = task_of(container->record);
+	struct networks networks = {bridge_id, container, worker_standalone_order(worker, task),
+				    json_object()};
 
 	worker_each_link(worker, task, add, &networks);
 	return networks.shown;

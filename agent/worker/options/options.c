@@ -3,8 +3,10 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "agent/worker/options/log.h"
 #include "agent/worker/options/mounts.h"
@@ -290,7 +292,7 @@ int task_options_make(const struct task_options_input *input, struct text_pool *
 	    .workdir = given(spec->dir),
 	    .tty = spec->tty,
 	    .open_stdin = spec->open_stdin,
-	    .oom_score_adj = (int)spec->oom_score_adj,
+	    .oom_score_adj = (int)MAX(INT_MIN, MIN(spec->oom_score_adj, INT_MAX)),
 	    .init = spec->init,
 	    .no_init = spec->has_init && !spec->init,
 	    .read_only = spec->read_only,

@@ -94,5 +94,6 @@ int service_spec_check_in_cluster(const struct store_view *view, const Fl__Servi
 
 	return balancing_check_nodes(view, &options, problem)
 		   ?: check_announced(view, spec->name, &options, problem)
+		   ?: service_spec_check_host_network(view, spec, problem)
 		   ?: service_spec_check_canaries(view, spec, problem);
 }

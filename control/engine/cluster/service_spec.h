@@ -33,6 +33,10 @@ bool service_spec_warns(const struct store_view *view, const Fl__ServiceSpec *sp
 /* Whether nodes can do all of it. Targets of mounts must be there. */
 int service_spec_check_support(const Fl__ContainerSpec *container, struct error *error);
 
+/* Whether the spec fits the host network, if it is on that; part of service_spec_check_in_cluster. */
+int service_spec_check_host_network(const struct store_view *view, const Fl__ServiceSpec *spec,
+				    struct error *error);
+
 /* Whether any of its ports is the routing mesh's. */
 bool service_spec_publishes(const Fl__EndpointSpec *endpoint);
 /* Whether a reference to an image can be one: [HOST[:PORT]/]NAME[/NAME...][:TAG][@DIGEST]. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What dockerd takes and no node can do here: refused when a service is made, not by each node. */
 #include <errno.h>
+#include <string.h>
 
 #include "control/engine/cluster/service_spec.h"
 
@@ -54,4 +55,40 @@ int service_spec_check_support(const Fl__ContainerSpec *container, struct error 
 	for (size_t i = 0; !rc && i < container->n_mounts; i++)
 		rc = check_mount(container->mounts[i], error);
 	return rc;
+}
+
+/* The target is still as its user names it. */
+static bool is_host_network(const struct store_view *view, const char *target)
+{
+	const Fl__Network *network;
+
+	return target && !store_find(view, STORE_NETWORK, target, (const void **)&network, NULL) &&
+	       network->spec && network->spec->name && !strcmp(network->spec->name, "host");
+}
+
+int service_spec_check_host_network(const struct store_view *view, const Fl__ServiceSpec *spec,
+				    struct error *error)
+{
+	const Fl__TaskSpec *task = spec->task_template;
+	const Fl__ContainerSpec *container = task ? task->container_spec : NULL;
+	size_t on_host = 0;
+
+	for (size_t i = 0; container && i < task->n_networks; i++)
+		on_host += is_host_network(view, task->networks[i]->target);
+	if (!on_host)
+		return 0;
+	if (task->n_networks > on_host)
+		return REFUSE("a service on the host network cannot be on another network: leave "
+			      "out one of them");
+	if (spec->endpoint_spec && service_spec_publishes(spec->endpoint_spec))
+		return REFUSE(
+		    "a service on the host network cannot publish ports with mode=ingress: "
+		    "leave out --publish, because its tasks listen on the node itself");
+	for (size_t i = 0; i < container->n_sysctls; i++)
+		if (container->sysctls[i]->key && !strncmp(container->sysctls[i]->key, "net.", 4))
+			return REFUSE(
+			    "sysctl '%.100s' is not allowed in the host's network: set it "
+			    "on the nodes",
+			    container->sysctls[i]->key);
+	return 0;
 }

@@ -38,6 +38,7 @@ void swarm_init(struct api_request *request, void *context)
 	const struct engine *engine = context;
 	Fl__SwarmInitRequest *wanted =
 	    call_body(engine, request, &fl__swarm_init_request__descriptor);
+	struct error error;
 
 	if (!wanted)
 		return;
@@ -46,6 +47,8 @@ void swarm_init(struct api_request *request, void *context)
 	else if (engine->state == API_SWARM_WORKER || engine->state == API_SWARM_PENDING ||
 		 engine->state == API_SWARM_LOCKED)
 		api_reply_not_manager(request, engine->state);
+	else if (swarm_check_task_defaults(engine, wanted->spec, &error))
+		api_reply_error(request, 400, "%s", error.message);
 	else if (has_address(request, "ListenAddr", wanted->listen_addr))
 		engine->ops->init(engine->node, wanted, on_done, request);
 	fl__swarm_init_request__free_unpacked(wanted, NULL);

@@ -30,6 +30,22 @@ static int check_spec(const Fl__ClusterSpec *spec, struct error *error)
 	return founding_check_spec(spec, error);
 }
 
+int swarm_check_task_defaults(const struct engine *engine, const Fl__ClusterSpec *spec,
+			      struct error *error)
+{
+	Fl__ContainerSpec container = FL__CONTAINER_SPEC__INIT;
+	Fl__ServiceSpec service = FL__SERVICE_SPEC__INIT;
+	Fl__TaskSpec task = FL__TASK_SPEC__INIT;
+
+	if (!spec || !spec->task_defaults || !spec->task_defaults->log_driver ||
+	    !engine->ops->check_task)
+		return 0;
+	task.container_spec = &container;
+	task.log_driver = spec->task_defaults->log_driver;
+	service.task_template = &task;
+	return engine->ops->check_task(&service, error);
+}
+
 /* What follows for the authority. cluster_ca_clear frees *out. */
 static int change_authority(const Fl__Cluster *cluster, const Fl__ClusterSpec *spec,
 			    const struct api_query *query, struct cluster_ca *out,
@@ -89,7 +105,8 @@ static void apply(struct engine *engine, struct api_request *request, const Fl__
 	bool locked;
 	int rc;
 
-	if (check_spec(spec, &error) || change_authority(cluster, spec, query, &ca, &error)) {
+	if (check_spec(spec, &error) || swarm_check_task_defaults(engine, spec, &error) ||
+	    change_authority(cluster, spec, query, &ca, &error)) {
 		if (error.code == -EINVAL)
 			api_reply_rpc(request, API_RPC_INVALID_ARGUMENT, "%s", error.message);
 		else

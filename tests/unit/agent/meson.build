@@ -6,6 +6,7 @@ subdir('cli')
 box_env = sanitize ? ['ASAN_OPTIONS=detect_leaks=0:verify_asan_link_order=0'] : []
 foreach test : [['containers_shown', 'engine/container/show'], ['containers_changed', 'engine/container/life'],
   ['containers_networks', 'engine/container/networks'], ['containers_streams', 'engine/container/streams'],
+  ['round_trip', 'engine/container/round_trip'],
   ['images', 'engine/image/images'], ['node', 'engine/node/node'], ['daemon', 'daemon/daemon'], ['daemon_swarm', 'daemon/swarm'],
   ['daemon_sizes', 'daemon/sizes'], ['daemon_times', 'daemon/times'], ['daemon_clients', 'daemon/clients'],
   ['page', 'page/page'], ['metrics_cluster', 'daemon/metrics/cluster']]

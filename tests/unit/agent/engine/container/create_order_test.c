@@ -222,8 +222,8 @@ static void test_ports(void **state)
 	assert_int_equal(at->task->own->port_addresses[2], inet_addr("192.0.2.1"));
 	refused(at,
 		"{'Image': 'web:1', 'HostConfig': {'PortBindings': {'80/tcp': [{'HostPort': "
-		"'80-90'}]}}}",
-		"-p 80-90:80/tcp");
+		"'90-80'}]}}}",
+		"invalid host port \"90-80\" for 80/tcp");
 }
 
 /* Each option that is not done is named; what clients send with it and means nothing is passed over. */
@@ -312,7 +312,7 @@ static void test_networks(void **state)
 /* Of HostConfig, and what is said; NULL: it is done. */
 static void test_limits_of_what_is_done(void **state)
 {
-	static const char one_port[] = "is one port, or none for any that is free",
+	static const char one_port[] = "invalid host port",
 			  no_port[] = "Invalid port specification";
 	static const struct {
 		const char *host, *words;
@@ -325,7 +325,20 @@ static void test_limits_of_what_is_done(void **state)
 	    {"'PortBindings': {'x': []}", no_port},
 	    {"'PortBindings': {'80/tcp': [{'HostPort': '65536'}]}", one_port},
 	    {"'PortBindings': {'80/tcp': [{'HostPort': '-1'}]}", one_port},
-	    {"'PortBindings': {'80/tcp': [{'HostPort': '80-81'}]}", one_port},
+	    {"'PortBindings': {'80/tcp': [{'HostPort': '80-81'}]}", NULL},
+	    {"'PortBindings': {'80/tcp': [{'HostPort': '81-80'}]}", one_port},
+	    {"'PortBindings': {'80/tcp': [{'HostPort': '80-'}]}", one_port},
+	    {"'PortBindings': {'80-81/tcp': []}", no_port},
+	    {"'PortBindings': {'80/tcp': [{'HostPort': 8000}]}", "HostPort must be a string"},
+	    {"'Memory': '512m'", "HostConfig.Memory must be an integer"},
+	    {"'Binds': '/a:/a'", "HostConfig.Binds"},
+	    {"'RestartPolicy': 'always'", "HostConfig.RestartPolicy"},
+	    {"'Tmpfs': {'/t': 'size=50%'}", "invalid size=50%"},
+	    {"'Tmpfs': {'/t': 'mode=789'}", "invalid mode=789"},
+	    {"'SecurityOpt': ['no-new-privileges=no']", "is true or false"},
+	    {"'MaskedPaths': ['/proc/kcore', '/sys/devices/system/cpu/cpu0/thermal_throttle']",
+	     NULL},
+	    {"'MaskedPaths': ['/etc/shadow']", "MaskedPaths: /etc/shadow is not supported"},
 	    {"'PortBindings': {'80/tcp': [{'HostIp': '127.0.0.1'}, {'HostIp': '::'}]}", NULL},
 	    {"'PortBindings': {'80/tcp': [{'HostIp': '::1'}]}",
 	     "-p [::1]:...: ports are published at IPv4 addresses alone"},
@@ -413,6 +426,26 @@ static void test_numbers(void **state)
 	assert_int_equal(at->container->mounts[0]->tmpfs_options->size_bytes, 5);
 }
 
+static void test_what_inspect_gave(void **state)
+{
+	struct fixture *at = *state;
+
+	/* Older releases show Binds in Mounts, too. */
+	assert_int_equal(read_body(at,
+				   "{'Image': 'web:1', 'StopTimeout': -1, 'HostConfig': {'Binds': "
+				   "['v1:/v'], 'Tmpfs': {'/t': 'size=1.5k'}, 'Mounts': [{'Type': "
+				   "'volume', 'Source': 'v1', 'Target': '/v'}]}}"),
+			 0);
+	assert_int_equal(at->container->n_mounts, 2);
+	assert_int_equal(at->container->mounts[1]->tmpfs_options->size_bytes, 1536);
+	assert_true(at->container->stop_grace_period > 3600 * 1000000000LL);
+	refused(
+	    at,
+	    "{'Image': 'web:1', 'NetworkingConfig': {'EndpointsConfig': {'bridge': {'IPAddress': "
+	    "'10.0.0.1', 'MacAddress': '02:42:0a:00:00:02'}}}}",
+	    "--mac-address");
+}
+
 static void test_aliases(void **state)
 {
 	struct fixture *at = *state;
@@ -436,6 +469,7 @@ static void test_aliases(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(test_what_inspect_gave, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_config, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_host_config, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_mounts, set_up, tear_down),

@@ -62,7 +62,7 @@ class ShowTest(BoxTest):
         ended, _, created = self.node.get("/containers/json?all=1")
         self.assertRegex(ended["Status"], r"^Exited \(7\) (Less than a second|\d+ seconds?) ago$")
         self.assertEqual((ended["State"], ended["Ports"], ended["Mounts"]), ("exited", [], []))
-        self.assertNotIn("Health", ended)
+        self.assertEqual(ended["Health"], {"Status": "none", "FailingStreak": 0})
         self.assertEqual((created["Status"], created["State"], created["Command"]), ("Created", "created", "sleep '1 0'"))
 
     def test_ps_with_sizes(self):
