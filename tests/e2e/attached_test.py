@@ -7,6 +7,8 @@ docker run --network: containers of no service on an attachable overlay network,
       web  "app"           box  "app"
       far  "other"                                                    box2 "app"
 """
+import os
+import pathlib
 import unittest
 
 from swarm_support import Swarm, wait_for
@@ -90,6 +92,27 @@ class AttachedTest(Swarm):
                                                              address, "web:1"))
         self.assertIn("network nosuch not found", self.refused("run", "-d", "--network", "nosuch", "web:1"))
         self.assertIn("network shut not manually attachable", self.refused("run", "-d", "--network", "shut", "web:1"))
+
+    def test_compose(self):
+        """The refusal's last line makes an ordinary file work. COMPOSE names another program than Debian's."""
+        file = pathlib.Path(self.host.folder) / "compose.yaml"
+        file.write_text('services:\n  site: {image: "web:1", hostname: composed, stop_grace_period: 1s}\n'
+                        '  client: {image: "web:1", stop_grace_period: 1s}\n')
+
+        def compose(*words, check=True):
+            return self.host.run([os.environ.get("COMPOSE", "docker-compose"), "-p", "box", "-f", file, *words], check=check,
+                                 timeout=120, env={"PATH": os.environ["PATH"], "HOME": str(self.host.folder),
+                                                   "DOCKER_HOST": "unix:///run/fairlead/fairlead.sock"})
+        line = compose("up", "-d", check=False).stderr.strip().splitlines()[-1]
+        self.assertRegex(line, "^networks: ")
+        self.assertIn(f"\n{line}\n", (pathlib.Path(__file__).resolve().parents[2] / "docs/docker-differences.md").read_text())
+        file.write_text(f"{file.read_text()}{line}\n")
+        compose("up", "-d")
+        client = self.host.docker("ps", "-q", "--filter", "label=com.docker.compose.service=client")
+        wait_for(lambda: self.host.docker("exec", client, "curl", "-s", "-m", "5", "http://site/", check=False).startswith("composed"),
+                 30, "one service reaches the other by name")
+        compose("down")
+        self.assertNotIn("box_default", self.host.docker("network", "ls"))
 
     def test_a_network_in_use_stays(self):
         self.docker("network", "create", "-d", "overlay", "--attachable", "used")

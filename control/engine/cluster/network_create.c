@@ -130,6 +130,38 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	call_create(engine, request, &network.base, wanted->name, (struct call_answer){201, body});
 }
 
+/* The network's key in a Compose file, which Compose sends as a label; NULL: another client asks. */
+static const char *compose_key(const Fl__NetworkCreateRequest *wanted)
+{
+	for (size_t i = 0; i < wanted->n_labels; i++)
+		if (strcmp(wanted->labels[i]->key, "com.docker.compose.network") == 0)
+			return wanted->labels[i]->value;
+	return NULL;
+}
+
+static void refuse_local(struct api_request *request, const Fl__NetworkCreateRequest *wanted,
+			 bool is_manager)
+{
+	const char *driver = wanted->driver && *wanted->driver ? wanted->driver : "bridge";
+	const char *key = compose_key(wanted);
+
+	if (key)
+		api_reply_error(
+		    request, 501,
+		    "networks of the driver \"%.64s\" are not supported. %s this line to "
+		    "the Compose file, or merge it into the file's networks: section:\n"
+		    "networks: {%.64s: {driver: overlay, attachable: true}}",
+		    driver, is_manager ? "Add" : "Use a swarm manager (docker swarm init), and add",
+		    key);
+	else
+		api_reply_error(
+		    request, 501,
+		    "networks of the driver \"%.64s\" are not supported. For containers that find "
+		    "each other by name, on this node or several: docker swarm init; docker "
+		    "network create --driver overlay --attachable NAME",
+		    driver);
+}
+
 static void create(struct engine *engine, struct api_request *request,
 		   const struct store_view *view)
 {
@@ -151,12 +183,7 @@ static void create(struct engine *engine, struct api_request *request,
 					 *wanted->config_from->network))
 		api_reply_error(request, 501, "networks made of a configuration are not supported");
 	else if (!of_cluster)
-		api_reply_error(
-		    request, 501,
-		    "networks of the driver \"%.64s\" are not supported. For containers that find "
-		    "each other by name, on this node or several: docker swarm init; docker "
-		    "network create --driver overlay --attachable NAME",
-		    *driver ? driver : "bridge");
+		refuse_local(request, wanted, view != NULL);
 	else if (strcmp(driver, "overlay") != 0)
 		api_reply_error(request, 501,
 				"networks of the driver \"%.64s\" are not supported: use "

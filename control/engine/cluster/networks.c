@@ -335,14 +335,16 @@ void networks_connect(struct api_request *request, void *engine)
 {
 	(void)engine;
 	api_reply_error(request, 501,
-			"containers cannot be connected to networks one by one: use docker service "
-			"update --network-add NETWORK SERVICE");
+			"a container cannot be connected to a network after it is created: remove "
+			"it, and run it again with docker run --network NETWORK. For a service, "
+			"use docker service update --network-add NETWORK SERVICE");
 }
 
 void networks_disconnect(struct api_request *request, void *engine)
 {
 	(void)engine;
 	api_reply_error(request, 501,
-			"containers cannot be disconnected from networks one by one: use docker "
-			"service update --network-rm NETWORK SERVICE");
+			"a container stays on its network until it is removed: remove it, and run "
+			"it again with another --network. For a service, use docker service update "
+			"--network-rm NETWORK SERVICE");
 }

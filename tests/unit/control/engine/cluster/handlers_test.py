@@ -391,6 +391,9 @@ class NetworksTest(HandlersTest):
                 ({"Name": "app", "Driver": "bridge"}, 501,
                  'networks of the driver "bridge" are not supported. For containers that find each other by name, on this '
                  'node or several: docker swarm init; docker network create --driver overlay --attachable NAME'),
+                ({"Name": "shop_back", "Labels": {"com.docker.compose.network": "back"}}, 501,
+                 'networks of the driver "bridge" are not supported. Add this line to the Compose file, or merge it into '
+                 "the file's networks: section:\nnetworks: {back: {driver: overlay, attachable: true}}"),
                 ({"Name": "app", "Driver": "macvlan", "Scope": "swarm"}, 501,
                  'networks of the driver "macvlan" are not supported: use --driver overlay'),
                 ({"Name": "app", "Driver": "overlay", "EnableIPv4": False}, 501,
@@ -529,6 +532,7 @@ class NetworksTest(HandlersTest):
             status, answer = self.api.ask("POST", f"/networks/app/{word}", {"Container": "x"})
             self.assertEqual((status, answer["message"].partition("use ")[2]),
                              (501, f"docker service update --network-{option} NETWORK SERVICE"))
+            self.assertIn("remove it, and run it again", answer["message"])
 
     def test_what_an_earlier_release_took(self):
         """It keeps working, and says what it does not do."""
