@@ -18,7 +18,7 @@ struct pending {
 	struct list bucket, waiters;
 	struct dns *dns;
 	struct dns_key key;
-	struct lookup *lookup; /* NULL: it has ended, and the waiters are getting their replies */
+	struct dns_lookup *lookup; /* NULL: it has ended, and the waiters are getting their replies */
 };
 
 struct waiter {
@@ -151,7 +151,7 @@ static void unlink_waiter(struct waiter *waiter)
 	list_remove(&waiter->entry);
 	if (!pending->lookup || !list_is_empty(&pending->waiters))
 		return;
-	lookup_cancel(pending->lookup);
+	dns_lookup_cancel(pending->lookup);
 	list_remove(&pending->bucket);
 	free(pending);
 }
@@ -200,7 +200,7 @@ static struct pending *join(struct dns *dns, struct upstream *upstream,
 	if (!pending)
 		return NULL;
 	*pending = (struct pending){
-	    .dns = dns, .key = key, .lookup = lookup_start(upstream, question, answered, pending)};
+	    .dns = dns, .key = key, .lookup = dns_lookup_start(upstream, question, answered, pending)};
 	if (!pending->lookup) {
 		free(pending);
 		return NULL;

@@ -7,7 +7,7 @@
 enum { ROUNDS = 2 };
 
 struct attempt {
-	struct lookup *lookup;
+	struct dns_lookup *lookup;
 	struct exchange *exchange; /* NULL: the slot is free */
 	unsigned int place;        /* of its server in the lookup's order */
 	bool tcp, edns;
@@ -20,11 +20,11 @@ struct outcome {
 	bool is_over;     /* asking again would not help */
 };
 
-struct lookup {
+struct dns_lookup {
 	uv_timer_t timer;
 	struct upstream *upstream;
 	struct dns_question question;
-	lookup_done done;
+	dns_lookup_done done;
 	void *context;
 	uint64_t deadline_ms;
 	unsigned int turn; /* the next one; counts servers through all rounds */
@@ -44,7 +44,7 @@ static void closed(uv_handle_t *handle)
 	free(handle->data);
 }
 
-void lookup_cancel(struct lookup *lookup)
+void dns_lookup_cancel(struct dns_lookup *lookup)
 {
 	for (unsigned int i = 0; i < LOOKUP_SOCKETS_MAX; i++)
 		close_attempt(&lookup->attempts[i]);
@@ -52,9 +52,9 @@ void lookup_cancel(struct lookup *lookup)
 	uv_close((uv_handle_t *)&lookup->timer, closed);
 }
 
-static void finish(struct lookup *lookup, const uint8_t *answer, size_t size)
+static void finish(struct dns_lookup *lookup, const uint8_t *answer, size_t size)
 {
-	lookup_cancel(lookup); /* its memory stays until the loop has turned */
+	dns_lookup_cancel(lookup); /* its memory stays until the loop has turned */
 	lookup->done(lookup->context, answer, size);
 }
 
@@ -69,7 +69,7 @@ static bool is_our_shortage(int err)
 
 static bool send_attempt(struct attempt *attempt)
 {
-	struct lookup *lookup = attempt->lookup;
+	struct dns_lookup *lookup = attempt->lookup;
 	struct upstream_server *server = lookup->order[attempt->place];
 	const struct exchange_options options = {.server = server->address,
 						 .namespace_ = server->namespace_,
@@ -87,7 +87,7 @@ static bool send_attempt(struct attempt *attempt)
 }
 
 /* A free slot, or else each in turn. */
-static struct attempt *take_slot(struct lookup *lookup)
+static struct attempt *take_slot(struct dns_lookup *lookup)
 {
 	struct attempt *attempt = &lookup->attempts[lookup->turn % LOOKUP_SOCKETS_MAX];
 
@@ -98,7 +98,7 @@ static struct attempt *take_slot(struct lookup *lookup)
 	return attempt;
 }
 
-static bool ask(struct lookup *lookup, unsigned int place)
+static bool ask(struct dns_lookup *lookup, unsigned int place)
 {
 	struct attempt *attempt = take_slot(lookup);
 
@@ -113,7 +113,7 @@ static bool ask(struct lookup *lookup, unsigned int place)
 }
 
 /* Asks the next server, or waits for the open attempts. False: no answer can come any more. */
-static bool advance(struct lookup *lookup)
+static bool advance(struct dns_lookup *lookup)
 {
 	const unsigned int count = lookup->upstream->list.count;
 	const uint64_t now = uv_now(lookup->upstream->loop);
@@ -145,7 +145,7 @@ static void timed_out(uv_timer_t *timer)
 
 /* -- answers ------------------------------------------------------------------------------- */
 /* Servers ahead of the one that answered are down, unless they have answered others meanwhile. */
-static void blame_earlier(struct lookup *lookup, unsigned int place)
+static void blame_earlier(struct dns_lookup *lookup, unsigned int place)
 {
 	for (unsigned int i = 0; i < place; i++) {
 		const struct outcome *outcome = &lookup->outcomes[i];
@@ -180,7 +180,7 @@ static bool is_failure(int code)
 static void attempt_done(void *context, const uint8_t *answer, size_t size)
 {
 	struct attempt *attempt = context;
-	struct lookup *lookup = attempt->lookup;
+	struct dns_lookup *lookup = attempt->lookup;
 	struct outcome *outcome = &lookup->outcomes[attempt->place];
 
 	close_attempt(attempt);
@@ -200,14 +200,14 @@ static void attempt_done(void *context, const uint8_t *answer, size_t size)
 		finish(lookup, NULL, 0);
 }
 
-struct lookup *lookup_start(struct upstream *upstream, const struct dns_question *question,
-			    lookup_done done, void *context)
+struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question,
+				    dns_lookup_done done, void *context)
 {
-	struct lookup *lookup = malloc(sizeof(*lookup));
+	struct dns_lookup *lookup = malloc(sizeof(*lookup));
 
 	if (!lookup)
 		return NULL;
-	*lookup = (struct lookup){.upstream = upstream_keep(upstream),
+	*lookup = (struct dns_lookup){.upstream = upstream_keep(upstream),
 				  .question = *question,
 				  .done = done,
 				  .context = context,
@@ -219,6 +219,6 @@ struct lookup *lookup_start(struct upstream *upstream, const struct dns_question
 		lookup->outcomes[i].answers = lookup->order[i]->answers;
 	if (advance(lookup))
 		return lookup;
-	lookup_cancel(lookup);
+	dns_lookup_cancel(lookup);
 	return NULL;
 }

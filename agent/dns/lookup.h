@@ -15,15 +15,15 @@ enum {
 	LOOKUP_SOCKETS_MAX = 3,    /* open attempts of one lookup */
 };
 
-struct lookup;
+struct dns_lookup;
 
 /* Called at most once, from the loop, and ends the lookup. answer NULL: no server gave one. */
-typedef void (*lookup_done)(void *context, const uint8_t *answer, size_t size);
+typedef void (*dns_lookup_done)(void *context, const uint8_t *answer, size_t size);
 
 /* Copies the question and keeps a reference to the upstream. NULL: no memory, or nothing could be
  * sent to any server. */
-struct lookup *lookup_start(struct upstream *upstream, const struct dns_question *question,
-			    lookup_done done, void *context);
+struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question,
+				    dns_lookup_done done, void *context);
 /* Not during or after done. */
-void lookup_cancel(struct lookup *lookup);
+void dns_lookup_cancel(struct dns_lookup *lookup);
 #endif
