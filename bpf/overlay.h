@@ -3,17 +3,12 @@
 #define FL_BPF_OVERLAY_H
 /* tc between tasks on overlay networks: what one sends, and what comes for one out of the tunnel.
  */
-lb_inline const struct lb_link *lb_env_link(struct lb_env *env, uint32_t ifindex)
+lb_inline struct lb_link *lb_env_link(struct lb_env *env, uint32_t ifindex)
 {
 	(void)env;
 	return bpf_map_lookup_elem(&fl_links, &ifindex);
 }
-lb_inline const struct lb_endpoint *lb_env_endpoint(struct lb_env *env,
-						    const struct lb_endpoint_key *key)
-{
-	(void)env;
-	return bpf_map_lookup_elem(&fl_endpoints, key);
-}
+#include "bpf/vip_packet.h"
 
 /* Out of the uplink in the outer header that is ready. Where the next hop is known the kernel looks
  * for no route. */
@@ -45,10 +40,18 @@ int fl_overlay(struct __sk_buff *skb)
 	lb_overlay_task(&env, &frame, skb->ifindex, outer, &v);
 	if (v.reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
-	lb_env_count(&env, v.reason);
+	if (v.action == LB_MISS) {
+		if (!fl_vip_send(skb, &env, &v))
+			return TC_ACT_SHOT;
+		frame = fl_skb_pulled(skb);
+	} else {
+		lb_env_count(&env, v.reason);
+	}
 	if (config->sample_mask)
 		fl_sample(config, &frame, &v, 1);
 	switch (v.action) {
+	case LB_DELIVER_TRANSLATED:
+		return fl_vip_receive(skb, v.ifindex);
 	case LB_DELIVER:
 		return fl_skb_to_task(skb, v.ifindex);
 	case LB_TUNNEL:
@@ -96,7 +99,7 @@ __noinline int fl_overlay_arrived(struct __sk_buff *skb)
 	lb_env_count(&env, v.reason);
 	if (config->sample_mask)
 		fl_sample(config, &frame, &v, 0);
-	if (v.action != LB_DELIVER)
+	if (v.action != LB_DELIVER && v.action != LB_DELIVER_TRANSLATED)
 		return v.action == LB_DROP ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	/* What is taken away lies behind the outer Ethernet header. */
 	if (frame.data + LB_OUTER_LEN + LB_ETH_LEN > frame.end)
@@ -105,6 +108,6 @@ __noinline int fl_overlay_arrived(struct __sk_buff *skb)
 	lb_copy_mac(frame.data + 6, frame.data + LB_OUTER_LEN + 6);
 	if (bpf_skb_adjust_room(skb, -LB_OUTER_LEN, BPF_ADJ_ROOM_MAC, BPF_F_ADJ_ROOM_FIXED_GSO))
 		return TC_ACT_SHOT;
-	return fl_skb_to_task(skb, v.ifindex);
+	return v.action == LB_DELIVER ? fl_skb_to_task(skb, v.ifindex) : fl_vip_receive(skb, v.ifindex);
 }
 #endif

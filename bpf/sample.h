@@ -17,7 +17,7 @@ static __noinline int fl_sample_send(const uint8_t *ip, const struct lb_verdict 
 	s->proto = ip[12];
 	s->length = (uint16_t)length;
 	s->hook = (uint8_t)hook;
-	s->verdict = v->action;
+	s->verdict = v->action == LB_DELIVER_TRANSLATED ? LB_DELIVER : v->action;
 	s->reason = v->reason;
 	s->backend = v->action == LB_DELIVER ? v->task : v->backend;
 	s->reserved = 0;

@@ -189,8 +189,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 	namespace = bpf_get_netns_cookie(ctx);
 	dial.home = namespace == fl_home;
 	dial.socket = bpf_get_socket_cookie(ctx);
-	verdict = near && !dial.home ? fl_dial_vip(sk, namespace, &dial, peer) : LB_DIAL_LEAVE;
-	if (verdict != LB_DIAL_LEAVE)
+	if (near && !dial.home && fl_dial_vip(sk, namespace, &dial, peer, &verdict))
 		return fl_dialled(verdict, LB_REASON_VIP_LED, LB_REASON_VIP_REFUSED);
 	if (fl_is_tied(sk))
 		return 1;

@@ -20,9 +20,10 @@ struct dp_endpoint {
 	struct in_addr vtep;   /* of the node that it runs on; 0: this one, and then: */
 	const char *interface; /* the host side of its link */
 	uint8_t mac[6];        /* of the task's side */
+	const char *task;      /* as in struct dp_space; may be NULL */
 };
 
-/* A service's virtual IP: a socket that asks for it gets one of the members as its peer, each in
+/* A service's virtual IP: a connection or a UDP flow gets one of the members as its peer, each in
  * turn. A task with more weight is listed more often. */
 struct dp_vip {
 	uint32_t vni;

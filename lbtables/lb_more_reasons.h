@@ -9,6 +9,14 @@
 
 #define LB_MORE_REASONS(X)                                                                         \
 	X(VIP_NO_TASK, "vip_no_task", "packet to a virtual IP without a backend: refused")         \
+	X(VIP_REQUEST, "vip_request", "packet to a virtual IP: translated for a task")             \
+	X(VIP_ANSWER, "vip_answer", "task's answer: translated back to the virtual IP")            \
+	X(VIP_MOVED, "vip_moved", "a flow to a virtual IP left a task that drains or is gone")     \
+	X(VIP_ALIASED, "vip_aliased", "a client's port was aliased, because it reaches one task by two addresses") \
+	X(VIP_EVICTED, "vip_evicted", "an idle flow to a virtual IP was evicted from the full table") \
+	X(VIP_NO_FLOW, "vip_no_flow", "TCP to a virtual IP, but the connection is unknown or its task is gone: reset") \
+	X(DROP_VIP_FULL, "drop_vip_full", "no capacity or no alias port for a new flow to a virtual IP") \
+	X(FRAGMENT_HELD, "fragment_held", "fragment before the first one of its datagram: held for it") \
 	/* end of the list */
 
 enum { LB_MORE_REASON_FIRST = 96, LB_MORE_REASONS_MAX = 64 /* a power of two: BPF masks the index */ };

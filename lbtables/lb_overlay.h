@@ -9,7 +9,7 @@
  *   tunnel --from a node of the mesh------------> [VNI, destination] --> task here: its link
  *
  * Addresses and ports stay as they are, and so does the time to live: the network's tasks are
- * neighbours to each other. No state is kept. What is for nobody on the network is the kernel's: it
+ * neighbours to each other. No state is kept, except for virtual IPs (lb_vip_packet.h). What is for nobody on the network is the kernel's: it
  * knows the way out, and what to refuse.
  */
 #include "lbtables/lb_index.h"
@@ -17,11 +17,7 @@
 #include "lbtables/lb_reply.h"
 #include "lbtables/lb_reset.h"
 #include "lbtables/lb_uplink.h"
-
-/* A target supplies these besides lb_env.h's. NULL: there is none. */
-lb_inline const struct lb_link *lb_env_link(struct lb_env *env, uint32_t ifindex);
-lb_inline const struct lb_endpoint *lb_env_endpoint(struct lb_env *env,
-						    const struct lb_endpoint_key *key);
+#include "lbtables/lb_vip_flow.h"
 
 /* Each address is answered for with the node's own MAC, so that a task that moves leaves no stale
  * entry behind. Asking for one's own address, or from none, looks for others who have it: there are
@@ -93,7 +89,7 @@ lb_inline void lb_overlay_refuse(const struct lb_frame *frame, struct lb_ip *p,
 }
 
 /* Ping to a virtual IP (RFC 792): the request becomes its reply, piece by piece where it comes in
- * pieces. Else nobody has that address on the wire: sockets that ask for it are told a task's. */
+ * pieces. */
 lb_inline void lb_overlay_echo(const struct lb_frame *frame, const struct lb_ip *p,
 			       struct lb_verdict *v)
 {
@@ -114,6 +110,59 @@ lb_inline void lb_overlay_echo(const struct lb_frame *frame, const struct lb_ip 
 	lb_store32(p->ip + 16, p->saddr_be);
 	v->action = LB_TURN;
 	v->reason = LB_REASON_OVERLAY_ECHO;
+}
+
+/* Is the packet of a protocol in which the task has flows? An ICMP error may be about either. */
+lb_inline bool lb_overlay_translates(const struct lb_ip *p, uint8_t translates)
+{
+	return translates && (p->proto != LB_PROTO_TCP || translates & LB_TRANSLATES_TCP);
+}
+
+lb_inline uint8_t lb_overlay_delivery(const struct lb_ip *p, const struct lb_endpoint *to)
+{
+	return lb_overlay_translates(p, to->translates) ? LB_DELIVER_TRANSLATED : LB_DELIVER;
+}
+
+/* Must the flow table be asked about a packet from a task? */
+lb_inline bool lb_overlay_may_have_flow(struct lb_env *env, const struct lb_frame *frame, const struct lb_ip *p,
+					const struct lb_link *link, const struct lb_endpoint *to)
+{
+	const uint8_t *l4 = p->ip + LB_IP_MIN;
+
+	if (to->kind == LB_ENDPOINT_VIP || lb_overlay_translates(p, link->translates))
+		return true;
+	if (p->proto != LB_PROTO_UDP || p->fragment_later)
+		return false;
+	if (p->ip[0] != LB_IP_PLAIN || l4 + LB_UDP_LEN > frame->end)
+		return true;
+	lb_vip_note_direct(env, &(struct lb_vip_tuple){p->saddr_be, p->daddr_be, lb_load16(l4 + LB_L4_SPORT),
+						       lb_load16(l4 + LB_L4_DPORT)});
+	return false;
+}
+
+lb_inline void lb_overlay_forward(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
+				  struct lb_ip *p, uint32_t vni_be, const struct lb_endpoint *to,
+				  union lb_backend *outer, struct lb_verdict *v)
+{
+	switch (to->kind) {
+	case LB_ENDPOINT_HERE:
+		lb_copy_mac(frame->data, to->mac);
+		v->action = lb_overlay_delivery(p, to);
+		v->reason = LB_REASON_OVERLAY_LOCAL;
+		v->ifindex = to->ifindex;
+		return;
+	case LB_ENDPOINT_ELSEWHERE:
+		lb_overlay_tunnel(env, config, frame, p, vni_be, to, outer, v);
+		return;
+	case LB_ENDPOINT_GONE:
+		lb_overlay_refuse(frame, p, v);
+		return;
+	case LB_ENDPOINT_VIP:
+		lb_overlay_echo(frame, p, v);
+		return;
+	default:
+		return;
+	}
 }
 
 /* What a task sends. outer is written with LB_TUNNEL alone. */
@@ -150,25 +199,10 @@ lb_inline void lb_overlay_task(struct lb_env *env, const struct lb_frame *frame,
 			lb_refuse(v, LB_REASON_DROP_FORGED_TUNNEL);
 		return;
 	}
-	switch (to->kind) {
-	case LB_ENDPOINT_HERE:
-		lb_copy_mac(frame->data, to->mac);
-		v->action = LB_DELIVER;
-		v->reason = LB_REASON_OVERLAY_LOCAL;
-		v->ifindex = to->ifindex;
-		return;
-	case LB_ENDPOINT_ELSEWHERE:
-		lb_overlay_tunnel(env, config, frame, &p, key.vni_be, to, outer, v);
-		return;
-	case LB_ENDPOINT_GONE:
-		lb_overlay_refuse(frame, &p, v);
-		return;
-	case LB_ENDPOINT_VIP:
-		lb_overlay_echo(frame, &p, v);
-		return;
-	default:
-		return;
-	}
+	if (lb_overlay_may_have_flow(env, frame, &p, link, to))
+		v->action = LB_MISS;
+	else
+		lb_overlay_forward(env, config, frame, &p, key.vni_be, to, outer, v);
 }
 
 /* VXLAN for this node that is not the ingress network's (LB_REASON_TUNNEL_NOT_OURS of lb_uplink,
@@ -213,7 +247,7 @@ lb_inline void lb_overlay_uplink(struct lb_env *env, const struct lb_frame *fram
 		return;
 	}
 	lb_copy_mac(eth, to->mac);
-	v->action = LB_DELIVER;
+	v->action = lb_overlay_delivery(&p, to);
 	v->reason = LB_REASON_OVERLAY_DELIVER;
 	v->ifindex = to->ifindex;
 	v->strip = LB_OUTER_LEN;

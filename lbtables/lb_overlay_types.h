@@ -31,6 +31,9 @@ enum lb_endpoint_kind {
 	LB_ENDPOINT_VIP,
 };
 
+/* The protocols in which a task has had flows to virtual IPs (lb_vip_flow.h). The data plane sets these bits itself. */
+enum { LB_TRANSLATES_TCP = 1, LB_TRANSLATES_UDP = 2 };
+
 struct lb_endpoint {
 	uint32_t kind; /* enum lb_endpoint_kind */
 	union {
@@ -41,11 +44,13 @@ struct lb_endpoint {
 	union {
 		uint32_t hop_be; /* ELSEWHERE: next hop towards the node; 0: the kernel finds it */
 		uint32_t turn;   /* VIP: counts up with each connection */
+		uint32_t caller; /* HERE: its namespace's cookie, for sh and affinity */
 	};
 	union {
 		struct {
 			uint8_t mac[6]; /* HERE, ELSEWHERE: the task's */
-			uint8_t reserved[2];
+			uint8_t reserved;
+			uint8_t translates; /* HERE: LB_TRANSLATES_* */
 		};
 		struct { /* VIP */
 			uint32_t affinity_s; /* 0: none */
@@ -57,7 +62,7 @@ _Static_assert(sizeof(struct lb_endpoint) == 20, "no padding: entries are compar
 
 struct lb_member_key {
 	struct lb_endpoint_key vip;
-	/* Below lb_endpoint.members. With affinity each member is also listed under its address, which is higher. */
+	/* Below lb_endpoint.members. Each member is also listed under its address, which is higher. */
 	uint32_t index_be;
 };
 
@@ -66,7 +71,8 @@ struct lb_link {
 	uint32_t vni_be;
 	uint32_t addr_be;       /* the only one that the task may send from */
 	uint8_t gateway_mac[6]; /* the host side's own */
-	uint8_t reserved[2];
+	uint8_t reserved;
+	uint8_t translates; /* LB_TRANSLATES_* */
 };
 _Static_assert(sizeof(struct lb_link) == 16, "no padding: entries are compared as bytes");
 

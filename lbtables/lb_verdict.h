@@ -23,7 +23,8 @@ enum lb_action {
 	LB_RESET,   /* the same, cut to LB_RESET_FRAME */
 	LB_TUNNEL,  /* 50 bytes more, an outer header that is ready, out of the uplink */
 	LB_SYN_ACK, /* becomes the arrival's SYN-ACK: lb_cookie_outer to vtep_be, or else as LB_RETURN */
-	LB_MISS,    /* of lb_uplink_begin alone: lb_arrive and lb_uplink_end go on */
+	LB_MISS,    /* of lb_uplink_begin: lb_arrive and lb_uplink_end go on; of lb_overlay_task: lb_vip_send does */
+	LB_DELIVER_TRANSLATED, /* as LB_DELIVER, with lb_vip_receive before the task gets it */
 };
 
 struct lb_verdict {

@@ -2,10 +2,9 @@
 #ifndef FL_LBTABLES_LB_VIP_H
 #define FL_LBTABLES_LB_VIP_H
 /*
- * The decision for sockets of tasks that ask for a service's virtual IP: they are told one of its
- * tasks, each in turn, and no packet is touched afterwards. Which network is meant the asking
- * task's namespace says, because two may have the same addresses. That namespace is also the client for
- * sh and affinity: the socket has no source address yet.
+ * The choice of a virtual IP's task. A TCP socket gets it at connect(), and no packet is touched afterwards; all else
+ * is translated by packet (lb_vip_packet.h). Which network a socket means its task's namespace says, because two may
+ * have the same addresses. That namespace is also the client for sh and affinity: the socket has no source address yet.
  */
 #include "lbtables/lb_affinity.h"
 #include "lbtables/lb_overlay_types.h"
@@ -16,7 +15,7 @@ enum { LB_VIP_TRIES = 4 };
 lb_inline uint64_t lb_env_near(struct lb_env *env, uint32_t word);
 lb_inline const uint32_t *lb_env_subnet(struct lb_env *env, const struct lb_subnet_key *key);
 lb_inline const uint32_t *lb_env_member(struct lb_env *env, const struct lb_member_key *key);
-lb_inline struct lb_endpoint *lb_env_vip(struct lb_env *env, const struct lb_endpoint_key *key);
+lb_inline struct lb_endpoint *lb_env_endpoint(struct lb_env *env, const struct lb_endpoint_key *key);
 
 /* False of nearly all addresses that are no overlay network's, and that costs next to nothing. */
 lb_inline bool lb_is_near(struct lb_env *env, uint32_t addr_be)
@@ -40,7 +39,7 @@ lb_inline struct lb_endpoint *lb_vip_find(struct lb_env *env, uint64_t namespace
 		return (struct lb_endpoint *)0;
 	key->vni_be = *vni_be;
 	key->addr_be = addr_be;
-	found = lb_env_vip(env, key);
+	found = lb_env_endpoint(env, key);
 	return found && found->kind == LB_ENDPOINT_VIP ? found : (struct lb_endpoint *)0;
 }
 
@@ -48,7 +47,7 @@ lb_inline struct lb_endpoint *lb_vip_find(struct lb_env *env, uint64_t namespace
 lb_inline bool lb_vip_has_task(struct lb_env *env, uint32_t vni_be, uint32_t addr_be)
 {
 	const struct lb_endpoint_key key = {vni_be, addr_be};
-	const struct lb_endpoint *found = lb_env_vip(env, &key);
+	const struct lb_endpoint *found = lb_env_endpoint(env, &key);
 
 	return found && (found->kind == LB_ENDPOINT_HERE || found->kind == LB_ENDPOINT_ELSEWHERE);
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-TCP between tasks on two hosts, through Fairlead's overlay network and in Docker's way.
+TCP and UDP between tasks on two hosts, through Fairlead's overlay network and in Docker's way.
 
     host1                                    host2
       task 10.0.1.1                            task 10.0.1.2, behind the virtual IP 10.0.1.200
@@ -29,9 +29,10 @@ ADDRESSES, VIP = ("10.0.1.1", "10.0.1.2"), "10.0.1.200"
 WIRE_FRAME = 1500
 
 # How often, in one measurement: a tenth of a second of CPU, so that rounds are many.
-COUNTS = {"stream": 2000, "ask": 3200, "connect": 800}
-KINDS = {"stream": "TCP stream, 64 KiB", "ask": "request and reply", "connect": "connection by a virtual IP"}
-GOALS = {("stream", "docker"): 1.25, ("ask", "docker"): 1.25, ("connect", "docker"): 1.2}
+COUNTS = {"stream": 2000, "ask": 3200, "connect": 800, "udp": 3200}
+KINDS = {"stream": "TCP stream, 64 KiB", "ask": "request and reply", "connect": "connection by a virtual IP",
+         "udp": "UDP by a virtual IP"}
+GOALS = {("stream", "docker"): 1.25, ("ask", "docker"): 1.25, ("connect", "docker"): 1.2, ("udp", "docker"): 1.0}
 
 # What crosses a cable, with checksums by the card as all have them. Virtual uplinks hand on what the other end sends in
 # one piece.
@@ -121,6 +122,8 @@ class Bed:
         self.client, self.server = self.join()
         self.process = self.start(self.server, "serve", ADDRESSES[1], PORT)
         wait_for(lambda: f":{PORT:04X} " in self.run(self.server, "cat", "/proc/net/tcp"), 10, "the server listens")
+        self.echo = self.start(self.server, "echo", ADDRESSES[1], PORT)
+        wait_for(lambda: f":{PORT:04X} " in self.run(self.server, "cat", "/proc/net/udp"), 10, "the UDP server is bound")
 
     def join(self) -> Tasks:
         """Makes the tasks and the way between them."""
@@ -148,10 +151,11 @@ class Bed:
 
     def measure(self, meter: Meter, kind: str) -> tuple[float, float]:
         """(us of CPU for each, bytes per packet as the server's task got them)"""
-        where = self.virtual_ip if kind == "connect" else ADDRESSES[1]
-        before, (size, packets) = meter.seconds(self.process.pid), self.received()
+        where = self.virtual_ip if kind in ("connect", "udp") else ADDRESSES[1]
+        server = self.echo if kind == "udp" else self.process
+        before, (size, packets) = meter.seconds(server.pid), self.received()
         client = self.run(self.client, *map(str, pinned(BUILD / "perf/tcp-load", kind, where, PORT, COUNTS[kind])))
-        used, (more, count) = meter.seconds(self.process.pid) - before, self.received()
+        used, (more, count) = meter.seconds(server.pid) - before, self.received()
         return (used + float(client)) * 1e6 / COUNTS[kind], (more - size) / (count - packets)
 
 

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
- * Both ends of loads by TCP, in plain blocking calls, so that little but the path is measured.
+ * Both ends of loads by TCP and UDP, in plain blocking calls, so that little but the path is measured.
  *
- *	tcp-load serve ADDRESS PORT
- *	tcp-load stream|ask|connect ADDRESS PORT COUNT		prints its seconds of CPU
+ *	tcp-load serve|echo ADDRESS PORT
+ *	tcp-load stream|ask|connect|udp ADDRESS PORT COUNT		prints its seconds of CPU
  *
  *	stream	 COUNT blocks of 64 KiB on one connection, until the server has read them all
  *	ask	 COUNT requests and replies of 100 bytes
  *	connect	 the same, each on a connection of its own, which the server closes
+ *	udp	 the same as ask, on connected UDP sockets; their server is echo
  *
  * Requests go out on 32 connections before the first reply is waited for, as where a service has
  * many clients: else half of what is measured is processes that wake each other.
@@ -33,14 +34,14 @@ static void die(const char *what)
 	exit(1);
 }
 
-static void set_up(int fd)
+static void set_up(int fd, int type)
 {
 	const struct timeval patience = {.tv_sec = TIMEOUT_S};
 	const int on = 1;
 
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) ||
 	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) ||
-	    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)))
+	    (type == SOCK_STREAM && setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on))))
 		die("setsockopt");
 }
 
@@ -72,7 +73,7 @@ static int accept_one(int listening)
 
 	if (fd < 0)
 		die("accept");
-	set_up(fd);
+	set_up(fd, SOCK_STREAM);
 	return fd;
 }
 
@@ -111,14 +112,30 @@ static void serve(int listening)
 	}
 }
 
-/* -- the clients ------------------------------------------------------------------------------ */
-static int connect_to(const struct sockaddr_in *to)
+static void echo(const struct sockaddr_in *at)
 {
-	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	if (fd < 0 || bind(fd, (const struct sockaddr *)at, sizeof(*at)))
+		die("bind");
+	for (;;) {
+		struct sockaddr_in from;
+		socklen_t size = sizeof(from);
+		const ssize_t n = recvfrom(fd, block, MESSAGE, 0, (struct sockaddr *)&from, &size);
+
+		if (n < 0 || sendto(fd, block, (size_t)n, 0, (const struct sockaddr *)&from, size) < 0)
+			die("echo");
+	}
+}
+
+/* -- the clients ------------------------------------------------------------------------------ */
+static int connect_to(const struct sockaddr_in *to, int type)
+{
+	const int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		die("socket");
-	set_up(fd);
+	set_up(fd, type);
 	if (connect(fd, (const struct sockaddr *)to, sizeof(*to)))
 		die("connect");
 	return fd;
@@ -126,7 +143,7 @@ static int connect_to(const struct sockaddr_in *to)
 
 static void stream(const struct sockaddr_in *to, long count)
 {
-	const int fd = connect_to(to);
+	const int fd = connect_to(to, SOCK_STREAM);
 
 	while (count--)
 		send_all(fd, BLOCK);
@@ -135,15 +152,15 @@ static void stream(const struct sockaddr_in *to, long count)
 	close(fd);
 }
 
-static void ask(const struct sockaddr_in *to, long count, bool anew)
+static void ask(const struct sockaddr_in *to, int type, long count, bool anew)
 {
 	int fds[AT_ONCE];
 
 	for (int i = 0; !anew && i < AT_ONCE; i++)
-		fds[i] = connect_to(to);
+		fds[i] = connect_to(to, type);
 	for (; count > 0; count -= AT_ONCE) {
 		for (int i = 0; i < AT_ONCE; i++) {
-			fds[i] = anew ? connect_to(to) : fds[i];
+			fds[i] = anew ? connect_to(to, type) : fds[i];
 			send_all(fds[i], MESSAGE);
 		}
 		for (int i = 0; i < AT_ONCE; i++) {
@@ -175,21 +192,23 @@ int main(int argc, char **argv)
 	struct timespec used;
 
 	if (argc < 4 || inet_pton(AF_INET, argv[2], &address.sin_addr) != 1 ||
-	    (count > 0 ? strcmp(kind, "stream") && strcmp(kind, "ask") && strcmp(kind, "connect")
-		       : argc != 4 || strcmp(kind, "serve"))) {
-		fputs("Usage: tcp-load serve ADDRESS PORT\n"
-		      "       tcp-load stream|ask|connect ADDRESS PORT COUNT\n",
+	    (count > 0 ? strcmp(kind, "stream") && strcmp(kind, "ask") && strcmp(kind, "connect") && strcmp(kind, "udp")
+		       : argc != 4 || (strcmp(kind, "serve") && strcmp(kind, "echo")))) {
+		fputs("Usage: tcp-load serve|echo ADDRESS PORT\n"
+		      "       tcp-load stream|ask|connect|udp ADDRESS PORT COUNT\n",
 		      stderr);
 		return 2;
 	}
 	address.sin_port = htons((uint16_t)atoi(argv[3]));
+	if (*kind == 'e')
+		echo(&address);
 	if (!count)
 		serve(listen_at(&address));
 	*block = *kind; /* the server looks at the first byte */
 	if (*kind == 's')
 		stream(&address, count);
 	else
-		ask(&address, count, *kind == 'c');
+		ask(&address, *kind == 'u' ? SOCK_DGRAM : SOCK_STREAM, count, *kind == 'c');
 	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
 	printf("%.9f\n", (double)used.tv_sec + (double)used.tv_nsec / 1e9);
 	return 0;

@@ -130,6 +130,7 @@ static void add_own(struct making *at)
 			struct dp_endpoint endpoint = {
 			    .vni = link->vni,
 			    .address = link->address,
+			    .task = text_pool_print(texts, "%s", task->task_id),
 			    .interface = text_pool_print(texts, "%s", link->interface)};
 
 			memcpy(endpoint.mac, link->mac, sizeof(endpoint.mac));

@@ -23,6 +23,7 @@ enum {
 	ANSWER_SIZE = 64 << 10,
 	PATIENCE_S = 5, /* the agent gives up on other servers after 4 */
 	SOURCE_PORT = 49152,
+	ENDPOINTS_KEPT = 16,
 	HEADROOM = 128,
 	FRAME_MAX = 65536,
 };
@@ -32,61 +33,45 @@ enum {
 /* The last few stay, because the decision looks at more than one at a time. */
 struct entries {
 	const struct overlay_view *view;
-	struct lb_endpoint endpoints[4];
+	struct lb_endpoint endpoints[ENDPOINTS_KEPT];
 	struct lb_link link;
 	uint32_t subnet_vni_be, member_be;
 	unsigned int next;
 };
 
-static const struct lb_link *find_link(void *context, uint32_t ifindex)
+static struct lb_link *find_link(void *context, uint32_t ifindex)
 {
 	struct entries *entries = context;
 
 	return overlay_view_link(entries->view, ifindex, &entries->link) ? &entries->link : NULL;
 }
 
-static struct lb_endpoint *copy_endpoint(struct entries *entries, const struct lb_endpoint_key *key)
+static struct lb_endpoint *find_endpoint(void *context, const struct lb_endpoint_key *key)
 {
-	struct lb_endpoint *copy = &entries->endpoints[entries->next++ % 4];
+	struct entries *entries = context;
+	struct lb_endpoint *copy = &entries->endpoints[entries->next++ % ENDPOINTS_KEPT];
 
 	return overlay_view_endpoint(entries->view, key, copy) ? copy : NULL;
 }
 
-static const struct lb_endpoint *find_endpoint(void *context, const struct lb_endpoint_key *key)
+static uint64_t find_near(void *context, uint32_t word)
 {
-	return copy_endpoint(context, key);
+	return overlay_view_near(((const struct entries *)context)->view, word);
 }
 
-static struct entries *entries_of(const struct lb_env *env)
+static const uint32_t *find_subnet(void *context, const struct lb_subnet_key *key)
 {
-	return env->overlay->context;
+	struct entries *entries = context;
+
+	return overlay_view_subnet(entries->view, key, &entries->subnet_vni_be) ? &entries->subnet_vni_be : NULL;
 }
 
-lb_inline uint64_t lb_env_near(struct lb_env *env, uint32_t word)
+static const uint32_t *find_member(void *context, const struct lb_member_key *key)
 {
-	return overlay_view_near(entries_of(env)->view, word);
-}
-lb_inline const uint32_t *lb_env_subnet(struct lb_env *env, const struct lb_subnet_key *key)
-{
-	struct entries *entries = entries_of(env);
+	struct entries *entries = context;
 
-	return overlay_view_subnet(entries->view, key, &entries->subnet_vni_be)
-		   ? &entries->subnet_vni_be
-		   : NULL;
+	return overlay_view_member(entries->view, key, &entries->member_be) ? &entries->member_be : NULL;
 }
-lb_inline const uint32_t *lb_env_member(struct lb_env *env, const struct lb_member_key *key)
-{
-	struct entries *entries = entries_of(env);
-
-	return overlay_view_member(entries->view, key, &entries->member_be) ? &entries->member_be
-									    : NULL;
-}
-lb_inline struct lb_endpoint *lb_env_vip(struct lb_env *env, const struct lb_endpoint_key *key)
-{
-	return copy_endpoint(entries_of(env), key);
-}
-/* order matters */
-#include "lbtables/lb_vip.h"
 
 /* -- a connection's way ----------------------------------------------------------------------- */
 
@@ -215,8 +200,15 @@ static void find_peer(struct way *way)
 	way->order = way->turns == way->members ? "each in turn" : "by weight";
 	if (vip->affinity_s || vip->by_source)
 		way->order = vip->affinity_s ? "with affinity" : "by a hash of the caller";
+	if (asked.udp) /* send_first translates it */
+		return;
 	way->peer.addr_be = lb_vip_pick(way->env, way->asker.cookie, &key, vip);
 	way->dialled = way->peer.addr_be ? LB_DIAL_CONNECT : LB_DIAL_REFUSE;
+}
+
+static bool is_by_packet(const struct way *way)
+{
+	return way->rule == PEER_VIRTUAL_IP && way->dial->udp;
 }
 
 /* The kernel's route says by which link it leaves. No packet is sent, and port 0 is nobody's. */
@@ -262,6 +254,10 @@ static int send_first(struct way *way)
 		way->vtep_be = lb_load32(out + 30);
 		way->tunnel_vni = ntohl(lb_load32(out + 46)) >> 8;
 	}
+	if (is_by_packet(way) && way->verdict.reason == LB_REASON_VIP_NO_TASK)
+		way->dialled = LB_DIAL_REFUSE;
+	else if (is_by_packet(way))
+		way->peer.addr_be = lb_load32(out + (way->vtep_be ? LB_OUTER_LEN : 0) + LB_AT_IP + LB_IP_DADDR);
 	free(frame.bytes);
 	return 0;
 }
@@ -342,8 +338,8 @@ static void say_peer(const struct way *way)
 	const char *asked = show_ip(way->answers[0].s_addr), *peer = name_of_peer(way);
 
 	if (way->rule == PEER_VIRTUAL_IP)
-		printf("  socket: %s is a virtual IP on network %s of %u task%s, %s\n",
-		       asked, show_network(way->show, way->vni), way->members,
+		printf("  %s: %s is a virtual IP on network %s of %u task%s, %s\n",
+		       is_by_packet(way) ? "flow" : "socket", asked, show_network(way->show, way->vni), way->members,
 		       way->members == 1 ? "" : "s", way->order);
 	else if (way->rule == PEER_PUBLISHED)
 		printf("  socket: port %u of %s is published\n", ntohs(way->dial->port_be), asked);
@@ -435,8 +431,14 @@ static int say_json(const struct way *way)
 int show_dial(const struct show *show, const struct known *known, const struct dial *dial)
 {
 	struct entries entries = {.view = known->view};
-	const struct lb_overlay_tables tables = {
-	    .link = find_link, .endpoint = find_endpoint, .context = &entries};
+	struct lb_host_vip_flows flows = {0}; /* the packet is a new flow's */
+	const struct lb_overlay_tables tables = {.link = find_link,
+						 .endpoint = find_endpoint,
+						 .member = find_member,
+						 .subnet = find_subnet,
+						 .near = find_near,
+						 .context = &entries,
+						 .flows = &flows};
 	struct way way = {.show = show, .known = known, .dial = dial};
 	struct lb_tables copy = *show->tables; /* nothing of it is written */
 	struct error error = {0};

@@ -66,6 +66,9 @@ int links_apply(struct mirror *now, int map, int program, struct mirror *wanted,
 	const bool first = !now->known; /* the programs there are an older build's */
 	int err = mirror_read(now, map);
 
+	/* The data plane's own bits are no difference: an entry that is written again loses them. */
+	for (uint32_t i = 0; first && i < now->count; i++)
+		((struct lb_link *)(void *)((uint32_t *)mirror_at(now, i) + 1))->translates = 0;
 	mirror_sort(wanted);
 	if (!err)
 		err = keep_sending(now, endpoints, wanted);

@@ -15,7 +15,9 @@ static int add_here(const struct dataplane *dp, const struct dp_endpoint *from, 
 	int err = from->interface ? uplink_index(from->interface, &ifindex) : 0;
 	const struct lb_endpoint_key key = {LB_VNI_BE(from->vni), from->address.s_addr};
 	const struct lb_link *known = mirror_find(&dp->networks.links, &ifindex);
-	struct lb_endpoint endpoint = {.kind = LB_ENDPOINT_HERE, .ifindex = ifindex};
+	struct lb_endpoint endpoint = {.kind = LB_ENDPOINT_HERE,
+				       .ifindex = ifindex,
+				       .caller = (uint32_t)spaces_cookie(&dp->networks.spaces, from->task)};
 	struct lb_link link = {.vni_be = key.vni_be, .addr_be = key.addr_be};
 	struct uplink veth;
 
@@ -61,7 +63,7 @@ static int add_vip(const struct dp_vip *from, struct networks *to)
 		key.index_be = htonl(i);
 		err = mirror_add(&to->members, &key, &from->members[i].s_addr);
 	}
-	for (uint32_t i = 0; from->affinity_s && i < from->member_count && !err; i++) {
+	for (uint32_t i = 0; i < from->member_count && !err; i++) {
 		key.index_be = from->members[i].s_addr;
 		err = mirror_add(&to->members, &key, &from->members[i].s_addr);
 	}
@@ -141,13 +143,31 @@ static int apply_members_with_old(struct mirror *now, int map, struct mirror *wa
 	return err;
 }
 
+/* The data plane's own bits are no difference: an entry that is written again loses them. */
+static int read_endpoints(struct mirror *endpoints, int map)
+{
+	const bool known = endpoints->known;
+	const int err = mirror_read(endpoints, map);
+
+	for (uint32_t i = 0; !known && i < endpoints->count; i++) {
+		struct lb_endpoint *endpoint = (void *)((struct lb_endpoint_key *)mirror_at(endpoints, i) + 1);
+
+		if (endpoint->kind == LB_ENDPOINT_HERE)
+			endpoint->translates = 0;
+	}
+	return err;
+}
+
 static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct networks *wanted,
 		 struct error *error)
 {
 	struct networks *now = &dp->networks;
 	const int *map = dp->maps.fd;
-	int err = mirror_read(&now->endpoints, map[XDP_MAP_ENDPOINTS]);
+	int err = read_endpoints(&now->endpoints, map[XDP_MAP_ENDPOINTS]);
 
+	if (!err)
+		err = spaces_apply(&now->spaces, map[XDP_MAP_SUBNETS], map[XDP_MAP_NEAR], overlay,
+				   &dp->missing);
 	if (!err)
 		err = collect(dp, overlay, wanted);
 	if (!err)
@@ -160,9 +180,6 @@ static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct 
 	if (!err)
 		err = mirror_apply(&now->members, map[XDP_MAP_MEMBERS], LB_MEMBERS_MAX,
 				   &wanted->members);
-	if (!err)
-		err = spaces_apply(&now->spaces, map[XDP_MAP_SUBNETS], map[XDP_MAP_NEAR], overlay,
-				   &dp->missing);
 	if (err == -E2BIG)
 		return error_set(error, err,
 				 "the networks of this node's tasks have more than %u tasks in all",

@@ -37,6 +37,19 @@ static int compare(const void *a, const void *b)
 	return strcmp(((const struct space *)a)->task, ((const struct space *)b)->task);
 }
 
+static int compare_task(const void *task, const void *space)
+{
+	return strcmp(task, ((const struct space *)space)->task);
+}
+
+uint64_t spaces_cookie(const struct spaces *spaces, const char *task)
+{
+	const struct space *found =
+	    task && spaces->count ? bsearch(task, spaces->at, spaces->count, sizeof(*found), compare_task) : NULL;
+
+	return found ? found->cookie : 0;
+}
+
 /* Namespaces whose cookies are not known yet. */
 struct looking {
 	const char *folder;

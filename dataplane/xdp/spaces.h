@@ -27,5 +27,7 @@ struct spaces {
  * namespaces that are not there. 0 or a negative errno; it may be tried again. */
 int spaces_apply(struct spaces *spaces, int subnets, int near, const struct dp_overlay *overlay,
 		 uint32_t *missing);
+/* The cookie of a task's namespace as of the last apply; 0: unknown. */
+uint64_t spaces_cookie(const struct spaces *spaces, const char *task);
 void spaces_free(struct spaces *spaces);
 #endif

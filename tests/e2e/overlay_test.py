@@ -278,9 +278,14 @@ class Overlay(unittest.TestCase):
 
     def test_virtual_ip_without_members(self):
         self.apply(self.members.values(), vips=[(RED, address(200), [])])
-        for kind, connected in (("SOCK_STREAM", True), ("SOCK_DGRAM", True), ("SOCK_DGRAM", False)):
+        for kind, connected in (("SOCK_STREAM", True), ("SOCK_DGRAM", True)):
             self.assertEqual(self.ask_vip(self.members["red1"], 200, 1, kind=kind, connected=connected),
                              ["ConnectionRefusedError"])
+        # For UDP the error comes after a datagram.
+        self.members["red1"].run(["python3", "-c", f"""from socket import *
+socket(AF_INET, SOCK_DGRAM).connect(("{address(200)}", {PORT}))
+socket(AF_INET, SOCK_DGRAM).sendto(b"x", ("{address(200)}", {PORT}))
+socket(AF_INET6, SOCK_DGRAM).connect(("::ffff:{address(200)}", {PORT}))"""])
 
     def test_datagrams_follow(self):
         """An unconnected socket stays with its task, and goes to another when that is gone."""

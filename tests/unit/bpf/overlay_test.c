@@ -19,7 +19,7 @@
 #include "lbtables/lb_reason_text.h"
 #include "tests/unit/bpf/overlay_node.h"
 
-enum { MUTATIONS = 100000, SHAPES_MAX = 6, ROUNDS = 200000 };
+enum { MUTATIONS = 100000, SHAPES_MAX = 6, ROUNDS = 200000, VIP_PACKETS = 5000 };
 
 static struct node host;
 static struct bpf_node bpf;
@@ -82,6 +82,16 @@ static uint32_t expected(const struct lb_verdict *v)
 	return v->action == LB_DROP ? TC_ACT_SHOT : TC_ACT_REDIRECT;
 }
 
+/* The host holds no fragments. */
+static void forget_held(void)
+{
+	const int map = bpf_map__fd(bpf.tc->maps.fl_held);
+	uint32_t key[4];
+
+	assert_int_equal(bpf_map_get_next_key(map, NULL, key), 0);
+	assert_int_equal(bpf_map_delete_elem(map, key), 0);
+}
+
 static void compare(bool from_task, const struct packet *in)
 {
 	const uint32_t ifindex = from_task ? bed.links[0].ifindex : bpf.uplink;
@@ -94,6 +104,8 @@ static void compare(bool from_task, const struct packet *in)
 	if (got.retval != expected(&v))
 		fail_msg("%s: host says action %u, BPF %u", lb_reason_name(v.reason), v.action,
 			 got.retval);
+	if (v.reason == LB_REASON_FRAGMENT_HELD)
+		forget_held();
 	if (v.action == LB_DROP)
 		return;
 	/* The kernel finds the next hop of the outer header. */
@@ -158,6 +170,61 @@ static void test_from_tunnel(void **state)
 	}
 	assert_true(host.env.reasons.packets[LB_REASON_OVERLAY_DELIVER] > 100);
 	assert_true(host.env.reasons.packets[LB_REASON_OVERLAY_STRANGER] > 100);
+}
+
+/* Tasks .1 to .3 become the virtual IP's members, and no direct datagram is remembered. */
+static void add_members(void)
+{
+	bed.endpoints[BED_VIP].endpoint.members = BED_MEMBERS;
+	overlay_node_fill(&bpf, &host, &bed);
+	for (uint32_t i = 0; i < 2 * BED_MEMBERS; i++) {
+		const uint32_t addr_be = bed.members[i / 2] = BE32(ON(1 + i / 2));
+		const struct lb_member_key key = {bed.endpoints[BED_VIP].key, i % 2 ? addr_be : BE32(i / 2)};
+
+		assert_int_equal(bpf_map_update_elem(bpf_map__fd(bpf.tc->maps.fl_members), &key, &addr_be, BPF_ANY), 0);
+	}
+	for (uint32_t slot = 0; slot < LB_VIP_DIRECT_SLOTS; slot++) {
+		bed.flows.direct[slot] = 0;
+		bpf_map_update_elem(bpf_map__fd(bpf.tc->maps.fl_vip_direct), &slot, &bed.flows.direct[slot], BPF_ANY);
+	}
+}
+
+/* Requests to the virtual IP and to its task .3, answers of .3 to each port that it may have seen, and errors. */
+static void test_virtual_ip(void **state)
+{
+	static const uint8_t flags[] = {TCP_SYN, TCP_ACK, TCP_ACK, TCP_ACK | TCP_FIN};
+	const struct tunnel_spec t = {
+	    .saddr = NODE_VTEP(1), .daddr = NODE_VTEP(0), .vni = RED, .inner_dst = bed_gateway, .inner_src = packet_mac_router};
+	struct random random = random_start();
+
+	(void)state;
+	add_members();
+	for (uint32_t i = 0; i < VIP_PACKETS; i++) {
+		const struct lb_vip_key *known = &bed.flows.at[next(&random, bed.flows.count + 1)].key;
+		const bool answers = known->scope & LB_VIP_SCOPE_INBOUND && known->tuple.saddr_be == BE32(ON(3));
+		struct packet_spec s = {.saddr = ON(1), .daddr = next(&random, 4) ? ON(9) : ON(3), .dport = 80, .eth_dst = bed_gateway};
+		struct packet p, quoted;
+
+		s.sport = (uint16_t)(40000 + next(&random, 12));
+		s.proto = next(&random, 2) ? PROTO_UDP : PROTO_TCP;
+		s.tcp_flags = flags[next(&random, 4)];
+		s.payload = (uint16_t)next(&random, 1500);
+		s.no_check = s.proto == PROTO_UDP && !next(&random, 8);
+		if (answers)
+			s = (struct packet_spec){.saddr = ON(3), .daddr = ON(1), .sport = 80, .dport = lb_swap16(known->tuple.dport_be),
+						 .proto = s.proto, .tcp_flags = s.tcp_flags};
+		packet_build(&p, &s);
+		if (!next(&random, 8)) {
+			packet_build(&quoted, &(struct packet_spec){.saddr = s.daddr, .daddr = s.saddr, .sport = s.dport,
+								    .dport = s.sport, .proto = s.proto});
+			packet_icmp(&p, s.saddr, s.daddr, 3, 3, 0, &quoted, 28);
+		}
+		if (answers)
+			packet_tunnel(&p, &t);
+		compare(!answers, &p);
+	}
+	assert_true(host.env.more_reasons.packets[LB_REASON_VIP_REQUEST - LB_MORE_REASON_FIRST] > 100);
+	assert_true(host.env.more_reasons.packets[LB_REASON_VIP_ANSWER - LB_MORE_REASON_FIRST] > 20);
 }
 
 static uint32_t median_cost(const struct bpf_program *program, uint32_t ifindex,
@@ -233,6 +300,7 @@ int main(void)
 	    cmocka_unit_test(test_from_task),
 	    cmocka_unit_test(test_from_tunnel),
 	    cmocka_unit_test(test_cost),
+	    cmocka_unit_test(test_virtual_ip), /* last: it leaves flows */
 	};
 
 	if (!bpf_node_namespace()) {

@@ -19,8 +19,19 @@ enum {
 	BLUE1,
 	BED_LINKS = 3,
 	BED_ENDPOINTS = 7,
+	BED_VIP = 4, /* among them */
+	BED_MEMBERS = 3,
 };
 #define ON(n) IP4(10, 0, 1, n)
+
+#ifndef assert_verdict
+#define assert_verdict(v, wanted_action, wanted_reason)                                            \
+	do {                                                                                       \
+		const struct lb_verdict v_ = (v);                                                  \
+		assert_int_equal(v_.reason, wanted_reason);                                        \
+		assert_int_equal(v_.action, wanted_action);                                        \
+	} while (0)
+#endif
 
 struct bed_link {
 	uint32_t ifindex;
@@ -33,27 +44,38 @@ struct bed_endpoint {
 struct bed {
 	struct bed_link links[BED_LINKS];
 	struct bed_endpoint endpoints[BED_ENDPOINTS];
+	uint32_t members[BED_MEMBERS]; /* of the virtual IP, as many as its entry says */
 	struct lb_overlay_tables tables;
+	struct lb_host_vip_flows flows;
 };
 
-static inline const struct lb_link *bed_link(void *context, uint32_t ifindex)
+static inline struct lb_link *bed_link(void *context, uint32_t ifindex)
 {
-	const struct bed *bed = context;
+	struct bed *bed = context;
 
 	for (int i = 0; i < BED_LINKS; i++)
 		if (bed->links[i].ifindex == ifindex)
 			return &bed->links[i].link;
 	return NULL;
 }
-static inline const struct lb_endpoint *bed_endpoint(void *context,
-						     const struct lb_endpoint_key *key)
+static inline struct lb_endpoint *bed_endpoint(void *context, const struct lb_endpoint_key *key)
 {
-	const struct bed *bed = context;
+	struct bed *bed = context;
 
 	for (int i = 0; i < BED_ENDPOINTS; i++)
 		if (bed->endpoints[i].key.vni_be == key->vni_be &&
 		    bed->endpoints[i].key.addr_be == key->addr_be)
 			return &bed->endpoints[i].endpoint;
+	return NULL;
+}
+
+static inline const uint32_t *bed_member(void *context, const struct lb_member_key *key)
+{
+	const struct bed *bed = context;
+
+	for (uint32_t i = 0; i < bed->endpoints[BED_VIP].endpoint.members; i++)
+		if (key->index_be == BE32(i) || key->index_be == bed->members[i])
+			return &bed->members[i];
 	return NULL;
 }
 
@@ -82,15 +104,17 @@ static inline void bed_start(struct bed *bed, struct node *n, const uint32_t ifi
 
 	memcpy(bed->endpoints, endpoints, sizeof(endpoints));
 	for (int i = 0; i < BED_ENDPOINTS; i++)
-		bed_mac(bed->endpoints[i].endpoint.mac, i < 5 ? RED : BLUE,
-			BE32(endpoints[i].key.addr_be) & 0xff);
+		if (i != BED_VIP)
+			bed_mac(bed->endpoints[i].endpoint.mac, i < 5 ? RED : BLUE, BE32(endpoints[i].key.addr_be) & 0xff);
+	memset(&bed->flows, 0, sizeof(bed->flows));
 	for (uint32_t i = 0; i < BED_LINKS; i++) {
 		bed->links[i].ifindex = ifindex[i];
 		bed->links[i].link = (struct lb_link){.vni_be = LB_VNI_BE(i < 2 ? RED : BLUE),
 						      .addr_be = BE32(ON(i < 2 ? i + 1 : 1))};
 		memcpy(bed->links[i].link.gateway_mac, bed_gateway, 6);
 	}
-	bed->tables = (struct lb_overlay_tables){bed_link, bed_endpoint, bed};
+	bed->tables = (struct lb_overlay_tables){
+	    .link = bed_link, .endpoint = bed_endpoint, .member = bed_member, .context = bed, .flows = &bed->flows};
 	n->env.overlay = &bed->tables;
 }
 

@@ -13,12 +13,6 @@
 static struct node node;
 static struct bed bed;
 
-#define assert_verdict(v, wanted_action, wanted_reason)                                            \
-	do {                                                                                       \
-		const struct lb_verdict v_ = (v);                                                  \
-		assert_int_equal(v_.reason, wanted_reason);                                        \
-		assert_int_equal(v_.action, wanted_action);                                        \
-	} while (0)
 
 static int setup(void **state)
 {
@@ -120,7 +114,7 @@ static void test_left_alone(void **state)
 	assert_memory_equal(p.bytes, before.bytes, sizeof(p.bytes));
 	packet_build(&p, &s);
 	assert_verdict(bed_from_task(&node, &p, RED1), LB_PASS, LB_REASON_OVERLAY_OUT);
-	s = to(1, 9, PROTO_TCP); /* only a ping reaches a virtual IP by itself */
+	s = to(1, 9, 50); /* a virtual IP has no other protocols than TCP, UDP and ping */
 	packet_build(&p, &s);
 	assert_verdict(bed_from_task(&node, &p, RED1), LB_PASS, LB_REASON_OVERLAY_OUT);
 }

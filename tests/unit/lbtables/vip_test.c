@@ -54,7 +54,7 @@ lb_inline const uint32_t *lb_env_member(struct lb_env *env, const struct lb_memb
 	return key->vip.addr_be == ON(200) && index < tables.known_members ? &tables.members[index]
 									   : NULL;
 }
-lb_inline struct lb_endpoint *lb_env_vip(struct lb_env *env, const struct lb_endpoint_key *key)
+lb_inline struct lb_endpoint *lb_env_endpoint(struct lb_env *env, const struct lb_endpoint_key *key)
 {
 	(void)env;
 	if (key->vni_be != LB_VNI_BE(RED))

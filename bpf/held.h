@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_HELD_H
+#define FL_BPF_HELD_H
+/*
+ * Fragments that came before the first fragment of their datagram, which alone has the ports. tc keeps copies, and
+ * sends them on when the first one comes. The table takes memory only for what it holds, and when it is full the oldest
+ * fragment gives way.
+ */
+enum {
+	FL_HELD_MAX = 256,
+	FL_HELD_OF_DATAGRAM = 64, /* 64 KiB in fragments of 1 KiB */
+	FL_HELD_BYTES = 9216,     /* a jumbo frame */
+};
+#define FL_HELD_NS 2000000000ULL
+
+struct fl_held_key {
+	struct lb_fragment_key datagram;
+	uint32_t number; /* in the order of arrival */
+};
+struct fl_held {
+	uint64_t at_ns;
+	uint32_t length;
+	uint8_t packet[FL_HELD_BYTES]; /* from the IP header on */
+};
+struct {
+	__uint(type, BPF_MAP_TYPE_HASH);
+	__uint(map_flags, BPF_F_NO_PREALLOC);
+	__uint(max_entries, 2 * FL_HELD_MAX); /* the queue is the limit */
+	__type(key, struct fl_held_key);
+	__type(value, struct fl_held);
+} fl_held SEC(".maps");
+struct {
+	__uint(type, BPF_MAP_TYPE_QUEUE);
+	__uint(max_entries, FL_HELD_MAX);
+	__uint(value_size, sizeof(struct fl_held_key));
+} fl_held_order SEC(".maps");
+FL_PER_CPU(fl_held_copy, struct fl_held);
+
+static __always_inline struct fl_held *fl_held_find(const struct fl_held_key *key)
+{
+	struct fl_held *held = bpf_map_lookup_elem(&fl_held, key);
+
+	return held && bpf_ktime_get_coarse_ns() - held->at_ns < FL_HELD_NS ? held : 0;
+}
+
+__noinline int fl_has_held(const struct lb_fragment_key *datagram)
+{
+	return datagram && fl_held_find(&(struct fl_held_key){*datagram, 0});
+}
+
+/* Keeps a copy of the frame's packet. The caller drops the frame. */
+__noinline int fl_hold(struct __sk_buff *skb, const struct lb_fragment_key *datagram)
+{
+	struct fl_held *copy = FL_LOOKUP(fl_held_copy, 0);
+	uint64_t length = skb->len - LB_ETH_LEN;
+	struct fl_held_key key, oldest = {0};
+
+	if (!copy || !datagram)
+		return 0;
+	key = (struct fl_held_key){*datagram, 0};
+	LB_NO_UNROLL
+	for (int i = 0; i < FL_HELD_OF_DATAGRAM && fl_held_find(&key); i++)
+		key.number++;
+	if (key.number == FL_HELD_OF_DATAGRAM)
+		return 0;
+	asm volatile("" : "+r"(length)); /* the verifier must see the bounds on this register */
+	if (length < LB_IP_MIN || length > FL_HELD_BYTES || bpf_skb_load_bytes(skb, LB_ETH_LEN, copy->packet, (uint32_t)length))
+		return 0;
+	copy->at_ns = bpf_ktime_get_coarse_ns();
+	copy->length = (uint32_t)length;
+	if (bpf_map_push_elem(&fl_held_order, &key, 0)) {
+		if (!bpf_map_pop_elem(&fl_held_order, &oldest))
+			bpf_map_delete_elem(&fl_held, &oldest);
+		if (bpf_map_push_elem(&fl_held_order, &key, 0))
+			return 0;
+	}
+	bpf_map_update_elem(&fl_held, &key, copy, BPF_ANY);
+	return 0;
+}
+
+/* Not by bpf_skb_change_tail, which refuses a frame that a virtual link has marked as encapsulated. */
+static __always_inline bool fl_held_resize(struct __sk_buff *skb, uint32_t length)
+{
+	enum { STEP_MAX = 0xfff }; /* the helper's limit */
+
+	for (int i = 0; i <= FL_HELD_BYTES / STEP_MAX && skb->len != length; i++) {
+		const int more = (int)(length - skb->len);
+
+		if (bpf_skb_adjust_room(skb, more > STEP_MAX ? STEP_MAX : more < -STEP_MAX ? -STEP_MAX : more,
+					BPF_ADJ_ROOM_MAC, 0))
+			return false;
+	}
+	return skb->len == length;
+}
+
+/* Makes the frame a held fragment, with the source address saddr_be unless that is 0. Returns 0 if there is none. */
+__noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *key, uint32_t saddr_be)
+{
+	struct fl_held *held = key ? fl_held_find(key) : 0;
+	uint64_t length;
+	uint8_t *ip;
+	bool taken;
+
+	if (!held)
+		return 0;
+	ip = held->packet;
+	if (saddr_be) {
+		lb_store16(ip + LB_IP_CHECK,
+			   lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff32(lb_load32(ip + LB_IP_SADDR), saddr_be)));
+		lb_store32(ip + LB_IP_SADDR, saddr_be);
+	}
+	if (!fl_held_resize(skb, LB_ETH_LEN + held->length))
+		return 0;
+	length = held->length;
+	asm volatile("" : "+r"(length));
+	taken = length >= LB_IP_MIN && length <= FL_HELD_BYTES &&
+		!bpf_skb_store_bytes(skb, LB_ETH_LEN, ip, (uint32_t)length, BPF_F_RECOMPUTE_CSUM);
+	bpf_map_delete_elem(&fl_held, key);
+	return taken;
+}
+
+/* Sends the frame, a first fragment, and then the held fragments of its datagram to an interface, as
+ * bpf_clone_redirect does with these flags. The caller drops the frame. */
+__noinline int fl_release(struct __sk_buff *skb, const struct lb_fragment_key *datagram, uint32_t ifindex,
+			  uint32_t flags, uint32_t saddr_be)
+{
+	struct fl_held_key key;
+
+	if (!datagram)
+		return 0;
+	key = (struct fl_held_key){*datagram, 0};
+	bpf_clone_redirect(skb, ifindex, flags);
+	LB_NO_UNROLL
+	for (uint32_t i = 0; i < FL_HELD_OF_DATAGRAM; i++) {
+		key.number = i;
+		if (!fl_held_take(skb, &key, saddr_be))
+			break;
+		bpf_clone_redirect(skb, ifindex, flags);
+	}
+	return 0;
+}
+#endif

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_VIP_PACKET_H
+#define FL_BPF_VIP_PACKET_H
+/* Virtual IPs by packet (lb_vip_packet.h): the flow table, and the slow paths of overlay.h. */
+#include "bpf/held.h"
+
+FL_SPARSE(fl_vip_flows, BPF_MAP_TYPE_HASH, LB_VIP_ENTRIES_MAX, struct lb_vip_key, struct lb_vip_entry);
+FL_MAP(fl_vip_direct, BPF_MAP_TYPE_ARRAY, LB_VIP_DIRECT_SLOTS, uint32_t, uint32_t, 0);
+struct {
+	__uint(type, BPF_MAP_TYPE_QUEUE);
+	__uint(max_entries, LB_VIP_ENTRIES_MAX + 4096); /* each CPU may overshoot the table's size by one */
+	__uint(value_size, sizeof(struct lb_vip_key));
+	__uint(pinning, LIBBPF_PIN_BY_NAME);
+} fl_vip_queue SEC(".maps");
+FL_PER_CPU(fl_vip_query, struct lb_vip_query);
+
+lb_inline struct lb_vip_entry *lb_env_vip_entry(struct lb_env *env, const struct lb_vip_key *key)
+{
+	(void)env;
+	return bpf_map_lookup_elem(&fl_vip_flows, key);
+}
+lb_inline int lb_env_vip_put(struct lb_env *env, const struct lb_vip_key *key, const struct lb_vip_entry *entry,
+			     bool is_new)
+{
+	(void)env;
+	return (int)bpf_map_update_elem(&fl_vip_flows, key, entry, is_new ? BPF_NOEXIST : BPF_EXIST);
+}
+lb_inline void lb_env_vip_remove(struct lb_env *env, const struct lb_vip_key *key)
+{
+	(void)env;
+	bpf_map_delete_elem(&fl_vip_flows, key);
+}
+lb_inline int lb_env_vip_enqueue(struct lb_env *env, const struct lb_vip_key *key)
+{
+	(void)env;
+	return (int)bpf_map_push_elem(&fl_vip_queue, key, 0);
+}
+lb_inline int lb_env_vip_dequeue(struct lb_env *env, struct lb_vip_key *key)
+{
+	(void)env;
+	return (int)bpf_map_pop_elem(&fl_vip_queue, key);
+}
+lb_inline uint32_t *lb_env_vip_direct(struct lb_env *env, uint32_t slot)
+{
+	(void)env;
+	return FL_LOOKUP(fl_vip_direct, slot);
+}
+
+__noinline int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
+{
+	struct lb_frame frame;
+
+	fl_skb_frame(skb, &frame);
+	if (q)
+		lb_vip_read(&(struct lb_env){0}, &frame, ifindex, inbound, q);
+	return 0;
+}
+
+__noinline int fl_vip_rewrite_answer(struct __sk_buff *skb, const struct lb_vip_query *q)
+{
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	struct lb_verdict v = {0};
+
+	if (q)
+		lb_vip_receive(&(struct lb_env){0}, &frame, q, &v);
+	fl_skb_checksum(skb, &v);
+	return 0;
+}
+
+/* Delivers a frame to a task that may have flows. */
+__noinline int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
+{
+	struct lb_vip_query *q = FL_LOOKUP(fl_vip_query, 0);
+
+	if (!q)
+		return TC_ACT_SHOT;
+	fl_vip_read(skb, ifindex, true, q);
+	lb_vip_translate(&(struct lb_env){0}, q, true);
+	if (q->result != LB_VIP_UNCHANGED)
+		fl_vip_rewrite_answer(skb, q);
+	if (q->result == LB_VIP_EARLY)
+		fl_hold(skb, &q->datagram);
+	else if (q->fragment_first && fl_has_held(&q->datagram))
+		fl_release(skb, &q->datagram, ifindex, 0, q->to.saddr_be);
+	else
+		return fl_skb_to_task(skb, ifindex);
+	return TC_ACT_SHOT;
+}
+
+__noinline int fl_vip_rewrite_request(struct __sk_buff *skb, const struct lb_vip_query *q, struct lb_verdict *v)
+{
+	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	struct lb_env env = {.segment = skb->gso_size};
+
+	if (!q || !v || !outer)
+		return 0;
+	lb_vip_send(&env, &frame, q, outer, v);
+	lb_count(&env, v->reason);
+	fl_skb_checksum(skb, v);
+	return 1;
+}
+
+/* Decides on a frame for which lb_overlay_task gave LB_MISS. False: it is used up. */
+static __always_inline bool fl_vip_send(struct __sk_buff *skb, struct lb_env *env, struct lb_verdict *v)
+{
+	struct lb_vip_query *q = FL_LOOKUP(fl_vip_query, 0);
+
+	if (!q)
+		return false;
+	fl_vip_read(skb, skb->ifindex, false, q);
+	if (q->fragment_first && fl_has_held(&q->datagram)) { /* all of them come here again, now in order */
+		fl_release(skb, &q->datagram, skb->ifindex, BPF_F_INGRESS, 0);
+		return false;
+	}
+	lb_vip_translate(env, q, false);
+	if (q->result == LB_VIP_EARLY)
+		fl_hold(skb, &q->datagram);
+	return fl_vip_rewrite_request(skb, q, v);
+}
+#endif
