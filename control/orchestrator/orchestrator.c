@@ -118,8 +118,8 @@ static bool concerns(const Fl__Task *before, const Fl__Task *after)
 	if (!before || !after || task_desired(before) != task_desired(after) ||
 	    strcmp(task_node_id(before), task_node_id(after)) != 0)
 		return true;
-	if (task_state(before) == FL__TASK_STATE__NEW && task_desired(after) == FL__TASK_STATE__READY &&
-	    (task_state(after) != FL__TASK_STATE__NEW || before->fully_reserved != after->fully_reserved))
+	if (task_state(before) == FL__TASK_STATE__NEW &&
+	    (task_state(after) == FL__TASK_STATE__NEW || task_desired(after) == FL__TASK_STATE__READY))
 		return true;
 	return task_state(after) >= FL__TASK_STATE__RUNNING &&
 	       (task_state(before) != task_state(after) ||

@@ -114,6 +114,23 @@ bool succession_is_safe(const struct roster *roster, const struct instance *inst
 	return leaves_enough(roster->service, old->task);
 }
 
+bool succession_is_starved(const struct roster *roster, const struct instance *instance)
+{
+	bool starved = false;
+
+	for (size_t i = 0; i < instance->count; i++) {
+		const struct roster_task *entry = roster_task(roster, instance, i);
+		const Fl__Task *task = entry->task;
+
+		if (!roster_is_live(roster, entry))
+			continue;
+		starved = task_awaits_addresses(task) && !task->n_reserved && task->status->err && *task->status->err;
+		if (!starved)
+			break;
+	}
+	return starved;
+}
+
 /* --- Start-first --- */
 
 /* Another task of the service has got each of its addresses. */

@@ -21,6 +21,8 @@ void succession_gather(const struct roster *roster, const struct instance *insta
 /* Whether an update may stop the task: its successor has all its addresses, or will inherit them. */
 bool succession_is_safe(const struct roster *roster, const struct instance *instance,
 			const struct roster_task *old);
+/* Whether the instance waits for addresses that it never had. An update goes on without it. */
+bool succession_is_starved(const struct roster *roster, const struct instance *instance);
 /* Decides roster_task.keeps, after all tasks' desired states. */
 void succession_keep_spares(struct roster *roster);
 #endif

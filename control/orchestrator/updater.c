@@ -104,6 +104,7 @@ static struct progress look_at(const struct roster *roster, const struct instanc
 struct tally {
 	uint64_t due, touched, failed;
 	uint64_t untried;        /* of the touched */
+	uint64_t starved;        /* of the untried: they take no part of the parallelism */
 	uint64_t resting;        /* tried, but for less than the delay */
 	int64_t tried_at;        /* the last */
 	const Fl__Task *failure; /* the last */
@@ -139,6 +140,7 @@ static struct tally count(struct roster *roster, const Fl__UpdateConfig *config)
 		if (instance->fate != INSTANCE_KEEP)
 			continue;
 		tally.due += progress.is_due;
+		tally.starved += progress.is_touched && !progress.is_tried && succession_is_starved(roster, instance);
 		if (progress.is_touched)
 			count_touched(roster, &tally, &progress, config->delay);
 		else if (instance->create && roster_newest(roster, instance) &&
@@ -286,7 +288,7 @@ void updater_plan(struct roster *roster)
 	if (start_first && roster_is_updating(roster))
 		roster->spares_max = config->parallelism ? config->parallelism : UINT64_MAX;
 	if (tally.due) {
-		const uint64_t busy = tally.untried + tally.resting;
+		const uint64_t busy = tally.untried - tally.starved + tally.resting;
 		uint64_t room = config->parallelism ? config->parallelism : UINT64_MAX;
 
 		room = room > busy ? room - busy : 0;

@@ -34,6 +34,7 @@ class SubnetsTest(Swarm):
         self.assertEqual(self.subnets("ingress"), ["10.20.0.24/29", "10.20.0.248/29"])
         self.assertEqual({str(ipaddress.ip_interface(address).network) for address, in after.values()},
                          set(self.subnets("ingress")))
+        self.assertNotIn("network ingress", self.docker("info"))
         heard = set()
         wait_for(lambda: heard.add(self.answers(8000, self.lab.hosts[1])[0]) or len(heard) == 6, 60, "each task answers")
 

@@ -5,7 +5,7 @@
  *
  *   - no two tasks hold one address, and a stop-first slot never runs two tasks;
  *   - a slot that ran runs again at rest, unless its task died while the service needed an address that it lacked;
- *   - an update that needs no further address completes, and so does a start-first update that had one to spare.
+ *   - an update that needs no further address reaches each running task, under start-first if it had one to spare.
  *
  * FL_SEED=n replays a run; FL_ROUNDS=n makes it longer.
  */
@@ -165,8 +165,7 @@ static void check_at_rest(struct world *w, struct model *service)
 		on_back += task && task->n_networks_attachments == 2;
 	}
 	w->held_back += service->on_back && on_back < running;
-	if (running < service->replicas || get_service(&w->c, service->id)->allocation_error ||
-	    (service->on_back && on_back < running))
+	if (get_service(&w->c, service->id)->allocation_error || (service->on_back && on_back < service->replicas))
 		return;
 	if (!service->start_first || (service->had_spare && !service->disturbed))
 		assert_int_equal(current, running);
