@@ -16,7 +16,7 @@ foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
 endforeach
 
 bpf_skeletons = []
-foreach name : ['xdp', 'tc', 'socket', 'probe', 'dns', 'announce']
+foreach name : ['xdp', 'tc', 'socket', 'probe', 'dns', 'announce', 'link']
   object = custom_target(name + '.bpf.o', input: name + '.bpf.c', output: name + '.bpf.o',
     depfile: name + '.bpf.d',
     command: [bpf_clang, bpf_args, '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT@', '-o', '@OUTPUT@'])

@@ -83,7 +83,7 @@ lb_inline bool lb_dial_backend(struct lb_env *env, const union lb_backend *backe
 	task = lb_env_task(env, backend->local.task);
 	if (!task || (task->drains && !last))
 		return false;
-	peer->addr_be = lb_read_once32(&task->addr_be);
+	peer->addr_be = lb_task_node_address(task);
 	peer->port_be = port.target_port_be;
 	return peer->addr_be != 0;
 }

@@ -601,6 +601,16 @@ bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint1
 	return false;
 }
 
+void mesh_apply_mark_ports(const struct mesh_apply *mesh, uint64_t *ports)
+{
+	for (size_t i = 0; i < mesh->state.services.count; i++) {
+		const Fl__MeshService *service = mesh_state_service(&mesh->state, i);
+
+		for (size_t j = 0; j < service->n_ports; j++)
+			ports[(uint16_t)service->ports[j]->published / 64] |= 1ULL << service->ports[j]->published % 64;
+	}
+}
+
 int mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,
 			    const struct dp_port *ports, size_t count)
 {

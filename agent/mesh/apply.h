@@ -100,6 +100,8 @@ bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint1
  * -ENOENT: it is not known. */
 int mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,
 			    const struct dp_port *ports, size_t count);
+/* Sets the bit of each port that a service publishes, in 65,536 bits. */
+void mesh_apply_mark_ports(const struct mesh_apply *mesh, uint64_t *ports);
 /* How far connections through this node get to it. Where there is no data plane to wait for, or the
  * leader waits for the task to run before it leads anybody there, that is MESH_WAY_LED. */
 enum mesh_way mesh_apply_way(const struct mesh_apply *mesh, const char *task_id);

@@ -58,6 +58,7 @@ int mesh_tasks_set(struct mesh_tasks *tasks, const char *task_id, const char *in
 	strcpy(task->interface, interface);
 	task->address = link->address;
 	task->gateway = link->gateway;
+	task->translated = link->node_address.s_addr != 0;
 	memcpy(task->mac, link->mac, sizeof(task->mac));
 	begin_run(task);
 	return 0;

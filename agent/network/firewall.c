@@ -26,6 +26,7 @@
 /* Of our own chains the one that stands by itself. */
 #define STRANGERS "strangers"
 #define TUNNELS   "tunnels"
+#define TRANSLATE "translate" /* make_masquerade fills it */
 /* At once, so that nobody waits for an answer. */
 #define REFUSE "reject with icmp type admin-prohibited"
 
@@ -35,6 +36,7 @@ static const char make_sets[] = "table ip " TABLE " {\n"
 				"set published { type ipv4_addr . inet_proto . inet_service; }\n"
 				"set outgoing { type ipv4_addr; }\n"
 				"set tunnels { type ipv4_addr . inet_service; }\n"
+				"map gateways { type ifname . ipv4_addr : ipv4_addr; }\n"
 				"}\n";
 
 #define CUTTER_OUT "flcut0" /* dataplane/machine/cutter.c */
@@ -47,6 +49,12 @@ static const char make_rules[] =
     "chain source {\n"
     "type filter hook prerouting priority -300\n"
     "%1$s iifname . ip saddr != @addresses drop\n"
+    "}\n"
+    "chain gateway {\n"
+    "type nat hook prerouting priority -101\n"
+    /* The site's router may have the address of a cluster network's gateway, and be the task's name server. */
+    "ip saddr 247.0.0.0/8 meta l4proto { tcp, udp } th dport 53 accept\n"
+    "%1$s fib daddr type != local dnat to iifname . ip daddr map @gateways\n"
     "}\n"
     "chain node {\n"
     "type filter hook input priority -1\n"
@@ -69,11 +77,13 @@ static const char make_rules[] =
     "%1$s goto tasks\n"
     "%2$s drop\n"
     "}\n"
+    "chain " TRANSLATE " {\n"
+    "}\n"
     "chain outside {\n"
     "type nat hook postrouting priority 100\n"
-    "%1$s oifname \"" CUTTER_OUT "\" masquerade\n"
+    "%1$s oifname \"" CUTTER_OUT "\" goto " TRANSLATE "\n"
     "%2$s accept\n"
-    "%1$s masquerade\n"
+    "%1$s goto " TRANSLATE "\n"
     "}\n"
     "}\n";
 
@@ -97,7 +107,7 @@ static const char make_tunnels[] = "table ip " TABLE " {\n"
 				   "}\n";
 
 enum {
-	OWN_CHAINS = 5,  /* that rules for tasks are in */
+	OWN_CHAINS = 7,  /* that rules for tasks are in */
 	CHAINS_MAX = 16, /* of others, at the forward hook */
 	NAME_SIZE = 64,
 	PATIENCE_S = 2,
@@ -342,6 +352,13 @@ static int make_own(const struct look *look, const struct firewall_want *want,
 	return 0;
 }
 
+static void make_masquerade(const struct firewall_want *want, struct firewall_plan *plan)
+{
+	add(plan->script, "flush chain ip " TABLE " " TRANSLATE "\ntable ip " TABLE " {\nchain " TRANSLATE " {\n%s\nmasquerade\n}\n}\n",
+	    want->source_ports ? want->source_ports : "");
+	plan->makes_ports = true;
+}
+
 static void make_others(const struct look *look, char *script)
 {
 	for (unsigned int i = 0; i < look->chain_count; i++) {
@@ -365,6 +382,8 @@ static int make(const struct look *look, const struct firewall_want *want,
 
 	if (rc)
 		return rc;
+	if (plan->makes_rules || (want->tasks && want->renews_ports && !plan->makes_sets))
+		make_masquerade(want, plan);
 	if (want->tasks)
 		make_others(look, plan->script);
 	/* Rules that are made flush its own, too. */
@@ -404,7 +423,7 @@ int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan)
 	int rc = look_around(&look);
 
 	plan->script[0] = '\0';
-	plan->makes_rules = plan->makes_sets = plan->lacks_rules = false;
+	plan->makes_rules = plan->makes_ports = plan->makes_sets = plan->lacks_rules = false;
 	if (!wanted && firewall_is_missing(rc))
 		return 0; /* nothing is to be taken away */
 	if (rc)

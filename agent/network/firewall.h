@@ -50,6 +50,8 @@ struct firewall_want {
 	bool guard; /* against strangers */
 	bool in_cluster; /* the sets have its nodes' tunnels */
 	bool renews;     /* the sets, whatever rules there are */
+	const char *source_ports; /* the rule of source_ports.h; NULL: none */
+	bool renews_ports;
 	const char *uplink;
 };
 
@@ -57,6 +59,7 @@ struct firewall_plan {
 	char script[FIREWALL_SCRIPT_MAX]; /* for `nft`; "": all is as it should be */
 	bool lacks_rules;                 /* those for tasks are not there */
 	bool makes_rules;                 /* by the script */
+	bool makes_ports;                 /* the script has source_ports */
 	bool makes_sets;                  /* which comes first; then it is asked again */
 };
 

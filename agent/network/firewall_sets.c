@@ -13,8 +13,8 @@
 #include "agent/network/firewall.h"
 #include "dataplane/machine/netlink_client.h"
 
-enum set { ADDRESSES, MEMBERS, PUBLISHED, OUTGOING, TUNNELS, SETS };
-static const char *const names[SETS] = {"addresses", "members", "published", "outgoing", "tunnels"};
+enum set { ADDRESSES, MEMBERS, PUBLISHED, OUTGOING, TUNNELS, GATEWAYS, SETS };
+static const char *const names[SETS] = {"addresses", "members", "published", "outgoing", "tunnels", "gateways"};
 
 enum {
 	KEY_MAX = IF_NAMESIZE + 4,
@@ -25,7 +25,7 @@ enum {
 struct firewall_element {
 	enum set set;
 	uint32_t size;
-	uint8_t key[KEY_MAX], end[KEY_MAX]; /* end: of a range, where the set has ranges */
+	uint8_t key[KEY_MAX], end[KEY_MAX]; /* end: of a range, or a map's value */
 };
 
 /* -- the list --------------------------------------------------------------------------------- */
@@ -59,6 +59,18 @@ void firewall_sets_address(struct firewall_sets *sets, const char *interface,
 		return;
 	memcpy(element->key, interface, strnlen(interface, IF_NAMESIZE - 1));
 	memcpy(element->key + IF_NAMESIZE, &address, 4);
+}
+
+void firewall_sets_gateway(struct firewall_sets *sets, const char *interface, struct in_addr gateway,
+			   struct in_addr node)
+{
+	struct firewall_element *element = add(sets, GATEWAYS, IF_NAMESIZE + 4);
+
+	if (!element)
+		return;
+	memcpy(element->key, interface, strnlen(interface, IF_NAMESIZE - 1));
+	memcpy(element->key + IF_NAMESIZE, &gateway, 4);
+	memcpy(element->end, &node, 4);
 }
 
 void firewall_sets_member(struct firewall_sets *sets, struct in_addr subnet, unsigned int prefix,
@@ -178,6 +190,8 @@ static void put_element(struct batch *batch, uint16_t type, enum set set,
 		put_key(message, NFTA_SET_ELEM_KEY, element->key, element->size);
 		if (set == MEMBERS)
 			put_key(message, NFTA_SET_ELEM_KEY_END, element->end, element->size);
+		if (set == GATEWAYS && type == NFT_MSG_NEWSETELEM)
+			put_key(message, NFTA_SET_ELEM_DATA, element->end, 4);
 		mnl_attr_nest_end(message, item);
 		mnl_attr_nest_end(message, list);
 	}

@@ -9,7 +9,10 @@
  *   members    subnet . address           tasks of a network reach each other
  *   published  address . protocol . port  the ports at which a task answers all others
  *   outgoing   address                    opens connections to whom it likes
+ *   gateways   interface . address        a map from a task's default gateway to an address of the node
  *   tunnels    address . port             of nodes' tunnels; not a task's, and closed to others
+ *
+ * A task's address here is its link's node_address, if it has one (network.h).
  *
  * Told to the kernel directly, because a run of nft takes longer than a task's whole network. For
  * the thread's network namespace; any thread may call them.
@@ -30,6 +33,8 @@ struct firewall_sets {
 
 void firewall_sets_address(struct firewall_sets *sets, const char *interface,
 			   struct in_addr address);
+void firewall_sets_gateway(struct firewall_sets *sets, const char *interface, struct in_addr gateway,
+			   struct in_addr node);
 /* subnet: any address in it */
 void firewall_sets_member(struct firewall_sets *sets, struct in_addr subnet, unsigned int prefix,
 			  struct in_addr address);

@@ -26,6 +26,38 @@ static int open_inside(pid_t pid, struct netlink_client *netlink)
 	return home < 0 ? -errno : netlink_client_open(netlink, NETLINK_SOCK_DIAG, NETLINK_TIMEOUT_S);
 }
 
+static int note_six_only(const struct nlattr *attribute, void *six_only)
+{
+	if (mnl_attr_get_type(attribute) == INET_DIAG_SKV6ONLY)
+		*(bool *)six_only = mnl_attr_get_u8(attribute);
+	return MNL_CB_OK;
+}
+
+static bool is_reached(const struct nlmsghdr *message, const struct inet_diag_msg *listener)
+{
+	const uint32_t *at = listener->id.idiag_src;
+	bool six_only = false;
+
+	if (listener->idiag_family == AF_INET)
+		return ntohl(at[0]) >> 24 != IN_LOOPBACKNET;
+	if (!at[0] && !at[1] && at[2] == htonl(0xffff))
+		return ntohl(at[3]) >> 24 != IN_LOOPBACKNET;
+	mnl_attr_parse(message, sizeof(*listener), note_six_only, &six_only);
+	return !(at[0] | at[1] | at[2] | at[3]) && !six_only;
+}
+
+static void note_secluded(const struct inet_diag_msg *listener, struct listeners *all)
+{
+	char text[INET6_ADDRSTRLEN];
+
+	if (all->secluded_count == LISTENERS_SECLUDED_MAX ||
+	    !inet_ntop(listener->idiag_family, listener->id.idiag_src, text, sizeof(text)))
+		return;
+	all->secluded[all->secluded_count].port = ntohs(listener->id.idiag_sport);
+	snprintf(all->secluded[all->secluded_count++].address, sizeof(all->secluded[0].address),
+		 listener->idiag_family == AF_INET ? "%s" : "[%s]", text);
+}
+
 static int note_listener(const struct nlmsghdr *message, void *context)
 {
 	const struct inet_diag_msg *listener = mnl_nlmsg_get_payload(message);
@@ -36,6 +68,10 @@ static int note_listener(const struct nlmsghdr *message, void *context)
 		return MNL_CB_OK;
 	port = ntohs(listener->id.idiag_sport);
 	all->listening[port / 8] |= (uint8_t)(1U << port % 8);
+	if (is_reached(message, listener))
+		all->reached[port / 8] |= (uint8_t)(1U << port % 8);
+	else
+		note_secluded(listener, all);
 	if (listener->idiag_rqueue) /* of a listener: the length of its accept queue */
 		all->waiting[port / 8] |= (uint8_t)(1U << port % 8);
 	return MNL_CB_OK;

@@ -7,14 +7,24 @@
  * The kernel walks only its table of listeners for this, so the event loop may ask. A read of
  * /proc/PID/net/tcp runs on through the connections of all namespaces of the machine.
  */
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
+
+enum { LISTENERS_SECLUDED_MAX = 32 };
 
 /* One bit for each port. */
 struct listeners {
 	uint8_t listening[(UINT16_MAX + 1) / 8];
 	uint8_t waiting[(UINT16_MAX + 1) / 8]; /* a connection waits for accept() */
+	uint8_t reached[(UINT16_MAX + 1) / 8]; /* it takes IPv4 from outside the namespace */
+	/* The first of those that do not: at a loopback address, or for IPv6 alone. */
+	struct {
+		uint16_t port;
+		char address[INET6_ADDRSTRLEN + 2]; /* IPv6 in brackets */
+	} secluded[LISTENERS_SECLUDED_MAX];
+	unsigned int secluded_count;
 };
 
 /* Any thread; it enters the namespace for one system call. 0 or a negative errno, and *out then

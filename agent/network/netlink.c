@@ -2,6 +2,7 @@
 #include "agent/network/netlink.h"
 
 #include <errno.h>
+#include <linux/fib_rules.h>
 #include <linux/if_addr.h>
 #include <linux/if_link.h>
 #include <linux/neighbour.h>
@@ -47,6 +48,7 @@ int netlink_add_veth(struct netlink *netlink, const struct netlink_veth *veth)
 	struct nlmsghdr *message = message_of(netlink);
 	struct nlattr *info, *data, *peer;
 
+	link->ifi_index = veth->index;
 	link->ifi_flags = link->ifi_change = IFF_UP;
 	mnl_attr_put_strz(message, IFLA_IFNAME, veth->name);
 	mnl_attr_put_u32(message, IFLA_MTU, veth->mtu);
@@ -87,35 +89,80 @@ int netlink_add_address(struct netlink *netlink, int interface, struct in_addr a
 {
 	struct ifaddrmsg *header = begin(netlink, RTM_NEWADDR, NLM_F_CREATE, sizeof(*header));
 	struct nlmsghdr *message = message_of(netlink);
+	int rc;
 
 	header->ifa_family = AF_INET;
+	header->ifa_scope = prefix == 32 ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE;
 	header->ifa_prefixlen = (uint8_t)prefix;
 	header->ifa_index = (uint32_t)interface;
 	mnl_attr_put_u32(message, IFA_LOCAL, address.s_addr);
 	mnl_attr_put_u32(message, IFA_ADDRESS, address.s_addr);
-	mnl_attr_put_u32(message, IFA_FLAGS, IFA_F_PERMANENT | IFA_F_NOPREFIXROUTE);
+	if (prefix < 31) /* RFC 3021 */
+		mnl_attr_put_u32(message, IFA_BROADCAST, address.s_addr | htonl(~0U >> prefix));
+	rc = ask(netlink);
+	return rc == -EEXIST ? 0 : rc;
+}
+
+static struct rtmsg *put_route(struct netlink *netlink, uint16_t type, uint16_t flags, struct netlink_route route)
+{
+	struct rtmsg *header = begin(netlink, type, flags, sizeof(*header));
+	struct nlmsghdr *message = message_of(netlink);
+
+	header->rtm_family = AF_INET;
+	header->rtm_dst_len = (uint8_t)route.prefix;
+	header->rtm_table = route.table;
+	header->rtm_scope = route.gateway.s_addr ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
+	header->rtm_type = RTN_UNICAST;
+	if (route.prefix)
+		mnl_attr_put_u32(message, RTA_DST, route.to.s_addr);
+	if (route.gateway.s_addr)
+		mnl_attr_put_u32(message, RTA_GATEWAY, route.gateway.s_addr);
+	mnl_attr_put_u32(message, RTA_OIF, (uint32_t)route.interface);
+	return header;
+}
+
+int netlink_add_route(struct netlink *netlink, struct netlink_route route)
+{
+	/* `ip route` names no protocol for a default route of Docker's, and scripts cut the line by its words. */
+	put_route(netlink, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, route)->rtm_protocol =
+	    route.prefix ? RTPROT_STATIC : RTPROT_BOOT;
 	return ask(netlink);
 }
 
-int netlink_add_route(struct netlink *netlink, int interface, struct in_addr to,
-		      unsigned int prefix, struct in_addr gateway)
+int netlink_delete_route(struct netlink *netlink, struct netlink_route route)
 {
-	struct rtmsg *route =
-	    begin(netlink, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, sizeof(*route));
+	put_route(netlink, RTM_DELROUTE, 0, route);
+	return ask(netlink);
+}
+
+static int change_rule(struct netlink *netlink, uint16_t type, uint16_t flags, struct netlink_rule rule)
+{
+	struct fib_rule_hdr *header = begin(netlink, type, flags, sizeof(*header));
 	struct nlmsghdr *message = message_of(netlink);
 
-	route->rtm_family = AF_INET;
-	route->rtm_dst_len = (uint8_t)prefix;
-	route->rtm_table = RT_TABLE_MAIN;
-	route->rtm_protocol = RTPROT_STATIC;
-	route->rtm_scope = gateway.s_addr ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
-	route->rtm_type = RTN_UNICAST;
-	if (prefix)
-		mnl_attr_put_u32(message, RTA_DST, to.s_addr);
-	if (gateway.s_addr)
-		mnl_attr_put_u32(message, RTA_GATEWAY, gateway.s_addr);
-	mnl_attr_put_u32(message, RTA_OIF, (uint32_t)interface);
+	header->family = AF_INET;
+	header->action = FR_ACT_TO_TBL;
+	header->table = rule.table;
+	header->src_len = rule.from.s_addr ? 32 : 0;
+	header->dst_len = rule.to.s_addr ? 32 : 0;
+	mnl_attr_put_u32(message, FRA_PRIORITY, rule.priority);
+	if (rule.from.s_addr)
+		mnl_attr_put_u32(message, FRA_SRC, rule.from.s_addr);
+	if (rule.to.s_addr)
+		mnl_attr_put_u32(message, FRA_DST, rule.to.s_addr);
+	if (rule.sent)
+		mnl_attr_put_strz(message, FRA_IIFNAME, "lo");
 	return ask(netlink);
+}
+
+int netlink_add_rule(struct netlink *netlink, struct netlink_rule rule)
+{
+	return change_rule(netlink, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, rule);
+}
+
+int netlink_delete_rule(struct netlink *netlink, struct netlink_rule rule)
+{
+	return change_rule(netlink, RTM_DELRULE, 0, rule);
 }
 
 int netlink_add_neighbour(struct netlink *netlink, int interface, struct in_addr address,

@@ -6,6 +6,7 @@
  * the network namespace in which it was opened, wherever its user is later. Blocks, briefly.
  */
 #include <netinet/in.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "dataplane/machine/netlink_client.h"
@@ -28,18 +29,36 @@ struct netlink_veth {
 	const uint8_t *mac, *peer_mac; /* 6 bytes each */
 	uint32_t mtu;
 	int peer_ns;
+	int index; /* 0: the kernel chooses */
 };
 int netlink_add_veth(struct netlink *netlink, const struct netlink_veth *veth);
 /* With its other end. */
 int netlink_delete_link(struct netlink *netlink, const char *name);
 int netlink_link_up(struct netlink *netlink, int interface);
 
-/* The address alone, without the route to its subnet that the kernel would add. */
+/* With its broadcast address and connected route. A prefix of 32 has the scope of the link. One that is there stays. */
 int netlink_add_address(struct netlink *netlink, int interface, struct in_addr address,
 			unsigned int prefix);
-/* gateway 0: on the link itself. What is there already is replaced. */
-int netlink_add_route(struct netlink *netlink, int interface, struct in_addr to,
-		      unsigned int prefix, struct in_addr gateway);
+
+struct netlink_route {
+	int interface;
+	struct in_addr to, gateway; /* gateway 0: on the link itself */
+	unsigned int prefix;
+	uint8_t table;
+};
+/* What is there already is replaced. */
+int netlink_add_route(struct netlink *netlink, struct netlink_route route);
+int netlink_delete_route(struct netlink *netlink, struct netlink_route route);
+
+struct netlink_rule {
+	uint32_t priority;
+	struct in_addr from, to; /* 0: any */
+	bool sent;               /* only packets of the namespace's own sockets */
+	uint8_t table;
+};
+int netlink_add_rule(struct netlink *netlink, struct netlink_rule rule); /* -EEXIST */
+int netlink_delete_rule(struct netlink *netlink, struct netlink_rule rule);
+
 /* For ever, so that nobody asks for it. */
 int netlink_add_neighbour(struct netlink *netlink, int interface, struct in_addr address,
 			  const uint8_t mac[6]);

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <linux/ethtool.h>
+#include <linux/rtnetlink.h>
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -14,8 +15,14 @@
 
 #include "agent/network/forwarding.h"
 #include "agent/network/netlink.h"
+#include "agent/network/task_routes.h"
 #include "control/base/cleanup.h"
 #include "control/base/netns.h"
+#include "dataplane/task_links.h"
+#include "lbtables/lb_bytes.h"
+#include "lbtables/lb_types.h"
+
+_Static_assert((int)NETWORK_LINKS_MAX <= (int)FL_LINKS_MAX, "each link can be translated");
 
 enum {
 	LOOPBACK = 1, /* the first interface of each namespace */
@@ -31,6 +38,7 @@ struct making {
 	const struct network_plan *plan;
 	struct netlink node, task;
 	int namespace_, control; /* in the task's namespace: for ioctl */
+	int first;               /* the index of the first link there */
 };
 
 void network_interface(const char *task_id, unsigned int link, char name[IF_NAMESIZE])
@@ -96,27 +104,72 @@ static int switch_ipv6_off(const char *name)
 	return write(fd, "1", 1) == 1 ? 0 : -errno;
 }
 
-static int add_routes(struct making *at, unsigned int number, int inside, const uint8_t gateway[6])
+/* -- node-local addresses --------------------------------------------------------------------- */
+
+static uint32_t index_of(struct in_addr node_address)
 {
-	const struct network_link *link = &at->plan->links[number];
-	const struct in_addr none = {0};
-	int rc = 0;
-
-	if (link->gateway.s_addr) {
-		rc = netlink_add_neighbour(&at->task, inside, link->gateway, gateway);
-		rc = rc < 0 ? rc : netlink_add_route(&at->task, inside, link->gateway, 32, none);
-		if (rc >= 0 && !number)
-			return netlink_add_route(&at->task, inside, none, 0, link->gateway);
-	}
-	for (unsigned int i = 0; rc >= 0 && i < link->subnet_count; i++) {
-		const struct network_subnet *subnet = &link->subnets[i];
-		const uint32_t mask = subnet->prefix ? htonl(~0U << (32 - subnet->prefix)) : 0;
-		const struct in_addr first = {subnet->address.s_addr & mask};
-
-		rc = netlink_add_route(&at->task, inside, first, subnet->prefix, link->gateway);
-	}
-	return rc;
+	return ntohl(node_address.s_addr) & LB_NODE_ADDRESS_INDEX;
 }
+
+/* The address names the interface's index, so it is chosen here: far above those that the kernel counts up. */
+struct in_addr network_choose_node_address(void)
+{
+	enum { FIRST = 1 << 20, COUNT = LB_NODE_ADDRESS_INDEX - FIRST };
+	static uint32_t chosen;
+	char name[IF_NAMESIZE];
+	uint32_t index;
+
+	do
+		index = FIRST + __atomic_add_fetch(&chosen, 1, __ATOMIC_RELAXED) % COUNT;
+	while (if_indextoname(index, name));
+	return (struct in_addr){lb_node_address(index)};
+}
+
+struct in_addr network_node_address(const char *task_id, unsigned int link, bool *translated)
+{
+	char name[IF_NAMESIZE];
+	uint32_t index;
+
+	network_interface(task_id, link, name);
+	index = if_nametoindex(name);
+	*translated = index && dp_task_link_is_attached(index);
+	return (struct in_addr){index ? lb_node_address(index) : 0};
+}
+
+static struct netlink_route route_to_task(int index, struct in_addr address)
+{
+	return (struct netlink_route){.interface = index, .to = address, .prefix = 32, .table = RT_TABLE_MAIN};
+}
+
+static int add_way_in(struct making *at, const struct network_link *link, int index)
+{
+	const struct in_addr address = link->node_address.s_addr ? link->node_address : link->address;
+	const int rc = netlink_add_neighbour(&at->node, index, address, link->mac);
+
+	return rc < 0 ? rc : netlink_add_route(&at->node, route_to_task(index, address));
+}
+
+static int attach_translation(const struct making *at)
+{
+	const struct network_plan *plan = at->plan;
+	/* Not on an overlay network's link, whose other tasks may ask for any port. */
+	const bool steers = plan->publishes && plan->link_count > 1 && !plan->links[0].vni;
+	struct fl_task_links links = {.udp_first = plan->udp_first, .udp_last = plan->udp_last};
+	bool any = false;
+
+	for (unsigned int i = 0; i < plan->link_count; i++) {
+		const struct network_link *link = &plan->links[i];
+
+		if (!link->node_address.s_addr)
+			continue;
+		links.link[i] = (struct fl_task_link){link->address.s_addr, link->node_address.s_addr,
+						      network_mask(link->prefix), index_of(link->node_address)};
+		any = true;
+	}
+	return any ? dp_task_links_attach(&links, at->namespace_, steers ? (uint32_t)at->first : 0) : 0;
+}
+
+/* -- a new network ---------------------------------------------------------------------------- */
 
 static int make_link(struct making *at, unsigned int number)
 {
@@ -128,8 +181,8 @@ static int make_link(struct making *at, unsigned int number)
 					  .mac = gateway_mac,
 					  .peer_mac = link->mac,
 					  .mtu = link->mtu,
-					  .peer_ns = at->namespace_};
-	const struct in_addr none = {0};
+					  .peer_ns = at->namespace_,
+					  .index = (int)index_of(link->node_address)};
 	struct ifreq data = {0};
 	int rc, index;
 
@@ -149,15 +202,19 @@ static int make_link(struct making *at, unsigned int number)
 	rc = rc < 0 ? rc : netlink_link_up(&at->task, index);
 	rc = rc < 0 ? rc : switch_gro_on(at->control, inside);
 	rc = rc < 0 ? rc : netlink_add_address(&at->task, index, link->address, link->prefix);
-	rc = rc < 0 ? rc : add_routes(at, number, index, gateway_mac);
+	rc = rc < 0 ? rc : task_routes_add(&at->task, link, index, !number, gateway_mac);
+	if (rc >= 0 && !number) {
+		at->first = index;
+		rc = task_routes_add_replies(&at->task, at->plan, index);
+	}
 	if (rc < 0)
 		return rc;
 	index = (int)if_nametoindex(outside);
-	/* The node's side has no address of its own, but what comes from there is to be routed. */
 	rc = forwarding_set(outside, true);
 	rc = rc < 0 ? rc : switch_ipv6_off(outside);
-	rc = rc < 0 ? rc : netlink_add_neighbour(&at->node, index, link->address, link->mac);
-	return rc < 0 ? rc : netlink_add_route(&at->node, index, link->address, 32, none);
+	if (rc >= 0 && !number && at->plan->publishes)
+		rc = netlink_add_address(&at->node, index, (struct in_addr){LB_SOCKET_SOURCE_BE}, 32);
+	return rc < 0 ? rc : add_way_in(at, link, index);
 }
 
 /* The thread is in the new namespace: what it opens now stays there. */
@@ -183,6 +240,16 @@ static int make_namespace(struct making *at, const char *path)
 	return home < 0 ? -errno : enter(at, path);
 }
 
+static void finish(struct making *at)
+{
+	netlink_close(&at->node);
+	netlink_close(&at->task);
+	if (at->namespace_ >= 0)
+		close(at->namespace_);
+	if (at->control >= 0)
+		close(at->control);
+}
+
 static int make(struct making *at, const char *path)
 {
 	int rc = make_namespace(at, path);
@@ -190,12 +257,8 @@ static int make(struct making *at, const char *path)
 	rc = rc < 0 || !at->plan->link_count ? rc : netlink_open(&at->node);
 	for (unsigned int i = 0; rc >= 0 && i < at->plan->link_count; i++)
 		rc = make_link(at, i);
-	netlink_close(&at->node);
-	netlink_close(&at->task);
-	if (at->namespace_ >= 0)
-		close(at->namespace_);
-	if (at->control >= 0)
-		close(at->control);
+	rc = rc < 0 ? rc : attach_translation(at);
+	finish(at);
 	return rc;
 }
 
@@ -213,6 +276,52 @@ int network_make(const char *folder, const struct network_plan *plan, struct err
 		return error_set(error, rc, "cannot make the task's network: %s", strerror(-rc));
 	}
 	return 0;
+}
+
+/* -- a network that exists -------------------------------------------------------------------- */
+
+static int open_task(struct making *at, const char *path)
+{
+	at->namespace_ = open(path, O_RDONLY | O_CLOEXEC);
+	AUTO_NETNS int home = at->namespace_ < 0 ? -1 : netns_enter(at->namespace_);
+	if (home < 0)
+		return -errno;
+	at->first = (int)if_nametoindex("eth0");
+	return netlink_open(&at->task);
+}
+
+/* The programs come last, because network_node_address takes them as the sign that all is done. */
+static int translate(struct making *at, const char *path)
+{
+	const struct network_plan *plan = at->plan;
+	int rc = open_task(at, path);
+
+	rc = rc ? rc : netlink_open(&at->node);
+	for (unsigned int i = 0; !rc && i < plan->link_count; i++) {
+		const struct network_link *link = &plan->links[i];
+		const int index = (int)index_of(link->node_address);
+
+		rc = index ? add_way_in(at, link, index) : 0;
+		if (!rc && index)
+			(void)netlink_delete_route(&at->node, route_to_task(index, link->address));
+	}
+	/* A task with NET_ADMIN may have changed its links. */
+	if (!rc && at->first)
+		(void)task_routes_add_replies(&at->task, plan, at->first);
+	return rc ? rc : attach_translation(at);
+}
+
+int network_translate(const char *folder, const struct network_plan *plan)
+{
+	struct making at = {.plan = plan, .namespace_ = -1, .control = -1};
+	AUTO_FREE char *path = NULL;
+	int rc;
+
+	if (asprintf(&path, "%s/%s", folder, plan->task_id) < 0)
+		return -ENOMEM;
+	rc = translate(&at, path);
+	finish(&at);
+	return rc;
 }
 
 /* By proc_net(5): a FIN alone, which counts as one byte, is not worth waiting for, nor is a peer

@@ -6,13 +6,17 @@
  *
  *	node                              task's namespace, FOLDER/TASK
  *	fl<task>0, MTU of the link ----------- eth0  ADDRESS/PREFIX
- *	  route ADDRESS/32                       default via the first link's gateway
- *	fl<task>1 ---------------------------- eth1  its subnets by its gateway
+ *	  route NODE_ADDRESS/32                  default via the first link's gateway
+ *	fl<task>1 ---------------------------- eth1  its subnets (task_routes.h)
  *
  * The namespace is a file (a mount of it), so it outlives the agent; its interfaces go with it.
  * Everything that a task sends goes to its node, which knows where it has to go: the gateway is a
  * fixed neighbour that is never asked for by ARP, and the subnet lies behind it, because no wire
- * joins its tasks. All functions block; any thread may call them.
+ * joins its tasks.
+ *
+ * A cluster network's subnet may be the site's too, or another network's. So the node's routes,
+ * conntrack and firewall know such a link by a node-local address, and the link translates
+ * (dataplane/task_links.h). All functions block; any thread may call them.
  */
 #include <net/if.h>
 #include <netinet/in.h>
@@ -32,6 +36,7 @@ struct network_subnet {
 
 struct network_link {
 	struct in_addr address, gateway;
+	struct in_addr node_address; /* 0: the node's routes have the address itself */
 	unsigned int prefix;
 	uint32_t vni; /* of an overlay network; 0: it leads to published ports, or is this node's own */
 	char name[NETWORK_NAME_SIZE]; /* of that network */
@@ -47,7 +52,19 @@ struct network_plan {
 	const char *task_id;
 	struct network_link links[NETWORK_LINKS_MAX];
 	unsigned int link_count;
+	bool publishes;               /* clients reach it by its first link */
+	uint16_t udp_first, udp_last; /* the range of its published UDP target ports; 0: none */
 };
+
+static inline uint32_t network_mask(unsigned int prefix)
+{
+	return prefix ? htonl(~0U << (32 - prefix)) : 0;
+}
+
+/* A node_address for a link that is yet to be made. */
+struct in_addr network_choose_node_address(void);
+/* That of a link which exists; 0: it does not. *translated: false for a link of an older release. */
+struct in_addr network_node_address(const char *task_id, unsigned int link, bool *translated);
 
 /* The node's side of a task's link: "fl", the beginning of its ID, the link's number. */
 void network_interface(const char *task_id, unsigned int link, char name[IF_NAMESIZE]);
@@ -59,6 +76,9 @@ static inline bool network_is_interface(const char *name)
 
 /* On an error nothing stays. With no links there is a loopback interface alone. */
 int network_make(const char *folder, const struct network_plan *plan, struct error *error);
+/* Makes the links of an older release translate, and takes their addresses out of the node's routes. This breaks the
+ * task's connections that pass the node's own stack. May be repeated. 0 or a negative errno. */
+int network_translate(const char *folder, const struct network_plan *plan);
 /* Whether the kernel still sends what processes said over TCP that have closed it, or ended, to
  * peers that take it. */
 bool network_is_sending(const char *folder, const char *task_id);

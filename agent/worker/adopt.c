@@ -105,8 +105,10 @@ static void adopt(struct task *task)
 	struct error error;
 
 	task->belongings = is_there(worker->namespaces, id) || is_there(worker->files, id);
-	if (task->belongings)
+	if (task->belongings) {
+		task_adopt_links(task);
 		task_allow(task);
+	}
 	if (task->status.state > FL__TASK_STATE__RUNNING ||
 	    task->status.state < FL__TASK_STATE__READY)
 		return;
@@ -219,5 +221,6 @@ int worker_adopt(struct worker *worker, struct error *error)
 	}
 	if (has_links)
 		outside_want(&worker->outside, true);
+	older_links_open(worker);
 	return 0;
 }

@@ -8,6 +8,7 @@
 #include "agent/mesh/apply.h"
 #include "agent/network/firewall.h"
 #include "agent/network/network.h"
+#include "agent/network/source_ports.h"
 #include "agent/worker/message_files.h"
 #include "agent/worker/options/options.h"
 #include "agent/worker/standalone.h"
@@ -55,6 +56,8 @@ struct task {
 	struct preparation *preparation;
 	uv_work_t work;               /* of one of the things that it is busy with */
 	struct firewall_sets allowed; /* by the node's firewall, while it has a network */
+	struct in_addr node_addresses[NETWORK_LINKS_MAX]; /* of its links (network.h) */
+	bool untranslated; /* an older release made its links: older_links.c */
 	uv_timer_t timer;
 	unsigned int busy;    /* what is under way */
 	uint64_t ticket;      /* worker_events.await_mesh's; 0: it waits for no node's data plane */
@@ -83,6 +86,8 @@ struct outside {
 	bool stands; /* the rules for tasks are there */
 	bool guards; /* the node is no router */
 	bool nodes_changed; /* since the rules' sets were filled */
+	uint64_t ports[SOURCE_PORTS_WORDS]; /* that are published */
+	unsigned int ports_version, ports_planned, ports_standing; /* of those; in the plan; in the masquerade's rule */
 	int fds[2];  /* say that firewall rules have changed, and forwarding; -1: nobody does */
 	uv_poll_t polls[2];
 	uv_timer_t timer;
@@ -90,6 +95,12 @@ struct outside {
 	struct command command;
 	struct firewall_plan plan;
 	char problem[256]; /* that was said last; "": all is well */
+};
+
+/* older_links.c */
+struct older_links {
+	uv_timer_t timer;
+	bool open;
 };
 
 struct worker {
@@ -114,6 +125,7 @@ struct worker {
 	struct worker_logs *logs;
 	struct log_turns log_turns;
 	struct outside outside;
+	struct older_links older_links;
 	bool in_cluster, told_of_names;
 	uint32_t resolver_reported; /* names.c */
 	bool lacks_uplink;   /* no interface had the node's address when it was looked for */
@@ -162,6 +174,7 @@ void task_finish(struct task *task);
 /* prepare.c */
 /* Its links; the number of that on the ingress network, -1: it has none. */
 int task_plan(const struct task *task, struct network_plan *plan);
+bool task_is_local(const struct task *task); /* it is on LOCAL_NETWORK, and so on no other */
 void task_prepare(struct task *task);
 void task_renew(
     struct task *task); /* its container is to run again, by a network like the one that it had */
@@ -202,6 +215,8 @@ void outside_want(struct outside *outside, bool wanted);
 void outside_in_cluster(struct outside *outside, bool in_cluster);
 /* Others have joined or left, by the leader's mesh. */
 void outside_follow_nodes(struct outside *outside);
+/* Ports may have been published or withdrawn. */
+void outside_follow_ports(struct outside *outside);
 /* No task may start yet: task_part_done comes for those whose preparation says that it waits. */
 bool outside_is_awaited(const struct outside *outside);
 /* For a task with no address of the cluster's: one that is this node's alone. */
@@ -230,6 +245,11 @@ void worker_logs_task_starts(struct worker *worker, const struct task *task);
 
 /* assign.c: says what is not as its user thinks. */
 void worker_warn_of_network(const struct worker *worker, const Fl__Network *network);
+
+/* older_links.c */
+void task_adopt_links(struct task *task); /* sets node_addresses, or untranslated */
+void older_links_open(struct worker *worker); /* after all tasks are adopted */
+void older_links_close(struct worker *worker);
 
 /* adopt.c */
 int worker_adopt(struct worker *worker, struct error *error);

@@ -12,6 +12,7 @@
 
 #include "agent/network/firewall.h"
 #include "agent/network/forwarding.h"
+#include "agent/network/site.h"
 #include "agent/worker/internal.h"
 #include "control/base/cleanup.h"
 
@@ -75,6 +76,8 @@ static void nft_has_ended(struct command *command)
 			   command->output);
 	else { /* is that all of it, and still what is wanted? */
 		outside->stands |= outside->plan.makes_rules;
+		if (outside->plan.makes_ports)
+			outside->ports_standing = outside->ports_planned;
 		uv_timer_start(&outside->timer, look, 0, 0);
 	}
 }
@@ -128,23 +131,48 @@ static void add_tunnels(const struct worker *worker, struct firewall_sets *sets)
 				     (uint16_t)mesh->vxlan_port);
 }
 
+/* Whether the published ports are others than when it was last asked. */
+static bool note_ports(struct outside *outside)
+{
+	uint64_t ports[SOURCE_PORTS_WORDS] = {0};
+
+	mesh_apply_mark_ports(outside->worker->mesh, ports);
+	for (const struct task *task = outside->worker->first; task; task = task->next)
+		for (unsigned int i = 0; i < task->status.port_count; i++) {
+			const uint16_t port = (uint16_t)task->status.ports[i].published_port;
+
+			ports[port / 64] |= 1ULL << port % 64;
+		}
+	if (!memcmp(ports, outside->ports, sizeof(ports)))
+		return false;
+	memcpy(outside->ports, ports, sizeof(ports));
+	outside->ports_version++;
+	return true;
+}
+
 static int plan(struct outside *outside)
 {
 	const struct worker *worker = outside->worker;
 	struct firewall_sets sets = {0};
-	const struct firewall_want want = {.tasks = outside->wanted,
-					   .sets = &sets,
-					   .known = outside->stands,
-					   .guard = outside->guards,
-					   .in_cluster = worker->in_cluster,
-					   .renews = outside->nodes_changed,
-					   .uplink = worker->options.dataplane_options.uplink};
+	char source_ports[SOURCE_PORTS_RULE_MAX];
+	struct firewall_want want = {.tasks = outside->wanted,
+				     .sets = &sets,
+				     .known = outside->stands,
+				     .guard = outside->guards,
+				     .in_cluster = worker->in_cluster,
+				     .renews = outside->nodes_changed,
+				     .uplink = worker->options.dataplane_options.uplink};
 	int rc;
 
 	for (const struct task *task = worker->first; outside->wanted && task; task = task->next)
 		if (task->belongings)
 			firewall_sets_append(&sets, &task->allowed);
 	add_tunnels(worker, &sets);
+	note_ports(outside);
+	source_ports_rule(outside->ports, source_ports);
+	want.source_ports = source_ports;
+	want.renews_ports = outside->ports_version != outside->ports_standing;
+	outside->ports_planned = outside->ports_version;
 	rc = firewall_plan(&want, &outside->plan);
 	firewall_sets_free(&sets);
 	outside->nodes_changed &= rc || outside->plan.makes_sets;
@@ -292,6 +320,14 @@ void outside_follow_nodes(struct outside *outside)
 		uv_timer_start(&outside->timer, look, SETTLE_MS, 0);
 }
 
+void outside_follow_ports(struct outside *outside)
+{
+	if (!outside->wanted || !note_ports(outside))
+		return;
+	outside->retry = (struct retry){0};
+	uv_timer_start(&outside->timer, look, 0, 0);
+}
+
 /* -- addresses that are this node's to give -----------------------------------------------------
  */
 static bool is_taken(const struct worker *worker, const char *address)
@@ -313,8 +349,17 @@ static bool is_taken(const struct worker *worker, const char *address)
 	return false;
 }
 
-/* From the end, because a network of the cluster may have the same subnet (`--subnet
- * 172.17.0.0/16`): its tasks get the first addresses, and the node has one route for each. */
+static bool is_node(const struct worker *worker, struct in_addr address)
+{
+	const Fl__MeshUpdate *mesh = worker->in_cluster ? mesh_apply_current(worker->mesh) : NULL;
+
+	for (size_t i = 0; mesh && i < mesh->n_nodes; i++)
+		if (mesh->nodes[i]->vtep == address.s_addr)
+			return true;
+	return false;
+}
+
+/* The node gets a route to it. From the end, because the site or dockerd may use the same subnet from its beginning. */
 static int choose_address(const struct worker *worker, char text[INET_ADDRSTRLEN + 3])
 {
 	for (uint32_t number = LOCAL_LAST; number >= LOCAL_FIRST; number--) {
@@ -322,7 +367,7 @@ static int choose_address(const struct worker *worker, char text[INET_ADDRSTRLEN
 
 		inet_ntop(AF_INET, &address, text, INET_ADDRSTRLEN);
 		strcat(text, "/16");
-		if (!is_taken(worker, text))
+		if (!is_taken(worker, text) && !is_node(worker, address) && !site_needs_address(address))
 			return 0;
 	}
 	return -EADDRNOTAVAIL;

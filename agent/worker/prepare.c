@@ -33,6 +33,14 @@ static bool is_local(const Fl__NetworkAttachment *attachment)
 	return attachment->network_id && !strcmp(attachment->network_id, LOCAL_NETWORK);
 }
 
+bool task_is_local(const struct task *task)
+{
+	for (size_t i = 0; i < task->order->n_networks_attachments; i++)
+		if (is_local(task->order->networks_attachments[i]))
+			return true;
+	return false;
+}
+
 static const char *driver_of(const Fl__Network *network)
 {
 	const Fl__Driver *driver = network->driver_state;
@@ -143,6 +151,24 @@ static void name_link(const Fl__Network *network, struct network_link *link)
 	snprintf(link->name, sizeof(link->name), "%s", name ? name : "");
 }
 
+static void plan_ports(const Fl__Endpoint *endpoint, struct network_plan *plan)
+{
+	const size_t own = endpoint ? endpoint->n_ports : 0;
+
+	for (size_t i = 0; endpoint && i < own + endpoint->n_main_ports; i++) {
+		const Fl__PortConfig *port = i < own ? endpoint->ports[i] : endpoint->main_ports[i - own];
+		const uint16_t target = (uint16_t)port->target_port;
+
+		plan->publishes = true;
+		if (port->protocol != FL__PORT_CONFIG__PROTOCOL__UDP)
+			continue;
+		if (!plan->udp_first || target < plan->udp_first)
+			plan->udp_first = target;
+		if (target > plan->udp_last)
+			plan->udp_last = target;
+	}
+}
+
 int task_plan(const struct task *task, struct network_plan *plan)
 {
 	const struct worker *worker = task->worker;
@@ -156,6 +182,7 @@ int task_plan(const struct task *task, struct network_plan *plan)
 		if ((!network && !is_local(attachment)) || plan->link_count == NETWORK_LINKS_MAX ||
 		    !plan_link(network, attachment, &plan->links[plan->link_count]))
 			continue;
+		plan->links[plan->link_count].node_address = task->node_addresses[plan->link_count];
 		plan->links[plan->link_count].mtu = mtu_of(network, worker->mtu);
 		plan->links[plan->link_count].internal =
 		    network && network->spec && network->spec->internal;
@@ -165,6 +192,8 @@ int task_plan(const struct task *task, struct network_plan *plan)
 			name_link(network, &plan->links[plan->link_count]);
 		plan->link_count++;
 	}
+	plan->publishes = ingress >= 0;
+	plan_ports(task->order->endpoint, plan);
 	return ingress;
 }
 
@@ -208,6 +237,9 @@ static int plan_network(struct task *task, struct network_plan *plan)
 		rc = task_attach_here(task);
 		task_plan(task, plan);
 	}
+	for (unsigned int i = 0; !task_is_local(task) && i < plan->link_count; i++)
+		task->node_addresses[i] = plan->links[i].node_address = network_choose_node_address();
+	task->untranslated = false;
 	if (plan->link_count)
 		outside_want(&task->worker->outside, true);
 	return rc;

@@ -224,6 +224,8 @@ int task_publish(struct task *task, struct error *error)
 		rc = take_ports(task, error);
 	if (rc < 0)
 		return rc;
+	if (task->status.port_count)
+		outside_follow_ports(&task->worker->outside);
 	task->joins_ticket = 0;
 	task->announced = !task_has_names(&plan);
 	if (task_has_names(&plan)) {

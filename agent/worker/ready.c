@@ -9,7 +9,7 @@
  * It is reported to be healthy in between, upon which the leader makes it a backend (MeshUpdate's
  * takes_starting). One that never listens, or that the leader says nothing of, is taken as it is
  * after a while. One whose node has no data plane waits on, and says what for: nobody would reach
- * it.
+ * it. So does one whose published TCP ports listen at loopback alone.
  */
 #include <stdio.h>
 #include <string.h>
@@ -72,6 +72,30 @@ static bool listens(const struct task *task)
 		if (!listeners_has(found.listening, port->target_port))
 			return false;
 	}
+	return true;
+}
+
+/* Whether it listens on published ports, and on all of these only where no client gets to. It says so beside "starting". */
+static bool is_secluded(struct task *task, bool *news)
+{
+	const Fl__PortConfig *port;
+	struct listeners found;
+	char why[sizeof(task->status.error)] = "";
+
+	if (!read_listeners(task, &found))
+		return false;
+	for (size_t i = 0; (port = next_port(task, &i));) {
+		if (listeners_has(found.reached, port->target_port))
+			return false;
+		for (unsigned int k = 0; !*why && k < found.secluded_count; k++)
+			if (found.secluded[k].port == port->target_port)
+				snprintf(why, sizeof(why), "listens only at %s:%u, which its published port cannot reach: "
+					 "make it listen at 0.0.0.0", found.secluded[k].address, port->target_port);
+	}
+	if (!*why)
+		return false;
+	*news = strcmp(why, task->status.error) != 0;
+	strcpy(task->status.error, why);
 	return true;
 }
 
@@ -149,10 +173,14 @@ static bool advance(struct task *task)
 {
 	struct task_status *status = &task->status;
 	const bool was_healthy = status->healthy;
+	bool news = false;
 
 	if (!was_healthy) {
 		if (!is_fit(task))
 			return false;
+		if (is_secluded(task, &news))
+			return news;
+		status->error[0] = '\0';
 		status->healthy = true;
 		task->waits_since = uv_now(task->worker->options.loop);
 	}
@@ -172,7 +200,7 @@ static void look_again(struct task *task)
 	if (status->state == FL__TASK_STATE__RUNNING)
 		return;
 	/* Of its health check there will be an event. */
-	if (!status->healthy && container_view(task->container).record->health.test)
+	if (!status->healthy && !*status->error && container_view(task->container).record->health.test)
 		return;
 	uv_timer_start(&task->timer, look, *status->error ? LOOK_AGAIN_MS : LOOK_MS, 0);
 }

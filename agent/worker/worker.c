@@ -231,6 +231,7 @@ static void close_queue(struct worker *worker)
 		task_drop(worker->first);
 	loop_queue_close(&worker->queue);
 	outside_close(&worker->outside);
+	older_links_close(worker);
 	uv_timer_start(&worker->closing_timer, close_timer, 1, 0);
 }
 
@@ -304,6 +305,7 @@ int worker_set_mesh(struct worker *worker, const Fl__MeshUpdate *update)
 
 	if (update->complete || update->n_nodes || update->n_removed_nodes)
 		outside_follow_nodes(&worker->outside);
+	outside_follow_ports(&worker->outside);
 	return rc;
 }
 

@@ -111,7 +111,7 @@ static void end_all(void *context)
 void orphans_watch(struct orphans *orphans, const struct lb_task *task)
 {
 	for (uint32_t i = 0; i < orphans->count; i++)
-		if (orphans->task[i].ifindex == task->ifindex)
+		if (orphans->task[i].ifindex == task->ifindex && orphans->task[i].addr_be == lb_task_node_address(task))
 			return;
 	if (orphans->count == orphans->size) {
 		const uint32_t size = orphans->size ? orphans->size * 2 : 64;
@@ -122,7 +122,7 @@ void orphans_watch(struct orphans *orphans, const struct lb_task *task)
 		orphans->task = larger;
 		orphans->size = size;
 	}
-	orphans->task[orphans->count++] = (struct orphans_task){task->addr_be, task->ifindex};
+	orphans->task[orphans->count++] = (struct orphans_task){lb_task_node_address(task), task->ifindex};
 }
 
 /* Another task, of the first count, has the address by now, and connections of its own. */

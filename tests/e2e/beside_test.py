@@ -132,10 +132,12 @@ class FirewallTest(Node):
         address = self.host.output(["nsenter", "-t", self.pid, "-n", "ip", "-4", "-o", "address", "show", "eth0"])
         address = address.split()[3].split("/")[0]
         client = self.lab.client
-        client.run(["ip", "route", "add", address, "via", self.host.ip])
-        self.assertEqual(client.curl(f"http://{address}/", "--connect-timeout", "1", check=False), "")
+        local = self.host.output("ip route show root 247.0.0.0/8").split()[0]
+        for one in (address, local):
+            client.run(["ip", "route", "add", one, "via", self.host.ip])
+            self.assertEqual(client.curl(f"http://{one}/", "--connect-timeout", "1", check=False), "")
         self.assertIn("web", self.docker("service", "ls"))
-        self.assertTrue(self.host.curl(f"http://{address}/"), "the node itself may")
+        self.assertTrue(self.host.curl(f"http://{local}/"), "the node itself may")
 
 
 class LeaveTest(Node):

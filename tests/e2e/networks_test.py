@@ -64,6 +64,11 @@ class Networks(Swarm):
                 return attachment["Addresses"][0].split("/")[0]
         raise KeyError(f"{service} is not on {network}")
 
+    @classmethod
+    def node_address(cls, service):
+        """Of its first link."""
+        return cls.host.output(f"ip route show dev fl{cls.task(service)['ID'][:12]}0").split()[0]
+
     @staticmethod
     def answer(machine, to, **where):
         """What a web server says; "" if it cannot be reached."""
@@ -114,8 +119,8 @@ class NetworksTest(Networks):
         self.check(("safe",), self.address("both", "app"), False)
 
     def test_only_ports_that_are_published(self):
-        """By the task's address on the mesh's network, which is where its node leads connections to it."""
-        address = self.address("web", "ingress")
+        """By the task's node-local address, which is where its node leads connections to it."""
+        address = self.node_address("web")
         server = self.host.popen(SERVER.format(name="web", port=PORT), stdout=-3, stderr=-3, **self.inside("web"))
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
@@ -138,10 +143,10 @@ class NetworksTest(Networks):
 
     def test_neighbour_with_a_route(self):
         for service, network in (("shop", "app"), ("safe", "vault"), ("web", "ingress")):
-            address = self.address(service, network)
-            self.client.run(["ip", "route", "replace", address, "via", self.host.ip])
-            self.assertFalse(self.answer(self.client, address), service)
-            self.assertTrue(self.answer(self.host, address), "the node itself may")
+            for address in (self.address(service, network), self.node_address(service)):
+                self.client.run(["ip", "route", "replace", address, "via", self.host.ip])
+                self.assertFalse(self.answer(self.client, address), service)
+            self.assertTrue(self.answer(self.host, self.node_address(service)), "the node itself may")
 
     def echoes(self, service):
         """How many pings have come to its task."""
@@ -207,8 +212,8 @@ class NetworksTest(Networks):
         self.host.engine.start()
         wait_for(stands, 30, "a daemon that adopts tasks makes them")
         self.serve("guest", "--network", "app")
-        guest = self.address("guest", "app")
-        self.assertTrue(self.ask("till", guest))
+        wait_for(lambda: self.ask("till", self.address("guest", "app")), 30, "the new daemon's data plane has it")
+        guest = self.node_address("guest")
         self.assertIn(guest, self.host.output("nft list table ip fairlead"))
         self.docker("service", "rm", "guest")
         wait_for(lambda: guest not in self.host.output("nft list table ip fairlead"), 30, "none is left of a task")

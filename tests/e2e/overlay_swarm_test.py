@@ -104,7 +104,7 @@ class ReachTest(Overlay):
             self.assertEqual(self.ask("stranger", name), "", name)
 
     def test_subnet_of_tasks_without_network(self):
-        """These have addresses of 172.17.0.0/16, too; each task on the node is reached by its own."""
+        """These have addresses of 172.17.0.0/16, too; the node reaches them there, and an overlay network's task is not in its way."""
         self.docker("network", "create", "-d", "overlay", "--subnet", "172.17.0.0/16", "same")
         for name, words in (("alone", ()), ("same", ("--network", "same", "--endpoint-mode", "dnsrr"))):
             self.docker("service", "create", "-d", "--name", name, "--hostname", name, *words,
@@ -116,9 +116,9 @@ class ReachTest(Overlay):
             said = self.manager.run("ip -4 -o address show dev eth0", net=f"/run/fairlead/netns/{task['ID']}").stdout
             addresses[name] = said.split()[3].split("/")[0]
             self.assertTrue(addresses[name].startswith("172.17."), said)
-        for name, address in addresses.items():
-            said = self.manager.run(["curl", "-s", "-m10", "--retry", "5", "--retry-connrefused", f"http://{address}/"])
-            self.assertEqual(said.stdout.partition(" ")[0], name)
+        said = self.manager.run(["curl", "-s", "-m10", "--retry", "5", "--retry-connrefused", f"http://{addresses['alone']}/"])
+        self.assertEqual(said.stdout.partition(" ")[0], "alone")
+        self.assertEqual(self.manager.output(f"ip route show {addresses['same']}"), "")
 
     def test_names_shown(self):
         """`fairlead names` lists what the name server answers."""

@@ -495,7 +495,8 @@ class Tasks(unittest.TestCase):
         server = self.worker.order(args=["httpd", "-f", "-h", "/www"])
         server["endpoint"] = {"ports": [{"target_port": 80, "published_port": 8000}]}
         self.worker.assign(server)
-        address = server["networks_attachments"][0]["addresses"][0].split("/")[0]
+        self.worker.reaches(server, "STARTING")
+        address = self.host.output(f"ip route show dev fl{server['id'][:12]}0").split()[0]  # node-local
         wait_for(lambda: self.host.run(["curl", "-s", f"http://{address}/"], check=False).stdout == "hello\n",
                  10, "the node reaches its task")
         text = self.output(f"wget -q -O - http://{address}/; cat /sys/class/net/eth0/mtu /sys/class/net/eth0/address;"

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "agent/network/source_ports.h"
 #include "tests/unit/alone.h"
 
 #define LIST "nft list table ip fairlead"
@@ -166,6 +167,39 @@ static void tunnels_of_a_cluster(void **state)
 	assert_hides(LIST, "chain tunnels");
 }
 
+static void assert_masquerades(const uint64_t *published, const char *words)
+{
+	char rule[SOURCE_PORTS_RULE_MAX];
+
+	source_ports_rule(published, rule);
+	step(&(struct firewall_want){.tasks = true, .known = true, .source_ports = rule, .renews_ports = true});
+	assert_shows("nft list chain ip fairlead translate", words);
+	assert_shows("nft list chain ip fairlead translate | grep -c masquerade", "2");
+}
+
+static void publish(uint64_t *published, unsigned int first, unsigned int last, unsigned int step)
+{
+	for (unsigned int port = first; port <= last; port += step)
+		published[port / 64] |= 1ULL << port % 64;
+}
+
+static void masquerade_avoids_published_ports(void **state)
+{
+	uint64_t published[SOURCE_PORTS_WORDS] = {0};
+
+	(void)state;
+	stand((struct firewall_want){.tasks = true});
+	assert_masquerades(published, "32768-65535 masquerade to :32768-65535");
+	publish(published, 53, 53, 1);
+	publish(published, 8000, 8002, 1);
+	publish(published, 50000, 51000, 1);
+	assert_masquerades(published, "{ 53, 8000-8002, 32768-65535 } masquerade to :32768-49999");
+	publish(published, 32000, 65535, 1000); /* no room among the ephemeral ones */
+	assert_masquerades(published, "32000, 32768-65535 } masquerade to :8003-31999");
+	publish(published, 10000, 20000, 2); /* more than the list has room for */
+	assert_masquerades(published, "-65535 } masquerade to :20001-31999");
+}
+
 /* -- changes ---------------------------------------------------------------------------------------- */
 static void others_change_rules(void **state)
 {
@@ -202,7 +236,7 @@ int main(void)
 	    CASE(sets_come_before_rules), CASE(rules_that_are_gone),
 	    CASE(chains_of_others),       CASE(strangers),
 	    CASE(tunnels_of_a_cluster),   CASE(others_change_rules),
-	    CASE(a_kernel_without_it),
+	    CASE(a_kernel_without_it),    CASE(masquerade_avoids_published_ports),
 	};
 
 	alone_enter();

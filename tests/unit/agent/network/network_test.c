@@ -76,14 +76,16 @@ static void links_addresses_and_routes(void **state)
 	assert_shows("ip neighbour show dev flt11", "10.0.1.3 lladdr 02:42:0a:00:01:03 PERMANENT");
 	assert_shows("cat /proc/sys/net/ipv4/conf/flt10/forwarding", "1");
 	assert_shows("cat /proc/sys/net/ipv6/conf/flt10/disable_ipv6", "1");
-	assert_shows(IN_TASK "ip address show eth0", "inet 10.0.0.5/24");
+	assert_shows(IN_TASK "ip address show eth0", "inet 10.0.0.5/24 brd 10.0.0.255 scope global eth0");
 	assert_shows(IN_TASK "ip address show eth0", "link/ether 02:42:0a:00:00:05");
 	assert_shows(IN_TASK "ip address show eth0", "mtu 1400");
 	assert_shows(IN_TASK "ip route", "default via 10.0.0.1 dev eth0");
 	/* By the gateway, because no wire joins a network's tasks. */
-	assert_shows(IN_TASK "ip route", "10.0.1.0/24 via 10.0.1.1 dev eth1");
-	assert_shows(IN_TASK "ip route", "10.0.2.0/25 via 10.0.1.1 dev eth1");
-	assert_hides(IN_TASK "ip route", "10.0.0.0/24");
+	assert_shows(IN_TASK "ip route get 10.0.1.9", "via 10.0.1.1 dev eth1");
+	assert_shows(IN_TASK "ip route get 10.0.2.9", "via 10.0.1.1 dev eth1");
+	assert_shows(IN_TASK "ip route", "10.0.1.0/24 dev eth1 proto kernel scope link src 10.0.1.3");
+	assert_shows(IN_TASK "ip route", "10.0.2.0/25 dev eth1");
+	assert_shows(IN_TASK "ip route | grep -c via", "1");
 	assert_shows(IN_TASK "ip neighbour",
 		     "10.0.0.1 dev eth0 lladdr 02:c2:0a:00:00:05 PERMANENT");
 	assert_shows(IN_TASK "cat /proc/sys/net/ipv4/tcp_timestamps", "1");
@@ -197,6 +199,53 @@ static void until_its_clients_have_all(void **state)
 	close(listener);
 }
 
+static void assert_translates(void)
+{
+	struct sockaddr_in address, peer;
+	socklen_t size = sizeof(peer);
+	const int listener = node_listener(&address), server = connect_from_task(&address);
+	const int client = accept(listener, (struct sockaddr *)&peer, &size);
+	bool translated;
+
+	assert_int_equal(peer.sin_addr.s_addr, plan.links[0].node_address.s_addr);
+	assert_int_equal(network_node_address("t1", 1, &translated).s_addr, plan.links[1].node_address.s_addr);
+	assert_true(translated);
+	assert_hides("ip route", "10.0.");
+	assert_shows(IN_TASK "ip route get 10.0.1.9 from 10.0.0.5", "dev eth0");
+	assert_shows(IN_TASK "ip route get 10.0.1.9", "dev eth1");
+	assert_int_equal(setsockopt(server, SOL_SOCKET, SO_LINGER, &(struct linger){1, 0}, sizeof(struct linger)), 0);
+	close(server);
+	close(client);
+	close(listener);
+}
+
+static void node_local_addresses(void **state)
+{
+	(void)state;
+	plan.publishes = true;
+	for (unsigned int i = 0; i < plan.link_count; i++)
+		plan.links[i].node_address = network_choose_node_address();
+	make();
+	assert_translates();
+}
+
+static void links_of_an_older_release(void **state)
+{
+	bool translated;
+
+	(void)state;
+	plan.publishes = true;
+	make();
+	for (unsigned int i = 0; i < plan.link_count; i++) {
+		plan.links[i].node_address = network_node_address("t1", i, &translated);
+		assert_false(translated);
+	}
+	for (int again = 0; again < 2; again++) {
+		assert_int_equal(network_translate(FOLDER, &plan), 0);
+		assert_translates();
+	}
+}
+
 /* -- names and uplinks ------------------------------------------------------------------------------ */
 static void names_of_interfaces(void **state)
 {
@@ -239,6 +288,8 @@ int main(void)
 	    CASE(an_interface_that_is_there),
 	    CASE(nothing_stays_of_a_failure),
 	    CASE(until_its_clients_have_all),
+	    CASE(node_local_addresses),
+	    CASE(links_of_an_older_release),
 	    cmocka_unit_test(names_of_interfaces),
 	    cmocka_unit_test(what_an_uplink_leaves),
 	};

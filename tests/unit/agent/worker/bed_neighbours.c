@@ -101,6 +101,12 @@ const char *__wrap_mesh_apply_problem(const struct mesh_apply *mesh)
 	return bed.problem;
 }
 
+void __wrap_mesh_apply_mark_ports(const struct mesh_apply *mesh, uint64_t *ports);
+void __wrap_mesh_apply_mark_ports(const struct mesh_apply *mesh, uint64_t *ports)
+{
+	(void)mesh, (void)ports;
+}
+
 int __wrap_mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan);
 int __wrap_mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan)
 {

@@ -61,6 +61,31 @@ static void running_once_it_listens(void **state)
 	listener = -1;
 }
 
+static void one_that_listens_at_loopback(void **state)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	socklen_t size = sizeof(address);
+
+	(void)state;
+	listener = socket(AF_INET, SOCK_STREAM, 0);
+	assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+	assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+	assert_int_equal(listen(listener, 1), 0);
+	bed_port(ntohs(address.sin_port), 8000, BED_INGRESS, BED_TCP);
+	start();
+	bed_pass(20000);
+	bed_asked("");
+	assert_non_null(strstr(bed.worker.first->status.error, "listens only at 127.0.0.1:"));
+	close(listener);
+	address.sin_addr.s_addr = INADDR_ANY;
+	listener = socket(AF_INET, SOCK_STREAM, 0);
+	assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+	assert_int_equal(listen(listener, 1), 0);
+	bed_pass(200);
+	bed_asked("t1 is RUNNING");
+	assert_string_equal(bed.worker.first->status.error, "");
+}
+
 static void one_that_never_listens(void **state)
 {
 	(void)state;
@@ -254,6 +279,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(running_once_it_listens),
 	    CASE(one_that_never_listens),
+	    CASE(one_that_listens_at_loopback),
 	    CASE(each_port_counts),
 	    CASE(its_health_check_says_so),
 	    CASE(users_reach_it_first),
