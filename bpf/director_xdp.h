@@ -82,7 +82,7 @@ __noinline int fl_direct_fast(struct xdp_md *ctx)
 	uint64_t hop;
 	int action;
 
-	if (!config || !director || (config->flags & LB_CONFIG_IPSEC) || config->sample_mask)
+	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->sample_mask)
 		return LB_DIRECT_UNDECIDED;
 	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server);

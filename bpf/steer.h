@@ -37,6 +37,8 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 	udp = ip[9] == LB_PROTO_UDP;
 	if (!udp && ip[9] != LB_PROTO_TCP)
 		return false;
+	if (config->flags & LB_CONFIG_OUTGOING && fl_answers_outgoing(ctx))
+		return false;
 	directed = fl_directs ? fl_steer_director(ctx) : FL_STEER_SKIP;
 	if (directed != FL_STEER_SKIP)
 		return directed == FL_STEER_FORWARDER;

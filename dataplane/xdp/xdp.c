@@ -70,6 +70,7 @@ static void xdp_close(struct dataplane *dp)
 		return;
 	programs_cancel_self_test(dp);
 	announcer_close(dp->announcer);
+	outgoing_close(&dp->outgoing);
 	tables_close(dp->tables);
 	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
@@ -250,7 +251,7 @@ static bool xdp_work(struct dataplane *dp)
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
 	follow_connections(dp);
 	announcer_work(dp->announcer, addresses, liveness_is_alone(&dp->liveness));
-	if (servers_work(dp, heard) || programs_follow_self_test(dp))
+	if (servers_work(dp, heard) || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);
 	if (!uplink_follow(dp->uplink_name, &now) &&

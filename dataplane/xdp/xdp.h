@@ -22,6 +22,7 @@
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/namespaces.h"
 #include "dataplane/xdp/networks.h"
+#include "dataplane/xdp/outgoing.h"
 #include "dataplane/xdp/seen.h"
 #include "dataplane/xdp/servers.h"
 #include "dataplane/xdp/sockets.h"
@@ -91,6 +92,7 @@ struct dataplane {
 	unsigned int hz;
 	uint64_t reserved[RESERVE_WORDS]; /* local ports that are published */
 	struct error unreserved;          /* why they are not reserved; code 0: they are */
+	struct outgoing outgoing;
 	struct orphans orphans;
 	struct namespaces namespaces;
 	struct networks networks;

@@ -592,6 +592,19 @@ void orphans_work(struct orphans *orphans)
 	(void)orphans;
 	note("orphans looked for");
 }
+void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *mesh, const uint64_t published[RESERVE_WORDS])
+{
+	(void)outgoing, (void)map, (void)mesh, (void)published;
+}
+bool outgoing_work(struct outgoing *outgoing)
+{
+	(void)outgoing;
+	return false;
+}
+void outgoing_close(struct outgoing *outgoing)
+{
+	(void)outgoing;
+}
 void orphans_free(struct orphans *orphans)
 {
 	(void)orphans;
