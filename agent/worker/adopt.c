@@ -38,8 +38,12 @@ static int read_orders(struct worker *worker)
 			continue;
 		}
 		rc = task_add(worker, order, &task);
-		if (!rc && order->status)
-			task_status_read(order->status, &task->status);
+		if (rc || !order->status)
+			continue;
+		task_status_read(order->status, &task->status);
+		/* task_drain has recorded that its health check failed. */
+		task->unhealthy = order->status->state == FL__TASK_STATE__RUNNING &&
+				  order->status->has_healthy && !order->status->healthy;
 	}
 	kept.count = 0;
 	worker->orders = steal_ptr(&kept.folder);
@@ -134,7 +138,7 @@ static void adopt(struct task *task)
 		worker_say(task->worker, "task %s: %s", id, error.message);
 	/* It may have closed its listener already. The first apply, which comes before the task's
 	 * first step, must not hand it new connections again. */
-	if (task->published && task->desired > FL__TASK_STATE__COMPLETE)
+	if (task->published && (task->desired > FL__TASK_STATE__COMPLETE || task->unhealthy))
 		task_drain(task);
 }
 

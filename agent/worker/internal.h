@@ -62,6 +62,8 @@ struct task {
 	unsigned int busy;    /* what is under way */
 	uint64_t ticket;      /* worker_events.await_mesh's; 0: it waits for no node's data plane */
 	uint64_t drain_by;    /* by the loop's clock */
+	uint64_t unlisted_at; /* the same: since then no node lists it in tasks.NAME; 0: not yet */
+	uint64_t stop_delay_ms; /* from then to its stop signal, by the last complete mesh */
 	uint64_t waits_since; /* by the loop's clock: to be fit, then to be reachable */
 	uint64_t joins_since; /* the same: to reach others on overlay networks; 0: it is on none */
 	uint64_t joins_ticket; /* as `ticket`: until the others know where to answer it */

@@ -23,6 +23,7 @@
 #include "control/mesh/state.h"
 #include "control/orchestrator/task.h"
 #include "control/store/balancing.h"
+#include "control/store/stop_delay.h"
 
 enum { SHORT_ID_LENGTH = 12, NAMES_MAX = 3 };
 
@@ -349,12 +350,15 @@ static int tell_draft(struct mesh_overlay *overlay, const struct draft *draft, u
 {
 	Fl__OverlayService service = FL__OVERLAY_SERVICE__INIT;
 	const struct balancing options = service_balancing(draft->service ? draft->service->spec : NULL);
+	const int32_t stop_delay_ms = stop_delay_of(draft->service ? draft->service->spec : NULL);
 	char balancing[BALANCING_LINE_SIZE];
 	struct mesh_telling telling;
 	int rc, changed;
 
 	balancing_format_line(&options, balancing);
 	service.balancing = *balancing ? balancing : NULL;
+	service.has_stop_delay_ms = stop_delay_ms >= 0;
+	service.stop_delay_ms = stop_delay_ms >= 0 ? (uint32_t)stop_delay_ms : 0;
 	service.id = overlay->item.id;
 	service.name = draft->service && draft->service->spec ? draft->service->spec->name : NULL;
 	service.networks = calloc(draft->network_count, sizeof(*service.networks));

@@ -3,6 +3,7 @@
 
 #include "control/base/nanoseconds.h"
 #include "control/orchestrator/task.h"
+#include "control/store/stop_delay.h"
 
 enum {
 	DELAY_DEFAULT_S = 5,
@@ -225,6 +226,14 @@ static int64_t grace_period_of(const Fl__Task *task)
 						   : GRACE_PERIOD_DEFAULT_S * NS_PER_S;
 }
 
+/* The default is a small part of RESTART_STOP_TIMEOUT. */
+static int64_t labelled_stop_delay(const Fl__Service *service)
+{
+	const int32_t delay_ms = stop_delay_of(service ? service->spec : NULL);
+
+	return delay_ms > 0 ? delay_ms * NS_PER_MS : 0;
+}
+
 /* Until when one that was created then has to wait for others to stop: now or earlier, not at all.
  */
 static int64_t blocked_until(const struct roster *roster, const struct instance *instance,
@@ -241,7 +250,8 @@ static int64_t blocked_until(const struct roster *roster, const struct instance 
 			continue;
 		/* A successor that waited for an address is older than the order to stop. */
 		at = task_desired(entry->task) == entry->desired ? entry->task->updated_at : roster->now;
-		at = (at > created_at ? at : created_at) + RESTART_STOP_TIMEOUT + grace_period_of(entry->task);
+		at = (at > created_at ? at : created_at) + RESTART_STOP_TIMEOUT + grace_period_of(entry->task) +
+		     labelled_stop_delay(roster->service);
 		if (at > until)
 			until = at;
 	}

@@ -135,7 +135,7 @@ if cmocka_dep.found()
   worker_bed = static_library('worker_bed', 'worker/bed.c', 'worker/bed_containers.c', 'worker/bed_loop.c',
     'worker/bed_neighbours.c', dependencies: [worker_dep, unit_deps])
   foreach name : ['adopt', 'allow', 'assign', 'end', 'events', 'fetch', 'finish', 'logs', 'names', 'outside', 'standalone', 'prepare',
-      'publish', 'ready', 'steps', 'task_files']
+      'publish', 'ready', 'steps', 'stop_delay', 'task_files']
     test('worker_' + name, executable('test_worker_' + name, 'worker' / name + '_test.c', link_whole: worker_bed,
       dependencies: [worker_dep, unit_deps], link_args: worker_bed_wraps))
   endforeach

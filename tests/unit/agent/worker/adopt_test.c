@@ -38,6 +38,7 @@ static void leave(const char *id, Fl__TaskState status, bool prepared)
 	struct task *task = bed_task(id);
 
 	task->status.state = status;
+	task->status.healthy = status == FL__TASK_STATE__RUNNING;
 	task->status.message = "started";
 	assert_int_equal(task_keep(task), 0);
 	task_drop(task);
@@ -89,6 +90,26 @@ static void what_runs_goes_on(void **state)
 	bed_run();
 	bed_asked("t1 is RUNNING"); /* whoever leads now */
 	assert_string_equal(worker_task_of(&bed.worker, container), "t1");
+}
+
+static void unhealthy_task_goes_on_draining(void **state)
+{
+	struct task *task;
+
+	(void)state;
+	contain("t1", CONTAINER_RUNNING);
+	bed_network("back", "overlay", 4097, "10.0.1.0/24", "10.0.1.1");
+	bed_attach("back", "10.0.1.3/24");
+	task = bed_task("t1");
+	task_status_set(&task->status, FL__TASK_STATE__RUNNING, 0);
+	task->unhealthy = true;
+	task_drain(task);
+	task_drop(task);
+	make_folder(bed.worker.namespaces, "t1");
+	bed_forget();
+	adopt();
+	assert_true(bed_has("drain t1"));
+	assert_false(adopted("t1")->healthy);
 }
 
 static void what_has_ended_meanwhile(void **state)
@@ -293,6 +314,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, bed_close)
 	const struct CMUnitTest tests[] = {
 	    CASE(what_runs_goes_on),
+	    CASE(unhealthy_task_goes_on_draining),
 	    CASE(what_has_ended_meanwhile),
 	    CASE(a_stopping_task_keeps_draining),
 	    CASE(the_data_plane_hears_of_tasks_that_just_ended),
