@@ -119,6 +119,8 @@ bool service_spec_warns(const struct store_view *view, const Fl__ServiceSpec *sp
 {
 	const struct balancing options = service_balancing(spec);
 
+	if (service_spec_has_dead_port(spec, warning))
+		return true;
 	return *options.canary_of && !service_named(view, options.canary_of) &&
 	       error_set(warning, -ENOENT, "service %s does not exist; its canary %s gets no connections until it does",
 			 options.canary_of, spec->name);

@@ -33,6 +33,8 @@ bool service_spec_warns(const struct store_view *view, const Fl__ServiceSpec *sp
 /* Whether nodes can do all of it. Targets of mounts must be there. */
 int service_spec_check_support(const Fl__ContainerSpec *container, struct error *error);
 
+/* True: its tasks run, but no client reaches one of its ports. Part of service_spec_warns. */
+bool service_spec_has_dead_port(const Fl__ServiceSpec *spec, struct error *warning);
 /* Whether the spec fits the host network, if it is on that; part of service_spec_check_in_cluster. */
 int service_spec_check_host_network(const struct store_view *view, const Fl__ServiceSpec *spec,
 				    struct error *error);

@@ -57,6 +57,19 @@ int service_spec_check_support(const Fl__ContainerSpec *container, struct error 
 	return rc;
 }
 
+bool service_spec_has_dead_port(const Fl__ServiceSpec *spec, struct error *warning)
+{
+	const Fl__EndpointSpec *endpoint = spec->endpoint_spec;
+
+	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++)
+		if (endpoint->ports[i]->protocol == FL__PORT_CONFIG__PROTOCOL__SCTP)
+			return error_set(warning, -EOPNOTSUPP,
+					 "port %u/sctp is not published, because nodes forward only "
+					 "TCP and UDP: use --network host",
+					 endpoint->ports[i]->target_port);
+	return false;
+}
+
 /* The target is still as its user names it. */
 static bool is_host_network(const struct store_view *view, const char *target)
 {

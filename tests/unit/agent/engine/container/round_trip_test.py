@@ -14,7 +14,7 @@ import tarfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
-from box import FOLDER, BoxTest, Node, eventually, frames, main, run  # noqa: E402
+from box import FOLDER, BoxTest, Node, eventually, frames, image, main, run  # noqa: E402
 
 SECRET = {"SecretName": "key", "File": {"Name": "key", "UID": "1", "GID": "2", "Mode": 0o400}}
 
@@ -173,6 +173,16 @@ class RoundTripTest(unittest.TestCase):
                 self.node.post(target.rpartition("/")[0] + "/create", {**whole, "DriverOpts": whole["Options"]}, 201)
                 self.assertEqual(shown(target), before)
 
+    def test_image_with_an_empty_layer(self):
+        layers = [image.layer(image.busybox_entries()), b""]
+        image.save(FOLDER / "hollow.tar", [(["hollow:1"], image.config(layers), layers)])
+        self.node.post("/images/load", (FOLDER / "hollow.tar").read_bytes())
+        saved = self.node.get("/images/hollow:1/get")
+        self.assertEqual(self.node.ask("DELETE", "/images/hollow:1")[0], 200)
+        self.node.post("/images/load", saved)
+        self.once("hollow", "echo", "runs", Image="hollow:1")
+        self.assertEqual(self.output("hollow"), "runs\n")
+
     # -- what no node can run ----------------------------------------------------------------------
     def test_service_that_cannot_run(self):
         self.node.post("/services/create", service("good"))
@@ -183,6 +193,11 @@ class RoundTripTest(unittest.TestCase):
                 self.addCleanup(self.node.ask, "DELETE", "/services/bad")
                 self.assertIn(words, self.refusal("/services/create", service("bad", *parts)))
                 self.assertIn(words, self.refusal("/services/good/update?version=1", service("good", *parts)))
+
+    def test_port_that_no_node_forwards(self):
+        self.addCleanup(self.node.ask, "DELETE", "/services/sctp")
+        answer = self.node.post("/services/create", service("sctp", rest=ports(1, Protocol="sctp")))
+        self.assertIn("port 1/sctp is not published", answer["Warnings"][0])
 
     def test_default_log_driver_that_cannot_run(self):
         swarm = self.node.get("/swarm")
