@@ -91,6 +91,12 @@ class RoundTripTest(unittest.TestCase):
         self.addCleanup(self.node.ask, "DELETE", f"/containers/{name}?force=1")
         return self.node.run(name, *command, **body)
 
+    def await_data_plane(self):
+        """On a busy host it takes longer to load than a start waits for it."""
+        self.node.run("probe", start=False, HostConfig={"NetworkMode": "default", "PublishAllPorts": True})
+        eventually(lambda: self.node.ask("POST", "/containers/probe/start")[0] == 204, "ports can be published")
+        self.node.ask("DELETE", "/containers/probe?force=1")
+
     def refusal(self, target, body, status=400):
         return self.node.post(target, body, status)["message"]
 
@@ -117,6 +123,7 @@ class RoundTripTest(unittest.TestCase):
         return new["NetworkSettings"]["Networks"]
 
     def test_container(self):
+        self.await_data_plane()
         self.once("rich", StopTimeout=0, Env=["A=1"], Volumes={"/own": {}}, HostConfig={
             "NetworkMode": "default", "PortBindings": {"80/tcp": [{"HostPort": "8000"}]}, "Tmpfs": {"/t": "size=1.5m"},
             "Binds": [f"{FOLDER}/shared:/shared:ro", "named:/named"], "Mounts": [{"Type": "volume", "Source": "other", "Target": "/o"}],
@@ -205,6 +212,7 @@ class RoundTripTest(unittest.TestCase):
         self.assertIn("gelf-address", self.refusal(f"/swarm/update?version={swarm['Version']['Index']}", spec))
 
     def test_port_of_a_range(self):
+        self.await_data_plane()
         host = {"NetworkMode": "default", "PortBindings": {"80/tcp": [{"HostPort": "8100-8101"}]}}
         for port in ("8100", "8101"):
             self.once(f"at{port}", HostConfig=host)
