@@ -40,6 +40,7 @@ signal.signal(signal.SIGTERM, lambda *_: stops.append(note("down", "- 0")))
 made.bind(("", {PORT}))
 made.settimeout(0.002)
 note("up", "- 0")
+ready = socket.create_server(("", {PORT}))  # the task counts as running once its published TCP port listens
 while True:
     try:
         note("got", made.recv(100).decode())
@@ -94,13 +95,13 @@ class ConnectedSender(Swarm):
             host.docker("load", "-i", image)
         self.docker("network", "create", "-d", "overlay", "app")
         self.create("collector", "--replicas=0", "--constraint=node.role==worker", "--update-monitor=1ms",
-                    f"--publish={PORT}:{PORT}/udp")
+                    f"--publish={PORT}:{PORT}/udp", f"--publish={PORT}:{PORT}/tcp")
         self.create("virtual-ip", "--constraint=node.role==manager", "--stop-signal=SIGKILL", words=["collector"])
         for sender in SENDERS:
             wait_for(lambda sender=sender: self.lines("sent", sender), WAIT_S, f"{sender} sends without a collector")
         self.docker("service", "scale", "-d", "collector=1")
         self.wait_for_collector(1)
-        orders = ("stop-first", "start-first") * (10 if LONG else 1)
+        orders = ("stop-first", "start-first") * 10 if LONG else ("stop-first",)
         for count, order in enumerate(orders, 2):
             since = time.monotonic()
             self.docker("service", "update", "-d", "--force", "--update-order", order, "collector")
