@@ -94,13 +94,18 @@ static __always_inline bool fl_held_resize(struct __sk_buff *skb, uint32_t lengt
 }
 
 /* Makes the frame a held fragment, with the source address saddr_be unless that is 0. Returns 0 if there is none. */
-__noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *key, uint32_t saddr_be)
+__noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *wanted, uint32_t saddr_be)
 {
-	struct fl_held *held = key ? fl_held_find(key) : 0;
+	struct fl_held_key key; /* Linux 6.1 takes no argument's memory as a key */
+	struct fl_held *held;
 	uint64_t length;
 	uint8_t *ip;
 	bool taken;
 
+	if (!wanted)
+		return 0;
+	key = *wanted;
+	held = fl_held_find(&key);
 	if (!held)
 		return 0;
 	ip = held->packet;
@@ -115,7 +120,7 @@ __noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *key
 	asm volatile("" : "+r"(length));
 	taken = length >= LB_IP_MIN && length <= FL_HELD_BYTES &&
 		!bpf_skb_store_bytes(skb, LB_ETH_LEN, ip, (uint32_t)length, BPF_F_RECOMPUTE_CSUM);
-	bpf_map_delete_elem(&fl_held, key);
+	bpf_map_delete_elem(&fl_held, &key);
 	return taken;
 }
 

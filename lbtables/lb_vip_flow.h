@@ -132,6 +132,14 @@ lb_inline struct lb_vip_entry *lb_vip_lookup(struct lb_env *env, const struct lb
 	return entry && !lb_vip_is_expired(key, entry, now) ? entry : (struct lb_vip_entry *)0;
 }
 
+/* The key is copied, because Linux 6.1 takes no argument's memory as a key. */
+lb_inline struct lb_vip_entry *lb_vip_lookup_own(struct lb_env *env, const struct lb_vip_query *q)
+{
+	const struct lb_vip_key key = q->key;
+
+	return lb_vip_lookup(env, &key, q->now);
+}
+
 /* Looks at the entry at the head of the queue. Returns 1 if it has removed it, as it does if the client or the
  * backend is gone. */
 lb_cold int lb_vip_age(struct lb_env *env, uint32_t now, int evicts)
@@ -282,7 +290,7 @@ lb_cold int lb_vip_open(struct lb_env *env, struct lb_vip_query *q, uint32_t bac
 /* Notes a packet in both entries. Returns 0 if the flow has lost its entry for answers, and with it its port. */
 lb_cold int lb_vip_renew(struct lb_env *env, const struct lb_vip_query *q)
 {
-	struct lb_vip_entry *own = env && q ? lb_env_vip_entry(env, &q->key) : (struct lb_vip_entry *)0, *other;
+	struct lb_vip_entry *own = env && q ? lb_vip_lookup_own(env, q) : (struct lb_vip_entry *)0, *other;
 	struct lb_vip_key key;
 
 	if (!own)
@@ -313,7 +321,7 @@ lb_inline bool lb_vip_follow(struct lb_env *env, struct lb_vip_query *q, const s
 /* Of a packet for a task on this node. Returns enum lb_vip_result. */
 lb_cold int lb_vip_inbound(struct lb_env *env, struct lb_vip_query *q)
 {
-	const struct lb_vip_entry *entry = env && q ? lb_vip_lookup(env, &q->key, q->now) : (struct lb_vip_entry *)0;
+	const struct lb_vip_entry *entry = env && q ? lb_vip_lookup_own(env, q) : (struct lb_vip_entry *)0;
 
 	return entry && lb_vip_follow(env, q, entry) ? LB_VIP_TRANSLATED : LB_VIP_UNCHANGED;
 }
@@ -375,7 +383,7 @@ lb_cold int lb_vip_outbound(struct lb_env *env, struct lb_vip_query *q)
 
 	if (!env || !q)
 		return LB_VIP_NO_FLOW;
-	entry = lb_vip_lookup(env, &q->key, q->now);
+	entry = lb_vip_lookup_own(env, q);
 	if (entry && q->opens && lb_vip_is_closed(entry->state))
 		entry = (struct lb_vip_entry *)0;
 	if (!q->to_vip)

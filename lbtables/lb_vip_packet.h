@@ -62,22 +62,27 @@ lb_inline void lb_vip_read(struct lb_env *env, const struct lb_frame *frame, uin
 
 lb_cold int lb_vip_first_fragment(struct lb_env *env, const struct lb_vip_query *q)
 {
-	if (env && q)
-		lb_env_fragment_put(env, &q->datagram,
-				    &(struct lb_fragment){
-					.backend = q->key.scope & LB_VIP_SCOPE_INBOUND ? q->to.saddr_be : q->to.daddr_be,
-					.port_be = (uint16_t)q->now});
+	struct lb_fragment_key key; /* a copy, as in lb_vip_lookup_own */
+
+	if (!env || !q)
+		return 0;
+	key = q->datagram;
+	lb_env_fragment_put(env, &key,
+			    &(struct lb_fragment){.backend = q->key.scope & LB_VIP_SCOPE_INBOUND ? q->to.saddr_be : q->to.daddr_be,
+						  .port_be = (uint16_t)q->now});
 	return 0;
 }
 
 /* Returns enum lb_vip_result. */
 lb_cold int lb_vip_later_fragment(struct lb_env *env, struct lb_vip_query *q)
 {
+	struct lb_fragment_key key;
 	struct lb_fragment first;
 
 	if (!env || !q || !(q->to_vip || q->key.scope & LB_VIP_SCOPE_INBOUND)) /* an alias changes nothing in it */
 		return LB_VIP_UNCHANGED;
-	if (lb_env_fragment_get(env, &q->datagram, &first) ||
+	key = q->datagram;
+	if (lb_env_fragment_get(env, &key, &first) ||
 	    (uint16_t)(q->now - first.port_be + 1) > LB_VIP_FRAGMENT_AGE + 1)
 		return LB_VIP_EARLY;
 	if (first.backend == q->datagram.daddr_be)
