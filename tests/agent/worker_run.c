@@ -54,9 +54,11 @@ static void print(json_t *json)
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	json_object_set_new(json, "ms", json_integer(now.tv_sec * 1000 + now.tv_nsec / 1000000));
+	flockfile(stdout); /* the name server's thread logs too */
 	json_dumpf(json, stdout, JSON_COMPACT);
 	putchar('\n');
 	fflush(stdout);
+	funlockfile(stdout);
 	json_decref(json);
 }
 

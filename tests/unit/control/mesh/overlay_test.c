@@ -184,6 +184,29 @@ static void test_names(void **state)
 	assert_string_equal(names("s2"), "s2.n1.b fedcba987654 host1");
 }
 
+static void test_stop_delay_follows_the_label(void **state)
+{
+	Fl__KeyValue label = FL__KEY_VALUE__INIT, *labels[] = {&label};
+	Fl__ServiceSpec spec;
+	Fl__Service service;
+
+	(void)state;
+	put_service(c, (struct test_service){.id = "s1", .networks = "back"});
+	cluster_run(c);
+	run_task("a", "s1", "n1");
+	assert_false(overlay_of("s1")->has_stop_delay_ms);
+	service = *get_service(c, "s1");
+	spec = *service.spec;
+	label.key = t("fairlead.stop-delay");
+	label.value = t("1m30s");
+	spec.labels = labels;
+	spec.n_labels = 1;
+	service.spec = &spec;
+	cluster_put(c, &service.base);
+	assert_true(overlay_of("s1")->has_stop_delay_ms);
+	assert_int_equal(overlay_of("s1")->stop_delay_ms, 90000);
+}
+
 /* Others have to answer it before it is up, but do not find it. */
 static void test_a_task_on_its_way_up(void **state)
 {
@@ -562,6 +585,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    OVERLAY_TEST(test_a_service),
 	    OVERLAY_TEST(test_names),
+	    OVERLAY_TEST(test_stop_delay_follows_the_label),
 	    OVERLAY_TEST(test_a_task_on_its_way_up),
 	    OVERLAY_TEST(test_life_of_a_task),
 	    OVERLAY_TEST(test_suspects),
