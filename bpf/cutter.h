@@ -26,7 +26,9 @@ struct {
 enum {
 	FL_CUT = 0x666c0000, /* in skb->mark, with the MTU; nobody else marks what is on flcut1 */
 	FL_CUT_REST = 0x00010000,
-	FL_CUT_MASK = 0xfffe0000,
+	FL_CUT_HAIRPIN = 0x00020000, /* the node's own datagram (hairpin.h); MTU 0 while it is whole */
+	FL_CUT_MASK = 0xfffc0000,
+	FL_CB_HAIRPIN = 4, /* in skb->cb: that bit, once the mark is cleared */
 	FL_ROOM_MAX = 4088, /* bpf_skb_adjust_room takes less than 4096 away; in units of 8 */
 };
 
@@ -37,21 +39,25 @@ static __always_inline bool fl_is_cutter(uint32_t ifindex)
 	return cutter && cutter->in == ifindex;
 }
 
+int fl_reorder_note_cut(struct __sk_buff *skb, uint32_t mtu); /* reorder.h */
+
 /* To flcut0; there, twice to itself. Without it the kernel says that nobody listens. */
 __noinline int fl_cut(struct __sk_buff *skb, uint32_t mtu)
 {
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
+	const uint32_t mark = FL_CUT | skb->cb[FL_CB_HAIRPIN] | (mtu & 0xffff);
 
 	if (!cutter || !cutter->out)
 		return TC_ACT_UNSPEC;
+	fl_reorder_note_cut(skb, mtu);
 	if (skb->ifindex != cutter->in) {
 		skb->mark = 0;
 		return (int)bpf_redirect(cutter->out, 0);
 	}
-	skb->mark = FL_CUT | (mtu & 0xffff);
+	skb->mark = mark;
 	if (bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS))
 		return TC_ACT_SHOT;
-	skb->mark = FL_CUT | FL_CUT_REST | (mtu & 0xffff);
+	skb->mark = mark | FL_CUT_REST;
 	return (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS);
 }
 
@@ -65,6 +71,9 @@ __noinline int fl_take_part(struct __sk_buff *skb)
 	uint16_t was[2], now[2];
 
 	skb->mark = 0;
+	skb->cb[FL_CB_HAIRPIN] = mark & FL_CUT_HAIRPIN;
+	if (!(mark & 0xffff))
+		return 0;
 	if (part > FL_ROOM_MAX)
 		part = FL_ROOM_MAX;
 	if (ip + LB_IP_MIN > (uint8_t *)(long)skb->data_end || ip[0] != 0x45)

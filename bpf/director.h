@@ -21,6 +21,12 @@ static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *con
 	return bpf_fib_lookup(ctx, &s->fib, sizeof(s->fib), 0);
 }
 
+/* Is the node itself the client of this reply (lb_hairpin.h)? */
+static __always_inline bool fl_direct_is_for_node(const struct lb_config *config, const struct fl_directed *s)
+{
+	return s->d.flow.conn.to_addrs >> 32 == config->tunnel_be;
+}
+
 /* For `fairlead watch`. The sample's backend is the server. */
 __noinline int fl_direct_sample(uint32_t action, uint32_t length)
 {

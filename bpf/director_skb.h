@@ -25,7 +25,7 @@ __noinline int fl_skb_to_server(struct __sk_buff *skb)
 
 	if (!s || !server)
 		return TC_ACT_SHOT;
-	headers = lb_tunnel_length(server->forward);
+	headers = s->d.flow.conn.word & LB_CONN_ONE_WAY ? lb_tunnel_length(server->forward) : 0;
 	if (headers) {
 		if (bpf_skb_adjust_room(skb, (int32_t)headers, BPF_ADJ_ROOM_MAC,
 					BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 |
@@ -44,13 +44,18 @@ __noinline int fl_skb_to_server(struct __sk_buff *skb)
 /* The same for a reply, whose route fl_direct_fib has found. */
 __noinline int fl_skb_to_server_client(struct __sk_buff *skb)
 {
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
 
-	return s ? fl_direct_redirect(skb, s->fib.ifindex, s->fib.ipv4_dst) : TC_ACT_SHOT;
+	if (!config || !s)
+		return TC_ACT_SHOT;
+	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb, s->fib.ifindex, s->fib.ipv4_dst);
 }
 
 static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 {
+	if (skb->cb[FL_CB_HAIRPIN])
+		return fl_skb_to_loopback(skb);
 	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
@@ -90,7 +95,7 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb)
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);
-	struct lb_env env = {.segment = skb->gso_size};
+	struct lb_env env = {.segment = skb->gso_size, .hairpin = skb->cb[FL_CB_HAIRPIN]};
 	struct lb_verdict v;
 	struct lb_ip p;
 	int action;
@@ -98,7 +103,7 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb)
 	if (!config || !director || !s)
 		return LB_DIRECT_SKIP;
 	action = lb_direct(&env, config, director, &frame, addressed, &p, &s->d);
-	if (action == LB_DIRECT_TO_CLIENT) {
+	if (action == LB_DIRECT_TO_CLIENT && !fl_direct_is_for_node(config, s)) {
 		const long found = fl_direct_fib(skb, config, s, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
 
 		if (found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
@@ -152,7 +157,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	struct lb_verdict v;
 	struct lb_ip p;
 
-	if (!director || !s || skb->ingress_ifindex || skb->protocol != LB_ETHERTYPE_IPV4_BE)
+	if (!director || !s || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, &p, &s->d))
@@ -169,12 +174,12 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 SEC("tc")
 int fl_local(struct __sk_buff *skb)
 {
-	return fl_translate_local(skb, LB_ETH_LEN);
+	return skb->ingress_ifindex ? TC_ACT_UNSPEC : fl_translate_local(skb, LB_ETH_LEN);
 }
 
 SEC("tc")
 int fl_local_raw(struct __sk_buff *skb)
 {
-	return fl_translate_local(skb, 0);
+	return skb->ingress_ifindex ? TC_ACT_UNSPEC : fl_translate_local(skb, 0);
 }
 #endif

@@ -39,6 +39,8 @@ __noinline int fl_direct(struct xdp_md *ctx)
 
 	if (!config || !director || !s || (config->flags & LB_CONFIG_IPSEC) || frame.data + LB_AT_L4 > frame.end)
 		return FL_NOT_DIRECTED;
+	if (fl_is_left_to_order(&frame))
+		return XDP_PASS;
 	action = lb_direct(&env, config, director, &frame, lb_load_mac(frame.data) == director->mac, &p, &s->d);
 	if (action == LB_DIRECT_TO_SERVER) {
 		server = lb_env_server(&env, lb_conn_server(s->d.flow.conn.word));

@@ -149,12 +149,22 @@ __noinline int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t sad
 	return fl_skb_follow_route(skb, &fib);
 }
 
+/* To the loopback interface, with a route that delivers it to the node whatever its source. */
+static __always_inline int fl_skb_to_loopback(struct __sk_buff *skb)
+{
+	if (bpf_skb_change_type(skb, FL_PACKET_HOST))
+		return TC_ACT_SHOT;
+	return (int)bpf_redirect_neigh(LB_LOOPBACK_IFINDEX, (void *)0, 0, 0);
+}
+
 /* What leaves for a client, with the address that the client used as its source. */
 static __always_inline int fl_skb_to_client(struct __sk_buff *skb, const struct lb_config *config,
 					    uint32_t daddr_be)
 {
 	uint32_t saddr_be;
 
+	if (daddr_be == config->tunnel_be)
+		return fl_skb_to_loopback(skb);
 	if (!(config->flags & (LB_CONFIG_ROUTES | LB_CONFIG_IPSEC)))
 		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
 	if (config->flags & LB_CONFIG_IPSEC)

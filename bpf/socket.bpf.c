@@ -23,6 +23,7 @@ enum {
 	STREAM = 1,
 	FL_PEERS = 8,
 	FL_CONNECTIONS = 1 << 16,
+	FL_BACKENDS = 1 << 12,
 };
 
 /* Of the node's own network namespace (SO_NETNS_COOKIE). Set before the programs are loaded. */
@@ -46,8 +47,8 @@ struct fl_peer {
 };
 
 /*
- * Of UDP sockets, which may have several peers, and whose programs drop answers from others than
- * they asked: the kernel frees this with the socket. It takes 2 us to make.
+ * Of a UDP socket that is connected to ::1, in the first entry. Earlier releases have filled all entries with backends,
+ * and such sockets may still be open. The kernel frees this with the socket.
  */
 struct fl_peers {
 	struct fl_peer peer[FL_PEERS];
@@ -78,6 +79,22 @@ struct {
 	__uint(pinning, LIBBPF_PIN_BY_NAME);
 } fl_connections SEC(".maps");
 
+/*
+ * MPTCP connects a subflow, and getpeername() asks its parent, which has another cookie. So a process's last connection
+ * to each backend is kept too, with the process id in place of the socket.
+ */
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(max_entries, FL_BACKENDS);
+	__type(key, uint32_t);
+	__type(value, struct fl_connection);
+} fl_last_asked SEC(".maps");
+
+static __always_inline struct fl_connection *fl_last_asked_of(uint32_t process, uint32_t addr_be, uint16_t port_be)
+{
+	return FL_LOOKUP(fl_last_asked, ((process ^ addr_be ^ port_be) * 0x9e3779b1U >> 20) % FL_BACKENDS);
+}
+
 static __always_inline bool fl_is_mapped(const struct bpf_sock_addr *ctx)
 {
 	return !ctx->user_ip6[0] && !ctx->user_ip6[1] && ctx->user_ip6[2] == LB_BE32(0xffffU);
@@ -106,9 +123,13 @@ static __always_inline void fl_remember_connection(uint64_t socket, const struct
 {
 	struct fl_connection *c =
 	    FL_LOOKUP(fl_connections, (uint32_t)socket & (FL_CONNECTIONS - 1));
+	const uint32_t process = (uint32_t)(bpf_get_current_pid_tgid() >> 32);
+	struct fl_connection *last = fl_last_asked_of(process, peer->addr_be, peer->port_be);
 
-	if (!c)
+	if (!c || !last)
 		return;
+	last->peer = *peer;
+	last->socket = process;
 	c->peer = *peer;
 	c->socket = socket;
 }
@@ -118,21 +139,13 @@ static __always_inline void fl_remember_peer(struct bpf_sock *sk, const struct f
 	struct fl_peers *peers =
 	    bpf_sk_storage_get(&fl_sockets, sk, 0, BPF_SK_STORAGE_GET_F_CREATE);
 
-	if (!peers)
-		return;
-#pragma GCC unroll 8
-	for (int i = 0; i < FL_PEERS; i++) {
-		const struct fl_peer *p = &peers->peer[i];
-
-		if (p->addr_be == peer->addr_be && p->port_be == peer->port_be &&
-		    p->asked_be == peer->asked_be && p->asked_port_be == peer->asked_port_be)
-			return;
-	}
-	peers->peer[peers->next++ & (FL_PEERS - 1)] = *peer;
+	if (peers)
+		peers->peer[0] = *peer;
 }
 
-static __always_inline void fl_remember(struct bpf_sock *sk, const struct lb_dial *dial,
-					const struct lb_peer *to, bool six)
+/* Not inlined, because the hooks have no stack to spare. */
+static __noinline void fl_remember(struct bpf_sock *sk, const struct lb_dial *dial,
+				   const struct lb_peer *to, bool six)
 {
 	const struct fl_peer peer = {
 	    .addr_be = to->addr_be,
@@ -147,6 +160,30 @@ static __always_inline void fl_remember(struct bpf_sock *sk, const struct lb_dia
 		fl_remember_peer(sk, &peer);
 	else
 		fl_remember_connection(dial->socket, &peer);
+}
+
+/* Does a program of the node listen at the loopback address and port that a socket asks for? */
+__noinline int fl_has_listener(struct bpf_sock_addr *ctx, const struct lb_dial *dial, uint32_t six)
+{
+	struct bpf_sock_tuple tuple = {0};
+	struct bpf_sock *sk;
+
+	if (!dial)
+		return false;
+	if (six) {
+		tuple.ipv6.daddr[3] = LB_BE32(1);
+		tuple.ipv6.dport = dial->port_be;
+		sk = dial->udp ? bpf_sk_lookup_udp(ctx, &tuple, sizeof(tuple.ipv6), BPF_F_CURRENT_NETNS, 0)
+			       : bpf_sk_lookup_tcp(ctx, &tuple, sizeof(tuple.ipv6), BPF_F_CURRENT_NETNS, 0);
+	} else {
+		tuple.ipv4.daddr = lb_dial_address(dial);
+		tuple.ipv4.dport = dial->port_be;
+		sk = bpf_sk_lookup_tcp(ctx, &tuple, sizeof(tuple.ipv4), BPF_F_CURRENT_NETNS, 0);
+	}
+	if (!sk)
+		return false;
+	bpf_sk_release(sk);
+	return true;
 }
 
 #include "bpf/vip.h"
@@ -195,8 +232,11 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 		return 1;
 	if (!dial.home && !fl_all && !bpf_map_lookup_elem(&fl_namespaces, &namespace))
 		return 1;
+	/* UDP to an IPv4 loopback address needs nothing here: lb_hairpin.h sees each datagram. */
+	if (lb_is_loopback(lb_dial_address(&dial)) && (!dial.home || (dial.udp && !six) || fl_has_listener(ctx, &dial, six)))
+		return 1;
 	verdict = lb_dial_any(&env, &dial, fl_directs, peer);
-	if (verdict == LB_DIAL_CONNECT)
+	if (verdict == LB_DIAL_CONNECT && (!dial.udp || six))
 		fl_remember(sk, &dial, peer, six);
 	return fl_dialled(verdict, LB_REASON_SOCKET_LED, LB_REASON_SOCKET_REFUSED);
 }
@@ -257,6 +297,12 @@ static __always_inline const struct fl_peer *fl_asked(struct bpf_sock_addr *ctx,
 	struct bpf_sock *sk = ctx->sk;
 	const struct fl_peers *peers;
 
+	if (ctx->protocol == MPTCP) {
+		const uint32_t process = (uint32_t)(bpf_get_current_pid_tgid() >> 32);
+		const struct fl_connection *last = fl_last_asked_of(process, addr_be, (uint16_t)ctx->user_port);
+
+		return last && last->socket == process && fl_is_peer(&last->peer, ctx, addr_be) ? &last->peer : 0;
+	}
 	if (fl_is_tcp(ctx)) {
 		uint64_t socket = bpf_get_socket_cookie(ctx);
 		const struct fl_connection *c =
@@ -275,11 +321,32 @@ static __always_inline const struct fl_peer *fl_asked(struct bpf_sock_addr *ctx,
 	return 0;
 }
 
+/* The address behind a stand-in (lb_socket.h). */
+static __always_inline uint32_t fl_stood_for(uint32_t stand_in_be)
+{
+	const struct lb_via *via = FL_LOOKUP(fl_vias, lb_stand_in_via(stand_in_be));
+
+	return via && via->addr_be ? via->addr_be : stand_in_be;
+}
+
+/* The hooks hang on a cgroup, which may hold the programs of other nodes' namespaces too. */
+static __always_inline bool fl_has_stand_in(struct bpf_sock_addr *ctx, uint32_t addr_be)
+{
+	uint64_t namespace;
+
+	if (!lb_is_stand_in(addr_be))
+		return false;
+	namespace = bpf_get_netns_cookie(ctx);
+	return fl_all || namespace == fl_home || bpf_map_lookup_elem(&fl_namespaces, &namespace);
+}
+
 static __always_inline int fl_tell4(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_asked(ctx, ctx->user_ip4);
 
-	if (peer) {
+	if (fl_has_stand_in(ctx, ctx->user_ip4)) {
+		ctx->user_ip4 = fl_stood_for(ctx->user_ip4);
+	} else if (peer) {
 		ctx->user_ip4 = peer->asked_be;
 		ctx->user_port = peer->asked_port_be;
 	}
@@ -290,7 +357,9 @@ static __always_inline int fl_tell6(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_is_mapped(ctx) ? fl_asked(ctx, ctx->user_ip6[3]) : 0;
 
-	if (peer) {
+	if (fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
+		ctx->user_ip6[3] = fl_stood_for(ctx->user_ip6[3]);
+	} else if (peer) {
 		if (peer->asked_six)
 			ctx->user_ip6[2] = 0;
 		ctx->user_ip6[3] = peer->asked_six ? LB_BE32(1) : peer->asked_be;

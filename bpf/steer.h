@@ -16,6 +16,13 @@ struct {
 	__type(value, uint32_t);
 } xsks_map SEC(".maps");
 
+static __always_inline bool fl_returns_to_node(const struct lb_config *config, const uint8_t *data, const uint8_t *end)
+{
+	const uint8_t *ip = data + LB_OUTER_LEN + LB_AT_IP;
+
+	return ip + LB_IP_MIN <= end && lb_load32(ip + LB_IP_DADDR) == config->tunnel_be;
+}
+
 /*
  * TCP and UDP for a published port none of whose tasks is here, and replies on their way back. Not
  * fragments (the later ones say no port), not what a socket's buffers have no room for. The director comes first.
@@ -46,7 +53,7 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 		return false;
 	dport_be = lb_load16(ip + LB_IP_MIN + 2);
 	if (udp && dport_be == config->vxlan_port_be && lb_load32(ip + 16) == config->tunnel_be)
-		return lb_is_mesh_mac(data + LB_OUTER_LEN, LB_MAC_RETURN);
+		return lb_is_mesh_mac(data + LB_OUTER_LEN, LB_MAC_RETURN) && !fl_returns_to_node(config, data, end);
 	return lb_port_read(&env, lb_port_index(dport_be, udp), lb_load32(ip + 16)).flags & LB_PORT_STEER;
 }
 

@@ -38,6 +38,8 @@ __noinline int fl_steer_director(struct xdp_md *ctx)
 	/* Only the flow tells a reply from an answer to the node's own socket, such as a health check's. */
 	lb_direct_key(&s->d, &p, p.addrs, LB_CONN_REPLY);
 	if (addressed && lb_server_filter_has(director, lb_server_filter_bit(&s->d.flow.conn)) && lb_conn_find(&env, &s->d.flow)) {
+		if (fl_direct_is_for_node(config, s))
+			return FL_STEER_KERNEL;
 		if ((config->flags & LB_CONFIG_ROUTES) &&
 		    (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex))
 			return FL_STEER_KERNEL;

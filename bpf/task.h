@@ -14,6 +14,12 @@ int fl_task(struct __sk_buff *skb)
 	if (!config || !outer)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
+	if (fl_reorders && lb_is_fragment_at(&frame, 0)) {
+		skb->cb[FL_CB_HAIRPIN] = 0;
+		if (fl_reorder(skb, LB_SIDE_ORDER_TASK) != FL_IN_ORDER)
+			return TC_ACT_STOLEN;
+		frame = fl_skb_pulled(skb);
+	}
 	lb_reply(&env, &frame, skb->ifindex, &v);
 	if (v.reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;

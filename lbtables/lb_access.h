@@ -60,6 +60,8 @@ lb_cold int lb_access_refuses(struct lb_env *env, uint32_t unit, uint32_t client
 
 	if (!env)
 		return LB_REFUSE_CLIENT;
+	if (LB_ENV_HAIRPIN(env))
+		return LB_REFUSE_NOBODY;
 	rule = lb_access_rule(env, unit, client_be, addr_be);
 	if (!(rule & LB_ACCESS_DROP))
 		return LB_REFUSE_NOBODY;

@@ -17,6 +17,7 @@
 	X(VIP_NO_FLOW, "vip_no_flow", "TCP to a virtual IP, but the connection is unknown or its task is gone: reset") \
 	X(DROP_VIP_FULL, "drop_vip_full", "no capacity or no alias port for a new flow to a virtual IP") \
 	X(FRAGMENT_HELD, "fragment_held", "fragment before the first one of its datagram: held for it") \
+	X(HAIRPIN, "hairpin", "UDP from this host to its own published port: sent to the entry path") \
 	/* end of the list */
 
 enum { LB_MORE_REASON_FIRST = 96, LB_MORE_REASONS_MAX = 64 /* a power of two: BPF masks the index */ };

@@ -4,8 +4,7 @@
 /*
  * The decision for sockets of this machine: what comes in by the uplink for a published port is the
  * mesh's, but what the node itself and its tasks send to the node's own addresses never gets there.
- * Their sockets are told another peer when they connect (or send, unconnected), and no packet is
- * touched afterwards.
+ * A TCP socket is told another peer when it connects, and no packet is touched afterwards.
  *
  *   published port of this node --> ring --> task of this node: the task itself
  *                                        `-> of another: that node's VTEP, same port; it answers as
@@ -15,6 +14,10 @@
  * addresses. The node is also a client of other nodes, whose rings may bring it back to its own
  * tasks: with one address for both, two connections could have the same name in a task's eyes, and
  * replies of the one take the way of the other.
+ *
+ * UDP gets its backend by packet, on the loopback interface (lb_hairpin.h). A task's packets for the node's
+ * addresses never pass that interface, nor do the node's for a virtual IP. So a UDP socket is told a stand-in for
+ * such an address, which the node routes there. A stand-in holds the id of the address's via, and no backend.
  */
 #include "lbtables/lb_uplink.h"
 
@@ -37,6 +40,16 @@ enum lb_dialled {
 	LB_DIAL_REFUSE,  /* published, and no task is there */
 };
 
+lb_inline bool lb_is_stand_in(uint32_t addr_be)
+{
+	return (uint16_t)addr_be == LB_STAND_IN_BE;
+}
+
+lb_inline uint32_t lb_stand_in_via(uint32_t addr_be)
+{
+	return lb_swap16((uint16_t)(addr_be >> 16));
+}
+
 /* Of a port that differs by address, only a few backends may be within reach. */
 enum { LB_DIAL_TRIES = 8, LB_DIAL_TRIES_BY_ADDRESS = 256 };
 
@@ -44,7 +57,7 @@ enum { LB_DIAL_TRIES = 8, LB_DIAL_TRIES_BY_ADDRESS = 256 };
 lb_inline bool lb_dial_means_node(struct lb_env *env, const struct lb_config *config,
 				  const struct lb_dial *dial)
 {
-	if (!dial->addr_be || (uint8_t)dial->addr_be == 127)
+	if (!dial->addr_be || lb_is_loopback(dial->addr_be))
 		return dial->home;
 	return lb_is_own(env, config, dial->addr_be);
 }
@@ -106,7 +119,7 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 	if (!config || !ring)
 		return 0;
 	hash = lb_flow_hash_words(config->key, dial->socket,
-				  (uint64_t)try << 32 | (uint32_t)dial->udp << 16 | dial->port_be);
+				  (uint64_t)try << 32 | dial->port_be);
 	if (!try) /* another node sees the connection come from the VTEP */
 		hash = lb_slot_hash(env, config, u.port, config->vtep_be, hash);
 	backend = lb_env_backend(env, lb_ring_pick(env, ring, hash));
@@ -114,7 +127,7 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 		return 0;
 	if (lb_is_elsewhere(lb_backend_kind(backend))) {
 		const struct lb_port there =
-		    lb_port_read(env, lb_port_index(dial->port_be, dial->udp), lb_backend_vtep(backend));
+		    lb_port_read(env, lb_port_index(dial->port_be, false), lb_backend_vtep(backend));
 		const struct lb_ring *its = there.ring ? lb_env_ring(env, there.ring) : (const struct lb_ring *)0;
 
 		if (!its || its->service != ring->service)
@@ -140,7 +153,19 @@ lb_inline struct lb_port lb_dial_port(struct lb_env *env, const struct lb_dial *
 	return u.port;
 }
 
-/* For a frontend whose backends are tasks. lbtables/director/lb_dial_server.h has the other kind. */
+/* For a published UDP port. A loopback address stays as it is. */
+lb_inline enum lb_dialled lb_dial_udp(struct lb_env *env, const struct lb_dial *dial, struct lb_peer *peer)
+{
+	const struct lb_config *config = lb_env_config(env);
+	const uint32_t addr_be = lb_dial_address(dial);
+	const uint32_t via = config && !lb_is_loopback(addr_be) ? lb_via_find(env, config, addr_be, config->vtep_be) : 0;
+
+	peer->addr_be = via ? LB_STAND_IN_BE | (uint32_t)lb_swap16((uint16_t)via) << 16 : addr_be;
+	peer->port_be = dial->port_be;
+	return LB_DIAL_CONNECT;
+}
+
+/* For a TCP frontend whose backends are tasks. lbtables/director/lb_dial_server.h has the other kind. */
 lb_inline enum lb_dialled lb_dial_task(struct lb_env *env, const struct lb_dial *dial, struct lb_port port,
 				       bool by_address, struct lb_peer *peer)
 {
@@ -161,6 +186,8 @@ lb_inline enum lb_dialled lb_dial(struct lb_env *env, const struct lb_dial *dial
 	bool by_address;
 	const struct lb_port port = lb_dial_port(env, dial, &by_address);
 
-	return port.ring ? lb_dial_task(env, dial, port, by_address, peer) : LB_DIAL_LEAVE;
+	if (!port.ring)
+		return LB_DIAL_LEAVE;
+	return dial->udp ? lb_dial_udp(env, dial, peer) : lb_dial_task(env, dial, port, by_address, peer);
 }
 #endif

@@ -18,6 +18,7 @@ lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, ui
 
 #include "lbtables/director/lb_direct_fast.h"
 #include "lbtables/director/lb_direct_write.h"
+#include "lbtables/lb_reorder.h"
 #include "lbtables/lb_reset.h"
 
 /* A frame and its verdict. */
@@ -175,6 +176,8 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, struct rte
 		return false;
 	x.m = m;
 	x.frame = forward_frame_of(m);
+	if (f->leaves_fragments && lb_is_fragment_at(&x.frame, 0))
+		return false;
 	x.p = (struct lb_ip){0};
 	switch (lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == director->mac, &x.p,
 			  &x.d)) {

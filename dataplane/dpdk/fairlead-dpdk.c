@@ -239,6 +239,7 @@ static int start_lcore(struct program *p, uint16_t i)
 	place_worker(p, &l->worker, i);
 	l->worker.forwarder.ask = ask;
 	l->worker.forwarder.ask_context = l;
+	l->worker.forwarder.leaves_fragments = p->o.kernel && p->device.kernel_mtu >= p->device.mtu;
 	worker_start(&l->worker, &p->tables, dpdk_state_counters(&p->state, i),
 		     p->next_hops, p->fragments);
 	l->worker.forwarder.env.floods = dp_view_floods(p->view);

@@ -5,6 +5,7 @@
 
 #include "dataplane/dpdk/direct.h"
 #include "lbtables/lb_entry_fast.h"
+#include "lbtables/lb_reorder.h"
 
 enum { PREFETCH = 8 };
 
@@ -86,7 +87,10 @@ static __attribute__((noinline)) void decide(struct forwarder *f, struct rte_mbu
 	struct lb_frame frame = forward_frame_of(m);
 	struct lb_verdict v;
 
-	lb_uplink(&f->env, &frame, &v);
+	if (f->leaves_fragments && lb_is_fragment_at(&frame, 0))
+		lb_verdict_init(&v);
+	else
+		lb_uplink(&f->env, &frame, &v);
 	carry_out(f, m, done, &v);
 }
 

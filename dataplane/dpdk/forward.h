@@ -26,6 +26,7 @@ struct forwarder {
 	void (*ask)(void *context, uint32_t addr_be, struct rte_mbuf *frame);
 	void *ask_context;
 	bool has_kernel;               /* else frames that are left to the kernel are lost */
+	bool leaves_fragments;         /* to the kernel, which puts them in order (lb_reorder.h) */
 	uint64_t asked[FORWARD_ASKED]; /* direct.c: tick << 32 | address of recent questions */
 };
 

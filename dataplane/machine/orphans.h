@@ -2,9 +2,9 @@
 #ifndef FL_DATAPLANE_MACHINE_ORPHANS_H
 #define FL_DATAPLANE_MACHINE_ORPHANS_H
 /*
- * Sockets of the node whose task is gone with its interface, and who were not told: what a
- * connected UDP socket sends to it would be lost for ever, and a TCP one would wait for a quarter
- * of an hour. The kernel ends them, so that their programs get an error (ECONNABORTED) and connect
+ * Sockets of the node whose task is gone with its interface, and who were not told: a TCP socket
+ * would wait for a quarter of an hour, and a UDP socket that an earlier release has redirected for ever.
+ * The kernel ends them, so that their programs get an error (ECONNABORTED) and connect
  * again, to a task that is there.
  */
 #include <stdint.h>

@@ -14,6 +14,8 @@
 
 #if FL_HAVE_LIBXDP
 #include <xdp/libxdp.h>
+
+#include "lbtables/lb_types.h"
 #endif
 
 enum {
@@ -397,6 +399,14 @@ void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct int
 		    !interfaces_have(others, i->if_index))
 			remove_decision(i->if_index);
 	if_freenameindex(all);
+	libbpf_set_print(print);
+}
+
+void attach_remove_loopback(void)
+{
+	libbpf_print_fn_t print = libbpf_set_print(quiet);
+
+	tc_remove(LB_LOOPBACK_IFINDEX, "fl_loopback");
 	libbpf_set_print(print);
 }
 

@@ -35,6 +35,7 @@ bool attach_has_tc(unsigned int ifindex);
 int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error);
 /* Takes the uplink's tc program off all interfaces but these. */
 void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct interfaces *others);
+void attach_remove_loopback(void);
 /* The same three for the egress filter of local servers. */
 int attach_tc_egress(unsigned int ifindex, int prog_fd, struct error *error);
 bool attach_has_tc_egress(unsigned int ifindex);

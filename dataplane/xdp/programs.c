@@ -116,6 +116,8 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 	if (!dp->tc)
 		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
 	dp->tc->rodata->fl_icmp_per_s = ICMP_PER_S;
+	dp->tc->rodata->fl_reorders = true;
+	dp->tc->rodata->fl_knows_tasks = options->namespaces != NULL;
 	dp->directs = dp->tc->rodata->fl_directs = options->servers || director_maps_exist(dp->pin_dir);
 	bpf_program__set_autoload(dp->tc->progs.fl_local, dp->directs);
 	bpf_program__set_autoload(dp->tc->progs.fl_local_raw, dp->directs);
@@ -145,6 +147,7 @@ static int open_xdp(struct dataplane *dp, struct error *error)
 		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
 	dp->xdp->rodata->fl_vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
 	dp->xdp->rodata->fl_icmp_per_s = ICMP_PER_S;
+	dp->xdp->rodata->fl_reorders = true;
 	dp->xdp->rodata->fl_directs = dp->directs;
 	err = prepare_maps(dp, dp->xdp->obj, NULL);
 	if (err)
@@ -318,7 +321,7 @@ bool programs_are_detached(const struct dataplane *dp)
 
 bool programs_lack_filter(const struct dataplane *dp)
 {
-	bool lacks = !attach_has_tc(dp->uplink.ifindex);
+	bool lacks = !attach_has_tc(dp->uplink.ifindex) || hairpin_is_lost(dp->hairpin);
 
 	for (uint32_t i = 0; i < dp->others.count && !lacks; i++)
 		lacks = !attach_has_tc(dp->others.at[i].ifindex);

@@ -307,6 +307,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	err = attach_remove_all(pin_dir, error);
 	if (err)
 		return err;
+	hairpin_remove();
 	cutter_remove();
 	tunnel_port_remove();
 	unreserve(pin_dir);

@@ -17,6 +17,7 @@
 #include "dataplane/xdp/attach.h"
 #include "dataplane/xdp/compiled.h"
 #include "dataplane/xdp/flow_room.h"
+#include "dataplane/xdp/hairpin.h"
 #include "dataplane/xdp/ipsec.h"
 #include "dataplane/xdp/liveness.h"
 #include "dataplane/xdp/maps.h"
@@ -94,6 +95,7 @@ struct dataplane {
 	struct error unreserved;          /* why they are not reserved; code 0: they are */
 	struct outgoing outgoing;
 	struct orphans orphans;
+	enum hairpin_state hairpin;
 	struct namespaces namespaces;
 	struct networks networks;
 	struct tunnel_port tunnel_port;

@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_DIAL_SERVER_H
 #define FL_LBTABLES_DIRECTOR_LB_DIAL_SERVER_H
 /*
- * Connects a socket of this machine (lb_socket.h) straight to a server, at the server's own address whatever its way of
+ * Connects a TCP socket of this machine (lb_socket.h) straight to a server, at the server's own address whatever its way of
  * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load.
  */
 #include "lbtables/director/lb_open.h"
@@ -47,14 +47,11 @@ lb_cold int lb_dial_offer(struct lb_env *env, struct lb_dial_members *scan, stru
 	return 0;
 }
 
-/*
- * Two cases cannot ask the scheduler. One that compares loads would give every socket the same server. And a UDP socket
- * asks again for each datagram, so its server must follow from its hash.
- */
-lb_inline bool lb_dial_draws(const struct lb_pool *pool, bool udp)
+/* A scheduler that compares loads would give every socket the same server. */
+lb_inline bool lb_dial_draws(const struct lb_pool *pool)
 {
 	return !pool->affinity_ticks && pool->scheduler != LB_POOL_HASH && pool->scheduler != LB_POOL_FO &&
-	       (udp || pool->scheduler != LB_POOL_TURN);
+	       pool->scheduler != LB_POOL_TURN;
 }
 
 /* Schedules as for a client at the node's address, with the socket in place of its ports. 0: no server is usable. */
@@ -67,7 +64,7 @@ lb_cold uint32_t lb_dial_schedule(struct lb_env *env, const struct lb_dial *dial
 	d.pick.pool = (uint16_t)pool;
 	d.flow.conn.addrs = node_be;
 	d.flow.conn.ports = (uint32_t)dial->socket;
-	d.flow.conn.word = LB_CONN_LIVE | (dial->udp ? LB_CONN_UDP : 0);
+	d.flow.conn.word = LB_CONN_LIVE;
 	d.now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
 	return lb_open_pick(env, &d, 0);
 }
@@ -94,13 +91,20 @@ lb_cold uint32_t lb_dial_scan(struct lb_env *env, const struct lb_dial *dial, ui
 	for (uint32_t i = 0; i < LB_POOL_SERVERS_MAX && i < lb_run_count(scan.members); i++)
 		if (lb_dial_is_listener(env, &scan, i))
 			return LB_DIAL_SCAN_LISTENER;
-	if (!lb_dial_draws(pool, dial->udp))
+	if (dial->udp || !lb_dial_draws(pool))
 		return LB_DIAL_SCAN_SCHEDULE;
-	pick.unlimited = dial->udp;
 	LB_NO_UNROLL
 	for (uint32_t i = 0; i < LB_POOL_SERVERS_MAX && i < lb_run_count(scan.members); i++)
 		lb_dial_offer(env, &scan, &pick, i);
 	return pick.server;
+}
+
+/* Does a UDP client ask a server on the node itself, at that server's own port? */
+lb_inline bool lb_dial_means_local_server(struct lb_env *env, const struct lb_dial *dial, struct lb_port port)
+{
+	const struct lb_settings *settings = port.flags & LB_PORT_SERVERS ? lb_env_settings(env, port.ring) : (const struct lb_settings *)0;
+
+	return settings && lb_dial_scan(env, dial, settings->pool, port.target_port_be) == LB_DIAL_SCAN_LISTENER;
 }
 
 lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dial *dial, struct lb_port port,
@@ -122,7 +126,7 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 		return LB_DIAL_REFUSE;
 	peer->addr_be = server->addr_be;
 	peer->port_be = server->port_be ? server->port_be : port.target_port_be;
-	counters = dial->udp ? (struct lb_task_counters *)0 : lb_env_server_counters(env, id);
+	counters = lb_env_server_counters(env, id);
 	if (counters)
 		counters->flows++;
 	return LB_DIAL_CONNECT;
@@ -136,6 +140,8 @@ lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *
 
 	if (!port.ring)
 		return LB_DIAL_LEAVE;
+	if (dial->udp)
+		return directs && lb_dial_means_local_server(env, dial, port) ? LB_DIAL_LEAVE : lb_dial_udp(env, dial, peer);
 	if (directs && (port.flags & LB_PORT_SERVERS))
 		return lb_dial_server(env, dial, port, peer);
 	return lb_dial_task(env, dial, port, by_address, peer);

@@ -205,11 +205,12 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, bool 
 	return d->pick.server;
 }
 
-/* Fills d->flow for the picked server, but for the source port. Returns its enum lb_forward. */
-lb_inline uint32_t lb_open_translate(struct lb_directed *d, const struct lb_server *server)
+/* Fills d->flow for the picked server, but for the source port. Returns its enum lb_forward.
+ * hairpin: the node is the client. It gets its replies anyway, and a server need not have the address that it asked for. */
+lb_inline uint32_t lb_open_translate(struct lb_directed *d, const struct lb_server *server, bool hairpin)
 {
 	struct lb_conn *flow = &d->flow.conn;
-	const uint32_t forward = server->forward;
+	const uint32_t forward = hairpin && server->forward >= LB_FORWARD_DR ? (uint32_t)LB_FORWARD_NAT : server->forward;
 
 	flow->word |= (uint64_t)d->now << 32 | d->pick.server << 16 | (d->state & LB_CONN_CLOSING);
 	flow->to_addrs = flow->addrs;
@@ -261,7 +262,7 @@ lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
 		return adopts ? lb_direct_reset(d)
 			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,
 					       d->pick.full ? (uint32_t)LB_REASON_SERVERS_FULL : (uint32_t)LB_REASON_ICMP_UNREACHABLE);
-	forward = lb_open_translate(d, server);
+	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
 	if (adopts && (forward == LB_FORWARD_FULLNAT || forward == LB_FORWARD_LOCAL))
 		return lb_direct_reset(d);
 	port = forward < LB_FORWARD_DR ? lb_open_port(env, d, adopts) : LB_PROBE_TAKEN;

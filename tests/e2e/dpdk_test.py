@@ -383,7 +383,7 @@ class OwnDeviceTest(unittest.TestCase):
         self.assertEqual(checksum_errors(self.lab), {})
 
     def test_fragments(self):
-        """The forwarder does them itself here, and later ones follow their first."""
+        """Later ones follow their first."""
         before = reasons(self.entry)["entry_remote"]
         for text in ("fragment" * (self.mtu * 3 // 8), "fragment" * (self.mtu * 5 // 8)):
             for _ in range(10):

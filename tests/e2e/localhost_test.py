@@ -137,6 +137,12 @@ class LocalhostTest(Localhost):
                     self.assertEqual((name, sender), ("echo1", [address, ECHO]))
                     self.assertEqual(peer, [address, ECHO] if connected else None)
 
+    def test_udp_from_tasks(self):
+        for task, host in ((self.web1, self.node), (self.idle, self.node), (self.web2, self.other)):
+            with self.subTest(task=task.name):
+                answer = self.python(task.namespace_run, DATAGRAM, family="AF_INET", connected=True, address=(host.ip, ECHO))
+                self.assertEqual(answer, ["echo1", [host.ip, ECHO], [host.ip, ECHO]])
+
     def test_udp_by_ipv6_loopback(self):
         """Connected alone: the kernel lets nobody send from ::1 to IPv4."""
         name, sender, peer = self.python(self.node.run, DATAGRAM, family="AF_INET6", connected=True,
@@ -157,11 +163,9 @@ class LocalhostTest(Localhost):
         for address in ("127.0.0.1", "[::1]", self.node.ip):
             self.assert_refused(self.node.run, address, EMPTY)
         self.assert_refused(self.idle.namespace_run, self.node.ip, EMPTY)
-        for connected in (False, True):
-            with self.assertRaises(CommandError) as caught:
-                self.python(self.node.run, DATAGRAM, family="AF_INET", connected=connected,
-                            address=("127.0.0.1", EMPTY_UDP))
-            self.assertIn("ConnectionRefusedError", str(caught.exception))
+        with self.assertRaises(CommandError) as caught:  # by ICMP, after the datagram
+            self.python(self.node.run, DATAGRAM, family="AF_INET", connected=True, address=("127.0.0.1", EMPTY_UDP))
+        self.assertIn("ConnectionRefusedError", str(caught.exception))
 
     def test_port_that_nobody_published(self):
         """Refused, or whoever listens there answers: at each address, and to a task."""
@@ -214,19 +218,15 @@ OPEN = """
 """
 
 
-# Asks by a connected socket, and waits for more by it; twice, if that ends with an error.
-WAITS = """
-    import errno, socket
-    for _ in range(2):
-        asking = socket.socket(socket.{family}, socket.SOCK_DGRAM)
-        asking.settimeout(30)
-        asking.connect({address})
+# Asks by one connected socket whenever a line comes in, and prints the task's name.
+ASKS = """
+    import socket, sys
+    asking = socket.socket(socket.{family}, socket.SOCK_DGRAM)
+    asking.settimeout(20)
+    asking.connect({address})
+    for _ in sys.stdin:
         asking.send(b"hello")
         print(asking.recv(100).decode().split()[0], flush=True)
-        try:
-            asking.recv(100)
-        except OSError as error:
-            print(errno.errorcode[error.errno], flush=True)
 """
 
 
@@ -294,21 +294,23 @@ class LifeTest(Localhost):
         self.node.start_daemon(self.mesh, timeout=60)
         self.assert_answers(self.node.run, "localhost")
 
-    def test_task_that_is_gone(self):
-        """Who waits for it by a connected UDP socket is told, and gets another by connecting again."""
-        going = self.node.task("going", "udpecho", port=ECHO)
-        self.node.reload({**self.mesh, "services": [self.lab.service("echo", ECHO, ECHO, [going], protocol="udp")]})
-        waiting = []
-        for family, address in (("AF_INET", "127.0.0.1"), ("AF_INET6", "::1")):
-            code = textwrap.dedent(WAITS).format(family=family, address=(address, ECHO))
-            waiting.append(self.node.popen(["python3", "-c", code], text=True, stdout=subprocess.PIPE))
-            self.addCleanup(waiting[-1].communicate)
-            self.addCleanup(waiting[-1].kill)
-            self.assertEqual(waiting[-1].stdout.readline(), "going\n")
-        self.node.reload(self.mesh)
+    def test_connected_udp_socket_follows_the_service(self):
+        """Its first task is on the other node, and the next one here."""
+        going = self.other.task("going", "udpecho", port=ECHO)
+        for host in self.lab.hosts:
+            host.reload({**self.mesh, "services": [self.lab.service("echo", ECHO, ECHO, [going], protocol="udp")]})
+        children = []
+        for family, address in (("AF_INET", "127.0.0.1"), ("AF_INET", self.node.ip), ("AF_INET6", "::1")):
+            code = textwrap.dedent(ASKS).format(family=family, address=(address, ECHO))
+            children.append(self.node.popen(["python3", "-c", code], text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+            self.addCleanup(children[-1].communicate)
+        for name in ("going", "echo1"):
+            for child in children:
+                print(file=child.stdin, flush=True)
+                self.assertEqual(child.stdout.readline(), name + "\n")
+            for host in self.lab.hosts:
+                host.reload(self.mesh)
         going.remove()
-        for child in waiting:
-            self.assertEqual([child.stdout.readline() for _ in range(2)], ["ECONNABORTED\n", "echo1\n"])
 
     def test_without_cgroup2(self):
         """The mesh works all the same, and the log says what does not."""

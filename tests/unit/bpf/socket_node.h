@@ -92,7 +92,8 @@ static inline void make_task(void)
 	wire_shell(command);
 	enter(IN_TASK);
 	wire_shell("ip link set lo up && ip address add 10.255.0.3/24 dev eth0 && "
-		   "ip link set eth0 up && ip route add 169.254.255.42 dev eth0");
+		   "ip link set eth0 address 02:00:00:ff:00:01 up && ip route add 169.254.255.42 dev eth0 && "
+		   "ip route add default via 192.0.2.10 dev eth0 onlink");
 	web = listen_in_task(SOCK_STREAM, 80);
 	dns = listen_in_task(SOCK_DGRAM, 53);
 	ntp = listen_in_task(SOCK_DGRAM, 123);

@@ -131,6 +131,66 @@ static void an_unconnected_udp_socket_keeps_its_server(void **state)
 	close(fd);
 }
 
+/* Returns the server that has answered. */
+static int ask(int fd)
+{
+	struct sockaddr_storage from;
+	socklen_t size = sizeof(from);
+	char byte = 'x';
+	int server;
+
+	assert_int_equal(send(fd, &byte, 1, 0), 1);
+	server = readable(true);
+	assert_int_equal(recvfrom(listeners[1][server], &byte, 1, 0, (struct sockaddr *)&from, &size), 1);
+	assert_int_equal(sendto(listeners[1][server], &byte, 1, 0, (struct sockaddr *)&from, size), 1);
+	assert_int_equal(recv(fd, &byte, 1, 0), 1);
+	return server;
+}
+
+static void a_connected_udp_socket_leaves_a_failed_server(void **state)
+{
+	(void)state;
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
+		const char *name = forward % 2 ? "127.0.0.1" : "192.0.2.10";
+		const int fd = new_socket(name, SOCK_DGRAM);
+		int first;
+
+		publish(BALANCING_RR);
+		for (int i = 0; i < 3 && forward != LB_FORWARD_LOCAL; i++)
+			servers[i].forward = forward;
+		apply();
+		assert_int_equal(dial(fd, name, DNS), 0);
+		first = ask(fd);
+		servers[first].state = LB_SERVER_FAILED;
+		apply();
+		assert_int_not_equal(ask(fd), first);
+		close(fd);
+	}
+}
+
+static void udp_reaches_a_server_on_the_node(void **state)
+{
+	const int remote = listeners[1][0];
+
+	(void)state;
+	publish(BALANCING_RR);
+	servers[0].addr_be = BE32(NODE_ADDR(0));
+	servers[0].forward = LB_FORWARD_LOCAL;
+	services[1].server_count = 1;
+	apply();
+	listeners[1][0] = listen_in_task(SOCK_DGRAM, FIRST);
+	for (int i = 0; i < 2; i++) {
+		const char *name = i ? "127.0.0.1" : "192.0.2.10";
+		const int fd = new_socket(name, SOCK_DGRAM);
+
+		assert_int_equal(dial(fd, name, DNS), 0);
+		assert_int_equal(ask(fd), 0);
+		close(fd);
+	}
+	close(listeners[1][0]);
+	listeners[1][0] = remote;
+}
+
 static void a_local_server_at_the_published_port_is_not_balanced(void **state)
 {
 	int listener;
@@ -158,10 +218,10 @@ static int start(void **state)
 	(void)state;
 	make_task();
 	enter(IN_TASK);
-	wire_shell("ip route add default dev eth0");
 	for (uint16_t i = 0; i < 6; i++)
 		listeners[i / 3][i % 3] = listen_in_task(i / 3 ? SOCK_DGRAM : SOCK_STREAM, FIRST + i % 3);
 	enter(HERE);
+	wire_shell("ip address add 10.255.0.254/32 dev task3"); /* an interface with an address gets the replies translated */
 	o.cgroup = "";
 	o.servers = true;
 	open_node(o, NULL);
@@ -176,6 +236,8 @@ static int tests(void)
 	    cmocka_unit_test(sockets_are_spread_by_weight),
 	    cmocka_unit_test(affinity_binds_the_node),
 	    cmocka_unit_test(an_unconnected_udp_socket_keeps_its_server),
+	    cmocka_unit_test(a_connected_udp_socket_leaves_a_failed_server),
+	    cmocka_unit_test(udp_reaches_a_server_on_the_node),
 	    cmocka_unit_test(a_local_server_at_the_published_port_is_not_balanced),
 	};
 

@@ -6,6 +6,7 @@
 #include "tests/unit/bpf/socket_node.h"
 
 #define SOURCE "169.254.255.42" /* what a task sees of the node's own connections */
+#define NODE   "10.9.0.10"       /* and of its datagrams */
 
 /* The task takes the connection, and sees it come from there. */
 static void assert_accepted(const char *from)
@@ -51,7 +52,7 @@ static void assert_udp(const char *asked, const char *told)
 	assert_int_equal(dial(fd, asked, DNS), 0);
 	assert_string_equal(peer_of(fd), told);
 	assert_int_equal(send(fd, &byte, 1, 0), 1);
-	assert_answered(dns, SOURCE);
+	assert_answered(dns, NODE);
 	assert_int_equal(recvfrom(fd, &byte, 1, 0, (struct sockaddr *)&peer, &size), 1);
 	assert_string_equal(text_of(&peer), told);
 	close(fd);
@@ -96,7 +97,7 @@ static void unconnected_udp_hears_from_each_port_that_it_asked(void **state)
 		char byte = 'x', asked[PEER_TEXT];
 
 		assert_int_equal(sendto(fd, &byte, 1, 0, (const struct sockaddr *)&to, size), 1);
-		assert_answered(port == DNS ? dns : ntp, SOURCE);
+		assert_answered(port == DNS ? dns : ntp, NODE);
 		assert_int_equal(recvfrom(fd, &byte, 1, 0, (struct sockaddr *)&from, &got), 1);
 		snprintf(asked, sizeof(asked), "127.0.0.1:%u", port);
 		assert_string_equal(text_of(&from), asked);
@@ -145,12 +146,12 @@ static void a_service_without_a_task_refuses_at_once(void **state)
 	struct lb_reason_counters after;
 
 	(void)state;
-	assert_int_equal(try_dial(SOCK_DGRAM, "127.0.0.1", DNS), 0);
+	assert_tcp("127.0.0.1", "127.0.0.1:8000", SOURCE);
 	services[0].backend_count = services[1].backend_count = 0;
 	apply();
 	assert_int_equal(try_dial(SOCK_STREAM, "127.0.0.1", WEB), ECONNREFUSED);
 	assert_int_equal(try_dial(SOCK_STREAM, "::1", WEB), ECONNREFUSED);
-	assert_int_equal(try_dial(SOCK_DGRAM, "192.0.2.10", DNS), ECONNREFUSED);
+	assert_int_equal(try_dial(SOCK_STREAM, "192.0.2.10", WEB), ECONNREFUSED);
 	after = counted();
 	assert_int_equal(after.packets[LB_REASON_SOCKET_LED] - before.packets[LB_REASON_SOCKET_LED],
 			 1);

@@ -254,6 +254,94 @@ static void test_fragments(void **state)
 	send_spec(OUTSIDE, &s);
 }
 
+/* One of three fragments with 48 bytes each. */
+static struct packet_spec fragment_of(struct packet_spec s, uint16_t id, uint16_t place)
+{
+	s.id = id;
+	s.fragment = (uint16_t)(place * 6 | (place < 2 ? FRAG_MF : 0));
+	s.payload = place ? 48 : 40;
+	return s;
+}
+
+/* Two datagrams, interleaved, last fragment first, and one fragment twice: to a local task, to a remote one, and back. */
+static void test_fragments_in_any_order(void **state)
+{
+	static const uint16_t sent[] = {2, 1, 1, 0}, taken[] = {0, 2, 1, 1};
+
+	(void)state;
+	for (uint16_t way = 0; way < 3; way++) {
+		struct packet_spec whole = way == 2 ? from_task(true) : from_client(true), s;
+		const uint16_t id = (uint16_t)(500 + 2 * way);
+		struct packet p;
+
+		whole.dport = way == 1 ? DNS + FAR : whole.dport;
+		for (uint16_t i = 0; i < 8; i++) {
+			s = fragment_of(whole, id + i % 2, sent[i / 2]);
+			send_spec(way == 2 ? TASK1 : OUTSIDE, &s);
+			for (int k = 0; i >= 6 && k < 4; k++) {
+				s = fragment_of(whole, id + i % 2, taken[k]);
+				wire_take(way ? OUTSIDE : TASK1, &p, NULL);
+				if (way == 0)
+					assert_delivered(&p, &s, 0, 1, DNS_TARGET);
+				else if (way == 1)
+					assert_tunnelled(&p, &s);
+				else
+					assert_replied(&p, 0, &s, NODE_ADDR(0), DNS);
+			}
+		}
+	}
+}
+
+/* The first fragment may find its flow at another task than the one that the entry node has addressed. */
+static void test_tunnelled_fragment_waits_for_its_first(void **state)
+{
+	struct packet_spec whole = from_client(true), s;
+	struct packet p;
+
+	(void)state;
+	whole.daddr = NODE_ADDR(1);
+	for (uint16_t place = 2; place--;) {
+		s = fragment_of(whole, 600, place);
+		packet_build(&p, &s);
+		tunnelled(&p, 1, 0, 1, 0);
+		wire_send(OUTSIDE, &p, NULL);
+	}
+	for (uint16_t place = 0; place < 2; place++) {
+		s = fragment_of(whole, 600, place);
+		wire_take(TASK1, &p, NULL);
+		assert_delivered(&p, &s, 0, 1, DNS_TARGET);
+	}
+}
+
+/* After more orphans than the node can hold. */
+static void test_fragments_for_the_node_in_any_order(void **state)
+{
+	const struct sockaddr_in at = {.sin_family = AF_INET, .sin_port = htons(7777)};
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct packet_spec whole = from_client(true), s;
+	struct packet p;
+
+	(void)state;
+	assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
+	whole.dport = 7777;
+	whole.no_check = true;
+	for (uint16_t id = 1000; id < 1600; id++) {
+		s = fragment_of(whole, id, 1);
+		send_spec(OUTSIDE, &s);
+	}
+	for (uint16_t id = 700; id < 702; id++) {
+		for (uint16_t i = 0; i < 3; i++) {
+			s = fragment_of(whole, id, id % 2 ? i : 2 - i);
+			packet_build(&p, &s);
+			put16(packet_at(&p, LB_AT_L4 + LB_UDP_LENGTH), 3 * 48);
+			wire_send(OUTSIDE, &p, NULL);
+		}
+		assert_int_equal(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 5000), 1);
+		assert_int_equal(recv(fd, p.bytes, sizeof(p.bytes), 0), 3 * 48 - LB_UDP_LEN);
+	}
+	close(fd);
+}
+
 /* RFC 791 section 3.2: what may be cut is, in units of 8 bytes, as often as it takes. */
 static void assert_cut(uint16_t inner_mtu)
 {
@@ -463,6 +551,9 @@ int main(void)
 	    WIRE_TEST(test_rate),
 	    WIRE_TEST(test_segments),
 	    WIRE_TEST(test_fragments),
+	    WIRE_TEST(test_fragments_in_any_order),
+	    WIRE_TEST(test_tunnelled_fragment_waits_for_its_first),
+	    WIRE_TEST(test_fragments_for_the_node_in_any_order),
 	    WIRE_TEST(test_cut),
 	    WIRE_TEST(test_other_interface),
 	    WIRE_TEST(test_jumbo),

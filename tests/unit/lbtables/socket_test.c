@@ -46,6 +46,18 @@ static void assert_dialled(const struct lb_dial *d, enum lb_dialled wanted)
 	assert_int_equal(lb_dial(&a.env, d, &peer), wanted);
 }
 
+/* UDP gets no backend here: it keeps its address, or gets a stand-in for it. */
+static void assert_udp_peer(const struct lb_dial *d, uint32_t addr)
+{
+	struct lb_peer peer = {0};
+
+	assert_int_equal(lb_dial(&a.env, d, &peer), LB_DIAL_CONNECT);
+	assert_int_equal(peer.port_be, d->port_be);
+	if (lb_is_stand_in(peer.addr_be))
+		peer.addr_be = a.tables.vias[lb_stand_in_via(peer.addr_be)].addr_be;
+	assert_int_equal(peer.addr_be, BE32(addr));
+}
+
 /* -p 127.0.0.1:80:80, and a list that keeps everybody out: rules are not about the node's own. */
 static void published_at_one_address(void **state)
 {
@@ -87,7 +99,7 @@ static void addresses_of_the_node(void **state)
 		struct lb_dial web = dial(own[i], WEB), dns = dial(own[i], DNS);
 
 		assert_peer(&web, TASK_ADDR(0, 2), WEB_TARGET);
-		assert_peer(&dns, TASK_ADDR(0, 2), DNS_TARGET);
+		assert_udp_peer(&dns, own[i] ? own[i] : LOOPBACK);
 		web.home = false; /* a task's own loopback is the task's */
 		if (i < 3)
 			assert_dialled(&web, LB_DIAL_LEAVE);

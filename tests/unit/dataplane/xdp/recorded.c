@@ -414,6 +414,15 @@ int cutter_follow(struct cutter *cutter)
 	*cutter = recorded.cutter;
 	return 0;
 }
+int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct error *error)
+{
+	(void)program, (void)error;
+	*state = wanted ? HAIRPIN_ON : HAIRPIN_OFF;
+	return 0;
+}
+void hairpin_remove(void)
+{
+}
 void cutter_remove(void)
 {
 	note("cutter removed");
