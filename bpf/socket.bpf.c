@@ -14,6 +14,7 @@
 #include "bpf/env.h"
 
 #include "bpf/director_env.h"
+#include "bpf/gateway_key.h"
 /* after the accessors */
 #include "lbtables/director/lb_dial_server.h"
 
@@ -150,8 +151,7 @@ static __noinline void fl_remember(struct bpf_sock *sk, const struct lb_dial *di
 	const struct fl_peer peer = {
 	    .addr_be = to->addr_be,
 	    .port_be = to->port_be,
-	    /* What the kernel makes of 0.0.0.0 */
-	    .asked_be = dial->addr_be ? dial->addr_be : LB_BE32(0x7f000001U),
+	    .asked_be = dial->gateway_be ? dial->gateway_be : lb_dial_address(dial),
 	    .asked_port_be = dial->port_be,
 	    .asked_six = six,
 	};
@@ -203,6 +203,18 @@ static __always_inline int fl_dialled(enum lb_dialled verdict, enum lb_reason le
 	return 0;
 }
 
+/* A task's default gateway stands for its node. */
+static __always_inline void fl_pass_gateway(uint64_t namespace, struct lb_dial *dial)
+{
+	const uint64_t key = fl_gateway_key(namespace, dial->addr_be);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+
+	if (dial->home || !dial->addr_be || !config || !bpf_map_lookup_elem(&fl_namespaces, &key))
+		return;
+	dial->gateway_be = dial->addr_be;
+	dial->addr_be = config->tunnel_be;
+}
+
 /* Returns what the hook does. addr_be: as IPv4. */
 static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, bool six,
 				   struct lb_peer *peer)
@@ -230,6 +242,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 		return fl_dialled(verdict, LB_REASON_VIP_LED, LB_REASON_VIP_REFUSED);
 	if (fl_is_tied(sk))
 		return 1;
+	fl_pass_gateway(namespace, &dial);
 	if (!dial.home && !fl_all && !bpf_map_lookup_elem(&fl_namespaces, &namespace))
 		return 1;
 	/* UDP to an IPv4 loopback address needs nothing here: lb_hairpin.h sees each datagram. */

@@ -28,6 +28,7 @@ struct lb_dial {
 	uint16_t port_be;
 	bool udp;
 	bool home; /* of the node's own network namespace: loopback addresses mean the node */
+	uint32_t gateway_be; /* not 0: a task has asked for this, its gateway, and addr_be is the node's */
 };
 struct lb_peer {
 	uint32_t addr_be;

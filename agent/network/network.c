@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 
 #include "agent/network/forwarding.h"
 #include "agent/network/netlink.h"
@@ -35,6 +36,7 @@ enum {
 
 /* What a network is made with: sockets here and in the task's namespace. */
 struct making {
+	const char *folder;
 	const struct network_plan *plan;
 	struct netlink node, task;
 	int namespace_, control; /* in the task's namespace: for ioctl */
@@ -206,6 +208,8 @@ static int make_link(struct making *at, unsigned int number)
 	if (rc >= 0 && !number) {
 		at->first = index;
 		rc = task_routes_add_replies(&at->task, at->plan, index);
+		/* The data plane reads the tasks' gateways when the folder changes (dataplane/xdp/namespaces.h). */
+		(void)utimensat(AT_FDCWD, at->folder, NULL, 0);
 	}
 	if (rc < 0)
 		return rc;
@@ -264,7 +268,7 @@ static int make(struct making *at, const char *path)
 
 int network_make(const char *folder, const struct network_plan *plan, struct error *error)
 {
-	struct making at = {.plan = plan, .namespace_ = -1, .control = -1};
+	struct making at = {.folder = folder, .plan = plan, .namespace_ = -1, .control = -1};
 	AUTO_FREE char *path = NULL;
 	int rc;
 

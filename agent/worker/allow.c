@@ -31,7 +31,8 @@ static void allow_gateway(struct task *task, const struct network_plan *plan)
 	char interface[IF_NAMESIZE];
 
 	network_interface(task->order->id, 0, interface);
-	if (plan->links[0].gateway.s_addr && node.s_addr)
+	/* The task's sockets reach other nodes' published ports at those nodes' addresses (lb_socket.h). */
+	if (plan->links[0].gateway.s_addr && node.s_addr && !worker_knows_node(task->worker, plan->links[0].gateway))
 		firewall_sets_gateway(&task->allowed, interface, plan->links[0].gateway, node);
 }
 

@@ -221,6 +221,8 @@ void outside_follow_nodes(struct outside *outside);
 void outside_follow_ports(struct outside *outside);
 /* No task may start yet: task_part_done comes for those whose preparation says that it waits. */
 bool outside_is_awaited(const struct outside *outside);
+/* Whether it is the tunnel address of one of the cluster's nodes. */
+bool worker_knows_node(const struct worker *worker, struct in_addr address);
 /* For a task with no address of the cluster's: one that is this node's alone. */
 int task_attach_here(struct task *task);
 

@@ -130,10 +130,8 @@ static void end_round(uv_work_t *work, int status)
 
 static bool hides_node(const struct worker *worker, const struct network_plan *plan)
 {
-	const Fl__MeshUpdate *mesh = mesh_apply_current(worker->mesh);
-
-	for (size_t i = 0; mesh && i < mesh->n_nodes; i++)
-		if (has_address(plan, mesh->nodes[i]->vtep))
+	for (unsigned int i = 0; i < plan->link_count; i++)
+		if (worker_knows_node(worker, plan->links[i].address))
 			return true;
 	return false;
 }

@@ -349,7 +349,7 @@ static bool is_taken(const struct worker *worker, const char *address)
 	return false;
 }
 
-static bool is_node(const struct worker *worker, struct in_addr address)
+bool worker_knows_node(const struct worker *worker, struct in_addr address)
 {
 	const Fl__MeshUpdate *mesh = worker->in_cluster ? mesh_apply_current(worker->mesh) : NULL;
 
@@ -367,7 +367,7 @@ static int choose_address(const struct worker *worker, char text[INET_ADDRSTRLEN
 
 		inet_ntop(AF_INET, &address, text, INET_ADDRSTRLEN);
 		strcat(text, "/16");
-		if (!is_taken(worker, text) && !is_node(worker, address) && !site_needs_address(address))
+		if (!is_taken(worker, text) && !worker_knows_node(worker, address) && !site_needs_address(address))
 			return 0;
 	}
 	return -EADDRNOTAVAIL;

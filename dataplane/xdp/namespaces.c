@@ -8,10 +8,12 @@
 #include <limits.h>
 #include <sched.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "bpf/gateway_key.h"
 #include "dataplane/xdp/sockets.h"
 
 struct cookies {
@@ -30,6 +32,21 @@ static int cookie_of(int folder, const char *name, uint64_t *cookie)
 	err = setns(fd, CLONE_NEWNET) ? -errno : sockets_namespace(cookie);
 	close(fd);
 	return err;
+}
+
+/* Of the thread's namespace; 0: it has none. */
+static uint32_t default_gateway(void)
+{
+	FILE *routes = fopen("/proc/thread-self/net/route", "re");
+	unsigned int to, via, gateway_be = 0;
+	char line[256];
+
+	while (routes && !gateway_be && fgets(line, sizeof(line), routes))
+		if (sscanf(line, "eth0 %x %x", &to, &via) == 2 && !to)
+			gateway_be = via;
+	if (routes)
+		fclose(routes);
+	return gateway_be;
 }
 
 static int add(struct cookies *all, uint64_t cookie)
@@ -81,6 +98,7 @@ static bool write_cookies(int map, DIR *folder)
 
 	for (errno = 0; (entry = readdir(folder)); errno = 0) {
 		uint64_t cookie = 0;
+		uint32_t gateway_be;
 		int err;
 
 		if (entry->d_name[0] == '.')
@@ -88,6 +106,10 @@ static bool write_cookies(int map, DIR *folder)
 		err = cookie_of(dirfd(folder), entry->d_name, &cookie) ?: add(&all, cookie);
 		all_read &= !err || err == -EINVAL || err == -ENOENT;
 		all_written &= !err && !bpf_map_update_elem(map, &cookie, &here, BPF_ANY);
+		gateway_be = err ? 0 : default_gateway();
+		cookie = fl_gateway_key(cookie, gateway_be);
+		if (gateway_be)
+			all_written &= !add(&all, cookie) && !bpf_map_update_elem(map, &cookie, &here, BPF_ANY);
 	}
 	all_read &= !errno;
 	if (all_read)

@@ -5,7 +5,7 @@
  * Whose sockets the hooks for sockets lead, besides the node's own: those in its tasks' network
  * namespaces, known by their cookies. Others' containers send to the node through an interface that
  * has the mesh's program, and must be left to that, because nobody but the node and its tasks
- * reaches a task directly.
+ * reaches a task directly. The hooks also learn each task's default gateway, which means the node.
  */
 #include <time.h>
 

@@ -146,6 +146,8 @@ class SiteTest(Swarm):
                 asker.send(b"question")
                 server.sendto(b"answer", server.recvfrom(100)[1])
                 self.assertEqual(asker.recv(100), b"answer")
+                wait_for(lambda: self.host.run(f"curl -sm5 {gateway}:8000", net=self.path(service), check=False).stdout, 10,
+                         "published ports answer there")
         with self.assertRaises(OSError):
             self.reach(self.network("safe"), self.host, self.gateway(net=self.path("safe")))
 
@@ -159,6 +161,17 @@ class SiteTest(Swarm):
         self.assertIn(f"inet {address}/16 brd 172.17.255.255 scope global eth0", self.host.output("ip address", net=path))
         self.host.run("ping -c1 -W5 172.17.0.1", net=path)
         self.host.run(f"ping -c1 -W5 {address}")
+
+    def test_link_of_version_0_1_0(self):
+        """It had no programs, and the node had a route to the task's own address."""
+        link, (address,) = f"fl{self.tasks['safe']['ID'][:12]}0", self.addresses("safe")
+        local = self.host.output(f"ip route show dev {link}").split()[0]
+        self.host.engine.kill()
+        self.host.run(f"set -e; tc filter del dev {link} ingress pref 250; tc filter del dev {link} egress pref 250\n"
+                      f"ip route del {local}; ip route add {address} dev {link}")
+        self.host.engine.start()
+        wait_for(lambda: self.host.run(f"curl -sm1 {local}", check=False).stdout, 30, "the link translates")
+        self.assertEqual(self.host.output(f"ip route show {address}"), "")
 
     def test_server_at_its_host_name(self):
         listener = self.listener(self.network("web"), address=self.own, port=81)
