@@ -12,6 +12,10 @@ enum {
 	FL_HELD_BYTES = 9216,     /* a jumbo frame */
 };
 #define FL_HELD_NS 2000000000ULL
+/* The barriers keep the two comparisons apart: Linux 6.1 learns no bounds from the single one that clang makes of them. */
+#define FL_HELD_FITS(length)                                                                       \
+	(({ asm volatile("" : "+r"(length)); }), (length) >= LB_IP_MIN &&                           \
+	 (({ asm volatile("" : "+r"(length)); }), (length) <= FL_HELD_BYTES))
 
 struct fl_held_key {
 	struct lb_fragment_key datagram;
@@ -63,8 +67,7 @@ __noinline int fl_hold(struct __sk_buff *skb, const struct lb_fragment_key *data
 		key.number++;
 	if (key.number == FL_HELD_OF_DATAGRAM)
 		return 0;
-	asm volatile("" : "+r"(length)); /* the verifier must see the bounds on this register */
-	if (length < LB_IP_MIN || length > FL_HELD_BYTES || bpf_skb_load_bytes(skb, LB_ETH_LEN, copy->packet, (uint32_t)length))
+	if (!FL_HELD_FITS(length) || bpf_skb_load_bytes(skb, LB_ETH_LEN, copy->packet, (uint32_t)length))
 		return 0;
 	copy->at_ns = bpf_ktime_get_coarse_ns();
 	copy->length = (uint32_t)length;
@@ -117,9 +120,7 @@ __noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *wan
 	if (!fl_held_resize(skb, LB_ETH_LEN + held->length))
 		return 0;
 	length = held->length;
-	asm volatile("" : "+r"(length));
-	taken = length >= LB_IP_MIN && length <= FL_HELD_BYTES &&
-		!bpf_skb_store_bytes(skb, LB_ETH_LEN, ip, (uint32_t)length, BPF_F_RECOMPUTE_CSUM);
+	taken = FL_HELD_FITS(length) && !bpf_skb_store_bytes(skb, LB_ETH_LEN, ip, (uint32_t)length, BPF_F_RECOMPUTE_CSUM);
 	bpf_map_delete_elem(&fl_held, &key);
 	return taken;
 }
