@@ -48,7 +48,7 @@ struct fl_peer {
 };
 
 /*
- * Of a UDP socket that is connected to ::1, in the first entry. Earlier releases have filled all entries with backends,
+ * Of a UDP socket that asks for ::1 or for its gateway. Earlier releases have filled all entries with backends,
  * and such sockets may still be open. The kernel frees this with the socket.
  */
 struct fl_peers {
@@ -249,7 +249,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 	if (lb_is_loopback(lb_dial_address(&dial)) && (!dial.home || (dial.udp && !six) || fl_has_listener(ctx, &dial, six)))
 		return 1;
 	verdict = lb_dial_any(&env, &dial, fl_directs, peer);
-	if (verdict == LB_DIAL_CONNECT && (!dial.udp || six))
+	if (verdict == LB_DIAL_CONNECT && (!dial.udp || six || dial.gateway_be))
 		fl_remember(sk, &dial, peer, six);
 	return fl_dialled(verdict, LB_REASON_SOCKET_LED, LB_REASON_SOCKET_REFUSED);
 }
@@ -357,7 +357,7 @@ static __always_inline int fl_tell4(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_asked(ctx, ctx->user_ip4);
 
-	if (fl_has_stand_in(ctx, ctx->user_ip4)) {
+	if (!peer && fl_has_stand_in(ctx, ctx->user_ip4)) {
 		ctx->user_ip4 = fl_stood_for(ctx->user_ip4);
 	} else if (peer) {
 		ctx->user_ip4 = peer->asked_be;
@@ -370,7 +370,7 @@ static __always_inline int fl_tell6(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_is_mapped(ctx) ? fl_asked(ctx, ctx->user_ip6[3]) : 0;
 
-	if (fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
+	if (!peer && fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
 		ctx->user_ip6[3] = fl_stood_for(ctx->user_ip6[3]);
 	} else if (peer) {
 		if (peer->asked_six)

@@ -20,6 +20,11 @@ SERVICES = {"web": ("--network", "app", "-p", "8000:80", "-p", "8001:81", "-p", 
                     "--health-interval", "100ms"),
             "peer": ("--network", "app"), "safe": ("--network", "vault")}
 NEIGHBOUR = "10.0.1.77"  # in the overlay network's subnet, and no task's
+ASK = """import socket, sys
+asker, to = socket.socket(type=socket.SOCK_DGRAM), (sys.argv[1], 8053)
+asker.sendto(b"question", to)
+asker.settimeout(20)
+assert asker.recvfrom(100) == (b"answer", to)"""
 
 
 class SiteTest(Swarm):
@@ -150,6 +155,15 @@ class SiteTest(Swarm):
                          "published ports answer there")
         with self.assertRaises(OSError):
             self.reach(self.network("safe"), self.host, self.gateway(net=self.path("safe")))
+
+    def test_published_udp_port_at_the_gateway(self):
+        """The asker shares an overlay network with the server, and its socket is not connected."""
+        server, gateway = self.socket(self.network("web"), UDP, port=53), self.gateway(net=self.path("peer"))
+        wait_for(lambda: self.host.run(f"curl -sm5 {gateway}:8000", net=self.path("peer"), check=False).stdout, 10, "it is known")
+        asker = self.host.popen(["python3", "-Sc", ASK, gateway], net=self.path("peer"))
+        server.settimeout(20)
+        server.sendto(b"answer", server.recvfrom(100)[1])
+        self.assertEqual(asker.wait(20), 0)
 
     def test_docker_run(self):
         self.docker("run", "-d", "--name", "solo", "nginx")
