@@ -205,7 +205,7 @@ class SiteTest(Swarm):
         self.assertEqual([end.getpeername()[1] for end in (before[0][1], before[1][1], server)], [50001, 50002, 50003])
 
         self.docker("service", "create", "-d", "--name", "media", "-p", "50000-50009:80-89", "-p", "50003:53/udp", "-p", "2100:90",
-                    "--no-healthcheck", *ON_HOST1, "nginx")
+                    "--health-cmd", "true", "--health-interval", "100ms", *ON_HOST1, "nginx")
         self.addCleanup(self.docker, "service", "rm", "media")
         wait_for(lambda: "50000-50009" in self.host.output("cat /proc/sys/net/ipv4/ip_local_reserved_ports") and
                  "2100" in self.host.output("nft list table ip fairlead"), 30, "the ports are published")
