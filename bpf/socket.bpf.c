@@ -48,7 +48,7 @@ struct fl_peer {
 };
 
 /*
- * Of a UDP socket that asks for ::1 or for its gateway. Earlier releases have filled all entries with backends,
+ * Of a UDP socket that is connected to ::1 or asks a task's gateway, in the first entry. Earlier releases have filled all entries with backends,
  * and such sockets may still be open. The kernel frees this with the socket.
  */
 struct fl_peers {
@@ -335,10 +335,14 @@ static __always_inline const struct fl_peer *fl_asked(struct bpf_sock_addr *ctx,
 }
 
 /* The address behind a stand-in (lb_socket.h). */
-static __always_inline uint32_t fl_stood_for(uint32_t stand_in_be)
+static __always_inline uint32_t fl_stood_for(struct bpf_sock_addr *ctx, uint32_t stand_in_be)
 {
+	struct bpf_sock *sk = ctx->sk;
+	const struct fl_peers *peers = sk && stand_in_be == LB_STAND_IN_BE ? bpf_sk_storage_get(&fl_sockets, sk, 0, 0) : 0;
 	const struct lb_via *via = FL_LOOKUP(fl_vias, lb_stand_in_via(stand_in_be));
 
+	if (peers)
+		return peers->peer[0].asked_be;
 	return via && via->addr_be ? via->addr_be : stand_in_be;
 }
 
@@ -357,8 +361,8 @@ static __always_inline int fl_tell4(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_asked(ctx, ctx->user_ip4);
 
-	if (!peer && fl_has_stand_in(ctx, ctx->user_ip4)) {
-		ctx->user_ip4 = fl_stood_for(ctx->user_ip4);
+	if (fl_has_stand_in(ctx, ctx->user_ip4)) {
+		ctx->user_ip4 = fl_stood_for(ctx, ctx->user_ip4);
 	} else if (peer) {
 		ctx->user_ip4 = peer->asked_be;
 		ctx->user_port = peer->asked_port_be;
@@ -370,8 +374,8 @@ static __always_inline int fl_tell6(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_is_mapped(ctx) ? fl_asked(ctx, ctx->user_ip6[3]) : 0;
 
-	if (!peer && fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
-		ctx->user_ip6[3] = fl_stood_for(ctx->user_ip6[3]);
+	if (fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
+		ctx->user_ip6[3] = fl_stood_for(ctx, ctx->user_ip6[3]);
 	} else if (peer) {
 		if (peer->asked_six)
 			ctx->user_ip6[2] = 0;

@@ -37,6 +37,8 @@ lb_inline uint32_t lb_hairpin_asked(struct lb_env *env, const struct lb_config *
 
 	if (!lb_is_stand_in(daddr_be))
 		return daddr_be;
+	if (daddr_be == LB_STAND_IN_BE) /* a task's gateway */
+		return config->tunnel_be;
 	via = lb_env_via(env, lb_stand_in_via(daddr_be));
 	return via && via->vtep_be == config->vtep_be && !lb_is_loopback(via->addr_be) ? via->addr_be : 0;
 }

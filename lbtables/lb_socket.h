@@ -162,6 +162,8 @@ lb_inline enum lb_dialled lb_dial_udp(struct lb_env *env, const struct lb_dial *
 	const uint32_t via = config && !lb_is_loopback(addr_be) ? lb_via_find(env, config, addr_be, config->vtep_be) : 0;
 
 	peer->addr_be = via ? LB_STAND_IN_BE | (uint32_t)lb_swap16((uint16_t)via) << 16 : addr_be;
+	if (dial->gateway_be) /* via 0, so that its answers differ from those of the node's address */
+		peer->addr_be = LB_STAND_IN_BE;
 	peer->port_be = dial->port_be;
 	return LB_DIAL_CONNECT;
 }
