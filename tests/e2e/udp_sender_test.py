@@ -18,7 +18,8 @@ from lab import debian
 LONG = bool(os.environ.get("FL_LONG"))
 PORT, WAIT_S = 8125, 60
 IN_FLIGHT_S = 0.2  # a datagram, or the ICMP error that fails the next send
-SENDERS = {"virtual-ip": "collector"}
+REMOVAL_S = 1  # at a published port a flow stays with a draining task, until the nodes know that it has ended
+SENDERS = ("virtual-ip", "localhost")  # a task, and a program of the node
 # Both write "WHAT SENDER NUMBER TIME" to one file. The lab's hosts share the monotonic clock.
 PROGRAM = f"""
 import itertools, os, signal, socket, sys, time
@@ -83,7 +84,10 @@ class ConnectedSender(Swarm):
             if LONG:
                 print(f"{event}, {sender}: lost {len(lost)}, {sum(at > up or at < down for at in lost)} of them while a "
                       f"collector was bound; none was for {max(up - down, 0):.2f} s; heard {first - up:.3f} s after bind()")
-            self.assertEqual([at for at in lost if not (gap_allowed and down - IN_FLIGHT_S < at < first + IN_FLIGHT_S)], [],
+            until = first + IN_FLIGHT_S if gap_allowed else 0
+            if sender == "localhost":
+                until = max(until, down + REMOVAL_S)
+            self.assertEqual([at for at in lost if not down - IN_FLIGHT_S < at < until], [],
                              f"{event}, {sender}: {down=} {up=} {first=}")
             self.assertLess(first - up, 2 if LONG else WAIT_S)
 
@@ -97,6 +101,10 @@ class ConnectedSender(Swarm):
         self.create("collector", "--replicas=0", "--constraint=node.role==worker", "--update-monitor=1ms",
                     f"--publish={PORT}:{PORT}/udp", f"--publish={PORT}:{PORT}/tcp")
         self.create("virtual-ip", "--constraint=node.role==manager", "--stop-signal=SIGKILL", words=["collector"])
+        wait_for(lambda: self.lines("sent", "virtual-ip") and "collector" in self.manager.fairlead("services"), WAIT_S,
+                 "the port is published")
+        own = self.enterContext(self.manager.popen(["python3", "-c", PROGRAM, self.log, "localhost", "127.0.0.1"]))
+        self.addCleanup(own.kill)
         for sender in SENDERS:
             wait_for(lambda sender=sender: self.lines("sent", sender), WAIT_S, f"{sender} sends without a collector")
         self.docker("service", "scale", "-d", "collector=1")
