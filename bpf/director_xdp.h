@@ -37,7 +37,7 @@ __noinline int fl_direct(struct xdp_md *ctx)
 	uint64_t hop = 0;
 	int action;
 
-	if (!config || !director || !s || (config->flags & LB_CONFIG_IPSEC) || frame.data + LB_AT_L4 > frame.end)
+	if (!config || !director || !s || (config->flags & LB_CONFIG_NEEDS_KERNEL) || frame.data + LB_AT_L4 > frame.end)
 		return FL_NOT_DIRECTED;
 	if (fl_is_left_to_order(&frame))
 		return XDP_PASS;
@@ -84,7 +84,7 @@ __noinline int fl_direct_fast(struct xdp_md *ctx)
 	uint64_t hop;
 	int action;
 
-	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->sample_mask)
+	if (!config || !director || (config->flags & (LB_CONFIG_NEEDS_KERNEL | LB_CONFIG_OUTGOING)) || config->sample_mask)
 		return LB_DIRECT_UNDECIDED;
 	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server);

@@ -17,7 +17,7 @@ static __always_inline int fl_overlay_send(struct __sk_buff *skb, const struct l
 {
 	struct bpf_redir_neigh next = {.nh_family = 2, .ipv4_nh = hop_be};
 
-	if (!hop_be || config->flags & LB_CONFIG_IPSEC)
+	if (!hop_be || config->flags & (LB_CONFIG_ENCRYPTS | LB_CONFIG_IPSEC))
 		return fl_skb_tunnel(skb, config, outer, false);
 	if (!fl_skb_put_outer(skb, outer))
 		return TC_ACT_SHOT;
@@ -67,7 +67,7 @@ int fl_overlay(struct __sk_buff *skb)
 	case LB_DROP:
 		return TC_ACT_SHOT;
 	default: /* on to fl_task, which is behind this where the task publishes ports */
-		return TC_ACT_UNSPEC;
+		return config->flags & LB_CONFIG_ENCRYPTS ? fl_wireguard_contain(skb) : TC_ACT_UNSPEC;
 	}
 }
 

@@ -10,6 +10,8 @@
 /* Of ipsec.h, which every packet for a peer or client must pass while LB_CONFIG_IPSEC is set. */
 int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer);
 int fl_ipsec_to_client(struct __sk_buff *skb);
+/* Of wireguard.h, which every packet for a peer must pass before that while LB_CONFIG_ENCRYPTS is set. */
+int fl_wireguard_tunnel(struct __sk_buff *skb, uint32_t has_outer);
 
 /* The frame of an skb whose headers have been pulled. */
 static __always_inline struct lb_frame fl_skb_pulled(const struct __sk_buff *skb)
@@ -70,8 +72,14 @@ static __always_inline bool fl_skb_set_outer(struct __sk_buff *skb, const union 
 static __always_inline int fl_skb_tunnel(struct __sk_buff *skb, const struct lb_config *config,
 					 const union lb_backend *outer, bool has_outer)
 {
-	if (config->flags & LB_CONFIG_IPSEC)
-		return fl_ipsec_tunnel(skb, has_outer);
+	if (config->flags & (LB_CONFIG_ENCRYPTS | LB_CONFIG_IPSEC)) {
+		const int action = config->flags & LB_CONFIG_ENCRYPTS ? fl_wireguard_tunnel(skb, has_outer) : TC_ACT_UNSPEC;
+
+		if (action != TC_ACT_UNSPEC)
+			return action;
+		if (config->flags & LB_CONFIG_IPSEC)
+			return fl_ipsec_tunnel(skb, has_outer);
+	}
 	if (!fl_skb_set_outer(skb, outer, has_outer))
 		return TC_ACT_SHOT;
 	return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);

@@ -37,7 +37,7 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 	int directed;
 	bool udp;
 
-	if (!config || config->flags & LB_CONFIG_IPSEC || data + 58 > end || data + FL_STEER_LENGTH < end ||
+	if (!config || config->flags & LB_CONFIG_NEEDS_KERNEL || data + 58 > end || data + FL_STEER_LENGTH < end ||
 	    lb_load16(data + 12) != LB_ETHERTYPE_IPV4_BE || ip[0] != 0x45 ||
 	    lb_load16(ip + 6) & LB_BE16(0x3fff))
 		return false;

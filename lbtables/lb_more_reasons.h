@@ -18,6 +18,9 @@
 	X(DROP_VIP_FULL, "drop_vip_full", "no capacity or no alias port for a new flow to a virtual IP") \
 	X(FRAGMENT_HELD, "fragment_held", "fragment before the first one of its datagram: held for it") \
 	X(HAIRPIN, "hairpin", "UDP from this host to its own published port: sent to the entry path") \
+	X(TUNNEL_ENCRYPTED, "tunnel_encrypted", "encrypted network: sent to another node by WireGuard") \
+	X(DROP_UNENCRYPTED, "drop_unencrypted", "encrypted network, but the packet arrived in the clear") \
+	X(DROP_NO_KEY, "drop_no_key", "encrypted network, but no key or no node for the destination") \
 	/* end of the list */
 
 enum { LB_MORE_REASON_FIRST = 96, LB_MORE_REASONS_MAX = 64 /* a power of two: BPF masks the index */ };

@@ -19,6 +19,7 @@
  * addresses never pass that interface, nor do the node's for a virtual IP. So a UDP socket is told a stand-in for
  * such an address, which the node routes there. A stand-in holds the id of the address's via, and no backend.
  */
+#include "lbtables/lb_encryption.h"
 #include "lbtables/lb_uplink.h"
 
 /* What a program asked its socket for. */
@@ -81,17 +82,11 @@ lb_inline bool lb_dial_is_elsewhere(struct lb_env *env, const struct lb_dial *di
 /* False: this backend takes no new connections. last: one that drains will do, because it still
  * answers. */
 lb_inline bool lb_dial_backend(struct lb_env *env, const union lb_backend *backend,
-			       struct lb_port port, uint16_t port_be, bool last,
-			       struct lb_peer *peer)
+			       struct lb_port port, bool last, struct lb_peer *peer)
 {
 	const struct lb_task *task;
 	uint32_t kind = lb_backend_kind(backend);
 
-	if (lb_is_elsewhere(kind)) {
-		peer->addr_be = lb_load32(backend->t.ip + 16);
-		peer->port_be = port_be;
-		return true;
-	}
 	if (kind != LB_BACKEND_LOCAL)
 		return false;
 	task = lb_env_task(env, backend->local.task);
@@ -127,14 +122,19 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 	if (!backend)
 		return 0;
 	if (lb_is_elsewhere(lb_backend_kind(backend))) {
+		const uint32_t addr_be =
+		    config->flags & LB_CONFIG_ENCRYPTED_INGRESS ? LB_ENTRY_ADDRESS_BE : lb_backend_vtep(backend);
 		const struct lb_port there =
-		    lb_port_read(env, lb_port_index(dial->port_be, false), lb_backend_vtep(backend));
+		    lb_port_read(env, lb_port_index(dial->port_be, false), addr_be);
 		const struct lb_ring *its = there.ring ? lb_env_ring(env, there.ring) : (const struct lb_ring *)0;
 
 		if (!its || its->service != ring->service)
 			return 0;
+		peer->addr_be = addr_be;
+		peer->port_be = dial->port_be;
+		return 1;
 	}
-	return lb_dial_backend(env, backend, u.port, dial->port_be, try + 1 >= LB_DIAL_TRIES, peer);
+	return lb_dial_backend(env, backend, u.port, try + 1 >= LB_DIAL_TRIES, peer);
 }
 
 /* The frontend that the socket asks for. ring 0: none of this node's. */

@@ -248,6 +248,7 @@ static int open_worker(struct program *program, struct error *error)
 			   .happened = node_happened,
 			   .said = said_line,
 			   .mesh_in_force = node_mesh_in_force,
+			   .keys_changed = node_keys_changed,
 			   .await_mesh = node_await_mesh,
 			   .context = &program->node},
 	    },

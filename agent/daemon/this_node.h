@@ -99,6 +99,7 @@ void node_report(void *context, const char *task_id, const Fl__TaskStatus *statu
 void node_happened(void *context, const char *type, const char *action, const char *id,
 		   const char *const *attributes);
 void node_mesh_in_force(void *context, uint64_t version, bool failed);
+void node_keys_changed(void *context);
 uint64_t node_await_mesh(void *context);
 /* The same; context: struct node *. */
 void node_happened_here(void *context, const char *type, const char *action, const char *id,

@@ -159,6 +159,14 @@ void node_mesh_in_force(void *context, uint64_t version, bool failed)
 		node_describe_again(node);
 }
 
+void node_keys_changed(void *context)
+{
+	struct node *node = *(struct node **)context;
+
+	if (node && node->session)
+		node_describe_again(node);
+}
+
 uint64_t node_await_mesh(void *context)
 {
 	const struct node *node = *(struct node **)context;

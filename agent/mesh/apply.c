@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/mesh/encryption.h"
 #include "agent/mesh/journal.h"
 #include "agent/mesh/names_file.h"
 #include "agent/mesh/overlay.h"
@@ -32,6 +33,7 @@ struct mesh_apply {
 	struct mesh_thread thread;
 	struct mesh_overlay overlay;
 	struct mesh_plan plan;      /* of the thread while it is busy, and then: */
+	struct mesh_encryption encryption;
 	struct mesh_local *planned; /* the tasks as they were */
 	size_t planned_count;
 	uint64_t planned_changes, planned_version;
@@ -47,6 +49,7 @@ struct mesh_apply {
 	/* Of what this node was told and knows; how many of them were applied, or tried to be. */
 	uint64_t changes, followed;
 	struct names_file names;
+	struct dp_encryption_status keys; /* as the last apply left them */
 
 	uv_timer_t soon, tick;
 	unsigned int handles; /* timers that are open */
@@ -165,6 +168,7 @@ static void tell_in_force(struct mesh_apply *mesh, uint64_t version, bool failed
 static void plan_free(struct mesh_apply *mesh)
 {
 	mesh_plan_free(&mesh->plan);
+	mesh_encryption_free(&mesh->encryption);
 	free(mesh->planned);
 	mesh->planned = NULL;
 }
@@ -183,6 +187,8 @@ static int apply_plan(struct mesh_apply *mesh)
 	mesh_tasks_plan_ways(mesh->planned, mesh->planned_count, &mesh->state, mesh->node.id);
 	self.tasks = mesh->planned;
 	rc = mesh_plan_make(&mesh->state, &self, &mesh->plan);
+	if (!rc)
+		rc = mesh_encryption_plan(&mesh->state, &self, &mesh->plan, &mesh->encryption);
 	if (!rc)
 		rc = mesh_overlay_follow(&mesh->overlay, &mesh->state, &self);
 	mesh->plan.dp.overlay = mesh_overlay_dp(&mesh->overlay);
@@ -256,8 +262,25 @@ static void tell_overlay(struct mesh_apply *mesh)
 	mesh->overlay.told = true;
 }
 
+static void follow_keys(struct mesh_apply *mesh)
+{
+	const struct dp_encryption_status before = mesh->keys;
+	bool other_problem;
+
+	if (!mesh->thread.dp || dp_encryption_read(mesh->options.dataplane.pin_dir, &mesh->keys))
+		return;
+	other_problem = strcmp(before.problem, mesh->keys.problem) != 0;
+	if (other_problem && *mesh->keys.problem)
+		say(mesh, "encrypted networks: %s", mesh->keys.problem);
+	if (mesh->options.keys && !mesh->closing &&
+	    (other_problem || memcmp(&before.keys, &mesh->keys.keys, sizeof(before.keys)) != 0))
+		mesh->options.keys(mesh->options.context);
+}
+
 static void end_plan(struct mesh_apply *mesh, const struct error *error)
 {
+	if (mesh->plan.dp.encryption || mesh->keys.vxlan_port)
+		follow_keys(mesh);
 	if (!error->code)
 		mesh_tasks_take_ways(&mesh->node.tasks, mesh->planned, mesh->planned_count);
 	tell_overlay(mesh); /* also if the data plane has failed: names are no part of it */
@@ -367,6 +390,9 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 		free(mesh);
 		return error_set(error, rc, "%s/mesh: %s", options->state, strerror(-rc));
 	}
+	/* The first session must repeat the keys, or the other nodes would drop this one. */
+	if (options->ops)
+		(void)dp_encryption_read(options->dataplane.pin_dir, &mesh->keys);
 	uv_timer_init(options->loop, &mesh->soon);
 	uv_timer_init(options->loop, &mesh->tick);
 	mesh->soon.data = mesh->tick.data = mesh;
@@ -433,6 +459,7 @@ static void take_off(struct mesh_apply *mesh)
 		return;
 	mesh_thread_let_go(&mesh->thread);
 	describe(mesh, false);
+	mesh->keys = (struct dp_encryption_status){0};
 	mesh->error = (struct error){0};
 	mesh->retry = (struct retry){0};
 	if (mesh->options.ops && is_left_over(mesh) &&
@@ -549,6 +576,16 @@ const char *mesh_apply_description(const struct mesh_apply *mesh)
 const char *mesh_apply_problem(const struct mesh_apply *mesh)
 {
 	return mesh->error.code ? mesh->error.message : "";
+}
+
+const struct dp_encryption_status *mesh_apply_encryption(const struct mesh_apply *mesh)
+{
+	return &mesh->keys;
+}
+
+bool mesh_apply_key_is_published(const struct mesh_apply *mesh)
+{
+	return mesh_encryption_is_published(&mesh->state, mesh->node.id, &mesh->keys.keys);
 }
 
 /* -- what this node knows --------------------------------------------------------------------- */

@@ -47,6 +47,8 @@ struct mesh_apply_options {
 	/* May be NULL. What tasks of this node reach by overlay networks is in force; NULL: none is on any. Good during
 	 * the call. */
 	void (*overlay)(void *context, const struct dp_overlay *overlay);
+	/* May be NULL. mesh_apply_encryption has other keys, or another problem. */
+	void (*keys)(void *context);
 	void *context;
 };
 /* Reads what was kept. A damaged file is as none. Nothing is applied before mesh_apply_set_node. */
@@ -82,6 +84,9 @@ bool mesh_apply_has_followed(const struct mesh_apply *mesh);
 const char *mesh_apply_description(const struct mesh_apply *mesh);
 /* Why it is not what it should be; "": it is, or nothing has been published yet. */
 const char *mesh_apply_problem(const struct mesh_apply *mesh);
+/* The public keys that this node has to publish, and whether the leader's mesh has the newest. */
+const struct dp_encryption_status *mesh_apply_encryption(const struct mesh_apply *mesh);
+bool mesh_apply_key_is_published(const struct mesh_apply *mesh);
 
 /*
  * A task of this node with an address on the ingress network is about to run, or has been adopted.

@@ -437,6 +437,12 @@ static int take_settings(struct mesh_state *state, const Fl__MeshUpdate *update)
 	memcpy(state->key, update->key.data, MESH_STATE_KEY_SIZE);
 	state->vni = update->vni;
 	state->vxlan_port = update->vxlan_port;
+	if (update->encryption) {
+		fl__mesh_encryption__init(&state->encryption);
+		state->encryption.has_ingress_vni = state->encryption.has_rotation = true;
+		state->encryption.ingress_vni = update->encryption->ingress_vni;
+		state->encryption.rotation = update->encryption->rotation;
+	}
 	return 0;
 }
 
@@ -516,6 +522,8 @@ Fl__MeshUpdate *mesh_state_message(const struct mesh_state *state)
 	update->key = (ProtobufCBinaryData){MESH_STATE_KEY_SIZE, (uint8_t *)(uintptr_t)state->key};
 	update->vni = state->vni;
 	update->vxlan_port = state->vxlan_port;
+	if (state->encryption.has_rotation)
+		update->encryption = (Fl__MeshEncryption *)(uintptr_t)&state->encryption;
 	update->nodes = (Fl__MeshNode **)list;
 	for (size_t i = 0; i < state->nodes.count; i++)
 		list[update->n_nodes++] = state->nodes.items[i].kept->message;

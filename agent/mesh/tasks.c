@@ -122,6 +122,8 @@ int mesh_tasks_join(struct mesh_local *task, const struct network_plan *plan)
 		if (!link->vni)
 			continue;
 		out->vni = link->vni;
+		out->gateway = link->gateway;
+		out->encrypted = link->encrypted;
 		out->address = link->address;
 		memcpy(out->mac, link->mac, sizeof(out->mac));
 		memcpy(out->network, link->name, sizeof(out->network));

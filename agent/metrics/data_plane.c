@@ -485,7 +485,7 @@ static void print_driver(const struct reading *r)
 	page_family(r->page, "fairlead_dataplane_info", PAGE_GAUGE, "What forwards on this node.");
 	page_count(r->page, "fairlead_dataplane_info", 1, "driver", has_dpdk ? "dpdk" : "xdp",
 		   "uplink", uplink, "uplink_mode",
-		   config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_IPSEC) ? "tc" : "xdp", NULL);
+		   config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_NEEDS_KERNEL) ? "tc" : "xdp", NULL);
 	page_family(r->page, "fairlead_connections_max", PAGE_GAUGE,
 		    "Capacity of this node's flow table, for all of its tasks together.");
 	page_count(r->page, "fairlead_connections_max", (uint64_t)r->tables->flow_buckets * LB_WAYS,

@@ -30,6 +30,21 @@ static void print_ipsec(FILE *page, const struct lb_ipsec *ipsec)
 	page_count(page, "fairlead_ipsec_peers", ipsec->device ? 0 : ipsec->peers, "state", "refused", NULL);
 }
 
+static void print_encryption(FILE *page, const struct dp_view *view)
+{
+	static const char peers[] = "fairlead_encryption_peers";
+	struct dp_encryption_status status;
+
+	(void)dp_view_encryption(view, &status);
+	page_family(page, "fairlead_encryption_key", PAGE_GAUGE, "Number of this node's newest WireGuard key; 0 without one.");
+	page_count(page, "fairlead_encryption_key", dp_keys_newest(&status.keys), NULL);
+	page_family(page, peers, PAGE_GAUGE, "Nodes that this node reaches by WireGuard, by the key in use.");
+	page_count(page, peers, status.peers - status.peers_on_old_key, "key", "newest", NULL);
+	page_count(page, peers, status.peers_on_old_key, "key", "old", NULL);
+	page_family(page, "fairlead_encryption_problem", PAGE_GAUGE, "1 if WireGuard cannot be set up, or a key rotation is stuck.");
+	page_count(page, "fairlead_encryption_problem", *status.problem != 0, NULL);
+}
+
 void mode_metrics_print(FILE *page, const struct dp_view *view)
 {
 	static const char *const modes[] = {"xdp", "tc", "dpdk"};
@@ -39,9 +54,10 @@ void mode_metrics_print(FILE *page, const struct dp_view *view)
 	struct dp_status status;
 	struct lb_ipsec ipsec;
 
-	if (dp_view_ipsec(view, &ipsec))
+	if (dp_view_ipsec(view, &ipsec) || dp_view_tables(view)->config->flags & LB_CONFIG_NEEDS_KERNEL)
 		mode = "tc";
 	print_ipsec(page, &ipsec);
+	print_encryption(page, view);
 	dp_view_status(view, &status);
 	page_family(page, "fairlead_dataplane_mode", PAGE_GAUGE, "1 for the mode that forwards on the uplink.");
 	for (size_t i = 0; i < sizeof(modes) / sizeof(modes[0]); i++)

@@ -43,6 +43,7 @@ struct network_link {
 	uint32_t mtu;
 	uint8_t mac[6];
 	bool internal; /* it has no way out */
+	bool encrypted;
 	/* Where the network's tasks are; a link has an address of one of them. */
 	struct network_subnet subnets[NETWORK_SUBNETS_MAX];
 	unsigned int subnet_count;

@@ -12,7 +12,8 @@ struct running {
 	struct uplink nic;
 	struct dp_status status;
 	struct hook_counters hooks;
-	bool has_hooks, has_dpdk;
+	struct dp_encryption_status encryption;
+	bool has_hooks, has_dpdk, encrypts;
 	char ipsec[DP_IPSEC_TEXT_MAX]; /* empty: no policy applies */
 	struct dp_dpdk dpdk;
 };
@@ -26,7 +27,7 @@ const char *show_uplink_name(const struct show *s, char name[IF_NAMESIZE])
 
 const char *show_uplink_mode(const struct show *s)
 {
-	return s->tables->config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_IPSEC) ? "tc" : "xdp";
+	return s->tables->config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_NEEDS_KERNEL) ? "tc" : "xdp";
 }
 
 static const char *or_null(const char *text)
@@ -56,14 +57,41 @@ static json_t *dpdk_json(const struct dp_dpdk *d)
 			 lcores_json(d));
 }
 
+static json_t *encryption_json(const struct show *s, const struct dp_encryption_status *e)
+{
+	const uint32_t newest = dp_keys_newest(&e->keys), older = e->keys.slot[dp_key_slot(newest + 1)].epoch;
+	json_t *keys = json_array();
+
+	if (older)
+		json_array_append_new(keys, json_integer(older));
+	if (newest)
+		json_array_append_new(keys, json_integer(newest));
+	return json_pack("{s:o, s:i, s:i, s:[i, i], s:b, s:s?}", "keys", keys, "peers", (int)e->peers, "peers_on_old_key",
+			 (int)e->peers_on_old_key, "ports", dp_encryption_port((uint16_t)e->vxlan_port, 0),
+			 dp_encryption_port((uint16_t)e->vxlan_port, 1), "ingress",
+			 s->tables->config->flags & LB_CONFIG_ENCRYPTED_INGRESS, "problem", or_null(e->problem));
+}
+
+static void print_encryption(const struct show *s, const struct dp_encryption_status *e)
+{
+	if (dp_keys_newest(&e->keys))
+		printf("WireGuard  key %u, UDP ports %u and %u, peers: %u (%u on the old key)%s\n", dp_keys_newest(&e->keys),
+		       dp_encryption_port((uint16_t)e->vxlan_port, 0), dp_encryption_port((uint16_t)e->vxlan_port, 1),
+		       e->peers, e->peers_on_old_key,
+		       s->tables->config->flags & LB_CONFIG_ENCRYPTED_INGRESS ? "; also for published ports" : "");
+	if (*e->problem)
+		printf("WireGuard  %s\n", e->problem);
+}
+
 static json_t *running_json(const struct show *s, const struct running *r)
 {
 	const struct self_test_result *test = &r->status.self_test;
+	const bool is_dpdk = r->has_dpdk && !*r->ipsec && !(s->tables->config->flags & LB_CONFIG_NEEDS_KERNEL);
 	json_t *all = json_pack("{s:s, s:s, s:s, s:o}", "driver", r->has_dpdk ? "dpdk" : "xdp", "uplink",
 				r->uplink, "uplink_mode", show_uplink_mode(s), "dpdk",
 				r->has_dpdk ? dpdk_json(&r->dpdk) : json_null());
 
-	json_object_set_new(all, "mode", json_string(r->has_dpdk && !*r->ipsec ? "dpdk" : show_uplink_mode(s)));
+	json_object_set_new(all, "mode", json_string(is_dpdk ? "dpdk" : show_uplink_mode(s)));
 	json_object_set_new(all, "reason", json_pack("s?", or_null(r->status.reason)));
 	json_object_set_new(all, "dpdk_error", json_pack("s?", or_null(r->dpdk.down)));
 	json_object_set_new(all, "nic_driver", json_pack("s?", or_null(r->nic.driver)));
@@ -75,6 +103,7 @@ static json_t *running_json(const struct show *s, const struct running *r)
 						     "decided", (json_int_t)r->hooks.decided)
 					 : json_null());
 	json_object_set_new(all, "ipsec", json_pack("s?", or_null(r->ipsec)));
+	json_object_set_new(all, "encryption", r->encrypts ? encryption_json(s, &r->encryption) : json_null());
 	return all;
 }
 
@@ -116,6 +145,7 @@ int show_dataplane(const struct show *s)
 	r.has_hooks = dp_view_hooks(s->view, &r.hooks);
 	if (dp_view_ipsec(s->view, &ipsec))
 		dp_ipsec_describe(&ipsec, r.ipsec);
+	r.encrypts = dp_view_encryption(s->view, &r.encryption);
 	uplink_follow(show_uplink_name(s, r.uplink), &r.nic);
 	if (s->json)
 		return show_json(running_json(s, &r));
@@ -129,6 +159,7 @@ int show_dataplane(const struct show *s)
 		printf("why tc     %s\n", r.status.reason);
 	if (*r.ipsec)
 		printf("IPsec      %s\n", r.ipsec);
+	print_encryption(s, &r.encryption);
 	if (*r.nic.driver)
 		printf("NIC driver %s\n", r.nic.driver);
 	print_self_test(&r.status.self_test);

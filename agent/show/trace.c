@@ -160,13 +160,14 @@ static void say_verdict(const struct show *s, const struct lb_verdict *v, const 
 		       show_ip(lb_load32(out + 26)), show_ip(lb_load32(out + 30)), show_mac(out),
 		       ntohs(lb_load16(out + 34)), ntohs(lb_load16(out + 36)),
 		       ntohl(lb_load32(out + 46)) >> 8, show_mac(out + 50));
+	if (v->action == LB_ENCAP && s->tables->config->flags & LB_CONFIG_ENCRYPTED_INGRESS)
+		puts("  inside WireGuard; dropped as drop_no_key if this node has no key of that one");
 	if (v->action == LB_DELIVER)
 		printf("  task %s port %u, interface %u, MAC %s\n", show_ip(lb_load32(out + 30)),
 		       ntohs(lb_load16(out + LB_ETH_LEN + LB_IP_MIN + 2)), v->ifindex, show_mac(out));
 	if (v->action == LB_ICMP)
 		printf("  type %u code %u%s\n", v->icmp_type, v->icmp_code,
 		       v->icmp_code == 4 ? " (fragmentation needed)" : "");
-	(void)s;
 }
 
 /* NULL: no memory, or the data plane is of a release without that table. */

@@ -26,14 +26,14 @@ void worker_warn_of_network(const struct worker *worker, const Fl__Network *netw
 	const Fl__NetworkSpec *spec = network->spec;
 	const Fl__Driver *driver = spec ? spec->driver_configuration : NULL;
 
-	for (size_t i = 0; driver && i < driver->n_options; i++) {
+	for (size_t i = 0; !network->encrypted && driver && i < driver->n_options; i++) {
 		const Fl__KeyValue *option = driver->options[i];
 
 		if (option->key && !strcmp(option->key, "encrypted") &&
 		    (!option->value || strcmp(option->value, "false") != 0))
 			worker_say(worker,
 				   "network %s is not encrypted, although it was made with --opt "
-				   "encrypted: connect the nodes by a VPN",
+				   "encrypted by an earlier release: remove it and create it again",
 				   spec->name ? spec->name : network->id);
 	}
 }

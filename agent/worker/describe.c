@@ -5,6 +5,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
+#include "agent/mesh/encryption.h"
 #include "agent/worker/internal.h"
 #include "lbtables/balancing.h"
 
@@ -22,6 +23,7 @@ int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 	Fl__Resources resources = FL__RESOURCES__INIT;
 	Fl__EngineDescription engine = FL__ENGINE_DESCRIPTION__INIT;
 	const long cpus = sysconf(_SC_NPROCESSORS_ONLN);
+	struct tunnel_keys_message keys;
 	struct sysinfo memory;
 
 	if (cpus < 1 || sysinfo(&memory) < 0)
@@ -43,6 +45,10 @@ int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 	description.hostname = (char *)worker->hostname;
 	description.has_balancing_level = true;
 	description.balancing_level = BALANCING_LEVEL;
+	description.has_knows_encryption = description.knows_encryption = true;
+	if (worker->mesh)
+		description.n_tunnel_keys = tunnel_keys_write(&mesh_apply_encryption(worker->mesh)->keys, &keys);
+	description.tunnel_keys = keys.list;
 	description.platform = &platform;
 	description.resources = &resources;
 	description.engine = &engine;

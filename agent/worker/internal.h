@@ -255,6 +255,13 @@ void task_adopt_links(struct task *task); /* sets node_addresses, or untranslate
 void older_links_open(struct worker *worker); /* after all tasks are adopted */
 void older_links_close(struct worker *worker);
 
+/* encryption.c. Whether the kernel can encrypt, if a link needs that; it blocks, on any thread. */
+int task_probe_encryption(const struct network_plan *plan, struct error *error);
+/* Other nodes drop the task's packets until they have this node's key. */
+bool task_awaits_key(const struct task *task);
+/* True, with the reason: the task needs a key, and the node could not make one. */
+bool task_lacks_key(const struct task *task, struct error *error);
+
 /* adopt.c */
 int worker_adopt(struct worker *worker, struct error *error);
 const char *worker_task_of(const struct worker *worker,

@@ -143,6 +143,13 @@ static uint32_t mtu_of(const Fl__Network *network, uint32_t most)
 	return most;
 }
 
+/* WireGuard's headers are part of that too. */
+static void encrypt_link(struct network_link *link)
+{
+	link->encrypted = true;
+	link->mtu = link->mtu < MTU_MIN + DP_ENCRYPTION_OVERHEAD ? MTU_MIN : link->mtu - DP_ENCRYPTION_OVERHEAD;
+}
+
 static void name_link(const Fl__Network *network, struct network_link *link)
 {
 	const char *name = network->spec ? network->spec->name : NULL;
@@ -184,6 +191,8 @@ int task_plan(const struct task *task, struct network_plan *plan)
 			continue;
 		plan->links[plan->link_count].node_address = task->node_addresses[plan->link_count];
 		plan->links[plan->link_count].mtu = mtu_of(network, worker->mtu);
+		if (network && network->encrypted)
+			encrypt_link(&plan->links[plan->link_count]);
 		plan->links[plan->link_count].internal =
 		    network && network->spec && network->spec->internal;
 		if (network && network->spec && network->spec->ingress)
@@ -384,9 +393,10 @@ static void network_work(uv_work_t *work)
 	struct task *task = work->data;
 	struct preparation *preparation = task->preparation;
 
-	int rc =
-	    network_make(task->worker->namespaces, &preparation->plan, &preparation->network_error);
+	int rc = task_probe_encryption(&preparation->plan, &preparation->network_error);
 
+	if (!rc)
+		rc = network_make(task->worker->namespaces, &preparation->plan, &preparation->network_error);
 	if (!rc && task_has_names(&preparation->plan))
 		rc = task_name(task, &preparation->plan, &preparation->network_error);
 	/* Without the table it is told what all tasks may do when that is made. */

@@ -293,7 +293,7 @@ bool task_awaits_networks(struct task *task)
 
 	if (!task->joins_since)
 		return false;
-	if (waited_ms < JOINS_MS_MAX && awaits_other_nodes(task))
+	if (waited_ms < JOINS_MS_MAX && (task_awaits_key(task) || awaits_other_nodes(task)))
 		return true;
 	if (awaits_ports(task) && task->worker->lacks_uplink)
 		return false;

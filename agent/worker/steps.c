@@ -245,7 +245,7 @@ static void start_task(struct task *task)
 		uv_timer_start(&task->timer, later, JOIN_MS, 0);
 		return;
 	}
-	if (!rc && task_lacks_ports(task, &error))
+	if (!rc && (task_lacks_ports(task, &error) || task_lacks_key(task, &error)))
 		rc = error.code;
 	if (!rc && (rc = container_start(task->container, started, task)) < 0)
 		error_set(&error, rc, "starting container failed: %s", strerror(-rc));

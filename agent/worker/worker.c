@@ -107,6 +107,14 @@ static void mesh_in_force(void *context, uint64_t version, bool failed)
 		events->mesh_in_force(events->context, version, failed);
 }
 
+static void keys_changed(void *context)
+{
+	const struct worker_events *events = &((struct worker *)context)->options.events;
+
+	if (events->keys_changed)
+		events->keys_changed(events->context);
+}
+
 static int open_mesh(struct worker *worker, struct error *error)
 {
 	const struct worker_options *options = &worker->options;
@@ -118,6 +126,7 @@ static int open_mesh(struct worker *worker, struct error *error)
 					  .said = part_said,
 					  .drained = worker_task_drained,
 					  .in_force = mesh_in_force,
+					  .keys = keys_changed,
 					  .overlay = worker_names_tell,
 					  .context = worker};
 	int rc = make_path(&folder, options->state, "worker");
@@ -334,6 +343,10 @@ void worker_each_problem(const struct worker *worker,
 	if (*mesh) {
 		snprintf(text, sizeof(text), "the routing mesh does not work on this node: %s",
 			 mesh);
+		visit(context, text);
+	}
+	if (*mesh_apply_encryption(worker->mesh)->problem) {
+		snprintf(text, sizeof(text), "encrypted networks: %s", mesh_apply_encryption(worker->mesh)->problem);
 		visit(context, text);
 	}
 	if (dp_dpdk_down(worker->options.dataplane_options.run_dir, dpdk))

@@ -6,6 +6,7 @@
 
 #include "control/dispatcher/internal.h"
 #include "control/store/balancing.h"
+#include "control/store/encryption.h"
 #include "control/store/message.h"
 
 static uint64_t hash_of(const uint8_t *bytes, size_t size)
@@ -277,13 +278,15 @@ static int begin_session(struct connection *connection, struct dispatcher_node *
 	return 0;
 }
 
-/* A node of an older release would balance differently from the others, so it gets no session and goes down. */
+/* A node of an older release would balance differently from the others, or send in the clear. So it gets no session and
+ * goes down. */
 static bool is_admitted(struct dispatcher_node *node, const Fl__NodeDescription *description)
 {
 	struct dispatcher *d = node->dispatcher;
 	struct error error;
 
-	if (!balancing_admit_node(manager_view(d->manager), description, &error)) {
+	if (!balancing_admit_node(manager_view(d->manager), description, &error) &&
+	    !encryption_admit_node(manager_view(d->manager), description, &error)) {
 		free(node->refusal);
 		node->refusal = NULL;
 		return true;

@@ -50,6 +50,19 @@ void mesh_table_free(struct mesh_table *table)
 
 /* -- what the store says ---------------------------------------------------------------------- */
 
+static void take_encryption(struct mesh_table *table, const Fl__Cluster *cluster, const Fl__Network *ingress)
+{
+	const Fl__CAConfig *ca = cluster && cluster->spec ? cluster->spec->ca_config : NULL;
+	const uint32_t vni = ingress && ingress->encrypted ? ingress->vni : 0;
+	const uint64_t rotation = ca ? ca->force_rotate : 0;
+
+	if (vni == table->encrypted_vni && rotation == table->rotation)
+		return;
+	table->encrypted_vni = vni;
+	table->rotation = rotation;
+	table->settings_changed = ++table->change;
+}
+
 /* The cluster's part: key, VNI, port, and which network it is. */
 static int take_settings(struct mesh_table *table)
 {
@@ -83,6 +96,7 @@ static int take_settings(struct mesh_table *table)
 		table->vxlan_port = port;
 		table->settings_changed = ++table->change;
 	}
+	take_encryption(table, cluster, ingress);
 	table->settings_dirty = false;
 	return 0;
 }
@@ -290,6 +304,8 @@ static int inherit(struct mesh_table *table, const Fl__MeshUpdate *from)
 		memcpy(table->key, from->key.data, MESH_KEY_SIZE);
 	table->vni = from->vni;
 	table->vxlan_port = from->vxlan_port;
+	table->encrypted_vni = from->encryption ? from->encryption->ingress_vni : 0;
+	table->rotation = from->encryption ? from->encryption->rotation : 0;
 	table->settings_changed = table->change;
 	/* Else nodes that have the same version may know of other overlay services. */
 	table->inherited = from->tells_overlay ? from->version : 0;

@@ -117,7 +117,7 @@ void forward_burst(struct forwarder *f, struct rte_mbuf **in, uint16_t count, st
 	uint8_t reason;
 
 	done->out_count = done->kernel_count = 0;
-	if (unlikely(config && config->flags & LB_CONFIG_IPSEC)) {
+	if (unlikely(config && config->flags & LB_CONFIG_NEEDS_KERNEL)) {
 		while (done->kernel_count < count)
 			done->kernel[done->kernel_count++] = *in++;
 		return;

@@ -3,7 +3,6 @@
 
 #include <bpf/bpf.h>
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "dataplane/xdp/policy_map.h"
@@ -229,22 +228,9 @@ void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 	dp->ipsec.needs_device = status.peers || status.error;
 }
 
-/* The decision leaves a client's packet to the kernel when it wants a reset. rp_filter lets that packet in only in loose
- * mode, and only on a device with an address. Without them the client times out instead. */
-static void admit_clients(struct dataplane *dp, uint32_t device)
-{
-	FILE *file = fopen("/proc/sys/net/ipv4/conf/" TUNNEL_PORT_DEVICE "/rp_filter", "we");
-
-	if (file) {
-		fputs("2\n", file);
-		fclose(file);
-	}
-	(void)neighbours_set_source(dp->neighbours, (struct in_addr){LB_SOCKET_SOURCE_BE}, device);
-}
-
 static bool attach_programs(struct dataplane *dp, uint32_t device)
 {
-	admit_clients(dp, device);
+	tunnel_port_admit_clients(dp->neighbours, TUNNEL_PORT_DEVICE, device);
 	/* fl_unwrap first: the decision must not see a frame without its outer header. */
 	return !attach_tc(device, bpf_program__fd(dp->tc->progs.fl_unwrap), NULL) &&
 	       !attach_tc_behind(device, bpf_program__fd(dp->tc->progs.fl_uplink_skb), NULL);

@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "dataplane/xdp/mirror.h"
+#include "lbtables/lb_encryption.h"
 #include "lbtables/lb_verdict.h"
 
 enum {
@@ -101,17 +103,27 @@ void liveness_free(struct liveness *l)
 }
 
 /* From the address that the other nodes accept tunnels from. -1: that is not possible now. */
-static int open_socket(const struct lb_config *config)
+static int open_socket(const struct lb_config *config, bool encrypted)
 {
-	const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr.s_addr = config->tunnel_be};
+	const struct sockaddr_in own = {.sin_family = AF_INET,
+					.sin_addr.s_addr = encrypted ? config->vtep_be : config->tunnel_be};
 	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1;
 
 	/* The answer is the same frame, so no device may be left to write a checksum into it. */
 	if (fd < 0 || (!setsockopt(fd, SOL_SOCKET, SO_NO_CHECK, &on, sizeof(on)) &&
+		       (!encrypted || !setsockopt(fd, IPPROTO_IP, IP_TRANSPARENT, &on, sizeof(on))) &&
 		       !bind(fd, (const struct sockaddr *)&own, sizeof(own))))
 		return fd;
 	close(fd);
 	return -1;
+}
+
+/* False: there is no key for the peer. */
+static bool choose_device(int fd, const struct mirror *ways, uint32_t vtep_be)
+{
+	const struct lb_key_way *way = mirror_find(ways, &vtep_be);
+
+	return way && !setsockopt(fd, SOL_SOCKET, SO_BINDTOIFINDEX, &way->device, sizeof(way->device));
 }
 
 /* False: this node has failed to send it, so that a missing answer says nothing of the peer. */
@@ -153,7 +165,7 @@ static bool read_answer(struct liveness_peer *peer, struct lb_roster_node *node)
 
 static void send_probes(struct liveness *l, const struct lb_config *config)
 {
-	const int fd = open_socket(config);
+	const int fd = open_socket(config, l->ways != NULL);
 
 	if (fd < 0)
 		return;
@@ -162,7 +174,8 @@ static void send_probes(struct liveness *l, const struct lb_config *config)
 
 		/* The marks disagree with the probes, or the last one is unanswered. */
 		if (i < LIVENESS_PROBES || (is_silent(peer) ? !peer->down : peer->down || peer->misses))
-			peer->probed = send_probe(fd, config, peer->vtep_be);
+			peer->probed = (!l->ways || choose_device(fd, l->ways, peer->vtep_be)) &&
+				       send_probe(fd, config, peer->vtep_be);
 	}
 	l->turn = (l->turn + LIVENESS_PROBES) % l->count;
 	close(fd);

@@ -28,6 +28,7 @@ struct liveness {
 	struct liveness_peer *peers; /* in ascending order of vtep_be */
 	uint32_t count, turn;
 	uint64_t probed_at_ms;
+	const struct mirror *ways; /* fl_key_ways, if the ingress network is encrypted; else NULL */
 };
 
 /* Takes a mesh's nodes and writes the roster. Verdicts stay, also those that an earlier daemon left in the

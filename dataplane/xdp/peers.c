@@ -10,7 +10,7 @@
 #include "lbtables/lb_backend.h"
 
 /* The longest packet that fits through the tunnel to a peer: what the smaller of both uplinks and
- * the route leave, less ESP. A switch between them would drop longer ones without a word. UINT16_MAX: as much
+ * the route leave, less ESP and WireGuard. A switch between them would drop longer ones without a word. UINT16_MAX: as much
  * as the uplink carries. */
 static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t route_mtu, bool esp)
 {
@@ -22,6 +22,8 @@ static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t
 		mtu = route_mtu;
 	if (esp && mtu > IPSEC_OVERHEAD)
 		mtu -= IPSEC_OVERHEAD;
+	if (dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS && mtu > DP_ENCRYPTION_OVERHEAD)
+		mtu -= DP_ENCRYPTION_OVERHEAD;
 	if (mtu == dp->uplink.mtu)
 		return UINT16_MAX;
 	return (uint16_t)(mtu < LB_MTU_MIN + LB_OUTER_LEN ? LB_MTU_MIN : mtu - LB_OUTER_LEN);

@@ -366,7 +366,7 @@ static void pin_status(struct dataplane *dp)
 void programs_describe(struct dataplane *dp)
 {
 	const struct uplink *u = &dp->uplink;
-	char name[IF_NAMESIZE], ipsec[DP_IPSEC_TEXT_MAX];
+	char name[IF_NAMESIZE], ipsec[DP_IPSEC_TEXT_MAX], encryption[DP_ENCRYPTION_TEXT_MAX];
 
 	*dp->description = 0;
 	if (dp->mode == XDP_ATTACH_NONE)
@@ -379,6 +379,9 @@ void programs_describe(struct dataplane *dp)
 	dp_ipsec_describe(&dp->ipsec.status, ipsec);
 	if (*ipsec)
 		add(dp, "; %s", ipsec);
+	encryption_describe(&dp->encryption, encryption);
+	if (*encryption)
+		add(dp, "; %s", encryption);
 	if (*dp->no_sockets)
 		add(dp,
 		    "; published ports do not answer at localhost: %s; nor do services on overlay "

@@ -4,9 +4,12 @@
 #include <arpa/inet.h>
 #include <linux/if_link.h>
 #include <net/if.h>
+#include <stdio.h>
 
+#include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/xdp/attach.h"
+#include "lbtables/lb_types.h"
 
 #define DEVICE TUNNEL_PORT_DEVICE
 
@@ -54,4 +57,18 @@ uint32_t tunnel_port_device(void)
 void tunnel_port_remove(void)
 {
 	(void)rtnl_delete_link(DEVICE);
+}
+
+void tunnel_port_admit_clients(struct neighbours *neighbours, const char *name, uint32_t device)
+{
+	char path[80];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "/proc/sys/net/ipv4/conf/%s/rp_filter", name);
+	file = fopen(path, "we");
+	if (file) {
+		fputs("2\n", file);
+		fclose(file);
+	}
+	(void)neighbours_set_source(neighbours, (struct in_addr){LB_SOCKET_SOURCE_BE}, device);
 }

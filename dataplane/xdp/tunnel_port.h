@@ -23,4 +23,9 @@ struct tunnel_port {
 void tunnel_port_follow(struct tunnel_port *port, uint16_t number, bool external, int drop);
 uint32_t tunnel_port_device(void); /* its index; 0: there is none */
 void tunnel_port_remove(void);
+
+/* For a device on which tunnels end. The decision leaves a client's packet to the kernel when it wants a reset. rp_filter
+ * lets that packet in only in loose mode, and only on a device with an address. Without them the client times out. */
+struct neighbours;
+void tunnel_port_admit_clients(struct neighbours *neighbours, const char *name, uint32_t device);
 #endif

@@ -136,6 +136,15 @@ bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out)
 	return out->policies || out->error;
 }
 
+bool dp_view_encryption(const struct dp_view *view, struct dp_encryption_status *out)
+{
+	const uint32_t key = 0;
+
+	if (bpf_map_lookup_elem(view->maps.fd[XDP_MAP_ENCRYPTION], &key, out))
+		*out = (struct dp_encryption_status){0};
+	return out->vxlan_port != 0;
+}
+
 struct lb_floods *dp_view_floods(struct dp_view *view)
 {
 	return xdp_maps_floods(&view->maps);

@@ -21,6 +21,7 @@
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/machine/grace.h"
 #include "dataplane/machine/probe.h"
+#include "dataplane/xdp/key_devices.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
 
@@ -75,6 +76,7 @@ static void xdp_close(struct dataplane *dp)
 	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
 	ipsec_close(&dp->ipsec);
+	encryption_close(&dp->encryption);
 	if (dp->events >= 0)
 		close(dp->events);
 	fl_xdp__destroy(dp->xdp);
@@ -110,6 +112,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	tables_on_detour(dp->tables, detour_spilled);
 	reserve_published_ports(&dp->maps.tables, dp->reserved); /* what the daemon before us reserved */
 	servers_reserve(&dp->maps.tables.director, dp->reserved);
+	encryption_open(dp);
 	dp->neighbours = neighbours_open();
 	if (!dp->neighbours)
 		return error_set(error, -errno, "cannot open a netlink socket: %s", strerror(errno));
@@ -228,6 +231,7 @@ static void follow_connections(struct dataplane *dp)
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	sweep_follow(&dp->sweep, &dp->maps, bpf_program__fd(dp->tc->progs.fl_sweep), now_ms);
+	dp->liveness.ways = dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS ? &dp->encryption.ways : NULL;
 	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
 		return;
 	if (!xdp_maps_wake(&dp->maps))
@@ -265,7 +269,7 @@ static bool xdp_work(struct dataplane *dp)
 		dp->followed = false;
 		return true;
 	}
-	return policies || (heard && dp->missing);
+	return policies || (heard && dp->missing) || (encryption_work(&dp->encryption) && !programs_are_detached(dp));
 }
 
 static const char *xdp_describe(const struct dataplane *dp)
@@ -304,6 +308,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	announcer_detach(pin_dir);
 	sockets_detach(pin_dir);
 	dp_dns_detach(pin_dir);
+	key_devices_remove();
 	err = attach_remove_all(pin_dir, error);
 	if (err)
 		return err;

@@ -16,6 +16,7 @@
 #include "dataplane/status.h"
 #include "dataplane/xdp/attach.h"
 #include "dataplane/xdp/compiled.h"
+#include "dataplane/xdp/encryption.h"
 #include "dataplane/xdp/flow_room.h"
 #include "dataplane/xdp/hairpin.h"
 #include "dataplane/xdp/ipsec.h"
@@ -82,6 +83,7 @@ struct dataplane {
 	struct neighbours *neighbours;
 	struct ipsec ipsec;
 	int events; /* epoll: the netlink sockets of those two */
+	struct encryption encryption;
 	struct seen seen;
 	struct compiled compiled;
 	struct in_addr *peers;

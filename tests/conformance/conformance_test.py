@@ -116,9 +116,6 @@ class Replay:
             # An update that is under way has changed the service meanwhile: a user would try again.
             path = versioned.replace("version=N", "version=" + self.version(versioned))
             answer = self.api.ask(step["method"], VERSION + urllib.parse.quote(path, safe="/?&=:,"), body)
-        if answer[0] == 501 and "encrypted" in (body or {}).get("Options", {}):
-            # Later steps are about that network: a user would make it without.
-            self.api.ask(step["method"], path, {**body, "Options": {}})
         self.become(step.get("needs"), over=True)
         return answer
 

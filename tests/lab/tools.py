@@ -12,7 +12,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 PROGRAMS = ("hold.c", "udpecho.c", "flows.c", "lineserver.c")
-PRELOADED = ("clock.c", "late.c", "loop_watch.c", "stumble.c")
+PRELOADED = ("clock.c", "late.c", "loop_watch.c", "stumble.c", "wireguard.c")
 LATE = os.environ.get("LAB_LATE") == "1"  # daemons and servers: late.c
 NGINX = pathlib.Path("/usr/sbin/nginx")
 BUSYBOX = pathlib.Path("/bin/busybox")

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "control/allocator/allocator.h"
 #include "control/membership/founding.h"
@@ -29,10 +30,20 @@ static bool is_dockers(const char *key)
 	return strncmp(key, DOCKERS, strlen(DOCKERS)) == 0;
 }
 
-/* Docker encrypts whatever the value is; who writes "false" does not want it. */
+/* Docker encrypts whatever the value is. Here "false" has always meant a plain network, and stays so. */
 static bool wants_encryption(const Fl__KeyValue *option)
 {
 	return is(option->key, ENCRYPTED) && !is(option->value, "false");
+}
+
+static bool reads_as_no(const char *value)
+{
+	static const char *const words[] = {"false", "f", "no", "n", "off", "0"};
+
+	for (size_t i = 0; value && i < sizeof(words) / sizeof(words[0]); i++)
+		if (!strcasecmp(value, words[i]))
+			return true;
+	return false;
 }
 
 static int check_mtu(const char *value, struct error *error)
@@ -52,12 +63,9 @@ static int check_option(const Fl__KeyValue *option, struct error *error)
 {
 	const char *key = option->key ? option->key : "";
 
-	if (wants_encryption(option))
-		return NOT_THERE(
-		    "encrypted networks are not supported yet: leave out --opt "
-		    "encrypted, and connect the nodes by a VPN such as WireGuard, with "
-		    "their addresses in it as --data-path-addr of docker swarm init "
-		    "and join");
+	if (wants_encryption(option) && reads_as_no(option->value))
+		return INVALID("--opt encrypted=%s is ambiguous, because Docker encrypts whatever the value is: write "
+			       "--opt encrypted, or leave it out", option->value);
 	if (is(key, MTU_OPTION))
 		return check_mtu(option->value, error);
 	if (is_dockers(key) && !is(key, ALLOCATOR_VNI_OPTION))
@@ -139,7 +147,7 @@ int network_check_attachment(const Fl__NetworkAttachmentConfig *wanted, struct e
 	return 0;
 }
 
-bool network_was_to_be_encrypted(const Fl__NetworkSpec *spec)
+bool network_asks_for_encryption(const Fl__NetworkSpec *spec)
 {
 	const Fl__Driver *driver = spec ? spec->driver_configuration : NULL;
 

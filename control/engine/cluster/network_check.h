@@ -17,6 +17,6 @@ int network_check(const Fl__NetworkCreateRequest *wanted, struct error *error);
 /* What a service asks of a network that it is on (driver-opt). */
 int network_check_attachment(const Fl__NetworkAttachmentConfig *wanted, struct error *error);
 
-/* Earlier releases took --opt encrypted, and did nothing about it. */
-bool network_was_to_be_encrypted(const Fl__NetworkSpec *spec);
+/* Whether it has --opt encrypted. Earlier releases did nothing about that, so only Network.encrypted says that it is. */
+bool network_asks_for_encryption(const Fl__NetworkSpec *spec);
 #endif

@@ -10,6 +10,7 @@
 #include "control/engine/cluster/network_show.h"
 #include "control/engine/cluster/service_spec.h"
 #include "control/engine/cluster/shortage.h"
+#include "control/store/encryption.h"
 
 enum { CONFIGS_MAX = 64 };
 
@@ -113,6 +114,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	}
 	if (service_spec_check_name(wanted->name, &error) || network_check(wanted, &error) ||
 	    make_spec(wanted, &draft, &error) ||
+	    (network_asks_for_encryption(&draft.spec) && encryption_check_nodes(view, &error)) ||
 	    allocator_check_network(view, &draft.spec, &error)) {
 		if (error.code == -EOPNOTSUPP || error.code == -EPERM)
 			api_reply_error(request, error.code == -EPERM ? 403 : 501, "%s",
@@ -127,6 +129,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	json_object_set_new(body, "Warning", shortage_of_network(view, &draft.spec));
 	network.id = id;
 	network.spec = &draft.spec;
+	network.has_encrypted = network.encrypted = network_asks_for_encryption(&draft.spec);
 	call_create(engine, request, &network.base, wanted->name, (struct call_answer){201, body});
 }
 

@@ -209,9 +209,9 @@ static void add_wanted_options(const Fl__NetworkSpec *spec, json_t *shown)
 }
 
 /* The only place that the API has for it. */
-static void add_warning(const Fl__NetworkSpec *spec, json_t *shown)
+static void add_warning(const Fl__Network *network, json_t *shown)
 {
-	if (network_was_to_be_encrypted(spec))
+	if (!network->encrypted && network_asks_for_encryption(network->spec))
 		json_object_set_new(json_object_get(shown, "Options"), "warning",
 				    json_string("not encrypted: an earlier release took the option "
 						"and did nothing about it"));
@@ -256,7 +256,7 @@ static json_t *show_network(const struct engine *engine, const Fl__Network *netw
 	}
 	shown = json_map_encode(engine->json, &resource->base);
 	add_wanted_options(spec, shown);
-	add_warning(spec, shown);
+	add_warning(network, shown);
 	json_object_set_new(shown, "Containers", json_null());
 	return shown;
 }

@@ -87,7 +87,7 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks', 'status', 'hooks', 'ipsec', 'floods', 'server', 'director_reasons', 'more_reasons']
+      'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server', 'director_reasons', 'more_reasons']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']
@@ -124,7 +124,7 @@ if cmocka_dep.found()
       'firewall_sets_member', 'firewall_sets_outgoing', 'firewall_sets_published', 'firewall_sets_remove',
       'firewall_sets_tunnel', 'firewall_watch', 'forwarding_heard', 'forwarding_is_wanted', 'forwarding_set',
       'forwarding_set_outside', 'forwarding_watch', 'getrandom', 'image_job_cancel', 'image_jobs_pull',
-      'image_jobs_refresh', 'image_store_inspect', 'mesh_apply_current', 'mesh_apply_drain_task',
+      'image_jobs_refresh', 'image_store_inspect', 'mesh_apply_current', 'mesh_apply_drain_task', 'mesh_apply_encryption',
       'mesh_apply_join', 'mesh_apply_mark_ports', 'mesh_apply_problem', 'mesh_apply_publish_here', 'mesh_apply_publishes',
       'mesh_apply_remove_task', 'mesh_apply_set_node', 'mesh_apply_set_task', 'mesh_apply_set_tunnel',
       'mesh_apply_way', 'network_is_sending', 'network_make', 'network_remove', 'network_uplink',

@@ -89,6 +89,8 @@ if cmocka_dep.found()
     test('mesh_' + name, executable('test_mesh_' + name, 'mesh' / name + '_test.c', agent_mesh,
       dependencies: [name == 'refused' ? refusal_dep : [], mesh_table_dep, attachment_plan_dep, unit_deps]))
   endforeach
+  test('mesh_encryption', executable('test_mesh_encryption', 'mesh/encryption_test.c', agent_mesh,
+    '../../../agent/mesh/encryption.c', dependencies: [mesh_table_dep, attachment_plan_dep, unit_deps]))
 
   foreach name : ['assignments', 'presence', 'reports']
     test(name, executable('test_' + name, 'dispatcher' / name + '_test.c',

@@ -77,6 +77,14 @@ bool __wrap_dp_view_hooks(const struct dp_view *at, struct hook_counters *out)
 	return true;
 }
 
+bool __wrap_dp_view_encryption(const struct dp_view *at, struct dp_encryption_status *out);
+bool __wrap_dp_view_encryption(const struct dp_view *at, struct dp_encryption_status *out)
+{
+	(void)at;
+	*out = (struct dp_encryption_status){0};
+	return false;
+}
+
 bool __wrap_dp_view_ipsec(const struct dp_view *at, struct lb_ipsec *out);
 bool __wrap_dp_view_ipsec(const struct dp_view *at, struct lb_ipsec *out)
 {

@@ -94,6 +94,15 @@ const Fl__MeshUpdate *__wrap_mesh_apply_current(struct mesh_apply *mesh)
 	return bed.mesh;
 }
 
+const struct dp_encryption_status *__wrap_mesh_apply_encryption(const struct mesh_apply *mesh);
+const struct dp_encryption_status *__wrap_mesh_apply_encryption(const struct mesh_apply *mesh)
+{
+	static const struct dp_encryption_status none;
+
+	(void)mesh;
+	return &none;
+}
+
 const char *__wrap_mesh_apply_problem(const struct mesh_apply *mesh);
 const char *__wrap_mesh_apply_problem(const struct mesh_apply *mesh)
 {

@@ -12,6 +12,7 @@
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/machine/rtnl.h"
+#include "dataplane/xdp/key_devices.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
 
@@ -509,6 +510,38 @@ void ipsec_end(struct dataplane *dp, const struct dp_mesh *mesh)
 bool ipsec_covers_peer(const struct dataplane *dp, struct in_addr peer)
 {
 	(void)dp, (void)peer;
+	return false;
+}
+
+/* Encrypted networks: there are none. */
+void encryption_open(struct dataplane *dp)
+{
+	(void)dp;
+}
+void encryption_close(struct encryption *encryption)
+{
+	(void)encryption;
+}
+int encryption_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	(void)dp, (void)mesh, (void)error;
+	return 0;
+}
+void encryption_end(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	(void)dp, (void)mesh;
+}
+bool encryption_work(const struct encryption *encryption)
+{
+	(void)encryption;
+	return false;
+}
+void key_devices_remove(void)
+{
+}
+bool programs_are_detached(const struct dataplane *dp)
+{
+	(void)dp;
 	return false;
 }
 

@@ -137,6 +137,7 @@ void fake_describe(struct fake_description *made, const char *name)
 	fl__resources__init(&made->resources);
 	fl__engine_description__init(&made->engine);
 	made->node.hostname = t(name);
+	made->node.has_knows_encryption = made->node.knows_encryption = true;
 	made->node.platform = &made->platform;
 	made->platform.architecture = t("x86_64");
 	made->platform.os = t("linux");

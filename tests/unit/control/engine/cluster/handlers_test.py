@@ -498,9 +498,8 @@ class NetworksTest(HandlersTest):
         docker, invalid = "com.docker.network.", "rpc error: code = InvalidArgument desc = "
         unused = "does nothing on an overlay network: leave it out"
         for more, status, words in (
-                ({"Options": {"encrypted": ""}}, 501, "encrypted networks are not supported yet: leave out --opt encrypted, "
-                 "and connect the nodes by a VPN such as WireGuard, with their addresses in it as --data-path-addr of "
-                 "docker swarm init and join"),
+                ({"Options": {"encrypted": "0"}}, 400, invalid + "--opt encrypted=0 is ambiguous, because Docker encrypts "
+                 "whatever the value is: write --opt encrypted, or leave it out"),
                 ({"Options": {docker + "bridge.name": "br7"}}, 501, f"the option {docker}bridge.name {unused}"),
                 ({"Options": {docker + "driver.overlay.vxlanid_list": "x"}}, 400, invalid + "invalid VXLAN id x"),
                 ({"Options": {docker + "driver.overlay.vxlanid_list": "4096"}}, 400,
@@ -533,6 +532,13 @@ class NetworksTest(HandlersTest):
             self.assertEqual((status, answer["message"].partition("use ")[2]),
                              (501, f"docker service update --network-{option} NETWORK SERVICE"))
             self.assertIn("remove it, and run it again", answer["message"])
+
+    def test_encrypted(self):
+        self.init()
+        for number, value in enumerate(("", "true", "yes")):
+            wanted = {"Name": f"safe{number}", "Driver": "overlay", "Options": {"encrypted": value}}
+            self.assertEqual(self.api.ask("POST", "/networks/create", wanted)[0], 201)
+            self.assertNotIn("warning", self.api.get(f"/networks/safe{number}")["Options"])
 
     def test_what_an_earlier_release_took(self):
         """It keeps working, and says what it does not do."""

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "control/store/encryption.h"
+
+#include <errno.h>
+
+static bool knows_encryption(const Fl__NodeDescription *description)
+{
+	return description && description->knows_encryption;
+}
+
+int encryption_check_nodes(const struct store_view *view, struct error *error)
+{
+	struct store_iterator nodes;
+	const Fl__Node *node;
+
+	store_iterate(view, STORE_NODE, &nodes);
+	while ((node = store_next(&nodes)))
+		if (!knows_encryption(node->description))
+			return error_set(error, -EINVAL,
+					 "--opt encrypted: node %.64s runs an older release that cannot encrypt; "
+					 "upgrade all nodes first, or remove that node",
+					 node->description && node->description->hostname ? node->description->hostname
+											  : node->id);
+	return 0;
+}
+
+int encryption_admit_node(const struct store_view *view, const Fl__NodeDescription *description, struct error *error)
+{
+	struct store_iterator networks;
+	const Fl__Network *network;
+
+	if (knows_encryption(description))
+		return 0;
+	store_iterate(view, STORE_NETWORK, &networks);
+	while ((network = store_next(&networks)))
+		if (network->encrypted)
+			return error_set(error, -EINVAL,
+					 "this node's release cannot encrypt, and network %.64s is encrypted; "
+					 "upgrade the node, or remove the network",
+					 network->spec && network->spec->name ? network->spec->name : network->id);
+	return 0;
+}
