@@ -128,7 +128,8 @@ class Encrypted(unittest.TestCase):
 
     @staticmethod
     def status(host):
-        return json.loads(host.fairlead("dataplane", "show", "--json"))["encryption"] or {}
+        """Empty while the host has no data plane, or no encrypted network."""
+        return json.loads(host.fairlead("dataplane", "show", "--json", check=False) or "{}").get("encryption") or {}
 
     @classmethod
     def await_keys(cls, *hosts, epoch=None):
