@@ -77,7 +77,7 @@ static int note_listener(const struct nlmsghdr *message, void *context)
 	return MNL_CB_OK;
 }
 
-static int read_family(struct netlink_client *netlink, uint8_t family, struct listeners *out)
+static int read_family(struct netlink_client *netlink, uint8_t family, uint8_t protocol, struct listeners *out)
 {
 	struct {
 		struct nlmsghdr header;
@@ -86,13 +86,15 @@ static int read_family(struct netlink_client *netlink, uint8_t family, struct li
 	    {.nlmsg_len = sizeof(request),
 	     .nlmsg_type = SOCK_DIAG_BY_FAMILY,
 	     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-	    {.sdiag_family = family, .sdiag_protocol = IPPROTO_TCP, .idiag_states = 1U << TCP_LISTEN},
+	    {.sdiag_family = family,
+	     .sdiag_protocol = protocol,
+	     .idiag_states = 1U << (protocol == IPPROTO_TCP ? TCP_LISTEN : TCP_CLOSE)},
 	};
 
 	return netlink_client_request(netlink, &request.header, note_listener, out);
 }
 
-int listeners_read(pid_t pid, struct listeners *out)
+int listeners_read(pid_t pid, uint8_t protocol, struct listeners *out)
 {
 	struct netlink_client netlink;
 	int rc = open_inside(pid, &netlink);
@@ -100,9 +102,9 @@ int listeners_read(pid_t pid, struct listeners *out)
 	memset(out, 0, sizeof(*out));
 	if (rc < 0)
 		return rc;
-	rc = read_family(&netlink, AF_INET, out);
+	rc = read_family(&netlink, AF_INET, protocol, out);
 	if (!rc)
-		rc = read_family(&netlink, AF_INET6, out);
+		rc = read_family(&netlink, AF_INET6, protocol, out);
 	netlink_client_close(&netlink);
 	if (rc)
 		memset(out, 0, sizeof(*out));

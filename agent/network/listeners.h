@@ -2,10 +2,11 @@
 #ifndef FL_AGENT_NETWORK_LISTENERS_H
 #define FL_AGENT_NETWORK_LISTENERS_H
 /*
- * The listening TCP sockets of a process's network namespace, IPv4 and IPv6, by sock_diag(7).
+ * The listening TCP sockets, or the unconnected UDP sockets, of a process's network namespace, IPv4 and IPv6,
+ * by sock_diag(7).
  *
- * The kernel walks only its table of listeners for this, so the event loop may ask. A read of
- * /proc/PID/net/tcp runs on through the connections of all namespaces of the machine.
+ * The kernel walks only its table of listeners or of UDP sockets for this, so the event loop may ask.
+ * A read of /proc/PID/net/tcp runs on through the connections of all namespaces of the machine.
  */
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -29,7 +30,7 @@ struct listeners {
 
 /* Any thread; it enters the namespace for one system call. 0 or a negative errno, and *out then
  * has no port. */
-int listeners_read(pid_t pid, struct listeners *out);
+int listeners_read(pid_t pid, uint8_t protocol, struct listeners *out);
 
 static inline bool listeners_has(const uint8_t *ports, uint32_t port)
 {

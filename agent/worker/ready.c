@@ -3,7 +3,8 @@
  * When a task is running. A process runs some time before it can be of use, so the task is
  * "starting" until
  *
- *   it is fit        its health check says so; without one, it listens on its published TCP ports
+ *   it is fit        its health check says so; without one, it listens on its published TCP ports,
+ *                    or on one of its UDP ports if it publishes only such
  *   it is reachable  this node's data plane leads connections to its published ports
  *
  * It is reported to be healthy in between, upon which the leader makes it a backend (MeshUpdate's
@@ -57,8 +58,28 @@ static bool read_listeners(const struct task *task, struct listeners *found)
 
 	if (!next_port(task, &i))
 		return false;
-	(void)listeners_read((pid_t)task->status.pid, found);
+	(void)listeners_read((pid_t)task->status.pid, IPPROTO_TCP, found);
 	return true;
+}
+
+/* One port is enough, because media servers bind the others of a range on demand. True if that cannot be told. */
+static bool has_bound_udp(const struct task *task)
+{
+	const Fl__PortConfig *port;
+	struct listeners found;
+	bool has_read = false;
+
+	for (size_t i = 0; (port = port_at(task, i)); i++) {
+		if (port->publish_mode != FL__PORT_CONFIG__PUBLISH_MODE__INGRESS ||
+		    port->protocol != FL__PORT_CONFIG__PROTOCOL__UDP)
+			continue;
+		if (!has_read && listeners_read((pid_t)task->status.pid, IPPROTO_UDP, &found))
+			return true;
+		has_read = true;
+		if (listeners_has(found.listening, port->target_port))
+			return true;
+	}
+	return !has_read;
 }
 
 static bool listens(const struct task *task)
@@ -67,7 +88,7 @@ static bool listens(const struct task *task)
 	struct listeners found;
 
 	if (!read_listeners(task, &found))
-		return true;
+		return has_bound_udp(task);
 	for (size_t i = 0; (port = next_port(task, &i));) {
 		if (!listeners_has(found.listening, port->target_port))
 			return false;

@@ -72,7 +72,7 @@ static void many_listeners_among_many_connections(void **state)
 		assert_true(accept(busy, NULL, NULL) >= 0);
 	}
 	connect_to(PORT + 7);
-	assert_int_equal(listeners_read(getpid(), &found), 0);
+	assert_int_equal(listeners_read(getpid(), IPPROTO_TCP, &found), 0);
 	assert_int_equal(count(found.listening), LISTENERS);
 	for (uint32_t i = 0; i < LISTENERS; i++)
 		assert_true(listeners_has(found.listening, PORT + 7 * i));
@@ -90,12 +90,12 @@ static void of_another_namespace(void **state)
 	if (!task)
 		_exit(pause());
 	set_up(NULL);
-	assert_int_equal(listeners_read(task, &found), 0);
+	assert_int_equal(listeners_read(task, IPPROTO_TCP, &found), 0);
 	assert_true(listeners_has(found.listening, PORT));
 	listen_at(PORT); /* free here: the thread is back in its own namespace */
 	assert_int_equal(kill(task, SIGKILL), 0);
 	assert_int_equal(waitpid(task, NULL, 0), task);
-	assert_int_equal(listeners_read(task, &found), -ENOENT);
+	assert_int_equal(listeners_read(task, IPPROTO_TCP, &found), -ENOENT);
 	assert_int_equal(count(found.listening), 0);
 }
 

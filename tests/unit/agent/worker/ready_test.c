@@ -20,6 +20,17 @@ static uint16_t bind_one(int family)
 	return ntohs(address.sin6_port); /* at the same place in both */
 }
 
+static uint16_t bind_udp(void)
+{
+	struct sockaddr_in address = {.sin_family = AF_INET};
+	socklen_t size = sizeof(address);
+
+	listener = socket(AF_INET, SOCK_DGRAM, 0);
+	assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+	assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+	return ntohs(address.sin_port);
+}
+
 static int tear_down(void **state)
 {
 	if (listener >= 0)
@@ -118,6 +129,19 @@ static void each_port_counts(void **state)
 	assert_false(bed_has("t2 is RUNNING"));
 }
 
+static void without_tcp_one_udp_port_counts(void **state)
+{
+	(void)state;
+	bed_port(1, 8001, BED_INGRESS, BED_UDP);
+	start();
+	bed_pass(100);
+	bed_asked("");
+	bed_port(bind_udp(), 8000, BED_INGRESS, BED_UDP);
+	bed_task("t2");
+	bed_run();
+	assert_true(bed_has("t2 is RUNNING"));
+}
+
 static void its_health_check_says_so(void **state)
 {
 	(void)state;
@@ -137,7 +161,7 @@ static void users_reach_it_first(void **state)
 {
 	(void)state;
 	bed.way = MESH_WAY_HERE;
-	bed_port(1, 8000, BED_INGRESS, BED_UDP);
+	bed_port(bind_udp(), 8000, BED_INGRESS, BED_UDP);
 	start();
 	bed_forget();
 	assert_true(bed.worker.first->status.healthy);
@@ -152,7 +176,7 @@ static void a_leader_that_says_nothing(void **state)
 {
 	(void)state;
 	bed.way = MESH_WAY_HERE;
-	bed_port(1, 8000, BED_INGRESS, BED_UDP);
+	bed_port(bind_udp(), 8000, BED_INGRESS, BED_UDP);
 	start();
 	bed_pass(5000);
 	bed_asked("");
@@ -165,7 +189,7 @@ static void a_node_without_a_data_plane(void **state)
 {
 	(void)state;
 	bed.way = MESH_WAY_NONE;
-	bed_port(1, 8000, BED_INGRESS, BED_UDP);
+	bed_port(bind_udp(), 8000, BED_INGRESS, BED_UDP);
 	bed_task("t1");
 	bed_run();
 	assert_true(bed_has("t1 is STARTING, healthy"));
@@ -281,6 +305,7 @@ int main(void)
 	    CASE(one_that_never_listens),
 	    CASE(one_that_listens_at_loopback),
 	    CASE(each_port_counts),
+	    CASE(without_tcp_one_udp_port_counts),
 	    CASE(its_health_check_says_so),
 	    CASE(users_reach_it_first),
 	    CASE(a_leader_that_says_nothing),
