@@ -17,6 +17,14 @@ lb_inline bool lb_is_walking(const struct lb_arrival *a)
 	return step == LB_STEP_WALK_UP || step == LB_STEP_WALK_DOWN;
 }
 
+lb_inline struct lb_socket_query lb_flow_query(const struct lb_task *task, uint64_t key, uint16_t target_port_be)
+{
+	return (struct lb_socket_query){.client_be = lb_flow_client(key),
+					.task_be = task->addr_be,
+					.client_port_be = lb_flow_client_port(key),
+					.port_be = target_port_be};
+}
+
 /* The socket that a flow stands for: enum lb_socket_state. */
 lb_inline int lb_flow_socket(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key,
 			     uint16_t target_port_be, struct lb_socket_query *query)
@@ -25,10 +33,7 @@ lb_inline int lb_flow_socket(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key
 
 	if (!task || !task->netns)
 		return LB_SOCKET_UNKNOWN;
-	*query = (struct lb_socket_query){.client_be = lb_flow_client(key),
-					  .task_be = task->addr_be,
-					  .client_port_be = lb_flow_client_port(key),
-					  .port_be = target_port_be};
+	*query = lb_flow_query(task, key, target_port_be);
 	return lb_env_socket(env, hook, task, query);
 }
 
@@ -105,6 +110,19 @@ lb_inline int lb_ask_closed(struct lb_env *env, LB_ENV_HOOK *hook, const struct 
 	return state > LB_SOCKET_HANDSHAKE ? LB_FOUND_SOCKET : LB_FOUND_NOT;
 }
 
+/* UDP has no FIN: a flow to a task that drains ends when the task closes its socket. The nodes hear of the task's exit
+ * only later. */
+lb_cold int lb_udp_has_ended(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_arrival *a)
+{
+	const struct lb_task *task = env && a ? lb_env_task(env, a->task) : (const struct lb_task *)0;
+	struct lb_socket_query query;
+
+	if (!task || !task->drains || !task->netns)
+		return 0;
+	query = lb_flow_query(task, a->key, a->port.target_port_be);
+	return lb_env_udp_is_closed(env, hook, task, &query);
+}
+
 /* Asks a->task by its flows alone, and by the socket of a closed flow. Sets and returns a->found. */
 lb_cold int lb_ask_flows(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
@@ -114,7 +132,7 @@ lb_cold int lb_ask_flows(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriva
 		return found;
 	seen = a->port.ring && lb_task_runs(env, a->task) ? lb_flow_find(env, a) : LB_SEEK_NOTHING;
 	if (seen == LB_SEEK_OPEN)
-		found = LB_FOUND_FLOW;
+		found = a->proto == LB_PROTO_UDP && lb_udp_has_ended(env, hook, a) ? LB_FOUND_NOT : LB_FOUND_FLOW;
 	else if (seen == LB_SEEK_CLOSED)
 		found = lb_ask_closed(env, hook, a);
 	a->found = (uint32_t)found;

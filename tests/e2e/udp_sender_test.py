@@ -18,7 +18,7 @@ from lab import debian
 LONG = bool(os.environ.get("FL_LONG"))
 PORT, WAIT_S = 8125, 60
 IN_FLIGHT_S = 0.2  # a datagram, or the ICMP error that fails the next send
-REMOVAL_S = 1  # at a published port a flow stays with a draining task, until the nodes know that it has ended
+AT_CLOSE = 2  # at a published port: a datagram that meets the closing of the socket, and the send that its error fails
 SENDERS = ("virtual-ip", "localhost")  # a task, and a program of the node
 # Both write "WHAT SENDER NUMBER TIME" to one file. The lab's hosts share the monotonic clock.
 PROGRAM = f"""
@@ -38,16 +38,19 @@ if role != "collector":
         time.sleep(0.01)
 stops = []
 signal.signal(signal.SIGTERM, lambda *_: stops.append(note("down", "- 0")))
+time.sleep(0.3)  # the task must not count as running yet
 made.bind(("", {PORT}))
 made.settimeout(0.002)
 note("up", "- 0")
-ready = socket.create_server(("", {PORT}))  # the task counts as running once its published TCP port listens
 while True:
     try:
         note("got", made.recv(100).decode())
     except TimeoutError:
-        if stops:
+        if stops == ["closed"]:
             break
+        if stops:
+            made.connect(("127.0.0.1", 9))  # takes no more, and keeps what it has received
+            stops[:] = ["closed"]
 """
 Line = collections.namedtuple("Line", "what sender number at")
 
@@ -85,10 +88,8 @@ class ConnectedSender(Swarm):
                 print(f"{event}, {sender}: lost {len(lost)}, {sum(at > up or at < down for at in lost)} of them while a "
                       f"collector was bound; none was for {max(up - down, 0):.2f} s; heard {first - up:.3f} s after bind()")
             until = first + IN_FLIGHT_S if gap_allowed else 0
-            if sender == "localhost":
-                until = max(until, down + REMOVAL_S)
-            self.assertEqual([at for at in lost if not down - IN_FLIGHT_S < at < until], [],
-                             f"{event}, {sender}: {down=} {up=} {first=}")
+            self.assertLessEqual(len([at for at in lost if not down - IN_FLIGHT_S < at < until]),
+                                 AT_CLOSE if sender == "localhost" else 0, f"{event}, {sender}: {down=} {up=} {first=} {lost=}")
             self.assertLess(first - up, 2 if LONG else WAIT_S)
 
     def test_it_loses_only_what_it_sent_while_no_task_ran(self):
@@ -99,7 +100,7 @@ class ConnectedSender(Swarm):
             host.docker("load", "-i", image)
         self.docker("network", "create", "-d", "overlay", "app")
         self.create("collector", "--replicas=0", "--constraint=node.role==worker", "--update-monitor=1ms",
-                    f"--publish={PORT}:{PORT}/udp", f"--publish={PORT}:{PORT}/tcp")
+                    f"--publish={PORT}:{PORT}/udp")
         self.create("virtual-ip", "--constraint=node.role==manager", "--stop-signal=SIGKILL", words=["collector"])
         wait_for(lambda: self.lines("sent", "virtual-ip") and "collector" in self.manager.fairlead("services"), WAIT_S,
                  "the port is published")
@@ -109,7 +110,7 @@ class ConnectedSender(Swarm):
             wait_for(lambda sender=sender: self.lines("sent", sender), WAIT_S, f"{sender} sends without a collector")
         self.docker("service", "scale", "-d", "collector=1")
         self.wait_for_collector(1)
-        orders = ("stop-first", "start-first") * 10 if LONG else ("stop-first",)
+        orders = ("stop-first", "start-first") * 10 if LONG else ("stop-first", "start-first")
         for count, order in enumerate(orders, 2):
             since = time.monotonic()
             self.docker("service", "update", "-d", "--force", "--update-order", order, "collector")
