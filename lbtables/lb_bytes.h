@@ -168,10 +168,5 @@ lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 	__atomic_store_n(p, v, __ATOMIC_RELEASE);
 }
 #endif
-/* Orders earlier stores before later loads. BPF has no fence, so this is an atomic no-op on a word of the caller's. */
-lb_inline void lb_fence(uint64_t *own)
-{
-	(void)__sync_val_compare_and_swap(own, 0, 0);
-}
 #define lb_barrier() __asm__ __volatile__("" ::: "memory")
 #endif
