@@ -62,7 +62,7 @@ class Capture:
     def lines(self, *args):
         """Stops, and returns tcpdump's one-line descriptions of the packets."""
         self.stop()
-        output = subprocess.run(["tcpdump", "-n", "-r", str(self.path), *args], check=True,
+        output = subprocess.run(["tcpdump", "-n", "-Z", "root", "-r", str(self.path), *args], check=True,
                                 stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
         return output.splitlines()
 
