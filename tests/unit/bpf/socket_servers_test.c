@@ -150,7 +150,7 @@ static int ask(int fd)
 static void a_connected_udp_socket_leaves_a_failed_server(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= (uint8_t)LB_FORWARD_GUE; forward++) {
 		const char *name = forward % 2 ? "127.0.0.1" : "192.0.2.10";
 		const int fd = new_socket(name, SOCK_DGRAM);
 		int first;

@@ -191,7 +191,7 @@ static void whose_namespace_is_no_tasks_is_left_alone(void **state)
 	open_node(o, NULL);
 	apply();
 	enter(IN_TASK);
-	assert_int_equal(try_dial(SOCK_STREAM, "192.0.2.10", WEB), ENETUNREACH);
+	assert_int_equal(try_dial(SOCK_STREAM, "192.0.2.10", WEB), ECONNREFUSED); /* by the node's own kernel */
 	enter(HERE);
 	close_node();
 	rmdir(folder);

@@ -90,7 +90,6 @@ class ServicesTest(HandlersTest):
         eventually(lambda: len(self.tasks(service)) == 2, "two tasks")
         self.assertIn(before, [task["ID"] for task in self.tasks(service)])
 
-
     def test_networks_are_shown_where_they_were_given(self):
         """Old clients give them beside the task, and look for them there."""
         self.init()
@@ -563,7 +562,7 @@ class NetworksTest(HandlersTest):
             self.assertNotEqual(own["Id"], self.api.get(f"/networks/{name}")["Id"])
             self.assertNotIn(own["Id"], [network["Id"] for network in self.api.get("/networks")])
             self.create(name="on-" + name, TaskTemplate={"ContainerSpec": {"Image": "web:1"},
-                                                    "Networks": [{"Target": own["Id"]}]})
+                                                         "Networks": [{"Target": own["Id"]}]})
             self.refuse("DELETE", "/networks/" + own["Id"], None, 403,
                         f"{name} is a pre-defined network and cannot be removed")
         self.refuse("GET", "/networks/none?scope=swarm", None, 404, "network none not found")
