@@ -32,6 +32,8 @@ enum {
 	FL_ROOM_MAX = 4088, /* bpf_skb_adjust_room takes less than 4096 away; in units of 8 */
 };
 
+enum { FL_PACKET_HOST = 0 };
+
 static __always_inline bool fl_is_cutter(uint32_t ifindex)
 {
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
@@ -72,6 +74,9 @@ __noinline int fl_take_part(struct __sk_buff *skb)
 
 	skb->mark = 0;
 	skb->cb[FL_CB_HAIRPIN] = mark & FL_CUT_HAIRPIN;
+	/* FL_CUT alone: a task has forwarded it (agent/network/firewall.c). If no service takes it, the kernel refuses it. */
+	if (mark == FL_CUT)
+		return (int)bpf_skb_change_type(skb, FL_PACKET_HOST);
 	if (!(mark & 0xffff))
 		return 0;
 	if (part > FL_ROOM_MAX)

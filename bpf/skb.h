@@ -27,8 +27,6 @@ static __always_inline void fl_skb_frame(struct __sk_buff *skb, struct lb_frame 
 	*frame = fl_skb_pulled(skb);
 }
 
-enum { FL_PACKET_HOST = 0 };
-
 /* To the task's side of its veth. Before Linux 6.1.139 and 6.12.29 the redirect keeps the packet type, and the
  * task's kernel drops a frame that arrived here for another host's address. */
 static __always_inline int fl_skb_to_task(struct __sk_buff *skb, uint32_t ifindex)
@@ -173,7 +171,7 @@ static __always_inline int fl_skb_to_client(struct __sk_buff *skb, const struct 
 
 	if (daddr_be == config->tunnel_be)
 		return fl_skb_to_loopback(skb);
-	if (!(config->flags & (LB_CONFIG_ROUTES | LB_CONFIG_IPSEC)))
+	if (!(config->flags & (LB_CONFIG_ROUTES | LB_CONFIG_IPSEC)) && !fl_may_be_task(daddr_be))
 		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
 	if (config->flags & LB_CONFIG_IPSEC)
 		return fl_ipsec_to_client(skb);

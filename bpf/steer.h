@@ -20,7 +20,8 @@ static __always_inline bool fl_returns_to_node(const struct lb_config *config, c
 {
 	const uint8_t *ip = data + LB_OUTER_LEN + LB_AT_IP;
 
-	return ip + LB_IP_MIN <= end && lb_load32(ip + LB_IP_DADDR) == config->tunnel_be;
+	return ip + LB_IP_MIN <= end &&
+	       (lb_load32(ip + LB_IP_DADDR) == config->tunnel_be || fl_may_be_task(lb_load32(ip + LB_IP_DADDR)));
 }
 
 /*

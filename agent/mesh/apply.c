@@ -311,6 +311,8 @@ static void applied(void *context, const struct error *error, bool opened)
 		return;
 	}
 	tell_drained(mesh);
+	if (mesh->options.applied)
+		mesh->options.applied(mesh->options.context);
 	if (planned)
 		tell_in_force(mesh, mesh->planned_version, error->code != 0);
 	if (changed_since)

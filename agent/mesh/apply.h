@@ -49,6 +49,8 @@ struct mesh_apply_options {
 	void (*overlay)(void *context, const struct dp_overlay *overlay);
 	/* May be NULL. mesh_apply_encryption has other keys, or another problem. */
 	void (*keys)(void *context);
+	/* May be NULL. The data plane has carried out a change, or has failed to. */
+	void (*applied)(void *context);
 	void *context;
 };
 /* Reads what was kept. A damaged file is as none. Nothing is applied before mesh_apply_set_node. */

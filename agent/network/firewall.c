@@ -26,6 +26,7 @@
 /* Of our own chains the one that stands by itself. */
 #define STRANGERS "strangers"
 #define TUNNELS   "tunnels"
+#define ENTRY     "entry" /* the prefix of two */
 #define TRANSLATE "translate" /* make_masquerade fills it */
 /* At once, so that nobody waits for an answer. */
 #define REFUSE "reject with icmp type admin-prohibited"
@@ -40,6 +41,8 @@ static const char make_sets[] = "table ip " TABLE " {\n"
 				"}\n";
 
 #define CUTTER_OUT "flcut0" /* dataplane/machine/cutter.c */
+#define CUTTER_IN  "flcut1"
+#define CUTTER_MARK "0x666c0000" /* FL_CUT of bpf/cutter.h */
 
 /* In one step: there is never a moment without the rules. What the mesh brings does not come by
  * here, nor do replies to it. %1$s: comes from a task's link; %2$s: goes to one. */
@@ -105,6 +108,34 @@ static const char make_tunnels[] = "table ip " TABLE " {\n"
 				   "ip daddr . udp dport @tunnels counter drop\n"
 				   "}\n"
 				   "}\n";
+
+/*
+ * A packet that a task only forwards has no socket for the hooks to redirect. If the node has no socket for it either, it
+ * goes to the data plane like a client's. dup is the one statement that sends without changing the addresses; the next hop
+ * does not matter. What the data plane leaves is for a closed port.
+ */
+static const char make_entry[] = "table ip " TABLE " {\n"
+				 "chain " ENTRY " { type filter hook input priority -2; }\n"
+				 "chain " ENTRY "_refuse { type filter hook prerouting priority -301; }\n"
+				 "}\n"
+				 "flush chain ip " TABLE " " ENTRY "\n"
+				 "flush chain ip " TABLE " " ENTRY "_refuse\n"
+				 "table ip " TABLE " {\n"
+				 "chain " ENTRY " {\n"
+				 "iifname != \"fl*\" accept\n"
+				 "ct state { established, related } accept\n"
+				 "ct status dnat accept\n"
+				 "meta l4proto != { tcp, udp } accept\n"
+				 "socket transparent 0 accept\n"
+				 "socket transparent 1 accept\n"
+				 "iifname . ip saddr @addresses ip saddr @outgoing fib daddr type local "
+				 "meta mark set " CUTTER_MARK " dup to 169.254.255.43 device \"" CUTTER_OUT "\" drop\n"
+				 "}\n"
+				 "chain " ENTRY "_refuse {\n"
+				 "iifname \"" CUTTER_IN "\" ip saddr @outgoing meta l4proto tcp reject with tcp reset\n"
+				 "iifname \"" CUTTER_IN "\" ip saddr @outgoing reject\n"
+				 "}\n"
+				 "}\n";
 
 enum {
 	OWN_CHAINS = 7,  /* that rules for tasks are in */
@@ -215,7 +246,7 @@ static int take_chain(const struct nlmsghdr *message, void *context)
 			look->guards = true;
 		else if (!strcmp(chain.name, TUNNELS))
 			look->closes_tunnels = true;
-		else
+		else if (strncmp(chain.name, ENTRY, strlen(ENTRY)) != 0)
 			look->own_chains++;
 		return MNL_CB_OK;
 	}
@@ -423,7 +454,7 @@ int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan)
 	int rc = look_around(&look);
 
 	plan->script[0] = '\0';
-	plan->makes_rules = plan->makes_ports = plan->makes_sets = plan->lacks_rules = false;
+	plan->makes_rules = plan->makes_ports = plan->makes_sets = plan->makes_entry = plan->lacks_rules = false;
 	if (!wanted && firewall_is_missing(rc))
 		return 0; /* nothing is to be taken away */
 	if (rc)
@@ -432,6 +463,17 @@ int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan)
 		return make(&look, want, plan);
 	unmake(&look, plan->script);
 	return 0;
+}
+
+unsigned int firewall_entry_device(void)
+{
+	return if_nametoindex(CUTTER_OUT);
+}
+
+void firewall_plan_entry(struct firewall_plan *plan)
+{
+	*plan = (struct firewall_plan){.makes_entry = true};
+	strcpy(plan->script, make_entry);
 }
 
 /* -- changes ---------------------------------------------------------------------------------- */

@@ -9,6 +9,7 @@
  *                         theirs inside. Nobody outside opens connections to a task past its ports.
  *                         What is allowed is in sets (firewall_sets.h), all else is closed
  *     chain tunnels       containers of others do not speak to nodes' tunnels in this node's name
+ *     chain entry         packets that tasks forward reach the node's published ports
  *     chain strangers     where forwarding is on for tasks' sake alone: packets of other machines
  *                         do not pass through the node
  *   others' base chains   at the forward hook, if their policy is "drop" (dockerd's and ufw's
@@ -61,6 +62,7 @@ struct firewall_plan {
 	bool makes_rules;                 /* by the script */
 	bool makes_ports;                 /* the script has source_ports */
 	bool makes_sets;                  /* which comes first; then it is asked again */
+	bool makes_entry;                 /* the script is firewall_plan_entry's */
 };
 
 /* An error by which a kernel says that it has no nf_tables. */
@@ -68,6 +70,11 @@ bool firewall_is_missing(int rc);
 
 /* What is to be done next. It fills the sets itself. 0 or a negative errno. */
 int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan);
+
+/* The index of the data plane's device that the chain "entry" sends to; 0: there is none. */
+unsigned int firewall_entry_device(void);
+/* The script for that chain, once the rules for tasks stand. It is apart, because a kernel may lack its modules. */
+void firewall_plan_entry(struct firewall_plan *plan);
 
 /* A socket that is readable when somebody has changed rules, or a negative errno. */
 int firewall_watch(void);

@@ -90,6 +90,7 @@ struct outside {
 	bool nodes_changed; /* since the rules' sets were filled */
 	uint64_t ports[SOURCE_PORTS_WORDS]; /* that are published */
 	unsigned int ports_version, ports_planned, ports_standing; /* of those; in the plan; in the masquerade's rule */
+	unsigned int entry_device; /* for which the chain "entry" was last tried; 0: none */
 	int fds[2];  /* say that firewall rules have changed, and forwarding; -1: nobody does */
 	uv_poll_t polls[2];
 	uv_timer_t timer;
@@ -219,6 +220,8 @@ void outside_in_cluster(struct outside *outside, bool in_cluster);
 void outside_follow_nodes(struct outside *outside);
 /* Ports may have been published or withdrawn. */
 void outside_follow_ports(struct outside *outside);
+/* The data plane may have made its devices. */
+void outside_follow_data_plane(struct outside *outside);
 /* No task may start yet: task_part_done comes for those whose preparation says that it waits. */
 bool outside_is_awaited(const struct outside *outside);
 /* Whether it is the tunnel address of one of the cluster's nodes. */

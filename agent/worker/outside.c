@@ -64,6 +64,15 @@ static void nft_has_ended(struct command *command)
 	struct outside *outside = command->arg;
 
 	outside->busy = false;
+	if (outside->plan.makes_entry) {
+		if (command->exit_code)
+			worker_say(outside->worker,
+				   "packets that tasks forward cannot reach this node's published ports; that needs the "
+				   "modules nft_socket and nft_dup_ipv4. nft: %.*s",
+				   (int)strcspn(command->output, "\n"), command->output);
+		uv_timer_start(&outside->timer, look, 0, 0);
+		return;
+	}
 	if (command->exit_code && outside->plan.makes_sets)
 		retry_failed(&outside->retry, uv_now(outside->worker->options.loop));
 	if (command->exit_code == 127)
@@ -76,6 +85,8 @@ static void nft_has_ended(struct command *command)
 			   command->output);
 	else { /* is that all of it, and still what is wanted? */
 		outside->stands |= outside->plan.makes_rules;
+		if (outside->plan.makes_rules) /* which flushes the table */
+			outside->entry_device = 0;
 		if (outside->plan.makes_ports)
 			outside->ports_standing = outside->ports_planned;
 		uv_timer_start(&outside->timer, look, 0, 0);
@@ -180,12 +191,42 @@ static int plan(struct outside *outside)
 	return rc;
 }
 
+static int run_plan(struct outside *outside)
+{
+	const char *const words[] = {"nft", outside->plan.script, NULL};
+	int rc;
+
+	outside->command.arg = outside;
+	outside->command.on_end = nft_has_ended;
+	rc = command_run(&outside->command, &outside->worker->queue, outside->worker->options.loop, words, TIMEOUT_MS);
+	outside->busy = !rc;
+	return rc;
+}
+
+/* The device that the chain "entry" has yet to be made for; 0: none. */
+static unsigned int new_entry_device(const struct outside *outside)
+{
+	const unsigned int device = outside->wanted && outside->stands ? firewall_entry_device() : 0;
+
+	return device == outside->entry_device ? 0 : device;
+}
+
+static void make_entry(struct outside *outside)
+{
+	const unsigned int device = new_entry_device(outside);
+
+	if (!device)
+		return;
+	firewall_plan_entry(&outside->plan);
+	if (!run_plan(outside))
+		outside->entry_device = device;
+}
+
 /* Somebody may take them away each time: then they come back ever later (control/base/retry.h). */
 static void look(uv_timer_t *timer)
 {
 	struct outside *outside = timer->data;
 	const struct worker *worker = outside->worker;
-	const char *const words[] = {"nft", outside->plan.script, NULL};
 	const uint64_t now = uv_now(worker->options.loop),
 		       wait = retry_wait_ms(&outside->retry, now);
 	int rc;
@@ -201,6 +242,7 @@ static void look(uv_timer_t *timer)
 			worker_say(worker, "tasks have their way out now");
 		outside->problem[0] = '\0';
 		let_start(outside);
+		make_entry(outside);
 		return;
 	}
 	if (wait) {
@@ -212,12 +254,7 @@ static void look(uv_timer_t *timer)
 		outside->retry = (struct retry){0};
 	if (rc || !outside->plan.makes_sets) /* else rules follow at once */
 		retry_failed(&outside->retry, now);
-	outside->command.arg = outside;
-	outside->command.on_end = nft_has_ended;
-	rc = rc ? rc
-		: command_run(&outside->command, &outside->worker->queue, worker->options.loop,
-			      words, TIMEOUT_MS);
-	outside->busy = !rc;
+	rc = rc ? rc : run_plan(outside);
 	if (rc)
 		has_failed(outside, "%s", strerror(-rc));
 }
@@ -326,6 +363,12 @@ void outside_follow_ports(struct outside *outside)
 		return;
 	outside->retry = (struct retry){0};
 	uv_timer_start(&outside->timer, look, 0, 0);
+}
+
+void outside_follow_data_plane(struct outside *outside)
+{
+	if (!outside->busy && new_entry_device(outside) && !uv_is_active((const uv_handle_t *)&outside->timer))
+		uv_timer_start(&outside->timer, look, 0, 0);
 }
 
 /* -- addresses that are this node's to give -----------------------------------------------------

@@ -107,6 +107,14 @@ static void mesh_in_force(void *context, uint64_t version, bool failed)
 		events->mesh_in_force(events->context, version, failed);
 }
 
+static void mesh_applied(void *context)
+{
+	struct worker *worker = context;
+
+	if (!worker->closing)
+		outside_follow_data_plane(&worker->outside);
+}
+
 static void keys_changed(void *context)
 {
 	const struct worker_events *events = &((struct worker *)context)->options.events;
@@ -126,6 +134,7 @@ static int open_mesh(struct worker *worker, struct error *error)
 					  .said = part_said,
 					  .drained = worker_task_drained,
 					  .in_force = mesh_in_force,
+					  .applied = mesh_applied,
 					  .keys = keys_changed,
 					  .overlay = worker_names_tell,
 					  .context = worker};

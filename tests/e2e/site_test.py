@@ -111,6 +111,29 @@ class SiteTest(Swarm):
                     server.sendto(b"answer", server.recvfrom(100)[1])
                     self.assertEqual(asker.recv(100), b"answer")
 
+    def test_packets_without_a_redirected_socket_reach_the_own_nodes_ports(self):
+        """The hooks leave this process's sockets alone, so their packets are like those that a task forwards."""
+        self.docker("service", "create", "-d", "--name", "far", "--constraint", "node.hostname==host2", "-p", "8002:80", "nginx")
+        self.addCleanup(self.docker, "service", "rm", "far")
+        wait_for(lambda: self.client.run(f"curl -sm1 {self.host.ip}:8002", check=False).stdout, 30, "far answers")
+        server = self.socket(self.network("web"), UDP, port=53)
+        for service in ("peer", "web"):
+            for port in (8000, 8002):
+                stream = self.socket(self.network(service))
+                stream.connect((self.host.ip, port))
+                stream.sendall(b"GET / HTTP/1.0\r\nFiller: " + b"x" * 4000 + b"\r\n\r\n")
+                self.assertIn(b" 200 ", stream.recv(100))
+            asker = self.socket(self.network(service), UDP)
+            asker.connect((self.host.ip, 8053))
+            asker.send(b"x" * 3000)
+            server.sendto(*server.recvfrom(4000))
+            self.assertEqual(asker.recv(4000), b"x" * 3000)
+            self.assertRaises(ConnectionRefusedError, self.socket(self.network(service)).connect, (self.host.ip, 8053))
+            asker.connect((self.host.ip, 8000))
+            asker.send(b"to a closed port")
+            self.assertRaises(ConnectionRefusedError, asker.recv, 100)
+        self.assertRaises(OSError, self.socket(self.network("safe")).connect, (self.host.ip, 8000))
+
     def test_node_reaches_the_site(self):
         for address in self.shared:
             with self.subTest(address):
