@@ -40,6 +40,19 @@ static struct in_addr address_in(const struct sockaddr *from)
 	return address.sin_addr;
 }
 
+/* A further address of an interface that adds no subnet. keepalived moves these, and each report is a write to the log. */
+static bool may_float(const struct ifreq *entries, size_t at, uint32_t mask)
+{
+	const size_t length = strcspn(entries[at].ifr_name, ":");
+	const uint32_t address = address_in(&entries[at].ifr_addr).s_addr;
+
+	for (size_t i = 0; i < at; i++)
+		if (strcspn(entries[i].ifr_name, ":") == length && !strncmp(entries[i].ifr_name, entries[at].ifr_name, length) &&
+		    (mask == UINT32_MAX || !((address_in(&entries[i].ifr_addr).s_addr ^ address) & mask)))
+			return true;
+	return false;
+}
+
 /* Not by getifaddrs, which also dumps the links of all tasks. */
 static void read_addresses(struct site_report_list *list)
 {
@@ -50,10 +63,11 @@ static void read_addresses(struct site_report_list *list)
 	if (fd < 0 || ioctl(fd, SIOCGIFCONF, &all) < 0)
 		return;
 	for (size_t i = 0; i < (size_t)all.ifc_len / sizeof(*entries); i++) {
-		const struct in_addr address = address_in(&entries[i].ifr_addr);
+		struct ifreq netmask = entries[i];
 
-		if (!network_is_interface(entries[i].ifr_name) && ioctl(fd, SIOCGIFNETMASK, &entries[i]) == 0)
-			add(list, address, address_in(&entries[i].ifr_netmask).s_addr);
+		if (!network_is_interface(netmask.ifr_name) && ioctl(fd, SIOCGIFNETMASK, &netmask) == 0 &&
+		    !may_float(entries, i, address_in(&netmask.ifr_netmask).s_addr))
+			add(list, address_in(&entries[i].ifr_addr), address_in(&netmask.ifr_netmask).s_addr);
 	}
 }
 
