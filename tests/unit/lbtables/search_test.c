@@ -177,6 +177,36 @@ static void syn_for_a_draining_task_is_handed_on(void **state)
 	assert_way_to_task(w, "0 2");
 }
 
+static bool udp_closed;
+
+static bool udp_is_closed(void *context, const struct lb_task *task)
+{
+	(void)context, (void)task;
+	return udp_closed;
+}
+
+static void udp_leaves_a_draining_task_that_has_closed_its_socket(void **state)
+{
+	const struct packet_spec s = query(NODE_ADDR(0));
+	const struct search_spec keep = {NODE_VTEP(1), NODE_VTEP(2), .entry = NODE_VTEP(0), .word = BACKEND(2, 1), .asked = 0xff};
+	struct lb_task *task = &node[2].tables.tasks[1];
+	struct way w;
+
+	(void)state;
+	travel_from(&w, &s, &keep);
+	assert_delivered(&w.packet, &s, 2, 1, DNS_TARGET);
+	node[2].env.udp_is_closed = udp_is_closed;
+	task->netns = 1;
+	for (int step = 0; step < 3; step++) { /* closed alone; draining alone; both */
+		udp_closed = step != 1;
+		task->drains = step != 0;
+		travel(&w, &s);
+		assert_delivered(&w.packet, &s, step < 2 ? 2 : 1, 1, DNS_TARGET);
+	}
+	travel(&w, &s);
+	assert_way_to_task(w, "0 1");
+}
+
 /* Each node has heard only that its own task drains. */
 static void syn_is_handed_on_at_most_twice(void **state)
 {
@@ -464,6 +494,7 @@ int main(void)
 	    MESH_TEST(search_of_6699dbd_ends_with_keep),
 	    MESH_TEST(syn_goes_to_the_newest_owner),
 	    MESH_TEST(syn_for_a_draining_task_is_handed_on),
+	    MESH_TEST(udp_leaves_a_draining_task_that_has_closed_its_socket),
 	    MESH_TEST(syn_is_handed_on_at_most_twice),
 	    MESH_TEST(reply_returns_through_the_entry_node_after_a_search),
 	    MESH_TEST(icmp_error_searches_and_makes_no_flow),
