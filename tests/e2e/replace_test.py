@@ -66,7 +66,8 @@ class Replace(unittest.TestCase):
         task["networks_attachments"][0].update(addresses=[f"{address}/16"], mac=f"hex:02420a00{slot:02x}{serial:02x}")
         worker.assign(task, configs=[config])
         worker.reaches(task, "RUNNING")
-        wait_for(lambda: worker.host.curl(f"http://{address}/", check=False) == "hello\n", 10, "nginx answers")
+        node_local = worker.host.output(f"ip route show dev fl{task['id'][:12]}0").split()[0]
+        wait_for(lambda: worker.host.curl(f"http://{node_local}/", check=False) == "hello\n", 10, "nginx answers")
         self.backends[task["id"]] = {
             "task_id": task["id"], "node_id": worker.node, "address": number_of(address), "weight": 1,
             "mac": task["networks_attachments"][0]["mac"], "state": "ACTIVE"}
