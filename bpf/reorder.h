@@ -42,8 +42,9 @@ __noinline int fl_reorder(struct __sk_buff *skb, uint32_t side)
 		return FL_IN_ORDER;
 	later = lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
 	total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL));
-	/* A server's reply may be for any address. */
-	if (side == LB_SIDE_ORDER && !(fl_directs && skb->pkt_type == FL_PACKET_HOST) && !lb_is_own(&env, config, key.datagram.daddr_be))
+	/* A server's reply may be for any address, also after the cutter. */
+	if (side == LB_SIDE_ORDER && !(fl_directs && (skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex))) &&
+	    !lb_is_own(&env, config, key.datagram.daddr_be))
 		return FL_IN_ORDER;
 	if (!later) {
 		if (fl_has_held(&key.datagram))
