@@ -103,7 +103,7 @@ static void each_of_many_peers_answers_from_its_own_address(void **state)
 {
 	enum { PEERS = 40 };
 	const int fd = new_socket("127.0.0.1", SOCK_DGRAM);
-	char names[PEERS][16] = {"192.0.2.10"};
+	char names[PEERS][24] = {"192.0.2.10"};
 
 	(void)state;
 	for (int i = 1; i < PEERS; i++)
