@@ -22,9 +22,9 @@ TESTS = {  # words for guest/init
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",
 }
-# Each load of the programs takes an emulated CPU half a minute. The developer's own kernel runs the packets of 6.12,
+# Each load of the programs takes an emulated CPU half a minute. The developer's own kernel runs the packets,
 # and e1000e and bridge both end at tc.
-NIGHTLY = ("6.1.director", "6.1.e1000e", "6.12.differential", "6.12.director", "6.12.bridge")
+NIGHTLY = ("6.1.differential", "6.1.director", "6.1.e1000e", "6.12.differential", "6.12.director", "6.12.bridge")
 
 
 def run(word, build, whole):
