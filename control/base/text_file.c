@@ -2,6 +2,7 @@
 #include "control/base/text_file.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "control/base/cleanup.h"
@@ -47,9 +48,10 @@ int text_file_read(const char *path, size_t bytes_max, char **text, struct error
 		return error_set(error, -EINVAL,
 				 "%s is not a text file: it holds a NUL; save it as UTF-8",
 				 json_file_name(path).text);
-	copy = content ? strndup(content, length) : NULL;
+	copy = content ? calloc(length + 1, 1) : NULL;
 	if (!copy)
 		return error_set(error, -ENOMEM, "out of memory");
+	memcpy(copy, content, length);
 	normalize(copy);
 	*text = copy;
 	return 0;
