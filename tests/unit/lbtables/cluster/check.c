@@ -38,7 +38,8 @@ static const struct client *open_connection_of(struct cluster *c, const struct f
 		   : NULL;
 }
 
-/* s is left from an earlier connection. In TIME-WAIT only a SYN can have reopened its flow. */
+/* s is left from an earlier connection. In TIME-WAIT its flow is open only if a SYN has reopened it, or if it was
+ * evicted and has missed a FIN. */
 static void note_stale_socket(const struct cluster *c, struct client *sender,
 			      const struct socket *s, const struct frame *f)
 {
@@ -47,7 +48,7 @@ static void note_stale_socket(const struct cluster *c, struct client *sender,
 	if (time_wait && segment_of(frame_ip(f)).flags == TCP_SYN)
 		sender->met_time_wait = true;
 	else if (tuple_equal(s->dialed, sender->tuple) &&
-		 (s->tcp.state == TCP_OPEN || (time_wait && sender->met_time_wait)))
+		 (s->tcp.state == TCP_OPEN || (time_wait && (sender->met_time_wait || s->forgotten))))
 		sender->misled_at = c->now;
 }
 
