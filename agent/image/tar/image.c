@@ -20,14 +20,16 @@ static int copy(const struct import *import, int fd, struct blob_writer *writer,
 
 	if (!block)
 		return error_set(error, -ENOMEM, "out of memory");
-	while (!rc && (got = read(fd, block, BLOCK)) != 0) {
+	do {
+		got = read(fd, block, BLOCK);
+		/* Also at the end of the stream: a client that disconnects closes the pipe too. */
 		if (import_canceled(import))
 			return error_set(error, -ECANCELED, "canceled");
 		if (got > 0)
 			rc = blob_add(writer, block, (size_t)got, error);
-		else if (errno != EINTR)
+		else if (got && errno != EINTR)
 			rc = error_set(error, -errno, "reading the archive: %s", strerror(errno));
-	}
+	} while (!rc && got);
 	return rc;
 }
 

@@ -7,6 +7,7 @@ For exec.c, attach.c, transfer.c, upload.c, body_pipe.c, tasks.c, logs.c and ses
 """
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -68,10 +69,11 @@ class ContainersTest(Clients):
     def test_senders_that_go_away_leave_nothing(self):
         self.once("host", "sleep", "1000")
         tar, before = image.layer([image.entry("half", bytes(100_000))]), open_files(self.node, "pipe:")
-        for method, target in (("PUT", "/containers/host/archive?path=/tmp"), ("POST", "/images/load"),
-                               ("POST", "/images/create?fromSrc=-&repo=half")):
-            with self.subTest(target):
-                sender = self.begin(method, target, tar[:50_000], **{"Content-Length": len(tar)})
+        requests = (("PUT", "/containers/host/archive?path=/tmp"), ("POST", "/images/load"),
+                    ("POST", "/images/create?fromSrc=-&repo=half"))
+        for (method, target), sent in itertools.product(requests, (0, 50_000)):
+            with self.subTest(target, sent=sent):
+                sender = self.begin(method, target, tar[:sent], **{"Content-Length": len(tar)})
                 eventually(lambda: open_files(self.node, "pipe:") > before, "it is being read")
                 sender.close()
                 eventually(lambda: open_files(self.node, "pipe:") <= before, "it is given up")
