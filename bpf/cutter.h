@@ -10,36 +10,7 @@
  *
  * The first part goes first: the others find their way by what is noted of it.
  */
-
-struct fl_cutter {
-	uint32_t out, in; /* flcut0, flcut1; 0: there is none */
-};
-
-/* Each start of the driver makes it anew. */
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, uint32_t);
-	__type(value, struct fl_cutter);
-} fl_cutters SEC(".maps");
-
-enum {
-	FL_CUT = 0x666c0000, /* in skb->mark, with the MTU; nobody else marks what is on flcut1 */
-	FL_CUT_REST = 0x00010000,
-	FL_CUT_HAIRPIN = 0x00020000, /* the node's own datagram (hairpin.h); MTU 0 while it is whole */
-	FL_CUT_MASK = 0xfffc0000,
-	FL_CB_HAIRPIN = 4, /* in skb->cb: that bit, once the mark is cleared */
-	FL_ROOM_MAX = 4088, /* bpf_skb_adjust_room takes less than 4096 away; in units of 8 */
-};
-
-enum { FL_PACKET_HOST = 0 };
-
-static __always_inline bool fl_is_cutter(uint32_t ifindex)
-{
-	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
-
-	return cutter && cutter->in == ifindex;
-}
+#include "bpf/cutter_maps.h"
 
 int fl_reorder_note_cut(struct __sk_buff *skb, uint32_t mtu); /* reorder.h */
 

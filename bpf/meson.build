@@ -16,8 +16,9 @@ foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
 endforeach
 
 bpf_skeletons = []
-foreach name : ['xdp', 'tc', 'socket', 'probe', 'dns', 'announce', 'link']
-  object = custom_target(name + '.bpf.o', input: name + '.bpf.c', output: name + '.bpf.o',
+foreach path : ['xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'socket', 'probe', 'dns', 'announce', 'link']
+  name = path.split('/')[-1]
+  object = custom_target(name + '.bpf.o', input: path + '.bpf.c', output: name + '.bpf.o',
     depfile: name + '.bpf.d',
     command: [bpf_clang, bpf_args, '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT@', '-o', '@OUTPUT@'])
   bpf_skeletons += custom_target(name + '.skel.h', input: object, output: name + '.skel.h',

@@ -5,26 +5,7 @@
  * tc holds the fragments that are ahead of their first one (lb_reorder.h). When that comes, they all arrive again on its
  * interface, in order. This runs before the decision, so it serves the mesh, the director and the node's own sockets alike.
  */
-#include "bpf/held.h"
-#include "lbtables/lb_reorder.h"
-
-enum { FL_IN_ORDER = -17 }; /* no action of tc */
-
-/* The first fragment arrives again, and the held ones after it. */
-static __always_inline int fl_reorder_release(struct __sk_buff *skb, const struct lb_fragment_key *key)
-{
-	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
-	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
-	uint32_t ifindex = skb->ifindex;
-
-	if (cutter && ipsec && ifindex == ipsec->device) /* fl_unwrap must not see a frame twice */
-		ifindex = cutter->in;
-	if (skb->cb[FL_CB_HAIRPIN])
-		skb->mark = FL_CUT | FL_CUT_HAIRPIN;
-	fl_release(skb, key, ifindex, BPF_F_INGRESS, 0);
-	bpf_map_delete_elem(&fl_held, &(struct fl_held_key){*key, 0}); /* if that failed, it must not be tried for ever */
-	return TC_ACT_STOLEN;
-}
+#include "bpf/release.h"
 
 /* For a fragment. side: one of LB_SIDE_ORDER*. Returns FL_IN_ORDER or an action of tc. */
 __noinline int fl_reorder(struct __sk_buff *skb, uint32_t side)
@@ -33,31 +14,20 @@ __noinline int fl_reorder(struct __sk_buff *skb, uint32_t side)
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	const uint8_t *eth = side == LB_SIDE_ORDER_TUNNEL ? frame.data + LB_OUTER_LEN : frame.data;
 	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN]};
-	struct fl_held_key key = {.number = FL_HELD_OF_DATAGRAM - 1};
+	struct lb_fragment_key key;
 	uint32_t total;
 	bool later;
 
 	if (!config || eth + LB_AT_L4 > frame.end ||
-	    !lb_reorder_key(eth, frame.end, (enum lb_fragment_side)side, side == LB_SIDE_ORDER_TASK ? skb->ifindex : 0, &key.datagram))
+	    !lb_reorder_key(eth, frame.end, (enum lb_fragment_side)side, side == LB_SIDE_ORDER_TASK ? skb->ifindex : 0, &key))
 		return FL_IN_ORDER;
 	later = lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
 	total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL));
 	/* A server's reply may be for any address, also after the cutter. */
 	if (side == LB_SIDE_ORDER && !(fl_directs && (skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex))) &&
-	    !lb_is_own(&env, config, key.datagram.daddr_be))
+	    !lb_is_own(&env, config, key.daddr_be))
 		return FL_IN_ORDER;
-	if (!later) {
-		if (fl_has_held(&key.datagram))
-			return fl_reorder_release(skb, &key.datagram);
-		lb_reorder_note(&env, &key.datagram, 0);
-		return FL_IN_ORDER;
-	}
-	/* The kernel may still have a use for a fragment that cannot be held. */
-	if (!lb_reorder_is_early(&env, &key.datagram, total) || skb->len - LB_ETH_LEN > FL_HELD_BYTES || fl_held_find(&key))
-		return FL_IN_ORDER;
-	fl_hold(skb, &key.datagram);
-	lb_count(&env, LB_REASON_FRAGMENT_HELD);
-	return TC_ACT_STOLEN;
+	return fl_put_in_order(skb, &key, later, total);
 }
 
 /* Before a frame goes to the cutter, where a first fragment falls behind the short ones that follow it. */

@@ -2,6 +2,9 @@
 #ifndef FL_BPF_TASK_H
 #define FL_BPF_TASK_H
 /* tc on the host side of a task's veth: what the task sends. */
+#include "bpf/ipv6/calls.h"
+#include "lbtables/ipv6/lb_reply6.h"
+
 SEC("tc")
 int fl_task(struct __sk_buff *skb)
 {
@@ -21,6 +24,8 @@ int fl_task(struct __sk_buff *skb)
 		frame = fl_skb_pulled(skb);
 	}
 	lb_reply(&env, &frame, skb->ifindex, &v);
+	if (v.action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame)))
+		return fl_skb_call_ipv6(skb, FL_IPV6_TASK);
 	if (v.reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);

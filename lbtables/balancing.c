@@ -11,7 +11,7 @@
 
 #include "lbtables/lb_flood_types.h"
 
-enum { AFFINITY_S_MAX = 24 * 3600, NUMBER_MAX = 1000000, HOST_PREFIX = 32 };
+enum { AFFINITY_S_MAX = 24 * 3600, NUMBER_MAX = 1000000, HOST_PREFIX = 32, HOST_PREFIX6 = 128 };
 
 /* -- parts of values -------------------------------------------------------------------------- */
 
@@ -30,25 +30,33 @@ static bool take_number(const char **text, uint32_t min, uint32_t max, uint32_t 
 	return true;
 }
 
-/* The end of a value: nothing, or ",/24". */
-static bool parse_prefix(const char *text, uint8_t *prefix)
+/* The end of a value: nothing, ",/24", or ",/24,/56" with the length for IPv6. */
+static bool parse_prefix(const char *text, uint8_t *prefix, uint8_t *prefix6)
 {
-	uint32_t length = HOST_PREFIX;
+	uint32_t length = HOST_PREFIX, length6 = 0;
 
 	if (strncmp(text, ",/", 2) == 0) {
 		text += 2;
 		if (!take_number(&text, 1, HOST_PREFIX, &length))
 			return false;
 	}
+	if (strncmp(text, ",/", 2) == 0) {
+		text += 2;
+		if (!take_number(&text, 1, HOST_PREFIX6, &length6))
+			return false;
+	}
 	*prefix = (uint8_t)length;
+	*prefix6 = (uint8_t)length6;
 	return !*text;
 }
 
-static void append_prefix(char *text, uint8_t prefix)
+static void append_prefix(char *text, uint8_t prefix, uint8_t prefix6)
 {
 	const size_t used = strlen(text);
 
-	if (prefix != HOST_PREFIX)
+	if (prefix6)
+		snprintf(text + used, BALANCING_TEXT_SIZE - used, ",/%u,/%u", prefix, prefix6);
+	else if (prefix != HOST_PREFIX)
 		snprintf(text + used, BALANCING_TEXT_SIZE - used, ",/%u", prefix);
 }
 
@@ -87,20 +95,49 @@ static bool insert_address(struct balancing *to, uint32_t address_be)
 	return true;
 }
 
+bool balancing_is_unicast6(const struct in6_addr *address)
+{
+	static const uint8_t zeros[8];
+
+	return memcmp(address, zeros, sizeof(zeros)) != 0 && !IN6_IS_ADDR_MULTICAST(address) && !IN6_IS_ADDR_LINKLOCAL(address);
+}
+
+static bool insert_address6(struct balancing *to, const struct in6_addr *address)
+{
+	uint32_t at = 0;
+
+	while (at < to->address6_count && memcmp(&to->addresses6[at], address, sizeof(*address)) < 0)
+		at++;
+	if (to->address6_count == BALANCING_ADDRESSES_MAX || balancing_has_address6(to, address))
+		return false;
+	memmove(&to->addresses6[at + 1], &to->addresses6[at], (to->address6_count++ - at) * sizeof(*address));
+	to->addresses6[at] = *address;
+	return true;
+}
+
+static bool parse_address(const char *text, struct balancing *to)
+{
+	struct in6_addr address6;
+	uint32_t address_be;
+
+	if (inet_pton(AF_INET6, text, &address6) == 1)
+		return balancing_is_unicast6(&address6) && insert_address6(to, &address6);
+	return inet_pton(AF_INET, text, &address_be) == 1 && is_unicast(address_be) && insert_address(to, address_be);
+}
+
 static bool parse_addresses(const char *text, struct balancing *to)
 {
 	memset(to->addresses_be, 0, sizeof(to->addresses_be));
-	to->address_count = 0;
+	memset(to->addresses6, 0, sizeof(to->addresses6));
+	to->address_count = to->address6_count = 0;
 	do {
 		const size_t length = strcspn(text, ",");
-		char one[INET_ADDRSTRLEN] = "";
-		uint32_t address_be;
+		char one[INET6_ADDRSTRLEN] = "";
 
 		if (length >= sizeof(one))
 			return false;
 		memcpy(one, text, length);
-		if (inet_pton(AF_INET, one, &address_be) != 1 || !is_unicast(address_be) ||
-		    !insert_address(to, address_be))
+		if (!parse_address(one, to))
 			return false;
 		text += length;
 	} while (*text++);
@@ -109,12 +146,43 @@ static bool parse_addresses(const char *text, struct balancing *to)
 
 static void format_addresses(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
 {
-	for (uint32_t i = 0; i < from->address_count; i++) {
+	for (uint32_t i = 0; i < from->address_count + from->address6_count; i++) {
 		if (i)
 			*text++ = ',';
-		inet_ntop(AF_INET, &from->addresses_be[i], text, INET_ADDRSTRLEN);
+		if (i < from->address_count)
+			inet_ntop(AF_INET, &from->addresses_be[i], text, INET_ADDRSTRLEN);
+		else
+			inet_ntop(AF_INET6, &from->addresses6[i - from->address_count], text, INET6_ADDRSTRLEN);
 		text += strlen(text);
 	}
+}
+
+static const char *const family_sets[] = {"ipv6,ipv4", [BALANCING_IPV4] = "ipv4", [BALANCING_IPV6] = "ipv6",
+					  [BALANCING_IPV4 | BALANCING_IPV6] = "ipv4,ipv6"};
+
+bool balancing_parse_families(const char *text, uint8_t *families)
+{
+	if (!parse_word(text, family_sets, COUNT(family_sets), families))
+		return false;
+	if (!*families)
+		*families = BALANCING_IPV4 | BALANCING_IPV6;
+	return true;
+}
+
+const char *balancing_families_text(uint8_t families)
+{
+	return family_sets[families ? families % COUNT(family_sets) : BALANCING_IPV4];
+}
+
+static bool parse_families(const char *text, struct balancing *to)
+{
+	return balancing_parse_families(text, &to->families);
+}
+
+static void format_families(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
+{
+	if (from->families)
+		FORMAT(text, "%s", balancing_families_text(from->families));
 }
 
 static const char *const schedulers[] = {
@@ -148,7 +216,7 @@ static bool parse_affinity(const char *text, struct balancing *to)
 		text += unit != 0;
 	}
 	to->affinity_s = total;
-	return total > 0 && total <= AFFINITY_S_MAX && parse_prefix(text, &to->affinity_prefix);
+	return total > 0 && total <= AFFINITY_S_MAX && parse_prefix(text, &to->affinity_prefix, &to->affinity_prefix6);
 }
 
 static void format_affinity(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
@@ -163,7 +231,7 @@ static void format_affinity(const struct balancing *from, char text[BALANCING_TE
 		FORMAT(text, "%um", seconds / 60);
 	else
 		FORMAT(text, "%us", seconds);
-	append_prefix(text, from->affinity_prefix);
+	append_prefix(text, from->affinity_prefix, from->affinity_prefix6);
 }
 
 static const char *const returns[] = {"symmetric", "dsr"};
@@ -192,7 +260,7 @@ static void format_max_connections(const struct balancing *from, char text[BALAN
 
 static bool parse_rate(const char *text, struct balancing *to)
 {
-	return take_number(&text, 1, NUMBER_MAX, &to->rate) && parse_prefix(text, &to->rate_prefix);
+	return take_number(&text, 1, NUMBER_MAX, &to->rate) && parse_prefix(text, &to->rate_prefix, &to->rate_prefix6);
 }
 
 static void format_rate(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
@@ -200,7 +268,7 @@ static void format_rate(const struct balancing *from, char text[BALANCING_TEXT_S
 	if (!from->rate)
 		return;
 	FORMAT(text, "%u", from->rate);
-	append_prefix(text, from->rate_prefix);
+	append_prefix(text, from->rate_prefix, from->rate_prefix6);
 }
 
 static bool parse_syn_cookies(const char *text, struct balancing *to)
@@ -277,8 +345,13 @@ static const struct balancing_option table[] = {
     {NAMED("address"), .key = "addresses", .is_list = true,
      .level = 1,
      .help = "Publish the ports at these addresses only: A[,B]",
-     .values = "1 to 8 different unicast IPv4 addresses, such as 192.0.2.10,192.0.2.11",
+     .values = "1 to 8 different unicast addresses of each family, such as 192.0.2.10,2001:db8::10",
      .parse = parse_addresses, .format = format_addresses},
+    {NAMED("families"), .key = "families", .is_list = true,
+     .level = BALANCING_IPV6_LEVEL,
+     .help = "Publish the ports for these clients: ipv4, ipv6 or ipv4,ipv6",
+     .values = "ipv4, ipv6 or ipv4,ipv6",
+     .parse = parse_families, .format = format_families},
     {NAMED("announce"), .key = "announce",
      .level = 1,
      .help = "How the cluster announces those addresses: arp or route",
@@ -327,9 +400,19 @@ static const struct balancing_option table[] = {
 };
 _Static_assert(COUNT(table) <= BALANCING_OPTIONS_MAX, "callers size their lists by it");
 
+static uint8_t named_families(const struct balancing *options)
+{
+	return (options->address_count ? BALANCING_IPV4 : 0) | (options->address6_count ? BALANCING_IPV6 : 0);
+}
+
 int balancing_check(const struct balancing *options, struct error *error)
 {
-	if (options->announce && !options->address_count)
+	if (options->families && (options->address_count || options->address6_count) &&
+	    options->families != named_families(options))
+		return error_set(error, -EINVAL, "families is %s, but the addresses are %s; name an address of each family, "
+						 "or leave families out",
+				 balancing_families_text(options->families), balancing_families_text(named_families(options)));
+	if (options->announce && !named_families(options))
 		return error_set(error, -EINVAL, "announce needs the addresses to announce; set them too");
 	if (options->scheduler == BALANCING_FO && options->max_connections)
 		return error_set(error, -EINVAL, "the scheduler fo uses one task, and cannot spill over at max-connections; "
@@ -341,10 +424,27 @@ int balancing_check(const struct balancing *options, struct error *error)
 	return 0;
 }
 
+uint8_t balancing_families(const struct balancing *options, uint8_t standard)
+{
+	if (named_families(options))
+		return named_families(options);
+	if (options->families)
+		return options->families;
+	return standard ? standard : BALANCING_IPV4;
+}
+
 bool balancing_has_address(const struct balancing *options, uint32_t address_be)
 {
 	for (uint32_t i = 0; i < options->address_count; i++)
 		if (options->addresses_be[i] == address_be)
+			return true;
+	return false;
+}
+
+bool balancing_has_address6(const struct balancing *options, const struct in6_addr *address)
+{
+	for (uint32_t i = 0; i < options->address6_count; i++)
+		if (IN6_ARE_ADDR_EQUAL(&options->addresses6[i], address))
 			return true;
 	return false;
 }
@@ -354,7 +454,10 @@ bool balancing_addresses_collide(const struct balancing *a, const struct balanci
 	for (uint32_t i = 0; i < a->address_count; i++)
 		if (balancing_has_address(b, a->addresses_be[i]))
 			return true;
-	return !a->address_count && !b->address_count;
+	for (uint32_t i = 0; i < a->address6_count; i++)
+		if (balancing_has_address6(b, &a->addresses6[i]))
+			return true;
+	return !named_families(a) && !named_families(b);
 }
 
 int balancing_check_without_tcp(const struct balancing *options, struct error *error)
@@ -380,7 +483,7 @@ int balancing_parse(const struct balancing_option *option, const char *text, str
 		    struct error *error)
 {
 	struct balancing parsed = *to;
-	char shown[BALANCING_TEXT_SIZE];
+	char shown[128];
 
 	if (option->parse(text, &parsed)) {
 		*to = parsed;
@@ -394,7 +497,7 @@ int balancing_parse(const struct balancing_option *option, const char *text, str
 
 int balancing_parse_label(const char *key, const char *value, struct balancing *to, struct error *error)
 {
-	char known[BALANCING_LINE_SIZE / 2] = "";
+	char known[256] = "";
 	struct error why;
 
 	if (strncmp(key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) != 0)

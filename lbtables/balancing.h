@@ -8,6 +8,7 @@
  * To add an option: give it a field and a row, and set the row's level in the commit that makes it work.
  * Options travel between nodes as text ("scheduler=lc"), so no message changes.
  */
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -19,14 +20,17 @@
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
-	BALANCING_LEVEL = 1,
+	BALANCING_LEVEL = 2,
+	BALANCING_IPV6_LEVEL = 2, /* families, and IPv6 in the other options' values */
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,
-	BALANCING_TEXT_SIZE = BALANCING_ADDRESSES_MAX * 16, /* holds any formatted value */
+	BALANCING_TEXT_SIZE = BALANCING_ADDRESSES_MAX * (INET_ADDRSTRLEN + INET6_ADDRSTRLEN), /* holds any formatted value */
 	BALANCING_SHARE_ALL = 10000,
 	BALANCING_CANARIES_MAX = 8, /* of one service */
 	BALANCING_WEIGHT_MAX = 1000,
+	BALANCING_AFFINITY_PREFIX6 = 128, /* the defaults for IPv6 clients; the first also for sh */
+	BALANCING_RATE_PREFIX6 = 64,
 	BALANCING_WEIGHT_LEVEL = 1, /* as balancing_option.level */
 };
 
@@ -45,10 +49,16 @@ enum balancing_scheduler {
 
 enum balancing_announce { BALANCING_ANNOUNCE_NONE, BALANCING_ANNOUNCE_ARP, BALANCING_ANNOUNCE_ROUTE };
 
+enum { BALANCING_IPV4 = 1 << 0, BALANCING_IPV6 = 1 << 1 }; /* 1 << enum lb_family */
+
 /* All zeros: no option is set. It has no pointers and no padding, so copy it by = and compare it by memcmp. */
 struct balancing {
 	uint32_t addresses_be[BALANCING_ADDRESSES_MAX]; /* ascending */
-	uint32_t address_count;                         /* 0: all addresses */
+	uint32_t address_count;                         /* with address6_count 0: all addresses */
+	struct in6_addr addresses6[BALANCING_ADDRESSES_MAX]; /* ascending */
+	uint8_t address6_count;
+	uint8_t families;                       /* BALANCING_IPV*; 0: not set */
+	uint8_t affinity_prefix6, rate_prefix6; /* 1 to 128; 0: the default */
 	uint32_t affinity_s;                            /* 0: none */
 	uint32_t max_connections;                       /* for each task; 0: no limit */
 	uint32_t rate;                                  /* new connections a second from one source; 0: no limit */
@@ -61,7 +71,7 @@ struct balancing {
 	uint8_t dsr;
 	char canary_of[BALANCING_NAME_SIZE]; /* a service's name, padded with zeros */
 };
-_Static_assert(sizeof(struct balancing) == 4 * BALANCING_ADDRESSES_MAX + 28 + BALANCING_NAME_SIZE, "no padding");
+_Static_assert(sizeof(struct balancing) == 20 * BALANCING_ADDRESSES_MAX + 32 + BALANCING_NAME_SIZE, "no padding");
 
 struct balancing_option {
 	const char *name;
@@ -100,11 +110,20 @@ int balancing_check_without_tcp(const struct balancing *options, struct error *e
 bool balancing_format(const struct balancing_option *option, const struct balancing *from,
 		      char text[BALANCING_TEXT_SIZE]);
 /* All options that are set, as "name=value name=value". */
-enum { BALANCING_LINE_SIZE = 512 };
+enum { BALANCING_LINE_SIZE = 1024 };
 void balancing_format_line(const struct balancing *from, char line[BALANCING_LINE_SIZE]);
 /* Reads such a line. It skips what a newer release wrote and this one does not know. */
 struct balancing balancing_parse_line(const char *line);
 
+/* "ipv4", "ipv6" or both, with a comma between. False: the text is none of these. */
+bool balancing_parse_families(const char *text, uint8_t *families);
+const char *balancing_families_text(uint8_t families);
+/* Not link-local, multicast, loopback or IPv4-mapped: a client on another machine can connect to it. */
+bool balancing_is_unicast6(const struct in6_addr *address);
+bool balancing_has_address6(const struct balancing *options, const struct in6_addr *address);
+/* The families in which the service's ports are published: those of its addresses, if it names any. standard: the
+ * cluster's or the file's setting; 0: IPv4. */
+uint8_t balancing_families(const struct balancing *options, uint8_t standard);
 bool balancing_has_address(const struct balancing *options, uint32_t address_be);
 /* Whether two services cannot have the same port: both name no address, or both name the same one. */
 bool balancing_addresses_collide(const struct balancing *a, const struct balancing *b);

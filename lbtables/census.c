@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "lbtables/flows.h"
 #include "lbtables/lb_host.h"
 
 enum { LATE_S = 2 }; /* a timeout of a second may pass between two censuses */
@@ -39,7 +40,7 @@ static void renew_binding(struct lb_env *env, uint64_t client, uint32_t task, ui
 		lb_binding_store(env, client, LB_BINDING_HELD | task);
 }
 
-void census_add_flow(struct census *census, uint64_t key, uint64_t value)
+void census_add_flow(struct census *census, uint64_t key, uint64_t value, const struct lb_addr6 *client)
 {
 	struct lb_env *env = &census->env;
 	const uint32_t task = lb_flow_task(key);
@@ -49,6 +50,9 @@ void census_add_flow(struct census *census, uint64_t key, uint64_t value)
 
 	if (!task || lb_flow_rank(env->tables->config, key, value, env->ticks) >= LB_RANK_CLOSED)
 		return;
+	env->ipv6 = client;
+	if (client)
+		env->packet6.client = *client;
 	port = lb_flow_published(env, key, value);
 	settings = lb_env_settings(env, port.ring);
 	ring = lb_env_ring(env, port.ring);
@@ -57,7 +61,7 @@ void census_add_flow(struct census *census, uint64_t key, uint64_t value)
 	if ((settings->flags & LB_SETTINGS_COUNTS) && lb_flow_is_active(key, value))
 		census->counted[task]++;
 	if (settings->affinity_s)
-		renew_binding(env, lb_binding_key(ring, settings, lb_flow_client(key)), task,
+		renew_binding(env, lb_binding_key(env, port.ring, ring, settings, lb_flow_client(key)), task,
 			      settings->affinity_s);
 }
 
@@ -73,19 +77,26 @@ static void correct_load(struct census *census, uint32_t task)
 				   __ATOMIC_RELAXED);
 }
 
+static void add_bucket(struct census *census, const struct lb_flow_bucket *bucket, bool ipv6)
+{
+	for (uint32_t i = 0; i < LB_WAYS; i++) {
+		const uint64_t key = lb_read_once(&bucket->way[i].key);
+		struct lb_addr6 client;
+		uint64_t value;
+
+		if (!lb_flow_task(key))
+			continue;
+		value = ipv6 ? lb_flow6_peek(bucket, i, key, &client) : lb_flow_peek(&bucket->way[i], key);
+		if (value)
+			census_add_flow(census, key, value, ipv6 ? &client : NULL);
+	}
+}
+
 void census_end(struct census *census)
 {
-	const struct lb_tables *tables = census->env.tables;
-
-	for (uint32_t bucket = 0; bucket <= tables->config->flow_mask; bucket++)
-		for (uint32_t i = 0; i < LB_WAYS; i++) {
-			const struct lb_flow *way = &tables->flows[bucket].way[i];
-			const uint64_t key = lb_read_once(&way->key);
-			const uint64_t value = lb_flow_task(key) ? lb_flow_peek(way, key) : 0;
-
-			if (value)
-				census_add_flow(census, key, value);
-		}
+	FLOW_TABLES_FOR_EACH(census->env.tables, table)
+		for (uint32_t bucket = 0; bucket <= *table.mask; bucket++)
+			add_bucket(census, flow_table_bucket(&table, bucket), table.ipv6);
 	for (uint32_t task = 0; task < LB_TASKS_MAX; task++)
 		correct_load(census, task);
 	free(census);

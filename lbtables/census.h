@@ -12,8 +12,8 @@ struct census;
 
 /* ticks, now_ns: the data plane's clocks (lb_env.h). NULL: no memory. */
 struct census *census_begin(struct lb_tables *tables, uint32_t ticks, uint64_t now_ns);
-/* Call it for each spilled flow. */
-void census_add_flow(struct census *census, uint64_t key, uint64_t value);
-/* Adds the flow table, corrects the loads, and frees the census. */
+/* Call it for each spilled flow. client: of an IPv6 flow, else NULL. */
+void census_add_flow(struct census *census, uint64_t key, uint64_t value, const struct lb_addr6 *client);
+/* Adds the flow tables, corrects the loads, and frees the census. */
 void census_end(struct census *census);
 #endif

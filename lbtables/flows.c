@@ -7,9 +7,28 @@
 
 enum { FLOWS_MOVE = LB_CONFIG_FLOWS_GROW | LB_CONFIG_FLOWS_SHRINK };
 
-static struct lb_flow_bucket *place_of(const struct lb_tables *l, uint64_t key)
+struct flow_table flow_table_of(const struct lb_tables *tables, enum lb_family family)
 {
-	return &l->flows[lb_table_hash(l->config->table_key, key) & l->config->flow_mask];
+	struct lb_tables *l = (struct lb_tables *)(uintptr_t)tables;
+
+	if (family == LB_FAMILY_IPV6)
+		return (struct flow_table){l, true, &l->ipv6.config->flow_mask, &l->ipv6.config->flags, l->ipv6.flow_buckets};
+	return (struct flow_table){l, false, &l->config->flow_mask, &l->config->flags, l->flow_buckets};
+}
+
+struct flow_table flow_table_next(const struct flow_table *table)
+{
+	return !table->ipv6 && table->l->ipv6.config ? flow_table_of(table->l, LB_FAMILY_IPV6) : (struct flow_table){0};
+}
+
+int flow_table_reach(const struct flow_table *t, uint32_t buckets)
+{
+	return t->l->reach ? t->l->reach(t->l, t->ipv6 ? LB_PART_FLOWS6 : LB_PART_FLOWS, buckets) : 0;
+}
+
+static struct lb_flow_bucket *place_of(const struct flow_table *t, uint64_t key)
+{
+	return flow_table_bucket(t, lb_table_hash(t->l->config->table_key, key) & *t->mask);
 }
 
 enum worth { NOTHING, ENDED, LIVE, ESTABLISHED };
@@ -37,11 +56,11 @@ static bool holds(struct lb_flow_bucket *bucket, uint64_t key, uint64_t value)
 	return false;
 }
 
-/* As lb_flow_insert does it; programs do so at the same time. */
-static void put(struct lb_flow_bucket *bucket, uint64_t key, uint64_t value)
+/* As lb_flow_insert does it; programs do so at the same time. client: NULL for IPv4. */
+static void put(struct lb_flow_bucket *bucket, uint64_t key, uint64_t value, const struct lb_addr6 *client)
 {
 	for (int least = 0; least < worth(key, value); least++)
-		for (int i = 0; i < LB_WAYS; i++) {
+		for (uint32_t i = 0; i < LB_WAYS; i++) {
 			struct lb_flow *way = &bucket->way[i];
 			uint64_t old = lb_read_once(&way->key);
 
@@ -49,81 +68,77 @@ static void put(struct lb_flow_bucket *bucket, uint64_t key, uint64_t value)
 			    __sync_val_compare_and_swap(&way->key, old, LB_FLOW_BUSY) != old)
 				continue;
 			lb_write_once(&way->value, value);
+			if (client)
+				lb_addr6_write(lb_flow6_client(bucket, i), *client);
 			__atomic_store_n(&way->key, key, __ATOMIC_RELEASE);
 			return;
 		}
 }
 
-static void copy(const struct lb_tables *l, struct lb_flow *way, uint64_t key)
+static void copy(const struct flow_table *t, struct lb_flow_bucket *from, uint32_t way, uint64_t key)
 {
-	struct lb_flow_bucket *bucket = place_of(l, key);
-	const uint64_t value = lb_flow_peek(way, key);
+	struct lb_flow_bucket *bucket = place_of(t, key);
+	struct lb_addr6 client = {{0}};
+	const uint64_t value = t->ipv6 ? lb_flow6_peek(from, way, key, &client) : lb_flow_peek(&from->way[way], key);
 
 	if (value && !holds(bucket, key, value))
-		put(bucket, key, value);
+		put(bucket, key, value, t->ipv6 ? &client : NULL);
 }
 
-static void empty(const struct lb_tables *l, struct lb_flow *way, uint64_t key)
+static void empty(const struct flow_table *t, struct lb_flow_bucket *from, uint32_t way, uint64_t key)
 {
-	(void)l;
-	__sync_val_compare_and_swap(&way->key, key, 0);
+	(void)t;
+	__sync_val_compare_and_swap(&from->way[way].key, key, 0);
 }
 
 /* Does something to each flow of the first buckets that is not in its place. */
-static void each_moved(const struct lb_tables *l, uint32_t buckets,
-		       void (*act)(const struct lb_tables *l, struct lb_flow *way, uint64_t key))
+static void each_moved(const struct flow_table *t, uint32_t buckets,
+		       void (*act)(const struct flow_table *t, struct lb_flow_bucket *from, uint32_t way, uint64_t key))
 {
 	for (uint32_t b = 0; b < buckets; b++)
-		for (int i = 0; i < LB_WAYS; i++) {
-			struct lb_flow *way = &l->flows[b].way[i];
-			const uint64_t key = lb_read_once(&way->key);
+		for (uint32_t i = 0; i < LB_WAYS; i++) {
+			struct lb_flow_bucket *bucket = flow_table_bucket(t, b);
+			const uint64_t key = lb_read_once(&bucket->way[i].key);
 
-			if (key && key != LB_FLOW_BUSY && place_of(l, key) != &l->flows[b])
-				act(l, way, key);
+			if (key && key != LB_FLOW_BUSY && place_of(t, key) != bucket)
+				act(t, bucket, i, key);
 		}
 }
 
-static void set_flags(struct lb_config *c, int flags)
+static void set_flags(const struct flow_table *t, int flags)
 {
-	__atomic_store_n(&c->flags, (uint16_t)flags, __ATOMIC_RELEASE);
+	__atomic_store_n(t->flags, (uint16_t)flags, __ATOMIC_RELEASE);
 }
 
-static void finish(struct lb_tables *l, uint32_t buckets, void (*grace)(void *context),
-		   void *context)
+static void finish(const struct flow_table *t, uint32_t buckets, void (*grace)(void *context), void *context)
 {
 	grace(context);
-	each_moved(l, buckets, copy);
+	each_moved(t, buckets, copy);
 	grace(context);
-	each_moved(l, buckets, empty);
-	set_flags(l->config, l->config->flags & ~FLOWS_MOVE);
+	each_moved(t, buckets, empty);
+	set_flags(t, *t->flags & ~FLOWS_MOVE);
 }
 
-static int reach(struct lb_tables *l, uint32_t buckets)
+static void step(const struct flow_table *t, bool grows, void (*grace)(void *context), void *context)
 {
-	return l->reach ? l->reach(l, LB_PART_FLOWS, buckets) : 0;
-}
+	const uint32_t before = *t->mask;
 
-static void step(struct lb_tables *l, bool grows, void (*grace)(void *context), void *context)
-{
-	struct lb_config *c = l->config;
-	const uint32_t before = c->flow_mask;
-
-	set_flags(c, c->flags | (grows ? LB_CONFIG_FLOWS_GROW : LB_CONFIG_FLOWS_SHRINK));
+	set_flags(t, *t->flags | (grows ? LB_CONFIG_FLOWS_GROW : LB_CONFIG_FLOWS_SHRINK));
 	grace(context);
-	__atomic_store_n(&c->flow_mask, grows ? before << 1 | 1 : before >> 1, __ATOMIC_RELEASE);
-	finish(l, before + 1, grace, context);
+	__atomic_store_n(t->mask, grows ? before << 1 | 1 : before >> 1, __ATOMIC_RELEASE);
+	finish(t, before + 1, grace, context);
 }
 
 /* Is there room for every established flow when the buckets are merged in pairs? */
-static bool fits_in_half(const struct lb_tables *l)
+static bool fits_in_half(const struct flow_table *t)
 {
-	const uint32_t half = (l->config->flow_mask + 1) / 2;
+	const uint32_t half = (*t->mask + 1) / 2;
 
 	for (uint32_t b = 0; b < half; b++) {
 		int established = 0;
 
 		for (int i = 0; i < 2 * LB_WAYS; i++) {
-			const struct lb_flow *way = &l->flows[i < LB_WAYS ? b : b + half].way[i % LB_WAYS];
+			const struct lb_flow *way = &flow_table_bucket(t, i < LB_WAYS ? b : b + half)->way[i % LB_WAYS];
 
 			established +=
 			    worth(lb_read_once(&way->key), lb_read_once(&way->value)) == ESTABLISHED;
@@ -134,43 +149,46 @@ static bool fits_in_half(const struct lb_tables *l)
 	return true;
 }
 
-int flows_resize(struct lb_tables *l, uint32_t buckets, void (*grace)(void *context), void *context)
+int flows_resize(struct lb_tables *l, enum lb_family family, uint32_t buckets, void (*grace)(void *context),
+		 void *context)
 {
-	struct lb_config *c = l->config;
+	const struct flow_table t = flow_table_of(l, family);
 	int err;
 
-	if (!buckets || (buckets & (buckets - 1)) || buckets > l->flow_buckets || !c->table_key)
+	if (!buckets || (buckets & (buckets - 1)) || buckets > t.capacity || !l->config->table_key)
 		return -EINVAL;
-	if (c->flow_mask + 1 == buckets)
+	if (*t.mask + 1 == buckets)
 		return 0;
-	err = reach(l, buckets > c->flow_mask ? buckets : c->flow_mask + 1);
-	while (!err && c->flow_mask + 1 != buckets) {
-		const bool grows = c->flow_mask < buckets;
+	err = flow_table_reach(&t, buckets > *t.mask ? buckets : *t.mask + 1);
+	while (!err && *t.mask + 1 != buckets) {
+		const bool grows = *t.mask < buckets;
 
-		if (!grows && !fits_in_half(l))
+		if (!grows && !fits_in_half(&t))
 			return -ENOSPC;
-		step(l, grows, grace, context);
+		step(&t, grows, grace, context);
 	}
 	return err;
 }
 
 int flows_recover(struct lb_tables *l, void (*grace)(void *context), void *context)
 {
-	const struct lb_config *c = l->config;
-	uint32_t buckets = c->flow_mask + 1;
-	int err;
+	FLOW_TABLES_FOR_EACH(l, t) {
+		uint32_t buckets = *t.mask + 1;
+		int err;
 
-	if (!(c->flags & FLOWS_MOVE))
-		return 0;
-	if ((c->flags & LB_CONFIG_FLOWS_SHRINK) && 2 * buckets <= l->flow_buckets)
-		buckets *= 2;
-	err = reach(l, buckets);
-	if (!err)
-		finish(l, buckets, grace, context);
-	return err;
+		if (!(*t.flags & FLOWS_MOVE))
+			continue;
+		if ((*t.flags & LB_CONFIG_FLOWS_SHRINK) && 2 * buckets <= t.capacity)
+			buckets *= 2;
+		err = flow_table_reach(&t, buckets);
+		if (err)
+			return err;
+		finish(&t, buckets, grace, context);
+	}
+	return 0;
 }
 
-uint32_t flows_wanted(const struct lb_config *config, const struct lb_flow_bucket *sample,
+uint32_t flows_wanted(const struct lb_config *config, uint32_t in_use, const struct lb_flow_bucket *sample,
 		      uint32_t count, uint32_t now)
 {
 	uint32_t wanted = FLOWS_BUCKETS_LEAST;
@@ -182,7 +200,7 @@ uint32_t flows_wanted(const struct lb_config *config, const struct lb_flow_bucke
 
 			flows += lb_flow_rank(config, way->key, way->value, now) < LB_RANK_EXPIRED;
 		}
-	flows = flows * ((uint64_t)config->flow_mask + 1) / count;
+	flows = flows * in_use / count;
 	while (wanted < flows * 4 / LB_WAYS)
 		wanted *= 2;
 	return wanted;

@@ -7,7 +7,7 @@
 
 static union lb_port_word word_at(const struct lb_tables *tables, uint32_t index)
 {
-	return (union lb_port_word){.word = lb_read_once((const uint64_t *)&tables->ports[index])};
+	return (union lb_port_word){.word = lb_read_once((const uint64_t *)lb_tables_port(tables, index))};
 }
 
 /* The list's addresses, which its words follow. NULL: they are out of reach. */
@@ -42,7 +42,7 @@ bool frontends_next_of_port(const struct lb_tables *tables, struct frontend *at)
 
 bool frontends_next(const struct lb_tables *tables, struct frontend *at)
 {
-	for (uint32_t index = at->index; index < LB_PORTS_MAX; index++) {
+	for (uint32_t index = at->index; index < lb_tables_port_count(tables); index++) {
 		if (!word_at(tables, index).word)
 			continue;
 		if (index != at->index)

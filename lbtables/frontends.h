@@ -10,8 +10,8 @@
 #include "lbtables/lb_tables.h"
 
 struct frontend {
-	uint32_t index;      /* lb_port_index */
-	uint32_t address_be; /* 0: every address at which no other frontend has the port */
+	uint32_t index;      /* lb_port_index, lb_port_index6 */
+	uint32_t address_be; /* 0: every address at which no other frontend has the port. IPv6: a handle */
 	struct lb_port port;
 	bool by_address; /* it is in a list */
 	uint32_t next;   /* position of the port's next frontend */

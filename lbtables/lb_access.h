@@ -6,7 +6,7 @@
  * connections: a rule holds for open ones as well. struct lb_access says how the rows lie; they are
  * made by access.h. Asked only for ports that refer to any.
  */
-#include "lbtables/lb_env.h"
+#include "lbtables/ipv6/lb_client6.h"
 
 /* The value of the row that a client falls under: its rule, and LB_ACCESS_DROP. What leads past the
  * table lets nobody in. */
@@ -30,6 +30,8 @@ lb_cold uint32_t lb_access_rule(struct lb_env *env, uint32_t unit, uint32_t clie
 	}
 	if (!count)
 		return LB_ACCESS_DROP;
+	if (LB_ENV_IPV6(env))
+		return lb_access6_row(env, at, count);
 	for (int i = 0; i < LB_ACCESS_STEPS && count > 1; i++) {
 		const uint32_t half = count / 2;
 
@@ -67,6 +69,8 @@ lb_cold int lb_access_refuses(struct lb_env *env, uint32_t unit, uint32_t client
 		return LB_REFUSE_NOBODY;
 	if (rule == LB_ACCESS_ELSEWHERE)
 		return LB_REFUSE_ADDRESS;
+	if (LB_ENV_IPV6(env))
+		return !(lb_client6_flags(env) & LB_ADDRESS6_NODE);
 	nodes = lb_env_access(env, 0);
 	unit = nodes ? lb_read_once32(&nodes->value) : 0;
 	return !unit || (lb_access_rule(env, unit, client_be, 0) & LB_ACCESS_DROP) != 0;

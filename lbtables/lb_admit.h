@@ -18,33 +18,49 @@ lb_inline bool lb_task_drains(struct lb_env *env, uint32_t id)
 	return task && task->drains;
 }
 
+/* An IPv6 flow's value, and its way. Another client's flow has to go, because only an insertion writes the address. */
+lb_inline uint64_t lb_admit6(struct lb_env *env, struct lb_packet6 *p6, struct lb_arrival *a, uint64_t value)
+{
+	if (a->value && !a->spilled && p6->collides && !lb_flow_erase(env, a->key, a->value))
+		a->value = 0;
+	lb_flow_is_next(p6);
+	return p6->translated && a->proto == LB_PROTO_TCP ? value | LB_FLOW_TRANSLATED : value;
+}
+
 /* Writes a flow in this state at a->key, in place of a->value if there is one. */
 lb_inline int lb_admit_anew(struct lb_env *env, struct lb_arrival *a, uint32_t state)
 {
+	struct lb_packet6 *p6 = lb_packet6(env);
 	uint64_t value;
 	int refusal;
 
 	if (!a->via)
 		return lb_refuse_arrival(a, LB_REASON_DROP_UNKNOWN_ENTRY);
 	value = lb_flow_value(a->via, a->dport_be, lb_env_ticks(env), state | a->alias);
+	if (p6)
+		value = lb_admit6(env, p6, a, value);
 	if (a->alias >> LB_FLOW_ALIAS_SHIFT)
 		lb_mark(env, (struct lb_mark){a->task, 1ULL << (a->alias >> LB_FLOW_ALIAS_SHIFT)});
 	if (a->value && !a->spilled)
-		refusal = lb_flow_replace(env, a->key, a->value, value);
+		refusal = p6 && p6->collides ? LB_REASON_DROP_FLOW_RACE : lb_flow_replace(env, a->key, a->value, value);
 	else
 		refusal = lb_flow_insert(env, a->key, value);
 	if (!refusal && a->spilled)
-		lb_env_spill_remove(env, &(struct lb_spill_key){a->key, a->port.target_port_be});
+		lb_spill_remove(env, &(struct lb_spill_key){a->key, a->port.target_port_be});
 	if (refusal)
 		return lb_refuse_arrival(a, refusal);
+	if (p6)
+		a->value = value;
 	if (lb_flow_is_active(a->key, value))
 		lb_load_add(env, a->port.ring, a->task, 1);
 	return LB_ADMIT;
 }
 
 /* The commonest new flow, in the fewest steps: a->absent holds for a->task. */
-lb_inline int lb_admit_first(struct lb_env *env, struct lb_arrival *a)
+lb_inline int lb_admit_first(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
+	if (LB_ENV_IPV6(env))
+		lb_family_choose(env, hook, a);
 	a->value = 0;
 	a->spilled = false;
 	a->new_flow = true;
@@ -75,6 +91,7 @@ lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
 	state = lb_flow_next_state(lb_flow_state(a->value), a->proto == LB_PROTO_UDP, a->tcp_flags, false);
 	/* Replies keep their old way while this node does not know the new one. */
 	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be, lb_env_ticks(env), state);
+	lb_flow_is_next(lb_packet6(env));
 	if (a->spilled)
 		lb_flow_unspill(env, a->key, a->port.target_port_be, value);
 	else if (value != a->value && lb_flow_replace(env, a->key, a->value, value))
@@ -84,12 +101,23 @@ lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
 	return LB_ADMIT;
 }
 
+/* The family in which a->task gets an admitted packet of an IPv6 client. */
+lb_inline void lb_admit_family(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_arrival *a)
+{
+	struct lb_packet6 *p6 = lb_packet6(env);
+
+	if (p6 && a->proto == LB_PROTO_UDP)
+		lb_family_choose(env, hook, a);
+	else if (p6)
+		p6->translated = a->value & LB_FLOW_TRANSLATED;
+}
+
 /* Finds a port that no live connection of the client has at a->task. 0: all are taken. */
 lb_cold int lb_choose_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
 	if (!env || !a)
 		return 0;
-	for (uint32_t index = 0; index <= LB_ALIAS_MAX; index++) {
+	for (uint32_t index = 0; index <= lb_alias_max(env); index++) {
 		const int seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_TAKEN;
 		const bool may_have_socket =
 		    a->proto == LB_PROTO_TCP && (seen == LB_SEEK_STALE || lb_flow_may_be_evicted(env, a->key));
@@ -124,6 +152,8 @@ lb_cold int lb_admit_new(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriva
 		return lb_refuse_arrival(a, LB_REASON_DROP_ICMP_NO_FLOW);
 	if (seen != LB_SEEK_CLOSED && !lb_choose_port(env, hook, a))
 		return lb_refuse_arrival(a, LB_REASON_DROP_FLOW_CONFLICT);
+	if (LB_ENV_IPV6(env))
+		lb_family_choose(env, hook, a);
 	outcome = lb_admit_anew(env, a, state);
 	a->new_flow = state != LB_FLOW_SEARCHED;
 	if (outcome == LB_ADMIT && a->alias && seen != LB_SEEK_CLOSED)

@@ -12,17 +12,18 @@
  * holds it; a new one may not have reached that node yet. For a virtual IP (lb_vip.h) the key is a hash, and
  * the place is a task's address.
  */
-#include "lbtables/lb_env.h"
+#include "lbtables/ipv6/lb_client6.h"
 #include "lbtables/lb_flow_entry.h"
 
 #define LB_BINDING_HELD (1ULL << 32)
 #define LB_BINDING_NEW  (1ULL << 33)
 enum { LB_BINDING_TIME_SHIFT = 34 };
 
-lb_inline uint64_t lb_binding_key(const struct lb_ring *ring, const struct lb_settings *settings,
-				  uint32_t client_be)
+/* ring_index: of the ring and its settings. */
+lb_inline uint64_t lb_binding_key(struct lb_env *env, uint32_t ring_index, const struct lb_ring *ring,
+				  const struct lb_settings *settings, uint32_t client_be)
 {
-	return (uint64_t)ring->service << 32 | (client_be & lb_prefix_mask_be(settings->source_prefix));
+	return (uint64_t)ring->service << 32 | lb_source_key(env, ring_index, settings->source_prefix, client_be);
 }
 
 /* Never 0, so that no binding is. */

@@ -31,7 +31,7 @@ lb_inline uint16_t lb_alias_stored_port(struct lb_env *env, uint64_t key, uint16
 	const struct lb_alias_key alias_key = {.flow = key, .port_be = target_port_be, .side = 1};
 	struct lb_alias alias = {0};
 
-	return lb_env_alias_get(env, &alias_key, &alias) ? 0 : alias.port_be;
+	return LB_ENV_IPV6(env) || lb_env_alias_get(env, &alias_key, &alias) ? 0 : alias.port_be;
 }
 
 /* The client's own port of an aliased flow. */
@@ -51,8 +51,7 @@ lb_cold uint16_t lb_alias_client_port(struct lb_env *env, uint64_t key, uint64_t
 		return port_be;
 	return lb_swap16((uint16_t)(lb_swap16(lb_flow_client_port(key)) -
 				    lb_alias_offset(config, lb_flow_client(key), via->addr_be,
-						    lb_flow_port(value),
-						    (uint32_t)value >> LB_FLOW_ALIAS_SHIFT)));
+						    lb_flow_port(value), lb_alias_index(env, value))));
 }
 
 lb_cold int lb_alias_compute(struct lb_env *env, struct lb_arrival *a, uint32_t index)
@@ -105,7 +104,7 @@ enum lb_seek {
 	LB_SEEK_OPEN,
 };
 
-/* enum lb_seek of one flow that has a->key. */
+/* enum lb_seek of the flow that was last read, which has a->key. */
 lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uint64_t value)
 {
 	const struct lb_config *config;
@@ -119,9 +118,9 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 	via = lb_env_via(env, lb_flow_via(value));
 	if (!config || !via)
 		return LB_SEEK_NOTHING;
-	alias_mask = a->alias >> LB_FLOW_ALIAS_SHIFT ? LB_FLOW_ALIAS_BITS : LB_FLOW_ALIASED;
+	alias_mask = (a->alias >> LB_FLOW_ALIAS_SHIFT ? lb_alias_max(env) << LB_FLOW_ALIAS_SHIFT : 0) | LB_FLOW_ALIASED;
 	if (lb_flow_port(value) == a->dport_be && via->addr_be == a->daddr_be &&
-	    (value & alias_mask) == a->alias)
+	    (value & alias_mask) == a->alias && !lb_flow_collides(lb_packet6(env)))
 		return lb_flow_is_open(value) ? LB_SEEK_OPEN : LB_SEEK_CLOSED;
 	port = lb_flow_published(env, a->key, value);
 	/* A port that is not published now may be again, and its replies look the same then. */
@@ -138,13 +137,17 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 lb_inline int lb_flow_seek_in(struct lb_env *env, struct lb_arrival *a,
 			      const struct lb_flow_bucket *bucket, int seen)
 {
-	for (int i = 0; bucket && i < LB_WAYS; i++) {
-		const uint64_t value = lb_flow_peek(&bucket->way[i], a->key);
+	struct lb_packet6 *p6 = lb_packet6(env);
+
+	for (uint32_t i = 0; bucket && i < LB_WAYS; i++) {
+		const uint64_t value = lb_flow_read(p6, bucket, i, a->key);
 		const int kind = value ? lb_flow_classify(env, a, value) : LB_SEEK_NOTHING;
 
 		if (kind > seen) {
 			seen = kind;
 			a->value = value;
+			if (p6)
+				p6->collides = lb_flow_collides(p6);
 		}
 	}
 	return seen;
@@ -187,12 +190,12 @@ lb_inline int lb_flow_find(struct lb_env *env, struct lb_arrival *a)
 	const uint64_t marks = lb_marks(env, a->task) | 1;
 	int seen;
 
-	for (uint32_t index = 0; index <= LB_ALIAS_MAX && marks >> index; index++) {
+	for (uint32_t index = 0; index <= lb_alias_max(env) && marks >> index; index++) {
 		seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_NOTHING;
 		if (seen >= LB_SEEK_CLOSED)
 			return seen;
 	}
-	if (!lb_env_has_aliases(env) || !lb_alias_choose_stored(env, a))
+	if (LB_ENV_IPV6(env) || !lb_env_has_aliases(env) || !lb_alias_choose_stored(env, a))
 		return LB_SEEK_NOTHING;
 	seen = lb_flow_seek(env, a);
 	return seen >= LB_SEEK_CLOSED ? seen : LB_SEEK_NOTHING;

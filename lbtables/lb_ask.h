@@ -25,16 +25,25 @@ lb_inline struct lb_socket_query lb_flow_query(const struct lb_task *task, uint6
 					.port_be = target_port_be};
 }
 
-/* The socket that a flow stands for: enum lb_socket_state. */
+/* The socket that a flow stands for: enum lb_socket_state. For an IPv6 client, lb_packet6.translated tells its family. */
 lb_inline int lb_flow_socket(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key,
 			     uint16_t target_port_be, struct lb_socket_query *query)
 {
 	const struct lb_task *task = lb_env_task(env, lb_flow_task(key));
+	struct lb_packet6 *p6 = lb_packet6(env);
+	int state = LB_SOCKET_UNKNOWN, state4;
 
 	if (!task || !task->netns)
 		return LB_SOCKET_UNKNOWN;
 	*query = lb_flow_query(task, key, target_port_be);
-	return lb_env_socket(env, hook, task, query);
+	if (p6 && lb_ask_by_ipv6(env, p6, lb_flow_task(key))) {
+		state = lb_env_socket(env, hook, task, query);
+		if (state >= LB_SOCKET_HANDSHAKE)
+			return state;
+		p6->translated = true;
+	}
+	state4 = lb_env_socket(env, hook, task, query);
+	return state4 > state ? state4 : state;
 }
 
 lb_cold int lb_socket_state(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key,
@@ -116,10 +125,17 @@ lb_cold int lb_udp_has_ended(struct lb_env *env, LB_ENV_HOOK *hook, const struct
 {
 	const struct lb_task *task = env && a ? lb_env_task(env, a->task) : (const struct lb_task *)0;
 	struct lb_socket_query query;
+	struct lb_packet6 *p6;
 
 	if (!task || !task->drains || !task->netns)
 		return 0;
 	query = lb_flow_query(task, a->key, a->port.target_port_be);
+	p6 = lb_packet6(env);
+	if (p6 && lb_ask_by_ipv6(env, p6, a->task)) {
+		if (!lb_env_udp_is_closed(env, hook, task, &query))
+			return 0;
+		p6->translated = true;
+	}
 	return lb_env_udp_is_closed(env, hook, task, &query);
 }
 
@@ -149,7 +165,7 @@ lb_cold int lb_ask_sockets(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 	    !lb_task_runs(env, a->task))
 		return found;
 	marks = lb_marks(env, a->task) | 1;
-	for (uint32_t index = 0; index <= LB_ALIAS_MAX && marks >> index && !found; index++) {
+	for (uint32_t index = 0; index <= lb_alias_max(env) && marks >> index && !found; index++) {
 		const int seen = lb_alias_choose(env, a, index) ? lb_flow_seek(env, a) : LB_SEEK_TAKEN;
 
 		if (seen != LB_SEEK_TAKEN)

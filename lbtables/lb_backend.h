@@ -32,6 +32,20 @@ lb_inline uint32_t lb_port_index(uint16_t port_be, bool udp)
 	return (uint32_t)udp << 16 | lb_swap16(port_be);
 }
 
+/* Outside the decision, the IPv6 ports follow the IPv4 ones. */
+lb_inline uint32_t lb_port_index6(uint16_t port_be, bool udp)
+{
+	return LB_PORTS_MAX + lb_port_index(port_be, udp);
+}
+lb_inline bool lb_port_is_ipv6(uint32_t index)
+{
+	return index >= LB_PORTS_MAX;
+}
+lb_inline bool lb_port_is_udp(uint32_t index)
+{
+	return index >> 16 & 1;
+}
+
 lb_inline bool lb_port_is_list(uint64_t word)
 {
 	return !(uint32_t)word && word;

@@ -9,11 +9,11 @@
  *   for one /24 of sources       half of that
  *   for one source address       a quarter
  *
- * A flood from one address or one /24 therefore leaves budget for the other clients. Each account is a
- * token bucket one second deep, kept as the time until which it is charged (ITU-T I.371's GCRA). Sources
- * are hashed to accounts anew every 8.6 s, so that no client shares a flood's account for long.
+ * IPv6 sources count by /48 and by /64. A flood from one address or one /24 therefore leaves budget for the other
+ * clients. Each account is a token bucket one second deep, kept as the time until which it is charged (ITU-T
+ * I.371's GCRA). Sources are hashed to accounts anew every 8.6 s, so that no client shares a flood's account for long.
  */
-#include "lbtables/lb_env.h"
+#include "lbtables/ipv6/lb_client6.h"
 #include "lbtables/lb_hash.h"
 
 enum {
@@ -48,8 +48,9 @@ lb_cold int lb_budget_charge(struct lb_env *env, uint32_t source_be, uint32_t lo
 		return 0;
 	now_ns = lb_env_now_ns(env);
 	epoch = now_ns >> LB_BUDGET_EPOCH_BITS << 32;
-	address = lb_table_hash(config->table_key, epoch | source_be);
-	prefix = lb_table_hash(config->table_key, epoch | (source_be & LB_BE32(0xffffff00U)));
+	address = lb_table_hash(config->table_key, epoch | (LB_ENV_IPV6(env) ? lb_client6_prefix(env, 64) : source_be));
+	prefix = lb_table_hash(config->table_key,
+			       epoch | (LB_ENV_IPV6(env) ? lb_client6_prefix(env, 48) : source_be & LB_BE32(0xffffff00U)));
 	return (int)lb_account_charge(&budget->total, now_ns, cost_ns) &
 	       (int)lb_account_charge(&budget->prefix[prefix % LB_BUDGET_BUCKETS], now_ns, 2 * cost_ns) &
 	       (int)lb_account_charge(&budget->address[address % LB_BUDGET_BUCKETS], now_ns, 4 * cost_ns);

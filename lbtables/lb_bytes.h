@@ -21,7 +21,12 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #ifdef __bpf__
 /* Not static: the verifier then looks at each once and not once per call. Such functions take and
  * return no pointers into packets or maps, and check those that they take for NULL. */
+#ifdef LB_ENV_HAS_IPV6
+/* Weak, or clang would not pass the IPv4 arguments, which these leave unused, and the verifier would miss them. */
+#define lb_cold __attribute__((noinline, weak))
+#else
 #define lb_cold __attribute__((noinline))
+#endif
 #define LB_NO_UNROLL _Pragma("nounroll")
 #else
 #define lb_cold static __attribute__((noinline, unused))

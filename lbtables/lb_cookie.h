@@ -10,6 +10,8 @@
  * full, and only with options that the listener has lately used (lb_listener.h). Every other SYN goes to the task.
  * A threshold that is too low therefore costs lookups, and changes no connection.
  */
+#include "lbtables/ipv6/lb_answer6.h"
+#include "lbtables/ipv6/lb_family.h"
 #include "lbtables/lb_alias.h"
 #include "lbtables/lb_roster.h"
 #include "lbtables/lb_syn.h"
@@ -45,6 +47,19 @@ lb_inline bool lb_syn_guard_count(struct lb_syn_guard *guard, uint32_t threshold
 	return now < guard->over_until && (now < guard->cookies_until || guard->calm_ms != lb_cookie_tick(now_ns));
 }
 
+/* Addresses the listener in its family. One for IPv4 gets the MSS that lb_rewrite_request6 would leave. */
+lb_inline void lb_cookie_ask6(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
+{
+	const struct lb_config *config = lb_env_config(env);
+	struct lb_packet6 *p6 = lb_packet6(env);
+
+	lb_family_choose(env, hook, a);
+	if (!p6 || !config || (!p6->translated && lb_ask_by_ipv6(env, p6, a->task)))
+		return;
+	if (a->syn.mss > config->inner_mtu - LB_IP6_LEN - LB_TCP_MIN)
+		a->syn.mss = (uint16_t)(config->inner_mtu - LB_IP6_LEN - LB_TCP_MIN);
+}
+
 /* Asks a->task's listener about the packet, under the client's own port: enum lb_cookie_status. */
 lb_cold int lb_cookie_ask(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
@@ -53,6 +68,8 @@ lb_cold int lb_cookie_ask(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriv
 
 	if (!task || !task->netns)
 		return LB_COOKIE_DISABLED;
+	if (LB_ENV_IPV6(env))
+		lb_cookie_ask6(env, hook, a);
 	query = &a->syn.query;
 	query->version = LB_IP_PLAIN;
 	query->client_be = a->saddr_be;
@@ -88,6 +105,7 @@ lb_cold int lb_cookie_write(struct lb_env *env, struct lb_arrival *a, int status
 	struct lb_floods *floods = env ? lb_env_floods(env) : (struct lb_floods *)0;
 	const struct lb_listener *listener;
 	struct lb_syn_guard *guard;
+	struct lb_packet6 *p6;
 	uint32_t now, id;
 	uint64_t now_ns;
 
@@ -102,11 +120,14 @@ lb_cold int lb_cookie_write(struct lb_env *env, struct lb_arrival *a, int status
 		return 0;
 	}
 	lb_flood_note(&guard->cookies_until, now + LB_COOKIE_HOLD_S);
-	id = lb_listener_id(a->task, a->port.target_port_be);
+	p6 = lb_packet6(env);
+	id = lb_listener_id(p6 && !p6->translated ? a->task | LB_LISTENER_IPV6 : a->task, a->port.target_port_be);
 	listener = lb_listener_of(floods, id);
 	if (listener->id != id || !lb_listener_knows(listener, guard, a->syn.options, now))
 		return 0;
 	lb_syn_answer(&a->syn, listener, lb_tcp_clock_ms(now_ns));
+	if (p6)
+		lb_make_syn_ack6(p6, &a->syn);
 	return 1;
 }
 
@@ -151,6 +172,17 @@ lb_inline bool lb_cookie_is_due(struct lb_env *env, const struct lb_arrival *a)
 	       lb_syn_guard_count(lb_syn_guard_of(floods, a->task), threshold, lb_env_now_ns(env));
 }
 
+/* Reads the SYN. Of IPv6 the header's last 20 bytes stand in for an IPv4 header. 0: it is left to the task. */
+lb_inline int lb_cookie_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
+{
+	const uint32_t at = a->tunnel ? LB_OUTER_LEN + LB_ETH_LEN : LB_ETH_LEN;
+	const struct lb_packet6 *p6 = lb_packet6(env);
+
+	if (a->fragment_first || (p6 && p6->header != LB_IP6_LEN))
+		return 0;
+	return lb_syn_read(env, hook, &a->syn, p6 ? at + LB_IP6_GROWTH : at);
+}
+
 /* a->task is about to get a SYN. LB_COOKIE: a->syn has the answer. LB_OPEN: the task gets the SYN. */
 lb_cold int lb_cookie_offer(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
@@ -162,8 +194,7 @@ lb_cold int lb_cookie_offer(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arr
 		a->reason = LB_REASON_DROP_MALFORMED;
 		return LB_REFUSE;
 	}
-	if (a->fragment_first ||
-	    !lb_syn_read(env, hook, &a->syn, a->tunnel ? LB_OUTER_LEN + LB_ETH_LEN : LB_ETH_LEN))
+	if (!lb_cookie_read(env, hook, a))
 		return LB_OPEN;
 	status = lb_cookie_ask(env, hook, a);
 	if (lb_cookie_write(env, a, status))
@@ -209,7 +240,7 @@ lb_inline void lb_cookie_verdict(struct lb_env *env, const struct lb_arrival *a,
 	v->reason = LB_REASON_SYN_COOKIE_SENT;
 	v->daddr_be = a->saddr_be;
 	v->tos = 0;
-	v->l4_check = (uint16_t)(v->strip + LB_IP_MIN + LB_TCP_CHECK);
+	v->l4_check = (uint16_t)(v->strip + (LB_ENV_IPV6(env) ? LB_IP6_LEN : LB_IP_MIN) + LB_TCP_CHECK);
 	v->addr_diff = a->syn.pseudo_sum;
 	v->port_diff = a->syn.tcp_sum;
 }

@@ -11,7 +11,9 @@ lb_inline const struct lb_config *lb_env_config(struct lb_env *env)
 }
 lb_inline const struct lb_port *lb_env_port(struct lb_env *env, uint32_t index)
 {
-	return index < LB_PORTS_MAX ? &LB_ENV_TABLES(env)->ports[index] : NULL;
+	const struct lb_port *ports = LB_ENV_IPV6(env) ? LB_ENV_TABLES(env)->ipv6.ports : LB_ENV_TABLES(env)->ports;
+
+	return index < LB_PORTS_MAX ? &ports[index] : NULL;
 }
 lb_inline const struct lb_ring *lb_env_ring(struct lb_env *env, uint32_t index)
 {
@@ -49,6 +51,8 @@ lb_inline const struct lb_access *lb_env_access(struct lb_env *env, uint32_t ind
 }
 lb_inline struct lb_flow_bucket *lb_env_flows(struct lb_env *env, uint32_t bucket)
 {
+	if (LB_ENV_IPV6(env))
+		return bucket < LB_ENV_TABLES(env)->ipv6.flow_buckets ? &LB_ENV_TABLES(env)->ipv6.flows[bucket].flows : NULL;
 	return bucket < LB_ENV_TABLES(env)->flow_buckets ? &LB_ENV_TABLES(env)->flows[bucket] : NULL;
 }
 lb_inline int64_t *lb_env_load(struct lb_env *env, uint32_t task)
@@ -61,4 +65,28 @@ lb_inline struct lb_flow_bucket *lb_env_bindings(struct lb_env *env, uint32_t bu
 
 	return tables->binding_buckets ? &tables->bindings[bucket % tables->binding_buckets] : NULL;
 }
+
+#if LB_ENV_HAS_IPV6
+lb_inline struct lb_config6 *lb_env_config6(struct lb_env *env)
+{
+	return LB_ENV_TABLES(env)->ipv6.config;
+}
+lb_inline const struct lb_address6 *lb_env_address6(struct lb_env *env, uint32_t id)
+{
+	return id < LB_ADDRESSES6_MAX ? &LB_ENV_TABLES(env)->ipv6.addresses[id] : NULL;
+}
+lb_inline const struct lb_addr6 *lb_env_task6(struct lb_env *env, uint32_t task)
+{
+	return task < LB_TASKS_MAX ? &LB_ENV_TABLES(env)->ipv6.tasks[task] : NULL;
+}
+lb_inline const struct lb_settings6 *lb_env_settings6(struct lb_env *env, uint32_t ring)
+{
+	return ring < LB_ENV_TABLES(env)->ring_count ? &LB_ENV_TABLES(env)->ipv6.settings[ring] : NULL;
+}
+lb_inline struct lb_frame lb_env_frame(struct lb_env *env, LB_ENV_HOOK *hook)
+{
+	(void)env;
+	return *(const struct lb_frame *)hook;
+}
+#endif
 #endif

@@ -56,6 +56,9 @@ lb_inline struct lb_syn_guard *lb_syn_guard_of(struct lb_floods *floods, uint32_
 	return &floods->guards[task % LB_SYN_GUARDS];
 }
 
+/* In the task's id: its listener answers by IPv6, with another MSS. */
+enum { LB_LISTENER_IPV6 = LB_TASKS_MAX };
+
 lb_inline uint32_t lb_listener_id(uint32_t task, uint16_t target_port_be)
 {
 	return task << 16 | target_port_be;
@@ -134,11 +137,12 @@ lb_cold int lb_listener_note(struct lb_env *env, uint32_t id, uint64_t syn_ack, 
  */
 lb_inline void lb_listener_learn(struct lb_env *env, const struct lb_ip *p, const uint8_t *end, uint32_t task)
 {
-	const uint8_t *tcp = p->ip + LB_IP_MIN, *options = tcp + LB_TCP_MIN;
+	const uint8_t *tcp = p->ip + (p->ipv6 ? LB_IP6_LEN : LB_IP_MIN), *options = tcp + LB_TCP_MIN;
 	union lb_syn_ack seen = {.options = 1 << LB_OPTION_MSS};
 	uint32_t length, timestamp_ms = 0;
 
-	if (p->ip[0] != LB_IP_PLAIN || !(p->tcp_flags & LB_TCP_ACK) || options + 4 > end)
+	if (!(p->tcp_flags & LB_TCP_ACK) || options + 4 > end ||
+	    (p->ipv6 ? p->ip[LB_IP6_NEXT] != LB_PROTO_TCP : p->ip[0] != LB_IP_PLAIN))
 		return;
 	length = (uint32_t)(tcp[LB_TCP_OFFSET] >> 4) * 4 - LB_TCP_MIN;
 	if (length < 4 || lb_load16(options) != LB_BE16(LB_TCP_MSS))

@@ -240,7 +240,7 @@ lb_cold uint64_t lb_client_key(struct lb_env *env, const struct lb_arrival *a)
 	const struct lb_settings *settings = env && a ? lb_env_settings(env, a->port.ring) : (struct lb_settings *)0;
 	const struct lb_ring *ring = settings ? lb_env_ring(env, a->port.ring) : (const struct lb_ring *)0;
 
-	return ring && settings->affinity_s ? lb_binding_key(ring, settings, a->saddr_be) : 0;
+	return ring && settings->affinity_s ? lb_binding_key(env, a->port.ring, ring, settings, a->saddr_be) : 0;
 }
 
 /* Sets a->choice.client and a->choice.binding. */

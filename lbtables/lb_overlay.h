@@ -242,7 +242,7 @@ lb_inline void lb_overlay_uplink(struct lb_env *env, const struct lb_frame *fram
 		lb_refuse(v, LB_REASON_DROP_MALFORMED);
 		return;
 	}
-	if (!lb_decapsulate_ecn(&p, outer[1])) {
+	if (!lb_decapsulate_ecn(env, &p, outer[1])) {
 		lb_refuse(v, LB_REASON_DROP_ECN);
 		return;
 	}

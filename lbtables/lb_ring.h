@@ -2,6 +2,7 @@
 #ifndef FL_LBTABLES_LB_RING_H
 #define FL_LBTABLES_LB_RING_H
 /* From a published port and a flow's hash to a backend. */
+#include "lbtables/ipv6/lb_client6.h"
 #include "lbtables/lb_backend.h"
 #include "lbtables/lb_env.h"
 #include "lbtables/lb_frontend.h"
@@ -22,6 +23,13 @@ lb_inline uint64_t lb_source_hash(const struct lb_config *config, uint32_t prefi
 	return prefix ? lb_flow_hash_words(config->key, saddr_be & lb_prefix_mask_be(prefix), 0) : flow_hash;
 }
 
+/* The same in either family, with the IPv6 prefix of that ring. */
+lb_inline uint64_t lb_ring_source_hash(struct lb_env *env, const struct lb_config *config, uint32_t ring, uint32_t prefix,
+				       uint32_t saddr_be, uint64_t flow_hash)
+{
+	return prefix ? lb_source_hash(config, 32, lb_source_key(env, ring, prefix, saddr_be), 0) : flow_hash;
+}
+
 /* The same by a port's settings. */
 lb_inline uint64_t lb_slot_hash(struct lb_env *env, const struct lb_config *config, struct lb_port port,
 				uint32_t saddr_be, uint64_t flow_hash)
@@ -31,7 +39,7 @@ lb_inline uint64_t lb_slot_hash(struct lb_env *env, const struct lb_config *conf
 	if (!(port.flags & LB_PORT_SETTINGS))
 		return flow_hash;
 	settings = lb_env_settings(env, port.ring);
-	return lb_source_hash(config, settings ? settings->source_prefix : 0, saddr_be, flow_hash);
+	return lb_ring_source_hash(env, config, port.ring, settings ? settings->source_prefix : 0, saddr_be, flow_hash);
 }
 
 /* Index of the backend that owns a hash in a ring. */

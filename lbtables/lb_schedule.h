@@ -249,7 +249,7 @@ lb_inline int lb_hint_former(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_ar
 		return LB_GO_ON;
 	bit = 1U << ((ring->generation + 2) % 8); /* of no live generation */
 	if (!lb_older_owner(env, a, settings->former_depth,
-			    lb_source_hash(config, settings->former_prefix, a->saddr_be, a->hash)))
+			    lb_ring_source_hash(env, config, a->port.ring, settings->former_prefix, a->saddr_be, a->hash)))
 		return LB_GO_ON;
 	owner = lb_env_backend(env, a->backend);
 	if (!owner || (a->search.asked & bit))

@@ -8,15 +8,19 @@
  */
 #include "lbtables/lb_ask.h"
 
-/* Has the flow's task ended, or does the flow idle while its task has no socket for it? */
+/* Of the flow that was last read. Has its task ended, or does the flow idle while its task has no socket for it? */
 lb_cold int lb_flow_is_orphan(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key, uint64_t value)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
+	struct lb_packet6 *p6;
 	struct lb_port port;
 	uint32_t now;
 
 	if (!config)
 		return 0;
+	p6 = lb_packet6(env);
+	if (p6)
+		p6->client = p6->flow_client;
 	now = lb_env_ticks(env);
 	if (lb_flow_rank(config, key, value, now) != LB_RANK_ESTABLISHED)
 		return 0;
@@ -31,9 +35,9 @@ lb_cold int lb_sweep_bucket(struct lb_env *env, LB_ENV_HOOK *hook, uint32_t inde
 {
 	struct lb_flow_bucket *bucket = env ? lb_env_flows(env, index) : (struct lb_flow_bucket *)0;
 
-	for (int i = 0; bucket && i < LB_WAYS; i++) {
+	for (uint32_t i = 0; bucket && i < LB_WAYS; i++) {
 		const uint64_t key = lb_read_once(&bucket->way[i].key);
-		const uint64_t value = lb_flow_task(key) ? lb_flow_peek(&bucket->way[i], key) : 0;
+		const uint64_t value = lb_flow_task(key) ? lb_flow_read(lb_packet6(env), bucket, i, key) : 0;
 
 		if (value && lb_flow_is_orphan(env, hook, key, value))
 			lb_flow_update(&bucket->way[i], value, lb_flow_ended(value, lb_env_ticks(env)));
@@ -51,13 +55,13 @@ lb_inline int lb_sweep_spilled(struct lb_env *env, LB_ENV_HOOK *hook, const stru
 
 	if (!config || !key)
 		return 0;
-	value = lb_env_spill_get(env, key);
+	value = lb_spill_get(env, key);
 	if (!value)
 		return 0;
 	now = lb_env_ticks(env);
 	if (lb_flow_rank(config, key->flow, value, now) != LB_RANK_ESTABLISHED ||
 	    lb_flow_is_orphan(env, hook, key->flow, value))
-		lb_env_spill_remove(env, key);
+		lb_spill_remove(env, key);
 	else if (lb_flow_victim(env, key->flow, now) >> 3 >= LB_RANK_CLOSED)
 		lb_flow_unspill(env, key->flow, (uint16_t)key->target_port_be,
 				lb_flow_changed(value, now, lb_flow_state(value)));

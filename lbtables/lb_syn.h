@@ -72,7 +72,8 @@ lb_cold int lb_syn_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_syn *sy
 	enum { FIXED = LB_IP_MIN + LB_TCP_MIN };
 	uint64_t length;
 
-	if (!env || !syn || lb_env_read(env, hook, offset, syn->headers, FIXED) || syn->headers[0] != LB_IP_PLAIN)
+	if (!env || !syn || lb_env_read(env, hook, offset, syn->headers, FIXED) ||
+	    (!LB_ENV_IPV6(env) && syn->headers[0] != LB_IP_PLAIN))
 		return 0;
 	length = (uint64_t)(syn->headers[LB_IP_MIN + LB_TCP_OFFSET] >> 4) * 4 - LB_TCP_MIN;
 	syn->length = (uint8_t)(FIXED + length);

@@ -59,8 +59,37 @@ int lb_tables_alloc(struct lb_tables *t)
 	return -ENOMEM;
 }
 
+static void free6(struct lb_tables6 *t)
+{
+	free(t->config);
+	free(t->ports);
+	free(t->settings);
+	free(t->addresses);
+	free(t->tasks);
+	free(t->flows);
+	*t = (struct lb_tables6){0};
+}
+
+int lb_tables_alloc6(struct lb_tables *tables)
+{
+	struct lb_tables6 *t = &tables->ipv6;
+
+	t->flow_buckets = tables->flow_buckets;
+	t->config = table_alloc(1, sizeof(*t->config));
+	t->ports = table_alloc(LB_PORTS_MAX, sizeof(*t->ports));
+	t->settings = table_alloc(tables->ring_count, sizeof(*t->settings));
+	t->addresses = table_alloc(LB_ADDRESSES6_MAX, sizeof(*t->addresses));
+	t->tasks = table_alloc(LB_TASKS_MAX, sizeof(*t->tasks));
+	t->flows = table_alloc(t->flow_buckets, sizeof(*t->flows));
+	if (t->config && t->ports && t->settings && t->addresses && t->tasks && t->flows)
+		return 0;
+	free6(t);
+	return -ENOMEM;
+}
+
 void lb_tables_free(struct lb_tables *t)
 {
+	free6(&t->ipv6);
 	free(t->config);
 	free(t->ports);
 	free(t->rings);

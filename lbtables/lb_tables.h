@@ -6,9 +6,23 @@
  * heap (sim, tests). Plain pointers and bounds, owned by whoever filled them in.
  */
 #include "lbtables/director/lb_director_tables.h"
+#include "lbtables/ipv6/lb_types6.h"
 #include "lbtables/lb_types.h"
 
-enum lb_part { LB_PART_RINGS, LB_PART_SLOTS, LB_PART_BACKENDS, LB_PART_ACCESS, LB_PART_FLOWS, LB_PARTS };
+enum lb_part { LB_PART_RINGS, LB_PART_SLOTS, LB_PART_BACKENDS, LB_PART_ACCESS, LB_PART_FLOWS, LB_PART_FLOWS6, LB_PARTS };
+
+enum lb_family { LB_FAMILY_IPV4, LB_FAMILY_IPV6 };
+
+/* All NULL on a node that has never had an IPv6 frontend. */
+struct lb_tables6 {
+	struct lb_config6 *config;
+	struct lb_port *ports;         /* LB_PORTS_MAX */
+	struct lb_settings6 *settings; /* as many as rings */
+	struct lb_address6 *addresses; /* LB_ADDRESSES6_MAX */
+	struct lb_addr6 *tasks;        /* LB_TASKS_MAX; zeros: the task has IPv4 alone */
+	struct lb_flow_bucket6 *flows;
+	uint32_t flow_buckets;
+};
 
 struct lb_tables {
 	struct lb_config *config; /* one */
@@ -27,6 +41,7 @@ struct lb_tables {
 	struct lb_flow_bucket *bindings;
 	uint32_t binding_buckets; /* on the heap: as many as flow buckets, up to LB_BINDING_BUCKETS */
 	uint32_t ring_count, slot_count, backend_count, index_buckets, flow_buckets;
+	struct lb_tables6 ipv6;
 	struct lb_director_tables director; /* lb_tables_alloc and lb_tables_free leave these alone */
 	/* The big tables may be here only as far as somebody asked: the first count entries of the
 	 * part can be used from then on. 0 or a negative errno. NULL: all is here. */
@@ -35,5 +50,23 @@ struct lb_tables {
 
 /* Zeroed tables on the heap; counts of the argument are kept, 0 means the default. 0 or -ENOMEM. */
 int lb_tables_alloc(struct lb_tables *tables);
+/* Adds the IPv6 tables to those, with as many flow buckets. */
+int lb_tables_alloc6(struct lb_tables *tables);
 void lb_tables_free(struct lb_tables *tables);
+
+/* How many families have tables. */
+static inline uint32_t lb_tables_families(const struct lb_tables *tables)
+{
+	return tables->ipv6.config ? 2 : 1;
+}
+
+/* The ports of both families in one sequence (lb_port_index, lb_port_index6). */
+static inline uint32_t lb_tables_port_count(const struct lb_tables *tables)
+{
+	return lb_tables_families(tables) * LB_PORTS_MAX;
+}
+static inline struct lb_port *lb_tables_port(const struct lb_tables *tables, uint32_t index)
+{
+	return index < LB_PORTS_MAX ? &tables->ports[index] : &tables->ipv6.ports[index - LB_PORTS_MAX];
+}
 #endif

@@ -8,15 +8,11 @@
  */
 #include "lbtables/lb_entry_fast.h"
 
-/* VXLAN of this mesh from the node that took the packet in: its way in and the task that it is for. */
-lb_inline bool lb_task_fast_tunnel(struct lb_env *env, const struct lb_config *config,
-				   const struct lb_frame *frame, uint32_t *via, uint32_t *task)
+/* Is it VXLAN of this mesh, straight from an entry node? The frame reaches past the inner IP header. */
+lb_inline bool lb_task_fast_outer(const struct lb_config *config, const struct lb_frame *frame)
 {
 	const uint8_t *p = frame->data, *eth = p + LB_OUTER_LEN;
 	const uint8_t *ip = p + LB_AT_IP, *source = eth + LB_ETH_SOURCE;
-	const uint32_t sender_be = lb_load32(ip + LB_IP_SADDR);
-	const uint32_t daddr_be = lb_load32(eth + LB_AT_IP + LB_IP_DADDR);
-	const uint32_t head = lb_load32(eth + LB_ETH_TYPE);
 	const uint32_t total = lb_swap16(lb_load16(ip + LB_IP_TOTAL));
 	const uint32_t udp = lb_swap16(lb_load16(p + LB_AT_L4 + LB_UDP_LENGTH));
 
@@ -30,10 +26,22 @@ lb_inline bool lb_task_fast_tunnel(struct lb_env *env, const struct lb_config *c
 	    !(lb_load32(p + LB_AT_VXLAN) & LB_VXLAN_FLAGS_BE) ||
 	    (lb_load32(p + LB_AT_VXLAN + LB_VXLAN_VNI) & LB_VXLAN_VNI_MASK_BE) != config->vni_be)
 		return false;
+	return lb_is_mesh_mac(source, LB_MAC_ENTRY) && lb_load32(source + LB_MESH_MAC_WORD) == lb_load32(ip + LB_IP_SADDR) &&
+	       !lb_is_mesh_mac(eth, LB_MAC_RETURN);
+}
+
+/* Such a frame with IPv4 inside: its way in and the task that it is for. */
+lb_inline bool lb_task_fast_tunnel(struct lb_env *env, const struct lb_config *config,
+				   const struct lb_frame *frame, uint32_t *via, uint32_t *task)
+{
+	const uint8_t *ip = frame->data + LB_AT_IP, *eth = frame->data + LB_OUTER_LEN;
+	const uint32_t sender_be = lb_load32(ip + LB_IP_SADDR);
+	const uint32_t daddr_be = lb_load32(eth + LB_AT_IP + LB_IP_DADDR);
+	const uint32_t head = lb_load32(eth + LB_ETH_TYPE);
+
 	/* Equal ECN bits need no look at RFC 6040. */
-	if ((head & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
-	    ((ip[LB_IP_TOS] ^ (head >> 24)) & 3) || !lb_is_mesh_mac(source, LB_MAC_ENTRY) ||
-	    lb_load32(source + LB_MESH_MAC_WORD) != sender_be || lb_is_mesh_mac(eth, LB_MAC_RETURN))
+	if ((head & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) || ((ip[LB_IP_TOS] ^ (head >> 24)) & 3) ||
+	    !lb_task_fast_outer(config, frame))
 		return false;
 	*via = lb_via_find(env, config, sender_be, sender_be); /* it is one of the nodes */
 	if (*via && daddr_be != sender_be)
@@ -127,7 +135,7 @@ lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config 
 			     lb_flow_next_state(lb_flow_state(value), false, 0, false));
 	lb_flow_update(flow, value, next);
 	lb_env_count_task(env, task, q->total, false, false);
-	lb_deliver(env, q, task, port.target_port_be, q->sport_be, v);
+	lb_deliver(env, q, (const uint8_t *)0, task, port.target_port_be, q->sport_be, v);
 	return true;
 }
 

@@ -24,7 +24,7 @@ enum lb_action {
 	LB_TUNNEL,  /* 50 bytes more, an outer header that is ready, out of the uplink */
 	LB_SYN_ACK, /* becomes the arrival's SYN-ACK: lb_cookie_outer to vtep_be, or else as LB_RETURN */
 	LB_MISS,    /* of lb_uplink_begin: lb_arrive and lb_uplink_end go on; of lb_overlay_task: lb_vip_send does */
-	LB_DELIVER_TRANSLATED, /* as LB_DELIVER, with lb_vip_receive before the task gets it */
+	LB_DELIVER_TRANSLATED, /* as LB_DELIVER, with lb_vip_receive before the task gets it; IPv6: with lb_to_ipv4 */
 };
 
 struct lb_verdict {
@@ -61,8 +61,8 @@ lb_inline void lb_answer(const struct lb_ip *p, uint8_t type, uint8_t code, uint
 {
 	uint8_t first = (uint8_t)p->saddr_be;
 
-	if (p->ip[0] != LB_IP_PLAIN || p->fragment_later || p->icmp || !first || first == 127 ||
-	    first >= 224) {
+	if (p->fragment_later || p->icmp ||
+	    (!p->ipv6 && (p->ip[0] != LB_IP_PLAIN || !first || first == 127 || first >= 224))) {
 		lb_refuse(v, else_reason);
 		return;
 	}
@@ -84,12 +84,14 @@ lb_inline uint32_t lb_longest(uint32_t segment, const struct lb_frame *frame)
 {
 	const uint8_t *ip = frame->data + LB_ETH_LEN, *l4;
 	uint32_t header;
+	bool ipv6;
 
 	if (!segment || ip + LB_IP_MIN > frame->end)
 		return frame->length;
-	header = (uint32_t)(ip[0] & 0xf) * 4;
+	ipv6 = ip[0] >> 4 == 6;
+	header = ipv6 ? LB_IP6_LEN : (uint32_t)(ip[0] & 0xf) * 4;
 	l4 = ip + header;
-	if (ip[LB_IP_PROTO] != LB_PROTO_TCP || l4 + LB_TCP_MIN > frame->end)
+	if (ip[ipv6 ? LB_IP6_NEXT : LB_IP_PROTO] != LB_PROTO_TCP || l4 + LB_TCP_MIN > frame->end)
 		header += LB_UDP_LEN;
 	else
 		header += (uint32_t)(l4[LB_TCP_OFFSET] >> 4) * 4;
@@ -212,6 +214,12 @@ lb_inline void lb_write_outer(uint8_t *p, const struct lb_verdict *v, uint32_t i
 	if (v->vtep_be)
 		lb_write_search(p, &v->search, v->vtep_be);
 	lb_patch_outer(p, inner_length, v->tos, v->hash);
+}
+
+/* After a write of the outer headers, which says IPv4: the tunnel carries IPv6. */
+lb_inline void lb_write_inner_ipv6(uint8_t *p)
+{
+	lb_store16(p + LB_OUTER_LEN + LB_ETH_TYPE, LB_ETHERTYPE_IPV6_BE);
 }
 
 /* A template towards a VTEP, without Ethernet addresses. Also what user space builds backends from.*/

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lbtables/flows.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_hash.h"
 #include "lbtables/tables_internal.h"
@@ -117,9 +118,10 @@ static void move_flows(const struct tables *t, const struct tables_detours *deto
 {
 	if (t->detour_spilled)
 		t->detour_spilled(t->context, detours);
-	for (uint32_t b = 0; b <= t->l->config->flow_mask; b++)
-		for (int i = 0; i < LB_WAYS; i++)
-			move_flow(&t->l->flows[b].way[i], detours);
+	FLOW_TABLES_FOR_EACH(t->l, table)
+		for (uint32_t b = 0; b <= *table.mask; b++)
+			for (int i = 0; i < LB_WAYS; i++)
+				move_flow(&flow_table_bucket(&table, b)->way[i], detours);
 	if (t->detour_spilled)
 		t->detour_spilled(t->context, detours);
 }
@@ -137,7 +139,8 @@ int tables_detour(struct tables *t)
 	const uint64_t digest = err ? 0 : plan(t, holders, detour);
 
 	if (digest && digest != t->detours) {
-		err = tables_reach(t, LB_PART_FLOWS, t->l->config->flow_mask + 1);
+		FLOW_TABLES_FOR_EACH(t->l, table)
+			err = err ? err : flow_table_reach(&table, *table.mask + 1);
 		if (!err)
 			move_flows(t, &(struct tables_detours){detour, t->via_last});
 	}

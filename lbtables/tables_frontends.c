@@ -27,7 +27,7 @@ struct tables_list {
 
 static union lb_port_word word_at(const struct tables *t, uint32_t index)
 {
-	return (union lb_port_word){.port = t->l->ports[index]};
+	return (union lb_port_word){.port = *lb_tables_port(t->l, index)};
 }
 
 static uint32_t rows_for(uint32_t count)
@@ -37,7 +37,7 @@ static uint32_t rows_for(uint32_t count)
 
 int tables_frontends_adopt(struct tables *t)
 {
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++) {
+	for (uint32_t i = 0; i < lb_tables_port_count(t->l); i++) {
 		const union lb_port_word u = word_at(t, i);
 		const uint32_t first = u.list.unit * (uint32_t)LB_ACCESS_UNIT;
 		int err;
@@ -76,7 +76,7 @@ static void replace_word(struct tables *t, uint32_t index, union lb_port_word ne
 	const union lb_port_word old = word_at(t, index);
 	const uint32_t first = old.list.unit * (uint32_t)LB_ACCESS_UNIT;
 
-	store64((uint64_t *)&t->l->ports[index], next.word);
+	store64((uint64_t *)lb_tables_port(t->l, index), next.word);
 	t->ports += lb_port_is_list(next.word) ? next.list.count : next.word != 0;
 	if (!lb_port_is_list(old.word)) {
 		t->ports -= old.word != 0;
@@ -252,7 +252,7 @@ void tables_frontends_finish(struct tables *t, struct tables_lists *lists)
 
 int tables_keep_ports(struct tables *t, const uint64_t *keep)
 {
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
+	for (uint32_t i = 0; i < lb_tables_port_count(t->l); i++)
 		if (!(keep[i / 64] >> (i % 64) & 1) && word_at(t, i).word)
 			replace_word(t, i, (union lb_port_word){0});
 	return 0;
@@ -293,7 +293,7 @@ int tables_keep_frontends(struct tables *t, uint64_t *keep, size_t count)
 
 	if (count)
 		qsort(keep, count, sizeof(*keep), compare_frontends);
-	for (uint32_t i = 0; !err && i < LB_PORTS_MAX; i++)
+	for (uint32_t i = 0; !err && i < lb_tables_port_count(t->l); i++)
 		if (lb_port_is_list(word_at(t, i).word))
 			err = list_keep(t, i, keep, count);
 	return err;

@@ -138,6 +138,14 @@ static void link_locals(union lb_backend *region, const struct tables_service *s
 		s->lag_bits++;
 }
 
+static void write_prefixes6(struct lb_settings6 *entry, const struct balancing *options)
+{
+	const uint8_t affinity = options->affinity_s ? options->affinity_prefix6 : 0;
+
+	lb_write_once8(&entry->source_prefix, affinity ? affinity : BALANCING_AFFINITY_PREFIX6);
+	lb_write_once8(&entry->rate_prefix, options->rate_prefix6 ? options->rate_prefix6 : BALANCING_RATE_PREFIX6);
+}
+
 void tables_settings_write(struct tables *t, const struct tables_service *service, uint32_t old_ring,
 			   uint32_t ring, const uint16_t *ordinals)
 {
@@ -156,6 +164,8 @@ void tables_settings_write(struct tables *t, const struct tables_service *servic
 	for (size_t i = 0; i < offsetof(struct lb_settings, clock) / 4; i++)
 		if (entry[i] != next.words[i])
 			store32(&entry[i], next.words[i]);
+	if (t->l->ipv6.settings)
+		write_prefixes6(&t->l->ipv6.settings[ring], &service->balancing);
 	if (ring != old_ring)
 		t->l->settings[ring].clock = old_ring ? t->l->settings[old_ring].clock : 0;
 }

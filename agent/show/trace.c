@@ -229,7 +229,7 @@ static void say_settings(const struct show *s, struct lb_env *env, const char *s
 	if (settings->flags & LB_SETTINGS_PLACES)
 		printf("  the node of the slot's owner schedules a new connection, and may choose another task\n");
 	binding = settings->affinity_s
-		      ? lb_binding_find(env, lb_binding_key(ring, settings, t->saddr_be), settings->affinity_s)
+		      ? lb_binding_find(env, lb_binding_key(env, port.ring, ring, settings, t->saddr_be), settings->affinity_s)
 		      : 0;
 	if ((binding & LB_BINDING_HELD) && lb_task_runs(env, (uint32_t)binding))
 		printf("  affinity: bound to task %s on this node\n", show_ip(s->tables->tasks[(uint32_t)binding].addr_be));

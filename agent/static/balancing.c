@@ -18,7 +18,7 @@ void mesh_balancing_keys(const char **keys)
 static int join(const struct json_place *place, char text[BALANCING_LINE_SIZE])
 {
 	size_t count = 0;
-	int rc = json_place_array(place, 1, BALANCING_ADDRESSES_MAX, &count);
+	int rc = json_place_array(place, 1, 2 * (size_t)BALANCING_ADDRESSES_MAX, &count);
 
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);

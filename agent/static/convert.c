@@ -93,6 +93,38 @@ static void add_lone_node(const struct mesh *mesh, const struct host *host, stru
 		add_address(m, host->addresses[i]);
 }
 
+/* Only counts them while m->vias6 is NULL. */
+static void add_vias6(struct static_mesh *m, const struct in6_addr *addresses, uint32_t count, struct in_addr vtep)
+{
+	for (uint32_t i = 0; m->vias6 && i < count; i++)
+		m->vias6[m->dp.via6_count + i] = (struct dp_via6){addresses[i], vtep};
+	m->dp.via6_count += count;
+}
+
+static void list_vias6(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+{
+	m->dp.via6_count = 0;
+	for (const struct static_node *node = mesh->nodes; node < mesh->nodes + mesh->node_count; node++) {
+		add_vias6(m, node->addresses6.at, node->addresses6.count, node->vtep);
+		add_vias6(m, mesh->vips6.at, mesh->vips6.count, node->vtep);
+	}
+	if (mesh->node_count)
+		return;
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		add_vias6(m, s->balancing.addresses6, s->balancing.announce ? 0 : s->balancing.address6_count, m->dp.vtep);
+	add_vias6(m, mesh->vips6.at, mesh->vips6.count, m->dp.vtep);
+	add_vias6(m, host->addresses6.at, host->addresses6.count, m->dp.vtep);
+}
+
+static int add_ipv6(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+{
+	list_vias6(mesh, host, m);
+	m->dp.vias6 = m->vias6 = calloc(m->dp.via6_count + 1, sizeof(*m->vias6));
+	list_vias6(mesh, host, m);
+	m->dp.families = mesh->families;
+	return m->vias6 ? 0 : -ENOMEM;
+}
+
 struct in_addr static_server_address(const struct host *host, const struct static_backend *server)
 {
 	return mesh_is_loopback(server->address) ? host->primary : server->address;
@@ -160,6 +192,7 @@ static struct dp_backend backend_of(const struct mesh *mesh, const struct static
 	    .local = b->node == mesh->self,
 	    .interface = b->interface,
 	    .gateway = b->gateway,
+	    .address6 = b->address6,
 	};
 
 	memcpy(out.mac, b->mac, sizeof(out.mac));
@@ -209,6 +242,10 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, const str
 		add_nodes(mesh, &m);
 	else
 		add_lone_node(mesh, host, &m);
+	if (add_ipv6(mesh, host, &m)) {
+		static_mesh_free(&m);
+		return -ENOMEM;
+	}
 	add_services(mesh, &m);
 	add_servers(mesh, host, checks, &m);
 	m.dp.vni = mesh->vni;
@@ -225,6 +262,7 @@ void static_mesh_free(struct static_mesh *m)
 	free(m->peer_mtus);
 	free(m->peers);
 	free(m->vias);
+	free(m->vias6);
 	free(m->services);
 	free(m->ports);
 	free(m->backends);

@@ -14,6 +14,7 @@ struct static_mesh {
 	uint32_t *peer_mtus;
 	bool *peers_down;
 	struct lb_via *vias;
+	struct dp_via6 *vias6;
 	struct dp_service *services;
 	struct dp_port *ports;
 	struct dp_backend *backends;

@@ -203,6 +203,61 @@ static const char *mac_fault(const uint8_t mac[ETH_ALEN])
 	return NULL;
 }
 
+int mesh_field_address6(const struct json_place *place, struct in6_addr *address)
+{
+	struct in6_addr read;
+	const char *text;
+	const int rc = json_place_string(place, &text);
+
+	if (rc < 0)
+		return rc;
+	if (inet_pton(AF_INET6, text, &read) != 1)
+		return json_place_error(place, -EINVAL, "\"%s\" is not an IPv6 address like \"2001:db8::1\"", json_shown(text).text);
+	if (!balancing_is_unicast6(&read))
+		return json_place_error(place, -EINVAL,
+					"\"%s\" is link-local, multicast or reserved; use a global or unique local address",
+					json_shown(text).text);
+	*address = read;
+	return 0;
+}
+
+int mesh_field_any_addresses(const struct json_place *place, struct in_addr **addresses, uint32_t *count,
+			     struct mesh_addresses6 *addresses6)
+{
+	size_t items = 0;
+	int rc = json_place_array(place, 0, UINT32_MAX, &items);
+
+	if (rc == 0)
+		rc = json_place_room(place, items, sizeof(**addresses), addresses);
+	if (rc == 0)
+		rc = json_place_room(place, items, sizeof(*addresses6->at), &addresses6->at);
+	for (size_t i = 0; i < items && rc == 0; i++) {
+		const struct json_place item = json_place_item(place, i);
+
+		if (json_is_string(item.value) && strchr(json_string_value(item.value), ':'))
+			rc = mesh_field_address6(&item, &addresses6->at[addresses6->count++]);
+		else
+			rc = mesh_field_address(&item, &(*addresses)[(*count)++]);
+	}
+	return rc;
+}
+
+int mesh_field_families(const struct json_place *place, uint8_t *families)
+{
+	static const char *const names[] = {"ipv4", "ipv6", NULL};
+	size_t count = 0;
+	int rc = json_place_array(place, 1, 2, &count);
+
+	for (size_t i = 0; i < count && rc == 0; i++) {
+		const struct json_place item = json_place_item(place, i);
+		unsigned int family = 0;
+
+		rc = json_place_choice(&item, names, &family);
+		*families |= (uint8_t)(1U << family);
+	}
+	return rc;
+}
+
 int mesh_field_mac(const struct json_place *place, uint8_t mac[ETH_ALEN])
 {
 	uint8_t parsed[ETH_ALEN];

@@ -25,6 +25,13 @@ int mesh_field_server_address(const struct json_place *place, struct in_addr *ad
 /* An array of them. *addresses and *count are the caller's to free on errors too. */
 int mesh_field_addresses(const struct json_place *place, struct in_addr **addresses,
 			 uint32_t *count);
+/* IPv6 unicast, and not link-local. */
+int mesh_field_address6(const struct json_place *place, struct in6_addr *address);
+/* As mesh_field_addresses, of both families. */
+int mesh_field_any_addresses(const struct json_place *place, struct in_addr **addresses, uint32_t *count,
+			     struct mesh_addresses6 *addresses6);
+/* An array of "ipv4" and "ipv6": BALANCING_IPV*. */
+int mesh_field_families(const struct json_place *place, uint8_t *families);
 /* Unicast, and not one that the mesh makes itself (LB_MAC_PREFIX). */
 int mesh_field_mac(const struct json_place *place, uint8_t mac[ETH_ALEN]);
 int mesh_field_key(const struct json_place *place, uint8_t key[16]);

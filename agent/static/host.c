@@ -84,6 +84,16 @@ int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error
 	return 0;
 }
 
+static void add_addresses6(const struct ifaddrs *all, struct mesh_addresses6 *to)
+{
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		const struct sockaddr_in6 *address = (const struct sockaddr_in6 *)(const void *)a->ifa_addr;
+
+		if (address && address->sin6_family == AF_INET6 && balancing_is_unicast6(&address->sin6_addr))
+			to->at[to->count++] = address->sin6_addr;
+	}
+}
+
 int host_read(const char *uplink, struct host *host)
 {
 	struct host read = {0};
@@ -104,9 +114,14 @@ int host_read(const char *uplink, struct host *host)
 			if (address_of(a).s_addr && (others || !strcmp(interface_of(a, name), uplink)) &&
 			    !host_has(&read, address_of(a)))
 				read.addresses[read.address_count++] = address_of(a);
+	read.addresses6.at = calloc(room, sizeof(*read.addresses6.at));
+	if (read.addresses6.at)
+		add_addresses6(all, &read.addresses6);
 	freeifaddrs(all);
-	if (!read.addresses)
+	if (!read.addresses || !read.addresses6.at) {
+		host_free(&read);
 		return -ENOMEM;
+	}
 	read.primary = read.addresses[0];
 	*host = read;
 	return 0;
@@ -115,6 +130,7 @@ int host_read(const char *uplink, struct host *host)
 void host_free(struct host *host)
 {
 	free(host->addresses);
+	free(host->addresses6.at);
 	*host = (struct host){0};
 }
 
@@ -125,13 +141,14 @@ bool host_has(const struct host *host, struct in_addr address)
 
 bool host_equals(const struct host *a, const struct host *b)
 {
-	return a->address_count == b->address_count &&
+	return a->address_count == b->address_count && a->addresses6.count == b->addresses6.count &&
+	       (!a->addresses6.count || !memcmp(a->addresses6.at, b->addresses6.at, a->addresses6.count * sizeof(*a->addresses6.at))) &&
 	       (!a->address_count || !memcmp(a->addresses, b->addresses, a->address_count * sizeof(*a->addresses)));
 }
 
 int host_watch(void)
 {
-	const struct sockaddr_nl groups = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_IFADDR};
+	const struct sockaddr_nl groups = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR};
 	const int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
 	const int err = fd < 0 || bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) ? -errno : 0;
 

@@ -7,11 +7,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lbtables/error.h"
+#include "agent/static/mesh_file.h"
 
 struct host {
 	struct in_addr *addresses; /* but for loopback addresses; the uplink's come first */
 	uint32_t address_count;
+	struct mesh_addresses6 addresses6; /* but for link-local ones */
 	struct in_addr primary; /* the first of them; 0: there is none */
 };
 

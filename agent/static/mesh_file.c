@@ -177,9 +177,11 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 		     const char *uplink)
 {
 	static const char *const keys[] = {"node", "uplink", "vni",      "vxlan_port", "key",
-					   "vips", "nodes",  "services", "limits",     "timeouts", NULL};
+					   "vips", "nodes",  "services", "limits",     "timeouts",
+					   "families", NULL};
 	__attribute__((cleanup(mesh_node_index_close))) struct mesh_node_index index = {0};
 	const struct json_place vips = json_place_member(root, "vips");
+	const struct json_place families = json_place_member(root, "families");
 	const struct json_place nodes = json_place_member(root, "nodes");
 	const struct json_place services = json_place_member(root, "services");
 	struct mesh_service_reader reader = {.nodes = &index};
@@ -190,7 +192,9 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 	if (rc == 0)
 		rc = read_tunnel(mesh, root);
 	if (rc == 0 && json_place_given(&vips))
-		rc = mesh_field_addresses(&vips, &mesh->vips, &mesh->vip_count);
+		rc = mesh_field_any_addresses(&vips, &mesh->vips, &mesh->vip_count, &mesh->vips6);
+	if (rc == 0 && json_place_given(&families))
+		rc = mesh_field_families(&families, &mesh->families);
 	if (rc == 0)
 		rc = read_limits(mesh, root);
 	if (rc == 0 && json_place_given(&nodes))
@@ -250,8 +254,10 @@ void mesh_free(struct mesh *mesh)
 {
 	if (!mesh)
 		return;
-	for (uint32_t i = 0; i < mesh->node_count; i++)
+	for (uint32_t i = 0; i < mesh->node_count; i++) {
 		free(mesh->nodes[i].addresses);
+		free(mesh->nodes[i].addresses6.at);
+	}
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		free(mesh->services[i].ports);
 		free(mesh->services[i].allowed);
@@ -264,6 +270,7 @@ void mesh_free(struct mesh *mesh)
 	free(mesh->nodes);
 	free(mesh->services);
 	free(mesh->vips);
+	free(mesh->vips6.at);
 	free(mesh);
 }
 

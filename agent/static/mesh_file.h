@@ -34,11 +34,17 @@ enum mesh_state { MESH_ACTIVE, MESH_DRAIN, MESH_DOWN };
 /* "active", "drain", "down"; ends with NULL. */
 extern const char *const mesh_state_names[];
 
+struct mesh_addresses6 {
+	struct in6_addr *at;
+	uint32_t count;
+};
+
 struct static_node {
 	char name[MESH_NAME_MAX];
 	struct in_addr vtep;
 	struct in_addr *addresses;
 	uint32_t address_count;
+	struct mesh_addresses6 addresses6;
 	uint32_t mtu; /* 0: not given */
 	bool drained, down;
 };
@@ -53,6 +59,7 @@ struct static_backend {
 	uint8_t mac[ETH_ALEN];
 	char interface[IF_NAMESIZE]; /* "" where not given */
 	struct in_addr gateway;      /* 0 where not given */
+	struct in6_addr address6;    /* likewise */
 	/* Of a server. */
 	uint16_t port;   /* 0: each published port's target */
 	uint8_t forward; /* enum lb_forward, never LB_FORWARD_LOCAL */
@@ -93,6 +100,8 @@ struct mesh {
 	uint8_t key[16];
 	struct in_addr *vips;
 	uint32_t vip_count;
+	struct mesh_addresses6 vips6;
+	uint8_t families; /* of services that name none; 0: not given */
 	struct static_node *nodes;
 	uint32_t node_count; /* 0: this node is alone, and answers at all its addresses */
 	struct static_service *services;

@@ -42,7 +42,7 @@ static int read_node(const struct json_place *place, struct static_node *node)
 	if (rc < 0)
 		return rc;
 	if (json_place_given(&addresses))
-		return mesh_field_addresses(&addresses, &node->addresses, &node->address_count);
+		return mesh_field_any_addresses(&addresses, &node->addresses, &node->address_count, &node->addresses6);
 	rc = json_place_room(place, 1, sizeof(*node->addresses), &node->addresses);
 	if (rc < 0)
 		return rc;

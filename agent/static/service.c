@@ -56,6 +56,7 @@ static int read_backend_link(const struct mesh_service_reader *reader,
 {
 	const struct json_place interface = json_place_member(place, "interface");
 	const struct json_place gateway = json_place_member(place, "gateway");
+	const struct json_place address6 = json_place_member(place, "address6");
 	int rc = 0;
 
 	if (json_place_given(&interface))
@@ -66,6 +67,8 @@ static int read_backend_link(const struct mesh_service_reader *reader,
 					"host side of its veth, or set state \"down\"; for an ordinary "
 					"server remove \"node\"",
 					reader->nodes->nodes[backend->node].name);
+	if (rc == 0 && json_place_given(&address6))
+		rc = mesh_field_address6(&address6, &backend->address6);
 	if (rc == 0 && json_place_given(&gateway))
 		rc = mesh_field_address(&gateway, &backend->gateway);
 	if (rc == 0 && backend->gateway.s_addr == backend->address.s_addr)
@@ -78,7 +81,7 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 			struct static_backend *backend)
 {
 	static const char *const keys[] = {"node",    "address", "mac",   "interface",
-					   "gateway", "weight",  "state", NULL};
+					   "gateway", "weight",  "state", "address6", NULL};
 	const struct json_place node = json_place_member(place, "node");
 	const struct json_place address = json_place_member(place, "address");
 	const struct json_place mac = json_place_member(place, "mac");

@@ -21,8 +21,8 @@ static const char path[] = "/proc/sys/net/ipv4/ip_local_reserved_ports";
 void reserve_published_ports(const struct lb_tables *tables, uint64_t ports[RESERVE_WORDS])
 {
 	memset(ports, 0, RESERVE_WORDS * sizeof(*ports));
-	for (uint32_t i = 0; i < LB_PORTS_MAX; i++)
-		if (tables->ports[i].ring || tables->ports[i].access) /* or a list by address */
+	for (uint32_t i = 0; i < lb_tables_port_count(tables); i++)
+		if (lb_tables_port(tables, i)->ring || lb_tables_port(tables, i)->access) /* or a list by address */
 			ports[(i & 0xffff) / 64] |= 1ULL << (i % 64);
 }
 

@@ -118,6 +118,21 @@ int compiled_port(struct compiled *c, struct tables *tables, const struct dp_mes
 		       name);
 }
 
+int compiled_port6(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh,
+		   const struct dp_service *service, const struct dp_port *port, uint16_t *name)
+{
+	static const struct lb_access nobody[1 + LB_ACCESS6_CELLS] = {
+	    {.value = LB_ACCESS6_CELLS}, [LB_ACCESS6_CELLS] = {.value = LB_ACCESS_DROP | LB_ACCESS_SERVICE}};
+	int rc;
+
+	(void)c, (void)port;
+	*name = 0;
+	if (!service->allowed_count && (!mesh->rules || !mesh->rules->count))
+		return 0;
+	rc = tables_take_access(tables, nobody, 1 + LB_ACCESS6_CELLS, name);
+	return rc == -ENOSPC ? -E2BIG : rc;
+}
+
 void compiled_end(struct compiled *c, struct tables *tables)
 {
 	const struct compiled before = *c;

@@ -27,6 +27,9 @@ struct compiled {
 int compiled_begin(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh);
 int compiled_port(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh,
 		  const struct dp_service *service, const struct dp_port *port, uint16_t *name);
+/* The same for the port's IPv6 frontends. */
+int compiled_port6(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh,
+		   const struct dp_service *service, const struct dp_port *port, uint16_t *name);
 void compiled_end(struct compiled *c, struct tables *tables);
 /* An apply has failed: nothing is known of what ports refer to. */
 void compiled_fail(struct compiled *c);

@@ -27,49 +27,61 @@ void flow_room_begin(struct flow_room *room, const struct xdp_maps *maps, uint64
 		l->config->flow_mask = FLOWS_BUCKETS_LEAST - 1;
 }
 
+void flow_room_begin6(const struct flow_room *room, const struct xdp_maps *maps)
+{
+	const struct lb_tables6 *l = &maps->tables.ipv6;
+
+	if (!l->config->flow_mask)
+		l->config->flow_mask = (room->hz && l->flow_buckets > FLOWS_BUCKETS_LEAST ? FLOWS_BUCKETS_LEAST : l->flow_buckets) - 1;
+}
+
 uint32_t flow_room_ticks(const struct flow_room *room, uint64_t now_ms)
 {
 	return (uint32_t)((room->jiffies + (now_ms / 1000 + AHEAD_S) * room->hz) >> 8) & LB_FLOW_TICKS_MASK;
 }
 
 /* Here and there in the part that is in use; by system calls, which leave no pages mapped. */
-static uint32_t wanted(const struct xdp_maps *maps, uint64_t jiffies)
+static uint32_t wanted(const struct xdp_maps *maps, const struct flow_table *table, uint64_t jiffies)
 {
-	const struct lb_config *config = maps->tables.config;
-	const uint32_t apart = (config->flow_mask + 1) / FLOWS_SAMPLE;
+	const int fd = table->ipv6 ? maps->ipv6.fd[IPV6_MAP_FLOWS] : maps->fd[XDP_MAP_FLOWS];
+	const uint32_t in_use = *table->mask + 1;
 	struct lb_flow_bucket sample[FLOWS_SAMPLE];
+	struct lb_flow_bucket6 bucket;
 	uint32_t buckets;
 
 	for (uint32_t i = 0; i < FLOWS_SAMPLE; i++) {
-		const uint32_t at = i * apart;
+		const uint32_t at = i * (in_use / FLOWS_SAMPLE);
 
-		if (bpf_map_lookup_elem(maps->fd[XDP_MAP_FLOWS], &at, &sample[i]))
-			return config->flow_mask + 1;
+		if (bpf_map_lookup_elem(fd, &at, &bucket))
+			return in_use;
+		sample[i] = bucket.flows;
 	}
-	buckets = flows_wanted(config, sample, FLOWS_SAMPLE,
+	buckets = flows_wanted(maps->tables.config, in_use, sample, FLOWS_SAMPLE,
 			       (uint32_t)(jiffies >> 8) & LB_FLOW_TICKS_MASK);
-	return buckets < maps->tables.flow_buckets ? buckets : maps->tables.flow_buckets;
+	return buckets < table->capacity ? buckets : table->capacity;
 }
 
 void flow_room_follow(struct flow_room *room, struct xdp_maps *maps, void (*grace)(void *context),
 		      void *context)
 {
-	const struct lb_tables *l = &maps->tables;
-	const uint32_t now = l->config->flow_mask + 1;
 	const uint64_t second = seconds_now();
-	uint32_t next;
 
-	if (!room->hz || l->flow_buckets <= FLOWS_BUCKETS_LEAST || !l->config->table_key ||
-	    second == room->looked_at)
+	if (!room->hz || !maps->tables.config->table_key || second == room->looked_at)
 		return;
 	room->looked_at = second;
-	next = wanted(maps, room->jiffies + second * room->hz);
-	room->calm = next < now ? room->calm + 1 : 0;
-	if (next < now)
-		next = room->calm >= CALM_MIN ? now / 2 : now;
-	if (next == now)
-		return;
-	flows_resize(&maps->tables, next, grace, context); /* without memory: at the next look */
-	xdp_maps_rest(maps);
-	room->calm = 0;
+	FLOW_TABLES_FOR_EACH(&maps->tables, table) {
+		const uint32_t now = *table.mask + 1;
+		uint32_t *calm = &room->calm[table.ipv6];
+		uint32_t next = table.capacity > FLOWS_BUCKETS_LEAST ? wanted(maps, &table, room->jiffies + second * room->hz) : now;
+
+		*calm = next < now ? *calm + 1 : 0;
+		if (next < now)
+			next = *calm >= CALM_MIN ? now / 2 : now;
+		if (next == now)
+			continue;
+		/* Without memory: at the next look. */
+		flows_resize(&maps->tables, table.ipv6 ? LB_FAMILY_IPV6 : LB_FAMILY_IPV4, next, grace, context);
+		xdp_maps_rest(maps);
+		*calm = 0;
+	}
 }

@@ -150,6 +150,8 @@ static int open_xdp(struct dataplane *dp, struct error *error)
 	dp->xdp->rodata->fl_reorders = true;
 	dp->xdp->rodata->fl_directs = dp->directs;
 	err = prepare_maps(dp, dp->xdp->obj, NULL);
+	if (!err)
+		err = ipv6_prepare_xdp(dp);
 	if (err)
 		return load_error(error, err, dp->pin_dir);
 	bpf_program__set_autoload(dp->xdp->progs.fl_uplink, !dp->hooks.steer);
@@ -174,28 +176,30 @@ static int load_xdp(struct dataplane *dp, struct error *error)
 /* Beside another forwarder. The program decides on all frames while that has no sockets. */
 static int attach_steering(struct dataplane *dp, struct error *error)
 {
-	int err = open_xdp(dp, error);
+	int err;
 
+	dp->mode = XDP_ATTACH_STEER;
+	err = open_xdp(dp, error);
 	if (!err)
 		err = load_xdp(dp, error);
-	dp->mode = XDP_ATTACH_STEER;
 	return err ? err
 		   : attach_xdp_steering(dp->pin_dir, xdp_interface(dp), uplink_program(dp), error);
 }
 
 static int attach_xdp(struct dataplane *dp, struct error *error)
 {
-	int err = open_xdp(dp, error);
+	int err;
 
-	if (!err && !attach_has_link(dp->pin_dir) && probe_dispatcher()) {
+	if (!attach_has_link(dp->pin_dir) && probe_dispatcher()) {
 		dp->mode = XDP_ATTACH_DISPATCHER;
-		err = attach_xdp_dispatcher(dp->xdp->obj, "fl_uplink", xdp_interface(dp), error);
+		err = open_xdp(dp, error);
+		if (!err)
+			err = attach_xdp_dispatcher(dp->xdp->obj, "fl_uplink", xdp_interface(dp), error);
 		if (!err || err == -EOPNOTSUPP)
 			return err;
-		err =
-		    open_xdp(dp, error); /* what libxdp has begun to load cannot be loaded again */
 	}
 	dp->mode = XDP_ATTACH_LINK;
+	err = open_xdp(dp, error); /* what libxdp has begun to load cannot be loaded again */
 	if (!err)
 		err = load_xdp(dp, error);
 	return err ? err : attach_xdp_link(dp->pin_dir, xdp_interface(dp), uplink_program(dp), error);
@@ -274,7 +278,7 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 	if (dp->hooks.steer) {
 		if (!attach_steering(dp, &why)) {
 			attach_remove_xdp(dp->uplink.ifindex);
-			return 0;
+			return ipv6_follow_xdp(dp, error);
 		}
 		note_refusal(dp, &why);
 	} else if (dp->uplink_mode == DP_UPLINK_TC) {
@@ -286,7 +290,7 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 			   dp->uplink.driver);
 	} else if (!attach_xdp(dp, &why)) {
 		attach_remove_xdp(xdp_interface(dp));
-		return 0;
+		return ipv6_follow_xdp(dp, error);
 	} else {
 		note_refusal(dp, &why);
 	}

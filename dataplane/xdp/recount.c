@@ -21,7 +21,12 @@ void recount_set(struct recount *recount, const struct dp_mesh *mesh)
 
 static void add_spilled(void *census, const struct lb_spill_key *key, uint64_t value)
 {
-	census_add_flow(census, key->flow, value);
+	census_add_flow(census, key->flow, value, NULL);
+}
+
+static void add_spilled6(void *census, const struct lb_spill_key *key, const struct lb_spilled6 *flow)
+{
+	census_add_flow(census, key->flow, flow->value, &flow->client);
 }
 
 /* Without memory the counts stay as they are until the next census. */
@@ -44,6 +49,7 @@ void recount_follow(struct recount *recount, struct xdp_maps *maps, const struct
 		census = census_begin(&maps->tables, flow_room_ticks(clock, now_ms), now_ms * 1000000);
 	if (census) {
 		xdp_maps_each_spilled(maps, add_spilled, census);
+		ipv6_maps_each_spilled(&maps->ipv6, add_spilled6, census);
 		census_end(census);
 	}
 	xdp_maps_rest(maps);

@@ -13,15 +13,25 @@ _Static_assert((int)DP_PORT_ADDRESSES_MAX <= (int)BALANCING_ADDRESSES_MAX, "both
 
 /* All that the mesh publishes. */
 struct published {
-	uint64_t ports[LB_PORTS_MAX / 64];
-	uint64_t shared[LB_PORTS_MAX / 64]; /* ports that it names more than once */
+	uint64_t ports[2 * LB_PORTS_MAX / 64];
+	uint64_t shared[2 * LB_PORTS_MAX / 64]; /* ports that it names more than once */
 	size_t count;
 	uint64_t frontends[]; /* filled service by service */
 };
 
-static uint32_t index_of(const struct dp_port *p)
+static uint32_t index_of(const struct dp_port *p, enum lb_family family)
 {
-	return lb_port_index(htons(p->published), p->protocol == IPPROTO_UDP);
+	const bool udp = p->protocol == IPPROTO_UDP;
+
+	return family == LB_FAMILY_IPV6 ? lb_port_index6(htons(p->published), udp) : lb_port_index(htons(p->published), udp);
+}
+
+static void publish(struct published *all, uint32_t index)
+{
+	const uint64_t bit = 1ULL << (index % 64);
+
+	all->shared[index / 64] |= all->ports[index / 64] & bit;
+	all->ports[index / 64] |= bit;
 }
 
 static struct published *published_new(const struct dp_mesh *mesh)
@@ -30,18 +40,20 @@ static struct published *published_new(const struct dp_mesh *mesh)
 	size_t room = 0;
 
 	for (uint32_t s = 0; s < mesh->service_count; s++)
-		room += (size_t)mesh->services[s].port_count * BALANCING_ADDRESSES_MAX;
+		room += (size_t)mesh->services[s].port_count * 2 * BALANCING_ADDRESSES_MAX;
 	all = calloc(1, sizeof(*all) + room * sizeof(all->frontends[0]));
-	for (uint32_t s = 0; all && s < mesh->service_count; s++) {
-		for (uint32_t i = 0; i < mesh->services[s].port_count; i++) {
-			const uint32_t index = index_of(&mesh->services[s].ports[i]);
-			const uint64_t bit = 1ULL << (index % 64);
-
-			all->shared[index / 64] |= all->ports[index / 64] & bit;
-			all->ports[index / 64] |= bit;
-		}
-	}
+	for (const struct dp_service *s = mesh->services; all && s < mesh->services + mesh->service_count; s++)
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++)
+			for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++)
+				if (dp_port_families(mesh, s, p) >> family & 1)
+					publish(all, index_of(p, family));
 	return all;
+}
+
+static void note_frontends(struct published *all, uint32_t index, const struct tables_addresses *at)
+{
+	for (uint32_t i = 0; i < tables_address_count(at); i++)
+		all->frontends[all->count++] = tables_frontend_key(index, tables_address(at, i));
 }
 
 /* A container's addresses become frontends only where it shares the port. Otherwise they stay in *p, for
@@ -49,7 +61,7 @@ static struct published *published_new(const struct dp_mesh *mesh)
 static void take_addresses(struct published *all, const struct dp_service *s, struct dp_port *p,
 			   struct tables_addresses *at)
 {
-	const uint32_t index = index_of(p);
+	const uint32_t index = index_of(p, LB_FAMILY_IPV4);
 
 	at->count = s->balancing.address_count;
 	memcpy(at->addresses_be, s->balancing.addresses_be, sizeof(at->addresses_be));
@@ -58,8 +70,32 @@ static void take_addresses(struct published *all, const struct dp_service *s, st
 			at->addresses_be[at->count] = p->at[at->count].s_addr;
 		p->at_count = 0;
 	}
-	for (uint32_t i = 0; i < tables_address_count(at); i++)
-		all->frontends[all->count++] = tables_frontend_key(index, tables_address(at, i));
+}
+
+static void take_addresses6(const struct tables *tables, const struct dp_service *s, const struct dp_port *p,
+			    struct tables_addresses *at)
+{
+	const struct in6_addr *addresses = p->at6_count ? p->at6 : s->balancing.addresses6;
+
+	at->count = p->at6_count ? p->at6_count : s->balancing.address6_count;
+	for (uint32_t i = 0; i < at->count; i++)
+		at->addresses_be[i] = tables_handle(tables, &addresses[i]);
+}
+
+/* One port of the service in one family. */
+static int take_port(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s, struct dp_port p,
+		     enum lb_family family, struct published *all, struct tables_port *port, struct tables_addresses *at)
+{
+	port->index = index_of(&p, family);
+	port->target_port_be = htons(p.target);
+	if (family == LB_FAMILY_IPV6)
+		take_addresses6(dp->tables, s, &p, at);
+	else
+		take_addresses(all, s, &p, at);
+	note_frontends(all, port->index, at);
+	if (family == LB_FAMILY_IPV6)
+		return compiled_port6(&dp->compiled, dp->tables, mesh, s, &p, &port->access);
+	return compiled_port(&dp->compiled, dp->tables, mesh, s, &p, &port->access);
 }
 
 /* The director does the balancing. Of the options, the port's tables need only the rate limit. */
@@ -68,21 +104,22 @@ static void take_pool(struct tables_service *service, uint16_t pool)
 	service->pool = pool;
 	service->flags = LB_PORT_SERVERS;
 	service->ring_size = 0;
-	service->balancing = (struct balancing){.rate = service->balancing.rate, .rate_prefix = service->balancing.rate_prefix};
+	service->balancing = (struct balancing){.rate = service->balancing.rate,
+						.rate_prefix = service->balancing.rate_prefix,
+						.rate_prefix6 = service->balancing.rate_prefix6};
 }
 
 /* pool: 0 for a service without servers. */
 static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
 		       const struct task_list *l, struct published *all, struct dp_applied *applied)
 {
-	struct tables_addresses *addresses = calloc(s->port_count + 1, sizeof(*addresses));
+	struct tables_addresses *addresses = calloc(2 * (size_t)s->port_count + 1, sizeof(*addresses));
 	struct tables_backend *backends = calloc(s->backend_count + 1, sizeof(*backends));
-	struct tables_port *ports = calloc(s->port_count + 1, sizeof(*ports));
+	struct tables_port *ports = calloc(2 * (size_t)s->port_count + 1, sizeof(*ports));
 	struct tables_service service = {
 	    .name = (uint32_t)ring_name(s->name, strlen(s->name)),
 	    .ports = ports,
 	    .addresses = addresses,
-	    .port_count = s->port_count,
 	    .backends = backends,
 	    .backend_count = s->backend_count,
 	    .ring_size = s->ring_size,
@@ -108,13 +145,13 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 		take_pool(&service, pool);
 	else if (dp->hooks.steer && !here)
 		service.flags |= LB_PORT_STEER;
-	for (uint32_t i = 0; i < s->port_count && !err; i++) {
-		struct dp_port p = s->ports[i];
-
-		ports[i].index = index_of(&p);
-		ports[i].target_port_be = htons(p.target);
-		take_addresses(all, s, &p, &addresses[i]);
-		err = compiled_port(&dp->compiled, dp->tables, mesh, s, &p, &ports[i].access);
+	for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++) {
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count && !err; p++) {
+			if (!(dp_port_families(mesh, s, p) >> family & 1))
+				continue;
+			err = take_port(dp, mesh, s, *p, family, all, &ports[service.port_count], &addresses[service.port_count]);
+			service.port_count++;
+		}
 	}
 	if (!err && !seen_service(&dp->seen, &dp->maps.tables, &service))
 		err = tables_set_service(dp->tables, &service, &moved);

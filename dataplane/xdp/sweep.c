@@ -4,6 +4,7 @@
 #include <bpf/bpf.h>
 
 #include "bpf/sweep_request.h"
+#include "lbtables/flows.h"
 
 enum { PERIOD_MS = 900 }; /* work() comes once a second, and not to the millisecond */
 
@@ -39,13 +40,13 @@ static void sweep_spilled(struct sweep *sweep, int program, int map)
 	}
 }
 
-void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms)
+void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, enum lb_family family, int program, uint64_t now_ms)
 {
 	if (!maps->tables.config->table_key || now_ms - sweep->swept_at_ms < PERIOD_MS)
 		return;
 	sweep->swept_at_ms = now_ms;
-	sweep_buckets(sweep, program, maps->tables.config->flow_mask + 1);
-	sweep_spilled(sweep, program, maps->fd[XDP_MAP_SPILL]);
+	sweep_buckets(sweep, program, *flow_table_of(&maps->tables, family).mask + 1);
+	sweep_spilled(sweep, program, family == LB_FAMILY_IPV6 ? maps->ipv6.fd[IPV6_MAP_SPILL] : maps->fd[XDP_MAP_SPILL]);
 }
 
 struct spill_detour {
@@ -63,7 +64,17 @@ static void detour_flow(void *context, const struct lb_spill_key *key, uint64_t 
 		(void)bpf_map_update_elem(d->map, key, &moved, BPF_EXIST);
 }
 
+static void detour_flow6(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow)
+{
+	const struct spill_detour *d = context;
+	const struct lb_spilled6 moved = {tables_detoured(d->detours, flow->value), flow->client};
+
+	if (moved.value != flow->value)
+		(void)bpf_map_update_elem(d->map, key, &moved, BPF_EXIST);
+}
+
 void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detours *detours)
 {
 	xdp_maps_each_spilled(maps, detour_flow, &(struct spill_detour){maps->fd[XDP_MAP_SPILL], detours});
+	ipv6_maps_each_spilled(&maps->ipv6, detour_flow6, &(struct spill_detour){maps->ipv6.fd[IPV6_MAP_SPILL], detours});
 }

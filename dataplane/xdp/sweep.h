@@ -16,8 +16,8 @@ struct sweep {
 	uint64_t swept_at_ms;
 };
 
-/* program: fl_sweep. Does nothing if the last call was less than a second ago. */
-void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms);
+/* program: that family's fl_sweep. Does nothing if the last call was less than a second ago. */
+void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, enum lb_family family, int program, uint64_t now_ms);
 /* For tables_on_detour. */
 void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detours *detours);
 #endif

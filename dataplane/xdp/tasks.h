@@ -6,6 +6,7 @@
 
 struct task_list {
 	struct lb_task *task;
+	struct in6_addr *address6;
 	uint32_t *id; /* in the tables, once they are there */
 	uint32_t count, size;
 };

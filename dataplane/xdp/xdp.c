@@ -79,6 +79,7 @@ static void xdp_close(struct dataplane *dp)
 	encryption_close(&dp->encryption);
 	if (dp->events >= 0)
 		close(dp->events);
+	ipv6_close(&dp->ipv6);
 	fl_xdp__destroy(dp->xdp);
 	fl_tc__destroy(dp->tc);
 	free(dp->peers);
@@ -186,6 +187,8 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		err = ipsec_open(dp, error);
 	if (!err)
 		err = watch_events(dp, error);
+	if (!err && dp->maps.tables.ipv6.config)
+		err = ipv6_start(dp, error);
 	if (!err)
 		err = programs_attach_uplink(dp, error);
 	if (!err) {
@@ -230,7 +233,8 @@ static void follow_connections(struct dataplane *dp)
 		return;
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-	sweep_follow(&dp->sweep, &dp->maps, bpf_program__fd(dp->tc->progs.fl_sweep), now_ms);
+	sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, bpf_program__fd(dp->tc->progs.fl_sweep), now_ms);
+	ipv6_sweep(dp, now_ms);
 	dp->liveness.ways = dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS ? &dp->encryption.ways : NULL;
 	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
 		return;
@@ -321,6 +325,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 		unlink(path);
 	}
 	director_maps_unpin(pin_dir);
+	ipv6_maps_unpin(pin_dir);
 	snprintf(path, sizeof(path), "%s/maps", pin_dir);
 	rmdir(path);
 	attach_remove_sockets_map(pin_dir);

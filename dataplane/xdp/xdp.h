@@ -20,6 +20,7 @@
 #include "dataplane/xdp/flow_room.h"
 #include "dataplane/xdp/hairpin.h"
 #include "dataplane/xdp/ipsec.h"
+#include "dataplane/xdp/ipv6.h"
 #include "dataplane/xdp/liveness.h"
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/namespaces.h"
@@ -75,6 +76,7 @@ struct dataplane {
 	struct tables *tables;
 	struct flow_room flow_room;
 	struct sweep sweep;
+	struct ipv6 ipv6;
 	bool directs; /* the programs have the director */
 	struct servers servers;
 	struct recount recount;

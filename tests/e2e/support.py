@@ -66,9 +66,9 @@ def bind(made, address, port):
 
 
 def make_socket(where, kind=socket.SOCK_STREAM, port=None, address="0.0.0.0", options=()):
-    """An IPv4 socket in a machine or task, bound (to a port of its own). options: of setsockopt."""
+    """A socket of the address's family in a machine or task, bound (to a port of its own). options: of setsockopt."""
     def make():
-        made = socket.socket(socket.AF_INET, kind)
+        made = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, kind)
         try:
             made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             for option in options:
@@ -82,9 +82,14 @@ def make_socket(where, kind=socket.SOCK_STREAM, port=None, address="0.0.0.0", op
     return inside(where, make)
 
 
+def any_address(peer):
+    """What a socket towards this peer binds to."""
+    return "::" if ":" in peer else "0.0.0.0"
+
+
 def connect(where, address, port=WEB, source_port=None, options=()):
     """A TCP connection from a machine."""
-    made = make_socket(where, port=source_port, options=options)
+    made = make_socket(where, port=source_port, address=any_address(address), options=options)
     try:
         made.connect((address, port))
     except BaseException:
@@ -95,7 +100,7 @@ def connect(where, address, port=WEB, source_port=None, options=()):
 
 def ask_udp(where, address, payload="hello", port=ECHO, source_port=None):
     """Sends a datagram; (the words of the answer, own port)."""
-    with make_socket(where, socket.SOCK_DGRAM, source_port) as asking:
+    with make_socket(where, socket.SOCK_DGRAM, source_port, any_address(address)) as asking:
         asking.connect((address, port))
         return send_until_answered(asking, payload).split(" "), asking.getsockname()[1]
 

@@ -44,7 +44,8 @@ http {{
 
 def nginx(task):
     """nginx that answers / with the task's name. Its files are under task.folder/data."""
-    listen = "\n".join(f"        listen {port} reuseport backlog=65535;" for port in task.ports)
+    listen = "\n".join(f"        listen {address}{port} reuseport backlog=65535;" for port in task.ports
+                       for address in (("", "[::]:") if task.listens6 else ("",)))
     (task.folder / "nginx.conf").write_text(NGINX_CONF.format(
         name=task.name, listen=listen,
         access_log="/data/access.log lab" if task.access_log else "off"))
@@ -52,7 +53,7 @@ def nginx(task):
 
 
 def udpecho(task):
-    return ["/bin/udpecho", task.name, str(task.ports[0])]
+    return ["/bin/udpecho", task.name, str(task.ports[0]), *(["ipv6"] if task.listens6 else [])]
 
 
 def lineserver_command(port):

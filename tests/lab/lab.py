@@ -44,7 +44,7 @@ import threading
 
 from . import bundle, cleanup, loop_watch, tools
 from .host import Host
-from .machine import CommandError, Machine
+from .machine import CommandError, Machine, twin
 
 # Everything that would let a frame cross that no wire carries.
 WIRE = ("tx off tso off gso off tx-udp-segmentation off tx-udp_tnl-segmentation off "
@@ -66,9 +66,11 @@ QUIET_IPV6 = "echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad\n" \
 BRIDGE = "type bridge stp_state 0 forward_delay 0 mcast_snooping 0"
 SWITCH = NO_IPV6 + f"ip link add br0 mtu {{mtu}} {BRIDGE}; ip link set br0 up\n"
 CLIENT = QUIET_IPV6 + "echo '1024 65535' > /proc/sys/net/ipv4/ip_local_port_range\n"
-ROUTER = NO_IPV6 + "echo 1 > /proc/sys/net/ipv4/ip_forward\n" \
-                   f"ip link add clients mtu {{mtu}} {BRIDGE}\n" \
-                   "ip link set clients up; ip address add 198.51.100.254/24 dev clients\n"
+ROUTER = "echo 1 > /proc/sys/net/ipv4/ip_forward\n" \
+         f"ip link add clients mtu {{mtu}} {BRIDGE}\n" \
+         "ip link set clients up; ip address add 198.51.100.254/24 dev clients\n"
+ROUTER6 = QUIET_IPV6 + "echo 1 > /proc/sys/net/ipv6/conf/all/forwarding\n"
+ROUTER6_ADDRESS = f"ip address add {twin('198.51.100.254')}/64 dev clients nodad\n"
 
 
 class Lab:
@@ -77,14 +79,15 @@ class Lab:
 
     mtu, client_mtu  of the underlay and of the clients' links (the latter matters when routed)
     offloads         leave the kernel's offloads on (benchmarks); GRO is on anyway
+    ipv6             machines and tasks also have an IPv6 address (.ip6, .address6), and mesh() names them
     keep             everything stays after the end, until cleanup.remove(lab.dir)
     names            of the hosts, in place of host1 ...
     watch_loops      close() fails if a callback of a daemon's event loop took more than 50 ms of CPU time
     """
 
     def __init__(self, hosts=3, clients=1, mtu=1500, client_mtu=1500, routed=False, offloads=False,
-                 keep=False, names=None, watch_loops=True):
-        self.mtu, self.client_mtu, self.routed = mtu, client_mtu, routed
+                 keep=False, names=None, watch_loops=True, ipv6=False):
+        self.mtu, self.client_mtu, self.routed, self.ipv6 = mtu, client_mtu, routed, ipv6
         self.offloads, self.keep, self.watch_loops = offloads, keep, watch_loops
         self._owner, self._old_handlers, self._closed = os.getpid(), {}, False
         self.machines, self.uplink_arguments = [], UPLINK_ARGUMENTS
@@ -121,7 +124,8 @@ class Lab:
         self._names |= {f"client{n}": f"{subnet}{n}" for n in range(1, clients + 1)}
         self.switch = self._add(Machine(self, "switch"), SWITCH.format(mtu=self.mtu))
         self.router = self._add(Machine(self, "router", "10.99.0.254"),
-                                ROUTER.format(mtu=self.client_mtu)) if self.routed else None
+                                (ROUTER6 if self.ipv6 else NO_IPV6) + ROUTER.format(mtu=self.client_mtu)
+                                + (ROUTER6_ADDRESS if self.ipv6 else "")) if self.routed else None
         self.hosts = [self._add(Host(self, n, name, self._names[name]), QUIET_IPV6)
                       for n, name in enumerate(hosts, 1)]
         self.clients = [self._add(Machine(self, name, self._names[name]), CLIENT)
@@ -164,7 +168,7 @@ class Lab:
                  f"ip link set {machine.name} master {bridge} up\n"
                  f"ethtool -K {machine.name} {features}", only_net=True)
         machine.run(f"set -e; ethtool -K eth0 {features}; ip link set eth0 up\n"
-                    + self._address(machine) + self._default_route(machine))
+                    + self._address(machine) + self._ipv6(machine) + self._default_route(machine))
 
     @staticmethod
     def _address(machine):
@@ -172,6 +176,15 @@ class Lab:
             return f"ip address add {machine.ip}/24 brd + dev eth0\n"
         return (f"ip link add br0 address $(cat /sys/class/net/eth0/address) {BRIDGE}\n"
                 f"ip link set eth0 master br0; ip link set br0 up; ip address add {machine.ip}/24 brd + dev br0\n")
+
+    def _ipv6(self, machine):
+        if not self.ipv6:
+            return ""
+        link = self.uplink if isinstance(machine, Host) else "eth0"
+        script = f"ip address add {machine.ip6}/64 dev {link} nodad\n"
+        if self.routed and machine is not self.router:
+            script += f"ip -6 route add default via {twin('198.51.100.254') if machine in self.clients else self.router.ip6}\n"
+        return script
 
     def _default_route(self, machine):
         if not self.routed or machine is self.router:
@@ -235,7 +248,8 @@ class Lab:
     def mesh(self, services=(), ret="symmetric", **extra):
         """mesh.json of the lab's hosts; ret is for services that do not say how they return."""
         return {"key": KEY, **extra,
-                "nodes": [{"name": host.name, "vtep": host.ip} for host in self.hosts],
+                "nodes": [{"name": host.name, "vtep": host.ip} | ({"addresses": [host.ip, host.ip6]} if self.ipv6 else {})
+                          for host in self.hosts],
                 "services": [{"return": ret, **service} for service in services]}
 
     def start_daemons(self, mesh, args=()):

@@ -39,6 +39,17 @@ class CommandError(Exception):
         super().__init__(f"{where}: {_words(command)}: exit {code}\n{output or ''}{errors or ''}".rstrip())
 
 
+def twin(address):
+    """The IPv6 address that goes with an IPv4 address of the lab: 10.99.0.1 is 2001:db8:10:9900::1."""
+    a, b, c, d = address.split(".")
+    return f"2001:db8:{a}:{int(b) % 100 * 100 + int(c) % 100}::{d}"
+
+
+def endpoint(address, port):
+    """ADDRESS:PORT, as a URL has it."""
+    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
+
+
 def _words(command):
     return command if isinstance(command, str) else " ".join(map(str, command))
 
@@ -52,6 +63,11 @@ class Machine:
     def __init__(self, lab, name, ip=None):
         self.lab, self.name, self.ip = lab, name, ip
         self.boot()
+
+    @property
+    def ip6(self):
+        """Its IPv6 address, in a lab with ipv6."""
+        return twin(self.ip)
 
     def boot(self):
         """Namespaces without anything in them; also of a machine that was closed."""

@@ -7,6 +7,7 @@ import signal
 import subprocess
 
 from . import bundle, stats
+from .machine import twin
 from .waiting import wait_for
 
 NETWORK = """set -e
@@ -32,6 +33,10 @@ END
 # With gateway="host" only: the kernel answers ARP for the gateway, and the task works without a mesh.
 # As in production ("mesh") the host side has no address, and the mesh answers.
 HOST_GATEWAY = "ip address add {gateway}/32 dev {interface}\n"
+NETWORK6 = """ip address add fe80::1/64 dev {interface} nodad
+ip -n {name} address add {address6}/128 dev eth0 nodad
+ip -n {name} -6 route add default via fe80::1 dev eth0
+"""
 
 
 @dataclasses.dataclass
@@ -52,11 +57,15 @@ class Task:
               run in a root file system with busybox, nginx and udpecho
     port(s)   where it listens; waited for before the constructor returns (a list of words: none)
     gateway   "mesh": nobody but the mesh answers ARP for the gateway;  "host": the kernel does
+    ipv6      in a lab with ipv6: "listens" in both families; "unused": it has an address, and listens on IPv4
+              alone; "none": it has no address
     """
 
     def __init__(self, host, name, address, image="nginx", port=None, ports=None, memory_mib=256,
-                 gateway="mesh", access_log=True):
+                 gateway="mesh", access_log=True, ipv6="listens"):
         self.host, self.name, self.address = host, name, address
+        self.address6 = twin(address) if host.lab.ipv6 and ipv6 != "none" else None
+        self.listens6 = host.lab.ipv6 and ipv6 == "listens"
         self.mac = "02:42:" + ":".join(f"{int(byte):02x}" for byte in address.split("."))
         self.interface, self.gateway = f"veth-{name}", host.gateway
         if len(self.interface) > 15:
@@ -77,8 +86,9 @@ class Task:
 
     def _make_network(self, gateway):
         lab = self.host.lab
-        script = NETWORK + (HOST_GATEWAY if gateway == "host" else "")
+        script = NETWORK + (HOST_GATEWAY if gateway == "host" else "") + (NETWORK6 if self.address6 else "")
         self.host.run(script.format(
+            address6=self.address6,
             name=self.name, interface=self.interface, mac=self.mac, address=self.address,
             gateway=self.gateway, mtu=lab.mtu - 50,
             # What XDP redirects from a task must carry its whole checksum.
@@ -109,7 +119,8 @@ class Task:
     def _listens(self):
         table = "udp" if self.udp else "tcp"
         try:
-            lines = pathlib.Path(f"/proc/{self.pid}/net/{table}").read_text().splitlines()[1:]
+            lines = [line for name in ((table, table + "6") if self.listens6 else (table,))
+                     for line in pathlib.Path(f"/proc/{self.pid}/net/{name}").read_text().splitlines()[1:]]
         except OSError:
             return False
         rows = [line.split() for line in lines]
@@ -193,4 +204,5 @@ class Task:
     def backend(self, weight=1, state="active"):
         """The task as a backend in mesh.json."""
         return {"node": self.host.name, "address": self.address, "mac": self.mac,
-                "interface": self.interface, "gateway": self.gateway, "weight": weight, "state": state}
+                "interface": self.interface, "gateway": self.gateway, "weight": weight, "state": state,
+                **({"address6": self.address6} if self.address6 else {})}

@@ -15,15 +15,26 @@
 
 enum { DATAGRAM_BYTES_MAX = 65507 };
 
+union endpoint {
+	struct sockaddr any;
+	struct sockaddr_in ipv4;
+	struct sockaddr_in6 ipv6;
+};
+
 static size_t answer_build(char *answer, size_t room, const char *name,
-			   const struct sockaddr_in *from, const char *payload, size_t bytes)
+			   const union endpoint *from, const char *payload, size_t bytes)
 {
-	char address[INET_ADDRSTRLEN];
+	char address[INET6_ADDRSTRLEN];
 	int length;
 	long size;
 
-	inet_ntop(AF_INET, &from->sin_addr, address, sizeof(address));
-	length = snprintf(answer, room, "%s %s:%u ", name, address, ntohs(from->sin_port));
+	if (from->any.sa_family == AF_INET)
+		inet_ntop(AF_INET, &from->ipv4.sin_addr, address, sizeof(address));
+	else if (IN6_IS_ADDR_V4MAPPED(&from->ipv6.sin6_addr))
+		inet_ntop(AF_INET, &from->ipv6.sin6_addr.s6_addr[12], address, sizeof(address));
+	else
+		inet_ntop(AF_INET6, &from->ipv6.sin6_addr, address, sizeof(address));
+	length = snprintf(answer, room, "%s %s:%u ", name, address, ntohs(from->ipv4.sin_port));
 	if (length < 0 || (size_t)length + bytes > DATAGRAM_BYTES_MAX)
 		return 0;
 	memcpy(answer + length, payload, bytes);
@@ -35,11 +46,11 @@ static size_t answer_build(char *answer, size_t room, const char *name,
 	return (size_t)size;
 }
 
-static int socket_open(uint16_t port)
+static int socket_open(sa_family_t family, uint16_t port)
 {
-	struct sockaddr_in local = {.sin_family = AF_INET, .sin_port = htons(port)};
+	const union endpoint local = {.ipv6 = {.sin6_family = family, .sin6_port = htons(port)}};
 	int bytes = 4 << 20, yes = 1;
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	int fd = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -1;
@@ -47,7 +58,7 @@ static int socket_open(uint16_t port)
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) != 0)
 		setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
 	setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &yes, sizeof(yes));
-	return bind(fd, (struct sockaddr *)&local, sizeof(local)) == 0 ? fd : -1;
+	return bind(fd, &local.any, sizeof(local)) == 0 ? fd : -1;
 }
 
 int main(int argc, char **argv)
@@ -55,17 +66,17 @@ int main(int argc, char **argv)
 	static char question[DATAGRAM_BYTES_MAX + 1], answer[2 * DATAGRAM_BYTES_MAX];
 	int fd;
 
-	if (argc != 3) {
-		fprintf(stderr, "usage: udpecho NAME PORT\n");
+	if (argc != 3 && (argc != 4 || strcmp(argv[3], "ipv6") != 0)) {
+		fprintf(stderr, "usage: udpecho NAME PORT [ipv6]\n");
 		return 2;
 	}
-	fd = socket_open((uint16_t)atoi(argv[2]));
+	fd = socket_open(argc == 4 ? AF_INET6 : AF_INET, (uint16_t)atoi(argv[2]));
 	if (fd < 0) {
 		perror("udpecho: bind");
 		return 1;
 	}
 	for (;;) {
-		struct sockaddr_in from;
+		union endpoint from;
 		_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in_pktinfo))];
 		struct iovec data = {question, sizeof(question) - 1};
 		struct msghdr message = {&from, sizeof(from), &data, 1, control, sizeof(control), 0};
@@ -77,7 +88,8 @@ int main(int argc, char **argv)
 		question[got] = '\0';
 		size = answer_build(answer, sizeof(answer), argv[1], &from, question, (size_t)got);
 		data = (struct iovec){answer, size};
-		((struct in_pktinfo *)CMSG_DATA(CMSG_FIRSTHDR(&message)))->ipi_ifindex = 0;
+		if (message.msg_controllen)
+			((struct in_pktinfo *)CMSG_DATA(CMSG_FIRSTHDR(&message)))->ipi_ifindex = 0;
 		if (sendmsg(fd, &message, 0) < 0)
 			perror("udpecho: send");
 	}

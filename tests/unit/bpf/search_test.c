@@ -288,7 +288,7 @@ static void sweep_all(void)
 	struct sweep sweep = {0};
 
 	for (uint64_t second = 1; second <= SWEEP_ROUND_S; second++)
-		sweep_follow(&sweep, &dp->maps, bpf_program__fd(dp->tc->progs.fl_sweep),
+		sweep_follow(&sweep, &dp->maps, LB_FAMILY_IPV4, bpf_program__fd(dp->tc->progs.fl_sweep),
 			     second * 1000);
 }
 

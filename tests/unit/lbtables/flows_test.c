@@ -122,7 +122,7 @@ static void all_are_heard_meanwhile(void **state)
 
 	(void)state;
 	for (uint32_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
-		assert_int_equal(flows_resize(&a.tables, sizes[i], grace, NULL), 0);
+		assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, sizes[i], grace, NULL), 0);
 		check_in_place(sizes[i]);
 	}
 	assert_int_equal(counters[1].flows, clients);
@@ -135,7 +135,7 @@ static void die_at(uint32_t step, uint32_t size)
 	dies_at = step;
 	if (setjmp(death))
 		return;
-	flows_resize(&a.tables, size, grace, NULL);
+	flows_resize(&a.tables, LB_FAMILY_IPV4, size, grace, NULL);
 	fail();
 }
 
@@ -149,7 +149,7 @@ static void a_writer_may_die(void **state)
 
 			stop(state);
 			start(state);
-			assert_int_equal(flows_resize(&a.tables, before, grace, NULL), 0);
+			assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, before, grace, NULL), 0);
 			die_at(step, size);
 			hear_all();
 			dies_at = 0;
@@ -187,7 +187,7 @@ static void a_writer_may_die_while_it_empties(void **state)
 	a.tables.flows = memcpy(pages, own, size);
 	sigaction(SIGSEGV, &(struct sigaction){.sa_handler = die_of_fault}, &before);
 	if (!sigsetjmp(fault, 1)) {
-		flows_resize(&a.tables, BUCKETS / 2, lock_flows, pages);
+		flows_resize(&a.tables, LB_FAMILY_IPV4, BUCKETS / 2, lock_flows, pages);
 		fail_msg("it emptied nothing");
 	}
 	sigaction(SIGSEGV, &before, NULL);
@@ -204,7 +204,7 @@ static void room_is_for_connections(void **state)
 	for (uint32_t client = 0; client < CLIENTS; client++)
 		send_in(client, TCP_RST);
 	clients = 0;
-	assert_int_equal(flows_resize(&a.tables, 16, grace, NULL), 0); /* for 128 */
+	assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, 16, grace, NULL), 0); /* for 128 */
 	assert_int_equal(a.tables.config->flow_mask, 15);
 	assert_true(clients > 0);
 	hear_all();
@@ -214,7 +214,7 @@ static void room_is_for_connections(void **state)
 static void shrinking_stops_before_a_flow_is_lost(void **state)
 {
 	(void)state;
-	assert_int_equal(flows_resize(&a.tables, 16, grace, NULL), -ENOSPC);
+	assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, 16, grace, NULL), -ENOSPC);
 	assert_in_range(a.tables.config->flow_mask + 1, 64, BUCKETS / 2);
 	check_in_place(a.tables.config->flow_mask + 1);
 }
@@ -234,7 +234,7 @@ static void one_bucket_takes_eight_established_flows(void **state)
 		for (clients = 0; clients < count;)
 			connect_one();
 		send_in(count, TCP_SYN); /* half-open: may be lost */
-		assert_int_equal(flows_resize(&a.tables, 1, no_grace, NULL), count > LB_WAYS ? -ENOSPC : 0);
+		assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, 1, no_grace, NULL), count > LB_WAYS ? -ENOSPC : 0);
 		assert_int_equal(a.tables.config->flow_mask, count > LB_WAYS);
 		hear_all();
 	}
@@ -246,7 +246,7 @@ static void senseless_sizes_are_refused(void **state)
 
 	(void)state;
 	for (uint32_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++)
-		assert_int_equal(flows_resize(&a.tables, sizes[i], grace, NULL), -EINVAL);
+		assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, sizes[i], grace, NULL), -EINVAL);
 	assert_int_equal(graces, 0);
 	check_in_place(BUCKETS);
 }
@@ -259,18 +259,18 @@ static void the_size_follows_the_flows(void **state)
 	struct lb_flow_bucket sample[FLOWS_SAMPLE] = {0};
 
 	(void)state;
-	assert_int_equal(flows_wanted(&config, sample, FLOWS_SAMPLE, 100), FLOWS_BUCKETS_LEAST);
+	assert_int_equal(flows_wanted(&config, config.flow_mask + 1, sample, FLOWS_SAMPLE, 100), FLOWS_BUCKETS_LEAST);
 	for (int b = 0; b < FLOWS_SAMPLE; b++)
 		for (int i = 0; i < 4; i++)
 			sample[b].way[i] =
 			    (struct lb_flow){.key = 1, .value = lb_flow_value(1, 1, 95, 0)};
 	/* 4 in each of 65,536: 262,144 flows are a quarter of 131,072 buckets of 8. */
-	assert_int_equal(flows_wanted(&config, sample, FLOWS_SAMPLE, 100), 1 << 17);
-	assert_int_equal(flows_wanted(&config, sample, FLOWS_SAMPLE, 105), FLOWS_BUCKETS_LEAST);
+	assert_int_equal(flows_wanted(&config, config.flow_mask + 1, sample, FLOWS_SAMPLE, 100), 1 << 17);
+	assert_int_equal(flows_wanted(&config, config.flow_mask + 1, sample, FLOWS_SAMPLE, 105), FLOWS_BUCKETS_LEAST);
 	for (int b = 0; b < FLOWS_SAMPLE; b++)
 		sample[b].way[0].value =
 		    lb_flow_value(1, 1, 0, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED);
-	assert_int_equal(flows_wanted(&config, sample, FLOWS_SAMPLE, 105), 1 << 15);
+	assert_int_equal(flows_wanted(&config, config.flow_mask + 1, sample, FLOWS_SAMPLE, 105), 1 << 15);
 }
 
 /* A packet on its way has seen the step before: each grace period must find exactly one done. */
@@ -286,7 +286,7 @@ static void one_step_is_done(void *context)
 static void a_grace_period_follows_each_step(void **state)
 {
 	(void)state;
-	assert_int_equal(flows_resize(&a.tables, BUCKETS / 2, one_step_is_done, NULL), 0);
+	assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, BUCKETS / 2, one_step_is_done, NULL), 0);
 	assert_int_equal(graces, STEPS_MAX);
 }
 
@@ -304,9 +304,9 @@ static void nothing_moves_unless_all_buckets_can_be_mapped(void **state)
 	(void)state;
 	a.tables.reach = reach;
 	reachable = BUCKETS - 1;
-	assert_int_equal(flows_resize(&a.tables, BUCKETS, grace, NULL), 0);
+	assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, BUCKETS, grace, NULL), 0);
 	assert_int_equal(flows_recover(&a.tables, grace, NULL), 0);
-	assert_int_equal(flows_resize(&a.tables, BUCKETS / 2, grace, NULL), -ENOMEM);
+	assert_int_equal(flows_resize(&a.tables, LB_FAMILY_IPV4, BUCKETS / 2, grace, NULL), -ENOMEM);
 	check_in_place(BUCKETS);
 	reachable++;
 	die_at(2, BUCKETS / 2);

@@ -127,9 +127,9 @@ static void test_a_connection_goes_on_meanwhile(void **state)
 	wire_forget();
 	talk(&times);
 	for (uint32_t buckets = FLOWS_BUCKETS_LEAST; buckets >= 16; buckets /= 2)
-		assert_int_equal(flows_resize(l, buckets, talk, &times), 0);
+		assert_int_equal(flows_resize(l, LB_FAMILY_IPV4, buckets, talk, &times), 0);
 	for (uint32_t buckets = 16; buckets <= 1 << 17; buckets *= 2)
-		assert_int_equal(flows_resize(l, buckets, talk, &times), 0);
+		assert_int_equal(flows_resize(l, LB_FAMILY_IPV4, buckets, talk, &times), 0);
 	assert_int_equal(times, 1 + 3 * (10 + 13)); /* three grace periods to each change */
 	xdp_maps_rest(&dp->maps);
 }

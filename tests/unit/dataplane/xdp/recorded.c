@@ -218,8 +218,9 @@ void recount_follow(struct recount *recount, struct xdp_maps *maps, const struct
 	(void)recount, (void)maps, (void)clock;
 }
 
-void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, int program, uint64_t now_ms)
+void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, enum lb_family family, int program, uint64_t now_ms)
 {
+	(void)family;
 	(void)sweep, (void)maps, (void)program, (void)now_ms;
 }
 

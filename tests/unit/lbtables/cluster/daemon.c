@@ -101,7 +101,7 @@ void daemon_census(struct node *n)
 	census = census_begin(&n->tables, n->env.ticks, n->env.now_ns);
 	MUST(census ? 0 : -ENOMEM);
 	for (uint32_t i = 0; i < n->env.spilled_count; i++)
-		census_add_flow(census, n->env.spilled[i].key.flow, n->env.spilled[i].value);
+		census_add_flow(census, n->env.spilled[i].key.flow, n->env.spilled[i].value, NULL);
 	census_end(census);
 }
 

@@ -233,7 +233,7 @@ void node_restart_writer(struct node *n)
 
 void node_resize_flows(struct node *n, uint32_t buckets)
 {
-	const int err = flows_resize(&n->tables, buckets, grace, n);
+	const int err = flows_resize(&n->tables, LB_FAMILY_IPV4, buckets, grace, n);
 
 	MUST(err == -ENOSPC ? 0 : err);
 }

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+/* tc for IPv6 clients. fl_uplink_skb, fl_uplink_raw and fl_task call these programs (calls.h). */
+#define LB_ENV_SKB 1
+#define LB_ENV_TASKS 1
+#define LB_ENV_RESOLVES 1
+#define LB_ENV_HAS_IPV6 1
+#define LB_ENV_HOOK struct __sk_buff
+#include "bpf/env.h"
+
+#include <linux/pkt_cls.h>
+
+#include "lbtables/ipv6/lb_reply6.h"
+#include "lbtables/ipv6/lb_uplink6.h"
+#include "lbtables/lb_overlay_types.h"
+#include "lbtables/lb_sweep.h"
+
+#include "bpf/icmp.h"
+/* before its users */
+#include "bpf/cutter_maps.h"
+#include "bpf/handover.h"
+#include "bpf/ipv6/calls.h"
+#include "bpf/ipv6/common.h"
+#include "bpf/task_client.h"
+/* order matters */
+#include "bpf/skb.h"
+/* order matters */
+#include "bpf/ipsec.h"
+/* order matters */
+#include "bpf/overlay_maps.h"
+/* order matters */
+#include "bpf/wireguard.h"
+/* order matters */
+#include "bpf/deliver_skb.h"
+#include "bpf/release.h"
+#include "bpf/sweep.h"
+/* after what it uses */
+#include "bpf/ipv6/skb.h"
+/* after what they use */
+#include "bpf/ipv6/task.h"
+#include "bpf/ipv6/uplink_skb.h"
+
+char LICENSE[] SEC("license") = "Dual BSD/GPL";

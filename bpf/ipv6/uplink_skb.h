@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_IPV6_UPLINK_SKB_H
+#define FL_BPF_IPV6_UPLINK_SKB_H
+/* As bpf/uplink_skb.h, for IPv6 clients. The caller has checked where a tunnelled frame comes from. */
+
+/* The SYN-ACK takes the SYN's place, inside the tunnel's header if there is one (bpf/cookie_skb.h). */
+__noinline int fl_skb_cookie_write6(struct __sk_buff *skb, uint32_t strip)
+{
+	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const uint64_t length = p6 ? lb_syn_within(p6->front.length, LB_IP6_LEN, sizeof(p6->front.bytes)) : 0;
+	const uint32_t at = LB_ETH_LEN + strip;
+
+	if (!p6 || !length || bpf_skb_store_bytes(skb, at, p6->front.bytes, (uint32_t)length, BPF_F_RECOMPUTE_CSUM))
+		return 0;
+	if (skb->len > at + length)
+		bpf_skb_change_tail(skb, at + (uint32_t)length, 0);
+	return 1;
+}
+
+static __always_inline int fl_skb_cookie6(struct __sk_buff *skb, const struct lb_config *config, const struct lb_verdict *v,
+					  union lb_backend *outer)
+{
+	if (!fl_skb_cookie_write6(skb, v->strip))
+		return TC_ACT_SHOT;
+	fl_skb_checksum(skb, v);
+	if (!v->vtep_be)
+		return v->strip && !fl_skb_strip(skb) ? TC_ACT_SHOT : fl_skb_to_client6(skb);
+	lb_make_return(outer, config, v, skb->len - LB_OUTER_LEN);
+	return fl_skb_tunnel6(skb, config, outer, true);
+}
+
+/* No task has the segment's connection. The node's kernel would reset it only at an address that it owns, so tc does,
+ * unless the connection is the node's own. */
+__noinline int fl_reset_unknown6(struct __sk_buff *skb)
+{
+	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_env env = {0};
+	struct bpf_sock *socket;
+	bool is_nodes = false;
+
+	if (!p6 || lb_env_read(&env, skb, LB_ETH_LEN + p6->header, (uint8_t *)&p6->tuple.client_port_be, 4))
+		return TC_ACT_SHOT;
+	p6->tuple.client = p6->client;
+	p6->tuple.task = p6->frontend;
+	socket = bpf_skc_lookup_tcp(skb, (struct bpf_sock_tuple *)&p6->tuple.client, sizeof(((struct bpf_sock_tuple *)0)->ipv6),
+				    (uint64_t)BPF_F_CURRENT_NETNS, 0);
+	if (socket) {
+		is_nodes = socket->state != BPF_TCP_LISTEN;
+		bpf_sk_release(socket);
+	}
+	if (is_nodes)
+		return TC_ACT_UNSPEC;
+	return lb_make_reset6(&env, skb, LB_ETH_LEN) && fl_skb_put_front(skb) ? fl_skb_to_client6(skb) : TC_ACT_SHOT;
+}
+
+/* Carries out this CPU's verdict, as fl_skb_act. */
+__noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
+{
+	const struct lb_verdict *stored = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	struct lb_verdict v;
+
+	if (!stored || !config || !outer || stored->reason == LB_REASON_NOT_OURS)
+		return TC_ACT_UNSPEC;
+	v = *stored;
+	/* XDP has counted what the decision leaves to the kernel. */
+	if (v.action != LB_PASS || config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_NEEDS_KERNEL) ||
+	    skb->ifindex != config->uplink_ifindex) {
+		fl_count6(skb, config, &v, tunnelled, skb->len, 0);
+		if (!(config->flags & LB_CONFIG_TC_ALONE))
+			fl_count_beside_xdp(skb, config, &v);
+	}
+	if (v.action == LB_DROP)
+		return TC_ACT_SHOT;
+	if (v.action == LB_SYN_ACK)
+		return fl_skb_cookie6(skb, config, &v, outer);
+	if (v.action == LB_ENCAP || v.action == LB_REENCAP) {
+		v.template = FL_LOOKUP(fl_backends, v.backend); /* a map keeps no pointer for the verifier */
+		if (!v.template)
+			return TC_ACT_SHOT;
+		lb_write_outer((uint8_t *)outer, &v, v.action == LB_REENCAP ? skb->len - LB_OUTER_LEN : skb->len);
+		return fl_skb_tunnel6(skb, config, outer, v.action == LB_REENCAP);
+	}
+	if (v.strip && !fl_skb_strip(skb))
+		return TC_ACT_SHOT;
+	switch (v.action) {
+	case LB_DELIVER:
+	case LB_DELIVER_TRANSLATED:
+		fl_skb_checksum6(skb, &v);
+		return fl_skb_deliver6(skb, v.action == LB_DELIVER ? v.task : v.task | LB_TASK_TRANSLATED);
+	case LB_RETURN:
+		return fl_skb_to_client6(skb);
+	case LB_ICMP:
+		/* A tunnelled packet's Ethernet source is another node, and a link without Ethernet has none. */
+		return fl_skb_icmp6(skb, lb_icmp6_kind(v.icmp_type, v.icmp_code), v.icmp_mtu, skb->cb[0] | tunnelled);
+	default:
+		return v.reason == LB_REASON_SEARCH_UNKNOWN ? fl_reset_unknown6(skb) : TC_ACT_UNSPEC;
+	}
+}
+
+/* These three write this CPU's verdict. The first two return whether it is LB_MISS. */
+static __always_inline int fl_uplink6_begin(struct __sk_buff *skb, bool tunnelled)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_frame frame = fl_skb_pulled(skb);
+
+	if (!config || !v)
+		return 0;
+	lb_uplink6_begin(&(struct lb_env){.segment = skb->gso_size}, config, &frame, tunnelled, v);
+	return v->action == LB_MISS;
+}
+
+__noinline int fl_uplink6_entry(struct __sk_buff *skb)
+{
+	return fl_uplink6_begin(skb, false);
+}
+
+__noinline int fl_uplink6_tunnel(struct __sk_buff *skb)
+{
+	return fl_uplink6_begin(skb, true);
+}
+
+__noinline int fl_uplink6_missed(struct __sk_buff *skb)
+{
+	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_frame frame = fl_skb_pulled(skb);
+
+	if (v)
+		lb_uplink_end(&(struct lb_env){.segment = skb->gso_size}, &frame, v);
+	return 0;
+}
+
+/* As fl_reorder, for the fragment that lb_parse6 has read. */
+__noinline int fl_reorder6(struct __sk_buff *skb, uint32_t side)
+{
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_fragment_key key;
+
+	if (!p6)
+		return FL_IN_ORDER;
+	key = (struct lb_fragment_key){(uint32_t)(p6->client_fold >> 32) ^ (uint32_t)p6->client_fold, p6->fragment_id_be,
+				       (uint16_t)lb_handle_id(p6->handle_be), p6->proto, (uint8_t)(side | LB_SIDE_IPV6)};
+	return fl_put_in_order(skb, &key, p6->fragment_be & LB_FRAGMENT6_OFFSET_BE, p6->total);
+}
+
+static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, bool tunnelled)
+{
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	struct lb_env env = {0};
+	int action;
+
+	lb_uplink6_parse(&env, skb, &frame, tunnelled);
+	if (fl_needs_order6(tunnelled) && (action = fl_reorder6(skb, tunnelled ? LB_SIDE_ORDER_TUNNEL : LB_SIDE_ORDER)) != FL_IN_ORDER)
+		return action;
+	if (tunnelled ? fl_uplink6_tunnel(skb) : fl_uplink6_entry(skb)) {
+		lb_arrive(&env, skb);
+		fl_uplink6_missed(skb);
+	}
+	return fl_skb_act6(skb, tunnelled);
+}
+
+/* The kernel takes the header off again from a packet that passes. */
+static __always_inline bool fl_skb_add_ethernet6(struct __sk_buff *skb)
+{
+	const uint8_t head[LB_ETH_LEN] = {[LB_ETH_TYPE] = 0x86, 0xdd};
+
+	skb->cb[0] = 1;
+	return !bpf_skb_change_head(skb, LB_ETH_LEN, 0) && !bpf_skb_store_bytes(skb, 0, head, sizeof(head), 0);
+}
+
+SEC("tc")
+int fl_uplink6_skb(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const bool tunnelled = skb->protocol != LB_ETHERTYPE_IPV6_BE;
+	struct lb_frame frame;
+	uint32_t task;
+
+	if (!config || (skb->cb[0] == FL_CB_BARE && !fl_skb_add_ethernet6(skb)))
+		return TC_ACT_UNSPEC;
+	skb->cb[FL_CB_HAIRPIN] = 0;
+	fl_skb_frame(skb, &frame);
+	task = tunnelled ? fl_mark_read(&frame, LB_OUTER_LEN, config) : fl_mark_read(&frame, 0, config);
+	if (task) {
+		fl_count_take_over(skb);
+		if ((skb->vlan_present && bpf_skb_vlan_pop(skb)) || (tunnelled && !fl_skb_strip(skb)))
+			return TC_ACT_SHOT;
+		return fl_skb_deliver6(skb, task);
+	}
+	if (skb->vlan_tci & FL_VLAN_ID) /* another network's, whose own interface has a program too */
+		return TC_ACT_UNSPEC;
+	return fl_uplink6_decide(skb, tunnelled);
+}
+#endif

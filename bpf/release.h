@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_RELEASE_H
+#define FL_BPF_RELEASE_H
+/* Holds a fragment of either family that is ahead of its first one, and releases it behind that. */
+#include "bpf/held.h"
+#include "lbtables/lb_reorder.h"
+
+enum { FL_IN_ORDER = -17 }; /* no action of tc */
+
+/* The first fragment arrives again, and the held ones after it. */
+static __always_inline int fl_reorder_release(struct __sk_buff *skb, const struct lb_fragment_key *key)
+{
+	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
+	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+	uint32_t ifindex = skb->ifindex;
+
+	if (cutter && ipsec && ifindex == ipsec->device) /* fl_unwrap must not see a frame twice */
+		ifindex = cutter->in;
+	if (skb->cb[FL_CB_HAIRPIN])
+		skb->mark = FL_CUT | FL_CUT_HAIRPIN;
+	fl_release(skb, key, ifindex, BPF_F_INGRESS, 0);
+	bpf_map_delete_elem(&fl_held, &(struct fl_held_key){*key, 0}); /* if that failed, it must not be tried for ever */
+	return TC_ACT_STOLEN;
+}
+
+/* total: the fragment's IP length. Returns FL_IN_ORDER or an action of tc. */
+static __always_inline int fl_put_in_order(struct __sk_buff *skb, const struct lb_fragment_key *key, bool later, uint32_t total)
+{
+	struct lb_env env = {0};
+
+	if (!later) {
+		if (fl_has_held(key))
+			return fl_reorder_release(skb, key);
+		lb_reorder_note(&env, key, 0);
+		return FL_IN_ORDER;
+	}
+	/* The kernel may still have a use for a fragment that cannot be held. */
+	if (!lb_reorder_is_early(&env, key, total) || skb->len - LB_ETH_LEN > FL_HELD_BYTES ||
+	    fl_held_find(&(struct fl_held_key){*key, FL_HELD_OF_DATAGRAM - 1}))
+		return FL_IN_ORDER;
+	fl_hold(skb, key);
+	lb_count(&env, LB_REASON_FRAGMENT_HELD);
+	return TC_ACT_STOLEN;
+}
+#endif

@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/ipv6.h"
+
+#include <bpf/bpf.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "bpf/ipv6/slots.h"
+#include "dataplane/machine/routes6.h"
+#include "dataplane/xdp/xdp.h"
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#include "bpf/tc6.skel.h"
+#include "bpf/xdp6.skel.h"
+#pragma GCC diagnostic pop
+
+/* Makes an object use the maps that a loaded one has under the same names. */
+static int share_maps(struct bpf_object *object, const struct bpf_object *loaded)
+{
+	struct bpf_map *map;
+	int err = 0;
+
+	bpf_object__for_each_map(map, object) {
+		const struct bpf_map *same = bpf_map__is_internal(map) ? NULL : bpf_object__find_map_by_name(loaded, bpf_map__name(map));
+
+		if (!err)
+			err = bpf_map__set_pin_path(map, NULL);
+		if (!err && same)
+			err = bpf_map__reuse_fd(map, bpf_map__fd(same));
+	}
+	return err;
+}
+
+/* The IPv6 flow and spill tables are as large as the IPv4 ones. */
+static int pin_own_maps(const struct dataplane *dp, struct fl_tc6 *tc)
+{
+	char path[PATH_MAX];
+	int err = bpf_map__set_max_entries(tc->maps.fl_flows6, dp->maps.tables.flow_buckets);
+
+	if (!err)
+		err = bpf_map__set_max_entries(tc->maps.fl_spill6, bpf_map__max_entries(dp->tc->maps.fl_spill));
+	for (int i = 0; i < IPV6_MAP_COUNT && !err; i++) {
+		snprintf(path, sizeof(path), "%s/maps/%s", dp->pin_dir, ipv6_map_names[i]);
+		err = bpf_map__set_pin_path(bpf_object__find_map_by_name(tc->obj, ipv6_map_names[i]), path);
+	}
+	return err;
+}
+
+/* The objects include headers that have programs for IPv4 too. */
+static void load_only(struct bpf_object *object, struct bpf_program *const *programs, size_t count)
+{
+	struct bpf_program *program;
+
+	bpf_object__for_each_program(program, object)
+		bpf_program__set_autoload(program, false);
+	for (size_t i = 0; i < count; i++)
+		bpf_program__set_autoload(programs[i], true);
+}
+
+static int fill_slot(const struct bpf_map *calls, uint32_t slot, const struct bpf_program *program)
+{
+	const int fd = bpf_program__fd(program);
+
+	return bpf_map_update_elem(bpf_map__fd(calls), &slot, &fd, BPF_ANY) ? -errno : 0;
+}
+
+static int load_tc(struct dataplane *dp, struct fl_tc6 *tc)
+{
+	struct bpf_program *const programs[] = {tc->progs.fl_uplink6_skb, tc->progs.fl_task6, tc->progs.fl_sweep};
+	int err = share_maps(tc->obj, dp->tc->obj);
+
+	tc->rodata->fl_icmp_per_s = dp->tc->rodata->fl_icmp_per_s;
+	tc->rodata->fl_reorders = dp->tc->rodata->fl_reorders;
+	load_only(tc->obj, programs, sizeof(programs) / sizeof(programs[0]));
+	if (!err)
+		err = pin_own_maps(dp, tc);
+	if (!err)
+		err = fl_tc6__load(tc);
+	if (!err)
+		err = xdp_maps_add_ipv6(&dp->maps, dp->pin_dir);
+	if (err)
+		return err;
+	flow_room_begin6(&dp->flow_room, &dp->maps);
+	err = fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_TASK, tc->progs.fl_task6);
+	return err ? err : fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_UPLINK, tc->progs.fl_uplink6_skb);
+}
+
+int ipv6_start(struct dataplane *dp, struct error *error)
+{
+	struct fl_tc6 *tc;
+	int err;
+
+	if (dp->ipv6.tc)
+		return 0;
+	tc = fl_tc6__open();
+	err = tc ? load_tc(dp, tc) : -errno;
+	if (err) {
+		fl_tc6__destroy(tc);
+		return error_set(error, err, "the kernel refuses the BPF programs for IPv6: %s", strerror(-err));
+	}
+	dp->ipv6.tc = tc;
+	return 0;
+}
+
+void ipv6_close(struct ipv6 *ipv6)
+{
+	fl_tc6__destroy(ipv6->tc);
+	ipv6->tc = NULL;
+}
+
+static const char *calls_path(char path[PATH_MAX], const struct dataplane *dp, bool dispatched)
+{
+	snprintf(path, PATH_MAX, "%s/maps/%s", dp->pin_dir, dispatched ? IPV6_CALLS_DISPATCHED : IPV6_CALLS_ALONE);
+	return path;
+}
+
+int ipv6_prepare_xdp(struct dataplane *dp)
+{
+	char path[PATH_MAX];
+
+	return bpf_map__set_pin_path(dp->xdp->maps.fl_ipv6_xdp, calls_path(path, dp, dp->mode == XDP_ATTACH_DISPATCHER));
+}
+
+/* A program in libxdp's dispatcher lacks the flag for multi-buffer frames, and its callee must too. */
+static int load_xdp(const struct dataplane *dp, struct fl_xdp6 *xdp)
+{
+	struct bpf_program *program = dp->mode == XDP_ATTACH_DISPATCHER ? xdp->progs.fl_uplink6_dispatched : xdp->progs.fl_uplink6;
+	int err = share_maps(xdp->obj, dp->ipv6.tc->obj);
+
+	xdp->rodata->fl_icmp_per_s = dp->xdp->rodata->fl_icmp_per_s;
+	xdp->rodata->fl_reorders = dp->xdp->rodata->fl_reorders;
+	xdp->rodata->fl_vlan_be = dp->xdp->rodata->fl_vlan_be;
+	load_only(xdp->obj, &program, 1);
+	if (!err)
+		err = fl_xdp6__load(xdp);
+	return err ? err : fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_UPLINK, program);
+}
+
+int ipv6_follow_xdp(struct dataplane *dp, struct error *error)
+{
+	char path[PATH_MAX];
+	struct fl_xdp6 *xdp;
+	int err;
+
+	unlink(calls_path(path, dp, dp->mode != XDP_ATTACH_DISPATCHER));
+	if (!dp->ipv6.tc || dp->mode == XDP_ATTACH_NONE)
+		return 0;
+	xdp = fl_xdp6__open();
+	err = xdp ? load_xdp(dp, xdp) : -errno;
+	fl_xdp6__destroy(xdp); /* the array holds the program */
+	return err ? error_set(error, err, "the kernel refuses the XDP program for IPv6: %s", strerror(-err)) : 0;
+}
+
+static bool has_frontend6(const struct dp_mesh *mesh)
+{
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		for (uint32_t i = 0; i < s->port_count; i++)
+			if (dp_port_families(mesh, s, &s->ports[i]) & BALANCING_IPV6)
+				return true;
+	return false;
+}
+
+struct address_list {
+	struct tables_address6 *at; /* NULL: they are only counted */
+	uint32_t count;
+};
+
+static void add_addresses(struct address_list *list, const struct in6_addr *addresses, uint32_t count, uint32_t flags)
+{
+	for (uint32_t i = 0; list->at && i < count; i++)
+		list->at[list->count + i] = (struct tables_address6){addresses[i], flags};
+	list->count += count;
+}
+
+static void list_addresses(const struct dp_mesh *mesh, struct address_list *list)
+{
+	list->count = 0;
+	for (const struct dp_via6 *via = mesh->vias6; via < mesh->vias6 + mesh->via6_count; via++)
+		add_addresses(list, &via->address, 1,
+			      via->vtep.s_addr == mesh->vtep.s_addr ? LB_ADDRESS6_OWN | LB_ADDRESS6_NODE : LB_ADDRESS6_NODE);
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		add_addresses(list, s->balancing.addresses6, s->balancing.address6_count, 0);
+		for (uint32_t i = 0; i < s->port_count; i++)
+			add_addresses(list, s->ports[i].at6, s->ports[i].at6_count, 0);
+	}
+}
+
+static int set_addresses(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	struct address_list list = {0};
+	int err;
+
+	list_addresses(mesh, &list);
+	list.at = calloc(list.count + 1, sizeof(*list.at));
+	if (!list.at)
+		return error_set(error, -ENOMEM, "out of memory");
+	list_addresses(mesh, &list);
+	err = tables_set_addresses6(dp->tables, list.at, list.count);
+	free(list.at);
+	if (err == -ENOSPC)
+		return error_set(error, err, "the nodes and services have more IPv6 addresses than the tables hold; name fewer");
+	return err ? error_set(error, err, "cannot write the IPv6 addresses into the tables: %s", strerror(-err)) : 0;
+}
+
+int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	const bool needed = has_frontend6(mesh);
+	int err = 0;
+
+	if (needed && !dp->ipv6.tc) {
+		err = ipv6_start(dp, error);
+		if (!err)
+			err = ipv6_follow_xdp(dp, error);
+		if (err)
+			ipv6_close(&dp->ipv6); /* the next apply tries both again */
+	}
+	if (err || !dp->maps.tables.ipv6.config)
+		return err;
+	if (needed)
+		routes6_allow_lookups();
+	return set_addresses(dp, mesh, error);
+}
+
+uint32_t ipv6_vias(const struct dataplane *dp, const struct dp_mesh *mesh, struct lb_via *vias)
+{
+	const uint32_t count = dp->maps.tables.ipv6.config ? mesh->via6_count : 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		vias[i] = (struct lb_via){tables_handle(dp->tables, &mesh->vias6[i].address), mesh->vias6[i].vtep.s_addr};
+	return count;
+}
+
+void ipv6_sweep(struct dataplane *dp, uint64_t now_ms)
+{
+	if (dp->ipv6.tc)
+		sweep_follow(&dp->ipv6.sweep, &dp->maps, LB_FAMILY_IPV6, bpf_program__fd(dp->ipv6.tc->progs.fl_sweep), now_ms);
+}

@@ -1,0 +1,165 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+IPv6 clients at published ports, in static mode.
+
+    client1 --- router ---+--- host1: no task
+                          +--- host2: both families (web6, echo6)
+                          `--- host3: tasks that listen on IPv4 alone (web4, echo4; bare has no IPv6 address)
+"""
+import contextlib
+import ipaddress
+import socket
+import unittest
+
+from support import (Http, ask_udp, checksum_errors, connect, file_digest, make_socket, reasons, send_until_answered,
+                     start_lab, wait_for)
+from lab.machine import endpoint, twin
+
+BOTH = ["ipv4", "ipv6"]
+NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY = range(8001, 8008)
+PSEUDO = ipaddress.ip_network("240.0.0.0/6")
+VIP = twin("192.0.2.10")
+MIB = 100
+
+
+def echo_of_long(asking, payload):
+    """Each sender loses a datagram to each narrower hop, before it knows the path's MTU."""
+    def answer():
+        with contextlib.suppress(OSError):
+            asking.send(payload.encode())
+            return asking.recv(65535).decode().split(" ")[2]
+    asking.settimeout(0.2)
+    return wait_for(answer, 20, "a long datagram's echo")
+
+
+class Ipv6Test(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.lab = lab = start_lab(cls, hosts=3, routed=True, ipv6=True)
+        cls.client, cls.entry = lab.client, lab.host(1)
+        cls.web6, cls.echo6 = lab.host(2).task("web6"), lab.host(2).task("echo6", "udpecho")
+        cls.web4 = lab.host(3).task("web4", ipv6="unused")
+        cls.echo4 = lab.host(3).task("echo4", "udpecho", ipv6="unused")
+        bare = lab.host(3).task("bare", ipv6="none")
+        cls.digest = lab.blob("large", MIB)
+        cls.mesh = lab.mesh([
+            lab.service("native", NATIVE, 80, [cls.web6], families=BOTH),
+            lab.service("native-udp", NATIVE, 80, [cls.echo6], "udp", families=BOTH),
+            lab.service("translated", TRANSLATED, 80, [cls.web4], families=BOTH),
+            lab.service("translated-udp", TRANSLATED, 80, [cls.echo4], "udp", families=BOTH),
+            lab.service("bare", BARE, 80, [bare], families=BOTH),
+            lab.service("direct", DIRECT, 80, [cls.web6, cls.web4], families=BOTH, **{"return": "dsr"}),
+            lab.service("unasked", UNASKED, 80, [cls.web6]),
+            lab.service("only6", ONLY6, 80, [cls.web6], families=["ipv6"]),
+            lab.service("empty", EMPTY, 80, [], families=BOTH)], vips=[VIP])
+        lab.start_daemons(cls.mesh)
+        lab.router.run(f"ip -6 route add {VIP} via {cls.entry.ip6}")
+
+    def seen_as(self, address, port):
+        """The client's address as nginx logs it."""
+        with Http(self.client, address, port) as http:
+            return http.whoami()[1].rsplit(":", 1)[0]
+
+    def narrow(self):
+        """The router's link to the client carries 1,280 bytes, which neither end knows."""
+        self.lab.router.run("ip link set clients mtu 1280")
+        self.addCleanup(self.lab.router.run, "ip link set clients mtu 1500")
+        for task in (self.web6, self.web4, self.echo6, self.echo4):
+            task.host.run("ip route flush cache; ip -6 route flush cache", net=task.netns)
+
+    def test_the_task_sees_the_client(self):
+        for address in [*(host.ip6 for host in self.lab.hosts), VIP]:
+            with self.subTest(address):
+                self.assertEqual(self.seen_as(address, NATIVE), self.client.ip6)
+                words, port = ask_udp(self.client, address, port=NATIVE)
+                self.assertEqual(words, ["echo6", f"{self.client.ip6}:{port}", "hello"])
+        self.assertEqual(self.seen_as(self.entry.ip, NATIVE), self.client.ip)
+
+    def test_an_ipv4_task_sees_one_pseudo_address(self):
+        seen = {self.seen_as(host.ip6, port) for host in self.lab.hosts for port in (TRANSLATED, BARE)}
+        seen |= {ask_udp(self.client, host.ip6, port=TRANSLATED)[0][1].split(":")[0] for host in self.lab.hosts}
+        self.assertEqual(len(seen), 1, seen)
+        self.assertIn(ipaddress.ip_address(seen.pop()), PSEUDO)
+
+    def test_nothing_opens_unasked(self):
+        for host in self.lab.hosts:
+            for address, port in ((host.ip6, UNASKED), (host.ip, ONLY6)):
+                with self.assertRaises(ConnectionRefusedError):
+                    connect(self.client, address, port)
+            self.assertEqual(self.seen_as(host.ip6, ONLY6), self.client.ip6)
+
+    def test_a_service_without_backends_refuses(self):
+        before = reasons(self.entry).get("icmp_unreachable", 0)
+        with self.assertRaises(ConnectionRefusedError):
+            connect(self.client, self.entry.ip6, EMPTY)
+        self.assertGreater(reasons(self.entry)["icmp_unreachable"], before)
+
+    def test_direct_return(self):
+        before = reasons(self.entry).get("tunnel_return", 0)
+        names = set()
+        while names != {"web4", "web6"}:
+            with Http(self.client, VIP, DIRECT) as http:
+                names.add(http.whoami()[0])
+        self.assertEqual(reasons(self.entry).get("tunnel_return", 0), before)
+
+    def test_100_mb_each_way_over_a_narrow_path(self):
+        self.narrow()
+        for task, port in ((self.web6, NATIVE), (self.web4, TRANSLATED)):
+            with self.subTest(task.name):
+                url, copy = f"http://{endpoint(self.entry.ip6, port)}", self.lab.dir / "copy"
+                self.client.curl(f"{url}/large", "-f", "-o", copy, timeout=200)
+                self.assertEqual(file_digest(copy), self.digest)
+                self.client.curl(f"{url}/upload/large", "-f", "-T", copy, timeout=200)
+                self.assertEqual(file_digest(task.uploads / "large"), self.digest)
+                (task.uploads / "large").unlink()
+                learnt = task.host.output("ip route show cache; ip -6 route show cache", net=task.netns)
+                self.assertIn("mtu 1280" if task is self.web6 else "mtu 1260", learnt)
+        self.assertEqual(checksum_errors(self.lab), {})
+
+    def test_fragments_both_ways(self):
+        self.narrow()
+        for host in self.lab.hosts:
+            for port in (NATIVE, TRANSLATED):
+                with self.subTest(host=host.name, port=port), make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
+                    asking.connect((host.ip6, port))
+                    payload = "".join(f"{i:05}" for i in range(1000))
+                    self.assertEqual(echo_of_long(asking, payload), payload)
+
+    def test_too_big_for_the_tunnel(self):
+        self.client.run("ip -6 route flush cache")
+        with make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
+            asking.connect((self.entry.ip6, NATIVE))
+            self.assertEqual(echo_of_long(asking, "x" * 1452), "x" * 1452)
+        self.assertIn("mtu 1450", self.client.output(f"ip -6 route get {self.entry.ip6}"))
+
+    def test_a_closed_udp_port_is_reported(self):
+        for task, port in ((self.echo6, NATIVE), (self.echo4, TRANSLATED)):
+            with self.subTest(task.name), make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
+                asking.connect((self.entry.ip6, port))
+                send_until_answered(asking, "hello")
+                task.stop()
+                self.addCleanup(task.start)
+                with self.assertRaises(ConnectionRefusedError):
+                    send_until_answered(asking, "hello")
+
+    def test_connections_outlive_restarts_and_a_new_entry_node(self):
+        with Http(self.client, VIP, NATIVE) as native, Http(self.client, VIP, TRANSLATED) as translated:
+            before = native.whoami(), translated.whoami()
+            self.addCleanup(self.lab.router.run, f"ip -6 route replace {VIP} via {self.entry.ip6}")
+            for host in reversed(self.lab.hosts):
+                host.kill_daemon()
+                self.assertEqual((native.whoami(), translated.whoami()), before)
+                host.start_daemon(self.mesh)
+                self.lab.router.run(f"ip -6 route replace {VIP} via {host.ip6}")
+                self.assertEqual((native.whoami(), translated.whoami()), before)
+
+    def test_the_nodes_are_no_routers(self):
+        for host in self.lab.hosts:
+            wait_for(lambda host=host: host.output("cat /proc/sys/net/ipv6/conf/lo/forwarding") == "1", 10, "route lookups")
+            self.assertEqual(host.output(f"cd /proc/sys/net/ipv6/conf; cat all/forwarding {host.uplink}/forwarding "
+                                         f"{host.uplink}/accept_ra").split(), ["0", "0", "1"])
+
+
+if __name__ == "__main__":
+    unittest.main()
