@@ -186,6 +186,8 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 	    .server_count = s->server_count,
 	    .sources_be = s->sources_be,
 	    .source_count = s->source_count,
+	    .sources6 = s->sources6,
+	    .source6_count = s->source6_count,
 	    .ring_size = s->ring_size,
 	    .balancing = s->balancing,
 	};
@@ -195,6 +197,8 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 	switch (pool) {
 	case -EOPNOTSUPP:
 		return error_set(error, pool, "service %s has servers, but the data plane was opened without them", s->name);
+	case -EAFNOSUPPORT:
+		return error_set(error, pool, "service %s has IPv6 servers, but the data plane has no tables for them", s->name);
 	case -E2BIG:
 		return error_set(error, pool, "service %s has more than %d servers or %d sources", s->name,
 				 LB_POOL_SERVERS_MAX, LB_POOL_SOURCES_MAX);

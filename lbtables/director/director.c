@@ -6,7 +6,9 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "lbtables/director/lb_conn6.h"
 #include "lbtables/extent.h"
+#include "lbtables/ipv6/address6.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/ring.h"
 
@@ -35,6 +37,18 @@ const char *director_forward_name(uint32_t forward)
 	    [LB_FORWARD_DR] = "dr",           [LB_FORWARD_IPIP] = "ipip", [LB_FORWARD_GUE] = "gue"};
 
 	return forward <= LB_FORWARD_GUE ? names[forward] : "unknown";
+}
+
+const char *director_refusal(const struct director_server *s, uint8_t families)
+{
+	const bool crosses = families & (s->addr_be ? BALANCING_IPV6 : BALANCING_IPV4);
+
+	if (crosses && s->forward == LB_FORWARD_LOCAL)
+		return "a program on the node takes only clients of its address's family; make a service for each family";
+	if (crosses && (s->forward == LB_FORWARD_NAT || s->forward == LB_FORWARD_DR))
+		return "nat and dr take only clients of the server's family; use fullnat, ipip or gue, or make a service for "
+		       "each family";
+	return NULL;
 }
 
 /* Rounded up, and one more, because a packet may come at the end of its tick. */
@@ -74,7 +88,7 @@ int director_set_config(struct lb_director_tables *t, const struct director_conf
 
 void director_set_route(struct lb_server *s, const struct director_route *route)
 {
-	const uint32_t headers = s->forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : s->forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
+	const uint32_t headers = lb_server_headers(s);
 	const uint32_t mtu = route->mtu > UINT16_MAX ? UINT16_MAX : route->mtu;
 	const uint16_t inner = (uint16_t)(mtu > LB_MTU_MIN + headers ? mtu - headers : LB_MTU_MIN);
 	const uint64_t hop = route->ifindex && route->mac ? lb_load_mac(route->mac) | LB_HOP_UPLINK : 0;
@@ -89,6 +103,18 @@ void director_set_route(struct lb_server *s, const struct director_route *route)
 		STORE(s->hop, hop);
 		STORE(s->ifindex, route->ifindex);
 	}
+}
+
+static void write_address6(struct lb_addr6 *to, const struct in6_addr *address)
+{
+	if (!lb_addr6_equal(*to, address6_pack(address)))
+		lb_addr6_write(to, address6_pack(address));
+}
+
+void director_set_route6(struct lb_server6 *s, const struct in6_addr *gateway, const struct in6_addr *source)
+{
+	write_address6(&s->gateway, gateway);
+	write_address6(&s->source, source);
 }
 
 uint32_t director_find(const struct lb_director_tables *t, uint64_t name)
@@ -112,8 +138,17 @@ struct plan {
 
 static bool is_same(const struct lb_server *entry, const struct director_server *s)
 {
-	return entry->addr_be == s->addr_be && entry->port_be == s->port_be && entry->forward == s->forward &&
-	       entry->tunnel_port_be == s->tunnel_port_be;
+	return (s->addr_be ? entry->addr_be == s->addr_be && !lb_server_is_ipv6(entry)
+			   : lb_addr6_equal(entry->addr6, address6_pack(&s->address6))) &&
+	       entry->port_be == s->port_be && entry->forward == s->forward && entry->tunnel_port_be == s->tunnel_port_be;
+}
+
+static bool has_ipv6_server(const struct director_service *service)
+{
+	for (uint32_t i = 0; i < service->server_count; i++)
+		if (!service->servers[i].addr_be)
+			return true;
+	return false;
 }
 
 static uint8_t state_of(const struct director_server *s)
@@ -130,12 +165,13 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 		has_primary |= !service->servers[i].backup && state_of(&service->servers[i]) == LB_SERVER_ACTIVE;
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct director_server *s = plan->server[i] = &service->servers[plan->count - 1 - i];
-		const uint64_t identity = (uint64_t)s->port_be << 32 | s->addr_be;
+		const struct lb_addr6 addr6 = address6_pack(&s->address6);
+		const uint64_t identity[] = {(uint64_t)s->port_be << 32 | s->addr_be, addr6.half[0], addr6.half[1]};
 
 		plan->state[i] = state_of(s);
 		if (s->backup && has_primary && plan->state[i] == LB_SERVER_ACTIVE)
 			plan->state[i] = LB_SERVER_STANDBY;
-		plan->shares[i].name = ring_name(&identity, sizeof(identity));
+		plan->shares[i].name = ring_name(identity, s->addr_be ? sizeof(*identity) : sizeof(identity));
 		plan->shares[i].weight = plan->state[i] == LB_SERVER_ACTIVE ? s->weight : 0;
 		for (uint32_t j = 0; j < i; j++)
 			if (plan->shares[j].name == plan->shares[i].name)
@@ -257,6 +293,10 @@ static void write_servers(struct lb_director_tables *t, const struct plan *plan,
 						    .tunnel_port_be = s->tunnel_port_be,
 						    .pool = (uint16_t)plan->pool,
 						    .forward = s->forward};
+			if (!s->addr_be) {
+				entry->addr6 = address6_pack(&s->address6);
+				entry->addr_be = lb_conn_name(t->director, entry->addr6);
+			}
 			t->director->next_server = plan->id[i];
 			added(context, plan->id[i]);
 		}
@@ -343,10 +383,19 @@ static void write_options(struct lb_pool *pool, const struct director_service *s
 	const struct balancing *b = &service->balancing;
 
 	STORE(pool->prefix, b->affinity_s ? b->affinity_prefix : b->scheduler == BALANCING_SH ? 32 : 0);
+	STORE(pool->prefix6, b->affinity_s && b->affinity_prefix6 ? b->affinity_prefix6 : (uint8_t)BALANCING_AFFINITY_PREFIX6);
+	STORE(pool->has_ipv6, has_ipv6_server(service));
 	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
 	for (uint32_t i = 0; i < service->source_count; i++)
 		STORE(pool->sources_be[i], service->sources_be[i]);
 	STORE(pool->source_count, (uint16_t)service->source_count);
+}
+
+static void write_sources6(struct lb_pool6 *pool, const struct director_service *service)
+{
+	for (uint32_t i = 0; i < service->source6_count; i++)
+		write_address6(&pool->sources[i], &service->sources6[i]);
+	STORE(pool->source_count, service->source6_count);
 }
 
 int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
@@ -357,8 +406,11 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 	bool changes = false;
 	int err;
 
-	if (service->server_count > LB_POOL_SERVERS_MAX || service->source_count > LB_POOL_SOURCES_MAX)
+	if (service->server_count > LB_POOL_SERVERS_MAX || service->source_count > LB_POOL_SOURCES_MAX ||
+	    service->source6_count > LB_POOL_SOURCES_MAX)
 		return -E2BIG;
+	if (!t->ipv6.pools && has_ipv6_server(service))
+		return -EAFNOSUPPORT;
 	plan = calloc(1, sizeof(*plan) + ring_size * sizeof(*plan->owners));
 	if (!plan)
 		return -ENOMEM;
@@ -379,6 +431,8 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 	if (!err) {
 		t->pools[plan->pool].name = service->name;
 		write_options(&t->pools[plan->pool], service);
+		if (t->ipv6.pools)
+			write_sources6(&t->ipv6.pools[plan->pool], service);
 		write_servers(t, plan, service, added, context);
 		if (changes)
 			write_cells(t, plan, service);

@@ -20,7 +20,8 @@ struct director_config {
 int director_set_config(struct lb_director_tables *t, const struct director_config *config);
 
 struct director_server {
-	uint32_t addr_be;
+	uint32_t addr_be; /* 0: it has address6 */
+	struct in6_addr address6;
 	uint16_t port_be;        /* 0: each published port's target */
 	uint16_t tunnel_port_be; /* LB_FORWARD_GUE */
 	uint32_t max_connections; /* 0: the service's */
@@ -30,12 +31,17 @@ struct director_server {
 	bool backup;              /* takes new flows only while no other server does */
 };
 
+/* Why the server cannot take clients of these families (BALANCING_IPV*), and the cure. NULL: it can. */
+const char *director_refusal(const struct director_server *server, uint8_t families);
+
 struct director_service {
 	uint64_t name; /* ring_name of it */
 	const struct director_server *servers;
 	uint32_t server_count;
 	const uint32_t *sources_be; /* for fullnat */
 	uint32_t source_count;      /* 0: each server's route decides */
+	const struct in6_addr *sources6; /* the same for IPv6 servers */
+	uint32_t source6_count;
 	uint32_t ring_size;         /* 0: by the number of servers */
 	struct balancing balancing; /* of which scheduler, affinity and max_connections count */
 };
@@ -46,7 +52,7 @@ typedef void director_added(void *context, uint32_t id);
 /*
  * Brings a service's pool to this state, and returns its id for tables_service.pool. -E2BIG: too many servers or
  * sources; -EINVAL: a server is listed twice; -EMFILE: no room for the pool or its servers; -ENOSPC: none for its
- * cells; -ENOMEM. A failed call changes nothing.
+ * cells; -EAFNOSUPPORT: IPv6 without its tables; -ENOMEM. A failed call changes nothing.
  */
 int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
 			 void *context);
@@ -62,6 +68,8 @@ struct director_route {
 	const uint8_t *mac; /* of the next hop if it is resolved and behind the uplink, else NULL */
 };
 void director_set_route(struct lb_server *server, const struct director_route *route);
+/* Before that, for an IPv6 server that has a route. */
+void director_set_route6(struct lb_server6 *server, const struct in6_addr *gateway, const struct in6_addr *source);
 
 /* Removes expired entries of these groups, and keeps the bindings of open flows alive. */
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);

@@ -21,8 +21,22 @@ int lb_director_tables_alloc(struct lb_director_tables *t)
 	return -ENOMEM;
 }
 
+int lb_director_tables_alloc6(struct lb_director_tables *t)
+{
+	t->ipv6.pools = calloc(LB_POOLS_MAX, sizeof(*t->ipv6.pools));
+	t->ipv6.servers = calloc(LB_SERVERS_MAX, sizeof(*t->ipv6.servers));
+	t->ipv6.conns = calloc(t->groups, LB_CONN_WAYS * sizeof(*t->ipv6.conns));
+	if (t->ipv6.pools && t->ipv6.servers && t->ipv6.conns)
+		return 0;
+	lb_director_tables_free(t);
+	return -ENOMEM;
+}
+
 void lb_director_tables_free(struct lb_director_tables *t)
 {
+	free(t->ipv6.pools);
+	free(t->ipv6.servers);
+	free(t->ipv6.conns);
 	free(t->director);
 	free(t->pools);
 	free(t->cells);

@@ -4,6 +4,13 @@
 /* Where the director's tables lie in this process: mmapped BPF maps or the heap. */
 #include "lbtables/director/lb_director_types.h"
 
+/* All NULL on a node that has had neither an IPv6 server nor an IPv6 frontend with servers. */
+struct lb_director_tables6 {
+	struct lb_pool6 *pools;
+	struct lb_server6 *servers;
+	struct lb_conn6 *conns;
+};
+
 struct lb_director_tables {
 	struct lb_director *director; /* NULL: there are none */
 	struct lb_pool *pools;        /* LB_POOLS_MAX */
@@ -13,9 +20,12 @@ struct lb_director_tables {
 	uint64_t *tags;            /* a word for each group */
 	struct lb_conn *conns;     /* LB_CONN_WAYS for each group */
 	uint32_t cell_count, groups;
+	struct lb_director_tables6 ipv6;
 };
 
 /* Zeroed tables on the heap. cell_count and groups (a power of two) are kept; 0 means the default. 0 or -ENOMEM. */
 int lb_director_tables_alloc(struct lb_director_tables *tables);
+/* Adds the IPv6 tables to those. After a failure all are freed. */
+int lb_director_tables_alloc6(struct lb_director_tables *tables);
 void lb_director_tables_free(struct lb_director_tables *tables);
 #endif

@@ -6,8 +6,10 @@
  *
  *   port word --> settings --> pools[] --> cells[] --> servers[], loads[]
  *   tags[group] --> conns[group * 8 + way] ------------^
+ *
+ * With IPv6, pools, servers and conns each have a second table with the same indexes.
  */
-#include "lbtables/lb_bytes.h"
+#include "lbtables/ipv6/lb_types6.h"
 
 enum {
 	LB_POOLS_MAX = 1 << 11,   /* services; id 0 means "none" */
@@ -22,7 +24,7 @@ enum {
 	LB_SOURCE_PORT_FIRST = 1024,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
-	LB_GUE_LEN = 20 + 8 + 4,
+	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */
 };
 
 /* Reads a field that the writer changes in place. */
@@ -83,10 +85,17 @@ struct lb_pool {
 	uint8_t scheduler;  /* enum lb_pool_scheduler */
 	uint8_t prefix;     /* of the client's address, for affinity and the ring; 0: the ring hashes the 5-tuple */
 	uint16_t source_count;
-	uint32_t reserved[3];
+	uint8_t prefix6; /* as prefix, for IPv6 clients */
+	bool has_ipv6;   /* a member has an IPv6 address */
+	uint16_t reserved[5];
 	uint32_t sources_be[LB_POOL_SOURCES_MAX];
 };
 _Static_assert(sizeof(struct lb_pool) == 320, "");
+
+struct lb_pool6 {
+	uint64_t source_count;
+	struct lb_addr6 sources[LB_POOL_SOURCES_MAX];
+};
 
 enum lb_forward {
 	LB_FORWARD_FULLNAT,
@@ -112,8 +121,8 @@ enum lb_server_state {
 
 struct lb_server {
 	uint64_t hop;
-	/* With forward, these four are the server's identity and never change. */
-	uint32_t addr_be;
+	/* With forward and addr6, these four are the server's identity and never change. */
+	uint32_t addr_be; /* of an IPv6 server: lb_conn_name of addr6 */
 	uint16_t port_be; /* 0: the published port's target */
 	uint16_t tunnel_port_be;
 	uint16_t pool;
@@ -126,9 +135,27 @@ struct lb_server {
 	uint32_t gateway_be;      /* the next hop, which may be the server */
 	uint32_t source_be;       /* the route's */
 	uint32_t path_mtu, path_mtu_at; /* written by the data plane: what a router told a tunnel, and when; 0: nothing */
-	uint32_t reserved[4];
+	struct lb_addr6 addr6;          /* zeros: an IPv4 server */
 };
 _Static_assert(sizeof(struct lb_server) == 64, "one cache line");
+
+lb_inline bool lb_server_is_ipv6(const struct lb_server *server)
+{
+	return server->addr6.half[0] != 0;
+}
+
+/* The length of the tunnel's headers; 0: there is no tunnel. */
+lb_inline uint32_t lb_server_headers(const struct lb_server *server)
+{
+	if (server->forward < LB_FORWARD_IPIP)
+		return 0;
+	return (server->forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : LB_GUE_LEN) + (lb_server_is_ipv6(server) ? LB_IP6_GROWTH : 0U);
+}
+
+/* The route to an IPv6 server, in place of gateway_be and source_be. */
+struct lb_server6 {
+	struct lb_addr6 gateway, source;
+};
 
 /* A server's flows, in one word of an array of its own: all others << 32 | TCP flows before their first FIN or RST. */
 #define LB_LOAD_ACTIVE 1ULL
@@ -141,6 +168,9 @@ _Static_assert(sizeof(struct lb_server) == 64, "one cache line");
  *         | tick    | server  | LB_CONN_* |     tick: of the last packet in either direction
  *
  * A binding's addrs is pool << 32 | the masked client, and its ports the prefix length.
+ *
+ * For an IPv6 address an entry holds a name: the frontend's handle, or else lb_conn_name. An IPv6 client's binding has a
+ * hash of its prefix in place of the masked client, and LB_BINDING_IPV6 and more of that hash in its ports.
  */
 struct lb_conn {
 	uint64_t addrs;
@@ -150,6 +180,13 @@ struct lb_conn {
 	uint64_t word; /* 0: the entry is free, or being written */
 };
 _Static_assert(sizeof(struct lb_conn) == 32, "two per cache line");
+
+/* The whole addresses of an entry with a bit of LB_CONN_IPV6. Both directions have the same. */
+struct lb_conn6 {
+	struct lb_addr6 client; /* zeros: an IPv4 one */
+	struct lb_addr6 source; /* as an IPv6 server sees it */
+};
+enum { LB_BINDING_IPV6 = 1 << 8 };
 
 enum {
 	LB_CONN_LIVE = 1 << 0, /* these four are part of the key */
@@ -168,6 +205,9 @@ enum {
 	LB_CONN_LOCAL = 1 << 10,  /* the reply's key has source address 0, because the kernel chooses that address */
 	LB_CONN_BOUND = 1 << 11,  /* the flow keeps its client's binding alive */
 	LB_CONN_ABORTED = 1 << 12, /* a state: the reset was the server's */
+	LB_CONN_CLIENT6 = 1 << 13,
+	LB_CONN_SERVER6 = 1 << 14,
+	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
 };
 
 lb_inline uint32_t lb_conn_server(uint64_t word)
@@ -227,6 +267,7 @@ struct lb_pick {
 	uint8_t scheduler;
 	bool full; /* a server was at its limit */
 	bool unlimited; /* limits do not apply */
+	bool ipv4_only;
 };
 
 enum lb_direct_action {
@@ -239,6 +280,7 @@ enum lb_direct_action {
 	LB_DIRECT_ICMP,      /* as LB_ICMP */
 	LB_DIRECT_RESET,
 	LB_DIRECT_CUT, /* to be fragmented to icmp_mtu first */
+	LB_DIRECT_IPV6, /* an IPv4 packet of a flow whose other side is IPv6: lb_direct6 goes on */
 };
 
 /* A packet in the director, and its verdict. It is this CPU's scratch space, which keeps it off BPF's stack. */
@@ -257,5 +299,20 @@ struct lb_directed {
 	/* For lb_direct_write_tunnel. */
 	uint16_t total, id_be, df_be;
 	uint8_t tos;
+};
+
+/* The same for the parts that only lb_direct6 needs. */
+struct lb_directed6 {
+	struct lb_conn6 flow;     /* a lookup of a client's entry compares the client, and fills in the source */
+	struct lb_conn6 found;    /* of the reply's entry that was last read */
+	struct lb_addr6 from, to; /* after the translation, if the packet leaves as IPv6 */
+	uint64_t hash;            /* of an IPv6 client's packet, the same on every node */
+	uint32_t longest;         /* the IP length; with GSO that of a segment */
+	uint16_t total;
+	int16_t growth; /* by the translation between the families */
+	bool ipv6;      /* the packet arrived as IPv6 */
+	bool may_cut;
+	bool plain; /* whole TCP or UDP */
+	uint8_t quote[LB_ICMP_LEN + LB_GUE_LEN + LB_IP6_GROWTH + LB_IP6_LEN + 4] __attribute__((aligned(8))); /* lb_tunnel6.h */
 };
 #endif
