@@ -95,41 +95,72 @@ static int parse_metric(const struct nlattr *attr, void *context)
 	return MNL_CB_OK;
 }
 
+/* An address of either family, as netlink takes it. */
+struct address {
+	uint8_t family, size;
+	const void *bytes;
+};
+
+/* Where the parts of the answer go. */
+struct route_answer {
+	void *gateway, *source;
+	uint32_t *ifindex, *mtu;
+	bool *local;
+	size_t size;
+};
+
 static int parse_route(const struct nlmsghdr *nlh, void *context)
 {
 	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
-	struct neighbours_route *route = context;
+	const struct route_answer *route = context;
 	struct nlattr *attr;
 
-	route->local = rtm->rtm_type == RTN_LOCAL;
+	*route->local = rtm->rtm_type == RTN_LOCAL;
 	mnl_attr_for_each(attr, nlh, sizeof(struct rtmsg))
 	{
-		if (mnl_attr_get_type(attr) == RTA_GATEWAY)
-			route->gateway.s_addr = mnl_attr_get_u32(attr);
-		else if (mnl_attr_get_type(attr) == RTA_PREFSRC)
-			route->source.s_addr = mnl_attr_get_u32(attr);
+		const bool is_address = mnl_attr_get_payload_len(attr) == route->size;
+
+		if (mnl_attr_get_type(attr) == RTA_GATEWAY && is_address)
+			memcpy(route->gateway, mnl_attr_get_payload(attr), route->size);
+		else if (mnl_attr_get_type(attr) == RTA_PREFSRC && is_address)
+			memcpy(route->source, mnl_attr_get_payload(attr), route->size);
 		else if (mnl_attr_get_type(attr) == RTA_OIF)
-			route->ifindex = mnl_attr_get_u32(attr);
+			*route->ifindex = mnl_attr_get_u32(attr);
 		else if (mnl_attr_get_type(attr) == RTA_METRICS)
-			mnl_attr_parse_nested(attr, parse_metric, &route->mtu);
+			mnl_attr_parse_nested(attr, parse_metric, route->mtu);
 	}
 	return MNL_CB_OK;
 }
 
-int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route)
+static int get_route(struct neighbours *n, struct address address, struct route_answer answer)
 {
 	char buffer[256] = {0};
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
 	struct rtmsg *rtm;
 
-	*route = (struct neighbours_route){0};
 	nlh->nlmsg_type = RTM_GETROUTE;
 	nlh->nlmsg_flags = NLM_F_REQUEST;
 	rtm = mnl_nlmsg_put_extra_header(nlh, sizeof(*rtm));
-	rtm->rtm_family = AF_INET;
-	rtm->rtm_dst_len = 32;
-	mnl_attr_put_u32(nlh, RTA_DST, address.s_addr);
-	return request(n, nlh, parse_route, route);
+	rtm->rtm_family = address.family;
+	rtm->rtm_dst_len = address.size * 8;
+	mnl_attr_put(nlh, RTA_DST, address.size, address.bytes);
+	return request(n, nlh, parse_route, &answer);
+}
+
+int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route)
+{
+	*route = (struct neighbours_route){0};
+	return get_route(n, (struct address){AF_INET, sizeof(address), &address},
+			 (struct route_answer){&route->gateway, &route->source, &route->ifindex, &route->mtu, &route->local,
+					       sizeof(address)});
+}
+
+int neighbours_route6(struct neighbours *n, const struct in6_addr *address, struct neighbours_route6 *route)
+{
+	*route = (struct neighbours_route6){0};
+	return get_route(n, (struct address){AF_INET6, sizeof(*address), address},
+			 (struct route_answer){&route->gateway, &route->source, &route->ifindex, &route->mtu, &route->local,
+					       sizeof(*address)});
 }
 
 struct neighbour {
@@ -159,7 +190,7 @@ static int parse_neighbour(const struct nlmsghdr *nlh, void *context)
 }
 
 static struct nlmsghdr *neighbour_message(char *buffer, uint16_t type, uint16_t flags,
-					  struct in_addr address, uint32_t ifindex)
+					  struct address address, uint32_t ifindex)
 {
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
 	struct ndmsg *ndm;
@@ -167,14 +198,14 @@ static struct nlmsghdr *neighbour_message(char *buffer, uint16_t type, uint16_t 
 	nlh->nlmsg_type = type;
 	nlh->nlmsg_flags = flags;
 	ndm = mnl_nlmsg_put_extra_header(nlh, sizeof(*ndm));
-	ndm->ndm_family = AF_INET;
+	ndm->ndm_family = address.family;
 	ndm->ndm_ifindex = (int)ifindex;
-	mnl_attr_put_u32(nlh, NDA_DST, address.s_addr);
+	mnl_attr_put(nlh, NDA_DST, address.size, address.bytes);
 	return nlh;
 }
 
 /* Asks the kernel to use the entry as if a packet went there: to find it, or to confirm it. */
-static void use(struct neighbours *n, struct in_addr address, uint32_t ifindex)
+static void use(struct neighbours *n, struct address address, uint32_t ifindex)
 {
 	char buffer[256] = {0};
 	struct nlmsghdr *nlh = neighbour_message(
@@ -186,7 +217,7 @@ static void use(struct neighbours *n, struct in_addr address, uint32_t ifindex)
 	request(n, nlh, NULL, NULL);
 }
 
-int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6])
+static int get_mac(struct neighbours *n, struct address hop, uint32_t ifindex, uint8_t mac[6])
 {
 	struct neighbour neighbour = {0};
 	char buffer[256] = {0};
@@ -201,6 +232,28 @@ int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, u
 		return -ENOENT;
 	memcpy(mac, neighbour.mac, sizeof(neighbour.mac));
 	return 0;
+}
+
+int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6])
+{
+	return get_mac(n, (struct address){AF_INET, sizeof(hop), &hop}, ifindex, mac);
+}
+
+int neighbours_mac6(struct neighbours *n, const struct in6_addr *hop, uint32_t ifindex, uint8_t mac[6])
+{
+	return get_mac(n, (struct address){AF_INET6, sizeof(*hop), hop}, ifindex, mac);
+}
+
+int neighbours_resolve6(struct neighbours *n, const struct in6_addr *address, uint32_t ifindex, uint8_t mac[6])
+{
+	struct neighbours_route6 route;
+	const int err = neighbours_route6(n, address, &route);
+
+	if (err)
+		return err;
+	if (route.ifindex != ifindex)
+		return -EHOSTUNREACH;
+	return neighbours_mac6(n, IN6_IS_ADDR_UNSPECIFIED(&route.gateway) ? address : &route.gateway, ifindex, mac);
 }
 
 int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t ifindex,

@@ -33,6 +33,16 @@ struct neighbours_route {
 int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route);
 int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6]);
 
+/* The same for IPv6. */
+struct neighbours_route6 {
+	struct in6_addr gateway, source;
+	uint32_t ifindex, mtu;
+	bool local;
+};
+int neighbours_route6(struct neighbours *n, const struct in6_addr *address, struct neighbours_route6 *route);
+int neighbours_mac6(struct neighbours *n, const struct in6_addr *hop, uint32_t ifindex, uint8_t mac[6]);
+int neighbours_resolve6(struct neighbours *n, const struct in6_addr *address, uint32_t ifindex, uint8_t mac[6]);
+
 /* What this machine sends out of the interface by itself comes from this address, and nothing else does. 0, also
  * if it has it; or a negative errno. */
 int neighbours_set_source(struct neighbours *n, struct in_addr address, uint32_t ifindex);
