@@ -6,8 +6,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "lbtables/lb_reason_text.h"
 #include "perf/packet_flood.h"
+#include "perf/packet_ipv6.h"
 #include "perf/packet_report.h"
 #include "perf/packet_servers.h"
 
@@ -22,6 +25,7 @@ enum {
 	CHAIN_STEPS = 200000,
 	BUSY_PERCENT = 15,
 	PATIENCE_MS = 2000,
+	COLLIDING_SHIFT = 15, /* one IPv6 packet in 2^15 may meet another client's pseudo address and port */
 };
 
 struct options {
@@ -34,7 +38,7 @@ struct options {
 
 /* One value per round. */
 struct samples {
-	double *gross, *floor, *net;
+	double *gross, *floor, *net, *ratio;
 	uint64_t evicted;
 };
 
@@ -46,7 +50,7 @@ struct bench {
 	double *values, *busy, *bare, *read; /* all samples lie in values */
 	uint32_t fresh;                      /* the next flow that no packet has belonged to */
 	uint32_t *chain;                     /* as large as the flow table */
-	struct lb_flow_bucket *established;  /* the flow table as host-side cases find it */
+	void *established;                   /* a flow table as host-side cases find it */
 };
 
 static int usage(void)
@@ -152,10 +156,10 @@ static int drive(struct bench *b, const struct packet_case *c, uint32_t mask, ui
 	uint8_t frame[PACKET_FRAME_MAX];
 	uint32_t length = packet_frame_make(c, frame);
 	const bool rewrites_outer = c->effect == PACKET_SENT_ON || c->effect == PACKET_ANSWERED;
+	const int driver = packet_is_ipv6(c) ? b->bed.driver6 : rewrites_outer ? b->bed.tunnel_driver : b->bed.driver;
 
 	packet_plan_set(b->bed.plan, c, mask, c->flows == PACKET_DRAWN, next);
-	return packet_bed_run(&b->bed, rewrites_outer ? b->bed.tunnel_driver : b->bed.driver, frame, length,
-			      repeat, run);
+	return packet_bed_run(&b->bed, driver, frame, length, repeat, run);
 }
 
 /* That all packets had the verdict: by counters, and the last one by its bytes. */
@@ -167,16 +171,20 @@ static int judge(const struct packet_case *c, uint32_t repeat, uint32_t flow,
 	/* A source over its rate gets a SYN through now and then. */
 	const uint64_t admitted =
 	    c->reason == LB_REASON_DROP_RATE ? after[LB_REASON_ENTRY_REMOTE] - before[LB_REASON_ENTRY_REMOTE] : 0;
+	const long long slack = packet_is_ipv6(c) ? repeat >> COLLIDING_SHIFT : 0;
 
 	if (admitted > repeat / 100)
 		wrong = "count of verdicts";
-	for (int r = 0; r < LB_REASONS_MAX && !wrong; r++) {
-		uint64_t counted = after[r] - before[r];
+	for (int r = 0; r < LB_REASONS_MAX; r++) {
+		const uint64_t counted = after[r] - before[r];
+		const uint64_t wanted = r == c->reason ? repeat - admitted : r == LB_REASON_ENTRY_REMOTE ? admitted : 0;
 
 		if (r == LB_REASON_FLOW_EVICTED)
 			*evicted += counted;
-		else if (counted != (r == c->reason ? repeat - admitted : r == LB_REASON_ENTRY_REMOTE ? admitted : 0))
+		else if (llabs((long long)(counted - wanted)) > slack) {
+			fprintf(stderr, "packet: %s: %" PRIu64 " packets, not %" PRIu64 "\n", lb_reason_name((uint32_t)r), counted, wanted);
 			wrong = "count of verdicts";
+		}
 	}
 	if (!wrong)
 		return 0;
@@ -257,7 +265,21 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 	s->floor[round] = (floor_before + floor_after) / 2;
 	s->gross[round] = ns;
 	s->net[round] = ns - s->floor[round];
+	if (packet_is_ipv6(c))
+		s->ratio[round] = s[-1].net[round] > 0 ? s->net[round] / s[-1].net[round] : 0;
 	return 0;
+}
+
+static int measure_listening(struct bench *b, uint32_t number, uint32_t round)
+{
+	const int listener = packet_ipv6_listen();
+	int err;
+
+	if (listener < 0)
+		return listener;
+	err = measure(b, number, round);
+	close(listener);
+	return err;
 }
 
 static int measure_flooded(struct bench *b, uint32_t number, uint32_t round)
@@ -275,6 +297,11 @@ static int measure_flooded(struct bench *b, uint32_t number, uint32_t round)
 static size_t flows_size(const struct bench *b)
 {
 	return b->bed.l.flow_buckets * sizeof(*b->bed.l.flows);
+}
+
+static size_t flows6_size(const struct bench *b)
+{
+	return b->bed.l.flow_buckets * sizeof(*b->bed.l.ipv6.flows);
 }
 
 /* As many established flows as "many" means. The first one also gets a redirect, at another port. */
@@ -318,26 +345,34 @@ static int measure_round(struct bench *b, uint32_t round)
 	if (b->o.servers)
 		return err ? err : measure_servers(b, round);
 	for (uint32_t i = 0; i < b->case_count && !err; i++) {
-		const bool opens = packet_opens_flow(&packet_cases[i]);
+		const struct packet_case *c = &packet_cases[i];
+		const bool opens = packet_opens_flow(c);
+		void *flows = packet_is_ipv6(c) ? (void *)b->bed.l.ipv6.flows : b->bed.l.flows;
+		const size_t size = packet_is_ipv6(c) ? flows6_size(b) : flows_size(b);
 
 		if (opens) /* anew each time: flows move between their buckets and the spill table */
-			memcpy(b->established, b->bed.l.flows, flows_size(b));
-		err = packet_cases[i].frame == PACKET_TUNNEL_FLOOD ? measure_flooded(b, i, round) : measure(b, i, round);
+			memcpy(b->established, flows, size);
+		if (c->frame == PACKET_TUNNEL_FLOOD)
+			err = measure_flooded(b, i, round);
+		else
+			err = c->listens ? measure_listening(b, i, round) : measure(b, i, round);
 		if (opens)
-			memcpy(b->bed.l.flows, b->established, flows_size(b));
+			memcpy(flows, b->established, size);
 	}
 	return err;
 }
 
 static int bench_open(struct bench *b)
 {
-	uint32_t columns = 3 * b->case_count + 3;
+	uint32_t columns = 4 * b->case_count + 3;
 	int err = packet_bed_open(&b->bed, b->o.buckets, b->o.servers, &b->o.peer);
 	double *next;
 
+	if (!err && !b->o.servers)
+		err = packet_ipv6_open(&b->bed);
 	if (err)
 		return err;
-	b->established = malloc(flows_size(b));
+	b->established = malloc(flows6_size(b));
 	b->chain = harness_chain_make(flows_size(b));
 	b->cases = calloc(b->case_count, sizeof(*b->cases));
 	b->values = calloc((size_t)columns * b->o.rounds, sizeof(*b->values));
@@ -351,6 +386,7 @@ static int bench_open(struct bench *b)
 		b->cases[i].gross = next += b->o.rounds;
 		b->cases[i].floor = next += b->o.rounds;
 		b->cases[i].net = next += b->o.rounds;
+		b->cases[i].ratio = next += b->o.rounds;
 	}
 	b->fresh = b->o.flows;
 	err = packet_world_fill(&b->bed);
@@ -380,6 +416,7 @@ static void summarize(struct bench *b, struct packet_report *r)
 		    .gross = harness_spread(b->cases[i].gross, b->o.rounds),
 		    .floor = harness_spread(b->cases[i].floor, b->o.rounds),
 		    .net = harness_spread(b->cases[i].net, b->o.rounds),
+		    .ratio = harness_spread(b->cases[i].ratio, b->o.rounds),
 		    .evicted = b->cases[i].evicted,
 		};
 }

@@ -31,7 +31,7 @@ lb_inline void floors_store64(uint8_t *p, uint64_t v)
 	((struct lb_u64 *)p)->v = v;
 }
 
-lb_inline int floors_next(struct xdp_md *ctx)
+lb_inline int floors_next(struct xdp_md *ctx, int ipv6)
 {
 	const uint8_t *block = floors_plan.block;
 	uint32_t length = (uint32_t)(ctx->data_end - ctx->data), mixed;
@@ -42,7 +42,7 @@ lb_inline int floors_next(struct xdp_md *ctx)
 	if (bpf_xdp_adjust_head(ctx, (int)(length - floors_plan.length)))
 		return XDP_ABORTED;
 	p = (uint8_t *)(long)ctx->data + (floors_plan.at & 63);
-	if (p + FLOORS_BLOCK > (uint8_t *)(long)ctx->data_end)
+	if (p + (ipv6 ? FLOORS_BLOCK6 : FLOORS_BLOCK) > (uint8_t *)(long)ctx->data_end)
 		return XDP_ABORTED;
 	mixed = floors_mix(
 	    floors_flow(floors_plan.next++, floors_plan.mask, floors_plan.draw));
@@ -50,12 +50,23 @@ lb_inline int floors_next(struct xdp_md *ctx)
 	floors_store64(p, floors_load64(block));
 	lb_store32(p + 8, lb_load32(block + 8));
 	lb_store16(p + 12, lb_load16(block + 12));
-	lb_store32(p + 14, lb_load32(block + 14));
-	floors_store64(p + 18, floors_load64(block + 18));
-	floors_store64(p + 26, (uint64_t)lb_load32(block + 30) << 32 | floors_client_be(mixed));
-	floors_store64(p + 34, (floors_load64(block + 34) & ~0xffffULL) | floors_port_be(mixed));
-	floors_store64(p + 42, floors_load64(block + 42));
-	lb_store32(p + 50, lb_load32(block + 50));
+	if (ipv6) {
+		floors_store64(p + 14, floors_load64(block + 14));
+		floors_store64(p + 22, FLOORS_NETWORK6);
+		floors_store64(p + 30, floors_host6(mixed));
+		floors_store64(p + 38, floors_load64(block + 38));
+		floors_store64(p + 46, floors_load64(block + 46));
+		floors_store64(p + 54, (floors_load64(block + 54) & ~0xffffULL) | floors_port6_be(mixed));
+		floors_store64(p + 62, floors_load64(block + 62));
+		lb_store32(p + 70, lb_load32(block + 70));
+	} else {
+		lb_store32(p + 14, lb_load32(block + 14));
+		floors_store64(p + 18, floors_load64(block + 18));
+		floors_store64(p + 26, (uint64_t)lb_load32(block + 30) << 32 | floors_client_be(mixed));
+		floors_store64(p + 34, (floors_load64(block + 34) & ~0xffffULL) | floors_port_be(mixed));
+		floors_store64(p + 42, floors_load64(block + 42));
+		lb_store32(p + 50, lb_load32(block + 50));
+	}
 	bpf_tail_call(ctx, &floors_target, 0);
 	return XDP_ABORTED;
 }
@@ -63,7 +74,13 @@ lb_inline int floors_next(struct xdp_md *ctx)
 SEC("xdp.frags")
 int floors_drive(struct xdp_md *ctx)
 {
-	return floors_next(ctx);
+	return floors_next(ctx, 0);
+}
+
+SEC("xdp.frags")
+int floors_drive6(struct xdp_md *ctx)
+{
+	return floors_next(ctx, 1);
 }
 
 /* For a program that sends a tunnelled frame on, and so overwrites its outer header. */
@@ -77,7 +94,7 @@ int floors_drive_tunnel(struct xdp_md *ctx)
 #pragma GCC unroll 8
 	for (int i = 0; i < FLOORS_OUTER / 8; i++)
 		floors_store64(p + 8 * i, floors_load64(floors_plan.tunnel + 8 * i));
-	return floors_next(ctx);
+	return floors_next(ctx, 0);
 }
 
 SEC("xdp.frags")

@@ -16,6 +16,7 @@
 
 enum {
 	FLOORS_BLOCK = 14 + 20 + 20,
+	FLOORS_BLOCK6 = 14 + 40 + 20,
 	FLOORS_OUTER =
 	    64, /* what the bare encapsulation puts in front: 50 bytes and an Ethernet header */
 	FLOORS_ROOM = 50,
@@ -27,7 +28,7 @@ struct floors_plan {
 	uint32_t mask;   /* packet i belongs to flow floors_flow(i, mask, draw) */
 	uint32_t draw;
 	uint32_t next;   /* number of the next packet */
-	uint8_t block[64];
+	uint8_t block[80];
 	uint8_t outer[FLOORS_OUTER];
 	uint8_t tunnel[FLOORS_OUTER]; /* floors_drive_tunnel: the frame's first bytes */
 };
@@ -56,5 +57,16 @@ static inline uint32_t floors_client_be(uint32_t mixed)
 static inline uint16_t floors_port_be(uint32_t mixed)
 {
 	return (uint16_t)((mixed & 0xff) << 8 | 0x80); /* 32768 and up */
+}
+/* 2001:db8:a::/64, as it lies in a packet, and a host in it. */
+#define FLOORS_NETWORK6 0x00000a00b80d0120ULL
+static inline uint64_t floors_host6(uint32_t mixed)
+{
+	return (uint64_t)floors_client_be(mixed) << 32;
+}
+/* 15 bits, so that hardly any two flows have the same pseudo address and port. */
+static inline uint16_t floors_port6_be(uint32_t mixed)
+{
+	return (uint16_t)(floors_port_be(mixed) | mixed >> 25);
 }
 #endif

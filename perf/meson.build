@@ -6,7 +6,7 @@ floors_skeleton = custom_target('floors.skel.h', input: floors_object, output: '
   capture: true, command: [bpftool, 'gen', 'skeleton', '@INPUT@', 'name', 'fl_floors'])
 fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_load.c', 'bench_packet.c', 'harness.c',
   'histogram.c', 'load_answer.c', 'load_run.c', 'packet_bed.c',
-  'packet_cases.c', 'packet_flood.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
+  'packet_cases.c', 'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
   'packet_options.c', 'packet_world.c', '../dataplane/machine/rtnl.c', '../dataplane/xdp/director_maps.c',
   floors_skeleton, bpf_skeletons,
     dependencies: [lbtables_dep, bpf_dep, netlink_client_dep, jansson_dep, m_dep], install: true)

@@ -20,6 +20,7 @@
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_hash.h"
 #include "perf/harness.h"
+#include "perf/packet_ipv6.h"
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
@@ -67,8 +68,7 @@ static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets, bool serve
 	return err || !servers ? err : director_maps_of_object(&bed->director, bed->xdp->obj);
 }
 
-static int map_array(struct packet_bed *bed, int number, struct bpf_map *map, void **out,
-		     uint32_t *count)
+static int map_array(struct packet_bed *bed, struct bpf_map *map, void **out, uint32_t *count)
 {
 	size_t page = (size_t)sysconf(_SC_PAGESIZE);
 	size_t size = (size_t)bpf_map__value_size(map) * bpf_map__max_entries(map);
@@ -78,12 +78,21 @@ static int map_array(struct packet_bed *bed, int number, struct bpf_map *map, vo
 	p = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, bpf_map__fd(map), 0);
 	if (p == MAP_FAILED)
 		return -errno;
-	bed->maps[number].at = p;
-	bed->maps[number].size = size;
+	bed->maps[bed->map_count].at = p;
+	bed->maps[bed->map_count++].size = size;
 	*out = p;
 	if (count)
 		*count = bpf_map__max_entries(map);
 	return 0;
+}
+
+int packet_bed_map(struct packet_bed *bed, const struct packet_array *arrays, uint32_t count)
+{
+	int err = 0;
+
+	for (uint32_t i = 0; i < count && !err; i++)
+		err = map_array(bed, arrays[i].map, arrays[i].at, arrays[i].count);
+	return err;
 }
 
 static int map_tables(struct packet_bed *bed)
@@ -91,11 +100,7 @@ static int map_tables(struct packet_bed *bed)
 	struct lb_tables *l = &bed->l;
 	struct fl_xdp *x = bed->xdp;
 	const uint32_t zero = 0, none = 1;
-	const struct {
-		struct bpf_map *map;
-		void **out;
-		uint32_t *count;
-	} arrays[PACKET_MAPS] = {
+	const struct packet_array arrays[PACKET_MAPS] = {
 	    {x->maps.fl_config, (void **)&l->config, NULL},
 	    {x->maps.fl_ports, (void **)&l->ports, NULL},
 	    {x->maps.fl_rings, (void **)&l->rings, &l->ring_count},
@@ -110,10 +115,8 @@ static int map_tables(struct packet_bed *bed)
 	    {x->maps.fl_bindings, (void **)&l->bindings, &l->binding_buckets},
 	    {x->maps.fl_flows, (void **)&l->flows, &l->flow_buckets},
 	};
-	int err = 0;
+	int err = packet_bed_map(bed, arrays, PACKET_MAPS);
 
-	for (int i = 0; i < PACKET_MAPS && !err; i++)
-		err = map_array(bed, i, arrays[i].map, arrays[i].out, arrays[i].count);
 	l->slot_count *= 4; /* four to an element */
 	if (!err && bpf_map_update_elem(bpf_map__fd(x->maps.fl_no_alias), &zero, &none, BPF_ANY))
 		err = -errno; /* as xdp_maps_note_aliases has it on a new node */
@@ -148,7 +151,9 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 	bed->programs[PACKET_ENCAPSULATE] = bpf_program__fd(bed->floors->progs.floors_encapsulate);
 	bed->programs[PACKET_UPLINK] = bpf_program__fd(bed->xdp->progs.fl_uplink);
 	bed->driver = bpf_program__fd(bed->floors->progs.floors_drive);
+	bed->driver6 = bpf_program__fd(bed->floors->progs.floors_drive6);
 	bed->tunnel_driver = bpf_program__fd(bed->floors->progs.floors_drive_tunnel);
+	bed->reasons = bpf_map__fd(bed->xdp->maps.fl_reasons);
 	bed->target = bpf_map__fd(bed->floors->maps.floors_target);
 	err = peer->file ? packet_peer_load(peer, &bed->peer, &bed->programs[PACKET_PEER]) : 0;
 	if (err)
@@ -160,11 +165,11 @@ void packet_bed_close(struct packet_bed *bed)
 {
 	tables_close(bed->tables);
 	director_maps_close(&bed->director);
-	for (int i = 0; i < PACKET_MAPS; i++)
-		if (bed->maps[i].at)
-			munmap(bed->maps[i].at, bed->maps[i].size);
+	for (uint32_t i = 0; i < bed->map_count; i++)
+		munmap(bed->maps[i].at, bed->maps[i].size);
 	bpf_object__close(bed->peer);
 	fl_floors__destroy(bed->floors);
+	packet_ipv6_close(bed);
 	fl_xdp__destroy(bed->xdp);
 	*bed = (struct packet_bed){0};
 }
@@ -175,7 +180,7 @@ int packet_bed_aim(struct packet_bed *bed, enum packet_program program)
 
 	if (bpf_map_update_elem(bed->target, &place, &bed->programs[program], BPF_ANY))
 		return -errno;
-	return 0;
+	return bed->xdp6 ? packet_ipv6_enable(bed, program == PACKET_UPLINK6) : 0;
 }
 
 int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, uint32_t length,
@@ -201,19 +206,25 @@ int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint
 	const struct lb_config *c = bed->l.config;
 	struct lb_flow *way = bed->l.flows[lb_table_hash(c->table_key, flow->key) & c->flow_mask].way;
 	const struct lb_spill_key key = {flow->key, target_port_be};
-	const struct lb_mark mark = lb_spill_mark(flow->key);
-	const int marks = bpf_map__fd(bed->xdp->maps.fl_marks);
-	uint64_t word = 0;
 
 	for (int i = 0; i < LB_WAYS; i++)
 		if (!way[i].key) {
 			way[i] = *flow;
 			return 0;
 		}
+	return packet_bed_spill(bed, bed->xdp->maps.fl_spill, &key, &flow->value);
+}
+
+int packet_bed_spill(struct packet_bed *bed, const struct bpf_map *spill, const struct lb_spill_key *key, const void *value)
+{
+	const struct lb_mark mark = lb_spill_mark(key->flow);
+	const int marks = bpf_map__fd(bed->xdp->maps.fl_marks);
+	uint64_t word = 0;
+
 	(void)bpf_map_lookup_elem(marks, &mark.index, &word); /* an array has every index */
 	word |= mark.bit;
 	if (bpf_map_update_elem(marks, &mark.index, &word, BPF_ANY) ||
-	    bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_spill), &key, &flow->value, BPF_ANY))
+	    bpf_map_update_elem(bpf_map__fd(spill), key, value, BPF_ANY))
 		return complain("so many flows need more --buckets", -errno);
 	return 0;
 }
@@ -256,7 +267,7 @@ int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX])
 	each = calloc((size_t)cpus, sizeof(*each));
 	if (!each)
 		return -ENOMEM;
-	if (bpf_map_lookup_elem(bpf_map__fd(bed->xdp->maps.fl_reasons), &key, each))
+	if (bpf_map_lookup_elem(bed->reasons, &key, each))
 		err = -errno;
 	for (int r = 0; r < LB_REASONS_MAX; r++) {
 		out[r] = 0;

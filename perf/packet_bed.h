@@ -15,8 +15,10 @@
 #include "perf/floors.h"
 #include "perf/packet_peer.h"
 
+struct bpf_map;
 struct bpf_object;
 struct fl_xdp;
+struct fl_xdp6;
 struct fl_floors;
 
 enum packet_program {
@@ -24,17 +26,20 @@ enum packet_program {
 	PACKET_SWAP,
 	PACKET_ENCAPSULATE,
 	PACKET_UPLINK,
+	PACKET_UPLINK6, /* the same, with fl_uplink6 behind its tail call */
 	PACKET_PEER, /* somebody else's, if there is one */
 	PACKET_PROGRAMS,
 };
 
 enum {
 	PACKET_MAPS = 13, /* the arrays of struct lb_tables */
+	PACKET_MAPS6 = 6, /* of struct lb_tables6 */
 	PACKET_FRAME_MAX = 256,
 };
 
 struct packet_bed {
 	struct fl_xdp *xdp;
+	struct fl_xdp6 *xdp6; /* NULL without packet_ipv6_open */
 	struct fl_floors *floors;
 	struct bpf_object *peer;
 	struct floors_plan *plan; /* the driver's, in its global data */
@@ -44,8 +49,10 @@ struct packet_bed {
 	struct {
 		void *at;
 		size_t size;
-	} maps[PACKET_MAPS];
-	int programs[PACKET_PROGRAMS], driver, tunnel_driver, target;
+	} maps[PACKET_MAPS + PACKET_MAPS6];
+	uint32_t map_count;
+	int reasons; /* the counters of the program that is aimed at */
+	int programs[PACKET_PROGRAMS], driver, driver6, tunnel_driver, target;
 };
 
 /* Loads everything; tables are new. flow_buckets: 0 is the default. servers: with the director, whose table has
@@ -53,6 +60,14 @@ struct packet_bed {
 int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 		    const struct packet_peer_options *peer);
 void packet_bed_close(struct packet_bed *bed);
+
+struct packet_array {
+	struct bpf_map *map;
+	void **at;
+	uint32_t *count; /* or NULL */
+};
+/* Maps them until the bed is closed. */
+int packet_bed_map(struct packet_bed *bed, const struct packet_array *arrays, uint32_t count);
 
 /* What the driver calls from now on. */
 int packet_bed_aim(struct packet_bed *bed, enum packet_program program);
@@ -70,6 +85,8 @@ int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, ui
 
 /* Puts a flow into its bucket, or into the spill table. 0 or a negative errno, said on stderr. */
 int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint16_t target_port_be);
+/* Into the spill table of either family. */
+int packet_bed_spill(struct packet_bed *bed, const struct bpf_map *spill, const struct lb_spill_key *key, const void *value);
 
 /* Gives every CPU its whole budget for walks again. */
 int packet_bed_refill(struct packet_bed *bed);
@@ -78,7 +95,7 @@ int packet_bed_refill(struct packet_bed *bed);
  * much as in a task's. 0 or a negative errno. */
 int packet_bed_isolate(void);
 
-/* fl_reasons, summed over CPUs. */
+/* bed->reasons, summed over CPUs. */
 int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX]);
 
 /* Bytes that the kernel accounts to the production program's maps. */

@@ -8,6 +8,7 @@
 #include "bpf/handover.h"
 #include "lbtables/lb_reason.h"
 #include "lbtables/lb_verdict.h"
+#include "perf/packet_ipv6.h"
 #include "perf/packet_options.h"
 #include "perf/packet_world.h"
 
@@ -28,6 +29,19 @@ enum {
 		.flows = flows_, .effect = PACKET_DELIVERED, .verdict = XDP_PASS,                  \
 		.reason = LB_REASON_TUNNEL_DELIVER, .goal_ns = goal, .goal_case = -1               \
 	}
+#define ENTRY6(name_, text_, frame_, flows_)                                                       \
+	{                                                                                          \
+		.name = name_, .text = text_, .program = PACKET_UPLINK6, .frame = frame_,          \
+		.flows = flows_, .effect = PACKET_ENTERED, .verdict = XDP_TX,                      \
+		.reason = LB_REASON_ENTRY_REMOTE, .goal_ratio = 1.3, .goal_case = -1               \
+	}
+#define LISTENER(name_, text_, program_, frame_, flows_, ratio)                                    \
+	{                                                                                          \
+		.name = name_, .text = text_, .program = program_, .frame = frame_,                \
+		.flows = flows_, .effect = PACKET_DELIVERED, .verdict = XDP_PASS, .listens = true, \
+		.reason = LB_REASON_TUNNEL_DELIVER, .goal_ratio = ratio, .goal_case = -1           \
+	}
+#define HOST6(name, text, frame, flows) LISTENER(name, text, PACKET_UPLINK6, frame, flows, 1.5)
 #define SEARCH(name_, text_, frame_, flows_, reason_)                                              \
 	{                                                                                          \
 		.name = name_, .text = text_, .program = PACKET_UPLINK, .frame = frame_,           \
@@ -53,16 +67,19 @@ enum {
 		.goal_case = -1, .beside = beside_                                                 \
 	}
 
-enum { CASE_ENTRY_HOT = 2, CASE_ENTRY_MANY, CASE_ENTRY_NEW };
+enum { CASE_ENTRY_HOT = 2, CASE_ENTRY_MANY = 4, CASE_ENTRY_NEW = 6 };
 
 const struct packet_case packet_cases[] = {
     FLOOR("floor_swap", "MAC swap, XDP_TX", PACKET_SWAP, PACKET_SWAPPED),
     FLOOR("floor_encap", "bare encapsulation", PACKET_ENCAPSULATE, PACKET_WRAPPED),
     [CASE_ENTRY_HOT] = ENTRY("entry_hot", "entry, 1 flow", PACKET_ENTRY_ACK, PACKET_HOT, 40, -1),
+    ENTRY6("entry_hot_ipv6", "entry, 1 flow, IPv6", PACKET_ENTRY_ACK, PACKET_HOT),
     [CASE_ENTRY_MANY] =
 	ENTRY("entry_many", "entry, many flows", PACKET_ENTRY_ACK, PACKET_MANY, 45, -1),
+    ENTRY6("entry_many_ipv6", "entry, many flows, IPv6", PACKET_ENTRY_ACK, PACKET_MANY),
     [CASE_ENTRY_NEW] = ENTRY("entry_new", "entry, new flows (SYN)", PACKET_ENTRY_SYN, PACKET_NEW, 0,
 			     CASE_ENTRY_MANY),
+    ENTRY6("entry_new_ipv6", "entry, new flows, IPv6", PACKET_ENTRY_SYN, PACKET_NEW),
     ENTRY("entry_rule", "entry, many, one prefix", PACKET_RULE_ACK, PACKET_MANY, 0, -1),
     ENTRY("entry_rules", "entry, many, 1000 prefixes", PACKET_RULES_ACK, PACKET_MANY, 0, -1),
     PACKET_ENTRY_OPTION_CASES,
@@ -76,9 +93,13 @@ const struct packet_case packet_cases[] = {
      .reason = LB_REASON_ENTRY_LOCAL,
      .goal_case = -1},
     HOST("host_hot", "host side, 1 flow", PACKET_TUNNEL_ACK, PACKET_HOT, 70),
+    HOST6("host_hot_ipv6", "host side, 1 flow, IPv6", PACKET_TUNNEL_ACK, PACKET_HOT),
     HOST("host_many", "host side, many flows", PACKET_TUNNEL_ACK, PACKET_MANY, 150),
+    HOST6("host_many_ipv6", "host side, many flows, IPv6", PACKET_TUNNEL_ACK, PACKET_MANY),
     HOST("host_drawn", "host side, many, by lot", PACKET_TUNNEL_ACK, PACKET_DRAWN, 0),
     HOST("host_new", "host side, new flows (SYN)", PACKET_TUNNEL_SYN, PACKET_NEW, 0),
+    LISTENER("host_new_listener", "host side, new, listener", PACKET_UPLINK, PACKET_TUNNEL_SYN, PACKET_NEW, 0),
+    HOST6("host_new_ipv6", "host side, new, IPv6", PACKET_TUNNEL_SYN, PACKET_NEW),
     PACKET_HOST_OPTION_CASES,
     {.name = "host_cookie",
      .text = "host side, SYN cookie",
@@ -151,27 +172,41 @@ static void make_segment(uint8_t *eth, uint32_t daddr, uint16_t port, uint8_t fl
 	lb_store16(tcp + 16, (uint16_t)~sum_tcp(ip));
 }
 
-static uint32_t make_tunnel(uint8_t *out, uint16_t port, uint8_t flags)
+/* Around the frame that is behind it already. */
+static uint32_t make_outer(uint8_t *out, uint16_t port, uint32_t length)
 {
 	uint8_t *udp = out + LB_ETH_LEN + LB_IP_MIN, *inner = out + LB_OUTER_LEN;
 
 	memcpy(out, own_mac, 6);
 	memcpy(out + 6, router_mac, 6);
 	lb_store16(out + 12, LB_ETHERTYPE_IPV4_BE);
-	make_ip(out + LB_ETH_LEN, LB_OUTER_LEN - LB_ETH_LEN + FRAME_LENGTH, LB_PROTO_UDP, NODES,
-		OWN);
+	make_ip(out + LB_ETH_LEN, LB_OUTER_LEN - LB_ETH_LEN + length, LB_PROTO_UDP, NODES, OWN);
 	lb_store16(udp, htons(50000));
 	lb_store16(udp + 2, htons(VXLAN_PORT));
-	lb_store16(udp + 4, htons(16 + FRAME_LENGTH));
+	lb_store16(udp + 4, htons((uint16_t)(16 + length)));
 	lb_store16(udp + 6, 0);
 	lb_store32(udp + 8, LB_VXLAN_FLAGS_BE);
 	lb_store32(udp + 12, htonl((uint32_t)VNI << 8));
-	make_segment(inner, NODES, port, flags);
 	memcpy(inner, task_mac, 6);
 	if (port == MOVED_PORT)
 		inner[5] = (uint8_t)(task_mac[5] + 2);
 	lb_write_mesh_mac(inner + 6, LB_MAC_ENTRY, htonl(NODES));
-	return LB_OUTER_LEN + FRAME_LENGTH;
+	return LB_OUTER_LEN + length;
+}
+
+static uint32_t make_tunnel(uint8_t *out, uint16_t port, uint8_t flags)
+{
+	make_segment(out + LB_OUTER_LEN, NODES, port, flags);
+	return make_outer(out, port, FRAME_LENGTH);
+}
+
+static uint32_t make_ipv6(enum packet_frame frame, uint8_t *out)
+{
+	const uint8_t flags = frame == PACKET_ENTRY_SYN || frame == PACKET_TUNNEL_SYN ? LB_TCP_SYN : LB_TCP_ACK;
+
+	if (frame == PACKET_ENTRY_ACK || frame == PACKET_ENTRY_SYN)
+		return packet_ipv6_segment(out, true, ENTRY_PORT, flags);
+	return make_outer(out, HOST_PORT, packet_ipv6_segment(out + LB_OUTER_LEN, false, HOST_PORT, flags));
 }
 
 /* The driver does not restore the options: the answer leaves the same kinds there. */
@@ -200,6 +235,8 @@ static uint32_t make_search(uint8_t *out, enum lb_step step, uint32_t origin)
 
 uint32_t packet_frame_make(const struct packet_case *c, uint8_t *out)
 {
+	if (packet_is_ipv6(c))
+		return make_ipv6(c->frame, out);
 	switch (c->frame) {
 	case PACKET_ENTRY_ACK:
 		make_segment(out, OWN, c->port ? c->port : ENTRY_PORT, LB_TCP_ACK);
@@ -259,7 +296,7 @@ void packet_plan_set(struct floors_plan *plan, const struct packet_case *c, uint
 	plan->mask = mask;
 	plan->draw = draw;
 	plan->next = next;
-	memcpy(plan->block, frame + plan->at, FLOORS_BLOCK);
+	memcpy(plan->block, frame + plan->at, packet_is_ipv6(c) ? FLOORS_BLOCK6 : FLOORS_BLOCK);
 	memcpy(plan->tunnel, frame, FLOORS_OUTER);
 }
 
@@ -302,7 +339,7 @@ static const char *check_entered(const uint8_t *p, const uint8_t *in, uint32_t l
 	    ntohl(lb_load32(p + LB_ETH_LEN + 16)) != NODES + number % NODE_COUNT)
 		return "backend";
 	if (!lb_is_mesh_mac(inner + 6, LB_MAC_ENTRY) || lb_load32(inner + 8) != htonl(OWN) ||
-	    lb_load16(inner + 12) != LB_ETHERTYPE_IPV4_BE)
+	    lb_load16(inner + 12) != lb_load16(in + 12))
 		return "inner Ethernet header";
 	if (ntohs(lb_load16(p + LB_ETH_LEN + LB_IP_MIN)) < LB_ENTROPY_FIRST)
 		return "entropy port";
@@ -368,8 +405,12 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 
 	length = packet_frame_make(c, in);
 	block = in + frame_block(c->frame);
-	lb_store32(block + LB_ETH_LEN + 12, floors_client_be(mixed));
-	lb_store16(block + LB_ETH_LEN + LB_IP_MIN, floors_port_be(mixed));
+	if (packet_is_ipv6(c)) {
+		packet_ipv6_set_flow(block, mixed);
+	} else {
+		lb_store32(block + LB_ETH_LEN + 12, floors_client_be(mixed));
+		lb_store16(block + LB_ETH_LEN + LB_IP_MIN, floors_port_be(mixed));
+	}
 	if (run->verdict != c->verdict)
 		return c->effect == PACKET_TAKEN ? "it does not take TCP for 192.0.2.1:8000"
 						 : "verdict";
@@ -388,7 +429,8 @@ const char *packet_check(const struct packet_case *c, uint32_t flow, const struc
 	case PACKET_ENTERED:
 		return check_entered(p, in, length);
 	case PACKET_DELIVERED:
-		return check_delivered(p + LB_OUTER_LEN, block, 0);
+		return packet_is_ipv6(c) ? packet_ipv6_check_delivered(p + LB_OUTER_LEN, block)
+					 : check_delivered(p + LB_OUTER_LEN, block, 0);
 	case PACKET_DELIVERED_HERE:
 		return check_delivered(p, in, 1);
 	case PACKET_SENT_ON:

@@ -62,6 +62,8 @@ struct packet_case {
 	double goal_ns;   /* net; 0: none */
 	int goal_case;    /* or: no dearer than that case; -1: none */
 	uint32_t beside;  /* a peer's: our case with the same packets */
+	double goal_ratio; /* of an IPv6 case: to its IPv4 twin, which is the case before it */
+	bool listens;      /* the task has a listener meanwhile */
 };
 extern const struct packet_case packet_cases[];
 extern const uint32_t packet_case_count; /* then come those of a peer */
@@ -72,6 +74,11 @@ int packet_world_fill(struct packet_bed *bed);
 
 /* So many established flows for HOST_PORT's task, and one for HERE_PORT's. 0 or a negative errno. */
 int packet_world_establish(struct packet_bed *bed, uint32_t flows);
+
+static inline bool packet_is_ipv6(const struct packet_case *c)
+{
+	return c->program == PACKET_UPLINK6;
+}
 
 /* Does each of its frames make a flow? */
 static inline bool packet_opens_flow(const struct packet_case *c)

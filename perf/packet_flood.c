@@ -39,10 +39,10 @@ static int store_floods(struct packet_bed *bed, uint32_t listener_id)
 }
 
 /* Of the bed's own network namespace. */
-static int want_cookies_always(void)
+static int want_cookies(bool always)
 {
 	const int fd = open("/proc/sys/net/ipv4/tcp_syncookies", O_WRONLY | O_CLOEXEC);
-	const int err = fd >= 0 && write(fd, "2", 1) == 1 ? 0 : -errno;
+	const int err = fd >= 0 && write(fd, always ? "2" : "1", 1) == 1 ? 0 : -errno;
 
 	if (fd >= 0)
 		close(fd);
@@ -59,7 +59,7 @@ int packet_flood_begin(struct packet_bed *bed, uint32_t task, uint16_t port)
 		return -errno;
 	err = bind(listener, (const struct sockaddr *)&at, sizeof(at)) || listen(listener, 1) ? -errno : 0;
 	if (!err)
-		err = want_cookies_always();
+		err = want_cookies(true);
 	if (!err)
 		err = store_floods(bed, lb_listener_id(task, at.sin_port));
 	if (err)
@@ -69,6 +69,8 @@ int packet_flood_begin(struct packet_bed *bed, uint32_t task, uint16_t port)
 
 int packet_flood_end(struct packet_bed *bed, int listener)
 {
+	const int err = want_cookies(false);
+
 	close(listener);
-	return store_floods(bed, 0);
+	return err ? err : store_floods(bed, 0);
 }

@@ -15,6 +15,8 @@ static enum goal goal_of(const struct packet_report *r, uint32_t i)
 {
 	double limit = goal_ns(r, &r->kinds[i]);
 
+	if (packet_is_ipv6(&r->kinds[i]))
+		return r->cases[i].ratio.median <= r->kinds[i].goal_ratio ? GOAL_MET : GOAL_MISSED;
 	if (limit <= 0)
 		return GOAL_NONE;
 	return r->cases[i].net.median <= limit ? GOAL_MET : GOAL_MISSED;
@@ -38,10 +40,12 @@ static void print_case(const struct packet_report *r, uint32_t i, FILE *out)
 	static const char *const verdicts[] = {"", "met", "MISSED"};
 	const struct packet_case *c = &r->kinds[i];
 	const struct packet_figures *f = &r->cases[i];
-	char goal[32] = "";
+	char goal[64] = "";
 
 	if (goal_ns(r, c) > 0)
 		snprintf(goal, sizeof(goal), "<= %.0f %s", goal_ns(r, c), verdicts[goal_of(r, i)]);
+	if (packet_is_ipv6(c))
+		snprintf(goal, sizeof(goal), "%.2f of IPv4, <= %.1f %s", f->ratio.median, c->goal_ratio, verdicts[goal_of(r, i)]);
 	if (c->program == PACKET_PEER)
 		snprintf(goal, sizeof(goal), "ours: %.2f of it",
 			 r->cases[c->beside].net.median / f->net.median);
@@ -95,6 +99,10 @@ static void json_case(const struct packet_report *r, uint32_t i, FILE *out)
 	json_spread("empty_ns", &f->floor, out);
 	fprintf(out, ", ");
 	json_spread("net_ns", &f->net, out);
+	if (packet_is_ipv6(c)) {
+		fprintf(out, ", \"goal_ratio\": %.2f, ", c->goal_ratio);
+		json_spread("ratio_to_ipv4", &f->ratio, out);
+	}
 	fprintf(out, ", \"evicted\": %" PRIu64 ", \"goal_ns\": %.2f, \"goal_met\": %s}%s\n",
 		f->evicted, goal_ns(r, c), goals[goal_of(r, i)], i + 1 < r->case_count ? "," : "");
 }

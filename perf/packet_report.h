@@ -11,6 +11,7 @@
 struct packet_figures {
 	struct harness_spread gross, floor,
 	    net;          /* ns; floor: the empty program on the same packets */
+	struct harness_spread ratio; /* of an IPv6 case's net time to its twin's, round by round */
 	uint64_t evicted; /* flows that gave way to others, all rounds */
 };
 

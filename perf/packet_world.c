@@ -8,9 +8,10 @@
 #include "lbtables/access.h"
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_verdict.h"
+#include "perf/packet_ipv6.h"
 #include "perf/packet_options.h"
 
-static int fill_node(struct tables *t)
+static int fill_node(struct tables *t, bool ipv6)
 {
 	struct lb_config config = {
 	    .addrs_be = {htonl(OWN)},
@@ -25,7 +26,7 @@ static int fill_node(struct tables *t)
 	    .ticks_udp = 180,
 	    .uplink_ifindex = 1,
 	};
-	struct lb_via vias[NODE_COUNT + 1] = {{htonl(OWN), htonl(OWN)}};
+	struct lb_via vias[NODE_COUNT + 3] = {{htonl(OWN), htonl(OWN)}};
 	struct tables_node nodes[NODE_COUNT] = {0};
 	int err = tables_set_config(t, &config);
 
@@ -35,8 +36,10 @@ static int fill_node(struct tables *t)
 		if (!err)
 			err = tables_set_next_hop(t, htonl(NODES + n), router_mac, own_mac);
 	}
+	if (!err && ipv6)
+		err = packet_ipv6_fill_vias(t, &vias[NODE_COUNT + 1]);
 	if (!err)
-		err = tables_set_vias(t, vias, NODE_COUNT + 1);
+		err = tables_set_vias(t, vias, NODE_COUNT + (ipv6 ? 3 : 1));
 	return err ? err : tables_set_nodes(t, nodes, NODE_COUNT);
 }
 
@@ -62,17 +65,18 @@ static int take_access(struct tables *t, uint32_t count, uint16_t *name)
 	return err;
 }
 
-static int fill_entry(struct tables *t)
+static int fill_entry(struct tables *t, bool ipv6)
 {
 	struct tables_backend backends[BACKEND_COUNT] = {0};
 	struct tables_port ports[] = {
 	    {.index = ENTRY_PORT, .target_port_be = htons(TARGET_PORT)},
 	    {.index = RULE_PORT, .target_port_be = htons(TARGET_PORT)},
 	    {.index = RULES_PORT, .target_port_be = htons(TARGET_PORT)},
+	    {.index = LB_PORTS_MAX + ENTRY_PORT, .target_port_be = htons(TARGET_PORT)},
 	};
 	struct tables_service service = {.name = 1,
 					 .ports = ports,
-					 .port_count = 3,
+					 .port_count = ipv6 ? 4 : 3,
 					 .backends = backends,
 					 .backend_count = BACKEND_COUNT};
 
@@ -90,7 +94,7 @@ static int fill_entry(struct tables *t)
 	return tables_set_service(t, &service, NULL);
 }
 
-static int fill_host(struct tables *t)
+static int fill_host(struct tables *t, bool ipv6)
 {
 	static const uint16_t ports[TASK_COUNT] = {HOST_PORT, HERE_PORT, MOVED_PORT};
 	struct lb_task tasks[TASK_COUNT];
@@ -105,12 +109,15 @@ static int fill_host(struct tables *t)
 		tasks[i].mac[5] = (uint8_t)(task_mac[5] + i);
 	}
 	err = tables_set_tasks(t, tasks, TASK_COUNT, numbers);
+	if (!err && ipv6)
+		err = packet_ipv6_fill_task(t, numbers[0]);
 	for (uint32_t i = 0; i < TASK_COUNT && !err; i++) {
 		struct tables_backend backend = {.weight = 100, .task = numbers[i]};
-		struct tables_port port = {.index = ports[i], .target_port_be = htons(TARGET_PORT)};
+		struct tables_port port[] = {{.index = ports[i], .target_port_be = htons(TARGET_PORT)},
+					     {.index = LB_PORTS_MAX + (uint32_t)ports[i], .target_port_be = htons(TARGET_PORT)}};
 		const struct tables_service service = {.name = 2 + i,
-						       .ports = &port,
-						       .port_count = 1,
+						       .ports = port,
+						       .port_count = ipv6 ? 2 : 1,
 						       .backends = &backend,
 						       .backend_count = 1};
 
@@ -123,12 +130,12 @@ static int fill_host(struct tables *t)
 int packet_world_fill(struct packet_bed *bed)
 {
 	union lb_backend outer;
-	int err = fill_node(bed->tables);
+	int err = fill_node(bed->tables, bed->xdp6);
 
 	if (!err)
-		err = fill_entry(bed->tables);
+		err = fill_entry(bed->tables, bed->xdp6);
 	if (!err)
-		err = fill_host(bed->tables);
+		err = fill_host(bed->tables, bed->xdp6);
 	if (err)
 		return err;
 	lb_make_outer(&outer, bed->l.config, htonl(NODES));
@@ -155,5 +162,5 @@ int packet_world_establish(struct packet_bed *bed, uint32_t flows)
 
 	for (uint32_t flow = 0; flow < flows && !err; flow++)
 		err = establish(bed, flow, 1, 2, HOST_PORT);
-	return err;
+	return err || !bed->xdp6 ? err : packet_ipv6_establish(bed, flows);
 }

@@ -34,6 +34,9 @@ class PeerTest(unittest.TestCase):
             self.assertRegex(done.stdout, r"peer, many flows .* ours: -?[\d.]+ of it")
             names = [case["name"] for case in json.loads((self.folder / "figures").read_text())["cases"]]
             self.assertEqual(names[-3:], ["peer_hot", "peer_many", "peer_new"])
+        for twin in ("entry, 1 flow", "entry, many flows", "entry, new flows", "host side, 1 flow", "host side, many flows",
+                     "host side, new"):
+            self.assertRegex(done.stdout, rf"{twin}, IPv6 .* -?[\d.]+ of IPv4")
 
     def test_servers(self):
         entries = [{"key": ["0x00"] * 4, "value": ["0x14", "0x00", "0x00", "0x00"]}]
