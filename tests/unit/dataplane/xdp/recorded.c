@@ -737,3 +737,37 @@ void director_maps_unpin(const char *pin_dir)
 {
 	(void)pin_dir;
 }
+
+/* These meshes have no IPv6 frontend. */
+int ipv6_start(struct dataplane *dp, struct error *error)
+{
+	(void)dp;
+	return error_set(error, -ENOSYS, "no IPv6 here");
+}
+
+int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	(void)dp, (void)mesh, (void)error;
+	return 0;
+}
+
+uint32_t ipv6_vias(const struct dataplane *dp, const struct dp_mesh *mesh, struct lb_via *vias)
+{
+	(void)dp, (void)mesh, (void)vias;
+	return 0;
+}
+
+void ipv6_sweep(struct dataplane *dp, uint64_t now_ms)
+{
+	(void)dp, (void)now_ms;
+}
+
+void ipv6_close(struct ipv6 *ipv6)
+{
+	(void)ipv6;
+}
+
+void ipv6_maps_unpin(const char *pin_dir)
+{
+	(void)pin_dir;
+}
