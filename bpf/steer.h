@@ -7,14 +7,7 @@
  * The program therefore stays attached whatever happens to the forwarder.
  */
 #include "bpf/steer_director.h"
-
-/* By RX queue. The forwarder fills it (dataplane/dpdk/xsk.c). */
-struct {
-	__uint(type, BPF_MAP_TYPE_XSKMAP);
-	__uint(max_entries, FL_STEER_QUEUES);
-	__type(key, uint32_t);
-	__type(value, uint32_t);
-} xsks_map SEC(".maps");
+#include "bpf/steer_sockets.h"
 
 static __always_inline bool fl_returns_to_node(const struct lb_config *config, const uint8_t *data, const uint8_t *end)
 {

@@ -108,7 +108,7 @@ def lab(word):
 # Where XDP does not run the tc programs do all of it: the main tests once more. tests/lab/lab.py has the names.
 # (uplink, file of e2e, its class or None for all)
 UPLINKS = (("tc", "swarm", "LoadTest"), ("tc", "access", "AccessTest"), ("bridge", "published_port", None),
-           ("bridge", "edge", None))
+           ("bridge", "edge", None), ("tc", "ipv6", None))
 
 # These groups share one queue, in this order: the many short files of e2e keep both jobs busy until the end.
 LABS = {

@@ -20,6 +20,7 @@
 #include "bpf/handover.h"
 #include "bpf/ipv6/calls.h"
 #include "bpf/ipv6/common.h"
+#include "bpf/ipv6/not_ours.h"
 #include "bpf/task_client.h"
 /* order matters */
 #include "bpf/skb.h"

@@ -175,8 +175,8 @@ __noinline int fl_decide6_end(struct xdp_md *ctx)
 	return fl_xdp_act6(ctx, config, &v, v.strip, frame.length);
 }
 
-/* The whole decision (lb_uplink6). */
-static __always_inline int fl_decide6(struct xdp_md *ctx)
+/* The whole decision (lb_uplink6). outgoing: LB_CONFIG_OUTGOING. */
+static __always_inline int fl_decide6(struct xdp_md *ctx, bool outgoing)
 {
 	const struct lb_frame frame = lb_env_frame((struct lb_env *)0, ctx);
 	const bool tunnelled = !lb_is_ipv6_frame(&frame);
@@ -184,7 +184,7 @@ static __always_inline int fl_decide6(struct xdp_md *ctx)
 	int action;
 
 	lb_uplink6_parse(&env, ctx, &frame, tunnelled);
-	if (fl_needs_order6(tunnelled))
+	if (fl_needs_order6(tunnelled) || (outgoing && !tunnelled && fl_answers_outgoing6(ctx)))
 		return XDP_PASS;
 	action = tunnelled ? fl_decide6_tunnel(ctx) : fl_decide6_entry(ctx);
 	if (action != FL_MISS)
@@ -251,9 +251,11 @@ static __always_inline int fl_uplink6_untagged(struct xdp_md *ctx)
 
 	if (!config || config->flags & LB_CONFIG_NEEDS_KERNEL)
 		return XDP_PASS;
-	if (!config->sample_mask)
+	if (fl_is_for_forwarder6(ctx))
+		return (int)bpf_redirect_map(&xsks_map, ctx->rx_queue_index, 0);
+	if (!config->sample_mask && !(config->flags & LB_CONFIG_OUTGOING))
 		action = fl_is_ipv6(ctx) ? fl_into_tunnel6(ctx, config) : fl_from_tunnel6(ctx, config);
-	return action == FL_RARE ? fl_decide6(ctx) : action;
+	return action == FL_RARE ? fl_decide6(ctx, config->flags & LB_CONFIG_OUTGOING) : action;
 }
 
 static __always_inline int fl_uplink6_tagged(struct xdp_md *ctx)

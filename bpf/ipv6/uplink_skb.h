@@ -33,22 +33,10 @@ static __always_inline int fl_skb_cookie6(struct __sk_buff *skb, const struct lb
  * unless the connection is the node's own. */
 __noinline int fl_reset_unknown6(struct __sk_buff *skb)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const int state = fl_node_socket6(skb);
 	struct lb_env env = {0};
-	struct bpf_sock *socket;
-	bool is_nodes = false;
 
-	if (!p6 || lb_env_read(&env, skb, LB_ETH_LEN + p6->header, (uint8_t *)&p6->tuple.client_port_be, 4))
-		return TC_ACT_SHOT;
-	p6->tuple.client = p6->client;
-	p6->tuple.task = p6->frontend;
-	socket = bpf_skc_lookup_tcp(skb, (struct bpf_sock_tuple *)&p6->tuple.client, sizeof(((struct bpf_sock_tuple *)0)->ipv6),
-				    (uint64_t)BPF_F_CURRENT_NETNS, 0);
-	if (socket) {
-		is_nodes = socket->state != BPF_TCP_LISTEN;
-		bpf_sk_release(socket);
-	}
-	if (is_nodes)
+	if (state != BPF_TCP_CLOSE && state != BPF_TCP_LISTEN)
 		return TC_ACT_UNSPEC;
 	return lb_make_reset6(&env, skb, LB_ETH_LEN) && fl_skb_put_front(skb) ? fl_skb_to_client6(skb) : TC_ACT_SHOT;
 }
@@ -95,7 +83,9 @@ __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 		/* A tunnelled packet's Ethernet source is another node, and a link without Ethernet has none. */
 		return fl_skb_icmp6(skb, lb_icmp6_kind(v.icmp_type, v.icmp_code), v.icmp_mtu, skb->cb[0] | tunnelled);
 	default:
-		return v.reason == LB_REASON_SEARCH_UNKNOWN ? fl_reset_unknown6(skb) : TC_ACT_UNSPEC;
+		if (v.reason == LB_REASON_SEARCH_UNKNOWN)
+			return fl_reset_unknown6(skb);
+		return v.reason == LB_REASON_IPV6 && fl_is_early6(skb) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	}
 }
 
@@ -145,7 +135,7 @@ __noinline int fl_reorder6(struct __sk_buff *skb, uint32_t side)
 	return fl_put_in_order(skb, &key, p6->fragment_be & LB_FRAGMENT6_OFFSET_BE, p6->total);
 }
 
-static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, bool tunnelled)
+static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, const struct lb_config *config, bool tunnelled)
 {
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {0};
@@ -154,6 +144,8 @@ static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, bool tunnell
 	lb_uplink6_parse(&env, skb, &frame, tunnelled);
 	if (fl_needs_order6(tunnelled) && (action = fl_reorder6(skb, tunnelled ? LB_SIDE_ORDER_TUNNEL : LB_SIDE_ORDER)) != FL_IN_ORDER)
 		return action;
+	if (config->flags & LB_CONFIG_OUTGOING && !tunnelled && fl_answers_outgoing6(skb))
+		return TC_ACT_UNSPEC;
 	if (tunnelled ? fl_uplink6_tunnel(skb) : fl_uplink6_entry(skb)) {
 		lb_arrive(&env, skb);
 		fl_uplink6_missed(skb);
@@ -191,6 +183,6 @@ int fl_uplink6_skb(struct __sk_buff *skb)
 	}
 	if (skb->vlan_tci & FL_VLAN_ID) /* another network's, whose own interface has a program too */
 		return TC_ACT_UNSPEC;
-	return fl_uplink6_decide(skb, tunnelled);
+	return fl_uplink6_decide(skb, config, tunnelled);
 }
 #endif

@@ -12,6 +12,8 @@
 
 #include "bpf/icmp.h"
 #include "bpf/ipv6/common.h"
+#include "bpf/ipv6/not_ours.h"
+#include "bpf/ipv6/steer.h"
 #include "bpf/vlan.h"
 #include "bpf/xdp_frame.h"
 /* after what it uses */

@@ -265,6 +265,18 @@ static void supervise(struct dpdk *d)
 	watch(d);
 }
 
+/* Only once a forwarder has the IPv6 tables, as all its successors will. The kernel forwards IPv6 until then. */
+static void steer_ipv6(struct dpdk *d)
+{
+	struct error error;
+
+	if (d->xdp->ipv6.steers || !d->state.shared->has_ipv6)
+		return;
+	d->xdp->ipv6.steers = true;
+	if (ipv6_follow_xdp(d->xdp, &error))
+		fprintf(stderr, "IPv6 stays with the kernel: %s\n", error.message);
+}
+
 /* It does not wait for a start, because the caller is the daemon's event loop. */
 static void keep_running(struct dpdk *d)
 {
@@ -276,7 +288,10 @@ static void keep_running(struct dpdk *d)
 		retire(d, "the uplink has lost its XDP program");
 	else if (d->lives && d->xdp->directs && !d->state.shared->directs)
 		retire(d, "the node has got its first servers");
+	else if (d->lives && d->xdp->ipv6.tc && !d->state.shared->has_ipv6)
+		retire(d, "the node has got its first IPv6 frontend");
 	if (d->lives) {
+		steer_ipv6(d);
 		supervise(d);
 		return;
 	}

@@ -243,6 +243,7 @@ static int start_lcore(struct program *p, uint16_t i)
 	worker_start(&l->worker, &p->tables, dpdk_state_counters(&p->state, i),
 		     p->next_hops, p->fragments);
 	l->worker.forwarder.env.floods = dp_view_floods(p->view);
+	l->worker.forwarder.env.reasons6 = dpdk_state_reasons6(&p->state, i);
 	l->worker.forwarder.env.director_counters = dpdk_state_director(&p->state, i);
 	return rte_eal_remote_launch(run_lcore, l, i + 1U)
 		   ? complain("lcore %u does not start", i + 1U)
@@ -380,6 +381,7 @@ static int run(struct program *p)
 	if (dpdk_state_create(path, p->lcore_count, p->tables.backend_count, p->tables.director.director != NULL,
 			      &p->state, &error))
 		return complain("%s", error.message);
+	p->state.shared->has_ipv6 = p->tables.ipv6.config != NULL;
 	return start_eal(p) || forward(p);
 }
 

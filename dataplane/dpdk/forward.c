@@ -4,6 +4,8 @@
 #include <rte_prefetch.h>
 
 #include "dataplane/dpdk/direct.h"
+#include "dataplane/dpdk/forward6.h"
+#include "lbtables/ipv6/lb_uplink6.h"
 #include "lbtables/lb_entry_fast.h"
 #include "lbtables/lb_reorder.h"
 
@@ -87,6 +89,10 @@ static __attribute__((noinline)) void decide(struct forwarder *f, struct rte_mbu
 	struct lb_frame frame = forward_frame_of(m);
 	struct lb_verdict v;
 
+	if (f->env.tables->ipv6.config && lb_is_for_uplink6(f->env.tables->config, &frame)) {
+		forward6(f, m, done);
+		return;
+	}
 	if (f->leaves_fragments && lb_is_fragment_at(&frame, 0))
 		lb_verdict_init(&v);
 	else

@@ -22,7 +22,8 @@ struct forwarder {
 	struct lb_env env;
 	struct next_hops *next_hops; /* towards clients */
 	/* Asks for the way to a client or node that next_hops does not have. The frame that waits for it is
-	 * ready but for its first twelve bytes, and the callee's from then on. An empty frame is only a question. */
+	 * ready but for its first twelve bytes, and the callee's from then on. An empty frame is only a question.
+	 * addr_be may be NEXT_HOP_IPV6. */
 	void (*ask)(void *context, uint32_t addr_be, struct rte_mbuf *frame);
 	void *ask_context;
 	bool has_kernel;               /* else frames that are left to the kernel are lost */

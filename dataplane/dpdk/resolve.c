@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "dataplane/machine/neighbours.h"
+#include "lbtables/ipv6/address6.h"
 
 enum {
 	RING = RESOLVE_WAITING_MAX * 2,
@@ -28,7 +29,7 @@ struct place {
 
 struct waiting {
 	struct rte_mbuf *frame;
-	uint32_t addr_be;
+	struct lb_addr6 addr; /* here an IPv4 address is the second half, and the first is 0 */
 	uint64_t since_ms, again_ms;
 };
 
@@ -42,7 +43,7 @@ struct resolver {
 	struct rte_ring *asked, **ready;
 	struct waiting waiting[RESOLVE_WAITING_MAX];
 	uint32_t waiting_count;
-	uint32_t *known; /* addresses in hops */
+	struct lb_addr6 *known; /* addresses in hops */
 	uint32_t known_count, refresh_next;
 	uint64_t tick_ms;
 	bool news;
@@ -145,28 +146,49 @@ unsigned int resolver_ready(struct resolver *r, unsigned int lcore, struct rte_m
 	return rte_ring_dequeue_burst(r->ready[lcore], (void **)frames, count, NULL);
 }
 
-/* What the kernel says now: 0 and the hop is written, or as neighbours_resolve. */
-static int ask_kernel(struct resolver *r, uint32_t addr_be, struct next_hop *hop)
+static const struct next_hop *find_hop(const struct resolver *r, struct lb_addr6 addr)
 {
+	return addr.half[0] ? next_hops_find6(r->hops, &addr) : next_hops_find(r->hops, (uint32_t)addr.half[1]);
+}
+
+static int set_hop(struct resolver *r, struct lb_addr6 addr, const struct next_hop *hop)
+{
+	return addr.half[0] ? next_hops_set6(r->hops, &addr, hop) : next_hops_set(r->hops, (uint32_t)addr.half[1], hop);
+}
+
+static struct lb_addr6 address_of(struct rte_mbuf *frame)
+{
+	if (place_of(frame)->addr_be != NEXT_HOP_IPV6 || frame->data_len < LB_ETH_LEN + LB_IP6_LEN)
+		return (struct lb_addr6){{0, place_of(frame)->addr_be}};
+	return lb_addr6_load(rte_pktmbuf_mtod_offset(frame, const uint8_t *, LB_AT_IP + LB_IP6_DADDR));
+}
+
+/* What the kernel says now: 0 and the hop is written, or as neighbours_resolve. */
+static int ask_kernel(struct resolver *r, struct lb_addr6 addr, struct next_hop *hop)
+{
+	const struct in6_addr address6 = address6_unpack(addr);
+
 	*hop = (struct next_hop){0};
 	memcpy(hop->src, r->mac, 6);
-	return neighbours_resolve(r->neighbours, (struct in_addr){addr_be}, r->ifindex, hop->dst,
+	if (addr.half[0])
+		return neighbours_resolve6(r->neighbours, &address6, r->ifindex, hop->dst);
+	return neighbours_resolve(r->neighbours, (struct in_addr){(uint32_t)addr.half[1]}, r->ifindex, hop->dst,
 				  &hop->mtu, NULL);
 }
 
-static void learn(struct resolver *r, uint32_t addr_be, const struct next_hop *hop)
+static void learn(struct resolver *r, struct lb_addr6 addr, const struct next_hop *hop)
 {
-	bool is_new = !next_hops_find(r->hops, addr_be);
+	bool is_new = !find_hop(r, addr);
 	uint32_t at = r->known_count;
 
 	/* Full: one that was asked about long ago gives way. */
 	if (is_new && at == RESOLVE_KNOWN_MAX) {
 		at = r->refresh_next++ % RESOLVE_KNOWN_MAX;
-		next_hops_set(r->hops, r->known[at], NULL);
+		set_hop(r, r->known[at], NULL);
 	}
-	if (next_hops_set(r->hops, addr_be, hop) || !is_new)
+	if (set_hop(r, addr, hop) || !is_new)
 		return;
-	r->known[at] = addr_be;
+	r->known[at] = addr;
 	if (at == r->known_count)
 		r->known_count++;
 }
@@ -181,17 +203,17 @@ static void let_go(struct resolver *r, struct rte_mbuf *frame, const struct next
 /* True: the frame is done with. */
 static bool try_frame(struct resolver *r, struct waiting *w, uint64_t now)
 {
-	uint32_t addr_be = w->addr_be;
-	const struct next_hop *known = next_hops_find(r->hops, addr_be);
+	const struct lb_addr6 addr = w->addr;
+	const struct next_hop *known = find_hop(r, addr);
 	struct next_hop hop;
 	int err = 0;
 
 	if (known) {
 		hop = *known;
 	} else {
-		err = ask_kernel(r, addr_be, &hop);
+		err = ask_kernel(r, addr, &hop);
 		if (!err)
-			learn(r, addr_be, &hop);
+			learn(r, addr, &hop);
 	}
 	if (!err) {
 		r->counters.resolved++;
@@ -217,7 +239,7 @@ static void take_asked(struct resolver *r, uint64_t now)
 	while (r->waiting_count < RESOLVE_WAITING_MAX && !rte_ring_dequeue(r->asked, &frame)) {
 		r->counters.asked++;
 		r->waiting[r->waiting_count++] = (struct waiting){
-		    .frame = frame, .addr_be = place_of(frame)->addr_be, .since_ms = now};
+		    .frame = frame, .addr = address_of(frame), .since_ms = now};
 	}
 }
 
@@ -227,7 +249,7 @@ static void line_up(const struct resolver *r, uint32_t earlier, struct waiting *
 	while (earlier--) {
 		const struct waiting *ahead = &r->waiting[earlier];
 
-		if (ahead->addr_be == w->addr_be) {
+		if (lb_addr6_equal(ahead->addr, w->addr)) {
 			w->again_ms = ahead->again_ms;
 			return;
 		}
@@ -259,10 +281,10 @@ static void refresh(struct resolver *r, uint32_t count)
 		struct next_hop hop;
 
 		if (!ask_kernel(r, r->known[at], &hop)) {
-			next_hops_set(r->hops, r->known[at], &hop);
+			set_hop(r, r->known[at], &hop);
 			continue;
 		}
-		next_hops_set(r->hops, r->known[at], NULL);
+		set_hop(r, r->known[at], NULL);
 		r->known[at] = r->known[--r->known_count];
 	}
 }

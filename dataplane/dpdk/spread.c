@@ -6,8 +6,7 @@
 #include <rte_random.h>
 #include <string.h>
 
-#include "lbtables/lb_hash.h"
-#include "lbtables/lb_packet.h"
+#include "lbtables/ipv6/lb_addr6.h"
 
 struct spread_plan spread_plan(uint32_t queues, uint32_t lcores)
 {
@@ -57,12 +56,24 @@ void spread_close(struct spread *s)
 	s->workers = 0;
 }
 
+static uint32_t hash_ipv6(const uint64_t key[2], const uint8_t *ip, bool has_ports)
+{
+	const bool whole = has_ports && (ip[LB_IP6_NEXT] == LB_PROTO_TCP || ip[LB_IP6_NEXT] == LB_PROTO_UDP);
+
+	return (uint32_t)(lb_flow_hash_words(key, lb_addr6_fold(key[0], lb_addr6_load(ip + LB_IP6_SADDR)),
+					     lb_addr6_fold(key[0], lb_addr6_load(ip + LB_IP6_DADDR)) +
+						 (whole ? lb_load32(ip + LB_IP6_LEN) : 0)) >>
+			  32);
+}
+
 uint32_t spread_hash(const uint64_t key[2], const uint8_t *frame, uint32_t length)
 {
 	const uint8_t *ip = frame + LB_ETH_LEN;
 	uint16_t sport = 0, dport = 0;
 	uint8_t proto = 0;
 
+	if (length >= LB_ETH_LEN + LB_IP6_LEN && lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE)
+		return hash_ipv6(key, ip, length >= LB_ETH_LEN + LB_IP6_LEN + 4);
 	if (length < LB_ETH_LEN + LB_IP_MIN || lb_load16(frame + 12) != LB_ETHERTYPE_IPV4_BE)
 		return 0;
 	if (length >= LB_ETH_LEN + LB_IP_MIN + 4 && ip[0] == 0x45 &&

@@ -43,7 +43,7 @@ int spread_open(struct spread *s, struct spread_plan plan, const int *nodes);
 void spread_close(struct spread *s);
 
 /*
- * 0 for what is not IPv4. Ports count in whole TCP and UDP packets without IP options; all else
+ * 0 for what is not IP. Ports count in whole TCP and UDP packets without options or extension headers; all else
  * goes by addresses alone, so that later fragments, which say no port, follow their first.
  */
 uint32_t spread_hash(const uint64_t key[2], const uint8_t *frame, uint32_t length);

@@ -52,6 +52,8 @@ static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 		return;
 	for (uint32_t i = 0; i < from->shared->lcores; i++) {
 		add_words(dpdk_state_counters(to, 0), dpdk_state_counters(from, i), counters_size(to->shared->backend_count));
+		if (dpdk_state_reasons6(from, i))
+			add_words(dpdk_state_reasons6(to, 0), dpdk_state_reasons6(from, i), sizeof(struct lb_reason_counters));
 		if (from->shared->directs && to->shared->directs)
 			add_words(dpdk_state_director(to, 0), dpdk_state_director(from, i), sizeof(struct dpdk_director_counters));
 	}
@@ -60,7 +62,7 @@ static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count, bool directs,
 		      struct dpdk_state *out, struct error *error)
 {
-	uint64_t bytes = file_size(lcores, backend_count, directs);
+	uint64_t bytes = file_size(lcores, backend_count, directs) + lcores * sizeof(struct lb_reason_counters);
 	struct dpdk_state s, old;
 	char new_path[PATH_MAX];
 	int err = dpdk_state_open(path, &old);
@@ -86,6 +88,7 @@ int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count,
 	s.shared->pid = getpid();
 	s.shared->ends_gently = 1;
 	s.shared->directs = directs;
+	s.shared->counts_ipv6 = 1;
 	s.shared->lcores = lcores;
 	s.shared->backend_count = backend_count;
 	s.shared->started_s = (uint64_t)time(NULL);
@@ -165,6 +168,16 @@ struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, u
 	if (!dpdk_state_directors(s))
 		return NULL;
 	return (struct dpdk_director_counters *)dpdk_state_counters(s, s->shared->lcores) + lcore;
+}
+
+struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore)
+{
+	const struct dpdk_shared *shared = s->shared;
+	const uint64_t at = file_size(shared->lcores, shared->backend_count, shared->directs) + lcore * sizeof(struct lb_reason_counters);
+
+	if (!shared->counts_ipv6 || at + sizeof(struct lb_reason_counters) > s->bytes)
+		return NULL;
+	return (struct lb_reason_counters *)((uint8_t *)s->shared + at);
 }
 
 void dpdk_state_clear_server(const struct dpdk_state *s, uint32_t id)

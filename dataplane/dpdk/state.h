@@ -7,8 +7,9 @@
  * the process.
  *
  *   | header: who, token | per lcore: the token it saw | counters of lcore 0 | of lcore 1 | ... | the director's, likewise
+ *   | the IPv6 clients' share of each lcore's reasons |
  *
- * The last part exists only with `directs`. Readers of earlier releases ignore it.
+ * The director's part exists only with `directs`. Readers of earlier releases ignore the last two parts.
  *
  * Grace periods. Tables are BPF maps that both map. Whoever changed them raises the token and waits
  * until each lcore has said between two bursts that it saw it: quiescent states, as in QSBR. liburcu's
@@ -55,6 +56,8 @@ struct dpdk_shared {
 	uint32_t ends_gently;    /* SIGTERM leaves the XDP program attached and the tap up */
 	uint32_t uplink_changed; /* since it started; it asks the daemon for a successor */
 	uint32_t directs;        /* it has the director's tables */
+	uint32_t counts_ipv6;    /* the file has that part */
+	uint32_t has_ipv6;       /* it has the IPv6 tables */
 	struct dpdk_quiet quiet[DPDK_LCORES_MAX];
 };
 _Static_assert(__builtin_offsetof(struct dpdk_shared, quiet) == 576, "shared between releases");
@@ -84,6 +87,9 @@ static inline uint32_t dpdk_state_directors(const struct dpdk_state *s)
 }
 /* NULL: the forwarder has no director. */
 struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, uint32_t lcore);
+
+/* NULL: the forwarder is of an earlier release. */
+struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore);
 
 /* An lcore, between two bursts. */
 static inline void dpdk_state_quiet(struct dpdk_shared *shared, uint32_t lcore)

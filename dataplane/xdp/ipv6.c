@@ -135,7 +135,10 @@ static int load_xdp(const struct dataplane *dp, struct fl_xdp6 *xdp)
 	xdp->rodata->fl_icmp_per_s = dp->xdp->rodata->fl_icmp_per_s;
 	xdp->rodata->fl_reorders = dp->xdp->rodata->fl_reorders;
 	xdp->rodata->fl_vlan_be = dp->xdp->rodata->fl_vlan_be;
+	xdp->rodata->fl_steers = dp->ipv6.steers;
 	load_only(xdp->obj, &program, 1);
+	if (!err)
+		err = bpf_map__reuse_fd(xdp->maps.xsks_map, bpf_map__fd(dp->xdp->maps.xsks_map));
 	if (!err)
 		err = fl_xdp6__load(xdp);
 	return err ? err : fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_UPLINK, program);

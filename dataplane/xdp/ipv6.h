@@ -12,6 +12,7 @@
 struct ipv6 {
 	struct fl_tc6 *tc; /* NULL: not started */
 	struct sweep sweep;
+	bool steers; /* fairlead-dpdk has the IPv6 tables. Call ipv6_follow_xdp after setting it */
 };
 
 /* Loads the programs for tc, and makes the tables unless they are pinned. Does nothing the second time. */

@@ -54,12 +54,26 @@ static bool is_own(const struct outgoing *outgoing, uint32_t addr_be)
 }
 
 /* A full map leaves the rest to the published port. */
-static void note(struct outgoing *outgoing, struct fl_outgoing_key key)
+static void store(struct outgoing *outgoing, struct fl_outgoing_key key)
 {
 	const bool fresh = has(outgoing->fresh, ntohs(key.port_be));
 
-	if ((fresh || outgoing->any) && is_own(outgoing, key.addr_be))
+	if (fresh || outgoing->any)
 		(void)bpf_map_update_elem(outgoing->map, &key, &outgoing->scan, fresh ? BPF_ANY : BPF_EXIST);
+}
+
+static void note(struct outgoing *outgoing, struct fl_outgoing_key key)
+{
+	if (is_own(outgoing, key.addr_be))
+		store(outgoing, key);
+}
+
+static void note_socket6(struct outgoing *outgoing, const struct inet_diag_sockid *id, uint8_t proto)
+{
+	const struct lb_addr6 peer = lb_addr6_load((const uint8_t *)id->idiag_dst);
+
+	if (lb_addr6_is_unicast(peer))
+		store(outgoing, fl_outgoing_key6(peer, lb_addr6_load((const uint8_t *)id->idiag_src), id->idiag_dport, id->idiag_sport, proto));
 }
 
 static void note_flow(void *outgoing, const struct conntrack_flow *flow)
@@ -79,7 +93,11 @@ static int note_socket(const struct nlmsghdr *message, void *context)
 
 	if (socket->idiag_state == TCP_LISTEN)
 		add(sockets->listening, ntohs(id->idiag_sport));
-	else if (!has(sockets->listening, ntohs(id->idiag_sport)) && (!word || id->idiag_dst[2] == htonl(0xffff)))
+	else if (has(sockets->listening, ntohs(id->idiag_sport)))
+		return MNL_CB_OK;
+	else if (word && (id->idiag_dst[0] || id->idiag_dst[2] != htonl(0xffff)))
+		note_socket6(sockets->outgoing, id, sockets->proto);
+	else
 		note(sockets->outgoing, (struct fl_outgoing_key){id->idiag_dst[word], id->idiag_src[word], id->idiag_dport,
 								 id->idiag_sport, sockets->proto});
 	return MNL_CB_OK;

@@ -128,7 +128,7 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 	    .balancing = s->balancing,
 	};
 	uint32_t moved = 0;
-	bool here = false;
+	bool here = false, takes = false;
 	int err = backends && ports && addresses ? 0 : -ENOMEM;
 
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {
@@ -139,11 +139,12 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 		backends[i].task = b->local ? tasks_find(l, b->address.s_addr) : 0;
 		backends[i].down = xdp_is_gone(b) || (b->local && !backends[i].task);
 		backends[i].weight = b->state == DP_ACTIVE ? b->weight : 0;
+		takes = takes || (backends[i].weight && !backends[i].down);
 		here = here || (b->local && !xdp_is_gone(b));
 	}
 	if (pool)
 		take_pool(&service, pool);
-	else if (dp->hooks.steer && !here)
+	else if (dp->hooks.steer && !here && takes) /* with an empty ring the kernel must search for open connections */
 		service.flags |= LB_PORT_STEER;
 	for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++) {
 		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count && !err; p++) {

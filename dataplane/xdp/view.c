@@ -174,7 +174,12 @@ int dp_view_server(const struct dp_view *view, uint32_t id, struct lb_task_count
 
 int dp_view_reasons6(const struct dp_view *view, struct lb_reason_counters *out)
 {
-	return ipv6_maps_reasons(&view->maps.ipv6, out);
+	const int err = ipv6_maps_reasons(&view->maps.ipv6, out);
+
+	for (uint32_t i = 0; !err && view->dpdk.shared && i < view->dpdk.shared->lcores; i++)
+		if (dpdk_state_reasons6(&view->dpdk, i))
+			add_words(out, dpdk_state_reasons6(&view->dpdk, i), sizeof(*out));
+	return err;
 }
 
 int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
@@ -182,7 +187,7 @@ int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
 	int err = xdp_maps_sum(&view->maps, XDP_MAP_REASONS, 0, out, sizeof(*out));
 	struct lb_reason_counters ipv6;
 
-	if (!err && !dp_view_reasons6(view, &ipv6))
+	if (!err && !ipv6_maps_reasons(&view->maps.ipv6, &ipv6))
 		add_words(out, &ipv6, sizeof(*out));
 	for (uint32_t i = 0; !err && view->dpdk.shared && i < view->dpdk.shared->lcores; i++)
 		add_words(out, &dpdk_state_counters(&view->dpdk, i)->reasons, sizeof(*out));

@@ -14,13 +14,14 @@ import unittest
 
 from support import (Http, ask_udp, checksum_errors, connect, file_digest, make_socket, reasons, send_until_answered,
                      start_lab, wait_for)
+from lab.lab import UPLINK
 from lab.machine import endpoint, twin
 
 BOTH = ["ipv4", "ipv6"]
 NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY = range(8001, 8008)
 PSEUDO = ipaddress.ip_network("240.0.0.0/6")
+TCP_REPAIR = 19
 VIP = twin("192.0.2.10")
-MIB = 100
 
 
 def echo_of_long(asking, payload):
@@ -34,6 +35,9 @@ def echo_of_long(asking, payload):
 
 
 class Ipv6Test(unittest.TestCase):
+    arguments = ()  # of the entry node's daemon
+    mib = 100 if UPLINK == "xdp" else 4
+
     @classmethod
     def setUpClass(cls):
         cls.lab = lab = start_lab(cls, hosts=3, routed=True, ipv6=True)
@@ -42,7 +46,7 @@ class Ipv6Test(unittest.TestCase):
         cls.web4 = lab.host(3).task("web4", ipv6="unused")
         cls.echo4 = lab.host(3).task("echo4", "udpecho", ipv6="unused")
         bare = lab.host(3).task("bare", ipv6="none")
-        cls.digest = lab.blob("large", MIB)
+        cls.digest = lab.blob("large", cls.mib)
         cls.mesh = lab.mesh([
             lab.service("native", NATIVE, 80, [cls.web6], families=BOTH),
             lab.service("native-udp", NATIVE, 80, [cls.echo6], "udp", families=BOTH),
@@ -53,8 +57,13 @@ class Ipv6Test(unittest.TestCase):
             lab.service("unasked", UNASKED, 80, [cls.web6]),
             lab.service("only6", ONLY6, 80, [cls.web6], families=["ipv6"]),
             lab.service("empty", EMPTY, 80, [], families=BOTH)], vips=[VIP])
-        lab.start_daemons(cls.mesh)
+        for host in lab.hosts:
+            cls.start(host)
         lab.router.run(f"ip -6 route add {VIP} via {cls.entry.ip6}")
+
+    @classmethod
+    def start(cls, host):
+        host.start_daemon(cls.mesh, cls.arguments if host is cls.entry else ())
 
     def seen_as(self, address, port):
         """The client's address as nginx logs it."""
@@ -103,7 +112,7 @@ class Ipv6Test(unittest.TestCase):
                 names.add(http.whoami()[0])
         self.assertEqual(reasons(self.entry).get("tunnel_return", 0), before)
 
-    def test_100_mb_each_way_over_a_narrow_path(self):
+    def test_bulk_each_way_over_a_narrow_path(self):
         self.narrow()
         for task, port in ((self.web6, NATIVE), (self.web4, TRANSLATED)):
             with self.subTest(task.name):
@@ -150,9 +159,39 @@ class Ipv6Test(unittest.TestCase):
             for host in reversed(self.lab.hosts):
                 host.kill_daemon()
                 self.assertEqual((native.whoami(), translated.whoami()), before)
-                host.start_daemon(self.mesh)
+                self.start(host)
                 self.lab.router.run(f"ip -6 route replace {VIP} via {host.ip6}")
                 self.assertEqual((native.whoami(), translated.whoami()), before)
+
+    def test_an_unknown_connection_is_reset(self):
+        with Http(self.client, VIP, NATIVE) as http:
+            http.whoami()
+            self.web6.host.run(["nft", "table ip6 mute { chain out { type filter hook output priority 0; drop; }; }"], net=self.web6.netns)
+            self.web6.host.run(f"ss -K dst [{self.client.ip6}]", net=self.web6.netns)
+            self.web6.host.run("nft delete table ip6 mute", net=self.web6.netns)
+            with self.assertRaises(ConnectionResetError):
+                http.whoami()
+
+    def test_without_backends_the_entry_node_resets(self):
+        """At a virtual IP, which its kernel does not have."""
+        with make_socket(self.client, address="::", options=[(socket.IPPROTO_TCP, TCP_REPAIR, 1)]) as forgotten:
+            forgotten.connect((VIP, EMPTY))
+            forgotten.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 0)
+            with self.assertRaises(ConnectionResetError):
+                forgotten.sendall(b"hello")
+                forgotten.recv(1)
+
+    def test_the_nodes_own_connection_outlives_publishing_its_port(self):
+        port, node = 8100, self.lab.host(2)
+        with make_socket(self.client, address="::") as listener:
+            listener.listen()
+            with connect(node, self.client.ip6, listener.getsockname()[1], source_port=port) as own, listener.accept()[0] as peer:
+                more = self.lab.service("later", port, 80, [self.web6], families=BOTH)
+                self.addCleanup(node.reload, self.mesh)
+                node.reload(self.mesh | {"services": [*self.mesh["services"], more]})
+                peer.sendall(b"still there")
+                self.assertEqual(own.recv(100), b"still there")
+                self.assertEqual(self.seen_as(node.ip6, port), self.client.ip6)
 
     def test_the_nodes_are_no_routers(self):
         for host in self.lab.hosts:
