@@ -89,7 +89,7 @@ static void test_it_grows_and_shrinks(void **state)
 	for (uint32_t i = 2; i < FLOWS; i++)
 		if (find(i, key_of(i)))
 			find(i, key_of(i))->key = 0;
-	room.calm = 0;
+	room.calm[LB_FAMILY_IPV4] = 0;
 	for (int i = 1; i < LOOKS; i++)
 		assert_int_equal(look(&room), 1 << 15);
 	assert_int_equal(look(&room), FLOWS_BUCKETS_LEAST);
