@@ -5,6 +5,9 @@
 enum { FL_AF_INET6 = 10 };
 
 FL_PER_CPU(fl_fib6, struct bpf_fib_lookup);
+/* The decision and its carrying out are functions side by side. Together they need too much stack, and more steps than
+ * the verifier of Linux 6.1 takes. */
+FL_PER_CPU(fl_verdict6, struct lb_verdict);
 
 /* The route from the current packet's frontend to its client, into fl_fib6. dataplane/machine/routes6.h says why the
  * loopback interface asks. */

@@ -3,9 +3,6 @@
 #define FL_BPF_IPV6_SKB_H
 /* As bpf/skb.h, for IPv6 clients. */
 
-/* The decision and its carrying out are functions side by side, because together they need too much stack. */
-FL_PER_CPU(fl_verdict6, struct lb_verdict);
-
 /* After the decision has rewritten a packet in place. IPv6 has no header checksum that would keep the sum of an skb with
  * CHECKSUM_COMPLETE right. */
 static __always_inline void fl_skb_checksum6(struct __sk_buff *skb, const struct lb_verdict *v)

@@ -7,17 +7,27 @@ static __always_inline struct lb_frame fl_frame_now(struct xdp_md *ctx)
 	return fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 }
 
-static __always_inline int fl_xdp_outer6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v,
+/* A map keeps no pointer for the verifier, so the stored verdict's template is looked up again. */
+static __always_inline struct lb_verdict fl_verdict6_with_template(const struct lb_verdict *stored)
+{
+	struct lb_verdict v = *stored;
+
+	v.template = FL_LOOKUP(fl_backends, v.backend);
+	return v;
+}
+
+static __always_inline int fl_xdp_outer6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *stored,
 					 uint32_t inner_length)
 {
+	const struct lb_verdict v = fl_verdict6_with_template(stored);
 	uint8_t *data;
 
-	if (v->action == LB_ENCAP && bpf_xdp_adjust_head(ctx, -LB_OUTER_LEN))
+	if (v.action == LB_ENCAP && bpf_xdp_adjust_head(ctx, -LB_OUTER_LEN))
 		return XDP_DROP;
 	data = (uint8_t *)(long)ctx->data;
-	if (!v->template || data + sizeof(*v->template) > (uint8_t *)(long)ctx->data_end)
+	if (!v.template || data + sizeof(*v.template) > (uint8_t *)(long)ctx->data_end)
 		return XDP_DROP;
-	lb_write_outer(data, v, inner_length);
+	lb_write_outer(data, &v, inner_length);
 	lb_write_inner_ipv6(data);
 	return fl_xmit(config, ctx->ingress_ifindex);
 }
@@ -96,7 +106,9 @@ static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_c
 	if (!scratch || !p6 || !a)
 		return XDP_DROP;
 	if (v->vtep_be) {
-		lb_cookie_outer(scratch, config, v, LB_ETH_LEN + (uint32_t)p6->front.length);
+		const struct lb_verdict whole = fl_verdict6_with_template(v);
+
+		lb_cookie_outer(scratch, config, &whole, LB_ETH_LEN + (uint32_t)p6->front.length);
 		lb_write_inner_ipv6((uint8_t *)scratch);
 	} else if (!fl_xdp_route6(ctx)) {
 		lb_rate_refund(&(struct lb_env){0}, a);
@@ -108,10 +120,17 @@ static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_c
 	return fl_xdp_replace6(ctx, v->vtep_be != 0) ? fl_xmit(config, ctx->ingress_ifindex) : XDP_DROP;
 }
 
-/* As fl_xdp_act. */
-static __always_inline int fl_xdp_act6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v,
-				       bool tunnelled, uint32_t length)
+/* Carries out this CPU's verdict, as fl_xdp_act. */
+__noinline int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
 {
+	const struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const uint32_t length = fl_frame_now(ctx).length;
+
+	if (!v || !config)
+		return XDP_PASS;
+	if (v->action == LB_SYN_ACK)
+		return fl_xdp_syn_ack6(ctx, config, v, length);
 	if (v->reason == LB_REASON_NOT_OURS || (v->action == LB_ICMP && (v->strip || !fl_xdp_may_turn(config))) ||
 	    (v->action == LB_RETURN && !fl_xdp_route6(ctx)))
 		return XDP_PASS;
@@ -137,17 +156,17 @@ static __always_inline int fl_xdp_act6(struct xdp_md *ctx, const struct lb_confi
 	}
 }
 
+/* These three write this CPU's verdict. The first two return whether it is LB_MISS. */
 static __always_inline int fl_decide6_begin(struct xdp_md *ctx, bool tunnelled)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
 	const struct lb_frame frame = fl_frame_now(ctx);
-	struct lb_env env = {0};
-	struct lb_verdict v;
 
-	if (!config)
-		return XDP_PASS;
-	lb_uplink6_begin(&env, config, &frame, tunnelled, &v);
-	return v.action == LB_MISS ? FL_MISS : fl_xdp_act6(ctx, config, &v, tunnelled, frame.length);
+	if (!config || !v)
+		return 0;
+	lb_uplink6_begin(&(struct lb_env){0}, config, &frame, tunnelled, v);
+	return v->action == LB_MISS;
 }
 
 __noinline int fl_decide6_entry(struct xdp_md *ctx)
@@ -162,17 +181,12 @@ __noinline int fl_decide6_tunnel(struct xdp_md *ctx)
 
 __noinline int fl_decide6_end(struct xdp_md *ctx)
 {
-	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
 	const struct lb_frame frame = fl_frame_now(ctx);
-	struct lb_env env = {0};
-	struct lb_verdict v;
 
-	if (!config)
-		return XDP_PASS;
-	lb_uplink_end(&env, &frame, &v);
-	if (v.action == LB_SYN_ACK)
-		return fl_xdp_syn_ack6(ctx, config, &v, frame.length);
-	return fl_xdp_act6(ctx, config, &v, v.strip, frame.length);
+	if (v)
+		lb_uplink_end(&(struct lb_env){0}, &frame, v);
+	return 0;
 }
 
 /* The whole decision (lb_uplink6). outgoing: LB_CONFIG_OUTGOING. */
@@ -181,16 +195,15 @@ static __always_inline int fl_decide6(struct xdp_md *ctx, bool outgoing)
 	const struct lb_frame frame = lb_env_frame((struct lb_env *)0, ctx);
 	const bool tunnelled = !lb_is_ipv6_frame(&frame);
 	struct lb_env env = {0};
-	int action;
 
 	lb_uplink6_parse(&env, ctx, &frame, tunnelled);
 	if (fl_needs_order6(tunnelled) || (outgoing && !tunnelled && fl_answers_outgoing6(ctx)))
 		return XDP_PASS;
-	action = tunnelled ? fl_decide6_tunnel(ctx) : fl_decide6_entry(ctx);
-	if (action != FL_MISS)
-		return action;
-	lb_arrive(&env, ctx);
-	return fl_decide6_end(ctx);
+	if (tunnelled ? fl_decide6_tunnel(ctx) : fl_decide6_entry(ctx)) {
+		lb_arrive(&env, ctx);
+		fl_decide6_end(ctx);
+	}
+	return fl_xdp_act6(ctx, tunnelled);
 }
 
 static __always_inline int fl_delivered6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v)
