@@ -20,7 +20,7 @@ FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", "-DLB_NO_FORCED_INLINE", '-
          "-fno-sanitize-recover=all"]
 SANITIZERS = "address,undefined"
 # Pure code only, into an archive: the linker takes what a target needs of it.
-LIBRARY = ("lbtables/*.c", "lbtables/director/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
+LIBRARY = ("lbtables/*.c", "lbtables/ipv6/*.c", "lbtables/director/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
            "tests/unit/lbtables/director/bed.c",
            *(f"control/{name}/*.c" for name in ("base", "json", "store", "allocator", "scheduler", "orchestrator", "mesh", "ca",
                                                 "link", "membership", "attachment", "dispatcher")),
