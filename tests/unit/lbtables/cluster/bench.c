@@ -29,7 +29,7 @@ struct cluster *bench_start(uint32_t nodes, bool has_leader, const char *options
 	c->scenario = &scenario;
 	c->figures = &figures;
 	c->random = seed ? strtoull(seed, NULL, 0) : 1;
-	c->hash_key = cluster_random(c);
+	cluster_choose_key(c);
 	c->now = 1000;
 	c->last_node = nodes;
 	for (uint32_t i = 0; i < nodes; i++)
@@ -92,7 +92,7 @@ void bench_pass_time(struct cluster *c, uint32_t seconds)
 struct tuple bench_tuple(struct cluster *c, uint32_t client, uint16_t port)
 {
 	assert_in_range(++c->last_serial, 1, 60000);
-	return (struct tuple){client, VIRTUAL_IP(0), (uint16_t)(1024 + c->last_serial), port};
+	return (struct tuple){client, VIRTUAL_IP(0), (uint16_t)(1024 + c->last_serial), port, false};
 }
 
 struct flight bench_launch(struct cluster *c, struct tuple tuple, uint8_t tcp_flags)
@@ -100,7 +100,7 @@ struct flight bench_launch(struct cluster *c, struct tuple tuple, uint8_t tcp_fl
 	const struct label label = {0};
 
 	return (struct flight){.frame = tcp_flags ? frame_tcp(label, tuple, &(struct segment){.flags = tcp_flags})
-						  : frame_udp(label, tuple, 0, 8),
+						  : frame_udp(label, tuple, 8),
 			       .at = &c->nodes[cluster_below(c, c->last_node)]};
 }
 

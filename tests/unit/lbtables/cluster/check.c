@@ -3,7 +3,9 @@
 
 #include <stdio.h>
 
+#include "lbtables/flows.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
+#include "tests/unit/lbtables/twins.h"
 
 enum {
 	FAULTS_SHOWN = 3,    /* of each kind, in a scenario */
@@ -25,6 +27,32 @@ void check_arrival_at_task(struct cluster *c, const struct task *t, const struct
 {
 	if (!frame_checksums_valid(f) || tuple_of(frame_ip(f)).daddr != task_address(t))
 		check_fail(c, FAULT_CORRUPT, f->label, "a task got a wrong checksum or address");
+	/* A later fragment whose first one was lost may come in either family. */
+	if (ip_is_6(frame_ip(f)) && t->stack != TASK_DUAL_STACK && !upper_layer(frame_ip(f)).offset)
+		check_fail(c, FAULT_CORRUPT, f->label, "a task got IPv6 although it listens on IPv4 alone");
+}
+
+/* Do flow keys have the same address for both clients? */
+static bool share_address(struct tuple a, struct tuple b)
+{
+	return a.ipv6 == b.ipv6 && (a.saddr == b.saddr || (a.saddr - TWIN(0) < 2 && b.saddr - TWIN(0) < 2));
+}
+
+void check_new_socket(struct cluster *c, const struct task *t, const struct socket *s)
+{
+	const struct tuple dialed = s->dialed;
+	const bool translated = dialed.ipv6 && !s->tuple.ipv6;
+
+	if (c->clients[s->label.client].label.serial != s->label.serial)
+		return;
+	if (s->tuple.daddr != (translated ? pseudo_address_of(c->hash_key, address6_of_host(dialed.saddr)) : dialed.saddr))
+		check_fail(c, FAULT_CORRUPT, s->label, "a task sees a wrong address of its client");
+	c->figures->translated += translated;
+	for (uint32_t i = 0; dialed.saddr - TWIN(0) < 2 && i < t->socket_count; i++) {
+		const struct tuple other = t->sockets[i].dialed;
+
+		c->figures->twins += other.saddr != dialed.saddr && share_address(other, dialed) && other.sport == dialed.sport;
+	}
 }
 
 /* The sender of f, if that connection is open at both ends. */
@@ -111,9 +139,9 @@ void check_client_reset(struct cluster *c, const struct client *client, enum tcp
 
 void check_unreachable(struct cluster *c, const struct node *n, const struct frame *f)
 {
-	const uint8_t *quote = frame_ip(f) + 28;
+	const uint8_t *quote = frame_quote(f);
 	const uint32_t service =
-	    cluster_find_port(tuple_of(quote).dport, quote[9] == PROTO_UDP)->service;
+	    cluster_find_port(tuple_of(quote).dport, upper_layer(quote).proto == PROTO_UDP)->service;
 
 	if (!n->writing && n->active_backends[service])
 		check_fail(c, FAULT_NOT_OPENED, f->label, "refused although a backend is active");
@@ -125,13 +153,13 @@ static bool is_served(struct cluster *c, uint32_t service)
 }
 
 /* A socket without an open connection or flow, which the client's segments could be meant for. */
-static bool has_stale_twin(struct cluster *c, const struct client *client)
+static bool has_stale_socket(struct cluster *c, const struct client *client)
 {
 	for (const struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
 		for (const struct socket *s = t->sockets; s && s < t->sockets + t->socket_count;
 		     s++)
 			if (s->tcp.state != TCP_CLOSED && s->tcp.state != TCP_TIME_WAIT &&
-			    s->dialed.saddr == client->tuple.saddr &&
+			    share_address(s->dialed, client->tuple) &&
 			    s->dialed.sport == client->tuple.sport &&
 			    t->service == client->service &&
 			    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset ||
@@ -157,7 +185,7 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 	if (fault != FAULT_NOT_OPENED && c->now - client->misled_at < PATIENCE_TICKS / 2)
 		return LIMIT_STALE_SOCKET;
 	if (fault == FAULT_NOT_RESET &&
-	    (has_stale_twin(c, client) || may_search_from_down_node(c, client)))
+	    (has_stale_socket(c, client) || may_search_from_down_node(c, client)))
 		return LIMIT_RESET_DELAYED;
 	/* SYNs evict each other's flows, so the reset that would end TIME-WAIT finds none. */
 	if (fault == FAULT_NOT_OPENED && client->met_time_wait &&
@@ -274,15 +302,15 @@ void check_progress(struct cluster *c, uint32_t probe_one_in)
 	c->wire.lossless = false;
 }
 
-static void check_no_flow_left(struct cluster *c, const struct node *n)
+static void check_no_flow_left(struct cluster *c, const struct node *n, const struct flow_table *table)
 {
 	const struct lb_config *config = n->tables.config;
 
-	if (n->env.spilled_count)
+	if (table->ipv6 ? n->env.spilled6_count : n->env.spilled_count)
 		check_fail(c, FAULT_LEAK, (struct label){0}, "a spilled flow outlives its socket");
-	for (uint32_t b = 0; b <= config->flow_mask; b++)
+	for (uint32_t b = 0; b <= *table->mask; b++)
 		for (int i = 0; i < LB_WAYS; i++) {
-			const struct lb_flow *way = &n->tables.flows[b].way[i];
+			const struct lb_flow *way = &flow_table_bucket(table, b)->way[i];
 			const struct label label = {.client_port =
 							lb_swap16(lb_flow_client_port(way->key))};
 
@@ -304,7 +332,8 @@ void check_flows_end(struct cluster *c)
 		if (!n->alive)
 			continue;
 		daemon_sweep(n);
-		check_no_flow_left(c, n);
+		FLOW_TABLES_FOR_EACH(&n->tables, table)
+			check_no_flow_left(c, n, &table);
 		daemon_census(n);
 		for (uint32_t task = 0; task < LB_TASKS_MAX; task++)
 			if (n->tables.loads[task])

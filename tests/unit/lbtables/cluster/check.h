@@ -5,6 +5,7 @@
  * The oracle. At any time:
  *  - neither end of a connection is reset while the other end has it open;
  *  - no connection gets the data of another one, and no frame is corrupt or circles;
+ *  - a task gets IPv6 only if it listens there, and then sees the client's own address;
  *  - no connect is refused by a node that knows an active backend.
  * Once all nodes agree (check_progress):
  *  - data gets through in both directions, also where only the server speaks;
@@ -24,6 +25,7 @@ struct task;
 void check_fail(struct cluster *c, enum fault fault, struct label label, const char *text);
 
 void check_arrival_at_task(struct cluster *c, const struct task *t, const struct frame *f);
+void check_new_socket(struct cluster *c, const struct task *t, const struct socket *s);
 void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s,
 			     const struct frame *f);
 void check_arrival_at_client(struct cluster *c, const struct frame *f);

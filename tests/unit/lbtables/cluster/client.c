@@ -3,8 +3,6 @@
 
 #include "tests/unit/lbtables/cluster/cluster.h"
 
-#define PROXY_ADDRESS IP4(203, 0, 113, 7)
-
 enum { FIRST_PORT = 32768, PORTS = 28232, SHORT_MESSAGE = 24, LONG_MESSAGE = 2000 };
 
 static struct client *find_client(struct cluster *c, struct tuple tuple)
@@ -60,12 +58,13 @@ static struct tuple choose_tuple(struct cluster *c, const struct client *client)
 	struct tuple tuple = {.saddr = IP4(100, 64, index / 4, 1 + index % 4),
 			      .daddr = cluster_pick_frontend(c),
 			      .sport = (uint16_t)(FIRST_PORT + cluster_below(c, PORTS)),
-			      .dport = cluster_pick_port(c, false)->port};
+			      .dport = cluster_pick_port(c, false)->port,
+			      .ipv6 = cluster_one_in(c, 2)};
 
 	if (wire_has_frontend(c, client->tuple.daddr) && cluster_one_in(c, 2))
 		return client->tuple;
 	if (index < PROXY_CLIENTS) {
-		tuple.saddr = PROXY_ADDRESS;
+		tuple.saddr = TWIN(tuple.ipv6 ? index % 2 : 0);
 		tuple.sport = (uint16_t)(FIRST_PORT + cluster_below(c, PROXY_PORTS));
 	}
 	return tuple;
@@ -88,7 +87,7 @@ static void open_connection(struct cluster *c, struct client *client)
 	/* Idle connections would take all places in the end. */
 	if (client->label.client % 2 && client->pause > 4)
 		client->pause = 3;
-	tcp_connect(&client->tcp, (uint32_t)cluster_random(c), INNER_MTU - TCP_HEADERS);
+	tcp_connect(&client->tcp, (uint32_t)cluster_random(c), mss_for(INNER_MTU, tuple.ipv6));
 	send_segment(c, client, tcp_output(&client->tcp));
 }
 
@@ -179,14 +178,13 @@ void clients_retransmit(struct cluster *c)
 /* Linux ignores an error whose sequence number is not in flight, and ends only a connect for one. */
 static void receive_icmp(struct cluster *c, const struct frame *f)
 {
-	const uint8_t *icmp = frame_ip(f) + 20, *quote = icmp + 8;
-	struct client *client = quote[9] == PROTO_TCP ? find_client(c, tuple_of(quote)) : NULL;
+	const uint8_t *quote = frame_quote(f);
+	struct client *client = upper_layer(quote).proto == PROTO_TCP ? find_client(c, tuple_of(quote)) : NULL;
 
-	if (!client || icmp[0] != 3 ||
-	    get32(quote + 24) - client->tcp.snd_una > client->tcp.snd_nxt - client->tcp.snd_una)
+	if (!client || segment_of(quote).seq - client->tcp.snd_una > client->tcp.snd_nxt - client->tcp.snd_una)
 		return;
-	if (icmp[1] == 4)
-		client->tcp.mss = (uint16_t)(get16(icmp + 6) - TCP_HEADERS);
+	if (frame_reported_mss(f))
+		client->tcp.mss = frame_reported_mss(f);
 	else if (client->tcp.state == TCP_SYN_SENT)
 		client->tcp.state = TCP_CLOSED;
 }
@@ -214,6 +212,7 @@ static void receive_tcp(struct cluster *c, const struct frame *f)
 	if (before == TCP_SYN_SENT && client->tcp.state == TCP_OPEN) {
 		client->task = f->task;
 		c->figures->opened++;
+		c->figures->opened6 += back.ipv6;
 	}
 	if (result == TCP_WAS_RESET)
 		check_client_reset(c, client, before);
@@ -223,7 +222,7 @@ static void receive_tcp(struct cluster *c, const struct frame *f)
 
 void clients_receive(struct cluster *c, const struct frame *f)
 {
-	if (frame_ip(f)[9] == PROTO_ICMP)
+	if (frame_protocol(f) == PROTO_ICMP)
 		receive_icmp(c, f);
 	else
 		receive_tcp(c, f);

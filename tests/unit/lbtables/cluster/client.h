@@ -3,7 +3,7 @@
 #define FL_TESTS_UNIT_LBTABLES_CLUSTER_CLIENT_H
 /*
  * TCP clients. Each holds one connection after the other and drives both of its applications.
- * The first PROXY_CLIENTS share one address and a few ports, towards different frontends.
+ * The first PROXY_CLIENTS share a few ports, towards different frontends: by IPv4 from one address, by IPv6 from the twins.
  */
 #include "tests/unit/lbtables/cluster/frame.h"
 

@@ -39,6 +39,13 @@ bool cluster_one_in(struct cluster *c, uint32_t count)
 	return cluster_below(c, count) == 0;
 }
 
+void cluster_choose_key(struct cluster *c)
+{
+	c->hash_key[0] = cluster_random(c);
+	c->hash_key[1] = cluster_random(c);
+	address6_choose_twins(c->hash_key);
+}
+
 void cluster_must(int result, const char *call)
 {
 	if (!result)
@@ -82,11 +89,11 @@ void cluster_trace_frame(const struct cluster *c, const struct frame *f, const c
 	if (!c->trace_port)
 		return;
 	t = tuple_of(ip);
-	if (ip[9] == PROTO_TCP)
+	if (frame_protocol(f) == PROTO_TCP)
 		s = segment_of(ip);
 	cluster_trace(c, f->label,
-		      "%s %08x:%u > %08x:%u proto %u [%s%s%s%s] seq %x ack %x length %u", event,
-		      t.saddr, t.sport, t.daddr, t.dport, ip[9], s.flags & TCP_SYN ? "S" : "",
+		      "%s IPv%u %08x:%u > %08x:%u proto %u [%s%s%s%s] seq %x ack %x length %u", event,
+		      ip[0] >> 4, t.saddr, t.sport, t.daddr, t.dport, frame_protocol(f), s.flags & TCP_SYN ? "S" : "",
 		      s.flags & TCP_FIN ? "F" : "", s.flags & TCP_RST ? "R" : "",
 		      s.flags & TCP_ACK ? "." : "", s.seq, s.ack, s.length);
 }
@@ -179,7 +186,7 @@ void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t chang
 	c->scenario = scenario;
 	c->figures = figures;
 	c->random = seed;
-	c->hash_key = cluster_random(c);
+	cluster_choose_key(c);
 	c->now = 1000;
 	c->trace_port = trace ? (uint32_t)strtoul(trace, NULL, 10) : 0;
 	history_begin(c);
@@ -191,7 +198,7 @@ void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t chang
 		check_progress(c, left ? 4 : 1);
 	}
 	if (scenario->ack_flood)
-		flood_check_bound(c);
+		flood_check_bound(c, cluster_one_in(c, 2));
 	check_flows_end(c);
 	for (struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
 		task_free(t);

@@ -62,7 +62,7 @@ struct scenario {
 struct cluster {
 	const struct scenario *scenario;
 	struct figures *figures;
-	uint64_t random, hash_key;
+	uint64_t random, hash_key[2];
 	uint32_t now;           /* in ticks, of about a second */
 	uint32_t trace_port;    /* FL_TRACE; 0: none */
 	uint32_t last_serial, last_task, last_node;
@@ -97,6 +97,8 @@ uint64_t cluster_mix(uint64_t x);
 uint64_t cluster_random(struct cluster *c);
 uint32_t cluster_below(struct cluster *c, uint32_t bound);
 bool cluster_one_in(struct cluster *c, uint32_t count);
+/* Draws the mesh's hash key. */
+void cluster_choose_key(struct cluster *c);
 
 void cluster_must(int result, const char *call);
 /* With FL_TRACE: an event of the history, or one of a connection from that client port. */

@@ -53,5 +53,5 @@ int main(void)
 		figures_add(&all, &figures[i]);
 	}
 	figures_print(&all, "all");
-	return figures_faults(&all) || !all.opened;
+	return figures_faults(&all) || !all.opened6 || all.opened6 == all.opened || (!only && !(all.translated && all.twins));
 }

@@ -4,6 +4,7 @@
 #include "tests/unit/lbtables/cluster/cluster.h"
 /* after the host's accessors */
 #include "lbtables/census.h"
+#include "lbtables/flows.h"
 #include "lbtables/lb_sweep.h"
 
 enum { SWEEP_ONE_IN = 32, CENSUS_ONE_IN = 8 };
@@ -35,7 +36,7 @@ void daemon_write_roster(struct node *n)
 static struct frame *probe_frame(const struct node *n, uint32_t vtep)
 {
 	struct frame *f =
-	    frame_udp((struct label){0}, (struct tuple){n->self.vtep, vtep, 0, 0}, 0, 0);
+	    frame_udp((struct label){0}, (struct tuple){n->self.vtep, vtep, 0, 0, false}, 0);
 	const struct lb_verdict v = {
 	    .template = (const void *)tables_node(n->writer, LB_BE32(vtep)),
 	    .vtep_be = n->tables.config->vtep_be,
@@ -83,14 +84,18 @@ static void probe_peers(struct node *n)
 void daemon_sweep(struct node *n)
 {
 	node_set_clock(n);
-	for (uint32_t i = 0; i <= n->tables.config->flow_mask; i++)
-		lb_sweep_bucket(&n->env, NULL, i);
-	for (uint32_t i = n->env.spilled_count; i-- > 0;) {
-		const struct lb_spill_key key = n->env.spilled[i].key;
+	FLOW_TABLES_FOR_EACH(&n->tables, table) {
+		n->env.ipv6 = table.ipv6;
+		for (uint32_t i = 0; i <= *table.mask; i++)
+			lb_sweep_bucket(&n->env, NULL, i);
+		for (uint32_t i = table.ipv6 ? n->env.spilled6_count : n->env.spilled_count; i-- > 0;) {
+			const struct lb_spill_key key = table.ipv6 ? n->env.spilled6[i].key : n->env.spilled[i].key;
 
-		if (lb_flow_task(key.flow))
-			lb_sweep_spilled(&n->env, NULL, &key);
+			if (lb_flow_task(key.flow))
+				lb_sweep_spilled(&n->env, NULL, &key);
+		}
 	}
+	n->env.ipv6 = false;
 }
 
 void daemon_census(struct node *n)
@@ -102,6 +107,8 @@ void daemon_census(struct node *n)
 	MUST(census ? 0 : -ENOMEM);
 	for (uint32_t i = 0; i < n->env.spilled_count; i++)
 		census_add_flow(census, n->env.spilled[i].key.flow, n->env.spilled[i].value, NULL);
+	for (uint32_t i = 0; i < n->env.spilled6_count; i++)
+		census_add_flow(census, n->env.spilled6[i].key.flow, n->env.spilled6[i].flow.value, &n->env.spilled6[i].flow.client);
 	census_end(census);
 }
 

@@ -44,6 +44,9 @@ void figures_add(struct figures *sum, const struct figures *f)
 		sum->faults[i] += f->faults[i];
 	sum->changes += f->changes;
 	sum->opened += f->opened;
+	sum->opened6 += f->opened6;
+	sum->translated += f->translated;
+	sum->twins += f->twins;
 	for (int i = 0; i < LIMITS; i++)
 		sum->limits[i] += f->limits[i];
 	sum->segments += f->segments;
@@ -72,6 +75,7 @@ void figures_print(const struct figures *f, const char *name)
 	       ratio(f->extra_hops, f->arrived), f->extra_hops_worst,
 	       100 * ratio(f->segments - f->arrived, f->segments), f->udp_moved, f->udp_flows,
 	       ratio(f->stray_hops, f->strays));
+	printf("; IPv6: %" PRIu64 " opened, %" PRIu64 " translated, %" PRIu64 " beside a twin", f->opened6, f->translated, f->twins);
 	for (int i = 0; i < LIMITS; i++)
 		if (f->limits[i])
 			printf("; (%s %" PRIu64 ")", limit_names[i], f->limits[i]);

@@ -30,6 +30,9 @@ enum limit {
 struct figures {
 	uint64_t faults[FAULTS];
 	uint64_t changes, opened;
+	uint64_t opened6;    /* of these, by IPv6 clients */
+	uint64_t translated; /* sockets of theirs that tasks have by IPv4 */
+	uint64_t twins;      /* sockets whose task has one of the other twin's from the same port */
 	uint64_t limits[LIMITS];
 	/* Clients' segments for open sockets. Those that do not arrive wait for a retransmission. */
 	uint64_t segments, arrived, extra_hops, extra_hops_worst;

@@ -2,13 +2,14 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_FRAME_H
 #define FL_TESTS_UNIT_LBTABLES_CLUSTER_FRAME_H
 /* Frames on their way through the cluster: real bytes, and a label that only the checks read. */
+#include "tests/unit/lbtables/cluster/address6.h"
 #include "tests/unit/lbtables/cluster/tcp.h"
-#include "tests/unit/lbtables/packets.h"
 
 /* Addresses and ports as the sender writes them, in host order. */
 struct tuple {
 	uint32_t saddr, daddr;
 	uint16_t sport, dport;
+	bool ipv6; /* the addresses name hosts (address6.h) */
 };
 
 /* The connection or UDP flow that caused a frame. An answer inherits the label. */
@@ -30,11 +31,17 @@ struct frame {
 
 /* The caller frees frames, or hands them to the wire. */
 struct frame *frame_tcp(struct label label, struct tuple tuple, const struct segment *segment);
-struct frame *frame_udp(struct label label, struct tuple tuple, uint16_t id, uint16_t payload);
+struct frame *frame_udp(struct label label, struct tuple tuple, uint16_t payload);
 /* Cuts a frame to its first fragment of so many bytes, a multiple of 8, and returns the second. */
-struct frame *frame_split(struct frame *f, uint16_t bytes);
+struct frame *frame_split(struct frame *f, uint16_t id, uint16_t bytes);
 
 const uint8_t *frame_ip(const struct frame *f);
+uint8_t frame_protocol(const struct frame *f); /* PROTO_ICMP in both families */
+/* The packet that an ICMP error quotes. */
+const uint8_t *frame_quote(const struct frame *f);
+/* The MSS for the MTU that an ICMP error reports. 0: it is another error, or one that Linux ignores. */
+uint16_t frame_reported_mss(const struct frame *f);
+uint16_t mss_for(uint32_t mtu, bool ipv6);
 /* Of an IP packet. A later fragment has ports 0. */
 struct tuple tuple_of(const uint8_t *ip);
 struct segment segment_of(const uint8_t *ip);

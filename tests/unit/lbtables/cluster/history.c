@@ -3,7 +3,7 @@
 
 #include "tests/unit/lbtables/cluster/cluster.h"
 
-enum { NODES_FIRST = 8, NODES_MIN = 4, WEIGHT_MAX = 2, NARROW_MTU = 1200, OPTIONS_ONE_IN = 6 };
+enum { NODES_FIRST = 8, NODES_MIN = 4, WEIGHT_MAX = 2, NARROW_MTU = 1280, OPTIONS_ONE_IN = 6 };
 
 static uint32_t living_nodes(const struct cluster *c)
 {
@@ -95,6 +95,7 @@ static bool start_task(struct cluster *c)
 	if (t->serial)
 		return false;
 	*t = (struct task){.serial = c->last_task, .service = service, .node = n, .alive = true};
+	t->stack = (enum task_stack)cluster_below(c, TASK_STACKS);
 	s->backends[s->backend_count++] =
 	    (struct view_backend){.task = t->serial, .vtep = n->self.vtep, .weight = 1};
 	cluster_log(c, "task %u starts on node %u", t->serial, NODE_NUMBER(n->self.vtep));
@@ -345,10 +346,25 @@ static bool restart_writer(struct cluster *c)
 static bool resize_flows(struct cluster *c)
 {
 	const uint32_t buckets = c->scenario->flow_buckets >> cluster_below(c, 3);
+	const bool ipv6 = cluster_one_in(c, 2);
 	struct node *n = pick_node(c);
 
-	cluster_log(c, "node %u uses %u buckets", NODE_NUMBER(n->self.vtep), buckets);
-	node_resize_flows(n, buckets);
+	cluster_log(c, "node %u uses %u buckets for IPv%u", NODE_NUMBER(n->self.vtep), buckets, ipv6 ? 6 : 4);
+	node_resize_flows(n, ipv6 ? LB_FAMILY_IPV6 : LB_FAMILY_IPV4, buckets);
+	return false;
+}
+
+/* Its translated connections must stay with their IPv4 sockets. */
+static bool add_listener(struct cluster *c)
+{
+	const struct view_backend *b = pick_backend(c);
+	struct task *t = b ? task_find(c, b->task) : NULL;
+
+	if (!t || !t->alive || t->stack == TASK_DUAL_STACK)
+		return false;
+	cluster_log(c, "task %u listens on IPv6 too", t->serial);
+	t->stack = TASK_DUAL_STACK;
+	tell_node(t->node);
 	return false;
 }
 
@@ -371,7 +387,8 @@ static const struct {
     {change_leader, {6, 6}},
     {freeze_node, {20, 60}},
     {restart_writer, {3, 3}},
-    {resize_flows, {6, 6}},
+    {resize_flows, {12, 12}},
+    {add_listener, {4, 4}},
     // clang-format on
 };
 
@@ -397,6 +414,7 @@ static void change_options(struct cluster *c)
 	if (cluster_one_in(c, 3)) {
 		options->affinity_s = 1 + cluster_below(c, 60);
 		options->affinity_prefix = cluster_one_in(c, 2) ? 32 : 24;
+		options->affinity_prefix6 = cluster_one_in(c, 2) ? 0 : 48;
 	}
 	if (options->scheduler != BALANCING_FO && cluster_one_in(c, 4))
 		options->max_connections = 1 + cluster_below(c, CLIENTS / 4);

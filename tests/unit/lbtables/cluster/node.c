@@ -2,11 +2,11 @@
 #include "tests/unit/lbtables/cluster/node.h"
 
 #include "lbtables/flows.h"
-#include "lbtables/lb_entry_fast.h"
-#include "lbtables/lb_task_fast.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
+#include "tests/unit/lbtables/fast6.h"
 
 enum { VNI = 4096, VXLAN_PORT = 4789, FRAMES_IN_GRACE = 6, SPILL_LEFT = 4 };
+enum { VIAS_MAX = NODES_MAX * (VIRTUAL_IPS + 3) }; /* in each family */
 
 static uint32_t be32(uint32_t x)
 {
@@ -28,6 +28,8 @@ static void detour_spilled(void *context, const struct tables_detours *detours)
 
 	for (uint32_t i = 0; i < n->env.spilled_count; i++)
 		n->env.spilled[i].value = tables_detoured(detours, n->env.spilled[i].value);
+	for (uint32_t i = 0; i < n->env.spilled6_count; i++)
+		n->env.spilled6[i].flow.value = tables_detoured(detours, n->env.spilled6[i].flow.value);
 }
 
 static void open_writer(struct node *n)
@@ -47,7 +49,7 @@ static void write_config(struct node *n)
 	    .inner_mtu = INNER_MTU,
 	    .uplink_mtu = UPLINK_MTU,
 	    .flags = n->env.path_count ? LB_CONFIG_PATHS : 0,
-	    .key = {n->cluster->hash_key, ~n->cluster->hash_key},
+	    .key = {n->cluster->hash_key[0], n->cluster->hash_key[1]},
 	    .ticks_closed = 60,
 	    .ticks_new = 60,
 	    .ticks_udp = 180,
@@ -58,9 +60,23 @@ static void write_config(struct node *n)
 	MUST(tables_set_config(n->writer, &config));
 }
 
+/* Appends the IPv6 counterpart of each via. */
+static void add_vias6(struct node *n, struct lb_via *vias, uint32_t count)
+{
+	struct tables_address6 addresses[VIAS_MAX];
+
+	for (uint32_t i = 0; i < count; i++)
+		addresses[i] = (struct tables_address6){
+		    address6_of_host(be32(vias[i].addr_be)),
+		    vias[i].vtep_be == be32(n->self.vtep) ? LB_ADDRESS6_OWN | LB_ADDRESS6_NODE : LB_ADDRESS6_NODE};
+	MUST(tables_set_addresses6(n->writer, addresses, count));
+	for (uint32_t i = 0; i < count; i++)
+		vias[count + i] = (struct lb_via){tables_handle(n->writer, &addresses[i].address), vias[i].vtep_be};
+}
+
 static void write_vias(struct node *n)
 {
-	struct lb_via vias[NODES_MAX * (VIRTUAL_IPS + 3)];
+	struct lb_via vias[2 * VIAS_MAX];
 	uint32_t count = 0;
 
 	for (const struct view_node *peer = n->view.nodes; peer < n->view.nodes + NODES_MAX;
@@ -78,7 +94,8 @@ static void write_vias(struct node *n)
 					       : peer->vtep == n->view.floating_vtep)
 			vias[count++] = (struct lb_via){be32(FLOATING_IP), vtep_be};
 	}
-	MUST(tables_set_vias(n->writer, vias, count));
+	add_vias6(n, vias, count);
+	MUST(tables_set_vias(n->writer, vias, 2 * count));
 }
 
 static void write_paths(struct node *n)
@@ -102,6 +119,7 @@ static void write_paths(struct node *n)
 static void write_tasks(struct node *n)
 {
 	struct lb_task list[TASKS_MAX] = {0};
+	struct in6_addr addresses[TASKS_MAX] = {0};
 	struct task *listed[TASKS_MAX];
 	uint32_t ids[TASKS_MAX], count = 0;
 
@@ -118,9 +136,12 @@ static void write_tasks(struct node *n)
 					       .netns = t->alive,
 					       .drains = t->drains || !t->alive};
 		view_task_mac(t->serial, list[count].mac);
+		if (t->stack != TASK_HAS_IPV4_ALONE)
+			addresses[count] = address6_of_host(task_address(t));
 		listed[count++] = t;
 	}
 	MUST(tables_set_tasks(n->writer, list, count, ids));
+	MUST(tables_set_tasks6(n->writer, addresses, ids, count));
 	for (uint32_t i = 0; i < count; i++)
 		listed[i]->id = ids[i];
 }
@@ -148,7 +169,7 @@ static void write_service(struct node *n, uint32_t index)
 	const struct view_service *published = &n->view.services[index];
 	struct view_service own = *published;
 	struct tables_backend backends[BACKENDS_MAX];
-	struct tables_port ports[PUBLISHED_PORTS];
+	struct tables_port ports[2 * PUBLISHED_PORTS];
 	struct tables_given given;
 	struct tables_service service = {.name = index + 1,
 					 .ports = ports,
@@ -158,11 +179,14 @@ static void write_service(struct node *n, uint32_t index)
 	bool drains_early = false;
 
 	for (const struct published_port *p = published_ports;
-	     p < published_ports + PUBLISHED_PORTS; p++)
-		if (p->service == index)
-			ports[service.port_count++] =
-			    (struct tables_port){.index = lb_port_index(lb_swap16(p->port), p->udp),
-						 .target_port_be = lb_swap16(p->target)};
+	     p < published_ports + PUBLISHED_PORTS; p++) {
+		if (p->service != index)
+			continue;
+		ports[service.port_count++] =
+		    (struct tables_port){.index = lb_port_index(lb_swap16(p->port), p->udp), .target_port_be = lb_swap16(p->target)};
+		ports[service.port_count++] =
+		    (struct tables_port){.index = lb_port_index6(lb_swap16(p->port), p->udp), .target_port_be = lb_swap16(p->target)};
+	}
 	for (uint32_t i = 0; i < own.backend_count; i++)
 		drains_early |= correct_backend(n, &own.backends[i], &backends[i]);
 	n->active_backends[index] = 0;
@@ -204,12 +228,14 @@ void node_start(struct cluster *c, struct node *n, struct view_node self)
 				      .index_buckets = 256,
 				      .flow_buckets = c->scenario->flow_buckets}};
 	MUST(lb_tables_alloc(&n->tables));
+	MUST(lb_tables_alloc6(&n->tables));
 	/* The writer would ask getrandom, and the seed would not replay. */
 	n->tables.config->table_key = cluster_random(c) | 1;
 	n->env.tables = &n->tables;
 	n->env.paths = n->paths;
 	n->env.socket = task_lookup_socket;
-	n->env.socket_context = c;
+	n->env.udp_is_closed = task_lacks_udp_socket;
+	n->env.socket_context = n;
 	open_writer(n);
 	write_config(n);
 	node_write_tables(n);
@@ -231,24 +257,28 @@ void node_restart_writer(struct node *n)
 	node_write_tables(n);
 }
 
-void node_resize_flows(struct node *n, uint32_t buckets)
+void node_resize_flows(struct node *n, enum lb_family family, uint32_t buckets)
 {
-	const int err = flows_resize(&n->tables, LB_FAMILY_IPV4, buckets, grace, n);
+	const int err = flows_resize(&n->tables, family, buckets, grace, n);
 
 	MUST(err == -ENOSPC ? 0 : err);
 }
 
 void node_fill_spill(struct node *n)
 {
-	for (uint64_t i = 0; !n->spill_filled && i < LB_HOST_SPILLED - SPILL_LEFT; i++)
+	for (uint64_t i = 0; !n->spill_filled && i < LB_HOST_SPILLED - SPILL_LEFT; i++) {
 		lb_env_spill_put(&n->env, &(struct lb_spill_key){.flow = i}, 1);
+		lb_env_spill6_put(&n->env, &(struct lb_spill_key){.flow = i}, &(struct lb_spilled6){.value = 1});
+	}
 	n->spill_filled = true;
 }
 
 void node_free_spill(struct node *n)
 {
-	for (uint64_t i = 0; n->spill_filled && i < LB_HOST_SPILLED; i++)
+	for (uint64_t i = 0; n->spill_filled && i < LB_HOST_SPILLED; i++) {
 		lb_env_spill_remove(&n->env, &(struct lb_spill_key){.flow = i});
+		lb_env_spill6_remove(&n->env, &(struct lb_spill_key){.flow = i});
+	}
 	n->spill_filled = false;
 }
 
@@ -273,6 +303,8 @@ static bool decide_fast(struct node *n, struct lb_host_frame *f, struct lb_verdi
 	struct lb_fast fast = {0};
 	uint32_t via;
 
+	if (lb_is_for_uplink6(config, &frame))
+		return fast6_decide(&n->env, f, v);
 	if (!lb_is_for_node(&n->env, config, &frame, &reason))
 		return false;
 	if (data[23] == PROTO_UDP && get16(data + 36) == VXLAN_PORT)
@@ -296,7 +328,7 @@ struct lb_verdict node_from_uplink(struct node *n, struct frame *f)
 
 	node_set_clock(n);
 	if (!decide_fast(n, &host, &v))
-		lb_host_uplink(&n->env, &host, &v);
+		lb_host_uplink_any(&n->env, &host, &v);
 	f->packet.head = host.head;
 	f->packet.length = host.length;
 	return v;
@@ -308,7 +340,7 @@ struct lb_verdict node_from_task(struct node *n, struct frame *f, uint32_t ifind
 	struct lb_verdict v;
 
 	node_set_clock(n);
-	lb_host_task(&n->env, &host, ifindex, &v);
+	lb_host_task_any(&n->env, &host, ifindex, &v);
 	f->packet.head = host.head;
 	f->packet.length = host.length;
 	return v;

@@ -2,7 +2,7 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_NODE_H
 #define FL_TESTS_UNIT_LBTABLES_CLUSTER_NODE_H
 /* A node: real tables, the real writer as its daemon would call it, and the real decision. */
-#include "lbtables/lb_host.h"
+#include "lbtables/ipv6/lb_host6.h"
 #include "tests/unit/lbtables/cluster/daemon.h"
 #include "tests/unit/lbtables/cluster/frame.h"
 #include "tests/unit/lbtables/cluster/view.h"
@@ -32,8 +32,8 @@ void node_stop(struct node *n);
 /* Writes n->view and the node's own tasks and addresses into its tables. */
 void node_write_tables(struct node *n);
 void node_restart_writer(struct node *n);
-void node_resize_flows(struct node *n, uint32_t buckets);
-/* Fills the spill table with entries of no task, up to a few places; and takes those out again. */
+void node_resize_flows(struct node *n, enum lb_family family, uint32_t buckets);
+/* Fills the spill tables with entries of no task, up to a few places; and takes those out again. */
 void node_fill_spill(struct node *n);
 void node_free_spill(struct node *n);
 void node_set_clock(struct node *n);

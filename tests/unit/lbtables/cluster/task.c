@@ -74,7 +74,8 @@ static void listener_receive(struct cluster *c, struct task *t, const struct fra
 				     .dialed = c->clients[f->label.client].tuple,
 				     .label = f->label,
 				     .heard_at = c->now};
-		tcp_accept(&s->tcp, &in, (uint32_t)cluster_random(c), INNER_MTU - TCP_HEADERS);
+		tcp_accept(&s->tcp, &in, (uint32_t)cluster_random(c), mss_for(INNER_MTU, back.ipv6));
+		check_new_socket(c, t, s);
 		task_send(c, t, s, tcp_output(&s->tcp));
 	} else if (tcp_refuse(&in, &reset)) {
 		wire_from_task(c, t, frame_tcp(f->label, back, &reset));
@@ -121,24 +122,21 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 		task_send(c, t, s, out);
 }
 
-/* RFC 1191. The node quotes the segment as the task sent it. */
+/* RFC 1191, RFC 8201. The node quotes the segment as the task sent it. */
 static void receive_icmp(struct task *t, const struct frame *f)
 {
-	const uint8_t *icmp = frame_ip(f) + 20;
-	struct socket *s = task_find_socket(t, tuple_of(icmp + 8));
+	struct socket *s = task_find_socket(t, tuple_of(frame_quote(f)));
 
-	if (s && icmp[0] == 3 && icmp[1] == 4)
-		s->tcp.mss = (uint16_t)(get16(icmp + 6) - TCP_HEADERS);
+	if (s && frame_reported_mss(f))
+		s->tcp.mss = frame_reported_mss(f);
 }
 
 void task_receive(struct cluster *c, struct task *t, const struct frame *f)
 {
-	const uint8_t *ip = frame_ip(f);
-
 	check_arrival_at_task(c, t, f);
-	if (ip[9] == PROTO_TCP)
+	if (frame_protocol(f) == PROTO_TCP)
 		receive_tcp(c, t, f);
-	else if (ip[9] == PROTO_UDP)
+	else if (frame_protocol(f) == PROTO_UDP)
 		udp_task_receive(c, t, f);
 	else
 		receive_icmp(t, f);
@@ -183,15 +181,33 @@ void task_run_timers(struct cluster *c, struct task *t)
 	}
 }
 
-int task_lookup_socket(void *cluster, const struct lb_task *task, struct lb_socket_query *query)
+static bool asks_by_ipv6(const struct node *n)
 {
-	const struct tuple tuple = {LB_BE32(query->task_be), LB_BE32(query->client_be),
-				    lb_swap16(query->port_be), lb_swap16(query->client_port_be)};
-	struct task *t = task_find(cluster, task->ifindex);
+	return n->env.ipv6 && !n->env.packet6.translated;
+}
+
+bool task_lacks_udp_socket(void *node, const struct lb_task *task)
+{
+	const struct node *n = node;
+	const struct task *t = task_find(n->cluster, task->ifindex);
+
+	return t && asks_by_ipv6(n) && t->stack != TASK_DUAL_STACK;
+}
+
+int task_lookup_socket(void *node, const struct lb_task *task, struct lb_socket_query *query)
+{
+	const struct node *n = node;
+	struct tuple tuple = {LB_BE32(query->task_be), LB_BE32(query->client_be), lb_swap16(query->port_be),
+			      lb_swap16(query->client_port_be), asks_by_ipv6(n)};
+	struct task *t = task_find(n->cluster, task->ifindex);
 	const struct socket *s;
 
-	if (!t || !t->alive || cluster_find_target(tuple.sport) != t->service)
+	if (!t || !t->alive || cluster_find_target(tuple.sport) != t->service || (tuple.ipv6 && t->stack != TASK_DUAL_STACK))
 		return LB_SOCKET_UNKNOWN;
+	if (tuple.ipv6) {
+		tuple.saddr = address6_host(&n->env.packet6.tuple.task);
+		tuple.daddr = address6_host(&n->env.packet6.tuple.client);
+	}
 	s = task_find_socket(t, tuple);
 	if (!s)
 		return LB_SOCKET_NONE;

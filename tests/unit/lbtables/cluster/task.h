@@ -19,12 +19,20 @@ struct socket {
 	uint32_t heard_at;  /* tick of the last valid segment */
 };
 
+enum task_stack {
+	TASK_DUAL_STACK,
+	TASK_LISTENS_ON_IPV4, /* although it has an IPv6 address */
+	TASK_HAS_IPV4_ALONE,
+	TASK_STACKS,
+};
+
 struct task {
 	uint32_t serial; /* also its ifindex; 0: this place is unused */
 	uint32_t service;
 	uint32_t id; /* in its node's tables */
 	struct node *node;
 	bool alive, drains;
+	enum task_stack stack;
 	struct socket *sockets;
 	uint32_t socket_count, socket_capacity;
 };
@@ -34,8 +42,9 @@ uint32_t task_address(const struct task *t);
 struct task *task_find(struct cluster *c, uint32_t serial);
 /* Pointers to sockets last until the task next receives a frame or runs its timers. */
 struct socket *task_find_socket(struct task *t, struct tuple from_task);
-/* For lb_env.socket, as bpf/env.h answers. */
-int task_lookup_socket(void *cluster, const struct lb_task *task, struct lb_socket_query *query);
+/* For lb_env.socket and lb_env.udp_is_closed, as bpf/env.h answers. */
+int task_lookup_socket(void *node, const struct lb_task *task, struct lb_socket_query *query);
+bool task_lacks_udp_socket(void *node, const struct lb_task *task);
 /* The task vanishes with its sockets and sends nothing. */
 void task_end(struct task *t);
 void task_free(struct task *t);

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { TCP_WINDOW = 0x7fff, TCP_HEADERS = 40 };
+enum { TCP_WINDOW = 0x7fff };
 
 struct segment {
 	uint32_t seq, ack;

@@ -5,15 +5,17 @@
 
 enum { SHORT_DATAGRAM = 32, LONG_DATAGRAM = 900, FRAGMENT = 512, SHARED_PORTS = 4 };
 
-/* Each four flows share an address and a port, towards any frontends. */
+/* Each four flows share an address and a port, towards any frontends. The first two such addresses are the twins. */
 static void begin_flow(struct cluster *c, struct udp_flow *flow)
 {
 	const uint32_t index = (uint32_t)(flow - c->udp_flows);
+	const uint32_t host = index / SHARED_PORTS;
 	const struct published_port *port = cluster_pick_port(c, true);
-	const struct tuple tuple = {.saddr = IP4(100, 65, index / SHARED_PORTS, 1),
+	const struct tuple tuple = {.saddr = host < 2 ? TWIN(host) : IP4(100, 65, host, 1),
 				    .daddr = cluster_pick_frontend(c),
 				    .sport = (uint16_t)(5000 + c->now / 64 % 1000),
-				    .dport = port->port};
+				    .dport = port->port,
+				    .ipv6 = host < 2 || cluster_one_in(c, 2)};
 
 	for (uint32_t i = 0; i < UDP_FLOWS; i++)
 		if (tuple_equal(c->udp_flows[i].tuple, tuple))
@@ -28,11 +30,10 @@ static void begin_flow(struct cluster *c, struct udp_flow *flow)
 static void send_datagram(struct cluster *c, struct task *t, struct label label, struct tuple tuple,
 			  bool in_fragments)
 {
-	struct frame *frames[2] = {frame_udp(label, tuple, ++c->last_ip_id,
-					     in_fragments ? LONG_DATAGRAM : SHORT_DATAGRAM)};
+	struct frame *frames[2] = {frame_udp(label, tuple, in_fragments ? LONG_DATAGRAM : SHORT_DATAGRAM)};
 
 	if (in_fragments)
-		frames[1] = frame_split(frames[0], FRAGMENT);
+		frames[1] = frame_split(frames[0], ++c->last_ip_id, FRAGMENT);
 	for (int i = 0; i < 2 && frames[i]; i++)
 		if (t)
 			wire_from_task(c, t, frames[i]);
@@ -62,16 +63,17 @@ static bool reassemble(struct cluster *c, struct reassembly *r, uint32_t receive
 {
 	const uint8_t *ip = frame_ip(f);
 	const struct tuple tuple = tuple_of(ip);
+	const struct upper_layer u = upper_layer(ip);
 
 	if (tuple.dport)
-		*r = (struct reassembly){.tuple = tuple, .receiver = receiver, .id = get16(ip + 4)};
-	else if (r->receiver != receiver || r->id != get16(ip + 4) || r->tuple.saddr != tuple.saddr)
+		*r = (struct reassembly){.tuple = tuple, .receiver = receiver, .id = u.id};
+	else if (r->receiver != receiver || r->id != u.id || r->tuple.saddr != tuple.saddr)
 		return false;
-	r->sum = sum16(ip + 20, l4_length(ip), r->sum);
-	r->bytes += l4_length(ip);
-	if (get16(ip + 6) & FRAG_MF)
+	r->sum = sum16(ip + u.at, u.length, r->sum);
+	r->bytes += u.length;
+	if (u.more)
 		return false;
-	if (sum16(ip + 12, 8, r->sum + PROTO_UDP + r->bytes) != 0xffff)
+	if (sum16(NULL, 0, r->sum + pseudo_header_sum(ip, PROTO_UDP, r->bytes)) != 0xffff)
 		check_fail(c, FAULT_CORRUPT, f->label, "a datagram has a wrong checksum");
 	return true;
 }

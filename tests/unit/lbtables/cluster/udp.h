@@ -12,8 +12,7 @@ enum { UDP_FLOWS = 32 };
 /* The fragments of one datagram at one receiver. */
 struct reassembly {
 	struct tuple tuple;
-	uint32_t receiver, sum, bytes;
-	uint16_t id;
+	uint32_t receiver, sum, bytes, id;
 };
 
 struct udp_flow {

@@ -88,7 +88,7 @@ static void to_client(struct cluster *c, const struct frame *f)
 		check_fail(c, FAULT_CORRUPT, f->label, "a client got a wrong checksum");
 	if (is_lost(c, f))
 		return;
-	if (frame_ip(f)[9] == PROTO_UDP)
+	if (frame_protocol(f) == PROTO_UDP)
 		udp_client_receive(c, f);
 	else
 		clients_receive(c, f);
@@ -135,7 +135,7 @@ static void to_node_kernel(struct cluster *c, const struct node *n, const struct
 	struct segment in, out;
 	struct frame *reset;
 
-	if (ip[9] != PROTO_TCP || (tuple_of(ip).daddr == FLOATING_IP && c->floating != n))
+	if (frame_protocol(f) != PROTO_TCP || (tuple_of(ip).daddr == FLOATING_IP && c->floating != n))
 		return;
 	in = segment_of(ip);
 	if (!tcp_refuse(&in, &out))
@@ -171,6 +171,7 @@ static bool hop_from_uplink(struct cluster *c, struct node *n, struct frame *f)
 			      v.search.asked, v.search.word);
 		return to_tunnel(c, n, f);
 	case LB_DELIVER:
+	case LB_DELIVER_TRANSLATED:
 		to_task(c, n, v.ifindex, f);
 		return false;
 	case LB_PASS:
@@ -199,7 +200,7 @@ static bool hop_from_task(struct cluster *c, struct task *t, struct frame *f)
 		to_client(c, f);
 	else if (v.action == LB_ICMP)
 		task_receive(c, t, f);
-	else if (v.action == LB_PASS && frame_ip(f)[9] == PROTO_TCP)
+	else if (v.action == LB_PASS && frame_protocol(f) == PROTO_TCP)
 		task_lacks_flow(c, t, f);
 	return false;
 }
