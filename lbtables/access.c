@@ -10,9 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/ipv6/lb_types6.h"
+
 /* One list in the making. */
 struct pieces {
-	uint32_t *first; /* of each piece, in order */
+	access_address *first; /* of each piece, in order */
 	uint32_t *next;  /* the first piece from here on that no rule has; count: none */
 	uint32_t *value;
 	uint32_t count;
@@ -42,15 +44,39 @@ static bool is_about_port(const struct access_rule *rule, const struct access_po
 	       (!rule->port || (port->number >= rule->port && port->number <= rule->port_last));
 }
 
-/* to_be 0: addresses that no rule names. */
-static bool is_about_address(const struct access_rule *rule, uint32_t to_be)
+static bool is_ipv6(const struct access_port *port)
 {
-	return !rule->to_be || (rule->to_be == to_be) != rule->not_to;
+	return port->handle_of != NULL;
+}
+
+/* The rule's address after "to", or its handle. 0: it has none in the port's family. */
+static uint32_t address_of(const struct access_rule *rule, const struct access_port *port)
+{
+	if (!is_ipv6(port))
+		return rule->to_be;
+	return IN6_IS_ADDR_UNSPECIFIED(&rule->to6) ? 0 : port->handle_of(port->context, &rule->to6);
+}
+
+/* "not" reaches into the other family only to drop. */
+static bool is_about_family(const struct access_rule *rule, const struct access_port *port)
+{
+	const bool from_other = is_ipv6(port) ? rule->from.last < ACCESS_IPV6_FIRST : rule->from.first >= ACCESS_IPV6_FIRST;
+	const bool to_other = is_ipv6(port) ? rule->to_be != 0 : !IN6_IS_ADDR_UNSPECIFIED(&rule->to6);
+
+	return rule->drop || !(from_other || to_other);
+}
+
+/* to_be 0: addresses that no rule names. */
+static bool is_about_address(const struct access_rule *rule, const struct access_port *port, uint32_t to_be)
+{
+	if (!rule->to_be && IN6_IS_ADDR_UNSPECIFIED(&rule->to6))
+		return true;
+	return (to_be && address_of(rule, port) == to_be) != rule->not_to;
 }
 
 static int compare(const void *a, const void *b)
 {
-	const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+	const access_address x = *(const access_address *)a, y = *(const access_address *)b;
 
 	return (x > y) - (x < y);
 }
@@ -58,14 +84,14 @@ static int compare(const void *a, const void *b)
 static void cut_at(struct pieces *p, const struct access_range *range)
 {
 	p->first[p->count++] = range->first;
-	if (range->last != UINT32_MAX)
+	if (range->last != ACCESS_IPV6_LAST)
 		p->first[p->count++] = range->last + 1;
 }
 
 static int pieces_make(struct pieces *p, const struct access_rules *rules,
 		       const struct access_range *allowed, size_t allowed_count)
 {
-	const size_t room = 2 * ((rules ? rules->count : 0) + allowed_count) + 1;
+	const size_t room = 2 * ((rules ? rules->count : 0) + allowed_count) + 3;
 	uint32_t count = 0;
 
 	*p = (struct pieces){.first = malloc(room * sizeof(*p->first)),
@@ -73,7 +99,8 @@ static int pieces_make(struct pieces *p, const struct access_rules *rules,
 			     .value = malloc(room * sizeof(*p->value))};
 	if (!p->first || !p->next || !p->value)
 		return -ENOMEM;
-	p->first[p->count++] = 0;
+	cut_at(p, &(struct access_range){0, UINT32_MAX});
+	p->first[p->count++] = ACCESS_IPV6_FIRST;
 	for (size_t i = 0; rules && i < rules->count; i++)
 		cut_at(p, &rules->rules[i].from);
 	for (size_t i = 0; i < allowed_count; i++)
@@ -100,9 +127,9 @@ static void nobody_has_any(struct pieces *p)
 }
 
 /* The piece at which an address begins; there is one. */
-static uint32_t piece_at(const struct pieces *p, uint32_t address)
+static uint32_t piece_at(const struct pieces *p, access_address address)
 {
-	const uint32_t *piece = bsearch(&address, p->first, p->count, sizeof(*p->first), compare);
+	const access_address *piece = bsearch(&address, p->first, p->count, sizeof(*p->first), compare);
 
 	return (uint32_t)(piece - p->first);
 }
@@ -123,7 +150,7 @@ static uint32_t next_free(struct pieces *p, uint32_t i)
 }
 
 /* What is free from first up to, but not including, end (0: the last address too). */
-static void take(struct pieces *p, uint32_t first, uint32_t end, uint32_t value)
+static void take(struct pieces *p, access_address first, access_address end, uint32_t value)
 {
 	const uint32_t to = end ? piece_at(p, end) : p->count;
 
@@ -136,7 +163,7 @@ static void take(struct pieces *p, uint32_t first, uint32_t end, uint32_t value)
 static void take_rule(struct pieces *p, const struct access_rule *rule)
 {
 	const uint32_t value = rule->number | (rule->drop ? LB_ACCESS_DROP : 0);
-	const uint32_t end = rule->from.last + 1; /* 0: past the last address */
+	const access_address end = rule->from.last + 1; /* 0: past the last address */
 
 	if (!rule->not_from) {
 		take(p, rule->from.first, end, value);
@@ -168,20 +195,34 @@ static void hold_to_list(struct pieces *p, const struct access_range *allowed, s
 			p->value[k] = LB_ACCESS_SERVICE | LB_ACCESS_DROP;
 }
 
-/* Appends the list for one of the node's addresses; true: it keeps somebody out. */
-static bool write_list(struct pieces *p, uint32_t to_be, struct lb_access *rows, uint32_t *count)
+/* In the layout of lb_access6_row, or of lb_access_rule. Returns the number of entries. */
+static uint32_t write_row(struct lb_access *row, access_address first, uint32_t value)
 {
+	if (first < ACCESS_IPV6_FIRST) {
+		*row = (struct lb_access){(uint32_t)first, value};
+		return 1;
+	}
+	row[0] = (struct lb_access){(uint32_t)(first >> 64), (uint32_t)(first >> 96)};
+	row[1] = (struct lb_access){(uint32_t)first, (uint32_t)(first >> 32)};
+	row[2] = (struct lb_access){0, value};
+	return LB_ACCESS6_CELLS;
+}
+
+/* Appends the list for one of the node's addresses; true: it keeps somebody out. */
+static bool write_list(struct pieces *p, bool ipv6, uint32_t to_be, struct lb_access *rows, uint32_t *count)
+{
+	const uint32_t first = ipv6 ? piece_at(p, ACCESS_IPV6_FIRST) : 0;
+	const uint32_t end = ipv6 ? p->count : piece_at(p, (access_address)UINT32_MAX + 1);
 	struct lb_access *head = &rows[(*count)++];
 	bool drops = false;
 
 	*head = (struct lb_access){.key = to_be};
-	for (uint32_t i = 0; i < p->count; i++) {
+	for (uint32_t i = first; i < end; i++) {
 		drops |= (p->value[i] & LB_ACCESS_DROP) != 0;
-		if (i && p->value[i] == p->value[i - 1])
-			continue;
-		rows[(*count)++] = (struct lb_access){p->first[i], p->value[i]};
-		head->value++;
+		if (i == first || p->value[i] != p->value[i - 1])
+			head->value += write_row(head + 1 + head->value, p->first[i], p->value[i]);
 	}
+	*count += head->value;
 	return drops;
 }
 
@@ -218,9 +259,10 @@ static int find_addresses(const struct access_rules *rules, const struct access_
 		rc = add_address(to_be, count, port->at[i].s_addr);
 	for (size_t i = 0; !rc && rules && i < rules->count; i++) {
 		const struct access_rule *rule = &rules->rules[i];
+		const uint32_t named_be = address_of(rule, port);
 
-		if (rule->to_be && is_about_port(rule, port) && is_published_at(port, rule->to_be))
-			rc = add_address(to_be, count, rule->to_be);
+		if (named_be && is_about_port(rule, port) && is_published_at(port, named_be))
+			rc = add_address(to_be, count, named_be);
 	}
 	to_be[(*count)++] = 0;
 	return rc;
@@ -239,22 +281,22 @@ int access_compile(const struct access_rules *rules, const struct access_range *
 	if (!rc)
 		rc = pieces_make(&p, rules, allowed, allowed_count);
 	if (!rc) {
-		rows = malloc(lists * (p.count + 1) * sizeof(*rows));
+		rows = malloc(lists * ((size_t)p.count * LB_ACCESS6_CELLS + 1) * sizeof(*rows));
 		rc = rows ? 0 : -ENOMEM;
 	}
 	for (uint32_t list = 0; !rc && list < lists; list++) {
 		nobody_has_any(&p);
 		memset(p.value, 0, p.count * sizeof(*p.value));
 		for (size_t i = 0; rules && i < rules->count; i++)
-			if (is_about_port(&rules->rules[i], port) &&
-			    is_about_address(&rules->rules[i], to_be[list]))
+			if (is_about_port(&rules->rules[i], port) && is_about_family(&rules->rules[i], port) &&
+			    is_about_address(&rules->rules[i], port, to_be[list]))
 				take_rule(&p, &rules->rules[i]);
 		if (allowed_count)
 			hold_to_list(&p, allowed, allowed_count);
 		if (!is_published_at(port, to_be[list]))
 			for (uint32_t i = 0; i < p.count; i++)
 				p.value[i] = LB_ACCESS_ELSEWHERE;
-		drops |= write_list(&p, to_be[list], rows, &count);
+		drops |= write_list(&p, is_ipv6(port), to_be[list], rows, &count);
 	}
 	pieces_free(&p);
 	if (rc || !drops) {

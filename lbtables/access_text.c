@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lbtables/access.h"
+#include "lbtables/balancing.h"
 #include "lbtables/lb_packet.h"
 
 enum { WORD_MAX = 64 };
@@ -21,20 +22,54 @@ static const char *read_number(const char *text, unsigned long max, unsigned lon
 	return *out <= max && end - text <= 5 ? end : NULL;
 }
 
-static int read_address(const char *text, size_t length, uint32_t *out, struct error *error)
+struct address {
+	access_address number;
+	struct in6_addr bytes; /* of an IPv6 address */
+	bool is_ipv6;
+};
+
+static int read_address(const char *text, size_t length, struct address *out, struct error *error)
 {
 	char word[WORD_MAX];
-	struct in_addr address;
 
 	snprintf(word, sizeof(word), "%.*s", (int)(length < WORD_MAX ? length : WORD_MAX - 1),
 		 text);
-	if (strchr(word, ':'))
-		return error_set(error, -EINVAL,
-				 "\"%s\" is not an IPv4 address; published ports support only IPv4",
-				 word);
-	if (inet_pton(AF_INET, word, &address) != 1)
-		return error_set(error, -EINVAL, "\"%s\" is not an IPv4 address", word);
-	*out = ntohl(address.s_addr);
+	*out = (struct address){.is_ipv6 = strchr(word, ':') != NULL};
+	if (inet_pton(out->is_ipv6 ? AF_INET6 : AF_INET, word, &out->bytes) != 1)
+		return error_set(error, -EINVAL, "\"%s\" is not an IPv%d address", word, out->is_ipv6 ? 6 : 4);
+	for (int i = 0; i < (out->is_ipv6 ? 16 : 4); i++)
+		out->number = out->number << 8 | out->bytes.s6_addr[i];
+	return 0;
+}
+
+static int read_prefix(const char *text, const char *length, const struct address *address, struct access_range *out,
+		       struct error *error)
+{
+	const unsigned long width = address->is_ipv6 ? 128 : 32;
+	unsigned long bits;
+	const char *end = read_number(length, width, &bits);
+	access_address others;
+
+	if (!end || *end)
+		return error_set(error, -EINVAL, "\"%.60s\": the length of a prefix is 0 to %lu", text, width);
+	others = bits == width ? 0 : ACCESS_IPV6_LAST >> (128 - width + bits);
+	*out = (struct access_range){address->number & ~others, address->number | others};
+	return 0;
+}
+
+static int read_last(const char *text, const char *word, const struct address *first, struct access_range *out,
+		     struct error *error)
+{
+	struct address last;
+	const int rc = read_address(word, strlen(word), &last, error);
+
+	if (rc)
+		return rc;
+	if (last.is_ipv6 != first->is_ipv6)
+		return error_set(error, -EINVAL, "\"%.100s\" mixes IPv4 and IPv6; write a range for each", text);
+	if (last.number < first->number)
+		return error_set(error, -EINVAL, "\"%.100s\" ends before it begins", text);
+	out->last = last.number;
 	return 0;
 }
 
@@ -42,29 +77,24 @@ int access_range_parse(const char *text, struct access_range *out, struct error 
 {
 	const size_t length = strcspn(text, "/-");
 	struct access_range range;
-	unsigned long bits;
-	uint32_t others;
-	const char *end;
-	int rc = read_address(text, length, &range.first, error);
+	struct address first;
+	int rc = read_address(text, length, &first, error);
 
 	if (rc)
 		return rc;
-	range.last = range.first;
-	if (text[length] == '/') {
-		end = read_number(text + length + 1, 32, &bits);
-		if (!end || *end)
-			return error_set(error, -EINVAL,
-					 "\"%.60s\": the length of a prefix is 0 to 32", text);
-		others = bits ? (uint32_t)((1ULL << (32 - bits)) - 1) : UINT32_MAX;
-		range.first &= ~others;
-		range.last = range.first | others;
-	} else if (text[length] == '-') {
-		rc = read_address(text + length + 1, strlen(text + length + 1), &range.last, error);
-		if (rc)
-			return rc;
-		if (range.last < range.first)
-			return error_set(error, -EINVAL, "\"%.60s\" ends before it begins", text);
-	}
+	range = (struct access_range){first.number, first.number};
+	if (text[length] == '/')
+		rc = read_prefix(text, text + length + 1, &first, &range, error);
+	else if (text[length] == '-')
+		rc = read_last(text, text + length + 1, &first, &range, error);
+	if (rc)
+		return rc;
+	if (first.is_ipv6 && range.last < ACCESS_IPV6_FIRST)
+		return error_set(error, -EINVAL,
+				 "\"%.100s\" is in ::/64, where no client is; write ::/0 for all IPv6 clients, "
+				 "and an IPv4 client as 192.0.2.7", text);
+	if (first.is_ipv6 && range.first < ACCESS_IPV6_FIRST)
+		range.first = ACCESS_IPV6_FIRST;
 	*out = range;
 	return 0;
 }
@@ -140,13 +170,41 @@ static char *next_word(char **rest)
 	return word;
 }
 
+static int read_to(const char *word, struct access_rule *rule, struct error *error)
+{
+	struct address to;
+	const int rc = read_address(word, strlen(word), &to, error);
+
+	if (rc)
+		return rc;
+	if (to.is_ipv6 ? !balancing_is_unicast6(&to.bytes) : !to.number)
+		return error_set(error, -EINVAL, "\"%.50s\" is not an address of this node%s", word,
+				 to.is_ipv6 ? " that can have published ports; name a global or unique local one" : "");
+	if (to.is_ipv6)
+		rule->to6 = to.bytes;
+	else
+		rule->to_be = htonl((uint32_t)to.number);
+	return 0;
+}
+
+static int settle_families(struct access_rule *rule, bool has_from, struct error *error)
+{
+	const bool from_ipv6 = rule->from.first >= ACCESS_IPV6_FIRST;
+
+	if (has_from && (from_ipv6 ? rule->to_be != 0 : !IN6_IS_ADDR_UNSPECIFIED(&rule->to6)))
+		return error_set(error, -EINVAL, "from and to are of different families; write a rule for each family");
+	/* Files from before IPv6 say this for "everybody else". */
+	if (rule->drop && !rule->not_from && !rule->from.first && rule->from.last == UINT32_MAX)
+		rule->from.last = ACCESS_IPV6_LAST;
+	return 0;
+}
+
 /* What follows "from", "to" or "port". */
 static int read_clause(const char *kind, char **rest, struct access_rule *rule, struct error *error)
 {
 	const bool is_port = !strcmp(kind, "port"), is_to = !strcmp(kind, "to");
 	char *word = next_word(rest);
 	bool is_not = false;
-	int rc;
 
 	if (word && !is_port && !strcmp(word, "not")) {
 		is_not = true;
@@ -158,13 +216,8 @@ static int read_clause(const char *kind, char **rest, struct access_rule *rule, 
 	if (is_port)
 		return read_port(word, rule, error);
 	if (is_to) {
-		rc = read_address(word, strlen(word), &rule->to_be, error);
-		rule->to_be = htonl(rule->to_be);
 		rule->not_to = is_not;
-		if (!rc && !rule->to_be)
-			rc =
-			    error_set(error, -EINVAL, "\"%.40s\" is not an address of this node", word);
-		return rc;
+		return read_to(word, rule, error);
 	}
 	rule->not_from = is_not;
 	return access_range_parse(word, &rule->from, error);
@@ -177,7 +230,7 @@ static int read_rule(char *line, struct access_rule *rule, struct error *error)
 	char *word = next_word(&line);
 	int rc = 0;
 
-	*rule = (struct access_rule){.from = {0, UINT32_MAX}, .drop = !strcmp(word, "drop")};
+	*rule = (struct access_rule){.from = {0, ACCESS_IPV6_LAST}, .drop = !strcmp(word, "drop")};
 	if (!rule->drop && strcmp(word, "allow") != 0)
 		return error_set(error, -EINVAL, "\"%.40s\": a rule begins with allow or drop",
 				 word);
@@ -194,27 +247,33 @@ static int read_rule(char *line, struct access_rule *rule, struct error *error)
 		given[kind] = true;
 		rc = read_clause(kinds[kind], &line, rule, error);
 	}
-	return rc;
+	return rc ? rc : settle_families(rule, given[0], error);
 }
 
-/* The rows of a port have a list for each. */
+static bool has_to(const struct access_rule *rule)
+{
+	return rule->to_be || !IN6_IS_ADDR_UNSPECIFIED(&rule->to6);
+}
+
+/* The rows of a port have a list for each address of its family. */
 static int check_addresses(const struct access_rules *rules, struct error *error)
 {
 	const struct access_rule *last = &rules->rules[rules->count - 1];
 	size_t others = 0;
 
-	for (size_t i = 0; last->to_be && i < rules->count; i++) {
-		const uint32_t to_be = rules->rules[i].to_be;
-		size_t before = 0;
+	for (size_t i = 0; has_to(last) && i < rules->count; i++) {
+		const struct access_rule *rule = &rules->rules[i], *before = rules->rules;
 
-		while (before < i && rules->rules[before].to_be != to_be)
+		if (!has_to(rule) || !rule->to_be != !last->to_be)
+			continue;
+		while (before->to_be != rule->to_be || !IN6_ARE_ADDR_EQUAL(&before->to6, &rule->to6))
 			before++;
-		others += to_be && before == i;
+		others += before == rule;
 	}
 	if (others < LB_ACCESS_LISTS_MAX)
 		return 0;
-	return error_set(error, -E2BIG, "rules name more than %d different addresses after \"to\"",
-			 LB_ACCESS_LISTS_MAX - 1);
+	return error_set(error, -E2BIG, "rules name more than %d different IPv%d addresses after \"to\"",
+			 LB_ACCESS_LISTS_MAX - 1, last->to_be ? 4 : 6);
 }
 
 int access_rules_parse(const char *text, const char *name, struct access_rules *out,

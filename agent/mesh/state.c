@@ -185,23 +185,13 @@ static bool are_ports_good(const Fl__MeshService *service)
 	return service->n_ports > 0;
 }
 
-static bool are_allowed_good(const Fl__MeshService *service)
-{
-	if (service->n_allowed % 2 != 0 || service->n_allowed > 2 * ACCESS_RANGES_MAX)
-		return false;
-	for (size_t i = 0; i < service->n_allowed; i += 2)
-		if (service->allowed[i] > service->allowed[i + 1])
-			return false;
-	return true;
-}
-
 static int check(const Fl__MeshService *service)
 {
 	const Fl__MeshRing *ring = service->ring;
 	struct ring_backend *names;
 	int rc = -EBADMSG;
 
-	if (!service->name || !are_ports_good(service) || !are_allowed_good(service) || !ring ||
+	if (!service->name || !are_ports_good(service) || !access_wire_is_valid(&ACCESS_WIRE_OF(service)) || !ring ||
 	    service->n_backends >= LB_SERVICE_BACKENDS_MAX || ring->size > LB_RING_SIZE_MAX ||
 	    ring->owners.len != ring->size * sizeof(uint16_t))
 		return -EBADMSG;

@@ -7,8 +7,6 @@
 #include "control/mesh/state.h"
 #include "lbtables/access.h"
 
-_Static_assert(sizeof(struct access_range) == 2 * sizeof(uint32_t), "first and last, in turn");
-
 static const char *label_of(const Fl__ServiceSpec *spec)
 {
 	for (size_t i = 0; spec && i < spec->n_labels; i++)
@@ -55,13 +53,14 @@ int mesh_access_take(struct mesh_service *service, const Fl__Service *from)
 
 int mesh_access_inherit(struct mesh_service *service, const Fl__MeshService *from)
 {
-	const size_t count = from->n_allowed / 2;
+	const struct access_wire wire = ACCESS_WIRE_OF(from);
+	const size_t count = access_wire_count(&wire);
 	struct access_range *ranges = calloc(count + 1, sizeof(*ranges));
 
 	if (!ranges)
 		return -ENOMEM;
-	if (count)
-		memcpy(ranges, from->allowed, count * sizeof(*ranges));
+	for (size_t i = 0; i < count; i++)
+		ranges[i] = access_wire_range(&wire, i);
 	take(service, ranges, count);
 	return 0;
 }

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lbtables/access.h"
+
 struct balancing service_balancing(const Fl__ServiceSpec *spec)
 {
 	struct balancing options = {0};
@@ -100,6 +102,27 @@ int balancing_check_nodes(const struct store_view *view, const struct balancing 
 	return 0;
 }
 
+static bool allows_ipv6(const Fl__ServiceSpec *spec)
+{
+	for (size_t i = 0; i < spec->n_labels; i++)
+		if (strcmp(spec->labels[i]->key, ACCESS_LABEL) == 0)
+			return spec->labels[i]->value && strchr(spec->labels[i]->value, ':');
+	return false;
+}
+
+/* An older manager cannot read such a list, and would block all clients when it leads. */
+int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
+{
+	struct store_iterator nodes;
+	const Fl__Node *node;
+
+	store_iterate(view, STORE_NODE, &nodes);
+	while (allows_ipv6(spec) && (node = store_next(&nodes)))
+		if (level_of(node->description) < BALANCING_IPV6_LEVEL)
+			return refuse_label(ACCESS_LABEL " with IPv6 addresses", node, error);
+	return 0;
+}
+
 static int refuse_node(const char *label, const char *kind, const char *name, struct error *error)
 {
 	return error_set(error, -EINVAL,
@@ -125,6 +148,8 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
+		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))
+			return refuse_node(ACCESS_LABEL " with IPv6 addresses", "service", service->spec->name, error);
 	}
 	store_iterate(view, STORE_NODE, &i);
 	while (level < BALANCING_WEIGHT_LEVEL && (node = store_next(&i)))

@@ -38,18 +38,18 @@ static const struct compiled_rows *find(const struct compiled *c, uint64_t diges
 
 static int compile(struct compiled *c, struct tables *tables, const struct access_rules *rules,
 		   const struct access_range *allowed, uint32_t allowed_count,
-		   const struct dp_port *port, uint16_t *name)
+		   const struct access_port *port, uint16_t *name)
 {
 	const uint64_t parts[] = {
 	    rules ? c->rules : 0,
 	    ring_name(allowed, allowed_count * sizeof(*allowed)),
 	    allowed_count,
-	    rules && c->by_port ? (uint64_t)port->protocol << 16 | port->published : 0,
+	    rules && c->by_port ? (uint64_t)port->protocol << 16 | port->number : 0,
 	    ring_name(port->at, port->at_count * sizeof(port->at[0])),
 	    port->at_count,
+	    port->handle_of ? c->handles : 0,
+	    port->handle_of != NULL,
 	};
-	const struct access_port where = {port->protocol, port->published, port->at,
-					  port->at_count};
 	struct compiled_rows rows = {.digest = ring_name(parts, sizeof(parts))};
 	const struct compiled_rows *known = find(c, rows.digest);
 	struct lb_access *list = NULL;
@@ -59,7 +59,7 @@ static int compile(struct compiled *c, struct tables *tables, const struct acces
 	if (known) {
 		rows = *known;
 	} else {
-		rc = access_compile(rules, allowed, allowed_count, &where, &list, &count);
+		rc = access_compile(rules, allowed, allowed_count, port, &list, &count);
 		if (!rc && count)
 			rc = tables_take_access(tables, list, count, &rows.name);
 		free(list);
@@ -71,28 +71,34 @@ static int compile(struct compiled *c, struct tables *tables, const struct acces
 	return rc == -ENOSPC ? -E2BIG : rc;
 }
 
-static void look_at_rules(struct compiled *c, const struct dp_mesh *mesh)
+static void look_at_rules(struct compiled *c, const struct tables *tables, const struct dp_mesh *mesh)
 {
 	const struct access_rules *rules = mesh->rules;
 
 	c->any = rules && rules->count;
 	c->by_port = false;
 	c->rules = c->any ? ring_name(rules->rules, rules->count * sizeof(*rules->rules)) : 0;
-	for (size_t i = 0; rules && i < rules->count; i++)
-		c->by_port |= rules->rules[i].port || rules->rules[i].protocol;
+	c->handles = 0;
+	for (size_t i = 0; rules && i < rules->count; i++) {
+		const struct access_rule *rule = &rules->rules[i];
+
+		c->by_port |= rule->port || rule->protocol;
+		if (!IN6_IS_ADDR_UNSPECIFIED(&rule->to6))
+			c->handles = ring_name((uint64_t[]){c->handles, tables_handle(tables, &rule->to6)}, 2 * sizeof(uint64_t));
+	}
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		c->any |= mesh->services[i].allowed_count != 0;
 }
 
 int compiled_begin(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh)
 {
-	const struct dp_port none = {0};
+	const struct access_port none = {0};
 	struct access_range *nodes;
 	uint16_t name = 0;
 	int rc;
 
 	c->next_count = 0;
-	look_at_rules(c, mesh);
+	look_at_rules(c, tables, mesh);
 	if (!c->any)
 		return 0;
 	nodes = calloc(mesh->via_count + 1, sizeof(*nodes));
@@ -110,27 +116,33 @@ int compiled_begin(struct compiled *c, struct tables *tables, const struct dp_me
 int compiled_port(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh,
 		  const struct dp_service *service, const struct dp_port *port, uint16_t *name)
 {
+	const struct access_port where = {
+	    .protocol = port->protocol, .number = port->published, .at = port->at, .at_count = port->at_count};
+
 	if (!service->allowed_count && !port->at_count && (!mesh->rules || !mesh->rules->count)) {
 		*name = 0;
 		return 0;
 	}
-	return compile(c, tables, mesh->rules, service->allowed, service->allowed_count, port,
-		       name);
+	return compile(c, tables, mesh->rules, service->allowed, service->allowed_count, &where, name);
 }
 
+static uint32_t handle_of(const void *tables, const struct in6_addr *address)
+{
+	return tables_handle(tables, address);
+}
+
+/* The port's own addresses are no matter of these rows: its list of frontends has them. */
 int compiled_port6(struct compiled *c, struct tables *tables, const struct dp_mesh *mesh,
 		   const struct dp_service *service, const struct dp_port *port, uint16_t *name)
 {
-	static const struct lb_access nobody[1 + LB_ACCESS6_CELLS] = {
-	    {.value = LB_ACCESS6_CELLS}, [LB_ACCESS6_CELLS] = {.value = LB_ACCESS_DROP | LB_ACCESS_SERVICE}};
-	int rc;
+	const struct access_port where = {
+	    .protocol = port->protocol, .number = port->published, .handle_of = handle_of, .context = tables};
 
-	(void)c, (void)port;
-	*name = 0;
-	if (!service->allowed_count && (!mesh->rules || !mesh->rules->count))
+	if (!service->allowed_count && (!mesh->rules || !mesh->rules->count)) {
+		*name = 0;
 		return 0;
-	rc = tables_take_access(tables, nobody, 1 + LB_ACCESS6_CELLS, name);
-	return rc == -ENOSPC ? -E2BIG : rc;
+	}
+	return compile(c, tables, mesh->rules, service->allowed, service->allowed_count, &where, name);
 }
 
 void compiled_end(struct compiled *c, struct tables *tables)

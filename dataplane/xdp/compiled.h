@@ -18,6 +18,7 @@ struct compiled {
 	struct compiled_rows *now, *next;
 	uint32_t now_count, next_count, now_room, next_room;
 	uint64_t rules; /* digest of the node's */
+	uint64_t handles; /* digest of the handles of their IPv6 addresses */
 	bool by_port;   /* some of these are about some ports alone */
 	bool any;       /* there are rules or lists at all */
 };

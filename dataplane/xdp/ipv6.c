@@ -191,6 +191,8 @@ static void list_addresses(const struct dp_mesh *mesh, struct address_list *list
 		for (uint32_t i = 0; i < s->port_count; i++)
 			add_addresses(list, s->ports[i].at6, s->ports[i].at6_count, 0);
 	}
+	for (size_t i = 0; mesh->rules && i < mesh->rules->count; i++)
+		add_addresses(list, &mesh->rules->rules[i].to6, !IN6_IS_ADDR_UNSPECIFIED(&mesh->rules->rules[i].to6), 0);
 }
 
 static int set_addresses(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)

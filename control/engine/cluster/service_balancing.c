@@ -93,6 +93,7 @@ int service_spec_check_in_cluster(const struct store_view *view, const Fl__Servi
 	const struct balancing options = service_balancing(spec);
 
 	return balancing_check_nodes(view, &options, problem)
+		   ?: balancing_check_allowed(view, spec, problem)
 		   ?: check_announced(view, spec->name, &options, problem)
 		   ?: service_spec_check_host_network(view, spec, problem)
 		   ?: service_spec_check_canaries(view, spec, problem);

@@ -39,7 +39,7 @@ static void words_free(struct words *w)
 
 static void words_compile(struct words *w, uint8_t protocol, uint16_t port)
 {
-	const struct access_port where = {protocol, port, w->at, w->at_count};
+	const struct access_port where = {.protocol = protocol, .number = port, .at = w->at, .at_count = w->at_count};
 	struct lb_access *rows = NULL;
 	uint32_t count = 0;
 
@@ -96,7 +96,6 @@ static void test_ranges(void **state)
 	    "10.0.0.0/255.0.0.0",
 	    "10.0.0.9-10.0.0.1",
 	    "10.0.0.1-",
-	    "2001:db8::1",
 	    "office",
 	    "10.0.0.0 /8",
 	    "10.0.0.1-10.0.0.2-10.0.0.3",
@@ -107,8 +106,7 @@ static void test_ranges(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
 		assert_int_equal(access_range_parse(good[i].text, &range, NULL), 0);
-		assert_int_equal(range.first, ip(good[i].first));
-		assert_int_equal(range.last, ip(good[i].last));
+		assert_true(range.first == ip(good[i].first) && range.last == ip(good[i].last));
 	}
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		if (access_range_parse(bad[i], &range, NULL) != -EINVAL)
@@ -132,7 +130,7 @@ static void test_lists(void **state)
 	(void)state;
 	assert_int_equal(access_list_parse("10.0.0.0/8, 192.0.2.7", &ranges, &count, NULL), 0);
 	assert_int_equal(count, 2);
-	assert_int_equal(ranges[1].first, ip("192.0.2.7"));
+	assert_true(ranges[1].first == ip("192.0.2.7"));
 	free(ranges);
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
 		struct error error = {0};
@@ -446,10 +444,10 @@ static void test_first_match(void **state)
 			const struct access_range *from = &w.rules.rules[i].from;
 			const uint32_t to = bed_below(&seed, LB_ACCESS_LISTS_MAX + 2);
 
-			check(&w, from->first, to, protocol);
-			check(&w, from->first - 1, to, protocol);
-			check(&w, from->last, to, protocol);
-			check(&w, from->last + 1, to, protocol);
+			check(&w, (uint32_t)from->first, to, protocol);
+			check(&w, (uint32_t)from->first - 1, to, protocol);
+			check(&w, (uint32_t)from->last, to, protocol);
+			check(&w, (uint32_t)from->last + 1, to, protocol);
 		}
 		for (int i = 0; i < 50; i++)
 			check(&w, random_address(&seed), bed_below(&seed, LB_ACCESS_LISTS_MAX + 2),
