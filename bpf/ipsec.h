@@ -13,9 +13,13 @@
  * The kernel's VXLAN neither sends nor accepts reserved bytes, which hold a search's origin. Such a frame travels
  * whole inside a second VXLAN header, addressed to LB_MAC_WRAPPED.
  */
+#include "bpf/deliver_skb.h"
 #include "lbtables/lb_policy.h"
 
 FL_MAP(fl_policies, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key, struct lb_policy_list,
+       BPF_F_NO_PREALLOC);
+/* For bpf/ipv6/ipsec.h. It is here because the driver fills it before it loads that. An empty trie takes no memory. */
+FL_MAP(fl_policies6, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key6, struct lb_policy_list,
        BPF_F_NO_PREALLOC);
 FL_MAP(fl_ipsec, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct lb_ipsec, 0);
 /* The callers have no stack left for these. */
@@ -177,7 +181,8 @@ __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 			return TC_ACT_SHOT;
 		lb_write_mesh_mac(outer->t.inner_dst, LB_MAC_WRAPPED, 0);
 		lb_write_mesh_mac(outer->t.inner_src, LB_MAC_ENTRY, config->vtep_be);
-	} else if (has_outer && bpf_skb_adjust_room(skb, -LB_OUTER_LEN, BPF_ADJ_ROOM_MAC, BPF_F_ADJ_ROOM_FIXED_GSO)) {
+		outer->t.inner_type_be = LB_ETHERTYPE_IPV4_BE;
+	} else if (has_outer && !fl_skb_strip(skb)) {
 		return TC_ACT_SHOT;
 	}
 	/* Without DF: the kernel fragments a packet that ESP makes too long. */
@@ -194,6 +199,24 @@ __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 	return (int)bpf_redirect(ipsec->device, 0);
 }
 
+static __always_inline bool fl_skb_is_ip(const struct __sk_buff *skb)
+{
+	return skb->protocol == LB_ETHERTYPE_IPV4_BE || skb->protocol == LB_ETHERTYPE_IPV6_BE;
+}
+
+/* Puts an outer header back on a frame from flvxlan, for the decision. */
+static __always_inline int fl_unwrap_end(struct __sk_buff *skb, union lb_backend *outer, bool has_outer)
+{
+	lb_patch_outer((uint8_t *)outer, has_outer ? skb->len - LB_OUTER_LEN : skb->len, 0, 0);
+	/* A wrong checksum: if the decision leaves the frame to the kernel, it must not reach this device again. */
+	outer->t.ip[LB_IP_CHECK] ^= 1;
+	if (!fl_skb_set_outer(skb, outer, has_outer) ||
+	    bpf_skb_store_bytes(skb, LB_ETH_TYPE, &outer->t.outer_type_be, sizeof(outer->t.outer_type_be), 0) ||
+	    bpf_skb_change_type(skb, FL_PACKET_HOST))
+		return TC_ACT_SHOT;
+	return TC_ACT_UNSPEC;
+}
+
 /* On flvxlan, in front of fl_uplink_skb: restores the outer header of a frame that has passed the kernel's check. */
 SEC("tc")
 int fl_unwrap(struct __sk_buff *skb)
@@ -204,7 +227,7 @@ int fl_unwrap(struct __sk_buff *skb)
 	uint32_t peer_be;
 	bool wrapped;
 
-	if (!config || !outer || !(config->flags & LB_CONFIG_IPSEC) || skb->protocol != LB_ETHERTYPE_IPV4_BE ||
+	if (!config || !outer || !(config->flags & LB_CONFIG_IPSEC) || !fl_skb_is_ip(skb) ||
 	    bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0) ||
 	    __builtin_bswap32(key.local_ipv4) != config->tunnel_be)
 		return TC_ACT_SHOT;
@@ -220,11 +243,6 @@ int fl_unwrap(struct __sk_buff *skb)
 	wrapped = lb_is_mesh_mac(outer->t.inner_dst, LB_MAC_WRAPPED) && outer->t.vxlan_vni_be == config->vni_be;
 	if (wrapped && bpf_skb_load_bytes(skb, LB_AT_VXLAN, (uint8_t *)outer + LB_AT_VXLAN, LB_VXLAN_LEN + LB_ETH_LEN))
 		return TC_ACT_SHOT;
-	lb_patch_outer((uint8_t *)outer, wrapped ? skb->len - LB_OUTER_LEN : skb->len, 0, 0);
-	/* A wrong checksum: if the decision leaves the frame to the kernel, it must not reach this device again. */
-	outer->t.ip[LB_IP_CHECK] ^= 1;
-	if (!fl_skb_set_outer(skb, outer, wrapped) || bpf_skb_change_type(skb, 0 /* PACKET_HOST */))
-		return TC_ACT_SHOT;
-	return TC_ACT_UNSPEC;
+	return fl_unwrap_end(skb, outer, wrapped);
 }
 #endif

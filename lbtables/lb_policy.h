@@ -19,7 +19,7 @@ enum {
 
 enum lb_direction { LB_INBOUND, LB_OUTBOUND };
 
-/* ICMP has its type in place of the source port, and its code in place of the destination port. */
+/* ICMP and ICMPv6 have their type in place of the source port, and their code in place of the destination port. */
 lb_inline uint32_t lb_policy_ports(uint16_t local_be, uint16_t remote_be)
 {
 	return (uint32_t)local_be << 16 | remote_be;
@@ -31,7 +31,7 @@ struct lb_selector {
 	uint32_t ports, ports_mask; /* lb_policy_ports */
 	uint8_t proto;              /* 0: any */
 	uint8_t covers;             /* 0: BYPASS */
-	uint16_t reserved;
+	uint16_t local_bits6;       /* IPv6: the length of the local prefix. local_be is then its lb_policy_local6 */
 };
 
 struct lb_policy_key {
@@ -39,6 +39,34 @@ struct lb_policy_key {
 	uint32_t direction;
 	uint32_t remote_be;
 };
+
+/* Of the trie for IPv6. It begins as the other, so user space has this one for both. */
+struct lb_policy_key6 {
+	uint32_t bits;
+	uint32_t direction;
+	uint32_t remote_be[4];
+};
+enum { LB_POLICY_KEY6_BITS = 32 + 128 };
+
+/* One word of a prefix's mask. */
+lb_inline uint32_t lb_policy_mask_be(uint32_t bits, uint32_t word)
+{
+	const uint32_t here = bits > word * 32 ? bits - word * 32 : 0;
+
+	return __builtin_bswap32(here >= 32 ? ~0U : ~(~0U >> here));
+}
+
+/* A local IPv6 prefix in 32 bits. No client chooses a local address, so a hash is exact enough. */
+lb_inline uint32_t lb_policy_local6(const uint32_t address_be[4], uint32_t bits)
+{
+	uint32_t hash = 0;
+
+	for (uint32_t i = 0; i < 4; i++) {
+		hash = (hash ^ (address_be[i] & lb_policy_mask_be(bits, i))) * 0x9e3779b1U;
+		hash ^= hash >> 15;
+	}
+	return hash;
+}
 
 struct lb_policy_list {
 	uint32_t count;
@@ -52,14 +80,16 @@ struct lb_policy_flow {
 	uint8_t direction;
 };
 
-/* The daemon's summary, for the tc programs and for `fairlead`. All 0 while no policy touches the mesh. */
+/* The daemon's summary, for the tc programs and for `fairlead`. */
 struct lb_ipsec {
 	uint32_t device;   /* the vxlan device for covered peers; 0: there is none, and they are refused */
 	uint32_t error;    /* errno: the policies are not known, so every packet counts as covered */
 	uint32_t policies; /* that touch the mesh */
 	uint32_t peers, peer_be; /* covered ones, and the first of them */
 	uint32_t client_policies, client_be; /* that match a published port; the first one's prefix */
-	uint16_t client_bits, more_clients;  /* the last: another one has another prefix */
+	uint16_t client_bits;
+	uint8_t more_clients; /* another one has another prefix */
+	uint8_t clients6;     /* some IPv6 policy matches a published port; the four fields above are IPv4's */
 };
 
 /* Unknown ports match a selector that covers and no selector that bypasses (RFC 4301 section 7.4). */

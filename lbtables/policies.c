@@ -7,7 +7,7 @@
 
 enum { DIRECTION_BITS = 32 };
 
-_Static_assert(sizeof(struct policy) == sizeof(int64_t) + sizeof(struct lb_policy_key) + sizeof(struct lb_selector),
+_Static_assert(sizeof(struct policy) == sizeof(int64_t) + sizeof(struct lb_policy_key6) + sizeof(struct lb_selector) + sizeof(uint32_t),
 	       "compared as bytes");
 
 int policies_add(struct policies *all, const struct policy *policy)
@@ -59,25 +59,33 @@ void policies_free(struct policies *all)
 
 uint32_t policies_mask_be(uint32_t prefix_bits)
 {
-	const uint32_t mask = prefix_bits >= 32 ? UINT32_MAX : ~(UINT32_MAX >> prefix_bits);
-
-	return LB_BE32(mask);
+	return lb_policy_mask_be(prefix_bits, 0);
 }
 
-struct lb_policy_key policies_key(enum lb_direction direction, uint32_t remote_be, uint32_t prefix_bits)
+struct lb_policy_key6 policies_key6(enum lb_direction direction, const uint32_t remote_be[4], uint32_t prefix_bits)
 {
-	return (struct lb_policy_key){.bits = DIRECTION_BITS + (prefix_bits > 32 ? 32 : prefix_bits),
-				      .direction = direction,
-				      .remote_be = remote_be & policies_mask_be(prefix_bits)};
+	struct lb_policy_key6 key = {.bits = DIRECTION_BITS + (prefix_bits > 128 ? 128 : prefix_bits), .direction = direction};
+
+	for (uint32_t i = 0; i < 4; i++)
+		key.remote_be[i] = remote_be[i] & lb_policy_mask_be(prefix_bits, i);
+	return key;
 }
 
-static bool contains(const struct lb_policy_key *outer, const struct lb_policy_key *inner)
+struct lb_policy_key6 policies_key(enum lb_direction direction, uint32_t remote_be, uint32_t prefix_bits)
 {
-	return outer->direction == inner->direction && outer->bits <= inner->bits &&
-	       (inner->remote_be & policies_mask_be(outer->bits - DIRECTION_BITS)) == outer->remote_be;
+	return policies_key6(direction, (const uint32_t[4]){remote_be}, prefix_bits > 32 ? 32 : prefix_bits);
 }
 
-void policies_list(const struct policies *all, const struct lb_policy_key *key, struct lb_policy_list *out)
+static bool contains(const struct lb_policy_key6 *outer, const struct lb_policy_key6 *inner)
+{
+	bool same = outer->direction == inner->direction && outer->bits <= inner->bits;
+
+	for (uint32_t i = 0; same && i < 4; i++)
+		same = (inner->remote_be[i] & lb_policy_mask_be(outer->bits - DIRECTION_BITS, i)) == outer->remote_be[i];
+	return same;
+}
+
+void policies_list(const struct policies *all, const struct lb_policy_key6 *key, struct lb_policy_list *out)
 {
 	*out = (struct lb_policy_list){0};
 	for (uint32_t i = 0; i < all->count; i++) {
@@ -93,7 +101,7 @@ void policies_list(const struct policies *all, const struct lb_policy_key *key, 
 
 bool policies_cover(const struct policies *all, const struct lb_policy_flow *flow)
 {
-	const struct lb_policy_key key = policies_key((enum lb_direction)flow->direction, flow->remote_be, 32);
+	const struct lb_policy_key6 key = policies_key((enum lb_direction)flow->direction, flow->remote_be, 32);
 	struct lb_policy_list list;
 
 	policies_list(all, &key, &list);

@@ -56,6 +56,8 @@ __noinline int fl_skb_to_client6(struct __sk_buff *skb)
 
 	if (!config || !fib)
 		return TC_ACT_SHOT;
+	if (fl_ipsec6_withholds(skb, config))
+		return fl_ipsec_drop();
 	if (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH || found == BPF_FIB_LKUP_RET_FRAG_NEEDED) {
 		for (int i = 0; i < 4; i++)
 			next.ipv6_nh[i] = fib->ipv6_dst[i];

@@ -32,6 +32,7 @@
 #include "bpf/wireguard.h"
 /* order matters */
 #include "bpf/deliver_skb.h"
+#include "bpf/ipv6/ipsec.h"
 #include "bpf/release.h"
 #include "bpf/sweep.h"
 /* after what it uses */

@@ -81,7 +81,8 @@ __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 		return fl_skb_to_client6(skb);
 	case LB_ICMP:
 		/* A tunnelled packet's Ethernet source is another node, and a link without Ethernet has none. */
-		return fl_skb_icmp6(skb, lb_icmp6_kind(v.icmp_type, v.icmp_code), v.icmp_mtu, skb->cb[0] | tunnelled);
+		return fl_skb_icmp6(skb, lb_icmp6_kind(v.icmp_type, v.icmp_code), v.icmp_mtu,
+				    skb->cb[0] | tunnelled | (config->flags & LB_CONFIG_IPSEC));
 	default:
 		if (v.reason == LB_REASON_SEARCH_UNKNOWN)
 			return fl_reset_unknown6(skb);
@@ -182,6 +183,8 @@ int fl_uplink6_skb(struct __sk_buff *skb)
 		return fl_skb_deliver6(skb, task);
 	}
 	if (skb->vlan_tci & FL_VLAN_ID) /* another network's, whose own interface has a program too */
+		return TC_ACT_UNSPEC;
+	if (config->flags & LB_CONFIG_IPSEC && !tunnelled && fl_ipsec6_arrived(skb))
 		return TC_ACT_UNSPEC;
 	return fl_uplink6_decide(skb, config, tunnelled);
 }

@@ -85,13 +85,17 @@ static int read_attribute(const struct nlattr *attribute, void *context)
 
 static struct policy convert(const struct xfrm_selector *s, bool out)
 {
-	const uint32_t local_mask_be = policies_mask_be(out ? s->prefixlen_s : s->prefixlen_d);
+	const xfrm_address_t *local = out ? &s->saddr : &s->daddr, *remote = out ? &s->daddr : &s->saddr;
+	const uint8_t local_bits = out ? s->prefixlen_s : s->prefixlen_d, remote_bits = out ? s->prefixlen_d : s->prefixlen_s;
+	const enum lb_direction direction = out ? LB_OUTBOUND : LB_INBOUND;
+	const bool ipv6 = s->family == AF_INET6;
+	const uint32_t local_mask_be = ipv6 ? UINT32_MAX : policies_mask_be(local_bits);
 
 	return (struct policy){
-	    .key = out ? policies_key(LB_OUTBOUND, s->daddr.a4, s->prefixlen_d)
-		       : policies_key(LB_INBOUND, s->saddr.a4, s->prefixlen_s),
-	    .selector = {.local_be = (out ? s->saddr.a4 : s->daddr.a4) & local_mask_be,
+	    .key = ipv6 ? policies_key6(direction, remote->a6, remote_bits) : policies_key(direction, remote->a4, remote_bits),
+	    .selector = {.local_be = ipv6 ? lb_policy_local6(local->a6, local_bits) : local->a4 & local_mask_be,
 			 .local_mask_be = local_mask_be,
+			 .local_bits6 = ipv6 ? local_bits : 0,
 			 .ports = out ? lb_policy_ports(s->sport, s->dport) : lb_policy_ports(s->dport, s->sport),
 			 .ports_mask = out ? lb_policy_ports(s->sport_mask, s->dport_mask)
 					   : lb_policy_ports(s->dport_mask, s->sport_mask),
@@ -101,6 +105,7 @@ static struct policy convert(const struct xfrm_selector *s, bool out)
 
 struct reading {
 	struct policies *out;
+	int family;
 	int err; /* a dump is read to its end even so, because the socket takes no other before */
 };
 
@@ -113,6 +118,7 @@ static void add(struct reading *r, const struct policy *policy)
 static int read_policy(const struct nlmsghdr *message, void *context)
 {
 	struct xfrm_userpolicy_info info;
+	struct reading *r = context;
 	struct attributes a = {0};
 	struct policy policy;
 
@@ -120,13 +126,13 @@ static int read_policy(const struct nlmsghdr *message, void *context)
 		return MNL_CB_OK;
 	memcpy(&info, mnl_nlmsg_get_payload(message), sizeof(info)); /* netlink aligns to 4 bytes only */
 	mnl_attr_parse(message, sizeof(info), read_attribute, &a);
-	if (info.sel.family != AF_INET || (info.dir != XFRM_POLICY_IN && info.dir != XFRM_POLICY_OUT) || a.elsewhere)
+	if (info.sel.family != r->family || (info.dir != XFRM_POLICY_IN && info.dir != XFRM_POLICY_OUT) || a.elsewhere)
 		return MNL_CB_OK;
 	policy = convert(&info.sel, info.dir == XFRM_POLICY_OUT);
 	policy.selector.covers = a.protects || info.action != XFRM_POLICY_ALLOW;
 	policy.priority = a.sub ? -1 : (int64_t)info.priority; /* a sub-policy applies besides the main one */
 	if (policy.selector.covers || !(info.sel.ifindex || a.labelled || a.sub))
-		add(context, &policy);
+		add(r, &policy);
 	return MNL_CB_OK;
 }
 
@@ -146,10 +152,10 @@ static int read_defaults(const struct nlmsghdr *message, void *context)
 	return MNL_CB_OK;
 }
 
-int xfrm_read(struct xfrm *xfrm, struct policies *out)
+int xfrm_read(struct xfrm *xfrm, int family, struct policies *out)
 {
 	char bytes[64] __attribute__((aligned(8)));
-	struct reading r = {.out = out};
+	struct reading r = {.out = out, .family = family};
 	struct nlmsghdr *request;
 	int err;
 

@@ -29,17 +29,18 @@ static bool has_frontend_address(const struct lb_selector *s, const struct dp_me
 	return has_local(s, tunnel_of(mesh));
 }
 
-static bool has_published_port(const struct lb_selector *s, const struct dp_mesh *mesh)
+/* s NULL: any port of the family will do. */
+static bool has_published_port(const struct lb_selector *s, const struct dp_mesh *mesh, uint8_t family)
 {
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		for (uint32_t p = 0; p < mesh->services[i].port_count; p++) {
 			const struct dp_port *port = &mesh->services[i].ports[p];
-			const struct lb_policy_flow flow = {.local_be = s->local_be,
+			const struct lb_policy_flow flow = {.local_be = s ? s->local_be : 0,
 							    .ports = lb_policy_ports(htons(port->published), 0),
 							    .ports_known = lb_policy_ports(0xffff, 0),
 							    .proto = port->protocol};
 
-			if (lb_selector_matches(s, &flow))
+			if (dp_port_families(mesh, &mesh->services[i], port) & family && (!s || lb_selector_matches(s, &flow)))
 				return true;
 		}
 	return false;
@@ -55,10 +56,10 @@ static void note_clients(const struct policy *policy, struct lb_ipsec *status)
 	const uint16_t bits = (uint16_t)(policy->key.bits - policies_key(LB_INBOUND, 0, 0).bits);
 
 	if (!status->client_policies++) {
-		status->client_be = policy->key.remote_be;
+		status->client_be = policy->key.remote_be[0];
 		status->client_bits = bits;
 	}
-	if (status->client_be != policy->key.remote_be || status->client_bits != bits)
+	if (status->client_be != policy->key.remote_be[0] || status->client_bits != bits)
 		status->more_clients = 1;
 }
 
@@ -72,10 +73,22 @@ static void note_policy(const struct policy *policy, const struct dp_mesh *mesh,
 
 	if (!s->covers || !has_frontend_address(s, mesh))
 		return;
-	published = has_published_port(s, mesh);
+	published = has_published_port(s, mesh, BALANCING_IPV4);
 	if (published && !to_tunnel_port)
 		note_clients(policy, status);
 	status->policies += published || !s->proto || s->proto == IPPROTO_ICMP || lb_selector_matches(s, &tunnel);
+}
+
+/* The kernel itself applies the policies to a tunnel over IPv6, so only clients count. */
+static void note_policy6(const struct lb_selector *s, const struct dp_mesh *mesh, struct lb_ipsec *status)
+{
+	const bool to_tunnel_port = (uint16_t)s->ports_mask && (uint16_t)s->ports == htons(mesh->vxlan_port);
+	const bool published = s->covers && has_published_port(s, mesh, BALANCING_IPV6);
+	const bool icmp = s->covers && (!s->proto || s->proto == IPPROTO_ICMPV6);
+
+	if (published && !to_tunnel_port)
+		status->clients6 = 1;
+	status->policies += published || (icmp && has_published_port(NULL, mesh, BALANCING_IPV6));
 }
 
 static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh *mesh)
@@ -92,6 +105,8 @@ static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh
 		    !status.peers++)
 			status.peer_be = mesh->peers[i].s_addr;
 	}
+	for (uint32_t i = 0; i < ipsec->policies6.count; i++)
+		note_policy6(&ipsec->policies6.at[i].selector, mesh, &status);
 	return status;
 }
 
@@ -126,22 +141,42 @@ static bool covers_any(const struct policies *policies)
 	return false;
 }
 
+static int read_both(struct ipsec *ipsec, struct policies *now, struct policies *now6)
+{
+	int err;
+
+	policies_free(now);
+	policies_free(now6);
+	err = xfrm_read(&ipsec->xfrm, AF_INET, now);
+	return err ? err : xfrm_read(&ipsec->xfrm, AF_INET6, now6);
+}
+
+static int keep_covering(const struct policies *before, struct policies *now)
+{
+	int err = 0;
+
+	for (uint32_t i = 0; !err && i < before->count; i++)
+		if (before->at[i].selector.covers && now->count < LB_POLICIES_MAX)
+			err = policies_add(now, &before->at[i]);
+	return err;
+}
+
 /* A dump that overlaps a change may lack a policy that was only replaced. Those that covered then stay until the next
  * dump. */
-static int read_policies(struct ipsec *ipsec, struct policies *now)
+static int read_policies(struct ipsec *ipsec, struct policies *now, struct policies *now6)
 {
-	int err = xfrm_read(&ipsec->xfrm, now);
+	int err = read_both(ipsec, now, now6);
 
-	for (int again = 0; again < 2 && !err && (ipsec->stale = xfrm_heard(&ipsec->xfrm)); again++) {
-		policies_free(now);
-		err = xfrm_read(&ipsec->xfrm, now);
-	}
+	for (int again = 0; again < 2 && !err && (ipsec->stale = xfrm_heard(&ipsec->xfrm)); again++)
+		err = read_both(ipsec, now, now6);
 	if (!err && ipsec->stale)
 		ipsec->stale = xfrm_heard(&ipsec->xfrm);
-	for (uint32_t i = 0; !err && ipsec->stale && i < ipsec->policies.count; i++)
-		if (ipsec->policies.at[i].selector.covers && now->count < LB_POLICIES_MAX)
-			err = policies_add(now, &ipsec->policies.at[i]);
+	if (!err && ipsec->stale)
+		err = keep_covering(&ipsec->policies, now);
+	if (!err && ipsec->stale)
+		err = keep_covering(&ipsec->policies6, now6);
 	policies_sort(now);
+	policies_sort(now6);
 	return err;
 }
 
@@ -155,22 +190,27 @@ static bool follow(struct dataplane *dp, bool first)
 {
 	struct ipsec *ipsec = &dp->ipsec;
 	struct lb_ipsec status = ipsec->status;
-	struct policies now = {0};
-	int err = read_policies(ipsec, &now);
-	bool changed = first || status.error || !are_equal(&now, &ipsec->policies);
+	struct policies now = {0}, now6 = {0};
+	int err = read_policies(ipsec, &now, &now6);
+	bool changed = first || status.error || !are_equal(&now, &ipsec->policies) || !are_equal(&now6, &ipsec->policies6);
 
 	if (!err && changed)
 		err = policy_map_write(dp->maps.fd[XDP_MAP_POLICIES], &now);
+	if (!err && changed)
+		err = policy_map_write(dp->maps.fd[XDP_MAP_POLICIES6], &now6);
 	if (err) {
 		policies_free(&now);
+		policies_free(&now6);
 		ipsec->stale = err != -E2BIG; /* only a change helps there */
 		changed = status.error != (uint32_t)-err;
 	}
 	policies_free(&ipsec->policies);
+	policies_free(&ipsec->policies6);
 	ipsec->policies = now;
+	ipsec->policies6 = now6;
 	status.error = (uint32_t)-err;
 	set_status(dp, &status);
-	if (changed && (err || covers_any(&now)))
+	if (changed && (err || covers_any(&now) || covers_any(&now6)))
 		enforce(dp, true);
 	return changed;
 }
@@ -199,6 +239,7 @@ void ipsec_close(struct ipsec *ipsec)
 {
 	xfrm_close(&ipsec->xfrm);
 	policies_free(&ipsec->policies);
+	policies_free(&ipsec->policies6);
 }
 
 int ipsec_fd(const struct ipsec *ipsec)

@@ -14,7 +14,7 @@ enum { IPSEC_OVERHEAD = 20 + 8 + 8 + 16 + 17 + 32 };
 
 struct ipsec {
 	struct xfrm xfrm;
-	struct policies policies;
+	struct policies policies, policies6;
 	struct lb_ipsec status; /* as the map has it */
 	bool enforced;          /* LB_CONFIG_IPSEC */
 	bool needs_device;      /* a peer is covered, so flvxlan must be an external device */

@@ -70,10 +70,15 @@ static void describe_peers(const struct lb_ipsec *ipsec, char *text)
 
 static void describe_clients(const struct lb_ipsec *ipsec, char *text)
 {
-	add(text, "; covered clients in ");
-	add_address(text, ipsec->client_be);
-	add(text, "/%u%s are refused: exempt the published ports from the policies, or use a VPN with an interface",
-	    ipsec->client_bits, ipsec->more_clients ? " and others" : "");
+	add(text, "; ");
+	if (ipsec->client_policies) {
+		add(text, "covered clients in ");
+		add_address(text, ipsec->client_be);
+		add(text, "/%u%s", ipsec->client_bits, ipsec->more_clients ? " and others" : "");
+	}
+	if (ipsec->clients6)
+		add(text, "%scovered IPv6 clients", ipsec->client_policies ? " and " : "");
+	add(text, " are refused: exempt the published ports from the policies, or use a VPN with an interface");
 }
 
 void dp_ipsec_describe(const struct lb_ipsec *ipsec, char text[DP_IPSEC_TEXT_MAX])
@@ -89,7 +94,7 @@ void dp_ipsec_describe(const struct lb_ipsec *ipsec, char text[DP_IPSEC_TEXT_MAX
 		add(text, "IPsec policies apply, so tc forwards all packets");
 		if (ipsec->peers)
 			describe_peers(ipsec, text);
-		if (ipsec->client_policies)
+		if (ipsec->client_policies || ipsec->clients6)
 			describe_clients(ipsec, text);
 	}
 }

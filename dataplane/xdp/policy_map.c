@@ -10,13 +10,13 @@ enum { KEYS_MAX = 2 * LB_POLICIES_MAX }; /* old and new side by side */
 
 static int longest_first(const void *a, const void *b)
 {
-	const struct lb_policy_key *x = a, *y = b;
+	const struct lb_policy_key6 *x = a, *y = b;
 
 	return x->bits != y->bits ? (x->bits < y->bits) - (x->bits > y->bits) : memcmp(x, y, sizeof(*x));
 }
 
 /* Longest first: a new prefix must not catch the addresses of a longer one that is still missing. */
-static int write_lists(int fd, const struct policies *policies, const struct lb_policy_key *keys)
+static int write_lists(int fd, const struct policies *policies, const struct lb_policy_key6 *keys)
 {
 	struct lb_policy_list list;
 
@@ -31,9 +31,9 @@ static int write_lists(int fd, const struct policies *policies, const struct lb_
 }
 
 /* Shortest first: an address must not fall back to another stale prefix. */
-static int remove_stale(int fd, const struct lb_policy_key *keys, uint32_t count)
+static int remove_stale(int fd, const struct lb_policy_key6 *keys, uint32_t count)
 {
-	struct lb_policy_key *stale = NULL, key;
+	struct lb_policy_key6 *stale = NULL, key = {0}; /* the trie for IPv4 writes only its front */
 	uint32_t stale_count = 0;
 	int err = 0;
 
@@ -60,7 +60,7 @@ static int remove_stale(int fd, const struct lb_policy_key *keys, uint32_t count
 
 int policy_map_write(int fd, const struct policies *policies)
 {
-	struct lb_policy_key none = {0}, *keys;
+	struct lb_policy_key6 none = {0}, *keys;
 	int err;
 
 	if (!policies->count)
@@ -83,7 +83,7 @@ int policy_map_write(int fd, const struct policies *policies)
 
 bool policy_map_covers(int fd, const struct lb_policy_flow *flow)
 {
-	const struct lb_policy_key key = policies_key((enum lb_direction)flow->direction, flow->remote_be, 32);
+	const struct lb_policy_key6 key = policies_key((enum lb_direction)flow->direction, flow->remote_be, 32);
 	struct lb_policy_list list;
 
 	return !bpf_map_lookup_elem(fd, &key, &list) && lb_policy_covers(&list, flow);

@@ -288,6 +288,73 @@ class IpsecTest(unittest.TestCase):
             self.assertGreater(after["stats64"][way]["bytes"] - before["stats64"][way]["bytes"], 1 << 20)
 
 
+class Ipv6ClientsTest(unittest.TestCase):
+    reload, policies, counted = IpsecTest.reload, IpsecTest.policies, IpsecTest.counted
+    shown = staticmethod(IpsecTest.shown)
+
+    @classmethod
+    def setUpClass(cls):
+        cls.lab = start_lab(cls, hosts=2, ipv6=True)
+        cls.client, cls.entry, cls.backend = cls.lab.client, cls.lab.host(1), cls.lab.host(2)
+        cls.web, cls.echo = cls.backend.task("web2"), cls.backend.task("echo2", ["sleep", "1000"])
+        cls.spare_ports = {host.name: itertools.cycle(([9001], [9001, 9002])) for host in cls.lab.hosts}
+        cls.mesh = cls.mesh_of([cls.web])
+        cls.lab.start_daemons(cls.mesh)
+
+    @classmethod
+    def mesh_of(cls, webs):
+        return cls.lab.mesh([cls.lab.service("web", WEB, 80, webs), cls.lab.service("echo", ECHO, ECHO, [cls.echo], "udp"),
+                             cls.lab.service("empty", EMPTY, EMPTY, [], "udp")], families=["ipv4", "ipv6"])
+
+    def setUp(self):
+        self.server = self.enterContext(make_socket(self.echo, socket.SOCK_DGRAM, ECHO, "::"))
+        self.asking = self.enterContext(make_socket(self.client, socket.SOCK_DGRAM, address="::"))
+
+    def request(self):
+        self.asking.sendto(b"request", (self.entry.ip6, ECHO))
+        data, sender = self.server.recvfrom(2000)
+        self.assertEqual(data, b"request")
+        return sender
+
+    def exchange(self):
+        self.server.sendto(b"reply", self.request())
+        self.assertEqual(self.asking.recv(2000), b"reply")
+
+    def test_covered_packets_are_discarded(self):
+        client, node = self.client.ip6, self.entry.ip6
+        sender = self.request()
+        for policy, sending, target in (
+                (f"src {client} dst {node} proto udp dport {ECHO} dir in {ESP}", self.asking, (node, ECHO)),
+                (f"src {node}/64 dst {client}/125 proto udp dir out action block", self.asking, (node, ECHO)),
+                (f"dst {client} proto udp dir out {ESP}", self.server, sender),
+                (f"dst {client} proto ipv6-icmp type 1 dir out {ESP}", self.asking, (node, EMPTY))):
+            with self.subTest(policy), self.policies(self.entry, [policy]), self.counted(self.entry, "drop_ipsec"):
+                sending.sendto(MARKER, target)
+        self.exchange()
+        self.assertIn("covered IPv6 clients are refused: exempt", self.entry.daemon.log())
+
+    def test_other_packets_are_served(self):
+        client, node = self.client.ip6, self.entry.ip6
+        with self.policies(self.entry, [
+                f"src {client}/64 proto udp dir in priority 9 {ESP}", f"src {client} dst {node} dir in priority 8",
+                f"src {client} dst {self.backend.ip6} dir in {ESP}", f"dst {client} proto tcp dir out {ESP}"]):
+            self.assertIn("tc forwards all packets", self.shown(self.entry))
+            self.exchange()
+
+    def test_kernel_carries_them_to_covered_peers(self):
+        for host, other in (self.lab.hosts, self.lab.hosts[::-1]):
+            self.enterContext(self.policies(host, between(host, other, OPTIONAL)))
+        digest = self.lab.blob("file", 1)
+        with Http(self.client, self.entry.ip6) as http:
+            self.assertEqual(http.digest("/file"), digest)
+            http.put("/upload/file", self.lab.static / "file")
+            self.reload(self.lab.hosts, self.mesh_of([self.entry.task("web1"), self.web.backend(state="drain")]))
+            with self.lab.capture(self.lab.switch, WRAPPED, self.backend.name) as capture:
+                self.assertEqual(http.whoami()[0], "web2")
+            self.assertGreater(capture.count(), 0)
+        self.assertGreater(device(self.entry)["stats64"]["tx"]["bytes"], 1 << 20)
+
+
 class OverlayTest(unittest.TestCase):
     def test_overlay_follows_the_policies(self):
         lab = start_lab(type(self), hosts=2, clients=0)

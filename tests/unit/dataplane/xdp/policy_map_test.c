@@ -122,7 +122,7 @@ static void follow(void)
 {
 	struct policies policies = {0};
 
-	assert_int_equal(xfrm_read(&xfrm, &policies), 0);
+	assert_int_equal(xfrm_read(&xfrm, AF_INET, &policies), 0);
 	policies_sort(&policies);
 	assert_int_equal(policy_map_write(trie, &policies), 0);
 	policies_free(&policies);
@@ -224,7 +224,7 @@ static void test_too_many_policies(void **state)
 		fprintf(ip, "xfrm policy add src 10.1.0.1 dst 10.3.%d.%d dir out action block\n", i / 256, i % 256);
 	assert_int_equal(pclose(ip), 0);
 	assert_true(xfrm_heard(&xfrm));
-	assert_int_equal(xfrm_read(&xfrm, &policies), -E2BIG);
+	assert_int_equal(xfrm_read(&xfrm, AF_INET, &policies), -E2BIG);
 	policies_free(&policies);
 	assert_int_equal(pclose(begin_batch()), 0);
 	follow();
