@@ -8,6 +8,8 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "control/base/cleanup.h"
+
 int check_io_watch(const struct check_io *io, int operation, int fd, uint32_t events, uint64_t data)
 {
 	struct epoll_event event = {.events = events, .data.u64 = data};
@@ -58,12 +60,24 @@ static bool is_shortage(int number)
 	}
 }
 
+/* IPv6 reports a missing source address as TCP reports a lack of ports. For UDP the errors differ, and nothing is sent. */
+static bool lacks_source(const struct check_attempt *attempt)
+{
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(attempt->address, attempt->port, &to);
+	AUTO_FD int fd = to.ss_family == AF_INET6 ? socket(AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0) : -1;
+
+	return fd >= 0 && connect(fd, (const struct sockaddr *)&to, length) && errno == EADDRNOTAVAIL;
+}
+
 void check_attempt_finish_errno(struct check_io *io, struct check_attempt *attempt, int number)
 {
 	const char *text = strerror(number);
 
-	/* connect(2) says the one for TCP and the other for UDP. */
-	if (number == EADDRNOTAVAIL || number == EAGAIN)
+	/* Without a free port, connect(2) says EADDRNOTAVAIL for TCP and EAGAIN for UDP. */
+	if (number == EADDRNOTAVAIL && lacks_source(attempt))
+		check_attempt_finish(io, attempt, CHECK_FAILED, "the node has no IPv6 source address");
+	else if (number == EADDRNOTAVAIL || number == EAGAIN)
 		check_attempt_finish(io, attempt, CHECK_SKIPPED, "no free local port");
 	else
 		check_attempt_finish(io, attempt,

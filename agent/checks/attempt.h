@@ -13,7 +13,7 @@ enum check_result {
 
 struct check_attempt {
 	struct check_plan *plan;
-	struct in_addr address;
+	struct ip_address address;
 	uint16_t port;
 
 	enum check_result result;

@@ -445,7 +445,7 @@ int checks_validate(const struct check_spec *spec, struct error *error)
 	return spec ? check_request_validate(&spec->request, error) : 0;
 }
 
-bool checks_usable(const struct checks *checks, const char *service, struct in_addr address,
+bool checks_usable(const struct checks *checks, const char *service, struct ip_address address,
 		   uint16_t port)
 {
 	const struct check_roster *roster =

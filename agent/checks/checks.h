@@ -23,10 +23,10 @@ struct checks_options {
 struct check_target {
 	/* These three identify the server, in checks_usable and in the file of verdicts. */
 	const char *service;
-	struct in_addr address;
+	struct ip_address address;
 	uint16_t port;
 	/* Where the server listens, if that differs; 0: as above. The spec overrides both. */
-	struct in_addr real_address;
+	struct ip_address real_address;
 	uint16_t real_port;
 	const struct check_spec *spec; /* NULL or CHECK_NONE: the server is always usable */
 };
@@ -52,7 +52,7 @@ void checks_revert(struct checks *checks);
 int checks_validate(const struct check_spec *spec, struct error *error);
 
 /* Whether the server may take new connections. True for a server that is not in the set. */
-bool checks_usable(const struct checks *checks, const char *service, struct in_addr address,
+bool checks_usable(const struct checks *checks, const char *service, struct ip_address address,
 		   uint16_t port);
 
 int checks_fd(const struct checks *checks);

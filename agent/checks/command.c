@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/checks/command.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -20,21 +19,19 @@
 struct launch {
 	const struct check_user *user;
 	const char *arguments[CHECK_ARGUMENTS_MAX + 1];
-	char address[48], port[32], name[CHECK_WORD_SIZE + 8], home[CHECK_TEXT_SIZE + 8];
+	char address[32 + INET6_ADDRSTRLEN], port[32], name[CHECK_WORD_SIZE + 8], home[CHECK_TEXT_SIZE + 8];
 	pid_t parent;
 };
 
 static void launch_init(struct launch *launch, const struct check_attempt *attempt)
 {
 	const struct check_request *request = &attempt->plan->spec.request;
-	char address[INET_ADDRSTRLEN];
 	size_t count = 0;
 
 	*launch = (struct launch){.user = &attempt->plan->user, .parent = getpid()};
 	CHECK_FOR_EACH_STRING (argument, &request->command)
 		launch->arguments[count++] = argument;
-	inet_ntop(AF_INET, &attempt->address, address, sizeof(address));
-	snprintf(launch->address, sizeof(launch->address), "FAIRLEAD_ADDRESS=%s", address);
+	snprintf(launch->address, sizeof(launch->address), "FAIRLEAD_ADDRESS=%s", ip_address_text(attempt->address).text);
 	snprintf(launch->port, sizeof(launch->port), "FAIRLEAD_PORT=%u", attempt->port);
 	snprintf(launch->name, sizeof(launch->name), "USER=%s", request->user);
 	snprintf(launch->home, sizeof(launch->home), "HOME=%s", launch->user->home);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/checks/http.h"
 
-#include <arpa/inet.h>
 #include <curl/curl.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -55,10 +54,9 @@ static int on_timer(CURLM *multi, long ms, void *context)
 static curl_socket_t on_open(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
 	struct check_transfer *transfer = context;
-	const int fd = check_socket_tcp();
+	const int fd = check_socket_tcp(address->family);
 
 	(void)purpose;
-	(void)address;
 	if (fd >= 0)
 		return fd;
 	transfer->trouble = -fd;
@@ -102,19 +100,21 @@ static bool set_destination(const struct check_attempt *attempt)
 {
 	const struct check_request *request = &attempt->plan->spec.request;
 	struct check_transfer *transfer = attempt->transfer;
-	char address[INET_ADDRSTRLEN], text[CHECK_LONG_SIZE + CHECK_TEXT_SIZE + 32];
-	const char *host = address;
+	const struct ip_endpoint_text to = ip_endpoint_text(attempt->address, attempt->port);
+	char text[CHECK_LONG_SIZE + CHECK_TEXT_SIZE + 32];
 
-	inet_ntop(AF_INET, &attempt->address, address, sizeof(address));
 	if (request->type == CHECK_HTTPS && request->host[0]) {
-		host = request->host;
-		snprintf(text, sizeof(text), "::%s:%u", address, attempt->port);
+		const char *host = request->host;
+		const size_t length = *host == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":");
+
+		snprintf(text, sizeof(text), "::%s", to.text);
 		if (!append(&transfer->connect_to, text) ||
 		    curl_easy_setopt(transfer->easy, CURLOPT_CONNECT_TO, transfer->connect_to))
 			return false;
+		snprintf(text, sizeof(text), "https://%.*s:%u%s", (int)length, host, attempt->port, request->path);
+	} else {
+		snprintf(text, sizeof(text), "%s://%s%s", check_type_names[request->type], to.text, request->path);
 	}
-	snprintf(text, sizeof(text), "%s://%.*s:%u%s", check_type_names[request->type],
-		 (int)strcspn(host, ":"), host, attempt->port, request->path);
 	return !curl_easy_setopt(transfer->easy, CURLOPT_URL, text);
 }
 

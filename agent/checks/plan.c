@@ -111,9 +111,13 @@ static uint64_t digest_add(uint64_t digest, const void *bytes, size_t size)
 	return digest;
 }
 
-uint64_t check_plan_digest(const struct check_plan *plan, struct in_addr address, uint16_t port)
+uint64_t check_plan_digest(const struct check_plan *plan, struct ip_address address, uint16_t port)
 {
-	return digest_add(digest_add(plan->digest, &address, sizeof(address)), &port, sizeof(port));
+	const struct in_addr in = ip_address_to4(address);
+	const uint64_t digest = ip_address_is6(address) ? digest_add(plan->digest, &address, sizeof(address))
+							: digest_add(plan->digest, &in, sizeof(in));
+
+	return digest_add(digest, &port, sizeof(port));
 }
 
 /* A plan begins with its spec. */
@@ -148,7 +152,7 @@ int check_plan_get(void **plans, const struct check_spec *spec, struct check_pla
 	if (!made)
 		return error_set(error, -ENOMEM, "out of memory");
 	memcpy(&made->spec, spec, sizeof(*spec));
-	made->spec.request.address.s_addr = 0;
+	made->spec.address = (struct ip_address){0};
 	made->spec.request.port = 0;
 	rc = resolve(&spec->request, &made->user, error);
 	if (rc < 0)

@@ -37,5 +37,5 @@ int check_plan_get(void **plans, const struct check_spec *spec, struct check_pla
 void check_plan_put(void **plans, struct check_plan *plan);
 
 /* Identifies the request at a destination, whatever its timing. */
-uint64_t check_plan_digest(const struct check_plan *plan, struct in_addr address, uint16_t port);
+uint64_t check_plan_digest(const struct check_plan *plan, struct ip_address address, uint16_t port);
 #endif

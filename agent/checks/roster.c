@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/checks/roster.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <search.h>
 #include <string.h>
@@ -24,13 +23,10 @@ struct candidate {
 
 struct check_server_text check_server_text(const struct check_server *server)
 {
-	char address[INET_ADDRSTRLEN], port[8] = "";
 	struct check_server_text made;
 
-	inet_ntop(AF_INET, &server->address, address, sizeof(address));
-	if (server->port)
-		snprintf(port, sizeof(port), ":%u", server->port);
-	snprintf(made.text, sizeof(made.text), "%s: server %s%s", server->service, address, port);
+	snprintf(made.text, sizeof(made.text), "%s: server %s", server->service,
+		 ip_endpoint_text(server->address, server->port).text);
 	return made;
 }
 
@@ -57,8 +53,7 @@ static int by_destination(const void *one, const void *other)
 
 	if (a->plan != b->plan)
 		return compare((uintptr_t)a->plan, (uintptr_t)b->plan);
-	return compare((uint64_t)a->address.s_addr << 16 | a->port,
-		       (uint64_t)b->address.s_addr << 16 | b->port);
+	return ip_address_compare(a->address, b->address) ?: compare(a->port, b->port);
 }
 
 static const struct check_verdict *previous(const struct check_verdicts *before,
@@ -90,11 +85,11 @@ static struct check_attempt attempt_of(const struct check_target *target, struct
 {
 	const struct check_request *request = &target->spec->request;
 	struct check_attempt attempt = {
-	    .plan = plan, .address = request->address, .port = request->port};
+	    .plan = plan, .address = target->spec->address, .port = request->port};
 
-	if (!attempt.address.s_addr)
+	if (!ip_address_is_set(attempt.address))
 		attempt.address =
-		    target->real_address.s_addr ? target->real_address : target->address;
+		    ip_address_is_set(target->real_address) ? target->real_address : target->address;
 	if (!attempt.port)
 		attempt.port = target->real_port ? target->real_port : target->port;
 	return attempt;
@@ -112,7 +107,7 @@ static int get_probe(struct builder *builder, const struct candidate *candidate,
 		struct error cause;
 
 		if (check_plan_get(&pool->plans, candidate->target->spec, &plan, &cause))
-			return error_set(error, cause.code, "%s: %.340s",
+			return error_set(error, cause.code, "%s: %.300s",
 					 check_server_text(&candidate->server).text, cause.message);
 		check_plan_put(&pool->plans, builder->plan);
 		builder->spec = candidate->target->spec;

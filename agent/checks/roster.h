@@ -30,7 +30,7 @@ int check_roster_make(struct check_pool *pool, const struct check_roster *before
 void check_roster_free(struct check_pool *pool, struct check_roster *roster);
 
 struct check_server_text {
-	char text[CHECK_SERVICE_SIZE + 32];
+	char text[CHECK_SERVICE_SIZE + sizeof(": server ") + IP_ENDPOINT_SIZE];
 };
 /* "web: server 10.0.0.11:80", without the port if it is 0. */
 struct check_server_text check_server_text(const struct check_server *server);

@@ -12,10 +12,10 @@
 
 enum { DNS_QUERY_SIZE = NS_HFIXEDSZ + CHECK_TEXT_SIZE + 1 + NS_QFIXEDSZ };
 
-int check_socket_tcp(void)
+int check_socket_tcp(int family)
 {
 	const struct linger reset = {.l_onoff = 1, .l_linger = 0};
-	const int fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	const int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -errno;
@@ -23,14 +23,17 @@ int check_socket_tcp(void)
 	return fd;
 }
 
-static int udp_socket(void)
+static int udp_socket(int family)
 {
-	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	const int fd = socket(family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 
 	if (fd < 0)
 		return -errno;
 	/* Without it the kernel reports "port unreachable", but not "host unreachable". */
-	setsockopt(fd, IPPROTO_IP, IP_RECVERR, &(int){1}, sizeof(int));
+	if (family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_RECVERR, &(int){1}, sizeof(int));
+	else
+		setsockopt(fd, IPPROTO_IP, IP_RECVERR, &(int){1}, sizeof(int));
 	return fd;
 }
 
@@ -116,11 +119,11 @@ static int send_request(struct check_attempt *attempt)
 
 void check_socket_start(struct check_io *io, struct check_attempt *attempt)
 {
-	const struct sockaddr_in to = {
-	    .sin_family = AF_INET, .sin_addr = attempt->address, .sin_port = htons(attempt->port)};
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(attempt->address, attempt->port, &to);
 	const struct check_request *request = &attempt->plan->spec.request;
 	const bool tcp = request->type == CHECK_TCP;
-	const int fd = tcp ? check_socket_tcp() : udp_socket();
+	const int fd = tcp ? check_socket_tcp(to.ss_family) : udp_socket(to.ss_family);
 	int rc = fd < 0 ? fd : 0;
 
 	attempt->socket.fd = fd;
@@ -129,7 +132,7 @@ void check_socket_start(struct check_io *io, struct check_attempt *attempt)
 	 * never sees the connection. */
 	if (rc == 0 && tcp && !check_attempt_reads(attempt))
 		setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
-	if (rc == 0 && connect(fd, (const struct sockaddr *)&to, sizeof(to)) &&
+	if (rc == 0 && connect(fd, (const struct sockaddr *)&to, length) &&
 	    errno != EINPROGRESS)
 		rc = -errno;
 	if (rc == 0 && !tcp)

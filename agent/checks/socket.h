@@ -12,5 +12,5 @@ void check_socket_expire(struct check_io *io, struct check_attempt *attempt);
  * A non-blocking TCP socket that closes with a reset, or -errno. An orderly close would leave a
  * socket in TIME-WAIT for each check: 30,000 of them for 1,000 servers.
  */
-int check_socket_tcp(void);
+int check_socket_tcp(int family);
 #endif

@@ -7,6 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lbtables/ip_address.h"
+
 enum check_type {
 	CHECK_NONE,
 	CHECK_TCP,
@@ -52,7 +54,7 @@ struct check_spec {
 	} timing;
 	struct check_request {
 		enum check_type type;
-		struct in_addr address;                     /* 0: the server's */
+		uint32_t reserved;                          /* 0; stored digests cover it */
 		uint16_t port;                              /* 0: the server's */
 		uint16_t record;                            /* dns: the query's type */
 		bool verify;                                /* https */
@@ -68,6 +70,7 @@ struct check_spec {
 		struct check_bytes send, expect;
 		struct check_bytes headers, command; /* strings, each with its NUL */
 	} request;
+	struct ip_address address; /* none: the server's */
 };
 
 static inline bool check_status_passes(const struct check_request *request, long status)

@@ -9,7 +9,6 @@
  */
 #include "agent/checks/verdicts.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -29,9 +28,7 @@ int check_server_compare(const struct check_server *a, const struct check_server
 
 	if (by_service)
 		return by_service;
-	if (a->address.s_addr != b->address.s_addr)
-		return ntohl(a->address.s_addr) < ntohl(b->address.s_addr) ? -1 : 1;
-	return a->port - b->port;
+	return ip_address_compare(a->address, b->address) ?: a->port - b->port;
 }
 
 /* A verdict begins with its server. */
@@ -50,7 +47,7 @@ static int index_of(const char *word, const char *const *words, int count)
 static bool parse_line(const char *line, struct check_verdict *verdict)
 {
 	struct check_health *health = &verdict->health;
-	char address[INET_ADDRSTRLEN], type_name[16], state_name[16];
+	char address[INET6_ADDRSTRLEN], type_name[16], state_name[16];
 	const char *reason = strchr(line, '|');
 	int usable, type, state;
 
@@ -58,7 +55,7 @@ static bool parse_line(const char *line, struct check_verdict *verdict)
 	*verdict = (struct check_verdict){0};
 	if (!reason || !strchr(reason, '\n') ||
 	    sscanf(line,
-		   "%127s %15s %5" SCNu16 " %15s %16" SCNx64 " %1d %15s %3" SCNu16 " %15" SCNd64
+		   "%127s %45s %5" SCNu16 " %15s %16" SCNx64 " %1d %15s %3" SCNu16 " %15" SCNd64
 		   " %15" SCNd64 " %" SCNu32 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64,
 		   verdict->server.service, address, &verdict->server.port, type_name,
 		   &verdict->digest, &usable, state_name, &health->streak, &health->since_ms,
@@ -68,7 +65,7 @@ static bool parse_line(const char *line, struct check_verdict *verdict)
 	type = index_of(type_name, check_type_names, CHECK_TYPES);
 	state = index_of(state_name, check_state_names, CHECK_STATES);
 	if (type < 0 || state < 0 || (type == CHECK_NONE) != (state == CHECK_UNCHECKED) ||
-	    inet_pton(AF_INET, address, &verdict->server.address) != 1)
+	    !ip_address_parse(address, &verdict->server.address))
 		return false;
 	verdict->type = (enum check_type)type;
 	verdict->usable = usable;
@@ -113,12 +110,11 @@ int check_verdicts_read(const char *run_dir, struct check_verdicts *verdicts)
 static void print_line(FILE *file, const struct check_verdict *verdict)
 {
 	const struct check_health *health = &verdict->health;
-	const uint8_t *address = (const uint8_t *)&verdict->server.address;
 
 	fprintf(file,
-		"%s %u.%u.%u.%u %u %s %016" PRIx64 " %d %s %u %" PRId64 " %" PRId64 " %" PRIu32
+		"%s %s %u %s %016" PRIx64 " %d %s %u %" PRId64 " %" PRId64 " %" PRIu32
 		" %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " |%s\n",
-		verdict->server.service, address[0], address[1], address[2], address[3],
+		verdict->server.service, ip_address_text(verdict->server.address).text,
 		verdict->server.port, check_type_names[verdict->type], verdict->digest,
 		verdict->usable, check_state_names[health->state], health->streak, health->since_ms,
 		health->checked_ms, health->duration_us, health->runs, health->failures,
@@ -160,7 +156,7 @@ int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdi
 }
 
 const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,
-						const char *service, struct in_addr address,
+						const char *service, struct ip_address address,
 						uint16_t port)
 {
 	struct check_server server = {.address = address, .port = port};

@@ -25,7 +25,7 @@ enum { CHECK_SERVICE_SIZE = 128, CHECK_REASON_SIZE = 128 };
 /* What identifies a server. */
 struct check_server {
 	char service[CHECK_SERVICE_SIZE]; /* without blanks */
-	struct in_addr address;
+	struct ip_address address;
 	uint16_t port;
 };
 
@@ -66,7 +66,7 @@ int check_verdicts_read(const char *run_dir, struct check_verdicts *verdicts);
 int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdicts);
 /* NULL: no such server. */
 const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,
-						const char *service, struct in_addr address,
+						const char *service, struct ip_address address,
 						uint16_t port);
 void check_verdicts_free(struct check_verdicts *verdicts);
 #endif

@@ -50,17 +50,35 @@ static bool grow(void **array, size_t count, size_t size)
 	return true;
 }
 
+struct ip_address_text names_address_text(struct ip_address address)
+{
+	struct ip_address_text made;
+
+	if (ip_address_is6(address))
+		return ip_address_text(address);
+	snprintf(made.text, sizeof(made.text), "%08x", ip_address_to4(address).s_addr);
+	return made;
+}
+
+static struct ip_address address_of(const char *text)
+{
+	struct ip_address address;
+
+	return ip_address_parse(text, &address) ? address : ip_address_of4((struct in_addr){(in_addr_t)strtoul(text, NULL, 16)});
+}
+
 /* The tables have the way of forwarding and the weight, which the line repeats. */
 static bool parse_server(struct names *n, const char *line)
 {
 	struct names_server s = {.position = (uint32_t)n->server_count};
-	char role[8];
+	char address[INET6_ADDRSTRLEN], real[INET6_ADDRSTRLEN], role[8];
 
-	if (sscanf(line, "server %63s %x %hu %x %*s %*u %7s %7s", s.service, &s.address.s_addr, &s.port, &s.real.s_addr,
-		   s.state, role) != 6)
+	if (sscanf(line, "server %63s %45s %hu %45s %*s %*u %7s %7s", s.service, address, &s.port, real, s.state, role) != 6)
 		return true;
 	if (!grow((void **)&n->servers, n->server_count, sizeof(s)))
 		return false;
+	s.address = address_of(address);
+	s.real = address_of(real);
 	s.backup = strcmp(role, "backup") == 0;
 	n->servers[n->server_count++] = s;
 	return true;
@@ -94,10 +112,11 @@ static bool parse_line(struct names *n, const char *line)
 			return false;
 		options.balancing = balancing_parse_line(text);
 		n->options[n->options_count++] = options;
-	} else if (*line == 'o' && sscanf(line, "override %63s %x %hu %u %7s", o.service, &o.address.s_addr, &o.port,
+	} else if (*line == 'o' && sscanf(line, "override %63s %45s %hu %u %7s", o.service, text, &o.port,
 					  &o.weight, o.state) == 5) {
 		if (!grow((void **)&n->overrides, n->override_count, sizeof(o)))
 			return false;
+		o.address = address_of(text);
 		n->overrides[n->override_count++] = o;
 	} else if (sscanf(line, "network %63s %u", network.name, &network.vni) == 2) {
 		if (!grow((void **)&n->networks, n->network_count, sizeof(network)))
@@ -137,9 +156,8 @@ static int compare_services(const void *a, const void *b)
 static int compare_servers(const void *a, const void *b)
 {
 	const struct names_server *x = a, *y = b;
-	const uint64_t left = (uint64_t)x->real.s_addr << 16 | x->port, right = (uint64_t)y->real.s_addr << 16 | y->port;
 
-	return left != right ? (left > right) - (left < right) : strcmp(x->service, y->service);
+	return ip_address_compare(x->real, y->real) ?: x->port - y->port ?: strcmp(x->service, y->service);
 }
 
 struct names *names_load(const char *run_dir)
@@ -252,7 +270,7 @@ const struct names_backend *names_backend_of(const struct names *n, const char *
 	return NULL;
 }
 
-const struct names_server *names_server_of(const struct names *n, const char *service, struct in_addr real,
+const struct names_server *names_server_of(const struct names *n, const char *service, struct ip_address real,
 					   uint16_t port)
 {
 	struct names_server wanted = {.real = real, .port = port};
@@ -263,13 +281,13 @@ const struct names_server *names_server_of(const struct names *n, const char *se
 	return bsearch(&wanted, n->servers, n->server_count, sizeof(wanted), compare_servers);
 }
 
-const struct names_override *names_override_of(const struct names *n, const char *service, struct in_addr address,
+const struct names_override *names_override_of(const struct names *n, const char *service, struct ip_address address,
 					       uint16_t port)
 {
 	for (size_t i = 0; service && i < n->override_count; i++) {
 		const struct names_override *o = &n->overrides[i];
 
-		if (o->address.s_addr == address.s_addr && o->port == port && strcmp(o->service, service) == 0)
+		if (ip_address_equals(o->address, address) && o->port == port && strcmp(o->service, service) == 0)
 			return o;
 	}
 	return NULL;

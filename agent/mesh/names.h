@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "lbtables/balancing.h"
+#include "lbtables/ip_address.h"
 
 struct names;
 
@@ -29,29 +30,31 @@ struct names_backend {
 /* What the director's tables do not hold of a server. */
 struct names_server {
 	char service[64];
-	struct in_addr address; /* as in the mesh file and in the checks' verdicts */
-	struct in_addr real;    /* as in the tables: the uplink's address stands for 127.0.0.0/8 */
+	struct ip_address address; /* as in the mesh file and in the checks' verdicts */
+	struct ip_address real;    /* as in the tables: the uplink's address stands for a loopback address */
 	uint16_t port;          /* 0: each published port's target */
 	uint32_t position;      /* among all servers of the mesh file */
 	char state[8];          /* "active", "drain" or "down", whatever its health */
 	bool backup;
 };
 /* NULL: not known. */
-const struct names_server *names_server_of(const struct names *n, const char *service, struct in_addr real,
+const struct names_server *names_server_of(const struct names *n, const char *service, struct ip_address real,
 					   uint16_t port);
 
 /* What the mesh file says of a backend that `fairlead drain`, `enable` or `weight` has changed. */
 struct names_override {
 	char service[64];
-	struct in_addr address;
+	struct ip_address address;
 	uint16_t port;
 	uint32_t weight;
 	char state[8];
 };
 /* NULL: the mesh file's values are in force. */
-const struct names_override *names_override_of(const struct names *n, const char *service, struct in_addr address,
+const struct names_override *names_override_of(const struct names *n, const char *service, struct ip_address address,
 					       uint16_t port);
 
+/* An address in the lines of servers and overrides. IPv4 has the hex digits that older releases read. */
+struct ip_address_text names_address_text(struct ip_address address);
 /* The file's line for a service's balancing options. */
 void names_print_options(FILE *f, const char *service, const struct balancing *options);
 /* Never NULL; service may be. */

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/director/ends.h"
+#include "lbtables/lb_backend.h"
 #include "lbtables/ring.h"
 
 uint32_t server_list_pool_of(const struct lb_tables *t, const struct frontend *f)
@@ -15,12 +17,15 @@ uint32_t server_list_pool_of(const struct lb_tables *t, const struct frontend *f
 	return t->settings[f->port.ring].pool % LB_POOLS_MAX;
 }
 
-/* Frontends come in the order of their ports. */
+/* Frontends come in the order of their ports, IPv4 first. A service has the same ports in both families. */
 static void count_port(struct server_pool *pool, uint32_t index)
 {
+	if (lb_port_is_ipv6(index) && !pool->ipv6)
+		pool->ports = 0;
+	pool->ipv6 = lb_port_is_ipv6(index);
 	pool->ports += !pool->ports || pool->last_port != index;
 	pool->last_port = index;
-	*(index >> 16 ? &pool->udp : &pool->tcp) = true;
+	*(lb_port_is_udp(index) ? &pool->udp : &pool->tcp) = true;
 }
 
 /* Without names, a service is called by its first frontend, as in the metrics. */
@@ -73,12 +78,25 @@ static const char *state_of(const struct lb_server *entry, const struct names_se
 static double ports_used(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service)
 {
 	const struct lb_pool *pool = &t->pools[row->entry.pool];
-	uint64_t ports = pool->source_count ? 0 : t->director->shared_count;
+	const struct lb_pool6 *pool6 = t->ipv6.pools && ip_address_is6(row->real) ? &t->ipv6.pools[row->entry.pool] : NULL;
+	const uint64_t sources = pool6 ? pool6->source_count : pool->source_count;
+	uint64_t ports = sources ? 0 : t->director->shared_count;
 
-	for (uint32_t i = 0; i < pool->source_count && i < LB_POOL_SOURCES_MAX; i++)
-		ports += pool->sources_be[i] == row->entry.source_be ? t->director->shared_count : 65536U - LB_SOURCE_PORT_FIRST;
+	for (uint32_t i = 0; i < sources && i < LB_POOL_SOURCES_MAX; i++) {
+		const struct in6_addr source = pool6 ? address6_unpack(pool6->sources[i]) : director_mapped(pool->sources_be[i]);
+
+		ports += ip_address_equals(ip_address_of6(source), row->source) ? t->director->shared_count : 65536U - LB_SOURCE_PORT_FIRST;
+	}
 	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
 	return ports && row->entry.forward == LB_FORWARD_FULLNAT ? ((double)row->active + row->inactive) / (double)ports : 0;
+}
+
+static void read_route(struct server_row *row, const struct lb_director_tables *t)
+{
+	const struct lb_server6 *route6 = t->ipv6.servers && ip_address_is6(row->real) ? &t->ipv6.servers[row->id] : NULL;
+
+	row->gateway = ip_address_of6(route6 ? address6_unpack(route6->gateway) : director_mapped(row->entry.gateway_be));
+	row->source = ip_address_of6(route6 ? address6_unpack(route6->source) : director_mapped(row->entry.source_be));
 }
 
 static void describe(struct server_list *list, struct server_row *row, const struct lb_director_tables *t,
@@ -86,18 +104,16 @@ static void describe(struct server_list *list, struct server_row *row, const str
 {
 	const struct server_pool *pool = &list->pools[row->entry.pool];
 	const uint16_t port = ntohs(row->entry.port_be);
-	const struct in_addr real = {row->entry.addr_be};
+	const struct ip_address real = row->real;
 	const struct names_server *known =
 	    row->entry.state == LB_SERVER_REMOVED ? NULL : names_server_of(names, pool->service, real, port);
 	const uint64_t load = lb_read_once(&t->loads[row->id]);
 	/* A close may be counted before its open, and then borrows from the upper half. */
 	const int32_t active = (int32_t)load, inactive = (int32_t)((load - (uint64_t)(int64_t)active) >> 32);
-	char address[INET_ADDRSTRLEN];
 
 	row->service = pool->service;
 	row->address = known ? known->address : real;
-	inet_ntop(AF_INET, &row->address, address, sizeof(address));
-	snprintf(row->name, sizeof(row->name), "%s%s%.0u", address, port ? ":" : "", port);
+	snprintf(row->name, sizeof(row->name), "%s", ip_endpoint_text(row->address, port).text);
 	row->state = state_of(&row->entry, known);
 	row->usable = row->entry.state == LB_SERVER_ACTIVE && row->entry.ifindex;
 	row->backup = known ? known->backup : row->entry.state == LB_SERVER_STANDBY;
@@ -168,7 +184,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 
 		if (entry.state == LB_SERVER_FREE || entry.pool >= LB_POOLS_MAX)
 			continue;
-		*row = (struct server_row){.id = id, .entry = entry};
+		*row = (struct server_row){.id = id, .entry = entry, .real = ip_address_of6(director_server_address(&entry))};
+		read_route(row, t);
 		describe(list, row, t, names);
 		dp_view_server(view, id, &row->traffic);
 		list->count++;

@@ -10,14 +10,16 @@
 #include "dataplane/dataplane.h"
 #include "lbtables/frontends.h"
 
-enum { SERVER_NAME_SIZE = sizeof("255.255.255.255:65535"), SERVER_SERVICE_SIZE = 64 };
+enum { SERVER_NAME_SIZE = IP_ENDPOINT_SIZE, SERVER_SERVICE_SIZE = 64 };
 
 struct server_row {
 	uint32_t id;
 	struct lb_server entry;
 	const char *service;         /* "": the service has been removed */
 	char name[SERVER_NAME_SIZE]; /* ADDRESS or ADDRESS:PORT, as in the mesh file */
-	struct in_addr address;      /* likewise */
+	struct ip_address address;   /* likewise */
+	struct ip_address real;      /* as in the tables */
+	struct ip_address gateway, source; /* of its route; the gateway may be the server */
 	/* "active", "drain", "failed", "standby", "down", "removed" or "no-route" */
 	const char *state;
 	bool usable; /* it takes new connections */
@@ -38,6 +40,7 @@ struct server_pool {
 	uint32_t ports;     /* published ones, each once whatever its addresses; 0: it has only removed servers */
 	uint32_t last_port; /* the highest one's lb_port_index */
 	bool tcp, udp;
+	bool ipv6; /* it is published for IPv6 clients */
 	uint32_t primaries, backups; /* usable ones */
 };
 

@@ -24,7 +24,7 @@
 struct backend {
 	const char *service, *node; /* "": not known */
 	const char *forward;        /* a server's as a task; else NULL */
-	char name[24];
+	char name[SERVER_NAME_SIZE];
 	bool unresolved; /* the way to its node is not known */
 	struct lb_backend_counters led;
 	struct lb_task_counters task;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "lbtables/director/ends.h"
 #include "lbtables/director/lb_director_host.h"
 
 enum { SPAN_SIZE = 24 };
@@ -110,7 +111,7 @@ static json_t *server_json(const struct server_row *row)
 	const struct lb_task_counters *c = &row->traffic;
 
 	return json_pack("{s:s?,s:n,s:s,s:n,s:s,s:s,s:i,s:f,s:I,s:I,s:I,s:n,s:i,s:s,s:b,s:I,s:I,s:I,s:I,s:I,s:o?,s:o?}",
-			 "service", or_null(row->service), "node", "address", show_ip(row->address.s_addr), "mac", "kind",
+			 "service", or_null(row->service), "node", "address", ip_address_text(row->address).text, "mac", "kind",
 			 "server", "state", row->state, "weight", (int)row->entry.weight, "share", 100 * row->share,
 			 "packets", (json_int_t)c->rx_packets, "bytes", (json_int_t)c->rx_bytes, "connections",
 			 (json_int_t)c->flows, "canary", "port", (int)ntohs(row->entry.port_be), "forward",
@@ -174,36 +175,55 @@ const char *show_server_flow_state(uint64_t word)
 	return word & LB_CONN_RESET ? "reset" : word & LB_CONN_FINS ? "closed" : "new";
 }
 
-static const char *endpoint(char text[SERVER_NAME_SIZE], uint64_t addr_be, uint32_t port_be)
+struct flow_text {
+	const struct server_row *row;
+	uint64_t word;
+	struct ip_endpoint_text client, published, source, server;
+};
+
+static struct ip_endpoint_text endpoint(struct in6_addr address, uint32_t port_be)
 {
-	snprintf(text, SERVER_NAME_SIZE, "%s:%u", show_ip((uint32_t)addr_be), ntohs((uint16_t)port_be));
-	return text;
+	return ip_endpoint_text(ip_address_of6(address), ntohs((uint16_t)port_be));
 }
 
-static void print_flow(const struct show *s, json_t *all, const struct lb_conn *c, const struct server_row *row, double idle)
+static struct flow_text describe_flow(const struct show *s, uint32_t index, const struct lb_conn *c, const struct server_row *row)
 {
-	char client[SERVER_NAME_SIZE], published[SERVER_NAME_SIZE] = "", source[SERVER_NAME_SIZE] = "", server[SERVER_NAME_SIZE];
-	const char *protocol = c->word & LB_CONN_BINDING ? "" : c->word & LB_CONN_UDP ? "udp" : "tcp";
-	const char *forward = director_forward_name(row->entry.forward), *state = show_server_flow_state(c->word);
+	const struct director_ends ends = director_conn_ends(s->tables, index, c);
+	struct flow_text f = {.row = row, .word = c->word};
 
 	if (c->word & LB_CONN_BINDING) {
-		snprintf(client, sizeof(client), "%s/%u", show_ip((uint32_t)c->addrs), c->ports % 64);
-		snprintf(server, sizeof(server), "%s", row->name);
+		snprintf(f.client.text, sizeof(f.client.text), "%s/%u", ip_address_text(ip_address_of6(ends.client)).text, (uint8_t)c->ports);
+		snprintf(f.server.text, sizeof(f.server.text), "%s", row->name);
 	} else {
-		endpoint(client, c->addrs, c->ports);
-		endpoint(published, c->addrs >> 32, c->ports >> 16);
-		endpoint(source, c->to_addrs, c->to_ports);
-		endpoint(server, row->entry.addr_be, c->to_ports >> 16);
+		f.client = endpoint(ends.client, c->ports);
+		f.published = endpoint(ends.frontend, c->ports >> 16);
+		f.source = endpoint(ends.source, c->to_ports);
+		f.server = endpoint(row->real.in6, c->to_ports >> 16);
 	}
+	return f;
+}
+
+/* Flows are printed as they are read, so the columns cannot follow their contents. This fits most IPv6 addresses. */
+static int endpoint_width(const struct show *s)
+{
+	return s->tables->director.ipv6.conns ? 34 : 21;
+}
+
+static void print_flow(const struct show *s, json_t *all, const struct flow_text *f, double idle)
+{
+	const char *protocol = f->word & LB_CONN_BINDING ? "" : f->word & LB_CONN_UDP ? "udp" : "tcp";
+	const char *forward = director_forward_name(f->row->entry.forward), *state = show_server_flow_state(f->word);
+	const int width = endpoint_width(s);
+
 	if (s->json)
-		json_array_append_new(all, json_pack("{s:s?,s:s?,s:s,s:s?,s:s?,s:s,s:s,s:s,s:f}", "service", or_null(row->service),
-						     "protocol", or_null(protocol), "client", client, "published",
-						     or_null(published), "source", or_null(source), "server", server, "forward",
-						     forward, "state", state, "idle_seconds", idle));
+		json_array_append_new(all, json_pack("{s:s?,s:s?,s:s,s:s?,s:s?,s:s,s:s,s:s,s:f}", "service", or_null(f->row->service),
+						     "protocol", or_null(protocol), "client", f->client.text, "published",
+						     or_null(f->published.text), "source", or_null(f->source.text), "server",
+						     f->server.text, "forward", forward, "state", state, "idle_seconds", idle));
 	else
-		printf("%-20s %-4s %-21s %-21s %-21s %-21s %-7s %-11s %8.0f\n", *row->service ? row->service : "-",
-		       *protocol ? protocol : "-", client, *published ? published : "-", *source ? source : "-", server, forward,
-		       state, idle);
+		printf("%-20s %-4s %-*s %-*s %-*s %-*s %-7s %-11s %8.0f\n", or_null(f->row->service) ?: "-", or_null(protocol) ?: "-",
+		       width, f->client.text, width, or_null(f->published.text) ?: "-", width, or_null(f->source.text) ?: "-", width,
+		       f->server.text, forward, state, idle);
 }
 
 /* False: the entry is free, or has changed meanwhile. */
@@ -226,15 +246,17 @@ void show_server_flows(const struct show *s, json_t *all, uint64_t shown)
 	const struct server_row **by_id = calloc(LB_SERVERS_MAX, sizeof(const struct server_row *));
 	const double tick_s = (double)(1U << LB_TICK_SHIFT) / 1e9;
 	const uint32_t now = (uint32_t)(show_now_ns() >> LB_TICK_SHIFT);
+	const int width = endpoint_width(s);
 
 	if (!s->json)
-		printf("%-20s %-4s %-21s %-21s %-21s %-21s %-7s %-11s %8s\n", "SERVICE", "", "CLIENT", "PUBLISHED", "SOURCE",
-		       "SERVER", "FORWARD", "STATE", "IDLE (s)");
+		printf("%-20s %-4s %-*s %-*s %-*s %-*s %-7s %-11s %8s\n", "SERVICE", "", width, "CLIENT", width, "PUBLISHED", width,
+		       "SOURCE", width, "SERVER", "FORWARD", "STATE", "IDLE (s)");
 	for (uint32_t i = 0; by_id && i < s->servers.count; i++)
 		if (is_wanted(s, s->servers.rows[i].service))
 			by_id[s->servers.rows[i].id] = &s->servers.rows[i];
 	for (uint32_t i = 0; by_id && i < t->groups * LB_CONN_WAYS && (!s->limit || shown < s->limit); i++) {
 		const struct server_row *row;
+		struct flow_text text;
 		struct lb_conn c;
 
 		if (!lb_read_once(&t->tags[i / LB_CONN_WAYS]) || !copy_entry(&t->conns[i], &c) || (c.word & LB_CONN_REPLY))
@@ -242,7 +264,8 @@ void show_server_flows(const struct show *s, json_t *all, uint64_t shown)
 		row = by_id[lb_conn_server(c.word) % LB_SERVERS_MAX];
 		if (!row)
 			continue;
-		print_flow(s, all, &c, row, lb_conn_idle(c.word, now) > 0 ? lb_conn_idle(c.word, now) * tick_s : 0);
+		text = describe_flow(s, i, &c, row);
+		print_flow(s, all, &text, lb_conn_idle(c.word, now) > 0 ? lb_conn_idle(c.word, now) * tick_s : 0);
 		shown++;
 	}
 	free((void *)by_id);
@@ -266,7 +289,7 @@ void show_servers_usage(const struct show *s)
 		pools += pool->name != 0;
 		cells += (uint64_t)lb_run_count(pool->members) + lb_run_count(pool->ring);
 	}
-	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS, sizeof(*t->conns) + 1);
+	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS, sizeof(*t->conns) + 1 + (t->ipv6.conns ? sizeof(*t->ipv6.conns) : 0));
 	print_usage("pools", pools, LB_POOLS_MAX, sizeof(*t->pools));
 	print_usage("servers", s->servers.count, LB_SERVERS_MAX, sizeof(*t->servers));
 	print_usage("cells", cells, t->cell_count, sizeof(*t->cells));

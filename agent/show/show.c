@@ -268,7 +268,7 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	double share = r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0;
 	const char *node = name ? name->node : names_node_of_vtep(s->names, vtep_of(s, b));
 	const char *canary = name && *name->canary ? name->canary : NULL;
-	const struct names_override *override = name ? names_override_of(s->names, service, name->address, 0) : NULL;
+	const struct names_override *override = name ? names_override_of(s->names, service, ip_address_of4(name->address), 0) : NULL;
 
 	dp_view_backend(s->view, r->backends + ordinal, &c);
 	if (s->json) {

@@ -270,7 +270,7 @@ static const struct static_backend *claim_backend(const struct mesh *mesh, const
 
 static uint64_t key_address(const struct static_backend *backend)
 {
-	return backend->address.s_addr;
+	return ip_address_to4(backend->address).s_addr;
 }
 
 static uint64_t key_mac(const struct static_backend *backend)
@@ -345,7 +345,6 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 			  struct claims *claims, const char *file, struct error *error)
 {
 	const struct claim *later, *earlier;
-	char text[INET_ADDRSTRLEN];
 
 	claims->count = 0;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
@@ -358,10 +357,10 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 	later = claims_conflict(claims, mesh, rule->agree, &earlier);
 	if (!later)
 		return 0;
-	inet_ntop(AF_INET, &claim_backend(mesh, later)->address, text, sizeof(text));
 	return error_set(error, -EINVAL,
 			 "%s: services[%u].backends[%u].%s: %s %s (services[%u].backends[%u]); %s",
-			 file, later->outer, later->inner, rule->field, text, rule->fault,
+			 file, later->outer, later->inner, rule->field,
+			 ip_address_text(claim_backend(mesh, later)->address).text, rule->fault,
 			 earlier->outer, earlier->inner, rule->cure);
 }
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define DUMMY_ADDRESS 0xc0000008U /* 192.0.0.8, RFC 7600 */
+
 static int allocate(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
 {
 	size_t addresses = mesh->vip_count + host->address_count, ports = 0, backends = 0, sources = 0;
@@ -27,8 +29,9 @@ static int allocate(const struct mesh *mesh, const struct host *host, struct sta
 	m->backends = calloc(backends + 1, sizeof(*m->backends));
 	m->servers = calloc(backends + 1, sizeof(*m->servers));
 	m->sources_be = calloc(sources + 1, sizeof(*m->sources_be));
+	m->sources6 = calloc(sources + 1, sizeof(*m->sources6));
 	return m->addresses && m->peers && m->peer_mtus && m->vias && m->services && m->ports &&
-		       m->backends && m->peers_down && m->servers && m->sources_be
+		       m->backends && m->peers_down && m->servers && m->sources_be && m->sources6
 		   ? 0
 		   : -ENOMEM;
 }
@@ -80,7 +83,7 @@ static void add_address(struct static_mesh *m, struct in_addr address)
 /* Without "nodes": the addresses of the file and of the machine. The driver adds those that it announces. */
 static void add_lone_node(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
 {
-	m->dp.vtep = host->primary;
+	m->dp.vtep = static_lone_vtep(host);
 	m->dp.addresses = m->addresses;
 	m->dp.vias = m->vias;
 	m->dp.follows_addresses = true;
@@ -125,14 +128,26 @@ static int add_ipv6(const struct mesh *mesh, const struct host *host, struct sta
 	return m->vias6 ? 0 : -ENOMEM;
 }
 
-struct in_addr static_server_address(const struct host *host, const struct static_backend *server)
+struct in_addr static_lone_vtep(const struct host *host)
 {
-	return mesh_is_loopback(server->address) ? host->primary : server->address;
+	return host->primary.s_addr ? host->primary : (struct in_addr){htonl(DUMMY_ADDRESS)};
+}
+
+bool static_is_own(const struct host *host, struct ip_address address)
+{
+	return mesh_either_has(host->addresses, host->address_count, &host->addresses6, address);
+}
+
+struct ip_address static_server_address(const struct host *host, const struct static_backend *server)
+{
+	if (!ip_address_is_loopback(server->address))
+		return server->address;
+	return ip_address_is6(server->address) ? ip_address_of6(host->primary6) : ip_address_of4(host->primary);
 }
 
 uint8_t static_server_forward(const struct host *host, const struct static_backend *server)
 {
-	return mesh_is_loopback(server->address) || host_has(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
+	return ip_address_is_loopback(server->address) || static_is_own(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
 }
 
 static struct director_server server_of(const struct host *host, const struct checks *checks,
@@ -144,7 +159,8 @@ static struct director_server server_of(const struct host *host, const struct ch
 	const bool failed = b->state != MESH_DOWN && checks && !checks_usable(checks, service->name, b->address, b->port);
 
 	return (struct director_server){
-	    .addr_be = static_server_address(host, b).s_addr,
+	    .addr_be = ip_address_to4(static_server_address(host, b)).s_addr,
+	    .address6 = ip_address_to6(static_server_address(host, b)),
 	    .port_be = htons(b->port),
 	    .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(service->gue_port) : 0,
 	    .max_connections = b->max_connections,
@@ -160,6 +176,7 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 {
 	struct director_server *server = m->servers;
 	uint32_t *source = m->sources_be;
+	struct in6_addr *source6 = m->sources6;
 
 	for (uint32_t s = 0; s < mesh->service_count; s++) {
 		const struct static_service *from = &mesh->services[s];
@@ -172,9 +189,16 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 		for (uint32_t i = 0; i < from->backend_count; i++)
 			*server++ = server_of(host, checks, from, &from->backends[i]);
 		to->sources_be = source;
-		for (uint32_t i = 0; i < from->source_count; i++)
-			if (host_has(host, from->sources[i]))
-				source[to->source_count++] = from->sources[i].s_addr;
+		to->sources6 = source6;
+		for (const struct ip_address *a = from->sources; a < from->sources + from->source_count; a++) {
+			if (!static_is_own(host, *a))
+				continue;
+			if (ip_address_is6(*a))
+				source6[to->source6_count++] = a->in6;
+			else
+				source[to->source_count++] = ip_address_to4(*a).s_addr;
+		}
+		source6 += to->source6_count;
 		source += to->source_count;
 	}
 	m->dp.tcp_timeout_s = mesh->tcp_timeout_s;
@@ -185,7 +209,7 @@ static struct dp_backend backend_of(const struct mesh *mesh, const struct static
 {
 	const enum mesh_state state = mesh_backend_state(mesh, b);
 	struct dp_backend out = {
-	    .address = b->address,
+	    .address = ip_address_to4(b->address),
 	    .weight = b->weight,
 	    .state = state == MESH_ACTIVE ? DP_ACTIVE : state == MESH_DRAIN ? DP_DRAIN : DP_DOWN,
 	    .vtep = mesh->nodes[b->node].vtep,
@@ -268,5 +292,6 @@ void static_mesh_free(struct static_mesh *m)
 	free(m->backends);
 	free(m->servers);
 	free(m->sources_be);
+	free(m->sources6);
 	memset(m, 0, sizeof(*m));
 }

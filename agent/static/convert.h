@@ -20,14 +20,18 @@ struct static_mesh {
 	struct dp_backend *backends;
 	struct director_server *servers;
 	uint32_t *sources_be;
+	struct in6_addr *sources6;
 };
 
 /* mesh must outlive out. checks may be NULL. 0 or -ENOMEM; free with static_mesh_free. */
 int static_mesh_make(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *out);
 void static_mesh_free(struct static_mesh *m);
 
+/* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */
+struct in_addr static_lone_vtep(const struct host *host);
+bool static_is_own(const struct host *host, struct ip_address address);
 /* The server's address in the tables: a loopback address stands for the uplink's. */
-struct in_addr static_server_address(const struct host *host, const struct static_backend *server);
+struct ip_address static_server_address(const struct host *host, const struct static_backend *server);
 /* enum lb_forward: a server at one of the node's addresses is local, whatever the file says. */
 uint8_t static_server_forward(const struct host *host, const struct static_backend *server);
 #endif

@@ -128,17 +128,28 @@ int mesh_field_address(const struct json_place *place, struct in_addr *address)
 	return 0;
 }
 
-int mesh_field_server_address(const struct json_place *place, struct in_addr *address)
+int mesh_field_any_address(const struct json_place *place, struct ip_address *address)
 {
-	const char *text = json_string_value(place->value);
-	const char *colon = text ? strchr(text, ':') : NULL;
-	struct in_addr parsed;
+	const bool ipv6 = json_is_string(place->value) && strchr(json_string_value(place->value), ':');
+	struct in6_addr in6 = {0};
+	struct in_addr in = {0};
+	const int rc = ipv6 ? mesh_field_address6(place, &in6) : mesh_field_address(place, &in);
 
-	if (colon && !strchr(colon + 1, ':'))
+	if (rc == 0)
+		*address = ipv6 ? ip_address_of6(in6) : ip_address_of4(in);
+	return rc;
+}
+
+int mesh_field_server_address(const struct json_place *place, struct ip_address *address)
+{
+	const char *text = json_string_value(place->value) ?: "", *colon = strchr(text, ':');
+	struct ip_address parsed;
+
+	if ((colon && !strchr(colon + 1, ':')) || strstr(text, "]:"))
 		return json_place_error(place, -EINVAL, "\"%s\" has a port; give that as \"port\": NUMBER",
 					json_shown(text).text);
-	if (!text || inet_pton(AF_INET, text, &parsed) != 1 || !mesh_is_loopback(parsed))
-		return mesh_field_address(place, address);
+	if (!ip_address_parse(text, &parsed) || !ip_address_is_loopback(parsed))
+		return mesh_field_any_address(place, address);
 	*address = parsed;
 	return 0;
 }

@@ -20,13 +20,15 @@ int mesh_field_name(const struct json_place *place, char name[MESH_NAME_MAX]);
 int mesh_field_interface(const struct json_place *place, char name[IF_NAMESIZE]);
 /* IPv4 unicast, in network byte order. */
 int mesh_field_address(const struct json_place *place, struct in_addr *address);
-/* The same, or a loopback address. */
-int mesh_field_server_address(const struct json_place *place, struct in_addr *address);
 /* An array of them. *addresses and *count are the caller's to free on errors too. */
 int mesh_field_addresses(const struct json_place *place, struct in_addr **addresses,
 			 uint32_t *count);
 /* IPv6 unicast, and not link-local. */
 int mesh_field_address6(const struct json_place *place, struct in6_addr *address);
+/* One of these two. */
+int mesh_field_any_address(const struct json_place *place, struct ip_address *address);
+/* The same, or a loopback address. */
+int mesh_field_server_address(const struct json_place *place, struct ip_address *address);
 /* As mesh_field_addresses, of both families. */
 int mesh_field_any_addresses(const struct json_place *place, struct in_addr **addresses, uint32_t *count,
 			     struct mesh_addresses6 *addresses6);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/static/fit.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,6 +8,7 @@
 
 #include "agent/checks/checks.h"
 #include "agent/static/convert.h"
+#include "agent/static/server.h"
 #include "control/base/json_file.h"
 #include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/uplink.h"
@@ -24,18 +24,6 @@ struct place {
 	bool warned;
 	struct error *error;
 };
-
-struct address_text {
-	char text[INET_ADDRSTRLEN];
-};
-
-static struct address_text shown(struct in_addr address)
-{
-	struct address_text out;
-
-	inet_ntop(AF_INET, &address, out.text, sizeof(out.text));
-	return out;
-}
 
 /* key: "" or ".name". */
 __attribute__((format(printf, 3, 4))) static int refuse(const struct place *at, const char *key, const char *format, ...)
@@ -67,12 +55,28 @@ static const struct static_service *running_service(const struct place *at)
 	return at->fit->running ? mesh_find_service(at->fit->running, at->service->name) : NULL;
 }
 
-static const struct static_node *node_at(const struct mesh *mesh, struct in_addr address)
+static bool node_has(const struct static_node *node, struct ip_address address)
+{
+	return mesh_either_has(node->addresses, node->address_count, &node->addresses6, address);
+}
+
+static const struct static_node *node_at(const struct mesh *mesh, struct ip_address address)
 {
 	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
-		if (n->vtep.s_addr == address.s_addr || mesh_addresses_have(n->addresses, n->address_count, address))
+		if (ip_address_equals(ip_address_of4(n->vtep), address) || node_has(n, address))
 			return n;
 	return NULL;
+}
+
+static bool is_vip(const struct mesh *mesh, struct ip_address address)
+{
+	return mesh_either_has(mesh->vips, mesh->vip_count, &mesh->vips6, address);
+}
+
+static bool names_address(const struct static_service *service, struct ip_address address)
+{
+	return ip_address_is6(address) ? balancing_has_address6(&service->balancing, &address.in6)
+				       : balancing_has_address(&service->balancing, ip_address_to4(address).s_addr);
 }
 
 /* An interface that does not exist yet is no fault: its backend counts as down. */
@@ -85,9 +89,9 @@ static int check_namespace(const struct place *at)
 
 	if (!strcmp(b->interface, "lo"))
 		return refuse(at, ".interface", "is the loopback, and no veth of a network namespace; " FOR_A_SERVER);
-	if ((b->node != mesh->self || !*b->interface) && b->address.s_addr == node->vtep.s_addr)
+	if ((b->node != mesh->self || !*b->interface) && ip_address_equals(b->address, ip_address_of4(node->vtep)))
 		return refuse(at, ".address", "%s is node %s itself, and no network namespace on it; " FOR_A_SERVER,
-			      shown(b->address).text, node->name);
+			      ip_address_text(b->address).text, node->name);
 	if (b->node != mesh->self)
 		return 0;
 	if (!strcmp(b->interface, mesh->uplink))
@@ -99,24 +103,25 @@ static int check_namespace(const struct place *at)
 }
 
 /* Whether services without "addresses" are published there. */
-static bool is_answered(const struct fit *fit, struct in_addr address)
+static bool is_answered(const struct fit *fit, struct ip_address address)
 {
 	const struct mesh *mesh = fit->mesh;
 
 	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
-		if (mesh_addresses_have(n->addresses, n->address_count, address))
+		if (node_has(n, address))
 			return true;
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
-		if (balancing_has_address(&s->balancing, address.s_addr))
+		if (names_address(s, address))
 			return true;
-	return mesh_addresses_have(mesh->vips, mesh->vip_count, address) || (!mesh->node_count && host_has(fit->host, address));
+	return is_vip(mesh, address) || (!mesh->node_count && static_is_own(fit->host, address));
 }
 
-static const struct static_service *service_at(const struct mesh *mesh, struct in_addr address, uint8_t protocol,
+static const struct static_service *service_at(const struct mesh *mesh, struct ip_address address, uint8_t protocol,
 					       uint16_t port)
 {
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		if (s->balancing.address_count && !balancing_has_address(&s->balancing, address.s_addr))
+		if (!(balancing_families(&s->balancing, mesh->families) & mesh_family_of(address)) ||
+		    ((s->balancing.address_count || s->balancing.address6_count) && !names_address(s, address)))
 			continue;
 		for (uint32_t i = 0; i < s->port_count; i++)
 			if (s->ports[i].published == port && s->ports[i].protocol == protocol)
@@ -127,7 +132,7 @@ static const struct static_service *service_at(const struct mesh *mesh, struct i
 
 static int check_loop(const struct place *at)
 {
-	const struct in_addr address = static_server_address(at->fit->host, at->backend);
+	const struct ip_address address = static_server_address(at->fit->host, at->backend);
 
 	if (!is_answered(at->fit, address))
 		return 0;
@@ -137,9 +142,9 @@ static int check_loop(const struct place *at)
 
 		if (owner)
 			return refuse(at, "",
-				      "%s:%u is where service %s is published, which makes a loop; let the server listen "
+				      "%s is where service %s is published, which makes a loop; let the server listen "
 				      "on another port, or limit the service to other \"addresses\"",
-				      shown(address).text, port, owner->name);
+				      ip_endpoint_text(address, port).text, owner->name);
 	}
 	return 0;
 }
@@ -148,40 +153,99 @@ static int check_loop(const struct place *at)
 static int check_twin(const struct place *at)
 {
 	const struct static_service *s = at->service;
-	const struct in_addr address = static_server_address(at->fit->host, at->backend);
+	const struct ip_address address = static_server_address(at->fit->host, at->backend);
 
 	for (const struct static_backend *b = s->backends; b < at->backend; b++)
-		if (static_server_address(at->fit->host, b).s_addr == address.s_addr &&
+		if (ip_address_equals(static_server_address(at->fit->host, b), address) &&
 		    mesh_servers_share_ports(s, b, at->backend))
 			return refuse(at, "",
-				      "is the same server as backends[%td], because 127.0.0.0/8 stands for %s; remove one",
-				      b - s->backends, shown(address).text);
+				      "is the same server as backends[%td], because %s stands for %s; remove one",
+				      b - s->backends, ip_address_is6(address) ? "::1" : "127.0.0.0/8", ip_address_text(address).text);
 	return 0;
 }
 
-static bool runs_as_dr(const struct place *at)
+struct route {
+	bool exists;
+	struct ip_address gateway, source;
+};
+
+static struct route route_to(struct neighbours *routes, struct ip_address address)
+{
+	struct neighbours_route6 route6;
+	struct neighbours_route route;
+
+	if (ip_address_is6(address) && !neighbours_route6(routes, &address.in6, &route6))
+		return (struct route){true, ip_address_of6(route6.gateway), ip_address_of6(route6.source)};
+	if (!ip_address_is6(address) && !neighbours_route(routes, ip_address_to4(address), &route))
+		return (struct route){true, ip_address_of4(route.gateway), ip_address_of4(route.source)};
+	return (struct route){0};
+}
+
+static bool has_sources6(const struct static_service *service)
+{
+	for (uint32_t i = 0; i < service->source_count; i++)
+		if (ip_address_is6(service->sources[i]))
+			return true;
+	return false;
+}
+
+static bool is_running(const struct place *at)
 {
 	const struct static_service *service = running_service(at);
 	const struct static_backend *b = service ? mesh_find_backend(service, at->backend->address, at->backend->port) : NULL;
 
-	return b && b->forward == LB_FORWARD_DR;
+	return b && b->forward == at->backend->forward;
+}
+
+/* For a fault that the network may yet cure (fit.h). */
+static int tolerate_for_now(struct place *at)
+{
+	return at->fit->await_network || is_running(at) ? tolerate(at) : -EINVAL;
+}
+
+/* A node without a global address may still have an IPv6 route, whose source is then link-local or missing. */
+static bool lacks_source6(const struct place *at, const struct route *route)
+{
+	const uint8_t forward = at->backend->forward;
+
+	if (!ip_address_is6(at->backend->address) || forward == LB_FORWARD_NAT || forward == LB_FORWARD_DR ||
+	    (forward == LB_FORWARD_FULLNAT && has_sources6(at->service)))
+		return false;
+	return route->exists ? !balancing_is_unicast6(&route->source.in6) : !at->fit->host->addresses6.count;
 }
 
 static int check_route(struct place *at)
 {
 	const struct static_backend *b = at->backend;
-	struct neighbours_route route;
-	const int err = neighbours_route(at->routes, b->address, &route);
+	const struct ip_address_text server = ip_address_text(b->address);
+	const struct route route = route_to(at->routes, b->address);
 
-	if (b->forward == LB_FORWARD_DR && (err || route.gateway.s_addr)) {
-		refuse(at, "", "%s is %s%s, and dr reaches only servers on one of the node's links; use ipip, gue or fullnat",
-		       shown(b->address).text, err ? "unreachable" : "behind the router ", err ? "" : shown(route.gateway).text);
-		return at->fit->await_network || runs_as_dr(at) ? tolerate(at) : -EINVAL;
+	if (b->forward == LB_FORWARD_DR && (!route.exists || ip_address_is_set(route.gateway))) {
+		refuse(at, "", "%s is %s%s, and dr reaches only servers on one of the node's links; use ipip, gue or fullnat", server.text,
+		       route.exists ? "behind the router " : "unreachable", route.exists ? ip_address_text(route.gateway).text : "");
+		return tolerate_for_now(at);
 	}
-	if (!err)
+	if (lacks_source6(at, &route)) {
+		refuse(at, "", "the node has no IPv6 address from which to reach %s; give it a global or unique local one", server.text);
+		return tolerate_for_now(at);
+	}
+	if (route.exists)
 		return 0;
-	refuse(at, "", "the node has no route to %s; its connections fail until you add one", shown(b->address).text);
+	refuse(at, "", "the node has no route to %s; its connections fail until you add one", server.text);
 	return tolerate(at);
+}
+
+static int check_local(struct place *at)
+{
+	const struct static_backend *b = at->backend;
+	const char *refusal =
+	    mesh_server_refusal(b, LB_FORWARD_LOCAL, balancing_families(&at->service->balancing, at->fit->mesh->families));
+
+	if (refusal)
+		return refuse(at, "", "%s", refusal);
+	if (ip_address_is6(b->address) && !at->fit->host->addresses6.count)
+		return refuse(at, "", "::1 stands for the uplink's IPv6 address, and it has none; give %s one", at->fit->mesh->uplink);
+	return check_twin(at);
 }
 
 static int check_spec(const struct place *at, const struct check_spec *spec)
@@ -200,12 +264,14 @@ static int check_server(struct place *at)
 	if (!err && node && at->fit->mesh->node_count > 1 && b->forward >= LB_FORWARD_DR)
 		err = refuse(at, "",
 			     "%s is node %s, which would balance the packets of %s again; use fullnat and a port that "
-			     "is not published", shown(b->address).text, node->name, director_forward_name(b->forward));
+			     "is not published", ip_address_text(b->address).text, node->name, director_forward_name(b->forward));
 	if (!err)
 		err = check_loop(at);
-	if (err || b->state == MESH_DOWN)
-		return err ? err : check_twin(at);
-	return static_server_forward(at->fit->host, b) == LB_FORWARD_LOCAL ? check_twin(at) : check_route(at);
+	if (err)
+		return err;
+	if (static_server_forward(at->fit->host, b) == LB_FORWARD_LOCAL)
+		return check_local(at);
+	return b->state == MESH_DOWN ? check_twin(at) : check_route(at);
 }
 
 /* keepalived's addresses are on one node at a time, so "vips" vouches for them. */
@@ -214,13 +280,13 @@ static int check_sources(struct place *at)
 	const struct static_service *running = running_service(at);
 	const struct mesh *mesh = at->fit->mesh;
 
-	for (const struct in_addr *a = at->service->sources; a < at->service->sources + at->service->source_count; a++) {
-		if (host_has(at->fit->host, *a) || mesh_addresses_have(mesh->vips, mesh->vip_count, *a))
+	for (const struct ip_address *a = at->service->sources; a < at->service->sources + at->service->source_count; a++) {
+		if (static_is_own(at->fit->host, *a) || is_vip(mesh, *a))
 			continue;
 		refuse(at, ".sources",
 		       "%s is not an address of this node; add it to the interface towards the servers, or to \"vips\" if "
-		       "keepalived brings it", shown(*a).text);
-		if (!at->fit->await_network && !(running && mesh_addresses_have(running->sources, running->source_count, *a)))
+		       "keepalived brings it", ip_address_text(*a).text);
+		if (!at->fit->await_network && !(running && mesh_sources_have(running->sources, running->source_count, *a)))
 			return -EINVAL;
 		tolerate(at);
 	}
@@ -241,14 +307,29 @@ static int check_service(struct place *at)
 	return err;
 }
 
+static bool suits_ipv6_alone(const struct fit *fit)
+{
+	const struct mesh *mesh = fit->mesh;
+
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (!(balancing_families(&s->balancing, mesh->families) & BALANCING_IPV6))
+			return false;
+		for (uint32_t i = 0; s->has_servers && i < s->backend_count; i++)
+			if (!ip_address_is6(s->backends[i].address))
+				return false;
+	}
+	return fit->host->addresses6.count;
+}
+
 int fit_check(const struct fit *fit, struct error *error)
 {
 	const bool has_servers = mesh_has_servers(fit->mesh);
 	struct neighbours *routes;
 	int err = 0;
 
-	if (!fit->host->primary.s_addr && (has_servers || !fit->mesh->node_count))
-		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one", fit->mesh->uplink);
+	if (!fit->host->primary.s_addr && (has_servers || !fit->mesh->node_count) && !suits_ipv6_alone(fit))
+		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one%s", fit->mesh->uplink,
+				 fit->host->addresses6.count ? ", or set \"families\": [\"ipv6\"] and list only IPv6 servers" : "");
 	routes = has_servers ? neighbours_open() : NULL;
 	if (has_servers && !routes)
 		return error_set(error, -EIO, "cannot look up routes: %s", strerror(errno));

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/static/health.h"
 
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
@@ -107,12 +106,7 @@ static int read_fall(const struct json_place *place, struct check_spec *spec)
 /* The node itself connects, so loopback is as good as any address. */
 static int read_address(const struct json_place *place, struct check_spec *spec)
 {
-	const char *text = json_string_value(place->value);
-
-	if (text && !strncmp(text, "127.", 4) &&
-	    inet_pton(AF_INET, text, &spec->request.address) == 1)
-		return 0;
-	return mesh_field_address(place, &spec->request.address);
+	return mesh_field_server_address(place, &spec->address);
 }
 
 static int read_port(const struct json_place *place, struct check_spec *spec)
@@ -132,15 +126,28 @@ static int read_path(const struct json_place *place, struct check_spec *spec)
 	return rc;
 }
 
+/* A name, an IPv4 address, or an IPv6 address in brackets (RFC 3986, section 3.2.2). */
+static const char *skip_host(const char *host)
+{
+	const char *end = *host == '[' ? strchr(host, ']') : NULL;
+	char inside[CHECK_TEXT_SIZE];
+	struct in6_addr address;
+
+	if (!end)
+		return host + strspn(host, ALPHANUMERIC "-._");
+	snprintf(inside, sizeof(inside), "%.*s", (int)(end - host - 1), host + 1);
+	return inet_pton(AF_INET6, inside, &address) == 1 ? end + 1 : host;
+}
+
 static int read_host(const struct json_place *place, struct check_spec *spec)
 {
 	char *host = spec->request.host;
 	int rc = read_text(place, host, sizeof(spec->request.host));
-	const char *rest = host + strspn(host, ALPHANUMERIC "-._");
+	const char *rest = skip_host(host);
 
 	if (rc == 0 && (rest == host || (*rest && (*rest != ':' || !rest[1] ||
 						   !consists_of(rest + 1, "0123456789")))))
-		return refuse(place, "is not a host; write a name such as \"www.example.com\"");
+		return refuse(place, "is not a host; write a name such as \"www.example.com\", or an IPv6 address in brackets");
 	return rc;
 }
 

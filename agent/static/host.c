@@ -25,6 +25,15 @@ static struct in_addr address_of(const struct ifaddrs *entry)
 	return mesh_is_loopback(address) || address.s_addr == LB_SOCKET_SOURCE_BE ? (struct in_addr){0} : address;
 }
 
+/* All zeros: the entry has no IPv6 address at which clients can reach the node. */
+static struct in6_addr address6_of(const struct ifaddrs *entry)
+{
+	const struct sockaddr_in6 *address = (const struct sockaddr_in6 *)(const void *)entry->ifa_addr;
+
+	return address && address->sin6_family == AF_INET6 && balancing_is_unicast6(&address->sin6_addr) ? address->sin6_addr
+													 : in6addr_any;
+}
+
 /* Without an address's label, as in eth0:1. */
 static const char *interface_of(const struct ifaddrs *entry, char name[IF_NAMESIZE])
 {
@@ -53,28 +62,56 @@ static bool find_default_route(char uplink[IF_NAMESIZE])
 	return found;
 }
 
+/* With the lowest metric. The list of routes is not sorted. */
+static bool find_default_route6(char uplink[IF_NAMESIZE])
+{
+	FILE *routes = fopen("/proc/net/ipv6_route", "re");
+	char line[256], length[3], metric[9], best[9] = "", name[IF_NAMESIZE];
+
+	while (routes && fgets(line, sizeof(line), routes)) {
+		if (sscanf(line, "%*s %2s %*s %*s %*s %8s %*s %*s %*s %15s", length, metric, name) != 3 ||
+		    strcmp(length, "00") != 0 || !strcmp(name, "lo") || (*best && strcmp(metric, best) >= 0))
+			continue;
+		memcpy(best, metric, sizeof(best));
+		memcpy(uplink, name, IF_NAMESIZE);
+	}
+	if (routes)
+		fclose(routes);
+	return *best;
+}
+
+static bool is_candidate(const struct ifaddrs *entry, bool ipv4)
+{
+	const struct in6_addr address6 = address6_of(entry);
+
+	return (ipv4 ? address_of(entry).s_addr != 0 : !IN6_IS_ADDR_UNSPECIFIED(&address6)) &&
+	       (entry->ifa_flags & (IFF_LOOPBACK | IFF_UP)) == IFF_UP;
+}
+
 int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error *error)
 {
 	char first[IF_NAMESIZE] = "", second[IF_NAMESIZE] = "", name[IF_NAMESIZE];
 	struct ifaddrs *all;
-	bool has_vtep = false;
+	bool has_vtep = false, has_ipv4 = false;
 
 	if (getifaddrs(&all))
 		return error_set(error, -errno, "cannot list the node's addresses: %s", strerror(errno));
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next)
+		has_ipv4 |= is_candidate(a, true);
 	for (const struct ifaddrs *a = all; a && !has_vtep; a = a->ifa_next) {
-		if (!address_of(a).s_addr || a->ifa_flags & IFF_LOOPBACK || !(a->ifa_flags & IFF_UP))
+		if (!is_candidate(a, has_ipv4))
 			continue;
-		has_vtep = address_of(a).s_addr == vtep.s_addr;
+		has_vtep = has_ipv4 && address_of(a).s_addr == vtep.s_addr;
 		if (has_vtep || !*first)
 			interface_of(a, first);
 		else if (strcmp(interface_of(a, name), first) != 0)
 			interface_of(a, second);
 	}
 	freeifaddrs(all);
-	if (!has_vtep && find_default_route(uplink))
+	if (!has_vtep && (find_default_route(uplink) || ((!has_ipv4 || *second) && find_default_route6(uplink))))
 		return 0;
 	if (!*first)
-		return error_set(error, -ENODEV, "no interface has an IPv4 address; bring the network up first");
+		return error_set(error, -ENODEV, "no interface has an address; bring the network up first");
 	if (!has_vtep && *second)
 		return error_set(error, -ENOTUNIQ,
 				 "there is no default route, and both %s and %s have an address; name the interface "
@@ -84,13 +121,17 @@ int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error
 	return 0;
 }
 
-static void add_addresses6(const struct ifaddrs *all, struct mesh_addresses6 *to)
+/* The kernel lists an interface's IPv6 addresses from the newest to the oldest. */
+static void add_addresses6(const struct ifaddrs *all, const char *uplink, struct host *to)
 {
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
-		const struct sockaddr_in6 *address = (const struct sockaddr_in6 *)(const void *)a->ifa_addr;
+		const struct in6_addr address = address6_of(a);
 
-		if (address && address->sin6_family == AF_INET6 && balancing_is_unicast6(&address->sin6_addr))
-			to->at[to->count++] = address->sin6_addr;
+		if (IN6_IS_ADDR_UNSPECIFIED(&address))
+			continue;
+		if (!to->addresses6.count || !strcmp(a->ifa_name, uplink))
+			to->primary6 = address;
+		to->addresses6.at[to->addresses6.count++] = address;
 	}
 }
 
@@ -116,7 +157,7 @@ int host_read(const char *uplink, struct host *host)
 				read.addresses[read.address_count++] = address_of(a);
 	read.addresses6.at = calloc(room, sizeof(*read.addresses6.at));
 	if (read.addresses6.at)
-		add_addresses6(all, &read.addresses6);
+		add_addresses6(all, uplink, &read);
 	freeifaddrs(all);
 	if (!read.addresses || !read.addresses6.at) {
 		host_free(&read);

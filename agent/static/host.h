@@ -14,9 +14,11 @@ struct host {
 	uint32_t address_count;
 	struct mesh_addresses6 addresses6; /* but for link-local ones */
 	struct in_addr primary; /* the first of them; 0: there is none */
+	struct in6_addr primary6; /* the uplink's oldest, else another interface's; all zeros: there is none */
 };
 
-/* The interface that has `vtep` (may be 0), else that of the default route, else the only one with an address. */
+/* The interface that has `vtep` (may be 0), else that of the default route, else the only one with an address.
+ * IPv4 comes first. */
 int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error *error);
 
 /* 0 or a negative errno. The uplink need not exist. */

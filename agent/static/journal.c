@@ -25,9 +25,9 @@ static void print_nodes(FILE *f, const struct mesh *m, const struct host *host)
 	if (!*name)
 		gethostname(name, sizeof(name) - 1);
 	name[strcspn(name, " \t\n")] = 0;
-	for (uint32_t a = 0; !m->node_count && a < host->address_count; a++)
-		fprintf(f, "node %s %08x %08x self\n", *name ? name : "localhost", host->primary.s_addr,
-			host->addresses[a].s_addr);
+	for (uint32_t a = 0; !m->node_count && a < (host->address_count ?: 1); a++)
+		fprintf(f, "node %s %08x %08x self\n", *name ? name : "localhost", static_lone_vtep(host).s_addr,
+			host->address_count ? host->addresses[a].s_addr : static_lone_vtep(host).s_addr);
 }
 
 static void print_namespace(FILE *f, const struct mesh *m, const char *service, const struct static_backend *b)
@@ -35,7 +35,7 @@ static void print_namespace(FILE *f, const struct mesh *m, const char *service, 
 	const uint8_t *mac = b->mac;
 
 	fprintf(f, "backend %s %s %08x %02x%02x%02x%02x%02x%02x %u %s\n", service, m->nodes[b->node].name,
-		b->address.s_addr, mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], b->weight,
+		ip_address_to4(b->address).s_addr, mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], b->weight,
 		mesh_state_names[mesh_backend_state(m, b)]);
 }
 
@@ -44,8 +44,9 @@ static void print_server(FILE *f, const struct host *host, const struct static_s
 {
 	const struct check_spec *check = mesh_server_check(service, b);
 
-	fprintf(f, "server %s %08x %u %08x %s %u %s %s %s\n", service->name, b->address.s_addr, b->port,
-		static_server_address(host, b).s_addr, director_forward_name(static_server_forward(host, b)), b->weight,
+	fprintf(f, "server %s %s %u %s %s %u %s %s %s\n", service->name, names_address_text(b->address).text, b->port,
+		names_address_text(static_server_address(host, b)).text,
+		director_forward_name(static_server_forward(host, b)), b->weight,
 		mesh_state_names[b->state], b->backup ? "backup" : "primary",
 		check_type_names[check ? check->request.type : CHECK_NONE]);
 }
@@ -68,7 +69,7 @@ static void print(FILE *f, const void *context)
 			else
 				print_namespace(f, m, s->name, b);
 			if (b->weight != b->file_weight || b->state != b->file_state)
-				fprintf(f, "override %s %08x %u %u %s\n", s->name, b->address.s_addr, b->port,
+				fprintf(f, "override %s %s %u %u %s\n", s->name, names_address_text(b->address).text, b->port,
 					b->file_weight, mesh_state_names[b->file_state]);
 		}
 	}

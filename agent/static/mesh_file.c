@@ -204,6 +204,7 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 	if (rc < 0)
 		return rc;
 	reader.self = mesh->self;
+	reader.families = mesh->families;
 	reader.backends_max = mesh->backends_max ? mesh->backends_max : LB_BACKENDS_DEFAULT;
 	rc = mesh_services_read(&services, &reader, mesh);
 	return rc < 0 ? rc : read_timeouts(mesh, root);
@@ -282,10 +283,10 @@ const struct static_service *mesh_find_service(const struct mesh *mesh, const ch
 	return NULL;
 }
 
-struct static_backend *mesh_find_backend(const struct static_service *service, struct in_addr address, uint16_t port)
+struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port)
 {
 	for (uint32_t i = 0; i < service->backend_count; i++)
-		if (service->backends[i].address.s_addr == address.s_addr && service->backends[i].port == port)
+		if (ip_address_equals(service->backends[i].address, address) && service->backends[i].port == port)
 			return &service->backends[i];
 	return NULL;
 }

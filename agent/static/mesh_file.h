@@ -52,7 +52,7 @@ struct static_node {
 /* A network namespace on a node, or a server. */
 struct static_backend {
 	uint32_t node; /* index into nodes; MESH_NO_NODE: a server */
-	struct in_addr address;
+	struct ip_address address; /* of a namespace: IPv4 */
 	uint16_t weight, file_weight; /* they differ by an override (overrides.h) */
 	enum mesh_state state, file_state;
 	/* Of a namespace. */
@@ -85,7 +85,7 @@ struct static_service {
 	uint32_t allowed_count; /* 0: all */
 	bool has_servers;       /* its backends, if any, are servers; the rest is for them */
 	uint16_t gue_port;
-	struct in_addr *sources;
+	struct ip_address *sources;
 	uint32_t source_count;
 	struct check_spec *check; /* NULL: none */
 };
@@ -121,6 +121,30 @@ static inline bool mesh_addresses_have(const struct in_addr *addresses, uint32_t
 		if (addresses[i].s_addr == address.s_addr)
 			return true;
 	return false;
+}
+
+static inline bool mesh_sources_have(const struct ip_address *sources, uint32_t count, struct ip_address address)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (ip_address_equals(sources[i], address))
+			return true;
+	return false;
+}
+
+/* Looks in the list of the address's family. */
+static inline bool mesh_either_has(const struct in_addr *addresses, uint32_t count, const struct mesh_addresses6 *addresses6,
+				   struct ip_address address)
+{
+	for (uint32_t i = 0; i < addresses6->count; i++)
+		if (ip_address_equals(ip_address_of6(addresses6->at[i]), address))
+			return true;
+	return !ip_address_is6(address) && mesh_addresses_have(addresses, count, ip_address_to4(address));
+}
+
+/* BALANCING_IPV* */
+static inline uint8_t mesh_family_of(struct ip_address address)
+{
+	return ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4;
 }
 
 /* Where a server listens for a published port. */
@@ -185,5 +209,5 @@ void mesh_free(struct mesh *mesh);
 
 /* NULL: there is none. port: the backend's own, or 0. */
 const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name);
-struct static_backend *mesh_find_backend(const struct static_service *service, struct in_addr address, uint16_t port);
+struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port);
 #endif

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/static/overrides.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,14 +29,14 @@ static bool can_run(const struct mesh *mesh, const struct static_backend *backen
 
 static void restore_line(struct mesh *mesh, const char *line)
 {
-	char name[MESH_NAME_MAX], host[INET_ADDRSTRLEN], port_text[8], field[8], old[8], new[8];
+	char name[MESH_NAME_MAX], host[INET6_ADDRSTRLEN], port_text[8], field[8], old[8], new[8];
 	const struct static_service *service;
 	struct static_backend *b;
-	struct in_addr address;
+	struct ip_address address;
 	uint16_t port, weight;
 
-	if (sscanf(line, "%63s %15s %7s %7s %7s %7s", name, host, port_text, field, old, new) != 6 ||
-	    inet_pton(AF_INET, host, &address) != 1 || !parse_number(port_text, &port))
+	if (sscanf(line, "%63s %45s %7s %7s %7s %7s", name, host, port_text, field, old, new) != 6 ||
+	    !ip_address_parse(host, &address) || !parse_number(port_text, &port))
 		return;
 	service = mesh_find_service(mesh, name);
 	b = service ? mesh_find_backend(service, address, port) : NULL;
@@ -68,18 +67,17 @@ int overrides_restore(const char *run_dir, struct mesh *mesh, struct error *erro
 static void print(FILE *file, const void *context)
 {
 	const struct mesh *mesh = context;
-	char host[INET_ADDRSTRLEN];
 
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		for (uint32_t i = 0; i < s->backend_count; i++) {
 			const struct static_backend *b = &s->backends[i];
+			const struct ip_address_text host = ip_address_text(b->address);
 
-			inet_ntop(AF_INET, &b->address, host, sizeof(host));
 			if (b->state != b->file_state)
-				fprintf(file, "%s %s %u state %s %s\n", s->name, host, b->port,
+				fprintf(file, "%s %s %u state %s %s\n", s->name, host.text, b->port,
 					mesh_state_names[b->file_state], mesh_state_names[b->state]);
 			if (b->weight != b->file_weight)
-				fprintf(file, "%s %s %u weight %u %u\n", s->name, host, b->port, b->file_weight, b->weight);
+				fprintf(file, "%s %s %u weight %u %u\n", s->name, host.text, b->port, b->file_weight, b->weight);
 		}
 	}
 }
@@ -97,42 +95,47 @@ static bool listens_on(const struct static_service *service, const struct static
 	return false;
 }
 
-/* ADDRESS or ADDRESS:PORT; *port is 0 for the former. */
-static bool parse_backend(const char *text, struct in_addr *address, uint16_t *port)
+/* ADDRESS or [ADDRESS], which give port 0; IPV4:PORT or [ADDRESS]:PORT. */
+static bool parse_backend(const char *text, struct ip_address *address, uint16_t *port)
 {
-	const size_t length = strcspn(text, ":");
-	char host[INET_ADDRSTRLEN];
+	const bool brackets = *text == '[';
+	const size_t length = strcspn(text + brackets, brackets ? "]" : ":");
+	const char *rest = text + brackets + length;
+	char host[INET6_ADDRSTRLEN];
 
 	*port = 0;
-	if (length >= sizeof(host) || (text[length] && (!parse_number(text + length + 1, port) || !*port)))
+	if (ip_address_parse(text, address))
+		return true;
+	if (length >= sizeof(host) || (brackets && *rest++ != ']'))
 		return false;
-	snprintf(host, sizeof(host), "%.*s", (int)length, text);
-	return inet_pton(AF_INET, host, address) == 1;
+	snprintf(host, sizeof(host), "%.*s", (int)length, text + brackets);
+	return ip_address_parse(host, address) && (!*rest || (*rest == ':' && parse_number(rest + 1, port) && *port));
 }
 
 static int find_backend(const struct static_service *service, const char *text, struct static_backend **found,
 			struct error *error)
 {
-	struct in_addr address;
+	struct ip_address address;
 	uint32_t matches = 0;
 	uint16_t port;
 
 	if (!parse_backend(text, &address, &port))
-		return error_set(error, -EINVAL, "\"%s\" is not a backend; write ADDRESS or ADDRESS:PORT", json_shown(text).text);
+		return error_set(error, -EINVAL, "\"%s\" is not a backend; write ADDRESS or ADDRESS:PORT, for IPv6 [ADDRESS]:PORT",
+				 json_shown(text).text);
 	*found = port ? mesh_find_backend(service, address, port) : NULL;
 	if (*found)
 		return 0;
 	for (uint32_t i = 0; i < service->backend_count; i++) {
 		struct static_backend *b = &service->backends[i];
 
-		if (b->address.s_addr == address.s_addr && (!port || listens_on(service, b, port))) {
+		if (ip_address_equals(b->address, address) && (!port || listens_on(service, b, port))) {
 			*found = b;
 			matches++;
 		}
 	}
 	if (matches > 1)
-		return error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s:%u", service->name,
-				 matches, text, text, mesh_server_port(*found, service->ports));
+		return error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", service->name,
+				 matches, text, ip_endpoint_text(address, mesh_server_port(*found, service->ports)).text);
 	return matches ? 0
 		       : error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s",
 				   service->name, text, service->name);
@@ -155,7 +158,7 @@ int override_parse(const struct mesh *mesh, const char *const *words, size_t cou
 	err = find_backend(service, words[2], &o.backend, error);
 	if (err)
 		return err;
-	snprintf(o.name, sizeof(o.name), "%s: backend %s", service->name, json_shown(words[2]).text);
+	snprintf(o.name, sizeof(o.name), "%s: backend %s", service->name, words[2]);
 	o.weight = o.backend->weight;
 	o.state = weighs ? o.backend->state : drains ? MESH_DRAIN : MESH_ACTIVE;
 	if (weighs && (!parse_number(words[3], &o.weight) || (!o.weight && !service->has_servers)))

@@ -20,7 +20,7 @@ struct override {
 	struct static_backend *backend;
 	enum mesh_state state;
 	uint16_t weight;
-	char name[2 * MESH_NAME_MAX]; /* "web: backend 10.0.0.11:80" */
+	char name[2 * MESH_NAME_MAX + 16]; /* "web: backend 10.0.0.11:80" */
 };
 
 /* words: "drain" or "enable" with SERVICE BACKEND, or "weight" with SERVICE BACKEND N. Changes nothing. */

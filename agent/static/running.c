@@ -289,6 +289,7 @@ int running_follow_addresses(struct running *r)
 {
 	struct static_config *c = &r->config;
 	const struct in_addr primary = c->host.primary;
+	const struct in6_addr primary6 = c->host.primary6;
 	struct error error;
 	struct host now = {0};
 	const int err = host_read(c->mesh->uplink, &now);
@@ -298,12 +299,14 @@ int running_follow_addresses(struct running *r)
 		return err;
 	if (!now.address_count)
 		now.primary = primary;
+	if (!now.addresses6.count)
+		now.primary6 = primary6;
 	changed = !host_equals(&now, &c->host);
 	host_free(&c->host);
 	c->host = now;
 	if (!changed || (c->mesh->node_count && !mesh_has_servers(c->mesh)))
 		return 0;
-	if (now.primary.s_addr != primary.s_addr && set_checks(r, c, &error))
+	if ((now.primary.s_addr != primary.s_addr || !IN6_ARE_ADDR_EQUAL(&now.primary6, &primary6)) && set_checks(r, c, &error))
 		static_log("%s", error.message);
 	write_journal(r);
 	return 1;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/static/server.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <string.h>
 
@@ -104,7 +103,7 @@ static int read_limits(const struct json_place *object, struct static_backend *s
 static int check_port_is_kept(const struct json_place *place, const struct static_service *service,
 			      const struct static_backend *server)
 {
-	if (server->forward < LB_FORWARD_DR || mesh_is_loopback(server->address))
+	if (server->forward < LB_FORWARD_DR || ip_address_is_loopback(server->address))
 		return 0;
 	for (const struct mesh_port *p = service->ports; p < service->ports + service->port_count; p++)
 		if (mesh_server_port(server, p) != p->published)
@@ -144,7 +143,7 @@ static int read_server(const struct json_place *place, const struct static_servi
 static bool is_same_server(const struct static_service *service, const struct static_backend *a,
 			   const struct static_backend *b)
 {
-	return a->address.s_addr == b->address.s_addr && mesh_servers_share_ports(service, a, b);
+	return ip_address_equals(a->address, b->address) && mesh_servers_share_ports(service, a, b);
 }
 
 static int read_servers(const struct json_place *place, uint8_t forward, struct static_service *service)
@@ -185,18 +184,35 @@ static int check_used(const struct json_place *place, const struct static_servic
 				       director_forward_name(forward));
 }
 
+/* Also true without any fullnat server, so that the servers may come later. */
+static bool has_use_for(const struct static_service *service, struct ip_address source)
+{
+	uint8_t families = 0;
+
+	for (const struct static_backend *b = service->backends; b < service->backends + service->backend_count; b++)
+		if (b->forward == LB_FORWARD_FULLNAT && !ip_address_is_loopback(b->address))
+			families |= mesh_family_of(b->address);
+	return !families || families & mesh_family_of(source);
+}
+
 static int read_sources(const struct json_place *place, struct static_service *service)
 {
-	size_t count;
+	size_t count = 0;
 	int rc = json_place_array(place, 1, LB_POOL_SOURCES_MAX, &count);
 
 	if (rc == 0)
-		rc = mesh_field_addresses(place, &service->sources, &service->source_count);
-	for (uint32_t i = 0; rc == 0 && i < service->source_count; i++) {
+		rc = json_place_room(place, count, sizeof(*service->sources), &service->sources);
+	for (uint32_t i = 0; rc == 0 && i < count; i++) {
 		const struct json_place item = json_place_item(place, i);
+		struct ip_address *source = &service->sources[service->source_count++];
 
-		if (mesh_addresses_have(service->sources, i, service->sources[i]))
+		rc = mesh_field_any_address(&item, source);
+		if (rc == 0 && mesh_sources_have(service->sources, i, *source))
 			rc = json_place_error(&item, -EINVAL, "is listed twice; remove one");
+		if (rc == 0 && !has_use_for(service, *source))
+			rc = json_place_error(&item, -EINVAL,
+					      "no fullnat server has an IPv%d address; give sources of the servers' family",
+					      ip_address_is6(*source) ? 6 : 4);
 	}
 	return rc;
 }
@@ -213,7 +229,26 @@ static int refuse_mesh_options(const struct json_place *place, const struct stat
 	return refuse_keys(place, cookies, "does not apply to servers, which send their own cookies; remove it");
 }
 
-int mesh_servers_read(const struct json_place *place, struct static_service *service)
+const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published)
+{
+	return director_refusal(&(struct director_server){.addr_be = ip_address_to4(server->address).s_addr, .forward = forward},
+				published);
+}
+
+static int check_families(const struct json_place *backends, const struct static_service *service, uint8_t published)
+{
+	for (uint32_t i = 0; i < service->backend_count; i++) {
+		const struct json_place item = json_place_item(backends, i);
+		const struct static_backend *b = &service->backends[i];
+		const char *refusal = mesh_server_refusal(b, ip_address_is_loopback(b->address) ? LB_FORWARD_LOCAL : b->forward, published);
+
+		if (refusal)
+			return json_place_error(&item, -EINVAL, "%s", refusal);
+	}
+	return 0;
+}
+
+int mesh_servers_read(const struct json_place *place, uint8_t families, struct static_service *service)
 {
 	const struct json_place check = json_place_member(place, "check");
 	const struct json_place backends = json_place_member(place, "backends");
@@ -227,6 +262,8 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 		rc = mesh_health_read(&check, NULL, &service->check);
 	if (rc == 0)
 		rc = read_servers(&backends, forward, service);
+	if (rc == 0)
+		rc = check_families(&backends, service, balancing_families(&service->balancing, families));
 	if (rc == 0 && json_place_given(&sources))
 		rc = read_sources(&sources, service);
 	if (rc == 0 && json_place_given(&sources))

@@ -71,7 +71,7 @@ static int read_backend_link(const struct mesh_service_reader *reader,
 		rc = mesh_field_address6(&address6, &backend->address6);
 	if (rc == 0 && json_place_given(&gateway))
 		rc = mesh_field_address(&gateway, &backend->gateway);
-	if (rc == 0 && backend->gateway.s_addr == backend->address.s_addr)
+	if (rc == 0 && backend->gateway.s_addr == ip_address_to4(backend->address).s_addr)
 		return json_place_error(&gateway, -EINVAL,
 					"is the task's own address; give its next hop");
 	return rc;
@@ -85,6 +85,7 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 	const struct json_place node = json_place_member(place, "node");
 	const struct json_place address = json_place_member(place, "address");
 	const struct json_place mac = json_place_member(place, "mac");
+	struct in_addr ipv4 = {0};
 	const char *name;
 	int rc = json_place_object(place, keys);
 
@@ -93,7 +94,8 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 	if (rc == 0)
 		rc = mesh_node_find(reader->nodes, &node, name, "", &backend->node);
 	if (rc == 0)
-		rc = mesh_field_address(&address, &backend->address);
+		rc = mesh_field_address(&address, &ipv4);
+	backend->address = ip_address_of4(ipv4);
 	if (rc == 0 && json_place_given(&mac))
 		rc = mesh_field_mac(&mac, backend->mac);
 	if (rc == 0)
@@ -102,7 +104,7 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 		rc = read_backend_link(reader, place, backend);
 	if (rc == 0 && !json_place_given(&mac)) {
 		memcpy(backend->mac, "\x02\x42", 2);
-		memcpy(backend->mac + 2, &backend->address, 4);
+		memcpy(backend->mac + 2, &ipv4, 4);
 	}
 	return rc;
 }
@@ -235,7 +237,8 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 	if (rc == 0)
 		rc = mesh_servers_recognize(place, reader->nodes->count, service);
 	if (rc == 0)
-		rc = service->has_servers ? mesh_servers_read(place, service) : read_backends(reader, &backends, service);
+		rc = service->has_servers ? mesh_servers_read(place, reader->families, service)
+					  : read_backends(reader, &backends, service);
 	return rc;
 }
 

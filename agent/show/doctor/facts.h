@@ -56,6 +56,12 @@ struct handshake_facts {
 	uint32_t answered, stalled;
 };
 
+/* The kernel's neighbour table of one family. */
+struct neighbour_facts {
+	uint32_t next_hops;     /* of the servers, each once */
+	uint32_t soft_max, max; /* gc_thresh2 and gc_thresh3 */
+};
+
 enum feature {
 	FEATURE_BPFFS,
 	FEATURE_VETH,
@@ -101,8 +107,7 @@ struct facts {
 
 	struct server_list servers;         /* the caller frees these two */
 	struct handshake_facts *handshakes; /* by server id */
-	uint32_t next_hops;                 /* of the servers, each once */
-	uint32_t neighbours_soft_max, neighbours_max; /* gc_thresh2 and gc_thresh3 */
+	struct neighbour_facts neighbours, neighbours6;
 
 	/* The host. */
 	bool missing[FEATURES];

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* The rules about servers. Each rule names a few servers, and counts the others. */
-#include <arpa/inet.h>
 #include <string.h>
 
 #include "agent/show/doctor/findings.h"
@@ -16,8 +15,6 @@ static bool lacks_route(const struct facts *f, const struct server_row *row)
 
 static void say_route(json_t *all, const struct facts *f, const struct server_row *row)
 {
-	char address[INET_ADDRSTRLEN];
-
 	(void)f;
 	if (row->entry.forward == LB_FORWARD_DR)
 		findings_add(all, FINDING_FAULT, "server-route",
@@ -25,7 +22,7 @@ static void say_route(json_t *all, const struct facts *f, const struct server_ro
 			     row->service, row->name);
 	else
 		findings_add(all, FINDING_FAULT, "server-route", "%s: there is no route to server %s", row->service, row->name);
-	findings_cure(all, "ip route get %s", inet_ntop(AF_INET, &row->entry.addr_be, address, sizeof(address)));
+	findings_cure(all, "ip route get %s", ip_address_text(row->real).text);
 }
 
 static bool has_failed(const struct facts *f, const struct server_row *row)
@@ -56,14 +53,19 @@ static void say_silent(json_t *all, const struct facts *f, const struct server_r
 	    [LB_FORWARD_IPIP] = "ipip requires that it has the service's address on tunl0, and rp_filter off",
 	    [LB_FORWARD_GUE] = "gue requires that it has a fou port, the service's address on tunl0, and rp_filter off",
 	};
-	char source[INET_ADDRSTRLEN];
+	static const char *const tunnels6[] = {
+	    "ipip requires that it has the service's address, and ip6tnl0 up in mode any",
+	    "gue requires that it has an IPv6 fou port, the service's address, and ip6tnl0 up in mode any",
+	};
+	const uint32_t forward = row->entry.forward % (LB_FORWARD_GUE + 1);
+	const char *cause = forward >= LB_FORWARD_IPIP && ip_address_is6(row->real) ? tunnels6[forward - LB_FORWARD_IPIP] : causes[forward];
+	const bool needs_sit = forward >= LB_FORWARD_IPIP && !ip_address_is6(row->real) && f->servers.pools[row->entry.pool].ipv6;
 
 	findings_add(all, row->entry.forward < LB_FORWARD_DR ? FINDING_FAULT : FINDING_WARNING, "replies",
-		     "%s: no handshake with server %s has completed in the last minute, of %u; %s", row->service, row->name,
-		     f->handshakes[row->id].stalled, causes[row->entry.forward % (LB_FORWARD_GUE + 1)]);
-	if (row->entry.forward == LB_FORWARD_NAT && row->entry.gateway_be == row->entry.addr_be)
-		findings_cure(all, "ip route replace default via %s   # on the server",
-			      inet_ntop(AF_INET, &row->entry.source_be, source, sizeof(source)));
+		     "%s: no handshake with server %s has completed in the last minute, of %u; %s%s", row->service, row->name,
+		     f->handshakes[row->id].stalled, cause, needs_sit ? "; IPv6 clients need sit0 up" : "");
+	if (row->entry.forward == LB_FORWARD_NAT && ip_address_equals(row->gateway, row->real))
+		findings_cure(all, "ip route replace default via %s   # on the server", ip_address_text(row->source).text);
 }
 
 static bool lacks_ports(const struct facts *f, const struct server_row *row)
@@ -112,15 +114,15 @@ static void judge_pools(json_t *all, const struct server_list *list)
 }
 
 /* Above the soft limit the kernel evicts entries after 5 s, and at the hard one it makes none. */
-static void judge_neighbours(json_t *all, const struct facts *f)
+static void judge_neighbours(json_t *all, const struct neighbour_facts *n, int version)
 {
-	if (!f->neighbours_max || f->next_hops <= (f->neighbours_soft_max < f->neighbours_max ? f->neighbours_soft_max : f->neighbours_max))
+	if (!n->max || n->next_hops <= (n->soft_max < n->max ? n->soft_max : n->max))
 		return;
-	findings_add(all, f->next_hops >= f->neighbours_max ? FINDING_FAULT : FINDING_WARNING, "neighbours",
+	findings_add(all, n->next_hops >= n->max ? FINDING_FAULT : FINDING_WARNING, "neighbours",
 		     "the servers have %u next hops, but the kernel evicts neighbours above %u and holds at most %u",
-		     f->next_hops, f->neighbours_soft_max, f->neighbours_max);
-	findings_cure(all, "sysctl -w net.ipv4.neigh.default.gc_thresh2=%u net.ipv4.neigh.default.gc_thresh3=%u",
-		      2 * f->next_hops, 4 * f->next_hops);
+		     n->next_hops, n->soft_max, n->max);
+	findings_cure(all, "sysctl -w net.ipv%d.neigh.default.gc_thresh2=%u net.ipv%d.neigh.default.gc_thresh3=%u", version,
+		      2 * n->next_hops, version, 4 * n->next_hops);
 }
 
 void findings_of_servers(json_t *all, const struct facts *f)
@@ -132,7 +134,8 @@ void findings_of_servers(json_t *all, const struct facts *f)
 	judge_pools(all, &f->servers);
 	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
 		judge_servers(all, f, &rules[i]);
-	judge_neighbours(all, f);
+	judge_neighbours(all, &f->neighbours, 4);
+	judge_neighbours(all, &f->neighbours6, 6);
 	if (json_array_size(all) == before)
 		findings_add(all, FINDING_OK, "servers", "each service has a usable server, and no server lacks a route or fails its check");
 }

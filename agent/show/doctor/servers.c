@@ -6,34 +6,39 @@
 #include "agent/show/show.h"
 #include "lbtables/director/lb_director_host.h"
 
-static int compare_words(const void *a, const void *b)
+static int compare_hops(const void *a, const void *b)
 {
-	const uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-
-	return (x > y) - (x < y);
+	return ip_address_compare(*(const struct ip_address *)a, *(const struct ip_address *)b);
 }
 
-static uint32_t count_next_hops(const struct server_list *list)
+static uint32_t count_next_hops(const struct server_list *list, bool ipv6)
 {
-	uint32_t *hops = calloc(list->count, sizeof(*hops)), count = 0;
+	struct ip_address *hops = calloc(list->count, sizeof(*hops));
+	uint32_t listed = 0, count = 0;
 
 	if (!hops)
 		return 0;
-	for (uint32_t i = 0; i < list->count; i++)
-		hops[i] = list->rows[i].entry.ifindex ? list->rows[i].entry.gateway_be : 0;
-	qsort(hops, list->count, sizeof(*hops), compare_words);
-	for (uint32_t i = 0; i < list->count; i++)
-		count += hops[i] != (i ? hops[i - 1] : 0);
+	for (const struct server_row *row = list->rows; row < list->rows + list->count; row++)
+		if (row->entry.ifindex && ip_address_is6(row->real) == ipv6)
+			hops[listed++] = row->gateway;
+	qsort(hops, listed, sizeof(*hops), compare_hops);
+	for (uint32_t i = 0; i < listed; i++)
+		count += !i || !ip_address_equals(hops[i], hops[i - 1]);
 	free(hops);
 	return count;
 }
 
-static uint32_t neighbour_limit(int number)
+static uint32_t neighbour_limit(int version, int number)
 {
 	char line[32];
 
-	facts_read_line(line, sizeof(line), "/proc/sys/net/ipv4/neigh/default/gc_thresh%d", number);
+	facts_read_line(line, sizeof(line), "/proc/sys/net/ipv%d/neigh/default/gc_thresh%d", version, number);
 	return (uint32_t)strtoul(line, NULL, 10);
+}
+
+static struct neighbour_facts neighbours_of(const struct server_list *list, int version)
+{
+	return (struct neighbour_facts){count_next_hops(list, version == 6), neighbour_limit(version, 2), neighbour_limit(version, 3)};
 }
 
 static void count_handshakes(struct handshake_facts *by_id, const struct lb_director_tables *t)
@@ -58,9 +63,8 @@ void facts_of_servers(struct facts *facts, const struct dp_view *view, const str
 {
 	if (server_list_read(&facts->servers, view, names, run_dir) || !facts->servers.count)
 		return;
-	facts->next_hops = count_next_hops(&facts->servers);
-	facts->neighbours_soft_max = neighbour_limit(2);
-	facts->neighbours_max = neighbour_limit(3);
+	facts->neighbours = neighbours_of(&facts->servers, 4);
+	facts->neighbours6 = neighbours_of(&facts->servers, 6);
 	facts->handshakes = calloc(LB_SERVERS_MAX, sizeof(*facts->handshakes));
 	if (facts->handshakes)
 		count_handshakes(facts->handshakes, &dp_view_tables(view)->director);

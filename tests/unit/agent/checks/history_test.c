@@ -85,14 +85,14 @@ int __wrap_timerfd_settime(int fd, int flags, const struct itimerspec *when, voi
 	return 0;
 }
 
-static struct in_addr address_of(uint32_t host)
+static struct ip_address address_of(uint32_t host)
 {
-	return (struct in_addr){htonl(0x0a000001 + host)};
+	return ip_address_of4((struct in_addr){htonl(0x0a000001 + host)});
 }
 
 static uint32_t host_of(const struct check_attempt *attempt)
 {
-	return ntohl(attempt->address.s_addr) - 0x0a000001;
+	return ntohl(ip_address_to4(attempt->address).s_addr) - 0x0a000001;
 }
 
 static enum listing request_of(const struct check_attempt *attempt)

@@ -42,18 +42,21 @@ static void on_log(void *context, const char *line)
 	snprintf(logged + used, sizeof(logged) - used, "%s\n", line);
 }
 
-static struct in_addr loopback(uint32_t last)
+static bool by_ipv6; /* ::1 stands for 127.0.0.1 */
+
+static struct ip_address loopback(uint32_t last)
 {
-	return (struct in_addr){htonl(0x7f000000 + last)};
+	return by_ipv6 ? ip_address_of6(in6addr_loopback) : ip_address_of4((struct in_addr){htonl(0x7f000000 + last)});
 }
 
 static int bound(int type, uint16_t port)
 {
-	const struct sockaddr_in at = {AF_INET, htons(port), loopback(1), {0}};
-	const int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+	struct sockaddr_storage at;
+	const socklen_t length = ip_address_socket(loopback(1), port, &at);
+	const int fd = socket(at.ss_family, type | SOCK_CLOEXEC, 0);
 
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
-	assert_int_equal(bind(fd, (const struct sockaddr *)&at, sizeof(at)), 0);
+	assert_int_equal(bind(fd, (const struct sockaddr *)&at, length), 0);
 	assert_true(type == SOCK_DGRAM || !listen(fd, 64));
 	return fd;
 }
@@ -207,11 +210,11 @@ static ssize_t asked_size;
 
 static void serve_echo(void)
 {
-	struct sockaddr from;
+	struct sockaddr_storage from;
 	socklen_t size = sizeof(from);
 
-	asked_size = recvfrom(listener, asked, sizeof(asked), 0, &from, &size);
-	sendto(listener, asked, (size_t)asked_size, 0, &from, size);
+	asked_size = recvfrom(listener, asked, sizeof(asked), 0, (struct sockaddr *)&from, &size);
+	sendto(listener, asked, (size_t)asked_size, 0, (struct sockaddr *)&from, size);
 }
 
 static void serve_silence(void)
@@ -222,17 +225,17 @@ static void serve_silence(void)
 /* Three datagrams that are not the response come before it, and each has the opposite code. */
 static void serve_dns(void)
 {
-	struct sockaddr from;
+	struct sockaddr_storage from;
 	socklen_t size = sizeof(from);
 	uint8_t reply[512];
 
-	asked_size = recvfrom(listener, asked, sizeof(asked), 0, &from, &size);
+	asked_size = recvfrom(listener, asked, sizeof(asked), 0, (struct sockaddr *)&from, &size);
 	for (int i = 0; i < 4; i++) {
 		memcpy(reply, asked, sizeof(reply));
 		reply[1] ^= i == 0;
 		reply[2] |= i == 1 ? 0 : 0x80;
 		reply[3] = i == 3 ? response_code : !response_code;
-		sendto(listener, reply, i == 2 ? 11 : (size_t)asked_size, 0, &from, size);
+		sendto(listener, reply, i == 2 ? 11 : (size_t)asked_size, 0, (struct sockaddr *)&from, size);
 	}
 }
 
@@ -300,6 +303,66 @@ static void a_command_inherits_nothing_from_the_daemon(void **state)
 	expect(80, "'type':'command','command':['/bin/echo','$USER;','*']," PATIENT,
 	       ": $USER; *\n");
 	expect(80, SCRIPT("id -u") "'user':'root'," PATIENT, "exit status 0: 0\n");
+}
+
+static void each_type_works_by_ipv6(void **state)
+{
+	(void)state;
+	expect(8086, "'type':'tcp','address':'::1'," PATIENT, "127.0.0.1:8086 is up");
+	by_ipv6 = true;
+	expect(8086, "'type':'tcp'," PATIENT, "web: server [::1]:8086 is up: connected\n");
+	expect(8080, "'type':'tcp'," PATIENT, "is down: connection refused");
+	expect(8086, "'type':'http','path':'/echo','expect':'/echo [::1]:8086 '," PATIENT, "is up: status 200");
+	expect(8446, "'type':'https','path':'/ok'," PATIENT, "is up: status 200");
+	expect(8446, "'type':'https','path':'/sni','host':'web.test','ca':'/tmp/web/cert.pem','expect':'<web.test>'," PATIENT, "is up");
+	expect(8446, "'type':'https','path':'/echo','host':'[2001:db8::5]:443','expect':' [2001:db8::5]:443 '," PATIENT, "is up");
+	expect(7001, "'type':'udp'," PATIENT, "is down: connection refused");
+	listen_with(SOCK_DGRAM, serve_echo);
+	expect(7000, "'type':'udp','send':'ping','expect':'ping'," PATIENT, "is up");
+	listen_with(SOCK_DGRAM, serve_dns);
+	response_code = ns_r_noerror;
+	expect(7000, "'type':'dns'," PATIENT, "is up: response code NOERROR");
+	expect(80, SCRIPT("echo $FAIRLEAD_ADDRESS") "'address':'2001:db8:1111:2222:3333:4444:5555:6666'," PATIENT,
+	       "exit status 0: 2001:db8:1111:2222:3333:4444:5555:6666\n");
+	shell("ip link add bare type veth && ip link set bare up && ip -6 route add 2001:db8::/64 dev bare && "
+	      "ip -6 address delete ::1/128 dev lo");
+	expect(80, "'type':'tcp','address':'2001:db8::1'," PATIENT, "is down: the node has no IPv6 source address");
+	shell("ip link delete bare && ip -6 address add ::1/128 dev lo");
+}
+
+static int back_to_ipv4(void **state)
+{
+	(void)state;
+	by_ipv6 = false;
+	return 0;
+}
+
+static bool is_usable_after_restart(const char *json, uint16_t port)
+{
+	AUTO_FREE struct check_spec *spec = spec_of(json, NULL);
+	struct error error;
+
+	assert_int_equal(checks_open(&(struct checks_options){RUN_DIR, on_log, NULL}, &checks, &error), 0);
+	/* Another service, so that only the digest can link it to the verdict. */
+	assert_int_equal(checks_set(checks, &(struct check_target){"renamed", loopback(1), port, .spec = spec}, 1, &error), 0);
+	return checks_usable(checks, "renamed", loopback(1), port);
+}
+
+static void an_ipv6_verdict_outlives_a_restart(void **state)
+{
+	(void)state;
+	by_ipv6 = true;
+	expect(7001, "'type':'tcp'," PATIENT, "is down");
+	checks_close(checks);
+	assert_false(is_usable_after_restart("{'type':'tcp'," PATIENT "}", 7001));
+}
+
+static void a_verdict_of_an_older_release_is_taken_over(void **state)
+{
+	(void)state;
+	checks_close(checks);
+	alone_write(RUN_DIR "/checks", "fairlead checks 1\nweb 127.0.0.1 7001 tcp 2e90e94f0ad54138 0 down 0 5 6 7 8 9 10 11 |refused\n");
+	assert_false(is_usable_after_restart("{'type':'tcp'," PATIENT "}", 7001));
 }
 
 static void a_command_is_judged_by_its_end(void **state)
@@ -478,6 +541,7 @@ static int start_servers(void **state)
 	    "http { access_log off; client_body_temp_path /tmp/web; proxy_temp_path /tmp/web;\n"
 	    "  fastcgi_temp_path /tmp/web; uwsgi_temp_path /tmp/web; scgi_temp_path /tmp/web;\n"
 	    "  server { listen 127.0.0.1:8080; listen 127.0.0.1:8443 ssl; root /tmp/web;\n"
+	    "    listen [::1]:8086; listen [::1]:8446 ssl;\n"
 	    "    ssl_certificate /tmp/web/cert.pem; ssl_certificate_key /tmp/web/key.pem;\n"
 	    "    location /ok { return 200 'state:\\nall well\\n'; }\n"
 	    "    location /busy { return 503; }\n"
@@ -516,6 +580,9 @@ int main(void)
 	    cmocka_unit_test(udp_needs_a_reply_only_to_a_request),
 	    cmocka_unit_test(dns_wants_noerror),
 	    cmocka_unit_test(a_command_inherits_nothing_from_the_daemon),
+	    cmocka_unit_test_teardown(each_type_works_by_ipv6, back_to_ipv4),
+	    cmocka_unit_test_teardown(an_ipv6_verdict_outlives_a_restart, back_to_ipv4),
+	    cmocka_unit_test(a_verdict_of_an_older_release_is_taken_over),
 	    cmocka_unit_test(a_command_is_judged_by_its_end),
 	    cmocka_unit_test(no_process_of_a_command_outlives_its_check),
 	    cmocka_unit_test(commands_take_turns),

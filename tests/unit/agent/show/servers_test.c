@@ -59,8 +59,8 @@ static void write_files(void)
 {
 	const int64_t now_ms = time(NULL) * 1000, since_ms = now_ms - PAST_S * 1000LL;
 	struct check_verdict list[] = {
-	    {{"shop", {SERVER(11)}, 0}, CHECK_HTTP, 1, true, {CHECK_UP, 0, since_ms, now_ms, 1500, 9, 0, 0, 0, "status 200"}},
-	    {{"shop", {SERVER(13)}, 0}, CHECK_TCP, 2, false, {CHECK_DOWN, 0, since_ms, since_ms, 70, 9, 4, 2, 1, "connection refused"}},
+	    {{"shop", ip_address_of4((struct in_addr){SERVER(11)}), 0}, CHECK_HTTP, 1, true, {CHECK_UP, 0, since_ms, now_ms, 1500, 9, 0, 0, 0, "status 200"}},
+	    {{"shop", ip_address_of4((struct in_addr){SERVER(13)}), 0}, CHECK_TCP, 2, false, {CHECK_DOWN, 0, since_ms, since_ms, 70, 9, 4, 2, 1, "connection refused"}},
 	};
 	char lines[512];
 
@@ -202,7 +202,7 @@ static void assert_found(uint32_t neighbours_max, const char *expected)
 	char text[4096] = "";
 
 	facts_of_servers(&facts, (struct dp_view *)&view, names, view.run_dir);
-	facts.neighbours_max = facts.neighbours_soft_max = neighbours_max;
+	facts.neighbours.max = facts.neighbours.soft_max = neighbours_max;
 	findings_of_servers(all, &facts);
 	for (size_t i = 0; i < json_array_size(all); i++) {
 		const char *level, *check, *message;

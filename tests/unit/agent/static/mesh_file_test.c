@@ -67,7 +67,7 @@ static void reads_services(void **state)
 	assert_int_equal(web->ports[1].protocol, IPPROTO_UDP);
 	assert_int_equal(web->backend_count, 2);
 	assert_int_equal(web->backends[0].node, 0);
-	assert_address(web->backends[0].address, "10.1.1.2");
+	assert_address(ip_address_to4(web->backends[0].address), "10.1.1.2");
 	assert_memory_equal(web->backends[0].mac, "\x02\x42\x0a\x01\x01\x02", 6);
 	assert_string_equal(web->backends[0].interface, "veth-web1");
 	assert_address(web->backends[0].gateway, "10.1.1.1");

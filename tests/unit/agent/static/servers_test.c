@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Servers in a mesh file: what the parser refuses, and what the data plane is told. */
 #include "agent/static/convert.h"
+#include "agent/static/overrides.h"
 
 #include "tests/unit/agent/static/documents.h"
 
@@ -87,7 +88,7 @@ static void conversion(void **state)
 
 	(void)state;
 	assert_int_equal(parse(json, strlen(json), &mesh, NULL), 0);
-	assert_int_equal(static_mesh_make(mesh, &(struct host){own, COUNT(own), own[0]}, NULL, &made), 0);
+	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses = own, .address_count = COUNT(own), .primary = own[0]}, NULL, &made), 0);
 	assert_int_equal(made.dp.vtep.s_addr, own[0].s_addr);
 	assert_true(made.dp.follows_addresses);
 	assert_int_equal(made.dp.address_count, COUNT(published_at));
@@ -120,9 +121,127 @@ static void conversion(void **state)
 	free(json);
 }
 
+static const char servers6[] =
+    "{'families': ['ipv6'], 'services': [\n"
+    " {'name': 'both', 'families': ['ipv4', 'ipv6'], 'ports': [{'published': 80}],\n"
+    "  'sources': ['2001:db8::2', '10.0.0.2', '2001:db8::3'], 'check': {'type': 'http', 'host': '[2001:db8::9]:80'},\n"
+    "  'backends': [{'address': '2001:db8::11'}, {'address': '2001:db8::11', 'port': 81}, {'address': '10.0.0.11'},\n"
+    "               {'address': '2001:db8:1111:2222:3333:4444:5555:6666', 'forward': 'ipip'}]},\n"
+    " {'name': 'six', 'ports': [{'published': 443}], 'forward': 'nat',\n"
+    "  'backends': [{'address': '2001:db8::13'}, {'address': '::1', 'port': 8443}]}]}";
+
+static void ipv6_faults(void **state)
+{
+	static const char *const cases[][3] = {
+	    {"'2001:db8::11'", "'fe80::11'", "backends[0].address: 'fe80::11' is link-local"},
+	    {"'2001:db8::11'", "'::'", "backends[0].address: '::' is link-local, multicast or reserved"},
+	    {"'2001:db8::11'", "'::ffff:10.0.0.1'", "backends[0].address: '::ffff:10.0.0.1' is link-local, multicast or reserved"},
+	    {"'2001:db8::11'", "'[2001:db8::11]:80'", "backends[0].address: '[2001:db8::11]:80' has a port; give that as 'port'"},
+	    {"'2001:db8::11'", "'[2001:db8::11]'", "backends[0].address: '[2001:db8::11]' is not an IPv6 address"},
+	    {"'2001:db8::11', 'port': 81", "'2001:DB8:0::11'", "backends[1]: has the address and port of backends[0]"},
+	    {"'2001:db8::3'", "'2001:db8::0002'", "sources[2]: is listed twice"},
+	    {"'10.0.0.11'", "'2001:db8::12'", "sources[1]: no fullnat server has an IPv4 address"},
+	    {"'[2001:db8::9]:80'", "'2001:db8::9'", "check.host: '2001:db8::9' is not a host"},
+	    {"'[2001:db8::9]:80'", "'[web]'", "check.host: '[web]' is not a host"},
+	    {"'ipip'", "'dr'", "services[0].backends[3]: nat and dr take only clients of the server"},
+	    {"'2001:db8::13'", "'10.0.0.13'", "services[1].backends[0]: nat and dr take only clients of the server"},
+	    {"'families': ['ipv6'], ", "", "services[1].backends[0]: nat and dr take only clients of the server"},
+	    {"'::1'", "'127.0.0.1'", "services[1].backends[1]: a program on the node takes only clients"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(cases); i++)
+		is_refused(servers6, cases[i][0], cases[i][1], cases[i][2]);
+}
+
+static struct mesh *mesh6(void)
+{
+	char *json = quoted(servers6);
+	struct error error = {0};
+	struct mesh *mesh;
+
+	if (parse(json, strlen(json), &mesh, &error))
+		fail_msg("%s", error.message);
+	free(json);
+	return mesh;
+}
+
+static void is_address6(struct in6_addr found, const char *text)
+{
+	assert_string_equal(ip_address_text(ip_address_of6(found)).text, text);
+}
+
+static void ipv6_conversion(void **state)
+{
+	struct in6_addr own[2];
+	struct mesh *mesh = mesh6();
+	const struct dp_service *both;
+	struct static_mesh made;
+
+	(void)state;
+	inet_pton(AF_INET6, "2001:db8::2", &own[0]);
+	inet_pton(AF_INET6, "2001:db8::1", &own[1]);
+	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses6 = {own, 2}, .primary6 = own[1]}, NULL, &made), 0);
+	assert_string_equal(inet_ntoa(made.dp.vtep), "192.0.0.8");
+	both = &made.dp.services[0];
+	assert_int_equal(both->source_count, 0);
+	assert_int_equal(both->source6_count, 1); /* the node lacks the others */
+	is_address6(both->sources6[0], "2001:db8::2");
+	is_server(&both->servers[0], "0.0.0.0", 0, LB_FORWARD_FULLNAT, LB_SERVER_ACTIVE);
+	is_address6(both->servers[0].address6, "2001:db8::11");
+	is_server(&both->servers[2], "10.0.0.11", 0, LB_FORWARD_FULLNAT, LB_SERVER_ACTIVE);
+	assert_true(IN6_IS_ADDR_UNSPECIFIED(&both->servers[2].address6));
+	is_server(&made.dp.services[1].servers[1], "0.0.0.0", 8443, LB_FORWARD_LOCAL, LB_SERVER_ACTIVE);
+	is_address6(made.dp.services[1].servers[1].address6, "2001:db8::1");
+	static_mesh_free(&made);
+	mesh_free(mesh);
+}
+
+static void ipv6_overrides(void **state)
+{
+	static const struct {
+		const char *text, *error;
+		int index;
+	} cases[] = {
+	    {"[2001:db8::11]:80", NULL, 0},
+	    {"[2001:DB8:0::11]:81", NULL, 1},
+	    {"10.0.0.11:80", NULL, 2},
+	    {"[2001:db8:1111:2222:3333:4444:5555:6666]", NULL, 3},
+	    {"2001:db8:1111:2222:3333:4444:5555:6666", NULL, 3},
+	    {"2001:db8::11", "has 2 backends at 2001:db8::11; add the port, as in [2001:db8::11]:81", 0},
+	    {"2001:db8::11:81", "has no backend 2001:db8::11:81", 0},
+	    {"[2001:db8::11", "is not a backend", 0},
+	    {"[2001:db8::11]81", "is not a backend", 0},
+	    {"[2001:db8::11]:0", "is not a backend", 0},
+	};
+	char run_dir[] = "/tmp/overrides-XXXXXX", path[64];
+	struct mesh *mesh = mesh6(), *restarted = mesh6();
+	struct override override;
+
+	(void)state;
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		struct error error = {0};
+		const int err = override_parse(mesh, (const char *[]){"drain", "both", cases[i].text}, 3, &override, &error);
+
+		if (cases[i].error ? !strstr(error.message, cases[i].error) : err || override.backend - mesh->services->backends != cases[i].index)
+			fail_msg("%s: %s", cases[i].text, error.message);
+	}
+	override_swap(&override);
+	assert_non_null(mkdtemp(run_dir));
+	assert_int_equal(overrides_store(run_dir, mesh, NULL), 0);
+	assert_int_equal(overrides_restore(run_dir, restarted, NULL), 0);
+	for (int i = 0; i < 4; i++)
+		assert_int_equal(restarted->services->backends[i].state, i == 3 ? MESH_DRAIN : MESH_ACTIVE);
+	snprintf(path, sizeof(path), "%s/overrides", run_dir);
+	assert_int_equal(remove(path) || remove(run_dir), 0);
+	mesh_free(restarted);
+	mesh_free(mesh);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(faults), cmocka_unit_test(conversion)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(faults), cmocka_unit_test(conversion),
+					   cmocka_unit_test(ipv6_faults), cmocka_unit_test(ipv6_conversion), cmocka_unit_test(ipv6_overrides)};
 
 	return cmocka_run_group_tests_name("servers", tests, NULL, NULL);
 }
