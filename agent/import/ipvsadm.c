@@ -150,14 +150,19 @@ static bool take_word(struct rule *rule, char *word)
 	return true;
 }
 
+/* ADDRESS[:PORT], with an IPv6 address in brackets. */
 static bool read_endpoint(const struct rule *rule, char *text, struct rule_endpoint *at)
 {
-	char *port = text;
+	const bool brackets = *text == '[';
+	char *end = text + strcspn(text, brackets ? "]" : ":");
+	const char *port = end + (*end == ']');
 
-	if (*text == '[' || strchr(text, ':') != strrchr(text, ':'))
-		return rules_refuse(rule->job, rule->place, RULE_IPV6);
-	strsep(&port, ":");
-	return rules_address(rule->job, rule->place, text, &at->address) &&
+	if (brackets ? !*end || (*port && *port != ':') : *end && strchr(end + 1, ':'))
+		return job_error(rule->job, rule->place,
+				 "\"%.60s\" is not valid; write an IPv6 address and its port as [2001:db8::10]:80", text);
+	port = *port ? port + 1 : NULL;
+	*end = 0;
+	return rules_address(rule->job, rule->place, text + brackets, &at->address) &&
 	       (!port || rules_port(rule->job, rule->place, port, &at->port));
 }
 
@@ -175,6 +180,16 @@ static bool read_frontend(const struct rule *rule, struct rule_endpoint *at)
 	       rules_published_port(rule->job, rule->place, at->port);
 }
 
+/* BALANCING_IPV*; 0: the rule names no address. */
+static uint8_t family_of(const struct rule *rule)
+{
+	const char *frontend = rule->values['t'] ?: rule->values['u'];
+
+	if (!frontend)
+		return 0;
+	return strchr(frontend, ':') != strrchr(frontend, ':') ? BALANCING_IPV6 : BALANCING_IPV4;
+}
+
 static struct rule_options read_service_options(const struct rule *rule)
 {
 	char *const *values = rule->values, *flags = values['b'];
@@ -185,7 +200,7 @@ static struct rule_options read_service_options(const struct rule *rule)
 	if (values['p'])
 		rules_persistence(rule->job, rule->place, *values['p'] ? values['p'] : NULL, &read);
 	if (values['M'])
-		rules_netmask(rule->job, rule->place, values['M'], &read);
+		rules_netmask(rule->job, rule->place, values['M'], family_of(rule), &read);
 	while (flags)
 		rules_scheduler_flag(rule->job, rule->place, strsep(&flags, ","), &read);
 	if (values['o'])
@@ -230,7 +245,7 @@ static void change_server(const struct rule *rule, int command, struct rule_serv
 		rules_add_server(rule->job, link, server);
 		return;
 	}
-	while (*link && ((*link)->at.address != server->at.address ||
+	while (*link && (!ip_address_equals((*link)->at.address, server->at.address) ||
 			 ((*link)->at.port ?: service->port) != port))
 		link = &(*link)->next;
 	if (!*link) {

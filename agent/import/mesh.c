@@ -26,13 +26,13 @@ static void push(json_t *list, json_t *value)
 	job_need(json_array_append_new(list, value) ? NULL : list);
 }
 
-static json_t *duration(uint32_t seconds, uint8_t prefix)
+static json_t *duration(uint32_t seconds, uint8_t prefix, bool ipv6)
 {
 	const uint32_t unit = seconds % 60 ? 1 : seconds % 3600 ? 60 : 3600;
-	char tail[8] = "";
+	char tail[16] = "";
 
-	if (prefix && prefix < 32)
-		snprintf(tail, sizeof(tail), ",/%u", prefix);
+	if (prefix && prefix < (ipv6 ? 128 : 32))
+		snprintf(tail, sizeof(tail), "%s,/%u", ipv6 ? ",/32" : "", prefix);
 	return json_sprintf("%u%c%s", seconds / unit,
 			    unit == 1    ? 's'
 			    : unit == 60 ? 'm'
@@ -106,7 +106,7 @@ static json_t *backend_of(const struct rule_service *service, const struct rule_
 			  uint32_t weight, uint16_t target)
 {
 	json_t *backend =
-	    job_need(json_pack("{ss}", "address", rules_address_text(server->at.address).text));
+	    job_need(json_pack("{ss}", "address", ip_address_text(server->at.address).text));
 	AUTO_JSON json_t *check = check_of(service, server),
 			 *usual = check_of(service, service->servers);
 
@@ -139,7 +139,7 @@ static bool fits(struct job *job, const struct rule_service *service,
 				 gue_port);
 	for (const struct rule_server *other = service->servers; other != server;
 	     other = other->next)
-		if (other->at.address == server->at.address &&
+		if (ip_address_equals(other->at.address, server->at.address) &&
 		    port_of(service, other) == port_of(service, server))
 			return job_error(job, server->place,
 					 "the service already has this server, at %s:%u; keep one",
@@ -163,28 +163,37 @@ static uint16_t gue_port_of(const struct rule_service *service)
 	return 0;
 }
 
+/* A name has no colons, so 2001:db8::10 becomes 2001.db8..10. */
+static json_t *name_of(const struct rule_service *service)
+{
+	struct ip_address_text address = ip_address_text(service->addresses[0]);
+
+	for (char *colon = address.text; (colon = strchr(colon, ':'));)
+		*colon = '.';
+	return json_sprintf("%s-%u%s", address.text, service->port, service->udp ? "-udp" : "");
+}
+
 /* A service without its backends. */
 static json_t *head_of(const struct rule_service *service)
 {
 	json_t *head = job_need(json_object()), *addresses = json_array(), *port = json_object();
 	const struct rule_options *options = &service->options;
 	const struct rule_server *first = service->servers;
+	const bool ipv6 = ip_address_is6(service->addresses[0]);
 
 	for (uint32_t i = 0; i < service->address_count; i++)
-		push(addresses, json_string(rules_address_text(service->addresses[i]).text));
+		push(addresses, json_string(ip_address_text(service->addresses[i]).text));
 	put(port, "published", json_integer(service->port));
 	if (target_of(service) != service->port)
 		put(port, "target", json_integer(target_of(service)));
 	if (service->udp)
 		put(port, "protocol", json_string("udp"));
-	put(head, "name",
-	    json_sprintf("%s-%u%s", rules_address_text(service->addresses[0]).text, service->port,
-			 service->udp ? "-udp" : ""));
+	put(head, "name", name_of(service));
 	put(head, "addresses", addresses);
 	put(head, "ports", json_pack("[o]", port));
 	put(head, "scheduler", json_string(scheduler_of(options)));
 	if (options->persistence_s)
-		put(head, "affinity", duration(options->persistence_s, options->prefix));
+		put(head, "affinity", duration(options->persistence_s, ipv6 ? options->prefix6 : options->prefix, ipv6));
 	if (first)
 		put(head, "forward", json_string(method_names[first->forward.method]));
 	if (gue_port_of(service))
@@ -269,9 +278,9 @@ static void put_timeouts(const struct rules *rules, json_t *mesh)
 	const char *fault;
 
 	if (rules->tcp_timeout_s)
-		put(timeouts, "tcp", duration(rules->tcp_timeout_s, 0));
+		put(timeouts, "tcp", duration(rules->tcp_timeout_s, 0, false));
 	if (rules->udp_timeout_s)
-		put(timeouts, "udp", duration(rules->udp_timeout_s, 0));
+		put(timeouts, "udp", duration(rules->udp_timeout_s, 0, false));
 	if (!json_object_size(timeouts))
 		return;
 	put(mesh, "timeouts", json_incref(timeouts));
@@ -293,7 +302,7 @@ const json_t *import_mesh(const struct rules *rules, struct place file)
 	put(mesh, "services", services);
 	for (const struct rule_service *at = rules->first; at && !job->stopped; at = at->next) {
 		for (uint32_t i = 0; !at->deleted && i < at->address_count; i++) {
-			const struct rule_text address = rules_address_text(at->addresses[i]);
+			const struct ip_address_text address = ip_address_text(at->addresses[i]);
 
 			if (!json_object_get(seen, address.text))
 				push(vips, json_string(address.text));

@@ -15,14 +15,14 @@
 enum { PERSISTENCE_S_MAX = 24 * 3600 };
 
 struct key {
-	char text[24];
+	char text[IP_ENDPOINT_SIZE + 2];
 };
 
 static struct key frontend_key(struct rule_endpoint at, bool udp)
 {
 	struct key key;
 
-	snprintf(key.text, sizeof(key.text), "%x %x %d", at.address, at.port, udp);
+	snprintf(key.text, sizeof(key.text), "%s %d", ip_endpoint_text(at.address, at.port).text, udp);
 	return key;
 }
 
@@ -54,8 +54,8 @@ void rules_add(struct rules *rules, const struct rule_service *service)
 
 		if (other) {
 			job_error(job, service->place,
-				  "%s:%u/%s is already defined at %s:%u; keep one definition",
-				  rules_address_text(at.address).text, at.port,
+				  "%s/%s is already defined at %s:%u; keep one definition",
+				  ip_endpoint_text(at.address, at.port).text,
 				  service->udp ? "udp" : "tcp", other->place.file,
 				  other->place.line);
 			return;
@@ -86,22 +86,12 @@ void rules_add_server(struct job *job, struct rule_server **list, const struct r
 		*list = memcpy(job_alloc(job, sizeof(*server)), server, sizeof(*server));
 }
 
-struct rule_text rules_address_text(uint32_t address)
-{
-	struct rule_text text;
-
-	inet_ntop(AF_INET, &(struct in_addr){htonl(address)}, text.text, sizeof(text.text));
-	return text;
-}
-
 bool rules_refuse(struct job *job, struct place place, enum rule_missing missing)
 {
 	static const char *const messages[] = {
 	    [RULE_FWMARK] = "firewall marks are not supported; define a service for each address "
 			    "and port that the mark stands for",
 	    [RULE_SCTP] = "SCTP is not supported; remove the service, and leave it to IPVS",
-	    [RULE_IPV6] = "IPv6 is not supported; use an IPv4 address, or remove the service and "
-			  "leave it to IPVS",
 	    [RULE_ONE_PACKET] = "one-packet scheduling is not supported; remove the option, and "
 				"each UDP flow keeps its server",
 	    [RULE_ENGINE] = "persistence engines are not supported; remove the option, and "
@@ -127,19 +117,13 @@ bool rules_number(struct job *job, struct place place, const char *what, const c
 	return true;
 }
 
-bool rules_address(struct job *job, struct place place, const char *text, uint32_t *address)
+bool rules_address(struct job *job, struct place place, const char *text, struct ip_address *address)
 {
-	struct in6_addr parsed6;
-	struct in_addr parsed;
-
-	if (inet_pton(AF_INET, strcmp(text, "localhost") ? text : "127.0.0.1", &parsed) == 1) {
-		*address = ntohl(parsed.s_addr);
+	if (ip_address_parse(strcmp(text, "localhost") ? text : "127.0.0.1", address))
 		return true;
-	}
-	if (*text == '[' || inet_pton(AF_INET6, text, &parsed6) == 1)
-		return rules_refuse(job, place, RULE_IPV6);
-	return job_error(job, place, "\"%.60s\" is not an IPv4 address; %s", text,
-			 strchr(text, '$') ? "define the variable, or write its value"
+	return job_error(job, place, "\"%.60s\" is not an IPv%d address; %s", text, strchr(text, ':') ? 6 : 4,
+			 strchr(text, '$')   ? "define the variable, or write its value"
+			 : strchr(text, ':') ? "write one such as 2001:db8::10"
 			 : isalpha((unsigned char)*text)
 			     ? "names are not resolved, so write the "
 			       "address (ipvsadm -S needs -n for that)"
@@ -209,12 +193,19 @@ bool rules_persistence(struct job *job, struct place place, const char *text,
 				     &options->persistence_s);
 }
 
-bool rules_netmask(struct job *job, struct place place, const char *text,
+bool rules_netmask(struct job *job, struct place place, const char *text, uint8_t families,
 		   struct rule_options *options)
 {
 	struct in_addr parsed;
 	const uint32_t mask = inet_pton(AF_INET, text, &parsed) == 1 ? ntohl(parsed.s_addr) : 0;
+	uint32_t length = 0;
 
+	if (families == BALANCING_IPV6 || (families != BALANCING_IPV4 && !strchr(text, '.'))) {
+		if (!rules_number(job, place, "IPv6 prefix length", text, 1, 128, &length))
+			return false;
+		options->prefix6 = (uint8_t)length;
+		return true;
+	}
 	if (!mask || (~mask & (~mask + 1)))
 		return job_error(job, place,
 				 "\"%.60s\" is not the netmask of a prefix from /1 to /32; use one "

@@ -7,6 +7,7 @@
  */
 #include "agent/import/job.h"
 #include "lbtables/balancing.h"
+#include "lbtables/ip_address.h"
 
 enum { RULES_PERSISTENCE_DEFAULT_S = 360, RULES_WEIGHT_MAX = INT32_MAX };
 
@@ -17,9 +18,8 @@ struct rule_forward {
 	uint16_t gue_port;
 };
 
-/* In host byte order. */
 struct rule_endpoint {
-	uint32_t address;
+	struct ip_address address;
 	uint16_t port;
 };
 
@@ -37,13 +37,14 @@ struct rule_options {
 	const char *scheduler; /* NULL: wlc */
 	bool hash_port;
 	uint32_t persistence_s; /* 0: none */
-	uint8_t prefix;         /* of persistence; 0: the whole address */
+	uint8_t prefix, prefix6; /* of persistence; 0: the whole address */
 };
 
 struct rule_service {
 	struct rule_service *next;
 	struct place place;
-	uint32_t addresses[BALANCING_ADDRESSES_MAX], address_count;
+	struct ip_address addresses[BALANCING_ADDRESSES_MAX]; /* of one family */
+	uint32_t address_count;
 	uint16_t port;
 	bool udp, deleted;
 	struct rule_options options;
@@ -67,15 +68,10 @@ void rules_clear(struct rules *rules);
 /* Appends a copy to a service's list. */
 void rules_add_server(struct job *job, struct rule_server **list, const struct rule_server *server);
 
-struct rule_text {
-	char text[16];
-};
-struct rule_text rules_address_text(uint32_t address);
-
 /* `what` names the option or keyword in the error. */
 bool rules_number(struct job *job, struct place place, const char *what, const char *text,
 		  uint32_t min, uint32_t max, uint32_t *number);
-bool rules_address(struct job *job, struct place place, const char *text, uint32_t *address);
+bool rules_address(struct job *job, struct place place, const char *text, struct ip_address *address);
 /* A number from 0, or a name of /etc/services. */
 bool rules_port(struct job *job, struct place place, const char *text, uint16_t *port);
 /* Refuses port 0, which stands for all ports. */
@@ -86,7 +82,8 @@ bool rules_scheduler_flag(struct job *job, struct place place, const char *text,
 			  struct rule_options *options);
 bool rules_persistence(struct job *job, struct place place, const char *text,
 		       struct rule_options *options);
-bool rules_netmask(struct job *job, struct place place, const char *text,
+/* A netmask for IPv4, a length for IPv6. families: BALANCING_IPV* of the service; 0: not known. */
+bool rules_netmask(struct job *job, struct place place, const char *text, uint8_t families,
 		   struct rule_options *options);
 /* type and port may be NULL. */
 bool rules_tunnel(struct job *job, struct place place, const char *type, const char *port,
@@ -96,7 +93,6 @@ bool rules_tunnel(struct job *job, struct place place, const char *type, const c
 enum rule_missing {
 	RULE_FWMARK,
 	RULE_SCTP,
-	RULE_IPV6,
 	RULE_ONE_PACKET,
 	RULE_ENGINE,
 	RULE_LOWER_THRESHOLD,

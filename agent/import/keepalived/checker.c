@@ -107,9 +107,9 @@ static bool read_connection(struct checker *checker, const struct statement *lin
 	if (statement_is(line, "connect_ip")) {
 		if (statement_takes(job, line, 1, 1) &&
 		    rules_address(job, line->place, line->words[1], &at.address) &&
-		    at.address != checker->server.address)
+		    !ip_address_equals(at.address, checker->server.address))
 			set(checker, line, "address",
-			    json_string(rules_address_text(at.address).text));
+			    json_string(ip_address_text(at.address).text));
 	} else if (statement_is(line, "connect_port")) {
 		if (statement_takes(job, line, 1, 1) &&
 		    rules_port(job, line->place, line->words[1], &at.port))

@@ -1,34 +1,76 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/import/keepalived/group.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/import/import_limits.h"
 
-/* A, A-LASTBYTE, A-B or A/LENGTH. */
-static bool read_range(struct job *job, const struct statement *line, uint32_t *first,
-		       uint32_t *last)
+typedef unsigned __int128 number128;
+
+static number128 number_of(struct ip_address address)
+{
+	number128 number = 0;
+
+	for (size_t i = 0; i < sizeof(address); i++)
+		number = number << 8 | address.in6.s6_addr[i];
+	return number;
+}
+
+static struct ip_address address_of(number128 number)
+{
+	struct ip_address address;
+
+	for (size_t i = sizeof(address); i-- > 0; number >>= 8)
+		address.in6.s6_addr[i] = (uint8_t)number;
+	return address;
+}
+
+/* What follows the dash: a whole address, or the last part of one, which is hex in IPv6. */
+static bool read_range_end(struct job *job, struct place place, struct ip_address first, const char *text, number128 *last)
+{
+	const size_t digits = strspn(text, "0123456789abcdefABCDEF");
+	struct ip_address end;
+	uint32_t byte;
+
+	if (strpbrk(text, ".:")) {
+		if (!rules_address(job, place, text, &end))
+			return false;
+		*last = number_of(end);
+		return ip_address_is6(first) == ip_address_is6(end) ||
+		       job_error(job, place, "the range mixes IPv4 and IPv6; write one range for each");
+	}
+	if (ip_address_is6(first)) {
+		*last = number_of(first) >> 16 << 16 | strtoul(text, NULL, 16);
+		return (digits && digits <= 4 && !text[digits]) ||
+		       job_error(job, place, "end of the range: \"%.60s\" is not valid; use up to four hex digits", text);
+	}
+	if (!rules_number(job, place, "end of the range", text, 0, 255, &byte))
+		return false;
+	*last = number_of(first) >> 8 << 8 | byte;
+	return true;
+}
+
+/* A, A-END or A/LENGTH. */
+static bool read_range(struct job *job, const struct statement *line, number128 *first, number128 *last)
 {
 	char *text = job_copy(job, line->words[0], strlen(line->words[0]));
 	char *end = text + strcspn(text, "-/");
 	const char separator = *end;
-	uint32_t number;
+	struct ip_address address;
+	uint32_t bits, length;
 
 	*end++ = 0;
-	if (!rules_address(job, line->place, text, first))
+	if (!rules_address(job, line->place, text, &address))
 		return false;
-	*last = *first;
+	*last = *first = number_of(address);
+	bits = ip_address_is6(address) ? 128 : 32;
 	if (separator == '/') {
-		if (!rules_number(job, line->place, "prefix length", end, 1, 32, &number))
+		if (!rules_number(job, line->place, "prefix length", end, 1, bits, &length))
 			return false;
-		*last = *first | (uint32_t)(0xffffffffULL >> number);
-	} else if (separator && strchr(end, '.')) {
-		if (!rules_address(job, line->place, end, last))
-			return false;
-	} else if (separator) {
-		if (!rules_number(job, line->place, "end of the range", end, 0, 255, &number))
-			return false;
-		*last = (*first & ~0xffU) | number;
+		*last |= ((number128)1 << (bits - length)) - 1;
+	} else if (separator && !read_range_end(job, line->place, address, end, last)) {
+		return false;
 	}
 	return *first <= *last ||
 	       job_error(job, line->place, "the range ends before it starts; swap its ends");
@@ -37,7 +79,7 @@ static bool read_range(struct job *job, const struct statement *line, uint32_t *
 void keepalived_group_read(struct job *job, json_t *groups, const struct statement *block)
 {
 	size_t count = 0;
-	json_t *ports; /* {"80": [address, ...]} */
+	json_t *ports; /* by port and IP version: {"80 4": ["192.0.2.10", ...]} */
 
 	if (!statement_opens(job, block, 1, 1))
 		return;
@@ -48,7 +90,7 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 	ports = job_keep(job, json_object());
 	json_object_set_nocheck(groups, block->words[1], ports);
 	STATEMENTS_FOR_EACH (line, block) {
-		uint32_t first, last;
+		number128 first, last;
 		uint16_t port = 0;
 		char key[8];
 
@@ -60,21 +102,30 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 		    (line->words[1] && !rules_port(job, line->place, line->words[1], &port)) ||
 		    !rules_published_port(job, line->place, port))
 			continue;
-		count += (size_t)(last - first) + 1;
-		if (count > IMPORT_GROUP_FRONTENDS_MAX) {
+		if (last - first >= IMPORT_GROUP_FRONTENDS_MAX - count) {
 			job_error(job, line->place,
 				  "a group has at most %d addresses; narrow the range",
 				  IMPORT_GROUP_FRONTENDS_MAX);
 			return;
 		}
-		snprintf(key, sizeof(key), "%u", port);
+		count += (size_t)(last - first) + 1;
+		snprintf(key, sizeof(key), "%u %d", port, ip_address_is6(address_of(first)) ? 6 : 4);
 		if (!json_object_get(ports, key))
 			json_object_set_new(ports, key, json_array());
-		for (json_int_t address = first;
-		     address <= last && job_spend(job, line->place, 4 * IMPORT_STEP_BYTES);
-		     address++)
-			json_array_append_new(json_object_get(ports, key), json_integer(address));
+		for (size_t i = 0; i <= last - first && job_spend(job, line->place, 4 * IMPORT_STEP_BYTES); i++)
+			json_array_append_new(json_object_get(ports, key), json_string(ip_address_text(address_of(first + i)).text));
 	}
+}
+
+uint8_t keepalived_group_families(const json_t *groups, const char *name)
+{
+	json_t *ports = json_object_get(groups, name), *addresses;
+	uint8_t families = 0;
+	const char *key;
+
+	json_object_foreach (ports, key, addresses)
+		families |= strstr(key, " 6") ? BALANCING_IPV6 : BALANCING_IPV4;
+	return families;
 }
 
 void keepalived_group_add(struct rules *rules, const json_t *groups, const char *name,
@@ -92,8 +143,7 @@ void keepalived_group_add(struct rules *rules, const json_t *groups, const char 
 		part.port = (uint16_t)strtoul(port, NULL, 10);
 		part.address_count = 0;
 		json_array_foreach (addresses, i, address) {
-			part.addresses[part.address_count++] =
-			    (uint32_t)json_integer_value(address);
+			ip_address_parse(json_string_value(address), &part.addresses[part.address_count++]);
 			if (part.address_count == BALANCING_ADDRESSES_MAX ||
 			    i + 1 == json_array_size(addresses)) {
 				rules_add(rules, &part);

@@ -116,7 +116,7 @@ static void read_real_server(struct job *job, const struct statement *block,
 }
 
 /* The keywords of IPVS's own options. False: it is none of them. */
-static bool read_option(struct job *job, const struct statement *line, struct rule_options *to)
+static bool read_option(struct job *job, const struct statement *line, uint8_t families, struct rule_options *to)
 {
 	const char *value = line->words[1];
 
@@ -131,7 +131,7 @@ static bool read_option(struct job *job, const struct statement *line, struct ru
 		if (statement_takes(job, line, 0, 1))
 			rules_persistence(job, line->place, value, to);
 	} else if (statement_is(line, "persistence_granularity")) {
-		if (statement_takes(job, line, 1, 1) && rules_netmask(job, line->place, value, to))
+		if (statement_takes(job, line, 1, 1) && rules_netmask(job, line->place, value, families, to))
 			to->persistence_s = to->persistence_s ?: RULES_PERSISTENCE_DEFAULT_S;
 	} else if (statement_is(line, "ops persistence_engine")) {
 		rules_refuse(job, line->place,
@@ -154,9 +154,6 @@ static bool read_unused(struct job *job, const struct statement *line)
 				  "%s is not supported; remove it, and the sorry server takes over "
 				  "when no other server is left",
 				  line->words[0]);
-	} else if (statement_is(line, "ip_family")) {
-		if (statement_takes(job, line, 1, 1) && strcmp(line->words[1], "inet"))
-			rules_refuse(job, line->place, RULE_IPV6);
 	} else if (statement_is(line, "nat_mask net_mask")) {
 		job_note(job, line->place, "%s is left out: keepalived ignores it too",
 			 line->words[0]);
@@ -208,6 +205,31 @@ static void read_servers(struct job *job, const struct statement *block,
 		rules_add_server(job, list, &sorry);
 }
 
+/* BALANCING_IPV* of a virtual server's addresses; 0: it has none. */
+static uint8_t families_of(const struct reader *reader, const struct statement *block)
+{
+	struct ip_address address;
+
+	if (!strcmp(block->words[1], "group"))
+		return keepalived_group_families(reader->groups, block->words[2] ?: "");
+	if (!ip_address_parse(block->words[1], &address))
+		return 0;
+	return ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4;
+}
+
+/* The addresses decide the family, so ip_family only has to agree. */
+static void check_family(struct job *job, const struct statement *line, uint8_t families)
+{
+	const char *name = line->words[1];
+
+	if (!statement_takes(job, line, 1, 1))
+		return;
+	if (!text_among(name, "inet inet6"))
+		job_error(job, line->place, "ip_family: \"%.60s\" is not valid; use inet or inet6", name);
+	else if (families & (strcmp(name, "inet") ? BALANCING_IPV4 : BALANCING_IPV6))
+		job_error(job, line->place, "ip_family %s contradicts the virtual server's address; remove the line", name);
+}
+
 static void read_virtual_server(const struct reader *reader, const struct statement *block)
 {
 	struct inherited settings = {
@@ -216,14 +238,18 @@ static void read_virtual_server(const struct reader *reader, const struct statem
 	const struct statement *protocol = NULL;
 	struct job *job = reader->job;
 	struct rule_endpoint at = {0};
+	uint8_t families;
 
 	if (!statement_opens(job, block, 1, 2))
 		return;
+	families = families_of(reader, block);
 	STATEMENTS_FOR_EACH (line, block) {
 		if (statement_is(line, "protocol"))
 			protocol = line;
+		else if (statement_is(line, "ip_family"))
+			check_family(job, line, families);
 		else if (!statement_is(line, "real_server sorry_server sorry_server_lvs_method") &&
-			 !read_option(job, line, &service.options) && !read_unused(job, line) &&
+			 !read_option(job, line, families, &service.options) && !read_unused(job, line) &&
 			 !read_inherited(job, line, &settings))
 			statement_unknown(job, line, block);
 	}

@@ -21,6 +21,7 @@ FAIRLEAD, DAEMON = map(os.path.abspath, sys.argv[1:3])
 DIRECTOR = """
 ip link set lo up; ip link add eth0 up type veth peer name switch; ip link set switch up
 ip address add 10.2.0.254/16 dev eth0; ip route add default via 10.2.0.253
+ip address add 2001:db8:2::254/64 dev eth0 nodad
 exec "$0" --static "$1" --check
 """
 SERVICE = "virtual_server 192.0.2.10 80 {\nprotocol TCP\n%s\n}\n"
@@ -71,7 +72,7 @@ class SamplesTest(Case):
                     subprocess.run(["unshare", "-n", "sh", "-ec", DIRECTOR, DAEMON, self.folder / "mesh.json"], check=True)
 
     def test_editors_change_neither_the_result_nor_the_line_numbers(self):
-        for path in (SAMPLES / "typed.rules", SAMPLES / "web.conf", SAMPLES / "generated.conf"):
+        for path in (SAMPLES / "typed.rules", SAMPLES / "web.conf", SAMPLES / "generated.conf", SAMPLES / "ipv6.rules"):
             text = path.read_text()
             plain = run(kind_of(path), text=text)
             for name, saved in {"CRLF": text.replace("\n", "\r\n"), "CR": text.replace("\n", "\r"),
@@ -92,6 +93,24 @@ class MistakesTest(Case):
                                  ("ipvsadm", b"\x7fELF\0", "not a text file"), ("ipvsadm", "# none\n", "nothing to import")):
             with self.subTest(cure):
                 self.assertEqual(self.assert_refused(cure, kind, text=text).count("\n"), 1)
+
+    def test_families_must_agree(self):
+        six = "virtual_server 2001:db8::10 80 {\nprotocol TCP\n%s\n}\n"
+        for kind, text, message in (
+                ("ipvsadm", "-A -t [2001:db8::10]:80\n-a -t [2001:db8::10]:80 -r 10.2.0.1 -m", ":2: error: nat and dr take only"),
+                ("ipvsadm", "-A -t [2001:db8::10]:80 -p -M 255.255.255.0", "use a number from 1 to 128"),
+                ("ipvsadm", "-A -t 192.0.2.10:80 -p -M 64", "is not the netmask"),
+                ("ipvsadm", "-A -t [2001:db8::10:80", "as [2001:db8::10]:80"),
+                ("ipvsadm", "-A -t [2001:db8::10]:80\n-A -t [2001:DB8:0::10]:80", "[2001:db8::10]:80/tcp is already defined"),
+                ("ipvsadm", "-A -t [fe80::10]:80", "link-local"),
+                ("keepalived", six % "ip_family inet", ":3: error: ip_family inet contradicts"),
+                ("keepalived", SERVICE % "ip_family inet6", ":3: error: ip_family inet6 contradicts"),
+                ("keepalived", SERVICE % "persistence_granularity 64", "is not the netmask"),
+                ("keepalived", six % "lb_kind DR\nreal_server 10.2.0.1 {}", ":4: error: nat and dr take only"),
+                ("keepalived", "virtual_server_group g {\n10.0.0.1-2001:db8::1 80\n}", "mixes IPv4 and IPv6"),
+                ("keepalived", "virtual_server_group g {\n2001:db8::1-10000 80\n}", "four hex digits")):
+            with self.subTest(text):
+                self.assert_refused(message, kind, text=text)
 
     def test_a_missing_file_and_a_full_disk_fail(self):
         self.assert_refused("none: cannot open it", "ipvsadm", "none", cwd=self.folder)
@@ -152,6 +171,7 @@ class BoundsTest(Case):
                               ("grows beyond 8191", "$A=" + "x" * 5000 + "\nx $A $A"), ("more than 8191", "x" * 9000),
                               ("nest too deeply", "a {\n" * 100), ("too many words", "a " * 100),
                               ("at most 4096 addresses", "virtual_server_group g {\n10.0.0.0/8 80\n}"),
+                              ("at most 4096 addresses", "virtual_server_group g {\n2001:db8::/64 80\n}"),
                               ("at most 1024 servers", SERVICE % "~SEQ(A, 5) ~SEQ(B, 205) real_server 10.2.${A}.${B} {}"),
                               ("stopped after 10000 errors", "x\n" * 20000)):
             with self.subTest(message):
