@@ -56,12 +56,12 @@ def udpecho(task):
     return ["/bin/udpecho", task.name, str(task.ports[0]), *(["ipv6"] if task.listens6 else [])]
 
 
-def lineserver_command(port):
-    return ["/bin/lineserver", str(port), f"/static/{LOCK_FILE}"]
+def lineserver_command(port, ipv6=False):
+    return ["/bin/lineserver", str(port), f"/static/{LOCK_FILE}", *(["ipv6"] if ipv6 else [])]
 
 
 def lineserver(task):
-    return lineserver_command(task.ports[0])
+    return lineserver_command(task.ports[0], task.listens6)
 
 
 IMAGES = {"nginx": (nginx, (80,)), "udpecho": (udpecho, (80,)), "lineserver": (lineserver, (80,))}

@@ -246,10 +246,10 @@ class Connections:
             self.start(plan)
 
     def _connect(self, address, kind, source_port):
-        made = socket.socket(socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+        made = socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
         if source_port:
             made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            made.bind(("0.0.0.0", source_port))
+            made.bind(("", source_port))
         with contextlib.suppress(BlockingIOError):
             made.connect((address, self._port))
         connection = self._open[made.fileno()] = Connection(made, address, made.getsockname()[1], kind, time.monotonic())

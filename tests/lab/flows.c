@@ -2,6 +2,7 @@
 /*
  * flows [options] ADDRESS:PORT: opens many TCP connections (one HTTP request each) or UDP flows
  * (one datagram each) and prints as JSON how many times each answer came, by its first word.
+ * An IPv6 ADDRESS is in brackets; its source addresses may differ in their last 32 bits.
  *
  *   -u            UDP                     -n N        how many flows
  *   -c N          so many at once         -g PATH     what to GET
@@ -31,13 +32,20 @@ enum failure { BIND, REFUSED, RESET, TIMEOUT, SHORT, OTHER, FAILURES };
 static const char *const failure_names[FAILURES] = {"bind",    "refused", "reset",
 						    "timeout", "short",   "other"};
 
+union address {
+	struct sockaddr any;
+	struct sockaddr_in v4;
+	struct sockaddr_in6 v6; /* has its port where v4 has */
+};
+
 struct options {
 	bool udp;
 	uint32_t count, parallel, attempts, wait_ms, limit_ms, rate;
 	const char *path;
-	uint32_t address_first, addresses; /* host byte order; 0: the kernel chooses */
+	union address source; /* the first */
+	uint32_t addresses;   /* 0: the kernel chooses */
 	uint32_t port_first, ports;
-	struct sockaddr_in target;
+	union address target;
 };
 
 struct slot {
@@ -126,24 +134,29 @@ static void slot_finish(struct slot *slot, bool udp)
 	slot_close(slot);
 }
 
+static uint32_t *last_word(union address *address)
+{
+	return address->any.sa_family == AF_INET6 ? &address->v6.sin6_addr.s6_addr32[3] : &address->v4.sin_addr.s_addr;
+}
+
 static int source_bind(int fd, const struct options *options, uint32_t flow)
 {
-	struct sockaddr_in source = {.sin_family = AF_INET};
+	union address source = options->source;
 	uint32_t addresses = options->addresses ? options->addresses : 1;
 	int yes = 1;
 
 	if (!options->addresses && !options->ports)
 		return 0;
-	if (options->addresses)
-		source.sin_addr.s_addr = htonl(options->address_first + flow % addresses);
+	source.any.sa_family = options->target.any.sa_family;
+	*last_word(&source) = htonl(ntohl(*last_word(&source)) + flow % addresses);
 	if (options->ports) {
-		source.sin_port =
+		source.v4.sin_port =
 		    htons((uint16_t)(options->port_first + flow / addresses % options->ports));
 		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
 	} else {
 		setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &yes, sizeof(yes));
 	}
-	return bind(fd, (struct sockaddr *)&source, sizeof(source));
+	return bind(fd, &source.any, sizeof(source));
 }
 
 static void slot_send(struct slot *slot, const struct options *options)
@@ -172,7 +185,7 @@ static void slot_start(struct slot *slot, int epoll, const struct options *optio
 	slot->attempt = 1;
 	slot->length = 0;
 	slot->deadline_ms = now_ms() + options->wait_ms;
-	slot->fd = socket(AF_INET, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	slot->fd = socket(options->target.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (slot->fd < 0) {
 		perror("flows: socket");
 		exit(1);
@@ -181,9 +194,7 @@ static void slot_start(struct slot *slot, int epoll, const struct options *optio
 		slot_fail(slot, BIND);
 		return;
 	}
-	if (connect(slot->fd, (const struct sockaddr *)&options->target, sizeof(options->target)) !=
-		0 &&
-	    errno != EINPROGRESS) {
+	if (connect(slot->fd, &options->target.any, sizeof(options->target)) != 0 && errno != EINPROGRESS) {
 		slot_fail(slot, errno == EADDRNOTAVAIL ? BIND : failure_of(errno));
 		return;
 	}
@@ -302,16 +313,22 @@ static void usage(void)
 	exit(2);
 }
 
+static bool address_parse(const char *text, union address *out)
+{
+	*out = (union address){.v6.sin6_family = strchr(text, ':') ? AF_INET6 : AF_INET};
+	return out->any.sa_family == AF_INET6 ? inet_pton(AF_INET6, text, &out->v6.sin6_addr) == 1
+					      : inet_aton(text, &out->v4.sin_addr) != 0;
+}
+
 static void addresses_parse(const char *text, struct options *options)
 {
-	char first[32], last[32];
-	struct in_addr a, b;
+	char first[64], last[64];
+	union address end;
 
-	if (sscanf(text, "%31[0-9.]-%31[0-9.]", first, last) != 2 || !inet_aton(first, &a) ||
-	    !inet_aton(last, &b) || ntohl(b.s_addr) < ntohl(a.s_addr))
+	if (sscanf(text, "%63[^-]-%63s", first, last) != 2 || !address_parse(first, &options->source) ||
+	    !address_parse(last, &end) || ntohl(*last_word(&end)) < ntohl(*last_word(&options->source)))
 		usage();
-	options->address_first = ntohl(a.s_addr);
-	options->addresses = ntohl(b.s_addr) - ntohl(a.s_addr) + 1;
+	options->addresses = ntohl(*last_word(&end)) - ntohl(*last_word(&options->source)) + 1;
 }
 
 static void ports_parse(const char *text, struct options *options)
@@ -326,14 +343,13 @@ static void ports_parse(const char *text, struct options *options)
 
 static void target_parse(const char *text, struct options *options)
 {
-	char address[32];
+	char address[64];
 	unsigned port;
 
-	options->target.sin_family = AF_INET;
-	if (sscanf(text, "%31[0-9.]:%u", address, &port) != 2 || port > 65535 ||
-	    !inet_aton(address, &options->target.sin_addr))
+	if (sscanf(text, *text == '[' ? "[%63[^]]]:%u" : "%63[0-9.]:%u", address, &port) != 2 || port > 65535 ||
+	    !address_parse(address, &options->target))
 		usage();
-	options->target.sin_port = htons((uint16_t)port);
+	options->target.v4.sin_port = htons((uint16_t)port);
 }
 
 static void options_parse(int argc, char **argv, struct options *options)

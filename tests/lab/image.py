@@ -158,7 +158,7 @@ http {
 FILE = random.Random("file").randbytes(300_000)  # /file of nginx images
 
 
-def nginx(path, rootfs, names=("nginx:latest",), version="1.23.1", **run):
+def nginx(path, rootfs, names=("nginx:latest",), version="1.23.1", listen=("80",), **run):
     """
     What docker's nginx image is in essence, out of this machine's own nginx (rootfs: lab.tools'). It answers
     with the task's host name, the client's address and the image's version.
@@ -173,7 +173,8 @@ def nginx(path, rootfs, names=("nginx:latest",), version="1.23.1", **run):
         else:
             files.append(entry(name, found.read_bytes(), mode=found.stat().st_mode & 0o777))
     below = layer(files + late_entries(pathlib.Path(path).parent))
-    above = layer([entry("etc/nginx/nginx.conf", NGINX_CONF.replace("VERSION", version), mode=0o644),
+    conf = NGINX_CONF.replace("listen 80 sndbuf=1m;", " ".join(f"listen {at} sndbuf=1m;" for at in listen))
+    above = layer([entry("etc/nginx/nginx.conf", conf.replace("VERSION", version), mode=0o644),
                    entry("data/file", FILE, mode=0o644)])
     run = {"Cmd": ["/usr/sbin/nginx", "-c", "/etc/nginx/nginx.conf"], "StopSignal": "SIGQUIT",
            "ExposedPorts": {"80/tcp": {}}, "Env": ["PATH=/bin:/usr/sbin", f"NGINX_VERSION={version}"], **run}

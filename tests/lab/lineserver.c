@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
- * lineserver PORT LOCK_FILE: the server of long connections (connections.py). It never closes an
- * idle connection. Each byte from a TCP client is a command:
+ * lineserver PORT LOCK_FILE [ipv6]: the server of long connections (connections.py), on IPv4 or on
+ * both families. It never closes an idle connection. Each byte from a TCP client is a command:
  *
  *   ?   answer with the line "HOSTNAME ID"
  *   !   push the line "HOSTNAME ID push" to every open connection
@@ -41,12 +41,12 @@ enum {
 enum client_state { CLIENT_NONE, CLIENT_OPEN, CLIENT_STREAMING };
 
 struct subscriber {
-	struct sockaddr_in address;
+	struct sockaddr_in6 address; /* or a shorter one of IPv4 */
 	uint32_t ticks_left;
 };
 
 struct server {
-	int epoll, listener, udp, timer;
+	int family, epoll, listener, udp, timer;
 	char answer[LINE_BYTES_MAX], push[LINE_BYTES_MAX], http[LINE_BYTES_MAX];
 	enum client_state clients[FDS_MAX]; /* by descriptor */
 	struct subscriber subscribers[SUBSCRIBERS_MAX];
@@ -70,10 +70,11 @@ static int watch(const struct server *server, int fd)
 	return fd;
 }
 
-static int socket_bind(int type, uint16_t port)
+static int socket_bind(int family, int type, uint16_t port)
 {
-	const struct sockaddr_in local = {.sin_family = AF_INET, .sin_port = htons(port)};
-	const int fd = checked(socket(AF_INET, type | SOCK_NONBLOCK, 0), "socket"), yes = 1;
+	/* sockaddr_in has its family and port at the same offsets. */
+	const struct sockaddr_in6 local = {.sin6_family = (sa_family_t)family, .sin6_port = htons(port)};
+	const int fd = checked(socket(family, type | SOCK_NONBLOCK, 0), "socket"), yes = 1;
 
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
 	checked(bind(fd, (const struct sockaddr *)&local, sizeof(local)), "bind");
@@ -189,8 +190,8 @@ static void server_open(struct server *server, uint16_t port, const char *lock_p
 	server->epoll = checked(epoll_create1(0), "epoll_create1");
 	server->timer =
 	    watch(server, checked(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK), "timerfd_create"));
-	server->udp = watch(server, socket_bind(SOCK_DGRAM, port));
-	server->listener = socket_bind(SOCK_STREAM, port);
+	server->udp = watch(server, socket_bind(server->family, SOCK_DGRAM, port));
+	server->listener = socket_bind(server->family, SOCK_STREAM, port);
 	checked(listen(server->listener, FDS_MAX), "listen");
 	watch(server, server->listener);
 }
@@ -222,14 +223,15 @@ int main(int argc, char **argv)
 	struct epoll_event events[EVENTS_MAX];
 	struct rlimit files;
 
-	if (argc != 3) {
-		fprintf(stderr, "usage: lineserver PORT LOCK_FILE\n");
+	if (argc != 3 && argc != 4) {
+		fprintf(stderr, "usage: lineserver PORT LOCK_FILE [ipv6]\n");
 		return 2;
 	}
 	signal(SIGTERM, on_sigterm);
 	getrlimit(RLIMIT_NOFILE, &files);
 	files.rlim_cur = files.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &files);
+	server.family = argc == 4 ? AF_INET6 : AF_INET;
 	server_open(&server, (uint16_t)strtoul(argv[1], NULL, 10), argv[2]);
 	for (;;) {
 		const int count = epoll_wait(server.epoll, events, EVENTS_MAX, -1);

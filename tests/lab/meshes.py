@@ -5,12 +5,14 @@ import time
 
 from . import bundle, image
 from .connections import Connections
-from .machine import CommandError
+from .machine import CommandError, endpoint, twin
 from .waiting import wait_for
 
 PORT = 7000
 SERVICE = "lines"
 VIP = "192.0.2.10"
+VIP6 = twin(VIP)
+PSEUDO = "240.0.0.0/6"  # IPv6 clients, as a task sees them by IPv4
 SETTLE_S = 60
 AWAY_S = 1  # of a daemon that restarts: long enough for the leader to miss it
 CONNECTIONS = 300
@@ -29,16 +31,24 @@ def found_cluster(lab, managers):
 
 
 class Mesh:
-    """What both modes share. The first client reaches the service at each node's address, and at VIP by an ECMP route."""
+    """
+    What both modes share. The first client reaches the service at each node's address, and at VIP by an ECMP route. In a lab
+    with ipv6 it does so in both families.
+    """
 
     def __init__(self, lab):
         self.lab, self.addresses = lab, [*(host.ip for host in lab.hosts), VIP]
         lab.client.run("echo 1 > /proc/sys/net/ipv4/fib_multipath_hash_policy")  # by ports, too
+        if lab.ipv6:
+            self.addresses += [twin(address) for address in self.addresses]
+            lab.client.run("echo 1 > /proc/sys/net/ipv6/fib_multipath_hash_policy")
         self.route(lab.hosts)
 
     def route(self, hosts):
         """Spreads the connections to VIP over these nodes."""
         self.lab.client.run(f"ip route replace {VIP}/32 " + " ".join(f"nexthop via {host.ip}" for host in hosts))
+        if self.lab.ipv6:
+            self.lab.client.run(f"ip -6 route replace {VIP6}/128 " + " ".join(f"nexthop via {host.ip6}" for host in hosts))
 
     def move_route(self, step):
         """Another pair of entry nodes for each step."""
@@ -49,13 +59,13 @@ class Mesh:
 
     def wait_reachable(self, addresses=None):
         for address in addresses or self.addresses:
-            wait_for(lambda: not self.lab.client.flows(f"{address}:{PORT}", 20, wait_ms=1000).errors, SETTLE_S,
+            wait_for(lambda: not self.lab.client.flows(endpoint(address, PORT), 20, wait_ms=1000).errors, SETTLE_S,
                      f"the service answers at {address}")
 
     def mute(self, host, network):
         """No packet leaves a task's network for the client any more, so its connections do not hear of its end."""
-        host.run(["nft", f"table ip mute {{ chain out {{ type filter hook output priority 0; ip daddr {self.lab.client.ip} drop; }}; }}"],
-                 net=network)
+        clients = f"ip daddr {{ {self.lab.client.ip}, {PSEUDO} }} drop; ip6 daddr {self.lab.client.ip6} drop"
+        host.run(["nft", f"table inet mute {{ chain out {{ type filter hook output priority 0; {clients}; }}; }}"], net=network)
 
 
 class Cluster(Mesh):
@@ -74,11 +84,14 @@ class Cluster(Mesh):
     @staticmethod
     def add_vip(host):
         host.run(f"ip address add {VIP}/32 dev {host.uplink}")
+        if host.lab.ipv6:
+            host.run(f"ip address add {VIP6}/128 dev lo")
 
     def create(self, replicas, *flags):
         self.manager.docker("service", "create", "-d", f"--name={SERVICE}", f"--replicas={replicas}", "-p", f"{PORT}:80",
                             "--mount", f"type=bind,source={self.lab.static},target=/static,readonly", *flags,
-                            "lineserver", *bundle.lineserver_command(80))
+                            *(["--label=fairlead.lb.families=ipv4,ipv6"] if self.lab.ipv6 else []),
+                            "lineserver", *bundle.lineserver_command(80, self.lab.ipv6))
         self.replicas = replicas
         self.settle()
         self.wait_reachable()
@@ -152,12 +165,17 @@ class Cluster(Mesh):
 
 
 class StaticMesh(Mesh):
-    """Starts the daemons with the first of the tasks as the only backend. places: each task's host, by number."""
+    """
+    Starts the daemons with the first of the tasks as the only backend. places: each task's host, by number.
+    Every second task listens on IPv4 alone.
+    """
 
     def __init__(self, lab, places, arguments=(), **keys):
         super().__init__(lab)
-        self.tasks = [lab.host(number).task(f"line{i}", "lineserver") for i, number in enumerate(places, 1)]
-        self.keys, self.arguments = {"vips": [VIP], **keys}, arguments
+        self.tasks = [lab.host(number).task(f"line{i}", "lineserver", ipv6="listens" if i % 2 else "unused")
+                      for i, number in enumerate(places, 1)]
+        both = {"vips": [VIP, VIP6], "families": ["ipv4", "ipv6"]} if lab.ipv6 else {}
+        self.keys, self.arguments = {"vips": [VIP], **both, **keys}, arguments
         self.options = {}  # the service's balancing options, by their keys in the mesh file
         self.file = self.mesh_file(self.tasks[:1])
         lab.start_daemons(self.file, arguments)
