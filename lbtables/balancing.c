@@ -339,6 +339,21 @@ static void format_announce(const struct balancing *from, char text[BALANCING_TE
 		FORMAT(text, "%s", announcements[from->announce]);
 }
 
+static bool addresses_use_ipv6(const struct balancing *options)
+{
+	return options->address6_count;
+}
+
+static bool affinity_uses_ipv6(const struct balancing *options)
+{
+	return options->affinity_prefix6;
+}
+
+static bool rate_uses_ipv6(const struct balancing *options)
+{
+	return options->rate_prefix6;
+}
+
 #define NAMED(suffix) .name = (suffix), .label = BALANCING_LABEL_PREFIX suffix, .flag = "lb-" suffix
 
 static const struct balancing_option table[] = {
@@ -346,7 +361,7 @@ static const struct balancing_option table[] = {
      .level = 1,
      .help = "Publish the ports at these addresses only: A[,B]",
      .values = "1 to 8 different unicast addresses of each family, such as 192.0.2.10,2001:db8::10",
-     .parse = parse_addresses, .format = format_addresses},
+     .parse = parse_addresses, .format = format_addresses, .uses_ipv6 = addresses_use_ipv6},
     {NAMED("families"), .key = "families", .is_list = true,
      .level = BALANCING_IPV6_LEVEL,
      .help = "Publish the ports for these clients: ipv4, ipv6 or ipv4,ipv6",
@@ -365,8 +380,8 @@ static const struct balancing_option table[] = {
     {NAMED("affinity"), .key = "affinity",
      .level = 1,
      .help = "Keep a client on its task for this long: 10m[,/24]",
-     .values = "a time from 1s to 24h and an optional prefix length, such as 10m or 10m,/24",
-     .parse = parse_affinity, .format = format_affinity},
+     .values = "a time from 1s to 24h and optional prefix lengths for IPv4 and IPv6, such as 10m, 10m,/24 or 10m,/24,/56",
+     .parse = parse_affinity, .format = format_affinity, .uses_ipv6 = affinity_uses_ipv6},
     {NAMED("max-connections"), .key = "max_connections",
      .level = 1,
      .help = "Open connections of each task at most",
@@ -380,8 +395,8 @@ static const struct balancing_option table[] = {
     {NAMED("rate"), .key = "rate",
      .level = 1,
      .help = "New connections a second from one source at most: N[,/24]",
-     .values = "a whole number from 1 to 1000000 and an optional prefix length, such as 100 or 100,/24",
-     .parse = parse_rate, .format = format_rate},
+     .values = "a whole number from 1 to 1000000 and optional prefix lengths for IPv4 and IPv6, such as 100, 100,/24 or 100,/24,/56",
+     .parse = parse_rate, .format = format_rate, .uses_ipv6 = rate_uses_ipv6},
     {NAMED("syn-cookies"), .key = "syn_cookies",
      .level = 1,
      .help = "SYNs a second to one task above which its node sends SYN cookies, or off (1000)",
@@ -457,7 +472,7 @@ bool balancing_addresses_collide(const struct balancing *a, const struct balanci
 	for (uint32_t i = 0; i < a->address6_count; i++)
 		if (balancing_has_address6(b, &a->addresses6[i]))
 			return true;
-	return !named_families(a) && !named_families(b);
+	return !named_families(a) && !named_families(b) && (!a->families || !b->families || a->families & b->families);
 }
 
 int balancing_check_without_tcp(const struct balancing *options, struct error *error)
@@ -574,7 +589,8 @@ const struct balancing_option *balancing_unknown_at(const struct balancing *opti
 	char text[BALANCING_TEXT_SIZE];
 
 	BALANCING_FOR_EACH (option)
-		if (option->level > level && balancing_format(option, options, text))
+		if ((option->level > level && balancing_format(option, options, text)) ||
+		    (level < BALANCING_IPV6_LEVEL && option->uses_ipv6 && option->uses_ipv6(options)))
 			return option;
 	return NULL;
 }

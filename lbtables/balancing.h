@@ -17,6 +17,7 @@
 
 #define BALANCING_LABEL_PREFIX "fairlead.lb."
 #define BALANCING_WEIGHT_LABEL BALANCING_LABEL_PREFIX "weight" /* the one label of a node */
+#define BALANCING_FAMILIES_LABEL BALANCING_LABEL_PREFIX "families" /* the one label of a cluster, too */
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
@@ -87,6 +88,8 @@ struct balancing_option {
 	bool (*parse)(const char *text, struct balancing *to);
 	/* Writes nothing if the option has its default. */
 	void (*format)(const struct balancing *from, char text[BALANCING_TEXT_SIZE]);
+	/* May be NULL. True: the value needs BALANCING_IPV6_LEVEL. */
+	bool (*uses_ipv6)(const struct balancing *options);
 };
 
 /* The accepted option after `previous`, or the first for NULL. NULL: there are no more. */
@@ -125,9 +128,10 @@ bool balancing_has_address6(const struct balancing *options, const struct in6_ad
  * cluster's or the file's setting; 0: IPv4. */
 uint8_t balancing_families(const struct balancing *options, uint8_t standard);
 bool balancing_has_address(const struct balancing *options, uint32_t address_be);
-/* Whether two services cannot have the same port: both name no address, or both name the same one. */
+/* Whether two services cannot have the same port: both name the same address, or both name none and may share a family.
+ * A service without `families` holds both, because the cluster's setting may change. */
 bool balancing_addresses_collide(const struct balancing *a, const struct balancing *b);
 
-/* An option that is set and that a node of this feature level does not know, or NULL. */
+/* An option that is set, and whose name or value a node of this feature level does not know, or NULL. */
 const struct balancing_option *balancing_unknown_at(const struct balancing *options, uint32_t level);
 #endif

@@ -432,6 +432,11 @@ static void addresses_changed(void *context)
 	node_use_addresses(context);
 }
 
+static void addresses6_changed(void *context)
+{
+	node_use_addresses6(context);
+}
+
 static void addresses_told(void *context)
 {
 	struct node *node = context;
@@ -475,7 +480,7 @@ int node_open(const struct settings *settings, uv_loop_t *loop, struct worker *w
 	node->renewal.data = node->rest.data = node->request.timer.data = node;
 	uv_timer_start(&node->rest, rested, NODE_REST_MS, 0);
 	rc = own_addresses_open(
-	    loop, &(struct own_addresses_events){addresses_changed, addresses_told, node},
+	    loop, &(struct own_addresses_events){addresses_changed, addresses_told, node, addresses6_changed},
 	    &node->own);
 	if (rc)
 		say(LOG_WARN,

@@ -132,6 +132,7 @@ void node_forget(struct node *node); /* its part that is not the manager's */
 void node_answer(struct node *node, unsigned int status, const char *message);
 /* this_node_session.c */
 void node_use_addresses(struct node *node);  /* those of this machine, by the node itself */
+void node_use_addresses6(struct node *node); /* the IPv6 part of that */
 void node_tell_addresses(struct node *node); /* to the leader, if there is one */
 void node_tell_attachments(void *node, const Fl__NodeAttachments *all); /* the same */
 int node_open_session(struct node *node);

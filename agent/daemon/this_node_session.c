@@ -222,6 +222,14 @@ void node_use_addresses(struct node *node)
 		rc = worker_set_addresses(node->worker, list, count);
 	if (rc)
 		say(LOG_WARN, "the node's addresses could not be taken: %s", strerror(-rc));
+	node_use_addresses6(node);
+}
+
+void node_use_addresses6(struct node *node)
+{
+	const struct own_addresses_list *own = own_addresses(node->own);
+
+	worker_set_addresses6(node->worker, own->address6, own->count6);
 }
 
 void node_tell_addresses(struct node *node)
@@ -232,6 +240,7 @@ void node_tell_addresses(struct node *node)
 	if (!own || !node->session)
 		return;
 	session_set_mtu(node->session, own_addresses_mtu(node->own, node->record.addresses.tunnel));
+	session_set_addresses6(node->session, own->address6, own->count6);
 	rc = session_set_addresses(node->session, own->address, own->count);
 	if (rc)
 		say(LOG_WARN, "the leader could not be told of the node's addresses: %s",
@@ -239,7 +248,7 @@ void node_tell_addresses(struct node *node)
 	if (own->left_out)
 		say(LOG_WARN,
 		    "published ports answer on %zu of this node's addresses, not on %zu more",
-		    own->count, own->left_out);
+		    own->count + own->count6, own->left_out);
 }
 
 /* -- the session ------------------------------------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/mesh/encryption.h"
+#include "agent/mesh/ipv6.h"
 #include "agent/mesh/journal.h"
 #include "agent/mesh/names_file.h"
 #include "agent/mesh/overlay.h"
@@ -39,6 +40,7 @@ struct mesh_apply {
 	uint64_t planned_changes, planned_version;
 	uint64_t in_force; /* as it was told, and whether it had failed */
 	bool failed;
+	bool publishes_ipv6; /* by the last plan */
 	bool leaves; /* the data plane is to be taken off once the thread is done and addresses are handed over */
 
 	struct error error, disk_error; /* that were said last; code 0: all is well */
@@ -192,8 +194,10 @@ static int apply_plan(struct mesh_apply *mesh)
 	if (!rc)
 		rc = mesh_overlay_follow(&mesh->overlay, &mesh->state, &self);
 	mesh->plan.dp.overlay = mesh_overlay_dp(&mesh->overlay);
-	if (!rc)
+	if (!rc) {
+		mesh->publishes_ipv6 = mesh_ipv6_is_published(&mesh->plan.dp);
 		rc = mesh_thread_apply(&mesh->thread, &mesh->plan.dp);
+	}
 	if (rc) {
 		plan_free(mesh);
 		return rc;
@@ -203,6 +207,13 @@ static int apply_plan(struct mesh_apply *mesh)
 	mesh->planned_version = mesh->state.version;
 	mesh->stale = false;
 	return 0;
+}
+
+static void address_tasks(void *context)
+{
+	struct mesh_apply *mesh = context;
+
+	mesh_ipv6_address_tasks(&mesh->plan, mesh->planned, mesh->planned_count, mesh->options.dataplane.namespaces);
 }
 
 /* A node whose NIC belongs to DPDK needs the data plane before it can reach a cluster. */
@@ -384,6 +395,7 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 					    .options = &mesh->options.dataplane,
 					    .applied = applied,
 					    .wants = wants,
+					    .prepare = address_tasks,
 					    .context = mesh};
 	rc = mesh_journal_open(&mesh->file, options->state, remember, mesh);
 	if (rc) {
@@ -507,6 +519,25 @@ int mesh_apply_set_addresses(struct mesh_apply *mesh, const struct in_addr *addr
 	return 0;
 }
 
+void mesh_apply_set_addresses6(struct mesh_apply *mesh, const struct in6_addr *addresses, size_t count)
+{
+	if (!address6_list_set(&mesh->node.addresses6, addresses, count * sizeof(*addresses)))
+		return;
+	mesh->names.stale = true;
+	if (mesh->publishes_ipv6)
+		changed(mesh);
+}
+
+uint8_t mesh_apply_families(const struct mesh_apply *mesh)
+{
+	return mesh->state.families ? mesh->state.families : BALANCING_IPV4;
+}
+
+bool mesh_apply_publishes_ipv6(const struct mesh_apply *mesh)
+{
+	return mesh->publishes_ipv6;
+}
+
 void mesh_apply_set_rules(struct mesh_apply *mesh, struct access_rules *rules)
 {
 	access_rules_free(&mesh->node.rules);
@@ -602,6 +633,14 @@ int mesh_apply_set_task(struct mesh_apply *mesh, const char *task_id, const char
 	return rc;
 }
 
+void mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id)
+{
+	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
+
+	if (task)
+		task->ipv6.disabled = true;
+}
+
 int mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan)
 {
 	struct mesh_local *task = mesh_tasks_put(&mesh->node.tasks, plan->task_id);
@@ -615,17 +654,21 @@ int mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan)
 	return rc;
 }
 
-static bool overlaps(const Fl__MeshService *service, struct in_addr at)
+/* Without families of its own, either side holds both: the cluster's setting may change. */
+static bool overlaps(const Fl__MeshService *service, const struct dp_port *port)
 {
 	const struct balancing options = balancing_parse_line(service->balancing);
 
-	return !at.s_addr || !options.address_count || balancing_has_address(&options, at.s_addr);
+	if (port->families && !(port->families & balancing_families(&options, BALANCING_IPV4 | BALANCING_IPV6)))
+		return false;
+	if (port->at6_count)
+		return !options.address6_count || balancing_has_address6(&options, &port->at6[0]);
+	return !port->at_count || !options.address_count || balancing_has_address(&options, port->at[0].s_addr);
 }
 
-bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint16_t published,
-			  struct in_addr at)
+bool mesh_apply_publishes(const struct mesh_apply *mesh, const struct dp_port *port)
 {
-	const Fl__PortConfig__Protocol wanted = protocol == IPPROTO_UDP
+	const Fl__PortConfig__Protocol wanted = port->protocol == IPPROTO_UDP
 						    ? FL__PORT_CONFIG__PROTOCOL__UDP
 						    : FL__PORT_CONFIG__PROTOCOL__TCP;
 
@@ -633,8 +676,8 @@ bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint1
 		const Fl__MeshService *service = mesh_state_service(&mesh->state, i);
 
 		for (size_t j = 0; j < service->n_ports; j++)
-			if (service->ports[j]->published == published &&
-			    service->ports[j]->protocol == wanted && overlaps(service, at))
+			if (service->ports[j]->published == port->published &&
+			    service->ports[j]->protocol == wanted && overlaps(service, port))
 				return true;
 	}
 	return false;

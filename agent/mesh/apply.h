@@ -69,6 +69,11 @@ void mesh_apply_set_tunnel(struct mesh_apply *mesh, struct in_addr tunnel);
  * they are said: it goes by what the leader knows. -ENOMEM. */
 int mesh_apply_set_addresses(struct mesh_apply *mesh, const struct in_addr *addresses,
 			     size_t count);
+/* Its IPv6 addresses. The data plane follows them only while it has a port in IPv6. */
+void mesh_apply_set_addresses6(struct mesh_apply *mesh, const struct in6_addr *addresses, size_t count);
+/* BALANCING_IPV* of ports that name none: the cluster's setting. */
+uint8_t mesh_apply_families(const struct mesh_apply *mesh);
+bool mesh_apply_publishes_ipv6(const struct mesh_apply *mesh);
 
 /* Who may reach published ports through this node, besides what their services say. They are taken over. */
 void mesh_apply_set_rules(struct mesh_apply *mesh, struct access_rules *rules);
@@ -97,12 +102,13 @@ bool mesh_apply_key_is_published(const struct mesh_apply *mesh);
  */
 int mesh_apply_set_task(struct mesh_apply *mesh, const char *task_id, const char *interface,
 			const struct network_link *link);
+/* Right after mesh_apply_set_task: its sysctls will switch IPv6 off, so it gets IPv6 clients by translation. */
+void mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id);
 /* It is on overlay networks, by these of its links that have a VNI, which are there. Its programs reach others by name
  * and address once mesh_apply_way is more than MESH_WAY_NONE. */
 int mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan);
-/* Is it a service's, by the routing mesh? */
-bool mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol, uint16_t published,
-			  struct in_addr at); /* INADDR_ANY: at any address */
+/* Is it a service's, by the routing mesh? port: with one address at most. */
+bool mesh_apply_publishes(const struct mesh_apply *mesh, const struct dp_port *port);
 /* Ports of this node that lead to the task, and to no other (host mode). After mesh_apply_set_task.
  * -ENOENT: it is not known. */
 int mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,

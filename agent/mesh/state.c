@@ -7,6 +7,7 @@
 
 #include "agent/mesh/overlay_change.h"
 #include "lbtables/access.h"
+#include "lbtables/balancing.h"
 #include "lbtables/ring.h"
 
 enum { MAC_SIZE = 6 };
@@ -427,6 +428,7 @@ static int take_settings(struct mesh_state *state, const Fl__MeshUpdate *update)
 	memcpy(state->key, update->key.data, MESH_STATE_KEY_SIZE);
 	state->vni = update->vni;
 	state->vxlan_port = update->vxlan_port;
+	state->families = update->families & (BALANCING_IPV4 | BALANCING_IPV6);
 	if (update->encryption) {
 		fl__mesh_encryption__init(&state->encryption);
 		state->encryption.has_ingress_vni = state->encryption.has_rotation = true;
@@ -512,6 +514,8 @@ Fl__MeshUpdate *mesh_state_message(const struct mesh_state *state)
 	update->key = (ProtobufCBinaryData){MESH_STATE_KEY_SIZE, (uint8_t *)(uintptr_t)state->key};
 	update->vni = state->vni;
 	update->vxlan_port = state->vxlan_port;
+	update->has_families = state->families != 0;
+	update->families = state->families;
 	if (state->encryption.has_rotation)
 		update->encryption = (Fl__MeshEncryption *)(uintptr_t)&state->encryption;
 	update->nodes = (Fl__MeshNode **)list;

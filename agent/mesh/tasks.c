@@ -39,8 +39,11 @@ struct mesh_local *mesh_tasks_put(struct mesh_tasks *tasks, const char *task_id)
 /* A container that is started again has new interfaces, which the data plane has yet to see. */
 static void begin_run(struct mesh_local *task)
 {
-	if (task->ended)
+	if (task->ended) {
 		task->way = MESH_WAY_NONE;
+		task->ipv6 = (struct mesh_local6){0};
+		task->run++;
+	}
 	task->drains = false;
 	task->ended = 0;
 }
@@ -198,5 +201,7 @@ void mesh_tasks_take_ways(struct mesh_tasks *tasks, const struct mesh_local *cop
 
 		if (task)
 			task->way = copy[i].way;
+		if (task && task->run == copy[i].run)
+			task->ipv6 = copy[i].ipv6;
 	}
 }

@@ -39,6 +39,7 @@ struct mesh_self mesh_this_node_self(const struct mesh_this_node *node)
 				  .tunnel = node->tunnel.s_addr ? node->tunnel : node->vtep,
 				  .addresses = node->addresses,
 				  .address_count = node->address_count,
+				  .addresses6 = &node->addresses6,
 				  .tasks = node->tasks.items,
 				  .task_count = node->tasks.count,
 				  .rules = &node->rules};

@@ -9,6 +9,7 @@ struct mesh_this_node {
 	struct in_addr vtep, tunnel; /* tunnel 0: the same as vtep */
 	struct in_addr *addresses;   /* its others; NULL: nobody has said */
 	size_t address_count;
+	struct address6_list addresses6;
 	struct access_rules rules;
 	struct mesh_tasks tasks;
 };

@@ -43,6 +43,8 @@ static void run(void *context)
 	thread->opened = !thread->dp;
 	if (thread->opened)
 		rc = thread->ops->open(thread->options, &thread->dp, &thread->error);
+	if (!rc && thread->mesh && thread->prepare)
+		thread->prepare(thread->context);
 	if (rc)
 		thread->opened = false;
 	else if (thread->mesh)

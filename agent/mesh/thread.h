@@ -21,6 +21,7 @@ struct mesh_thread {
 	 * the data plane was attached for it. */
 	void (*applied)(void *context, const struct error *error, bool opened);
 	void (*wants)(void *context); /* to be applied again: an interface has come */
+	void (*prepare)(void *context); /* may be NULL. On the thread, before a mesh is applied; it may change that */
 	void *context;
 
 	struct dataplane *dp; /* NULL: not attached */

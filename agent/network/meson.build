@@ -10,5 +10,5 @@ firewall_dep = declare_dependency(link_with: firewall_lib, dependencies: firewal
 # A task's links and routes.
 task_network_deps = [base_dep, dataplane_dep]
 task_network_lib = static_library('task_network', 'forwarding.c', 'listeners.c', 'netlink.c', 'network.c',
-  'site.c', 'task_routes.c', dependencies: task_network_deps)
+  'site.c', 'task_ipv6.c', 'task_routes.c', dependencies: task_network_deps)
 task_network_dep = declare_dependency(link_with: task_network_lib, dependencies: task_network_deps)

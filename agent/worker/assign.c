@@ -166,6 +166,11 @@ int worker_set_addresses(struct worker *worker, const struct in_addr *addresses,
 	return mesh_apply_set_addresses(worker->mesh, addresses, count);
 }
 
+void worker_set_addresses6(struct worker *worker, const struct in6_addr *addresses, size_t count)
+{
+	mesh_apply_set_addresses6(worker->mesh, addresses, count);
+}
+
 int worker_set_node(struct worker *worker, const char *node_id, const char *hostname,
 		    struct in_addr vtep, struct in_addr tunnel)
 {

@@ -5,6 +5,7 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <netinet/in.h>
 #include <string.h>
 #include <unistd.h>
@@ -25,87 +26,125 @@ static int protocol_of(const Fl__PortConfig *port)
 	return port->protocol == FL__PORT_CONFIG__PROTOCOL__UDP ? IPPROTO_UDP : IPPROTO_TCP;
 }
 
-/* Where -p ADDRESS:... publishes a task's port; else INADDR_ANY. */
-static struct in_addr address_of(const struct task *task, size_t i)
+/* One of a task's ports, at the address of its -p ADDRESS:... Without one it has no families. */
+static struct dp_port place_of(const struct task *task, size_t i, const Fl__PortConfig *port)
 {
 	const Fl__OwnContainer *own = task->order->own;
+	struct dp_port place = {.protocol = (uint8_t)protocol_of(port),
+				.published = (uint16_t)port->published_port,
+				.target = (uint16_t)port->target_port};
+	const bool named = own && i < own->n_port_addresses6 && own->port_addresses6[i].len == sizeof(struct in6_addr);
 
-	return (struct in_addr){own && i < own->n_port_addresses ? own->port_addresses[i]
-								 : INADDR_ANY};
+	if (named)
+		memcpy(&place.at6[0], own->port_addresses6[i].data, sizeof(struct in6_addr));
+	if (named && !IN6_IS_ADDR_V4MAPPED(&place.at6[0])) {
+		place.families = BALANCING_IPV6;
+		place.at6_count = !IN6_IS_ADDR_UNSPECIFIED(&place.at6[0]);
+		return place;
+	}
+	place.at6[0] = in6addr_any;
+	place.at[0].s_addr = own && i < own->n_port_addresses ? own->port_addresses[i] : INADDR_ANY;
+	place.at_count = place.at[0].s_addr != INADDR_ANY;
+	place.families = named || place.at_count ? BALANCING_IPV4 : 0;
+	return place;
 }
 
-/* A port of the node that a task wants, or has. */
-struct place {
-	const Fl__PortConfig *port;
-	struct in_addr at;
-};
-
-/* The same port at another address: -p 127.0.0.1:80:80 and -p 192.0.2.1:80:80. */
-static bool is_beside(const struct place *a, const struct place *b)
+static const char *address_text(const struct dp_port *place, uint8_t family, char text[INET6_ADDRSTRLEN])
 {
-	return a->at.s_addr && b->at.s_addr && a->at.s_addr != b->at.s_addr;
+	return family == BALANCING_IPV6 ? inet_ntop(AF_INET6, &place->at6[0], text, INET6_ADDRSTRLEN)
+					: inet_ntop(AF_INET, &place->at[0], text, INET6_ADDRSTRLEN);
+}
+
+/* The same port in another family or at another address: -p 127.0.0.1:80:80 and -p 192.0.2.1:80:80. */
+static bool is_beside(const struct dp_port *a, const struct dp_port *b)
+{
+	return (a->families && b->families && a->families != b->families) ||
+	       (a->at_count && b->at_count && a->at[0].s_addr != b->at[0].s_addr) ||
+	       (a->at6_count && b->at6_count && !IN6_ARE_ADDR_EQUAL(&a->at6[0], &b->at6[0]));
 }
 
 /* By a task that has begun and has not ended. */
-static bool has_port(const struct task *task, const struct place *wanted, uint32_t number)
+static bool has_port(const struct task *task, const struct dp_port *wanted)
 {
 	if (task->status.state != FL__TASK_STATE__STARTING &&
 	    task->status.state != FL__TASK_STATE__RUNNING)
 		return false;
 	for (unsigned int i = 0; i < task->status.port_count; i++) {
-		const struct place has = {&task->status.ports[i], address_of(task, i)};
+		const Fl__PortConfig *port = &task->status.ports[i];
+		struct dp_port has;
 
-		if (has.port->published_port == number &&
-		    has.port->protocol == wanted->port->protocol && !is_beside(&has, wanted))
+		if (port->published_port != wanted->published || protocol_of(port) != wanted->protocol)
+			continue;
+		has = place_of(task, i, port);
+		if (!is_beside(&has, wanted))
 			return true;
 	}
 	return false;
 }
 
 /* 0, -EADDRINUSE: a program of the node has it, whose connections the data plane would take away;
- * -EADDRNOTAVAIL: it is no address of this node. */
-static int try_bind(const struct place *wanted, uint32_t number)
+ * -EADDRNOTAVAIL: it is no address of this node; -EAFNOSUPPORT: the kernel has no IPv6. */
+static int try_bind(const struct dp_port *wanted, uint8_t family)
 {
 	const struct sockaddr_in address = {
-	    .sin_family = AF_INET, .sin_addr = wanted->at, .sin_port = htons((uint16_t)number)};
-	const int protocol = protocol_of(wanted->port), on = 1;
+	    .sin_family = AF_INET, .sin_addr = wanted->at[0], .sin_port = htons(wanted->published)};
+	const struct sockaddr_in6 address6 = {
+	    .sin6_family = AF_INET6, .sin6_addr = wanted->at6[0], .sin6_port = htons(wanted->published)};
+	const bool six = family == BALANCING_IPV6;
+	const int protocol = wanted->protocol, on = 1;
 	AUTO_FD int fd =
-	    socket(AF_INET, (protocol == IPPROTO_UDP ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+	    socket(six ? AF_INET6 : AF_INET, (protocol == IPPROTO_UDP ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
 
+	if (fd < 0)
+		return errno == EAFNOSUPPORT && wanted->families ? -errno : 0;
+	if (six)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
 	/* Connections that are over do not count. */
 	if (protocol == IPPROTO_TCP)
 		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) == 0)
+	if (six ? !bind(fd, (const struct sockaddr *)&address6, sizeof(address6))
+		: !bind(fd, (const struct sockaddr *)&address, sizeof(address)))
 		return 0;
 	return errno == EADDRINUSE || errno == EADDRNOTAVAIL ? -errno : 0;
 }
 
 /* By a service, on all nodes. The leader sees to that for services' own tasks; one that runs was first. */
-static bool is_service_port(const struct task *task, const struct place *wanted, uint32_t number)
+static bool is_service_port(const struct task *task, const struct dp_port *wanted)
 {
-	return task->status.state < FL__TASK_STATE__RUNNING &&
-	       mesh_apply_publishes(task->worker->mesh, (uint8_t)protocol_of(wanted->port),
-				    (uint16_t)number, wanted->at);
+	return task->status.state < FL__TASK_STATE__RUNNING && mesh_apply_publishes(task->worker->mesh, wanted);
+}
+
+static uint8_t families_of(const struct worker *worker, const struct dp_port *place)
+{
+	return place->families ? place->families : mesh_apply_families(worker->mesh);
 }
 
 /* 0 or as try_bind. */
-static int look_at_port(const struct task *task, const struct place *wanted, uint32_t number)
+static int look_at_port(const struct task *task, const struct dp_port *wanted)
 {
+	int rc = is_service_port(task, wanted) ? -EADDRINUSE : 0;
+
 	for (const struct task *other = task->worker->first; other; other = other->next) {
-		if (has_port(other, wanted, number))
+		if (has_port(other, wanted))
 			return -EADDRINUSE;
 	}
-	return is_service_port(task, wanted, number) ? -EADDRINUSE : try_bind(wanted, number);
+	for (uint8_t family = BALANCING_IPV4; !rc && family <= BALANCING_IPV6; family++)
+		if (families_of(task->worker, wanted) & family)
+			rc = try_bind(wanted, family);
+	return rc;
 }
 
-static int refuse_port(const struct place *wanted, int rc, struct error *error)
+static int refuse_port(const struct dp_port *wanted, int rc, struct error *error)
 {
-	char address[INET_ADDRSTRLEN];
+	const bool six = wanted->families == BALANCING_IPV6;
+	char address[INET6_ADDRSTRLEN];
 
 	return error_set(
-	    error, rc, "starting container failed: Bind for %s:%u failed: %s",
-	    inet_ntop(AF_INET, &wanted->at, address, sizeof(address)), wanted->port->published_port,
-	    rc == -EADDRINUSE ? "port is already allocated" : "cannot assign requested address");
+	    error, rc, "starting container failed: Bind for %s%s%s:%u failed: %s", six ? "[" : "",
+	    address_text(wanted, wanted->families, address), six ? "]" : "", wanted->published,
+	    rc == -EADDRINUSE     ? "port is already allocated"
+	    : rc == -EAFNOSUPPORT ? "this node's kernel has no IPv6; boot it without ipv6.disable=1"
+				  : "cannot assign requested address");
 }
 
 static struct port_range range_of(const struct task *task, const Fl__PortConfig *port)
@@ -123,7 +162,7 @@ static int take_port(struct task *task, const Fl__PortConfig *wanted, struct err
 {
 	struct task_status *status = &task->status;
 	Fl__PortConfig port = *wanted;
-	const struct place place = {&port, address_of(task, status->port_count)};
+	struct dp_port place = place_of(task, status->port_count, wanted);
 	const struct port_range range = range_of(task, wanted);
 	int rc;
 
@@ -134,10 +173,10 @@ static int take_port(struct task *task, const Fl__PortConfig *wanted, struct err
 		    "port %u: SCTP, or more than %d ports, are not supported by this node",
 		    port.target_port, TASK_PORTS_MAX);
 	port.has_published_port = true;
-	port.published_port = range.first;
-	while ((rc = look_at_port(task, &place, port.published_port)) == -EADDRINUSE &&
-	       port.published_port < range.last)
-		port.published_port++;
+	place.published = (uint16_t)range.first;
+	while ((rc = look_at_port(task, &place)) == -EADDRINUSE && place.published < range.last)
+		place.published++;
+	port.published_port = place.published;
 	if (rc == -EADDRINUSE && range.first < range.last)
 		return error_set(
 		    error, rc,
@@ -165,28 +204,36 @@ static int take_ports(struct task *task, struct error *error)
 }
 
 void worker_each_port(const struct worker *worker, const char *task_id,
-		      void (*visit)(void *context, const Fl__PortConfig *port, struct in_addr at),
+		      void (*visit)(void *context, const Fl__PortConfig *port, const char *address),
 		      void *context)
 {
 	const struct task *task = task_find(worker, task_id);
 
-	for (unsigned int i = 0; task && i < task->status.port_count; i++)
-		visit(context, &task->status.ports[i], address_of(task, i));
+	for (unsigned int i = 0; task && i < task->status.port_count; i++) {
+		const struct dp_port place = place_of(task, i, &task->status.ports[i]);
+		char text[INET6_ADDRSTRLEN];
+
+		for (uint8_t family = BALANCING_IPV4; family <= BALANCING_IPV6; family++)
+			if (families_of(worker, &place) & family)
+				visit(context, &task->status.ports[i], address_text(&place, family, text));
+	}
 }
 
-/* One port at several addresses is one to the data plane. */
+/* One port at several addresses of a family is one to the data plane. */
 static int add_port(struct dp_port *ports, size_t *count, const struct dp_port *port)
 {
 	struct dp_port *known = ports;
 
 	while (known < ports + *count &&
 	       (known->published != port->published || known->protocol != port->protocol ||
-		known->target != port->target))
+		known->target != port->target || known->families != port->families))
 		known++;
 	if (known == ports + *count)
 		ports[(*count)++] = *port;
-	else if (known->at_count == DP_PORT_ADDRESSES_MAX)
+	else if (known->at_count + known->at6_count == DP_PORT_ADDRESSES_MAX)
 		return -E2BIG;
+	else if (port->at6_count)
+		known->at6[known->at6_count++] = port->at6[0];
 	else
 		known->at[known->at_count++] = port->at[0];
 	return 0;
@@ -200,16 +247,27 @@ static int publish_here(struct task *task)
 	int rc = 0;
 
 	for (unsigned int i = 0; !rc && i < status->port_count; i++) {
-		const struct in_addr at = address_of(task, i);
-		const struct dp_port port = {.protocol = (uint8_t)protocol_of(&status->ports[i]),
-					     .published = (uint16_t)status->ports[i].published_port,
-					     .target = (uint16_t)status->ports[i].target_port,
-					     .at_count = at.s_addr != INADDR_ANY,
-					     .at = {at}};
+		const struct dp_port port = place_of(task, i, &status->ports[i]);
 
 		rc = add_port(ports, &count, &port);
 	}
 	return rc ? rc : mesh_apply_publish_here(task->worker->mesh, task->order->id, ports, count);
+}
+
+/* The runtime sets sysctls when the container starts, which would take the task's IPv6 address away again. */
+static bool disables_ipv6(const Fl__Task *order)
+{
+	const Fl__ContainerSpec *spec = order->spec ? order->spec->container_spec : NULL;
+
+	for (size_t i = 0; spec && i < spec->n_sysctls; i++) {
+		const Fl__KeyValue *sysctl = spec->sysctls[i];
+
+		if ((!fnmatch("net?ipv6?conf?all?disable_ipv6", sysctl->key, 0) ||
+		     !fnmatch("net?ipv6?conf?eth0?disable_ipv6", sysctl->key, 0)) &&
+		    sysctl->value && strcmp(sysctl->value, "0") != 0)
+			return true;
+	}
+	return false;
 }
 
 int task_publish(struct task *task, struct error *error)
@@ -242,6 +300,8 @@ int task_publish(struct task *task, struct error *error)
 		return 0;
 	network_interface(id, (unsigned int)link, interface);
 	rc = mesh_apply_set_task(mesh, id, interface, &plan.links[link]);
+	if (!rc && disables_ipv6(task->order))
+		mesh_apply_disable_ipv6(mesh, id);
 	if (!rc && task->status.port_count)
 		rc = publish_here(task);
 	task->published = true;

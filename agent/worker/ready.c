@@ -96,6 +96,15 @@ static bool listens(const struct task *task)
 	return true;
 }
 
+static bool has_only_ipv6_clients(const struct task *task)
+{
+	const Fl__Endpoint *endpoint = task->order->endpoint;
+
+	if (endpoint->n_addresses || endpoint->addresses6.len)
+		return !endpoint->n_addresses;
+	return (endpoint->families ? endpoint->families : mesh_apply_families(task->worker->mesh)) == BALANCING_IPV6;
+}
+
 /* Whether it listens on published ports, and on all of these only where no client gets to. It says so beside "starting". */
 static bool is_secluded(struct task *task, bool *news)
 {
@@ -108,10 +117,15 @@ static bool is_secluded(struct task *task, bool *news)
 	for (size_t i = 0; (port = next_port(task, &i));) {
 		if (listeners_has(found.reached, port->target_port))
 			return false;
-		for (unsigned int k = 0; !*why && k < found.secluded_count; k++)
-			if (found.secluded[k].port == port->target_port)
+		for (unsigned int k = 0; k < found.secluded_count; k++) {
+			if (found.secluded[k].port != port->target_port)
+				continue;
+			if (!strcmp(found.secluded[k].address, "[::]") && has_only_ipv6_clients(task))
+				return false;
+			if (!*why)
 				snprintf(why, sizeof(why), "listens only at %s:%u, which its published port cannot reach: "
 					 "make it listen at 0.0.0.0", found.secluded[k].address, port->target_port);
+		}
 	}
 	if (!*why)
 		return false;

@@ -9,6 +9,7 @@
 
 #include "agent/dns/dns.h"
 #include "agent/image/store.h"
+#include "agent/network/task_ipv6.h"
 #include "agent/worker/internal.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
@@ -358,6 +359,9 @@ void worker_each_problem(const struct worker *worker,
 		snprintf(text, sizeof(text), "encrypted networks: %s", mesh_apply_encryption(worker->mesh)->problem);
 		visit(context, text);
 	}
+	if (mesh_apply_publishes_ipv6(worker->mesh) && worker->mtu && worker->mtu < TASK_IPV6_MTU_MIN)
+		visit(context, "ports are published in IPv6, but this node's uplink has an MTU below 1330: "
+			       "IPv6 clients' large packets are lost; raise the MTU");
 	if (dp_dpdk_down(worker->options.dataplane_options.run_dir, dpdk))
 		visit(context, dpdk);
 	if (*worker->outside.problem) {

@@ -77,6 +77,7 @@ int worker_set_node(struct worker *worker, const char *node_id, const char *host
 /* All IPv4 addresses that the node has now, the one that it is known by first: it answers published
  * ports on each, at once. NULL: on those that the leader knows. -ENOMEM. */
 int worker_set_addresses(struct worker *worker, const struct in_addr *addresses, size_t count);
+void worker_set_addresses6(struct worker *worker, const struct in6_addr *addresses, size_t count);
 /* The node's rules on who may reach published ports. They are taken over. Before worker_set_node,
  * or ports are open until then. */
 void worker_set_rules(struct worker *worker, struct access_rules *rules);
@@ -126,7 +127,7 @@ void worker_each_link(const struct worker *worker, const char *task_id,
 /* Ports of the node that are the task's (--publish mode=host), while it runs. at: the node's address;
  * INADDR_ANY for all. */
 void worker_each_port(const struct worker *worker, const char *task_id,
-		      void (*visit)(void *context, const Fl__PortConfig *port, struct in_addr at),
+		      void (*visit)(void *context, const Fl__PortConfig *port, const char *address),
 		      void *context);
 /* Amounts and engine of this machine, for the node's description; hostname and platform too. */
 int worker_describe(const struct worker *worker, Fl__NodeDescription **out);

@@ -5,6 +5,7 @@
 
 #include "control/allocator/state.h"
 #include "control/store/balancing.h"
+#include "lbtables/ring.h"
 
 static bool is_ingress(const Fl__PortConfig *port)
 {
@@ -114,22 +115,37 @@ static const Fl__Service *blocking_service(const struct allocator *allocator, co
 
 /* --- Giving them out --- */
 
-/* A port is claimed once for each of the service's addresses, or else once for address 0. */
+/*
+ * A port is claimed once for each of the service's addresses, or else once for each family that it may be published in
+ * (balancing_addresses_collide). A claim has the port in bits 0 to 31. Above them:
+ *
+ *	IPv4   the address, or 0
+ *	IPv6   bit 127, and a 64-bit hash of the address, or 0
+ */
+#define CLAIM_IPV6 ((range_value)1 << 127)
+
 static uint32_t claim_count(const struct balancing *at)
 {
-	return at->address_count ? at->address_count : 1;
+	const uint32_t named = at->address_count + at->address6_count;
+
+	return named ? named : at->families == BALANCING_IPV4 || at->families == BALANCING_IPV6 ? 1 : 2;
 }
 
 static range_value claim_of(const struct balancing *at, uint32_t i, uint32_t number)
 {
-	return (range_value)at->addresses_be[i] << 32 | number;
+	if (i < at->address_count)
+		return (range_value)at->addresses_be[i] << 32 | number;
+	if (at->address6_count)
+		return CLAIM_IPV6 | (range_value)ring_name(&at->addresses6[i - at->address_count], sizeof(struct in6_addr)) << 32 |
+		       number;
+	return i || at->families == BALANCING_IPV6 ? CLAIM_IPV6 | number : number;
 }
 
 static bool is_unclaimed(const struct range_set *set, const struct balancing *at, uint32_t number)
 {
 	range_value found;
 
-	for (uint32_t i = 0; i < at->address_count; i++) {
+	for (uint32_t i = 0; i < claim_count(at); i++) {
 		const range_value claim = claim_of(at, i, number);
 
 		if (range_set_find(set, claim, claim, claim, 1, &found))

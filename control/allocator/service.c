@@ -116,7 +116,8 @@ static bool has_its_addresses(const Fl__Service *service)
 {
 	const struct balancing wanted = service_balancing(service->spec), has = service_balancing_in_force(service);
 
-	return memcmp(wanted.addresses_be, has.addresses_be, sizeof(has.addresses_be)) == 0;
+	return memcmp(wanted.addresses_be, has.addresses_be, sizeof(has.addresses_be)) == 0 &&
+	       memcmp(wanted.addresses6, has.addresses6, sizeof(has.addresses6)) == 0 && wanted.families == has.families;
 }
 
 int service_needs(const struct allocator *allocator, const Fl__Service *service)
@@ -249,6 +250,10 @@ static int write_endpoint(const Fl__Service *service, const struct draft *draft,
 	endpoint.n_virtual_ips = ips;
 	endpoint.addresses = options.addresses_be;
 	endpoint.n_addresses = options.address_count;
+	endpoint.has_addresses6 = options.address6_count != 0;
+	endpoint.addresses6 = (ProtobufCBinaryData){options.address6_count * sizeof(struct in6_addr), (uint8_t *)options.addresses6};
+	endpoint.has_families = options.families != 0;
+	endpoint.families = options.families;
 	update.endpoint = &endpoint;
 	update.allocation_error = NULL;
 	return transaction_update(transaction, &update.base);

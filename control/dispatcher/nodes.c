@@ -128,6 +128,7 @@ static int tell_addresses(struct dispatcher *d, const struct dispatcher_node *no
 	const Fl__NodeAddresses *told = node->addresses;
 
 	mesh_table_set_mtu(d->mesh, node->id, told ? told->mtu : 0);
+	mesh_table_set_addresses6(d->mesh, node->id, told ? told->addresses6 : (ProtobufCBinaryData){0});
 	return mesh_table_set_addresses(d->mesh, node->id, told ? told->addresses : NULL,
 					told ? told->n_addresses : 0);
 }
@@ -137,7 +138,8 @@ int dispatcher_node_addresses(struct dispatcher *d, struct dispatcher_node *node
 {
 	void *block;
 
-	if (told && told->n_addresses > CONNECTION_ADDRESSES_MAX)
+	if (told && (told->n_addresses > CONNECTION_ADDRESSES_MAX ||
+		     told->addresses6.len > CONNECTION_ADDRESSES_MAX * sizeof(struct in6_addr)))
 		return -EMSGSIZE;
 	block = told ? malloc(message_block_size(&told->base)) : NULL;
 	if (told && !block)

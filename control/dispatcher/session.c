@@ -494,6 +494,11 @@ int session_set_addresses(struct session *s, const struct in_addr *addresses, si
 	return session_news_set_addresses(&s->news, addresses, count);
 }
 
+void session_set_addresses6(struct session *s, const struct in6_addr *addresses, size_t count)
+{
+	address6_list_set(&s->news.addresses6, addresses, count * sizeof(*addresses));
+}
+
 void session_set_mtu(struct session *s, uint32_t mtu)
 {
 	if (s->news.mtu == mtu)

@@ -72,6 +72,8 @@ void session_forget(struct session *session);
 int session_describe(struct session *session, const Fl__NodeDescription *description);
 /* This node's own IPv4 addresses, on which others' clients may reach it; copied. -ENOMEM. */
 int session_set_addresses(struct session *session, const struct in_addr *addresses, size_t count);
+/* The leader hears of them with the next session_set_addresses. */
+void session_set_addresses6(struct session *session, const struct in6_addr *addresses, size_t count);
 /* The MTU of the interface that its tunnel uses; told with the addresses. 0: not known. */
 void session_set_mtu(struct session *session, uint32_t mtu);
 /* Containers that are to be on the cluster's networks (control/attachment/attachments.h); copied. Each

@@ -55,6 +55,8 @@ Fl__NodeAddresses session_news_addresses(const struct session_news *news)
 
 	out.addresses = news->addresses;
 	out.n_addresses = news->address_count;
+	out.has_addresses6 = news->addresses6.count != 0;
+	out.addresses6 = (ProtobufCBinaryData){address6_list_size(&news->addresses6), (uint8_t *)(uintptr_t)news->addresses6.at};
 	out.has_mtu = news->mtu != 0;
 	out.mtu = news->mtu;
 	return out;

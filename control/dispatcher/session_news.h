@@ -5,6 +5,7 @@
  * was. */
 #include <netinet/in.h>
 
+#include "control/base/address6_list.h"
 #include "control/link/link.h"
 
 #include "control/proto/cluster.pb-c.h"
@@ -12,6 +13,7 @@
 struct session_news {
 	uint32_t *addresses; /* its own; NULL: nobody has said */
 	size_t address_count;
+	struct address6_list addresses6;
 	uint32_t mtu; /* of its tunnel's interface; 0: not known */
 	bool addresses_told;
 	uint64_t in_force; /* version of the mesh */

@@ -12,6 +12,7 @@
 
 #include "control/mesh/state.h"
 #include "control/orchestrator/task.h"
+#include "control/store/balancing.h"
 
 /* -- life ------------------------------------------------------------------------------------- */
 
@@ -63,6 +64,24 @@ static void take_encryption(struct mesh_table *table, const Fl__Cluster *cluster
 	table->settings_changed = ++table->change;
 }
 
+/* Until then a change of a node's IPv6 addresses is no news to the others. */
+static void follow_families(struct mesh_table *table, uint8_t families)
+{
+	if (table->uses_ipv6 || !(families & BALANCING_IPV6))
+		return;
+	table->uses_ipv6 = true;
+	mesh_mark_all(table, MESH_NODE);
+}
+
+static void take_families(struct mesh_table *table, uint8_t families)
+{
+	follow_families(table, families);
+	if (families == table->families)
+		return;
+	table->families = families;
+	table->settings_changed = ++table->change;
+}
+
 /* The cluster's part: key, VNI, port, and which network it is. */
 static int take_settings(struct mesh_table *table)
 {
@@ -97,6 +116,7 @@ static int take_settings(struct mesh_table *table)
 		table->settings_changed = ++table->change;
 	}
 	take_encryption(table, cluster, ingress);
+	take_families(table, cluster_families(cluster));
 	table->settings_dirty = false;
 	return 0;
 }
@@ -219,6 +239,14 @@ int mesh_table_set_addresses(struct mesh_table *table, const char *node_id,
 	return mesh_node_set_own(node, addresses, count);
 }
 
+void mesh_table_set_addresses6(struct mesh_table *table, const char *node_id, ProtobufCBinaryData addresses)
+{
+	struct mesh_node *node = id_map_get(&table->nodes, node_id);
+
+	if (node && address6_list_set(&node->own6, addresses.data, addresses.len))
+		mesh_item_mark(table, &node->item);
+}
+
 void mesh_table_set_mtu(struct mesh_table *table, const char *node_id, uint32_t mtu)
 {
 	struct mesh_node *node = id_map_get(&table->nodes, node_id);
@@ -266,6 +294,7 @@ static int inherit_node(struct mesh_table *table, const Fl__MeshNode *from)
 
 static int inherit_service(struct mesh_table *table, const Fl__MeshService *from)
 {
+	const struct balancing options = balancing_parse_line(from->balancing);
 	struct mesh_service *service;
 
 	if (!from->id || id_map_get(&table->services, from->id))
@@ -274,6 +303,7 @@ static int inherit_service(struct mesh_table *table, const Fl__MeshService *from
 	if (!service)
 		return -ENOMEM;
 	mesh_item_changed(table, &service->item);
+	follow_families(table, balancing_families(&options, 0));
 	return mesh_service_inherit(service, table, from, table->change);
 }
 
@@ -303,6 +333,7 @@ static int inherit(struct mesh_table *table, const Fl__MeshUpdate *from)
 	if (from->key.len == MESH_KEY_SIZE)
 		memcpy(table->key, from->key.data, MESH_KEY_SIZE);
 	table->vni = from->vni;
+	table->families = (uint8_t)from->families;
 	table->vxlan_port = from->vxlan_port;
 	table->encrypted_vni = from->encryption ? from->encryption->ingress_vni : 0;
 	table->rotation = from->encryption ? from->encryption->rotation : 0;
@@ -393,6 +424,8 @@ static int item_build(struct mesh_table *table, struct mesh_item *item)
 		table->had_canary_tasks |= ((struct mesh_service *)item)->has_canary_tasks;
 	if (!listed)
 		return mesh_item_remove(table, item);
+	if (item->kind == MESH_SERVICE)
+		follow_families(table, balancing_families(&((struct mesh_service *)item)->balancing, 0));
 	if (rc || !item->changed)
 		mesh_item_changed(table, item);
 	return 0;
@@ -430,18 +463,22 @@ static int build_dirty(struct mesh_table *table, bool nodes)
  * planes' index. */
 static void share_addresses(struct mesh_table *table)
 {
-	size_t each = MESH_NODE_ADDRESSES_MAX;
+	size_t each = MESH_NODE_ADDRESSES_MAX, each6 = MESH_NODE_ADDRESSES_MAX;
 
 	while (each > MESH_NODE_ADDRESSES_MIN && each * table->nodes.count > MESH_ADDRESSES_MAX)
 		each /= 2;
-	if (each == table->node_addresses)
+	while (each6 > 1 && each6 * table->nodes.count > MESH_ADDRESSES6_MAX)
+		each6 /= 2;
+	if (each == table->node_addresses && each6 == table->node_addresses6)
 		return;
 	table->node_addresses = each;
+	table->node_addresses6 = each6;
 	mesh_mark_all(table, MESH_NODE);
 }
 
 int mesh_table_build(struct mesh_table *table)
 {
+	bool used_ipv6;
 	int rc = 0;
 
 	if (!table->view)
@@ -452,7 +489,10 @@ int mesh_table_build(struct mesh_table *table)
 		rc = take_settings(table);
 	if (!rc)
 		rc = build_dirty(table, true);
-	return rc ? rc : build_dirty(table, false);
+	used_ipv6 = table->uses_ipv6;
+	if (!rc)
+		rc = build_dirty(table, false);
+	return rc || used_ipv6 == table->uses_ipv6 ? rc : build_dirty(table, true);
 }
 
 void mesh_table_be_patient(struct mesh_table *table, bool patient)

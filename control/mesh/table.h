@@ -53,6 +53,8 @@ int mesh_table_behind(struct mesh_table *table, const char *node_id, bool behind
  * order, good for the call. Two nodes may have the same one. -ENOMEM. */
 int mesh_table_set_addresses(struct mesh_table *table, const char *node_id,
 			     const uint32_t *addresses, size_t count);
+/* The same for NodeAddresses.addresses6. */
+void mesh_table_set_addresses6(struct mesh_table *table, const char *node_id, ProtobufCBinaryData addresses);
 /* The MTU of the interface that its tunnel uses, as it says; 0: it does not. */
 void mesh_table_set_mtu(struct mesh_table *table, const char *node_id, uint32_t mtu);
 /* Rings of what changed since the last call; the version is another if anything is. */

@@ -18,6 +18,17 @@ struct balancing service_balancing(const Fl__ServiceSpec *spec)
 	return options;
 }
 
+static void take_granted6(const Fl__Endpoint *endpoint, struct balancing *options)
+{
+	const size_t count = endpoint ? endpoint->addresses6.len / sizeof(struct in6_addr) : 0;
+
+	memset(options->addresses6, 0, sizeof(options->addresses6));
+	options->address6_count = count < BALANCING_ADDRESSES_MAX ? (uint8_t)count : BALANCING_ADDRESSES_MAX;
+	if (count)
+		memcpy(options->addresses6, endpoint->addresses6.data, options->address6_count * sizeof(struct in6_addr));
+	options->families = endpoint ? endpoint->families & (BALANCING_IPV4 | BALANCING_IPV6) : 0;
+}
+
 struct balancing service_balancing_in_force(const Fl__Service *service)
 {
 	const size_t granted = service->endpoint ? service->endpoint->n_addresses : 0;
@@ -26,7 +37,26 @@ struct balancing service_balancing_in_force(const Fl__Service *service)
 	options.address_count = granted < BALANCING_ADDRESSES_MAX ? (uint32_t)granted : BALANCING_ADDRESSES_MAX;
 	for (uint32_t i = 0; i < BALANCING_ADDRESSES_MAX; i++)
 		options.addresses_be[i] = i < granted ? service->endpoint->addresses[i] : 0;
+	take_granted6(service->endpoint, &options);
 	return options;
+}
+
+static const Fl__KeyValue *families_label(const Fl__ClusterSpec *spec)
+{
+	for (size_t i = 0; spec && i < spec->n_labels; i++)
+		if (strcmp(spec->labels[i]->key, BALANCING_FAMILIES_LABEL) == 0)
+			return spec->labels[i];
+	return NULL;
+}
+
+uint8_t cluster_families(const Fl__Cluster *cluster)
+{
+	const Fl__KeyValue *label = families_label(cluster ? cluster->spec : NULL);
+	uint8_t families = 0;
+
+	if (label && label->value)
+		(void)balancing_parse_families(label->value, &families);
+	return families == BALANCING_IPV4 ? 0 : families;
 }
 
 const Fl__Service *service_named(const struct store_view *view, const char *name)
@@ -96,6 +126,9 @@ int balancing_check_nodes(const struct store_view *view, const struct balancing 
 	while ((node = store_next(&nodes))) {
 		const struct balancing_option *option = balancing_unknown_at(options, level_of(node->description));
 
+		if (option && option->level <= level_of(node->description))
+			return error_set(error, -EINVAL, "label %s: node %.64s runs an older release that knows no IPv6 in it; "
+					 "upgrade all nodes first, or remove that node", option->label, name_of(node));
 		if (option)
 			return refuse_label(option->label, node, error);
 	}
@@ -123,6 +156,24 @@ int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec
 	return 0;
 }
 
+int balancing_check_cluster_labels(const struct store_view *view, const Fl__ClusterSpec *spec, struct error *error)
+{
+	struct balancing options = {0};
+
+	for (size_t i = 0; spec && i < spec->n_labels; i++) {
+		const Fl__KeyValue *label = spec->labels[i];
+
+		if (label == families_label(spec)) {
+			if (balancing_parse_label(label->key, label->value ? label->value : "", &options, error))
+				return -EINVAL;
+		} else if (strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) == 0) {
+			return error_set(error, -EINVAL, "label %.64s is not known on a swarm; use " BALANCING_FAMILIES_LABEL,
+					 label->key);
+		}
+	}
+	return view && options.families & BALANCING_IPV6 ? balancing_check_nodes(view, &options, error) : 0;
+}
+
 static int refuse_node(const char *label, const char *kind, const char *name, struct error *error)
 {
 	return error_set(error, -EINVAL,
@@ -141,11 +192,16 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 
 	if (level >= BALANCING_LEVEL)
 		return 0;
+	if (level < BALANCING_IPV6_LEVEL && cluster_families(store_cluster(view)))
+		return refuse_node(BALANCING_FAMILIES_LABEL, "the", "swarm", error);
 	store_iterate(view, STORE_SERVICE, &i);
 	while ((service = store_next(&i))) {
 		const struct balancing options = service_balancing(service->spec);
 		const struct balancing_option *option = balancing_unknown_at(&options, level);
 
+		if (option && option->level <= level)
+			return error_set(error, -EINVAL, "this node's release knows no IPv6 in the label %s, which service %.64s has; "
+					 "upgrade the node, or change the label", option->label, service->spec->name);
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
 		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))

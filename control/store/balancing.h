@@ -12,8 +12,10 @@
 
 /* spec may be NULL. Skips invalid labels, which an early release stored unchecked. */
 struct balancing service_balancing(const Fl__ServiceSpec *spec);
-/* The same with the addresses that the allocator has granted, which follow the label once they are free. */
+/* The same with the addresses and families that the allocator has granted, which follow the label once they are free. */
 struct balancing service_balancing_in_force(const Fl__Service *service);
+/* The families of ports that name none, as dp_mesh.families; 0: IPv4 alone. cluster may be NULL. */
+uint8_t cluster_families(const Fl__Cluster *cluster);
 /* The service of exactly this name, as canary-of means it; NULL: there is none. */
 const Fl__Service *service_named(const struct store_view *view, const char *name);
 /* Of the node's tasks; 1 without a valid label. spec may be NULL. */
@@ -21,6 +23,8 @@ uint16_t node_weight(const Fl__NodeSpec *spec);
 
 /* Whether a node may get these labels. -EINVAL. */
 int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpec *spec, struct error *error);
+/* Whether the cluster may get these labels. view NULL: it is being founded. -EINVAL. */
+int balancing_check_cluster_labels(const struct store_view *view, const Fl__ClusterSpec *spec, struct error *error);
 /* Whether all nodes know the options. Nodes that are down count, because they may return. -EINVAL. */
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error);
 /* The same for IPv6 addresses in the service's allow list. */

@@ -11,6 +11,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "agent/cli/fields.h"
+#include "lbtables/balancing.h"
 
 enum { PEM_MAX = 1 << 20 };
 
@@ -99,6 +100,17 @@ static json_t *parse_external_ca(const char *text, struct error *error)
 	return NULL;
 }
 
+static json_t *parse_families(const char *text, struct error *error)
+{
+	uint8_t families;
+
+	if (balancing_parse_families(text, &families))
+		return json_string(balancing_families_text(families));
+	error_set(error, -EINVAL, "use ipv4, ipv6 or ipv4,ipv6");
+	return NULL;
+}
+
+const struct flag_kind flag_families = {"families", parse_families, false};
 const struct flag_kind flag_node_address = {"node-addr", parse_node_address, false};
 const struct flag_kind flag_subnets = {"ipNetSlice", parse_subnets, true};
 const struct flag_kind flag_pem_file = {"pem-file", parse_pem_file, false};
@@ -113,6 +125,7 @@ void swarm_set_spec(const struct cli *cli, json_t *spec, const char *trust_root)
 	    {"cert-expiry", "CAConfig", "NodeCertExpiry"},
 	    {"dispatcher-heartbeat", "Dispatcher", "HeartbeatPeriod"},
 	    {"external-ca", "CAConfig", "ExternalCAs"},
+	    {"lb-families", "Labels", BALANCING_FAMILIES_LABEL},
 	    {"max-snapshots", "Raft", "KeepOldSnapshots"},
 	    {"snapshot-interval", "Raft", "SnapshotInterval"},
 	    {"task-history-limit", "Orchestration", "TaskHistoryRetentionLimit"},

@@ -4,7 +4,7 @@
 /* From the flags of "swarm" to what the API wants. */
 #include "agent/cli/cli.h"
 
-extern const struct flag_kind flag_node_address, flag_subnets, flag_external_ca, flag_pem_file;
+extern const struct flag_kind flag_node_address, flag_subnets, flag_external_ca, flag_pem_file, flag_families;
 
 /* New; NULL: wrong usage, which is printed. */
 json_t *swarm_init_request(const struct cli *cli);

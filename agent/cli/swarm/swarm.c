@@ -289,6 +289,7 @@ static int swarm_ca(struct cli *cli)
 	{"cert-expiry", 0, &flag_duration, "How long nodes' certificates live (2160h)"},           \
 	    {"dispatcher-heartbeat", 0, &flag_duration, "How often nodes report (5s)"},            \
 	    {"external-ca", 0, &flag_external_ca, "Endpoints that sign certificates"},             \
+	    {"lb-families", 0, &flag_families, "Publish ports for these clients (ipv4)"},          \
 	    {"max-snapshots", 0, &flag_uint, "Old Raft snapshots to keep"},                        \
 	    {"snapshot-interval", 0, &flag_uint, "Log entries between snapshots (10000)"},         \
 	{                                                                                          \

@@ -13,9 +13,9 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
+#include "lbtables/balancing.h"
 
 enum { CPU_PERIOD_US = 100000, YEAR_S = 365 * 24 * 3600 };
-static const struct in_addr everywhere = {INADDR_ANY};
 
 static json_t *member(const json_t *object, const char *key)
 {
@@ -79,8 +79,45 @@ static bool read_target(const char *key, long *number, const char **protocol)
 	return (!*end || *end == '/') && *number >= 1 && *number <= UINT16_MAX;
 }
 
-/* at: an address of the node, or everywhere. */
-static int add_port(json_t *ports, const char *key, const char *published, struct in_addr at,
+/* An IPv4 address in its mapped form. The node's sockets reach a port of 127.0.0.1 at ::1 too, so that stands for it. */
+static bool read_address(const char *text, struct in6_addr *out)
+{
+	*out = (struct in6_addr){.s6_addr = {[10] = 0xff, 0xff}};
+	if (inet_pton(AF_INET, text, &out->s6_addr32[3]) == 1)
+		return true;
+	if (inet_pton(AF_INET6, text, out) != 1)
+		return false;
+	if (IN6_IS_ADDR_LOOPBACK(out))
+		*out = (struct in6_addr){.s6_addr = {[10] = 0xff, 0xff, 127, 0, 0, 1}};
+	return true;
+}
+
+static int check_address(const char *text, struct error *error)
+{
+	struct in6_addr at;
+
+	if (!*text)
+		return 0;
+	if (!read_address(text, &at))
+		return error_set(error, -EINVAL, "invalid IP address: %.60s", text);
+	if (!IN6_IS_ADDR_V4MAPPED(&at) && !IN6_IS_ADDR_UNSPECIFIED(&at) && !balancing_is_unicast6(&at))
+		return error_set(error, -EINVAL, "-p [%.50s]:...: use [::], or a global or unique local address of this node", text);
+	return 0;
+}
+
+static bool has_binding(const json_t *list, const char *address, const char *published)
+{
+	const json_t *binding;
+	size_t i;
+
+	json_array_foreach (list, i, binding)
+		if (!strcmp(text_of(binding, "HostIp"), address) && !strcmp(text_of(binding, "HostPort"), published))
+			return true;
+	return false;
+}
+
+/* at: an address of the node, or "". */
+static int add_port(json_t *ports, const char *key, const char *published, const char *at,
 		    struct error *error)
 {
 	struct port_range range = {0};
@@ -95,27 +132,12 @@ static int add_port(json_t *ports, const char *key, const char *published, struc
 		    "invalid host port \"%.40s\" for %.40s: use a port such as 8000, a "
 		    "range such as 8000-8010, or none",
 		    published, key);
-	json_array_append_new(ports, json_pack("{s:s*, s:s, s:i, s:i, s:s, s:I}", "Name",
+	json_array_append_new(ports, json_pack("{s:s*, s:s, s:i, s:i, s:s, s:s}", "Name",
 					       range.last > range.first ? published : NULL,
 					       "Protocol", protocol, "TargetPort", (int)target,
 					       "PublishedPort", (int)range.first, "PublishMode",
-					       "host", "Address", (json_int_t)at.s_addr));
+					       "host", "Address", at));
 	return 0;
-}
-
-/* "" and 0.0.0.0 are all of the node's addresses; and so is ::, as the mesh has no IPv6. */
-static int read_address(const char *text, struct in_addr *out, struct error *error)
-{
-	struct in6_addr other;
-
-	*out = everywhere;
-	if (!*text || !strcmp(text, "::") || inet_pton(AF_INET, text, out) == 1)
-		return 0;
-	if (inet_pton(AF_INET6, text, &other) == 1)
-		return error_set(error, -EINVAL,
-				 "-p [%.50s]:...: ports are published at IPv4 addresses alone",
-				 text);
-	return error_set(error, -EINVAL, "invalid IP address: %.60s", text);
 }
 
 static int add_bindings(const json_t *host, json_t *ports, struct error *error)
@@ -129,14 +151,15 @@ static int add_bindings(const json_t *host, json_t *ports, struct error *error)
 		size_t i;
 
 		json_array_foreach (list, i, binding) {
-			struct in_addr at;
+			const char *at = text_of(binding, "HostIp"), *published = text_of(binding, "HostPort");
 
-			rc = rc < 0 ? rc : read_address(text_of(binding, "HostIp"), &at, error);
-			rc = rc < 0 ? rc
-				    : add_port(ports, key, text_of(binding, "HostPort"), at, error);
+			if (!strcmp(at, "::1") && has_binding(list, "127.0.0.1", published))
+				continue;
+			rc = rc < 0 ? rc : check_address(at, error);
+			rc = rc < 0 ? rc : add_port(ports, key, published, at, error);
 		}
 		if (!json_array_size(list))
-			rc = rc < 0 ? rc : add_port(ports, key, "", everywhere, error);
+			rc = rc < 0 ? rc : add_port(ports, key, "", "", error);
 	}
 	return rc;
 }
@@ -163,7 +186,7 @@ static int make_ports(const struct create_input *input, json_t *ports, json_t *w
 	if (json_is_true(member(host, "PublishAllPorts"))) {
 		json_object_foreach (exposed, key, value) {
 			if (!member(member(host, "PortBindings"), key))
-				rc = rc < 0 ? rc : add_port(ports, key, "", everywhere, error);
+				rc = rc < 0 ? rc : add_port(ports, key, "", "", error);
 		}
 	}
 	if (rc < 0 || !json_array_size(ports))
@@ -432,11 +455,23 @@ static int set_addresses(const json_t *ports, Fl__OwnContainer *own, struct erro
 	size_t i;
 
 	own->port_addresses = calloc(json_array_size(ports) + 1, sizeof(*own->port_addresses));
-	if (!own->port_addresses)
+	own->port_addresses6 = calloc(json_array_size(ports) + 1, sizeof(*own->port_addresses6));
+	if (!own->port_addresses || !own->port_addresses6)
 		return error_set(error, -ENOMEM, "out of memory");
-	json_array_foreach (ports, i, port)
-		own->port_addresses[own->n_port_addresses++] =
-		    (uint32_t)json_number_or(port, "Address", INADDR_ANY);
+	own->n_port_addresses = own->n_port_addresses6 = json_array_size(ports);
+	json_array_foreach (ports, i, port) {
+		struct in6_addr at;
+		uint8_t *bytes;
+
+		if (!read_address(text_of(port, "Address"), &at))
+			continue;
+		bytes = malloc(sizeof(at));
+		if (!bytes)
+			return error_set(error, -ENOMEM, "out of memory");
+		own->port_addresses6[i] = (ProtobufCBinaryData){sizeof(at), memcpy(bytes, &at, sizeof(at))};
+		/* After a downgrade an IPv6 port must not open in IPv4. */
+		own->port_addresses[i] = IN6_IS_ADDR_V4MAPPED(&at) ? at.s6_addr32[3] : htonl(INADDR_LOOPBACK);
+	}
 	return 0;
 }
 

@@ -161,14 +161,11 @@ json_t *container_networks_bridge(struct worker *worker, bool gateway)
 	return bridge.shown;
 }
 
-static void add_port(void *context, const Fl__PortConfig *port, struct in_addr at)
+static void add_port(void *context, const Fl__PortConfig *port, const char *address)
 {
-	char address[INET_ADDRSTRLEN];
-
 	json_array_append_new(
 	    context,
-	    json_pack("{s:s, s:i, s:i, s:s}", "IP",
-		      inet_ntop(AF_INET, &at, address, sizeof(address)), "PrivatePort",
+	    json_pack("{s:s, s:i, s:i, s:s}", "IP", address, "PrivatePort",
 		      (int)port->target_port, "PublicPort", (int)port->published_port, "Type",
 		      port->protocol == FL__PORT_CONFIG__PROTOCOL__UDP ? "udp" : "tcp"));
 }

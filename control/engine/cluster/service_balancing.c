@@ -75,7 +75,8 @@ static int check_announced(const struct store_view *view, const char *name, cons
 	struct store_iterator services;
 
 	if (!options->announce ||
-	    (before.announce && !memcmp(before.addresses_be, options->addresses_be, sizeof(before.addresses_be))))
+	    (before.announce && !memcmp(before.addresses_be, options->addresses_be, sizeof(before.addresses_be)) &&
+	     !memcmp(before.addresses6, options->addresses6, sizeof(before.addresses6))))
 		return 0;
 	announce_tally_add(&tally, options);
 	store_iterate(view, STORE_SERVICE, &services);

@@ -7,6 +7,7 @@
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/swarm_show.h"
+#include "control/store/balancing.h"
 #include "control/membership/quorum.h"
 
 /* --- The answers of engine_ops --- */
@@ -47,7 +48,8 @@ void swarm_init(struct api_request *request, void *context)
 	else if (engine->state == API_SWARM_WORKER || engine->state == API_SWARM_PENDING ||
 		 engine->state == API_SWARM_LOCKED)
 		api_reply_not_manager(request, engine->state);
-	else if (swarm_check_task_defaults(engine, wanted->spec, &error))
+	else if (swarm_check_task_defaults(engine, wanted->spec, &error) ||
+		 balancing_check_cluster_labels(NULL, wanted->spec, &error))
 		api_reply_error(request, 400, "%s", error.message);
 	else if (has_address(request, "ListenAddr", wanted->listen_addr))
 		engine->ops->init(engine->node, wanted, on_done, request);

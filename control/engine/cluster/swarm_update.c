@@ -9,6 +9,7 @@
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/swarm_show.h"
 #include "control/membership/founding.h"
+#include "control/store/balancing.h"
 
 void swarm_unlock_key(struct engine *engine, struct api_request *request,
 		      const struct store_view *view)
@@ -138,6 +139,7 @@ void swarm_update(struct engine *engine, struct api_request *request, const stru
 {
 	const Fl__Cluster *cluster = store_cluster(view);
 	struct founding_spec merged;
+	struct error error;
 	Fl__ClusterSpec *spec;
 	uint64_t version;
 
@@ -151,6 +153,9 @@ void swarm_update(struct engine *engine, struct api_request *request, const stru
 	if (!spec)
 		return;
 	founding_merge_spec(cluster->spec, spec, &merged);
-	apply(engine, request, cluster, &merged.spec, version);
+	if (balancing_check_cluster_labels(view, &merged.spec, &error))
+		api_reply_rpc(request, API_RPC_INVALID_ARGUMENT, "%s", error.message);
+	else
+		apply(engine, request, cluster, &merged.spec, version);
 	fl__cluster_spec__free_unpacked(spec, NULL);
 }

@@ -9,7 +9,7 @@ test('daemon_programs', executable('test_daemon_programs', 'programs_test.c',
   '../../../../agent/daemon/programs.c', dependencies: cmocka_dep))
 test('daemon_own_addresses', executable('test_daemon_own_addresses', 'own_addresses_test.c',
   '../../../../agent/daemon/own_addresses.c',
-  dependencies: [uv_dep, netlink_client_dep, cmocka_dep]))
+  dependencies: [uv_dep, netlink_client_dep, lbtables_dep, cmocka_dep]))
 test('daemon_state_folder', executable('test_daemon_state_folder', 'state_folder_test.c',
   '../../../../agent/daemon/state_folder.c',
   dependencies: [image_dep, cmocka_dep]))

@@ -69,7 +69,7 @@ static void tell(void *context)
 	strcpy(others_list, list());
 }
 
-static const struct own_addresses_events EVENTS = {changed, tell, NULL};
+static const struct own_addresses_events EVENTS = {.changed = changed, .tell = tell};
 
 static void wake(uv_timer_t *timer)
 {

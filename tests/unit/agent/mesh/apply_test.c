@@ -96,9 +96,9 @@ static void test_starting(void **state)
 	set_health(c, "a", false);
 	assert_heard("web");
 	assert_int_equal(mesh_apply_way(mesh, "a"), MESH_WAY_HERE);
-	assert_true(mesh_apply_publishes(mesh, IPPROTO_TCP, 8000, (struct in_addr){0}));
-	assert_false(mesh_apply_publishes(mesh, IPPROTO_UDP, 8000, (struct in_addr){0}));
-	assert_false(mesh_apply_publishes(mesh, IPPROTO_TCP, 80, (struct in_addr){0}));
+	assert_true(mesh_apply_publishes(mesh, &(struct dp_port){.protocol = IPPROTO_TCP, .published = 8000}));
+	assert_false(mesh_apply_publishes(mesh, &(struct dp_port){.protocol = IPPROTO_UDP, .published = 8000}));
+	assert_false(mesh_apply_publishes(mesh, &(struct dp_port){.protocol = IPPROTO_TCP, .published = 80}));
 	set_health(c, "a", true);
 	assert_heard("web %u=active,fl-a0", address_of("a"));
 	assert_int_equal(mesh_apply_way(mesh, "a"), MESH_WAY_LED);

@@ -151,14 +151,25 @@ int __wrap_mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,
 	return bed_ask("publish %s%s", task_id, text);
 }
 
-bool __wrap_mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol,
-				 uint16_t published, struct in_addr at);
-bool __wrap_mesh_apply_publishes(const struct mesh_apply *mesh, uint8_t protocol,
-				 uint16_t published, struct in_addr at)
+bool __wrap_mesh_apply_publishes(const struct mesh_apply *mesh, const struct dp_port *port);
+bool __wrap_mesh_apply_publishes(const struct mesh_apply *mesh, const struct dp_port *port)
 {
 	(void)mesh;
-	(void)at;
-	return protocol == IPPROTO_TCP && published == bed.service_port;
+	return port->protocol == IPPROTO_TCP && port->published == bed.service_port;
+}
+
+uint8_t __wrap_mesh_apply_families(const struct mesh_apply *mesh);
+uint8_t __wrap_mesh_apply_families(const struct mesh_apply *mesh)
+{
+	(void)mesh;
+	return BALANCING_IPV4;
+}
+
+void __wrap_mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id);
+void __wrap_mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id)
+{
+	(void)mesh;
+	bed_ask("no IPv6 for %s", task_id);
 }
 
 int __wrap_mesh_apply_drain_task(struct mesh_apply *mesh, const char *task_id);

@@ -417,10 +417,10 @@ static void ports_that_nobody_answers(void **state)
 	assert_true(bed_has("start c1; done 0"));
 }
 
-static void note_port(void *context, const Fl__PortConfig *port, struct in_addr at)
+static void note_port(void *context, const Fl__PortConfig *port, const char *address)
 {
 	(void)context;
-	bed_note("%s %u", inet_ntoa(at), port->target_port);
+	bed_note("%s %u", address, port->target_port);
 }
 
 static void what_others_are_told_of_its_ports(void **state)

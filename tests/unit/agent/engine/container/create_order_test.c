@@ -220,6 +220,14 @@ static void test_ports(void **state)
 	assert_int_equal(at->task->own->port_addresses[0], inet_addr("127.0.0.1"));
 	assert_int_equal(at->task->own->port_addresses[1], 0);
 	assert_int_equal(at->task->own->port_addresses[2], inet_addr("192.0.2.1"));
+	assert_int_equal(
+	    read_body(at, "{'Image': 'web:1', 'HostConfig': {'PortBindings': {'80/tcp': [{'HostIp': '2001:db8::1'}, {}, "
+			  "{'HostIp': '::1', 'HostPort': '80'}, {'HostIp': '127.0.0.1', 'HostPort': '80'}]}}}"),
+	    0);
+	assert_int_equal(at->task->own->n_port_addresses6, 3);
+	assert_memory_equal(at->task->own->port_addresses6[0].data, "\x20\x01\x0d\xb8", 4);
+	assert_int_equal(at->task->own->port_addresses[0], inet_addr("127.0.0.1")); /* for an older release */
+	assert_int_equal(at->task->own->port_addresses6[1].len, 0);
 	refused(at,
 		"{'Image': 'web:1', 'HostConfig': {'PortBindings': {'80/tcp': [{'HostPort': "
 		"'90-80'}]}}}",
@@ -340,8 +348,8 @@ static void test_limits_of_what_is_done(void **state)
 	     NULL},
 	    {"'MaskedPaths': ['/etc/shadow']", "MaskedPaths: /etc/shadow is not supported"},
 	    {"'PortBindings': {'80/tcp': [{'HostIp': '127.0.0.1'}, {'HostIp': '::'}]}", NULL},
-	    {"'PortBindings': {'80/tcp': [{'HostIp': '::1'}]}",
-	     "-p [::1]:...: ports are published at IPv4 addresses alone"},
+	    {"'PortBindings': {'80/tcp': [{'HostIp': 'fe80::1'}]}",
+	     "-p [fe80::1]:...: use [::], or a global or unique local address of this node"},
 	    {"'PortBindings': {'80/tcp': [{'HostIp': 'localhost'}]}",
 	     "invalid IP address: localhost"},
 	    {"'ExtraHosts': ['db=10.0.0.1']", NULL},
