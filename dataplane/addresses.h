@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lbtables/ip_address.h"
 #include "lbtables/lb_announce.h"
 
 enum dp_address_state {
@@ -22,13 +23,13 @@ enum dp_address_state {
 const char *dp_address_state_name(enum dp_address_state state);
 
 struct dp_address {
-	uint32_t addr_be;
+	struct ip_address address;
 	const char *method; /* "arp" or "route" */
 	enum dp_address_state state;
 	char interface[IF_NAMESIZE];
 	uint32_t holder_be; /* the holder's VTEP; 0: not known */
 	uint32_t takeovers; /* by this node */
-	/* Another owner answers ARP for the address too: a foreign machine's MAC, or "local" for an interface
+	/* Another owner answers for the address too: a foreign machine's MAC, or "local" for an interface
 	 * of this node. Empty: none does. */
 	char conflict[18];
 };

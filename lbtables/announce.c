@@ -129,6 +129,27 @@ void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_anno
 	lb_write_tag(frame, table, term, now_ms);
 }
 
+void announce_write_frame6(uint8_t frame[LB_ND_FRAME], const struct lb_announce6 *all, uint32_t entry, unsigned int kind,
+			   uint64_t now_ms)
+{
+	const struct lb_announced6 *address = &all->addresses[entry];
+	const uint32_t term = lb_read_once32(&all->table.entries[entry].term);
+	const struct lb_nd_message message =
+	    term && kind == ANNOUNCE_SEND_ANNOUNCEMENT ? lb_nd_announcement(address, term) : lb_nd_probe(address, term);
+
+	memset(frame, 0, LB_ND_FRAME);
+	lb_nd_write(frame, &all->table, &all->table.entries[entry], address->addr, &message, now_ms);
+}
+
+struct ip_address announce_address(const struct balancing *options, uint32_t index)
+{
+	if (!options->announce || index >= options->address_count + options->address6_count)
+		return (struct ip_address){0};
+	if (index < options->address_count)
+		return ip_address_of4((struct in_addr){options->addresses_be[index]});
+	return ip_address_of6(options->addresses6[index - options->address_count]);
+}
+
 uint32_t announce_room(uint32_t nodes)
 {
 	return nodes > ANNOUNCE_VIAS_MAX / LB_ANNOUNCED_MAX ? ANNOUNCE_VIAS_MAX / nodes : LB_ANNOUNCED_MAX;
@@ -136,13 +157,15 @@ uint32_t announce_room(uint32_t nodes)
 
 void announce_tally_add(struct announce_tally *tally, const struct balancing *options)
 {
-	for (uint32_t a = 0; options->announce && a < options->address_count; a++) {
+	struct ip_address address;
+
+	for (uint32_t a = 0; ip_address_is_set(address = announce_address(options, a)); a++) {
 		uint32_t i = 0;
 
-		while (i < tally->count && tally->addresses_be[i] != options->addresses_be[a])
+		while (i < tally->count && !ip_address_equals(tally->addresses[i], address))
 			i++;
 		if (i == tally->count && i <= LB_ANNOUNCED_MAX)
-			tally->addresses_be[tally->count++] = options->addresses_be[a];
+			tally->addresses[tally->count++] = address;
 	}
 }
 

@@ -2,14 +2,15 @@
 #ifndef FL_LBTABLES_ANNOUNCE_H
 #define FL_LBTABLES_ANNOUNCE_H
 /*
- * The daemon's half of announcing an address by ARP (lb_announce.h): when a node probes, takes the address
- * and announces it. Pure, and the same in a cluster and in static mode.
+ * The daemon's half of announcing an address (lb_announce.h, lb_announce6.h): when a node probes, takes the
+ * address and announces it. Pure, and the same in a cluster and in static mode.
  *
  * Two holders are harmless, because every node forwards every packet to the same task. No holder is an
  * outage. So nothing expires: a holder keeps its address until it hears a claim that beats its own.
  */
 #include "lbtables/balancing.h"
-#include "lbtables/lb_announce.h"
+#include "lbtables/ip_address.h"
+#include "lbtables/lb_announce6.h"
 
 enum {
 	ANNOUNCE_TICK_MS = 100,
@@ -34,18 +35,23 @@ unsigned int announce_tick(const struct lb_announce *table, struct lb_announced 
 /* kind: one ANNOUNCE_SEND_*. */
 void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table,
 			  const struct lb_announced *entry, unsigned int kind, uint64_t now_ms);
+void announce_write_frame6(uint8_t frame[LB_ND_FRAME], const struct lb_announce6 *all, uint32_t entry, unsigned int kind,
+			   uint64_t now_ms);
 
 /* The holder's VTEP as far as this node knows, or 0. */
 uint32_t announce_holder(const struct lb_announce *table, const struct lb_announced *entry, uint64_t now_ms);
 /* Has a machine outside the cluster claimed the address lately? */
 bool announce_has_foreign(const struct lb_announced *entry, uint64_t now_ms);
 
+/* A service's announced address at index, of both families together; IPv4 comes first. Not set: there are no more. */
+struct ip_address announce_address(const struct balancing *options, uint32_t index);
 /* How many addresses so many nodes can announce. */
 uint32_t announce_room(uint32_t nodes);
 
 /* The different addresses that services announce, up to one too many. All zeros at first. */
 struct announce_tally {
-	uint32_t count, addresses_be[LB_ANNOUNCED_MAX + 1];
+	uint32_t count;
+	struct ip_address addresses[LB_ANNOUNCED_MAX + 1];
 };
 void announce_tally_add(struct announce_tally *tally, const struct balancing *options);
 /* -EINVAL: they are too many for so many nodes. */

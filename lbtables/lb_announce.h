@@ -133,46 +133,75 @@ lb_inline struct lb_announced *lb_announce_entry(struct lb_announce *table, uint
 	return &table->entries[at];
 }
 
+enum lb_claim_answer {
+	LB_CLAIM_NONE,
+	LB_CLAIM_DEFEND, /* this node stays the holder */
+	LB_CLAIM_YIELD,  /* it was the holder. Neighbours may still have its MAC, so a last claim makes the winner announce again */
+};
+
+/* Takes in the tag of another node's frame. own: this node's term. */
+lb_inline enum lb_claim_answer lb_announce_hear(const struct lb_announce *table, struct lb_announced *entry, uint32_t own,
+						const uint8_t *eth, uint64_t mac, uint64_t now_ms)
+{
+	const uint32_t term = LB_BE32(lb_load32(eth + LB_TAG_TERM)), vtep_be = lb_load32(eth + LB_TAG_VTEP);
+
+	if (own && !(term && lb_claim_wins(term, vtep_be, own, table->vtep_be))) {
+		entry->challenges += term != 0;
+		return LB_CLAIM_DEFEND;
+	}
+	if (!term)
+		return LB_CLAIM_NONE;
+	entry->holder_vtep_be = vtep_be;
+	entry->holder_term = term;
+	entry->holder_readiness = eth[LB_TAG_READINESS];
+	entry->holder_mac = mac;
+	lb_write_once(&entry->holder_ms, now_ms);
+	if (!own)
+		return LB_CLAIM_NONE;
+	lb_announce_set_term(entry, 0);
+	return LB_CLAIM_YIELD;
+}
+
+/* A switch that suppresses ARP answers in the name of the last holder, dead or alive. */
+lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac, uint64_t now_ms)
+{
+	if (mac == entry->holder_mac || mac == lb_load_mac(entry->mac))
+		return;
+	entry->foreign_mac = mac;
+	lb_write_once(&entry->foreign_ms, now_ms);
+}
+
 /* A tagged frame, from another node. True: it has become the answer. */
 lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_announced *entry,
 				     uint8_t *eth, uint64_t now_ms)
 {
 	const uint8_t *arp = eth + LB_ETH_LEN;
-	const uint32_t own = lb_read_once32(&entry->term), term = LB_BE32(lb_load32(eth + LB_TAG_TERM));
-	const uint32_t vtep_be = lb_load32(eth + LB_TAG_VTEP);
+	const uint32_t own = lb_read_once32(&entry->term);
+	const enum lb_claim_answer answer =
+	    lb_announce_hear(table, entry, own, eth, lb_load_mac(arp + LB_ARP_SENDER_MAC), now_ms);
 
-	if (own && !(term && lb_claim_wins(term, vtep_be, own, table->vtep_be))) {
-		entry->challenges += term != 0;
-		if (arp[LB_ARP_OPERATION_LOW] != 1)
-			return false;
+	if (answer == LB_CLAIM_YIELD) {
+		lb_copy_mac(eth, eth + LB_ETH_SOURCE);
+		lb_write_arp_request(eth, entry, 0);
+	} else if (answer == LB_CLAIM_DEFEND && arp[LB_ARP_OPERATION_LOW] == 1) {
 		lb_write_arp_reply(eth, entry->mac);
-		lb_write_tag(eth, table, own, now_ms);
-		return true;
+	} else {
+		return false;
 	}
-	if (!term)
-		return false;
-	entry->holder_vtep_be = vtep_be;
-	entry->holder_term = term;
-	entry->holder_readiness = eth[LB_TAG_READINESS];
-	entry->holder_mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
-	lb_write_once(&entry->holder_ms, now_ms);
-	if (!own)
-		return false;
-	/* Neighbours may still have this node's MAC. A last claim makes the winner announce again. */
-	lb_announce_set_term(entry, 0);
-	lb_copy_mac(eth, eth + LB_ETH_SOURCE);
-	lb_write_arp_request(eth, entry, 0);
 	lb_write_tag(eth, table, own, now_ms);
 	return true;
 }
 
 /* A foreign machine that answers in place returns this node's own tag. */
+lb_inline bool lb_is_tag(const struct lb_announce *table, const uint8_t *eth)
+{
+	return lb_load16(eth + LB_TAG_MAGIC) == LB_TAG_MAGIC_BE && lb_load16(eth + LB_TAG_CLUSTER) == table->cluster &&
+	       lb_load32(eth + LB_TAG_VTEP) != table->vtep_be;
+}
+
 lb_inline bool lb_is_tagged(const struct lb_announce *table, const struct lb_frame *frame)
 {
-	const uint8_t *eth = frame->data;
-
-	return eth + LB_ANNOUNCE_FRAME <= frame->end && lb_load16(eth + LB_TAG_MAGIC) == LB_TAG_MAGIC_BE &&
-	       lb_load16(eth + LB_TAG_CLUSTER) == table->cluster && lb_load32(eth + LB_TAG_VTEP) != table->vtep_be;
+	return frame->data + LB_ANNOUNCE_FRAME <= frame->end && lb_is_tag(table, frame->data);
 }
 
 /* An ARP frame that arrived on ifindex. True: it has become the answer, to be sent out there. */
@@ -196,12 +225,9 @@ lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_fr
 		__asm__ __volatile__("" : "+r"(entry));
 		return entry && lb_announce_from_node(table, entry, eth, now_ms);
 	}
-	/* A switch that suppresses ARP answers in the name of the last holder, dead or alive. */
 	mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
-	if (claimed && mac != claimed->holder_mac && mac != lb_load_mac(claimed->mac)) {
-		claimed->foreign_mac = mac;
-		lb_write_once(&claimed->foreign_ms, now_ms);
-	}
+	if (claimed)
+		lb_announce_note_foreign(claimed, mac, now_ms);
 	if (!asked || asked == claimed || !lb_read_once32(&asked->term) || mac == lb_load_mac(asked->mac))
 		return false;
 	lb_write_arp_reply(eth, asked->mac);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/metrics/addresses.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 
 #include "agent/metrics/page.h"
@@ -41,12 +40,9 @@ void addresses_print(const char *pin_dir, FILE *page)
 
 	for (size_t f = 0; all && all->count && f < sizeof(families) / sizeof(families[0]); f++) {
 		page_family(page, families[f].name, families[f].type, families[f].help);
-		for (const struct dp_address *a = all->at; a < all->at + all->count; a++) {
-			char text[INET_ADDRSTRLEN];
-
-			page_count(page, families[f].name, families[f].value(a), "address",
-				   inet_ntop(AF_INET, &a->addr_be, text, sizeof(text)), "announce", a->method, NULL);
-		}
+		for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
+			page_count(page, families[f].name, families[f].value(a), "address", ip_address_text(a->address).text,
+				   "announce", a->method, NULL);
 	}
 	free(all);
 }

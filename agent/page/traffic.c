@@ -252,14 +252,14 @@ static void put_rates(const struct traffic *traffic)
 static void put_addresses(struct board *board, const struct dp_addresses *all)
 {
 	for (const struct dp_address *a = all->at; a < all->at + all->count; a++) {
-		char key[BOARD_KEY_SIZE], address[INET_ADDRSTRLEN], holder[INET_ADDRSTRLEN] = "", value[160];
+		const struct ip_address_text address = ip_address_text(a->address);
+		char key[BOARD_KEY_SIZE], holder[INET_ADDRSTRLEN] = "", value[160];
 
-		inet_ntop(AF_INET, &a->addr_be, address, sizeof(address));
 		if (a->holder_be)
 			inet_ntop(AF_INET, &a->holder_be, holder, sizeof(holder));
-		snprintf(key, sizeof(key), "%s/%s", a->method, address);
+		snprintf(key, sizeof(key), "%s/%s", a->method, address.text);
 		snprintf(value, sizeof(value), "{\"address\":\"%s\",\"state\":\"%s\",\"holder\":\"%s\",\"conflict\":\"%s\"}",
-			 address, dp_address_state_name(a->state), holder, a->conflict);
+			 address.text, dp_address_state_name(a->state), holder, a->conflict);
 		board_write(board, key, 0, 0, value);
 	}
 }

@@ -7,7 +7,7 @@
 
 #include "dataplane/addresses.h"
 
-#define ROW "%-15s  %-8s  %-9s  %-15s  %-20s  %s\n"
+#define ROW "%-*s  %-8s  %-9s  %-15s  %-20s  %s\n"
 
 static const char *or_else(const char *text, const char *missing)
 {
@@ -26,7 +26,7 @@ static int print_json(const struct show *s, const struct dp_addresses *all)
 	json_t *rows = json_array();
 
 	for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
-		json_array_append_new(rows, json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?,s:I}", "address", show_ip(a->addr_be),
+		json_array_append_new(rows, json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?,s:I}", "address", ip_address_text(a->address).text,
 						      "announce", a->method, "state", dp_address_state_name(a->state),
 						      "interface", or_else(a->interface, NULL), "holder", holder_of(s, a),
 						      "conflict", or_else(a->conflict, NULL), "takeovers",
@@ -36,10 +36,15 @@ static int print_json(const struct show *s, const struct dp_addresses *all)
 
 static int print_table(const struct show *s, const struct dp_addresses *all)
 {
-	printf(ROW, "ADDRESS", "ANNOUNCE", "STATE", "INTERFACE", "HOLDER", "CONFLICT");
+	size_t width = INET_ADDRSTRLEN - 1;
+
 	for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
-		printf(ROW, show_ip(a->addr_be), a->method, dp_address_state_name(a->state), or_else(a->interface, "-"),
-		       or_else(holder_of(s, a), "-"), or_else(a->conflict, "-"));
+		if (strlen(ip_address_text(a->address).text) > width)
+			width = strlen(ip_address_text(a->address).text);
+	printf(ROW, (int)width, "ADDRESS", "ANNOUNCE", "STATE", "INTERFACE", "HOLDER", "CONFLICT");
+	for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
+		printf(ROW, (int)width, ip_address_text(a->address).text, a->method, dp_address_state_name(a->state),
+		       or_else(a->interface, "-"), or_else(holder_of(s, a), "-"), or_else(a->conflict, "-"));
 	return 0;
 }
 

@@ -28,9 +28,10 @@ const char *dp_address_state_name(enum dp_address_state state)
 	return names[state];
 }
 
-static struct dp_address read_arp(const struct lb_announce *table, const struct lb_announced *entry, uint64_t now_ms)
+static struct dp_address read_arp(const struct lb_announce *table, const struct lb_announced *entry,
+				  struct ip_address address, uint64_t now_ms)
 {
-	struct dp_address out = {.addr_be = entry->addr_be,
+	struct dp_address out = {.address = address,
 				 .method = "arp",
 				 .holder_be = announce_holder(table, entry, now_ms),
 				 .takeovers = entry->takeovers};
@@ -56,39 +57,54 @@ static struct dp_address read_arp(const struct lb_announce *table, const struct 
 static int compare_addresses(const void *a, const void *b)
 {
 	const struct dp_address *x = a, *y = b;
+	const int order = ip_address_compare(x->address, y->address);
 
-	if (x->addr_be == y->addr_be)
-		return strcmp(x->method, y->method);
-	return ntohl(x->addr_be) > ntohl(y->addr_be) ? 1 : -1;
+	return order ? order : strcmp(x->method, y->method);
+}
+
+static void add(struct dp_addresses *all, struct dp_address address)
+{
+	if (all->count < sizeof(all->at) / sizeof(all->at[0])) /* both tables together exceed it only during an apply */
+		all->at[all->count++] = address;
+}
+
+static bool read_family(const char *pin_dir, bool ipv6, struct dp_addresses *all)
+{
+	const struct pinned_announce pinned = pinned_announce_map(pin_dir, ipv6);
+	const uint64_t now_ms = pinned_announce_now_ms();
+
+	if (!pinned.table)
+		return errno == ENOENT;
+	for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
+		const struct lb_announced entry = pinned.table->entries[i];
+		const struct ip_address address = pinned_announce_address(pinned, i);
+		const enum dp_address_state routed = entry.routes & ROUTE_EXPORTED ? DP_ADDRESS_EXPORTED : DP_ADDRESS_WITHDRAWN;
+
+		if (entry.methods & LB_ANNOUNCE_ARP)
+			add(all, read_arp(pinned.table, &entry, address, now_ms));
+		if (entry.methods & LB_ANNOUNCE_ROUTE)
+			add(all, (struct dp_address){.address = address, .method = "route", .state = routed});
+	}
+	all->skipped = pinned.table->skipped; /* the same in both tables */
+	pinned_announce_unmap(pinned);
+	return true;
 }
 
 struct dp_addresses *dp_addresses_read(const char *pin_dir)
 {
-	struct lb_announce *table = pinned_announce_map(pin_dir);
-	struct dp_addresses *all = table || errno == ENOENT ? calloc(1, sizeof(*all)) : NULL;
-	const uint64_t now_ms = pinned_announce_now_ms();
+	struct dp_addresses *all = calloc(1, sizeof(*all));
 
-	for (uint32_t i = 0; table && all && i < LB_ANNOUNCED_MAX; i++) {
-		const struct lb_announced entry = table->entries[i];
-
-		if (entry.methods & LB_ANNOUNCE_ARP)
-			all->at[all->count++] = read_arp(table, &entry, now_ms);
-		if (entry.methods & LB_ANNOUNCE_ROUTE)
-			all->at[all->count++] = (struct dp_address){
-			    .addr_be = entry.addr_be,
-			    .method = "route",
-			    .state = entry.routes & ROUTE_EXPORTED ? DP_ADDRESS_EXPORTED : DP_ADDRESS_WITHDRAWN};
+	if (!all || !read_family(pin_dir, false, all) || !read_family(pin_dir, true, all)) {
+		free(all);
+		return NULL;
 	}
-	if (table && all) {
-		all->skipped = table->skipped;
-		qsort(all->at, all->count, sizeof(*all->at), compare_addresses);
-	}
-	pinned_announce_unmap(table);
+	qsort(all->at, all->count, sizeof(*all->at), compare_addresses);
 	return all;
 }
 
-static bool hand_over(struct lb_announce *table, uint64_t now_ms)
+static bool hand_over(struct pinned_announce pinned, uint64_t now_ms)
 {
+	struct lb_announce *table = pinned.table;
 	uint64_t wait_ms = 0;
 
 	if (!lb_read_once(&table->leaving_ms))
@@ -98,7 +114,7 @@ static bool hand_over(struct lb_announce *table, uint64_t now_ms)
 
 		/* At every call, because an apply in another thread may just have added the route. */
 		if (entry->methods & LB_ANNOUNCE_ROUTE) {
-			if (!routes_delete(entry->addr_be, ROUTE_EXPORTED))
+			if (!routes_delete(pinned_announce_address(pinned, i), ROUTE_EXPORTED))
 				entry->routes &= (uint8_t)~ROUTE_EXPORTED;
 			wait_ms = wait_ms ? wait_ms : WITHDRAW_MS;
 		}
@@ -110,11 +126,15 @@ static bool hand_over(struct lb_announce *table, uint64_t now_ms)
 
 bool dp_addresses_hand_over(const char *pin_dir)
 {
-	struct lb_announce *table = pinned_announce_map(pin_dir);
-	const bool done = !table || (table->is_alone && !lb_read_once(&table->leaving_ms)) ||
-			  hand_over(table, pinned_announce_now_ms());
+	bool done = true;
 
-	pinned_announce_unmap(table);
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++) {
+		const struct pinned_announce pinned = pinned_announce_map(pin_dir, ipv6);
+
+		if (pinned.table && (!pinned.table->is_alone || lb_read_once(&pinned.table->leaving_ms)))
+			done &= hand_over(pinned, pinned_announce_now_ms());
+		pinned_announce_unmap(pinned);
+	}
 	return done;
 }
 

@@ -10,14 +10,18 @@
 #include "dataplane/announce/filter.h"
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
+#include "dataplane/machine/groups6.h"
 #include "dataplane/machine/routes.h"
+#include "dataplane/machine/routes6.h"
 #include "dataplane/machine/subnets.h"
+#include "lbtables/ipv6/address6.h"
 #include "lbtables/lb_hash.h"
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 #pragma GCC diagnostic ignored "-Wsign-conversion"
 #include "bpf/announce.skel.h"
+#include "bpf/announce6.skel.h"
 #pragma GCC diagnostic pop
 
 enum { REPAIR_MS = 10000 }; /* retries what failed, and restores what an administrator has flushed */
@@ -30,78 +34,116 @@ struct address {
 	int link_error, route_error;
 };
 
-struct announcer {
-	struct fl_announce *program;
-	struct lb_announce *table;
+/* The announced addresses of one family. */
+struct family {
+	struct fl_announce *arp; /* one of these two */
+	struct fl_announce6 *nd;
+	struct pinned_announce pinned;
+	struct lb_announce *table; /* pinned.table */
 	struct speaker *speaker;
 	bool is_drained;
 	uint64_t repair_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
 };
 
-__attribute__((format(printf, 2, 3))) static void say(const struct lb_announced *entry, const char *format, ...)
+struct announcer {
+	struct family *families[2]; /* IPv4, IPv6; NULL: no address of it is announced */
+	uint32_t skipped;           /* as last logged */
+};
+
+__attribute__((format(printf, 3, 4))) static void say(const struct family *a, uint32_t i, const char *format, ...)
 {
-	char address[INET_ADDRSTRLEN], text[200];
+	char text[200];
 	va_list args;
 
 	va_start(args, format);
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	fprintf(stderr, "announced address %s: %s\n", inet_ntop(AF_INET, &entry->addr_be, address, sizeof(address)),
-		text);
+	fprintf(stderr, "announced address %s: %s\n", ip_address_text(pinned_announce_address(a->pinned, i)).text, text);
 }
 
 /* -- routes ------------------------------------------------------------------------------------ */
 
 /* The record is written before a route is added and after it is deleted, so a crash leaves none unknown. */
-static int set_route(struct lb_announced *entry, enum route_kind kind, bool wanted, bool repair)
+static int set_route(struct family *a, uint32_t i, enum route_kind kind, bool wanted, bool repair)
 {
+	const struct ip_address ip = pinned_announce_address(a->pinned, i);
+	struct lb_announced *entry = &a->table->entries[i];
 	int err;
 
 	if (wanted == ((entry->routes & kind) != 0) && !(wanted && repair))
 		return 0;
 	entry->routes |= (uint8_t)kind;
-	err = wanted ? routes_add(entry->addr_be, kind) : routes_delete(entry->addr_be, kind);
+	err = wanted ? routes_add(ip, kind) : routes_delete(ip, kind);
 	if (wanted == (err != 0))
 		entry->routes &= (uint8_t)~kind;
 	return err;
 }
 
-static void follow_routes(struct announcer *a, uint32_t i, bool repair)
+static void follow_routes(struct family *a, uint32_t i, bool forwards, bool repair)
 {
 	struct lb_announced *entry = &a->table->entries[i];
 	struct address *address = &a->addresses[i];
 	const bool routed = entry->methods & LB_ANNOUNCE_ROUTE && !address->is_vtep;
 	const bool exported = routed && !a->is_drained && !lb_read_once(&a->table->leaving_ms);
 	/* A standby reaches the address through the holder, and must not hide a foreign owner. */
-	const int first = set_route(entry, ROUTE_INWARD, routed || lb_read_once32(&entry->term), repair);
-	const int second = set_route(entry, ROUTE_EXPORTED, exported, repair), err = first ? first : second;
+	const bool inward = a->pinned.ipv6 ? routed && forwards : routed || lb_read_once32(&entry->term);
+	const int first = set_route(a, i, ROUTE_INWARD, inward, repair);
+	const int second = set_route(a, i, ROUTE_EXPORTED, exported, repair), err = first ? first : second;
 
 	if (err && err != address->route_error)
-		say(entry, "cannot change its route: %s", strerror(-err));
+		say(a, i, "cannot change its route: %s", strerror(-err));
 	address->route_error = err;
 }
 
-static void remove_routes(const struct lb_announced *entry)
+static void remove_routes(struct pinned_announce pinned, uint32_t i)
 {
+	const struct lb_announced *entry = &pinned.table->entries[i];
+
 	if (!entry->routes && !(entry->methods & LB_ANNOUNCE_ROUTE))
 		return;
-	(void)routes_delete(entry->addr_be, ROUTE_EXPORTED);
-	(void)routes_delete(entry->addr_be, ROUTE_INWARD);
+	(void)routes_delete(pinned_announce_address(pinned, i), ROUTE_EXPORTED);
+	(void)routes_delete(pinned_announce_address(pinned, i), ROUTE_INWARD);
 }
 
 /* -- interfaces -------------------------------------------------------------------------------- */
 
-static int attach_filter(struct announcer *a, uint32_t ifindex)
+static int attach_filter(struct family *a, uint32_t ifindex)
 {
 	for (uint32_t i = 0; i < a->table->count; i++)
 		if (a->addresses[i].filtered == ifindex)
 			return 0;
-	return arp_filter_attach(ifindex, bpf_program__fd(a->program->progs.fl_arp));
+	return announce_filter_attach(a->nd, ifindex, bpf_program__fd(a->nd ? a->nd->progs.fl_nd : a->arp->progs.fl_arp));
+}
+
+static struct lb_addr6 group_of(const struct lb_announce6 *all, uint32_t i)
+{
+	return lb_nd_solicited_node(all->addresses[i].addr);
+}
+
+/* Addresses that end in the same 24 bits share a group. */
+static void leave_group(struct pinned_announce pinned, uint32_t i)
+{
+	const uint32_t ifindex = pinned.table->entries[i].ifindex;
+
+	if (!pinned.ipv6 || !ifindex)
+		return;
+	for (uint32_t other = 0; other < LB_ANNOUNCED_MAX; other++)
+		if (other != i && pinned.table->entries[other].ifindex == ifindex &&
+		    lb_addr6_equal(group_of(pinned.ipv6, other), group_of(pinned.ipv6, i)))
+			return;
+	groups6_leave(ifindex, address6_unpack(group_of(pinned.ipv6, i)));
+}
+
+static int listen_on(struct family *a, uint32_t i, uint32_t ifindex)
+{
+	const int err = attach_filter(a, ifindex);
+
+	return err || !a->pinned.ipv6 ? err : groups6_join(ifindex, address6_unpack(group_of(a->pinned.ipv6, i)));
 }
 
 /* A holder whose link goes down or changes gives the address up, and is a standby when the link returns. */
-static void follow_link(struct announcer *a, uint32_t i, struct subnet_link link)
+static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 {
 	struct lb_announced *entry = &a->table->entries[i];
 	struct address *address = &a->addresses[i];
@@ -110,12 +152,16 @@ static void follow_link(struct announcer *a, uint32_t i, struct subnet_link link
 
 	if (!by_arp || link.is_local)
 		link.ifindex = 0;
-	err = link.ifindex ? attach_filter(a, link.ifindex) : 0;
+	err = link.ifindex ? listen_on(a, i, link.ifindex) : 0;
 	if (err && err != address->link_error)
-		say(entry, "cannot attach the tc filter for ARP: %s", strerror(-err));
+		say(a, i, "cannot %s: %s", a->nd ? "listen for neighbour solicitations" : "attach the tc filter for ARP", strerror(-err));
 	address->link_error = err;
 	address->filtered = err ? 0 : link.ifindex;
+	if (entry->ifindex != address->filtered)
+		leave_group(a->pinned, i);
 	speaker_lock(a->speaker);
+	if (a->pinned.ipv6)
+		a->pinned.ipv6->addresses[i].source = address6_pack(&link.source);
 	entry->is_local = by_arp && link.is_local;
 	if (entry->ifindex != address->filtered || memcmp(entry->mac, link.mac, sizeof(link.mac)) != 0) {
 		lb_announce_set_term(entry, 0);
@@ -126,7 +172,7 @@ static void follow_link(struct announcer *a, uint32_t i, struct subnet_link link
 	speaker_unlock(a->speaker);
 }
 
-static void follow_links(struct announcer *a)
+static void follow_links(struct family *a)
 {
 	struct ifaddrs *all;
 
@@ -137,15 +183,18 @@ static void follow_links(struct announcer *a)
 	/* Each interface gets its filter anew, because `tc qdisc del` may have removed it. */
 	for (uint32_t i = 0; i < a->table->count; i++)
 		a->addresses[i].filtered = 0;
-	for (uint32_t i = 0; i < a->table->count; i++)
-		if (a->table->entries[i].addr_be)
-			follow_link(a, i, subnets_find(all, a->table->entries[i].addr_be));
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		const struct ip_address ip = pinned_announce_address(a->pinned, i);
+
+		if (ip_address_is_set(ip))
+			follow_link(a, i, a->nd ? subnets_find6(all, &ip.in6) : subnets_find(all, ip_address_to4(ip).s_addr));
+	}
 	freeifaddrs(all);
 }
 
 /* -- once a second ----------------------------------------------------------------------------- */
 
-static void log_changes(struct announcer *a, uint32_t i, uint64_t now_ms)
+static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 {
 	const struct lb_announced *entry = &a->table->entries[i];
 	const bool held = lb_read_once32(&entry->term);
@@ -153,22 +202,19 @@ static void log_changes(struct announcer *a, uint32_t i, uint64_t now_ms)
 	struct address *address = &a->addresses[i];
 
 	if (held != address->held)
-		say(entry, "this node %s", held ? "holds it" : "no longer holds it");
+		say(a, i, "this node %s", held ? "holds it" : "no longer holds it");
 	if (contested && !address->contested)
-		say(entry, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
+		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
 		    entry->is_local ? "an interface of this node" : "another machine");
 	address->held = held;
 	address->contested = contested;
 }
 
-void announcer_work(struct announcer *a, bool links_changed, bool is_alone)
+static void work(struct family *a, bool links_changed, bool is_alone)
 {
 	const uint64_t now_ms = pinned_announce_now_ms();
-	bool repair;
+	const bool repair = now_ms >= a->repair_ms, forwards = a->nd && routes6_node_forwards();
 
-	if (!a)
-		return;
-	repair = now_ms >= a->repair_ms;
 	if (repair)
 		a->repair_ms = now_ms + REPAIR_MS;
 	if (repair || links_changed)
@@ -179,80 +225,144 @@ void announcer_work(struct announcer *a, bool links_changed, bool is_alone)
 	lb_write_once(&a->table->ready_until_ms, now_ms + ANNOUNCE_READY_MS);
 	speaker_unlock(a->speaker);
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		follow_routes(a, i, repair);
+		follow_routes(a, i, forwards, repair);
 		log_changes(a, i, now_ms);
 	}
 }
 
+void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone)
+{
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++)
+		if (announcer->families[ipv6])
+			work(announcer->families[ipv6], links_changed, is_alone);
+}
+
 /* -- apply ------------------------------------------------------------------------------------- */
 
-static bool is_listed(const struct announce_list *list, uint32_t addr_be)
+static bool is_listed(const struct announce_list *list, struct ip_address ip)
 {
 	for (uint32_t i = 0; i < list->count; i++)
-		if (list->items[i].addr_be == addr_be)
+		if (ip_address_equals(list->items[i].address, ip))
 			return true;
 	return false;
 }
 
-static void remove_unlisted(struct announcer *a, const struct announce_list *list)
+static void remove_unlisted(struct family *a, const struct announce_list *list)
 {
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		struct lb_announced *entry = &a->table->entries[i];
 
-		if (!entry->addr_be || is_listed(list, entry->addr_be))
+		if (!entry->addr_be || is_listed(list, pinned_announce_address(a->pinned, i)))
 			continue;
-		remove_routes(entry);
+		remove_routes(a->pinned, i);
+		leave_group(a->pinned, i);
 		speaker_lock(a->speaker);
 		*entry = (struct lb_announced){0};
+		if (a->pinned.ipv6)
+			a->pinned.ipv6->addresses[i] = (struct lb_announced6){0};
 		speaker_unlock(a->speaker);
 		a->addresses[i] = (struct address){0};
 	}
 }
 
 /* With the lock. */
-static void put(struct announcer *a, const struct announce_item *item)
+static void put(struct family *a, const struct announce_item *item)
 {
 	struct lb_announce *table = a->table;
-	const int found = lb_announce_find(table, item->addr_be);
+	const struct lb_addr6 addr = address6_pack(&item->address.in6);
+	const uint32_t name = a->nd ? lb_announce6_name(addr) : ip_address_to4(item->address).s_addr;
+	const int found = a->nd ? lb_announce6_find(a->pinned.ipv6, addr.half[0], addr.half[1]) : lb_announce_find(table, name);
 	uint32_t at = found < 0 ? 0 : (uint32_t)found;
 
 	if (found < 0) {
 		while (table->entries[at].addr_be) /* the list is no longer than the table */
 			at++;
 		table->count = at < table->count ? table->count : at + 1;
-		table->entries[at] = (struct lb_announced){.addr_be = item->addr_be};
+		table->entries[at] = (struct lb_announced){.addr_be = name};
+		if (a->nd)
+			a->pinned.ipv6->addresses[at] = (struct lb_announced6){.addr = addr};
 		speaker_reset(a->speaker, at);
 	}
 	if (item->is_vtep && !a->addresses[at].is_vtep)
-		say(&table->entries[at], "conflict: it is another node's own address; choose another one");
+		say(a, at, "conflict: it is another node's own address; choose another one");
 	table->entries[at].methods = item->methods;
 	a->addresses[at].is_vtep = item->is_vtep;
 }
 
-static int open_announcer(const char *pin_dir, struct announcer **out)
+static void close_family(struct family *a)
 {
-	struct announcer *a = calloc(1, sizeof(*a));
+	if (!a)
+		return;
+	speaker_stop(a->speaker);
+	pinned_announce_unmap(a->pinned);
+	fl_announce__destroy(a->arp);
+	fl_announce6__destroy(a->nd);
+	free(a);
+}
+
+static int load_arp(struct family *a, const char *path)
+{
+	a->arp = fl_announce__open();
+	if (!a->arp)
+		return -errno;
+	return bpf_map__set_pin_path(a->arp->maps.fl_announced, path) ?: fl_announce__load(a->arp);
+}
+
+static int load_nd(struct family *a, const char *path)
+{
+	a->nd = fl_announce6__open();
+	if (!a->nd)
+		return -errno;
+	return bpf_map__set_pin_path(a->nd->maps.fl_announced6, path) ?: fl_announce6__load(a->nd);
+}
+
+static int open_family(const char *pin_dir, bool ipv6, struct family **out)
+{
+	struct family *a = calloc(1, sizeof(*a));
 	char path[PATH_MAX];
 	int err;
 
 	if (!a)
 		return -ENOMEM;
-	pinned_announce_path(pin_dir, path);
-	a->program = fl_announce__open();
-	err = a->program ? bpf_map__set_pin_path(a->program->maps.fl_announced, path) : -errno;
-	if (!err)
-		err = fl_announce__load(a->program);
+	pinned_announce_path(pin_dir, ipv6, path);
+	err = ipv6 ? load_nd(a, path) : load_arp(a, path);
 	if (!err) {
-		a->table = pinned_announce_map(pin_dir);
-		err = a->table ? speaker_start(a->table, &a->speaker) : -errno;
+		a->pinned = pinned_announce_map(pin_dir, ipv6);
+		a->table = a->pinned.table;
+		err = a->table ? speaker_start(a->pinned, &a->speaker) : -errno;
 	}
 	if (err) {
-		announcer_close(a);
+		close_family(a);
 		return err;
 	}
 	lb_write_once(&a->table->leaving_ms, 0);
 	*out = a;
 	return 0;
+}
+
+static void detach_family(const char *pin_dir, bool ipv6)
+{
+	const struct pinned_announce pinned = pinned_announce_map(pin_dir, ipv6);
+	struct lb_announce *table = pinned.table;
+	char path[PATH_MAX];
+
+	if (!table && errno == ENOENT)
+		return;
+	if (table) {
+		/* A daemon that still runs has the table mapped, and must neither claim nor export again. */
+		lb_write_once(&table->leaving_ms, pinned_announce_now_ms());
+		for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
+			remove_routes(pinned, i);
+			table->entries[i].methods = 0;
+			leave_group(pinned, i);
+			table->entries[i].ifindex = 0;
+			lb_announce_set_term(&table->entries[i], 0);
+		}
+		pinned_announce_unmap(pinned);
+	}
+	announce_filter_remove_all(ipv6);
+	pinned_announce_path(pin_dir, ipv6, path);
+	unlink(path);
 }
 
 /* Tells two clusters on one link apart, and gives away too few bits of the key to matter. */
@@ -264,11 +374,40 @@ static uint16_t cluster_of(const struct dp_mesh *mesh)
 	return (uint16_t)lb_flow_hash_words(key, 0, 0);
 }
 
+static int apply_family(struct family **family, bool ipv6, const char *pin_dir, const struct announce_list *list,
+			bool is_alone)
+{
+	const uint32_t first = ipv6 ? list->ipv4_count : 0, end = ipv6 ? list->count : list->ipv4_count;
+	struct family *a;
+	int err;
+
+	if (first == end && (list->count || !list->skipped || ipv6)) { /* some table must have the count of skipped ones */
+		close_family(*family);
+		*family = NULL;
+		detach_family(pin_dir, ipv6);
+		return 0;
+	}
+	err = *family ? 0 : open_family(pin_dir, ipv6, family);
+	if (err)
+		return err;
+	a = *family;
+	remove_unlisted(a, list);
+	speaker_lock(a->speaker);
+	a->table->vtep_be = list->mesh.vtep.s_addr;
+	a->table->cluster = cluster_of(&list->mesh);
+	a->table->skipped = list->skipped;
+	for (uint32_t i = first; i < end; i++)
+		put(a, &list->items[i]);
+	speaker_unlock(a->speaker);
+	a->is_drained = list->mesh.drained;
+	work(a, true, is_alone); /* this apply may have added the clsact */
+	return 0;
+}
+
 int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
 		    bool is_alone, struct error *error)
 {
-	struct announcer *a;
-	int err;
+	int err = 0;
 
 	if (!list->count && !list->skipped) {
 		announcer_close(*announcer);
@@ -276,55 +415,28 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		announcer_detach(pin_dir);
 		return 0;
 	}
-	err = *announcer ? 0 : open_announcer(pin_dir, announcer);
-	if (err)
-		return error_set(error, err, "cannot announce addresses: %s", strerror(-err));
-	a = *announcer;
-	if (list->skipped && list->skipped != a->table->skipped)
+	if (!*announcer)
+		*announcer = calloc(1, sizeof(**announcer));
+	if (!*announcer)
+		return error_set(error, -ENOMEM, "out of memory");
+	if (list->skipped && list->skipped != (*announcer)->skipped)
 		fprintf(stderr, "the highest %u addresses are not announced: the limit with %u nodes is %u\n",
 			list->skipped, list->mesh.peer_count + 1, list->count);
-	remove_unlisted(a, list);
-	speaker_lock(a->speaker);
-	a->table->vtep_be = list->mesh.vtep.s_addr;
-	a->table->cluster = cluster_of(&list->mesh);
-	a->table->skipped = list->skipped;
-	for (uint32_t i = 0; i < list->count; i++)
-		put(a, &list->items[i]);
-	speaker_unlock(a->speaker);
-	a->is_drained = list->mesh.drained;
-	announcer_work(a, true, is_alone); /* this apply may have added the clsact */
-	return 0;
+	(*announcer)->skipped = list->skipped;
+	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
+		err = apply_family(&(*announcer)->families[ipv6], ipv6, pin_dir, list, is_alone);
+	return err ? error_set(error, err, "cannot announce addresses: %s", strerror(-err)) : 0;
 }
 
-void announcer_close(struct announcer *a)
+void announcer_close(struct announcer *announcer)
 {
-	if (!a)
-		return;
-	speaker_stop(a->speaker);
-	pinned_announce_unmap(a->table);
-	fl_announce__destroy(a->program);
-	free(a);
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++)
+		close_family(announcer->families[ipv6]);
+	free(announcer);
 }
 
 void announcer_detach(const char *pin_dir)
 {
-	struct lb_announce *table = pinned_announce_map(pin_dir);
-	char path[PATH_MAX];
-
-	if (!table && errno == ENOENT)
-		return;
-	if (table) {
-		/* A daemon that still runs has the table mapped, and must neither claim nor export again. */
-		lb_write_once(&table->leaving_ms, pinned_announce_now_ms());
-		for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
-			remove_routes(&table->entries[i]);
-			table->entries[i].methods = 0;
-			table->entries[i].ifindex = 0;
-			lb_announce_set_term(&table->entries[i], 0);
-		}
-		pinned_announce_unmap(table);
-	}
-	arp_filter_remove_all();
-	pinned_announce_path(pin_dir, path);
-	unlink(path);
+	detach_family(pin_dir, false);
+	detach_family(pin_dir, true);
 }

@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_ANNOUNCE_ANNOUNCER_H
 #define FL_DATAPLANE_ANNOUNCE_ANNOUNCER_H
 /*
- * The driver's part in announcing addresses: it keeps the pinned table, the ARP filters and the routes in
+ * The driver's part in announcing addresses: it keeps the pinned tables, the tc filters and the routes in
  * line with the mesh and the machine's interfaces. All three outlive the daemon. One thread at a time.
  */
 #include "dataplane/announce/list.h"
@@ -17,6 +17,6 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone);
 /* The addresses stay announced. */
 void announcer_close(struct announcer *announcer);
-/* Removes routes, filters and the table at once. */
+/* Removes routes, filters, multicast memberships and the tables at once. */
 void announcer_detach(const char *pin_dir);
 #endif

@@ -10,9 +10,9 @@
 
 #include "dataplane/machine/rtnl.h"
 
-enum { HANDLE = 0xf1, PRIORITY = 0xf0, REQUEST_BYTES = 256 };
+enum { HANDLE = 0xf1, ARP_PRIORITY = 0xf0, IPV6_PRIORITY = 0xef, REQUEST_BYTES = 256 };
 
-static struct nlmsghdr *filter_request(char *bytes, uint16_t type, uint32_t ifindex)
+static struct nlmsghdr *filter_request(char *bytes, uint16_t type, bool ipv6, uint32_t ifindex)
 {
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
 	struct tcmsg *filter = mnl_nlmsg_put_extra_header(request, sizeof(*filter));
@@ -21,33 +21,33 @@ static struct nlmsghdr *filter_request(char *bytes, uint16_t type, uint32_t ifin
 	filter->tcm_ifindex = (int)ifindex;
 	filter->tcm_handle = HANDLE;
 	filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS);
-	filter->tcm_info = TC_H_MAKE((uint32_t)PRIORITY << 16, htons(ETH_P_ARP));
+	filter->tcm_info = TC_H_MAKE((uint32_t)(ipv6 ? IPV6_PRIORITY : ARP_PRIORITY) << 16, htons(ipv6 ? ETH_P_IPV6 : ETH_P_ARP));
 	mnl_attr_put_strz(request, TCA_KIND, "bpf");
 	return request;
 }
 
-int arp_filter_attach(uint32_t ifindex, int prog_fd)
+int announce_filter_attach(bool ipv6, uint32_t ifindex, int prog_fd)
 {
 	char bytes[REQUEST_BYTES] __attribute__((aligned(8))) = {0};
-	struct nlmsghdr *request = filter_request(bytes, RTM_NEWTFILTER, ifindex);
+	struct nlmsghdr *request = filter_request(bytes, RTM_NEWTFILTER, ipv6, ifindex);
 	struct nlattr *options = mnl_attr_nest_start(request, TCA_OPTIONS);
 
 	request->nlmsg_flags = NLM_F_CREATE | NLM_F_REPLACE;
 	mnl_attr_put_u32(request, TCA_BPF_FD, (uint32_t)prog_fd);
-	mnl_attr_put_strz(request, TCA_BPF_NAME, "fl_arp");
+	mnl_attr_put_strz(request, TCA_BPF_NAME, ipv6 ? "fl_nd" : "fl_arp");
 	mnl_attr_put_u32(request, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
 	mnl_attr_nest_end(request, options);
 	return rtnl_talk(request);
 }
 
-void arp_filter_remove_all(void)
+void announce_filter_remove_all(bool ipv6)
 {
 	struct if_nameindex *all = if_nameindex();
 
 	for (const struct if_nameindex *i = all; i && i->if_index; i++) {
 		char bytes[REQUEST_BYTES] __attribute__((aligned(8))) = {0};
 
-		(void)rtnl_talk(filter_request(bytes, RTM_DELTFILTER, i->if_index));
+		(void)rtnl_talk(filter_request(bytes, RTM_DELTFILTER, ipv6, i->if_index));
 	}
 	if (all)
 		if_freenameindex(all);

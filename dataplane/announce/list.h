@@ -9,17 +9,19 @@
 #include "lbtables/announce.h"
 
 struct announce_item {
-	uint32_t addr_be;
+	struct ip_address address;
 	uint8_t methods; /* LB_ANNOUNCE_* */
-	bool is_vtep;    /* of a node: a mistake, which must not cut that node off */
+	bool is_vtep;    /* or another node's own IPv6 address: a mistake, which must not cut that node off */
 };
 
 struct announce_list {
 	struct dp_mesh mesh;
-	struct announce_item *items; /* ascending */
+	struct announce_item *items; /* ascending, so IPv4 comes first */
 	uint32_t count, skipped;     /* all nodes skip the same ones: the highest */
+	uint32_t ipv4_count;         /* of count */
 	struct in_addr *addresses;   /* for mesh */
 	struct lb_via *vias;
+	struct dp_via6 *vias6;
 };
 
 /* mesh must outlive the list. 0 or -ENOMEM; free the list in both cases. */

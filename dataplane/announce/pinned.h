@@ -1,16 +1,24 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_ANNOUNCE_PINNED_H
 #define FL_DATAPLANE_ANNOUNCE_PINNED_H
-/* The pinned table of announced addresses. It exists only while a service announces one. */
+/* The pinned tables of announced addresses. Each family has one, while a service announces an address of it. */
 #include <limits.h>
 
-#include "lbtables/lb_announce.h"
+#include "lbtables/ip_address.h"
+#include "lbtables/lb_announce6.h"
+
+struct pinned_announce {
+	struct lb_announce *table; /* NULL: not mapped */
+	struct lb_announce6 *ipv6; /* the same memory; NULL: the table is IPv4's */
+};
 
 /* pin_dir NULL: DP_PIN_DIR. */
-void pinned_announce_path(const char *pin_dir, char path[PATH_MAX]);
-/* NULL and errno; ENOENT: there is none. */
-struct lb_announce *pinned_announce_map(const char *pin_dir);
-void pinned_announce_unmap(struct lb_announce *table); /* NULL is fine */
+void pinned_announce_path(const char *pin_dir, bool ipv6, char path[PATH_MAX]);
+/* On failure table is NULL, and errno is set; ENOENT: there is none. */
+struct pinned_announce pinned_announce_map(const char *pin_dir, bool ipv6);
+void pinned_announce_unmap(struct pinned_announce pinned); /* one that is not mapped is fine */
+/* Not set: the entry is free. */
+struct ip_address pinned_announce_address(struct pinned_announce pinned, uint32_t entry);
 /* The clock of its times. */
 uint64_t pinned_announce_now_ms(void);
 #endif

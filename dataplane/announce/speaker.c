@@ -10,10 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dataplane/announce/pinned.h"
-
 struct speaker {
-	struct lb_announce *table;
+	struct pinned_announce pinned;
 	int socket; /* bound to no protocol, so it receives nothing */
 	pthread_t thread;
 	pthread_mutex_t lock;
@@ -23,26 +21,33 @@ struct speaker {
 };
 
 /* A frame that cannot be sent counts as lost, which the election allows for. */
-static void send_frame(const struct speaker *s, const struct lb_announced *entry, unsigned int kind, uint64_t now_ms)
+static void send_frame(const struct speaker *s, uint32_t i, unsigned int kind, uint64_t now_ms)
 {
-	const struct sockaddr_ll to = {
-	    .sll_family = AF_PACKET, .sll_protocol = LB_ETHERTYPE_ARP_BE, .sll_ifindex = (int)entry->ifindex};
-	uint8_t frame[LB_ANNOUNCE_FRAME];
+	const struct lb_announced *entry = &s->pinned.table->entries[i];
+	const struct sockaddr_ll to = {.sll_family = AF_PACKET,
+				       .sll_protocol = s->pinned.ipv6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_ARP_BE,
+				       .sll_ifindex = (int)entry->ifindex};
+	uint8_t frame[LB_ND_FRAME];
 
-	announce_write_frame(frame, s->table, entry, kind, now_ms);
-	(void)sendto(s->socket, frame, sizeof(frame), 0, (const struct sockaddr *)&to, sizeof(to));
+	if (s->pinned.ipv6)
+		announce_write_frame6(frame, s->pinned.ipv6, i, kind, now_ms);
+	else
+		announce_write_frame(frame, s->pinned.table, entry, kind, now_ms);
+	(void)sendto(s->socket, frame, s->pinned.ipv6 ? LB_ND_FRAME : LB_ANNOUNCE_FRAME, 0, (const struct sockaddr *)&to,
+		     sizeof(to));
 }
 
 static void tick(struct speaker *s, uint64_t now_ms)
 {
-	for (uint32_t i = 0; i < s->table->count; i++) {
-		struct lb_announced *entry = &s->table->entries[i];
-		const unsigned int send = announce_tick(s->table, entry, &s->timers[i], now_ms);
+	struct lb_announce *table = s->pinned.table;
+
+	for (uint32_t i = 0; i < table->count; i++) {
+		const unsigned int send = announce_tick(table, &table->entries[i], &s->timers[i], now_ms);
 
 		if (send & ANNOUNCE_SEND_ANNOUNCEMENT)
-			send_frame(s, entry, ANNOUNCE_SEND_ANNOUNCEMENT, now_ms);
+			send_frame(s, i, ANNOUNCE_SEND_ANNOUNCEMENT, now_ms);
 		if (send & ANNOUNCE_SEND_PROBE)
-			send_frame(s, entry, ANNOUNCE_SEND_PROBE, now_ms);
+			send_frame(s, i, ANNOUNCE_SEND_PROBE, now_ms);
 	}
 }
 
@@ -85,7 +90,7 @@ static int start_thread(struct speaker *s)
 	return err;
 }
 
-int speaker_start(struct lb_announce *table, struct speaker **out)
+int speaker_start(struct pinned_announce pinned, struct speaker **out)
 {
 	struct speaker *s = calloc(1, sizeof(*s));
 	pthread_condattr_t monotonic;
@@ -93,7 +98,7 @@ int speaker_start(struct lb_announce *table, struct speaker **out)
 
 	if (!s)
 		return -ENOMEM;
-	s->table = table;
+	s->pinned = pinned;
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_condattr_init(&monotonic);
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);

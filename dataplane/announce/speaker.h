@@ -5,12 +5,13 @@
  * Runs announce_tick for each address and sends its frames. It has a thread of its own, because a takeover
  * must not wait for an apply, and the death of a node causes applies.
  */
+#include "dataplane/announce/pinned.h"
 #include "lbtables/announce.h"
 
 struct speaker;
 
 /* The table must outlive it. 0 or a negative errno. */
-int speaker_start(struct lb_announce *table, struct speaker **out);
+int speaker_start(struct pinned_announce pinned, struct speaker **out);
 void speaker_stop(struct speaker *speaker); /* NULL is fine */
 /* Hold the lock to change the table's entries or readiness. */
 void speaker_lock(struct speaker *speaker);

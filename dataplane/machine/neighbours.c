@@ -25,7 +25,7 @@ struct neighbours {
 struct neighbours *neighbours_open(void)
 {
 	const unsigned int groups =
-	    RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_IFADDR;
+	    RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
 	struct neighbours *n = calloc(1, sizeof(*n));
 
 	if (!n)

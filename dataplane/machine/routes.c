@@ -13,43 +13,56 @@
 
 enum { REQUEST_BYTES = 128 };
 
-static struct nlmsghdr *route_request(char *bytes, uint16_t type, uint32_t addr_be, enum route_kind kind)
+static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_address address, enum route_kind kind)
 {
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
 	struct rtmsg *route = mnl_nlmsg_put_extra_header(request, sizeof(*route));
+	const bool ipv6 = ip_address_is6(address);
 
 	request->nlmsg_type = type;
-	route->rtm_family = AF_INET;
-	route->rtm_dst_len = 32;
+	route->rtm_family = ipv6 ? AF_INET6 : AF_INET;
+	route->rtm_dst_len = ipv6 ? 128 : 32;
 	route->rtm_protocol = ROUTES_PROTOCOL;
 	route->rtm_table = kind == ROUTE_EXPORTED ? ROUTES_TABLE : RT_TABLE_MAIN;
-	route->rtm_type = RTN_UNICAST;
-	route->rtm_scope = RT_SCOPE_LINK;
-	mnl_attr_put_u32(request, RTA_DST, addr_be);
+	route->rtm_type = ipv6 ? RTN_BLACKHOLE : RTN_UNICAST;
+	route->rtm_scope = ipv6 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
+	if (ipv6)
+		mnl_attr_put(request, RTA_DST, sizeof(address.in6), &address.in6);
+	else
+		mnl_attr_put_u32(request, RTA_DST, ip_address_to4(address).s_addr);
 	if (kind == ROUTE_INWARD)
 		mnl_attr_put_u32(request, RTA_PRIORITY, METRIC);
 	return request;
 }
 
-int routes_add(uint32_t addr_be, enum route_kind kind)
+static int lead_to_cutter(struct nlmsghdr *request)
 {
-	char bytes[REQUEST_BYTES] __attribute__((aligned(8)));
-	struct nlmsghdr *request = route_request(bytes, RTM_NEWROUTE, addr_be, kind);
 	struct cutter cutter = {0};
-	int err = cutter_find(&cutter);
+	const int err = cutter_find(&cutter);
 
 	if (err || !cutter.out)
 		return err ? err : -ENODEV;
-	request->nlmsg_flags = NLM_F_CREATE | NLM_F_EXCL;
 	mnl_attr_put_u32(request, RTA_OIF, cutter.out);
+	return 0;
+}
+
+int routes_add(struct ip_address address, enum route_kind kind)
+{
+	char bytes[REQUEST_BYTES] __attribute__((aligned(8)));
+	struct nlmsghdr *request = route_request(bytes, RTM_NEWROUTE, address, kind);
+	int err = ip_address_is6(address) ? 0 : lead_to_cutter(request);
+
+	if (err)
+		return err;
+	request->nlmsg_flags = NLM_F_CREATE | NLM_F_EXCL;
 	err = rtnl_talk(request);
 	return err == -EEXIST ? 0 : err;
 }
 
-int routes_delete(uint32_t addr_be, enum route_kind kind)
+int routes_delete(struct ip_address address, enum route_kind kind)
 {
 	char bytes[REQUEST_BYTES] __attribute__((aligned(8)));
-	const int err = rtnl_talk(route_request(bytes, RTM_DELROUTE, addr_be, kind));
+	const int err = rtnl_talk(route_request(bytes, RTM_DELROUTE, address, kind));
 
 	return err == -ESRCH ? 0 : err;
 }

@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_MACHINE_ROUTES_H
 #define FL_DATAPLANE_MACHINE_ROUTES_H
 /* The host routes of an announced address. Users configure these numbers (docs/addresses.md). */
-#include <stdint.h>
+#include "lbtables/ip_address.h"
 
 enum { ROUTES_TABLE = 241, ROUTES_PROTOCOL = 241 };
 
@@ -15,7 +15,12 @@ enum route_kind {
 	ROUTE_INWARD = 2,
 };
 
+/*
+ * IPv6 routes are blackhole routes, because the cutter's link has no IPv6. In the main table one also blocks the node's
+ * own connections, so only a node that forwards IPv6 should have it: no other can loop.
+ */
+
 /* Both return 0, also if it was so already, or a negative errno. */
-int routes_add(uint32_t addr_be, enum route_kind kind);
-int routes_delete(uint32_t addr_be, enum route_kind kind);
+int routes_add(struct ip_address address, enum route_kind kind);
+int routes_delete(struct ip_address address, enum route_kind kind);
 #endif

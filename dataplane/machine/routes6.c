@@ -41,6 +41,11 @@ static bool set(const char *interface, const char *name, char value)
 	return done;
 }
 
+bool routes6_node_forwards(void)
+{
+	return get("all", "forwarding") > '0';
+}
+
 /* When any interface begins to forward, Linux deletes the advertised default routes of all whose accept_ra is not 2. */
 void routes6_allow_lookups(void)
 {

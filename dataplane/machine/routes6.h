@@ -5,7 +5,10 @@
  * bpf_fib_lookup answers for IPv6 only on behalf of an interface that forwards. The programs name the loopback interface,
  * so the node becomes no router, and its other interfaces go on accepting router advertisements.
  */
+#include <stdbool.h>
 
+/* Whether an administrator has made the node an IPv6 router. */
+bool routes6_node_forwards(void);
 /* Sets net.ipv6.conf.lo.forwarding. If that fails, tc sends all replies by the uplink. */
 void routes6_allow_lookups(void);
 #endif

@@ -61,3 +61,47 @@ struct subnet_link subnets_find(const struct ifaddrs *all, uint32_t addr_be)
 	}
 	return found;
 }
+
+static const struct in6_addr *address6_of(const struct sockaddr *address)
+{
+	return &((const struct sockaddr_in6 *)(const void *)address)->sin6_addr;
+}
+
+/* The length of the entry's prefix if the address is a host in it, else 0. Its first address is the routers' (RFC 4291). */
+static int prefix_with(const struct ifaddrs *a, const struct in6_addr *address)
+{
+	const uint8_t *own = address6_of(a->ifa_addr)->s6_addr, *mask = address6_of(a->ifa_netmask)->s6_addr;
+	int length = 0, host = 0;
+
+	for (size_t i = 0; i < sizeof(*address); i++) {
+		if ((own[i] ^ address->s6_addr[i]) & mask[i])
+			return 0;
+		host |= address->s6_addr[i] & ~mask[i];
+		length += __builtin_popcount(mask[i]);
+	}
+	return host || length >= 127 ? length : 0;
+}
+
+struct subnet_link subnets_find6(const struct ifaddrs *all, const struct in6_addr *address)
+{
+	struct subnet_link found = {0};
+	int longest = 0;
+
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		const struct sockaddr_ll *link;
+
+		if (!a->ifa_addr || a->ifa_addr->sa_family != AF_INET6 || !a->ifa_netmask)
+			continue;
+		found.is_local |= IN6_ARE_ADDR_EQUAL(address6_of(a->ifa_addr), address);
+		if ((a->ifa_flags & (IFF_RUNNING | IFF_NOARP)) != IFF_RUNNING || prefix_with(a, address) <= longest)
+			continue;
+		link = ethernet_of(all, a->ifa_name);
+		if (!link)
+			continue;
+		longest = prefix_with(a, address);
+		found.ifindex = (uint32_t)link->sll_ifindex;
+		found.source = *address6_of(a->ifa_addr);
+		memcpy(found.mac, link->sll_addr, sizeof(found.mac));
+	}
+	return found;
+}

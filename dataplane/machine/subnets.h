@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_MACHINE_SUBNETS_H
 /* Finds the interface on whose subnet an address lies. */
 #include <ifaddrs.h>
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -10,8 +11,10 @@ struct subnet_link {
 	bool is_local; /* the machine has the address itself */
 	uint32_t ifindex; /* Ethernet, with ARP and a carrier, of the longest prefix; 0: there is none */
 	uint8_t mac[6];
+	struct in6_addr source; /* IPv6: the interface's own address on the subnet */
 };
 
 /* all: from getifaddrs(). */
 struct subnet_link subnets_find(const struct ifaddrs *all, uint32_t addr_be);
+struct subnet_link subnets_find6(const struct ifaddrs *all, const struct in6_addr *address);
 #endif

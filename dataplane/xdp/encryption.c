@@ -193,9 +193,9 @@ void encryption_end(struct dataplane *dp, const struct dp_mesh *mesh)
 		follow_devices(dp, mesh);
 	/* The next apply tries again. Without the route only the node's own connections to remote tasks fail. */
 	if (flags_of(mesh) & LB_CONFIG_ENCRYPTED_INGRESS)
-		(void)routes_add(LB_ENTRY_ADDRESS_BE, ROUTE_INWARD);
+		(void)routes_add(ip_address_of4((struct in_addr){LB_ENTRY_ADDRESS_BE}), ROUTE_INWARD);
 	else if (encryption->flags & LB_CONFIG_ENCRYPTED_INGRESS)
-		(void)routes_delete(LB_ENTRY_ADDRESS_BE, ROUTE_INWARD);
+		(void)routes_delete(ip_address_of4((struct in_addr){LB_ENTRY_ADDRESS_BE}), ROUTE_INWARD);
 	if (encryption->flags == flags_of(mesh))
 		return;
 	encryption->flags = flags_of(mesh);

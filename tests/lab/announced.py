@@ -31,7 +31,7 @@ def wait_holder(hosts, address, among=None):
 
 
 def wait_router_sends_to(host, address):
-    """Waits for the router's ARP cache. Looking at it causes no request."""
+    """Waits for the router's neighbour cache. Looking at it causes no request."""
     mac = host.output(f"cat /sys/class/net/{host.uplink}/address")
     wait_for(lambda: mac in host.lab.router.output(f"ip neighbour show {address}"), WAIT_S,
              f"the router sends {address} to {host.name}")
@@ -39,5 +39,5 @@ def wait_router_sends_to(host, address):
 
 def routes(host, address):
     """The tables in which Fairlead has a route to the address."""
-    found = json.loads(host.output("ip -json -4 route show table all protocol 241") or "[]")
+    found = json.loads(host.output(f"ip -json -{6 if ':' in address else 4} route show table all protocol 241") or "[]")
     return {route.get("table", "main") for route in found if route["dst"] == address}

@@ -2,6 +2,7 @@
 /*
  * The election of an address's holder, on a link in memory: nodes with the kernel's half and the daemon's
  * half, a router with an ARP cache that never expires, and a foreign machine. FL_SEED chooses the histories.
+ * The election's tests run twice: by ARP, and by neighbour discovery.
  */
 #include <inttypes.h>
 #include <setjmp.h>
@@ -20,7 +21,10 @@ enum { HISTORIES = 60, EVENTS = 40, SETTLE_MS = 18000, LOSS_PERCENT = 30 };
 #define ROUTER_ADDRESS LB_BE32(0x0a6300feU)
 
 static struct node {
-	struct lb_announce table;
+	union {
+		struct lb_announce table;
+		struct lb_announce6 table6;
+	};
 	struct announce_timers timers;
 	bool powered, runs; /* the machine, and its daemon */
 	bool cut_off;       /* from the link, with a carrier */
@@ -30,7 +34,7 @@ static struct node {
 static uint64_t now_ms, random_state;
 static uint32_t loss_percent, broadcasts;
 static int router_cache;
-static bool has_foreign;
+static bool has_foreign, ipv6;
 
 static uint32_t random_below(uint32_t bound)
 {
@@ -53,6 +57,37 @@ static bool is_on_link(int number)
 	return number >= NODES || (nodes[number].powered && !nodes[number].cut_off);
 }
 
+/* 2001:db8::ab:cd00 and up; the announced address has the number 200. */
+static struct lb_addr6 address6(int number)
+{
+	return lb_addr6_load((const uint8_t[16]){0x20, 0x01, 0x0d, 0xb8, [13] = 0xab, 0xcd, (uint8_t)number});
+}
+
+/* A plain solicitation or advertisement. */
+static void write_nd(uint8_t *frame, int from, uint8_t type)
+{
+	const struct lb_announced sender = station(from);
+
+	memset(frame, 0, LB_ND_FRAME);
+	lb_nd_write(frame, NULL, &sender, address6(200), &(struct lb_nd_message){.from = address6(from), .type = type}, 0);
+}
+
+static bool receive6(int to, uint8_t *frame)
+{
+	uint8_t answer[LB_ND_FRAME] = {0};
+
+	if (to == ROUTER && frame[LB_ND_TYPE] == LB_ND_ADVERTISEMENT)
+		router_cache = frame[LB_ND_MAC_OPTION + 7];
+	if (to == FOREIGN && has_foreign && frame[LB_ND_TYPE] == LB_ND_SOLICITATION) {
+		write_nd(answer, FOREIGN, LB_ND_ADVERTISEMENT);
+		lb_copy_mac(answer, frame + LB_ETH_SOURCE);
+	} else if (to >= NODES || !lb_announce6_receive(&nodes[to].table6, frame, answer, LINK, now_ms)) {
+		return false;
+	}
+	memcpy(frame, answer, sizeof(answer));
+	return true;
+}
+
 /* Returns the frame's answer in place, as each kind of station gives it. */
 static bool receive(int to, uint8_t *frame)
 {
@@ -60,6 +95,8 @@ static bool receive(int to, uint8_t *frame)
 	const uint8_t *arp = frame + LB_ETH_LEN;
 	const bool claims = lb_load32(arp + LB_ARP_SENDER) == ADDRESS;
 
+	if (ipv6)
+		return receive6(to, frame);
 	if (to < NODES)
 		return lb_announce_receive(&nodes[to].table, &parsed, LINK, now_ms);
 	if (to == ROUTER && claims)
@@ -76,7 +113,7 @@ static void broadcast(int from, const uint8_t *frame)
 {
 	broadcasts++;
 	for (int to = 0; to <= FOREIGN; to++) {
-		uint8_t copy[LB_ANNOUNCE_FRAME];
+		uint8_t copy[LB_ND_FRAME];
 		int at = to, hops = 0;
 
 		if (to == from || !is_on_link(to) || !is_on_link(from))
@@ -95,9 +132,12 @@ static void broadcast(int from, const uint8_t *frame)
 static int resolve(void)
 {
 	const struct lb_announced router = station(ROUTER);
-	uint8_t frame[LB_ANNOUNCE_FRAME] = {0};
+	uint8_t frame[LB_ND_FRAME] = {0};
 
-	lb_write_arp_request(frame, &router, ROUTER_ADDRESS);
+	if (ipv6)
+		write_nd(frame, ROUTER, LB_ND_SOLICITATION);
+	else
+		lb_write_arp_request(frame, &router, ROUTER_ADDRESS);
 	router_cache = NOBODY;
 	broadcast(ROUTER, frame);
 	return router_cache;
@@ -106,7 +146,7 @@ static int resolve(void)
 static void tick(int number)
 {
 	struct node *node = &nodes[number];
-	uint8_t frame[LB_ANNOUNCE_FRAME];
+	uint8_t frame[LB_ND_FRAME] = {0};
 	unsigned int send;
 
 	node->next_tick_ms = now_ms + ANNOUNCE_TICK_MS + (random_below(4) ? 0 : STEP_MS);
@@ -115,7 +155,10 @@ static void tick(int number)
 	send = announce_tick(&node->table, entry_of(number), &node->timers, now_ms);
 	for (unsigned int kind = ANNOUNCE_SEND_ANNOUNCEMENT; kind; kind >>= 1)
 		if (send & kind) {
-			announce_write_frame(frame, &node->table, entry_of(number), kind, now_ms);
+			if (ipv6)
+				announce_write_frame6(frame, &node->table6, 0, kind, now_ms);
+			else
+				announce_write_frame(frame, &node->table, entry_of(number), kind, now_ms);
 			broadcast(number, frame);
 		}
 }
@@ -135,6 +178,7 @@ static void start_daemon(int number)
 	if (!node->powered) {
 		node->table = (struct lb_announce){.vtep_be = LB_BE32(0x0a630001U + (uint32_t)number), .cluster = 7, .count = 1};
 		*entry_of(number) = station(number);
+		node->table6.addresses[0] = (struct lb_announced6){address6(200), address6(number)};
 	}
 	node->table.leaving_ms = 0;
 	node->timers = (struct announce_timers){0};
@@ -437,6 +481,50 @@ static void test_other_frames_are_left_alone(void **state)
 	assert_true(lb_announce_receive(table, &parsed, LINK, now_ms));
 }
 
+/* RFC 4861 sections 4.3 and 7.2.4: the router at fe80::1 asks, and then a host with no address yet (RFC 4862). */
+static void test_solicitations(void **state)
+{
+	static const uint8_t asking[LB_ND_FRAME] = {
+	    0x33, 0x33, 0xff, 0xab, 0xcd, 200, 2, 0, 0, 0, 0, ROUTER, 0x86, 0xdd, 0x60, 0, 0, 0, 0, 32, 58, 255,
+	    0xfe, 0x80, [37] = 1, 0xff, 2, [49] = 1, 0xff, 0xab, 0xcd, 200,
+	    135, 0, 0xae, 0x77, 0, 0, 0, 0, 0x20, 1, 0x0d, 0xb8, [75] = 0xab, 0xcd, 200, 1, 1, 2, 0, 0, 0, 0, ROUTER};
+	static const uint8_t answer[LB_ND_FRAME] = {
+	    2, 0, 0, 0, 0, ROUTER, 2, 0, 0, 0, 0, 0, 0x86, 0xdd, 0x60, 0, 0, 0, 0, 32, 58, 255,
+	    0x20, 1, 0x0d, 0xb8, [35] = 0xab, 0xcd, 200, 0xfe, 0x80, [53] = 1,
+	    136, 0, 0x1c, 0xc8, 0x60, 0, 0, 0, 0x20, 1, 0x0d, 0xb8, [75] = 0xab, 0xcd, 200, 2, 1, 2, 0, 0, 0, 0, 0};
+	static const int spoilt[] = {LB_ETH_LEN + LB_IP6_HOPS, LB_ETH_LEN + LB_IP6_NEXT, LB_ND_CHECKSUM};
+	struct lb_announce6 *table = &nodes[0].table6;
+	uint8_t in[LB_ND_FRAME], out[LB_ND_FRAME] = {0};
+
+	(void)state;
+	begin(false);
+	entry_of(0)->term = 0;
+	assert_int_equal(lb_announce6_receive(table, asking, out, LINK, now_ms), 0);
+	entry_of(0)->term = 1;
+	assert_int_equal(lb_announce6_receive(table, asking, out, LINK + 1, now_ms), 0);
+	for (size_t i = 0; i < sizeof(spoilt) / sizeof(spoilt[0]); i++) {
+		memcpy(in, asking, sizeof(in));
+		in[spoilt[i]]--;
+		assert_int_equal(lb_announce6_receive(table, in, out, LINK, now_ms), 0);
+	}
+	assert_int_equal(lb_announce6_receive(table, asking, out, LINK, now_ms), 86);
+	assert_memory_equal(out, answer, sizeof(out));
+	assert_true(lb_addr6_equal(lb_nd_solicited_node(address6(200)), lb_addr6_load(asking + LB_ETH_LEN + LB_IP6_DADDR)));
+
+	memcpy(in, asking, sizeof(in));
+	memset(in + LB_ETH_LEN + LB_IP6_SADDR, 0, 16);
+	memset(in + LB_ND_MAC_OPTION, 0, 8);
+	in[LB_ETH_LEN + LB_IP6_PAYLOAD + 1] = 24;
+	lb_store16(in + LB_ND_CHECKSUM, 0);
+	lb_store16(in + LB_ND_CHECKSUM, (uint16_t)~lb_nd_sum(in));
+	memset(out, 0, sizeof(out));
+	assert_int_equal(lb_announce6_receive(table, in, out, LINK, now_ms), 86);
+	assert_memory_equal(out, "\x33\x33\0\0\0\1", 6);
+	assert_memory_equal(out + LB_ETH_LEN + LB_IP6_DADDR, ((uint8_t[16]){0xff, 2, [15] = 1}), 16);
+	assert_int_equal(out[LB_ND_FLAGS], LB_ND_OVERRIDE);
+	assert_false(announce_has_foreign(entry_of(0), now_ms));
+}
+
 static int seed(void **state)
 {
 	const char *given = getenv("FL_SEED");
@@ -457,12 +545,19 @@ int main(void)
 	    cmocka_unit_test_setup(test_returning_node_waits_for_an_isolated_holder, seed),
 	    cmocka_unit_test_setup(test_foreign_address_is_reported_and_left_alone, seed),
 	    cmocka_unit_test_setup(test_holder_reports_a_newcomer_and_does_not_fight, seed),
-	    cmocka_unit_test_setup(test_owner_of_a_contested_address_gets_answers, seed),
 	    cmocka_unit_test_setup(test_another_cluster_is_foreign, seed),
 	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
 	    cmocka_unit_test_setup(test_only_the_holder_broadcasts, seed),
+	};
+	const struct CMUnitTest arp[] = {
+	    cmocka_unit_test_setup(test_owner_of_a_contested_address_gets_answers, seed),
 	    cmocka_unit_test_setup(test_other_frames_are_left_alone, seed),
 	};
+	const struct CMUnitTest nd[] = {cmocka_unit_test_setup(test_solicitations, seed)};
+	int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	failed += cmocka_run_group_tests(arp, NULL, NULL);
+	ipv6 = true;
+	failed += cmocka_run_group_tests(tests, NULL, NULL);
+	return failed + cmocka_run_group_tests(nd, NULL, NULL);
 }

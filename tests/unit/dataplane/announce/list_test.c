@@ -102,7 +102,7 @@ static void highest_addresses_are_skipped(void **state)
 	mesh.peer_count = PEERS;
 	assert_int_equal(announce_list_make(&mesh, &list), 0);
 	assert_int_equal(list.count, 40);
-	assert_int_equal(list.items[39].addr_be, VIP(40));
+	assert_int_equal(ip_address_to4(list.items[39].address).s_addr, VIP(40));
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
