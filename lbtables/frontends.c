@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lbtables/ipv6/address6.h"
 #include "lbtables/lb_backend.h"
 
 static union lb_port_word word_at(const struct lb_tables *tables, uint32_t index)
@@ -61,4 +62,33 @@ struct frontend frontends_find(const struct lb_tables *tables, uint32_t index, u
 		if (!at.address_be || at.address_be == address_be)
 			found = at;
 	return found;
+}
+
+struct ip_address frontends_address(const struct lb_tables *tables, const struct frontend *f)
+{
+	return lb_port_is_ipv6(f->index) ? ip_address_of6(address6_of_handle(tables, f->address_be))
+					 : ip_address_of4((struct in_addr){f->address_be});
+}
+
+struct frontend_text frontends_text(const struct lb_tables *tables, const struct frontend *f)
+{
+	const char *protocol = lb_port_is_udp(f->index) ? "udp" : "tcp";
+	struct frontend_text made;
+
+	if (f->address_be)
+		snprintf(made.text, sizeof(made.text), "%s/%s", ip_endpoint_text(frontends_address(tables, f), (uint16_t)f->index).text,
+			 protocol);
+	else
+		snprintf(made.text, sizeof(made.text), "%u/%s", f->index & 0xffff, protocol);
+	return made;
+}
+
+struct frontend frontends_twin(const struct lb_tables *tables, const struct frontend *f)
+{
+	struct frontend twin;
+
+	if (f->address_be || !tables->ipv6.config)
+		return (struct frontend){0};
+	twin = frontends_find(tables, f->index ^ LB_PORTS_MAX, 0);
+	return twin.port.ring == f->port.ring && twin.port.target_port_be == f->port.target_port_be ? twin : (struct frontend){0};
 }

@@ -7,6 +7,7 @@
  */
 #include <stdbool.h>
 
+#include "lbtables/ip_address.h"
 #include "lbtables/lb_tables.h"
 
 struct frontend {
@@ -25,4 +26,15 @@ bool frontends_next_of_port(const struct lb_tables *tables, struct frontend *at)
 
 /* The frontend that a packet for this address gets. port.ring 0: none. */
 struct frontend frontends_find(const struct lb_tables *tables, uint32_t index, uint32_t address_be);
+
+/* Not set: the frontend has no address of its own. */
+struct ip_address frontends_address(const struct lb_tables *tables, const struct frontend *f);
+/* "80/tcp", "192.0.2.1:80/tcp" or "[2001:db8::1]:80/tcp". */
+struct frontend_text {
+	char text[IP_ENDPOINT_SIZE + sizeof("/tcp")];
+};
+struct frontend_text frontends_text(const struct lb_tables *tables, const struct frontend *f);
+/* A port at all addresses of both families is two frontends, which views show as one. This is the other one, if
+ * port.ring is not 0. */
+struct frontend frontends_twin(const struct lb_tables *tables, const struct frontend *f);
 #endif

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/lb_backend.h"
+
 struct node_name {
 	char name[64];
 	uint32_t vtep_be, addr_be;
@@ -84,6 +86,8 @@ static bool parse_server(struct names *n, const char *line)
 	return true;
 }
 
+_Static_assert(BALANCING_LINE_SIZE == 1024, "the width in parse_line");
+
 static bool parse_line(struct names *n, const char *line)
 {
 	struct service_options options;
@@ -107,7 +111,7 @@ static bool parse_line(struct names *n, const char *line)
 		if (!grow((void **)&n->ports, n->port_count, sizeof(port)))
 			return false;
 		n->ports[n->port_count++] = port;
-	} else if (*line == 'o' && sscanf(line, "options %63s %511[^\n]", options.service, text) == 2) {
+	} else if (*line == 'o' && sscanf(line, "options %63s %1023[^\n]", options.service, text) == 2) {
 		if (!grow((void **)&n->options, n->options_count, sizeof(options)))
 			return false;
 		options.balancing = balancing_parse_line(text);
@@ -231,10 +235,13 @@ const struct names_backend *names_backends(const struct names *n, size_t *count)
 	return n->backends;
 }
 
-const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published,
-				  uint32_t address_be)
+/* The file lacks the default families. A service that names the frontend's family comes before one that names none. */
+const char *names_service_of_frontend(const struct names *n, const struct lb_tables *tables, const struct frontend *f)
 {
-	const struct port_name wanted = {.protocol = protocol, .published = published};
+	const struct port_name wanted = {.protocol = lb_port_is_udp(f->index) ? IPPROTO_UDP : IPPROTO_TCP,
+					 .published = (uint16_t)f->index};
+	const uint8_t family = lb_port_is_ipv6(f->index) ? BALANCING_IPV6 : BALANCING_IPV4;
+	const struct ip_address address = frontends_address(tables, f);
 	const struct port_name *at =
 	    n->port_count ? bsearch(&wanted, n->ports, n->port_count, sizeof(wanted), compare_ports)
 			  : NULL;
@@ -245,9 +252,12 @@ const char *names_service_of_port(const struct names *n, uint8_t protocol, uint1
 	for (; at && at < n->ports + n->port_count && !compare_ports(at, &wanted); at++) {
 		const struct balancing *options = names_options_of(n, at->service);
 
-		if (balancing_has_address(options, address_be))
+		if (family == BALANCING_IPV6 ? balancing_has_address6(options, &address.in6)
+					     : balancing_has_address(options, f->address_be))
 			return at->service;
-		if (!options->address_count)
+		if (options->address_count || options->address6_count)
+			continue;
+		if (options->families ? options->families & family : !elsewhere)
 			elsewhere = at->service;
 	}
 	return elsewhere;

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "lbtables/balancing.h"
+#include "lbtables/frontends.h"
 #include "lbtables/ip_address.h"
 
 struct names;
@@ -64,9 +65,8 @@ const char *names_service_with_options(const struct names *n, size_t i);
 /* Of all services. */
 const struct names_backend *names_backends(const struct names *n, size_t *count);
 
-/* NULL: not known. address_be 0: the service that names no address. */
-const char *names_service_of_port(const struct names *n, uint8_t protocol, uint16_t published,
-				  uint32_t address_be);
+/* By f->index and f->address_be, which may be any address that a packet is for. NULL: not known. */
+const char *names_service_of_frontend(const struct names *n, const struct lb_tables *tables, const struct frontend *f);
 const struct names_backend *names_backend_of(const struct names *n, const char *service,
 					     const uint8_t mac[6]);
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be);

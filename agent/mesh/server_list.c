@@ -32,10 +32,8 @@ static void count_port(struct server_pool *pool, uint32_t index)
 static void name_pools(struct server_list *list, const struct lb_tables *t, const struct names *names, bool has_removed)
 {
 	FRONTENDS_FOR_EACH (t, f) {
-		const bool udp = f.index >> 16;
-		const char *name = names_service_of_port(names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)f.index, f.address_be);
+		const char *name = names_service_of_frontend(names, t, &f);
 		uint32_t id = server_list_pool_of(t, &f);
-		char address[INET_ADDRSTRLEN] = "";
 		struct server_pool *pool;
 
 		if (id)
@@ -45,13 +43,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 		pool = &list->pools[id];
 		if (!id || *pool->service)
 			continue;
-		if (f.address_be)
-			inet_ntop(AF_INET, &f.address_be, address, sizeof(address));
-		if (name)
-			snprintf(pool->service, sizeof(pool->service), "%s", name);
-		else
-			snprintf(pool->service, sizeof(pool->service), "%s%s%u/%s", address, *address ? ":" : "",
-				 f.index & 0xffff, udp ? "udp" : "tcp");
+		snprintf(pool->service, sizeof(pool->service), "%s", name ? name : frontends_text(t, &f).text);
 	}
 }
 

@@ -11,14 +11,15 @@
 #include "agent/metrics/mode.h"
 #include "agent/metrics/page.h"
 #include "agent/metrics/servers.h"
+#include "agent/metrics/verdicts.h"
 #include "control/base/text_pool.h"
-#include "dataplane/dataplane.h"
+#include "dataplane/view_ipv6.h"
+#include "lbtables/flows.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
 #include "control/base/clock.h"
 #include "lbtables/lb_flow_entry.h"
-#include "lbtables/lb_reason_text.h"
 
 /* One that this node leads connections to, or a task of this node. A server counts as both. */
 struct backend {
@@ -50,6 +51,7 @@ struct reading {
 	struct service *services;
 	struct backend *backends, *tasks;
 	size_t service_count, backend_count, task_count, service_room, backend_room;
+	uint64_t open6;
 };
 
 /* -- reading ----------------------------------------------------------------------------------- */
@@ -57,17 +59,9 @@ struct reading {
 /* The name that its daemon left, or [ADDRESS:]PORT/PROTOCOL. */
 static const char *name_service(struct reading *r, const struct frontend *f)
 {
-	const bool udp = f->index >> 16;
-	const char *known =
-	    names_service_of_port(r->names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)f->index, f->address_be);
-	char address[INET_ADDRSTRLEN] = "";
+	const char *known = names_service_of_frontend(r->names, r->tables, f);
 
-	if (known)
-		return known;
-	if (f->address_be)
-		inet_ntop(AF_INET, &f->address_be, address, sizeof(address));
-	return text_pool_print(&r->texts, "%s%s%u/%s", address, *address ? ":" : "", f->index & 0xffff,
-			       udp ? "udp" : "tcp");
+	return known ? known : text_pool_print(&r->texts, "%s", frontends_text(r->tables, f).text);
 }
 
 /* A task's address, or its MAC where nobody left a name. */
@@ -233,17 +227,39 @@ struct open_count {
 	const struct lb_config *config;
 	uint32_t now;
 	uint32_t *by_task;
+	uint64_t all;
 };
 
 /* A handshake that the client has not completed is no connection. */
 static void count_flow(void *context, const struct lb_flow *flow)
 {
-	const struct open_count *count = context;
+	struct open_count *count = context;
 	const uint64_t key = lb_read_once(&flow->key);
 
 	if (lb_flow_task(key) &&
-	    lb_flow_rank(count->config, key, lb_read_once(&flow->value), count->now) <= LB_RANK_UDP)
+	    lb_flow_rank(count->config, key, lb_read_once(&flow->value), count->now) <= LB_RANK_UDP) {
 		count->by_task[lb_flow_task(key)]++;
+		count->all++;
+	}
+}
+
+static void count_spilled6(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow)
+{
+	count_flow(context, &(struct lb_flow){key->flow, flow->value});
+}
+
+static void count_table(const struct reading *r, const struct flow_table *table, struct open_count *count)
+{
+	count->all = 0;
+	for (uint32_t i = 0; i < table->capacity; i++)
+		for (int w = 0; w < LB_WAYS; w++)
+			count_flow(count, &flow_table_bucket(table, i)->way[w]);
+	if (!table->ipv6) {
+		dp_view_spilled(r->view, count_flow, count);
+		return;
+	}
+	dp_view_spilled6(r->view, count_spilled6, count);
+	r->metrics->open6 = count->all;
 }
 
 /* Established TCP connections and live UDP flows, by the task's number; some seconds old. NULL: no memory. */
@@ -251,12 +267,13 @@ static const uint32_t *count_open(const struct reading *r)
 {
 	const struct lb_tables *t = r->tables;
 	double seconds;
-	struct open_count count = {t->config, dp_view_ticks(r->view, &seconds), NULL};
+	struct open_count count = {.config = t->config, .now = dp_view_ticks(r->view, &seconds)};
 	uint32_t *open = r->metrics->open;
 
 	if (open && clock_steady_ms() - r->metrics->counted_ms < COUNT_OPEN_MS)
 		return open;
-	if (dp_view_reach(r->view, LB_PART_FLOWS, t->flow_buckets))
+	if (dp_view_reach(r->view, LB_PART_FLOWS, t->flow_buckets) ||
+	    (t->ipv6.config && dp_view_reach(r->view, LB_PART_FLOWS6, t->ipv6.flow_buckets)))
 		return NULL;
 	free(open);
 	open = r->metrics->open = calloc(LB_TASKS_MAX, sizeof(*open));
@@ -264,10 +281,8 @@ static const uint32_t *count_open(const struct reading *r)
 		return NULL;
 	r->metrics->counted_ms = clock_steady_ms();
 	count.by_task = open;
-	for (uint32_t i = 0; i < t->flow_buckets; i++)
-		for (int w = 0; w < LB_WAYS; w++)
-			count_flow(&count, &t->flows[i].way[w]);
-	dp_view_spilled(r->view, count_flow, &count);
+	FLOW_TABLES_FOR_EACH(t, table)
+		count_table(r, &table, &count);
 	return open;
 }
 
@@ -281,6 +296,7 @@ static void read_tasks(struct reading *r)
 	r->tasks = calloc(count + 1, sizeof(*r->tasks));
 	if (count)
 		open = count_open(r);
+	r->open6 = open ? r->metrics->open6 : 0;
 	for (uint32_t i = 1; open && r->tasks && i < LB_TASKS_MAX && r->task_count < count; i++) {
 		const struct lb_task task = r->tables->tasks[i];
 		struct backend *b = &r->tasks[r->task_count];
@@ -449,31 +465,6 @@ static void print_tunnels(const struct reading *r, const char *self)
 	}
 }
 
-static void print_verdicts(const struct reading *r)
-{
-	static const char drop[] = "drop_", packets[] = "fairlead_packets_total",
-			  dropped[] = "fairlead_dropped_packets_total";
-	struct reason_count counts[LB_MORE_REASON_END];
-	const int count = server_list_reasons(r->view, counts);
-
-	if (count < 0)
-		return;
-	page_family(
-	    r->page, packets, PAGE_COUNTER,
-	    "What became of packets, and of sockets that asked for a service, in the words of "
-	    "`fairlead counters`.");
-	for (uint32_t i = 0; i < (uint32_t)count; i++)
-		if (strncmp(lb_reason_name(counts[i].reason), drop, strlen(drop)) != 0)
-			page_count(r->page, packets, counts[i].packets, "verdict",
-				   lb_reason_name(counts[i].reason), NULL);
-	page_family(r->page, dropped, PAGE_COUNTER,
-		    "Packets that the mesh dropped, in the words of `fairlead counters`.");
-	for (uint32_t i = 0; i < (uint32_t)count; i++)
-		if (!strncmp(lb_reason_name(counts[i].reason), drop, strlen(drop)))
-			page_count(r->page, dropped, counts[i].packets, "reason",
-				   lb_reason_name(counts[i].reason) + strlen(drop), NULL);
-}
-
 static void print_driver(const struct reading *r)
 {
 	const struct lb_config *config = r->tables->config;
@@ -505,6 +496,18 @@ static void print_driver(const struct reading *r)
 	page_count(r->page, "fairlead_dpdk_lost_frames_total", dpdk.lost, NULL);
 }
 
+static void print_ipv6_table(const struct reading *r)
+{
+	static const char open[] = "fairlead_ipv6_open_connections", max[] = "fairlead_ipv6_connections_max";
+
+	if (!r->tables->ipv6.config)
+		return;
+	page_family(r->page, open, PAGE_GAUGE, "Open connections of IPv6 clients, of all tasks of this node together.");
+	page_count(r->page, open, r->open6, NULL);
+	page_family(r->page, max, PAGE_GAUGE, "Capacity of this node's flow table for IPv6 clients.");
+	page_count(r->page, max, (uint64_t)r->tables->ipv6.flow_buckets * LB_WAYS, NULL);
+}
+
 static void print_all(struct reading *r)
 {
 	const char *self = names_node_of_vtep(r->names, r->tables->config->vtep_be);
@@ -518,8 +521,9 @@ static void print_all(struct reading *r)
 	r->backend_count = join_backends(r->backends, r->backend_count);
 	r->task_count = join_backends(r->tasks, r->task_count);
 	print_driver(r);
+	print_ipv6_table(r);
 	mode_metrics_print(r->page, r->view);
-	print_verdicts(r);
+	verdict_metrics_print(r->page, r->view);
 	print_services(r);
 	balancing_metrics_print(r->page, r->names, &r->servers);
 	servers_metrics_print(r->page, &r->servers, &r->tables->director);

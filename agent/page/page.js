@@ -200,7 +200,7 @@ function drawService(element, service) {
 		name: service.name,
 		count: service.servers !== undefined ? `${service.usable}/${service.servers}` : service.job ? plural(tasks.length, "task") : `${tasks.filter(task => task.state === "running").length}/${wanted}`,
 		ports: service.ports.map(port => `${port.published}→${port.target}${port.protocol === "tcp" ? "" : "/" + port.protocol}`)
-			.join(" "),
+			.concat({"ipv4,ipv6": "IPv4+6", "ipv6": "IPv6"}[service.families] ?? []).join(" "),
 		options: service.options,
 		image: lastName(service.image),
 		update: going ? `${state === "updating" ? "updating" : "rolling back"}: ${fresh} of ${wanted} new` : stands ? "update paused" : "",

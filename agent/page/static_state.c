@@ -8,6 +8,7 @@
 
 #include "agent/mesh/server_list.h"
 #include "agent/page/state.h"
+#include "lbtables/lb_backend.h"
 
 struct round {
 	struct board *board;
@@ -67,9 +68,28 @@ static json_t *new_service(const struct round *r, const char *name, const struct
 	return service;
 }
 
-static bool has_port(const json_t *ports, const json_t *port)
+static bool is_last_port(const json_t *ports, const json_t *port)
 {
 	return json_equal(json_array_get(ports, json_array_size(ports) - 1), port);
+}
+
+/* Each of a service's addresses has a frontend. Its IPv6 frontends come last, and repeat the ports of its IPv4 ones. */
+static void add_frontend(json_t *service, const struct frontend *f)
+{
+	const char *families = json_string_value(json_object_get(service, "families"));
+	json_t *ports = json_object_get(service, "ports"), *port;
+
+	if (lb_port_is_ipv6(f->index) && !families) {
+		families = balancing_families_text(json_array_size(ports) ? BALANCING_IPV4 | BALANCING_IPV6 : BALANCING_IPV6);
+		json_object_set_new(service, "families", json_string(families));
+	}
+	if (families && strcmp(families, balancing_families_text(BALANCING_IPV6)) != 0)
+		return;
+	port = json_pack("{s:i, s:i, s:s}", "published", (int)(f->index & 0xffff), "target", (int)ntohs(f->port.target_port_be),
+			 "protocol", lb_port_is_udp(f->index) ? "udp" : "tcp");
+	if (!is_last_port(ports, port))
+		json_array_append(ports, port);
+	json_decref(port);
 }
 
 static void put_services(struct round *r)
@@ -79,20 +99,12 @@ static void put_services(struct round *r)
 	size_t number = 0;
 
 	FRONTENDS_FOR_EACH (r->tables, f) {
-		const bool udp = f.index >> 16;
-		json_t *port, *ports;
-
-		name = names_service_of_port(r->names, udp ? IPPROTO_UDP : IPPROTO_TCP, (uint16_t)f.index, f.address_be);
+		name = names_service_of_frontend(r->names, r->tables, &f);
 		if (!name)
 			continue;
 		if (!json_object_get(r->services, name))
 			json_object_set_new(r->services, name, new_service(r, name, &f));
-		ports = json_object_get(json_object_get(r->services, name), "ports");
-		port = json_pack("{s:i, s:i, s:s}", "published", (int)(f.index & 0xffff), "target",
-				 (int)ntohs(f.port.target_port_be), "protocol", udp ? "udp" : "tcp");
-		if (!has_port(ports, port)) /* each of a service's addresses has a frontend */
-			json_array_append(ports, port);
-		json_decref(port);
+		add_frontend(json_object_get(r->services, name), &f);
 	}
 	json_object_foreach (r->services, name, service)
 		put(r->board, "service", ++number, json_incref(service));

@@ -11,6 +11,7 @@
 #include "agent/show/addresses.h"
 #include "agent/show/dial.h"
 #include "agent/show/doctor/doctor.h"
+#include "agent/show/family.h"
 #include "agent/show/local_view.h"
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
@@ -30,7 +31,7 @@ const char local_view_usage[] =
     "  usage             used and total capacity of the tables\n"
     "  trace             explain the forwarding decision for one packet:\n"
     "                    --src ADDRESS:PORT --dst NODE|ADDRESS:PORT [--udp] [--mid-flow]\n"
-    "                    [--size PAYLOAD]\n"
+    "                    [--size PAYLOAD]; an IPv6 address is written as [ADDRESS]:PORT\n"
     "                    or for a task's connection: --from TASK --dst NAME|ADDRESS:PORT\n"
     "  names [TASK]      DNS records that all tasks, or one, can resolve\n"
     "  watch             verdicts of sampled packets, live: [--one-in N] (a power of two)\n"
@@ -87,20 +88,35 @@ static bool split_port(const char *text, char host[NAME_SIZE], uint16_t *port_be
 	return true;
 }
 
-/* ADDRESS:PORT or NODE:PORT. */
-static bool parse_endpoint(const struct names *names, const char *text, uint32_t *addr_be,
-			   uint16_t *port_be)
+/* A node's name stands for its address in this family. */
+static struct ip_address node_address(const struct show *s, const char *node, bool ipv6)
 {
-	struct in_addr address;
-	char host[NAME_SIZE];
+	const uint32_t vtep_be = names_vtep_of_node(s->names, node);
+
+	if (!ipv6)
+		return ip_address_of4((struct in_addr){names_address_of_node(s->names, node)});
+	return vtep_be && s->tables->ipv6.config ? family_node_address(s->tables, vtep_be) : (struct ip_address){0};
+}
+
+static bool is_bracketed(const char *text)
+{
+	return text && *text == '[';
+}
+
+/* ADDRESS:PORT, [ADDRESS]:PORT or NODE:PORT. */
+static bool parse_endpoint(const struct show *s, const char *text, bool ipv6, struct ip_address *address, uint16_t *port_be)
+{
+	char host[NAME_SIZE], *last;
 
 	if (!split_port(text, host, port_be))
 		return false;
-	address.s_addr = names_address_of_node(names, host);
-	if (!address.s_addr && inet_pton(AF_INET, host, &address) != 1)
-		return false;
-	*addr_be = address.s_addr;
-	return true;
+	last = host + strlen(host) - 1;
+	if (is_bracketed(host) && *last == ']') {
+		*last = 0;
+		return ip_address_parse(host + 1, address) && ip_address_is6(*address);
+	}
+	*address = node_address(s, host, ipv6);
+	return ip_address_is_set(*address) || (!strchr(host, ':') && ip_address_parse(host, address));
 }
 
 static int dial(const struct options *o, const struct known *known)
@@ -140,18 +156,36 @@ static int run_known(const char *command, const struct options *o)
 	return code;
 }
 
+static int refuse_endpoint(const struct show *s, const char *form, const char *text)
+{
+	char host[NAME_SIZE];
+	uint16_t port_be;
+
+	if (split_port(text, host, &port_be) && names_vtep_of_node(s->names, host))
+		return complain("the tables have no address in the packet's family for the node ", host);
+	if (text && strchr(text, ':') != strrchr(text, ':'))
+		return complain("trace needs an IPv6 address as [ADDRESS]:PORT, not ", text);
+	return complain(form, text ? text : "nothing");
+}
+
 static int trace(const struct options *o)
 {
 	struct trace t = {.protocol = o->udp ? LB_PROTO_UDP : LB_PROTO_TCP,
 			  .tcp_flags = o->mid_flow ? LB_TCP_ACK : LB_TCP_SYN,
-			  .payload = o->size};
+			  .payload = o->size,
+			  .ipv6 = is_bracketed(o->src) || is_bracketed(o->dst)};
+	struct ip_address source, destination;
 
-	if (!parse_endpoint(o->show.names, o->src, &t.saddr_be, &t.sport_be))
-		return complain("trace needs --src ADDRESS:PORT, not ",
-				o->src ? o->src : "nothing");
-	if (!parse_endpoint(o->show.names, o->dst, &t.daddr_be, &t.dport_be))
-		return complain("trace needs --dst NODE:PORT or ADDRESS:PORT, not ",
-				o->dst ? o->dst : "nothing");
+	if (!parse_endpoint(&o->show, o->src, t.ipv6, &source, &t.sport_be))
+		return refuse_endpoint(&o->show, "trace needs --src ADDRESS:PORT, not ", o->src);
+	if (!parse_endpoint(&o->show, o->dst, t.ipv6, &destination, &t.dport_be))
+		return refuse_endpoint(&o->show, "trace needs --dst NODE:PORT or ADDRESS:PORT, not ", o->dst);
+	if (ip_address_is6(source) != ip_address_is6(destination))
+		return complain("trace needs --src and --dst of one family, both IPv4 or both IPv6", "");
+	t.saddr_be = ip_address_to4(source).s_addr;
+	t.daddr_be = ip_address_to4(destination).s_addr;
+	t.saddr6 = ip_address_to6(source);
+	t.daddr6 = ip_address_to6(destination);
 	return trace_packet(&o->show, &t);
 }
 

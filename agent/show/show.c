@@ -11,9 +11,10 @@
 #include <time.h>
 
 #include "agent/show/servers.h"
+#include "dataplane/view_ipv6.h"
+#include "lbtables/flows.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
-#include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_reason_text.h"
 #include "lbtables/lb_verdict.h"
 
@@ -71,22 +72,12 @@ static const char *or_dash(const char *text)
 	return text ? text : "-";
 }
 
-static uint8_t protocol_of(uint32_t index)
-{
-	return index >> 16 ? IPPROTO_UDP : IPPROTO_TCP;
-}
-
-static const char *protocol_name(uint8_t protocol)
-{
-	return protocol == IPPROTO_UDP ? "udp" : "tcp";
-}
-
 static const char *service_name(const struct show *s, const struct frontend *f)
 {
-	return names_service_of_port(s->names, protocol_of(f->index), (uint16_t)f->index, f->address_be);
+	return names_service_of_frontend(s->names, s->tables, f);
 }
 
-static bool wanted(const struct show *s, const char *service)
+bool show_is_wanted(const struct show *s, const char *service)
 {
 	return !s->filter || (service && !strcmp(s->filter, service));
 }
@@ -105,7 +96,27 @@ static uint32_t generations_of(const struct show *s, uint32_t ring)
 /* The daemon may be changing the tables, so a ring's index can be stale. */
 static bool is_shown(const struct show *s, const struct frontend *f)
 {
-	return f->port.ring && f->port.ring < s->tables->ring_count && wanted(s, service_name(s, f));
+	return f->port.ring && f->port.ring < s->tables->ring_count && show_is_wanted(s, service_name(s, f));
+}
+
+/* BALANCING_IPV*. 0: the frontend is in its twin's row. */
+static uint8_t families_of(const struct show *s, const struct frontend *f)
+{
+	const bool has_twin = frontends_twin(s->tables, f).port.ring;
+
+	if (lb_port_is_ipv6(f->index))
+		return has_twin ? 0 : BALANCING_IPV6;
+	return has_twin ? BALANCING_IPV4 | BALANCING_IPV6 : BALANCING_IPV4;
+}
+
+static json_t *families_json(uint8_t families)
+{
+	return json_pack("[s*,s*]", families & BALANCING_IPV4 ? "ipv4" : NULL, families & BALANCING_IPV6 ? "ipv6" : NULL);
+}
+
+static bool is_restricted(const struct show *s, const struct frontend *f)
+{
+	return f->port.access || frontends_twin(s->tables, f).port.access;
 }
 
 static json_t *options_json(const struct balancing *options)
@@ -125,16 +136,16 @@ static json_t *service_json(const struct show *s, const struct frontend *f)
 	const struct lb_ring *r = &s->tables->rings[port.ring];
 	const char *name = service_name(s, f);
 
-	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b,s:s?,s:o}", "name", name, "protocol",
-			 protocol_name(protocol_of(f->index)), "published", (int)(f->index & 0xffff),
+	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b,s:s?,s:o,s:o}", "name", name, "protocol",
+			 lb_port_is_udp(f->index) ? "udp" : "tcp", "published", (int)(f->index & 0xffff),
 			 "target", (int)ntohs(port.target_port_be), "return",
 			 port.flags & LB_PORT_DSR ? "dsr" : "symmetric", "generation",
 			 (json_int_t)r->generation, "generations",
 			 (json_int_t)generations_of(s, port.ring), "ring_size", (json_int_t)r->size,
 			 "backends", (json_int_t)r->backend_count, "checksum",
-			 json_sprintf("%08x", r->checksum), "restricted", port.access != 0, "address",
-			 f->address_be ? show_ip(f->address_be) : NULL, "options",
-			 options_json(names_options_of(s->names, name)));
+			 json_sprintf("%08x", r->checksum), "restricted", is_restricted(s, f), "address",
+			 f->address_be ? ip_address_text(frontends_address(s->tables, f)).text : NULL, "options",
+			 options_json(names_options_of(s->names, name)), "families", families_json(families_of(s, f)));
 }
 
 /* Servers have no generations, and a ring only under a scheduler that hashes. */
@@ -159,31 +170,40 @@ static json_t *with_servers(const struct show *s, const struct frontend *f, json
 	return service;
 }
 
+/* Only a node with IPv6 has the column of families. */
+static void begin_row(const struct show *s, const char *service, int width, const char *published, const char *families)
+{
+	printf("%-20s %-*s ", service, width, published);
+	if (s->tables->ipv6.config)
+		printf("%-9s ", families);
+}
+
 static void service_row(const struct show *s, const struct frontend *f, int width)
 {
 	const struct lb_ring *r = &s->tables->rings[f->port.ring];
 	const char *name = service_name(s, f);
 	struct balancing options = *names_options_of(s->names, name);
 	const uint32_t pool = server_list_pool_of(s->tables, f);
-	char published[32], line[BALANCING_LINE_SIZE], forwards[SERVERS_FORWARDS_SIZE], usable[32];
+	const char *access = is_restricted(s, f) ? "restricted" : "open";
+	char line[BALANCING_LINE_SIZE], forwards[SERVERS_FORWARDS_SIZE], usable[32];
 
-	snprintf(published, sizeof(published), "%s%s%u/%s", f->address_be ? show_ip(f->address_be) : "",
-		 f->address_be ? ":" : "", f->index & 0xffff, protocol_name(protocol_of(f->index)));
-	options.address_count = options.dsr = 0; /* they have columns of their own */
+	begin_row(s, or_dash(name), width, frontends_text(s->tables, f).text, balancing_families_text(families_of(s, f)));
+	options.address_count = options.address6_count = options.dsr = 0; /* they have columns of their own */
+	if (s->tables->ipv6.config)
+		options.families = 0;
 	balancing_format_line(&options, line);
 	if (pool) {
 		show_servers_forwards(s, pool, forwards);
 		snprintf(usable, sizeof(usable), "%u/%u", s->servers.pools[pool].primaries + s->servers.pools[pool].backups,
 			 show_servers_count(s, pool));
-		printf("%-20s %-*s %-6u %-18s - %4s %9u %8s  %-8s  %-10s  %s\n", or_dash(name), width, published,
-		       ntohs(f->port.target_port_be), forwards, "-", pool_ring_size(s, pool), usable, "-",
-		       f->port.access ? "restricted" : "open", *line ? line : "-");
+		printf("%-6u %-18s - %4s %9u %8s  %-8s  %-10s  %s\n", ntohs(f->port.target_port_be), forwards, "-",
+		       pool_ring_size(s, pool), usable, "-", access, *line ? line : "-");
 		return;
 	}
-	printf("%-20s %-*s %-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s\n", or_dash(name), width, published,
+	printf("%-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s\n",
 	       ntohs(f->port.target_port_be), f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric",
 	       r->generation, generations_of(s, f->port.ring), r->size, r->backend_count, r->checksum,
-	       f->port.access ? "restricted" : "open", *line ? line : "-");
+	       access, *line ? line : "-");
 }
 
 int show_services(const struct show *s)
@@ -191,15 +211,18 @@ int show_services(const struct show *s)
 	json_t *all = json_array();
 	int width = 10;
 
-	FRONTENDS_FOR_EACH (s->tables, f)
-		if (f.address_be)
-			width = (int)strlen("255.255.255.255:65535/tcp");
-	if (!s->json)
-		printf("%-20s %-*s %-6s %-9s %10s %4s %9s %8s  %-8s  %-10s  %s\n", "SERVICE", width,
-		       "PUBLISHED", "TARGET", "RETURN", "GENERATION", "LIVE", "RING SIZE", "BACKENDS",
-		       "CHECKSUM", "ACCESS", "OPTIONS");
 	FRONTENDS_FOR_EACH (s->tables, f) {
-		if (!is_shown(s, &f))
+		const int length = (int)strlen(frontends_text(s->tables, &f).text);
+
+		width = length > width ? length : width;
+	}
+	if (!s->json) {
+		begin_row(s, "SERVICE", width, "PUBLISHED", "FAMILIES");
+		printf("%-6s %-9s %10s %4s %9s %8s  %-8s  %-10s  %s\n", "TARGET", "RETURN", "GENERATION", "LIVE", "RING SIZE",
+		       "BACKENDS", "CHECKSUM", "ACCESS", "OPTIONS");
+	}
+	FRONTENDS_FOR_EACH (s->tables, f) {
+		if (!is_shown(s, &f) || !families_of(s, &f))
 			continue;
 		if (s->json)
 			json_array_append_new(all, with_servers(s, &f, service_json(s, &f)));
@@ -295,8 +318,7 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	putchar('\n');
 }
 
-/* The servers' table follows that of the other backends, if there are both. */
-static bool begin_servers(const struct show *s)
+bool show_begin_servers(const struct show *s)
 {
 	if (!s->json && show_has_servers(s) && !show_has_servers_alone(s))
 		putchar('\n');
@@ -326,7 +348,7 @@ int show_backends(const struct show *s)
 			backend_row(s, all, service_name(s, &f), r, o);
 	}
 	free(seen);
-	if (begin_servers(s))
+	if (show_begin_servers(s))
 		show_servers(s, all);
 	if (s->json)
 		return show_json(all);
@@ -334,8 +356,20 @@ int show_backends(const struct show *s)
 	return 0;
 }
 
+static void counter_row(const struct reason_count *count, const struct lb_reason_counters *ipv6)
+{
+	printf("%-22s %14" PRIu64, lb_reason_name(count->reason), count->packets);
+	if (ipv6 && count->reason < LB_REASON_COUNT)
+		printf(" %14" PRIu64, ipv6->packets[count->reason]);
+	else if (ipv6)
+		printf(" %14s", "-");
+	printf("  %s\n", lb_reason_help(count->reason));
+}
+
 int show_counters(const struct show *s)
 {
+	struct lb_reason_counters ipv6;
+	const bool has_ipv6 = s->tables->ipv6.config && !dp_view_reasons6(s->view, &ipv6); /* first: it is part of the sums */
 	struct reason_count counts[LB_MORE_REASON_END];
 	const int count = server_list_reasons(s->view, counts);
 	json_t *all = json_object();
@@ -350,11 +384,13 @@ int show_counters(const struct show *s)
 		const uint64_t packets = counts[i].packets;
 		const char *name = lb_reason_name(counts[i].reason);
 
+		if (has_ipv6 && packets && !some && !s->json)
+			printf("%-22s %14s %14s\n", "COUNTER", "PACKETS", "OF THESE IPV6");
 		some |= packets != 0;
 		if (s->json)
 			json_object_set_new(all, name, json_integer((json_int_t)packets));
 		else if (packets)
-			printf("%-22s %14" PRIu64 "  %s\n", name, packets, lb_reason_help(counts[i].reason));
+			counter_row(&counts[i], has_ipv6 ? &ipv6 : NULL);
 	}
 	if (!some && !s->json)
 		puts("no packet of the mesh has come by yet");
@@ -364,110 +400,37 @@ int show_counters(const struct show *s)
 	return 0;
 }
 
-static const char *state_name(uint64_t key, uint32_t state)
+static void flow_table_row(const struct flow_table *table)
 {
-	if (key >> 48 & 1)
-		return state & LB_FLOW_REPLIED ? "replied" : "new";
-	if (!lb_flow_is_open(state))
-		return "closed";
-	if (state & LB_FLOW_CLOSED)
-		return "closing";
-	return state & LB_FLOW_ESTABLISHED ? "established" : "new";
+	uint64_t flows = 0;
+
+	for (uint32_t i = 0; i < table->capacity; i++)
+		for (int w = 0; w < LB_WAYS; w++)
+			flows += lb_read_once(&flow_table_bucket(table, i)->way[w].key) != 0;
+	printf("%-10s %12" PRIu64 " %12u %12zu\n", table->ipv6 ? "flows6" : "flows", flows, table->capacity * LB_WAYS,
+	       table->capacity * (table->ipv6 ? sizeof(struct lb_flow_bucket6) : sizeof(struct lb_flow_bucket)));
 }
 
-struct flow_row {
-	const struct lb_task *task;
-	const struct lb_via *via;
-	uint64_t key, value;
-};
-
-static void flow_print(const struct show *s, json_t *all, const struct flow_row *f, double idle)
+static void addresses6_row(const struct lb_address6 *addresses)
 {
-	uint8_t protocol = f->key >> 48 & 1 ? IPPROTO_UDP : IPPROTO_TCP;
-	uint16_t published = ntohs((uint16_t)(f->value >> 32));
-	uint32_t client = (uint32_t)f->key;
-	uint16_t client_port = ntohs((uint16_t)(f->key >> 32));
-	const char *service = names_service_of_port(s->names, protocol, published, f->via->addr_be);
-	const char *state = state_name(f->key, (uint32_t)f->value & LB_FLOW_STATE_MASK);
-	char from[32], to[32];
+	uint32_t used = 0;
 
-	snprintf(from, sizeof(from), "%s:%u", show_ip(client), client_port);
-	snprintf(to, sizeof(to), "%s:%u", show_ip(f->via->addr_be), published);
-	if (s->json)
-		json_array_append_new(
-		    all, json_pack("{s:s?,s:s,s:s,s:s,s:s,s:s,s:s,s:f,s:b}", "service", service,
-				   "protocol", protocol_name(protocol), "client", from, "published",
-				   to, "entry", show_ip(f->via->vtep_be), "task",
-				   show_ip(f->task->addr_be), "state", state, "idle_seconds", idle,
-				   "aliased", (int)(f->value & LB_FLOW_ALIASED)));
-	else
-		printf("%-20s %-4s %-21s %-21s %-15s %-15s %-11s %8.0f%s\n", or_dash(service),
-		       protocol_name(protocol), from, to, show_ip(f->via->vtep_be),
-		       show_ip(f->task->addr_be), state, idle,
-		       f->value & LB_FLOW_ALIASED ? "  aliased" : "");
-}
-
-struct flow_listing {
-	const struct show *show;
-	json_t *all;
-	double tick;
-	uint32_t now;
-	uint64_t shown;
-};
-
-static void list_flow(void *context, const struct lb_flow *flow)
-{
-	struct flow_listing *l = context;
-	const struct show *s = l->show;
-	struct flow_row row = {.key = lb_read_once(&flow->key), .value = lb_read_once(&flow->value)};
-
-	if (!lb_flow_task(row.key) || lb_read_once(&flow->key) != row.key ||
-	    (s->limit && l->shown == s->limit))
-		return;
-	row.task = &s->tables->tasks[lb_flow_task(row.key)];
-	row.via = &s->tables->vias[lb_flow_via(row.value)];
-	if (!wanted(s, names_service_of_port(s->names, lb_flow_is_udp(row.key) ? IPPROTO_UDP : IPPROTO_TCP,
-					     ntohs(lb_flow_port(row.value)), row.via->addr_be)))
-		return;
-	flow_print(s, l->all, &row, lb_flow_age(row.value, l->now) * l->tick);
-	l->shown++;
-}
-
-int show_flows(const struct show *s)
-{
-	struct flow_listing l = {.show = s, .all = json_array()};
-
-	l.now = dp_view_ticks(s->view, &l.tick);
-	if (!s->json && !show_has_servers_alone(s))
-		printf("%-20s %-4s %-21s %-21s %-15s %-15s %-11s %8s\n", "SERVICE", "", "CLIENT",
-		       "PUBLISHED", "ENTRY NODE", "TASK", "STATE", "IDLE (s)");
-	if (!show_has_servers_alone(s)) {
-		for (uint32_t i = 0; i < s->tables->flow_buckets * LB_WAYS; i++)
-			list_flow(&l, &s->tables->flows[i / LB_WAYS].way[i % LB_WAYS]);
-		dp_view_spilled(s->view, list_flow, &l);
-	}
-	if (begin_servers(s))
-		show_server_flows(s, l.all, l.shown);
-	if (s->json)
-		return show_json(l.all);
-	json_decref(l.all);
-	return 0;
+	for (uint32_t id = 1; id < LB_ADDRESSES6_MAX; id++)
+		used += addresses[id].addr.half[0] != 0;
+	printf("%-10s %12u %12u %12zu\n", "addresses6", used, LB_ADDRESSES6_MAX - 1, LB_ADDRESSES6_MAX * sizeof(*addresses));
 }
 
 int show_usage(const struct show *s)
 {
 	const struct lb_tables *t = s->tables;
 	char uplink[IF_NAMESIZE];
-	uint64_t flows = 0;
 
-	for (uint32_t i = 0; i < t->flow_buckets; i++)
-		for (int w = 0; w < LB_WAYS; w++)
-			flows += lb_read_once(&t->flows[i].way[w].key) != 0;
 	printf("%-10s %12s %12s %12s\n", "TABLE", "USED", "ENTRIES", "BYTES");
-	printf("%-10s %12" PRIu64 " %12u %12zu\n", "flows", flows, t->flow_buckets * LB_WAYS,
-	       t->flow_buckets * sizeof(*t->flows));
-	printf("%-10s %12s %12u %12zu\n", "ports", "", LB_PORTS_MAX,
-	       LB_PORTS_MAX * sizeof(*t->ports));
+	FLOW_TABLES_FOR_EACH(t, table)
+		flow_table_row(&table);
+	printf("%-10s %12s %12u %12zu\n", "ports", "", lb_tables_port_count(t), lb_tables_port_count(t) * sizeof(*t->ports));
+	if (t->ipv6.config)
+		addresses6_row(t->ipv6.addresses);
 	printf("%-10s %12s %12u %12zu\n", "rings", "", t->ring_count,
 	       t->ring_count * sizeof(*t->rings));
 	printf("%-10s %12s %12u %12zu\n", "slots", "", t->slot_count,
@@ -494,15 +457,26 @@ struct watching {
 	uint64_t seen;
 };
 
+static void sample_endpoint(char text[IP_ENDPOINT_SIZE], const struct lb_addr6 *addr6, uint32_t addr_be, uint16_t port_be)
+{
+	char address[INET6_ADDRSTRLEN];
+
+	if (addr6)
+		snprintf(text, IP_ENDPOINT_SIZE, "[%s]:%u", inet_ntop(AF_INET6, addr6, address, sizeof(address)), ntohs(port_be));
+	else
+		snprintf(text, IP_ENDPOINT_SIZE, "%s:%u", show_ip(addr_be), ntohs(port_be));
+}
+
 static int on_sample(void *context, const struct lb_sample *sample)
 {
 	struct watching *w = context;
 	const bool directed = sample->hook == LB_SAMPLE_DIRECTOR;
 	const struct lb_server *servers = w->show->tables->director.servers;
-	char from[32], to[32];
+	const struct lb_sample6 *whole = dp_view_sample6(sample);
+	char from[IP_ENDPOINT_SIZE], to[IP_ENDPOINT_SIZE];
 
-	snprintf(from, sizeof(from), "%s:%u", show_ip(sample->saddr_be), ntohs(sample->sport_be));
-	snprintf(to, sizeof(to), "%s:%u", show_ip(sample->daddr_be), ntohs(sample->dport_be));
+	sample_endpoint(from, whole ? &whole->saddr : NULL, sample->saddr_be, sample->sport_be);
+	sample_endpoint(to, whole ? &whole->daddr : NULL, sample->daddr_be, sample->dport_be);
 	printf("%12.6f %-6s proto %-3u %-21s -> %-21s %5u bytes  %-20s %s",
 	       (double)sample->time_ns / 1e9, directed ? "server" : sample->hook ? "task" : "uplink", sample->proto, from,
 	       to, sample->length, lb_reason_name(sample->reason), lb_reason_help(sample->reason));

@@ -25,6 +25,11 @@ int show_usage(const struct show *s);
 int show_dataplane(const struct show *s);
 int show_watch(struct show *s, uint32_t one_in);
 
+/* Does --service let it through? service may be NULL. */
+bool show_is_wanted(const struct show *s, const char *service);
+/* Are there servers to list? Their table follows that of the other backends, if there are both. */
+bool show_begin_servers(const struct show *s);
+
 /* Prints it and lets go of it. */
 int show_json(json_t *value);
 /* What the mesh file says of a backend that the operator has changed. With NULL: nothing, and NULL. */

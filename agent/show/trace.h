@@ -9,17 +9,21 @@
 #include "lbtables/lb_verdict.h"
 
 struct trace {
-	uint32_t saddr_be, daddr_be;
+	uint32_t saddr_be, daddr_be; /* IPv6: trace_packet fills in the pseudo address and the handle */
 	uint16_t sport_be, dport_be;
 	uint8_t protocol;
 	uint8_t tcp_flags;
 	uint16_t payload;
+	bool ipv6;
+	struct in6_addr saddr6, daddr6;
 };
 
 /* The packet as it would stand on the wire, in zeroed bytes; returns its length. */
 uint32_t trace_frame(uint8_t *bytes, const struct trace *trace);
 /* What is done with a packet, in words. */
 const char *trace_action(enum lb_action action);
+/* The client's network as "ADDRESS/LENGTH", by the prefix length of its family. */
+struct ip_endpoint_text trace_network(const struct trace *trace, uint32_t prefix, uint32_t prefix6);
 
-int trace_packet(const struct show *show, const struct trace *trace);
+int trace_packet(const struct show *show, struct trace *trace);
 #endif

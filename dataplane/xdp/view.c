@@ -16,6 +16,7 @@
 #include "dataplane/ipsec.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/status.h"
+#include "dataplane/view_ipv6.h"
 #include "dataplane/xdp/maps.h"
 
 struct dp_view {
@@ -240,6 +241,12 @@ void dp_view_spilled(const struct dp_view *view, void (*each)(void *context, con
 	xdp_maps_each_spilled(&view->maps, visit_spilled, &(struct flow_visitor){each, context});
 }
 
+void dp_view_spilled6(const struct dp_view *view,
+		      void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow), void *context)
+{
+	ipv6_maps_each_spilled(&view->maps.ipv6, each, context);
+}
+
 int dp_view_task(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
 {
 	return xdp_maps_sum(&view->maps, XDP_MAP_TASK_STATS, id, out, sizeof(*out));
@@ -265,9 +272,11 @@ struct sampling {
 static int on_sample(void *context, void *data, size_t size)
 {
 	struct sampling *s = context;
+	struct lb_sample6 whole = {0}; /* for dp_view_sample6 */
 
+	memcpy(&whole, data, size < sizeof(whole) ? size : sizeof(whole));
 	if (size >= sizeof(struct lb_sample) && !s->result)
-		s->result = s->each(s->context, data);
+		s->result = s->each(s->context, &whole.sample);
 	return s->result ? -ECANCELED : 0;
 }
 

@@ -60,6 +60,28 @@ tests:
       - expr: 'sum by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 8m
         exp_samples: [{labels: '{alertname="FairleadConnectionsNearlyFull"}', value: 1}]
+  # Each family has its own table. host1 fills the IPv6 one, host2 the IPv4 one, and host3 half of each.
+  - name: FairleadConnectionsNearlyFull
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_task_open_connections{instance="host1",task="10.0.0.2"}', values: 900x43}
+      - {series: 'fairlead_task_open_connections{instance="host2",task="10.0.0.3"}', values: 950x43}
+      - {series: 'fairlead_task_open_connections{instance="host3",task="10.0.0.4"}', values: 1000x43}
+      - {series: 'fairlead_ipv6_open_connections{instance="host1"}', values: 900x43}
+      - {series: 'fairlead_ipv6_open_connections{instance="host2"}', values: 50x43}
+      - {series: 'fairlead_ipv6_open_connections{instance="host3"}', values: 500x43}
+      - {series: 'fairlead_connections_max{instance="host1"}', values: 1000x43}
+      - {series: 'fairlead_connections_max{instance="host2"}', values: 1000x43}
+      - {series: 'fairlead_connections_max{instance="host3"}', values: 1000x43}
+      - {series: 'fairlead_ipv6_connections_max{instance="host1"}', values: 1000x43}
+      - {series: 'fairlead_ipv6_connections_max{instance="host2"}', values: 1000x43}
+      - {series: 'fairlead_ipv6_connections_max{instance="host3"}', values: 1000x43}
+    promql_expr_test:
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="FairleadConnectionsNearlyFull",instance="host1"}', value: 1}
+          - {labels: '{alertname="FairleadConnectionsNearlyFull",instance="host2"}', value: 1}
   # A single refusal is enough, and the alert ends by itself.
   - name: FairleadFlowTableFull
     interval: 15s

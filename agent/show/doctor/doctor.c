@@ -198,6 +198,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	names = names_load(run_dir);
 	if (view)
 		read_peers(&facts, dp_view_tables(view), pin_dir, names);
+	if (view)
+		facts_of_ipv6(&facts, dp_view_tables(view), names);
 	if (view && names)
 		facts_of_servers(&facts, view, names, run_dir);
 	if (counts)

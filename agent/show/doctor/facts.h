@@ -62,6 +62,14 @@ struct neighbour_facts {
 	uint32_t soft_max, max; /* gc_thresh2 and gc_thresh3 */
 };
 
+/* All zeros unless a port is published in IPv6. */
+struct ipv6_facts {
+	char service[64];    /* one that is */
+	uint32_t tunnel_mtu; /* for a client's packet; 0: these services have only servers */
+	bool disabled, no_address, no_route, ignores_advertisements;
+	bool lookups_off; /* dataplane/machine/routes6.h */
+};
+
 enum feature {
 	FEATURE_BPFFS,
 	FEATURE_VETH,
@@ -109,6 +117,8 @@ struct facts {
 	struct handshake_facts *handshakes; /* by server id */
 	struct neighbour_facts neighbours, neighbours6;
 
+	struct ipv6_facts ipv6;
+
 	/* The host. */
 	bool missing[FEATURES];
 	enum firewall firewall;
@@ -123,8 +133,10 @@ void facts_of_uplink(struct facts *facts, uint32_t ifindex);
 void facts_of_paths(struct facts *facts, uint32_t source_be);
 /* The servers, and what their flows show. names must outlive the facts. */
 void facts_of_servers(struct facts *facts, const struct dp_view *view, const struct names *names, const char *run_dir);
+/* After facts_of_uplink. names may be NULL. */
+void facts_of_ipv6(struct facts *facts, const struct lb_tables *tables, const struct names *names);
 
-/* For those four: the first line of a file in /proc or /sys; false if there is none. */
+/* For those: the first line of a file in /proc or /sys; false if there is none. */
 __attribute__((format(printf, 3, 4))) bool facts_read_line(char *line, size_t size, const char *format, ...);
 /* Adds the CPUs of a list such as "0-3,8". */
 void facts_add_cpus(cpu_set_t *cpus, const char *list);

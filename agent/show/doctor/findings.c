@@ -228,6 +228,7 @@ json_t *findings_of(const struct facts *facts)
 	judge_uplink(all, facts);
 	findings_of_nics(all, facts);
 	findings_of_peers(all, facts);
+	findings_of_ipv6(all, facts);
 	findings_of_servers(all, facts);
 	judge_features(all, facts);
 	return all;

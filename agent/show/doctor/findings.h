@@ -20,6 +20,7 @@ __attribute__((format(printf, 4, 5))) void findings_add(json_t *all, const char 
 							const char *format, ...);
 __attribute__((format(printf, 2, 3))) void findings_cure(json_t *all, const char *format, ...);
 void findings_of_nics(json_t *all, const struct facts *facts);
+void findings_of_ipv6(json_t *all, const struct facts *facts);
 void findings_of_peers(json_t *all, const struct facts *facts);
 void findings_of_servers(json_t *all, const struct facts *facts);
 #endif

@@ -87,7 +87,8 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server', 'director_reasons', 'more_reasons']
+      'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server', 'director_reasons', 'more_reasons',
+      'reasons6', 'spilled6']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']
@@ -96,6 +97,8 @@ if cmocka_dep.found()
   endforeach
   test('show_servers', executable('test_show_servers', 'show/servers_test.c', 'show/view.c',
     dependencies: [metrics_dep, local_view_dep, unit_deps], link_args: view_wraps))
+  test('show_ipv6', executable('test_show_ipv6', 'show/ipv6_test.c', 'show/view.c',
+    dependencies: [metrics_dep, page_dep, local_view_dep, unit_deps], link_args: view_wraps))
   test('show_doctor', executable('test_show_doctor', 'show/doctor/findings_test.c', dependencies: [local_view_dep, unit_deps]))
   overlay_view_wraps = []
   foreach name : ['asker', 'close', 'cookie', 'endpoint', 'link', 'member', 'names', 'near', 'open', 'subnet']

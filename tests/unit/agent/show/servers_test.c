@@ -115,8 +115,9 @@ static void segment(uint16_t port, uint8_t flags, uint32_t ago_s)
 	struct lb_host_frame frame = {.bytes = bytes, .head = 128, .size = sizeof(bytes)};
 	struct lb_directed d = {0};
 
-	frame.length = trace_frame(bytes + frame.head, &(struct trace){BE32(IP4(198, 51, 100, 9)), BE32(NODE_ADDR(0)),
-								       htons(port), BE16(SHOP), LB_PROTO_TCP, flags, 0});
+	frame.length = trace_frame(bytes + frame.head, &(struct trace){.saddr_be = BE32(IP4(198, 51, 100, 9)), .daddr_be = BE32(NODE_ADDR(0)),
+								       .sport_be = htons(port), .dport_be = BE16(SHOP), .protocol = LB_PROTO_TCP,
+								       .tcp_flags = flags});
 	memcpy(bytes + frame.head, &tables->director->mac, 6);
 	view.node.env.now_ns = show_now_ns() - ago_s * 1000000000ULL;
 	assert_int_equal(lb_host_direct(&view.node.env, &frame, &d), LB_DIRECT_TO_SERVER);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/show/local_view.h"
+#include "dataplane/view_ipv6.h"
 
 struct view_bed view;
 
@@ -99,6 +100,23 @@ int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *
 	(void)at;
 	*out = view.reasons;
 	return view.unread;
+}
+
+int __wrap_dp_view_reasons6(const struct dp_view *at, struct lb_reason_counters *out);
+int __wrap_dp_view_reasons6(const struct dp_view *at, struct lb_reason_counters *out)
+{
+	(void)at;
+	*out = view.reasons6;
+	return 0;
+}
+
+__typeof__(dp_view_spilled6) __wrap_dp_view_spilled6;
+void __wrap_dp_view_spilled6(const struct dp_view *at,
+			     void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow), void *context)
+{
+	(void)at;
+	if (view.spilled6_key.flow)
+		each(context, &view.spilled6_key, &view.spilled6);
 }
 
 /* Packets, bytes and connections tell their backend. */

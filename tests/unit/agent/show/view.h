@@ -31,17 +31,22 @@ struct view_bed {
 	char run_dir[64];
 	int refused; /* what opening it returns */
 	int unread;  /* and reading the counters */
-	struct lb_reason_counters reasons;
+	struct lb_reason_counters reasons, reasons6;
 	struct lb_more_counters more_reasons;
 	struct lb_director_counters director_reasons;
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
 	int flows_unmapped; /* what reaching the flow table returns */
+	struct lb_spill_key spilled6_key; /* flow 0: no IPv6 flow is spilled */
+	struct lb_spilled6 spilled6;
 	struct dp_status status;
 	struct hook_counters hooks;
 	struct lb_ipsec ipsec;
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
-	struct lb_sample sample;
+	union {
+		struct lb_sample sample;
+		struct lb_sample6 sample6;
+	};
 	struct lb_floods *(*floods)(void); /* NULL: the data plane has none */
 	uint32_t one_in; /* asked for */
 	uint32_t opened, closed;

@@ -39,11 +39,14 @@ groups:
           summary: "{{ $labels.instance }} finds no way to {{ $labels.node }}"
           description: Nobody answers ARP for that node, or the router before it.
       - alert: FairleadConnectionsNearlyFull
-        expr: sum by (instance) (fairlead_task_open_connections{forward=""}) / on (instance) fairlead_connections_max > 0.8
+        expr: >-
+          (sum by (instance) (fairlead_task_open_connections{forward=""}) - on (instance) fairlead_ipv6_open_connections
+           or sum by (instance) (fairlead_task_open_connections{forward=""})) / on (instance) fairlead_connections_max > 0.8
+          or fairlead_ipv6_open_connections / on (instance) fairlead_ipv6_connections_max > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The flow table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          summary: "A flow table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
           description: >-
             When it is full, the node refuses new connections; established ones continue.
             Spread the tasks over more nodes, or make the servers close idle connections.
