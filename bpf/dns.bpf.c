@@ -111,6 +111,11 @@ struct address {
 };
 _Static_assert(sizeof(struct address) == 16, "no padding");
 
+struct address6 {
+	uint16_t name, type, class, ttl[2], length;
+	uint32_t address_be[4];
+};
+
 /* The kernel has left the checksum open as a rule, but raw sockets bring their own. */
 static __always_inline int lead(struct __sk_buff *skb, uint8_t protocol, uint32_t at, uint16_t from,
 				uint16_t to)
@@ -193,7 +198,7 @@ static __always_inline void turn(struct message *m, uint32_t length, uint32_t an
 static __always_inline int put_addresses(struct __sk_buff *skb, uint32_t at,
 					 struct fl_dns_name *name, uint32_t count)
 {
-	uint32_t next = count > 1 ? __sync_fetch_and_add(&name->turn, 1) % count : 0;
+	uint32_t next = count > 1 ? (__sync_fetch_and_add(&name->turn, 1) & 0xffff) % count : 0;
 
 	for (uint32_t i = 0; i < FL_DNS_ADDRESSES && i < count; i++) {
 		const struct address a = {
@@ -204,6 +209,34 @@ static __always_inline int put_addresses(struct __sk_buff *skb, uint32_t at,
 		    .address_be = name->addresses_be[next % FL_DNS_ADDRESSES],
 		};
 
+		if (bpf_skb_store_bytes(skb, at, &a, sizeof(a), 0))
+			return -1;
+		at += sizeof(a);
+		next = next + 1 < count ? next + 1 : 0;
+	}
+	return 0;
+}
+
+static __always_inline bool has_ipv6(const struct fl_dns_name *name)
+{
+	return name->count <= FL_DNS_ADDRESSES6 && name->addresses_be[FL_DNS_ADDRESSES6];
+}
+
+static __always_inline int put_addresses6(struct __sk_buff *skb, uint32_t at, struct fl_dns_name *name, uint32_t count)
+{
+	const uint32_t *prefix_be = name->addresses_be + FL_DNS_ADDRESSES6;
+	/* The upper half counts these answers, because a client asks for A and AAAA in pairs. */
+	uint32_t next = count > 1 ? (__sync_fetch_and_add(&name->turn, 1 << 16) >> 16) % count : 0;
+	struct address6 a = {
+	    .name = bpf_htons(NAME_IS_ASKED),
+	    .type = bpf_htons(TYPE_AAAA),
+	    .class = bpf_htons(CLASS_IN),
+	    .length = bpf_htons(16),
+	    .address_be = {prefix_be[0], prefix_be[1], prefix_be[2]},
+	};
+
+	for (uint32_t i = 0; i < FL_DNS_ADDRESSES6 && i < count; i++) {
+		a.address_be[3] = name->addresses_be[next % FL_DNS_ADDRESSES];
 		if (bpf_skb_store_bytes(skb, at, &a, sizeof(a), 0))
 			return -1;
 		at += sizeof(a);
@@ -228,8 +261,9 @@ static __always_inline void count_answer(bool has_addresses)
 static __always_inline int reply(struct __sk_buff *skb, struct message *m,
 				 const struct asked *asked, struct fl_dns_name *name)
 {
-	const uint32_t count = asked->type == TYPE_A ? name->count : 0;
-	const uint32_t opt_at = asked->end + count * sizeof(struct address);
+	const bool six = asked->type == TYPE_AAAA && has_ipv6(name);
+	const uint32_t count = asked->type == TYPE_A || six ? name->count : 0;
+	const uint32_t opt_at = asked->end + count * (six ? sizeof(struct address6) : sizeof(struct address));
 	const uint32_t length = opt_at + (asked->edns ? OPT_LENGTH : 0);
 	const struct opt opt = {
 	    .type = bpf_htons(TYPE_OPT), .room = bpf_htons(EDNS_ROOM), .flags = asked->edns_flags};
@@ -237,7 +271,7 @@ static __always_inline int reply(struct __sk_buff *skb, struct message *m,
 	turn(m, length, count, asked->edns);
 	if (bpf_skb_change_tail(skb, length, 0) ||
 	    bpf_skb_store_bytes(skb, ETH_LENGTH, m, sizeof(*m), 0) ||
-	    put_addresses(skb, asked->end, name, count) ||
+	    (six ? put_addresses6(skb, asked->end, name, count) : put_addresses(skb, asked->end, name, count)) ||
 	    (asked->edns && bpf_skb_store_bytes(skb, opt_at, &opt, sizeof(opt), 0)))
 		return TC_ACT_SHOT;
 	count_answer(count);

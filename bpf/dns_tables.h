@@ -10,6 +10,7 @@ enum {
 	FL_DNS_NAMES = 1 << 18,
 	FL_DNS_NAME = 60,      /* bytes of a name in a question; longer ones are the agent's */
 	FL_DNS_ADDRESSES = 16, /* of a name; the agent has more */
+	FL_DNS_ADDRESSES6 = 13, /* on a network with IPv6: so many AAAA records fit into 512 bytes */
 };
 #define FL_DNS_RESOLVER 0x7f00000bU /* 127.0.0.11, host byte order */
 
@@ -28,9 +29,11 @@ struct fl_dns_key {
 	uint32_t vni;
 	uint8_t name[FL_DNS_NAME];
 };
+#define FL_DNS_TOO_MANY6 (1U << 31) /* in count: the prefix has no room */
 struct fl_dns_name {
 	uint32_t count; /* above FL_DNS_ADDRESSES: ask the agent */
 	uint32_t turn;  /* counts answers: each begins with another address */
+	/* On a network with IPv6, its prefix follows from FL_DNS_ADDRESSES6 on. No prefix begins with 32 zero bits. */
 	uint32_t addresses_be[FL_DNS_ADDRESSES];
 };
 

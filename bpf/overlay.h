@@ -3,26 +3,9 @@
 #define FL_BPF_OVERLAY_H
 /* tc between tasks on overlay networks: what one sends, and what comes for one out of the tunnel.
  */
-lb_inline struct lb_link *lb_env_link(struct lb_env *env, uint32_t ifindex)
-{
-	(void)env;
-	return bpf_map_lookup_elem(&fl_links, &ifindex);
-}
+#include "bpf/ipv6/calls.h"
+#include "bpf/overlay_send.h"
 #include "bpf/vip_packet.h"
-
-/* Out of the uplink in the outer header that is ready. Where the next hop is known the kernel looks
- * for no route. */
-static __always_inline int fl_overlay_send(struct __sk_buff *skb, const struct lb_config *config,
-					   const union lb_backend *outer, uint32_t hop_be)
-{
-	struct bpf_redir_neigh next = {.nh_family = 2, .ipv4_nh = hop_be};
-
-	if (!hop_be || config->flags & (LB_CONFIG_ENCRYPTS | LB_CONFIG_IPSEC))
-		return fl_skb_tunnel(skb, config, outer, false);
-	if (!fl_skb_put_outer(skb, outer))
-		return TC_ACT_SHOT;
-	return (int)bpf_redirect_neigh(config->uplink_ifindex, &next, sizeof(next), 0);
-}
 
 /* On the host side of a task's link to an overlay network. */
 SEC("tc")
@@ -39,7 +22,7 @@ int fl_overlay(struct __sk_buff *skb)
 	fl_skb_frame(skb, &frame);
 	lb_overlay_task(&env, &frame, skb->ifindex, outer, &v);
 	if (v.reason == LB_REASON_NOT_OURS)
-		return TC_ACT_UNSPEC;
+		return skb->protocol == LB_ETHERTYPE_IPV6_BE ? fl_skb_call_ipv6(skb, FL_IPV6_OVERLAY) : TC_ACT_UNSPEC;
 	if (v.action == LB_MISS) {
 		if (!fl_vip_send(skb, &env, &v))
 			return TC_ACT_SHOT;
@@ -77,6 +60,16 @@ int fl_drop(struct __sk_buff *skb)
 {
 	(void)skb;
 	return TC_ACT_SHOT;
+}
+
+/* The program for a tunnelled frame with IPv6 inside. */
+static __always_inline enum fl_ipv6_slot fl_tunnel6_slot(const struct lb_config *config, const struct lb_frame *frame)
+{
+	const uint8_t *vxlan = frame->data + LB_AT_VXLAN;
+
+	return vxlan + LB_VXLAN_LEN <= frame->end && (lb_load32(vxlan + LB_VXLAN_VNI) & LB_VXLAN_VNI_MASK_BE) != config->vni_be
+		   ? FL_IPV6_OVERLAY_TUNNEL
+		   : FL_IPV6_UPLINK;
 }
 
 /* Of fl_uplink_tunnel: VXLAN for this node, but not the ingress network's. */

@@ -278,6 +278,8 @@ int fl_sendmsg4(struct bpf_sock_addr *ctx)
 	return fl_dial4(ctx);
 }
 
+#include "bpf/ipv6/vip.h"
+
 SEC("cgroup/connect6")
 int fl_connect6(struct bpf_sock_addr *ctx)
 {
@@ -286,7 +288,7 @@ int fl_connect6(struct bpf_sock_addr *ctx)
 	int verdict;
 
 	if (!six && !fl_is_mapped(ctx))
-		return 1;
+		return fl_connect_vip6(ctx) & 1;
 	verdict = fl_dial(ctx, six ? 0 : ctx->user_ip6[3], six, &peer);
 	if (peer.addr_be) {
 		ctx->user_ip6[0] = 0;
@@ -372,7 +374,7 @@ static __always_inline int fl_tell4(struct bpf_sock_addr *ctx)
 
 static __always_inline int fl_tell6(struct bpf_sock_addr *ctx)
 {
-	const struct fl_peer *peer = fl_is_mapped(ctx) ? fl_asked(ctx, ctx->user_ip6[3]) : 0;
+	const struct fl_peer *peer = fl_is_mapped(ctx) || fl_is_tcp(ctx) ? fl_asked(ctx, ctx->user_ip6[3]) : 0;
 
 	if (fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
 		ctx->user_ip6[3] = fl_stood_for(ctx, ctx->user_ip6[3]);

@@ -1,50 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_VIP_PACKET_H
 #define FL_BPF_VIP_PACKET_H
-/* Virtual IPs by packet (lb_vip_packet.h): the flow table, and the slow paths of overlay.h. */
+/* Virtual IPs by packet (lb_vip_packet.h): the slow paths of overlay.h. */
 #include "bpf/held.h"
-
-FL_SPARSE(fl_vip_flows, BPF_MAP_TYPE_HASH, LB_VIP_ENTRIES_MAX, struct lb_vip_key, struct lb_vip_entry);
-FL_MAP(fl_vip_direct, BPF_MAP_TYPE_ARRAY, LB_VIP_DIRECT_SLOTS, uint32_t, uint32_t, 0);
-struct {
-	__uint(type, BPF_MAP_TYPE_QUEUE);
-	__uint(max_entries, LB_VIP_ENTRIES_MAX + 4096); /* each CPU may overshoot the table's size by one */
-	__uint(value_size, sizeof(struct lb_vip_key));
-	__uint(pinning, LIBBPF_PIN_BY_NAME);
-} fl_vip_queue SEC(".maps");
-FL_PER_CPU(fl_vip_query, struct lb_vip_query);
-
-lb_inline struct lb_vip_entry *lb_env_vip_entry(struct lb_env *env, const struct lb_vip_key *key)
-{
-	(void)env;
-	return bpf_map_lookup_elem(&fl_vip_flows, key);
-}
-lb_inline int lb_env_vip_put(struct lb_env *env, const struct lb_vip_key *key, const struct lb_vip_entry *entry,
-			     bool is_new)
-{
-	(void)env;
-	return (int)bpf_map_update_elem(&fl_vip_flows, key, entry, is_new ? BPF_NOEXIST : BPF_EXIST);
-}
-lb_inline void lb_env_vip_remove(struct lb_env *env, const struct lb_vip_key *key)
-{
-	(void)env;
-	bpf_map_delete_elem(&fl_vip_flows, key);
-}
-lb_inline int lb_env_vip_enqueue(struct lb_env *env, const struct lb_vip_key *key)
-{
-	(void)env;
-	return (int)bpf_map_push_elem(&fl_vip_queue, key, 0);
-}
-lb_inline int lb_env_vip_dequeue(struct lb_env *env, struct lb_vip_key *key)
-{
-	(void)env;
-	return (int)bpf_map_pop_elem(&fl_vip_queue, key);
-}
-lb_inline uint32_t *lb_env_vip_direct(struct lb_env *env, uint32_t slot)
-{
-	(void)env;
-	return FL_LOOKUP(fl_vip_direct, slot);
-}
+#include "bpf/vip_maps.h"
 
 __noinline int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
 {

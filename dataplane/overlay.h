@@ -12,6 +12,22 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
+
+/* A network's IPv6 subnet. Its addresses end in the IPv4 ones (lbtables/ipv6/lb_prefix6.h). */
+struct dp_prefix6 {
+	uint8_t bytes[12];
+	uint32_t length; /* 0: the network has no IPv6 */
+};
+
+static inline struct in6_addr dp_address6(const struct dp_prefix6 *prefix, struct in_addr address)
+{
+	struct in6_addr whole;
+
+	memcpy(whole.s6_addr, prefix->bytes, sizeof(prefix->bytes));
+	memcpy(whole.s6_addr + sizeof(prefix->bytes), &address, sizeof(address));
+	return whole;
+}
 
 /* A task's address on a network. */
 struct dp_endpoint {
@@ -21,6 +37,7 @@ struct dp_endpoint {
 	const char *interface; /* the host side of its link */
 	uint8_t mac[6];        /* of the task's side */
 	const char *task;      /* as in struct dp_space; may be NULL */
+	struct dp_prefix6 prefix6;
 };
 
 /* A service's virtual IP: a connection or a UDP flow gets one of the members as its peer, each in
@@ -42,6 +59,7 @@ struct dp_name {
 	const struct in_addr *addresses;
 	uint32_t address_count;
 	bool is_own; /* of the task or service, not one of its others: what an address is called */
+	struct dp_prefix6 prefix6;
 };
 
 /* The networks that a task of this node is on. Sorted by task. */

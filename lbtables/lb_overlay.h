@@ -46,24 +46,24 @@ lb_inline uint32_t lb_overlay_hash(const struct lb_config *config, const struct 
 					    (uint64_t)p->proto << 32 | ports);
 }
 
-/* outer: becomes what is put between the Ethernet header and the packet. */
-lb_inline void lb_overlay_tunnel(struct lb_env *env, const struct lb_config *config,
-				 const struct lb_frame *frame, const struct lb_ip *p, uint32_t vni_be,
-				 const struct lb_endpoint *to, union lb_backend *outer,
-				 struct lb_verdict *v)
+/* outer: becomes the tunnel's header, ready for lb_patch_outer. False: the packet is too long. */
+lb_inline bool lb_overlay_outer(struct lb_env *env, const struct lb_config *config,
+				const struct lb_frame *frame, const struct lb_ip *p, uint32_t vni_be,
+				const struct lb_endpoint *to, union lb_backend *outer,
+				struct lb_verdict *v)
 {
 	const uint32_t vtep_be = to->vtep_be;
 
 	v->reason = LB_REASON_OVERLAY_REMOTE;
 	if (lb_is_too_long(LB_ENV_SEGMENT(env), frame, p, lb_tunnel_mtu(env, config, vtep_be), v))
-		return;
+		return false;
 	v->action = LB_TUNNEL;
 	v->daddr_be = to->hop_be;
 	lb_make_outer(outer, config, vtep_be);
 	outer->t.vxlan_vni_be = vni_be;
 	lb_copy_mac(outer->t.inner_dst, to->mac);
 	lb_copy_mac(outer->t.inner_src, frame->data + 6);
-	lb_patch_outer((uint8_t *)outer, frame->length, p->tos, lb_overlay_hash(config, frame, p));
+	return true;
 }
 
 /* For a task that is gone: its peer hears of it at once, whatever it has open. Only port
@@ -123,6 +123,15 @@ lb_inline uint8_t lb_overlay_delivery(const struct lb_ip *p, const struct lb_end
 	return lb_overlay_translates(p, to->translates) ? LB_DELIVER_TRANSLATED : LB_DELIVER;
 }
 
+lb_inline void lb_overlay_local(const struct lb_frame *frame, const struct lb_ip *p, const struct lb_endpoint *to,
+				struct lb_verdict *v)
+{
+	lb_copy_mac(frame->data, to->mac);
+	v->action = lb_overlay_delivery(p, to);
+	v->reason = LB_REASON_OVERLAY_LOCAL;
+	v->ifindex = to->ifindex;
+}
+
 /* Must the flow table be asked about a packet from a task? */
 lb_inline bool lb_overlay_may_have_flow(struct lb_env *env, const struct lb_frame *frame, const struct lb_ip *p,
 					const struct lb_link *link, const struct lb_endpoint *to)
@@ -146,13 +155,11 @@ lb_inline void lb_overlay_forward(struct lb_env *env, const struct lb_config *co
 {
 	switch (to->kind) {
 	case LB_ENDPOINT_HERE:
-		lb_copy_mac(frame->data, to->mac);
-		v->action = lb_overlay_delivery(p, to);
-		v->reason = LB_REASON_OVERLAY_LOCAL;
-		v->ifindex = to->ifindex;
+		lb_overlay_local(frame, p, to, v);
 		return;
 	case LB_ENDPOINT_ELSEWHERE:
-		lb_overlay_tunnel(env, config, frame, p, vni_be, to, outer, v);
+		if (lb_overlay_outer(env, config, frame, p, vni_be, to, outer, v))
+			lb_patch_outer((uint8_t *)outer, frame->length, p->tos, lb_overlay_hash(config, frame, p));
 		return;
 	case LB_ENDPOINT_GONE:
 		lb_overlay_refuse(frame, p, v);

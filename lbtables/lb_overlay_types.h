@@ -29,7 +29,9 @@ enum lb_endpoint_kind {
 	LB_ENDPOINT_ELSEWHERE,
 	LB_ENDPOINT_GONE, /* was a task's: who still sends there is told at once */
 	LB_ENDPOINT_VIP,
+	LB_ENDPOINT_PREFIX6, /* at LB_GATEWAY6_BE, on a network with IPv6 (ipv6/lb_prefix6.h) */
 };
+#define LB_GATEWAY6_BE LB_BE32(1U)
 
 /* The protocols in which a task has had flows to virtual IPs (lb_vip_flow.h). The data plane sets these bits itself. */
 enum { LB_TRANSLATES_TCP = 1, LB_TRANSLATES_UDP = 2 };
@@ -40,11 +42,13 @@ struct lb_endpoint {
 		uint32_t ifindex; /* HERE: the host side of its link */
 		uint32_t vtep_be; /* ELSEWHERE: of its node */
 		uint32_t members; /* VIP: how many there are */
+		uint32_t prefix_length; /* PREFIX6: of the subnet, at most 96 */
 	};
 	union {
 		uint32_t hop_be; /* ELSEWHERE: next hop towards the node; 0: the kernel finds it */
 		uint32_t turn;   /* VIP: counts up with each connection */
 		uint32_t caller; /* HERE: its namespace's cookie, for sh and affinity */
+		uint32_t prefix_low_be; /* PREFIX6: bytes 8 to 11 */
 	};
 	union {
 		struct {
@@ -56,6 +60,7 @@ struct lb_endpoint {
 			uint32_t affinity_s; /* 0: none */
 			uint32_t by_source;  /* not 0: by a hash of the calling task, instead of in turn */
 		};
+		uint32_t prefix_high_be[2]; /* PREFIX6: bytes 0 to 7 */
 	};
 };
 _Static_assert(sizeof(struct lb_endpoint) == 20, "no padding: entries are compared as bytes");

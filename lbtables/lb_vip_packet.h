@@ -22,6 +22,37 @@ lb_inline bool lb_vip_parse(const struct lb_frame *frame, struct lb_ip *p)
 	return lb_parse_ip(p, frame->data + LB_ETH_LEN, frame->end, frame->length - LB_ETH_LEN) == LB_PARSED_OK;
 }
 
+/* Of a packet from a task. False: it goes to neither a task nor a virtual IP. */
+lb_inline bool lb_vip_read_target(struct lb_env *env, uint32_t ifindex, uint32_t daddr_be, struct lb_vip_query *q)
+{
+	const struct lb_link *link = lb_env_link(env, ifindex);
+	const struct lb_endpoint_key key = {link ? link->vni_be : 0, daddr_be};
+	const struct lb_endpoint *to = lb_env_endpoint(env, &key);
+
+	q->vni_be = key.vni_be;
+	q->to_vip = to && to->kind == LB_ENDPOINT_VIP;
+	return to && to->kind != LB_ENDPOINT_GONE;
+}
+
+lb_inline void lb_vip_read_flow(struct lb_env *env, const struct lb_ip *p, uint32_t ifindex, bool inbound, struct lb_vip_query *q)
+{
+	q->key.scope = ifindex << LB_VIP_SCOPE_SHIFT | (inbound ? LB_VIP_SCOPE_INBOUND : 0) |
+		       (p->proto == LB_PROTO_UDP ? LB_VIP_SCOPE_UDP : 0);
+	q->key.tuple = (struct lb_vip_tuple){p->saddr_be, p->daddr_be, p->sport_be, p->dport_be};
+	q->to = q->key.tuple;
+	/* The link stands for the client's address. */
+	q->datagram = (struct lb_fragment_key){ifindex, inbound ? p->saddr_be : p->daddr_be, p->id_be, p->proto,
+					       inbound ? LB_SIDE_VIP_INBOUND : LB_SIDE_VIP_OUTBOUND};
+	q->now = lb_vip_now(env);
+	q->is_valid = true;
+	q->fragment_first = p->fragment_first;
+	q->fragment_later = p->fragment_later;
+	q->flags = (uint8_t)((p->tcp_flags & LB_TCP_ACK ? LB_VIP_ACK : 0) | (p->tcp_flags & LB_TCP_FIN ? LB_VIP_FIN : 0) |
+			     (p->tcp_flags & LB_TCP_RST ? LB_VIP_RST : 0));
+	q->opens = lb_is_opening(p);
+	q->is_error = p->icmp;
+}
+
 /* Makes the query for a frame from the task behind that link, or for it. */
 lb_inline void lb_vip_read(struct lb_env *env, const struct lb_frame *frame, uint32_t ifindex, bool inbound,
 			   struct lb_vip_query *q)
@@ -29,35 +60,10 @@ lb_inline void lb_vip_read(struct lb_env *env, const struct lb_frame *frame, uin
 	struct lb_ip p;
 
 	*q = (struct lb_vip_query){0};
-	if (!lb_vip_parse(frame, &p))
+	if (!lb_vip_parse(frame, &p) || (!inbound && !lb_vip_read_target(env, ifindex, p.daddr_be, q)))
 		return;
-	if (!inbound) {
-		const struct lb_link *link = lb_env_link(env, ifindex);
-		const struct lb_endpoint_key key = {link ? link->vni_be : 0, p.daddr_be};
-		const struct lb_endpoint *to = lb_env_endpoint(env, &key);
-
-		q->vni_be = key.vni_be;
-		if (!to || to->kind == LB_ENDPOINT_GONE)
-			return;
-		q->to_vip = to->kind == LB_ENDPOINT_VIP;
-	}
-	if (lb_parse_l4(&p, frame->end) != LB_PARSED_OK)
-		return;
-	q->key.scope = ifindex << LB_VIP_SCOPE_SHIFT | (inbound ? LB_VIP_SCOPE_INBOUND : 0) |
-		       (p.proto == LB_PROTO_UDP ? LB_VIP_SCOPE_UDP : 0);
-	q->key.tuple = (struct lb_vip_tuple){p.saddr_be, p.daddr_be, p.sport_be, p.dport_be};
-	q->to = q->key.tuple;
-	/* The link stands for the client's address. */
-	q->datagram = (struct lb_fragment_key){ifindex, inbound ? p.saddr_be : p.daddr_be, p.id_be, p.proto,
-					       inbound ? LB_SIDE_VIP_INBOUND : LB_SIDE_VIP_OUTBOUND};
-	q->now = lb_vip_now(env);
-	q->is_valid = true;
-	q->fragment_first = p.fragment_first;
-	q->fragment_later = p.fragment_later;
-	q->flags = (uint8_t)((p.tcp_flags & LB_TCP_ACK ? LB_VIP_ACK : 0) | (p.tcp_flags & LB_TCP_FIN ? LB_VIP_FIN : 0) |
-			     (p.tcp_flags & LB_TCP_RST ? LB_VIP_RST : 0));
-	q->opens = lb_is_opening(&p);
-	q->is_error = p.icmp;
+	if (lb_parse_l4(&p, frame->end) == LB_PARSED_OK)
+		lb_vip_read_flow(env, &p, ifindex, inbound, q);
 }
 
 lb_cold int lb_vip_first_fragment(struct lb_env *env, const struct lb_vip_query *q)

@@ -30,7 +30,7 @@ static int set_names(struct dns *dns, uint32_t count)
 		for (uint32_t i = 0; i < count; i++) {
 			name_of(i, texts[i]);
 			addresses[i].s_addr = name_address_be(i);
-			names[i] = (struct dp_name){VNI, texts[i], &addresses[i], 1, true};
+			names[i] = (struct dp_name){VNI, texts[i], &addresses[i], 1, .is_own = true};
 		}
 		rc =
 		    dns_set_overlay(dns, &(struct dp_overlay){.names = names, .name_count = count});

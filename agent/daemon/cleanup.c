@@ -14,6 +14,7 @@
 #include "agent/daemon/state_folder.h"
 #include "agent/network/firewall.h"
 #include "agent/network/forwarding.h"
+#include "agent/network/forwarding6.h"
 #include "agent/network/network.h"
 #include "agent/oci/apparmor.h"
 #include "control/base/cleanup.h"
@@ -88,6 +89,8 @@ static int remove_firewall(struct cleanup *cleanup, struct error *error)
 {
 	if ((*cleanup->uplink || cleanup->had_namespaces) && !forwarding_is_wanted(cleanup->uplink))
 		(void)forwarding_set_outside(cleanup->uplink, false);
+	if (firewall_guards_ipv6() && !forwarding6_is_wanted(true))
+		(void)forwarding6_set(false);
 	return firewall_remove(error);
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define REVERSE ".in-addr.arpa"
+#define REVERSE6 ".ip6.arpa"
 
 static bool ends_with(const char *name, const char *end, size_t *rest)
 {
@@ -34,6 +35,36 @@ static bool read_reverse(const char *name, struct in_addr *out)
 	return true;
 }
 
+/* 32 nibbles, the last one first (RFC 3596 section 2.5). */
+static bool read_reverse6(const char *name, struct in6_addr *out)
+{
+	enum { NIBBLES = 2 * sizeof(*out) };
+	static const char digits[] = "0123456789abcdef";
+	struct in6_addr address = {0};
+	size_t length;
+
+	if (!ends_with(name, REVERSE6, &length) || length != 2 * NIBBLES - 1)
+		return false;
+	for (size_t i = 0; i < NIBBLES; i++) {
+		const char *digit = strchr(digits, name[2 * i]);
+
+		if (!digit || name[2 * i + 1] != '.')
+			return false;
+		address.s6_addr[(NIBBLES - 1 - i) / 2] |= (uint8_t)((digit - digits) << i % 2 * 4);
+	}
+	*out = address;
+	return true;
+}
+
+static void add_addresses6(struct dns_reply *reply, const struct dp_prefix6 *prefix6, const struct in_addr *addresses, int count)
+{
+	for (int i = 0; i < count && i < DNS_ADDRESSES_MAX; i++) {
+		const struct in6_addr address = dp_address6(prefix6, addresses[i]);
+
+		dns_reply_add(reply, ns_t_aaaa, DNS_OWN_TTL_S, &address, sizeof(address));
+	}
+}
+
 static void add_addresses(struct dns_reply *reply, const struct in_addr *addresses, int count)
 {
 	for (int i = 0; i < count && i < DNS_ADDRESSES_MAX; i++)
@@ -45,10 +76,12 @@ static bool answer_reverse(struct zone *zone, const struct asker *asker, const c
 {
 	char own[NS_MAXDNAME];
 	uint8_t data[NS_MAXCDNAME];
+	struct in6_addr address6;
 	struct in_addr address;
 	int size;
 
-	if (!read_reverse(name, &address) || !zone_find_address(zone, &asker->networks, address, own))
+	if (!(read_reverse(name, &address) && zone_find_address(zone, &asker->networks, address, own)) &&
+	    !(read_reverse6(name, &address6) && zone_find_address6(zone, &asker->networks, &address6, own)))
 		return false;
 	size = dn_comp(own, data, sizeof(data), NULL, NULL);
 	if (size > 0)
@@ -58,9 +91,9 @@ static bool answer_reverse(struct zone *zone, const struct asker *asker, const c
 
 /* "web", and "web.app" for the one on the network app, whatever another network calls web. */
 static int find(struct zone *zone, const struct asker *asker, char *name, struct in_addr *out,
-		uint32_t room)
+		uint32_t room, struct dp_prefix6 *prefix6)
 {
-	int count = zone_find(zone, &asker->networks, name, out, room);
+	int count = zone_find6(zone, &asker->networks, name, out, room, prefix6);
 
 	for (uint32_t i = 0; asker->network_names && i < asker->networks.count && count < 0; i++) {
 		const struct zone_networks network = {&asker->networks.vnis[i], 1};
@@ -71,25 +104,27 @@ static int find(struct zone *zone, const struct asker *asker, char *name, struct
 		    name[length - 1] != '.')
 			continue;
 		name[length - 1] = 0;
-		count = zone_find(zone, &network, name, out, room);
+		count = zone_find6(zone, &network, name, out, room, prefix6);
 		name[length - 1] = '.';
 	}
 	return count;
 }
 
-/* Known names have IPv4 addresses alone. An empty answer for MX makes a mailer use them (RFC 5321
- * section 5.1). */
+/* An empty answer for MX makes a mailer use the name's addresses (RFC 5321 section 5.1). */
 static bool answer_name(struct zone *zone, const struct asker *asker, char *name,
 			struct dns_reply *reply)
 {
-	const bool wanted = reply->question->type == ns_t_a;
+	const bool wanted = reply->question->type == ns_t_a, six = reply->question->type == ns_t_aaaa;
+	struct dp_prefix6 prefix6 = {0};
 	struct in_addr addresses[DNS_ADDRESSES_MAX];
-	const int count = find(zone, asker, name, addresses, wanted ? DNS_ADDRESSES_MAX : 0);
+	const int count = find(zone, asker, name, addresses, wanted || six ? DNS_ADDRESSES_MAX : 0, six ? &prefix6 : NULL);
 
 	if (count < 0)
 		return false;
 	if (wanted)
 		add_addresses(reply, addresses, count);
+	else if (prefix6.length)
+		add_addresses6(reply, &prefix6, addresses, count);
 	return true;
 }
 

@@ -23,6 +23,8 @@ struct entry {
 	struct entry *next;
 	uint32_t vni, hash;
 	uint32_t count, turn; /* the address that comes first next time */
+	uint32_t turn6;
+	struct dp_prefix6 prefix6;
 	bool is_own;
 	char *name;           /* behind the holders */
 	struct holder holders[];
@@ -75,6 +77,7 @@ static struct entry *make_entry(const struct dp_name *name)
 	entry->hash = hash_name(name->vni, name->name);
 	entry->count = name->address_count;
 	entry->is_own = name->is_own;
+	entry->prefix6 = name->prefix6;
 	entry->name = (char *)entry->holders + holders;
 	memcpy(entry->name, name->name, length);
 	for (uint32_t i = 0; i < entry->count; i++)
@@ -156,7 +159,8 @@ static int compare(const struct entry *entry, const struct dp_name *name)
 
 static bool is_same(const struct entry *entry, const struct dp_name *name)
 {
-	if (entry->count != name->address_count || entry->is_own != name->is_own)
+	if (entry->count != name->address_count || entry->is_own != name->is_own ||
+	    memcmp(&entry->prefix6, &name->prefix6, sizeof(name->prefix6)) != 0)
 		return false;
 	for (uint32_t i = 0; i < entry->count; i++)
 		if (entry->holders[i].address.s_addr != name->addresses[i].s_addr)
@@ -347,8 +351,8 @@ bool zone_has(const struct zone *zone, uint32_t vni, const char *name)
 }
 
 /* -- look-ups ------------------------------------------------------------------------------ */
-int zone_find(struct zone *zone, const struct zone_networks *networks, const char *name,
-	      struct in_addr *out, uint32_t room)
+int zone_find6(struct zone *zone, const struct zone_networks *networks, const char *name,
+	       struct in_addr *out, uint32_t room, struct dp_prefix6 *prefix6)
 {
 	struct entry *entry = NULL;
 	int count = -1;
@@ -357,14 +361,28 @@ int zone_find(struct zone *zone, const struct zone_networks *networks, const cha
 	for (uint32_t i = 0; i < networks->count && !entry; i++)
 		entry = find(zone, networks->vnis[i], name);
 	if (entry) {
+		uint32_t *turn = prefix6 ? &entry->turn6 : &entry->turn;
+
 		for (uint32_t i = 0; i < entry->count && i < room; i++)
-			out[i] = entry->holders[(entry->turn + i) % entry->count].address;
+			out[i] = entry->holders[(*turn + i) % entry->count].address;
 		if (room && entry->count)
-			entry->turn = (entry->turn + 1) % entry->count;
+			*turn = (*turn + 1) % entry->count;
+		if (prefix6)
+			*prefix6 = entry->prefix6;
 		count = (int)entry->count;
 	}
 	pthread_mutex_unlock(&zone->lock);
 	return count;
+}
+
+int zone_find(struct zone *zone, const struct zone_networks *networks, const char *name, struct in_addr *out, uint32_t room)
+{
+	return zone_find6(zone, networks, name, out, room, NULL);
+}
+
+static bool has_prefix(const struct entry *entry, const uint8_t *bytes)
+{
+	return entry->prefix6.length && !memcmp(entry->prefix6.bytes, bytes, sizeof(entry->prefix6.bytes));
 }
 
 static bool is_better(const struct entry *entry, const struct entry *than)
@@ -378,8 +396,9 @@ static bool is_better(const struct entry *entry, const struct entry *than)
 	return length != other ? length > other : strcmp(entry->name, than->name) < 0;
 }
 
-bool zone_find_address(struct zone *zone, const struct zone_networks *networks,
-		       struct in_addr address, char *name)
+/* prefix6: the bytes before the address; NULL: it is an IPv4 one. */
+static bool find_name(struct zone *zone, const struct zone_networks *networks, const uint8_t *prefix6,
+		      struct in_addr address, char *name)
 {
 	const struct entry *best = NULL;
 
@@ -390,13 +409,23 @@ bool zone_find_address(struct zone *zone, const struct zone_networks *networks,
 		for (const struct holder *h = zone->by_address[hash & (zone->buckets - 1)]; h;
 		     h = h->next)
 			if (h->address.s_addr == address.s_addr && h->entry->vni == vni &&
-			    is_better(h->entry, best))
+			    (!prefix6 || has_prefix(h->entry, prefix6)) && is_better(h->entry, best))
 				best = h->entry;
 	}
 	if (best)
 		snprintf(name, NS_MAXDNAME, "%s", best->name);
 	pthread_mutex_unlock(&zone->lock);
 	return best;
+}
+
+bool zone_find_address(struct zone *zone, const struct zone_networks *networks, struct in_addr address, char *name)
+{
+	return find_name(zone, networks, NULL, address, name);
+}
+
+bool zone_find_address6(struct zone *zone, const struct zone_networks *networks, const struct in6_addr *address, char *name)
+{
+	return find_name(zone, networks, address->s6_addr, (struct in_addr){address->s6_addr32[3]}, name);
 }
 
 static bool has(const struct dp_subnet *subnet, struct in_addr address)

@@ -40,10 +40,14 @@ struct zone_networks {
  * that wants any begins with another. -1: no such name. */
 int zone_find(struct zone *zone, const struct zone_networks *networks, const char *name,
 	      struct in_addr *out, uint32_t room);
+/* The same for AAAA records, which have a turn of their own, with the prefix of the name's network. NULL: as zone_find. */
+int zone_find6(struct zone *zone, const struct zone_networks *networks, const char *name, struct in_addr *out, uint32_t room,
+	       struct dp_prefix6 *prefix6);
 /* A name that fits into NS_MAXDNAME. Many stand for one address: that which stands for no other is
  * taken, before its own and the longest. False: none does. */
 bool zone_find_address(struct zone *zone, const struct zone_networks *networks,
 		       struct in_addr address, char *name);
+bool zone_find_address6(struct zone *zone, const struct zone_networks *networks, const struct in6_addr *address, char *name);
 /* In one of their subnets? */
 bool zone_has_subnet(struct zone *zone, const struct zone_networks *networks,
 		     struct in_addr address);

@@ -130,6 +130,7 @@ static void add_own(struct making *at)
 			struct dp_endpoint endpoint = {
 			    .vni = link->vni,
 			    .address = link->address,
+			    .prefix6 = link->prefix6,
 			    .task = text_pool_print(texts, "%s", task->task_id),
 			    .interface = text_pool_print(texts, "%s", link->interface)};
 
@@ -460,6 +461,18 @@ static void take_name(struct dp_overlay *dp, const struct entry *key,
 			     .is_own = key->is_own};
 }
 
+/* Names and endpoints are both sorted by VNI, and this node's own endpoints know their network's prefix. */
+static void settle_prefixes(struct dp_overlay *dp)
+{
+	struct dp_name *names = (struct dp_name *)(uintptr_t)dp->names;
+	uint32_t next = 0;
+
+	for (const struct dp_endpoint *e = dp->endpoints; e && e < dp->endpoints + dp->endpoint_count; e++)
+		for (; e->prefix6.length && next < dp->name_count && names[next].vni <= e->vni; next++)
+			if (names[next].vni == e->vni)
+				names[next].prefix6 = e->prefix6;
+}
+
 static void settle(struct making *at)
 {
 	struct dp_overlay *dp = &at->plan->dp;
@@ -474,6 +487,7 @@ static void settle(struct making *at)
 		settle_entries(at, &at->vips, take_vip);
 	if (dp->names)
 		settle_entries(at, &at->names, take_name);
+	settle_prefixes(dp);
 }
 
 int overlay_plan_make(const struct mesh_state *state, const struct mesh_self *self,

@@ -127,6 +127,7 @@ int mesh_tasks_join(struct mesh_local *task, const struct network_plan *plan)
 		out->vni = link->vni;
 		out->gateway = link->gateway;
 		out->encrypted = link->encrypted;
+		out->prefix6 = link->prefix6;
 		out->address = link->address;
 		memcpy(out->mac, link->mac, sizeof(out->mac));
 		memcpy(out->network, link->name, sizeof(out->network));

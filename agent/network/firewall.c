@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "agent/network/firewall_rules6.h"
 #include "control/base/cleanup.h"
 #include "dataplane/machine/netlink_client.h"
 
@@ -90,7 +91,7 @@ static const char make_rules[] =
     "}\n"
     "}\n";
 
-static const char make_guard[] = "table ip " TABLE " {\n"
+static const char make_guard[] = TABLE " {\n" /* after "table FAMILY" */
 				 "chain " STRANGERS " {\n"
 				 "type filter hook forward priority -1\n"
 				 "%1$s accept\n"
@@ -146,6 +147,7 @@ enum {
 
 /* Another's base chain at the forward hook. */
 struct chain {
+	uint8_t protocol; /* NFPROTO_* */
 	const char *family;
 	char table[NAME_SIZE], name[NAME_SIZE];
 	bool drops;
@@ -155,8 +157,8 @@ struct chain {
 struct look {
 	struct netlink_client netlink;
 	struct chain chains[CHAINS_MAX];
-	unsigned int chain_count, own_chains;
-	bool guards, closes_tunnels, has_sets;
+	unsigned int chain_count, own_chains, own_chains6;
+	bool guards, guards6, closes_tunnels, has_sets;
 };
 
 /* -- what is there ---------------------------------------------------------------------------- */
@@ -221,7 +223,7 @@ static bool is_forward_filter(const struct attributes *chain, uint8_t family)
 	struct attributes of_hook = {0};
 
 	if (!type || !hook || strcmp(mnl_attr_get_str(type), "filter") != 0 ||
-	    (family != NFPROTO_IPV4 && family != NFPROTO_INET))
+	    (family != NFPROTO_IPV4 && family != NFPROTO_IPV6 && family != NFPROTO_INET))
 		return false;
 	mnl_attr_parse_nested(hook, note, &of_hook);
 	return number_of(&of_hook, NFTA_HOOK_HOOKNUM, UINT32_MAX) == NF_INET_FORWARD;
@@ -232,7 +234,7 @@ static int take_chain(const struct nlmsghdr *message, void *context)
 	const uint8_t family = ((struct nfgenmsg *)mnl_nlmsg_get_payload(message))->nfgen_family;
 	struct attributes all = {0};
 	struct look *look = context;
-	struct chain chain = {.family = family == NFPROTO_IPV4 ? "ip" : "inet"};
+	struct chain chain = {.protocol = family, .family = family == NFPROTO_IPV4 ? "ip" : family == NFPROTO_IPV6 ? "ip6" : "inet"};
 
 	mnl_attr_parse(message, sizeof(struct nfgenmsg), note, &all);
 	if (!all.of[NFTA_CHAIN_TABLE] || !all.of[NFTA_CHAIN_NAME] ||
@@ -248,6 +250,13 @@ static int take_chain(const struct nlmsghdr *message, void *context)
 			look->closes_tunnels = true;
 		else if (strncmp(chain.name, ENTRY, strlen(ENTRY)) != 0)
 			look->own_chains++;
+		return MNL_CB_OK;
+	}
+	if (family == NFPROTO_IPV6 && !strcmp(chain.table, TABLE)) {
+		if (!strcmp(chain.name, STRANGERS))
+			look->guards6 = true;
+		else if (number_of(&all, NFTA_CHAIN_USE, 0))
+			look->own_chains6++;
 		return MNL_CB_OK;
 	}
 	if (!is_forward_filter(&all, family) || look->chain_count == CHAINS_MAX)
@@ -295,8 +304,7 @@ static int take_rule(const struct nlmsghdr *message, void *context)
 static int look_at_rules(struct look *look, struct chain *chain)
 {
 	char buffer[512] __attribute__((aligned(8)));
-	struct nlmsghdr *request = begin(buffer, NFT_MSG_GETRULE,
-					 strcmp(chain->family, "ip") ? NFPROTO_INET : NFPROTO_IPV4);
+	struct nlmsghdr *request = begin(buffer, NFT_MSG_GETRULE, chain->protocol);
 
 	mnl_attr_put_strz(request, NFTA_RULE_TABLE, chain->table);
 	mnl_attr_put_strz(request, NFTA_RULE_CHAIN, chain->name);
@@ -348,6 +356,12 @@ static void add_own(const struct firewall_want *want, char *script, const char *
 	add(script, format, from, to);
 }
 
+static void add_guard(const struct firewall_want *want, char *script, const char *family)
+{
+	add(script, "table %s ", family);
+	add_own(want, script, make_guard);
+}
+
 /* They come first, and are full before a rule asks them: open connections go on. */
 static int fill_sets(const struct look *look, const struct firewall_want *want,
 		     struct firewall_plan *plan)
@@ -390,11 +404,13 @@ static void make_masquerade(const struct firewall_want *want, struct firewall_pl
 	plan->makes_ports = true;
 }
 
-static void make_others(const struct look *look, char *script)
+static void make_others(const struct look *look, bool ipv6, char *script)
 {
 	for (unsigned int i = 0; i < look->chain_count; i++) {
 		const struct chain *chain = &look->chains[i];
 
+		if ((chain->protocol == NFPROTO_IPV6) != ipv6)
+			continue;
 		if (chain->drops && !chain->from)
 			add(script,
 			    "add rule %s %s %s iifname \"fl*\" counter accept comment \"%s\"; ",
@@ -416,10 +432,10 @@ static int make(const struct look *look, const struct firewall_want *want,
 	if (plan->makes_rules || (want->tasks && want->renews_ports && !plan->makes_sets))
 		make_masquerade(want, plan);
 	if (want->tasks)
-		make_others(look, plan->script);
+		make_others(look, false, plan->script);
 	/* Rules that are made flush its own, too. */
 	if (want->guard && (!look->guards || plan->makes_rules))
-		add_own(want, plan->script, make_guard);
+		add_guard(want, plan->script, "ip");
 	else if (!want->guard && look->guards)
 		add(plan->script, "delete chain ip " TABLE " " STRANGERS "; ");
 	if (!want->in_cluster && look->closes_tunnels)
@@ -431,6 +447,8 @@ static void unmake(const struct look *look, char *script)
 {
 	if (look->own_chains || look->guards || look->closes_tunnels)
 		add(script, "delete table ip " TABLE "; ");
+	if (look->own_chains6 || look->guards6)
+		add(script, "delete table ip6 " TABLE "; ");
 	for (unsigned int i = 0; i < look->chain_count; i++) {
 		const struct chain *chain = &look->chains[i];
 		const uint64_t handles[] = {chain->from, chain->to};
@@ -454,7 +472,9 @@ int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan)
 	int rc = look_around(&look);
 
 	plan->script[0] = '\0';
-	plan->makes_rules = plan->makes_ports = plan->makes_sets = plan->makes_entry = plan->lacks_rules = false;
+	plan->makes_rules = plan->makes_ports = plan->makes_sets = plan->makes_entry = plan->lacks_rules = plan->makes_ipv6 = false;
+	plan->has_ipv6 = look.own_chains6 || look.guards6;
+	plan->guards_ipv6 = look.guards6;
 	if (!wanted && firewall_is_missing(rc))
 		return 0; /* nothing is to be taken away */
 	if (rc)
@@ -463,6 +483,32 @@ int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan)
 		return make(&look, want, plan);
 	unmake(&look, plan->script);
 	return 0;
+}
+
+int firewall_plan_ipv6(const struct firewall_want *want, uint16_t tunnel_port, struct firewall_plan *plan)
+{
+	struct look look = {0};
+	const int rc = look_around(&look);
+
+	*plan = (struct firewall_plan){.makes_ipv6 = true};
+	if (rc)
+		return rc;
+	if (!want->known || look.own_chains6 < FIREWALL_CHAINS6 || look.guards6 != want->guard) {
+		add_own(want, plan->script, firewall_rules6);
+		add(plan->script, "table ip6 " TABLE " {\nchain " TUNNELS " {\nudp dport %u drop\n}\nchain " TRANSLATE " {\n%s\nmasquerade\n}\n}\n",
+		    tunnel_port, want->source_ports ? want->source_ports : "");
+		if (want->guard)
+			add_guard(want, plan->script, "ip6");
+	}
+	make_others(&look, true, plan->script);
+	return 0;
+}
+
+bool firewall_guards_ipv6(void)
+{
+	struct look look = {0};
+
+	return !look_around(&look) && look.guards6;
 }
 
 unsigned int firewall_entry_device(void)

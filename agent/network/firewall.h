@@ -12,6 +12,7 @@
  *     chain entry         packets that tasks forward reach the node's published ports
  *     chain strangers     where forwarding is on for tasks' sake alone: packets of other machines
  *                         do not pass through the node
+ *   table ip6 fairlead    the same for tasks with a way out by IPv6 (firewall_rules6.h)
  *   others' base chains   at the forward hook, if their policy is "drop" (dockerd's and ufw's
  *                         FORWARD, an administrator's): two rules at their end let through what
  *                         comes from tasks and what goes to them
@@ -63,6 +64,8 @@ struct firewall_plan {
 	bool makes_ports;                 /* the script has source_ports */
 	bool makes_sets;                  /* which comes first; then it is asked again */
 	bool makes_entry;                 /* the script is firewall_plan_entry's */
+	bool makes_ipv6;                  /* it is firewall_plan_ipv6's */
+	bool has_ipv6, guards_ipv6;       /* that table is there; with the chain against strangers */
 };
 
 /* An error by which a kernel says that it has no nf_tables. */
@@ -75,6 +78,11 @@ int firewall_plan(const struct firewall_want *want, struct firewall_plan *plan);
 unsigned int firewall_entry_device(void);
 /* The script for that chain, once the rules for tasks stand. It is apart, because a kernel may lack its modules. */
 void firewall_plan_entry(struct firewall_plan *plan);
+
+/* The script for the IPv6 table, by want's known, guard, source_ports and uplink. tunnel_port: 0 for none. */
+int firewall_plan_ipv6(const struct firewall_want *want, uint16_t tunnel_port, struct firewall_plan *plan);
+/* Whether IPv6 forwarding is on for tasks alone, by that table. */
+bool firewall_guards_ipv6(void);
 
 /* A socket that is readable when somebody has changed rules, or a negative errno. */
 int firewall_watch(void);

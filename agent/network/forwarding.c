@@ -102,11 +102,12 @@ bool forwarding_is_wanted(const char *uplink)
 int forwarding_watch(void)
 {
 	const struct sockaddr_nl address = {.nl_family = AF_NETLINK, .nl_groups = RTMGRP_IPV4_ROUTE};
-	const int group = RTNLGRP_IPV4_NETCONF;
+	const int group = RTNLGRP_IPV4_NETCONF, group6 = RTNLGRP_IPV6_NETCONF;
 	AUTO_FD int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
 
 	if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-	    setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)) < 0)
+	    setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group, sizeof(group)) < 0 ||
+	    setsockopt(fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &group6, sizeof(group6)) < 0)
 		return -errno;
 	return steal_fd(&fd);
 }

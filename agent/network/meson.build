@@ -9,6 +9,6 @@ firewall_lib = static_library('firewall', 'firewall.c', 'firewall_sets.c', 'sour
 firewall_dep = declare_dependency(link_with: firewall_lib, dependencies: firewall_deps)
 # A task's links and routes.
 task_network_deps = [base_dep, dataplane_dep]
-task_network_lib = static_library('task_network', 'forwarding.c', 'listeners.c', 'netlink.c', 'network.c',
+task_network_lib = static_library('task_network', 'forwarding.c', 'forwarding6.c', 'links6.c', 'listeners.c', 'netlink.c', 'network.c',
   'site.c', 'task_ipv6.c', 'task_routes.c', dependencies: task_network_deps)
 task_network_dep = declare_dependency(link_with: task_network_lib, dependencies: task_network_deps)

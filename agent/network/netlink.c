@@ -165,17 +165,62 @@ int netlink_delete_rule(struct netlink *netlink, struct netlink_rule rule)
 	return change_rule(netlink, RTM_DELRULE, 0, rule);
 }
 
-int netlink_add_neighbour(struct netlink *netlink, int interface, struct in_addr address,
-			  const uint8_t mac[6])
+static int add_neighbour(struct netlink *netlink, int interface, const void *address, size_t size, const uint8_t mac[6])
 {
 	struct ndmsg *neighbour =
 	    begin(netlink, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, sizeof(*neighbour));
 	struct nlmsghdr *message = message_of(netlink);
 
-	neighbour->ndm_family = AF_INET;
+	neighbour->ndm_family = size == sizeof(struct in_addr) ? AF_INET : AF_INET6;
 	neighbour->ndm_ifindex = interface;
 	neighbour->ndm_state = NUD_PERMANENT;
-	mnl_attr_put_u32(message, NDA_DST, address.s_addr);
+	mnl_attr_put(message, NDA_DST, size, address);
 	mnl_attr_put(message, NDA_LLADDR, 6, mac);
+	return ask(netlink);
+}
+
+int netlink_add_neighbour(struct netlink *netlink, int interface, struct in_addr address, const uint8_t mac[6])
+{
+	return add_neighbour(netlink, interface, &address, sizeof(address), mac);
+}
+
+int netlink_add_neighbour6(struct netlink *netlink, int interface, const struct in6_addr *address, const uint8_t mac[6])
+{
+	return add_neighbour(netlink, interface, address, sizeof(*address), mac);
+}
+
+int netlink_add_address6(struct netlink *netlink, int interface, const struct in6_addr *address, unsigned int prefix,
+			 bool deprecated)
+{
+	struct ifaddrmsg *header = begin(netlink, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, sizeof(*header));
+	const struct ifa_cacheinfo lifetimes = {.ifa_prefered = deprecated ? 0 : UINT32_MAX, .ifa_valid = UINT32_MAX};
+	struct nlmsghdr *message = message_of(netlink);
+
+	header->ifa_family = AF_INET6;
+	header->ifa_prefixlen = (uint8_t)prefix;
+	header->ifa_index = (uint32_t)interface;
+	mnl_attr_put(message, IFA_LOCAL, sizeof(*address), address);
+	mnl_attr_put(message, IFA_CACHEINFO, sizeof(lifetimes), &lifetimes);
+	mnl_attr_put_u32(message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
+	return ask(netlink);
+}
+
+int netlink_add_route6(struct netlink *netlink, const struct netlink_route6 *route)
+{
+	struct rtmsg *header = begin(netlink, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, sizeof(*header));
+	struct nlmsghdr *message = message_of(netlink);
+
+	header->rtm_family = AF_INET6;
+	header->rtm_dst_len = (uint8_t)route->prefix;
+	header->rtm_table = RT_TABLE_MAIN;
+	header->rtm_protocol = RTPROT_BOOT;
+	header->rtm_type = RTN_UNICAST;
+	if (route->prefix)
+		mnl_attr_put(message, RTA_DST, sizeof(route->to), &route->to);
+	if (route->gateway)
+		mnl_attr_put(message, RTA_GATEWAY, sizeof(*route->gateway), route->gateway);
+	if (route->source)
+		mnl_attr_put(message, RTA_PREFSRC, sizeof(*route->source), route->source);
+	mnl_attr_put_u32(message, RTA_OIF, (uint32_t)route->interface);
 	return ask(netlink);
 }

@@ -62,4 +62,17 @@ int netlink_delete_rule(struct netlink *netlink, struct netlink_rule rule);
 /* For ever, so that nobody asks for it. */
 int netlink_add_neighbour(struct netlink *netlink, int interface, struct in_addr address,
 			  const uint8_t mac[6]);
+
+/* Without duplicate address detection, and without a route. */
+int netlink_add_address6(struct netlink *netlink, int interface, const struct in6_addr *address, unsigned int prefix,
+			 bool deprecated);
+struct netlink_route6 {
+	int interface;
+	struct in6_addr to;
+	unsigned int prefix;
+	const struct in6_addr *gateway, *source; /* may be NULL */
+};
+/* In the main table. */
+int netlink_add_route6(struct netlink *netlink, const struct netlink_route6 *route);
+int netlink_add_neighbour6(struct netlink *netlink, int interface, const struct in6_addr *address, const uint8_t mac[6]);
 #endif

@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 
 #include "agent/network/forwarding.h"
+#include "agent/network/forwarding6.h"
+#include "agent/network/links6.h"
 #include "agent/network/netlink.h"
 #include "agent/network/task_routes.h"
 #include "control/base/cleanup.h"
@@ -94,16 +96,12 @@ static int switch_gro_on(int control, const char *name)
 	return interface_ioctl(control, name, SIOCETHTOOL, &data);
 }
 
-/* Tasks have no IPv6, and reach the node by none: no rule of ours would hold there. */
+/* The node's stack takes no IPv6 from a task, except by a way out (links6.h). */
 static int switch_ipv6_off(const char *name)
 {
-	char path[64 + IF_NAMESIZE];
+	const int rc = ipv6_setting_set(name, "disable_ipv6", '1');
 
-	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/disable_ipv6", name);
-	AUTO_FD int fd = open(path, O_WRONLY | O_CLOEXEC);
-	if (fd < 0)
-		return errno == ENOENT ? 0 : -errno; /* a kernel without it */
-	return write(fd, "1", 1) == 1 ? 0 : -errno;
+	return rc == -ENOENT ? 0 : rc; /* a kernel without it */
 }
 
 /* -- node-local addresses --------------------------------------------------------------------- */
@@ -216,6 +214,8 @@ static int make_link(struct making *at, unsigned int number)
 	index = (int)if_nametoindex(outside);
 	rc = forwarding_set(outside, true);
 	rc = rc < 0 ? rc : switch_ipv6_off(outside);
+	if (rc >= 0)
+		rc = links6_add(at->plan, number, &(struct link6_ends){&at->task, &at->node, data.ifr_ifindex, index, outside, gateway_mac});
 	if (rc >= 0 && !number && at->plan->publishes)
 		rc = netlink_add_address(&at->node, index, (struct in_addr){LB_SOCKET_SOURCE_BE}, 32);
 	return rc < 0 ? rc : add_way_in(at, link, index);
@@ -272,6 +272,11 @@ int network_make(const char *folder, const struct network_plan *plan, struct err
 	AUTO_FREE char *path = NULL;
 	int rc;
 
+	for (const struct network_link *link = plan->links; link < plan->links + plan->link_count; link++)
+		if (link->prefix6.length && link->mtu < LINKS6_MTU_MIN)
+			return error_set(error, -EINVAL,
+					 "network %s has IPv6, which needs an MTU of %d, but the tunnel leaves %u on this node: raise the uplink's MTU",
+					 link->name, LINKS6_MTU_MIN, link->mtu);
 	if (asprintf(&path, "%s/%s", folder, plan->task_id) < 0)
 		return error_set(error, -ENOMEM, "out of memory");
 	rc = make(&at, path);

@@ -25,6 +25,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "dataplane/overlay.h"
 #include "lbtables/error.h"
 
 enum { NETWORK_LINKS_MAX = 10, NETWORK_SUBNETS_MAX = 64, NETWORK_NAME_SIZE = 64 };
@@ -44,6 +45,7 @@ struct network_link {
 	uint8_t mac[6];
 	bool internal; /* it has no way out */
 	bool encrypted;
+	struct dp_prefix6 prefix6;
 	/* Where the network's tasks are; a link has an address of one of them. */
 	struct network_subnet subnets[NETWORK_SUBNETS_MAX];
 	unsigned int subnet_count;

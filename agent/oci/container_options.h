@@ -106,6 +106,7 @@ struct container_options {
 	const char *netns;
 	bool on_host;             /* that is the node's own */
 	const char *address;      /* the container's own, for /etc/hosts; may be NULL */
+	const char *address6;     /* the same */
 	const char *const *hosts; /* "ADDRESS NAME" */
 	const char *const *dns, *const *dns_search, *const *dns_options; /* of /etc/resolv.conf */
 	const char *const *nameservers; /* the node's, where dns says none */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What the node's firewall lets through for a task (agent/network/firewall_sets.h), by its networks and ports. */
+#include "agent/network/links6.h"
 #include "agent/worker/internal.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
@@ -61,6 +62,8 @@ void task_allow(struct task *task)
 		if (out)
 			firewall_sets_outgoing(allowed, address_of(link));
 	}
+	if (links6_way_out(&plan) >= 0)
+		outside_want_ipv6(&task->worker->outside);
 	if (plan.link_count)
 		allow_gateway(task, &plan);
 	for (size_t i = 0; plan.link_count && endpoint && i < endpoint->n_ports; i++) {

@@ -81,6 +81,18 @@ struct task {
 	unsigned int backoff_ms;
 };
 
+/* outside6.c: the way out by IPv6. */
+struct outside6 {
+	bool wanted, stands;
+	bool awaited; /* the rules have yet to be tried */
+	struct outside6_rules {
+		bool guard;
+		uint16_t tunnel_port;
+		unsigned int ports_version;
+	} planned, standing;
+	struct retry retry;
+};
+
 /* outside.c: who reaches tasks, and whom they reach. */
 struct outside {
 	struct worker *worker;
@@ -97,6 +109,7 @@ struct outside {
 	struct retry retry;
 	struct command command;
 	struct firewall_plan plan;
+	struct outside6 ipv6;
 	char problem[256]; /* that was said last; "": all is well */
 };
 
@@ -217,6 +230,11 @@ void outside_close(struct outside *outside); /* its memory may go when the loop 
 void outside_want(struct outside *outside, bool wanted);
 void outside_in_cluster(struct outside *outside, bool in_cluster);
 /* Others have joined or left, by the leader's mesh. */
+void outside_want_ipv6(struct outside *outside);
+/* After the IPv4 rules. True: outside->plan has a script to run, and outside6_ran takes its result. */
+bool outside6_plan(struct outside *outside);
+void outside6_ran(struct outside *outside, const struct command *command);
+void outside6_end(struct outside *outside);
 void outside_follow_nodes(struct outside *outside);
 /* Ports may have been published or withdrawn. */
 void outside_follow_ports(struct outside *outside);

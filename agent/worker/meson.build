@@ -2,7 +2,7 @@
 worker_deps = [names_dep, container_dep, dns_dep, dataplane_dep, proto_dep, firewall_dep, task_network_dep, zlib_dep]
 worker_lib = static_library('worker',
   'adopt.c', 'allow.c', 'alone.c', 'assign.c', 'describe.c', 'drain.c', 'encryption.c', 'end.c', 'events.c', 'fetch.c', 'finish.c', 'logs.c',
-  'message_files.c', 'names.c', 'older_links.c', 'outside.c', 'standalone.c', 'prepare.c', 'publish.c', 'ready.c', 'steps.c', 'task.c', 'task_files.c',
+  'message_files.c', 'names.c', 'older_links.c', 'outside.c', 'outside6.c', 'standalone.c', 'prepare.c', 'publish.c', 'ready.c', 'steps.c', 'task.c', 'task_files.c',
   'worker.c', 'options/log.c', 'options/mounts.c', 'options/options.c', 'options/template.c',
   '../mesh/apply.c', '../mesh/encryption.c', '../mesh/ipv6.c', '../mesh/journal.c', '../mesh/names_file.c', '../mesh/overlay.c',
   '../mesh/overlay_change.c', '../mesh/overlay_plan.c', '../mesh/plan.c', '../mesh/state.c', '../mesh/tasks.c',

@@ -37,7 +37,7 @@ bool outside_is_awaited(const struct outside *outside)
 {
 	const uint64_t now = uv_now(outside->worker->options.loop);
 
-	return outside->wanted && !outside->stands && !*outside->problem &&
+	return outside->wanted && (!outside->stands || outside->ipv6.awaited) && !*outside->problem &&
 	       (outside->busy || !retry_wait_ms(&outside->retry, now));
 }
 
@@ -64,6 +64,11 @@ static void nft_has_ended(struct command *command)
 	struct outside *outside = command->arg;
 
 	outside->busy = false;
+	if (outside->plan.makes_ipv6) {
+		outside6_ran(outside, command);
+		uv_timer_start(&outside->timer, look, 0, 0);
+		return;
+	}
 	if (outside->plan.makes_entry) {
 		if (command->exit_code)
 			worker_say(outside->worker,
@@ -222,6 +227,16 @@ static void make_entry(struct outside *outside)
 		outside->entry_device = device;
 }
 
+/* Whether nft runs for the IPv6 rules now. */
+static bool make_ipv6(struct outside *outside, uint64_t now)
+{
+	const uint64_t wait = retry_wait_ms(&outside->ipv6.retry, now);
+
+	if (wait)
+		uv_timer_start(&outside->timer, look, wait, 0);
+	return !wait && outside6_plan(outside) && !run_plan(outside);
+}
+
 /* Somebody may take them away each time: then they come back ever later (control/base/retry.h). */
 static void look(uv_timer_t *timer)
 {
@@ -237,10 +252,15 @@ static void look(uv_timer_t *timer)
 		return;
 	forward(outside);
 	rc = plan(outside);
+	if (!outside->wanted && !worker->in_cluster) /* before the plan removes the rules */
+		outside6_end(outside);
 	if (!rc && !*outside->plan.script) {
 		if (*outside->problem)
 			worker_say(worker, "tasks have their way out now");
 		outside->problem[0] = '\0';
+		if (make_ipv6(outside, now))
+			return;
+		outside->ipv6.awaited = false;
 		let_start(outside);
 		make_entry(outside);
 		return;
@@ -303,6 +323,7 @@ void outside_end(struct outside *outside)
 		return;
 	outside->wanted = false;
 	forward(outside);
+	outside6_end(outside);
 }
 
 void outside_close(struct outside *outside)
@@ -336,6 +357,14 @@ void outside_want(struct outside *outside, bool wanted)
 		return;
 	outside->wanted = wanted;
 	follow(outside);
+}
+
+void outside_want_ipv6(struct outside *outside)
+{
+	if (outside->ipv6.wanted)
+		return;
+	outside->ipv6.wanted = outside->ipv6.awaited = true;
+	uv_timer_start(&outside->timer, look, 0, 0);
 }
 
 void outside_in_cluster(struct outside *outside, bool in_cluster)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "agent/network/links6.h"
 #include "agent/worker/internal.h"
 #include "agent/worker/task_files.h"
 #include "control/base/cleanup.h"
@@ -112,6 +113,7 @@ static bool plan_link(const Fl__Network *network, const Fl__NetworkAttachment *a
 		if (!read_address(attachment->addresses[i], &link->address, &link->prefix))
 			continue;
 		link->gateway = gateway_of(network, link);
+		link->prefix6 = links6_parse_prefix(network ? network->ipv6_subnet : NULL);
 		link->mac[0] = 0x02;
 		link->mac[1] = 0x42;
 		memcpy(link->mac + 2, &link->address, 4);
@@ -302,6 +304,17 @@ static const struct in_addr *own_address(const struct network_plan *plan)
 	return &plan->links[0].address;
 }
 
+/* NULL: none. */
+static const char *own_address6(const struct network_plan *plan, struct text_pool *texts)
+{
+	char text[INET6_ADDRSTRLEN];
+
+	for (size_t i = 0; i < plan->link_count; i++)
+		if (*links6_address_text(&plan->links[i], text))
+			return text_pool_print(texts, "%s", text);
+	return NULL;
+}
+
 static int make_options(struct task *task, struct error *error)
 {
 	const struct worker *worker = task->worker;
@@ -337,6 +350,7 @@ static int make_options(struct task *task, struct error *error)
 		input.node_address = text_pool_print(
 		    texts, "%s", inet_ntop(AF_INET, &node, address, sizeof(address)));
 	rc = task_options_make(&input, texts, &preparation->options, error);
+	preparation->options.address6 = own_address6(&preparation->plan, texts);
 	if (!rc)
 		task_keep_usable_names(task, &input.resolver, texts, &preparation->options);
 	return rc;

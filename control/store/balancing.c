@@ -174,6 +174,34 @@ int balancing_check_cluster_labels(const struct store_view *view, const Fl__Clus
 	return view && options.families & BALANCING_IPV6 ? balancing_check_nodes(view, &options, error) : 0;
 }
 
+int balancing_check_ipv6_network(const struct store_view *view, struct error *error)
+{
+	struct store_iterator nodes;
+	const Fl__Node *node;
+
+	store_iterate(view, STORE_NODE, &nodes);
+	while ((node = store_next(&nodes)))
+		if (level_of(node->description) < BALANCING_IPV6_LEVEL)
+			return error_set(error, -EINVAL,
+					 "--ipv6: node %.64s runs an older release without IPv6; upgrade all nodes first, or remove that node",
+					 name_of(node));
+	return 0;
+}
+
+static int admit_to_networks(const struct store_view *view, uint32_t level, struct error *error)
+{
+	struct store_iterator networks;
+	const Fl__Network *network;
+
+	store_iterate(view, STORE_NETWORK, &networks);
+	while (level < BALANCING_IPV6_LEVEL && (network = store_next(&networks)))
+		if (network->ipv6_subnet)
+			return error_set(error, -EINVAL,
+					 "this node's release has no IPv6, which network %.64s has; upgrade the node, or remove the network",
+					 network->spec && network->spec->name ? network->spec->name : network->id);
+	return 0;
+}
+
 static int refuse_node(const char *label, const char *kind, const char *name, struct error *error)
 {
 	return error_set(error, -EINVAL,
@@ -211,5 +239,5 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 	while (level < BALANCING_WEIGHT_LEVEL && (node = store_next(&i)))
 		if (node_weight(node->spec) != 1)
 			return refuse_node(BALANCING_WEIGHT_LABEL, "node", name_of(node), error);
-	return 0;
+	return admit_to_networks(view, level, error);
 }

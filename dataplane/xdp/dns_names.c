@@ -47,6 +47,10 @@ void dp_dns_set_name(struct dp_dns *dns, const struct dp_name *name)
 		return;
 	for (uint32_t i = 0; i < value.count && value.count <= FL_DNS_ADDRESSES; i++)
 		value.addresses_be[i] = name->addresses[i].s_addr;
+	if (name->prefix6.length && value.count > FL_DNS_ADDRESSES6)
+		value.count |= FL_DNS_TOO_MANY6;
+	else if (name->prefix6.length)
+		memcpy(value.addresses_be + FL_DNS_ADDRESSES6, name->prefix6.bytes, sizeof(name->prefix6.bytes));
 	/* No room: the agent answers, and nobody what was there before. */
 	if (bpf_map_update_elem(dns_names_map(dns), &key, &value, BPF_ANY))
 		bpf_map_delete_elem(dns_names_map(dns), &key);

@@ -15,6 +15,7 @@
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 #pragma GCC diagnostic ignored "-Wsign-conversion"
+#include "bpf/overlay6.skel.h"
 #include "bpf/tc6.skel.h"
 #include "bpf/xdp6.skel.h"
 #pragma GCC diagnostic pop
@@ -168,6 +169,40 @@ static bool has_frontend6(const struct dp_mesh *mesh)
 	return false;
 }
 
+static bool has_network6(const struct dp_overlay *overlay)
+{
+	for (uint32_t i = 0; overlay && i < overlay->endpoint_count; i++)
+		if (overlay->endpoints[i].prefix6.length)
+			return true;
+	return false;
+}
+
+static int load_overlay(const struct dataplane *dp, struct fl_overlay6 *bpf)
+{
+	struct bpf_program *const programs[] = {bpf->progs.fl_overlay6, bpf->progs.fl_overlay6_arrived};
+	int err = share_maps(bpf->obj, dp->tc->obj);
+
+	bpf->rodata->fl_icmp_per_s = dp->tc->rodata->fl_icmp_per_s;
+	load_only(bpf->obj, programs, sizeof(programs) / sizeof(programs[0]));
+	if (!err)
+		err = share_maps(bpf->obj, dp->ipv6.tc->obj);
+	if (!err)
+		err = fl_overlay6__load(bpf);
+	if (!err)
+		err = fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_OVERLAY_TUNNEL, bpf->progs.fl_overlay6_arrived);
+	return err ? err : fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_OVERLAY, bpf->progs.fl_overlay6);
+}
+
+static int start_overlay(struct dataplane *dp, struct error *error)
+{
+	struct fl_overlay6 *bpf = fl_overlay6__open();
+	const int err = bpf ? load_overlay(dp, bpf) : -errno;
+
+	fl_overlay6__destroy(bpf); /* the array holds the programs */
+	dp->ipv6.has_overlay = !err;
+	return err ? error_set(error, err, "the kernel refuses the BPF programs for IPv6 networks: %s", strerror(-err)) : 0;
+}
+
 struct address_list {
 	struct tables_address6 *at; /* NULL: they are only counted */
 	uint32_t count;
@@ -214,16 +249,18 @@ static int set_addresses(struct dataplane *dp, const struct dp_mesh *mesh, struc
 
 int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	const bool needed = has_frontend6(mesh);
+	const bool needed = has_frontend6(mesh), networks = has_network6(mesh->overlay);
 	int err = 0;
 
-	if (needed && !dp->ipv6.tc) {
+	if ((needed || networks) && !dp->ipv6.tc) {
 		err = ipv6_start(dp, error);
 		if (!err)
 			err = ipv6_follow_xdp(dp, error);
 		if (err)
 			ipv6_close(&dp->ipv6); /* the next apply tries both again */
 	}
+	if (!err && networks && !dp->ipv6.has_overlay)
+		err = start_overlay(dp, error);
 	if (err || !dp->maps.tables.ipv6.config)
 		return err;
 	if (needed)

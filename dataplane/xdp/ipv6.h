@@ -11,6 +11,7 @@
 
 struct ipv6 {
 	struct fl_tc6 *tc; /* NULL: not started */
+	bool has_overlay; /* the programs for overlay networks are loaded */
 	struct sweep sweep;
 	bool steers; /* fairlead-dpdk has the IPv6 tables. Call ipv6_follow_xdp after setting it */
 };

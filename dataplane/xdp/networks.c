@@ -8,6 +8,16 @@
 #include "dataplane/xdp/links.h"
 #include "dataplane/xdp/xdp.h"
 
+static int add_prefix6(const struct dp_endpoint *from, struct networks *to)
+{
+	const struct lb_endpoint_key key = {LB_VNI_BE(from->vni), LB_GATEWAY6_BE};
+	struct lb_endpoint endpoint = {.kind = LB_ENDPOINT_PREFIX6, .prefix_length = from->prefix6.length};
+
+	memcpy(endpoint.prefix_high_be, from->prefix6.bytes, sizeof(endpoint.prefix_high_be));
+	endpoint.prefix_low_be = lb_load32(from->prefix6.bytes + sizeof(endpoint.prefix_high_be));
+	return mirror_add(&to->endpoints, &key, &endpoint);
+}
+
 /* A task of this node. -ENODEV: its interface is not there. */
 static int add_here(const struct dataplane *dp, const struct dp_endpoint *from, struct networks *to)
 {
@@ -28,6 +38,8 @@ static int add_here(const struct dataplane *dp, const struct dp_endpoint *from, 
 	memcpy(link.gateway_mac, known ? known->gateway_mac : veth.mac, 6);
 	memcpy(endpoint.mac, from->mac, 6);
 	err = mirror_add(&to->links, &ifindex, &link);
+	if (!err && from->prefix6.length)
+		err = add_prefix6(from, to);
 	return err ? err : mirror_add(&to->endpoints, &key, &endpoint);
 }
 

@@ -105,12 +105,12 @@ static int tell(const struct fl_dns_key *key, const struct fl_dns_name *value,
 {
 	struct in_addr addresses[FL_DNS_ADDRESSES];
 	char text[FL_DNS_NAME];
-	struct dp_name name = {.vni = key->vni, .name = text, .address_count = value->count};
+	struct dp_name name = {.vni = key->vni, .name = text, .address_count = value->count & ~FL_DNS_TOO_MANY6};
 
 	dns_name_read(key, text);
 	for (uint32_t i = 0; i < FL_DNS_ADDRESSES; i++)
 		addresses[i].s_addr = value->addresses_be[i];
-	if (value->count <= FL_DNS_ADDRESSES)
+	if (name.address_count <= FL_DNS_ADDRESSES)
 		name.addresses = addresses;
 	return each(context, &name);
 }

@@ -47,6 +47,8 @@ static void print_hosts(FILE *out, const struct container_options *options)
 	}
 	if (options->address)
 		fprintf(out, "%s\t%s\n", options->address, options->hostname);
+	if (options->address6)
+		fprintf(out, "%s\t%s\n", options->address6, options->hostname);
 }
 
 static void print_hostname(FILE *out, const struct container_options *options)

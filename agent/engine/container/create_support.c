@@ -216,7 +216,8 @@ static int check_endpoint(const json_t *endpoint, bool own, struct error *error)
 	if (!create_is_empty(json_object_get(addresses, "IPv6Address")) ||
 	    !create_is_empty(json_object_get(addresses, "LinkLocalIPs")))
 		return error_set(error, -EINVAL,
-				 "--ip6, --link-local-ip: containers have IPv4 addresses");
+				 "--ip6 and --link-local-ip are not supported: an IPv6 address ends in the IPv4 address, so "
+				 "choose that by --ip");
 	if (own && !create_is_empty(addresses))
 		return error_set(
 		    error, -EINVAL,

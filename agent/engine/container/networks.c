@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/network/links6.h"
 #include "agent/network/network.h"
 #include "agent/worker/standalone.h"
 #include "control/base/json_auto.h"
@@ -66,9 +67,13 @@ static void add(void *context, const Fl__Network *network, const struct network_
 	const struct in_addr none = {0};
 	const char *id = network && network->id ? network->id : networks->bridge_id;
 	const char *name = network && network->spec ? network->spec->name : "bridge";
-	char mac[MAC_SIZE];
+	char mac[MAC_SIZE], address6[INET6_ADDRSTRLEN] = "", gateway6[INET6_ADDRSTRLEN] = "";
 
 	format_mac(link, mac);
+	if (running) {
+		links6_address_text(link, address6);
+		links6_address_text(&(struct network_link){.address = {htonl(1)}, .prefix6 = link->prefix6}, gateway6);
+	}
 	json_object_set_new(
 	    networks->shown, name ? name : id,
 	    json_pack("{s:o, s:n, s:o, s:s, s:s, s:o, s:o, s:i, s:s, s:s, s:i, s:s, s:n, s:n, "
@@ -78,8 +83,8 @@ static void add(void *context, const Fl__Network *network, const struct network_
 		      running ? networks->container->record->id : "", "Gateway",
 		      address_json(running ? link->gateway : none), "IPAddress",
 		      address_json(running ? link->address : none), "IPPrefixLen",
-		      running ? (int)link->prefix : 0, "IPv6Gateway", "", "GlobalIPv6Address", "",
-		      "GlobalIPv6PrefixLen", 0, "MacAddress", running ? mac : "", "DriverOpts",
+		      running ? (int)link->prefix : 0, "IPv6Gateway", gateway6, "GlobalIPv6Address", address6,
+		      "GlobalIPv6PrefixLen", running ? (int)link->prefix6.length : 0, "MacAddress", running ? mac : "", "DriverOpts",
 		      "DNSNames", "GwPriority", 0));
 }
 
@@ -118,7 +123,7 @@ static void add_to_bridge(void *context, const Fl__Network *network,
 			  const struct network_link *link)
 {
 	const struct bridge *bridge = context;
-	char address[INET_ADDRSTRLEN], mac[MAC_SIZE];
+	char address[INET_ADDRSTRLEN], address6[INET6_ADDRSTRLEN], mac[MAC_SIZE];
 	json_t *name;
 
 	if (!is_shown(bridge, network))
@@ -128,10 +133,12 @@ static void add_to_bridge(void *context, const Fl__Network *network,
 	inet_ntop(AF_INET, &link->address, address, sizeof(address));
 	format_mac(link, mac);
 	json_object_set_new(bridge->shown, bridge->record->id,
-			    json_pack("{s:o, s:s, s:s, s:o, s:s}", "Name", name, "EndpointID",
+			    json_pack("{s:o, s:s, s:s, s:o, s:o}", "Name", name, "EndpointID",
 				      bridge->record->id, "MacAddress", mac, "IPv4Address",
 				      json_sprintf("%s/%d", address, link->prefix), "IPv6Address",
-				      ""));
+				      !bridge->gateway && *links6_address_text(link, address6)
+					  ? json_sprintf("%s/%u", address6, link->prefix6.length)
+					  : json_string("")));
 }
 
 static void look_at(void *context, struct container *container)

@@ -2,15 +2,20 @@
 #include "control/engine/cluster/network_check.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "control/allocator/allocator.h"
+#include "control/engine/cluster/network_ipv6.h"
 #include "control/membership/founding.h"
+#include "dataplane/encryption.h"
 
 enum {
 	MTU_MIN = 68, /* RFC 791 */
+	MTU6_MIN = 1280, /* RFC 8200 */
 	MTU_MAX = 65535,
+	TUNNEL_HEADERS = 50,
 };
 #define DOCKERS          "com.docker.network."
 #define MTU_OPTION       DOCKERS "driver.mtu"
@@ -68,10 +73,26 @@ static int check_option(const Fl__KeyValue *option, struct error *error)
 			       "--opt encrypted, or leave it out", option->value);
 	if (is(key, MTU_OPTION))
 		return check_mtu(option->value, error);
+	if (is(key, NETWORK_IPV6_OPTION))
+		return is(option->value, "true") || is(option->value, "false") ? 0 : INVALID(NETWORK_IPV6_OPTION " is true or false");
 	if (is_dockers(key) && !is(key, ALLOCATOR_VNI_OPTION))
 		return NOT_THERE(
 		    "the option %.128s does nothing on an overlay network: leave it out", key);
 	return 0;
+}
+
+/* The option counts the tunnel's headers. The options have been checked. */
+static int check_mtu6(const Fl__NetworkCreateRequest *wanted, struct error *error)
+{
+	unsigned long mtu = MTU_MAX, least = MTU6_MIN + TUNNEL_HEADERS;
+
+	for (size_t i = 0; i < wanted->n_options; i++) {
+		if (is(wanted->options[i]->key, MTU_OPTION))
+			mtu = strtoul(wanted->options[i]->value, NULL, 10);
+		if (wants_encryption(wanted->options[i]))
+			least += DP_ENCRYPTION_OVERHEAD;
+	}
+	return mtu >= least ? 0 : INVALID("--ipv6 needs " MTU_OPTION " to be at least %lu, which leaves tasks %d bytes", least, MTU6_MIN);
 }
 
 static int check_subnet(const Fl__NetworkIPAMConfig *config, struct error *error)
@@ -79,8 +100,6 @@ static int check_subnet(const Fl__NetworkIPAMConfig *config, struct error *error
 	if (config->n_auxiliary_addresses)
 		return NOT_THERE("--aux-address is not supported: keep addresses free by "
 				 "--ip-range, from which tasks get theirs");
-	if (config->subnet && strchr(config->subnet, ':'))
-		return NOT_THERE("subnet %.64s: tasks have IPv4 addresses only", config->subnet);
 	return 0;
 }
 
@@ -121,9 +140,6 @@ int network_check(const Fl__NetworkCreateRequest *wanted, struct error *error)
 		rc = NOT_THERE(
 		    "networks without IPv4 are not supported: leave out --ipv4=false; tasks "
 		    "have IPv4 addresses");
-	if (!rc && wanted->enable_ipv6)
-		rc = NOT_THERE("IPv6 networks are not supported: leave out --ipv6; tasks have IPv4 "
-			       "addresses");
 	for (size_t i = 0; !rc && i < wanted->n_labels; i++)
 		if (is(wanted->labels[i]->key, FOUNDING_PREDEFINED))
 			rc = error_set(error, -EPERM,
@@ -132,6 +148,8 @@ int network_check(const Fl__NetworkCreateRequest *wanted, struct error *error)
 					 "cannot be applied by users");
 	for (size_t i = 0; !rc && i < wanted->n_options; i++)
 		rc = check_option(wanted->options[i], error);
+	if (!rc && network_wants_ipv6(wanted))
+		rc = check_mtu6(wanted, error);
 	return rc || !wanted->ipam ? rc : check_ipam(wanted->ipam, error);
 }
 

@@ -7,6 +7,7 @@
 #include "control/engine/cluster/endpoints.h"
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/network_check.h"
+#include "control/engine/cluster/network_ipv6.h"
 #include "control/engine/cluster/network_show.h"
 #include "control/engine/cluster/service_spec.h"
 #include "control/engine/cluster/shortage.h"
@@ -35,15 +36,17 @@ static int take_ipam(const Fl__NetworkIPAM *wanted, struct draft *draft, struct 
 		return error_set(error, -EINVAL, "ipam configuration: more than %d subnets",
 				   CONFIGS_MAX);
 	draft->ipam_driver.name = wanted->driver;
-	for (; draft->ipam.n_configs < wanted->n_config; draft->ipam.n_configs++) {
-		const Fl__NetworkIPAMConfig *from = wanted->config[draft->ipam.n_configs];
+	for (size_t i = 0; i < wanted->n_config; i++) {
+		const Fl__NetworkIPAMConfig *from = wanted->config[i];
 		Fl__IPAMConfig *config = &draft->made[draft->ipam.n_configs];
 
+		if (network_config_is_ipv6(from))
+			continue;
 		fl__ipamconfig__init(config);
 		config->subnet = from->subnet;
 		config->range = from->ip_range;
 		config->gateway = from->gateway;
-		draft->configs[draft->ipam.n_configs] = config;
+		draft->configs[draft->ipam.n_configs++] = config;
 	}
 	return 0;
 }
@@ -62,7 +65,7 @@ static int make_spec(const Fl__NetworkCreateRequest *wanted, struct draft *draft
 	spec->n_labels = wanted->n_labels;
 	spec->labels = wanted->labels;
 	spec->driver_configuration = &draft->driver;
-	spec->has_ipv6_enabled = spec->ipv6_enabled = wanted->enable_ipv6;
+	spec->has_ipv6_enabled = spec->ipv6_enabled = network_wants_ipv6(wanted);
 	spec->has_internal = spec->internal = wanted->internal;
 	spec->has_attachable = spec->attachable = wanted->attachable;
 	spec->has_ingress = spec->ingress = wanted->ingress;
@@ -104,7 +107,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	Fl__Network network = FL__NETWORK__INIT;
 	struct error error = {0};
 	struct draft draft;
-	char id[ID_SIZE];
+	char id[ID_SIZE], subnet6[ADDRESS_TEXT_SIZE];
 	json_t *body;
 
 	if (ingress) {
@@ -113,7 +116,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 		return;
 	}
 	if (service_spec_check_name(wanted->name, &error) || network_check(wanted, &error) ||
-	    make_spec(wanted, &draft, &error) ||
+	    make_spec(wanted, &draft, &error) || network_ipv6_choose(view, wanted, subnet6, &error) ||
 	    (network_asks_for_encryption(&draft.spec) && encryption_check_nodes(view, &error)) ||
 	    allocator_check_network(view, &draft.spec, &error)) {
 		if (error.code == -EOPNOTSUPP || error.code == -EPERM)
@@ -129,6 +132,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	json_object_set_new(body, "Warning", shortage_of_network(view, &draft.spec));
 	network.id = id;
 	network.spec = &draft.spec;
+	network.ipv6_subnet = *subnet6 ? subnet6 : NULL;
 	network.has_encrypted = network.encrypted = network_asks_for_encryption(&draft.spec);
 	call_create(engine, request, &network.base, wanted->name, (struct call_answer){201, body});
 }

@@ -8,6 +8,7 @@
 
 #include "control/engine/cluster/call.h"
 #include "control/engine/cluster/network_check.h"
+#include "control/engine/cluster/network_ipv6.h"
 #include "control/membership/founding.h"
 
 enum { LOCALS = 4, OPTIONS_MAX = 6, BRIDGE = 0, GATEWAY = 1 };
@@ -222,7 +223,8 @@ static json_t *show_network(const struct engine *engine, const Fl__Network *netw
 {
 	const Fl__NetworkSpec *spec = network->spec;
 	const Fl__IPAMOptions *given = network->ipam_options;
-	Fl__NetworkIPAMConfig made[CONFIGS_MAX], *configs[CONFIGS_MAX];
+	Fl__NetworkIPAMConfig made[CONFIGS_MAX], *configs[CONFIGS_MAX + 1], six = FL__NETWORK_IPAMCONFIG__INIT;
+	char gateway6[ADDRESS_TEXT_SIZE];
 	Fl__NetworkIPAM ipam = FL__NETWORK_IPAM__INIT;
 	json_t *shown;
 
@@ -236,6 +238,10 @@ static json_t *show_network(const struct engine *engine, const Fl__Network *netw
 		config->ip_range = from->range;
 		config->gateway = from->gateway;
 	}
+	six.subnet = network->ipv6_subnet;
+	six.gateway = network_ipv6_gateway(network, gateway6);
+	if (six.subnet)
+		configs[ipam.n_config++] = &six;
 	ipam.config = configs;
 	ipam.driver = call_text("default");
 	resource->ipam = &ipam;

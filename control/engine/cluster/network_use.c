@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/engine/cluster/lookup.h"
+#include "control/engine/cluster/network_ipv6.h"
 #include "control/engine/cluster/network_show.h"
 #include "control/orchestrator/task.h"
 
@@ -19,11 +20,11 @@ static const Fl__NetworkAttachment *attachment_of(const Fl__Task *task, const ch
 	return NULL;
 }
 
-/* The first address of a family, with or without its prefix length. */
-static const char *address_of(const Fl__NetworkAttachment *attachment, bool v6)
+/* With its prefix length. */
+static const char *address_of(const Fl__NetworkAttachment *attachment)
 {
 	for (size_t i = 0; i < attachment->n_addresses; i++)
-		if (!strchr(attachment->addresses[i], ':') == !v6)
+		if (!strchr(attachment->addresses[i], ':'))
 			return attachment->addresses[i];
 	return "";
 }
@@ -37,7 +38,7 @@ static void format_mac(const Fl__NetworkAttachment *attachment, char text[18])
 
 /* Containers of this node. */
 static int show_containers(const struct engine *engine, const struct store_view *view,
-			   const char *network_id, json_t *shown)
+			   const Fl__Network *network, json_t *shown)
 {
 	json_t *containers = json_object();
 	struct store_iterator tasks;
@@ -46,10 +47,10 @@ static int show_containers(const struct engine *engine, const struct store_view 
 
 	store_iterate_index(view, STORE_TASKS_BY_NODE, engine->node_id, &tasks);
 	while (!rc && (task = store_next(&tasks))) {
-		const Fl__NetworkAttachment *at = attachment_of(task, network_id);
+		const Fl__NetworkAttachment *at = attachment_of(task, network->id);
 		const Fl__ContainerStatus *status =
 		    task->status ? task->status->container_status : NULL;
-		char title[TASK_NAME_SIZE], mac[18];
+		char title[TASK_NAME_SIZE], mac[18], ipv6[ADDRESS_TEXT_SIZE];
 
 		if (!at || !status || !status->container_id || task_is_over(task))
 			continue;
@@ -58,8 +59,8 @@ static int show_containers(const struct engine *engine, const struct store_view 
 		rc = json_object_set_new(containers, status->container_id,
 					 json_pack("{s:s, s:s, s:s, s:s, s:s}", "Name", title,
 						   "EndpointID", task->id, "MacAddress", mac,
-						   "IPv4Address", address_of(at, false),
-						   "IPv6Address", address_of(at, true)));
+						   "IPv4Address", address_of(at),
+						   "IPv6Address", network_ipv6_address(network, address_of(at), ipv6)));
 	}
 	if (rc) {
 		json_decref(containers);
@@ -90,7 +91,7 @@ static json_t *show_tasks(const struct store_view *view, const Fl__Service *serv
 		if (!at || task_state(task) != FL__TASK_STATE__RUNNING)
 			continue;
 		task_write_name(task, title);
-		snprintf(ip, sizeof(ip), "%s", address_of(at, false));
+		snprintf(ip, sizeof(ip), "%s", address_of(at));
 		ip[strcspn(ip, "/")] = '\0';
 		if (json_array_append_new(list,
 					  json_pack("{s:s, s:s, s:s, s:{s:s}}", "Name", title,
@@ -212,7 +213,7 @@ int network_show_use(const struct engine *engine, const struct store_view *view,
 			   : 0;
 	if (!item->network || !view)
 		return 0;
-	if (show_containers(engine, view, item->id, shown) ||
+	if (show_containers(engine, view, item->network, shown) ||
 	    json_object_set_new(shown, "Status", network_status(view, item->network)))
 		return -ENOMEM;
 	if (verbose && (json_object_set_new(shown, "Peers", show_peers(view)) ||

@@ -160,7 +160,7 @@ static inline void assert_agents(const struct message *question)
 static inline void name(uint32_t vni, const char *text, const struct in_addr *addresses,
 			uint32_t count)
 {
-	const struct dp_name entry = {vni, text, addresses, count, true};
+	const struct dp_name entry = {vni, text, addresses, count, .is_own = true};
 
 	dp_dns_set_name(dns, &entry);
 }

@@ -178,8 +178,8 @@ enum { VNI = 5000 };
 static struct in_addr members[2] = {{BE32(ON_NETWORK(1))}, {BE32(ON_NETWORK(2))}};
 static struct dp_vip vip = {VNI, {BE32(ON_NETWORK(100))}, members, 2, 0, false};
 static struct dp_endpoint endpoints[2] = {
-    {VNI, {BE32(ON_NETWORK(1))}, {BE32(NODE_VTEP(1))}, NULL, {2, 0, 0, 0, 9, 1}, NULL},
-    {VNI, {BE32(ON_NETWORK(2))}, {BE32(NODE_VTEP(1))}, NULL, {2, 0, 0, 0, 9, 2}, NULL},
+    {VNI, {BE32(ON_NETWORK(1))}, {BE32(NODE_VTEP(1))}, NULL, {2, 0, 0, 0, 9, 1}, .task = NULL},
+    {VNI, {BE32(ON_NETWORK(2))}, {BE32(NODE_VTEP(1))}, NULL, {2, 0, 0, 0, 9, 2}, .task = NULL},
 };
 static const struct dp_subnet subnet = {VNI, {BE32(ON_NETWORK(0))}, 24};
 static const struct dp_space space = {"one", &subnet, 1};

@@ -34,9 +34,9 @@ static const struct in_addr addresses[] = {
     {0x0a01000a}, {0x0201000a}, {0x0301000a},
     {0x0401000a}, {0x0a02000a}, {0x0202000a}}; /* 10.0.1.10, .2, .3, .4; 10.0.2.10, .2 */
 static const struct dp_name names[] = {
-    {100, "db", &addresses[3], 1, false},        {100, "shop_web", &addresses[0], 1, false},
-    {100, "tasks.web", &addresses[1], 2, false}, {100, "web", &addresses[0], 1, false},
-    {200, "api.v1", &addresses[5], 1, false},    {200, "db", &addresses[4], 1, false},
+    {100, "db", &addresses[3], 1, .is_own = false},        {100, "shop_web", &addresses[0], 1, .is_own = false},
+    {100, "tasks.web", &addresses[1], 2, .is_own = false}, {100, "web", &addresses[0], 1, .is_own = false},
+    {200, "api.v1", &addresses[5], 1, .is_own = false},    {200, "db", &addresses[4], 1, .is_own = false},
 };
 static const struct dp_subnet subnets[] = {{100, {0x0001000a}, 24}, {200, {0x0002000a}, 24}};
 static const struct dp_space spaces[] = {{"web1", subnets, 2}};
@@ -625,7 +625,7 @@ static void next_daemon_finds_running_tasks(void **state)
  * gone. */
 static void names_resolve_without_a_daemon(void **state)
 {
-	static const struct dp_name left[] = {{100, "web", &addresses[1], 1, false}};
+	static const struct dp_name left[] = {{100, "web", &addresses[1], 1, .is_own = false}};
 	const struct dp_overlay now = {.names = left, .name_count = 1};
 	struct error error = {0};
 
@@ -681,7 +681,7 @@ static void errors_name_the_cure(void **state)
 
 static void names_follow_changes(void **state)
 {
-	static const struct dp_name moved[] = {{100, "web", &addresses[1], 1, false}};
+	static const struct dp_name moved[] = {{100, "web", &addresses[1], 1, .is_own = false}};
 	const struct dp_overlay now = {.names = moved, .name_count = 1};
 
 	(void)state;

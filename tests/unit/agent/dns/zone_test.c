@@ -78,7 +78,7 @@ static void change(void)
 			next[count] = was ? now[old] : (struct dp_name){0};
 		else
 			next[count] =
-			    (struct dp_name){vni, name, &addresses[first], below(4), below(2)};
+			    (struct dp_name){vni, name, &addresses[first], below(4), .is_own = below(2)};
 		old += was;
 		count += next[count].name && below(50);
 	}
@@ -164,11 +164,11 @@ static void zone_is_what_it_was_told(void **unused)
 static void best_name_stands_for_an_address(void **unused)
 {
 	static const uint32_t vni = 7;
-	static const struct dp_name names[] = {{7, "box", &addresses[2], 1, true},
-					       {7, "container", &addresses[2], 1, false},
-					       {7, "shop_web", addresses, 1, false},
-					       {7, "tasks.shop_web", addresses, 2, false},
-					       {7, "web", addresses, 1, false}};
+	static const struct dp_name names[] = {{7, "box", &addresses[2], 1, .is_own = true},
+					       {7, "container", &addresses[2], 1, .is_own = false},
+					       {7, "shop_web", addresses, 1, .is_own = false},
+					       {7, "tasks.shop_web", addresses, 2, .is_own = false},
+					       {7, "web", addresses, 1, .is_own = false}};
 	struct zone *zone = zone_open();
 	char name[NS_MAXDNAME];
 
@@ -202,7 +202,7 @@ static void change_costs_what_has_changed(void **unused)
 		char *text;
 
 		assert_true(asprintf(&text, "web%06u", i) > 0);
-		names[i] = (struct dp_name){1, text, addresses, 1, false};
+		names[i] = (struct dp_name){1, text, addresses, 1, .is_own = false};
 	}
 	calls = 0;
 	assert_int_equal(zone_set(zone, &overlay, &count), 0);

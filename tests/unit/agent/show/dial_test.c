@@ -112,16 +112,16 @@ int __wrap_overlay_view_names(const struct overlay_view *at,
 	const struct in_addr addresses[] = {
 	    {AT(1, 100)}, {AT(1, 3)}, {AT(1, 4)}, {AT(2, 9)}, {AT(1, 101)}};
 	struct in_addr full[16]; /* as many as are shown one by one */
-	const struct dp_name all[] = {{BACK, "web.2.t2abc", &addresses[2], 1, true},
-				      {OTHER, "web", &addresses[3], 1, true},
-				      {BACK, "web.1.t1abcdefg", &addresses[1], 1, true},
-				      {BACK, "full", full, 16, true},
-				      {BACK, "many", NULL, 17, true},
-				      {BACK, "tasks.web", &addresses[1], 2, true},
-				      {BACK, "nobody", NULL, 0, true},
-				      {BACK, "none", &addresses[4], 1, true},
-				      {BACK, "web", &addresses[0], 1, true},
-				      {BACK, "0123456789ab", &addresses[1], 1, false}};
+	const struct dp_name all[] = {{BACK, "web.2.t2abc", &addresses[2], 1, .is_own = true},
+				      {OTHER, "web", &addresses[3], 1, .is_own = true},
+				      {BACK, "web.1.t1abcdefg", &addresses[1], 1, .is_own = true},
+				      {BACK, "full", full, 16, .is_own = true},
+				      {BACK, "many", NULL, 17, .is_own = true},
+				      {BACK, "tasks.web", &addresses[1], 2, .is_own = true},
+				      {BACK, "nobody", NULL, 0, .is_own = true},
+				      {BACK, "none", &addresses[4], 1, .is_own = true},
+				      {BACK, "web", &addresses[0], 1, .is_own = true},
+				      {BACK, "0123456789ab", &addresses[1], 1, .is_own = false}};
 
 	for (size_t i = 0; i < 16; i++)
 		full[i].s_addr = AT(1, 3);

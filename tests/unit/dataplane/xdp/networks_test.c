@@ -23,7 +23,7 @@ static struct overlay_view *view;
 
 static struct dp_endpoint endpoint(uint32_t vni, uint8_t n, uint32_t vtep, const char *interface)
 {
-	return (struct dp_endpoint){vni, ADDR(AT(n)), ADDR(vtep), interface, {2, 0, 0, 0, 7, n}, NULL};
+	return (struct dp_endpoint){vni, ADDR(AT(n)), ADDR(vtep), interface, {2, 0, 0, 0, 7, n}, .task = NULL};
 }
 
 static void tell(void)

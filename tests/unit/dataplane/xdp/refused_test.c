@@ -17,8 +17,8 @@
 enum { VNI = 5000, NEW_PORT = WEB + 3 };
 
 static const struct dp_endpoint endpoints[] = {
-    {VNI, {BE32(AT(1))}, {0}, "task1", {2, 0, 0, 0, 7, 1}, NULL},
-    {VNI, {BE32(AT(2))}, {0}, "task2", {2, 0, 0, 0, 7, 2}, NULL},
+    {VNI, {BE32(AT(1))}, {0}, "task1", {2, 0, 0, 0, 7, 1}, .task = NULL},
+    {VNI, {BE32(AT(2))}, {0}, "task2", {2, 0, 0, 0, 7, 2}, .task = NULL},
 };
 static const struct in_addr members[] = {{BE32(AT(1))}, {BE32(AT(2))}};
 static struct dp_vip vip = {VNI, {BE32(AT(100))}, members, 0, 0, false};
