@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/static/check.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lbtables/announce.h"
+#include "lbtables/ipv6/lb_types6.h"
 
 /* Somebody, somewhere in the file, says that something is theirs. */
 struct claim {
 	uint64_t key;     /* what is claimed */
+	struct in6_addr address6; /* with it */
 	const char *name; /* or this; then key is 0 */
 	uint32_t outer;   /* where: services[outer].backends[inner], in the file's order */
 	uint32_t inner;
@@ -42,13 +43,14 @@ static int claims_open(struct claims *claims, size_t count_max, const char *file
 	return 0;
 }
 
-static void claims_add(struct claims *claims, uint64_t key, uint32_t outer, size_t inner)
+static struct claim *claims_add(struct claims *claims, uint64_t key, uint32_t outer, size_t inner)
 {
-	claims->list[claims->count++] = (struct claim){
+	claims->list[claims->count] = (struct claim){
 	    .key = key,
 	    .outer = outer,
 	    .inner = (uint32_t)inner,
 	};
+	return &claims->list[claims->count++];
 }
 
 static int by_position(const struct claim *a, const struct claim *b)
@@ -62,7 +64,7 @@ static int same_thing(const struct claim *a, const struct claim *b)
 {
 	if (a->key != b->key)
 		return a->key < b->key ? -1 : 1;
-	return a->name && b->name ? strcmp(a->name, b->name) : 0;
+	return a->name && b->name ? strcmp(a->name, b->name) : memcmp(&a->address6, &b->address6, sizeof(a->address6));
 }
 
 static int by_thing(const void *a, const void *b)
@@ -135,18 +137,29 @@ struct where {
 	char text[64];
 };
 
-static struct where address_where(const struct claim *claim)
+/* An array with IPv6 addresses was split in two, so its indexes are lost. */
+static struct where address_where(const struct mesh *mesh, const struct claim *claim)
 {
 	struct where where;
 
-	if (claim->outer == (uint32_t)OUTER_VIPS)
+	if (claim->outer == (uint32_t)OUTER_VIPS && mesh->vips6.count)
+		snprintf(where.text, sizeof(where.text), "vips");
+	else if (claim->outer == (uint32_t)OUTER_VIPS)
 		snprintf(where.text, sizeof(where.text), "vips[%u]", claim->inner);
 	else if (claim->inner == INNER_VTEP)
 		snprintf(where.text, sizeof(where.text), "nodes[%u].vtep", claim->outer);
+	else if (mesh->nodes[claim->outer].addresses6.count)
+		snprintf(where.text, sizeof(where.text), "nodes[%u].addresses", claim->outer);
 	else
 		snprintf(where.text, sizeof(where.text), "nodes[%u].addresses[%u]", claim->outer,
 			 claim->inner - 1);
 	return where;
+}
+
+static void claim_addresses6(struct claims *claims, const struct mesh_addresses6 *addresses, uint32_t outer)
+{
+	for (uint32_t i = 0; i < addresses->count; i++)
+		claims_add(claims, 0, outer, (size_t)i + 1)->address6 = addresses->at[i];
 }
 
 /* A node's own VTEP may stand among its addresses, once. */
@@ -161,18 +174,19 @@ static void claim_addresses(struct claims *claims, const struct static_node *nod
 			claims_add(claims, node->addresses[i].s_addr, index, (size_t)i + 1);
 		vtep_seen |= vtep;
 	}
+	claim_addresses6(claims, &node->addresses6, index);
 }
 
 static int check_addresses(const struct mesh *mesh, const char *file, struct error *error)
 {
 	__attribute__((cleanup(claims_release))) struct claims claims = {0};
 	const struct claim *later, *earlier;
-	size_t count = (size_t)mesh->node_count + mesh->vip_count;
-	char text[INET_ADDRSTRLEN];
+	size_t count = (size_t)mesh->node_count + mesh->vip_count + mesh->vips6.count;
+	struct ip_address address;
 	int rc;
 
 	for (uint32_t i = 0; i < mesh->node_count; i++)
-		count += mesh->nodes[i].address_count;
+		count += (size_t)mesh->nodes[i].address_count + mesh->nodes[i].addresses6.count;
 	rc = claims_open(&claims, count, file, error);
 	if (rc < 0)
 		return rc;
@@ -180,18 +194,38 @@ static int check_addresses(const struct mesh *mesh, const char *file, struct err
 		claim_addresses(&claims, &mesh->nodes[i], i);
 	for (uint32_t i = 0; i < mesh->vip_count; i++)
 		claims_add(&claims, mesh->vips[i].s_addr, OUTER_VIPS, i);
+	claim_addresses6(&claims, &mesh->vips6, OUTER_VIPS);
 	later = claims_conflict(&claims, mesh, NULL, &earlier);
 	if (!later)
 		return 0;
-	inet_ntop(AF_INET, &(struct in_addr){(in_addr_t)later->key}, text, sizeof(text));
+	address = later->key ? ip_address_of4((struct in_addr){(in_addr_t)later->key}) : ip_address_of6(later->address6);
 	return error_set(error, -EINVAL, "%s: %s: %s is already used by %s; use another address",
-			 file, address_where(later).text, text, address_where(earlier).text);
+			 file, address_where(mesh, later).text, ip_address_text(address).text, address_where(mesh, earlier).text);
 }
 
-/* Without addresses of its own a service claims address 0, which stands for all others. */
-static uint32_t frontend_addresses(const struct static_service *service)
+static bool is_published_in(const struct mesh *mesh, const struct static_service *service, uint8_t family)
 {
-	return service->balancing.address_count ? service->balancing.address_count : 1;
+	return balancing_families(&service->balancing, mesh->families) & family;
+}
+
+/* Without addresses of its own a service claims address 0, which stands for all others of the family. */
+static uint32_t frontend_addresses(const struct mesh *mesh, const struct static_service *service, uint8_t family)
+{
+	const uint32_t named = family == BALANCING_IPV6 ? service->balancing.address6_count : service->balancing.address_count;
+
+	return named ? named : is_published_in(mesh, service, family);
+}
+
+/* | IPv4 address | is IPv6 | protocol | port | */
+static void claim_port(struct claims *claims, const struct mesh *mesh, uint32_t index, uint32_t port)
+{
+	const struct static_service *service = &mesh->services[index];
+	const uint64_t key = (uint64_t)service->ports[port].protocol << 16 | service->ports[port].published;
+
+	for (uint32_t a = 0; a < frontend_addresses(mesh, service, BALANCING_IPV4); a++)
+		claims_add(claims, (uint64_t)service->balancing.addresses_be[a] << 32 | key, index, port);
+	for (uint32_t a = 0; a < frontend_addresses(mesh, service, BALANCING_IPV6); a++)
+		claims_add(claims, 1U << 24 | key, index, port)->address6 = service->balancing.addresses6[a];
 }
 
 static int check_ports(const struct mesh *mesh, const char *file, struct error *error)
@@ -202,20 +236,14 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	int rc;
 
 	for (uint32_t i = 0; i < mesh->service_count; i++)
-		count += (size_t)mesh->services[i].port_count * frontend_addresses(&mesh->services[i]);
+		count += (size_t)mesh->services[i].port_count * (frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV4) +
+								  frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV6));
 	rc = claims_open(&claims, count, file, error);
 	if (rc < 0)
 		return rc;
-	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		const struct static_service *service = &mesh->services[i];
-		for (uint32_t j = 0; j < service->port_count; j++)
-			for (uint32_t a = 0; a < frontend_addresses(service); a++)
-				claims_add(&claims,
-					   (uint64_t)service->balancing.addresses_be[a] << 32 |
-					       (uint64_t)service->ports[j].protocol << 16 |
-					       service->ports[j].published,
-					   i, j);
-	}
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		for (uint32_t j = 0; j < mesh->services[i].port_count; j++)
+			claim_port(&claims, mesh, i, j);
 	later = claims_conflict(&claims, mesh, NULL, &earlier);
 	if (!later)
 		return 0;
@@ -228,23 +256,18 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	    earlier->outer);
 }
 
-static bool is_answered(const struct mesh *mesh, uint32_t address_be)
+static bool is_answered(const struct mesh *mesh, struct ip_address address)
 {
-	for (uint32_t i = 0; i < mesh->vip_count; i++)
-		if (mesh->vips[i].s_addr == address_be)
-			return true;
 	for (const struct static_node *node = mesh->nodes; node < mesh->nodes + mesh->node_count; node++)
-		for (uint32_t i = 0; i < node->address_count; i++)
-			if (node->addresses[i].s_addr == address_be)
-				return true;
-	return false;
+		if (mesh_either_has(node->addresses, node->address_count, &node->addresses6, address))
+			return true;
+	return mesh_either_has(mesh->vips, mesh->vip_count, &mesh->vips6, address);
 }
 
 /* Announced addresses need no other entry. */
 static int check_service_addresses(const struct mesh *mesh, const char *file, struct error *error)
 {
 	struct announce_tally announced = {0};
-	char text[INET_ADDRSTRLEN];
 	struct error problem;
 
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
@@ -253,12 +276,44 @@ static int check_service_addresses(const struct mesh *mesh, const char *file, st
 		announce_tally_add(&announced, options);
 		if (announce_tally_check(&announced, mesh->node_count, &problem))
 			return error_set(error, -EINVAL, "%s: services[%u].addresses: %s", file, i, problem.message);
-		for (uint32_t a = 0; !options->announce && a < options->address_count; a++)
-			if (!is_answered(mesh, options->addresses_be[a]))
+		for (uint32_t a = 0; !options->announce && a < options->address_count + options->address6_count; a++) {
+			const struct ip_address address = a < options->address_count
+							      ? ip_address_of4((struct in_addr){options->addresses_be[a]})
+							      : ip_address_of6(options->addresses6[a - options->address_count]);
+
+			if (!is_answered(mesh, address))
 				return error_set(error, -EINVAL,
 						 "%s: services[%u].addresses: no node answers at %s; add it to "
 						 "vips or to a node's addresses",
-						 file, i, inet_ntop(AF_INET, &options->addresses_be[a], text, sizeof(text)));
+						 file, i, ip_address_text(address).text);
+		}
+	}
+	return 0;
+}
+
+/* The tunnel must carry IPv6's smallest MTU between any two nodes. */
+static int check_ipv6(const struct mesh *mesh, const char *file, struct error *error)
+{
+	const struct static_node *narrow = NULL;
+	bool has_address = mesh_names_frontend6(mesh);
+
+	for (const struct static_node *node = mesh->nodes; node < mesh->nodes + mesh->node_count; node++) {
+		has_address |= node->addresses6.count != 0;
+		if (!narrow && node->mtu && node->mtu < LB_MTU6_MIN + LB_OUTER_LEN)
+			narrow = node;
+	}
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		if (!is_published_in(mesh, &mesh->services[i], BALANCING_IPV6))
+			continue;
+		if (!has_address)
+			return error_set(error, -EINVAL,
+					 "%s: services[%u]: is published in IPv6, but no node has an IPv6 address; add one to "
+					 "a node's addresses or to vips, or set \"families\": [\"ipv4\"]", file, i);
+		if (narrow && !mesh->services[i].has_servers)
+			return error_set(error, -EINVAL,
+					 "%s: nodes[%td].mtu: %u is too small for IPv6, in which services[%u] is published; raise "
+					 "it to %d, or set \"families\": [\"ipv4\"]",
+					 file, narrow - mesh->nodes, narrow->mtu, i, LB_MTU6_MIN + LB_OUTER_LEN);
 	}
 	return 0;
 }
@@ -289,6 +344,16 @@ static bool has_interface(const struct static_backend *backend)
 static bool has_gateway(const struct static_backend *backend)
 {
 	return backend->gateway.s_addr;
+}
+
+static bool has_address6(const struct static_backend *backend)
+{
+	return !IN6_IS_ADDR_UNSPECIFIED(&backend->address6);
+}
+
+static bool same_address6(const struct mesh *mesh, const struct claim *a, const struct claim *b)
+{
+	return IN6_ARE_ADDR_EQUAL(&claim_backend(mesh, a)->address6, &claim_backend(mesh, b)->address6);
 }
 
 static bool other_service(const struct mesh *mesh, const struct claim *a, const struct claim *b)
@@ -326,7 +391,7 @@ static bool same_gateway(const struct mesh *mesh, const struct claim *a, const s
 static const struct backend_rule {
 	const char *field;
 	bool (*applies)(const struct static_backend *backend); /* NULL: to each */
-	uint64_t (*key)(const struct static_backend *backend);
+	uint64_t (*key)(const struct static_backend *backend); /* NULL: it claims its address6 */
 	bool (*agree)(const struct mesh *mesh, const struct claim *a, const struct claim *b);
 	const char *fault, *cure;
 } backend_rules[] = {
@@ -339,6 +404,8 @@ static const struct backend_rule {
     {"interface", has_interface, key_address, same_interface, "has another interface",
      "give one interface"},
     {"gateway", has_gateway, key_address, same_gateway, "has another gateway", "give one gateway"},
+    {"address6", NULL, key_address, same_address6, "has another address6, or none", "give the same in each service"},
+    {"address6", has_address6, NULL, same_address, "has the same address6 as another task", "give each task its own"},
 };
 
 static int check_backends(const struct mesh *mesh, const struct backend_rule *rule,
@@ -350,8 +417,14 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct static_service *service = &mesh->services[i];
 		for (uint32_t j = 0; !service->has_servers && j < service->backend_count; j++) {
-			if (!rule->applies || rule->applies(&service->backends[j]))
-				claims_add(claims, rule->key(&service->backends[j]), i, j);
+			const struct static_backend *backend = &service->backends[j];
+
+			if (rule->applies && !rule->applies(backend))
+				continue;
+			if (rule->key)
+				claims_add(claims, rule->key(backend), i, j);
+			else
+				claims_add(claims, 0, i, j)->address6 = backend->address6;
 		}
 	}
 	later = claims_conflict(claims, mesh, rule->agree, &earlier);
@@ -362,6 +435,14 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 			 file, later->outer, later->inner, rule->field,
 			 ip_address_text(claim_backend(mesh, later)->address).text, rule->fault,
 			 earlier->outer, earlier->inner, rule->cure);
+}
+
+bool mesh_names_frontend6(const struct mesh *mesh)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (mesh->services[i].balancing.address6_count)
+			return true;
+	return mesh->vips6.count;
 }
 
 int mesh_check(const struct mesh *mesh, const char *file, struct error *error)
@@ -376,6 +457,8 @@ int mesh_check(const struct mesh *mesh, const char *file, struct error *error)
 		rc = check_ports(mesh, file, error);
 	if (rc == 0 && mesh->node_count)
 		rc = check_service_addresses(mesh, file, error);
+	if (rc == 0 && mesh->node_count)
+		rc = check_ipv6(mesh, file, error);
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		backends += mesh->services[i].backend_count;
 	if (rc == 0)

@@ -11,4 +11,6 @@
 /* 0, -EINVAL for the contradiction that stands first in the file, or -ENOMEM. file: for messages.
  */
 int mesh_check(const struct mesh *mesh, const char *file, struct error *error);
+/* Whether vips or a service names an IPv6 address. */
+bool mesh_names_frontend6(const struct mesh *mesh);
 #endif

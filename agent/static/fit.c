@@ -7,11 +7,14 @@
 #include <string.h>
 
 #include "agent/checks/checks.h"
+#include "agent/static/check.h"
 #include "agent/static/convert.h"
 #include "agent/static/server.h"
 #include "control/base/json_file.h"
 #include "dataplane/machine/neighbours.h"
+#include "dataplane/machine/routes6.h"
 #include "dataplane/machine/uplink.h"
+#include "lbtables/ipv6/lb_types6.h"
 
 #define FOR_A_SERVER "for an ordinary server, or a program on the node, give only \"address\" (docs/servers.md)"
 
@@ -293,11 +296,46 @@ static int check_sources(struct place *at)
 	return 0;
 }
 
+#define OR_IPV4 ", or set \"families\": [\"ipv4\"]"
+
+/* A node that lists no IPv6 address gets IPv6 clients through the tunnel alone. */
+static int check_uplink6(const struct place *at)
+{
+	const struct mesh *mesh = at->fit->mesh;
+	const bool is_entry = !mesh->node_count || mesh->nodes[mesh->self].addresses6.count;
+	struct uplink link;
+
+	if (uplink_follow(mesh->uplink, &link))
+		return 0;
+	if (!at->service->has_servers && link.mtu < LB_MTU6_MIN + LB_OUTER_LEN)
+		return refuse(at, "", "is published in IPv6, for which the MTU of %s, %u, is too small; raise it to %d" OR_IPV4,
+			      link.name, link.mtu, LB_MTU6_MIN + LB_OUTER_LEN);
+	if (is_entry && !routes6_is_enabled(link.name))
+		return refuse(at, "", "is published in IPv6, which is disabled on %s; set net.ipv6.conf.%s.disable_ipv6=0" OR_IPV4,
+			      link.name, link.name);
+	if (!mesh->node_count && !at->fit->host->addresses6.count && !mesh_names_frontend6(mesh))
+		return refuse(at, "", "is published in IPv6, but the node has no IPv6 address; give %s one" OR_IPV4, link.name);
+	return 0;
+}
+
+static int check_ipv6(struct place *at)
+{
+	const struct static_service *running = running_service(at);
+
+	if (!(balancing_families(&at->service->balancing, at->fit->mesh->families) & BALANCING_IPV6) || !check_uplink6(at))
+		return 0;
+	if (at->fit->await_network || (running && balancing_families(&running->balancing, at->fit->running->families) & BALANCING_IPV6))
+		return tolerate(at);
+	return -EINVAL;
+}
+
 static int check_service(struct place *at)
 {
 	const struct static_service *s = at->service;
 	int err = check_spec(at, s->check);
 
+	if (!err)
+		err = check_ipv6(at);
 	if (!err && s->source_count)
 		err = check_sources(at);
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {

@@ -121,18 +121,39 @@ int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error
 	return 0;
 }
 
+/* IFA_F_*, which getifaddrs() does not report. list: /proc/net/if_inet6, or NULL. */
+static unsigned long flags_of(FILE *list, const struct ifaddrs *entry, const struct in6_addr *address)
+{
+	char wanted[33], line[128], hex[33], flags[9], name[IF_NAMESIZE];
+
+	for (size_t i = 0; i < sizeof(*address); i++)
+		snprintf(wanted + 2 * i, 3, "%02x", address->s6_addr[i]);
+	if (!list || fseek(list, 0, SEEK_SET))
+		return 0;
+	while (fgets(line, sizeof(line), list))
+		if (sscanf(line, "%32s %*s %*s %*s %8s %15s", hex, flags, name) == 3 && !strcmp(hex, wanted) &&
+		    !strcmp(name, entry->ifa_name))
+			return strtoul(flags, NULL, 16);
+	return 0;
+}
+
 /* The kernel lists an interface's IPv6 addresses from the newest to the oldest. */
 static void add_addresses6(const struct ifaddrs *all, const char *uplink, struct host *to)
 {
+	FILE *list = fopen("/proc/net/if_inet6", "re");
+
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
 		const struct in6_addr address = address6_of(a);
 
-		if (IN6_IS_ADDR_UNSPECIFIED(&address))
+		/* A tentative address may be another machine's, and a temporary one is for outgoing connections (RFC 8981). */
+		if (IN6_IS_ADDR_UNSPECIFIED(&address) || flags_of(list, a, &address) & (IFA_F_TENTATIVE | IFA_F_TEMPORARY))
 			continue;
 		if (!to->addresses6.count || !strcmp(a->ifa_name, uplink))
 			to->primary6 = address;
 		to->addresses6.at[to->addresses6.count++] = address;
 	}
+	if (list)
+		fclose(list);
 }
 
 int host_read(const char *uplink, struct host *host)

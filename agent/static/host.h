@@ -12,7 +12,7 @@
 struct host {
 	struct in_addr *addresses; /* but for loopback addresses; the uplink's come first */
 	uint32_t address_count;
-	struct mesh_addresses6 addresses6; /* but for link-local ones */
+	struct mesh_addresses6 addresses6; /* but for link-local, tentative and temporary ones */
 	struct in_addr primary; /* the first of them; 0: there is none */
 	struct in6_addr primary6; /* the uplink's oldest, else another interface's; all zeros: there is none */
 };

@@ -41,6 +41,11 @@ static bool set(const char *interface, const char *name, char value)
 	return done;
 }
 
+bool routes6_is_enabled(const char *interface)
+{
+	return get(interface, "disable_ipv6") == '0';
+}
+
 bool routes6_node_forwards(void)
 {
 	return get("all", "forwarding") > '0';

@@ -7,6 +7,8 @@
  */
 #include <stdbool.h>
 
+/* False also for a kernel without IPv6. */
+bool routes6_is_enabled(const char *interface);
 /* Whether an administrator has made the node an IPv6 router. */
 bool routes6_node_forwards(void);
 /* Sets net.ipv6.conf.lo.forwarding. If that fails, tc sends all replies by the uplink. */

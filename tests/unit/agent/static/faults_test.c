@@ -367,6 +367,56 @@ static void allow_faults(void **state)
 	check_faults(faults, sizeof(faults) / sizeof(faults[0]));
 }
 
+#define FILE6(node, services) \
+	"{'nodes': [{'name': 'a', 'vtep': '10.0.0.1'" node "}], 'services': [" services "]}"
+#define HAS6 ", 'addresses': ['2001:db8::1', '10.0.0.1', '2001:db8::2']"
+#define SERVICE6(name, keys, backends) "{'name': '" name "', " keys "'ports': [{'published': 80}], 'backends': [" backends "]}"
+#define TASK6(host, keys) "{'node': 'a', 'address': '10.1.0." host "', 'interface': 'v" host "'" keys "}"
+#define ONLY6 "'families': ['ipv6'], "
+#define AT6(host) "'addresses': ['2001:db8::" host "'], "
+#define ADDRESS6 ", 'address6': 'fd00::2'"
+
+static void ipv6_faults(void **state)
+{
+	static const struct fault faults[] = {
+	    {"", FILE6(", 'addresses': ['2001:db8::1', '2001:DB8:0::1']", ""),
+	     "nodes[0].addresses: 2001:db8::1 is already used by nodes[0].addresses; use another"},
+	    {"", "{'vips': ['192.0.2.1', '2001:db8::2'], 'nodes': [{'name': 'a', 'vtep': '10.0.0.1'" HAS6 "}], 'services': []}",
+	     "vips: 2001:db8::2 is already used by nodes[0].addresses;"},
+	    {"", FILE6("", SERVICE6("s", ONLY6, "")), "services[0]: is published in IPv6, but no node has an IPv6 address; add"},
+	    {"", FILE6(HAS6, SERVICE6("s", AT6("3"), "")), "services[0].addresses: no node answers at 2001:db8::3; add"},
+	    {"", FILE6(HAS6 ", 'mtu': 1329", SERVICE6("s", ONLY6, TASK6("2", ""))),
+	     "nodes[0].mtu: 1329 is too small for IPv6, in which services[0] is published; raise it to 1330"},
+	    {"", FILE6(HAS6, SERVICE6("s", ONLY6, "") "," SERVICE6("t", "'families': ['ipv4', 'ipv6'], ", "")),
+	     "services[1].ports[0]: published port 80/tcp is already used by service 's'"},
+	    {"", FILE6(HAS6, SERVICE6("s", AT6("1"), "") "," SERVICE6("t", AT6("1"), "")),
+	     "services[1].ports[0]: published port 80/tcp is already used by service 's'"},
+	    {"", FILE6(HAS6, SERVICE6("s", ONLY6, TASK6("2", ADDRESS6) "," TASK6("3", ADDRESS6))),
+	     "services[0].backends[1].address6: 10.1.0.3 has the same address6 as another task"},
+	    {"", FILE6(HAS6, SERVICE6("s", ONLY6, TASK6("2", ADDRESS6)) "," SERVICE6("t", "", TASK6("2", ""))),
+	     "services[1].backends[0].address6: 10.1.0.2 has another address6, or none"},
+	};
+
+	(void)state;
+	check_faults(faults, COUNT(faults));
+}
+
+static void families_and_addresses_share_a_port(void **state)
+{
+	char *json = quoted(FILE6(HAS6 ", 'mtu': 1330",
+				  SERVICE6("s", "", TASK6("2", ADDRESS6)) "," SERVICE6("t", ONLY6, TASK6("2", ADDRESS6)) ","
+				  SERVICE6("u", AT6("1"), "") "," SERVICE6("v", AT6("2"), "") ","
+				  SERVICE6("w", AT6("3") "'announce': 'arp', ", "")));
+	struct error error = {0};
+	struct mesh *mesh = NULL;
+
+	(void)state;
+	if (parse(json, strlen(json), &mesh, &error))
+		fail_msg("%s", error.message);
+	mesh_free(mesh);
+	free(json);
+}
+
 static void too_many_announced_addresses(void **state)
 {
 	char services[16384] = "{'node': 'a', 'uplink': 'eth0', 'key': '000102030405060708090a0b0c0d0e0f', "
@@ -392,6 +442,7 @@ int main(void)
 	    cmocka_unit_test(node_faults),           cmocka_unit_test(address_faults),
 	    cmocka_unit_test(service_faults),        cmocka_unit_test(backend_faults),
 	    cmocka_unit_test(too_many_announced_addresses),
+	    cmocka_unit_test(ipv6_faults),           cmocka_unit_test(families_and_addresses_share_a_port),
 	    cmocka_unit_test(names_first_duplicate), cmocka_unit_test(allow_faults),
 	};
 
