@@ -33,11 +33,12 @@ static const char usage[] =
     "  --device ARGS    as EAL's --vdev (net_memif0,..., net_af_xdp0,iface=eth0) or --allow (0000:01:00.0)\n"
     "  --receive ARGS   device that receives the forwarded packets (default: the same)\n"
     "  --mac MAC        next hop\n"
-    "  --to ADDR:PORT   the published port\n"
-    "  --from ADDR/LEN  client addresses, for which it answers ARP (default: 198.18.0.0/15)\n"
+    "  --to ADDR:PORT   the published port; IPv6: [ADDR]:PORT\n"
+    "  --from ADDR/LEN  client addresses, for which it answers ARP or neighbour solicitations\n"
+    "                   (default: 198.18.0.0/15, or 2001:2::/48)\n"
     "  --kind KIND      udp, syn (a flood of new connections), ack (mid-connection packets)\n"
     "  --flows N        number of flows; syn: before the sources repeat (default: 1024)\n"
-    "  --size BYTES     frame size without the FCS, 70 to 1514 (default: 70)\n"
+    "  --size BYTES     frame size without the FCS, 70 to 1514 (default: 70; IPv6: 90)\n"
     "  --rate PPS       packets per second (default: 0, unlimited)\n"
     "  --seconds N      duration (default: 5)\n"
     "  --count N        send N packets and exit once all have returned (default: no limit)\n"
@@ -73,38 +74,70 @@ static int complain(const char *what, const char *why)
 	return -1;
 }
 
-static bool parse_target(const char *text, struct pktgen_plan *plan)
+static bool parse_count(const char *text, uint32_t least, uint32_t most, uint32_t *out)
 {
-	char host[32];
-	const char *colon = strchr(text, ':');
-	unsigned long port = colon ? strtoul(colon + 1, NULL, 10) : 0;
-	struct in_addr address;
+	char *end;
+	unsigned long n = strtoul(text, &end, 10);
 
-	if (!colon || (size_t)(colon - text) >= sizeof(host) || !port || port > 65535)
+	*out = (uint32_t)n;
+	return *text && !*end && n >= least && n <= most;
+}
+
+/* The first length bytes of text, as an address of the plan's family. */
+static bool parse_address(const char *text, size_t length, bool ipv6, uint8_t front[12], uint32_t *last)
+{
+	char host[INET6_ADDRSTRLEN];
+	struct in6_addr address = {0};
+
+	if (length >= sizeof(host))
 		return false;
-	snprintf(host, sizeof(host), "%.*s", (int)(colon - text), text);
-	if (inet_pton(AF_INET, host, &address) != 1)
+	snprintf(host, sizeof(host), "%.*s", (int)length, text);
+	if (inet_pton(ipv6 ? AF_INET6 : AF_INET, host, ipv6 ? address.s6_addr32 : &address.s6_addr32[3]) != 1)
 		return false;
-	plan->target = ntohl(address.s_addr);
-	plan->port = (uint16_t)port;
+	memcpy(front, &address, 12);
+	*last = ntohl(address.s6_addr32[3]);
 	return true;
 }
 
+/* ADDRESS:PORT or [ADDRESS]:PORT, which sets the plan's family. */
+static bool parse_target(const char *text, struct pktgen_plan *plan)
+{
+	const char *end;
+	uint32_t port;
+
+	plan->ipv6 = *text == '[';
+	text += plan->ipv6;
+	end = strstr(text, plan->ipv6 ? "]:" : ":");
+	if (!end || !parse_count(end + 1 + plan->ipv6, 1, UINT16_MAX, &port))
+		return false;
+	plan->port = (uint16_t)port;
+	return parse_address(text, (size_t)(end - text), plan->ipv6, plan->target_front, &plan->target);
+}
+
+/* Of a large IPv6 prefix it takes the first 2^24 addresses. */
 static bool parse_source(const char *text, struct pktgen_plan *plan)
 {
-	char host[32];
-	const char *slash = strchr(text, '/');
-	unsigned long length = slash ? strtoul(slash + 1, NULL, 10) : 32;
-	struct in_addr address;
+	const char *slash = strchrnul(text, '/');
+	const uint32_t bits = plan->ipv6 ? 128 : 32;
+	uint32_t length = bits;
 
-	if (length < 8 || length > 32)
+	if ((*slash && !parse_count(slash + 1, 8, bits, &length)) ||
+	    !parse_address(text, (size_t)(slash - text), plan->ipv6, plan->source_front, &plan->source))
 		return false;
-	snprintf(host, sizeof(host), "%.*s", slash ? (int)(slash - text) : 31, text);
-	if (inet_pton(AF_INET, host, &address) != 1)
-		return false;
-	plan->sources = (uint32_t)(1ULL << (32 - length));
-	plan->source = ntohl(address.s_addr) & ~(plan->sources - 1);
+	plan->sources = 1U << RTE_MIN(bits - length, 24U);
+	plan->source &= ~(plan->sources - 1);
 	return true;
+}
+
+/* The options whose meaning depends on the target's family. size 0, from NULL: the default. */
+static bool fit_family(struct pktgen_plan *plan, const char *from, uint32_t size)
+{
+	if (!from)
+		from = plan->ipv6 ? "2001:2::/48" : "198.18.0.0/15"; /* RFC 5180, RFC 2544 */
+	if (!parse_source(from, plan))
+		return !complain(from, plan->ipv6 ? "--from needs an IPv6 prefix, like --to" : "--from needs an IPv4 prefix, like --to");
+	plan->length = size ? (uint16_t)size : pktgen_length_min(plan);
+	return plan->length >= pktgen_length_min(plan) || !complain("--size", "an IPv6 frame needs at least 90 bytes");
 }
 
 static bool parse_kind(const char *text, struct pktgen_plan *plan)
@@ -117,15 +150,6 @@ static bool parse_kind(const char *text, struct pktgen_plan *plan)
 			return true;
 		}
 	return false;
-}
-
-static bool parse_count(const char *text, uint32_t least, uint32_t most, uint32_t *out)
-{
-	char *end;
-	unsigned long n = strtoul(text, &end, 10);
-
-	*out = (uint32_t)n;
-	return *text && !*end && n >= least && n <= most;
 }
 
 static bool parse_limit(const char *text, uint64_t *out)
@@ -150,10 +174,10 @@ static bool parse(int argc, char **argv, struct pktgen *g)
 	};
 	struct rte_ether_addr mac;
 	bool good = true, hop = false;
-	uint32_t size = PKTGEN_LENGTH_MIN;
+	const char *from = NULL;
+	uint32_t size = 0;
 	int c;
 
-	parse_source("198.18.0.0/15", &g->plan); /* RFC 2544 */
 	g->plan.flows = 1024;
 	g->seconds = 5;
 	g->count = g->window = UINT64_MAX;
@@ -168,7 +192,7 @@ static bool parse(int argc, char **argv, struct pktgen *g)
 		} else if (c == 't') {
 			good = parse_target(optarg, &g->plan);
 		} else if (c == 'f') {
-			good = parse_source(optarg, &g->plan);
+			from = optarg;
 		} else if (c == 'k') {
 			good = parse_kind(optarg, &g->plan);
 		} else if (c == 'n') {
@@ -192,8 +216,7 @@ static bool parse(int argc, char **argv, struct pktgen *g)
 		if (!good)
 			fprintf(stderr, "pktgen: not understood: %s\n", optarg);
 	}
-	g->plan.length = (uint16_t)size;
-	return good && g->device && hop && g->plan.target && optind == argc;
+	return good && g->device && hop && g->plan.port && optind == argc && fit_family(&g->plan, from, size);
 }
 
 /* A device by EAL's words: those with a comma or a known prefix are virtual. */
@@ -288,13 +311,14 @@ static int make_frames(struct pktgen *g)
 		return complain("flows", strerror(ENOMEM));
 	for (uint32_t i = 0; i < g->plan.flows; i++) {
 		pktgen_make(&g->plan, i, frame);
-		memcpy(g->frames[i], frame, PKTGEN_LENGTH_MIN);
+		memcpy(g->frames[i], frame, pktgen_length_min(&g->plan));
 	}
 	return 0;
 }
 
 static uint32_t send_burst(struct pktgen *g, uint32_t count)
 {
+	const size_t headers = pktgen_length_min(&g->plan);
 	struct rte_mbuf *frames[BURST];
 	uint16_t sent;
 
@@ -303,8 +327,8 @@ static uint32_t send_burst(struct pktgen *g, uint32_t count)
 	for (uint32_t i = 0; i < count; i++) {
 		uint8_t *p = (uint8_t *)rte_pktmbuf_append(frames[i], g->plan.length);
 
-		memcpy(p, g->frames[g->next], PKTGEN_LENGTH_MIN);
-		memset(p + PKTGEN_LENGTH_MIN, 0, (size_t)g->plan.length - PKTGEN_LENGTH_MIN);
+		memcpy(p, g->frames[g->next], headers);
+		memset(p + headers, 0, g->plan.length - headers);
 		pktgen_stamp(&g->plan, p, rte_rdtsc());
 		g->next = g->next + 1 == g->plan.flows ? 0 : g->next + 1;
 	}
@@ -315,6 +339,16 @@ static uint32_t send_burst(struct pktgen *g, uint32_t count)
 	return sent;
 }
 
+static bool answer_neighbour(const struct pktgen *g, struct rte_mbuf *m)
+{
+	uint8_t *p = rte_pktmbuf_mtod(m, uint8_t *);
+
+	if (!pktgen_answer_solicitation(&g->plan, p, m->data_len))
+		return pktgen_answer_arp(&g->plan, p, m->data_len);
+	m->pkt_len = m->data_len = PKTGEN_ADVERTISEMENT;
+	return true;
+}
+
 static void receive_frame(struct pktgen *g, uint16_t port, struct rte_mbuf *m, double ns_per_tick)
 {
 	uint8_t *p = rte_pktmbuf_mtod(m, uint8_t *);
@@ -323,7 +357,7 @@ static void receive_frame(struct pktgen *g, uint16_t port, struct rte_mbuf *m, d
 	if (pktgen_read(&g->plan, p, m->data_len, &time)) {
 		g->received++;
 		histogram_add(&g->latency, (uint64_t)((double)(rte_rdtsc() - time) * ns_per_tick));
-	} else if (pktgen_answer_arp(&g->plan, p, m->data_len)) {
+	} else if (answer_neighbour(g, m)) {
 		g->arp++;
 		if (rte_eth_tx_burst(port, 0, &m, 1))
 			return;
@@ -390,8 +424,8 @@ static void report(const struct pktgen *g, double seconds)
 	printf("came back  %12" PRIu64 "  %12.0f /s  %8.3f %% of what was sent\n", g->received,
 	       received / seconds, g->sent ? received / sent * 100 : 0);
 	printf("refused    %12" PRIu64 "  by the device, its queue was full\n", g->refused);
-	printf("foreign    %12" PRIu64 "  frames of others; %" PRIu64 " ARP requests answered\n",
-	       g->foreign, g->arp);
+	printf("foreign    %12" PRIu64 "  frames of others; %" PRIu64 " %s answered\n", g->foreign, g->arp,
+	       g->plan.ipv6 ? "neighbour solicitations" : "ARP requests");
 	if (!g->received)
 		return;
 	printf("latency us  min %.1f", (double)g->latency.least / 1e3);

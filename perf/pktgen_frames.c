@@ -2,12 +2,19 @@
 #include "perf/pktgen_frames.h"
 
 #include <arpa/inet.h>
+#include <net/ethernet.h>
+#include <netinet/icmp6.h>
 #include <string.h>
 
 #include "lbtables/lb_bytes.h"
 #include "perf/floors.h"
 
-enum { ETH = 14, IP = 20, TCP = 20, UDP = 8, STAMP = 16, VXLAN = 50 };
+enum { ETH = 14, IP = 20, IP6 = 40, TCP = 20, UDP = 8, STAMP = 16, VXLAN = 8 };
+
+static uint32_t l4_at(const struct pktgen_plan *plan)
+{
+	return plan->ipv6 ? ETH + IP6 : ETH + IP;
+}
 
 static uint32_t l4_length(const struct pktgen_plan *plan)
 {
@@ -16,7 +23,7 @@ static uint32_t l4_length(const struct pktgen_plan *plan)
 
 static uint32_t check_at(const struct pktgen_plan *plan)
 {
-	return ETH + IP + (plan->kind == PKTGEN_UDP ? 6 : 16);
+	return l4_at(plan) + (plan->kind == PKTGEN_UDP ? 6 : 16);
 }
 
 static uint64_t sum(const uint8_t *p, uint32_t length)
@@ -28,24 +35,46 @@ static uint64_t sum(const uint8_t *p, uint32_t length)
 	return length ? s + *p : s;
 }
 
-void pktgen_make(const struct pktgen_plan *plan, uint32_t i, uint8_t *p)
+/* Both return the sum of the addresses. */
+static uint64_t write_ipv4(const struct pktgen_plan *plan, uint8_t *ip, uint8_t protocol, uint32_t client)
 {
-	uint32_t mixed = floors_mix(i), l4 = (uint32_t)plan->length - ETH - IP;
-	uint8_t *ip = p + ETH, *h = ip + IP, *stamp = h + l4_length(plan);
-
-	memset(p, 0, plan->length);
-	memcpy(p, plan->dst_mac, 6);
-	memcpy(p + 6, plan->src_mac, 6);
-	lb_store16(p + 12, htons(0x0800));
 	ip[0] = 0x45;
 	lb_store16(ip + 2, htons((uint16_t)(plan->length - ETH)));
 	ip[6] = 0x40;
 	ip[8] = 64;
-	ip[9] = plan->kind == PKTGEN_UDP ? 17 : 6;
-	/* Clients in turn, each with ports of its own: i and its flow are one to one. */
-	lb_store32(ip + 12, htonl(plan->source + i % plan->sources));
+	ip[9] = protocol;
+	lb_store32(ip + 12, htonl(client));
 	lb_store32(ip + 16, htonl(plan->target));
 	lb_store16(ip + 10, (uint16_t)~lb_fold(sum(ip, IP)));
+	return sum(ip + 12, 8);
+}
+
+static uint64_t write_ipv6(const struct pktgen_plan *plan, uint8_t *ip, uint8_t protocol, uint32_t client)
+{
+	ip[0] = 0x60;
+	lb_store16(ip + 4, htons((uint16_t)(plan->length - ETH - IP6)));
+	ip[6] = protocol;
+	ip[7] = 64;
+	memcpy(ip + 8, plan->source_front, sizeof(plan->source_front));
+	lb_store32(ip + 20, htonl(client));
+	memcpy(ip + 24, plan->target_front, sizeof(plan->target_front));
+	lb_store32(ip + 36, htonl(plan->target));
+	return sum(ip + 8, 32);
+}
+
+void pktgen_make(const struct pktgen_plan *plan, uint32_t i, uint8_t *p)
+{
+	const uint8_t protocol = plan->kind == PKTGEN_UDP ? IPPROTO_UDP : IPPROTO_TCP;
+	uint32_t mixed = floors_mix(i), l4 = plan->length - l4_at(plan);
+	uint8_t *h = p + l4_at(plan), *stamp = h + l4_length(plan);
+	uint64_t addresses;
+
+	memset(p, 0, plan->length);
+	memcpy(p, plan->dst_mac, 6);
+	memcpy(p + 6, plan->src_mac, 6);
+	lb_store16(p + 12, htons(plan->ipv6 ? ETHERTYPE_IPV6 : ETHERTYPE_IP));
+	/* Clients in turn, each with ports of its own: i and its flow are one to one. */
+	addresses = (plan->ipv6 ? write_ipv6 : write_ipv4)(plan, p + ETH, protocol, plan->source + i % plan->sources);
 	lb_store16(h, htons((uint16_t)(1024 + i / plan->sources % 64000)));
 	lb_store16(h + 2, htons(plan->port));
 	if (plan->kind == PKTGEN_UDP) {
@@ -58,13 +87,12 @@ void pktgen_make(const struct pktgen_plan *plan, uint32_t i, uint8_t *p)
 		lb_store16(h + 14, htons(65535));
 	}
 	memcpy(stamp, &plan->mark, sizeof(plan->mark));
-	lb_store16(p + check_at(plan), (uint16_t)~lb_fold(sum(ip + 12, 8) + htons(ip[9]) +
-							     htons((uint16_t)l4) + sum(h, l4)));
+	lb_store16(p + check_at(plan), (uint16_t)~lb_fold(addresses + htons(protocol) + htons((uint16_t)l4) + sum(h, l4)));
 }
 
 void pktgen_stamp(const struct pktgen_plan *plan, uint8_t *p, uint64_t time)
 {
-	uint8_t *check = p + check_at(plan), *stamp = p + ETH + IP + l4_length(plan) + 8;
+	uint8_t *check = p + check_at(plan), *stamp = p + l4_at(plan) + l4_length(plan) + 8;
 	uint64_t before = sum(stamp, 8);
 	uint16_t now;
 
@@ -75,23 +103,30 @@ void pktgen_stamp(const struct pktgen_plan *plan, uint8_t *p, uint64_t time)
 	lb_store16(check, plan->kind == PKTGEN_UDP && !now ? 0xffff : now);
 }
 
-/* What an IPv4 frame carries; 0: it is none. */
+static bool is_ipv6(const uint8_t *p, uint32_t length)
+{
+	return length >= ETH + IP6 && lb_load16(p + 12) == htons(ETHERTYPE_IPV6);
+}
+
+/* What an IP frame carries; 0: it is none. */
 static uint8_t protocol_of(const uint8_t *p, uint32_t length)
 {
-	return length >= ETH + IP && lb_load16(p + 12) == htons(0x0800) ? p[ETH + 9] : 0;
+	if (is_ipv6(p, length))
+		return p[ETH + 6];
+	return length >= ETH + IP && lb_load16(p + 12) == htons(ETHERTYPE_IP) ? p[ETH + 9] : 0;
 }
 
 bool pktgen_read(const struct pktgen_plan *plan, const uint8_t *p, uint32_t length, uint64_t *time)
 {
-	uint32_t at = ETH + IP + l4_length(plan);
+	const uint32_t outer_udp = is_ipv6(p, length) ? ETH + IP6 : ETH + IP, tunnel = outer_udp + UDP + VXLAN;
+	uint32_t at = l4_at(plan) + l4_length(plan);
 
-	if (length >= at + STAMP + VXLAN && protocol_of(p, length) == IPPROTO_UDP &&
-	    lb_load16(p + ETH + IP + 2) == htons(4789)) {
-		p += VXLAN;
-		length -= VXLAN;
+	if (length >= at + STAMP + tunnel && protocol_of(p, length) == IPPROTO_UDP && lb_load16(p + outer_udp + 2) == htons(4789)) {
+		p += tunnel;
+		length -= tunnel;
 	}
 	/* An error quotes the packet, mark and all, and says that it did not arrive. */
-	if (protocol_of(p, length) == IPPROTO_ICMP)
+	if (protocol_of(p, length) == IPPROTO_ICMP || protocol_of(p, length) == IPPROTO_ICMPV6)
 		return false;
 	/* An echo may have put words of its own before it: the mark is looked for in the first of them. */
 	for (uint32_t end = at + 64; at + STAMP <= length && at < end; at++)
@@ -107,7 +142,7 @@ bool pktgen_answer_arp(const struct pktgen_plan *plan, uint8_t *p, uint32_t leng
 	uint8_t *arp = p + ETH;
 	uint32_t asked;
 
-	if (length < ETH + 28 || lb_load16(p + 12) != htons(0x0806) || lb_load16(arp + 6) != htons(1))
+	if (plan->ipv6 || length < ETH + 28 || lb_load16(p + 12) != htons(0x0806) || lb_load16(arp + 6) != htons(1))
 		return false;
 	asked = lb_load32(arp + 24);
 	if (ntohl(asked) - plan->source >= plan->sources)
@@ -118,5 +153,32 @@ bool pktgen_answer_arp(const struct pktgen_plan *plan, uint8_t *p, uint32_t leng
 	memcpy(arp + 18, arp + 8, 10); /* the asker is the target now */
 	memcpy(arp + 8, plan->src_mac, 6);
 	lb_store32(arp + 14, asked);
+	return true;
+}
+
+/* RFC 4861, sections 4.3 and 4.4. Duplicate address detection, which comes from ::, gets no answer. */
+bool pktgen_answer_solicitation(const struct pktgen_plan *plan, uint8_t *p, uint32_t length)
+{
+	enum { MESSAGE = PKTGEN_ADVERTISEMENT - ETH - IP6 };
+	uint8_t *ip = p + ETH, *icmp = ip + IP6, *asked = icmp + 8;
+
+	if (!plan->ipv6 || length < ETH + IP6 + sizeof(struct nd_neighbor_solicit) || protocol_of(p, length) != IPPROTO_ICMPV6 ||
+	    icmp[0] != ND_NEIGHBOR_SOLICIT || !sum(ip + 8, 16))
+		return false;
+	if (memcmp(asked, plan->source_front, sizeof(plan->source_front)) != 0 ||
+	    ntohl(lb_load32(asked + sizeof(plan->source_front))) - plan->source >= plan->sources)
+		return false;
+	memcpy(p, p + 6, 6);
+	memcpy(p + 6, plan->src_mac, 6);
+	lb_store16(ip + 4, htons(MESSAGE));
+	ip[7] = 255;
+	memcpy(ip + 24, ip + 8, 16);
+	memcpy(ip + 8, asked, 16);
+	lb_store32(icmp, htonl((uint32_t)ND_NEIGHBOR_ADVERT << 24));
+	lb_store32(icmp + 4, ND_NA_FLAG_SOLICITED | ND_NA_FLAG_OVERRIDE);
+	icmp[24] = ND_OPT_TARGET_LINKADDR;
+	icmp[25] = 1;
+	memcpy(icmp + 26, plan->src_mac, 6);
+	lb_store16(icmp + 2, (uint16_t)~lb_fold(sum(ip + 8, 32 + MESSAGE) + htons(IPPROTO_ICMPV6) + htons(MESSAGE)));
 	return true;
 }

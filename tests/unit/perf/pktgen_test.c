@@ -74,6 +74,40 @@ static void test_frames(void **state)
 			}
 }
 
+static void test_ipv6(void **state)
+{
+	struct pktgen_plan plan = plan_of(PKTGEN_UDP, PKTGEN_LENGTH6_MIN + 1);
+	uint8_t p[200] = {0}, address[16];
+	uint64_t time;
+
+	(void)state;
+	plan.ipv6 = true;
+	memcpy(plan.source_front, "\x20\x01\x00\x02", 4);
+	memcpy(plan.target_front, "\x20\x01\x0d\xb8", 4);
+	for (plan.kind = PKTGEN_UDP; plan.kind <= PKTGEN_ACK; plan.kind++) {
+		pktgen_make(&plan, 7, p);
+		pktgen_stamp(&plan, p, 4711);
+		assert_int_equal(ntohs(lb_load16(p + 18)), 37);
+		assert_int_equal(sum(p + 22, 32 + 37, htons(p[20]) + htons(37)), 0xffff);
+		assert_true(pktgen_read(&plan, p, plan.length, &time) && time == 4711);
+	}
+	inet_pton(AF_INET6, "2001:2::c612:7", address);
+	assert_memory_equal(p + 22, address, 16);
+	/* The frame becomes a solicitation for its own source. */
+	p[20] = IPPROTO_ICMPV6;
+	assert_false(pktgen_read(&plan, p, plan.length, &time));
+	p[54] = 135;
+	memcpy(p + 62, address, 16);
+	memcpy(p + 22, p + 38, 16);
+	p[76]++;
+	assert_false(pktgen_answer_solicitation(&plan, p, 78));
+	p[76]--;
+	assert_false(pktgen_answer_solicitation(&plan, p, 77));
+	assert_true(pktgen_answer_solicitation(&plan, p, 78));
+	assert_memory_equal(p + 22, address, 16);
+	assert_int_equal(sum(p + 22, 32 + 32, htons(IPPROTO_ICMPV6) + htons(32)), 0xffff);
+}
+
 static int compare(const void *a, const void *b)
 {
 	return memcmp(a, b, 6);
@@ -195,7 +229,8 @@ static void test_histogram(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_frames), cmocka_unit_test(test_flows_differ),
+	    cmocka_unit_test(test_frames),
+	    cmocka_unit_test(test_ipv6), cmocka_unit_test(test_flows_differ),
 	    cmocka_unit_test(test_read_elsewhere), cmocka_unit_test(test_arp),
 	    cmocka_unit_test(test_histogram), cmocka_unit_test(test_a_refusal_is_no_answer),
 	};
