@@ -111,11 +111,12 @@ static json_t *update(const Fl__UpdateStatus *status)
 		      : NULL;
 }
 
-char *describe_service(const Fl__Service *service)
+char *describe_service(const Fl__Service *service, uint8_t default_families)
 {
 	const Fl__ServiceSpec *spec = service->spec;
 	const Fl__ServiceMode *mode = spec ? spec->mode : NULL;
 	const struct balancing options = service_balancing_in_force(service);
+	const uint8_t families = balancing_families(&options, default_families);
 	char line[BALANCING_LINE_SIZE];
 	const bool is_job = mode && (mode->replicated_job || mode->global_job);
 	json_t *object = json_pack("{s:o*, s:o*, s:b, s:o, s:o*, s:o*}", "name",
@@ -127,6 +128,8 @@ char *describe_service(const Fl__Service *service)
 	balancing_format_line(&options, line);
 	if (object && *line)
 		json_object_set_new(object, "options", json_string(line));
+	if (object && families & BALANCING_IPV6 && service->endpoint && service->endpoint->n_ports)
+		json_object_set_new(object, "families", json_string(balancing_families_text(families)));
 	if (object && mode && mode->replicated)
 		json_object_set_new(object, "replicas",
 				    json_integer((json_int_t)mode->replicated->replicas));

@@ -10,7 +10,7 @@
 #include "control/store/store.h"
 
 char *describe_node(const Fl__Node *node);
-char *describe_service(const Fl__Service *service);
+char *describe_service(const Fl__Service *service, uint8_t default_families);
 /* Whether a page has any use for it: tasks that ended as they were to end are history. */
 bool describe_shows(const Fl__Task *task);
 /* service: NULL where it is not known, or gone. */

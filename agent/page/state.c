@@ -9,6 +9,7 @@
 #include "control/base/json_auto.h"
 #include "agent/page/describe.h"
 #include "agent/page/static_state.h"
+#include "control/store/balancing.h"
 
 enum { OBJECTS_A_TURN = 256, CLUSTER_MS = 1000 };
 
@@ -68,6 +69,7 @@ static void put_object(struct page_state *state, enum store_table table, const v
 {
 	const Fl__Node *head = object; /* all objects begin alike */
 	const Fl__Task *task = object;
+	const uint8_t families = table == STORE_SERVICE ? cluster_families(store_cluster(state->view)) : 0;
 	char key[BOARD_KEY_SIZE];
 
 	if (table == STORE_TASK && task_is_attachment(task))
@@ -79,9 +81,9 @@ static void put_object(struct page_state *state, enum store_table table, const v
 		return;
 	}
 	snprintf(key, sizeof(key), "%s/%s", store_table_name(table), head->id);
-	if (!board_keep(state->board, key, head->version, 0))
-		put(state, key, head->version, 0,
-		    table == STORE_NODE ? describe_node(object) : describe_service(object));
+	if (!board_keep(state->board, key, head->version, families))
+		put(state, key, head->version, families,
+		    table == STORE_NODE ? describe_node(object) : describe_service(object, families));
 }
 
 static void begin_round(struct page_state *state)

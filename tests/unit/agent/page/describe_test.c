@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What the page is told of an object, and what it is not. */
 #include "agent/page/describe.h"
+#include "lbtables/balancing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -55,7 +56,10 @@ static void a_service(void **state)
 	service.spec = &spec;
 	service.endpoint = &endpoint;
 	service.update_status = &update;
-	said = describe_service(&service);
+	said = describe_service(&service, BALANCING_IPV4 | BALANCING_IPV6);
+	assert_non_null(strstr(said, "\"families\":\"ipv4,ipv6\""));
+	free(said);
+	said = describe_service(&service, 0);
 	assert_string_equal(
 	    said,
 	    "{\"name\":\"web\",\"image\":\"nginx:1.22.0\",\"job\":false,"
@@ -113,7 +117,7 @@ static void bare_objects(void **state)
 	(void)state;
 	node.id = service.id = task.id = text("x1");
 	of_node = describe_node(&node);
-	of_service = describe_service(&service);
+	of_service = describe_service(&service, 0);
 	of_task = describe_task(&task, &service);
 	assert_string_equal(of_node,
 			    "{\"name\":\"x1\",\"state\":\"unknown\",\"availability\":\"active\","
