@@ -124,8 +124,10 @@ lb_inline bool lb_task_fast6_flows_on(struct lb_env *env, const struct lb_config
 
 	if (!bucket)
 		return false;
-	(void)lb_read_once(&lb_flow6_client(bucket, 0)->half[0]); /* BPF has no prefetch */
-	flow = lb_task_fast_flow(bucket, key, &value);
+	lb_flow6_fetch(bucket, LB_WAYS / 2);
+	flow = lb_task_fast_line(bucket->way, key);
+	if (lb_read_once(&flow->key) != key)
+		flow = lb_task_fast_line(bucket->way + LB_WAYS / 2, key);
 	value = lb_flow6_peek(bucket, (uint32_t)(flow - bucket->way), key, &to);
 	if (!lb_addr6_equal(to, client) || lb_flow_port(value) != lb_load16(l4 + LB_L4_DPORT) ||
 	    (value & (LB_FLOW_ALIASED | LB_FLOW_CLOSED)) ||

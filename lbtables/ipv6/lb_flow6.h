@@ -11,6 +11,14 @@ lb_inline struct lb_addr6 *lb_flow6_client(const struct lb_flow_bucket *bucket, 
 	return &((struct lb_flow_bucket6 *)(uintptr_t)bucket)->client[way % LB_WAYS];
 }
 
+/* Starts the loads of a bucket's clients beside that of its keys. BPF has no prefetch. */
+lb_inline void lb_flow6_fetch(const struct lb_flow_bucket *bucket, uint32_t ways)
+{
+#pragma GCC unroll 2
+	for (uint32_t way = 0; way < ways; way += LB_WAYS / 2)
+		(void)lb_read_once(&lb_flow6_client(bucket, way)->half[0]);
+}
+
 /* As lb_flow_peek. *client is the flow's if there is one, and else stays. */
 lb_inline uint64_t lb_flow6_peek(const struct lb_flow_bucket *bucket, uint32_t way, uint64_t key, struct lb_addr6 *client)
 {

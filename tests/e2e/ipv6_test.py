@@ -18,7 +18,7 @@ from lab.lab import UPLINK
 from lab.machine import endpoint, twin
 
 BOTH = ["ipv4", "ipv6"]
-NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY = range(8001, 8008)
+NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY, NAMES6, NAMES4, STICKY, GUARDED6, GUARDED4 = range(8001, 8013)
 PSEUDO = ipaddress.ip_network("240.0.0.0/6")
 TCP_REPAIR = 19
 VIP = twin("192.0.2.10")
@@ -47,6 +47,7 @@ class Ipv6Test(unittest.TestCase):
         cls.echo4 = lab.host(3).task("echo4", "udpecho", ipv6="unused")
         bare = lab.host(3).task("bare", ipv6="none")
         cls.digest = lab.blob("large", cls.mib)
+        lab.blob("small", 1)
         cls.mesh = lab.mesh([
             lab.service("native", NATIVE, 80, [cls.web6], families=BOTH),
             lab.service("native-udp", NATIVE, 80, [cls.echo6], "udp", families=BOTH),
@@ -56,6 +57,11 @@ class Ipv6Test(unittest.TestCase):
             lab.service("direct", DIRECT, 80, [cls.web6, cls.web4], families=BOTH, **{"return": "dsr"}),
             lab.service("unasked", UNASKED, 80, [cls.web6]),
             lab.service("only6", ONLY6, 80, [cls.web6], families=["ipv6"]),
+            lab.service("names6", NAMES6, 53, [cls.web6], "udp", families=BOTH),
+            lab.service("names4", NAMES4, 53, [cls.web4], "udp", families=BOTH),
+            lab.service("sticky", STICKY, 80, [cls.web6, cls.web4], families=BOTH, scheduler="rr", affinity="10m,/32,/64"),
+            lab.service("guarded6", GUARDED6, 80, [cls.web6], families=BOTH, syn_cookies=1),
+            lab.service("guarded4", GUARDED4, 80, [cls.web4], families=BOTH, syn_cookies=1),
             lab.service("empty", EMPTY, 80, [], families=BOTH)], vips=[VIP])
         for host in lab.hosts:
             cls.start(host)
@@ -134,6 +140,40 @@ class Ipv6Test(unittest.TestCase):
                     asking.connect((host.ip6, port))
                     payload = "".join(f"{i:05}" for i in range(1000))
                     self.assertEqual(echo_of_long(asking, payload), payload)
+
+    def test_dig_gets_a_fragmented_answer(self):
+        self.narrow()
+        texts = [letter * 250 for letter in "abcdefghij"]
+        for task, port, listen in ((self.web6, NAMES6, self.web6.address6), (self.web4, NAMES4, self.web4.address)):
+            server = task.host.popen(["dnsmasq", "-k", "-C", "/dev/null", "--no-resolv", "--no-hosts", "--pid-file=", "-z", "-a", listen,
+                                      "--edns-packet-max=4096", f"--txt-record=long.test,{','.join(texts)}"], net=task.netns)
+            self.addCleanup(server.wait)
+            self.addCleanup(server.kill)
+            dig = ["dig", "+short", "+notcp", "+ignore", "+bufsize=4096", "+time=1", "+tries=1", "-p", port, f"@{VIP}", "long.test", "TXT"]
+            wait_for(lambda dig=dig: self.client.run(dig, check=False).stdout.replace('"', "").split() == texts, 30,
+                     f"dig's answer from {task.name}")
+
+    def test_affinity_by_prefix(self):
+        """Round robin would alternate. The hosts of one /64 are one client at every entry node."""
+        sources = [f"{self.client.ip6}:{n}" for n in range(1, 5)]
+        self.client.ip_batch(*(f"address add {source}/64 dev eth0 nodad preferred_lft 0" for source in sources))
+        names = {self.client.curl(f"http://{endpoint(host.ip6, STICKY)}/", "--interface", source)
+                 for source in sources for host in self.lab.hosts}
+        self.assertEqual(len(names), 1, names)
+
+    def test_syn_cookies(self):
+        for task, port in ((self.web6, GUARDED6), (self.web4, GUARDED4)):
+            sysctls = "cd /proc/sys/net/ipv4; echo {0} > tcp_syncookies; echo {0} > tcp_timestamps"
+            task.host.run(sysctls.format(2), net=task.netns)
+            self.addCleanup(task.host.run, sysctls.format(1), net=task.netns)
+            for entry in (self.entry, task.host):
+                def connects_by_cookie(task=task, port=port, entry=entry):
+                    before = reasons(task.host)
+                    for _ in range(5):
+                        with Http(self.client, entry.ip6, port) as http:
+                            self.assertEqual(len(http.get("/small")), 1 << 20)
+                    return all(reasons(task.host)[name] > before[name] for name in ("syn_cookie_sent", "syn_cookie_accepted"))
+                wait_for(connects_by_cookie, 60, f"a cookie of {task.name} through {entry.name}")
 
     def test_too_big_for_the_tunnel(self):
         self.client.run("ip -6 route flush cache")
