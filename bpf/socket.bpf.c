@@ -18,6 +18,8 @@
 /* after the accessors */
 #include "lbtables/director/lb_dial_server.h"
 
+#include "bpf/ipv6/socket.h"
+
 enum {
 	REFUSED = 111,
 	MPTCP = 262,
@@ -44,7 +46,7 @@ struct {
 struct fl_peer {
 	uint32_t addr_be, asked_be;
 	uint16_t port_be, asked_port_be;
-	uint32_t asked_six; /* by ::1 */
+	uint32_t asked_six; /* 1: by ::1; more: by the IPv6 address whose id is one less */
 };
 
 /*
@@ -146,7 +148,7 @@ static __always_inline void fl_remember_peer(struct bpf_sock *sk, const struct f
 
 /* Not inlined, because the hooks have no stack to spare. */
 static __noinline void fl_remember(struct bpf_sock *sk, const struct lb_dial *dial,
-				   const struct lb_peer *to, bool six)
+				   const struct lb_peer *to, uint32_t six)
 {
 	const struct fl_peer peer = {
 	    .addr_be = to->addr_be,
@@ -215,8 +217,8 @@ static __always_inline void fl_pass_gateway(uint64_t namespace, struct lb_dial *
 	dial->addr_be = config->tunnel_be;
 }
 
-/* Returns what the hook does. addr_be: as IPv4. */
-static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, bool six,
+/* Returns what the hook does. addr_be: as IPv4. six: as fl_peer.asked_six. */
+static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, uint32_t six, uint64_t frontend6,
 				   struct lb_peer *peer)
 {
 	struct lb_env env = {0};
@@ -224,6 +226,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 	    .addr_be = addr_be,
 	    .port_be = (uint16_t)ctx->user_port,
 	    .udp = ctx->protocol == LB_PROTO_UDP,
+	    .frontend6 = frontend6,
 	};
 	const bool near = lb_is_near(&env, addr_be);
 	struct bpf_sock *sk = ctx->sk;
@@ -233,7 +236,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 	if (!sk || (!dial.udp && !fl_is_tcp(ctx)))
 		return 1;
 	/* Asked first, because of nearly all sockets nothing else is to be known. */
-	if (!near && !lb_port_word(&env, lb_port_index(dial.port_be, dial.udp)))
+	if (!near && !frontend6 && !lb_port_word(&env, lb_port_index(dial.port_be, dial.udp)))
 		return 1;
 	namespace = bpf_get_netns_cookie(ctx);
 	dial.home = namespace == fl_home;
@@ -257,7 +260,7 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 static __always_inline int fl_dial4(struct bpf_sock_addr *ctx)
 {
 	struct lb_peer peer = {0};
-	int verdict = fl_dial(ctx, ctx->user_ip4, false, &peer);
+	int verdict = fl_dial(ctx, ctx->user_ip4, 0, 0, &peer);
 
 	if (peer.addr_be) {
 		ctx->user_ip4 = peer.addr_be;
@@ -283,13 +286,24 @@ int fl_sendmsg4(struct bpf_sock_addr *ctx)
 SEC("cgroup/connect6")
 int fl_connect6(struct bpf_sock_addr *ctx)
 {
-	bool six = fl_is_loopback6(ctx);
+	uint32_t six = fl_is_loopback6(ctx), addr_be = six ? 0 : ctx->user_ip6[3];
+	uint64_t frontend6 = fl_is_tcp(ctx) && !fl_is_mapped(ctx) ? fl_tcp_port6(ctx) : 0;
 	struct lb_peer peer = {0};
 	int verdict;
 
+	if (frontend6) {
+		const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+		const uint32_t address = six ? 0 : fl_own_address6(ctx);
+
+		frontend6 = six || address ? fl_frontend6(frontend6, address) : 0;
+		if (frontend6 && address && config) {
+			six = 1 + address;
+			addr_be = config->vtep_be;
+		}
+	}
 	if (!six && !fl_is_mapped(ctx))
 		return fl_connect_vip6(ctx) & 1;
-	verdict = fl_dial(ctx, six ? 0 : ctx->user_ip6[3], six, &peer);
+	verdict = fl_dial(ctx, addr_be, six, frontend6, &peer);
 	if (peer.addr_be) {
 		ctx->user_ip6[0] = 0;
 		ctx->user_ip6[1] = 0;
@@ -378,6 +392,9 @@ static __always_inline int fl_tell6(struct bpf_sock_addr *ctx)
 
 	if (fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
 		ctx->user_ip6[3] = fl_stood_for(ctx, ctx->user_ip6[3]);
+	} else if (peer && peer->asked_six > 1) {
+		fl_tell_address6(ctx, peer->asked_six - 1);
+		ctx->user_port = peer->asked_port_be;
 	} else if (peer) {
 		if (peer->asked_six)
 			ctx->user_ip6[2] = 0;

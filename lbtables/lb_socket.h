@@ -30,6 +30,7 @@ struct lb_dial {
 	bool udp;
 	bool home; /* of the node's own network namespace: loopback addresses mean the node */
 	uint32_t gateway_be; /* not 0: a task has asked for this, its gateway, and addr_be is the node's */
+	uint64_t frontend6;  /* not 0: it has asked for an IPv6 address of the node, which has this frontend */
 };
 struct lb_peer {
 	uint32_t addr_be;
@@ -143,6 +144,11 @@ lb_inline struct lb_port lb_dial_port(struct lb_env *env, const struct lb_dial *
 	union lb_port_word u = {.word = lb_port_word(env, lb_port_index(dial->port_be, dial->udp))};
 	const struct lb_config *config;
 
+	if (dial->frontend6) { /* another node's task is within reach only if the port is published in IPv4 too */
+		*by_address = true;
+		u.word = dial->frontend6;
+		return u.port;
+	}
 	*by_address = lb_port_is_list(u.word);
 	if (*by_address)
 		u.word = lb_frontend_find(env, u.word, lb_dial_address(dial));

@@ -34,11 +34,13 @@ static bool is_raw(const struct ifaddrs *all, const char *name)
 	return true;
 }
 
-/* What tasks see of this node's own connections: each of their links has it. */
-static bool is_ours(const struct sockaddr *address)
+/* Each task's link has LB_SOCKET_SOURCE_BE, and every interface has a link-local address. */
+static bool is_for_clients(const struct sockaddr *address)
 {
-	return ((const struct sockaddr_in *)(const void *)address)->sin_addr.s_addr ==
-	       LB_SOCKET_SOURCE_BE;
+	if (address->sa_family == AF_INET6)
+		return !IN6_IS_ADDR_LINKLOCAL(&((const struct sockaddr_in6 *)(const void *)address)->sin6_addr);
+	return address->sa_family == AF_INET &&
+	       ((const struct sockaddr_in *)(const void *)address)->sin_addr.s_addr != LB_SOCKET_SOURCE_BE;
 }
 
 /* Keeps the order: lists are compared. */
@@ -68,8 +70,7 @@ int interfaces_read(uint32_t uplink, struct interfaces *out)
 
 		/* A second address may have a label: eth0:1. */
 		snprintf(name, sizeof(name), "%.*s", (int)strcspn(a->ifa_name, ":"), a->ifa_name);
-		if (!a->ifa_addr || a->ifa_addr->sa_family != AF_INET || is_ours(a->ifa_addr) ||
-		    !(a->ifa_flags & IFF_UP) || a->ifa_flags & IFF_LOOPBACK)
+		if (!a->ifa_addr || !is_for_clients(a->ifa_addr) || !(a->ifa_flags & IFF_UP) || a->ifa_flags & IFF_LOOPBACK)
 			continue;
 		err = uplink_index(name, &ifindex);
 		if (!err && ifindex && ifindex != uplink)

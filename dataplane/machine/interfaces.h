@@ -16,7 +16,7 @@ struct interfaces {
 	uint32_t count;
 };
 
-/* All that are up and have an IPv4 address, but loopback and for the uplink; at most
+/* All that are up and have an IPv4 or a routable IPv6 address, but loopback and for the uplink; at most
  * INTERFACES_MAX, in the order of their numbers. 0, or a negative errno. */
 int interfaces_read(uint32_t uplink, struct interfaces *out);
 bool interfaces_have(const struct interfaces *all, uint32_t ifindex);

@@ -256,6 +256,8 @@ int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 		err = ipv6_start(dp, error);
 		if (!err)
 			err = ipv6_follow_xdp(dp, error);
+		if (!err)
+			err = xdp_attach_sockets(dp, error);
 		if (err)
 			ipv6_close(&dp->ipv6); /* the next apply tries both again */
 	}

@@ -119,6 +119,17 @@ static int use_maps(struct fl_socket *socket, const struct xdp_maps *maps, const
 	return err;
 }
 
+static int use_maps6(struct fl_socket *socket, const struct xdp_maps *maps)
+{
+	int err = bpf_map__set_pin_path(socket->maps.fl_ports6, NULL) ?: bpf_map__set_pin_path(socket->maps.fl_addresses6, NULL);
+
+	socket->rodata->fl_ipv6 = maps->tables.ipv6.config != NULL;
+	if (err || !socket->rodata->fl_ipv6)
+		return err;
+	return bpf_map__reuse_fd(socket->maps.fl_ports6, maps->ipv6.fd[IPV6_MAP_PORTS])
+		   ?: bpf_map__reuse_fd(socket->maps.fl_addresses6, maps->ipv6.fd[IPV6_MAP_ADDRESSES]);
+}
+
 /* False: nothing was kept. */
 static bool forget(const char *pin_dir)
 {
@@ -140,7 +151,7 @@ static int load(struct fl_socket **out, const struct xdp_maps *maps, const char 
 		socket->rodata->fl_home = home;
 		socket->rodata->fl_all = all;
 		socket->rodata->fl_directs = maps->tables.director.director != NULL;
-		err = use_maps(socket, maps, pin_dir);
+		err = use_maps(socket, maps, pin_dir) ?: use_maps6(socket, maps);
 	}
 	if (!err && socket->rodata->fl_directs)
 		err = director_maps_prepare(socket->obj, pin_dir, 0, 0);

@@ -137,11 +137,11 @@ static int watch_events(struct dataplane *dp, struct error *error)
 }
 
 /* The mesh works on a machine that cannot have them; the description then says what does not. */
-static int attach_sockets(struct dataplane *dp, const struct dp_options *o, struct error *error)
+int xdp_attach_sockets(struct dataplane *dp, struct error *error)
 {
 	struct error why = {0};
 	const int err =
-	    o->cgroup ? sockets_attach(dp->pin_dir, o->cgroup, !o->namespaces, &dp->maps, &why) : 0;
+	    dp->has_cgroup ? sockets_attach(dp->pin_dir, dp->cgroup, !dp->namespaces.folder, &dp->maps, &why) : 0;
 
 	if (sockets_try_again(err))
 		return error_set(error, err, "%s", why.message);
@@ -176,6 +176,9 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		dp->maps.fd[i] = -1;
 	snprintf(dp->pin_dir, sizeof(dp->pin_dir), "%s", pin_dir);
 	snprintf(dp->uplink_name, sizeof(dp->uplink_name), "%s", o->uplink);
+	snprintf(dp->cgroup, sizeof(dp->cgroup), "%s", o->cgroup ? o->cgroup : "");
+	dp->has_cgroup = o->cgroup != NULL;
+	dp->namespaces.folder = o->namespaces;
 	err = uplink_follow(o->uplink, &dp->uplink);
 	if (err)
 		error_set(error, err, "uplink %s: %s", o->uplink, strerror(-err));
@@ -193,13 +196,12 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		err = programs_attach_uplink(dp, error);
 	if (!err) {
 		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
-		err = attach_sockets(dp, o, error);
+		err = xdp_attach_sockets(dp, error);
 	}
 	if (err) {
 		xdp_close(dp);
 		return err;
 	}
-	dp->namespaces.folder = o->namespaces;
 	dp->namespaces.pin_dir = dp->pin_dir;
 	namespaces_follow(&dp->namespaces);
 	dp->attached = dp->uplink.ifindex;

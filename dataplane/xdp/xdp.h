@@ -63,6 +63,8 @@ struct dataplane {
 	enum dp_uplink_mode uplink_mode;
 	char pin_dir[PATH_MAX / 2];
 	char reason[512];     /* why tc is alone on the uplink */
+	char cgroup[PATH_MAX]; /* as dp_options has it, if has_cgroup */
+	bool has_cgroup;
 	char no_sockets[512]; /* why ports do not answer at localhost; empty: they do */
 	char description[1536];
 	struct dp_status status, pinned_status;
@@ -116,4 +118,6 @@ int xdp_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applie
 void xdp_set_follows(struct dataplane *dp);
 /* Asks the kernel for the way to every other node, and writes it and what it carries into the tables. */
 void xdp_set_next_hops(struct dataplane *dp);
+/* Loads the socket hooks for the tables that the node has now, in place of those that run. */
+int xdp_attach_sockets(struct dataplane *dp, struct error *error);
 #endif

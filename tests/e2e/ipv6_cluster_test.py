@@ -8,6 +8,7 @@ IPv6 clients at a cluster's published ports, with the real docker.
 """
 import errno
 import ipaddress
+import sys
 import unittest
 
 from support import Http, ask_udp, connect, start_lab, wait_for
@@ -17,6 +18,7 @@ from lab.meshes import PSEUDO, found_cluster
 
 WAIT_S = 60
 BOTH = "fairlead.lb.families=ipv4,ipv6"
+PEER = "import socket, sys; print(*socket.create_connection(sys.argv[1:], 20).getpeername()[:2])"
 IMAGES = {"both": ("80", "[::]:80"), "six": ("[::]:80",)}
 
 
@@ -75,6 +77,8 @@ class Ipv6ClusterTest(unittest.TestCase):
         for host in self.lab.hosts:
             self.assertEqual(self.seen_as(host.ip6, 8001), self.client.ip6)
         self.assertEqual(old.get("/"), answer)
+        for host, options in ((self.manager, {}), (self.worker, {}), (self.worker, {"net": network})):
+            self.assertEqual(host.output([sys.executable, "-Sc", PEER, host.ip6, 8001], **options), f"{host.ip6} 8001")
         outgoing = self.worker.run(["curl", "-v", "--noproxy", "*", "-m", 5, f"http://[{self.client.ip6}]/"], check=False, net=network)
         self.assertIn("Network is unreachable", outgoing.stderr)
 
@@ -149,6 +153,8 @@ class Ipv6ClusterTest(unittest.TestCase):
         self.run_container("bound", "-p", "[::]:8010:80", "-p", f"[{other}]:8011:80")
         for address, port in ((self.manager.ip6, 8010), (other, 8011)):
             self.assertEqual(self.seen_as(address, port), self.client.ip6)
+        for address, port, answers in (("::1", 8010, True), (other, 8011, True), (self.manager.ip6, 8011, False), ("::1", 8011, False)):
+            self.assertEqual(bool(self.ask(address, port, self.manager)), answers, f"{address} {port} from the node")
         self.assert_closed(self.manager.ip, 8010)
         self.assert_closed(self.manager.ip6, 8011)
         self.assertIn(f"{other}:8011->80/tcp", self.manager.docker("ps").replace("]", ""))

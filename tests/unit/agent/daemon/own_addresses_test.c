@@ -131,6 +131,26 @@ static void addresses_come_and_go(void **state)
 	wait_for("198.51.100.1 169.254.3.4");
 }
 
+static const char *list6(void)
+{
+	static char text[INET6_ADDRSTRLEN];
+	const struct own_addresses_list *now = own_addresses(own);
+
+	return now->count6 == 1 ? inet_ntop(AF_INET6, &now->address6[0], text, sizeof(text)) : "not one";
+}
+
+static void only_usable_ipv6_addresses_count(void **state)
+{
+	(void)state;
+	ip("link add one type bridge");
+	ip("address add 2001:db8::1/64 dev one"); /* tentative, because the link is down */
+	ip("address add fe80::1/64 dev lo");
+	ip("address add 2001:db8::2/128 dev lo");
+	wait_until(list6, "2001:db8::2");
+	assert_int_equal(own_addresses_mtu6(own, &own_addresses(own)->address6[0]), 65536);
+	assert_int_equal(changes, 0);
+}
+
 /* As a virtual address on two interfaces, or with two lengths of its network. */
 static void one_address_counts_once(void **state)
 {
@@ -201,6 +221,7 @@ int main(void)
 	    TEST(addresses_come_and_go), TEST(one_address_counts_once),
 	    TEST(mtu_is_followed),       TEST(one_that_does_not_settle_is_told_of_rarely),
 	    TEST(more_than_are_told),
+	    TEST(only_usable_ipv6_addresses_count),
 	    TEST(without_a_socket_there_are_none),
 	};
 

@@ -179,6 +179,27 @@ static void test_own_addresses(void **state)
 	assert_int_equal(plane.peers, 1);
 }
 
+static void test_own_ipv6_addresses_cost_nothing_until_used(void **state)
+{
+	const struct in6_addr own = {.s6_addr = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}};
+	unsigned int before;
+
+	(void)state;
+	mesh_apply_set_node(mesh, "n1", vtep);
+	hear();
+	before = plane.applied;
+	mesh_apply_set_addresses6(mesh, &own, 1);
+	turn();
+	assert_int_equal(plane.applied, before);
+	put_service(&bed.c, (struct test_service){.id = "six", .ports = "8006:80", .balancing = "families=ipv6"});
+	cluster_run(&bed.c);
+	hear();
+	before = plane.applied;
+	mesh_apply_set_addresses6(mesh, NULL, 0);
+	turn();
+	assert_int_equal(plane.applied, before + 1);
+}
+
 static const char *read_names(void)
 {
 	static char text[1024];
@@ -231,6 +252,7 @@ int main(void)
 	    MESH_TEST(test_starting),
 	    MESH_TEST(test_names),
 	    MESH_TEST(test_own_addresses),
+	    MESH_TEST(test_own_ipv6_addresses_cost_nothing_until_used),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -112,6 +112,90 @@ static void chosen_ports_differ_at_one_address(void **state)
 	assert_int_equal(service_of(&node, "a")->ports[0]->published + service_of(&node, "b")->ports[0]->published, 30000 + 30001);
 }
 
+static void services_share_a_port_in_different_families(void **state)
+{
+	(void)state;
+	put("four", "443:80", "families=ipv4");
+	put("six", "443:80", "families=ipv6");
+	put("named", "443:80", "address=2001:db8::1");
+	assert_string_equal(api_says("six"), "");
+	assert_string_equal(told("six")->balancing, "families=ipv6");
+	assert_string_equal(told("named")->balancing, "address=2001:db8::1");
+	put("four", "443:80", NULL); /* it would follow the cluster's setting */
+	assert_non_null(strstr(api_says("four"), "by service 'six'"));
+	assert_string_equal(told("four")->balancing, "families=ipv4");
+	put("twin", "443:80", "address=192.0.2.1,2001:db8::1");
+	assert_non_null(strstr(get_service(&bed.c, "twin")->allocation_error, "by service 'named'"));
+	put("named", "443:80", "address=2001:db8::2");
+	bed.c.now += INT64_C(60000000000);
+	cluster_run(&bed.c);
+	assert_string_equal(told("twin")->balancing, "address=192.0.2.1,2001:db8::1");
+}
+
+static void ipv6_addresses_are_told_once_a_port_needs_them(void **state)
+{
+	struct in6_addr own[] = {{.s6_addr = {0xfe, 0x80, [15] = 1}}, {.s6_addr = {0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
+
+	(void)state;
+	put("web", "8000:80", NULL);
+	tell(&bed, &node);
+	mesh_table_set_addresses6(bed.table, "n2", (ProtobufCBinaryData){sizeof(own), (uint8_t *)own});
+	assert_int_equal(tell(&bed, &node), 0);
+	put("web", "8000:80", "families=ipv4,ipv6");
+	for (int leader = 0; leader < 2; leader++) {
+		tell(&bed, &node);
+		assert_int_equal(mesh_state_node(&node, "n2")->addresses6.len, sizeof(own[1]));
+		assert_memory_equal(mesh_state_node(&node, "n2")->addresses6.data, &own[1], sizeof(own[1]));
+		change_leader();
+	}
+}
+
+static int check_cluster_labels(const char *text)
+{
+	Fl__ClusterSpec spec = FL__CLUSTER_SPEC__INIT;
+	struct test_labels labels = {0};
+
+	add_labels(&labels, BALANCING_LABEL_PREFIX, text);
+	spec.labels = labels.list;
+	spec.n_labels = labels.count;
+	return balancing_check_cluster_labels(view(&bed.c), &spec, NULL);
+}
+
+static void set_level(const char *id, uint32_t level)
+{
+	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
+	Fl__NodeDescription description = FL__NODE_DESCRIPTION__INIT;
+
+	description.has_balancing_level = true;
+	description.balancing_level = level;
+	changed.description = &description;
+	cluster_put(&bed.c, &changed.base);
+}
+
+static void ipv6_needs_all_nodes_to_know_it(void **state)
+{
+	static const char *const lines[] = {"families=ipv6", "address=2001:db8::1", "rate=5,/24,/56", "affinity=1m,/24,/56"};
+	const struct balancing ipv4 = balancing_parse_line("address=192.0.2.1 rate=5,/24");
+
+	(void)state;
+	set_level("n1", BALANCING_IPV6_LEVEL);
+	for (uint32_t level = BALANCING_IPV6_LEVEL - 1; level <= BALANCING_IPV6_LEVEL; level++) {
+		const int wanted = level < BALANCING_IPV6_LEVEL ? -EINVAL : 0;
+
+		set_level("n2", level);
+		for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+			const struct balancing options = balancing_parse_line(lines[i]);
+
+			assert_int_equal(balancing_check_nodes(view(&bed.c), &options, NULL), wanted);
+		}
+		assert_int_equal(balancing_check_nodes(view(&bed.c), &ipv4, NULL), 0);
+		assert_int_equal(check_cluster_labels("families=ipv4,ipv6"), wanted);
+		assert_int_equal(check_cluster_labels("families=ipv4"), 0);
+	}
+	assert_int_equal(check_cluster_labels("families=both"), -EINVAL);
+	assert_int_equal(check_cluster_labels("scheduler=rr"), -EINVAL);
+}
+
 static void run(const char *id, const char *service, const char *on)
 {
 	place_task(&bed.c, id, service, on);
@@ -390,6 +474,9 @@ int main(void)
 	    TEST(services_share_a_port_at_different_addresses),
 	    TEST(an_address_that_is_taken_is_granted_once_it_is_free),
 	    TEST(chosen_ports_differ_at_one_address),
+	    TEST(services_share_a_port_in_different_families),
+	    TEST(ipv6_addresses_are_told_once_a_port_needs_them),
+	    TEST(ipv6_needs_all_nodes_to_know_it),
 	    TEST(tasks_have_their_nodes_weight),
 	    TEST(a_canary_takes_its_share),
 	    TEST(a_former_canary_drains_until_its_task_ends),

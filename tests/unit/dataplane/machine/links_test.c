@@ -140,6 +140,14 @@ static void test_interfaces(void **state)
 		    !interfaces_have(&all, up0));
 	assert_int_equal(interfaces_read(lan0, &all), 0);
 	assert_true(interfaces_have(&all, up0) && !interfaces_have(&all, lan0));
+	wire_shell("ip link add six up type bridge; echo 0 > /proc/sys/net/ipv6/conf/six/disable_ipv6; "
+		   "ip address add fe80::6/64 dev six nodad");
+	assert_int_equal(interfaces_read(up0, &all), 0);
+	assert_false(interfaces_have(&all, if_nametoindex("six")));
+	wire_shell("ip address add 2001:db8::6/64 dev six nodad");
+	assert_int_equal(interfaces_read(up0, &all), 0);
+	assert_true(interfaces_have(&all, if_nametoindex("six")));
+	wire_shell("ip link del six");
 	wire_shell(
 	    "ip address del 169.254.255.42/32 dev task1; ip address del 192.168.9.10/24 dev br0; "
 	    "ip address del 192.168.8.10/24 dev lan0");
