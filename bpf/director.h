@@ -6,7 +6,8 @@
 /* after the accessors */
 #include "lbtables/director/lb_direct_write.h"
 
-enum { FL_NOT_DIRECTED = -16 }; /* neither an action of XDP nor of tc */
+/* Actions neither of XDP nor of tc. The last two ask for the call of FL_IPV6_DIRECTOR (bpf/ipv6/director.h). */
+enum { FL_NOT_DIRECTED = -16, FL_DIRECT_HANDED_OVER = -20, FL_DIRECT_IPV6 = -21 };
 
 /* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
 static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)

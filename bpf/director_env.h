@@ -5,6 +5,9 @@
  * The director's maps and accessors. On a node without servers fl_directs is false, so the verifier removes the
  * director's code, and each map has one entry. Otherwise the driver sizes and pins them (dataplane/xdp/director_maps.h).
  */
+#ifdef FL_DIRECTOR6 /* the objects that run lb_direct6 */
+#define LB_ENV_DIRECTED6(env) ((void)(env), (struct lb_directed6 *)FL_LOOKUP(fl_directed6, 0))
+#endif
 #include "lbtables/director/lb_director_env.h"
 
 const volatile bool fl_directs = false;
@@ -65,6 +68,25 @@ FL_ACCESSOR(uint64_t, lb_env_server_load, fl_server_loads)
 FL_ACCESSOR(uint64_t, lb_env_tags, fl_tags)
 FL_ACCESSOR(struct lb_conn, lb_env_conn, fl_conns)
 FL_ACCESSOR(struct lb_task_counters, lb_env_server_counters, fl_server_stats)
+
+#ifdef FL_DIRECTOR6
+FL_DIRECTOR_MAP(fl_pools6, BPF_MAP_TYPE_ARRAY, struct lb_pool6, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_servers6, BPF_MAP_TYPE_ARRAY, struct lb_server6, BPF_F_MMAPABLE);
+FL_DIRECTOR_MAP(fl_conns6, BPF_MAP_TYPE_ARRAY, struct lb_conn6, BPF_F_MMAPABLE);
+FL_PER_CPU(fl_directed6, struct lb_directed6);
+#define FL_ACCESSOR6 FL_ACCESSOR
+#else
+#define FL_ACCESSOR6(type, name, map)                                                              \
+	lb_inline type *name(struct lb_env *env, uint32_t index)                                   \
+	{                                                                                          \
+		(void)env, (void)index;                                                            \
+		return (type *)0;                                                                  \
+	}
+#endif
+
+FL_ACCESSOR6(struct lb_pool6, lb_env_pool6, fl_pools6)
+FL_ACCESSOR6(struct lb_server6, lb_env_server6, fl_servers6)
+FL_ACCESSOR6(struct lb_conn6, lb_env_conn6, fl_conns6)
 
 lb_inline struct lb_director *lb_env_director(struct lb_env *env)
 {

@@ -2,6 +2,9 @@
 #ifndef FL_BPF_DIRECTOR_SKB_H
 #define FL_BPF_DIRECTOR_SKB_H
 /* The director at tc: every verdict, on every interface. The kernel resolves next hops. */
+#include "bpf/ipv6/calls.h"
+
+enum { FL_CB_PICKED = 1 }; /* in skb->cb, for FL_IPV6_DIRECTOR: lb_direct_picked */
 
 static __always_inline int fl_direct_redirect(struct __sk_buff *skb, uint32_t ifindex, uint32_t hop_be)
 {
@@ -119,14 +122,44 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb)
 	return action;
 }
 
-/* An action of tc, or FL_NOT_DIRECTED. The frame's headers have been pulled. */
+/* An IPv4 frame that is not forwarded. */
+static __always_inline int fl_skb_direct_refuse(struct __sk_buff *skb, int action)
+{
+	const struct fl_directed *s;
+
+	if (action == LB_DIRECT_ICMP || action == LB_DIRECT_RESET)
+		return fl_skb_direct_answer(skb, (uint32_t)action);
+	s = FL_LOOKUP(fl_directed, 0);
+	if (s && !fl_is_cutter(skb->ifindex))
+		lb_director_count(&(struct lb_env){0}, s->d.reason);
+	return s && action == LB_DIRECT_CUT ? fl_cut(skb, s->d.icmp_mtu) : TC_ACT_SHOT;
+}
+
+/* For an IPv6 frame. It returns on a node without IPv6 frontends. */
+static __always_inline int fl_skb_call_uplink6(struct __sk_buff *skb)
+{
+	if (fl_directs)
+		fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR);
+	return fl_skb_call_ipv6(skb, FL_IPV6_UPLINK);
+}
+
+static __always_inline int fl_skb_hand_over(struct __sk_buff *skb)
+{
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+
+	skb->cb[FL_CB_PICKED] = s ? lb_direct_picked(&s->d) : 0;
+	return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR);
+}
+
+/* An action of tc, or FL_NOT_DIRECTED. The frame's headers have been pulled. For a program's main function. */
 static __always_inline int fl_skb_direct(struct __sk_buff *skb, const struct lb_config *config)
 {
 	const int action = fl_skb_direct_decide(skb);
-	const struct fl_directed *s;
 
 	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_LEAVE)
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : TC_ACT_UNSPEC;
+	if (action == LB_DIRECT_IPV6)
+		return fl_skb_hand_over(skb);
 	if (config->sample_mask)
 		fl_direct_sample((uint32_t)action, skb->len);
 	switch (action) {
@@ -136,14 +169,8 @@ static __always_inline int fl_skb_direct(struct __sk_buff *skb, const struct lb_
 		return fl_skb_to_server_client(skb);
 	case LB_DIRECT_TO_NODE:
 		return fl_skb_to_node(skb);
-	case LB_DIRECT_ICMP:
-	case LB_DIRECT_RESET:
-		return fl_skb_direct_answer(skb, (uint32_t)action);
 	default:
-		s = FL_LOOKUP(fl_directed, 0);
-		if (s && !fl_is_cutter(skb->ifindex))
-			lb_director_count(&(struct lb_env){0}, s->d.reason);
-		return s && action == LB_DIRECT_CUT ? fl_cut(skb, s->d.icmp_mtu) : TC_ACT_SHOT;
+		return fl_skb_direct_refuse(skb, action);
 	}
 }
 
@@ -157,6 +184,10 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	struct lb_verdict v;
 	struct lb_ip p;
 
+	if (skb->protocol == LB_ETHERTYPE_IPV6_BE) {
+		skb->cb[0] = at ? 0 : FL_CB_BARE;
+		return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR_LOCAL);
+	}
 	if (!director || !s || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);

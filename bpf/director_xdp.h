@@ -23,7 +23,7 @@ static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_
 	return XDP_TX;
 }
 
-/* An action of XDP, or FL_NOT_DIRECTED. */
+/* An action of XDP, or FL_NOT_DIRECTED or FL_DIRECT_HANDED_OVER. */
 __noinline int fl_direct(struct xdp_md *ctx)
 {
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
@@ -50,6 +50,8 @@ __noinline int fl_direct(struct xdp_md *ctx)
 	} else if (action == LB_DIRECT_TO_CLIENT) {
 		if (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex)
 			return XDP_PASS;
+	} else if (action == LB_DIRECT_IPV6) {
+		return FL_DIRECT_HANDED_OVER;
 	} else if (action != LB_DIRECT_DROP) {
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : XDP_PASS;
 	}

@@ -16,7 +16,8 @@ foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
 endforeach
 
 bpf_skeletons = []
-foreach path : ['xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'ipv6/overlay6', 'socket', 'probe', 'dns', 'announce', 'announce6', 'link']
+foreach path : ['xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'ipv6/overlay6', 'ipv6/director_xdp6', 'ipv6/director_tc6',
+    'socket', 'probe', 'dns', 'announce', 'announce6', 'link']
   name = path.split('/')[-1]
   object = custom_target(name + '.bpf.o', input: path + '.bpf.c', output: name + '.bpf.o',
     depfile: name + '.bpf.d',

@@ -59,9 +59,9 @@ int fl_uplink_steer(struct xdp_md *ctx)
 
 	if (fl_steered(ctx) && bpf_map_lookup_elem(&xsks_map, &queue))
 		return (int)bpf_redirect_map(&xsks_map, queue, 0);
-	action = fl_is_ipv6(ctx) ? FL_IPV6 : fl_direct_first(ctx);
+	action = !fl_is_ipv6(ctx) ? fl_direct_first(ctx) : fl_directs ? FL_DIRECT_IPV6 : FL_IPV6;
 	if (action == FL_NOT_DIRECTED)
 		action = fl_decide(ctx);
-	return action == FL_IPV6 ? fl_xdp_call_ipv6(ctx) : action;
+	return fl_is_call(action) ? fl_xdp_call_ipv6(ctx, action) : action;
 }
 #endif

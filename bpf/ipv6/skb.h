@@ -2,6 +2,7 @@
 #ifndef FL_BPF_IPV6_SKB_H
 #define FL_BPF_IPV6_SKB_H
 /* As bpf/skb.h, for IPv6 clients. */
+#include "bpf/release.h"
 
 /* After the decision has rewritten a packet in place. IPv6 has no header checksum that would keep the sum of an skb with
  * CHECKSUM_COMPLETE right. */
@@ -100,6 +101,28 @@ __noinline int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
 	    (!lb_parse6(&env, skb, LB_ETH_LEN, false) || !lb_to_ipv4(&env, skb, p6->pseudo_be, task->addr_be) || !fl_skb_put_front(skb)))
 		return TC_ACT_SHOT;
 	return fl_skb_deliver(skb, task_id % LB_TASKS_MAX, false);
+}
+
+/* As fl_reorder, for the fragment that lb_parse6 has read. */
+__noinline int fl_reorder6(struct __sk_buff *skb, uint32_t side)
+{
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_fragment_key key;
+
+	if (!p6)
+		return FL_IN_ORDER;
+	key = (struct lb_fragment_key){(uint32_t)(p6->client_fold >> 32) ^ (uint32_t)p6->client_fold, p6->fragment_id_be,
+				       (uint16_t)lb_handle_id(p6->handle_be), p6->proto, (uint8_t)(side | LB_SIDE_IPV6)};
+	return fl_put_in_order(skb, &key, p6->fragment_be & LB_FRAGMENT6_OFFSET_BE, p6->total);
+}
+
+/* The kernel takes the header off again from a packet that passes. */
+static __always_inline bool fl_skb_add_ethernet6(struct __sk_buff *skb)
+{
+	const uint8_t head[LB_ETH_LEN] = {[LB_ETH_TYPE] = 0x86, 0xdd};
+
+	skb->cb[0] = 1;
+	return !bpf_skb_change_head(skb, LB_ETH_LEN, 0) && !bpf_skb_store_bytes(skb, 0, head, sizeof(head), 0);
 }
 
 /* As fl_skb_tunnel. */

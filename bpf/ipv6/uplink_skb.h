@@ -123,19 +123,6 @@ __noinline int fl_uplink6_missed(struct __sk_buff *skb)
 	return 0;
 }
 
-/* As fl_reorder, for the fragment that lb_parse6 has read. */
-__noinline int fl_reorder6(struct __sk_buff *skb, uint32_t side)
-{
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	struct lb_fragment_key key;
-
-	if (!p6)
-		return FL_IN_ORDER;
-	key = (struct lb_fragment_key){(uint32_t)(p6->client_fold >> 32) ^ (uint32_t)p6->client_fold, p6->fragment_id_be,
-				       (uint16_t)lb_handle_id(p6->handle_be), p6->proto, (uint8_t)(side | LB_SIDE_IPV6)};
-	return fl_put_in_order(skb, &key, p6->fragment_be & LB_FRAGMENT6_OFFSET_BE, p6->total);
-}
-
 static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, const struct lb_config *config, bool tunnelled)
 {
 	const struct lb_frame frame = fl_skb_pulled(skb);
@@ -152,15 +139,6 @@ static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, const struct
 		fl_uplink6_missed(skb);
 	}
 	return fl_skb_act6(skb, tunnelled);
-}
-
-/* The kernel takes the header off again from a packet that passes. */
-static __always_inline bool fl_skb_add_ethernet6(struct __sk_buff *skb)
-{
-	const uint8_t head[LB_ETH_LEN] = {[LB_ETH_TYPE] = 0x86, 0xdd};
-
-	skb->cb[0] = 1;
-	return !bpf_skb_change_head(skb, LB_ETH_LEN, 0) && !bpf_skb_store_bytes(skb, 0, head, sizeof(head), 0);
 }
 
 SEC("tc")

@@ -14,7 +14,7 @@ static inline uint32_t reach_mtu(const struct lb_director_tables *t, uint32_t up
 
 		if (s->state == LB_SERVER_FREE)
 			continue;
-		if (s->forward == LB_FORWARD_LOCAL || (s->ifindex && s->ifindex != uplink_ifindex))
+		if (s->forward == LB_FORWARD_LOCAL || lb_server_is_ipv6(s) || (s->ifindex && s->ifindex != uplink_ifindex))
 			return 0;
 		if (s->ifindex && s->mtu < mtu)
 			mtu = s->mtu;

@@ -26,6 +26,9 @@ static const char *const names[DIRECTOR_MAP_COUNT] = {
     [DIRECTOR_MAP_CONFIG] = "fl_director",
     [DIRECTOR_MAP_REASONS] = "fl_director_stats",
     [DIRECTOR_MAP_SERVER_STATS] = "fl_server_stats",
+    [DIRECTOR_MAP_POOLS6] = "fl_pools6",
+    [DIRECTOR_MAP_SERVERS6] = "fl_servers6",
+    [DIRECTOR_MAP_CONNS6] = "fl_conns6",
 };
 
 static const char *path_of(char path[PATH_MAX], const char *pin_dir, int map)
@@ -74,6 +77,22 @@ static uint32_t groups_for(const char *pin_dir, uint64_t flows)
 	return groups;
 }
 
+static int prepare(struct bpf_object *object, const char *pin_dir, const uint32_t *entries, int first, int end)
+{
+	char path[PATH_MAX];
+	int err = 0;
+
+	for (int i = first; i < end && !err; i++) {
+		struct bpf_map *map = bpf_object__find_map_by_name(object, names[i]);
+
+		if (map)
+			err = bpf_map__set_max_entries(map, entries[i]);
+		if (map && pin_dir && !err)
+			err = bpf_map__set_pin_path(map, path_of(path, pin_dir, i));
+	}
+	return err;
+}
+
 int director_maps_prepare(struct bpf_object *object, const char *pin_dir, uint64_t flows, uint64_t slots)
 {
 	const uint32_t groups = groups_for(pin_dir, flows), cells = pinned_entries(pin_dir, DIRECTOR_MAP_CELLS);
@@ -88,54 +107,91 @@ int director_maps_prepare(struct bpf_object *object, const char *pin_dir, uint64
 	    [DIRECTOR_MAP_REASONS] = 1,
 	    [DIRECTOR_MAP_SERVER_STATS] = LB_SERVERS_MAX,
 	};
-	char path[PATH_MAX];
-	int err = 0;
 
-	for (int i = 0; i < DIRECTOR_MAP_COUNT && !err; i++) {
-		struct bpf_map *map = bpf_object__find_map_by_name(object, names[i]);
-
-		if (map)
-			err = bpf_map__set_max_entries(map, entries[i]);
-		if (map && pin_dir && !err)
-			err = bpf_map__set_pin_path(map, path_of(path, pin_dir, i));
-	}
-	return err;
+	return prepare(object, pin_dir, entries, 0, DIRECTOR_MAP_COUNT4);
 }
 
-static void release(struct director_maps *m, int opened)
+int director_maps_prepare6(const struct director_maps *m, struct bpf_object *object, const char *pin_dir)
 {
-	for (int i = 0; i < opened; i++) {
+	const uint32_t entries[DIRECTOR_MAP_COUNT] = {
+	    [DIRECTOR_MAP_POOLS6] = LB_POOLS_MAX,
+	    [DIRECTOR_MAP_SERVERS6] = LB_SERVERS_MAX,
+	    [DIRECTOR_MAP_CONNS6] = m->tables.groups * LB_CONN_WAYS,
+	};
+
+	return prepare(object, pin_dir, entries, DIRECTOR_MAP_COUNT4, DIRECTOR_MAP_COUNT);
+}
+
+static void release(struct director_maps *m, int first, int end)
+{
+	for (int i = first; i < end; i++) {
 		if (m->at[i])
 			munmap(m->at[i], m->bytes[i]);
+		m->at[i] = NULL;
 		close(m->fd[i]);
 	}
-	*m = (struct director_maps){0};
 }
 
-/* Of all descriptors, which it closes on a failure. */
-static int map_all(struct director_maps *m, enum director_maps_mode mode)
+static int map_one(struct director_maps *m, int i, enum director_maps_mode mode)
 {
-	const int access = mode == DIRECTOR_MAPS_WRITE ? PROT_READ | PROT_WRITE : PROT_READ;
-	uint32_t entries[DIRECTOR_MAP_COUNT];
+	const bool is_big = i == DIRECTOR_MAP_CELLS || i == DIRECTOR_MAP_TAGS || i == DIRECTOR_MAP_CONNS || i == DIRECTOR_MAP_CONNS6;
+	struct bpf_map_info info;
+	const int err = info_of(m->fd[i], &info);
+	void *at;
 
-	for (int i = 0; i <= DIRECTOR_MAP_CONFIG; i++) {
-		struct bpf_map_info info;
-		int err = info_of(m->fd[i], &info);
+	m->bytes[i] = (size_t)info.value_size * info.max_entries;
+	if (err || !(info.map_flags & BPF_F_MMAPABLE) || (is_big && mode == DIRECTOR_MAPS_GLANCE))
+		return err;
+	at = mmap(NULL, m->bytes[i], mode == DIRECTOR_MAPS_WRITE ? PROT_READ | PROT_WRITE : PROT_READ, MAP_SHARED, m->fd[i], 0);
+	if (at == MAP_FAILED)
+		return -errno;
+	m->at[i] = at;
+	return 0;
+}
 
-		entries[i] = info.max_entries;
-		m->bytes[i] = (size_t)info.value_size * info.max_entries;
-		if (!err && mode == DIRECTOR_MAPS_GLANCE &&
-		    (i == DIRECTOR_MAP_CELLS || i == DIRECTOR_MAP_TAGS || i == DIRECTOR_MAP_CONNS))
-			continue;
-		if (!err && (m->at[i] = mmap(NULL, m->bytes[i], access, MAP_SHARED, m->fd[i], 0)) == MAP_FAILED) {
-			err = -errno;
-			m->at[i] = NULL;
-		}
+/* Where the maps come from: a loaded object, or else the pins. */
+struct origin {
+	const struct bpf_object *object;
+	const char *pin_dir;
+	enum director_maps_mode mode;
+};
+
+/* All of these maps, or none. */
+static int open_range(struct director_maps *m, struct origin from, int first, int end)
+{
+	char path[PATH_MAX];
+
+	for (int i = first; i < end; i++) {
+		int err;
+
+		m->fd[i] = from.object ? fcntl(bpf_object__find_map_fd_by_name(from.object, names[i]), F_DUPFD_CLOEXEC, 0)
+				       : bpf_obj_get(path_of(path, from.pin_dir, i));
+		err = m->fd[i] < 0 ? -errno : map_one(m, i, from.mode);
 		if (err) {
-			release(m, DIRECTOR_MAP_COUNT);
+			release(m, first, m->fd[i] < 0 ? i : i + 1);
 			return err;
 		}
 	}
+	return 0;
+}
+
+static int open_ipv6(struct director_maps *m, struct origin from)
+{
+	const int err = open_range(m, from, DIRECTOR_MAP_COUNT4, DIRECTOR_MAP_COUNT);
+
+	m->tables.ipv6 =
+	    (struct lb_director_tables6){m->at[DIRECTOR_MAP_POOLS6], m->at[DIRECTOR_MAP_SERVERS6], m->at[DIRECTOR_MAP_CONNS6]};
+	return err;
+}
+
+static int open_ipv4(struct director_maps *m, struct origin from)
+{
+	int err;
+
+	*m = (struct director_maps){0};
+	err = open_range(m, from, 0, DIRECTOR_MAP_COUNT4);
+	if (err)
+		return err;
 	m->tables = (struct lb_director_tables){
 	    .director = m->at[DIRECTOR_MAP_CONFIG],
 	    .pools = m->at[DIRECTOR_MAP_POOLS],
@@ -144,44 +200,41 @@ static int map_all(struct director_maps *m, enum director_maps_mode mode)
 	    .loads = m->at[DIRECTOR_MAP_LOADS],
 	    .tags = m->at[DIRECTOR_MAP_TAGS],
 	    .conns = m->at[DIRECTOR_MAP_CONNS],
-	    .cell_count = entries[DIRECTOR_MAP_CELLS] * CELLS_PER_ENTRY,
-	    .groups = entries[DIRECTOR_MAP_TAGS],
+	    .cell_count = (uint32_t)(m->bytes[DIRECTOR_MAP_CELLS] / sizeof(*m->tables.cells)),
+	    .groups = (uint32_t)(m->bytes[DIRECTOR_MAP_TAGS] / sizeof(*m->tables.tags)),
 	};
 	return 0;
 }
 
-static int open_from(struct director_maps *m, const char *pin_dir, const struct bpf_object *object,
-		     enum director_maps_mode mode)
-{
-	char path[PATH_MAX];
-
-	*m = (struct director_maps){0};
-	for (int i = 0; i < DIRECTOR_MAP_COUNT; i++) {
-		m->fd[i] = object ? fcntl(bpf_object__find_map_fd_by_name(object, names[i]), F_DUPFD_CLOEXEC, 0)
-				  : bpf_obj_get(path_of(path, pin_dir, i));
-		if (m->fd[i] < 0) {
-			const int err = -errno;
-
-			release(m, i);
-			return err;
-		}
-	}
-	return map_all(m, mode);
-}
-
 int director_maps_open(struct director_maps *m, const char *pin_dir, enum director_maps_mode mode)
 {
-	return open_from(m, pin_dir, NULL, mode);
+	const struct origin from = {.pin_dir = pin_dir, .mode = mode};
+	int err = open_ipv4(m, from);
+
+	if (err)
+		return err;
+	err = open_ipv6(m, from);
+	if (!err || err == -ENOENT)
+		return 0;
+	director_maps_close(m);
+	return err;
 }
 
 int director_maps_of_object(struct director_maps *m, const struct bpf_object *object)
 {
-	return open_from(m, NULL, object, DIRECTOR_MAPS_WRITE);
+	return open_ipv4(m, (struct origin){.object = object, .mode = DIRECTOR_MAPS_WRITE});
+}
+
+int director_maps_add6(struct director_maps *m, const struct bpf_object *object)
+{
+	return m->tables.ipv6.pools ? 0 : open_ipv6(m, (struct origin){.object = object, .mode = DIRECTOR_MAPS_WRITE});
 }
 
 void director_maps_close(struct director_maps *m)
 {
-	release(m, m->tables.director ? DIRECTOR_MAP_COUNT : 0);
+	if (m->tables.director)
+		release(m, 0, m->tables.ipv6.pools ? DIRECTOR_MAP_COUNT : DIRECTOR_MAP_COUNT4);
+	*m = (struct director_maps){0};
 }
 
 void director_maps_unpin(const char *pin_dir)

@@ -13,14 +13,18 @@ enum director_map {
 	DIRECTOR_MAP_LOADS,
 	DIRECTOR_MAP_TAGS,
 	DIRECTOR_MAP_CONNS,
-	DIRECTOR_MAP_CONFIG, /* the last that is mmapped */
+	DIRECTOR_MAP_CONFIG, /* the last of IPv4's that is mmapped */
 	DIRECTOR_MAP_REASONS,
 	DIRECTOR_MAP_SERVER_STATS,
+	DIRECTOR_MAP_POOLS6, /* these three are mmapped too, and exist from the first use of IPv6 on */
+	DIRECTOR_MAP_SERVERS6,
+	DIRECTOR_MAP_CONNS6,
 	DIRECTOR_MAP_COUNT,
+	DIRECTOR_MAP_COUNT4 = DIRECTOR_MAP_POOLS6,
 };
 
 struct director_maps {
-	int fd[DIRECTOR_MAP_COUNT]; /* valid while tables.director is set */
+	int fd[DIRECTOR_MAP_COUNT]; /* valid while tables.director is set, or for IPv6 tables.ipv6.pools */
 	void *at[DIRECTOR_MAP_COUNT];
 	size_t bytes[DIRECTOR_MAP_COUNT];
 	struct lb_director_tables tables;
@@ -42,6 +46,10 @@ int director_maps_prepare(struct bpf_object *object, const char *pin_dir, uint64
 int director_maps_open(struct director_maps *maps, const char *pin_dir, enum director_maps_mode mode);
 /* The same for a loaded object. */
 int director_maps_of_object(struct director_maps *maps, const struct bpf_object *object);
+/* Sizes and pins the IPv6 maps of an object that takes all others from a loaded one. */
+int director_maps_prepare6(const struct director_maps *maps, struct bpf_object *object, const char *pin_dir);
+/* Adds them to the open maps once it is loaded, for writing. Does nothing if they are there. */
+int director_maps_add6(struct director_maps *maps, const struct bpf_object *object);
 void director_maps_close(struct director_maps *maps);
 void director_maps_unpin(const char *pin_dir);
 /* A per-CPU map's entry, summed as 64-bit counters. 0 or a negative errno. */

@@ -10,6 +10,7 @@
 
 #include "bpf/ipv6/slots.h"
 #include "dataplane/machine/routes6.h"
+#include "dataplane/xdp/director6.h"
 #include "dataplane/xdp/xdp.h"
 
 #pragma GCC diagnostic push
@@ -20,8 +21,7 @@
 #include "bpf/xdp6.skel.h"
 #pragma GCC diagnostic pop
 
-/* Makes an object use the maps that a loaded one has under the same names. */
-static int share_maps(struct bpf_object *object, const struct bpf_object *loaded)
+int ipv6_share_maps(struct bpf_object *object, const struct bpf_object *loaded)
 {
 	struct bpf_map *map;
 	int err = 0;
@@ -52,8 +52,7 @@ static int pin_own_maps(const struct dataplane *dp, struct fl_tc6 *tc)
 	return err;
 }
 
-/* The objects include headers that have programs for IPv4 too. */
-static void load_only(struct bpf_object *object, struct bpf_program *const *programs, size_t count)
+void ipv6_load_only(struct bpf_object *object, struct bpf_program *const *programs, size_t count)
 {
 	struct bpf_program *program;
 
@@ -63,7 +62,7 @@ static void load_only(struct bpf_object *object, struct bpf_program *const *prog
 		bpf_program__set_autoload(programs[i], true);
 }
 
-static int fill_slot(const struct bpf_map *calls, uint32_t slot, const struct bpf_program *program)
+int ipv6_fill_slot(const struct bpf_map *calls, uint32_t slot, const struct bpf_program *program)
 {
 	const int fd = bpf_program__fd(program);
 
@@ -73,11 +72,11 @@ static int fill_slot(const struct bpf_map *calls, uint32_t slot, const struct bp
 static int load_tc(struct dataplane *dp, struct fl_tc6 *tc)
 {
 	struct bpf_program *const programs[] = {tc->progs.fl_uplink6_skb, tc->progs.fl_task6, tc->progs.fl_sweep};
-	int err = share_maps(tc->obj, dp->tc->obj);
+	int err = ipv6_share_maps(tc->obj, dp->tc->obj);
 
 	tc->rodata->fl_icmp_per_s = dp->tc->rodata->fl_icmp_per_s;
 	tc->rodata->fl_reorders = dp->tc->rodata->fl_reorders;
-	load_only(tc->obj, programs, sizeof(programs) / sizeof(programs[0]));
+	ipv6_load_only(tc->obj, programs, sizeof(programs) / sizeof(programs[0]));
 	if (!err)
 		err = pin_own_maps(dp, tc);
 	if (!err)
@@ -87,8 +86,11 @@ static int load_tc(struct dataplane *dp, struct fl_tc6 *tc)
 	if (err)
 		return err;
 	flow_room_begin6(&dp->flow_room, &dp->maps);
-	err = fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_TASK, tc->progs.fl_task6);
-	return err ? err : fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_UPLINK, tc->progs.fl_uplink6_skb);
+	err = dp->maps.tables.director.ipv6.pools ? director6_load_tc(dp, tc->obj) : 0;
+	if (err)
+		return err;
+	err = ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_TASK, tc->progs.fl_task6);
+	return err ? err : ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_UPLINK, tc->progs.fl_uplink6_skb);
 }
 
 int ipv6_start(struct dataplane *dp, struct error *error)
@@ -102,6 +104,7 @@ int ipv6_start(struct dataplane *dp, struct error *error)
 	err = tc ? load_tc(dp, tc) : -errno;
 	if (err) {
 		fl_tc6__destroy(tc);
+		ipv6_close(&dp->ipv6);
 		return error_set(error, err, "the kernel refuses the BPF programs for IPv6: %s", strerror(-err));
 	}
 	dp->ipv6.tc = tc;
@@ -111,7 +114,9 @@ int ipv6_start(struct dataplane *dp, struct error *error)
 void ipv6_close(struct ipv6 *ipv6)
 {
 	fl_tc6__destroy(ipv6->tc);
+	director6_close(ipv6->director);
 	ipv6->tc = NULL;
+	ipv6->director = NULL;
 }
 
 static const char *calls_path(char path[PATH_MAX], const struct dataplane *dp, bool dispatched)
@@ -131,18 +136,18 @@ int ipv6_prepare_xdp(struct dataplane *dp)
 static int load_xdp(const struct dataplane *dp, struct fl_xdp6 *xdp)
 {
 	struct bpf_program *program = dp->mode == XDP_ATTACH_DISPATCHER ? xdp->progs.fl_uplink6_dispatched : xdp->progs.fl_uplink6;
-	int err = share_maps(xdp->obj, dp->ipv6.tc->obj);
+	int err = ipv6_share_maps(xdp->obj, dp->ipv6.tc->obj);
 
 	xdp->rodata->fl_icmp_per_s = dp->xdp->rodata->fl_icmp_per_s;
 	xdp->rodata->fl_reorders = dp->xdp->rodata->fl_reorders;
 	xdp->rodata->fl_vlan_be = dp->xdp->rodata->fl_vlan_be;
 	xdp->rodata->fl_steers = dp->ipv6.steers;
-	load_only(xdp->obj, &program, 1);
+	ipv6_load_only(xdp->obj, &program, 1);
 	if (!err)
 		err = bpf_map__reuse_fd(xdp->maps.xsks_map, bpf_map__fd(dp->xdp->maps.xsks_map));
 	if (!err)
 		err = fl_xdp6__load(xdp);
-	return err ? err : fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_UPLINK, program);
+	return err ? err : ipv6_fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_UPLINK, program);
 }
 
 int ipv6_follow_xdp(struct dataplane *dp, struct error *error)
@@ -154,8 +159,11 @@ int ipv6_follow_xdp(struct dataplane *dp, struct error *error)
 	unlink(calls_path(path, dp, dp->mode != XDP_ATTACH_DISPATCHER));
 	if (!dp->ipv6.tc || dp->mode == XDP_ATTACH_NONE)
 		return 0;
-	xdp = fl_xdp6__open();
-	err = xdp ? load_xdp(dp, xdp) : -errno;
+	/* First, because the mesh's program would refuse the servers' clients. */
+	err = director6_load_xdp(dp);
+	xdp = err ? NULL : fl_xdp6__open();
+	if (!err)
+		err = xdp ? load_xdp(dp, xdp) : -errno;
 	fl_xdp6__destroy(xdp); /* the array holds the program */
 	return err ? error_set(error, err, "the kernel refuses the XDP program for IPv6: %s", strerror(-err)) : 0;
 }
@@ -180,17 +188,17 @@ static bool has_network6(const struct dp_overlay *overlay)
 static int load_overlay(const struct dataplane *dp, struct fl_overlay6 *bpf)
 {
 	struct bpf_program *const programs[] = {bpf->progs.fl_overlay6, bpf->progs.fl_overlay6_arrived};
-	int err = share_maps(bpf->obj, dp->tc->obj);
+	int err = ipv6_share_maps(bpf->obj, dp->tc->obj);
 
 	bpf->rodata->fl_icmp_per_s = dp->tc->rodata->fl_icmp_per_s;
-	load_only(bpf->obj, programs, sizeof(programs) / sizeof(programs[0]));
+	ipv6_load_only(bpf->obj, programs, sizeof(programs) / sizeof(programs[0]));
 	if (!err)
-		err = share_maps(bpf->obj, dp->ipv6.tc->obj);
+		err = ipv6_share_maps(bpf->obj, dp->ipv6.tc->obj);
 	if (!err)
 		err = fl_overlay6__load(bpf);
 	if (!err)
-		err = fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_OVERLAY_TUNNEL, bpf->progs.fl_overlay6_arrived);
-	return err ? err : fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_OVERLAY, bpf->progs.fl_overlay6);
+		err = ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_OVERLAY_TUNNEL, bpf->progs.fl_overlay6_arrived);
+	return err ? err : ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_OVERLAY, bpf->progs.fl_overlay6);
 }
 
 static int start_overlay(struct dataplane *dp, struct error *error)
@@ -247,9 +255,23 @@ static int set_addresses(struct dataplane *dp, const struct dp_mesh *mesh, struc
 	return err ? error_set(error, err, "cannot write the IPv6 addresses into the tables: %s", strerror(-err)) : 0;
 }
 
+static int start_director(struct dataplane *dp, struct error *error)
+{
+	int err = director6_load_tc(dp, dp->ipv6.tc->obj);
+
+	if (!err && dp->mode != XDP_ATTACH_NONE)
+		err = director6_load_xdp(dp);
+	if (!err)
+		return 0;
+	director6_close(dp->ipv6.director);
+	dp->ipv6.director = NULL;
+	return error_set(error, err, "the kernel refuses the BPF programs for servers with IPv6: %s", strerror(-err));
+}
+
 int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	const bool needed = has_frontend6(mesh), networks = has_network6(mesh->overlay);
+	const bool directs = dp->directs && director6_is_needed(mesh);
+	const bool needed = directs || has_frontend6(mesh), networks = has_network6(mesh->overlay);
 	int err = 0;
 
 	if ((needed || networks) && !dp->ipv6.tc) {
@@ -263,6 +285,8 @@ int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 	}
 	if (!err && networks && !dp->ipv6.has_overlay)
 		err = start_overlay(dp, error);
+	if (!err && directs && !dp->ipv6.director)
+		err = start_director(dp, error);
 	if (err || !dp->maps.tables.ipv6.config)
 		return err;
 	if (needed)

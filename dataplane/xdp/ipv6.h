@@ -12,6 +12,7 @@
 struct ipv6 {
 	struct fl_tc6 *tc; /* NULL: not started */
 	bool has_overlay; /* the programs for overlay networks are loaded */
+	struct fl_director_tc6 *director; /* director6.h; may be NULL */
 	struct sweep sweep;
 	bool steers; /* fairlead-dpdk has the IPv6 tables. Call ipv6_follow_xdp after setting it */
 };
@@ -29,4 +30,14 @@ int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 /* Writes the mesh's IPv6 vias, by their handles. Returns how many: none on a node that has not started. */
 uint32_t ipv6_vias(const struct dataplane *dp, const struct dp_mesh *mesh, struct lb_via *vias);
 void ipv6_sweep(struct dataplane *dp, uint64_t now_ms);
+
+struct bpf_map;
+struct bpf_object;
+struct bpf_program;
+
+/* For loading a further object. This one makes it use the maps that a loaded one has under the same names. */
+int ipv6_share_maps(struct bpf_object *object, const struct bpf_object *loaded);
+/* The objects include headers that have programs for IPv4 too. */
+void ipv6_load_only(struct bpf_object *object, struct bpf_program *const *programs, size_t count);
+int ipv6_fill_slot(const struct bpf_map *calls, uint32_t slot, const struct bpf_program *program);
 #endif

@@ -7,7 +7,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "dataplane/xdp/director6.h"
 #include "dataplane/xdp/programs.h"
+#include "lbtables/director/ends.h"
 #include "lbtables/ring.h"
 
 enum {
@@ -34,7 +36,8 @@ static uint64_t now_ns(void)
 /* Remembers the last interface and next hop, which most servers share. */
 struct router {
 	struct dataplane *dp;
-	uint32_t ifindex, mtu, hop_be;
+	uint32_t ifindex, mtu;
+	struct in6_addr hop;
 	uint8_t mac[6];
 	bool resolved;
 };
@@ -49,34 +52,71 @@ static uint32_t interface_mtu(const struct dataplane *dp, uint32_t ifindex)
 	return if_indextoname(ifindex, name) && !uplink_read(name, &link) ? link.mtu : 0;
 }
 
-static void route_server(struct router *r, struct lb_server *s)
+static uint32_t unmapped(const struct in6_addr *address)
 {
-	struct neighbours_route found = {0};
+	return IN6_IS_ADDR_V4MAPPED(address) ? address->s6_addr32[3] : 0;
+}
+
+/* Here and below, addresses of either family are as in ends.h. */
+static int find_route(struct neighbours *n, const struct in6_addr *address, struct neighbours_route6 *route)
+{
+	struct neighbours_route found;
+	int err;
+
+	if (!IN6_IS_ADDR_V4MAPPED(address))
+		return neighbours_route6(n, address, route);
+	err = neighbours_route(n, (struct in_addr){unmapped(address)}, &found);
+	*route = (struct neighbours_route6){
+	    .gateway = found.gateway.s_addr ? director_mapped(found.gateway.s_addr) : in6addr_any,
+	    .source = found.source.s_addr ? director_mapped(found.source.s_addr) : in6addr_any,
+	    .ifindex = found.ifindex,
+	    .mtu = found.mtu,
+	    .local = found.local,
+	};
+	return err;
+}
+
+/* False: the interface has gone meanwhile. */
+static bool find_hop(struct router *r, uint32_t ifindex, const struct in6_addr *hop)
+{
+	if (r->ifindex != ifindex) {
+		r->mtu = interface_mtu(r->dp, ifindex);
+		r->ifindex = r->mtu ? ifindex : 0;
+		r->hop = in6addr_any;
+	}
+	if (r->mtu && !IN6_ARE_ADDR_EQUAL(&r->hop, hop)) {
+		r->hop = *hop;
+		r->resolved = ifindex == r->dp->uplink.ifindex && !r->dp->uplink.raw &&
+			      !(IN6_IS_ADDR_V4MAPPED(hop) ? neighbours_mac(r->dp->neighbours, (struct in_addr){unmapped(hop)}, ifindex, r->mac)
+							  : neighbours_mac6(r->dp->neighbours, hop, ifindex, r->mac));
+	}
+	return r->mtu;
+}
+
+static void route_server(struct router *r, uint32_t id)
+{
+	const struct lb_director_tables *t = tables_of(r->dp);
+	struct lb_server *s = &t->servers[id];
+	const struct in6_addr address = director_server_address(s);
 	struct director_route route = {0};
-	const int err = neighbours_route(r->dp->neighbours, (struct in_addr){s->addr_be}, &found);
+	struct neighbours_route6 found;
+	const int err = find_route(r->dp->neighbours, &address, &found);
+	const bool on_link = IN6_IS_ADDR_UNSPECIFIED(&found.gateway);
 
 	if (err && err != -ENETUNREACH && err != -EHOSTUNREACH && err != -EINVAL && err != -EACCES)
 		return; /* no answer, so the last one stands */
 	if (s->forward == LB_FORWARD_LOCAL) {
 		route = (struct director_route){.ifindex = r->dp->uplink.ifindex, .mtu = UINT16_MAX};
-	} else if (!err && !found.local && found.source.s_addr && !(s->forward == LB_FORWARD_DR && found.gateway.s_addr)) {
-		route.ifindex = found.ifindex;
-		route.gateway_be = found.gateway.s_addr ? found.gateway.s_addr : s->addr_be;
-		route.source_be = found.source.s_addr;
-		if (r->ifindex != route.ifindex) {
-			r->mtu = interface_mtu(r->dp, route.ifindex);
-			r->ifindex = r->mtu ? route.ifindex : 0;
-			r->hop_be = 0;
-		}
-		if (!r->mtu)
+	} else if (!err && !found.local && !IN6_IS_ADDR_UNSPECIFIED(&found.source) && (s->forward != LB_FORWARD_DR || on_link)) {
+		if (!find_hop(r, found.ifindex, on_link ? &address : &found.gateway))
 			return;
-		if (r->hop_be != route.gateway_be) {
-			r->hop_be = route.gateway_be;
-			r->resolved = route.ifindex == r->dp->uplink.ifindex && !r->dp->uplink.raw &&
-				      !neighbours_mac(r->dp->neighbours, (struct in_addr){r->hop_be}, route.ifindex, r->mac);
-		}
-		route.mtu = found.mtu && found.mtu < r->mtu ? found.mtu : r->mtu;
-		route.mac = r->resolved ? r->mac : NULL;
+		route = (struct director_route){.ifindex = found.ifindex,
+						.gateway_be = unmapped(&r->hop),
+						.source_be = unmapped(&found.source),
+						.mtu = found.mtu && found.mtu < r->mtu ? found.mtu : r->mtu,
+						.mac = r->resolved ? r->mac : NULL};
+		if (lb_server_is_ipv6(s) && t->ipv6.servers)
+			director_set_route6(&t->ipv6.servers[id], &r->hop, &found.source);
 	}
 	director_set_route(s, &route);
 }
@@ -88,7 +128,7 @@ static void route_all(struct dataplane *dp)
 
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
 		if (servers[id].state != LB_SERVER_FREE)
-			route_server(&router, &servers[id]);
+			route_server(&router, id);
 	dp->servers.stale = false;
 	dp->servers.routed_ms = now_ns() / 1000000;
 }
@@ -100,7 +140,7 @@ static void server_added(void *context, uint32_t id)
 	director_maps_clear_server(&r->dp->maps.director, id);
 	if (r->dp->hooks.server_added)
 		r->dp->hooks.server_added(r->dp->hooks.context, id);
-	route_server(r, &tables_of(r->dp)->servers[id]);
+	route_server(r, id);
 }
 
 static bool has_forward(const struct dp_mesh *mesh, enum lb_forward forward)
@@ -154,6 +194,18 @@ static int follow_filter(struct dataplane *dp, bool wanted, struct error *error)
 	return 0;
 }
 
+static int check_families(const struct dp_mesh *mesh, struct error *error)
+{
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		const uint8_t families = director6_families(mesh, s);
+
+		for (uint32_t i = 0; i < s->server_count; i++)
+			if (director_refusal(&s->servers[i], families))
+				return error_set(error, -EINVAL, "service %s: %s", s->name, director_refusal(&s->servers[i], families));
+	}
+	return 0;
+}
+
 int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
 	struct director_config config = {.tcp_timeout_s = mesh->tcp_timeout_s,
@@ -163,6 +215,9 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 
 	if (!tables_of(dp))
 		return 0;
+	err = check_families(mesh, error);
+	if (err)
+		return err;
 	memset(dp->servers.kept, 0, sizeof(dp->servers.kept));
 	memcpy(config.mac, dp->uplink.mac, sizeof(config.mac));
 	read_local_ports(&config);

@@ -11,7 +11,11 @@
  *   insert   claim a tag by compare-and-swap; for a reply's entry, rule out a rival; write the entry; store its word last
  *   remove   swap the word for 0; the winner clears the tag and lowers the server's load
  *   read     key, word, translation, key again: an entry that was replaced meanwhile has another key
+ *
+ * Two IPv6 clients may have one name. Their own entries then have the same key, and the whole addresses tell them apart.
+ * Keys of replies stay unique, because the second flow finds the first one's source port taken.
  */
+#include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_conn_life.h"
 #include "lbtables/lb_hash.h"
 #include "lbtables/lb_settings.h"
@@ -68,6 +72,45 @@ lb_inline bool lb_conn_has_key(const struct lb_conn *entry, const struct lb_conn
 	return lb_read_once(&entry->addrs) == key->addrs && lb_read_once32(&entry->ports) == key->ports;
 }
 
+/* The whole addresses of the entry with this word, into struct lb_directed6. False: it is another client's. */
+lb_inline bool lb_conn_read6(struct lb_env *env, uint32_t index, uint64_t word)
+{
+	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
+	const struct lb_conn6 *whole =
+	    d6 && (word & LB_CONN_IPV6) && !(word & LB_CONN_BINDING) ? lb_env_conn6(env, index) : (const struct lb_conn6 *)0;
+
+	if (!d6 || !whole)
+		return true;
+	if (word & LB_CONN_REPLY) {
+		d6->found.client = lb_addr6_read(&whole->client);
+		d6->found.source = lb_addr6_read(&whole->source);
+	} else if (lb_addr6_equal(lb_addr6_read(&whole->client), d6->flow.client)) {
+		d6->flow.source = lb_addr6_read(&whole->source);
+	} else {
+		return false;
+	}
+	return true;
+}
+
+lb_inline void lb_conn_write6(struct lb_env *env, const struct lb_lookup *l)
+{
+	const struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
+	struct lb_conn6 *whole = d6 && (l->conn.word & LB_CONN_IPV6) ? lb_env_conn6(env, l->index) : (struct lb_conn6 *)0;
+
+	if (!d6 || !whole)
+		return;
+	lb_addr6_write(&whole->client, d6->flow.client);
+	lb_addr6_write(&whole->source, d6->flow.source);
+}
+
+/* The current flow's scratch space if its client is an IPv6 one, else NULL. */
+lb_inline const struct lb_directed6 *lb_conn_client6(struct lb_env *env)
+{
+	const struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
+
+	return d6 && d6->flow.client.half[0] ? d6 : (const struct lb_directed6 *)0;
+}
+
 /* Copies the entry at index if it has the lookup's key. */
 lb_inline bool lb_conn_read(struct lb_env *env, uint32_t index, struct lb_lookup *l)
 {
@@ -79,7 +122,7 @@ lb_inline bool lb_conn_read(struct lb_env *env, uint32_t index, struct lb_lookup
 	word = lb_read_once(&entry->word);
 	l->conn.to_addrs = lb_read_once(&entry->to_addrs);
 	l->conn.to_ports = lb_read_once32(&entry->to_ports);
-	if (((word ^ l->conn.word) & LB_CONN_KIND) || !lb_conn_has_key(entry, &l->conn))
+	if (((word ^ l->conn.word) & LB_CONN_KIND) || !lb_conn_read6(env, index, word) || !lb_conn_has_key(entry, &l->conn))
 		return false;
 	l->conn.word = word;
 	l->index = index;
@@ -315,6 +358,7 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 	lb_write_once32(&entry->ports, l->conn.ports);
 	lb_write_once32(&entry->to_ports, l->conn.to_ports);
 	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
+	lb_conn_write6(env, l);
 	lb_write_once(&entry->word, l->conn.word);
 	return LB_CLAIMED;
 }
@@ -366,9 +410,12 @@ lb_inline void lb_conn_key_opposite(const struct lb_conn *conn, struct lb_conn *
 }
 
 /* Is other, which has the key of conn's opposite direction, of the same flow? */
-lb_inline bool lb_conn_is_mate(const struct lb_conn *conn, const struct lb_conn *other)
+lb_inline bool lb_conn_is_mate(struct lb_env *env, const struct lb_conn *conn, const struct lb_conn *other)
 {
-	return lb_conn_opposite_addrs(other) == conn->addrs && lb_swap_ports(other->to_ports) == conn->ports;
+	const struct lb_directed6 *d6 = lb_conn_client6(env);
+
+	return lb_conn_opposite_addrs(other) == conn->addrs && lb_swap_ports(other->to_ports) == conn->ports &&
+	       (!d6 || lb_addr6_equal(d6->found.client, d6->flow.client));
 }
 
 lb_inline void lb_conn_key_binding(uint32_t client_be, uint32_t pool, uint32_t prefix, struct lb_conn *key)
@@ -376,6 +423,19 @@ lb_inline void lb_conn_key_binding(uint32_t client_be, uint32_t pool, uint32_t p
 	key->addrs = (uint64_t)pool << 32 | (client_be & lb_prefix_mask_be(prefix));
 	key->ports = prefix;
 	key->word = LB_CONN_LIVE | LB_CONN_BINDING;
+}
+
+/* The same for the current flow's client, in either family. */
+lb_inline void lb_conn_key_bound(struct lb_env *env, uint32_t client_be, uint32_t pool_id, const struct lb_pool *pool,
+				 struct lb_conn *key)
+{
+	const struct lb_directed6 *d6 = lb_conn_client6(env);
+	const struct lb_director *director = d6 ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (d6 && director)
+		lb_conn_key_binding6(director, d6->flow.client, pool_id, LB_ONCE(pool->prefix6), key);
+	else
+		lb_conn_key_binding(client_be, pool_id, LB_ONCE(pool->prefix), key);
 }
 
 /* Keeps the binding of a flow's client alive. scratch is overwritten. */
@@ -387,7 +447,7 @@ lb_cold int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratch,
 
 	if (!server || !pool || !LB_ONCE(pool->affinity_ticks))
 		return 0;
-	lb_conn_key_binding(client_be, server->pool, LB_ONCE(pool->prefix), &scratch->conn);
+	lb_conn_key_bound(env, client_be, server->pool, pool, &scratch->conn);
 	return lb_conn_find(env, scratch) && lb_conn_server(scratch->conn.word) == server_id &&
 	       lb_conn_touch(env, scratch, now, 0);
 }

@@ -3,7 +3,8 @@
 #define FL_LBTABLES_DIRECTOR_LB_DIAL_SERVER_H
 /*
  * Connects a TCP socket of this machine (lb_socket.h) straight to a server, at the server's own address whatever its way of
- * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load.
+ * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load. An IPv4
+ * socket can reach only the IPv4 servers.
  */
 #include "lbtables/director/lb_open.h"
 #include "lbtables/lb_socket.h"
@@ -62,6 +63,7 @@ lb_cold uint32_t lb_dial_schedule(struct lb_env *env, const struct lb_dial *dial
 	if (!env || !dial)
 		return 0;
 	d.pick.pool = (uint16_t)pool;
+	d.pick.ipv4_only = true;
 	d.flow.conn.addrs = node_be;
 	d.flow.conn.ports = (uint32_t)dial->socket;
 	d.flow.conn.word = LB_CONN_LIVE;
@@ -75,7 +77,7 @@ enum { LB_DIAL_SCAN_LISTENER = LB_SERVERS_MAX, LB_DIAL_SCAN_SCHEDULE };
 lb_cold uint32_t lb_dial_scan(struct lb_env *env, const struct lb_dial *dial, uint32_t pool_id, uint32_t target_port_be)
 {
 	const struct lb_pool *pool = env && dial ? lb_env_pool(env, pool_id) : (const struct lb_pool *)0;
-	struct lb_pick pick = {.pool = (uint16_t)pool_id};
+	struct lb_pick pick = {.pool = (uint16_t)pool_id, .ipv4_only = true};
 	struct lb_dial_members scan;
 
 	if (!dial || !pool)
@@ -122,7 +124,7 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 	if (id == LB_DIAL_SCAN_SCHEDULE)
 		id = lb_dial_schedule(env, dial, pool, config->vtep_be);
 	server = id ? lb_env_server(env, id) : (const struct lb_server *)0;
-	if (!server)
+	if (!server || lb_server_is_ipv6(server))
 		return LB_DIAL_REFUSE;
 	peer->addr_be = server->addr_be;
 	peer->port_be = server->port_be ? server->port_be : port.target_port_be;

@@ -15,7 +15,7 @@
 #define LB_ENV_TICK(env) ((uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT))
 #endif
 
-enum { LB_PROTO_IPIP = 4 };
+enum { LB_PROTO_IPIP = 4, LB_PROTO_IPV6 = 41 };
 
 lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 {
@@ -47,7 +47,7 @@ lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d)
 	word = d->flow.conn.word;
 	if (!(word & LB_CONN_ONE_WAY)) {
 		lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
-		if (!lb_conn_find(env, &d->other) || !lb_conn_is_mate(&d->flow.conn, &d->other.conn) ||
+		if (!lb_conn_find(env, &d->other) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn) ||
 		    !lb_conn_touch(env, &d->other, d->now, d->state)) {
 			/* Another flow may have the source port by now. A reply's entry stays, so that its port rests. */
 			if (!(word & LB_CONN_REPLY))
@@ -146,7 +146,7 @@ lb_cold int lb_direct_learn_mtu(struct lb_env *env, struct lb_directed *d, uint3
 	if (!env || !d || !lb_conn_find(env, &d->flow))
 		return 0;
 	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
-	if (!server || server->addr_be != server_be || lb_tunnel_length(server->forward) != headers)
+	if (!server || server->addr_be != server_be || lb_server_headers(server) != headers)
 		return 0;
 	mtu = d->icmp_mtu > LB_MTU_MIN + headers ? d->icmp_mtu - headers : LB_MTU_MIN;
 	if (mtu < server->mtu && (!server->path_mtu || mtu < server->path_mtu)) {
@@ -180,6 +180,38 @@ lb_inline bool lb_direct_tunnel_error(struct lb_env *env, struct lb_directed *d,
 	return lb_direct_learn_mtu(env, d, lb_load32(outer + LB_IP_DADDR), headers);
 }
 
+/* The same about an IPv6 packet in such a tunnel. */
+lb_inline bool lb_direct_is_tunnel_error6(const uint8_t *ip, const uint8_t *end)
+{
+	const uint8_t *icmp = ip + LB_IP_MIN, *outer = icmp + LB_ICMP_LEN;
+
+	return outer + LB_GUE_LEN + 1 <= end && ip[0] == LB_IP_PLAIN && icmp[0] == LB_ICMP_UNREACHABLE &&
+	       icmp[LB_ICMP_CODE] == LB_ICMP_NEEDS_FRAGMENTING && outer[0] == LB_IP_PLAIN &&
+	       (outer[LB_IP_PROTO] == LB_PROTO_IPV6 || (outer[LB_IP_PROTO] == LB_PROTO_UDP && outer[LB_GUE_LEN] >> 4 == 6 &&
+							lb_load32(outer + LB_IP_MIN + LB_UDP_LEN) == LB_PROTO_IPV6 << 8));
+}
+
+/* lb_direct6 needs nothing of *d but a new flow's server, so that in BPF it may be of another release. */
+lb_inline int lb_direct_hand_over(struct lb_directed *d)
+{
+	d->pick.server = 0;
+	return LB_DIRECT_IPV6;
+}
+
+/* After LB_DIRECT_IPV6: the target port and the server of a new flow, as one word. 0: none was picked. */
+lb_inline uint32_t lb_direct_picked(const struct lb_directed *d)
+{
+	return d->pick.server ? (uint32_t)d->target_port_be << 16 | d->pick.server : 0;
+}
+
+/* The longest packet for a server. */
+lb_inline uint32_t lb_server_mtu(const struct lb_server *server)
+{
+	const uint32_t path_mtu = server->path_mtu;
+
+	return path_mtu && path_mtu < server->mtu ? path_mtu : server->mtu;
+}
+
 /* Turns a verdict into a refusal if the packet exceeds mtu. */
 lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame,
 			    const struct lb_ip *p, uint32_t mtu, int action)
@@ -202,7 +234,6 @@ lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const s
 			      const struct lb_ip *p)
 {
 	const struct lb_server *server;
-	uint32_t path_mtu;
 
 	d->reason = LB_REASON_SERVER_REQUEST;
 	if (d->flow.conn.word & LB_CONN_LOCAL)
@@ -210,9 +241,7 @@ lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const s
 	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 	if (!server || !server->ifindex)
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
-	path_mtu = server->path_mtu;
-	return lb_direct_fit(env, d, frame, p, path_mtu && path_mtu < server->mtu ? path_mtu : server->mtu,
-			     LB_DIRECT_TO_SERVER);
+	return lb_direct_fit(env, d, frame, p, lb_server_mtu(server), LB_DIRECT_TO_SERVER);
 }
 
 lb_inline void lb_direct_key(struct lb_directed *d, const struct lb_ip *p, uint64_t addrs, uint32_t kind)
@@ -230,21 +259,16 @@ lb_inline bool lb_direct_is_reply(struct lb_env *env, const struct lb_director *
 	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_lookup(env, director, &d->flow))
 		return false;
 	d->now = LB_ENV_TICK(env);
-	return lb_direct_follow(env, d, p);
+	return (d->flow.conn.word & LB_CONN_IPV6) || lb_direct_follow(env, d, p); /* else lb_direct6 follows it */
 }
 
-/* A packet with ports, or an ICMP error that quotes some. */
-lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
-			      struct lb_directed *d, const struct lb_ip *p, bool addressed)
+/* A client's packet for one of the node's addresses. In: the key in d->flow. */
+lb_inline int lb_direct_frontend(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
+				 const struct lb_ip *p, bool addressed)
 {
-	struct lb_port port;
+	struct lb_port port = lb_port_read(env, lb_port_index(p->dport_be, p->proto == LB_PROTO_UDP), p->daddr_be);
 	int refusal;
 
-	if (addressed && lb_direct_is_reply(env, director, d, p, p->addrs))
-		return LB_DIRECT_TO_CLIENT;
-	if (!lb_is_own(env, config, p->daddr_be))
-		return LB_DIRECT_SKIP;
-	port = lb_port_read(env, lb_port_index(p->dport_be, p->proto == LB_PROTO_UDP), p->daddr_be);
 	if (!port.ring || !(port.flags & LB_PORT_SERVERS))
 		return LB_DIRECT_SKIP;
 	if (!addressed)
@@ -257,6 +281,15 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 	d->flow.conn.word &= LB_CONN_LIVE | LB_CONN_UDP;
 	d->now = LB_ENV_TICK(env);
 	return lb_direct_request(env, director, d, p, port);
+}
+
+/* A packet with ports, or an ICMP error that quotes some. */
+lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			      struct lb_directed *d, const struct lb_ip *p, bool addressed)
+{
+	if (addressed && lb_direct_is_reply(env, director, d, p, p->addrs))
+		return LB_DIRECT_TO_CLIENT;
+	return lb_is_own(env, config, p->daddr_be) ? lb_direct_frontend(env, director, d, p, addressed) : LB_DIRECT_SKIP;
 }
 
 /*
@@ -273,8 +306,12 @@ lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, cons
 	    lb_load16(frame->data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
 	    lb_parse_ip(p, ip, frame->end, frame->length - LB_ETH_LEN) != LB_PARSED_OK)
 		return LB_DIRECT_SKIP;
-	if (p->proto == LB_PROTO_ICMP && addressed && !p->fragment_later && lb_direct_tunnel_error(env, d, ip, frame->end))
-		return lb_direct_drop(d, LB_REASON_SERVER_PATH_MTU);
+	if (p->proto == LB_PROTO_ICMP && addressed && !p->fragment_later) {
+		if (lb_direct_is_tunnel_error6(ip, frame->end))
+			return lb_direct_hand_over(d);
+		if (lb_direct_tunnel_error(env, d, ip, frame->end))
+			return lb_direct_drop(d, LB_REASON_SERVER_PATH_MTU);
+	}
 	if (lb_parse_l4(p, frame->end) != LB_PARSED_OK)
 		return LB_DIRECT_SKIP;
 	if (p->fragment_later) {
@@ -287,6 +324,8 @@ lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, cons
 	}
 	if (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT)
 		return action;
+	if (d->flow.conn.word & LB_CONN_IPV6)
+		return lb_direct_hand_over(d);
 	if (p->ttl <= 1)
 		return lb_direct_drop(d, LB_REASON_DROP_TTL);
 	if (p->fragment_first)
@@ -306,6 +345,8 @@ lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_directo
 	d->flow.conn.addrs = (uint64_t)p->daddr_be << 32;
 	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p)
 			      : !lb_direct_is_reply(env, director, d, p, d->flow.conn.addrs))
+		return false;
+	if (d->flow.conn.word & LB_CONN_IPV6)
 		return false;
 	if (p->fragment_first)
 		lb_direct_note_fragment(env, d, p);

@@ -78,7 +78,7 @@ lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config,
 	if (!(port.port.flags & LB_PORT_SERVERS) || !lb_is_own(env, config, (uint32_t)(flow->addrs >> 32)))
 		return LB_DIRECT_SKIP;
 	if (port.port.access || (!(kind & LB_CONN_UDP) && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST))) ||
-	    !lb_conn_at_home(env, director, &d->flow) || (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_RESET)) != kind)
+	    !lb_conn_at_home(env, director, &d->flow) || (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
 	s = lb_env_server(env, lb_conn_server(flow->word));
 	if (!s || s->state > LB_SERVER_DRAIN || !s->ifindex || s->path_mtu || frame->length > s->mtu + (uint32_t)LB_ETH_LEN)

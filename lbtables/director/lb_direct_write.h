@@ -119,13 +119,18 @@ lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, 
 	}
 }
 
-/* Makes LB_DIRECT_ICMP a verdict for lb_write_icmp, or LB_DROP where no error may be sent. */
+/* The reason of LB_DIRECT_ICMP for a packet about which no error may be sent. */
+lb_inline uint8_t lb_direct_unanswered(const struct lb_directed *d)
+{
+	if (d->icmp_mtu)
+		return LB_REASON_DROP_TOO_BIG;
+	return d->icmp_type == LB_ICMP_TIME_EXCEEDED ? LB_REASON_DROP_TTL : LB_REASON_DROP_NO_BACKEND;
+}
+
+/* Makes LB_DIRECT_ICMP a verdict for lb_write_icmp, or LB_DROP. */
 lb_inline void lb_direct_answer(const struct lb_ip *p, const struct lb_directed *d, struct lb_verdict *v)
 {
-	const uint8_t unanswered = d->icmp_mtu ? LB_REASON_DROP_TOO_BIG
-				   : d->icmp_type == LB_ICMP_TIME_EXCEEDED ? LB_REASON_DROP_TTL : LB_REASON_DROP_NO_BACKEND;
-
-	lb_answer(p, d->icmp_type, d->icmp_code, d->icmp_mtu, d->reason, unanswered, v);
+	lb_answer(p, d->icmp_type, d->icmp_code, d->icmp_mtu, d->reason, lb_direct_unanswered(d), v);
 }
 
 /* May LB_DIRECT_RESET be carried out by lb_write_reset? Else the packet is dropped. */

@@ -16,4 +16,12 @@ lb_inline struct lb_server *lb_env_server(struct lb_env *env, uint32_t id);
 lb_inline uint64_t *lb_env_server_load(struct lb_env *env, uint32_t id);
 lb_inline uint64_t *lb_env_tags(struct lb_env *env, uint32_t group);
 lb_inline struct lb_conn *lb_env_conn(struct lb_env *env, uint32_t index);
+
+/* A target that runs lb_direct6 defines this as its struct lb_directed6, which is NULL outside that decision. */
+#ifndef LB_ENV_DIRECTED6
+#define LB_ENV_DIRECTED6(env) ((void)(env), (struct lb_directed6 *)0)
+#endif
+lb_inline struct lb_pool6 *lb_env_pool6(struct lb_env *env, uint32_t id);
+lb_inline struct lb_server6 *lb_env_server6(struct lb_env *env, uint32_t id);
+lb_inline struct lb_conn6 *lb_env_conn6(struct lb_env *env, uint32_t index);
 #endif

@@ -35,4 +35,16 @@ lb_inline struct lb_conn *lb_env_conn(struct lb_env *env, uint32_t index)
 {
 	return index / LB_CONN_WAYS < LB_ENV_DIRECTOR(env)->groups ? &LB_ENV_DIRECTOR(env)->conns[index] : NULL;
 }
+lb_inline struct lb_pool6 *lb_env_pool6(struct lb_env *env, uint32_t id)
+{
+	return LB_ENV_DIRECTOR(env)->ipv6.pools && id < LB_POOLS_MAX ? &LB_ENV_DIRECTOR(env)->ipv6.pools[id] : NULL;
+}
+lb_inline struct lb_server6 *lb_env_server6(struct lb_env *env, uint32_t id)
+{
+	return LB_ENV_DIRECTOR(env)->ipv6.servers && id < LB_SERVERS_MAX ? &LB_ENV_DIRECTOR(env)->ipv6.servers[id] : NULL;
+}
+lb_inline struct lb_conn6 *lb_env_conn6(struct lb_env *env, uint32_t index)
+{
+	return LB_ENV_DIRECTOR(env)->ipv6.conns && lb_env_conn(env, index) ? &LB_ENV_DIRECTOR(env)->ipv6.conns[index] : NULL;
+}
 #endif

@@ -5,6 +5,7 @@
 #include "lbtables/lb_host.h"
 
 #define LB_ENV_DIRECTOR(env) (&(env)->tables->director)
+#define LB_ENV_DIRECTED6(env) ((env)->directed6)
 #include "lbtables/director/lb_director_env_tables.h"
 
 lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env)
@@ -38,6 +39,27 @@ static inline int lb_host_to_server(struct lb_env *env, struct lb_host_frame *f,
 	return LB_DIRECT_TO_SERVER;
 }
 
+/* Answers and counts an IPv4 frame that is not forwarded. Returns what has become of the action. */
+static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, const struct lb_ip *p, struct lb_directed *d, int action)
+{
+	const struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
+	struct lb_verdict v = {0};
+
+	if (action == LB_DIRECT_ICMP) {
+		lb_direct_answer(p, d, &v);
+		d->reason = v.reason;
+		if (v.action != LB_ICMP || !lb_host_apply(env, f, &v))
+			action = LB_DIRECT_DROP;
+	} else if (action == LB_DIRECT_RESET && !lb_direct_may_reset(&frame, p)) {
+		action = LB_DIRECT_DROP;
+	} else if (action == LB_DIRECT_RESET) {
+		lb_write_reset(frame.data, p);
+		f->length = LB_RESET_FRAME;
+	}
+	lb_director_count(env, d->reason);
+	return action;
+}
+
 /*
  * Decides, counts and leaves the bytes that would go out. Returns enum lb_direct_action. A reply keeps its Ethernet
  * addresses, which a route would give, and must fit the uplink.
@@ -58,6 +80,7 @@ static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, st
 	switch (action) {
 	case LB_DIRECT_SKIP:
 	case LB_DIRECT_LEAVE:
+	case LB_DIRECT_IPV6:
 		return action;
 	case LB_DIRECT_TO_SERVER:
 	case LB_DIRECT_TO_CLIENT:
@@ -65,25 +88,9 @@ static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, st
 		lb_direct_count(env, d, p.total, action == LB_DIRECT_TO_CLIENT);
 		lb_direct_write(&p, d, action != LB_DIRECT_TO_NODE, &v);
 		return action == LB_DIRECT_TO_SERVER ? lb_host_to_server(env, f, d) : action;
-	case LB_DIRECT_ICMP:
-		lb_direct_answer(&p, d, &v);
-		d->reason = v.reason;
-		if (v.action != LB_ICMP || !lb_host_apply(env, f, &v))
-			action = LB_DIRECT_DROP;
-		break;
-	case LB_DIRECT_RESET:
-		if (!lb_direct_may_reset(&frame, &p)) {
-			action = LB_DIRECT_DROP;
-			break;
-		}
-		lb_write_reset(frame.data, &p);
-		f->length = LB_RESET_FRAME;
-		break;
 	default:
-		break;
+		return lb_host_refuse(env, f, &p, d, action);
 	}
-	lb_director_count(env, d->reason);
-	return action;
 }
 
 /* A frame that the node's kernel sends. True: it was a local server's reply, and has been translated. */

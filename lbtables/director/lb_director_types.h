@@ -311,8 +311,9 @@ struct lb_directed6 {
 	uint16_t total;
 	int16_t growth; /* by the translation between the families */
 	bool ipv6;      /* the packet arrived as IPv6 */
-	bool may_cut;
-	bool plain; /* whole TCP or UDP */
-	uint8_t quote[LB_ICMP_LEN + LB_GUE_LEN + LB_IP6_GROWTH + LB_IP6_LEN + 4] __attribute__((aligned(8))); /* lb_tunnel6.h */
+	bool may_cut, may_answer;
+	bool plain;    /* whole TCP or UDP */
+	bool unsummed; /* IPv4's UDP without a checksum */
+	_Alignas(8) uint8_t quote[LB_ICMP_LEN + LB_GUE_LEN + LB_IP6_GROWTH + LB_IP6_LEN + LB_FRAGMENT6_LEN + 4]; /* lb_tunnel6.h */
 };
 #endif

@@ -61,6 +61,27 @@ lb_inline bool lb_server_filter_has(const struct lb_director *director, uint32_t
 	return lb_read_once(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS]) >> (bit % 64) & 1;
 }
 
+/* Writes fullnat's source towards an IPv6 server into struct lb_directed6, and returns whether it is the route's. */
+lb_cold int lb_port_source6(struct lb_env *env, struct lb_directed *d, uint32_t pool_id, uint32_t probe)
+{
+	struct lb_directed6 *d6 = env && d ? LB_ENV_DIRECTED6(env) : (struct lb_directed6 *)0;
+	const struct lb_server6 *server = d6 ? lb_env_server6(env, d->pick.server) : (const struct lb_server6 *)0;
+	const struct lb_pool6 *pool = server ? lb_env_pool6(env, pool_id) : (const struct lb_pool6 *)0;
+	uint64_t sources;
+
+	if (!d6 || !server || !pool)
+		return 0;
+	sources = lb_read_once(&pool->source_count);
+	d6->flow.source = lb_addr6_read(sources ? &pool->sources[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX] : &server->source);
+	return lb_addr6_equal(d6->flow.source, lb_addr6_read(&server->source));
+}
+
+/* A translation between the families cannot keep the client's address. */
+lb_inline bool lb_open_crosses(uint64_t word)
+{
+	return !(word & LB_CONN_CLIENT6) != !(word & LB_CONN_SERVER6);
+}
+
 /*
  * Writes the source address and port of this probe into d->flow's translation. The first probes of one client never
  * collide with each other, and a client that returns from the same port meets its former source port again.
@@ -71,18 +92,28 @@ lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_
 	const struct lb_server *server = director ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
 	uint32_t first = LB_SOURCE_PORT_FIRST, count = 65536 - LB_SOURCE_PORT_FIRST, source_be, shared_be, place, sources;
+	const struct lb_directed6 *d6;
 	struct lb_conn *flow;
+	bool masquerades;
 
 	if (!director || !server || !pool)
 		return 0;
 	flow = &d->flow.conn;
-	if (server->forward != LB_FORWARD_FULLNAT && !probe)
+	d6 = LB_ENV_DIRECTED6(env);
+	masquerades = server->forward == LB_FORWARD_FULLNAT || (d6 && lb_open_crosses(flow->word));
+	if (!masquerades && !probe)
 		return 1;
 	place = probe ? (uint32_t)lb_flow_hash_words(director->secret, d->flow.hash, probe)
 		      : (uint32_t)(lb_flow_hash_words(director->secret, flow->addrs, flow->ports >> 16) >> 40) +
 			    lb_swap16((uint16_t)flow->ports);
 	source_be = (uint32_t)flow->addrs;
-	if (server->forward == LB_FORWARD_FULLNAT) {
+	if (masquerades && d6 && (flow->word & LB_CONN_SERVER6)) {
+		if (lb_port_source6(env, d, server->pool, probe)) {
+			first = director->shared_first;
+			count = director->shared_count;
+		}
+		source_be = lb_conn_name(director, d6->flow.source);
+	} else if (masquerades) {
 		sources = LB_ONCE(pool->source_count);
 		shared_be = LB_ONCE(server->source_be);
 		source_be = sources ? LB_ONCE(pool->sources_be[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX]) : shared_be;
@@ -110,7 +141,7 @@ lb_inline bool lb_port_release(struct lb_env *env, const struct lb_director *dir
 	if (probe >= LB_PORT_PROBES_FREE && lb_conn_yields_port(word, ticks) < ticks)
 		ticks = lb_conn_yields_port(word, ticks);
 	/* The same client's sequence numbers and timestamps have risen, so the server's TIME-WAIT accepts its SYN. */
-	return (lb_conn_is_mate(&d->flow.conn, &d->other.conn) || lb_conn_idle(word, d->now) >= ticks) &&
+	return (lb_conn_is_mate(env, &d->flow.conn, &d->other.conn) || lb_conn_idle(word, d->now) >= ticks) &&
 	       lb_conn_remove(env, d->other.index, word);
 }
 
@@ -148,7 +179,7 @@ lb_cold uint32_t lb_open_bound(struct lb_env *env, struct lb_directed *d)
 
 	if (!pool)
 		return 0;
-	lb_conn_key_binding((uint32_t)d->flow.conn.addrs, d->pick.pool, LB_ONCE(pool->prefix), &d->other.conn);
+	lb_conn_key_bound(env, (uint32_t)d->flow.conn.addrs, d->pick.pool, pool, &d->other.conn);
 	if (!lb_conn_find(env, &d->other))
 		return 0;
 	word = d->other.conn.word;
@@ -171,8 +202,24 @@ lb_inline void lb_open_bind(struct lb_env *env, struct lb_directed *d)
 
 	d->other.conn.to_addrs = server ? server->addr_be : 0;
 	d->other.conn.to_ports = 0;
-	d->other.conn.word = (uint64_t)d->now << 32 | d->pick.server << 16 | LB_CONN_LIVE | LB_CONN_BINDING;
+	d->other.conn.word = (uint64_t)d->now << 32 | d->pick.server << 16 | LB_CONN_LIVE | LB_CONN_BINDING |
+			     (lb_conn_client6(env) ? LB_CONN_CLIENT6 : 0);
 	lb_conn_insert(env, &d->other);
+}
+
+/* For the ring. It is the same on every node, so it takes no name of an IPv6 address. */
+lb_inline uint64_t lb_open_hash(struct lb_env *env, const struct lb_config *config, const struct lb_pool *pool,
+				const struct lb_conn *flow, uint32_t scheduler)
+{
+	const uint32_t prefix = scheduler == LB_POOL_HASH ? LB_ONCE(pool->prefix) : 0;
+	const struct lb_directed6 *d6 = lb_conn_client6(env);
+
+	if (d6 && !prefix)
+		return d6->hash;
+	if (d6)
+		return lb_flow_hash_words(config->key, lb_addr6_fold(config->key[0], lb_addr6_mask(d6->flow.client, LB_ONCE(pool->prefix6))), 0);
+	return lb_source_hash(config, prefix, (uint32_t)flow->addrs,
+			      lb_flow_hash_words(config->key, flow->addrs, (flow->word & LB_CONN_UDP) << 32 | flow->ports));
 }
 
 /* Sets d->pick.server; 0: there is none. An open connection goes only where every node would have sent its SYN. */
@@ -182,7 +229,6 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, bool 
 	const struct lb_pool *pool = config ? lb_env_pool(env, d->pick.pool) : (const struct lb_pool *)0;
 	const struct lb_conn *flow;
 	uint32_t scheduler;
-	uint64_t hash;
 
 	if (!config || !pool)
 		return 0;
@@ -197,10 +243,7 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_directed *d, bool 
 	}
 	if (d->pick.server || (adopts && scheduler != LB_POOL_HASH && scheduler != LB_POOL_FO))
 		return d->pick.server;
-	hash = lb_flow_hash_words(config->key, flow->addrs, (flow->word & LB_CONN_UDP) << 32 | flow->ports);
-	if (scheduler == LB_POOL_HASH)
-		hash = lb_source_hash(config, LB_ONCE(pool->prefix), (uint32_t)flow->addrs, hash);
-	if (lb_pool_schedule(env, &d->pick, hash) && (flow->word & LB_CONN_BOUND))
+	if (lb_pool_schedule(env, &d->pick, lb_open_hash(env, config, pool, flow, scheduler)) && (flow->word & LB_CONN_BOUND))
 		lb_open_bind(env, d);
 	return d->pick.server;
 }
@@ -240,28 +283,31 @@ lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t ado
 	return result;
 }
 
-/* Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER, or a refusal. */
-lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
+lb_inline bool lb_open_adopts(const struct lb_directed *d)
 {
-	const struct lb_settings *settings = env && d ? lb_env_settings(env, d->ring) : (const struct lb_settings *)0;
+	return !d->opening && !(d->flow.conn.word & LB_CONN_UDP);
+}
+
+/* Notes the families of a new flow. False: the way of forwarding cannot cross them, which the writer prevents. */
+lb_inline bool lb_open_families(struct lb_directed6 *d6, struct lb_conn *flow, const struct lb_server *server)
+{
+	flow->word |= (d6->flow.client.half[0] ? LB_CONN_CLIENT6 : 0U) | (lb_server_is_ipv6(server) ? LB_CONN_SERVER6 : 0U);
+	d6->flow.source = d6->flow.client;
+	return !lb_open_crosses(flow->word) || server->forward == LB_FORWARD_FULLNAT || server->forward >= LB_FORWARD_IPIP;
+}
+
+/* The second half of lb_open, for d->pick.server. */
+lb_inline int lb_open_picked(struct lb_env *env, struct lb_directed *d, const struct lb_server *server, bool adopts)
+{
+	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_task_counters *counters;
-	const struct lb_server *server;
 	uint32_t forward;
-	bool adopts;
 	int port;
 
-	if (!settings)
-		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
-	d->flow.conn.word &= LB_CONN_KIND;
-	d->pick.pool = settings->pool;
-	adopts = !d->opening && !(d->flow.conn.word & LB_CONN_UDP);
-	if (d->opening && settings->rate && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
-		return lb_direct_drop(d, LB_REASON_DROP_RATE);
-	server = lb_open_pick(env, d, adopts) ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
-	if (!server)
-		return adopts ? lb_direct_reset(d)
-			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,
-					       d->pick.full ? (uint32_t)LB_REASON_SERVERS_FULL : (uint32_t)LB_REASON_ICMP_UNREACHABLE);
+	if (!d6 && lb_server_is_ipv6(server))
+		return LB_DIRECT_IPV6;
+	if (d6 && !lb_open_families(d6, &d->flow.conn, server))
+		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
 	if (adopts && (forward == LB_FORWARD_FULLNAT || forward == LB_FORWARD_LOCAL))
 		return lb_direct_reset(d);
@@ -278,5 +324,42 @@ lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
 	if (counters)
 		counters->flows++;
 	return LB_DIRECT_TO_SERVER;
+}
+
+/* XDP and DPDK cannot hand a pick to lb_direct6. A second pick at tc would skip the IPv6 server's turn. */
+lb_inline bool lb_open_is_left_to_tc(struct lb_env *env, uint32_t pool_id)
+{
+	const struct lb_pool *pool = LB_ENV_SKB || LB_ENV_HAS_IPV6 ? (const struct lb_pool *)0 : lb_env_pool(env, pool_id);
+
+	return pool && LB_ONCE(pool->has_ipv6);
+}
+
+/*
+ * Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER, or a refusal, or
+ * LB_DIRECT_IPV6 with d->pick.server for lb_direct6.
+ */
+lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_settings *settings = env && d ? lb_env_settings(env, d->ring) : (const struct lb_settings *)0;
+	const struct lb_server *server;
+	bool adopts;
+
+	if (!settings)
+		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
+	d->flow.conn.word &= LB_CONN_KIND;
+	d->pick.pool = settings->pool;
+	d->pick.server = 0;
+	d->pick.ipv4_only = false;
+	if (lb_open_is_left_to_tc(env, d->pick.pool))
+		return LB_DIRECT_IPV6;
+	adopts = lb_open_adopts(d);
+	if (d->opening && settings->rate && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
+		return lb_direct_drop(d, LB_REASON_DROP_RATE);
+	server = lb_open_pick(env, d, adopts) ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
+	if (!server)
+		return adopts ? lb_direct_reset(d)
+			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,
+					       d->pick.full ? (uint32_t)LB_REASON_SERVERS_FULL : (uint32_t)LB_REASON_ICMP_UNREACHABLE);
+	return lb_open_picked(env, d, server, adopts);
 }
 #endif

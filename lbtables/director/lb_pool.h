@@ -16,6 +16,8 @@ lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t i
 
 	if (!server || LB_ONCE(server->state) != LB_SERVER_ACTIVE || server->pool != pick->pool || !LB_ONCE(server->ifindex))
 		return 0;
+	if (pick->ipv4_only && lb_server_is_ipv6(server))
+		return 0;
 	weight = LB_ONCE(server->weight);
 	limit = LB_ONCE(server->max_connections);
 	if (limit || pick->scheduler > LB_POOL_TURN) {

@@ -4,7 +4,9 @@
 
 struct lb_env {
 	struct lb_director_tables *tables;
+	struct lb_directed6 directed6;
 };
+#define LB_ENV_DIRECTED6(env) (&(env)->directed6)
 #define LB_ENV_DIRECTOR(env) ((env)->tables)
 #include "lbtables/director/lb_director_env_tables.h"
 /* after the accessors */
@@ -20,15 +22,19 @@ static void sweep_entry(struct lb_env *env, uint32_t index, uint32_t now)
 
 	if (!word)
 		return;
-	if (lb_conn_idle(word, now) >= lb_conn_timeout(env, env->tables->director, addrs, word))
+	if (lb_conn_idle(word, now) >= lb_conn_timeout(env, env->tables->director, addrs, word)) {
 		lb_conn_remove(env, index, word);
-	else if ((word & (LB_CONN_BOUND | LB_CONN_REPLY)) == LB_CONN_BOUND && lb_conn_is_open(word))
+	} else if ((word & (LB_CONN_BOUND | LB_CONN_REPLY)) == LB_CONN_BOUND && lb_conn_is_open(word)) {
+		const struct lb_conn6 *whole = word & LB_CONN_CLIENT6 ? lb_env_conn6(env, index) : NULL;
+
+		env->directed6.flow.client = whole ? lb_addr6_read(&whole->client) : (struct lb_addr6){0};
 		lb_conn_touch_binding(env, &binding, (uint32_t)addrs, lb_conn_server(word), now);
+	}
 }
 
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns)
 {
-	struct lb_env env = {t};
+	struct lb_env env = {.tables = t};
 
 	for (uint32_t group = first_group; group < t->groups && group - first_group < count; group++)
 		for (uint64_t used = lb_read_once(&t->tags[group]) & LB_BYTES(0x80); used; used &= used - 1)

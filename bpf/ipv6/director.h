@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_IPV6_DIRECTOR_H
+#define FL_BPF_IPV6_DIRECTOR_H
+/*
+ * What XDP and tc share of lb_direct6. On a node with servers the attached programs call FL_IPV6_DIRECTOR for each IPv6
+ * frame, and for the IPv4 frames that lb_direct hands over. IPv6 that is not the director's goes on to FL_IPV6_UPLINK.
+ */
+#include "bpf/director.h"
+/* after the accessors */
+#include "lbtables/director/lb_direct6_write.h"
+
+#if LB_ENV_SKB
+#define FL_DIRECT6_FRAME(ctx) fl_skb_pulled(ctx)
+#define FL_DIRECT6_ENV(ctx) {.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN]}
+#else
+#define FL_DIRECT6_FRAME(ctx) fl_frame(ctx, (uint8_t *)(long)(ctx)->data, (uint8_t *)(long)(ctx)->data_end)
+#define FL_DIRECT6_ENV(ctx) {0}
+#endif
+
+/* These return enum lb_direct_action. */
+__noinline int fl_direct6_find(LB_ENV_HOOK *ctx, uint32_t addressed)
+{
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
+	struct lb_env env = FL_DIRECT6_ENV(ctx);
+
+	return s ? lb_direct6_find(&env, ctx, &frame, addressed, &s->d) : LB_DIRECT_SKIP;
+}
+
+__noinline int fl_direct6_resume(LB_ENV_HOOK *ctx, uint32_t picked)
+{
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
+	struct lb_env env = FL_DIRECT6_ENV(ctx);
+
+	return s ? lb_direct6_resume(&env, ctx, &frame, picked, &s->d) : LB_DIRECT_LEAVE;
+}
+
+/* The route of a reply, into fl_directed.fib. Returns as bpf_fib_lookup. */
+__noinline int fl_direct6_fib(LB_ENV_HOOK *ctx)
+{
+	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	uint32_t length;
+
+	if (!d6 || !config || !s)
+		return -1;
+	length = d6->longest + (uint32_t)d6->growth;
+	length = length < UINT16_MAX ? length : UINT16_MAX;
+	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
+		return (int)fl_direct_fib(ctx, config, s, length);
+	s->fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .tot_len = (uint16_t)length, .ifindex = LB_LOOPBACK_IFINDEX};
+	lb_addr6_store((uint8_t *)s->fib.ipv6_src, d6->from);
+	lb_addr6_store((uint8_t *)s->fib.ipv6_dst, d6->to);
+	return (int)bpf_fib_lookup(ctx, &s->fib, sizeof(s->fib), 0);
+}
+
+/* Counts the packet, and changes its bytes in place. at: where its IP header is. */
+static __always_inline int fl_direct6_write(LB_ENV_HOOK *ctx, uint32_t at, bool ipv6, uint32_t hop)
+{
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
+	struct lb_env env = {0};
+	struct lb_verdict v;
+	struct lb_ip p;
+
+	if (!s || !lb_direct6_parse(&env, &frame, at, ipv6, &p))
+		return 0;
+	lb_direct_count(&env, &s->d, p.total, s->d.flow.conn.word & LB_CONN_REPLY);
+	lb_direct6_write(&env, &p, &s->d, hop & 1, &v);
+#if LB_ENV_SKB
+	if (v.l4_check)
+		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);
+	fl_skb_checksum6(ctx, &v);
+#endif
+	return 1;
+}
+
+__noinline int fl_direct6_write_ipv6(LB_ENV_HOOK *ctx, uint32_t at, uint32_t hop)
+{
+	return fl_direct6_write(ctx, (uint32_t)lb_bounded(at, LB_ETH_LEN), true, hop);
+}
+
+__noinline int fl_direct6_write_ipv4(LB_ENV_HOOK *ctx)
+{
+	return fl_direct6_write(ctx, LB_ETH_LEN, false, 1);
+}
+
+/* Both, for a packet that is forwarded, and then its front. 0: it is to be dropped. */
+__noinline int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
+{
+	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct lb_env env = {0};
+
+	return d6 && s && (d6->ipv6 ? fl_direct6_write_ipv6(ctx, LB_ETH_LEN, 1) : fl_direct6_write_ipv4(ctx)) &&
+	       lb_direct6_front(&env, ctx, &s->d);
+}
+
+/* For `fairlead watch`, before the packet changes. */
+__noinline int fl_direct6_sample(LB_ENV_HOOK *ctx, uint32_t ipv6, uint32_t action, uint32_t length)
+{
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+
+	if (!s || !ipv6)
+		return fl_direct_sample(action, length);
+	return fl_sample6(ctx, LB_ETH_LEN, length, LB_SAMPLE_DIRECTOR << 16 | (uint32_t)s->d.reason << 8 | action,
+			  lb_conn_server(s->d.flow.conn.word));
+}
+#endif

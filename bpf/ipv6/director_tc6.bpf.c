@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+/* lb_direct6 at tc: every verdict, on every interface. The kernel resolves next hops. */
+#define LB_ENV_SKB 1
+#define LB_ENV_TASKS 1
+#define LB_ENV_RESOLVES 1
+#define LB_ENV_HAS_IPV6 1
+#define LB_ENV_HOOK struct __sk_buff
+#define FL_DIRECTOR6
+#include "bpf/env.h"
+
+#include <linux/pkt_cls.h>
+
+#include "lbtables/ipv6/lb_translate.h"
+#include "lbtables/ipv6/lb_uplink6.h"
+#include "lbtables/lb_overlay_types.h"
+
+#include "bpf/icmp.h"
+/* before its users */
+#include "bpf/cutter.h"
+#include "bpf/handover.h"
+#include "bpf/ipv6/calls.h"
+#include "bpf/ipv6/common.h"
+#include "bpf/ipv6/not_ours.h"
+#include "bpf/task_client.h"
+/* order matters */
+#include "bpf/skb.h"
+/* order matters */
+#include "bpf/ipsec.h"
+/* order matters */
+#include "bpf/overlay_maps.h"
+/* order matters */
+#include "bpf/wireguard.h"
+/* order matters */
+#include "bpf/deliver_skb.h"
+#include "bpf/ipv6/ipsec.h"
+#include "bpf/release.h"
+/* after what it uses */
+#include "bpf/ipv6/skb.h"
+/* after what it uses */
+#include "bpf/ipv6/director.h"
+/* after what they use */
+#include "bpf/director_skb.h"
+#include "bpf/reorder.h"
+
+static __always_inline int fl_direct_redirect6(struct __sk_buff *skb, uint32_t ifindex, const struct lb_addr6 *hop)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct bpf_redir_neigh next = {.nh_family = FL_AF_INET6};
+
+	if (!config)
+		return TC_ACT_SHOT;
+	if ((config->flags & LB_CONFIG_IPSEC) && (!fl_ipsec6_parse(skb, LB_OUTBOUND) || fl_ipsec6_covers(LB_OUTBOUND)))
+		return fl_ipsec_drop();
+	__builtin_memcpy(next.ipv6_nh, hop, sizeof(next.ipv6_nh));
+	return (int)bpf_redirect_neigh(ifindex, &next, sizeof(next), 0);
+}
+
+/* Puts this CPU's front before the packet, as the headers of a tunnel. 0: it failed. */
+__noinline int fl_skb_put_tunnel6(struct __sk_buff *skb)
+{
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	uint64_t flags = BPF_F_ADJ_ROOM_FIXED_GSO, length;
+	uint16_t type_be;
+	bool ipv6;
+
+	if (!p6)
+		return 0;
+	ipv6 = p6->front.bytes[0] >> 4 == 6;
+	type_be = ipv6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_IPV4_BE;
+	flags |= ipv6 ? BPF_F_ADJ_ROOM_ENCAP_L3_IPV6 : BPF_F_ADJ_ROOM_ENCAP_L3_IPV4;
+	flags |= p6->front.length != (ipv6 ? LB_IP6_LEN : LB_IP_MIN) ? BPF_F_ADJ_ROOM_ENCAP_L4_UDP : 0;
+	if (bpf_skb_adjust_room(skb, p6->front.length, BPF_ADJ_ROOM_MAC, flags))
+		return 0;
+	length = lb_syn_within(p6->front.length, LB_IP_MIN, sizeof(p6->front.bytes));
+	return length && !bpf_skb_store_bytes(skb, LB_ETH_LEN, p6->front.bytes, (uint32_t)length, BPF_F_RECOMPUTE_CSUM) &&
+	       !bpf_skb_store_bytes(skb, LB_ETH_TYPE, &type_be, sizeof(type_be), 0);
+}
+
+__noinline int fl_skb_to_server6(struct __sk_buff *skb)
+{
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_server *server = s ? FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word)) : (void *)0;
+	const struct lb_server6 *route = s ? FL_LOOKUP(fl_servers6, lb_conn_server(s->d.flow.conn.word)) : (void *)0;
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+
+	if (!s || !server || !route || !p6 || !fl_direct6_rewrite(skb))
+		return TC_ACT_SHOT;
+	if (p6->front.length && !(p6->front.replaces ? fl_skb_put_front(skb) : fl_skb_put_tunnel6(skb)))
+		return TC_ACT_SHOT;
+	return lb_server_is_ipv6(server) ? fl_direct_redirect6(skb, server->ifindex, &route->gateway)
+					 : fl_direct_redirect(skb, server->ifindex, server->gateway_be);
+}
+
+/* routed: fl_direct6_fib has found the next hop. */
+__noinline int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
+{
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+
+	if (!s || !p6 || !fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
+		return TC_ACT_SHOT;
+	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
+		return fl_skb_to_server_client(skb);
+	return routed ? fl_direct_redirect6(skb, s->fib.ifindex, (const struct lb_addr6 *)s->fib.ipv6_dst) : fl_skb_to_client6(skb);
+}
+
+/* An IPv6 frame that is not forwarded. */
+__noinline int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
+{
+	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct lb_env env = {0};
+
+	if (!s)
+		return TC_ACT_SHOT;
+	lb_director_count(&env, s->d.reason);
+	if (action == LB_DIRECT_ICMP)
+		return fl_skb_icmp6(skb, lb_icmp6_kind(s->d.icmp_type, s->d.icmp_code), s->d.icmp_mtu, true);
+	if (action != LB_DIRECT_RESET || !lb_make_reset6(&env, skb, LB_ETH_LEN) || !fl_skb_put_front(skb))
+		return TC_ACT_SHOT;
+	return fl_skb_to_client6(skb);
+}
+
+/* Checks a reply against its route. fl_skb_to_client6 knows the ways to IPv6 clients that the helper does not find. */
+static __always_inline int fl_direct6_fit_reply(struct __sk_buff *skb, const struct lb_config *config, struct fl_directed *s,
+						const struct lb_directed6 *d6, bool *routed)
+{
+	const bool client6 = s->d.flow.conn.word & LB_CONN_CLIENT6;
+	int found;
+
+	if (!client6 && fl_direct_is_for_node(config, s))
+		return LB_DIRECT_TO_CLIENT;
+	found = fl_direct6_fib(skb);
+	*routed = found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH;
+	if (found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
+		return lb_direct6_fit(&s->d, d6, s->fib.mtu_result, LB_DIRECT_DROP);
+	if (!*routed && !(client6 && (found == BPF_FIB_LKUP_RET_NOT_FWDED || found == BPF_FIB_LKUP_RET_FWD_DISABLED)))
+		return lb_direct_drop(&s->d, LB_REASON_DROP_SERVER_ROUTE);
+	return lb_direct6_fit(&s->d, d6, *routed ? UINT16_MAX : config->uplink_mtu, LB_DIRECT_TO_CLIENT);
+}
+
+/* Carries out the verdict of a lookup. Returns an action of tc. */
+__noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
+{
+	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const bool ipv6 = skb->protocol == LB_ETHERTYPE_IPV6_BE;
+	struct lb_env env = {0};
+	bool routed = false;
+
+	if (!d6 || !config || !s || action == LB_DIRECT_LEAVE)
+		return TC_ACT_UNSPEC;
+	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
+		action = lb_direct6_route(&env, &s->d);
+	if (action == LB_DIRECT_TO_CLIENT)
+		action = fl_direct6_fit_reply(skb, config, s, d6, &routed);
+	action = action == LB_DIRECT_IPV6 ? LB_DIRECT_DROP : lb_direct6_answer(&s->d, d6, action);
+	if (config->sample_mask)
+		fl_direct6_sample(skb, ipv6, (uint32_t)action, skb->len);
+	switch (action) {
+	case LB_DIRECT_TO_SERVER:
+		return fl_skb_to_server6(skb);
+	case LB_DIRECT_TO_CLIENT:
+		return fl_skb_to_server_client6(skb, routed);
+	case LB_DIRECT_TO_NODE:
+		return fl_direct6_write_ipv6(skb, LB_ETH_LEN, 0) ? fl_skb_to_node(skb) : TC_ACT_SHOT;
+	default:
+		return ipv6 ? fl_skb_direct_refuse6(skb, (uint32_t)action) : fl_skb_direct_refuse(skb, action);
+	}
+}
+
+/* An action of tc, or FL_NOT_DIRECTED. */
+static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb, const struct lb_config *config)
+{
+	const bool addressed = skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex);
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_frame frame;
+	int action;
+
+	skb->cb[FL_CB_HAIRPIN] = 0;
+	fl_skb_frame(skb, &frame);
+	if (!p6 || fl_mark_read(&frame, 0, config) || (skb->vlan_tci & FL_VLAN_ID))
+		return FL_NOT_DIRECTED;
+	if ((config->flags & LB_CONFIG_IPSEC) && fl_ipsec6_arrived(skb))
+		return TC_ACT_UNSPEC;
+	if (!lb_parse6(&(struct lb_env){0}, skb, LB_ETH_LEN, false))
+		return FL_NOT_DIRECTED;
+	/* A server's reply may be for any address. */
+	if (fl_reorders && addressed && p6->fragment_be && (p6->proto == LB_PROTO_TCP || p6->proto == LB_PROTO_UDP) &&
+	    (action = fl_reorder6(skb, LB_SIDE_ORDER)) != FL_IN_ORDER)
+		return action;
+	if ((config->flags & LB_CONFIG_OUTGOING) && fl_answers_outgoing6(skb))
+		return FL_NOT_DIRECTED;
+	action = fl_direct6_find(skb, addressed);
+	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_skb_direct6_act(skb, action);
+}
+
+SEC("tc")
+int fl_direct6_skb(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	int action;
+
+	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
+		return fl_skb_direct6_act(skb, fl_direct6_resume(skb, skb->cb[FL_CB_PICKED]));
+	if (!config || (skb->cb[0] == FL_CB_BARE && !fl_skb_add_ethernet6(skb)))
+		return TC_ACT_UNSPEC;
+	action = fl_skb_direct6_ipv6(skb, config);
+	return action == FL_NOT_DIRECTED ? fl_skb_call_ipv6(skb, FL_IPV6_UPLINK) : action;
+}
+
+__noinline int fl_local6_find(struct __sk_buff *skb, uint32_t at)
+{
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	struct lb_env env = {0};
+
+	return s && lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), &s->d) &&
+	       lb_direct6_route(&env, &s->d) == LB_DIRECT_TO_CLIENT;
+}
+
+/* As fl_local, which calls it. */
+SEC("tc")
+int fl_local6(struct __sk_buff *skb)
+{
+	const uint32_t at = skb->cb[0] == FL_CB_BARE ? 0 : LB_ETH_LEN;
+	struct lb_frame frame;
+
+	fl_skb_frame(skb, &frame);
+	if (lb_parse6(&(struct lb_env){0}, skb, at, false) && fl_local6_find(skb, at))
+		fl_direct6_write_ipv6(skb, at, 0);
+	return TC_ACT_UNSPEC;
+}
+
+char LICENSE[] SEC("license") = "Dual BSD/GPL";

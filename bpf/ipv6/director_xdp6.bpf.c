@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
+/* lb_direct6 in XDP. It sends whole TCP and UDP that leaves by the uplink to a resolved next hop, and passes all else to tc. */
+#define LB_ENV_SKB 0
+#define LB_ENV_TASKS 1
+#define LB_ENV_RESOLVES 0
+#define LB_ENV_SEQUENCES 0
+#define LB_ENV_HAS_IPV6 1
+#define LB_ENV_HOOK struct xdp_md
+#define FL_DIRECTOR6
+#include "bpf/env.h"
+
+#include "lbtables/ipv6/lb_uplink6.h"
+
+#include "bpf/icmp.h"
+#include "bpf/ipv6/calls.h"
+#include "bpf/ipv6/common.h"
+#include "bpf/ipv6/not_ours.h"
+#include "bpf/vlan.h"
+#include "bpf/xdp_frame.h"
+/* after what it uses */
+#include "bpf/ipv6/director.h"
+
+/* Gives the packet this CPU's front and the EtherType for it. The Ethernet addresses are undefined then. 0: it failed. */
+__noinline int fl_xdp_put_front(struct xdp_md *ctx)
+{
+	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	uint8_t *data, *check;
+	uint64_t length;
+	uint16_t sum;
+
+	if (!p6 || bpf_xdp_adjust_head(ctx, p6->front.replaces - p6->front.length))
+		return 0;
+	length = lb_syn_within(p6->front.length, LB_IP_MIN, sizeof(p6->front.bytes));
+	if (!length || bpf_xdp_store_bytes(ctx, LB_ETH_LEN, p6->front.bytes, (uint32_t)length))
+		return 0;
+	data = (uint8_t *)(long)ctx->data;
+	check = data + LB_ETH_LEN + lb_bounded(p6->front.l4_check, LB_HEADER6_MAX);
+	if (data + LB_ETH_LEN > (uint8_t *)(long)ctx->data_end || check + 2 > (uint8_t *)(long)ctx->data_end)
+		return 0;
+	lb_store16(data + LB_ETH_TYPE, p6->front.bytes[0] >> 4 == 6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_IPV4_BE);
+	sum = lb_csum_apply(lb_load16(check), p6->front.addr_diff);
+	if (p6->front.l4_check)
+		lb_store16(check, p6->front.udp && !sum ? 0xffff : sum);
+	return 1;
+}
+
+/* Writes the Ethernet addresses of the packet's way out into fl_directed.fib. 0: tc has to find it. */
+__noinline int fl_direct6_way(struct xdp_md *ctx)
+{
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_server *server;
+	uint64_t hop;
+
+	if (!director || !d6 || !config || !s || !d6->plain)
+		return 0;
+	if (s->d.flow.conn.word & LB_CONN_REPLY)
+		return fl_direct6_fib(ctx) == BPF_FIB_LKUP_RET_SUCCESS && s->fib.ifindex == config->uplink_ifindex &&
+		       lb_direct6_fit(&s->d, d6, UINT16_MAX, LB_DIRECT_TO_CLIENT) == LB_DIRECT_TO_CLIENT;
+	server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
+	hop = server ? lb_read_once(&server->hop) : 0;
+	lb_copy_mac(s->fib.dmac, (const uint8_t *)&hop);
+	lb_copy_mac(s->fib.smac, (const uint8_t *)&director->mac);
+	return (hop & LB_HOP_UPLINK) != 0;
+}
+
+/* Carries out the verdict of a lookup. Returns an action of XDP. */
+__noinline int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct lb_env env = {0};
+	uint8_t *data;
+
+	if (!config || !p6 || !s)
+		return XDP_PASS;
+	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
+		action = lb_direct6_route(&env, &s->d);
+	if (action != LB_DIRECT_DROP && ((action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT) || !fl_direct6_way(ctx)))
+		return XDP_PASS;
+	if (config->sample_mask)
+		fl_direct6_sample(ctx, ipv6, (uint32_t)action, (uint32_t)bpf_xdp_get_buff_len(ctx));
+	if (action == LB_DIRECT_DROP) {
+		lb_director_count(&env, s->d.reason);
+		return XDP_DROP;
+	}
+	if (!fl_direct6_rewrite(ctx) || (p6->front.length && !fl_xdp_put_front(ctx)))
+		return XDP_DROP;
+	data = (uint8_t *)(long)ctx->data;
+	if (data + LB_ETH_LEN > (uint8_t *)(long)ctx->data_end)
+		return XDP_DROP;
+	lb_copy_mac(data, s->fib.dmac);
+	lb_copy_mac(data + LB_ETH_SOURCE, s->fib.smac);
+	return fl_xmit(config, ctx->ingress_ifindex);
+}
+
+/* An action of XDP, or FL_NOT_DIRECTED. */
+static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
+{
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const uint8_t *data = (const uint8_t *)(long)ctx->data;
+	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	bool addressed;
+	int action;
+
+	if (!director || !config || !p6 || (config->flags & LB_CONFIG_NEEDS_KERNEL) || data + LB_AT_L4 > (const uint8_t *)(long)ctx->data_end)
+		return XDP_PASS;
+	if (lb_load16(data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV6_BE)
+		return fl_direct6_act(ctx, fl_direct6_resume(ctx, 0), false);
+	addressed = lb_load_mac(data) == director->mac;
+	if (!lb_parse6(&(struct lb_env){0}, ctx, LB_ETH_LEN, false))
+		return FL_NOT_DIRECTED;
+	if (p6->fragment_be || ((config->flags & LB_CONFIG_OUTGOING) && fl_answers_outgoing6(ctx)))
+		return XDP_PASS;
+	action = fl_direct6_find(ctx, addressed);
+	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_direct6_act(ctx, action, true);
+}
+
+static __always_inline int fl_direct6_tagged(struct xdp_md *ctx)
+{
+	const uint32_t tag_be = fl_vlan_be ? fl_vlan_pop(ctx) : 0;
+	const int action = fl_direct6_untagged(ctx);
+
+	if (action != FL_NOT_DIRECTED)
+		return fl_vlan_be ? fl_vlan_finish(ctx, action, tag_be) : action;
+	if (fl_vlan_be && fl_vlan_finish(ctx, XDP_PASS, tag_be) != XDP_PASS)
+		return XDP_DROP;
+	bpf_tail_call(ctx, &fl_ipv6_xdp, FL_IPV6_UPLINK);
+	return XDP_PASS;
+}
+
+SEC("xdp.frags")
+int fl_direct6(struct xdp_md *ctx)
+{
+	return fl_direct6_tagged(ctx);
+}
+
+/* The same for a caller in libxdp's dispatcher. */
+SEC("xdp")
+int fl_direct6_dispatched(struct xdp_md *ctx)
+{
+	return fl_direct6_tagged(ctx);
+}
+
+char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/xdp/director6.h"
+
+#include <errno.h>
+
+#include "bpf/ipv6/slots.h"
+#include "dataplane/xdp/xdp.h"
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#include "bpf/director_tc6.skel.h"
+#include "bpf/director_xdp6.skel.h"
+#pragma GCC diagnostic pop
+
+uint8_t director6_families(const struct dp_mesh *mesh, const struct dp_service *service)
+{
+	uint8_t families = 0;
+
+	for (uint32_t i = 0; i < service->port_count; i++)
+		families |= dp_port_families(mesh, service, &service->ports[i]);
+	return families;
+}
+
+bool director6_is_needed(const struct dp_mesh *mesh)
+{
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (s->server_count && (director6_families(mesh, s) & BALANCING_IPV6))
+			return true;
+		for (uint32_t i = 0; i < s->server_count; i++)
+			if (!s->servers[i].addr_be)
+				return true;
+	}
+	return false;
+}
+
+static int load_tc(struct dataplane *dp, const struct bpf_object *mesh, struct fl_director_tc6 *tc)
+{
+	struct bpf_program *const programs[] = {tc->progs.fl_direct6_skb, tc->progs.fl_local6};
+	int err = ipv6_share_maps(tc->obj, mesh);
+
+	tc->rodata->fl_icmp_per_s = dp->tc->rodata->fl_icmp_per_s;
+	tc->rodata->fl_reorders = dp->tc->rodata->fl_reorders;
+	ipv6_load_only(tc->obj, programs, sizeof(programs) / sizeof(programs[0]));
+	if (!err)
+		err = ipv6_share_maps(tc->obj, dp->tc->obj);
+	if (!err)
+		err = director_maps_prepare6(&dp->maps.director, tc->obj, dp->pin_dir);
+	if (!err)
+		err = fl_director_tc6__load(tc);
+	if (!err)
+		err = director_maps_add6(&dp->maps.director, tc->obj);
+	dp->maps.tables.director = dp->maps.director.tables;
+	if (!err)
+		err = ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR_LOCAL, tc->progs.fl_local6);
+	return err ? err : ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR, tc->progs.fl_direct6_skb);
+}
+
+int director6_load_tc(struct dataplane *dp, const struct bpf_object *mesh)
+{
+	struct fl_director_tc6 *tc = fl_director_tc6__open();
+	const int err = tc ? load_tc(dp, mesh, tc) : -errno;
+
+	if (err)
+		fl_director_tc6__destroy(tc);
+	else
+		dp->ipv6.director = tc;
+	return err;
+}
+
+static int load_xdp(const struct dataplane *dp, struct fl_director_xdp6 *xdp)
+{
+	struct bpf_program *program = dp->mode == XDP_ATTACH_DISPATCHER ? xdp->progs.fl_direct6_dispatched : xdp->progs.fl_direct6;
+	int err = ipv6_share_maps(xdp->obj, dp->ipv6.director->obj);
+
+	xdp->rodata->fl_vlan_be = dp->xdp->rodata->fl_vlan_be;
+	ipv6_load_only(xdp->obj, &program, 1);
+	if (!err)
+		err = bpf_map__reuse_fd(xdp->maps.fl_ipv6_xdp, bpf_map__fd(dp->xdp->maps.fl_ipv6_xdp));
+	if (!err)
+		err = fl_director_xdp6__load(xdp);
+	return err ? err : ipv6_fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, program);
+}
+
+int director6_load_xdp(const struct dataplane *dp)
+{
+	struct fl_director_xdp6 *xdp;
+	int err;
+
+	if (!dp->ipv6.director)
+		return 0;
+	xdp = fl_director_xdp6__open();
+	err = xdp ? load_xdp(dp, xdp) : -errno;
+	fl_director_xdp6__destroy(xdp); /* the array holds the program */
+	return err;
+}
+
+void director6_close(struct fl_director_tc6 *director)
+{
+	fl_director_tc6__destroy(director);
+}
