@@ -62,8 +62,8 @@ static __always_inline int fl_direct6_write(LB_ENV_HOOK *ctx, uint32_t at, bool 
 	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
 	struct lb_env env = {0};
-	struct lb_verdict v;
-	struct lb_ip p;
+	struct lb_verdict v = {0};
+	struct lb_ip p = {0};
 
 	if (!s || !lb_direct6_parse(&env, &frame, at, ipv6, &p))
 		return 0;

@@ -90,7 +90,7 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	const struct lb_config *config = lb_env_config(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	const struct lb_packet6 *p6 = lb_packet6(env);
-	struct lb_ip p;
+	struct lb_ip p = {0};
 
 	if (!director || !config || !d6 || !p6 || !p6->valid || frame->data + LB_ETH_LEN > frame->end || (frame->data[0] & 1))
 		return LB_DIRECT_SKIP;
@@ -138,7 +138,7 @@ lb_inline int lb_direct6_resume(struct lb_env *env, LB_ENV_HOOK *hook, const str
 {
 	const struct lb_director *director = lb_env_director(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
-	struct lb_ip p;
+	struct lb_ip p = {0};
 
 	if (!director || !d6 || frame->data + LB_AT_L4 > frame->end)
 		return LB_DIRECT_LEAVE;
@@ -170,7 +170,7 @@ lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame 
 	const struct lb_director *director = lb_env_director(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	const struct lb_packet6 *p6 = lb_packet6(env);
-	struct lb_ip p;
+	struct lb_ip p = {0};
 
 	if (!director || !d6 || !p6 || !lb_direct6_parse(env, frame, at, true, &p))
 		return false;

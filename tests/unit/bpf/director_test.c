@@ -1,16 +1,27 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
  * The director in XDP, in tc and on the host. Each frame of a random history (director/history.h), and a damaged copy of
- * some, meets the same tables in all three. They must leave the same bytes, counters and tables. FL_SEED, FL_STEPS.
+ * some, meets the same tables in all three. They must leave the same bytes, counters and tables. Histories with IPv6
+ * (director/families.h) follow. FL_SEED, FL_STEPS.
  */
 #include <arpa/inet.h>
 #include <time.h>
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#include "bpf/director_tc6.skel.h"
+#include "bpf/director_xdp6.skel.h"
+#pragma GCC diagnostic pop
+
+#include "bpf/ipv6/slots.h"
 #include "dataplane/xdp/director_maps.h"
 #include "tests/unit/bpf/bpf_node.h"
+#include "tests/unit/lbtables/director/families.h"
 #include "tests/unit/lbtables/director/history.h"
 
-enum { GROUPS = 32, CELLS = 4096, POOLS = HISTORY_SERVICES + 2, SERVERS = 512, SKIPPED = 77 };
+enum { GROUPS = 32, CELLS = 4096, SERVERS = 512, ADDRESSES6 = 4, SKIPPED = 77 };
+enum { SERVICES = (int)HISTORY_SERVICES > FAMILIES_SERVICES ? (int)HISTORY_SERVICES : FAMILIES_SERVICES, POOLS = SERVICES + 2 };
 
 /* All that the director reads or writes, as far as a history reaches. */
 struct state {
@@ -20,6 +31,9 @@ struct state {
 	struct lb_server servers[SERVERS];
 	uint64_t loads[SERVERS], tags[GROUPS];
 	struct lb_conn conns[GROUPS * LB_CONN_WAYS];
+	struct lb_pool6 pools6[POOLS];
+	struct lb_server6 servers6[SERVERS];
+	struct lb_conn6 conns6[GROUPS * LB_CONN_WAYS];
 };
 
 enum path { PATH_XDP, PATH_TC, PATH_EGRESS };
@@ -39,6 +53,11 @@ static void transfer(struct state *s, const struct lb_director_tables *t, bool t
 	TRANSFER(s->loads, t->loads);
 	TRANSFER(s->tags, t->tags);
 	TRANSFER(s->conns, t->conns);
+	if (maps.tables.ipv6.pools) {
+		TRANSFER(s->pools6, t->ipv6.pools);
+		TRANSFER(s->servers6, t->ipv6.servers);
+		TRANSFER(s->conns6, t->ipv6.conns);
+	}
 #undef TRANSFER
 }
 
@@ -73,10 +92,16 @@ static void publish(const struct lb_tables *t)
 	node.maps.config->uplink_ifindex = node.uplink;
 	memcpy(node.maps.rings, t->rings, BED_RINGS * sizeof(*t->rings));
 	memcpy(node.maps.settings, t->settings, BED_RINGS * sizeof(*t->settings));
-	for (uint32_t i = 0; i < 2 * HISTORY_SERVICES; i++) {
+	for (uint32_t i = 0; i < 2 * SERVICES; i++) {
 		const uint32_t index = lb_port_index(htons((uint16_t)(BED_PORT + i / 2)), i % 2);
 
 		node.maps.ports[index] = t->ports[index];
+		if (t->ipv6.config)
+			node.maps.ipv6.ports[index] = t->ipv6.ports[index];
+	}
+	if (t->ipv6.config) {
+		*node.maps.ipv6.config = *t->ipv6.config;
+		memcpy(node.maps.ipv6.addresses, t->ipv6.addresses, ADDRESSES6 * sizeof(*t->ipv6.addresses));
 	}
 }
 
@@ -124,6 +149,10 @@ static const char *compare_frames(const struct outcome *o, struct packet *want, 
 		return "the route's Ethernet addresses";
 	if (got->length != want->length)
 		return "the length";
+	/* tc changes the rest of the quote, and so the checksum (lb_close_quoted_checksum). */
+	if (o->action == LB_DIRECT_ICMP && ip_is_6(packet_at(want, 14)))
+		return upper_check_valid(got->bytes + 14) && !memcmp(got->bytes + 12, packet_at(want, 12), 2 + 40 + 2) &&
+			       !memcmp(got->bytes + 58, packet_at(want, 58), 4 + 40 + 4) ? NULL : "the ICMPv6 error";
 	return memcmp(got->bytes + from, packet_at(want, from), got->length - from) ? "the bytes" : NULL;
 }
 
@@ -145,7 +174,7 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 	BED_CHECK(host->director->next_server < SERVERS);
 	publish(env->tables);
 	transfer(&before, host, false);
-	o = bed_direct(env, p, from_node);
+	o = (host->ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
 	transfer(&want, host, false);
 	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
 		uint32_t tick, ticks;
@@ -246,6 +275,89 @@ static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 	return o;
 }
 
+/* Not the fields that make a fragment, as above. */
+static struct outcome tap6(struct lb_env *env, struct packet *p, bool from_node)
+{
+	const struct upper_layer u = upper_layer(packet_at(p, 14));
+	const uint32_t at = bed_below(&seed, 100);
+
+	if (!u.offset && !u.more && (at < 4 || at > 7 || ip_is_6(packet_at(p, 14))) && 14 + at < p->length) {
+		static struct state kept;
+		struct packet damaged = *p;
+
+		*packet_at(&damaged, 14 + at) ^= (uint8_t)(1U << bed_below(&seed, 8));
+		transfer(&kept, &env->tables->director, false);
+		compare(env, &damaged, from_node);
+		transfer(&kept, &env->tables->director, true);
+	}
+	return compare(env, p, from_node);
+}
+
+static void share(struct bpf_object *object, const struct bpf_object *loaded)
+{
+	struct bpf_map *map;
+
+	bpf_object__for_each_map(map, object) {
+		const struct bpf_map *same = bpf_map__is_internal(map) ? NULL : bpf_object__find_map_by_name(loaded, bpf_map__name(map));
+
+		BED_CHECK(!bpf_map__set_pin_path(map, NULL) && (!same || !bpf_map__reuse_fd(map, bpf_map__fd(same))));
+	}
+}
+
+static void call(const struct bpf_map *calls, uint32_t slot, const struct bpf_program *program)
+{
+	BED_CHECK(!bpf_map_update_elem(bpf_map__fd(calls), &slot, &(int){bpf_program__fd(program)}, BPF_ANY));
+}
+
+/* The mesh's IPv6 programs are not there, so what is not the director's passes. */
+static void load_ipv6(struct fl_director_tc6 *tc, struct fl_director_xdp6 *xdp)
+{
+	struct bpf_program *program;
+
+	BED_CHECK(shell("echo 1 > /proc/sys/net/ipv6/conf/lo/forwarding && ip address add 2001:db8:1::10/64 dev up0 nodad && "
+			"ip neighbour add 2001:db8:1::1 lladdr 02:00:00:00:00:fe dev up0 nud permanent && "
+			"ip -6 route add default via 2001:db8:1::1"));
+	bpf_object__for_each_program(program, tc->obj)
+		bpf_program__set_autoload(program, program == tc->progs.fl_direct6_skb || program == tc->progs.fl_local6);
+	bpf_program__set_autoload(xdp->progs.fl_direct6_dispatched, false);
+	tc->rodata->fl_icmp_per_s = node.tc->rodata->fl_icmp_per_s;
+	share(tc->obj, node.tc->obj);
+	BED_CHECK(!bpf_map__set_max_entries(tc->maps.fl_flows6, 1) && !director_maps_prepare6(&maps, tc->obj, NULL));
+	BED_CHECK(!fl_director_tc6__load(tc) && !director_maps_add6(&maps, tc->obj));
+	share(xdp->obj, tc->obj);
+	BED_CHECK(!bpf_map__reuse_fd(xdp->maps.fl_ipv6_xdp, bpf_map__fd(node.xdp->maps.fl_ipv6_xdp)) && !fl_director_xdp6__load(xdp));
+	call(node.tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR, tc->progs.fl_direct6_skb);
+	call(node.tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR_LOCAL, tc->progs.fl_local6);
+	call(node.xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, xdp->progs.fl_direct6);
+	node.maps.ipv6 = (struct lb_tables6){.config = bpf_node_map(tc->maps.fl_config6),
+					     .ports = bpf_node_map(tc->maps.fl_ports6),
+					     .addresses = bpf_node_map(tc->maps.fl_addresses6)};
+	BED_CHECK(node.maps.ipv6.config && node.maps.ipv6.ports && node.maps.ipv6.addresses);
+}
+
+static void compare_families(void)
+{
+	struct fl_director_xdp6 *xdp = fl_director_xdp6__open();
+	struct fl_director_tc6 *tc = fl_director_tc6__open();
+
+	BED_CHECK(tc && xdp);
+	load_ipv6(tc, xdp);
+	frames = by_xdp = 0;
+	for (uint32_t round = 0; round < 4; round++) {
+		struct bed *b = families_open(GROUPS, seed + round);
+
+		b->tables.director.cell_count = CELLS;
+		b->ifindex = node.uplink;
+		b->tap = tap6;
+		families_run(b, seed + round, bed_number("FL_STEPS", 600));
+		bed_close(b);
+	}
+	printf("with IPv6: %u frames, %u of them ended in XDP\n", frames, by_xdp);
+	BED_CHECK(by_xdp > frames / 4);
+	fl_director_xdp6__destroy(xdp);
+	fl_director_tc6__destroy(tc);
+}
+
 static int switch_on(struct bpf_node *b)
 {
 	b->xdp->rodata->fl_directs = b->tc->rodata->fl_directs = true;
@@ -278,6 +390,7 @@ int main(void)
 	BED_CHECK(by_xdp > frames / 2);
 	for (int action = 0; action <= LB_DIRECT_CUT; action++)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
+	compare_families();
 	director_maps_close(&maps);
 	bpf_node_stop(&node);
 	return 0;
