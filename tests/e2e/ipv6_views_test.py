@@ -8,7 +8,6 @@ The commands, the metrics and the load generators on real IPv6 traffic.
 """
 import json
 import re
-import subprocess
 import unittest
 
 from support import BUILD, Http, checksum_errors, start_lab, wait_for
@@ -53,12 +52,13 @@ class Ipv6ViewsTest(unittest.TestCase):
         def printed():
             with Http(self.client, self.entry.ip6, NATIVE) as http:
                 http.whoami()
-            return watching.poll() is not None
-        watching = self.entry.popen([BUILD / "agent/cli/fairlead", "watch", "--limit", "20"], stdout=subprocess.PIPE, text=True)
-        self.addCleanup(watching.stdout.close)
-        self.addCleanup(watching.kill)
-        wait_for(printed, 30, "20 samples")
-        self.assertRegex(watching.stdout.read(), rf"\[{self.client.ip6}\]:\d+ +-> \[{self.entry.ip6}\]:{NATIVE} .* entry_remote")
+            return re.search(rf"\[{self.client.ip6}\]:\d+ +-> \[{self.entry.ip6}\]:{NATIVE} .* entry_remote", log.read_text())
+        log = self.lab.dir / "watch"
+        with log.open("w") as out:
+            watching = self.entry.popen([BUILD / "agent/cli/fairlead", "watch"], stdout=out)
+        self.addCleanup(watching.wait, 30)
+        self.addCleanup(watching.terminate)
+        wait_for(printed, 30, "a sample of the client's")
 
     def test_metrics_and_the_page_listen_on_ipv6(self):
         def counted(address):
@@ -79,10 +79,12 @@ class Ipv6ViewsTest(unittest.TestCase):
                          ["systemctl restart fairleadd"])
 
     def test_load(self):
+        def answered():
+            self.client.run([BUILD / "perf/fairlead-bench", "load", "--target", endpoint(self.entry.ip6, NATIVE), "--rounds", 1,
+                             "--mode", "requests", "--seconds", 0.1, "--connections", 2, "--json", report])
+            return json.loads(report.read_text())[0]["answered"]
         report = self.lab.dir / "load.json"
-        self.client.run([BUILD / "perf/fairlead-bench", "load", "--target", endpoint(self.entry.ip6, NATIVE), "--mode", "requests",
-                         "--rounds", 1, "--seconds", 0.5, "--connections", 2, "--timeout", 30, "--json", report])
-        self.assertGreater(json.loads(report.read_text())[0]["answered"], 0)
+        wait_for(answered, 30, "an answer")
 
     @unittest.skipUnless((BUILD / "perf/fairlead-bench-dpdk").exists(), "built without DPDK")
     def test_pktgen(self):
