@@ -9,7 +9,7 @@
 
 enum { PREFIX_MAX = 96, HOST_PREFIX = 128 };
 
-static const struct in6_addr next_hop = {.s6_addr = {0xfe, 0x80, [15] = 1}};
+static const struct in6_addr next_hop = {.s6_addr = {0xfe, 0x80, [15] = 1}}, subnet_hop = {.s6_addr = {0xfe, 0x80, [15] = 2}};
 
 struct dp_prefix6 links6_parse_prefix(const char *subnet)
 {
@@ -88,18 +88,23 @@ int links6_add(const struct network_plan *plan, unsigned int number, const struc
 	struct netlink_route6 route = {.interface = ends->task_index,
 				       .to = dp_address6(&link->prefix6, (struct in_addr){0}),
 				       .prefix = link->prefix6.length,
-				       .gateway = &next_hop,
+				       .gateway = &subnet_hop,
 				       .source = &address};
+	uint8_t nobody[6];
 	int rc;
 
 	if (!link->prefix6.length)
 		return 0;
+	memcpy(nobody, ends->node_mac, sizeof(nobody));
+	nobody[1] ^= 0x40;
 	rc = netlink_add_address6(ends->task, ends->task_index, &address, route.prefix, yields_to_ipv4(&link->prefix6));
-	rc = rc ? rc : netlink_add_neighbour6(ends->task, ends->task_index, &next_hop, ends->node_mac);
+	rc = rc ? rc : netlink_add_neighbour6(ends->task, ends->task_index, &subnet_hop, nobody);
 	rc = rc ? rc : netlink_add_route6(ends->task, &route);
 	if (rc || (int)number != links6_way_out(plan))
 		return rc;
 	route.prefix = 0;
-	rc = netlink_add_route6(ends->task, &route);
+	route.gateway = &next_hop;
+	rc = netlink_add_neighbour6(ends->task, ends->task_index, &next_hop, ends->node_mac);
+	rc = rc ? rc : netlink_add_route6(ends->task, &route);
 	return rc ? rc : add_ways_in(plan, link, ends);
 }

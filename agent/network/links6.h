@@ -2,8 +2,10 @@
 #ifndef FL_AGENT_NETWORK_LINKS6_H
 #define FL_AGENT_NETWORK_LINKS6_H
 /*
- * IPv6 on a task's links to networks with --ipv6. All routes lead to the fixed neighbour fe80::1, so no link needs
- * neighbour discovery. The node's stack takes IPv6 from one link alone, the way out; it is off on the others.
+ * IPv6 on a task's links to networks with --ipv6. The next hops are fixed neighbours, so no link needs neighbour discovery:
+ *
+ *	the subnet  via fe80::2, a MAC address that nobody has: the node's stack drops what the data plane does not take
+ *	default     via fe80::1, the node's end; on one link alone, the way out. IPv6 is off at the node's end of the others
  */
 #include "agent/network/netlink.h"
 #include "agent/network/network.h"

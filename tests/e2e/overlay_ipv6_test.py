@@ -175,6 +175,18 @@ class OverlayIpv6(Swarm):
         self.open(self.manager).sendto(b"the node's", (self.lab.client.ip6, 4789))
         self.assertEqual(tunnel.recv(100), b"the node's")
 
+    def test_the_subnet_has_no_way_out(self):
+        """Not even without the data plane's program, as when a task has ended and its sockets still send."""
+        outside, task = self.open(self.lab.client, port=85), self.open("other")
+        unknown, beyond = str(self.subnet("apart")[77]), "2001:db8:78::1"  # both by the default route
+        self.lab.client.run(f"ip address add {unknown} dev eth0 nodad; ip address add {beyond} dev eth0 nodad")
+        self.addCleanup(self.lab.client.run, f"ip address delete {unknown}/128 dev eth0; ip address delete {beyond}/128 dev eth0")
+        link = f"fl{self.tasks['other']['ID'][:12]}0"
+        self.manager.run(f"tc filter delete dev {link} ingress")
+        task.sendto(b"leaked", (unknown, 85))
+        task.sendto(b"out", (beyond, 85))
+        self.assertEqual(outside.recv(100), b"out")
+
     def test_the_node_stays_a_host(self):
         self.assertIn("proto ra", self.manager.output("ip -6 route show default"))
         self.manager.run("ip -6 route flush default")

@@ -9,13 +9,13 @@
 #include "control/allocator/allocator.h"
 #include "control/engine/cluster/network_ipv6.h"
 #include "control/membership/founding.h"
-#include "dataplane/encryption.h"
 
 enum {
 	MTU_MIN = 68, /* RFC 791 */
 	MTU6_MIN = 1280, /* RFC 8200 */
 	MTU_MAX = 65535,
 	TUNNEL_HEADERS = 50,
+	WIREGUARD_HEADERS = 60,
 };
 #define DOCKERS          "com.docker.network."
 #define MTU_OPTION       DOCKERS "driver.mtu"
@@ -90,7 +90,7 @@ static int check_mtu6(const Fl__NetworkCreateRequest *wanted, struct error *erro
 		if (is(wanted->options[i]->key, MTU_OPTION))
 			mtu = strtoul(wanted->options[i]->value, NULL, 10);
 		if (wants_encryption(wanted->options[i]))
-			least += DP_ENCRYPTION_OVERHEAD;
+			least += WIREGUARD_HEADERS;
 	}
 	return mtu >= least ? 0 : INVALID("--ipv6 needs " MTU_OPTION " to be at least %lu, which leaves tasks %d bytes", least, MTU6_MIN);
 }

@@ -78,6 +78,8 @@ static void make_names(void)
 					    .address_count = kind == 1   ? ADDRESSES_MAX - first
 							     : kind == 2 ? 0
 									 : 1};
+		if (names[i].vni == 103)
+			names[i].prefix6 = (struct dp_prefix6){{0xfd, 1, [11] = 3}, 96};
 	}
 	qsort(names, NETWORKS * NAMES, sizeof(names[0]), order);
 }
@@ -197,7 +199,7 @@ static bool is_for_program(const char *text)
 	for (size_t v = 0; v < 2; v++)
 		for (size_t i = 0; i < NETWORKS * NAMES; i++)
 			if (names[i].vni == vnis[v] && !strcmp(names[i].name, text))
-				return names[i].address_count <= FL_DNS_ADDRESSES &&
+				return names[i].address_count <= (names[i].prefix6.length ? FL_DNS_ADDRESSES6 : FL_DNS_ADDRESSES) &&
 				       strlen(text) + 2 <= FL_DNS_NAME;
 	return false;
 }

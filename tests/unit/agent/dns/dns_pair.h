@@ -6,6 +6,7 @@
  * (agent/dns/answer.c). What the program answers has to be what the agent would have said, byte for
  * byte, but for the order of addresses.
  */
+#include <stdbool.h>
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +48,11 @@ static inline int pair_order(const void *a, const void *b)
 	return memcmp(a, b, PAIR_RECORD);
 }
 
+static inline int pair_order6(const void *a, const void *b)
+{
+	return memcmp(a, b, PAIR_RECORD + 12);
+}
+
 /* NULL: alike, or left to the agent. Else what differs. */
 static inline const char *pair_compare(uint8_t *frame, size_t length, uint8_t *agent,
 				       size_t agent_length)
@@ -56,6 +62,7 @@ static inline const char *pair_compare(uint8_t *frame, size_t length, uint8_t *a
 	const size_t size = length - PAIR_HEADERS;
 	uint32_t sum = 0;
 	size_t at = 12;
+	bool six;
 
 	if (ip[22] == PAIR_AGENT >> 8 && ip[23] == (PAIR_AGENT & 255))
 		return NULL;
@@ -72,8 +79,9 @@ static inline const char *pair_compare(uint8_t *frame, size_t length, uint8_t *a
 	while (answer[at])
 		at += answer[at] + 1U;
 	at += 5;
-	qsort(answer + at, answer[7], PAIR_RECORD, pair_order);
-	qsort(agent + at, agent[7], PAIR_RECORD, pair_order);
+	six = answer[at - 3] == 28; /* AAAA */
+	qsort(answer + at, answer[7], PAIR_RECORD + (six ? 12 : 0), six ? pair_order6 : pair_order);
+	qsort(agent + at, agent[7], PAIR_RECORD + (six ? 12 : 0), six ? pair_order6 : pair_order);
 	return memcmp(answer, agent, size) ? "the answer" : NULL;
 }
 #endif

@@ -124,6 +124,26 @@ static void chains_of_others(void **state)
 	assert_int_equal(firewall_remove(&error), 0);
 }
 
+static void ipv6_table(void **state)
+{
+	struct firewall_want want = {.guard = true};
+	FILE *nft;
+
+	(void)state;
+	shell("nft 'table ip6 six { chain forward { type filter hook forward priority 7; policy drop; }; }'");
+	assert_int_equal(firewall_plan_ipv6(&want, 4789, &plan), 0);
+	nft = popen("nft -f -", "w");
+	fprintf(nft, "%s\n", plan.script);
+	assert_int_equal(pclose(nft), 0);
+	assert_shows("nft list table ip6 six", "fairlead: to tasks");
+	assert_true(firewall_guards_ipv6());
+	want.known = true;
+	assert_int_equal(firewall_plan_ipv6(&want, 4789, &plan), 0);
+	assert_string_equal(plan.script, "");
+	assert_int_equal(firewall_remove(&error), 0);
+	assert_hides("nft list ruleset", "fairlead");
+}
+
 static void strangers(void **state)
 {
 	(void)state;
@@ -237,6 +257,7 @@ int main(void)
 	    CASE(chains_of_others),       CASE(strangers),
 	    CASE(tunnels_of_a_cluster),   CASE(others_change_rules),
 	    CASE(a_kernel_without_it),    CASE(masquerade_avoids_published_ports),
+	    CASE(ipv6_table),
 	};
 
 	alone_enter();

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Which interfaces' packets a node passes on, and whether it is a router anyway. */
 #include "agent/network/forwarding.h"
+#include "agent/network/forwarding6.h"
 
 #include "tests/unit/shell.h"
 
@@ -92,6 +93,24 @@ static void others_switch_it(void **state)
 	close(fd);
 }
 
+static void ipv6_leaves_the_interfaces_as_they_are(void **state)
+{
+	static const char show[] = "cd /proc/sys/net/ipv6/conf; cat all/forwarding default/forwarding lo/forwarding up0/forwarding "
+				   "up0/accept_ra | tr -d '\\n'";
+
+	(void)state;
+	assert_int_equal(ipv6_setting_set("lo", "forwarding", '1'), 0);
+	assert_int_equal(forwarding6_set(true), 0);
+	assert_shows(show, "10101");
+	assert_false(forwarding6_is_wanted(false));
+	assert_int_equal(forwarding6_set(false), 0);
+	assert_shows(show, "00101");
+	assert_int_equal(ipv6_setting_set("all", "forwarding", '1'), 0);
+	assert_true(forwarding6_is_wanted(true));
+	assert_int_equal(ipv6_setting_set("default", "forwarding", '0'), 0);
+	assert_true(forwarding6_is_wanted(false));
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -100,6 +119,7 @@ int main(void)
 	    CASE(the_way_out),
 	    CASE(a_router),
 	    CASE(others_switch_it),
+	    CASE(ipv6_leaves_the_interfaces_as_they_are),
 	};
 
 	alone_enter();

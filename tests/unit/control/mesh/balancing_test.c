@@ -464,6 +464,27 @@ static void an_older_node_and_an_option_exclude_each_other(void **state)
 	assert_non_null(strstr(error.message, "fairlead.lb.return, which service web has"));
 }
 
+static void an_older_node_and_an_ipv6_network_exclude_each_other(void **state)
+{
+	const Fl__NodeDescription older = FL__NODE_DESCRIPTION__INIT;
+	Fl__NetworkSpec spec = FL__NETWORK_SPEC__INIT;
+	Fl__Network network = FL__NETWORK__INIT;
+	struct error error = {0};
+
+	(void)state;
+	network.id = spec.name = (char *)"six";
+	network.spec = &spec;
+	network.ipv6_subnet = (char *)"fd00:1::/64";
+	cluster_put(&bed.c, &network.base);
+	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), -EINVAL);
+	assert_non_null(strstr(error.message, "has no IPv6"));
+	upgrade("n1");
+	put_node(&bed.c, "n2", "192.0.2.2", true);
+	assert_int_equal(balancing_check_ipv6_network(view(&bed.c), &error), -EINVAL);
+	upgrade("n2");
+	assert_int_equal(balancing_check_ipv6_network(view(&bed.c), &error), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -483,6 +504,7 @@ int main(void)
 	    TEST(a_cycle_of_canaries_leads_no_further),
 	    TEST(any_history_gives_the_weights_of_the_store),
 	    TEST(an_older_node_and_an_option_exclude_each_other),
+	    TEST(an_older_node_and_an_ipv6_network_exclude_each_other),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
