@@ -304,6 +304,8 @@ int fl_connect6(struct bpf_sock_addr *ctx)
 	if (!six && !fl_is_mapped(ctx))
 		return fl_connect_vip6(ctx) & 1;
 	verdict = fl_dial(ctx, addr_be, six, frontend6, &peer);
+	if (peer.server6)
+		return fl_connect_server6(ctx, peer.server6, peer.port_be) & 1;
 	if (peer.addr_be) {
 		ctx->user_ip6[0] = 0;
 		ctx->user_ip6[1] = 0;

@@ -35,6 +35,7 @@ struct lb_dial {
 struct lb_peer {
 	uint32_t addr_be;
 	uint16_t port_be;
+	uint16_t server6; /* not 0: this IPv6 server, whose address ends with addr_be */
 };
 
 enum lb_dialled {

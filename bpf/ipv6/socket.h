@@ -3,7 +3,8 @@
 #define FL_BPF_IPV6_SOCKET_H
 /*
  * The socket hooks' view of the IPv6 frontends. A TCP socket that asks for one is connected to its backend by IPv4, as
- * one that asks for ::1 is. The hooks are loaded again when the node gets its IPv6 tables; until then the maps have one entry.
+ * one that asks for ::1 is, unless that is an IPv6 server. The hooks are loaded again when the node gets its IPv6
+ * tables; until then the maps have one entry.
  */
 #include "lbtables/ipv6/lb_addr6.h"
 
@@ -40,15 +41,30 @@ static __always_inline uint64_t fl_frontend6(uint64_t word, uint32_t address)
 	return lb_port_is_list(word) ? lb_frontend_find(&(struct lb_env){0}, word, address ? lb_handle(address) : 0) : word;
 }
 
+static __always_inline void fl_set_address6(struct bpf_sock_addr *ctx, const struct lb_addr6 *addr)
+{
+	ctx->user_ip6[0] = (uint32_t)addr->half[0];
+	ctx->user_ip6[1] = (uint32_t)(addr->half[0] >> 32);
+	ctx->user_ip6[2] = (uint32_t)addr->half[1];
+	ctx->user_ip6[3] = (uint32_t)(addr->half[1] >> 32);
+}
+
 static __always_inline void fl_tell_address6(struct bpf_sock_addr *ctx, uint32_t id)
 {
 	const struct lb_address6 *entry = FL_LOOKUP(fl_addresses6, id);
 
-	if (!entry)
-		return;
-	ctx->user_ip6[0] = (uint32_t)entry->addr.half[0];
-	ctx->user_ip6[1] = (uint32_t)(entry->addr.half[0] >> 32);
-	ctx->user_ip6[2] = (uint32_t)entry->addr.half[1];
-	ctx->user_ip6[3] = (uint32_t)(entry->addr.half[1] >> 32);
+	if (entry)
+		fl_set_address6(ctx, &entry->addr);
+}
+
+__noinline int fl_connect_server6(struct bpf_sock_addr *ctx, uint32_t id, uint32_t port_be)
+{
+	const struct lb_server *server = FL_LOOKUP(fl_servers, id);
+
+	if (!server)
+		return 0;
+	fl_set_address6(ctx, &server->addr6);
+	ctx->user_port = port_be;
+	return 1;
 }
 #endif

@@ -3,11 +3,16 @@
 #define FL_LBTABLES_DIRECTOR_LB_DIAL_SERVER_H
 /*
  * Connects a TCP socket of this machine (lb_socket.h) straight to a server, at the server's own address whatever its way of
- * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load. An IPv4
- * socket can reach only the IPv4 servers.
+ * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load. Only a
+ * socket of the node that asks for an IPv6 frontend can reach the IPv6 servers.
  */
 #include "lbtables/director/lb_open.h"
 #include "lbtables/lb_socket.h"
+
+lb_inline bool lb_dial_is_ipv4_only(const struct lb_dial *dial)
+{
+	return !dial->frontend6 || !dial->home;
+}
 
 /* A scan of a pool's members. */
 struct lb_dial_members {
@@ -63,7 +68,7 @@ lb_cold uint32_t lb_dial_schedule(struct lb_env *env, const struct lb_dial *dial
 	if (!env || !dial)
 		return 0;
 	d.pick.pool = (uint16_t)pool;
-	d.pick.ipv4_only = true;
+	d.pick.ipv4_only = lb_dial_is_ipv4_only(dial);
 	d.flow.conn.addrs = node_be;
 	d.flow.conn.ports = (uint32_t)dial->socket;
 	d.flow.conn.word = LB_CONN_LIVE;
@@ -77,11 +82,12 @@ enum { LB_DIAL_SCAN_LISTENER = LB_SERVERS_MAX, LB_DIAL_SCAN_SCHEDULE };
 lb_cold uint32_t lb_dial_scan(struct lb_env *env, const struct lb_dial *dial, uint32_t pool_id, uint32_t target_port_be)
 {
 	const struct lb_pool *pool = env && dial ? lb_env_pool(env, pool_id) : (const struct lb_pool *)0;
-	struct lb_pick pick = {.pool = (uint16_t)pool_id, .ipv4_only = true};
+	struct lb_pick pick = {.pool = (uint16_t)pool_id};
 	struct lb_dial_members scan;
 
 	if (!dial || !pool)
 		return 0;
+	pick.ipv4_only = lb_dial_is_ipv4_only(dial);
 	scan = (struct lb_dial_members){.members = lb_read_once(&pool->members),
 				     .hash = dial->socket,
 				     .addr_be = (uint8_t)dial->addr_be == 127 ? 0 : dial->addr_be,
@@ -124,9 +130,10 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 	if (id == LB_DIAL_SCAN_SCHEDULE)
 		id = lb_dial_schedule(env, dial, pool, config->vtep_be);
 	server = id ? lb_env_server(env, id) : (const struct lb_server *)0;
-	if (!server || lb_server_is_ipv6(server))
+	if (!server || (lb_server_is_ipv6(server) && lb_dial_is_ipv4_only(dial)))
 		return LB_DIAL_REFUSE;
-	peer->addr_be = server->addr_be;
+	peer->server6 = lb_server_is_ipv6(server) ? (uint16_t)id : 0;
+	peer->addr_be = peer->server6 ? (uint32_t)(server->addr6.half[1] >> 32) : server->addr_be;
 	peer->port_be = server->port_be ? server->port_be : port.target_port_be;
 	counters = lb_env_server_counters(env, id);
 	if (counters)
