@@ -120,7 +120,10 @@ static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_direct6_act(ctx, action, true);
 }
 
-static __always_inline int fl_direct6_tagged(struct xdp_md *ctx)
+/* An array takes programs of one kind alone. The driver puts the attached program's array in the place of either. */
+__typeof__(fl_ipv6_xdp) fl_ipv6_dispatched SEC(".maps");
+
+static __always_inline int fl_direct6_tagged(struct xdp_md *ctx, void *calls)
 {
 	const uint32_t tag_be = fl_vlan_be ? fl_vlan_pop(ctx) : 0;
 	const int action = fl_direct6_untagged(ctx);
@@ -129,21 +132,21 @@ static __always_inline int fl_direct6_tagged(struct xdp_md *ctx)
 		return fl_vlan_be ? fl_vlan_finish(ctx, action, tag_be) : action;
 	if (fl_vlan_be && fl_vlan_finish(ctx, XDP_PASS, tag_be) != XDP_PASS)
 		return XDP_DROP;
-	bpf_tail_call(ctx, &fl_ipv6_xdp, FL_IPV6_UPLINK);
+	bpf_tail_call(ctx, calls, FL_IPV6_UPLINK);
 	return XDP_PASS;
 }
 
 SEC("xdp.frags")
 int fl_direct6(struct xdp_md *ctx)
 {
-	return fl_direct6_tagged(ctx);
+	return fl_direct6_tagged(ctx, &fl_ipv6_xdp);
 }
 
 /* The same for a caller in libxdp's dispatcher. */
 SEC("xdp")
 int fl_direct6_dispatched(struct xdp_md *ctx)
 {
-	return fl_direct6_tagged(ctx);
+	return fl_direct6_tagged(ctx, &fl_ipv6_dispatched);
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -70,13 +70,15 @@ int director6_load_tc(struct dataplane *dp, const struct bpf_object *mesh)
 
 static int load_xdp(const struct dataplane *dp, struct fl_director_xdp6 *xdp)
 {
-	struct bpf_program *program = dp->mode == XDP_ATTACH_DISPATCHER ? xdp->progs.fl_direct6_dispatched : xdp->progs.fl_direct6;
+	const bool dispatched = dp->mode == XDP_ATTACH_DISPATCHER;
+	struct bpf_program *program = dispatched ? xdp->progs.fl_direct6_dispatched : xdp->progs.fl_direct6;
 	int err = ipv6_share_maps(xdp->obj, dp->ipv6.director->obj);
 
 	xdp->rodata->fl_vlan_be = dp->xdp->rodata->fl_vlan_be;
 	ipv6_load_only(xdp->obj, &program, 1);
 	if (!err)
-		err = bpf_map__reuse_fd(xdp->maps.fl_ipv6_xdp, bpf_map__fd(dp->xdp->maps.fl_ipv6_xdp));
+		err = bpf_map__reuse_fd(dispatched ? xdp->maps.fl_ipv6_dispatched : xdp->maps.fl_ipv6_xdp,
+					bpf_map__fd(dp->xdp->maps.fl_ipv6_xdp));
 	if (!err)
 		err = fl_director_xdp6__load(xdp);
 	return err ? err : ipv6_fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, program);

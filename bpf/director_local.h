@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_BPF_DIRECTOR_LOCAL_H
+#define FL_BPF_DIRECTOR_LOCAL_H
+/* The replies of servers that are programs of the node itself. */
+#include "bpf/ipv6/calls.h"
+
+/* at: where the IP header is. */
+static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at)
+{
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct lb_env env = {0};
+	struct lb_frame frame;
+	struct lb_verdict v;
+	struct lb_ip p;
+
+	if (skb->protocol == LB_ETHERTYPE_IPV6_BE) {
+		skb->cb[0] = at ? 0 : FL_CB_BARE;
+		return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR_LOCAL);
+	}
+	if (!director || !s || skb->protocol != LB_ETHERTYPE_IPV4_BE)
+		return TC_ACT_UNSPEC;
+	fl_skb_frame(skb, &frame);
+	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, &p, &s->d))
+		return TC_ACT_UNSPEC;
+	lb_direct_count(&env, &s->d, p.total, true);
+	lb_direct_write(&p, &s->d, 0, &v);
+	if (v.l4_check)
+		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);
+	fl_skb_checksum(skb, &v);
+	return TC_ACT_UNSPEC;
+}
+
+/* tc egress, while a server is a program of the node itself: translates its replies. */
+SEC("tc")
+int fl_local(struct __sk_buff *skb)
+{
+	return skb->ingress_ifindex ? TC_ACT_UNSPEC : fl_translate_local(skb, LB_ETH_LEN);
+}
+
+SEC("tc")
+int fl_local_raw(struct __sk_buff *skb)
+{
+	return skb->ingress_ifindex ? TC_ACT_UNSPEC : fl_translate_local(skb, 0);
+}
+#endif
