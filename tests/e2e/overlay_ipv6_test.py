@@ -38,6 +38,7 @@ class OverlayIpv6(Swarm):
         archive = debian.web(cls.lab.dir / "web.tar")
         for host in cls.lab.hosts:
             host.docker("load", "-i", archive)
+        cls.lab.client.run("echo 1 > /proc/sys/net/ipv6/conf/eth0/forwarding")  # else its neighbour advertisements deny it
         wait_for(cls.advertise, WAIT_S, "host1 has a default route")
         for words in (("--ipv6", "app"), ("-o", "com.docker.network.enable_ipv6=true", "apart"),
                       ("--ipv6", "--internal", "--subnet", INNER, "inner")):
