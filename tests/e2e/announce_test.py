@@ -19,12 +19,14 @@ ARGUMENTS = ("--metrics-addr", f"127.0.0.1:{METRICS_PORT}")
 
 
 class AnnounceTest(unittest.TestCase):
-    def mesh(self, drained=None):
+    def mesh(self, drained=None, down=None):
         lab = self.lab
         mesh = lab.mesh([lab.service("floating", PORT, 80, self.tasks, addresses=[FLOATING, lab.router.ip], announce="arp"),
                          lab.service("routed", PORT + 1, 80, self.routed_tasks, addresses=[ROUTED], announce="route")])
         if drained:
             mesh["nodes"][drained.number - 1]["state"] = "drain"
+        if down:
+            mesh["nodes"][down.number - 1]["state"] = "down"
         return mesh
 
     def moves_from(self, old, hosts):
@@ -104,6 +106,10 @@ class AnnounceTest(unittest.TestCase):
         third = self.moves_from(second, hosts)
         lab.power_off(third)
         self.moves_from(third, [host for host in hosts if host is not third])
+        # The ring of the node that was drained differs, and may map a live task's connection to the dead node.
+        for host in hosts:
+            if host is not third:
+                host.reload(self.mesh(down=third))
         verdict = connections.verdict()
         self.assertEqual([str(connection) for connection in verdict.broken], [])
         self.assertTrue(verdict.fine)

@@ -485,6 +485,25 @@ static void an_older_node_and_an_ipv6_network_exclude_each_other(void **state)
 	assert_int_equal(balancing_check_ipv6_network(view(&bed.c), &error), 0);
 }
 
+static void an_older_node_and_an_ipv6_allow_list_exclude_each_other(void **state)
+{
+	Fl__NodeDescription older = FL__NODE_DESCRIPTION__INIT;
+	struct error error = {0};
+
+	(void)state;
+	older.balancing_level = BALANCING_IPV6_LEVEL - 1;
+	put_service(&bed.c, (struct test_service){.id = "web", .ports = "8000:80", .allow = "10.0.0.0/8"});
+	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), 0);
+	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), 0);
+	put_service(&bed.c, (struct test_service){.id = "web", .ports = "8000:80", .allow = "10.0.0.0/8,::/0"});
+	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), -EINVAL);
+	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), -EINVAL);
+	assert_non_null(strstr(error.message, "fairlead.allow with IPv6 addresses: node n1 runs an older release"));
+	upgrade("n1");
+	upgrade("n2");
+	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -505,6 +524,7 @@ int main(void)
 	    TEST(any_history_gives_the_weights_of_the_store),
 	    TEST(an_older_node_and_an_option_exclude_each_other),
 	    TEST(an_older_node_and_an_ipv6_network_exclude_each_other),
+	    TEST(an_older_node_and_an_ipv6_allow_list_exclude_each_other),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -165,6 +165,13 @@ static void test_who_may_reach_it(void **state)
 	run_task("b", "n2");
 	assert_string_equal(backends("web"), "a@n1 b@n2");
 	assert_string_equal(allowed("web"), "0a000000-0affffff c0000207-c0000207");
+	web.allow = "2001:db8::/32"; /* an older node reads only the IPv4 part */
+	put_service(c, web);
+	cluster_run(c);
+	backends("web");
+	assert_string_equal(allowed("web"), "00000000-00000000");
+	assert_int_equal(service_of(&node, "web")->n_allowed6, 4);
+	assert_int_equal(service_of(&node, "web")->allowed6[2], 0x20010db8ffffffff);
 	/* As a manager of the release before took it: nobody, rather than all. */
 	web.allow = "office";
 	put_service(c, web);
