@@ -57,8 +57,8 @@ lb_inline bool lb_is_handle(uint32_t addr_be)
 /* An address of the mesh. An entry outlives its use, because flows may still name its handle. */
 struct lb_address6 {
 	struct lb_addr6 addr;
-	uint32_t flags; /* LB_ADDRESS6_* */
-	uint32_t reserved;
+	uint32_t flags;     /* LB_ADDRESS6_* */
+	uint32_t listed_at; /* the writer's: next_address when it was last listed; 0: its id is free */
 };
 enum {
 	LB_ADDRESS6_OWN = 1 << 0,  /* this node takes packets for it */
