@@ -30,7 +30,8 @@ lb_inline void lb_uplink6_begin(struct lb_env *env, const struct lb_config *conf
 	if (!p6 || ip + LB_IP_MIN > frame->end || (frame->data[0] & 1))
 		return;
 	if (tunnelled) {
-		if (lb_parse_ip(&p, ip, frame->end, frame->length - LB_ETH_LEN) == LB_PARSED_OK)
+		if (lb_load16(frame->data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV4_BE &&
+		    lb_parse_ip(&p, ip, frame->end, frame->length - LB_ETH_LEN) == LB_PARSED_OK)
 			lb_tunnel(env, config, frame, &p, v);
 		return;
 	}
