@@ -23,6 +23,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "tests/unit/lbtables/packets6.h"
+
 enum { PATIENCE_MS = 5000, SILENCE_MS = 50 };
 
 static const char *const end_names[WIRE_ENDS] = {"outside", "lan", "eth1", "eth2"};
@@ -159,11 +161,14 @@ void wire_set_merging(bool on)
 	wire_shell(command);
 }
 
-static uint8_t *transport_of(struct packet *p)
+uint32_t wire_ip_offset(const struct packet *p)
 {
-	uint8_t *ip = packet_at(p, 14);
+	const uint8_t *frame = p->bytes + p->head;
 
-	return ip + ip_header_length(ip);
+	return p->length > 64 && get16(frame + 12) == 0x0800 && frame[23] == PROTO_UDP && get16(frame + 36) == 4789 &&
+		       get16(frame + 62) == ETHER_IPV6
+		   ? 64
+		   : 14;
 }
 
 void wire_send(enum wire_end end, const struct packet *p, const struct wire_aside *aside)
@@ -172,17 +177,19 @@ void wire_send(enum wire_end end, const struct packet *p, const struct wire_asid
 	const struct wire_aside *a = aside ? aside : &none;
 	struct virtio_net_hdr head = {.hdr_len = (uint16_t)a->linear};
 	struct packet copy = *p;
-	uint8_t *ip = packet_at(&copy, 14), *l4 = transport_of(&copy);
+	uint8_t *ip = packet_at(&copy, wire_ip_offset(p)), *l4 = ip + (ip_is_6(ip) ? 40 : ip_header_length(ip));
 	const struct iovec parts[] = {{&head, sizeof(head)}, {packet_at(&copy, 0), copy.length}};
 
 	if (a->open) {
+		const struct upper_layer u = upper_layer(ip);
+
 		head.flags = VIRTIO_NET_HDR_F_NEEDS_CSUM;
 		head.csum_start = (uint16_t)(l4 - packet_at(&copy, 0));
-		head.csum_offset = (uint16_t)(l4_check(ip) - l4);
-		put16(l4_check(ip), sum16(ip + 12, 8, ip[9] + l4_length(ip)));
+		head.csum_offset = (uint16_t)upper_check_offset(u.proto == PROTO_TCP ? PROTO_TCP : PROTO_UDP);
+		put16(l4 + head.csum_offset, pseudo_header_sum(ip, u.proto, u.length));
 	}
 	if (a->segment) {
-		head.gso_type = VIRTIO_NET_HDR_GSO_TCPV4;
+		head.gso_type = ip_is_6(ip) ? VIRTIO_NET_HDR_GSO_TCPV6 : VIRTIO_NET_HDR_GSO_TCPV4;
 		head.gso_size = a->segment;
 		head.hdr_len = (uint16_t)(head.csum_start + (l4[12] >> 4) * 4);
 	}
@@ -213,9 +220,9 @@ static bool take_any(enum wire_end end, struct packet *p, struct wire_aside *asi
 	p->length = (uint32_t)length - (uint32_t)sizeof(head);
 	if (head.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM) { /* as a card would */
 		uint8_t *from = packet_at(p, head.csum_start);
+		const uint32_t check = ~sum16(from, p->length - head.csum_start, 0) & 0xffff;
 
-		put16(from + head.csum_offset,
-		      ~sum16(from, p->length - head.csum_start, 0) & 0xffff);
+		put16(from + head.csum_offset, check || head.csum_offset != upper_check_offset(PROTO_UDP) ? check : 0xffff);
 	}
 	if (!aside)
 		return true;
@@ -242,10 +249,16 @@ static bool is_probe(struct packet *p)
 	       frame[50] == 0x0a && frame[51] == STEP_PROBE;
 }
 
+/* An interface with IPv6 reports its groups (RFC 2464 section 7). */
+static bool is_multicast6(struct packet *p)
+{
+	return get16(packet_at(p, 0)) == 0x3333;
+}
+
 static bool take(enum wire_end end, struct packet *p, struct wire_aside *aside, int patience_ms)
 {
 	while (take_any(end, p, aside, patience_ms))
-		if (!is_probe(p))
+		if (!is_probe(p) && !is_multicast6(p))
 			return true;
 	return false;
 }

@@ -10,7 +10,7 @@
  *
  * The default route leads to 192.0.2.1, where the client is; node 1's VTEP is on up0's network.
  * What leaves by up0 or lan0 is a frame as a card sends it: cut to size, with all checksums.
- * The driver's liveness probes are left out.
+ * The driver's liveness probes and IPv6 multicast are left out.
  */
 #include "dataplane/dataplane.h"
 #include "tests/unit/lbtables/nodes.h"
@@ -38,6 +38,8 @@ void wire_far_call(void (*function)(void));
 /* An IPv4 socket there; -1 on failure. */
 int wire_far_socket(int type);
 
+/* Of the packet that an aside describes: the frame's own, or the IPv6 packet in its tunnel. */
+uint32_t wire_ip_offset(const struct packet *p);
 void wire_send(enum wire_end end, const struct packet *p, const struct wire_aside *aside);
 /* The next frame that comes out there, and an open checksum completed; fails the test if none
  * does. aside: may be NULL. */

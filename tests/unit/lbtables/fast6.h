@@ -18,6 +18,7 @@ static inline bool fast6_entry(struct lb_env *env, struct lb_host_frame *f, stru
 		*v = (struct lb_verdict){.action = LB_PASS, .reason = LB_REASON_IPV6};
 		return fast.foreign;
 	}
+	lb_env_count_backend(env, fast.backend, fast.total, fast.opening);
 	f->head -= LB_OUTER_LEN;
 	f->length += LB_OUTER_LEN;
 	lb_write_fast6(f->bytes + f->head, &fast, frame.length);

@@ -11,6 +11,7 @@ struct outer_expected {
 	const uint8_t *inner_dst, *inner_src;
 	uint32_t vni; /* 0: the ingress network's */
 	uint32_t origin; /* of a search */
+	uint16_t inner_type; /* 0: IPv4 */
 };
 
 /* The first field that is wrong, by name; NULL: all is right. Sources: RFC 7348 section 5, RFC 791,
@@ -60,7 +61,7 @@ static inline const char *outer_problem(const uint8_t *frame, uint32_t length,
 		return "inner destination MAC";
 	if (e->inner_src && memcmp(inner + 6, e->inner_src, 6))
 		return "inner source MAC";
-	if (get16(inner + 12) != 0x0800)
+	if (get16(inner + 12) != (e->inner_type ? e->inner_type : 0x0800))
 		return "inner EtherType";
 	return NULL;
 }
