@@ -14,7 +14,8 @@ from runner.report import Result
 SILENCE_S_MAX = 420  # a test, or the boot: much longer than any takes on a busy machine
 CONSOLE_LINES = 40
 MEMORY_MIB = 768
-COMMAND_LINE = "console=ttyS0 loglevel=5 panic=-1 mitigations=off rdinit=/init FL_MUTATIONS=5000 FL_STEPS=500"
+# The kernel's check of its timer panics when a busy host holds the guest up.
+COMMAND_LINE = "console=ttyS0 loglevel=5 panic=-1 no_timer_check mitigations=off rdinit=/init FL_MUTATIONS=5000 FL_STEPS=500"
 
 
 def processor():
