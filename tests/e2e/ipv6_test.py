@@ -16,6 +16,7 @@ from support import (Http, ask_udp, checksum_errors, connect, file_digest, make_
                      start_lab, wait_for)
 from lab.lab import UPLINK
 from lab.machine import endpoint, twin
+from lab.tun import TunPair
 
 BOTH = ["ipv4", "ipv6"]
 NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY, NAMES6, NAMES4, STICKY, GUARDED6, GUARDED4 = range(8001, 8013)
@@ -232,6 +233,25 @@ class Ipv6Test(unittest.TestCase):
                 peer.sendall(b"still there")
                 self.assertEqual(own.recv(100), b"still there")
                 self.assertEqual(self.seen_as(node.ip6, port), self.client.ip6)
+
+    def test_clients_behind_other_interfaces(self):
+        """Links with IPv6 alone, with Ethernet and without."""
+        node = self.entry
+        self.client.run(f"ip link add side type veth peer name side netns {node.network}", only_net=True)
+        self.addCleanup(self.client.run, "ip link delete side")
+        with TunPair(self.client, node, "bare"):
+            for number, link in enumerate(("side", "bare"), 1):
+                for machine, host in ((node, 1), (self.client, 2)):
+                    machine.run(f"ethtool -K {link} tx off; ip link set {link} up; ip address add fd00:{number}::{host}/64 dev {link} nodad")
+            nodes = [self.mesh["nodes"][0] | {"addresses": [node.ip, node.ip6, "fd00:1::1", "fd00:2::1"]}, *self.mesh["nodes"][1:]]
+            self.lab.reload(self.mesh | {"nodes": nodes})
+            self.addCleanup(self.lab.reload, self.mesh)
+            for number in (1, 2):
+                self.assertEqual(self.seen_as(f"fd00:{number}::1", NATIVE), f"fd00:{number}::2")
+                self.client.curl(f"http://[fd00:{number}::1]:{TRANSLATED}/upload/small", "-f", "-T", self.lab.static / "small")
+                with self.assertRaises(ConnectionRefusedError):
+                    connect(self.client, f"fd00:{number}::1", EMPTY)
+                self.assertTrue(self.client.ping(f"fd00:{number}::1"))
 
     def test_the_nodes_are_no_routers(self):
         for host in self.lab.hosts:
