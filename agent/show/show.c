@@ -12,6 +12,7 @@
 
 #include "agent/show/servers.h"
 #include "dataplane/view_ipv6.h"
+#include "lbtables/director/ends.h"
 #include "lbtables/flows.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
@@ -481,7 +482,8 @@ static int on_sample(void *context, const struct lb_sample *sample)
 	       (double)sample->time_ns / 1e9, directed ? "server" : sample->hook ? "task" : "uplink", sample->proto, from,
 	       to, sample->length, lb_reason_name(sample->reason), lb_reason_help(sample->reason));
 	if (directed && servers && sample->backend && sample->backend < LB_SERVERS_MAX)
-		printf(" (%s, %s)", show_ip(servers[sample->backend].addr_be), director_forward_name(servers[sample->backend].forward));
+		printf(" (%s, %s)", ip_address_text(ip_address_of6(director_server_address(&servers[sample->backend]))).text,
+		       director_forward_name(servers[sample->backend].forward));
 	putchar('\n');
 	fflush(stdout);
 	return stopped || (w->show->limit && ++w->seen >= w->show->limit);

@@ -5,7 +5,8 @@
 #include <stdlib.h>
 
 #include "agent/show/servers.h"
-#include "lbtables/director/lb_director_host.h"
+#include "lbtables/director/lb_director_host6.h"
+#include "lbtables/ipv6/address6.h"
 #include "lbtables/lb_reason_text.h"
 
 enum { SERVERS_LISTED_MAX = 16 };
@@ -15,6 +16,18 @@ static void *copy_of(const void *table, size_t bytes)
 	void *copy = malloc(bytes);
 
 	return copy ? memcpy(copy, table, bytes) : NULL;
+}
+
+/* Of a table with an entry for each flow. Empty groups stay untouched, so that they take no memory. */
+static void *copy_of_groups(const struct lb_director_tables *t, const void *table, size_t entry_bytes)
+{
+	const size_t bytes = LB_CONN_WAYS * entry_bytes;
+	char *copy = calloc(t->groups, bytes);
+
+	for (size_t group = 0; t->tags && copy && group < t->groups; group++)
+		if (t->tags[group])
+			memcpy(copy + group * bytes, (const char *)table + group * bytes, bytes);
+	return copy;
 }
 
 bool trace_servers_begin(struct lb_director_tables *t)
@@ -28,12 +41,9 @@ bool trace_servers_begin(struct lb_director_tables *t)
 	t->servers = copy_of(live.servers, LB_SERVERS_MAX * sizeof(*live.servers));
 	t->loads = copy_of(live.loads, LB_SERVERS_MAX * sizeof(*live.loads));
 	t->tags = copy_of(live.tags, live.groups * sizeof(*live.tags));
-	/* Empty groups stay untouched, so that they take no memory. */
-	t->conns = calloc((size_t)live.groups * LB_CONN_WAYS, sizeof(*live.conns));
-	for (size_t group = 0; t->tags && t->conns && group < live.groups; group++)
-		if (t->tags[group])
-			memcpy(&t->conns[group * LB_CONN_WAYS], &live.conns[group * LB_CONN_WAYS], LB_CONN_WAYS * sizeof(*live.conns));
-	return t->director && t->pools && t->servers && t->loads && t->tags && t->conns;
+	t->conns = copy_of_groups(t, live.conns, sizeof(*live.conns));
+	t->ipv6.conns = live.ipv6.conns ? copy_of_groups(t, live.ipv6.conns, sizeof(*live.ipv6.conns)) : NULL;
+	return t->director && t->pools && t->servers && t->loads && t->tags && t->conns && !t->ipv6.conns == !live.ipv6.conns;
 }
 
 void trace_servers_end(struct lb_director_tables *t)
@@ -44,6 +54,7 @@ void trace_servers_end(struct lb_director_tables *t)
 	free(t->loads);
 	free(t->tags);
 	free(t->conns);
+	free(t->ipv6.conns);
 }
 
 void trace_servers_say(const struct show *s, uint32_t pool)
@@ -62,46 +73,74 @@ void trace_servers_say(const struct show *s, uint32_t pool)
 		printf("  and %u more servers: see fairlead backends\n", p->count - SERVERS_LISTED_MAX);
 }
 
-static void say_route(const struct lb_server *server)
+static void say_route(const struct server_row *row)
 {
+	const struct ip_address_text from = ip_address_text(row->source), to = ip_address_text(row->real);
+	const struct lb_server *server = &row->entry;
 	char interface[IF_NAMESIZE] = "?";
 	uint8_t mac[8];
 
 	if_indextoname(server->ifindex, interface);
 	memcpy(mac, &server->hop, sizeof(mac));
 	if (server->forward == LB_FORWARD_IPIP)
-		printf("  outer: %s -> %s, IPIP\n", show_ip(server->source_be), show_ip(server->addr_be));
+		printf("  outer: %s -> %s, IPIP\n", from.text, to.text);
 	if (server->forward == LB_FORWARD_GUE)
-		printf("  outer: %s -> %s, GUE on UDP port %u\n", show_ip(server->source_be), show_ip(server->addr_be),
-		       ntohs(server->tunnel_port_be));
-	printf("  route: interface %s, next hop %s%s%s, MTU %u\n", interface, show_ip(server->gateway_be),
+		printf("  outer: %s -> %s, GUE on UDP port %u\n", from.text, to.text, ntohs(server->tunnel_port_be));
+	printf("  route: interface %s, next hop %s%s%s, MTU %u\n", interface, ip_address_text(row->gateway).text,
 	       server->hop & LB_HOP_UPLINK ? " at " : "", server->hop & LB_HOP_UPLINK ? show_mac(mac) : "",
 	       server->path_mtu && server->path_mtu < server->mtu ? server->path_mtu : server->mtu);
 }
 
 /* The flow that the live table has for a packet of a client, and the client's binding. */
-static void say_known(const struct show *s, struct lb_env *env, const uint8_t *ip)
+static void say_known(const struct show *s, struct lb_env *env, struct lb_frame *frame, bool ipv6)
 {
-	const uint32_t udp = ip[LB_IP_PROTO] == LB_PROTO_UDP ? LB_CONN_UDP : 0;
-	struct lb_lookup l = {.conn = {.addrs = ((const struct lb_u64 *)(ip + LB_IP_SADDR))->v,
-				       .ports = lb_load32(ip + LB_IP_MIN),
-				       .word = LB_CONN_LIVE | udp}};
-	const struct frontend f = frontends_find(s->tables, lb_port_index(lb_load16(ip + LB_IP_MIN + 2), udp),
-						 lb_load32(ip + LB_IP_DADDR));
-	const uint32_t pool = server_list_pool_of(s->tables, &f);
 	const struct server_row *row;
+	struct lb_directed d = {0};
+	struct frontend f;
+	struct lb_ip p;
+	uint32_t pool;
 
+	if ((ipv6 && !lb_parse6(env, frame, LB_ETH_LEN, false)) || !lb_direct6_parse(env, frame, LB_ETH_LEN, ipv6, &p))
+		return;
+	if (ipv6) {
+		env->directed6->flow.client = env->packet6.client;
+		p.saddr_be = lb_conn_name(lb_env_director(env), env->packet6.client);
+		p.daddr_be = env->packet6.handle_be;
+	}
+	f = frontends_find(s->tables, (ipv6 ? lb_port_index6 : lb_port_index)(p.dport_be, p.proto == LB_PROTO_UDP), p.daddr_be);
+	pool = server_list_pool_of(s->tables, &f);
 	if (!pool)
 		return;
-	row = lb_conn_find(env, &l) ? server_list_find(&s->servers, lb_conn_server(l.conn.word)) : NULL;
+	lb_direct_key(&d, &p, p.addrs, 0);
+	row = lb_conn_find(env, &d.flow) ? server_list_find(&s->servers, lb_conn_server(d.flow.conn.word)) : NULL;
 	if (row)
-		printf("  flow: %s, at server %s\n", show_server_flow_state(l.conn.word), row->name);
+		printf("  flow: %s, at server %s\n", show_server_flow_state(d.flow.conn.word), row->name);
 	else
 		puts("  flow: none yet");
-	lb_conn_key_binding(lb_load32(ip + LB_IP_SADDR), pool, lb_env_pool(env, pool)->prefix, &l.conn);
-	row = lb_conn_find(env, &l) ? server_list_find(&s->servers, lb_conn_server(l.conn.word)) : NULL;
+	lb_conn_key_bound(env, p.saddr_be, pool, lb_env_pool(env, pool), &d.flow.conn);
+	row = lb_conn_find(env, &d.flow) ? server_list_find(&s->servers, lb_conn_server(d.flow.conn.word)) : NULL;
 	if (row)
 		printf("  affinity: bound to server %s\n", row->name);
+}
+
+/* The flow has only names for IPv6 addresses, so they come from the IP header that the decision wrote. */
+static struct ip_endpoint_text end_of(const uint8_t *ip, bool destination, uint32_t port_be)
+{
+	const struct ip_address address =
+	    *ip >> 4 == 6 ? ip_address_of6(address6_unpack(lb_addr6_load(ip + (destination ? LB_IP6_DADDR : LB_IP6_SADDR))))
+			  : ip_address_of4((struct in_addr){lb_load32(ip + (destination ? LB_IP_DADDR : LB_IP_SADDR))});
+
+	return ip_endpoint_text(address, ntohs((uint16_t)port_be));
+}
+
+static void say_icmp(const struct lb_directed *d, const uint8_t *frame)
+{
+	const uint8_t *icmp6 = lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE ? frame + LB_ETH_LEN + LB_IP6_LEN : NULL;
+
+	printf("  %stype %u code %u", icmp6 ? "ICMPv6 " : "", icmp6 ? icmp6[0] : d->icmp_type, icmp6 ? icmp6[LB_ICMP_CODE] : d->icmp_code);
+	if (d->icmp_mtu)
+		printf(" (%s, MTU %u)", icmp6 ? "packet too big" : "fragmentation needed", d->icmp_mtu);
+	putchar('\n');
 }
 
 bool trace_servers_decide(const struct show *s, struct lb_env *env, struct lb_host_frame *frame)
@@ -116,16 +155,22 @@ bool trace_servers_decide(const struct show *s, struct lb_env *env, struct lb_ho
 	    [LB_DIRECT_CUT] = "fragment",
 	};
 	const struct lb_director *director = lb_env_director(env);
+	struct lb_frame bytes = lb_host_frame_of(frame);
+	const bool ipv6 = lb_is_ipv6_frame(&bytes);
 	const struct server_row *row;
+	struct lb_directed6 d6 = {0};
 	struct lb_directed d = {0};
+	const uint8_t *ip;
 	const struct lb_conn *c = &d.flow.conn;
 	int action;
 
 	if (!director)
 		return false;
 	memcpy(frame->bytes + frame->head, &director->mac, 6);
-	say_known(s, env, frame->bytes + frame->head + LB_AT_IP);
-	action = lb_host_direct(env, frame, &d);
+	if (!ipv6 || lb_host_enter6(env, &d6))
+		say_known(s, env, &bytes, ipv6);
+	lb_host_enter6(env, NULL);
+	action = lb_host_direct_any(env, frame, &d);
 	if (action == LB_DIRECT_SKIP)
 		return false;
 	if (action == LB_DIRECT_LEAVE) {
@@ -133,17 +178,15 @@ bool trace_servers_decide(const struct show *s, struct lb_env *env, struct lb_ho
 		return true;
 	}
 	printf("verdict: %s (%s: %s)\n", actions[action], lb_reason_name(d.reason), lb_reason_help(d.reason));
-	if (action == LB_DIRECT_ICMP && d.icmp_mtu)
-		printf("  type %u code %u (fragmentation needed, MTU %u)\n", d.icmp_type, d.icmp_code, d.icmp_mtu);
-	else if (action == LB_DIRECT_ICMP)
-		printf("  type %u code %u\n", d.icmp_type, d.icmp_code);
+	if (action == LB_DIRECT_ICMP)
+		say_icmp(&d, frame->bytes + frame->head);
 	row = server_list_find(&s->servers, lb_conn_server(c->word));
 	if (!row || (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT && action != LB_DIRECT_TO_NODE))
 		return true;
-	printf("  server %s by %s, as %s:%u -> %s:%u\n", row->name, director_forward_name(row->entry.forward),
-	       show_ip((uint32_t)c->to_addrs), ntohs((uint16_t)c->to_ports), show_ip((uint32_t)(c->to_addrs >> 32)),
-	       ntohs((uint16_t)(c->to_ports >> 16)));
+	ip = frame->bytes + frame->head + LB_ETH_LEN + (action == LB_DIRECT_TO_SERVER ? lb_server_headers(&row->entry) : 0);
+	printf("  server %s by %s, as %s -> %s\n", row->name, director_forward_name(row->entry.forward),
+	       end_of(ip, false, c->to_ports).text, end_of(ip, true, c->to_ports >> 16).text);
 	if (action == LB_DIRECT_TO_SERVER)
-		say_route(&row->entry);
+		say_route(row);
 	return true;
 }

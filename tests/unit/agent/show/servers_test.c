@@ -298,6 +298,36 @@ static void metrics(void **state)
 	assert_null(strstr(page, "fairlead_service_usable_servers{"));
 }
 
+static void an_ipv6_server(void **state)
+{
+#define LONGEST "2001:db8:1111:2222:3333:4444:5555:6666"
+	struct check_verdict verdict = {.server = {"shop", .port = 8080}, .type = CHECK_TCP, .health = {CHECK_UP, .reason = "connected"}};
+	struct in6_addr router, own;
+
+	(void)state;
+	assert_int_equal(lb_director_tables_alloc6(tables), 0);
+	ip_address_parse(LONGEST, &verdict.server.address);
+	servers[2] = (struct director_server){
+	    .address6 = verdict.server.address.in6, .port_be = BE16(8080), .weight = 5, .state = LB_SERVER_ACTIVE};
+	apply();
+	inet_pton(AF_INET6, "fe80::1", &router);
+	inet_pton(AF_INET6, "2001:db8::1", &own);
+	director_set_route6(&tables->ipv6.servers[SERVERS + 1], &router, &own);
+	assert_int_equal(check_verdicts_write(view.run_dir, &(struct check_verdicts){&verdict, 1}), 0);
+	write_names("a", "server shop " LONGEST " 8080 " LONGEST " fullnat 5 active primary tcp\noverride shop " LONGEST " 8080 1 active\n");
+	assert_shown("backends", "shop [" LONGEST "]:8080 fullnat active 5 0 0 35 50 5000 up for ");
+	assert_shown("backends", "connected (file: active, weight 1)\n");
+	assert_shown("backends --json", "\"address\": \"" LONGEST "\"");
+	scrape();
+	says("fairlead_backend_weight{service=\"shop\",backend=\"[" LONGEST "]:8080\"} 5\n");
+	tables->loads[SERVERS + 1] = 30000 * LB_LOAD_INACTIVE;
+	assert_found(0, "warning source-ports: shop: 95 % of the source ports towards server [" LONGEST "]:8080");
+	tables->ipv6.pools[tables->servers[SERVERS + 1].pool].source_count = 1; /* which has all ports to itself */
+	assert_found(0, "ok servers");
+	director_set_route(&tables->servers[SERVERS + 1], &(struct director_route){0});
+	assert_found(0, "fault server-route: shop: there is no route to server [" LONGEST "]:8080 [ip route get " LONGEST "]\n");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -305,7 +335,7 @@ int main(void)
 	    CASE(services_and_backends), CASE(a_removed_server_is_shown_while_it_has_flows),
 	    CASE(flows_and_bindings),    CASE(a_trace_takes_no_turn),
 	    CASE(counters_and_samples),  CASE(the_doctor),
-	    CASE(metrics),
+	    CASE(metrics),               CASE(an_ipv6_server),
 	};
 
 	return cmocka_run_group_tests(all, NULL, NULL);

@@ -192,6 +192,38 @@ static void the_uplink(void **state)
 	assert_string_equal(uplink, "eth1");
 }
 
+#define WEB6(keys, backends) "{'families': ['ipv6'], " WEB(keys, backends)
+
+static void ipv6_servers(void **state)
+{
+	static const char *const cases[][2] = {
+	    {WEB6("", "{'address': '::1'}"), "[2001:db8::1]:80 is where service web is published"},
+	    {WEB6("", "{'address': '2001:db8::1', 'port': 81}, {'address': '::1', 'port': 81}"), "::1 stands for 2001:db8::1"},
+	    {WEB6("", "{'address': '10.0.0.1', 'port': 81}"), "a program on the node takes only clients"},
+	    {WEB6("'forward': 'dr', ", "{'address': '2001:db8:2::11'}"), "is behind the router 2001:db8:1::254"},
+	    {WEB6("'sources': ['2001:db8::9'], ", "{'address': '2001:db8::11'}"), "2001:db8::9 is not an address of this node"},
+	};
+	char uplink[IF_NAMESIZE];
+
+	(void)state;
+	is_refusal(load("{" WEB("", "{'address': '2001:db8::11'}")), "no IPv6 address from which to reach 2001:db8::11");
+	is_refusal(load(WEB6("'addresses': ['2001:db8:9::1'], ", "{'address': '::1', 'port': 81}")),
+		   "::1 stands for the uplink's IPv6 address, and it has none");
+	shell("ip address add 2001:db8:1::1/64 dev eth1 nodad && ip address add 2001:db8::1/64 dev eth0 nodad && "
+	      "ip address add 2001:db8::2/64 dev eth0 nodad && ip route add default via 2001:db8::254 metric 9 && "
+	      "ip route add default via 2001:db8:1::254 metric 8");
+	for (size_t i = 0; i < COUNT(cases); i++)
+		is_refusal(load(cases[i][0]), cases[i][1]);
+	shell("ip -4 address flush scope global");
+	assert_int_equal(host_find_uplink((struct in_addr){0}, uplink, &said), 0);
+	assert_string_equal(uplink, "eth1");
+	is_refusal(load("{" WEB("", "{'address': '2001:db8::11'}")), "the node has no IPv4 address; give eth1 one, or set");
+	is_refusal(load(WEB6("", "{'address': '10.0.0.11'}")), "the node has no IPv4 address");
+	assert_int_equal(load(WEB6("", "{'address': '2001:db8::11'}, {'address': '::1', 'port': 81}")), 0);
+	assert_int_equal(command("weight", "[::1]:81", "2"), 0);
+	assert_non_null(strstr(alone_read(RUN_DIR "/names"), "server web ::1 81 2001:db8:1::1 local 2 active primary none\n"));
+}
+
 static void the_first_server_opens_the_data_plane_again(void **state)
 {
 	uint8_t key[16];
@@ -370,6 +402,7 @@ int main(void)
 	    CASE(overrides_of_namespaces),
 	    CASE(a_random_history),
 	    CASE(only_root_gives_commands),
+	    CASE(ipv6_servers), /* last, because it removes the IPv4 addresses */
 	};
 
 	alone_enter();
