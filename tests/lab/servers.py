@@ -18,17 +18,19 @@ Ordinary servers: machines without a daemon, in three places.
     lab.client.curl(f"http://{VIP}:8000/whoami")
 
 dr, ipip and gue cannot change the port: publish HTTP, ECHO and LINES themselves, or start the programs on other ports.
+In a Lab(ipv6=True) every machine also has the twin of its address, and nginx and udpecho listen in both families.
 """
 import pathlib
 import re
 import signal
 
 from . import bundle, tools
-from .lab import BENCH, BRIDGE, NO_IPV6, WIRE
-from .machine import Machine
+from .lab import BENCH, BRIDGE, NO_IPV6, QUIET_IPV6, ROUTER6, WIRE
+from .machine import Machine, twin
 from .waiting import wait_for
 
 VIP = "192.0.2.10"
+VIP6 = twin(VIP)
 HTTP, ECHO, LINES = 80, 7007, 7000  # the ports of nginx, udpecho and lineserver
 GUE_PORT = 6080
 NETWORKS = {"link": "10.99.0", "routed": "10.98.0", "inner": "10.97.0"}
@@ -70,7 +72,7 @@ class Programs:
         """Starts each program on these ports, if any, and waits until they listen."""
         lab = self.machine.lab
         commands = [self._nginx(http, workers)] if http else []
-        commands += [[lab.tools / "udpecho", self.name, port] for port in echo]
+        commands += [[lab.tools / "udpecho", self.name, port, *(["ipv6"] if lab.ipv6 else [])] for port in echo]
         commands += [[lab.tools / "lineserver", port, lab.static / bundle.LOCK_FILE] for port in lines]
         with open(self.data / "output.log", "ab") as log:
             self._processes += [self.machine.popen(command, stdout=log, stderr=log) for command in commands]
@@ -92,7 +94,8 @@ class Programs:
     def _nginx(self, ports, workers):
         places = {"/data": self.data, "/tmp": self.data, "/static": self.machine.lab.static, "/etc": "/etc/nginx"}
         text = bundle.NGINX_CONF.format(name=self.name, access_log="off", listen="\n".join(
-            f"listen {port} reuseport backlog=65535;" for port in ports))
+            f"listen {address}{port} reuseport backlog=65535;" for port in ports
+            for address in (("", "[::]:") if self.machine.lab.ipv6 else ("",))))
         text = re.sub(rf"(?<= )({'|'.join(places)})\b", lambda found: str(places[found[1]]), text)
         text = text.replace("worker_processes 1;", f"worker_processes {workers}; worker_rlimit_nofile {bundle.FILES_MAX};")
         (self.data / "nginx.conf").write_text(text.replace("worker_connections 65536", "worker_connections 16384"))
@@ -101,7 +104,8 @@ class Programs:
     def _ports(self, protocol):
         if any(process.poll() is not None for process in self._processes):
             raise RuntimeError(f"a program of {self.name} has ended: {(self.data / 'output.log').read_text()}")
-        lines = pathlib.Path(f"/proc/{self.machine.spaces.pid}/net/{protocol}").read_text().splitlines()[1:]
+        table = "udp6" if protocol == "udp" and self.machine.lab.ipv6 else protocol
+        lines = pathlib.Path(f"/proc/{self.machine.spaces.pid}/net/{table}").read_text().splitlines()[1:]
         return {int(row[1].split(":")[1], 16) for row in map(str.split, lines) if protocol == "udp" or row[3] == "0A"}
 
 
@@ -141,10 +145,26 @@ class Server(Machine):
                 self.farm.gateway.run(f"ip rule show from {vip} | grep -q . || ip rule add from {vip} table {DIRECT_TABLE}")
         return self
 
+    def prepare_families(self, forward, inner, outer):
+        """As prepare(), for clients of one IP version and packets from the node of another or the same."""
+        device = {(4, 4): "tunl0", (6, 4): "sit0"}.get((inner, outer), "ip6tnl0")
+        if forward == "nat" and self.place == "link":
+            self.run(f"ip -6 route replace default via {self.lab.hosts[0].ip6}")
+        if forward in ("ipip", "gue"):
+            self.run("set -e; " + ("ip link set ip6tnl0 type ip6tnl mode any\n" if outer == 6 else "")
+                     + f"ip link set {device} up; echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter")
+        if forward == "gue":
+            self.run(f"ip fou add port {GUE_PORT} gue {'-6' if outer == 6 else ''}", check=False)  # it may exist
+        if forward in ("dr", "ipip", "gue"):
+            self.run(f"ip address replace {VIP6}/128 dev lo" if inner == 6 else f"{NO_ARP}ip address replace {VIP}/32 dev {device}")
+        return self
+
     def reset(self):
         """Undoes prepare(). The routed servers share their gateway's routes."""
         self.run("ip address flush dev lo scope global; ip address flush dev tunl0; ip route flush proto static; "
                  + (f"ip route replace default via {self.router}" if self.router else ""), check=False)
+        if self.lab.ipv6 and self.router:
+            self.run(f"ip -6 route replace default via {twin(self.router)}")
         if self.place == "routed" and self.lab.routed:
             self.farm.gateway.run(f"ip route replace default via {self.lab.router.ip}")
         return self
@@ -182,6 +202,8 @@ class Farm:
         """Routes the VIP to these nodes, by ECMP if they are several."""
         for machine in [self.lab.router] if self.lab.routed else self.lab.clients:
             machine.run(ECMP + f"ip route replace {vip}/32 " + " ".join(f"nexthop via {host.ip}" for host in hosts))
+            if self.lab.ipv6:
+                machine.run(f"ip route replace {twin(vip)}/128 " + " ".join(f"nexthop via {host.ip6}" for host in hosts))
 
     def _add_second_interfaces(self):
         for host in self.lab.hosts:
@@ -190,15 +212,17 @@ class Farm:
             self._plug(self.lab.router, "eth1", "router-inner", "inner", f"{NETWORKS['inner']}.254")
 
     def _add_gateway(self):
-        self.gateway = self._boot(Machine(self.lab, "gateway", GATEWAY), ROUTING)
+        self.gateway = self._boot(Machine(self.lab, "gateway", GATEWAY), ROUTING + (ROUTER6 if self.lab.ipv6 else ""))
         self._plug(self.gateway, "eth0", "gateway", "link", GATEWAY, self.lab.router and self.lab.router.ip)
         self._plug(self.gateway, "eth1", "gateway-routed", "routed", GATEWAY_INSIDE)
         for host in self.lab.hosts:
             host.run(f"ip route add {NETWORKS['routed']}.0/24 via {GATEWAY}")
+            if self.lab.ipv6:
+                host.run(f"ip route add {twin(NETWORKS['routed'] + '.0')}/64 via {twin(GATEWAY)}")
 
     def _boot(self, machine, script):
         self.lab.machines.append(machine)
-        process = machine.setup(NO_IPV6 + script)
+        process = machine.setup((QUIET_IPV6 if self.lab.ipv6 else NO_IPV6) + script)
         _, errors = process.communicate()
         if process.returncode:
             raise RuntimeError(f"{machine.name}: {errors}")
@@ -215,3 +239,6 @@ class Farm:
                     f"ip address add {address}/24 brd + dev {interface}\n"
                     + (f"ip route add default via {router}\n" if router else "")
                     + (f"ip route add default {way} table {DIRECT_TABLE}" if interface == "eth0" else ""))
+        if self.lab.ipv6:
+            machine.run(f"set -e; ip address add {twin(address)}/64 dev {interface} nodad\n"
+                        + (f"ip route add default via {twin(router)}" if router else ""))

@@ -57,7 +57,10 @@ static int socket_open(sa_family_t family, uint16_t port)
 	/* Thousands of flows may ask at once; the test counts answers, not socket buffers. */
 	if (setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &bytes, sizeof(bytes)) != 0)
 		setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
-	setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &yes, sizeof(yes));
+	if (family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &yes, sizeof(yes));
+	else
+		setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &yes, sizeof(yes));
 	return bind(fd, &local.any, sizeof(local)) == 0 ? fd : -1;
 }
 
@@ -77,7 +80,7 @@ int main(int argc, char **argv)
 	}
 	for (;;) {
 		union endpoint from;
-		_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in_pktinfo))];
+		_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
 		struct iovec data = {question, sizeof(question) - 1};
 		struct msghdr message = {&from, sizeof(from), &data, 1, control, sizeof(control), 0};
 		const ssize_t got = recvmsg(fd, &message, 0);
@@ -88,7 +91,9 @@ int main(int argc, char **argv)
 		question[got] = '\0';
 		size = answer_build(answer, sizeof(answer), argv[1], &from, question, (size_t)got);
 		data = (struct iovec){answer, size};
-		if (message.msg_controllen)
+		if (message.msg_controllen && from.any.sa_family == AF_INET6)
+			((struct in6_pktinfo *)CMSG_DATA(CMSG_FIRSTHDR(&message)))->ipi6_ifindex = 0;
+		else if (message.msg_controllen)
 			((struct in_pktinfo *)CMSG_DATA(CMSG_FIRSTHDR(&message)))->ipi_ifindex = 0;
 		if (sendmsg(fd, &message, 0) < 0)
 			perror("udpecho: send");
