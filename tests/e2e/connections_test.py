@@ -68,11 +68,11 @@ class Case(unittest.TestCase):
 
 
 class ClusterTest(Case):
-    """Three managers."""
+    """Three managers. Half of the connections are IPv6 ones."""
 
     @classmethod
     def setUpClass(cls):
-        cls.lab = cls.enterClassContext(Lab(hosts=3))
+        cls.lab = cls.enterClassContext(Lab(hosts=3, ipv6=True))
         found_cluster(cls.lab, managers=3)
         cls.mesh = Cluster(cls.lab)
 
@@ -128,20 +128,20 @@ class FloatingAddressTest(Case):
 
 
 class StaticTest(Case):
-    def start(self, places, hosts=3, clients=1, **options):
+    def start(self, places, hosts=3, clients=1, ipv6=False, **options):
         """A lab of the test's own; returns its tasks."""
-        self.lab = self.enterContext(Lab(hosts=hosts, clients=clients))
+        self.lab = self.enterContext(Lab(hosts=hosts, clients=clients, ipv6=ipv6))
         self.mesh = StaticMesh(self.lab, places, **options)
         return self.mesh.tasks
 
     def test_adding_backends_breaks_no_connection(self):
-        self.start([1, 2, 3] * 3)
+        self.start([1, 2, 3] * 3, ipv6=True)
         connections = self.open()
         self.mesh.add_backends(connections)
         self.assert_none_broken(connections)
 
     def test_moved_idle_connections_are_found_without_any_daemon(self):
-        first, *others = self.start([1, 2, 3])
+        first, *others = self.start([1, 2, 3], ipv6=True)
         connections = self.open(kinds=IDLE)
         self.mesh.move_slots([first], others)
         for host in self.lab.hosts:
