@@ -33,6 +33,7 @@ def make(kernel, build, folder, more=()):
     for path in build.glob(OBJECTS):
         _copy(path, root / "objects" / path.name)
         _switch_on(root / "objects" / path.name, "fl_directs")
+        _switch_on(root / "objects" / path.name, "fl_ipv6")
     for path in (HERE / "guest").iterdir():
         _copy(path, root / ("" if path.name == "init" else "bin") / path.name)
     for name in subprocess.check_output([_which("busybox"), "--list"], text=True).split():
