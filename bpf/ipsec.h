@@ -204,7 +204,18 @@ static __always_inline bool fl_skb_is_ip(const struct __sk_buff *skb)
 	return skb->protocol == LB_ETHERTYPE_IPV4_BE || skb->protocol == LB_ETHERTYPE_IPV6_BE;
 }
 
-/* Puts an outer header back on a frame from flvxlan, for the decision. */
+/* Makes the outer header of a frame from flvxlan. */
+static __always_inline bool fl_unwrap_begin(struct __sk_buff *skb, const struct lb_config *config, union lb_backend *outer,
+					    uint32_t peer_be, uint32_t vni)
+{
+	lb_make_outer(outer, config, peer_be);
+	lb_store32(outer->t.ip + LB_IP_SADDR, peer_be);
+	lb_store32(outer->t.ip + LB_IP_DADDR, config->tunnel_be);
+	outer->t.vxlan_vni_be = __builtin_bswap32(vni << 8);
+	return !bpf_skb_load_bytes(skb, 0, outer->t.inner_dst, LB_ETH_LEN);
+}
+
+/* Puts it on the frame, for the decision. */
 static __always_inline int fl_unwrap_end(struct __sk_buff *skb, union lb_backend *outer, bool has_outer)
 {
 	lb_patch_outer((uint8_t *)outer, has_outer ? skb->len - LB_OUTER_LEN : skb->len, 0, 0);
@@ -217,6 +228,8 @@ static __always_inline int fl_unwrap_end(struct __sk_buff *skb, union lb_backend
 	return TC_ACT_UNSPEC;
 }
 
+#include "bpf/tunnel6.h"
+
 /* On flvxlan, in front of fl_uplink_skb: restores the outer header of a frame that has passed the kernel's check. */
 SEC("tc")
 int fl_unwrap(struct __sk_buff *skb)
@@ -227,18 +240,17 @@ int fl_unwrap(struct __sk_buff *skb)
 	uint32_t peer_be;
 	bool wrapped;
 
-	if (!config || !outer || !(config->flags & LB_CONFIG_IPSEC) || !fl_skb_is_ip(skb) ||
-	    bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0) ||
+	if (!config || !outer || !fl_skb_is_ip(skb))
+		return TC_ACT_SHOT;
+	if (config->flags & LB_CONFIG_TUNNEL6)
+		return fl_tunnel6_receive(skb) ? fl_unwrap_end(skb, outer, false) : fl_tunnel6_drop();
+	if (!(config->flags & LB_CONFIG_IPSEC) || bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0) ||
 	    __builtin_bswap32(key.local_ipv4) != config->tunnel_be)
 		return TC_ACT_SHOT;
 	peer_be = __builtin_bswap32(key.remote_ipv4);
 	if (!fl_ipsec_covers_peer(config, peer_be, LB_INBOUND)) /* the decision has seen this frame, and left it */
 		return TC_ACT_SHOT;
-	lb_make_outer(outer, config, peer_be);
-	lb_store32(outer->t.ip + LB_IP_SADDR, peer_be);
-	lb_store32(outer->t.ip + LB_IP_DADDR, config->tunnel_be);
-	outer->t.vxlan_vni_be = __builtin_bswap32(key.tunnel_id << 8);
-	if (bpf_skb_load_bytes(skb, 0, outer->t.inner_dst, LB_ETH_LEN))
+	if (!fl_unwrap_begin(skb, config, outer, peer_be, key.tunnel_id))
 		return TC_ACT_SHOT;
 	wrapped = lb_is_mesh_mac(outer->t.inner_dst, LB_MAC_WRAPPED) && outer->t.vxlan_vni_be == config->vni_be;
 	if (wrapped && bpf_skb_load_bytes(skb, LB_AT_VXLAN, (uint8_t *)outer + LB_AT_VXLAN, LB_VXLAN_LEN + LB_ETH_LEN))

@@ -8,7 +8,7 @@ static __always_inline int fl_overlay_send(struct __sk_buff *skb, const struct l
 {
 	struct bpf_redir_neigh next = {.nh_family = 2, .ipv4_nh = hop_be};
 
-	if (!hop_be || config->flags & (LB_CONFIG_ENCRYPTS | LB_CONFIG_IPSEC))
+	if (!hop_be || config->flags & LB_CONFIG_GUARDS_TUNNEL)
 		return fl_skb_tunnel(skb, config, outer, false);
 	if (!fl_skb_put_outer(skb, outer))
 		return TC_ACT_SHOT;

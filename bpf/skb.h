@@ -3,6 +3,8 @@
 #define FL_BPF_SKB_H
 /* What the tc programs do with a frame once lbtables has decided: headers, checksums, the way out.
  */
+#include "lbtables/ipv6/lb_tunnel6.h"
+
 #define FL_ENCAP_FLAGS                                                                             \
 	(BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 | BPF_F_ADJ_ROOM_ENCAP_L4_UDP |   \
 	 BPF_F_ADJ_ROOM_ENCAP_L2(LB_ETH_LEN) | BPF_F_ADJ_ROOM_ENCAP_L2_ETH)
@@ -12,6 +14,9 @@ int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer);
 int fl_ipsec_to_client(struct __sk_buff *skb);
 /* Of wireguard.h, which every packet for a peer must pass before that while LB_CONFIG_ENCRYPTS is set. */
 int fl_wireguard_tunnel(struct __sk_buff *skb, uint32_t has_outer);
+/* Of tunnel6.h, which sends to peers while LB_CONFIG_TUNNEL6 is set. */
+int fl_tunnel6_send(struct __sk_buff *skb, uint32_t has_outer);
+int fl_tunnel6_return(struct __sk_buff *skb, uint32_t alias_be);
 
 /* The frame of an skb whose headers have been pulled. */
 static __always_inline struct lb_frame fl_skb_pulled(const struct __sk_buff *skb)
@@ -70,11 +75,13 @@ static __always_inline bool fl_skb_set_outer(struct __sk_buff *skb, const union 
 static __always_inline int fl_skb_tunnel(struct __sk_buff *skb, const struct lb_config *config,
 					 const union lb_backend *outer, bool has_outer)
 {
-	if (config->flags & (LB_CONFIG_ENCRYPTS | LB_CONFIG_IPSEC)) {
+	if (config->flags & LB_CONFIG_GUARDS_TUNNEL) {
 		const int action = config->flags & LB_CONFIG_ENCRYPTS ? fl_wireguard_tunnel(skb, has_outer) : TC_ACT_UNSPEC;
 
 		if (action != TC_ACT_UNSPEC)
 			return action;
+		if (config->flags & LB_CONFIG_TUNNEL6)
+			return fl_tunnel6_send(skb, has_outer);
 		if (config->flags & LB_CONFIG_IPSEC)
 			return fl_ipsec_tunnel(skb, has_outer);
 	}
@@ -171,8 +178,10 @@ static __always_inline int fl_skb_to_client(struct __sk_buff *skb, const struct 
 
 	if (daddr_be == config->tunnel_be)
 		return fl_skb_to_loopback(skb);
-	if (!(config->flags & (LB_CONFIG_ROUTES | LB_CONFIG_IPSEC)) && !fl_may_be_task(daddr_be))
+	if (!(config->flags & (LB_CONFIG_ROUTES | LB_CONFIG_IPSEC | LB_CONFIG_TUNNEL6)) && !fl_may_be_task(daddr_be))
 		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
+	if (config->flags & LB_CONFIG_TUNNEL6 && lb_is_vtep_alias(daddr_be))
+		return fl_tunnel6_return(skb, daddr_be);
 	if (config->flags & LB_CONFIG_IPSEC)
 		return fl_ipsec_to_client(skb);
 	if (bpf_skb_load_bytes(skb, LB_ETH_LEN + 12, &saddr_be, sizeof(saddr_be)))

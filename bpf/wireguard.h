@@ -94,6 +94,11 @@ __noinline int fl_wireguard_arrived(struct __sk_buff *skb)
 		    fl_wireguard_lookup(lb_load32(frame.data + LB_AT_VXLAN + 4), 0))
 			return fl_wireguard_drop(LB_REASON_DROP_UNENCRYPTED);
 	}
+	if (config->flags & LB_CONFIG_TUNNEL6) {
+		fl_skb_frame(skb, &frame);
+		if (lb_is_tunnelled(config, &frame))
+			return fl_tunnel6_arrived(skb);
+	}
 	return config->flags & LB_CONFIG_IPSEC ? fl_ipsec_arrived(skb) : FL_IPSEC_CLEAR;
 }
 

@@ -9,7 +9,7 @@
 
 enum { DP_IPSEC_TEXT_MAX = 512 };
 
-/* False, with *out all 0: no policy touches the mesh. */
+/* False: no policy touches the mesh, and no peer is refused. */
 bool dp_ipsec_read(const char *pin_dir, struct lb_ipsec *out);
 struct dp_view;
 bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out); /* the same */

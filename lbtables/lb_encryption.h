@@ -11,8 +11,8 @@
 
 #include "lbtables/lb_bytes.h"
 
-/* 169.254.255.43, an address of every node while the ingress network is encrypted. A node's socket dials it instead of
- * another node, which it would reach in the clear. The node routes it into its own entry path, and so into the tunnel. */
+/* 169.254.255.43, an address of every node under LB_CONFIG_DIALS_ENTRY. A node's socket dials it instead of another node,
+ * which it would reach in the clear or not at all. The node routes it into its own entry path, and so into the tunnel. */
 #define LB_ENTRY_ADDRESS_BE LB_BE32(0xa9feff2bU)
 
 /* Of a trie. Each encrypted network has the prefix 0, and each of its subnets a longer one. */

@@ -87,7 +87,8 @@ struct lb_ipsec {
 	uint32_t policies; /* that touch the mesh */
 	uint32_t peers, peer_be; /* covered ones, and the first of them */
 	uint32_t client_policies, client_be; /* that match a published port; the first one's prefix */
-	uint16_t client_bits;
+	uint8_t client_bits;
+	uint8_t tunnel6;      /* all peers need the device, because the tunnel runs over IPv6 */
 	uint8_t more_clients; /* another one has another prefix */
 	uint8_t clients6;     /* some IPv6 policy matches a published port; the four fields above are IPv4's */
 };

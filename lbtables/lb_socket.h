@@ -125,7 +125,7 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 		return 0;
 	if (lb_is_elsewhere(lb_backend_kind(backend))) {
 		const uint32_t addr_be =
-		    config->flags & LB_CONFIG_ENCRYPTED_INGRESS ? LB_ENTRY_ADDRESS_BE : lb_backend_vtep(backend);
+		    config->flags & LB_CONFIG_DIALS_ENTRY ? LB_ENTRY_ADDRESS_BE : lb_backend_vtep(backend);
 		const struct lb_port there =
 		    lb_port_read(env, lb_port_index(dial->port_be, false), addr_be);
 		const struct lb_ring *its = there.ring ? lb_env_ring(env, there.ring) : (const struct lb_ring *)0;

@@ -4,12 +4,15 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <linux/if_addr.h>
 #include <netdb.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+enum { PREFER_PUBLIC_SOURCE = 2 }; /* IPV6_PREFER_SRC_PUBLIC of RFC 5014, which glibc lacks */
 
 /* HOST or HOST:PORT or :PORT; an IPv6 address with a port is in brackets. */
 static int split(const char *text, char host[ADDRESSES_TEXT], unsigned *port)
@@ -40,13 +43,6 @@ static int split(const char *text, char host[ADDRESSES_TEXT], unsigned *port)
 	return 0;
 }
 
-static bool is_address(const char *text)
-{
-	struct in6_addr any;
-
-	return inet_pton(AF_INET, text, &any) == 1 || inet_pton(AF_INET6, text, &any) == 1;
-}
-
 static bool is_any(const char *host)
 {
 	return !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::");
@@ -64,7 +60,7 @@ static bool leads_out(const struct ifaddrs *a)
 	const struct sockaddr_in *in = (const void *)a->ifa_addr;
 
 	return !(a->ifa_flags & IFF_LOOPBACK) && ntohl(in->sin_addr.s_addr) >> 16 != 0xa9fe &&
-	       strncmp(a->ifa_name, "docker", 6) != 0;
+	       !lb_is_vtep_alias(in->sin_addr.s_addr) && strncmp(a->ifa_name, "docker", 6) != 0;
 }
 
 static int too_many(const char *interface, const char *name, const char *host, const char *other,
@@ -72,8 +68,8 @@ static int too_many(const char *interface, const char *name, const char *host, c
 {
 	if (interface)
 		return error_set(error, -ENOTUNIQ,
-				   "interface %s has more than one IPv4 address (%s and %s)", name,
-				   host, other);
+				   "interface %s has more than one IPv%d address (%s and %s)", name,
+				   strchr(host, ':') ? 6 : 4, host, other);
 	/* docker's client adds what to do about it. */
 	if (!strcmp(name, other_name))
 		return error_set(error, -ENOTUNIQ,
@@ -86,8 +82,48 @@ static int too_many(const char *interface, const char *name, const char *host, c
 			   host, name, other, other_name);
 }
 
-/* The IPv4 address of an interface (NULL: of all that lead to other machines). -ENODEV: there is
- * none. -ENOTUNIQ: more than one. */
+/* One line of /proc/net/if_inet6, which has the flags that getifaddrs lacks. False: the address is not global, or
+ * does not last. */
+static bool read_lasting6(char *line, struct in6_addr *address, char **name)
+{
+	enum { ADDRESS, INDEX, PREFIX, SCOPE, FLAGS, NAME, FIELDS };
+	char *field[FIELDS], *rest = NULL;
+
+	for (int i = 0; i < FIELDS; i++)
+		if (!(field[i] = strtok_r(i ? NULL : line, " \n", &rest)))
+			return false;
+	if (strlen(field[ADDRESS]) != 2 * sizeof(*address))
+		return false;
+	for (size_t i = 0; i < sizeof(*address); i++)
+		address->s6_addr[i] = (uint8_t)strtoul((char[]){field[ADDRESS][2 * i], field[ADDRESS][2 * i + 1], 0}, NULL, 16);
+	*name = field[NAME];
+	return !strtoul(field[SCOPE], NULL, 16) &&
+	       !(strtoul(field[FLAGS], NULL, 16) & (IFA_F_TEMPORARY | IFA_F_DEPRECATED | IFA_F_DADFAILED));
+}
+
+/* As find. */
+static int find6(const char *interface, char host[INET6_ADDRSTRLEN], struct error *error)
+{
+	char line[128], other[INET6_ADDRSTRLEN], first[IF_NAMESIZE] = "", *name;
+	FILE *all = fopen("/proc/thread-self/net/if_inet6", "re");
+	struct in6_addr address;
+	int rc = -ENODEV;
+
+	while (all && rc != -ENOTUNIQ && fgets(line, sizeof(line), all)) {
+		if (!read_lasting6(line, &address, &name) ||
+		    (interface ? strcmp(interface, name) != 0 : !strcmp(name, "lo") || !strncmp(name, "docker", 6)))
+			continue;
+		inet_ntop(AF_INET6, &address, rc ? host : other, INET6_ADDRSTRLEN);
+		rc = rc ? 0 : too_many(interface, first, host, other, name, error);
+		snprintf(first, sizeof(first), "%s", name);
+	}
+	if (all)
+		fclose(all);
+	return rc;
+}
+
+/* The IPv4 address of an interface (NULL: of all that lead to other machines), or else the IPv6 one. -ENODEV: there
+ * is none. -ENOTUNIQ: more than one. */
 static int find(const char *interface, char host[INET6_ADDRSTRLEN], struct error *error)
 {
 	char other[INET6_ADDRSTRLEN], name[IF_NAMESIZE] = "";
@@ -111,6 +147,8 @@ static int find(const char *interface, char host[INET6_ADDRSTRLEN], struct error
 		rc = 0;
 	}
 	freeifaddrs(all);
+	if (rc == -ENODEV)
+		rc = find6(interface, host, error);
 	if (rc == -ENODEV && interface)
 		error_set(error, rc, "interface %s has no usable IPv4 or IPv6 address",
 			    interface);
@@ -129,6 +167,8 @@ static int find_towards(const struct sockaddr *there, char host[INET6_ADDRSTRLEN
 	const int fd = socket(there->sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	int rc = fd < 0 ? -errno : 0;
 
+	if (!rc && there->sa_family == AF_INET6)
+		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &(int){PREFER_PUBLIC_SOURCE}, sizeof(int));
 	if (!rc &&
 	    (connect(fd, there, there_size) || getsockname(fd, (struct sockaddr *)&here, &size) ||
 	     getnameinfo((struct sockaddr *)&here, size, host, INET6_ADDRSTRLEN, NULL, 0,
@@ -166,8 +206,10 @@ static bool is_here(const char *host)
 /* An address or an interface's name, as an address. */
 static int resolve_host(const char *text, char host[INET6_ADDRSTRLEN], struct error *error)
 {
-	if (is_address(text)) {
-		snprintf(host, INET6_ADDRSTRLEN, "%s", text);
+	struct ip_address address;
+
+	if (ip_address_parse(text, &address)) {
+		snprintf(host, INET6_ADDRSTRLEN, "%s", ip_address_text(address).text);
 		return 0;
 	}
 	if (if_nametoindex(text))
@@ -252,11 +294,23 @@ static int find_own(const char *outside, const struct sockaddr *manager,
 
 static int parse_data_path(const char *host, struct in_addr *out, struct error *error)
 {
-	return inet_pton(AF_INET, host, out) == 1
+	return inet_pton(AF_INET, host, out) == 1 && !lb_is_vtep_alias(out->s_addr)
 		   ? 0
 		   : error_set(error, -EINVAL,
-				 "the routing mesh needs an IPv4 address: specify one with "
-				 "--data-path-addr");
+				 "%s cannot be the end of an IPv4 tunnel: specify another address with --data-path-addr", host);
+}
+
+/* The tunnel over IPv6 passes no NAT, and knows no zones. */
+static int take_data_path6(const char *host, struct node_addresses *a, struct error *error)
+{
+	struct ip_address address;
+
+	if (!ip_address_parse(host, &address) || IN6_IS_ADDR_LINKLOCAL(&address.in6) || !is_here(host))
+		return error_set(error, -EINVAL,
+				 "%s cannot be the data path address: specify a global or unique local address of this "
+				 "machine with --data-path-addr", host);
+	addresses_set_data_path(a, address);
+	return 0;
 }
 
 /* *a: all but these two are resolved. */
@@ -278,6 +332,8 @@ static int resolve_data_path(const char *text, const char *listen_host,
 		snprintf(host, sizeof(host), "%s", listen_host);
 	else
 		rc = find_own(a->host, manager, host, error);
+	if (!rc && strchr(host, ':'))
+		return take_data_path6(host, a, error);
 	if (!rc)
 		rc = parse_data_path(host, &a->data_path, error);
 	if (rc)
@@ -301,6 +357,9 @@ int addresses_resolve(const char *listen, const char *advertise, const char *dat
 
 	if (!rc)
 		rc = resolve_advertise(advertise, host, port, manager, &result, error);
+	/* As in dockerd, the default of 0.0.0.0 covers an advertised IPv6 address. */
+	if (!rc && is_any(host) && strchr(result.host, ':'))
+		join("::", port, result.listen);
 	result.own = !rc && is_here(result.host);
 	if (!rc)
 		rc = resolve_data_path(data_path, host, manager, &result, error);
@@ -336,6 +395,8 @@ static bool follow_host(struct node_addresses *a, const struct sockaddr *manager
 	if (!a->own || is_here(a->host) ||
 	    ((!manager || find_towards(manager, host)) && find(NULL, host, NULL)))
 		return false;
+	if (!strchr(host, ':') != !strchr(a->host, ':')) /* the other family has only come up first */
+		return false;
 	if (inet_pton(AF_INET, a->host, &before) == 1 && inet_pton(AF_INET, host, &now) == 1)
 		replace_data_path(a, before, now);
 	replace_host(a->listen, a->host, host);
@@ -349,6 +410,9 @@ static bool follow_data_path(struct node_addresses *a, const struct sockaddr *ma
 	char host[INET6_ADDRSTRLEN];
 	struct in_addr now;
 
+	if (lb_is_vtep_alias(a->data_path.s_addr))
+		return !is_here(ip_address_text(addresses_data_path(a)).text) && strchr(a->host, ':') &&
+		       !take_data_path6(a->host, a, NULL);
 	/* A record of before may say the outside address here, by which nothing arrives. */
 	if (!a->tunnel.s_addr)
 		a->tunnel = a->data_path;

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "lbtables/error.h"
+#include "lbtables/ipv6/vtep6.h"
 
 enum { ADDRESSES_PORT = 2377, ADDRESSES_TEXT = 80 };
 
@@ -20,10 +21,23 @@ struct node_addresses {
 	char host[INET6_ADDRSTRLEN];    /* advertise without port */
 	struct in_addr data_path;       /* where others' tunnels to this node lead */
 	struct in_addr tunnel;          /* ... and end: the machine's own; most often the same */
+	struct in6_addr data_path6;     /* if it is IPv6; those two are then its alias (lb_tunnel6.h) */
 	/* Host is an address of this machine, not one that leads to it from outside, as those of
 	 * cloud machines are that their network translates. */
 	bool own;
 };
+
+/* The data path address, in either family. */
+static inline struct ip_address addresses_data_path(const struct node_addresses *a)
+{
+	return lb_is_vtep_alias(a->data_path.s_addr) ? ip_address_of6(a->data_path6) : ip_address_of4(a->data_path);
+}
+
+static inline void addresses_set_data_path(struct node_addresses *a, struct ip_address address)
+{
+	a->data_path = a->tunnel = vtep_of(address);
+	a->data_path6 = ip_address_to6(address);
+}
 
 /* Texts may be NULL or "". manager: whom a node joins, who sees its address: it need not be the
  * only one of this machine. NULL: there is none. -EINVAL. */

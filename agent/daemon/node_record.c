@@ -27,16 +27,16 @@ static bool read_address(const json_t *object, const char *key, struct in_addr *
 	return !text || !*text || inet_pton(AF_INET, text, out) == 1;
 }
 
-static void print_address(struct in_addr address, char text[INET_ADDRSTRLEN])
+static void print_address(struct ip_address address, char text[INET6_ADDRSTRLEN])
 {
-	*text = 0;
-	if (address.s_addr)
-		inet_ntop(AF_INET, &address, text, INET_ADDRSTRLEN);
+	snprintf(text, INET6_ADDRSTRLEN, "%s", ip_address_is_set(address) ? ip_address_text(address).text : "");
 }
 
 static bool decode(const json_t *json, struct node_record *r)
 {
 	const json_t *managers = json_object_get(json, "managers"), *item;
+	const char *data_path = json_text(json, "data_path");
+	struct ip_address address;
 	size_t i;
 
 	copy_text(json, "listen", r->addresses.listen, sizeof(r->addresses.listen));
@@ -50,6 +50,10 @@ static bool decode(const json_t *json, struct node_record *r)
 		if (text && strlen(text) < NODE_ADDRESS_SIZE &&
 		    r->manager_count < NODE_MANAGERS_MAX)
 			strcpy(r->managers[r->manager_count++], text);
+	}
+	if (data_path && ip_address_parse(data_path, &address) && ip_address_is6(address)) {
+		addresses_set_data_path(&r->addresses, address);
+		return true;
 	}
 	return read_address(json, "data_path", &r->addresses.data_path) &&
 	       read_address(json, "tunnel", &r->addresses.tunnel);
@@ -79,15 +83,15 @@ int node_record_read(const char *state, struct node_record *record, struct error
 
 int node_record_write(const char *state, const struct node_record *record, struct error *error)
 {
-	char data_path[INET_ADDRSTRLEN], tunnel[INET_ADDRSTRLEN];
+	char data_path[INET6_ADDRSTRLEN], tunnel[INET6_ADDRSTRLEN];
 	AUTO_JSON json_t *json = NULL, *managers = json_array();
 	AUTO_FREE char *text = NULL;
 	int rc;
 
 	for (unsigned int i = 0; i < record->manager_count; i++)
 		json_array_append_new(managers, json_string(record->managers[i]));
-	print_address(record->addresses.data_path, data_path);
-	print_address(record->addresses.tunnel, tunnel);
+	print_address(addresses_data_path(&record->addresses), data_path);
+	print_address(ip_address_of4(record->addresses.tunnel), tunnel);
 	json = json_pack("{s:s, s:s, s:s, s:b, s:s, s:s, s:I, s:O}", "listen",
 			 record->addresses.listen, "advertise", record->addresses.advertise, "host",
 			 record->addresses.host, "own", record->addresses.own, "data_path",

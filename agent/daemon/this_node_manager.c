@@ -24,6 +24,18 @@ void node_member_address(const struct node *node, char address[NODE_ADDRESS_SIZE
 		 member_port(node));
 }
 
+/* 0.0.0.0 covers an advertised IPv6 address, as it does for the swarm's port. */
+static void member_listen(const struct node *node, char address[NODE_ADDRESS_SIZE])
+{
+	static const char any[] = "0.0.0.0:";
+	const char *given = node->settings->member_address;
+
+	if (strchr(node->record.addresses.host, ':') && !strncmp(given, any, strlen(any)))
+		snprintf(address, NODE_ADDRESS_SIZE, "[::]%s", member_port(node));
+	else
+		snprintf(address, NODE_ADDRESS_SIZE, "%s", given);
+}
+
 /* -- the manager ------------------------------------------------------------------------------- */
 
 static void failed(void *context, int code, const char *why)
@@ -159,7 +171,7 @@ static int start_parts(struct node *node, struct error *error)
 int node_manager_start(struct node *node, const struct transaction *founding,
 		       const Fl__CertificateReply *known, bool force, struct error *error)
 {
-	char address[NODE_ADDRESS_SIZE];
+	char address[NODE_ADDRESS_SIZE], listen[NODE_ADDRESS_SIZE];
 	struct raft_members members;
 	int rc;
 
@@ -168,11 +180,12 @@ int node_manager_start(struct node *node, const struct transaction *founding,
 	if (founding || known)
 		node_remove_log(node);
 	node_member_address(node, address);
+	member_listen(node, listen);
 	known_members(known, &members);
 	rc = manager_open(
 	    &(struct manager_options){.loop = node->loop,
 				      .state = node->settings->state_dir,
-				      .raft_listen = node->settings->member_address,
+				      .raft_listen = listen,
 				      .raft_advertise = address,
 				      .certificates = node->certificates,
 				      .node_id = node->who.node,

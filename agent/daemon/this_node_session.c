@@ -102,7 +102,8 @@ Fl__NodeDescription *node_describe(struct node *node)
 {
 	Fl__KeyValue labels[SETTINGS_LIST_MAX], *list[SETTINGS_LIST_MAX];
 	Fl__NodeDescription *description = NULL, *out = NULL;
-	char vtep[INET_ADDRSTRLEN], problem[PROBLEM_SIZE] = "", *keys;
+	struct ip_address_text vtep = ip_address_text(addresses_data_path(&node->record.addresses));
+	char problem[PROBLEM_SIZE] = "", *keys;
 	size_t size = 1;
 
 	for (const char *const *label = node->settings->labels; *label; label++)
@@ -115,8 +116,7 @@ Fl__NodeDescription *node_describe(struct node *node)
 		struct joining_tls_info certificate;
 		struct site_report site;
 
-		inet_ntop(AF_INET, &node->record.addresses.data_path, vtep, sizeof(vtep));
-		copy.vtep = vtep;
+		copy.vtep = vtep.text;
 		site_report_read(&site, &copy);
 		worker_each_problem(node->worker, note_problem, problem);
 		copy.problem = *problem ? problem : NULL;
@@ -234,12 +234,14 @@ void node_use_addresses6(struct node *node)
 
 void node_tell_addresses(struct node *node)
 {
+	const struct node_addresses *addresses = &node->record.addresses;
 	const struct own_addresses_list *own = node->own ? own_addresses(node->own) : NULL;
 	int rc;
 
 	if (!own || !node->session)
 		return;
-	session_set_mtu(node->session, own_addresses_mtu(node->own, node->record.addresses.tunnel));
+	session_set_mtu(node->session, lb_is_vtep_alias(addresses->tunnel.s_addr) ? own_addresses_mtu6(node->own, &addresses->data_path6)
+										  : own_addresses_mtu(node->own, addresses->tunnel));
 	session_set_addresses6(node->session, own->address6, own->count6);
 	rc = session_set_addresses(node->session, own->address, own->count);
 	if (rc)

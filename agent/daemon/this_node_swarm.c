@@ -313,10 +313,14 @@ static void note_managers(struct node *node, const Fl__SwarmJoinRequest *request
 {
 	node->record.manager_count = 0;
 	for (size_t i = 0; i < request->n_remote_addrs && i < NODE_MANAGERS_MAX; i++) {
-		const char *address = request->remote_addrs[i];
+		const char *address = request->remote_addrs[i], *colon = strrchr(address, ':');
+		struct ip_address bare;
 
-		snprintf(node->record.managers[i], NODE_ADDRESS_SIZE, "%s%s", address,
-			 strchr(address, ':') ? "" : ":2377");
+		if (ip_address_parse(address, &bare))
+			snprintf(node->record.managers[i], NODE_ADDRESS_SIZE, "%s", ip_endpoint_text(bare, ADDRESSES_PORT).text);
+		else
+			snprintf(node->record.managers[i], NODE_ADDRESS_SIZE, "%s%s", address,
+				 colon && !strchr(colon, ']') ? "" : ":2377");
 		node->record.manager_count++;
 	}
 }

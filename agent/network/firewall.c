@@ -43,6 +43,8 @@ static const char make_sets[] = "table ip " TABLE " {\n"
 
 #define CUTTER_OUT "flcut0" /* dataplane/machine/cutter.c */
 #define CUTTER_IN  "flcut1"
+/* The tunnel's device (dataplane/xdp/tunnel_port.h) has a name like a task's link, and brings other nodes' replies. */
+#define PASS_TUNNEL "iifname \"flvxlan\" accept\n"
 #define CUTTER_MARK "0x666c0000" /* FL_CUT of bpf/cutter.h */
 
 /* In one step: there is never a moment without the rules. What the mesh brings does not come by
@@ -52,6 +54,7 @@ static const char make_rules[] =
     "table ip " TABLE " {\n"
     "chain source {\n"
     "type filter hook prerouting priority -300\n"
+    PASS_TUNNEL
     "%1$s iifname . ip saddr != @addresses drop\n"
     "}\n"
     "chain gateway {\n"
@@ -62,6 +65,7 @@ static const char make_rules[] =
     "}\n"
     "chain node {\n"
     "type filter hook input priority -1\n"
+    PASS_TUNNEL
     "%1$s ip saddr != @outgoing ct state != { established, related } " REFUSE "\n"
     "}\n"
     "chain tasks {\n"

@@ -24,6 +24,7 @@
 #include "dataplane/task_links.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
+#include "lbtables/ipv6/vtep6.h"
 
 _Static_assert((int)NETWORK_LINKS_MAX <= (int)FL_LINKS_MAX, "each link can be translated");
 
@@ -75,9 +76,7 @@ int network_uplink(struct in_addr address, char name[IF_NAMESIZE])
 	if (getifaddrs(&all))
 		return -errno;
 	for (const struct ifaddrs *a = all; a && rc; a = a->ifa_next) {
-		const struct sockaddr_in *in = (const void *)a->ifa_addr;
-
-		if (!in || in->sin_family != AF_INET || in->sin_addr.s_addr != address.s_addr)
+		if (!address.s_addr || vtep_of_socket(a->ifa_addr).s_addr != address.s_addr)
 			continue;
 		snprintf(name, IF_NAMESIZE, "%s", a->ifa_name);
 		rc = 0;

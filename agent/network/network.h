@@ -91,6 +91,6 @@ int network_remove(const char *folder, const char *task_id);
 /* The MTU that tasks have at most behind an uplink: what the tunnel's headers leave. No such
  * uplink: as behind one of 1500. */
 uint32_t network_mtu(const char *uplink);
-/* The interface that has an address. -ENODEV. */
+/* The interface that has an address, or the IPv6 address of which it is the alias. -ENODEV. */
 int network_uplink(struct in_addr address, char name[IF_NAMESIZE]);
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lbtables/announce.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
 #include "lbtables/ipv6/lb_types6.h"
 
 /* Somebody, somewhere in the file, says that something is theirs. */
@@ -299,7 +300,7 @@ static int check_ipv6(const struct mesh *mesh, const char *file, struct error *e
 
 	for (const struct static_node *node = mesh->nodes; node < mesh->nodes + mesh->node_count; node++) {
 		has_address |= node->addresses6.count != 0;
-		if (!narrow && node->mtu && node->mtu < LB_MTU6_MIN + LB_OUTER_LEN)
+		if (!narrow && node->mtu && node->mtu < LB_MTU6_MIN + lb_outer_length(node->vtep.s_addr))
 			narrow = node;
 	}
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
@@ -312,8 +313,8 @@ static int check_ipv6(const struct mesh *mesh, const char *file, struct error *e
 		if (narrow && !mesh->services[i].has_servers)
 			return error_set(error, -EINVAL,
 					 "%s: nodes[%td].mtu: %u is too small for IPv6, in which services[%u] is published; raise "
-					 "it to %d, or set \"families\": [\"ipv4\"]",
-					 file, narrow - mesh->nodes, narrow->mtu, i, LB_MTU6_MIN + LB_OUTER_LEN);
+					 "it to %u, or set \"families\": [\"ipv4\"]",
+					 file, narrow - mesh->nodes, narrow->mtu, i, LB_MTU6_MIN + lb_outer_length(narrow->vtep.s_addr));
 	}
 	return 0;
 }

@@ -125,7 +125,11 @@ static int add_ipv6(const struct mesh *mesh, const struct host *host, struct sta
 	m->dp.vias6 = m->vias6 = calloc(m->dp.via6_count + 1, sizeof(*m->vias6));
 	list_vias6(mesh, host, m);
 	m->dp.families = mesh->families;
-	return m->vias6 ? 0 : -ENOMEM;
+	m->dp.vteps6 = m->vteps6 = calloc(mesh->node_count + 1, sizeof(*m->vteps6));
+	for (uint32_t i = 0; m->vteps6 && i < mesh->node_count; i++)
+		if (!IN6_IS_ADDR_UNSPECIFIED(&mesh->nodes[i].vtep6))
+			m->vteps6[m->dp.vtep6_count++] = mesh->nodes[i].vtep6;
+	return m->vias6 && m->vteps6 ? 0 : -ENOMEM;
 }
 
 struct in_addr static_lone_vtep(const struct host *host)
@@ -287,6 +291,7 @@ void static_mesh_free(struct static_mesh *m)
 	free(m->peers);
 	free(m->vias);
 	free(m->vias6);
+	free(m->vteps6);
 	free(m->services);
 	free(m->ports);
 	free(m->backends);

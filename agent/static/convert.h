@@ -15,6 +15,7 @@ struct static_mesh {
 	bool *peers_down;
 	struct lb_via *vias;
 	struct dp_via6 *vias6;
+	struct in6_addr *vteps6;
 	struct dp_service *services;
 	struct dp_port *ports;
 	struct dp_backend *backends;

@@ -14,6 +14,7 @@
 #include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/routes6.h"
 #include "dataplane/machine/uplink.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
 #include "lbtables/ipv6/lb_types6.h"
 
 #define FOR_A_SERVER "for an ordinary server, or a program on the node, give only \"address\" (docs/servers.md)"
@@ -303,13 +304,14 @@ static int check_uplink6(const struct place *at)
 {
 	const struct mesh *mesh = at->fit->mesh;
 	const bool is_entry = !mesh->node_count || mesh->nodes[mesh->self].addresses6.count;
+	const uint32_t least = LB_MTU6_MIN + lb_outer_length(mesh->node_count ? mesh->nodes[mesh->self].vtep.s_addr : 0);
 	struct uplink link;
 
 	if (uplink_follow(mesh->uplink, &link))
 		return 0;
-	if (!at->service->has_servers && link.mtu < LB_MTU6_MIN + LB_OUTER_LEN)
-		return refuse(at, "", "is published in IPv6, for which the MTU of %s, %u, is too small; raise it to %d" OR_IPV4,
-			      link.name, link.mtu, LB_MTU6_MIN + LB_OUTER_LEN);
+	if (!at->service->has_servers && link.mtu < least)
+		return refuse(at, "", "is published in IPv6, for which the MTU of %s, %u, is too small; raise it to %u" OR_IPV4,
+			      link.name, link.mtu, least);
 	if (is_entry && !routes6_is_enabled(link.name))
 		return refuse(at, "", "is published in IPv6, which is disabled on %s; set net.ipv6.conf.%s.disable_ipv6=0" OR_IPV4,
 			      link.name, link.name);

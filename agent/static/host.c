@@ -12,6 +12,7 @@
 
 #include "agent/static/mesh_file.h"
 #include "dataplane/machine/uplink.h"
+#include "lbtables/ipv6/vtep6.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
 
@@ -21,7 +22,7 @@ static struct in_addr address_of(const struct ifaddrs *entry)
 	struct in_addr address = {0};
 
 	if (entry->ifa_addr && entry->ifa_addr->sa_family == AF_INET)
-		address = ((const struct sockaddr_in *)(const void *)entry->ifa_addr)->sin_addr;
+		address = vtep_of_socket(entry->ifa_addr);
 	return mesh_is_loopback(address) || address.s_addr == LB_SOCKET_SOURCE_BE ? (struct in_addr){0} : address;
 }
 
@@ -99,9 +100,10 @@ int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next)
 		has_ipv4 |= is_candidate(a, true);
 	for (const struct ifaddrs *a = all; a && !has_vtep; a = a->ifa_next) {
-		if (!is_candidate(a, has_ipv4))
+		has_vtep = vtep.s_addr && vtep_of_socket(a->ifa_addr).s_addr == vtep.s_addr && a->ifa_flags & IFF_UP &&
+			   !(a->ifa_flags & IFF_LOOPBACK);
+		if (!has_vtep && !is_candidate(a, has_ipv4))
 			continue;
-		has_vtep = has_ipv4 && address_of(a).s_addr == vtep.s_addr;
 		if (has_vtep || !*first)
 			interface_of(a, first);
 		else if (strcmp(interface_of(a, name), first) != 0)

@@ -12,6 +12,7 @@
 #include "agent/worker/task_files.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
 
 #define NODE_NETWORK "/proc/self/ns/net"
 #define MTU_OPTION   "com.docker.network.driver.mtu"
@@ -145,6 +146,13 @@ static uint32_t mtu_of(const Fl__Network *network, uint32_t most)
 	return most;
 }
 
+static uint32_t less_ipv6_header(const struct worker *worker, uint32_t mtu)
+{
+	const uint32_t more = lb_outer_length(worker->address.s_addr) - TUNNEL_HEADERS;
+
+	return mtu < MTU_MIN + more ? MTU_MIN : mtu - more;
+}
+
 /* WireGuard's headers are part of that too. */
 static void encrypt_link(struct network_link *link)
 {
@@ -192,7 +200,7 @@ int task_plan(const struct task *task, struct network_plan *plan)
 		    !plan_link(network, attachment, &plan->links[plan->link_count]))
 			continue;
 		plan->links[plan->link_count].node_address = task->node_addresses[plan->link_count];
-		plan->links[plan->link_count].mtu = mtu_of(network, worker->mtu);
+		plan->links[plan->link_count].mtu = less_ipv6_header(worker, mtu_of(network, worker->mtu));
 		if (network && network->encrypted)
 			encrypt_link(&plan->links[plan->link_count]);
 		plan->links[plan->link_count].internal =

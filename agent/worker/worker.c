@@ -14,6 +14,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "dataplane/ipsec.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
 
 enum { LOOK_EVERY_MS = 5 };
 
@@ -344,6 +345,7 @@ void worker_each_problem(const struct worker *worker,
 	const char *mesh = mesh_apply_problem(worker->mesh);
 	char text[sizeof(((struct error *)0)->message) + 64];
 	char refusal[DP_IPSEC_TEXT_MAX], dpdk[DP_DPDK_WHY_MAX];
+	const uint32_t least_mtu = TASK_IPV6_MTU_MIN + lb_outer_length(worker->address.s_addr);
 	struct lb_ipsec ipsec;
 
 	if (dp_ipsec_read(worker->options.dataplane_options.pin_dir, &ipsec) && dp_ipsec_refuses_peers(&ipsec)) {
@@ -359,9 +361,11 @@ void worker_each_problem(const struct worker *worker,
 		snprintf(text, sizeof(text), "encrypted networks: %s", mesh_apply_encryption(worker->mesh)->problem);
 		visit(context, text);
 	}
-	if (mesh_apply_publishes_ipv6(worker->mesh) && worker->mtu && worker->mtu < TASK_IPV6_MTU_MIN)
-		visit(context, "ports are published in IPv6, but this node's uplink has an MTU below 1330: "
-			       "IPv6 clients' large packets are lost; raise the MTU");
+	if (mesh_apply_publishes_ipv6(worker->mesh) && worker->mtu && worker->mtu + LB_OUTER_LEN < least_mtu) {
+		snprintf(text, sizeof(text), "ports are published in IPv6, but this node's uplink has an MTU below %u: "
+					     "IPv6 clients' large packets are lost; raise the MTU", least_mtu);
+		visit(context, text);
+	}
 	if (dp_dpdk_down(worker->options.dataplane_options.run_dir, dpdk))
 		visit(context, dpdk);
 	if (*worker->outside.problem) {

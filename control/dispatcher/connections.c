@@ -6,6 +6,7 @@
 
 #include "control/dispatcher/internal.h"
 #include "control/store/balancing.h"
+#include "control/store/data_path.h"
 #include "control/store/encryption.h"
 #include "control/store/message.h"
 
@@ -286,7 +287,8 @@ static bool is_admitted(struct dispatcher_node *node, const Fl__NodeDescription 
 	struct error error;
 
 	if (!balancing_admit_node(manager_view(d->manager), description, &error) &&
-	    !encryption_admit_node(manager_view(d->manager), description, &error)) {
+	    !encryption_admit_node(manager_view(d->manager), description, &error) &&
+	    !data_path_admit_node(manager_view(d->manager), node->id, description, &error)) {
 		free(node->refusal);
 		node->refusal = NULL;
 		return true;

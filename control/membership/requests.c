@@ -16,6 +16,7 @@
 #include "control/membership/roles.h"
 #include "control/proto/cluster.pb-c.h"
 #include "control/store/balancing.h"
+#include "control/store/data_path.h"
 #include "control/store/encryption.h"
 
 enum {
@@ -348,6 +349,8 @@ static int let_in(struct request *request, const Fl__Cluster *cluster, const str
 	err = balancing_admit_node(manager_view(m->options.manager), request->certificate->description, error);
 	if (!err)
 		err = encryption_admit_node(manager_view(m->options.manager), request->certificate->description, error);
+	if (!err)
+		err = data_path_admit_node(manager_view(m->options.manager), NULL, request->certificate->description, error);
 	if (err)
 		return err;
 	same = find_same(manager_view(m->options.manager), request);

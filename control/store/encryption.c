@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "control/store/data_path.h"
+
 static bool knows_encryption(const Fl__NodeDescription *description)
 {
 	return description && description->knows_encryption;
@@ -14,13 +16,18 @@ int encryption_check_nodes(const struct store_view *view, struct error *error)
 	const Fl__Node *node;
 
 	store_iterate(view, STORE_NODE, &nodes);
-	while ((node = store_next(&nodes)))
+	while ((node = store_next(&nodes))) {
+		if (data_path_is_ipv6(node->description))
+			return error_set(error, -EINVAL,
+					 "--opt encrypted needs an IPv4 data path, and this swarm's is IPv6; "
+					 "protect the tunnel's UDP port with the hosts' IPsec policies instead");
 		if (!knows_encryption(node->description))
 			return error_set(error, -EINVAL,
 					 "--opt encrypted: node %.64s runs an older release that cannot encrypt; "
 					 "upgrade all nodes first, or remove that node",
 					 node->description && node->description->hostname ? node->description->hostname
 											  : node->id);
+	}
 	return 0;
 }
 

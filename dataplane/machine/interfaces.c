@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "dataplane/machine/uplink.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
 #include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
 
@@ -34,13 +35,15 @@ static bool is_raw(const struct ifaddrs *all, const char *name)
 	return true;
 }
 
-/* Each task's link has LB_SOCKET_SOURCE_BE, and every interface has a link-local address. */
+/* Each task's link has LB_SOCKET_SOURCE_BE, the cutter may have the node's alias, and every interface has a link-local
+ * address. */
 static bool is_for_clients(const struct sockaddr *address)
 {
+	const struct sockaddr_in *in = (const void *)address;
+
 	if (address->sa_family == AF_INET6)
 		return !IN6_IS_ADDR_LINKLOCAL(&((const struct sockaddr_in6 *)(const void *)address)->sin6_addr);
-	return address->sa_family == AF_INET &&
-	       ((const struct sockaddr_in *)(const void *)address)->sin_addr.s_addr != LB_SOCKET_SOURCE_BE;
+	return address->sa_family == AF_INET && in->sin_addr.s_addr != LB_SOCKET_SOURCE_BE && !lb_is_vtep_alias(in->sin_addr.s_addr);
 }
 
 /* Keeps the order: lists are compared. */

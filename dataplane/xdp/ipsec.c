@@ -53,7 +53,7 @@ static struct lb_policy_flow tunnel_flow(const struct dp_mesh *mesh, uint32_t pe
 
 static void note_clients(const struct policy *policy, struct lb_ipsec *status)
 {
-	const uint16_t bits = (uint16_t)(policy->key.bits - policies_key(LB_INBOUND, 0, 0).bits);
+	const uint8_t bits = (uint8_t)(policy->key.bits - policies_key(LB_INBOUND, 0, 0).bits);
 
 	if (!status->client_policies++) {
 		status->client_be = policy->key.remote_be[0];
@@ -93,11 +93,11 @@ static void note_policy6(const struct lb_selector *s, const struct dp_mesh *mesh
 
 static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh *mesh)
 {
-	struct lb_ipsec status = {.device = ipsec->status.device, .error = ipsec->status.error};
+	struct lb_ipsec status = {.device = ipsec->status.device, .error = ipsec->status.error, .tunnel6 = ipsec->status.tunnel6};
 
 	for (uint32_t i = 0; i < ipsec->policies.count; i++)
 		note_policy(&ipsec->policies.at[i], mesh, &status);
-	for (uint32_t i = 0; status.policies && i < mesh->peer_count; i++) {
+	for (uint32_t i = 0; status.policies && !lb_is_vtep_alias(mesh->vtep.s_addr) && i < mesh->peer_count; i++) {
 		const struct lb_policy_flow in = tunnel_flow(mesh, mesh->peers[i].s_addr, LB_INBOUND);
 		const struct lb_policy_flow out = tunnel_flow(mesh, mesh->peers[i].s_addr, LB_OUTBOUND);
 
@@ -229,7 +229,7 @@ int ipsec_open(struct dataplane *dp, struct error *error)
 	(void)bpf_map_lookup_elem(dp->maps.fd[XDP_MAP_IPSEC], &key, &ipsec->status);
 	ipsec->enforced = config->flags & LB_CONFIG_IPSEC;
 	/* The device of the last daemon carries traffic: creating it anew would lose packets. */
-	if (ipsec->enforced && ipsec->status.device && ipsec->status.device == tunnel_port_device())
+	if (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_TUNNEL6) && ipsec->status.device && ipsec->status.device == tunnel_port_device())
 		dp->tunnel_port = (struct tunnel_port){.number = ntohs(config->vxlan_port_be), .external = true};
 	follow(dp, true);
 	return 0;
@@ -266,12 +266,14 @@ void ipsec_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 	(void)ipsec_work(dp); /* the event loop does not call it while applies follow each other */
 	status = summarize(&dp->ipsec, mesh);
 	dp->ipsec.enforced = dp->ipsec.enforced || status.policies;
-	dp->ipsec.needs_device = status.peers || status.error;
+	dp->ipsec.needs_device = status.peers || status.error || dp->tunnel6.alias_be;
 }
 
 static bool attach_programs(struct dataplane *dp, uint32_t device)
 {
 	tunnel_port_admit_clients(dp->neighbours, TUNNEL_PORT_DEVICE, device);
+	if (dp->tunnel6.alias_be)
+		tunnel6_admit_replies();
 	/* fl_unwrap first: the decision must not see a frame without its outer header. */
 	return !attach_tc(device, bpf_program__fd(dp->tc->progs.fl_unwrap), NULL) &&
 	       !attach_tc_behind(device, bpf_program__fd(dp->tc->progs.fl_uplink_skb), NULL);
@@ -283,6 +285,7 @@ void ipsec_attach(struct dataplane *dp)
 	struct lb_ipsec status = ipsec->status;
 
 	status.device = ipsec->needs_device ? tunnel_port_device() : 0;
+	status.tunnel6 = dp->tunnel6.alias_be != 0;
 	if (status.device && status.device != ipsec->attached && !attach_programs(dp, status.device))
 		status.device = 0;
 	ipsec->attached = status.device;

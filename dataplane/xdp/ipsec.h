@@ -17,7 +17,7 @@ struct ipsec {
 	struct policies policies, policies6;
 	struct lb_ipsec status; /* as the map has it */
 	bool enforced;          /* LB_CONFIG_IPSEC */
-	bool needs_device;      /* a peer is covered, so flvxlan must be an external device */
+	bool needs_device;      /* a peer is covered or the tunnel runs over IPv6, so flvxlan must be an external device */
 	bool stale;             /* read the policies again */
 	uint32_t attached;      /* the device that has this daemon's programs */
 };

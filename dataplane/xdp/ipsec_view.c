@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "dataplane/dataplane.h"
+#include "dataplane/vtep6.h"
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/policy_map.h"
 
@@ -22,6 +23,18 @@ static int open_map(const char *pin_dir, enum xdp_map map)
 	return bpf_obj_get(path);
 }
 
+struct ip_address dp_vtep_address(const char *pin_dir, uint32_t vtep_be)
+{
+	const int fd = lb_is_vtep_alias(vtep_be) ? open_map(pin_dir, XDP_MAP_VTEPS6) : -1;
+	struct ip_address address = ip_address_of4((struct in_addr){vtep_be});
+
+	if (fd < 0)
+		return address;
+	(void)bpf_map_lookup_elem(fd, &(struct lb_vtep6_key){32, vtep_be}, &address.in6); /* writes only what it finds */
+	close(fd);
+	return address;
+}
+
 bool dp_ipsec_read(const char *pin_dir, struct lb_ipsec *out)
 {
 	const int fd = open_map(pin_dir, XDP_MAP_IPSEC);
@@ -31,12 +44,12 @@ bool dp_ipsec_read(const char *pin_dir, struct lb_ipsec *out)
 		*out = (struct lb_ipsec){0};
 	if (fd >= 0)
 		close(fd);
-	return out->policies || out->error;
+	return out->policies || dp_ipsec_refuses_peers(out);
 }
 
 bool dp_ipsec_refuses_peers(const struct lb_ipsec *ipsec)
 {
-	return ipsec->error || (ipsec->peers && !ipsec->device);
+	return ipsec->error || ((ipsec->peers || ipsec->tunnel6) && !ipsec->device);
 }
 
 __attribute__((format(printf, 2, 3))) static void add(char *text, const char *format, ...)
@@ -90,6 +103,9 @@ void dp_ipsec_describe(const struct lb_ipsec *ipsec, char text[DP_IPSEC_TEXT_MAX
 	} else if (ipsec->error) {
 		add(text, "all clients are refused until the host's IPsec policies can be read: %s",
 		    strerror((int)ipsec->error));
+	} else if (ipsec->tunnel6 && !ipsec->device) {
+		add(text, "the tunnel over IPv6 is down, because the device flvxlan cannot be created: free the tunnel's UDP "
+			  "port, load the module vxlan, and restart fairleadd");
 	} else if (ipsec->policies) {
 		add(text, "IPsec policies apply, so tc forwards all packets");
 		if (ipsec->peers)
@@ -108,7 +124,7 @@ enum dp_ipsec_way dp_ipsec_way(const char *pin_dir, const struct lb_config *conf
 	bool covered;
 	int fd;
 
-	if (!dp_ipsec_read(pin_dir, &ipsec))
+	if (!dp_ipsec_read(pin_dir, &ipsec) || ipsec.tunnel6)
 		return DP_IPSEC_DIRECT;
 	fd = open_map(pin_dir, XDP_MAP_POLICIES);
 	covered = ipsec.error || policy_map_covers(fd, &in) || policy_map_covers(fd, &out);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "dataplane/xdp/mirror.h"
+#include "dataplane/xdp/tunnel6.h"
 #include "lbtables/lb_encryption.h"
 #include "lbtables/lb_verdict.h"
 
@@ -127,13 +128,18 @@ static bool choose_device(int fd, const struct mirror *ways, uint32_t vtep_be)
 }
 
 /* False: this node has failed to send it, so that a missing answer says nothing of the peer. */
-static bool send_probe(int fd, const struct lb_config *config, uint32_t vtep_be)
+static bool send_probe(const struct liveness *l, int fd, const struct lb_config *config, uint32_t vtep_be)
 {
-	const struct sockaddr_in to = {
-	    .sin_family = AF_INET, .sin_port = config->vxlan_port_be, .sin_addr.s_addr = vtep_be};
+	union {
+		struct sockaddr any;
+		struct sockaddr_in in;
+		struct sockaddr_in6 in6;
+	} to = {.in = {.sin_family = AF_INET, .sin_port = config->vxlan_port_be, .sin_addr.s_addr = vtep_be}};
 	uint8_t frame[PROBE_FRAME] = {0}, *ip = frame + LB_OUTER_LEN + LB_ETH_LEN;
 	union lb_backend outer;
 
+	if (l->tunnel6 && !tunnel6_peer(l->tunnel6, vtep_be, config->vxlan_port_be, &to.in6))
+		return false;
 	lb_make_outer(&outer, config, vtep_be);
 	memcpy(frame, &outer, sizeof(outer));
 	lb_write_search(frame, &(struct lb_search){.step = LB_STEP_PROBE}, config->vtep_be);
@@ -143,8 +149,8 @@ static bool send_probe(int fd, const struct lb_config *config, uint32_t vtep_be)
 	lb_store16(ip + LB_IP_CHECK,
 		   (uint16_t)~lb_fold((uint64_t)lb_load16(ip + LB_IP_CHECK) + LB_BE16(LB_IP_MIN) +
 				      LB_BE16(PROTO_EXPERIMENT - LB_PROTO_UDP)));
-	return sendto(fd, frame + LB_AT_VXLAN, sizeof(frame) - LB_AT_VXLAN, 0,
-		      (const struct sockaddr *)&to, sizeof(to)) >= 0 ||
+	return sendto(fd, frame + LB_AT_VXLAN, sizeof(frame) - LB_AT_VXLAN, 0, &to.any,
+		      l->tunnel6 ? sizeof(to.in6) : sizeof(to.in)) >= 0 ||
 	       errno == EHOSTUNREACH || errno == ENETUNREACH;
 }
 
@@ -165,7 +171,7 @@ static bool read_answer(struct liveness_peer *peer, struct lb_roster_node *node)
 
 static void send_probes(struct liveness *l, const struct lb_config *config)
 {
-	const int fd = open_socket(config, l->ways != NULL);
+	const int fd = l->tunnel6 ? tunnel6_socket(l->tunnel6) : open_socket(config, l->ways != NULL);
 
 	if (fd < 0)
 		return;
@@ -175,7 +181,7 @@ static void send_probes(struct liveness *l, const struct lb_config *config)
 		/* The marks disagree with the probes, or the last one is unanswered. */
 		if (i < LIVENESS_PROBES || (is_silent(peer) ? !peer->down : peer->down || peer->misses))
 			peer->probed = (!l->ways || choose_device(fd, l->ways, peer->vtep_be)) &&
-				       send_probe(fd, config, peer->vtep_be);
+				       send_probe(l, fd, config, peer->vtep_be);
 	}
 	l->turn = (l->turn + LIVENESS_PROBES) % l->count;
 	close(fd);

@@ -29,6 +29,7 @@ struct liveness {
 	uint32_t count, turn;
 	uint64_t probed_at_ms;
 	const struct mirror *ways; /* fl_key_ways, if the ingress network is encrypted; else NULL */
+	const struct tunnel6 *tunnel6; /* NULL: the tunnel runs over IPv4 */
 };
 
 /* Takes a mesh's nodes and writes the roster. Verdicts stay, also those that an earlier daemon left in the

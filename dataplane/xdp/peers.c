@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "dataplane/xdp/xdp.h"
 #include "lbtables/lb_backend.h"
@@ -14,6 +15,7 @@
  * as the uplink carries. */
 static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t route_mtu, bool esp)
 {
+	const uint32_t headers = lb_outer_length(dp->tunnel6.alias_be);
 	uint32_t mtu = dp->uplink.mtu;
 
 	if (peer_mtu && peer_mtu < mtu)
@@ -26,7 +28,7 @@ static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t
 		mtu -= DP_ENCRYPTION_OVERHEAD;
 	if (mtu == dp->uplink.mtu)
 		return UINT16_MAX;
-	return (uint16_t)(mtu < LB_MTU_MIN + LB_OUTER_LEN ? LB_MTU_MIN : mtu - LB_OUTER_LEN);
+	return (uint16_t)(mtu < LB_MTU_MIN + headers ? LB_MTU_MIN : mtu - headers);
 }
 
 /* Entries have it in their templates, replies find it by VTEP. */
@@ -55,10 +57,33 @@ static void set_narrow(struct dataplane *dp, bool narrow)
 	tables_set_config(dp->tables, &config);
 }
 
+/* The kernel finds the next hops of a tunnel over IPv6. The tables get a dummy, so that no backend counts as unresolved. */
+static void set_paths6(struct dataplane *dp)
+{
+	const int fd = tunnel6_socket(&dp->tunnel6);
+	bool narrow = false;
+
+	for (uint32_t i = 0; i < dp->peer_count; i++) {
+		const uint32_t route_mtu = tunnel6_path_mtu(&dp->tunnel6, fd, dp->peers[i].s_addr, dp->maps.tables.config->vxlan_port_be);
+		const uint16_t mtu = path_mtu(dp, dp->peer_mtus[i], route_mtu, false);
+
+		tables_set_next_hop(dp->tables, dp->peers[i].s_addr, dp->uplink.mac, dp->uplink.mac);
+		set_path(dp, dp->peers[i], mtu);
+		narrow |= mtu != UINT16_MAX;
+	}
+	set_narrow(dp, narrow);
+	if (fd >= 0)
+		close(fd);
+}
+
 void xdp_set_next_hops(struct dataplane *dp)
 {
 	bool narrow = false, moved = false;
 
+	if (dp->tunnel6.alias_be) {
+		set_paths6(dp);
+		return;
+	}
 	for (uint32_t i = 0; i < dp->peer_count; i++) {
 		struct in_addr hop = {0};
 		uint32_t route_mtu = 0;

@@ -380,6 +380,8 @@ void programs_describe(struct dataplane *dp)
 	for (uint32_t i = 0; i < dp->others.count; i++)
 		if (if_indextoname(dp->others.at[i].ifindex, name))
 			add(dp, "%s%s", i ? ", " : "; tc on ", name);
+	if (dp->tunnel6.alias_be)
+		add(dp, "; the tunnel runs over IPv6, so tc forwards all packets");
 	dp_ipsec_describe(&dp->ipsec.status, ipsec);
 	if (*ipsec)
 		add(dp, "; %s", ipsec);

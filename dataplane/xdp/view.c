@@ -134,7 +134,7 @@ bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out)
 
 	if (bpf_map_lookup_elem(view->maps.fd[XDP_MAP_IPSEC], &key, out))
 		*out = (struct lb_ipsec){0};
-	return out->policies || out->error;
+	return out->policies || dp_ipsec_refuses_peers(out);
 }
 
 bool dp_view_encryption(const struct dp_view *view, struct dp_encryption_status *out)

@@ -86,6 +86,7 @@ static void xdp_close(struct dataplane *dp)
 	free(dp->peer_mtus);
 	free(dp->peer_hops);
 	liveness_free(&dp->liveness);
+	mirror_free(&dp->tunnel6.vteps);
 	seen_free(&dp->seen);
 	compiled_free(&dp->compiled);
 	orphans_free(&dp->orphans);
@@ -238,6 +239,7 @@ static void follow_connections(struct dataplane *dp)
 	sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, bpf_program__fd(dp->tc->progs.fl_sweep), now_ms);
 	ipv6_sweep(dp, now_ms);
 	dp->liveness.ways = dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS ? &dp->encryption.ways : NULL;
+	dp->liveness.tunnel6 = dp->tunnel6.alias_be ? &dp->tunnel6 : NULL;
 	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
 		return;
 	if (!xdp_maps_wake(&dp->maps))

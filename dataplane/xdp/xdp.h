@@ -31,6 +31,7 @@
 #include "dataplane/xdp/sockets.h"
 #include "dataplane/xdp/recount.h"
 #include "dataplane/xdp/sweep.h"
+#include "dataplane/xdp/tunnel6.h"
 #include "dataplane/xdp/tunnel_port.h"
 
 #pragma GCC diagnostic push
@@ -105,6 +106,7 @@ struct dataplane {
 	struct namespaces namespaces;
 	struct networks networks;
 	struct tunnel_port tunnel_port;
+	struct tunnel6 tunnel6;
 	uint32_t missing; /* interfaces that the last apply did not find */
 };
 

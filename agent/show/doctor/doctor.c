@@ -11,6 +11,7 @@
 #include "agent/show/doctor/findings.h"
 #include "agent/show/show.h"
 #include "dataplane/ipsec.h"
+#include "dataplane/vtep6.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
@@ -36,7 +37,7 @@ static void list_peers(struct facts *facts, const struct lb_tables *tables, cons
 	for (uint32_t i = 0; facts->peers && i < roster.count; i++) {
 		const union lb_backend *entry = &tables->backends[roster.first + 1 + i];
 		const uint8_t flags = ((const struct lb_roster_node *)entry)->flags;
-		const uint32_t mtu = lb_backend_mtu(entry) + LB_OUTER_LEN;
+		const uint32_t mtu = lb_backend_mtu(entry) + lb_outer_length(tables->config->vtep_be);
 		const char *name = names ? names_node_of_vtep(names, lb_backend_vtep(entry)) : NULL;
 		struct peer_facts *peer = &facts->peers[facts->peer_count];
 
@@ -82,7 +83,9 @@ static void read_peers(struct facts *facts, const struct lb_tables *tables, cons
 {
 	list_peers(facts, tables, names);
 	read_ipsec(facts, tables->config, pin_dir);
-	facts_of_paths(facts, tables->config->tunnel_be);
+	for (size_t i = 0; i < facts->peer_count; i++)
+		facts->peers[i].vtep6 = ip_address_to6(dp_vtep_address(pin_dir, facts->peers[i].vtep_be));
+	facts_of_paths(facts, dp_vtep_address(pin_dir, tables->config->tunnel_be));
 }
 
 struct traffic {

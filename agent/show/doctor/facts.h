@@ -14,6 +14,7 @@
 #include "agent/mesh/server_list.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/status.h"
+#include "lbtables/ip_address.h"
 
 enum { FACTS_NICS_MAX = 8, FACTS_FILTERS_MAX = 8 };
 
@@ -49,7 +50,13 @@ struct peer_facts {
 	uint32_t carried_mtu; /* the longest ping that returns, if that is less */
 	char route_interface[IF_NAMESIZE];
 	uint32_t gateway_be;
+	struct in6_addr vtep6, gateway6; /* where the tunnel runs over IPv6 */
 };
+
+static inline struct ip_address peer_data_path(const struct peer_facts *peer)
+{
+	return IN6_IS_ADDR_UNSPECIFIED(&peer->vtep6) ? ip_address_of4((struct in_addr){peer->vtep_be}) : ip_address_of6(peer->vtep6);
+}
 
 /* A server's TCP flows that were used in the last minute. */
 struct handshake_facts {
@@ -130,7 +137,7 @@ void facts_of_host(struct facts *facts, const char *pin_dir);
 /* All about the uplink; ifindex 0: the interface of the default route. */
 void facts_of_uplink(struct facts *facts, uint32_t ifindex);
 /* Routes to facts->peers, and what pings and one datagram from source_be find out. Takes a few seconds at most. */
-void facts_of_paths(struct facts *facts, uint32_t source_be);
+void facts_of_paths(struct facts *facts, struct ip_address source);
 /* The servers, and what their flows show. names must outlive the facts. */
 void facts_of_servers(struct facts *facts, const struct dp_view *view, const struct names *names, const char *run_dir);
 /* After facts_of_uplink. names may be NULL. */

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* The rules about ports that are published in IPv6. */
 #include "agent/show/doctor/findings.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
 
 static void judge_reach(json_t *all, const struct facts *f)
 {
@@ -44,11 +45,12 @@ static void judge_mtu(json_t *all, const struct facts *f)
 	}
 	for (const struct peer_facts *peer = f->peers; overhead && peer < f->peers + f->peer_count; peer++) {
 		const uint32_t mtu = peer->carried_mtu ? peer->carried_mtu : peer->mtu;
+		const uint32_t least = LB_MTU6_MIN + lb_outer_length(peer->vtep_be);
 
-		if (peer->down || !mtu || mtu >= LB_MTU6_MIN + LB_OUTER_LEN)
+		if (peer->down || !mtu || mtu >= least)
 			continue;
-		findings_add(all, FINDING_FAULT, "ipv6-mtu", "the path to %s carries %u bytes, and IPv6 in the tunnel needs %d",
-			     *peer->name ? peer->name : "another node", mtu, LB_MTU6_MIN + LB_OUTER_LEN);
+		findings_add(all, FINDING_FAULT, "ipv6-mtu", "the path to %s carries %u bytes, and IPv6 in the tunnel needs %u",
+			     *peer->name ? peer->name : "another node", mtu, least);
 		return;
 	}
 }

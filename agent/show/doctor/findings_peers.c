@@ -7,25 +7,24 @@
 #include "agent/show/doctor/findings.h"
 
 struct peer_text {
-	char address[INET_ADDRSTRLEN];
-	char name[sizeof(((struct peer_facts *)0)->name) + INET_ADDRSTRLEN + 4]; /* with the address */
-	char via[INET_ADDRSTRLEN + 8];                                           /* for `ip route` */
+	char name[sizeof(((struct peer_facts *)0)->name) + INET6_ADDRSTRLEN + 4]; /* with the address */
+	char prefix[INET6_ADDRSTRLEN + 4], via[INET6_ADDRSTRLEN + 8];             /* for `ip route` */
+	bool ipv6;
 };
 
 static struct peer_text text_of(const struct peer_facts *peer)
 {
-	char address[INET_ADDRSTRLEN], gateway[INET_ADDRSTRLEN];
-	struct peer_text text = {0};
+	const struct ip_address_text address = ip_address_text(peer_data_path(peer));
+	const struct ip_address gateway = peer->gateway_be ? ip_address_of4((struct in_addr){peer->gateway_be}) : ip_address_of6(peer->gateway6);
+	struct peer_text text = {.ipv6 = ip_address_is6(peer_data_path(peer))};
 
-	inet_ntop(AF_INET, &peer->vtep_be, address, sizeof(address));
-	memcpy(text.address, address, sizeof(address));
+	snprintf(text.prefix, sizeof(text.prefix), "%s/%s", address.text, text.ipv6 ? "128" : "32");
 	if (*peer->name)
-		snprintf(text.name, sizeof(text.name), "%s (%s)", peer->name, address);
+		snprintf(text.name, sizeof(text.name), "%s (%s)", peer->name, address.text);
 	else
-		snprintf(text.name, sizeof(text.name), "%s", address);
-	if (peer->gateway_be)
-		snprintf(text.via, sizeof(text.via), " via %s",
-			 inet_ntop(AF_INET, &peer->gateway_be, gateway, sizeof(gateway)));
+		snprintf(text.name, sizeof(text.name), "%s", address.text);
+	if (ip_address_is_set(gateway))
+		snprintf(text.via, sizeof(text.via), " via %s", ip_address_text(gateway).text);
 	return text;
 }
 
@@ -34,16 +33,16 @@ static void judge_route(json_t *all, const struct facts *f, const struct peer_fa
 {
 	if (peer->no_route) {
 		findings_add(all, FINDING_FAULT, "route", "there is no route to %s", text->name);
-		findings_cure(all, "ip route add %s/32 via GATEWAY dev %s", text->address, f->uplink);
+		findings_cure(all, "ip route add %s via GATEWAY dev %s", text->prefix, f->uplink);
 		return;
 	}
-	if (!*peer->route_interface || !strcmp(peer->route_interface, f->uplink))
+	if (text->ipv6 || !*peer->route_interface || !strcmp(peer->route_interface, f->uplink))
 		return;
 	findings_add(all, FINDING_WARNING, "route",
 		     "the route to %s leaves by %s and not by the uplink, so XDP cannot send to that node", text->name,
 		     peer->route_interface);
-	findings_cure(all, "ip route replace %s/32 dev %s   # add \"via GATEWAY\" if it is behind a router",
-		      text->address, f->uplink);
+	findings_cure(all, "ip route replace %s dev %s   # add \"via GATEWAY\" if it is behind a router",
+		      text->prefix, f->uplink);
 	/* Published ports and tunnels bypass rp_filter. ARP and the daemon's connections do not. */
 	if (f->strict_rp_filter) {
 		findings_add(all, FINDING_FAULT, "rp_filter",
@@ -91,6 +90,8 @@ static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_f
 			     peer->answers_ping ? "ping but no tunnel probe: its data plane is not attached"
 						: "neither ping nor tunnel probes: it is offline",
 			     f->vxlan_port);
+		if (text->ipv6) /* the kernel receives this tunnel, behind the input chains */
+			findings_cure(all, "nft insert rule inet filter input udp dport %u accept   # on both nodes", f->vxlan_port);
 		cure_tunnel_port(all, f);
 	}
 }
@@ -103,7 +104,7 @@ static void judge_mtu(json_t *all, const struct facts *f, const struct peer_fact
 			     "the path to %s carries %u bytes and the tunnel sends %u, so large transfers hang; apply "
 			     "the cure on both nodes",
 			     text->name, peer->carried_mtu, peer->mtu);
-		findings_cure(all, "ip route replace %s/32%s dev %s mtu %u", text->address, text->via,
+		findings_cure(all, "ip route replace %s%s dev %s mtu %u", text->prefix, text->via,
 			      *peer->route_interface ? peer->route_interface : f->uplink, peer->carried_mtu);
 	} else if (peer->mtu < f->mtu && !peer->ipsec) {
 		findings_add(all, FINDING_WARNING, "path-mtu",

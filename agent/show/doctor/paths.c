@@ -5,7 +5,9 @@
  */
 #include <errno.h>
 #include <linux/rtnetlink.h>
+#include <netinet/icmp6.h>
 #include <netinet/ip.h>
+#include <netinet/ip6.h>
 #include <netinet/ip_icmp.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -34,6 +36,7 @@ struct search {
 
 struct pinger {
 	int fd;
+	bool ipv6;
 	int64_t wait_ms, slowest_ms;
 	struct search searches[BATCH];
 	size_t count;
@@ -48,7 +51,9 @@ static int on_route_attribute(const struct nlattr *attribute, void *context)
 {
 	struct peer_facts *peer = context;
 
-	if (mnl_attr_get_type(attribute) == RTA_GATEWAY)
+	if (mnl_attr_get_type(attribute) == RTA_GATEWAY && mnl_attr_get_payload_len(attribute) == sizeof(peer->gateway6))
+		memcpy(&peer->gateway6, mnl_attr_get_payload(attribute), sizeof(peer->gateway6));
+	else if (mnl_attr_get_type(attribute) == RTA_GATEWAY)
 		peer->gateway_be = mnl_attr_get_u32(attribute);
 	else if (mnl_attr_get_type(attribute) == RTA_OIF)
 		if_indextoname(mnl_attr_get_u32(attribute), peer->route_interface);
@@ -60,28 +65,37 @@ static int on_route(const struct nlmsghdr *reply, void *peer)
 	return mnl_attr_parse(reply, sizeof(struct rtmsg), on_route_attribute, peer);
 }
 
-static void read_route(struct peer_facts *peer, uint32_t source_be)
+static void put_address(struct nlmsghdr *request, uint16_t type, struct ip_address address)
+{
+	if (ip_address_is6(address))
+		mnl_attr_put(request, type, sizeof(address.in6), &address.in6);
+	else if (ip_address_is_set(address))
+		mnl_attr_put_u32(request, type, ip_address_to4(address).s_addr);
+}
+
+static void read_route(struct peer_facts *peer, struct ip_address source)
 {
 	char bytes[128] __attribute__((aligned(8)));
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
 	struct rtmsg *route = mnl_nlmsg_put_extra_header(request, sizeof(*route));
+	const bool ipv6 = ip_address_is6(peer_data_path(peer));
 	int err;
 
 	request->nlmsg_type = RTM_GETROUTE;
-	*route = (struct rtmsg){.rtm_family = AF_INET, .rtm_dst_len = 32, .rtm_src_len = 32};
-	mnl_attr_put_u32(request, RTA_DST, peer->vtep_be);
-	if (source_be)
-		mnl_attr_put_u32(request, RTA_SRC, source_be);
+	*route = (struct rtmsg){.rtm_family = ipv6 ? AF_INET6 : AF_INET, .rtm_dst_len = ipv6 ? 128 : 32, .rtm_src_len = ipv6 ? 128 : 32};
+	put_address(request, RTA_DST, peer_data_path(peer));
+	put_address(request, RTA_SRC, source);
 	err = netlink_client_request_once(NETLINK_ROUTE, request, on_route, peer);
 	peer->no_route = err == -ENETUNREACH || err == -EHOSTUNREACH;
 }
 
-static int open_socket(int type, int protocol, uint32_t source_be)
+static int open_socket(int type, int protocol, struct ip_address source)
 {
-	const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr.s_addr = source_be};
-	const int fd = socket(AF_INET, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
+	struct sockaddr_storage own;
+	const socklen_t length = ip_address_socket(source, 0, &own);
+	const int fd = socket(own.ss_family, type | SOCK_CLOEXEC | SOCK_NONBLOCK, protocol);
 
-	if (fd < 0 || !bind(fd, (const struct sockaddr *)&own, sizeof(own)))
+	if (fd < 0 || !bind(fd, (const struct sockaddr *)&own, length))
 		return fd;
 	close(fd);
 	return -1;
@@ -90,41 +104,45 @@ static int open_socket(int type, int protocol, uint32_t source_be)
 /* The datagram is empty, so the peer drops it. */
 static bool is_output_blocked(int fd, const struct peer_facts *peer, uint16_t port)
 {
-	const struct sockaddr_in to = {
-	    .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = peer->vtep_be};
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(peer_data_path(peer), port, &to);
 
-	return sendto(fd, "", 0, 0, (const struct sockaddr *)&to, sizeof(to)) < 0 && errno == EPERM;
+	return sendto(fd, "", 0, 0, (const struct sockaddr *)&to, length) < 0 && errno == EPERM;
 }
 
-/* The sequence number is the packet's size. The payload is zeros, which add nothing to the checksum. */
+/* The sequence number is the packet's size. The payload is zeros, which add nothing to the checksum. An ICMPv6 echo has
+ * the same layout, and the kernel writes its checksum. */
 static void send_ping(struct pinger *p, const struct search *search)
 {
-	const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr.s_addr = search->peer->vtep_be};
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(peer_data_path(search->peer), 0, &to);
 	const uint16_t id = (uint16_t)getpid();
 	uint32_t sum = (ICMP_ECHO << 8) + id + search->size;
 
 	sum = (sum & 0xffff) + (sum >> 16);
-	p->out.icmp = (struct icmphdr){.type = ICMP_ECHO,
+	p->out.icmp = (struct icmphdr){.type = p->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
 				       .checksum = htons((uint16_t)~(sum + (sum >> 16))),
 				       .un.echo = {htons(id), htons((uint16_t)search->size)}};
-	sendto(p->fd, &p->out, search->size - sizeof(struct iphdr), 0, (const struct sockaddr *)&to,
-	       sizeof(to));
+	sendto(p->fd, &p->out, search->size - (p->ipv6 ? sizeof(struct ip6_hdr) : sizeof(struct iphdr)), 0,
+	       (const struct sockaddr *)&to, length);
 }
 
 /* True: it was the reply to a ping that is due. */
 static bool take_reply(struct pinger *p)
 {
-	const ssize_t size = recv(p->fd, &p->in, sizeof(p->in), 0);
-	const size_t at = p->in.ip.ihl * 4U;
+	struct sockaddr_in6 from = {0};
+	const ssize_t size = recvfrom(p->fd, &p->in, sizeof(p->in), 0, (struct sockaddr *)&from, &(socklen_t){sizeof(from)});
+	const size_t at = p->ipv6 ? 0 : p->in.ip.ihl * 4U;
+	const struct ip_address sender = p->ipv6 ? ip_address_of6(from.sin6_addr) : ip_address_of4((struct in_addr){p->in.ip.saddr});
 	struct icmphdr icmp;
 
 	if (size < (ssize_t)(at + sizeof(icmp)))
 		return false;
 	memcpy(&icmp, p->in.bytes + at, sizeof(icmp));
-	if (icmp.type != ICMP_ECHOREPLY || ntohs(icmp.un.echo.id) != (uint16_t)getpid())
+	if (icmp.type != (p->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) || ntohs(icmp.un.echo.id) != (uint16_t)getpid())
 		return false;
 	for (struct search *s = p->searches; s < p->searches + p->count; s++)
-		if (s->size && s->peer->vtep_be == p->in.ip.saddr && s->size == ntohs(icmp.un.echo.sequence)) {
+		if (s->size && ip_address_equals(peer_data_path(s->peer), sender) && s->size == ntohs(icmp.un.echo.sequence)) {
 			s->fits = s->size;
 			s->size = 0;
 			return true;
@@ -188,7 +206,7 @@ static void measure_batch(struct pinger *p)
 	p->count = 0;
 }
 
-static void measure(struct facts *facts, int fd)
+static void measure(struct facts *facts, int fd, bool ipv6)
 {
 	const int probe = IP_PMTUDISC_PROBE, buffer_bytes = RECEIVE_BUFFER_BYTES;
 	struct pinger *p = calloc(1, sizeof(*p));
@@ -196,7 +214,8 @@ static void measure(struct facts *facts, int fd)
 	if (!p)
 		return;
 	p->fd = fd;
-	setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &probe, sizeof(probe));
+	p->ipv6 = ipv6;
+	setsockopt(fd, ipv6 ? IPPROTO_IPV6 : IPPROTO_IP, ipv6 ? IPV6_MTU_DISCOVER : IP_MTU_DISCOVER, &probe, sizeof(probe));
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer_bytes, sizeof(buffer_bytes));
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer_bytes, sizeof(buffer_bytes));
 	for (size_t i = 0; i < facts->peer_count; i++) {
@@ -211,21 +230,21 @@ static void measure(struct facts *facts, int fd)
 	free(p);
 }
 
-void facts_of_paths(struct facts *facts, uint32_t source_be)
+void facts_of_paths(struct facts *facts, struct ip_address source)
 {
-	const int udp = open_socket(SOCK_DGRAM, 0, source_be);
-	const int icmp = open_socket(SOCK_RAW, IPPROTO_ICMP, source_be);
+	const int udp = open_socket(SOCK_DGRAM, 0, source);
+	const int icmp = open_socket(SOCK_RAW, ip_address_is6(source) ? IPPROTO_ICMPV6 : IPPROTO_ICMP, source);
 
 	for (size_t i = 0; i < facts->peer_count; i++) {
 		struct peer_facts *peer = &facts->peers[i];
 
-		read_route(peer, udp < 0 ? 0 : source_be);
+		read_route(peer, udp < 0 ? (struct ip_address){0} : source);
 		peer->output_blocked = udp >= 0 && is_output_blocked(udp, peer, facts->vxlan_port);
 	}
 	if (udp >= 0)
 		close(udp);
 	if (icmp < 0)
 		return;
-	measure(facts, icmp);
+	measure(facts, icmp, ip_address_is6(source));
 	close(icmp);
 }

@@ -12,6 +12,7 @@
 #include <sched.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static struct node_addresses result;
 static struct error error;
@@ -132,6 +133,31 @@ static void another_address_without_a_manager_to_ask(void **state)
 	/* Others use one that the network translates; only where tunnels end has moved. */
 	assert_int_equal(resolve(NULL, "198.51.100.1", "198.51.100.2"), 0);
 	assert_int_equal(result.tunnel.s_addr, inet_addr("10.1.2.9"));
+	ip("ip address flush dev out0 && ip address add 10.1.2.9/24 dev out0");
+}
+
+static void a_machine_with_ipv6_alone(void **state)
+{
+	(void)state;
+	if (!alone || access("/proc/sys/net/ipv6", F_OK))
+		skip();
+	ip("ip address flush dev out0 && ip address add fe80::9/64 dev out0 nodad && ip address add 2001:db8::9/64 dev out0 nodad && "
+	   "ip address add 2001:db8::8/64 dev out0 nodad preferred_lft 0");
+	assert_int_equal(resolve("0.0.0.0:2377", NULL, NULL), 0);
+	assert_string_equal(result.listen, "[::]:2377");
+	assert_string_equal(result.advertise, "[2001:db8::9]:2377");
+	assert_string_equal(ip_address_text(addresses_data_path(&result)).text, "2001:db8::9");
+	assert_int_equal(resolve(NULL, "2001:DB8:0::9", "out0"), 0);
+	assert_true(result.own);
+	assert_false(addresses_follow(&result, NULL));
+	ip("ip address add 2001:db8::a/64 dev out0 nodad && ip address del 2001:db8::9/64 dev out0");
+	assert_true(addresses_follow(&result, NULL));
+	assert_string_equal(ip_address_text(addresses_data_path(&result)).text, "2001:db8::a");
+	assert_int_equal(resolve(NULL, "2001:db8::a", "fe80::9"), -EINVAL);
+	assert_non_null(strstr(error.message, "fe80::9 cannot be the data path address"));
+	ip("ip address add 2001:db8::9/64 dev out0 nodad");
+	assert_int_equal(resolve(NULL, "out0", NULL), -EINVAL);
+	assert_non_null(strstr(error.message, "interface out0 has more than one IPv6 address"));
 	ip("ip address flush dev out0 && ip address add 10.1.2.9/24 dev out0");
 }
 
@@ -304,7 +330,7 @@ static void refused_in_dockers_words(void **state)
 	    {NULL, "0.0.0.0", NULL, "advertise address must be a non-zero IP address"},
 	    {NULL, "10.1.2", NULL, "advertise address must be"},
 	    {NULL, "10.1.2.3", "10.1.2.3:4789", "data path address must be"},
-	    {NULL, "2001:db8::1", NULL, "the routing mesh needs an IPv4 address"},
+	    {NULL, "2001:db8::1", NULL, "2001:db8::1 cannot be the data path address"},
 	};
 	const struct node_addresses before = result;
 
@@ -326,6 +352,7 @@ int main(void)
 	    cmocka_unit_test(one_of_several_has_to_be_named),
 	    cmocka_unit_test(interfaces_without_an_address),
 	    cmocka_unit_test(another_address_without_a_manager_to_ask),
+	    cmocka_unit_test(a_machine_with_ipv6_alone),
 	    cmocka_unit_test(the_way_from_the_machine_itself),
 	    cmocka_unit_test(ports_and_brackets),
 	    cmocka_unit_test(given_addresses),

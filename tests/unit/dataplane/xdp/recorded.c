@@ -476,6 +476,28 @@ void attach_warnings_only(void)
 {
 }
 
+/* The tunnel over IPv6 has tests of its own. */
+int tunnel6_follow(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	(void)dp, (void)mesh, (void)error;
+	return 0;
+}
+int tunnel6_socket(const struct tunnel6 *tunnel)
+{
+	(void)tunnel;
+	return -1;
+}
+bool tunnel6_peer(const struct tunnel6 *tunnel, uint32_t alias_be, uint16_t port_be, struct sockaddr_in6 *out)
+{
+	(void)tunnel, (void)alias_be, (void)port_be, (void)out;
+	return false;
+}
+uint32_t tunnel6_path_mtu(const struct tunnel6 *tunnel, int fd, uint32_t alias_be, uint16_t port_be)
+{
+	(void)tunnel, (void)fd, (void)alias_be, (void)port_be;
+	return 0;
+}
+
 /* IPsec has tests of its own. */
 int ipsec_open(struct dataplane *dp, struct error *error)
 {
