@@ -111,7 +111,7 @@ static void the_rate_is_limited_for_each_64(void **state)
 static void another_node_adopts_a_connection_at_its_server(void **state)
 {
 	(void)state;
-	for (uint8_t scheduler = BALANCING_MH; scheduler <= BALANCING_SH; scheduler++) {
+	for (uint8_t scheduler = BALANCING_MH; scheduler <= (uint8_t)BALANCING_SH; scheduler++) {
 		struct bed *other = families_open(64, 2);
 		uint32_t seen = 0;
 
@@ -181,7 +181,7 @@ static void the_last_hop_is_answered(void **state)
 static void nat_dr_and_local_do_not_cross_families(void **state)
 {
 	(void)state;
-	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE; forward++) {
+	for (uint8_t forward = 0; forward <= (uint8_t)LB_FORWARD_GUE; forward++) {
 		const struct director_server ipv6 = families_server(1, forward), ipv4 = bed_server(1, forward, 1);
 		const bool crosses = forward == LB_FORWARD_FULLNAT || forward >= LB_FORWARD_IPIP;
 
