@@ -126,7 +126,7 @@ int bed_set(struct bed *b, const struct director_service *service)
 
 void bed_keep(struct bed *b, uint32_t kept)
 {
-	uint64_t pools[LB_POOLS_MAX / 64] = {0}, ports[LB_PORTS_MAX / 64] = {0};
+	uint64_t pools[LB_POOLS_MAX / 64] = {0}, ports[2 * LB_PORTS_MAX / 64] = {0};
 
 	for (uint32_t port = BED_PORT; kept; port++, kept >>= 1) {
 		const uint32_t pool = kept & 1 ? director_find(&b->tables.director, port) : 0;
