@@ -187,7 +187,7 @@ static void find_peer(struct way *way)
 		? lb_vip_find(way->env, way->asker.cookie, asked.addr_be, &key)
 		: NULL;
 
-	way->peer = (struct lb_peer){asked.addr_be, asked.port_be};
+	way->peer = (struct lb_peer){.addr_be = asked.addr_be, .port_be = asked.port_be};
 	if (!vip) {
 		way->dialled = lb_dial(way->env, &asked, &way->peer);
 		way->rule = way->dialled == LB_DIAL_LEAVE ? PEER_ITSELF : PEER_PUBLISHED;
