@@ -72,7 +72,7 @@ static int open_node6(void **state)
 	backends[TRANSLATED].interface = "task2";
 	task_mac(backends[TRANSLATED].mac, 0, 2);
 	backends[REMOTE] = told.far;
-	for (uint16_t i = 0; i < SERVICES6; i++) {
+	for (int i = 0; i < SERVICES6; i++) {
 		vias[i] = (struct dp_via6){i < 2 ? FRONTEND6(i) : VIP6, ADDR(NODE_VTEP(i % 2))};
 		for (int udp = 0; udp < 2; udp++)
 			ports[i][udp] = (struct dp_port){
