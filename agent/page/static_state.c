@@ -8,10 +8,12 @@
 
 #include "agent/mesh/server_list.h"
 #include "agent/page/state.h"
+#include "dataplane/vtep6.h"
 #include "lbtables/lb_backend.h"
 
 struct round {
 	struct board *board;
+	const char *pin_dir;
 	const struct lb_tables *tables;
 	const struct names *names;
 	struct server_list servers;
@@ -139,8 +141,8 @@ static void put_tasks(struct round *r)
 		const uint32_t vtep_be = names_vtep_of_node(r->names, b->node);
 		json_t *address = address_text(b->address.s_addr);
 
-		put(r->board, "node", vtep_be, json_pack("{s:s, s:s, s:s, s:o}", "name", b->node, "state", "ready", "availability",
-							 "active", "address", address_text(vtep_be)));
+		put(r->board, "node", vtep_be, json_pack("{s:s, s:s, s:s, s:s}", "name", b->node, "state", "ready", "availability",
+							 "active", "address", ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text));
 		put(r->board, "task", i + 1,
 		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o]}", "service", key_of(r, b->service), "name",
 			      b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
@@ -155,7 +157,7 @@ static void put_tasks(struct round *r)
 void page_static_round(struct board *board, const char *pin_dir, const char *run_dir)
 {
 	struct names *names = names_load(run_dir);
-	struct round r = {.board = board, .names = names, .services = json_object()};
+	struct round r = {.board = board, .pin_dir = pin_dir, .names = names, .services = json_object()};
 	struct dp_view *view = NULL;
 	struct error error = {0};
 	const char *name = NULL;

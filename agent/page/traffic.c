@@ -10,6 +10,7 @@
 #include "control/base/cleanup.h"
 #include "dataplane/addresses.h"
 #include "dataplane/dataplane.h"
+#include "dataplane/vtep6.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
@@ -177,18 +178,17 @@ struct rate {
 	double in, out, flows;
 };
 
-static void put(struct board *board, const char *prefix, uint32_t address_be,
+static void put(struct board *board, const char *prefix, struct ip_address address,
 		const struct rate *rate)
 {
-	char key[BOARD_KEY_SIZE], address[INET_ADDRSTRLEN], value[128];
+	char key[BOARD_KEY_SIZE], value[128];
 
 	if (rate->in < 1 && rate->out < 1 && rate->flows < 1)
 		return;
-	inet_ntop(AF_INET, &address_be, address, sizeof(address));
 	if (rate->server)
 		snprintf(key, sizeof(key), "server/%u", rate->server);
 	else
-		snprintf(key, sizeof(key), "%s%s", prefix, address);
+		snprintf(key, sizeof(key), "%s%s", prefix, ip_address_text(address).text);
 	snprintf(value, sizeof(value), "{\"in\":%.0f,\"out\":%.0f,\"new\":%.0f}", rate->in,
 		 rate->out, rate->flows);
 	board_write(board, key, 0, 0, value);
@@ -207,7 +207,7 @@ static int compare_nodes(const void *a, const void *b)
 	return (left->vtep_be > right->vtep_be) - (left->vtep_be < right->vtep_be);
 }
 
-static void put_links(struct board *board, struct rate *rates, size_t count)
+static void put_links(const struct traffic *traffic, struct rate *rates, size_t count)
 {
 	qsort(rates, count, sizeof(*rates), compare_nodes);
 	for (size_t i = 0; i < count;) {
@@ -218,7 +218,7 @@ static void put_links(struct board *board, struct rate *rates, size_t count)
 			sum.flows += rates[i].flows;
 		}
 		if (sum.vtep_be)
-			put(board, "link/", sum.vtep_be, &sum);
+			put(traffic->board, "link/", dp_vtep_address(traffic->pin_dir, sum.vtep_be), &sum);
 	}
 }
 
@@ -242,10 +242,10 @@ static void put_rates(const struct traffic *traffic)
 					 .in = per_second(from->in, to->in, seconds),
 					 .out = per_second(from->out, to->out, seconds),
 					 .flows = per_second(from->flows, to->flows, seconds)};
-		put(traffic->board, "", to->address_be, &rates[i]);
+		put(traffic->board, "", ip_address_of4((struct in_addr){to->address_be}), &rates[i]);
 	}
 	if (rates)
-		put_links(traffic->board, rates, now->count);
+		put_links(traffic, rates, now->count);
 	free(rates);
 }
 

@@ -370,7 +370,7 @@ static void say(const struct way *way)
 	else
 		printf("verdict: %s (%s)\n", word, why);
 	if (way->vtep_be)
-		printf("  tunnel: to %s%s%s%s, VNI %u\n", show_ip(way->vtep_be), node ? " (" : "",
+		printf("  tunnel: to %s%s%s%s, VNI %u\n", show_vtep(way->show, way->vtep_be), node ? " (" : "",
 		       node ? node : "", node ? ")" : "", way->tunnel_vni);
 }
 
@@ -408,7 +408,7 @@ static json_t *tunnel_json(const struct way *way)
 {
 	if (!way->vtep_be)
 		return json_null();
-	return json_pack("{s:s,s:s?,s:I}", "vtep", show_ip(way->vtep_be), "node",
+	return json_pack("{s:s,s:s?,s:I}", "vtep", show_vtep(way->show, way->vtep_be), "node",
 			 names_node_of_vtep(way->show->names, way->vtep_be), "vni",
 			 (json_int_t)way->tunnel_vni);
 }

@@ -8,7 +8,7 @@
 #include "lbtables/lb_backend.h"
 #include "lbtables/lb_flow_entry.h"
 
-enum { ENDPOINT_WIDTH = 21, ENDPOINT6_WIDTH = 47 };
+enum { ENDPOINT_WIDTH = 21, ENDPOINT6_WIDTH = 47, NODE_WIDTH = 15 };
 
 struct flow_listing {
 	const struct show *show;
@@ -16,7 +16,7 @@ struct flow_listing {
 	double tick;
 	uint32_t now;
 	uint64_t shown;
-	int client_width, published_width;
+	int client_width, published_width, node_width;
 };
 
 static const char *state_name(uint64_t key, uint32_t state)
@@ -65,12 +65,12 @@ static void list(struct flow_listing *l, struct lb_flow flow, const struct lb_ad
 	if (s->json)
 		json_array_append_new(l->all, json_pack("{s:s?,s:s,s:s,s:s,s:s,s:s,s:s,s:f,s:b,s:s,s:s?}", "service", service, "protocol",
 							udp ? "udp" : "tcp", "client", from.text, "published", to.text, "entry",
-							show_ip(via->vtep_be), "task", task, "state", state, "idle_seconds", idle, "aliased",
+							show_vtep(s, via->vtep_be), "task", task, "state", state, "idle_seconds", idle, "aliased",
 							aliased, "family", client6 ? "ipv6" : "ipv4", "pseudo_address", pseudo));
 	else
-		printf("%-20s %-4s %-*s %-*s %-15s %-15s %-11s %8.0f%s%s%s\n", service ? service : "-", udp ? "udp" : "tcp",
-		       l->client_width, from.text, l->published_width, to.text, show_ip(via->vtep_be), task, state, idle,
-		       aliased ? "  aliased" : "", pseudo ? "  as " : "", pseudo ? pseudo : "");
+		printf("%-20s %-4s %-*s %-*s %-*s %-15s %-11s %8.0f%s%s%s\n", service ? service : "-", udp ? "udp" : "tcp",
+		       l->client_width, from.text, l->published_width, to.text, l->node_width, show_vtep(s, via->vtep_be), task,
+		       state, idle, aliased ? "  aliased" : "", pseudo ? "  as " : "", pseudo ? pseudo : "");
 }
 
 static void list_flow(void *context, const struct lb_flow *flow)
@@ -115,12 +115,14 @@ static void list_task_flows(struct flow_listing *l)
 {
 	const struct show *s = l->show;
 	const struct lb_tables *t = s->tables;
+	const int own_width = (int)strlen(show_vtep(s, t->config->vtep_be));
 
+	l->node_width = own_width > NODE_WIDTH ? own_width : NODE_WIDTH;
 	if (t->ipv6.config)
 		widen_for_ipv6(l, &t->ipv6);
 	if (!s->json)
-		printf("%-20s %-4s %-*s %-*s %-15s %-15s %-11s %8s\n", "SERVICE", "", l->client_width, "CLIENT", l->published_width,
-		       "PUBLISHED", "ENTRY NODE", "TASK", "STATE", "IDLE (s)");
+		printf("%-20s %-4s %-*s %-*s %-*s %-15s %-11s %8s\n", "SERVICE", "", l->client_width, "CLIENT", l->published_width,
+		       "PUBLISHED", l->node_width, "ENTRY NODE", "TASK", "STATE", "IDLE (s)");
 	for (uint32_t i = 0; i < t->flow_buckets * LB_WAYS; i++)
 		list_flow(l, &t->flows[i / LB_WAYS].way[i % LB_WAYS]);
 	dp_view_spilled(s->view, list_flow, l);

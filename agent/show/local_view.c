@@ -231,6 +231,7 @@ static int open_and_run(const char *command, struct options *o)
 		fprintf(stderr, "fairlead: %s\n", error.message);
 		return 1;
 	}
+	o->show.pin_dir = o->pin_dir;
 	o->show.tables = dp_view_tables(o->show.view);
 	o->show.names = names_load(o->run_dir);
 	if (o->show.names && !server_list_read(&o->show.servers, o->show.view, o->show.names, o->run_dir))

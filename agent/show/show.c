@@ -13,6 +13,7 @@
 #include "agent/show/servers.h"
 #include "dataplane/view_ipv6.h"
 #include "lbtables/director/ends.h"
+#include "dataplane/vtep6.h"
 #include "lbtables/flows.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
@@ -21,7 +22,7 @@
 
 static char *text_buffer(void)
 {
-	static char buffers[8][32];
+	static char buffers[8][INET6_ADDRSTRLEN];
 	static unsigned int next;
 
 	return buffers[next++ % 8];
@@ -30,6 +31,13 @@ static char *text_buffer(void)
 const char *show_ip(uint32_t addr_be)
 {
 	return inet_ntop(AF_INET, &addr_be, text_buffer(), 32);
+}
+
+const char *show_vtep(const struct show *s, uint32_t vtep_be)
+{
+	const struct ip_address_text address = ip_address_text(dp_vtep_address(s->pin_dir, vtep_be));
+
+	return memcpy(text_buffer(), address.text, sizeof(address.text));
 }
 
 const char *show_mac(const uint8_t m[6])
@@ -261,7 +269,7 @@ static const char *kind_name(const union lb_backend *b)
 	}
 }
 
-static uint32_t vtep_of(const struct show *s, const union lb_backend *b)
+static uint32_t backend_vtep(const struct show *s, const union lb_backend *b)
 {
 	uint32_t kind = lb_backend_kind(b);
 
@@ -290,7 +298,7 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	    is_replaced(s, r, ordinal) ? NULL : names_backend_of(s->names, service, b->t.inner_dst);
 	struct lb_backend_counters c = {0};
 	double share = r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0;
-	const char *node = name ? name->node : names_node_of_vtep(s->names, vtep_of(s, b));
+	const char *node = name ? name->node : names_node_of_vtep(s->names, backend_vtep(s, b));
 	const char *canary = name && *name->canary ? name->canary : NULL;
 	const struct names_override *override = name ? names_override_of(s->names, service, ip_address_of4(name->address), 0) : NULL;
 

@@ -9,6 +9,7 @@
 
 struct show {
 	struct dp_view *view;
+	const char *pin_dir; /* NULL: the default */
 	const struct lb_tables *tables;
 	struct names *names;
 	struct server_list servers;
@@ -39,6 +40,8 @@ json_t *show_override_json(const struct names_override *override);
 uint64_t show_now_ns(void);
 /* Text of an address, for one call of printf (eight buffers in turn). */
 const char *show_ip(uint32_t addr_be);
+/* The same of a node's data path address, which is IPv6 where the tables hold an alias for it. */
+const char *show_vtep(const struct show *s, uint32_t vtep_be);
 const char *show_mac(const uint8_t mac[6]);
 /* The uplink's name, and the hook that decides on its frames: "xdp" or "tc". */
 const char *show_uplink_name(const struct show *s, char name[IF_NAMESIZE]);

@@ -105,7 +105,7 @@ static void say_backend(const struct show *s, const char *service, uint32_t inde
 	else if (kind == LB_BACKEND_DOWN)
 		printf(", gone: not asked\n");
 	else
-		printf(", VTEP %s%s\n", show_ip(lb_load32(b->t.ip + 16)),
+		printf(", VTEP %s%s\n", show_vtep(s, lb_load32(b->t.ip + 16)),
 		       kind == LB_BACKEND_UNRESOLVED ? ", next hop not resolved yet" : "");
 }
 
@@ -208,7 +208,7 @@ static void say_verdict(const struct show *s, const struct lb_verdict *v, const 
 	       lb_reason_help(v->reason));
 	if (v->action == LB_ENCAP)
 		printf("  outer: %s -> %s, next hop %s, UDP %u -> %u, VNI %u, inner MAC %s\n",
-		       show_ip(lb_load32(out + 26)), show_ip(lb_load32(out + 30)), show_mac(out),
+		       show_vtep(s, lb_load32(out + 26)), show_vtep(s, lb_load32(out + 30)), show_mac(out),
 		       ntohs(lb_load16(out + 34)), ntohs(lb_load16(out + 36)),
 		       ntohl(lb_load32(out + 46)) >> 8, show_mac(out + 50));
 	if (v->action == LB_ENCAP && s->tables->config->flags & LB_CONFIG_ENCRYPTED_INGRESS)
@@ -307,7 +307,7 @@ static void say_settings(const struct show *s, struct lb_env *env, const char *s
 	if ((binding & LB_BINDING_HELD) && lb_task_runs(env, (uint32_t)binding))
 		printf("  affinity: bound to task %s on this node\n", show_ip(s->tables->tasks[(uint32_t)binding].addr_be));
 	else if (binding && !(binding & LB_BINDING_HELD))
-		printf("  affinity: bound to a task at VTEP %s\n", show_ip((uint32_t)binding));
+		printf("  affinity: bound to a task at VTEP %s\n", show_vtep(s, (uint32_t)binding));
 	ordinal = settings->first_local;
 	for (uint32_t i = 0; (settings->flags & LB_SETTINGS_COUNTS) && i < settings->local_count; i++) {
 		const union lb_backend *entry = lb_local_at(env, ring->backends + ordinal);
