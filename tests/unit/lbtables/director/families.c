@@ -120,10 +120,13 @@ void families_find_twins(const struct bed *b, struct in6_addr twins[2])
 
 struct outcome families_direct(struct lb_env *env, struct packet *p, bool from_node)
 {
-	struct lb_host_frame f = {p->bytes, p->head, p->length, sizeof(p->bytes)};
+	/* The frame ends where its allocation does, so that AddressSanitizer sees a read past it. */
+	struct lb_host_frame f = {malloc(p->head + p->length), p->head, p->length, p->head + p->length};
 	struct outcome o = {0};
 	struct lb_directed d;
 
+	BED_CHECK(f.bytes);
+	memcpy(f.bytes + f.head, packet_at(p, 0), f.length);
 	memset(&d, 0xa5, sizeof(d));
 	if (from_node)
 		o.action = lb_host_local_reply_any(env, &f, &d) ? LB_DIRECT_TO_CLIENT : LB_DIRECT_SKIP;
@@ -132,6 +135,8 @@ struct outcome families_direct(struct lb_env *env, struct packet *p, bool from_n
 	o.reason = o.action == LB_DIRECT_SKIP || o.action == LB_DIRECT_LEAVE ? 0 : d.reason;
 	p->head = f.head;
 	p->length = f.length;
+	memcpy(packet_at(p, 0), f.bytes + f.head, f.length);
+	free(f.bytes);
 	if (bed_is_forwarded(&o)) {
 		o.server = lb_conn_server(d.flow.conn.word);
 		o.forward = env->tables->director.servers[o.server].forward;

@@ -68,6 +68,52 @@ static void histories_follow_the_model(void **state)
 	}
 }
 
+static struct bed *shadow;
+static uint64_t damage_seed;
+
+/* Damaged frames meet a copy of the flows, so that the history does not see them. */
+static struct outcome send_damaged_too(struct lb_env *env, struct packet *p, bool from_node)
+{
+	const struct lb_director_tables *from = &env->tables->director, *to = &shadow->tables.director;
+	struct lb_tables tables = *env->tables;
+
+	memcpy(to->tags, from->tags, from->groups * sizeof(*from->tags));
+	memcpy(to->conns, from->conns, from->groups * LB_CONN_WAYS * sizeof(*from->conns));
+	memcpy(to->ipv6.conns, from->ipv6.conns, from->groups * LB_CONN_WAYS * sizeof(*from->ipv6.conns));
+	memcpy(to->servers, from->servers, (from->director->next_server + 1) * sizeof(*from->servers));
+	tables.director.tags = to->tags;
+	tables.director.conns = to->conns;
+	tables.director.ipv6.conns = to->ipv6.conns;
+	tables.director.servers = to->servers;
+	tables.director.loads = to->loads;
+	shadow->env.tables = &tables;
+	shadow->env.now_ns = env->now_ns;
+	for (int i = 0; i < 8; i++) {
+		struct packet damaged = *p;
+		struct packet before;
+
+		for (int n = 0; n < 2; n++)
+			*packet_at(&damaged, 12 + bed_below(&damage_seed, 110)) = (uint8_t)bed_below(&damage_seed, 64);
+		if (i % 2)
+			damaged.length = 14 + bed_below(&damage_seed, p->length - 14 < 160 ? p->length - 14 : 160);
+		before = damaged;
+		if (families_direct(&shadow->env, &damaged, from_node).action <= LB_DIRECT_LEAVE)
+			assert_memory_equal(&before, &damaged, sizeof(before));
+	}
+	shadow->env.tables = &shadow->tables;
+	return families_direct(env, p, from_node);
+}
+
+static void a_damaged_frame_is_read_in_bounds_and_passes_unchanged(void **state)
+{
+	(void)state;
+	damage_seed = bed_seed();
+	shadow = families_open(64, 1);
+	bed->tap = send_damaged_too;
+	families_run(bed, damage_seed, 2000);
+	bed_close(shadow);
+}
+
 static void both_families_share_turns_and_limits(void **state)
 {
 	(void)state;
@@ -198,6 +244,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(histories_follow_the_model),
+	    CASE(a_damaged_frame_is_read_in_bounds_and_passes_unchanged),
 	    CASE(both_families_share_turns_and_limits),
 	    CASE(affinity_takes_the_ipv6_prefix_and_lasts_while_a_flow_is_open),
 	    CASE(the_rate_is_limited_for_each_64),
