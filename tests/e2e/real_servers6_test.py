@@ -11,7 +11,7 @@ from lab.machine import endpoint, twin
 from lab.servers import HTTP, VIP, VIP6, Programs, service
 from real_servers6 import WAIT_S, Forwarding, Scene
 
-CHECK = {"type": "http", "interval": "200ms", "timeout": "200ms", "rise": 1, "fall": 1}
+CHECK = {"type": "http", "interval": "1m", "timeout": "1m"}  # the first result decides
 
 
 class DrTest(Forwarding, unittest.TestCase):
@@ -34,7 +34,7 @@ class NatTest(Forwarding, unittest.TestCase):
     forward = "nat"
 
 
-class NodeTest(Scene, unittest.TestCase):
+class NodeCase(Scene, unittest.TestCase):
     def names(self, address, count=4):
         found = set()
         for _ in range(count):
@@ -45,6 +45,8 @@ class NodeTest(Scene, unittest.TestCase):
     def states(self):
         return {row["address"]: row["state"] for row in self.rows("backends")}
 
+
+class NodeTest(NodeCase):
     def test_one_pool_has_both_families(self):
         self.serve(self.near, {"address": self.far.ip}, addresses=[VIP, VIP6], scheduler="rr")
         self.assertEqual([self.names(VIP), self.names(VIP6)], [{"near", "far"}] * 2)
@@ -56,18 +58,6 @@ class NodeTest(Scene, unittest.TestCase):
         self.stage.apply({"services": [service("web", self.http, HTTP, [{"address": self.near.ip6}])]})
         self.assertEqual(self.names(self.node.ip, 1), {"near"})
         self.assertRaises(ConnectionRefusedError, self.names, self.node.ip6)
-
-    def test_a_failed_server_stays_out_after_a_restart(self):
-        failing = {"address": self.far.ip6, "check": {**CHECK, "path": "/missing"}}
-        self.serve(self.near, failing, scheduler="rr")
-        wait_for(lambda: self.states()[self.far.ip6] == "failed", WAIT_S, "far is out")
-        with Http(self.client, VIP6, self.http) as http:
-            self.node.kill_daemon()
-            self.serve(self.near, failing, scheduler="rr")
-            self.assertEqual(http.whoami()[0], "near")
-        self.assertEqual(self.names(VIP6), {"near"})
-        self.serve(self.near, {"address": self.far.ip6, "check": CHECK | {"fall": 100}}, scheduler="rr")
-        wait_for(lambda: self.names(VIP6) == {"near", "far"}, WAIT_S, "far is back")
 
     def test_sources_and_views(self):
         source = twin("10.99.0.77")
@@ -99,17 +89,22 @@ class NodeTest(Scene, unittest.TestCase):
         self.assert_refused(f"{self.far.ip6} is behind the router", self.far.ip6, forward="dr")
 
 
-class WithoutIpv4Test(Scene, unittest.TestCase):
-    """It comes last, because it takes the node's address away."""
+class RestartTest(NodeCase):
+    """It comes last, because it takes the node's IPv4 address away."""
 
-    def test_a_lone_node_needs_no_ipv4_address(self):
-        self.serve(self.near)
-        self.node.kill_daemon()
-        self.node.run("ip -4 address flush dev eth0")
+    def test_verdicts_and_connections_outlive_a_restart_without_ipv4(self):
         self.addCleanup(self.stage.close)
-        self.serve(self.far, check={"type": "http", "interval": "1m", "timeout": "1m"})
-        wait_for(lambda: self.rows("backends")[0]["health"]["state"] == "up", WAIT_S, "far passes its check")
-        self.assertEqual(self.whoami(), ("far", self.node.ip6, self.far.ip6))
+        failing = {"address": self.far.ip6, "check": CHECK | {"path": "/missing"}}
+        self.serve(self.near, failing, scheduler="rr")
+        wait_for(lambda: self.states()[self.far.ip6] == "failed", WAIT_S, "far is out")
+        with Http(self.client, VIP6, self.http) as http:
+            self.node.kill_daemon()
+            self.node.run("ip -4 address flush dev eth0")
+            self.serve(self.near, failing, scheduler="rr")
+            self.assertEqual(http.whoami()[0], "near")
+        self.assertEqual(self.names(VIP6), {"near"})
+        self.serve(self.near, {"address": self.far.ip6, "check": CHECK}, scheduler="rr")
+        wait_for(lambda: self.names(VIP6) == {"near", "far"}, WAIT_S, "far is back")
         self.assert_refused("the node has no IPv4 address", self.far.ip)
 
 
