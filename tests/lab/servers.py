@@ -151,7 +151,7 @@ class Server(Machine):
         if forward == "nat" and self.place == "link":
             self.run(f"ip -6 route replace default via {self.lab.hosts[0].ip6}")
         if forward in ("ipip", "gue"):
-            self.run("set -e; " + ("ip link set ip6tnl0 type ip6tnl mode any\n" if outer == 6 else "")
+            self.run("set -e; " + ("ip -6 tunnel change ip6tnl0 mode any\n" if outer == 6 else "")
                      + f"ip link set {device} up; echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter")
         if forward == "gue":
             self.run(f"ip fou add port {GUE_PORT} gue {'-6' if outer == 6 else ''}", check=False)  # it may exist
