@@ -19,12 +19,16 @@ TESTS = {  # words for guest/init
     "director": "test_bpf_director",
     "cards": "test_cards,stacked",
     "xdp": "uplink,virtio_net,xdp",
+    "dispatched6": "uplink,virtio_net,xdp,ipv6",
+    "packets6": "test_bpf_ipv6",
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",
 }
 # Each load of the programs takes an emulated CPU half a minute. The developer's own kernel runs the packets,
 # and e1000e and bridge both end at tc.
-NIGHTLY = ("6.1.differential", "6.1.director", "6.1.e1000e", "6.12.differential", "6.12.director", "6.12.bridge")
+NIGHTLY = ("6.1.differential", "6.1.director", "6.1.e1000e", "6.12.differential", "6.12.director", "6.12.bridge",
+           "6.1.dispatched6", "6.1.packets6", "6.12.dispatched6", "6.12.packets6")
+PROGRAMS = {"director": "tests/test_bpf_director", "packets6": "tests/test_bpf_ipv6"}  # beside those that every guest has
 
 
 def run(word, build, whole):
@@ -66,7 +70,7 @@ def _boot(series, tests, build, results, stop):
         kernel = archive.fetch(series, build / "kernels")
         with tempfile.TemporaryDirectory(prefix="fairlead-kernel-") as folder:
             folder = pathlib.Path(folder)
-            initramfs = root.make(kernel, build, folder, ["tests/test_bpf_director"] if "director" in tests else [])
+            initramfs = root.make(kernel, build, folder, [PROGRAMS[test] for test in tests if test in PROGRAMS])
             words = {TESTS[test]: _name(series, test) for test in tests}
             for result in guest.run(kernel, initramfs, words, folder, stop):
                 results.put(result)
