@@ -41,7 +41,7 @@ static void assert_peer(const struct lb_dial *d, uint32_t addr, uint16_t port)
 }
 static void assert_dialled(const struct lb_dial *d, enum lb_dialled wanted)
 {
-	struct lb_peer peer = {1, 2};
+	struct lb_peer peer = {.addr_be = 1, .port_be = 2};
 
 	assert_int_equal(lb_dial(&a.env, d, &peer), wanted);
 }

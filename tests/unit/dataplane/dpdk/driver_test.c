@@ -85,6 +85,12 @@ const struct dataplane_ops dataplane_xdp = {.apply = below_apply,
 					    .describe = below_describe,
 					    .close = below_close,
 					    .detach = below_detach};
+int ipv6_follow_xdp(struct dataplane *xdp, struct error *e)
+{
+	(void)xdp, (void)e;
+	note("ipv6 ");
+	return 0;
+}
 int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks, struct dataplane **out,
 		  struct error *e)
 {

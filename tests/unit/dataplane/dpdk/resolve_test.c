@@ -74,6 +74,13 @@ int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t if
 	return err;
 }
 
+int neighbours_resolve6(struct neighbours *n, const struct in6_addr *address, uint32_t ifindex, uint8_t mac[6])
+{
+	(void)n, (void)address, (void)ifindex, (void)mac;
+	fail_msg("the resolver took an IPv4 address for an IPv6 one");
+	return -EINVAL;
+}
+
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
 int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
