@@ -24,8 +24,10 @@ int fl_task(struct __sk_buff *skb)
 		frame = fl_skb_pulled(skb);
 	}
 	lb_reply(&env, &frame, skb->ifindex, &v);
-	if (v.action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame)))
-		return fl_skb_call_ipv6(skb, FL_IPV6_TASK);
+	if (v.action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame))) {
+		fl_skb_call_ipv6(skb, FL_IPV6_TASK); /* returns on a node without IPv6 */
+		frame = fl_skb_pulled(skb);
+	}
 	if (v.reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);

@@ -6,11 +6,16 @@
 
 enum { FL_RARE = -1, FL_MISS = -2, FL_IPV6 = -3 }; /* no actions of XDP */
 
-static __always_inline bool fl_is_ipv6(const struct xdp_md *ctx)
+static __always_inline bool fl_has_ethertype(const struct xdp_md *ctx, uint16_t type_be)
 {
 	const uint8_t *data = (const uint8_t *)(long)ctx->data;
 
-	return data + LB_ETH_LEN <= (const uint8_t *)(long)ctx->data_end && lb_load16(data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE;
+	return data + LB_ETH_LEN <= (const uint8_t *)(long)ctx->data_end && lb_load16(data + LB_ETH_TYPE) == type_be;
+}
+
+static __always_inline bool fl_is_ipv6(const struct xdp_md *ctx)
+{
+	return fl_has_ethertype(ctx, LB_ETHERTYPE_IPV6_BE);
 }
 
 /* Out of the uplink. XDP_TX on a virtual interface reaches nobody unless its peer runs XDP too. */
