@@ -39,6 +39,11 @@ static uint64_t file_size(uint32_t lcores, uint32_t backend_count, bool directs)
 	       lcores * (counters_size(backend_count) + (directs ? sizeof(struct dpdk_director_counters) : 0));
 }
 
+static uint64_t reasons6_size(uint32_t lcores)
+{
+	return lcores * sizeof(struct lb_reason_counters);
+}
+
 static void add_words(void *to, const void *from, uint64_t bytes)
 {
 	for (uint64_t w = 0; w < bytes / sizeof(uint64_t); w++)
@@ -62,7 +67,7 @@ static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count, bool directs,
 		      struct dpdk_state *out, struct error *error)
 {
-	uint64_t bytes = file_size(lcores, backend_count, directs) + lcores * sizeof(struct lb_reason_counters);
+	uint64_t bytes = file_size(lcores, backend_count, directs) + reasons6_size(lcores);
 	struct dpdk_state s, old;
 	char new_path[PATH_MAX];
 	int err = dpdk_state_open(path, &old);
@@ -124,7 +129,8 @@ int dpdk_state_open(const char *path, struct dpdk_state *out)
 	if (!err && s.shared->magic != MAGIC)
 		err = -EPROTO;
 	if (!err && (s.shared->lcores > DPDK_LCORES_MAX ||
-		     file_size(s.shared->lcores, s.shared->backend_count, s.shared->directs) > s.bytes))
+		     file_size(s.shared->lcores, s.shared->backend_count, s.shared->directs) +
+			     (s.shared->counts_ipv6 ? reasons6_size(s.shared->lcores) : 0) > s.bytes))
 		err = -EPROTO;
 	if (err)
 		dpdk_state_close(&s);
@@ -173,11 +179,9 @@ struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, u
 struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore)
 {
 	const struct dpdk_shared *shared = s->shared;
-	const uint64_t at = file_size(shared->lcores, shared->backend_count, shared->directs) + lcore * sizeof(struct lb_reason_counters);
+	const uint64_t at = file_size(shared->lcores, shared->backend_count, shared->directs) + reasons6_size(lcore);
 
-	if (!shared->counts_ipv6 || at + sizeof(struct lb_reason_counters) > s->bytes)
-		return NULL;
-	return (struct lb_reason_counters *)((uint8_t *)s->shared + at);
+	return shared->counts_ipv6 ? (struct lb_reason_counters *)((uint8_t *)s->shared + at) : NULL;
 }
 
 void dpdk_state_clear_server(const struct dpdk_state *s, uint32_t id)
