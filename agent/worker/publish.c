@@ -213,7 +213,7 @@ void worker_each_port(const struct worker *worker, const char *task_id,
 		const struct dp_port place = place_of(task, i, &task->status.ports[i]);
 		char text[INET6_ADDRSTRLEN];
 
-		for (uint8_t family = BALANCING_IPV4; family <= BALANCING_IPV6; family++)
+		for (uint8_t family = BALANCING_IPV4; family <= (uint8_t)BALANCING_IPV6; family++)
 			if (families_of(worker, &place) & family)
 				visit(context, &task->status.ports[i], address_text(&place, family, text));
 	}

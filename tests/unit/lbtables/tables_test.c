@@ -205,7 +205,7 @@ static void test_contradicting_index(void **state)
 	    {LB_INDEX_VIA, LB_INDEX_VIA, LB_VIAS_MAX},
 	    {LB_INDEX_VIA, LB_INDEX_VIA, UINT32_MAX},
 	    {LB_INDEX_VIA, LB_INDEX_VIA, LB_VIAS_MAX - 1}, /* leads to another pair */
-	    {LB_INDEX_VIA, LB_INDEX_VIA + 1, 1},
+	    {LB_INDEX_VIA, LB_INDEX_TASK_ADDR6 + 1, 1},
 	    {LB_INDEX_TASK_ADDR, LB_INDEX_TASK_ADDR, 0},
 	    {LB_INDEX_TASK_ADDR, LB_INDEX_TASK_ADDR, LB_TASKS_MAX},
 	    {LB_INDEX_TASK_MAC, LB_INDEX_TASK_MAC, UINT32_MAX},
