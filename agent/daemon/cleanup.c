@@ -89,8 +89,8 @@ static int remove_firewall(struct cleanup *cleanup, struct error *error)
 {
 	if ((*cleanup->uplink || cleanup->had_namespaces) && !forwarding_is_wanted(cleanup->uplink))
 		(void)forwarding_set_outside(cleanup->uplink, false);
-	if (firewall_guards_ipv6() && !forwarding6_is_wanted(true))
-		(void)forwarding6_set(false);
+	if (firewall_guards_ipv6())
+		forwarding6_release();
 	return firewall_remove(error);
 }
 

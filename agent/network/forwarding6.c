@@ -100,3 +100,9 @@ bool forwarding6_is_wanted(bool was_ours)
 {
 	return get("all", FORWARDING) > '0' && (get("default", FORWARDING) > '0' || (!was_ours && has_router_interface()));
 }
+
+void forwarding6_release(void)
+{
+	if (!forwarding6_is_wanted(true))
+		(void)forwarding6_set(false);
+}

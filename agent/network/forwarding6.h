@@ -15,4 +15,7 @@ int forwarding6_set(bool on);
 
 /* Whether somebody else has made this node a router. was_ours: forwarding is known to have been on for tasks alone. */
 bool forwarding6_is_wanted(bool was_ours);
+
+/* Before the rules that guard it go: switches forwarding off, unless somebody else wants it. */
+void forwarding6_release(void);
 #endif

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/network/firewall.h"
+#include "agent/network/forwarding6.h"
 #include "agent/show/addresses.h"
 #include "agent/show/dial.h"
 #include "agent/show/doctor/doctor.h"
@@ -342,6 +343,8 @@ int local_view_main(int argc, char **argv)
 				optind < argc ? argv[optind + 1] : "");
 	if (!strcmp(argv[optind], "detach")) {
 		dp_addresses_hand_over_and_wait(o.pin_dir);
+		if (firewall_guards_ipv6())
+			forwarding6_release();
 		if (!dataplane_dpdk.detach(o.pin_dir, o.run_dir, &error) &&
 		    !firewall_remove(&error))
 			return 0;

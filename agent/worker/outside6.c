@@ -10,8 +10,8 @@
 
 void outside6_end(struct outside *outside)
 {
-	if ((outside->ipv6.standing.guard || outside->plan.guards_ipv6) && !forwarding6_is_wanted(true))
-		(void)forwarding6_set(false);
+	if (outside->ipv6.standing.guard || outside->plan.guards_ipv6)
+		forwarding6_release();
 	outside->ipv6 = (struct outside6){0};
 }
 

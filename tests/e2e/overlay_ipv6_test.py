@@ -204,6 +204,16 @@ class OverlayIpv6(Swarm):
         self.manager.run("nft delete table ip6 fairlead")
         wait_for(lambda: "strangers" in self.manager.output("nft list ruleset ip6"), WAIT_S, "the table is back")
 
+    def test_without_the_rules_the_node_does_not_forward(self):
+        """It comes last, because it detaches the data plane."""
+        forwarding = "cat /proc/sys/net/ipv6/conf/all/forwarding"
+        wait_for(lambda: self.manager.output(forwarding) == "1", WAIT_S, "tasks have a way out")
+        self.manager.engine.stop()
+        self.addCleanup(self.manager.engine.start)
+        self.manager.fairlead("detach")
+        self.assertEqual(self.manager.output(forwarding), "0")
+        self.assertIn("proto ra", self.manager.output("ip -6 route show default"))
+
 
 if __name__ == "__main__":
     unittest.main()
