@@ -9,12 +9,29 @@
 #include "bpf/steer_director.h"
 #include "bpf/steer_sockets.h"
 
-static __always_inline bool fl_returns_to_node(const struct lb_config *config, const uint8_t *data, const uint8_t *end)
+/* An IPv4 reply for another host. IPv6's program steers its own replies. */
+static __always_inline bool fl_returns_to_client(const struct lb_config *config, const uint8_t *data, const uint8_t *end)
 {
 	const uint8_t *ip = data + LB_OUTER_LEN + LB_AT_IP;
 
-	return ip + LB_IP_MIN <= end &&
-	       (lb_load32(ip + LB_IP_DADDR) == config->tunnel_be || fl_may_be_task(lb_load32(ip + LB_IP_DADDR)));
+	return ip + LB_IP_MIN <= end && lb_is_mesh_mac(data + LB_OUTER_LEN, LB_MAC_RETURN) &&
+	       lb_load16(data + LB_OUTER_LEN + LB_ETH_TYPE) == LB_ETHERTYPE_IPV4_BE &&
+	       lb_load32(ip + LB_IP_DADDR) != config->tunnel_be && !fl_may_be_task(lb_load32(ip + LB_IP_DADDR));
+}
+
+/* Is the tunnelled reply's client behind another interface? */
+__noinline int fl_returns_elsewhere(struct xdp_md *ctx)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const uint8_t *ip = (const uint8_t *)(long)ctx->data + LB_OUTER_LEN + LB_AT_IP;
+	struct bpf_fib_lookup fib = {.family = 2 /* AF_INET */};
+
+	if (!config || ip + LB_IP_MIN > (const uint8_t *)(long)ctx->data_end)
+		return 0;
+	fib.ifindex = config->uplink_ifindex;
+	fib.ipv4_src = lb_load32(ip + LB_IP_SADDR);
+	fib.ipv4_dst = lb_load32(ip + LB_IP_DADDR);
+	return fl_leaves_elsewhere(config, &fib, bpf_fib_lookup(ctx, &fib, sizeof(fib), 0));
 }
 
 /*
@@ -47,7 +64,7 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 		return false;
 	dport_be = lb_load16(ip + LB_IP_MIN + 2);
 	if (udp && dport_be == config->vxlan_port_be && lb_load32(ip + 16) == config->tunnel_be)
-		return lb_is_mesh_mac(data + LB_OUTER_LEN, LB_MAC_RETURN) && !fl_returns_to_node(config, data, end);
+		return fl_returns_to_client(config, data, end) && !(config->flags & LB_CONFIG_ROUTES && fl_returns_elsewhere(ctx));
 	return lb_port_read(&env, lb_port_index(dport_be, udp), lb_load32(ip + 16)).flags & LB_PORT_STEER;
 }
 

@@ -10,4 +10,10 @@ struct {
 	__type(key, uint32_t);
 	__type(value, uint32_t);
 } xsks_map SEC(".maps");
+
+/* After a lookup of the route to a client. The forwarder can send only through the uplink. */
+static __always_inline bool fl_leaves_elsewhere(const struct lb_config *config, const struct bpf_fib_lookup *fib, long found)
+{
+	return (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH) && fib->ifindex != config->uplink_ifindex;
+}
 #endif

@@ -7,6 +7,18 @@
 /* The forwarder has the IPv6 tables. Set before the program is loaded. */
 const volatile bool fl_steers = false;
 
+static __always_inline bool fl_returns_elsewhere6(struct xdp_md *ctx, const struct lb_config *config, const uint8_t *ip)
+{
+	struct bpf_fib_lookup *fib = FL_LOOKUP(fl_fib6, 0);
+
+	if (!fib)
+		return false;
+	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = LB_LOOPBACK_IFINDEX};
+	lb_addr6_store((uint8_t *)fib->ipv6_src, lb_addr6_load(ip + LB_IP6_SADDR));
+	lb_addr6_store((uint8_t *)fib->ipv6_dst, lb_addr6_load(ip + LB_IP6_DADDR));
+	return fl_leaves_elsewhere(config, fib, bpf_fib_lookup(ctx, fib, sizeof(*fib), 0));
+}
+
 /* Does the forwarder take the frame? */
 __noinline int fl_steered6(struct xdp_md *ctx)
 {
@@ -22,6 +34,8 @@ __noinline int fl_steered6(struct xdp_md *ctx)
 		return 0;
 	if (lb_load16(data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV6_BE) {
 		if (inner + LB_IP6_LEN > end || !lb_is_mesh_mac(data + LB_OUTER_LEN, LB_MAC_RETURN))
+			return 0;
+		if (config->flags & LB_CONFIG_ROUTES && fl_returns_elsewhere6(ctx, config, inner))
 			return 0;
 		client = lb_addr6_load(inner + LB_IP6_DADDR);
 		address = lb_address6_find(&env, config, client, &id);

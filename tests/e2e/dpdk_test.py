@@ -294,6 +294,19 @@ class DpdkLifeTest(unittest.TestCase):
         for host in self.lab.hosts:
             host.reload(self.mesh)
 
+    def test_client_behind_another_interface(self):
+        """Its replies come through the uplink, but the forwarder cannot send them."""
+        self.client.run(f"ip link add side type veth peer name side netns {self.entry.network}", only_net=True)
+        self.addCleanup(self.client.run, "ip link delete side")
+        for machine, host in ((self.entry, 1), (self.client, 2)):
+            machine.run(f"ethtool -K side tx off; ip link set side up; ip address add 10.77.0.{host}/24 dev side")
+        nodes = [*self.mesh["nodes"][:2], self.mesh["nodes"][2] | {"addresses": [self.entry.ip, "10.77.0.1"]}]
+        self.lab.reload(self.mesh | {"nodes": nodes})
+        self.addCleanup(self.lab.reload, self.mesh)
+        for address in ("10.77.0.1", self.entry.ip):
+            with Http(self.client, address) as http:
+                self.assertIn(http.whoami()[0], ("web1", "web2"))
+
     def test_backends_change(self):
         one = self.lab.mesh([self.lab.service("web", WEB, 80,
                                               [self.webs[0], self.webs[1].backend(state="drain")])])
