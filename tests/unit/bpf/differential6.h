@@ -108,7 +108,8 @@ static inline int run_programs(const struct differential *d, uint32_t ifindex, c
 	const uint32_t uplink = d->tables.config->uplink_ifindex;
 	const struct __sk_buff skb = {.ifindex = ifindex ? ifindex : uplink};
 	const struct xdp_md md = {.data_end = p->length, .ingress_ifindex = uplink};
-	const bool delivers = v->action == LB_DELIVER || v->action == LB_DELIVER_TRANSLATED;
+	/* Cutting an skb's tail makes it CHECKSUM_NONE, but Linux 6.12's test run still compares the stale sum. */
+	const bool keeps_sum = v->action == LB_DELIVER || (v->action == LB_DELIVER_TRANSLATED && !d->env.packet6.front.ends);
 
 	if (!ifindex && mode == DP_UPLINK_XDP) {
 		const int action = test_run(bpf_program__fd(dp->xdp->progs.fl_uplink), &md, sizeof(md), 0, p);
@@ -121,7 +122,7 @@ static inline int run_programs(const struct differential *d, uint32_t ifindex, c
 		assert_true((v->action != LB_ENCAP && v->action != LB_REENCAP) || d->env.packet6.fragment_be);
 	}
 	return test_run(bpf_program__fd(ifindex ? dp->tc->progs.fl_task : dp->tc->progs.fl_uplink_skb), &skb, sizeof(skb),
-			delivers ? d->sum_flag : 0, p);
+			keeps_sum ? d->sum_flag : 0, p);
 }
 
 /* tc's own ICMPv6 errors may differ in two fields of their quote, and so in their checksum. */
