@@ -47,6 +47,9 @@ class Ipv6Test(unittest.TestCase):
         cls.web4 = lab.host(3).task("web4", ipv6="unused")
         cls.echo4 = lab.host(3).task("echo4", "udpecho", ipv6="unused")
         bare = lab.host(3).task("bare", ipv6="none")
+        cls.guarded6, cls.guarded4 = lab.host(2).task("guarded6"), lab.host(3).task("guarded4", ipv6="unused")
+        for task in (cls.guarded6, cls.guarded4):  # before the daemons start, which would see a change after a minute
+            task.namespace_run("cd /proc/sys/net/ipv4; echo 2 > tcp_syncookies; echo 2 > tcp_timestamps")
         cls.digest = lab.blob("large", cls.mib)
         lab.blob("small", 1)
         cls.mesh = lab.mesh([
@@ -61,8 +64,8 @@ class Ipv6Test(unittest.TestCase):
             lab.service("names6", NAMES6, 53, [cls.web6], "udp", families=BOTH),
             lab.service("names4", NAMES4, 53, [cls.web4], "udp", families=BOTH),
             lab.service("sticky", STICKY, 80, [cls.web6, cls.web4], families=BOTH, scheduler="rr", affinity="10m,/32,/64"),
-            lab.service("guarded6", GUARDED6, 80, [cls.web6], families=BOTH, syn_cookies=1),
-            lab.service("guarded4", GUARDED4, 80, [cls.web4], families=BOTH, syn_cookies=1),
+            lab.service("guarded6", GUARDED6, 80, [cls.guarded6], families=BOTH, syn_cookies=1),
+            lab.service("guarded4", GUARDED4, 80, [cls.guarded4], families=BOTH, syn_cookies=1),
             lab.service("empty", EMPTY, 80, [], families=BOTH)], vips=[VIP])
         for host in lab.hosts:
             cls.start(host)
@@ -163,10 +166,7 @@ class Ipv6Test(unittest.TestCase):
         self.assertEqual(len(names), 1, names)
 
     def test_syn_cookies(self):
-        for task, port in ((self.web6, GUARDED6), (self.web4, GUARDED4)):
-            sysctls = "cd /proc/sys/net/ipv4; echo {0} > tcp_syncookies; echo {0} > tcp_timestamps"
-            task.host.run(sysctls.format(2), net=task.netns)
-            self.addCleanup(task.host.run, sysctls.format(1), net=task.netns)
+        for task, port in ((self.guarded6, GUARDED6), (self.guarded4, GUARDED4)):
             for entry in (self.entry, task.host):
                 def connects_by_cookie(task=task, port=port, entry=entry):
                     before = reasons(task.host)
@@ -188,7 +188,7 @@ class Ipv6Test(unittest.TestCase):
             with self.subTest(task.name), make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
                 asking.connect((self.entry.ip6, port))
                 send_until_answered(asking, "hello")
-                task.stop()
+                task.kill()
                 self.addCleanup(task.start)
                 with self.assertRaises(ConnectionRefusedError):
                     send_until_answered(asking, "hello")
