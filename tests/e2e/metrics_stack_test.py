@@ -126,7 +126,7 @@ class RulesTest(unittest.TestCase):
                               stderr=subprocess.STDOUT)
         self.assertEqual(said.returncode, 0, said.stdout)
         alerts = re.findall(r"- alert: (\w+)", (FOLDER / "prometheus/rules/alerts.yml").read_text(encoding="utf-8"))
-        self.assertEqual(sorted(alerts), sorted(re.findall(r"- name: (\w+)", CASES.read_text(encoding="utf-8"))))
+        self.assertEqual(sorted(alerts), sorted(set(re.findall(r"- name: (\w+)", CASES.read_text(encoding="utf-8")))))
 
 
 # Grafana's published schema of dashboards (kinds/dashboard/dashboard_kind.cue, schemaVersion 36 and up), as far as ours
