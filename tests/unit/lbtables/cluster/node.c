@@ -63,7 +63,7 @@ static void write_config(struct node *n)
 /* Appends the IPv6 counterpart of each via. */
 static void add_vias6(struct node *n, struct lb_via *vias, uint32_t count)
 {
-	struct tables_address6 addresses[VIAS_MAX];
+	struct tables_address6 addresses[VIAS_MAX] = {0};
 
 	for (uint32_t i = 0; i < count; i++)
 		addresses[i] = (struct tables_address6){
