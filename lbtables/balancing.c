@@ -12,6 +12,7 @@
 #include "lbtables/lb_flood_types.h"
 
 enum { AFFINITY_S_MAX = 24 * 3600, NUMBER_MAX = 1000000, HOST_PREFIX = 32, HOST_PREFIX6 = 128 };
+enum { EJECT_AFTER = 3, EJECT_AFTER_MAX = 1000, EJECT_S = 5, EJECT_S_MAX = 3600 };
 
 /* -- parts of values -------------------------------------------------------------------------- */
 
@@ -285,6 +286,36 @@ static void format_syn_cookies(const struct balancing *from, char text[BALANCING
 		FORMAT(text, "%u", from->syn_cookies);
 }
 
+/* "on", "off", or the failures and an optional time: "5", "5,30s", "5,2m". */
+static bool parse_eject(const char *text, struct balancing *to)
+{
+	uint32_t after = EJECT_AFTER, seconds = EJECT_S;
+
+	if (strcmp(text, "off") == 0 || strcmp(text, "false") == 0) {
+		after = seconds = 0;
+	} else if (strcmp(text, "on") != 0 && strcmp(text, "true") != 0) {
+		if (!take_number(&text, 1, EJECT_AFTER_MAX, &after))
+			return false;
+		if (*text == ',') {
+			text++;
+			if (!take_number(&text, 1, EJECT_S_MAX, &seconds) || (*text != 's' && *text != 'm'))
+				return false;
+			seconds *= *text++ == 'm' ? 60 : 1;
+		}
+		if (*text || seconds > EJECT_S_MAX)
+			return false;
+	}
+	to->eject_after = (uint16_t)after;
+	to->eject_s = (uint16_t)seconds;
+	return true;
+}
+
+static void format_eject(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
+{
+	if (from->eject_after)
+		FORMAT(text, "%u,%us", from->eject_after, from->eject_s);
+}
+
 static bool parse_canary_of(const char *text, struct balancing *to)
 {
 	const size_t length = strlen(text);
@@ -402,6 +433,11 @@ static const struct balancing_option table[] = {
      .help = "SYNs a second to one task above which its node sends SYN cookies, or off (1000)",
      .values = "off, or a whole number from 1 to 1000000",
      .parse = parse_syn_cookies, .format = format_syn_cookies},
+    {NAMED("eject"), .key = "eject",
+     .level = 0,
+     .help = "Send no new connections to a task that refuses or ignores them: on, or FAILURES[,TIME] (3,5s)",
+     .values = "on, off, or 1 to 1000 failures and an optional time from 1s to 60m, such as 5 or 5,30s",
+     .parse = parse_eject, .format = format_eject},
     {NAMED("canary-of"),
      .level = 1,
      .help = "Take a share of this service's new connections",

@@ -21,8 +21,9 @@
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
-	BALANCING_LEVEL = 2,
+	BALANCING_LEVEL = 3,
 	BALANCING_IPV6_LEVEL = 2, /* families, and IPv6 in the other options' values */
+	BALANCING_EJECT_LEVEL = 3,
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,
@@ -64,6 +65,7 @@ struct balancing {
 	uint32_t max_connections;                       /* for each task; 0: no limit */
 	uint32_t rate;                                  /* new connections a second from one source; 0: no limit */
 	uint32_t syn_cookies;                           /* SYNs a second to a task, or LB_SYN_COOKIES_OFF; 0: the default */
+	uint16_t eject_after, eject_s;                  /* failures in a row, and the first ejection's length; 0: off */
 	uint16_t share;                                 /* of BALANCING_SHARE_ALL */
 	uint8_t has_share;
 	uint8_t affinity_prefix, rate_prefix; /* 1 to 32 where the option is set */
@@ -72,7 +74,7 @@ struct balancing {
 	uint8_t dsr;
 	char canary_of[BALANCING_NAME_SIZE]; /* a service's name, padded with zeros */
 };
-_Static_assert(sizeof(struct balancing) == 20 * BALANCING_ADDRESSES_MAX + 32 + BALANCING_NAME_SIZE, "no padding");
+_Static_assert(sizeof(struct balancing) == 20 * BALANCING_ADDRESSES_MAX + 36 + BALANCING_NAME_SIZE, "no padding");
 
 struct balancing_option {
 	const char *name;
