@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_LIBRARY_DRIVER_H
+#define FL_DATAPLANE_LIBRARY_DRIVER_H
+/* What the library needs of a data plane besides struct dataplane_ops: its counters, and its tables for a trace. */
+#include "dataplane/dataplane.h"
+
+struct lb_env;
+
+/* A view lives for one call of the library, on the writer's thread. Counters are sums over all CPUs or threads. */
+struct library_view_ops {
+	int (*open)(struct dataplane *dp, const struct dp_options *options, bool with_flows, void **view, struct error *error);
+	void (*close)(void *view);
+	const struct lb_tables *(*tables)(void *view);
+	/* By enum lb_reason, the director's and the further reasons included. packets starts as zeros. */
+	int (*reasons)(void *view, uint64_t packets[LB_MORE_REASON_END]);
+	int (*backends)(void *view, uint32_t first, uint32_t count, struct lb_backend_counters *out);
+	int (*task)(void *view, uint32_t id, struct lb_task_counters *out);
+	int (*server)(void *view, uint32_t id, struct lb_task_counters *out);
+	/* The coarse time as the packet path has it (lb_env_ticks). */
+	uint32_t (*ticks)(void *view);
+	/* May return NULL. */
+	const struct lb_floods *(*floods)(void *view);
+};
+
+/* Of the kernel's pinned tables. */
+extern const struct library_view_ops library_view_pinned;
+#endif
