@@ -9,14 +9,14 @@
  *                     +--> kernel: untouched; not ours, or for a task of this node
  *                     `--> freed: dropped, and counted by reason
  */
+#define LB_ENV_TASKS 0
 #include <rte_mbuf.h>
-#include <string.h>
 
-#include "dataplane/dpdk/env.h"
+#include "dataplane/burst/env.h"
 #include "dataplane/dpdk/next_hop.h"
 #include "lbtables/lb_packet.h"
 
-enum { FORWARD_BURST = 32, FORWARD_ASKED = 256 };
+enum { FORWARD_BURST = BURST_MAX, FORWARD_ASKED = 256 };
 
 struct forwarder {
 	struct lb_env env;
@@ -28,7 +28,7 @@ struct forwarder {
 	void *ask_context;
 	bool has_kernel;               /* else frames that are left to the kernel are lost */
 	bool leaves_fragments;         /* to the kernel, which puts them in order (lb_reorder.h) */
-	uint64_t asked[FORWARD_ASKED]; /* direct.c: tick << 32 | address of recent questions */
+	uint64_t asked[FORWARD_ASKED]; /* tick << 32 | address of recent questions */
 };
 
 /* What became of a burst; frames are the caller's. */
@@ -39,35 +39,4 @@ struct forwarded {
 
 /* count <= FORWARD_BURST. Takes all of in[], and may overwrite the array. */
 void forward_burst(struct forwarder *f, struct rte_mbuf **in, uint16_t count, struct forwarded *done);
-
-/* The rest is for the stages of a burst. */
-
-static inline struct lb_frame forward_frame_of(const struct rte_mbuf *m)
-{
-	uint8_t *data = rte_pktmbuf_mtod(m, uint8_t *);
-
-	return (struct lb_frame){.data = data, .end = data + m->data_len, .length = m->pkt_len};
-}
-
-/* hop: of addr_be, or NULL. The frame then waits, and gets its first twelve bytes from the resolver. */
-static inline void forward_send_by(struct forwarder *f, struct rte_mbuf *m, const struct next_hop *hop, uint32_t addr_be,
-				   struct forwarded *done)
-{
-	if (!hop) {
-		f->env.counters->no_next_hop++;
-		f->ask(f->ask_context, addr_be, m);
-		return;
-	}
-	memcpy(rte_pktmbuf_mtod(m, void *), hop->dst, 12); /* and src */
-	done->out[done->out_count++] = m;
-}
-
-static inline void forward_send_or_ask(struct forwarder *f, struct rte_mbuf *m, uint32_t addr_be, struct forwarded *done)
-{
-	forward_send_by(f, m, next_hops_find(f->next_hops, addr_be), addr_be, done);
-}
-
-struct lb_verdict;
-/* Cuts a frame to its first LB_ICMP_FRAME - LB_ICMP_ROOM bytes and puts the error in front of them. */
-void forward_answer(struct forwarder *f, struct rte_mbuf *m, struct forwarded *done, const struct lb_verdict *v);
 #endif

@@ -1,5 +1,5 @@
 # -march=native comes after what DPDK's pkg-config says.
-dpdk_forward = static_library('dpdk-forward', 'direct.c', 'fragments.c', 'forward.c', 'forward6.c', 'next_hop.c', 'pool.c',
+dpdk_forward = static_library('dpdk-forward', 'direct.c', '../burst/fragments.c', 'forward.c', 'forward6.c', 'next_hop.c', 'pool.c',
   'spread.c', 'worker.c', 'devargs.c',
   c_args: dpdk_args, dependencies: [lbtables_dep, dpdk_dep])
 dpdk_forward_dep = declare_dependency(link_with: dpdk_forward,

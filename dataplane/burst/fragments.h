@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_DATAPLANE_DPDK_FRAGMENTS_H
-#define FL_DATAPLANE_DPDK_FRAGMENTS_H
+#ifndef FL_DATAPLANE_BURST_FRAGMENTS_H
+#define FL_DATAPLANE_BURST_FRAGMENTS_H
 /*
- * Where the later fragments of a first one go: a table of fixed size that all lcores share, because a
+ * Where the later fragments of a first one go: a table of fixed size that all threads share, because a
  * card may spread fragments over other queues than their first. A full bucket forgets its oldest.
- * Fragments are rare; each bucket has a lock.
+ * No thread waits for another.
  */
 #include "lbtables/lb_types.h"
 

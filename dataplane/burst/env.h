@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_DATAPLANE_DPDK_ENV_H
-#define FL_DATAPLANE_DPDK_ENV_H
+#ifndef FL_DATAPLANE_BURST_ENV_H
+#define FL_DATAPLANE_BURST_ENV_H
 /*
- * The forwarding decision's accessors over tables in shared memory. This forwarder takes traffic in: it
- * has no tasks, so what is for a task of this node is left to the kernel (LB_ENV_TASKS).
+ * The forwarding decision's accessors for the burst pipeline, which delivers to no task. The target defines
+ * LB_ENV_TASKS: 0 leaves the task's side to the kernel, and 1 runs it for a node without tasks, which answers probes
+ * and passes searches on.
  *
- * One struct lb_env per lcore.
+ * One struct lb_env per thread.
  */
 #define LB_ENV_SKB 0
-#define LB_ENV_TASKS 0
 #define LB_ENV_RESOLVES 1
 #define LB_ENV_SEGMENT(env) 0
 #include <string.h>
@@ -17,17 +17,27 @@
 #include "lbtables/lb_env.h"
 #include "lbtables/lb_tables.h"
 
-#include "dataplane/dpdk/fragments.h"
+#include "dataplane/burst/fragments.h"
 #include "dataplane/dpdk/state.h"
+
+enum { BURST_MAX = 32 };
+
+/* One thread's state for searches. */
+struct burst_search {
+	struct lb_arrival arrival;
+	struct lb_budget budget;
+	struct lb_redirect_bucket *redirects; /* LB_REDIRECT_BUCKETS, shared by threads */
+};
 
 struct lb_env {
 	const struct lb_tables *tables;
 	struct dpdk_counters *counters;
-	struct fragments *fragments; /* shared by lcores */
+	struct fragments *fragments; /* shared by threads */
 	struct lb_floods *floods;    /* shared with the kernel too; may be NULL */
 	struct dpdk_director_counters *director_counters; /* NULL: the node has no servers */
 	uint64_t now_ns; /* read once for a burst on a node with servers; 0 elsewhere */
 	struct lb_reason_counters *reasons6; /* the IPv6 clients' share of the counters; may be NULL */
+	struct burst_search *search;         /* with LB_ENV_TASKS */
 	struct lb_packet6 packet6;
 };
 
@@ -95,15 +105,27 @@ lb_inline int lb_env_read(struct lb_env *env, void *hook, uint32_t offset, uint8
 	return 0;
 }
 
-/* The task side asks for these; without tasks nothing calls it. */
+lb_inline uint32_t lb_env_ticks(struct lb_env *env)
+{
+	return (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
+}
+lb_inline struct lb_redirect_bucket *lb_env_redirects(struct lb_env *env, uint32_t bucket)
+{
+	return LB_ENV_TASKS ? &env->search->redirects[bucket % LB_REDIRECT_BUCKETS] : NULL;
+}
+lb_inline struct lb_arrival *lb_env_arrival(struct lb_env *env)
+{
+	return LB_ENV_TASKS ? &env->search->arrival : NULL;
+}
+lb_inline struct lb_budget *lb_env_budget(struct lb_env *env)
+{
+	return LB_ENV_TASKS ? &env->search->budget : NULL;
+}
+
+/* Only tasks need these. */
 lb_inline uint32_t lb_env_path_mtu(struct lb_env *env, uint32_t vtep_be)
 {
 	(void)env, (void)vtep_be;
-	return 0;
-}
-lb_inline uint32_t lb_env_ticks(struct lb_env *env)
-{
-	(void)env;
 	return 0;
 }
 lb_inline bool lb_env_has_aliases(struct lb_env *env)
@@ -134,21 +156,6 @@ lb_inline void lb_env_spill_remove(struct lb_env *env, const struct lb_spill_key
 lb_inline uint64_t *lb_env_marks(struct lb_env *env, uint32_t index)
 {
 	(void)env, (void)index;
-	return NULL;
-}
-lb_inline struct lb_redirect_bucket *lb_env_redirects(struct lb_env *env, uint32_t bucket)
-{
-	(void)env, (void)bucket;
-	return NULL;
-}
-lb_inline struct lb_arrival *lb_env_arrival(struct lb_env *env)
-{
-	(void)env;
-	return NULL;
-}
-lb_inline struct lb_budget *lb_env_budget(struct lb_env *env)
-{
-	(void)env;
 	return NULL;
 }
 lb_inline int lb_env_socket(struct lb_env *env, void *hook, const struct lb_task *task,

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_BURST_DIRECT_H
+#define FL_DATAPLANE_BURST_DIRECT_H
+/* A burst through the director (lbtables/director), before the decision for tasks. One file of a target includes it. */
+#include "dataplane/burst/director_env.h"
+/* after the accessors */
+#include "lbtables/director/lb_direct_fast.h"
+#include "lbtables/lb_reorder.h"
+
+/* The hash of a plain packet's flow. Any other frame gives some number. */
+static inline uint64_t guess_hash(const struct lb_director *director, const uint8_t *data)
+{
+	struct lb_conn key = {.addrs = ((const struct lb_u64 *)(data + LB_AT_IP + LB_IP_SADDR))->v,
+			      .ports = lb_load32(data + LB_AT_L4),
+			      .word = LB_CONN_LIVE | (data[LB_AT_IP + LB_IP_PROTO] == LB_PROTO_UDP ? LB_CONN_UDP : 0)};
+
+	if (lb_server_filter_has(director, lb_server_filter_bit(&key)))
+		key.word |= LB_CONN_REPLY;
+	return lb_conn_hash(director, &key);
+}
+
+/* Lets the cache misses of a whole burst overlap. A known flow needs its home line, a new one the tags. */
+static inline void prefetch_flows(const struct lb_director_tables *t, BURST_FRAME **in, uint16_t count)
+{
+	for (uint32_t i = 0; i < count; i++)
+		__builtin_prefetch(burst_frame_of(in[i]).data);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct lb_frame frame = burst_frame_of(in[i]);
+		const uint64_t hash = frame.end - frame.data >= LB_AT_L4 + 4 ? guess_hash(t->director, frame.data) : 0;
+		const uint32_t group = lb_conn_group(t->director, hash, 0);
+
+		__builtin_prefetch(&t->conns[group * LB_CONN_WAYS + lb_conn_home(hash)]);
+		__builtin_prefetch(&t->tags[group]);
+	}
+}
+
+/* Inlined, so that the fast path keeps *x in registers. */
+lb_inline void to_server(struct forwarder *f, struct directed *x, const struct lb_server *server, struct forwarded *done)
+{
+	const uint32_t headers = lb_tunnel_length(server->forward);
+	const uint64_t hop = lb_read_once(&server->hop);
+	const bool resolved = hop & LB_HOP_UPLINK;
+	struct lb_verdict v;
+	uint8_t *eth;
+
+	if (burst_unlikely(!resolved && (burst_has_kernel(f) || LB_ONCE(server->ifindex) != lb_env_config(&f->env)->uplink_ifindex))) {
+		burst_pass(f, x->m, LB_REASON_NOT_OURS, 0, done);
+		return;
+	}
+	eth = burst_prepend(x->m, headers);
+	if (burst_unlikely(!eth)) {
+		burst_drop_for_room(f, x->m);
+		return;
+	}
+	lb_direct_count(&f->env, &x->d, x->p.total, false);
+	lb_direct_write(&x->p, &x->d, 1, &v);
+	lb_direct_write_ethernet(eth, lb_env_director(&f->env), hop);
+	if (headers)
+		lb_direct_write_tunnel(eth + LB_AT_IP, &x->d, server, headers);
+	if (headers == LB_GUE_LEN)
+		lb_direct_write_gue(eth + LB_AT_L4, &x->d, server);
+	if (burst_likely(resolved))
+		burst_send(x->m, LB_REASON_SERVER_REQUEST, done);
+	else
+		burst_send_by(f, x->m, burst_find_server_hop(f, server->addr_be), server->addr_be, LB_REASON_SERVER_REQUEST, done);
+}
+
+static inline void to_client(struct forwarder *f, struct directed *x, struct forwarded *done)
+{
+	const uint32_t client_be = (uint32_t)(x->d.flow.conn.to_addrs >> 32);
+	const struct next_hop *hop = burst_find_hop(f, client_be);
+	struct lb_verdict v;
+	int action;
+
+	if (burst_unlikely(!hop && burst_has_kernel(f))) {
+		burst_ask_for_later(f, x->m, client_be);
+		burst_pass(f, x->m, LB_REASON_NOT_OURS, 0, done);
+		return;
+	}
+	action = lb_direct_fit(&f->env, &x->d, &x->frame, &x->p, direct_reply_mtu(f, hop), LB_DIRECT_TO_CLIENT);
+	if (burst_unlikely(action != LB_DIRECT_TO_CLIENT)) {
+		direct_refuse(f, x, action, done);
+		return;
+	}
+	lb_direct_count(&f->env, &x->d, x->p.total, true);
+	lb_direct_write(&x->p, &x->d, 1, &v);
+	burst_send_by(f, x->m, hop, client_be, LB_REASON_SERVER_REPLY, done);
+}
+
+/* Any frame. False: it is not the director's. */
+static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAME *m, struct forwarded *done)
+{
+	const struct lb_director *director = lb_env_director(&f->env);
+	struct directed x; /* the decision fills what it reads, and clearing it would cost as much */
+	int action;
+
+	x.m = m;
+	x.frame = burst_frame_of(m);
+	if (x.frame.end - x.frame.data < LB_ETH_LEN || (burst_leaves_fragments(f) && lb_is_fragment_at(&x.frame, 0)))
+		return false;
+	x.p = (struct lb_ip){0};
+	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == director->mac, &x.p,
+			   &x.d);
+#if BURST_DIRECTS6
+	if (action == LB_DIRECT_IPV6)
+		return BURST_NAME(direct6)(f, m, lb_direct_picked(&x.d), done);
+	if (lb_load16(x.frame.data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE)
+		return BURST_NAME(direct6)(f, m, 0, done);
+#endif
+	if (action == LB_DIRECT_TO_SERVER)
+		to_server(f, &x, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), done);
+	else if (action == LB_DIRECT_TO_CLIENT)
+		to_client(f, &x, done);
+	else if (action != LB_DIRECT_SKIP)
+		direct_refuse(f, &x, action, done);
+	return action != LB_DIRECT_SKIP;
+}
+
+uint16_t BURST_NAME(direct)(struct forwarder *f, BURST_FRAME **in, uint16_t count, struct forwarded *done)
+{
+	const struct lb_config *config = lb_env_config(&f->env);
+	const struct lb_director *director = lb_env_director(&f->env);
+	struct directed x = {0};
+	uint16_t left = 0;
+
+	f->env.now_ns = env_read_clock();
+	prefetch_flows(&f->env.tables->director, in, count);
+	for (uint32_t i = 0; i < count; i++) {
+		const struct lb_server *server = NULL;
+		int action;
+
+		x.m = in[i];
+		x.frame = burst_frame_of(x.m);
+		action = lb_direct_fast(&f->env, config, director, &x.frame, &x.d, &server);
+		if (action == LB_DIRECT_TO_SERVER) {
+			x.p = lb_direct_fast_ip(x.frame.data + LB_AT_IP, x.d.flow.conn.word);
+			to_server(f, &x, server, done);
+		} else if (action == LB_DIRECT_SKIP || !direct_any(f, x.m, done)) {
+			in[left++] = x.m;
+		}
+	}
+	return left;
+}
+#endif
