@@ -1,8 +1,13 @@
-# From the ground floor up. Up to show/, nothing knows of the cluster's store; worker/ is told what to do by messages.
+# From the ground floor up. Up to worker/, nothing knows of the cluster's store; worker/ is told what to do by messages.
 subdir('network')
 subdir('checks')
 subdir('metrics')
 subdir('static')
+subdir('show')
+subdir('balancer')
+if not cluster
+  subdir_done()
+endif
 subdir('import')
 subdir('image')
 subdir('oci')
@@ -10,7 +15,6 @@ subdir('log')
 subdir('container')
 subdir('dns')
 subdir('worker')
-subdir('show')
 subdir('engine/node')
 subdir('page')
 subdir('daemon/metrics')

@@ -2,6 +2,6 @@ lbtables = static_library('lbtables', 'announce.c', 'ring.c', 'ring_checksum.c',
   'tables_settings.c', 'tables_roster.c', 'tables_detour.c', 'tables_access.c', 'access.c', 'access_text.c', 'access_wire.c', 'balancing.c', 'census.c', 'extent.c', 'flows.c', 'lb_tables.c',
   'policies.c', 'director/director.c', 'director/lb_director_tables.c', 'director/sweep.c',
   'frontends.c', 'shares.c', 'tables_frontends.c', 'ipv6/address6.c', 'ipv6/tables6.c',
-  dependencies: [jemalloc_dep, m_dep])
+  dependencies: m_dep)
 lbtables_dep = declare_dependency(link_with: lbtables,
-  dependencies: [jemalloc_dep, m_dep])
+  dependencies: m_dep)

@@ -9,8 +9,31 @@
 
 #include "agent/checks/socket.h"
 #include "control/base/clock.h"
+#include "control/base/shared_library.h"
 
 enum { HEADER_BYTES_MAX = 65536 };
+
+#define FUNCTIONS(X) \
+	X(easy_cleanup) X(easy_getinfo) X(easy_init) X(easy_setopt) X(easy_strerror) \
+	X(global_cleanup) X(global_init) X(multi_add_handle) X(multi_assign) X(multi_cleanup) \
+	X(multi_info_read) X(multi_init) X(multi_remove_handle) X(multi_setopt) X(multi_socket_action) \
+	X(slist_append) X(slist_free_all)
+#define POINTER(name) __typeof__(curl_##name) *(name);
+#define FUNCTION(name) {"curl_" #name, &curl.name},
+
+static struct {
+	FUNCTIONS(POINTER)
+} curl;
+
+/* libcurl brings some thirty libraries, which a node without HTTP checks does not need. */
+int check_http_load(struct error *error)
+{
+	static const struct shared_function functions[] = {FUNCTIONS(FUNCTION)};
+	static const struct shared_library library = {"libcurl.so.4", "libcurl4", "an HTTP check", functions,
+						      sizeof(functions) / sizeof(functions[0])};
+
+	return curl.slist_free_all ? 0 : shared_library_load(&library, error);
+}
 
 struct check_transfer {
 	CURL *easy;
@@ -36,8 +59,8 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *context, void
 				(what & CURL_POLL_OUT ? EPOLLOUT : 0),
 			    (uint64_t)fd << CHECK_OWNER_BITS | CHECK_OWNER_HTTP);
 	if (rc == 0)
-		curl_multi_assign(http->multi, fd, http);
-	else if (!curl_easy_getinfo(easy, CURLINFO_PRIVATE, &attempt) && attempt)
+		curl.multi_assign(http->multi, fd, http);
+	else if (!curl.easy_getinfo(easy, CURLINFO_PRIVATE, &attempt) && attempt)
 		attempt->transfer->trouble = -rc;
 	return 0; /* -1 would abort every transfer */
 }
@@ -88,7 +111,7 @@ static size_t on_body(char *bytes, size_t one, size_t size, void *context)
 
 static bool append(struct curl_slist **list, const char *text)
 {
-	struct curl_slist *longer = curl_slist_append(*list, text);
+	struct curl_slist *longer = curl.slist_append(*list, text);
 
 	if (longer)
 		*list = longer;
@@ -109,13 +132,13 @@ static bool set_destination(const struct check_attempt *attempt)
 
 		snprintf(text, sizeof(text), "::%s", to.text);
 		if (!append(&transfer->connect_to, text) ||
-		    curl_easy_setopt(transfer->easy, CURLOPT_CONNECT_TO, transfer->connect_to))
+		    curl.easy_setopt(transfer->easy, CURLOPT_CONNECT_TO, transfer->connect_to))
 			return false;
 		snprintf(text, sizeof(text), "https://%.*s:%u%s", (int)length, host, attempt->port, request->path);
 	} else {
 		snprintf(text, sizeof(text), "%s://%s%s", check_type_names[request->type], to.text, request->path);
 	}
-	return !curl_easy_setopt(transfer->easy, CURLOPT_URL, text);
+	return !curl.easy_setopt(transfer->easy, CURLOPT_URL, text);
 }
 
 static bool set_request(struct check_transfer *transfer, const struct check_request *request)
@@ -132,12 +155,12 @@ static bool set_request(struct check_transfer *transfer, const struct check_requ
 	CHECK_FOR_EACH_STRING (line, &request->headers)
 		ok = ok && append(&transfer->headers, line);
 	if (!strcmp(request->method, "HEAD"))
-		curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+		curl.easy_setopt(easy, CURLOPT_NOBODY, 1L);
 	else if (!strcmp(request->method, "POST") || !strcmp(request->method, "PUT"))
-		curl_easy_setopt(easy, CURLOPT_POSTFIELDS, ""); /* for Content-Length: 0 */
-	return ok && !curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers) &&
-	       !curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method) &&
-	       !curl_easy_setopt(easy, CURLOPT_USERAGENT, "fairlead-check");
+		curl.easy_setopt(easy, CURLOPT_POSTFIELDS, ""); /* for Content-Length: 0 */
+	return ok && !curl.easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers) &&
+	       !curl.easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method) &&
+	       !curl.easy_setopt(easy, CURLOPT_USERAGENT, "fairlead-check");
 }
 
 /*
@@ -148,14 +171,14 @@ static bool set_tls(CURL *easy, const struct check_request *request)
 {
 	const bool system = request->verify && !request->ca[0];
 
-	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, (long)request->verify);
-	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, request->verify ? 2L : 0L);
-	curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	curl.easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, (long)request->verify);
+	curl.easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, request->verify ? 2L : 0L);
+	curl.easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
-	curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+	curl.easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
-	return !curl_easy_setopt(easy, CURLOPT_CAINFO, request->ca[0] ? request->ca : NULL) &&
-	       !curl_easy_setopt(easy, CURLOPT_CAPATH, system ? "/etc/ssl/certs" : NULL);
+	return !curl.easy_setopt(easy, CURLOPT_CAINFO, request->ca[0] ? request->ca : NULL) &&
+	       !curl.easy_setopt(easy, CURLOPT_CAPATH, system ? "/etc/ssl/certs" : NULL);
 }
 
 static bool set_options(struct check_attempt *attempt)
@@ -164,23 +187,23 @@ static bool set_options(struct check_attempt *attempt)
 	struct check_transfer *transfer = attempt->transfer;
 	CURL *easy = transfer->easy;
 
-	curl_easy_setopt(easy, CURLOPT_PRIVATE, attempt);
-	curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->message);
-	curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
-	curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
-	curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
-	curl_easy_setopt(easy, CURLOPT_TCP_NODELAY, (long)(request->type == CHECK_HTTPS));
-	curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	curl.easy_setopt(easy, CURLOPT_PRIVATE, attempt);
+	curl.easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->message);
+	curl.easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+	curl.easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+	curl.easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+	curl.easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
+	curl.easy_setopt(easy, CURLOPT_TCP_NODELAY, (long)(request->type == CHECK_HTTPS));
+	curl.easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	/* libcurl caches addresses too, and walks the whole cache after each transfer. */
-	curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
-	curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, on_open);
-	curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, transfer);
-	curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
-	curl_easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
-	curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
-	curl_easy_setopt(easy, CURLOPT_WRITEDATA, attempt);
-	return !curl_easy_setopt(easy, CURLOPT_PROXY, "") && set_destination(attempt) &&
+	curl.easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+	curl.easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, on_open);
+	curl.easy_setopt(easy, CURLOPT_OPENSOCKETDATA, transfer);
+	curl.easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
+	curl.easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
+	curl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
+	curl.easy_setopt(easy, CURLOPT_WRITEDATA, attempt);
+	return !curl.easy_setopt(easy, CURLOPT_PROXY, "") && set_destination(attempt) &&
 	       set_request(transfer, request) &&
 	       (request->type == CHECK_HTTP || set_tls(easy, request));
 }
@@ -191,11 +214,12 @@ static void release(struct check_http *http, struct check_attempt *attempt)
 
 	if (!transfer)
 		return;
-	if (transfer->easy)
-		curl_multi_remove_handle(http->multi, transfer->easy);
-	curl_easy_cleanup(transfer->easy);
-	curl_slist_free_all(transfer->headers);
-	curl_slist_free_all(transfer->connect_to);
+	if (transfer->easy) {
+		curl.multi_remove_handle(http->multi, transfer->easy);
+		curl.easy_cleanup(transfer->easy);
+		curl.slist_free_all(transfer->headers);
+		curl.slist_free_all(transfer->connect_to);
+	}
 	free(transfer);
 	attempt->transfer = NULL;
 }
@@ -205,7 +229,7 @@ static void judge_response(struct check_io *io, struct check_attempt *attempt)
 	const char *mismatch = check_attempt_mismatch(attempt);
 	long status = 0;
 
-	curl_easy_getinfo(attempt->transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+	curl.easy_getinfo(attempt->transfer->easy, CURLINFO_RESPONSE_CODE, &status);
 	if (!check_status_passes(&attempt->plan->spec.request, status))
 		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld", status);
 	else if (mismatch)
@@ -222,7 +246,7 @@ static void judge(struct check_io *io, struct check_attempt *attempt, CURLcode c
 			  code == CURLE_SSL_CACERT_BADFILE;
 	long number = 0;
 
-	curl_easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &number);
+	curl.easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &number);
 	if (transfer->trouble)
 		check_attempt_finish_errno(io, attempt, transfer->trouble);
 	else if (code == CURLE_OK || transfer->enough)
@@ -236,7 +260,7 @@ static void judge(struct check_io *io, struct check_attempt *attempt, CURLcode c
 	else
 		check_attempt_finish(io, attempt, ours ? CHECK_SKIPPED : CHECK_FAILED, "%s",
 				     transfer->message[0] ? transfer->message
-							  : curl_easy_strerror(code));
+							  : curl.easy_strerror(code));
 }
 
 static void act(struct check_http *http, curl_socket_t fd, int events)
@@ -244,11 +268,11 @@ static void act(struct check_http *http, curl_socket_t fd, int events)
 	const CURLMsg *message;
 	int count;
 
-	curl_multi_socket_action(http->multi, fd, events, &count);
-	while ((message = curl_multi_info_read(http->multi, &count))) {
+	curl.multi_socket_action(http->multi, fd, events, &count);
+	while ((message = curl.multi_info_read(http->multi, &count))) {
 		struct check_attempt *attempt;
 
-		curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &attempt);
+		curl.easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &attempt);
 		judge(http->io, attempt, message->data.result);
 		release(http, attempt);
 	}
@@ -256,17 +280,17 @@ static void act(struct check_http *http, curl_socket_t fd, int events)
 
 static bool open_multi(struct check_http *http)
 {
-	if (curl_global_init(CURL_GLOBAL_DEFAULT))
+	if (check_http_load(NULL) || curl.global_init(CURL_GLOBAL_DEFAULT))
 		return false;
-	http->multi = curl_multi_init();
+	http->multi = curl.multi_init();
 	if (!http->multi) {
-		curl_global_cleanup();
+		curl.global_cleanup();
 		return false;
 	}
-	curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
-	curl_multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
-	curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer);
-	curl_multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
+	curl.multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+	curl.multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
+	curl.multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer);
+	curl.multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
 	return true;
 }
 
@@ -275,8 +299,8 @@ void check_http_start(struct check_http *http, struct check_attempt *attempt)
 	struct check_transfer *transfer = calloc(1, sizeof(*transfer));
 
 	attempt->transfer = transfer;
-	if (transfer && (http->multi || open_multi(http)) && (transfer->easy = curl_easy_init()) &&
-	    set_options(attempt) && !curl_multi_add_handle(http->multi, transfer->easy))
+	if (transfer && (http->multi || open_multi(http)) && (transfer->easy = curl.easy_init()) &&
+	    set_options(attempt) && !curl.multi_add_handle(http->multi, transfer->easy))
 		return;
 	release(http, attempt);
 	check_attempt_finish_errno(http->io, attempt, ENOMEM);
@@ -302,7 +326,7 @@ void check_http_expire(struct check_http *http, struct check_attempt *attempt)
 	const struct check_transfer *transfer = attempt->transfer;
 	long sent = 0;
 
-	curl_easy_getinfo(transfer->easy, CURLINFO_REQUEST_SIZE, &sent);
+	curl.easy_getinfo(transfer->easy, CURLINFO_REQUEST_SIZE, &sent);
 	if (transfer->trouble)
 		check_attempt_finish_errno(http->io, attempt, transfer->trouble);
 	else
@@ -317,6 +341,6 @@ void check_http_close(struct check_http *http)
 {
 	if (!http->multi)
 		return;
-	curl_multi_cleanup(http->multi);
-	curl_global_cleanup();
+	curl.multi_cleanup(http->multi);
+	curl.global_cleanup();
 }

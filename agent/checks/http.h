@@ -10,6 +10,8 @@ struct check_http {
 	int64_t due_ns; /* when check_http_tick has work; INT64_MAX: never */
 };
 
+/* Loads libcurl at the first call. */
+int check_http_load(struct error *error);
 void check_http_start(struct check_http *http, struct check_attempt *attempt);
 void check_http_ready(struct check_http *http, int fd, uint32_t events);
 void check_http_tick(struct check_http *http);

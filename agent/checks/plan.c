@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "agent/checks/http.h"
 #include "control/base/cleanup.h"
 
 static int resolve_user(const char *name, struct check_user *user, struct error *error)
@@ -53,8 +54,10 @@ static int require_file(const char *noun, const char *path, int mode, struct err
 static int resolve(const struct check_request *request, struct check_user *user,
 		   struct error *error)
 {
-	int rc;
+	int rc = request->type == CHECK_HTTP || request->type == CHECK_HTTPS ? check_http_load(error) : 0;
 
+	if (rc < 0)
+		return rc;
 	if (request->ca[0])
 		return require_file("CA file", request->ca, R_OK, error);
 	if (request->type != CHECK_COMMAND)

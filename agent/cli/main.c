@@ -6,10 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/balancer/commands.h"
 #include "agent/show/local_view.h"
+#include "agent/show/task_view.h"
 #include "control/base/json_auto.h"
 #include "agent/cli/api.h"
-#include "agent/cli/balancer.h"
 #include "agent/cli/help.h"
 
 #define HOST_STANDARD "unix:///run/fairlead/fairlead.sock"
@@ -127,6 +128,7 @@ static int help(const struct cli *cli, const char *word)
 
 int main(int argc, char **argv)
 {
+	static const struct local_view_program program = {"fairlead", local_view_usage, task_view_run};
 	const char *slash = strrchr(argv[0], '/');
 	struct cli cli = {.host = host_of_environment(), .terminal = isatty(STDOUT_FILENO)};
 	int next = 1;
@@ -142,8 +144,8 @@ int main(int argc, char **argv)
 	if (next == argc || !strcmp(argv[next], "--help") || !strcmp(argv[next], "help"))
 		return help(&cli, next + 1 < argc ? argv[next + 1] : NULL);
 	if (balancer_is_command(argc, argv))
-		return balancer_main(argc, argv);
+		return balancer_main(program.name, argc, argv);
 	if (argv[next][0] == '-' || local_view_is_command(argv[next]))
-		return local_view_main(argc, argv);
+		return local_view_run(&program, argc, argv);
 	return dispatch(&cli, argc - next, argv + next);
 }

@@ -10,6 +10,6 @@ cli_lib = static_library('cli',
   dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep],
   c_args: '-Wno-missing-field-initializers') # most flags go nowhere in a spec
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep])
-fairlead = executable('fairlead', 'balancer.c', 'main.c', dependencies: [static_control_dep, cli_dep, local_view_dep], install: true)
+fairlead = executable('fairlead', 'main.c', dependencies: [balancer_commands_dep, cli_dep, local_view_dep], install: true)
 install_data('completion/fairlead.bash', rename: 'fairlead', install_dir: get_option('datadir') / 'bash-completion/completions')
 install_data('completion/_fairlead', install_dir: get_option('datadir') / 'zsh/site-functions')

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "control/base/clock.h"
+#include "control/base/shared_library.h"
 
 enum {
 	CONNECTIONS_MAX = 32,
@@ -22,6 +23,26 @@ enum {
 	/* A page answers all who ask within this time: no client can keep a CPU busy. */
 	PAGE_MS = 200,
 };
+
+#define FUNCTIONS(X) \
+	X(add_response_header) X(create_response_from_buffer) X(destroy_response) X(queue_response) X(start_daemon) \
+	X(stop_daemon)
+#define POINTER(name) __typeof__(MHD_##name) *(name);
+#define FUNCTION(name) {"MHD_" #name, &mhd.name},
+
+static struct {
+	FUNCTIONS(POINTER)
+} mhd;
+
+/* libmicrohttpd brings GnuTLS, which a node without metrics does not need. */
+int metrics_server_load(struct error *error)
+{
+	static const struct shared_function functions[] = {FUNCTIONS(FUNCTION)};
+	static const struct shared_library library = {"libmicrohttpd.so.12", "libmicrohttpd12", "--metrics-addr", functions,
+						      sizeof(functions) / sizeof(functions[0])};
+
+	return mhd.stop_daemon ? 0 : shared_library_load(&library, error);
+}
 
 struct metrics_server {
 	struct metrics_source sources[METRICS_SOURCES_MAX];
@@ -106,10 +127,10 @@ static int listen_at(const char *text, int *out, struct error *error)
 static struct MHD_Response *respond(char *text, size_t size, enum MHD_ResponseMemoryMode mode,
 				    const char *type)
 {
-	struct MHD_Response *response = MHD_create_response_from_buffer(size, text, mode);
+	struct MHD_Response *response = mhd.create_response_from_buffer(size, text, mode);
 
 	if (response)
-		MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+		mhd.add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
 	return response;
 }
 
@@ -141,11 +162,11 @@ static enum MHD_Result answer_page(struct metrics_server *server, struct MHD_Con
 {
 	if (!server->page || clock_steady_ms() - server->made_ms >= PAGE_MS) {
 		if (server->page)
-			MHD_destroy_response(server->page);
+			mhd.destroy_response(server->page);
 		server->page = make_page(server);
 		server->made_ms = clock_steady_ms();
 	}
-	return server->page ? MHD_queue_response(client, MHD_HTTP_OK, server->page) : MHD_NO;
+	return server->page ? mhd.queue_response(client, MHD_HTTP_OK, server->page) : MHD_NO;
 }
 
 static enum MHD_Result asked(void *context, struct MHD_Connection *client, const char *url,
@@ -166,7 +187,7 @@ static enum MHD_Result asked(void *context, struct MHD_Connection *client, const
 	if (!strcmp(url, "/metrics") &&
 	    (!strcmp(method, MHD_HTTP_METHOD_GET) || !strcmp(method, MHD_HTTP_METHOD_HEAD)))
 		return answer_page(server, client);
-	return MHD_queue_response(client, MHD_HTTP_NOT_FOUND, server->not_found);
+	return mhd.queue_response(client, MHD_HTTP_NOT_FOUND, server->not_found);
 }
 
 /* -- life -------------------------------------------------------------------------------------- */
@@ -180,7 +201,7 @@ static struct MHD_Daemon *start_thread(struct metrics_server *server, int fd)
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	daemon =
-	    MHD_start_daemon(MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL, 0, NULL, NULL, asked,
+	    mhd.start_daemon(MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL, 0, NULL, NULL, asked,
 			     server, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
 			     (unsigned int)CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
 			     (unsigned int)TIMEOUT_S, MHD_OPTION_END);
@@ -193,7 +214,7 @@ int metrics_server_start(const char *address, const struct metrics_source *sourc
 {
 	static char words[] = "404 page not found\n";
 	struct metrics_server *server;
-	int fd = -1, rc = listen_at(address, &fd, error);
+	int fd = -1, rc = metrics_server_load(error) ?: listen_at(address, &fd, error);
 
 	assert(count <= METRICS_SOURCES_MAX);
 	if (rc)
@@ -212,7 +233,7 @@ int metrics_server_start(const char *address, const struct metrics_source *sourc
 	}
 	close(fd);
 	if (server && server->not_found)
-		MHD_destroy_response(server->not_found);
+		mhd.destroy_response(server->not_found);
 	free(server);
 	return error_set(error, -ENOMEM, "--metrics-addr %.100s: the HTTP server did not start",
 			 address);
@@ -222,9 +243,9 @@ void metrics_server_stop(struct metrics_server *server)
 {
 	if (!server)
 		return;
-	MHD_stop_daemon(server->daemon); /* closes the socket */
-	MHD_destroy_response(server->not_found);
+	mhd.stop_daemon(server->daemon); /* closes the socket */
+	mhd.destroy_response(server->not_found);
 	if (server->page)
-		MHD_destroy_response(server->page);
+		mhd.destroy_response(server->page);
 	free(server);
 }

@@ -26,6 +26,9 @@ struct metrics_address {
 /* HOST:PORT, as dockerd's --metrics-addr has it: an address, "localhost", or nothing for all addresses. */
 int metrics_address_parse(const char *text, struct metrics_address *out, struct error *error);
 
+/* Loads the HTTP server's library at the first call. metrics_server_start does that too. */
+int metrics_server_load(struct error *error);
+
 struct metrics_server;
 int metrics_server_start(const char *address, const struct metrics_source *sources, size_t count,
 			 struct metrics_server **out, struct error *error);

@@ -60,9 +60,11 @@ struct options {
 	bool udp, mid_flow;
 };
 
+static const struct local_view_program *program;
+
 static int complain(const char *what, const char *about)
 {
-	fprintf(stderr, "fairlead: %s%s\nSee 'fairlead --help'.\n", what, about);
+	fprintf(stderr, "%s: %s%s\nSee '%s --help'.\n", program->name, what, about, program->name);
 	return 2;
 }
 
@@ -120,41 +122,19 @@ static bool parse_endpoint(const struct show *s, const char *text, bool ipv6, st
 	return ip_address_is_set(*address) || (!strchr(host, ':') && ip_address_parse(host, address));
 }
 
-static int dial(const struct options *o, const struct known *known)
+static int run_about_tasks(const char *command, const struct options *o)
 {
 	char host[NAME_SIZE];
 	struct dial d = {.task = o->from, .host = host, .payload = o->size, .udp = o->udp};
 
+	if (!program->task_view)
+		return complain("names and trace --from are about a cluster's tasks; use the command fairlead", "");
+	if (!strcmp(command, "names"))
+		return program->task_view(&o->show, o->run_dir, o->task, NULL);
 	if (!split_port(o->dst, host, &d.port_be))
 		return complain("trace --from needs --dst NAME:PORT or ADDRESS:PORT, not ",
 				o->dst ? o->dst : "nothing");
-	return show_dial(&o->show, known, &d);
-}
-
-/* What is said of tasks on overlay networks. */
-static int run_known(const char *command, const struct options *o)
-{
-	struct overlay_view *view;
-	struct error error = {0};
-	struct known known;
-	int code = overlay_view_open(o->pin_dir, &view, &error);
-
-	if (code) {
-		fprintf(stderr, "fairlead: %s\n", error.message);
-		return 1;
-	}
-	code = known_read(&known, view, o->run_dir);
-	if (code) {
-		fprintf(stderr, "fairlead: cannot read %s/netns: %s\n", o->run_dir,
-			strerror(-code));
-		code = 1;
-	} else {
-		code = strcmp(command, "names") ? dial(o, &known)
-						: show_names(&o->show, &known, o->task);
-		known_free(&known);
-	}
-	overlay_view_close(view);
-	return code;
+	return program->task_view(&o->show, o->run_dir, NULL, &d);
 }
 
 static int refuse_endpoint(const struct show *s, const char *form, const char *text)
@@ -208,7 +188,7 @@ static int run(const char *command, struct options *o)
 		return show_usage(&o->show);
 	if (!strcmp(command, "watch"))
 		return show_watch(&o->show, o->one_in);
-	return o->from || !strcmp(command, "names") ? run_known(command, o) : trace(o);
+	return o->from || !strcmp(command, "names") ? run_about_tasks(command, o) : trace(o);
 }
 
 bool local_view_is_command(const char *command)
@@ -297,7 +277,7 @@ static int parse_option(struct options *o, int option)
 	}
 }
 
-int local_view_main(int argc, char **argv)
+int local_view_run(const struct local_view_program *caller, int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"pin-dir", required_argument, NULL, 'p'},
@@ -320,13 +300,14 @@ int local_view_main(int argc, char **argv)
 	struct error error = {0};
 	int option, code;
 
+	program = caller;
 	while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (option == 'v') {
-			puts("fairlead " FL_VERSION);
+			printf("%s " FL_VERSION "\n", program->name);
 			return 0;
 		}
 		if (option == 'h') {
-			fputs(local_view_usage, stdout);
+			fputs(program->usage, stdout);
 			return 0;
 		}
 		code = parse_option(&o, option);

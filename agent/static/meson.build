@@ -11,6 +11,5 @@ static_mode_lib = static_library('static_mode',
   dependencies: static_mode_deps)
 static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: static_mode_deps)
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',
-  configuration: {'bindir': get_option('prefix') / get_option('bindir'), 'sbindir': get_option('prefix') / get_option('sbindir'),
-                  'docdir': get_option('prefix') / doc_dir},
+  configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: 'lib/systemd/system')

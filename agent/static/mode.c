@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/static/mode.h"
 
+#include <errno.h>
 #include <getopt.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/metrics/server.h"
-#include "agent/network/access_file.h"
 #include "agent/static/daemon.h"
+#include "agent/static/running.h"
 
 static const char usage[] =
     "Usage: fairleadd --static FILE [--node NAME] [--uplink INTERFACE]\n"
@@ -15,27 +16,7 @@ static const char usage[] =
     "Runs a load balancer from a file. SIGHUP reloads the files. SIGTERM stops the daemon, and the\n"
     "data plane keeps forwarding until `fairlead detach`.\n"
     "\n"
-    "      --static FILE     mesh file: nodes, services, backends (docs/load-balancer.md)\n"
-    "      --node NAME       name of this node; overrides the file's \"node\"\n"
-    "      --uplink NAME     interface towards clients and nodes; overrides the file's \"uplink\"\n"
-    "                        (default: the interface of the default route)\n"
-    "      --uplink-mode MODE  hook on the uplink: xdp, tc, or auto to choose by the NIC\n"
-    "                        (default: auto)\n"
-    "      --dataplane NAME  xdp, or dpdk: fairlead-dpdk also forwards packets to other nodes\n"
-    "                        (default: xdp)\n"
-    "      --dpdk ARGS       arguments for fairlead-dpdk, e.g. \"--cores 2,3 --huge\"\n"
-    "      --access-rules FILE  access rules for published ports (default: " ACCESS_FILE ")\n"
-    "      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n"
-    "      --page-addr HOST:PORT  listen address of the live page (default: off)\n"
-    "      --page-token-file FILE  file with the access token of the live page\n"
-    "      --check           validate the file and exit\n"
-    "      --await-network   start although routes or addresses that the file needs are missing\n"
-    "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
-    "      --socket-cgroup DIR  cgroup v2 in which processes reach published ports at localhost\n"
-    "                        (default: the root)\n"
-    "      --run-dir DIR     directory for a copy of the applied file, which fairlead reads\n"
-    "                        (default: /run/fairlead)\n"
-    "      --version, --help\n";
+    STATIC_MODE_OPTIONS;
 
 static const struct dataplane_ops *dataplane_named(const char *name)
 {
@@ -70,7 +51,7 @@ static int run_with_page(const struct static_options *d, const struct static_pag
 	int status = ops->check(options, &error) ? 2 : !d->check && ops->start(options, &page, &error);
 
 	if (status) {
-		fprintf(stderr, "fairleadd: %s\n", error.message);
+		static_log("%s", error.message);
 		return status;
 	}
 	status = static_daemon_run(d);
@@ -133,8 +114,8 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 			break;
 		case 'M':
 			d.metrics_address = optarg;
-			if (metrics_address_parse(optarg, &address, &error)) {
-				fprintf(stderr, "fairleadd: %s\n", error.message);
+			if (metrics_address_parse(optarg, &address, &error) || metrics_server_load(&error)) {
+				static_log("%s", error.message);
 				return 2;
 			}
 			break;
@@ -153,39 +134,40 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 		case 'd':
 			d.ops = dataplane_named(optarg);
 			if (!d.ops) {
-				fprintf(stderr, "fairleadd: --dataplane %s: xdp and dpdk are known\n",
-					optarg);
+				static_log("--dataplane %s: xdp and dpdk are known", optarg);
 				return 2;
 			}
 			break;
 		case 'm':
 			if (!dp_uplink_mode_parse(optarg, &d.uplink_mode)) {
-				fprintf(stderr, "fairleadd: --uplink-mode %s: auto, xdp and tc are known\n",
-					optarg);
+				static_log("--uplink-mode %s: auto, xdp and tc are known", optarg);
 				return 2;
 			}
 			break;
 		case 'k':
 			if (!split(optarg, d.dpdk_arguments)) {
-				fprintf(stderr, "fairleadd: --dpdk: more than %d arguments\n",
-					DPDK_ARGUMENTS_MAX);
+				static_log("--dpdk: more than %d arguments", DPDK_ARGUMENTS_MAX);
 				return 2;
 			}
 			break;
 		case 'v':
-			puts("fairleadd " FL_VERSION);
+			printf("%s " FL_VERSION "\n", program_invocation_short_name);
 			return 0;
 		case 'h':
 			fputs(usage, stdout);
 			return 0;
 		default:
-			fputs("See 'fairleadd --help'.\n", stderr);
+			fprintf(stderr, "See '%s --help'.\n", program_invocation_short_name);
 			return 2;
 		}
 	}
 	if (!d.file || optind < argc) {
-		fprintf(stderr, "fairleadd: %s\nSee 'fairleadd --help'.\n",
-			d.file ? "too many arguments" : "--static FILE is required");
+		static_log("%s\nSee '%s --help'.", d.file ? "too many arguments" : "--static FILE is required",
+			   program_invocation_short_name);
+		return 2;
+	}
+	if ((page.address || page.token_file) && !page_ops) {
+		static_log("the live page needs the package fairlead; install it, or leave out --page-addr and --page-token-file");
 		return 2;
 	}
 	page.pin_dir = d.pin_dir;

@@ -21,7 +21,7 @@ void static_log(const char *format, ...)
 
 	va_start(args, format);
 	if (!notify_has_journal()) /* the journal adds the name itself */
-		fputs("fairleadd: ", stderr);
+		fprintf(stderr, "%s: ", program_invocation_short_name);
 	vfprintf(stderr, format, args);
 	fputc('\n', stderr);
 	va_end(args);

@@ -19,7 +19,7 @@ from lab.servers import Farm
 from lab.tools import BUILD, ROOT
 
 PATIENCE_S = 60
-PROGRAMS = ("agent/daemon/fairleadd", "agent/cli/fairlead")
+PROGRAMS = ("agent/daemon/fairleadd", "agent/cli/fairlead", "agent/balancer/fairlead-balancer")
 
 
 class Reader:

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "agent/show/local_view.h"
+#include "agent/show/task_view.h"
 #include "dataplane/view_ipv6.h"
 
 struct view_bed view;
@@ -305,7 +306,7 @@ const char *view_show(const char *words, int *code)
 	dup2(fileno(file), STDOUT_FILENO);
 	dup2(fileno(file), STDERR_FILENO);
 	optind = 0; /* getopt begins anew */
-	*code = local_view_main(argc, argv);
+	*code = local_view_run(&(struct local_view_program){"fairlead", local_view_usage, task_view_run}, argc, argv);
 	fflush(NULL);
 	dup2(out, STDOUT_FILENO);
 	dup2(err, STDERR_FILENO);

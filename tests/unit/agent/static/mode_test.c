@@ -7,6 +7,7 @@
 
 #include "tests/unit/agent/static/documents.h"
 
+#include <errno.h>
 #include <assert.h>
 #include <getopt.h>
 #include <poll.h>
@@ -293,5 +294,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {CASE(a_life), CASE(files_that_do_not_fit),
 					   CASE(options)};
 
+	program_invocation_short_name = "fairleadd";
 	return cmocka_run_group_tests_name("mode", tests, NULL, NULL);
 }

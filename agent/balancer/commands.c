@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/cli/balancer.h"
+#include "agent/balancer/commands.h"
 
 #include <getopt.h>
 #include <stdio.h>
@@ -41,12 +41,12 @@ bool balancer_is_command(int argc, char **argv)
 	return find(argc, argv);
 }
 
-static void print_usage(FILE *to, const struct command *command)
+static void print_usage(FILE *to, const char *program, const struct command *command)
 {
-	fprintf(to, "Usage: fairlead %s%s [--run-dir DIR]\n\n%s", command->name, command->arguments, command->help);
+	fprintf(to, "Usage: %s %s%s [--run-dir DIR]\n\n%s", program, command->name, command->arguments, command->help);
 }
 
-int balancer_main(int argc, char **argv)
+int balancer_main(const char *program, int argc, char **argv)
 {
 	static const struct option options[] = {
 	    {"run-dir", required_argument, NULL, 'r'},
@@ -63,11 +63,11 @@ int balancer_main(int argc, char **argv)
 		if (option == 'r')
 			run_dir = optarg;
 	if (option != -1 || argc - optind != 1 + command->argument_count) {
-		print_usage(option == 'h' ? stdout : stderr, command);
+		print_usage(option == 'h' ? stdout : stderr, program, command);
 		return option == 'h' ? 0 : 2;
 	}
 	if (control_ask(run_dir, (const char *const *)argv + optind, (size_t)(argc - optind), &reply)) {
-		fprintf(stderr, "fairlead: %s\n", reply.message);
+		fprintf(stderr, "%s: %s\n", program, reply.message);
 		return 1;
 	}
 	puts(reply.message);
