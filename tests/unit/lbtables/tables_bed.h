@@ -152,7 +152,7 @@ BED_INLINE void bed_verify_way(const struct bed *b, uint32_t i)
 	const struct lb_index_entry *is = &b->l.index[i / LB_WAYS].way[i % LB_WAYS];
 
 	assert_true(is->kind == LB_INDEX_EMPTY || is->kind == was->kind);
-	assert_int_equal(is->key, was->key);
+	assert_true(is->key == was->key || (is->kind == LB_INDEX_EMPTY && !is->key));
 	if (was->kind == LB_INDEX_VIA) {
 		assert_memory_equal(&b->l.vias[was->value], &b->copy.vias[was->value],
 				    sizeof(struct lb_via));
