@@ -8,6 +8,7 @@
 #include "perf/bench_load.h"
 #include "perf/bench_packet.h"
 #include "perf/bench_ring.h"
+#include "perf/bench_version.h"
 
 /* Runs a program of its own that lies beside this one, with this one's name and `ending`. */
 static int run_beside(const char *ending, char **argv, const char *missing)
@@ -52,7 +53,7 @@ static const struct {
     {"servers", "fullnat to ordinary servers, compared with nftables and HAProxy (root)", bench_lab},
     {"all", "run these and the end-to-end benchmarks; write an HTML report (root)", bench_lab},
     {"compare", "list the regressions between two reports", bench_lab},
-    {"load", "HTTP load test of any servers or load balancers", bench_load},
+    {"load", "HTTP, HTTPS, TCP and UDP load on any servers or load balancers", bench_load},
     {"ring", "time to build and rebuild a ring", bench_ring},
 };
 enum { COMMANDS = sizeof(commands) / sizeof(*commands) };
@@ -68,6 +69,10 @@ int main(int argc, char **argv)
 {
 	if (argc > 1 && (!strcmp(argv[1], "--help") || !strcmp(argv[1], "-h"))) {
 		usage(stdout);
+		return 0;
+	}
+	if (argc > 1 && !strcmp(argv[1], "--version")) {
+		printf("fairlead-bench %s\n", bench_version);
 		return 0;
 	}
 	for (int i = 0; argc > 1 && i < COMMANDS; i++)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_PERF_BENCH_LOAD_H
 #define FL_PERF_BENCH_LOAD_H
-/* `fairlead-bench load`: any HTTP servers, or load balancers before them, in one table. */
+/* `fairlead-bench load`: servers, or load balancers in front of them, in one table. */
 int bench_load(int argc, char **argv);
 #endif

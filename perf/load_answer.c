@@ -1,163 +1,197 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "perf/load_answer.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-void answer_begin(struct answer *answer)
+#define DIGITS "0123456789"
+static const char version[] = "HTTP/1.";
+enum { VERSION_LENGTH = sizeof(version) - 1, NUMBER_DIGITS_MAX = 16 /* fit 64 bits */ };
+
+void answer_begin(struct answer *answer, const char *id_source, bool is_head)
 {
-	answer->state = ANSWER_STATUS;
-	answer->status = 0;
-	answer->closes = answer->chunked = answer->has_length = answer->has_id = false;
-	answer->left = 0;
-	answer->line_length = answer->id_length = 0;
-	answer->id[0] = '\0';
+	memset(answer, 0, offsetof(struct answer, line));
+	answer->id_source = id_source;
+	answer->is_head = is_head;
 }
 
-static void take_status(struct answer *answer)
+static bool id_is_body(const struct answer *answer)
 {
-	int minor;
+	return answer->id_source && !strcmp(answer->id_source, "body");
+}
 
-	if (sscanf(answer->line, "HTTP/1.%1d %3u", &minor, &answer->status) != 2) {
-		answer->state = ANSWER_WRONG;
+static void add_to_id(struct answer *answer, char byte)
+{
+	if (answer->id_length < ANSWER_ID_SIZE - 1)
+		answer->id[answer->id_length++] = byte >= ' ' && byte <= '~' ? byte : '?';
+}
+
+void answer_take_word(struct answer *answer, const char *bytes, size_t length)
+{
+	if (!id_is_body(answer))
 		return;
+	for (size_t i = 0; i < length && !answer->id_ended; i++) {
+		if ((unsigned char)bytes[i] > ' ' && answer->id_length < ANSWER_ID_SIZE - 1)
+			add_to_id(answer, bytes[i]);
+		else
+			answer->id_ended = answer->id_length > 0;
 	}
-	answer->closes = minor == 0;
-	answer->state = ANSWER_HEADERS;
 }
 
-static void keep_id(struct answer *answer, const char *text)
+/* "HTTP/1.1 200 OK". take_text() has checked the beginning. */
+static enum answer_state take_status(struct answer *answer)
 {
-	snprintf(answer->id, sizeof(answer->id), "%s", text);
-	answer->has_id = true;
+	const char *minor = answer->line + VERSION_LENGTH, *code = minor + 2;
+
+	if (strlen(answer->line) < VERSION_LENGTH + 5 || strspn(minor, DIGITS) != 1 ||
+	    minor[1] != ' ' || strspn(code, DIGITS) != 3 || (code[3] && code[3] != ' '))
+		return ANSWER_WRONG;
+	answer->status = (unsigned int)strtoul(code, NULL, 10);
+	answer->closes = *minor == '0';
+	answer->encoded = answer->chunked = answer->has_length = false;
+	/* After 101 the connection speaks another protocol. */
+	if (answer->status < 100 || answer->status > 599 || answer->status == 101)
+		return ANSWER_WRONG;
+	return ANSWER_HEADERS;
 }
 
-static void take_header(struct answer *answer, const char *id)
+static bool read_size(const char *text, int base, uint64_t *out)
 {
+	const size_t digits = strspn(text, base == 10 ? DIGITS : DIGITS "abcdefABCDEF");
+	const char next = text[digits + strspn(text + digits, " \t")];
+
+	if (!digits || digits > NUMBER_DIGITS_MAX || (next && !(base == 16 && next == ';')))
+		return false;
+	*out = strtoull(text, NULL, base);
+	return true;
+}
+
+static enum answer_state take_header(struct answer *answer)
+{
+	const char *name = answer->line;
 	char *value = strchr(answer->line, ':');
+	uint64_t length;
 
+	if (*name == ' ' || *name == '\t') /* continues the header before it */
+		return ANSWER_HEADERS;
 	if (!value)
-		return;
+		return ANSWER_WRONG;
 	*value++ = '\0';
 	value += strspn(value, " \t");
-	if (!strcasecmp(answer->line, "Content-Length")) {
+	if (!strcasecmp(name, "Content-Length")) {
+		if (!read_size(value, 10, &length) ||
+		    (answer->has_length && length != answer->left))
+			return ANSWER_WRONG;
 		answer->has_length = true;
-		answer->left = strtoull(value, NULL, 10);
-	} else if (!strcasecmp(answer->line, "Transfer-Encoding")) {
+		answer->left = length;
+	} else if (!strcasecmp(name, "Transfer-Encoding")) {
+		answer->encoded = true;
 		answer->chunked = strcasestr(value, "chunked") != NULL;
-	} else if (!strcasecmp(answer->line, "Connection")) {
-		answer->closes = strcasestr(value, "close") != NULL;
+	} else if (!strcasecmp(name, "Connection")) {
+		answer->closes = strcasestr(value, "close") ||
+				 (answer->closes && !strcasestr(value, "keep-alive"));
 	}
-	if (id && !strcasecmp(answer->line, id))
-		keep_id(answer, value);
+	if (answer->id_source && !answer->id_length && !id_is_body(answer) &&
+	    !strcasecmp(name, answer->id_source))
+		while (*value)
+			add_to_id(answer, *value++);
+	return ANSWER_HEADERS;
 }
 
-static void end_headers(struct answer *answer)
+static enum answer_state end_headers(const struct answer *answer)
 {
-	if (answer->status / 100 == 1) /* another follows */
-		answer->state = ANSWER_STATUS;
-	else if (answer->status == 204 || answer->status == 304)
-		answer->state = ANSWER_DONE;
-	else if (answer->chunked)
-		answer->state = ANSWER_CHUNK_SIZE;
-	else if (answer->has_length)
-		answer->state = answer->left ? ANSWER_LENGTH : ANSWER_DONE;
-	else
-		answer->state = ANSWER_UNTIL_END;
+	if (answer->status < 200) /* interim: another response follows */
+		return ANSWER_STATUS;
+	if (answer->is_head || answer->status == 204 || answer->status == 304)
+		return ANSWER_DONE;
+	if (answer->chunked)
+		return ANSWER_CHUNK_SIZE;
+	if (answer->has_length && !answer->encoded)
+		return answer->left ? ANSWER_LENGTH : ANSWER_DONE;
+	return ANSWER_UNTIL_END;
 }
 
-static void take_line(struct answer *answer, const char *id)
+/* Returns the next state. */
+static enum answer_state take_line(struct answer *answer)
 {
 	switch (answer->state) {
 	case ANSWER_STATUS:
-		take_status(answer);
-		break;
+		return take_status(answer);
 	case ANSWER_HEADERS:
-		if (*answer->line)
-			take_header(answer, id);
-		else
-			end_headers(answer);
-		break;
+		return *answer->line ? take_header(answer) : end_headers(answer);
 	case ANSWER_CHUNK_SIZE:
-		answer->left = strtoull(answer->line, NULL, 16);
-		answer->state = answer->left ? ANSWER_CHUNK : ANSWER_TRAILERS;
-		answer->left += 2;
-		break;
+		if (!read_size(answer->line, 16, &answer->left))
+			return ANSWER_WRONG;
+		return answer->left ? ANSWER_CHUNK : ANSWER_TRAILERS;
+	case ANSWER_CHUNK_END:
+		return *answer->line ? ANSWER_WRONG : ANSWER_CHUNK_SIZE;
 	default:
-		if (!*answer->line)
-			answer->state = ANSWER_DONE;
+		return *answer->line ? ANSWER_TRAILERS : ANSWER_DONE;
 	}
 }
 
-/* The first word of the body. */
-static void take_word(struct answer *answer, const char *bytes, size_t length)
-{
-	for (size_t i = 0; i < length && !answer->has_id; i++) {
-		const bool ends = (unsigned char)bytes[i] <= ' ';
-
-		if (ends || answer->id_length == ANSWER_ID_SIZE - 1)
-			answer->has_id = answer->id_length > 0;
-		else
-			answer->id[answer->id_length++] = bytes[i];
-	}
-	answer->id[answer->id_length] = '\0';
-}
-
-static size_t take_body(struct answer *answer, const char *id, const char *bytes, size_t length)
+static size_t take_body(struct answer *answer, const char *bytes, size_t length)
 {
 	const bool bounded = answer->state != ANSWER_UNTIL_END;
 	const size_t taken = bounded && answer->left < length ? (size_t)answer->left : length;
 
-	if (id && !answer->has_id && !strcmp(id, "body"))
-		take_word(answer, bytes, taken);
+	answer_take_word(answer, bytes, taken);
 	if (!bounded)
 		return taken;
 	answer->left -= taken;
 	if (!answer->left)
-		answer->state = answer->state == ANSWER_CHUNK ? ANSWER_CHUNK_SIZE : ANSWER_DONE;
+		answer->state = answer->state == ANSWER_CHUNK ? ANSWER_CHUNK_END : ANSWER_DONE;
 	return taken;
 }
 
-static size_t take_text(struct answer *answer, const char *id, const char *bytes, size_t length)
+static size_t take_text(struct answer *answer, const char *bytes, size_t length)
 {
 	const char *end = memchr(bytes, '\n', length);
 	const size_t taken = end ? (size_t)(end - bytes) + 1 : length;
 	size_t kept = end ? taken - 1 : taken;
 
-	/* What is longer than any line of interest is cut. */
+	/* No header that matters here is longer; the rest of a line is dropped. */
 	if (kept > ANSWER_LINE_MAX - 1 - answer->line_length)
 		kept = ANSWER_LINE_MAX - 1 - answer->line_length;
 	memcpy(answer->line + answer->line_length, bytes, kept);
 	answer->line_length += kept;
-	if (!end)
-		return taken;
-	if (answer->line_length && answer->line[answer->line_length - 1] == '\r')
-		answer->line_length--;
-	answer->line[answer->line_length] = '\0';
-	answer->line_length = 0;
-	take_line(answer, id);
+	/* A binary protocol may never send a line end. */
+	if (answer->state == ANSWER_STATUS &&
+	    memcmp(answer->line, version,
+		   answer->line_length < VERSION_LENGTH ? answer->line_length : VERSION_LENGTH) !=
+		0) {
+		answer->state = ANSWER_WRONG;
+	} else if (end) {
+		if (answer->line_length && answer->line[answer->line_length - 1] == '\r')
+			answer->line_length--;
+		answer->line[answer->line_length] = '\0';
+		answer->line_length = 0;
+		answer->state = take_line(answer);
+	}
 	return taken;
 }
 
-void answer_take(struct answer *answer, const char *id, const char *bytes, size_t length)
+void answer_take(struct answer *answer, const char *bytes, size_t length)
 {
 	while (length && answer->state < ANSWER_DONE) {
 		const bool in_body = answer->state == ANSWER_LENGTH ||
 				     answer->state == ANSWER_CHUNK ||
 				     answer->state == ANSWER_UNTIL_END;
-		const size_t taken = in_body ? take_body(answer, id, bytes, length)
-					     : take_text(answer, id, bytes, length);
+		const size_t taken =
+		    in_body ? take_body(answer, bytes, length) : take_text(answer, bytes, length);
 
 		bytes += taken;
 		length -= taken;
 	}
+	if (length)
+		answer->state = ANSWER_WRONG;
 }
 
 bool answer_ends(struct answer *answer)
 {
 	if (answer->state == ANSWER_UNTIL_END)
 		answer->state = ANSWER_DONE;
+	answer->closes = true;
 	return answer->state == ANSWER_DONE;
 }

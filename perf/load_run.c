@@ -2,323 +2,283 @@
 #include "perf/load_run.h"
 
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
+#include <math.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/epoll.h>
-#include <time.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
-#include "control/base/nanoseconds.h"
-#include "perf/load_answer.h"
+#include "perf/load_client.h"
+#include "perf/load_request.h"
 
-enum { EVENTS_MAX = 256, READ_MAX = 64 << 10, REQUEST_MAX = 2048, LOOK_NS = 50 * 1000 * 1000 };
-
-enum phase { IDLE, CONNECTING, WAITING };
-
-struct client {
-	int fd; /* -1: none */
-	enum phase phase;
-	bool asked_before;        /* on this connection */
-	int64_t due_ns, limit_ns; /* of the request: when it was to be sent, and to be answered */
-	struct answer answer;
+enum {
+	EVENTS_MAX = 256,
+	SCAN_NS = 20 * NS_PER_MS, /* between two searches for timeouts */
+	RETRY_NS = NS_PER_MS,     /* after connect() has failed at once */
+	BACKLOG_NS = NS_PER_S,    /* after the end, for sending requests that were due before it */
 };
 
-struct load {
-	const struct load_options *options;
-	struct load_result *result;
-	struct client *clients;
-	int epoll;
-	int64_t begin_ns, end_ns, look_ns;
-	uint64_t given; /* requests that were due */
-	char request[REQUEST_MAX];
-	size_t request_length;
-	char bytes[READ_MAX];
+struct worker {
+	struct load_pool pool;
+	struct load_client *clients;
+	unsigned int index, count; /* of the thread; of its clients */
+	uint64_t started;          /* requests */
+	int64_t scan_ns;
+	pthread_t thread;
+	int error;
 };
 
-static int64_t clock_ns(clockid_t clock)
-{
-	struct timespec now;
+static atomic_bool stopped;
 
-	clock_gettime(clock, &now);
-	return now.tv_sec * NS_PER_S + now.tv_nsec;
+void load_run_stop(void)
+{
+	stopped = true;
 }
 
-static int64_t now_ns(void)
+bool load_run_is_stopped(void)
 {
-	return clock_ns(CLOCK_MONOTONIC);
+	return stopped;
 }
 
-/* -- who answered ----------------------------------------------------------------------------- */
+/* -- the schedule ----------------------------------------------------------------------------- */
 
-static void count_backend(struct load_result *result, const char *id)
+/*
+ * When a worker's request n is due. Request k of the whole run belongs to connection
+ * k % connections, and connection c to thread c % threads.
+ */
+static int64_t due_ns(const struct worker *worker, uint64_t n)
 {
-	uint32_t i = 0;
+	const struct load_plan *plan = worker->pool.plan;
+	const uint64_t k = n / worker->count * plan->connections +
+			   n % worker->count * plan->threads + worker->index;
 
-	while (i < result->backend_count && strcmp(result->backends[i].id, id) != 0)
-		i++;
-	if (i == LOAD_BACKENDS_MAX)
-		return;
-	if (i == result->backend_count) {
-		snprintf(result->backends[i].id, sizeof(result->backends[i].id), "%s", id);
-		result->backend_count++;
-	}
-	result->backends[i].requests++;
+	return worker->pool.begin_ns + llround((double)k / plan->rate * 1e9);
 }
 
-/* -- one connection --------------------------------------------------------------------------- */
-
-static void hang_up(struct client *client)
+/* How many of a worker's requests are due before the end. */
+static uint64_t scheduled(const struct worker *worker)
 {
-	if (client->fd >= 0)
-		close(client->fd);
-	client->fd = -1;
-	client->phase = IDLE;
-	client->asked_before = false;
+	const struct load_pool *pool = &worker->pool;
+	const double all = pool->plan->rate * (double)(pool->end_ns - pool->begin_ns) / 1e9;
+	const uint64_t turns = (uint64_t)(all / pool->plan->connections);
+	uint64_t n = turns ? (turns - 1) * worker->count : 0;
+
+	while (due_ns(worker, n) < pool->end_ns)
+		n++;
+	return n;
 }
 
-static void fail(struct client *client, uint64_t *counter)
+/* When the next request is due; INT64_MAX: none will be sent any more. */
+static int64_t next_due_ns(const struct worker *worker, int64_t now_ns)
 {
-	(*counter)++;
-	hang_up(client);
+	const struct load_pool *pool = &worker->pool;
+	int64_t due;
+
+	if (pool->plan->rate <= 0) /* each connection asks at least once */
+		return now_ns < pool->end_ns || worker->started < worker->count ? now_ns : INT64_MAX;
+	due = due_ns(worker, worker->started);
+	return due < pool->end_ns && now_ns < pool->end_ns + BACKLOG_NS ? due : INT64_MAX;
 }
 
-static void watch(struct load *load, struct client *client, uint32_t events, int how)
+/* Tells a request that had no free connection from one that the thread was late for. */
+static void count_delay(struct load_pool *pool, int64_t due, int64_t now_ns)
 {
-	struct epoll_event event = {.events = events, .data.ptr = client};
+	const int64_t free_ns = STAILQ_FIRST(&pool->idle)->idle_since_ns;
 
-	epoll_ctl(load->epoll, how, client->fd, &event);
+	pool->result.count[LOAD_QUEUED] += free_ns - due > LOAD_DELAY_NS;
+	pool->result.count[LOAD_DELAYED] +=
+	    now_ns - (free_ns > due ? free_ns : due) > LOAD_DELAY_NS;
 }
 
-static void send_request(struct load *load, struct client *client)
+/* A client that fails at once is idle again at once, so each gets only one request here. */
+static void start_due(struct worker *worker)
 {
-	answer_begin(&client->answer);
-	client->phase = WAITING;
-	if (send(client->fd, load->request, load->request_length, MSG_NOSIGNAL) !=
-	    (ssize_t)load->request_length)
-		fail(client, &load->result->broken);
-}
+	struct load_pool *pool = &worker->pool;
 
-static int dial(struct load *load, struct client *client)
-{
-	const struct load_options *o = load->options;
-	const int yes = 1;
+	for (unsigned int left = pool->idle_count; left && !worker->error; left--) {
+		const int64_t now_ns = load_clock_ns(CLOCK_MONOTONIC);
+		const int64_t due = next_due_ns(worker, now_ns);
 
-	client->fd = socket(o->address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (client->fd < 0)
-		return -errno;
-	setsockopt(client->fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
-	client->phase = CONNECTING;
-	watch(load, client, EPOLLOUT, EPOLL_CTL_ADD);
-	if (connect(client->fd, (const struct sockaddr *)&o->address, o->address_size) < 0 &&
-	    errno != EINPROGRESS) {
-		if (errno == EADDRNOTAVAIL)
-			return -errno;
-		fail(client, &load->result->refused);
-	}
-	return 0;
-}
-
-static int ask(struct load *load, struct client *client, int64_t due_ns)
-{
-	client->due_ns = due_ns;
-	client->limit_ns = now_ns() + (int64_t)(load->options->patience_s * 1e9);
-	if (client->fd < 0)
-		return dial(load, client);
-	send_request(load, client);
-	return 0;
-}
-
-static void has_connected(struct load *load, struct client *client)
-{
-	int error = 0;
-	socklen_t size = sizeof(error);
-
-	getsockopt(client->fd, SOL_SOCKET, SO_ERROR, &error, &size);
-	if (error) {
-		fail(client, &load->result->refused);
-		return;
-	}
-	watch(load, client, EPOLLIN, EPOLL_CTL_MOD);
-	send_request(load, client);
-}
-
-static void has_answer(struct load *load, struct client *client)
-{
-	struct load_result *result = load->result;
-
-	if (client->answer.status / 100 == 5) {
-		result->errors++;
-	} else {
-		result->answered++;
-		histogram_add(&result->latency, (uint64_t)(now_ns() - client->due_ns));
-	}
-	if (load->options->id)
-		count_backend(result, client->answer.has_id ? client->answer.id : "(none)");
-	client->phase = IDLE;
-	client->asked_before = true;
-	if (load->options->once || client->answer.closes)
-		hang_up(client);
-}
-
-/* A server may end a connection that it thinks idle just as it is asked again: that request was never begun, and
- * clients send it anew. */
-static void has_ended(struct load *load, struct client *client)
-{
-	if (client->phase == IDLE) {
-		hang_up(client);
-	} else if (answer_ends(&client->answer)) {
-		client->answer.closes = true;
-		has_answer(load, client);
-	} else {
-		fail(client, &load->result->broken);
+		if (due > now_ns)
+			return;
+		if (pool->plan->rate > 0)
+			count_delay(pool, due, now_ns);
+		worker->started++;
+		worker->error = load_client_start(pool, due, now_ns);
 	}
 }
 
-static void has_bytes(struct load *load, struct client *client)
+/* -- a thread --------------------------------------------------------------------------------- */
+
+static void handle_events(struct worker *worker, int64_t wait_ns)
 {
-	const ssize_t length = recv(client->fd, load->bytes, sizeof(load->bytes), 0);
-
-	if (length < 0 && (errno == EAGAIN || errno == EINTR))
-		return;
-	if (length <= 0) {
-		has_ended(load, client);
-		return;
-	}
-	if (client->phase != WAITING) /* said more than it was asked */
-		return;
-	answer_take(&client->answer, load->options->id, load->bytes, (size_t)length);
-	if (client->answer.state == ANSWER_WRONG)
-		fail(client, &load->result->errors);
-	else if (client->answer.state == ANSWER_DONE)
-		has_answer(load, client);
-}
-
-/* -- all -------------------------------------------------------------------------------------- */
-
-/* When the next request is due; 0: at once. */
-static int64_t next_due(const struct load *load)
-{
-	if (load->options->rate <= 0)
-		return 0;
-	return load->begin_ns + (int64_t)((double)load->given / load->options->rate * 1e9);
-}
-
-static int give(struct load *load, int64_t now)
-{
-	for (unsigned int i = 0; i < load->options->connections; i++) {
-		struct client *client = &load->clients[i];
-		const int64_t due = next_due(load);
-		int rc;
-
-		if (due > now)
-			return 0;
-		if (client->phase != IDLE)
-			continue;
-		load->given++;
-		rc = ask(load, client, due ? due : now);
-		if (rc)
-			return rc;
-	}
-	return 0;
-}
-
-static void look_for_late(struct load *load, int64_t now)
-{
-	if (now < load->look_ns)
-		return;
-	load->look_ns = now + LOOK_NS;
-	for (unsigned int i = 0; i < load->options->connections; i++)
-		if (load->clients[i].phase != IDLE && now >= load->clients[i].limit_ns)
-			fail(&load->clients[i], &load->result->late);
-}
-
-static void wait_for_events(struct load *load, int64_t now, bool gives)
-{
+	const struct timespec timeout = {.tv_nsec = wait_ns < 0         ? 0
+						    : wait_ns < SCAN_NS ? wait_ns
+									: SCAN_NS};
 	struct epoll_event events[EVENTS_MAX];
-	const int64_t due = gives ? next_due(load) : 0;
-	const int64_t wait = due > now && due - now < LOOK_NS ? due - now : LOOK_NS;
-	const struct timespec timeout = {.tv_nsec = wait};
-	const int count = epoll_pwait2(load->epoll, events, EVENTS_MAX, &timeout, NULL);
+	const int count = epoll_pwait2(worker->pool.epoll, events, EVENTS_MAX, &timeout, NULL);
+	int64_t now_ns;
 
-	for (int i = 0; i < count; i++) {
-		struct client *client = events[i].data.ptr;
-
-		if (client->fd < 0)
-			continue;
-		if (client->phase == CONNECTING)
-			has_connected(load, client);
-		else
-			has_bytes(load, client);
-	}
+	if (count < 0 && errno != EINTR)
+		worker->error = -errno;
+	for (int i = 0; i < count; i++)
+		load_client_handle(&worker->pool, events[i].data.ptr, events[i].events);
+	now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	if (now_ns < worker->scan_ns)
+		return;
+	worker->scan_ns = now_ns + SCAN_NS;
+	for (unsigned int i = 0; i < worker->count; i++)
+		load_client_expire(&worker->pool, &worker->clients[i], now_ns);
 }
 
-static bool is_busy(const struct load *load)
+static void *connect_all(void *argument)
 {
-	for (unsigned int i = 0; i < load->options->connections; i++)
-		if (load->clients[i].phase != IDLE)
-			return true;
-	return false;
+	struct worker *worker = argument;
+
+	for (unsigned int i = 0; i < worker->count && !worker->error; i++)
+		worker->error = load_client_start(&worker->pool, 0, load_clock_ns(CLOCK_MONOTONIC));
+	while (!worker->error && worker->pool.idle_count < worker->count)
+		handle_events(worker, SCAN_NS);
+	return NULL;
 }
 
-/* What was asked in time may be answered after it. */
-static int go(struct load *load)
+/* For how long this thread was runnable without a CPU. 0 if the kernel does not count it. */
+static int64_t waited_ns(void)
 {
+	FILE *file = fopen("/proc/thread-self/schedstat", "re");
+	long long waited = 0;
+
+	if (!file)
+		return 0;
+	if (fscanf(file, "%*s %lld", &waited) != 1)
+		waited = 0;
+	fclose(file);
+	return waited;
+}
+
+static void turn(struct worker *worker)
+{
+	struct load_pool *pool = &worker->pool;
+	int64_t now_ns, wait_ns;
+
+	start_due(worker);
+	now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	if (stopped && now_ns < pool->end_ns)
+		pool->end_ns = now_ns;
+	wait_ns = pool->idle_count ? next_due_ns(worker, now_ns) - now_ns : SCAN_NS;
+	if (!wait_ns && pool->plan->rate <= 0)
+		wait_ns = RETRY_NS;
+	handle_events(worker, wait_ns);
+}
+
+static void *ask_all(void *argument)
+{
+	struct worker *worker = argument;
+	struct load_pool *pool = &worker->pool;
+	const int64_t cpu_ns = load_clock_ns(CLOCK_THREAD_CPUTIME_ID), queue_ns = waited_ns();
+	int64_t now_ns;
+
+	prctl(PR_SET_TIMERSLACK, 1); /* the default would add 50 us to each latency */
+	do {
+		turn(worker);
+		now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	} while (!worker->error && now_ns < pool->end_ns);
+	pool->result.busy = (double)(load_clock_ns(CLOCK_THREAD_CPUTIME_ID) - cpu_ns) /
+			    (double)(now_ns - pool->begin_ns);
+	pool->result.waited = (double)(waited_ns() - queue_ns) / (double)(now_ns - pool->begin_ns);
+	while (!worker->error && (pool->idle_count < worker->count ||
+				  next_due_ns(worker, load_clock_ns(CLOCK_MONOTONIC)) < INT64_MAX))
+		turn(worker);
+	if (pool->plan->rate > 0 && scheduled(worker) > worker->started)
+		pool->result.count[LOAD_UNASKED] = scheduled(worker) - worker->started;
+	return NULL;
+}
+
+/* -- all threads ------------------------------------------------------------------------------ */
+
+static int worker_init(struct worker *worker, unsigned int index, const struct load_plan *plan,
+		       const struct load_target *target, enum load_mode mode)
+{
+	const unsigned int count = (plan->connections - index + plan->threads - 1) / plan->threads;
+	struct load_pool *pool = &worker->pool;
+
+	pool->plan = plan;
+	pool->target = target;
+	pool->mode = mode;
+	STAILQ_INIT(&pool->idle);
+	pool->epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (pool->epoll < 0)
+		return -errno;
+	pool->request = load_request_make(plan, target, mode, &pool->request_size);
+	worker->clients = calloc(count, sizeof(*worker->clients));
+	if (!pool->request || !worker->clients)
+		return -ENOMEM;
+	worker->index = index;
+	worker->count = count;
+	for (unsigned int i = 0; i < count; i++)
+		load_client_init(pool, &worker->clients[i]);
+	return 0;
+}
+
+static void worker_free(struct worker *worker)
+{
+	for (unsigned int i = 0; i < worker->count; i++)
+		load_stream_close(&worker->clients[i].stream);
+	if (worker->pool.epoll >= 0)
+		close(worker->pool.epoll);
+	free(worker->clients);
+	free(worker->pool.request);
+}
+
+/* The calling thread is the first worker. */
+static int run_threads(struct worker *workers, unsigned int count, void *(*work)(void *))
+{
+	unsigned int running = 1;
 	int rc = 0;
 
-	for (;;) {
-		const int64_t now = now_ns();
-		const bool gives = now < load->end_ns;
-
-		if (gives)
-			rc = give(load, now);
-		if (rc || (!gives && !is_busy(load)))
-			return rc;
-		wait_for_events(load, now, gives);
-		look_for_late(load, now_ns());
+	while (running < count &&
+	       !(rc = -pthread_create(&workers[running].thread, NULL, work, &workers[running])))
+		running++;
+	if (!rc)
+		work(&workers[0]);
+	for (unsigned int i = 0; i < running; i++) {
+		if (i)
+			pthread_join(workers[i].thread, NULL);
+		rc = rc ? rc : workers[i].error;
 	}
+	return rc;
 }
 
-static void note_unasked(struct load *load)
+int load_run(const struct load_plan *plan, const struct load_target *target, enum load_mode mode,
+	     struct load_result *result, double *per_second)
 {
-	const double wanted = load->options->rate * load->options->seconds;
+	struct worker *workers = calloc(plan->threads, sizeof(*workers));
+	unsigned int made = 0;
+	int64_t begin_ns;
+	int rc = workers ? 0 : -ENOMEM;
 
-	if (wanted > (double)load->given)
-		load->result->unasked += (uint64_t)(wanted - (double)load->given);
-}
+	for (; !rc && made < plan->threads; made++)
+		rc = worker_init(&workers[made], made, plan, target, mode);
+	if (!rc && mode != LOAD_CONNECTIONS)
+		rc = run_threads(workers, made, connect_all);
+	begin_ns = load_clock_ns(CLOCK_MONOTONIC);
+	for (unsigned int i = 0; i < made; i++) {
+		workers[i].pool.begin_ns = begin_ns;
+		workers[i].pool.end_ns = begin_ns + llround(plan->seconds * 1e9);
+	}
+	if (!rc)
+		rc = run_threads(workers, made, ask_all);
+	*per_second = 0;
+	for (unsigned int i = 0; i < made; i++) {
+		const struct load_pool *pool = &workers[i].pool;
 
-int load_run(const struct load_options *options, struct load_result *result)
-{
-	struct load *load = calloc(1, sizeof(*load));
-	const int64_t cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
-	int rc = load ? 0 : -ENOMEM;
-
-	if (rc)
-		return rc;
-	load->options = options;
-	load->result = result;
-	load->request_length = (size_t)snprintf(
-	    load->request, sizeof(load->request), "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\n",
-	    options->path, options->host, options->once ? "Connection: close\r\n" : "");
-	load->clients = calloc(options->connections, sizeof(*load->clients));
-	load->epoll = epoll_create1(EPOLL_CLOEXEC);
-	if (!load->clients || load->epoll < 0 || load->request_length >= sizeof(load->request))
-		rc = load->clients && load->epoll >= 0 ? -E2BIG : -ENOMEM;
-	for (unsigned int i = 0; !rc && i < options->connections; i++)
-		load->clients[i].fd = -1;
-	load->begin_ns = now_ns();
-	load->end_ns = load->begin_ns + (int64_t)(options->seconds * 1e9);
-	rc = rc ? rc : go(load);
-	result->seconds = (double)(now_ns() - load->begin_ns) / 1e9;
-	result->busy = (double)(clock_ns(CLOCK_THREAD_CPUTIME_ID) - cpu_ns) / 1e9 / result->seconds;
-	note_unasked(load);
-	for (unsigned int i = 0; load->clients && i < options->connections; i++)
-		hang_up(&load->clients[i]);
-	if (load->epoll >= 0)
-		close(load->epoll);
-	free(load->clients);
-	free(load);
+		load_result_add(result, &pool->result);
+		*per_second += (double)pool->in_window * 1e9 / (double)(pool->end_ns - begin_ns);
+		worker_free(&workers[i]);
+	}
+	free(workers);
 	return rc;
 }

@@ -2,49 +2,24 @@
 #ifndef FL_PERF_LOAD_RUN_H
 #define FL_PERF_LOAD_RUN_H
 /*
- * An HTTP client that loads one target for a while, and notes what became of each request. One thread: how
- * much of its processor it used says whether the target was the bound or the client.
+ * One round against one target: threads, and the schedule of their requests.
  *
- * With a rate, requests are due at fixed times, and one that waits for a free connection is late from then on
- * ("coordinated omission" leaves just those out). Without one, each connection asks as soon as it is answered.
+ * Keep-alive connections are opened before the clock starts. With a rate, request k is due at
+ * k / rate, and its latency counts from then even if it must wait for a free connection, which
+ * avoids coordinated omission. Without one, each connection asks as soon as it is answered.
+ *
+ * The rate is the successes within a window, divided by the time of asking. The window is as long
+ * as that time, and is shifted by the lowest latency. So neither a timeout after the end lowers the
+ * rate, nor does a queue that drains after the end raise it.
  */
-#include <stdbool.h>
-#include <stdint.h>
-#include <sys/socket.h>
+#include "perf/load_plan.h"
+#include "perf/load_result.h"
 
-#include "perf/histogram.h"
+/* Adds to *result. 0, or a negative errno of the client's own machine. */
+int load_run(const struct load_plan *plan, const struct load_target *target, enum load_mode mode,
+	     struct load_result *result, double *per_second);
 
-enum { LOAD_BACKENDS_MAX = 1024, LOAD_ID_SIZE = 64 };
-
-struct load_options {
-	struct sockaddr_storage address;
-	socklen_t address_size;
-	const char *host, *path; /* of the request */
-	const char *id; /* header that names the backend; "body": the first word; NULL: none does */
-	unsigned int connections;
-	double seconds, rate; /* rate: requests a second, 0: as many as are answered */
-	double patience_s;    /* for an answer */
-	bool once;            /* a new connection for each request */
-};
-
-struct load_backend {
-	char id[LOAD_ID_SIZE];
-	uint64_t requests;
-};
-
-struct load_result {
-	struct histogram latency; /* of answered requests */
-	uint64_t answered;
-	uint64_t refused;     /* no connection */
-	uint64_t broken;      /* reset or closed while a request was under way */
-	uint64_t late;        /* no answer in time */
-	uint64_t errors;      /* answered with 5xx, or with what is no HTTP */
-	uint64_t unasked;     /* were due, and had no connection until the end */
-	double seconds, busy; /* busy: share of a processor that the client used */
-	struct load_backend backends[LOAD_BACKENDS_MAX];
-	uint32_t backend_count;
-};
-
-/* Adds to *result, whose seconds and busy are of this run alone. 0 or a negative errno of the client's own. */
-int load_run(const struct load_options *options, struct load_result *result);
+/* Ends the time of asking of this and all later rounds. Safe in a signal handler. */
+void load_run_stop(void);
+bool load_run_is_stopped(void);
 #endif

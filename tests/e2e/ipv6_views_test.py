@@ -81,7 +81,7 @@ class Ipv6ViewsTest(unittest.TestCase):
     def test_load(self):
         def answered():
             self.client.run([BUILD / "perf/fairlead-bench", "load", "--target", endpoint(self.entry.ip6, NATIVE), "--rounds", 1,
-                             "--mode", "requests", "--seconds", 0.1, "--connections", 2, "--json", report])
+                             "--mode", "requests", "--seconds", 0.1, "--connections", 2, "--json", report], check=False)
             return json.loads(report.read_text())[0]["answered"]
         report = self.lab.dir / "load.json"
         wait_for(answered, 30, "an answer")
