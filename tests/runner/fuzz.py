@@ -32,7 +32,7 @@ LIBRARY = ("lbtables/*.c", "lbtables/ipv6/*.c", "lbtables/director/*.c", "raft/*
            *(f"agent/image/{name}.c" for name in ("digest", "reference", "manifest", "image_config", "platform", "layer",
                                                   "layer_entry", "tar/split")),
            "agent/import/*.c", "agent/import/*/*.c",
-           "agent/log/entry.c", "agent/oci/passwd.c", "agent/network/access_file.c",
+           "perf/load_answer.c", "agent/log/entry.c", "agent/oci/passwd.c", "agent/network/access_file.c",
            *(f"agent/dns/{name}.c" for name in ("answer", "cache", "fair_share", "message", "zone")))
 PROTO = ("control/proto", "raft/proto")  # .proto files: compiled by protoc-c first
 PACKAGES = ("jansson", "libcrypto", "libprotobuf-c", "libarchive", "zlib", "libpcre2-8")
