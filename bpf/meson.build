@@ -9,6 +9,9 @@ multiarch = run_command(cc, '-print-multiarch', check: false).stdout().strip()
 bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
   '-Wno-unused-function', '-ffreestanding',
   '-iquote' + source_root]
+if host_machine.cpu_family() == 'x86_64'
+  bpf_args += '-D__TARGET_ARCH_x86' # needs no instructions for memory order (lbtables/lb_bytes.h)
+endif
 foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
   if dir != ''
     bpf_args += '-I/usr/include/' + dir

@@ -88,7 +88,7 @@ lb_cold int lb_binding_store(struct lb_env *env, uint64_t key, uint64_t binding)
 		   __sync_val_compare_and_swap(&way->key, old_key, LB_FLOW_BUSY) == old_key) {
 		lb_write_once(&way->value, value);
 		lb_barrier();
-		lb_write_once(&way->key, key);
+		lb_release(&way->key, key); /* pairs with lb_flow_peek */
 	}
 	return 0;
 }

@@ -76,9 +76,10 @@ lb_inline uint8_t lb_announce_readiness(const struct lb_announce *table, uint64_
 	return table->readiness;
 }
 
+/* After the entry's interface and MAC, or the new holder's fields: readers acquire the term. */
 lb_inline void lb_announce_set_term(struct lb_announced *entry, uint32_t term)
 {
-	*(volatile uint32_t *)&entry->term = term;
+	lb_release32(&entry->term, term);
 }
 
 /* The entry of an address, or -1. */
@@ -155,7 +156,7 @@ lb_inline enum lb_claim_answer lb_announce_hear(const struct lb_announce *table,
 	entry->holder_term = term;
 	entry->holder_readiness = eth[LB_TAG_READINESS];
 	entry->holder_mac = mac;
-	lb_write_once(&entry->holder_ms, now_ms);
+	lb_release(&entry->holder_ms, now_ms); /* the daemon reads it first */
 	if (!own)
 		return LB_CLAIM_NONE;
 	lb_announce_set_term(entry, 0);
@@ -168,7 +169,7 @@ lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac
 	if (mac == entry->holder_mac || mac == lb_load_mac(entry->mac))
 		return;
 	entry->foreign_mac = mac;
-	lb_write_once(&entry->foreign_ms, now_ms);
+	lb_release(&entry->foreign_ms, now_ms);
 }
 
 /* A tagged frame, from another node. True: it has become the answer. */
@@ -176,7 +177,7 @@ lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_
 				     uint8_t *eth, uint64_t now_ms)
 {
 	const uint8_t *arp = eth + LB_ETH_LEN;
-	const uint32_t own = lb_read_once32(&entry->term);
+	const uint32_t own = lb_acquire(entry, term);
 	const enum lb_claim_answer answer =
 	    lb_announce_hear(table, entry, own, eth, lb_load_mac(arp + LB_ARP_SENDER_MAC), now_ms);
 
@@ -228,7 +229,7 @@ lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_fr
 	mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
 	if (claimed)
 		lb_announce_note_foreign(claimed, mac, now_ms);
-	if (!asked || asked == claimed || !lb_read_once32(&asked->term) || mac == lb_load_mac(asked->mac))
+	if (!asked || asked == claimed || !lb_acquire(asked, term) || mac == lb_load_mac(asked->mac))
 		return false;
 	lb_write_arp_reply(eth, asked->mac);
 	return true;

@@ -189,7 +189,7 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	entry = &all->table.entries[at];
 	if (entry->ifindex != ifindex || !lb_nd_is_valid(eth))
 		return 0;
-	own = lb_read_once32(&entry->term);
+	own = lb_acquire(entry, term);
 	from_node = lb_load16(eth + LB_ND_TAG_OPTION) == LB_ND_TAG_BE && lb_is_tag(&all->table, tagged);
 	if (from_node)
 		answer = lb_announce_hear(&all->table, entry, own, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);

@@ -6,11 +6,11 @@
 #include "lbtables/lb_packet.h"
 #include "lbtables/lb_types.h"
 
-/* enum lb_backend_kind, from one load. */
-lb_inline uint32_t lb_backend_kind(const union lb_backend *backend)
+/* enum lb_backend_kind, from one load. It pairs with tables_backend_update, which stores word 1 last: the rest of the
+ * entry is at least as new if it is read through the same variable. */
+#define lb_backend_kind(backend) lb_backend_kind_of(lb_acquire(backend, word[1]))
+lb_inline uint32_t lb_backend_kind_of(uint64_t word)
 {
-	uint64_t word = lb_read_once(&backend->word[1]);
-
 	if ((uint16_t)(word >> 32) == LB_BE16(0x0800))
 		return LB_BACKEND_REMOTE;
 	return (uint8_t)word;

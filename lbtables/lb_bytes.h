@@ -120,8 +120,10 @@ lb_inline uint16_t lb_csum_apply(uint16_t check, uint64_t diff)
 	return (uint16_t)~lb_fold((uint16_t)~check + diff);
 }
 
-/* Reads and writes that must happen once and in order, next to writers on other CPUs. BPF has no
- * acquire and release yet: volatile keeps the compiler's order, and x86 keeps the rest. */
+/*
+ * Single accesses to memory that other CPUs use too (README.md, "Memory order"). In user space they are load-acquire
+ * and store-release. In BPF they bind only the compiler, so code that BPF includes takes its order from below.
+ */
 #ifdef __bpf__
 lb_inline uint64_t lb_read_once(const uint64_t *p)
 {
@@ -174,4 +176,53 @@ lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 }
 #endif
 #define lb_barrier() __asm__ __volatile__("" ::: "memory")
+
+/*
+ * lb_acquire(base, member)    loads base->member before every later load through the variable base, which it assigns
+ * lb_after(base, value)       the same for a value from another load. Use it before any test of the value for
+ *                             equality, after which the compiler may use the other operand instead
+ * lb_reacquire(base, member)  lb_acquire once more, for a new pointer to an entry that was acquired before
+ * lb_release(p, value)        stores after all earlier loads and stores
+ * lb_fence(env)               orders earlier lb_read_once before later loads, and earlier stores before later
+ *                             lb_write_once. For paths that few packets take
+ */
+#if defined(__bpf__) && !defined(__TARGET_ARCH_x86)
+/* BPF on Linux 6.1 has no load-acquire, store-release or fence. But CPUs respect an address dependency, also one that
+ * adds 0, and the JIT makes an exchange fully ordered. */
+#define lb_after(base, value)                                                                      \
+	do {                                                                                       \
+		uint64_t zero_ = (value);                                                          \
+		__asm__ __volatile__("%1 &= 0; %0 += %1" : "+r"(base), "+&r"(zero_));              \
+	} while (0)
+#define lb_acquire(base, member)                                                                   \
+	({                                                                                         \
+		const __auto_type loaded_ = *(const volatile __typeof__((base)->member) *)&(base)->member; \
+		lb_after(base, loaded_);                                                           \
+		loaded_;                                                                           \
+	})
+#define lb_reacquire(base, member) ((void)lb_acquire(base, member))
+lb_inline void lb_release(uint64_t *p, uint64_t v)
+{
+	(void)__sync_lock_test_and_set(p, v);
+}
+lb_inline void lb_release32(uint32_t *p, uint32_t v)
+{
+	(void)__sync_lock_test_and_set(p, v);
+}
+/* Exchanges a word of this CPU's own, so it dirties no shared cache line and takes no more stack. */
+#define lb_fence(env) lb_release32((uint32_t *)(env), *(const uint32_t *)(env))
+#else
+/* x86 reorders neither loads with loads nor stores with stores, and user space has the order in its accesses. */
+#ifdef __bpf__
+/* The sizeof refuses a base that is no variable, as arm64 would. */
+#define lb_acquire(base, member) ((void)sizeof(&(base)), *(const volatile __typeof__((base)->member) *)&(base)->member)
+#else
+#define lb_acquire(base, member) __atomic_load_n(&(base)->member, __ATOMIC_ACQUIRE)
+#endif
+#define lb_after(base, value)      ((void)sizeof(base), (void)sizeof(value))
+#define lb_reacquire(base, member) ((void)sizeof((base)->member))
+#define lb_release                 lb_write_once
+#define lb_release32               lb_write_once32
+#define lb_fence(env)              ((void)(env))
+#endif
 #endif

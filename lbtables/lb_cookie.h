@@ -125,6 +125,7 @@ lb_cold int lb_cookie_write(struct lb_env *env, struct lb_arrival *a, int status
 	listener = lb_listener_of(floods, id);
 	if (listener->id != id || !lb_listener_knows(listener, guard, a->syn.options, now))
 		return 0;
+	lb_fence(env); /* pairs with lb_listener_update */
 	lb_syn_answer(&a->syn, listener, lb_tcp_clock_ms(now_ns));
 	if (p6)
 		lb_make_syn_ack6(p6, &a->syn);

@@ -112,14 +112,15 @@ lb_inline uint64_t lb_flow_ended(uint64_t value, uint32_t now)
 	return lb_flow_changed(value, now - LB_RECENT_TICKS - 1, lb_flow_state(value) | LB_FLOW_CLOSED);
 }
 
-/* One way's value if it holds key, else 0 (no value is 0: its via is not). */
+/* One way's value if it holds key, else 0 (no value is 0: its via is not). Pairs with lb_flow_insert: the first key rules
+ * out an older flow's value, and the second a newer one's, whose writer has made the key LB_FLOW_BUSY before. */
 lb_inline uint64_t lb_flow_peek(const struct lb_flow *way, uint64_t key)
 {
 	uint64_t value;
 
-	if (lb_read_once(&way->key) != key)
+	if (lb_acquire(way, key) != key)
 		return 0;
-	value = lb_read_once(&way->value);
+	value = lb_acquire(way, value);
 	lb_barrier();
 	return lb_read_once(&way->key) == key ? value : 0;
 }

@@ -10,7 +10,8 @@ lb_inline uint32_t lb_index_bucket_of(const struct lb_config *config, uint64_t k
 	return lb_table_hash(config->table_key, key) & config->index_mask;
 }
 
-/* The value, 0 where there is none (no table has a valid entry 0). */
+/* The value, 0 where there is none (no table has a valid entry 0). The writer stores the kind last, so the value is read
+ * after it. The key needs no order: an empty way has had none for a grace period. */
 lb_inline uint32_t lb_index_find(struct lb_env *env, const struct lb_config *config, uint64_t key,
 				 enum lb_index_kind kind)
 {
@@ -19,10 +20,12 @@ lb_inline uint32_t lb_index_find(struct lb_env *env, const struct lb_config *con
 	if (!bucket)
 		return 0;
 #pragma GCC unroll 8
-	for (int i = 0; i < LB_WAYS; i++)
-		if (lb_read_once(&bucket->way[i].key) == key &&
-		    lb_read_once32(&bucket->way[i].kind) == (uint32_t)kind)
-			return lb_read_once32(&bucket->way[i].value);
+	for (int i = 0; i < LB_WAYS; i++) {
+		const struct lb_index_entry *way = &bucket->way[i];
+
+		if (lb_read_once(&way->key) == key && lb_acquire(way, kind) == (uint32_t)kind)
+			return lb_read_once32(&way->value);
+	}
 	return 0;
 }
 

@@ -94,7 +94,7 @@ lb_inline void lb_listener_update(struct lb_listener *listener, union lb_syn_ack
 #pragma GCC unroll 4
 	for (uint32_t i = 0; i < LB_OPTIONS; i++)
 		if (seen.options >> i & 1)
-			listener->until[i] = now + LB_LISTENER_KNOWN_S;
+			lb_release32(&listener->until[i], now + LB_LISTENER_KNOWN_S);
 }
 
 lb_cold int lb_listener_note(struct lb_env *env, uint32_t id, uint64_t syn_ack, uint32_t timestamp_ms)

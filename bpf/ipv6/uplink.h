@@ -13,6 +13,8 @@ static __always_inline struct lb_verdict fl_verdict6_with_template(const struct 
 	struct lb_verdict v = *stored;
 
 	v.template = FL_LOOKUP(fl_backends, v.backend);
+	if (v.template)
+		lb_reacquire(v.template, word[1]);
 	return v;
 }
 

@@ -67,6 +67,7 @@ __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 		v.template = FL_LOOKUP(fl_backends, v.backend); /* a map keeps no pointer for the verifier */
 		if (!v.template)
 			return TC_ACT_SHOT;
+		lb_reacquire(v.template, word[1]);
 		lb_write_outer((uint8_t *)outer, &v, v.action == LB_REENCAP ? skb->len - LB_OUTER_LEN : skb->len);
 		return fl_skb_tunnel6(skb, config, outer, v.action == LB_REENCAP);
 	}

@@ -12,6 +12,8 @@
  *   remove   swap the word for 0; the winner clears the tag and lowers the server's load
  *   read     key, word, translation, key again: an entry that was replaced meanwhile has another key
  *
+ * A reader's loads form one chain of dependencies. They pair with the writer's fence after the key, and its release of the word.
+ *
  * Two IPv6 clients may have one name. Their own entries then have the same key, and the whole addresses tell them apart.
  * Keys of replies stay unique, because the second flow finds the first one's source port taken.
  */
@@ -72,8 +74,17 @@ lb_inline bool lb_conn_has_key(const struct lb_conn *entry, const struct lb_conn
 	return lb_read_once(&entry->addrs) == key->addrs && lb_read_once32(&entry->ports) == key->ports;
 }
 
+/* Reads an address before any later load through *entry. */
+lb_inline struct lb_addr6 lb_conn_acquire6(const struct lb_conn **entry, const struct lb_addr6 *address)
+{
+	const struct lb_addr6 read = lb_addr6_read(address);
+
+	lb_after(*entry, read.half[1]);
+	return read;
+}
+
 /* The whole addresses of the entry with this word, into struct lb_directed6. False: it is another client's. */
-lb_inline bool lb_conn_read6(struct lb_env *env, uint32_t index, uint64_t word)
+lb_inline bool lb_conn_read6(struct lb_env *env, const struct lb_conn **entry, uint32_t index, uint64_t word)
 {
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	const struct lb_conn6 *whole =
@@ -81,11 +92,12 @@ lb_inline bool lb_conn_read6(struct lb_env *env, uint32_t index, uint64_t word)
 
 	if (!d6 || !whole)
 		return true;
+	lb_after(whole, word);
 	if (word & LB_CONN_REPLY) {
-		d6->found.client = lb_addr6_read(&whole->client);
-		d6->found.source = lb_addr6_read(&whole->source);
-	} else if (lb_addr6_equal(lb_addr6_read(&whole->client), d6->flow.client)) {
-		d6->flow.source = lb_addr6_read(&whole->source);
+		d6->found.client = lb_conn_acquire6(entry, &whole->client);
+		d6->found.source = lb_conn_acquire6(entry, &whole->source);
+	} else if (lb_addr6_equal(lb_conn_acquire6(entry, &whole->client), d6->flow.client)) {
+		d6->flow.source = lb_conn_acquire6(entry, &whole->source);
 	} else {
 		return false;
 	}
@@ -117,12 +129,12 @@ lb_inline bool lb_conn_read(struct lb_env *env, uint32_t index, struct lb_lookup
 	const struct lb_conn *entry = lb_env_conn(env, index);
 	uint64_t word;
 
-	if (!entry || !lb_conn_has_key(entry, &l->conn))
+	if (!entry || lb_acquire(entry, addrs) != l->conn.addrs || lb_acquire(entry, ports) != l->conn.ports)
 		return false;
-	word = lb_read_once(&entry->word);
-	l->conn.to_addrs = lb_read_once(&entry->to_addrs);
-	l->conn.to_ports = lb_read_once32(&entry->to_ports);
-	if (((word ^ l->conn.word) & LB_CONN_KIND) || !lb_conn_read6(env, index, word) || !lb_conn_has_key(entry, &l->conn))
+	word = lb_acquire(entry, word);
+	l->conn.to_addrs = lb_acquire(entry, to_addrs);
+	l->conn.to_ports = lb_acquire(entry, to_ports);
+	if (((word ^ l->conn.word) & LB_CONN_KIND) || !lb_conn_read6(env, &entry, index, word) || !lb_conn_has_key(entry, &l->conn))
 		return false;
 	l->conn.word = word;
 	l->index = index;
@@ -217,7 +229,7 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_
 {
 	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
 	const struct lb_conn *entry = director ? lb_env_conn(env, index) : (const struct lb_conn *)0;
-	const uint64_t word = entry ? lb_read_once(&entry->word) : 0;
+	const uint64_t word = entry ? lb_acquire(entry, word) : 0;
 	int32_t timeout, overdue;
 
 	if (!director || !entry || !word)
@@ -308,6 +320,7 @@ lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
 /*
  * Does another entry of this group have l's key, or l's tag and no word yet? Two CPUs may insert one key at once. Each
  * claims its tag before it checks, so at least one sees the other, and gives up before any lookup can find its entry.
+ * The claim is fully ordered, and an entry's address depends on the tags.
  */
 lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uint32_t choice)
 {
@@ -322,7 +335,7 @@ lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uin
 
 		if (!entry)
 			continue;
-		word = lb_read_once(&entry->word);
+		word = lb_acquire(entry, word);
 		if (!word || (!((word ^ l->conn.word) & LB_CONN_KIND) && lb_conn_has_key(entry, &l->conn)))
 			return 1;
 	}
@@ -356,10 +369,11 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
 	lb_write_once(&entry->addrs, l->conn.addrs);
 	lb_write_once32(&entry->ports, l->conn.ports);
+	lb_fence(env); /* a reader that sees the new translation sees the new key */
 	lb_write_once32(&entry->to_ports, l->conn.to_ports);
 	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
 	lb_conn_write6(env, l);
-	lb_write_once(&entry->word, l->conn.word);
+	lb_release(&entry->word, l->conn.word);
 	return LB_CLAIMED;
 }
 

@@ -151,7 +151,7 @@ lb_cold int lb_direct_learn_mtu(struct lb_env *env, struct lb_directed *d, uint3
 	mtu = d->icmp_mtu > LB_MTU_MIN + headers ? d->icmp_mtu - headers : LB_MTU_MIN;
 	if (mtu < server->mtu && (!server->path_mtu || mtu < server->path_mtu)) {
 		lb_write_once32(&server->path_mtu_at, (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT));
-		lb_write_once32(&server->path_mtu, mtu);
+		lb_release32(&server->path_mtu, mtu); /* the sweep reads it before its time */
 	}
 	return 1;
 }

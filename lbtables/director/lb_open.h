@@ -184,7 +184,7 @@ lb_cold uint32_t lb_open_bound(struct lb_env *env, struct lb_directed *d)
 		return 0;
 	word = d->other.conn.word;
 	server = lb_env_server(env, lb_conn_server(word));
-	state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_FREE;
+	state = server ? lb_acquire(server, state) : (uint32_t)LB_SERVER_FREE;
 	if (server && (state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN) && server->pool == d->pick.pool &&
 	    server->addr_be == (uint32_t)d->other.conn.to_addrs && LB_ONCE(server->ifindex) &&
 	    lb_conn_idle(word, d->now) < (int32_t)LB_ONCE(pool->affinity_ticks)) {
@@ -304,6 +304,7 @@ lb_inline int lb_open_picked(struct lb_env *env, struct lb_directed *d, const st
 	uint32_t forward;
 	int port;
 
+	lb_fence(env); /* the pick has read the server's ifindex, which the writer stores after the rest of its route */
 	if (!d6 && lb_server_is_ipv6(server))
 		return LB_DIRECT_IPV6;
 	if (d6 && !lb_open_families(d6, &d->flow.conn, server))

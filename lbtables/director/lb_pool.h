@@ -14,7 +14,8 @@ lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t i
 	uint32_t weight, limit, active = 0;
 	uint64_t flows = 0, load;
 
-	if (!server || LB_ONCE(server->state) != LB_SERVER_ACTIVE || server->pool != pick->pool || !LB_ONCE(server->ifindex))
+	/* A stale cell may name an id that is just being reused. The writer stores the state last. */
+	if (!server || lb_acquire(server, state) != LB_SERVER_ACTIVE || server->pool != pick->pool || !LB_ONCE(server->ifindex))
 		return 0;
 	if (pick->ipv4_only && lb_server_is_ipv6(server))
 		return 0;

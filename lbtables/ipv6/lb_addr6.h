@@ -16,15 +16,16 @@ lb_inline void lb_addr6_store(uint8_t *p, struct lb_addr6 a)
 	((struct lb_u64 *)p)[1].v = a.half[1];
 }
 
-/* Of a table that another CPU may be writing. */
+/* Of a table that another CPU may be writing. The second half is read after the first. */
 lb_inline struct lb_addr6 lb_addr6_read(const struct lb_addr6 *a)
 {
-	const uint64_t first = lb_read_once(&a->half[0]);
+	const uint64_t first = lb_acquire(a, half[0]);
 
 	return (struct lb_addr6){{first, lb_read_once(&a->half[1])}};
 }
 
-/* The first half comes last, because it says that the address is there. */
+/* The first half comes last, because it says that the address is there. BPF has no such order, and writes only into
+ * entries that it then publishes with lb_release. */
 lb_inline void lb_addr6_write(struct lb_addr6 *to, struct lb_addr6 a)
 {
 	lb_write_once(&to->half[1], a.half[1]);

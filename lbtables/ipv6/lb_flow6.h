@@ -23,13 +23,17 @@ lb_inline void lb_flow6_fetch(const struct lb_flow_bucket *bucket, uint32_t ways
 lb_inline uint64_t lb_flow6_peek(const struct lb_flow_bucket *bucket, uint32_t way, uint64_t key, struct lb_addr6 *client)
 {
 	const struct lb_flow *flow = &bucket->way[way % LB_WAYS];
+	const struct lb_addr6 *whole;
 	struct lb_addr6 read;
 	uint64_t value;
 
-	if (lb_read_once(&flow->key) != key)
+	if (lb_acquire(flow, key) != key)
 		return 0;
 	value = lb_read_once(&flow->value);
-	read = lb_addr6_read(lb_flow6_client(bucket, way));
+	whole = lb_flow6_client(bucket, way);
+	lb_after(whole, value); /* one chain: key, value, client, key */
+	read = lb_addr6_read(whole);
+	lb_after(flow, read.half[1]);
 	lb_barrier();
 	if (lb_read_once(&flow->key) != key)
 		return 0;
