@@ -2,7 +2,7 @@
 netlink_client_dep = declare_dependency(dependencies: mnl_dep,
   link_with: static_library('netlink_client', 'machine/netlink_client.c', dependencies: mnl_dep))
 dataplane = static_library('dataplane',
-  'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
+  'mesh_parts.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
   'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
   'machine/conntrack.c', 'machine/cutter.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
   'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "bpf/ipv6/slots.h"
+#include "dataplane/mesh_parts.h"
 #include "dataplane/xdp/xdp.h"
 
 #pragma GCC diagnostic push
@@ -13,19 +14,10 @@
 #include "bpf/director_xdp6.skel.h"
 #pragma GCC diagnostic pop
 
-uint8_t director6_families(const struct dp_mesh *mesh, const struct dp_service *service)
-{
-	uint8_t families = 0;
-
-	for (uint32_t i = 0; i < service->port_count; i++)
-		families |= dp_port_families(mesh, service, &service->ports[i]);
-	return families;
-}
-
 bool director6_is_needed(const struct dp_mesh *mesh)
 {
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		if (s->server_count && (director6_families(mesh, s) & BALANCING_IPV6))
+		if (s->server_count && (mesh_parts_families(mesh, s) & BALANCING_IPV6))
 			return true;
 		for (uint32_t i = 0; i < s->server_count; i++)
 			if (!s->servers[i].addr_be)

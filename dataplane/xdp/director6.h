@@ -10,8 +10,6 @@
 struct bpf_object;
 struct fl_director_tc6;
 
-/* The families of a service's clients. */
-uint8_t director6_families(const struct dp_mesh *mesh, const struct dp_service *service);
 bool director6_is_needed(const struct dp_mesh *mesh);
 /* After the mesh's IPv6 programs for tc, whose object that is. Sets dp->ipv6.director. */
 int director6_load_tc(struct dataplane *dp, const struct bpf_object *mesh);

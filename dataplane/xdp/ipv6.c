@@ -10,6 +10,7 @@
 
 #include "bpf/ipv6/slots.h"
 #include "dataplane/machine/routes6.h"
+#include "dataplane/mesh_parts.h"
 #include "dataplane/xdp/director6.h"
 #include "dataplane/xdp/xdp.h"
 
@@ -211,50 +212,6 @@ static int start_overlay(struct dataplane *dp, struct error *error)
 	return err ? error_set(error, err, "the kernel refuses the BPF programs for IPv6 networks: %s", strerror(-err)) : 0;
 }
 
-struct address_list {
-	struct tables_address6 *at; /* NULL: they are only counted */
-	uint32_t count;
-};
-
-static void add_addresses(struct address_list *list, const struct in6_addr *addresses, uint32_t count, uint32_t flags)
-{
-	for (uint32_t i = 0; list->at && i < count; i++)
-		list->at[list->count + i] = (struct tables_address6){addresses[i], flags};
-	list->count += count;
-}
-
-static void list_addresses(const struct dp_mesh *mesh, struct address_list *list)
-{
-	list->count = 0;
-	for (const struct dp_via6 *via = mesh->vias6; via < mesh->vias6 + mesh->via6_count; via++)
-		add_addresses(list, &via->address, 1,
-			      via->vtep.s_addr == mesh->vtep.s_addr ? LB_ADDRESS6_OWN | LB_ADDRESS6_NODE : LB_ADDRESS6_NODE);
-	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		add_addresses(list, s->balancing.addresses6, s->balancing.address6_count, 0);
-		for (uint32_t i = 0; i < s->port_count; i++)
-			add_addresses(list, s->ports[i].at6, s->ports[i].at6_count, 0);
-	}
-	for (size_t i = 0; mesh->rules && i < mesh->rules->count; i++)
-		add_addresses(list, &mesh->rules->rules[i].to6, !IN6_IS_ADDR_UNSPECIFIED(&mesh->rules->rules[i].to6), 0);
-}
-
-static int set_addresses(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
-{
-	struct address_list list = {0};
-	int err;
-
-	list_addresses(mesh, &list);
-	list.at = calloc(list.count + 1, sizeof(*list.at));
-	if (!list.at)
-		return error_set(error, -ENOMEM, "out of memory");
-	list_addresses(mesh, &list);
-	err = tables_set_addresses6(dp->tables, list.at, list.count);
-	free(list.at);
-	if (err == -ENOSPC)
-		return error_set(error, err, "the nodes and services have more IPv6 addresses than the tables hold; name fewer");
-	return err ? error_set(error, err, "cannot write the IPv6 addresses into the tables: %s", strerror(-err)) : 0;
-}
-
 static int start_director(struct dataplane *dp, struct error *error)
 {
 	int err = director6_load_tc(dp, dp->ipv6.tc->obj);
@@ -291,16 +248,12 @@ int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 		return err;
 	if (needed)
 		routes6_allow_lookups();
-	return set_addresses(dp, mesh, error);
+	return mesh_parts_set_addresses6(dp->tables, mesh, error);
 }
 
 uint32_t ipv6_vias(const struct dataplane *dp, const struct dp_mesh *mesh, struct lb_via *vias)
 {
-	const uint32_t count = dp->maps.tables.ipv6.config ? mesh->via6_count : 0;
-
-	for (uint32_t i = 0; i < count; i++)
-		vias[i] = (struct lb_via){tables_handle(dp->tables, &mesh->vias6[i].address), mesh->vias6[i].vtep.s_addr};
-	return count;
+	return dp->maps.tables.ipv6.config ? mesh_parts_vias6(dp->tables, mesh, vias) : 0;
 }
 
 void ipv6_sweep(struct dataplane *dp, uint64_t now_ms)

@@ -7,10 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "dataplane/xdp/director6.h"
+#include "dataplane/mesh_parts.h"
 #include "dataplane/xdp/programs.h"
 #include "lbtables/director/ends.h"
-#include "lbtables/ring.h"
 
 enum {
 	WORK_MS = 900, /* the caller's timer is a second */
@@ -194,18 +193,6 @@ static int follow_filter(struct dataplane *dp, bool wanted, struct error *error)
 	return 0;
 }
 
-static int check_families(const struct dp_mesh *mesh, struct error *error)
-{
-	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		const uint8_t families = director6_families(mesh, s);
-
-		for (uint32_t i = 0; i < s->server_count; i++)
-			if (director_refusal(&s->servers[i], families))
-				return error_set(error, -EINVAL, "service %s: %s", s->name, director_refusal(&s->servers[i], families));
-	}
-	return 0;
-}
-
 int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
 	struct director_config config = {.tcp_timeout_s = mesh->tcp_timeout_s,
@@ -215,7 +202,7 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 
 	if (!tables_of(dp))
 		return 0;
-	err = check_families(mesh, error);
+	err = mesh_parts_check_servers(mesh, error);
 	if (err)
 		return err;
 	memset(dp->servers.kept, 0, sizeof(dp->servers.kept));
@@ -229,49 +216,16 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 
 bool servers_need_pool(struct dataplane *dp, const struct dp_service *s)
 {
-	return s->server_count ||
-	       (!s->backend_count && tables_of(dp) && director_find(tables_of(dp), ring_name(s->name, strlen(s->name))));
+	return mesh_parts_needs_pool(tables_of(dp), s);
 }
 
 int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *error)
 {
-	const struct director_service service = {
-	    .name = ring_name(s->name, strlen(s->name)),
-	    .servers = s->servers,
-	    .server_count = s->server_count,
-	    .sources_be = s->sources_be,
-	    .source_count = s->source_count,
-	    .sources6 = s->sources6,
-	    .source6_count = s->source6_count,
-	    .ring_size = s->ring_size,
-	    .balancing = s->balancing,
-	};
-	const int pool = tables_of(dp) ? director_set_service(tables_of(dp), &service, server_added, &(struct router){.dp = dp})
-				       : -EOPNOTSUPP;
+	const int pool = mesh_parts_set_pool(tables_of(dp), s, server_added, &(struct router){.dp = dp}, error);
 
-	switch (pool) {
-	case -EOPNOTSUPP:
-		return error_set(error, pool, "service %s has servers, but the data plane was opened without them", s->name);
-	case -EAFNOSUPPORT:
-		return error_set(error, pool, "service %s has IPv6 servers, but the data plane has no tables for them", s->name);
-	case -E2BIG:
-		return error_set(error, pool, "service %s has more than %d servers or %d sources", s->name,
-				 LB_POOL_SERVERS_MAX, LB_POOL_SOURCES_MAX);
-	case -EINVAL:
-		return error_set(error, pool, "service %s lists a server twice", s->name);
-	case -EMFILE:
-		return error_set(error, pool, "service %s does not fit: a node takes %d services with %d servers in all",
-				 s->name, LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
-	case -ENOSPC:
-		return error_set(error, pool,
-				 "service %s does not fit into the tables; lower its ring_size, or raise limits.slots and "
-				 "start anew after: fairlead detach", s->name);
-	case -ENOMEM:
-		return error_set(error, pool, "out of memory");
-	default:
+	if (pool > 0)
 		dp->servers.kept[pool / 64] |= 1ULL << (pool % 64);
-		return pool;
-	}
+	return pool;
 }
 
 int servers_end(struct dataplane *dp, struct error *error)

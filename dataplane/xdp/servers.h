@@ -20,7 +20,6 @@ struct servers {
 int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 /* Returns the service's pool, or a negative errno. */
 int servers_set(struct dataplane *dp, const struct dp_service *service, struct error *error);
-/* A service whose last server has left keeps its pool, so that its open connections continue. */
 bool servers_need_pool(struct dataplane *dp, const struct dp_service *s);
 int servers_end(struct dataplane *dp, struct error *error);
 

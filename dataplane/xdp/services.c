@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/xdp/xdp.h"
 #include "lbtables/lb_backend.h"
 #include "lbtables/ring.h"
 
@@ -83,19 +82,19 @@ static void take_addresses6(const struct tables *tables, const struct dp_service
 }
 
 /* One port of the service in one family. */
-static int take_port(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s, struct dp_port p,
+static int take_port(const struct services_writer *w, const struct dp_mesh *mesh, const struct dp_service *s, struct dp_port p,
 		     enum lb_family family, struct published *all, struct tables_port *port, struct tables_addresses *at)
 {
 	port->index = index_of(&p, family);
 	port->target_port_be = htons(p.target);
 	if (family == LB_FAMILY_IPV6)
-		take_addresses6(dp->tables, s, &p, at);
+		take_addresses6(w->tables, s, &p, at);
 	else
 		take_addresses(all, s, &p, at);
 	note_frontends(all, port->index, at);
 	if (family == LB_FAMILY_IPV6)
-		return compiled_port6(&dp->compiled, dp->tables, mesh, s, &p, &port->access);
-	return compiled_port(&dp->compiled, dp->tables, mesh, s, &p, &port->access);
+		return compiled_port6(w->compiled, w->tables, mesh, s, &p, &port->access);
+	return compiled_port(w->compiled, w->tables, mesh, s, &p, &port->access);
 }
 
 /* The director does the balancing. Of the options, the port's tables need only the rate limit. */
@@ -110,8 +109,8 @@ static void take_pool(struct tables_service *service, uint16_t pool)
 }
 
 /* pool: 0 for a service without servers. */
-static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
-		       const struct task_list *l, struct published *all, struct dp_applied *applied)
+static int set_service(const struct services_writer *w, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
+		       struct published *all, struct dp_applied *applied)
 {
 	struct tables_addresses *addresses = calloc(2 * (size_t)s->port_count + 1, sizeof(*addresses));
 	struct tables_backend *backends = calloc(s->backend_count + 1, sizeof(*backends));
@@ -136,26 +135,26 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 
 		memcpy(backends[i].mac, b->mac, 6);
 		backends[i].vtep_be = b->vtep.s_addr;
-		backends[i].task = b->local ? tasks_find(l, b->address.s_addr) : 0;
-		backends[i].down = xdp_is_gone(b) || (b->local && !backends[i].task);
+		backends[i].task = b->local ? w->task_of(w->tasks, b) : 0;
+		backends[i].down = b->state == DP_DOWN || (b->local && !backends[i].task);
 		backends[i].weight = b->state == DP_ACTIVE ? b->weight : 0;
 		takes = takes || (backends[i].weight && !backends[i].down);
-		here = here || (b->local && !xdp_is_gone(b));
+		here = here || (b->local && b->state != DP_DOWN);
 	}
 	if (pool)
 		take_pool(&service, pool);
-	else if (dp->hooks.steer && !here && takes) /* with an empty ring the kernel must search for open connections */
+	else if (w->steer && !here && takes) /* with an empty ring the kernel must search for open connections */
 		service.flags |= LB_PORT_STEER;
 	for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++) {
 		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count && !err; p++) {
 			if (!(dp_port_families(mesh, s, p) >> family & 1))
 				continue;
-			err = take_port(dp, mesh, s, *p, family, all, &ports[service.port_count], &addresses[service.port_count]);
+			err = take_port(w, mesh, s, *p, family, all, &ports[service.port_count], &addresses[service.port_count]);
 			service.port_count++;
 		}
 	}
-	if (!err && !seen_service(&dp->seen, &dp->maps.tables, &service))
-		err = tables_set_service(dp->tables, &service, &moved);
+	if (!err && !seen_service(w->seen, w->layout, &service))
+		err = tables_set_service(w->tables, &service, &moved);
 	applied->slots_moved += moved;
 	applied->generations += moved != 0;
 	applied->services++;
@@ -168,30 +167,30 @@ static int set_service(struct dataplane *dp, const struct dp_mesh *mesh, const s
 }
 
 /* The key of mesh.json's "limits" by which there would be room. */
-static const char *scarcest(const struct dataplane *dp)
+static const char *scarcest(const struct services_writer *w)
 {
-	const struct tables_usage used = tables_usage(dp->tables);
-	const struct lb_tables *l = &dp->maps.tables;
+	const struct tables_usage used = tables_usage(w->tables);
+	const struct lb_tables *l = w->layout;
 
 	return (double)used.backends / l->backend_count > (double)used.slots / (double)l->slot_count
 		   ? "backends"
 		   : "slots";
 }
 
-int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct task_list *l,
-		 struct dp_applied *applied, struct error *error)
+int services_set(const struct services_writer *w, const struct dp_mesh *mesh, struct dp_applied *applied,
+		 struct error *error)
 {
 	struct published *all = published_new(mesh);
 	int err = all ? 0 : -ENOMEM;
 
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++) {
-		const int pool = servers_need_pool(dp, &mesh->services[i]) ? servers_set(dp, &mesh->services[i], error) : 0;
+		const int pool = w->pool_of(w->driver, &mesh->services[i], error);
 
 		if (pool < 0) {
 			err = pool;
 			break;
 		}
-		err = set_service(dp, mesh, &mesh->services[i], (uint16_t)pool, l, all, applied);
+		err = set_service(w, mesh, &mesh->services[i], (uint16_t)pool, all, applied);
 		if (err == -EINVAL)
 			error_set(error, err,
 				  "service %s: its backends or its ring contradict themselves",
@@ -212,21 +211,21 @@ int services_set(struct dataplane *dp, const struct dp_mesh *mesh, const struct 
 			    error, err,
 			    "service %s does not fit into the tables; raise limits.%s and start "
 			    "anew after: fairlead detach",
-			    mesh->services[i].name, scarcest(dp));
+			    mesh->services[i].name, scarcest(w));
 		else if (err)
 			error_set(error, err, "service %s cannot be written into the tables: %s",
 				  mesh->services[i].name, strerror(-err));
 	}
 	if (!err)
-		err = tables_keep_ports(dp->tables, all->ports);
+		err = tables_keep_ports(w->tables, all->ports);
 	if (!err) {
-		err = tables_keep_frontends(dp->tables, all->frontends, all->count);
+		err = tables_keep_frontends(w->tables, all->frontends, all->count);
 		if (err)
 			error_set(error, err, "cannot take addresses off published ports: %s",
 				  err == -EMLINK ? "the tables are full" : strerror(-err));
 	}
 	if (!err)
-		compiled_end(&dp->compiled, dp->tables);
+		compiled_end(w->compiled, w->tables);
 	free(all);
 	return err;
 }
