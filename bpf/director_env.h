@@ -11,6 +11,9 @@
 #include "lbtables/director/lb_director_env.h"
 
 const volatile bool fl_directs = false;
+/* Every published port is the director's, and the node has no peers. The mesh's decision would pass all frames to the
+ * kernel, so the verifier skips it: two thirds of its work. */
+const volatile bool fl_servers_only = false;
 
 #define FL_DIRECTOR_MAP(map_name, map_type, value_type, flags)                                     \
 	struct {                                                                                   \

@@ -5,6 +5,8 @@ if ccache.found()
   bpf_clang = [ccache] + bpf_clang
 endif
 bpftool = find_program('bpftool', '/usr/sbin/bpftool')
+llvm_strip = find_program('llvm-strip-16', 'llvm-strip-19', 'llvm-strip')
+skeleton_py = find_program('skeleton.py')
 multiarch = run_command(cc, '-print-multiarch', check: false).stdout().strip()
 bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
   '-Wno-unused-function', '-ffreestanding',
@@ -26,7 +28,7 @@ foreach path : ['xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'ipv6/overlay6', 'ipv6/dir
     depfile: name + '.bpf.d',
     command: [bpf_clang, bpf_args, '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT@', '-o', '@OUTPUT@'])
   bpf_skeletons += custom_target(name + '.skel.h', input: object, output: name + '.skel.h',
-    capture: true, command: [bpftool, 'gen', 'skeleton', '@INPUT@', 'name', 'fl_' + name])
+    capture: true, command: [skeleton_py, bpftool, llvm_strip, '@INPUT@', 'fl_' + name])
 endforeach
 bpf_skel_dep = declare_dependency(sources: bpf_skeletons,
   dependencies: bpf_dep, compile_args: ['-Wno-conversion', '-Wno-sign-conversion'])

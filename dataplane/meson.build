@@ -13,10 +13,11 @@ dataplane = static_library('dataplane',
   'machine/xfrm.c', 'xdp/ipsec.c', 'xdp/ipsec_view.c', 'xdp/policy_map.c', 'xdp/tunnel6.c',
   'machine/wireguard.c', 'xdp/encryption.c', 'xdp/key_devices.c', 'xdp/rotation.c',
   'xdp/ipv6.c', 'xdp/ipv6_maps.c', 'machine/routes6.c', 'xdp/director6.c', 'xdp/director_maps.c', 'xdp/hairpin.c', 'xdp/servers.c',
+  'xdp/loaded.c', 'xdp/overlay6.c', 'xdp/tc_programs.c',
   'xdp/view.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/process.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'xdp/refusal.c', 'xdp/status.c',
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
-  dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), zlib_dep])
+  dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep])
 install_data('announce/examples/bird.conf', 'announce/examples/frr.conf',

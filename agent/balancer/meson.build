@@ -1,6 +1,6 @@
 # `fairlead-balancer`. `fairlead` has its commands too.
 balancer_commands_dep = declare_dependency(dependencies: static_control_dep,
   link_with: static_library('balancer_commands', 'commands.c', dependencies: static_control_dep))
-fairlead_balancer = executable('fairlead-balancer', 'main.c',
+fairlead_balancer = executable('fairlead-balancer', 'main.c', 'no_overlay.c',
   dependencies: [balancer_commands_dep, static_mode_dep, local_view_dep],
   install: true, install_dir: get_option('sbindir'))

@@ -2,6 +2,7 @@
 #include "agent/static/daemon.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -56,6 +57,7 @@ static int reload(struct daemon *d, struct error *error)
 	const int err = running_reload(&d->running, error);
 
 	work_on_checks(d);
+	malloc_trim(0); /* libbpf and the parser have freed megabytes */
 	return err;
 }
 
@@ -207,6 +209,7 @@ int static_daemon_run(const struct static_options *options)
 		d.control = control_listen(options->run_dir, &error);
 		if (d.control < 0)
 			static_log("%s; `fairlead drain` and `reload` will not work", error.message);
+		malloc_trim(0);
 		static_log("ready");
 		notify_supervisor("READY=1");
 		work_on_checks(&d);

@@ -111,6 +111,14 @@ void running_describe(struct running *r)
 	r->described = strdup(now);
 }
 
+static bool has_only_servers(const struct mesh *mesh)
+{
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		if (!s->has_servers || !s->backend_count)
+			return false;
+	return true;
+}
+
 static int open_data_plane(struct running *r, const struct mesh *mesh, struct error *error)
 {
 	const struct dp_options options = {.uplink = mesh->uplink,
@@ -121,6 +129,7 @@ static int open_data_plane(struct running *r, const struct mesh *mesh, struct er
 					   .cgroup = r->options->cgroup,
 					   .dpdk_arguments = r->options->dpdk_arguments,
 					   .servers = mesh_has_servers(mesh),
+					   .servers_only = mesh->node_count < 2 && has_only_servers(mesh),
 					   .flows = mesh->flows_max,
 					   .slots = mesh->slots_max,
 					   .backends = mesh->backends_max};

@@ -288,7 +288,7 @@ static void keep_running(struct dpdk *d)
 		retire(d, "the uplink has lost its XDP program");
 	else if (d->lives && d->xdp->directs && !d->state.shared->directs)
 		retire(d, "the node has got its first servers");
-	else if (d->lives && d->xdp->ipv6.tc && !d->state.shared->has_ipv6)
+	else if (d->lives && d->xdp->ipv6.tc.maps && !d->state.shared->has_ipv6)
 		retire(d, "the node has got its first IPv6 frontend");
 	if (d->lives) {
 		steer_ipv6(d);

@@ -54,39 +54,20 @@ static uint64_t jiffies_now(int prog_fd)
 	return bpf_prog_test_run_opts(prog_fd, &opts) ? 0 : data[0];
 }
 
-static double seconds_now(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
-}
-
 uint64_t probe_jiffies(unsigned int *hz)
 {
-	static const unsigned int usual[] = {100, 250, 300, 1000};
 	struct fl_probe *probe = fl_probe__open();
-	struct timespec pause = {.tv_nsec = 60 * 1000 * 1000};
-	uint64_t first = 0;
+	struct timespec tick; /* the coarse clock goes by jiffies */
+	uint64_t now = 0;
 
 	*hz = 0;
 	if (!probe)
 		return 0;
 	bpf_program__set_autoload(probe->progs.fl_probe_ext, false);
-	if (!fl_probe__load(probe)) {
-		int fd = bpf_program__fd(probe->progs.fl_probe_jiffies);
-		double start = seconds_now(), rate;
-
-		first = jiffies_now(fd);
-		nanosleep(&pause, NULL);
-		rate = (double)(jiffies_now(fd) - first) / (seconds_now() - start);
-		for (size_t i = 0; i < sizeof(usual) / sizeof(usual[0]); i++)
-			if (rate > usual[i] * 0.8 && rate < usual[i] * 1.15)
-				*hz = usual[i];
-		/* 250 and 300 overlap: the nearer one. */
-		if (*hz == 300 && rate < 275)
-			*hz = 250;
-	}
+	if (!fl_probe__load(probe))
+		now = jiffies_now(bpf_program__fd(probe->progs.fl_probe_jiffies));
+	if (now && !clock_getres(CLOCK_MONOTONIC_COARSE, &tick) && tick.tv_nsec)
+		*hz = (unsigned int)((1000000000 + tick.tv_nsec / 2) / tick.tv_nsec);
 	fl_probe__destroy(probe);
-	return first;
+	return now;
 }

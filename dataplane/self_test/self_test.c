@@ -77,7 +77,7 @@ static int try_mode(const struct bed *bed, enum dp_uplink_mode mode, struct erro
 	const struct dp_options options = {
 	    .uplink = BED_UPLINK, .uplink_mode = mode, .flows = 1024, .slots = 1 << 18, .backends = 64};
 	struct dataplane *dp;
-	int err = xdp_open_with(&options, NULL, &dp, error);
+	int err = xdp_open_with(&options, &(struct xdp_hooks){.single_thread = true}, &dp, error);
 
 	if (err)
 		return err;

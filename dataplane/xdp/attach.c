@@ -220,6 +220,7 @@ int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsign
 		xdp_program__detach(old, (int)ifindex, XDP_MODE_NATIVE, 0);
 	if (!libxdp_get_error(before))
 		xdp_multiprog__close(before);
+	xdp_program__close(mine);
 	return err ? error_set(error, err, "libxdp cannot attach %s: %s", program, strerror(-err))
 		   : 0;
 }
@@ -319,6 +320,8 @@ static int attach_at(enum bpf_tc_attach_point point, uint32_t priority, unsigned
 	int err = bpf_tc_hook_create(&hook);
 
 	libbpf_set_print(print);
+	if (prog_fd < 0)
+		return error_set(error, prog_fd, "the kernel refuses the BPF programs: %s", strerror(-prog_fd));
 	if (err && err != -EEXIST)
 		return error_set(error, err, "cannot add clsact to interface %u: %s", ifindex,
 				 strerror(-err));

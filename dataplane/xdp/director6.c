@@ -26,16 +26,16 @@ bool director6_is_needed(const struct dp_mesh *mesh)
 	return false;
 }
 
-static int load_tc(struct dataplane *dp, const struct bpf_object *mesh, struct fl_director_tc6 *tc)
+static int load_tc(struct dataplane *dp, struct fl_director_tc6 *tc)
 {
 	struct bpf_program *const programs[] = {tc->progs.fl_direct6_skb, tc->progs.fl_local6};
-	int err = ipv6_share_maps(tc->obj, mesh);
+	int err = loaded_share(&dp->ipv6.tc, tc->obj);
 
-	tc->rodata->fl_icmp_per_s = dp->tc->rodata->fl_icmp_per_s;
-	tc->rodata->fl_reorders = dp->tc->rodata->fl_reorders;
-	ipv6_load_only(tc->obj, programs, sizeof(programs) / sizeof(programs[0]));
+	tc->rodata->fl_icmp_per_s = PROGRAMS_ICMP_PER_S;
+	tc->rodata->fl_reorders = true;
+	loaded_choose(tc->obj, programs, sizeof(programs) / sizeof(programs[0]));
 	if (!err)
-		err = ipv6_share_maps(tc->obj, dp->tc->obj);
+		err = loaded_share(&dp->tc.maps, tc->obj);
 	if (!err)
 		err = director_maps_prepare6(&dp->maps.director, tc->obj, dp->pin_dir);
 	if (!err)
@@ -44,19 +44,18 @@ static int load_tc(struct dataplane *dp, const struct bpf_object *mesh, struct f
 		err = director_maps_add6(&dp->maps.director, tc->obj);
 	dp->maps.tables.director = dp->maps.director.tables;
 	if (!err)
-		err = ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR_LOCAL, tc->progs.fl_local6);
-	return err ? err : ipv6_fill_slot(dp->tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR, tc->progs.fl_direct6_skb);
+		err = ipv6_fill_tc_slot(dp, FL_IPV6_DIRECTOR_LOCAL, tc->progs.fl_local6);
+	return err ? err : ipv6_fill_tc_slot(dp, FL_IPV6_DIRECTOR, tc->progs.fl_direct6_skb);
 }
 
-int director6_load_tc(struct dataplane *dp, const struct bpf_object *mesh)
+int director6_load_tc(struct dataplane *dp)
 {
 	struct fl_director_tc6 *tc = fl_director_tc6__open();
-	const int err = tc ? load_tc(dp, mesh, tc) : -errno;
+	int err = tc ? load_tc(dp, tc) : -errno;
 
-	if (err)
-		fl_director_tc6__destroy(tc);
-	else
-		dp->ipv6.director = tc;
+	if (!err)
+		err = loaded_keep(&dp->ipv6.director, tc->obj);
+	fl_director_tc6__destroy(tc); /* the array holds the programs */
 	return err;
 }
 
@@ -64,16 +63,16 @@ static int load_xdp(const struct dataplane *dp, struct fl_director_xdp6 *xdp)
 {
 	const bool dispatched = dp->mode == XDP_ATTACH_DISPATCHER;
 	struct bpf_program *program = dispatched ? xdp->progs.fl_direct6_dispatched : xdp->progs.fl_direct6;
-	int err = ipv6_share_maps(xdp->obj, dp->ipv6.director->obj);
+	int err = loaded_share(&dp->ipv6.director, xdp->obj);
 
-	xdp->rodata->fl_vlan_be = dp->xdp->rodata->fl_vlan_be;
-	ipv6_load_only(xdp->obj, &program, 1);
+	xdp->rodata->fl_vlan_be = dp->xdp_vlan_be;
+	loaded_choose(xdp->obj, &program, 1);
 	if (!err)
 		err = bpf_map__reuse_fd(dispatched ? xdp->maps.fl_ipv6_dispatched : xdp->maps.fl_ipv6_xdp,
-					bpf_map__fd(dp->xdp->maps.fl_ipv6_xdp));
+					loaded_map(&dp->xdp, "fl_ipv6_xdp"));
 	if (!err)
 		err = fl_director_xdp6__load(xdp);
-	return err ? err : ipv6_fill_slot(dp->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, program);
+	return err ? err : ipv6_fill_xdp_slot(dp, FL_IPV6_DIRECTOR, program);
 }
 
 int director6_load_xdp(const struct dataplane *dp)
@@ -81,15 +80,10 @@ int director6_load_xdp(const struct dataplane *dp)
 	struct fl_director_xdp6 *xdp;
 	int err;
 
-	if (!dp->ipv6.director)
+	if (!dp->ipv6.director.maps)
 		return 0;
 	xdp = fl_director_xdp6__open();
 	err = xdp ? load_xdp(dp, xdp) : -errno;
 	fl_director_xdp6__destroy(xdp); /* the array holds the program */
 	return err;
-}
-
-void director6_close(struct fl_director_tc6 *director)
-{
-	fl_director_tc6__destroy(director);
 }

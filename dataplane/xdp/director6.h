@@ -7,13 +7,9 @@
  */
 #include "dataplane/dataplane.h"
 
-struct bpf_object;
-struct fl_director_tc6;
-
 bool director6_is_needed(const struct dp_mesh *mesh);
-/* After the mesh's IPv6 programs for tc, whose object that is. Sets dp->ipv6.director. */
-int director6_load_tc(struct dataplane *dp, const struct bpf_object *mesh);
-/* After dp->xdp is attached. Does nothing without dp->ipv6.director. */
+/* After the mesh's IPv6 programs for tc. Sets dp->ipv6.director. */
+int director6_load_tc(struct dataplane *dp);
+/* After XDP is attached. Does nothing without dp->ipv6.director. */
 int director6_load_xdp(const struct dataplane *dp);
-void director6_close(struct fl_director_tc6 *director);
 #endif

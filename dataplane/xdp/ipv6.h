@@ -7,12 +7,16 @@
  * new daemon replaces each in one step.
  */
 #include "dataplane/dataplane.h"
+#include "dataplane/xdp/loaded.h"
 #include "dataplane/xdp/sweep.h"
 
+struct bpf_map;
+
 struct ipv6 {
-	struct fl_tc6 *tc; /* NULL: not started */
+	struct loaded tc; /* the maps; none: not started */
+	int sweeper;      /* fl_sweep */
 	bool has_overlay; /* the programs for overlay networks are loaded */
-	struct fl_director_tc6 *director; /* director6.h; may be NULL */
+	struct loaded director; /* director6.h; may have none */
 	struct sweep sweep;
 	bool steers; /* fairlead-dpdk has the IPv6 tables. Call ipv6_follow_xdp after setting it */
 };
@@ -20,8 +24,8 @@ struct ipv6 {
 /* Loads the programs for tc, and makes the tables unless they are pinned. Does nothing the second time. */
 int ipv6_start(struct dataplane *dp, struct error *error);
 void ipv6_close(struct ipv6 *ipv6);
-/* Before dp->xdp is loaded for dp->mode. 0 or a negative errno. */
-int ipv6_prepare_xdp(struct dataplane *dp);
+/* Pins fl_ipv6_xdp, before the XDP program is loaded for dp->mode. 0 or a negative errno. */
+int ipv6_prepare_xdp(const struct dataplane *dp, struct bpf_map *calls);
 /* After it is attached. Until then XDP leaves IPv6 to tc, or to the program of the daemon before. */
 int ipv6_follow_xdp(struct dataplane *dp, struct error *error);
 
@@ -31,13 +35,7 @@ int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 uint32_t ipv6_vias(const struct dataplane *dp, const struct dp_mesh *mesh, struct lb_via *vias);
 void ipv6_sweep(struct dataplane *dp, uint64_t now_ms);
 
-struct bpf_map;
-struct bpf_object;
-struct bpf_program;
-
-/* For loading a further object. This one makes it use the maps that a loaded one has under the same names. */
-int ipv6_share_maps(struct bpf_object *object, const struct bpf_object *loaded);
-/* The objects include headers that have programs for IPv4 too. */
-void ipv6_load_only(struct bpf_object *object, struct bpf_program *const *programs, size_t count);
-int ipv6_fill_slot(const struct bpf_map *calls, uint32_t slot, const struct bpf_program *program);
+/* Puts a program into the tail-call array of tc, or of the attached XDP program. */
+int ipv6_fill_tc_slot(const struct dataplane *dp, uint32_t slot, const struct bpf_program *program);
+int ipv6_fill_xdp_slot(const struct dataplane *dp, uint32_t slot, const struct bpf_program *program);
 #endif

@@ -200,7 +200,7 @@ static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct 
 		return error_set(error, err, "cannot tell the kernel of overlay networks: %s",
 				 strerror(-err));
 	return links_apply(&now->links, map[XDP_MAP_LINKS],
-			   bpf_program__fd(dp->tc->progs.fl_overlay), &wanted->links,
+			   wanted->links.count ? tc_program(&dp->tc, TC_OVERLAY) : -1, &wanted->links,
 			   &now->endpoints, &dp->missing, error);
 }
 

@@ -7,14 +7,17 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <zlib.h>
 
 #include "dataplane/ipsec.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/xdp/refusal.h"
 
-enum { ICMP_PER_S = 1000 }; /* as Linux has it: net.ipv4.icmp_msgs_per_sec */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#include "bpf/xdp.skel.h"
+#pragma GCC diagnostic pop
 
 static uint32_t power_of_two(uint64_t n)
 {
@@ -80,20 +83,12 @@ static int load_error(struct error *error, int err, const char *pin_dir)
 	return error_set(error, err, "the kernel refuses the BPF programs: %s", strerror(-err));
 }
 
-static uint32_t build_checksum(const struct dataplane *dp)
-{
-	const struct bpf_object_skeleton *object = dp->tc->skeleton;
-
-	return (uint32_t)crc32_z(crc32_z(0, (const Bytef *)FL_VERSION, strlen(FL_VERSION)), object->data,
-				 object->data_sz);
-}
-
 /* A result holds until the kernel or the build changes: a restart does not attach XDP that has failed. */
 static void recall_self_test(struct dataplane *dp)
 {
 	dp_status_read(dp->pin_dir, &dp->pinned_status);
 	if (!dp->tests_itself || dp->pinned_status.self_test.outcome <= SELF_TEST_RUNNING ||
-	    dp->pinned_status.build != build_checksum(dp))
+	    dp->pinned_status.build != tc_programs_checksum())
 		return;
 	dp->status.build = dp->pinned_status.build;
 	dp->status.self_test = dp->pinned_status.self_test;
@@ -104,30 +99,91 @@ static void begin_self_test(struct dataplane *dp)
 {
 	if (!dp->tests_itself || dp->status.build)
 		return;
-	dp->status.build = build_checksum(dp);
+	dp->status.build = tc_programs_checksum();
 	self_test_begin(&dp->self_test, true, &dp->status.self_test);
+}
+
+struct new_maps {
+	const struct dataplane *dp;
+	const struct dp_options *options;
+};
+
+static int prepare_new_maps(const void *context, struct bpf_object *object)
+{
+	const struct new_maps *maps = context;
+
+	return prepare_maps(maps->dp, object, maps->options);
 }
 
 int programs_load(struct dataplane *dp, const struct dp_options *options, struct error *error)
 {
 	int err;
 
-	dp->tc = fl_tc__open();
-	if (!dp->tc)
-		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
-	dp->tc->rodata->fl_icmp_per_s = ICMP_PER_S;
-	dp->tc->rodata->fl_reorders = true;
-	dp->tc->rodata->fl_knows_tasks = options->namespaces != NULL;
-	dp->directs = dp->tc->rodata->fl_directs = options->servers || director_maps_exist(dp->pin_dir);
-	bpf_program__set_autoload(dp->tc->progs.fl_local, dp->directs);
-	bpf_program__set_autoload(dp->tc->progs.fl_local_raw, dp->directs);
+	dp->is_new = !xdp_maps_pinned_size(dp->pin_dir, XDP_MAP_CONFIG);
+	dp->directs = options->servers || director_maps_exist(dp->pin_dir);
 	dp->tests_itself = options->self_test && self_test_is_enabled();
 	dp->status.containers = options->namespaces != NULL;
 	recall_self_test(dp);
-	err = prepare_maps(dp, dp->tc->obj, options);
-	if (!err)
-		err = fl_tc__load(dp->tc);
+	err = tc_programs_open(&dp->tc, (struct tc_constants){.knows_tasks = options->namespaces != NULL, .directs = dp->directs},
+			       prepare_new_maps, &(struct new_maps){dp, options});
 	return err ? load_error(error, err, dp->pin_dir) : 0;
+}
+
+/* What the node will surely need. One load for all saves the kernel a copy of the BTF for each. */
+static uint32_t first_programs(const struct dataplane *dp, struct tc_constants constants)
+{
+	uint32_t set = 1U << (dp->uplink.raw ? TC_UPLINK_RAW : TC_UPLINK);
+
+	if (dp->uplink.raw) /* the cutter has Ethernet */
+		set |= 1U << TC_UPLINK;
+	if (!constants.servers_only)
+		set |= 1U << TC_TASK | 1U << TC_SWEEP | 1U << TC_DROP;
+	if (constants.knows_tasks)
+		set |= 1U << TC_OVERLAY | 1U << TC_LOOPBACK;
+	return set;
+}
+
+static int load_first_programs(struct dataplane *dp, struct tc_constants constants, struct error *error)
+{
+	const int err = tc_programs_load(&dp->tc, first_programs(dp, constants), constants);
+
+	return err ? load_error(error, err, dp->pin_dir) : 0;
+}
+
+int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error)
+{
+	const struct tables_usage usage = tables_usage(dp->tables);
+
+	/* The mesh of the daemon before is in force until the first apply. */
+	dp->tc.constants.servers_only =
+	    options->servers_only && dp->directs && !dp->hooks.steer && !usage.tasks && !usage.backends;
+	if (!dp->is_new || dp->hooks.single_thread)
+		return load_first_programs(dp, dp->tc.constants, error);
+	tc_programs_begin(&dp->tc, first_programs(dp, dp->tc.constants));
+	return 0;
+}
+
+static bool has_only_servers(const struct dp_mesh *mesh)
+{
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		if (s->port_count && !s->server_count)
+			return false;
+	return !mesh->peer_count && !mesh->overlay;
+}
+
+int programs_fit(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	struct tc_constants whole = dp->tc.constants;
+	int err;
+
+	dp->is_new = false;
+	if (!whole.servers_only || has_only_servers(mesh))
+		return 0;
+	whole.servers_only = false;
+	err = load_first_programs(dp, whole, error);
+	if (!err)
+		dp->attached = dp->ipsec.attached = 0;
+	return err;
 }
 
 /* A forwarder's sockets are bound to the uplink itself, also where that is a VLAN. */
@@ -136,91 +192,95 @@ static uint32_t xdp_interface(const struct dataplane *dp)
 	return dp->hooks.steer ? dp->uplink.ifindex : dp->uplink.card;
 }
 
+/* The XDP object, while it is loaded and attached. */
+struct attempt {
+	struct fl_xdp *xdp;
+	struct error why;
+};
+
 /* Opened; libxdp loads it for its dispatcher. */
-static int open_xdp(struct dataplane *dp, struct error *error)
+static int open_xdp(struct dataplane *dp, struct attempt *attempt)
 {
+	struct fl_xdp *xdp;
 	int err;
 
-	fl_xdp__destroy(dp->xdp);
-	dp->xdp = fl_xdp__open();
-	if (!dp->xdp)
-		return error_set(error, -errno, "cannot open the BPF objects: %s", strerror(errno));
-	dp->xdp->rodata->fl_vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
-	dp->xdp->rodata->fl_icmp_per_s = ICMP_PER_S;
-	dp->xdp->rodata->fl_reorders = true;
-	dp->xdp->rodata->fl_directs = dp->directs;
-	err = prepare_maps(dp, dp->xdp->obj, NULL);
+	fl_xdp__destroy(attempt->xdp);
+	xdp = attempt->xdp = fl_xdp__open();
+	if (!xdp)
+		return error_set(&attempt->why, -errno, "cannot open the BPF objects: %s", strerror(errno));
+	xdp->rodata->fl_vlan_be = dp->xdp_vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
+	xdp->rodata->fl_icmp_per_s = PROGRAMS_ICMP_PER_S;
+	xdp->rodata->fl_reorders = true;
+	xdp->rodata->fl_directs = dp->directs;
+	xdp->rodata->fl_servers_only = dp->tc.constants.servers_only;
+	err = prepare_maps(dp, xdp->obj, NULL);
 	if (!err)
-		err = ipv6_prepare_xdp(dp);
+		err = ipv6_prepare_xdp(dp, xdp->maps.fl_ipv6_xdp);
 	if (err)
-		return load_error(error, err, dp->pin_dir);
-	bpf_program__set_autoload(dp->xdp->progs.fl_uplink, !dp->hooks.steer);
-	return attach_sockets_map(dp->xdp->maps.xsks_map, dp->xdp->progs.fl_uplink_steer,
-				  dp->pin_dir, dp->hooks.steer, error);
+		return load_error(&attempt->why, err, dp->pin_dir);
+	bpf_program__set_autoload(xdp->progs.fl_uplink, !dp->hooks.steer);
+	return attach_sockets_map(xdp->maps.xsks_map, xdp->progs.fl_uplink_steer, dp->pin_dir, dp->hooks.steer, &attempt->why);
 }
 
 /* Negative unless the program for the uplink is loaded. */
-static int uplink_program(const struct dataplane *dp)
+static int uplink_program(const struct dataplane *dp, const struct attempt *attempt)
 {
-	return bpf_program__fd(dp->hooks.steer ? dp->xdp->progs.fl_uplink_steer
-					       : dp->xdp->progs.fl_uplink);
+	if (!attempt->xdp)
+		return -ENOENT;
+	return bpf_program__fd(dp->hooks.steer ? attempt->xdp->progs.fl_uplink_steer : attempt->xdp->progs.fl_uplink);
 }
 
-static int load_xdp(struct dataplane *dp, struct error *error)
+static int load_xdp(struct dataplane *dp, struct attempt *attempt)
 {
-	int err = fl_xdp__load(dp->xdp);
+	int err = open_xdp(dp, attempt);
 
-	return err ? load_error(error, err, dp->pin_dir) : 0;
+	if (err)
+		return err;
+	err = fl_xdp__load(attempt->xdp);
+	return err ? load_error(&attempt->why, err, dp->pin_dir) : 0;
 }
 
 /* Beside another forwarder. The program decides on all frames while that has no sockets. */
-static int attach_steering(struct dataplane *dp, struct error *error)
+static int attach_steering(struct dataplane *dp, struct attempt *attempt)
 {
-	int err;
-
 	dp->mode = XDP_ATTACH_STEER;
-	err = open_xdp(dp, error);
-	if (!err)
-		err = load_xdp(dp, error);
-	return err ? err
-		   : attach_xdp_steering(dp->pin_dir, xdp_interface(dp), uplink_program(dp), error);
+	return load_xdp(dp, attempt)
+		   ?: attach_xdp_steering(dp->pin_dir, xdp_interface(dp), uplink_program(dp, attempt), &attempt->why);
 }
 
-static int attach_xdp(struct dataplane *dp, struct error *error)
+static int attach_xdp(struct dataplane *dp, struct attempt *attempt)
 {
-	int err;
-
 	if (!attach_has_link(dp->pin_dir) && probe_dispatcher()) {
+		int err;
+
 		dp->mode = XDP_ATTACH_DISPATCHER;
-		err = open_xdp(dp, error);
-		if (!err)
-			err = attach_xdp_dispatcher(dp->xdp->obj, "fl_uplink", xdp_interface(dp), error);
+		err = open_xdp(dp, attempt) ?: attach_xdp_dispatcher(attempt->xdp->obj, "fl_uplink", xdp_interface(dp), &attempt->why);
 		if (!err || err == -EOPNOTSUPP)
 			return err;
 	}
-	dp->mode = XDP_ATTACH_LINK;
-	err = open_xdp(dp, error); /* what libxdp has begun to load cannot be loaded again */
-	if (!err)
-		err = load_xdp(dp, error);
-	return err ? err : attach_xdp_link(dp->pin_dir, xdp_interface(dp), uplink_program(dp), error);
+	dp->mode = XDP_ATTACH_LINK; /* with a new object: what libxdp has begun to load cannot be loaded again */
+	return load_xdp(dp, attempt) ?: attach_xdp_link(dp->pin_dir, xdp_interface(dp), uplink_program(dp, attempt), &attempt->why);
 }
 
-/* tc has its program by now: no frame meets neither. */
+static int follow_xdp(struct dataplane *dp, const struct attempt *attempt, struct error *error)
+{
+	const int err = loaded_keep(&dp->xdp, attempt->xdp->obj);
+
+	return err ? error_set(error, err, "cannot keep the XDP program's maps: %s", strerror(-err)) : ipv6_follow_xdp(dp, error);
+}
+
+/* tc has its program by now, or the tables are empty: no frame for a published port meets neither. */
 static void leave_to_tc(struct dataplane *dp)
 {
 	attach_remove_link(dp->pin_dir);
 	attach_remove_xdp(0);
-	fl_xdp__destroy(dp->xdp);
-	dp->xdp = NULL;
+	loaded_close(&dp->xdp);
 	dp->mode = XDP_ATTACH_NONE;
 }
 
 static int attach_decision(struct dataplane *dp, struct interface to, struct error *error)
 {
-	return attach_tc(
-	    to.ifindex,
-	    bpf_program__fd(to.raw ? dp->tc->progs.fl_uplink_raw : dp->tc->progs.fl_uplink_skb),
-	    error);
+	return attach_tc(to.ifindex, tc_program(&dp->tc, to.raw ? TC_UPLINK_RAW : TC_UPLINK), error);
 }
 
 __attribute__((format(printf, 3, 4))) static void
@@ -235,8 +295,9 @@ note_cause(struct dataplane *dp, enum dp_tc_cause cause, const char *format, ...
 }
 
 /* EOPNOTSUPP is also the answer of several drivers to an MTU that is too large. */
-static void note_refusal(struct dataplane *dp, const struct error *why)
+static void note_refusal(struct dataplane *dp, const struct attempt *attempt)
 {
+	const struct error *why = &attempt->why;
 	const char *driver = *dp->uplink.driver ? dp->uplink.driver : "its driver";
 	char message[256] = "";
 
@@ -244,7 +305,7 @@ static void note_refusal(struct dataplane *dp, const struct error *why)
 		note_cause(dp, DP_TC_OTHER_PROGRAM, "%s", why->message);
 		return;
 	}
-	if (why->code == -EOPNOTSUPP || (dp->xdp && uplink_program(dp) >= 0))
+	if (why->code == -EOPNOTSUPP || uplink_program(dp, attempt) >= 0)
 		refusal_explain(xdp_interface(dp), message, sizeof(message));
 	if (strstr(message, "does not support XDP in native mode"))
 		note_cause(dp, DP_TC_NO_NATIVE_XDP, "%s has no native XDP", driver);
@@ -256,16 +317,11 @@ static void note_refusal(struct dataplane *dp, const struct error *why)
 		note_cause(dp, DP_TC_REFUSED, "%s", why->message);
 }
 
-int programs_attach_uplink(struct dataplane *dp, struct error *error)
+/* Attaches XDP, or notes why tc is alone. */
+static int choose_hook(struct dataplane *dp, struct attempt *attempt, struct error *error)
 {
-	struct error why = {0};
-	int err =
-	    attach_decision(dp, (struct interface){dp->uplink.ifindex, dp->uplink.raw}, error);
-
 	*dp->reason = 0;
 	dp->status.tc_cause = DP_TC_NONE;
-	if (err)
-		return err;
 	/* A veth's other end has in one piece what QUIC sends by one call, and loses it behind the tunnel. */
 	if (dp->uplink.virtual_link)
 		(void)offloads_switch_off(dp->uplink.name, "tx-udp-segmentation");
@@ -276,11 +332,11 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 		return 0;
 	}
 	if (dp->hooks.steer) {
-		if (!attach_steering(dp, &why)) {
+		if (!attach_steering(dp, attempt)) {
 			attach_remove_xdp(dp->uplink.ifindex);
-			return ipv6_follow_xdp(dp, error);
+			return follow_xdp(dp, attempt, error);
 		}
-		note_refusal(dp, &why);
+		note_refusal(dp, attempt);
 	} else if (dp->uplink_mode == DP_UPLINK_TC) {
 		note_cause(dp, DP_TC_CONFIGURED, "as it was told");
 	} else if (dp->uplink.raw) {
@@ -288,14 +344,28 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 	} else if (dp->uplink_mode == DP_UPLINK_AUTO && dp->uplink.big_frames) {
 		note_cause(dp, DP_TC_BIG_FRAMES, "%s hands on big frames, which XDP would cut",
 			   dp->uplink.driver);
-	} else if (!attach_xdp(dp, &why)) {
+	} else if (!attach_xdp(dp, attempt)) {
 		attach_remove_xdp(xdp_interface(dp));
-		return ipv6_follow_xdp(dp, error);
+		return follow_xdp(dp, attempt, error);
 	} else {
-		note_refusal(dp, &why);
+		note_refusal(dp, attempt);
 	}
 	leave_to_tc(dp);
 	return 0;
+}
+
+int programs_attach_uplink(struct dataplane *dp, struct error *error)
+{
+	const struct interface uplink = {dp->uplink.ifindex, dp->uplink.raw};
+	struct attempt attempt = {0};
+	/* tc finishes what XDP begins, so it comes first. But with empty tables XDP passes everything, and the verifier
+	 * can work on both at once. */
+	int err = dp->is_new ? 0 : attach_decision(dp, uplink, error);
+
+	if (!err)
+		err = choose_hook(dp, &attempt, error);
+	fl_xdp__destroy(attempt.xdp);
+	return err || !dp->is_new ? err : attach_decision(dp, uplink, error);
 }
 
 int programs_attach_others(struct dataplane *dp, struct error *error)

@@ -10,9 +10,13 @@
  */
 #include "dataplane/xdp/xdp.h"
 
-/* The tc programs, with the maps that are pinned, or new ones of the sizes that the options name.
- */
+/* Opens dp->tc, with the maps that are pinned, or new ones of the sizes that the options name. Loads no program. */
 int programs_load(struct dataplane *dp, const struct dp_options *options, struct error *error);
+/* Once the tables are open: loads the tc programs that the node will surely need. Over new tables it only begins. */
+int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error);
+/* Before an apply. If the programs are for servers only and the mesh needs more, loads the whole ones and clears
+ * dp->attached. */
+int programs_fit(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 /* Onto dp->uplink, in the mode that it can; also when that is another interface than before. */
 int programs_attach_uplink(struct dataplane *dp, struct error *error);
 /* Onto dp->others, and off all interfaces that are neither these nor the uplink. Returns the first

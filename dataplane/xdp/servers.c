@@ -180,8 +180,7 @@ static int follow_filter(struct dataplane *dp, bool wanted, struct error *error)
 	for (uint32_t i = 0; wanted && i <= dp->others.count && !err; i++) {
 		const struct interface to = i ? dp->others.at[i - 1] : (struct interface){dp->uplink.ifindex, dp->uplink.raw};
 
-		err = attach_tc_egress(to.ifindex, bpf_program__fd(to.raw ? dp->tc->progs.fl_local_raw : dp->tc->progs.fl_local),
-				       error);
+		err = attach_tc_egress(to.ifindex, tc_program(&dp->tc, to.raw ? TC_LOCAL_RAW : TC_LOCAL), error);
 		err = err == -ENODEV ? 0 : err;
 	}
 	if (err)

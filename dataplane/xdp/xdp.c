@@ -80,8 +80,8 @@ static void xdp_close(struct dataplane *dp)
 	if (dp->events >= 0)
 		close(dp->events);
 	ipv6_close(&dp->ipv6);
-	fl_xdp__destroy(dp->xdp);
-	fl_tc__destroy(dp->tc);
+	loaded_close(&dp->xdp);
+	tc_programs_close(&dp->tc);
 	free(dp->peers);
 	free(dp->peer_mtus);
 	free(dp->peer_hops);
@@ -146,6 +146,7 @@ int xdp_attach_sockets(struct dataplane *dp, struct error *error)
 
 	if (sockets_try_again(err))
 		return error_set(error, err, "%s", why.message);
+	dp->sockets_are_due = false;
 	if (err)
 		snprintf(dp->no_sockets, sizeof(dp->no_sockets), "%s", why.message);
 	return 0;
@@ -188,6 +189,8 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 	if (!err)
 		err = open_tables(dp, error);
 	if (!err)
+		err = programs_begin(dp, o, error);
+	if (!err)
 		err = ipsec_open(dp, error);
 	if (!err)
 		err = watch_events(dp, error);
@@ -197,7 +200,9 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		err = programs_attach_uplink(dp, error);
 	if (!err) {
 		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
-		err = xdp_attach_sockets(dp, error);
+		/* A new load balancer forwards its clients' packets first. */
+		dp->sockets_are_due = dp->is_new && !o->namespaces;
+		err = dp->sockets_are_due ? 0 : xdp_attach_sockets(dp, error);
 	}
 	if (err) {
 		xdp_close(dp);
@@ -236,7 +241,8 @@ static void follow_connections(struct dataplane *dp)
 		return;
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-	sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, bpf_program__fd(dp->tc->progs.fl_sweep), now_ms);
+	if (!dp->tc.constants.servers_only) /* else it has no tasks, and so no flows */
+		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, tc_program(&dp->tc, TC_SWEEP), now_ms);
 	ipv6_sweep(dp, now_ms);
 	dp->liveness.ways = dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS ? &dp->encryption.ways : NULL;
 	dp->liveness.tunnel6 = dp->tunnel6.alias_be ? &dp->tunnel6 : NULL;

@@ -2,6 +2,7 @@
 #ifndef FL_DATAPLANE_XDP_XDP_H
 #define FL_DATAPLANE_XDP_XDP_H
 /* The xdp driver's own state, shared by xdp.c (its life) and apply.c (its changes). */
+#include <bpf/libbpf.h>
 #include <limits.h>
 #include <net/if.h>
 
@@ -31,20 +32,15 @@
 #include "dataplane/xdp/sockets.h"
 #include "dataplane/xdp/recount.h"
 #include "dataplane/xdp/sweep.h"
+#include "dataplane/xdp/tc_programs.h"
 #include "dataplane/xdp/tunnel6.h"
 #include "dataplane/xdp/tunnel_port.h"
-
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wconversion"
-#pragma GCC diagnostic ignored "-Wsign-conversion"
-#include "bpf/tc.skel.h"
-#include "bpf/xdp.skel.h"
-#pragma GCC diagnostic pop
 
 /* What a driver on top of this one asks for. */
 struct xdp_hooks {
 	/* The uplink gets fl_uplink_steer, which gives frames to the sockets of another forwarder. */
 	bool steer;
+	bool single_thread; /* for a forked child */
 	void (*grace)(void *context); /* waits for further readers of the tables; may be NULL */
 	/* A backend's entry is another now (tables_on_move); may be NULL. */
 	void (*moved)(void *context, uint32_t from, uint32_t to);
@@ -72,8 +68,11 @@ struct dataplane {
 	bool has_pinned_status; /* this process has written it */
 	struct self_test self_test;
 	bool tests_itself;
-	struct fl_xdp *xdp;
-	struct fl_tc *tc;
+	struct loaded xdp;    /* the maps of the attached XDP program */
+	uint32_t xdp_vlan_be; /* its fl_vlan_be */
+	struct tc_programs tc;
+	bool is_new;          /* this process has made the tables, and not applied a mesh yet */
+	bool sockets_are_due; /* the next apply attaches the socket hooks */
 	enum xdp_mode mode;
 	struct xdp_maps maps;
 	struct tables *tables;

@@ -20,7 +20,6 @@ struct recorded recorded;
 
 enum { LINK_FIRST = 101 };
 enum descriptor { PATHS = 1001, CUTTERS, FOLLOWS, PROGRAM_TASK, PROGRAM_DROP };
-#define AS(type, descriptor) ((struct type *)(uintptr_t)(descriptor))
 
 void recorded_forget(void)
 {
@@ -285,13 +284,23 @@ int xdp_maps_store(const struct xdp_maps *maps, enum xdp_map map, unsigned int i
 }
 
 /* libbpf: a map's or program's descriptor is its address. */
-int bpf_map__fd(const struct bpf_map *map)
+int loaded_map(const struct loaded *loaded, const char *name)
 {
-	return (int)(uintptr_t)map;
+	(void)loaded;
+	return !strcmp(name, "fl_paths") ? PATHS : !strcmp(name, "fl_cutters") ? CUTTERS : !strcmp(name, "fl_follows") ? FOLLOWS : -1;
 }
-int bpf_program__fd(const struct bpf_program *program)
+void loaded_close(struct loaded *loaded)
 {
-	return (int)(uintptr_t)program;
+	(void)loaded;
+}
+int tc_program(struct tc_programs *tc, enum tc_program program)
+{
+	(void)tc;
+	return program == TC_TASK ? PROGRAM_TASK : program == TC_DROP ? PROGRAM_DROP : -1;
+}
+void tc_programs_close(struct tc_programs *tc)
+{
+	(void)tc;
 }
 
 static uint32_t *path_to(uint32_t vtep_be)
@@ -340,13 +349,17 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 {
 	if (fails(__func__, error))
 		return -EIO;
-	(void)options, (void)error;
-	dp->tc = calloc(1, sizeof(*dp->tc));
-	dp->tc->maps.fl_paths = AS(bpf_map, PATHS);
-	dp->tc->maps.fl_cutters = AS(bpf_map, CUTTERS);
-	dp->tc->maps.fl_follows = AS(bpf_map, FOLLOWS);
-	dp->tc->progs.fl_task = AS(bpf_program, PROGRAM_TASK);
-	dp->tc->progs.fl_drop = AS(bpf_program, PROGRAM_DROP);
+	(void)dp, (void)options;
+	return 0;
+}
+int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error)
+{
+	(void)dp, (void)options, (void)error;
+	return 0;
+}
+int programs_fit(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	(void)dp, (void)mesh, (void)error;
 	return 0;
 }
 int programs_attach_uplink(struct dataplane *dp, struct error *error)

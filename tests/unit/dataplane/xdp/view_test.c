@@ -92,11 +92,7 @@ static void test_clock(void **state)
 
 	(void)state;
 	assert_int_equal(clock_getres(CLOCK_MONOTONIC_COARSE, &tick), 0);
-	for (int i = 0; i < 5; i++) { /* a busy machine may stop it in between */
-		assert_true(probe_jiffies(&hz) > 0);
-		if (hz == 1000000000 / (unsigned int)tick.tv_nsec)
-			break;
-	}
+	assert_true(probe_jiffies(&hz) > 0);
 	assert_int_equal(hz, 1000000000 / (unsigned int)tick.tv_nsec);
 	dp_view_ticks(NULL, &seconds);
 	assert_true(seconds > 0.2 && seconds < 3);
