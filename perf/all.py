@@ -1,91 +1,81 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Runs the benchmarks one after the other, each with its floors and peers interleaved, and leaves a folder with what each of them
-measured and report.html, which needs nothing else. `fairlead-bench compare` holds two such folders against each other.
+Runs the benchmarks one after the other. Writes each one's JSON into a directory, and one report as report.html, report.txt
+and report.json. `fairlead-bench compare` compares two such directories. The exit status is 1 if a benchmark failed or could
+not run.
 """
 import argparse
-import html
+import json
 import os
 import pathlib
 import subprocess
 import sys
-import time
 
-from e2e.machine import CORES, kernel, processor
-from figures import READERS, Figure, grouped, read
-
-HERE = pathlib.Path(__file__).resolve().parent
-BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", HERE.parent / "build")).resolve()
-COMMANDS = {
-    "packet": [BUILD / "perf/fairlead-bench", "packet"],
-    "overlay": [BUILD / "perf/fairlead-bench", "overlay"],
-    "dns": [BUILD / "perf/fairlead-bench", "dns"],
-    "balancers": [BUILD / "perf/fairlead-bench", "balancers"],
-    "paths": [sys.executable, HERE / "end_to_end.py"],
-}
-BAR_PX = 360
-
-STYLE = """
-:root { color-scheme: light dark; --bar: #8aa4b8; --ours: #0b6e99; --line: #8886; }
-@media (prefers-color-scheme: dark) { :root { --bar: #5b7387; --ours: #4db2dd; } }
-body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; }
-table { border-collapse: collapse; width: 100%; margin-bottom: 2rem; }
-th, td { text-align: left; padding: .2rem .6rem .2rem 0; border-bottom: 1px solid var(--line); font-weight: normal; }
-td.number { text-align: right; font-variant-numeric: tabular-nums; white-space: nowrap; }
-h2 { font-size: 1.1rem; margin-bottom: .3rem; }
-svg { display: block; } rect { fill: var(--bar); } .ours rect { fill: var(--ours); } line { stroke: currentColor; }
-"""
+import needs
+import pages
+from e2e import machine
+from figures import SUITES, Part, part_of
 
 
-def bar(figure: Figure, most: float) -> str:
-    """The median, and a line from p10 to p90."""
-    def x(value: float) -> float:
-        return round(max(value, 0) / most * BAR_PX, 1)
-    return (f'<svg width="{BAR_PX}" height="16" role="img" aria-label="{figure.median:.1f} {html.escape(figure.unit)}">'
-            f'<rect width="{x(figure.median)}" height="16"/>'
-            f'<line x1="{x(figure.p10)}" x2="{x(figure.p90)}" y1="8" y2="8"/></svg>')
+def command_of(name: str) -> list[object]:
+    return [sys.executable, needs.HERE / "end_to_end.py"] if name == "paths" else [needs.ours("fairlead-bench"), name]
 
 
-def table(group: str, figures: list[Figure]) -> str:
-    most = max(max(figure.p90, figure.median) for figure in figures) or 1
-    better = "more is better" if figures[0].more_is_better else "less is better"
-    rows = "\n".join(
-        f'<tr{" class=ours" if figure.name.startswith("fairlead") else ""}><th scope="row">{html.escape(figure.name)}</th>'
-        f'<td>{bar(figure, most)}</td><td class="number">{figure.median:.1f}</td>'
-        f'<td class="number">{figure.p10:.1f} to {figure.p90:.1f}</td></tr>' for figure in figures)
-    return f"<h2>{html.escape(group)}</h2>\n<p>{html.escape(figures[0].unit)}; {better}</p>\n<table>\n{rows}\n</table>"
+def run(name: str, command: list[object], out: pathlib.Path) -> Part:
+    """Shows the benchmark's output as it comes, and keeps it for the report."""
+    print(f"\n== {name}", flush=True)
+    path, lines, busy = out / f"{name}.json", [], machine.busy_percent()
+    with machine.CpuMeter() as cpu, subprocess.Popen([*map(str, command), "--json", path], stdout=subprocess.PIPE,
+                                                     stderr=subprocess.STDOUT, text=True, errors="replace") as process:
+        for line in process.stdout or ():
+            print(line, end="", flush=True)
+            lines.append(line)
+    try:
+        found = json.loads(path.read_text())
+    except (OSError, ValueError):
+        found = None
+    part = part_of(name, found, {"busy_before_percent": busy, "foreign_percent": cpu.foreign_percent})
+    part.output = "".join(lines)
+    if process.returncode or not part.figures:
+        last = f" Its last line: {lines[-1].strip()}" if lines and not part.figures else ""
+        part.failure = f"Failed with exit status {process.returncode}.{last}"
+    return part
 
 
-def page(figures: list[Figure]) -> str:
-    machine = html.escape(f"{time.strftime('%Y-%m-%d')}, Linux {kernel()}, {CORES} x {processor()}")
-    tables = "\n".join(table(group, rows) for group, rows in grouped(figures).items())
-    return (f'<!doctype html>\n<html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">\n'
-            f"<title>Fairlead: benchmarks</title>\n<style>{STYLE}</style>\n<h1>Benchmarks</h1>\n"
-            f"<p>{machine}. Bars are medians over rounds, lines go from the 10th to the 90th percentile.</p>\n{tables}\n</html>\n")
+def left_out(name: str, lack: str) -> Part:
+    part = part_of(name, None, {})
+    part.failure = f"Left out; it {lack}"
+    return part
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="fairlead-bench all", description=__doc__)
-    parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("bench"), help="folder for all of it (default: bench)")
+    parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("bench"), help="the directory (default: bench)")
     parser.add_argument("--rounds", type=int, help="of each benchmark (default: its own)")
-    parser.add_argument("--only", default=",".join(COMMANDS), help="comma-separated (default: %(default)s)")
+    parser.add_argument("--only", default=",".join(SUITES), help="comma-separated (default: %(default)s)")
     arguments = parser.parse_args()
-    chosen = arguments.only.split(",")
-    if unknown := set(chosen) - set(COMMANDS):
+    if unknown := set(arguments.only.split(",")) - set(SUITES):
         parser.error(f"--only: unknown: {', '.join(sorted(unknown))}")
+    if arguments.rounds is not None and arguments.rounds < 1:
+        parser.error("--rounds is at least 1")
     if os.geteuid():
         sys.exit("fairlead-bench all: must be root")
-    arguments.out.mkdir(parents=True, exist_ok=True)
-    failed = []
-    for name in (name for name in READERS if name in chosen):
-        rounds = ["--rounds", str(arguments.rounds)] if arguments.rounds else []
-        print(f"\n== {name}", flush=True)
-        if subprocess.run([*map(str, COMMANDS[name]), *rounds, "--json", str(arguments.out / f"{name}.json")]).returncode:
-            failed.append(name)
-    report = arguments.out / "report.html"
-    report.write_text(page(read(arguments.out)))
-    print(f"\n{report}" + (f"; failed: {', '.join(failed)}" if failed else ""))
+    lacks = {name: needs.lack(needs.COMMANDS[name]) for name in SUITES if name in arguments.only.split(",")}
+    try:
+        arguments.out.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        parser.error(f"--out {arguments.out}: {error.strerror}")
+    for name, lack in lacks.items():
+        (arguments.out / f"{name}.json").unlink(missing_ok=True)  # an earlier run's figures must not pass for this one's
+        if lack:
+            print(f"{name} is left out; it {lack}", flush=True)
+    about, rounds = pages.about(), ["--rounds", arguments.rounds] if arguments.rounds else []
+    parts = [left_out(name, lack) if lack else run(name, [*command_of(name), *rounds], arguments.out) for name, lack in lacks.items()]
+    for suffix, form in (("html", pages.page), ("txt", pages.text), ("json", pages.as_json)):
+        (arguments.out / f"report.{suffix}").write_text(form(about, parts) + "\n", encoding="utf-8")
+    failed = [part.name for part in parts if part.failure]
+    print(f"\n{arguments.out / 'report.html'}" + (f"; failed or left out: {', '.join(failed)}" if failed else ""))
     return 1 if failed else 0
 
 

@@ -7,35 +7,39 @@
 
 #include "perf/bench_load.h"
 #include "perf/bench_packet.h"
+#include "perf/bench_paths.h"
 #include "perf/bench_ring.h"
 #include "perf/bench_version.h"
 
-/* Runs a program of its own that lies beside this one, with this one's name and `ending`. */
-static int run_beside(const char *ending, char **argv, const char *missing)
+/* Runs the program at this path from our own directory. Returns only if it fails, with errno set. */
+static void run_beside(const char *relative, char **argv)
 {
 	char path[PATH_MAX] = "";
-	const ssize_t length = readlink("/proc/self/exe", path, sizeof(path) - strlen(ending) - 1);
 
-	if (length > 0) {
-		strcpy(path + length, ending);
-		execv(path, argv - 1);
-	}
-	fprintf(stderr, "fairlead-bench: %s: %s; %s\n", path, strerror(errno), missing);
-	return 1;
+	if (readlink("/proc/self/exe", path, sizeof(path) - strlen(relative) - 1) <= 0)
+		return;
+	strcpy(strrchr(path, '/') + 1, relative);
+	execv(path, argv - 1);
 }
 
-/* Not every machine has DPDK. */
 static int bench_dpdk(int argc, char **argv)
 {
 	(void)argc;
-	return run_beside("-dpdk", argv, "it is built only if libdpdk is installed");
+	run_beside("fairlead-bench-dpdk", argv);
+	fprintf(stderr, "fairlead-bench %s: fairlead-bench-dpdk: %s; build with libdpdk-dev\n", argv[0],
+		strerror(errno));
+	return 1;
 }
 
-/* Hosts out of namespaces are made by the lab, in Python. */
+/* These commands build hosts from namespaces, with the lab's Python. */
 static int bench_lab(int argc, char **argv)
 {
 	(void)argc;
-	return run_beside("-lab", argv, "it needs a build directory and the sources");
+	run_beside("fairlead-bench-lab", argv); /* a build directory */
+	run_beside(FL_BENCH_LIBEXEC "/fairlead-bench-lab", argv);
+	fprintf(stderr, "fairlead-bench %s: fairlead-bench-lab: %s; reinstall fairlead-bench\n", argv[0],
+		strerror(errno));
+	return 1;
 }
 
 static const struct {
@@ -45,13 +49,12 @@ static const struct {
     {"packet", "time per packet in the XDP program, compared with baselines (root)", bench_packet},
     {"cycles", "cycles per packet in the DPDK forwarder, compared with a baseline", bench_dpdk},
     {"pktgen", "a packet generator, for any load balancer", bench_dpdk},
-    {"cluster", "latency of cluster operations, compared with Docker Swarm (root)", bench_lab},
-    {"overlay", "TCP on an overlay network, compared with Docker's bridge and VXLAN (root)", bench_lab},
+    {"cluster", "latency of cluster operations (root)", bench_lab},
+    {"overlay", "TCP on an overlay network, compared with a model of Docker's (root)", bench_lab},
     {"dns", "cost of a DNS query to 127.0.0.11, compared with other DNS servers (root)", bench_lab},
-    {"balancers", "new connections and requests through HAProxy, nginx and Fairlead (root)",
-     bench_lab},
+    {"balancers", "compare Fairlead in XDP and DPDK, nftables, HAProxy and nginx (root)", bench_lab},
     {"servers", "fullnat to ordinary servers, compared with nftables and HAProxy (root)", bench_lab},
-    {"all", "run these and the end-to-end benchmarks; write an HTML report (root)", bench_lab},
+    {"all", "balancers, whole paths, packet, overlay and dns in one report (root)", bench_lab},
     {"compare", "list the regressions between two reports", bench_lab},
     {"load", "HTTP, HTTPS, TCP and UDP load on any servers or load balancers", bench_load},
     {"ring", "time to build and rebuild a ring", bench_ring},

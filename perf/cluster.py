@@ -2,20 +2,19 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 How long a user of a cluster waits: three nodes of the lab with nginx, next to what Docker Swarm 20.10 took on
-the same kind of machine (three daemons in three namespaces, images present).
+the developers' machine (three daemons in three namespaces, images present).
 
     host1 (manager; with --managers 3 all three are)   host2   host3
 """
 import argparse
-import pathlib
 import signal
 import statistics
-import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "tests"))
-from lab import Lab, image, wait_for  # noqa: E402
-from lab.engine import Engine  # noqa: E402,F401
+import needs
+from cost import machine_line
+from lab import Lab, image, wait_for
+from lab.engine import SOCKET, Connection
 
 # What is measured: its name, Docker Swarm's median in seconds (None: not measured there), the goal.
 ROWS = {
@@ -36,6 +35,22 @@ def spec(name, replicas, port=None):
                              "RestartPolicy": {"Condition": "any", "Delay": 0}}}
 
 
+def post(host, path, body):
+    status, answer = host.engine.ask("POST", path, body)
+    if status != 200:
+        raise RuntimeError(f"{host.name}: POST {path}: {status} {answer}")
+
+
+def load_image(host, archive):
+    """By the Engine API, so that the benchmark needs no docker client."""
+    connection = Connection(f"/proc/{host.spaces.pid}/root{SOCKET}", 60)
+    connection.request("POST", "/images/load", archive.read_bytes(), {"Content-Type": "application/x-tar"})
+    answer = connection.getresponse().read()
+    connection.close()
+    if b"Loaded image" not in answer:
+        raise RuntimeError(f"{host.name}: POST /images/load: {answer!r}")
+
+
 class Bench:
     def __init__(self, lab, managers):
         self.lab, self.first = lab, lab.hosts[0]
@@ -43,12 +58,12 @@ class Bench:
         archive = image.nginx(lab.dir / "nginx.tar", lab.tools / "rootfs")
         for host in lab.hosts:
             host.engine.start()
-            host.docker("load", "-i", archive)
-        self.first.docker("swarm", "init")
+            load_image(host, archive)
+        post(self.first, "/swarm/init", {"ListenAddr": "0.0.0.0:2377"})
         tokens = self.first.engine.get("/swarm")["JoinTokens"]
         for number, host in enumerate(lab.hosts[1:], 2):
             token = tokens["Manager" if number <= managers else "Worker"]
-            host.docker("swarm", "join", "--token", token, f"{self.first.ip}:2377")
+            post(host, "/swarm/join", {"ListenAddr": "0.0.0.0:2377", "JoinToken": token, "RemoteAddrs": [f"{self.first.ip}:2377"]})
         self.wait(lambda: all(node["Status"]["State"] == "ready" for node in self.nodes())
                   and sum("ManagerStatus" in node for node in self.nodes()) == managers, "all nodes are ready")
 
@@ -149,20 +164,26 @@ def daemon_pid(host):
     return host.output("pgrep -x fairleadd")
 
 
-def print_table(seconds):
-    print(f"\n{'':<58}{'Swarm':>8}{'median':>9}{'least':>8}{'most':>8}{'goal':>7}")
+def print_table(seconds, goals):
+    print(f"\n{'seconds':<58}{'Swarm':>8}{'median':>9}{'least':>8}{'most':>8}{'rounds':>8}{'   goal' if goals else ''}")
     for key, (name, swarm, goal) in ROWS.items():
         if values := seconds[key]:
             median = statistics.median(values)
-            print(f"{name:<58}{swarm or '-':>8}{median:>9.3f}{min(values):>8.3f}{max(values):>8.3f}{goal:>7}"
-                  f"  {'met' if median <= goal else 'MISSED'}  ({len(values)})")
+            print(f"{name:<58}{swarm or '-':>8}{median:>9.3f}{min(values):>8.3f}{max(values):>8.3f}{len(values):>8}"
+                  + (f"{goal:>7}  {'met' if median <= goal else 'MISSED'}" if goals else ""))
+    print("\nSwarm's figures are not from this run: Docker Swarm 20.10 was measured once, on the developers' machine.")
 
 
 def main():
     parser = argparse.ArgumentParser(prog="fairlead-bench cluster", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=9)
+    parser.add_argument("--goals", action="store_true", help="also print the developers' goals")
     arguments = parser.parse_args()
+    if arguments.rounds < 1:
+        parser.error("--rounds is at least 1")
+    needs.require("cluster")
+    print(f"cluster, {machine_line()}", flush=True)
     seconds = {key: [] for key in ROWS}
     with Lab(hosts=3, clients=0, watch_loops=False) as lab:
         bench = Bench(lab, 1)
@@ -178,7 +199,7 @@ def main():
         for _ in range(arguments.rounds):
             bench.round_of_leader()
         seconds["leader"] = bench.seconds["leader"]
-    print_table(seconds)
+    print_table(seconds, arguments.goals)
     print(f"\nidle, MB                    RSS    PSS   (Swarm: {SWARM_RSS_MB:.1f} RSS, dockerd and containerd)")
     for name, rss, pss in idle:
         print(f"  {name + (' manager' if name == 'host1' else ' worker'):<22}{rss:>8.1f}{pss:>7.1f}")

@@ -83,21 +83,21 @@ class Costs:
         for name, values in self.rounds[kind].items():
             median, least = statistics.median(values), self.goals.get((kind, name))
             ratio = median / ours if ours > 0 else None
-            yield {"name": name, "median": median, "p10": quantile(values, 0.1), "p90": quantile(values, 0.9),
+            yield {"name": name, "title": self.names[name], "median": median, "p10": quantile(values, 0.1), "p90": quantile(values, 0.9),
                    "ratio": ratio, "goal": least, "met": None if least is None or ratio is None else ratio >= least,
                    "rounds": values}
 
-    def print(self) -> None:
+    def print(self, goals: bool = False) -> None:
         for kind, title in self.kinds.items():
-            print(f"\n{title + ': ' + self.unit:<58}{'median':>9}{'p10..p90':>18}{'ratio':>8}  goal")
+            print(f"\n{title + ': ' + self.unit:<58}{'median':>9}{'p10..p90':>18}{'ratio':>8}{'  goal' if goals else ''}")
             for row in self.rows(kind):
                 between = f"{row['p10']:.2f}..{row['p90']:.2f}"
                 ratio = f"{row['ratio']:.2f}" if row["ratio"] is not None else "-"
-                goal = f"  >= {row['goal']:.2f} {'met' if row['met'] else 'MISSED'}" if row["goal"] else ""
+                goal = f"  >= {row['goal']:.2f} {'met' if row['met'] else 'MISSED'}" if goals and row["goal"] else ""
                 print(f"  {self.names[row['name']]:<56}{row['median']:>9.2f}{between:>18}{ratio:>8}{goal}")
 
     def json(self) -> Row:
-        return {"unit": self.unit, "kinds": {kind: list(self.rows(kind)) for kind in self.kinds}}
+        return {"unit": self.unit, "titles": self.kinds, "kinds": {kind: list(self.rows(kind)) for kind in self.kinds}}
 
 
 def machine_line() -> str:

@@ -9,26 +9,23 @@ such a message over loopback and to take it back. So it does not matter in whose
 softirq works.
 """
 import argparse
-import os
 import pathlib
-import shutil
 import subprocess
 import sys
 import typing
 
+import needs
 from cost import Costs, Meter, in_turn, machine_line, pinned, write_json
-
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(1, str(ROOT / "tests"))
-from lab import CommandError, Lab, wait_for  # noqa: E402
-from lab.tools import BUILD  # noqa: E402
+from lab import CommandError, Lab, wait_for
 
 NAMES = 100000
 QUESTIONS, QUESTIONS_CHEAP = 3200, 64000  # in one measurement: some tenths of a second of CPU
 CHEAP = ("self", "fairlead")
 AT_ONCE_MAX = 64  # of dns_load.c
 NAMESERVERS = {"fairlead": "Fairlead", "dnsmasq": "dnsmasq", "unbound": "unbound", "knot": "Knot DNS"}
-PACKAGES = {"dnsmasq": "dnsmasq-base", "unbound": "unbound", "knotd": "knot"}
+PROGRAMS = {"dnsmasq": "dnsmasq", "unbound": "unbound", "knot": "knotd"}
+LEGEND = {"Fairlead": "Answers in BPF at 127.0.0.11, without waking a process.",
+          "the others": "Name servers with one thread on a loopback interface. Docker's own resolver is not measured."}
 KINDS = {"hot": (1, "one name of 100,000, again and again"), "all": (NAMES, "100,000 names at random")}
 LEAST = 20
 
@@ -76,22 +73,19 @@ def write_names(folder: pathlib.Path) -> None:
 
 
 class Bench:
-    def __init__(self, lab: Lab, at_once: int) -> None:
+    def __init__(self, lab: Lab, at_once: int, names: list[str]) -> None:
         self.host, self.meter, self.at_once = lab.host(1), Meter(), at_once
         folder = self.host.folder
         write_names(folder)
-        for name in ("self", *NAMESERVERS):
+        for name in ("self", *names):
             self.host.run(f"ip netns add {name}; ip -n {name} link set lo up")
-        self.servers = {
-            "fairlead": self.host.popen(pinned(BUILD / "perf/dns-node", "/run/netns/fairlead", NAMES),
-                                        stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
-                                        stderr=self.log("fairlead")),
-            "dnsmasq": self.serve("dnsmasq", "dnsmasq", "--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv",
-                                  "--no-hosts", "--user=root", "--pid-file=", "--listen-address=127.0.0.1",
-                                  f"--addn-hosts={folder}/hosts"),
-            "unbound": self.serve("unbound", "unbound", "-d", "-c", folder / "unbound.conf"),
-            "knot": self.serve("knot", "knotd", "-c", folder / "knot.conf")}
-        for name in NAMESERVERS:
+        options = {"dnsmasq": ["--keep-in-foreground", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", "--user=root",
+                               "--pid-file=", "--listen-address=127.0.0.1", f"--addn-hosts={folder}/hosts"],
+                   "unbound": ["-d", "-c", f"{folder}/unbound.conf"], "knot": ["-c", f"{folder}/knot.conf"]}
+        self.servers = {"fairlead": self.host.popen(pinned(needs.ours("dns-node"), "/run/netns/fairlead", NAMES),
+                                                    stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=self.log("fairlead"))}
+        self.servers |= {name: self.serve(name, PROGRAMS[name], *options[name]) for name in names if name in PROGRAMS}
+        for name in self.servers:
             self.wait(name)
 
     def log(self, name: str) -> typing.BinaryIO:
@@ -116,7 +110,7 @@ class Bench:
         """The asker's seconds of CPU."""
         where = {"self": "self", "fairlead": "127.0.0.11"}.get(name, "127.0.0.1")
         port = 0 if name == "self" else 53
-        return float(self.host.run(pinned(BUILD / "perf/dns-load", where, port, questions, names, self.at_once),
+        return float(self.host.run(pinned(needs.ours("dns-load"), where, port, questions, names, self.at_once),
                                    net=f"/run/netns/{name}").stdout)
 
     def measure(self, name: str, names: int) -> float:
@@ -129,8 +123,8 @@ class Bench:
 
     def round(self, number: int, costs: Costs) -> None:
         for kind, (names, _) in KINDS.items():
-            taken = {name: self.measure(name, names) for name in in_turn(["self", *NAMESERVERS], number)}
-            for name in NAMESERVERS:
+            taken = {name: self.measure(name, names) for name in in_turn(["self", *self.servers], number)}
+            for name in self.servers:
                 costs.add(kind, name, taken[name] - taken["self"])
 
 
@@ -141,6 +135,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--at-once", type=int, default=1, metavar="N",
                         help="questions before the first answer is taken: 1, as programs ask (default); more: as many "
                              f"programs do, up to {AT_ONCE_MAX}")
+    parser.add_argument("--goals", action="store_true", help="also print the developers' goals")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="everything that was measured")
     arguments = parser.parse_args()
     if arguments.rounds < 1:
@@ -152,21 +147,22 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    if os.geteuid():
-        sys.exit("fairlead-bench dns: must be root")
-    if missing := [package for program, package in PACKAGES.items() if not shutil.which(program)]:
-        sys.exit(f"fairlead-bench dns: needs other name servers: apt-get install {' '.join(missing)}")
+    needs.require("dns")
+    left_out = {NAMESERVERS[name]: lack for name, program in PROGRAMS.items() if (lack := needs.lack([program]))}
+    titles = {name: title for name, title in NAMESERVERS.items() if title not in left_out}
+    for title, lack in left_out.items():
+        print(f"{title} is left out; it {lack}")
     print(f"dns, {machine_line()}; {arguments.rounds} rounds, questions at once: {arguments.at_once}", flush=True)
     goals = {(kind, name): LEAST for kind in KINDS for name in list(NAMESERVERS)[1:]}
-    costs = Costs({kind: title for kind, (_, title) in KINDS.items()}, NAMESERVERS, goals, "us of CPU")
+    costs = Costs({kind: title for kind, (_, title) in KINDS.items()}, titles, goals, "us of CPU")
     with Lab(hosts=1, clients=0, watch_loops=False) as lab:
-        bench = Bench(lab, arguments.at_once)
+        bench = Bench(lab, arguments.at_once, list(titles))
         for number in range(arguments.rounds):
             bench.round(number, costs)
             print(f"  round {number + 1} of {arguments.rounds}", file=sys.stderr, flush=True)
-    costs.print()
+    costs.print(arguments.goals)
     if arguments.json:
-        write_json(arguments.json, [{"at_once": arguments.at_once, **costs.json()}])
+        write_json(arguments.json, [{"at_once": arguments.at_once, "left_out": left_out, "legend": LEGEND, **costs.json()}])
     return 0
 
 

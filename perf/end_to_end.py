@@ -3,20 +3,14 @@
 """The mesh end to end, against its peers over the same path: docs/benchmarking.md says how and why."""
 import argparse
 import json
-import os
 import pathlib
-import shutil
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
+import needs  # noqa: E402
 from e2e import beds, load, machine, report, stop  # noqa: E402
-
-LINKS = {
-    "wire": "links like wires: checksums and MTU-size frames on every link and from the tasks",
-    "tasks": "links like wires between machines; the tasks' own interfaces with the kernel's offloads",
-    "offloads": "the kernel's offloads on every veth: segments of 64 KiB, checksums left open",
-}
+from e2e.report import LINKS  # noqa: E402
 
 
 class Run:
@@ -84,12 +78,14 @@ class Run:
         for name, error in self.wrong.items():
             print(f"left out: {self.results.labels[name]}: {error}")
         report.print_results(self.results, sys.stdout)
-        report.print_goals(self.results, sys.stdout)
+        if getattr(self.arguments, "goals", False):
+            report.print_goals(self.results, sys.stdout)
         sys.stdout.flush()
 
     def json(self):
         return {"links": self.links, "left_out": self.wrong, "summary": self.results.summary(),
-                "goals": self.results.goals(), "rounds": self.results.rounds}
+                "goals": self.results.goals(), "rounds": self.results.rounds, "titles": self.results.labels,
+                "legend": {label: kind.about for kind, label in self.contenders.values() if kind.about}}
 
 
 def say(line):
@@ -118,6 +114,7 @@ def parse_arguments():
                         help=f"tables, of {', '.join(LINKS)} (default: %(default)s)")
     parser.add_argument("--build", action="append", default=[], metavar="LABEL=FOLDER",
                         help="fairlead of another build folder as well, symmetric; LABEL-dsr: DSR")
+    parser.add_argument("--goals", action="store_true", help="also print the developers' goals")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="everything that was measured")
     arguments = parser.parse_args()
     for name, allowed in (("kinds", report.KINDS), ("links", LINKS)):
@@ -145,9 +142,7 @@ def chosen(parser, arguments):
 def main():
     parser, arguments = parse_arguments()
     contenders = chosen(parser, arguments)
-    missing = [tool for tool in ("wrk", "nft", "haproxy", "ethtool", "bridge") if not shutil.which(tool)]
-    if missing or os.geteuid():
-        sys.exit(f"end_to_end.py: needs {', '.join(missing)}" if missing else "end_to_end.py: must be root")
+    needs.require("paths")
     print(heading("end to end"))
     stop.catch()
     tables = []

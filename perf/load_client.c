@@ -2,6 +2,7 @@
 #include "perf/load_client.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -111,6 +112,17 @@ static void count_id(struct load_result *result, struct load_client *client)
 	memcpy(client->last_id, id, sizeof(client->last_id));
 }
 
+static void count_latency(struct load_pool *pool, int64_t latency_ns, int64_t now_ns)
+{
+	int64_t least_ns = *pool->least_ns;
+
+	while (latency_ns < least_ns &&
+	       !atomic_compare_exchange_weak(pool->least_ns, &least_ns, latency_ns)) {
+	}
+	histogram_add(&pool->result.latency, (uint64_t)latency_ns);
+	pool->in_window += now_ns - *pool->least_ns <= pool->end_ns;
+}
+
 static void complete(struct load_pool *pool, struct load_client *client)
 {
 	const int64_t now_ns = load_clock_ns(CLOCK_MONOTONIC);
@@ -126,8 +138,7 @@ static void complete(struct load_pool *pool, struct load_client *client)
 		result->count[LOAD_ANSWERED]++;
 		if (status)
 			result->count[status >= 300 ? LOAD_3XX : LOAD_2XX]++;
-		histogram_add(&result->latency, (uint64_t)(now_ns - client->due_ns));
-		pool->in_window += now_ns - (int64_t)result->latency.least <= pool->end_ns;
+		count_latency(pool, now_ns - client->due_ns, now_ns);
 		if (pool->plan->id)
 			count_id(result, client);
 	}

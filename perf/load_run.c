@@ -256,6 +256,7 @@ int load_run(const struct load_plan *plan, const struct load_target *target, enu
 	     struct load_result *result, double *per_second)
 {
 	struct worker *workers = calloc(plan->threads, sizeof(*workers));
+	_Atomic int64_t least_ns = INT64_MAX;
 	unsigned int made = 0;
 	int64_t begin_ns;
 	int rc = workers ? 0 : -ENOMEM;
@@ -266,6 +267,7 @@ int load_run(const struct load_plan *plan, const struct load_target *target, enu
 		rc = run_threads(workers, made, connect_all);
 	begin_ns = load_clock_ns(CLOCK_MONOTONIC);
 	for (unsigned int i = 0; i < made; i++) {
+		workers[i].pool.least_ns = &least_ns;
 		workers[i].pool.begin_ns = begin_ns;
 		workers[i].pool.end_ns = begin_ns + llround(plan->seconds * 1e9);
 	}

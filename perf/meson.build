@@ -4,6 +4,12 @@ floors_object = custom_target('floors.bpf.o', input: 'floors.bpf.c', output: 'fl
             '-c', '@INPUT@', '-o', '@OUTPUT@'])
 floors_skeleton = custom_target('floors.skel.h', input: floors_object, output: 'floors.skel.h',
   capture: true, command: [bpftool, 'gen', 'skeleton', '@INPUT@', 'name', 'fl_floors'])
+# Installed programs find each other by relative paths, so that a DESTDIR works too.
+bench_libexec = get_option('libexecdir') / 'fairlead-bench'
+bench_scripts = get_option('datadir') / 'fairlead-bench'
+relative_to = ['realpath', '--canonicalize-missing', '--no-symlinks', '--relative-to']
+configure_file(output: 'bench_paths.h', configuration: {'FL_BENCH_LIBEXEC': '"@0@"'.format(run_command(relative_to,
+  get_option('prefix') / get_option('bindir'), get_option('prefix') / bench_libexec, check: true).stdout().strip())})
 bench_version = vcs_tag(input: 'bench_version.c.in', output: 'bench_version.c', fallback: 'unknown',
   command: ['git', '-C', meson.project_source_root(), '--git-dir=.git', 'describe', '--always', '--dirty', '--exclude=*'])
 load_sources = files('bench_load.c', 'load_answer.c', 'load_client.c', 'load_plan.c', 'load_report.c', 'load_request.c',
@@ -19,13 +25,34 @@ if dpdk_dep.found()
     'dpdk_pktgen.c', 'pktgen_frames.c', 'histogram.c', 'harness.c',
     dependencies: [dpdk_forward_dep, lbtables_dep, dpdk_dep, m_dep], install: true)
 endif
-configure_file(input: 'lab.sh.in', output: 'fairlead-bench-lab',
-  configuration: {'source': meson.current_source_dir(), 'build': meson.project_build_root()})
 executable('connect-cost', 'connect_cost.c')
-# What `fairlead-bench overlay` and `fairlead-bench dns` run in the lab.
-executable('tcp-load', 'tcp_load.c')
-executable('dns-load', 'dns_load.c')
-executable('dns-node', 'dns_node.c', dependencies: dns_dep)
+
+# The commands in Python, the part of the lab that they use, and the programs that they run in it.
+configure_file(input: 'lab.sh.in', output: 'fairlead-bench-lab', configuration: {'scripts': meson.current_source_dir(),
+  'environment': 'FAIRLEAD_BUILD="${FAIRLEAD_BUILD:-$here/..}"'})
+bench_places = {}
+foreach name, place : {'bin': get_option('bindir'), 'sbin': get_option('sbindir'), 'scripts': bench_scripts}
+  bench_places += {name: '$here/' + run_command(relative_to, get_option('prefix') / bench_libexec,
+    get_option('prefix') / place, check: true).stdout().strip()}
+endforeach
+install_data(configure_file(input: 'lab.sh.in', output: 'installed-lab', configuration: {'scripts': bench_places['scripts'],
+    'environment': 'PYTHONDONTWRITEBYTECODE=1 FAIRLEAD_INSTALLED="$here:@0@:@1@"'.format(bench_places['bin'], bench_places['sbin'])}),
+  rename: 'fairlead-bench-lab', install_dir: bench_libexec, install_mode: 'rwxr-xr-x')
+install_data('all.py', 'balancers.py', 'cluster.py', 'compare.py', 'contenders.py', 'cost.py', 'dns.py', 'end_to_end.py',
+  'figures.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', install_dir: bench_scripts)
+install_subdir('e2e', install_dir: bench_scripts, exclude_directories: '__pycache__')
+foreach module : ['__init__', 'bundle', 'capture', 'cleanup', 'daemon', 'dockercli', 'engine', 'flows', 'group', 'host', 'image',
+    'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'screen', 'servers', 'stats', 'task', 'tools', 'waiting']
+  install_data('../tests/lab' / module + '.py', install_dir: bench_scripts / 'lab')
+endforeach
+bench_helper = {'install': true, 'install_dir': bench_libexec}
+executable('hold', '../tests/lab/hold.c', kwargs: bench_helper)
+executable('flows', '../tests/lab/flows.c', kwargs: bench_helper)
+executable('tcp-load', 'tcp_load.c', kwargs: bench_helper)
+executable('overlay-node', '../tests/agent/overlay_node.c', dependencies: dataplane_dep, kwargs: bench_helper)
+executable('dns-load', 'dns_load.c', kwargs: bench_helper)
+executable('dns-node', 'dns_node.c', dependencies: dns_dep, kwargs: bench_helper)
+
 executable('raft-disk-bench', 'raft_disk_bench.c', dependencies: [raft_disk_dep])
 # Many agents without containers against one manager. Uses a fixture of the tests.
 if get_option('tests')

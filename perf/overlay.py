@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-TCP and UDP between tasks on two hosts, through Fairlead's overlay network and in Docker's way.
+TCP and UDP between tasks on two hosts, through Fairlead's overlay network and through a model of Docker's: its bridge,
+VXLAN device and netfilter rules are set up by hand, and no dockerd runs.
 
     host1                                    host2
       task 10.0.1.1                            task 10.0.1.2, behind the virtual IP 10.0.1.200
@@ -10,19 +11,15 @@ TCP and UDP between tasks on two hosts, through Fairlead's overlay network and i
 """
 import argparse
 import contextlib
-import os
 import pathlib
 import subprocess
 import sys
 import typing
 
+import needs
 from cost import Costs, Goals, Meter, in_turn, machine_line, pinned, write_json
-
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-sys.path[1:1] = [str(ROOT / "tests"), str(ROOT / "tests/e2e")]
-from lab import Lab, wait_for  # noqa: E402
-from lab.tools import BUILD  # noqa: E402
-from overlays import Member, Plane  # noqa: E402
+from lab import Lab, wait_for
+from lab.overlays import Member, Plane
 
 VNI, PORT, MTU = 4097, 5000, 1450
 ADDRESSES, VIP = ("10.0.1.1", "10.0.1.2"), "10.0.1.200"
@@ -142,7 +139,7 @@ class Bed:
 
     @staticmethod
     def start(task: typing.Any, *words: object) -> subprocess.Popen[bytes]:
-        return task.host.popen(pinned(BUILD / "perf/tcp-load", *words), net=f"/run/netns/{task.name}")
+        return task.host.popen(pinned(needs.ours("tcp-load"), *words), net=f"/run/netns/{task.name}")
 
     def received(self) -> tuple[int, int]:
         """(bytes, packets) at the server's task"""
@@ -154,7 +151,7 @@ class Bed:
         where = self.virtual_ip if kind in ("connect", "udp") else ADDRESSES[1]
         server = self.echo if kind == "udp" else self.process
         before, (size, packets) = meter.seconds(server.pid), self.received()
-        client = self.run(self.client, *map(str, pinned(BUILD / "perf/tcp-load", kind, where, PORT, COUNTS[kind])))
+        client = self.run(self.client, *map(str, pinned(needs.ours("tcp-load"), kind, where, PORT, COUNTS[kind])))
         used, (more, count) = meter.seconds(server.pid) - before, self.received()
         return (used + float(client)) * 1e6 / COUNTS[kind], (more - size) / (count - packets)
 
@@ -193,9 +190,15 @@ class Routed(Bed):
 
 
 BEDS = {"fairlead": (Fairlead, "Fairlead"),
-        "docker": (Docker, "Docker's way: bridge, vxlan, DNAT"),
-        "bare": (Bare, "the same, no netfilter on bridge and host"),
+        "docker": (Docker, "model of Docker: bridge, vxlan, DNAT"),
+        "bare": (Bare, "the model without netfilter on bridge and host"),
         "routed": (Routed, "routed: no tunnel, no virtual IP")}
+LEGEND = {BEDS[name][1]: words for name, words in {
+    "fairlead": "Fairlead's data plane in tc, without its control plane.",
+    "docker": "A model, not Docker itself: the bridge, VXLAN device and br_netfilter that dockerd sets up, built by hand. "
+              "nftables DNAT stands in for IPVS.",
+    "bare": "The same model without br_netfilter and masquerading: a lower bound for that design.",
+    "routed": "A baseline without an overlay network."}.items()}
 
 
 def compare(cable: str, kinds: list[str], rounds: int) -> tuple[Costs, dict[str, float]]:
@@ -223,24 +226,24 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="fairlead-bench overlay", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=21)
+    parser.add_argument("--goals", action="store_true", help="also print the developers' goals")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="everything that was measured")
     arguments = parser.parse_args()
     if arguments.rounds < 1:
         parser.error("--rounds is at least 1")
-    if os.geteuid():
-        sys.exit("fairlead-bench overlay: must be root")
+    needs.require("overlay")
     print(f"overlay, {machine_line()}; {arguments.rounds} rounds", flush=True)
     costs, _ = compare("wire", list(KINDS), arguments.rounds)
     print("\n== frames of MTU size between the hosts")
-    costs.print()
+    costs.print(arguments.goals)
     virtual, sizes = compare("virtual", ["stream"], arguments.rounds)
     print("\n== virtual uplinks")
-    virtual.print()
+    virtual.print(arguments.goals)
     ours, least = sizes["fairlead"], 10 * WIRE_FRAME
-    print(f"\nbytes per packet, as the task gets the stream: {ours:.0f} (Docker's way {sizes['docker']:.0f})"
-          f"  >= {least} {'met' if ours >= least else 'MISSED'}")
+    print(f"\nbytes per packet, as the task gets the stream: {ours:.0f} (model of Docker {sizes['docker']:.0f})"
+          + (f"  >= {least} {'met' if ours >= least else 'MISSED'}" if arguments.goals else ""))
     if arguments.json:
-        write_json(arguments.json, [{"links": "wire", **costs.json()},
+        write_json(arguments.json, [{"links": "wire", "legend": LEGEND, **costs.json()},
                                     {"links": "virtual", **virtual.json(), "packet_bytes": sizes}])
     return 0
 

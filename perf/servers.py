@@ -9,10 +9,10 @@ import argparse
 import json
 import os
 import pathlib
-import shutil
 import sys
 
 import end_to_end
+import needs
 from e2e import beds, report, stop
 from lab.servers import Farm, Server, service
 
@@ -117,9 +117,7 @@ def parse_arguments() -> argparse.Namespace:
 
 def main() -> int:
     arguments = parse_arguments()
-    missing = [tool for tool in ("wrk", "nft", "haproxy", "ethtool") if not shutil.which(tool)]
-    if missing or os.geteuid():
-        sys.exit(f"fairlead-bench servers: needs {', '.join(missing) or 'root'}")
+    needs.require("servers")
     print(end_to_end.heading("ordinary servers"))
     stop.catch()
     run = end_to_end.Run(arguments, arguments.links, {name: CONTENDERS[name] for name in arguments.only})

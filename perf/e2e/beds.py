@@ -17,7 +17,8 @@ import pathlib
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent.parent / "tests"))
+if not (HERE.parent / "lab").is_dir():  # a source tree
+    sys.path.insert(0, str(HERE.parent.parent / "tests"))
 from lab import CommandError, Lab, wait_for  # noqa: E402,F401
 from lab import daemon as lab_daemon  # noqa: E402
 
@@ -78,11 +79,18 @@ class QuietLab(Lab):
         pass
 
 
+def plain_switch(lab):
+    """A switch has no packet filter."""
+    lab.switch.run("for file in /proc/sys/net/bridge/bridge-nf-call-*; do "
+                   "[ ! -e $file ] || echo 0 > $file; done", only_net=True)
+
+
 class Bed:
     """
     A contender, built. address, web_port, bulk_port: where the client finds it; backends: how many
     tasks must answer; kinds: what is measured.
     """
+    about = ""  # for readers of a report
     hosts = 3  # the last is the entry
     backends = 2
     kinds = ("keepalive", "new", "download", "upload")
@@ -92,7 +100,7 @@ class Bed:
         self.lab = QuietLab(hosts=self.hosts, clients=1, offloads=links == "offloads", watch_loops=False)
         try:
             self.client, self.entry = self.lab.client, self.lab.host(self.hosts)
-            self._plain_switch()
+            plain_switch(self.lab)
             self.tasks = [self.start_backend(1), self.start_backend(2)]
             self.address, self.web_port, self.bulk_port = self.entry.ip, PUBLISHED, BULK
             self.build()
@@ -110,11 +118,6 @@ class Bed:
                  "bulk.py listens", every=0.05)
         return task
 
-    def _plain_switch(self):
-        """A switch has no packet filter."""
-        self.lab.switch.run("for file in /proc/sys/net/bridge/bridge-nf-call-*; do "
-                            "[ ! -e $file ] || echo 0 > $file; done", only_net=True)
-
     gateway = "host"
 
     def build(self):
@@ -125,6 +128,7 @@ class Bed:
 
 
 class Fairlead(Bed):
+    about = "Fairlead's mesh in XDP. Replies return through the entry host."
     gateway = "mesh"
     returns = "symmetric"
     program = None  # build folder; None: the lab's own
@@ -142,6 +146,7 @@ class Fairlead(Bed):
 
 
 class FairleadDsr(Fairlead):
+    about = "Fairlead's mesh with direct server return: replies go straight to the client."
     returns = "dsr"
 
 
@@ -175,6 +180,7 @@ class Tunnel(Bed):
 
 class Ecmp(Tunnel):
     """No load balancer: a multipath route; the service address lives in both tasks."""
+    about = "No load balancer: a multipath route into the kernel's vxlan device."
     symmetric = True
 
     def balance(self):
@@ -192,10 +198,13 @@ class Ecmp(Tunnel):
 
 class EcmpDirect(Ecmp):
     """The same; replies go straight to the client."""
+    about = "The multipath route, with replies straight to the client."
     symmetric = False
 
 
 class Nftables(Tunnel):
+    about = "DNAT by numgen and masquerade, over the kernel's vxlan device."
+
     def balance(self):
         self.entry.run(["nft", "-f", "-"], input=NFT.format(**self.places(), out="vx0"))
 
@@ -209,12 +218,15 @@ def start_haproxy(entry, places, threads=1):
 
 
 class Haproxy(Tunnel):
+    about = "A proxy on the entry host, over the kernel's vxlan device."
+
     def balance(self):
         start_haproxy(self.entry, self.places())
 
 
 class PlainVxlan(Tunnel):
     """One tunnel, one task, no choice: what the kernel's own vxlan device costs."""
+    about = "A baseline without load balancing: the kernel's vxlan device to one container."
     backends = 1
 
     def balance(self):
@@ -226,11 +238,13 @@ class PlainVxlan(Tunnel):
 
 class PlainVxlanNoChecksum(PlainVxlan):
     """The same with a zero outer UDP checksum, as RFC 7348 recommends."""
+    about = "The same baseline without an outer UDP checksum."
     checksum = "noudpcsum"
 
 
 class Floor(Bed):
     """Client and one task, by routing alone: no tunnel, no entry host."""
+    about = "A baseline without load balancing, tunnel or entry host."
     backends = 1
 
     def build(self):

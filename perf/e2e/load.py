@@ -5,13 +5,11 @@ import re
 import sys
 
 from .beds import HERE
-from .machine import CpuMeter, wait_quiet
+from .machine import BUSY_PERCENT, FOREIGN_PERCENT, CpuMeter, wait_quiet
 
 CONNECTIONS = 48
 CHECK_FLOWS = 200
 SPREAD_MIN = 0.3  # of the flows, at each of two backends
-BUSY_PERCENT = 15  # of the machine before a measurement
-FOREIGN_PERCENT = 8  # of the machine, that others may have during a measurement
 TRIES = 2
 
 

@@ -8,6 +8,8 @@ import time
 CORES = os.cpu_count() or 1
 TICKS = os.sysconf("SC_CLK_TCK")
 IDLE_FIELDS = (3, 4)  # idle, iowait
+BUSY_PERCENT = 15  # of the machine before a measurement
+FOREIGN_PERCENT = 8  # of the machine, that others may have during a measurement
 LOOK_SECONDS = 0.25
 
 

@@ -8,6 +8,11 @@ KINDS = {
     "download": ("bulk, task to client", "Gbit/s", 1, "us/MB"),
     "upload": ("bulk, client to task", "Gbit/s", 1, "us/MB"),
 }
+LINKS = {
+    "wire": "links like wires: checksums and MTU-size frames on every link and from the tasks",
+    "tasks": "links like wires between machines; the tasks' own interfaces with the kernel's offloads",
+    "offloads": "the kernel's offloads on every veth: segments of 64 KiB, checksums left open",
+}
 # kind, peer, least ratio
 GOALS = (("keepalive", "ecmp", 1.0), ("new", "ecmp", 1.1), ("new", "nftables", 1.3),
          ("new", "haproxy", 1.6), ("download", "vxlan", 0.95), ("upload", "vxlan", 0.95))

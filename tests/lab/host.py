@@ -12,8 +12,10 @@ from .tools import BUILD, program
 
 # What a node has and a client does not: cgroups as the machine has them, but without cgroup2 under
 # /sys/fs/cgroup where the machine is hybrid (crun 1.8 refuses that), a bpffs, forwarding.
+# The configuration of a Fairlead that is installed on the machine is hidden: it may name a real NIC.
 SETUP = """
 mount -t bpf bpf /sys/fs/bpf
+[ ! -d /etc/fairlead ] || mount -t tmpfs -o mode=755 tmpfs /etc/fairlead
 mkdir -p /run/fairlead-cgroup2 /run/netns /var/lib/fairlead
 mount --bind "{state}" /var/lib/fairlead
 {cgroups}

@@ -11,6 +11,7 @@ import tempfile
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
+INSTALLED = os.environ.get("FAIRLEAD_INSTALLED")  # the programs' folders, set by an installed fairlead-bench
 PROGRAMS = ("hold.c", "udpecho.c", "flows.c", "lineserver.c")
 PRELOADED = ("clock.c", "late.c", "loop_watch.c", "stumble.c", "wireguard.c")
 LATE = os.environ.get("LAB_LATE") == "1"  # daemons and servers: late.c
@@ -21,9 +22,13 @@ FOLDERS = ("bin", "data", "dev", "etc/nginx", "proc", "run", "static", "sys", "t
 
 
 def program(build, name):
-    """The path of fairleadd or fairlead in a build directory. Version 0.1.0 built them in control/."""
-    path = {"fairleadd": "daemon/fairleadd", "fairlead": "cli/fairlead"}[name]
-    return build / ("agent" if (build / "agent" / path).exists() else "control") / path
+    """The path of one of Fairlead's programs in a build directory, or installed. Version 0.1.0 built two in control/."""
+    if INSTALLED and build == BUILD:
+        paths = [pathlib.Path(folder).resolve() / name for folder in INSTALLED.split(":")]
+        return next((path for path in paths if path.exists()), paths[-1])
+    if path := {"fairleadd": "daemon/fairleadd", "fairlead": "cli/fairlead"}.get(name):
+        return build / ("agent" if (build / "agent" / path).exists() else "control") / path
+    return build / ("dataplane/dpdk" if name == "fairlead-dpdk" else "perf") / name
 
 
 def prepare(fallback):
@@ -31,6 +36,8 @@ def prepare(fallback):
     Returns the folder that holds the programs (PROGRAMS), what is preloaded and rootfs/. It lies in
     the build folder under a name made from its inputs, or in `fallback` where nothing is built yet.
     """
+    if INSTALLED:
+        return _prepare_installed(pathlib.Path(fallback) / "tools")
     parent = BUILD if BUILD.is_dir() else pathlib.Path(fallback)
     ready = parent / f"lab-{_fingerprint()}"
     if ready.is_dir():
@@ -39,11 +46,19 @@ def prepare(fallback):
     try:
         os.chmod(work, 0o755)
         _compile(work)
-        _make_rootfs(work / "rootfs", work)
+        _make_rootfs(work / "rootfs", (work / "udpecho", work / "lineserver"))
         _publish(work, ready)
     finally:
         shutil.rmtree(work, ignore_errors=True)
     return ready
+
+
+def _prepare_installed(folder):
+    """Only what the benchmarks need, and without a compiler."""
+    _make_rootfs(folder / "rootfs", ())
+    for name in ("hold", "flows"):
+        (folder / name).symlink_to(program(BUILD, name))
+    return folder
 
 
 def _publish(work, ready):
@@ -74,7 +89,7 @@ def _compile(folder):
         raise RuntimeError("the lab's programs do not compile")
 
 
-def _make_rootfs(rootfs, programs):
+def _make_rootfs(rootfs, servers):
     """nginx with the libraries it needs, busybox for a shell, the lab's own servers; nothing else."""
     for folder in FOLDERS:
         (rootfs / folder).mkdir(parents=True)
@@ -83,8 +98,8 @@ def _make_rootfs(rootfs, programs):
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(path, target)
     shutil.copy2(NGINX, rootfs / "usr/sbin/nginx")
-    for name in ("udpecho", "lineserver"):
-        shutil.copy2(programs / name, rootfs / "bin" / name)
+    for server in servers:
+        shutil.copy2(server, rootfs / "bin")
     shutil.copy2(BUSYBOX, rootfs / "bin/busybox")
     for name in subprocess.check_output([BUSYBOX, "--list"], text=True).split():
         link = rootfs / "bin" / name

@@ -32,6 +32,9 @@ class CostTest(unittest.TestCase):
         self.assertEqual([found[name]["met"] for name in found], [None, True, False])
         with contextlib.redirect_stdout(io.StringIO()) as out:
             costs.print()
+        self.assertNotRegex(out.getvalue(), "goal|MISSED")
+        with contextlib.redirect_stdout(io.StringIO()) as out:
+            costs.print(goals=True)
         self.assertEqual([line.split()[-1] for line in out.getvalue().splitlines()[3:]], ["met", "MISSED"])
 
     def test_cost_below_the_floor(self):
