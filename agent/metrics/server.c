@@ -3,54 +3,59 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <microhttpd.h>
 #include <netdb.h>
+#include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio_ext.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "control/base/clock.h"
-#include "control/base/shared_library.h"
 
 enum {
 	CONNECTIONS_MAX = 32,
-	TIMEOUT_S = 30,
+	TIMEOUT_MS = 30000, /* for a request, and for each step of a response */
+	REQUEST_BYTES_MAX = 32768,
 	BACKLOG = 32,
 	/* A page answers all who ask within this time: no client can keep a CPU busy. */
 	PAGE_MS = 200,
 };
 
-#define FUNCTIONS(X) \
-	X(add_response_header) X(create_response_from_buffer) X(destroy_response) X(queue_response) X(start_daemon) \
-	X(stop_daemon)
-#define POINTER(name) __typeof__(MHD_##name) *(name);
-#define FUNCTION(name) {"MHD_" #name, &mhd.name},
+/* Shared by the clients that are sending it. */
+struct page {
+	char *text;
+	size_t size;
+	unsigned int users;
+	int64_t made_ms;
+};
 
-static struct {
-	FUNCTIONS(POINTER)
-} mhd;
-
-/* libmicrohttpd brings GnuTLS, which a node without metrics does not need. */
-int metrics_server_load(struct error *error)
-{
-	static const struct shared_function functions[] = {FUNCTIONS(FUNCTION)};
-	static const struct shared_library library = {"libmicrohttpd.so.12", "libmicrohttpd12", "--metrics-addr", functions,
-						      sizeof(functions) / sizeof(functions[0])};
-
-	return mhd.stop_daemon ? 0 : shared_library_load(&library, error);
-}
+/* One request and one response. The last phase reads to the end, because closing with unread bytes would reset. */
+struct client {
+	enum { FREE, READING, WRITING, CLOSING } phase;
+	int fd;
+	int64_t deadline_ms;
+	char start[sizeof("HEAD /metrics ")]; /* of the request: nothing else changes the response */
+	size_t received;
+	unsigned int newlines; /* in a row: two end the request's head */
+	char head[192];
+	size_t head_size, sent;
+	struct page *body; /* may be NULL */
+};
 
 struct metrics_server {
 	struct metrics_source sources[METRICS_SOURCES_MAX];
 	size_t source_count;
-	struct MHD_Daemon *daemon;
+	int listener, stop; /* stop: an eventfd */
+	pthread_t thread;
 	/* The thread's. */
-	struct MHD_Response *page, *not_found;
-	int64_t made_ms;
+	struct page *page;
+	struct client clients[CONNECTIONS_MAX];
+	int64_t accepts_at_ms;
 };
 
 /* -- the address ------------------------------------------------------------------------------- */
@@ -124,97 +129,221 @@ static int listen_at(const char *text, int *out, struct error *error)
 
 /* -- the page ---------------------------------------------------------------------------------- */
 
-static struct MHD_Response *respond(char *text, size_t size, enum MHD_ResponseMemoryMode mode,
-				    const char *type)
+static void release_page(struct page **page)
 {
-	struct MHD_Response *response = mhd.create_response_from_buffer(size, text, mode);
-
-	if (response)
-		mhd.add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-	return response;
+	if (*page && !--(*page)->users) {
+		free((*page)->text);
+		free(*page);
+	}
+	*page = NULL;
 }
 
 /* NULL: no memory. */
-static struct MHD_Response *make_page(const struct metrics_server *server)
+static struct page *make_page(const struct metrics_server *server)
 {
-	struct MHD_Response *response;
-	char *text = NULL;
-	size_t size = 0;
-	FILE *page = open_memstream(&text, &size);
+	struct page *page = calloc(1, sizeof(*page));
+	FILE *file = page ? open_memstream(&page->text, &page->size) : NULL;
 
-	if (!page)
+	if (!file) {
+		free(page);
 		return NULL;
-	__fsetlocking(page, FSETLOCKING_BYCALLER);
+	}
+	__fsetlocking(file, FSETLOCKING_BYCALLER);
 	for (size_t i = 0; i < server->source_count; i++)
-		server->sources[i].print(server->sources[i].context, page);
-	if (fclose(page)) {
-		free(text);
-		return NULL;
-	}
-	response =
-	    respond(text, size, MHD_RESPMEM_MUST_FREE, "text/plain; version=0.0.4; charset=utf-8");
-	if (!response)
-		free(text);
-	return response;
+		server->sources[i].print(server->sources[i].context, file);
+	page->users = 1;
+	page->made_ms = clock_steady_ms();
+	if (fclose(file))
+		release_page(&page);
+	return page;
 }
 
-static enum MHD_Result answer_page(struct metrics_server *server, struct MHD_Connection *client)
+/* -- clients (RFC 9112) ------------------------------------------------------------------------ */
+
+static void drop(struct client *client)
 {
-	if (!server->page || clock_steady_ms() - server->made_ms >= PAGE_MS) {
-		if (server->page)
-			mhd.destroy_response(server->page);
+	close(client->fd);
+	release_page(&client->body);
+	client->phase = FREE;
+}
+
+static bool asks_for_page(const struct client *client, const char *method)
+{
+	static const char path[] = " /metrics";
+	const size_t length = strlen(method);
+	const char *next = client->start + length + strlen(path);
+
+	return !strncmp(client->start, method, length) && !strncmp(client->start + length, path, strlen(path)) &&
+	       (*next == ' ' || *next == '?');
+}
+
+static void set_head(struct client *client, const char *status, const char *type, size_t size, const char *text)
+{
+	client->head_size = (size_t)snprintf(client->head, sizeof(client->head),
+					     "HTTP/1.1 %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s",
+					     status, type, size, text);
+	assert(client->head_size < sizeof(client->head));
+	client->phase = WRITING;
+}
+
+static void respond(struct metrics_server *server, struct client *client)
+{
+	static const char not_found[] = "404 page not found\n";
+	const bool head_only = !strncmp(client->start, "HEAD ", 5);
+
+	if (!asks_for_page(client, head_only ? "HEAD" : "GET")) {
+		set_head(client, "404 Not Found", "text/plain", strlen(not_found), head_only ? "" : not_found);
+		return;
+	}
+	if (!server->page)
 		server->page = make_page(server);
-		server->made_ms = clock_steady_ms();
+	if (!server->page) {
+		set_head(client, "503 Service Unavailable", "text/plain", 0, "");
+		return;
 	}
-	return server->page ? mhd.queue_response(client, MHD_HTTP_OK, server->page) : MHD_NO;
+	set_head(client, "200 OK", "text/plain; version=0.0.4; charset=utf-8", server->page->size, "");
+	if (!head_only) {
+		client->body = server->page;
+		client->body->users++;
+	}
 }
 
-static enum MHD_Result asked(void *context, struct MHD_Connection *client, const char *url,
-			     const char *method, const char *version, const char *body,
-			     size_t *size, void **request)
+/* False: the connection has ended. */
+static bool receive(struct metrics_server *server, struct client *client)
 {
-	struct metrics_server *server = context;
+	char bytes[1024];
+	const ssize_t size = recv(client->fd, bytes, sizeof(bytes), 0);
 
-	(void)version, (void)body;
-	if (!*request) { /* a head without its body: it is called again */
-		*request = server;
-		return MHD_YES;
+	if (size <= 0)
+		return size && errno == EAGAIN;
+	for (ssize_t i = 0; i < size; i++, client->received++) {
+		if (client->received < sizeof(client->start) - 1)
+			client->start[client->received] = bytes[i];
+		if (bytes[i] != '\r')
+			client->newlines = bytes[i] == '\n' ? client->newlines + 1 : 0;
+		if (client->phase == READING && client->newlines == 2)
+			respond(server, client);
 	}
-	if (*size) {
-		*size = 0;
-		return MHD_YES;
+	return client->received <= REQUEST_BYTES_MAX;
+}
+
+static bool transmit(struct client *client)
+{
+	const size_t total = client->head_size + (client->body ? client->body->size : 0);
+	const bool in_head = client->sent < client->head_size;
+	const char *from = in_head ? client->head + client->sent : client->body->text + (client->sent - client->head_size);
+	const size_t left = (in_head ? client->head_size : total) - client->sent;
+	const ssize_t size = send(client->fd, from, left, MSG_NOSIGNAL | MSG_MORE); /* the shutdown sends the rest */
+
+	if (size < 0)
+		return errno == EAGAIN;
+	client->sent += (size_t)size;
+	client->deadline_ms = clock_steady_ms() + TIMEOUT_MS;
+	if (client->sent < total)
+		return true;
+	release_page(&client->body);
+	client->phase = CLOSING;
+	return !shutdown(client->fd, SHUT_WR);
+}
+
+/* With every place taken, a client that has its response or sends no request makes room. NULL: all are being answered. */
+static struct client *find_place(struct metrics_server *server)
+{
+	struct client *oldest = NULL;
+
+	for (struct client *c = server->clients; c < server->clients + CONNECTIONS_MAX; c++) {
+		if (c->phase == FREE)
+			return c;
+		if (c->phase != WRITING && (!oldest || c->deadline_ms < oldest->deadline_ms))
+			oldest = c;
 	}
-	if (!strcmp(url, "/metrics") &&
-	    (!strcmp(method, MHD_HTTP_METHOD_GET) || !strcmp(method, MHD_HTTP_METHOD_HEAD)))
-		return answer_page(server, client);
-	return mhd.queue_response(client, MHD_HTTP_NOT_FOUND, server->not_found);
+	return oldest;
+}
+
+static void accept_client(struct metrics_server *server)
+{
+	struct client *place = find_place(server);
+	const int fd = place ? accept4(server->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK) : -1;
+
+	if (fd < 0) { /* without a place or a descriptor the listener would stay readable */
+		server->accepts_at_ms = clock_steady_ms() + PAGE_MS;
+		return;
+	}
+	if (place->phase != FREE)
+		drop(place);
+	*place = (struct client){.phase = READING, .fd = fd, .deadline_ms = clock_steady_ms() + TIMEOUT_MS};
+}
+
+/* False: the server is to stop. */
+static bool serve_once(struct metrics_server *server)
+{
+	enum { LISTENER = CONNECTIONS_MAX, STOP, COUNT };
+	const bool accepts = clock_steady_ms() >= server->accepts_at_ms;
+	bool idle = accepts && !server->page;
+	struct pollfd fds[COUNT] = {[LISTENER] = {.fd = accepts ? server->listener : -1, .events = POLLIN},
+				    [STOP] = {.fd = server->stop, .events = POLLIN}};
+
+	for (int i = 0; i < CONNECTIONS_MAX; i++) {
+		const struct client *c = &server->clients[i];
+
+		fds[i] = (struct pollfd){.fd = c->phase == FREE ? -1 : c->fd, .events = c->phase == WRITING ? POLLOUT : POLLIN};
+		idle = idle && c->phase == FREE;
+	}
+	if (poll(fds, COUNT, idle ? -1 : PAGE_MS) < 0) /* ENOMEM, or a limit on descriptors below COUNT */
+		(void)poll(&fds[STOP], 1, PAGE_MS);
+	if (server->page && clock_steady_ms() - server->page->made_ms >= PAGE_MS)
+		release_page(&server->page);
+	for (int i = 0; i < CONNECTIONS_MAX; i++) {
+		struct client *c = &server->clients[i];
+
+		if (c->phase == FREE)
+			continue;
+		if ((fds[i].revents && !(c->phase == WRITING ? transmit(c) : receive(server, c))) || clock_steady_ms() >= c->deadline_ms)
+			drop(c);
+	}
+	if (fds[LISTENER].revents)
+		accept_client(server);
+	return !fds[STOP].revents;
 }
 
 /* -- life -------------------------------------------------------------------------------------- */
 
-/* Signals are for the threads that there were before. */
-static struct MHD_Daemon *start_thread(struct metrics_server *server, int fd)
+static void *serve(void *context)
 {
-	struct MHD_Daemon *daemon;
-	sigset_t all, before;
+	struct metrics_server *server = context;
 
+	while (serve_once(server))
+		continue;
+	for (int i = 0; i < CONNECTIONS_MAX; i++)
+		if (server->clients[i].phase != FREE)
+			drop(&server->clients[i]);
+	release_page(&server->page);
+	return NULL;
+}
+
+/* Signals are for the threads that there were before. */
+static int start_thread(struct metrics_server *server)
+{
+	sigset_t all, before;
+	int rc;
+
+	server->stop = eventfd(0, EFD_CLOEXEC);
+	if (server->stop < 0)
+		return -errno;
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	daemon =
-	    mhd.start_daemon(MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL, 0, NULL, NULL, asked,
-			     server, MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
-			     (unsigned int)CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-			     (unsigned int)TIMEOUT_S, MHD_OPTION_END);
+	rc = -pthread_create(&server->thread, NULL, serve, server);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return daemon;
+	if (rc)
+		close(server->stop);
+	return rc;
 }
 
 int metrics_server_start(const char *address, const struct metrics_source *sources, size_t count,
 			 struct metrics_server **out, struct error *error)
 {
-	static char words[] = "404 page not found\n";
 	struct metrics_server *server;
-	int fd = -1, rc = metrics_server_load(error) ?: listen_at(address, &fd, error);
+	int fd = -1, rc = listen_at(address, &fd, error);
 
 	assert(count <= METRICS_SOURCES_MAX);
 	if (rc)
@@ -223,29 +352,25 @@ int metrics_server_start(const char *address, const struct metrics_source *sourc
 	if (server) {
 		memcpy(server->sources, sources, count * sizeof(*sources));
 		server->source_count = count;
-		server->not_found =
-		    respond(words, strlen(words), MHD_RESPMEM_PERSISTENT, "text/plain");
-		server->daemon = server->not_found ? start_thread(server, fd) : NULL;
+		server->listener = fd;
 	}
-	if (server && server->daemon) {
+	rc = server ? start_thread(server) : -ENOMEM;
+	if (!rc) {
 		*out = server;
 		return 0;
 	}
 	close(fd);
-	if (server && server->not_found)
-		mhd.destroy_response(server->not_found);
 	free(server);
-	return error_set(error, -ENOMEM, "--metrics-addr %.100s: the HTTP server did not start",
-			 address);
+	return error_set(error, rc, "--metrics-addr %.100s: the HTTP server did not start: %s", address, strerror(-rc));
 }
 
 void metrics_server_stop(struct metrics_server *server)
 {
 	if (!server)
 		return;
-	mhd.stop_daemon(server->daemon); /* closes the socket */
-	mhd.destroy_response(server->not_found);
-	if (server->page)
-		mhd.destroy_response(server->page);
+	eventfd_write(server->stop, 1);
+	pthread_join(server->thread, NULL);
+	close(server->stop);
+	close(server->listener);
 	free(server);
 }

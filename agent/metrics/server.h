@@ -3,7 +3,8 @@
 #define FL_AGENT_METRICS_SERVER_H
 /*
  * GET /metrics. A thread of its own makes the page and sends it: whoever scrapes takes no time from the daemon's
- * loop. Anybody who reaches the address is answered.
+ * loop. Anybody who reaches the address is answered. libmicrohttpd would bring GnuTLS, which takes 3 MB of an edge
+ * node's memory, so the few lines of HTTP for this one page are our own.
  */
 #include <stddef.h>
 #include <stdio.h>
@@ -25,9 +26,6 @@ struct metrics_address {
 };
 /* HOST:PORT, as dockerd's --metrics-addr has it: an address, "localhost", or nothing for all addresses. */
 int metrics_address_parse(const char *text, struct metrics_address *out, struct error *error);
-
-/* Loads the HTTP server's library at the first call. metrics_server_start does that too. */
-int metrics_server_load(struct error *error);
 
 struct metrics_server;
 int metrics_server_start(const char *address, const struct metrics_source *sources, size_t count,

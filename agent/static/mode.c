@@ -114,7 +114,7 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 			break;
 		case 'M':
 			d.metrics_address = optarg;
-			if (metrics_address_parse(optarg, &address, &error) || metrics_server_load(&error)) {
+			if (metrics_address_parse(optarg, &address, &error)) {
 				static_log("%s", error.message);
 				return 2;
 			}

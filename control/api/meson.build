@@ -1,4 +1,5 @@
 # The Engine API's HTTP layer: README.md. It stands alone.
+mhd_dep = dependency('libmicrohttpd', version: '>=0.9.75')
 api_pure_lib = static_library('api_pure', 'version.c', 'escape.c', 'path.c', 'query.c', 'frame.c',
   'json_text.c', 'filters.c', 'pattern.c', 'route.c', 'fields.c', 'media_type.c', dependencies: base_dep)
 api_pure_dep = declare_dependency(link_with: api_pure_lib,

@@ -104,9 +104,69 @@ static void a_scrape(void **state)
 	metrics_server_stop(NULL);
 }
 
+enum { LARGE_BYTES = 8 << 20 }; /* more than a socket's buffers take */
+
+static void print_large(void *context, FILE *page)
+{
+	(void)context;
+	fprintf(page, "%*s", LARGE_BYTES, "end\n");
+}
+
+static int call(uint16_t port, const char *text)
+{
+	const struct sockaddr_in address = {
+	    .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	const int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = 20}, sizeof(struct timeval)), 0);
+	assert_int_equal(connect(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
+	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
+	return fd;
+}
+
+static void assert_large_page(int fd)
+{
+	static char answer[LARGE_BYTES + 1024];
+	const ssize_t size = recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL);
+
+	assert_true(size > LARGE_BYTES);
+	answer[size] = '\0';
+	assert_non_null(strstr(answer, "Content-Length: 8388608\r\n"));
+	assert_int_equal(strlen(strstr(answer, "\r\n\r\n") + 4), LARGE_BYTES);
+	assert_string_equal(answer + size - 4, "end\n");
+	close(fd);
+}
+
+/* Clients that are silent, slow or gone delay nobody else. */
+static void slow_clients(void **state)
+{
+	const uint16_t port = loopback_free_port();
+	struct metrics_server *server;
+	int silent[40], unread, in_parts;
+	char address[32], first;
+
+	(void)state;
+	snprintf(address, sizeof(address), "127.0.0.1:%u", port);
+	assert_int_equal(metrics_server_start(address, &(struct metrics_source){print_large, NULL}, 1, &server, &error), 0);
+	unread = call(port, "GET /metrics" END "bytes after the request");
+	assert_int_equal(recv(unread, &first, 1, MSG_PEEK), 1);
+	for (size_t i = 0; i < sizeof(silent) / sizeof(silent[0]); i++)
+		silent[i] = call(port, "");
+	close(call(port, "GET /metrics" END));
+	in_parts = call(port, "GET /metr");
+	assert_large_page(call(port, "GET /metrics?name=one HTTP/1.0\n\n"));
+	assert_non_null(strstr(ask(port, "GET /metrics2" END), "HTTP/1.1 404"));
+	assert_int_equal(write(in_parts, "ics" END, strlen("ics" END)), strlen("ics" END));
+	assert_large_page(in_parts);
+	assert_large_page(unread);
+	metrics_server_stop(server);
+	for (size_t i = 0; i < sizeof(silent) / sizeof(silent[0]); i++)
+		close(silent[i]);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(addresses), cmocka_unit_test(a_scrape)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(addresses), cmocka_unit_test(a_scrape), cmocka_unit_test(slow_clients)};
 
 	return cmocka_run_group_tests_name("metrics_server", tests, NULL, NULL);
 }
