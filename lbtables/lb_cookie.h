@@ -29,9 +29,18 @@ lb_inline uint32_t lb_cookie_tick(uint64_t now_ns)
 	return (uint32_t)(now_ns >> 20) + 1;
 }
 
-/* Counts a SYN. Returns whether to ask the task's kernel for a cookie. CPUs may lose counts to each other, and
- * stop writing at the threshold. */
-lb_inline bool lb_syn_guard_count(struct lb_syn_guard *guard, uint32_t threshold, uint64_t now_ns)
+/* Whether to ask the task's kernel for a cookie for the next SYN. */
+lb_inline bool lb_syn_guard_asks(const struct lb_syn_guard *guard, uint32_t threshold, uint64_t now_ns)
+{
+	const uint32_t now = lb_flood_second(now_ns);
+
+	/* A busy task that is not flooded pays for one socket lookup per tick. */
+	return (now < guard->over_until || (guard->second == now && guard->syns >= threshold)) &&
+	       (now < guard->cookies_until || guard->calm_ms != lb_cookie_tick(now_ns));
+}
+
+/* Counts a SYN. CPUs may lose counts to each other, and stop writing at the threshold. */
+lb_inline void lb_syn_guard_count(struct lb_syn_guard *guard, uint32_t threshold, uint64_t now_ns)
 {
 	const uint32_t now = lb_flood_second(now_ns);
 
@@ -43,8 +52,6 @@ lb_inline bool lb_syn_guard_count(struct lb_syn_guard *guard, uint32_t threshold
 		guard->syns++;
 	else
 		lb_flood_note(&guard->over_until, now + LB_COOKIE_HOLD_S);
-	/* A busy task that is not flooded pays for one socket lookup per tick. */
-	return now < guard->over_until && (now < guard->cookies_until || guard->calm_ms != lb_cookie_tick(now_ns));
 }
 
 /* Addresses the listener in its family. One for IPv4 gets the MSS that lb_rewrite_request6 would leave. */
@@ -158,19 +165,28 @@ lb_inline bool lb_cookie_is_tunnelled(const struct lb_config *config, const stru
 	return a->tunnel && !(a->port.flags & LB_PORT_DSR) && a->entry_vtep_be != config->vtep_be;
 }
 
+/* settings may be NULL. */
+lb_inline uint32_t lb_cookie_threshold(const struct lb_settings *settings)
+{
+	return settings && settings->syn_cookies ? settings->syn_cookies : LB_SYN_COOKIES_DEFAULT;
+}
+
 /* Counts the SYN for a->task. False: it needs no cookie. */
 lb_inline bool lb_cookie_is_due(struct lb_env *env, const struct lb_arrival *a)
 {
+	const uint32_t threshold = lb_cookie_threshold(lb_env_settings(env, a->port.ring));
 	struct lb_floods *floods = lb_env_floods(env);
-	const struct lb_settings *settings;
-	uint32_t threshold;
+	struct lb_syn_guard *guard;
+	uint64_t now_ns;
+	bool due;
 
-	if (!floods)
+	if (!floods || threshold == LB_SYN_COOKIES_OFF)
 		return false;
-	settings = lb_env_settings(env, a->port.ring);
-	threshold = settings && settings->syn_cookies ? settings->syn_cookies : LB_SYN_COOKIES_DEFAULT;
-	return threshold != LB_SYN_COOKIES_OFF &&
-	       lb_syn_guard_count(lb_syn_guard_of(floods, a->task), threshold, lb_env_now_ns(env));
+	guard = lb_syn_guard_of(floods, a->task);
+	now_ns = lb_env_now_ns(env);
+	due = lb_syn_guard_asks(guard, threshold, now_ns);
+	lb_syn_guard_count(guard, threshold, now_ns);
+	return due;
 }
 
 /* Reads the SYN. Of IPv6 the header's last 20 bytes stand in for an IPv4 header. 0: it is left to the task. */

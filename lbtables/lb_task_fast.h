@@ -68,17 +68,18 @@ lb_inline struct lb_ip lb_task_fast_ip(uint8_t *eth, uint32_t total)
 	return q;
 }
 
-/* The segment inside, at eth; udp: the tunnel's length. */
-lb_inline bool lb_task_fast_segment(uint8_t *eth, uint32_t udp, struct lb_ip *q)
+/* The segment inside a tunnelled frame, if it is whole TCP. */
+lb_inline bool lb_task_fast_segment(uint8_t *p, struct lb_ip *q)
 {
+	uint8_t *eth = p + LB_OUTER_LEN;
+	const uint32_t udp = lb_swap16(lb_load16(p + LB_AT_L4 + LB_UDP_LENGTH));
 	const uint32_t total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL)),
 		       offset = (uint32_t)(eth[LB_AT_L4 + LB_TCP_OFFSET] >> 4) * 4;
 
 	if (total + LB_UDP_LEN + LB_VXLAN_LEN + LB_ETH_LEN > udp || offset < LB_TCP_MIN ||
 	    offset + LB_IP_MIN > total ||
 	    (lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) ||
-	    eth[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP ||
-	    (eth[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
+	    eth[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP)
 		return false;
 	*q = lb_task_fast_ip(eth, total);
 	return true;
@@ -148,9 +149,8 @@ lb_inline bool lb_task_fast(struct lb_env *env, const struct lb_config *config,
 	struct lb_ip q;
 
 	if (eth + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end ||
-	    (eth[LB_AT_L4 + LB_TCP_FLAGS] & LB_TCP_SYN) || /* before anything is looked up for it */
-	    !lb_task_fast_tunnel(env, config, frame, &via, &task) ||
-	    !lb_task_fast_segment(eth, lb_swap16(lb_load16(p + LB_AT_L4 + LB_UDP_LENGTH)), &q))
+	    (eth[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)) ||
+	    !lb_task_fast_tunnel(env, config, frame, &via, &task) || !lb_task_fast_segment(p, &q))
 		return false;
 	v->reason = LB_REASON_TUNNEL_DELIVER;
 	v->strip = LB_OUTER_LEN;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
- * The short ways (lb_entry_fast.h, lb_task_fast.h) against lb_uplink: two equal nodes are given the same packets, and one of
+ * The short ways (lb_*_fast.h) against lb_uplink: two equal nodes are given the same packets, and one of
  * them asks the short ways first. Bytes, verdicts, counters and flows must stay the same.
  *
  * FL_SEED=<seed> replays a run.
@@ -17,24 +17,25 @@
 
 #include "tests/unit/lbtables/corpus.h"
 /* after the host's environment */
-#include "lbtables/lb_entry_fast.h"
-#include "lbtables/lb_task_fast.h"
+#include "lbtables/lb_open_fast.h"
 
 enum { PACKETS = 400000, TAKEN_MIN = PACKETS / 100 };
 
 struct side {
 	struct node node;
+	struct lb_floods floods;
 	struct lb_backend_counters backends[NODE_BACKENDS];
 	struct lb_task_counters tasks[NODE_TASKS + 1];
 };
 
 static struct side general, quick;
-static uint32_t by_entry, by_task, by_task_here;
+static uint32_t by_entry, by_task, by_task_here, by_open, by_open_here;
 
 static void side_start(struct side *s)
 {
-	*s = (struct side){0};
+	memset(s, 0, sizeof(*s));
 	corpus_node(&s->node);
+	s->node.env.floods = &s->floods;
 	s->node.env.backend_counters = s->backends;
 	s->node.env.task_counters = s->tasks;
 }
@@ -60,6 +61,14 @@ static struct lb_host_frame frame_of(struct packet *p)
 	return (struct lb_host_frame){p->bytes, p->head, p->length, sizeof(p->bytes)};
 }
 
+static bool carry_out(struct lb_env *env, struct lb_host_frame *f, struct lb_verdict *v, uint32_t *taken)
+{
+	++*taken;
+	lb_env_count(env, (enum lb_reason)v->reason);
+	assert_true(lb_host_apply(env, f, v));
+	return true;
+}
+
 /* As a target does it. False: neither way is for this packet, and nothing has changed. */
 static bool ask_quick(struct lb_env *env, struct lb_host_frame *f, struct lb_verdict *v)
 {
@@ -74,22 +83,18 @@ static bool ask_quick(struct lb_env *env, struct lb_host_frame *f, struct lb_ver
 			lb_env_count(env, (enum lb_reason)v->reason);
 		return true;
 	}
-	if (lb_task_fast(env, env->tables->config, &frame, v)) {
-		by_task++;
-		lb_env_count(env, (enum lb_reason)v->reason);
-		assert_true(lb_host_apply(env, f, v));
-		return true;
-	}
+	if (lb_task_fast(env, env->tables->config, &frame, v))
+		return carry_out(env, f, v, &by_task);
+	if (lb_open_fast(env, env->tables->config, &frame, v))
+		return carry_out(env, f, v, &by_open);
 	lb_entry_fast(env, env->tables->config, &frame, &fast);
 	via = fast.task ? lb_via_find(env, env->tables->config, lb_load32(frame.data + 30),
 				      env->tables->config->vtep_be)
 			: 0;
-	if (fast.task && lb_task_fast_here(env, env->tables->config, &frame, &fast, via, v)) {
-		by_task_here++;
-		lb_env_count(env, (enum lb_reason)v->reason);
-		assert_true(lb_host_apply(env, f, v));
-		return true;
-	}
+	if (fast.task && lb_task_fast_here(env, env->tables->config, &frame, &fast, via, v))
+		return carry_out(env, f, v, &by_task_here);
+	if (fast.task && lb_open_fast_here(env, env->tables->config, &frame, &fast, via, v))
+		return carry_out(env, f, v, &by_open_here);
 	if (!fast.template)
 		return fast.foreign;
 	by_entry++;
@@ -150,6 +155,14 @@ static uint64_t next_random(uint64_t *state)
 	return x ^ x >> 31;
 }
 
+static void assert_same_counters(void)
+{
+	assert_memory_equal(general.backends, quick.backends, sizeof(general.backends));
+	assert_memory_equal(general.tasks, quick.tasks, sizeof(general.tasks));
+	assert_memory_equal(&general.node.env.reasons, &quick.node.env.reasons,
+			    sizeof(general.node.env.reasons));
+}
+
 static void same_as_the_general_way(void **state)
 {
 	const char *given = getenv("FL_SEED");
@@ -169,13 +182,59 @@ static void same_as_the_general_way(void **state)
 		assert_memory_equal(one->flows, other->flows,
 				    one->flow_buckets * sizeof(*one->flows));
 	}
-	assert_memory_equal(general.backends, quick.backends, sizeof(general.backends));
-	assert_memory_equal(general.tasks, quick.tasks, sizeof(general.tasks));
-	assert_memory_equal(&general.node.env.reasons, &quick.node.env.reasons,
-			    sizeof(general.node.env.reasons));
+	assert_same_counters();
 	assert_in_range(by_entry, TAKEN_MIN, PACKETS);
 	assert_in_range(by_task, TAKEN_MIN, PACKETS);
 	assert_in_range(by_task_here, TAKEN_MIN / 4, PACKETS);
+}
+
+/* Few connections go on, and the table overflows: SYNs meet free ways, evictions, spilled flows and each option that
+ * concerns a new flow, switched at random. */
+static void new_connections_as_by_the_general_way(void **state)
+{
+	const char *given = getenv("FL_SEED");
+	uint64_t seed = given ? strtoull(given, NULL, 0) : (uint64_t)time(NULL);
+	struct side *const sides[] = {&general, &quick};
+	const struct lb_tables *one = &general.node.tables, *other = &quick.node.tables;
+
+	fprintf(stderr, "FL_SEED=%llu\n", (unsigned long long)seed);
+	by_open = by_open_here = 0;
+	for (uint32_t i = 0; i < PACKETS / 4; i++) {
+		const uint64_t random = next_random(&seed), options = next_random(&seed);
+		struct corpus_choice c = {.id = (uint16_t)i};
+		struct packet p;
+
+		if (i % 1024 == 0) { /* a task's first alias ends its fast SYNs */
+			assert_same_counters();
+			stop(state);
+			start(state);
+		}
+		choose(next_random(&seed), &c);
+		c.client_port = (uint16_t)(40000 + random % (i / 1024 % 2 ? 400 : 20000));
+		c.shape = random >> 32 & 3 ? SHAPE_SYN : c.shape;
+		for (int s = 0; s < 2; s++) {
+			struct lb_tables *t = &sides[s]->node.tables;
+			struct lb_settings *settings = &t->settings[t->ports[CORPUS_PORT].ring];
+
+			sides[s]->node.env.ticks = i / 20;
+			sides[s]->node.env.now_ns = i * 1000000ULL;
+			if (i % 64)
+				continue;
+			settings->syn_cookies = options & 3 ? (options & 4 ? 0 : 20) : LB_SYN_COOKIES_OFF;
+			settings->flags = (options >> 3 & 1 ? LB_SETTINGS_COUNTS : 0) | (options >> 4 & 7 ? 0 : LB_SETTINGS_PLACES);
+			t->tasks[1].drains = !(options >> 8 & 7);
+		}
+		corpus_build(&p, &c);
+		compare(&p);
+		assert_memory_equal(one->flows, other->flows, one->flow_buckets * sizeof(*one->flows));
+		assert_memory_equal(one->loads, other->loads, (NODE_TASKS + 1) * sizeof(*one->loads));
+		for (uint32_t task = 1; task <= NODE_TASKS; task++)
+			assert_memory_equal(lb_syn_guard_of(&general.floods, task),
+					    lb_syn_guard_of(&quick.floods, task), sizeof(struct lb_syn_guard));
+	}
+	assert_same_counters();
+	assert_in_range(by_open, TAKEN_MIN / 2, PACKETS);
+	assert_in_range(by_open_here, TAKEN_MIN / 16, PACKETS);
 }
 
 /* The general way would answer the same, only later. */
@@ -296,6 +355,43 @@ static void packets_that_are_nearly_the_common_one(void **state)
 	}
 }
 
+/* Each byte of a SYN's headers with each value, at an empty table. */
+static void syns_that_are_nearly_the_common_one(void **state)
+{
+	uint32_t *const ways[] = {&by_open, &by_open_here};
+	const size_t size = general.node.tables.flow_buckets * sizeof(struct lb_flow_bucket);
+	uint64_t seed = 1;
+
+	stop(state);
+	start(state);
+	for (uint32_t found = 0, tries = 0; found < 2; tries++) {
+		struct corpus_choice c = {0};
+		struct packet syn;
+
+		assert_true(tries < 10000);
+		choose(next_random(&seed), &c);
+		c.shape = SHAPE_SYN;
+		corpus_build(&syn, &c);
+		*ways[found] = 0;
+		compare(&syn);
+		if (!*ways[found])
+			continue;
+		for (uint32_t i = 0; i < syn.length * 256; i++) {
+			struct packet p = syn;
+
+			memset(general.node.tables.flows, 0, size);
+			memset(quick.node.tables.flows, 0, size);
+			general.node.env.now_ns = quick.node.env.now_ns += 10000000; /* below the cookies' threshold */
+			*packet_at(&p, i / 256) = (uint8_t)i;
+			compare(&p);
+			assert_memory_equal(general.node.tables.flows, quick.node.tables.flows, size);
+		}
+		assert_in_range(*ways[found], 1000, UINT32_MAX);
+		found++;
+	}
+	assert_same_counters();
+}
+
 static void a_flow_is_found_in_each_way_of_its_bucket(void **state)
 {
 	(void)state;
@@ -346,6 +442,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(same_as_the_general_way),
+	    cmocka_unit_test(new_connections_as_by_the_general_way),
+	    cmocka_unit_test(syns_that_are_nearly_the_common_one),
 	    cmocka_unit_test(whom_the_rules_let_in_takes_the_short_way),
 	    cmocka_unit_test(a_port_used_for_two_connections),
 	    cmocka_unit_test(packets_that_are_nearly_the_common_one),

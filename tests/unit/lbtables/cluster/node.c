@@ -4,6 +4,8 @@
 #include "lbtables/flows.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
 #include "tests/unit/lbtables/fast6.h"
+/* after the host's environment */
+#include "lbtables/lb_open_fast.h"
 
 enum { VNI = 4096, VXLAN_PORT = 4789, FRAMES_IN_GRACE = 6, SPILL_LEFT = 4 };
 enum { VIAS_MAX = NODES_MAX * (VIRTUAL_IPS + 3) }; /* in each family */
@@ -308,7 +310,8 @@ static bool decide_fast(struct node *n, struct lb_host_frame *f, struct lb_verdi
 	if (!lb_is_for_node(&n->env, config, &frame, &reason))
 		return false;
 	if (data[23] == PROTO_UDP && get16(data + 36) == VXLAN_PORT)
-		return lb_task_fast(&n->env, config, &frame, v) && lb_host_apply(&n->env, f, v);
+		return (lb_task_fast(&n->env, config, &frame, v) || lb_open_fast(&n->env, config, &frame, v)) &&
+		       lb_host_apply(&n->env, f, v);
 	lb_entry_fast(&n->env, config, &frame, &fast);
 	if (fast.template) {
 		f->head -= LB_OUTER_LEN;
@@ -318,7 +321,8 @@ static bool decide_fast(struct node *n, struct lb_host_frame *f, struct lb_verdi
 		return true;
 	}
 	via = lb_via_find(&n->env, config, lb_load32(data + 30), config->vtep_be);
-	return fast.task && lb_task_fast_here(&n->env, config, &frame, &fast, via, v);
+	return fast.task && (lb_task_fast_here(&n->env, config, &frame, &fast, via, v) ||
+			     lb_open_fast_here(&n->env, config, &frame, &fast, via, v));
 }
 
 struct lb_verdict node_from_uplink(struct node *n, struct frame *f)
