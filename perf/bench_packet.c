@@ -32,7 +32,7 @@ struct options {
 	uint32_t rounds, repeat, flows, buckets;
 	int cpu;
 	bool memory, servers;
-	const char *json;
+	const char *json, *only;
 	struct packet_peer_options peer;
 };
 
@@ -46,8 +46,9 @@ struct bench {
 	struct options o;
 	struct packet_bed bed;
 	struct samples *cases;
+	const struct packet_figures *figures; /* which cases are skipped */
 	uint32_t case_count;
-	double *values, *busy, *bare, *read; /* all samples lie in values */
+	double *values, *busy, *bare, *read, *scratch; /* all samples lie in values */
 	uint32_t fresh;                      /* the next flow that no packet has belonged to */
 	uint32_t *chain;                     /* as large as the flow table */
 	void *established;                   /* a flow table as host-side cases find it */
@@ -59,6 +60,7 @@ static int usage(void)
 	    stderr,
 	    "usage: fairlead-bench packet [--rounds N] [--repeat N] [--flows N] [--buckets N]\n"
 	    "                             [--cpu N] [--no-memory] [--servers] [--json FILE]\n"
+	    "                             [--only NAME,...]\n"
 	    "                             [--peer FILE.o [--peer-program NAME] [--peer-maps "
 	    "FOLDER]]\n"
 	    "  --rounds N   rounds, each with every case (default: %d)\n"
@@ -68,6 +70,7 @@ static int usage(void)
 	    "  --cpu N      CPU to run on (default: the last)\n"
 	    "  --no-memory  skip the large tables\n"
 	    "  --servers    measure a node that forwards to ordinary servers\n"
+	    "  --only NAME,...  measure these cases alone, by their names in the JSON\n"
 	    "  --json FILE  also write the results as JSON\n"
 	    "  --peer FILE.o          another balancer's XDP program, run on the same packets: TCP\n"
 	    "                         to 192.0.2.1:8000. It must encapsulate and send them back\n"
@@ -99,6 +102,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 	    {"no-memory", no_argument, NULL, 'm'},
 	    {"servers", no_argument, NULL, 's'},
 	    {"json", required_argument, NULL, 'j'},
+	    {"only", required_argument, NULL, 'o'},
 	    {"peer", required_argument, NULL, 'P'},
 	    {"peer-program", required_argument, NULL, 'p'},
 	    {"peer-maps", required_argument, NULL, 'M'},
@@ -136,6 +140,8 @@ static bool parse_options(int argc, char **argv, struct options *o)
 			o->memory = false;
 		} else if (c == 'j') {
 			o->json = optarg;
+		} else if (c == 'o') {
+			o->only = optarg;
 		} else if (c == 'P') {
 			o->peer.file = optarg;
 		} else if (c == 'p') {
@@ -322,6 +328,8 @@ static int measure_servers(struct bench *b, uint32_t round)
 	int err = 0;
 
 	for (uint32_t i = 0; i < b->case_count && !err; i++) {
+		if (b->figures[i].skipped)
+			continue;
 		err = packet_servers_measure(&b->bed, i, &run);
 		b->cases[i].floor[round] = run.floor_ns;
 		b->cases[i].gross[round] = run.gross_ns;
@@ -350,6 +358,8 @@ static int measure_round(struct bench *b, uint32_t round)
 		void *flows = packet_is_ipv6(c) ? (void *)b->bed.l.ipv6.flows : b->bed.l.flows;
 		const size_t size = packet_is_ipv6(c) ? flows6_size(b) : flows_size(b);
 
+		if (b->figures[i].skipped)
+			continue;
 		if (opens) /* anew each time: flows move between their buckets and the spill table */
 			memcpy(b->established, flows, size);
 		if (c->frame == PACKET_TUNNEL_FLOOD)
@@ -364,7 +374,7 @@ static int measure_round(struct bench *b, uint32_t round)
 
 static int bench_open(struct bench *b)
 {
-	uint32_t columns = 4 * b->case_count + 3;
+	uint32_t columns = 4 * b->case_count + 4;
 	int err = packet_bed_open(&b->bed, b->o.buckets, b->o.servers, &b->o.peer);
 	double *next;
 
@@ -382,6 +392,7 @@ static int bench_open(struct bench *b)
 	b->busy = next;
 	b->bare = next += b->o.rounds;
 	b->read = next += b->o.rounds;
+	b->scratch = next += b->o.rounds;
 	for (uint32_t i = 0; i < b->case_count; i++) {
 		b->cases[i].gross = next += b->o.rounds;
 		b->cases[i].floor = next += b->o.rounds;
@@ -404,8 +415,34 @@ static void bench_close(struct bench *b)
 	free(b->values);
 }
 
+/* The net times of the case with that name; NULL: it was not measured. */
+static const double *net_of(const struct bench *b, const struct packet_report *r, const char *name)
+{
+	for (uint32_t i = 0; name && i < r->case_count; i++)
+		if (!strcmp(r->kinds[i].name, name) && !r->cases[i].skipped)
+			return b->cases[i].net;
+	return NULL;
+}
+
+/* Round by round, so before the samples are sorted. */
+static void compare(struct bench *b, struct packet_report *r, uint32_t number)
+{
+	const struct packet_ratio *ratio = &packet_ratios[number];
+	const double *of = net_of(b, r, ratio->of), *other = net_of(b, r, ratio->other);
+	const double *to = ratio->to ? net_of(b, r, ratio->to) : b->read;
+
+	if (!of || !to || (ratio->other && !other))
+		return;
+	for (uint32_t i = 0; i < b->o.rounds; i++)
+		b->scratch[i] = to[i] > 0 ? (of[i] + (other ? ratio->sign * other[i] : 0)) / to[i] : 0;
+	r->ratios[number] = harness_spread(b->scratch, b->o.rounds);
+	r->ratio_known[number] = true;
+}
+
 static void summarize(struct bench *b, struct packet_report *r)
 {
+	for (uint32_t i = 0; i < PACKET_RATIOS && !b->o.servers; i++)
+		compare(b, r, i);
 	for (uint32_t i = 0; i < b->o.rounds; i++)
 		r->busy_rounds += b->busy[i] >= BUSY_PERCENT;
 	r->busy = harness_spread(b->busy, b->o.rounds);
@@ -418,13 +455,13 @@ static void summarize(struct bench *b, struct packet_report *r)
 		    .net = harness_spread(b->cases[i].net, b->o.rounds),
 		    .ratio = harness_spread(b->cases[i].ratio, b->o.rounds),
 		    .evicted = b->cases[i].evicted,
+		    .skipped = r->cases[i].skipped,
 		};
 }
 
 static int measure_all(const struct options *o, struct packet_report *r)
 {
-	__attribute__((cleanup(bench_close))) struct bench b = {.o = *o,
-								.case_count = r->case_count};
+	__attribute__((cleanup(bench_close))) struct bench b = {.o = *o, .figures = r->cases, .case_count = r->case_count};
 	int err = bench_open(&b);
 
 	for (uint32_t round = 0; round < o->rounds && !err; round++)
@@ -446,6 +483,34 @@ static int write_json(const struct packet_report *r, const char *path)
 	return fclose(f) || bad ? -EIO : 0;
 }
 
+/* Skips all cases but those in the list, and those that they are compared with. */
+static bool choose_cases(struct packet_report *r, const char *list)
+{
+	for (uint32_t i = 0; i < r->case_count; i++)
+		r->cases[i].skipped = true;
+	do {
+		const size_t length = strcspn(list, ",");
+		uint32_t i = 0;
+
+		while (i < r->case_count && (strlen(r->kinds[i].name) != length || strncmp(r->kinds[i].name, list, length) != 0))
+			i++;
+		if (i == r->case_count) {
+			fprintf(stderr, "packet: --only: no case \"%.*s\"; the cases are:", (int)length, list);
+			for (i = 0; i < r->case_count; i++)
+				fprintf(stderr, " %s", r->kinds[i].name);
+			fputc('\n', stderr);
+			return false;
+		}
+		r->cases[i].skipped = false;
+		if (packet_is_ipv6(&r->kinds[i]))
+			r->cases[i - 1].skipped = false;
+		if (r->kinds[i].program == PACKET_PEER)
+			r->cases[r->kinds[i].beside].skipped = false;
+		list += length;
+	} while (*list++);
+	return true;
+}
+
 int bench_packet(int argc, char **argv)
 {
 	struct packet_report r = {.busy_limit = BUSY_PERCENT};
@@ -464,6 +529,10 @@ int bench_packet(int argc, char **argv)
 	r.case_count = (o.servers ? PACKET_SERVER_CASES : packet_case_count) + (o.peer.file ? PACKET_PEER_CASES : 0);
 	r.cases = calloc(r.case_count, sizeof(*r.cases));
 	err = r.cpu < 0 ? r.cpu : r.cases ? 0 : -ENOMEM;
+	if (!err && o.only && !choose_cases(&r, o.only)) {
+		free(r.cases);
+		return 2;
+	}
 	if (!err)
 		err = packet_bed_isolate();
 	if (!err && o.memory) {

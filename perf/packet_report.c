@@ -3,6 +3,16 @@
 
 #include <inttypes.h>
 
+const struct packet_ratio packet_ratios[PACKET_RATIOS] = {
+    {"entry_to_peer", "entry, to the peer, 1 flow", "entry_hot", NULL, "peer_hot", 0},
+    {"path_to_peer_hot", "entry + host side, to the peer, 1 flow", "entry_hot", "host_hot", "peer_hot", 1},
+    {"path_to_peer_many", "entry + host side, to the peer, many flows", "entry_many", "host_many", "peer_many", 1},
+    {"path_to_peer_new", "entry + host side, to the peer, new flows", "entry_new", "host_new", "peer_new", 1},
+    {"reads_many", "host side, many flows less 1 flow, in random reads", "host_many", "host_hot", NULL, -1},
+    {"reads_new", "host side, new flows less 1 flow, in random reads", "host_new", "host_hot", NULL, -1},
+};
+
+/* Only the JSON has these, for programs that read its keys. */
 enum goal { GOAL_NONE, GOAL_MET, GOAL_MISSED };
 
 /* The most that a case's net median may be; 0: no goal. */
@@ -37,24 +47,35 @@ static void print_memory(const struct packet_memory *m, FILE *out)
 
 static void print_case(const struct packet_report *r, uint32_t i, FILE *out)
 {
-	static const char *const verdicts[] = {"", "met", "MISSED"};
 	const struct packet_case *c = &r->kinds[i];
 	const struct packet_figures *f = &r->cases[i];
-	char goal[64] = "";
 
-	if (goal_ns(r, c) > 0)
-		snprintf(goal, sizeof(goal), "<= %.0f %s", goal_ns(r, c), verdicts[goal_of(r, i)]);
-	if (packet_is_ipv6(c))
-		snprintf(goal, sizeof(goal), "%.2f of IPv4, <= %.1f %s", f->ratio.median, c->goal_ratio, verdicts[goal_of(r, i)]);
-	if (c->program == PACKET_PEER)
-		snprintf(goal, sizeof(goal), "ours: %.2f of it",
-			 r->cases[c->beside].net.median / f->net.median);
-	fprintf(out, "%-28s %7.1f %6.1f..%-6.1f %7.1f %7.1f %6.1f..%-6.1f  %s\n", c->text,
+	if (f->skipped)
+		return;
+	fprintf(out, "%-28s %7.1f %6.1f..%-6.1f %7.1f %7.1f %6.1f..%-6.1f", c->text,
 		f->gross.median, f->gross.p10, f->gross.p90, f->floor.median, f->net.median,
-		f->net.p10, f->net.p90, goal);
+		f->net.p10, f->net.p90);
+	if (packet_is_ipv6(c))
+		fprintf(out, "  %.2f of IPv4", f->ratio.median);
+	if (c->program == PACKET_PEER)
+		fprintf(out, "  ours: %.2f of it", r->cases[c->beside].net.median / f->net.median);
+	fputc('\n', out);
 	if (f->evicted)
 		fprintf(out, "%-28s %" PRIu64 " flows of all rounds found their bucket full\n", "",
 			f->evicted);
+}
+
+static void print_ratios(const struct packet_report *r, FILE *out)
+{
+	const char *title = "\nratios of net times, round by round                 median   p10..p90\n";
+
+	for (uint32_t i = 0; i < PACKET_RATIOS; i++) {
+		if (!r->ratio_known[i])
+			continue;
+		fprintf(out, "%s%-51s %6.2f  %.2f..%.2f\n", title, packet_ratios[i].text, r->ratios[i].median, r->ratios[i].p10,
+			r->ratios[i].p90);
+		title = "";
+	}
 }
 
 void packet_report_print(const struct packet_report *r, FILE *out)
@@ -69,14 +90,14 @@ void packet_report_print(const struct packet_report *r, FILE *out)
 		" rounds begun at %.0f %% or more\n\n",
 		r->rounds, r->repeat, r->flows, (uint64_t)r->buckets * LB_WAYS, r->busy.median,
 		r->busy.p10, r->busy.p90, r->busy_rounds, r->busy_limit);
-	fprintf(out, "%-28s %7s %14s %7s %7s %14s  %s\n", "ns per packet", "gross", "p10..p90",
-		"empty", "net", "p10..p90", "goal (net)");
+	fprintf(out, "%-28s %7s %14s %7s %7s %14s\n", "ns per packet", "gross", "p10..p90", "empty", "net", "p10..p90");
 	fprintf(out, "%-28s %7.1f %6.1f..%-6.1f\n", "empty program, no driver", r->bare.median,
 		r->bare.p10, r->bare.p90);
 	fprintf(out, "%-28s %7.1f %6.1f..%-6.1f         (memory as large as the flow table)\n",
 		"a random read", r->read.median, r->read.p10, r->read.p90);
 	for (uint32_t i = 0; i < r->case_count; i++)
 		print_case(r, i, out);
+	print_ratios(r, out);
 	if (r->memory_known)
 		print_memory(&r->memory, out);
 }
@@ -93,7 +114,7 @@ static void json_case(const struct packet_report *r, uint32_t i, FILE *out)
 	const struct packet_case *c = &r->kinds[i];
 	const struct packet_figures *f = &r->cases[i];
 
-	fprintf(out, "    {\"name\": \"%s\", ", c->name);
+	fprintf(out, "    {\"name\": \"%s\", \"title\": \"%s\", ", c->name, c->text);
 	json_spread("gross_ns", &f->gross, out);
 	fprintf(out, ", ");
 	json_spread("empty_ns", &f->floor, out);
@@ -103,8 +124,8 @@ static void json_case(const struct packet_report *r, uint32_t i, FILE *out)
 		fprintf(out, ", \"goal_ratio\": %.2f, ", c->goal_ratio);
 		json_spread("ratio_to_ipv4", &f->ratio, out);
 	}
-	fprintf(out, ", \"evicted\": %" PRIu64 ", \"goal_ns\": %.2f, \"goal_met\": %s}%s\n",
-		f->evicted, goal_ns(r, c), goals[goal_of(r, i)], i + 1 < r->case_count ? "," : "");
+	fprintf(out, ", \"evicted\": %" PRIu64 ", \"goal_ns\": %.2f, \"goal_met\": %s}",
+		f->evicted, goal_ns(r, c), goals[goal_of(r, i)]);
 }
 
 /* The processor's name comes from the kernel: no quotes or controls, but who knows. */
@@ -135,10 +156,20 @@ void packet_report_json(const struct packet_report *r, FILE *out)
 	json_spread("empty_without_driver_ns", &r->bare, out);
 	fprintf(out, ",\n  ");
 	json_spread("random_read_ns", &r->read, out);
-	fprintf(out, ",\n  \"cases\": [\n");
-	for (uint32_t i = 0; i < r->case_count; i++)
+	for (uint32_t i = 0; i < PACKET_RATIOS; i++) {
+		if (!r->ratio_known[i])
+			continue;
+		fprintf(out, ",\n  ");
+		json_spread(packet_ratios[i].name, &r->ratios[i], out);
+	}
+	fprintf(out, ",\n  \"cases\": [");
+	for (uint32_t i = 0, written = 0; i < r->case_count; i++) {
+		if (r->cases[i].skipped)
+			continue;
+		fputs(written++ ? ",\n" : "\n", out);
 		json_case(r, i, out);
-	fprintf(out, "  ]");
+	}
+	fprintf(out, "\n  ]");
 	if (r->memory_known)
 		fprintf(out,
 			",\n  \"memory\": {\"ports\": %" PRIu32

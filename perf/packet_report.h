@@ -13,7 +13,16 @@ struct packet_figures {
 	    net;          /* ns; floor: the empty program on the same packets */
 	struct harness_spread ratio; /* of an IPv6 case's net time to its twin's, round by round */
 	uint64_t evicted; /* flows that gave way to others, all rounds */
+	bool skipped;
 };
+
+/* (of + sign * other) / to, of cases' net times by their names. other may be NULL; to NULL: the random read. */
+struct packet_ratio {
+	const char *name, *text, *of, *other, *to;
+	int sign;
+};
+enum { PACKET_RATIOS = 6 };
+extern const struct packet_ratio packet_ratios[PACKET_RATIOS];
 
 struct packet_report {
 	struct harness_machine machine;
@@ -27,6 +36,8 @@ struct packet_report {
 	uint32_t case_count;
 	const struct packet_case *kinds;
 	struct packet_figures *cases; /* the caller's */
+	struct harness_spread ratios[PACKET_RATIOS];
+	bool ratio_known[PACKET_RATIOS];
 	bool memory_known;
 	struct packet_memory memory;
 };

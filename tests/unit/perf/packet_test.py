@@ -38,6 +38,21 @@ class PeerTest(unittest.TestCase):
                      "host side, new"):
             self.assertRegex(done.stdout, rf"{twin}, IPv6 .* -?[\d.]+ of IPv4")
 
+    def test_only(self):
+        entries = [{"key": ["0x00"] * 4, "value": ["0x14", "0x00", "0x00", "0x00"]}]
+        peer = ("--peer-program", "balance", "--peer-maps", self.folder)
+        done = self.measure("--only", "peer_hot,host_hot", *peer, table=entries)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        figures = json.loads((self.folder / "figures").read_text())
+        entry, host, other = figures["cases"]
+        self.assertEqual([entry["name"], host["name"], other["name"]], ["entry_hot", "host_hot", "peer_hot"])
+        self.assertIn("path_to_peer_hot", figures)
+        self.assertNotIn("path_to_peer_new", figures)
+        self.assertRegex(done.stdout, r"entry \+ host side, to the peer, 1 flow +-?\d")
+        done = self.measure("--only", "host_hot,hots", *peer)
+        self.assertEqual(done.returncode, 2)
+        self.assertRegex(done.stderr, 'no case "hots"; the cases are: .* host_hot ')
+
     def test_servers(self):
         entries = [{"key": ["0x00"] * 4, "value": ["0x14", "0x00", "0x00", "0x00"]}]
         done = self.measure("--servers", "--buckets", "4096", "--peer-program", "balance", "--peer-maps", self.folder,
