@@ -33,6 +33,17 @@ void histogram_add(struct histogram *h, uint64_t ns)
 	h->total++;
 }
 
+void histogram_merge(struct histogram *sum, const struct histogram *part)
+{
+	if (part->total && (!sum->total || part->least < sum->least))
+		sum->least = part->least;
+	if (part->most > sum->most)
+		sum->most = part->most;
+	for (uint32_t i = 0; i < HISTOGRAM_SIZE; i++)
+		sum->count[i] += part->count[i];
+	sum->total += part->total;
+}
+
 uint64_t histogram_quantile(const struct histogram *h, double share)
 {
 	double wanted = share * (double)h->total, seen = 0;

@@ -12,6 +12,7 @@ struct histogram {
 };
 
 void histogram_add(struct histogram *h, uint64_t ns);
+void histogram_merge(struct histogram *sum, const struct histogram *part);
 /* The duration that this share (0 to 1) of all does not exceed; 0 without any. */
 uint64_t histogram_quantile(const struct histogram *h, double share);
 #endif

@@ -3,13 +3,15 @@
 """
 The packet generator against the mesh, as it would be used against any load balancer.
 
-    client1: fairlead-bench pktgen (net_af_packet, net_af_xdp), clients 10.99.0.192 to .207
+    client1: fairlead-bench pktgen (net_af_packet, net_af_xdp), clients 10.99.0.192 to .223
        |             host1 (entry)          host2
     ---+-------------+----------------------+---  echo
 """
 import json
+import os
 import re
 import subprocess
+import tempfile
 import unittest
 
 from support import BUILD, ECHO, WEB, checksum_errors, reasons, start_lab, wait_for
@@ -55,6 +57,34 @@ class AnswersTest(Pktgen):
         report = self.generate(ECHO + 1, "--window", "5", seconds=1)
         self.assertEqual((report["sent"], report["came"]), (5, 0))
 
+    def results(self, port, *options, **more):
+        with tempfile.NamedTemporaryFile(dir=BUILD) as file:
+            self.generate(port, "--json", file.name, *options, **more)
+            return json.load(file)["results"]
+
+    def test_a_series_of_sizes(self):
+        results = self.results(ECHO, "--frames", "64,1024", "--count", 100, "--window", 8, seconds=LIMIT_S)
+        self.assertEqual([(r["frame_bytes"], r["sent"], r["came_back"]) for r in results], [(64, 100, 100), (1024, 100, 100)])
+        self.assertIsNone(results[0]["latency_us"]["p99.9"], "too few samples")
+
+    @unittest.skipIf(len(os.sched_getaffinity(0)) < 2, "one CPU")
+    def test_two_cores(self):
+        report = self.generate(ECHO, "--cores", 2, "--count", 501, "--window", 64, seconds=LIMIT_S,
+                               device="net_af_packet0,iface=eth0,qpairs=2")
+        self.assertEqual((report["sent"], report["came"], report["repeated"]), (501, 501, 0), report)
+
+    def test_resets_come_back(self):
+        """From the node's own kernel, for a port that is not published."""
+        for kind, frames in (("syn", 64), ("syn", 128), ("ack", 64)):
+            report = self.generate(WEB + 1, "--kind", kind, "--frames", frames, "--count", 50, "--window", 8, seconds=LIMIT_S)
+            self.assertEqual((report["sent"], report["came"], report["resets"]), (50, 50, 50), (kind, report))
+
+    def test_search_ends_at_its_highest_rate(self):
+        """All its packets fit into the queues on the way; the loss allows for some that come late."""
+        result, = self.results(ECHO, "--search", "--rate", 200, "--loss", 50, "--wait", 1000, seconds=0.5)
+        self.assertIn(result["limited_by"], ("rate", "generator"), result)
+        self.assertGreater(result["throughput_pps"], 0)
+
     def test_af_xdp(self):
         """With more packets than it has buffers; then as fast as it goes."""
         self.assert_none_is_lost(20000, device="net_af_xdp0,iface=eth0")
@@ -79,6 +109,11 @@ class AnswersTest(Pktgen):
 
 class FloodTest(Pktgen):
     """In a lab of its own: the answers are sent again for a minute, and would fill the queues of other tests."""
+
+    def test_syn_acks_come_back(self):
+        report = self.generate(WEB, "--kind", "syn", "--frames", 64, "--count", 200, "--window", 16, "--from", "10.99.0.208/28",
+                               seconds=LIMIT_S)
+        self.assertEqual((report["sent"], report["came"], report["resets"]), (200, 200, 0), report)
 
     def test_a_flood_of_connections(self):
         """Each SYN is the first of its flow, and nginx's host counts them as such."""

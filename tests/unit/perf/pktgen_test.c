@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* The generator's frames, and the histogram of how late they come back. */
+/* The generator's frames, options and search, and the histogram of latencies. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,12 +8,14 @@
 #include <cmocka.h>
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "lbtables/lb_bytes.h"
 #include "perf/histogram.h"
-#include "perf/pktgen_frames.h"
+#include "perf/pktgen_options.h"
+#include "perf/pktgen_search.h"
 
 static struct pktgen_plan plan_of(enum pktgen_kind kind, uint16_t length)
 {
@@ -26,7 +28,7 @@ static struct pktgen_plan plan_of(enum pktgen_kind kind, uint16_t length)
 				    .port = 8000,
 				    .length = length,
 				    .flows = 10000,
-				    .mark = 0x1122334455667788};
+				    .mark = 0x11223344};
 }
 
 static uint16_t sum(const uint8_t *p, uint32_t length, uint64_t start)
@@ -38,10 +40,27 @@ static uint16_t sum(const uint8_t *p, uint32_t length, uint64_t start)
 	return lb_fold(start);
 }
 
-/* Both checksums, from scratch. */
-static void assert_sums(const struct pktgen_plan *plan, const uint8_t *p)
+static void make(const struct pktgen_plan *plan, uint32_t flow, uint32_t token, uint8_t *p)
 {
-	uint32_t l4 = plan->length - 34U;
+	struct pktgen_template template;
+
+	pktgen_prepare(plan, &template);
+	pktgen_write(plan, &template, flow, token, p);
+}
+
+static void assert_reads(const struct pktgen_plan *plan, const uint8_t *p, uint32_t length, enum pktgen_frame kind, uint32_t token)
+{
+	uint32_t found = 0;
+
+	assert_int_equal(pktgen_read(plan, p, length, &found), kind);
+	if (kind >= PKTGEN_RETURNED)
+		assert_int_equal(found, token);
+}
+
+/* Both checksums, from scratch. */
+static void assert_sums(const uint8_t *p)
+{
+	uint32_t l4 = ntohs(lb_load16(p + 16)) - 20U;
 
 	assert_int_equal(sum(p + 14, 20, 0), 0xffff);
 	assert_int_equal(sum(p + 34, l4, sum(p + 26, 8, htons(p[23]) + htons((uint16_t)l4))), 0xffff);
@@ -51,52 +70,74 @@ static void test_frames(void **state)
 {
 	static const uint16_t lengths[] = {PKTGEN_LENGTH_MIN, 71, 128, 999, PKTGEN_LENGTH_MAX};
 	uint8_t p[PKTGEN_LENGTH_MAX];
-	uint64_t time;
 
 	(void)state;
 	for (int kind = PKTGEN_UDP; kind <= PKTGEN_ACK; kind++)
 		for (size_t l = 0; l < 5; l++)
 			for (uint32_t i = 0; i < 1000; i++) {
 				struct pktgen_plan plan = plan_of((enum pktgen_kind)kind, lengths[l]);
-				uint64_t stamp = i * 0x9e3779b97f4a7c15ULL;
+				const uint32_t token = i * 0x9e3779b9U;
 
-				pktgen_make(&plan, i, p);
-				assert_sums(&plan, p);
-				pktgen_stamp(&plan, p, stamp);
-				assert_sums(&plan, p);
-				assert_true(pktgen_read(&plan, p, plan.length, &time));
-				assert_true(time == stamp);
+				memset(p, 0xa5, sizeof(p));
+				make(&plan, i, token, p);
+				assert_sums(p);
+				assert_int_equal(ntohs(lb_load16(p + 16)), kind == PKTGEN_SYN && !l ? 40 : plan.length - 14);
+				assert_reads(&plan, p, plan.length, PKTGEN_RETURNED, token);
 				plan.mark++;
-				assert_false(pktgen_read(&plan, p, plan.length, &time));
+				assert_reads(&plan, p, plan.length, kind == PKTGEN_UDP ? PKTGEN_FOREIGN : PKTGEN_RETURNED, token);
 				assert_int_equal(lb_load32(p + 30), htonl(plan.target));
 				assert_int_equal(lb_load16(p + 36), htons(plan.port));
 				assert_int_equal(kind == PKTGEN_UDP || p[47] == (kind == PKTGEN_SYN ? 2 : 16), 1);
 			}
 }
 
+/* RFC 9293 section 3.10.7, for a SYN with 46 bytes of data. */
+static void test_tcp_answers(void **state)
+{
+	struct pktgen_plan plan = plan_of(PKTGEN_SYN, 100);
+	uint8_t p[PKTGEN_LENGTH_MAX];
+
+	(void)state;
+	make(&plan, 7, 123456, p); /* the server's own sequence number */
+	p[47] = 0x12;
+	lb_store32(p + 42, htonl(4711 + 1));
+	assert_reads(&plan, p, 54, PKTGEN_RETURNED, 4711);
+	p[47] = 0x14;
+	lb_store32(p + 42, htonl(4711 + 1 + 46));
+	assert_reads(&plan, p, 54, PKTGEN_RESET, 4711);
+	p[47] = 0x10; /* a challenge ACK */
+	assert_reads(&plan, p, 54, PKTGEN_FOREIGN, 0);
+	plan.kind = PKTGEN_ACK;
+	make(&plan, 7, 4712, p);
+	memcpy(p + 38, p + 42, 4);
+	p[47] = 0x04;
+	assert_reads(&plan, p, 54, PKTGEN_RESET, 4712);
+	assert_reads(&plan, p, 53, PKTGEN_FOREIGN, 0);
+}
+
 static void test_ipv6(void **state)
 {
-	struct pktgen_plan plan = plan_of(PKTGEN_UDP, PKTGEN_LENGTH6_MIN + 1);
-	uint8_t p[200] = {0}, address[16];
-	uint64_t time;
+	struct pktgen_plan plan = plan_of(PKTGEN_UDP, 91);
+	uint8_t p[PKTGEN_LENGTH_MAX] = {0}, address[16];
 
 	(void)state;
 	plan.ipv6 = true;
 	memcpy(plan.source_front, "\x20\x01\x00\x02", 4);
 	memcpy(plan.target_front, "\x20\x01\x0d\xb8", 4);
 	for (plan.kind = PKTGEN_UDP; plan.kind <= PKTGEN_ACK; plan.kind++) {
-		pktgen_make(&plan, 7, p);
-		pktgen_stamp(&plan, p, 4711);
+		make(&plan, 7, 4711, p);
 		assert_int_equal(ntohs(lb_load16(p + 18)), 37);
 		assert_int_equal(sum(p + 22, 32 + 37, htons(p[20]) + htons(37)), 0xffff);
-		assert_true(pktgen_read(&plan, p, plan.length, &time) && time == 4711);
+		assert_reads(&plan, p, plan.length, PKTGEN_RETURNED, 4711);
 	}
 	inet_pton(AF_INET6, "2001:2::c612:7", address);
 	assert_memory_equal(p + 22, address, 16);
 	/* The frame becomes a solicitation for its own source. */
 	p[20] = IPPROTO_ICMPV6;
-	assert_false(pktgen_read(&plan, p, plan.length, &time));
+	p[54] = 1;
+	assert_reads(&plan, p, plan.length, PKTGEN_ICMP_ERROR, 0);
 	p[54] = 135;
+	assert_reads(&plan, p, plan.length, PKTGEN_FOREIGN, 0);
 	memcpy(p + 62, address, 16);
 	memcpy(p + 22, p + 38, 16);
 	p[76]++;
@@ -118,12 +159,12 @@ static void test_flows_differ(void **state)
 {
 	struct pktgen_plan plan = plan_of(PKTGEN_UDP, PKTGEN_LENGTH_MIN);
 	uint8_t(*ends)[6] = calloc(plan.flows, sizeof(*ends));
-	uint8_t p[PKTGEN_LENGTH_MIN];
+	uint8_t p[PKTGEN_LENGTH_MAX];
 
 	(void)state;
 	assert_non_null(ends);
 	for (uint32_t i = 0; i < plan.flows; i++) {
-		pktgen_make(&plan, i, p);
+		make(&plan, i, 0, p);
 		memcpy(ends[i], p + 26, 4);
 		memcpy(ends[i] + 4, p + 34, 2);
 		assert_true(ntohl(lb_load32(p + 26)) - plan.source < plan.sources);
@@ -134,51 +175,128 @@ static void test_flows_differ(void **state)
 	free(ends);
 }
 
-/* As a load balancer sends it on, and as an echo answers it. */
-static void test_read_elsewhere(void **state)
+/* Writes Ethernet, IPv4 and, if port is not 0, UDP. */
+static void wrap(uint8_t *p, uint8_t protocol, uint16_t port)
 {
-	struct pktgen_plan plan = plan_of(PKTGEN_UDP, 100);
-	uint8_t p[200] = {0};
-	uint64_t time = 0;
-
-	(void)state;
-	pktgen_make(&plan, 7, p + 50);
-	pktgen_stamp(&plan, p + 50, 4711);
+	memset(p, 0, port ? 46 : 34);
 	lb_store16(p + 12, htons(0x0800));
 	p[14] = 0x45;
-	p[23] = 17;
-	lb_store16(p + 36, htons(4789));
-	assert_true(pktgen_read(&plan, p, 150, &time));
-	assert_int_equal(time, 4711);
-	pktgen_make(&plan, 7, p);
-	pktgen_stamp(&plan, p, 4712);
+	p[23] = protocol;
+	if (port)
+		lb_store16(p + 36, htons(port));
+}
+
+/* As load balancers send it on, and as an echo answers it. */
+static void test_read_elsewhere(void **state)
+{
+	/* VXLAN, IP in IP, and GUE; grown: by how many bytes. */
+	static const struct {
+		uint8_t protocol;
+		uint16_t port, grown;
+	} tunnels[] = {{17, 4789, 50}, {4, 0, 20}, {17, 6080, 32}};
+	struct pktgen_plan plan;
+	uint8_t p[2 * PKTGEN_LENGTH_MAX];
+
+	(void)state;
+	for (int kind = PKTGEN_UDP; kind <= PKTGEN_ACK; kind++)
+		for (size_t i = 0; i < 3; i++) {
+			plan = plan_of((enum pktgen_kind)kind, 60);
+			make(&plan, 7, 4711, p + tunnels[i].grown);
+			wrap(p, tunnels[i].protocol, tunnels[i].port);
+			assert_reads(&plan, p, 60U + tunnels[i].grown, PKTGEN_RETURNED, 4711);
+			for (uint32_t length = 0; length < 50U + tunnels[i].grown; length++)
+				assert_reads(&plan, p, length, PKTGEN_FOREIGN, 0);
+		}
+	plan = plan_of(PKTGEN_UDP, 100);
+	make(&plan, 7, 4712, p);
 	memmove(p + 42 + 30, p + 42, 58);
 	memset(p + 42, 0x20, 30);
-	assert_true(pktgen_read(&plan, p, 130, &time));
-	assert_int_equal(time, 4712);
-	for (uint32_t length = 0; length < 42 + 30 + 16; length++)
-		assert_false(pktgen_read(&plan, p, length, &time));
+	assert_reads(&plan, p, 130, PKTGEN_RETURNED, 4712);
 }
 
 /* RFC 792: 8 bytes of ICMP, then the packet from its IP header on. */
 static void test_a_refusal_is_no_answer(void **state)
 {
 	struct pktgen_plan plan = plan_of(PKTGEN_UDP, 100);
-	uint8_t p[200] = {0}, *error = p + 50;
-	uint64_t time;
+	uint8_t p[2 * PKTGEN_LENGTH_MAX], *error = p + 50;
 
 	(void)state;
-	pktgen_make(&plan, 7, error + 28);
-	pktgen_stamp(&plan, error + 28, 4711);
-	memcpy(error, error + 28, 28);
-	error[23] = 1;
-	assert_false(pktgen_read(&plan, error, 128, &time));
-	lb_store16(p + 12, htons(0x0800)); /* and through a tunnel */
-	p[23] = 17;
-	lb_store16(p + 36, htons(4789));
-	assert_false(pktgen_read(&plan, p, 178, &time));
-	error[23] = 17;
-	assert_true(pktgen_read(&plan, p, 178, &time));
+	make(&plan, 7, 4711, error + 28);
+	wrap(error, 1, 0);
+	error[34] = 3;
+	assert_reads(&plan, error, 128, PKTGEN_ICMP_ERROR, 0);
+	wrap(p, 17, 4789);
+	assert_reads(&plan, p, 178, PKTGEN_ICMP_ERROR, 0);
+}
+
+/* A balancer that forwards up to capacity, and a generator that sends up to its own. */
+static struct pktgen_search *search(double capacity, double generator, double ceiling, double loss_percent)
+{
+	static struct pktgen_search s;
+	static struct pktgen_trial t;
+
+	s = (struct pktgen_search){.loss_percent = loss_percent, .resolution_percent = 1, .rate = ceiling};
+	do {
+		const double rate = s.rate > 0 && s.rate < generator ? s.rate : generator;
+
+		assert_in_range(s.trials, 0, PKTGEN_TRIALS_MAX - 1);
+		t = (struct pktgen_trial){
+		    .rate = s.rate, .seconds = 10, .sent = (uint64_t)(rate * 10), .returned = (uint64_t)((rate < capacity ? rate : capacity) * 10)};
+	} while (pktgen_search_step(&s, &t));
+	return &s;
+}
+
+static void test_search(void **state)
+{
+	const struct pktgen_search *s;
+
+	(void)state;
+	for (uint32_t capacity = 1000; capacity < 14000000; capacity += capacity / 7) {
+		s = search(capacity, 14880952, 0, 0);
+		assert_int_equal(s->limit, PKTGEN_LIMIT_LOSS);
+		assert_in_range(s->good, capacity * 0.99 - 1, capacity);
+		assert_int_equal(s->best.sent, s->best.returned);
+		assert_in_range(search(capacity, 2e7, 0, 10)->good, capacity / 0.9 * 0.99 - 1, capacity / 0.9);
+		assert_in_range(search(capacity, 14880952, 1e9, 0)->good, capacity * 0.99 - 1, capacity);
+	}
+	s = search(2e6, 1e6, 0, 0);
+	assert_true(s->limit == PKTGEN_LIMIT_GENERATOR && s->trials == 1 && (uint64_t)s->good == 1000000);
+	assert_int_equal(search(2e6, 1e6, 1.5e6, 0)->limit, PKTGEN_LIMIT_GENERATOR);
+	assert_int_equal(search(2e6, 1e6, 5e5, 0)->limit, PKTGEN_LIMIT_RATE);
+	assert_int_equal(search(0, 1e6, 0, 0)->limit, PKTGEN_LIMIT_NONE);
+}
+
+/* The exit status, or -1, for the required options and these. */
+static int parse(const char *line, struct pktgen_options *o)
+{
+	static char words[256];
+	char *argv[32];
+	int argc = 0;
+
+	snprintf(words, sizeof(words), "pktgen --device net_null0 --mac 02:00:00:00:00:01 --to 192.0.2.1:80 %s", line);
+	for (char *word = strtok(words, " "); word; word = strtok(NULL, " "))
+		argv[argc++] = word;
+	argv[argc] = NULL;
+	return pktgen_options_parse(argc, argv, o);
+}
+
+static void test_options(void **state)
+{
+	static const char *const refused[] = {
+	    "--frames 63", "--frames 64,", "--frames 1519", "--frames 64 --size 60", "--size 59", "--rate 10k", "--search --count 5",
+	    "--loss 1", "--cores 0", "--cores 2 --window 1", "--from 10.0.0.1 --flows 64001", "--to [2001:db8::1]:80 --frames 64", "stray"};
+	struct pktgen_options o;
+
+	(void)state;
+	assert_int_equal(parse("--help", &o), 0);
+	assert_int_equal(parse("--frames 64,1518", &o), -1);
+	assert_true(o.length_count == 2 && o.lengths[0] == 60 && o.lengths[1] == 1514);
+	assert_int_equal(parse("--size 100", &o), -1);
+	assert_true(o.length_count == 1 && o.lengths[0] == 100 && o.plan.flows == 1024);
+	assert_int_equal(parse("--frames rfc2544 --to [2001:db8::1]:80 --kind syn --from 2001:2::/120", &o), -1);
+	assert_true(o.length_count == 7 && o.lengths[0] == 74 && o.lengths[1] == 124 && o.plan.flows == 256 * PKTGEN_PORTS);
+	for (size_t i = 0; i < sizeof(refused) / sizeof(*refused); i++)
+		assert_int_equal(parse(refused[i], &o), 2);
 }
 
 static void test_arp(void **state)
@@ -230,6 +348,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_frames),
+	    cmocka_unit_test(test_tcp_answers), cmocka_unit_test(test_search), cmocka_unit_test(test_options),
 	    cmocka_unit_test(test_ipv6), cmocka_unit_test(test_flows_differ),
 	    cmocka_unit_test(test_read_elsewhere), cmocka_unit_test(test_arp),
 	    cmocka_unit_test(test_histogram), cmocka_unit_test(test_a_refusal_is_no_answer),
