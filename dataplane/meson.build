@@ -3,7 +3,7 @@ netlink_client_dep = declare_dependency(dependencies: mnl_dep,
   link_with: static_library('netlink_client', 'machine/netlink_client.c', dependencies: mnl_dep))
 dataplane = static_library('dataplane',
   'mesh_parts.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
-  'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
+  'dry_run.c', 'log.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
   'machine/conntrack.c', 'machine/cutter.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
   'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'xdp/apply.c', 'xdp/attach.c', 'xdp/compiled.c',
@@ -20,6 +20,7 @@ dataplane = static_library('dataplane',
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep])
+subdir('library')
 install_data('announce/examples/bird.conf', 'announce/examples/frr.conf',
   install_dir: get_option('datadir') / 'fairlead/examples')
 if dpdk_dep.found()

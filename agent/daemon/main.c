@@ -26,7 +26,7 @@
 #include "agent/daemon/this_node.h"
 #include "agent/engine/node/node.h"
 #include "agent/daemon/metrics/metrics.h"
-#include "agent/static/run_file.h"
+#include "dataplane/library/run_file.h"
 #include "dataplane/addresses.h"
 
 enum {

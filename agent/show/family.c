@@ -18,12 +18,6 @@ enum task_family family_of_task(const struct lb_tables *tables, uint32_t task, b
 	return TASK_FAMILY_UNKNOWN;
 }
 
-void family_renew_answers(struct lb_config6 *copy, uint32_t ticks)
-{
-	for (uint32_t i = 0; i < LB_LISTENERS6; i++)
-		copy->listeners[i] = (copy->listeners[i] & 0xffffffff00000001ULL) | (uint32_t)(ticks << 1);
-}
-
 struct ip_address family_node_address(const struct lb_tables *tables, uint32_t vtep_be)
 {
 	for (const struct lb_via *via = tables->vias; via < tables->vias + LB_VIAS_MAX; via++) {

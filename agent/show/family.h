@@ -9,8 +9,6 @@ enum task_family { TASK_FAMILY_UNKNOWN, TASK_FAMILY_IPV6, TASK_FAMILY_TRANSLATED
 
 /* How a task of this node gets IPv6 clients, by its kernel's last answer to the data plane. */
 enum task_family family_of_task(const struct lb_tables *tables, uint32_t task, bool udp, uint16_t port_be);
-/* Makes those answers valid at this tick, in a copy of the config. Only BPF can ask again. */
-void family_renew_answers(struct lb_config6 *copy, uint32_t ticks);
 /* A node's first IPv6 address; not set if it has none. */
 struct ip_address family_node_address(const struct lb_tables *tables, uint32_t vtep_be);
 #endif

@@ -12,63 +12,6 @@
 #include "lbtables/ipv6/lb_host6.h"
 #include "lbtables/lb_reason_text.h"
 
-enum { HEADROOM = 128, FRAME_MAX = 65536 };
-
-static uint16_t checksum(const uint8_t *p, size_t length, uint64_t sum)
-{
-	for (size_t i = 0; i + 1 < length; i += 2)
-		sum += lb_load16(p + i);
-	if (length & 1)
-		sum += p[length - 1];
-	return (uint16_t)~lb_fold(sum);
-}
-
-/* Both return the header's length. */
-static uint32_t write_ipv4(uint8_t *ip, const struct trace *t, uint32_t l4_length)
-{
-	ip[0] = 0x45;
-	lb_store16(ip + 2, htons((uint16_t)(LB_IP_MIN + l4_length)));
-	ip[6] = 0x40;
-	ip[8] = 64;
-	ip[9] = t->protocol;
-	lb_store32(ip + 12, t->saddr_be);
-	lb_store32(ip + 16, t->daddr_be);
-	lb_store16(ip + 10, checksum(ip, LB_IP_MIN, 0));
-	return LB_IP_MIN;
-}
-
-static uint32_t write_ipv6(uint8_t *ip, const struct trace *t, uint32_t l4_length)
-{
-	lb_write_ip6(ip, 0, (uint16_t)l4_length, t->protocol, 64, address6_pack(&t->saddr6), address6_pack(&t->daddr6));
-	return LB_IP6_LEN;
-}
-
-uint32_t trace_frame(uint8_t *p, const struct trace *t)
-{
-	const bool udp = t->protocol == LB_PROTO_UDP;
-	const uint32_t l4_length = (uint32_t)(udp ? LB_UDP_LEN : LB_TCP_MIN) + t->payload;
-	const uint32_t header = (t->ipv6 ? write_ipv6 : write_ipv4)(p + LB_ETH_LEN, t, l4_length);
-	const uint64_t addresses = t->ipv6 ? lb_addr6_sum(address6_pack(&t->saddr6)) + lb_addr6_sum(address6_pack(&t->daddr6))
-					   : lb_sum32(t->saddr_be) + lb_sum32(t->daddr_be);
-	const uint64_t pseudo = addresses + htons(t->protocol) + htons((uint16_t)l4_length);
-	uint8_t *l4 = p + LB_ETH_LEN + header;
-	uint16_t check;
-
-	lb_store16(p + 12, t->ipv6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_IPV4_BE);
-	lb_store16(l4, t->sport_be);
-	lb_store16(l4 + 2, t->dport_be);
-	if (udp) {
-		lb_store16(l4 + 4, htons((uint16_t)l4_length));
-		check = checksum(l4, l4_length, pseudo);
-		lb_store16(l4 + 6, check ? check : 0xffff);
-	} else {
-		l4[12] = 5 << 4;
-		l4[13] = t->tcp_flags;
-		lb_store16(l4 + 16, checksum(l4, l4_length, pseudo));
-	}
-	return LB_ETH_LEN + header + l4_length;
-}
-
 static struct ip_address source_of(const struct trace *t)
 {
 	return t->ipv6 ? ip_address_of6(t->saddr6) : ip_address_of4((struct in_addr){t->saddr_be});
@@ -238,53 +181,6 @@ static void say_family(const struct show *s, const struct trace *t, struct lb_po
 		printf("  family: IPv6 if the task listens on IPv6, else translated to IPv4 from %s\n", show_ip(t->saddr_be));
 }
 
-/* NULL: no memory, or the data plane is of a release without that table. */
-static void *copy_of(const void *table, size_t bytes)
-{
-	void *copy = table ? aligned_alloc(64, (bytes + 63) / 64 * 64) : NULL;
-
-	return copy ? memcpy(copy, table, bytes) : NULL;
-}
-
-static void free_env(struct lb_env *env)
-{
-	free(env->tables->flows);
-	free(env->tables->backends);
-	free(env->tables->settings);
-	free(env->tables->loads);
-	free(env->tables->bindings);
-	free(env->tables->ipv6.config);
-	free(env->tables->ipv6.flows);
-	trace_servers_end(&env->tables->director);
-	free(env->floods);
-	free(env);
-}
-
-/* The decision gets copies of the tables that it writes. */
-static struct lb_env *private_env(const struct lb_tables *tables, bool ipv6, struct lb_tables *copy)
-{
-	struct lb_env *env = calloc(1, sizeof(*env));
-
-	if (!env)
-		return NULL;
-	*copy = *tables;
-	copy->flows = copy_of(tables->flows, tables->flow_buckets * sizeof(*tables->flows));
-	copy->backends = copy_of(tables->backends, tables->backend_count * sizeof(*tables->backends));
-	copy->settings = copy_of(tables->settings, tables->ring_count * sizeof(*tables->settings));
-	copy->loads = copy_of(tables->loads, LB_TASKS_MAX * sizeof(*tables->loads));
-	copy->bindings = copy_of(tables->bindings, tables->binding_buckets * sizeof(*tables->bindings));
-	copy->ipv6.config = copy_of(tables->ipv6.config, sizeof(*tables->ipv6.config));
-	copy->ipv6.flows = ipv6 ? copy_of(tables->ipv6.flows, tables->ipv6.flow_buckets * sizeof(*tables->ipv6.flows)) : NULL;
-	env->now_ns = show_now_ns();
-	env->tables = copy;
-	if (trace_servers_begin(&copy->director) && copy->flows && copy->backends && !copy->settings == !tables->settings &&
-	    !copy->loads == !tables->loads && !copy->bindings == !tables->bindings &&
-	    !copy->ipv6.config == !tables->ipv6.config && (!ipv6 || !copy->ipv6.flows == !tables->ipv6.flows))
-		return env;
-	free_env(env);
-	return NULL;
-}
-
 /* What the scheduler will compare on this node. */
 static void say_settings(const struct show *s, struct lb_env *env, const char *service, const struct trace *t,
 			 struct lb_port port)
@@ -353,22 +249,13 @@ static void say_port(const struct show *s, struct lb_env *env, const struct trac
 	say_ring(s, env, service, t, port);
 }
 
-/* Looks the packet up as the decision will. A node without IPv6 tables has no IPv6 frontend. */
-static struct lb_port say_frontend(const struct show *s, struct lb_env *env, struct trace *t, const struct lb_host_frame *frame)
+static struct lb_port say_frontend(const struct show *s, struct dry_run *run, struct trace *t)
 {
-	struct lb_frame bytes = lb_host_frame_of(frame);
-	struct lb_port port = {0};
+	const struct lb_port port = dry_run_find_port(run, t);
+	struct lb_env *env = run->env;
 
-	env->ipv6 = t->ipv6 && s->tables->ipv6.config;
-	if (env->ipv6 && lb_parse6(env, &bytes, LB_ETH_LEN, false)) {
-		t->saddr_be = env->packet6.pseudo_be;
-		t->daddr_be = env->packet6.handle_be;
-	}
-	if (t->ipv6 == env->ipv6) {
-		if (t->ipv6 ? !env->packet6.own : !lb_is_own(env, s->tables->config, t->daddr_be))
-			printf("  %s is not an address of this node, nor a virtual IP\n", ip_address_text(destination_of(t)).text);
-		port = lb_port_read(env, lb_port_index(t->dport_be, t->protocol == LB_PROTO_UDP), t->daddr_be);
-	}
+	if (t->ipv6 == env->ipv6 && (t->ipv6 ? !env->packet6.own : !lb_is_own(env, s->tables->config, t->daddr_be)))
+		printf("  %s is not an address of this node, nor a virtual IP\n", ip_address_text(destination_of(t)).text);
 	if (port.ring)
 		say_port(s, env, t, port);
 	else
@@ -379,38 +266,32 @@ static struct lb_port say_frontend(const struct show *s, struct lb_env *env, str
 
 int trace_packet(const struct show *s, struct trace *t)
 {
-	struct lb_host_frame frame = {.head = HEADROOM, .size = FRAME_MAX + HEADROOM};
-	struct lb_tables copy;
-	struct lb_env *env = private_env(s->tables, t->ipv6, &copy);
-	struct lb_verdict verdict;
+	struct dry_run run;
 	struct lb_port port;
 	double tick;
 
-	frame.bytes = calloc(1, frame.size);
-	if (!env || !frame.bytes) {
+	if (dry_run_begin(&run, s->tables, dp_view_floods(s->view), dp_view_ticks(s->view, &tick), t)) {
 		fputs("fairlead: out of memory\n", stderr);
+		dry_run_end(&run);
 		return 1;
 	}
-	env->ticks = dp_view_ticks(s->view, &tick);
-	if (copy.ipv6.config)
-		family_renew_answers(copy.ipv6.config, env->ticks);
-	trace_floods_begin(s, env);
-	frame.length = trace_frame(frame.bytes + frame.head, t);
 	printf("packet: %s %s -> %s, %u bytes%s\n", t->protocol == LB_PROTO_UDP ? "udp" : "tcp",
 	       ip_endpoint_text(source_of(t), ntohs(t->sport_be)).text, ip_endpoint_text(destination_of(t), ntohs(t->dport_be)).text,
-	       frame.length - LB_ETH_LEN,
+	       run.frame.length - LB_ETH_LEN,
 	       t->protocol == LB_PROTO_UDP	      ? ""
 	       : t->tcp_flags & LB_TCP_SYN ? ", SYN"
 					   : ", mid-flow");
-	port = say_frontend(s, env, t, &frame);
-	if (!trace_servers_decide(s, env, &frame)) {
-		lb_host_uplink_any(env, &frame, &verdict);
-		trace_floods_say(env, t, port);
-		say_verdict(s, &verdict, frame.bytes + frame.head);
+	port = say_frontend(s, &run, t);
+	trace_servers_say_flow(s, &run);
+	dry_run_decide(&run);
+	if (run.direct != LB_DIRECT_SKIP) {
+		trace_servers_say_verdict(s, &run);
+	} else {
+		trace_floods_say(run.env, t, port);
+		say_verdict(s, &run.verdict, run.frame.bytes + run.frame.head);
 		if (t->ipv6)
-			say_family(s, t, port, &verdict);
+			say_family(s, t, port, &run.verdict);
 	}
-	free(frame.bytes);
-	free_env(env);
+	dry_run_end(&run);
 	return 0;
 }

@@ -6,20 +6,8 @@
  * of the tables as they are now, so that nothing is changed by looking.
  */
 #include "agent/show/show.h"
-#include "lbtables/lb_verdict.h"
+#include "dataplane/dry_run.h"
 
-struct trace {
-	uint32_t saddr_be, daddr_be; /* IPv6: trace_packet fills in the pseudo address and the handle */
-	uint16_t sport_be, dport_be;
-	uint8_t protocol;
-	uint8_t tcp_flags;
-	uint16_t payload;
-	bool ipv6;
-	struct in6_addr saddr6, daddr6;
-};
-
-/* The packet as it would stand on the wire, in zeroed bytes; returns its length. */
-uint32_t trace_frame(uint8_t *bytes, const struct trace *trace);
 /* What is done with a packet, in words. */
 const char *trace_action(enum lb_action action);
 /* The client's network as "ADDRESS/LENGTH", by the prefix length of its family. */

@@ -1,32 +1,13 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/show/trace_floods.h"
 
-#include <stdlib.h>
-#include <time.h>
-
 #include "lbtables/lb_host.h"
-
-static const struct lb_syn_guard *guard_of(const struct lb_env *env)
-{
-	return lb_syn_guard_of(env->floods, env->arrival.task);
-}
-
-/* Only BPF can ask the task's kernel, so its last answer stands in. A traced ACK has no cookie. */
-static int last_answer(void *context, const struct lb_task *task, struct lb_cookie_query *query)
-{
-	const struct lb_env *env = context;
-
-	(void)task;
-	return query->flags == LB_TCP_SYN && lb_flood_second(env->now_ns) < guard_of(env)->cookies_until
-		   ? LB_COOKIE_YES
-		   : LB_COOKIE_NO;
-}
 
 /* Of the task of this node that the packet was for. */
 static void say_task(const struct lb_env *env)
 {
 	const uint32_t now = lb_flood_second(env->now_ns);
-	const struct lb_syn_guard *guard = guard_of(env);
+	const struct lb_syn_guard *guard = lb_syn_guard_of(env->floods, env->arrival.task);
 
 	if (!env->tables->tasks[env->arrival.task].netns)
 		printf("    not for this task: its interface does not lead to another network namespace\n");
@@ -49,20 +30,6 @@ static void say_cookies(const struct lb_env *env, uint32_t threshold)
 	       threshold ? threshold : LB_SYN_COOKIES_DEFAULT);
 	if (env->arrival.task && env->arrival.task < LB_TASKS_MAX)
 		say_task(env);
-}
-
-void trace_floods_begin(const struct show *s, struct lb_env *env)
-{
-	const struct lb_floods *live = dp_view_floods(s->view);
-	struct timespec now;
-
-	env->floods = live ? malloc(sizeof(*live)) : NULL;
-	if (env->floods)
-		memcpy(env->floods, live, sizeof(*live));
-	env->cookie = last_answer;
-	env->socket_context = env;
-	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-	env->now_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
 void trace_floods_say(struct lb_env *env, const struct trace *t, struct lb_port port)

@@ -5,11 +5,6 @@
 #include "agent/show/trace.h"
 #include "lbtables/lb_types.h"
 
-struct lb_env;
-
-/* Gives env the clock, and a copy of the node's state, so that the traced packet is charged to nobody. The caller
- * frees env->floods. It stays NULL where the data plane is of an older release. */
-void trace_floods_begin(const struct show *s, struct lb_env *env);
 /* Prints the lines for a packet to this published port, after the decision. */
 void trace_floods_say(struct lb_env *env, const struct trace *t, struct lb_port port);
 #endif

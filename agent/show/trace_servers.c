@@ -11,52 +11,6 @@
 
 enum { SERVERS_LISTED_MAX = 16 };
 
-static void *copy_of(const void *table, size_t bytes)
-{
-	void *copy = malloc(bytes);
-
-	return copy ? memcpy(copy, table, bytes) : NULL;
-}
-
-/* Of a table with an entry for each flow. Empty groups stay untouched, so that they take no memory. */
-static void *copy_of_groups(const struct lb_director_tables *t, const void *table, size_t entry_bytes)
-{
-	const size_t bytes = LB_CONN_WAYS * entry_bytes;
-	char *copy = calloc(t->groups, bytes);
-
-	for (size_t group = 0; t->tags && copy && group < t->groups; group++)
-		if (t->tags[group])
-			memcpy(copy + group * bytes, (const char *)table + group * bytes, bytes);
-	return copy;
-}
-
-bool trace_servers_begin(struct lb_director_tables *t)
-{
-	const struct lb_director_tables live = *t;
-
-	if (!live.director)
-		return true;
-	t->director = copy_of(live.director, sizeof(*live.director));
-	t->pools = copy_of(live.pools, LB_POOLS_MAX * sizeof(*live.pools));
-	t->servers = copy_of(live.servers, LB_SERVERS_MAX * sizeof(*live.servers));
-	t->loads = copy_of(live.loads, LB_SERVERS_MAX * sizeof(*live.loads));
-	t->tags = copy_of(live.tags, live.groups * sizeof(*live.tags));
-	t->conns = copy_of_groups(t, live.conns, sizeof(*live.conns));
-	t->ipv6.conns = live.ipv6.conns ? copy_of_groups(t, live.ipv6.conns, sizeof(*live.ipv6.conns)) : NULL;
-	return t->director && t->pools && t->servers && t->loads && t->tags && t->conns && !t->ipv6.conns == !live.ipv6.conns;
-}
-
-void trace_servers_end(struct lb_director_tables *t)
-{
-	free(t->director);
-	free(t->pools);
-	free(t->servers);
-	free(t->loads);
-	free(t->tags);
-	free(t->conns);
-	free(t->ipv6.conns);
-}
-
 void trace_servers_say(const struct show *s, uint32_t pool)
 {
 	const struct server_pool *p = &s->servers.pools[pool];
@@ -143,7 +97,20 @@ static void say_icmp(const struct lb_directed *d, const uint8_t *frame)
 	putchar('\n');
 }
 
-bool trace_servers_decide(const struct show *s, struct lb_env *env, struct lb_host_frame *frame)
+void trace_servers_say_flow(const struct show *s, struct dry_run *run)
+{
+	struct lb_frame bytes = lb_host_frame_of(&run->frame);
+	const bool ipv6 = lb_is_ipv6_frame(&bytes);
+	struct lb_directed6 d6 = {0};
+
+	if (!lb_env_director(run->env))
+		return;
+	if (!ipv6 || lb_host_enter6(run->env, &d6))
+		say_known(s, run->env, &bytes, ipv6);
+	lb_host_enter6(run->env, NULL);
+}
+
+void trace_servers_say_verdict(const struct show *s, const struct dry_run *run)
 {
 	static const char *const actions[] = {
 	    [LB_DIRECT_DROP] = "drop",
@@ -154,39 +121,26 @@ bool trace_servers_decide(const struct show *s, struct lb_env *env, struct lb_ho
 	    [LB_DIRECT_RESET] = "reset",
 	    [LB_DIRECT_CUT] = "fragment",
 	};
-	const struct lb_director *director = lb_env_director(env);
-	struct lb_frame bytes = lb_host_frame_of(frame);
-	const bool ipv6 = lb_is_ipv6_frame(&bytes);
-	const struct server_row *row;
-	struct lb_directed6 d6 = {0};
-	struct lb_directed d = {0};
-	const uint8_t *ip;
+	const struct lb_host_frame *frame = &run->frame;
+	const struct lb_directed d = run->directed;
 	const struct lb_conn *c = &d.flow.conn;
-	int action;
+	const int action = run->direct;
+	const struct server_row *row;
+	const uint8_t *ip;
 
-	if (!director)
-		return false;
-	memcpy(frame->bytes + frame->head, &director->mac, 6);
-	if (!ipv6 || lb_host_enter6(env, &d6))
-		say_known(s, env, &bytes, ipv6);
-	lb_host_enter6(env, NULL);
-	action = lb_host_direct_any(env, frame, &d);
-	if (action == LB_DIRECT_SKIP)
-		return false;
 	if (action == LB_DIRECT_LEAVE) {
 		puts("verdict: pass to the kernel");
-		return true;
+		return;
 	}
 	printf("verdict: %s (%s: %s)\n", actions[action], lb_reason_name(d.reason), lb_reason_help(d.reason));
 	if (action == LB_DIRECT_ICMP)
 		say_icmp(&d, frame->bytes + frame->head);
 	row = server_list_find(&s->servers, lb_conn_server(c->word));
 	if (!row || (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT && action != LB_DIRECT_TO_NODE))
-		return true;
+		return;
 	ip = frame->bytes + frame->head + LB_ETH_LEN + (action == LB_DIRECT_TO_SERVER ? lb_server_headers(&row->entry) : 0);
 	printf("  server %s by %s, as %s -> %s\n", row->name, director_forward_name(row->entry.forward),
 	       end_of(ip, false, c->to_ports).text, end_of(ip, true, c->to_ports >> 16).text);
 	if (action == LB_DIRECT_TO_SERVER)
 		say_route(row);
-	return true;
 }

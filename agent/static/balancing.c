@@ -53,8 +53,6 @@ static int read_option(const struct json_place *place, const struct balancing_op
 
 int mesh_balancing_read(const struct json_place *service, struct balancing *options)
 {
-	struct error error;
-
 	BALANCING_FOR_EACH (option) {
 		struct json_place place;
 		int rc;
@@ -66,5 +64,5 @@ int mesh_balancing_read(const struct json_place *service, struct balancing *opti
 		if (rc < 0)
 			return rc;
 	}
-	return balancing_check(options, &error) ? json_place_error(service, -EINVAL, "%s", error.message) : 0;
+	return 0;
 }

@@ -8,27 +8,23 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/signalfd.h>
-#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "agent/metrics/data_plane.h"
 #include "agent/metrics/server.h"
 #include "agent/static/control.h"
-#include "agent/static/run_file.h"
 #include "agent/static/running.h"
-#include "control/base/clock.h"
 #include "control/base/notify.h"
 #include "dataplane/addresses.h"
-
-/* After a refresh the next one waits PAUSE_FACTOR times its CPU time, so flaps cost a twentieth of a core. */
-enum { PAUSE_FACTOR = 19, PAUSE_MIN_MS = 20, PAUSE_MAX_MS = 1000 };
+#include "dataplane/library/pace.h"
+#include "dataplane/library/run_file.h"
 
 struct daemon {
 	struct running running;
-	int signals, timer, addresses, control; /* -1: not open */
-	bool stale;                             /* a verdict or an address has changed since the last apply */
-	bool refresh_failed, addresses_unread;
-	int64_t pause_ends_ms;
+	int signals, control; /* -1: not open */
+	bool stale;           /* a verdict has changed since the last commit */
+	bool refresh_failed;
+	struct pace pace;
 };
 
 static int serve_metrics(const struct static_options *o, struct metrics_server **server)
@@ -95,79 +91,40 @@ static bool take_signal(struct daemon *d)
 /* The first change is applied at once, and those within the pause together. A failure is logged once and retried. */
 static void refresh_if_due(struct daemon *d)
 {
-	const int64_t began_ns = d->stale ? clock_read_ns(CLOCK_THREAD_CPUTIME_ID) : 0;
 	struct error error = {0};
-	int64_t pause_ms;
 
-	if (!d->stale || clock_steady_ms() < d->pause_ends_ms)
+	if (!d->stale || pace_left_ms(&d->pace))
 		return;
-	d->stale = running_refresh(&d->running, false, &error) != 0;
+	pace_begin(&d->pace);
+	d->stale = running_refresh(&d->running, &error) != 0;
+	pace_end(&d->pace, d->stale);
 	if (d->stale && !d->refresh_failed)
 		static_log("%s", error.message);
 	d->refresh_failed = d->stale;
-	pause_ms = (clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns) * PAUSE_FACTOR / NS_PER_MS;
-	pause_ms = d->stale || pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : pause_ms;
-	d->pause_ends_ms = clock_steady_ms() + pause_ms;
-}
-
-static int poll_timeout_ms(const struct daemon *d)
-{
-	const int64_t left_ms = d->pause_ends_ms - clock_steady_ms();
-
-	return !d->stale ? -1 : left_ms > 0 ? (int)left_ms : 0;
-}
-
-static void follow_addresses(struct daemon *d)
-{
-	int changed;
-
-	host_watch_drain(d->addresses);
-	changed = running_follow_addresses(&d->running);
-	d->addresses_unread = changed < 0;
-	d->stale |= changed > 0;
-	work_on_checks(d);
-}
-
-static void work_on_data_plane(struct running *r)
-{
-	struct error error = {0};
-
-	if (r->options->ops->work(r->dp) && running_refresh(r, true, &error))
-		static_log("%s", error.message);
-	running_describe(r);
 }
 
 /* 0 when a signal ended it. */
 static int run(struct daemon *d)
 {
-	enum { SIGNALS, CONTROL, TIMER, DATA_PLANE, ADDRESSES, CHECKS, COUNT };
+	enum { SIGNALS, CONTROL, LIBRARY, CHECKS, COUNT };
 	struct running *r = &d->running;
 
-	while (r->dp) {
+	while (!r->lost) {
 		struct pollfd fds[COUNT] = {
 		    [SIGNALS] = {.fd = d->signals, .events = POLLIN},
 		    [CONTROL] = {.fd = d->control, .events = POLLIN},
-		    [TIMER] = {.fd = d->timer, .events = POLLIN},
-		    [DATA_PLANE] = {.fd = r->options->ops->fd(r->dp), .events = POLLIN},
-		    [ADDRESSES] = {.fd = d->addresses, .events = POLLIN},
+		    [LIBRARY] = {.fd = fairlead_fd(r->lb), .events = POLLIN},
 		    [CHECKS] = {.fd = r->checks ? checks_fd(r->checks) : -1, .events = POLLIN},
 		};
-		uint64_t ticks;
 
-		if (poll(fds, COUNT, poll_timeout_ms(d)) < 0 && errno != EINTR)
+		if (poll(fds, COUNT, d->stale ? pace_left_ms(&d->pace) : -1) < 0 && errno != EINTR)
 			return -errno;
-		if (fds[TIMER].revents)
-			(void)!read(d->timer, &ticks, sizeof(ticks));
-		if (fds[ADDRESSES].revents || (fds[TIMER].revents && d->addresses_unread))
-			follow_addresses(d);
-		if (fds[CHECKS].revents)
+		if ((fds[LIBRARY].revents && running_work(r)) || fds[CHECKS].revents)
 			work_on_checks(d);
 		refresh_if_due(d);
-		if (fds[TIMER].revents || fds[DATA_PLANE].revents)
-			work_on_data_plane(r);
 		if (fds[SIGNALS].revents && !take_signal(d))
 			return 0;
-		if (fds[CONTROL].revents && r->dp)
+		if (fds[CONTROL].revents && !r->lost)
 			control_serve(d->control, take_command, d);
 	}
 	return -ENODEV;
@@ -175,7 +132,6 @@ static int run(struct daemon *d)
 
 static int open_events(struct daemon *d)
 {
-	const struct itimerspec second = {.it_value.tv_sec = 1, .it_interval.tv_sec = 1};
 	sigset_t set;
 
 	sigemptyset(&set);
@@ -184,9 +140,7 @@ static int open_events(struct daemon *d)
 	sigaddset(&set, SIGINT);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	d->signals = signalfd(-1, &set, SFD_CLOEXEC);
-	d->timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-	d->addresses = host_watch();
-	if (d->signals >= 0 && d->timer >= 0 && d->addresses >= 0 && !timerfd_settime(d->timer, 0, &second, NULL))
+	if (d->signals >= 0)
 		return 0;
 	static_log("cannot wait for events: %s", strerror(errno));
 	return -EIO;
@@ -218,8 +172,6 @@ int static_daemon_run(const struct static_options *options)
 	metrics_server_stop(metrics);
 	running_close(&d.running);
 	close(d.signals);
-	close(d.timer);
-	close(d.addresses);
 	if (d.control >= 0)
 		close(d.control);
 	return err ? 1 : 0;

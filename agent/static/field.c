@@ -42,14 +42,9 @@ int mesh_field_name(const struct json_place *place, char name[MESH_NAME_MAX])
 
 	if (rc < 0)
 		return rc;
-	for (i = 0; isalnum((unsigned char)text[i]) || (i && text[i] && strchr("_.-", text[i]));)
-		i++;
-	if (i == 0 || text[i])
-		return json_place_error(
-		    place, -EINVAL,
-		    "\"%s\" is not a name; use letters, digits, \"_\", \".\" and "
-		    "\"-\", a letter or digit first",
-		    json_shown(text).text);
+	if (mesh_name_fault(text))
+		return json_place_error(place, -EINVAL, "\"%s\" %s", json_shown(text).text, mesh_name_fault(text));
+	i = strlen(text);
 	if (i >= MESH_NAME_MAX)
 		return json_place_error(place, -EINVAL,
 					"\"%s\" has %zu characters; a name has at most %d",
@@ -57,23 +52,6 @@ int mesh_field_name(const struct json_place *place, char name[MESH_NAME_MAX])
 	memcpy(name, text, i + 1);
 	return 0;
 }
-
-const char *mesh_interface_fault(const char *name)
-{
-	if (!name[0])
-		return "is empty; name an interface";
-	if (strlen(name) >= IF_NAMESIZE)
-		return "is too long; an interface's name has at most 15 characters";
-	if (!strcmp(name, ".") || !strcmp(name, ".."))
-		return "is not an interface's name";
-	for (; *name; name++) {
-		const unsigned char byte = (unsigned char)*name;
-		if (byte == '/' || byte == ':' || byte <= ' ' || byte == 0x7f)
-			return "is not an interface's name; use no \"/\", \":\" or blank";
-	}
-	return NULL;
-}
-_Static_assert(IF_NAMESIZE == 16, "mesh_interface_fault says 15 characters");
 
 int mesh_field_interface(const struct json_place *place, char name[IF_NAMESIZE])
 {
@@ -87,19 +65,6 @@ int mesh_field_interface(const struct json_place *place, char name[IF_NAMESIZE])
 		return json_place_error(place, -EINVAL, "\"%s\" %s", json_shown(text).text, fault);
 	memcpy(name, text, strlen(text) + 1);
 	return 0;
-}
-
-static const char *address_fault(uint32_t address)
-{
-	if (address >> 24 == 0)
-		return "is within 0.0.0.0/8, which no node or task has";
-	if (address >> 24 == 127)
-		return "is a loopback address, which other nodes cannot reach";
-	if (address >> 28 == 0xe)
-		return "is a multicast address";
-	if (address == UINT32_MAX)
-		return "is the broadcast address";
-	return NULL;
 }
 
 int mesh_field_address(const struct json_place *place, struct in_addr *address)
@@ -120,10 +85,9 @@ int mesh_field_address(const struct json_place *place, struct in_addr *address)
 		    "\"%s\" is not an IPv4 address; write four numbers, such as "
 		    "\"192.0.2.10\"",
 		    json_shown(text).text);
-	fault = address_fault(ntohl(parsed.s_addr));
+	fault = mesh_address_fault(parsed);
 	if (fault)
-		return json_place_error(place, -EINVAL, "%s %s; use a unicast address", text,
-					fault);
+		return json_place_error(place, -EINVAL, "%s %s", text, fault);
 	*address = parsed;
 	return 0;
 }
@@ -152,23 +116,6 @@ int mesh_field_server_address(const struct json_place *place, struct ip_address 
 		return mesh_field_any_address(place, address);
 	*address = parsed;
 	return 0;
-}
-
-int mesh_field_addresses(const struct json_place *place, struct in_addr **addresses,
-			 uint32_t *address_count)
-{
-	size_t count = 0;
-	int rc = json_place_array(place, 0, UINT32_MAX, &count);
-
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(**addresses), addresses);
-	if (rc == 0)
-		*address_count = (uint32_t)count;
-	for (size_t i = 0; i < count && rc == 0; i++) {
-		const struct json_place item = json_place_item(place, i);
-		rc = mesh_field_address(&item, &(*addresses)[i]);
-	}
-	return rc;
 }
 
 static int hex_digit(char digit)
@@ -200,20 +147,6 @@ static bool parse_mac(const char *text, uint8_t mac[ETH_ALEN])
 	return true;
 }
 
-static const char *mac_fault(const uint8_t mac[ETH_ALEN])
-{
-	static const uint8_t none[ETH_ALEN];
-
-	if (mac[0] & 1)
-		return "is a multicast address; use a unicast one";
-	if (!memcmp(mac, none, ETH_ALEN))
-		return "is all zero; use the MAC of the task's own interface";
-	if (mac[0] == LB_MAC_PREFIX &&
-	    ((mac[1] & 0xf0) == LB_MAC_ENTRY || (mac[1] & 0xf0) == LB_MAC_RETURN))
-		return "is reserved: the mesh itself uses 0a:1x and 0a:2x; give the task another";
-	return NULL;
-}
-
 int mesh_field_address6(const struct json_place *place, struct in6_addr *address)
 {
 	struct in6_addr read;
@@ -224,10 +157,8 @@ int mesh_field_address6(const struct json_place *place, struct in6_addr *address
 		return rc;
 	if (inet_pton(AF_INET6, text, &read) != 1)
 		return json_place_error(place, -EINVAL, "\"%s\" is not an IPv6 address like \"2001:db8::1\"", json_shown(text).text);
-	if (!balancing_is_unicast6(&read))
-		return json_place_error(place, -EINVAL,
-					"\"%s\" is link-local, multicast or reserved; use a global or unique local address",
-					json_shown(text).text);
+	if (mesh_address6_fault(&read))
+		return json_place_error(place, -EINVAL, "\"%s\" %s", json_shown(text).text, mesh_address6_fault(&read));
 	*address = read;
 	return 0;
 }
@@ -283,7 +214,7 @@ int mesh_field_mac(const struct json_place *place, uint8_t mac[ETH_ALEN])
 		    "\"%s\" is not a MAC address; write six pairs of hex digits, "
 		    "such as \"02:42:0a:01:01:02\"",
 		    json_shown(text).text);
-	fault = mac_fault(parsed);
+	fault = mesh_mac_fault(parsed);
 	if (fault)
 		return json_place_error(place, -EINVAL, "%s %s", text, fault);
 	memcpy(mac, parsed, ETH_ALEN);

@@ -12,6 +12,7 @@
 
 #include "agent/static/json_place.h"
 #include "agent/static/mesh_file.h"
+#include "dataplane/library/values.h"
 
 int mesh_field_port(const struct json_place *place, uint16_t *port);
 /* Of an uplink: what the data plane can do with. */
@@ -20,16 +21,13 @@ int mesh_field_name(const struct json_place *place, char name[MESH_NAME_MAX]);
 int mesh_field_interface(const struct json_place *place, char name[IF_NAMESIZE]);
 /* IPv4 unicast, in network byte order. */
 int mesh_field_address(const struct json_place *place, struct in_addr *address);
-/* An array of them. *addresses and *count are the caller's to free on errors too. */
-int mesh_field_addresses(const struct json_place *place, struct in_addr **addresses,
-			 uint32_t *count);
 /* IPv6 unicast, and not link-local. */
 int mesh_field_address6(const struct json_place *place, struct in6_addr *address);
 /* One of these two. */
 int mesh_field_any_address(const struct json_place *place, struct ip_address *address);
 /* The same, or a loopback address. */
 int mesh_field_server_address(const struct json_place *place, struct ip_address *address);
-/* As mesh_field_addresses, of both families. */
+/* An array of addresses of both families. The lists are the caller's to free on errors too. */
 int mesh_field_any_addresses(const struct json_place *place, struct in_addr **addresses, uint32_t *count,
 			     struct mesh_addresses6 *addresses6);
 /* An array of "ipv4" and "ipv6": BALANCING_IPV*. */
@@ -39,7 +37,4 @@ int mesh_field_mac(const struct json_place *place, uint8_t mac[ETH_ALEN]);
 int mesh_field_key(const struct json_place *place, uint8_t key[16]);
 /* "weight" and "state" of the backend at this place. */
 int mesh_field_setting(const struct json_place *place, uint16_t weight_min, struct static_backend *backend);
-
-/* What is wrong with an interface's name, or NULL. The kernel's rules (dev_valid_name). */
-const char *mesh_interface_fault(const char *name);
 #endif

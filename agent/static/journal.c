@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "agent/mesh/names.h"
-#include "agent/static/convert.h"
-#include "agent/static/run_file.h"
+#include "dataplane/library/convert.h"
+#include "dataplane/library/run_file.h"
 
 struct journal {
 	const struct mesh *mesh;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/static/check.h"
+#include "dataplane/library/check.h"
 #include "agent/static/field.h"
 #include "agent/static/json_place.h"
 #include "agent/static/node.h"
@@ -81,7 +81,7 @@ static int read_uplink(struct mesh *mesh, const struct json_place *root, const c
 static int read_tunnel(struct mesh *mesh, const struct json_place *root)
 {
 	static const struct json_range vni_range = {
-	    .min = 1, .max = (1 << 24) - 1, .noun = "a VNI"};
+	    .min = 1, .max = MESH_VNI_MAX, .noun = "a VNI"};
 	const struct json_place vni_place = json_place_member(root, "vni");
 	const struct json_place port_place = json_place_member(root, "vxlan_port");
 	const struct json_place key_place = json_place_member(root, "key");
@@ -129,17 +129,16 @@ static int read_limits(struct mesh *mesh, const struct json_place *root)
 		return 0;
 	rc = json_place_object(&place, keys);
 	if (rc == 0)
-		rc = read_limit(&place, "flows", 1024, 1 << 28, &mesh->flows_max);
+		rc = read_limit(&place, "flows", MESH_FLOWS_MIN, MESH_FLOWS_MAX, &mesh->flows_max);
 	if (rc == 0)
-		rc = read_limit(&place, "slots", LB_RING_SIZE_DEFAULT, 1 << 28, &mesh->slots_max);
+		rc = read_limit(&place, "slots", MESH_SLOTS_MIN, MESH_SLOTS_MAX, &mesh->slots_max);
 	if (rc == 0)
-		rc = read_limit(&place, "backends", 16, 1 << 22, &mesh->backends_max);
+		rc = read_limit(&place, "backends", MESH_BACKENDS_MIN, MESH_BACKENDS_MAX, &mesh->backends_max);
 	return rc;
 }
 
 static int read_timeout(const struct json_place *timeouts, const char *key, uint32_t *seconds)
 {
-	enum { SECONDS_MAX = 30 * 24 * 3600 };
 	const struct json_place place = json_place_member(timeouts, key);
 	const char *text = json_string_value(place.value);
 	struct error error;
@@ -147,7 +146,7 @@ static int read_timeout(const struct json_place *timeouts, const char *key, uint
 
 	if (!json_place_given(&place))
 		return 0;
-	if (!text || duration_parse(text, &ns, &error) || ns < NS_PER_S || ns > SECONDS_MAX * NS_PER_S)
+	if (!text || duration_parse(text, &ns, &error) || ns < NS_PER_S || ns > MESH_TIMEOUT_S_MAX * NS_PER_S)
 		return json_place_error(&place, -EINVAL,
 					"must be a duration from 1s to 720h, with its unit, such as \"90s\" or \"3h\"");
 	*seconds = (uint32_t)((ns + NS_PER_S - 1) / NS_PER_S);
@@ -203,8 +202,6 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 		rc = read_self(mesh, &index, root, node);
 	if (rc < 0)
 		return rc;
-	reader.self = mesh->self;
-	reader.families = mesh->families;
 	reader.backends_max = mesh->backends_max ? mesh->backends_max : LB_BACKENDS_DEFAULT;
 	rc = mesh_services_read(&services, &reader, mesh);
 	return rc < 0 ? rc : read_timeouts(mesh, root);
@@ -217,6 +214,7 @@ int mesh_parse(const char *bytes, size_t length, const char *name, const char *n
 	__attribute__((cleanup(document_release))) json_t *document = NULL;
 	__attribute__((cleanup(mesh_release))) struct mesh *read = NULL;
 	struct json_place root;
+	struct error fault;
 	int rc;
 
 	if (length > MESH_FILE_BYTES_MAX)
@@ -230,10 +228,10 @@ int mesh_parse(const char *bytes, size_t length, const char *name, const char *n
 		return error_set(error, -ENOMEM, "%s: not enough memory to read it", file.text);
 	root = json_place_root(document, file.text, error);
 	rc = read_mesh(read, &root, node, uplink);
-	if (rc == 0)
-		rc = mesh_check(read, file.text, error);
 	if (rc < 0)
 		return rc;
+	if (mesh_check(read, &fault))
+		return error_set(error, fault.code, "%s: %s", file.text, fault.message);
 	*mesh = read;
 	read = NULL;
 	return 0;
@@ -249,44 +247,4 @@ int mesh_load(const char *path, const char *node, const char *uplink, struct mes
 	if (rc < 0)
 		return rc;
 	return mesh_parse(bytes, length, path, node, uplink, mesh, error);
-}
-
-void mesh_free(struct mesh *mesh)
-{
-	if (!mesh)
-		return;
-	for (uint32_t i = 0; i < mesh->node_count; i++) {
-		free(mesh->nodes[i].addresses);
-		free(mesh->nodes[i].addresses6.at);
-	}
-	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		free(mesh->services[i].ports);
-		free(mesh->services[i].allowed);
-		for (uint32_t b = 0; b < mesh->services[i].backend_count; b++)
-			free(mesh->services[i].backends[b].check);
-		free(mesh->services[i].backends);
-		free(mesh->services[i].sources);
-		free(mesh->services[i].check);
-	}
-	free(mesh->nodes);
-	free(mesh->services);
-	free(mesh->vips);
-	free(mesh->vips6.at);
-	free(mesh);
-}
-
-const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name)
-{
-	for (uint32_t i = 0; i < mesh->service_count; i++)
-		if (!strcmp(mesh->services[i].name, name))
-			return &mesh->services[i];
-	return NULL;
-}
-
-struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port)
-{
-	for (uint32_t i = 0; i < service->backend_count; i++)
-		if (ip_address_equals(service->backends[i].address, address) && service->backends[i].port == port)
-			return &service->backends[i];
-	return NULL;
 }

@@ -32,26 +32,7 @@ static int read_vtep(const struct json_place *place, struct static_node *node)
 		node->vtep = vtep_of(ip_address_of6(node->vtep6));
 		return rc;
 	}
-	rc = mesh_field_address(place, &node->vtep);
-	if (rc == 0 && lb_is_vtep_alias(node->vtep.s_addr))
-		return json_place_error(place, -EINVAL, "246.0.0.0/8 is reserved for the aliases of IPv6 nodes; use another address");
-	return rc;
-}
-
-/* Without "addresses" a node has its VTEP alone. */
-static int add_vtep_as_address(const struct json_place *place, struct static_node *node)
-{
-	int rc = json_place_room(place, 1, sizeof(*node->addresses), &node->addresses);
-
-	if (rc < 0)
-		return rc;
-	node->addresses[node->address_count++] = node->vtep;
-	if (!lb_is_vtep_alias(node->vtep.s_addr))
-		return 0;
-	rc = json_place_room(place, 1, sizeof(*node->addresses6.at), &node->addresses6.at);
-	if (rc == 0)
-		node->addresses6.at[node->addresses6.count++] = node->vtep6;
-	return rc;
+	return mesh_field_address(place, &node->vtep);
 }
 
 static int read_node(const struct json_place *place, struct static_node *node)
@@ -76,25 +57,7 @@ static int read_node(const struct json_place *place, struct static_node *node)
 		return rc;
 	if (json_place_given(&addresses))
 		return mesh_field_any_addresses(&addresses, &node->addresses, &node->address_count, &node->addresses6);
-	return add_vtep_as_address(place, node);
-}
-
-/* Against the nodes before it. */
-static int check_vtep(const struct json_place *place, const struct static_node *first, const struct static_node *node)
-{
-	const struct json_place vtep = json_place_member(place, "vtep");
-	const bool ipv6 = lb_is_vtep_alias(node->vtep.s_addr);
-
-	if (ipv6 != lb_is_vtep_alias(first->vtep.s_addr))
-		return json_place_error(&vtep, -EINVAL, "is %s, unlike that of node %s; give all nodes a \"vtep\" of one family",
-					ipv6 ? "IPv6" : "IPv4", first->name);
-	for (const struct static_node *other = first; ipv6 && other < node; other++)
-		if (other->vtep.s_addr == node->vtep.s_addr)
-			return json_place_error(&vtep, -EINVAL, "%s node %s; use another address",
-						IN6_ARE_ADDR_EQUAL(&other->vtep6, &node->vtep6) ? "is already used by"
-											       : "has the same 32-bit alias as that of",
-						other->name);
-	return 0;
+	return mesh_node_default_addresses(node) ? json_place_error(place, -ENOMEM, "not enough memory to read it") : 0;
 }
 
 static int compare_nodes(const void *a, const void *b)
@@ -124,8 +87,6 @@ int mesh_nodes_read(const struct json_place *place, struct mesh *mesh,
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		rc = read_node(&item, &mesh->nodes[i]);
-		if (rc == 0)
-			rc = check_vtep(&item, mesh->nodes, &mesh->nodes[i]);
 	}
 	if (rc == 0)
 		rc = json_place_room(place, count, sizeof(*index->by_name), &index->by_name);

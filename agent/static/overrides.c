@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/static/json_place.h"
-#include "agent/static/run_file.h"
+#include "dataplane/library/run_file.h"
 
 #define OVERRIDES_FILE "overrides"
 

@@ -2,18 +2,18 @@
 #include "agent/static/running.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/network/access_file.h"
-#include "agent/static/convert.h"
-#include "agent/static/fit.h"
 #include "agent/static/health.h"
 #include "agent/static/journal.h"
 #include "agent/static/overrides.h"
-#include "agent/static/run_file.h"
+#include "agent/static/stage.h"
 #include "control/base/notify.h"
+#include "dataplane/library/convert.h"
 
 void static_log(const char *format, ...)
 {
@@ -31,7 +31,6 @@ static void config_free(struct static_config *c)
 {
 	mesh_free(c->mesh);
 	access_rules_free(&c->rules);
-	host_free(&c->host);
 }
 
 /* A running daemon keeps the uplink that it has found. */
@@ -46,112 +45,103 @@ static int choose_uplink(const struct running *r, struct mesh *mesh, struct erro
 		memcpy(mesh->uplink, running->uplink, sizeof(mesh->uplink));
 	if (*mesh->uplink)
 		return 0;
-	return host_find_uplink(mesh->node_count ? mesh->nodes[mesh->self].vtep : (struct in_addr){0}, mesh->uplink, error);
+	return host_find_uplink(mesh->node_count ? mesh->nodes[mesh->self].vtep : (struct in_addr){0}, true, mesh->uplink, error);
 }
 
-static void warn(const char *message)
+static void log_line(void *context, const char *line)
 {
-	static_log("warning: %s", message);
+	(void)context;
+	static_log("%s", line);
 }
 
-static int choose_key(const struct running *r, struct mesh *mesh, struct error *error)
+/* For the result of a fairlead_* function. */
+static int take_error(int result, struct error *error)
 {
-	if (mesh->has_key)
+	return result < 0 ? error_set(error, result, "%s", fairlead_last_error()) : 0;
+}
+
+static int open_library(struct running *r, const struct mesh *mesh, struct error *error)
+{
+	const struct static_options *o = r->options;
+	const struct fairlead_options options = {.size = sizeof(options),
+						 .mode = o->uplink_mode,
+						 .flags = o->await_network ? FAIRLEAD_AWAIT_NETWORK : 0,
+						 .uplink = mesh->uplink,
+						 .pin_dir = o->pin_dir,
+						 .run_dir = o->run_dir,
+						 .cgroup = o->cgroup,
+						 .log = log_line,
+						 .max_flows = mesh->flows_max,
+						 .max_slots = mesh->slots_max,
+						 .max_backends = mesh->backends_max};
+	const struct library_daemon daemon = {.ops = o->ops, .dpdk_arguments = o->dpdk_arguments, .file = r->file_name.text};
+
+	if (r->config.mesh)
 		return 0;
-	if (!r->config.mesh || r->config.mesh->has_key)
-		return run_file_key(r->options->run_dir, mesh->key, error);
-	memcpy(mesh->key, r->config.mesh->key, sizeof(mesh->key));
+	fairlead_close(r->lb);
+	r->file_name = json_file_name(o->file);
+	return take_error(library_open_for_daemon(&options, &daemon, &r->lb), error);
+}
+
+static int check_specs(const struct running *r, const struct mesh *mesh, struct error *error)
+{
+	struct error why;
+
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (s->check && checks_validate(s->check, &why))
+			return error_set(error, -EINVAL, "%s: services[%td].check: %s", r->file_name.text, s - mesh->services, why.message);
+		for (uint32_t i = 0; i < s->backend_count; i++)
+			if (s->backends[i].check && checks_validate(s->backends[i].check, &why))
+				return error_set(error, -EINVAL, "%s: services[%td].backends[%u].check: %s", r->file_name.text,
+						 s - mesh->services, i, why.message);
+	}
 	return 0;
 }
 
-static int config_read(const struct running *r, struct static_config *c, struct error *error)
+/* Leaves the file staged and checked. */
+static int config_read(struct running *r, struct static_config *c, struct error *error)
 {
 	const struct static_options *o = r->options;
-	int err = mesh_load(o->file, o->node, o->uplink, &c->mesh, error);
 
-	if (!err)
-		err = access_file_read(o->access_rules, &c->rules, error);
-	if (!err)
-		err = choose_uplink(r, c->mesh, error);
-	if (err)
-		return err;
-	err = host_read(c->mesh->uplink, &c->host);
-	if (err)
-		return error_set(error, err, "cannot list the node's addresses: %s", strerror(-err));
-	err = fit_check(&(struct fit){.file = o->file,
-				      .mesh = c->mesh,
-				      .running = r->config.mesh,
-				      .host = &c->host,
-				      .await_network = o->await_network && !r->config.mesh,
-				      .warn = warn},
-			error);
-	if (err || o->check)
-		return err;
-	err = overrides_restore(o->run_dir, c->mesh, error);
-	return err ? err : choose_key(r, c->mesh, error);
+	return mesh_load(o->file, o->node, o->uplink, &c->mesh, error)
+		   ?: access_file_read(o->access_rules, &c->rules, error)
+		   ?: choose_uplink(r, c->mesh, error)
+		   ?: open_library(r, c->mesh, error)
+		   ?: check_specs(r, c->mesh, error)
+		   ?: take_error(stage_mesh(r->lb, c->mesh) ?: library_rules_set(r->lb, &c->rules) ?: fairlead_check(r->lb), error);
 }
 
 static void write_journal(const struct running *r)
 {
 	struct error error;
 
-	if (journal_write(r->options->run_dir, r->config.mesh, &r->config.host, &error))
+	if (journal_write(r->options->run_dir, r->config.mesh, library_host(r->lb), &error))
 		static_log("%s", error.message);
 }
 
-/* Interfaces may have come or changed, and fairlead-dpdk may have started or ended. */
-void running_describe(struct running *r)
+/* The description changes when interfaces come or change, and when fairlead-dpdk starts or ends. */
+static void log_status(struct running *r, bool applied)
 {
-	const char *now = r->options->ops->describe(r->dp);
+	struct fairlead_status status = {.size = sizeof(status)};
 
-	if (!now || (r->described && !strcmp(r->described, now)))
+	r->lost = fairlead_status_get(r->lb, &status) == -ENODATA;
+	if (r->lost)
 		return;
-	static_log("%s", now);
-	free(r->described);
-	r->described = strdup(now);
-}
-
-static bool has_only_servers(const struct mesh *mesh)
-{
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
-		if (!s->has_servers || !s->backend_count)
-			return false;
-	return true;
-}
-
-static int open_data_plane(struct running *r, const struct mesh *mesh, struct error *error)
-{
-	const struct dp_options options = {.uplink = mesh->uplink,
-					   .uplink_mode = r->options->uplink_mode,
-					   .self_test = true,
-					   .pin_dir = r->options->pin_dir,
-					   .run_dir = r->options->run_dir,
-					   .cgroup = r->options->cgroup,
-					   .dpdk_arguments = r->options->dpdk_arguments,
-					   .servers = mesh_has_servers(mesh),
-					   .servers_only = mesh->node_count < 2 && has_only_servers(mesh),
-					   .flows = mesh->flows_max,
-					   .slots = mesh->slots_max,
-					   .backends = mesh->backends_max};
-
-	if (r->dp && (r->has_director || !options.servers))
-		return 0;
-	if (r->dp) /* it goes on forwarding meanwhile */
-		r->options->ops->close(r->dp);
-	r->dp = NULL;
-	r->has_director = options.servers;
-	return r->options->ops->open(&options, &r->dp, error);
-}
-
-static void log_verdict(void *context, const char *line)
-{
-	(void)context;
-	static_log("%s", line);
+	if (*status.description && (!r->described || strcmp(r->described, status.description) != 0)) {
+		static_log("%s", status.description);
+		free(r->described);
+		r->described = strdup(status.description);
+	}
+	if (applied)
+		static_log("applied %s: %" PRIu64 " services, %" PRIu64 " published ports, %" PRIu64 " backends; %" PRIu64
+			   " services changed, %" PRIu64 " slots moved",
+			   r->options->file, status.services, status.ports, status.backends, status.services_changed, status.slots_moved);
 }
 
 /* Opening the checks reads the previous daemon's verdicts, so the first apply already leaves failed servers out. */
 static int set_checks(struct running *r, const struct static_config *c, struct error *error)
 {
+	const struct host *host = library_host(r->lb);
 	const struct mesh *mesh = c->mesh;
 	struct check_target *targets;
 	size_t count = 0;
@@ -160,7 +150,7 @@ static int set_checks(struct running *r, const struct static_config *c, struct e
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		count += mesh->services[i].has_servers ? mesh->services[i].backend_count : 0;
 	if (!r->checks)
-		err = checks_open(&(struct checks_options){.run_dir = r->options->run_dir, .log = log_verdict}, &r->checks, error);
+		err = checks_open(&(struct checks_options){.run_dir = r->options->run_dir, .log = log_line}, &r->checks, error);
 	if (err)
 		return err;
 	targets = calloc(count + 1, sizeof(*targets));
@@ -173,53 +163,33 @@ static int set_checks(struct running *r, const struct static_config *c, struct e
 			    .service = s->name,
 			    .address = s->backends[i].address,
 			    .port = s->backends[i].port,
-			    .real_address = static_server_address(&c->host, &s->backends[i]),
+			    .real_address = static_server_address(host, &s->backends[i]),
 			    .real_port = mesh_server_port(&s->backends[i],
 							  mesh_health_port(s, mesh_server_check(s, &s->backends[i]))),
 			    .spec = mesh_server_check(s, &s->backends[i]),
 			};
 	err = checks_set(r->checks, targets, count, error);
 	free(targets);
-	return err;
-}
-
-static int apply(struct running *r, const struct static_config *c, bool logs, struct error *error)
-{
-	struct dp_applied applied = {0};
-	struct static_mesh m = {0};
-	int err = open_data_plane(r, c->mesh, error);
-
 	if (err)
 		return err;
-	if (static_mesh_make(c->mesh, &c->host, r->checks, &m))
-		return error_set(error, -ENOMEM, "out of memory");
-	m.dp.rules = &c->rules;
-	err = r->options->ops->apply(r->dp, &m.dp, &applied, error);
-	static_mesh_free(&m);
-	if (err)
-		return err;
-	running_describe(r);
-	if (logs)
-		static_log("applied %s: %u services, %u published ports, %u backends; %u services changed, %u slots moved",
-			   r->options->file, applied.services, applied.ports, applied.backends, applied.generations,
-			   applied.slots_moved);
+	r->primary = host->primary;
+	r->primary6 = host->primary6;
 	return 0;
 }
 
-int running_refresh(struct running *r, bool logs, struct error *error)
+static int commit(struct running *r, struct mesh *mesh, bool logs, struct error *error)
 {
-	return apply(r, &r->config, logs, error);
+	const int err = take_error(stage_verdicts(r->lb, mesh, r->checks, r->restages) ?: fairlead_commit(r->lb), error);
+
+	fairlead_abort(r->lb);
+	r->restages = err;
+	log_status(r, logs && !err);
+	return err;
 }
 
-/* Some services may have been changed before one did not fit. False: that could not be undone. */
-static bool go_back(struct running *r, bool logs)
+int running_refresh(struct running *r, struct error *error)
 {
-	struct error error = {0};
-
-	if (!running_refresh(r, logs, &error))
-		return true;
-	static_log("the mesh that ran is not whole again: %s", error.message);
-	return false;
+	return commit(r, r->config.mesh, false, error);
 }
 
 /* Drops the overrides that the file has ended, so that a later file cannot revive them. */
@@ -239,14 +209,18 @@ int running_reload(struct running *r, struct error *error)
 	const bool applies = !err && !r->options->check;
 
 	if (applies)
-		err = set_checks(r, &next, error);
-	if (applies && !err)
-		err = apply(r, &next, true, error);
+		err = overrides_restore(r->options->run_dir, next.mesh, error) ?: set_checks(r, &next, error);
+	if (applies && !err) {
+		r->restages = true;
+		err = commit(r, next.mesh, true, error);
+	}
+	if (r->lb)
+		fairlead_abort(r->lb);
 	if (err) {
 		static_log("%s", error->message);
 		if (applies && r->checks)
 			checks_revert(r->checks);
-		if (r->config.mesh && (!applies || go_back(r, true)))
+		if (r->config.mesh && err != -ENOTRECOVERABLE)
 			static_log("the mesh that runs stays as it is");
 		config_free(&next);
 		return err;
@@ -275,11 +249,11 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 		override_swap(&override);
 		return err;
 	}
-	err = running_refresh(r, false, reply);
+	r->restages = true;
+	err = running_refresh(r, reply);
 	if (err) {
 		override_swap(&override);
 		write_files(r);
-		go_back(r, false);
 		return err;
 	}
 	write_journal(r);
@@ -294,38 +268,39 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 	return 0;
 }
 
-int running_follow_addresses(struct running *r)
+static void follow_addresses(struct running *r)
 {
-	struct static_config *c = &r->config;
-	const struct in_addr primary = c->host.primary;
-	const struct in6_addr primary6 = c->host.primary6;
+	const struct host *host = library_host(r->lb);
 	struct error error;
-	struct host now = {0};
-	const int err = host_read(c->mesh->uplink, &now);
-	bool changed;
 
-	if (err)
-		return err;
-	if (!now.address_count)
-		now.primary = primary;
-	if (!now.addresses6.count)
-		now.primary6 = primary6;
-	changed = !host_equals(&now, &c->host);
-	host_free(&c->host);
-	c->host = now;
-	if (!changed || (c->mesh->node_count && !mesh_has_servers(c->mesh)))
-		return 0;
-	if ((now.primary.s_addr != primary.s_addr || !IN6_ARE_ADDR_EQUAL(&now.primary6, &primary6)) && set_checks(r, c, &error))
+	if ((host->primary.s_addr != r->primary.s_addr || !IN6_ARE_ADDR_EQUAL(&host->primary6, &r->primary6)) &&
+	    set_checks(r, &r->config, &error))
 		static_log("%s", error.message);
 	write_journal(r);
-	return 1;
+}
+
+/* The library tries again after a failure, so a series of them is logged once. */
+bool running_work(struct running *r)
+{
+	const int events = fairlead_work(r->lb);
+	const bool addresses = events > 0 && events & FAIRLEAD_ADDRESSES_CHANGED;
+
+	if (events < 0 && strcmp(r->work_error.message, fairlead_last_error()) != 0) {
+		take_error(events, &r->work_error);
+		static_log("%s", r->work_error.message);
+	}
+	if (events > 0)
+		r->work_error = (struct error){0};
+	if (addresses)
+		follow_addresses(r);
+	log_status(r, events > 0 && events & FAIRLEAD_LINKS_CHANGED);
+	return addresses;
 }
 
 void running_close(struct running *r)
 {
 	checks_close(r->checks);
-	if (r->dp)
-		r->options->ops->close(r->dp);
+	fairlead_close(r->lb);
 	config_free(&r->config);
 	free(r->described);
 }

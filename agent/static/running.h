@@ -4,22 +4,27 @@
 /* The configuration in force, and every change to it. A change that fails leaves the previous one in the tables. */
 #include "agent/checks/checks.h"
 #include "agent/static/daemon.h"
-#include "agent/static/host.h"
 #include "agent/static/mesh_file.h"
+#include "control/base/json_file.h"
+#include "dataplane/library/daemon.h"
 
 /* Everything that a reload reads. */
 struct static_config {
-	struct mesh *mesh; /* with its overrides, uplink and key */
+	struct mesh *mesh; /* with its overrides, verdicts and uplink */
 	struct access_rules rules;
-	struct host host;
 };
 
 /* Starts as zeros but for the options. */
 struct running {
 	const struct static_options *options;
 	struct static_config config;
-	struct dataplane *dp; /* NULL after the start: it could not be opened again, and the daemon must end */
-	bool has_director;    /* dp was opened for servers */
+	struct fairlead *lb;
+	struct json_file_name file_name;
+	bool lost;     /* the data plane could not be opened again, and the daemon must end */
+	bool restages; /* a failed commit has discarded verdicts or an override that config has */
+	struct error work_error; /* the last one logged */
+	struct in_addr primary; /* the addresses at which local servers are checked */
+	struct in6_addr primary6;
 	struct checks *checks;
 	char *described; /* the last line logged about the data plane */
 };
@@ -30,12 +35,10 @@ __attribute__((format(printf, 1, 2))) void static_log(const char *format, ...);
 int running_reload(struct running *r, struct error *error);
 /* A command of overrides.h. reply->message gets the outcome, good or bad. */
 int running_override(struct running *r, const char *const *words, size_t count, struct error *reply);
-/* Reads the node's addresses. 1: the tables need running_refresh; 0; or a negative errno. */
-int running_follow_addresses(struct running *r);
-/* Writes the same configuration again, with the current verdicts, addresses and interfaces. */
-int running_refresh(struct running *r, bool logs, struct error *error);
-/* Logs the data plane's description if it has changed. */
-void running_describe(struct running *r);
+/* Commits the current verdicts and overrides. */
+int running_refresh(struct running *r, struct error *error);
+/* Call it when fairlead_fd(r->lb) is readable. True: checks_work is due. */
+bool running_work(struct running *r);
 /* The data plane goes on forwarding. */
 void running_close(struct running *r);
 #endif

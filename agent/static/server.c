@@ -6,6 +6,7 @@
 
 #include "agent/static/field.h"
 #include "agent/static/health.h"
+#include "dataplane/library/rules.h"
 #include "lbtables/director/director.h"
 
 static const char *const service_keys[] = {MESH_SERVER_SERVICE_KEYS, NULL};
@@ -99,22 +100,6 @@ static int read_limits(const struct json_place *object, struct static_backend *s
 	return 0;
 }
 
-/* dr and the tunnels deliver the client's packet as it is. */
-static int check_port_is_kept(const struct json_place *place, const struct static_service *service,
-			      const struct static_backend *server)
-{
-	if (server->forward < LB_FORWARD_DR || ip_address_is_loopback(server->address))
-		return 0;
-	for (const struct mesh_port *p = service->ports; p < service->ports + service->port_count; p++)
-		if (mesh_server_port(server, p) != p->published)
-			return json_place_error(place, -EINVAL,
-						"%s cannot change the port from %u to %u; remove %s and let the server "
-						"listen on %u, or use fullnat or nat",
-						director_forward_name(server->forward), p->published, mesh_server_port(server, p),
-						server->port ? "\"port\"" : "the port's \"target\"", p->published);
-	return 0;
-}
-
 static int read_server(const struct json_place *place, const struct static_service *service,
 		       struct static_backend *server)
 {
@@ -137,16 +122,10 @@ static int read_server(const struct json_place *place, const struct static_servi
 		rc = read_limits(place, server);
 	if (rc == 0)
 		rc = mesh_health_read(&check, service->check, &server->check);
-	return rc < 0 ? rc : check_port_is_kept(place, service, server);
+	return rc;
 }
 
-static bool is_same_server(const struct static_service *service, const struct static_backend *a,
-			   const struct static_backend *b)
-{
-	return ip_address_equals(a->address, b->address) && mesh_servers_share_ports(service, a, b);
-}
-
-static int read_servers(const struct json_place *place, uint8_t forward, struct static_service *service)
+static int read_servers(const struct json_place *place, struct static_service *service)
 {
 	size_t count = 0;
 	int rc = json_place_array(place, 0, LB_POOL_SERVERS_MAX, &count);
@@ -160,39 +139,10 @@ static int read_servers(const struct json_place *place, uint8_t forward, struct 
 		struct static_backend *server = &service->backends[i];
 
 		server->node = MESH_NO_NODE;
-		server->forward = forward;
+		server->forward = service->forward;
 		rc = read_server(&item, service, server);
-		for (size_t earlier = 0; earlier < i && rc == 0; earlier++)
-			if (is_same_server(service, &service->backends[earlier], server))
-				rc = json_place_error(&item, -EINVAL,
-						      "has the address and port of backends[%zu]; remove one, or "
-						      "raise its weight", earlier);
 	}
 	return rc;
-}
-
-/* Refuses a key that belongs to a way of forwarding which the service does not use. */
-static int check_used(const struct json_place *place, const struct static_service *service, uint8_t by_default,
-		      uint8_t forward)
-{
-	bool used = by_default == forward;
-
-	for (uint32_t i = 0; i < service->backend_count; i++)
-		used |= service->backends[i].forward == forward;
-	return used ? 0
-		    : json_place_error(place, -EINVAL, "applies only to \"forward\": \"%s\", which no server has; remove it",
-				       director_forward_name(forward));
-}
-
-/* Also true without any fullnat server, so that the servers may come later. */
-static bool has_use_for(const struct static_service *service, struct ip_address source)
-{
-	uint8_t families = 0;
-
-	for (const struct static_backend *b = service->backends; b < service->backends + service->backend_count; b++)
-		if (b->forward == LB_FORWARD_FULLNAT && !ip_address_is_loopback(b->address))
-			families |= mesh_family_of(b->address);
-	return !families || families & mesh_family_of(source);
 }
 
 static int read_sources(const struct json_place *place, struct static_service *service)
@@ -204,73 +154,40 @@ static int read_sources(const struct json_place *place, struct static_service *s
 		rc = json_place_room(place, count, sizeof(*service->sources), &service->sources);
 	for (uint32_t i = 0; rc == 0 && i < count; i++) {
 		const struct json_place item = json_place_item(place, i);
-		struct ip_address *source = &service->sources[service->source_count++];
 
-		rc = mesh_field_any_address(&item, source);
-		if (rc == 0 && mesh_sources_have(service->sources, i, *source))
-			rc = json_place_error(&item, -EINVAL, "is listed twice; remove one");
-		if (rc == 0 && !has_use_for(service, *source))
-			rc = json_place_error(&item, -EINVAL,
-					      "no fullnat server has an IPv%d address; give sources of the servers' family",
-					      ip_address_is6(*source) ? 6 : 4);
+		rc = mesh_field_any_address(&item, &service->sources[service->source_count++]);
 	}
 	return rc;
 }
 
+/* The rules cannot see a key that has its default value. */
 static int refuse_mesh_options(const struct json_place *place, const struct static_service *service)
 {
 	static const char *const returns[] = {"return", NULL}, *const cookies[] = {"syn_cookies", NULL};
 
 	if (!service->backend_count) /* then they do no harm, and older files have them */
 		return 0;
-	if (first_given(place, returns))
-		return refuse_keys(place, returns,
-				   "does not apply to servers; for direct replies use \"forward\": \"dr\", \"ipip\" or \"gue\"");
-	return refuse_keys(place, cookies, "does not apply to servers, which send their own cookies; remove it");
+	return first_given(place, returns) ? refuse_keys(place, returns, MESH_SERVERS_NO_RETURN)
+					   : refuse_keys(place, cookies, MESH_SERVERS_NO_COOKIES);
 }
 
-const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published)
-{
-	return director_refusal(&(struct director_server){.addr_be = ip_address_to4(server->address).s_addr, .forward = forward},
-				published);
-}
-
-static int check_families(const struct json_place *backends, const struct static_service *service, uint8_t published)
-{
-	for (uint32_t i = 0; i < service->backend_count; i++) {
-		const struct json_place item = json_place_item(backends, i);
-		const struct static_backend *b = &service->backends[i];
-		const char *refusal = mesh_server_refusal(b, ip_address_is_loopback(b->address) ? LB_FORWARD_LOCAL : b->forward, published);
-
-		if (refusal)
-			return json_place_error(&item, -EINVAL, "%s", refusal);
-	}
-	return 0;
-}
-
-int mesh_servers_read(const struct json_place *place, uint8_t families, struct static_service *service)
+int mesh_servers_read(const struct json_place *place, struct static_service *service)
 {
 	const struct json_place check = json_place_member(place, "check");
 	const struct json_place backends = json_place_member(place, "backends");
 	const struct json_place sources = json_place_member(place, "sources");
 	const struct json_place gue_port = json_place_member(place, "gue_port");
-	uint8_t forward = LB_FORWARD_FULLNAT;
-	int rc = read_forward(place, &forward);
+	int rc;
 
-	service->gue_port = DIRECTOR_GUE_PORT;
+	service->forward = LB_FORWARD_FULLNAT;
+	rc = read_forward(place, &service->forward);
 	if (rc == 0)
 		rc = mesh_health_read(&check, NULL, &service->check);
 	if (rc == 0)
-		rc = read_servers(&backends, forward, service);
-	if (rc == 0)
-		rc = check_families(&backends, service, balancing_families(&service->balancing, families));
+		rc = read_servers(&backends, service);
 	if (rc == 0 && json_place_given(&sources))
 		rc = read_sources(&sources, service);
-	if (rc == 0 && json_place_given(&sources))
-		rc = check_used(&sources, service, forward, LB_FORWARD_FULLNAT);
 	if (rc == 0 && json_place_given(&gue_port))
 		rc = mesh_field_port(&gue_port, &service->gue_port);
-	if (rc == 0 && json_place_given(&gue_port))
-		rc = check_used(&gue_port, service, forward, LB_FORWARD_GUE);
 	return rc < 0 ? rc : refuse_mesh_options(place, service);
 }

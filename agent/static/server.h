@@ -10,7 +10,5 @@
 /* Sets service->has_servers, and refuses a service that mixes the two kinds of backends or their keys. */
 int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service);
 /* The service's ports and options must have been read. mesh_free frees the result, after an error too. */
-int mesh_servers_read(const struct json_place *place, uint8_t families, struct static_service *service);
-/* Why the server cannot take clients of these families (BALANCING_IPV*) by this enum lb_forward. NULL: it can. */
-const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published);
+int mesh_servers_read(const struct json_place *place, struct static_service *service);
 #endif

@@ -51,8 +51,7 @@ static int read_ports(const struct json_place *place, struct static_service *ser
 }
 
 /* What the task's own node needs. Other nodes have no use for it, but it must be right. */
-static int read_backend_link(const struct mesh_service_reader *reader,
-			     const struct json_place *place, struct static_backend *backend)
+static int read_backend_link(const struct json_place *place, struct static_backend *backend)
 {
 	const struct json_place interface = json_place_member(place, "interface");
 	const struct json_place gateway = json_place_member(place, "gateway");
@@ -61,19 +60,10 @@ static int read_backend_link(const struct mesh_service_reader *reader,
 
 	if (json_place_given(&interface))
 		rc = mesh_field_interface(&interface, backend->interface);
-	else if (backend->node == reader->self && backend->state != MESH_DOWN)
-		return json_place_error(&interface, -EINVAL,
-					"missing; the task runs on this node (\"%.40s\"): name the "
-					"host side of its veth, or set state \"down\"; for an ordinary "
-					"server remove \"node\"",
-					reader->nodes->nodes[backend->node].name);
 	if (rc == 0 && json_place_given(&address6))
 		rc = mesh_field_address6(&address6, &backend->address6);
 	if (rc == 0 && json_place_given(&gateway))
 		rc = mesh_field_address(&gateway, &backend->gateway);
-	if (rc == 0 && backend->gateway.s_addr == ip_address_to4(backend->address).s_addr)
-		return json_place_error(&gateway, -EINVAL,
-					"is the task's own address; give its next hop");
 	return rc;
 }
 
@@ -101,11 +91,9 @@ static int read_backend(const struct mesh_service_reader *reader, const struct j
 	if (rc == 0)
 		rc = mesh_field_setting(place, 1, backend);
 	if (rc == 0)
-		rc = read_backend_link(reader, place, backend);
-	if (rc == 0 && !json_place_given(&mac)) {
-		memcpy(backend->mac, "\x02\x42", 2);
-		memcpy(backend->mac + 2, &ipv4, 4);
-	}
+		rc = read_backend_link(place, backend);
+	if (rc == 0 && !json_place_given(&mac))
+		mesh_backend_default_mac(backend);
 	return rc;
 }
 
@@ -135,18 +123,6 @@ static int read_backends(struct mesh_service_reader *reader, const struct json_p
 	return rc;
 }
 
-/* Trial division: 405 steps at most below LB_RING_SIZE_MAX. */
-static bool is_odd_prime(int64_t number)
-{
-	if (number < 3 || number % 2 == 0)
-		return false;
-	for (int64_t divisor = 3; divisor * divisor <= number; divisor += 2) {
-		if (number % divisor == 0)
-			return false;
-	}
-	return true;
-}
-
 static int read_ring_size(const struct json_place *place, struct static_service *service)
 {
 	static const struct json_range range = {
@@ -155,7 +131,7 @@ static int read_ring_size(const struct json_place *place, struct static_service 
 	    .noun = "a ring size",
 	    .hint = ", 1 or an odd prime",
 	};
-	int64_t size, prime;
+	int64_t size;
 	int rc;
 
 	if (!json_place_given(place))
@@ -163,14 +139,6 @@ static int read_ring_size(const struct json_place *place, struct static_service 
 	rc = json_place_integer(place, &range, &size);
 	if (rc < 0)
 		return rc;
-	if (size != 1 && !is_odd_prime(size)) {
-		for (prime = size; prime < LB_RING_SIZE_MAX && !is_odd_prime(prime);)
-			prime++;
-		return json_place_error(place, -EINVAL,
-					"%" PRId64 " is not 1 or an odd prime; use %" PRId64
-					", or leave it out",
-					size, is_odd_prime(prime) ? prime : LB_RING_SIZE_DEFAULT);
-	}
 	service->ring_size = (uint32_t)size;
 	return 0;
 }
@@ -196,18 +164,6 @@ static int read_allowed(const struct json_place *place, struct static_service *s
 	return rc;
 }
 
-static int check_protocols(const struct json_place *place, const struct static_service *service)
-{
-	struct error error;
-
-	for (size_t i = 0; i < service->port_count; i++)
-		if (service->ports[i].protocol == IPPROTO_TCP)
-			return 0;
-	return balancing_check_without_tcp(&service->balancing, &error)
-		   ? json_place_error(place, -EINVAL, "%s", error.message)
-		   : 0;
-}
-
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
@@ -231,13 +187,11 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 	if (rc == 0)
 		rc = mesh_balancing_read(place, &service->balancing);
 	if (rc == 0)
-		rc = check_protocols(place, service);
-	if (rc == 0)
 		rc = read_ring_size(&ring_size, service);
 	if (rc == 0)
 		rc = mesh_servers_recognize(place, reader->nodes->count, service);
 	if (rc == 0)
-		rc = service->has_servers ? mesh_servers_read(place, reader->families, service)
+		rc = service->has_servers ? mesh_servers_read(place, service)
 					  : read_backends(reader, &backends, service);
 	return rc;
 }

@@ -11,8 +11,6 @@
 
 struct mesh_service_reader {
 	const struct mesh_node_index *nodes;
-	uint8_t families; /* of services that name none */
-	uint32_t self;
 	uint64_t backends_max;   /* limits.backends */
 	uint64_t backends_taken; /* of these, so far */
 };

@@ -10,6 +10,7 @@
 #include "dataplane/announce/filter.h"
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
+#include "dataplane/log.h"
 #include "dataplane/machine/groups6.h"
 #include "dataplane/machine/routes.h"
 #include "dataplane/machine/routes6.h"
@@ -59,7 +60,7 @@ __attribute__((format(printf, 3, 4))) static void say(const struct family *a, ui
 	va_start(args, format);
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	fprintf(stderr, "announced address %s: %s\n", ip_address_text(pinned_announce_address(a->pinned, i)).text, text);
+	dp_log("announced address %s: %s", ip_address_text(pinned_announce_address(a->pinned, i)).text, text);
 }
 
 /* -- routes ------------------------------------------------------------------------------------ */
@@ -420,8 +421,8 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 	if (!*announcer)
 		return error_set(error, -ENOMEM, "out of memory");
 	if (list->skipped && list->skipped != (*announcer)->skipped)
-		fprintf(stderr, "the highest %u addresses are not announced: the limit with %u nodes is %u\n",
-			list->skipped, list->mesh.peer_count + 1, list->count);
+		dp_log("the highest %u addresses are not announced: the limit with %u nodes is %u",
+		       list->skipped, list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
 		err = apply_family(&(*announcer)->families[ipv6], ipv6, pin_dir, list, is_alone);

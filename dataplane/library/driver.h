@@ -4,9 +4,7 @@
 /* What the library needs of a data plane besides struct dataplane_ops: its counters, and its tables for a trace. */
 #include "dataplane/dataplane.h"
 
-struct lb_env;
-
-/* A view lives for one call of the library, on the writer's thread. Counters are sums over all CPUs or threads. */
+/* A view is closed before the next apply or work, and is used on the writer's thread. Counters are sums over all CPUs or threads. */
 struct library_view_ops {
 	int (*open)(struct dataplane *dp, const struct dp_options *options, bool with_flows, void **view, struct error *error);
 	void (*close)(void *view);

@@ -238,7 +238,7 @@ int fairlead_service_set(struct fairlead *lb, const struct fairlead_service *ser
 /* -ENOENT: no such service is staged. */
 int fairlead_service_remove(struct fairlead *lb, const char *name);
 /* Removes all services, for a caller that stages its whole configuration each time. */
-void fairlead_services_clear(struct fairlead *lb);
+int fairlead_services_clear(struct fairlead *lb);
 
 /* ---- Committing ----------------------------------------------------------------------------------------------- */
 
@@ -263,7 +263,7 @@ int fairlead_commit(struct fairlead *lb);
 /* Runs the checks of fairlead_commit() alone. The changes stay staged, whatever the result. */
 int fairlead_check(struct fairlead *lb);
 /* Discards the staged changes. */
-int fairlead_abort(struct fairlead *lb);
+void fairlead_abort(struct fairlead *lb);
 
 /* ---- The event loop ------------------------------------------------------------------------------------------- */
 
@@ -273,7 +273,7 @@ int fairlead_fd(const struct fairlead *lb);
 
 enum fairlead_events {
 	FAIRLEAD_ADDRESSES_CHANGED = 1 << 0, /* the machine gained or lost an address */
-	FAIRLEAD_LINKS_CHANGED = 1 << 1      /* an interface came or changed, and the last commit was written again */
+	FAIRLEAD_LINKS_CHANGED = 1 << 1      /* the last commit was written again, for a changed interface or after a failure */
 };
 
 /*
@@ -346,7 +346,7 @@ enum fairlead_decision {
 
 struct fairlead_trace_result {
 	size_t size;
-	const char *reason;  /* as fairlead_reason.name; "" if the packet is not counted */
+	const char *reason;  /* as fairlead_reason.name */
 	const char *service; /* published at the destination, or NULL. Valid until the next commit */
 	uint32_t decision;   /* enum fairlead_decision */
 	int32_t backend;     /* its index in the service; -1: none, or one that has been removed */

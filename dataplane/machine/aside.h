@@ -4,6 +4,7 @@
 /* One job at a time on a thread of its own: the driver's work() is called from its user's event
  * loop. */
 #include <pthread.h>
+#include <signal.h>
 #include <stdbool.h>
 
 struct aside {
@@ -42,12 +43,18 @@ static inline bool aside_is_free(struct aside *aside)
 /* After aside_is_free. False: there is no thread to be had. */
 static inline bool aside_begin(struct aside *aside, void (*job)(void *context), void *context)
 {
+	sigset_t all, before;
+	int err;
+
 	aside->job = job;
 	aside->context = context;
 	aside->done = false;
-	if (!pthread_create(&aside->thread, NULL, aside_run, aside))
-		return true;
-	aside->job = NULL;
-	return false;
+	sigfillset(&all); /* the process may be that of a library's user */
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	err = pthread_create(&aside->thread, NULL, aside_run, aside);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (err)
+		aside->job = NULL;
+	return !err;
 }
 #endif

@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dataplane/log.h"
+
 #if FL_HAVE_LIBXDP
 #include <xdp/libxdp.h>
 
@@ -59,6 +61,8 @@ static int quiet_xdp(enum libxdp_print_level level, const char *format, va_list 
 /* libxdp's own go into our errors: what it advises is for other programs. */
 void attach_warnings_only(void)
 {
+	if (dp_log_is_redirected()) /* libfairlead has set its own, and will restore its caller's */
+		return;
 	libbpf_set_print(warn);
 #if FL_HAVE_LIBXDP
 	libxdp_set_print(quiet_xdp);

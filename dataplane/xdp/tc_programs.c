@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#include "dataplane/log.h"
 #include <zlib.h>
 
 #pragma GCC diagnostic push
@@ -28,6 +30,7 @@ struct tc_job {
 	uint32_t set;
 	int fd[TC_PROGRAMS]; /* all of the set, or none */
 	pthread_t thread;
+	bool is_quiet; /* the thread must not print, nor call the log of a library's user */
 };
 
 static struct fl_tc *open_object(struct tc_constants constants)
@@ -146,8 +149,12 @@ int tc_programs_load(struct tc_programs *tc, uint32_t set, struct tc_constants c
 }
 
 /* After a failure tc_program tries again, and reports it. */
-static void *run_thread(void *job)
+static void *run_thread(void *context)
 {
+	static const struct dp_log discard;
+	struct tc_job *job = context;
+
+	dp_log_redirect(job->is_quiet ? &discard : NULL);
 	(void)run(job);
 	return NULL;
 }
@@ -160,7 +167,7 @@ void tc_programs_begin(struct tc_programs *tc, uint32_t set)
 	join(tc);
 	if (!job)
 		return;
-	*job = (struct tc_job){.maps = tc->maps, .constants = tc->constants, .set = set};
+	*job = (struct tc_job){.maps = tc->maps, .constants = tc->constants, .set = set, .is_quiet = dp_log_is_redirected()};
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
 	if (pthread_create(&job->thread, NULL, run_thread, job))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What a data plane is told of a mesh file. */
-#include "agent/static/convert.h"
+#include "dataplane/library/convert.h"
 
 #include "tests/unit/agent/static/documents.h"
 
@@ -15,7 +15,7 @@ static int set_up(void **state)
 	(void)state;
 	assert_int_equal(parse(json, strlen(json), &mesh, &error), 0);
 	free(json);
-	return static_mesh_make(mesh, &(struct host){0}, NULL, &made);
+	return static_mesh_make(mesh, &(struct host){0}, &made);
 }
 
 static int tear_down(void **state)
@@ -107,7 +107,7 @@ static void remake(const char *from, const char *to)
 	tear_down(NULL);
 	assert_int_equal(parse(json, strlen(json), &mesh, NULL), 0);
 	free(json);
-	assert_int_equal(static_mesh_make(mesh, &(struct host){0}, NULL, &made), 0);
+	assert_int_equal(static_mesh_make(mesh, &(struct host){0}, &made), 0);
 }
 
 static void a_peer_is_down(void **state)

@@ -241,9 +241,8 @@ static void files_that_do_not_fit(void **state)
 	write_mesh("'name': 'web'", "'name': 'bad'");
 	kill(daemon_, SIGHUP);
 	says("apply bad");
-	says("fairleadd: bad does not fit");
 	says("apply web");
-	says("fairleadd: applied ");
+	says("fairleadd: bad does not fit");
 	says("fairleadd: the mesh that runs stays as it is");
 	write_mesh("'uplink': 'eth0'", "'uplink': 'eth1'");
 	kill(daemon_, SIGHUP);

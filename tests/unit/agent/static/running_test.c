@@ -58,6 +58,12 @@ static int plane_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct 
 	return plane.failures && plane.failures-- ? error_set(error, -ENOSPC, "does not fit") : 0;
 }
 
+static bool plane_work(struct dataplane *dp)
+{
+	(void)dp;
+	return false;
+}
+
 static const char *plane_describe(const struct dataplane *dp)
 {
 	(void)dp;
@@ -71,7 +77,7 @@ static void plane_close(struct dataplane *dp)
 }
 
 static const struct dataplane_ops ops = {
-    .open = plane_open, .apply = plane_apply, .describe = plane_describe, .close = plane_close};
+    .open = plane_open, .apply = plane_apply, .work = plane_work, .describe = plane_describe, .close = plane_close};
 static struct static_options options;
 static struct running running;
 static struct error said;
@@ -164,10 +170,9 @@ static void a_network_that_comes_late(void **state)
 	assert_int_equal(plane.source_count, 0);
 	assert_int_equal(load(late), 0);
 	is_refusal(load("{" WEB("", "{'address': '10.2.0.12', 'forward': 'dr'}")), "is behind the router");
-	assert_int_equal(running_follow_addresses(&running), 0);
+	assert_false(running_work(&running));
 	shell("ip address add 10.2.0.1/24 dev eth1");
-	assert_int_equal(running_follow_addresses(&running), 1);
-	assert_int_equal(running_refresh(&running, false, &said), 0);
+	assert_true(running_work(&running));
 	shell("ip address delete 10.2.0.1/24 dev eth1");
 	assert_int_equal(plane.source_count, 1);
 }
@@ -178,16 +183,16 @@ static void the_uplink(void **state)
 
 	(void)state;
 	shell("ip route add default via 10.1.0.254 metric 9");
-	assert_int_equal(host_find_uplink((struct in_addr){0}, uplink, &said), 0);
+	assert_int_equal(host_find_uplink((struct in_addr){0}, true, uplink, &said), 0);
 	assert_string_equal(uplink, "eth0");
-	assert_int_equal(host_find_uplink((struct in_addr){inet_addr("10.1.0.1")}, uplink, &said), 0);
+	assert_int_equal(host_find_uplink((struct in_addr){inet_addr("10.1.0.1")}, true, uplink, &said), 0);
 	assert_string_equal(uplink, "eth1");
 	assert_int_equal(load("{" WEB("", "")), 0);
 	shell("ip route flush default");
 	assert_int_equal(load("{" WEB("", "")), 0); /* a running daemon keeps its choice */
-	is_refusal(host_find_uplink((struct in_addr){0}, uplink, &said), "there is no default route, and both");
+	is_refusal(host_find_uplink((struct in_addr){0}, true, uplink, &said), "there is no default route, and both");
 	shell("ip link set eth0 down");
-	assert_int_equal(host_find_uplink((struct in_addr){0}, uplink, &said), 0);
+	assert_int_equal(host_find_uplink((struct in_addr){0}, true, uplink, &said), 0);
 	shell("ip link set eth0 up && ip route add default via 10.0.0.254");
 	assert_string_equal(uplink, "eth1");
 }
@@ -215,7 +220,7 @@ static void ipv6_servers(void **state)
 	for (size_t i = 0; i < COUNT(cases); i++)
 		is_refusal(load(cases[i][0]), cases[i][1]);
 	shell("ip -4 address flush scope global");
-	assert_int_equal(host_find_uplink((struct in_addr){0}, uplink, &said), 0);
+	assert_int_equal(host_find_uplink((struct in_addr){0}, true, uplink, &said), 0);
 	assert_string_equal(uplink, "eth1");
 	is_refusal(load("{" WEB("", "{'address': '2001:db8::11'}")), "the node has no IPv4 address; give eth1 one, or set");
 	is_refusal(load(WEB6("", "{'address': '10.0.0.11'}")), "the node has no IPv4 address");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Servers in a mesh file: what the parser refuses, and what the data plane is told. */
-#include "agent/static/convert.h"
+#include "dataplane/library/convert.h"
 #include "agent/static/overrides.h"
 
 #include "tests/unit/agent/static/documents.h"
@@ -88,7 +88,7 @@ static void conversion(void **state)
 
 	(void)state;
 	assert_int_equal(parse(json, strlen(json), &mesh, NULL), 0);
-	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses = own, .address_count = COUNT(own), .primary = own[0]}, NULL, &made), 0);
+	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses = own, .address_count = COUNT(own), .primary = own[0]}, &made), 0);
 	assert_int_equal(made.dp.vtep.s_addr, own[0].s_addr);
 	assert_true(made.dp.follows_addresses);
 	assert_int_equal(made.dp.address_count, COUNT(published_at));
@@ -181,7 +181,7 @@ static void ipv6_conversion(void **state)
 	(void)state;
 	inet_pton(AF_INET6, "2001:db8::2", &own[0]);
 	inet_pton(AF_INET6, "2001:db8::1", &own[1]);
-	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses6 = {own, 2}, .primary6 = own[1]}, NULL, &made), 0);
+	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses6 = {own, 2}, .primary6 = own[1]}, &made), 0);
 	assert_string_equal(inet_ntoa(made.dp.vtep), "192.0.0.8");
 	both = &made.dp.services[0];
 	assert_int_equal(both->source_count, 0);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/static/convert.h"
+#include "dataplane/library/convert.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -9,13 +9,13 @@
 
 static int allocate(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
 {
-	size_t addresses = mesh->vip_count + host->address_count, ports = 0, backends = 0, sources = 0;
+	size_t addresses = mesh->vip_count + host->address_count, ports = 0, backends = 0, servers = 0, sources = 0;
 
 	for (uint32_t i = 0; i < mesh->node_count; i++)
 		addresses += mesh->nodes[i].address_count + mesh->vip_count;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		ports += mesh->services[i].port_count;
-		backends += mesh->services[i].backend_count;
+		*(mesh->services[i].has_servers ? &servers : &backends) += mesh->services[i].backend_count;
 		sources += mesh->services[i].source_count;
 		addresses += mesh->services[i].balancing.address_count;
 	}
@@ -27,7 +27,7 @@ static int allocate(const struct mesh *mesh, const struct host *host, struct sta
 	m->services = calloc(mesh->service_count + 1, sizeof(*m->services));
 	m->ports = calloc(ports + 1, sizeof(*m->ports));
 	m->backends = calloc(backends + 1, sizeof(*m->backends));
-	m->servers = calloc(backends + 1, sizeof(*m->servers));
+	m->servers = calloc(servers + 1, sizeof(*m->servers));
 	m->sources_be = calloc(sources + 1, sizeof(*m->sources_be));
 	m->sources6 = calloc(sources + 1, sizeof(*m->sources6));
 	return m->addresses && m->peers && m->peer_mtus && m->vias && m->services && m->ports &&
@@ -154,29 +154,27 @@ uint8_t static_server_forward(const struct host *host, const struct static_backe
 	return ip_address_is_loopback(server->address) || static_is_own(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
 }
 
-static struct director_server server_of(const struct host *host, const struct checks *checks,
-					const struct static_service *service, const struct static_backend *b)
+static struct director_server server_of(const struct host *host, const struct static_service *service, const struct static_backend *b)
 {
 	static const uint8_t states[] = {
 	    [MESH_ACTIVE] = LB_SERVER_ACTIVE, [MESH_DRAIN] = LB_SERVER_DRAIN, [MESH_DOWN] = LB_SERVER_DOWN};
 	const uint8_t forward = static_server_forward(host, b);
-	const bool failed = b->state != MESH_DOWN && checks && !checks_usable(checks, service->name, b->address, b->port);
 
 	return (struct director_server){
 	    .addr_be = ip_address_to4(static_server_address(host, b)).s_addr,
 	    .address6 = ip_address_to6(static_server_address(host, b)),
 	    .port_be = htons(b->port),
-	    .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(service->gue_port) : 0,
+	    .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(service->gue_port ?: DIRECTOR_GUE_PORT) : 0,
 	    .max_connections = b->max_connections,
 	    .weight = b->weight,
 	    .forward = forward,
-	    .state = failed ? LB_SERVER_FAILED : states[b->state],
+	    .state = b->failed ? LB_SERVER_FAILED : states[b->state],
 	    .backup = b->backup,
 	};
 }
 
 /* Replies to a source that the node lacks at the moment would go elsewhere, so it is left out. */
-static void add_servers(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *m)
+static void add_servers(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
 {
 	struct director_server *server = m->servers;
 	uint32_t *source = m->sources_be;
@@ -191,11 +189,11 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 		to->servers = server;
 		to->server_count = from->backend_count;
 		for (uint32_t i = 0; i < from->backend_count; i++)
-			*server++ = server_of(host, checks, from, &from->backends[i]);
+			*server++ = server_of(host, from, &from->backends[i]);
 		to->sources_be = source;
 		to->sources6 = source6;
 		for (const struct ip_address *a = from->sources; a < from->sources + from->source_count; a++) {
-			if (!static_is_own(host, *a))
+			if (!host->unknown && !static_is_own(host, *a))
 				continue;
 			if (ip_address_is6(*a))
 				source6[to->source6_count++] = a->in6;
@@ -257,7 +255,7 @@ static void add_services(const struct mesh *mesh, struct static_mesh *m)
 	m->dp.service_count = mesh->service_count;
 }
 
-int static_mesh_make(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *out)
+int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out)
 {
 	struct static_mesh m = {0};
 	int err = allocate(mesh, host, &m);
@@ -275,7 +273,8 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, const str
 		return -ENOMEM;
 	}
 	add_services(mesh, &m);
-	add_servers(mesh, host, checks, &m);
+	add_servers(mesh, host, &m);
+	m.dp.rules = &mesh->rules;
 	m.dp.vni = mesh->vni;
 	m.dp.vxlan_port = mesh->vxlan_port;
 	memcpy(m.dp.key, mesh->key, sizeof(m.dp.key));

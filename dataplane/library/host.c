@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/static/host.h"
+#include "dataplane/library/host.h"
 
 #include <errno.h>
 #include <ifaddrs.h>
@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "agent/static/mesh_file.h"
+#include "dataplane/library/mesh.h"
 #include "dataplane/machine/uplink.h"
 #include "lbtables/ipv6/vtep6.h"
 #include "lbtables/lb_bytes.h"
@@ -89,7 +89,7 @@ static bool is_candidate(const struct ifaddrs *entry, bool ipv4)
 	       (entry->ifa_flags & (IFF_LOOPBACK | IFF_UP)) == IFF_UP;
 }
 
-int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error *error)
+int host_find_uplink(struct in_addr vtep, bool has_file, char uplink[IF_NAMESIZE], struct error *error)
 {
 	char first[IF_NAMESIZE] = "", second[IF_NAMESIZE] = "", name[IF_NAMESIZE];
 	struct ifaddrs *all;
@@ -117,8 +117,9 @@ int host_find_uplink(struct in_addr vtep, char uplink[IF_NAMESIZE], struct error
 	if (!has_vtep && *second)
 		return error_set(error, -ENOTUNIQ,
 				 "there is no default route, and both %s and %s have an address; name the interface "
-				 "towards the clients: add \"uplink\": \"%s\" or use --uplink NAME",
-				 first, second, first);
+				 "towards the clients: %s \"%s\"%s",
+				 first, second, has_file ? "add \"uplink\":" : "set options.uplink to", first,
+				 has_file ? " or use --uplink NAME" : "");
 	memcpy(uplink, first, IF_NAMESIZE);
 	return 0;
 }
@@ -221,10 +222,12 @@ int host_watch(void)
 	return err ? err : fd;
 }
 
-void host_watch_drain(int fd)
+bool host_watch_drain(int fd)
 {
 	char bytes[256];
+	bool heard = false;
 
 	while (recv(fd, bytes, sizeof(bytes), 0) >= 0 || errno == ENOBUFS)
-		continue;
+		heard = true;
+	return heard;
 }

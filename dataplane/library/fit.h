@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_AGENT_STATIC_FIT_H
-#define FL_AGENT_STATIC_FIT_H
+#ifndef FL_DATAPLANE_LIBRARY_FIT_H
+#define FL_DATAPLANE_LIBRARY_FIT_H
 /* Refuses a well-formed mesh whose backends cannot work with this machine's interfaces, addresses and routes. */
-#include "agent/static/host.h"
-#include "agent/static/mesh_file.h"
+#include "dataplane/library/host.h"
+#include "dataplane/library/mesh.h"
 
 /*
  * A missing route or address may yet come. That is only a warning with await_network, and where the running mesh has
  * the same entry: a link that is down must not block the reload of another service.
  */
 struct fit {
-	const char *file;
 	const struct mesh *mesh;    /* with its uplink */
 	const struct mesh *running; /* may be NULL */
 	const struct host *host;
 	bool await_network;
-	void (*warn)(const char *message); /* at most once for each service */
+	void (*warn)(void *context, struct error *warning); /* at most once for each service */
+	void *context;
 };
 
 int fit_check(const struct fit *fit, struct error *error);

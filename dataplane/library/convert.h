@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_AGENT_STATIC_CONVERT_H
-#define FL_AGENT_STATIC_CONVERT_H
-/* From a mesh file to what the data plane applies: the seam where the control plane plugs in too. */
-#include "agent/checks/checks.h"
-#include "agent/static/host.h"
-#include "agent/static/mesh_file.h"
+#ifndef FL_DATAPLANE_LIBRARY_CONVERT_H
+#define FL_DATAPLANE_LIBRARY_CONVERT_H
+/* From a mesh and the machine's addresses to what the data plane applies. */
+#include "dataplane/library/host.h"
+#include "dataplane/library/mesh.h"
 #include "dataplane/dataplane.h"
 
 struct static_mesh {
@@ -24,8 +23,8 @@ struct static_mesh {
 	struct in6_addr *sources6;
 };
 
-/* mesh must outlive out. checks may be NULL. 0 or -ENOMEM; free with static_mesh_free. */
-int static_mesh_make(const struct mesh *mesh, const struct host *host, const struct checks *checks, struct static_mesh *out);
+/* mesh must outlive out. 0 or -ENOMEM; free with static_mesh_free. */
+int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out);
 void static_mesh_free(struct static_mesh *m);
 
 /* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */

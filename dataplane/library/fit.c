@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/static/fit.h"
+#include "dataplane/library/fit.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/checks/checks.h"
-#include "agent/static/check.h"
-#include "agent/static/convert.h"
-#include "agent/static/server.h"
-#include "control/base/json_file.h"
+#include "dataplane/library/check.h"
+#include "dataplane/library/convert.h"
+#include "dataplane/library/rules.h"
 #include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/routes6.h"
 #include "dataplane/machine/uplink.h"
@@ -40,15 +38,14 @@ __attribute__((format(printf, 3, 4))) static int refuse(const struct place *at, 
 	va_end(args);
 	if (at->backend)
 		snprintf(backend, sizeof(backend), ".backends[%td]", at->backend - at->service->backends);
-	return error_set(at->error, -EINVAL, "%s: services[%td]%s%s: %s", json_file_name(at->fit->file).text,
-			 at->service - at->fit->mesh->services, backend, key, why);
+	return error_set(at->error, -EINVAL, "services[%td]%s%s: %s", at->service - at->fit->mesh->services, backend, key, why);
 }
 
 /* Turns the error that was just set into a warning. */
 static int tolerate(struct place *at)
 {
 	if (!at->warned)
-		at->fit->warn(at->error->message);
+		at->fit->warn(at->fit->context, at->error);
 	at->warned = true;
 	*at->error = (struct error){0};
 	return 0;
@@ -96,7 +93,7 @@ static int check_namespace(const struct place *at)
 	if ((b->node != mesh->self || !*b->interface) && ip_address_equals(b->address, ip_address_of4(node->vtep)))
 		return refuse(at, ".address", "%s is node %s itself, and no network namespace on it; " FOR_A_SERVER,
 			      ip_address_text(b->address).text, node->name);
-	if (b->node != mesh->self)
+	if (b->node != mesh->self || at->fit->host->unknown)
 		return 0;
 	if (!strcmp(b->interface, mesh->uplink))
 		return refuse(at, ".interface", "%s is the uplink, and no veth of a network namespace; " FOR_A_SERVER,
@@ -252,26 +249,19 @@ static int check_local(struct place *at)
 	return check_twin(at);
 }
 
-static int check_spec(const struct place *at, const struct check_spec *spec)
-{
-	struct error why = {0};
-
-	return spec && checks_validate(spec, &why) ? refuse(at, ".check", "%s", why.message) : 0;
-}
-
 static int check_server(struct place *at)
 {
 	const struct static_backend *b = at->backend;
 	const struct static_node *node = node_at(at->fit->mesh, b->address);
-	int err = check_spec(at, b->check);
+	int err = 0;
 
-	if (!err && node && at->fit->mesh->node_count > 1 && b->forward >= LB_FORWARD_DR)
+	if (node && at->fit->mesh->node_count > 1 && b->forward >= LB_FORWARD_DR)
 		err = refuse(at, "",
 			     "%s is node %s, which would balance the packets of %s again; use fullnat and a port that "
 			     "is not published", ip_address_text(b->address).text, node->name, director_forward_name(b->forward));
 	if (!err)
 		err = check_loop(at);
-	if (err)
+	if (err || at->fit->host->unknown)
 		return err;
 	if (static_server_forward(at->fit->host, b) == LB_FORWARD_LOCAL)
 		return check_local(at);
@@ -334,11 +324,9 @@ static int check_ipv6(struct place *at)
 static int check_service(struct place *at)
 {
 	const struct static_service *s = at->service;
-	int err = check_spec(at, s->check);
+	int err = at->fit->host->unknown ? 0 : check_ipv6(at);
 
-	if (!err)
-		err = check_ipv6(at);
-	if (!err && s->source_count)
+	if (!err && s->source_count && !at->fit->host->unknown)
 		err = check_sources(at);
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {
 		at->backend = &s->backends[i];
@@ -363,11 +351,11 @@ static bool suits_ipv6_alone(const struct fit *fit)
 
 int fit_check(const struct fit *fit, struct error *error)
 {
-	const bool has_servers = mesh_has_servers(fit->mesh);
+	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
 	struct neighbours *routes;
 	int err = 0;
 
-	if (!fit->host->primary.s_addr && (has_servers || !fit->mesh->node_count) && !suits_ipv6_alone(fit))
+	if (on_machine && !fit->host->address_count && (has_servers || !fit->mesh->node_count) && !suits_ipv6_alone(fit))
 		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one%s", fit->mesh->uplink,
 				 fit->host->addresses6.count ? ", or set \"families\": [\"ipv6\"] and list only IPv6 servers" : "");
 	routes = has_servers ? neighbours_open() : NULL;

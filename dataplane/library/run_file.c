@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/static/run_file.h"
+#include "dataplane/library/run_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,24 +20,56 @@ FILE *run_file_open(const char *dir, const char *name)
 	return fopen(path, "re");
 }
 
-/* A POSIX lock, because children do not inherit it. Its descriptor stays open. */
-int run_file_lock(const char *dir, bool alone, struct error *error)
+static int open_lock(const char *dir)
 {
-	struct flock lock = {.l_type = alone ? F_WRLCK : F_RDLCK};
 	char path[PATH_MAX];
-	int fd;
 
 	snprintf(path, sizeof(path), "%s/daemon.lock", dir);
-	fd = mkdir(dir, 0755) && errno != EEXIST ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (fd < 0) /* forwarding needs no run directory, and its other users report the failure */
+	return mkdir(dir, 0755) && errno != EEXIST ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+}
+
+/* Closes the descriptor if another writer has the lock. A handle's lock has no pid. */
+static int take_lock(int fd, int command, struct flock lock, struct error *error)
+{
+	if (!fcntl(fd, command, &lock) || (errno != EAGAIN && errno != EACCES))
 		return 0;
-	if (!fcntl(fd, F_SETLK, &lock) || (errno != EAGAIN && errno != EACCES))
-		return 0;
-	(void)fcntl(fd, F_GETLK, &lock);
+	(void)fcntl(fd, F_OFD_GETLK, &lock);
 	close(fd);
+	if (lock.l_pid <= 0)
+		return error_set(error, -EBUSY, "a program that embeds libfairlead drives this node; end it, or close its handle, first");
 	return error_set(error, -EBUSY,
 			 "another fairleadd (pid %d) runs on this node; end it first, for example with: systemctl stop %s",
 			 (int)lock.l_pid, lock.l_type == F_RDLCK ? "fairleadd" : "fairlead-balancer");
+}
+
+/* A POSIX lock, because children do not inherit it. Its descriptor stays open. */
+int run_file_lock(const char *dir, bool alone, struct error *error)
+{
+	const int fd = open_lock(dir);
+
+	if (fd < 0) /* forwarding needs no run directory, and its other users report the failure */
+		return 0;
+	return take_lock(fd, F_SETLK, (struct flock){.l_type = alone ? F_WRLCK : F_RDLCK}, error);
+}
+
+/* The lock of an open file, because it also excludes a second handle in this process. */
+int run_file_claim(const char *dir, struct error *error)
+{
+	const int fd = open_lock(dir);
+
+	if (fd < 0)
+		return error_set(error, -errno, "cannot open %s/daemon.lock: %s; run as root, and give a run_dir whose parent exists", dir,
+				 strerror(errno));
+	return take_lock(fd, F_OFD_SETLK, (struct flock){.l_type = F_WRLCK}, error) ?: fd;
+}
+
+/* A child of the caller may still have the descriptor, so closing it is not enough. */
+void run_file_release(int fd)
+{
+	if (fd < 0)
+		return;
+	(void)fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
+	close(fd);
 }
 
 static int print_to(const char *path, void (*print)(FILE *file, const void *context), const void *context)
@@ -93,6 +125,6 @@ int run_file_key(const char *dir, uint8_t key[16], struct error *error)
 	if (found)
 		return 0;
 	if (getrandom(key, KEY_BYTES, 0) != KEY_BYTES)
-		return error_set(error, -EIO, "cannot draw a key; add \"key\" to the file");
+		return error_set(error, -EIO, "cannot draw a key; set \"key\"");
 	return run_file_write(dir, "key", print_key, key, error);
 }

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#include "agent/static/check.h"
+#include "dataplane/library/check.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/library/rules.h"
 #include "lbtables/announce.h"
 #include "lbtables/ipv6/lb_tunnel6.h"
 #include "lbtables/ipv6/lb_types6.h"
 
-/* Somebody, somewhere in the file, says that something is theirs. */
+/* An entry of the mesh uses a name, an address or a port. */
 struct claim {
 	uint64_t key;     /* what is claimed */
 	struct in6_addr address6; /* with it */
@@ -35,12 +36,11 @@ static void claims_release(struct claims *claims)
 	free(claims->list);
 }
 
-static int claims_open(struct claims *claims, size_t count_max, const char *file,
-		       struct error *error)
+static int claims_open(struct claims *claims, size_t count_max, struct error *error)
 {
 	claims->list = calloc(count_max ? count_max : 1, sizeof(*claims->list));
 	if (!claims->list)
-		return error_set(error, -ENOMEM, "%s: not enough memory to check it", file);
+		return error_set(error, -ENOMEM, "not enough memory to check it");
 	return 0;
 }
 
@@ -100,14 +100,14 @@ static const struct claim *claims_conflict(struct claims *claims, const struct m
 	return first;
 }
 
-static int check_names(const struct mesh *mesh, const char *file, struct error *error)
+static int check_names(const struct mesh *mesh, struct error *error)
 {
 	__attribute__((cleanup(claims_release))) struct claims nodes = {0}, services = {0};
 	const struct claim *later, *earlier;
-	int rc = claims_open(&nodes, mesh->node_count, file, error);
+	int rc = claims_open(&nodes, mesh->node_count, error);
 
 	if (rc == 0)
-		rc = claims_open(&services, mesh->service_count, file, error);
+		rc = claims_open(&services, mesh->service_count, error);
 	if (rc < 0)
 		return rc;
 	for (uint32_t i = 0; i < mesh->node_count; i++) {
@@ -121,16 +121,16 @@ static int check_names(const struct mesh *mesh, const char *file, struct error *
 	later = claims_conflict(&nodes, mesh, NULL, &earlier);
 	if (later)
 		return error_set(error, -EINVAL,
-				 "%s: nodes[%u].name: \"%s\" is already the name of nodes[%u]; "
+				 "nodes[%u].name: \"%s\" is already the name of nodes[%u]; "
 				 "rename one",
-				 file, later->outer, later->name, earlier->outer);
+				 later->outer, later->name, earlier->outer);
 	later = claims_conflict(&services, mesh, NULL, &earlier);
 	if (later)
 		return error_set(
 		    error, -EINVAL,
-		    "%s: services[%u].name: \"%s\" is already the name of services[%u]; "
+		    "services[%u].name: \"%s\" is already the name of services[%u]; "
 		    "rename one",
-		    file, later->outer, later->name, earlier->outer);
+		    later->outer, later->name, earlier->outer);
 	return 0;
 }
 
@@ -178,7 +178,7 @@ static void claim_addresses(struct claims *claims, const struct static_node *nod
 	claim_addresses6(claims, &node->addresses6, index);
 }
 
-static int check_addresses(const struct mesh *mesh, const char *file, struct error *error)
+static int check_addresses(const struct mesh *mesh, struct error *error)
 {
 	__attribute__((cleanup(claims_release))) struct claims claims = {0};
 	const struct claim *later, *earlier;
@@ -188,7 +188,7 @@ static int check_addresses(const struct mesh *mesh, const char *file, struct err
 
 	for (uint32_t i = 0; i < mesh->node_count; i++)
 		count += (size_t)mesh->nodes[i].address_count + mesh->nodes[i].addresses6.count;
-	rc = claims_open(&claims, count, file, error);
+	rc = claims_open(&claims, count, error);
 	if (rc < 0)
 		return rc;
 	for (uint32_t i = 0; i < mesh->node_count; i++)
@@ -200,8 +200,8 @@ static int check_addresses(const struct mesh *mesh, const char *file, struct err
 	if (!later)
 		return 0;
 	address = later->key ? ip_address_of4((struct in_addr){(in_addr_t)later->key}) : ip_address_of6(later->address6);
-	return error_set(error, -EINVAL, "%s: %s: %s is already used by %s; use another address",
-			 file, address_where(mesh, later).text, ip_address_text(address).text, address_where(mesh, earlier).text);
+	return error_set(error, -EINVAL, "%s: %s is already used by %s; use another address",
+			 address_where(mesh, later).text, ip_address_text(address).text, address_where(mesh, earlier).text);
 }
 
 static bool is_published_in(const struct mesh *mesh, const struct static_service *service, uint8_t family)
@@ -229,7 +229,7 @@ static void claim_port(struct claims *claims, const struct mesh *mesh, uint32_t 
 		claims_add(claims, 1U << 24 | key, index, port)->address6 = service->balancing.addresses6[a];
 }
 
-static int check_ports(const struct mesh *mesh, const char *file, struct error *error)
+static int check_ports(const struct mesh *mesh, struct error *error)
 {
 	__attribute__((cleanup(claims_release))) struct claims claims = {0};
 	const struct claim *later, *earlier;
@@ -239,7 +239,7 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		count += (size_t)mesh->services[i].port_count * (frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV4) +
 								  frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV6));
-	rc = claims_open(&claims, count, file, error);
+	rc = claims_open(&claims, count, error);
 	if (rc < 0)
 		return rc;
 	for (uint32_t i = 0; i < mesh->service_count; i++)
@@ -250,9 +250,9 @@ static int check_ports(const struct mesh *mesh, const char *file, struct error *
 		return 0;
 	return error_set(
 	    error, -EINVAL,
-	    "%s: services[%u].ports[%u]: published port %u/%s is already used by service "
+	    "services[%u].ports[%u]: published port %u/%s is already used by service "
 	    "\"%s\" (services[%u]); publish another",
-	    file, later->outer, later->inner, (unsigned int)(later->key & 0xffff),
+	    later->outer, later->inner, (unsigned int)(later->key & 0xffff),
 	    (uint8_t)(later->key >> 16) == IPPROTO_UDP ? "udp" : "tcp", mesh->services[earlier->outer].name,
 	    earlier->outer);
 }
@@ -266,7 +266,7 @@ static bool is_answered(const struct mesh *mesh, struct ip_address address)
 }
 
 /* Announced addresses need no other entry. */
-static int check_service_addresses(const struct mesh *mesh, const char *file, struct error *error)
+static int check_service_addresses(const struct mesh *mesh, struct error *error)
 {
 	struct announce_tally announced = {0};
 	struct error problem;
@@ -276,7 +276,7 @@ static int check_service_addresses(const struct mesh *mesh, const char *file, st
 
 		announce_tally_add(&announced, options);
 		if (announce_tally_check(&announced, mesh->node_count, &problem))
-			return error_set(error, -EINVAL, "%s: services[%u].addresses: %s", file, i, problem.message);
+			return error_set(error, -EINVAL, "services[%u].addresses: %s", i, problem.message);
 		for (uint32_t a = 0; !options->announce && a < options->address_count + options->address6_count; a++) {
 			const struct ip_address address = a < options->address_count
 							      ? ip_address_of4((struct in_addr){options->addresses_be[a]})
@@ -284,16 +284,16 @@ static int check_service_addresses(const struct mesh *mesh, const char *file, st
 
 			if (!is_answered(mesh, address))
 				return error_set(error, -EINVAL,
-						 "%s: services[%u].addresses: no node answers at %s; add it to "
+						 "services[%u].addresses: no node answers at %s; add it to "
 						 "vips or to a node's addresses",
-						 file, i, ip_address_text(address).text);
+						 i, ip_address_text(address).text);
 		}
 	}
 	return 0;
 }
 
 /* The tunnel must carry IPv6's smallest MTU between any two nodes. */
-static int check_ipv6(const struct mesh *mesh, const char *file, struct error *error)
+static int check_ipv6(const struct mesh *mesh, struct error *error)
 {
 	const struct static_node *narrow = NULL;
 	bool has_address = mesh_names_frontend6(mesh);
@@ -308,13 +308,13 @@ static int check_ipv6(const struct mesh *mesh, const char *file, struct error *e
 			continue;
 		if (!has_address)
 			return error_set(error, -EINVAL,
-					 "%s: services[%u]: is published in IPv6, but no node has an IPv6 address; add one to "
-					 "a node's addresses or to vips, or set \"families\": [\"ipv4\"]", file, i);
+					 "services[%u]: is published in IPv6, but no node has an IPv6 address; add one to "
+					 "a node's addresses or to vips, or set \"families\": [\"ipv4\"]", i);
 		if (narrow && !mesh->services[i].has_servers)
 			return error_set(error, -EINVAL,
-					 "%s: nodes[%td].mtu: %u is too small for IPv6, in which services[%u] is published; raise "
+					 "nodes[%td].mtu: %u is too small for IPv6, in which services[%u] is published; raise "
 					 "it to %u, or set \"families\": [\"ipv4\"]",
-					 file, narrow - mesh->nodes, narrow->mtu, i, LB_MTU6_MIN + lb_outer_length(narrow->vtep.s_addr));
+					 narrow - mesh->nodes, narrow->mtu, i, LB_MTU6_MIN + lb_outer_length(narrow->vtep.s_addr));
 	}
 	return 0;
 }
@@ -410,7 +410,7 @@ static const struct backend_rule {
 };
 
 static int check_backends(const struct mesh *mesh, const struct backend_rule *rule,
-			  struct claims *claims, const char *file, struct error *error)
+			  struct claims *claims, struct error *error)
 {
 	const struct claim *later, *earlier;
 
@@ -432,8 +432,8 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 	if (!later)
 		return 0;
 	return error_set(error, -EINVAL,
-			 "%s: services[%u].backends[%u].%s: %s %s (services[%u].backends[%u]); %s",
-			 file, later->outer, later->inner, rule->field,
+			 "services[%u].backends[%u].%s: %s %s (services[%u].backends[%u]); %s",
+			 later->outer, later->inner, rule->field,
 			 ip_address_text(claim_backend(mesh, later)->address).text, rule->fault,
 			 earlier->outer, earlier->inner, rule->cure);
 }
@@ -446,25 +446,27 @@ bool mesh_names_frontend6(const struct mesh *mesh)
 	return mesh->vips6.count;
 }
 
-int mesh_check(const struct mesh *mesh, const char *file, struct error *error)
+int mesh_check(const struct mesh *mesh, struct error *error)
 {
 	__attribute__((cleanup(claims_release))) struct claims claims = {0};
 	size_t backends = 0;
-	int rc = check_names(mesh, file, error);
+	int rc = mesh_check_entries(mesh, error);
 
 	if (rc == 0)
-		rc = check_addresses(mesh, file, error);
+		rc = check_names(mesh, error);
 	if (rc == 0)
-		rc = check_ports(mesh, file, error);
+		rc = check_addresses(mesh, error);
+	if (rc == 0)
+		rc = check_ports(mesh, error);
 	if (rc == 0 && mesh->node_count)
-		rc = check_service_addresses(mesh, file, error);
+		rc = check_service_addresses(mesh, error);
 	if (rc == 0 && mesh->node_count)
-		rc = check_ipv6(mesh, file, error);
+		rc = check_ipv6(mesh, error);
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		backends += mesh->services[i].backend_count;
 	if (rc == 0)
-		rc = claims_open(&claims, backends, file, error);
+		rc = claims_open(&claims, backends, error);
 	for (size_t i = 0; i < sizeof(backend_rules) / sizeof(backend_rules[0]) && rc == 0; i++)
-		rc = check_backends(mesh, &backend_rules[i], &claims, file, error);
+		rc = check_backends(mesh, &backend_rules[i], &claims, error);
 	return rc;
 }

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* From the staged mesh to the tables, and back to the previous one if the driver fails. */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/random.h>
+
+#include "dataplane/library/check.h"
+#include "dataplane/library/convert.h"
+#include "dataplane/library/fit.h"
+#include "dataplane/library/handle.h"
+#include "dataplane/library/run_file.h"
+
+#define SERVICES "services["
+
+static const struct mesh *newest(const struct fairlead *lb)
+{
+	return lb->staged ? lb->staged : lb->committed;
+}
+
+/* The rules give a service's index. That is its position in a file, but other callers know it by its name. */
+static void locate(const struct fairlead *lb, struct error *error)
+{
+	const struct error was = *error;
+	const char *rest = was.message, *at;
+	char *end;
+	size_t length = 0;
+
+	if (lb->file) {
+		if (!strncmp(rest, SERVICES, strlen(SERVICES)))
+			error_set(error, was.code, "%s: %s", lb->file, was.message);
+		return;
+	}
+	while ((at = strstr(rest, SERVICES)) && length < sizeof(error->message)) {
+		const unsigned long index = strtoul(at + strlen(SERVICES), &end, 10);
+
+		if (*end != ']' || index >= newest(lb)->service_count)
+			break;
+		length += (size_t)snprintf(error->message + length, sizeof(error->message) - length, "%.*s" SERVICES "\"%s\"",
+					   (int)(at - rest), rest, newest(lb)->services[index].name);
+		rest = end;
+	}
+	if (length < sizeof(error->message))
+		snprintf(error->message + length, sizeof(error->message) - length, "%s", rest);
+}
+
+static void warn(void *context, struct error *warning)
+{
+	const struct fairlead *lb = context;
+	char line[sizeof(warning->message) + sizeof("warning: ")];
+
+	locate(lb, warning);
+	snprintf(line, sizeof(line), "warning: %s", warning->message);
+	if (lb->log.write)
+		lb->log.write(lb->log.context, line);
+}
+
+static int check(struct fairlead *lb, struct error *error)
+{
+	const struct mesh *mesh = newest(lb);
+
+	if (mesh->node_count > 1 && !mesh->has_key)
+		return error_set(error, -EINVAL, "settings.key: missing; nodes that tunnel to each other must hash alike, so give all "
+						 "of them the same key");
+	return mesh_check(mesh, error)
+		   ?: library_read_addresses(lb, error)
+		   ?: fit_check(&(struct fit){.mesh = mesh,
+					      .running = lb->has_committed ? lb->committed : NULL,
+					      .host = &lb->host,
+					      .await_network = lb->await_network && !lb->has_committed,
+					      .warn = warn,
+					      .context = lb},
+				error);
+}
+
+int fairlead_check(struct fairlead *lb)
+{
+	struct error error;
+
+	if (check(lb, &error)) {
+		locate(lb, &error);
+		return library_fail(&error);
+	}
+	lb->unchecked = false;
+	return 0;
+}
+
+static int draw_key(struct fairlead *lb, struct error *error)
+{
+	if (lb->has_key)
+		return 0;
+	if (!lb->host.unknown && run_file_key(lb->dp_options.run_dir, lb->key, error))
+		return error->code;
+	if (lb->host.unknown && getrandom(lb->key, sizeof(lb->key), 0) != sizeof(lb->key))
+		return error_set(error, -EIO, "cannot draw a key; set settings.key");
+	lb->has_key = true;
+	return 0;
+}
+
+int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *error)
+{
+	struct dp_applied applied = {0};
+	struct static_mesh m;
+	int err = mesh->has_key ? 0 : draw_key(lb, error);
+
+	if (!err)
+		err = library_attach(lb, mesh, error);
+	if (err)
+		return err;
+	if (static_mesh_make(mesh, &lb->host, &m))
+		return error_set(error, -ENOMEM, "out of memory");
+	if (!mesh->has_key)
+		memcpy(m.dp.key, lb->key, sizeof(m.dp.key));
+	library_drop_view(lb);
+	err = lb->ops->apply(lb->dp, &m.dp, &applied, error);
+	static_mesh_free(&m);
+	lb->stale = lb->write_failed = err;
+	if (!err)
+		lb->applied = applied;
+	return err;
+}
+
+/* Some services may have been changed before one did not fit. */
+static int go_back(struct fairlead *lb, int code, const struct error *cause)
+{
+	struct error error;
+
+	lb->stale = lb->has_committed && library_write(lb, lb->committed, &error);
+	if (!lb->stale)
+		return library_refuse(code, "%s", cause->message);
+	return library_refuse(-ENOTRECOVERABLE, "%s; the mesh that ran is not whole again: %s", cause->message, error.message);
+}
+
+int fairlead_commit(struct fairlead *lb)
+{
+	struct error error;
+	int err = lb->unchecked || (!lb->has_committed && !lb->staged) ? fairlead_check(lb) : 0;
+
+	if (!err) {
+		library_enter(lb);
+		err = library_write(lb, newest(lb), &error);
+		if (err)
+			err = go_back(lb, err, &error);
+		library_leave(lb);
+	}
+	if (err) {
+		fairlead_abort(lb);
+		return err;
+	}
+	if (lb->staged) {
+		mesh_free(lb->committed);
+		lb->committed = lb->staged;
+		lb->staged = NULL;
+	}
+	lb->has_committed = true;
+	return 0;
+}
+
+void fairlead_abort(struct fairlead *lb)
+{
+	if (!lb->staged)
+		return;
+	library_forget_names(lb);
+	mesh_free(lb->staged);
+	lb->staged = NULL;
+	lb->unchecked = false;
+}

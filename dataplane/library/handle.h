@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_LIBRARY_HANDLE_H
+#define FL_DATAPLANE_LIBRARY_HANDLE_H
+/* struct fairlead, for the library's own files. */
+#include "dataplane/library/abi.h"
+#include "dataplane/library/daemon.h"
+#include "dataplane/library/driver.h"
+#include "dataplane/library/pace.h"
+#include "dataplane/log.h"
+
+struct fairlead {
+	const struct dataplane_ops *ops;
+	const struct library_view_ops *view_ops;
+	struct dp_options dp_options; /* it owns the strings */
+	struct dataplane *dp;         /* NULL: not attached */
+	void *view;                   /* for counters, until the tables may change */
+	struct library_server *servers; /* an index of the view's; NULL: not built */
+	uint32_t server_count;
+	struct dp_log log;
+	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
+	bool await_network;
+	bool has_key; /* for a mesh without one */
+	uint8_t key[FAIRLEAD_KEY_SIZE];
+	struct host host;
+
+	struct mesh *committed; /* empty before the first commit */
+	struct mesh *staged;    /* NULL: nothing is staged */
+	uint32_t service_room;  /* in staged */
+	void *names;            /* tsearch(3): the index of each service of the newer mesh; NULL: not built */
+	bool unchecked;         /* staged has changes that the rules have not seen */
+	bool has_committed;     /* since the handle was opened or detached */
+	struct dp_applied applied;
+
+	int events, timer, addresses; /* the epoll set, and two of its members; -1: not open */
+	int run_lock, pin_lock;
+	int pending; /* enum fairlead_events, for the next fairlead_work */
+	bool addresses_unread;
+	bool stale; /* the tables do not hold the last commit with the present addresses */
+	bool write_failed;
+	struct pace pace;
+};
+
+/* handle.c. Opens the driver if it is not open, or not for the servers that this mesh has. */
+int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *error);
+void library_drop_view(struct fairlead *lb);
+
+/* stage.c */
+void library_forget_names(struct fairlead *lb);
+/* NULL: no such service is committed, and the last error says so. */
+const struct static_service *library_committed_service(struct fairlead *lb, const char *name);
+
+/* commit.c. Writes a mesh into the tables. */
+int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *error);
+
+/* counters.c */
+int library_check_attached(const struct fairlead *lb);
+
+/* work.c */
+int library_open_events(struct fairlead *lb, struct error *error);
+int library_read_addresses(struct fairlead *lb, struct error *error);
+
+/* quiet.c. Between these two, whatever this thread's driver, libbpf or libxdp would print goes to the handle's log. */
+void library_enter(const struct fairlead *lb);
+void library_leave(const struct fairlead *lb);
+#endif

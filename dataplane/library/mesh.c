@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/library/mesh.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lbtables/ipv6/vtep6.h"
+
+/* Sets *failed if there is no memory. */
+static void *copy_of(const void *items, size_t count, size_t size, bool *failed)
+{
+	void *copy = count ? reallocarray(NULL, count, size) : NULL;
+
+	*failed |= count && !copy;
+	return copy ? memcpy(copy, items, count * size) : NULL;
+}
+
+struct mesh *mesh_copy(const struct mesh *mesh)
+{
+	bool failed = false;
+	struct mesh *copy = copy_of(mesh, 1, sizeof(*mesh), &failed);
+
+	if (!copy)
+		return NULL;
+	copy->vips = copy_of(mesh->vips, mesh->vip_count, sizeof(*mesh->vips), &failed);
+	copy->vips6.at = copy_of(mesh->vips6.at, mesh->vips6.count, sizeof(*mesh->vips6.at), &failed);
+	copy->nodes = copy_of(mesh->nodes, mesh->node_count, sizeof(*mesh->nodes), &failed);
+	copy->node_count = copy->nodes ? mesh->node_count : 0;
+	for (uint32_t i = 0; i < copy->node_count; i++) {
+		struct static_node *n = &copy->nodes[i];
+
+		n->addresses = copy_of(n->addresses, n->address_count, sizeof(*n->addresses), &failed);
+		n->addresses6.at = copy_of(n->addresses6.at, n->addresses6.count, sizeof(*n->addresses6.at), &failed);
+	}
+	copy->services = copy_of(mesh->services, mesh->service_count, sizeof(*mesh->services), &failed);
+	copy->service_count = copy->services ? mesh->service_count : 0;
+	for (uint32_t i = 0; i < copy->service_count; i++)
+		++*copy->services[i].owners;
+	if (!failed)
+		return copy;
+	mesh_free(copy);
+	return NULL;
+}
+
+void mesh_service_release(struct static_service *service)
+{
+	if (service->owners && --*service->owners)
+		return;
+	for (uint32_t i = 0; i < service->backend_count; i++)
+		free(service->backends[i].check);
+	free(service->backends);
+	free(service->ports);
+	free(service->allowed);
+	free(service->sources);
+	free(service->check);
+	free(service->owners);
+}
+
+void mesh_nodes_free(struct static_node *nodes, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		free(nodes[i].addresses);
+		free(nodes[i].addresses6.at);
+	}
+	free(nodes);
+}
+
+void mesh_free(struct mesh *mesh)
+{
+	if (!mesh)
+		return;
+	mesh_nodes_free(mesh->nodes, mesh->node_count);
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		mesh_service_release(&mesh->services[i]);
+	free(mesh->services);
+	free(mesh->vips);
+	free(mesh->vips6.at);
+	free(mesh);
+}
+
+const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (!strcmp(mesh->services[i].name, name))
+			return &mesh->services[i];
+	return NULL;
+}
+
+struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port)
+{
+	for (uint32_t i = 0; i < service->backend_count; i++)
+		if (ip_address_equals(service->backends[i].address, address) && service->backends[i].port == port)
+			return &service->backends[i];
+	return NULL;
+}
+
+int mesh_node_default_addresses(struct static_node *node)
+{
+	bool failed = false;
+
+	node->address_count = 1;
+	node->addresses = copy_of(&node->vtep, 1, sizeof(node->vtep), &failed);
+	node->addresses6.count = lb_is_vtep_alias(node->vtep.s_addr);
+	node->addresses6.at = copy_of(&node->vtep6, node->addresses6.count, sizeof(node->vtep6), &failed);
+	return failed ? -ENOMEM : 0;
+}
+
+void mesh_backend_default_mac(struct static_backend *backend)
+{
+	const struct in_addr address = ip_address_to4(backend->address);
+
+	backend->mac[0] = 0x02;
+	backend->mac[1] = 0x42;
+	memcpy(backend->mac + 2, &address, sizeof(address));
+}

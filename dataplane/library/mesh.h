@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_LIBRARY_MESH_H
+#define FL_DATAPLANE_LIBRARY_MESH_H
+/*
+ * A load balancer's configuration, as the library's rules read it. The library stages one from its caller's structs,
+ * and static mode parses one from its file. Health checks and the file_* fields are static mode's alone.
+ *
+ * A mesh is a value: make it, look at it, free it. One thread at a time.
+ */
+#include <net/ethernet.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lbtables/access.h"
+#include "lbtables/balancing.h"
+#include "lbtables/error.h"
+#include "lbtables/ip_address.h"
+#include "lbtables/lb_limits.h"
+
+struct check_spec;
+
+enum {
+	MESH_NODES_MAX = 4096,
+	MESH_NAME_MAX = 64, /* with the final 0; [A-Za-z0-9][A-Za-z0-9_.-]* */
+	MESH_SERVICES_MAX = 65535,
+	MESH_CONNECTIONS_MAX = 1000000,
+	MESH_TIMEOUT_S_MAX = 30 * 24 * 3600,
+	MESH_FLOWS_MIN = 1024,
+	MESH_FLOWS_MAX = 1 << 28,
+	MESH_SLOTS_MIN = LB_RING_SIZE_DEFAULT,
+	MESH_SLOTS_MAX = 1 << 28,
+	MESH_BACKENDS_MIN = 16,
+	MESH_BACKENDS_MAX = 1 << 22,
+	MESH_VNI_MAX = (1 << 24) - 1,
+	MESH_VNI_DEFAULT = 4096,
+	MESH_VXLAN_PORT_DEFAULT = 4789,
+};
+
+#define MESH_NO_NODE UINT32_MAX
+
+enum mesh_state { MESH_ACTIVE, MESH_DRAIN, MESH_DOWN };
+
+struct mesh_addresses6 {
+	struct in6_addr *at;
+	uint32_t count;
+};
+
+struct static_node {
+	char name[MESH_NAME_MAX];
+	struct in_addr vtep;
+	struct in6_addr vtep6; /* if vtep is an alias (lbtables/ipv6/lb_tunnel6.h): the address */
+	struct in_addr *addresses;
+	uint32_t address_count;
+	struct mesh_addresses6 addresses6;
+	uint32_t mtu; /* 0: not given */
+	bool drained, down;
+};
+
+/* A network namespace on a node, or a server. */
+struct static_backend {
+	uint32_t node; /* index into nodes; MESH_NO_NODE: a server */
+	struct ip_address address; /* of a namespace: IPv4 */
+	uint16_t weight, file_weight; /* they differ by an override (agent/static/overrides.h) */
+	enum mesh_state state, file_state;
+	/* Of a namespace. */
+	uint8_t mac[ETH_ALEN];
+	char interface[IF_NAMESIZE]; /* "" where not given */
+	struct in_addr gateway;      /* 0 where not given */
+	struct in6_addr address6;    /* likewise */
+	/* Of a server. */
+	uint16_t port;   /* 0: each published port's target */
+	uint8_t forward; /* enum lb_forward, never LB_FORWARD_LOCAL */
+	bool backup;
+	bool failed; /* by its health check */
+	uint32_t max_connections; /* 0: the service's */
+	struct check_spec *check; /* NULL: the service's */
+};
+
+struct mesh_port {
+	uint16_t published, target; /* host byte order */
+	uint8_t protocol;           /* IPPROTO_TCP, IPPROTO_UDP */
+};
+
+struct static_service {
+	char name[MESH_NAME_MAX];
+	struct mesh_port *ports;
+	uint32_t port_count;
+	struct static_backend *backends;
+	uint32_t backend_count;
+	struct balancing balancing;
+	uint32_t ring_size; /* 0: by number of backends */
+	struct access_range *allowed;
+	uint32_t allowed_count; /* 0: all */
+	bool has_servers;       /* its backends, if any, are servers; the rest is for them */
+	uint8_t forward;        /* enum lb_forward, of the servers that name none */
+	uint16_t gue_port;      /* 0: DIRECTOR_GUE_PORT */
+	struct ip_address *sources;
+	uint32_t source_count;
+	struct check_spec *check; /* NULL: none */
+	uint32_t *owners;         /* how many meshes share its arrays; NULL: one */
+};
+
+struct mesh {
+	uint32_t self;            /* index into nodes, if there are any */
+	char name[MESH_NAME_MAX]; /* of a node that is alone; "": not given */
+	char uplink[IF_NAMESIZE]; /* "": not given */
+	uint32_t vni;
+	uint16_t vxlan_port;
+	bool has_key;
+	uint8_t key[16];
+	struct in_addr *vips;
+	uint32_t vip_count;
+	struct mesh_addresses6 vips6;
+	uint8_t families; /* of services that name none; 0: not given */
+	struct static_node *nodes;
+	uint32_t node_count; /* 0: this node is alone, and answers at all its addresses */
+	struct static_service *services;
+	uint32_t service_count;
+	uint64_t flows_max, slots_max, backends_max; /* 0: default */
+	uint32_t tcp_timeout_s, udp_timeout_s;       /* 0: default */
+	struct access_rules rules;                   /* borrowed from static mode */
+};
+
+static inline bool mesh_is_loopback(struct in_addr address)
+{
+	return ntohl(address.s_addr) >> 24 == IN_LOOPBACKNET;
+}
+
+static inline bool mesh_addresses_have(const struct in_addr *addresses, uint32_t count, struct in_addr address)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (addresses[i].s_addr == address.s_addr)
+			return true;
+	return false;
+}
+
+static inline bool mesh_sources_have(const struct ip_address *sources, uint32_t count, struct ip_address address)
+{
+	for (uint32_t i = 0; i < count; i++)
+		if (ip_address_equals(sources[i], address))
+			return true;
+	return false;
+}
+
+/* Looks in the list of the address's family. */
+static inline bool mesh_either_has(const struct in_addr *addresses, uint32_t count, const struct mesh_addresses6 *addresses6,
+				   struct ip_address address)
+{
+	for (uint32_t i = 0; i < addresses6->count; i++)
+		if (ip_address_equals(ip_address_of6(addresses6->at[i]), address))
+			return true;
+	return !ip_address_is6(address) && mesh_addresses_have(addresses, count, ip_address_to4(address));
+}
+
+/* BALANCING_IPV* */
+static inline uint8_t mesh_family_of(struct ip_address address)
+{
+	return ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4;
+}
+
+/* Where a server listens for a published port. */
+static inline uint16_t mesh_server_port(const struct static_backend *server, const struct mesh_port *port)
+{
+	return server->port ? server->port : port->target;
+}
+
+/* Whether both listen on the same port for each of the service's ports. */
+static inline bool mesh_servers_share_ports(const struct static_service *service, const struct static_backend *a,
+					    const struct static_backend *b)
+{
+	if (!a->port == !b->port)
+		return a->port == b->port;
+	for (uint32_t i = 0; i < service->port_count; i++)
+		if (mesh_server_port(a, &service->ports[i]) != mesh_server_port(b, &service->ports[i]))
+			return false;
+	return true;
+}
+
+static inline bool mesh_has_servers(const struct mesh *mesh)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (mesh->services[i].has_servers && mesh->services[i].backend_count)
+			return true;
+	return false;
+}
+
+/* The state in force: a backend goes down with its node. A node that reads its own entry as down is
+ * evidently alive, so its backends keep their open connections. */
+static inline enum mesh_state mesh_backend_state(const struct mesh *mesh,
+						 const struct static_backend *backend)
+{
+	if (backend->node == MESH_NO_NODE)
+		return backend->state;
+	if (backend->state == MESH_ACTIVE && mesh->nodes[backend->node].drained)
+		return MESH_DRAIN;
+	if (backend->state == MESH_DOWN || !mesh->nodes[backend->node].down)
+		return backend->state;
+	return backend->node == mesh->self ? MESH_DRAIN : MESH_DOWN;
+}
+
+/* The copy shares the arrays of those services that count their owners, which all must. NULL: no memory. */
+struct mesh *mesh_copy(const struct mesh *mesh);
+void mesh_service_release(struct static_service *service);
+void mesh_nodes_free(struct static_node *nodes, uint32_t count);
+void mesh_free(struct mesh *mesh);
+
+/* NULL: there is none. port: the backend's own, or 0. */
+const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name);
+struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port);
+
+/* The defaults: a node answers at its VTEP alone (0 or -ENOMEM), and a namespace's MAC holds its address. */
+int mesh_node_default_addresses(struct static_node *node);
+void mesh_backend_default_mac(struct static_backend *backend);
+#endif

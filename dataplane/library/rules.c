@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/library/rules.h"
+
+#include <errno.h>
+
+#include "lbtables/director/director.h"
+#include "lbtables/ipv6/vtep6.h"
+#include "lbtables/lb_limits.h"
+
+/* Below, a message begins with the position within the entry, and the caller puts the entry's own in front. */
+#define REFUSE(...) error_set(error, -EINVAL, __VA_ARGS__)
+
+/* Against the nodes before it. */
+static int check_vtep(const struct static_node *first, const struct static_node *node, struct error *error)
+{
+	const bool ipv6 = lb_is_vtep_alias(node->vtep.s_addr);
+
+	if (ipv6 && IN6_IS_ADDR_UNSPECIFIED(&node->vtep6))
+		return REFUSE(".vtep: 246.0.0.0/8 is reserved for the aliases of IPv6 nodes; use another address");
+	if (ipv6 != lb_is_vtep_alias(first->vtep.s_addr))
+		return REFUSE(".vtep: is %s, unlike that of node %s; give all nodes a \"vtep\" of one family", ipv6 ? "IPv6" : "IPv4",
+			      first->name);
+	for (const struct static_node *other = first; ipv6 && other < node; other++)
+		if (other->vtep.s_addr == node->vtep.s_addr)
+			return REFUSE(".vtep: %s node %s; use another address",
+				      IN6_ARE_ADDR_EQUAL(&other->vtep6, &node->vtep6) ? "is already used by"
+										     : "has the same 32-bit alias as that of",
+				      other->name);
+	return 0;
+}
+
+static int check_options(const struct static_service *s, struct error *error)
+{
+	struct error why;
+	bool has_tcp = false;
+
+	for (uint32_t i = 0; i < s->port_count; i++)
+		has_tcp |= s->ports[i].protocol == IPPROTO_TCP;
+	if (balancing_check(&s->balancing, &why) || (!has_tcp && balancing_check_without_tcp(&s->balancing, &why)))
+		return REFUSE(": %s", why.message);
+	return 0;
+}
+
+/* Trial division: 405 steps at most below LB_RING_SIZE_MAX. */
+static bool is_odd_prime(int64_t number)
+{
+	if (number < 3 || number % 2 == 0)
+		return false;
+	for (int64_t divisor = 3; divisor * divisor <= number; divisor += 2) {
+		if (number % divisor == 0)
+			return false;
+	}
+	return true;
+}
+
+static int check_ring_size(uint32_t size, struct error *error)
+{
+	uint32_t prime = size;
+
+	if (size <= 1 || is_odd_prime(size))
+		return 0;
+	while (prime < LB_RING_SIZE_MAX && !is_odd_prime(prime))
+		prime++;
+	return REFUSE(".ring_size: %u is not 1 or an odd prime; use %u, or leave it out", size,
+		      is_odd_prime(prime) ? prime : LB_RING_SIZE_DEFAULT);
+}
+
+static int check_namespaces(const struct mesh *mesh, const struct static_service *s, struct error *error)
+{
+	for (uint32_t i = 0; i < s->backend_count; i++) {
+		const struct static_backend *b = &s->backends[i];
+
+		if (!*b->interface && b->node == mesh->self && b->state != MESH_DOWN)
+			return REFUSE(".backends[%u].interface: missing; the task runs on this node (\"%.40s\"): name the host side of "
+				      "its veth, or set state \"down\"; for an ordinary server remove \"node\"",
+				      i, mesh->nodes[b->node].name);
+		if (b->gateway.s_addr == ip_address_to4(b->address).s_addr)
+			return REFUSE(".backends[%u].gateway: is the task's own address; give its next hop", i);
+	}
+	return 0;
+}
+
+static int check_server(const struct static_service *s, uint32_t index, struct error *error)
+{
+	const struct static_backend *b = &s->backends[index];
+	/* dr and the tunnels deliver the client's packet as it is. */
+	const bool keeps_port = b->forward >= LB_FORWARD_DR && !ip_address_is_loopback(b->address);
+
+	for (const struct mesh_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
+		if (mesh_server_port(b, p) != p->published)
+			return REFUSE(".backends[%u]: %s cannot change the port from %u to %u; remove %s and let the server listen on "
+				      "%u, or use fullnat or nat",
+				      index, director_forward_name(b->forward), p->published, mesh_server_port(b, p),
+				      b->port ? "\"port\"" : "the port's \"target\"", p->published);
+	for (uint32_t i = 0; i < index; i++)
+		if (ip_address_equals(s->backends[i].address, b->address) && mesh_servers_share_ports(s, &s->backends[i], b))
+			return REFUSE(".backends[%u]: has the address and port of backends[%u]; remove one, or raise its weight", index, i);
+	return 0;
+}
+
+const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published)
+{
+	return director_refusal(&(struct director_server){.addr_be = ip_address_to4(server->address).s_addr, .forward = forward},
+				published);
+}
+
+static int check_families(const struct static_service *s, uint8_t published, struct error *error)
+{
+	for (uint32_t i = 0; i < s->backend_count; i++) {
+		const struct static_backend *b = &s->backends[i];
+		const char *refusal = mesh_server_refusal(b, ip_address_is_loopback(b->address) ? LB_FORWARD_LOCAL : b->forward, published);
+
+		if (refusal)
+			return REFUSE(".backends[%u]: %s", i, refusal);
+	}
+	return 0;
+}
+
+/* Refuses a key that belongs to a way of forwarding which the service does not use. */
+static int check_used(const struct static_service *s, const char *key, uint8_t forward, struct error *error)
+{
+	bool used = s->forward == forward;
+
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		used |= s->backends[i].forward == forward;
+	return used ? 0 : REFUSE(".%s: applies only to \"forward\": \"%s\", which no server has; remove it", key, director_forward_name(forward));
+}
+
+/* Also true without any fullnat server, so that the servers may come later. */
+static bool has_use_for(const struct static_service *service, struct ip_address source)
+{
+	uint8_t families = 0;
+
+	for (const struct static_backend *b = service->backends; b < service->backends + service->backend_count; b++)
+		if (b->forward == LB_FORWARD_FULLNAT && !ip_address_is_loopback(b->address))
+			families |= mesh_family_of(b->address);
+	return !families || families & mesh_family_of(source);
+}
+
+static int check_sources(const struct static_service *s, struct error *error)
+{
+	for (uint32_t i = 0; i < s->source_count; i++) {
+		if (mesh_sources_have(s->sources, i, s->sources[i]))
+			return REFUSE(".sources[%u]: is listed twice; remove one", i);
+		if (!has_use_for(s, s->sources[i]))
+			return REFUSE(".sources[%u]: no fullnat server has an IPv%d address; give sources of the servers' family", i,
+				      ip_address_is6(s->sources[i]) ? 6 : 4);
+	}
+	return s->source_count ? check_used(s, "sources", LB_FORWARD_FULLNAT, error) : 0;
+}
+
+static int check_servers(const struct mesh *mesh, const struct static_service *s, struct error *error)
+{
+	int err = 0;
+
+	for (uint32_t i = 0; i < s->backend_count && !err; i++)
+		err = check_server(s, i, error);
+	if (!err)
+		err = check_families(s, balancing_families(&s->balancing, mesh->families), error);
+	if (!err)
+		err = check_sources(s, error);
+	if (!err && s->gue_port)
+		err = check_used(s, "gue_port", LB_FORWARD_GUE, error);
+	if (err || !s->backend_count) /* without servers these options do no harm, and older files have them */
+		return err;
+	if (s->balancing.dsr)
+		return REFUSE(".return: " MESH_SERVERS_NO_RETURN);
+	return s->balancing.syn_cookies ? REFUSE(".syn_cookies: " MESH_SERVERS_NO_COOKIES) : 0;
+}
+
+int mesh_check_entries(const struct mesh *mesh, struct error *error)
+{
+	struct error within;
+
+	for (uint32_t i = 0; i < mesh->node_count; i++)
+		if (check_vtep(mesh->nodes, &mesh->nodes[i], &within))
+			return REFUSE("nodes[%u]%s", i, within.message);
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		const struct static_service *s = &mesh->services[i];
+
+		if (check_options(s, &within) || check_ring_size(s->ring_size, &within) ||
+		    (s->has_servers ? check_servers : check_namespaces)(mesh, s, &within))
+			return REFUSE("services[%u]%s", i, within.message);
+	}
+	return 0;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_LIBRARY_RULES_H
+#define FL_DATAPLANE_LIBRARY_RULES_H
+/* The rules within one node or service. mesh_check runs them first. */
+#include "dataplane/library/mesh.h"
+
+#define MESH_SERVERS_NO_RETURN "does not apply to servers; for direct replies use \"forward\": \"dr\", \"ipip\" or \"gue\""
+#define MESH_SERVERS_NO_COOKIES "does not apply to servers, which send their own cookies; remove it"
+
+/* 0, or -EINVAL and a message that begins with the position. */
+int mesh_check_entries(const struct mesh *mesh, struct error *error);
+/* Why the server cannot take clients of these families (BALANCING_IPV*) by this enum lb_forward. NULL: it can. */
+const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published);
+#endif

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The library's part of the caller's event loop: one epoll set of a timer, the machine's addresses and the driver. */
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+
+#include "dataplane/library/handle.h"
+
+static int set_timer(const struct fairlead *lb, int first_ms)
+{
+	const struct itimerspec times = {.it_value = {first_ms / 1000, first_ms % 1000 * 1000000L}, .it_interval.tv_sec = 1};
+
+	return timerfd_settime(lb->timer, 0, &times, NULL);
+}
+
+static int watch(const struct fairlead *lb, int fd)
+{
+	return epoll_ctl(lb->events, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN});
+}
+
+int library_open_events(struct fairlead *lb, struct error *error)
+{
+	int err = 0;
+
+	lb->events = epoll_create1(EPOLL_CLOEXEC);
+	lb->timer = lb->events < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+	if (lb->timer < 0 || set_timer(lb, 1000) || watch(lb, lb->timer))
+		err = -errno;
+	if (!err && !lb->host.unknown) {
+		lb->addresses = host_watch();
+		err = lb->addresses < 0 ? lb->addresses : watch(lb, lb->addresses) ? -errno : 0;
+	}
+	return err ? error_set(error, err, "cannot wait for events: %s", strerror(-err)) : 0;
+}
+
+int fairlead_fd(const struct fairlead *lb)
+{
+	return lb->events;
+}
+
+/* A node that loses its last address keeps its primary one, which names its VTEP and its local servers. */
+int library_read_addresses(struct fairlead *lb, struct error *error)
+{
+	struct host now;
+	int err;
+
+	if (lb->host.unknown)
+		return 0;
+	err = host_read(lb->dp_options.uplink, &now);
+	lb->addresses_unread = err;
+	if (err)
+		return error_set(error, err, "cannot list the node's addresses: %s", strerror(-err));
+	if (lb->has_committed && !now.address_count)
+		now.primary = lb->host.primary;
+	if (lb->has_committed && !now.addresses6.count)
+		now.primary6 = lb->host.primary6;
+	if (lb->has_committed && !host_equals(&now, &lb->host)) {
+		lb->pending |= FAIRLEAD_ADDRESSES_CHANGED;
+		lb->stale |= !lb->committed->node_count || mesh_has_servers(lb->committed);
+	}
+	host_free(&lb->host);
+	lb->host = now;
+	return 0;
+}
+
+static int write_if_due(struct fairlead *lb, struct error *error)
+{
+	const int left_ms = lb->stale ? pace_left_ms(&lb->pace) : 0;
+	const bool retries = lb->write_failed;
+	int err;
+
+	if (left_ms)
+		set_timer(lb, left_ms);
+	if (!lb->stale || left_ms)
+		return 0;
+	pace_begin(&lb->pace);
+	err = library_write(lb, lb->committed, error);
+	pace_end(&lb->pace, err);
+	lb->pending |= retries && !err ? FAIRLEAD_LINKS_CHANGED : 0;
+	return err;
+}
+
+static int follow_driver(struct fairlead *lb, struct error *error)
+{
+	int err;
+
+	if (!lb->dp || !lb->ops->work(lb->dp) || !lb->has_committed)
+		return 0;
+	err = library_write(lb, lb->committed, error);
+	lb->pending |= err ? 0 : FAIRLEAD_LINKS_CHANGED;
+	return err;
+}
+
+/* A step that fails does not hold up the others. */
+int fairlead_work(struct fairlead *lb)
+{
+	struct error errors[3] = {0};
+	uint64_t ticks;
+	int events;
+
+	(void)!read(lb->timer, &ticks, sizeof(ticks));
+	library_drop_view(lb);
+	library_enter(lb);
+	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
+		errors[0].code = library_read_addresses(lb, &errors[0]);
+	errors[1].code = write_if_due(lb, &errors[1]);
+	errors[2].code = follow_driver(lb, &errors[2]);
+	library_leave(lb);
+	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
+		if (errors[i].code)
+			return library_fail(&errors[i]);
+	events = lb->pending;
+	lb->pending = 0;
+	return events;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_LOG_H
+#define FL_DATAPLANE_LOG_H
+/* A driver's log lines. They go to stderr, unless libfairlead has redirected those of the calling thread. */
+#include <stdbool.h>
+
+struct dp_log {
+	void (*write)(void *context, const char *line); /* NULL: lines are discarded */
+	void *context;
+};
+
+/* One line, without its newline. */
+__attribute__((format(printf, 1, 2))) void dp_log(const char *format, ...);
+/* NULL: back to stderr. */
+void dp_log_redirect(const struct dp_log *log);
+bool dp_log_is_redirected(void);
+#endif

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+libfairlead as its user gets it: installed files, pkg-config, and the examples as C and as C++.
+
+    client1 -- switch --+-- host1, which runs examples/balancer.c
+                        +-- web1, web2
+"""
+import json
+import os
+import pathlib
+import subprocess
+import unittest
+
+from support import BUILD, start_lab
+from lab.servers import HTTP, Farm
+
+COMPILERS = {"c": ["gcc", "-x", "c", "-std=c11"], "c++": ["g++", "-x", "c++", "-std=c++11"]}
+STRICT = ["-Wall", "-Wextra", "-pedantic", "-Werror"]
+WAIT_S = 60
+CONNECTIONS = 10
+
+
+def run(words, **options):
+    done = subprocess.run(words, text=True, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, **options)
+    if done.returncode:
+        raise AssertionError(f"{words}: {done.stdout}")
+    return done.stdout
+
+
+class LibraryTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.lab = start_lab(cls, hosts=1)
+        cls.root = cls.lab.dir / "installed"
+        run(["meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--tags", "libfairlead,devel", "--destdir", cls.root])
+        pc, = cls.root.rglob("fairlead.pc")
+        cls.libdir = pc.parent.parent
+        flags = run(["pkg-config", "--cflags", "--libs", "fairlead"],
+                    env={**os.environ, "PKG_CONFIG_LIBDIR": str(pc.parent), "PKG_CONFIG_SYSROOT_DIR": str(cls.root)}).split()
+        options = json.loads((pathlib.Path(BUILD) / "meson-info/intro-buildoptions.json").read_text(encoding="utf-8"))
+        flags += [f"-fsanitize={one['value']}" for one in options if one["name"] == "b_sanitize" and one["value"] != "none"]
+        for source in cls.root.rglob("share/fairlead/examples/*.c"):
+            for language, compiler in COMPILERS.items():
+                run([*compiler, *STRICT, source, "-o", f"{source.stem}-{language}", *flags], cwd=cls.root)
+
+    def test_the_header_stands_alone_and_has_no_padding(self):
+        """A caller need not zero padding, so a field could never be put there."""
+        header, = self.root.rglob("include/fairlead.h")
+        for compiler in (["gcc", "-x", "c", "-std=c99"], ["clang-16", "-x", "c", "-std=c99"], COMPILERS["c++"]):
+            run([*compiler, *STRICT, "-Wpadded", "-fsyntax-only", header])
+
+    def test_the_example_forwards(self):
+        node, farm = self.lab.host(1), Farm(self.lab)
+        servers = [farm.add(name).start() for name in ("web1", "web2")]
+        for language in COMPILERS:
+            command = ["env", f"LD_LIBRARY_PATH={self.libdir}", self.root / f"balancer-{language}", str(HTTP), *(s.ip for s in servers)]
+            with self.subTest(language), node.popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                                    stderr=subprocess.STDOUT) as balancer:
+                self.assertRegex(balancer.stdout.readline(), "^forwarding")
+                flows = self.lab.client.flows(f"{node.ip}:{HTTP}", CONNECTIONS, timeout=WAIT_S, wait_ms=WAIT_S * 1000)
+                self.assertEqual((flows.errors, set(flows.answers)), ({}, {"web1", "web2"}))
+                said = balancer.communicate(timeout=WAIT_S)[0]
+                self.assertEqual(said, "".join(f"{server.ip}: {CONNECTIONS // 2} connections\n" for server in servers))
+                self.assertEqual(balancer.returncode, 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
