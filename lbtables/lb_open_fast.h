@@ -23,6 +23,21 @@ lb_inline bool lb_open_fast_has(const struct lb_flow_bucket *bucket, uint64_t ke
 	return false;
 }
 
+/* lb_flow_insert. An empty way needs no ranking, and saves two calls that could only begin after the cache miss. */
+lb_inline int lb_open_fast_insert(struct lb_env *env, struct lb_flow_bucket *bucket, uint64_t key, uint64_t value)
+{
+	struct lb_flow *way = bucket->way;
+
+	while (way < bucket->way + LB_WAYS && lb_read_once(&way->key))
+		way++;
+	if (way == bucket->way + LB_WAYS || __sync_val_compare_and_swap(&way->key, 0, LB_FLOW_BUSY))
+		return lb_flow_insert(env, key, value);
+	lb_write_once(&way->value, value);
+	lb_barrier();
+	lb_release(&way->key, key); /* pairs with lb_flow_peek */
+	return 0;
+}
+
 /* Counts the SYN against the task's cookie threshold. False: the slow path has to place it, or to offer a cookie. */
 lb_inline bool lb_open_fast_passes(struct lb_env *env, uint32_t ring, uint32_t task)
 {
@@ -49,7 +64,7 @@ lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *con
 				 uint32_t task, struct lb_verdict *v)
 {
 	const uint64_t key = lb_flow_key(q->saddr_be, q->sport_be, task, false);
-	const struct lb_flow_bucket *bucket = lb_flow_bucket_of(env, config, key);
+	struct lb_flow_bucket *bucket = lb_flow_bucket_of(env, config, key);
 	struct lb_port port;
 	int refusal;
 
@@ -59,7 +74,7 @@ lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *con
 	port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
 	if (!port.ring || !lb_open_fast_passes(env, port.ring, task))
 		return false;
-	refusal = lb_flow_insert(env, key, lb_flow_value(via, q->dport_be, lb_env_ticks(env), 0));
+	refusal = lb_open_fast_insert(env, bucket, key, lb_flow_value(via, q->dport_be, lb_env_ticks(env), 0));
 	if (refusal) {
 		lb_refuse(v, (enum lb_reason)refusal);
 		return true;
