@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "control/base/architecture.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
@@ -105,7 +106,7 @@ static int system_version(struct cli *cli)
 	if (*format) {
 		both = json_pack("{s{ss ss ss ss ss ss} sO?}", "Client", "Version", FL_VERSION,
 				 "ApiVersion", version, "DefaultAPIVersion", API_OWN, "Os", "linux",
-				 "Arch", "amd64", "Context", "default", "Server", server);
+				 "Arch", ARCHITECTURE, "Context", "default", "Server", server);
 		return listing_print_one(cli, format, both) | (code ? cli_fail_api(cli) : 0);
 	}
 	snprintf(text, sizeof(text),
@@ -113,7 +114,7 @@ static int system_version(struct cli *cli)
 	puts("Client:");
 	write_field(" Version", 20, FL_VERSION);
 	write_field(" API version", 20, text);
-	write_field(" OS/Arch", 20, "linux/amd64");
+	write_field(" OS/Arch", 20, "linux/" ARCHITECTURE);
 	write_field(" Context", 20, "default");
 	if (code)
 		return cli_fail_api(cli);

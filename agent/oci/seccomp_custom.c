@@ -8,14 +8,13 @@
 #include <sys/utsname.h>
 
 #include "agent/oci/capabilities.h"
+#include "control/base/architecture.h"
 #include "control/base/json_auto.h"
 
-/* As Go calls this machine, and as libseccomp does. */
+/* As libseccomp calls this machine. */
 #if defined(__x86_64__)
-#define ARCHITECTURE      "amd64"
 #define SCMP_ARCHITECTURE "SCMP_ARCH_X86_64"
 #elif defined(__aarch64__)
-#define ARCHITECTURE      "arm64"
 #define SCMP_ARCHITECTURE "SCMP_ARCH_AARCH64"
 #endif
 

@@ -3,16 +3,9 @@
 #include <sys/utsname.h>
 
 #include "control/api/internal.h"
+#include "control/base/architecture.h"
 
 #define ENGINE_NAME "Fairlead"
-
-#if defined(__x86_64__)
-#define ARCHITECTURE "amd64"
-#elif defined(__aarch64__)
-#define ARCHITECTURE "arm64"
-#else
-#define ARCHITECTURE "unknown"
-#endif
 
 static enum api_swarm_state swarm_state(const struct api_server *server)
 {

@@ -10,8 +10,9 @@
  * net_af_xdp makes the pool its UMEM, and takes its elements to lie one after the other; without hugepages,
  * mempool puts none across two pages. Unless an element is a page, most of them lie outside the UMEM then,
  * and the kernel loses the frames that are received into those.
+ * An element has 4,096 bytes, which divides larger pages too. Its header is one of DPDK's cache lines, 128 bytes on arm64.
  */
-enum { POOL_AF_XDP_MTU_MAX = 3506 };
+enum { POOL_AF_XDP_MTU_MAX = 3570 - RTE_CACHE_LINE_SIZE };
 
 /* Bytes of a buffer, headroom included, for frames of this MTU. 0: there is none so long. */
 uint32_t pool_buffer_size(uint32_t mtu, bool af_xdp);

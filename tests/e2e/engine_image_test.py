@@ -146,9 +146,9 @@ class Images(Engine):
 
     def test_load_for_a_platform(self):
         path = self.make("one:1", [entry("x", "1")])
-        self.assertIn("requested platform (linux/s390x) not found: an image of the archive is for linux/amd64",
+        self.assertIn(f"requested platform (linux/s390x) not found: an image of the archive is for linux/{image.ARCHITECTURE}",
                       self.refused("load", "--platform", "linux/s390x", "-i", path))
-        self.assertEqual(self.docker("load", "--platform", "linux/amd64", "-i", path), "Loaded image: one:1")
+        self.assertEqual(self.docker("load", "--platform", f"linux/{image.ARCHITECTURE}", "-i", path), "Loaded image: one:1")
         self.docker("rmi", "one:1")
 
     def test_build_of_much(self):
@@ -220,7 +220,7 @@ class Registry(Engine):
     def test_digests_for_services(self):
         status, found = self.api("GET", f"/distribution/{REGISTRY}/app/web:1/json")
         self.assertEqual(status, 200, found)
-        self.assertEqual(found["Platforms"], [{"architecture": "amd64", "os": "linux"}])
+        self.assertEqual(found["Platforms"], [{"architecture": image.ARCHITECTURE, "os": "linux"}])
         self.assertRegex(found["Descriptor"]["digest"], "^sha256:[0-9a-f]{64}$")
         self.assertEqual(self.api("GET", f"/distribution/{REGISTRY}/nope:1/json")[0], 404)
 

@@ -4,6 +4,7 @@ import gzip
 import hashlib
 import io
 import json
+import os
 import pathlib
 import random
 import subprocess
@@ -12,6 +13,7 @@ import tarfile
 from . import tools
 
 BUSYBOX = pathlib.Path("/bin/busybox")
+ARCHITECTURE = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
 
 
 def entry(name, data=None, kind=None, mode=0o755, link="", uid=0, gid=0, device=(0, 0), pax=None):
@@ -64,7 +66,7 @@ def digest(data):
 
 def config(layers, **run):
     """An image's config; run: its "config" member."""
-    return {"architecture": "amd64", "os": "linux", "created": "2026-11-21T07:02:13.683298509Z",
+    return {"architecture": ARCHITECTURE, "os": "linux", "created": "2026-11-21T07:02:13.683298509Z",
             "config": {"Env": ["PATH=/bin"], **run},
             "rootfs": {"type": "layers", "diff_ids": [digest(tar) for tar in layers]}}
 

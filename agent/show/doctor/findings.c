@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "control/base/architecture.h"
 #include "dataplane/xdp/attach.h"
 
 /* Less traffic than this is no evidence. */
@@ -42,7 +43,7 @@ static void cure_by_tc(json_t *all, const struct facts *f)
 
 static void cure_by_kernel(json_t *all)
 {
-	findings_cure(all, "apt-get update && apt-get install linux-image-amd64 && reboot");
+	findings_cure(all, "apt-get update && apt-get install linux-image-" ARCHITECTURE " && reboot");
 }
 
 static void judge_self_test(json_t *all, const struct facts *f)

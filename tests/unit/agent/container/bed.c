@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 
 #include "agent/log/reader.h"
+#include "control/base/architecture.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "control/base/nanoseconds.h"
@@ -99,7 +100,7 @@ static void add_image(struct image_store *images)
 	AUTO_FILE FILE *tar = make_layer(&layer);
 	const int length =
 	    snprintf(config, sizeof(config),
-		     "{\"architecture\":\"amd64\",\"os\":\"linux\",\"config\":{\"Env\":[\"PATH=/"
+		     "{\"architecture\":\"" ARCHITECTURE "\",\"os\":\"linux\",\"config\":{\"Env\":[\"PATH=/"
 		     "bin\"]},\"rootfs\":{\"type\":\"layers\",\"diff_ids\":[\"%s\"]}}",
 		     layer.text);
 

@@ -33,6 +33,30 @@ enum {
 	X86_SOCKET = 359,
 };
 
+/* This machine's architecture, and the 32-bit one that it runs too. */
+#ifdef __x86_64__
+#define OWN         SCMP_ARCH_X86_64
+#define NARROW      SCMP_ARCH_X86
+#define NARROW_NAME "SCMP_ARCH_X86"
+#define AFTER_NAMED "umount2" /* the call after the higher one of read and mount */
+#else
+#define OWN         SCMP_ARCH_AARCH64
+#define NARROW      SCMP_ARCH_ARM
+#define NARROW_NAME "SCMP_ARCH_ARM"
+#define AFTER_NAMED "write"
+#endif
+
+static const struct {
+	uint32_t architecture, token;
+	int bit;
+} architectures[] = {
+    {OWN, OWN, 0},
+    {NARROW, NARROW, 0},
+#ifdef __x86_64__
+    {AUDIT_ARCH_X86_64, SCMP_ARCH_X32, 0x40000000},
+#endif
+};
+
 static const char *moby_file;
 
 /* -- the kernel's part ------------------------------------------------------------------------ */
@@ -185,7 +209,6 @@ static void test_profile_is_mobys(void **state)
 /* -- sockets ---------------------------------------------------------------------------------- */
 static void test_socket_families(void **state)
 {
-	static const uint32_t architectures[] = {SCMP_ARCH_X86_64, SCMP_ARCH_X86, SCMP_ARCH_X32};
 	static const int allowed[] = {AF_UNIX,   AF_INET,      AF_INET6, AF_NETLINK,
 				      AF_PACKET, AF_BLUETOOTH, AF_XDP};
 	static const int refused[] = {AF_ALG, AF_VSOCK, AF_MCTP + 1};
@@ -195,43 +218,39 @@ static void test_socket_families(void **state)
 	for (size_t i = 0; i < sizeof(architectures) / sizeof(architectures[0]); i++) {
 		for (size_t j = 0; j < sizeof(allowed) / sizeof(allowed[0]); j++)
 			assert_int_equal(
-			    ask(filter, architectures[i], "socket", (uint64_t)allowed[j]), ALLOWED);
+			    ask(filter, architectures[i].token, "socket", (uint64_t)allowed[j]), ALLOWED);
 		for (size_t j = 0; j < sizeof(refused) / sizeof(refused[0]); j++)
 			assert_int_equal(
-			    ask(filter, architectures[i], "socket", (uint64_t)refused[j]), REFUSED);
+			    ask(filter, architectures[i].token, "socket", (uint64_t)refused[j]), REFUSED);
 	}
 	/* The kernel would take the lower half alone. */
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "socket", (uint64_t)1 << 32 | AF_ALG),
+	assert_int_equal(ask(filter, OWN, "socket", (uint64_t)1 << 32 | AF_ALG),
 			 REFUSED);
+#ifdef __x86_64__
 	/* Its families lie in memory, where a filter cannot look; AppArmor can. */
-	assert_int_equal(ask(filter, SCMP_ARCH_X86, "socketcall", 1), ALLOWED);
+	assert_int_equal(ask(filter, NARROW, "socketcall", 1), ALLOWED);
+#endif
 	free(filter);
 }
 
 /* -- calls that are newer than the profile ---------------------------------------------------- */
 static void test_unknown_calls(void **state)
 {
-	static const struct {
-		uint32_t architecture, token;
-		int bit;
-	} all[] = {{AUDIT_ARCH_X86_64, SCMP_ARCH_X86_64, 0},
-		   {AUDIT_ARCH_I386, SCMP_ARCH_X86, 0},
-		   {AUDIT_ARCH_X86_64, SCMP_ARCH_X32, 0x40000000}};
 	struct sock_filter *filter = filter_of(seccomp_profile(0));
 
 	(void)state;
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-		assert_int_equal(ask_number(filter, all[i].architecture, all[i].bit | 999),
+	for (size_t i = 0; i < sizeof(architectures) / sizeof(architectures[0]); i++) {
+		assert_int_equal(ask_number(filter, architectures[i].architecture, architectures[i].bit | 999),
 				 UNKNOWN);
-		assert_int_equal(ask_number(filter, all[i].architecture, all[i].bit | 0xfffff),
+		assert_int_equal(ask_number(filter, architectures[i].architecture, architectures[i].bit | 0xfffff),
 				 UNKNOWN);
-		assert_int_equal(ask(filter, all[i].token, "read", 0), ALLOWED);
-		assert_int_equal(ask(filter, all[i].token, "mount", 0), REFUSED);
-		assert_int_equal(ask(filter, all[i].token, "io_uring_setup", 0), REFUSED);
-		assert_int_equal(ask(filter, all[i].token, "clone3", 0), UNKNOWN);
+		assert_int_equal(ask(filter, architectures[i].token, "read", 0), ALLOWED);
+		assert_int_equal(ask(filter, architectures[i].token, "mount", 0), REFUSED);
+		assert_int_equal(ask(filter, architectures[i].token, "io_uring_setup", 0), REFUSED);
+		assert_int_equal(ask(filter, architectures[i].token, "clone3", 0), UNKNOWN);
 	}
 	/* Of an architecture that the profile does not name. */
-	assert_int_equal(ask_number(filter, AUDIT_ARCH_ARM, 999), SECCOMP_RET_KILL_THREAD);
+	assert_int_equal(ask_number(filter, AUDIT_ARCH_S390X, 999), SECCOMP_RET_KILL_THREAD);
 	free(filter);
 }
 
@@ -269,17 +288,17 @@ static void test_unknown_calls_of_own_profiles(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
 		struct sock_filter *filter = filter_of_text(
-		    "{'defaultAction': %s, 'architectures': ['SCMP_ARCH_X86'], 'syscalls': ["
+		    "{'defaultAction': %s, 'architectures': ['" NARROW_NAME "'], 'syscalls': ["
 		    "{'comment': 'a rule for no call', 'action': 'SCMP_ACT_TRAP'}, "
 		    "{'names': ['read', 'mount'], 'action': 'SCMP_ACT_TRAP'}]}",
 		    all[i].otherwise);
 		assert_non_null(filter);
-		/* mount is the highest that it names, and umount2 above it. */
-		assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "write", 0), all[i].known);
-		assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "umount2", 0), all[i].unknown);
-		assert_int_equal(ask(filter, SCMP_ARCH_X86, "write", 0), all[i].known);
-		assert_int_equal(ask(filter, SCMP_ARCH_X86, "umount2", 0), all[i].unknown);
-		assert_int_equal(ask(filter, SCMP_ARCH_X86, "mount", 0), SECCOMP_RET_TRAP);
+		/* Calls below the highest one that it names are known. */
+		assert_int_equal(ask(filter, OWN, "close", 0), all[i].known);
+		assert_int_equal(ask(filter, OWN, AFTER_NAMED, 0), all[i].unknown);
+		assert_int_equal(ask(filter, NARROW, "write", 0), all[i].known);
+		assert_int_equal(ask(filter, NARROW, "umount2", 0), all[i].unknown);
+		assert_int_equal(ask(filter, NARROW, "mount", 0), SECCOMP_RET_TRAP);
 		free(filter);
 	}
 }
@@ -298,13 +317,13 @@ static void test_conditions_of_own_profiles(void **state)
 
 	(void)state;
 	assert_non_null(filter);
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "read", 7), ALLOWED);
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "read", 6), REFUSED);
+	assert_int_equal(ask(filter, OWN, "read", 7), ALLOWED);
+	assert_int_equal(ask(filter, OWN, "read", 6), REFUSED);
 	/* Two of one argument: either. */
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "write", 1), ALLOWED);
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "write", 2), ALLOWED);
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "write", 3), REFUSED);
-	assert_int_equal(ask(filter, SCMP_ARCH_X86_64, "close", 0), REFUSED);
+	assert_int_equal(ask(filter, OWN, "write", 1), ALLOWED);
+	assert_int_equal(ask(filter, OWN, "write", 2), ALLOWED);
+	assert_int_equal(ask(filter, OWN, "write", 3), REFUSED);
+	assert_int_equal(ask(filter, OWN, "close", 0), REFUSED);
 	free(filter);
 }
 

@@ -410,9 +410,9 @@ static void test_frame_sizes(void **state)
 	assert_int_equal(pool_buffer_size(9000, false), 9 * 1024 + RTE_PKTMBUF_HEADROOM);
 	assert_int_equal(pool_buffer_size(65500, false), 0);
 	/* The pool's header, the mbuf and its buffer are one page. */
-	assert_int_equal(pool_buffer_size(1500, true), 4096 - 64 - 128);
-	assert_int_equal(pool_buffer_size(3506, true), 4096 - 64 - 128);
-	assert_int_equal(pool_buffer_size(3507, true), 0);
+	assert_int_equal(pool_buffer_size(1500, true), 4096 - RTE_CACHE_LINE_SIZE - 128);
+	assert_int_equal(pool_buffer_size(POOL_AF_XDP_MTU_MAX, true), 4096 - RTE_CACHE_LINE_SIZE - 128);
+	assert_int_equal(pool_buffer_size(POOL_AF_XDP_MTU_MAX + 1, true), 0);
 }
 
 struct layout {

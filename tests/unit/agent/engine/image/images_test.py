@@ -17,7 +17,7 @@ from box import HERE_ADDRESS, BoxTest, filters, image, main  # noqa: E402
 import registries  # noqa: E402
 from lab.image import entry  # noqa: E402
 
-S390X, AMD64 = ('{"os":"linux","architecture":"%s"}' % name for name in ("s390x", "amd64"))
+S390X, OWN = ('{"os":"linux","architecture":"%s"}' % name for name in ("s390x", image.ARCHITECTURE))
 
 
 class ImageTest(BoxTest):
@@ -54,10 +54,10 @@ class ImagesTest(ImageTest):
         status, said = self.node.ask("POST", target, data)
         self.assertEqual(status, 500)
         self.assertIn("requested platform (linux/s390x) not found", said["message"])
-        self.refuse("POST", target + "&platform=" + urllib.parse.quote(AMD64), data, 400, "images are loaded for one platform at a time")
+        self.refuse("POST", target + "&platform=" + urllib.parse.quote(OWN), data, 400, "images are loaded for one platform at a time")
         self.refuse("POST", "/images/load?platform=linux", data, 400, 'failed to parse platform: linux is not JSON like '
                     '{"os":"linux","architecture":"amd64"}')
-        self.assertEqual(self.node.ask("POST", "/images/load?platform=" + urllib.parse.quote(AMD64), data)[0], 200)
+        self.assertEqual(self.node.ask("POST", "/images/load?platform=" + urllib.parse.quote(OWN), data)[0], 200)
         self.assertEqual(self.node.ask("POST", "/v1.47" + target, data)[0], 200)  # which did not know it
 
     def test_list(self):
@@ -97,7 +97,7 @@ class ImagesTest(ImageTest):
     def test_inspect(self):
         found = self.node.get("/images/web:1/json")
         self.assertEqual((found["RepoTags"], found["Architecture"], found["Os"], found["Config"]["Cmd"]),
-                         (["web:1"], "amd64", "linux", ["httpd"]))
+                         (["web:1"], image.ARCHITECTURE, "linux", ["httpd"]))
         self.refuse("GET", "/images/nope/json", None, 404, "no such image: nope: No such image: nope:latest")
         other = "/images/web:1/json?platform=" + urllib.parse.quote(S390X)
         says = "image with reference web:1 was found but does not provide the specified platform (linux/s390x)"
@@ -105,7 +105,7 @@ class ImagesTest(ImageTest):
         self.refuse("DELETE", "/images/web:1?platforms=" + urllib.parse.quote(S390X), None, 404, says)
         self.refuse("GET", "/images/web:1/history?platform=" + urllib.parse.quote(S390X), None, 404, says)
         self.refuse("GET", "/images/web:1/get?platform=" + urllib.parse.quote(S390X), None, 404, says)
-        self.assertEqual(self.node.get("/images/web:1/json?platform=" + urllib.parse.quote(AMD64))["Id"], found["Id"])
+        self.assertEqual(self.node.get("/images/web:1/json?platform=" + urllib.parse.quote(OWN))["Id"], found["Id"])
         self.assertEqual(self.node.get("/v1.48" + other)["Id"], found["Id"])  # it did not know it
 
     def test_history(self):
@@ -255,10 +255,10 @@ class RegistryTest(ImageTest):
     def test_pull_for_another_platform(self):
         host = self.serve(registries.made("one")[0])
         self.forget(f"{host}/web:1")
-        said = self.pull(f"fromImage={host}/web&tag=1&platform=linux/arm64")[1]
-        self.assertEqual(said[-2]["status"], f"WARNING: image with reference {host}/web:1 was found but its platform (linux/amd64) "
-                         "does not match the specified platform (linux/arm64)")
-        self.assertNotIn("WARNING", str(self.pull(f"fromImage={host}/web&tag=1&platform=linux/amd64")))
+        said = self.pull(f"fromImage={host}/web&tag=1&platform=linux/s390x")[1]
+        self.assertEqual(said[-2]["status"], f"WARNING: image with reference {host}/web:1 was found but its platform (linux/{image.ARCHITECTURE}) "
+                         "does not match the specified platform (linux/s390x)")
+        self.assertNotIn("WARNING", str(self.pull(f"fromImage={host}/web&tag=1&platform=linux/{image.ARCHITECTURE}")))
         self.refuse("POST", "/images/create?fromImage=x&platform=foobar", None, 400,
                     '"foobar": unknown operating system or architecture: invalid argument')
 
@@ -336,7 +336,7 @@ class RegistryTest(ImageTest):
     def test_pull_by_way_of_lists(self):
         answers, manifest = registries.made("listed")
         for says in ("Downloaded newer image", "Status: ", "leads to another manifest list"):
-            listed = {"digest": image.digest(manifest), "size": len(manifest), "platform": json.loads(AMD64)}
+            listed = {"digest": image.digest(manifest), "size": len(manifest), "platform": json.loads(OWN)}
             manifest = json.dumps({"schemaVersion": 2, "manifests": [listed]}).encode()
             answers["/v2/web/manifests/1"] = answers[f"/v2/web/manifests/{image.digest(manifest)}"] = 200, manifest
             self.assertIn(says, self.last_word(f"{self.serve(answers)}/web:1"))
@@ -355,7 +355,7 @@ class RegistryTest(ImageTest):
             self.assertEqual(self.node.get(f"/distribution/{name}/json"), {
                 "Descriptor": {"mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": image.digest(manifest),
                                "size": len(manifest)},
-                "Platforms": [{"architecture": "amd64", "os": "linux"}]})
+                "Platforms": [{"architecture": image.ARCHITECTURE, "os": "linux"}]})
         entries = [{"digest": image.digest(manifest), "size": 1, "platform": platform} for platform in (
             {"os": "linux", "architecture": "arm", "variant": "v7"}, {"os": "unknown", "architecture": "unknown"})]
         index = json.dumps({"schemaVersion": 2, "manifests": entries}).encode()

@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "control/base/architecture.h"
+
 #define RESTART " && systemctl restart fairleadd"
 #define BY_TC   "systemctl restart fairleadd   # after adding \"uplink-mode\": \"tc\" to /etc/fairlead/daemon.json"
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -210,7 +212,7 @@ static void test_data_plane(void **state)
 	f.xdp = false;
 	f.xdp_program_missing = true;
 	f.status.tc_cause = DP_TC_SELF_TEST;
-	assert_findings(&f, "warning self-test: apt-get update && apt-get install linux-image-amd64 && reboot; "
+	assert_findings(&f, "warning self-test: apt-get update && apt-get install linux-image-" ARCHITECTURE " && reboot; "
 			    "warning mode: -");
 	f = healthy();
 	f.xdp_program_missing = true;
