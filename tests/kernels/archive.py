@@ -9,7 +9,6 @@ import re
 import subprocess
 import tempfile
 
-PACKAGE = "linux-image-amd64"  # depends on the newest kernel of its suite
 FETCH_S_MAX = 600
 
 
@@ -17,16 +16,16 @@ class NoKernel(Exception):
     """The archive has no such kernel."""
 
 
-def fetch(series, folder):
-    """The folder with boot/ and lib/modules/ of the newest kernel of a series ("6.1"), fetched once."""
-    ready = folder / series
+def fetch(series, folder, flavour="amd64"):
+    """The folder with boot/ and lib/modules/ of the newest kernel of a series ("6.1"), fetched once. flavour: "arm64-16k"."""
+    ready = folder / (series if flavour == "amd64" else f"{series}-{flavour}")
     if ready.is_dir():
         return ready
     folder.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=folder) as work:
         os.chmod(work, 0o755)
-        archive = Archive(pathlib.Path(work))
-        package = archive.download(archive.newest(series))
+        archive = Archive(pathlib.Path(work), architecture=flavour.split("-")[0])
+        package = archive.download(archive.newest(series, f"linux-image-{flavour}"))
         _run("dpkg-deb", "-x", package, f"{work}/tree")
         (pathlib.Path(work) / "tree").rename(ready)
     return ready
@@ -35,27 +34,27 @@ def fetch(series, folder):
 class Archive:
     """apt with settings, lists and sources of its own. listed: the sources; by default this release with its backports."""
 
-    def __init__(self, folder, listed=None):
+    def __init__(self, folder, listed=None, architecture="amd64"):
         self._folder = folder
         for name in ("lists/partial", "cache/archives/partial"):
             (folder / name).mkdir(parents=True)
         self._options = [word for setting in (
             f"Dir::State::Lists={folder}/lists", f"Dir::Cache={folder}/cache", "Dir::Etc::SourceParts=/dev/null",
             f"Dir::Etc::SourceList={folder}/sources.list", "APT::Sandbox::User=root", "Acquire::Languages=none",
-            "Acquire::Retries=3") for word in ("-o", setting)]
+            "Acquire::Retries=3", f"APT::Architecture={architecture}", f"APT::Architectures={architecture}") for word in ("-o", setting)]
         (folder / "sources.list").write_text(listed or sources(backports=True)[1])
         self._said = _run("apt-get", *self._options, "update", "-q", check=False)
 
-    def newest(self, series):
-        """NAME=VERSION of the package with the newest kernel of a series."""
-        lines = _run("apt-cache", *self._options, "madison", PACKAGE).splitlines()
+    def newest(self, series, package):
+        """NAME=VERSION of the newest kernel of a series. package: one that depends on the newest kernel of its suite."""
+        lines = _run("apt-cache", *self._options, "madison", package).splitlines()
         versions = [line.split("|")[1].strip() for line in lines]
         found = [version for version in versions if version.startswith(f"{series}.")]
         if not found:
             complaints = [line for line in self._said.splitlines() if line.startswith(("E:", "W:", "Err:"))]
-            raise NoKernel("; ".join([f"Debian's archive, as this machine's sources name it, has no {PACKAGE} {series}: "
+            raise NoKernel("; ".join([f"Debian's archive, as this machine's sources name it, has no {package} {series}: "
                                       f"only {', '.join(versions) or 'none'}", *complaints]))
-        described = _run("apt-cache", *self._options, "show", f"{PACKAGE}={found[0]}")
+        described = _run("apt-cache", *self._options, "show", f"{package}={found[0]}")
         name, version = re.search(r"^Depends:.*?(linux-image-\S+) \(= (\S+)\)", described, re.MULTILINE).groups()
         return f"{name}={version}"
 

@@ -77,8 +77,9 @@ class Builder:
     def make(self, *targets):
         """Builds with the packages' flags, so that both builds share the ccache."""
         if not (self.build / "build.ninja").exists():
-            self.run("DEB_BUILD_MAINT_OPTIONS=hardening=+all dpkg-architecture -a arm64 -c "
-                     f"dh_auto_configure --buildsystem=meson -B {TESTS} -- -Dtests=true -Ddpdk=enabled")
+            self.run('eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all dpkg-architecture -a arm64 -c dpkg-buildflags --export=sh)"; '
+                     "/usr/share/meson/debcrossgen --arch arm64 -o ../arm64.ini; "
+                     f"meson setup {TESTS} --cross-file ../arm64.ini --buildtype=plain --prefix=/usr -Dtests=true -Ddpdk=enabled")
         self.run(f"ninja -C {TESTS} -k 0 {shlex.join(targets)}")
 
     def introspect(self, what):
@@ -93,7 +94,8 @@ class System(root.System):
         self._tools = _bootstrap(builder.folder / "tools", "--variant=extract", "--architectures=arm64", f"--include={','.join(TOOLS)}")
 
     def which(self, name):
-        return next(path for folder in ("usr/sbin", "usr/bin", "sbin", "bin") if (path := self._tools / folder / name).is_file())
+        paths = [self._tools / folder / name for folder in ("usr/sbin", "usr/bin", "sbin", "bin")]
+        return next(path for path in paths if path.is_file() and not path.is_symlink())  # a link may lead to this machine's
 
     def flows(self, folder):
         self._builder.run(f"{TRIPLET}-gcc -O2 -static -D_GNU_SOURCE -o {TESTS}/flows tests/lab/flows.c")

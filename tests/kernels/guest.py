@@ -15,7 +15,7 @@ SILENCE_S_MAX = 420  # a test, or the boot: much longer than any takes on a busy
 CONSOLE_LINES = 40
 MEMORY_MIB = 768
 # The kernel's check of its timer panics when a busy host holds the guest up.
-COMMAND_LINE = "console=ttyS0 loglevel=5 panic=-1 no_timer_check mitigations=off rdinit=/init FL_MUTATIONS=5000 FL_STEPS=500"
+COMMAND_LINE = "loglevel=5 panic=-1 no_timer_check mitigations=off rdinit=/init FL_MUTATIONS=5000 FL_STEPS=500"
 
 
 def processor():
@@ -29,15 +29,24 @@ def processor():
     return ["-accel", "tcg", "-cpu", "Westmere"]
 
 
+def _board(image, folder):
+    """qemu's first words for a kernel's architecture, and that kernel's console."""
+    if "-arm64" not in image.name:
+        return ["qemu-system-x86_64", *processor(), "-serial", f"file:{folder}/console", "-serial", f"file:{folder}/said"], "ttyS0"
+    # The board has one serial port, so ttyS0 and ttyS1 are a card's.
+    return ["qemu-system-aarch64", "-machine", "virt", "-accel", "tcg", "-cpu", "neoverse-n1", "-serial", f"file:{folder}/console",
+            "-chardev", f"file,id=said,path={folder}/said", "-device", "pci-serial-2x,chardev2=said"], "ttyAMA0"
+
+
 def start(kernel, initramfs, tests, folder, options=()):
     image, = (kernel / "boot").glob("vmlinuz-*")
+    board, console = _board(image, folder)
     wire = [word for name, card in (("a", "virtio-net-pci"), ("b", "e1000e")) for word in (
         "-netdev", f"hubport,hubid=0,id={name}", "-device", f"{card},netdev={name},romfile=")]
     return subprocess.Popen(
-        ["qemu-system-x86_64", "-display", "none", "-nodefaults", "-no-reboot", *processor(), "-smp", "1",
+        [*board, "-display", "none", "-nodefaults", "-no-reboot", "-smp", "1",
          "-m", str(MEMORY_MIB), "-kernel", image, "-initrd", initramfs, *wire, *options,
-         "-serial", f"file:{folder}/console",
-         "-serial", f"file:{folder}/said", "-append", f'{COMMAND_LINE} TESTS="{" ".join(tests)}"'],
+         "-append", f'console={console} {COMMAND_LINE} TESTS="{" ".join(tests)}"'],
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=open(folder / "qemu", "wb"))
 
 

@@ -19,17 +19,39 @@ MODULES = ("virtio_pci", "virtio_net", "e1000e", "veth", "bridge", "sch_ingress"
 FOLDERS = ("bin", "dev", "etc", "lib", "proc", "run", "sbin", "sys", "tmp", "usr/bin", "var/lib", "var/run")
 
 
-def make(kernel, build, folder, more=()):
+class System:
+    """Where a guest's programs and libraries come from: this machine. Dictionaries are {path in the guest: file}."""
+
+    def which(self, name):
+        return _which(name)
+
+    def flows(self, folder):
+        return tools.prepare(folder) / "flows"
+
+    def data(self):
+        return {path.relative_to("/"): path for pattern in DATA for path in pathlib.Path("/").glob(pattern.lstrip("/"))}
+
+    def copy_program(self, program, target):
+        shutil.copy2(program, target)
+        subprocess.run(["strip", target], check=True)
+
+    def libraries(self, program):
+        said = subprocess.run(["ldd", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
+        return {library.lstrip("/"): library for library in re.findall(r"(/\S+) \(0x", said)}
+
+
+def make(kernel, build, folder, more=(), system=System()):
     """Writes folder/initramfs for the unpacked kernel package and returns its path. more: as BUILT."""
     root, image = folder / "root", folder / "initramfs"
     for name in FOLDERS:
         (root / name).mkdir(parents=True)
-    programs = [*(build / name for name in (*BUILT, *more)), *map(_which, TOOLS), tools.prepare(folder) / "flows"]
+    programs = [*(build / name for name in (*BUILT, *more)), *map(system.which, TOOLS), system.flows(folder)]
+    files = system.data()
     for program in programs:
-        _copy_program(program, root)
-    for pattern in DATA:
-        for path in pathlib.Path("/").glob(pattern.lstrip("/")):
-            _copy(path, root / path.relative_to("/"))
+        system.copy_program(program, root / "bin" / program.name)
+        files.update(system.libraries(program))
+    for target, path in files.items():
+        _copy(path, root / target)
     for path in build.glob(OBJECTS):
         _copy(path, root / "objects" / path.name)
         _switch_on(root / "objects" / path.name, "fl_directs")
@@ -69,14 +91,6 @@ def _switch_on(path, constant):
         with open(path, "r+b") as file:
             file.seek(int(section[1], 16) + int(symbol[1], 16))
             file.write(b"\1")
-
-
-def _copy_program(program, root):
-    _copy(program, root / "bin" / program.name)
-    subprocess.run(["strip", root / "bin" / program.name], check=True)
-    said = subprocess.run(["ldd", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
-    for library in re.findall(r"(/\S+) \(0x", said):
-        _copy(pathlib.Path(library), root / library.lstrip("/"))
 
 
 def _copy_modules(kernel, root):
