@@ -72,6 +72,16 @@ FL_ACCESSOR(uint64_t, lb_env_tags, fl_tags)
 FL_ACCESSOR(struct lb_conn, lb_env_conn, fl_conns)
 FL_ACCESSOR(struct lb_task_counters, lb_env_server_counters, fl_server_stats)
 
+#if LB_ENV_OUTCOMES
+FL_DIRECTOR_MAP(fl_server_outcomes, BPF_MAP_TYPE_PERCPU_ARRAY, struct lb_outcome_counters, 0);
+
+lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env, uint32_t id)
+{
+	(void)env;
+	return fl_counts_outcomes ? FL_LOOKUP(fl_server_outcomes, id) : (struct lb_outcome_counters *)0;
+}
+#endif
+
 #ifdef FL_DIRECTOR6
 FL_DIRECTOR_MAP(fl_pools6, BPF_MAP_TYPE_ARRAY, struct lb_pool6, BPF_F_MMAPABLE);
 FL_DIRECTOR_MAP(fl_servers6, BPF_MAP_TYPE_ARRAY, struct lb_server6, BPF_F_MMAPABLE);

@@ -10,11 +10,25 @@
 #define LB_ENV_SKB      0
 #define LB_ENV_TASKS    1
 #define LB_ENV_RESOLVES 0
+#define LB_ENV_OUTCOMES 0
 #define LB_ENV_HOOK     struct bpf_sock_addr
 #include "bpf/env.h"
 
 #include "bpf/director_env.h"
 #include "bpf/gateway_key.h"
+
+/* Atomic, because a packet may interrupt these hooks and count on the same CPU. */
+lb_inline void fl_count_dialled(uint32_t backend, uint32_t task)
+{
+	struct lb_backend_counters *led = FL_LOOKUP(fl_backend_stats, backend);
+	struct lb_task_counters *got = FL_LOOKUP(fl_task_stats, task);
+
+	if (led)
+		__sync_fetch_and_add(&led->flows, 1);
+	if (got)
+		__sync_fetch_and_add(&got->flows, 1);
+}
+#define LB_ENV_COUNT_DIALLED(env, backend, task) fl_count_dialled(backend, task)
 /* after the accessors */
 #include "lbtables/director/lb_dial_server.h"
 

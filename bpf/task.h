@@ -10,11 +10,11 @@ int fl_task(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct lb_env env = {.segment = skb->gso_size};
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer;
 	struct lb_frame frame;
 	struct lb_verdict v;
 
-	if (!config || !outer)
+	if (!config)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	if (fl_reorders && lb_is_fragment_at(&frame, 0)) {
@@ -40,6 +40,9 @@ int fl_task(struct __sk_buff *skb)
 		fl_skb_checksum(skb, &v);
 		return fl_skb_to_client(skb, config, v.daddr_be);
 	case LB_REPLY_TUNNEL:
+		outer = FL_LOOKUP(fl_scratch, 0);
+		if (!outer)
+			return TC_ACT_SHOT;
 		fl_skb_checksum(skb, &v);
 		lb_make_return(outer, config, &v, skb->len);
 		return fl_skb_tunnel(skb, config, outer, false);

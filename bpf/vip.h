@@ -2,7 +2,7 @@
 #ifndef FL_BPF_VIP_H
 #define FL_BPF_VIP_H
 /* TCP sockets of tasks that ask for a service's virtual IP (lb_vip.h). The port stays as it is. */
-#include "bpf/overlay_maps.h"
+#include "bpf/vip_counts.h"
 
 /* As fl_dial, for an address that lb_is_near. False: it is no virtual IP. UDP is left to vip_packet.h. */
 static __always_inline bool fl_dial_vip(struct bpf_sock *sk, uint64_t namespace, const struct lb_dial *dial,
@@ -20,6 +20,7 @@ static __always_inline bool fl_dial_vip(struct bpf_sock *sk, uint64_t namespace,
 	*verdict = to->addr_be ? LB_DIAL_CONNECT : LB_DIAL_REFUSE;
 	if (to->addr_be) {
 		lb_vip_bind(&env, namespace, &key, vip, to->addr_be);
+		fl_vip_count(key.vni_be, key.addr_be, to->addr_be);
 		fl_remember(sk, dial, to, false);
 	}
 	return true;

@@ -2,6 +2,8 @@
 #ifndef FL_BPF_VIP_MAPS_H
 #define FL_BPF_VIP_MAPS_H
 /* The table of flows to virtual IPs, and the accessors of lb_vip_flow.h. */
+#include "bpf/vip_counts.h"
+
 FL_SPARSE(fl_vip_flows, BPF_MAP_TYPE_HASH, LB_VIP_ENTRIES_MAX, struct lb_vip_key, struct lb_vip_entry);
 FL_MAP(fl_vip_direct, BPF_MAP_TYPE_ARRAY, LB_VIP_DIRECT_SLOTS, uint32_t, uint32_t, 0);
 struct {
@@ -11,6 +13,13 @@ struct {
 	__uint(pinning, LIBBPF_PIN_BY_NAME);
 } fl_vip_queue SEC(".maps");
 FL_PER_CPU(fl_vip_query, struct lb_vip_query);
+
+/* After lb_vip_translate. */
+lb_inline void fl_vip_count_flow(const struct lb_vip_query *q)
+{
+	if (q->scheduled && q->result == LB_VIP_TRANSLATED)
+		fl_vip_count(q->vni_be, q->key.tuple.daddr_be, q->to.daddr_be);
+}
 
 lb_inline struct lb_link *lb_env_link(struct lb_env *env, uint32_t ifindex)
 {

@@ -73,6 +73,7 @@ static __always_inline bool fl_vip_send(struct __sk_buff *skb, struct lb_env *en
 		return false;
 	}
 	lb_vip_translate(env, q, false);
+	fl_vip_count_flow(q);
 	if (q->result == LB_VIP_EARLY)
 		fl_hold(skb, &q->datagram);
 	return fl_vip_rewrite_request(skb, q, v);

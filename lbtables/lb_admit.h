@@ -51,6 +51,7 @@ lb_inline int lb_admit_anew(struct lb_env *env, struct lb_arrival *a, uint32_t s
 		return lb_refuse_arrival(a, refusal);
 	if (p6)
 		a->value = value;
+	lb_outcome_made(env, a->key, value, a->tcp_flags);
 	if (lb_flow_is_active(a->key, value))
 		lb_load_add(env, a->port.ring, a->task, 1);
 	return LB_ADMIT;
@@ -85,17 +86,21 @@ lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
 	if (a->found == LB_FOUND_COOKIE) {
 		a->new_flow = true;
 		lb_env_count(env, LB_REASON_SYN_COOKIE_ACCEPTED);
+		lb_outcome_completed(env, a->task);
 	}
 	if (a->found == LB_FOUND_SOCKET || a->found == LB_FOUND_COOKIE)
 		return lb_admit_anew(env, a, lb_flow_next_state(LB_FLOW_REPLIED, false, a->tcp_flags, false));
 	state = lb_flow_next_state(lb_flow_state(a->value), a->proto == LB_PROTO_UDP, a->tcp_flags, false);
 	/* Replies keep their old way while this node does not know the new one. */
-	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be, lb_env_ticks(env), state);
+	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be,
+			      lb_flow_next_ticks(env, a->value, a->tcp_flags), state);
 	lb_flow_is_next(lb_packet6(env));
 	if (a->spilled)
 		lb_flow_unspill(env, a->key, a->port.target_port_be, value);
 	else if (value != a->value && lb_flow_replace(env, a->key, a->value, value))
 		return LB_ADMIT; /* the winner of the race is as right */
+	if (lb_outcome_may_step(a->key, a->value, value))
+		lb_outcome_task_step(env, a->key, a->value, value);
 	if (lb_flow_deactivates(a->value, value))
 		lb_load_release(env, a->port.ring, a->task);
 	return LB_ADMIT;

@@ -7,6 +7,7 @@
  * as handshakes that expire and flows that are evicted.
  */
 #include "lbtables/lb_flow.h"
+#include "lbtables/lb_outcome_task.h"
 
 lb_inline bool lb_flow_is_active(uint64_t key, uint64_t value)
 {
@@ -44,13 +45,34 @@ lb_cold int lb_load_release(struct lb_env *env, uint32_t ring, uint32_t task)
 	return 0;
 }
 
-/* lb_flow_update for a packet that may end the connection. */
-lb_inline void lb_flow_update_load(struct lb_env *env, struct lb_flow *way, uint64_t old_value,
-				   uint64_t new_value, uint32_t ring, uint32_t task)
+lb_cold int lb_flow_moved_by_client(struct lb_env *env, uint64_t key, uint64_t old_value, uint64_t new_value, uint32_t ring)
 {
-	if (old_value != new_value &&
-	    __sync_val_compare_and_swap(&way->value, old_value, new_value) == old_value &&
-	    lb_flow_deactivates(old_value, new_value))
-		lb_load_release(env, ring, task);
+	if (env && lb_flow_deactivates(old_value, new_value))
+		lb_load_add(env, ring, lb_flow_task(key), -1);
+	if (env && lb_outcome_may_step(key, old_value, new_value))
+		lb_outcome_by_client(env, key, old_value, new_value);
+	return 0;
+}
+
+lb_cold int lb_flow_moved_by_task(struct lb_env *env, uint64_t key, uint64_t old_value, uint64_t new_value, uint32_t ring)
+{
+	if (env && lb_flow_deactivates(old_value, new_value))
+		lb_load_add(env, ring, lb_flow_task(key), -1);
+	if (env && !lb_flow_is_udp(key))
+		lb_outcome_by_task(env, key, old_value, new_value);
+	return 0;
+}
+
+/* lb_flow_update for a packet that may end the handshake or the connection. to_client: the client gets it. */
+lb_inline void lb_flow_update_load(struct lb_env *env, struct lb_flow *way, uint64_t key, uint64_t old_value,
+				   uint64_t new_value, uint32_t ring, bool to_client)
+{
+	if (old_value == new_value || __sync_val_compare_and_swap(&way->value, old_value, new_value) != old_value ||
+	    (new_value & (LB_FLOW_ESTABLISHED | LB_FLOW_CLOSED) & (old_value | LB_FLOW_CLOSED)) == LB_FLOW_ESTABLISHED)
+		return;
+	if (to_client)
+		lb_flow_moved_by_task(env, key, old_value, new_value, ring);
+	else
+		lb_flow_moved_by_client(env, key, old_value, new_value, ring);
 }
 #endif

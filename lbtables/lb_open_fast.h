@@ -66,6 +66,7 @@ lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *con
 	const uint64_t key = lb_flow_key(q->saddr_be, q->sport_be, task, false);
 	struct lb_flow_bucket *bucket = lb_flow_bucket_of(env, config, key);
 	struct lb_port port;
+	uint64_t value;
 	int refusal;
 
 	if (!bucket || lb_open_fast_has(bucket, key) || lb_flow_resizing(env, config) || lb_flow_may_be_elsewhere(env, key) ||
@@ -74,11 +75,13 @@ lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *con
 	port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
 	if (!port.ring || !lb_open_fast_passes(env, port.ring, task))
 		return false;
-	refusal = lb_open_fast_insert(env, bucket, key, lb_flow_value(via, q->dport_be, lb_env_ticks(env), 0));
+	value = lb_flow_value(via, q->dport_be, lb_env_ticks(env), 0);
+	refusal = lb_open_fast_insert(env, bucket, key, value);
 	if (refusal) {
 		lb_refuse(v, (enum lb_reason)refusal);
 		return true;
 	}
+	lb_outcome_task_syn(env, key, value);
 	lb_load_add(env, port.ring, task, 1);
 	lb_env_count_task(env, task, q->total, false, true);
 	lb_deliver(env, q, (const uint8_t *)0, task, port.target_port_be, q->sport_be, v);

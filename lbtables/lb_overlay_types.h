@@ -92,6 +92,7 @@ enum { LB_SUBNET_BITS = 64 };
 enum {
 	LB_ENDPOINTS_MAX = 1 << 17, /* on the networks that tasks of this node are on */
 	LB_MEMBERS_MAX = 1 << 17,
+	LB_VIP_COUNTS_MAX = 1 << 13, /* members that this node's tasks have connected to */
 	LB_LINKS_MAX = 1 << 15,
 	LB_SUBNETS_MAX = 1 << 16,
 	/* One bit for each 65,536 addresses, 64 in a word. */

@@ -22,6 +22,11 @@
 #include "lbtables/lb_encryption.h"
 #include "lbtables/lb_uplink.h"
 
+/* A target may count the sockets that go straight to a task of this node, whose packets the mesh never sees. */
+#ifndef LB_ENV_COUNT_DIALLED
+#define LB_ENV_COUNT_DIALLED(env, backend, task) ((void)0)
+#endif
+
 /* What a program asked its socket for. */
 struct lb_dial {
 	uint64_t socket; /* names it: sockets are spread over tasks, each stays with its own */
@@ -109,6 +114,7 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 	const struct lb_config *config;
 	const struct lb_ring *ring;
 	uint64_t hash;
+	uint32_t index;
 
 	if (!env || !dial || !peer)
 		return 0;
@@ -120,7 +126,8 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 				  (uint64_t)try << 32 | dial->port_be);
 	if (!try) /* another node sees the connection come from the VTEP */
 		hash = lb_slot_hash(env, config, u.port, config->vtep_be, hash);
-	backend = lb_env_backend(env, lb_ring_pick(env, ring, hash));
+	index = lb_ring_pick(env, ring, hash);
+	backend = lb_env_backend(env, index);
 	if (!backend)
 		return 0;
 	if (lb_is_elsewhere(lb_backend_kind(backend))) {
@@ -136,7 +143,10 @@ lb_cold int lb_dial_try(struct lb_env *env, const struct lb_dial *dial, uint64_t
 		peer->port_be = dial->port_be;
 		return 1;
 	}
-	return lb_dial_backend(env, backend, u.port, try + 1 >= LB_DIAL_TRIES, peer);
+	if (!lb_dial_backend(env, backend, u.port, try + 1 >= LB_DIAL_TRIES, peer))
+		return 0;
+	LB_ENV_COUNT_DIALLED(env, index, backend->local.task);
+	return 1;
 }
 
 /* The frontend that the socket asks for. ring 0: none of this node's. */

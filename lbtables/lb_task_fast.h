@@ -134,7 +134,7 @@ lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config 
 		return false;
 	next = lb_flow_value(via, q->dport_be, lb_env_ticks(env),
 			     lb_flow_next_state(lb_flow_state(value), false, 0, false));
-	lb_flow_update(flow, value, next);
+	lb_outcome_update(env, flow, key, value, next);
 	lb_env_count_task(env, task, q->total, false, false);
 	lb_deliver(env, q, (const uint8_t *)0, task, port.target_port_be, q->sport_be, v);
 	return true;

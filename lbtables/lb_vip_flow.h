@@ -58,6 +58,7 @@ struct lb_vip_query {
 	bool opens;    /* a SYN */
 	bool is_error; /* an ICMP error: it neither makes nor renews a flow */
 	bool to_vip;
+	bool scheduled; /* out: the packet has given its flow a backend */
 };
 
 enum lb_vip_result {
@@ -401,6 +402,7 @@ lb_cold int lb_vip_outbound(struct lb_env *env, struct lb_vip_query *q)
 		return LB_VIP_TRANSLATED;
 	if (entry && backend_be != current_be)
 		lb_count(env, LB_REASON_VIP_MOVED);
+	q->scheduled = true;
 	return lb_vip_open(env, q, backend_be);
 }
 #endif

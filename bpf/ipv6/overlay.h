@@ -103,6 +103,7 @@ int fl_overlay6(struct __sk_buff *skb)
 	if (v->action == LB_MISS) {
 		fl_vip6_read(skb, skb->ifindex, false, q);
 		lb_vip_translate(&env, q, false);
+		fl_vip_count_flow(q);
 		fl_vip6_send(skb, q);
 		fl_vip6_apply(skb, q);
 	}

@@ -10,6 +10,7 @@
  */
 #define LB_ENV_SKB 0
 #define LB_ENV_RESOLVES 1
+#define LB_ENV_OUTCOMES 1
 #define LB_ENV_SEGMENT(env) 0
 #include <string.h>
 #include <time.h>
@@ -35,6 +36,8 @@ struct lb_env {
 	struct fragments *fragments; /* shared by threads */
 	struct lb_floods *floods;    /* shared with the kernel too; may be NULL */
 	struct dpdk_director_counters *director_counters; /* NULL: the node has no servers */
+	struct lb_outcome_counters *outcomes;             /* this thread's, by server; may be NULL */
+	struct lb_syn_times *syn_times;                   /* shared by threads; may be NULL */
 	uint64_t now_ns; /* read once for a burst on a node with servers; 0 elsewhere */
 	struct lb_reason_counters *reasons6; /* the IPv6 clients' share of the counters; may be NULL */
 	struct burst_search *search;         /* with LB_ENV_TASKS */
@@ -70,6 +73,28 @@ static inline uint64_t env_read_clock(void)
 lb_inline uint64_t lb_env_now_ns(struct lb_env *env)
 {
 	return env->now_ns ? env->now_ns : env_read_clock();
+}
+
+lb_inline uint64_t lb_env_precise_ns(struct lb_env *env)
+{
+	struct timespec now;
+
+	(void)env;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+lb_inline struct lb_syn_times *lb_env_syn_times(struct lb_env *env)
+{
+	return env->syn_times;
+}
+lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env, uint32_t id)
+{
+	return env->outcomes && id < LB_SERVERS_MAX ? &env->outcomes[id] : NULL;
+}
+lb_inline struct lb_outcome_counters *lb_env_task_outcomes(struct lb_env *env, uint32_t task)
+{
+	(void)env, (void)task;
+	return NULL;
 }
 
 lb_inline void lb_env_count(struct lb_env *env, enum lb_reason reason)

@@ -245,6 +245,8 @@ static int start_lcore(struct program *p, uint16_t i)
 	l->worker.forwarder.env.floods = dp_view_floods(p->view);
 	l->worker.forwarder.env.reasons6 = dpdk_state_reasons6(&p->state, i);
 	l->worker.forwarder.env.director_counters = dpdk_state_director(&p->state, i);
+	l->worker.forwarder.env.outcomes = dpdk_state_outcomes(&p->state, i);
+	l->worker.forwarder.env.syn_times = dpdk_state_syn_times(&p->state);
 	return rte_eal_remote_launch(run_lcore, l, i + 1U)
 		   ? complain("lcore %u does not start", i + 1U)
 		   : 0;

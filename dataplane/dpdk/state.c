@@ -44,6 +44,25 @@ static uint64_t reasons6_size(uint32_t lcores)
 	return lcores * sizeof(struct lb_reason_counters);
 }
 
+static uint64_t outcomes_size(uint32_t lcores)
+{
+	return sizeof(struct lb_syn_times) + (uint64_t)lcores * LB_SERVERS_MAX * sizeof(struct lb_outcome_counters);
+}
+
+/* Of the servers that an lcore has had flows to, so that the other pages of the file stay holes. */
+static void inherit_outcomes(const struct dpdk_state *from, uint32_t lcore, const struct dpdk_state *to)
+{
+	const struct lb_outcome_counters *old = dpdk_state_outcomes(from, lcore);
+	struct lb_outcome_counters *new = dpdk_state_outcomes(to, 0);
+
+	for (uint32_t id = 0; old && new && id < LB_SERVERS_MAX; id++) {
+		const struct lb_task_counters *traffic = &dpdk_state_director(from, lcore)->servers[id];
+
+		if (traffic->flows || traffic->rx_packets || traffic->tx_packets)
+			lb_outcome_counters_merge(&new[id], &old[id]);
+	}
+}
+
 static void add_words(void *to, const void *from, uint64_t bytes)
 {
 	for (uint64_t w = 0; w < bytes / sizeof(uint64_t); w++)
@@ -61,13 +80,14 @@ static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 			add_words(dpdk_state_reasons6(to, 0), dpdk_state_reasons6(from, i), sizeof(struct lb_reason_counters));
 		if (from->shared->directs && to->shared->directs)
 			add_words(dpdk_state_director(to, 0), dpdk_state_director(from, i), sizeof(struct dpdk_director_counters));
+		inherit_outcomes(from, i, to);
 	}
 }
 
 int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count, bool directs,
 		      struct dpdk_state *out, struct error *error)
 {
-	uint64_t bytes = file_size(lcores, backend_count, directs) + reasons6_size(lcores);
+	uint64_t bytes = file_size(lcores, backend_count, directs) + reasons6_size(lcores) + (directs ? outcomes_size(lcores) : 0);
 	struct dpdk_state s, old;
 	char new_path[PATH_MAX];
 	int err = dpdk_state_open(path, &old);
@@ -184,8 +204,25 @@ struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint3
 	return shared->counts_ipv6 ? (struct lb_reason_counters *)((uint8_t *)s->shared + at) : NULL;
 }
 
+struct lb_syn_times *dpdk_state_syn_times(const struct dpdk_state *s)
+{
+	const uint32_t lcores = dpdk_state_directors(s);
+	const uint64_t at = lcores ? file_size(lcores, s->shared->backend_count, true) + reasons6_size(lcores) : 0;
+
+	return lcores && at + outcomes_size(lcores) <= s->bytes ? (struct lb_syn_times *)((uint8_t *)s->shared + at) : NULL;
+}
+
+struct lb_outcome_counters *dpdk_state_outcomes(const struct dpdk_state *s, uint32_t lcore)
+{
+	struct lb_syn_times *times = dpdk_state_syn_times(s);
+
+	return times && lcore < s->shared->lcores ? (struct lb_outcome_counters *)(times + 1) + (size_t)lcore * LB_SERVERS_MAX : NULL;
+}
+
 void dpdk_state_clear_server(const struct dpdk_state *s, uint32_t id)
 {
+	for (uint32_t i = 0; dpdk_state_outcomes(s, i); i++)
+		dpdk_state_outcomes(s, i)[id] = (struct lb_outcome_counters){0};
 	for (uint32_t i = 0; i < dpdk_state_directors(s); i++)
 		dpdk_state_director(s, i)->servers[id] = (struct lb_task_counters){0};
 }

@@ -7,9 +7,9 @@
  * the process.
  *
  *   | header: who, token | per lcore: the token it saw | counters of lcore 0 | of lcore 1 | ... | the director's, likewise
- *   | the IPv6 clients' share of each lcore's reasons |
+ *   | the IPv6 clients' share of each lcore's reasons | the times of SYNs | each lcore's outcomes, by server |
  *
- * The director's part exists only with `directs`. Readers of earlier releases ignore the last two parts.
+ * The director's part and the last two exist only with `directs`. Readers of earlier releases ignore what they do not know.
  *
  * Grace periods. Tables are BPF maps that both map. Whoever changed them raises the token and waits
  * until each lcore has said between two bursts that it saw it: quiescent states, as in QSBR. liburcu's
@@ -20,6 +20,7 @@
 
 #include "lbtables/director/lb_director_types.h"
 #include "lbtables/error.h"
+#include "lbtables/lb_outcome_types.h"
 #include "lbtables/lb_types.h"
 
 enum { DPDK_LCORES_MAX = 64 };
@@ -90,6 +91,11 @@ struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, u
 
 /* NULL: the forwarder is of an earlier release. */
 struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore);
+
+/* NULL: the forwarder has no director, or is of an earlier release. */
+struct lb_syn_times *dpdk_state_syn_times(const struct dpdk_state *s);
+/* LB_SERVERS_MAX of them. NULL likewise, and past the last lcore. */
+struct lb_outcome_counters *dpdk_state_outcomes(const struct dpdk_state *s, uint32_t lcore);
 
 /* An lcore, between two bursts. */
 static inline void dpdk_state_quiet(struct dpdk_shared *shared, uint32_t lcore)

@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "lbtables/lb_outcome_types.h"
 #include "lbtables/lb_types.h"
 
 enum { CELLS_PER_ENTRY = 4, ENTRIES_PER_FLOW = 2 };
@@ -26,6 +27,7 @@ static const char *const names[DIRECTOR_MAP_COUNT] = {
     [DIRECTOR_MAP_CONFIG] = "fl_director",
     [DIRECTOR_MAP_REASONS] = "fl_director_stats",
     [DIRECTOR_MAP_SERVER_STATS] = "fl_server_stats",
+    [DIRECTOR_MAP_SERVER_OUTCOMES] = "fl_server_outcomes",
     [DIRECTOR_MAP_POOLS6] = "fl_pools6",
     [DIRECTOR_MAP_SERVERS6] = "fl_servers6",
     [DIRECTOR_MAP_CONNS6] = "fl_conns6",
@@ -106,6 +108,7 @@ int director_maps_prepare(struct bpf_object *object, const char *pin_dir, uint64
 	    [DIRECTOR_MAP_CONFIG] = 1,
 	    [DIRECTOR_MAP_REASONS] = 1,
 	    [DIRECTOR_MAP_SERVER_STATS] = LB_SERVERS_MAX,
+	    [DIRECTOR_MAP_SERVER_OUTCOMES] = LB_SERVERS_MAX,
 	};
 
 	return prepare(object, pin_dir, entries, 0, DIRECTOR_MAP_COUNT4);
@@ -167,6 +170,8 @@ static int open_range(struct director_maps *m, struct origin from, int first, in
 		m->fd[i] = from.object ? fcntl(bpf_object__find_map_fd_by_name(from.object, names[i]), F_DUPFD_CLOEXEC, 0)
 				       : bpf_obj_get(path_of(path, from.pin_dir, i));
 		err = m->fd[i] < 0 ? -errno : map_one(m, i, from.mode);
+		if (err == -ENOENT && i == DIRECTOR_MAP_SERVER_OUTCOMES)
+			continue;
 		if (err) {
 			release(m, first, m->fd[i] < 0 ? i : i + 1);
 			return err;
@@ -260,9 +265,9 @@ int director_maps_sum(const struct director_maps *m, enum director_map map, uint
 
 void director_maps_clear_server(const struct director_maps *m, uint32_t id)
 {
-	struct lb_task_counters *zeros = calloc((size_t)libbpf_num_possible_cpus(), sizeof(*zeros));
+	struct lb_outcome_counters *zeros = calloc((size_t)libbpf_num_possible_cpus(), sizeof(*zeros)); /* the larger */
 
-	if (zeros)
-		bpf_map_update_elem(m->fd[DIRECTOR_MAP_SERVER_STATS], &id, zeros, BPF_ANY);
+	for (int map = DIRECTOR_MAP_SERVER_STATS; zeros && map <= DIRECTOR_MAP_SERVER_OUTCOMES; map++)
+		bpf_map_update_elem(m->fd[map], &id, zeros, BPF_ANY);
 	free(zeros);
 }

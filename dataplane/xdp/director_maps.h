@@ -16,6 +16,7 @@ enum director_map {
 	DIRECTOR_MAP_CONFIG, /* the last of IPv4's that is mmapped */
 	DIRECTOR_MAP_REASONS,
 	DIRECTOR_MAP_SERVER_STATS,
+	DIRECTOR_MAP_SERVER_OUTCOMES, /* fd -1 while the daemon of an older release runs */
 	DIRECTOR_MAP_POOLS6, /* these three are mmapped too, and exist from the first use of IPv6 on */
 	DIRECTOR_MAP_SERVERS6,
 	DIRECTOR_MAP_CONNS6,

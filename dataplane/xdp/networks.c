@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dataplane/xdp/links.h"
+#include "dataplane/xdp/vip_counts.h"
 #include "dataplane/xdp/xdp.h"
 
 static int add_prefix6(const struct dp_endpoint *from, struct networks *to)
@@ -199,6 +200,7 @@ static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct 
 	if (err)
 		return error_set(error, err, "cannot tell the kernel of overlay networks: %s",
 				 strerror(-err));
+	vip_counts_prune(map[XDP_MAP_VIP_COUNTS], &now->endpoints);
 	return links_apply(&now->links, map[XDP_MAP_LINKS],
 			   wanted->links.count ? tc_program(&dp->tc, TC_OVERLAY) : -1, &wanted->links,
 			   &now->endpoints, &dp->missing, error);

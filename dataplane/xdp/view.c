@@ -18,6 +18,8 @@
 #include "dataplane/status.h"
 #include "dataplane/view_ipv6.h"
 #include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/outcomes.h"
+#include "dataplane/xdp/vip_counts.h"
 
 struct dp_view {
 	struct xdp_maps maps;
@@ -250,6 +252,21 @@ void dp_view_spilled6(const struct dp_view *view,
 int dp_view_task(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
 {
 	return xdp_maps_sum(&view->maps, XDP_MAP_TASK_STATS, id, out, sizeof(*out));
+}
+
+int dp_view_task_outcomes(const struct dp_view *view, uint32_t id, struct lb_outcomes *out)
+{
+	return outcomes_of_task(&view->maps, id, out);
+}
+
+int dp_view_server_outcomes(const struct dp_view *view, uint32_t id, struct lb_outcomes *out)
+{
+	return outcomes_of_server(&view->maps, &view->dpdk, id, out);
+}
+
+void dp_view_vip_counts(const struct dp_view *view, dp_vip_visitor *each, void *context)
+{
+	vip_counts_each(view->maps.fd[XDP_MAP_VIP_COUNTS], each, context);
 }
 
 uint32_t dp_view_ticks(const struct dp_view *view, double *seconds)

@@ -19,6 +19,7 @@
  */
 #include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_conn_life.h"
+#include "lbtables/director/lb_outcome_server.h"
 #include "lbtables/lb_hash.h"
 #include "lbtables/lb_settings.h"
 
@@ -384,13 +385,16 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 
 	LB_NO_UNROLL
 	for (int i = 0; entry && i < LB_CONN_TRIES; i++) {
-		const uint64_t old = l->conn.word, next = (uint64_t)now << 32 | (uint32_t)lb_conn_with_state(old, state);
+		const uint64_t old = l->conn.word;
+		uint64_t next = (uint64_t)now << 32 | (uint32_t)lb_conn_with_state(old, state);
 
 		if (old == next)
 			return 1;
+		next &= ~(uint64_t)LB_CONN_AWAITED;
 		if (__sync_val_compare_and_swap(&entry->word, old, next) == old) {
 			lb_server_load_add(env, old, lb_conn_load(next) - lb_conn_load(old));
 			l->conn.word = next;
+			lb_outcome_touched(env, &l->conn, old, next);
 			return 1;
 		}
 		if (!lb_conn_find(env, l) || lb_env_conn(env, l->index) != entry)

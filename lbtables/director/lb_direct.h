@@ -22,7 +22,7 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 	return forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
 }
 
-/* The state that a TCP segment adds to a flow in this state. */
+/* The state that a TCP segment adds to a flow in this state; word 0: to a new flow. */
 lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
 {
 	const bool reply = word & LB_CONN_REPLY;
@@ -34,6 +34,8 @@ lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
 		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
 	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
 		state |= LB_CONN_ESTABLISHED;
+	if (!word && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN)) == LB_TCP_SYN)
+		state |= LB_CONN_AWAITED;
 	return state;
 }
 

@@ -16,6 +16,10 @@ lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, ui
 {
 	return env->server_counters && id < LB_SERVERS_MAX ? &env->server_counters[id] : NULL;
 }
+lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env, uint32_t id)
+{
+	return env->server_outcomes && id < LB_SERVERS_MAX ? &env->server_outcomes[id] : NULL;
+}
 
 #include "lbtables/director/lb_direct_write.h"
 #include "lbtables/lb_reset.h"

@@ -207,6 +207,7 @@ enum {
 	LB_CONN_ABORTED = 1 << 12, /* a state: the reset was the server's */
 	LB_CONN_CLIENT6 = 1 << 13,
 	LB_CONN_SERVER6 = 1 << 14,
+	LB_CONN_AWAITED = 1 << 15, /* the word is as the first SYN has left it (lb_outcome_server.h) */
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
 };
 

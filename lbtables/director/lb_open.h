@@ -310,6 +310,7 @@ lb_inline int lb_open_picked(struct lb_env *env, struct lb_directed *d, const st
 	if (d6 && !lb_open_families(d6, &d->flow.conn, server))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
+	d->flow.conn.word |= d->state & lb_conn_awaited(&d->flow.conn);
 	if (adopts && (forward == LB_FORWARD_FULLNAT || forward == LB_FORWARD_LOCAL))
 		return lb_direct_reset(d);
 	port = forward < LB_FORWARD_DR ? lb_open_port(env, d, adopts) : LB_PROBE_TAKEN;
@@ -321,6 +322,8 @@ lb_inline int lb_open_picked(struct lb_env *env, struct lb_directed *d, const st
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
 	if (adopts)
 		lb_director_count(env, LB_REASON_SERVER_ADOPTED);
+	if (d->opening)
+		lb_outcome_server_syn(env, &d->flow.conn);
 	counters = lb_env_server_counters(env, d->pick.server);
 	if (counters)
 		counters->flows++;

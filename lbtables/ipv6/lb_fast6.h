@@ -145,7 +145,7 @@ lb_inline bool lb_task_fast6_flows_on(struct lb_env *env, const struct lb_config
 	v->ifindex = task->ifindex;
 	v->task = task_id;
 	lb_address_task(eth, task);
-	lb_flow_update(flow, value, lb_flow_changed(value, lb_env_ticks(env), lb_flow_next_state(lb_flow_state(value), false, 0, false)));
+	lb_outcome_update(env, flow, key, value, lb_flow_changed(value, lb_env_ticks(env), lb_flow_next_state(lb_flow_state(value), false, 0, false)));
 	lb_env_count_task(env, task_id, lb_swap16(lb_load16(ip + LB_IP6_PAYLOAD)) + (uint32_t)LB_IP6_LEN, false, false);
 	lb_rewrite6(&(struct lb_ip){.ip = ip, .l4 = l4, .check = l4 + LB_TCP_CHECK, .proto = LB_PROTO_TCP, .ttl = ip[LB_IP6_HOPS]},
 		    LB_IP6_DADDR, to, lb_diff16(lb_flow_port(value), port.target_port_be), v);

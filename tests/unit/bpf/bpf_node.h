@@ -89,6 +89,7 @@ static inline void bpf_node_size(struct fl_xdp *x)
 	bpf_map__set_max_entries(x->maps.fl_slots, NODE_RINGS * NODE_RING_MAX / 4);
 	bpf_map__set_max_entries(x->maps.fl_backends, NODE_BACKENDS);
 	bpf_map__set_max_entries(x->maps.fl_backend_stats, NODE_BACKENDS);
+	bpf_map__set_max_entries(x->maps.fl_task_outcomes, NODE_TASKS + 1);
 	bpf_map__set_max_entries(x->maps.fl_index, NODE_INDEX_BUCKETS);
 	bpf_map__set_max_entries(x->maps.fl_flows, CORPUS_FLOW_BUCKETS);
 	bpf_map__set_max_entries(x->maps.fl_spill, LB_HOST_SPILLED);

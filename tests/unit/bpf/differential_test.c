@@ -445,6 +445,63 @@ static void test_mutations(void **state)
 			  (double)(end.tv_nsec - start.tv_nsec) / 1e9);
 }
 
+/* Of task 1, after all waits have ended. The clocks differ, and so do the times of answers. */
+static struct lb_outcomes final_outcomes(const struct lb_outcome_counters *by_cpu, int cpus, uint32_t ticks)
+{
+	struct lb_outcomes sum = {0};
+
+	for (int i = 0; i < cpus; i++)
+		lb_outcomes_add(&sum, &by_cpu[i], ticks + 100);
+	sum.answer_us = 0;
+	memset(sum.answer_times, 0, sizeof(sum.answer_times));
+	return sum;
+}
+
+/* Handshakes in any order: each packet adds the same to the outcomes of both. */
+static void test_outcomes(void **state)
+{
+	static const enum corpus_shape shapes[] = {SHAPE_SYN, SHAPE_SYN, SHAPE_ACK, SHAPE_SYN_ACK, SHAPE_RST, SHAPE_FIN};
+	struct pair *p = *state;
+	const int fd = bpf_map__fd(p->bpf.xdp->maps.fl_task_outcomes);
+	struct lb_outcome_counters *bpf = calloc((size_t)p->bpf.cpus, sizeof(*bpf)), host[NODE_TASKS + 1];
+	struct lb_outcomes all = {0};
+	struct mutator m = {.state = 1};
+
+	pair_restart(p);
+	p->unjudged = true;
+	p->host.env.task_outcomes = host;
+	for (uint32_t i = 0; i < 3000; i++) {
+		struct corpus_choice c = {.port = 7, .task = 1, .client_port = 1 + i / 64 + mutator_below(&m, 3)};
+		struct lb_outcomes got, want;
+		struct packet in;
+		uint32_t ticks;
+
+		c.shape = shapes[mutator_below(&m, sizeof(shapes) / sizeof(shapes[0]))];
+		c.wrap = c.shape == SHAPE_SYN_ACK || (c.shape != SHAPE_SYN && mutator_below(&m, 2)) ? WRAP_TASK : WRAP_NONE;
+		corpus_build(&in, &c);
+		if (c.shape == SHAPE_RST) {
+			*packet_at(&in, LB_AT_L4 + LB_TCP_FLAGS) |= TCP_ACK;
+			l4_check_set(packet_at(&in, LB_AT_IP), l4_length(packet_at(&in, LB_AT_IP)));
+		}
+		pair_pass_time(p, !mutator_below(&m, 16));
+		memset(host, 0, sizeof(host));
+		memset(bpf, 0, (size_t)p->bpf.cpus * sizeof(*bpf));
+		assert_int_equal(bpf_map_update_elem(fd, &c.task, bpf, BPF_ANY), 0);
+		ticks = p->host.env.ticks;
+		must_run(p, hook_of(p, &c), p->bpf.task[1], &in, &c);
+		assert_int_equal(bpf_map_lookup_elem(fd, &c.task, bpf), 0);
+		got = final_outcomes(bpf, p->bpf.cpus, ticks);
+		want = final_outcomes(&host[1], 1, ticks);
+		if (ticks == p->host.env.ticks) /* else BPF has run twice */
+			assert_memory_equal(&got, &want, sizeof(got));
+		lb_outcomes_add(&all, &host[1], ticks + 100);
+	}
+	assert_true(all.answered && all.refused && all.unanswered && all.completed && all.resets);
+	p->host.env.task_outcomes = NULL;
+	p->unjudged = false;
+	free(bpf);
+}
+
 /* Where the uplink has no XDP program tc answers, counts and forwards all by itself. */
 static void test_tc_alone(void **state)
 {
@@ -669,6 +726,7 @@ int main(void)
 	    cmocka_unit_test(test_stored_alias),
 	    cmocka_unit_test(test_redirect_and_budget),
 	    cmocka_unit_test(test_mutations),
+	    cmocka_unit_test(test_outcomes),
 	    cmocka_unit_test(test_tc_alone),
 	    cmocka_unit_test(test_rate),
 	    cmocka_unit_test(test_new_address),

@@ -86,6 +86,7 @@ static void the_director_has_a_part_of_its_own(void **state)
 {
 	const uint32_t id = LB_SERVERS_MAX - 1;
 	struct dpdk_state cut;
+	off_t older_bytes;
 
 	(void)state;
 	assert_null(dpdk_state_director(&forwarder, 0));
@@ -97,6 +98,8 @@ static void the_director_has_a_part_of_its_own(void **state)
 		dpdk_state_director(&forwarder, i)->reasons.packets[0] = 10 + i;
 		dpdk_state_director(&forwarder, i)->servers[id].flows = 20 + i;
 		dpdk_state_director(&forwarder, i)->servers[1].flows = 1;
+		dpdk_state_outcomes(&forwarder, i)[id].refused = 30 + i;
+		dpdk_state_outcomes(&forwarder, i)[1].refused = 1;
 	}
 	dpdk_state_clear_server(&forwarder, 1);
 	dpdk_state_close(&forwarder);
@@ -105,7 +108,14 @@ static void the_director_has_a_part_of_its_own(void **state)
 	assert_int_equal(dpdk_state_director(&forwarder, 0)->reasons.packets[0], 21);
 	assert_int_equal(dpdk_state_director(&forwarder, 0)->servers[id].flows, 41);
 	assert_int_equal(dpdk_state_director(&forwarder, 0)->servers[1].flows, 0);
-	assert_int_equal(truncate(PATH, (off_t)forwarder.bytes - 1), 0);
+	assert_int_equal(dpdk_state_outcomes(&forwarder, 0)[id].refused, 61);
+	assert_int_equal(dpdk_state_outcomes(&forwarder, 0)[1].refused, 0);
+	older_bytes = (char *)dpdk_state_syn_times(&forwarder) - (char *)forwarder.shared;
+	assert_int_equal(truncate(PATH, older_bytes), 0); /* as an earlier release has it */
+	assert_int_equal(dpdk_state_open(PATH, &cut), 0);
+	assert_null(dpdk_state_outcomes(&cut, 0));
+	dpdk_state_close(&cut);
+	assert_int_equal(truncate(PATH, older_bytes - 1), 0);
 	assert_int_equal(dpdk_state_open(PATH, &cut), -EPROTO);
 }
 

@@ -13,6 +13,7 @@
 #include "dataplane/machine/probe.h"
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/xdp/key_devices.h"
+#include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
 
@@ -805,4 +806,9 @@ void ipv6_close(struct ipv6 *ipv6)
 void ipv6_maps_unpin(const char *pin_dir)
 {
 	(void)pin_dir;
+}
+
+void outcomes_clear_task(const struct xdp_maps *maps, uint32_t id)
+{
+	(void)maps, (void)id;
 }
