@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FAIRLEAD_H
-#define FAIRLEAD_H
+#ifndef FL_DATAPLANE_LIBRARY_FAIRLEAD_H
+#define FL_DATAPLANE_LIBRARY_FAIRLEAD_H
 /*
  * libfairlead: Fairlead's layer 4 load balancer, driven by your program. The manual is embedding.md.
  *
