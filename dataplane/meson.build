@@ -20,6 +20,7 @@ dataplane = static_library('dataplane',
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep])
+subdir('user')
 subdir('library')
 install_data('announce/examples/bird.conf', 'announce/examples/frr.conf',
   install_dir: get_option('datadir') / 'fairlead/examples')

@@ -19,7 +19,7 @@ lb_inline uint32_t lb_backend_kind_of(uint64_t word)
  * earlier release wrote, 0, is no limit. */
 lb_inline uint32_t lb_backend_mtu(const union lb_backend *backend)
 {
-	return (uint16_t)~(backend->word[4] >> 48);
+	return (uint16_t)~(LB_PEEK(backend->word[4]) >> 48);
 }
 /* The node that a remote backend runs on. */
 lb_inline uint32_t lb_backend_vtep(const union lb_backend *backend)

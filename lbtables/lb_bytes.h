@@ -175,6 +175,12 @@ lb_inline void lb_write_once(uint64_t *p, uint64_t v)
 	__atomic_store_n(p, v, __ATOMIC_RELEASE);
 }
 #endif
+/* Reads a field that the writer changes in place, where no order is needed. */
+#ifdef __bpf__
+#define LB_PEEK(field) (field)
+#else
+#define LB_PEEK(field) __atomic_load_n(&(field), __ATOMIC_RELAXED)
+#endif
 #define lb_barrier() __asm__ __volatile__("" ::: "memory")
 
 /*

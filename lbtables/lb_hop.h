@@ -94,7 +94,7 @@ lb_cold uint32_t lb_older_owner(struct lb_env *env, struct lb_arrival *a, uint32
 		ring = id ? lb_env_ring(env, id) : (const struct lb_ring *)0;
 		if (!ring)
 			return 0;
-		id = ring->prev;
+		id = LB_PEEK(ring->prev);
 	}
 	if (!ring)
 		return 0;

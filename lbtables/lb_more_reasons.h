@@ -21,6 +21,7 @@
 	X(TUNNEL_ENCRYPTED, "tunnel_encrypted", "encrypted network: sent to another node by WireGuard") \
 	X(DROP_UNENCRYPTED, "drop_unencrypted", "encrypted network, but the packet arrived in the clear") \
 	X(DROP_NO_KEY, "drop_no_key", "encrypted network, but no key or no node for the destination") \
+	X(DROP_HEADROOM, "drop_headroom", "libfairlead in process: no room for new headers before the frame") \
 	/* end of the list */
 
 enum { LB_MORE_REASON_FIRST = 96, LB_MORE_REASONS_MAX = 64 /* a power of two: BPF masks the index */ };

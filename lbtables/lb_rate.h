@@ -94,7 +94,7 @@ lb_cold int lb_rate_charge(struct lb_env *env, uint32_t ring_index, uint32_t sou
 	rate = settings ? lb_read_once32(&settings->rate) : 0;
 	if (!config || !ring || !rate)
 		return 1;
-	key = (uint64_t)ring->service << 32 | lb_rate_key(env, ring_index, settings->rate_prefix, source_be);
+	key = (uint64_t)ring->service << 32 | lb_rate_key(env, ring_index, LB_PEEK(settings->rate_prefix), source_be);
 	return lb_rate_add(env, lb_flow_hash_words(config->key, key, config->table_key),
 			   (int64_t)syns * (LB_RATE_SECOND / rate)) ||
 	       (LB_ENV_IPV6(env) ? lb_client6_flags(env) & LB_ADDRESS6_NODE : lb_via_find(env, config, source_be, source_be));
@@ -105,7 +105,7 @@ lb_inline bool lb_rate_is_limited(struct lb_env *env, uint32_t ring_index)
 {
 	const struct lb_settings *settings = lb_env_settings(env, ring_index);
 
-	return settings && settings->rate;
+	return settings && LB_PEEK(settings->rate);
 }
 
 /* XDP has charged a SYN and leaves it to tc, which will charge it again. */

@@ -39,7 +39,7 @@ lb_inline uint64_t lb_slot_hash(struct lb_env *env, const struct lb_config *conf
 	if (!(port.flags & LB_PORT_SETTINGS))
 		return flow_hash;
 	settings = lb_env_settings(env, port.ring);
-	return lb_ring_source_hash(env, config, port.ring, settings ? settings->source_prefix : 0, saddr_be, flow_hash);
+	return lb_ring_source_hash(env, config, port.ring, settings ? LB_PEEK(settings->source_prefix) : 0, saddr_be, flow_hash);
 }
 
 /* Index of the backend that owns a hash in a ring. */

@@ -193,13 +193,14 @@ lb_inline void lb_patch_outer(uint8_t *p, uint32_t inner_length, uint8_t tos, ui
 		   lb_swap16((uint16_t)(inner_length + LB_UDP_LEN + LB_VXLAN_LEN)));
 }
 
-/* Word by word in BPF; elsewhere by what is widest, because the compiler may then load before it stores. */
+/* Word by word in BPF; elsewhere by what is widest, because the compiler may then load before it stores.
+ * No vector load tears an aligned word, but the thread sanitizer does not know that. */
 lb_inline void lb_copy_template(uint8_t *p, const union lb_backend *template)
 {
-#ifdef __bpf__
+#if defined(__bpf__) || defined(__SANITIZE_THREAD__)
 #pragma GCC unroll 8
 	for (int i = 0; i < 8; i++)
-		((struct lb_u64 *)p)[i].v = template->word[i];
+		((struct lb_u64 *)p)[i].v = LB_PEEK(template->word[i]);
 #else
 	__builtin_memcpy(p, template, sizeof(*template));
 #endif

@@ -99,7 +99,7 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 	if (x.frame.end - x.frame.data < LB_ETH_LEN || (burst_leaves_fragments(f) && lb_is_fragment_at(&x.frame, 0)))
 		return false;
 	x.p = (struct lb_ip){0};
-	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == director->mac, &x.p,
+	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(director->mac), &x.p,
 			   &x.d);
 #if BURST_DIRECTS6
 	if (action == LB_DIRECT_IPV6)

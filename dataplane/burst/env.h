@@ -41,6 +41,8 @@ struct lb_env {
 	uint64_t now_ns; /* read once for a burst on a node with servers; 0 elsewhere */
 	struct lb_reason_counters *reasons6; /* the IPv6 clients' share of the counters; may be NULL */
 	struct burst_search *search;         /* with LB_ENV_TASKS */
+	struct lb_directed6 *directed6;      /* during direct6.h */
+	uint32_t old_groups;             /* for LB_ENV_OLD_GROUPS */
 	struct lb_packet6 packet6;
 };
 

@@ -102,6 +102,13 @@ struct fairlead_options {
 	void *log_context;
 	/* The capacity of new tables, as "limits" in mesh.json. Adopted tables keep theirs. */
 	uint64_t max_flows, max_slots, max_backends;
+
+	/* FAIRLEAD_MODE_IN_PROCESS only, which needs all but min_flows. They describe the link that your loop serves. */
+	const struct fairlead_address *addresses; /* the node's own; the first of each family is its source towards servers */
+	size_t address_count;
+	uint64_t min_flows; /* connections to servers for which there is room before the table first grows; 0: 16,384 */
+	uint8_t mac[6];
+	uint16_t mtu;
 };
 
 /*
@@ -356,7 +363,70 @@ struct fairlead_trace_result {
  * copy takes milliseconds. Across nodes, the backend is the first that is asked; it may pass a known flow on. */
 int fairlead_trace(struct fairlead *lb, const struct fairlead_packet *packet, struct fairlead_trace_result *result);
 
-/* ---- Bursts, for FAIRLEAD_MODE_IN_PROCESS --------------------------------------------------------------------- */
+/* ---- Bursts, for FAIRLEAD_MODE_IN_PROCESS ---------------------------------------------------------------------
+ *
+ * Your threads pass in the Ethernet frames that they receive, and send those that come back with FAIRLEAD_SEND. In other
+ * modes, the functions that take a handle return -EOPNOTSUPP.
+ */
+
+/*
+ * Frames for the prefix (see fairlead_range_parse) go to this MAC address: a router's, or a neighbour's for a prefix of
+ * one address. mac NULL: the prefix is on the link, so each of its addresses needs an entry of its own. So does each dr
+ * server. The longest prefix wins. These two take effect at once, without a commit.
+ */
+int fairlead_next_hop_set(struct fairlead *lb, const struct fairlead_range *prefix, const uint8_t mac[6]);
+/* -ENOENT: the prefix has no entry. */
+int fairlead_next_hop_remove(struct fairlead *lb, const struct fairlead_range *prefix);
+
+/* The state of one forwarding thread. One thread at a time may use it. */
+struct fairlead_worker;
+
+/* Any thread may call these two, also while another uses the handle. A closed worker's counts stay in the sums. Close
+ * all workers before their handle. worker may be NULL for the second. */
+int fairlead_worker_open(struct fairlead *lb, struct fairlead_worker **worker);
+void fairlead_worker_close(struct fairlead_worker *worker);
+
+enum fairlead_verdict {
+	FAIRLEAD_PASS = 0, /* not the load balancer's, and unchanged: ARP, other ports, other addresses */
+	FAIRLEAD_DROP = 1,
+	FAIRLEAD_SEND = 2, /* complete, with the next hop's MAC address: send it on the link */
+	/* Complete but for its first six bytes, because no entry gives a MAC address for next_hop. Fill them in and send it,
+	 * or drop it; do not pass it in again. */
+	FAIRLEAD_RESOLVE = 3,
+	/* Unchanged. An IPv4 packet without DF that exceeds mtu: call fairlead_split(), and pass both pieces in again. */
+	FAIRLEAD_SPLIT = 4
+};
+
+enum { FAIRLEAD_HEADROOM = 64 }; /* enough for every frame. None needs room behind it */
+
+/* One frame in one buffer, without VLAN tag or FCS, and with its checksums filled in. This struct never grows. */
+struct fairlead_frame {
+	/* In and out. */
+	uint8_t *data; /* the Ethernet header */
+	uint32_t length;
+	uint32_t headroom; /* writable bytes before data */
+
+	/* Out. */
+	uint8_t verdict;                  /* enum fairlead_verdict */
+	uint8_t reason;                   /* for fairlead_reason_name() */
+	uint16_t mtu;                     /* with FAIRLEAD_SPLIT */
+	struct fairlead_address next_hop; /* with FAIRLEAD_RESOLVE: the node, server or client that the frame is for */
+};
+
+/*
+ * Decides on any number of frames, in order, and rewrites them in place. It takes no lock and allocates nothing. Only a
+ * thread's first call may, if another thread has opened the worker.
+ */
+void fairlead_burst(struct fairlead_worker *worker, struct fairlead_frame *frames, size_t count);
+
+/*
+ * Cuts a frame with FAIRLEAD_SPLIT to a first fragment, and copies the remainder to rest->data. Set rest->length to the
+ * size of that buffer before; the frame's length is always enough. After a failure both are unchanged.
+ */
+int fairlead_split(struct fairlead_frame *frame, struct fairlead_frame *rest);
+
+/* The name under which counters.md lists a frame's reason. The numbers may change between releases. */
+const char *fairlead_reason_name(unsigned int reason);
 
 #ifdef __cplusplus
 }

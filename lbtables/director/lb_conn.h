@@ -23,6 +23,11 @@
 #include "lbtables/lb_hash.h"
 #include "lbtables/lb_settings.h"
 
+/* For a target that resizes the table in place: the earlier numbers of groups by which entries may still lie, ORed. */
+#ifndef LB_ENV_OLD_GROUPS
+#define LB_ENV_OLD_GROUPS(env) 0U
+#endif
+
 #define LB_BYTES(byte) (0x0101010101010101ULL * (byte))
 
 enum {
@@ -40,9 +45,14 @@ lb_inline uint64_t lb_conn_tag(uint64_t hash)
 	return hash >> 57 | 0x80;
 }
 
+lb_inline uint32_t lb_conn_group_by(uint32_t mask, uint64_t hash, uint32_t choice)
+{
+	return (uint32_t)(hash >> (choice * 28)) & mask;
+}
+
 lb_inline uint32_t lb_conn_group(const struct lb_director *director, uint64_t hash, uint32_t choice)
 {
-	return (uint32_t)(hash >> (choice * 28)) & director->group_mask;
+	return lb_conn_group_by(LB_PEEK(director->group_mask), hash, choice);
 }
 
 /* The first choice among the first group's ways. The second is its neighbour in the cache line. */
@@ -159,8 +169,15 @@ lb_cold int lb_conn_find_by_tag(struct lb_env *env, struct lb_lookup *l)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
 
-	return director && (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) ||
-			    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l));
+	if (!director)
+		return 0;
+	if (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) || lb_conn_search(env, lb_conn_group(director, l->hash, 1), l))
+		return 1;
+	for (uint32_t old = LB_ENV_OLD_GROUPS(env); old; old &= old - 1)
+		for (uint32_t choice = 0; choice < 2; choice++)
+			if (lb_conn_search(env, lb_conn_group_by((old & (0 - old)) - 1, l->hash, choice), l))
+				return 1;
+	return 0;
 }
 
 /* It sets l->hash either way. */
@@ -185,7 +202,7 @@ lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *dire
 {
 	if (lb_conn_at_home(env, director, l))
 		return true;
-	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1)) &&
+	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1) | LB_ENV_OLD_GROUPS(env)) &&
 	       lb_conn_find_by_tag(env, l);
 }
 
@@ -323,14 +340,14 @@ lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
  * claims its tag before it checks, so at least one sees the other, and gives up before any lookup can find its entry.
  * The claim is fully ordered, and an entry's address depends on the tags.
  */
-lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uint32_t choice)
+lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uint32_t group)
 {
-	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
-	uint64_t match = director ? lb_conn_candidates(env, director, l->hash, choice & 1) : 0;
+	const uint64_t *tags = env && l ? lb_env_tags(env, group) : (const uint64_t *)0;
+	uint64_t match = tags ? lb_tags_match(lb_read_once(tags), lb_conn_tag(l->hash)) : 0;
 
 	LB_NO_UNROLL
-	for (int i = 0; director && i < LB_CONN_WAYS && match; i++, match &= match - 1) {
-		const uint32_t index = lb_conn_group(director, l->hash, choice & 1) * LB_CONN_WAYS + lb_tags_way(match);
+	for (int i = 0; tags && i < LB_CONN_WAYS && match; i++, match &= match - 1) {
+		const uint32_t index = group * LB_CONN_WAYS + lb_tags_way(match);
 		const struct lb_conn *entry = index != l->index ? lb_env_conn(env, index) : (const struct lb_conn *)0;
 		uint64_t word;
 
@@ -341,6 +358,20 @@ lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uin
 			return 1;
 	}
 	return 0;
+}
+
+lb_inline bool lb_conn_is_contested(struct lb_env *env, const struct lb_lookup *l)
+{
+	const struct lb_director *director = lb_env_director(env);
+
+	if (!director || lb_conn_has_rival(env, l, lb_conn_group(director, l->hash, 0)) ||
+	    lb_conn_has_rival(env, l, lb_conn_group(director, l->hash, 1)))
+		return true;
+	for (uint32_t old = LB_ENV_OLD_GROUPS(env); old; old &= old - 1)
+		for (uint32_t choice = 0; choice < 2; choice++)
+			if (lb_conn_has_rival(env, l, lb_conn_group_by((old & (0 - old)) - 1, l->hash, choice)))
+				return true;
+	return false;
 }
 
 /* Adds l->conn, after lb_conn_find has missed it. Returns enum lb_claim; LB_CLAIM_RACE only for a reply's entry. */
@@ -359,7 +390,7 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 			claim = lb_conn_claim_again(env, l);
 	if (claim != LB_CLAIMED)
 		return LB_CLAIM_FULL;
-	if ((l->conn.word & LB_CONN_REPLY) && (lb_conn_has_rival(env, l, 0) || lb_conn_has_rival(env, l, 1))) {
+	if ((l->conn.word & LB_CONN_REPLY) && lb_conn_is_contested(env, l)) {
 		lb_conn_free_tag(env, l->index);
 		return LB_CLAIM_RACE;
 	}
@@ -397,7 +428,11 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 			lb_outcome_touched(env, &l->conn, old, next);
 			return 1;
 		}
-		if (!lb_conn_find(env, l) || lb_env_conn(env, l->index) != entry)
+		if (!lb_conn_find(env, l))
+			return 0;
+		if (LB_ENV_OLD_GROUPS(env)) /* it may have found the entry's copy */
+			entry = lb_env_conn(env, l->index);
+		if (lb_env_conn(env, l->index) != entry)
 			return 0;
 	}
 	return entry != (struct lb_conn *)0;

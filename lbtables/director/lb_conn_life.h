@@ -51,10 +51,11 @@ lb_inline int32_t lb_conn_timeout(struct lb_env *env, const struct lb_director *
 		return pool ? (int32_t)LB_ONCE(pool->affinity_ticks) : 0;
 	}
 	if (word & LB_CONN_UDP)
-		return (int32_t)director->udp_ticks;
+		return (int32_t)LB_PEEK(director->udp_ticks);
 	if (!lb_conn_is_open(word))
 		return LB_TICKS_REST;
-	return (word & LB_CONN_FINS) && director->tcp_ticks > LB_TICKS_LONG ? LB_TICKS_LONG : (int32_t)director->tcp_ticks;
+	return (word & LB_CONN_FINS) && LB_PEEK(director->tcp_ticks) > LB_TICKS_LONG ? LB_TICKS_LONG
+										     : (int32_t)LB_PEEK(director->tcp_ticks);
 }
 
 /* After this long an entry gives way to a new flow that finds the table full. */

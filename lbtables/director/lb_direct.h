@@ -151,7 +151,7 @@ lb_cold int lb_direct_learn_mtu(struct lb_env *env, struct lb_directed *d, uint3
 	if (!server || server->addr_be != server_be || lb_server_headers(server) != headers)
 		return 0;
 	mtu = d->icmp_mtu > LB_MTU_MIN + headers ? d->icmp_mtu - headers : LB_MTU_MIN;
-	if (mtu < server->mtu && (!server->path_mtu || mtu < server->path_mtu)) {
+	if (mtu < LB_PEEK(server->mtu) && (!LB_PEEK(server->path_mtu) || mtu < LB_PEEK(server->path_mtu))) {
 		lb_write_once32(&server->path_mtu_at, (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT));
 		lb_release32(&server->path_mtu, mtu); /* the sweep reads it before its time */
 	}
@@ -209,9 +209,9 @@ lb_inline uint32_t lb_direct_picked(const struct lb_directed *d)
 /* The longest packet for a server. */
 lb_inline uint32_t lb_server_mtu(const struct lb_server *server)
 {
-	const uint32_t path_mtu = server->path_mtu;
+	const uint32_t path_mtu = LB_PEEK(server->path_mtu);
 
-	return path_mtu && path_mtu < server->mtu ? path_mtu : server->mtu;
+	return path_mtu && path_mtu < LB_PEEK(server->mtu) ? path_mtu : LB_PEEK(server->mtu);
 }
 
 /* Turns a verdict into a refusal if the packet exceeds mtu. */
@@ -241,7 +241,7 @@ lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const s
 	if (d->flow.conn.word & LB_CONN_LOCAL)
 		return LB_DIRECT_TO_NODE;
 	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
-	if (!server || !server->ifindex)
+	if (!server || !LB_PEEK(server->ifindex))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	return lb_direct_fit(env, d, frame, p, lb_server_mtu(server), LB_DIRECT_TO_SERVER);
 }

@@ -242,7 +242,7 @@ lb_cold int lb_direct6_route(struct lb_env *env, struct lb_directed *d)
 	d->reason = LB_REASON_SERVER_REQUEST;
 	if (word & LB_CONN_LOCAL)
 		return LB_DIRECT_TO_NODE;
-	if (!server->ifindex)
+	if (!LB_PEEK(server->ifindex))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	return lb_direct6_fit(d, d6, lb_server_mtu(server), LB_DIRECT_TO_SERVER);
 }

@@ -15,7 +15,7 @@ lb_inline uint32_t lb_direct_fast_kind(const struct lb_director *director, const
 	const uint8_t *data = frame->data, *ip = data + LB_AT_IP, *l4 = data + LB_AT_L4;
 	uint32_t total, length;
 
-	if (l4 + LB_TCP_MIN > frame->end || (((const struct lb_u64 *)data)->v ^ director->mac) << 16 ||
+	if (l4 + LB_TCP_MIN > frame->end || (((const struct lb_u64 *)data)->v ^ LB_PEEK(director->mac)) << 16 ||
 	    (lb_load32(data + LB_ETH_TYPE) & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
 	    (lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) || ip[LB_IP_TTL] <= 1)
 		return 0;
@@ -81,7 +81,8 @@ lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config,
 	    !lb_conn_at_home(env, director, &d->flow) || (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
 	s = lb_env_server(env, lb_conn_server(flow->word));
-	if (!s || s->state > LB_SERVER_DRAIN || !s->ifindex || s->path_mtu || frame->length > s->mtu + (uint32_t)LB_ETH_LEN)
+	if (!s || LB_PEEK(s->state) > LB_SERVER_DRAIN || !LB_PEEK(s->ifindex) || LB_PEEK(s->path_mtu) ||
+	    frame->length > LB_PEEK(s->mtu) + (uint32_t)LB_ETH_LEN)
 		return LB_DIRECT_UNDECIDED;
 	*server = s;
 	d->now = LB_ENV_TICK(env);

@@ -97,7 +97,7 @@ lb_inline void lb_direct_write_gue(uint8_t *udp, const struct lb_directed *d, co
 /* The Ethernet header towards a server. hop: lb_server.hop, with LB_HOP_UPLINK. */
 lb_inline void lb_direct_write_ethernet(uint8_t *eth, const struct lb_director *director, uint64_t hop)
 {
-	const uint64_t mac = director->mac;
+	const uint64_t mac = LB_PEEK(director->mac);
 
 	((struct lb_u64 *)eth)->v = (hop & (LB_HOP_UPLINK - 1)) | mac << 48;
 	lb_store32(eth + 8, (uint32_t)(mac >> 16));

@@ -330,10 +330,14 @@ lb_inline int lb_open_picked(struct lb_env *env, struct lb_directed *d, const st
 	return LB_DIRECT_TO_SERVER;
 }
 
+#ifndef LB_ENV_HANDS_PICKS
+#define LB_ENV_HANDS_PICKS (LB_ENV_SKB || LB_ENV_HAS_IPV6)
+#endif
+
 /* XDP and DPDK cannot hand a pick to lb_direct6. A second pick at tc would skip the IPv6 server's turn. */
 lb_inline bool lb_open_is_left_to_tc(struct lb_env *env, uint32_t pool_id)
 {
-	const struct lb_pool *pool = LB_ENV_SKB || LB_ENV_HAS_IPV6 ? (const struct lb_pool *)0 : lb_env_pool(env, pool_id);
+	const struct lb_pool *pool = LB_ENV_HANDS_PICKS ? (const struct lb_pool *)0 : lb_env_pool(env, pool_id);
 
 	return pool && LB_ONCE(pool->has_ipv6);
 }
@@ -351,13 +355,13 @@ lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
 	if (!settings)
 		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
 	d->flow.conn.word &= LB_CONN_KIND;
-	d->pick.pool = settings->pool;
+	d->pick.pool = LB_PEEK(settings->pool);
 	d->pick.server = 0;
 	d->pick.ipv4_only = false;
 	if (lb_open_is_left_to_tc(env, d->pick.pool))
 		return LB_DIRECT_IPV6;
 	adopts = lb_open_adopts(d);
-	if (d->opening && settings->rate && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
+	if (d->opening && LB_PEEK(settings->rate) && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
 		return lb_direct_drop(d, LB_REASON_DROP_RATE);
 	server = lb_open_pick(env, d, adopts) ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
 	if (!server)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * The director in XDP, in tc and on the host. Each frame of a random history (director/history.h), and a damaged copy of
- * some, meets the same tables in all three. They must leave the same bytes, counters and tables. Histories with IPv6
+ * The director in XDP, in tc, in process and on the host. Each frame of a random history (director/history.h), and a damaged copy of
+ * some, meets the same tables in all four. They must leave the same bytes, counters and tables. Histories with IPv6
  * (director/families.h) follow. FL_SEED, FL_STEPS.
  */
 #include <arpa/inet.h>
@@ -17,6 +17,7 @@
 #include "bpf/ipv6/slots.h"
 #include "dataplane/xdp/director_maps.h"
 #include "tests/unit/bpf/bpf_node.h"
+#include "tests/unit/dataplane/user/user_side.h"
 #include "tests/unit/lbtables/director/families.h"
 #include "tests/unit/lbtables/director/history.h"
 
@@ -164,6 +165,63 @@ static void dump(const char *name, const uint8_t *bytes, uint32_t length)
 	fputc('\n', stderr);
 }
 
+/* The in-process driver has no local servers, and passes their frames. */
+static const char *compare_in_process(const struct outcome *o, struct packet *want, const struct fairlead_frame *got)
+{
+	const uint32_t from = o->action == LB_DIRECT_TO_CLIENT ? 12 : 0;
+
+	if (o->action == LB_DIRECT_SKIP)
+		return got->reason < LB_DIRECTOR_REASON_FIRST ? NULL : "not skipped";
+	if (o->action == LB_DIRECT_LEAVE || o->action == LB_DIRECT_TO_NODE)
+		return got->verdict == FAIRLEAD_PASS ? NULL : "not passed";
+	if (got->verdict != (o->action == LB_DIRECT_DROP ? FAIRLEAD_DROP : o->action == LB_DIRECT_CUT ? FAIRLEAD_SPLIT : FAIRLEAD_SEND))
+		return "the verdict";
+	if (got->verdict == FAIRLEAD_DROP)
+		return got->reason == o->reason || o->reason == LB_REASON_SERVER_REQUEST || o->reason == LB_REASON_SERVER_REPLY
+			   ? NULL
+			   : "the drop's reason";
+	if (got->reason != o->reason)
+		return "the reason";
+	if (from && (memcmp(got->data, packet_mac_router, 6) || memcmp(got->data + 6, packet_mac_node, 6)))
+		return "the next hop's Ethernet addresses";
+	return got->length != want->length || memcmp(got->data + from, packet_at(want, from), got->length - from) ? "the bytes" : NULL;
+}
+
+static void run_in_process(const struct lb_env *env, struct state *before, const struct state *after, const struct packet *in,
+			   const struct outcome *o, struct packet *want)
+{
+	static struct state got;
+	struct lb_tables tables = *env->tables;
+	struct lb_config config = *tables.config;
+	struct fairlead_frame frame;
+	const char *problem;
+	uint32_t tick, ticks;
+	struct packet p;
+
+	config.uplink_ifindex = node.uplink;
+	tables.config = &config;
+	tables.director = maps.tables;
+	do {
+		tick = kernel_tick(false);
+		ticks = tick - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
+		transfer(before, &maps.tables, true);
+		shift(&maps.tables, ticks);
+		p = *in;
+		frame = user_side_run(&tables, 0, &p);
+	} while (tick != kernel_tick(false));
+	shift(&maps.tables, 0 - ticks);
+	transfer(&got, &maps.tables, false);
+	problem = memcmp(&got, after, sizeof(got)) ? "the tables" : compare_in_process(o, want, &frame);
+	if (!problem)
+		return;
+	fprintf(stderr, "frame %u, in process: %s. Action %d, reason %u; verdict %u, reason %u\n", frames, problem, o->action,
+		o->reason, frame.verdict, frame.reason);
+	dump("in  ", in->bytes + in->head, in->length);
+	dump("host", packet_at(want, 0), want->length);
+	dump("user", frame.data, frame.length);
+	abort();
+}
+
 static struct outcome compare(struct lb_env *env, struct packet *p, bool from_node)
 {
 	static struct state before, want, got;
@@ -209,6 +267,8 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 		}
 		by_xdp += xdp;
 	}
+	if (!from_node)
+		run_in_process(env, &before, &want, &in, &o, p);
 	frames++;
 	actions[o.action]++;
 	return o;
@@ -375,6 +435,7 @@ int main(void)
 	if (err == -EPERM)
 		return SKIPPED;
 	BED_CHECK(!err && !director_maps_of_object(&maps, node.xdp->obj) && maps.tables.groups == GROUPS);
+	user_side_open();
 	for (uint32_t round = 0; round < 4; round++) {
 		const struct history_options options = {
 		    .seed = seed + round, .steps = bed_number("FL_STEPS", 3000), .crowded = true, .few_ports = round % 2};
@@ -391,6 +452,7 @@ int main(void)
 	for (int action = 0; action <= LB_DIRECT_CUT; action++)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
 	compare_families();
+	user_side_close();
 	director_maps_close(&maps);
 	bpf_node_stop(&node);
 	return 0;

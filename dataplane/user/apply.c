@@ -1,0 +1,270 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* From a mesh and the caller's routes to tables. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dataplane/mesh_parts.h"
+#include "dataplane/user/driver.h"
+#include "dataplane/user/rcu.h"
+#include "dataplane/xdp/services.h"
+#include "lbtables/ipv6/lb_tunnel6.h"
+
+enum {
+	TICKS_PER_MINUTE = 56,
+	/* Linux's default range. fullnat stays below it, because a kernel may share the node's address. */
+	LOCAL_PORT_FIRST = 32768,
+	LOCAL_PORT_LAST = 60999,
+};
+
+#define KERNEL_MODE "or let the kernel forward (FAIRLEAD_MODE_AUTO)"
+
+static int check_server(const struct user *u, const struct dp_service *s, const struct director_server *server, struct error *error)
+{
+	const bool ipv6 = !server->addr_be;
+	const bool has_source = ipv6 ? !IN6_IS_ADDR_UNSPECIFIED(&u->options.source6) : u->options.source.s_addr != 0;
+	const bool needs_source = server->forward >= LB_FORWARD_IPIP ||
+				  (server->forward == LB_FORWARD_FULLNAT && !(ipv6 ? s->source6_count : s->source_count));
+
+	if (server->forward == LB_FORWARD_LOCAL)
+		return error_set(error, -EOPNOTSUPP,
+				 "service %s: a server is this node itself, and in process no frame is delivered locally; run the "
+				 "server on another machine, " KERNEL_MODE, s->name);
+	if (needs_source && !has_source)
+		return error_set(error, -EADDRNOTAVAIL, "service %s: the node has no %s address from which to reach its servers; "
+				 "add one to options.addresses", s->name, ipv6 ? "IPv6" : "IPv4");
+	return 0;
+}
+
+static int check_service(const struct user *u, const struct dp_mesh *mesh, const struct dp_service *s, struct error *error)
+{
+	const uint32_t least_mtu = LB_MTU6_MIN + (s->backend_count ? LB_OUTER_LEN : 0U);
+	int err = 0;
+
+	if (s->balancing.announce)
+		return error_set(error, -EOPNOTSUPP, "service %s: in process no address is announced; remove the option announce "
+				 "and answer ARP or speak BGP yourself, " KERNEL_MODE, s->name);
+	if ((mesh_parts_families(mesh, s) & BALANCING_IPV6) && u->options.mtu < least_mtu)
+		return error_set(error, -EINVAL, "service %s is published in IPv6, for which options.mtu must be at least %u",
+				 s->name, least_mtu);
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (s->backends[i].local)
+			return error_set(error, -EOPNOTSUPP,
+					 "service %s: a backend is a namespace on this node, and in process no frame is delivered "
+					 "locally; list it as a server or run it on another node, " KERNEL_MODE, s->name);
+	for (uint32_t i = 0; i < s->server_count && !err; i++)
+		err = check_server(u, s, &s->servers[i], error);
+	return err;
+}
+
+static int check(const struct user *u, const struct dp_mesh *mesh, struct error *error)
+{
+	int err = 0;
+
+	if (lb_is_vtep_alias(mesh->vtep.s_addr))
+		return error_set(error, -EOPNOTSUPP, "in process the tunnel runs only over IPv4; give the nodes IPv4 vteps, " KERNEL_MODE);
+	if (mesh->overlay || mesh->encryption || mesh->task_count)
+		return error_set(error, -EOPNOTSUPP, "in process there are no tasks, overlay networks or encryption; remove them, " KERNEL_MODE);
+	for (uint32_t i = 0; i < mesh->service_count && !err; i++)
+		err = check_service(u, mesh, &mesh->services[i], error);
+	return err ? err : mesh_parts_check_servers(mesh, error);
+}
+
+/* NULL: the route has none. */
+static const uint8_t *mac_of(const uint64_t *route)
+{
+	return *route & ROUTE_HAS_MAC ? (const uint8_t *)route : NULL;
+}
+
+static int route_peer(struct user *u, const struct user_peer *peer)
+{
+	const struct route_key key = route_key_of4(peer->vtep_be);
+	const uint64_t route = routes_find(&u->routes, &key);
+	const int err = tables_set_next_hop(u->tables, peer->vtep_be, mac_of(&route), u->options.mac);
+
+	tables_set_mtu(u->tables, peer->vtep_be, peer->mtu);
+	return err;
+}
+
+static struct route_key key_of(const struct lb_server *server)
+{
+	return lb_server_is_ipv6(server) ? route_key_of6(server->addr6) : route_key_of4(server->addr_be);
+}
+
+static void route_server(struct user *u, uint32_t id)
+{
+	struct lb_server *server = &u->layout.director.servers[id];
+	const struct route_key key = key_of(server);
+	const uint64_t route = routes_find(&u->routes, &key);
+	/* dr leaves the frontend's address in the packet, so a router would send it back. */
+	const bool usable = server->forward != LB_FORWARD_DR || (route & ROUTE_TO_HOST);
+
+	if (key.ipv6)
+		director_set_route6(&u->layout.director.ipv6.servers[id], &in6addr_any, &u->options.source6);
+	director_set_route(server, &(struct director_route){.ifindex = USER_IFINDEX,
+							    .source_be = key.ipv6 ? 0 : u->options.source.s_addr,
+							    .mtu = u->options.mtu,
+							    .mac = usable ? mac_of(&route) : NULL});
+}
+
+int user_set_route(struct dataplane *dp, const struct route_key *prefix, enum user_route kind, const uint8_t *mac)
+{
+	struct user *u = user_of(dp);
+	const uint64_t route = ROUTE_EXISTS | (prefix->length == ROUTE_BITS ? ROUTE_TO_HOST : 0) |
+			       (kind == USER_ROUTE_BY_MAC ? ROUTE_HAS_MAC | lb_load_mac(mac) : 0);
+	int err = routes_set(&u->routes, prefix, kind == USER_ROUTE_NONE ? 0 : route, user_grace, u);
+
+	for (uint32_t i = 0; i < u->peer_count && !err; i++) {
+		const struct route_key peer = route_key_of4(u->peers[i].vtep_be);
+
+		if (route_covers(prefix, &peer))
+			err = route_peer(u, &u->peers[i]);
+	}
+	for (uint32_t id = 1; u->directs && id < LB_SERVERS_MAX && !err; id++) {
+		const struct lb_server *server = &u->layout.director.servers[id];
+
+		if (server->state != LB_SERVER_FREE && route_covers(prefix, (const struct route_key[]){key_of(server)}))
+			route_server(u, id);
+	}
+	return err;
+}
+
+static uint16_t path_mtu(const struct user *u, uint32_t peer_mtu)
+{
+	if (!peer_mtu || peer_mtu >= u->options.mtu)
+		return UINT16_MAX;
+	return (uint16_t)(peer_mtu < LB_MTU_MIN + LB_OUTER_LEN ? LB_MTU_MIN : peer_mtu - LB_OUTER_LEN);
+}
+
+/* This driver sends no probes, so it takes a node that is marked down for silent too. */
+static int set_peers(struct user *u, const struct dp_mesh *mesh)
+{
+	struct user_peer *peers = calloc(mesh->peer_count + 1, sizeof(*peers));
+	struct tables_node *nodes = calloc(mesh->peer_count + 1, sizeof(*nodes));
+	int err = peers && nodes ? 0 : -ENOMEM;
+
+	for (uint32_t i = 0; i < mesh->peer_count && !err; i++) {
+		peers[i] = (struct user_peer){mesh->peers[i].s_addr, path_mtu(u, mesh->peer_mtus ? mesh->peer_mtus[i] : 0)};
+		nodes[i] = (struct tables_node){peers[i].vtep_be, mesh->peers_down && mesh->peers_down[i] ? LB_NODE_DOWN | LB_NODE_SILENT : 0};
+		err = route_peer(u, &peers[i]);
+	}
+	if (!err)
+		err = tables_set_nodes(u->tables, nodes, mesh->peer_count);
+	free(nodes);
+	free(err ? peers : u->peers);
+	if (!err) {
+		u->peers = peers;
+		u->peer_count = mesh->peer_count;
+	}
+	return err;
+}
+
+static int set_vias(struct user *u, const struct dp_mesh *mesh)
+{
+	struct lb_via *vias = calloc(2 * (size_t)mesh->via_count + mesh->via6_count + mesh->peer_count + 1, sizeof(*vias));
+	uint32_t count;
+	int err;
+
+	if (!vias)
+		return -ENOMEM;
+	count = mesh_parts_vias(mesh, vias);
+	count += mesh_parts_vias6(u->tables, mesh, vias + count);
+	err = mesh_parts_set_vias(u->tables, mesh, vias, count);
+	free(vias);
+	return err;
+}
+
+static void server_added(void *user, uint32_t id)
+{
+	user_counters_clear_server(user, id);
+	route_server(user, id);
+}
+
+static int pool_of(void *user, const struct dp_service *service, struct error *error)
+{
+	struct user *u = user;
+	int pool;
+
+	if (!u->directs || !mesh_parts_needs_pool(&u->layout.director, service))
+		return 0;
+	pool = mesh_parts_set_pool(&u->layout.director, service, server_added, u, error);
+	if (pool > 0)
+		u->kept_pools[pool / 64] |= 1ULL << (pool % 64);
+	return pool;
+}
+
+static int set_director(struct user *u, const struct dp_mesh *mesh)
+{
+	struct director_config config = {.tcp_timeout_s = mesh->tcp_timeout_s,
+					 .udp_timeout_s = mesh->udp_timeout_s,
+					 .local_first = LOCAL_PORT_FIRST,
+					 .local_last = LOCAL_PORT_LAST};
+	struct lb_director_tables in_use = u->layout.director;
+	bool directs = u->directs;
+	int err;
+
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		directs |= mesh->services[i].server_count != 0;
+	memcpy(config.mac, u->options.mac, sizeof(config.mac));
+	memset(u->kept_pools, 0, sizeof(u->kept_pools));
+	in_use.groups = u->groups;
+	err = directs ? director_set_config(&in_use, &config) : 0;
+	if (!err)
+		u->directs = directs;
+	return err;
+}
+
+/* All that comes before the services. */
+static int set_node(struct user *u, const struct dp_mesh *mesh, struct error *error)
+{
+	struct lb_config config;
+	int err;
+
+	mesh_parts_config(mesh, u->options.mtu, TICKS_PER_MINUTE, &config);
+	config.uplink_ifindex = USER_IFINDEX;
+	err = tables_set_config(u->tables, &config);
+	if (!err)
+		err = set_director(u, mesh);
+	user_publish(u);
+	if (!err)
+		err = seen_begin(&u->seen, &config, mesh->service_count);
+	if (!err)
+		err = mesh_parts_set_addresses6(u->tables, mesh, error);
+	if (!err)
+		err = set_vias(u, mesh);
+	if (!err)
+		err = compiled_begin(&u->compiled, u->tables, mesh);
+	return err ? err : set_peers(u, mesh);
+}
+
+int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied, struct error *error)
+{
+	struct user *u = user_of(dp);
+	const struct services_writer writer = {
+	    .tables = u->tables, .layout = &u->layout, .seen = &u->seen, .compiled = &u->compiled, .pool_of = pool_of, .driver = u};
+	struct dp_applied done = {0};
+	int err = check(u, mesh, error);
+
+	if (err)
+		return err;
+	if (u->collected)
+		user_grace(u);
+	u->collected = false;
+	error_set(error, 0, "out of memory or room in the tables");
+	err = set_node(u, mesh, error);
+	if (!err)
+		err = services_set(&writer, mesh, &done, error);
+	if (!err && u->directs)
+		director_keep(&u->layout.director, u->kept_pools);
+	tables_reclaim(u->tables); /* and no burst uses the old state once this returns */
+	if (err) {
+		seen_fail(&u->seen);
+		compiled_fail(&u->compiled);
+		if (error)
+			error->code = err;
+		return err;
+	}
+	seen_end(&u->seen);
+	*applied = done;
+	return 0;
+}

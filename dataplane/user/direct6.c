@@ -1,0 +1,5 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#define LB_ENV_HAS_IPV6 1
+#include "dataplane/user/target.h"
+/* after the target */
+#include "dataplane/burst/direct6.h"

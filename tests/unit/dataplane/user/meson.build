@@ -1,0 +1,4 @@
+user_side_dep = declare_dependency(dependencies: user_dep,
+  link_with: static_library('user_side', 'user_side.c', dependencies: user_dep))
+test('user_differential', executable('test_user_differential', 'differential_test.c', bpf_skeletons,
+  dependencies: [user_side_dep, bpf_dep, unit_deps]), env: ['FL_SEED=1'], timeout: 300)
