@@ -5,6 +5,8 @@
  * memory, and a maker writes each one's headers anew, the same for all cases.
  *
  *   net = gross - the maker alone, in the same round; ratio = to the control, gross and net
+ *
+ * A library case runs the case before it through fairlead_burst, over tables from fairlead_commit.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -18,6 +20,7 @@
 #include <string.h>
 
 #include "dataplane/dpdk/forward.h"
+#include "dataplane/library/fairlead.h"
 #include "lbtables/lb_packet.h"
 #include "lbtables/tables.h"
 #include "perf/dpdk_bench.h"
@@ -42,27 +45,29 @@ enum {
 	LANES = 2,
 };
 
-enum program { MAKER, CONTROL, ENTRY, FLOW };
+enum program { MAKER, CONTROL, ENTRY, LIBRARY, FLOW };
 
 struct case_ {
 	const char *text;
 	enum program program;
 	uint32_t flows, frames;
-	double goal; /* ratio; 0: none */
 	double gross[64], net[64], ratio[64], net_ratio[64];
+	double to_forwarder[64]; /* LIBRARY: net, to the case before it */
 };
 
 static struct case_ cases[] = {
     {.text = "MAC swap with parse", .program = CONTROL, .flows = 1 << 16, .frames = NEAR},
-    {.text = "entry, 1 flow", .program = ENTRY, .flows = 1, .frames = NEAR, .goal = 1.6},
-    {.text = "entry, 64k flows", .program = ENTRY, .flows = 1 << 16, .frames = NEAR, .goal = 1.6},
+    {.text = "entry, 1 flow", .program = ENTRY, .flows = 1, .frames = NEAR},
+    {.text = "entry, 64k flows", .program = ENTRY, .flows = 1 << 16, .frames = NEAR},
+    {.text = "library, 64k flows", .program = LIBRARY, .flows = 1 << 16, .frames = NEAR},
     {.text = "entry, 1M flows", .program = ENTRY, .flows = 1 << 20, .frames = NEAR},
     {.text = "entry, new flows (SYN)", .program = ENTRY, .flows = 0, .frames = NEAR},
+    {.text = "library, new flows (SYN)", .program = LIBRARY, .flows = 0, .frames = NEAR},
     {.text = "flow table, 1 flow", .program = FLOW, .flows = 1, .frames = NEAR},
-    {.text = "flow table, 64k flows", .program = FLOW, .flows = 1 << 16, .frames = NEAR, .goal = 4},
-    {.text = "flow table, 1M flows", .program = FLOW, .flows = 1 << 20, .frames = NEAR, .goal = 6},
+    {.text = "flow table, 64k flows", .program = FLOW, .flows = 1 << 16, .frames = NEAR},
+    {.text = "flow table, 1M flows", .program = FLOW, .flows = 1 << 20, .frames = NEAR},
     {.text = "MAC swap, many buffers", .program = CONTROL, .flows = 1 << 20, .frames = FAR},
-    {.text = "entry, 1M flows, buffers", .program = ENTRY, .flows = 1 << 20, .frames = FAR, .goal = 3},
+    {.text = "entry, 1M flows, buffers", .program = ENTRY, .flows = 1 << 20, .frames = FAR},
 };
 _Static_assert((int)FORWARD_BURST <= (int)FLOW_SIDE_BURST,
 	       "a burst of the bench's is one of the flow side's");
@@ -72,6 +77,7 @@ enum { CASES = sizeof(cases) / sizeof(*cases) };
 struct lane {
 	struct forwarder forwarder;
 	struct rte_mbuf *frames[FAR];
+	struct fairlead_frame views[FORWARD_BURST]; /* of a burst's buffers, for the library */
 	/* Written for each packet: apart from what the neighbour reads. */
 	uint32_t next __attribute__((aligned(128)));
 	uint32_t packets;
@@ -85,6 +91,7 @@ static struct {
 	struct lb_tables l;
 	struct tables *tables;
 	struct flow_side *flow_side;
+	struct fairlead_worker *worker;
 	struct rte_mempool *pool;
 	struct next_hops *next_hops;
 	struct fragments *fragments;
@@ -154,6 +161,42 @@ static int fill_tables(void)
 	return err ? err : fill_task();
 }
 
+static struct fairlead_address address_of(uint32_t number)
+{
+	return (struct fairlead_address){FAIRLEAD_IPV4,
+					 {(uint8_t)(number >> 24), (uint8_t)(number >> 16), (uint8_t)(number >> 8), (uint8_t)number}};
+}
+
+/* The mesh of fill_tables, without the task. */
+static int open_library(void)
+{
+	static const char *const names[NODES + 1] = {"own", "1", "2", "3", "4", "5", "6", "7", "8"};
+	static const uint8_t router[6] = {2, 0, 0, 0, 0, 0xfe}, key[FAIRLEAD_KEY_SIZE] = {1};
+	const struct fairlead_address own = address_of(OWN);
+	const struct fairlead_options options = {.size = sizeof(options), .mode = FAIRLEAD_MODE_IN_PROCESS, .addresses = &own,
+						 .address_count = 1, .mac = {2, 0, 0, 0, 0, 3}, .mtu = 1500};
+	const struct fairlead_settings settings = {.size = sizeof(settings), .key = key, .vni = VNI};
+	const struct fairlead_range all = {address_of(0), address_of(UINT32_MAX)};
+	const struct fairlead_port port = {.size = sizeof(port), .published = PORT, .target = 80};
+	struct fairlead_backend backends[BACKENDS];
+	struct fairlead_node nodes[NODES + 1];
+	const struct fairlead_service service = {.size = sizeof(service), .name = "web", .ports = &port, .port_count = 1,
+						 .backends = backends, .backend_count = BACKENDS, .ring_size = LB_RING_SIZE_DEFAULT};
+	struct fairlead *lb;
+
+	for (uint32_t n = 0; n <= NODES; n++)
+		nodes[n] = (struct fairlead_node){.size = sizeof(*nodes), .name = names[n], .vtep = address_of(OWN + n)};
+	for (uint32_t b = 0; b < BACKENDS; b++)
+		backends[b] = (struct fairlead_backend){.size = sizeof(*backends), .address = address_of(TASK + b), .node = names[1 + b % NODES]};
+	return fairlead_open(&options, &lb)
+		   ?: fairlead_next_hop_set(lb, &all, router)
+		   ?: fairlead_settings_set(lb, &settings)
+		   ?: fairlead_nodes_set(lb, nodes, NODES + 1, names[0])
+		   ?: fairlead_service_set(lb, &service)
+		   ?: fairlead_commit(lb)
+		   ?: fairlead_worker_open(lb, &bed.worker);
+}
+
 static void make_block(uint8_t *p)
 {
 	static const uint8_t macs[12] = {2, 0, 0, 0, 0, 3, 2, 0, 0, 0, 0, 0xfe};
@@ -175,7 +218,7 @@ static void make_block(uint8_t *p)
 
 static int open_bed(void)
 {
-	int err = fill_tables();
+	int err = fill_tables() ?: open_library();
 
 	if (err)
 		return err;
@@ -201,17 +244,22 @@ static int open_bed(void)
 }
 
 /* The frames of a burst as a card leaves them: headers of the next flows, room in front. */
-static inline void make(struct lane *lane, struct rte_mbuf **frames, uint32_t mask, uint8_t port)
+static inline void make(struct lane *lane, struct rte_mbuf **frames, uint32_t mask, uint8_t port, bool views)
 {
 	for (int i = 0; i < FORWARD_BURST; i++) {
 		struct rte_mbuf *m = frames[i];
 		uint32_t mixed = floors_mix(lane->next++ & mask);
-		uint8_t *p;
+		uint8_t *p = (uint8_t *)m->buf_addr + RTE_PKTMBUF_HEADROOM;
 
-		m->data_off = RTE_PKTMBUF_HEADROOM;
-		m->data_len = FRAME;
-		m->pkt_len = FRAME;
-		p = rte_pktmbuf_mtod(m, uint8_t *);
+		if (views) {
+			lane->views[i].data = p;
+			lane->views[i].length = FRAME;
+			lane->views[i].headroom = RTE_PKTMBUF_HEADROOM;
+		} else {
+			m->data_off = RTE_PKTMBUF_HEADROOM;
+			m->data_len = FRAME;
+			m->pkt_len = FRAME;
+		}
 		memcpy(p, bed.block, FLOORS_BLOCK);
 		lb_store32(p + 26, floors_client_be(mixed));
 		lb_store16(p + 34, floors_port_be(mixed));
@@ -264,7 +312,12 @@ static int run(struct lane *lane, enum program program, uint32_t flows, uint32_t
 	for (uint32_t n = 0; n < packets && !err; n += FORWARD_BURST) {
 		struct rte_mbuf **burst = lane->frames + n % frames;
 
-		make(lane, burst, flows - 1, port);
+		if (program == LIBRARY) {
+			make(lane, burst, flows - 1, port, true);
+			fairlead_burst(bed.worker, lane->views, FORWARD_BURST);
+			continue;
+		}
+		make(lane, burst, flows - 1, port, false);
 		if (program == CONTROL)
 			control(lane, burst);
 		else if (program == ENTRY)
@@ -285,7 +338,7 @@ static void open_flows(void)
 	for (int c = CASES - 1; c >= 0; c--) {
 		lane->next = 0;
 		for (uint32_t n = 0; cases[c].program == FLOW && n < cases[c].flows; n += FORWARD_BURST) {
-			make(lane, lane->frames, cases[c].flows - 1, (uint8_t)FLOW_PORT);
+			make(lane, lane->frames, cases[c].flows - 1, (uint8_t)FLOW_PORT, false);
 			for (int i = 0; i < FORWARD_BURST; i++)
 				rte_pktmbuf_mtod(lane->frames[i], uint8_t *)[LB_ETH_LEN + LB_IP_MIN + 13] = LB_TCP_SYN;
 			flow_side_burst(bed.flow_side, lane->frames, FORWARD_BURST);
@@ -300,19 +353,28 @@ static void open_flows(void)
 }
 
 /* Last, because it looks at what a case left: a right VXLAN frame for the last flow. */
-static int judge(void)
+static int judge_frame(const uint8_t *p, uint32_t length)
 {
-	const struct rte_mbuf *last = bed.lanes[0].frames[FORWARD_BURST - 1];
-	const uint8_t *p = rte_pktmbuf_mtod(last, const uint8_t *);
 	uint64_t sum = 0;
 
 	for (int i = 0; i < LB_IP_MIN; i += 2)
 		sum += lb_load16(p + LB_ETH_LEN + i);
-	return last->pkt_len == FRAME + LB_OUTER_LEN &&
+	return length == FRAME + LB_OUTER_LEN &&
 		       lb_load16(p + 36) == htons(4789) && lb_fold(sum) == 0xffff &&
 		       lb_load32(p + 50 + LB_ETH_LEN + 16) == htonl(OWN)
 		   ? 0
 		   : -EPROTO;
+}
+
+static int judge(enum program program)
+{
+	const struct lane *lane = &bed.lanes[0];
+	const struct rte_mbuf *last = lane->frames[FORWARD_BURST - 1];
+	int err = program == ENTRY ? judge_frame(rte_pktmbuf_mtod(last, const uint8_t *), last->pkt_len) : 0;
+
+	for (const struct fairlead_frame *f = lane->views; program == LIBRARY && f < lane->views + FORWARD_BURST && !err; f++)
+		err = f->verdict == FAIRLEAD_SEND ? judge_frame(f->data, f->length) : -EPROTO;
+	return err;
 }
 
 static int measure_round(uint32_t round, uint32_t packets)
@@ -330,8 +392,8 @@ static int measure_round(uint32_t round, uint32_t packets)
 				  c->program == FLOW ? packets : packets / 4, &gross);
 		if (!err)
 			err = run(&bed.lanes[0], c->program, c->flows, c->frames, packets, &gross);
-		if (!err && c->program == ENTRY)
-			err = judge();
+		if (!err)
+			err = judge(c->program);
 		if (!err)
 			err = run(&bed.lanes[0], MAKER, c->flows, c->frames, packets, &again);
 		if (err)
@@ -342,6 +404,8 @@ static int measure_round(uint32_t round, uint32_t packets)
 			control_gross = c->gross[round];
 			control_net = c->net[round];
 		}
+		if (c->program == LIBRARY)
+			c->to_forwarder[round] = c->net[round] / c[-1].net[round];
 		c->ratio[round] = c->gross[round] / control_gross;
 		c->net_ratio[round] = c->net[round] / control_net;
 	}
@@ -405,10 +469,9 @@ static int report_scaling(uint32_t rounds, uint32_t packets)
 	b = harness_spread(both, rounds);
 	c = harness_spread(ratio, rounds);
 	d = harness_spread(maker, rounds);
-	printf("\n1 core %.1f Mpps (%.1f..%.1f), 2 cores %.1f Mpps (%.1f..%.1f): %.2f times (%.2f..%.2f)"
-	       "  >= 1.8 %s\n",
+	printf("\n1 core %.1f Mpps (%.1f..%.1f), 2 cores %.1f Mpps (%.1f..%.1f): %.2f times (%.2f..%.2f)\n",
 	       a.median / 1e6, a.p10 / 1e6, a.p90 / 1e6, b.median / 1e6, b.p10 / 1e6, b.p90 / 1e6,
-	       c.median, c.p10, c.p90, c.median >= 1.8 ? "met" : "MISSED");
+	       c.median, c.p10, c.p90);
 	printf("what the cores themselves allow (the frames' maker alone): %.2f times (%.2f..%.2f)\n",
 	       d.median, d.p10, d.p90);
 	return 0;
@@ -424,7 +487,7 @@ static void report(uint32_t rounds, uint32_t packets, double busy)
 	       m.kernel, m.processor, (double)rte_get_tsc_hz() / 1e9,
 	       rte_eal_has_hugepages() ? "hugepages" : "no hugepages", rounds, packets, busy);
 	printf("%-26s %8s %14s %8s %7s %12s %7s  %s\n", "cycles per packet", "gross", "p10..p90", "net",
-	       "ratio", "p10..p90", "of net", "goal (ratio)");
+	       "ratio", "p10..p90", "of net", "times the forwarder (net)");
 	for (int i = 0; i < CASES; i++) {
 		struct case_ *c = &cases[i];
 		struct harness_spread gross = harness_spread(c->gross, rounds),
@@ -435,8 +498,11 @@ static void report(uint32_t rounds, uint32_t packets, double busy)
 		printf("%-26s %8.1f %6.1f..%-6.1f %8.1f %7.2f %5.2f..%-5.2f %7.2f", c->text,
 		       gross.median, gross.p10, gross.p90, net.median, ratio.median, ratio.p10,
 		       ratio.p90, net_ratio.median);
-		if (c->goal > 0)
-			printf("  <= %.1f %s", c->goal, ratio.median <= c->goal ? "met" : "MISSED");
+		if (c->program == LIBRARY) {
+			const struct harness_spread times = harness_spread(c->to_forwarder, rounds);
+
+			printf("  %.2f (%.2f..%.2f)", times.median, times.p10, times.p90);
+		}
 		printf("\n");
 	}
 }

@@ -24,7 +24,7 @@ if dpdk_dep.found()
   fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c',
     'dpdk_pktgen.c', 'pktgen_frames.c', 'pktgen_options.c', 'pktgen_report.c', 'pktgen_run.c', 'pktgen_search.c',
     bench_version, 'histogram.c', 'harness.c',
-    dependencies: [dpdk_forward_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)
+    dependencies: [dpdk_forward_dep, library_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)
 endif
 executable('connect-cost', 'connect_cost.c')
 

@@ -47,7 +47,7 @@ def unit(word):
 # What has more than one thread: the thread sanitizer has nothing to say of all else.
 THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node", "raft_disk", "raft_disk_writer", "spread",
             "replica", "manager", "membership", "dispatcher", "dispatcher_logs", "mesh_apply", "dns_server",
-            "director_race")
+            "director_race", "user_history")
 
 
 # What asks whether other tests would notice a fault, or how long something takes: minutes here, and no new code.

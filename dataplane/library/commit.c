@@ -54,6 +54,20 @@ static void warn(void *context, struct error *warning)
 		lb->log.write(lb->log.context, line);
 }
 
+static int ask_driver(const struct fairlead *lb, const struct mesh *mesh, struct error *error)
+{
+	struct static_mesh m;
+	int err;
+
+	if (!lb->check_driver)
+		return 0;
+	if (static_mesh_make(mesh, &lb->host, &m))
+		return error_set(error, -ENOMEM, "out of memory");
+	err = lb->check_driver(lb->dp, &m.dp, error);
+	static_mesh_free(&m);
+	return err;
+}
+
 static int check(struct fairlead *lb, struct error *error)
 {
 	const struct mesh *mesh = newest(lb);
@@ -63,6 +77,7 @@ static int check(struct fairlead *lb, struct error *error)
 						 "of them the same key");
 	return mesh_check(mesh, error)
 		   ?: library_read_addresses(lb, error)
+		   ?: ask_driver(lb, mesh, error)
 		   ?: fit_check(&(struct fit){.mesh = mesh,
 					      .running = lb->has_committed ? lb->committed : NULL,
 					      .host = &lb->host,

@@ -33,6 +33,9 @@ static int check_options(const struct fairlead_options *o)
 	if (o->mode == FAIRLEAD_MODE_IN_PROCESS && (o->uplink || o->pin_dir || o->run_dir || o->cgroup))
 		return library_refuse(-EINVAL, "options: uplink, pin_dir, run_dir and cgroup do not apply to FAIRLEAD_MODE_IN_PROCESS; "
 					       "leave them NULL");
+	if (o->mode != FAIRLEAD_MODE_IN_PROCESS && (o->addresses || o->address_count || o->min_flows || o->mtu || lb_load_mac(o->mac)))
+		return library_refuse(-EINVAL, "options: addresses, min_flows, mac and mtu apply only to FAIRLEAD_MODE_IN_PROCESS; "
+					       "leave them zero");
 	if (o->uplink && mesh_interface_fault(o->uplink))
 		return library_refuse(-EINVAL, "options.uplink: \"%.40s\" %s", o->uplink, mesh_interface_fault(o->uplink));
 	if (check_limit("max_flows", o->max_flows, MESH_FLOWS_MIN, MESH_FLOWS_MAX) ||
@@ -134,12 +137,6 @@ static int open_on_machine(struct fairlead *lb, const struct fairlead_options *o
 	return library_open_events(lb, error) ?: daemon->file ? 0 : claim_machine(lb, error);
 }
 
-static int open_in_process(struct fairlead *lb, struct error *error)
-{
-	lb->host.unknown = true;
-	return library_open_events(lb, error) ?: error_set(error, -EOPNOTSUPP, "this release lacks FAIRLEAD_MODE_IN_PROCESS");
-}
-
 int library_open_for_daemon(const struct fairlead_options *options, const struct library_daemon *daemon, struct fairlead **out)
 {
 	struct fairlead_options o = {0};
@@ -155,17 +152,12 @@ int library_open_for_daemon(const struct fairlead_options *options, const struct
 	lb = make_handle(&o);
 	if (!lb)
 		return library_refuse(-ENOMEM, "out of memory");
-	if (o.mode == FAIRLEAD_MODE_IN_PROCESS ? open_in_process(lb, &error) : open_on_machine(lb, &o, daemon, &error)) {
+	if (o.mode == FAIRLEAD_MODE_IN_PROCESS ? daemon->open_in_process(lb, &o, &error) : open_on_machine(lb, &o, daemon, &error)) {
 		fairlead_close(lb);
 		return library_fail(&error);
 	}
 	*out = lb;
 	return 0;
-}
-
-int fairlead_open(const struct fairlead_options *options, struct fairlead **lb)
-{
-	return library_open_for_daemon(options, &(struct library_daemon){.ops = &dataplane_xdp}, lb);
 }
 
 void library_drop_view(struct fairlead *lb)

@@ -11,6 +11,7 @@
 struct fairlead {
 	const struct dataplane_ops *ops;
 	const struct library_view_ops *view_ops;
+	int (*check_driver)(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error); /* its refusals; may be NULL */
 	struct dp_options dp_options; /* it owns the strings */
 	struct dataplane *dp;         /* NULL: not attached */
 	void *view;                   /* for counters, until the tables may change */

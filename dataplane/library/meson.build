@@ -2,16 +2,17 @@
 mesh_rules = static_library('mesh_rules', 'check.c', 'mesh.c', 'rules.c', 'values.c', dependencies: lbtables_dep)
 mesh_rules_dep = declare_dependency(link_with: mesh_rules, dependencies: lbtables_dep)
 
-library_sources = files('abi.c', 'commit.c', 'convert.c', 'counters.c', 'entries.c', 'fit.c', 'handle.c', 'host.c', 'pinned.c',
+library_sources = files('abi.c', 'commit.c', 'convert.c', 'counters.c', 'entries.c', 'fit.c', 'handle.c', 'host.c', 'in_process.c', 'pinned.c',
   'quiet.c', 'run_file.c', 'stage.c', 'trace.c', 'work.c')
-library_deps = [mesh_rules_dep, dataplane_dep, threads_dep]
+library_deps = [mesh_rules_dep, user_dep, dataplane_dep, threads_dep]
 library = static_library('library', library_sources,
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')], dependencies: library_deps)
 library_dep = declare_dependency(link_with: library, dependencies: library_deps)
 
 libfairlead = shared_library('fairlead', 'unforked.c', link_whole: library, dependencies: library_deps,
   version: meson.project_version(), soversion: '0',
-  link_args: ['-Wl,--version-script=' + meson.current_source_dir() / 'libfairlead.map', '-Wl,--gc-sections'],
+  link_args: ['-Wl,--version-script=' + meson.current_source_dir() / 'libfairlead.map', '-Wl,--gc-sections',
+    '-Wl,--undefined=fairlead_burst'],
   link_depends: 'libfairlead.map', override_options: sanitize ? ['b_lundef=false'] : [],
   install: true, install_tag: 'libfairlead')
 install_headers('fairlead.h')

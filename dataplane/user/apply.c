@@ -9,6 +9,7 @@
 #include "dataplane/user/rcu.h"
 #include "dataplane/xdp/services.h"
 #include "lbtables/ipv6/lb_tunnel6.h"
+#include "lbtables/ring.h"
 
 enum {
 	TICKS_PER_MINUTE = 56,
@@ -57,8 +58,9 @@ static int check_service(const struct user *u, const struct dp_mesh *mesh, const
 	return err;
 }
 
-static int check(const struct user *u, const struct dp_mesh *mesh, struct error *error)
+int user_check(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
+	const struct user *u = user_of(dp);
 	int err = 0;
 
 	if (lb_is_vtep_alias(mesh->vtep.s_addr))
@@ -174,6 +176,55 @@ static int set_vias(struct user *u, const struct dp_mesh *mesh)
 	return err;
 }
 
+static uint64_t digest_with(uint64_t digest, const void *items, size_t count, size_t size)
+{
+	return ring_name((uint64_t[]){digest, count ? ring_name(items, count * size) : 0}, sizeof(uint64_t[2])) | 1;
+}
+#define DIGEST_WITH(digest, items, count) digest_with(digest, items, count, sizeof(*(items)))
+
+/* The IPv6 addresses and the vias. */
+static int set_ways_in(struct user *u, const struct dp_mesh *mesh, struct error *error)
+{
+	uint64_t digest = DIGEST_WITH(mesh->vtep.s_addr, mesh->addresses, mesh->address_count);
+
+	digest = DIGEST_WITH(digest, mesh->vias, mesh->via_count);
+	digest = DIGEST_WITH(digest, mesh->vias6, mesh->via6_count);
+	digest = DIGEST_WITH(digest, mesh->peers, mesh->peer_count);
+	if (mesh->rules)
+		digest = DIGEST_WITH(digest, mesh->rules->rules, mesh->rules->count);
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		digest = DIGEST_WITH(digest, s->balancing.addresses6, s->balancing.address6_count);
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++)
+			digest = DIGEST_WITH(digest, p->at6, p->at6_count);
+	}
+	if (digest == u->written.ways_in)
+		return 0;
+	u->written.ways_in = digest;
+	return mesh_parts_set_addresses6(u->tables, mesh, error) ?: set_vias(u, mesh);
+}
+
+static uint64_t pool_digest(const struct dp_service *s)
+{
+	uint64_t digest = DIGEST_WITH(s->ring_size, &s->balancing, 1);
+
+	digest = DIGEST_WITH(digest, s->servers, s->server_count);
+	digest = DIGEST_WITH(digest, s->sources_be, s->source_count);
+	return DIGEST_WITH(digest, s->sources6, s->source6_count);
+}
+
+static void remove_other_pools(struct user *u)
+{
+	const uint64_t digest = DIGEST_WITH(0, &u->kept_pools, 1);
+
+	if (digest == u->written.kept_pools)
+		return;
+	u->written.kept_pools = digest;
+	director_keep(&u->layout.director, u->kept_pools);
+	for (uint32_t pool = 0; pool < LB_POOLS_MAX; pool++)
+		if (!(u->kept_pools[pool / 64] >> (pool % 64) & 1))
+			u->written.pools[pool] = 0;
+}
+
 static void server_added(void *user, uint32_t id)
 {
 	user_counters_clear_server(user, id);
@@ -183,13 +234,18 @@ static void server_added(void *user, uint32_t id)
 static int pool_of(void *user, const struct dp_service *service, struct error *error)
 {
 	struct user *u = user;
+	const uint64_t digest = pool_digest(service);
 	int pool;
 
 	if (!u->directs || !mesh_parts_needs_pool(&u->layout.director, service))
 		return 0;
-	pool = mesh_parts_set_pool(&u->layout.director, service, server_added, u, error);
-	if (pool > 0)
+	pool = (int)director_find(&u->layout.director, ring_name(service->name, strlen(service->name)));
+	if (!pool || u->written.pools[pool] != digest)
+		pool = mesh_parts_set_pool(&u->layout.director, service, server_added, u, error);
+	if (pool > 0) {
+		u->written.pools[pool] = digest;
 		u->kept_pools[pool / 64] |= 1ULL << (pool % 64);
+	}
 	return pool;
 }
 
@@ -229,9 +285,7 @@ static int set_node(struct user *u, const struct dp_mesh *mesh, struct error *er
 	if (!err)
 		err = seen_begin(&u->seen, &config, mesh->service_count);
 	if (!err)
-		err = mesh_parts_set_addresses6(u->tables, mesh, error);
-	if (!err)
-		err = set_vias(u, mesh);
+		err = set_ways_in(u, mesh, error);
 	if (!err)
 		err = compiled_begin(&u->compiled, u->tables, mesh);
 	return err ? err : set_peers(u, mesh);
@@ -241,9 +295,10 @@ int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_appli
 {
 	struct user *u = user_of(dp);
 	const struct services_writer writer = {
-	    .tables = u->tables, .layout = &u->layout, .seen = &u->seen, .compiled = &u->compiled, .pool_of = pool_of, .driver = u};
+	    .tables = u->tables, .layout = &u->layout, .seen = &u->seen, .compiled = &u->compiled,
+	    .published = &u->written.frontends, .pool_of = pool_of, .driver = u};
 	struct dp_applied done = {0};
-	int err = check(u, mesh, error);
+	int err = user_check(dp, mesh, error);
 
 	if (err)
 		return err;
@@ -255,9 +310,10 @@ int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_appli
 	if (!err)
 		err = services_set(&writer, mesh, &done, error);
 	if (!err && u->directs)
-		director_keep(&u->layout.director, u->kept_pools);
+		remove_other_pools(u);
 	tables_reclaim(u->tables); /* and no burst uses the old state once this returns */
 	if (err) {
+		memset(&u->written, 0, sizeof(u->written));
 		seen_fail(&u->seen);
 		compiled_fail(&u->compiled);
 		if (error)

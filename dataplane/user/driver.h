@@ -22,7 +22,15 @@ struct user_peer {
 	uint16_t mtu; /* as tables_set_mtu takes it */
 };
 
+/* Digests of what the last apply wrote, so that the next one skips the scans of tables that stay. Zeros: not known. */
+struct user_written {
+	uint64_t ways_in, frontends, kept_pools;
+	uint64_t pools[LB_POOLS_MAX];
+};
+
 struct user {
+	uint64_t rcu_domain; /* only its address, which is the driver's, is used (rcu.h) */
+
 	/* Workers read these. */
 	const struct user_snapshot *snapshot;
 	struct user_options options;
@@ -43,6 +51,7 @@ struct user {
 	struct user_peer *peers;
 	uint32_t peer_count;
 	uint64_t kept_pools[LB_POOLS_MAX / 64];
+	struct user_written written;
 	bool directs;
 	bool collected; /* servers' entries may have been freed since the last grace period */
 

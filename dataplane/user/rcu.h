@@ -7,7 +7,7 @@
  * caller's registration for another flavour. A thread outside a burst delays no grace period.
  *
  * liburcu is not instrumented, so the thread sanitizer is told of the one edge that RCU promises: a section that has
- * ended happens before the end of a later grace period. domain: any address that names the driver.
+ * ended happens before the end of a later grace period. domain: an address that no atomic access uses.
  */
 #include <urcu/urcu-bp.h>
 

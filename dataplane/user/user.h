@@ -26,6 +26,9 @@ extern const struct library_view_ops library_view_user;
 
 int user_open(const struct user_options *options, struct dataplane **dp, struct error *error);
 
+/* Refuses what cannot work in process. An apply does so too, before it changes a table. */
+int user_check(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
+
 enum user_route { USER_ROUTE_NONE, USER_ROUTE_ON_LINK, USER_ROUTE_BY_MAC };
 /* Sets or removes the route to a prefix, at once. mac: with USER_ROUTE_BY_MAC. -ENOMEM; -ENOENT: none to remove. */
 int user_set_route(struct dataplane *dp, const struct route_key *prefix, enum user_route route, const uint8_t *mac);

@@ -177,6 +177,25 @@ static const char *scarcest(const struct services_writer *w)
 		   : "slots";
 }
 
+static int close_others(const struct services_writer *w, struct published *all, struct error *error)
+{
+	const uint64_t digest = ring_name(all->frontends, all->count * sizeof(all->frontends[0])) | 1;
+	int err;
+
+	if (w->published && *w->published == digest)
+		return 0;
+	if (w->published)
+		*w->published = digest;
+	err = tables_keep_ports(w->tables, all->ports);
+	if (err)
+		return err;
+	err = tables_keep_frontends(w->tables, all->frontends, all->count);
+	if (err)
+		error_set(error, err, "cannot take addresses off published ports: %s",
+			  err == -EMLINK ? "the tables are full" : strerror(-err));
+	return err;
+}
+
 int services_set(const struct services_writer *w, const struct dp_mesh *mesh, struct dp_applied *applied,
 		 struct error *error)
 {
@@ -217,13 +236,9 @@ int services_set(const struct services_writer *w, const struct dp_mesh *mesh, st
 				  mesh->services[i].name, strerror(-err));
 	}
 	if (!err)
-		err = tables_keep_ports(w->tables, all->ports);
-	if (!err) {
-		err = tables_keep_frontends(w->tables, all->frontends, all->count);
-		if (err)
-			error_set(error, err, "cannot take addresses off published ports: %s",
-				  err == -EMLINK ? "the tables are full" : strerror(-err));
-	}
+		err = close_others(w, all, error);
+	if (err && w->published)
+		*w->published = 0;
 	if (!err)
 		compiled_end(w->compiled, w->tables);
 	free(all);

@@ -10,6 +10,8 @@ struct services_writer {
 	const struct lb_tables *layout;
 	struct seen *seen;
 	struct compiled *compiled;
+	/* May be NULL. The digest of the frontends that the last call left, which spares a scan of all ports. 0: not known. */
+	uint64_t *published;
 	bool steer; /* as in struct xdp_hooks */
 	/* Writes a service's servers. Returns its pool, 0 if it needs none, or a negative errno. */
 	int (*pool_of)(void *driver, const struct dp_service *service, struct error *error);

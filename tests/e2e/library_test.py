@@ -3,7 +3,7 @@
 """
 libfairlead as its user gets it: installed files, pkg-config, and the examples as C and as C++.
 
-    client1 -- switch --+-- host1, which runs examples/balancer.c
+    client1 -- switch --+-- host1, which runs examples/balancer.c, or examples/burst.c behind a tap
                         +-- web1, web2
 """
 import json
@@ -32,6 +32,8 @@ class LibraryTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.lab = start_lab(cls, hosts=1)
+        farm = Farm(cls.lab)
+        cls.servers = [farm.add(name).start() for name in ("web1", "web2")]
         cls.root = cls.lab.dir / "installed"
         run(["meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--tags", "libfairlead,devel", "--destdir", cls.root])
         pc, = cls.root.rglob("fairlead.pc")
@@ -51,8 +53,7 @@ class LibraryTest(unittest.TestCase):
             run([*compiler, *STRICT, "-Wpadded", "-fsyntax-only", header])
 
     def test_the_example_forwards(self):
-        node, farm = self.lab.host(1), Farm(self.lab)
-        servers = [farm.add(name).start() for name in ("web1", "web2")]
+        node, servers = self.lab.host(1), self.servers
         for language in COMPILERS:
             command = ["env", f"LD_LIBRARY_PATH={self.libdir}", self.root / f"balancer-{language}", str(HTTP), *(s.ip for s in servers)]
             with self.subTest(language), node.popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -63,6 +64,22 @@ class LibraryTest(unittest.TestCase):
                 said = balancer.communicate(timeout=WAIT_S)[0]
                 self.assertEqual(said, "".join(f"{server.ip}: {CONNECTIONS // 2} connections\n" for server in servers))
                 self.assertEqual(balancer.returncode, 0)
+
+    def test_the_packet_loop_forwards_without_privileges(self):
+        node, address = self.lab.host(1), "192.0.2.2"
+        node.run("set -e; ip tuntap add tap0 mode tap user 0; ip link set tap0 up; echo 1 > /proc/sys/net/ipv4/ip_forward; "
+                 f"ip route add {address} dev tap0; ip neighbour add {address} lladdr 02:00:00:00:00:02 dev tap0")
+        for machine in (self.lab.client, *self.servers):
+            machine.run(f"ip route add {address} via {node.ip}")
+        for language in COMPILERS:
+            command = ["setpriv", "--inh-caps=-all", "--bounding-set=-all", "env", f"LD_LIBRARY_PATH={self.libdir}",
+                       self.root / f"burst-{language}", "tap0", address, *(server.ip for server in self.servers)]
+            with self.subTest(language), node.popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                                    stderr=subprocess.STDOUT) as loop:
+                self.assertRegex(loop.stdout.readline(), "^forwarding")
+                flows = self.lab.client.flows(f"{address}:{HTTP}", CONNECTIONS, timeout=WAIT_S, wait_ms=WAIT_S * 1000)
+                self.assertEqual((flows.errors, set(flows.answers)), ({}, {"web1", "web2"}))
+                self.assertEqual((loop.communicate(timeout=WAIT_S)[0], loop.returncode), ("", 0))
 
 
 if __name__ == "__main__":
