@@ -13,6 +13,7 @@
 
 enum {
 	X32_BIT = 0x40000000, /* in the numbers of x32's calls; its architecture is x86-64's */
+	ARM_PRIVATE = 0xf0000, /* in those of 32-bit ARM's own calls, such as set_tls, far above all others */
 	ARCHITECTURES_MAX = 8,
 };
 
@@ -56,7 +57,8 @@ static int highest_call(const json_t *profile, uint32_t architecture)
 			const char *text = json_string_value(name);
 			const int number =
 			    text ? seccomp_syscall_resolve_name_arch(architecture, text) : 0;
-			highest = number > highest ? number : highest;
+			if (architecture != SCMP_ARCH_ARM || !(number & ARM_PRIVATE))
+				highest = number > highest ? number : highest;
 		}
 	}
 	return highest;
@@ -66,12 +68,13 @@ static int highest_call(const json_t *profile, uint32_t architecture)
 static size_t add_check(uint32_t architecture, int highest, struct sock_filter *out)
 {
 	const bool x32 = architecture == SCMP_ARCH_X32, x86_64 = architecture == SCMP_ARCH_X86_64;
+	const bool arm = architecture == SCMP_ARCH_ARM;
 	const struct sock_filter check[] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, x32 ? AUDIT_ARCH_X86_64 : architecture, 0, 4),
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
-	    /* Of the two that share x86-64's name; for others this jumps nowhere. */
-	    BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, X32_BIT, x86_64 ? 2 : 0, x32 ? 2 : 0),
+	    /* Of the two that share x86-64's name, and ARM's own calls; for others this jumps nowhere. */
+	    BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, arm ? ARM_PRIVATE : X32_BIT, x86_64 || arm ? 2 : 0, x32 ? 2 : 0),
 	    BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, (uint32_t)highest, 0, 1),
 	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)};
 

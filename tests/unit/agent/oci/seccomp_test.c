@@ -242,13 +242,16 @@ static void test_unknown_calls(void **state)
 	for (size_t i = 0; i < sizeof(architectures) / sizeof(architectures[0]); i++) {
 		assert_int_equal(ask_number(filter, architectures[i].architecture, architectures[i].bit | 999),
 				 UNKNOWN);
-		assert_int_equal(ask_number(filter, architectures[i].architecture, architectures[i].bit | 0xfffff),
+		assert_int_equal(ask_number(filter, architectures[i].architecture, architectures[i].bit | 0xffff),
 				 UNKNOWN);
 		assert_int_equal(ask(filter, architectures[i].token, "read", 0), ALLOWED);
 		assert_int_equal(ask(filter, architectures[i].token, "mount", 0), REFUSED);
 		assert_int_equal(ask(filter, architectures[i].token, "io_uring_setup", 0), REFUSED);
 		assert_int_equal(ask(filter, architectures[i].token, "clone3", 0), UNKNOWN);
 	}
+#ifdef __aarch64__
+	assert_int_equal(ask(filter, NARROW, "set_tls", 0), ALLOWED);
+#endif
 	/* Of an architecture that the profile does not name. */
 	assert_int_equal(ask_number(filter, AUDIT_ARCH_S390X, 999), SECCOMP_RET_KILL_THREAD);
 	free(filter);
@@ -359,6 +362,7 @@ int main(int argc, char **argv)
 
 	if (argc != 2)
 		return 2;
+	seccomp_api_set(3); /* or libseccomp asks the kernel for its actions, which qemu-user refuses */
 	moby_file = argv[1];
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
