@@ -32,11 +32,15 @@ static inline void packed_sum_offsets(uint8_t *lines, uint32_t count)
 	}
 }
 
-/* Takes the whole pages of constant bytes out of the resident set. The kernel reads them from the file again. */
-static inline void packed_release(const void *bytes, size_t size)
+/* The linker's names for the section that has all objects. */
+extern const char packed_start[] __asm__("__start_fl_packed") __attribute__((visibility("hidden")));
+extern const char packed_stop[] __asm__("__stop_fl_packed") __attribute__((visibility("hidden")));
+
+/* Takes the objects out of the resident set. The kernel reads them from the file again. */
+static inline void packed_release(void)
 {
 	const uintptr_t mask = (uintptr_t)sysconf(_SC_PAGESIZE) - 1;
-	const uintptr_t from = ((uintptr_t)bytes + mask) & ~mask, to = ((uintptr_t)bytes + size) & ~mask;
+	const uintptr_t from = ((uintptr_t)packed_start + mask) & ~mask, to = (uintptr_t)packed_stop & ~mask;
 
 	if (from < to)
 		madvise((void *)from, to - from, MADV_DONTNEED);
@@ -58,7 +62,7 @@ static inline int packed_open_skeleton(const struct bpf_object_skeleton *skeleto
 	if (elf == MAP_FAILED)
 		return -ENOMEM;
 	err = uncompress(elf, &size, bytes + sizeof(header), skeleton->data_sz - sizeof(header));
-	packed_release(bytes, skeleton->data_sz);
+	packed_release();
 	if (err == Z_OK) {
 		packed_sum_offsets(elf + header.lines_at, header.line_count);
 		plain.data = elf;

@@ -73,8 +73,16 @@ def main(bpftool: str, llvm_strip: str, path: str, name: str) -> None:
     text = subprocess.check_output([bpftool, "gen", "skeleton", path, "name", name], text=True)
     text = replace(text, r"#include <bpf/libbpf.h>", '#include "bpf/packed.h"')
     text = replace(text, r"bpf_object__open_skeleton\(", "packed_open_skeleton(")
-    print(replace(text, name + r"__elf_bytes\(size_t \*sz\)\n\{\n.*?\n\}\n",
-                  f"{name}__elf_bytes(size_t *sz)\n{{\n\t*sz = {len(packed)};\n\treturn\n{rows};\n}}\n"), end="")
+    body = f"""{name}__elf_bytes(size_t *sz)
+{{
+\tstatic const char bytes[] __attribute__((section("fl_packed"))) =
+{rows};
+
+\t*sz = {len(packed)};
+\treturn bytes;
+}}
+"""
+    print(replace(text, name + r"__elf_bytes\(size_t \*sz\)\n\{\n.*?\n\}\n", body), end="")
 
 
 if __name__ == "__main__":
