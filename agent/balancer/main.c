@@ -89,5 +89,7 @@ int main(int argc, char **argv)
 		become_fairleadd(argv);
 	/* malloc_trim cannot return the end of another thread's arena. */
 	mallopt(M_ARENA_MAX, 1);
+	/* Left to itself, glibc raises this after libbpf's large blocks, and then keeps megabytes of free heap. */
+	mallopt(M_TRIM_THRESHOLD, 128 << 10);
 	return static_mode_main(argc, argv, NULL);
 }

@@ -121,6 +121,7 @@ class ClaimTest(unittest.TestCase):
 
     def test_nightly_tests_run_their_blocks(self):
         for runner, path, call in (("package", "package", "run_blocks package"), ("source", "package", "run_blocks source"),
+                                   ("balancer", "package", "run_blocks balancer"),
                                    *(("machines", "guests/package.py", f'"{heading}"') for _, heading in manual.ELSEWHERE["machines"])):
             with self.subTest(runner=runner):
                 self.assertTrue(manual.script(runner))
@@ -129,10 +130,9 @@ class ClaimTest(unittest.TestCase):
     def test_ci_runs_the_test_command(self):
         self.assertIn(f'/../{manual.script("ci").strip()}" ', (ROOT / ".ci/run").read_text())
 
-    def test_package_names_have_this_version(self):
+    def test_the_packages_have_this_version(self):
         version = subprocess.check_output([BUILD / PROGRAMS[0], "--version"], text=True)
-        self.assertIn(re.search(r"fairlead_(.*)_amd64", manual.script("package"))[1], version)
-        self.assertIn(re.search(r"\((.*?)\)", (ROOT / "debian/changelog").read_text())[1], version)
+        self.assertIn(re.search(r"\((.*?)[+)]", (ROOT / "debian/changelog").read_text())[1], version)
 
 
 class PagesTest(unittest.TestCase):

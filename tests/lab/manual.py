@@ -23,6 +23,7 @@ ELSEWHERE = {
     "quickstart": [("README.md", "Try it")],  # e2e/manual_test.py, outside the lab
     "ci": [("README.md", "Run the tests")],   # .ci/run
     "package": [("README.md", "Install the package"), ("docs/install.md", "Build and install the package")],
+    "balancer": [("docs/install.md", "Install only the load balancer")],
     "source": [("docs/install.md", "Install from source"), ("docs/install.md", "Copy a build to other nodes")],
     "machines": [("docs/install.md", "Install the package on further nodes"), ("docs/install.md", "Start the daemon")],
 }

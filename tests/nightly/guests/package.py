@@ -86,7 +86,7 @@ def judge_left(stage, scene, guest, before, port):
 
 def purge(stage, guest):
     """It keeps the state and the settings, and names both."""
-    said = stage.type(guest, "apt-get purge -y fairlead")
+    said = stage.type(guest, "apt-get purge -y fairlead fairlead-balancer")
     kept = guest.run("ls -d /var/lib/fairlead /etc/fairlead 2> /dev/null", check=False).split()
     files = guest.run("find /etc /usr /var/lib/systemd -name '*fairlead*' ! -path /etc/fairlead ! -name '*.service.d'").split()
     unnamed = [path for path in kept if f"keeping {path}" not in said]

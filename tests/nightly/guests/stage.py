@@ -39,7 +39,7 @@ class Stage:
         self.say(f"{'good' if good else 'BAD'} {scene}: {words}")
 
     # -- guests ------------------------------------------------------------------------------------
-    def guest(self, number, hardware=Hardware(), packages=("fairlead",), more=()):
+    def guest(self, number, hardware=Hardware(), packages=("fairlead", "fairlead-balancer"), more=()):
         """
         Powers on hostN. Its /root will have the .deb files of `packages`, and their dependencies are installed.
         more: further packages from Debian.

@@ -66,7 +66,7 @@ def build_packages(cache):
             if subprocess.run(["dpkg-buildpackage", "-us", "-uc", "-b"], cwd=tree, stdout=log, stderr=log, env={
                     **os.environ, "PATH": f"/usr/lib/ccache:{os.environ['PATH']}", "DEB_BUILD_OPTIONS": "noautodbgsym"}).returncode:
                 raise OSError(f"dpkg-buildpackage failed: see {work / 'log'}")
-        for path in tree.parent.glob("fairlead*_*"):
+        for path in tree.parent.glob("*fairlead*_*"):
             shutil.move(path, work)
     return _cached(cache / f"packages-{commit}", build, lock=cache / "packages.lock")
 
@@ -88,7 +88,7 @@ def next_version(path, folder):
     tree, version = folder / "tree", field(path, "Version")
     subprocess.run(["dpkg-deb", "--raw-extract", path, tree], check=True)
     control = tree / "DEBIAN/control"
-    control.write_text(re.sub(rf"(?m)(^Version: |fairlead \(= ){re.escape(version)}", rf"\g<1>{version}+next", control.read_text()))
+    control.write_text(re.sub(rf"(?m)(^Version: |fairlead\S* \(= ){re.escape(version)}", rf"\g<1>{version}+next", control.read_text()))
     subprocess.run(["dpkg-deb", "-Zgzip", "-z1", "--build", tree, folder / path.name], check=True, stdout=subprocess.DEVNULL)
     shutil.rmtree(tree)
 

@@ -65,7 +65,7 @@ systemctl enable --now fairlead-balancer
 systemctl reload fairlead-balancer""")  # fairleadd stays enabled: neither an upgrade nor a boot may start it
         self.stage.each(self.guests, start)
         self.wait_backends("web2 web3", self.first.ip, self.second.ip)
-        twice = self.first.run(f"journalctl -u {UNIT} -o cat | grep -c '^fairleadd: '", check=False)
+        twice = self.first.run(f"journalctl -u {UNIT} -o cat | grep -c '^{UNIT}: '", check=False)
         self.stage.judge("static mode under systemd", twice == "0", f"both nodes serve both backends; {twice} log lines repeat the name")
 
     def reboot(self, guest):
@@ -85,7 +85,7 @@ systemctl reload fairlead-balancer""")  # fairleadd stays enabled: neither an up
         package.judge_left(self.stage, scene, guest, allowed, PORT)
 
     def remove_package(self, guest, before):
-        self.stage.type(guest, "apt-get remove -y fairlead")
+        self.stage.type(guest, "apt-get remove -y fairlead fairlead-balancer")
         self.judge_removal(f"apt remove on {guest.name}", guest, before | {package.ENABLED, ENABLED, f"file {DROP_INS}"})
         package.purge(self.stage, guest)
 

@@ -208,7 +208,7 @@ class Cluster:
     def remove(self, guest):
         """A node that is still in the cluster, with tasks and a container of its own."""
         def change():
-            self.stage.type(guest, "apt-get remove -y fairlead")
+            self.stage.type(guest, "apt-get remove -y fairlead fairlead-balancer")
             self.wait_tasks()
         self.under_load(f"apt remove on {guest.name}, seen through host1", [self.first], change)
         package.judge_left(self.stage, f"apt remove on {guest.name}", guest, self.before[guest] | {package.ENABLED}, WEB)

@@ -33,7 +33,7 @@ grep -qF -- "$GRUB_CMDLINE_LINUX" /proc/cmdline
 class Entry:
     def __init__(self, stage):
         self.stage, self.page = stage, stage.page("docs/dpdk.md")
-        self.guest = stage.guest(1, HARDWARE, ("fairlead", "fairlead-dpdk"), ("driverctl", *DRIVERS))
+        self.guest = stage.guest(1, HARDWARE, ("fairlead", "fairlead-balancer", "fairlead-dpdk"), ("driverctl", *DRIVERS))
         self.manager = stage.lab.add_host(2)
 
     def shown(self):
