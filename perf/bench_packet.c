@@ -380,6 +380,8 @@ static int bench_open(struct bench *b)
 
 	if (!err && !b->o.servers)
 		err = packet_ipv6_open(&b->bed);
+	if (!err && !b->o.servers)
+		err = packet_bed_open_uncounted(&b->bed);
 	if (err)
 		return err;
 	b->established = malloc(flows6_size(b));
@@ -429,12 +431,15 @@ static void compare(struct bench *b, struct packet_report *r, uint32_t number)
 {
 	const struct packet_ratio *ratio = &packet_ratios[number];
 	const double *of = net_of(b, r, ratio->of), *other = net_of(b, r, ratio->other);
-	const double *to = ratio->to ? net_of(b, r, ratio->to) : b->read;
+	const double *to = ratio->to && !strcmp(ratio->to, "read") ? b->read : net_of(b, r, ratio->to);
 
-	if (!of || !to || (ratio->other && !other))
+	if (!of || (ratio->to && !to) || (ratio->other && !other))
 		return;
-	for (uint32_t i = 0; i < b->o.rounds; i++)
-		b->scratch[i] = to[i] > 0 ? (of[i] + (other ? ratio->sign * other[i] : 0)) / to[i] : 0;
+	for (uint32_t i = 0; i < b->o.rounds; i++) {
+		const double unit = to ? to[i] : 1;
+
+		b->scratch[i] = unit > 0 ? (of[i] + (other ? ratio->sign * other[i] : 0)) / unit : 0;
+	}
 	r->ratios[number] = harness_spread(b->scratch, b->o.rounds);
 	r->ratio_known[number] = true;
 }

@@ -161,6 +161,38 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 	return err;
 }
 
+int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *object, const char *name)
+{
+	struct bpf_program *program;
+	struct bpf_map *map;
+	int err = 0;
+
+	bpf_object__for_each_program(program, object)
+		bpf_program__set_autoload(program, !strcmp(bpf_program__name(program), name));
+	bpf_object__for_each_map(map, object) {
+		const struct bpf_map *same = bpf_object__find_map_by_name(bed->xdp->obj, bpf_map__name(map));
+
+		if (!err)
+			err = bpf_map__set_pin_path(map, NULL);
+		if (!err && same && !bpf_map__is_internal(map))
+			err = bpf_map__reuse_fd(map, bpf_map__fd(same));
+	}
+	return err ? err : bpf_object__load(object);
+}
+
+int packet_bed_open_uncounted(struct packet_bed *bed)
+{
+	int err;
+
+	bed->uncounted = fl_xdp__open();
+	if (!bed->uncounted)
+		return -errno;
+	bed->uncounted->rodata->fl_counts_outcomes = false;
+	err = packet_bed_load_beside(bed, bed->uncounted->obj, "fl_uplink");
+	bed->programs[PACKET_UNCOUNTED] = bpf_program__fd(bed->uncounted->progs.fl_uplink);
+	return err;
+}
+
 void packet_bed_close(struct packet_bed *bed)
 {
 	tables_close(bed->tables);
@@ -170,6 +202,7 @@ void packet_bed_close(struct packet_bed *bed)
 	bpf_object__close(bed->peer);
 	fl_floors__destroy(bed->floors);
 	packet_ipv6_close(bed);
+	fl_xdp__destroy(bed->uncounted);
 	fl_xdp__destroy(bed->xdp);
 	*bed = (struct packet_bed){0};
 }

@@ -27,6 +27,7 @@ enum packet_program {
 	PACKET_ENCAPSULATE,
 	PACKET_UPLINK,
 	PACKET_UPLINK6, /* the same, with fl_uplink6 behind its tail call */
+	PACKET_UNCOUNTED, /* PACKET_UPLINK without the outcomes of handshakes */
 	PACKET_PEER, /* somebody else's, if there is one */
 	PACKET_PROGRAMS,
 };
@@ -39,6 +40,7 @@ enum {
 
 struct packet_bed {
 	struct fl_xdp *xdp;
+	struct fl_xdp *uncounted; /* NULL without packet_bed_open_uncounted */
 	struct fl_xdp6 *xdp6; /* NULL without packet_ipv6_open */
 	struct fl_floors *floors;
 	struct bpf_object *peer;
@@ -68,6 +70,10 @@ struct packet_array {
 };
 /* Maps them until the bed is closed. */
 int packet_bed_map(struct packet_bed *bed, const struct packet_array *arrays, uint32_t count);
+
+/* Loads one program of another object over the bed's maps. */
+int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *object, const char *name);
+int packet_bed_open_uncounted(struct packet_bed *bed);
 
 /* What the driver calls from now on. */
 int packet_bed_aim(struct packet_bed *bed, enum packet_program program);

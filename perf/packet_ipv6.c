@@ -29,22 +29,9 @@ static const struct in6_addr own6 = {.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0, 1, [
 
 static int load(struct packet_bed *bed)
 {
-	struct fl_xdp6 *x = bed->xdp6;
-	struct bpf_program *program;
-	struct bpf_map *map;
-	int err = bpf_map__set_max_entries(x->maps.fl_flows6, bed->l.flow_buckets);
+	const int err = bpf_map__set_max_entries(bed->xdp6->maps.fl_flows6, bed->l.flow_buckets);
 
-	bpf_object__for_each_program(program, x->obj)
-		bpf_program__set_autoload(program, program == x->progs.fl_uplink6);
-	bpf_object__for_each_map(map, x->obj) {
-		const struct bpf_map *same = bpf_object__find_map_by_name(bed->xdp->obj, bpf_map__name(map));
-
-		if (!err)
-			err = bpf_map__set_pin_path(map, NULL);
-		if (!err && same && !bpf_map__is_internal(map))
-			err = bpf_map__reuse_fd(map, bpf_map__fd(same));
-	}
-	return err ? err : fl_xdp6__load(x);
+	return err ? err : packet_bed_load_beside(bed, bed->xdp6->obj, "fl_uplink6");
 }
 
 static int map_tables(struct packet_bed *bed)

@@ -8,8 +8,9 @@ const struct packet_ratio packet_ratios[PACKET_RATIOS] = {
     {"path_to_peer_hot", "entry + host side, to the peer, 1 flow", "entry_hot", "host_hot", "peer_hot", 1},
     {"path_to_peer_many", "entry + host side, to the peer, many flows", "entry_many", "host_many", "peer_many", 1},
     {"path_to_peer_new", "entry + host side, to the peer, new flows", "entry_new", "host_new", "peer_new", 1},
-    {"reads_many", "host side, many flows less 1 flow, in random reads", "host_many", "host_hot", NULL, -1},
-    {"reads_new", "host side, new flows less 1 flow, in random reads", "host_new", "host_hot", NULL, -1},
+    {"reads_many", "host side, many flows less 1 flow, in random reads", "host_many", "host_hot", "read", -1},
+    {"reads_new", "host side, new flows less 1 flow, in random reads", "host_new", "host_hot", "read", -1},
+    {"outcomes_ns", "counting the outcome of a SYN, in ns", "host_new", "host_new_uncounted", NULL, -1},
 };
 
 /* Only the JSON has these, for programs that read its keys. */
@@ -67,7 +68,7 @@ static void print_case(const struct packet_report *r, uint32_t i, FILE *out)
 
 static void print_ratios(const struct packet_report *r, FILE *out)
 {
-	const char *title = "\nratios of net times, round by round                 median   p10..p90\n";
+	const char *title = "\nnet times compared, round by round                  median   p10..p90\n";
 
 	for (uint32_t i = 0; i < PACKET_RATIOS; i++) {
 		if (!r->ratio_known[i])

@@ -16,12 +16,13 @@ struct packet_figures {
 	bool skipped;
 };
 
-/* (of + sign * other) / to, of cases' net times by their names. other may be NULL; to NULL: the random read. */
+/* (of + sign * other) / to, of cases' net times by their names. other may be NULL.
+ * to: also "read" for the random read, or NULL for 1 ns. */
 struct packet_ratio {
 	const char *name, *text, *of, *other, *to;
 	int sign;
 };
-enum { PACKET_RATIOS = 6 };
+enum { PACKET_RATIOS = 7 };
 extern const struct packet_ratio packet_ratios[PACKET_RATIOS];
 
 struct packet_report {
