@@ -10,8 +10,30 @@
 
 enum { PREFETCH = 8 };
 
+/* A search has found the connection nowhere. BPF leaves its reset to the kernel, which this target lacks. */
+static void reset_unknown(struct forwarder *f, BURST_FRAME *m, struct forwarded *done, const struct lb_verdict *v)
+{
+	struct lb_frame frame;
+	struct lb_ip p;
+
+	lb_count(&f->env, v->reason);
+	burst_strip(m, v->strip);
+	frame = burst_frame_of(m);
+	if (lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
+	    p.ip[0] != LB_IP_PLAIN || p.fragment_first || !burst_cut(m, LB_RESET_FRAME)) {
+		burst_drop(m, v->reason);
+		return;
+	}
+	lb_write_reset(frame.data, &p);
+	burst_send_to(f, m, p.saddr_be, v->reason, done);
+}
+
 static inline void carry_out(struct forwarder *f, BURST_FRAME *m, struct forwarded *done, const struct lb_verdict *v)
 {
+	if (LB_ENV_TASKS && v->action == LB_PASS && v->reason == LB_REASON_SEARCH_UNKNOWN) {
+		reset_unknown(f, m, done, v);
+		return;
+	}
 	if (v->action == LB_PASS) {
 		burst_pass(f, m, v->reason, v->icmp_mtu, done);
 		return;

@@ -18,6 +18,20 @@ static void answer(struct forwarder *f, BURST_FRAME *m, struct forwarded *done, 
 		burst_drop_for_room(f, m);
 }
 
+/* As in entry.h. */
+static void reset_unknown(struct forwarder *f, BURST_FRAME *m, struct forwarded *done, const struct lb_verdict *v)
+{
+	struct lb_frame frame;
+
+	lb_count(&f->env, v->reason);
+	burst_strip(m, v->strip);
+	frame = burst_frame_of(m);
+	if (lb_make_reset6(&f->env, &frame, LB_ETH_LEN))
+		burst_answer6(f, m, true, v->reason, done);
+	else
+		burst_drop(m, v->reason);
+}
+
 static __attribute__((noinline)) void decide(struct forwarder *f, BURST_FRAME *m, struct forwarded *done)
 {
 	struct lb_frame frame = burst_frame_of(m);
@@ -31,6 +45,10 @@ static __attribute__((noinline)) void decide(struct forwarder *f, BURST_FRAME *m
 	if (LB_ENV_TASKS && v.action == LB_MISS) {
 		lb_arrive(&f->env, &frame);
 		lb_uplink_end(&f->env, &frame, &v);
+	}
+	if (LB_ENV_TASKS && v.action == LB_PASS && v.reason == LB_REASON_SEARCH_UNKNOWN) {
+		reset_unknown(f, m, done, &v);
+		return;
 	}
 	if (v.action == LB_PASS) {
 		burst_pass(f, m, v.reason, 0, done);

@@ -73,7 +73,7 @@ class LibraryTest(unittest.TestCase):
             machine.run(f"ip route add {address} via {node.ip}")
         for language in COMPILERS:
             command = ["setpriv", "--inh-caps=-all", "--bounding-set=-all", "env", f"LD_LIBRARY_PATH={self.libdir}",
-                       self.root / f"burst-{language}", "tap0", address, *(server.ip for server in self.servers)]
+                       self.root / f"burst-{language}", *(server.ip for server in self.servers)]
             with self.subTest(language), node.popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                                     stderr=subprocess.STDOUT) as loop:
                 self.assertRegex(loop.stdout.readline(), "^forwarding")

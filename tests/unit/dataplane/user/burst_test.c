@@ -2,6 +2,8 @@
 /* FAIRLEAD_MODE_IN_PROCESS by its public functions: refusals, next hops, fragments, growth. */
 #include "tests/unit/dataplane/user/edge.h"
 
+#include "lbtables/lb_types.h"
+
 #define CLIENT IP4(203, 0, 113, 7)
 #define TASK(text, on) SERVER(text, .node = (on))
 
@@ -172,6 +174,28 @@ static void test_split(void **state)
 	expect(send_packet(), FAIRLEAD_SEND, "icmp_too_big", packet_mac_router);
 }
 
+/* n1 tells the entry node that a search has found the connection nowhere. */
+static void test_unknown_connection_is_reset(void **state)
+{
+	static const uint8_t inner_macs[12] = {LB_MAC_PREFIX, LB_STEP_UNKNOWN, 0, 0, 0, 0, LB_MAC_PREFIX_SEARCH, 0, 192, 0, 2, 10};
+	struct fairlead_frame frame;
+
+	(void)state;
+	edge_join(lb);
+	WORKS(edge_route(lb, "0.0.0.0/0", packet_mac_router));
+	publish("web", 80, NULL, (struct fairlead_backend)TASK("10.1.0.1", "n1"));
+	frame = send_segment(CLIENT, 80, TCP_ACK);
+	memcpy(frame.data, packet_mac_node, 6);
+	put32(frame.data + 26, IP4(192, 0, 2, 1));
+	put32(frame.data + 30, EDGE);
+	memcpy(frame.data + 50, inner_macs, sizeof(inner_macs));
+	fairlead_burst(worker, &frame, 1);
+	expect(frame, FAIRLEAD_SEND, "search_unknown", packet_mac_router);
+	assert_int_equal(frame.length, 54);
+	assert_int_equal(get32(frame.data + 30), CLIENT);
+	assert_true(frame.data[47] == TCP_RST && ip_check_valid(frame.data + 14) && l4_check_valid(frame.data + 14));
+}
+
 /* Each round would overflow the table of the round before last. */
 static void test_flow_table_grows(void **state)
 {
@@ -263,7 +287,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    EDGE_TEST(test_bad_options),	      EDGE_TEST(test_refusals_change_nothing), EDGE_TEST(test_next_hops),
 	    EDGE_TEST(test_access_rate_and_headroom), EDGE_TEST(test_split),		       EDGE_TEST(test_flow_table_grows),
-	    EDGE_TEST(test_counters_follow_backends), EDGE_TEST(test_service_leaves_and_returns)};
+	    EDGE_TEST(test_counters_follow_backends), EDGE_TEST(test_service_leaves_and_returns),
+	    EDGE_TEST(test_unknown_connection_is_reset)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

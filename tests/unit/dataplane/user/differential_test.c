@@ -27,7 +27,7 @@
 
 enum { PACKETS_DEFAULT = 20000, RESTART = 1024, ROUND6 = 200, VERDICTS = FAIRLEAD_SPLIT + 1 };
 
-static uint64_t seed, packets, actions[LB_DELIVER_TRANSLATED + 1], verdicts[VERDICTS];
+static uint64_t seed, packets, resets, actions[LB_DELIVER_TRANSLATED + 1], verdicts[VERDICTS];
 
 /* Each local backend becomes a copy of a remote one. */
 static void remove_tasks(struct lb_tables *t, uint32_t backends)
@@ -53,6 +53,22 @@ static enum fairlead_verdict verdict_of(const struct lb_verdict *v)
 	return v->action == LB_DROP ? FAIRLEAD_DROP : FAIRLEAD_SEND;
 }
 
+/* The other builds leave this reset to the kernel. The generator's damaged segments may get none. */
+static void check_reset(const struct fairlead_frame *frame, const uint8_t *segment)
+{
+	const uint8_t *ip = frame->data + LB_AT_IP, *tcp = ip + (ip_is_6(segment) ? 40 : 20);
+	const size_t size = ip_is_6(segment) ? 16 : 4, source = ip_is_6(segment) ? 8 : 12;
+
+	if (frame->verdict == FAIRLEAD_DROP)
+		return;
+	resets++;
+	assert_int_equal(frame->verdict, FAIRLEAD_SEND);
+	assert_memory_equal(frame->data, packet_mac_router, 6);
+	assert_memory_equal(ip + source + size, segment + source, size);
+	assert_int_equal(get16(tcp + 2), get16(segment + upper_layer(segment).at));
+	assert_true((tcp[13] & TCP_RST) && upper_check_valid(ip) && frame->data + frame->length == tcp + 20);
+}
+
 static void compare(const struct lb_env *host, const struct packet *in, const struct lb_verdict *v, struct packet *want)
 {
 	struct packet got = *in;
@@ -69,6 +85,10 @@ static void compare(const struct lb_env *host, const struct packet *in, const st
 		return;
 	}
 	assert_string_equal(lb_reason_name(frame.reason), lb_reason_name(v->reason));
+	if (v->action == LB_PASS && v->reason == LB_REASON_SEARCH_UNKNOWN) {
+		check_reset(&frame, packet_at(want, v->strip + (uint32_t)LB_AT_IP));
+		return;
+	}
 	assert_int_equal(frame.verdict, verdict_of(v));
 	if (frame.verdict == FAIRLEAD_DROP)
 		return;
@@ -85,11 +105,13 @@ static void compare(const struct lb_env *host, const struct packet *in, const st
 static void report(void)
 {
 	print_message("%" PRIu64 " frames, 0 differences: passed %" PRIu64 ", dropped %" PRIu64 ", encapsulated %" PRIu64
-		      ", passed on %" PRIu64 ", returned %" PRIu64 ", answered %" PRIu64 ", to split %" PRIu64 "\n",
+		      ", passed on %" PRIu64 ", returned %" PRIu64 ", answered %" PRIu64 ", reset %" PRIu64
+		      ", to split %" PRIu64 "\n",
 		      packets, actions[LB_PASS], actions[LB_DROP], actions[LB_ENCAP], actions[LB_REENCAP], actions[LB_RETURN],
-		      actions[LB_ICMP], verdicts[FAIRLEAD_SPLIT]);
+		      actions[LB_ICMP], resets, verdicts[FAIRLEAD_SPLIT]);
 	for (int action = LB_PASS; action <= LB_ICMP; action++)
 		assert_true((actions[action] == 0) == (action == LB_DELIVER) || packets < PACKETS_DEFAULT);
+	resets = 0;
 	memset(actions, 0, sizeof(actions));
 	memset(verdicts, 0, sizeof(verdicts));
 }
@@ -157,6 +179,7 @@ static void test_ipv6(void **state)
 		v = node6_decide(&node.env, 0, &want);
 		compare(&node.env, &in, &v, &want);
 	}
+	assert_true(resets || packets < PACKETS_DEFAULT);
 	report();
 	node6_stop(&node);
 }

@@ -29,6 +29,7 @@ enum {
 	OPEN = 64,        /* a reader's connections */
 	OPENINGS = 1500,  /* in all, so that the closed ones fit into the smallest table */
 	HALF_BURST = 8,   /* frames of each service */
+	COMMITS_PER_BURST = 4, /* at most */
 	RESIZES = 40,
 	PAUSE_NS_MAX = 8000000,
 	GROUPS_LEAST = 1 << 12,
@@ -59,7 +60,7 @@ struct reader {
 
 static struct fairlead *lb;
 static struct life lives[KINDS][IDS];
-static uint32_t commits, started, finished;
+static uint32_t commits, started, finished, bursts;
 static bool stop;
 
 /* liburcu sleeps for 10 ms whenever it meets a running burst. At every commit that would make this test take minutes. */
@@ -200,6 +201,7 @@ static void *read_on(void *context)
 		EXPECT(!fairlead_worker_open(lb, &worker));
 		for (int i = 0; i < 100 && !LOAD(stop); i++) {
 			run_burst(r, worker, packets);
+			__atomic_fetch_add(&bursts, 1, __ATOMIC_RELAXED);
 			nanosleep(&(struct timespec){.tv_nsec = below(&r->seed, PAUSE_NS_MAX)}, NULL); /* leaves the writer a CPU */
 		}
 		fairlead_worker_close(worker);
@@ -334,6 +336,8 @@ static void test_history(void **state)
 	while (finished < commits) {
 		const enum kind kind = below(&seed, 5) ? TASKS : SERVERS; /* a pool takes longer to write */
 
+		while (LOAD(bursts) < finished / COMMITS_PER_BURST)
+			poll(NULL, 0, 0);
 		change(&seed, kind, &listed[kind]);
 		stage(&seed, kind, &listed[kind]);
 		commit();
