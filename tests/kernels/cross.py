@@ -24,7 +24,7 @@ BUILDER = ("build-essential", "crossbuild-essential-arm64", "libc6-dev:arm64", "
            "libcmocka-dev:arm64", "liburcu-dev:arm64")
 TOOLS = ("busybox-static", "dash", "iproute2", "ethtool", "bpftool", "util-linux")
 ENVIRONMENT = {"PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8",
-               "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1"}
+               "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1", "CCACHE_DIR": "/root/.cache/ccache"}
 ENTER = 'mount --bind "$1" "$1" && mount -t proc proc "$1/proc" && mount --bind -o ro /sys "$1/sys" && exec chroot "$1" sh -ec "$2"'
 
 
