@@ -12,7 +12,7 @@ from e2e import beds
 from lab import Host, wait_for
 from lab.servers import Server, service
 
-START_S = 60
+START_S, FORWARDER_S = 60, 15
 NGINX = """load_module {module};
 daemon off;
 worker_processes 1;
@@ -85,14 +85,17 @@ class FairleadDpdk(FairleadXdp):
         return ["--dataplane", "dpdk", "--dpdk", self.dpdk]
 
     def forwarder(self) -> dict[str, int]:
-        shown = json.loads(self.host.fairlead("dataplane", "show", "--json"))
-        if shown.get("dpdk_error") and not shown["dpdk"]:
-            raise RuntimeError(f"the forwarder does not run: {shown['dpdk_error']}")
-        return dict(shown["dpdk"] or {})
+        """Waits until it runs. The daemon may be starting or replacing it."""
+        def shown() -> typing.Any:
+            return json.loads(self.host.fairlead("dataplane", "show", "--json"))
+        try:
+            return dict(wait_for(lambda: shown()["dpdk"], FORWARDER_S, "the forwarder runs"))
+        except TimeoutError as error:
+            raise RuntimeError(shown().get("dpdk_error") or error) from None
 
     def start(self) -> None:
         super().start()
-        self.pid = wait_for(self.forwarder, START_S, "the forwarder runs")["pid"]
+        self.pid = self.forwarder()["pid"]
         self.pause()
 
     def pause(self) -> None:
@@ -104,12 +107,13 @@ class FairleadDpdk(FairleadXdp):
         self.host.run(f"kill -CONT {self.pid}; sleep 0.1")
         os.kill(self.host.daemon.process.pid, signal.SIGCONT)
         try:
-            before = self.forwarder().get("received", 0)
+            before = self.forwarder()
             yield
             after = self.forwarder()
+            self.pid = after["pid"]
         finally:
             self.pause()
-        if after.get("pid") != self.pid or after["received"] == before:
+        if after["pid"] != before["pid"] or after["received"] == before["received"]:
             raise RuntimeError("the forwarder ended or received nothing, so the kernel forwarded in its place")
 
 

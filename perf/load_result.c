@@ -42,24 +42,13 @@ void load_result_count_break(struct load_result *result, double second)
 	result->count[LOAD_BREAKS]++;
 }
 
-static void add_latency(struct histogram *sum, const struct histogram *part)
-{
-	if (part->total && (!sum->total || part->least < sum->least))
-		sum->least = part->least;
-	if (part->most > sum->most)
-		sum->most = part->most;
-	sum->total += part->total;
-	for (int i = 0; i < HISTOGRAM_SIZE; i++)
-		sum->count[i] += part->count[i];
-}
-
 void load_result_add(struct load_result *sum, const struct load_result *part)
 {
 	if (part->count[LOAD_BREAKS])
 		add_breaks(sum, part->first_break_s, part->last_break_s);
 	for (int i = 0; i < LOAD_COUNTS; i++)
 		sum->count[i] += part->count[i];
-	add_latency(&sum->latency, &part->latency);
+	histogram_merge(&sum->latency, &part->latency);
 	sum->busy = fmax(sum->busy, part->busy);
 	sum->waited = fmax(sum->waited, part->waited);
 	if (!*sum->first_error)

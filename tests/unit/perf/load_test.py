@@ -3,6 +3,7 @@
 """`fairlead-bench load` against servers on loopback whose answers are known. load_test.py FAIRLEAD-BENCH"""
 import asyncio
 import json
+import os
 import pathlib
 import signal
 import socket
@@ -11,6 +12,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 
 from load_servers import CLOSE, RESET, SILENCE, Server, UdpServer, after, ok, status
@@ -150,13 +152,17 @@ class HttpTest(unittest.TestCase):
         self.assertEqual((row["breaks"], row["opened"], row["moves"]), (2, 4, 2))
         self.assertIn("2 of 4 connections broke", notes(row))
 
-    def test_interrupted(self):
+    def test_a_client_that_is_paused_and_interrupted(self):
         asked = threading.Event()
         with Server(lambda *_: asked.set() or ok()) as server, subprocess.Popen(
                 [BENCH, "load", "--mode", "long", f"127.0.0.1:{server.port}"], stdout=subprocess.PIPE, text=True) as process:
             self.assertTrue(asked.wait(30))
+            process.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, process.pid, os.WSTOPPED)
+            time.sleep(0.1)  # 5 requests become due
             process.send_signal(signal.SIGINT)
-            self.assertIn("interrupted", process.communicate(timeout=30)[0])
+            process.send_signal(signal.SIGCONT)
+            self.assertRegex(process.communicate(timeout=30)[0], r"(?s)the client itself sent \d+ requests .* late.*interrupted")
         self.assertEqual((process.returncode, server.connections), (0, 50))
 
     def test_table(self):
