@@ -633,6 +633,17 @@ int mesh_apply_set_task(struct mesh_apply *mesh, const char *task_id, const char
 	return rc;
 }
 
+void mesh_apply_name_task(struct mesh_apply *mesh, const char *task_id, const char *service, const char *instance)
+{
+	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
+
+	if (!task)
+		return;
+	snprintf(task->service, sizeof(task->service), "%s", service);
+	snprintf(task->name, sizeof(task->name), "%s%s%s", service, instance ? "." : "", instance ? instance : "");
+	mesh->names.stale = true;
+}
+
 void mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id)
 {
 	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
@@ -698,6 +709,7 @@ int mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,
 {
 	const int rc = mesh_tasks_publish(&mesh->node.tasks, task_id, ports, count);
 
+	mesh->names.stale = true;
 	if (!rc)
 		changed(mesh);
 	return rc;
@@ -718,7 +730,7 @@ int mesh_apply_drain_task(struct mesh_apply *mesh, const char *task_id)
 
 	if (!task)
 		return -ENOENT;
-	task->drains = true;
+	task->drains = mesh->names.stale = true;
 	mesh->overlay.stale |= task->link_count > 0;
 	changed(mesh);
 	task->drain_change = mesh->changes;
@@ -733,6 +745,7 @@ void mesh_apply_remove_task(struct mesh_apply *mesh, const char *task_id)
 		return;
 	task->ended = uv_now(mesh->options.loop);
 	task->ended += !task->ended;
+	mesh->names.stale = true;
 	mesh->overlay.stale |= task->link_count > 0;
 	changed(mesh);
 }

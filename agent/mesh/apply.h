@@ -102,6 +102,9 @@ bool mesh_apply_key_is_published(const struct mesh_apply *mesh);
  */
 int mesh_apply_set_task(struct mesh_apply *mesh, const char *task_id, const char *interface,
 			const struct network_link *link);
+/* After mesh_apply_set_task or mesh_apply_join, for the metrics and the commands. instance: its slot, or its node's ID.
+ * NULL: a container of no service, whose name is in service. */
+void mesh_apply_name_task(struct mesh_apply *mesh, const char *task_id, const char *service, const char *instance);
 /* Right after mesh_apply_set_task: its sysctls will switch IPv6 off, so it gets IPv6 clients by translation. */
 void mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id);
 /* It is on overlay networks, by these of its links that have a VNI, which are there. Its programs reach others by name

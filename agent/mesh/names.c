@@ -17,6 +17,12 @@ struct port_name {
 	uint32_t protocol, published;
 };
 
+/* A port of host mode, or of a container. */
+struct own_port {
+	struct port_name port;
+	uint32_t ring; /* lb_ring.service */
+};
+
 struct service_options {
 	char service[64];
 	struct balancing balancing;
@@ -35,6 +41,10 @@ struct names {
 	struct service_options *options; /* of the services that have any */
 	struct names_server *servers;
 	struct names_override *overrides;
+	struct own_port *own_ports;
+	struct names_task *tasks;
+	struct names_vip *vips;
+	size_t own_port_count, task_count, vip_count;
 	size_t node_count, port_count, backend_count, network_count, options_count, server_count, override_count;
 };
 
@@ -86,6 +96,31 @@ static bool parse_server(struct names *n, const char *line)
 	return true;
 }
 
+/* The lines for what this node alone knows. */
+static bool parse_own(struct names *n, const char *line)
+{
+	struct names_task task = {.backend.weight = 1};
+	struct names_backend *b = &task.backend;
+	struct own_port own;
+	struct names_vip vip;
+
+	if (sscanf(line, "task %63s %63s %x %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %7s %95s %64s", b->service, b->node, &b->address.s_addr,
+		   &b->mac[0], &b->mac[1], &b->mac[2], &b->mac[3], &b->mac[4], &b->mac[5], b->state, task.name, task.id) == 12) {
+		if (!grow((void **)&n->tasks, n->task_count, sizeof(task)))
+			return false;
+		n->tasks[n->task_count++] = task;
+	} else if (sscanf(line, "here %63s %u %u %x", own.port.service, &own.port.protocol, &own.port.published, &own.ring) == 4) {
+		if (!grow((void **)&n->own_ports, n->own_port_count, sizeof(own)))
+			return false;
+		n->own_ports[n->own_port_count++] = own;
+	} else if (sscanf(line, "vip %63s %u %x %u", vip.service, &vip.vni, &vip.addr_be, &vip.tasks) == 4) {
+		if (!grow((void **)&n->vips, n->vip_count, sizeof(vip)))
+			return false;
+		n->vips[n->vip_count++] = vip;
+	}
+	return true;
+}
+
 _Static_assert(BALANCING_LINE_SIZE == 1024, "the width in parse_line");
 
 static bool parse_line(struct names *n, const char *line)
@@ -101,6 +136,8 @@ static bool parse_line(struct names *n, const char *line)
 
 	if (*line == 's')
 		return parse_server(n, line);
+	if (*line == 't' || *line == 'h' || *line == 'v')
+		return parse_own(n, line);
 	if (*line == 'n' &&
 	    sscanf(line, "node %63s %x %x", node.name, &node.vtep_be, &node.addr_be) == 3) {
 		if (!grow((void **)&n->nodes, n->node_count, sizeof(node)))
@@ -164,6 +201,14 @@ static int compare_servers(const void *a, const void *b)
 	return ip_address_compare(x->real, y->real) ?: x->port - y->port ?: strcmp(x->service, y->service);
 }
 
+static int compare_vips(const void *a, const void *b)
+{
+	const struct names_vip *x = a, *y = b;
+	const uint64_t left = (uint64_t)x->vni << 32 | x->addr_be, right = (uint64_t)y->vni << 32 | y->addr_be;
+
+	return (left > right) - (left < right);
+}
+
 struct names *names_load(const char *run_dir)
 {
 	struct names *n = calloc(1, sizeof(*n));
@@ -187,6 +232,8 @@ struct names *names_load(const char *run_dir)
 		qsort(n->options, n->options_count, sizeof(*n->options), compare_services);
 	if (n->server_count)
 		qsort(n->servers, n->server_count, sizeof(*n->servers), compare_servers);
+	if (n->vip_count)
+		qsort(n->vips, n->vip_count, sizeof(*n->vips), compare_vips);
 	return n;
 }
 
@@ -201,6 +248,9 @@ void names_free(struct names *n)
 	free(n->options);
 	free(n->servers);
 	free(n->overrides);
+	free(n->own_ports);
+	free(n->tasks);
+	free(n->vips);
 	free(n);
 }
 
@@ -235,6 +285,34 @@ const struct names_backend *names_backends(const struct names *n, size_t *count)
 	return n->backends;
 }
 
+const struct names_task *names_tasks(const struct names *n, size_t *count)
+{
+	*count = n->task_count;
+	return n->tasks;
+}
+
+const struct names_vip *names_vips(const struct names *n, size_t *count)
+{
+	*count = n->vip_count;
+	return n->vips;
+}
+
+const struct names_vip *names_vip_of(const struct names *n, uint32_t vni, uint32_t addr_be)
+{
+	const struct names_vip wanted = {.vni = vni, .addr_be = addr_be};
+
+	return n->vip_count ? bsearch(&wanted, n->vips, n->vip_count, sizeof(wanted), compare_vips) : NULL;
+}
+
+/* Containers and a service may have one port at different addresses, and their rings tell them apart. ring 0: any. */
+static const char *own_service_of(const struct names *n, const struct lb_tables *tables, const struct port_name *port, uint32_t ring)
+{
+	for (const struct own_port *own = n->own_ports; n->own_port_count && own < n->own_ports + n->own_port_count; own++)
+		if (!compare_ports(&own->port, port) && (!ring || (ring < tables->ring_count && tables->rings[ring].service == own->ring)))
+			return own->port.service;
+	return NULL;
+}
+
 /* The file lacks the default families. A service that names the frontend's family comes before one that names none. */
 const char *names_service_of_frontend(const struct names *n, const struct lb_tables *tables, const struct frontend *f)
 {
@@ -245,8 +323,11 @@ const char *names_service_of_frontend(const struct names *n, const struct lb_tab
 	const struct port_name *at =
 	    n->port_count ? bsearch(&wanted, n->ports, n->port_count, sizeof(wanted), compare_ports)
 			  : NULL;
+	const char *own = f->port.ring || !at ? own_service_of(n, tables, &wanted, f->port.ring) : NULL;
 	const char *elsewhere = NULL;
 
+	if (own)
+		return own;
 	while (at && at > n->ports && !compare_ports(at - 1, &wanted))
 		at--;
 	for (; at && at < n->ports + n->port_count && !compare_ports(at, &wanted); at++) {
@@ -277,6 +358,11 @@ const struct names_backend *names_backend_of(const struct names *n, const char *
 	for (; at && at < end && !compare_macs(at, &wanted); at++)
 		if (!service || !strcmp(at->service, service))
 			return at;
+	for (size_t i = 0; i < n->task_count; i++) {
+		at = &n->tasks[i].backend;
+		if (!compare_macs(at, &wanted) && (!service || !strcmp(at->service, service)))
+			return at;
+	}
 	return NULL;
 }
 

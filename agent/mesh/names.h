@@ -28,6 +28,23 @@ struct names_backend {
 	uint8_t mac[6];
 	uint32_t weight;
 };
+/* A task or container of this node that has not ended, once for each of its addresses. */
+struct names_task {
+	struct names_backend backend; /* a container's service is its name. The MAC is 0 where no published port leads */
+	char name[96], id[65];        /* web.2 */
+};
+const struct names_task *names_tasks(const struct names *n, size_t *count);
+
+/* A service on an overlay network that a task of this node is on. */
+struct names_vip {
+	char service[64];
+	uint32_t vni, addr_be; /* address 0: dnsrr */
+	uint32_t tasks;        /* active and draining ones, on all of its networks */
+};
+const struct names_vip *names_vips(const struct names *n, size_t *count);
+/* NULL: not known. */
+const struct names_vip *names_vip_of(const struct names *n, uint32_t vni, uint32_t addr_be);
+
 /* What the director's tables do not hold of a server. */
 struct names_server {
 	char service[64];
@@ -65,7 +82,8 @@ const char *names_service_with_options(const struct names *n, size_t i);
 /* Of all services. */
 const struct names_backend *names_backends(const struct names *n, size_t *count);
 
-/* By f->index and f->address_be, which may be any address that a packet is for. NULL: not known. */
+/* By f->index and f->address_be, which may be any address that a packet is for, and by f->port if that is set. A
+ * glance must have reached LB_PART_RINGS. NULL: not known. */
 const char *names_service_of_frontend(const struct names *n, const struct lb_tables *tables, const struct frontend *f);
 const struct names_backend *names_backend_of(const struct names *n, const char *service,
 					     const uint8_t mac[6]);

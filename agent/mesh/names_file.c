@@ -10,6 +10,7 @@
 
 #include "agent/mesh/names.h"
 #include "control/base/durable.h"
+#include "lbtables/ring.h"
 
 enum { BYTES_PER_MS = 1000 }; /* names are for people, and many are not written too often */
 
@@ -74,9 +75,47 @@ static void print_networks(FILE *f, const struct mesh_self *self)
 	}
 }
 
+static void print_address(FILE *f, const struct mesh_local *task, const char *node, struct in_addr address, const uint8_t *mac)
+{
+	fprintf(f, "task %s %s %08x %02x%02x%02x%02x%02x%02x %s %s %s\n", task->service, node, address.s_addr, mac[0], mac[1], mac[2],
+		mac[3], mac[4], mac[5], task->drains ? "drain" : "active", task->name, task->task_id);
+}
+
+/* With the ports that no other node knows of (plan.c). */
+static void print_task(FILE *f, const struct mesh_local *task, const char *node)
+{
+	if (task->ended || !*task->service)
+		return;
+	if (task->address.s_addr)
+		print_address(f, task, node, task->address, task->mac);
+	for (size_t i = 0; i < task->link_count; i++) {
+		bool is_new = task->links[i].address.s_addr != task->address.s_addr;
+
+		for (size_t before = 0; before < i; before++)
+			is_new &= task->links[before].address.s_addr != task->links[i].address.s_addr;
+		if (is_new)
+			print_address(f, task, node, task->links[i].address, (const uint8_t[6]){0});
+	}
+	for (size_t i = 0; i < task->port_count; i++)
+		fprintf(f, "here %s %u %u %08x\n", task->service, task->ports[i].protocol, task->ports[i].published,
+			(uint32_t)ring_name(task->task_id, strlen(task->task_id)));
+}
+
+static void print_vips(FILE *f, const Fl__OverlayService *service, const struct mesh_self *self)
+{
+	uint32_t tasks = 0;
+
+	for (size_t i = 0; i < service->n_tasks; i++)
+		tasks += service->tasks[i]->state != FL__MESH_BACKEND__STATE__DOWN;
+	for (size_t i = 0; service->name && *service->name && i < service->n_networks; i++)
+		if (is_on(self->tasks, self->task_count, service->networks[i]->vni))
+			fprintf(f, "vip %s %u %08x %u\n", service->name, service->networks[i]->vni, service->networks[i]->virtual_ip, tasks);
+}
+
 static int print(const struct mesh_state *state, const struct mesh_self *self, char **text,
 		 size_t *length)
 {
+	const Fl__MeshNode *node = mesh_state_node(state, self->node_id);
 	FILE *f = open_memstream(text, length);
 
 	if (!f)
@@ -85,6 +124,10 @@ static int print(const struct mesh_state *state, const struct mesh_self *self, c
 		print_node(f, mesh_state_node_at(state, i), self);
 	for (size_t i = 0; i < state->services.count; i++)
 		print_service(f, state, mesh_state_service(state, i));
+	for (size_t i = 0; i < state->overlay.count; i++)
+		print_vips(f, mesh_state_overlay(state, i), self);
+	for (size_t i = 0; i < self->task_count; i++)
+		print_task(f, &self->tasks[i], node && node->name && *node->name ? node->name : self->node_id);
 	print_networks(f, self);
 	if (fclose(f)) {
 		free(*text);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/metrics/page.h"
+#include "agent/metrics/servers.h"
 #include "lbtables/ring.h"
 
 struct row {
@@ -63,7 +64,7 @@ static void print_row(FILE *page, const char *name, const struct names_backend *
 
 static void print_server(FILE *page, const char *name, const struct server_row *server, double value)
 {
-	if (server->entry.state != LB_SERVER_REMOVED)
+	if (server->entry.state != LB_SERVER_REMOVED && servers_are_named(server->service))
 		page_number(page, name, value, "service", server->service, "backend", server->name, NULL);
 }
 

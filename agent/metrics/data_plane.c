@@ -9,10 +9,11 @@
 #include "agent/metrics/addresses.h"
 #include "agent/metrics/balancing.h"
 #include "agent/metrics/mode.h"
+#include "agent/metrics/outcomes.h"
 #include "agent/metrics/page.h"
 #include "agent/metrics/servers.h"
 #include "agent/metrics/verdicts.h"
-#include "control/base/text_pool.h"
+#include "dataplane/outcomes.h"
 #include "dataplane/view_ipv6.h"
 #include "lbtables/flows.h"
 #include "lbtables/frontends.h"
@@ -21,20 +22,9 @@
 #include "control/base/clock.h"
 #include "lbtables/lb_flow_entry.h"
 
-/* One that this node leads connections to, or a task of this node. A server counts as both. */
-struct backend {
-	const char *service, *node; /* "": not known */
-	const char *forward;        /* a server's as a task; else NULL */
-	char name[SERVER_NAME_SIZE];
-	bool unresolved; /* the way to its node is not known */
-	struct lb_backend_counters led;
-	struct lb_task_counters task;
-	uint64_t open;
-};
-
 struct service {
 	const char *name;
-	uint32_t generation, generations, backends;
+	uint32_t generation, generations, backends; /* generations 0: it has no ring */
 };
 
 /* All flows are 16 MiB to read: 10 ms that each scrape would cost. */
@@ -45,34 +35,16 @@ struct reading {
 	FILE *page;
 	struct dp_view *view;
 	const struct lb_tables *tables;
-	struct names *names; /* most texts are its own */
+	struct names *names; /* a service or backend that it lacks has no series */
 	struct server_list servers;
-	struct text_pool texts;
 	struct service *services;
 	struct backend *backends, *tasks;
+	struct backend_counts *counts; /* of the tasks */
 	size_t service_count, backend_count, task_count, service_room, backend_room;
 	uint64_t open6;
 };
 
 /* -- reading ----------------------------------------------------------------------------------- */
-
-/* The name that its daemon left, or [ADDRESS:]PORT/PROTOCOL. */
-static const char *name_service(struct reading *r, const struct frontend *f)
-{
-	const char *known = names_service_of_frontend(r->names, r->tables, f);
-
-	return known ? known : text_pool_print(&r->texts, "%s", frontends_text(r->tables, f).text);
-}
-
-/* A task's address, or its MAC where nobody left a name. */
-static void name_backend(const struct names_backend *known, const uint8_t m[6], struct backend *out)
-{
-	if (known)
-		inet_ntop(AF_INET, &known->address, out->name, sizeof(out->name));
-	else
-		snprintf(out->name, sizeof(out->name), "%02x:%02x:%02x:%02x:%02x:%02x", m[0], m[1],
-			 m[2], m[3], m[4], m[5]);
-}
 
 static uint32_t count_generations(const struct lb_tables *tables, uint32_t ring)
 {
@@ -83,28 +55,24 @@ static uint32_t count_generations(const struct lb_tables *tables, uint32_t ring)
 	return count;
 }
 
-static void read_backend(struct reading *r, const char *service, uint32_t index,
+static void read_backend(struct reading *r, const char *service, const struct lb_ring *ring, uint32_t ordinal,
 			 const struct lb_backend_counters *led)
 {
-	const union lb_backend *entry = &r->tables->backends[index];
+	const union lb_backend *entry = &r->tables->backends[ring->backends + ordinal];
 	const uint32_t kind = lb_backend_kind(entry);
+	const struct names_backend *known =
+	    kind == LB_BACKEND_NONE || kind == LB_BACKEND_DOWN ? NULL : names_backend_of(r->names, service, entry->t.inner_dst);
 	struct backend *b = &r->backends[r->backend_count];
-	const struct names_backend *known;
-	const char *node = NULL;
 
-	if (kind == LB_BACKEND_NONE || kind == LB_BACKEND_DOWN)
+	if (!known)
 		return;
 	r->backend_count++;
-	known = names_backend_of(r->names, service, entry->t.inner_dst);
-	node = known ? known->node
-		     : names_node_of_vtep(r->names, kind == LB_BACKEND_LOCAL
-							? r->tables->config->vtep_be
-							: lb_load32(entry->t.ip + 16));
 	*b = (struct backend){.service = service,
-			      .node = node ? node : "",
+			      .node = known->node,
 			      .unresolved = kind == LB_BACKEND_UNRESOLVED,
+			      .entry = (uint64_t)ring->service << 32 | ordinal,
 			      .led = *led};
-	name_backend(known, entry->t.inner_dst, b);
+	inet_ntop(AF_INET, &known->address, b->name, sizeof(b->name));
 }
 
 /* False: no memory, or they cannot be read. */
@@ -114,7 +82,7 @@ static bool read_backends(struct reading *r, const char *service, const struct l
 	const bool ok = led && !dp_view_backends(r->view, ring->backends, ring->backend_count, led);
 
 	for (uint32_t i = 0; ok && i < ring->backend_count; i++)
-		read_backend(r, service, ring->backends + i, &led[i]);
+		read_backend(r, service, ring, i, &led[i]);
 	free(led);
 	return ok;
 }
@@ -143,24 +111,22 @@ static bool is_listed(const struct server_list *list, const struct server_row *r
 	for (; row->entry.state == LB_SERVER_REMOVED && other < row; other++)
 		if (strcmp(other->name, row->name) == 0)
 			return false;
-	return *row->service;
+	return servers_are_named(row->service);
 }
 
 /* Call it last. */
 static void read_servers(struct reading *r)
 {
-	size_t task_room = r->task_count;
-
-	if (!grow((void **)&r->backends, &r->backend_room, r->backend_count + r->servers.count, sizeof(*r->backends)) ||
-	    !grow((void **)&r->tasks, &task_room, r->task_count + r->servers.count, sizeof(*r->tasks)))
+	if (!r->tasks || !r->counts ||
+	    !grow((void **)&r->backends, &r->backend_room, r->backend_count + r->servers.count, sizeof(*r->backends)))
 		return;
 	for (uint32_t i = 0; i < r->servers.count; i++) {
 		const struct server_row *row = &r->servers.rows[i];
 		const struct lb_task_counters *c = &row->traffic;
 		struct backend b = {.service = row->service,
 				    .node = "",
+				    .entry = row->id,
 				    .led = {.packets = c->rx_packets, .bytes = c->rx_bytes, .flows = c->flows},
-				    .task = *c,
 				    .open = row->active};
 
 		if (!is_listed(&r->servers, row))
@@ -168,6 +134,10 @@ static void read_servers(struct reading *r)
 		snprintf(b.name, sizeof(b.name), "%s", row->name);
 		r->backends[r->backend_count++] = b;
 		b.forward = director_forward_name(row->entry.forward);
+		b.counts = &r->counts[r->task_count];
+		b.counts->task = *c;
+		if (!dp_view_server_outcomes(r->view, row->id, &b.counts->outcomes))
+			b.sight = row->entry.forward < LB_FORWARD_DR ? BACKEND_SEES_REPLIES : BACKEND_SEES_CLIENTS;
 		r->tasks[r->task_count++] = b;
 	}
 }
@@ -188,9 +158,9 @@ static bool read_service(struct reading *r, const struct frontend *f, uint32_t i
 {
 	const struct lb_ring ring = r->tables->rings[index];
 	const size_t before = r->backend_count;
-	const char *name = name_service(r, f);
+	const char *name = names_service_of_frontend(r->names, r->tables, f);
 
-	if ((uint64_t)ring.backends + ring.backend_count > r->tables->backend_count)
+	if (!name || (uint64_t)ring.backends + ring.backend_count > r->tables->backend_count)
 		return true;
 	if (!grow((void **)&r->services, &r->service_room, r->service_count + 1,
 		  sizeof(*r->services)) ||
@@ -267,7 +237,7 @@ static const uint32_t *count_open(const struct reading *r)
 {
 	const struct lb_tables *t = r->tables;
 	double seconds;
-	struct open_count count = {.config = t->config, .now = dp_view_ticks(r->view, &seconds)};
+	struct open_count count = {.config = t->config};
 	uint32_t *open = r->metrics->open;
 
 	if (open && clock_steady_ms() - r->metrics->counted_ms < COUNT_OPEN_MS)
@@ -281,11 +251,26 @@ static const uint32_t *count_open(const struct reading *r)
 		return NULL;
 	r->metrics->counted_ms = clock_steady_ms();
 	count.by_task = open;
+	count.now = dp_view_ticks(r->view, &seconds);
 	FLOW_TABLES_FOR_EACH(t, table)
 		count_table(r, &table, &count);
 	return open;
 }
 
+/* Those on overlay networks alone have no ring. */
+static void read_overlay_services(struct reading *r)
+{
+	const size_t published = r->service_count;
+	size_t count;
+	const struct names_vip *vips = names_vips(r->names, &count);
+
+	if (!grow((void **)&r->services, &r->service_room, published + count, sizeof(*r->services)))
+		return;
+	for (size_t i = 0; i < count; i++)
+		r->services[r->service_count++] = (struct service){.name = vips[i].service, .backends = vips[i].tasks};
+}
+
+/* Leaves room for the servers. A task that has ended has no name any more. */
 static void read_tasks(struct reading *r)
 {
 	const uint32_t *open = NULL;
@@ -293,22 +278,24 @@ static void read_tasks(struct reading *r)
 
 	for (uint32_t i = 1; i < LB_TASKS_MAX; i++)
 		count += r->tables->tasks[i].addr_be != 0;
-	r->tasks = calloc(count + 1, sizeof(*r->tasks));
+	r->tasks = calloc(count + r->servers.count + 1, sizeof(*r->tasks));
+	r->counts = calloc(count + r->servers.count + 1, sizeof(*r->counts));
 	if (count)
 		open = count_open(r);
 	r->open6 = open ? r->metrics->open6 : 0;
-	for (uint32_t i = 1; open && r->tasks && i < LB_TASKS_MAX && r->task_count < count; i++) {
+	for (uint32_t i = 1; open && r->tasks && r->counts && i < LB_TASKS_MAX && r->task_count < count; i++) {
 		const struct lb_task task = r->tables->tasks[i];
+		const struct names_backend *known = task.addr_be && task.ifindex ? names_backend_of(r->names, NULL, task.mac) : NULL;
+		struct backend_counts *counts = &r->counts[r->task_count];
 		struct backend *b = &r->tasks[r->task_count];
-		const struct names_backend *known;
 
-		if (!task.addr_be || dp_view_task(r->view, i, &b->task))
+		if (!known || dp_view_task(r->view, i, &counts->task))
 			continue;
-		known = names_backend_of(r->names, NULL, task.mac);
-		b->service = !known ? "" : *known->canary ? known->canary : known->service;
-		b->node = "";
+		*b = (struct backend){
+		    .service = *known->canary ? known->canary : known->service, .node = "", .entry = i, .open = open[i], .counts = counts};
+		if (!dp_view_task_outcomes(r->view, i, &counts->outcomes))
+			b->sight = BACKEND_SEES_REPLIES;
 		inet_ntop(AF_INET, &task.addr_be, b->name, sizeof(b->name));
-		b->open = open[i];
 		r->task_count++;
 	}
 }
@@ -323,32 +310,37 @@ static int compare_backends(const void *a, const void *b)
 	return order ? order : strcmp(x->name, y->name);
 }
 
+/* A service's rings come before its overlay networks. */
 static int compare_services(const void *a, const void *b)
 {
-	return strcmp(((const struct service *)a)->name, ((const struct service *)b)->name);
+	const struct service *x = a, *y = b;
+
+	return strcmp(x->name, y->name) ?: !x->generations - !y->generations;
 }
 
-/* Counters are nothing but 64-bit words. */
-static void add(void *to, const void *from, size_t size)
+/* Turns the row's counters into the totals of its series. Counters are nothing but 64-bit words. */
+static bool book(struct ledger *ledger, struct backend *b)
 {
-	for (size_t i = 0; i < size / sizeof(uint64_t); i++)
-		((uint64_t *)to)[i] += ((const uint64_t *)from)[i];
+	const uint64_t series = ledger_series(b->counts ? "task" : "backend", b->service, b->name);
+
+	_Static_assert(sizeof(*b->counts) <= LEDGER_WORDS_MAX * sizeof(uint64_t), "");
+	return b->counts ? ledger_book(ledger, series, b->entry, (uint64_t *)b->counts, sizeof(*b->counts) / sizeof(uint64_t))
+			 : ledger_book(ledger, series, b->entry, (uint64_t *)&b->led, sizeof(b->led) / sizeof(uint64_t));
 }
 
-static size_t join_backends(struct backend *all, size_t count)
+/* The last row of a series has the totals of all. */
+static size_t join_backends(struct ledger *ledger, struct backend *all, size_t count)
 {
 	size_t kept = 0;
 
 	if (count)
 		qsort(all, count, sizeof(*all), compare_backends);
 	for (size_t i = 0; i < count; i++) {
-		if (!kept || compare_backends(&all[kept - 1], &all[i])) {
-			all[kept++] = all[i];
+		if (!book(ledger, &all[i]))
 			continue;
-		}
-		add(&all[kept - 1].led, &all[i].led, sizeof(all[i].led));
-		add(&all[kept - 1].task, &all[i].task, sizeof(all[i].task));
-		all[kept - 1].open += all[i].open;
+		if (kept && !compare_backends(&all[kept - 1], &all[i]))
+			all[i].open += all[--kept].open;
+		all[kept++] = all[i];
 	}
 	return kept;
 }
@@ -360,9 +352,9 @@ static size_t join_services(struct service *all, size_t count)
 	if (count)
 		qsort(all, count, sizeof(*all), compare_services);
 	for (size_t i = 0; i < count; i++) {
-		if (!kept || compare_services(&all[kept - 1], &all[i]))
+		if (!kept || strcmp(all[kept - 1].name, all[i].name) != 0)
 			all[kept++] = all[i];
-		else
+		else if (all[i].generations)
 			all[kept - 1].backends += all[i].backends;
 	}
 	return kept;
@@ -377,7 +369,7 @@ static void print_services(const struct reading *r)
 		size_t at;
 	} all[] = {
 	    {"fairlead_service_backends",
-	     "Tasks that connections to the service's published ports are led to.",
+	     "Backends of the service's published ports, or else its tasks on this node's overlay networks.",
 	     offsetof(struct service, backends)},
 	    {"fairlead_ring_generation",
 	     "How often the owners of the service's connections have changed.",
@@ -390,51 +382,57 @@ static void print_services(const struct reading *r)
 
 	for (size_t f = 0; f < sizeof(all) / sizeof(all[0]); f++) {
 		page_family(r->page, all[f].name, PAGE_GAUGE, all[f].help);
-		for (size_t i = 0; i < r->service_count; i++)
-			page_count(r->page, all[f].name,
-				   *(const uint32_t *)((const char *)&r->services[i] + all[f].at),
-				   "service", r->services[i].name, NULL);
+		for (const struct service *s = r->services; r->service_count && s < r->services + r->service_count; s++)
+			if (s->generations || all[f].at == offsetof(struct service, backends))
+				page_count(r->page, all[f].name, *(const uint32_t *)((const char *)s + all[f].at), "service", s->name, NULL);
 	}
 }
 
 struct family {
 	const char *name, *help;
 	enum page_type type;
-	size_t at; /* in struct backend */
+	size_t at; /* in the row's counts, or else in led. A gauge is open */
 };
 
 static const struct family backend_families[] = {
     {"fairlead_backend_connections_total", "TCP connections that this node led to the task.",
-     PAGE_COUNTER, offsetof(struct backend, led.flows)},
+     PAGE_COUNTER, offsetof(struct lb_backend_counters, flows)},
     {"fairlead_backend_packets_total", "Packets of clients that this node led to the task.",
-     PAGE_COUNTER, offsetof(struct backend, led.packets)},
+     PAGE_COUNTER, offsetof(struct lb_backend_counters, packets)},
     {"fairlead_backend_bytes_total", "IP bytes of clients that this node led to the task.",
-     PAGE_COUNTER, offsetof(struct backend, led.bytes)},
+     PAGE_COUNTER, offsetof(struct lb_backend_counters, bytes)},
 };
 
 static const struct family task_families[] = {
     {"fairlead_task_connections_total",
      "TCP connections that came to the task of this node, by any node.", PAGE_COUNTER,
-     offsetof(struct backend, task.flows)},
+     offsetof(struct backend_counts, task.flows)},
     {"fairlead_task_open_connections",
      "Established TCP connections of the task, and its UDP flows used in the last 3 minutes.",
-     PAGE_GAUGE, offsetof(struct backend, open)},
+     PAGE_GAUGE, 0},
     {"fairlead_task_receive_packets_total", "Packets from clients to the task of this node.",
-     PAGE_COUNTER, offsetof(struct backend, task.rx_packets)},
+     PAGE_COUNTER, offsetof(struct backend_counts, task.rx_packets)},
     {"fairlead_task_receive_bytes_total", "IP bytes from clients to the task of this node.",
-     PAGE_COUNTER, offsetof(struct backend, task.rx_bytes)},
+     PAGE_COUNTER, offsetof(struct backend_counts, task.rx_bytes)},
     {"fairlead_task_transmit_packets_total", "Packets from the task of this node to clients.",
-     PAGE_COUNTER, offsetof(struct backend, task.tx_packets)},
+     PAGE_COUNTER, offsetof(struct backend_counts, task.tx_packets)},
     {"fairlead_task_transmit_bytes_total", "IP bytes from the task of this node to clients.",
-     PAGE_COUNTER, offsetof(struct backend, task.tx_bytes)},
+     PAGE_COUNTER, offsetof(struct backend_counts, task.tx_bytes)},
 };
+
+static uint64_t value_of(const struct family *family, const struct backend *b)
+{
+	const char *counters = b->counts ? (const char *)b->counts : (const char *)&b->led;
+
+	return family->type == PAGE_GAUGE ? b->open : *(const uint64_t *)(counters + family->at);
+}
 
 static void print_family(FILE *page, const struct family *family, const struct backend *all,
 			 size_t count, const char *label)
 {
 	page_family(page, family->name, family->type, family->help);
 	for (const struct backend *b = all; b < all + count; b++)
-		page_count(page, family->name, *(const uint64_t *)((const char *)b + family->at),
+		page_count(page, family->name, value_of(family, b),
 			   "service", b->service, label, b->name, b->forward ? "forward" : *b->node ? "node" : NULL,
 			   b->forward ? b->forward : b->node, NULL);
 }
@@ -515,11 +513,12 @@ static void print_all(struct reading *r)
 	if (server_list_read(&r->servers, r->view, r->names, r->metrics->run_dir))
 		server_list_free(&r->servers);
 	read_services(r);
+	read_overlay_services(r);
 	read_tasks(r);
 	read_servers(r);
 	r->service_count = join_services(r->services, r->service_count);
-	r->backend_count = join_backends(r->backends, r->backend_count);
-	r->task_count = join_backends(r->tasks, r->task_count);
+	r->backend_count = join_backends(&r->metrics->ledger, r->backends, r->backend_count);
+	r->task_count = join_backends(&r->metrics->ledger, r->tasks, r->task_count);
 	print_driver(r);
 	print_ipv6_table(r);
 	mode_metrics_print(r->page, r->view);
@@ -532,6 +531,9 @@ static void print_all(struct reading *r)
 			     "backend");
 	for (size_t i = 0; i < sizeof(task_families) / sizeof(task_families[0]); i++)
 		print_family(r->page, &task_families[i], r->tasks, r->task_count, "task");
+	outcome_metrics_print(r->page, r->tasks, r->task_count);
+	task_info_print(r->page, r->names);
+	vip_metrics_print(r->page, r->view, r->names, &r->metrics->ledger);
 	print_tunnels(r, self ? self : "");
 }
 
@@ -539,11 +541,13 @@ void data_plane_metrics_release(struct data_plane_metrics *metrics)
 {
 	free(metrics->open);
 	metrics->open = NULL;
+	ledger_release(&metrics->ledger);
 }
 
 void data_plane_print(void *context, FILE *page)
 {
 	struct data_plane_metrics *metrics = context;
+	const char *run_dir = metrics->run_dir ? metrics->run_dir : DP_RUN_DIR;
 	struct reading r = {.metrics = metrics, .page = page};
 	const bool attached = !dp_view_glance(metrics->pin_dir, metrics->run_dir, &r.view, NULL);
 
@@ -553,16 +557,18 @@ void data_plane_print(void *context, FILE *page)
 	if (!attached)
 		return;
 	r.tables = dp_view_tables(r.view);
-	r.names = names_load(metrics->run_dir ? metrics->run_dir : DP_RUN_DIR);
+	r.names = names_load(run_dir);
+	ledger_begin(&metrics->ledger, run_dir, clock_steady_ms() / 1000);
 	if (r.names && !dp_view_reach(r.view, LB_PART_RINGS, r.tables->ring_count) &&
 	    !dp_view_reach(r.view, LB_PART_BACKENDS, r.tables->backend_count))
 		print_all(&r);
+	ledger_end(&metrics->ledger, run_dir);
 	addresses_print(metrics->pin_dir, page);
 	server_list_free(&r.servers);
 	names_free(r.names);
-	text_pool_release(&r.texts);
 	free(r.services);
 	free(r.backends);
 	free(r.tasks);
+	free(r.counts);
 	dp_view_close(r.view);
 }

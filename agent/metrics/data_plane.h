@@ -8,12 +8,15 @@
 #include <stdint.h>
 #include <stdio.h>
 
+#include "agent/metrics/ledger.h"
+
 struct data_plane_metrics {
 	const char *pin_dir, *run_dir; /* as dp_view_open has them */
 	/* The rest begins as 0. Open connections by the task's number, and when they were counted. */
 	uint32_t *open;
 	uint64_t open6; /* those of IPv6 clients */
 	int64_t counted_ms;
+	struct ledger ledger;
 };
 void data_plane_metrics_release(struct data_plane_metrics *metrics);
 

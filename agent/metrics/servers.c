@@ -7,7 +7,7 @@
 
 #define FOR_EACH_SERVER(row, list)                                                                 \
 	for (const struct server_row *(row) = (list)->rows; (row) < (list)->rows + (list)->count; (row)++) \
-		if ((row)->entry.state != LB_SERVER_REMOVED)
+		if ((row)->entry.state != LB_SERVER_REMOVED && servers_are_named((row)->service))
 
 static void print_states(FILE *page, const struct server_list *list)
 {
@@ -67,7 +67,7 @@ static void print_pools(FILE *page, const struct server_list *list)
 
 	page_family(page, usable, PAGE_GAUGE, "Servers that take the service's new connections.");
 	for (const struct server_pool *pool = list->pools; pool < end; pool++) {
-		if (!pool->ports)
+		if (!pool->ports || !servers_are_named(pool->service))
 			continue;
 		page_count(page, usable, pool->primaries, "service", pool->service, "role", "primary", NULL);
 		page_count(page, usable, pool->backups, "service", pool->service, "role", "backup", NULL);
@@ -79,7 +79,7 @@ static void print_pools(FILE *page, const struct server_list *list)
 		for (const struct server_row *row = &list->rows[pool->first]; row < &list->rows[pool->first + pool->count]; row++)
 			if (row->entry.forward == LB_FORWARD_FULLNAT && row->ports_used > most)
 				most = row->ports_used;
-		if (pool->ports && most >= 0)
+		if (pool->ports && most >= 0 && servers_are_named(pool->service))
 			page_number(page, ports, most, "service", pool->service, NULL);
 	}
 }

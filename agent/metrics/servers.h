@@ -3,8 +3,15 @@
 #define FL_AGENT_METRICS_SERVERS_H
 /* The families that only servers have. data_plane.c and balancing.c add servers to those of the other backends. */
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/mesh/server_list.h"
+
+/* server_list.h calls a service without a name by its port, and such a one has no series. */
+static inline bool servers_are_named(const char *service)
+{
+	return *service && !strchr(service, '/');
+}
 
 /* Prints nothing on a node without the director. */
 void servers_metrics_print(FILE *page, const struct server_list *list, const struct lb_director_tables *tables);

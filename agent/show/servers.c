@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/show/outcomes.h"
 #include "lbtables/director/ends.h"
 #include "lbtables/director/lb_director_host.h"
 
@@ -134,7 +135,6 @@ static void print_server(const struct server_row *row, int service_width, int na
 	       row->state, row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies,
 	       *health ? health : "-", row->backup ? "  (backup)" : "");
 	show_override(row->override);
-	putchar('\n');
 }
 
 static int wider(int width, const char *text)
@@ -157,10 +157,13 @@ void show_servers(const struct show *s, json_t *all)
 	for (const struct server_row *row = s->servers.rows; row < end; row++) {
 		if (!is_wanted(s, row->service))
 			continue;
-		if (s->json)
-			json_array_append_new(all, server_json(row));
-		else
-			print_server(row, service_width, name_width);
+		if (s->json) {
+			json_array_append_new(all, with_outcomes(server_json(row), outcomes_of_row(s, row)));
+			continue;
+		}
+		print_server(row, service_width, name_width);
+		show_outcomes(outcomes_of_row(s, row));
+		putchar('\n');
 	}
 }
 

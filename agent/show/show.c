@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/show/outcomes.h"
 #include "agent/show/servers.h"
 #include "dataplane/view_ipv6.h"
 #include "lbtables/director/ends.h"
@@ -102,6 +103,19 @@ static uint32_t generations_of(const struct show *s, uint32_t ring)
 	return n;
 }
 
+/* A ring keeps the backends that are gone for as long as an older generation names them. */
+static uint32_t backends_of(const struct show *s, const struct lb_ring *r)
+{
+	uint32_t n = 0;
+
+	for (uint64_t i = r->backends; i < (uint64_t)r->backends + r->backend_count && i < s->tables->backend_count; i++) {
+		const uint32_t kind = lb_backend_kind(&s->tables->backends[i]);
+
+		n += kind != LB_BACKEND_NONE && kind != LB_BACKEND_DOWN;
+	}
+	return n;
+}
+
 /* The daemon may be changing the tables, so a ring's index can be stale. */
 static bool is_shown(const struct show *s, const struct frontend *f)
 {
@@ -151,7 +165,7 @@ static json_t *service_json(const struct show *s, const struct frontend *f)
 			 port.flags & LB_PORT_DSR ? "dsr" : "symmetric", "generation",
 			 (json_int_t)r->generation, "generations",
 			 (json_int_t)generations_of(s, port.ring), "ring_size", (json_int_t)r->size,
-			 "backends", (json_int_t)r->backend_count, "checksum",
+			 "backends", (json_int_t)backends_of(s, r), "checksum",
 			 json_sprintf("%08x", r->checksum), "restricted", is_restricted(s, f), "address",
 			 f->address_be ? ip_address_text(frontends_address(s->tables, f)).text : NULL, "options",
 			 options_json(names_options_of(s->names, name)), "families", families_json(families_of(s, f)));
@@ -205,13 +219,13 @@ static void service_row(const struct show *s, const struct frontend *f, int widt
 		show_servers_forwards(s, pool, forwards);
 		snprintf(usable, sizeof(usable), "%u/%u", s->servers.pools[pool].primaries + s->servers.pools[pool].backups,
 			 show_servers_count(s, pool));
-		printf("%-6u %-18s - %4s %9u %8s  %-8s  %-10s  %s\n", ntohs(f->port.target_port_be), forwards, "-",
+		printf("%-6u %-18s - %4s %9u %8s  %-8s  %-10s  %s", ntohs(f->port.target_port_be), forwards, "-",
 		       pool_ring_size(s, pool), usable, "-", access, *line ? line : "-");
 		return;
 	}
-	printf("%-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s\n",
+	printf("%-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s",
 	       ntohs(f->port.target_port_be), f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric",
-	       r->generation, generations_of(s, f->port.ring), r->size, r->backend_count, r->checksum,
+	       r->generation, generations_of(s, f->port.ring), r->size, backends_of(s, r), r->checksum,
 	       access, *line ? line : "-");
 }
 
@@ -233,10 +247,13 @@ int show_services(const struct show *s)
 	FRONTENDS_FOR_EACH (s->tables, f) {
 		if (!is_shown(s, &f) || !families_of(s, &f))
 			continue;
-		if (s->json)
-			json_array_append_new(all, with_servers(s, &f, service_json(s, &f)));
-		else
-			service_row(s, &f, width);
+		if (s->json) {
+			json_array_append_new(all, with_outcomes(with_servers(s, &f, service_json(s, &f)), outcomes_of_frontend(s, &f)));
+			continue;
+		}
+		service_row(s, &f, width);
+		show_outcomes(outcomes_of_frontend(s, &f));
+		putchar('\n');
 	}
 	if (s->json)
 		return show_json(all);
@@ -297,12 +314,16 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	const struct names_backend *name =
 	    is_replaced(s, r, ordinal) ? NULL : names_backend_of(s->names, service, b->t.inner_dst);
 	struct lb_backend_counters c = {0};
+	char weight[16] = "-";
 	double share = r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0;
 	const char *node = name ? name->node : names_node_of_vtep(s->names, backend_vtep(s, b));
+	const bool is_gone = lb_backend_kind(b) == LB_BACKEND_DOWN || lb_backend_kind(b) == LB_BACKEND_NONE;
 	const char *canary = name && *name->canary ? name->canary : NULL;
 	const struct names_override *override = name ? names_override_of(s->names, service, ip_address_of4(name->address), 0) : NULL;
 
 	dp_view_backend(s->view, r->backends + ordinal, &c);
+	if (name)
+		snprintf(weight, sizeof(weight), "%u", name->weight);
 	if (s->json) {
 		json_array_append_new(
 		    all,
@@ -313,17 +334,19 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 			      name ? name->state : NULL, "weight", name ? (int)name->weight : 0,
 			      "share", share, "packets", (json_int_t)c.packets, "bytes",
 			      (json_int_t)c.bytes, "connections", (json_int_t)c.flows, "canary", canary));
+		with_outcomes(json_array_get(all, json_array_size(all) - 1), outcomes_of_backend(s, b));
 		if (override)
 			json_object_set_new(json_array_get(all, json_array_size(all) - 1), "file", show_override_json(override));
 		return;
 	}
-	printf("%-20s %-12s %-15s %-17s %-10s %-6s %6u %6.2f%% %12" PRIu64 " %14" PRIu64
+	printf("%-20s %-12s %-15s %-17s %-10s %-6s %6s %6.2f%% %12" PRIu64 " %14" PRIu64
 	       " %11" PRIu64 "%s%s",
 	       or_dash(service), or_dash(node), name ? show_ip(name->address.s_addr) : "-",
-	       show_mac(b->t.inner_dst), kind_name(b), name ? name->state : "gone",
-	       name ? name->weight : 0, share, c.packets, c.bytes, c.flows, canary ? "  canary " : "",
+	       show_mac(b->t.inner_dst), kind_name(b), name ? name->state : is_gone ? "gone" : "-",
+	       weight, share, c.packets, c.bytes, c.flows, canary ? "  canary " : "",
 	       canary ? canary : "");
 	show_override(override);
+	show_outcomes(outcomes_of_backend(s, b));
 	putchar('\n');
 }
 

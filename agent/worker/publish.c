@@ -254,6 +254,17 @@ static int publish_here(struct task *task)
 	return rc ? rc : mesh_apply_publish_here(task->worker->mesh, task->order->id, ports, count);
 }
 
+static void name_task(struct mesh_apply *mesh, const Fl__Task *order)
+{
+	char slot[24];
+
+	snprintf(slot, sizeof(slot), "%llu", (unsigned long long)order->slot);
+	if (order->own && order->name)
+		mesh_apply_name_task(mesh, order->id, order->name, NULL);
+	else if (order->service_name)
+		mesh_apply_name_task(mesh, order->id, order->service_name, order->slot ? slot : order->node_id);
+}
+
 /* The runtime sets sysctls when the container starts, which would take the task's IPv6 address away again. */
 static bool disables_ipv6(const Fl__Task *order)
 {
@@ -288,6 +299,7 @@ int task_publish(struct task *task, struct error *error)
 	task->announced = !task_has_names(&plan);
 	if (task_has_names(&plan)) {
 		rc = mesh_apply_join(mesh, &plan);
+		name_task(mesh, task->order);
 		task->joins_since = uv_now(task->worker->options.loop);
 		task->published = true;
 		if (rc < 0)
@@ -300,6 +312,7 @@ int task_publish(struct task *task, struct error *error)
 		return 0;
 	network_interface(id, (unsigned int)link, interface);
 	rc = mesh_apply_set_task(mesh, id, interface, &plan.links[link]);
+	name_task(mesh, task->order);
 	if (!rc && disables_ipv6(task->order))
 		mesh_apply_disable_ipv6(mesh, id);
 	if (!rc && task->status.port_count)

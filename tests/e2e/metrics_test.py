@@ -170,6 +170,8 @@ class ClusterTest(Swarm):
         self.assertEqual(sum(p["engine_daemon_container_states_containers", "running"] for p in (page, worker)), 3)
         self.assertNotIn(("swarm_manager_leader",), worker.values)
         self.assertEqual(page.sum("fairlead_service_backends", "web"), 3)
+        self.assertEqual({key[3:] for p in (page, worker) for key in p.values if key[:2] == ("fairlead_task_info", "web")},
+                         {(f"web.{task['Slot']}", task["ID"]) for task in self.running("web", 3)})
 
     def test_failures_and_restarts(self):
         self.docker("service", "create", "--detach", "--name=short", "--restart-delay=100ms", "nginx", "false")
@@ -192,6 +194,34 @@ class ClusterTest(Swarm):
         after = [self.page(2)["fairlead_dns_questions_total", outcome] for outcome in outcomes]
         for outcome, was, now in zip(outcomes, before, after, strict=True):
             self.assertGreater(now, was, outcome)
+
+    def test_every_way_in_has_its_service(self):
+        host = self.lab.host(2)
+        self.docker("network", "create", "--driver=overlay", "inner")
+        self.addCleanup(self.docker, "network", "rm", "inner")
+        here = ("--detach", "--network=inner", "--constraint=node.hostname==host2")
+        self.docker("service", "create", "--name=api", *here, "nginx")
+        self.docker("service", "create", "--name=proxy", "--publish=mode=host,published=8002,target=80", *here, "nginx")
+        host.docker("run", "--detach", "--name=alone", "-p", "8003:80", "nginx")
+        self.addCleanup(host.docker, "rm", "--force", "alone")
+        self.running("api", 1)
+        proxy = self.running("proxy", 1)[0]["Status"]["ContainerStatus"]["ContainerID"]
+        wait_for(lambda: self.page(2).values.get(("fairlead_service_backends", "api")) == 1, 30, "host2 knows the service")
+        fetch = "busybox wget -qO /dev/null http://api/whoami"
+        wait_for(lambda: "got" in host.docker("exec", proxy, "busybox", "sh", "-c", f"{fetch} && echo got; true"), 30, "api answers")
+        before = self.page(2).sum("fairlead_vip_connections_total", "api", "inner")
+        host.docker("exec", proxy, "busybox", "sh", "-c",  # two connections and a UDP flow
+                    f"{fetch}; {fetch}; busybox nslookup -timeout=1 -retry=1 -type=a x. api; true")
+        for name, port in (("proxy", 8002), ("alone", 8003)):
+            wait_for(lambda: not self.lab.client.flows(f"{host.ip}:{port}", 1).errors, 30, f"{name} listens")
+            self.assertEqual(len(host.backends(name)), 1)
+        page = self.page(2)
+        self.assertEqual(page.sum("fairlead_vip_connections_total", "api", "inner") - before, 3)
+        for name in ("proxy", "alone"):
+            self.assertEqual(page.sum("fairlead_task_handshakes_total", name, "answered"), 1, name)
+            self.assertGreaterEqual(page.sum("fairlead_backend_connections_total", name), 1, name)
+        self.assertNotRegex(page.text, r'service="(|\d+/tcp)"|backend="(..:){5}')
+        self.assertEqual(page.check(), "")
 
     def test_refused_addresses(self):
         host = self.manager

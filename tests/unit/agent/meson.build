@@ -88,7 +88,7 @@ if cmocka_dep.found()
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
       'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server', 'director_reasons', 'more_reasons',
-      'reasons6', 'spilled6']
+      'reasons6', 'spilled6', 'task_outcomes', 'server_outcomes', 'vip_counts']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']
@@ -128,7 +128,7 @@ if cmocka_dep.found()
       'firewall_sets_tunnel', 'firewall_watch', 'forwarding_heard', 'forwarding_is_wanted', 'forwarding_set',
       'forwarding_set_outside', 'forwarding_watch', 'getrandom', 'image_job_cancel', 'image_jobs_pull',
       'image_jobs_refresh', 'image_store_inspect', 'mesh_apply_current', 'mesh_apply_drain_task', 'mesh_apply_encryption',
-      'mesh_apply_disable_ipv6', 'mesh_apply_families',
+      'mesh_apply_disable_ipv6', 'mesh_apply_name_task', 'mesh_apply_families',
       'mesh_apply_join', 'mesh_apply_mark_ports', 'mesh_apply_problem', 'mesh_apply_publish_here', 'mesh_apply_publishes',
       'mesh_apply_remove_task', 'mesh_apply_set_node', 'mesh_apply_set_task', 'mesh_apply_set_tunnel',
       'mesh_apply_way', 'network_is_sending', 'network_make', 'network_remove', 'network_uplink',

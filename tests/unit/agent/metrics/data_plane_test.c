@@ -39,9 +39,25 @@ static void says(const char *line)
 		fail_msg("no \"%s\" in\n%s", line, page);
 }
 
+static void add_names(const char *lines)
+{
+	char path[80];
+	FILE *names;
+
+	snprintf(path, sizeof(path), "%s/names", view.run_dir);
+	names = fopen(path, "a");
+	assert_non_null(names);
+	fputs(lines, names);
+	fclose(names);
+}
+
+#define HOST2 "backend web host2 0102ff0a 020000ff0201 1 active\n"
+
 static void services_and_backends(void **state)
 {
 	(void)state;
+	assert_null(strstr(print(), "02:00:00:ff:02:01")); /* it has no name yet */
+	add_names(HOST2);
 	print();
 	says("fairlead_dataplane_attached 1\n");
 	says("fairlead_service_backends{service=\"one\"} "
@@ -51,10 +67,9 @@ static void services_and_backends(void **state)
 	     "1\nfairlead_ring_generations{service=\"web\"} 2\n");
 	says("fairlead_backend_connections_total{service=\"one\",backend=\"10.255.1.1\",node="
 	     "\"host1\"} 1050\n"
-	     "fairlead_backend_connections_total{service=\"web\",backend=\"02:00:00:ff:02:01\","
-	     "node=\"host2\"} 1042\n"
 	     "fairlead_backend_connections_total{service=\"web\",backend=\"10.255.0.1\",node="
 	     "\"host0\"} 1040\n");
+	says("fairlead_backend_connections_total{service=\"web\",backend=\"10.255.2.1\",node=\"host2\"} 1042\n");
 	says("fairlead_backend_packets_total{service=\"web\",backend=\"10.255.0.1\",node=\"host0\"}"
 	     " 40\n");
 	says("fairlead_backend_bytes_total{service=\"web\",backend=\"10.255.0.1\",node=\"host0\"} "
@@ -66,15 +81,8 @@ static void services_and_backends(void **state)
 
 static void options_weights_and_shares(void **state)
 {
-	char path[80];
-	FILE *names;
-
 	(void)state;
-	snprintf(path, sizeof(path), "%s/names", view.run_dir);
-	names = fopen(path, "a");
-	assert_non_null(names);
-	fputs("options web return=dsr\nbackend web host2 0902ff0a 020000ff0209 6 active next\n", names);
-	fclose(names);
+	add_names("options web return=dsr\nbackend web host2 0902ff0a 020000ff0209 6 active next\n");
 	print();
 	says("fairlead_service_option_info{service=\"web\",option=\"return\",value=\"dsr\"} 1\n");
 	says("fairlead_backend_weight{service=\"web\",backend=\"10.255.0.1\",node=\"host0\"} 2\n");
@@ -128,15 +136,17 @@ static void tasks(void **state)
 	}
 	flows[1].value |= LB_FLOW_CLOSED;
 	flows[1].value -= 500ULL << LB_FLOW_STATE_BITS; /* long ago */
+	add_names("task api host0 0200ff0a 020000ff0002 active api.2 xyz\n");
 	print();
+	says("fairlead_task_info{service=\"api\",task=\"10.255.0.2\",name=\"api.2\",task_id=\"xyz\"} 1\n");
 	says("fairlead_task_open_connections{service=\"web\",task=\"10.255.0.1\"} 1\n");
-	says("fairlead_task_open_connections{service=\"\",task=\"10.255.0.2\"} 1\n");
-	says("fairlead_task_open_connections{service=\"\",task=\"10.255.0.3\"} 0\n");
+	says("fairlead_task_open_connections{service=\"api\",task=\"10.255.0.2\"} 1\n");
+	assert_null(strstr(page, "10.255.0.3"));
 	says("fairlead_task_connections_total{service=\"web\",task=\"10.255.0.1\"} 7\n");
-	says("fairlead_task_receive_packets_total{service=\"\",task=\"10.255.0.2\"} 2\n");
-	says("fairlead_task_receive_bytes_total{service=\"\",task=\"10.255.0.2\"} 20\n");
-	says("fairlead_task_transmit_packets_total{service=\"\",task=\"10.255.0.2\"} 200\n");
-	says("fairlead_task_transmit_bytes_total{service=\"\",task=\"10.255.0.2\"} 2000\n");
+	says("fairlead_task_receive_packets_total{service=\"api\",task=\"10.255.0.2\"} 2\n");
+	says("fairlead_task_receive_bytes_total{service=\"api\",task=\"10.255.0.2\"} 20\n");
+	says("fairlead_task_transmit_packets_total{service=\"api\",task=\"10.255.0.2\"} 200\n");
+	says("fairlead_task_transmit_bytes_total{service=\"api\",task=\"10.255.0.2\"} 2000\n");
 	flows[0].key = 0; /* they are counted every 5 s alone */
 	print();
 	says("fairlead_task_open_connections{service=\"web\",task=\"10.255.0.1\"} 1\n");
@@ -148,15 +158,8 @@ static void tasks(void **state)
 /* Another port of the service has a ring of its own. */
 static void what_has_the_same_labels(void **state)
 {
-	char path[80];
-	FILE *names;
-
 	(void)state;
-	snprintf(path, sizeof(path), "%s/names", view.run_dir);
-	names = fopen(path, "a");
-	assert_non_null(names);
-	fputs("port web 6 8001\n", names);
-	fclose(names);
+	add_names(HOST2 "port web 6 8001\n");
 	node_ring1(&view.node, 4, 0, 0);
 	view.node.tables.rings[4].backends = WEB_BACKENDS + 1;
 	view.node.tables.rings[4].backend_count = 1;
@@ -168,8 +171,93 @@ static void what_has_the_same_labels(void **state)
 	says("fairlead_backend_packets_total{service=\"web\",backend=\"10.255.1.1\",node=\"host1\"}"
 	     " 82\n");
 	/* Nobody left a name for this one. */
-	says("fairlead_service_backends{service=\"8003/tcp\"} 1\n");
-	assert_null(strstr(page, "service=\"8002/tcp\""));
+	assert_null(strstr(page, "/tcp"));
+}
+
+static void outcomes(void **state)
+{
+	(void)state;
+	view.outcomes[1] = (struct lb_outcomes){
+	    .answered = 9, .refused = 3, .unanswered = 2, .completed = 8, .resets = 1, .answer_us = 1500, .answer_times = {4, [11] = 5}};
+	print();
+#define WEB1 "{service=\"web\",task=\"10.255.0.1\""
+	says("fairlead_task_handshakes_total" WEB1 ",outcome=\"answered\"} 9\n");
+	says("fairlead_task_handshakes_total" WEB1 ",outcome=\"refused\"} 3\n");
+	says("fairlead_task_handshakes_total" WEB1 ",outcome=\"unanswered\"} 2\n");
+	says("fairlead_task_handshakes_completed_total" WEB1 "} 8\n");
+	says("fairlead_task_resets_total" WEB1 "} 1\n");
+	says("_bucket" WEB1 ",le=\"0.5\"} 4\nfairlead_task_handshake_seconds_bucket" WEB1 ",le=\"+Inf\"} 9\n");
+	says("_sum" WEB1 "} 0.0015\nfairlead_task_handshake_seconds_count" WEB1 "} 9\n");
+}
+
+static void host_ports_and_virtual_ips(void **state)
+{
+	(void)state;
+	node_ring1(&view.node, 4, 0, BACKEND(0, 2));
+	view.node.tables.rings[4].service = 0xabcd;
+	node_port(&view.node, 8080, false, 4, 80, 0);
+	view.called = (struct lb_member_key){{LB_VNI_BE(4097), BE32(IP4(10, 0, 1, 2))}, BE32(IP4(10, 0, 1, 7))};
+	add_names("task proxy host0 0200ff0a 020000ff0002 active proxy.1 xyz\nhere other 6 8080 1234\nhere proxy 6 8080 abcd\n"
+		  "vip db 4097 0201000a 3\nvip db 4098 0202000a 3\nvip web 4097 0301000a 7\n");
+	print();
+	says("fairlead_backend_connections_total{service=\"proxy\",backend=\"10.255.0.2\",node=\"host0\"}");
+	says("fairlead_task_connections_total{service=\"proxy\",task=\"10.255.0.2\"} 14\n");
+	says("fairlead_vip_connections_total{service=\"db\",network=\"back\",backend=\"10.0.1.7\"} 5\n");
+	says("fairlead_service_backends{service=\"db\"} 3\n");
+	says("fairlead_service_backends{service=\"web\"} 2\n");
+	assert_null(strstr(page, "fairlead_ring_generation{service=\"db\""));
+}
+
+static uint64_t value_of(const char *series)
+{
+	const char *at = strstr(page, series);
+
+	return at ? strtoull(at + strlen(series), NULL, 10) : UINT64_MAX;
+}
+
+/* The task at 10.255.0.1 is replaced, with its id or another, and is away for a while; the daemon restarts. */
+static void no_counter_falls_in_a_random_history(void **state)
+{
+	static const char refused[] = "fairlead_task_handshakes_total" WEB1 ",outcome=\"refused\"} ";
+	unsigned int seed = getenv("FL_SEED") ? (unsigned int)strtoul(getenv("FL_SEED"), NULL, 0) : 1;
+	struct lb_task *all = view.node.tables.tasks;
+	const struct lb_task task = all[1];
+	uint64_t total = 0, led = 0;
+	uint32_t id = 1;
+
+	(void)state;
+	print_message("FL_SEED=%u\n", seed);
+	for (int step = 0; step < 300; step++) {
+		const int event = rand_r(&seed) % 8;
+		const uint64_t more = (uint64_t)(rand_r(&seed) % 20);
+
+		if (event == 0) {
+			all[id].addr_be = 0;
+			id = 4 + (uint32_t)rand_r(&seed) % 2;
+			all[id] = task;
+			view.outcomes[id] = (struct lb_outcomes){0};
+		} else if (event == 1) {
+			data_plane_metrics_release(&metrics);
+		} else if (event == 2) {
+			all[id].addr_be = 0;
+			node_backend_kind(&view.node, WEB_BACKENDS, LB_BACKEND_DOWN);
+			assert_null(strstr(print(), WEB1));
+			all[id] = task;
+			view.node.tables.backends[WEB_BACKENDS] = view.node.tables.backends[BACKEND(0, 1)];
+		}
+		view.times = (uint64_t)(1 + rand_r(&seed) % 5); /* the backends' counters rise and fall */
+		view.outcomes[id].refused += more;
+		total += more;
+		for (int scrape = 0; scrape < 2; scrape++) {
+			const uint64_t led_before = led;
+
+			print();
+			assert_int_equal(value_of(refused), total);
+			led = value_of("fairlead_backend_connections_total{service=\"web\",backend=\"10.255.0.1\",node=\"host0\"} ");
+			assert_in_range(led, led_before, UINT32_MAX);
+			view.outcomes[id].attempts += 1000000; /* a successor with this id begins far below */
+		}
+	}
 }
 
 static void verdicts(void **state)
@@ -226,6 +314,9 @@ int main(void)
 	    CASE(mode_and_self_test),
 	    CASE(tasks),
 	    CASE(what_has_the_same_labels),
+	    CASE(outcomes),
+	    CASE(host_ports_and_virtual_ips),
+	    CASE(no_counter_falls_in_a_random_history),
 	    CASE(verdicts),
 	    CASE(what_forwards),
 	    CASE(flows_that_cannot_be_mapped_are_not_counted),

@@ -62,7 +62,8 @@ static int set_up(void **state)
 	publish_at_vip();
 	snprintf(path, sizeof(path), "%s/names", view.run_dir);
 	names = fopen(path, "a");
-	fputs("port six 17 9000\noptions six families=ipv6\nport vip 6 443\noptions vip addresses=2001:db8::80\n", names);
+	fputs("port six 17 9000\noptions six families=ipv6\nport vip 6 443\noptions vip addresses=2001:db8::80\n"
+	      "backend six host1 0101ff0a 020000ff0101 1 active\n", names);
 	return fclose(names);
 }
 
@@ -85,7 +86,7 @@ static void each_service_is_listed_once(void **state)
 {
 	(void)state;
 	assert_shown("services", "SERVICE PUBLISHED FAMILIES TARGET RETURN GENERATION LIVE RING SIZE BACKENDS CHECKSUM ACCESS OPTIONS\n"
-				 "web 8000/tcp ipv4,ipv6 80 symmetric 2 2 4 4 00000abc open -\n"
+				 "web 8000/tcp ipv4,ipv6 80 symmetric 2 2 4 3 00000abc open -\n"
 				 "one 9000/udp ipv4 53 dsr 1 1 1 1 00000000 open -\n"
 				 "vip [2001:db8::80]:443/tcp ipv6 443 symmetric 1 1 1 1 00000000 open -\n"
 				 "six 9000/udp ipv6 53 symmetric 1 1 1 1 00000000 open -\n");
@@ -243,7 +244,7 @@ static void metrics_have_the_sums_and_the_share(void **state)
 	contains(page, "\nfairlead_ipv6_open_connections 3\n");
 	contains(page, "\nfairlead_ipv6_connections_max 128\n");
 	contains(page, "\nfairlead_service_backends{service=\"six\"} 1\n");
-	contains(page, "\nfairlead_service_backends{service=\"web\"} 3\n");
+	contains(page, "\nfairlead_service_backends{service=\"web\"} 2\n");
 	free(page);
 }
 

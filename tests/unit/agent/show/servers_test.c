@@ -288,7 +288,7 @@ static void metrics(void **state)
 	servers[1].forward = LB_FORWARD_FULLNAT;
 	apply();
 	scrape();
-	assert_string_equal(strtok(strstr(page, total) + strlen(total), "\n"), " 35");
+	assert_string_equal(strtok(strstr(page, total) + strlen(total), "\n"), " 49"); /* with the 14 of its predecessor */
 	/* Backends in namespaces have replaced the servers, which is no reason for an alert. */
 	shop.server_count = 0;
 	apply();

@@ -12,7 +12,7 @@ static void services(void **state)
 	assert_shown(
 	    "services",
 	    "SERVICE PUBLISHED TARGET RETURN GENERATION LIVE RING SIZE BACKENDS CHECKSUM ACCESS OPTIONS\n"
-	    "web 8000/tcp 80 symmetric 2 2 4 4 00000abc open -\n"
+	    "web 8000/tcp 80 symmetric 2 2 4 3 00000abc open -\n"
 	    "one 9000/udp 53 dsr 1 1 1 1 00000000 open -\n");
 	assert_null(strstr(view_show("services --service web", &code), "one"));
 	assert_shown(
@@ -20,7 +20,7 @@ static void services(void **state)
 	    "\"name\": \"web\",\n\"protocol\": \"tcp\",\n\"published\": 8000,\n\"target\": 80,\n"
 	    "\"return\": \"symmetric\",\n\"generation\": 2,\n\"generations\": 2,\n\"ring_size\": "
 	    "4,\n"
-	    "\"backends\": 4,\n\"checksum\": \"00000abc\",\n\"restricted\": false");
+	    "\"backends\": 3,\n\"checksum\": \"00000abc\",\n\"restricted\": false");
 	assert_shown("services --service none --json", "[]");
 	view.node.tables.ports[8000].access = 1;
 	assert_shown("services", "00000abc restricted");
@@ -37,7 +37,7 @@ static void without_names(void **state)
 	snprintf(path, sizeof(path), "%s/names", view.run_dir);
 	unlink(path);
 	assert_shown("services", "- 8000/tcp 80");
-	assert_shown("backends", "- - - 02:00:00:ff:00:01 local gone 0 50.00% 40 4000 1040\n");
+	assert_shown("backends", "- - - 02:00:00:ff:00:01 local - - 50.00% 40 4000 1040\n");
 	assert_shown("names", "NAME NETWORK ADDRESSES\n");
 }
 
@@ -50,8 +50,8 @@ static void backends(void **state)
 	    "backends",
 	    "web host0 10.255.0.1 02:00:00:ff:00:01 local active 2 50.00% 40 4000 1040\n"
 	    "web host1 10.255.1.1 02:00:00:ff:01:01 remote drain 1 25.00% 41 4100 1041\n"
-	    "web host2 - 02:00:00:ff:02:01 unresolved gone 0 25.00% 42 4200 1042\n"
-	    "web - - 02:00:00:ff:03:01 down gone 0 0.00% 43 4300 1043\n"
+	    "web host2 - 02:00:00:ff:02:01 unresolved - - 25.00% 42 4200 1042\n"
+	    "web - - 02:00:00:ff:03:01 down gone - 0.00% 43 4300 1043\n"
 	    "one host1 10.255.1.1 02:00:00:ff:01:01 remote active 1 100.00% 50 5000 1050\n");
 	assert_null(strstr(view_show("backends --service one", &code), "web"));
 	assert_shown(
@@ -60,9 +60,14 @@ static void backends(void **state)
 	    "\"mac\": \"02:00:00:ff:01:01\",\n\"kind\": \"remote\",\n\"state\": "
 	    "\"active\",\n\"weight\": 1,\n"
 	    "\"share\": 100.0,\n\"packets\": 50,\n\"bytes\": 5000,\n\"connections\": 1050");
+	view.outcomes[1] = (struct lb_outcomes){.answered = 9, .refused = 3, .unanswered = 2, .completed = 8, .resets = 1};
+	assert_shown("backends", "40 4000 1040 (9 answered, 3 refused, 2 unanswered, 1 reset)\n");
+	assert_shown("services", "open - (9 answered, 3 refused, 2 unanswered, 1 reset)\none");
+	assert_shown("backends --json", "\"answered\": 9,\n\"refused\": 3,\n\"unanswered\": 2,\n\"completed\": 8,\n\"resets\": 1");
+	assert_shown("backends --json --service one", "\"handshakes\": {\n\"answered\": null"); /* on another node */
 	/* Its address is another task's by now: that one's name is not its own. */
 	task_mac(view.node.tables.backends[WEB_GONE].t.inner_dst, 0, 1);
-	assert_shown("backends", "web - - 02:00:00:ff:00:01 down gone 0 0.00%");
+	assert_shown("backends", "web - - 02:00:00:ff:00:01 down gone - 0.00%");
 }
 
 static void counters(void **state)

@@ -161,6 +161,26 @@ int __wrap_dp_view_server(const struct dp_view *at, uint32_t id, struct lb_task_
 	return __wrap_dp_view_task(at, id, out);
 }
 
+__typeof__(dp_view_task_outcomes) __wrap_dp_view_task_outcomes, __wrap_dp_view_server_outcomes;
+int __wrap_dp_view_task_outcomes(const struct dp_view *at, uint32_t id, struct lb_outcomes *out)
+{
+	(void)at;
+	*out = view.outcomes[id % 8];
+	return 0;
+}
+
+int __wrap_dp_view_server_outcomes(const struct dp_view *at, uint32_t id, struct lb_outcomes *out)
+{
+	return __wrap_dp_view_task_outcomes(at, id, out);
+}
+
+__typeof__(dp_view_vip_counts) __wrap_dp_view_vip_counts;
+void __wrap_dp_view_vip_counts(const struct dp_view *at, dp_vip_visitor *each, void *context)
+{
+	(void)at;
+	each(context, &view.called, 5 * view.times);
+}
+
 int __wrap_dp_view_more_reasons(const struct dp_view *at, struct lb_more_counters *out);
 int __wrap_dp_view_more_reasons(const struct dp_view *at, struct lb_more_counters *out)
 {

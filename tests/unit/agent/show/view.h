@@ -22,6 +22,7 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/ipsec.h"
+#include "dataplane/outcomes.h"
 #include "dataplane/status.h"
 
 enum { WEB_BACKENDS = 40, WEB_GONE = WEB_BACKENDS + 3, ONE_BACKENDS = 50 };
@@ -35,6 +36,8 @@ struct view_bed {
 	struct lb_more_counters more_reasons;
 	struct lb_director_counters director_reasons;
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
+	struct lb_outcomes outcomes[8]; /* of tasks and servers, by id */
+	struct lb_member_key called;    /* a member of a virtual IP, which has had 5 * times connections */
 	int flows_unmapped; /* what reaching the flow table returns */
 	struct lb_spill_key spilled6_key; /* flow 0: no IPv6 flow is spilled */
 	struct lb_spilled6 spilled6;

@@ -165,6 +165,12 @@ uint8_t __wrap_mesh_apply_families(const struct mesh_apply *mesh)
 	return BALANCING_IPV4;
 }
 
+__typeof__(mesh_apply_name_task) __wrap_mesh_apply_name_task;
+void __wrap_mesh_apply_name_task(struct mesh_apply *mesh, const char *task_id, const char *service, const char *instance)
+{
+	(void)mesh, (void)task_id, (void)service, (void)instance;
+}
+
 void __wrap_mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id);
 void __wrap_mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id)
 {
