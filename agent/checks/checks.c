@@ -456,6 +456,11 @@ bool checks_usable(const struct checks *checks, const char *service, struct ip_a
 	return !verdict || verdict->usable;
 }
 
+struct check_verdicts checks_verdicts_of(const struct checks *checks, const char *service)
+{
+	return check_verdicts_of(checks->staged.links ? &checks->staged.verdicts : &checks->roster.verdicts, service);
+}
+
 int checks_fd(const struct checks *checks)
 {
 	return checks->epoll;

@@ -54,6 +54,8 @@ int checks_validate(const struct check_spec *spec, struct error *error);
 /* Whether the server may take new connections. True for a server that is not in the set. */
 bool checks_usable(const struct checks *checks, const char *service, struct ip_address address,
 		   uint16_t port);
+/* The same for all servers of a service. The list is borrowed until the next call that changes the checks. */
+struct check_verdicts checks_verdicts_of(const struct checks *checks, const char *service);
 
 int checks_fd(const struct checks *checks);
 /* Does a bounded amount of work and never waits. True: checks_usable has changed for a server. */

@@ -168,6 +168,29 @@ const struct check_verdict *check_verdicts_find(const struct check_verdicts *ver
 		       by_server);
 }
 
+/* The index of the first verdict of this service, or with `behind` of the first one behind its last. */
+static size_t bound(const struct check_verdicts *verdicts, const char *service, bool behind)
+{
+	size_t low = 0, high = verdicts->count;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (strcmp(verdicts->list[middle].server.service, service) < (int)behind)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+struct check_verdicts check_verdicts_of(const struct check_verdicts *verdicts, const char *service)
+{
+	const size_t first = bound(verdicts, service, false), count = bound(verdicts, service, true) - first;
+
+	return (struct check_verdicts){count ? verdicts->list + first : NULL, count};
+}
+
 void check_verdicts_free(struct check_verdicts *verdicts)
 {
 	free(verdicts->list);

@@ -68,5 +68,7 @@ int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdi
 const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,
 						const char *service, struct ip_address address,
 						uint16_t port);
+/* One service's part of the list; it is borrowed. */
+struct check_verdicts check_verdicts_of(const struct check_verdicts *verdicts, const char *service);
 void check_verdicts_free(struct check_verdicts *verdicts);
 #endif

@@ -168,13 +168,17 @@ int stage_mesh(struct fairlead *lb, const struct mesh *mesh)
 	return err;
 }
 
-/* True if one has changed. */
+/* True if one has changed. Most services have no failed server, and need no lookups. */
 static bool take_verdicts(struct static_service *s, const struct checks *checks)
 {
-	bool changed = false;
+	const struct check_verdicts verdicts = checks_verdicts_of(checks, s->name);
+	bool any_failed = false, changed = false;
 
+	for (size_t i = 0; i < verdicts.count; i++)
+		any_failed |= !verdicts.list[i].usable;
 	for (struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++) {
-		const bool failed = b->state != MESH_DOWN && !checks_usable(checks, s->name, b->address, b->port);
+		const struct check_verdict *verdict = any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
+		const bool failed = verdict && !verdict->usable && b->state != MESH_DOWN;
 
 		changed |= failed != b->failed;
 		b->failed = failed;
