@@ -76,8 +76,10 @@ static int open_library(struct running *r, const struct mesh *mesh, struct error
 						 .max_backends = mesh->backends_max};
 	const struct library_daemon daemon = {.ops = o->ops, .dpdk_arguments = o->dpdk_arguments, .file = r->file_name.text};
 
-	if (r->config.mesh)
+	if (r->config.mesh) {
+		library_limits_set(r->lb, mesh);
 		return 0;
+	}
 	fairlead_close(r->lb);
 	r->file_name = json_file_name(o->file);
 	return take_error(library_open_for_daemon(&options, &daemon, &r->lb), error);
@@ -183,6 +185,8 @@ static int commit(struct running *r, struct mesh *mesh, bool logs, struct error 
 
 	fairlead_abort(r->lb);
 	r->restages = err;
+	if (!err)
+		r->work_error = (struct error){0};
 	log_status(r, logs && !err);
 	return err;
 }

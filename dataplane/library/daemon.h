@@ -18,6 +18,8 @@ struct library_daemon {
 int library_open_for_daemon(const struct fairlead_options *options, const struct library_daemon *daemon, struct fairlead **lb);
 /* Stages the node's access rules. Their array must live until another one is committed. */
 int library_rules_set(struct fairlead *lb, const struct access_rules *rules);
+/* Takes the file's limits, for tables that a later commit makes. */
+void library_limits_set(struct fairlead *lb, const struct mesh *mesh);
 /* The machine's addresses, as the last check or fairlead_work found them. */
 const struct host *library_host(const struct fairlead *lb);
 #endif

@@ -114,6 +114,13 @@ int library_rules_set(struct fairlead *lb, const struct access_rules *rules)
 	return 0;
 }
 
+void library_limits_set(struct fairlead *lb, const struct mesh *mesh)
+{
+	lb->dp_options.flows = mesh->flows_max;
+	lb->dp_options.slots = mesh->slots_max;
+	lb->dp_options.backends = mesh->backends_max;
+}
+
 static void *copy_of(const void *items, size_t count, size_t size)
 {
 	void *copy = calloc(count + 1, size);
