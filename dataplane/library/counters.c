@@ -68,6 +68,18 @@ int fairlead_node_counters(struct fairlead *lb, struct fairlead_reason *reasons,
 	return (int)total;
 }
 
+static int count_outcomes(struct fairlead *lb, bool is_server, uint32_t id, struct fairlead_counters *to)
+{
+	struct lb_outcomes outcomes = {0};
+	const int err = lb->view_ops->outcomes ? lb->view_ops->outcomes(lb->view, is_server, id, &outcomes) : 0;
+
+	to->answered = outcomes.answered;
+	to->refused = outcomes.refused;
+	to->unanswered = outcomes.unanswered;
+	to->resets = outcomes.resets;
+	return err;
+}
+
 static int count_server(struct fairlead *lb, const struct lb_director_tables *t, uint32_t id, struct fairlead_counters *to)
 {
 	const int32_t active = (int32_t)lb_read_once(&t->loads[id]); /* a close may be counted before its open */
@@ -82,7 +94,7 @@ static int count_server(struct fairlead *lb, const struct lb_director_tables *t,
 	to->reply_packets = c.tx_packets;
 	to->reply_bytes = c.tx_bytes;
 	to->active_connections = active > 0 ? (uint64_t)active : 0;
-	return 0;
+	return t->servers[id].forward < LB_FORWARD_DR ? count_outcomes(lb, true, id, to) : 0;
 }
 
 struct library_server {
@@ -158,8 +170,10 @@ static int count_namespace(struct fairlead *lb, const union lb_backend *entry, c
 			   struct fairlead_counters *to)
 {
 	struct lb_task_counters task = {0};
-	const int err = lb_backend_kind(entry) == LB_BACKEND_LOCAL ? lb->view_ops->task(lb->view, entry->local.task, &task) : 0;
+	int err = 0;
 
+	if (lb_backend_kind(entry) == LB_BACKEND_LOCAL)
+		err = lb->view_ops->task(lb->view, entry->local.task, &task) ?: count_outcomes(lb, false, entry->local.task, to);
 	to->connections += led->flows;
 	to->packets += led->packets;
 	to->bytes += led->bytes;

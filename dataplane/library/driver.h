@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_LIBRARY_DRIVER_H
 /* What the library needs of a data plane besides struct dataplane_ops: its counters, and its tables for a trace. */
 #include "dataplane/dataplane.h"
+#include "dataplane/outcomes.h"
 
 /* A view is closed before the next apply or work, and is used on the writer's thread. Counters are sums over all CPUs or threads. */
 struct library_view_ops {
@@ -14,6 +15,8 @@ struct library_view_ops {
 	int (*backends)(void *view, uint32_t first, uint32_t count, struct lb_backend_counters *out);
 	int (*task)(void *view, uint32_t id, struct lb_task_counters *out);
 	int (*server)(void *view, uint32_t id, struct lb_task_counters *out);
+	/* Of a server or of a task. May be NULL. */
+	int (*outcomes)(void *view, bool is_server, uint32_t id, struct lb_outcomes *out);
 	/* The coarse time as the packet path has it (lb_env_ticks). */
 	uint32_t (*ticks)(void *view);
 	/* May return NULL. */

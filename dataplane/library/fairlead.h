@@ -319,6 +319,9 @@ struct fairlead_counters {
 	uint64_t packets, bytes;             /* from clients */
 	uint64_t reply_packets, reply_bytes; /* of servers by fullnat or nat, and of namespaces on this node */
 	uint64_t active_connections;         /* servers only: open TCP connections */
+	/* The backend's answers to TCP handshakes: a SYN-ACK, a reset, or none within 2 seconds; and its resets of
+	 * connections that it had answered. Counted in the kernel modes, wherever replies are. */
+	uint64_t answered, refused, unanswered, resets;
 };
 
 /*

@@ -65,6 +65,11 @@ static int view_server(void *view, uint32_t id, struct lb_task_counters *out)
 	return dp_view_server(view, id, out);
 }
 
+static int view_outcomes(void *view, bool is_server, uint32_t id, struct lb_outcomes *out)
+{
+	return (is_server ? dp_view_server_outcomes : dp_view_task_outcomes)(view, id, out);
+}
+
 static uint32_t view_ticks(void *view)
 {
 	double seconds;
@@ -85,6 +90,7 @@ const struct library_view_ops library_view_pinned = {
     .backends = view_backends,
     .task = view_task,
     .server = view_server,
+    .outcomes = view_outcomes,
     .ticks = view_ticks,
     .floods = view_floods,
 };

@@ -62,7 +62,7 @@ class LibraryTest(unittest.TestCase):
                 flows = self.lab.client.flows(f"{node.ip}:{HTTP}", CONNECTIONS, timeout=WAIT_S, wait_ms=WAIT_S * 1000)
                 self.assertEqual((flows.errors, set(flows.answers)), ({}, {"web1", "web2"}))
                 said = balancer.communicate(timeout=WAIT_S)[0]
-                self.assertEqual(said, "".join(f"{server.ip}: {CONNECTIONS // 2} connections\n" for server in servers))
+                self.assertEqual(said, "".join(f"{server.ip}: answered {CONNECTIONS // 2} connections\n" for server in servers))
                 self.assertEqual(balancer.returncode, 0)
 
     def test_the_packet_loop_forwards_without_privileges(self):

@@ -60,7 +60,7 @@ int main(int argc, char **argv)
 	FAIRLEAD_INIT(&counters[0]);
 	check(fairlead_backend_counters(lb, "web", counters, (size_t)count));
 	for (int i = 0; i < count; i++)
-		printf("%s: %llu connections\n", argv[2 + i], (unsigned long long)counters[i].connections);
+		printf("%s: answered %llu connections\n", argv[2 + i], (unsigned long long)counters[i].answered);
 	check(fairlead_detach(lb)); /* without this call the kernel would go on forwarding */
 	fairlead_close(lb);
 	return 0;
