@@ -67,7 +67,7 @@ class FairleadXdp(Contender):
         sources = [f"10.99.0.{number}" for number in self.sources]
         self.host.ip_batch(*(f"address add {source}/32 dev eth0" for source in sources))
         web = service("web", beds.PUBLISHED, beds.WEB, self.servers, scheduler="rr", sources=sources)
-        self.host.start_daemon({"services": [web]}, self.arguments(), timeout=START_S)
+        self.host.start_daemon({"services": [web], "limits": beds.LIMITS}, self.arguments(), timeout=START_S)
 
     def version_command(self) -> list[object]:
         return [needs.ours("fairleadd"), "--version"]

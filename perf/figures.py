@@ -12,6 +12,7 @@ from e2e.report import LINKS
 
 Record = dict[str, typing.Any]
 ROUNDS_MIN = 3  # for a spread that means anything
+NOISE = "too small to tell from the noise of the measurement"  # of a difference
 PACKET_TERMS = {
     "MAC swap, bare encapsulation": "Baselines: programs that only send a packet back, or only add a tunnel header.",
     "entry": "A client's packet, which the node tunnels to one of 100 backends.",
@@ -73,6 +74,7 @@ def _packet(part: Part, found: Record) -> None:
     for case in found["cases"]:
         title = case.get("title", case["name"])
         notes = [f"{case['evicted']:,} flows found their bucket full"] if case.get("evicted") else []
+        notes += [NOISE] if case["net_ns"]["p10"] <= 0 else []
         part.figures.append(Figure("packet", "packet", case["name"], "Time for a packet, above an empty program", title, "ns",
                                    notes=notes, **_spread(case["net_ns"])))
 
@@ -86,7 +88,7 @@ def _costs(part: Part, found: Record) -> None:
             heading = table.get("titles", {}).get(kind, kind) + where
             for row in rows:
                 part.rounds = len(row.get("rounds", ())) or None
-                notes = ["too small to tell from the noise of the measurement"] if row["p10"] <= 0 else []
+                notes = [NOISE] if row["p10"] <= 0 else []
                 part.figures.append(Figure(part.name, f"{part.name} {kind}{where}", row["name"], heading,
                                            row.get("title", row["name"]), table["unit"], notes=notes,
                                            columns={"ratio to first": row.get("ratio")}, **_spread(row)))

@@ -49,7 +49,7 @@ class Fairlead(ServerBed):
     def build(self) -> None:
         self.entry.ip_batch(*(f"address add {source}/32 dev eth0" for source in SOURCES))
         self.lab.uplink_arguments = ("--uplink-mode", self.mode)
-        self.entry.start_daemon({"services": [
+        self.entry.start_daemon({"limits": beds.LIMITS, "services": [
             service(name, published, target, self.tasks, scheduler="rr", sources=SOURCES)
             for name, published, target in (("web", beds.PUBLISHED, beds.WEB), ("bulk", beds.BULK, beds.BULK))]}, timeout=60)
 

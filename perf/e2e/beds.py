@@ -26,6 +26,7 @@ WEB, BULK = 80, 9000  # inside the tasks
 PUBLISHED = 8000
 SERVICE = "10.100.0.1"  # lives in both tasks where nothing translates addresses
 TUNNEL_OVERHEAD = 50
+LIMITS = {"flows": 1 << 20}  # fixed, so that no round measures the growth of a flow table
 
 TUNNEL = """set -e
 ip link add vx0 address 02:aa:00:00:00:0{number} mtu {mtu} type vxlan id 4711 local {ip} \\
@@ -136,7 +137,7 @@ class Fairlead(Bed):
     def build(self):
         lab = self.lab
         mesh = lab.mesh([lab.service("web", PUBLISHED, WEB, self.tasks),
-                         lab.service("bulk", BULK, BULK, self.tasks)], ret=self.returns)
+                         lab.service("bulk", BULK, BULK, self.tasks)], ret=self.returns, limits=LIMITS)
         before = lab_daemon.BUILD
         lab_daemon.BUILD = pathlib.Path(self.program).resolve() if self.program else before
         try:
