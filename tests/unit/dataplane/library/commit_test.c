@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dataplane/dataplane.h"
+#include "dataplane/library/daemon.h"
 #include "dataplane/library/run_file.h"
 
 enum { SERVICES = 6, PATIENCE_MS = 20000 };
@@ -68,9 +68,14 @@ static void plane_close(struct dataplane *dp)
 	(void)dp;
 }
 
-extern const struct dataplane_ops __wrap_dataplane_xdp;
-const struct dataplane_ops __wrap_dataplane_xdp = {
+static const struct dataplane_ops ops = {
     .open = plane_open, .apply = plane_apply, .work = plane_work, .describe = plane_describe, .close = plane_close};
+
+/* fairlead_open, with that driver. */
+static int open_handle(const struct fairlead_options *options, struct fairlead **handle)
+{
+	return library_open_for_daemon(options, &(struct library_daemon){.ops = &ops}, handle);
+}
 
 static void log_line(void *context, const char *line)
 {
@@ -82,7 +87,7 @@ static int set_up(void **state)
 	(void)state;
 	memset(&plane, 0, sizeof(plane));
 	*logged = 0;
-	return fairlead_open(&(struct fairlead_options){.size = sizeof(struct fairlead_options), .log = log_line, .log_context = logged}, &lb);
+	return open_handle(&(struct fairlead_options){.size = sizeof(struct fairlead_options), .log = log_line, .log_context = logged}, &lb);
 }
 
 static int tear_down(void **state)
@@ -312,14 +317,14 @@ static void there_is_one_writer(void **state)
 	int status;
 
 	(void)state;
-	FAILS(fairlead_open(&options, &second), ENODEV, "there is no interface eth9");
-	FAILS(fairlead_open(NULL, &second), EBUSY, "a program that embeds libfairlead");
+	FAILS(open_handle(&options, &second), ENODEV, "there is no interface eth9");
+	FAILS(open_handle(NULL, &second), EBUSY, "a program that embeds libfairlead");
 	assert_null(second);
 	assert_int_equal(run_file_lock(DP_RUN_DIR, false, &error), -EBUSY);
 	fairlead_close(lb);
 	lb = NULL;
 	if (!fork())
-		_exit(run_file_lock(DP_RUN_DIR, true, &error) || fairlead_open(NULL, &second) != -EBUSY ||
+		_exit(run_file_lock(DP_RUN_DIR, true, &error) || open_handle(NULL, &second) != -EBUSY ||
 		      !strstr(fairlead_last_error(), "another fairleadd (pid"));
 	assert_true(wait(&status) > 0 && !status);
 }

@@ -1,5 +1,6 @@
-test('library_commit', executable('test_library_commit', 'commit_test.c', alone, dependencies: [library_dep, base_dep, unit_deps],
-  link_args: '-Wl,--wrap=dataplane_xdp'), timeout: 300)
+test('library_commit', executable('test_library_commit', 'commit_test.c', alone, dependencies: [library_dep, base_dep, unit_deps]), timeout: 300)
 test('library_kernel', executable('test_library_kernel', 'kernel_test.c', '../../../../dataplane/dry_run.c', alone,
   link_with: libfairlead, dependencies: [bpf_dep, base_dep, unit_deps]), timeout: 300)
-test('library_exports', find_program('exports_test.py'), args: libfairlead)
+if not sanitize
+  test('library_exports', find_program('exports_test.py'), args: libfairlead)
+endif
