@@ -39,7 +39,6 @@ enum {
 	MPTCP = 262,
 	STREAM = 1,
 	FL_PEERS = 8,
-	FL_CONNECTIONS = 1 << 16,
 	FL_BACKENDS = 1 << 12,
 };
 
@@ -96,6 +95,13 @@ struct {
 	__uint(pinning, LIBBPF_PIN_BY_NAME);
 } fl_connections SEC(".maps");
 
+static __always_inline struct fl_connection *fl_connection_of(uint64_t socket)
+{
+	const uint32_t index = fl_cache_index((uint32_t)socket, FL_CONNECTIONS, FL_SIZE_SOCKETS);
+
+	return FL_LOOKUP(fl_connections, index);
+}
+
 /*
  * MPTCP connects a subflow, and getpeername() asks its parent, which has another cookie. So a process's last connection
  * to each backend is kept too, with the process id in place of the socket.
@@ -138,8 +144,7 @@ static __always_inline bool fl_is_tied(struct bpf_sock *sk)
 
 static __always_inline void fl_remember_connection(uint64_t socket, const struct fl_peer *peer)
 {
-	struct fl_connection *c =
-	    FL_LOOKUP(fl_connections, (uint32_t)socket & (FL_CONNECTIONS - 1));
+	struct fl_connection *c = fl_connection_of(socket);
 	const uint32_t process = (uint32_t)(bpf_get_current_pid_tgid() >> 32);
 	struct fl_connection *last = fl_last_asked_of(process, peer->addr_be, peer->port_be);
 
@@ -350,8 +355,7 @@ static __always_inline const struct fl_peer *fl_asked(struct bpf_sock_addr *ctx,
 	}
 	if (fl_is_tcp(ctx)) {
 		uint64_t socket = bpf_get_socket_cookie(ctx);
-		const struct fl_connection *c =
-		    FL_LOOKUP(fl_connections, (uint32_t)socket & (FL_CONNECTIONS - 1));
+		const struct fl_connection *c = fl_connection_of(socket);
 
 		return c && c->socket == socket && fl_is_peer(&c->peer, ctx, addr_be) ? &c->peer
 										      : 0;

@@ -8,7 +8,7 @@ FL_SPARSE(fl_vip_flows, BPF_MAP_TYPE_HASH, LB_VIP_ENTRIES_MAX, struct lb_vip_key
 FL_MAP(fl_vip_direct, BPF_MAP_TYPE_ARRAY, LB_VIP_DIRECT_SLOTS, uint32_t, uint32_t, 0);
 struct {
 	__uint(type, BPF_MAP_TYPE_QUEUE);
-	__uint(max_entries, LB_VIP_ENTRIES_MAX + 4096); /* each CPU may overshoot the table's size by one */
+	__uint(max_entries, LB_VIP_QUEUE_MAX);
 	__uint(value_size, sizeof(struct lb_vip_key));
 	__uint(pinning, LIBBPF_PIN_BY_NAME);
 } fl_vip_queue SEC(".maps");

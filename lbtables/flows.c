@@ -170,6 +170,49 @@ int flows_resize(struct lb_tables *l, enum lb_family family, uint32_t buckets, v
 	return err;
 }
 
+/* Is value the later one of the same flow? Within a tick, states only add up. */
+static bool is_later(uint64_t value, uint64_t other, uint32_t now)
+{
+	if (lb_flow_ticks(value) != lb_flow_ticks(other))
+		return lb_flow_age(value, now) < lb_flow_age(other, now);
+	return !(lb_flow_state(other) & ~lb_flow_state(value));
+}
+
+static void merge(const struct flow_table *to, struct lb_flow_bucket *from, uint32_t way, uint32_t now)
+{
+	const uint64_t key = lb_read_once(&from->way[way].key);
+	struct lb_addr6 client = {{0}};
+	struct lb_flow_bucket *bucket;
+	uint64_t value;
+
+	if (!key || key == LB_FLOW_BUSY)
+		return;
+	value = to->ipv6 ? lb_flow6_peek(from, way, key, &client) : lb_flow_peek(&from->way[way], key);
+	if (!value)
+		return;
+	bucket = place_of(to, key);
+	for (int i = 0; i < LB_WAYS; i++) {
+		const uint64_t other = lb_flow_peek(&bucket->way[i], key);
+
+		if (!other || lb_flow_port(other) != lb_flow_port(value))
+			continue;
+		if (is_later(value, other, now))
+			lb_flow_update(&bucket->way[i], other, value);
+		return;
+	}
+	put(bucket, key, value, to->ipv6 ? &client : NULL);
+}
+
+int flows_merge(const struct flow_table *to, const struct flow_table *from, uint32_t now)
+{
+	const int err = flow_table_reach(to, *to->mask + 1);
+
+	for (uint32_t b = 0; !err && b <= *from->mask; b++)
+		for (uint32_t i = 0; i < LB_WAYS; i++)
+			merge(to, flow_table_bucket(from, b), i, now);
+	return err;
+}
+
 int flows_recover(struct lb_tables *l, void (*grace)(void *context), void *context)
 {
 	FLOW_TABLES_FOR_EACH(l, t) {
@@ -188,19 +231,25 @@ int flows_recover(struct lb_tables *l, void (*grace)(void *context), void *conte
 	return 0;
 }
 
-uint32_t flows_wanted(const struct lb_config *config, uint32_t in_use, const struct lb_flow_bucket *sample,
-		      uint32_t count, uint32_t now)
+uint32_t flows_live(const struct lb_config *config, const struct lb_flow_bucket *buckets, uint32_t count, uint32_t now)
 {
-	uint32_t wanted = FLOWS_BUCKETS_LEAST;
-	uint64_t flows = 0;
+	uint32_t flows = 0;
 
 	for (uint32_t b = 0; b < count; b++)
 		for (int i = 0; i < LB_WAYS; i++) {
-			const struct lb_flow *way = &sample[b].way[i];
+			const struct lb_flow *way = &buckets[b].way[i];
 
 			flows += lb_flow_rank(config, way->key, way->value, now) < LB_RANK_EXPIRED;
 		}
-	flows = flows * in_use / count;
+	return flows;
+}
+
+uint32_t flows_wanted(const struct lb_config *config, uint32_t in_use, const struct lb_flow_bucket *sample,
+		      uint32_t count, uint32_t now)
+{
+	const uint64_t flows = (uint64_t)flows_live(config, sample, count, now) * in_use / count;
+	uint32_t wanted = FLOWS_BUCKETS_LEAST;
+
 	while (wanted < flows * 4 / LB_WAYS)
 		wanted *= 2;
 	return wanted;

@@ -43,8 +43,15 @@ int flow_table_reach(const struct flow_table *table, uint32_t buckets);
  * -ENOSPC: so few buckets would not hold all established flows. */
 int flows_resize(struct lb_tables *l, enum lb_family family, uint32_t buckets, void (*grace)(void *context),
 		 void *context);
+/*
+ * Brings a larger table with as many buckets in use up to date with one that it replaces. Programs may use both, but add
+ * no flow meanwhile. It may be repeated. now: lb_env_ticks. 0 or a negative errno.
+ */
+int flows_merge(const struct flow_table *to, const struct flow_table *from, uint32_t now);
 /* Ends what a writer before did not live to end. */
 int flows_recover(struct lb_tables *l, void (*grace)(void *context), void *context);
+/* The flows in these buckets that have not expired. */
+uint32_t flows_live(const struct lb_config *config, const struct lb_flow_bucket *buckets, uint32_t count, uint32_t now);
 /* Buckets that would be a quarter full, by a sample of the in_use ones. now: lb_env_ticks. */
 uint32_t flows_wanted(const struct lb_config *config, uint32_t in_use, const struct lb_flow_bucket *sample,
 		      uint32_t count, uint32_t now);

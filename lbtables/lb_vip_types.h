@@ -35,6 +35,7 @@ _Static_assert(sizeof(struct lb_vip_key) == 16 && sizeof(struct lb_vip_entry) ==
 
 enum {
 	LB_VIP_ENTRIES_MAX = 1 << 17, /* two for each flow */
+	LB_VIP_QUEUE_MAX = LB_VIP_ENTRIES_MAX + 4096, /* each CPU may overshoot the table's size by one */
 	LB_VIP_DIRECT_SLOTS = 1 << 14,
 };
 #endif

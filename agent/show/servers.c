@@ -293,7 +293,7 @@ void show_servers_usage(const struct show *s)
 		cells += (uint64_t)lb_run_count(pool->members) + lb_run_count(pool->ring);
 	}
 	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS, sizeof(*t->conns) + 1 + (t->ipv6.conns ? sizeof(*t->ipv6.conns) : 0));
-	print_usage("pools", pools, LB_POOLS_MAX, sizeof(*t->pools));
-	print_usage("servers", s->servers.count, LB_SERVERS_MAX, sizeof(*t->servers));
+	print_usage("pools", pools, t->pool_count ? t->pool_count : LB_POOLS_MAX, sizeof(*t->pools));
+	print_usage("servers", s->servers.count, t->server_count ? t->server_count : LB_SERVERS_MAX, sizeof(*t->servers));
 	print_usage("cells", cells, t->cell_count, sizeof(*t->cells));
 }

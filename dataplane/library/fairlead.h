@@ -100,7 +100,8 @@ struct fairlead_options {
 	 * and must not use the handle. NULL: they are discarded. */
 	void (*log)(void *context, const char *line);
 	void *log_context;
-	/* The capacity of new tables, as "limits" in mesh.json. Adopted tables keep theirs. */
+	/* The capacity of new tables, as "limits" in mesh.json. Adopted tables keep theirs. With 0 the kernel's tables
+	 * start small and grow (docs/limits.md): a commit or fairlead_work() then takes about a second. */
 	uint64_t max_flows, max_slots, max_backends;
 
 	/* FAIRLEAD_MODE_IN_PROCESS only, which needs all but min_flows. They describe the link that your loop serves. */

@@ -126,6 +126,7 @@ static int open_on_machine(struct fairlead *lb, const struct fairlead_options *o
 	lb->view_ops = &library_view_pinned;
 	lb->file = daemon->file;
 	lb->dp_options.uplink_mode = (enum dp_uplink_mode)o->mode;
+	lb->dp_options.grows = true;
 	lb->dp_options.self_test = daemon->file;
 	lb->dp_options.dpdk_arguments = daemon->dpdk_arguments;
 	if (o->uplink)

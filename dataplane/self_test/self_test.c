@@ -75,7 +75,7 @@ static int publish(struct dataplane *dp, const struct bed *bed, struct error *er
 static int try_mode(const struct bed *bed, enum dp_uplink_mode mode, struct error *error)
 {
 	const struct dp_options options = {
-	    .uplink = BED_UPLINK, .uplink_mode = mode, .flows = 1024, .slots = 1 << 18, .backends = 64};
+	    .uplink = BED_UPLINK, .uplink_mode = mode, .grows = true, .flows = 1024, .slots = 1 << 18, .backends = 64};
 	struct dataplane *dp;
 	int err = xdp_open_with(&options, &(struct xdp_hooks){.single_thread = true}, &dp, error);
 

@@ -98,19 +98,24 @@ static unsigned int link_ifindex(int link_fd)
 	return bpf_obj_get_info_by_fd(link_fd, &info, &length) ? 0 : info.xdp.ifindex;
 }
 
-static bool is_named(uint32_t prog_id, const char *name)
+static int name_of(uint32_t prog_id, char name[BPF_OBJ_NAME_LEN])
 {
 	struct bpf_prog_info info = {0};
 	uint32_t length = sizeof(info);
-	int fd = bpf_prog_get_fd_by_id(prog_id);
-	bool same = false;
+	const int fd = bpf_prog_get_fd_by_id(prog_id);
+	const int err = fd < 0 ? fd : bpf_obj_get_info_by_fd(fd, &info, &length);
 
-	if (fd < 0)
-		return false;
-	if (!bpf_obj_get_info_by_fd(fd, &info, &length))
-		same = !strcmp(info.name, name);
-	close(fd);
-	return same;
+	if (fd >= 0)
+		close(fd);
+	memcpy(name, info.name, BPF_OBJ_NAME_LEN);
+	return err;
+}
+
+static bool is_named(uint32_t prog_id, const char *name)
+{
+	char found[BPF_OBJ_NAME_LEN];
+
+	return !name_of(prog_id, found) && !strcmp(found, name);
 }
 
 /*
@@ -369,6 +374,48 @@ bool attach_has_tc_egress(unsigned int ifindex)
 int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error)
 {
 	return attach_at(BPF_TC_INGRESS, TC_PRIORITY_BEHIND, ifindex, prog_fd, error);
+}
+
+int attach_list_tc(struct tc_filter **filters, uint32_t *count)
+{
+	static const struct tc_filter places[] = {{.point = BPF_TC_INGRESS, .priority = TC_PRIORITY},
+						  {.point = BPF_TC_INGRESS, .priority = TC_PRIORITY_BEHIND},
+						  {.point = BPF_TC_EGRESS, .priority = TC_PRIORITY}};
+	enum { PLACES = sizeof(places) / sizeof(places[0]) };
+	struct if_nameindex *all = if_nameindex();
+	libbpf_print_fn_t print;
+	size_t interfaces = 0;
+	int err;
+
+	if (!all)
+		return -errno;
+	while (all[interfaces].if_index)
+		interfaces++;
+	*filters = calloc(interfaces * PLACES + 1, sizeof(**filters));
+	err = *filters ? 0 : -ENOMEM;
+	*count = 0;
+	print = libbpf_set_print(quiet);
+	for (size_t i = 0; !err && i < interfaces * PLACES; i++) {
+		struct tc_filter f = places[i % PLACES];
+		LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)all[i / PLACES].if_index, .attach_point = f.point);
+		LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = f.priority);
+
+		if (bpf_tc_query(&hook, &opts))
+			continue;
+		f.ifindex = (uint32_t)hook.ifindex;
+		err = name_of(opts.prog_id, f.program);
+		if (!err)
+			(*filters)[(*count)++] = f;
+		err = err == -ENOENT ? 0 : err; /* its interface has just gone */
+	}
+	libbpf_set_print(print);
+	if_freenameindex(all);
+	return err;
+}
+
+int attach_replace_tc(const struct tc_filter *filter)
+{
+	return attach_at(filter->point, filter->priority, filter->ifindex, filter->successor, NULL);
 }
 
 /* Others may have taken our handle: only the program of that name. */

@@ -40,6 +40,16 @@ void attach_remove_loopback(void);
 int attach_tc_egress(unsigned int ifindex, int prog_fd, struct error *error);
 bool attach_has_tc_egress(unsigned int ifindex);
 void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *others);
+/* One of the filters above, as it is attached. */
+struct tc_filter {
+	uint32_t ifindex, priority;
+	enum bpf_tc_attach_point point;
+	char program[BPF_OBJ_NAME_LEN];
+	int successor; /* the caller's: the program for attach_replace_tc */
+};
+/* Of all interfaces. The caller frees *filters, also after an error. 0 or a negative errno. */
+int attach_list_tc(struct tc_filter **filters, uint32_t *count);
+int attach_replace_tc(const struct tc_filter *filter);
 /* Takes our XDP programs off all interfaces but one (0: off that, too); the pinned link's stays. */
 void attach_remove_xdp(unsigned int but);
 

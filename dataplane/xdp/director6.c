@@ -5,6 +5,7 @@
 
 #include "bpf/ipv6/slots.h"
 #include "dataplane/mesh_parts.h"
+#include "dataplane/xdp/sizes.h"
 #include "dataplane/xdp/xdp.h"
 
 #pragma GCC diagnostic push
@@ -37,7 +38,7 @@ static int load_tc(struct dataplane *dp, struct fl_director_tc6 *tc)
 	if (!err)
 		err = loaded_share(&dp->tc.maps, tc->obj);
 	if (!err)
-		err = director_maps_prepare6(&dp->maps.director, tc->obj, dp->pin_dir);
+		err = director_maps_prepare6(&dp->maps.director, tc->obj, dp->pin_dir) ?: sizes_prepare(tc->obj, dp->pin_dir);
 	if (!err)
 		err = fl_director_tc6__load(tc);
 	if (!err)

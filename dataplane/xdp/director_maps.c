@@ -12,10 +12,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "dataplane/xdp/span.h"
 #include "lbtables/lb_outcome_types.h"
 #include "lbtables/lb_types.h"
 
-enum { CELLS_PER_ENTRY = 4, ENTRIES_PER_FLOW = 2 };
+enum { CELLS_PER_ENTRY = 4, ENTRIES_PER_FLOW = 2, RESTING_BYTES_MAX = 1 << 20 };
 
 static const char *const names[DIRECTOR_MAP_COUNT] = {
     [DIRECTOR_MAP_POOLS] = "fl_pools",
@@ -129,7 +130,8 @@ static void release(struct director_maps *m, int first, int end)
 {
 	for (int i = first; i < end; i++) {
 		if (m->at[i])
-			munmap(m->at[i], m->bytes[i]);
+			munmap(m->at[i], m->span[i]);
+		earlier_close(&m->earlier[i]);
 		m->at[i] = NULL;
 		close(m->fd[i]);
 	}
@@ -137,6 +139,9 @@ static void release(struct director_maps *m, int first, int end)
 
 static int map_one(struct director_maps *m, int i, enum director_maps_mode mode)
 {
+	static const uint32_t ids[DIRECTOR_MAP_COUNT] = {[DIRECTOR_MAP_POOLS] = LB_POOLS_MAX, [DIRECTOR_MAP_SERVERS] = LB_SERVERS_MAX,
+							 [DIRECTOR_MAP_POOLS6] = LB_POOLS_MAX, [DIRECTOR_MAP_SERVERS6] = LB_SERVERS_MAX};
+	const int access = mode == DIRECTOR_MAPS_WRITE ? PROT_READ | PROT_WRITE : PROT_READ;
 	const bool is_big = i == DIRECTOR_MAP_CELLS || i == DIRECTOR_MAP_TAGS || i == DIRECTOR_MAP_CONNS || i == DIRECTOR_MAP_CONNS6;
 	struct bpf_map_info info;
 	const int err = info_of(m->fd[i], &info);
@@ -145,11 +150,12 @@ static int map_one(struct director_maps *m, int i, enum director_maps_mode mode)
 	m->bytes[i] = (size_t)info.value_size * info.max_entries;
 	if (err || !(info.map_flags & BPF_F_MMAPABLE) || (is_big && mode == DIRECTOR_MAPS_GLANCE))
 		return err;
-	at = mmap(NULL, m->bytes[i], mode == DIRECTOR_MAPS_WRITE ? PROT_READ | PROT_WRITE : PROT_READ, MAP_SHARED, m->fd[i], 0);
+	m->span[i] = span_of(m->bytes[i], info.value_size, ids[i]);
+	at = span_reserve(m->span[i]);
 	if (at == MAP_FAILED)
 		return -errno;
 	m->at[i] = at;
-	return 0;
+	return mmap(at, m->bytes[i], access, MAP_SHARED | MAP_FIXED, m->fd[i], 0) == MAP_FAILED ? -errno : 0;
 }
 
 /* Where the maps come from: a loaded object, or else the pins. */
@@ -172,6 +178,8 @@ static int open_range(struct director_maps *m, struct origin from, int first, in
 		err = m->fd[i] < 0 ? -errno : map_one(m, i, from.mode);
 		if (err == -ENOENT && i == DIRECTOR_MAP_SERVER_OUTCOMES)
 			continue;
+		if (!err && !from.object)
+			err = earlier_open(&m->earlier[i], path);
 		if (err) {
 			release(m, first, m->fd[i] < 0 ? i : i + 1);
 			return err;
@@ -206,6 +214,8 @@ static int open_ipv4(struct director_maps *m, struct origin from)
 	    .tags = m->at[DIRECTOR_MAP_TAGS],
 	    .conns = m->at[DIRECTOR_MAP_CONNS],
 	    .cell_count = (uint32_t)(m->bytes[DIRECTOR_MAP_CELLS] / sizeof(*m->tables.cells)),
+	    .pool_count = (uint32_t)(m->bytes[DIRECTOR_MAP_POOLS] / sizeof(*m->tables.pools)),
+	    .server_count = (uint32_t)(m->bytes[DIRECTOR_MAP_SERVERS] / sizeof(*m->tables.servers)),
 	    .groups = (uint32_t)(m->bytes[DIRECTOR_MAP_TAGS] / sizeof(*m->tables.tags)),
 	};
 	return 0;
@@ -235,19 +245,36 @@ int director_maps_add6(struct director_maps *m, const struct bpf_object *object)
 	return m->tables.ipv6.pools ? 0 : open_ipv6(m, (struct origin){.object = object, .mode = DIRECTOR_MAPS_WRITE});
 }
 
+/* Larger ones would take too long to map again each second. */
+static bool is_resting(const struct director_maps *m, int i)
+{
+	return m->rests && m->at[i] && m->bytes[i] <= RESTING_BYTES_MAX &&
+	       (i == DIRECTOR_MAP_CELLS || i == DIRECTOR_MAP_CONNS || i == DIRECTOR_MAP_CONNS6);
+}
+
+void director_maps_rest(struct director_maps *m)
+{
+	m->rests = m->may_rest;
+	for (int i = 0; i < DIRECTOR_MAP_COUNT; i++)
+		if (is_resting(m, i))
+			(void)mmap(m->at[i], m->bytes[i], PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED, -1, 0);
+}
+
+int director_maps_wake(struct director_maps *m)
+{
+	for (int i = 0; i < DIRECTOR_MAP_COUNT; i++)
+		if (is_resting(m, i) &&
+		    mmap(m->at[i], m->bytes[i], PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, m->fd[i], 0) == MAP_FAILED)
+			return -errno;
+	m->rests = false;
+	return 0;
+}
+
 void director_maps_close(struct director_maps *m)
 {
 	if (m->tables.director)
 		release(m, 0, m->tables.ipv6.pools ? DIRECTOR_MAP_COUNT : DIRECTOR_MAP_COUNT4);
 	*m = (struct director_maps){0};
-}
-
-void director_maps_unpin(const char *pin_dir)
-{
-	char path[PATH_MAX];
-
-	for (int i = 0; i < DIRECTOR_MAP_COUNT; i++)
-		unlink(path_of(path, pin_dir, i));
 }
 
 int director_maps_sum(const struct director_maps *m, enum director_map map, uint32_t index, void *out, size_t size)
@@ -260,14 +287,16 @@ int director_maps_sum(const struct director_maps *m, enum director_map map, uint
 	for (size_t i = 0; !err && i < cpus * words; i++)
 		sum[i % words] += values[i];
 	free(values);
-	return err;
+	return err ?: earlier_add(&m->earlier[map], index, 1, out, size);
 }
 
 void director_maps_clear_server(const struct director_maps *m, uint32_t id)
 {
 	struct lb_outcome_counters *zeros = calloc((size_t)libbpf_num_possible_cpus(), sizeof(*zeros)); /* the larger */
 
-	for (int map = DIRECTOR_MAP_SERVER_STATS; zeros && map <= DIRECTOR_MAP_SERVER_OUTCOMES; map++)
+	for (int map = DIRECTOR_MAP_SERVER_STATS; zeros && map <= DIRECTOR_MAP_SERVER_OUTCOMES; map++) {
+		earlier_clear(&m->earlier[map], id, sizeof(*zeros));
 		bpf_map_update_elem(m->fd[map], &id, zeros, BPF_ANY);
+	}
 	free(zeros);
 }

@@ -4,6 +4,7 @@
 /* The director's pinned maps as struct lb_director_tables. They exist from a node's first server until a detach. */
 #include <stddef.h>
 
+#include "dataplane/xdp/earlier.h"
 #include "lbtables/director/lb_director_tables.h"
 
 enum director_map {
@@ -27,8 +28,10 @@ enum director_map {
 struct director_maps {
 	int fd[DIRECTOR_MAP_COUNT]; /* valid while tables.director is set, or for IPv6 tables.ipv6.pools */
 	void *at[DIRECTOR_MAP_COUNT];
-	size_t bytes[DIRECTOR_MAP_COUNT];
+	size_t bytes[DIRECTOR_MAP_COUNT], span[DIRECTOR_MAP_COUNT]; /* span.h */
+	struct earlier earlier[DIRECTOR_MAP_COUNT];
 	struct lb_director_tables tables;
+	bool may_rest, rests;
 };
 
 enum director_maps_mode {
@@ -51,8 +54,10 @@ int director_maps_of_object(struct director_maps *maps, const struct bpf_object 
 int director_maps_prepare6(const struct director_maps *maps, struct bpf_object *object, const char *pin_dir);
 /* Adds them to the open maps once it is loaded, for writing. Does nothing if they are there. */
 int director_maps_add6(struct director_maps *maps, const struct bpf_object *object);
+/* With may_rest, small cells and conns are unmapped until the next wake, which may fail: they count as the process's RSS. */
+void director_maps_rest(struct director_maps *maps);
+int director_maps_wake(struct director_maps *maps);
 void director_maps_close(struct director_maps *maps);
-void director_maps_unpin(const char *pin_dir);
 /* A per-CPU map's entry, summed as 64-bit counters. 0 or a negative errno. */
 int director_maps_sum(const struct director_maps *maps, enum director_map map, uint32_t index, void *out, size_t size);
 void director_maps_clear_server(const struct director_maps *maps, uint32_t id);

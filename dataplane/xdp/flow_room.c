@@ -41,24 +41,47 @@ uint32_t flow_room_ticks(const struct flow_room *room, uint64_t now_ms)
 }
 
 /* Here and there in the part that is in use; by system calls, which leave no pages mapped. */
-static uint32_t wanted(const struct xdp_maps *maps, const struct flow_table *table, uint64_t jiffies)
+static bool take_sample(const struct xdp_maps *maps, const struct flow_table *table, struct lb_flow_bucket sample[FLOWS_SAMPLE])
 {
 	const int fd = table->ipv6 ? maps->ipv6.fd[IPV6_MAP_FLOWS] : maps->fd[XDP_MAP_FLOWS];
-	const uint32_t in_use = *table->mask + 1;
-	struct lb_flow_bucket sample[FLOWS_SAMPLE];
 	struct lb_flow_bucket6 bucket;
-	uint32_t buckets;
 
 	for (uint32_t i = 0; i < FLOWS_SAMPLE; i++) {
-		const uint32_t at = i * (in_use / FLOWS_SAMPLE);
+		const uint32_t at = i * ((*table->mask + 1) / FLOWS_SAMPLE);
 
 		if (bpf_map_lookup_elem(fd, &at, &bucket))
-			return in_use;
+			return false;
 		sample[i] = bucket.flows;
 	}
+	return true;
+}
+
+static uint32_t wanted(const struct xdp_maps *maps, const struct flow_table *table, uint64_t jiffies)
+{
+	const uint32_t in_use = *table->mask + 1;
+	struct lb_flow_bucket sample[FLOWS_SAMPLE];
+	uint32_t buckets;
+
+	if (!take_sample(maps, table, sample))
+		return in_use;
 	buckets = flows_wanted(maps->tables.config, in_use, sample, FLOWS_SAMPLE,
 			       (uint32_t)(jiffies >> 8) & LB_FLOW_TICKS_MASK);
 	return buckets < table->capacity ? buckets : table->capacity;
+}
+
+uint32_t flow_room_percent(const struct flow_room *room, const struct xdp_maps *maps)
+{
+	const uint32_t now = flow_room_ticks(room, seconds_now() * 1000);
+	struct lb_flow_bucket sample[FLOWS_SAMPLE];
+	uint32_t most = 0;
+
+	FLOW_TABLES_FOR_EACH(&maps->tables, table) {
+		const uint64_t live = take_sample(maps, &table, sample) ? flows_live(maps->tables.config, sample, FLOWS_SAMPLE, now) : 0;
+		const uint32_t percent = (uint32_t)(live * 100 * (*table.mask + 1) / table.capacity / (FLOWS_SAMPLE * LB_WAYS));
+
+		most = percent > most ? percent : most;
+	}
+	return most;
 }
 
 void flow_room_follow(struct flow_room *room, struct xdp_maps *maps, void (*grace)(void *context),
@@ -72,7 +95,7 @@ void flow_room_follow(struct flow_room *room, struct xdp_maps *maps, void (*grac
 	FLOW_TABLES_FOR_EACH(&maps->tables, table) {
 		const uint32_t now = *table.mask + 1;
 		uint32_t *calm = &room->calm[table.ipv6];
-		uint32_t next = table.capacity > FLOWS_BUCKETS_LEAST ? wanted(maps, &table, room->jiffies + second * room->hz) : now;
+		uint32_t next = table.capacity > FLOWS_BUCKETS_LEAST || now < table.capacity ? wanted(maps, &table, room->jiffies + second * room->hz) : now;
 
 		*calm = next < now ? *calm + 1 : 0;
 		if (next < now)

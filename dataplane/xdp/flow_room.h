@@ -21,6 +21,8 @@ void flow_room_begin6(const struct flow_room *room, const struct xdp_maps *maps)
 /* Looks at a few buckets, at most once a second. Grows at once, and shrinks by half after a quiet minute. */
 void flow_room_follow(struct flow_room *room, struct xdp_maps *maps, void (*grace)(void *context),
 		      void *context);
+/* How much of the fuller table's capacity its flows take, by a sample. */
+uint32_t flow_room_percent(const struct flow_room *room, const struct xdp_maps *maps);
 /* lb_env_ticks at that time of CLOCK_MONOTONIC. It is some seconds ahead, or new flows could look ancient. */
 uint32_t flow_room_ticks(const struct flow_room *room, uint64_t now_ms);
 #endif

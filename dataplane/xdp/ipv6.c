@@ -13,6 +13,7 @@
 #include "dataplane/mesh_parts.h"
 #include "dataplane/xdp/director6.h"
 #include "dataplane/xdp/overlay6.h"
+#include "dataplane/xdp/sizes.h"
 #include "dataplane/xdp/xdp.h"
 
 #pragma GCC diagnostic push
@@ -34,7 +35,7 @@ static int pin_own_maps(const struct dataplane *dp, struct fl_tc6 *tc)
 		snprintf(path, sizeof(path), "%s/maps/%s", dp->pin_dir, ipv6_map_names[i]);
 		err = bpf_map__set_pin_path(bpf_object__find_map_by_name(tc->obj, ipv6_map_names[i]), path);
 	}
-	return err;
+	return err ?: sizes_prepare(tc->obj, dp->pin_dir);
 }
 
 static int fill_slot(int calls, uint32_t slot, const struct bpf_program *program)

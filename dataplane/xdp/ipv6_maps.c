@@ -11,6 +11,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "dataplane/xdp/span.h"
+
 const char *const ipv6_map_names[IPV6_MAP_COUNT] = {
     [IPV6_MAP_CONFIG] = "fl_config6",     [IPV6_MAP_PORTS] = "fl_ports6", [IPV6_MAP_SETTINGS] = "fl_settings6",
     [IPV6_MAP_ADDRESSES] = "fl_addresses6", [IPV6_MAP_TASKS] = "fl_tasks6", [IPV6_MAP_FLOWS] = "fl_flows6",
@@ -60,7 +62,8 @@ static int open_map(struct ipv6_maps *m, const char *pin_dir, enum ipv6_map map)
 	if (map > IPV6_MAP_FLOWS)
 		return 0;
 	m->bytes[map] = whole_pages((size_t)info.value_size * info.max_entries);
-	at = map_nothing(NULL, m->bytes[map]);
+	m->span[map] = span_of(m->bytes[map], info.value_size, map == IPV6_MAP_TASKS ? LB_TASKS_MAX : 0);
+	at = map == IPV6_MAP_FLOWS ? map_nothing(NULL, m->span[map]) : span_reserve(m->span[map]);
 	if (at == MAP_FAILED)
 		return -errno;
 	m->at[map] = at;
@@ -74,7 +77,7 @@ static void release(struct ipv6_maps *m, int opened)
 {
 	for (int i = 0; i < opened; i++) {
 		if (m->at[i])
-			munmap(m->at[i], m->bytes[i]);
+			munmap(m->at[i], m->span[i]);
 		if (m->fd[i] >= 0)
 			close(m->fd[i]);
 	}
@@ -169,14 +172,4 @@ int ipv6_maps_reasons(const struct ipv6_maps *m, struct lb_reason_counters *out)
 			out->packets[i] += all[cpu].packets[i];
 	free(all);
 	return err;
-}
-
-void ipv6_maps_unpin(const char *pin_dir)
-{
-	char path[PATH_MAX];
-
-	for (int i = 0; i < IPV6_MAP_COUNT; i++)
-		unlink(path_of(path, pin_dir, ipv6_map_names[i]));
-	unlink(path_of(path, pin_dir, IPV6_CALLS_ALONE));
-	unlink(path_of(path, pin_dir, IPV6_CALLS_DISPATCHED));
 }

@@ -27,7 +27,7 @@ extern const char *const ipv6_map_names[IPV6_MAP_COUNT];
 struct ipv6_maps {
 	int fd[IPV6_MAP_COUNT]; /* valid while tables.config is set */
 	void *at[IPV6_MAP_COUNT];
-	size_t bytes[IPV6_MAP_COUNT];
+	size_t bytes[IPV6_MAP_COUNT], span[IPV6_MAP_COUNT]; /* span.h */
 	size_t flows_here; /* bytes of the flow table that are mapped */
 	bool writes;
 	struct lb_tables6 tables;
@@ -45,5 +45,4 @@ void ipv6_maps_each_spilled(const struct ipv6_maps *maps,
 			    void *context);
 /* Sums over CPUs. -ENOENT: the node has no such maps. */
 int ipv6_maps_reasons(const struct ipv6_maps *maps, struct lb_reason_counters *out);
-void ipv6_maps_unpin(const char *pin_dir);
 #endif

@@ -36,6 +36,7 @@ struct source {
 	int fd, cpus;
 	const struct dpdk_state *dpdk; /* may be NULL */
 	uint32_t id, epoch;
+	const struct earlier *earlier;
 };
 
 static int read_once(const struct source *from, struct lb_outcome_counters *by_cpu, struct lb_outcomes *sum)
@@ -45,6 +46,10 @@ static int read_once(const struct source *from, struct lb_outcome_counters *by_c
 	*sum = (struct lb_outcomes){0};
 	for (int i = 0; i < from->cpus; i++)
 		lb_outcomes_add(sum, &by_cpu[i], from->epoch);
+	for (uint32_t m = 0; m < from->earlier->count; m++)
+		if (!bpf_map_lookup_elem(from->earlier->fd[m], &from->id, by_cpu))
+			for (int i = 0; i < from->cpus; i++)
+				lb_outcomes_add(sum, &by_cpu[i], from->epoch);
 	for (uint32_t i = 0; from->dpdk && dpdk_state_outcomes(from->dpdk, i); i++)
 		lb_outcomes_add(sum, &dpdk_state_outcomes(from->dpdk, i)[from->id], from->epoch);
 	lb_outcomes_end(sum);
@@ -73,14 +78,17 @@ static int read_sum(const struct source *from, struct lb_outcomes *out)
 
 int outcomes_of_task(const struct xdp_maps *maps, uint32_t id, struct lb_outcomes *out)
 {
-	return read_sum(&(struct source){maps->fd[XDP_MAP_TASK_OUTCOMES], maps->cpus, NULL, id, task_epoch(maps->tables.config)}, out);
+	return read_sum(&(struct source){maps->fd[XDP_MAP_TASK_OUTCOMES], maps->cpus, NULL, id, task_epoch(maps->tables.config),
+					 &maps->earlier[XDP_MAP_TASK_OUTCOMES]},
+			out);
 }
 
 int outcomes_of_server(const struct xdp_maps *maps, const struct dpdk_state *dpdk, uint32_t id, struct lb_outcomes *out)
 {
 	const int fd = maps->tables.director.director ? maps->director.fd[DIRECTOR_MAP_SERVER_OUTCOMES] : -1;
 
-	return read_sum(&(struct source){fd, maps->cpus, dpdk, id, server_epoch()}, out);
+	return read_sum(&(struct source){fd, maps->cpus, dpdk, id, server_epoch(), &maps->director.earlier[DIRECTOR_MAP_SERVER_OUTCOMES]},
+			out);
 }
 
 void outcomes_clear_task(const struct xdp_maps *maps, uint32_t id)

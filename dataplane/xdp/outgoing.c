@@ -58,8 +58,9 @@ static void store(struct outgoing *outgoing, struct fl_outgoing_key key)
 {
 	const bool fresh = has(outgoing->fresh, ntohs(key.port_be));
 
-	if (fresh || outgoing->any)
-		(void)bpf_map_update_elem(outgoing->map, &key, &outgoing->scan, fresh ? BPF_ANY : BPF_EXIST);
+	if ((fresh || outgoing->any) &&
+	    bpf_map_update_elem(outgoing->map, &key, &outgoing->scan, fresh ? BPF_ANY : BPF_EXIST) == -E2BIG)
+		__atomic_store_n(&outgoing->full, true, __ATOMIC_RELAXED);
 }
 
 static void note(struct outgoing *outgoing, struct fl_outgoing_key key)

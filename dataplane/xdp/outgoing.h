@@ -14,6 +14,7 @@
 
 struct outgoing {
 	bool any; /* the map has entries: LB_CONFIG_OUTGOING */
+	bool full; /* a scan has found no room in it; atomic */
 	uint64_t due_ms; /* of the next scan; 0: none */
 	struct aside aside;
 	/* A running scan owns the rest. */
@@ -27,6 +28,10 @@ struct outgoing {
 /* Before an apply. published: the ports that are so far. It blocks for a scan if the mesh has others. */
 void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *mesh,
 		    const uint64_t published[RESERVE_WORDS]);
+static inline bool outgoing_is_full(const struct outgoing *outgoing)
+{
+	return __atomic_load_n(&outgoing->full, __ATOMIC_RELAXED);
+}
 /* Once a second. True: `any` has changed, apply again. */
 bool outgoing_work(struct outgoing *outgoing);
 void outgoing_close(struct outgoing *outgoing); /* before the map */

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/xdp/pins.h"
 
+#include <bpf/bpf.h>
 #include <errno.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 int pins_make_folder(const char *pin_dir, const char *name, struct error *error)
 {
@@ -29,4 +31,46 @@ int pins_make_folder(const char *pin_dir, const char *name, struct error *error)
 	if (mkdir(path, 0700) && errno != EEXIST)
 		return error_set(error, -errno, "cannot make %s: %s", path, strerror(errno));
 	return 0;
+}
+
+const char *pins_map_path(char path[PATH_MAX], const char *pin_dir, const char *name)
+{
+	snprintf(path, PATH_MAX, "%s/maps/%s", pin_dir, name);
+	return path;
+}
+
+int pins_open_map(const char *pin_dir, const char *name, struct bpf_map_info *info)
+{
+	uint32_t length = sizeof(*info);
+	char path[PATH_MAX];
+	const int fd = bpf_obj_get(pins_map_path(path, pin_dir, name));
+	int err;
+
+	if (fd < 0 || !info)
+		return fd;
+	memset(info, 0, sizeof(*info));
+	err = bpf_obj_get_info_by_fd(fd, info, &length);
+	if (err)
+		close(fd);
+	return err ? err : fd;
+}
+
+int pins_read_config(const char *pin_dir, struct lb_config *config)
+{
+	const int fd = pins_open_map(pin_dir, "fl_config", NULL);
+	const int err = fd < 0 ? fd : bpf_map_lookup_elem(fd, &(uint32_t){0}, config);
+
+	if (fd >= 0)
+		close(fd);
+	return err;
+}
+
+int pins_write_config(const char *pin_dir, const struct lb_config *config)
+{
+	const int fd = pins_open_map(pin_dir, "fl_config", NULL);
+	const int err = fd < 0 ? fd : bpf_map_update_elem(fd, &(uint32_t){0}, config, BPF_ANY);
+
+	if (fd >= 0)
+		close(fd);
+	return err;
 }

@@ -12,6 +12,7 @@
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/xdp/refusal.h"
+#include "dataplane/xdp/sizes.h"
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
@@ -70,7 +71,8 @@ static int prepare_maps(const struct dataplane *dp, struct bpf_object *object, c
 		if (err)
 			return err;
 	}
-	return dp->directs ? director_maps_prepare(object, pin_dir, o ? o->flows : 0, o ? o->slots : 0) : 0;
+	return (dp->directs ? director_maps_prepare(object, pin_dir, o ? o->flows : 0, o ? o->slots : 0) : 0)
+		   ?: sizes_prepare(object, pin_dir);
 }
 
 static int load_error(struct error *error, int err, const char *pin_dir)
@@ -465,6 +467,8 @@ void programs_describe(struct dataplane *dp)
 		    dp->no_sockets);
 	if (dp->unreserved.code)
 		add(dp, "; %s", dp->unreserved.message);
+	if (dp->growth.failure.code)
+		add(dp, "; %s", dp->growth.failure.message);
 	if (dp->status.self_test.outcome == SELF_TEST_FAILED)
 		add(dp, "; the self-test failed: %s", dp->status.self_test.detail);
 	pin_status(dp);

@@ -222,6 +222,7 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 {
 	const int pool = mesh_parts_set_pool(tables_of(dp), s, server_added, &(struct router){.dp = dp}, error);
 
+	dp->servers.lacks_cells = pool == -ENOSPC;
 	if (pool > 0)
 		dp->servers.kept[pool / 64] |= 1ULL << (pool % 64);
 	return pool;
@@ -258,7 +259,9 @@ bool servers_work(struct dataplane *dp, bool heard)
 	if (s->stale || now_ms - s->routed_ms >= ROUTES_MS)
 		route_all(dp);
 	part = (t->groups + SWEEP_PARTS - 1) / SWEEP_PARTS;
-	director_sweep(t, s->next_group, part, now);
+	if (!director_maps_wake(&dp->maps.director))
+		director_sweep(t, s->next_group, part, now);
+	director_maps_rest(&dp->maps.director);
 	s->next_group = (s->next_group + part) % t->groups;
 	director_collect(t, now);
 	if (!s->filtered || !lacks_filter(s) || programs_are_detached(dp))

@@ -11,6 +11,7 @@ struct servers {
 	uint64_t swept_ms, routed_ms;
 	uint32_t next_group;
 	bool stale;    /* the kernel has reported a change since the routes were read */
+	bool lacks_cells; /* the last service has failed for that */
 	bool filtered; /* the egress filter is attached, to these besides the uplink: */
 	struct interfaces others;
 	uint32_t uplink;

@@ -14,6 +14,9 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "dataplane/xdp/pins.h"
+#include "dataplane/xdp/sizes.h"
+
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 #pragma GCC diagnostic ignored "-Wsign-conversion"
@@ -130,6 +133,22 @@ static int use_maps6(struct fl_socket *socket, const struct xdp_maps *maps)
 		   ?: bpf_map__reuse_fd(socket->maps.fl_addresses6, maps->ipv6.fd[IPV6_MAP_ADDRESSES]);
 }
 
+/* A table that starts small is pinned with the others, because it grows with them. */
+static int size_maps(struct fl_socket *socket, const char *pin_dir)
+{
+	char path[PATH_MAX];
+	struct fl_sizes sizes;
+	int err = 0;
+
+	if (sizes_read(pin_dir, &sizes) ||
+	    (!sizes.halvings[FL_SIZE_SOCKETS] && access(pins_map_path(path, pin_dir, "fl_connections"), F_OK)))
+		return sizes_prepare(socket->obj, pin_dir);
+	if (socket->rodata->fl_all) /* it is never read */
+		err = bpf_map__set_pin_path(socket->maps.fl_namespaces, NULL) ?: bpf_map__set_max_entries(socket->maps.fl_namespaces, 1);
+	return err ?: bpf_map__set_pin_path(socket->maps.fl_connections, pins_map_path(path, pin_dir, "fl_connections"))
+		   ?: sizes_prepare(socket->obj, pin_dir);
+}
+
 /* False: nothing was kept. */
 static bool forget(const char *pin_dir)
 {
@@ -156,7 +175,7 @@ static int load(struct fl_socket **out, const struct xdp_maps *maps, const char 
 	if (!err && socket->rodata->fl_directs)
 		err = director_maps_prepare(socket->obj, pin_dir, 0, 0);
 	if (!err)
-		err = fl_socket__load(socket);
+		err = size_maps(socket, pin_dir) ?: fl_socket__load(socket);
 	if (err) {
 		fl_socket__destroy(socket);
 		return err;

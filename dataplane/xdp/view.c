@@ -19,13 +19,14 @@
 #include "dataplane/view_ipv6.h"
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/outcomes.h"
+#include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/vip_counts.h"
 
 struct dp_view {
 	struct xdp_maps maps;
 	struct dp_status status;
 	struct dpdk_state dpdk; /* fairlead-dpdk's, living or dead; nothing of it where there is none */
-	char run_dir[PATH_MAX / 2];
+	char pin_dir[PATH_MAX / 2], run_dir[PATH_MAX / 2];
 };
 
 static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mode mode,
@@ -42,6 +43,7 @@ static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mod
 		free(view);
 		return err;
 	}
+	snprintf(view->pin_dir, sizeof(view->pin_dir), "%s", pin_dir ? pin_dir : DP_PIN_DIR);
 	snprintf(view->run_dir, sizeof(view->run_dir), "%s", run_dir ? run_dir : DP_RUN_DIR);
 	snprintf(path, sizeof(path), "%s/dpdk.state", view->run_dir);
 	dpdk_state_open(path, &view->dpdk);
@@ -297,16 +299,20 @@ static int on_sample(void *context, void *data, size_t size)
 	return s->result ? -ECANCELED : 0;
 }
 
+/* By the pin, because a growth renews the config. */
 static int set_sampling(const struct dp_view *view, uint32_t mask)
 {
-	struct lb_config *config = mmap(NULL, view->maps.bytes[XDP_MAP_CONFIG], PROT_READ | PROT_WRITE,
-					MAP_SHARED, view->maps.fd[XDP_MAP_CONFIG], 0);
+	const int fd = pins_open_map(view->pin_dir, "fl_config", NULL);
+	struct lb_config *config = fd < 0 ? MAP_FAILED : mmap(NULL, sizeof(*config), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	const int err = config == MAP_FAILED ? -errno : 0;
 
-	if (config == MAP_FAILED)
-		return -errno;
-	__atomic_store_n(&config->sample_mask, mask, __ATOMIC_RELEASE);
-	munmap(config, view->maps.bytes[XDP_MAP_CONFIG]);
-	return 0;
+	if (config != MAP_FAILED) {
+		__atomic_store_n(&config->sample_mask, mask, __ATOMIC_RELEASE);
+		munmap(config, sizeof(*config));
+	}
+	if (fd >= 0)
+		close(fd);
+	return err;
 }
 
 int dp_view_samples(struct dp_view *view, uint32_t one_in,

@@ -65,10 +65,9 @@ bool dp_uplink_mode_parse(const char *text, enum dp_uplink_mode *out)
 	return false;
 }
 
-static void xdp_close(struct dataplane *dp)
+/* All but dp->events, which the caller polls. */
+static void release(struct dataplane *dp)
 {
-	if (!dp)
-		return;
 	programs_cancel_self_test(dp);
 	announcer_close(dp->announcer);
 	outgoing_close(&dp->outgoing);
@@ -77,8 +76,6 @@ static void xdp_close(struct dataplane *dp)
 	neighbours_close(dp->neighbours);
 	ipsec_close(&dp->ipsec);
 	encryption_close(&dp->encryption);
-	if (dp->events >= 0)
-		close(dp->events);
 	ipv6_close(&dp->ipv6);
 	loaded_close(&dp->xdp);
 	tc_programs_close(&dp->tc);
@@ -92,6 +89,15 @@ static void xdp_close(struct dataplane *dp)
 	orphans_free(&dp->orphans);
 	networks_free(&dp->networks);
 	namespaces_close(&dp->namespaces);
+}
+
+static void xdp_close(struct dataplane *dp)
+{
+	if (!dp)
+		return;
+	release(dp);
+	if (dp->events >= 0)
+		close(dp->events);
 	free(dp);
 }
 
@@ -118,6 +124,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	dp->neighbours = neighbours_open();
 	if (!dp->neighbours)
 		return error_set(error, -errno, "cannot open a netlink socket: %s", strerror(errno));
+	dp->maps.director.may_rest = dp->growth.options.grows;
 	xdp_maps_rest(&dp->maps);
 	jiffies = probe_jiffies(&dp->hz);
 	flow_room_begin(&dp->flow_room, &dp->maps, jiffies, dp->hz);
@@ -129,7 +136,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 static int watch_events(struct dataplane *dp, struct error *error)
 {
 	const int fds[] = {neighbours_fd(dp->neighbours), ipsec_fd(&dp->ipsec)};
-	int rc = dp->events = epoll_create1(EPOLL_CLOEXEC);
+	int rc = dp->events = dp->events < 0 ? epoll_create1(EPOLL_CLOEXEC) : dp->events;
 
 	for (size_t i = 0; rc >= 0 && i < sizeof(fds) / sizeof(fds[0]); i++)
 		if (fds[i] >= 0)
@@ -152,6 +159,83 @@ int xdp_attach_sockets(struct dataplane *dp, struct error *error)
 	return 0;
 }
 
+static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_hooks hooks, int events)
+{
+	memset(dp, 0, sizeof(*dp));
+	dp->events = events;
+	dp->uplink_mode = o->uplink_mode;
+	dp->hooks = hooks;
+	for (int i = 0; i < XDP_MAP_COUNT; i++)
+		dp->maps.fd[i] = -1;
+	snprintf(dp->pin_dir, sizeof(dp->pin_dir), "%s", o->pin_dir ? o->pin_dir : DP_PIN_DIR);
+	snprintf(dp->uplink_name, sizeof(dp->uplink_name), "%s", o->uplink);
+	snprintf(dp->cgroup, sizeof(dp->cgroup), "%s", o->cgroup ? o->cgroup : "");
+	dp->has_cgroup = o->cgroup != NULL;
+	dp->namespaces.folder = o->namespaces;
+	dp->growth.options = *o;
+	dp->growth.options.grows = o->grows && !hooks.steer; /* fairlead-dpdk maps the tables once */
+}
+
+static int start(struct dataplane *dp, const struct dp_options *o, struct error *error)
+{
+	int err = uplink_follow(o->uplink, &dp->uplink);
+
+	if (err)
+		error_set(error, err, "uplink %s: %s", o->uplink, strerror(-err));
+	if (!err)
+		err = growth_begin(dp, error);
+	if (!err)
+		err = programs_load(dp, o, error);
+	if (!err)
+		err = open_tables(dp, error);
+	if (!err)
+		err = programs_begin(dp, o, error);
+	if (!err)
+		err = ipsec_open(dp, error);
+	if (!err)
+		err = watch_events(dp, error);
+	if (!err && dp->maps.tables.ipv6.config)
+		err = ipv6_start(dp, error);
+	if (!err)
+		err = growth_switch(dp, error);
+	if (!err)
+		err = programs_attach_uplink(dp, error);
+	if (!err) {
+		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
+		/* A new load balancer forwards its clients' packets first. */
+		dp->sockets_are_due = dp->is_new && !o->namespaces;
+		err = dp->sockets_are_due ? 0 : xdp_attach_sockets(dp, error);
+	}
+	if (!err)
+		err = growth_end(dp, error);
+	if (err)
+		return err;
+	dp->namespaces.pin_dir = dp->pin_dir;
+	namespaces_follow(&dp->namespaces);
+	dp->attached = dp->uplink.ifindex;
+	programs_describe(dp);
+	return 0;
+}
+
+int xdp_reopen(struct dataplane *dp, struct error *error)
+{
+	char uplink[sizeof(dp->uplink_name)], pin_dir[sizeof(dp->pin_dir)], cgroup[sizeof(dp->cgroup)];
+	struct dp_options o = dp->growth.options;
+	int err;
+
+	o.uplink = strcpy(uplink, dp->uplink_name);
+	o.pin_dir = strcpy(pin_dir, dp->pin_dir);
+	o.cgroup = dp->has_cgroup ? strcpy(cgroup, dp->cgroup) : NULL;
+	release(dp);
+	init(dp, &o, dp->hooks, dp->events);
+	err = start(dp, &o, error);
+	if (err) {
+		release(dp);
+		init(dp, &o, dp->hooks, dp->events);
+	}
+	return err;
+}
+
 int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		  struct dataplane **out, struct error *error)
 {
@@ -167,51 +251,17 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 	if (err)
 		return err;
 	attach_warnings_only();
-	dp = calloc(1, sizeof(*dp));
+	dp = malloc(sizeof(*dp));
 	if (!dp)
 		return error_set(error, -ENOMEM, "out of memory");
-	dp->events = -1;
-	dp->uplink_mode = o->uplink_mode;
-	if (hooks)
-		dp->hooks = *hooks;
-	for (int i = 0; i < XDP_MAP_COUNT; i++)
-		dp->maps.fd[i] = -1;
-	snprintf(dp->pin_dir, sizeof(dp->pin_dir), "%s", pin_dir);
-	snprintf(dp->uplink_name, sizeof(dp->uplink_name), "%s", o->uplink);
-	snprintf(dp->cgroup, sizeof(dp->cgroup), "%s", o->cgroup ? o->cgroup : "");
-	dp->has_cgroup = o->cgroup != NULL;
-	dp->namespaces.folder = o->namespaces;
-	err = uplink_follow(o->uplink, &dp->uplink);
-	if (err)
-		error_set(error, err, "uplink %s: %s", o->uplink, strerror(-err));
-	if (!err)
-		err = programs_load(dp, o, error);
-	if (!err)
-		err = open_tables(dp, error);
-	if (!err)
-		err = programs_begin(dp, o, error);
-	if (!err)
-		err = ipsec_open(dp, error);
-	if (!err)
-		err = watch_events(dp, error);
-	if (!err && dp->maps.tables.ipv6.config)
-		err = ipv6_start(dp, error);
-	if (!err)
-		err = programs_attach_uplink(dp, error);
-	if (!err) {
-		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
-		/* A new load balancer forwards its clients' packets first. */
-		dp->sockets_are_due = dp->is_new && !o->namespaces;
-		err = dp->sockets_are_due ? 0 : xdp_attach_sockets(dp, error);
-	}
-	if (err) {
+	init(dp, o, hooks ? *hooks : (struct xdp_hooks){0}, -1);
+	err = start(dp, o, error);
+	if (!err && !dp->growth.options.grows)
+		err = growth_to_full_size(dp, error);
+	if (err < 0) {
 		xdp_close(dp);
 		return err;
 	}
-	dp->namespaces.pin_dir = dp->pin_dir;
-	namespaces_follow(&dp->namespaces);
-	dp->attached = dp->uplink.ifindex;
-	programs_describe(dp);
 	*out = dp;
 	return 0;
 }
@@ -253,7 +303,7 @@ static void follow_connections(struct dataplane *dp)
 	xdp_maps_rest(&dp->maps);
 }
 
-static bool xdp_work(struct dataplane *dp)
+static bool follow_machine(struct dataplane *dp)
 {
 	const bool policies = ipsec_work(dp);
 	bool addresses = false, heard = neighbours_heard(dp->neighbours, &addresses);
@@ -284,6 +334,11 @@ static bool xdp_work(struct dataplane *dp)
 		return true;
 	}
 	return policies || (heard && dp->missing) || (encryption_work(&dp->encryption) && !programs_are_detached(dp));
+}
+
+static bool xdp_work(struct dataplane *dp)
+{
+	return !dp->tables || growth_for_traffic(dp) || follow_machine(dp);
 }
 
 static const char *xdp_describe(const struct dataplane *dp)
@@ -330,14 +385,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	cutter_remove();
 	tunnel_port_remove();
 	unreserve(pin_dir);
-	for (int i = 0; i < XDP_MAP_COUNT; i++) {
-		snprintf(path, sizeof(path), "%s/maps/%s", pin_dir, xdp_map_names[i]);
-		unlink(path);
-	}
-	director_maps_unpin(pin_dir);
-	ipv6_maps_unpin(pin_dir);
-	snprintf(path, sizeof(path), "%s/maps", pin_dir);
-	rmdir(path);
+	growth_unpin(pin_dir);
 	attach_remove_sockets_map(pin_dir);
 	rmdir(pin_dir);
 	return 0;

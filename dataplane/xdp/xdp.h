@@ -19,6 +19,7 @@
 #include "dataplane/xdp/compiled.h"
 #include "dataplane/xdp/encryption.h"
 #include "dataplane/xdp/flow_room.h"
+#include "dataplane/xdp/growth.h"
 #include "dataplane/xdp/hairpin.h"
 #include "dataplane/xdp/ipsec.h"
 #include "dataplane/xdp/ipv6.h"
@@ -75,7 +76,8 @@ struct dataplane {
 	bool sockets_are_due; /* the next apply attaches the socket hooks */
 	enum xdp_mode mode;
 	struct xdp_maps maps;
-	struct tables *tables;
+	struct tables *tables; /* NULL: xdp_reopen has failed */
+	struct growth growth;
 	struct flow_room flow_room;
 	struct sweep sweep;
 	struct ipv6 ipv6;
@@ -112,6 +114,9 @@ struct dataplane {
 /* hooks may be NULL. */
 int xdp_open_with(const struct dp_options *options, const struct xdp_hooks *hooks,
 		  struct dataplane **out, struct error *error);
+
+/* Closes and opens it in place, with the same descriptor. An apply must follow. */
+int xdp_reopen(struct dataplane *dp, struct error *error);
 
 int xdp_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied,
 	      struct error *error);

@@ -258,7 +258,7 @@ static int plan_ring(struct plan *plan)
 	return built < 0 ? (int)built : 0;
 }
 
-static uint32_t ring_size_of(const struct director_service *service)
+uint32_t director_ring_size(const struct director_service *service)
 {
 	const uint8_t scheduler = schedulers[service->balancing.scheduler];
 
@@ -401,7 +401,7 @@ static void write_sources6(struct lb_pool6 *pool, const struct director_service 
 int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
 			 void *context)
 {
-	const uint32_t ring_size = ring_size_of(service), known = director_find(t, service->name);
+	const uint32_t ring_size = director_ring_size(service), known = director_find(t, service->name);
 	struct plan *plan;
 	bool changes = false;
 	int err;

@@ -58,6 +58,8 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 			 void *context);
 /* Removes the servers of all pools but these. keep: a bit for each of LB_POOLS_MAX. */
 void director_keep(struct lb_director_tables *t, const uint64_t *keep);
+/* The cells that its ring takes. */
+uint32_t director_ring_size(const struct director_service *service);
 /* A service's pool, or 0. */
 uint32_t director_find(const struct lb_director_tables *t, uint64_t name);
 
@@ -75,6 +77,12 @@ void director_set_route6(struct lb_server6 *server, const struct in6_addr *gatew
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);
 /* Frees removed servers without flows and pools without servers, and forgets old path MTUs. */
 void director_collect(struct lb_director_tables *t, uint64_t now_ns);
+
+/*
+ * Brings a larger flow table, with a struct lb_director and loads of its own, up to date with one that it replaces.
+ * Programs may use both, but open no flow meanwhile. It may be repeated.
+ */
+void director_merge(struct lb_director_tables *to, const struct lb_director_tables *from);
 
 /* "fullnat", "nat", "local", "dr", "ipip", "gue" */
 const char *director_forward_name(uint32_t forward);

@@ -354,6 +354,8 @@ lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
 
 	if (!settings)
 		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
+	if (LB_ENV_PAUSED(env))
+		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	d->flow.conn.word &= LB_CONN_KIND;
 	d->pick.pool = LB_PEEK(settings->pool);
 	d->pick.server = 0;

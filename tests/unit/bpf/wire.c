@@ -274,6 +274,15 @@ bool wire_try_take(enum wire_end end, struct packet *p)
 	return take(end, p, NULL, PATIENCE_MS);
 }
 
+enum wire_end wire_first_of(enum wire_end a, enum wire_end b)
+{
+	struct pollfd ready[] = {{.fd = ends[a], .events = POLLIN}, {.fd = ends[b], .events = POLLIN}};
+
+	if (poll(ready, 2, PATIENCE_MS) < 1)
+		fail_msg("nothing came out at %s or %s", end_names[a], end_names[b]);
+	return ready[0].revents ? a : b;
+}
+
 uint32_t wire_forget(void)
 {
 	uint32_t count = 0;

@@ -46,6 +46,8 @@ void wire_send(enum wire_end end, const struct packet *p, const struct wire_asid
 void wire_take(enum wire_end end, struct packet *p, struct wire_aside *aside);
 /* The same; false if none does. */
 bool wire_try_take(enum wire_end end, struct packet *p);
+/* Waits for a frame at either end, and returns that end. */
+enum wire_end wire_first_of(enum wire_end a, enum wire_end b);
 /* Fails the test if anything comes out anywhere. */
 void wire_silent(void);
 /* Takes all that came out. Returns how many frames that were. */

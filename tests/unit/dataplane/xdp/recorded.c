@@ -769,11 +769,6 @@ void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RES
 {
 	(void)tables, (void)ports;
 }
-void director_maps_unpin(const char *pin_dir)
-{
-	(void)pin_dir;
-}
-
 /* These meshes have no IPv6 frontend. */
 int ipv6_start(struct dataplane *dp, struct error *error)
 {
@@ -803,7 +798,43 @@ void ipv6_close(struct ipv6 *ipv6)
 	(void)ipv6;
 }
 
-void ipv6_maps_unpin(const char *pin_dir)
+/* These tables have their full size. */
+int growth_begin(struct dataplane *dp, struct error *error)
+{
+	(void)dp, (void)error;
+	return 0;
+}
+int growth_switch(struct dataplane *dp, struct error *error)
+{
+	(void)dp, (void)error;
+	return 0;
+}
+int growth_end(struct dataplane *dp, struct error *error)
+{
+	(void)dp, (void)error;
+	return 0;
+}
+int growth_to_full_size(struct dataplane *dp, struct error *error)
+{
+	(void)dp, (void)error;
+	return 0;
+}
+int growth_for_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	(void)dp, (void)mesh, (void)error;
+	return 0;
+}
+int growth_for_failure(struct dataplane *dp, int err, struct error *error)
+{
+	(void)dp, (void)err, (void)error;
+	return 0;
+}
+bool growth_for_traffic(struct dataplane *dp)
+{
+	(void)dp;
+	return false;
+}
+void growth_unpin(const char *pin_dir)
 {
 	(void)pin_dir;
 }

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Moves flows into a larger table. Entries are added and changed as a program does it, so the loads stay exact. */
+#include "lbtables/director/director.h"
+
+struct lb_env {
+	struct lb_director_tables *tables;
+	struct lb_directed6 directed6;
+};
+#define LB_ENV_DIRECTED6(env) (&(env)->directed6)
+#define LB_ENV_DIRECTOR(env) ((env)->tables)
+#include "lbtables/director/lb_director_env_tables.h"
+/* after the accessors */
+#include "lbtables/director/lb_conn.h"
+
+enum {
+	ENDINGS = LB_CONN_CLOSING | LB_CONN_ABORTED,
+	STATES = LB_CONN_ANSWERED | LB_CONN_ESTABLISHED | ENDINGS,
+};
+
+/* False: the entry is free. */
+static bool read_entry(const struct lb_director_tables *t, uint32_t index, struct lb_conn *conn, struct lb_conn6 *whole)
+{
+	const struct lb_conn *entry = &t->conns[index];
+
+	conn->addrs = lb_read_once(&entry->addrs);
+	conn->ports = lb_read_once32(&entry->ports);
+	conn->word = LB_ONCE(entry->word);
+	conn->to_addrs = lb_read_once(&entry->to_addrs);
+	conn->to_ports = lb_read_once32(&entry->to_ports);
+	*whole = (struct lb_conn6){0};
+	if ((conn->word & LB_CONN_IPV6) && t->ipv6.conns)
+		*whole = (struct lb_conn6){lb_addr6_read(&t->ipv6.conns[index].client), lb_addr6_read(&t->ipv6.conns[index].source)};
+	return conn->word && lb_conn_has_key(entry, conn);
+}
+
+/*
+ * False: conn is a later flow with the same key, and found has been removed for it. That takes a writer that was killed
+ * after a first merge, so that the old programs went on opening flows.
+ */
+static bool update(struct lb_env *env, struct lb_lookup *found, const struct lb_conn *conn)
+{
+	const uint64_t word = found->conn.word;
+	const uint32_t tick = (uint32_t)(conn->word >> 32);
+	const int32_t lead = lb_conn_idle(word, tick);
+	const bool same = found->conn.to_addrs == conn->to_addrs && found->conn.to_ports == conn->to_ports &&
+			  lb_conn_server(word) == lb_conn_server(conn->word);
+	uint32_t state = (uint32_t)(conn->word & ~word) & STATES;
+
+	if (lead > 0 && (!same || (word & ~conn->word & ENDINGS)))
+		return !lb_conn_remove(env, found->index, word);
+	if (lead <= -LB_TICKS_SETTLED) /* the end of an earlier flow */
+		state &= ~(uint32_t)ENDINGS;
+	if (same)
+		lb_conn_touch(env, found, lead > 0 ? tick : (uint32_t)(word >> 32), state);
+	return true;
+}
+
+static void merge_entry(struct lb_env *env, const struct lb_director_tables *from, uint32_t index)
+{
+	struct lb_lookup l = {0};
+	struct lb_conn6 whole;
+	struct lb_conn conn;
+
+	if (!read_entry(from, index, &conn, &whole))
+		return;
+	l.conn = conn;
+	env->directed6.flow = whole;
+	if (lb_conn_find(env, &l) && update(env, &l, &conn))
+		return;
+	l.conn = conn;
+	env->directed6.flow = whole;
+	lb_conn_insert(env, &l);
+}
+
+void director_merge(struct lb_director_tables *to, const struct lb_director_tables *from)
+{
+	struct lb_env env = {.tables = to};
+
+	lb_write_once32(&to->director->group_mask, to->groups - 1);
+	for (uint32_t i = 0; i < LB_SERVER_FILTER_WORDS; i++)
+		__sync_fetch_and_or(&to->director->filter[i], lb_read_once(&from->director->filter[i]));
+	for (uint32_t group = 0; group < from->groups; group++)
+		for (uint64_t used = lb_read_once(&from->tags[group]) & LB_BYTES(0x80); used; used &= used - 1)
+			merge_entry(&env, from, group * LB_CONN_WAYS + lb_tags_way(used));
+}
