@@ -16,9 +16,9 @@ static void count_on(int cpu)
 	bed->env.syn_times = &syn_times;
 }
 
-static void serve_and_count(uint8_t forward)
+static void serve_and_count(int forward)
 {
-	serve(BALANCING_RR, forward, "1");
+	serve(BALANCING_RR, (uint8_t)forward, "1");
 	outcomes_clear();
 	count_on(0);
 }
@@ -26,7 +26,7 @@ static void serve_and_count(uint8_t forward)
 static void each_outcome_counts_once(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward < LB_FORWARD_DR; forward++) {
+	for (int forward = LB_FORWARD_FULLNAT; forward < LB_FORWARD_DR; forward++) {
 		struct outcome good, bad, silent;
 
 		serve_and_count(forward);
@@ -73,7 +73,7 @@ static void an_answer_in_the_next_tick_is_in_time(void **state)
 static void without_replies_only_the_ack_is_known(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_DR; forward <= LB_FORWARD_GUE; forward++) {
+	for (int forward = LB_FORWARD_DR; forward <= LB_FORWARD_GUE; forward++) {
 		serve_and_count(forward);
 		for (uint32_t i = 0; i < 4; i++)
 			bed_request(bed, client(i / 2), TCP_SYN);
