@@ -50,7 +50,7 @@ class Builder:
         self.build = self.sources / TESTS
         self._copy_sources()
         if self.run("dpkg-checkbuilddeps -a arm64 -P cross", check=False).returncode:
-            self.run("apt-get update && apt-get build-dep -y --no-install-recommends -a arm64 -P cross .", network=True)
+            self.run("apt-get update && apt-get build-dep -y --no-install-recommends -a arm64 -P cross ./", network=True)
 
     def _copy_sources(self):
         """With their times, so that ninja builds only what has changed."""
