@@ -152,13 +152,19 @@ static int load_first_programs(struct dataplane *dp, struct tc_constants constan
 	return err ? load_error(error, err, dp->pin_dir) : 0;
 }
 
+/* The mesh of the daemon before is in force until the first apply. */
+static bool has_tasks_or_peers(const struct dataplane *dp)
+{
+	struct lb_roster roster = {0};
+
+	if (dp->maps.here[XDP_MAP_BACKENDS])
+		memcpy(&roster, dp->maps.tables.backends, sizeof(roster));
+	return tables_usage(dp->tables).tasks || roster.count > 1;
+}
+
 int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error)
 {
-	const struct tables_usage usage = tables_usage(dp->tables);
-
-	/* The mesh of the daemon before is in force until the first apply. */
-	dp->tc.constants.servers_only =
-	    options->servers_only && dp->directs && !dp->hooks.steer && !usage.tasks && !usage.backends;
+	dp->tc.constants.servers_only = options->servers_only && dp->directs && !dp->hooks.steer && !has_tasks_or_peers(dp);
 	if (!dp->is_new || dp->hooks.single_thread)
 		return load_first_programs(dp, dp->tc.constants, error);
 	tc_programs_begin(&dp->tc, first_programs(dp, dp->tc.constants));
