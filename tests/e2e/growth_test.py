@@ -83,9 +83,10 @@ class GrowthTest(unittest.TestCase):
         with Connections(client, LINES) as connections:
             connections.open([host.ip], 200)
             # A closed connection keeps its entries for a minute.
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 6).errors, {})
+            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 6, ports=(2000, 9999)).errors, {})
             wait_for(lambda: connections.open([host.ip], 2) and self.entries(host) > FIRST_ENTRIES, WAIT_S, "the table grows")
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 3).errors, {})
+            wait_for(lambda: "other" not in host.run("ls /sys/fs/bpf/fairlead").stdout, WAIT_S, "the old tables are gone")
+            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 2, ports=(10000, 29999), timeout=WAIT_S).errors, {})
             verdict = connections.verdict()
             self.assertEqual(verdict.broken, [], verdict)
         used = next(line.split()[1] for line in host.fairlead("usage").splitlines() if line.startswith("conns"))
