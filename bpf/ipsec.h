@@ -14,6 +14,7 @@
  * whole inside a second VXLAN header, addressed to LB_MAC_WRAPPED.
  */
 #include "bpf/deliver_skb.h"
+#include "bpf/tunnel_scratch.h"
 #include "lbtables/lb_policy.h"
 
 FL_MAP(fl_policies, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key, struct lb_policy_list,
@@ -22,20 +23,16 @@ FL_MAP(fl_policies, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy
 FL_MAP(fl_policies6, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key6, struct lb_policy_list,
        BPF_F_NO_PREALLOC);
 FL_MAP(fl_ipsec, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct lb_ipsec, 0);
-/* The callers have no stack left for these. */
-FL_PER_CPU(fl_ipsec_flow, struct lb_policy_flow);
-FL_PER_CPU(fl_ipsec_key, struct bpf_tunnel_key);
-FL_PER_CPU(fl_ipsec_fib, struct bpf_fib_lookup);
 
 enum {
 	FL_IPSEC_CLEAR = -2,   /* no tc action: no policy covers the packet */
 	FL_IPSEC_CHECKED = -3, /* nor this: the packet has passed the policies before */
 };
 
-/* Of the flow in fl_ipsec_flow. */
+/* Of the flow in the scratch space. */
 __noinline int fl_ipsec_covers(void)
 {
-	const struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+	const struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
 	const struct lb_policy_list *list;
 	struct lb_policy_key key = {.bits = 64};
@@ -48,10 +45,10 @@ __noinline int fl_ipsec_covers(void)
 	return list && lb_policy_covers(list, flow);
 }
 
-/* Fills fl_ipsec_flow from the packet. NULL: it is not IPv4. */
+/* Fills that flow from the packet. NULL: it is not IPv4. */
 static __always_inline struct lb_policy_flow *fl_ipsec_parse(struct __sk_buff *skb, enum lb_direction direction)
 {
-	struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+	struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
 	const bool out = direction == LB_OUTBOUND;
 	uint32_t words[3]; /* the IP header up to its addresses; then those; then the ports */
 	const uint8_t *bytes = (const uint8_t *)words;
@@ -124,13 +121,13 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 	return TC_ACT_UNSPEC;
 }
 
-/* Sends the uncovered packet that fl_ipsec_flow describes, as fl_skb_route does. bpf_redirect_neigh must be given the
+/* Sends the uncovered packet that the scratch flow describes, as fl_skb_route does. bpf_redirect_neigh must be given the
  * next hop: its own lookup asks the policies without ports, and so misses a bypass for one port. */
 __noinline int fl_ipsec_bypass(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
-	struct bpf_fib_lookup *fib = FL_LOOKUP(fl_ipsec_fib, 0);
+	const struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
+	struct bpf_fib_lookup *fib = FL_TUNNEL_SCRATCH(fib);
 
 	if (!config || !flow || !fib)
 		return TC_ACT_SHOT;
@@ -154,7 +151,7 @@ __noinline int fl_ipsec_to_client(struct __sk_buff *skb)
 static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config, uint32_t peer_be,
 						 enum lb_direction direction)
 {
-	struct lb_policy_flow *flow = FL_LOOKUP(fl_ipsec_flow, 0);
+	struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
 
 	if (!flow)
 		return true;
@@ -168,7 +165,7 @@ __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
 	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
-	struct bpf_tunnel_key *key = FL_LOOKUP(fl_ipsec_key, 0);
+	struct bpf_tunnel_key *key = FL_TUNNEL_SCRATCH(key);
 
 	if (!config || !ipsec || !outer || !key)
 		return TC_ACT_SHOT;

@@ -51,7 +51,7 @@ static __always_inline int fl_tunnel6_drop(void)
 static __always_inline int fl_tunnel6_redirect(struct __sk_buff *skb, union lb_backend *outer)
 {
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
-	struct bpf_tunnel_key *key = FL_LOOKUP(fl_ipsec_key, 0);
+	struct bpf_tunnel_key *key = FL_TUNNEL_SCRATCH(key);
 
 	if (!ipsec || !ipsec->device || !key || !lb_tunnel6_pack(outer))
 		return TC_ACT_SHOT;

@@ -10,6 +10,7 @@
  *
  * WireGuard accepts from a peer only packets whose source is that peer's VTEP.
  */
+#include "bpf/tunnel_scratch.h"
 #include "lbtables/lb_encryption.h"
 
 struct fl_encryption_status {
@@ -20,13 +21,11 @@ FL_SPARSE(fl_encrypted, BPF_MAP_TYPE_LPM_TRIE, LB_ENCRYPTED_MAX, struct lb_encry
 FL_SPARSE(fl_key_ways, BPF_MAP_TYPE_HASH, LB_KEY_WAYS_MAX, uint32_t, struct lb_key_way);
 FL_MAP(fl_key_devices, BPF_MAP_TYPE_ARRAY, 2, uint32_t, uint32_t, 0);
 FL_MAP(fl_encryption, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct fl_encryption_status, 0);
-/* The callers have no stack left for it. */
-FL_PER_CPU(fl_encrypted_key, struct lb_encrypted_key);
 
 /* enum lb_encrypted; 0: the network is plain. */
 static __always_inline uint32_t fl_wireguard_lookup(uint32_t vni_be, uint32_t addr_be)
 {
-	struct lb_encrypted_key *key = FL_LOOKUP(fl_encrypted_key, 0);
+	struct lb_encrypted_key *key = FL_TUNNEL_SCRATCH(encrypted_key);
 	const uint32_t *found;
 
 	if (!key)
