@@ -51,6 +51,7 @@ def merge(rounds: list[Record]) -> Record:
     def total(key: str) -> dict[str, int]:
         return dict(sum((collections.Counter(one[key]) for one in rounds), collections.Counter()))
     rates = [one["per_second"] for one in rounds]
+    costs = [one["cpu_us"] for one in rounds if one["cpu_us"]]
     latency = {name: median(one["latency_ms"][name] for one in rounds) for name in rounds[0]["latency_ms"]}
     latency["worst"] = max((one["latency_ms"]["worst"] for one in rounds if one["answered"]), default=None)
     return {"per_second": median(rates), "per_second_p10": quantile(rates, 0.1), "per_second_p90": quantile(rates, 0.9),
@@ -58,7 +59,7 @@ def merge(rounds: list[Record]) -> Record:
             **{key: sum(one[key] for one in rounds) for key in COUNTS},
             **{key: max(one[key] for one in rounds) for key in ("client_busy", "client_waited", "foreign_percent")},
             **{key: rounds[0][key] for key in ("seconds", "connections", "threads")},
-            "cpu_us": median(one["cpu_us"] for one in rounds), "rounds": len(rounds), "each_round": rounds}
+            "cpu_us": statistics.median(costs) if costs else None, "rounds": len(rounds), "each_round": rounds}
 
 
 class Comparison:
@@ -102,8 +103,10 @@ class Comparison:
                 with machine.CpuMeter() as cpu:
                     row = load(lab, contender.target, "--mode", mode, "--connections", arguments.connections,
                                "--threads", arguments.threads, seconds=arguments.seconds)
+                # The CPU time is the machine's minus that of other programs, which is too coarse if they use much.
+                is_known = row["answered"] and cpu.seconds and cpu.foreign_percent < machine.FOREIGN_PERCENT
                 self.rounds[name, mode].append(row | {"target": name, "foreign_percent": cpu.foreign_percent,
-                                                      "cpu_us": cpu.seconds * 1e6 / row["answered"] if row["answered"] else None})
+                                                      "cpu_us": cpu.seconds * 1e6 / row["answered"] if is_known else None})
 
     def run(self) -> None:
         names = [name for name in self.arguments.only if name not in self.missing]

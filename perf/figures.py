@@ -169,7 +169,8 @@ SUITES = {
     "balancers": Suite("Load balancers in front of the same servers", _balancers,
                        "One HTTP client, one load balancer at a time, and two nginx servers with a 5-byte page. Each client "
                        f"connection sends its next request when it has a response. {SHARED} CPU time is that of client, load "
-                       "balancer and servers together. Failed requests are not in the rate or the latency."),
+                       "balancer and servers together, in the rounds that other programs did not disturb. Failed requests are "
+                       "not in the rate or the latency."),
     "paths": Suite("Whole paths through the mesh", _paths,
                    "A client reaches two nginx containers on two hosts through a third host and a VXLAN tunnel. The loads are "
                    f"wrk and one TCP stream. {SHARED} CPU time is that of all hosts together."),
