@@ -15,9 +15,15 @@ struct fl_tunnel_scratch {
 };
 FL_PER_CPU(fl_tunnel_scratch, struct fl_tunnel_scratch);
 
+/* The barrier keeps the offset behind the test for NULL, as the verifier demands. */
 #define FL_TUNNEL_SCRATCH(member)                                                                  \
 	({                                                                                         \
 		struct fl_tunnel_scratch *scratch_ = FL_LOOKUP(fl_tunnel_scratch, 0);              \
-		scratch_ ? &scratch_->member : NULL;                                               \
+		__typeof__(scratch_->member) *member_ = NULL;                                      \
+		if (scratch_) {                                                                    \
+			__asm__ __volatile__("" : "+r"(scratch_));                                 \
+			member_ = &scratch_->member;                                               \
+		}                                                                                  \
+		member_;                                                                           \
 	})
 #endif
