@@ -80,13 +80,18 @@ static void a_daemon_short_of_descriptors_leaves_them_working(void **state)
 	few.rlim_cur = 8; /* beyond what a running driver keeps; the hooks need more for a moment */
 	for (int fd = 0; fd < 1024; fd++)
 		few.rlim_cur += fcntl(fd, F_GETFD) >= 0;
+	setrlimit(RLIMIT_NOFILE, &few);
+	err = xdp_attach_sockets(dp, &error);
+	setrlimit(RLIMIT_NOFILE, &before);
+	assert_true(is_led());
+	assert_int_equal(err, -EMFILE);
+	assert_non_null(strstr(error.message, "hooks for sockets"));
 	close_node();
 	setrlimit(RLIMIT_NOFILE, &few);
 	err = xdp_open_with(&o, NULL, &dp, &error);
 	setrlimit(RLIMIT_NOFILE, &before);
 	assert_true(is_led());
-	assert_int_equal(err, -EMFILE);
-	assert_non_null(strstr(error.message, "hooks for sockets"));
+	assert_int_equal(err, -EMFILE); /* an open may run out before the hooks */
 }
 
 /* --socket-cgroup: "names a group, and then only processes in that group are served". */
