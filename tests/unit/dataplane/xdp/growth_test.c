@@ -339,6 +339,8 @@ __attribute__((noreturn)) static void be_daemon(enum dp_uplink_mode mode, bool g
 	wire_forget();
 	open_connection(TASKS_PORT);
 	watching = true;
+	if (dataplane_xdp.work(dp)) /* the daemon before may have died while it staged a growth for traffic */
+		apply_model();
 	check_all();
 	while (model->round < model->rounds)
 		play_round();
