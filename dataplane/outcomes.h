@@ -8,7 +8,7 @@
 struct dp_view;
 
 /* Sums over CPUs, fairlead-dpdk's lcores and both families. They begin at 0 when an id gets a new backend.
- * -ENOENT: the daemon of an older release runs. */
+ * -ENOENT: the daemon of an older release runs, or the id lies past the counters. */
 int dp_view_task_outcomes(const struct dp_view *view, uint32_t id, struct lb_outcomes *out);
 /* From LB_FORWARD_DR on, only attempts and completed are counted. */
 int dp_view_server_outcomes(const struct dp_view *view, uint32_t id, struct lb_outcomes *out);

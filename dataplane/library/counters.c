@@ -77,7 +77,7 @@ static int count_outcomes(struct fairlead *lb, bool is_server, uint32_t id, stru
 	to->refused = outcomes.refused;
 	to->unanswered = outcomes.unanswered;
 	to->resets = outcomes.resets;
-	return err;
+	return err == -ENOENT ? 0 : err; /* not every task has outcomes */
 }
 
 static int count_server(struct fairlead *lb, const struct lb_director_tables *t, uint32_t id, struct fairlead_counters *to)

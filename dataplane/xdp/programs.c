@@ -11,6 +11,7 @@
 #include "dataplane/ipsec.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
+#include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/refusal.h"
 #include "dataplane/xdp/sizes.h"
 
@@ -41,6 +42,8 @@ static uint32_t map_entries(const struct dp_options *o, const char *pin_dir, enu
 		return o->flows ? power_of_two((o->flows + LB_WAYS - 1) / LB_WAYS) : 0;
 	case XDP_MAP_SPILL: /* a flow table that is filled to its size spills about an eighth */
 		return o->flows / LB_WAYS > LB_SPILL_DEFAULT ? power_of_two(o->flows / LB_WAYS) : 0;
+	case XDP_MAP_TASK_OUTCOMES:
+		return OUTCOMES_TASK_IDS;
 	case XDP_MAP_SLOTS:
 		return (uint32_t)((o->slots + 3) / 4);
 	case XDP_MAP_BACKENDS:

@@ -22,8 +22,10 @@
 #include "dataplane/machine/grace.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/xdp/key_devices.h"
+#include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
+#include "lbtables/task_ids.h"
 
 static void grace(void *context)
 {
@@ -116,6 +118,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 				 "the tables pinned under %s contradict themselves; remove them with: "
 				 "fairlead detach",
 				 dp->pin_dir);
+	tables_reuse_tasks_below(dp->tables, OUTCOMES_TASK_IDS);
 	tables_on_move(dp->tables, backend_moved);
 	tables_on_detour(dp->tables, detour_spilled);
 	reserve_published_ports(&dp->maps.tables, dp->reserved); /* what the daemon before us reserved */
