@@ -434,7 +434,7 @@ static const struct balancing_option table[] = {
      .values = "off, or a whole number from 1 to 1000000",
      .parse = parse_syn_cookies, .format = format_syn_cookies},
     {NAMED("eject"), .key = "eject",
-     .level = 0,
+     .level = BALANCING_EJECT_LEVEL,
      .help = "Send no new connections to a task that refuses or ignores them: on, or FAILURES[,TIME] (3,5s)",
      .values = "on, off, or 1 to 1000 failures and an optional time from 1s to 60m, such as 5 or 5,30s",
      .parse = parse_eject, .format = format_eject},
@@ -513,10 +513,10 @@ bool balancing_addresses_collide(const struct balancing *a, const struct balanci
 
 int balancing_check_without_tcp(const struct balancing *options, struct error *error)
 {
-	if (!options->rate && !options->syn_cookies)
+	if (!options->rate && !options->syn_cookies && !options->eject_after)
 		return 0;
 	return error_set(error, -EINVAL, "%s acts on TCP SYNs, and the service publishes no TCP port; "
-			 "publish one, or leave the option out", options->rate ? "rate" : "syn-cookies");
+			 "publish one, or leave the option out", options->rate ? "rate" : options->syn_cookies ? "syn-cookies" : "eject");
 }
 
 /* -- by the table ----------------------------------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/mesh/encryption.h"
+#include "agent/mesh/failing.h"
 #include "agent/mesh/ipv6.h"
 #include "agent/mesh/journal.h"
 #include "agent/mesh/names_file.h"
@@ -51,6 +52,7 @@ struct mesh_apply {
 	/* Of what this node was told and knows; how many of them were applied, or tried to be. */
 	uint64_t changes, followed;
 	struct names_file names;
+	struct mesh_failing *failing; /* NULL: there is no data plane, or it is closing */
 	struct dp_encryption_status keys; /* as the last apply left them */
 
 	uv_timer_t soon, tick;
@@ -288,6 +290,13 @@ static void follow_keys(struct mesh_apply *mesh)
 		mesh->options.keys(mesh->options.context);
 }
 
+static void follow_failing(struct mesh_apply *mesh)
+{
+	const struct mesh_self self = mesh_this_node_self(&mesh->node);
+
+	mesh_failing_follow(mesh->failing, &mesh->state, &self);
+}
+
 static void end_plan(struct mesh_apply *mesh, const struct error *error)
 {
 	if (mesh->plan.dp.encryption || mesh->keys.vxlan_port)
@@ -298,6 +307,7 @@ static void end_plan(struct mesh_apply *mesh, const struct error *error)
 	plan_free(mesh);
 	mesh_state_take_back(&mesh->state);
 	mesh->followed = mesh->planned_changes;
+	follow_failing(mesh);
 }
 
 static void applied(void *context, const struct error *error, bool opened)
@@ -398,6 +408,8 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 					    .prepare = address_tasks,
 					    .context = mesh};
 	rc = mesh_journal_open(&mesh->file, options->state, remember, mesh);
+	if (!rc && options->ops && !(mesh->failing = mesh_failing_open(&mesh->options)))
+		rc = -ENOMEM;
 	if (rc) {
 		mesh_journal_close(&mesh->file);
 		mesh_state_clear(&mesh->state);
@@ -452,6 +464,8 @@ void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), vo
 	mesh->closing = true;
 	mesh->closed = closed;
 	mesh->closed_context = context;
+	mesh_failing_close(mesh->failing);
+	mesh->failing = NULL;
 	uv_timer_stop(&mesh->soon);
 	uv_timer_stop(&mesh->tick);
 	if (mesh->leaves)
@@ -487,6 +501,7 @@ static void leave(struct mesh_apply *mesh)
 	mesh_state_clear(&mesh->state);
 	mesh_journal_remove(&mesh->file);
 	names_file_remove(run_folder(mesh));
+	follow_failing(mesh);
 	take_off(mesh);
 }
 
@@ -614,6 +629,11 @@ const char *mesh_apply_problem(const struct mesh_apply *mesh)
 const struct dp_encryption_status *mesh_apply_encryption(const struct mesh_apply *mesh)
 {
 	return &mesh->keys;
+}
+
+Fl__FailingTask **mesh_apply_failing_tasks(const struct mesh_apply *mesh, size_t *count)
+{
+	return mesh_failing_tasks(mesh->failing, count);
 }
 
 bool mesh_apply_key_is_published(const struct mesh_apply *mesh)

@@ -47,7 +47,7 @@ struct mesh_apply_options {
 	/* May be NULL. What tasks of this node reach by overlay networks is in force; NULL: none is on any. Good during
 	 * the call. */
 	void (*overlay)(void *context, const struct dp_overlay *overlay);
-	/* May be NULL. mesh_apply_encryption has other keys, or another problem. */
+	/* May be NULL. mesh_apply_encryption has other keys or another problem, or mesh_apply_failing_tasks has changed. */
 	void (*keys)(void *context);
 	/* May be NULL. The data plane has carried out a change, or has failed to. */
 	void (*applied)(void *context);
@@ -94,6 +94,8 @@ const char *mesh_apply_problem(const struct mesh_apply *mesh);
 /* The public keys that this node has to publish, and whether the leader's mesh has the newest. */
 const struct dp_encryption_status *mesh_apply_encryption(const struct mesh_apply *mesh);
 bool mesh_apply_key_is_published(const struct mesh_apply *mesh);
+/* As mesh_failing_tasks (failing.h). */
+Fl__FailingTask **mesh_apply_failing_tasks(const struct mesh_apply *mesh, size_t *count);
 
 /*
  * A task of this node with an address on the ingress network is about to run, or has been adopted.

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/outliers/report.h"
 #include "lbtables/lb_backend.h"
 
 struct node_name {
@@ -209,6 +210,21 @@ static int compare_vips(const void *a, const void *b)
 	return (left > right) - (left < right);
 }
 
+/* In static mode the file has the states of the mesh file. */
+static void mark_ejected(struct names *n, const char *run_dir)
+{
+	struct outlier_report report = outlier_report_read(run_dir);
+
+	for (size_t i = 0; report.count && i < n->backend_count; i++) {
+		struct names_backend *b = &n->backends[i];
+		const struct outlier_row *row = outlier_report_find(&report, b->service, ip_address_of4(b->address), 0);
+
+		if (row && row->ejected)
+			strcpy(b->state, "ejected");
+	}
+	outlier_report_free(&report);
+}
+
 struct names *names_load(const char *run_dir)
 {
 	struct names *n = calloc(1, sizeof(*n));
@@ -224,6 +240,7 @@ struct names *names_load(const char *run_dir)
 			break;
 	if (f)
 		fclose(f);
+	mark_ejected(n, run_dir);
 	if (n->backend_count)
 		qsort(n->backends, n->backend_count, sizeof(*n->backends), compare_macs);
 	if (n->port_count)

@@ -35,7 +35,7 @@ static void print_service(FILE *f, const struct mesh_state *state, const Fl__Mes
 			continue;
 		fprintf(f, "backend %s %s %08x %02x%02x%02x%02x%02x%02x %u %s%s%s\n", service->name,
 			node ? node->name : backend->node_id, backend->address, mac[0], mac[1],
-			mac[2], mac[3], mac[4], mac[5], backend->weight, states[backend->state],
+			mac[2], mac[3], mac[4], mac[5], backend->weight, backend->ejected ? "ejected" : states[backend->state],
 			backend->canary ? " " : "", backend->canary ? backend->canary : "");
 	}
 }

@@ -116,6 +116,9 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
 	row->override = names_override_of(names, row->service, row->address, port);
+	row->outlier = outlier_report_find(&list->outliers, row->service, real, port);
+	if (row->outlier && row->outlier->ejected && row->entry.state == LB_SERVER_FAILED)
+		row->state = "ejected";
 	row->check = check_verdicts_find(&list->verdicts, row->service, row->address, port);
 	if (row->check && row->check->health.state == CHECK_UNCHECKED)
 		row->check = NULL;
@@ -158,7 +161,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 	bool has_removed = false;
 	uint32_t room = 0;
 
-	*list = (struct server_list){0};
+	*list = (struct server_list){.outliers = outlier_report_read(run_dir)};
 	if (!t->director)
 		return 0;
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
@@ -198,6 +201,7 @@ void server_list_free(struct server_list *list)
 	free(list->rows);
 	free(list->pools);
 	check_verdicts_free(&list->verdicts);
+	outlier_report_free(&list->outliers);
 	*list = (struct server_list){0};
 }
 

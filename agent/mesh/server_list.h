@@ -8,6 +8,7 @@
 #include "agent/checks/verdicts.h"
 #include "agent/mesh/names.h"
 #include "dataplane/dataplane.h"
+#include "dataplane/outliers/report.h"
 #include "lbtables/frontends.h"
 
 enum { SERVER_NAME_SIZE = IP_ENDPOINT_SIZE, SERVER_SERVICE_SIZE = 64 };
@@ -20,12 +21,13 @@ struct server_row {
 	struct ip_address address;   /* likewise */
 	struct ip_address real;      /* as in the tables */
 	struct ip_address gateway, source; /* of its route; the gateway may be the server */
-	/* "active", "drain", "failed", "standby", "down", "removed" or "no-route" */
+	/* "active", "drain", "failed", "ejected", "standby", "down", "removed" or "no-route" */
 	const char *state;
 	bool usable; /* it takes new connections */
 	bool backup;
 	const struct names_override *override; /* NULL: the mesh file's state and weight are in force */
 	const struct check_verdict *check;     /* NULL: it has none */
+	const struct outlier_row *outlier;     /* NULL: it is well, and lacks the option eject */
 	uint32_t position;
 	uint32_t active, inactive; /* open TCP connections; closing ones and UDP flows */
 	double share;              /* intended, of new connections */
@@ -50,6 +52,7 @@ struct server_list {
 	uint32_t count;
 	struct server_pool *pools; /* by pool id, LB_POOLS_MAX; NULL: the node has no servers */
 	struct check_verdicts verdicts;
+	struct outlier_report outliers; /* of tasks too */
 };
 
 /* A glance must have reached LB_PART_RINGS. names must outlive the list. 0 or -ENOMEM; free the list either way. */

@@ -86,6 +86,11 @@ void show_server_health(const struct server_row *row, char text[SERVER_HEALTH_SI
 	const struct check_health *h = row->check ? &row->check->health : NULL;
 	char since[SPAN_SIZE], checked[SPAN_SIZE], old[2 * SPAN_SIZE] = "";
 
+	if (row->outlier && row->outlier->cause && row->outlier->has_option) {
+		snprintf(text, SERVER_HEALTH_SIZE, "%s for %s", outlier_cause_text(row->outlier->cause),
+			 span_since(row->outlier->since_ms, since));
+		return;
+	}
 	if (!h || h->state == CHECK_PENDING) {
 		snprintf(text, SERVER_HEALTH_SIZE, "%s", h ? "pending" : "");
 		return;

@@ -339,7 +339,7 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 			json_object_set_new(json_array_get(all, json_array_size(all) - 1), "file", show_override_json(override));
 		return;
 	}
-	printf("%-20s %-12s %-15s %-17s %-10s %-6s %6s %6.2f%% %12" PRIu64 " %14" PRIu64
+	printf("%-20s %-12s %-15s %-17s %-10s %-7s %6s %6.2f%% %12" PRIu64 " %14" PRIu64
 	       " %11" PRIu64 "%s%s",
 	       or_dash(service), or_dash(node), name ? show_ip(name->address.s_addr) : "-",
 	       show_mac(b->t.inner_dst), kind_name(b), name ? name->state : is_gone ? "gone" : "-",
@@ -367,7 +367,7 @@ int show_backends(const struct show *s)
 		return 1;
 	}
 	if (!s->json && !show_has_servers_alone(s))
-		printf("%-20s %-12s %-15s %-17s %-10s %-6s %6s %7s %12s %14s %11s\n", "SERVICE",
+		printf("%-20s %-12s %-15s %-17s %-10s %-7s %6s %7s %12s %14s %11s\n", "SERVICE",
 		       "NODE", "ADDRESS", "MAC", "KIND", "STATE", "WEIGHT", "SHARE", "PACKETS IN",
 		       "BYTES IN", "CONNECTIONS");
 	FRONTENDS_FOR_EACH (s->tables, f) {

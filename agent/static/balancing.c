@@ -44,6 +44,8 @@ static int read_option(const struct json_place *place, const struct balancing_op
 		rc = join(place, made);
 	else if (json_is_integer(place->value))
 		snprintf(made, sizeof(made), "%" JSON_INTEGER_FORMAT, json_integer_value(place->value));
+	else if (json_is_boolean(place->value) && strcmp(option->name, "eject") == 0)
+		text = json_is_true(place->value) ? "on" : "off";
 	else
 		rc = json_place_string(place, &text);
 	if (rc == 0 && balancing_parse(option, text, options, &error))

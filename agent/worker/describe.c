@@ -2,6 +2,7 @@
 /* This machine, as `docker node inspect` shows it: what is true of it, and nothing else. And its
  * tasks. */
 #include <errno.h>
+#include <stdlib.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
@@ -49,10 +50,13 @@ int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 	if (worker->mesh)
 		description.n_tunnel_keys = tunnel_keys_write(&mesh_apply_encryption(worker->mesh)->keys, &keys);
 	description.tunnel_keys = keys.list;
+	if (worker->mesh)
+		description.failing_tasks = mesh_apply_failing_tasks(worker->mesh, &description.n_failing_tasks);
 	description.platform = &platform;
 	description.resources = &resources;
 	description.engine = &engine;
 	*out = (Fl__NodeDescription *)message_files_copy(&description.base);
+	free(description.failing_tasks);
 	return *out ? 0 : -ENOMEM;
 }
 

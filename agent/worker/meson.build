@@ -6,6 +6,6 @@ worker_lib = static_library('worker',
   'worker.c', 'options/log.c', 'options/mounts.c', 'options/options.c', 'options/template.c',
   '../mesh/apply.c', '../mesh/encryption.c', '../mesh/ipv6.c', '../mesh/journal.c', '../mesh/names_file.c', '../mesh/overlay.c',
   '../mesh/overlay_change.c', '../mesh/overlay_plan.c', '../mesh/plan.c', '../mesh/state.c', '../mesh/tasks.c',
-  '../mesh/this_node.c', '../mesh/thread.c',
+  '../mesh/failing.c', '../mesh/inside.c', '../mesh/this_node.c', '../mesh/thread.c',
   dependencies: worker_deps)
 worker_dep = declare_dependency(link_with: worker_lib, dependencies: worker_deps)

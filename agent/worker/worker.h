@@ -39,7 +39,7 @@ struct worker_events {
 	/* All of these may be NULL. The data plane has this version of the mesh in force, or
 	 * cannot. */
 	void (*mesh_in_force)(void *context, uint64_t version, bool failed);
-	void (*keys_changed)(void *context); /* worker_describe has other WireGuard keys, or trouble with them */
+	void (*keys_changed)(void *context); /* worker_describe has other WireGuard keys, trouble with them, or other failing tasks */
 	/* A task is to be started or stopped: when have the other nodes heard of that?
 	 * Returns a ticket for worker_mesh_everywhere, or 0: nobody can tell. */
 	uint64_t (*await_mesh)(void *context);

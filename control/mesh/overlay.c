@@ -323,6 +323,8 @@ static int tell_member(const struct draft *draft, const struct member *member,
 	message.has_state = true;
 	message.state = is_active(draft, member) ? FL__MESH_BACKEND__STATE__ACTIVE
 						 : FL__MESH_BACKEND__STATE__DRAIN;
+	message.has_ejected = message.ejected =
+	    message.state == FL__MESH_BACKEND__STATE__DRAIN && mesh_task_is_ejected(draft->table, task);
 	message.weight = mesh_node_of(draft->table, task)->weight;
 	message.has_weight = message.weight != 1;
 	message.names = names;

@@ -35,6 +35,7 @@ static void clear(struct mesh_table *table)
 	mesh_items_clear(table);
 	mesh_packed_clear(table);
 	mesh_canaries_clear(table);
+	mesh_ejections_clear(&table->ejections);
 	store_view_release(table->view);
 	free(table->ingress);
 	table->view = NULL;
@@ -127,6 +128,7 @@ static int node_build(struct mesh_table *table, struct mesh_node *node, bool *li
 	const uint16_t weight = node->weight;
 	const int rc = mesh_node_build(node, table, listed);
 
+	table->has_failing_tasks |= node->has_failing_tasks;
 	if (rc < 0 || (node->down == was_down && (node->vtep != 0) == was_there && node->weight == weight))
 		return rc;
 	return mesh_mark_services_on(table, node->item.id) ? -ENOMEM : rc;
@@ -478,6 +480,7 @@ static void share_addresses(struct mesh_table *table)
 
 int mesh_table_build(struct mesh_table *table)
 {
+	const bool has_news = !list_is_empty(&table->dirty);
 	bool used_ipv6;
 	int rc = 0;
 
@@ -489,6 +492,8 @@ int mesh_table_build(struct mesh_table *table)
 		rc = take_settings(table);
 	if (!rc)
 		rc = build_dirty(table, true);
+	if (!rc && has_news)
+		rc = mesh_ejections_follow(table);
 	used_ipv6 = table->uses_ipv6;
 	if (!rc)
 		rc = build_dirty(table, false);

@@ -9,6 +9,7 @@
  *   task                                        backend
  *   running, and healthy if it has a check      ACTIVE, with a weight by its node and its share (shares.h)
  *   told to stop, unhealthy, or node suspect    DRAIN: keeps its connections
+ *   ejected (ejections.c)                       DRAIN, marked
  *   over, or its node down                      none: nobody is sent there any more
  *
  * Services on overlay networks are told beside them, with their tasks' addresses there; the same

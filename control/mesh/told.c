@@ -27,7 +27,7 @@ static bool is_same_text(const char *a, const char *b)
 
 static bool is_same_task(const Fl__OverlayTask *a, const Fl__OverlayTask *b)
 {
-	if (a->state != b->state || a->weight != b->weight || a->n_names != b->n_names ||
+	if (a->state != b->state || a->weight != b->weight || a->ejected != b->ejected || a->n_names != b->n_names ||
 	    a->n_endpoints != b->n_endpoints || !is_same_text(a->node_id, b->node_id))
 		return false;
 	for (size_t i = 0; i < a->n_names; i++)

@@ -363,6 +363,12 @@ static bool other_service(const struct mesh *mesh, const struct claim *a, const 
 	return a->outer != b->outer;
 }
 
+/* A task has one set of counters, and drains for all its services at once. */
+static bool neither_ejects(const struct mesh *mesh, const struct claim *a, const struct claim *b)
+{
+	return !mesh->services[a->outer].balancing.eject_after && !mesh->services[b->outer].balancing.eject_after;
+}
+
 static bool same_node(const struct mesh *mesh, const struct claim *a, const struct claim *b)
 {
 	return claim_backend(mesh, a)->node == claim_backend(mesh, b)->node;
@@ -398,6 +404,8 @@ static const struct backend_rule {
 } backend_rules[] = {
     {"address", NULL, key_address, other_service, "is already a backend of this service",
      "remove one"},
+    {"address", NULL, key_address, neither_ejects, "is in two services, and one has \"eject\"",
+     "give one service all its ports, or remove \"eject\""},
     {"node", NULL, key_address, same_node, "runs on another node", "a task runs on one node"},
     {"mac", NULL, key_address, same_mac, "has another MAC", "give one MAC"},
     {"mac", NULL, key_mac, same_address, "has the same MAC as another task",

@@ -75,6 +75,10 @@ static int check(struct fairlead *lb, struct error *error)
 	if (mesh->node_count > 1 && !mesh->has_key)
 		return error_set(error, -EINVAL, "settings.key: missing; nodes that tunnel to each other must hash alike, so give all "
 						 "of them the same key");
+	for (uint32_t i = 0; !lb->outliers && i < mesh->service_count; i++)
+		if (mesh->services[i].balancing.eject_after)
+			return error_set(error, -EINVAL, SERVICES "%u].eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
+							 "and set a failing server's state yourself", i);
 	return mesh_check(mesh, error)
 		   ?: library_read_addresses(lb, error)
 		   ?: ask_driver(lb, mesh, error)
@@ -126,7 +130,8 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	if (!mesh->has_key)
 		memcpy(m.dp.key, lb->key, sizeof(m.dp.key));
 	library_drop_view(lb);
-	err = lb->ops->apply(lb->dp, &m.dp, &applied, error);
+	err = lb->outliers ? outliers_apply(lb->outliers, lb->ops, lb->dp, &m.dp, &applied, error)
+			   : lb->ops->apply(lb->dp, &m.dp, &applied, error);
 	static_mesh_free(&m);
 	lb->stale = lb->write_failed = err;
 	if (!err)

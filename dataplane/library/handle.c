@@ -231,6 +231,7 @@ int fairlead_detach(struct fairlead *lb)
 	err = lb->ops->detach(lb->dp_options.pin_dir, lb->dp_options.run_dir, &error);
 	library_leave(lb);
 	lb->has_committed = lb->stale = false;
+	(void)outliers_commit(lb->outliers); /* none is left to watch */
 	unlock_pins(lb);
 	return err ? library_refuse(err, "%s", error.message) : 0;
 }
@@ -249,6 +250,7 @@ void fairlead_close(struct fairlead *lb)
 	close_driver(lb);
 	library_leave(lb);
 	unlock_pins(lb);
+	outliers_close(lb->outliers);
 	run_file_release(lb->run_lock);
 	close_fd(lb->events);
 	close_fd(lb->timer);

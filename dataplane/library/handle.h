@@ -7,6 +7,7 @@
 #include "dataplane/library/driver.h"
 #include "dataplane/library/pace.h"
 #include "dataplane/log.h"
+#include "dataplane/outliers/filter.h"
 
 struct fairlead {
 	const struct dataplane_ops *ops;
@@ -17,6 +18,7 @@ struct fairlead {
 	void *view;                   /* for counters, until the tables may change */
 	struct library_server *servers; /* an index of the view's; NULL: not built */
 	uint32_t server_count;
+	struct outliers *outliers;    /* NULL: FAIRLEAD_MODE_IN_PROCESS */
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
 	bool await_network;

@@ -76,6 +76,9 @@ static int check_namespaces(const struct mesh *mesh, const struct static_service
 				      i, mesh->nodes[b->node].name);
 		if (b->gateway.s_addr == ip_address_to4(b->address).s_addr)
 			return REFUSE(".backends[%u].gateway: is the task's own address; give its next hop", i);
+		if (s->balancing.eject_after && !IN6_IS_ADDR_UNSPECIFIED(&b->address6) &&
+		    balancing_families(&s->balancing, mesh->families) == BALANCING_IPV6)
+			return REFUSE(".eject: the node probes by IPv4, and backends[%u] gets IPv6 alone; add ipv4 to families, or remove it", i);
 	}
 	return 0;
 }
@@ -86,6 +89,9 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 	/* dr and the tunnels deliver the client's packet as it is. */
 	const bool keeps_port = b->forward >= LB_FORWARD_DR && !ip_address_is_loopback(b->address);
 
+	if (keeps_port && s->balancing.eject_after)
+		return REFUSE(".eject: replies from backends[%u] bypass the node with %s; use a health check, or fullnat or nat", index,
+			      director_forward_name(b->forward));
 	for (const struct mesh_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
 		if (mesh_server_port(b, p) != p->published)
 			return REFUSE(".backends[%u]: %s cannot change the port from %u to %u; remove %s and let the server listen on "

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* The library's part of the caller's event loop: one epoll set of a timer, the machine's addresses and the driver. */
+/* The library's part of the caller's event loop: one epoll set of a timer, the machine's addresses, the driver
+ * and the watcher of outliers. */
 #include <errno.h>
+#include <poll.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
@@ -19,6 +21,14 @@ static int watch(const struct fairlead *lb, int fd)
 	return epoll_ctl(lb->events, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN});
 }
 
+static int open_outliers(struct fairlead *lb)
+{
+	const struct outliers_options options = {
+	    .pin_dir = lb->dp_options.pin_dir, .run_dir = lb->dp_options.run_dir, .log = lb->log.write, .context = lb->log.context};
+
+	return outliers_open(&options, &lb->outliers) ?: watch(lb, outliers_fd(lb->outliers)) ? -errno : 0;
+}
+
 int library_open_events(struct fairlead *lb, struct error *error)
 {
 	int err = 0;
@@ -31,6 +41,8 @@ int library_open_events(struct fairlead *lb, struct error *error)
 		lb->addresses = host_watch();
 		err = lb->addresses < 0 ? lb->addresses : watch(lb, lb->addresses) ? -errno : 0;
 	}
+	if (!err && !lb->host.unknown)
+		err = open_outliers(lb);
 	return err ? error_set(error, err, "cannot wait for events: %s", strerror(-err)) : 0;
 }
 
@@ -92,9 +104,20 @@ static int follow_driver(struct fairlead *lb, struct error *error)
 	return err;
 }
 
+/* The watcher wakes ten times a second, which is too often for the driver's work. */
+static bool only_outliers_are_due(const struct fairlead *lb)
+{
+	struct pollfd fds[] = {{lb->outliers ? outliers_fd(lb->outliers) : -1, POLLIN, 0},
+			       {lb->timer, POLLIN, 0},
+			       {lb->dp && lb->ops->fd ? lb->ops->fd(lb->dp) : -1, POLLIN, 0}};
+
+	return poll(fds, sizeof(fds) / sizeof(fds[0]), 0) == 1 && fds[0].revents;
+}
+
 /* A step that fails does not hold up the others. */
 int fairlead_work(struct fairlead *lb)
 {
+	const bool spares_driver = only_outliers_are_due(lb);
 	struct error errors[3] = {0};
 	uint64_t ticks;
 	int events;
@@ -104,8 +127,10 @@ int fairlead_work(struct fairlead *lb)
 	library_enter(lb);
 	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
+	if (lb->outliers && outliers_work(lb->outliers))
+		lb->stale |= lb->has_committed;
 	errors[1].code = write_if_due(lb, &errors[1]);
-	errors[2].code = follow_driver(lb, &errors[2]);
+	errors[2].code = spares_driver ? 0 : follow_driver(lb, &errors[2]);
 	library_leave(lb);
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
 		if (errors[i].code)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-A cluster's balancing options: addresses, node weights, direct server return and a canary.
+A cluster's balancing options: addresses, node weights, direct server return, a canary and outlier ejection.
 
     client1      host1 (manager)             host2
                    web    8000, "net"          web
@@ -16,6 +16,7 @@ import unittest
 from support import WEB, reasons, services
 from swarm_support import Swarm, wait_for
 
+from lab import frail
 from lab.flows import run_flows
 
 FLOWS = 3000
@@ -139,6 +140,33 @@ class BalancingTest(Swarm):
         said = self.manager.run(["docker", "service", "update", "-d", "--label-add=fairlead.lb.canary-of=wbe", *labels])
         self.assertIn("service wbe does not exist", said.stdout + said.stderr)
         self.update("--lb-canary-of=", "--lb-share=", "asker")
+
+    def test_ejection(self):
+        """No program listens on port 81. The task on host2 fails twice: for clients of the port, then of the virtual IP."""
+        self.docker("service", "create", "-d", "--name=frail", "--network=net", "--mode=global", "--hostname={{.Node.Hostname}}",
+                    "-p8100:80", "-p8101:81", "--label=fairlead.lb.eject=3,1s", *frail.FRAIL)
+        self.addCleanup(self.docker, "service", "rm", "frail")
+        vip = wait_for(lambda: self.manager.engine.get("/services/frail")["Endpoint"].get("VirtualIPs"), 60, "it has addresses")[-1]
+        ways = (self.lab.client, f"{self.one.ip}:8100"), (self.asker, f"{vip['Addr'].split('/')[0]}:80")
+
+        def answers(way):
+            flows = run_flows(*way, 40, parallel=4, timeout=120, wait_ms=30000)
+            return {*flows.answers, *flows.errors}
+        node = self.two.engine.get("/info")["Swarm"]["NodeID"]
+        task, = wait_for(lambda: [task for task in self.manager.engine.tasks("frail") if task["NodeID"] == node], 60, "it runs")
+        for way in ways:
+            wait_for(lambda way=way: answers(way) == {"host1", "host2"}, 60, "both tasks answer")
+        since = len(self.two.engine.log())
+        scan = run_flows(self.lab.client, f"{self.one.ip}:8101", 200, rate=400, timeout=120, wait_ms=30000)
+        self.assertEqual(scan.failed, 200)
+        self.assertNotIn(f"{task['ID']} refuses", self.two.engine.log()[since:], "a scan of a closed port ejects no task")
+        for way in ways:
+            frail.change(self.two, task, "refuse")
+            wait_for(lambda way=way: answers(way) == {"host1"}, 60, "no connection fails")
+            wait_for(lambda: [b["node"] for b in self.one.backends("frail", "ejected")] == ["host2"], 60, "host1 shows why")
+            frail.change(self.two, task, "recover")
+            wait_for(lambda way=way: answers(way) == {"host1", "host2"}, 60, "the task is back")
+        self.assertIn(f"frail: task {task['ID']} refuses new connections; ejected for 1 s", self.two.engine.log())
 
     def test_node_weights(self):
         def weigh(weight, weights):

@@ -32,7 +32,7 @@ LIBRARY = ("lbtables/*.c", "lbtables/ipv6/*.c", "lbtables/director/*.c", "raft/*
            *(f"agent/mesh/{name}.c" for name in ("names", "overlay_change", "plan", "state")),
            *(f"agent/image/{name}.c" for name in ("digest", "reference", "manifest", "image_config", "platform", "layer",
                                                   "layer_entry", "tar/split")),
-           "agent/import/*.c", "agent/import/*/*.c",
+           "dataplane/outliers/report.c", "agent/import/*.c", "agent/import/*/*.c",
            "perf/load_answer.c", "agent/log/entry.c", "agent/oci/passwd.c", "agent/network/access_file.c",
            *(f"agent/dns/{name}.c" for name in ("answer", "cache", "fair_share", "message", "zone")))
 PROTO = ("control/proto", "raft/proto")  # .proto files: compiled by protoc-c first

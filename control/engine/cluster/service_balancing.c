@@ -48,6 +48,14 @@ static bool publishes_tcp(const Fl__EndpointSpec *endpoint)
 	return false;
 }
 
+/* eject also acts at a virtual IP. */
+static int check_without_tcp(const Fl__ServiceSpec *spec, struct balancing options, struct error *problem)
+{
+	if (spec->task_template->n_networks || spec->n_networks)
+		options.eject_after = 0;
+	return balancing_check_without_tcp(&options, problem);
+}
+
 int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *problem)
 {
 	struct balancing options = {0};
@@ -61,7 +69,7 @@ int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *prob
 	if (!rc)
 		rc = balancing_check(&options, problem);
 	if (!rc && !publishes_tcp(spec->endpoint_spec))
-		rc = balancing_check_without_tcp(&options, problem);
+		rc = check_without_tcp(spec, options, problem);
 	return !rc && spec->endpoint_spec ? check_endpoint(spec->endpoint_spec, options, problem) : rc;
 }
 

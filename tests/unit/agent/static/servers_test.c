@@ -48,6 +48,8 @@ static void faults(void **state)
 	    {"'gue'", "'ipip'", "services[1].gue_port: applies only to 'forward': 'gue'"},
 	    {"'sources'", "'return': 'dsr', 'sources'", "services[0].return: does not apply to servers"},
 	    {"'sources'", "'syn_cookies': 10, 'sources'", "services[0].syn_cookies: does not apply to servers"},
+	    {"'gue_port'", "'eject': 'on', 'gue_port'", "services[1]: eject acts on TCP SYNs"},
+	    {"'protocol': 'udp'}], ", "'protocol': 'tcp'}], 'eject': true, ", "services[1].eject: replies from backends[0] bypass the node"},
 	    {"'45s'", "45", "timeouts.udp: must be a duration from 1s to 720h"},
 	    {"'45s'", "'10ms'", "timeouts.udp: must be a duration"},
 	    {"'1h30m'", "'721h'", "timeouts.tcp: must be a duration"},
@@ -57,6 +59,7 @@ static void faults(void **state)
 	for (size_t i = 0; i < COUNT(cases); i++)
 		is_refused(servers, cases[i][0], cases[i][1], cases[i][2]);
 	is_refused(full, "'return'", "'check': {'type': 'tcp'}, 'return'", "services[0].check: applies only to servers");
+	is_refused(full, "'return'", "'eject': 5, 'return'", "services[1].backends[1].address: 10.1.2.2 is in two services, and one has 'eject'");
 	is_refused(full, "'weight': 3", "'backup': true", "backends[0].backup: applies only to servers");
 	is_refused(full, "'vni'", "'timeouts': {}, 'vni'", "timeouts: applies only to servers");
 	is_refused(full, "{'node': 'host1', 'address': '10.1.1.3',", "{'address': '10.1.1.3',",

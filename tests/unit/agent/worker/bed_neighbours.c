@@ -94,6 +94,14 @@ const Fl__MeshUpdate *__wrap_mesh_apply_current(struct mesh_apply *mesh)
 	return bed.mesh;
 }
 
+Fl__FailingTask **__wrap_mesh_apply_failing_tasks(const struct mesh_apply *mesh, size_t *count);
+Fl__FailingTask **__wrap_mesh_apply_failing_tasks(const struct mesh_apply *mesh, size_t *count)
+{
+	(void)mesh;
+	*count = 0;
+	return NULL;
+}
+
 const struct dp_encryption_status *__wrap_mesh_apply_encryption(const struct mesh_apply *mesh);
 const struct dp_encryption_status *__wrap_mesh_apply_encryption(const struct mesh_apply *mesh)
 {

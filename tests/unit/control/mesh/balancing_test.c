@@ -431,6 +431,58 @@ static void fo_gives_the_ring_to_one_task(void **state)
 	assert_in_range(slots_of_first_task(), 1031 / 2, 1031 / 2 + 1);
 }
 
+/* The node's description names these tasks, of one letter each, as failing since then. */
+static void report_failing(const char *id, const char *tasks, int64_t since, bool eject)
+{
+	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
+	Fl__NodeDescription description = *changed.description;
+	Fl__FailingTask failing[4], *list[4];
+	char ids[4][2] = {0};
+
+	description.n_failing_tasks = strlen(tasks);
+	description.failing_tasks = list;
+	for (size_t i = 0; tasks[i]; i++) {
+		fl__failing_task__init(list[i] = &failing[i]);
+		ids[i][0] = tasks[i];
+		failing[i].task_id = ids[i];
+		failing[i].has_since = failing[i].has_eject = true;
+		failing[i].since = since;
+		failing[i].eject = eject;
+	}
+	changed.description = &description;
+	cluster_put(&bed.c, &changed.base);
+}
+
+static void at_most_half_of_the_tasks_are_ejected(void **state)
+{
+	(void)state;
+	put("web", "8000:80", "eject=on");
+	run("a", "web", "n1");
+	run("b", "web", "n2");
+	run("c", "web", "n2");
+	report_failing("n1", "b", 1, true); /* not its own */
+	report_failing("n2", "c", 2, false);
+	assert_string_equal(percents("web"), "a:33 b:33 c:33 ");
+	report_failing("n2", "c", 2, true);
+	assert_string_equal(percents("web"), "a:50 b:50 c:drain ");
+	assert_true(told("web")->backends[2]->ejected);
+	report_failing("n1", "a", 3, true);
+	assert_string_equal(percents("web"), "a:50 b:50 c:drain ");
+	change_leader();
+	assert_string_equal(percents("web"), "a:50 b:50 c:drain ");
+	run("d", "web", "n1");
+	assert_string_equal(percents("web"), "a:drain b:50 c:drain d:50 ");
+	end("d");
+	assert_string_equal(percents("web"), "a:50 b:50 c:drain ");
+	assert_int_equal(mesh_table_behind(bed.table, "n2", true), 0);
+	assert_string_equal(percents("web"), "a:drain b:50 c:50 ");
+	assert_false(told("web")->backends[2]->ejected);
+	report_failing("n1", "", 0, false);
+	change_leader();
+	report_failing("n2", "", 0, false);
+	assert_string_equal(percents("web"), "a:33 b:33 c:33 ");
+}
+
 static void upgrade(const char *id)
 {
 	Fl__Node changed = *(const Fl__Node *)store_get(view(&bed.c), STORE_NODE, id);
@@ -511,6 +563,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(options_reach_the_nodes),
 	    TEST(fo_gives_the_ring_to_one_task),
+	    TEST(at_most_half_of_the_tasks_are_ejected),
 	    TEST(services_share_a_port_at_different_addresses),
 	    TEST(an_address_that_is_taken_is_granted_once_it_is_free),
 	    TEST(chosen_ports_differ_at_one_address),

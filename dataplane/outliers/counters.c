@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* From a watched backend to its entry in the tables, and to its handshake counters. */
+#include "dataplane/outcomes.h"
+#include "dataplane/outliers/watched.h"
+#include "lbtables/director/ends.h"
+#include "lbtables/ring.h"
+
+static bool is_at(const struct watched *w, const struct lb_tables *t, uint32_t id)
+{
+	const struct lb_server *server = w->is_server && t->director.servers ? &t->director.servers[id] : NULL;
+
+	if (!w->is_server)
+		return t->tasks[id].addr_be == ip_address_to4(w->row.address).s_addr && t->tasks[id].ifindex;
+	return server && server->state != LB_SERVER_FREE && server->state != LB_SERVER_REMOVED && server->pool < LB_POOLS_MAX &&
+	       ntohs(server->port_be) == w->row.port &&
+	       ip_address_equals(ip_address_of6(director_server_address(server)), w->row.address) &&
+	       t->director.pools[server->pool].name == ring_name(w->row.service, strlen(w->row.service));
+}
+
+/* Gives the id to each backend at that address whose entry it is. */
+static void offer(struct watched *all, size_t count, const struct lb_tables *t, struct ip_address address, uint32_t id, bool server)
+{
+	size_t low = 0;
+
+	for (size_t high = count; low < high;) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (ip_address_compare(all[middle].row.address, address) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (struct watched *w = all + low; w < all + count && ip_address_equals(w->row.address, address); w++)
+		if (!w->id && w->is_server == server && is_at(w, t, id))
+			w->id = id;
+}
+
+void watched_locate(struct watched *all, size_t count, const struct dp_view *view, bool search)
+{
+	const struct lb_tables *t = dp_view_tables(view);
+	bool lacks_task = false, lacks_server = false;
+
+	for (struct watched *w = all; w < all + count; w++) {
+		if (w->id && is_at(w, t, w->id))
+			continue;
+		lacks_task |= !w->is_server && w->port_count && (search || w->id);
+		lacks_server |= w->is_server && (search || w->id);
+		w->id = 0;
+		w->has_totals = false;
+	}
+	for (uint32_t id = 1; lacks_task && id < LB_TASKS_MAX; id++)
+		if (t->tasks[id].addr_be)
+			offer(all, count, t, ip_address_of4((struct in_addr){t->tasks[id].addr_be}), id, false);
+	for (uint32_t id = 1; lacks_server && t->director.servers && id < LB_SERVERS_MAX; id++)
+		if (t->director.servers[id].state != LB_SERVER_FREE)
+			offer(all, count, t, ip_address_of6(director_server_address(&t->director.servers[id])), id, true);
+	for (struct watched *w = all; w < all + count; w++)
+		w->dialled = w->is_server ? w->row.address
+					  : ip_address_of4((struct in_addr){w->id ? lb_task_node_address(&t->tasks[w->id]) : 0});
+}
+
+/* Counters start anew with a new data plane or forwarder. */
+struct outlier_counts watched_count(struct watched *w, const struct dp_view *view)
+{
+	const struct outlier_counts before = w->totals;
+	const bool had_totals = w->has_totals;
+	struct lb_outcomes now;
+
+	w->has_totals = w->id && !(w->is_server ? dp_view_server_outcomes : dp_view_task_outcomes)(view, w->id, &now);
+	if (!w->has_totals)
+		return (struct outlier_counts){0};
+	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused};
+	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
+		return (struct outlier_counts){0};
+	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered, now.refused - before.refused};
+}

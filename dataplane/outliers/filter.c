@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/outliers/filter.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+static struct ip_address address_of(const struct director_server *s)
+{
+	return s->addr_be ? ip_address_of4((struct in_addr){s->addr_be}) : ip_address_of6(s->address6);
+}
+
+static bool server_serves(const struct director_server *s)
+{
+	return s->state == LB_SERVER_ACTIVE && s->weight;
+}
+
+static bool backend_serves(const struct dp_backend *b)
+{
+	return b->state == DP_ACTIVE && b->weight;
+}
+
+static void add_backends(struct outliers *outliers, const struct dp_service *s, struct outlier_target service)
+{
+	for (uint32_t i = 0; i < s->server_count; i++)
+		service.serving += server_serves(&s->servers[i]);
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		service.serving += backend_serves(&s->backends[i]);
+	for (uint32_t i = 0; i < s->server_count; i++) {
+		struct outlier_target target = service;
+
+		target.is_server = true;
+		target.address = address_of(&s->servers[i]);
+		target.port = ntohs(s->servers[i].port_be);
+		target.serves = server_serves(&s->servers[i]);
+		if (target.port) {
+			target.ports = &target.port;
+			target.port_count = 1;
+		}
+		if (s->servers[i].forward < LB_FORWARD_DR) /* else the node sees no replies */
+			(void)outliers_add(outliers, &target);
+	}
+	for (uint32_t i = 0; i < s->backend_count; i++) {
+		service.address = ip_address_of4(s->backends[i].address);
+		service.serves = backend_serves(&s->backends[i]);
+		if (s->backends[i].local)
+			(void)outliers_add(outliers, &service);
+	}
+}
+
+static int watch(struct outliers *outliers, const struct dp_mesh *mesh)
+{
+	uint16_t *ports;
+	uint32_t room = 1;
+
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		room = mesh->services[i].port_count > room ? mesh->services[i].port_count : room;
+	ports = calloc(room, sizeof(*ports));
+	if (!ports)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		const struct dp_service *s = &mesh->services[i];
+		struct outlier_target service = {.service = s->name, .ports = ports, .options = s->balancing};
+
+		for (uint32_t p = 0; p < s->port_count; p++)
+			if (s->ports[p].protocol == IPPROTO_TCP)
+				ports[service.port_count++] = s->ports[p].target;
+		if (service.port_count)
+			add_backends(outliers, s, service);
+	}
+	free(ports);
+	return outliers_commit(outliers);
+}
+
+/* A failed server keeps its TCP connections but loses its bound clients. A draining backend does the same, and its node
+ * hands on the SYNs that other nodes still send to it. */
+static void take_out(const struct outliers *outliers, struct dp_service *s, struct director_server *servers, struct dp_backend *backends)
+{
+	for (uint32_t i = 0; i < s->server_count; i++) {
+		servers[i] = s->servers[i];
+		if (outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
+			servers[i].state = LB_SERVER_FAILED;
+	}
+	for (uint32_t i = 0; i < s->backend_count; i++) {
+		backends[i] = s->backends[i];
+		if (outliers_is_ejected(outliers, s->name, ip_address_of4(backends[i].address), 0))
+			backends[i].state = DP_DRAIN;
+	}
+	s->servers = s->servers ? servers : NULL;
+	s->backends = backends;
+}
+
+int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, struct dataplane *dp, const struct dp_mesh *mesh,
+		   struct dp_applied *applied, struct error *error)
+{
+	struct dp_service *services = calloc(mesh->service_count + 1, sizeof(*services));
+	struct director_server *servers;
+	struct dp_backend *backends;
+	size_t server_count = 0, backend_count = 0;
+	struct dp_mesh filtered = *mesh;
+	int err;
+
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		server_count += mesh->services[i].balancing.eject_after ? mesh->services[i].server_count : 0;
+		backend_count += mesh->services[i].balancing.eject_after ? mesh->services[i].backend_count : 0;
+	}
+	servers = calloc(server_count + 1, sizeof(*servers));
+	backends = calloc(backend_count + 1, sizeof(*backends));
+	err = services && servers && backends ? watch(outliers, mesh) : -ENOMEM;
+	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
+		services[i] = mesh->services[i];
+		if (!services[i].balancing.eject_after)
+			continue;
+		server_count -= services[i].server_count;
+		backend_count -= services[i].backend_count;
+		take_out(outliers, &services[i], servers + server_count, backends + backend_count);
+	}
+	filtered.services = services;
+	err = err ? error_set(error, err, "out of memory") : ops->apply(dp, &filtered, applied, error);
+	free(services);
+	free(servers);
+	free(backends);
+	return err;
+}

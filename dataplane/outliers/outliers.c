@@ -1,0 +1,420 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/outliers/outliers.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/param.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "dataplane/outliers/watched.h"
+
+enum {
+	LOOK_MS = 100,      /* at backends with the option */
+	SURVEY_MS = 2000,   /* at all backends, through a new view */
+	SURVEYED_MAX = 512, /* backends without the option, in one survey */
+	PROBES_MAX = 32,
+	NS_PER_MS = 1000000,
+};
+
+struct watched_list {
+	struct watched *at;
+	size_t count, room;
+};
+
+struct outliers {
+	struct outliers_options options;
+	int events, timer;
+	int64_t period_ms; /* of the timer; 0: it is off */
+	struct watched_list now, next;
+	bool next_failed;
+	struct dp_view *view; /* kept between looks only while a backend has the option */
+	int64_t surveys_ms;
+	size_t surveys_from, probe_count;
+	bool report_is_stale;
+};
+
+static int64_t read_ms(clockid_t clock)
+{
+	struct timespec now;
+
+	clock_gettime(clock, &now);
+	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / NS_PER_MS;
+}
+
+__attribute__((format(printf, 3, 4))) static void say(const struct outliers *o, const struct watched *w, const char *format, ...)
+{
+	char what[128], line[400];
+	va_list args;
+
+	if (!o->options.log || !w->policy.after)
+		return;
+	va_start(args, format);
+	vsnprintf(what, sizeof(what), format, args);
+	va_end(args);
+	snprintf(line, sizeof(line), "%s: %s %s %s", w->row.service, w->is_server ? "server" : *w->row.task_id ? "task" : "backend",
+		 *w->row.task_id ? w->row.task_id : ip_endpoint_text(w->row.address, w->row.port).text, what);
+	o->options.log(o->options.context, line);
+}
+
+/* -- probes ----------------------------------------------------------------------------------- */
+
+static void end_probe(struct outliers *o, struct watched *w)
+{
+	if (!w->probe)
+		return;
+	outlier_probe_cancel(w->probe, o->events);
+	free(w->probe);
+	w->probe = NULL;
+	o->probe_count--;
+}
+
+static int probe_inside(const struct outliers *o, const struct watched *w)
+{
+	return w->inside ? o->options.inside->probe(w->inside, w->ports, w->port_count) : -ENOENT;
+}
+
+static int probe_ports(struct outliers *o, struct watched *w, int64_t now_ms)
+{
+	int result;
+
+	if (!w->probe && o->probe_count < PROBES_MAX && ip_address_is_set(w->dialled) && (w->probe = malloc(sizeof(*w->probe)))) {
+		*w->probe = (struct outlier_probe){.address = w->dialled, .timeout_ms = outlier_probe_ms(&w->rule)};
+		o->probe_count++;
+	}
+	if (!w->probe)
+		return -EAGAIN;
+	result = outlier_probe_work(w->probe, w->ports, w->port_count, o->events, now_ms);
+	if (result != -EINPROGRESS)
+		end_probe(o, w);
+	return result == OUTLIER_REFUSES && w->has_ipv6 ? probe_inside(o, w) : result;
+}
+
+/* A probe without a result is repeated at the next look. */
+static void probe(struct outliers *o, struct watched *w, int64_t now_ms)
+{
+	int result;
+
+	if (!outlier_probe_ms(&w->rule)) {
+		end_probe(o, w);
+		return;
+	}
+	result = w->port_count ? probe_ports(o, w, now_ms) : probe_inside(o, w);
+	if (result >= 0)
+		outlier_probed(&w->rule, w->policy, (enum outlier_result)result, now_ms);
+}
+
+/* -- counters --------------------------------------------------------------------------------- */
+
+static void close_view(struct outliers *o)
+{
+	dp_view_close(o->view);
+	o->view = NULL;
+}
+
+/* Both sources see a connection to a published port, so the greater count is the better one. */
+static struct outlier_counts count(const struct outliers *o, struct watched *w)
+{
+	const struct outlier_counts outside = o->view ? watched_count(w, o->view) : (struct outlier_counts){0};
+	const struct outlier_counts inside = w->inside && w->is_counted_inside ? o->options.inside->count(w->inside) : outside;
+
+	return (struct outlier_counts){MAX(inside.attempts, outside.attempts), MAX(inside.answered, outside.answered),
+				       MAX(inside.refused, outside.refused)};
+}
+
+static void look(struct outliers *o, int64_t now_ms)
+{
+	const bool surveys = now_ms >= o->surveys_ms;
+	const size_t total = o->now.count;
+
+	if (surveys) {
+		o->surveys_ms = now_ms + SURVEY_MS - LOOK_MS;
+		close_view(o);
+		if (dp_view_glance(o->options.pin_dir, o->options.run_dir, &o->view, NULL))
+			o->view = NULL;
+	}
+	if (o->view)
+		watched_locate(o->now.at, total, o->view, surveys);
+	for (size_t i = 0; i < total; i++) {
+		struct watched *w = &o->now.at[(o->surveys_from + i) % total];
+		struct outlier_counts counts;
+
+		if (!w->policy.after && (!surveys || i >= SURVEYED_MAX))
+			continue;
+		if (surveys && w->policy.after && !w->inside && o->options.inside && (w->is_counted_inside || w->has_ipv6))
+			w->inside = o->options.inside->open(o->options.context, w->row.task_id);
+		counts = count(o, w);
+		if (w->serves)
+			outlier_observe(&w->rule, w->policy, counts, now_ms);
+	}
+	o->surveys_from += surveys ? SURVEYED_MAX : 0;
+	if (o->period_ms != LOOK_MS)
+		close_view(o);
+}
+
+/* -- results ---------------------------------------------------------------------------------- */
+
+static int compare_services(const void *a, const void *b)
+{
+	const struct outlier_claim *left = a, *right = b;
+
+	return strcmp(left->name, right->name);
+}
+
+/* Without memory nothing is ejected. */
+static void grant(struct outliers *o)
+{
+	struct outlier_claim *claims = NULL;
+	size_t count = 0;
+
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
+		w->rule.ejected = false;
+		if (!w->policy.after || !outlier_fails(&w->rule) || (!claims && !(claims = calloc(o->now.count, sizeof(*claims)))))
+			continue;
+		/* The position breaks ties, as all claims of a service have one name. */
+		claims[count++] = (struct outlier_claim){w->rule.since_ms * LB_TASKS_MAX + (w - o->now.at), w->row.service, w};
+	}
+	if (count)
+		qsort(claims, count, sizeof(*claims), compare_services);
+	for (size_t first = 0, end = 0; first < count; first = end) {
+		const struct watched *one = claims[first].backend;
+
+		while (end < count && !compare_services(&claims[first], &claims[end]))
+			end++;
+		for (size_t i = outlier_grant(&claims[first], end - first, one->serving); i-- > 0;)
+			((struct watched *)claims[first + i].backend)->rule.ejected = true;
+	}
+	free(claims);
+}
+
+static void log_change(const struct outliers *o, struct watched *w, enum outlier_result cause)
+{
+	if (cause && w->rule.ejected && (!w->row.ejected || w->logged_level != w->rule.level))
+		say(o, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
+		    w->rule.level * (w->policy.base_ms / 1000));
+	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.ejected))
+		say(o, w, "%s; %s", outlier_cause_text(cause),
+		    o->options.leader_ejects && !w->row.ejected ? "asking the leader to eject it"
+								: "not ejected, because at most half of the service may be");
+	else if (!cause && w->row.cause && w->serves)
+		say(o, w, "accepts connections again");
+	w->logged_level = w->rule.level;
+}
+
+static const struct outlier_row *row_at(const void *outliers, size_t i)
+{
+	return outliers_row(outliers, i);
+}
+
+/* Brings the rows and the report up to the rule's state. Returns as outliers_work. */
+static bool conclude(struct outliers *o)
+{
+	bool changed = false;
+
+	if (!o->options.leader_ejects)
+		grant(o);
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
+		const enum outlier_result cause = outlier_fails(&w->rule) ? w->rule.cause : OUTLIER_ACCEPTS;
+
+		log_change(o, w, cause);
+		if (cause == w->row.cause && w->rule.ejected == w->row.ejected)
+			continue;
+		changed |= o->options.leader_ejects || w->rule.ejected != w->row.ejected;
+		o->report_is_stale = true;
+		w->row.since_ms = !cause ? 0 : w->row.cause ? w->row.since_ms : read_ms(CLOCK_REALTIME);
+		w->row.ejections += w->rule.ejected && !w->row.ejected;
+		w->row.ejected = w->rule.ejected;
+		w->row.cause = cause;
+	}
+	if (o->report_is_stale)
+		o->report_is_stale = outlier_report_write(o->options.run_dir, row_at, o) != 0;
+	return changed;
+}
+
+bool outliers_work(struct outliers *o)
+{
+	const int64_t now_ms = read_ms(CLOCK_MONOTONIC);
+	uint64_t ticks;
+	const bool looks = read(o->timer, &ticks, sizeof(ticks)) > 0;
+
+	if (!looks && !o->probe_count)
+		return false;
+	if (looks)
+		look(o, now_ms);
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++)
+		if (looks || w->probe)
+			probe(o, w, now_ms);
+	return conclude(o);
+}
+
+const struct outlier_row *outliers_row(const struct outliers *o, size_t i)
+{
+	return i < o->now.count ? &o->now.at[i].row : NULL;
+}
+
+static struct watched *find(const struct watched_list *list, const struct outlier_row *key)
+{
+	return list->count ? bsearch(key, list->at, list->count, sizeof(*list->at), outlier_row_compare) : NULL;
+}
+
+bool outliers_is_ejected(const struct outliers *o, const char *service, struct ip_address address, uint16_t port)
+{
+	const struct outlier_row key = outlier_row_key(service, address, port);
+	const struct watched *w = find(&o->now, &key);
+
+	return w && w->row.ejected;
+}
+
+/* -- the list --------------------------------------------------------------------------------- */
+
+static void clear_list(struct outliers *o, struct watched_list *list)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		end_probe(o, &list->at[i]);
+		if (list->at[i].inside)
+			o->options.inside->close(list->at[i].inside);
+		free(list->at[i].ports);
+	}
+	free(list->at);
+	*list = (struct watched_list){0};
+}
+
+int outliers_add(struct outliers *o, const struct outlier_target *t)
+{
+	struct watched_list *list = &o->next;
+	struct watched w = {
+	    .row = outlier_row_key(t->service, t->address, t->port),
+	    .policy = {t->options.eject_after, t->options.eject_s * 1000U},
+	    .is_server = t->is_server,
+	    .is_counted_inside = t->is_counted_inside,
+	    .has_ipv6 = t->has_ipv6,
+	    .serves = t->serves,
+	    .serving = t->serving,
+	    .ports = calloc(t->port_count + 1, sizeof(*w.ports)),
+	    .port_count = t->port_count,
+	    .rule.ejected = t->ejected,
+	};
+	struct watched *at = list->count < list->room ? list->at : reallocarray(list->at, 2 * list->room + 4, sizeof(w));
+
+	if (at && list->count == list->room)
+		*list = (struct watched_list){at, list->count, 2 * list->room + 4};
+	if (!at || !w.ports) {
+		free(w.ports);
+		o->next_failed = true;
+		return -ENOMEM;
+	}
+	for (size_t i = 0; i < t->port_count; i++)
+		w.ports[i] = t->ports[i];
+	snprintf(w.row.task_id, sizeof(w.row.task_id), "%s", t->task_id ? t->task_id : "");
+	w.row.has_option = w.policy.after;
+	list->at[list->count++] = w;
+	return 0;
+}
+
+/* A probe goes on only at the same ports. False: w starts anew. */
+static bool carry_over(struct watched *w, struct watched *old)
+{
+	const bool ejected = w->rule.ejected;
+
+	if (!old || strcmp(old->row.task_id, w->row.task_id) != 0 || old->row.has_option != w->row.has_option)
+		return false;
+	w->row = old->row;
+	w->logged_level = old->logged_level;
+	w->id = old->id;
+	w->dialled = old->dialled;
+	w->has_totals = old->has_totals;
+	w->totals = old->totals;
+	w->inside = old->inside;
+	old->inside = NULL;
+	if (!w->serves)
+		return true;
+	w->rule = old->rule;
+	w->rule.ejected = ejected;
+	if (w->port_count == old->port_count && !memcmp(w->ports, old->ports, w->port_count * sizeof(*w->ports))) {
+		w->probe = old->probe;
+		old->probe = NULL;
+	}
+	return true;
+}
+
+static void set_period(struct outliers *o, int64_t period_ms)
+{
+	const struct timespec period = {.tv_sec = period_ms / 1000, .tv_nsec = period_ms % 1000 * NS_PER_MS};
+
+	if (period_ms != o->period_ms)
+		timerfd_settime(o->timer, 0, &(struct itimerspec){period, period}, NULL);
+	o->period_ms = period_ms;
+	if (period_ms != LOOK_MS)
+		close_view(o);
+}
+
+int outliers_commit(struct outliers *o)
+{
+	bool any_option = false;
+	size_t kept = 0;
+
+	if (o->next_failed) {
+		clear_list(o, &o->next);
+		o->next_failed = false;
+		return -ENOMEM;
+	}
+	if (o->next.count)
+		qsort(o->next.at, o->next.count, sizeof(*o->next.at), outlier_row_compare);
+	for (size_t i = 0; i < o->next.count; i++) {
+		any_option |= o->next.at[i].row.has_option;
+		kept += carry_over(&o->next.at[i], find(&o->now, &o->next.at[i].row));
+	}
+	if (kept != o->now.count || kept != o->next.count) {
+		o->report_is_stale = true;
+		o->surveys_ms = 0;
+	}
+	clear_list(o, &o->now);
+	o->now = o->next;
+	o->next = (struct watched_list){0};
+	set_period(o, any_option ? LOOK_MS : o->now.count ? SURVEY_MS : 0);
+	conclude(o);
+	return 0;
+}
+
+/* -- life ------------------------------------------------------------------------------------- */
+
+int outliers_open(const struct outliers_options *options, struct outliers **out)
+{
+	struct outliers *o = malloc(sizeof(*o));
+	int err;
+
+	if (!o)
+		return -ENOMEM;
+	*o = (struct outliers){.options = *options, .report_is_stale = true, .events = epoll_create1(EPOLL_CLOEXEC), .timer = -1};
+	if (o->events >= 0)
+		o->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+	if (o->timer >= 0 && !epoll_ctl(o->events, EPOLL_CTL_ADD, o->timer, &(struct epoll_event){.events = EPOLLIN})) {
+		*out = o;
+		return 0;
+	}
+	err = -errno;
+	outliers_close(o);
+	return err;
+}
+
+int outliers_fd(const struct outliers *o)
+{
+	return o->events;
+}
+
+void outliers_close(struct outliers *o)
+{
+	if (!o)
+		return;
+	clear_list(o, &o->now);
+	clear_list(o, &o->next);
+	close_view(o);
+	if (o->timer >= 0)
+		close(o->timer);
+	if (o->events >= 0)
+		close(o->events);
+	free(o);
+}

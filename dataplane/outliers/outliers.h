@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_OUTLIERS_OUTLIERS_H
+#define FL_DATAPLANE_OUTLIERS_OUTLIERS_H
+/*
+ * Watches this node's backends by the rule of lbtables/outlier.h: reads their handshake counters, probes suspects,
+ * logs, and keeps the report (report.h). It changes no table; its user applies the result.
+ *
+ * One thread at a time. No call blocks.
+ */
+#include "dataplane/dataplane.h"
+#include "dataplane/outliers/report.h"
+
+struct outliers;
+
+/* A look into a task's network namespace, for connections that the data plane does not count. */
+struct outliers_inside {
+	void *(*open)(void *context, const char *task_id); /* NULL: not possible now */
+	struct outlier_counts (*count)(void *inside);      /* since the previous call */
+	/* Judges the listeners at these ports, or at all for count 0. An enum outlier_result or a negative errno. */
+	int (*probe)(void *inside, const uint16_t *ports, size_t count);
+	void (*close)(void *inside);
+};
+
+/* The strings must outlive the watcher. */
+struct outliers_options {
+	const char *pin_dir, *run_dir;        /* as in dp_options */
+	bool leader_ejects;                   /* else this node does, by its own view of each service */
+	const struct outliers_inside *inside; /* may be NULL */
+	void (*log)(void *context, const char *line);
+	void *context;
+};
+int outliers_open(const struct outliers_options *options, struct outliers **out); /* 0 or a negative errno */
+void outliers_close(struct outliers *outliers);                                   /* NULL is fine */
+
+/* A backend of one service. Everything is copied. */
+struct outlier_target {
+	const char *service;
+	const char *task_id; /* NULL outside a cluster */
+	struct ip_address address;
+	uint16_t port; /* a server's own; 0: none */
+	bool is_server;
+	const uint16_t *ports; /* the TCP ports to probe; none: it is judged from inside */
+	size_t port_count;
+	struct balancing options;
+	bool is_counted_inside; /* it is on an overlay network */
+	bool has_ipv6;          /* it may listen on IPv6 alone, which only a look inside shows */
+	bool serves;            /* false: it gets no new connections anyway */
+	uint32_t serving;       /* of its service, without leader_ejects */
+	bool ejected;           /* with leader_ejects */
+};
+/* Replaces the backends: add each, then commit. Those that stay keep their state. After -ENOMEM from either, commit
+ * leaves the previous ones in place. */
+int outliers_add(struct outliers *outliers, const struct outlier_target *target);
+int outliers_commit(struct outliers *outliers);
+
+/* poll()s readable when outliers_work has something to do. */
+int outliers_fd(const struct outliers *outliers);
+/* True: with leader_ejects a row has changed, else the set of ejected backends has. */
+bool outliers_work(struct outliers *outliers);
+/* All backends, one by one; NULL: past the last. Good until the next other call. */
+const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
+bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
+#endif

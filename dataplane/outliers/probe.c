@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/outliers/probe.h"
+
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* A child between fork and exec shares the socket, so closing alone would leave it in the set. */
+static void close_socket(struct outlier_probe *probe, size_t i, int events)
+{
+	epoll_ctl(events, EPOLL_CTL_DEL, probe->sockets[i].fd, NULL);
+	close(probe->sockets[i].fd);
+	probe->sockets[i] = probe->sockets[--probe->socket_count];
+}
+
+void outlier_probe_cancel(struct outlier_probe *probe, int events)
+{
+	while (probe->socket_count)
+		close_socket(probe, 0, events);
+}
+
+/* 0: the error is the backend's. Else it says nothing about the backend. */
+static int take_error(struct outlier_probe *probe, int number)
+{
+	if (number == ECONNREFUSED || number == ECONNRESET)
+		return 0;
+	probe->ignored = true;
+	return number == EHOSTUNREACH || number == ENETUNREACH || number == EHOSTDOWN || number == ETIMEDOUT || number == EACCES
+		   ? 0
+		   : -number;
+}
+
+static int dial(struct outlier_probe *probe, uint16_t port, int events)
+{
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(probe->address, port, &to);
+	const int fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int err;
+
+	if (fd < 0)
+		return -errno;
+	/* A reset takes the place of the handshake's ACK, so the backend's program sees no connection. */
+	setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
+	setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
+	if (connect(fd, (const struct sockaddr *)&to, length) && errno != EINPROGRESS) {
+		err = take_error(probe, errno);
+	} else if (epoll_ctl(events, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLOUT})) {
+		err = -errno;
+	} else {
+		probe->sockets[probe->socket_count++] = (struct pollfd){.fd = fd, .events = POLLOUT};
+		return 0;
+	}
+	close(fd);
+	return err;
+}
+
+static int collect(struct outlier_probe *probe, int events, int64_t now_ms)
+{
+	if (poll(probe->sockets, probe->socket_count, 0) < 0)
+		return -errno;
+	for (size_t i = probe->socket_count; i-- > 0;) {
+		int number = probe->sockets[i].revents ? 0 : ETIMEDOUT, err;
+
+		if (number && now_ms < probe->ends_ms)
+			continue;
+		if (!number)
+			getsockopt(probe->sockets[i].fd, SOL_SOCKET, SO_ERROR, &number, &(socklen_t){sizeof(number)});
+		if (!number)
+			return OUTLIER_ACCEPTS;
+		close_socket(probe, i, events);
+		err = take_error(probe, number);
+		if (err)
+			return err;
+	}
+	return -EINPROGRESS;
+}
+
+int outlier_probe_work(struct outlier_probe *probe, const uint16_t *ports, size_t count, int events, int64_t now_ms)
+{
+	int result = collect(probe, events, now_ms);
+
+	if (result == -EINPROGRESS && !probe->socket_count) {
+		probe->ends_ms = now_ms + probe->timeout_ms;
+		while (result == -EINPROGRESS && probe->next < count && probe->socket_count < OUTLIER_PROBE_SOCKETS)
+			result = dial(probe, ports[probe->next++], events) ?: -EINPROGRESS;
+	}
+	if (result == -EINPROGRESS && !probe->socket_count)
+		return probe->ignored ? OUTLIER_IGNORES : OUTLIER_REFUSES;
+	if (result != -EINPROGRESS)
+		outlier_probe_cancel(probe, events);
+	return result;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_OUTLIERS_PROBE_H
+#define FL_DATAPLANE_OUTLIERS_PROBE_H
+/* Finds out whether a backend accepts a TCP connection at any of its ports. No call blocks. */
+#include <poll.h>
+
+#include "lbtables/ip_address.h"
+#include "lbtables/outlier.h"
+
+enum { OUTLIER_PROBE_SOCKETS = 8 }; /* at a time */
+
+struct outlier_probe {
+	struct ip_address address;
+	int64_t timeout_ms, ends_ms;
+	size_t next; /* of the ports */
+	bool ignored;
+	struct pollfd sockets[OUTLIER_PROBE_SOCKETS];
+	size_t socket_count;
+};
+
+/*
+ * A probe starts as zeros but for address and timeout_ms. Call this, with the same ports, until it returns other than
+ * -EINPROGRESS: an enum outlier_result, or a negative errno if the node lacks the means. Its sockets make the epoll
+ * set `events` readable, and are closed by then.
+ */
+int outlier_probe_work(struct outlier_probe *probe, const uint16_t *ports, size_t count, int events, int64_t now_ms);
+void outlier_probe_cancel(struct outlier_probe *probe, int events);
+#endif

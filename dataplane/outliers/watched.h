@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_OUTLIERS_WATCHED_H
+#define FL_DATAPLANE_OUTLIERS_WATCHED_H
+/* One watched backend, shared by outliers.c and counters.c. */
+#include "dataplane/outliers/outliers.h"
+#include "dataplane/outliers/probe.h"
+
+struct watched {
+	struct outlier_row row; /* first: lists are sorted and searched by it */
+	struct outlier_policy policy;
+	bool is_server, is_counted_inside, has_ipv6, serves;
+	uint32_t serving;
+	uint16_t *ports;
+	size_t port_count;
+
+	struct outlier rule;
+	uint32_t logged_level;
+	struct outlier_probe *probe; /* NULL: none runs */
+	void *inside;
+	uint32_t id;              /* in the tables; 0: not found */
+	struct ip_address dialled; /* where the node reaches it */
+	bool has_totals;
+	struct outlier_counts totals;
+};
+
+/* Finds the backends in the tables, unless all are still where they were. Between searches, pass search = false to
+ * skip those that are missing. */
+void watched_locate(struct watched *all, size_t count, const struct dp_view *view, bool search);
+/* What the data plane has counted since the previous call. */
+struct outlier_counts watched_count(struct watched *w, const struct dp_view *view);
+#endif
