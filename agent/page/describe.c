@@ -9,6 +9,7 @@
 #include "control/base/nanoseconds.h"
 #include "control/orchestrator/task.h"
 #include "control/store/balancing.h"
+#include "dataplane/outliers/report.h"
 
 enum {
 	WORD_SIZE = 32,
@@ -64,6 +65,20 @@ static json_t *image(const Fl__TaskSpec *spec)
 	return said(text);
 }
 
+json_t *describe_failing(const Fl__NodeDescription *description)
+{
+	json_t *all = description && description->n_failing_tasks ? json_object() : NULL;
+
+	for (size_t i = 0; all && i < description->n_failing_tasks; i++) {
+		const Fl__FailingTask *task = description->failing_tasks[i];
+
+		json_object_set_new(all, task->task_id,
+				    json_pack("{s:s, s:b}", "cause", outlier_cause_text(task->ignores ? OUTLIER_IGNORES : OUTLIER_REFUSES),
+					      "ejected", task->ejected));
+	}
+	return all;
+}
+
 char *describe_node(const Fl__Node *node)
 {
 	const Fl__NodeDescription *description = node->description;
@@ -76,14 +91,15 @@ char *describe_node(const Fl__Node *node)
 	const uint16_t weight = node_weight(node->spec);
 
 	return print(
-	    json_pack("{s:o*, s:o, s:o, s:o, s:b, s:s*, s:o*, s:o*}", "name", said(name), "state",
+	    json_pack("{s:o*, s:o, s:o, s:o, s:b, s:s*, s:o*, s:o*, s:o*}", "name", said(name), "state",
 		      word(&fl__node_status__state__descriptor, status ? (int)status->state : 0),
 		      "availability",
 		      word(&fl__node_spec__availability__descriptor,
 			   node->spec ? (int)node->spec->availability : 0),
 		      "role", word(&fl__node_spec__role__descriptor, (int)node->role), "leader",
 		      node->manager_status && node->manager_status->leader, "address", vtep,
-		      "message", said(message), "weight", weight != 1 ? json_integer(weight) : NULL));
+		      "message", said(message), "weight", weight != 1 ? json_integer(weight) : NULL, "failing",
+		      describe_failing(description)));
 }
 
 static json_t *ports(const Fl__Service *service)
@@ -175,12 +191,12 @@ char *describe_task(const Fl__Task *task, const Fl__Service *service)
 								    : NULL;
 
 	return print(json_pack(
-	    "{s:s*, s:o*, s:I, s:s*, s:o, s:o, s:b, s:o*, s:o*, s:I, s:o}", "service",
+	    "{s:s*, s:o*, s:I, s:s*, s:o, s:o, s:b, s:o*, s:o*, s:I, s:I, s:o}", "service",
 	    task->service_id, "name", said(task->service_name), "slot", (json_int_t)task->slot,
 	    "node", *task_node_id(task) ? task_node_id(task) : NULL, "state",
 	    word(&fl__task_state__descriptor, (int)task_state(task)), "desired",
 	    word(&fl__task_state__descriptor, (int)task_desired(task)), "current",
 	    is_current(task, service), "image", image(task->spec), "message", said(message),
-	    "since", (json_int_t)(task_changed_at(task) / NS_PER_MS), "addresses",
-	    addresses(task)));
+	    "since", (json_int_t)(task_changed_at(task) / NS_PER_MS), "created", (json_int_t)(task->created_at / NS_PER_MS),
+	    "addresses", addresses(task)));
 }

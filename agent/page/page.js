@@ -4,6 +4,9 @@
 const LOST_MS = 6000; // the daemon says a word each second
 const RETRY_MS = 2000;
 const HISTORY = 40; // seconds of traffic
+const RECENT_MS = 300000; // failures so long before a slot's last one count with it
+const SUCCEEDS_MS = 10000; // a failed task's successor is created within this time
+const TROUBLES = 4; // that a service names
 const DENSE = 12; // tasks on a node: with more of them a wall's screen shows them smaller
 
 // What the daemon said last, by key (README.md).
@@ -39,20 +42,42 @@ function stage(task, node) {
 		return ["failed", "lost"];
 	if (ENDS.includes(task.desired))
 		return ["draining", task.state === "running" ? "draining" : "stopping"];
-	return task.state === "running" ? ["running", "running"] : ["starting", task.state];
+	if (task.state !== "running")
+		return task.follows ? ["failed", "restarting"] : ["starting", task.state];
+	return task.failing ? ["failed", task.failing.ejected ? "ejected" : "failing"] : ["running", "running"];
 }
 
-// A task that failed is shown until another has taken its place, and of several the last.
-function present(tasks) {
-	const newest = new Map();
-	const place = task => `${task.service}/${task.slot || task.node}`;
+// The line below a task: its own trouble, or else its predecessor's.
+function why(task) {
+	if (task.state === "running")
+		return task.failing?.cause;
+	if (OVER.includes(task.state) || (task.state === "pending" && (!task.follows || task.message?.startsWith("no suitable"))))
+		return task.message;
+	return task.follows;
+}
+
+const taskName = task => `${task.name}${task.slot && !task.tag ? `.${task.slot}` : ""}`;
+
+// A task that failed is shown until another has taken its place, and of several the last. That successor shows the
+// error until it runs.
+function present(tasks, cluster) {
+	const slots = new Map();
 	for (const task of tasks) {
-		const other = newest.get(place(task));
-		const rank = [task.state === "running", task.since];
-		if (!other || rank[0] > other[0] || (rank[0] === other[0] && rank[1] > other[1]))
-			newest.set(place(task), [...rank, task.id]);
+		const place = `${task.service}/${task.slot || task.node}`;
+		slots.set(place, [...slots.get(place) || [], task]);
 	}
-	return tasks.filter(task => !OVER.includes(task.state) || newest.get(place(task))[2] === task.id);
+	return [...slots.values()].flatMap(slot => {
+		const failed = slot.filter(task => OVER.includes(task.state)).sort((a, b) => b.since - a.since), [last] = failed;
+		const others = slot.filter(task => !OVER.includes(task.state));
+		const count = failed.filter(task => last.since - task.since < RECENT_MS).length;
+		for (const task of others) {
+			const follows = last && task.state !== "running" && Math.abs(task.created - last.since) < SUCCEEDS_MS;
+			task.follows = follows && `${count > 1 ? `${count} recent failures, last` : last.state}: ${last.message}`;
+			task.failing = task.fails ?? (known.state.get(`node/${task.node}`) ?? cluster).failing?.[task.id];
+		}
+		const replaced = others.some(task => task.state === "running" || task.follows || task.since >= last?.since);
+		return last && !replaced ? [...others, last] : others;
+	});
 }
 
 // -- drawing ----------------------------------------------------------------------------------------
@@ -108,7 +133,7 @@ function spark(element, key) {
 function drawTask(element, task) {
 	const node = known.state.get(`node/${task.node}`), [colour, word] = stage(task, node);
 	const address = task.state === "running" && word !== "lost" && task.addresses.find(one => history.has(one)); // else it may be another's
-	const rate = known.traffic.get(address), seen = [task, node?.state, picked, rate, address && beats];
+	const rate = known.traffic.get(address), seen = [task, word, why(task), picked, rate, address && beats];
 	if (element.seen?.every((one, i) => one === seen[i]))
 		return; // most of a thousand are as they were
 	element.seen = seen;
@@ -118,9 +143,9 @@ function drawTask(element, task) {
 	set(element, "data-dim", picked && picked !== task.service ? "" : null);
 	set(element, "title", task.image && `${task.image}${task.current ? "" : ", to be replaced"}`);
 	fill(element, {
-		name: `${task.name}${task.slot && !task.tag ? `.${task.slot}` : ""}`, tag, state: word,
+		name: taskName(task), tag, state: word,
 		rate: rate ? `↓${size(rate.in)}${rate.out ? ` ↑${size(rate.out)}` : ""}` : address && size(0),
-		why: OVER.includes(task.state) || task.state === "pending" ? task.message : "",
+		why: why(task),
 	});
 	spark(element, address);
 }
@@ -141,10 +166,11 @@ function drawServer(element, server) {
 		return;
 	element.seen = seen;
 	set(element, "data-stage", server.state === "failed" && server.health === "pending" ? "starting" :
-		SERVER_STAGES[server.state] || "failed");
+		(!server.fails && SERVER_STAGES[server.state]) || "failed");
 	set(element, "data-dim", picked && picked !== server.service ? "" : null);
 	fill(element, {
-		name: server.name, state: server.state, active: `${server.active} open`, why: health(server),
+		name: server.name, state: server.fails && server.state === "active" ? "failing" : server.state,
+		active: `${server.active} open`, why: server.fails?.cause || health(server),
 		facts: `${server.forward}, weight ${server.weight}${server.backup ? ", backup" : ""}`,
 		rate: rate && `↓${size(rate.in)}${rate.out ? ` ↑${size(rate.out)}` : ""}`,
 	});
@@ -189,6 +215,16 @@ function drawNode(element, node) {
 	sync($(".tasks", element), "#task", node.tasks, drawTask);
 }
 
+// The backends that fail, by name.
+function troublesOf(service, servers, nodes) {
+	return [
+		...service.tasks.map(task => [task.tag ?? taskName(task), ...stage(task, nodes.get(task.node))])
+			.filter(([, colour]) => colour === "failed").map(([name, , word]) => `${name} ${word}`),
+		...servers.filter(server => server.service === service.id && server.fails)
+			.map(server => `${server.name} ${server.fails.ejected ? "ejected" : "failing"}`),
+	];
+}
+
 function drawService(element, service) {
 	const tasks = service.tasks.filter(task => !ENDS.includes(task.desired) && !OVER.includes(task.state));
 	const wanted = service.replicas ?? tasks.length;
@@ -196,14 +232,19 @@ function drawService(element, service) {
 	const state = service.update?.state, going = state === "updating" || state === "rollback_started";
 	const stands = state === "paused" || state === "rollback_paused";
 	const button = $("button", element), progress = $("progress", element);
+	const running = tasks.filter(task => task.state === "running").length;
+	const missing = service.servers !== undefined || service.job || going ? 0 : wanted - running;
+	const troubles = [...missing > 0 ? [`${plural(missing, "task")} missing`] : [], ...service.troubles];
+	set(element, "data-trouble", troubles.length ? "" : null);
 	fill(element, {
 		name: service.name,
-		count: service.servers !== undefined ? `${service.usable}/${service.servers}` : service.job ? plural(tasks.length, "task") : `${tasks.filter(task => task.state === "running").length}/${wanted}`,
+		count: service.servers !== undefined ? `${service.usable}/${service.servers}` : service.job ? plural(tasks.length, "task") : `${running}/${wanted}`,
 		ports: service.ports.map(port => `${port.published}→${port.target}${port.protocol === "tcp" ? "" : "/" + port.protocol}`)
 			.concat({"ipv4,ipv6": "IPv4+6", "ipv6": "IPv6"}[service.families] ?? []).join(" "),
 		options: service.options,
 		image: lastName(service.image),
 		update: going ? `${state === "updating" ? "updating" : "rolling back"}: ${fresh} of ${wanted} new` : stands ? "update paused" : "",
+		troubles: troubles.slice(0, TROUBLES).join(", ") + (troubles.length > TROUBLES ? `, ${troubles.length - TROUBLES} more` : ""),
 		message: service.message || (stands ? service.update.message : ""),
 	});
 	$(".update", element).hidden = !going && !stands;
@@ -260,7 +301,7 @@ const bySlot = (a, b) => a.name.localeCompare(b.name) || a.slot - b.slot || a.si
 
 function draw() {
 	const cluster = known.state.get("cluster") || {managers: []};
-	const tasks = present(of("task")).sort(bySlot), more = known.state.get("more");
+	const tasks = present(of("task"), cluster).sort(bySlot), more = known.state.get("more");
 	const services = of("service").sort(byName), nodes = of("node").sort(byName);
 	const servers = of("server").sort((a, b) => a.position - b.position), isStatic = cluster.state === "static";
 	const places = new Map(nodes.map(node => [node.id, Object.assign(node, {tasks: []})]));
@@ -273,9 +314,12 @@ function draw() {
 		(places.get(task.node) || nowhere).tasks.push(task);
 	if (!services.some(service => service.id === picked))
 		picked = null;
-	for (const service of services)
+	for (const service of services) {
 		service.tasks = tasks.filter(task => task.service === service.id);
-	drawNotice(notice(cluster, services));
+		service.troubles = troublesOf(service, servers, places);
+	}
+	drawNotice([...cluster.warning && !problem ? [`${cluster.name}: ${cluster.warning}`] : [], ...notice(cluster, services)]);
+	set($("#notice"), "data-trouble", cluster.warning ? "" : null);
 	$("#services").hidden = !services.length;
 	sync($("#services ul"), "#service", services, drawService);
 	drawServers(services, servers);
@@ -287,7 +331,7 @@ function draw() {
 	$("#summary").textContent = isStatic ? [cluster.name, plural(services.length, "service"),
 		...servers.length ? [`${servers.filter(server => server.state === "active").length} of ${plural(servers.length, "server")} active`] : [],
 		...more ? [`${more} more backends are not shown`] : []].join(", ") : nodes.length ? [plural(nodes.length, "node"), plural(services.length, "service"),
-		`${plural(tasks.filter(task => stage(task, places.get(task.node))[0] === "running").length, "task")} running`,
+		`${plural(tasks.filter(task => ["running", "failing", "ejected"].includes(stage(task, places.get(task.node))[1])).length, "task")} running`,
 		...more ? [`${more} more tasks are not shown`] : []].join(", ") : "";
 	$("#traffic-note").textContent = servers.length && !tasks.length ? `Traffic through ${cluster.name}: ↓ to a server, ↑ from it. ` +
 		"With dr, ipip and gue, replies bypass the node." : cluster.traffic ? `Traffic as ${cluster.name} counts it: → what it hands on to a node; ` +

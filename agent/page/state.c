@@ -10,6 +10,7 @@
 #include "agent/page/describe.h"
 #include "agent/page/static_state.h"
 #include "control/store/balancing.h"
+#include "dataplane/dataplane.h"
 
 enum { OBJECTS_A_TURN = 256, CLUSTER_MS = 1000 };
 
@@ -26,6 +27,19 @@ static void put(struct page_state *state, const char *key, uint64_t version, uin
 	free(value);
 }
 
+/* A manager has them in its store, with every node's. */
+static json_t *own_failing(const struct page_state *state)
+{
+	Fl__NodeDescription *description = NULL;
+	json_t *failing;
+
+	if (state->engine->manager || worker_describe(state->worker, &description))
+		return NULL;
+	failing = describe_failing(description);
+	fl__node_description__free_unpacked(description, NULL);
+	return failing;
+}
+
 /* What this node is, and who manages it. */
 static void put_cluster(struct page_state *state)
 {
@@ -33,15 +47,17 @@ static void put_cluster(struct page_state *state)
 	AUTO_JSON json_t *info = handlers_swarm_info(engine);
 	const json_t *manager;
 	json_t *managers = json_array(), *object;
+	char why[DP_DPDK_WHY_MAX];
 	size_t i;
 
 	json_array_foreach (json_object_get(info, "RemoteManagers"), i, manager)
 		json_array_append(managers, json_object_get(manager, "Addr"));
-	object = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s, s:o}", "state",
+	object = json_pack("{s:s, s:s, s:s, s:s, s:s*, s:s, s:o, s:o*, s:s*}", "state",
 			   api_swarm_word(engine->state), "node", engine->node_id, "name",
 			   engine->hostname ? engine->hostname : "", "address", engine->address,
 			   "error", json_text(info, "Error"), "traffic",
-			   worker_data_plane(state->worker), "managers", managers);
+			   worker_data_plane(state->worker), "managers", managers, "failing", own_failing(state),
+			   "warning", dp_dpdk_down(state->run_dir, why) ? why : NULL);
 	put(state, "cluster", 0, 0, object ? json_dumps(object, JSON_COMPACT) : NULL);
 	json_decref(object);
 	state->cluster_due = uv_now(engine->loop) + CLUSTER_MS;

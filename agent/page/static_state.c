@@ -112,15 +112,21 @@ static void put_services(struct round *r)
 		put(r->board, "service", ++number, json_incref(service));
 }
 
+/* NULL: it does not fail, as far as this node sees. */
+static json_t *fails(const struct outlier_row *row)
+{
+	return row && row->cause ? json_pack("{s:s, s:b}", "cause", outlier_cause_text(row->cause), "ejected", row->ejected) : NULL;
+}
+
 static void put_servers(struct round *r)
 {
 	for (uint32_t i = 0; i < r->servers.count && r->cards < PAGE_TASKS_MAX; i++) {
 		const struct server_row *row = &r->servers.rows[i];
 		const struct check_health *h = row->check ? &row->check->health : NULL;
-		json_t *server = json_pack("{s:O*, s:s, s:i, s:s, s:s, s:b, s:i, s:I}", "service", key_of(r, row->service), "name",
+		json_t *server = json_pack("{s:O*, s:s, s:i, s:s, s:s, s:b, s:i, s:I, s:o*}", "service", key_of(r, row->service), "name",
 					   row->name, "position", (int)row->position, "forward",
 					   director_forward_name(row->entry.forward), "state", row->state, "backup", row->backup,
-					   "weight", (int)row->entry.weight, "active", (json_int_t)row->active);
+					   "weight", (int)row->entry.weight, "active", (json_int_t)row->active, "fails", fails(row->outlier));
 
 		if (h)
 			json_object_update_new(server, json_pack("{s:s, s:s, s:I}", "health", check_state_names[h->state], "reason",
@@ -144,11 +150,11 @@ static void put_tasks(struct round *r)
 		put(r->board, "node", vtep_be, json_pack("{s:s, s:s, s:s, s:s}", "name", b->node, "state", "ready", "availability",
 							 "active", "address", ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text));
 		put(r->board, "task", i + 1,
-		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o]}", "service", key_of(r, b->service), "name",
+		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o], s:o*}", "service", key_of(r, b->service), "name",
 			      b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
 			      strcmp(b->state, "down") == 0 ? "failed" : "running", "desired",
 			      strcmp(b->state, "drain") == 0 ? "shutdown" : "running", "current", true, "since", 0, "addresses",
-			      address));
+			      address, "fails", fails(outlier_report_find(&r->servers.outliers, b->service, ip_address_of4(b->address), 0))));
 	}
 	if (count + r->servers.count > r->cards)
 		put(r->board, "more", 0, json_integer((json_int_t)(count + r->servers.count - r->cards)));
@@ -162,6 +168,7 @@ void page_static_round(struct board *board, const char *pin_dir, const char *run
 	struct error error = {0};
 	const char *name = NULL;
 	uint32_t vtep_be = 0;
+	char why[DP_DPDK_WHY_MAX];
 
 	board_begin(board);
 	if (names && !dp_view_glance(pin_dir, run_dir, &view, &error)) {
@@ -174,9 +181,9 @@ void page_static_round(struct board *board, const char *pin_dir, const char *run
 			put_tasks(&r);
 		}
 	}
-	put(board, "cluster", 0, json_pack("{s:s, s:o, s:s, s:s*, s:b, s:[]}", "state", "static", "node", number_text(vtep_be), "name",
+	put(board, "cluster", 0, json_pack("{s:s, s:o, s:s, s:s*, s:b, s:[], s:s*}", "state", "static", "node", number_text(vtep_be), "name",
 					   name ? name : "this node", "error", error.code ? error.message : NULL, "traffic",
-					   view != NULL, "managers"));
+					   view != NULL, "managers", "warning", dp_dpdk_down(run_dir, why) ? why : NULL));
 	board_end(board);
 	json_decref(r.services);
 	server_list_free(&r.servers);

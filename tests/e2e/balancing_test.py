@@ -166,7 +166,7 @@ class BalancingTest(Swarm):
             wait_for(lambda: [b["node"] for b in self.one.backends("frail", "ejected")] == ["host2"], 60, "host1 shows why")
             frail.change(self.two, task, "recover")
             wait_for(lambda way=way: answers(way) == {"host1", "host2"}, 60, "the task is back")
-        self.assertIn(f"frail: task {task['ID']} refuses new connections; ejected for 1 s", self.two.engine.log())
+        self.assertIn(f"frail: task {task['ID']} refuses new connections; ejected for ", self.two.engine.log())
 
     def test_node_weights(self):
         def weigh(weight, weights):

@@ -36,7 +36,7 @@ tests:
       - {series: 'fairlead_dpdk_up{instance="host1"}', values: 1x3 0x20}
       - {series: 'fairlead_dpdk_up{instance="host2"}', values: 1x9 0 1x13}
     promql_expr_test:
-      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m30s, exp_samples: []}
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m15s, exp_samples: []}
       - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 2m30s
         exp_samples: [{labels: '{alertname="FairleadDpdkDown",instance="host1"}', value: 1}]
@@ -332,3 +332,99 @@ tests:
       - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 3m
         exp_samples: [{labels: '{alertname="FairleadServerFlowsFull",instance="host1"}', value: 1}]
+  # From 2m on, a task refuses and a server hangs. 10.0.0.4 fails a few connections, and 10.0.0.5 gets hardly any.
+  - name: FairleadBackendFailing
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_task_connections_total{instance="host1",service="web",task="10.0.0.2"}', values: 0+150x20}
+      - {series: 'fairlead_task_handshakes_total{instance="host1",service="web",task="10.0.0.2",outcome="answered"}', values: 0+150x8 1200x12}
+      - {series: 'fairlead_task_handshakes_total{instance="host1",service="web",task="10.0.0.2",outcome="refused"}', values: 0x8 150+150x11}
+      - {series: 'fairlead_task_info{instance="host1",service="web",task="10.0.0.2",name="web.2",task_id="a"}', values: 1x20}
+      - {series: 'fairlead_task_connections_total{instance="lb1",service="web",task="10.0.0.3"}', values: 0+150x20}
+      - {series: 'fairlead_task_handshakes_total{instance="lb1",service="web",task="10.0.0.3",outcome="answered"}', values: 0+150x8 1200x12}
+      - {series: 'fairlead_task_handshakes_total{instance="lb1",service="web",task="10.0.0.3",outcome="unanswered"}', values: 0x8 150+150x11}
+      - {series: 'fairlead_task_connections_total{instance="host1",service="web",task="10.0.0.4"}', values: 0+150x20}
+      - {series: 'fairlead_task_handshakes_total{instance="host1",service="web",task="10.0.0.4",outcome="answered"}', values: 0+150x20}
+      - {series: 'fairlead_task_handshakes_total{instance="host1",service="web",task="10.0.0.4",outcome="refused"}', values: 0+10x20}
+      - {series: 'fairlead_task_connections_total{instance="host1",service="web",task="10.0.0.5"}', values: 0+150x20}
+      - {series: 'fairlead_task_handshakes_total{instance="host1",service="web",task="10.0.0.5",outcome="answered"}', values: 0x20}
+      - {series: 'fairlead_task_handshakes_total{instance="host1",service="web",task="10.0.0.5",outcome="refused"}', values: 0x8 1x11}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, name) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="FairleadBackendFailing",name="web.2"}', value: 1}
+          - {labels: '{alertname="FairleadBackendFailing",name="10.0.0.3"}', value: 1}
+  # A task has one alert, by its name. lb1 is in static mode.
+  - name: FairleadBackendEjected
+    interval: 15s
+    input_series:
+      - {series: 'swarm_manager_leader{instance="host1"}', values: 1x20}
+      - {series: 'swarm_node_info{instance="host2"}', values: 1x20}
+      - {series: 'fairlead_task_ejected{instance="host2",service="web",task="10.0.0.2"}', values: 0x7 1x12}
+      - {series: 'fairlead_slot_failing_task{instance="host1",service="web",name="web.2",ejected="true"}', values: _x8 1x12}
+      - {series: 'fairlead_slot_failing_task{instance="host1",service="web",name="web.3",ejected="false"}', values: 1x20}
+      - {series: 'fairlead_task_ejected{instance="lb1",service="shop",task="10.99.0.11"}', values: 0x7 1x12}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m45s, exp_samples: []}
+      - expr: 'sum by (alertname, name) (ALERTS{alertstate="firing"})'
+        eval_time: 2m45s
+        exp_samples:
+          - {labels: '{alertname="FairleadBackendEjected",name="web.2"}', value: 1}
+          - {labels: '{alertname="FairleadBackendEjected",name="10.99.0.11"}', value: 1}
+  # web.1 is only being updated, and host2 lags.
+  - name: FairleadTaskMissing
+    interval: 15s
+    input_series:
+      - {series: 'swarm_manager_leader{instance="host1"}', values: 1x20}
+      - {series: 'swarm_manager_leader{instance="host2"}', values: 0x20}
+      - {series: 'fairlead_slot_missing_task{instance="host1",service="web",name="web.1"}', values: _x4 1 1 stale}
+      - {series: 'fairlead_slot_missing_task{instance="host1",service="web",name="web.2"}', values: _x8 1x12}
+      - {series: 'fairlead_slot_missing_task{instance="host2",service="web",name="web.3"}', values: 1x20}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m30s, exp_samples: []}
+      - expr: 'sum by (alertname, name) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="FairleadTaskMissing",name="web.2"}', value: 1}
+  # web.1 has failed twice.
+  - name: FairleadTaskCrashLoop
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_slot_recent_failures{instance="host1",service="web",name="web.1"}', values: 2x20}
+      - {series: 'fairlead_slot_recent_failures{instance="host1",service="web",name="web.2"}', values: _x8 1 3 4x10}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, name) (ALERTS{alertstate="firing"})'
+        eval_time: 2m30s
+        exp_samples:
+          - {labels: '{alertname="FairleadTaskCrashLoop",name="web.2"}', value: 1}
+  # host2 takes over from host1.
+  - name: FairleadNewLeader
+    interval: 15s
+    input_series:
+      - {series: 'swarm_manager_leader{instance="host1"}', values: 1x7 0x12}
+      - {series: 'swarm_manager_leader{instance="host2"}', values: 0x7 1x12}
+      - {series: 'fairlead_raft_leader_changes_total{instance="host1"}', values: 0x7 1x12}
+      - {series: 'fairlead_raft_leader_changes_total{instance="host2"}', values: 0x7 1x12}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m45s, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 2m15s
+        exp_samples:
+          - {labels: '{alertname="FairleadNewLeader",instance="host2"}', value: 1}
+  # host2 loses one frame in a million.
+  - name: FairleadDpdkLosesFrames
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dpdk_received_frames_total{instance="host1"}', values: 0+1000000x30}
+      - {series: 'fairlead_dpdk_lost_frames_total{instance="host1"}', values: 0x7 0+50000x22}
+      - {series: 'fairlead_dpdk_received_frames_total{instance="host2"}', values: 0+1000000x30}
+      - {series: 'fairlead_dpdk_lost_frames_total{instance="host2"}', values: 0+1x30}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="FairleadDpdkLosesFrames",instance="host1"}', value: 1}

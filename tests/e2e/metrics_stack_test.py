@@ -136,7 +136,8 @@ SOURCE = {"type": str, "uid": str}
 FIELD = {"unit": str, "min": int, "max": int, "decimals": int, "custom": dict, "mappings": [dict],
          "thresholds": {"mode": ("absolute", "percentage"), "steps": [{"color": str, "value": (int, type(None))}]}}
 PANEL = {"id": int, "type": ("timeseries", "stat", "bargauge"), "title": str, "description": str, "gridPos": GRID,
-         "datasource": SOURCE, "targets": [{"refId": str, "expr": str, "legendFormat": str}], "options": dict,
+         "datasource": SOURCE, "targets": [{"refId": str, "expr": str, "legendFormat": str, "instant": bool}],
+         "options": dict,
          "fieldConfig": {"defaults": FIELD, "overrides": list}}
 VARIABLE = {"type": ("query", "adhoc", "constant", "datasource", "interval", "textbox", "custom", "system"),
             "name": str, "label": str, "datasource": SOURCE, "query": {"query": str, "refId": str}, "hide": (0, 1, 2),
@@ -185,6 +186,13 @@ class DashboardsTest(unittest.TestCase):
                     cells = {(at["x"] + x, at["y"] + y) for x in range(at["w"]) for y in range(at["h"])}
                     self.assertFalse(cells & taken or at["x"] + at["w"] > 24, panel["title"])
                     taken |= cells
+
+    def test_single_values_are_the_present_ones(self):
+        """A range query would show a former leader, and a count that no node gives any more."""
+        for path in DASHBOARDS:
+            for panel in json.loads(path.read_text(encoding="utf-8"))["panels"]:
+                self.assertEqual({target.get("instant", False) for target in panel["targets"]}, {panel["type"] != "timeseries"},
+                                 panel["title"])
 
     def test_it_finds_misfits(self):
         wrong = {"title": 1, "panel": [], "graphTooltip": 3, "panels": [{"id": "1"}]}

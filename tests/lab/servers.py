@@ -20,6 +20,7 @@ Ordinary servers: machines without a daemon, in three places.
 dr, ipip and gue cannot change the port: publish HTTP, ECHO and LINES themselves, or start the programs on other ports.
 In a Lab(ipv6=True) every machine also has the twin of its address, and nginx and udpecho listen in both families.
 """
+import os
 import pathlib
 import re
 import signal
@@ -87,6 +88,13 @@ class Programs:
         for process in self._processes:
             process.wait(START_S)
         self._processes = []
+
+    def pause(self, paused=True):
+        """The programs hang, or go on. The kernel completes handshakes until their backlogs are full."""
+        for process in self._processes:
+            workers = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+            for pid in (process.pid, *map(int, workers)):
+                os.kill(pid, signal.SIGSTOP if paused else signal.SIGCONT)
 
     def backend(self, **keys):
         return {"address": self.address, **keys}

@@ -192,6 +192,7 @@ void cluster_print(FILE *page, const struct node_state *state)
 	print_nodes(page, state->view);
 	print_tasks(page, state->view);
 	print_services(page, state);
+	tasks_print(page, state->view);
 	page_family(page, "fairlead_task_placement_seconds", PAGE_HISTOGRAM,
 		    "How long tasks were pending before they got a node, while this manager led.");
 	page_histogram(page, "fairlead_task_placement_seconds", &state->cluster.placement, NULL,

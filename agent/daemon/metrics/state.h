@@ -34,6 +34,8 @@ struct node_state {
 void engine_print(FILE *page, const struct node_state *state);
 /* cluster.c */
 void cluster_print(FILE *page, const struct node_state *state);
+/* tasks.c */
+void tasks_print(FILE *page, const struct store_view *view);
 /* process.c: as Prometheus' client libraries have it. */
 void process_print(FILE *page);
 #endif

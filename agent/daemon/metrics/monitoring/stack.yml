@@ -16,7 +16,7 @@ services:
       - --storage.tsdb.retention.time=15d
     volumes:
       - ./prometheus:/etc/prometheus:ro
-      - /var/run/docker.sock:/var/run/docker.sock
+      - /run/fairlead/fairlead.sock:/var/run/docker.sock # the node's /var/run/docker.sock may be dockerd's
       - prometheus:/prometheus
     networks: [metrics]
     ports: ["9090:9090"]

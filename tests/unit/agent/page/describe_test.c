@@ -101,7 +101,7 @@ static void a_task(void **state)
 	assert_string_equal(said,
 			    "{\"service\":\"s1\",\"name\":\"web\",\"slot\":2,\"node\":\"n1\","
 			    "\"state\":\"failed\",\"desired\":\"running\",\"current\":true,"
-			    "\"message\":\"it said ?\",\"since\":5,\"addresses\":[\"10.0.0.5\"]}");
+			    "\"message\":\"it said ?\",\"since\":5,\"created\":0,\"addresses\":[\"10.0.0.5\"]}");
 	status.state = FL__TASK_STATE__SHUTDOWN;
 	assert_false(describe_shows(&task));
 }

@@ -18,6 +18,14 @@ scrape_configs:
       - source_labels: [__meta_dockerswarm_node_hostname]
         target_label: instance
 
+  # Nodes in static mode, from static/*.yml. Rules and dashboards know all nodes as the job "fairlead".
+  - job_name: fairlead-static
+    file_sd_configs:
+      - files: [static/*.yml]
+    relabel_configs:
+      - target_label: job
+        replacement: fairlead
+
   # Tasks on the network "metrics" whose service has the label prometheus.port.
   - job_name: services
     dockerswarm_sd_configs:

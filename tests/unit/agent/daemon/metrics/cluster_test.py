@@ -55,6 +55,10 @@ class ClusterTest(unittest.TestCase):
             **{f'fairlead_service_{name}{{service="{service}"}}': count
                for service, counts in (("web", (2, 2, 0, 0)), ("waits", (0, 4, 0, 0)), ("fails", (0, 1, 3, 2)))
                for name, count in zip(("tasks_running", "tasks_wanted", "task_failures_total", "task_restarts_total"), counts)}})
+        self.comes_to(one, {'fairlead_slot_missing_task{service="waits",name="waits.4"}': 1,
+                            'fairlead_slot_missing_task{service="web",name="web.1"}': None,
+                            'fairlead_slot_recent_failures{service="fails",name="fails.1"}': 3,
+                            'fairlead_slot_recent_failures{service="web",name="web.1"}': None})
         self.comes_to(two, {"swarm_node_manager": 0, "swarm_manager_leader": None,
                             'engine_daemon_container_states_containers{state="running"}': 2})
         page = scrape(one)

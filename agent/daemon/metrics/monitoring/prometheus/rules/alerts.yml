@@ -24,13 +24,20 @@ groups:
           description: "`docker info` on it says why, under WARNING."
       - alert: FairleadDpdkDown
         expr: fairlead_dpdk_up == 0
-        for: 1m
+        for: 30s
         labels: {severity: warning}
         annotations:
           summary: "The DPDK forwarder of {{ $labels.instance }} does not run"
           description: >-
             `fairlead dataplane show` on that node gives the reason. With AF_XDP the kernel forwards meanwhile.
             A dedicated device receives nothing.
+      - alert: FairleadDpdkLosesFrames
+        expr: rate(fairlead_dpdk_lost_frames_total[1m]) > 0.001 * rate(fairlead_dpdk_received_frames_total[1m])
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The DPDK forwarder of {{ $labels.instance }} loses {{ $value | humanize }} frames/s"
+          description: Its queues are full. `fairlead dataplane show` gives each lcore's load. Add lcores, or nodes.
       - alert: FairleadTunnelDown
         expr: fairlead_tunnel_ready == 0
         for: 1m
@@ -139,6 +146,38 @@ groups:
         annotations:
           summary: "{{ $labels.service }} has {{ $value }} tasks, and is to have more"
           description: "`docker service ps {{ $labels.service }} --no-trunc` says why."
+      # By slot, so that a long rolling update stays quiet.
+      - alert: FairleadTaskMissing
+        expr: max by (service, name) (fairlead_slot_missing_task and on (instance) swarm_manager_leader == 1)
+        for: 40s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} is short of tasks: {{ $labels.name }} does not run"
+          description: "`docker service ps {{ $labels.service }} --no-trunc` says why."
+      - alert: FairleadTaskCrashLoop
+        expr: max by (service, name) (fairlead_slot_recent_failures) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} has ended at least {{ $value }} times in 5 minutes"
+          description: "`docker service ps {{ $labels.service }} --no-trunc` has the errors, and `docker service logs` the output."
+      - alert: FairleadBackendFailing
+        expr: >-
+          task:fairlead_failed_handshakes:ratio1m > 0.2
+          and sum by (service, name) (task:fairlead_handshakes:rate1m{outcome!="answered"}) * 60 >= 5
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.name }} of {{ $labels.service }} refuses or ignores {{ $value | humanizePercentage }} of its new connections"
+          description: >-
+            Its program has ended or hangs, or does not listen on a target port. A health check, or the option eject,
+            takes such a backend out.
+      - alert: FairleadBackendEjected
+        expr: task:fairlead_ejected:info
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} of {{ $labels.service }} is ejected"
+          description: It refuses or ignores new connections, so the other backends get them. It returns when it passes a probe.
       - alert: FairleadServiceRestarts
         expr: sum by (service) (increase(fairlead_service_task_restarts_total[10m])) > 5
         labels: {severity: warning}
@@ -210,6 +249,12 @@ groups:
         annotations:
           summary: The swarm has no leader
           description: Too few managers are up. What runs goes on; nothing can be changed, and lost tasks are not replaced.
+      - alert: FairleadNewLeader
+        expr: swarm_manager_leader == 1 and on (instance) increase(fairlead_raft_leader_changes_total[5m]) > 0
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} has become the leader"
+          description: Forwarding is not affected. Unless this was planned, find out why the previous leader was lost.
       - alert: FairleadLeaderChanges
         expr: max(increase(fairlead_raft_leader_changes_total[15m])) > 3
         labels: {severity: warning}

@@ -1,8 +1,29 @@
 groups:
   - name: fairlead
     rules:
+      # Counted at the tasks, where UDP flows count too.
       - record: service:fairlead_connections:rate1m
-        expr: sum by (service) (rate(fairlead_backend_connections_total[1m]))
+        expr: sum by (service) (rate(fairlead_task_connections_total[1m]) or rate(fairlead_vip_connections_total[1m]))
+      # A name for every backend: its task's, such as web.2, or else its address.
+      - record: task:fairlead_name:info
+        expr: >-
+          topk by (instance, service, task) (1, group by (instance, service, task, name) (fairlead_task_info))
+          or on (instance, service, task)
+          label_replace(group by (instance, service, task) (fairlead_task_connections_total), "name", "$1", "task", "(.*)")
+      - record: task:fairlead_handshakes:rate1m
+        expr: >-
+          sum by (service, name, outcome)
+          (rate(fairlead_task_handshakes_total[1m]) * on (instance, service, task) group_left (name) task:fairlead_name:info)
+      - record: task:fairlead_failed_handshakes:ratio1m
+        expr: >-
+          sum by (service, name) (task:fairlead_handshakes:rate1m{outcome!="answered"})
+          / (sum by (service, name) (task:fairlead_handshakes:rate1m) > 0)
+      # The leader knows the ejected tasks of a cluster by name. In static mode each node ejects by itself.
+      - record: task:fairlead_ejected:info
+        expr: >-
+          group by (service, name) (fairlead_slot_failing_task{ejected="true"} and on (instance) swarm_manager_leader == 1)
+          or group by (service, name) (label_replace(fairlead_task_ejected == 1 unless on (instance) swarm_node_info,
+          "name", "$1", "task", "(.*)"))
       - record: service:fairlead_receive_bytes:rate1m
         expr: sum by (service) (rate(fairlead_task_receive_bytes_total[1m]))
       - record: service:fairlead_transmit_bytes:rate1m
