@@ -74,15 +74,39 @@ static inline uint32_t empty_hash(int map)
 	return count;
 }
 
-static inline void zero_array(const struct bpf_map *map)
+static inline struct bpf_map_info info_of(int map)
 {
-	const size_t cpus = bpf_map__type(map) == BPF_MAP_TYPE_PERCPU_ARRAY ? (size_t)libbpf_num_possible_cpus() : 1;
-	uint32_t count = bpf_map__max_entries(map), *keys = test_calloc(count, sizeof(*keys));
-	void *zeros = test_calloc(count * cpus, bpf_map__value_size(map));
+	struct bpf_map_info info = {0};
+	uint32_t size = sizeof(info);
+
+	assert_int_equal(bpf_obj_get_info_by_fd(map, &info, &size), 0);
+	return info;
+}
+
+/* The driver keeps no descriptor of it. This one lasts as long as the process. */
+static inline int attached_xdp_program(void)
+{
+	static uint32_t known;
+	static int program;
+	uint32_t id = 0;
+
+	assert_int_equal(bpf_xdp_query_id((int)dp->attached, 0, &id), 0);
+	if (id != known)
+		program = bpf_prog_get_fd_by_id(id);
+	known = id;
+	return program;
+}
+
+static inline void zero_array(int map)
+{
+	const struct bpf_map_info info = info_of(map);
+	const size_t cpus = info.type == BPF_MAP_TYPE_PERCPU_ARRAY ? (size_t)libbpf_num_possible_cpus() : 1;
+	uint32_t count = info.max_entries, *keys = test_calloc(count, sizeof(*keys));
+	void *zeros = test_calloc(count * cpus, info.value_size);
 
 	for (uint32_t i = 0; i < count; i++)
 		keys[i] = i;
-	assert_int_equal(bpf_map_update_batch(bpf_map__fd(map), keys, zeros, &count, NULL), 0);
+	assert_int_equal(bpf_map_update_batch(map, keys, zeros, &count, NULL), 0);
 	test_free(zeros);
 	test_free(keys);
 }
@@ -92,12 +116,12 @@ static inline void begin_round(struct differential *d)
 	memset(d->driver.tables.flows, 0, sizeof(d->flows));
 	memset(d->flows, 0, sizeof(d->flows));
 	empty_hash(dp->maps.ipv6.fd[IPV6_MAP_SPILL]);
-	empty_hash(bpf_map__fd(dp->tc->maps.fl_fragments));
-	empty_hash(bpf_map__fd(dp->tc->maps.fl_held));
-	zero_array(dp->tc->maps.fl_marks);
-	zero_array(dp->tc->maps.fl_redirects);
-	zero_array(dp->tc->maps.fl_budget);
-	zero_array(dp->tc->maps.fl_icmp);
+	empty_hash(loaded_map(&dp->tc.maps, "fl_fragments"));
+	empty_hash(loaded_map(&dp->tc.maps, "fl_held"));
+	zero_array(loaded_map(&dp->tc.maps, "fl_marks"));
+	zero_array(loaded_map(&dp->tc.maps, "fl_redirects"));
+	zero_array(loaded_map(&dp->tc.maps, "fl_budget"));
+	zero_array(loaded_map(&dp->tc.maps, "fl_icmp"));
 	node6_new_env(&d->env, &d->tables);
 	d->env.ticks = (uint32_t)run_clock(d, 0);
 }
@@ -112,7 +136,7 @@ static inline int run_programs(const struct differential *d, uint32_t ifindex, c
 	const bool keeps_sum = v->action == LB_DELIVER || (v->action == LB_DELIVER_TRANSLATED && !d->env.packet6.front.ends);
 
 	if (!ifindex && mode == DP_UPLINK_XDP) {
-		const int action = test_run(bpf_program__fd(dp->xdp->progs.fl_uplink), &md, sizeof(md), 0, p);
+		const int action = test_run(attached_xdp_program(), &md, sizeof(md), 0, p);
 
 		if (action == XDP_DROP)
 			return TC_ACT_SHOT;
@@ -121,7 +145,7 @@ static inline int run_programs(const struct differential *d, uint32_t ifindex, c
 		assert_int_equal(action, XDP_PASS);
 		assert_true((v->action != LB_ENCAP && v->action != LB_REENCAP) || d->env.packet6.fragment_be);
 	}
-	return test_run(bpf_program__fd(ifindex ? dp->tc->progs.fl_task : dp->tc->progs.fl_uplink_skb), &skb, sizeof(skb),
+	return test_run(tc_program(&dp->tc, ifindex ? TC_TASK : TC_UPLINK), &skb, sizeof(skb),
 			keeps_sum ? d->sum_flag : 0, p);
 }
 
@@ -163,7 +187,7 @@ static inline const char *compare_frame(struct differential *d, uint32_t task, c
 
 	d->actions[v.action]++;
 	/* tc holds a fragment that is ahead of its first one. Such a fragment changes no state in the host build. */
-	if (action == TC_ACT_STOLEN && empty_hash(bpf_map__fd(dp->tc->maps.fl_held)))
+	if (action == TC_ACT_STOLEN && empty_hash(loaded_map(&dp->tc.maps, "fl_held")))
 		return flows_difference(d);
 	if (v.action == LB_PASS && v.reason == LB_REASON_SEARCH_UNKNOWN)
 		wanted = node6_reset(&d->env, &v, want) ? TC_ACT_REDIRECT : TC_ACT_SHOT;
@@ -188,10 +212,11 @@ static inline void print_frame(const char *name, struct packet *p)
 }
 
 /* The driver maps only the parts that it writes. These mappings last as long as the process. */
-static inline void *whole_map(const struct bpf_map *map)
+static inline void *whole_map(const char *name)
 {
-	void *at = mmap(NULL, (size_t)bpf_map__value_size(map) * bpf_map__max_entries(map), PROT_READ | PROT_WRITE, MAP_SHARED,
-			bpf_map__fd(map), 0);
+	const int map = loaded_map(&dp->tc.maps, name);
+	const struct bpf_map_info info = info_of(map);
+	void *at = mmap(NULL, (size_t)info.value_size * info.max_entries, PROT_READ | PROT_WRITE, MAP_SHARED, map, 0);
 
 	assert_ptr_not_equal(at, MAP_FAILED);
 	return at;
@@ -199,20 +224,19 @@ static inline void *whole_map(const struct bpf_map *map)
 
 static inline void open_tables(struct differential *d)
 {
-	const struct fl_tc *tc = dp->tc;
 	struct lb_tables *l = &d->tables;
 
 	assert_int_equal(ipv6_maps_open(&d->driver, dp->pin_dir, true, true), 0);
 	*l = dp->maps.tables;
-	l->ports = whole_map(tc->maps.fl_ports);
-	l->rings = whole_map(tc->maps.fl_rings);
-	l->settings = whole_map(tc->maps.fl_settings);
-	l->slots = whole_map(tc->maps.fl_slots);
-	l->backends = whole_map(tc->maps.fl_backends);
-	l->tasks = whole_map(tc->maps.fl_tasks);
-	l->vias = whole_map(tc->maps.fl_vias);
-	l->index = whole_map(tc->maps.fl_index);
-	l->flows = whole_map(tc->maps.fl_flows);
+	l->ports = whole_map("fl_ports");
+	l->rings = whole_map("fl_rings");
+	l->settings = whole_map("fl_settings");
+	l->slots = whole_map("fl_slots");
+	l->backends = whole_map("fl_backends");
+	l->tasks = whole_map("fl_tasks");
+	l->vias = whole_map("fl_vias");
+	l->index = whole_map("fl_index");
+	l->flows = whole_map("fl_flows");
 	l->loads = NULL;
 	l->ipv6 = d->driver.tables;
 	d->config = *l->ipv6.config;
