@@ -234,7 +234,7 @@ static void free_worker(uv_handle_t *handle)
 	free(worker);
 }
 
-/* The queue's and the tasks' handles are closed a turn before the memory goes. */
+/* Waits for the tasks' handles. */
 static void close_timer(uv_timer_t *timer)
 {
 	const struct worker *worker = timer->data;
@@ -245,6 +245,16 @@ static void close_timer(uv_timer_t *timer)
 		uv_close((uv_handle_t *)timer, free_worker);
 }
 
+/* libuv ends a batch of handles in reverse order, so the memory must outlive this callback. The timer fires in a later turn. */
+static void batch_closed(uv_handle_t *handle)
+{
+	struct worker *worker = handle->data;
+
+	uv_timer_init(worker->options.loop, &worker->closing_timer);
+	worker->closing_timer.data = worker;
+	uv_timer_start(&worker->closing_timer, close_timer, 0, 0);
+}
+
 static void close_queue(struct worker *worker)
 {
 	while (worker->first)
@@ -252,7 +262,7 @@ static void close_queue(struct worker *worker)
 	loop_queue_close(&worker->queue);
 	outside_close(&worker->outside);
 	older_links_close(worker);
-	uv_timer_start(&worker->closing_timer, close_timer, 1, 0);
+	uv_close((uv_handle_t *)&worker->closing_timer, batch_closed);
 }
 
 static void mesh_closed(void *context)
