@@ -78,7 +78,7 @@ lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *con
 	value = lb_flow_value(via, q->dport_be, lb_env_ticks(env), 0);
 	refusal = lb_open_fast_insert(env, bucket, key, value);
 	if (refusal) {
-		lb_refuse(v, (enum lb_reason)refusal);
+		lb_refuse(v, (uint8_t)refusal);
 		return true;
 	}
 	lb_outcome_task_syn(env, key, value);
