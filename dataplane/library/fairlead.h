@@ -275,7 +275,7 @@ void fairlead_abort(struct fairlead *lb);
 
 /* ---- The event loop ------------------------------------------------------------------------------------------- */
 
-/* Becomes readable when fairlead_work() is due, about once a second. It stays the same for the life of the handle; do
+/* Becomes readable when fairlead_work() is due, one to ten times a second. It stays the same for the life of the handle; do
  * not read or close it. */
 int fairlead_fd(const struct fairlead *lb);
 
