@@ -14,6 +14,7 @@ import tempfile
 import zlib
 
 LINE_INFO_BYTES = 16
+COLUMN_MASK = 0x3ff  # of line_col. The verifier prints no columns, and they compress badly
 BYTES_PER_ROW = 32
 
 
@@ -53,8 +54,8 @@ def pack(elf: bytearray) -> bytes:
     first, count = longest_lines(elf)
     previous = 0
     for at in range(first, first + count * LINE_INFO_BYTES, LINE_INFO_BYTES):
-        offset, = struct.unpack_from("<I", elf, at)
-        struct.pack_into("<I", elf, at, (offset - previous) % 2**32)
+        offset, file, text, position = struct.unpack_from("<4I", elf, at)
+        struct.pack_into("<4I", elf, at, (offset - previous) % 2**32, file, text, position & ~COLUMN_MASK)
         previous = offset
     return struct.pack("<III", len(elf), first, count) + zlib.compress(elf, 8)
 
