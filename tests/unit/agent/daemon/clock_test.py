@@ -171,11 +171,18 @@ class ClockTest(unittest.TestCase):
     def test_dockers_socket_changes_hands(self):
         """The daemon looks every 5 s."""
         path = FOLDER / "docker.sock"
+
+        def answers():
+            """The file exists a moment before the daemon listens."""
+            try:
+                return Api(str(path)).get("/info")["Name"] == "one"
+            except (ConnectionRefusedError, FileNotFoundError):
+                return False
+
         self.again(self.one, "--docker-socket", path)
         path.unlink()
         self.one.later(6)
-        eventually(path.exists, "it is back")
-        self.assertEqual(Api(str(path)).get("/info")["Name"], "one")
+        eventually(answers, "it is back")
         path.unlink()
         with self.one.listener(path):
             inode = path.stat().st_ino
@@ -184,8 +191,7 @@ class ClockTest(unittest.TestCase):
             self.one.later(6)
             self.assertEqual(path.stat().st_ino, inode)
         self.one.later(6)
-        eventually(lambda: path.stat().st_ino != inode, "nobody listens there any more")
-        self.assertEqual(Api(str(path)).get("/info")["Name"], "one")
+        eventually(answers, "nobody listens there any more")
         self.again(self.one)
 
 
