@@ -75,7 +75,10 @@ lb_inline bool lb_direct_follow(struct lb_env *env, struct lb_directed *d, const
 	return (lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d);
 }
 
-/* Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. */
+/*
+ * Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. A
+ * draining server loses the flow only if the node has seen that it ignored the SYN.
+ */
 lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
 {
 	const uint64_t word = d->flow.conn.word;
@@ -84,8 +87,10 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 		return server_state > LB_SERVER_DRAIN;
 	if (!d->opening)
 		return false;
-	return (word & LB_CONN_CLOSING) || server_state == LB_SERVER_DOWN ||
-	       (server_state > LB_SERVER_DRAIN && lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED);
+	if ((word & LB_CONN_CLOSING) || server_state == LB_SERVER_DOWN)
+		return true;
+	return server_state > (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
+	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
 }
 
 /* A client's packet for a port with servers. */

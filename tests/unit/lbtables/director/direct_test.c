@@ -181,6 +181,31 @@ static void a_syn_with_fin_is_scheduled_once(void **state)
 		assert_int_equal(server_of(client(0), TCP_SYN | TCP_FIN), 2);
 }
 
+/* A client gives up on a hung server without a packet, and uses its port again while the entry still exists. */
+static void a_draining_server_loses_the_syns_that_it_ignored(void **state)
+{
+	static const uint8_t forwards[] = {LB_FORWARD_FULLNAT, LB_FORWARD_NAT, LB_FORWARD_DR, LB_FORWARD_IPIP};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(forwards); i++) {
+		const uint8_t forward = forwards[i];
+		struct outcome answered;
+
+		serve(BALANCING_RR, forward, "1");
+		assert_int_equal(server_of(client(0), TCP_SYN), 1);
+		answered = bed_request(bed, client(1), TCP_SYN);
+		if (forward < LB_FORWARD_DR)
+			bed_reply(bed, &answered, TCP_SYN | TCP_ACK);
+		servers[1].state = LB_SERVER_DRAIN;
+		servers[++service.server_count] = bed_server(2, forward, 1);
+		apply();
+		assert_int_equal(server_of(client(0), TCP_SYN), 1); /* its answer may be on the way */
+		pass(10);
+		assert_int_equal(server_of(client(0), TCP_SYN), forward < LB_FORWARD_DR ? 2 : 1);
+		assert_int_equal(server_of(client(1), TCP_SYN), 1);
+	}
+}
+
 static void a_flow_that_lost_its_port_gets_one_verdict(void **state)
 {
 	int action;
@@ -303,6 +328,7 @@ int main(void)
 	    CASE(what_is_not_forwarded),
 	    CASE(a_connection_outlives_a_stray_reset),
 	    CASE(a_syn_with_fin_is_scheduled_once),
+	    CASE(a_draining_server_loses_the_syns_that_it_ignored),
 	    CASE(a_flow_that_lost_its_port_gets_one_verdict),
 	    CASE(fragments_of_two_clients_get_different_ids),
 	    CASE(ports_run_out_late_and_rest_a_minute),

@@ -344,7 +344,7 @@ static void adopt(struct history *h, const struct slot *c)
 static void shake_hands(struct history *h, struct slot *c)
 {
 	if (!below(h, 4)) { /* the SYN again */
-		if (state_of(c->service, &c->seen) <= LB_SERVER_DRAIN) {
+		if (state_of(c->service, &c->seen) <= (c->phase == ANSWERED || is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
 			client_sends(h, c, TCP_SYN);
 		} else {
 			c->lingers = true;
