@@ -527,7 +527,7 @@ static void print_all(struct reading *r)
 	print_services(r);
 	balancing_metrics_print(r->page, r->names, &r->servers);
 	servers_metrics_print(r->page, &r->servers, &r->tables->director);
-	outlier_metrics_print(r->page, r->names, r->metrics->run_dir);
+	outlier_metrics_print(r->page, r->names, r->metrics->run_dir, &r->metrics->ledger);
 	for (size_t i = 0; i < sizeof(backend_families) / sizeof(backend_families[0]); i++)
 		print_family(r->page, &backend_families[i], r->backends, r->backend_count,
 			     "backend");

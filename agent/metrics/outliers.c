@@ -13,7 +13,7 @@ static void print_row(FILE *page, const char *family, uint64_t value, const stru
 			   ip_endpoint_text(server ? server->address : row->address, row->port).text, NULL);
 }
 
-void outlier_metrics_print(FILE *page, const struct names *names, const char *run_dir)
+void outlier_metrics_print(FILE *page, const struct names *names, const char *run_dir, struct ledger *ledger)
 {
 	static const char ejected[] = "fairlead_task_ejected", ejections[] = "fairlead_task_ejections_total";
 	struct outlier_report report = outlier_report_read(run_dir);
@@ -24,7 +24,12 @@ void outlier_metrics_print(FILE *page, const struct names *names, const char *ru
 		print_row(page, ejected, report.rows[i].ejected, &report.rows[i], names);
 	if (report.count)
 		page_family(page, ejections, PAGE_COUNTER, "Times that the backend was ejected.");
-	for (size_t i = 0; i < report.count; i++)
-		print_row(page, ejections, report.rows[i].ejections, &report.rows[i], names);
+	for (const struct outlier_row *row = report.rows; report.count && row < report.rows + report.count; row++) {
+		const uint64_t series = ledger_series(ejections, row->service, ip_endpoint_text(row->address, row->port).text);
+		uint64_t total = row->ejections;
+
+		if (ledger_book(ledger, series, 0, &total, 1))
+			print_row(page, ejections, total, row, names);
+	}
 	outlier_report_free(&report);
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/mesh/names.h"
+#include "agent/metrics/ledger.h"
 
-void outlier_metrics_print(FILE *page, const struct names *names, const char *run_dir);
+void outlier_metrics_print(FILE *page, const struct names *names, const char *run_dir, struct ledger *ledger);
 #endif
