@@ -5,11 +5,13 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/balancer/commands.h"
 #include "agent/show/local_view.h"
 #include "agent/static/mode.h"
+#include "control/base/notify.h"
 
 static const char usage[] =
     "Usage: fairlead-balancer --static FILE [OPTIONS]\n"
@@ -87,6 +89,8 @@ int main(int argc, char **argv)
 		return local_view_run(&program, argc, argv);
 	if (has_option(argv, "--page-addr"))
 		become_fairleadd(argv);
+	umask(022);
+	notify_open(); /* not earlier: fairleadd needs the environment that this clears */
 	/* malloc_trim cannot return the end of another thread's arena. */
 	mallopt(M_ARENA_MAX, 1);
 	/* Left to itself, glibc raises this after libbpf's large blocks, and then keeps megabytes of free heap. */

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """fairlead-balancer: it forwards, it is small, and it loads more only when its file needs more."""
+import socket
 import unittest
 
 from support import WEB, Http, start_lab
@@ -18,9 +19,12 @@ class SmallNodeTest(unittest.TestCase):
     def test_life(self):
         node = SmallNode(start_lab(type(self), hosts=1))
         host, client = node.host, node.lab.client
-        node.launch("--metrics-addr", METRICS)
+        systemd = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        systemd.bind(str(host.folder / "notify"))
+        systemd.settimeout(START_S)
+        node.launch("--metrics-addr", METRICS, before=("env", f"NOTIFY_SOCKET={systemd.getsockname()}"))
         node.first_connection()
-        node.wait_ready()
+        self.assertEqual(systemd.recv(100), b"READY=1")
         http = self.enterContext(Http(client, host.ip))
         server = http.get("/whoami").split()[0]
         self.assertIn("state drain", node.command("drain", "web1", node.servers[0].ip))
