@@ -232,6 +232,7 @@ int fairlead_detach(struct fairlead *lb)
 	library_leave(lb);
 	lb->has_committed = lb->stale = false;
 	(void)outliers_commit(lb->outliers); /* none is left to watch */
+	outliers_applied(lb->outliers);
 	unlock_pins(lb);
 	return err ? library_refuse(err, "%s", error.message) : 0;
 }

@@ -116,6 +116,8 @@ int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, s
 	}
 	filtered.services = services;
 	err = err ? error_set(error, err, "out of memory") : ops->apply(dp, &filtered, applied, error);
+	if (!err)
+		outliers_applied(outliers);
 	free(services);
 	free(servers);
 	free(backends);

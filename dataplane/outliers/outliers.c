@@ -35,6 +35,7 @@ struct outliers {
 	int64_t surveys_ms;
 	size_t surveys_from, probe_count;
 	bool report_is_stale;
+	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
 };
 
 static int64_t read_ms(clockid_t clock)
@@ -209,6 +210,18 @@ static const struct outlier_row *row_at(const void *outliers, size_t i)
 	return outliers_row(outliers, i);
 }
 
+static void publish(struct outliers *o)
+{
+	if (o->report_is_stale && !o->awaits_apply)
+		o->report_is_stale = outlier_report_write(o->options.run_dir, row_at, o) != 0;
+}
+
+void outliers_applied(struct outliers *o)
+{
+	o->awaits_apply = false;
+	publish(o);
+}
+
 /* Brings the rows and the report up to the rule's state. Returns as outliers_work. */
 static bool conclude(struct outliers *o)
 {
@@ -229,8 +242,8 @@ static bool conclude(struct outliers *o)
 		w->row.ejected = w->rule.ejected;
 		w->row.cause = cause;
 	}
-	if (o->report_is_stale)
-		o->report_is_stale = outlier_report_write(o->options.run_dir, row_at, o) != 0;
+	o->awaits_apply |= changed && !o->options.leader_ejects;
+	publish(o);
 	return changed;
 }
 

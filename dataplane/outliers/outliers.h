@@ -57,6 +57,8 @@ int outliers_commit(struct outliers *outliers);
 int outliers_fd(const struct outliers *outliers);
 /* True: with leader_ejects a row has changed, else the set of ejected backends has. */
 bool outliers_work(struct outliers *outliers);
+/* Without leader_ejects: the tables have the current ejections. The report shows none earlier. */
+void outliers_applied(struct outliers *outliers);
 /* All backends, one by one; NULL: past the last. Good until the next other call. */
 const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
