@@ -18,6 +18,20 @@ lb_inline bool lb_task_drains(struct lb_env *env, uint32_t id)
 	return task && task->drains;
 }
 
+/*
+ * For a SYN that has found an open flow: closes that flow if its task drains and has left it unanswered. A client that gives
+ * up sends no packet, so the flow would lead each later connection from its port to that task. Returns whether it is closed.
+ */
+lb_cold int lb_flow_abandon(struct lb_env *env, struct lb_arrival *a)
+{
+	if (!env || !a || !a->opening || !lb_flow_waits(a->value) || !lb_task_drains(env, a->task) ||
+	    lb_flow_age(a->value, lb_env_ticks(env)) <= LB_RECENT_TICKS ||
+	    lb_flow_replace(env, a->key, a->value, lb_flow_ended(a->value, lb_env_ticks(env))))
+		return 0;
+	lb_load_add(env, a->port.ring, a->task, -1);
+	return 1;
+}
+
 /* An IPv6 flow's value, and its way. Another client's flow has to go, because only an insertion writes the address. */
 lb_inline uint64_t lb_admit6(struct lb_env *env, struct lb_packet6 *p6, struct lb_arrival *a, uint64_t value)
 {

@@ -189,7 +189,7 @@ lb_cold int lb_survey_next(struct lb_env *env, struct lb_arrival *a)
 	if (!env || !a || !lb_local_next(env, a) || !lb_task_runs(env, a->task))
 		return 0;
 	seen = lb_flow_find(env, a);
-	if (seen == LB_SEEK_OPEN)
+	if (seen == LB_SEEK_OPEN && !lb_flow_abandon(env, a))
 		return 1;
 	if (seen == LB_SEEK_CLOSED) /* it must not take the new connection's packets for late ones */
 		lb_flow_replace(env, a->key, a->value, lb_flow_ended(a->value, lb_env_ticks(env)));

@@ -177,6 +177,28 @@ static void syn_for_a_draining_task_is_handed_on(void **state)
 	assert_way_to_task(w, "0 2");
 }
 
+static void syn_leaves_a_draining_task_that_has_ignored_it(void **state)
+{
+	const struct packet_spec syn = request(NODE_ADDR(0), TCP_SYN);
+	struct way w;
+
+	(void)state;
+	publish(&node[0], 2, 0);
+	for (int answered = 0; answered < 2; answered++) {
+		forget_flows_and_redirects();
+		node[2].tables.tasks[1].drains = false;
+		open_at(2, 1, &syn);
+		if (answered)
+			task_sends(2, 1, TCP_SYN | TCP_ACK);
+		node[2].env.ticks += LB_RECENT_TICKS + 1;
+		travel(&w, &syn);
+		assert_way_to_task(w, "0 2");
+		node[2].tables.tasks[1].drains = true;
+		travel(&w, &syn);
+		assert_way_to_task(w, answered ? "0 2" : "0 2 1/keep");
+	}
+}
+
 static bool udp_closed;
 
 static bool udp_is_closed(void *context, const struct lb_task *task)
@@ -494,6 +516,7 @@ int main(void)
 	    MESH_TEST(search_of_6699dbd_ends_with_keep),
 	    MESH_TEST(syn_goes_to_the_newest_owner),
 	    MESH_TEST(syn_for_a_draining_task_is_handed_on),
+	    MESH_TEST(syn_leaves_a_draining_task_that_has_ignored_it),
 	    MESH_TEST(udp_leaves_a_draining_task_that_has_closed_its_socket),
 	    MESH_TEST(syn_is_handed_on_at_most_twice),
 	    MESH_TEST(reply_returns_through_the_entry_node_after_a_search),
