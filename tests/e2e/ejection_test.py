@@ -153,7 +153,7 @@ class History:
 
     def assert_serves(self, port, healthy):
         flows = self.dial(port, 30, wait_ms=30000)
-        self.assertEqual(flows.errors, {}, self.story)
+        self.assertEqual(flows.errors, {}, (port, self.story))
         self.assertLessEqual(set(flows.answers), set(healthy), self.story)
         for _ in range(4):
             http = self.stack.enter_context(Http(self.lab.client, self.lab.host(1).ip, port))
