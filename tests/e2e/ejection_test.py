@@ -7,7 +7,7 @@ configuration changes and daemons are killed. Each round has up to three such ev
 At every scrape, no counter has fallen. After each round, the ejected backends are the failing ones, up to half of those
 that serve, and every open connection still reaches its backend.
 
-FL_SEED repeats a history and its scheduler, and FL_ROUNDS sets its length. tests/nightly/ejection plays it in a cluster.
+FL_SEED repeats a history and its scheduler, and FL_ROUNDS sets its length. tests/nightly/ejection has more variants.
 """
 import collections
 import contextlib
@@ -49,6 +49,11 @@ class Backend:
 
 class History:
     """A subclass sets `services` to {name: [Backend]} and `ports` to {name: published port}, and adds its own events."""
+    ipv6 = False  # of the client and the servers
+
+    @property
+    def entry(self):
+        return self.lab.host(1).ip6 if self.ipv6 else self.lab.host(1).ip
 
     def play(self, events):
         self.random, self.story, self.held = random.Random(SEED), [f"FL_SEED={SEED}"], []
@@ -88,7 +93,8 @@ class History:
         self.assertEqual(errors, [])
 
     def dial(self, port, count, wait_ms):
-        return run_flows(self.lab.client, f"{self.lab.host(1).ip}:{port}", count, rate=200, wait_ms=wait_ms, timeout=WAIT_S)
+        target = f"[{self.entry}]:{port}" if self.ipv6 else f"{self.entry}:{port}"
+        return run_flows(self.lab.client, target, count, rate=200, wait_ms=wait_ms, timeout=WAIT_S)
 
     def scrape(self):
         for host in self.lab.hosts:
@@ -106,8 +112,8 @@ class History:
     def set_fault(self, backend, fault):
         self.story.append(f"{backend.name}: {fault or 'recover'}")
         backend.fault = fault
-        backend.run(["nft", "add table ip fault; delete table ip fault; "
-                     f"table ip fault {{ chain input {{ type filter hook input priority 0; {FAULTS[fault]}; }}; }}"])
+        backend.run(["nft", "add table inet fault; delete table inet fault; "
+                     f"table inet fault {{ chain input {{ type filter hook input priority 0; {FAULTS[fault]}; }}; }}"])
 
     def fail_one(self, name):
         self.set_fault(self.random.choice(self.services[name]), self.random.choice(["refuse", "hang"]))
@@ -156,7 +162,7 @@ class History:
         self.assertEqual(flows.errors, {}, (port, self.story))
         self.assertLessEqual(set(flows.answers), set(healthy), self.story)
         for _ in range(4):
-            http = self.stack.enter_context(Http(self.lab.client, self.lab.host(1).ip, port))
+            http = self.stack.enter_context(Http(self.lab.client, self.entry, port))
             self.held.append((http, healthy[http.whoami()[0]]))
 
     def forget(self, backend):
@@ -166,25 +172,27 @@ class History:
 
 class StaticTest(History, unittest.TestCase):
     """client1 -- host1 with five namespaces -- five servers"""
+    arguments = METRICS
 
     def test_history(self):
-        self.lab = start_lab(type(self), hosts=1)
+        self.lab = start_lab(type(self), hosts=1, ipv6=self.ipv6)
         self.node, farm = self.lab.host(1), Farm(self.lab)
         servers = [farm.add(f"server{i}").start(echo=(), lines=()) for i in range(BACKENDS)]
         tasks = [self.node.task(f"task{i}") for i in range(BACKENDS)]
-        self.entries = {each.name: each.backend() for each in servers + tasks}
-        self.services = {"servers": [Backend(server.name, server.ip, server.run) for server in servers],
+        self.entries = {task.name: task.backend() for task in tasks}
+        self.entries |= {server.name: {"address": server.ip6 if self.ipv6 else server.ip} for server in servers}
+        self.services = {"servers": [Backend(server.name, self.entries[server.name]["address"], server.run) for server in servers],
                          "tasks": [Backend(task.name, task.address, task.namespace_run) for task in tasks]}
         self.ports = {"servers": 8000, "tasks": 8001}
-        self.node.start_daemon(self.mesh(), METRICS, WAIT_S)
+        self.node.start_daemon(self.mesh(), self.arguments, WAIT_S)
         self.play([self.reconfigure, self.reconfigure, self.restart])
 
     def mesh(self):
         def entries(name):
             return [self.entries[backend.name] | {"state": backend.state, "weight": backend.weight}
                     for backend in self.services[name] if backend.state]
-        return self.lab.mesh() | {"services": [service(name, port, HTTP, entries(name), eject=EJECT, scheduler=SCHEDULER)
-                                               for name, port in self.ports.items()]}
+        options = {"eject": EJECT, "scheduler": SCHEDULER, "families": ["ipv4", "ipv6"] if self.ipv6 else ["ipv4"]}
+        return self.lab.mesh() | {"services": [service(name, port, HTTP, entries(name), **options) for name, port in self.ports.items()]}
 
     def reconfigure(self, name):
         backend = self.random.choice(self.services[name][1:])
@@ -197,7 +205,7 @@ class StaticTest(History, unittest.TestCase):
     def restart(self, _name):
         self.story.append("kill the daemon")
         self.node.kill_daemon()
-        self.node.start_daemon(self.mesh(), METRICS, WAIT_S)
+        self.node.start_daemon(self.mesh(), self.arguments, WAIT_S)
 
 
 if __name__ == "__main__":
