@@ -29,7 +29,9 @@ struct director_server {
 	uint8_t forward;          /* enum lb_forward */
 	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED or _DOWN */
 	bool backup;              /* takes new flows only while no other server does */
+	uint8_t zeros[3];
 };
+_Static_assert(sizeof(struct director_server) == 36, "no padding, because digests read all bytes");
 
 /* Why the server cannot take clients of these families (BALANCING_IPV*), and the cure. NULL: it can. */
 const char *director_refusal(const struct director_server *server, uint8_t families);
