@@ -119,7 +119,7 @@ class Entry:
         stage.type(guest, f"driverctl set-override {guest.pci(E1000E)} vfio-pci")
         self.wait_forwarder()
         for machine in (stage.client, self.manager):
-            machine.run(f"ip neighbour flush to {guest.ip}")
+            machine.run(f"ip neighbour flush to {guest.ip}", check=False)  # it fails if traffic brings the entry back
         mac = guest.run("cat /sys/class/net/fl0/address")
         good, words = self.traffic()
         stage.judge("e1000e on VFIO", good and mac == guest.mac(E1000E), f"fl0 has {mac}; {words}")
