@@ -116,12 +116,15 @@ class History:
                      f"table inet fault {{ chain input {{ type filter hook input priority 0; {FAULTS[fault]}; }}; }}"])
 
     def fail_one(self, name):
-        self.set_fault(self.random.choice(self.services[name]), self.random.choice(["refuse", "hang"]))
+        backend, fault = self.random.choice(self.services[name]), self.random.choice(["refuse", "hang"])
+        if backend.name not in self.recovered:  # else its return might still be pending when the tables match the model
+            self.set_fault(backend, fault)
 
     def recover(self, name):
         for backend in self.services[name]:
             if backend.fault and self.random.random() < 0.8:
                 self.set_fault(backend, None)
+                self.recovered.add(backend.name)
 
     def serving(self, name):
         return [backend for backend in self.services[name] if backend.state == "active"]
@@ -144,6 +147,7 @@ class History:
 
     def settle(self):
         self.story.append("settle")
+        self.recovered = set()
         for name, port in self.ports.items():
             try:
                 wait_for(lambda name=name: not self.differences(name), WAIT_S, f"the ejections of {name} match the model")
