@@ -52,6 +52,7 @@ struct bench {
 	uint32_t fresh;                      /* the next flow that no packet has belonged to */
 	uint32_t *chain;                     /* as large as the flow table */
 	void *established;                   /* a flow table as host-side cases find it */
+	uint64_t *marks;                     /* and its marks */
 };
 
 static int usage(void)
@@ -360,14 +361,20 @@ static int measure_round(struct bench *b, uint32_t round)
 
 		if (b->figures[i].skipped)
 			continue;
-		if (opens) /* anew each time: flows move between their buckets and the spill table */
+		if (opens) { /* anew each time: flows move between their buckets and the spill table */
 			memcpy(b->established, flows, size);
+			err = packet_bed_copy_marks(&b->bed, b->marks, false);
+		}
+		if (err)
+			break;
 		if (c->frame == PACKET_TUNNEL_FLOOD)
 			err = measure_flooded(b, i, round);
 		else
 			err = c->listens ? measure_listening(b, i, round) : measure(b, i, round);
-		if (opens)
+		if (opens && !err) { /* marks that stayed would send later cases' SYNs down the slow path */
 			memcpy(flows, b->established, size);
+			err = packet_bed_copy_marks(&b->bed, b->marks, true);
+		}
 	}
 	return err;
 }
@@ -385,10 +392,11 @@ static int bench_open(struct bench *b)
 	if (err)
 		return err;
 	b->established = malloc(flows6_size(b));
+	b->marks = calloc(LB_MARKS, sizeof(*b->marks));
 	b->chain = harness_chain_make(flows_size(b));
 	b->cases = calloc(b->case_count, sizeof(*b->cases));
 	b->values = calloc((size_t)columns * b->o.rounds, sizeof(*b->values));
-	if (!b->established || !b->chain || !b->cases || !b->values)
+	if (!b->established || !b->marks || !b->chain || !b->cases || !b->values)
 		return -ENOMEM;
 	next = b->values;
 	b->busy = next;
@@ -413,6 +421,7 @@ static void bench_close(struct bench *b)
 	harness_chain_free(b->chain, flows_size(b));
 	packet_bed_close(&b->bed);
 	free(b->established);
+	free(b->marks);
 	free(b->cases);
 	free(b->values);
 }

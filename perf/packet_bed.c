@@ -262,6 +262,16 @@ int packet_bed_spill(struct packet_bed *bed, const struct bpf_map *spill, const 
 	return 0;
 }
 
+int packet_bed_copy_marks(struct packet_bed *bed, uint64_t marks[LB_MARKS], bool back)
+{
+	const int fd = bpf_map__fd(bed->xdp->maps.fl_marks);
+	int err = 0;
+
+	for (uint32_t i = 0; i < LB_MARKS && !err; i++)
+		err = back ? bpf_map_update_elem(fd, &i, &marks[i], BPF_ANY) : bpf_map_lookup_elem(fd, &i, &marks[i]);
+	return err;
+}
+
 int packet_bed_refill(struct packet_bed *bed)
 {
 	const int cpus = libbpf_num_possible_cpus();

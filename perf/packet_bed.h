@@ -94,6 +94,9 @@ int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint
 /* Into the spill table of either family. */
 int packet_bed_spill(struct packet_bed *bed, const struct bpf_map *spill, const struct lb_spill_key *key, const void *value);
 
+/* Copies the marks of aliased, spilled and evicted flows out of the data plane, or back into it. 0 or a negative errno. */
+int packet_bed_copy_marks(struct packet_bed *bed, uint64_t marks[LB_MARKS], bool back);
+
 /* Gives every CPU its whole budget for walks again. */
 int packet_bed_refill(struct packet_bed *bed);
 
