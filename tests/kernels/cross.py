@@ -3,7 +3,7 @@
 Builds for arm64 in a chroot of this Debian release. This machine gets no foreign architecture and no binfmt_misc entry.
 
     FOLDER/builder    the chroot, with the cross compiler, qemu-user and a ccache
-        work/         the packages; fairlead/ is a copy of the checkout, and fairlead/obj-tests a build with tests
+        packages/     the packages; fairlead/ is a copy of the checkout, and fairlead/obj-tests a build with tests
     FOLDER/tools      arm64 programs for a guest, only unpacked
 """
 import json
@@ -18,7 +18,7 @@ from lab.tools import ROOT
 from . import archive, root
 
 TRIPLET = "aarch64-linux-gnu"
-SOURCES, TESTS = "/work/fairlead", "obj-tests"
+SOURCES, TESTS = "/packages/fairlead", "obj-tests"
 # Besides the Build-Depends of debian/control.
 BUILDER = ("build-essential", "crossbuild-essential-arm64", "libc6-dev:arm64", "libstdc++-12-dev:arm64", "ccache", "qemu-user",
            "libcmocka-dev:arm64", "liburcu-dev:arm64")
