@@ -44,6 +44,7 @@ struct checks {
 	int64_t now_ns, armed_ns;
 	int64_t stalled_ns; /* in all */
 	int64_t saved_ns, save_ns;
+	bool state_unsaved; /* a change of state is in no file yet */
 	int save_error;
 	int64_t complain_ns; /* the earliest time for the next line about trouble */
 };
@@ -122,6 +123,7 @@ static void save(struct checks *checks)
 		say(checks, "cannot write %s/" CHECK_VERDICTS_FILE ": %s; health checks continue",
 		    checks->options.run_dir, strerror(-rc));
 	checks->save_error = rc;
+	checks->state_unsaved &= rc < 0;
 	checks->saved_ns = checks->now_ns;
 	checks->save_ns = rc < 0 ? checks->now_ns + RETRY_NS : INT64_MAX;
 }
@@ -146,6 +148,7 @@ static void publish(struct checks *checks, const struct check_probe *probe, bool
 		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text,
 		    check_state_names[probe->health.state], probe->health.reason);
 	}
+	checks->state_unsaved |= changed;
 	save_within(checks, changed ? SAVE_STATE_NS : SAVE_COUNTERS_NS);
 }
 
@@ -346,7 +349,7 @@ bool checks_work(struct checks *checks)
 	read_clock(checks);
 	if (checks->staged.links)
 		commit(checks);
-	/* Before new results: the file then never runs ahead of the caller's tables. */
+	/* Before new results, so that the caller can write its tables before the file shows them. */
 	if (checks->save_ns <= checks->now_ns)
 		save(checks);
 	/* An attempt whose answer is waiting to be read must not time out. */
@@ -356,6 +359,13 @@ bool checks_work(struct checks *checks)
 		collect(checks);
 	arm(checks, next_wake_ns(checks));
 	return checks->changed;
+}
+
+/* A failure is logged by the save that follows. */
+void checks_write_ahead(struct checks *checks)
+{
+	if (checks->state_unsaved)
+		checks->state_unsaved = check_verdicts_write_ahead(checks->options.run_dir, &checks->roster.verdicts) < 0;
 }
 
 /* Each running check holds a descriptor, and with dead servers all run at once. */
@@ -393,7 +403,7 @@ int checks_open(const struct checks_options *options, struct checks **checks, st
 		checks_close(made);
 		return error_set(error, rc, "cannot start health checks: %s", strerror(-rc));
 	}
-	rc = check_verdicts_read(options->run_dir, &made->roster.verdicts);
+	rc = check_verdicts_recover(options->run_dir, &made->roster.verdicts);
 	if (rc < 0)
 		say(made, "cannot read %s/" CHECK_VERDICTS_FILE ": %s; health checks start afresh",
 		    options->run_dir, strerror(-rc));

@@ -6,6 +6,7 @@
  *
  *   start, reload:  checks_set, then build the tables with checks_usable
  *   loop:           when checks_fd is readable, checks_work; if true, build the tables again
+ *   before each write of the tables:  checks_write_ahead
  */
 #include "agent/checks/spec.h"
 #include "agent/checks/verdicts.h"
@@ -60,4 +61,6 @@ struct check_verdicts checks_verdicts_of(const struct checks *checks, const char
 int checks_fd(const struct checks *checks);
 /* Does a bounded amount of work and never waits. True: checks_usable has changed for a server. */
 bool checks_work(struct checks *checks);
+/* Stores new verdicts for the next daemon, which would otherwise undo them in the tables after a crash. */
+void checks_write_ahead(struct checks *checks);
 #endif

@@ -18,6 +18,8 @@
 
 #include "control/base/cleanup.h"
 
+#define AHEAD_FILE CHECK_VERDICTS_FILE ".ahead"
+
 static const char heading[] = "fairlead checks 1\n";
 
 const char *const check_state_names[CHECK_STATES] = {"unchecked", "pending", "up", "down"};
@@ -122,13 +124,13 @@ static void print_line(FILE *file, const struct check_verdict *verdict)
 }
 
 /* No fsync: verdicts from before a power cut are worthless. */
-int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdicts)
+static int replace_file(const char *run_dir, const char *name, const struct check_verdicts *verdicts)
 {
 	char path[PATH_MAX], temporary[PATH_MAX + 8], buffer[16384];
 	FILE *file;
 	int rc = 0;
 
-	snprintf(path, sizeof(path), "%s/" CHECK_VERDICTS_FILE, run_dir);
+	snprintf(path, sizeof(path), "%s/%s", run_dir, name);
 	if (!verdicts->count)
 		return unlink(path) && errno != ENOENT ? -errno : 0;
 	snprintf(temporary, sizeof(temporary), "%s.new", path);
@@ -153,6 +155,27 @@ int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdi
 	if (rc < 0)
 		unlink(temporary);
 	return rc;
+}
+
+int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdicts)
+{
+	return replace_file(run_dir, CHECK_VERDICTS_FILE, verdicts) ?: replace_file(run_dir, AHEAD_FILE, &(struct check_verdicts){0});
+}
+
+int check_verdicts_write_ahead(const char *run_dir, const struct check_verdicts *verdicts)
+{
+	return replace_file(run_dir, AHEAD_FILE, verdicts);
+}
+
+int check_verdicts_recover(const char *run_dir, struct check_verdicts *verdicts)
+{
+	char ahead[PATH_MAX], path[PATH_MAX];
+
+	snprintf(ahead, sizeof(ahead), "%s/" AHEAD_FILE, run_dir);
+	snprintf(path, sizeof(path), "%s/" CHECK_VERDICTS_FILE, run_dir);
+	if (rename(ahead, path) && errno != ENOENT)
+		return -errno;
+	return check_verdicts_read(run_dir, verdicts);
 }
 
 const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,

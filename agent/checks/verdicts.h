@@ -64,6 +64,10 @@ int check_server_compare(const struct check_server *a, const struct check_server
 int check_verdicts_read(const char *run_dir, struct check_verdicts *verdicts);
 /* Replaces the file atomically, or removes it if the list is empty. */
 int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdicts);
+/* Stores the list for the next daemon alone, until the next check_verdicts_write. */
+int check_verdicts_write_ahead(const char *run_dir, const struct check_verdicts *verdicts);
+/* For a starting daemon: reads the list that was written last, by either function. */
+int check_verdicts_recover(const char *run_dir, struct check_verdicts *verdicts);
 /* NULL: no such server. */
 const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,
 						const char *service, struct ip_address address,

@@ -181,8 +181,10 @@ static int set_checks(struct running *r, const struct static_config *c, struct e
 
 static int commit(struct running *r, struct mesh *mesh, bool logs, struct error *error)
 {
-	const int err = take_error(stage_verdicts(r->lb, mesh, r->checks, r->restages) ?: fairlead_commit(r->lb), error);
+	int err;
 
+	checks_write_ahead(r->checks);
+	err = take_error(stage_verdicts(r->lb, mesh, r->checks, r->restages) ?: fairlead_commit(r->lb), error);
 	fairlead_abort(r->lb);
 	r->restages = err;
 	if (!err)

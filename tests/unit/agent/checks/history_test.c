@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
  * The scheduler, the verdicts and their file, with a simulated clock and simulated servers in place
- * of runner.c. A random history of failures, reloads and restarts runs against a model. FL_SEED
- * replays one.
+ * of runner.c. A random history of failures, reloads, restarts and crashes runs against a model.
+ * FL_SEED replays one.
  */
 #include "tests/unit/agent/checks/bed.h"
 
@@ -325,6 +325,8 @@ static void pass_time(int64_t ms, bool modelled)
 		assert_true(turns < 100000);
 		now_ns = timer_ns > now_ns ? timer_ns : now_ns;
 		changed = checks_work(checks);
+		if (changed)
+			checks_write_ahead(checks);
 		if (!modelled)
 			continue;
 		assert_true(changed || !memcmp(before.usable, model.usable, sizeof(model.usable)));
@@ -410,6 +412,42 @@ static void close_checks(void)
 	model = kept;
 }
 
+/* The last save goes to a folder that is thrown away. */
+static void kill_checks(void)
+{
+	char kept[sizeof(run_dir) + 8];
+
+	snprintf(kept, sizeof(kept), "%s.kept", run_dir);
+	assert_int_equal(rename(run_dir, kept), 0);
+	close_checks();
+	assert_int_equal(check_verdicts_write(run_dir, &(struct check_verdicts){0}), 0);
+	assert_int_equal(rename(kept, run_dir), 0);
+}
+
+/* A crash may lose counts and streaks, so the model takes them from the file. It must lose no server's usability. */
+static void crash(void)
+{
+	const struct model before = model;
+	struct check_verdicts saved;
+
+	kill_checks();
+	open_checks();
+	assert_int_equal(check_verdicts_read(run_dir, &saved), 0);
+	for (int service = 0; service < SERVICES; service++) {
+		for (uint32_t host = 0; host < HOSTS; host++) {
+			const enum listing request = model.listed[service][host];
+			const struct check_verdict *verdict = check_verdicts_find(&saved, service_names[service], address_of(host), 80);
+
+			assert_int_equal(!verdict, request == ABSENT);
+			if (request < REQUESTS)
+				model.probes[host][request].health = verdict->health;
+		}
+	}
+	check_verdicts_free(&saved);
+	model = set(model.listed, model.timing, true);
+	assert_usable_as(&before);
+}
+
 static void a_random_history_follows_the_model(void **state)
 {
 	(void)state;
@@ -436,6 +474,8 @@ static void a_random_history_follows_the_model(void **state)
 			model = set_something(true);
 		} else if (kind < 16) {
 			wall_offset_ns += ((int64_t)draw(7200) - 3600) * NS_PER_S;
+		} else if (kind < 18) {
+			crash();
 		}
 		pass_time(draw(draw(4) ? 200 : 5000), true);
 		assert_in_time();
