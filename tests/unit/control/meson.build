@@ -27,6 +27,8 @@ if cmocka_dep.found()
     test(name, executable('test_' + name, 'store' / name + '_test.c', dependencies: [store_dep, unit_deps]),
       timeout: 300)
   endforeach
+  test('store_format', executable('test_store_format', 'store/format_test.c', dependencies: [store_dep, unit_deps]),
+    args: files('store/6699dbd.entry', 'store/6699dbd.snapshot'))
   foreach name : ['random', 'scale', 'nomem']
     test('store_' + name, executable('test_store_' + name, 'store' / name + '_test.c',
       dependencies: [store_dep, unit_deps], link_args: name == 'nomem' ? nomem : []), timeout: 300)
