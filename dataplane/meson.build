@@ -17,7 +17,7 @@ dataplane = static_library('dataplane',
   'xdp/carry.c', 'xdp/demand.c', 'xdp/earlier.c', 'xdp/growth.c', 'xdp/sizes.c',
   'xdp/view.c', 'xdp/vip_counts.c', 'xdp/xdp.c', 'dpdk/driver.c', 'dpdk/process.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'xdp/refusal.c', 'xdp/status.c',
-  'outliers/counters.c', 'outliers/filter.c', 'outliers/outliers.c', 'outliers/probe.c', 'outliers/report.c',
+  'outliers/counters.c', 'outliers/filter.c', 'outliers/outliers.c', 'outliers/probe.c', 'outliers/report.c', 'outliers/rounds.c',
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
   dependencies: [lbtables_dep, bpf_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,

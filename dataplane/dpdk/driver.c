@@ -386,6 +386,16 @@ static bool dpdk_work(struct dataplane *dp)
 	return again;
 }
 
+static uint16_t dpdk_ask_claims(struct dataplane *dp, uint16_t batch, const struct dp_remote *backends, uint32_t count)
+{
+	return dataplane_xdp.ask_claims(((struct dpdk *)dp)->xdp, batch, backends, count);
+}
+
+static union lb_answers dpdk_answers(const struct dataplane *dp, uint16_t batch)
+{
+	return dataplane_xdp.answers(((const struct dpdk *)dp)->xdp, batch);
+}
+
 static const char *dpdk_describe(const struct dataplane *dp)
 {
 	struct dpdk *d = (struct dpdk *)dp;
@@ -430,4 +440,6 @@ const struct dataplane_ops dataplane_dpdk = {
     .close = dpdk_close,
     .detach = dpdk_detach,
     .carries_the_node = has_device,
+    .ask_claims = dpdk_ask_claims,
+    .answers = dpdk_answers,
 };

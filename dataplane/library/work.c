@@ -23,8 +23,12 @@ static int watch(const struct fairlead *lb, int fd)
 
 static int open_outliers(struct fairlead *lb)
 {
-	const struct outliers_options options = {
-	    .pin_dir = lb->dp_options.pin_dir, .run_dir = lb->dp_options.run_dir, .log = lb->log.write, .context = lb->log.context};
+	const struct outliers_options options = {.pin_dir = lb->dp_options.pin_dir,
+						 .run_dir = lb->dp_options.run_dir,
+						 .ops = lb->ops,
+						 .dp = &lb->dp,
+						 .log = lb->log.write,
+						 .context = lb->log.context};
 
 	return outliers_open(&options, &lb->outliers) ?: watch(lb, outliers_fd(lb->outliers)) ? -errno : 0;
 }

@@ -14,17 +14,12 @@ static bool server_serves(const struct director_server *s)
 	return s->state == LB_SERVER_ACTIVE && s->weight;
 }
 
-static bool backend_serves(const struct dp_backend *b)
-{
-	return b->state == DP_ACTIVE && b->weight;
-}
-
 static void add_backends(struct outliers *outliers, const struct dp_service *s, struct outlier_target service)
 {
 	for (uint32_t i = 0; i < s->server_count; i++)
 		service.serving += server_serves(&s->servers[i]);
 	for (uint32_t i = 0; i < s->backend_count; i++)
-		service.serving += backend_serves(&s->backends[i]);
+		service.serving += dp_backend_serves(&s->backends[i]);
 	for (uint32_t i = 0; i < s->server_count; i++) {
 		struct outlier_target target = service;
 
@@ -41,7 +36,7 @@ static void add_backends(struct outliers *outliers, const struct dp_service *s, 
 	}
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		service.address = ip_address_of4(s->backends[i].address);
-		service.serves = backend_serves(&s->backends[i]);
+		service.serves = dp_backend_serves(&s->backends[i]);
 		if (s->backends[i].local)
 			(void)outliers_add(outliers, &service);
 	}
@@ -72,9 +67,11 @@ static int watch(struct outliers *outliers, const struct dp_mesh *mesh)
 }
 
 /* A failed server keeps its TCP connections but loses its bound clients. A draining backend does the same, and its node
- * hands on the SYNs that other nodes still send to it. */
+ * hands on the SYNs that other nodes still send to it. Its ring must therefore lack the other nodes' ejected backends too. */
 static void take_out(const struct outliers *outliers, struct dp_service *s, struct director_server *servers, struct dp_backend *backends)
 {
+	bool hands_on = false;
+
 	for (uint32_t i = 0; i < s->server_count; i++) {
 		servers[i] = s->servers[i];
 		if (outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
@@ -82,9 +79,15 @@ static void take_out(const struct outliers *outliers, struct dp_service *s, stru
 	}
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		backends[i] = s->backends[i];
-		if (outliers_is_ejected(outliers, s->name, ip_address_of4(backends[i].address), 0))
+		backends[i].claimed = backends[i].local && outliers_is_claimed(outliers, s->name, ip_address_of4(backends[i].address));
+		if (backends[i].local && outliers_is_ejected(outliers, s->name, ip_address_of4(backends[i].address), 0)) {
 			backends[i].state = DP_DRAIN;
+			hands_on = true;
+		}
 	}
+	for (uint32_t i = 0; hands_on && i < s->backend_count; i++)
+		if (outliers_remote_is_ejected(outliers, s->name, (struct dp_remote){backends[i].address, backends[i].vtep}))
+			backends[i].state = DP_DRAIN;
 	s->servers = s->servers ? servers : NULL;
 	s->backends = backends;
 }
@@ -105,7 +108,7 @@ int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, s
 	}
 	servers = calloc(server_count + 1, sizeof(*servers));
 	backends = calloc(backend_count + 1, sizeof(*backends));
-	err = services && servers && backends ? watch(outliers, mesh) : -ENOMEM;
+	err = services && servers && backends ? outliers_set_remotes(outliers, mesh) ?: watch(outliers, mesh) : -ENOMEM;
 	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
 		services[i] = mesh->services[i];
 		if (!services[i].balancing.eject_after)

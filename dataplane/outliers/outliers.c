@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/outliers/rounds.h"
 #include "dataplane/outliers/watched.h"
 
 enum {
@@ -31,6 +32,7 @@ struct outliers {
 	int64_t period_ms; /* of the timer; 0: it is off */
 	struct watched_list now, next;
 	bool next_failed;
+	struct rounds rounds;
 	struct dp_view *view; /* kept between looks only while a backend has the option */
 	int64_t surveys_ms;
 	size_t surveys_from, probe_count;
@@ -165,30 +167,64 @@ static int compare_services(const void *a, const void *b)
 	return strcmp(left->name, right->name);
 }
 
-/* Without memory nothing is ejected. */
-static void grant(struct outliers *o)
+/* claims: one service's. quotas: room for as many. Returns as rounds_work. */
+static bool grant_service(struct outliers *o, struct outlier_claim *claims, size_t count, struct outlier_quota **quotas)
+{
+	const struct watched *one = claims->backend;
+	struct rounds_service *shared = rounds_find(&o->rounds, one->row.service);
+	size_t room = outlier_grant(claims, count, one->serving);
+	bool changed;
+
+	for (size_t i = 0; i < count; i++)
+		quotas[i] = &((struct watched *)claims[i].backend)->quota;
+	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, read_ms(CLOCK_MONOTONIC));
+	for (size_t i = 0; i < count; i++) {
+		if (!shared || quotas[i]->stage == OUTLIER_HELD)
+			quotas[i]->stage = room ? OUTLIER_HELD : OUTLIER_DENIED;
+		if (quotas[i]->stage == OUTLIER_HELD) {
+			((struct watched *)claims[i].backend)->rule.ejected = true;
+			room--;
+		}
+	}
+	return changed;
+}
+
+/* Without memory nothing is ejected. Returns as rounds_work. */
+static bool grant(struct outliers *o)
 {
 	struct outlier_claim *claims = NULL;
+	struct outlier_quota **quotas;
+	bool changed = false;
 	size_t count = 0;
 
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
 		w->rule.ejected = false;
-		if (!w->policy.after || !outlier_fails(&w->rule) || (!claims && !(claims = calloc(o->now.count, sizeof(*claims)))))
+		if (!w->policy.after || !outlier_fails(&w->rule) || (!claims && !(claims = calloc(o->now.count, sizeof(*claims))))) {
+			w->quota = (struct outlier_quota){0};
 			continue;
+		}
 		/* The position breaks ties, as all claims of a service have one name. */
 		claims[count++] = (struct outlier_claim){w->rule.since_ms * LB_TASKS_MAX + (w - o->now.at), w->row.service, w};
 	}
-	if (count)
+	quotas = count ? calloc(count, sizeof(struct outlier_quota *)) : NULL;
+	if (quotas)
 		qsort(claims, count, sizeof(*claims), compare_services);
-	for (size_t first = 0, end = 0; first < count; first = end) {
-		const struct watched *one = claims[first].backend;
-
+	for (size_t first = 0, end = 0; quotas && first < count; first = end) {
 		while (end < count && !compare_services(&claims[first], &claims[end]))
 			end++;
-		for (size_t i = outlier_grant(&claims[first], end - first, one->serving); i-- > 0;)
-			((struct watched *)claims[first + i].backend)->rule.ejected = true;
+		changed |= grant_service(o, &claims[first], end - first, quotas);
 	}
+	free(quotas);
 	free(claims);
+	return changed;
+}
+
+/* A new failure shows once the other nodes have answered, so that the log has one line for it. */
+static enum outlier_result cause_of(const struct outliers *o, const struct watched *w)
+{
+	const bool decided = o->options.leader_ejects || !w->policy.after || w->quota.stage == OUTLIER_HELD || w->quota.stage == OUTLIER_DENIED;
+
+	return outlier_fails(&w->rule) && (decided || w->row.cause) ? w->rule.cause : OUTLIER_ACCEPTS;
 }
 
 static void log_change(const struct outliers *o, struct watched *w, enum outlier_result cause)
@@ -225,14 +261,14 @@ void outliers_applied(struct outliers *o)
 /* Brings the rows and the report up to the rule's state. Returns as outliers_work. */
 static bool conclude(struct outliers *o)
 {
-	bool changed = false;
+	bool changed = !o->options.leader_ejects && grant(o);
 
-	if (!o->options.leader_ejects)
-		grant(o);
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
-		const enum outlier_result cause = outlier_fails(&w->rule) ? w->rule.cause : OUTLIER_ACCEPTS;
+		const enum outlier_result cause = cause_of(o, w);
 
 		log_change(o, w, cause);
+		changed |= w->claimed != outlier_quota_claims(&w->quota);
+		w->claimed = outlier_quota_claims(&w->quota);
 		if (cause == w->row.cause && w->rule.ejected == w->row.ejected)
 			continue;
 		changed |= o->options.leader_ejects || w->rule.ejected != w->row.ejected;
@@ -279,6 +315,21 @@ bool outliers_is_ejected(const struct outliers *o, const char *service, struct i
 	const struct watched *w = find(&o->now, &key);
 
 	return w && w->row.ejected;
+}
+
+bool outliers_is_claimed(const struct outliers *o, const char *service, struct ip_address address)
+{
+	const struct outlier_row key = outlier_row_key(service, address, 0);
+	const struct watched *w = find(&o->now, &key);
+
+	return w && w->claimed;
+}
+
+bool outliers_remote_is_ejected(const struct outliers *o, const char *service, struct dp_remote backend)
+{
+	const struct rounds_service *shared = rounds_find(&o->rounds, service);
+
+	return shared && rounds_is_ejected(shared, backend);
 }
 
 /* -- the list --------------------------------------------------------------------------------- */
@@ -345,12 +396,19 @@ static bool carry_over(struct watched *w, struct watched *old)
 	if (!w->serves)
 		return true;
 	w->rule = old->rule;
+	w->quota = old->quota;
+	w->claimed = old->claimed;
 	w->rule.ejected = ejected;
 	if (w->port_count == old->port_count && !memcmp(w->ports, old->ports, w->port_count * sizeof(*w->ports))) {
 		w->probe = old->probe;
 		old->probe = NULL;
 	}
 	return true;
+}
+
+int outliers_set_remotes(struct outliers *o, const struct dp_mesh *mesh)
+{
+	return rounds_set(&o->rounds, mesh);
 }
 
 static void set_period(struct outliers *o, int64_t period_ms)
@@ -402,6 +460,7 @@ int outliers_open(const struct outliers_options *options, struct outliers **out)
 	if (!o)
 		return -ENOMEM;
 	*o = (struct outliers){.options = *options, .report_is_stale = true, .events = epoll_create1(EPOLL_CLOEXEC), .timer = -1};
+	o->rounds = (struct rounds){.ops = options->ops, .dp = options->dp};
 	if (o->events >= 0)
 		o->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
 	if (o->timer >= 0 && !epoll_ctl(o->events, EPOLL_CTL_ADD, o->timer, &(struct epoll_event){.events = EPOLLIN})) {
@@ -424,6 +483,7 @@ void outliers_close(struct outliers *o)
 		return;
 	clear_list(o, &o->now);
 	clear_list(o, &o->next);
+	rounds_free(&o->rounds);
 	close_view(o);
 	if (o->timer >= 0)
 		close(o->timer);

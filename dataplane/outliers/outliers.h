@@ -24,8 +24,10 @@ struct outliers_inside {
 /* The strings must outlive the watcher. */
 struct outliers_options {
 	const char *pin_dir, *run_dir;        /* as in dp_options */
-	bool leader_ejects;                   /* else this node does, by its own view of each service */
+	bool leader_ejects;                   /* else this node does */
 	const struct outliers_inside *inside; /* may be NULL */
+	const struct dataplane_ops *ops;      /* without leader_ejects: it asks the other nodes */
+	struct dataplane *const *dp;          /* read at each use */
 	void (*log)(void *context, const char *line);
 	void *context;
 };
@@ -53,13 +55,20 @@ struct outlier_target {
 int outliers_add(struct outliers *outliers, const struct outlier_target *target);
 int outliers_commit(struct outliers *outliers);
 
+/* Without leader_ejects, before each commit: the backends on other nodes, with which this node's share the limit of half.
+ * 0 or -ENOMEM. */
+int outliers_set_remotes(struct outliers *outliers, const struct dp_mesh *mesh);
+
 /* poll()s readable when outliers_work has something to do. */
 int outliers_fd(const struct outliers *outliers);
-/* True: with leader_ejects a row has changed, else the set of ejected backends has. */
+/* True: with leader_ejects a row has changed, else the set of ejected or of claimed backends has. */
 bool outliers_work(struct outliers *outliers);
 /* Without leader_ejects: the tables have the current ejections. The report shows none earlier. */
 void outliers_applied(struct outliers *outliers);
 /* All backends, one by one; NULL: past the last. Good until the next other call. */
 const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
+bool outliers_is_claimed(const struct outliers *outliers, const char *service, struct ip_address address);
+/* By its node's last answer, which is current only while a backend of the service fails on this node. */
+bool outliers_remote_is_ejected(const struct outliers *outliers, const char *service, struct dp_remote backend);
 #endif

@@ -4,6 +4,7 @@
 /* One watched backend, shared by outliers.c and counters.c. */
 #include "dataplane/outliers/outliers.h"
 #include "dataplane/outliers/probe.h"
+#include "lbtables/outlier_quota.h"
 
 struct watched {
 	struct outlier_row row; /* first: lists are sorted and searched by it */
@@ -14,6 +15,8 @@ struct watched {
 	size_t port_count;
 
 	struct outlier rule;
+	struct outlier_quota quota;
+	bool claimed; /* as the caller knows it */
 	uint32_t logged_level;
 	struct outlier_probe *probe; /* NULL: none runs */
 	void *inside;

@@ -36,12 +36,18 @@ static int compare_vteps(const void *a, const void *b)
 	return (x->vtep_be > y->vtep_be) - (x->vtep_be < y->vtep_be);
 }
 
+static const struct liveness_peer *find_peer(const struct liveness *l, uint32_t vtep_be)
+{
+	const struct liveness_peer key = {.vtep_be = vtep_be};
+
+	return l->count ? bsearch(&key, l->peers, l->count, sizeof(key), compare_vteps) : NULL;
+}
+
 static struct liveness_peer recall(const struct liveness *l, const struct tables *tables,
 				   uint32_t vtep_be)
 {
 	struct liveness_peer peer = {.vtep_be = vtep_be};
-	const struct liveness_peer *known =
-	    l->count ? bsearch(&peer, l->peers, l->count, sizeof(peer), compare_vteps) : NULL;
+	const struct liveness_peer *known = find_peer(l, vtep_be);
 	const struct lb_roster_node *node = tables_node(tables, vtep_be);
 
 	if (known)
@@ -104,7 +110,7 @@ void liveness_free(struct liveness *l)
 }
 
 /* From the address that the other nodes accept tunnels from. -1: that is not possible now. */
-static int open_socket(const struct lb_config *config, bool encrypted)
+static int open_socket4(const struct lb_config *config, bool encrypted)
 {
 	const struct sockaddr_in own = {.sin_family = AF_INET,
 					.sin_addr.s_addr = encrypted ? config->vtep_be : config->tunnel_be};
@@ -119,6 +125,11 @@ static int open_socket(const struct lb_config *config, bool encrypted)
 	return -1;
 }
 
+static int open_socket(const struct liveness *l, const struct lb_config *config)
+{
+	return l->tunnel6 ? tunnel6_socket(l->tunnel6) : open_socket4(config, l->ways != NULL);
+}
+
 /* False: there is no key for the peer. */
 static bool choose_device(int fd, const struct mirror *ways, uint32_t vtep_be)
 {
@@ -128,7 +139,7 @@ static bool choose_device(int fd, const struct mirror *ways, uint32_t vtep_be)
 }
 
 /* False: this node has failed to send it, so that a missing answer says nothing of the peer. */
-static bool send_probe(const struct liveness *l, int fd, const struct lb_config *config, uint32_t vtep_be)
+static bool send_probe(const struct liveness *l, int fd, const struct lb_config *config, uint32_t vtep_be, struct lb_search query)
 {
 	union {
 		struct sockaddr any;
@@ -138,11 +149,13 @@ static bool send_probe(const struct liveness *l, int fd, const struct lb_config 
 	uint8_t frame[PROBE_FRAME] = {0}, *ip = frame + LB_OUTER_LEN + LB_ETH_LEN;
 	union lb_backend outer;
 
-	if (l->tunnel6 && !tunnel6_peer(l->tunnel6, vtep_be, config->vxlan_port_be, &to.in6))
+	if ((l->ways && !choose_device(fd, l->ways, vtep_be)) ||
+	    (l->tunnel6 && !tunnel6_peer(l->tunnel6, vtep_be, config->vxlan_port_be, &to.in6)))
 		return false;
+	query.step = LB_STEP_PROBE;
 	lb_make_outer(&outer, config, vtep_be);
 	memcpy(frame, &outer, sizeof(outer));
-	lb_write_search(frame, &(struct lb_search){.step = LB_STEP_PROBE}, config->vtep_be);
+	lb_write_search(frame, &query, config->vtep_be);
 	memcpy(ip, outer.t.ip, LB_IP_MIN);
 	lb_store16(ip + LB_IP_TOTAL, LB_BE16(LB_IP_MIN));
 	ip[LB_IP_PROTO] = PROTO_EXPERIMENT;
@@ -171,7 +184,7 @@ static bool read_answer(struct liveness_peer *peer, struct lb_roster_node *node)
 
 static void send_probes(struct liveness *l, const struct lb_config *config)
 {
-	const int fd = l->tunnel6 ? tunnel6_socket(l->tunnel6) : open_socket(config, l->ways != NULL);
+	const int fd = open_socket(l, config);
 
 	if (fd < 0)
 		return;
@@ -180,11 +193,32 @@ static void send_probes(struct liveness *l, const struct lb_config *config)
 
 		/* The marks disagree with the probes, or the last one is unanswered. */
 		if (i < LIVENESS_PROBES || (is_silent(peer) ? !peer->down : peer->down || peer->misses))
-			peer->probed = (!l->ways || choose_device(fd, l->ways, peer->vtep_be)) &&
-				       send_probe(l, fd, config, peer->vtep_be);
+			peer->probed = send_probe(l, fd, config, peer->vtep_be, (struct lb_search){0});
 	}
 	l->turn = (l->turn + LIVENESS_PROBES) % l->count;
 	close(fd);
+}
+
+/* A query that cannot be sent counts all the same, as one without an answer. */
+uint16_t liveness_ask_claims(const struct liveness *l, const struct lb_config *config, uint16_t batch,
+			     const struct dp_remote *backends, uint32_t count)
+{
+	const int fd = open_socket(l, config);
+	uint16_t asked = 0;
+
+	for (uint32_t i = 0; i < count; i++) {
+		const struct lb_search query = {.origin_be = backends[i].address.s_addr, .word = i << 16 | batch};
+		const struct liveness_peer *peer = find_peer(l, backends[i].vtep.s_addr);
+
+		if (peer && is_silent(peer))
+			continue;
+		asked |= (uint16_t)(1U << i);
+		if (fd >= 0)
+			send_probe(l, fd, config, backends[i].vtep.s_addr, query);
+	}
+	if (fd >= 0)
+		close(fd);
+	return asked;
 }
 
 bool liveness_has_down_peer(const struct liveness *l)

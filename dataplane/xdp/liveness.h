@@ -39,6 +39,9 @@ int liveness_set(struct liveness *l, struct tables *tables, const struct dp_mesh
  * True: the roster is out of date, call liveness_write. */
 bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
 		    uint64_t now_ms);
+/* Sends the queries of dataplane_ops.ask_claims. */
+uint16_t liveness_ask_claims(const struct liveness *l, const struct lb_config *config, uint16_t batch,
+			     const struct dp_remote *backends, uint32_t count);
 bool liveness_has_down_peer(const struct liveness *l);
 /* Is every other node down or silent? */
 bool liveness_is_alone(const struct liveness *l);

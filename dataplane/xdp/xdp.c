@@ -283,6 +283,28 @@ static int xdp_fd(const struct dataplane *dp)
 	return dp->events;
 }
 
+static void route_probes(struct dataplane *dp)
+{
+	dp->liveness.ways = dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS ? &dp->encryption.ways : NULL;
+	dp->liveness.tunnel6 = dp->tunnel6.alias_be ? &dp->tunnel6 : NULL;
+}
+
+static uint16_t xdp_ask_claims(struct dataplane *dp, uint16_t batch, const struct dp_remote *backends, uint32_t count)
+{
+	if (!dp->tables)
+		return (uint16_t)((1U << count) - 1);
+	__atomic_store_n(lb_answers_word(dp->maps.tables.backends, batch), (union lb_answers){.batch = batch}.word, __ATOMIC_SEQ_CST);
+	route_probes(dp);
+	return liveness_ask_claims(&dp->liveness, dp->maps.tables.config, batch, backends, count);
+}
+
+static union lb_answers xdp_answers(const struct dataplane *dp, uint16_t batch)
+{
+	const union lb_answers answers = {dp->tables ? lb_read_once(lb_answers_word(dp->maps.tables.backends, batch)) : 0};
+
+	return answers.batch == batch ? answers : (union lb_answers){0};
+}
+
 /* Probes the other nodes and sweeps flows. A node without published ports has no use for either. */
 static void follow_connections(struct dataplane *dp)
 {
@@ -297,8 +319,7 @@ static void follow_connections(struct dataplane *dp)
 	if (!dp->tc.constants.servers_only) /* else it has no tasks, and so no flows */
 		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, tc_program(&dp->tc, TC_SWEEP), now_ms);
 	ipv6_sweep(dp, now_ms);
-	dp->liveness.ways = dp->encryption.flags & LB_CONFIG_ENCRYPTED_INGRESS ? &dp->encryption.ways : NULL;
-	dp->liveness.tunnel6 = dp->tunnel6.alias_be ? &dp->tunnel6 : NULL;
+	route_probes(dp);
 	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
 		return;
 	if (!xdp_maps_wake(&dp->maps))
@@ -403,4 +424,6 @@ const struct dataplane_ops dataplane_xdp = {
     .describe = xdp_describe,
     .close = xdp_close,
     .detach = xdp_detach,
+    .ask_claims = xdp_ask_claims,
+    .answers = xdp_answers,
 };

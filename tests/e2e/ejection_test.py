@@ -30,7 +30,7 @@ SEED = int(os.environ.get("FL_SEED", time.time_ns() % 1_000_000))
 ROUNDS = int(os.environ.get("FL_ROUNDS", "6"))
 SCHEDULER = ("mh", "rr")[SEED % 2]  # lc may send a hung backend too few connections to eject it
 METRICS = ("--metrics-addr", f"127.0.0.1:{PORT}")
-EJECT, BACKENDS, WAIT_S = "3,1s", 5, 90
+EJECT, BACKENDS, NODES, WAIT_S = "3,1s", 5, 3, 90
 FAULTS = {"refuse": "tcp flags == syn reject with tcp reset", "hang": "tcp flags == syn drop", None: "accept"}
 # The data plane's counters. The daemon's own start anew with its process.
 COUNTER = re.compile(r"fairlead_(task_(?!placement)|backend_|vip_|packets|dropped).*(_total|_bucket|_sum|_count)")
@@ -129,20 +129,26 @@ class History:
     def serving(self, name):
         return [backend for backend in self.services[name] if backend.state == "active"]
 
+    @staticmethod
+    def rows(host, name):
+        return [row for row in json.loads(host.fairlead("backends", "--json")) if row["service"] == name]
+
+    def views(self, name):
+        return {host.name: self.rows(host, name) for host in self.lab.hosts}
+
     def differences(self, name):
         """Between the model and each node's tables."""
         serving = self.serving(name)
         failing = {backend.address for backend in serving if backend.fault}
         wanted = min(len(failing), len(serving) // 2)
         found = []
-        for host in self.lab.hosts:
+        for viewer, rows in self.views(name).items():
             states = collections.defaultdict(set)
-            for row in json.loads(host.fairlead("backends", "--json")):
-                if row["service"] == name:
-                    states[row["state"]].add(row["address"])
+            for row in rows:
+                states[row["state"]].add(row["address"])
             others = {backend.address for backend in serving} - states["ejected"]
             if len(states["ejected"]) != wanted or not states["ejected"] <= failing or not others <= states["active"]:
-                found.append(f"{host.name} has {dict(states)}; the model ejects {wanted} of {failing}")
+                found.append(f"{viewer} has {dict(states)}; the model ejects {wanted} of {failing}")
         return found
 
     def settle(self):
@@ -175,21 +181,32 @@ class History:
 
 
 class StaticTest(History, unittest.TestCase):
-    """client1 -- host1 with five namespaces -- five servers"""
+    """client1 -- three nodes that share five namespaces -- five servers, which get their connections from host1"""
     arguments = METRICS
 
     def test_history(self):
-        self.lab = start_lab(type(self), hosts=1, ipv6=self.ipv6)
-        self.node, farm = self.lab.host(1), Farm(self.lab)
+        self.lab = start_lab(type(self), hosts=NODES, ipv6=self.ipv6)
+        farm = Farm(self.lab)
         servers = [farm.add(f"server{i}").start(echo=(), lines=()) for i in range(BACKENDS)]
-        tasks = [self.node.task(f"task{i}") for i in range(BACKENDS)]
+        tasks = [self.lab.hosts[i % NODES].task(f"task{i}") for i in range(BACKENDS)]
         self.entries = {task.name: task.backend() for task in tasks}
         self.entries |= {server.name: {"address": server.ip6 if self.ipv6 else server.ip} for server in servers}
         self.services = {"servers": [Backend(server.name, self.entries[server.name]["address"], server.run) for server in servers],
                          "tasks": [Backend(task.name, task.address, task.namespace_run) for task in tasks]}
         self.ports = {"servers": 8000, "tasks": 8001}
-        self.node.start_daemon(self.mesh(), self.arguments, WAIT_S)
-        self.play([self.reconfigure, self.reconfigure, self.restart])
+        for host in self.lab.hosts:
+            host.start_daemon(self.mesh(), self.arguments, WAIT_S)
+        self.play([self.reconfigure, self.reconfigure, self.restart, self.fail_all])
+
+    def views(self, name):
+        """A server's state is the entry node's, and a namespace's is that of its own node."""
+        owners = {backend.address: self.entries[backend.name].get("node", "host1") for backend in self.services[name]}
+        return {"the mesh": [row for host in self.lab.hosts for row in self.rows(host, name) if owners.get(row["address"]) == host.name]}
+
+    def fail_all(self, name):
+        for backend in self.services[name]:
+            if backend.name not in self.recovered:
+                self.set_fault(backend, "refuse")
 
     def mesh(self):
         def entries(name):
@@ -204,12 +221,14 @@ class StaticTest(History, unittest.TestCase):
         self.story.append(f"{backend.name}: state {backend.state}, weight {backend.weight}")
         if not backend.state:
             self.forget(backend)
-        self.node.reload(self.mesh(), WAIT_S)
+        for host in self.lab.hosts:
+            host.reload(self.mesh(), WAIT_S)
 
     def restart(self, _name):
-        self.story.append("kill the daemon")
-        self.node.kill_daemon()
-        self.node.start_daemon(self.mesh(), self.arguments, WAIT_S)
+        host = self.random.choice(self.lab.hosts)
+        self.story.append(f"kill the daemon of {host.name}")
+        host.kill_daemon()
+        host.start_daemon(self.mesh(), self.arguments, WAIT_S)
 
 
 if __name__ == "__main__":

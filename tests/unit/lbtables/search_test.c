@@ -111,6 +111,29 @@ static void probe_is_answered_and_the_answer_is_noted(void **state)
 	assert_way(w, "1", LB_DROP, LB_REASON_DROP_UNKNOWN_NODE);
 }
 
+static void answers_about_claims_are_noted_in_their_batch(void **state)
+{
+	const struct packet_spec s = {.saddr = NODE_VTEP(3), .daddr = NODE_VTEP(1)};
+	uint64_t *noted = lb_answers_word(node[3].tables.backends, 7);
+	struct way w;
+
+	(void)state;
+	node[1].tables.tasks[1].drains = true;
+	node[1].tables.tasks[2].claimed = true;
+	node[1].tables.tasks[3].claimed = true;
+	node[1].tables.tasks[3].drains = true;
+	*noted = 7;
+	/* Node 1 has no task 0, and batch 3 has the same word. */
+	for (uint32_t task = 0; task <= 4; task++) {
+		const struct search_spec query = {NODE_VTEP(3), NODE_VTEP(1), TASK_ADDR(1, task), NODE_VTEP(3),
+						  .word = (task + 12) % 16 << 16 | (task < 4 ? 7 : 3), .step = STEP_PROBE};
+
+		travel_from(&w, &s, &query);
+		assert_int_equal(w.verdict.reason, LB_REASON_TUNNEL_PROBE);
+	}
+	assert_int_equal(*noted, 0x8000c000f0000007);
+}
+
 /* Release 6699dbd writes 0e, the generations asked and the entry node, and leaves VXLAN's reserved bytes 0. */
 static void hint_of_6699dbd_is_delivered_without_a_return(void **state)
 {
@@ -512,6 +535,7 @@ int main(void)
 	    MESH_TEST(walk_and_unknown_have_their_format),
 	    MESH_TEST(entry_node_reports_a_narrow_hop_to_the_client),
 	    MESH_TEST(probe_is_answered_and_the_answer_is_noted),
+	    MESH_TEST(answers_about_claims_are_noted_in_their_batch),
 	    MESH_TEST(hint_of_6699dbd_is_delivered_without_a_return),
 	    MESH_TEST(search_of_6699dbd_ends_with_keep),
 	    MESH_TEST(syn_goes_to_the_newest_owner),
