@@ -17,7 +17,7 @@ void outlier_round_begin(struct outlier_quota *const *failing, size_t count)
 }
 
 /* A missing answer may hide a claim, so it blocks new ejections. It ends none, and neither does a mere claim. */
-void outlier_round_end(struct outlier_quota *const *failing, size_t count, uint32_t serving, struct outlier_tally tally,
+bool outlier_round_end(struct outlier_quota *const *failing, size_t count, uint32_t serving, struct outlier_tally tally,
 		       uint32_t random, int64_t now_ms)
 {
 	const int64_t half = (serving + tally.asked) / 2;
@@ -43,4 +43,5 @@ void outlier_round_end(struct outlier_quota *const *failing, size_t count, uint3
 		}
 		q->asks_ms = now_ms + (q->stage == OUTLIER_CLAIMED ? 0 : q->stage == OUTLIER_HELD ? OUTLIER_ROUND_MS : random % OUTLIER_ROUND_MS);
 	}
+	return taken + tally.claimed <= half;
 }

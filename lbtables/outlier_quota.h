@@ -40,7 +40,8 @@ static inline bool outlier_quota_claims(const struct outlier_quota *q)
 bool outlier_round_is_due(struct outlier_quota *const *failing, size_t count, int64_t now_ms);
 /* The node's tables must have the current claims. */
 void outlier_round_begin(struct outlier_quota *const *failing, size_t count);
-/* serving: this node's backends of the service, failing or not. random: any number that differs between nodes. */
-void outlier_round_end(struct outlier_quota *const *failing, size_t count, uint32_t serving, struct outlier_tally tally,
+/* serving: this node's backends of the service, failing or not. random: any number that differs between nodes.
+ * Returns whether the claims of all nodes are within the limit. */
+bool outlier_round_end(struct outlier_quota *const *failing, size_t count, uint32_t serving, struct outlier_tally tally,
 		       uint32_t random, int64_t now_ms);
 #endif

@@ -86,7 +86,7 @@ static void take_out(const struct outliers *outliers, struct dp_service *s, stru
 		}
 	}
 	for (uint32_t i = 0; hands_on && i < s->backend_count; i++)
-		if (outliers_remote_is_ejected(outliers, s->name, (struct dp_remote){backends[i].address, backends[i].vtep}))
+		if (outliers_remote_is_out(outliers, s->name, (struct dp_remote){backends[i].address, backends[i].vtep}))
 			backends[i].state = DP_DRAIN;
 	s->servers = s->servers ? servers : NULL;
 	s->backends = backends;

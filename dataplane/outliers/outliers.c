@@ -325,11 +325,11 @@ bool outliers_is_claimed(const struct outliers *o, const char *service, struct i
 	return w && w->claimed;
 }
 
-bool outliers_remote_is_ejected(const struct outliers *o, const char *service, struct dp_remote backend)
+bool outliers_remote_is_out(const struct outliers *o, const char *service, struct dp_remote backend)
 {
 	const struct rounds_service *shared = rounds_find(&o->rounds, service);
 
-	return shared && rounds_is_ejected(shared, backend);
+	return shared && rounds_is_out(shared, backend);
 }
 
 /* -- the list --------------------------------------------------------------------------------- */

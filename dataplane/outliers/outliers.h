@@ -69,6 +69,6 @@ void outliers_applied(struct outliers *outliers);
 const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
 bool outliers_is_claimed(const struct outliers *outliers, const char *service, struct ip_address address);
-/* By its node's last answer, which is current only while a backend of the service fails on this node. */
-bool outliers_remote_is_ejected(const struct outliers *outliers, const char *service, struct dp_remote backend);
+/* Ejected or about to be, by its node's last answer. That is current only while a backend of the service fails here. */
+bool outliers_remote_is_out(const struct outliers *outliers, const char *service, struct dp_remote backend);
 #endif

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+enum { FREE, CLAIMED, EJECTED };
+
 static int compare_names(const void *a, const void *b)
 {
 	return strcmp(((const struct rounds_service *)a)->name, ((const struct rounds_service *)b)->name);
@@ -23,17 +25,23 @@ struct rounds_service *rounds_find(const struct rounds *rounds, const char *serv
 	return rounds->count ? bsearch(&key, rounds->services, rounds->count, sizeof(key), compare_names) : NULL;
 }
 
-bool rounds_is_ejected(const struct rounds_service *s, struct dp_remote backend)
+static uint8_t answer_of(const struct rounds_service *s, struct dp_remote backend)
 {
 	const struct dp_remote *found = bsearch(&backend, s->remotes, s->remote_count, sizeof(backend), compare_remotes);
 
-	return found && s->ejected[found - s->remotes];
+	return found ? s->answers[found - s->remotes] : FREE;
+}
+
+bool rounds_is_out(const struct rounds_service *s, struct dp_remote backend)
+{
+	return answer_of(s, backend) >= (s->claims_fit ? CLAIMED : EJECTED);
 }
 
 static void carry_over(struct rounds_service *s, const struct rounds_service *old)
 {
 	for (uint32_t i = 0; i < s->remote_count; i++)
-		s->ejected[i] = rounds_is_ejected(old, s->remotes[i]);
+		s->answers[i] = answer_of(old, s->remotes[i]);
+	s->claims_fit = old->claims_fit;
 	if (s->remote_count != old->remote_count || memcmp(s->remotes, old->remotes, s->remote_count * sizeof(*s->remotes)) != 0)
 		return;
 	s->runs = old->runs;
@@ -57,9 +65,9 @@ static int add_service(struct rounds *next, const struct rounds *before, const s
 		return 0;
 	s.name = strdup(from->name);
 	s.remotes = calloc(s.remote_count, sizeof(*s.remotes));
-	s.ejected = calloc(s.remote_count, sizeof(*s.ejected));
+	s.answers = calloc(s.remote_count, sizeof(*s.answers));
 	next->services[next->count++] = s;
-	if (!s.name || !s.remotes || !s.ejected)
+	if (!s.name || !s.remotes || !s.answers)
 		return -ENOMEM;
 	for (const struct dp_backend *b = from->backends; b < end; b++)
 		if (!b->local && dp_backend_serves(b))
@@ -117,14 +125,14 @@ static bool read_batch(struct rounds *rounds, struct rounds_service *s, int64_t 
 	if (s->asked & ~answers.answered && now_ms < s->ends_ms)
 		return false;
 	for (uint32_t i = 0; i < batch_size(s); i++) {
-		const bool ejected = answers.ejected >> i & 1;
+		const uint8_t answer = answers.ejected >> i & 1 ? EJECTED : answers.claimed >> i & 1 ? CLAIMED : FREE;
 
 		s->tally.asked += s->asked >> i & 1U;
 		s->tally.answered += answers.answered >> i & 1U;
-		s->tally.claimed += answers.claimed >> i & 1U;
-		s->tally.ejected += ejected;
-		changed |= s->ejected[s->first + i] != ejected;
-		s->ejected[s->first + i] = ejected;
+		s->tally.claimed += answer >= CLAIMED;
+		s->tally.ejected += answer == EJECTED;
+		changed |= s->answers[s->first + i] != answer;
+		s->answers[s->first + i] = answer;
 	}
 	if (*taken_until_ms == s->ends_ms)
 		*taken_until_ms = 0;
@@ -153,7 +161,10 @@ bool rounds_work(struct rounds *rounds, struct rounds_service *s, struct outlier
 	}
 	changed = s->batch && read_batch(rounds, s, now_ms);
 	if (s->runs && s->first == s->remote_count) {
-		outlier_round_end(failing, count, s->local_count, s->tally, arc4random(), now_ms);
+		const bool fit = outlier_round_end(failing, count, s->local_count, s->tally, arc4random(), now_ms);
+
+		changed |= fit != s->claims_fit;
+		s->claims_fit = fit;
 		s->runs = false;
 	}
 	if (s->runs && !s->batch)
@@ -166,7 +177,7 @@ void rounds_free(struct rounds *rounds)
 	for (size_t i = 0; i < rounds->count; i++) {
 		free(rounds->services[i].name);
 		free(rounds->services[i].remotes);
-		free(rounds->services[i].ejected);
+		free(rounds->services[i].answers);
 	}
 	free(rounds->services);
 	rounds->services = NULL;

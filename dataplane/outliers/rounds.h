@@ -10,7 +10,8 @@ struct rounds_service {
 	char *name;
 	uint32_t local_count, remote_count; /* of serving backends */
 	struct dp_remote *remotes;
-	bool *ejected; /* for each of remotes, by the last answer */
+	uint8_t *answers;   /* the last of each of remotes */
+	bool claims_fit;    /* into the limit, by the last round */
 
 	bool runs;                  /* a round */
 	struct outlier_tally tally; /* of its finished batches */
@@ -34,9 +35,10 @@ int rounds_set(struct rounds *rounds, const struct dp_mesh *mesh);
 /* NULL: this node has all of the service's backends, and decides alone. */
 struct rounds_service *rounds_find(const struct rounds *rounds, const char *service);
 /* Moves the service's round on, or begins one that is due. applied: the tables have the current claims.
- * True: `ejected` has changed. */
+ * True: rounds_is_out may have changed. */
 bool rounds_work(struct rounds *rounds, struct rounds_service *service, struct outlier_quota *const *failing, size_t count,
 		 bool applied, int64_t now_ms);
-bool rounds_is_ejected(const struct rounds_service *service, struct dp_remote backend);
+/* Is it ejected, or about to be? Of two nodes that eject at the same time, each sees only the other's claim. */
+bool rounds_is_out(const struct rounds_service *service, struct dp_remote backend);
 void rounds_free(struct rounds *rounds);
 #endif

@@ -182,7 +182,7 @@ class History:
 
 class StaticTest(History, unittest.TestCase):
     """client1 -- three nodes that share five namespaces -- five servers, which get their connections from host1"""
-    arguments = METRICS
+    arguments, reloaded = METRICS, False
 
     def test_history(self):
         self.lab = start_lab(type(self), hosts=NODES, ipv6=self.ipv6)
@@ -202,6 +202,13 @@ class StaticTest(History, unittest.TestCase):
         """A server's state is the entry node's, and a namespace's is that of its own node."""
         owners = {backend.address: self.entries[backend.name].get("node", "host1") for backend in self.services[name]}
         return {"the mesh": [row for host in self.lab.hosts for row in self.rows(host, name) if owners.get(row["address"]) == host.name]}
+
+    def assert_serves(self, port, healthy):
+        """After a reload, two nodes may release the same excess one after the other, and match the model in between."""
+        if self.reloaded and port == self.ports["tasks"]:
+            wait_for(lambda: not self.dial(port, 30, wait_ms=300).errors and not self.differences("tasks"), WAIT_S, "the nodes agree")
+            self.reloaded = False
+        super().assert_serves(port, healthy)
 
     def fail_all(self, name):
         for backend in self.services[name]:
@@ -223,6 +230,7 @@ class StaticTest(History, unittest.TestCase):
             self.forget(backend)
         for host in self.lab.hosts:
             host.reload(self.mesh(), WAIT_S)
+        self.reloaded = True
 
     def restart(self, _name):
         host = self.random.choice(self.lab.hosts)
