@@ -125,10 +125,11 @@ static bool read_batch(struct rounds *rounds, struct rounds_service *s, int64_t 
 	if (s->asked & ~answers.answered && now_ms < s->ends_ms)
 		return false;
 	for (uint32_t i = 0; i < batch_size(s); i++) {
-		const uint8_t answer = answers.ejected >> i & 1 ? EJECTED : answers.claimed >> i & 1 ? CLAIMED : FREE;
+		const uint32_t bit = 1U << i;
+		const uint8_t answer = (uint8_t)(answers.ejected & bit ? EJECTED : answers.claimed & bit ? CLAIMED : FREE);
 
-		s->tally.asked += s->asked >> i & 1U;
-		s->tally.answered += answers.answered >> i & 1U;
+		s->tally.asked += (s->asked & bit) != 0;
+		s->tally.answered += (answers.answered & bit) != 0;
 		s->tally.claimed += answer >= CLAIMED;
 		s->tally.ejected += answer == EJECTED;
 		changed |= s->answers[s->first + i] != answer;
