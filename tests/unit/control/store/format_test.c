@@ -32,6 +32,7 @@ static void *member(const ProtobufCMessage *message, unsigned int offset)
 /* Of any field but a message. Returns the size of its C type. */
 static size_t value_of(const ProtobufCFieldDescriptor *field, union value *value)
 {
+	const ProtobufCEnumDescriptor *choices = field->descriptor;
 	uint32_t number = 0;
 
 	for (const char *c = field->name; *c; c++)
@@ -44,7 +45,7 @@ static size_t value_of(const ProtobufCFieldDescriptor *field, union value *value
 		value->data = (ProtobufCBinaryData){strlen(field->name), (uint8_t *)t(field->name)};
 		return sizeof(value->data);
 	case PROTOBUF_C_TYPE_ENUM:
-		value->u32 = (uint32_t)((const ProtobufCEnumDescriptor *)field->descriptor)->values[1].value;
+		value->u32 = (uint32_t)choices->values[choices->n_values > 1].value;
 		return sizeof(value->u32);
 	case PROTOBUF_C_TYPE_BOOL:
 		value->u32 = true;
