@@ -11,6 +11,7 @@
  * A claim is in the node's tables before the round that confirms it begins. So of all HELD backends, the one whose round
  * began last has counted the others, and they are at most half. Claims that collide are withdrawn, and retried after
  * a random pause. Holders keep asking, and release what exceeds the limit after a change of the service.
+ * The answers of a round are not a snapshot: stale ones can release a holder, which then claims again.
  */
 #include <stdbool.h>
 #include <stddef.h>

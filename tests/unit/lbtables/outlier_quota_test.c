@@ -23,7 +23,7 @@ static struct backend {
 } backends[BACKENDS_MAX];
 
 static struct node {
-	bool runs;
+	bool runs, began_calm;
 	unsigned int next; /* backend to ask */
 	struct outlier_tally tally;
 } nodes[NODES_MAX];
@@ -95,7 +95,7 @@ static void work(unsigned int node, bool calm)
 		n->runs = false;
 	} else if (!n->runs && apply(node, false) && outlier_round_is_due(failing, count, now_ms)) {
 		outlier_round_begin(failing, count);
-		*n = (struct node){.runs = true};
+		*n = (struct node){.runs = true, .began_calm = calm};
 	}
 	if (n->runs)
 		ask_some(node, calm);
@@ -134,6 +134,15 @@ static void disturb(void)
 		nodes[node].runs = false;
 }
 
+/* A round from the storm may still count backends that have recovered since, and release a holder for them. */
+static bool has_stale_round(void)
+{
+	for (const struct node *n = nodes; n < nodes + node_count; n++)
+		if (n->runs && !n->began_calm)
+			return true;
+	return false;
+}
+
 /* Once the nodes have settled, the rounds of the denied ones must not unsettle them. */
 static void calm_down(void)
 {
@@ -145,7 +154,7 @@ static void calm_down(void)
 	do {
 		assert_true(steps++ < CALM_STEPS_MAX);
 		step(true);
-	} while (count_ejected() != wanted);
+	} while (has_stale_round() || count_ejected() != wanted);
 	for (const struct backend *b = backends; b < backends + backend_count; b++)
 		held |= (unsigned int)b->ejected << (b - backends);
 	for (int i = 0; i < 30; i++) {
