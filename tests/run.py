@@ -10,8 +10,8 @@ Runs the tests (tests/all builds first, and then comes here):
     e2e     tests/e2e: a mesh of namespaces       fault   tests/fault: real members, kill -9 and the like
     kernels the BPF programs on Debian's own kernels, under qemu
 
-FL_LONG=1 leaves no test out of uplinks and kernels. One line per test, the output of those that fail,
-and last "N passed, N failed, N skipped".
+FL_LONG=1 leaves no test out of uplinks and kernels. FL_SEED (default 1) seeds the random tests.
+One line per test, the output of those that fail, and last "N passed, N failed, N skipped".
 """
 import argparse
 import os
@@ -188,6 +188,7 @@ def interrupt(_number, _frame):
 def main():
     arguments = parse_arguments()
     signal.signal(signal.SIGTERM, interrupt)  # the tests' labs are then taken away as after Ctrl-C
+    os.environ.setdefault("FL_SEED", "1")  # the verdict depends on the commit, not on the clock; nightly/races draws others
     report = Report()
     try:
         run_groups(arguments.group or list(GROUPS), arguments.k, report)

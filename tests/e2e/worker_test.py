@@ -9,6 +9,7 @@ A node's tasks, by the library in agent/worker and the real crun; nobody leads i
 """
 import base64
 import json
+import os
 import pathlib
 import random
 import subprocess
@@ -652,7 +653,7 @@ class Tasks(unittest.TestCase):
         self.assertEqual(worker.reaches(stays, "SHUTDOWN")["container_status"]["exit_code"], 0)
 
     def test_killed_at_any_moment(self):
-        seed = random.randrange(1 << 32)
+        seed = int(os.environ.get("FL_SEED", random.randrange(1 << 32)))
         chance = random.Random(seed)
         worker = self.worker
         with self.subTest(seed=seed):

@@ -3,6 +3,6 @@ director_bed_dep = declare_dependency(dependencies: lbtables_dep,
 # nightly/run tries new seeds.
 foreach name : ['direct', 'families', 'history', 'outcome', 'pool', 'race', 'writer']
   test('director_' + name, executable('test_director_' + name, name + '_test.c',
-    dependencies: [director_bed_dep, unit_deps]), env: ['FL_SEED=1'] + (tsan ? ['FL_STEPS=20000'] : []),
+    dependencies: [director_bed_dep, unit_deps]), env: tsan ? ['FL_STEPS=20000'] : [],
     timeout: 300)
 endforeach
