@@ -10,7 +10,7 @@ Runs the tests (tests/all builds first, and then comes here):
     e2e     tests/e2e: a mesh of namespaces       fault   tests/fault: real members, kill -9 and the like
     kernels the BPF programs on Debian's own kernels, under qemu
 
-FL_LONG=1 leaves no test out of uplinks and kernels. FL_SEED (default 1) seeds the random tests.
+FL_LONG=1 adds the slower tests of uplinks, kernels and asan. FL_SEED (default 1) seeds the random tests.
 One line per test, the output of those that fail, and last "N passed, N failed, N skipped".
 """
 import argparse
@@ -52,12 +52,17 @@ THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node"
 
 # What asks whether other tests would notice a fault, or how long something takes: minutes here, and no new code.
 LONG = ("raft_mutants", "tables_room", "scheduler_scale", "orchestrator_scale", "store_scale", "packet")
+# These spend their time in the verifier and in BPF programs, where no sanitizer looks.
+IN_KERNEL = ("programs", "differential", "wire", "answers", "steer", "cards", "overlay_bpf")
+
+
+def runs_under_asan(name):
+    return name not in LONG and (WHOLE or not (name in IN_KERNEL or name.startswith("bpf_")))
 
 
 SANITIZED = ("-Doptimization=1", "-Dc_args=-g1")  # reports need lines, not variables
 BUILDS = {
-    "asan": builds.Build(ROOT / "build-asan", ("-Db_sanitize=address,undefined", *SANITIZED),
-                         is_wanted=lambda name: name not in LONG),
+    "asan": builds.Build(ROOT / "build-asan", ("-Db_sanitize=address,undefined", *SANITIZED), is_wanted=runs_under_asan),
     "tsan": builds.Build(ROOT / "build-tsan", ("-Db_sanitize=thread", *SANITIZED), is_wanted=lambda name: name in THREADED),
 }
 CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)
@@ -106,15 +111,14 @@ def lab(word):
 
 
 # Where XDP does not run the tc programs do all of it: the main tests once more. tests/lab/lab.py has the names.
-# (uplink, file of e2e, its class or None for all)
-UPLINKS = (("tc", "swarm", "LoadTest"), ("tc", "access", "AccessTest"), ("bridge", "published_port", None),
-           ("bridge", "edge", None), ("tc", "ipv6", None))
+# (uplink, file of e2e)
+UPLINKS = (*([("tc", "swarm"), ("tc", "access")] if WHOLE else []),
+           ("bridge", "published_port"), ("bridge", "edge"), ("tc", "ipv6"))
 
 # These groups share one queue, in this order: the many short files of e2e keep both jobs busy until the end.
 LABS = {
     "fault": pytests.largest_first("fault", (TESTS / "fault").glob("*_test.py")),
-    "uplinks": [pytests.File(kind, TESTS / f"e2e/{name}_test.py", {"LAB_UPLINK": kind}, None if WHOLE else only)
-                for kind, name, only in UPLINKS],
+    "uplinks": [pytests.File(kind, TESTS / f"e2e/{name}_test.py", {"LAB_UPLINK": kind}) for kind, name in UPLINKS],
     "e2e": pytests.largest_first("e2e", (TESTS / "e2e").glob("*_test.py")),
 }
 

@@ -25,16 +25,15 @@ TESTS = {  # words for guest/init
     "bridge": "uplink,virtio_net,bridge",
 }
 # Each load of the programs takes an emulated CPU half a minute. The developer's own kernel runs the packets,
-# and e1000e and bridge both end at tc.
-NIGHTLY = ("6.1.differential", "6.1.director", "6.1.e1000e", "6.12.differential", "6.12.director", "6.12.bridge",
-           "6.1.dispatched6", "6.1.packets6", "6.12.dispatched6", "6.12.packets6")
+# so the daemon starts on one uplink in each kernel: with XDP in the older one, with tc in the newer.
+ALWAYS = ("6.1.objects", "6.1.cards", "6.1.xdp", "6.12.objects", "6.12.cards", "6.12.e1000e")
 PROGRAMS = {"director": "tests/test_bpf_director", "packets6": "tests/test_bpf_ipv6"}  # beside those that every guest has
 
 
 def run(word, build, whole):
-    """The tests with word in kernels/SERIES.TEST; all kernels at once, each on one CPU. NIGHTLY: if whole, or by word."""
+    """The tests with word in kernels/SERIES.TEST; all kernels at once, each on one CPU. Beyond ALWAYS: if whole, or by word."""
     wanted = {series: [test for test in TESTS if word in _name(series, test) and
-                       (whole or word or f"{series}.{test}" not in NIGHTLY)] for series in KERNELS}
+                       (whole or word or f"{series}.{test}" in ALWAYS)] for series in KERNELS}
     wanted = {series: tests for series, tests in wanted.items() if tests}
     if not wanted:
         return

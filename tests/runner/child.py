@@ -4,7 +4,7 @@
 Runs the unittest cases of one file in a process of its own and tells the runner about each, as lines
 of JSON on a descriptor: {"start": NAME} and {"name":, "status":, "seconds":, "output":}.
 
-    child.py DESCRIPTOR FILE NAME_PREFIX [WORD [CLASS]]     only tests with WORD in their name, of CLASS
+    child.py DESCRIPTOR FILE NAME_PREFIX [WORD]     only tests with WORD in their name
 """
 import faulthandler
 import importlib.util
@@ -92,8 +92,7 @@ def main():
     sys.modules[path.stem] = module
     spec.loader.exec_module(module)
     events = Events(descriptor, prefix)
-    loader = unittest.defaultTestLoader
-    suite = loader.loadTestsFromTestCase(getattr(module, sys.argv[5])) if sys.argv[5:] else loader.loadTestsFromModule(module)
+    suite = unittest.defaultTestLoader.loadTestsFromModule(module)
     wanted = [test for test in cases(suite) if word in events.name(test)]
     unittest.TestSuite(wanted).run(events)
     sys.exit(0 if events.wasSuccessful() else 1)

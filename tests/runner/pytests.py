@@ -24,11 +24,10 @@ GOODBYE_S = 30       # for what it made, after SIGTERM
 
 @dataclasses.dataclass(frozen=True)
 class File:
-    """env: added to the environment. only: the class to run; None: all."""
+    """env: added to the environment."""
     group: str
     path: pathlib.Path
     env: dict = None
-    only: str = None
 
 
 def largest_first(group, paths):
@@ -79,7 +78,7 @@ def run_file(file, word, children=None):
     read_end, write_end = os.pipe()
     with tempfile.TemporaryFile() as output:
         child = subprocess.Popen(
-            [sys.executable, str(CHILD), str(write_end), str(file.path), prefix, word, *filter(None, [file.only])],
+            [sys.executable, str(CHILD), str(write_end), str(file.path), prefix, word],
             cwd=ROOT, env={**os.environ, **(file.env or {})},
             stdin=subprocess.DEVNULL, stdout=output, stderr=output, pass_fds=(write_end,))
         os.close(write_end)
