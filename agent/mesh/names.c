@@ -330,6 +330,14 @@ static const char *own_service_of(const struct names *n, const struct lb_tables 
 	return NULL;
 }
 
+bool names_is_host_mode(const struct names *n, const struct lb_ring *ring)
+{
+	for (size_t i = 0; i < n->own_port_count; i++)
+		if (n->own_ports[i].ring == ring->service)
+			return true;
+	return false;
+}
+
 /* The file lacks the default families. A service that names the frontend's family comes before one that names none. */
 const char *names_service_of_frontend(const struct names *n, const struct lb_tables *tables, const struct frontend *f)
 {

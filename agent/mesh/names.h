@@ -85,6 +85,8 @@ const struct names_backend *names_backends(const struct names *n, size_t *count)
 /* By f->index and f->address_be, which may be any address that a packet is for, and by f->port if that is set. A
  * glance must have reached LB_PART_RINGS. NULL: not known. */
 const char *names_service_of_frontend(const struct names *n, const struct lb_tables *tables, const struct frontend *f);
+/* Does the ring lead to one local task or container, and not to its service's backends? */
+bool names_is_host_mode(const struct names *n, const struct lb_ring *ring);
 const struct names_backend *names_backend_of(const struct names *n, const char *service,
 					     const uint8_t mac[6]);
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be);

@@ -54,7 +54,10 @@ bool show_has_servers(const struct show *s)
 
 bool show_has_servers_alone(const struct show *s)
 {
-	if (!show_has_servers(s))
+	size_t named;
+
+	names_backends(s->names, &named);
+	if (!show_has_servers(s) || (named && !s->filter))
 		return false;
 	FRONTENDS_FOR_EACH (s->tables, f)
 		if (!s->filter && f.port.ring < s->tables->ring_count && s->tables->rings[f.port.ring].backend_count)

@@ -307,21 +307,16 @@ static bool is_replaced(const struct show *s, const struct lb_ring *r, uint32_t 
 	return false;
 }
 
-static void backend_row(const struct show *s, json_t *all, const char *service,
-			const struct lb_ring *r, uint32_t ordinal)
+/* name may be NULL. */
+static void backend_row(const struct show *s, json_t *all, const char *service, const union lb_backend *b,
+			const struct names_backend *name, double share, struct lb_backend_counters c)
 {
-	const union lb_backend *b = &s->tables->backends[r->backends + ordinal];
-	const struct names_backend *name =
-	    is_replaced(s, r, ordinal) ? NULL : names_backend_of(s->names, service, b->t.inner_dst);
-	struct lb_backend_counters c = {0};
 	char weight[16] = "-";
-	double share = r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0;
 	const char *node = name ? name->node : names_node_of_vtep(s->names, backend_vtep(s, b));
 	const bool is_gone = lb_backend_kind(b) == LB_BACKEND_DOWN || lb_backend_kind(b) == LB_BACKEND_NONE;
 	const char *canary = name && *name->canary ? name->canary : NULL;
 	const struct names_override *override = name ? names_override_of(s->names, service, ip_address_of4(name->address), 0) : NULL;
 
-	dp_view_backend(s->view, r->backends + ordinal, &c);
 	if (name)
 		snprintf(weight, sizeof(weight), "%u", name->weight);
 	if (s->json) {
@@ -350,6 +345,42 @@ static void backend_row(const struct show *s, json_t *all, const char *service,
 	putchar('\n');
 }
 
+static void entry_row(const struct show *s, json_t *all, const char *service, const struct lb_ring *r, uint32_t ordinal)
+{
+	const union lb_backend *b = &s->tables->backends[r->backends + ordinal];
+	struct lb_backend_counters c = {0};
+
+	dp_view_backend(s->view, r->backends + ordinal, &c);
+	backend_row(s, all, service, b, is_replaced(s, r, ordinal) ? NULL : names_backend_of(s->names, service, b->t.inner_dst),
+		    r->size ? 100.0 * slots_of(s, r, ordinal) / r->size : 0, c);
+}
+
+static bool has_entry(const struct show *s, const struct lb_ring *r, const struct names_backend *name)
+{
+	for (uint32_t o = 0; o < r->backend_count; o++)
+		if (!memcmp(s->tables->backends[r->backends + o].t.inner_dst, name->mac, sizeof(name->mac)))
+			return true;
+	return false;
+}
+
+/* A backend that was already drained or ejected when this node learned of it has no entry in the tables.
+ * An active one without an entry is left out: the daemon writes the names before the tables. */
+static void rows_without_entry(const struct show *s, json_t *all, const char *service, const struct lb_ring *r)
+{
+	size_t count;
+	const struct names_backend *names = names_backends(s->names, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		const bool is_active = names[i].weight && !strcmp(names[i].state, "active");
+		union lb_backend none = {0};
+
+		if (is_active || strcmp(names[i].service, service) != 0 || has_entry(s, r, &names[i]))
+			continue;
+		memcpy(none.t.inner_dst, names[i].mac, sizeof(names[i].mac));
+		backend_row(s, all, service, &none, &names[i], 0, (struct lb_backend_counters){0});
+	}
+}
+
 bool show_begin_servers(const struct show *s)
 {
 	if (!s->json && show_has_servers(s) && !show_has_servers_alone(s))
@@ -372,12 +403,16 @@ int show_backends(const struct show *s)
 		       "BYTES IN", "CONNECTIONS");
 	FRONTENDS_FOR_EACH (s->tables, f) {
 		const struct lb_ring *r = is_shown(s, &f) ? &s->tables->rings[f.port.ring] : NULL;
+		const char *service;
 
 		if (!r || seen[f.port.ring] || (uint64_t)r->backends + r->backend_count > s->tables->backend_count)
 			continue;
 		seen[f.port.ring] = true;
+		service = service_name(s, &f);
 		for (uint32_t o = 0; o < r->backend_count; o++)
-			backend_row(s, all, service_name(s, &f), r, o);
+			entry_row(s, all, service, r, o);
+		if (service && !names_is_host_mode(s->names, r))
+			rows_without_entry(s, all, service, r);
 	}
 	free(seen);
 	if (show_begin_servers(s))

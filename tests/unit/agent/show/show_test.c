@@ -70,6 +70,33 @@ static void backends(void **state)
 	assert_shown("backends", "web - - 02:00:00:ff:00:01 down gone - 0.00%");
 }
 
+static void add_names(const char *lines)
+{
+	char path[80];
+	FILE *names;
+
+	snprintf(path, sizeof(path), "%s/names", view.run_dir);
+	names = fopen(path, "a");
+	assert_non_null(names);
+	fputs(lines, names);
+	assert_int_equal(fclose(names), 0);
+}
+
+static void a_backend_that_never_had_a_slot(void **state)
+{
+	int code;
+
+	(void)state;
+	add_names("backend web host2 0a0a0a0a 020000000a0a 3 ejected\nbackend web host2 0b0b0b0b 020000000b0b 1 active\n");
+	assert_shown("backends", "43 4300 1043\nweb host2 10.10.10.10 02:00:00:00:0a:0a - ejected 3 0.00% 0 0 0\none ");
+	assert_shown("backends --json", "\"mac\": \"02:00:00:00:0a:0a\",\n\"kind\": \"-\",\n\"state\": \"ejected\"");
+	assert_null(strstr(view_show("backends --service one", &code), "ejected"));
+	/* A port in host mode has the service's name, but not its backends. */
+	view.node.tables.rings[view.node.tables.ports[8000].ring].service = 0xabcd;
+	add_names("here web 6 8000 abcd\n");
+	assert_null(strstr(view_show("backends", &code), "ejected"));
+}
+
 static void counters(void **state)
 {
 	(void)state;
@@ -195,7 +222,7 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, view_set_up, view_tear_down)
 	const struct CMUnitTest tests[] = {
-	    CASE(services), CASE(without_names), CASE(backends), CASE(counters),
+	    CASE(services), CASE(without_names), CASE(backends), CASE(a_backend_that_never_had_a_slot), CASE(counters),
 	    CASE(flows),    CASE(what_forwards), CASE(samples),
 	};
 
