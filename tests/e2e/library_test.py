@@ -5,6 +5,8 @@ libfairlead as its user gets it: installed files, pkg-config, and the examples a
 
     client1 -- switch --+-- host1, which runs examples/balancer.c, or examples/burst.c behind a tap
                         +-- web1, web2
+
+FL_EXAMPLES=FOLDER has examples that are already built, and their library: nightly/package makes them from the packages.
 """
 import json
 import os
@@ -34,6 +36,13 @@ class LibraryTest(unittest.TestCase):
         cls.lab = start_lab(cls, hosts=1)
         farm = Farm(cls.lab)
         cls.servers = [farm.add(name).start() for name in ("web1", "web2")]
+        if "FL_EXAMPLES" in os.environ:
+            cls.root = cls.libdir = pathlib.Path(os.environ["FL_EXAMPLES"])
+        else:
+            cls.build_examples()
+
+    @classmethod
+    def build_examples(cls):
         cls.root = cls.lab.dir / "installed"
         run(["meson", "install", "-C", BUILD, "--no-rebuild", "--quiet", "--tags", "libfairlead,devel", "--destdir", cls.root])
         pc, = cls.root.rglob("fairlead.pc")
