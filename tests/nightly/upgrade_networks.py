@@ -8,7 +8,7 @@ import collections
 import sys
 import time
 
-from lab import debian, wait_for
+from lab import debian, releases, wait_for
 from lab.meshes import found_cluster
 from lab.tools import BUILD
 
@@ -73,10 +73,10 @@ class Askers:
         return found
 
 
-def play(lab):
+def play(lab, counters):
     """Returns what was wrong."""
     first, second = lab.hosts[:2]
-    if "53aaa27" in first.engine.build.parts:
+    if releases.FIRST in first.engine.build.parts:
         return []  # the first release has no traffic on overlay networks
     found_cluster(lab, managers=1)
     image = debian.python(lab.dir / "sockets.tar", "sockets:1", PROGRAM)
@@ -98,6 +98,12 @@ def play(lab):
         too_many = any(count > UDP_FAILURES_MAX or "/tcp/" in name or outcome == "wrong" for (name, outcome), count in failed.items())
         if too_many or sum(outcome == "ok" and count >= 10 for (_, outcome), count in found.items()) != 16:
             wrong.append(f"networks, {event}: {dict(found)}")
+
+    def upgrade(host):
+        host.engine.stop()
+        host.use_build(BUILD)
+        host.engine.start()
+        wait_for(lambda: host.engine.log_path.read_text().count("routing mesh:") == 2, WAIT_S, "it has taken over")
     create("echo", second, ["-p", f"{PORT}:{PORT}", "-p", f"{PORT}:{PORT}/udp"], ["echo"])
     create("asker", first, ["--mount", f"type=bind,source={askers.log},target=/log"],
            ["/log", "virtual-ip=echo", f"own-node={first.ip}", f"outside={lab.client.ip}"])
@@ -105,9 +111,6 @@ def play(lab):
     askers.take(16)
     check("before")
     for host in lab.hosts:
-        host.engine.stop()
-        host.use_build(BUILD)
-        host.engine.start()
-        wait_for(lambda host=host: host.engine.log_path.read_text().count("routing mesh:") == 2, WAIT_S, "it has taken over")
+        wrong += counters.fallen_in(lambda: upgrade(host))
         check(f"{host.name} is upgraded")
     return wrong

@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Earlier releases, out of git's history: their files, and their programs for the tests that upgrade a node."""
+import fcntl
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+
+from .tools import BUILD, ROOT
+
+FIRST = "53aaa27"        # every later release opens its state
+UNSEARCHING = "6699dbd"  # the last commit whose nodes do not search for connections
+LATEST = "c1a4dab5"      # the first with ordinary servers, IPv6 and the library
+ALL = (FIRST, UNSEARCHING, LATEST)
+FOLDER = pathlib.Path(os.environ.get("FAIRLEAD_RELEASES", BUILD / "upgrade")).resolve()
+PROGRAMS = ("fairleadd", "fairlead", "fairlead-shim", "fairlead-init")
+CHEAP = ("-Doptimization=0", "-Ddebug=false", "-Ddpdk=disabled", "-Dwerror=false")  # the BPF programs are always optimized
+
+
+def why_missing(commit):
+    """None if git has the commit; a shallow clone or an unpacked archive does not."""
+    if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", f"{commit}^{{commit}}"], capture_output=True).returncode:
+        return f"this checkout lacks the commit {commit}"
+    return None
+
+
+def read(commit, path):
+    return _run("git", "-C", ROOT, "show", f"{commit}:{path}").decode()
+
+
+def build(commit, share=1):
+    """Builds what the commit's build folder lacks, and returns the folder. share: compile only this part of the objects."""
+    source = FOLDER / commit
+    folder = source / "build"
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    with open(FOLDER / f"{commit}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (folder / "build.ninja").exists():
+            shutil.rmtree(source, ignore_errors=True)
+            source.mkdir()
+            _run("tar", "-x", "-C", source, input=_run("git", "-C", ROOT, "archive", commit))
+            _run("meson", "setup", folder, source, *CHEAP)
+        targets = json.loads((folder / "meson-info/intro-targets.json").read_text())
+        wanted = [os.path.relpath(target["filename"][0], folder) for target in targets
+                  if target["type"] == "executable" and target["name"] in PROGRAMS]
+        if share < 1:
+            inputs = _run("ninja", "-C", folder, "-t", "inputs", *wanted).decode().split()
+            objects = sorted(name for name in inputs if name.endswith(".o"))
+            wanted = objects[:int(share * len(objects))]
+        _run("ninja", "-C", folder, *wanted)
+    return folder
+
+
+def _run(*words, input=None):
+    done = subprocess.run(words, input=input, capture_output=True)
+    if done.returncode:
+        raise RuntimeError(f"{' '.join(map(str, words))}:\n{(done.stdout + done.stderr).decode(errors='replace')}")
+    return done.stdout
