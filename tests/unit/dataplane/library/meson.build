@@ -3,4 +3,5 @@ test('library_kernel', executable('test_library_kernel', 'kernel_test.c', '../..
   link_with: libfairlead, dependencies: [bpf_dep, base_dep, unit_deps]), timeout: 300)
 if not sanitize
   test('library_exports', find_program('exports_test.py'), args: libfairlead)
+  test('library_compatible', find_program('compatible_test.py'), args: libfairlead)
 endif
