@@ -9,7 +9,7 @@ import subprocess
 from lab import tools
 
 HERE = pathlib.Path(__file__).resolve().parent
-BUILT = ("tests/test_differential", "tests/test_cards", "agent/daemon/fairleadd", "agent/cli/fairlead")
+BUILT = ("agent/daemon/fairleadd", "agent/cli/fairlead")
 OBJECTS = "bpf/*.bpf.o"
 TOOLS = ("busybox", "dash", "ip", "ethtool", "bpftool", "nsenter")  # busybox's own shell would take its own ip
 DATA = ("/usr/lib/*/bpf/xdp-dispatcher.o",)  # libxdp loads it

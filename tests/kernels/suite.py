@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Which kernels, which tests in them, and their results."""
+import functools
 import pathlib
-import queue
 import shutil
 import tempfile
-import threading
-import time
-import traceback
 
+from runner import command
+from runner.jobs import Job
 from runner.report import Result
 
 from . import archive, guest, root
@@ -24,58 +23,44 @@ TESTS = {  # words for guest/init
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",
 }
-# Each load of the programs takes an emulated CPU half a minute. The developer's own kernel runs the packets,
-# so the daemon starts on one uplink in each kernel: with XDP in the older one, with tc in the newer.
-ALWAYS = ("6.1.objects", "6.1.cards", "6.1.xdp", "6.12.objects", "6.12.cards", "6.12.e1000e")
-PROGRAMS = {"director": "tests/test_bpf_director", "packets6": "tests/test_bpf_ipv6"}  # beside those that every guest has
+TEST_S = 90  # a guess: each load of the programs takes an emulated CPU half a minute
 
 
-def run(word, build, whole):
-    """The tests with word in kernels/SERIES.TEST; all kernels at once, each on one CPU. Beyond ALWAYS: if whole, or by word."""
-    wanted = {series: [test for test in TESTS if word in _name(series, test) and
-                       (whole or word or f"{series}.{test}" in ALWAYS)] for series in KERNELS}
-    wanted = {series: tests for series, tests in wanted.items() if tests}
-    if not wanted:
-        return
-    if not shutil.which("qemu-system-x86_64"):
-        yield Result("kernels/qemu", "skipped", 0, "qemu-system-x86_64 is not installed")
-        return
-    results, stop = queue.Queue(), threading.Event()
-    threads = [threading.Thread(target=_boot, args=(series, tests, build, results, stop))
-               for series, tests in wanted.items()]
-    for thread in threads:
-        thread.start()
-    try:
-        running = len(threads)
-        while running:
-            if (result := results.get()) is None:
-                running -= 1
-            else:
-                yield result
-    finally:  # also of an interrupted run
-        stop.set()
-        for thread in threads:
-            thread.join()
+def jobs(choice, build):
+    """One for each kernel, which boots once, on one CPU."""
+    return [Job(f"kernels/{series}", functools.partial(_boot, series, tests, build), TEST_S * len(tests))
+            for series in KERNELS if (tests := _chosen(series, choice))]
+
+
+def programs(choice):
+    """The files of the build that the guests get."""
+    tests = [test for series in KERNELS for test in _chosen(series, choice)]
+    return [*root.BUILT, *_own_programs(tests)] if tests else []
+
+
+def _chosen(series, choice):
+    return [test for test in TESTS if _name(series, test) in choice]
+
+
+def _own_programs(tests):
+    """Beside those that every guest has."""
+    return [f"tests/{TESTS[test].split(',')[0]}" for test in tests if TESTS[test].startswith("test_")]
 
 
 def _name(series, test):
     return f"kernels/{series}.{test}"
 
 
-def _boot(series, tests, build, results, stop):
-    """Puts a kernel's results into the queue, and None at the end."""
-    start = time.monotonic()
+def _boot(series, tests, build):
+    if not shutil.which("qemu-system-x86_64"):
+        yield Result(_name(series, "*"), "skipped", 0, "qemu-system-x86_64 is not installed")
+        return
     try:
         kernel = archive.fetch(series, build / "kernels")
-        with tempfile.TemporaryDirectory(prefix="fairlead-kernel-") as folder:
-            folder = pathlib.Path(folder)
-            initramfs = root.make(kernel, build, folder, [PROGRAMS[test] for test in tests if test in PROGRAMS])
-            words = {TESTS[test]: _name(series, test) for test in tests}
-            for result in guest.run(kernel, initramfs, words, folder, stop):
-                results.put(result)
     except archive.NoKernel as problem:
-        results.put(Result(_name(series, "*"), "skipped", time.monotonic() - start, str(problem)))
-    except Exception:  # no package came, a tool is missing, the disk is full: a kernel that was not tried
-        results.put(Result(_name(series, "*"), "failed", time.monotonic() - start, traceback.format_exc()))
-    finally:
-        results.put(None)
+        yield Result(_name(series, "*"), "skipped", 0, str(problem))
+        return
+    with tempfile.TemporaryDirectory(prefix="fairlead-kernel-") as folder:
+        folder = pathlib.Path(folder)
+        initramfs = root.make(kernel, build, folder, _own_programs(tests))
+        yield from guest.run(kernel, initramfs, {TESTS[test]: _name(series, test) for test in tests}, folder, command.STOP)

@@ -2,19 +2,26 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 Linters on new code, tests too: on files added since the first release. Those that are older get no pass for their sake.
+
+clang-tidy takes minutes for all of them, so it reads only the files whose code has changed since LINTED, or since
+FL_LINT_SINCE. With FL_LONG=1 it reads all, and so also sees the effects of a changed header.
 """
 import concurrent.futures
 import functools
+import io
 import json
 import os
 import pathlib
+import re
 import subprocess
+import tarfile
 import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
+LINTED = "c1a4dab5"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
 # Folders that have moved since the first release. git misses a rename if the file has also changed much.
 MOVED = {"agent/daemon/": "control/daemon/", "agent/cli/": "control/cli/", "agent/engine/": "control/engine/"}
 BATCH = 4  # files for one clang-tidy
@@ -25,6 +32,10 @@ def run(*words):
     """What a linter has to say; nothing if it is content."""
     done = subprocess.run(list(map(str, words)), cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     return done.stdout if done.returncode else ""
+
+
+def check(linter, files):
+    return run(*linter, *files) if files else ""
 
 
 def tidy(build, files):
@@ -45,38 +56,66 @@ def interpreter(path):
     return first.decode() if first.startswith(b"#!") else ""
 
 
+def git(*words):
+    return subprocess.check_output(["git", *words], cwd=ROOT)
+
+
+def available(commit):
+    """The commit; in a shallow clone that lacks it, the oldest one."""
+    if subprocess.run(["git", "cat-file", "-e", f"{commit}^{{commit}}"], cwd=ROOT, capture_output=True).returncode:
+        return git("rev-list", "--max-parents=0", "HEAD").decode().split()[0]
+    return commit
+
+
+def code(text):
+    """A C file without the parts that the formatter or a move of files changes."""
+    return re.sub(rb'#include ".*"|\\\n|\s', b"", text)
+
+
+def linted():
+    """The code of all C files at the commit that needs no lint. New checks apply to all files."""
+    commit = available(os.environ.get("FL_LINT_SINCE", LINTED))
+    if "FL_LONG" in os.environ or git("diff", commit, "--", ".clang-tidy"):
+        return set()
+    with tarfile.open(fileobj=io.BytesIO(git("archive", commit, "*.c"))) as archive:
+        return {code(archive.extractfile(member).read()) for member in archive if member.isfile()}
+
+
 class NewCodeTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        if not (ROOT / ".git").exists():
+            raise unittest.SkipTest("this tree has no history, which tells new files from old")
+        first = available(FIRST_RELEASE)
         # A moved file is not new. -l0: detect renames however many files have changed.
-        listed = subprocess.run(["git", "diff", "-M", "-l0", "--diff-filter=A", "--name-only", FIRST_RELEASE], cwd=ROOT,
-                                stdout=subprocess.PIPE, text=True, check=False)
-        if listed.returncode:
-            raise unittest.SkipTest(f"this checkout does not have the first release's commit, {FIRST_RELEASE}")
-        old = set(subprocess.check_output(["git", "ls-tree", "-r", "--name-only", FIRST_RELEASE], cwd=ROOT, text=True).splitlines())
-        cls.files = [name for name in listed.stdout.splitlines() if (ROOT / name).is_file() and former_path(name) not in old]
+        added = git("diff", "-M", "-l0", "--diff-filter=A", "--name-only", first) + git("ls-files", "--others", "--exclude-standard")
+        old = set(git("ls-tree", "-r", "--name-only", first).decode().splitlines())
+        cls.files = [name for name in added.decode().splitlines() if (ROOT / name).is_file() and former_path(name) not in old]
+        if not cls.files:
+            raise unittest.SkipTest("this checkout's history is too short to tell new files from old")
+        built = {os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
+                 for entry in json.loads((BUILD / "compile_commands.json").read_text())}
+        assert any((ROOT / name).is_file() for name in built), f"{BUILD} is not a build of this tree"
+        done = linted()
+        cls.changed_c = [name for name in cls.files if name in built and code((ROOT / name).read_bytes()) not in done]
 
     def python(self):
         return [name for name in self.files if name.endswith(".py") or "python" in interpreter(ROOT / name)]
 
     def check_c(self, part):
         """In parts, because the runner gives each three minutes."""
-        built = {os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
-                 for entry in json.loads((BUILD / "compile_commands.json").read_text())}
-        files = [name for name in self.files if name in built]
-        self.assertTrue(files)
-        self.assertEqual(tidy(BUILD, files[part::PARTS]), "")
+        self.assertEqual(tidy(BUILD, self.changed_c[part::PARTS]), "")
 
     def test_python(self):
-        self.assertEqual(run("flake8", *self.python()), "")
+        self.assertEqual(check(["flake8"], self.python()), "")
 
     def test_shell(self):
-        self.assertEqual(run("shellcheck", *(name for name in self.files if interpreter(ROOT / name).endswith("sh\n"))), "")
+        self.assertEqual(check(["shellcheck"], [name for name in self.files if interpreter(ROOT / name).endswith("sh\n")]), "")
 
     def test_types(self):
         """Of what is no test."""
-        self.assertEqual(run("env", "MYPYPATH=tests:tests/e2e", "mypy", "--follow-imports=silent", "--disallow-untyped-defs",
-                             *(name for name in self.python() if not name.startswith("tests/"))), "")
+        self.assertEqual(check(["env", "MYPYPATH=tests:tests/e2e", "mypy", "--follow-imports=silent", "--disallow-untyped-defs"],
+                               [name for name in self.python() if not name.startswith("tests/")]), "")
 
 
 for number in range(PARTS):
@@ -98,6 +137,10 @@ class SelfTest(unittest.TestCase):
         path = self.write("a.c", "int f(int a)\n{\n\tif (a)\n\t\treturn 1;\n\telse\n\t\treturn 1;\n}\n")
         self.write("compile_commands.json", json.dumps([{"directory": str(self.folder), "file": "a.c", "command": "cc -c a.c"}]))
         self.assertIn("bugprone-branch-clone", run("clang-tidy-16", "-p", self.folder, "--config-file", ROOT / ".clang-tidy", path))
+
+    def test_only_layout_is_no_change(self):
+        self.assertEqual(code(b'#include "a.h"\nint f(int a,\n\tint b);\n'), code(b'#include "b/a.h"\nint f(int a, int b);\n'))
+        self.assertNotEqual(code(b"int f(int a);\n"), code(b"int f(int *a);\n"))
 
     def test_others(self):
         self.assertIn("F401", run("flake8", self.write("a.py", "import os\n")))

@@ -1,52 +1,36 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Meson's build folders, and the unit tests that meson runs."""
-import dataclasses
+"""Meson's build folders: their tests, and the targets that those need."""
 import json
 import os
 import pathlib
 import shutil
-import typing
 
 from . import command
 from .report import Result
 
 ROOT = pathlib.Path(command.ROOT)
 CONFIGURE = ROOT / "tests/lab/configure"
-SETUP_S_MAX, BUILD_S_MAX, TESTS_S_MAX = 120, 1200, 900
-TESTS_AT_ONCE = os.cpu_count() + 1  # many of them wait
+SETUP_S_MAX, BUILD_S_MAX = 300, 3600
 BUSY_SLOWER, SANITIZER_SLOWER = 3, 6  # times the limits in meson.build
-STATUS = {"OK": "passed", "EXPECTEDFAIL": "passed", "SKIP": "skipped"}  # all else: failed
+# The scheduler compares niceness only within a session (autogroup), and each of the runner's programs has its own.
+LOW_PRIORITY = ("sh", "-c", 'echo 15 > /proc/self/autogroup; exec nice -n 15 "$@"', "sh")
 
 
-@dataclasses.dataclass(frozen=True)
-class Build:
-    """A folder beside the main one. is_wanted: of a test's name; None: all that there is to build."""
-    folder: pathlib.Path
-    options: tuple
-    env: dict = None
-    is_wanted: typing.Callable = None
-
-    def setup_command(self):
-        return [CONFIGURE, self.folder, "-Dwerror=true", *self.options]
-
-
-@dataclasses.dataclass(frozen=True)
-class Syntax(Build):
-    """Another compiler's warnings about a finished build. options: that build's folder, and the compiler."""
-
-    def setup_command(self):
-        return [ROOT / "tests/runner/syntax.py", self.options[0], self.folder, self.options[1]]
+def setup(folder, options):
+    """Makes a build folder, or switches the tests on in an existing one."""
+    is_new = not (folder / "build.ninja").exists()
+    try:
+        command.must([CONFIGURE, folder, "-Dwerror=true", *options], SETUP_S_MAX)
+    except BaseException:
+        if is_new:
+            shutil.rmtree(folder, ignore_errors=True)  # half a folder would be taken for a whole one
+        raise
 
 
-def setup(build):
-    """Makes a build folder, or switches the tests on in an existing one. None, or the Outcome of a failure."""
-    is_new = not (build.folder / "build.ninja").exists()
-    outcome = command.run(build.setup_command(), SETUP_S_MAX, build.env)
-    if outcome.ok:
-        return None
-    if is_new:
-        shutil.rmtree(build.folder, ignore_errors=True)  # half a folder would be taken for a whole one
-    return outcome
+def make(name, folder, targets, wrapper=()):
+    """Builds these files, or everything if there are none; a Result that counts only if it fails."""
+    outcome = command.run([*wrapper, "ninja", "-C", folder, *targets], BUILD_S_MAX)
+    return Result(name, "built" if outcome.ok else "failed", outcome.seconds, outcome.output)
 
 
 def introspect(folder, what):
@@ -54,68 +38,30 @@ def introspect(folder, what):
     return json.loads(command.must(["meson", "introspect", folder, f"--{what}"], SETUP_S_MAX))
 
 
-def run_one(folder, test, slower, env):
+def run_one(folder, test, slower, env, wrapper=()):
     """Runs a test of introspect's list as meson would, with more in its environment."""
     settings = [f"{name}={value}" for name, value in env.items()]
-    return command.run([ROOT / "tests/runner/own-network", "env", "-C", test["workdir"] or folder, *settings, *test["cmd"]],
-                       test["timeout"] * slower, test["env"])
+    return command.run([*wrapper, ROOT / "tests/runner/own-network", "env", "-C", test["workdir"] or folder, *settings,
+                        *test["cmd"]], test["timeout"] * slower, test["env"])
 
 
-def test_targets(build):
-    """Files that the wanted tests need; none: all."""
-    if not build.is_wanted:
-        return []
-    tests, targets = introspect(build.folder, "tests"), introspect(build.folder, "targets")
-    needed = {target for test in tests if build.is_wanted(test["name"]) for target in test["depends"]}
-    return [os.path.relpath(file, build.folder) for target in targets if target["id"] in needed for file in target["filename"]]
+def test_targets(folder, tests):
+    """The files that these tests of introspect's list need."""
+    needed = {target for test in tests for target in test["depends"]}
+    return _files(folder, lambda target: target["id"] in needed)
 
 
-def test_names(folder):
-    """Meson's tests, as it lists them: "project:suite / name"."""
-    outcome = command.run(["meson", "test", "-C", folder, "--list", "--no-rebuild"], SETUP_S_MAX)
-    lines = outcome.output.splitlines() if outcome.ok else []
-    return [line for line in lines if line and not line.startswith(("ninja:", "No ", "Entering", "WARN"))]
+def lab_targets(folder):
+    """The product, the lab's programs, and the generated headers that clang-tidy reads: all but the unit tests."""
+    of_units = {target for test in introspect(folder, "tests") for target in test["depends"]}
+
+    def is_wanted(target):
+        if pathlib.Path(target["defined_in"]).is_relative_to(ROOT / "tests"):
+            return target["name"].endswith(".h") or (target["type"] == "executable" and target["id"] not in of_units)
+        return target["build_by_default"]
+    return _files(folder, is_wanted)
 
 
-def short(name):
-    return name.rsplit(" / ", 1)[-1]
-
-
-def run_tests(group, folder, word, env=None, slower=1, wrapper=(), only=None):
-    """Runs meson's tests (those of `only`, with word in GROUP/NAME) and yields a Result for each."""
-    names = [short(name) for name in test_names(folder)]
-    names = [name for name in names if not only or name in only]
-    names = [name for name in names if word in f"{group}/{name}"]
-    if not names:
-        return
-    for log in (folder / "meson-logs").glob("run*.json"):
-        log.unlink()
-    outcome = command.run([*wrapper, "meson", "test", "-C", folder, "--print-errorlogs", "--logbase", "run",
-                           "--timeout-multiplier", slower, "--num-processes", TESTS_AT_ONCE, *names],
-                          BUILD_S_MAX + TESTS_S_MAX, env)
-    count = 0
-    for result in _read_logs(group, folder):
-        count += 1
-        yield result
-    if count < len(names):
-        yield Result(f"{group}/meson", "failed", outcome.seconds, outcome.output)
-
-
-def _read_logs(group, folder):
-    for log in (folder / "meson-logs").glob("run*.json"):
-        for line in log.read_text().splitlines():
-            test = json.loads(line)
-            status = STATUS.get(test["result"], "failed")
-            yield Result(f"{group}/{short(test['name'])}", status, test["duration"],
-                         "" if status == "passed" else _said(test))
-
-
-def _said(test):
-    words = [test["result"], test.get("stdout") or "", test.get("stderr") or ""]
-    return "\n".join(words) if STATUS.get(test["result"]) is None else words[1]
-
-
-def make(name, build):
-    """A build as a test: warnings are errors."""
-    outcome = setup(build) or command.run(["ninja", "-C", build.folder], BUILD_S_MAX, build.env)
-    return Result(name, "passed" if outcome.ok else "failed", outcome.seconds, outcome.output)
+def _files(folder, is_wanted):
+    return [os.path.relpath(file, folder) for target in introspect(folder, "targets") if is_wanted(target)
+            for file in target["filename"]]

@@ -4,7 +4,9 @@
 Runs the unittest cases of one file in a process of its own and tells the runner about each, as lines
 of JSON on a descriptor: {"start": NAME} and {"name":, "status":, "seconds":, "output":}.
 
-    child.py DESCRIPTOR FILE NAME_PREFIX [WORD]     only tests with WORD in their name
+    child.py DESCRIPTOR FILE NAME_PREFIX CHOICE     CHOICE: the fields of a Choice, as JSON
+
+A test's seconds begin at the end of the test before it, so the first of a class has the set-up of its lab.
 """
 import faulthandler
 import importlib.util
@@ -15,6 +17,8 @@ import signal
 import sys
 import time
 import unittest
+
+from choice import Choice
 
 
 class Events(unittest.TestResult):
@@ -33,7 +37,7 @@ class Events(unittest.TestResult):
 
     def startTest(self, test):
         super().startTest(test)
-        self._status, self._output, self._start = "passed", "", time.monotonic()
+        self._status, self._output = "passed", ""
         self._send({"start": self.name(test)})
 
     def stopTest(self, test):
@@ -43,6 +47,7 @@ class Events(unittest.TestResult):
     def _end(self, test):
         self._send({"name": self.name(test), "status": self._status, "output": self._output,
                     "seconds": time.monotonic() - self._start})
+        self._start = time.monotonic()
 
     def _fail(self, test, text):
         self._status, self._output = "failed", self._output + text
@@ -84,7 +89,7 @@ def cases(suite):
 
 def main():
     descriptor, path, prefix = int(sys.argv[1]), pathlib.Path(sys.argv[2]), sys.argv[3]
-    word = sys.argv[4] if len(sys.argv) > 4 else ""
+    choice = Choice(**json.loads(sys.argv[4]))
     faulthandler.register(signal.SIGUSR1, all_threads=True)
     sys.path.insert(0, str(path.parent))
     spec = importlib.util.spec_from_file_location(path.stem, path)
@@ -93,7 +98,7 @@ def main():
     spec.loader.exec_module(module)
     events = Events(descriptor, prefix)
     suite = unittest.defaultTestLoader.loadTestsFromModule(module)
-    wanted = [test for test in cases(suite) if word in events.name(test)]
+    wanted = [test for test in cases(suite) if events.name(test) in choice]
     unittest.TestSuite(wanted).run(events)
     sys.exit(0 if events.wasSuccessful() else 1)
 

@@ -1,13 +1,18 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Programs that the runner starts: each with a time limit, and none left behind."""
+import contextlib
 import dataclasses
 import os
 import signal
 import subprocess
+import threading
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 SKIPPED = 77  # exit status of a test that cannot run here, as automake and meson have it
+LONG = "FL_LONG" in os.environ
+STOP = threading.Event()  # the run ends early: each thread ends its programs
+LOOK_S = 0.5  # between two looks at STOP
 
 
 @dataclasses.dataclass
@@ -29,13 +34,23 @@ def run(command, limit_s, env=None):
                                stderr=subprocess.STDOUT, start_new_session=True,
                                env={**os.environ, **(env or {})})
     try:
-        output, _ = process.communicate(timeout=limit_s)
-    except subprocess.TimeoutExpired:
-        output = _end(process) + f"\nended after its limit of {limit_s} s"
+        output = _output(process, start + limit_s)
+        if output is None:
+            output = _end(process) + f"\nended after its limit of {limit_s} s"
     except BaseException:
         _end(process)
         raise
     return Outcome(process.returncode, output, time.monotonic() - start)
+
+
+def _output(process, deadline):
+    """None if the program has not ended in time."""
+    while time.monotonic() < deadline and not STOP.is_set():
+        try:
+            return process.communicate(timeout=LOOK_S)[0]
+        except subprocess.TimeoutExpired:
+            pass
+    return None
 
 
 def must(command, limit_s, env=None):
@@ -44,6 +59,16 @@ def must(command, limit_s, env=None):
     if not outcome.ok:
         raise SystemExit(f"{' '.join(map(str, command))}: {outcome.output}")
     return outcome.output
+
+
+@contextlib.contextmanager
+def stopping():
+    """An exception in the block, such as Ctrl-C, ends the programs of all threads."""
+    try:
+        yield
+    except BaseException:
+        STOP.set()
+        raise
 
 
 def _end(process):

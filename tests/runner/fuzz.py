@@ -20,7 +20,7 @@ FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", "-DLB_NO_FORCED_INLINE", '-
          "-fno-sanitize-recover=all"]
 SANITIZERS = "address,undefined"
 # Pure code only, into an archive: the linker takes what a target needs of it.
-LIBRARY = ("lbtables/*.c", "lbtables/ipv6/*.c", "lbtables/director/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
+LIBRARY = ("lbtables/**/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
            "tests/unit/lbtables/director/bed.c",
            *(f"control/{name}/*.c" for name in ("base", "json", "store", "allocator", "scheduler", "orchestrator", "mesh", "ca",
                                                 "link", "membership", "attachment", "dispatcher")),
@@ -59,8 +59,8 @@ def _links(compiler):
                             source.with_suffix("")], 60).ok
 
 
-def run_targets(word, build):
-    targets = [path for path in sorted(SOURCES.glob("*_fuzz.c")) if word in f"fuzz/{path.stem}"]
+def run_targets(choice, build):
+    targets = [path for path in sorted(SOURCES.glob("*_fuzz.c")) if f"fuzz/{path.stem}" in choice]
     if not targets:
         return
     compiler = find_compiler()

@@ -1,89 +1,43 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Files of unittest cases: each file is a child process, so that one that hangs can be ended."""
-import collections
 import dataclasses
+import functools
 import json
 import os
 import pathlib
-import queue
 import select
 import signal
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 
-from .command import ROOT
+from . import command
+from .jobs import Job
 from .report import Result
 
 CHILD = pathlib.Path(__file__).with_name("child.py")
-SILENCE_S_MAX = 180  # a test, or the set-up of a class: much longer than any should take
-GOODBYE_S = 30       # for what it made, after SIGTERM
+SILENCE_S_MAX = 900 if command.LONG else 180  # a test, or the set-up of a class: much longer than any should take
+GOODBYE_S = 30  # for what it made, after SIGTERM
+BYTES_PER_S = 400  # of a file's text, for a guess at its time
 
 
-@dataclasses.dataclass(frozen=True)
-class File:
-    """env: added to the environment."""
-    group: str
-    path: pathlib.Path
-    env: dict = None
+def jobs(group, paths, choice, env=None):
+    """One for each file. env: added to the environment."""
+    names = {f"{group}/{path.stem}": path for path in sorted(paths)}
+    return [Job(name, functools.partial(_run, path, f"{name}.", choice, env or {}), path.stat().st_size / BYTES_PER_S)
+            for name, path in names.items() if choice.reaches(name)]
 
 
-def largest_first(group, paths):
-    """So that none of the long ones is left for the end."""
-    return [File(group, path) for path in sorted(paths, key=lambda path: -path.stat().st_size)]
-
-
-def run_files(group, paths, word):
-    for path in sorted(paths):
-        yield from run_file(File(group, path), word)
-
-
-def run_together(files, word, jobs):
-    """The files' tests in this order, so many files at once: those with labs wait more than they work."""
-    waiting = collections.deque(files)
-    results, children = queue.Queue(), []
-
-    def work():
-        while waiting:
-            try:
-                file = waiting.popleft()
-            except IndexError:  # the other was faster
-                break
-            for result in run_file(file, word, children):
-                results.put(result)
-        results.put(None)
-    threads = [threading.Thread(target=work) for _ in range(jobs)]
-    for thread in threads:
-        thread.start()
-    try:
-        while jobs:
-            if (result := results.get()) is None:
-                jobs -= 1
-            else:
-                yield result
-    finally:
-        waiting.clear()
-        for child in children:  # of an interrupted run: their ends let the threads end
-            if child.poll() is None:
-                child.terminate()
-        for thread in threads:
-            thread.join()
-
-
-def run_file(file, word, children=None):
-    """Runs one file's tests and yields a Result as each ends. children: its process is added to it."""
-    prefix = f"{file.group}/{file.path.stem}."
+def _run(path, prefix, choice, env):
+    """Runs one file's tests and yields a Result as each ends."""
     read_end, write_end = os.pipe()
     with tempfile.TemporaryFile() as output:
         child = subprocess.Popen(
-            [sys.executable, str(CHILD), str(write_end), str(file.path), prefix, word],
-            cwd=ROOT, env={**os.environ, **(file.env or {})},
+            [sys.executable, CHILD, str(write_end), path, prefix, json.dumps(dataclasses.asdict(choice))],
+            cwd=command.ROOT, env={**os.environ, **env},
             stdin=subprocess.DEVNULL, stdout=output, stderr=output, pass_fds=(write_end,))
         os.close(write_end)
-        if children is not None:
-            children.append(child)
         try:
             yield from _results(child, read_end, prefix, output)
         finally:
@@ -115,17 +69,17 @@ def _results(child, read_end, prefix, output):
 
 
 def _events(read_end):
-    """The child's events; None when nothing came for too long."""
-    rest = b""
-    while True:
-        if not select.select([read_end], [], [], SILENCE_S_MAX)[0]:
-            yield None
-            return
-        data = os.read(read_end, 65536)
+    """The child's events; None when nothing came for too long, or the run stops."""
+    rest, since = b"", time.monotonic()
+    while time.monotonic() - since < SILENCE_S_MAX and not command.STOP.is_set():
+        if not select.select([read_end], [], [], command.LOOK_S)[0]:
+            continue
+        data, since = os.read(read_end, 65536), time.monotonic()
         if not data:
             return
         *lines, rest = (rest + data).split(b"\n")
         yield from map(json.loads, lines)
+    yield None
 
 
 def _text(output):

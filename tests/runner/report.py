@@ -9,7 +9,7 @@ AGAIN_MAX, AGAIN_BYTES_MAX = 3, 3000  # the first failures once more at the end,
 
 @dataclasses.dataclass
 class Result:
-    """status: passed, failed or skipped; output: what a failed test said, or why one was skipped."""
+    """status: passed, failed, skipped or built; output: what a failed test said, or why one was skipped."""
     name: str
     status: str
     seconds: float
@@ -18,26 +18,34 @@ class Result:
 
 class Report:
     def __init__(self):
-        self.counts = collections.Counter()
-        self._failed = []
+        self.results = []
 
     def add(self, result):
-        self.counts[result.status] += 1
+        self.results.append(result)
         reason = f"  ({result.output.strip()})" if result.status == "skipped" and result.output else ""
         print(f"{result.status:<8}{result.seconds:8.2f} s  {result.name}{reason}", flush=True)
         if result.status == "failed":
-            self._failed.append(result)
             print(indent(result.output, OUTPUT_BYTES_MAX), flush=True)
+
+    def print_groups(self, elapsed_s):
+        """Tests overlap, so the groups' seconds add up to more than the run's."""
+        groups = collections.defaultdict(list)
+        for result in self.results:
+            groups[result.name.split("/")[0]].append(result.seconds)
+        print()
+        for group, seconds in groups.items():
+            print(f"{group:<8}{sum(seconds):8.0f} s  in {len(seconds)}")
+        print(f"{'elapsed':<8}{elapsed_s:8.0f} s")
 
     def finish(self):
         """Prints the sums and returns the exit status."""
-        if self._failed:
-            for result in self._failed[:AGAIN_MAX]:
+        counts = collections.Counter(result.status for result in self.results)
+        if failed := [result for result in self.results if result.status == "failed"]:
+            for result in failed[:AGAIN_MAX]:
                 print(f"\n{result.name}\n{indent(result.output, AGAIN_BYTES_MAX)}")
-            print("\nfailed:\n" + "\n".join(f"    {result.name}" for result in self._failed))
-        print("{} passed, {} failed, {} skipped".format(
-            *(self.counts[status] for status in ("passed", "failed", "skipped"))), flush=True)
-        return 0 if self.counts["passed"] and not self.counts["failed"] else 1
+            print("\nfailed:\n" + "\n".join(f"    {result.name}" for result in failed))
+        print(f"{counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped", flush=True)
+        return 0 if counts["passed"] and not failed else 1
 
 
 def indent(text, size_max):

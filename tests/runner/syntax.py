@@ -1,17 +1,17 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Writes FOLDER/build.ninja, which shows each C file of a finished build to another compiler, for its warnings alone.
-
-    syntax.py BUILD FOLDER COMPILER
+Shows each C file of a finished build to clang, for its warnings alone.
 
 A check depends on the build's object file, which is newer whenever the source or a header has changed.
 """
 import json
-import pathlib
 import shlex
-import sys
+import shutil
 
+from . import builds
+from .report import Result
+
+CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)
 OUTPUTS = ("-MQ", "-MF", "-o")  # each with its argument
 
 
@@ -36,11 +36,14 @@ def rules(build, compiler):
             yield f"build {entry['output']}.checked: check {built}\n  arguments = {shlex.join(words).replace('$', '$$')}\n"
 
 
-def main():
-    build, folder = map(pathlib.Path, sys.argv[1:3])
+def check(name, build):
+    """Completes the build, whose headers are partly generated, and returns a Result."""
+    if not CLANG:
+        return Result(name, "skipped", 0, "no clang")
+    if (made := builds.make(name, build, [])).status == "failed":
+        return made
+    folder = build / "clang"
     folder.mkdir(exist_ok=True)
-    (folder / "build.ninja").write_text("".join(rules(build.resolve(), sys.argv[3])))
-
-
-if __name__ == "__main__":
-    main()
+    (folder / "build.ninja").write_text("".join(rules(build, f"ccache {CLANG}" if shutil.which("ccache") else CLANG)))
+    checked = builds.make(name, folder, [])
+    return checked if checked.status == "failed" else Result(name, "passed", checked.seconds)

@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+The tests that CI leaves out. FL_LONG=1 runs them, as tests/nightly/run does. choice.py explains the entries.
+
+Each feature keeps a test in CI. A test belongs here if it repeats another one in a second build, driver or mode, or
+tries the same feature for longer. build/timings.txt shows which ones are worth it.
+"""
+OTHER_BUILDS = ("tsan", "clang", "fuzz")
+
+# CI runs these in the release build: the sanitized one has fewer cases, or would compile the benchmarks.
+SANITIZED_AGAIN = ("asan/cli", "asan/api", "asan/load", "asan/cost", "asan/figures")
+
+# CI loads all programs on both kernels, and starts the daemon on the older one.
+KERNELS = ("kernels/6.12.xdp", *(f"kernels/*.{test}" for test in (
+    "differential", "director", "cards", "dispatched6", "packets6", "e1000e", "bridge")))
+
+OTHER_UPLINKS = (
+    "uplinks/tc",
+    "uplinks/bridge/edge_test",
+    "uplinks/bridge/published_port_test.*DsrTest",
+    "uplinks/bridge/published_port_test.RoutedSymmetricTest",
+    "e2e/tunnel_test.KernelVxlanOtherNumbersTest",
+)
+
+OTHER_RETURN_PATHS = (
+    "e2e/change_test.Dsr*",
+    "e2e/edge_test.*DsrTest",
+    "e2e/edge_test.RoutedTest",
+    "e2e/published_port_test.DsrTest",
+    "e2e/published_port_test.RoutedSymmetricTest",
+)
+
+# CI has DpdkSymmetricTest, DpdkLifeTest, OwnDeviceSpreadTest and dpdk_servers_test, and compares DPDK's packets with BPF's.
+DPDK_AGAIN = (
+    "e2e/access_test.AccessDpdkTest",
+    "e2e/dpdk_servers_test.OwnDeviceServersTest",
+    "e2e/dpdk_test.DpdkDsrTest",
+    "e2e/dpdk_test.DpdkSpreadTest",
+    "e2e/dpdk_test.DpdkVethQueuesTest",
+    "e2e/dpdk_test.DpdkLifeTest.test_backends_change",
+    "e2e/dpdk_test.DpdkLifeTest.test_forwarder_stands_still",
+    "e2e/dpdk_test.DpdkLifeTest.test_other_arguments",
+    "e2e/dpdk_test.OwnDeviceTest",
+    "e2e/dpdk_test.OwnDeviceJumboTest",
+    "e2e/dpdk_test.OwnDeviceQueuesTest",
+    "e2e/ipv6_dpdk_test",
+)
+
+# Benchmarks, and large programs of others: Prometheus, Chromium, databases, HAProxy, tshark.
+TOOLS = (
+    "e2e/balancers_test.BalancersTest.test_report",
+    "e2e/connections_test.StaticTest.test_haproxy_*",
+    "e2e/metrics_stack_test.MonitoringTest",
+    "e2e/page_test.BrowserTest",
+    "e2e/pktgen_test",
+    "e2e/servers_test",
+    "e2e/stack_test.StackTest.test_database_*",
+    "e2e/stack_test.StackTest.test_updates_fail_no_request",
+    "e2e/tunnel_test.DecodeTest",
+)
+
+# The comment names the test in CI that has the same feature.
+LONGER = (
+    "e2e/access_test.AccessTest.test_no_moment_of_openness",  # test_open_connections
+    "e2e/addresses_test.ApartTest",  # TranslatedTest
+    "e2e/addresses_test.HalfTranslatedTest",
+    "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
+    "e2e/attached_test",  # run_test.Networks
+    "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
+    "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # restart_rings_test
+    "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
+    "e2e/connections_test.StaticTest.test_connections_from_one_client_port_*",  # test_one_client_port_reaches_a_task_*
+    "e2e/connections_test.StaticTest.test_dead_node_*",  # ClusterTest.test_node_that_is_declared_down_keeps_its_connections
+    "e2e/connections_test.StaticTest.test_flood_*",  # unit test budget
+    "e2e/connections_test.StaticTest.test_streams_*",  # FloatingAddressTest
+    "e2e/daemon_test.AdoptionTest.test_restart_with_another_mesh_*",  # test_restart_changes_nothing
+    "e2e/daemon_test.BadFileTest.test_reload_of_a_mesh_that_*",  # test_reload_of_a_bad_file_changes_nothing
+    "e2e/daemon_test.DeathTest.test_downloads_end_without_any_daemon",  # test_kill_9_breaks_no_download
+    "e2e/daemon_test.DeathTest.test_sigterm_*",
+    "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
+    "e2e/ejection_test",  # balancing_test
+    "e2e/ipv6_nodes_test.ClusterTest",  # StaticPairTest
+    "e2e/ipv6_test.Ipv6Test.test_bulk_each_way_over_a_narrow_path",  # ipv6_nodes_test.StaticPairTest
+    "e2e/load_test",  # unit tests daemon_sizes and daemon_clients
+    "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
+    "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
+    "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
+    "e2e/metrics_test.ScaleTest",  # MeshFileTest
+    "e2e/mtu_test.MixedSwarmTest",  # MixedTest
+    "e2e/overlay_start_test",  # overlay_swarm_test
+    "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
+    "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
+    "e2e/scale_test",  # connections_test.ClusterTest
+    "e2e/shortage_test",  # the unit tests named refused
+    "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
+    "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
+    "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
+    "e2e/systemd_test.Hanging",  # Notify, Failing
+    "e2e/udp_sender_test",  # localhost_test.LifeTest
+    "e2e/walkthrough_test",  # manual_test, conformance_test
+    "e2e/weights_test",  # balancing_test, schedulers_test
+    "fault/cluster_test",  # swarm_test.LoadTest, restart_rings_test
+    "fault/node_test.CertificateTest",  # swarm_secure_test
+    "fault/node_test.ClockTest",  # unit test daemon_clock
+    "fault/node_test.CutOffTest",  # LeaderTest
+    "fault/node_test.FullDiskTest.test_a_worker",  # test_the_manager
+)
+
+TESTS = (*OTHER_BUILDS, *SANITIZED_AGAIN, *KERNELS, *OTHER_UPLINKS, *OTHER_RETURN_PATHS, *DPDK_AGAIN, *TOOLS, *LONGER)
