@@ -5,8 +5,11 @@
  * The affinity table: bindings of clients to tasks. Its buckets are laid out and written like flows
  * (lb_flow.h), and in a full bucket the binding that was used least recently gives way.
  *
- *   key   63        32 31           0      value 63        34  33    32     31    0
- *         | service   | masked client |          | last use, s | new | held | place |
+ *   key   63                     32 31           0      value 63        34  33    32     31    0
+ *         | service ^ prefix length | masked client |          | last use, s | new | held | place |
+ *
+ * The keys of 0.2.0 lack the length. A service that it wrote keeps such keys, and so its bindings, until the length
+ * changes. Keys never leave their node.
  *
  * A held binding names a task of this node, and is the truth. Any other caches the VTEP of the node that
  * holds it; a new one may not have reached that node yet. For a virtual IP (lb_vip.h) the key is a hash, and
@@ -23,7 +26,12 @@ enum { LB_BINDING_TIME_SHIFT = 34 };
 lb_inline uint64_t lb_binding_key(struct lb_env *env, uint32_t ring_index, const struct lb_ring *ring,
 				  const struct lb_settings *settings, uint32_t client_be)
 {
-	return (uint64_t)ring->service << 32 | lb_source_key(env, ring_index, settings->source_prefix, client_be);
+	const struct lb_settings6 *settings6 = LB_ENV_IPV6(env) ? lb_env_settings6(env, ring_index) : (struct lb_settings6 *)0;
+	uint32_t service = ring->service;
+
+	if (settings->flags & (LB_ENV_IPV6(env) ? LB_SETTINGS_KEYED6 : LB_SETTINGS_KEYED))
+		service ^= settings6 ? settings6->source_prefix : settings->source_prefix;
+	return (uint64_t)service << 32 | lb_source_key(env, ring_index, settings->source_prefix, client_be);
 }
 
 /* Never 0, so that no binding is. */

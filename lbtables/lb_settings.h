@@ -26,6 +26,9 @@ enum {
 	LB_SETTINGS_HINT_SECOND = 1 << 4, /* the second candidate's node */
 	LB_SETTINGS_HINT_FORMER = 1 << 5, /* the slot's owner by former_prefix */
 	LB_SETTINGS_HINTS = LB_SETTINGS_HINT_LOCAL | LB_SETTINGS_HINT_SECOND | LB_SETTINGS_HINT_FORMER,
+	/* The bindings of IPv4 and of IPv6 clients have the prefix length in their keys (lb_affinity.h). */
+	LB_SETTINGS_KEYED = 1 << 6,
+	LB_SETTINGS_KEYED6 = 1 << 7,
 };
 
 struct lb_settings {

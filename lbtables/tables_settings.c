@@ -21,6 +21,11 @@ static uint8_t source_prefix(const struct balancing *options)
 	return options->scheduler == BALANCING_SH ? 32 : 0;
 }
 
+static uint8_t source_prefix6(const struct balancing *options)
+{
+	return options->affinity_s && options->affinity_prefix6 ? options->affinity_prefix6 : BALANCING_AFFINITY_PREFIX6;
+}
+
 uint8_t tables_settings_port_flags(const struct balancing *options)
 {
 	return source_prefix(options) || options->rate ? LB_PORT_SETTINGS : 0;
@@ -66,6 +71,21 @@ static void inherit_hints(struct lb_settings *s, const struct lb_settings *old, 
 	s->flags |= (uint8_t)((old->flags & LB_SETTINGS_HINTS) | (rehashed ? LB_SETTINGS_HINT_FORMER : 0));
 	s->former_prefix = rehashed ? old->source_prefix : old->former_prefix;
 	s->former_depth = (uint8_t)((rehashed ? 0 : old->former_depth) + new_generation);
+}
+
+/* A family keeps the form of its bindings' keys for as long as it keeps its prefix length (lb_affinity.h). */
+static uint8_t key_flags(const struct lb_tables *l, const struct balancing *options, uint32_t old_ring)
+{
+	const struct lb_settings *old = &l->settings[old_ring];
+	uint8_t flags = old->flags & (LB_SETTINGS_KEYED | LB_SETTINGS_KEYED6);
+
+	if (!old_ring || !old->affinity_s)
+		return LB_SETTINGS_KEYED | LB_SETTINGS_KEYED6;
+	if (old->source_prefix != source_prefix(options))
+		flags |= LB_SETTINGS_KEYED;
+	if (!l->ipv6.settings || l->ipv6.settings[old_ring].source_prefix != source_prefix6(options))
+		flags |= LB_SETTINGS_KEYED6;
+	return flags;
 }
 
 static uint32_t weight_of(const struct tables_service *service, const struct tables_backend *b)
@@ -140,9 +160,7 @@ static void link_locals(union lb_backend *region, const struct tables_service *s
 
 static void write_prefixes6(struct lb_settings6 *entry, const struct balancing *options)
 {
-	const uint8_t affinity = options->affinity_s ? options->affinity_prefix6 : 0;
-
-	lb_write_once8(&entry->source_prefix, affinity ? affinity : BALANCING_AFFINITY_PREFIX6);
+	lb_write_once8(&entry->source_prefix, source_prefix6(options));
 	lb_write_once8(&entry->rate_prefix, options->rate_prefix6 ? options->rate_prefix6 : BALANCING_RATE_PREFIX6);
 }
 
@@ -157,6 +175,8 @@ void tables_settings_write(struct tables *t, const struct tables_service *servic
 
 	if (old_ring)
 		inherit_hints(&next.settings, &t->l->settings[old_ring], ring != old_ring);
+	if (next.settings.affinity_s)
+		next.settings.flags |= key_flags(t->l, &service->balancing, old_ring);
 	if (next.settings.flags & LB_SETTINGS_HINT_LOCAL)
 		link_locals(&t->l->backends[t->l->rings[ring].backends], service, ordinals, &next.settings);
 	if (service->pool)

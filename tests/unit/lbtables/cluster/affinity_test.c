@@ -175,6 +175,24 @@ static void a_bound_client_passes_the_limit(void **state)
 	assert_int_equal(bench_open(c, bench_tuple(c, CLIENT(3), BENCH_PORT)).task, 0);
 }
 
+/* With mh, a new client's task is that of its slot, so two clusters with one key agree on it. */
+static void a_wider_prefix_inherits_no_binding(void **state)
+{
+	struct cluster *c = start("affinity=1m,/24", true, NODES);
+	uint32_t tasks[CLIENTS_BOUND];
+
+	(void)state;
+	for (uint32_t i = 0; i < CLIENTS_BOUND; i++)
+		tasks[i] = visit(c, CLIENT(i));
+	c = start("scheduler=rr affinity=1m", true, NODES);
+	for (uint32_t i = 0; i < CLIENTS_BOUND; i++)
+		visit(c, CLIENT(i) & ~255U);
+	bench_set_options(c, "affinity=1m,/24");
+	bench_publish(c);
+	for (uint32_t i = 0; i < CLIENTS_BOUND; i++)
+		assert_int_equal(visit(c, CLIENT(i)), tasks[i]);
+}
+
 static void the_least_recent_binding_gives_way(void **state)
 {
 	struct node *n = &start("affinity=1m", true, 1)->nodes[0];
@@ -200,6 +218,7 @@ int main(void)
 	    cmocka_unit_test(a_draining_task_loses_its_clients_for_good),
 	    cmocka_unit_test(concurrent_first_connections_reach_one_task),
 	    cmocka_unit_test(a_bound_client_passes_the_limit),
+	    cmocka_unit_test(a_wider_prefix_inherits_no_binding),
 	    cmocka_unit_test(the_least_recent_binding_gives_way),
 	};
 

@@ -320,15 +320,6 @@ static void a_client_with_one_port_is_balanced(void **state)
 	assert_in_range(spread(counts), 0, 20);
 }
 
-/* A prefix inherits the binding of its first address, which is a wrong hint for the prefix's other clients. */
-static bool inherits_a_binding(const struct connection *connection, uint32_t count)
-{
-	for (uint32_t i = 0; i < count; i++)
-		if (connections[i].tuple.saddr == (connection->tuple.saddr & ~15U))
-			return true;
-	return false;
-}
-
 static void a_change_of_options_needs_no_walk(void **state)
 {
 	static const char *const options[] = {"", "scheduler=sh", "scheduler=lc", "scheduler=fo", "affinity=1m,/28",
@@ -337,23 +328,19 @@ static void a_change_of_options_needs_no_walk(void **state)
 
 	(void)state;
 	for (uint32_t pair = 0; pair < COUNT * COUNT; pair++) {
-		const char *from = options[pair / COUNT], *to = options[pair % COUNT];
-		const bool widens = strstr(from, "affinity") && !strstr(from, "/28") && strstr(to, "/28");
-		struct cluster *c = start(3, from, equal);
+		struct cluster *c = start(3, options[pair / COUNT], equal);
 		uint32_t counts[TASKS + 1] = {0}, hops = 0;
 
 		open_many(c, 200, counts);
-		bench_set_options(c, to);
+		bench_set_options(c, options[pair % COUNT]);
 		bench_publish(c);
 		for (uint32_t i = 0; i < 200; i++) {
-			const uint64_t walks = bench_count(c, LB_REASON_SEARCH_WALK);
-
 			bench_talk(c, &connections[i]);
 			hops += bench_talk(c, &connections[i]);
-			if (bench_count(c, LB_REASON_SEARCH_WALK) != walks && !(widens && inherits_a_binding(&connections[i], 200)))
-				fail_msg("from \"%s\" to \"%s\"", from, to);
 		}
 		assert_in_range(hops, 0, 200);
+		if (bench_count(c, LB_REASON_SEARCH_WALK))
+			fail_msg("from \"%s\" to \"%s\"", options[pair / COUNT], options[pair % COUNT]);
 	}
 }
 

@@ -211,6 +211,63 @@ static void test_affinity_by_prefix(void **state)
 	}
 }
 
+struct keys {
+	uint64_t ipv4, ipv6;
+};
+
+static uint32_t remote_ring(void)
+{
+	return node.tables.ipv6.ports[lb_port_index(BE16(MESH6_PORT + REMOTE), false)].ring;
+}
+
+/* Publishes the options, and returns the binding keys of two clients that are the first of all their prefixes. */
+static struct keys keys_with(const char *options)
+{
+	uint64_t keys[2];
+
+	node6_publish(&node, REMOTE, options);
+	node.env.packet6.client = (struct lb_addr6){{0xb80d0120}};
+	for (int ipv6 = 0; ipv6 < 2; ipv6++) {
+		const uint32_t ring = remote_ring();
+
+		node.env.ipv6 = ipv6;
+		keys[ipv6] =
+		    lb_binding_key(&node.env, ring, &node.tables.rings[ring], &node.tables.settings[ring], BE32(0x0a000000));
+	}
+	return (struct keys){keys[0], keys[1]};
+}
+
+static void test_a_binding_is_of_one_prefix_length(void **state)
+{
+	const struct keys whole = keys_with("affinity=1m"), wide4 = keys_with("affinity=1m,/24"),
+			  wide6 = keys_with("affinity=2m,/32,/64");
+
+	(void)state;
+	assert_int_not_equal(wide4.ipv4, whole.ipv4);
+	assert_int_equal(wide4.ipv6, whole.ipv6);
+	assert_int_equal(wide6.ipv4, whole.ipv4);
+	assert_int_not_equal(wide6.ipv6, whole.ipv6);
+}
+
+/* 0.2.0 set none of the flags from 1 << 6 on, and its keys were the service and the masked client alone. */
+static void test_bindings_outlast_an_upgrade(void **state)
+{
+	struct keys old, now;
+
+	(void)state;
+	old = keys_with("affinity=1m,/24,/64");
+	old.ipv4 = (uint64_t)node.tables.rings[remote_ring()].service << 32 | (uint32_t)old.ipv4;
+	old.ipv6 = (uint64_t)node.tables.rings[remote_ring()].service << 32 | (uint32_t)old.ipv6;
+	node.tables.settings[remote_ring()].flags &= (1 << 6) - 1;
+	now = keys_with("scheduler=lc affinity=2m,/24,/64");
+	assert_memory_equal(&now, &old, sizeof(old));
+	now = keys_with("affinity=1m,/32,/64");
+	assert_int_not_equal(now.ipv4, old.ipv4);
+	assert_int_equal(now.ipv6, old.ipv6);
+	assert_int_equal(keys_with("affinity=1m,/32,/48").ipv4, now.ipv4);
+	assert_int_not_equal(keys_with("affinity=1m,/32,/48").ipv6, old.ipv6);
+}
+
 #define NODE_TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(void)
@@ -220,6 +277,8 @@ int main(void)
 	    NODE_TEST(test_syn_cookies),
 	    NODE_TEST(test_rate_by_prefix),
 	    NODE_TEST(test_affinity_by_prefix),
+	    NODE_TEST(test_a_binding_is_of_one_prefix_length),
+	    NODE_TEST(test_bindings_outlast_an_upgrade),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
