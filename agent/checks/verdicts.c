@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 
 #include "control/base/cleanup.h"
+#include "lbtables/array.h"
 
 #define AHEAD_FILE CHECK_VERDICTS_FILE ".ahead"
 
@@ -83,7 +84,7 @@ int check_verdicts_read(const char *run_dir, struct check_verdicts *verdicts)
 	AUTO_FREE struct check_verdict *list = NULL;
 	AUTO_FILE FILE *file = NULL;
 	char path[PATH_MAX], line[1024];
-	size_t count = 0, room = 0;
+	size_t count = 0;
 	bool known;
 
 	snprintf(path, sizeof(path), "%s/" CHECK_VERDICTS_FILE, run_dir);
@@ -92,15 +93,8 @@ int check_verdicts_read(const char *run_dir, struct check_verdicts *verdicts)
 		return -errno;
 	known = file && fgets(line, sizeof(line), file) && !strcmp(line, heading);
 	while (known && fgets(line, sizeof(line), file)) {
-		if (count == room) {
-			struct check_verdict *larger;
-
-			room = room ? 2 * room : 16;
-			larger = reallocarray(list, room, sizeof(*list));
-			if (!larger)
-				return -ENOMEM;
-			list = larger;
-		}
+		if (!ARRAY_ROOM(list, count))
+			return -ENOMEM;
 		count += parse_line(line, &list[count]);
 	}
 	if (count)

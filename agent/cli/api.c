@@ -9,6 +9,7 @@
 
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
+#include "lbtables/array.h"
 
 /* The newest version whose words the commands speak. */
 #define API_VERSION "1.50"
@@ -152,20 +153,12 @@ static size_t receive(char *data, size_t one, size_t count, void *user)
 {
 	struct api *api = user;
 	const size_t size = one * count;
-	char *text;
 	long status = 0;
 
 	curl_easy_getinfo(api->curl, CURLINFO_RESPONSE_CODE, &status);
 	if (api->stream && status < 400)
 		return api->stream->take(api->stream->user, data, size) ? 0 : size;
-	text = size <= REPLY_MAX - api->size ? realloc(api->text, api->size + size + 1) : NULL;
-	if (!text)
-		return 0;
-	memcpy(text + api->size, data, size);
-	api->text = text;
-	api->size += size;
-	text[api->size] = 0;
-	return size;
+	return size <= REPLY_MAX - api->size && array_add_bytes(&api->text, &api->size, data, size) ? size : 0;
 }
 
 static int check(struct api *api, CURLcode result)

@@ -15,6 +15,7 @@
 #include "agent/container/runtime_internal.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
+#include "lbtables/array.h"
 
 enum {
 	DRAIN_MS = 200,         /* for what is said after the end, by those that were left */
@@ -240,13 +241,8 @@ static void written(uv_write_t *write, int status)
 
 static int keep_early(struct container_exec *exec, const void *bytes, size_t length)
 {
-	char *larger = realloc(exec->early, exec->early_length + length);
-
-	if (!larger)
+	if (!array_add_bytes(&exec->early, &exec->early_length, bytes, length))
 		return -ENOMEM;
-	memcpy(larger + exec->early_length, bytes, length);
-	exec->early = larger;
-	exec->early_length += length;
 	exec->full = exec->early_length > EXEC_INPUT_WAITING_MAX;
 	return exec->full ? -ENOBUFS : 0;
 }

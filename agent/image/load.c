@@ -9,6 +9,7 @@
 #include "agent/image/archive_files.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
+#include "lbtables/array.h"
 
 /* One image of the archive. */
 struct found {
@@ -31,22 +32,17 @@ struct loading {
 static int add_image(struct loading *loading, const struct found *found, struct error *error)
 {
 	const size_t size = found->name_count * sizeof(*found->names);
-	struct image_new *larger;
 	struct reference *names;
 
 	if (loading->count == IMAGE_IMAGES_MAX)
 		return error_set(error, -EFBIG, "archive: holds more than %d images",
 				 IMAGE_IMAGES_MAX);
-	larger = reallocarray(loading->images, loading->count + 1, sizeof(*larger));
-	loading->images = larger ? larger : loading->images;
-	names = malloc(size + 1);
-	if (!larger || !names) {
-		free(names);
+	names = ARRAY_ROOM(loading->images, loading->count) ? malloc(size + 1) : NULL;
+	if (!names)
 		return error_set(error, -ENOMEM, "out of memory");
-	}
 	memcpy(names, found->names, size);
-	larger[loading->count++] = (struct image_new){
-	    found->config, found->manifest, .names = names, .name_count = found->name_count};
+	loading->images[loading->count++] =
+	    (struct image_new){found->config, found->manifest, .names = names, .name_count = found->name_count};
 	return 0;
 }
 

@@ -10,6 +10,7 @@
 #include "agent/image/tar/out.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
+#include "lbtables/array.h"
 
 #define MEDIA_OCI_CONFIG "application/vnd.oci.image.config.v1+json"
 #define MEDIA_OCI_LAYER  "application/vnd.oci.image.layer.v1.tar"
@@ -78,16 +79,14 @@ static struct layer *find_layer(const struct saving *saving, const struct digest
 
 static int find_out(struct saving *saving, const struct digest *chain, const struct digest *diff_id)
 {
-	struct layer *larger, *layer;
+	struct layer *layer;
 	int rc;
 
 	if (find_layer(saving, chain))
 		return 0;
-	larger = reallocarray(saving->layers, saving->layer_count + 1, sizeof(*larger));
-	if (!larger)
+	if (!ARRAY_ROOM(saving->layers, saving->layer_count))
 		return error_set(saving->error, -ENOMEM, "out of memory");
-	saving->layers = larger;
-	layer = &larger[saving->layer_count];
+	layer = &saving->layers[saving->layer_count];
 	*layer = (struct layer){.chain = *chain, .original = true};
 	rc = measure(saving, layer);
 	if ((!rc && !digest_equal(&layer->digest, diff_id)) || rc == -ENOENT || rc == -EBADMSG) {

@@ -10,22 +10,21 @@
 #include "agent/image/tar/split.h"
 #include "agent/image/tar/tree.h"
 #include "control/base/cleanup.h"
+#include "lbtables/array.h"
 
 /* The image's place in the selection. NULL: out of memory. */
 static struct image_selected *select_image(struct image_selection *selection,
 					   const struct image *image)
 {
-	struct image_selected *larger, *selected;
+	struct image_selected *selected;
 
 	for (unsigned int i = 0; i < selection->count; i++) {
 		if (digest_equal(&selection->images[i].id, &image->id))
 			return &selection->images[i];
 	}
-	larger = reallocarray(selection->images, selection->count + 1, sizeof(*larger));
-	if (!larger)
+	if (!ARRAY_ROOM(selection->images, selection->count))
 		return NULL;
-	selection->images = larger;
-	selected = &larger[selection->count];
+	selected = &selection->images[selection->count];
 	*selected = (struct image_selected){
 	    .id = image->id, .names = json_array(), .layer_count = image->config.layer_count};
 	memcpy(selected->chains, image->chains, sizeof(selected->chains));

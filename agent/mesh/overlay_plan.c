@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lbtables/array.h"
 #include "lbtables/balancing.h"
 #include "lbtables/lb_overlay_types.h"
 #include "lbtables/shares.h"
@@ -32,7 +33,7 @@ struct entry {
 };
 struct entries {
 	struct entry *items;
-	size_t count, room;
+	size_t count;
 };
 
 struct canary {
@@ -52,7 +53,7 @@ struct making {
 	const struct mesh_self *self;
 	struct overlay_plan *plan;
 	struct dp_endpoint *endpoints;
-	size_t endpoint_count, endpoint_room;
+	size_t endpoint_count;
 	struct entries vips, names;
 	struct canary *canaries;
 	size_t canary_count, canary_tasks;
@@ -81,34 +82,12 @@ static const struct mesh_local *find_local(const struct mesh_self *self, const c
 
 static void add_entry(struct making *at, struct entries *entries, const struct entry *entry)
 {
-	if (entries->count == entries->room) {
-		const size_t room = entries->room ? 2 * entries->room : 64;
-		struct entry *items = reallocarray(entries->items, room, sizeof(*items));
-
-		if (!items) {
-			at->failed = true;
-			return;
-		}
-		entries->items = items;
-		entries->room = room;
-	}
-	entries->items[entries->count++] = *entry;
+	at->failed |= !ARRAY_ADD(entries->items, entries->count, *entry);
 }
 
 static void add_endpoint(struct making *at, const struct dp_endpoint *endpoint)
 {
-	if (at->endpoint_count == at->endpoint_room) {
-		const size_t room = at->endpoint_room ? 2 * at->endpoint_room : 64;
-		struct dp_endpoint *items = reallocarray(at->endpoints, room, sizeof(*items));
-
-		if (!items) {
-			at->failed = true;
-			return;
-		}
-		at->endpoints = items;
-		at->endpoint_room = room;
-	}
-	at->endpoints[at->endpoint_count++] = *endpoint;
+	at->failed |= !ARRAY_ADD(at->endpoints, at->endpoint_count, *endpoint);
 }
 
 /* This node knows its own tasks first, and best. */

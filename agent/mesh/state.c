@@ -7,6 +7,7 @@
 
 #include "agent/mesh/overlay_change.h"
 #include "lbtables/access.h"
+#include "lbtables/array.h"
 #include "lbtables/balancing.h"
 #include "lbtables/ring.h"
 
@@ -114,17 +115,9 @@ static int put(struct mesh_state *state, struct mesh_state_list *list, const cha
 	if (found) {
 		let_go(state, list->items[at].kept);
 	} else {
-		if (list->count == list->room) {
-			const size_t room = list->room ? 2 * list->room : 16;
-			struct mesh_state_item *items =
-			    reallocarray(list->items, room, sizeof(*items));
-
-			if (!items) {
-				release(kept);
-				return -ENOMEM;
-			}
-			list->items = items;
-			list->room = room;
+		if (!ARRAY_ROOM(list->items, list->count)) {
+			release(kept);
+			return -ENOMEM;
 		}
 		memmove(list->items + at + 1, list->items + at,
 			(list->count - at) * sizeof(*list->items));

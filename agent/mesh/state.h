@@ -28,7 +28,7 @@ struct mesh_state_item {
 };
 struct mesh_state_list {
 	struct mesh_state_item *items;
-	size_t count, room;
+	size_t count;
 };
 
 struct mesh_state {

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/array.h"
+
 struct mesh_local *mesh_tasks_find(const struct mesh_tasks *tasks, const char *task_id)
 {
 	for (size_t i = 0; i < tasks->count; i++)
@@ -20,16 +22,7 @@ struct mesh_local *mesh_tasks_put(struct mesh_tasks *tasks, const char *task_id)
 
 	if (found)
 		return found;
-	if (tasks->count == tasks->room) {
-		const size_t room = tasks->room ? 2 * tasks->room : 16;
-		struct mesh_local *items = reallocarray(tasks->items, room, sizeof(*items));
-
-		if (!items)
-			return NULL;
-		tasks->items = items;
-		tasks->room = room;
-	}
-	copy = strdup(task_id);
+	copy = ARRAY_ROOM(tasks->items, tasks->count) ? strdup(task_id) : NULL;
 	if (!copy)
 		return NULL;
 	tasks->items[tasks->count] = (struct mesh_local){.task_id = copy};

@@ -8,7 +8,7 @@
 
 struct mesh_tasks {
 	struct mesh_local *items;
-	size_t count, room;
+	size_t count;
 };
 
 struct mesh_local *mesh_tasks_find(const struct mesh_tasks *tasks, const char *task_id);

@@ -12,6 +12,7 @@
 
 #include "agent/network/firewall.h"
 #include "dataplane/machine/netlink_client.h"
+#include "lbtables/array.h"
 
 enum set { ADDRESSES, MEMBERS, PUBLISHED, OUTGOING, TUNNELS, GATEWAYS, SETS };
 static const char *const names[SETS] = {"addresses", "members", "published", "outgoing", "tunnels", "gateways"};
@@ -32,22 +33,10 @@ struct firewall_element {
 
 static struct firewall_element *add(struct firewall_sets *sets, enum set set, uint32_t size)
 {
-	struct firewall_element *element;
-
-	if (sets->count == sets->room) {
-		const size_t room = sets->room ? 2 * sets->room : 8;
-		struct firewall_element *items = reallocarray(sets->items, room, sizeof(*items));
-
-		if (!items) {
-			sets->failed = true;
-			return NULL;
-		}
-		sets->items = items;
-		sets->room = room;
-	}
-	element = &sets->items[sets->count++];
-	*element = (struct firewall_element){.set = set, .size = size};
-	return element;
+	if (ARRAY_ADD(sets->items, sets->count, (struct firewall_element){.set = set, .size = size}))
+		return &sets->items[sets->count - 1];
+	sets->failed = true;
+	return NULL;
 }
 
 void firewall_sets_address(struct firewall_sets *sets, const char *interface,

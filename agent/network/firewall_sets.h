@@ -27,7 +27,7 @@ struct firewall_element;
 /* A list in the making. Without memory it says so when it is used. */
 struct firewall_sets {
 	struct firewall_element *items;
-	size_t count, room;
+	size_t count;
 	bool failed;
 };
 

@@ -11,6 +11,7 @@
 #include "dataplane/addresses.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/vtep6.h"
+#include "lbtables/array.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
 
@@ -28,16 +29,7 @@ struct traffic_count {
 
 static struct traffic_count *add(struct traffic_sample *sample)
 {
-	if ((sample->count & (sample->count - 1)) == 0) {
-		const size_t room = sample->count ? 2 * sample->count : 1;
-		struct traffic_count *larger =
-		    reallocarray(sample->counts, room, sizeof(*sample->counts));
-
-		if (!larger)
-			return NULL;
-		sample->counts = larger;
-	}
-	return &sample->counts[sample->count++];
+	return ARRAY_ROOM(sample->counts, sample->count) ? &sample->counts[sample->count++] : NULL;
 }
 
 static void count_tasks(const struct dp_view *view, struct traffic_sample *sample)

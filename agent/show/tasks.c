@@ -13,6 +13,7 @@
 #include "agent/network/network.h"
 #include "control/base/cleanup.h"
 #include "control/base/netns.h"
+#include "lbtables/array.h"
 
 enum { SHORT_ID = 12, ID_BEGINNING_MIN = 3 };
 
@@ -23,14 +24,8 @@ static int take_name(void *context, const struct dp_name *name)
 	struct known *known = context;
 	struct known_name *to;
 
-	if (!(known->name_count & (known->name_count - 1))) { /* full: 0, 1, 2, 4 .. */
-		const size_t room = known->name_count ? 2 * known->name_count : 1;
-		struct known_name *names = reallocarray(known->names, room, sizeof(*names));
-
-		if (!names)
-			return -ENOMEM;
-		known->names = names;
-	}
+	if (!ARRAY_ROOM(known->names, known->name_count))
+		return -ENOMEM;
 	to = &known->names[known->name_count++];
 	*to = (struct known_name){.vni = name->vni, .address_count = name->address_count};
 	snprintf(to->name, sizeof(to->name), "%s", name->name);
@@ -75,12 +70,9 @@ static int read_tasks(struct known *known)
 
 		if (*entry->d_name == '.')
 			continue;
-		tasks = reallocarray(known->tasks, known->task_count + 1, sizeof(*tasks));
-		if (!tasks)
+		if (!ARRAY_ADD(known->tasks, known->task_count, (struct known_task){0}))
 			return -ENOMEM;
-		known->tasks = tasks;
-		tasks += known->task_count++;
-		*tasks = (struct known_task){0};
+		tasks = &known->tasks[known->task_count - 1];
 		snprintf(tasks->id, sizeof(tasks->id), "%s", entry->d_name);
 		find_links(known->view, tasks);
 	}

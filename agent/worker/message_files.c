@@ -10,8 +10,9 @@
 
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
+#include "lbtables/array.h"
 
-enum { ID_MAX = 64, FILE_MAX = 16 << 20, ITEMS_MIN = 16 };
+enum { ID_MAX = 64, FILE_MAX = 16 << 20 };
 
 const char *message_files_id(const ProtobufCMessage *message)
 {
@@ -63,18 +64,10 @@ static ssize_t index_of(const struct message_files *files, const char *id)
 /* Takes the message over. */
 static int add(struct message_files *files, ProtobufCMessage *message)
 {
-	if (files->count == files->room) {
-		const size_t room = files->room ? 2 * files->room : ITEMS_MIN;
-		ProtobufCMessage **items = reallocarray(files->items, room, sizeof(*items));
-
-		if (!items) {
-			protobuf_c_message_free_unpacked(message, NULL);
-			return -ENOMEM;
-		}
-		files->items = items;
-		files->room = room;
+	if (!ARRAY_ADD(files->items, files->count, message)) {
+		protobuf_c_message_free_unpacked(message, NULL);
+		return -ENOMEM;
 	}
-	files->items[files->count++] = message;
 	return 0;
 }
 

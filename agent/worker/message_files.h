@@ -16,7 +16,7 @@ struct message_files {
 	const ProtobufCMessageDescriptor *kind;
 	char *folder;
 	ProtobufCMessage **items;
-	size_t count, room;
+	size_t count;
 };
 
 /* Makes the folder, or reads what is in it; what is damaged is removed. */

@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 
 #include "dataplane/machine/netlink_client.h"
+#include "lbtables/array.h"
 
 enum { TIMEOUT_S = 1 };
 enum { BATCH = 256 }; /* sockets that are ended after one look */
@@ -113,16 +114,7 @@ void orphans_watch(struct orphans *orphans, const struct lb_task *task)
 	for (uint32_t i = 0; i < orphans->count; i++)
 		if (orphans->task[i].ifindex == task->ifindex && orphans->task[i].addr_be == lb_task_node_address(task))
 			return;
-	if (orphans->count == orphans->size) {
-		const uint32_t size = orphans->size ? orphans->size * 2 : 64;
-		struct orphans_task *larger = reallocarray(orphans->task, size, sizeof(*larger));
-
-		if (!larger)
-			return;
-		orphans->task = larger;
-		orphans->size = size;
-	}
-	orphans->task[orphans->count++] = (struct orphans_task){lb_task_node_address(task), task->ifindex};
+	(void)ARRAY_ADD(orphans->task, orphans->count, (struct orphans_task){lb_task_node_address(task), task->ifindex});
 }
 
 /* Another task, of the first count, has the address by now, and connections of its own. */

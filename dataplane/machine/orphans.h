@@ -18,7 +18,7 @@ struct orphans_task {
 /* Tasks that are there. Begins as zeros. */
 struct orphans {
 	struct orphans_task *task;
-	uint32_t count, size;
+	uint32_t count;
 	struct aside aside;
 	struct orphans_task *gone; /* the job's, as long as it runs */
 	uint32_t gone_count;

@@ -11,6 +11,7 @@
 #include <sys/random.h>
 
 #include "dataplane/machine/rtnl.h"
+#include "lbtables/array.h"
 
 enum { REQUEST_BYTES = 512 };
 
@@ -128,17 +129,7 @@ static int read_peer(const struct nlattr *attribute, void *context)
 		last->addr_be = peer.addr_be;
 		return MNL_CB_OK;
 	}
-	if (device->peer_count == device->peer_room) {
-		const uint32_t room = 2 * device->peer_room + 16;
-		struct wireguard_peer *peers = reallocarray(device->peers, room, sizeof(*peers));
-
-		if (!peers)
-			return MNL_CB_ERROR;
-		device->peers = peers;
-		device->peer_room = room;
-	}
-	device->peers[device->peer_count++] = peer;
-	return MNL_CB_OK;
+	return ARRAY_ADD(device->peers, device->peer_count, peer) ? MNL_CB_OK : MNL_CB_ERROR;
 }
 
 static int read_device_attribute(const struct nlattr *attribute, void *context)

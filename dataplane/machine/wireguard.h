@@ -26,7 +26,7 @@ struct wireguard_peer {
 struct wireguard_device {
 	uint8_t public_key[WIREGUARD_KEY_SIZE];
 	struct wireguard_peer *peers; /* sorted by key; the caller frees them */
-	uint32_t peer_count, peer_room;
+	uint32_t peer_count;
 };
 
 /* Has the kernel load the module. -ENOENT: it has none. */

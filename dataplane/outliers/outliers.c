@@ -12,6 +12,7 @@
 
 #include "dataplane/outliers/rounds.h"
 #include "dataplane/outliers/watched.h"
+#include "lbtables/array.h"
 
 enum {
 	LOOK_MS = 100,      /* at backends with the option */
@@ -23,7 +24,7 @@ enum {
 
 struct watched_list {
 	struct watched *at;
-	size_t count, room;
+	size_t count;
 };
 
 struct outliers {
@@ -361,11 +362,8 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .port_count = t->port_count,
 	    .rule.ejected = t->ejected,
 	};
-	struct watched *at = list->count < list->room ? list->at : reallocarray(list->at, 2 * list->room + 4, sizeof(w));
 
-	if (at && list->count == list->room)
-		*list = (struct watched_list){at, list->count, 2 * list->room + 4};
-	if (!at || !w.ports) {
+	if (!w.ports || !ARRAY_ROOM(list->at, list->count)) {
 		free(w.ports);
 		o->next_failed = true;
 		return -ENOMEM;

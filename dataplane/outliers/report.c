@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "dataplane/dataplane.h"
+#include "lbtables/array.h"
 
 enum { FIELD_SERVICE, FIELD_ADDRESS, FIELD_PORT, FIELD_OPTION, FIELD_CAUSE, FIELD_EJECTED, FIELD_EJECTIONS, FIELD_SINCE, FIELDS };
 
@@ -54,23 +55,14 @@ struct outlier_report outlier_report_read(const char *run_dir)
 {
 	struct outlier_report report = {0};
 	char path[PATH_MAX], line[256];
-	size_t room = 0;
 	FILE *f;
 
 	snprintf(path, sizeof(path), "%s/outliers", run_dir ? run_dir : DP_RUN_DIR);
 	f = fopen(path, "re");
 	if (!f)
 		return report;
-	while (fgets(line, sizeof(line), f)) {
-		if (report.count == room) {
-			struct outlier_row *rows = reallocarray(report.rows, room = 2 * room + 8, sizeof(*rows));
-
-			if (!rows)
-				break;
-			report.rows = rows;
-		}
+	while (fgets(line, sizeof(line), f) && ARRAY_ROOM(report.rows, report.count))
 		report.count += parse_row(line, &report.rows[report.count]);
-	}
 	fclose(f);
 	return report;
 }

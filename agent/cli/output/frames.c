@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/array.h"
+
 enum { HEADER = 8, FRAME_MAX = 64 << 20 };
 
 int frames_feed(void *user, const char *data, size_t size)
@@ -20,12 +22,9 @@ int frames_feed(void *user, const char *data, size_t size)
 		return 0;
 	if (frames->raw)
 		return frames->take(frames->user, 1, data, size);
-	all = realloc(frames->pending, frames->size + size);
-	if (!all)
+	if (!array_add_bytes(&frames->pending, &frames->size, data, size))
 		return -ENOMEM;
-	memcpy(all + frames->size, data, size);
-	frames->pending = all;
-	frames->size += size;
+	all = frames->pending;
 	while (!code && frames->size - at >= HEADER) {
 		uint32_t length;
 

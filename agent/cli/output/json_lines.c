@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/base/json_auto.h"
+#include "lbtables/array.h"
 
 enum { LINE_MAX_SIZE = 16 << 20 };
 
@@ -25,13 +26,9 @@ int json_lines_feed(void *user, const char *data, size_t size)
 
 	if (!size)
 		return 0;
-	all = lines->size + size <= LINE_MAX_SIZE ? realloc(lines->pending, lines->size + size)
-						  : NULL;
-	if (!all)
+	if (lines->size + size > LINE_MAX_SIZE || !array_add_bytes(&lines->pending, &lines->size, data, size))
 		return -ENOMEM;
-	memcpy(all + lines->size, data, size);
-	lines->pending = all;
-	lines->size += size;
+	all = lines->pending;
 	while (!code && (end = memchr(all + at, '\n', lines->size - at))) {
 		code = take(lines, all + at, (size_t)(end - all) - at);
 		at = (size_t)(end - all) + 1;

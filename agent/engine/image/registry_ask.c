@@ -16,6 +16,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "agent/engine/node/internal.h"
+#include "lbtables/array.h"
 
 enum {
 	DIGEST_MS_MAX = 1000,
@@ -173,17 +174,10 @@ struct buffer {
 static int keep(void *arg, const void *bytes, size_t length, struct error *error)
 {
 	struct buffer *buffer = arg;
-	char *larger;
 
 	if (length > IMAGE_CONFIG_MAX - buffer->length)
 		return error_set(error, -EFBIG, "config: is too large");
-	larger = realloc(buffer->bytes, buffer->length + length);
-	if (!larger)
-		return error_set(error, -ENOMEM, "out of memory");
-	memcpy(larger + buffer->length, bytes, length);
-	buffer->bytes = larger;
-	buffer->length += length;
-	return 0;
+	return array_add_bytes(&buffer->bytes, &buffer->length, bytes, length) ? 0 : error_set(error, -ENOMEM, "out of memory");
 }
 
 /* {"architecture","os"} of an image's config, or of an index's entry; NULL: it says none. */

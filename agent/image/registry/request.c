@@ -10,6 +10,7 @@
 #include "agent/image/registry/link.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
+#include "lbtables/array.h"
 
 struct transfer {
 	struct registry *registry;
@@ -220,16 +221,9 @@ int registry_request(struct registry *registry, const struct request *request, s
 int registry_keep(void *arg, const void *bytes, size_t length, struct error *error)
 {
 	struct buffer *buffer = arg;
-	char *larger;
 
 	if (length > IMAGE_MANIFEST_MAX - buffer->length)
 		return error_set(error, -EFBIG, "manifest: is larger than %d MiB",
 				 IMAGE_MANIFEST_MAX >> 20);
-	larger = realloc(buffer->bytes, buffer->length + length);
-	if (!larger)
-		return error_set(error, -ENOMEM, "out of memory");
-	memcpy(larger + buffer->length, bytes, length);
-	buffer->bytes = larger;
-	buffer->length += length;
-	return 0;
+	return array_add_bytes(&buffer->bytes, &buffer->length, bytes, length) ? 0 : error_set(error, -ENOMEM, "out of memory");
 }

@@ -349,9 +349,8 @@ static void of_files(void **state)
 	Fl__Secret kept = FL__SECRET__INIT;
 	Fl__Config kept_config = FL__CONFIG__INIT;
 	ProtobufCMessage *items[] = {&kept.base}, *config_items[] = {&kept_config.base};
-	const struct message_files all = {&fl__secret__descriptor, NULL, items, 1, 1};
-	const struct message_files all_configs = {&fl__config__descriptor, NULL, config_items, 1,
-						  1};
+	const struct message_files all = {&fl__secret__descriptor, NULL, items, 1};
+	const struct message_files all_configs = {&fl__config__descriptor, NULL, config_items, 1};
 	const struct template_files files = {&all, &all_configs};
 
 	(void)state;
