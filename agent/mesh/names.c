@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "dataplane/outliers/report.h"
+#include "lbtables/array.h"
 #include "lbtables/lb_backend.h"
 
 struct node_name {
@@ -16,12 +17,7 @@ struct node_name {
 struct port_name {
 	char service[64];
 	uint32_t protocol, published;
-};
-
-/* A port of host mode, or of a container. */
-struct own_port {
-	struct port_name port;
-	uint32_t ring; /* lb_ring.service */
+	uint32_t ring; /* lb_ring.service, for a port of host mode or of a container */
 };
 
 struct service_options {
@@ -36,32 +32,16 @@ struct network_name {
 
 struct names {
 	struct node_name *nodes;
-	struct port_name *ports;
-	struct names_backend *backends;
+	struct port_name *ports, *own_ports;
+	struct names_backend *backends, *servers;
+	struct names_backend *last; /* of the previous line, while the file is read */
 	struct network_name *networks;
 	struct service_options *options; /* of the services that have any */
-	struct names_server *servers;
-	struct names_override *overrides;
-	struct own_port *own_ports;
 	struct names_task *tasks;
 	struct names_vip *vips;
 	size_t own_port_count, task_count, vip_count;
-	size_t node_count, port_count, backend_count, network_count, options_count, server_count, override_count;
+	size_t node_count, port_count, backend_count, network_count, options_count, server_count;
 };
-
-/* Makes room for one more; false without memory. */
-static bool grow(void **array, size_t count, size_t size)
-{
-	void *larger;
-
-	if (count & (count - 1))
-		return true;
-	larger = realloc(*array, (count ? count * 2 : 1) * size);
-	if (!larger)
-		return false;
-	*array = larger;
-	return true;
-}
 
 struct ip_address_text names_address_text(struct ip_address address)
 {
@@ -80,98 +60,65 @@ static struct ip_address address_of(const char *text)
 	return ip_address_parse(text, &address) ? address : ip_address_of4((struct in_addr){(in_addr_t)strtoul(text, NULL, 16)});
 }
 
-/* The tables have the way of forwarding and the weight, which the line repeats. */
-static bool parse_server(struct names *n, const char *line)
-{
-	struct names_server s = {.position = (uint32_t)n->server_count};
-	char address[INET6_ADDRSTRLEN], real[INET6_ADDRSTRLEN], role[8];
-
-	if (sscanf(line, "server %63s %45s %hu %45s %*s %*u %7s %7s", s.service, address, &s.port, real, s.state, role) != 6)
-		return true;
-	if (!grow((void **)&n->servers, n->server_count, sizeof(s)))
-		return false;
-	s.address = address_of(address);
-	s.real = address_of(real);
-	s.backup = strcmp(role, "backup") == 0;
-	n->servers[n->server_count++] = s;
-	return true;
-}
-
-/* The lines for what this node alone knows. */
-static bool parse_own(struct names *n, const char *line)
+/* An override follows the line of its backend. For a server, the tables have the way of forwarding and the weight. */
+static bool parse_backend(struct names *n, const char *line)
 {
 	struct names_task task = {.backend.weight = 1};
-	struct names_backend *b = &task.backend;
-	struct own_port own;
-	struct names_vip vip;
+	struct names_backend *b = &task.backend, *last = n->last;
+	char address[INET6_ADDRSTRLEN], real[INET6_ADDRSTRLEN], role[8];
+	uint8_t *m = b->mac;
 
-	if (sscanf(line, "task %63s %63s %x %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %7s %95s %64s", b->service, b->node, &b->address.s_addr,
-		   &b->mac[0], &b->mac[1], &b->mac[2], &b->mac[3], &b->mac[4], &b->mac[5], b->state, task.name, task.id) == 12) {
-		if (!grow((void **)&n->tasks, n->task_count, sizeof(task)))
-			return false;
-		n->tasks[n->task_count++] = task;
-	} else if (sscanf(line, "here %63s %u %u %x", own.port.service, &own.port.protocol, &own.port.published, &own.ring) == 4) {
-		if (!grow((void **)&n->own_ports, n->own_port_count, sizeof(own)))
-			return false;
-		n->own_ports[n->own_port_count++] = own;
-	} else if (sscanf(line, "vip %63s %u %x %u", vip.service, &vip.vni, &vip.addr_be, &vip.tasks) == 4) {
-		if (!grow((void **)&n->vips, n->vip_count, sizeof(vip)))
-			return false;
-		n->vips[n->vip_count++] = vip;
+	n->last = NULL;
+	if (sscanf(line, "backend %63s %63s %45s %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %u %7s %63s", b->service, b->node, address, &m[0],
+		   &m[1], &m[2], &m[3], &m[4], &m[5], &b->weight, b->state, b->canary) >= 11) {
+		b->address = address_of(address);
+		return ARRAY_ADD(n->backends, n->backend_count, *b) && (n->last = &n->backends[n->backend_count - 1]);
 	}
+	if (sscanf(line, "task %63s %63s %45s %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %7s %95s %64s", b->service, b->node, address, &m[0],
+		   &m[1], &m[2], &m[3], &m[4], &m[5], b->state, task.name, task.id) == 12) {
+		b->address = address_of(address);
+		return ARRAY_ADD(n->tasks, n->task_count, task);
+	}
+	if (sscanf(line, "server %63s %45s %hu %45s %*s %*u %7s %7s", b->service, address, &b->port, real, b->state, role) == 6) {
+		b->address = address_of(address);
+		b->real = address_of(real);
+		b->backup = strcmp(role, "backup") == 0;
+		b->position = (uint32_t)n->server_count;
+		return ARRAY_ADD(n->servers, n->server_count, *b) && (n->last = &n->servers[b->position]);
+	}
+	if (last)
+		sscanf(line, "override %*s %*s %*u %u %7s", &last->file_weight, last->file_state);
 	return true;
 }
 
 _Static_assert(BALANCING_LINE_SIZE == 1024, "the width in parse_line");
 
+/* False: no memory. A line that is not understood is left out. */
 static bool parse_line(struct names *n, const char *line)
 {
 	struct service_options options;
 	struct network_name network;
-	struct names_backend b = {0};
-	struct names_override o;
+	struct port_name port = {0};
 	struct node_name node;
-	struct port_name port;
-	uint8_t *m = b.mac;
+	struct names_vip vip;
 	char text[BALANCING_LINE_SIZE];
 
-	if (*line == 's')
-		return parse_server(n, line);
-	if (*line == 't' || *line == 'h' || *line == 'v')
-		return parse_own(n, line);
-	if (*line == 'n' &&
-	    sscanf(line, "node %63s %x %x", node.name, &node.vtep_be, &node.addr_be) == 3) {
-		if (!grow((void **)&n->nodes, n->node_count, sizeof(node)))
-			return false;
-		n->nodes[n->node_count++] = node;
-	} else if (*line == 'p' && sscanf(line, "port %63s %u %u", port.service, &port.protocol,
-					  &port.published) == 3) {
-		if (!grow((void **)&n->ports, n->port_count, sizeof(port)))
-			return false;
-		n->ports[n->port_count++] = port;
-	} else if (*line == 'o' && sscanf(line, "options %63s %1023[^\n]", options.service, text) == 2) {
-		if (!grow((void **)&n->options, n->options_count, sizeof(options)))
-			return false;
-		options.balancing = balancing_parse_line(text);
-		n->options[n->options_count++] = options;
-	} else if (*line == 'o' && sscanf(line, "override %63s %45s %hu %u %7s", o.service, text, &o.port,
-					  &o.weight, o.state) == 5) {
-		if (!grow((void **)&n->overrides, n->override_count, sizeof(o)))
-			return false;
-		o.address = address_of(text);
-		n->overrides[n->override_count++] = o;
-	} else if (sscanf(line, "network %63s %u", network.name, &network.vni) == 2) {
-		if (!grow((void **)&n->networks, n->network_count, sizeof(network)))
-			return false;
-		n->networks[n->network_count++] = network;
-	} else if (sscanf(line, "backend %63s %63s %x %2hhx%2hhx%2hhx%2hhx%2hhx%2hhx %u %7s %63s",
-			  b.service, b.node, &b.address.s_addr, &m[0], &m[1], &m[2], &m[3], &m[4],
-			  &m[5], &b.weight, b.state, b.canary) >= 11) {
-		if (!grow((void **)&n->backends, n->backend_count, sizeof(b)))
-			return false;
-		n->backends[n->backend_count++] = b;
-	}
-	return true;
+	if (strchr("bts", *line) || !strncmp(line, "override", 8))
+		return parse_backend(n, line);
+	if (sscanf(line, "node %63s %x %x", node.name, &node.vtep_be, &node.addr_be) == 3)
+		return ARRAY_ADD(n->nodes, n->node_count, node);
+	if (sscanf(line, "port %63s %u %u", port.service, &port.protocol, &port.published) == 3)
+		return ARRAY_ADD(n->ports, n->port_count, port);
+	if (sscanf(line, "here %63s %u %u %x", port.service, &port.protocol, &port.published, &port.ring) == 4)
+		return ARRAY_ADD(n->own_ports, n->own_port_count, port);
+	if (sscanf(line, "vip %63s %u %x %u", vip.service, &vip.vni, &vip.addr_be, &vip.tasks) == 4)
+		return ARRAY_ADD(n->vips, n->vip_count, vip);
+	if (sscanf(line, "network %63s %u", network.name, &network.vni) == 2)
+		return ARRAY_ADD(n->networks, n->network_count, network);
+	if (sscanf(line, "options %63s %1023[^\n]", options.service, text) != 2)
+		return true;
+	options.balancing = balancing_parse_line(text);
+	return ARRAY_ADD(n->options, n->options_count, options);
 }
 
 static int compare_macs(const void *a, const void *b)
@@ -197,7 +144,7 @@ static int compare_services(const void *a, const void *b)
 
 static int compare_servers(const void *a, const void *b)
 {
-	const struct names_server *x = a, *y = b;
+	const struct names_backend *x = a, *y = b;
 
 	return ip_address_compare(x->real, y->real) ?: x->port - y->port ?: strcmp(x->service, y->service);
 }
@@ -217,7 +164,7 @@ static void mark_ejected(struct names *n, const char *run_dir)
 
 	for (size_t i = 0; report.count && i < n->backend_count; i++) {
 		struct names_backend *b = &n->backends[i];
-		const struct outlier_row *row = outlier_report_find(&report, b->service, ip_address_of4(b->address), 0);
+		const struct outlier_row *row = outlier_report_find(&report, b->service, b->address, 0);
 
 		if (row && row->ejected)
 			strcpy(b->state, "ejected");
@@ -264,7 +211,6 @@ void names_free(struct names *n)
 	free(n->networks);
 	free(n->options);
 	free(n->servers);
-	free(n->overrides);
 	free(n->own_ports);
 	free(n->tasks);
 	free(n->vips);
@@ -324,9 +270,9 @@ const struct names_vip *names_vip_of(const struct names *n, uint32_t vni, uint32
 /* Containers and a service may have one port at different addresses, and their rings tell them apart. ring 0: any. */
 static const char *own_service_of(const struct names *n, const struct lb_tables *tables, const struct port_name *port, uint32_t ring)
 {
-	for (const struct own_port *own = n->own_ports; n->own_port_count && own < n->own_ports + n->own_port_count; own++)
-		if (!compare_ports(&own->port, port) && (!ring || (ring < tables->ring_count && tables->rings[ring].service == own->ring)))
-			return own->port.service;
+	for (const struct port_name *own = n->own_ports; n->own_port_count && own < n->own_ports + n->own_port_count; own++)
+		if (!compare_ports(own, port) && (!ring || (ring < tables->ring_count && tables->rings[ring].service == own->ring)))
+			return own->service;
 	return NULL;
 }
 
@@ -391,27 +337,14 @@ const struct names_backend *names_backend_of(const struct names *n, const char *
 	return NULL;
 }
 
-const struct names_server *names_server_of(const struct names *n, const char *service, struct ip_address real,
-					   uint16_t port)
+const struct names_backend *names_server_of(const struct names *n, const char *service, struct ip_address real, uint16_t port)
 {
-	struct names_server wanted = {.real = real, .port = port};
+	struct names_backend wanted = {.real = real, .port = port};
 
 	if (!service || !n->server_count)
 		return NULL;
 	snprintf(wanted.service, sizeof(wanted.service), "%s", service);
 	return bsearch(&wanted, n->servers, n->server_count, sizeof(wanted), compare_servers);
-}
-
-const struct names_override *names_override_of(const struct names *n, const char *service, struct ip_address address,
-					       uint16_t port)
-{
-	for (size_t i = 0; service && i < n->override_count; i++) {
-		const struct names_override *o = &n->overrides[i];
-
-		if (ip_address_equals(o->address, address) && o->port == port && strcmp(o->service, service) == 0)
-			return o;
-	}
-	return NULL;
 }
 
 const char *names_node_of_vtep(const struct names *n, uint32_t vtep_be)

@@ -21,12 +21,23 @@ struct names;
 struct names *names_load(const char *run_dir);
 void names_free(struct names *n);
 
+/* What the tables do not hold of a backend. */
 struct names_backend {
-	char service[64], node[64], state[8];
+	char service[64], state[8]; /* a server's state is "active", "drain" or "down", whatever its health */
+	struct ip_address address;  /* a server's is as in the mesh file and in the checks' verdicts */
+	/* What the mesh file says, if `fairlead drain`, `enable` or `weight` has changed it; else file_state is "". */
+	char file_state[8];
+	uint32_t file_weight;
+	/* Of a task or a namespace. */
+	char node[64];
 	char canary[64]; /* the task's own service, if that is a canary of this one; else "" */
-	struct in_addr address;
 	uint8_t mac[6];
 	uint32_t weight;
+	/* Of a server. */
+	struct ip_address real; /* as in the tables: the uplink's address stands for a loopback address */
+	uint16_t port;          /* 0: each published port's target */
+	bool backup;
+	uint32_t position; /* among all servers of the mesh file */
 };
 /* A task or container of this node that has not ended, once for each of its addresses. */
 struct names_task {
@@ -45,31 +56,8 @@ const struct names_vip *names_vips(const struct names *n, size_t *count);
 /* NULL: not known. */
 const struct names_vip *names_vip_of(const struct names *n, uint32_t vni, uint32_t addr_be);
 
-/* What the director's tables do not hold of a server. */
-struct names_server {
-	char service[64];
-	struct ip_address address; /* as in the mesh file and in the checks' verdicts */
-	struct ip_address real;    /* as in the tables: the uplink's address stands for a loopback address */
-	uint16_t port;          /* 0: each published port's target */
-	uint32_t position;      /* among all servers of the mesh file */
-	char state[8];          /* "active", "drain" or "down", whatever its health */
-	bool backup;
-};
 /* NULL: not known. */
-const struct names_server *names_server_of(const struct names *n, const char *service, struct ip_address real,
-					   uint16_t port);
-
-/* What the mesh file says of a backend that `fairlead drain`, `enable` or `weight` has changed. */
-struct names_override {
-	char service[64];
-	struct ip_address address;
-	uint16_t port;
-	uint32_t weight;
-	char state[8];
-};
-/* NULL: the mesh file's values are in force. */
-const struct names_override *names_override_of(const struct names *n, const char *service, struct ip_address address,
-					       uint16_t port);
+const struct names_backend *names_server_of(const struct names *n, const char *service, struct ip_address real, uint16_t port);
 
 /* An address in the lines of servers and overrides. IPv4 has the hex digits that older releases read. */
 struct ip_address_text names_address_text(struct ip_address address);
@@ -79,7 +67,7 @@ void names_print_options(FILE *f, const char *service, const struct balancing *o
 const struct balancing *names_options_of(const struct names *n, const char *service);
 /* The services that have any, one by one; NULL: past the last. */
 const char *names_service_with_options(const struct names *n, size_t i);
-/* Of all services. */
+/* Of all services, without the servers. */
 const struct names_backend *names_backends(const struct names *n, size_t *count);
 
 /* By f->index and f->address_be, which may be any address that a packet is for, and by f->port if that is set. A

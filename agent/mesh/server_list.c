@@ -48,7 +48,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 }
 
 /* A drained server stays "drain" when its check fails, because the operator may have stopped it. */
-static const char *state_of(const struct lb_server *entry, const struct names_server *known)
+static const char *state_of(const struct lb_server *entry, const struct names_backend *known)
 {
 	switch (entry->state) {
 	case LB_SERVER_ACTIVE:
@@ -97,7 +97,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	const struct server_pool *pool = &list->pools[row->entry.pool];
 	const uint16_t port = ntohs(row->entry.port_be);
 	const struct ip_address real = row->real;
-	const struct names_server *known =
+	const struct names_backend *known =
 	    row->entry.state == LB_SERVER_REMOVED ? NULL : names_server_of(names, pool->service, real, port);
 	const uint64_t load = lb_read_once(&t->loads[row->id]);
 	/* A close may be counted before its open, and then borrows from the upper half. */
@@ -115,7 +115,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->ports_used = ports_used(t, row, pool);
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
-	row->override = names_override_of(names, row->service, row->address, port);
+	row->known = known;
 	row->outlier = outlier_report_find(&list->outliers, row->service, real, port);
 	if (row->outlier && row->outlier->ejected && row->entry.state == LB_SERVER_FAILED)
 		row->state = "ejected";

@@ -25,7 +25,7 @@ struct server_row {
 	const char *state;
 	bool usable; /* it takes new connections */
 	bool backup;
-	const struct names_override *override; /* NULL: the mesh file's state and weight are in force */
+	const struct names_backend *known;     /* NULL: the names lack it */
 	const struct check_verdict *check;     /* NULL: it has none */
 	const struct outlier_row *outlier;     /* NULL: it is well, and lacks the option eject */
 	uint32_t position;

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "agent/metrics/balancing.h"
 
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,10 +54,7 @@ static void print_options(FILE *page, const struct names *names)
 
 static void print_row(FILE *page, const char *name, const struct names_backend *b, double value)
 {
-	char address[INET_ADDRSTRLEN];
-
-	inet_ntop(AF_INET, &b->address, address, sizeof(address));
-	page_number(page, name, value, "service", b->service, "backend", address, "node", b->node,
+	page_number(page, name, value, "service", b->service, "backend", ip_address_text(b->address).text, "node", b->node,
 		    *b->canary ? "canary" : NULL, b->canary, NULL);
 }
 

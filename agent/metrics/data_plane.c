@@ -16,6 +16,7 @@
 #include "agent/metrics/verdicts.h"
 #include "dataplane/outcomes.h"
 #include "dataplane/view_ipv6.h"
+#include "lbtables/array.h"
 #include "lbtables/flows.h"
 #include "lbtables/frontends.h"
 #include "lbtables/lb_backend.h"
@@ -41,7 +42,7 @@ struct reading {
 	struct service *services;
 	struct backend *backends, *tasks;
 	struct backend_counts *counts; /* of the tasks */
-	size_t service_count, backend_count, task_count, service_room, backend_room;
+	size_t service_count, backend_count, task_count;
 	uint64_t open6;
 };
 
@@ -63,17 +64,17 @@ static void read_backend(struct reading *r, const char *service, const struct lb
 	const uint32_t kind = lb_backend_kind(entry);
 	const struct names_backend *known =
 	    kind == LB_BACKEND_NONE || kind == LB_BACKEND_DOWN ? NULL : names_backend_of(r->names, service, entry->t.inner_dst);
-	struct backend *b = &r->backends[r->backend_count];
+	struct backend *b;
 
-	if (!known)
+	if (!known || !ARRAY_ROOM(r->backends, r->backend_count))
 		return;
-	r->backend_count++;
+	b = &r->backends[r->backend_count++];
 	*b = (struct backend){.service = service,
 			      .node = known->node,
 			      .unresolved = kind == LB_BACKEND_UNRESOLVED,
 			      .entry = (uint64_t)ring->service << 32 | ordinal,
 			      .led = *led};
-	inet_ntop(AF_INET, &known->address, b->name, sizeof(b->name));
+	snprintf(b->name, sizeof(b->name), "%s", ip_address_text(known->address).text);
 }
 
 /* False: no memory, or they cannot be read. */
@@ -86,22 +87,6 @@ static bool read_backends(struct reading *r, const char *service, const struct l
 		read_backend(r, service, ring, i, &led[i]);
 	free(led);
 	return ok;
-}
-
-/* Room for more of them; false: no memory. */
-static bool grow(void **all, size_t *room, size_t wanted, size_t size)
-{
-	void *larger;
-
-	if (wanted <= *room)
-		return true;
-	wanted *= 2;
-	larger = reallocarray(*all, wanted, size);
-	if (!larger)
-		return false;
-	*all = larger;
-	*room = wanted;
-	return true;
 }
 
 /* A removed server is listed while it has flows, unless its successor has the same labels. */
@@ -118,8 +103,7 @@ static bool is_listed(const struct server_list *list, const struct server_row *r
 /* Call it last. */
 static void read_servers(struct reading *r)
 {
-	if (!r->tasks || !r->counts ||
-	    !grow((void **)&r->backends, &r->backend_room, r->backend_count + r->servers.count, sizeof(*r->backends)))
+	if (!r->tasks || !r->counts)
 		return;
 	for (uint32_t i = 0; i < r->servers.count; i++) {
 		const struct server_row *row = &r->servers.rows[i];
@@ -133,7 +117,8 @@ static void read_servers(struct reading *r)
 		if (!is_listed(&r->servers, row))
 			continue;
 		snprintf(b.name, sizeof(b.name), "%s", row->name);
-		r->backends[r->backend_count++] = b;
+		if (!ARRAY_ADD(r->backends, r->backend_count, b))
+			return;
 		b.forward = director_forward_name(row->entry.forward);
 		b.counts = &r->counts[r->task_count];
 		b.counts->task = *c;
@@ -163,11 +148,7 @@ static bool read_service(struct reading *r, const struct frontend *f, uint32_t i
 
 	if (!name || (uint64_t)ring.backends + ring.backend_count > r->tables->backend_count)
 		return true;
-	if (!grow((void **)&r->services, &r->service_room, r->service_count + 1,
-		  sizeof(*r->services)) ||
-	    !grow((void **)&r->backends, &r->backend_room, before + ring.backend_count,
-		  sizeof(*r->backends)) ||
-	    !read_backends(r, name, &ring))
+	if (!ARRAY_ROOM(r->services, r->service_count) || !read_backends(r, name, &ring))
 		return false;
 	r->services[r->service_count++] =
 	    (struct service){.name = name,
@@ -261,13 +242,10 @@ static const uint32_t *count_open(const struct reading *r)
 /* Those on overlay networks alone have no ring. */
 static void read_overlay_services(struct reading *r)
 {
-	const size_t published = r->service_count;
 	size_t count;
 	const struct names_vip *vips = names_vips(r->names, &count);
 
-	if (!grow((void **)&r->services, &r->service_room, published + count, sizeof(*r->services)))
-		return;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count && ARRAY_ROOM(r->services, r->service_count); i++)
 		r->services[r->service_count++] = (struct service){.name = vips[i].service, .backends = vips[i].tasks};
 }
 

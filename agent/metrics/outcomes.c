@@ -59,15 +59,14 @@ void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count
 void task_info_print(FILE *page, const struct names *names)
 {
 	static const char name[] = "fairlead_task_info";
-	char address[INET_ADDRSTRLEN];
 	size_t count;
 	const struct names_task *all = names_tasks(names, &count);
 
 	if (count)
 		page_family(page, name, PAGE_GAUGE, "The name and ID of a task of this node, for each of its addresses.");
 	for (const struct names_task *t = all; count && t < all + count; t++)
-		page_count(page, name, 1, "service", t->backend.service, "task",
-			   inet_ntop(AF_INET, &t->backend.address, address, sizeof(address)), "name", t->name, "task_id", t->id, NULL);
+		page_count(page, name, 1, "service", t->backend.service, "task", ip_address_text(t->backend.address).text, "name",
+			   t->name, "task_id", t->id, NULL);
 }
 
 struct vip_printing {

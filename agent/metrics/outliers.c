@@ -6,7 +6,7 @@
 
 static void print_row(FILE *page, const char *family, uint64_t value, const struct outlier_row *row, const struct names *names)
 {
-	const struct names_server *server = names_server_of(names, row->service, row->address, row->port);
+	const struct names_backend *server = names_server_of(names, row->service, row->address, row->port);
 
 	if (row->has_option)
 		page_count(page, family, value, "service", row->service, "task",

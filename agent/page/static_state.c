@@ -38,13 +38,6 @@ static json_t *number_text(size_t number)
 	return json_sprintf("%zu", number);
 }
 
-static json_t *address_text(uint32_t address_be)
-{
-	char text[INET_ADDRSTRLEN];
-
-	return json_string(inet_ntop(AF_INET, &address_be, text, sizeof(text)));
-}
-
 /* Services are numbered in the order of their ports. NULL: no frontend has that name. */
 static json_t *key_of(const struct round *r, const char *service)
 {
@@ -145,16 +138,16 @@ static void put_tasks(struct round *r)
 	for (size_t i = 0; i < count && r->cards < PAGE_TASKS_MAX; i++, r->cards++) {
 		const struct names_backend *b = &all[i];
 		const uint32_t vtep_be = names_vtep_of_node(r->names, b->node);
-		json_t *address = address_text(b->address.s_addr);
+		json_t *address = json_string(ip_address_text(b->address).text);
 
 		put(r->board, "node", vtep_be, json_pack("{s:s, s:s, s:s, s:s}", "name", b->node, "state", "ready", "availability",
 							 "active", "address", ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text));
 		put(r->board, "task", i + 1,
-		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o], s:o*}", "service", key_of(r, b->service), "name",
-			      b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
+		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o], s:o*}", "service", key_of(r, b->service),
+			      "name", b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
 			      strcmp(b->state, "down") == 0 ? "failed" : "running", "desired",
 			      strcmp(b->state, "drain") == 0 ? "shutdown" : "running", "current", true, "since", 0, "addresses",
-			      address, "fails", fails(outlier_report_find(&r->servers.outliers, b->service, ip_address_of4(b->address), 0))));
+			      address, "fails", fails(outlier_report_find(&r->servers.outliers, b->service, b->address, 0))));
 	}
 	if (count + r->servers.count > r->cards)
 		put(r->board, "more", 0, json_integer((json_int_t)(count + r->servers.count - r->cards)));

@@ -119,16 +119,15 @@ static json_t *server_json(const struct server_row *row)
 {
 	const struct lb_task_counters *c = &row->traffic;
 
-	return json_pack("{s:s?,s:n,s:s,s:n,s:s,s:s,s:i,s:f,s:I,s:I,s:I,s:n,s:i,s:s,s:b,s:I,s:I,s:I,s:I,s:I,s:o?,s:o?}",
-			 "service", or_null(row->service), "node", "address", ip_address_text(row->address).text, "mac", "kind",
-			 "server", "state", row->state, "weight", (int)row->entry.weight, "share", 100 * row->share,
-			 "packets", (json_int_t)c->rx_packets, "bytes", (json_int_t)c->rx_bytes, "connections",
-			 (json_int_t)c->flows, "canary", "port", (int)ntohs(row->entry.port_be), "forward",
-			 director_forward_name(row->entry.forward), "backup", row->backup, "active",
-			 (json_int_t)row->active, "inactive", (json_int_t)row->inactive, "max_connections",
+	return json_pack("{s:s?,s:n,s:s,s:n,s:s,s:s,s:i,s:f,s:I,s:I,s:I,s:n,s:i,s:s,s:b,s:I,s:I,s:I,s:I,s:I,s:o?,s:o?}", "service",
+			 or_null(row->service), "node", "address", ip_address_text(row->address).text, "mac", "kind", "server",
+			 "state", row->state, "weight", (int)row->entry.weight, "share", 100 * row->share, "packets",
+			 (json_int_t)c->rx_packets, "bytes", (json_int_t)c->rx_bytes, "connections", (json_int_t)c->flows, "canary",
+			 "port", (int)ntohs(row->entry.port_be), "forward", director_forward_name(row->entry.forward), "backup",
+			 row->backup, "active", (json_int_t)row->active, "inactive", (json_int_t)row->inactive, "max_connections",
 			 (json_int_t)row->entry.max_connections, "reply_packets", (json_int_t)c->tx_packets, "reply_bytes",
 			 (json_int_t)c->tx_bytes, "health", row->check ? health_json(row->check) : NULL, "file",
-			 show_override_json(row->override));
+			 show_override_json(row->known));
 }
 
 static void print_server(const struct server_row *row, int service_width, int name_width)
@@ -142,7 +141,7 @@ static void print_server(const struct server_row *row, int service_width, int na
 	       *row->service ? row->service : "-", name_width, row->name, director_forward_name(row->entry.forward),
 	       row->state, row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies,
 	       *health ? health : "-", row->backup ? "  (backup)" : "");
-	show_override(row->override);
+	show_override(row->known);
 }
 
 static int wider(int width, const char *text)

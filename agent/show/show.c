@@ -58,15 +58,16 @@ int show_json(json_t *value)
 	return failed ? 1 : 0;
 }
 
-void show_override(const struct names_override *override)
+void show_override(const struct names_backend *known)
 {
-	if (override)
-		printf("  (file: %s, weight %u)", override->state, override->weight);
+	if (known && *known->file_state)
+		printf("  (file: %s, weight %u)", known->file_state, known->file_weight);
 }
 
-json_t *show_override_json(const struct names_override *override)
+json_t *show_override_json(const struct names_backend *known)
 {
-	return override ? json_pack("{s:s,s:i}", "state", override->state, "weight", (int)override->weight) : NULL;
+	return known && *known->file_state ? json_pack("{s:s,s:i}", "state", known->file_state, "weight", (int)known->file_weight)
+					   : NULL;
 }
 
 uint64_t show_now_ns(void)
@@ -315,32 +316,28 @@ static void backend_row(const struct show *s, json_t *all, const char *service, 
 	const char *node = name ? name->node : names_node_of_vtep(s->names, backend_vtep(s, b));
 	const bool is_gone = lb_backend_kind(b) == LB_BACKEND_DOWN || lb_backend_kind(b) == LB_BACKEND_NONE;
 	const char *canary = name && *name->canary ? name->canary : NULL;
-	const struct names_override *override = name ? names_override_of(s->names, service, ip_address_of4(name->address), 0) : NULL;
 
 	if (name)
 		snprintf(weight, sizeof(weight), "%u", name->weight);
 	if (s->json) {
-		json_array_append_new(
-		    all,
-		    json_pack("{s:s?,s:s?,s:s?,s:s,s:s,s:s?,s:i,s:f,s:I,s:I,s:I,s:s?}", "service",
-			      service, "node", node, "address",
-			      name ? show_ip(name->address.s_addr) : NULL, "mac",
-			      show_mac(b->t.inner_dst), "kind", kind_name(b), "state",
-			      name ? name->state : NULL, "weight", name ? (int)name->weight : 0,
-			      "share", share, "packets", (json_int_t)c.packets, "bytes",
-			      (json_int_t)c.bytes, "connections", (json_int_t)c.flows, "canary", canary));
+		json_array_append_new(all, json_pack("{s:s?,s:s?,s:s?,s:s,s:s,s:s?,s:i,s:f,s:I,s:I,s:I,s:s?}", "service", service,
+						     "node", node, "address", name ? ip_address_text(name->address).text : NULL,
+						     "mac", show_mac(b->t.inner_dst), "kind", kind_name(b), "state",
+						     name ? name->state : NULL, "weight", name ? (int)name->weight : 0, "share",
+						     share, "packets", (json_int_t)c.packets, "bytes", (json_int_t)c.bytes,
+						     "connections", (json_int_t)c.flows, "canary", canary));
 		with_outcomes(json_array_get(all, json_array_size(all) - 1), outcomes_of_backend(s, b));
-		if (override)
-			json_object_set_new(json_array_get(all, json_array_size(all) - 1), "file", show_override_json(override));
+		if (name && *name->file_state)
+			json_object_set_new(json_array_get(all, json_array_size(all) - 1), "file", show_override_json(name));
 		return;
 	}
-	printf("%-20s %-12s %-15s %-17s %-10s %-7s %6s %6.2f%% %12" PRIu64 " %14" PRIu64
-	       " %11" PRIu64 "%s%s",
-	       or_dash(service), or_dash(node), name ? show_ip(name->address.s_addr) : "-",
-	       show_mac(b->t.inner_dst), kind_name(b), name ? name->state : is_gone ? "gone" : "-",
-	       weight, share, c.packets, c.bytes, c.flows, canary ? "  canary " : "",
-	       canary ? canary : "");
-	show_override(override);
+	printf("%-20s %-12s %-15s %-17s %-10s %-7s %6s %6.2f%% %12" PRIu64 " %14" PRIu64 " %11" PRIu64 "%s%s", or_dash(service),
+	       or_dash(node), name ? ip_address_text(name->address).text : "-", show_mac(b->t.inner_dst), kind_name(b),
+	       name      ? name->state
+	       : is_gone ? "gone"
+			 : "-",
+	       weight, share, c.packets, c.bytes, c.flows, canary ? "  canary " : "", canary ? canary : "");
+	show_override(name);
 	show_outcomes(outcomes_of_backend(s, b));
 	putchar('\n');
 }

@@ -34,8 +34,8 @@ bool show_begin_servers(const struct show *s);
 /* Prints it and lets go of it. */
 int show_json(json_t *value);
 /* What the mesh file says of a backend that the operator has changed. With NULL: nothing, and NULL. */
-void show_override(const struct names_override *override);
-json_t *show_override_json(const struct names_override *override);
+void show_override(const struct names_backend *known);
+json_t *show_override_json(const struct names_backend *known);
 /* The data plane's clock. */
 uint64_t show_now_ns(void);
 /* Text of an address, for one call of printf (eight buffers in turn). */

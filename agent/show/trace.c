@@ -39,8 +39,8 @@ static void say_backend(const struct show *s, const char *service, uint32_t inde
 	uint32_t kind = lb_backend_kind(b);
 
 	if (name)
-		printf("task %s on %s, weight %u, %s%s%s", show_ip(name->address.s_addr), name->node,
-		       name->weight, name->state, *name->canary ? ", of the canary " : "", name->canary);
+		printf("task %s on %s, weight %u, %s%s%s", ip_address_text(name->address).text, name->node, name->weight,
+		       name->state, *name->canary ? ", of the canary " : "", name->canary);
 	else
 		printf("task %s", show_mac(b->t.inner_dst));
 	if (kind == LB_BACKEND_LOCAL)
