@@ -3,7 +3,7 @@ netlink_client_dep = declare_dependency(dependencies: mnl_dep,
   link_with: static_library('netlink_client', 'machine/netlink_client.c', dependencies: mnl_dep))
 dataplane = static_library('dataplane',
   'mesh_parts.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
-  'dry_run.c', 'log.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
+  'dry_run.c', 'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
   'machine/conntrack.c', 'machine/cutter.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
   'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'xdp/apply.c', 'xdp/attach.c', 'xdp/compiled.c',

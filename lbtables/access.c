@@ -26,18 +26,6 @@ void access_rules_free(struct access_rules *rules)
 	*rules = (struct access_rules){0};
 }
 
-int access_rules_copy(const struct access_rules *rules, struct access_rules *out)
-{
-	struct access_rule *copy = malloc((rules->count + 1) * sizeof(*copy));
-
-	if (!copy)
-		return -ENOMEM;
-	if (rules->count)
-		memcpy(copy, rules->rules, rules->count * sizeof(*copy));
-	*out = (struct access_rules){copy, rules->count};
-	return 0;
-}
-
 static bool is_about_port(const struct access_rule *rule, const struct access_port *port)
 {
 	return (!rule->protocol || rule->protocol == port->protocol) &&

@@ -52,8 +52,6 @@ struct access_rules {
 	size_t count;
 };
 void access_rules_free(struct access_rules *rules);
-/* 0 or -ENOMEM. */
-int access_rules_copy(const struct access_rules *rules, struct access_rules *out);
 
 /* What rules are held to. */
 struct access_port {

@@ -34,7 +34,7 @@ struct mesh_apply {
 	struct mesh_this_node node;
 	struct mesh_thread thread;
 	struct mesh_overlay overlay;
-	struct mesh_plan plan;      /* of the thread while it is busy, and then: */
+	struct dp_plan plan; /* of the thread while it is busy, and then: */
 	struct mesh_encryption encryption;
 	struct mesh_local *planned; /* the tasks as they were */
 	size_t planned_count;
@@ -171,7 +171,7 @@ static void tell_in_force(struct mesh_apply *mesh, uint64_t version, bool failed
 
 static void plan_free(struct mesh_apply *mesh)
 {
-	mesh_plan_free(&mesh->plan);
+	dp_plan_free(&mesh->plan);
 	mesh_encryption_free(&mesh->encryption);
 	free(mesh->planned);
 	mesh->planned = NULL;

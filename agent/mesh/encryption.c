@@ -94,24 +94,17 @@ static void add_peers(const struct mesh_state *state, const struct mesh_self *se
 	}
 }
 
-static int add_entry_address(struct mesh_plan *plan)
+static int add_entry_address(struct dp_plan *plan)
 {
-	struct dp_mesh *dp = &plan->dp;
-	struct in_addr *addresses = reallocarray(plan->addresses, dp->address_count + 1, sizeof(*addresses));
-	struct lb_via *vias = reallocarray(plan->vias, dp->via_count + dp->peer_count + 1, sizeof(*vias));
+	const struct in_addr entry = {LB_ENTRY_ADDRESS_BE};
 
-	dp->addresses = plan->addresses = addresses ? addresses : plan->addresses;
-	dp->vias = plan->vias = vias ? vias : plan->vias;
-	if (!addresses || !vias)
-		return -ENOMEM;
-	addresses[dp->address_count++].s_addr = LB_ENTRY_ADDRESS_BE;
-	vias[dp->via_count++] = (struct lb_via){LB_ENTRY_ADDRESS_BE, dp->vtep.s_addr};
-	for (uint32_t i = 0; i < dp->peer_count; i++)
-		vias[dp->via_count++] = (struct lb_via){LB_ENTRY_ADDRESS_BE, dp->peers[i].s_addr};
-	return 0;
+	dp_plan_add_address(plan, entry);
+	for (uint32_t i = 0; i < plan->dp.peer_count; i++)
+		dp_plan_add_via(plan, entry, plan->dp.peers[i]);
+	return plan->failed ? -ENOMEM : 0;
 }
 
-int mesh_encryption_plan(const struct mesh_state *state, const struct mesh_self *self, struct mesh_plan *plan,
+int mesh_encryption_plan(const struct mesh_state *state, const struct mesh_self *self, struct dp_plan *plan,
 			 struct mesh_encryption *out)
 {
 	const bool ingress = state->vni && state->vni == state->encryption.ingress_vni;

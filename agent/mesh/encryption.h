@@ -20,7 +20,7 @@ struct mesh_encryption {
 };
 
 /* Sets plan->dp.encryption, if this node takes part in an encrypted network. *out must outlive the plan. -ENOMEM. */
-int mesh_encryption_plan(const struct mesh_state *state, const struct mesh_self *self, struct mesh_plan *plan,
+int mesh_encryption_plan(const struct mesh_state *state, const struct mesh_self *self, struct dp_plan *plan,
 			 struct mesh_encryption *out);
 void mesh_encryption_free(struct mesh_encryption *encryption);
 /* Whether the leader's mesh has the newest of the node's keys. */

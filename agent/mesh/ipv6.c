@@ -92,25 +92,23 @@ static void give_addresses(const struct dp_mesh *mesh, struct mesh_local *tasks,
 	}
 }
 
-static void set_addresses(struct dp_backend *backends, size_t backend_count, const struct mesh_local *tasks, size_t count)
+/* The plan owns the backends. */
+static void set_addresses(const struct dp_backend *backends, size_t backend_count, const struct mesh_local *tasks, size_t count)
 {
 	for (size_t i = 0; i < backend_count; i++) {
 		const size_t task = task_of(&backends[i], tasks, count);
 
 		if (task < count && tasks[task].ipv6.given)
-			backends[i].address6 = task_ipv6_address(tasks[task].address);
+			((struct dp_backend *)backends)[i].address6 = task_ipv6_address(tasks[task].address);
 	}
 }
 
-void mesh_ipv6_address_tasks(struct mesh_plan *plan, struct mesh_local *tasks, size_t count, const char *namespaces)
+void mesh_ipv6_address_tasks(struct dp_plan *plan, struct mesh_local *tasks, size_t count, const char *namespaces)
 {
-	size_t backends = 0;
-
 	if (!namespaces || !mesh_ipv6_is_published(&plan->dp))
 		return;
 	give_addresses(&plan->dp, tasks, count, namespaces);
 	for (uint32_t i = 0; i < plan->dp.service_count; i++)
-		backends += plan->services[i].backend_count;
-	set_addresses(plan->backends, backends, tasks, count);
-	set_addresses(plan->tasks, plan->dp.task_count, tasks, count);
+		set_addresses(plan->services[i].backends, plan->services[i].backend_count, tasks, count);
+	set_addresses(plan->dp.tasks, plan->dp.task_count, tasks, count);
 }

@@ -72,14 +72,6 @@ static bool is_here(const struct mesh_self *self, uint32_t vni)
 	return false;
 }
 
-static const struct mesh_local *find_local(const struct mesh_self *self, const char *task_id)
-{
-	for (size_t i = 0; i < self->task_count; i++)
-		if (!strcmp(self->tasks[i].task_id, task_id))
-			return &self->tasks[i];
-	return NULL;
-}
-
 static void add_entry(struct making *at, struct entries *entries, const struct entry *entry)
 {
 	at->failed |= !ARRAY_ADD(entries->items, entries->count, *entry);
@@ -132,7 +124,7 @@ static bool is_there(const struct making *at, const Fl__OverlayTask *task, bool 
 {
 	*serves = task->state == FL__MESH_BACKEND__STATE__ACTIVE;
 	if (!strcmp(task->node_id, at->self->node_id)) {
-		const struct mesh_local *local = find_local(at->self, task->id);
+		const struct mesh_local *local = mesh_self_task(at->self, task->id);
 
 		*serves &= local && !local->drains;
 		return local && local->link_count && !local->ended;

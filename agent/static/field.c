@@ -9,7 +9,7 @@
 #include "lbtables/lb_limits.h"
 #include "lbtables/lb_types.h"
 
-const char *const mesh_state_names[] = {[MESH_ACTIVE] = "active", [MESH_DRAIN] = "drain", [MESH_DOWN] = "down", NULL};
+const char *const mesh_state_names[] = {[DP_ACTIVE] = "active", [DP_DRAIN] = "drain", [DP_DOWN] = "down", NULL};
 
 int mesh_field_port(const struct json_place *place, uint16_t *port)
 {
@@ -256,7 +256,7 @@ int mesh_field_setting(const struct json_place *place, uint16_t weight_min, stru
 	const struct json_place weight_place = json_place_member(place, "weight");
 	const struct json_place state_place = json_place_member(place, "state");
 	int64_t weight = 1;
-	unsigned int state = MESH_ACTIVE;
+	unsigned int state = DP_ACTIVE;
 	int rc = 0;
 
 	if (json_place_given(&weight_place))
@@ -266,6 +266,6 @@ int mesh_field_setting(const struct json_place *place, uint16_t weight_min, stru
 	if (rc < 0)
 		return rc;
 	backend->weight = backend->file_weight = (uint16_t)weight;
-	backend->state = backend->file_state = (enum mesh_state)state;
+	backend->state = backend->file_state = (enum dp_state)state;
 	return 0;
 }

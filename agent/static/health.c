@@ -504,8 +504,7 @@ int mesh_health_read(const struct json_place *place, const struct check_spec *se
 	return 0;
 }
 
-const struct mesh_port *mesh_health_port(const struct static_service *service,
-					 const struct check_spec *spec)
+const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec)
 {
 	const enum check_type type = spec ? spec->request.type : CHECK_NONE;
 	const int protocol = type == CHECK_DNS || type == CHECK_UDP ? IPPROTO_UDP : IPPROTO_TCP;

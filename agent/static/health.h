@@ -15,6 +15,5 @@ int mesh_health_read(const struct json_place *place, const struct check_spec *se
 
 /* The port that a server's check goes to by default: the service's first of the check's protocol,
  * else its first. spec may be NULL. */
-const struct mesh_port *mesh_health_port(const struct static_service *service,
-					 const struct check_spec *spec);
+const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec);
 #endif

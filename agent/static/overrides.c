@@ -44,7 +44,7 @@ static void restore_line(struct mesh *mesh, const char *line)
 	    parse_number(new, &weight) && (weight || service->has_servers))
 		b->weight = weight;
 	if (b && !strcmp(field, "state") && !strcmp(old, mesh_state_names[b->file_state]) && can_run(mesh, b))
-		for (enum mesh_state state = MESH_ACTIVE; state <= MESH_DRAIN; state++)
+		for (enum dp_state state = DP_ACTIVE; state <= DP_DRAIN; state++)
 			if (!strcmp(new, mesh_state_names[state]))
 				b->state = state;
 }
@@ -160,7 +160,7 @@ int override_parse(const struct mesh *mesh, const char *const *words, size_t cou
 		return err;
 	snprintf(o.name, sizeof(o.name), "%s: backend %s", service->name, words[2]);
 	o.weight = o.backend->weight;
-	o.state = weighs ? o.backend->state : drains ? MESH_DRAIN : MESH_ACTIVE;
+	o.state = weighs ? o.backend->state : drains ? DP_DRAIN : DP_ACTIVE;
 	if (weighs && (!parse_number(words[3], &o.weight) || (!o.weight && !service->has_servers)))
 		return error_set(error, -EINVAL, "\"%s\" is not a weight; use %d to %d, or: fairlead drain",
 				 json_shown(words[3]).text, !service->has_servers, UINT16_MAX);

@@ -18,7 +18,7 @@ int overrides_store(const char *run_dir, const struct mesh *mesh, struct error *
 /* What a command asks for. */
 struct override {
 	struct static_backend *backend;
-	enum mesh_state state;
+	enum dp_state state;
 	uint16_t weight;
 	char name[2 * MESH_NAME_MAX + 16]; /* "web: backend 10.0.0.11:80" */
 };

@@ -11,7 +11,7 @@
 #include "lbtables/lb_limits.h"
 #include "lbtables/tables.h"
 
-static int read_port(const struct json_place *place, struct mesh_port *port)
+static int read_port(const struct json_place *place, struct dp_port *port)
 {
 	static const char *const keys[] = {"published", "target", "protocol", NULL};
 	static const char *const protocols[] = {"tcp", "udp", NULL};

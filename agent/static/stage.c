@@ -178,7 +178,7 @@ static bool take_verdicts(struct static_service *s, const struct checks *checks)
 		any_failed |= !verdicts.list[i].usable;
 	for (struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++) {
 		const struct check_verdict *verdict = any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
-		const bool failed = verdict && !verdict->usable && b->state != MESH_DOWN;
+		const bool failed = verdict && !verdict->usable && b->state != DP_DOWN;
 
 		changed |= failed != b->failed;
 		b->failed = failed;

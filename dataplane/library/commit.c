@@ -56,7 +56,7 @@ static void warn(void *context, struct error *warning)
 
 static int ask_driver(const struct fairlead *lb, const struct mesh *mesh, struct error *error)
 {
-	struct static_mesh m;
+	struct dp_plan m;
 	int err;
 
 	if (!lb->check_driver)
@@ -64,7 +64,7 @@ static int ask_driver(const struct fairlead *lb, const struct mesh *mesh, struct
 	if (static_mesh_make(mesh, &lb->host, &m))
 		return error_set(error, -ENOMEM, "out of memory");
 	err = lb->check_driver(lb->dp, &m.dp, error);
-	static_mesh_free(&m);
+	dp_plan_free(&m);
 	return err;
 }
 
@@ -118,7 +118,7 @@ static int draw_key(struct fairlead *lb, struct error *error)
 int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *error)
 {
 	struct dp_applied applied = {0};
-	struct static_mesh m;
+	struct dp_plan m;
 	int err = mesh->has_key ? 0 : draw_key(lb, error);
 
 	if (!err)
@@ -132,7 +132,7 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	library_drop_view(lb);
 	err = lb->outliers ? outliers_apply(lb->outliers, lb->ops, lb->dp, &m.dp, &applied, error)
 			   : lb->ops->apply(lb->dp, &m.dp, &applied, error);
-	static_mesh_free(&m);
+	dp_plan_free(&m);
 	lb->stale = lb->write_failed = err;
 	if (!err)
 		lb->applied = applied;

@@ -2,134 +2,50 @@
 #include "dataplane/library/convert.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define DUMMY_ADDRESS 0xc0000008U /* 192.0.0.8, RFC 7600 */
 
-static int allocate(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+/* A node answers at its addresses and at the virtual IPs. */
+static void add_node(const struct mesh *mesh, const struct static_node *node, struct dp_plan *plan)
 {
-	size_t addresses = mesh->vip_count + host->address_count, ports = 0, backends = 0, servers = 0, sources = 0;
+	const bool is_self = node == &mesh->nodes[mesh->self];
 
-	for (uint32_t i = 0; i < mesh->node_count; i++)
-		addresses += mesh->nodes[i].address_count + mesh->vip_count;
-	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		ports += mesh->services[i].port_count;
-		*(mesh->services[i].has_servers ? &servers : &backends) += mesh->services[i].backend_count;
-		sources += mesh->services[i].source_count;
-		addresses += mesh->services[i].balancing.address_count;
+	for (uint32_t i = 0; i < node->address_count + mesh->vip_count; i++) {
+		const struct in_addr address = i < node->address_count ? node->addresses[i] : mesh->vips[i - node->address_count];
+
+		if (is_self)
+			dp_plan_add_address(plan, address);
+		else
+			dp_plan_add_via(plan, address, node->vtep);
 	}
-	m->addresses = calloc(addresses + 1, sizeof(*m->addresses));
-	m->peers = calloc(mesh->node_count + 1, sizeof(*m->peers));
-	m->peer_mtus = calloc(mesh->node_count + 1, sizeof(*m->peer_mtus));
-	m->peers_down = calloc(mesh->node_count + 1, sizeof(*m->peers_down));
-	m->vias = calloc(addresses + 1, sizeof(*m->vias));
-	m->services = calloc(mesh->service_count + 1, sizeof(*m->services));
-	m->ports = calloc(ports + 1, sizeof(*m->ports));
-	m->backends = calloc(backends + 1, sizeof(*m->backends));
-	m->servers = calloc(servers + 1, sizeof(*m->servers));
-	m->sources_be = calloc(sources + 1, sizeof(*m->sources_be));
-	m->sources6 = calloc(sources + 1, sizeof(*m->sources6));
-	return m->addresses && m->peers && m->peer_mtus && m->vias && m->services && m->ports &&
-		       m->backends && m->peers_down && m->servers && m->sources_be && m->sources6
-		   ? 0
-		   : -ENOMEM;
-}
-
-/* The ways in: each node's addresses with its VTEP, and each virtual IP with each VTEP. */
-static void add_nodes(const struct mesh *mesh, struct static_mesh *m)
-{
-	const struct static_node *self = &mesh->nodes[mesh->self];
-	uint32_t vias = 0, addresses = 0, peers = 0;
-
-	for (uint32_t i = 0; i < self->address_count; i++)
-		m->addresses[addresses++] = self->addresses[i];
-	for (uint32_t i = 0; i < mesh->vip_count; i++)
-		m->addresses[addresses++] = mesh->vips[i];
-	for (uint32_t n = 0; n < mesh->node_count; n++) {
-		const struct static_node *node = &mesh->nodes[n];
-
-		for (uint32_t i = 0; i < node->address_count; i++)
-			m->vias[vias++] = (struct lb_via){node->addresses[i].s_addr,
-							  node->vtep.s_addr};
-		for (uint32_t i = 0; i < mesh->vip_count; i++)
-			m->vias[vias++] = (struct lb_via){mesh->vips[i].s_addr, node->vtep.s_addr};
-		if (n == mesh->self)
-			continue;
-		m->peer_mtus[peers] = node->mtu;
-		m->peers_down[peers] = node->down;
-		m->peers[peers++] = node->vtep;
-	}
-	m->dp.vtep = self->vtep;
-	m->dp.drained = self->drained || self->down;
-	m->dp.addresses = m->addresses;
-	m->dp.address_count = addresses;
-	m->dp.vias = m->vias;
-	m->dp.via_count = vias;
-	m->dp.peers = m->peers;
-	m->dp.peer_mtus = m->peer_mtus;
-	m->dp.peers_down = m->peers_down;
-	m->dp.peer_count = peers;
-}
-
-static void add_address(struct static_mesh *m, struct in_addr address)
-{
-	if (mesh_addresses_have(m->addresses, m->dp.address_count, address))
-		return;
-	m->addresses[m->dp.address_count++] = address;
-	m->vias[m->dp.via_count++] = (struct lb_via){address.s_addr, m->dp.vtep.s_addr};
+	dp_plan_add_vias6(plan, node->addresses6.at, node->addresses6.count, node->vtep);
+	dp_plan_add_vias6(plan, mesh->vips6.at, mesh->vips6.count, node->vtep);
+	if (!IN6_IS_ADDR_UNSPECIFIED(&node->vtep6))
+		plan->vteps6[plan->dp.vtep6_count++] = node->vtep6;
+	if (is_self)
+		plan->dp.drained = node->drained || node->down;
+	else
+		dp_plan_add_peer(plan, node->vtep, node->mtu, node->down);
 }
 
 /* Without "nodes": the addresses of the file and of the machine. The driver adds those that it announces. */
-static void add_lone_node(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+static void add_lone_node(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
 {
-	m->dp.vtep = static_lone_vtep(host);
-	m->dp.addresses = m->addresses;
-	m->dp.vias = m->vias;
-	m->dp.follows_addresses = true;
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
-		for (uint32_t i = 0; !s->balancing.announce && i < s->balancing.address_count; i++)
-			add_address(m, (struct in_addr){s->balancing.addresses_be[i]});
-	for (uint32_t i = 0; i < mesh->vip_count; i++)
-		add_address(m, mesh->vips[i]);
-	for (uint32_t i = 0; i < host->address_count; i++)
-		add_address(m, host->addresses[i]);
-}
-
-/* Only counts them while m->vias6 is NULL. */
-static void add_vias6(struct static_mesh *m, const struct in6_addr *addresses, uint32_t count, struct in_addr vtep)
-{
-	for (uint32_t i = 0; m->vias6 && i < count; i++)
-		m->vias6[m->dp.via6_count + i] = (struct dp_via6){addresses[i], vtep};
-	m->dp.via6_count += count;
-}
-
-static void list_vias6(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
-{
-	m->dp.via6_count = 0;
-	for (const struct static_node *node = mesh->nodes; node < mesh->nodes + mesh->node_count; node++) {
-		add_vias6(m, node->addresses6.at, node->addresses6.count, node->vtep);
-		add_vias6(m, mesh->vips6.at, mesh->vips6.count, node->vtep);
+	plan->dp.follows_addresses = true;
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (s->balancing.announce)
+			continue;
+		for (uint32_t i = 0; i < s->balancing.address_count; i++)
+			dp_plan_add_address(plan, (struct in_addr){s->balancing.addresses_be[i]});
+		dp_plan_add_vias6(plan, s->balancing.addresses6, s->balancing.address6_count, plan->dp.vtep);
 	}
-	if (mesh->node_count)
-		return;
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
-		add_vias6(m, s->balancing.addresses6, s->balancing.announce ? 0 : s->balancing.address6_count, m->dp.vtep);
-	add_vias6(m, mesh->vips6.at, mesh->vips6.count, m->dp.vtep);
-	add_vias6(m, host->addresses6.at, host->addresses6.count, m->dp.vtep);
-}
-
-static int add_ipv6(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
-{
-	list_vias6(mesh, host, m);
-	m->dp.vias6 = m->vias6 = calloc(m->dp.via6_count + 1, sizeof(*m->vias6));
-	list_vias6(mesh, host, m);
-	m->dp.families = mesh->families;
-	m->dp.vteps6 = m->vteps6 = calloc(mesh->node_count + 1, sizeof(*m->vteps6));
-	for (uint32_t i = 0; m->vteps6 && i < mesh->node_count; i++)
-		if (!IN6_IS_ADDR_UNSPECIFIED(&mesh->nodes[i].vtep6))
-			m->vteps6[m->dp.vtep6_count++] = mesh->nodes[i].vtep6;
-	return m->vias6 && m->vteps6 ? 0 : -ENOMEM;
+	for (uint32_t i = 0; i < mesh->vip_count; i++)
+		dp_plan_add_address(plan, mesh->vips[i]);
+	for (uint32_t i = 0; i < host->address_count; i++)
+		dp_plan_add_address(plan, host->addresses[i]);
+	dp_plan_add_vias6(plan, mesh->vips6.at, mesh->vips6.count, plan->dp.vtep);
+	dp_plan_add_vias6(plan, host->addresses6.at, host->addresses6.count, plan->dp.vtep);
 }
 
 struct in_addr static_lone_vtep(const struct host *host)
@@ -156,8 +72,7 @@ uint8_t static_server_forward(const struct host *host, const struct static_backe
 
 static struct director_server server_of(const struct host *host, const struct static_service *service, const struct static_backend *b)
 {
-	static const uint8_t states[] = {
-	    [MESH_ACTIVE] = LB_SERVER_ACTIVE, [MESH_DRAIN] = LB_SERVER_DRAIN, [MESH_DOWN] = LB_SERVER_DOWN};
+	static const uint8_t states[] = {[DP_ACTIVE] = LB_SERVER_ACTIVE, [DP_DRAIN] = LB_SERVER_DRAIN, [DP_DOWN] = LB_SERVER_DOWN};
 	const uint8_t forward = static_server_forward(host, b);
 
 	return (struct director_server){
@@ -174,46 +89,33 @@ static struct director_server server_of(const struct host *host, const struct st
 }
 
 /* Replies to a source that the node lacks at the moment would go elsewhere, so it is left out. */
-static void add_servers(const struct mesh *mesh, const struct host *host, struct static_mesh *m)
+static void add_servers(const struct host *host, const struct static_service *from, struct dp_service *to, struct dp_plan *plan)
 {
-	struct director_server *server = m->servers;
-	uint32_t *source = m->sources_be;
-	struct in6_addr *source6 = m->sources6;
+	struct director_server *servers = dp_plan_take(plan, from->backend_count, sizeof(*servers));
+	uint32_t *sources_be = from->source_count ? dp_plan_take(plan, from->source_count, sizeof(*sources_be)) : NULL;
+	struct in6_addr *sources6 = from->source_count ? dp_plan_take(plan, from->source_count, sizeof(*sources6)) : NULL;
 
-	for (uint32_t s = 0; s < mesh->service_count; s++) {
-		const struct static_service *from = &mesh->services[s];
-		struct dp_service *to = &m->services[s];
-
-		if (!from->has_servers)
+	to->servers = servers;
+	to->sources_be = sources_be;
+	to->sources6 = sources6;
+	for (uint32_t i = 0; servers && i < from->backend_count; i++)
+		servers[to->server_count++] = server_of(host, from, &from->backends[i]);
+	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
+		if (!host->unknown && !static_is_own(host, *a))
 			continue;
-		to->servers = server;
-		to->server_count = from->backend_count;
-		for (uint32_t i = 0; i < from->backend_count; i++)
-			*server++ = server_of(host, from, &from->backends[i]);
-		to->sources_be = source;
-		to->sources6 = source6;
-		for (const struct ip_address *a = from->sources; a < from->sources + from->source_count; a++) {
-			if (!host->unknown && !static_is_own(host, *a))
-				continue;
-			if (ip_address_is6(*a))
-				source6[to->source6_count++] = a->in6;
-			else
-				source[to->source_count++] = ip_address_to4(*a).s_addr;
-		}
-		source6 += to->source6_count;
-		source += to->source_count;
+		if (ip_address_is6(*a))
+			sources6[to->source6_count++] = a->in6;
+		else
+			sources_be[to->source_count++] = ip_address_to4(*a).s_addr;
 	}
-	m->dp.tcp_timeout_s = mesh->tcp_timeout_s;
-	m->dp.udp_timeout_s = mesh->udp_timeout_s;
 }
 
 static struct dp_backend backend_of(const struct mesh *mesh, const struct static_backend *b)
 {
-	const enum mesh_state state = mesh_backend_state(mesh, b);
 	struct dp_backend out = {
 	    .address = ip_address_to4(b->address),
 	    .weight = b->weight,
-	    .state = state == MESH_ACTIVE ? DP_ACTIVE : state == MESH_DRAIN ? DP_DRAIN : DP_DOWN,
+	    .state = mesh_backend_state(mesh, b),
 	    .vtep = mesh->nodes[b->node].vtep,
 	    .local = b->node == mesh->self,
 	    .interface = b->interface,
@@ -225,77 +127,52 @@ static struct dp_backend backend_of(const struct mesh *mesh, const struct static
 	return out;
 }
 
-static void add_services(const struct mesh *mesh, struct static_mesh *m)
+static void add_service(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_plan *plan)
 {
-	struct dp_port *port = m->ports;
-	struct dp_backend *backend = m->backends;
+	const uint32_t count = from->has_servers ? 0 : from->backend_count;
+	struct dp_backend *backends = dp_plan_take(plan, count, sizeof(*backends));
+	struct dp_service *to = &plan->services[plan->dp.service_count++];
 
-	for (uint32_t s = 0; s < mesh->service_count; s++) {
-		const struct static_service *from = &mesh->services[s];
-
-		m->services[s] = (struct dp_service){
-		    .name = from->name,
-		    .ports = port,
-		    .port_count = from->port_count,
-		    .backends = backend,
-		    .backend_count = from->has_servers ? 0 : from->backend_count,
-		    .allowed = from->allowed,
-		    .allowed_count = from->allowed_count,
-		    .balancing = from->balancing,
-		    .ring_size = from->ring_size,
-		};
-		for (uint32_t i = 0; i < from->port_count; i++)
-			*port++ = (struct dp_port){.protocol = from->ports[i].protocol,
-						   .published = from->ports[i].published,
-						   .target = from->ports[i].target};
-		for (uint32_t i = 0; i < m->services[s].backend_count; i++)
-			*backend++ = backend_of(mesh, &from->backends[i]);
-	}
-	m->dp.services = m->services;
-	m->dp.service_count = mesh->service_count;
+	*to = (struct dp_service){
+	    .name = from->name,
+	    .ports = from->ports,
+	    .port_count = from->port_count,
+	    .backends = backends,
+	    .backend_count = count,
+	    .allowed = from->allowed,
+	    .allowed_count = from->allowed_count,
+	    .balancing = from->balancing,
+	    .ring_size = from->ring_size,
+	};
+	for (uint32_t i = 0; backends && i < count; i++)
+		backends[i] = backend_of(mesh, &from->backends[i]);
+	if (from->has_servers)
+		add_servers(host, from, to, plan);
 }
 
-int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out)
+int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out)
 {
-	struct static_mesh m = {0};
-	int err = allocate(mesh, host, &m);
+	struct dp_mesh *dp = &out->dp;
 
-	if (err) {
-		static_mesh_free(&m);
-		return err;
+	if (dp_plan_begin(out, mesh->node_count, mesh->service_count)) {
+		dp->vtep = mesh->node_count ? mesh->nodes[mesh->self].vtep : static_lone_vtep(host);
+		for (uint32_t i = 0; i < mesh->node_count; i++)
+			add_node(mesh, &mesh->nodes[i], out);
+		if (!mesh->node_count)
+			add_lone_node(mesh, host, out);
+		for (uint32_t i = 0; i < mesh->service_count; i++)
+			add_service(mesh, host, &mesh->services[i], out);
 	}
-	if (mesh->node_count)
-		add_nodes(mesh, &m);
-	else
-		add_lone_node(mesh, host, &m);
-	if (add_ipv6(mesh, host, &m)) {
-		static_mesh_free(&m);
+	if (out->failed) {
+		dp_plan_free(out);
 		return -ENOMEM;
 	}
-	add_services(mesh, &m);
-	add_servers(mesh, host, &m);
-	m.dp.rules = &mesh->rules;
-	m.dp.vni = mesh->vni;
-	m.dp.vxlan_port = mesh->vxlan_port;
-	memcpy(m.dp.key, mesh->key, sizeof(m.dp.key));
-	*out = m;
+	dp->rules = &mesh->rules;
+	dp->families = mesh->families;
+	dp->vni = mesh->vni;
+	dp->vxlan_port = mesh->vxlan_port;
+	dp->tcp_timeout_s = mesh->tcp_timeout_s;
+	dp->udp_timeout_s = mesh->udp_timeout_s;
+	memcpy(dp->key, mesh->key, sizeof(dp->key));
 	return 0;
-}
-
-void static_mesh_free(struct static_mesh *m)
-{
-	free(m->addresses);
-	free(m->peers_down);
-	free(m->peer_mtus);
-	free(m->peers);
-	free(m->vias);
-	free(m->vias6);
-	free(m->vteps6);
-	free(m->services);
-	free(m->ports);
-	free(m->backends);
-	free(m->servers);
-	free(m->sources_be);
-	free(m->sources6);
-	memset(m, 0, sizeof(*m));
 }

@@ -4,28 +4,10 @@
 /* From a mesh and the machine's addresses to what the data plane applies. */
 #include "dataplane/library/host.h"
 #include "dataplane/library/mesh.h"
-#include "dataplane/dataplane.h"
+#include "dataplane/plan.h"
 
-struct static_mesh {
-	struct dp_mesh dp;
-	/* What dp points to; names and interfaces are the mesh's own. */
-	struct in_addr *addresses, *peers;
-	uint32_t *peer_mtus;
-	bool *peers_down;
-	struct lb_via *vias;
-	struct dp_via6 *vias6;
-	struct in6_addr *vteps6;
-	struct dp_service *services;
-	struct dp_port *ports;
-	struct dp_backend *backends;
-	struct director_server *servers;
-	uint32_t *sources_be;
-	struct in6_addr *sources6;
-};
-
-/* mesh must outlive out. 0 or -ENOMEM; free with static_mesh_free. */
-int static_mesh_make(const struct mesh *mesh, const struct host *host, struct static_mesh *out);
-void static_mesh_free(struct static_mesh *m);
+/* mesh must outlive out, which borrows from it. 0 or -ENOMEM; free with dp_plan_free. */
+int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out);
 
 /* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */
 struct in_addr static_lone_vtep(const struct host *host);

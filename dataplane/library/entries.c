@@ -11,7 +11,7 @@
 #include "lbtables/lb_limits.h"
 
 _Static_assert((int)FAIRLEAD_IPV4 == BALANCING_IPV4 && (int)FAIRLEAD_IPV6 == BALANCING_IPV6, "");
-_Static_assert((int)FAIRLEAD_ACTIVE == MESH_ACTIVE && (int)FAIRLEAD_DRAIN == MESH_DRAIN && (int)FAIRLEAD_DOWN == MESH_DOWN, "");
+_Static_assert((int)FAIRLEAD_ACTIVE == DP_ACTIVE && (int)FAIRLEAD_DRAIN == DP_DRAIN && (int)FAIRLEAD_DOWN == DP_DOWN, "");
 
 /* A message begins with the field, and each caller on the way out puts its own position in front. */
 #define REFUSE(...) library_refuse(-EINVAL, __VA_ARGS__)
@@ -160,7 +160,7 @@ uint32_t entries_find_node(const struct static_node *nodes, uint32_t count, cons
 	return MESH_NO_NODE;
 }
 
-static int read_port(const struct fairlead_port *ports, size_t index, struct mesh_port *to)
+static int read_port(const struct fairlead_port *ports, size_t index, struct dp_port *to)
 {
 	struct fairlead_port p;
 	const int err = library_copy_item(&p, sizeof(p), ports, index, "");
@@ -257,7 +257,7 @@ static int read_backend(const struct fairlead_backend *backends, size_t index, c
 	service->has_servers = !b.node;
 	to->weight = (uint16_t)(b.weight || b.flags & FAIRLEAD_WEIGHT_ZERO ? b.weight : 1);
 	to->failed = b.state == FAIRLEAD_FAILED;
-	to->state = to->failed ? MESH_ACTIVE : (enum mesh_state)b.state;
+	to->state = to->failed ? DP_ACTIVE : (enum dp_state)b.state;
 	return b.node ? read_namespace(&b, mesh, to) : read_server(&b, service, to);
 }
 

@@ -137,7 +137,7 @@ static int check_loop(const struct place *at)
 
 	if (!is_answered(at->fit, address))
 		return 0;
-	for (const struct mesh_port *p = at->service->ports; p < at->service->ports + at->service->port_count; p++) {
+	for (const struct dp_port *p = at->service->ports; p < at->service->ports + at->service->port_count; p++) {
 		const uint16_t port = mesh_server_port(at->backend, p);
 		const struct static_service *owner = service_at(at->fit->mesh, address, p->protocol, port);
 
@@ -265,7 +265,7 @@ static int check_server(struct place *at)
 		return err;
 	if (static_server_forward(at->fit->host, b) == LB_FORWARD_LOCAL)
 		return check_local(at);
-	return b->state == MESH_DOWN ? check_twin(at) : check_route(at);
+	return b->state == DP_DOWN ? check_twin(at) : check_route(at);
 }
 
 /* keepalived's addresses are on one node at a time, so "vips" vouches for them. */

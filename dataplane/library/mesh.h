@@ -13,9 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lbtables/access.h"
-#include "lbtables/balancing.h"
-#include "lbtables/error.h"
+#include "dataplane/dataplane.h"
 #include "lbtables/ip_address.h"
 #include "lbtables/lb_limits.h"
 
@@ -40,8 +38,6 @@ enum {
 
 #define MESH_NO_NODE UINT32_MAX
 
-enum mesh_state { MESH_ACTIVE, MESH_DRAIN, MESH_DOWN };
-
 struct mesh_addresses6 {
 	struct in6_addr *at;
 	uint32_t count;
@@ -63,7 +59,7 @@ struct static_backend {
 	uint32_t node; /* index into nodes; MESH_NO_NODE: a server */
 	struct ip_address address; /* of a namespace: IPv4 */
 	uint16_t weight, file_weight; /* they differ by an override (agent/static/overrides.h) */
-	enum mesh_state state, file_state;
+	enum dp_state state, file_state;
 	/* Of a namespace. */
 	uint8_t mac[ETH_ALEN];
 	char interface[IF_NAMESIZE]; /* "" where not given */
@@ -78,14 +74,9 @@ struct static_backend {
 	struct check_spec *check; /* NULL: the service's */
 };
 
-struct mesh_port {
-	uint16_t published, target; /* host byte order */
-	uint8_t protocol;           /* IPPROTO_TCP, IPPROTO_UDP */
-};
-
 struct static_service {
 	char name[MESH_NAME_MAX];
-	struct mesh_port *ports;
+	struct dp_port *ports;
 	uint32_t port_count;
 	struct static_backend *backends;
 	uint32_t backend_count;
@@ -161,7 +152,7 @@ static inline uint8_t mesh_family_of(struct ip_address address)
 }
 
 /* Where a server listens for a published port. */
-static inline uint16_t mesh_server_port(const struct static_backend *server, const struct mesh_port *port)
+static inline uint16_t mesh_server_port(const struct static_backend *server, const struct dp_port *port)
 {
 	return server->port ? server->port : port->target;
 }
@@ -188,16 +179,15 @@ static inline bool mesh_has_servers(const struct mesh *mesh)
 
 /* The state in force: a backend goes down with its node. A node that reads its own entry as down is
  * evidently alive, so its backends keep their open connections. */
-static inline enum mesh_state mesh_backend_state(const struct mesh *mesh,
-						 const struct static_backend *backend)
+static inline enum dp_state mesh_backend_state(const struct mesh *mesh, const struct static_backend *backend)
 {
 	if (backend->node == MESH_NO_NODE)
 		return backend->state;
-	if (backend->state == MESH_ACTIVE && mesh->nodes[backend->node].drained)
-		return MESH_DRAIN;
-	if (backend->state == MESH_DOWN || !mesh->nodes[backend->node].down)
+	if (backend->state == DP_ACTIVE && mesh->nodes[backend->node].drained)
+		return DP_DRAIN;
+	if (backend->state == DP_DOWN || !mesh->nodes[backend->node].down)
 		return backend->state;
-	return backend->node == mesh->self ? MESH_DRAIN : MESH_DOWN;
+	return backend->node == mesh->self ? DP_DRAIN : DP_DOWN;
 }
 
 /* The copy shares the arrays of those services that count their owners, which all must. NULL: no memory. */

@@ -70,7 +70,7 @@ static int check_namespaces(const struct mesh *mesh, const struct static_service
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		const struct static_backend *b = &s->backends[i];
 
-		if (!*b->interface && b->node == mesh->self && b->state != MESH_DOWN)
+		if (!*b->interface && b->node == mesh->self && b->state != DP_DOWN)
 			return REFUSE(".backends[%u].interface: missing; the task runs on this node (\"%.40s\"): name the host side of "
 				      "its veth, or set state \"down\"; for an ordinary server remove \"node\"",
 				      i, mesh->nodes[b->node].name);
@@ -92,7 +92,7 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 	if (keeps_port && s->balancing.eject_after)
 		return REFUSE(".eject: replies from backends[%u] bypass the node with %s; use a health check, or fullnat or nat", index,
 			      director_forward_name(b->forward));
-	for (const struct mesh_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
+	for (const struct dp_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
 		if (mesh_server_port(b, p) != p->published)
 			return REFUSE(".backends[%u]: %s cannot change the port from %u to %u; remove %s and let the server listen on "
 				      "%u, or use fullnat or nat",

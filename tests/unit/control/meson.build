@@ -92,7 +92,7 @@ if cmocka_dep.found()
       dependencies: [name == 'refused' ? refusal_dep : [], mesh_table_dep, attachment_plan_dep, unit_deps]))
   endforeach
   test('mesh_encryption', executable('test_mesh_encryption', 'mesh/encryption_test.c', agent_mesh,
-    '../../../agent/mesh/encryption.c', dependencies: [mesh_table_dep, attachment_plan_dep, unit_deps]))
+    '../../../agent/mesh/encryption.c', '../../../dataplane/plan.c', dependencies: [mesh_table_dep, attachment_plan_dep, unit_deps]))
 
   foreach name : ['assignments', 'presence', 'reports']
     test(name, executable('test_' + name, 'dispatcher' / name + '_test.c',

@@ -108,7 +108,7 @@ static void checks_that_cannot_work_are_refused(void **state)
 
 static void a_check_goes_to_a_port_of_its_protocol(void **state)
 {
-	struct mesh_port ports[] = {{.protocol = IPPROTO_UDP}, {.protocol = IPPROTO_TCP}};
+	struct dp_port ports[] = {{.protocol = IPPROTO_UDP}, {.protocol = IPPROTO_TCP}};
 	struct static_service service = {.ports = ports, .port_count = 2};
 	AUTO_FREE struct check_spec *http = spec_of("{'type':'http'}", NULL);
 	AUTO_FREE struct check_spec *dns = spec_of("{'type':'dns'}", NULL);

@@ -4,7 +4,7 @@
 
 static struct mesh_local locals[2];
 static struct mesh_self self;
-static struct mesh_plan plan;
+static struct dp_plan plan;
 
 static int begin(void **unused)
 {
@@ -22,13 +22,13 @@ static int begin(void **unused)
 
 static int end(void **unused)
 {
-	mesh_plan_free(&plan);
+	dp_plan_free(&plan);
 	return tear_down(unused);
 }
 
 static const struct dp_mesh *make(void)
 {
-	mesh_plan_free(&plan);
+	dp_plan_free(&plan);
 	assert_int_equal(mesh_plan_make(&state, &self, &plan), 0);
 	return &plan.dp;
 }

@@ -5,7 +5,7 @@
 #include "tests/unit/agent/static/documents.h"
 
 static struct mesh *mesh;
-static struct static_mesh made;
+static struct dp_plan made;
 
 static int set_up(void **state)
 {
@@ -21,7 +21,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
 	(void)state;
-	static_mesh_free(&made);
+	dp_plan_free(&made);
 	mesh_free(mesh);
 	return 0;
 }

@@ -72,18 +72,18 @@ static void reads_services(void **state)
 	assert_string_equal(web->backends[0].interface, "veth-web1");
 	assert_address(web->backends[0].gateway, "10.1.1.1");
 	assert_int_equal(web->backends[0].weight, 3);
-	assert_int_equal(web->backends[0].state, MESH_ACTIVE);
+	assert_int_equal(web->backends[0].state, DP_ACTIVE);
 	assert_int_equal(web->backends[1].node, 1);
 	assert_memory_equal(web->backends[1].mac, "\x02\x42\x0a\x01\x02\x02", 6);
 	assert_string_equal(web->backends[1].interface, "");
 	assert_int_equal(web->backends[1].gateway.s_addr, 0);
 	assert_int_equal(web->backends[1].weight, 65535);
-	assert_int_equal(web->backends[1].state, MESH_DRAIN);
+	assert_int_equal(web->backends[1].state, DP_DRAIN);
 	assert_false(db->balancing.dsr);
 	assert_int_equal(db->ring_size, 0);
 	assert_int_equal(db->ports[0].published, 65535);
 	assert_int_equal(db->ports[0].protocol, IPPROTO_TCP);
-	assert_int_equal(db->backends[0].state, MESH_DOWN);
+	assert_int_equal(db->backends[0].state, DP_DOWN);
 	assert_int_equal(db->backends[1].weight, 1);
 	mesh_free(mesh);
 }

@@ -329,7 +329,7 @@ static void take_step(struct model model[SERVERS], unsigned int *seed)
 		m->weight = m->listed ? value : m->weight;
 	} else {
 		assert_int_equal(command(kind == 6 ? "drain" : "enable", address, NULL) == 0, m->listed);
-		m->state = !m->listed ? m->state : kind == 6 ? MESH_DRAIN : MESH_ACTIVE;
+		m->state = !m->listed ? m->state : kind == 6 ? DP_DRAIN : DP_ACTIVE;
 	}
 }
 

@@ -86,7 +86,7 @@ static void conversion(void **state)
 	struct in_addr own[] = {address("10.0.0.1"), address("10.0.0.2"), address("192.0.2.10")};
 	const struct dp_service *web, *dns;
 	char *json = quoted(servers);
-	struct static_mesh made;
+	struct dp_plan made;
 	struct mesh *mesh;
 
 	(void)state;
@@ -119,7 +119,7 @@ static void conversion(void **state)
 	is_server(&dns->servers[0], "10.0.0.12", 0, LB_FORWARD_GUE, LB_SERVER_ACTIVE);
 	is_server(&dns->servers[1], "10.0.0.2", 0, LB_FORWARD_LOCAL, LB_SERVER_ACTIVE);
 	is_server(&dns->servers[2], "10.0.0.13", 0, LB_FORWARD_DR, LB_SERVER_DOWN);
-	static_mesh_free(&made);
+	dp_plan_free(&made);
 	mesh_free(mesh);
 	free(json);
 }
@@ -179,7 +179,7 @@ static void ipv6_conversion(void **state)
 	struct in6_addr own[2];
 	struct mesh *mesh = mesh6();
 	const struct dp_service *both;
-	struct static_mesh made;
+	struct dp_plan made;
 
 	(void)state;
 	inet_pton(AF_INET6, "2001:db8::2", &own[0]);
@@ -196,7 +196,7 @@ static void ipv6_conversion(void **state)
 	assert_true(IN6_IS_ADDR_UNSPECIFIED(&both->servers[2].address6));
 	is_server(&made.dp.services[1].servers[1], "0.0.0.0", 8443, LB_FORWARD_LOCAL, LB_SERVER_ACTIVE);
 	is_address6(made.dp.services[1].servers[1].address6, "2001:db8::1");
-	static_mesh_free(&made);
+	dp_plan_free(&made);
 	mesh_free(mesh);
 }
 
@@ -234,7 +234,7 @@ static void ipv6_overrides(void **state)
 	assert_int_equal(overrides_store(run_dir, mesh, NULL), 0);
 	assert_int_equal(overrides_restore(run_dir, restarted, NULL), 0);
 	for (int i = 0; i < 4; i++)
-		assert_int_equal(restarted->services->backends[i].state, i == 3 ? MESH_DRAIN : MESH_ACTIVE);
+		assert_int_equal(restarted->services->backends[i].state, i == 3 ? DP_DRAIN : DP_ACTIVE);
 	snprintf(path, sizeof(path), "%s/overrides", run_dir);
 	assert_int_equal(remove(path) || remove(run_dir), 0);
 	mesh_free(restarted);

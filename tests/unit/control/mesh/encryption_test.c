@@ -6,7 +6,7 @@
 #include "control/store/encryption.h"
 #include "tests/unit/control/mesh/told.h"
 
-static struct mesh_plan plan;
+static struct dp_plan plan;
 static struct mesh_encryption encryption;
 static struct mesh_link overlay_link = {.vni = 5000};
 static struct mesh_local task = {.links = &overlay_link, .link_count = 1};
@@ -128,12 +128,10 @@ static void test_an_older_leader_cannot_switch_it_off(void **state)
 	mesh_state_clear(&node);
 	node = restarted;
 
-	plan = (struct mesh_plan){.services = &service, .dp.service_count = 1};
+	plan = (struct dp_plan){.services = &service, .dp.service_count = 1};
 	assert_true(make_plan()->ingress);
 	assert_false(service.balancing.dsr);
-	free(plan.addresses);
-	free(plan.vias);
-	plan = (struct mesh_plan){0};
+	dp_plan_free(&plan);
 }
 
 int main(void)
