@@ -4,66 +4,15 @@
  * together, after it, and those that come while that goes on after that; what failed is tried again
  * after a pause (control/base/retry.h).
  */
-#include "agent/mesh/apply.h"
-
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "agent/mesh/encryption.h"
-#include "agent/mesh/failing.h"
-#include "agent/mesh/ipv6.h"
-#include "agent/mesh/journal.h"
-#include "agent/mesh/names_file.h"
-#include "agent/mesh/overlay.h"
-#include "agent/mesh/this_node.h"
-#include "agent/mesh/thread.h"
-#include "control/base/durable.h"
-#include "control/base/retry.h"
+#include "agent/mesh/apply_internal.h"
 #include "dataplane/addresses.h"
 
 enum { TICK_MS = 1000 };
 
-struct mesh_apply {
-	struct mesh_apply_options options;
-	struct mesh_state state;
-	struct mesh_journal file;
-	Fl__MeshUpdate *message; /* what mesh_apply_current gave out */
-
-	struct mesh_this_node node;
-	struct mesh_thread thread;
-	struct mesh_overlay overlay;
-	struct dp_plan plan; /* of the thread while it is busy, and then: */
-	struct mesh_encryption encryption;
-	struct mesh_local *planned; /* the tasks as they were */
-	size_t planned_count;
-	uint64_t planned_changes, planned_version;
-	uint64_t in_force; /* as it was told, and whether it had failed */
-	bool failed;
-	bool publishes_ipv6; /* by the last plan */
-	bool leaves; /* the data plane is to be taken off once the thread is done and addresses are handed over */
-
-	struct error error, disk_error; /* that were said last; code 0: all is well */
-	char description[1024];         /* what runs; "": nothing */
-	struct retry retry;
-	unsigned int uplink; /* what it looked like when that began (uplink_state) */
-	bool stale;          /* the data plane is not what it should be */
-	/* Of what this node was told and knows; how many of them were applied, or tried to be. */
-	uint64_t changes, followed;
-	struct names_file names;
-	struct mesh_failing *failing; /* NULL: there is no data plane, or it is closing */
-	struct dp_encryption_status keys; /* as the last apply left them */
-
-	uv_timer_t soon, tick;
-	unsigned int handles; /* timers that are open */
-	bool closing;
-	void (*closed)(void *context);
-	void *closed_context;
-};
-
-__attribute__((format(printf, 2, 3))) static void say(const struct mesh_apply *mesh,
-						      const char *format, ...)
+void mesh_apply_say(const struct mesh_apply *mesh, const char *format, ...)
 {
 	char line[600];
 	va_list args;
@@ -77,10 +26,10 @@ __attribute__((format(printf, 2, 3))) static void say(const struct mesh_apply *m
 }
 
 /* Once, however often it is tried again. */
-static void say_error(struct mesh_apply *mesh, struct error *said, const struct error *error)
+void mesh_apply_say_error(struct mesh_apply *mesh, struct error *said, const struct error *error)
 {
 	if (said->code != error->code || strcmp(said->message, error->message) != 0)
-		say(mesh, "routing mesh: %s", error->message);
+		mesh_apply_say(mesh, "routing mesh: %s", error->message);
 	*said = *error;
 }
 
@@ -88,10 +37,6 @@ static const char *run_folder(const struct mesh_apply *mesh)
 {
 	return mesh->options.run ? mesh->options.run : DP_RUN_DIR;
 }
-
-/* -- the data plane --------------------------------------------------------------------------- */
-
-static void changed(struct mesh_apply *mesh);
 
 /* A number that another interface, or another MTU, changes. */
 static unsigned int uplink_state(const struct mesh_apply *mesh)
@@ -103,7 +48,7 @@ static unsigned int uplink_state(const struct mesh_apply *mesh)
 
 static void has_failed(struct mesh_apply *mesh, const struct error *error)
 {
-	say_error(mesh, &mesh->error, error);
+	mesh_apply_say_error(mesh, &mesh->error, error);
 	retry_failed(&mesh->retry, uv_now(mesh->options.loop));
 	mesh->uplink = uplink_state(mesh);
 	mesh->stale = true;
@@ -125,7 +70,7 @@ static void describe(struct mesh_apply *mesh, bool opened)
 
 	snprintf(mesh->description, sizeof(mesh->description), "%s", now);
 	if (*now && (opened || differs))
-		say(mesh, "routing mesh: %s", now);
+		mesh_apply_say(mesh, "routing mesh: %s", now);
 }
 
 /* By an agent before us. It may publish what is gone by now. */
@@ -140,8 +85,8 @@ static bool is_left_over(const struct mesh_apply *mesh)
  * verifier. */
 static bool is_wanted(const struct mesh_apply *mesh)
 {
-	for (size_t i = 0; i < mesh->node.tasks.count; i++)
-		if (mesh->node.tasks.items[i].port_count)
+	for (size_t i = 0; i < mesh->tasks.count; i++)
+		if (mesh->tasks.items[i].port_count)
 			return true;
 	return mesh->state.version || is_left_over(mesh);
 }
@@ -149,8 +94,8 @@ static bool is_wanted(const struct mesh_apply *mesh)
 /* Whoever waits to stop a task hears that no more connections come to it, or that they will. */
 static void tell_drained(struct mesh_apply *mesh)
 {
-	for (size_t i = 0; i < mesh->node.tasks.count; i++) {
-		struct mesh_local *task = &mesh->node.tasks.items[i];
+	for (size_t i = 0; i < mesh->tasks.count; i++) {
+		struct mesh_local *task = &mesh->tasks.items[i];
 
 		if (!task->drain_change || task->drain_change > mesh->followed)
 			continue;
@@ -169,55 +114,6 @@ static void tell_in_force(struct mesh_apply *mesh, uint64_t version, bool failed
 	mesh->options.in_force(mesh->options.context, version, failed);
 }
 
-static void plan_free(struct mesh_apply *mesh)
-{
-	dp_plan_free(&mesh->plan);
-	mesh_encryption_free(&mesh->encryption);
-	free(mesh->planned);
-	mesh->planned = NULL;
-}
-
-/* The thread has a list of tasks of its own: this one's may move. What they point to stays
- * (forget_ended). */
-static int apply_plan(struct mesh_apply *mesh)
-{
-	struct mesh_self self = mesh_this_node_self(&mesh->node);
-	int rc;
-
-	mesh->planned = mesh_tasks_copy(&mesh->node.tasks);
-	if (!mesh->planned)
-		return -ENOMEM;
-	mesh->planned_count = mesh->node.tasks.count;
-	mesh_tasks_plan_ways(mesh->planned, mesh->planned_count, &mesh->state, mesh->node.id);
-	self.tasks = mesh->planned;
-	rc = mesh_plan_make(&mesh->state, &self, &mesh->plan);
-	if (!rc)
-		rc = mesh_encryption_plan(&mesh->state, &self, &mesh->plan, &mesh->encryption);
-	if (!rc)
-		rc = mesh_overlay_follow(&mesh->overlay, &mesh->state, &self);
-	mesh->plan.dp.overlay = mesh_overlay_dp(&mesh->overlay);
-	if (!rc) {
-		mesh->publishes_ipv6 = mesh_ipv6_is_published(&mesh->plan.dp);
-		rc = mesh_thread_apply(&mesh->thread, &mesh->plan.dp);
-	}
-	if (rc) {
-		plan_free(mesh);
-		return rc;
-	}
-	mesh_state_lend(&mesh->state);
-	mesh->planned_changes = mesh->changes;
-	mesh->planned_version = mesh->state.version;
-	mesh->stale = false;
-	return 0;
-}
-
-static void address_tasks(void *context)
-{
-	struct mesh_apply *mesh = context;
-
-	mesh_ipv6_address_tasks(&mesh->plan, mesh->planned, mesh->planned_count, mesh->options.dataplane.namespaces);
-}
-
 /* A node whose NIC belongs to DPDK needs the data plane before it can reach a cluster. */
 static bool must_open_empty(const struct mesh_apply *mesh)
 {
@@ -229,18 +125,18 @@ static bool must_open_empty(const struct mesh_apply *mesh)
 
 static void follow(struct mesh_apply *mesh)
 {
-	const struct mesh_self self = mesh_this_node_self(&mesh->node);
+	const struct mesh_self self = mesh_apply_self(mesh);
 	struct error error;
 	int rc = 0;
 
-	if (mesh->node.id)
+	if (mesh->self.node_id)
 		names_file_follow(&mesh->names, run_folder(mesh), &mesh->state, &self,
 				  uv_now(mesh->options.loop));
 	if (mesh->thread.busy || mesh->leaves)
 		return; /* applied() or the next tick goes on */
-	if (mesh->stale && mesh->node.id && may_try(mesh)) {
+	if (mesh->stale && mesh->self.node_id && may_try(mesh)) {
 		if (mesh->thread.dp || (mesh->options.ops && is_wanted(mesh)))
-			rc = apply_plan(mesh);
+			rc = mesh_apply_begin_plan(mesh);
 		else
 			mesh->stale = false;
 	}
@@ -253,14 +149,15 @@ static void follow(struct mesh_apply *mesh)
 	if (!mesh->thread.busy) {
 		mesh->followed = mesh->changes;
 		tell_drained(mesh);
-		if (mesh->node.id)
+		if (mesh->self.node_id)
 			tell_in_force(mesh, mesh->state.version, mesh->stale);
 	}
 }
 
-static void on_soon(uv_timer_t *timer);
-static void take_off(struct mesh_apply *mesh);
-static void close_timers(struct mesh_apply *mesh);
+static void on_soon(uv_timer_t *timer)
+{
+	follow(timer->data);
+}
 
 static void follow_soon(struct mesh_apply *mesh)
 {
@@ -268,46 +165,59 @@ static void follow_soon(struct mesh_apply *mesh)
 		uv_timer_start(&mesh->soon, on_soon, 0, 0);
 }
 
-static void tell_overlay(struct mesh_apply *mesh)
+static void take_off(struct mesh_apply *mesh)
 {
-	if (mesh->options.overlay && !mesh->overlay.told)
-		mesh->options.overlay(mesh->options.context, mesh_overlay_dp(&mesh->overlay));
-	mesh->overlay.told = true;
-}
+	const struct dp_options *options = &mesh->options.dataplane;
+	struct error error = {0};
 
-static void follow_keys(struct mesh_apply *mesh)
-{
-	const struct dp_encryption_status before = mesh->keys;
-	bool other_problem;
-
-	if (!mesh->thread.dp || dp_encryption_read(mesh->options.dataplane.pin_dir, &mesh->keys))
+	mesh->leaves = mesh->thread.busy || (mesh->options.ops && !mesh->closing && !dp_addresses_hand_over(options->pin_dir));
+	if (mesh->leaves)
 		return;
-	other_problem = strcmp(before.problem, mesh->keys.problem) != 0;
-	if (other_problem && *mesh->keys.problem)
-		say(mesh, "encrypted networks: %s", mesh->keys.problem);
-	if (mesh->options.keys && !mesh->closing &&
-	    (other_problem || memcmp(&before.keys, &mesh->keys.keys, sizeof(before.keys)) != 0))
-		mesh->options.keys(mesh->options.context);
+	mesh_thread_let_go(&mesh->thread);
+	describe(mesh, false);
+	mesh->keys = (struct dp_encryption_status){0};
+	mesh->error = (struct error){0};
+	mesh->retry = (struct retry){0};
+	if (mesh->options.ops && is_left_over(mesh) && mesh->options.ops->detach(options->pin_dir, options->run_dir, &error))
+		mesh_apply_say(mesh, "routing mesh: %s", error.message);
 }
 
-static void follow_failing(struct mesh_apply *mesh)
+void mesh_apply_leave(struct mesh_apply *mesh)
 {
-	const struct mesh_self self = mesh_this_node_self(&mesh->node);
-
-	mesh_failing_follow(mesh->failing, &mesh->state, &self);
+	mesh_apply_forget_message(mesh);
+	mesh_state_clear(&mesh->state);
+	mesh_journal_remove(&mesh->file);
+	names_file_remove(run_folder(mesh));
+	mesh_apply_follow_failing(mesh);
+	take_off(mesh);
 }
 
-static void end_plan(struct mesh_apply *mesh, const struct error *error)
+static void timer_closed(uv_handle_t *handle)
 {
-	if (mesh->plan.dp.encryption || mesh->keys.vxlan_port)
-		follow_keys(mesh);
-	if (!error->code)
-		mesh_tasks_take_ways(&mesh->node.tasks, mesh->planned, mesh->planned_count);
-	tell_overlay(mesh); /* also if the data plane has failed: names are no part of it */
-	plan_free(mesh);
-	mesh_state_take_back(&mesh->state);
-	mesh->followed = mesh->planned_changes;
-	follow_failing(mesh);
+	struct mesh_apply *mesh = handle->data;
+	void (*closed)(void *context) = mesh->closed;
+	void *context = mesh->closed_context;
+
+	if (--mesh->handles)
+		return;
+	mesh_tasks_clear(&mesh->tasks);
+	free((void *)mesh->self.node_id);
+	free((void *)mesh->self.addresses);
+	access_rules_free(&mesh->rules);
+	overlay_plan_free(&mesh->overlay);
+	mesh_apply_forget_message(mesh);
+	mesh_state_clear(&mesh->state);
+	mesh_journal_close(&mesh->file);
+	free(mesh);
+	if (closed)
+		closed(context);
+}
+
+static void close_timers(struct mesh_apply *mesh)
+{
+	mesh_thread_let_go(&mesh->thread);
+	uv_close((uv_handle_t *)&mesh->soon, timer_closed);
+	uv_close((uv_handle_t *)&mesh->tick, timer_closed);
 }
 
 static void applied(void *context, const struct error *error, bool opened)
@@ -317,7 +227,7 @@ static void applied(void *context, const struct error *error, bool opened)
 	const bool changed_since = !planned || mesh->changes != mesh->planned_changes;
 
 	if (planned)
-		end_plan(mesh, error);
+		mesh_apply_end_plan(mesh, error);
 	describe(mesh, opened);
 	if (error->code) {
 		has_failed(mesh, error);
@@ -340,19 +250,13 @@ static void applied(void *context, const struct error *error, bool opened)
 		follow_soon(mesh);
 }
 
-static void on_soon(uv_timer_t *timer)
-{
-	follow(timer->data);
-}
-
 static void forget_ended(struct mesh_apply *mesh)
 {
 	const uint64_t now = uv_now(mesh->options.loop);
 
 	/* While the thread is at work it reads their names. */
-	if (!mesh->thread.busy && now > MESH_ENDED_MS &&
-	    mesh_tasks_forget(&mesh->node.tasks, now - MESH_ENDED_MS))
-		changed(mesh);
+	if (!mesh->thread.busy && now > MESH_ENDED_MS && mesh_tasks_forget(&mesh->tasks, now - MESH_ENDED_MS))
+		mesh_apply_changed(mesh);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -370,7 +274,7 @@ static void on_tick(uv_timer_t *timer)
 	follow(mesh);
 }
 
-static void changed(struct mesh_apply *mesh)
+void mesh_apply_changed(struct mesh_apply *mesh)
 {
 	mesh->stale = mesh->retry.hurries = true;
 	mesh->changes++;
@@ -379,7 +283,7 @@ static void changed(struct mesh_apply *mesh)
 
 static void wants(void *context)
 {
-	changed(context);
+	mesh_apply_changed(context);
 }
 
 /* -- life ------------------------------------------------------------------------------------- */
@@ -405,7 +309,7 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 					    .options = &mesh->options.dataplane,
 					    .applied = applied,
 					    .wants = wants,
-					    .prepare = address_tasks,
+					    .prepare = mesh_apply_prepare_plan,
 					    .context = mesh};
 	rc = mesh_journal_open(&mesh->file, options->state, remember, mesh);
 	if (!rc && options->ops && !(mesh->failing = mesh_failing_open(&mesh->options)))
@@ -428,37 +332,6 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 	return 0;
 }
 
-static void forget_message(struct mesh_apply *mesh)
-{
-	free(mesh->message);
-	mesh->message = NULL;
-}
-
-static void timer_closed(uv_handle_t *handle)
-{
-	struct mesh_apply *mesh = handle->data;
-	void (*closed)(void *context) = mesh->closed;
-	void *context = mesh->closed_context;
-
-	if (--mesh->handles)
-		return;
-	mesh_this_node_clear(&mesh->node);
-	overlay_plan_free(&mesh->overlay.plan);
-	forget_message(mesh);
-	mesh_state_clear(&mesh->state);
-	mesh_journal_close(&mesh->file);
-	free(mesh);
-	if (closed)
-		closed(context);
-}
-
-static void close_timers(struct mesh_apply *mesh)
-{
-	mesh_thread_let_go(&mesh->thread);
-	uv_close((uv_handle_t *)&mesh->soon, timer_closed);
-	uv_close((uv_handle_t *)&mesh->tick, timer_closed);
-}
-
 void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), void *context)
 {
 	mesh->closing = true;
@@ -474,141 +347,9 @@ void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), vo
 		close_timers(mesh);
 }
 
-/* -- what the leader says --------------------------------------------------------------------- */
-
-static void take_off(struct mesh_apply *mesh)
-{
-	const struct dp_options *options = &mesh->options.dataplane;
-	struct error error = {0};
-
-	mesh->leaves = mesh->thread.busy ||
-		       (mesh->options.ops && !mesh->closing && !dp_addresses_hand_over(options->pin_dir));
-	if (mesh->leaves)
-		return;
-	mesh_thread_let_go(&mesh->thread);
-	describe(mesh, false);
-	mesh->keys = (struct dp_encryption_status){0};
-	mesh->error = (struct error){0};
-	mesh->retry = (struct retry){0};
-	if (mesh->options.ops && is_left_over(mesh) &&
-	    mesh->options.ops->detach(options->pin_dir, options->run_dir, &error))
-		say(mesh, "routing mesh: %s", error.message);
-}
-
-static void leave(struct mesh_apply *mesh)
-{
-	forget_message(mesh);
-	mesh_state_clear(&mesh->state);
-	mesh_journal_remove(&mesh->file);
-	names_file_remove(run_folder(mesh));
-	follow_failing(mesh);
-	take_off(mesh);
-}
-
-int mesh_apply_set_node(struct mesh_apply *mesh, const char *node_id, struct in_addr vtep)
-{
-	const int rc = mesh_this_node_set_id(&mesh->node, node_id, vtep);
-
-	if (rc)
-		return rc;
-	mesh->names.stale = mesh->overlay.stale = true;
-	if (!node_id)
-		leave(mesh);
-	changed(mesh);
-	return 0;
-}
-
-void mesh_apply_set_tunnel(struct mesh_apply *mesh, struct in_addr tunnel)
-{
-	mesh->node.tunnel = tunnel;
-}
-
-int mesh_apply_set_addresses(struct mesh_apply *mesh, const struct in_addr *addresses, size_t count)
-{
-	const int rc = mesh_this_node_set_addresses(&mesh->node, addresses, count);
-
-	if (rc)
-		return rc;
-	mesh->names.stale = true;
-	changed(mesh);
-	return 0;
-}
-
-void mesh_apply_set_addresses6(struct mesh_apply *mesh, const struct in6_addr *addresses, size_t count)
-{
-	if (!address6_list_set(&mesh->node.addresses6, addresses, count * sizeof(*addresses)))
-		return;
-	mesh->names.stale = true;
-	if (mesh->publishes_ipv6)
-		changed(mesh);
-}
-
-uint8_t mesh_apply_families(const struct mesh_apply *mesh)
-{
-	return mesh->state.families ? mesh->state.families : BALANCING_IPV4;
-}
-
 bool mesh_apply_publishes_ipv6(const struct mesh_apply *mesh)
 {
 	return mesh->publishes_ipv6;
-}
-
-void mesh_apply_set_rules(struct mesh_apply *mesh, struct access_rules *rules)
-{
-	access_rules_free(&mesh->node.rules);
-	mesh->node.rules = *rules;
-	*rules = (struct access_rules){0};
-	changed(mesh);
-}
-
-/* Before the data plane follows (journal.h). */
-static void keep(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
-{
-	int rc = mesh_journal_add(&mesh->file, update);
-
-	if (!rc && mesh_journal_is_long(&mesh->file) && mesh_apply_current(mesh))
-		rc = mesh_journal_replace(&mesh->file, mesh->message);
-	if (rc) {
-		struct error error;
-
-		error_set(&error, rc, "cannot keep it on disk: %s", strerror(-rc));
-		say_error(mesh, &mesh->disk_error, &error);
-	} else {
-		mesh->disk_error = (struct error){0};
-	}
-}
-
-int mesh_apply_update(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
-{
-	int rc;
-
-	forget_message(mesh);
-	rc = mesh_state_update(&mesh->state, update);
-	if (rc == -ESTALE)
-		return rc;
-	if (rc)
-		mesh_journal_remove(&mesh->file);
-	else
-		keep(mesh, update);
-	mesh->names.stale = true;
-	mesh->overlay.stale |= rc != 0;
-	mesh_overlay_heed(&mesh->overlay, update);
-	changed(mesh);
-	return rc;
-}
-
-const Fl__MeshUpdate *mesh_apply_current(struct mesh_apply *mesh)
-{
-	if (!mesh->state.version || mesh->state.more)
-		return NULL;
-	if (!mesh->message)
-		mesh->message = mesh_state_message(&mesh->state);
-	return mesh->message;
-}
-
-uint64_t mesh_apply_version(const struct mesh_apply *mesh)
-{
-	return mesh->state.version;
 }
 
 bool mesh_apply_has_followed(const struct mesh_apply *mesh)
@@ -638,134 +379,5 @@ Fl__FailingTask **mesh_apply_failing_tasks(const struct mesh_apply *mesh, size_t
 
 bool mesh_apply_key_is_published(const struct mesh_apply *mesh)
 {
-	return mesh_encryption_is_published(&mesh->state, mesh->node.id, &mesh->keys.keys);
-}
-
-/* -- what this node knows --------------------------------------------------------------------- */
-
-int mesh_apply_set_task(struct mesh_apply *mesh, const char *task_id, const char *interface,
-			const struct network_link *link)
-{
-	const int rc = mesh_tasks_set(&mesh->node.tasks, task_id, interface, link);
-
-	if (!rc)
-		changed(mesh);
-	return rc;
-}
-
-void mesh_apply_name_task(struct mesh_apply *mesh, const char *task_id, const char *service, const char *instance)
-{
-	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
-
-	if (!task)
-		return;
-	snprintf(task->service, sizeof(task->service), "%s", service);
-	snprintf(task->name, sizeof(task->name), "%s%s%s", service, instance ? "." : "", instance ? instance : "");
-	mesh->names.stale = true;
-}
-
-void mesh_apply_disable_ipv6(struct mesh_apply *mesh, const char *task_id)
-{
-	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
-
-	if (task)
-		task->ipv6.disabled = true;
-}
-
-int mesh_apply_join(struct mesh_apply *mesh, const struct network_plan *plan)
-{
-	struct mesh_local *task = mesh_tasks_put(&mesh->node.tasks, plan->task_id);
-	int rc = task ? 0 : -ENOMEM;
-
-	if (rc || (task->links && !task->ended))
-		return rc;
-	rc = mesh_tasks_join(task, plan);
-	mesh->names.stale = mesh->overlay.stale = true;
-	changed(mesh);
-	return rc;
-}
-
-/* Without families of its own, either side holds both: the cluster's setting may change. */
-static bool overlaps(const Fl__MeshService *service, const struct dp_port *port)
-{
-	const struct balancing options = balancing_parse_line(service->balancing);
-
-	if (port->families && !(port->families & balancing_families(&options, BALANCING_IPV4 | BALANCING_IPV6)))
-		return false;
-	if (port->at6_count)
-		return !options.address6_count || balancing_has_address6(&options, &port->at6[0]);
-	return !port->at_count || !options.address_count || balancing_has_address(&options, port->at[0].s_addr);
-}
-
-bool mesh_apply_publishes(const struct mesh_apply *mesh, const struct dp_port *port)
-{
-	const Fl__PortConfig__Protocol wanted = port->protocol == IPPROTO_UDP
-						    ? FL__PORT_CONFIG__PROTOCOL__UDP
-						    : FL__PORT_CONFIG__PROTOCOL__TCP;
-
-	for (size_t i = 0; i < mesh->state.services.count; i++) {
-		const Fl__MeshService *service = mesh_state_service(&mesh->state, i);
-
-		for (size_t j = 0; j < service->n_ports; j++)
-			if (service->ports[j]->published == port->published &&
-			    service->ports[j]->protocol == wanted && overlaps(service, port))
-				return true;
-	}
-	return false;
-}
-
-void mesh_apply_mark_ports(const struct mesh_apply *mesh, uint64_t *ports)
-{
-	for (size_t i = 0; i < mesh->state.services.count; i++) {
-		const Fl__MeshService *service = mesh_state_service(&mesh->state, i);
-
-		for (size_t j = 0; j < service->n_ports; j++)
-			ports[(uint16_t)service->ports[j]->published / 64] |= 1ULL << service->ports[j]->published % 64;
-	}
-}
-
-int mesh_apply_publish_here(struct mesh_apply *mesh, const char *task_id,
-			    const struct dp_port *ports, size_t count)
-{
-	const int rc = mesh_tasks_publish(&mesh->node.tasks, task_id, ports, count);
-
-	mesh->names.stale = true;
-	if (!rc)
-		changed(mesh);
-	return rc;
-}
-
-enum mesh_way mesh_apply_way(const struct mesh_apply *mesh, const char *task_id)
-{
-	const struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
-
-	if (!mesh->options.ops || !task)
-		return MESH_WAY_LED;
-	return task->way == MESH_WAY_HERE && !mesh->state.takes_starting ? MESH_WAY_LED : task->way;
-}
-
-int mesh_apply_drain_task(struct mesh_apply *mesh, const char *task_id)
-{
-	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
-
-	if (!task)
-		return -ENOENT;
-	task->drains = mesh->names.stale = true;
-	mesh->overlay.stale |= task->link_count > 0;
-	changed(mesh);
-	task->drain_change = mesh->changes;
-	return 0;
-}
-
-void mesh_apply_remove_task(struct mesh_apply *mesh, const char *task_id)
-{
-	struct mesh_local *task = mesh_tasks_find(&mesh->node.tasks, task_id);
-
-	if (!task || task->ended)
-		return;
-	task->ended = uv_now(mesh->options.loop);
-	task->ended += !task->ended;
-	mesh->names.stale = true;
-	mesh->overlay.stale |= task->link_count > 0;
-	changed(mesh);
+	return mesh_encryption_is_published(&mesh->state, mesh->self.node_id, &mesh->keys.keys);
 }
