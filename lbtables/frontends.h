@@ -27,6 +27,16 @@ bool frontends_next_of_port(const struct lb_tables *tables, struct frontend *at)
 /* The frontend that a packet for this address gets. port.ring 0: none. */
 struct frontend frontends_find(const struct lb_tables *tables, uint32_t index, uint32_t address_be);
 
+/* How many generations of a port's ring are live. */
+static inline uint32_t frontends_generations(const struct lb_tables *tables, uint32_t ring)
+{
+	uint32_t count = 0;
+
+	for (; ring && ring < tables->ring_count && count < LB_GENERATIONS_MAX; count++)
+		ring = tables->rings[ring].prev;
+	return count;
+}
+
 /* Not set: the frontend has no address of its own. */
 struct ip_address frontends_address(const struct lb_tables *tables, const struct frontend *f);
 /* "80/tcp", "192.0.2.1:80/tcp" or "[2001:db8::1]:80/tcp". */

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "control/base/clock.h"
 #include "lbtables/ring.h"
 
 enum { RUNS_DEFAULT = 101, RUNS_MIN = 51, RUNS_MAX = 100000, WEIGHT = 100, WEIGHT_CHANGED = 150 };
@@ -33,14 +33,6 @@ struct outcome {
 	double extra_percent;
 	double imbalance_percent;
 };
-
-static double now_us(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (double)now.tv_sec * 1e6 + (double)now.tv_nsec / 1e3;
-}
 
 static int time_compare(const void *left, const void *right)
 {
@@ -114,11 +106,11 @@ static int measure(struct bench *b, enum change change, struct outcome *worst)
 	for (uint32_t run = 0; run < b->runs; run++) {
 		uint32_t count = prepare(b, change, run);
 		const uint16_t *previous = change == SCRATCH ? NULL : b->previous;
-		double start_us = now_us();
+		const int64_t start_ns = clock_steady_ns();
 		int64_t moved = ring_build(b->changed, count, b->size, previous, b->size, b->owner);
 		struct ring_quality quality;
 
-		b->times_us[run] = now_us() - start_us;
+		b->times_us[run] = (double)(clock_steady_ns() - start_ns) / 1e3;
 		if (moved < 0)
 			return -1;
 		quality = ring_judge(b->changed, count, b->size, previous, b->owner);

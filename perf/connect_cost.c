@@ -14,8 +14,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <time.h>
 #include <unistd.h>
+
+#include "control/base/clock.h"
 
 enum { BATCH = 200, ROUNDS_MAX = 100000 };
 
@@ -37,14 +38,6 @@ static void join(const char *group)
 	close(fd);
 }
 
-static double cpu_ns(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-	return (double)now.tv_sec * 1e9 + (double)now.tv_nsec;
-}
-
 static double connect_batch(const char *group, int type, const struct sockaddr_in *to)
 {
 	const struct linger reset = {.l_onoff = 1};
@@ -58,11 +51,11 @@ static double connect_batch(const char *group, int type, const struct sockaddr_i
 			die("socket");
 		setsockopt(sockets[i], SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
 	}
-	start = cpu_ns();
+	start = (double)clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
 	for (int i = 0; i < BATCH; i++)
 		if (connect(sockets[i], (const struct sockaddr *)to, sizeof(*to)))
 			die("connect");
-	end = cpu_ns();
+	end = (double)clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
 	for (int i = 0; i < BATCH; i++)
 		close(sockets[i]);
 	return (end - start) / BATCH;

@@ -17,9 +17,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "control/base/clock.h"
 #include "perf/names.h"
 
 enum { AT_ONCE_MAX = 64, PATIENCE_S = 5, HEADER = 12, MESSAGE_MAX = 512, ADDRESS_RECORD = 16 };
@@ -32,10 +32,7 @@ static void die(const char *what)
 
 static double cpu_seconds(void)
 {
-	struct timespec used;
-
-	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
-	return (double)used.tv_sec + (double)used.tv_nsec / 1e9;
+	return (double)clock_read_ns(CLOCK_PROCESS_CPUTIME_ID) / 1e9;
 }
 
 /* To a server, or to itself. */

@@ -10,6 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "control/base/clock.h"
+
 enum {
 	WINDOW_MS = 200, /* the kernel counts in ticks of 10 ms */
 	LINE = 64,
@@ -115,18 +117,12 @@ double harness_wait_quiet(double limit, uint32_t patience_ms)
 
 double harness_now_ms(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (double)now.tv_sec * 1e3 + (double)now.tv_nsec / 1e6;
+	return (double)clock_steady_ns() / 1e6;
 }
 
 double harness_thread_ns(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-	return (double)now.tv_sec * 1e9 + (double)now.tv_nsec;
+	return (double)clock_read_ns(CLOCK_THREAD_CPUTIME_ID);
 }
 
 uint64_t harness_rss(void)

@@ -67,7 +67,7 @@ static void count_break(struct load_pool *pool, int64_t now_ns)
 static void fail(struct load_pool *pool, struct load_client *client, enum load_count outcome,
 		 const char *why)
 {
-	const int64_t now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	const int64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
 	const bool established = client->phase == LOAD_ASKING;
 
 	note_error(pool, why);
@@ -125,7 +125,7 @@ static void count_latency(struct load_pool *pool, int64_t latency_ns, int64_t no
 
 static void complete(struct load_pool *pool, struct load_client *client)
 {
-	const int64_t now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	const int64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
 	const unsigned int status = client->answer.status; /* 0 for an echo */
 	struct load_result *result = &pool->result;
 	char why[32];
@@ -198,7 +198,7 @@ static void take_unasked(struct load_pool *pool, struct load_client *client, ssi
 		pool->result.count[LOAD_STALE] += length >= 0;
 		return;
 	}
-	count_break(pool, load_clock_ns(CLOCK_MONOTONIC));
+	count_break(pool, clock_read_ns(CLOCK_MONOTONIC));
 	hang_up(client);
 }
 

@@ -6,9 +6,8 @@
  * asked, and counts each outcome in its pool's result. A pool belongs to one thread.
  */
 #include <sys/queue.h>
-#include <time.h>
 
-#include "control/base/nanoseconds.h"
+#include "control/base/clock.h"
 #include "perf/load_result.h"
 #include "perf/load_stream.h"
 
@@ -43,14 +42,6 @@ struct load_pool {
 	struct load_result result;
 	char bytes[64 << 10];
 };
-
-static inline int64_t load_clock_ns(clockid_t clock)
-{
-	struct timespec now;
-
-	clock_gettime(clock, &now);
-	return now.tv_sec * NS_PER_S + now.tv_nsec;
-}
 
 /* Makes a closed client, and adds it to the idle ones. */
 void load_client_init(struct load_pool *pool, struct load_client *client);

@@ -99,7 +99,7 @@ static void start_due(struct worker *worker)
 	struct load_pool *pool = &worker->pool;
 
 	for (unsigned int left = pool->idle_count; left && !worker->error; left--) {
-		const int64_t now_ns = load_clock_ns(CLOCK_MONOTONIC);
+		const int64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
 		const int64_t due = next_due_ns(worker, now_ns);
 
 		if (due > now_ns)
@@ -126,7 +126,7 @@ static void handle_events(struct worker *worker, int64_t wait_ns)
 		worker->error = -errno;
 	for (int i = 0; i < count; i++)
 		load_client_handle(&worker->pool, events[i].data.ptr, events[i].events);
-	now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	now_ns = clock_read_ns(CLOCK_MONOTONIC);
 	if (now_ns < worker->scan_ns)
 		return;
 	worker->scan_ns = now_ns + SCAN_NS;
@@ -139,7 +139,7 @@ static void *connect_all(void *argument)
 	struct worker *worker = argument;
 
 	for (unsigned int i = 0; i < worker->count && !worker->error; i++)
-		worker->error = load_client_start(&worker->pool, 0, load_clock_ns(CLOCK_MONOTONIC));
+		worker->error = load_client_start(&worker->pool, 0, clock_read_ns(CLOCK_MONOTONIC));
 	while (!worker->error && worker->pool.idle_count < worker->count)
 		handle_events(worker, SCAN_NS);
 	return NULL;
@@ -165,7 +165,7 @@ static void turn(struct worker *worker)
 	int64_t now_ns, wait_ns;
 
 	start_due(worker);
-	now_ns = load_clock_ns(CLOCK_MONOTONIC);
+	now_ns = clock_read_ns(CLOCK_MONOTONIC);
 	if (stopped && now_ns < pool->end_ns)
 		pool->end_ns = now_ns;
 	wait_ns = pool->idle_count ? next_due_ns(worker, now_ns) - now_ns : SCAN_NS;
@@ -178,19 +178,18 @@ static void *ask_all(void *argument)
 {
 	struct worker *worker = argument;
 	struct load_pool *pool = &worker->pool;
-	const int64_t cpu_ns = load_clock_ns(CLOCK_THREAD_CPUTIME_ID), queue_ns = waited_ns();
+	const int64_t cpu_ns = clock_read_ns(CLOCK_THREAD_CPUTIME_ID), queue_ns = waited_ns();
 	int64_t now_ns;
 
 	prctl(PR_SET_TIMERSLACK, 1); /* the default would add 50 us to each latency */
 	do {
 		turn(worker);
-		now_ns = load_clock_ns(CLOCK_MONOTONIC);
+		now_ns = clock_read_ns(CLOCK_MONOTONIC);
 	} while (!worker->error && now_ns < pool->end_ns);
-	pool->result.busy = (double)(load_clock_ns(CLOCK_THREAD_CPUTIME_ID) - cpu_ns) /
-			    (double)(now_ns - pool->begin_ns);
+	pool->result.busy = (double)(clock_read_ns(CLOCK_THREAD_CPUTIME_ID) - cpu_ns) / (double)(now_ns - pool->begin_ns);
 	pool->result.waited = (double)(waited_ns() - queue_ns) / (double)(now_ns - pool->begin_ns);
-	while (!worker->error && (pool->idle_count < worker->count ||
-				  next_due_ns(worker, load_clock_ns(CLOCK_MONOTONIC)) < INT64_MAX))
+	while (!worker->error &&
+	       (pool->idle_count < worker->count || next_due_ns(worker, clock_read_ns(CLOCK_MONOTONIC)) < INT64_MAX))
 		turn(worker);
 	if (pool->plan->rate > 0 && scheduled(worker) > worker->started)
 		pool->result.count[LOAD_UNASKED] = scheduled(worker) - worker->started;
@@ -265,7 +264,7 @@ int load_run(const struct load_plan *plan, const struct load_target *target, enu
 		rc = worker_init(&workers[made], made, plan, target, mode);
 	if (!rc && mode != LOAD_CONNECTIONS)
 		rc = run_threads(workers, made, connect_all);
-	begin_ns = load_clock_ns(CLOCK_MONOTONIC);
+	begin_ns = clock_read_ns(CLOCK_MONOTONIC);
 	for (unsigned int i = 0; i < made; i++) {
 		workers[i].pool.least_ns = &least_ns;
 		workers[i].pool.begin_ns = begin_ns;

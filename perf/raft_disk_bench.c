@@ -13,22 +13,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "control/base/clock.h"
 #include "raft/disk/disk.h"
 
 enum { ENTRY_SIZE = 200, SERIAL = 4000, RAW_SIZE = 320, GROUP = 256, RECOVERED = 100000 };
 
 static const struct disk_keyring ring = {.active = 1, .count = 1, .keys = {{1, "bench"}}};
-
-static uint64_t now_ns(void)
-{
-	struct timespec t;
-
-	clock_gettime(CLOCK_MONOTONIC, &t);
-	return (uint64_t)t.tv_sec * 1000000000 + (uint64_t)t.tv_nsec;
-}
 
 static int ascending(const void *a, const void *b)
 {
@@ -63,13 +55,13 @@ static void raw(const char *folder, uint64_t *ns)
 		exit(1);
 	}
 	for (int i = 0; i < SERIAL; i++) {
-		uint64_t start = now_ns();
+		uint64_t start = (uint64_t)clock_steady_ns();
 
 		if (pwrite(fd, bytes, RAW_SIZE, (off_t)i * RAW_SIZE) != RAW_SIZE || fdatasync(fd)) {
 			perror(path);
 			exit(1);
 		}
-		ns[i] = now_ns() - start;
+		ns[i] = (uint64_t)clock_steady_ns() - start;
 	}
 	close(fd);
 	unlink(path);
@@ -85,7 +77,7 @@ static void write_calls(struct disk *d, uint64_t *index, size_t calls, size_t gr
 	size_t done;
 
 	for (size_t call = 0; call < calls; call++) {
-		uint64_t start = now_ns();
+		uint64_t start = (uint64_t)clock_steady_ns();
 
 		for (size_t i = 0; i < group; i++) {
 			entries[i] = (struct raft_entry){.index = (*index)++,
@@ -99,7 +91,7 @@ static void write_calls(struct disk *d, uint64_t *index, size_t calls, size_t gr
 			fprintf(stderr, "%s\n", error.text);
 			exit(1);
 		}
-		ns[call] = now_ns() - start;
+		ns[call] = (uint64_t)clock_steady_ns() - start;
 	}
 	raft_bytes_release(data);
 }
@@ -120,10 +112,10 @@ static struct disk *open_folder(const char *folder, struct raft_restored *restor
 static void recover(const char *folder, const char *name, size_t expected)
 {
 	struct raft_restored restored;
-	uint64_t start = now_ns(), end;
+	uint64_t start = (uint64_t)clock_steady_ns(), end;
 	struct disk *d = open_folder(folder, &restored);
 
-	end = now_ns();
+	end = (uint64_t)clock_steady_ns();
 	printf("recovery %zu entries %s in %.3f s\n", restored.entry_count, name,
 	       (double)(end - start) / 1e9);
 	if (restored.entry_count != expected)

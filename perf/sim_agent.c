@@ -4,11 +4,10 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "control/base/clock.h"
 #include "control/base/id_map.h"
 #include "control/base/list.h"
-#include "control/base/nanoseconds.h"
 
 enum { LINES_A_MESSAGE = 16 };
 
@@ -43,14 +42,6 @@ struct sim_agent {
 	void *context;
 };
 
-static int64_t now(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_REALTIME, &time);
-	return time.tv_sec * NS_PER_S + time.tv_nsec;
-}
-
 static void report(struct sim_agent *agent, struct sim_task *task, Fl__TaskState state)
 {
 	Fl__TaskStatus status = FL__TASK_STATUS__INIT;
@@ -65,7 +56,7 @@ static void report(struct sim_agent *agent, struct sim_task *task, Fl__TaskState
 	status.container_status = &container;
 	status.has_state = status.has_timestamp = true;
 	status.state = state;
-	status.timestamp = now();
+	status.timestamp = clock_wall_ns();
 	status.message = (char *)(uintptr_t) "simulated";
 	session_report(agent->session, task->id, &status);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/cli/flags.h"
+#include "control/base/boolean.h"
 #include "control/base/byte_size.h"
 #include "control/base/duration.h"
 
@@ -27,15 +28,10 @@ __attribute__((format(printf, 2, 3))) static json_t *refuse(struct error *error,
 
 json_t *flag_parse_bool(const char *text, struct error *error)
 {
-	static const char *const yes[] = {"1", "t", "T", "true", "TRUE", "True"};
-	static const char *const no[] = {"0", "f", "F", "false", "FALSE", "False"};
+	bool value;
 
-	for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++) {
-		if (!strcmp(text, yes[i]))
-			return json_true();
-		if (!strcmp(text, no[i]))
-			return json_false();
-	}
+	if (boolean_parse(text, &value))
+		return json_boolean(value);
 	return refuse(error, "strconv.ParseBool: parsing \"%.200s\": invalid syntax", text);
 }
 

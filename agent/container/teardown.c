@@ -15,17 +15,9 @@
 #include "agent/container/shim/files.h"
 #include "agent/oci/cgroup.h"
 #include "control/base/cleanup.h"
-#include "control/base/nanoseconds.h"
+#include "control/base/clock.h"
 
 enum { LOOK_EVERY_US = 20000, KILLED_S_MAX = 10 };
-
-static int64_t now_ns(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * NS_PER_S + now.tv_nsec;
-}
 
 /* A monitor holds its lock until it has written the container's exit code. */
 static bool has_monitor(const char *folder)
@@ -40,7 +32,7 @@ static bool has_monitor(const char *folder)
 static bool monitor_ends_by(const char *folder, int64_t deadline_ns)
 {
 	while (has_monitor(folder)) {
-		if (now_ns() >= deadline_ns)
+		if (clock_steady_ns() >= deadline_ns)
 			return false;
 		usleep(LOOK_EVERY_US);
 	}
@@ -73,7 +65,7 @@ static int take_down(const char *folder, const struct container_record *record, 
 	signal_init(folder, SIGKILL);
 	if (record) /* also ends a start that is under way */
 		cgroup_end(cgroup_kind_of_host(), record->cgroup_path);
-	if (!monitor_ends_by(folder, now_ns() + KILLED_S_MAX * NS_PER_S))
+	if (!monitor_ends_by(folder, clock_steady_ns() + KILLED_S_MAX * NS_PER_S))
 		return -EBUSY;
 	if (record)
 		(void)cgroup_remove(cgroup_kind_of_host(), record->cgroup_path);
@@ -112,7 +104,7 @@ static int each(DIR *dir, const char *tasks, int64_t begun_ns,
 int teardown_containers(const char *tasks, struct error *error)
 {
 	AUTO_DIR DIR *dir = opendir(tasks);
-	const int64_t begun_ns = now_ns();
+	const int64_t begun_ns = clock_steady_ns();
 
 	if (!dir)
 		return errno == ENOENT ? 0 : error_set(error, -errno, "%s: %s", tasks, strerror(errno));

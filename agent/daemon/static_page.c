@@ -3,13 +3,13 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/daemon/secret_file.h"
 #include "agent/page/guard.h"
 #include "agent/page/page.h"
+#include "dataplane/machine/aside.h"
 
 struct static_page {
 	uv_loop_t loop;
@@ -59,19 +59,6 @@ static void *run(void *context)
 	return NULL;
 }
 
-/* Signals are for the daemon's own loop. The threads of libuv's pool inherit the mask. */
-static int start_thread(struct static_page *p)
-{
-	sigset_t all, before;
-	int rc;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	rc = -pthread_create(&p->thread, NULL, run, p);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return rc;
-}
-
 static int open_page(struct static_page *p, const struct static_page_options *o, struct error *error)
 {
 	struct page_options options = {
@@ -91,7 +78,7 @@ static int open_page(struct static_page *p, const struct static_page_options *o,
 	rc = uv_async_init(&p->loop, &p->stop, on_stop);
 	if (rc)
 		page_close(p->page, ignore, NULL);
-	else if ((rc = start_thread(p)))
+	else if ((rc = aside_start_thread(&p->thread, run, p)))
 		on_stop(&p->stop);
 	return rc ? error_set(error, rc, "cannot start the live page: %s", strerror(-rc)) : 0;
 }

@@ -268,7 +268,7 @@ static void renewed(void *context, const struct error *problem, const Fl__Certif
 	    node->who.role == NODE_MANAGER ? "manager" : "worker");
 	node->enters = true;
 	node->erases = before.role == NODE_MANAGER;
-	node->known = node_copy_message(&reply->base);
+	node->known = message_copy(&reply->base);
 	node_withdraw(node, false);
 	if (!node->manager_closing)
 		node_manager_gone(node);

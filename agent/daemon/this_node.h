@@ -14,6 +14,7 @@
  * ask of it, _manager.c the manager's parts and the cluster's port, _local.c what its own Engine API
  * is told. All on the loop's thread.
  */
+#include "control/base/message_copy.h"
 #include "control/engine/cluster/engine.h"
 
 #include "agent/worker/worker.h"
@@ -140,7 +141,6 @@ void node_close_session(struct node *node, bool orderly);
 void node_save_record(struct node *node);
 /* What a manager leaves. There may be none. */
 void node_remove_log(const struct node *node);
-void *node_copy_message(const ProtobufCMessage *message); /* by itself; NULL: no memory */
 /* Whether what was asked for has come true: called whenever something has changed. */
 void node_check_request(struct node *node);
 /* The node's description with what the settings add; NULL: no memory. To be freed with

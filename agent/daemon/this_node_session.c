@@ -9,21 +9,6 @@
 #include "agent/daemon/site_report.h"
 #include "agent/daemon/this_node.h"
 
-/* A copy that lives by itself. NULL: no memory. */
-void *node_copy_message(const ProtobufCMessage *message)
-{
-	const size_t size = protobuf_c_message_get_packed_size(message);
-	uint8_t *bytes = malloc(size + 1);
-	void *copy = NULL;
-
-	if (bytes) {
-		protobuf_c_message_pack(message, bytes);
-		copy = protobuf_c_message_unpack(message->descriptor, NULL, size, bytes);
-	}
-	free(bytes);
-	return copy;
-}
-
 /* -- what is said of the node ------------------------------------------------------------------ */
 
 enum { GENERIC_KIND_SIZE = 64 };
@@ -127,7 +112,7 @@ Fl__NodeDescription *node_describe(struct node *node)
 			copy.tls_info = &certificate.info;
 		engine.n_labels = engine_labels(node->settings, labels, list, keys);
 		engine.labels = list;
-		out = node_copy_message(&copy.base);
+		out = message_copy(&copy.base);
 		fl__node_description__free_unpacked(description, NULL);
 	}
 	free(keys);
@@ -315,7 +300,7 @@ static void told(void *context, const Fl__SessionInfo *info)
 {
 	struct node *node = context;
 	const bool manages = node->who.role == NODE_MANAGER;
-	Fl__SessionInfo *copy = node_copy_message(&info->base);
+	Fl__SessionInfo *copy = message_copy(&info->base);
 	const bool took_addresses = !node->told || node->told->takes_addresses;
 
 	if (copy) {

@@ -385,7 +385,7 @@ static void looked_up(void *context, int err, const struct sockaddr *manager)
 static bool look_up(struct node *node, const Fl__SwarmJoinRequest *request,
 		    const struct address *manager)
 {
-	node->wish = node_copy_message(&request->base);
+	node->wish = message_copy(&request->base);
 	if (node->wish && !lookup_start(node->loop, manager, looked_up, node, &node->lookup))
 		return true;
 	fl__swarm_join_request__free_unpacked(node->wish, NULL);

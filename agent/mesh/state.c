@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/mesh/overlay_change.h"
+#include "control/base/message_copy.h"
 #include "lbtables/access.h"
 #include "lbtables/array.h"
 #include "lbtables/balancing.h"
@@ -143,21 +144,6 @@ void mesh_state_take_back(struct mesh_state *state)
 	}
 }
 
-/* A message whose parts are its own, as unpacked ones are. */
-static void *copy(const ProtobufCMessage *message)
-{
-	const size_t size = protobuf_c_message_get_packed_size(message);
-	uint8_t *bytes = malloc(size + 1);
-	ProtobufCMessage *out = NULL;
-
-	if (bytes) {
-		protobuf_c_message_pack(message, bytes);
-		out = protobuf_c_message_unpack(message->descriptor, NULL, size, bytes);
-	}
-	free(bytes);
-	return out;
-}
-
 /* -- services --------------------------------------------------------------------------------- */
 
 static bool is_backend_good(const Fl__MeshBackend *backend)
@@ -253,7 +239,7 @@ static int change_backends(struct change *change, const Fl__MeshService *from)
 		    (next->backends[place] &&
 		     (place >= old->n_backends || next->backends[place] != old->backends[place])))
 			return -EBADMSG; /* out of the list, or twice */
-		backend = copy(&from->backends[i]->base);
+		backend = message_copy(&from->backends[i]->base);
 		if (!backend)
 			return -ENOMEM;
 		backend->has_place = false;
@@ -303,7 +289,7 @@ static int take_change(struct mesh_state *state, const Fl__MeshService *from)
 		return -EBADMSG;
 	head.n_backends = 0;
 	head.backends = NULL;
-	change.next = copy(&head.base);
+	change.next = message_copy(&head.base);
 	if (!change.next)
 		return -ENOMEM;
 	change.next->has_change = change.next->has_places = false;
@@ -338,7 +324,7 @@ static int take_service(struct mesh_state *state, const Fl__MeshService *from)
 		return -EBADMSG;
 	if (from->change)
 		return take_change(state, from);
-	service = copy(&from->base);
+	service = message_copy(&from->base);
 	rc = service ? check(service) : -ENOMEM;
 	if (rc) {
 		if (service)
@@ -388,7 +374,7 @@ static int take_overlay(struct mesh_state *state, const Fl__OverlayService *from
 	before = (Fl__OverlayService *)find(&state->overlay, from->id);
 	if (from->change && !before)
 		return -EBADMSG;
-	service = copy(&from->base);
+	service = message_copy(&from->base);
 	kept = keep((ProtobufCMessage *)service);
 	if (kept && from->change && overlay_change_apply(service, before)) {
 		release(kept);
@@ -406,7 +392,7 @@ static int take_node(struct mesh_state *state, const Fl__MeshNode *from)
 
 	if (!from->id || !from->vtep)
 		return -EBADMSG;
-	node = copy(&from->base);
+	node = message_copy(&from->base);
 	kept = keep((ProtobufCMessage *)node);
 	return kept ? put(state, &state->nodes, node->id, kept) : -ENOMEM;
 }

@@ -48,15 +48,6 @@ struct reading {
 
 /* -- reading ----------------------------------------------------------------------------------- */
 
-static uint32_t count_generations(const struct lb_tables *tables, uint32_t ring)
-{
-	uint32_t count = 0;
-
-	for (; ring && ring < tables->ring_count && count < LB_GENERATIONS_MAX; count++)
-		ring = tables->rings[ring].prev;
-	return count;
-}
-
 static void read_backend(struct reading *r, const char *service, const struct lb_ring *ring, uint32_t ordinal,
 			 const struct lb_backend_counters *led)
 {
@@ -150,11 +141,10 @@ static bool read_service(struct reading *r, const struct frontend *f, uint32_t i
 		return true;
 	if (!ARRAY_ROOM(r->services, r->service_count) || !read_backends(r, name, &ring))
 		return false;
-	r->services[r->service_count++] =
-	    (struct service){.name = name,
-			     .generation = ring.generation,
-			     .generations = count_generations(r->tables, index),
-			     .backends = (uint32_t)(r->backend_count - before) + count_servers(r, f)};
+	r->services[r->service_count++] = (struct service){.name = name,
+							   .generation = ring.generation,
+							   .generations = frontends_generations(r->tables, index),
+							   .backends = (uint32_t)(r->backend_count - before) + count_servers(r, f)};
 	return true;
 }
 

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "control/base/clock.h"
+#include "dataplane/machine/aside.h"
 
 enum {
 	CONNECTIONS_MAX = 32,
@@ -324,16 +325,12 @@ static void *serve(void *context)
 /* Signals are for the threads that there were before. */
 static int start_thread(struct metrics_server *server)
 {
-	sigset_t all, before;
 	int rc;
 
 	server->stop = eventfd(0, EFD_CLOEXEC);
 	if (server->stop < 0)
 		return -errno;
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	rc = -pthread_create(&server->thread, NULL, serve, server);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	rc = aside_start_thread(&server->thread, serve, server);
 	if (rc)
 		close(server->stop);
 	return rc;

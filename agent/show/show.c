@@ -8,10 +8,10 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "agent/show/outcomes.h"
 #include "agent/show/servers.h"
+#include "control/base/clock.h"
 #include "dataplane/view_ipv6.h"
 #include "lbtables/director/ends.h"
 #include "dataplane/vtep6.h"
@@ -72,10 +72,7 @@ json_t *show_override_json(const struct names_backend *known)
 
 uint64_t show_now_ns(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+	return (uint64_t)clock_steady_ns();
 }
 
 static const char *or_dash(const char *text)
@@ -91,17 +88,6 @@ static const char *service_name(const struct show *s, const struct frontend *f)
 bool show_is_wanted(const struct show *s, const char *service)
 {
 	return !s->filter || (service && !strcmp(s->filter, service));
-}
-
-static uint32_t generations_of(const struct show *s, uint32_t ring)
-{
-	uint32_t n = 0;
-
-	while (ring && ring < s->tables->ring_count && n < LB_GENERATIONS_MAX) {
-		n++;
-		ring = s->tables->rings[ring].prev;
-	}
-	return n;
 }
 
 /* A ring keeps the backends that are gone for as long as an older generation names them. */
@@ -161,12 +147,10 @@ static json_t *service_json(const struct show *s, const struct frontend *f)
 	const char *name = service_name(s, f);
 
 	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b,s:s?,s:o,s:o}", "name", name, "protocol",
-			 lb_port_is_udp(f->index) ? "udp" : "tcp", "published", (int)(f->index & 0xffff),
-			 "target", (int)ntohs(port.target_port_be), "return",
-			 port.flags & LB_PORT_DSR ? "dsr" : "symmetric", "generation",
-			 (json_int_t)r->generation, "generations",
-			 (json_int_t)generations_of(s, port.ring), "ring_size", (json_int_t)r->size,
-			 "backends", (json_int_t)backends_of(s, r), "checksum",
+			 lb_port_is_udp(f->index) ? "udp" : "tcp", "published", (int)(f->index & 0xffff), "target",
+			 (int)ntohs(port.target_port_be), "return", port.flags & LB_PORT_DSR ? "dsr" : "symmetric", "generation",
+			 (json_int_t)r->generation, "generations", (json_int_t)frontends_generations(s->tables, port.ring),
+			 "ring_size", (json_int_t)r->size, "backends", (json_int_t)backends_of(s, r), "checksum",
 			 json_sprintf("%08x", r->checksum), "restricted", is_restricted(s, f), "address",
 			 f->address_be ? ip_address_text(frontends_address(s->tables, f)).text : NULL, "options",
 			 options_json(names_options_of(s->names, name)), "families", families_json(families_of(s, f)));
@@ -224,10 +208,9 @@ static void service_row(const struct show *s, const struct frontend *f, int widt
 		       pool_ring_size(s, pool), usable, "-", access, *line ? line : "-");
 		return;
 	}
-	printf("%-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s",
-	       ntohs(f->port.target_port_be), f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric",
-	       r->generation, generations_of(s, f->port.ring), r->size, backends_of(s, r), r->checksum,
-	       access, *line ? line : "-");
+	printf("%-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s", ntohs(f->port.target_port_be),
+	       f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric", r->generation, frontends_generations(s->tables, f->port.ring),
+	       r->size, backends_of(s, r), r->checksum, access, *line ? line : "-");
 }
 
 int show_services(const struct show *s)

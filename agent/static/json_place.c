@@ -249,6 +249,16 @@ int json_place_room(const struct json_place *place, size_t count, size_t size, v
 	return 0;
 }
 
+int json_place_list(const struct json_place *place, size_t count_min, size_t count_max, size_t size, void *list, uint32_t *count)
+{
+	size_t entries = 0;
+	const int rc = json_place_array(place, count_min, count_max, &entries) ?: json_place_room(place, entries, size, list);
+
+	if (rc == 0)
+		*count = (uint32_t)entries;
+	return rc;
+}
+
 int json_place_string(const struct json_place *place, const char **text)
 {
 	int rc = require_type(place, JSON_STRING, "a string", "\"...\"");

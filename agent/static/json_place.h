@@ -58,6 +58,8 @@ int json_place_array(const struct json_place *place, size_t count_min, size_t co
 /* Zeroed room for what an array holds: *list (a pointer to any pointer) is the caller's to free, or
  * NULL for no entries. */
 int json_place_room(const struct json_place *place, size_t count, size_t size, void *list);
+/* Both: an array, and room for its entries. */
+int json_place_list(const struct json_place *place, size_t count_min, size_t count_max, size_t size, void *list, uint32_t *count);
 /* The string belongs to the document. */
 int json_place_string(const struct json_place *place, const char **text);
 int json_place_integer(const struct json_place *place, const struct json_range *range,

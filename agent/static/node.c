@@ -77,24 +77,19 @@ static int compare_node_name(const void *name, const void *node)
 int mesh_nodes_read(const struct json_place *place, struct mesh *mesh,
 		    struct mesh_node_index *index)
 {
-	size_t count = 0;
-	int rc = json_place_array(place, 1, MESH_NODES_MAX, &count);
+	int rc = json_place_list(place, 1, MESH_NODES_MAX, sizeof(*mesh->nodes), &mesh->nodes, &mesh->node_count);
 
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*mesh->nodes), &mesh->nodes);
-	if (rc == 0)
-		mesh->node_count = (uint32_t)count;
-	for (size_t i = 0; i < count && rc == 0; i++) {
+	for (size_t i = 0; i < mesh->node_count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		rc = read_node(&item, &mesh->nodes[i]);
 	}
 	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*index->by_name), &index->by_name);
+		rc = json_place_room(place, mesh->node_count, sizeof(*index->by_name), &index->by_name);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < mesh->node_count; i++)
 		index->by_name[i] = &mesh->nodes[i];
-	qsort(index->by_name, count, sizeof(*index->by_name), compare_nodes);
+	qsort(index->by_name, mesh->node_count, sizeof(*index->by_name), compare_nodes);
 	index->nodes = mesh->nodes;
 	index->count = mesh->node_count;
 	return 0;

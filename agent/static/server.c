@@ -127,14 +127,10 @@ static int read_server(const struct json_place *place, const struct static_servi
 
 static int read_servers(const struct json_place *place, struct static_service *service)
 {
-	size_t count = 0;
-	int rc = json_place_array(place, 0, LB_POOL_SERVERS_MAX, &count);
+	int rc =
+	    json_place_list(place, 0, LB_POOL_SERVERS_MAX, sizeof(*service->backends), &service->backends, &service->backend_count);
 
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*service->backends), &service->backends);
-	if (rc == 0)
-		service->backend_count = (uint32_t)count;
-	for (size_t i = 0; i < count && rc == 0; i++) {
+	for (size_t i = 0; i < service->backend_count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		struct static_backend *server = &service->backends[i];
 
@@ -147,15 +143,13 @@ static int read_servers(const struct json_place *place, struct static_service *s
 
 static int read_sources(const struct json_place *place, struct static_service *service)
 {
-	size_t count = 0;
-	int rc = json_place_array(place, 1, LB_POOL_SOURCES_MAX, &count);
+	int rc =
+	    json_place_list(place, 1, LB_POOL_SOURCES_MAX, sizeof(*service->sources), &service->sources, &service->source_count);
 
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*service->sources), &service->sources);
-	for (uint32_t i = 0; rc == 0 && i < count; i++) {
+	for (uint32_t i = 0; rc == 0 && i < service->source_count; i++) {
 		const struct json_place item = json_place_item(place, i);
 
-		rc = mesh_field_any_address(&item, &service->sources[service->source_count++]);
+		rc = mesh_field_any_address(&item, &service->sources[i]);
 	}
 	return rc;
 }

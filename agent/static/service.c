@@ -36,14 +36,9 @@ static int read_port(const struct json_place *place, struct dp_port *port)
 
 static int read_ports(const struct json_place *place, struct static_service *service)
 {
-	size_t count = 0;
-	int rc = json_place_array(place, 1, LB_PORTS_MAX, &count);
+	int rc = json_place_list(place, 1, LB_PORTS_MAX, sizeof(*service->ports), &service->ports, &service->port_count);
 
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*service->ports), &service->ports);
-	if (rc == 0)
-		service->port_count = (uint32_t)count;
-	for (size_t i = 0; i < count && rc == 0; i++) {
+	for (size_t i = 0; i < service->port_count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		rc = read_port(&item, &service->ports[i]);
 	}
@@ -145,14 +140,10 @@ static int read_ring_size(const struct json_place *place, struct static_service 
 
 static int read_allowed(const struct json_place *place, struct static_service *service)
 {
-	size_t count = 0;
-	int rc = json_place_array(place, 1, ACCESS_RANGES_MAX, &count);
+	int rc =
+	    json_place_list(place, 1, ACCESS_RANGES_MAX, sizeof(*service->allowed), &service->allowed, &service->allowed_count);
 
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*service->allowed), &service->allowed);
-	if (rc == 0)
-		service->allowed_count = (uint32_t)count;
-	for (size_t i = 0; i < count && rc == 0; i++) {
+	for (size_t i = 0; i < service->allowed_count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		struct error error;
 		const char *text;
@@ -199,14 +190,9 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 int mesh_services_read(const struct json_place *place, struct mesh_service_reader *reader,
 		       struct mesh *mesh)
 {
-	size_t count = 0;
-	int rc = json_place_array(place, 0, MESH_SERVICES_MAX, &count);
+	int rc = json_place_list(place, 0, MESH_SERVICES_MAX, sizeof(*mesh->services), &mesh->services, &mesh->service_count);
 
-	if (rc == 0)
-		rc = json_place_room(place, count, sizeof(*mesh->services), &mesh->services);
-	if (rc == 0)
-		mesh->service_count = (uint32_t)count;
-	for (size_t i = 0; i < count && rc == 0; i++) {
+	for (size_t i = 0; i < mesh->service_count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		rc = read_service(reader, &item, &mesh->services[i]);
 	}

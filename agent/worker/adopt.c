@@ -174,7 +174,7 @@ static void adopt_own(struct task *task)
 
 static int add_copy(struct worker *worker, const Fl__Task *order, struct task **task)
 {
-	ProtobufCMessage *copy = message_files_copy(&order->base);
+	ProtobufCMessage *copy = message_copy(&order->base);
 
 	return copy ? task_add(worker, (Fl__Task *)copy, task) : -ENOMEM;
 }

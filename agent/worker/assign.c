@@ -58,7 +58,7 @@ static int take_needs(struct worker *worker, const Fl__Assignments *all)
 
 static int take_new(struct worker *worker, const Fl__Task *order)
 {
-	ProtobufCMessage *copy = message_files_copy(&order->base);
+	ProtobufCMessage *copy = message_copy(&order->base);
 	struct task *task;
 	int rc = copy ? task_add(worker, (Fl__Task *)copy, &task) : -ENOMEM;
 

@@ -55,7 +55,7 @@ int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 	description.platform = &platform;
 	description.resources = &resources;
 	description.engine = &engine;
-	*out = (Fl__NodeDescription *)message_files_copy(&description.base);
+	*out = message_copy(&description.base);
 	free(description.failing_tasks);
 	return *out ? 0 : -ENOMEM;
 }

@@ -286,7 +286,7 @@ int worker_logs_open(struct worker *worker, const Fl__AgentLogsRequest *request,
 	logs = calloc(1, sizeof(*logs));
 	if (!logs)
 		return -ENOMEM;
-	logs->request = (Fl__AgentLogsRequest *)message_files_copy(&request->base);
+	logs->request = message_copy(&request->base);
 	if (!logs->request) {
 		free(logs);
 		return -ENOMEM;

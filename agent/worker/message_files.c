@@ -41,17 +41,6 @@ int message_files_write(const char *folder, const ProtobufCMessage *message)
 	return durable_replace(folder, message_files_id(message), bytes, size, 0600);
 }
 
-ProtobufCMessage *message_files_copy(const ProtobufCMessage *message)
-{
-	const size_t size = protobuf_c_message_get_packed_size(message);
-	AUTO_FREE uint8_t *bytes = malloc(size + 1);
-
-	if (!bytes)
-		return NULL;
-	protobuf_c_message_pack(message, bytes);
-	return protobuf_c_message_unpack(message->descriptor, NULL, size, bytes);
-}
-
 static ssize_t index_of(const struct message_files *files, const char *id)
 {
 	for (size_t i = 0; i < files->count; i++) {
@@ -142,7 +131,7 @@ int message_files_put(struct message_files *files, const ProtobufCMessage *messa
 
 	if (!message_files_id_valid(message_files_id(message)))
 		return -EINVAL;
-	copy = message_files_copy(message);
+	copy = message_copy(message);
 	if (!copy)
 		return -ENOMEM;
 	rc = message_files_write(files->folder, copy);

@@ -11,6 +11,9 @@
 
 #include <protobuf-c/protobuf-c.h>
 
+#include "control/base/message_copy.h"
+
+
 /* Whose messages have their ID as the first field, as all objects of the cluster have. */
 struct message_files {
 	const ProtobufCMessageDescriptor *kind;
@@ -32,9 +35,6 @@ int message_files_put(struct message_files *files, const ProtobufCMessage *messa
 void message_files_remove(struct message_files *files, const char *id);
 /* Removes all that are not in the list. */
 void message_files_retain(struct message_files *files, ProtobufCMessage *const *list, size_t count);
-
-/* To be freed as protobuf-c has it; NULL: no memory. */
-ProtobufCMessage *message_files_copy(const ProtobufCMessage *message);
 
 /* The file alone, for who keeps the message elsewhere. */
 int message_files_write(const char *folder, const ProtobufCMessage *message);

@@ -459,7 +459,7 @@ int task_attach_here(struct task *task)
 	attachment.network_id = (char *)LOCAL_NETWORK;
 	attachment.addresses = addresses;
 	attachment.n_addresses = 1;
-	copy = message_files_copy(&attachment.base);
+	copy = message_copy(&attachment.base);
 	list = copy ? reallocarray(order->networks_attachments, count + 1, sizeof(*list)) : NULL;
 	if (!list) {
 		if (copy)

@@ -4,11 +4,12 @@
 #include <errno.h>
 #include <netpacket/packet.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "dataplane/machine/aside.h"
 
 struct speaker {
 	struct pinned_announce pinned;
@@ -77,19 +78,6 @@ static void release(struct speaker *s)
 	free(s);
 }
 
-/* Signals are for the daemon's own threads. */
-static int start_thread(struct speaker *s)
-{
-	sigset_t all, before;
-	int err;
-
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = -pthread_create(&s->thread, NULL, run, s);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return err;
-}
-
 int speaker_start(struct pinned_announce pinned, struct speaker **out)
 {
 	struct speaker *s = calloc(1, sizeof(*s));
@@ -105,7 +93,7 @@ int speaker_start(struct pinned_announce pinned, struct speaker **out)
 	pthread_cond_init(&s->wake, &monotonic);
 	pthread_condattr_destroy(&monotonic);
 	s->socket = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	err = s->socket < 0 ? -errno : start_thread(s);
+	err = s->socket < 0 ? -errno : aside_start_thread(&s->thread, run, s);
 	if (err)
 		release(s);
 	else

@@ -14,6 +14,19 @@ struct aside {
 	bool done;
 };
 
+/* Starts a thread that takes no signals, because the process may be that of a library's user. 0 or a negative errno. */
+static inline int aside_start_thread(pthread_t *thread, void *(*run)(void *context), void *context)
+{
+	sigset_t all, before;
+	int err;
+
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	err = -pthread_create(thread, NULL, run, context);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return err;
+}
+
 static inline void *aside_run(void *context)
 {
 	struct aside *aside = context;
@@ -43,18 +56,11 @@ static inline bool aside_is_free(struct aside *aside)
 /* After aside_is_free. False: there is no thread to be had. */
 static inline bool aside_begin(struct aside *aside, void (*job)(void *context), void *context)
 {
-	sigset_t all, before;
-	int err;
-
 	aside->job = job;
 	aside->context = context;
 	aside->done = false;
-	sigfillset(&all); /* the process may be that of a library's user */
-	pthread_sigmask(SIG_SETMASK, &all, &before);
-	err = pthread_create(&aside->thread, NULL, aside_run, aside);
-	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (err)
+	if (aside_start_thread(&aside->thread, aside_run, aside))
 		aside->job = NULL;
-	return !err;
+	return aside->job;
 }
 #endif

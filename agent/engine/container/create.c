@@ -157,8 +157,7 @@ static void placed(void *context, const Fl__NetworkAttachment *attachment,
 	/* It had none: these are the networks that each node has. */
 	order->networks_attachments = calloc(1, sizeof(*order->networks_attachments));
 	if (order->networks_attachments)
-		order->networks_attachments[0] =
-		    (Fl__NetworkAttachment *)message_files_copy(&attachment->base);
+		order->networks_attachments[0] = message_copy(&attachment->base);
 	if (!order->networks_attachments || !order->networks_attachments[0]) {
 		attachment_close(creation->place);
 		refuse_place(creation, -ENOMEM, "out of memory");

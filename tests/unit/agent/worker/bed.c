@@ -201,7 +201,7 @@ struct task *bed_task(const char *id)
 	struct task *task;
 
 	bed.order.task.id = text(id);
-	copy = message_files_copy(&bed.order.task.base);
+	copy = message_copy(&bed.order.task.base);
 	assert_non_null(copy);
 	assert_int_equal(task_add(&bed.worker, (Fl__Task *)copy, &task), 0);
 	task_push(task);
@@ -221,7 +221,7 @@ struct task *bed_own(const char *id)
 
 	bed.order.task.id = bed.order.task.name = text(id);
 	bed.order.task.own = &bed.order.own;
-	copy = message_files_copy(&bed.order.task.base);
+	copy = message_copy(&bed.order.task.base);
 	assert_non_null(copy);
 	assert_int_equal(worker_standalone_create(&bed.worker, (Fl__Task *)copy, bed_done, NULL),
 			 0);

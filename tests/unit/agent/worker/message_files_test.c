@@ -121,7 +121,7 @@ static void only_those_in_the_list_stay(void **state)
 
 	(void)state;
 	assert_int_equal(put("a", 1) | put("b", 2) | put("c", 3), 0);
-	list[0] = message_files_copy(message_files_find(&files, "b"));
+	list[0] = message_copy(message_files_find(&files, "b"));
 	message_files_retain(&files, list, 1);
 	protobuf_c_message_free_unpacked(list[0], NULL);
 	open_again();
