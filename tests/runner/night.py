@@ -7,8 +7,13 @@ tries the same feature for longer. build/timings.txt shows which ones are worth 
 """
 OTHER_BUILDS = ("tsan", "clang", "fuzz")
 
-# CI runs these in the release build: the sanitized one has fewer cases, or would compile the benchmarks.
-SANITIZED_AGAIN = ("asan/cli", "asan/api", "asan/load", "asan/cost", "asan/figures")
+# CI runs these in the release build. The sanitized one has fewer cases, would compile the benchmarks, or is four times as slow.
+SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
+    "cli", "api", "load", "cost", "figures", "mesh_scale", "orchestrator_random", "raft_disk", "raft_disk_crash", "raft_disk_recover",
+    "raft_linear", "tables", "tables_given", "tables_kill", "tables_regions"))
+
+# Tests of the tests, and of a benchmark.
+UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 
 # CI loads all programs on both kernels, and starts the daemon on the older one.
 KERNELS = ("kernels/6.12.xdp", *(f"kernels/*.{test}" for test in (
@@ -106,4 +111,4 @@ LONGER = (
     "fault/node_test.FullDiskTest.test_a_worker",  # test_the_manager
 )
 
-TESTS = (*OTHER_BUILDS, *SANITIZED_AGAIN, *KERNELS, *OTHER_UPLINKS, *OTHER_RETURN_PATHS, *DPDK_AGAIN, *TOOLS, *LONGER)
+TESTS = (*OTHER_BUILDS, *SANITIZED_AGAIN, *UNITS, *KERNELS, *OTHER_UPLINKS, *OTHER_RETURN_PATHS, *DPDK_AGAIN, *TOOLS, *LONGER)

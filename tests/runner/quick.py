@@ -51,7 +51,7 @@ AREAS = {
 ASIDE = ("dataplane/dpdk", "dataplane/user", "dataplane/library", "perf", "tests/*.h")
 ASIDE_SOURCES = ("dataplane", "perf", "tests/e2e", "tests/unit/bpf", "tests/unit/dataplane")
 # Of a folder's unit tests, these run only if they are named after a changed file.
-SLOW = ()
+SLOW = ("mesh_cluster", "schedulers", "tables_kill", "tables_room", "programs", "differential", "sockets", "*_scale", "raft_disk_crash")
 
 
 def _git(*words):

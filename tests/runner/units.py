@@ -61,7 +61,7 @@ class Batch:
 
     def _run(self, test):
         variant = self.variant
-        outcome = builds.run_one(variant.folder, test, variant.slower, PERTURB | variant.env, variant.wrapper)
+        outcome = builds.run_one(variant.folder, test, variant.slower, PERTURB | variant.env | test["env"], variant.wrapper)
         yield Result(self._name(test), STATUS.get(outcome.code, "failed"), outcome.seconds, outcome.output)
         for case in dict.fromkeys(SKIPPED_CASE.findall(outcome.output)):
             yield Result(f"{self._name(test)}.{case}", "skipped", 0)
