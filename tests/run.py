@@ -75,26 +75,21 @@ def lab_jobs(choice):
 
 
 def run(groups, word, timings):
-    """Yields the Results. In a run of all groups, the sanitizers' builds fill the time that the labs leave, and unit tests come last."""
+    """Yields the Results. The sanitizers' builds fill the time that the labs leave, so the unit tests come last."""
     choice, unbuilt = choose(groups, word)
-    is_whole = not groups and not word
     release, sanitized = units.batches(BUILD, choice, is_once=not (command.LONG or word))
     targets = [file for file in builds.lab_targets(BUILD) if not is_listed(file, unbuilt)]
     yield (made := builds.make("build/release", BUILD, targets + suite.programs(choice) + release.targets()))
     if made.status == "failed":
         return
     with concurrent.futures.ThreadPoolExecutor(1) as builder, command.stopping():
-        compiled = [builder.submit(batch.make, builds.LOW_PRIORITY if is_whole else ()) for batch in sanitized]
-        labs = jobs.run_together(jobs.longest_first(lab_jobs(choice), timings), LABS_AT_ONCE)
-        if is_whole:
-            yield from labs
+        compiled = [builder.submit(batch.make, () if groups or word else builds.LOW_PRIORITY) for batch in sanitized]
+        yield from jobs.run_together(jobs.longest_first(lab_jobs(choice), timings), LABS_AT_ONCE)
         ready = release.jobs()
         for batch, future in zip(sanitized, compiled):
             yield (made := future.result())
             ready += batch.jobs() if made.status == "built" else []
         yield from jobs.run_together(jobs.longest_first(ready, timings), UNITS_AT_ONCE)
-        if not is_whole:
-            yield from labs
     if "clang/build" in choice:
         yield syntax.check("clang/build", BUILD)
     yield from fuzz.run_targets(choice, BUILD)

@@ -10,7 +10,7 @@ from .choice import is_listed
 from .jobs import Job
 from .report import Result
 
-SANITIZED = ("-Doptimization=g", "-Dc_args=-g1")  # inlining triples the compiler's time; reports need lines, not variables
+LINES = "-Dc_args=-g1"  # reports need lines, not variables
 # Only these have more than one thread.
 THREADED = ("tables_race", "raft_transport", "raft_transport_trust", "raft_node", "raft_disk", "raft_disk_writer", "spread",
             "replica", "manager", "membership", "dispatcher", "dispatcher_logs", "mesh_apply", "dns_server",
@@ -67,10 +67,12 @@ class Batch:
             yield Result(f"{self._name(test)}.{case}", "skipped", 0)
 
 
-ASAN = Variant("asan", builds.ROOT / "build-asan", ("-Db_sanitize=address,undefined", *SANITIZED), builds.SANITIZER_SLOWER,
+# -Og, because inlining triples the compiler's time for the tests of the packet path.
+ASAN = Variant("asan", builds.ROOT / "build-asan", ("-Db_sanitize=address,undefined", "-Doptimization=g", LINES),
+               builds.SANITIZER_SLOWER,
                {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:strict_string_checks=1",
                 "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}, without=UNSANITIZED)
-TSAN = Variant("tsan", builds.ROOT / "build-tsan", ("-Db_sanitize=thread", *SANITIZED), builds.SANITIZER_SLOWER,
+TSAN = Variant("tsan", builds.ROOT / "build-tsan", ("-Db_sanitize=thread", "-Doptimization=1", LINES), builds.SANITIZER_SLOWER,
                {"TSAN_OPTIONS": f"halt_on_error=1:second_deadlock_stack=1:suppressions={command.ROOT}/tests/runner/tsan.supp"},
                wrapper=("setarch", "-R"),  # gcc's TSan does not know the layout that much address randomization gives
                only=THREADED)
