@@ -57,11 +57,12 @@ def parse_arguments():
 
 def choose(groups, word):
     """The Choice, and the parts of the build that may stay out of date. A group of the night also runs if it is named."""
+    sources = builds.test_sources(BUILD)
     if groups == ["quick"]:
         os.environ["FL_LINT_SINCE"] = base = quick.base()
         changed = quick.changed_files(base)
-        return dataclasses.replace(quick.choice(changed, BUILD), word=word), quick.unbuilt(changed)
-    without = () if command.LONG or word else tuple(entry for entry in night.TESTS if entry not in groups)
+        return dataclasses.replace(quick.choice(changed, sources), word=word), quick.unbuilt(changed)
+    without = () if command.LONG or word else tuple(entry for entry in night.entries(sources) if entry not in groups)
     return Choice(tuple(groups or GROUPS), without, word), ()
 
 

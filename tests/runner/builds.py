@@ -51,6 +51,17 @@ def test_targets(folder, tests):
     return _files(folder, lambda target: target["id"] in needed)
 
 
+def test_sources(folder):
+    """{unit test: its main source file}"""
+    first = {target["filename"][0]: target["target_sources"][0]["sources"][:1]
+             for target in introspect(folder, "targets") if target["type"] == "executable"}
+    found = {}
+    for test in introspect(folder, "tests"):
+        sources = [*(word for word in test["cmd"] if word.endswith(".py")), *first.get(test["cmd"][0], ())]
+        found[test["name"]] = pathlib.Path(os.path.relpath(sources[0], ROOT))
+    return found
+
+
 def lab_targets(folder):
     """The product, the lab's programs, and the generated headers that clang-tidy reads: all but the unit tests."""
     of_units = {target for test in introspect(folder, "tests") for target in test["depends"]}

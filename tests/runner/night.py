@@ -5,19 +5,25 @@ The tests that CI leaves out. FL_LONG=1 runs them, as tests/nightly/run does. ch
 Each feature keeps a test in CI. A test belongs here if it repeats another one in a second build, driver or mode, or
 tries the same feature for longer. build/timings.txt shows which ones are worth it.
 """
+from .choice import is_listed
+
 OTHER_BUILDS = ("tsan", "clang", "fuzz")
 
-# CI runs these in the release build. The sanitized one has fewer cases, would compile the benchmarks, or is four times as slow.
+# CI runs the unit tests of these folders in the release build, which saves a second compilation of their code.
+RELEASE_FOLDERS = ("tests/unit/agent", "tests/unit/control", "tests/unit/perf", "tests/conformance")
+# These parse input from the network, and stay under the sanitizer.
+PARSERS = ("tests/unit/agent/dns", "tests/unit/agent/image", "tests/unit/control/api", "tests/unit/control/base")
+# CI also runs these in the release build. The sanitized one has fewer cases, or is four times as slow.
 SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
-    "cli", "api", "load", "cost", "figures", "mesh_scale", "orchestrator_random", "raft_disk", "raft_disk_crash", "raft_disk_recover",
-    "raft_linear", "tables", "tables_given", "tables_kill", "tables_regions"))
+    "api", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
+    "tables_regions"))
 
 # Tests of the tests, and of a benchmark.
 UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 
-# CI loads all programs on both kernels, and starts the daemon on the older one.
-KERNELS = ("kernels/6.12.xdp", *(f"kernels/*.{test}" for test in (
-    "differential", "director", "cards", "dispatched6", "packets6", "e1000e", "bridge")))
+# CI loads all programs on both kernels.
+KERNELS = tuple(f"kernels/*.{test}" for test in (
+    "differential", "director", "cards", "xdp", "dispatched6", "packets6", "e1000e", "bridge"))
 
 OTHER_UPLINKS = (
     "uplinks/tc",
@@ -78,7 +84,7 @@ LONGER = (
     "e2e/connections_test.StaticTest.test_dead_node_*",  # ClusterTest.test_node_that_is_declared_down_keeps_its_connections
     "e2e/connections_test.StaticTest.test_flood_*",  # unit test budget
     "e2e/connections_test.StaticTest.test_streams_*",  # FloatingAddressTest
-    "e2e/daemon_test.AdoptionTest.test_restart_with_another_mesh_*",  # test_restart_changes_nothing
+    "e2e/daemon_test.AdoptionTest",  # DeathTest, upgrade_test
     "e2e/daemon_test.BadFileTest.test_reload_of_a_mesh_that_*",  # test_reload_of_a_bad_file_changes_nothing
     "e2e/daemon_test.DeathTest.test_downloads_end_without_any_daemon",  # test_kill_9_breaks_no_download
     "e2e/daemon_test.DeathTest.test_sigterm_*",
@@ -92,6 +98,7 @@ LONGER = (
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
+    "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
@@ -99,6 +106,7 @@ LONGER = (
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
+    "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test
     "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
     "e2e/systemd_test.Hanging",  # Notify, Failing
     "e2e/udp_sender_test",  # localhost_test.LifeTest
@@ -112,3 +120,9 @@ LONGER = (
 )
 
 TESTS = (*OTHER_BUILDS, *SANITIZED_AGAIN, *UNITS, *KERNELS, *OTHER_UPLINKS, *OTHER_RETURN_PATHS, *DPDK_AGAIN, *TOOLS, *LONGER)
+
+
+def entries(sources):
+    """TESTS, and the sanitized runs of RELEASE_FOLDERS. sources: of builds.test_sources."""
+    return (*TESTS, *(f"asan/{name}" for name, source in sources.items()
+                      if is_listed(str(source), RELEASE_FOLDERS) and not is_listed(str(source), PARSERS)))

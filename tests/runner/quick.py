@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """tests/all quick: the tests of the files that differ from the upstream branch."""
-import os
 import pathlib
 import subprocess
 
@@ -71,29 +70,18 @@ def changed_files(commit):
     return _git("diff", "--name-only", commit) + _git("ls-files", "--others", "--exclude-standard")
 
 
-def choice(changed, build):
-    """The night's tests stay out, except those of a changed file of tests."""
-    units = [f"{group}/{name}" for name, source in _sources(build).items() for group in ("unit", "asan")
+def choice(changed, sources):
+    """The night's tests stay out, except those of a changed file of tests. sources: of builds.test_sources."""
+    units = [f"{group}/{name}" for name, source in sources.items() for group in ("unit", "asan")
              if any(_covers(name, source, pathlib.Path(file)) for file in changed)]
     areas = [test for folder, tests in AREAS.items() for test in tests if any(is_listed(file, [folder]) for file in changed)]
     own = [file[len("tests/"):-len(".py")] for file in changed if is_listed(file, ["tests/e2e/*_test.py", "tests/fault/*_test.py"])]
-    return Choice((*ALWAYS, *units, *areas, *own), tuple(entry for entry in night.TESTS if not is_listed(entry, own)))
+    return Choice((*ALWAYS, *units, *areas, *own), tuple(entry for entry in night.entries(sources) if not is_listed(entry, own)))
 
 
 def unbuilt(changed):
     """The parts of the build that may stay out of date."""
     return () if any(is_listed(file, ASIDE_SOURCES) for file in changed) else ASIDE
-
-
-def _sources(build):
-    """{unit test: its main source file}"""
-    first = {target["filename"][0]: target["target_sources"][0]["sources"][:1]
-             for target in builds.introspect(build, "targets") if target["type"] == "executable"}
-    found = {}
-    for test in builds.introspect(build, "tests"):
-        sources = [*(word for word in test["cmd"] if word.endswith(".py")), *first.get(test["cmd"][0], ())]
-        found[test["name"]] = pathlib.Path(os.path.relpath(sources[0], builds.ROOT))
-    return found
 
 
 def _covers(name, source, file):
