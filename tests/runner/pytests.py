@@ -20,12 +20,14 @@ CHILD = pathlib.Path(__file__).with_name("child.py")
 SILENCE_S_MAX = 900 if command.LONG else 180  # a test, or the set-up of a class: much longer than any should take
 GOODBYE_S = 30  # for what it made, after SIGTERM
 BYTES_PER_S = 400  # of a file's text, for a guess at its time
+SMALL_BUT_SLOW_S = {"upgrade_test": 180, "connections_test": 60, "exchange_test": 60, "restart_rings_test": 40, "raft_test": 40}
 
 
 def jobs(group, paths, choice, env=None):
     """One for each file. env: added to the environment."""
     names = {f"{group}/{path.stem}": path for path in sorted(paths)}
-    return [Job(name, functools.partial(_run, path, f"{name}.", choice, env or {}), path.stat().st_size / BYTES_PER_S)
+    return [Job(name, functools.partial(_run, path, f"{name}.", choice, env or {}),
+                SMALL_BUT_SLOW_S.get(path.stem, path.stat().st_size / BYTES_PER_S))
             for name, path in names.items() if choice.reaches(name)]
 
 
