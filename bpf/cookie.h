@@ -7,26 +7,25 @@
 __noinline int fl_cookie_route(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_arrival *a = FL_LOOKUP(fl_arrival, 0);
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
-	struct bpf_fib_lookup fib = {.family = 2 /* AF_INET */};
+	const struct lb_arrival *a = FL_CPU(arrival);
+	union lb_backend *scratch = FL_CPU(outer);
+	struct bpf_fib_lookup *fib = FL_CPU(fib);
 	uint32_t flags = BPF_FIB_LOOKUP_OUTPUT;
 
-	if (!config || !a || !scratch)
+	if (!config)
 		return 0;
-	fib.ifindex = config->uplink_ifindex;
-	fib.ipv4_dst = a->saddr_be;
+	*fib = (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ipv4_dst = a->saddr_be, .ifindex = config->uplink_ifindex};
 	if (config->flags & LB_CONFIG_ROUTES) {
-		fib.ipv4_src = a->daddr_be;
+		fib->ipv4_src = a->daddr_be;
 		flags = 0;
 	}
-	if (bpf_fib_lookup(ctx, &fib, sizeof(fib), flags) != BPF_FIB_LKUP_RET_SUCCESS ||
-	    fib.ifindex != config->uplink_ifindex) {
+	if (bpf_fib_lookup(ctx, fib, sizeof(*fib), flags) != BPF_FIB_LKUP_RET_SUCCESS ||
+	    fib->ifindex != config->uplink_ifindex) {
 		lb_rate_refund(&(struct lb_env){0}, a);
 		return 0;
 	}
-	__builtin_memcpy(scratch->t.dst, fib.dmac, 6);
-	__builtin_memcpy(scratch->t.src, fib.smac, 6);
+	__builtin_memcpy(scratch->t.dst, fib->dmac, 6);
+	__builtin_memcpy(scratch->t.src, fib->smac, 6);
 	scratch->t.outer_type_be = LB_ETHERTYPE_IPV4_BE;
 	return 1;
 }
@@ -34,14 +33,12 @@ __noinline int fl_cookie_route(struct xdp_md *ctx)
 /* Replaces the frame by the SYN-ACK, behind the scratch's Ethernet or outer header. 0: it failed. */
 __noinline int fl_cookie_store(struct xdp_md *ctx, int tunnelled)
 {
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
-	struct lb_arrival *a = FL_LOOKUP(fl_arrival, 0);
+	union lb_backend *scratch = FL_CPU(outer);
+	struct lb_arrival *a = FL_CPU(arrival);
 	const uint32_t front = tunnelled ? sizeof(*scratch) : LB_ETH_LEN;
 	uint64_t length;
 	int excess;
 
-	if (!a || !scratch)
-		return 0;
 	excess = (int)(bpf_xdp_get_buff_len(ctx) - front - a->syn.length);
 	if ((excess && bpf_xdp_adjust_tail(ctx, -excess)) || bpf_xdp_store_bytes(ctx, 0, scratch, front))
 		return 0;
@@ -53,14 +50,14 @@ __noinline int fl_cookie_store(struct xdp_md *ctx, int tunnelled)
 static __always_inline bool fl_cookie_write(struct xdp_md *ctx, const struct lb_config *config,
 					    const struct lb_verdict *v)
 {
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
-	struct lb_arrival *a = FL_LOOKUP(fl_arrival, 0);
+	union lb_backend *scratch = FL_CPU(outer);
+	struct lb_arrival *a = FL_CPU(arrival);
+	struct lb_verdict routed;
 
-	if (!a || !scratch)
-		return false;
 	if (!v->vtep_be)
 		return (!v->strip || !bpf_xdp_adjust_head(ctx, LB_OUTER_LEN)) && fl_cookie_store(ctx, false);
-	lb_cookie_outer(scratch, config, v, LB_ETH_LEN + a->syn.length);
+	routed = fl_with_template(v);
+	lb_cookie_outer(scratch, config, &routed, LB_ETH_LEN + a->syn.length);
 	return fl_cookie_store(ctx, true);
 }
 #endif

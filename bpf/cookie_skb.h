@@ -6,11 +6,11 @@
 /* Writes the SYN-ACK over the SYN, inside the tunnel header if there is one. 0: the skb is to be dropped. */
 __noinline int fl_skb_cookie_write(struct __sk_buff *skb, uint32_t strip)
 {
-	struct lb_arrival *a = FL_LOOKUP(fl_arrival, 0);
+	struct lb_arrival *a = FL_CPU(arrival);
 	const uint32_t front = LB_ETH_LEN + strip;
-	const uint64_t length = a ? lb_syn_length(&a->syn) : 0;
+	const uint64_t length = lb_syn_length(&a->syn);
 
-	if (!a || !length ||
+	if (!length ||
 	    bpf_skb_store_bytes(skb, front, a->syn.headers, (uint32_t)length, BPF_F_RECOMPUTE_CSUM))
 		return 0;
 	/* Fails if the NIC has marked the skb as tunnelled. The SYN's data then follow as link padding. */

@@ -7,7 +7,7 @@
 #include "lbtables/director/lb_direct_write.h"
 
 /* Actions neither of XDP nor of tc. The last two ask for the call of FL_IPV6_DIRECTOR (bpf/ipv6/director.h). */
-enum { FL_NOT_DIRECTED = -16, FL_DIRECT_HANDED_OVER = -20, FL_DIRECT_IPV6 = -21 };
+enum { FL_DIRECT_OPEN = -15, FL_NOT_DIRECTED = -16, FL_DIRECT_HANDED_OVER = -20, FL_DIRECT_IPV6 = -21 };
 
 /* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
 static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)
@@ -32,10 +32,10 @@ static __always_inline bool fl_direct_is_for_node(const struct lb_config *config
 __noinline int fl_direct_sample(uint32_t action, uint32_t length)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_sample *sample;
 
-	if (!config || !s || (bpf_get_prandom_u32() & (config->sample_mask >> 1)))
+	if (!config || (bpf_get_prandom_u32() & (config->sample_mask >> 1)))
 		return 0;
 	sample = bpf_ringbuf_reserve(&fl_samples, sizeof(*sample), 0);
 	if (!sample)

@@ -6,7 +6,7 @@
  * director's code, and each map has one entry. Otherwise the driver sizes and pins them (dataplane/xdp/director_maps.h).
  */
 #ifdef FL_DIRECTOR6 /* the objects that run lb_direct6 */
-#define LB_ENV_DIRECTED6(env) ((void)(env), (struct lb_directed6 *)FL_LOOKUP(fl_directed6, 0))
+#define LB_ENV_DIRECTED6(env) ((void)(env), FL_CPU(directed6))
 #endif
 #include "lbtables/director/lb_director_env.h"
 
@@ -34,22 +34,11 @@ FL_DIRECTOR_MAP(fl_conns, BPF_MAP_TYPE_ARRAY, struct lb_conn, BPF_F_MMAPABLE);
 FL_DIRECTOR_MAP(fl_director_stats, BPF_MAP_TYPE_PERCPU_ARRAY, struct lb_director_counters, 0);
 FL_DIRECTOR_MAP(fl_server_stats, BPF_MAP_TYPE_PERCPU_ARRAY, struct lb_task_counters, 0);
 
-/* The verdict, and the route of a reply. */
-struct fl_directed {
-	struct lb_directed d;
-	uint64_t jiffies; /* when tick was read */
-	uint32_t tick;
-	struct bpf_fib_lookup fib;
-};
-FL_PER_CPU(fl_directed, struct fl_directed);
-
 /* The kernel inlines the jiffies, but the clock costs a call. */
 lb_inline uint32_t fl_director_tick(void)
 {
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 
-	if (!s)
-		return 0;
 	if (s->jiffies != bpf_jiffies64()) {
 		s->jiffies = bpf_jiffies64();
 		s->tick = (uint32_t)(bpf_ktime_get_coarse_ns() >> LB_TICK_SHIFT);
@@ -86,7 +75,6 @@ lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env,
 FL_DIRECTOR_MAP(fl_pools6, BPF_MAP_TYPE_ARRAY, struct lb_pool6, BPF_F_MMAPABLE);
 FL_DIRECTOR_MAP(fl_servers6, BPF_MAP_TYPE_ARRAY, struct lb_server6, BPF_F_MMAPABLE);
 FL_DIRECTOR_MAP(fl_conns6, BPF_MAP_TYPE_ARRAY, struct lb_conn6, BPF_F_MMAPABLE);
-FL_PER_CPU(fl_directed6, struct lb_directed6);
 #define FL_ACCESSOR6 FL_ACCESSOR
 #else
 #define FL_ACCESSOR6(type, name, map)                                                              \

@@ -8,7 +8,7 @@
 static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at)
 {
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 	struct lb_frame frame;
 	struct lb_verdict v;
@@ -18,7 +18,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 		skb->cb[0] = at ? 0 : FL_CB_BARE;
 		return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR_LOCAL);
 	}
-	if (!director || !s || skb->protocol != LB_ETHERTYPE_IPV4_BE)
+	if (!director || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, &p, &s->d))

@@ -21,12 +21,12 @@ static __always_inline int fl_direct_redirect(struct __sk_buff *skb, uint32_t if
 /* After lb_direct_write. */
 __noinline int fl_skb_to_server(struct __sk_buff *skb)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
-	const struct lb_server *server = s ? FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word)) : (void *)0;
+	const struct fl_directed *s = FL_CPU(directed);
+	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
 	uint32_t headers;
 	uint8_t *data;
 
-	if (!s || !server)
+	if (!server)
 		return TC_ACT_SHOT;
 	headers = s->d.flow.conn.word & LB_CONN_ONE_WAY ? lb_tunnel_length(server->forward) : 0;
 	if (headers) {
@@ -48,9 +48,9 @@ __noinline int fl_skb_to_server(struct __sk_buff *skb)
 __noinline int fl_skb_to_server_client(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 
-	if (!config || !s)
+	if (!config)
 		return TC_ACT_SHOT;
 	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb, s->fib.ifindex, s->fib.ipv4_dst);
 }
@@ -66,12 +66,12 @@ static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 __noinline int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_verdict v;
 	struct lb_ip p;
 
-	if (!config || !s || lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
+	if (!config || lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
 	    lb_parse_l4(&p, frame.end) != LB_PARSED_OK)
 		return TC_ACT_SHOT;
 	if (action == LB_DIRECT_ICMP) {
@@ -90,22 +90,22 @@ __noinline int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 	return fl_skb_to_client(skb, config, p.saddr_be);
 }
 
-/* Decides, and translates a packet that goes on. Returns enum lb_direct_action. */
-__noinline int fl_skb_direct_decide(struct __sk_buff *skb)
+/* Decides, and translates a packet that goes on. opened and the result: as for lb_direct_find. */
+__noinline int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 {
 	const bool addressed = skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {.segment = skb->gso_size, .hairpin = skb->cb[FL_CB_HAIRPIN]};
 	struct lb_verdict v;
 	struct lb_ip p;
 	int action;
 
-	if (!config || !director || !s)
+	if (!config || !director)
 		return LB_DIRECT_SKIP;
-	action = lb_direct(&env, config, director, &frame, addressed, &p, &s->d);
+	action = lb_direct_find(&env, config, director, &frame, addressed, &p, &s->d, opened);
 	if (action == LB_DIRECT_TO_CLIENT && !fl_direct_is_for_node(config, s)) {
 		const long found = fl_direct_fib(skb, config, s, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
 
@@ -125,14 +125,13 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb)
 /* An IPv4 frame that is not forwarded. */
 static __always_inline int fl_skb_direct_refuse(struct __sk_buff *skb, int action)
 {
-	const struct fl_directed *s;
+	const struct fl_directed *s = FL_CPU(directed);
 
 	if (action == LB_DIRECT_ICMP || action == LB_DIRECT_RESET)
 		return fl_skb_direct_answer(skb, (uint32_t)action);
-	s = FL_LOOKUP(fl_directed, 0);
-	if (s && !fl_is_cutter(skb->ifindex))
+	if (!fl_is_cutter(skb->ifindex))
 		lb_director_count(&(struct lb_env){0}, s->d.reason);
-	return s && action == LB_DIRECT_CUT ? fl_cut(skb, s->d.icmp_mtu) : TC_ACT_SHOT;
+	return action == LB_DIRECT_CUT ? fl_cut(skb, s->d.icmp_mtu) : TC_ACT_SHOT;
 }
 
 /* For an IPv6 frame. It returns on a node without IPv6 frontends. */
@@ -145,17 +144,19 @@ static __always_inline int fl_skb_call_uplink6(struct __sk_buff *skb)
 
 static __always_inline int fl_skb_hand_over(struct __sk_buff *skb)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 
-	skb->cb[FL_CB_PICKED] = s ? lb_direct_picked(&s->d) : 0;
+	skb->cb[FL_CB_PICKED] = lb_direct_picked(&s->d);
 	return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR);
 }
 
 /* An action of tc, or FL_NOT_DIRECTED. The frame's headers have been pulled. For a program's main function. */
 static __always_inline int fl_skb_direct(struct __sk_buff *skb, const struct lb_config *config)
 {
-	const int action = fl_skb_direct_decide(skb);
+	int action = fl_skb_direct_decide(skb, LB_DIRECT_SKIP);
 
+	if (action == LB_DIRECT_OPEN)
+		action = fl_skb_direct_decide(skb, lb_open(&(struct lb_env){.hairpin = skb->cb[FL_CB_HAIRPIN]}, &FL_CPU(directed)->d));
 	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_LEAVE)
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : TC_ACT_UNSPEC;
 	if (action == LB_DIRECT_IPV6)

@@ -23,13 +23,13 @@ static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_
 	return XDP_TX;
 }
 
-/* An action of XDP, or FL_NOT_DIRECTED or FL_DIRECT_HANDED_OVER. */
-__noinline int fl_direct(struct xdp_md *ctx)
+/* An action of XDP, or FL_NOT_DIRECTED, FL_DIRECT_OPEN or FL_DIRECT_HANDED_OVER. opened: as for lb_direct_find. */
+__noinline int fl_direct(struct xdp_md *ctx, int opened)
 {
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_server *server = (const struct lb_server *)0;
 	struct lb_env env = {0};
 	struct lb_verdict v;
@@ -37,11 +37,11 @@ __noinline int fl_direct(struct xdp_md *ctx)
 	uint64_t hop = 0;
 	int action;
 
-	if (!config || !director || !s || (config->flags & LB_CONFIG_NEEDS_KERNEL) || frame.data + LB_AT_L4 > frame.end)
+	if (!config || !director || (config->flags & LB_CONFIG_NEEDS_KERNEL) || frame.data + LB_AT_L4 > frame.end)
 		return FL_NOT_DIRECTED;
 	if (fl_is_left_to_order(&frame))
 		return XDP_PASS;
-	action = lb_direct(&env, config, director, &frame, lb_load_mac(frame.data) == director->mac, &p, &s->d);
+	action = lb_direct_find(&env, config, director, &frame, lb_load_mac(frame.data) == director->mac, &p, &s->d, opened);
 	if (action == LB_DIRECT_TO_SERVER) {
 		server = lb_env_server(&env, lb_conn_server(s->d.flow.conn.word));
 		hop = server ? lb_read_once(&server->hop) : 0;
@@ -50,8 +50,8 @@ __noinline int fl_direct(struct xdp_md *ctx)
 	} else if (action == LB_DIRECT_TO_CLIENT) {
 		if (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex)
 			return XDP_PASS;
-	} else if (action == LB_DIRECT_IPV6) {
-		return FL_DIRECT_HANDED_OVER;
+	} else if (action == LB_DIRECT_OPEN || action == LB_DIRECT_IPV6) {
+		return action == LB_DIRECT_OPEN ? FL_DIRECT_OPEN : FL_DIRECT_HANDED_OVER;
 	} else if (action != LB_DIRECT_DROP) {
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : XDP_PASS;
 	}

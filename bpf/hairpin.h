@@ -26,15 +26,15 @@ static __always_inline bool fl_hairpin_parse(struct __sk_buff *skb, struct lb_ip
 	       lb_parse_l4(p, frame.end) == LB_PARSED_OK && p->proto == LB_PROTO_UDP;
 }
 
-/* Translates by fl_directed. */
+/* Translates by fl_cpu.directed. */
 __noinline int fl_hairpin_write(struct __sk_buff *skb)
 {
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_verdict v;
 	struct lb_ip p;
 
 	/* A clone shares its bytes, with a packet capture for example. */
-	if (!s || bpf_skb_pull_data(skb, 0) || !fl_hairpin_parse(skb, &p))
+	if (bpf_skb_pull_data(skb, 0) || !fl_hairpin_parse(skb, &p))
 		return -1;
 	lb_direct_write(&p, &s->d, 0, &v);
 	if (!(s->d.flow.conn.word & LB_CONN_REPLY))
@@ -43,15 +43,15 @@ __noinline int fl_hairpin_write(struct __sk_buff *skb)
 	return 0;
 }
 
-/* 1: the frame is a reply, and fl_directed has its translation. direct: it came from a backend without the tunnel. */
+/* 1: the frame is a reply, and fl_cpu.directed has its translation. direct: it came from a backend without the tunnel. */
 __noinline int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 	struct lb_ip p;
 
-	if (!config || !s || !fl_hairpin_parse(skb, &p))
+	if (!config || !fl_hairpin_parse(skb, &p))
 		return 0;
 	if (direct && !p.fragment_later &&
 	    (lb_is_loopback(p.saddr_be) ||
@@ -94,16 +94,16 @@ static __always_inline bool fl_has_receiver(struct __sk_buff *skb, uint64_t addr
 	return true;
 }
 
-/* enum lb_hairpin_verdict. With LB_HAIRPIN_TAKE, fl_directed has the translation. */
+/* enum lb_hairpin_verdict. With LB_HAIRPIN_TAKE, fl_cpu.directed has the translation. */
 __noinline int fl_hairpin_request(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 	struct lb_ip p;
 	uint32_t slot;
 
-	if (!config || !s || !fl_hairpin_parse(skb, &p) || p.icmp)
+	if (!config || !fl_hairpin_parse(skb, &p) || p.icmp)
 		return LB_HAIRPIN_LEAVE;
 	if (p.fragment_later) {
 		slot = lb_hairpin_find_fragment(&env, &p, LB_SIDE_HAIRPIN);
@@ -127,9 +127,9 @@ __noinline int fl_hairpin_local_server(struct __sk_buff *skb)
 
 static __always_inline int fl_hairpin_deliver(struct __sk_buff *skb)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 
-	if (!s || fl_hairpin_write(skb))
+	if (fl_hairpin_write(skb))
 		return TC_ACT_SHOT;
 	/* The frame's route says "local". A second arrival drops it, so that the kernel can route the reply to a task. */
 	return lb_is_stand_in((uint32_t)s->d.flow.conn.to_addrs) ? (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS) : TC_ACT_UNSPEC;

@@ -9,7 +9,6 @@
 enum {
 	FL_HELD_MAX = 256,
 	FL_HELD_OF_DATAGRAM = 64, /* 64 KiB in fragments of 1 KiB */
-	FL_HELD_BYTES = 9216,     /* a jumbo frame */
 };
 #define FL_HELD_NS 2000000000ULL
 /* The barriers keep the two comparisons apart: Linux 6.1 learns no bounds from the single one that clang makes of them. */
@@ -20,11 +19,6 @@ enum {
 struct fl_held_key {
 	struct lb_fragment_key datagram;
 	uint32_t number; /* in the order of arrival */
-};
-struct fl_held {
-	uint64_t at_ns;
-	uint32_t length;
-	uint8_t packet[FL_HELD_BYTES]; /* from the IP header on */
 };
 struct {
 	__uint(type, BPF_MAP_TYPE_HASH);
@@ -38,7 +32,6 @@ struct {
 	__uint(max_entries, FL_HELD_MAX);
 	__uint(value_size, sizeof(struct fl_held_key));
 } fl_held_order SEC(".maps");
-FL_PER_CPU(fl_held_copy, struct fl_held);
 
 static __always_inline struct fl_held *fl_held_find(const struct fl_held_key *key)
 {
@@ -55,11 +48,11 @@ __noinline int fl_has_held(const struct lb_fragment_key *datagram)
 /* Keeps a copy of the frame's packet. The caller drops the frame. */
 __noinline int fl_hold(struct __sk_buff *skb, const struct lb_fragment_key *datagram)
 {
-	struct fl_held *copy = FL_LOOKUP(fl_held_copy, 0);
+	struct fl_held *copy = FL_CPU(held);
 	uint64_t length = skb->len - LB_ETH_LEN;
 	struct fl_held_key key, oldest = {0};
 
-	if (!copy || !datagram)
+	if (!datagram)
 		return 0;
 	key = (struct fl_held_key){*datagram, 0};
 	LB_NO_UNROLL

@@ -9,24 +9,13 @@
 /* On each CPU, in each second. 0: no limit. Set before the programs are loaded. */
 const volatile uint32_t fl_icmp_per_s = 0;
 
-struct fl_icmp_spent {
-	uint64_t second;
-	uint32_t count, reserved;
-};
-struct {
-	__uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, uint32_t);
-	__type(value, struct fl_icmp_spent);
-} fl_icmp SEC(".maps");
-
 /* May one more? */
 static __always_inline bool fl_icmp_allowed(void)
 {
-	struct fl_icmp_spent *spent = FL_LOOKUP(fl_icmp, 0);
+	struct fl_icmp_spent *spent = FL_CPU(icmp);
 	uint64_t second;
 
-	if (!fl_icmp_per_s || !spent)
+	if (!fl_icmp_per_s)
 		return true;
 	second = bpf_ktime_get_coarse_ns() >> 30; /* nearly */
 	if (spent->second != second) {

@@ -14,7 +14,6 @@
  * whole inside a second VXLAN header, addressed to LB_MAC_WRAPPED.
  */
 #include "bpf/deliver_skb.h"
-#include "bpf/tunnel_scratch.h"
 #include "lbtables/lb_policy.h"
 
 FL_MAP(fl_policies, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key, struct lb_policy_list,
@@ -32,12 +31,12 @@ enum {
 /* Of the flow in the scratch space. */
 __noinline int fl_ipsec_covers(void)
 {
-	const struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
+	const struct lb_policy_flow *flow = FL_CPU(policy_flow);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
 	const struct lb_policy_list *list;
 	struct lb_policy_key key = {.bits = 64};
 
-	if (!flow || !ipsec || ipsec->error)
+	if (!ipsec || ipsec->error)
 		return 1;
 	key.direction = flow->direction;
 	key.remote_be = flow->remote_be;
@@ -48,7 +47,7 @@ __noinline int fl_ipsec_covers(void)
 /* Fills that flow from the packet. NULL: it is not IPv4. */
 static __always_inline struct lb_policy_flow *fl_ipsec_parse(struct __sk_buff *skb, enum lb_direction direction)
 {
-	struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
+	struct lb_policy_flow *flow = FL_CPU(policy_flow);
 	const bool out = direction == LB_OUTBOUND;
 	uint32_t words[3]; /* the IP header up to its addresses; then those; then the ports */
 	const uint8_t *bytes = (const uint8_t *)words;
@@ -56,7 +55,7 @@ static __always_inline struct lb_policy_flow *fl_ipsec_parse(struct __sk_buff *s
 	uint32_t l4;
 	bool later;
 
-	if (!flow || bpf_skb_load_bytes(skb, LB_AT_IP, words, LB_IP_SADDR) || bytes[0] >> 4 != 4)
+	if (bpf_skb_load_bytes(skb, LB_AT_IP, words, LB_IP_SADDR) || bytes[0] >> 4 != 4)
 		return (void *)0;
 	l4 = LB_AT_IP + (bytes[0] & 0xfU) * 4;
 	later = lb_load16(bytes + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
@@ -126,10 +125,10 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 __noinline int fl_ipsec_bypass(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
-	struct bpf_fib_lookup *fib = FL_TUNNEL_SCRATCH(fib);
+	const struct lb_policy_flow *flow = FL_CPU(policy_flow);
+	struct bpf_fib_lookup *fib = FL_CPU(fib);
 
-	if (!config || !flow || !fib)
+	if (!config)
 		return TC_ACT_SHOT;
 	*fib = (struct bpf_fib_lookup){
 	    .family = 2, /* AF_INET */
@@ -151,23 +150,21 @@ __noinline int fl_ipsec_to_client(struct __sk_buff *skb)
 static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config, uint32_t peer_be,
 						 enum lb_direction direction)
 {
-	struct lb_policy_flow *flow = FL_TUNNEL_SCRATCH(flow);
+	struct lb_policy_flow *flow = FL_CPU(policy_flow);
 
-	if (!flow)
-		return true;
 	*flow = lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer_be, direction);
 	return fl_ipsec_covers();
 }
 
-/* A frame for the peer that the outer header in fl_scratch names. */
+/* A frame for the peer that the outer header in fl_cpu.outer names. */
 __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
-	struct bpf_tunnel_key *key = FL_TUNNEL_SCRATCH(key);
+	union lb_backend *outer = FL_CPU(outer);
+	struct bpf_tunnel_key *key = FL_CPU(tunnel_key);
 
-	if (!config || !ipsec || !outer || !key)
+	if (!config || !ipsec)
 		return TC_ACT_SHOT;
 	if (!fl_ipsec_covers_peer(config, lb_load32(outer->t.ip + LB_IP_DADDR), LB_OUTBOUND))
 		return fl_skb_set_outer(skb, outer, has_outer) ? fl_ipsec_bypass(skb) : TC_ACT_SHOT;
@@ -232,12 +229,12 @@ SEC("tc")
 int fl_unwrap(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	struct bpf_tunnel_key key = {0};
 	uint32_t peer_be;
 	bool wrapped;
 
-	if (!config || !outer || !fl_skb_is_ip(skb))
+	if (!config || !fl_skb_is_ip(skb))
 		return TC_ACT_SHOT;
 	if (config->flags & LB_CONFIG_TUNNEL6)
 		return fl_tunnel6_receive(skb) ? fl_unwrap_end(skb, outer, false) : fl_tunnel6_drop();

@@ -13,32 +13,32 @@ int fl_overlay(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct lb_env env = {.segment = skb->gso_size};
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	struct lb_frame frame;
-	struct lb_verdict v;
+	struct lb_verdict *v = FL_CPU(verdict);
 
-	if (!config || !outer)
+	if (!config)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
-	lb_overlay_task(&env, &frame, skb->ifindex, outer, &v);
-	if (v.reason == LB_REASON_NOT_OURS)
+	lb_overlay_task(&env, &frame, skb->ifindex, outer, v);
+	lb_barrier();
+	if (v->reason == LB_REASON_NOT_OURS)
 		return skb->protocol == LB_ETHERTYPE_IPV6_BE ? fl_skb_call_ipv6(skb, FL_IPV6_OVERLAY) : TC_ACT_UNSPEC;
-	if (v.action == LB_MISS) {
-		if (!fl_vip_send(skb, &env, &v))
+	if (v->action == LB_MISS) {
+		if (!fl_vip_send(skb, &env, v))
 			return TC_ACT_SHOT;
-		frame = fl_skb_pulled(skb);
 	} else {
-		lb_env_count(&env, v.reason);
+		lb_env_count(&env, v->reason);
 	}
 	if (config->sample_mask)
-		fl_sample(config, &frame, &v, 1);
-	switch (v.action) {
+		fl_sample(skb, skb->len, v, 1);
+	switch (v->action) {
 	case LB_DELIVER_TRANSLATED:
-		return fl_vip_receive(skb, v.ifindex);
+		return fl_vip_receive(skb, v->ifindex);
 	case LB_DELIVER:
-		return fl_skb_to_task(skb, v.ifindex);
+		return fl_skb_to_task(skb, v->ifindex);
 	case LB_TUNNEL:
-		return fl_overlay_send(skb, config, outer, v.daddr_be);
+		return fl_overlay_send(skb, config, outer, v->daddr_be);
 	case LB_RESET:
 		if (bpf_skb_change_tail(skb, LB_RESET_FRAME, 0))
 			return TC_ACT_SHOT;
@@ -46,7 +46,7 @@ int fl_overlay(struct __sk_buff *skb)
 	case LB_TURN:
 		return (int)bpf_redirect(skb->ifindex, 0);
 	case LB_ICMP:
-		return fl_skb_icmp(skb, &v, 0);
+		return fl_skb_icmp(skb, v, 0);
 	case LB_DROP:
 		return TC_ACT_SHOT;
 	default: /* on to fl_task, which is behind this where the task publishes ports */
@@ -91,7 +91,7 @@ __noinline int fl_overlay_arrived(struct __sk_buff *skb)
 		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);
 	if (config->sample_mask)
-		fl_sample(config, &frame, &v, 0);
+		fl_sample(skb, skb->len, &v, 0);
 	if (v.action != LB_DELIVER && v.action != LB_DELIVER_TRANSLATED)
 		return v.action == LB_DROP ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	/* What is taken away lies behind the outer Ethernet header. */

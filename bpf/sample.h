@@ -2,43 +2,40 @@
 #ifndef FL_BPF_SAMPLE_H
 #define FL_BPF_SAMPLE_H
 /* Sampled verdicts for `fairlead watch`. Off by default: one branch on a word that is hot anyway. */
-static __noinline int fl_sample_send(const uint8_t *ip, const struct lb_verdict *v, uint32_t length,
-				     uint32_t hook)
-{
-	struct lb_sample *s = bpf_ringbuf_reserve(&fl_samples, sizeof(*s), 0);
 
+/* what: | hook | reason | action | */
+__noinline int fl_sample_send(LB_ENV_HOOK *ctx, uint32_t length, uint32_t what, uint32_t backend)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const uint8_t *ip = (const uint8_t *)(long)ctx->data + LB_ETH_LEN;
+	struct lb_sample *s;
+
+	if (!config || (bpf_get_prandom_u32() & (config->sample_mask >> 1)) || ip + LB_IP_MIN + 4 > (const uint8_t *)(long)ctx->data_end)
+		return 0;
+	s = bpf_ringbuf_reserve(&fl_samples, sizeof(*s), 0);
 	if (!s)
 		return 0;
-	s->time_ns = bpf_ktime_get_ns();
-	s->saddr_be = lb_load32(ip);
-	s->daddr_be = lb_load32(ip + 4);
-	s->sport_be = lb_load16(ip + 8);
-	s->dport_be = lb_load16(ip + 10);
-	s->proto = ip[12];
-	s->length = (uint16_t)length;
-	s->hook = (uint8_t)hook;
-	s->verdict = v->action == LB_DELIVER_TRANSLATED ? LB_DELIVER : v->action;
-	s->reason = v->reason;
-	s->backend = v->action == LB_DELIVER ? v->task : v->backend;
-	s->reserved = 0;
+	*s = (struct lb_sample){
+	    .time_ns = bpf_ktime_get_ns(),
+	    .saddr_be = lb_load32(ip + LB_IP_SADDR),
+	    .daddr_be = lb_load32(ip + LB_IP_DADDR),
+	    .sport_be = lb_load16(ip + LB_IP_MIN + LB_L4_SPORT),
+	    .dport_be = lb_load16(ip + LB_IP_MIN + LB_L4_DPORT),
+	    .length = (uint16_t)length,
+	    .proto = ip[LB_IP_PROTO],
+	    .hook = (uint8_t)(what >> 16),
+	    .verdict = (uint8_t)what,
+	    .reason = (uint8_t)(what >> 8),
+	    .backend = backend,
+	};
 	bpf_ringbuf_submit(s, 0);
 	return 0;
 }
 
-static __always_inline void fl_sample(const struct lb_config *config, const struct lb_frame *frame,
-				      const struct lb_verdict *v, uint32_t hook)
+/* It passes on no pointer, so that the caller's verdict needs no place on the stack. */
+static __always_inline void fl_sample(LB_ENV_HOOK *ctx, uint32_t length, const struct lb_verdict *v, uint32_t hook)
 {
-	uint8_t ip[16] = {0};
-	uint8_t *p = frame->data + LB_ETH_LEN;
-
-	if (bpf_get_prandom_u32() & (config->sample_mask >> 1))
-		return;
-	if (p + LB_IP_MIN + 4 > frame->end)
-		return;
-	lb_store32(ip, lb_load32(p + 12));
-	lb_store32(ip + 4, lb_load32(p + 16));
-	lb_store32(ip + 8, lb_load32(p + 20));
-	ip[12] = p[9];
-	fl_sample_send(ip, v, frame->length, hook);
+	fl_sample_send(ctx, length, hook << 16 | (uint32_t)v->reason << 8 | (v->action == LB_DELIVER_TRANSLATED ? LB_DELIVER : v->action),
+		       v->action == LB_DELIVER ? v->task : v->backend);
 }
 #endif

@@ -71,7 +71,7 @@ static __always_inline bool fl_skb_set_outer(struct __sk_buff *skb, const union 
 	return !bpf_skb_store_bytes(skb, LB_ETH_LEN, (const uint8_t *)outer + LB_ETH_LEN, LB_OUTER_LEN, 0);
 }
 
-/* The same, and out: the kernel finds the next hop of the outer destination. outer: fl_scratch. */
+/* The same, and out: the kernel finds the next hop of the outer destination. outer: fl_cpu.outer. */
 static __always_inline int fl_skb_tunnel(struct __sk_buff *skb, const struct lb_config *config,
 					 const union lb_backend *outer, bool has_outer)
 {
@@ -152,14 +152,10 @@ static __always_inline int fl_skb_follow_route(struct __sk_buff *skb, struct bpf
 __noinline int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t saddr_be,
 			    uint32_t daddr_be)
 {
-	struct bpf_fib_lookup fib = {
-	    .family = 2, /* AF_INET */
-	    .ipv4_src = saddr_be,
-	    .ipv4_dst = daddr_be,
-	    .ifindex = uplink,
-	};
+	struct bpf_fib_lookup *fib = FL_CPU(fib);
 
-	return fl_skb_follow_route(skb, &fib);
+	*fib = (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ipv4_src = saddr_be, .ipv4_dst = daddr_be, .ifindex = uplink};
+	return fl_skb_follow_route(skb, fib);
 }
 
 /* To the loopback interface, with a route that delivers it to the node whatever its source. */

@@ -24,13 +24,13 @@ __noinline int fl_steer_director(struct xdp_md *ctx)
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 	struct lb_port port;
 	struct lb_ip p;
 	bool addressed;
 
-	if (!config || !director || !s || frame.data + LB_AT_L4 > frame.end ||
+	if (!config || !director || frame.data + LB_AT_L4 > frame.end ||
 	    lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
 	    lb_parse_l4(&p, frame.end) != LB_PARSED_OK)
 		return FL_STEER_SKIP;

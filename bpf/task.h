@@ -12,7 +12,7 @@ int fl_task(struct __sk_buff *skb)
 	struct lb_env env = {.segment = skb->gso_size};
 	union lb_backend *outer;
 	struct lb_frame frame;
-	struct lb_verdict v;
+	struct lb_verdict *v = FL_CPU(verdict);
 
 	if (!config)
 		return TC_ACT_UNSPEC;
@@ -23,31 +23,28 @@ int fl_task(struct __sk_buff *skb)
 			return TC_ACT_STOLEN;
 		frame = fl_skb_pulled(skb);
 	}
-	lb_reply(&env, &frame, skb->ifindex, &v);
-	if (v.action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame))) {
+	lb_reply(&env, &frame, skb->ifindex, v);
+	lb_barrier();
+	if (v->action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame)))
 		fl_skb_call_ipv6(skb, FL_IPV6_TASK); /* returns on a node without IPv6 */
-		frame = fl_skb_pulled(skb);
-	}
-	if (v.reason == LB_REASON_NOT_OURS)
+	if (v->reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
-	lb_env_count(&env, v.reason);
+	lb_env_count(&env, v->reason);
 	if (config->sample_mask)
-		fl_sample(config, &frame, &v, 1);
-	switch (v.action) {
+		fl_sample(skb, skb->len, v, 1);
+	switch (v->action) {
 	case LB_TURN:
 		return (int)bpf_redirect(skb->ifindex, 0);
 	case LB_REPLY:
-		fl_skb_checksum(skb, &v);
-		return fl_skb_to_client(skb, config, v.daddr_be);
+		fl_skb_checksum(skb, v);
+		return fl_skb_to_client(skb, config, v->daddr_be);
 	case LB_REPLY_TUNNEL:
-		outer = FL_LOOKUP(fl_scratch, 0);
-		if (!outer)
-			return TC_ACT_SHOT;
-		fl_skb_checksum(skb, &v);
-		lb_make_return(outer, config, &v, skb->len);
+		outer = FL_CPU(outer);
+		fl_skb_checksum(skb, v);
+		lb_make_return(outer, config, v, skb->len);
 		return fl_skb_tunnel(skb, config, outer, false);
 	case LB_ICMP:
-		return fl_skb_icmp(skb, &v, 0);
+		return fl_skb_icmp(skb, v, 0);
 	case LB_DROP:
 		return TC_ACT_SHOT;
 	default:

@@ -51,9 +51,9 @@ static __always_inline int fl_tunnel6_drop(void)
 static __always_inline int fl_tunnel6_redirect(struct __sk_buff *skb, union lb_backend *outer)
 {
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
-	struct bpf_tunnel_key *key = FL_TUNNEL_SCRATCH(key);
+	struct bpf_tunnel_key *key = FL_CPU(tunnel_key);
 
-	if (!ipsec || !ipsec->device || !key || !lb_tunnel6_pack(outer))
+	if (!ipsec || !ipsec->device || !lb_tunnel6_pack(outer))
 		return TC_ACT_SHOT;
 	*key = (struct bpf_tunnel_key){.tunnel_id = __builtin_bswap32(outer->t.vxlan_vni_be) >> 8,
 				       .tunnel_ttl = outer->t.ip[LB_IP_TTL]};
@@ -67,21 +67,21 @@ static __always_inline int fl_tunnel6_redirect(struct __sk_buff *skb, union lb_b
 	return (int)bpf_redirect(ipsec->device, 0);
 }
 
-/* A frame for the peer that the outer header in fl_scratch names. */
+/* A frame for the peer that the outer header in fl_cpu.outer names. */
 __noinline int fl_tunnel6_send(struct __sk_buff *skb, uint32_t has_outer)
 {
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 
-	return !outer || (has_outer && !fl_skb_strip(skb)) ? TC_ACT_SHOT : fl_tunnel6_redirect(skb, outer);
+	return has_outer && !fl_skb_strip(skb) ? TC_ACT_SHOT : fl_tunnel6_redirect(skb, outer);
 }
 
 /* A direct reply to another node's own socket. No route leads to an alias, so it goes as a symmetric reply. */
 __noinline int fl_tunnel6_return(struct __sk_buff *skb, uint32_t alias_be)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 
-	if (!config || !outer)
+	if (!config)
 		return TC_ACT_SHOT;
 	lb_make_outer(outer, config, alias_be);
 	lb_write_mesh_mac(outer->t.inner_dst, LB_MAC_RETURN, alias_be);
@@ -89,15 +89,15 @@ __noinline int fl_tunnel6_return(struct __sk_buff *skb, uint32_t alias_be)
 	return fl_tunnel6_redirect(skb, outer);
 }
 
-/* For fl_unwrap. Writes the outer header of a frame from flvxlan into fl_scratch. 0: no node has sent it. */
+/* For fl_unwrap. Writes the outer header of a frame from flvxlan into fl_cpu.outer. 0: no node has sent it. */
 __noinline int fl_tunnel6_receive(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	struct bpf_tunnel_key key = {0};
 	uint32_t peer_be;
 
-	if (!config || !outer || bpf_skb_get_tunnel_key(skb, &key, sizeof(key), BPF_F_TUNINFO_IPV6) ||
+	if (!config || bpf_skb_get_tunnel_key(skb, &key, sizeof(key), BPF_F_TUNINFO_IPV6) ||
 	    fl_vtep6_find(key.local_ipv6) != config->tunnel_be)
 		return 0;
 	peer_be = fl_vtep6_find(key.remote_ipv6);

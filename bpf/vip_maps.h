@@ -12,7 +12,6 @@ struct {
 	__uint(value_size, sizeof(struct lb_vip_key));
 	__uint(pinning, LIBBPF_PIN_BY_NAME);
 } fl_vip_queue SEC(".maps");
-FL_PER_CPU(fl_vip_query, struct lb_vip_query);
 
 /* After lb_vip_translate. */
 lb_inline void fl_vip_count_flow(const struct lb_vip_query *q)

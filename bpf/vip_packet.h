@@ -29,10 +29,8 @@ __noinline int fl_vip_rewrite_answer(struct __sk_buff *skb, const struct lb_vip_
 /* Delivers a frame to a task that may have flows. */
 __noinline int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
 {
-	struct lb_vip_query *q = FL_LOOKUP(fl_vip_query, 0);
+	struct lb_vip_query *q = FL_CPU(vip_query);
 
-	if (!q)
-		return TC_ACT_SHOT;
 	fl_vip_read(skb, ifindex, true, q);
 	lb_vip_translate(&(struct lb_env){0}, q, true);
 	if (q->result != LB_VIP_UNCHANGED)
@@ -48,11 +46,11 @@ __noinline int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
 
 __noinline int fl_vip_rewrite_request(struct __sk_buff *skb, const struct lb_vip_query *q, struct lb_verdict *v)
 {
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {.segment = skb->gso_size};
 
-	if (!q || !v || !outer)
+	if (!q || !v)
 		return 0;
 	lb_vip_send(&env, &frame, q, outer, v);
 	lb_count(&env, v->reason);
@@ -63,10 +61,8 @@ __noinline int fl_vip_rewrite_request(struct __sk_buff *skb, const struct lb_vip
 /* Decides on a frame for which lb_overlay_task gave LB_MISS. False: it is used up. */
 static __always_inline bool fl_vip_send(struct __sk_buff *skb, struct lb_env *env, struct lb_verdict *v)
 {
-	struct lb_vip_query *q = FL_LOOKUP(fl_vip_query, 0);
+	struct lb_vip_query *q = FL_CPU(vip_query);
 
-	if (!q)
-		return false;
 	fl_vip_read(skb, skb->ifindex, false, q);
 	if (q->fragment_first && fl_has_held(&q->datagram)) { /* all of them come here again, now in order */
 		fl_release(skb, &q->datagram, skb->ifindex, BPF_F_INGRESS, 0);

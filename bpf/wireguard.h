@@ -10,7 +10,6 @@
  *
  * WireGuard accepts from a peer only packets whose source is that peer's VTEP.
  */
-#include "bpf/tunnel_scratch.h"
 #include "lbtables/lb_encryption.h"
 
 struct fl_encryption_status {
@@ -25,11 +24,9 @@ FL_MAP(fl_encryption, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct fl_encryption_stat
 /* enum lb_encrypted; 0: the network is plain. */
 static __always_inline uint32_t fl_wireguard_lookup(uint32_t vni_be, uint32_t addr_be)
 {
-	struct lb_encrypted_key *key = FL_TUNNEL_SCRATCH(encrypted_key);
+	struct lb_encrypted_key *key = FL_CPU(encrypted_key);
 	const uint32_t *found;
 
-	if (!key)
-		return LB_ENCRYPTED_SUBNET;
 	*key = (struct lb_encrypted_key){LB_ENCRYPTED_BITS + 32, vni_be & LB_VXLAN_VNI_MASK_BE, addr_be};
 	found = bpf_map_lookup_elem(&fl_encrypted, key);
 	return found ? *found : 0;
@@ -48,14 +45,14 @@ static __always_inline void fl_wireguard_translate(uint8_t *ip, uint32_t at, uin
 	lb_store32(ip + at, addr_be);
 }
 
-/* A frame for the peer that the outer header in fl_scratch names. TC_ACT_UNSPEC: its network is plain. */
+/* A frame for the peer that the outer header in fl_cpu.outer names. TC_ACT_UNSPEC: its network is plain. */
 __noinline int fl_wireguard_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	const struct lb_key_way *way;
 
-	if (!config || !outer)
+	if (!config)
 		return TC_ACT_SHOT;
 	if (!fl_wireguard_lookup(outer->t.vxlan_vni_be, 0))
 		return TC_ACT_UNSPEC;

@@ -79,6 +79,7 @@ enum lb_outcome {
 	/* Inside the slow path: */
 	LB_GO_ON,     /* no outcome yet */
 	LB_PLACE,     /* lb_schedule decides */
+	LB_TOUR,      /* the other nodes are to be asked for the client */
 	LB_HAS,       /* task has the connection, as found says */
 	LB_HAS_MOVED, /* the same, and the search's origin does not know it */
 	LB_OPEN,      /* task gets the packet, and a flow for it if it has none */

@@ -31,9 +31,7 @@ lb_cold uint64_t lb_frontend_find(struct lb_env *env, uint64_t list_word, uint32
 		const uint32_t half = count / 2;
 
 		row = lb_env_access(env, at + half);
-		if (!row)
-			return 0;
-		if (row->key <= address)
+		if (row && row->key <= address)
 			at += half;
 		count -= half;
 	}

@@ -63,10 +63,10 @@ lb_cold int lb_schedule_take(struct lb_env *env, struct lb_arrival *a)
 }
 
 /* Does this node hold the client's binding? Then its task is a->task. A binding ends when its task drains. */
-lb_cold int lb_schedule_holds(struct lb_env *env, struct lb_arrival *a)
+lb_inline bool lb_schedule_holds(struct lb_env *env, struct lb_arrival *a)
 {
-	if (!env || !a || !(a->choice.binding & LB_BINDING_HELD))
-		return 0;
+	if (!(a->choice.binding & LB_BINDING_HELD))
+		return false;
 	if (!lb_local_serves(env, a, (uint32_t)a->choice.binding))
 		a->choice.binding = 0;
 	lb_binding_store(env, a->choice.client, a->choice.binding);
@@ -177,7 +177,7 @@ lb_cold int lb_schedule_client(struct lb_env *env, struct lb_arrival *a, uint32_
 	if (alone || (a->search.asked & LB_STAGE_CLIENT))
 		return LB_GO_ON;
 	a->search.asked |= LB_STAGE_CLIENT;
-	return lb_schedule_tour(env, a, LB_STEP_TOUR_CLIENT);
+	return LB_TOUR;
 }
 
 /* The entry node answers as IPVS does, by ICMP. */
@@ -193,6 +193,8 @@ lb_inline int lb_schedule_origin(struct lb_env *env, struct lb_arrival *a, const
 	const bool alone = settings->flags & LB_SETTINGS_ALONE;
 	int outcome = a->choice.client ? lb_schedule_client(env, a, alone) : LB_GO_ON;
 
+	if (outcome == LB_TOUR)
+		outcome = lb_schedule_tour(env, a, LB_STEP_TOUR_CLIENT);
 	if (outcome != LB_GO_ON)
 		return outcome;
 	a->search.origin_be = lb_own_vtep(env);

@@ -44,23 +44,6 @@ lb_inline int lb_env_vip_enqueue(struct lb_env *env, const struct lb_vip_key *ke
 lb_inline int lb_env_vip_dequeue(struct lb_env *env, struct lb_vip_key *key);
 lb_inline uint32_t *lb_env_vip_direct(struct lb_env *env, uint32_t slot);
 
-/* One packet's lookup. */
-struct lb_vip_query {
-	struct lb_vip_key key;
-	struct lb_vip_tuple to; /* the result */
-	struct lb_fragment_key datagram;
-	uint32_t vni_be;
-	uint32_t now;
-	uint8_t result; /* enum lb_vip_result */
-	bool is_valid;  /* TCP, UDP or an ICMP error about them */
-	bool fragment_first, fragment_later;
-	uint8_t flags; /* LB_VIP_ACK, _FIN and _RST */
-	bool opens;    /* a SYN */
-	bool is_error; /* an ICMP error: it neither makes nor renews a flow */
-	bool to_vip;
-	bool scheduled; /* out: the packet has given its flow a backend */
-};
-
 enum lb_vip_result {
 	LB_VIP_UNCHANGED,
 	LB_VIP_TRANSLATED,

@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_LB_VIP_TYPES_H
 #define FL_LBTABLES_LB_VIP_TYPES_H
 /* The table of flows to virtual IPs (lb_vip_flow.h), as it lies in memory. */
-#include <stdint.h>
+#include "lbtables/lb_types.h"
 
 struct lb_vip_tuple {
 	uint32_t saddr_be, daddr_be;
@@ -32,6 +32,23 @@ struct lb_vip_entry {
 	uint32_t state;
 };
 _Static_assert(sizeof(struct lb_vip_key) == 16 && sizeof(struct lb_vip_entry) == 20, "pinned");
+
+/* One packet's lookup. */
+struct lb_vip_query {
+	struct lb_vip_key key;
+	struct lb_vip_tuple to; /* the result */
+	struct lb_fragment_key datagram;
+	uint32_t vni_be;
+	uint32_t now;
+	uint8_t result; /* enum lb_vip_result */
+	bool is_valid;  /* TCP, UDP or an ICMP error about them */
+	bool fragment_first, fragment_later;
+	uint8_t flags; /* LB_VIP_ACK, _FIN and _RST */
+	bool opens;    /* a SYN */
+	bool is_error; /* an ICMP error: it neither makes nor renews a flow */
+	bool to_vip;
+	bool scheduled; /* out: the packet has given its flow a backend */
+};
 
 enum {
 	LB_VIP_ENTRIES_MAX = 1 << 17, /* two for each flow */

@@ -16,6 +16,7 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 
+#include "bpf/cpu.h"
 #include "dataplane/machine/rtnl.h"
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_hash.h"
@@ -275,12 +276,12 @@ int packet_bed_copy_marks(struct packet_bed *bed, uint64_t marks[LB_MARKS], bool
 int packet_bed_refill(struct packet_bed *bed)
 {
 	const int cpus = libbpf_num_possible_cpus();
-	struct lb_budget *unspent = cpus > 0 ? calloc((size_t)cpus, sizeof(*unspent)) : NULL;
+	struct fl_cpu *unspent = cpus > 0 ? calloc((size_t)cpus, sizeof(*unspent)) : NULL;
 	const uint32_t key = 0;
 	int err = -ENOMEM;
 
 	if (unspent)
-		err = bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_budget), &key, unspent, BPF_ANY);
+		err = bpf_map_update_elem(bpf_map__fd(bed->xdp->maps.fl_cpu), &key, unspent, BPF_ANY);
 	free(unspent);
 	return err;
 }

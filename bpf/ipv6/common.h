@@ -4,20 +4,13 @@
 /* What XDP and tc share for IPv6 clients: routes, counting and samples. */
 enum { FL_AF_INET6 = 10 };
 
-FL_PER_CPU(fl_fib6, struct bpf_fib_lookup);
-/* The decision and its carrying out are functions side by side. Together they need too much stack, and more steps than
- * the verifier of Linux 6.1 takes. */
-FL_PER_CPU(fl_verdict6, struct lb_verdict);
-
-/* The route from the current packet's frontend to its client, into fl_fib6. dataplane/machine/routes6.h says why the
+/* The route from the current packet's frontend to its client, into fl_cpu.fib. dataplane/machine/routes6.h says why the
  * loopback interface asks. */
 __noinline int fl_route6(LB_ENV_HOOK *hook)
 {
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	struct bpf_fib_lookup *fib = FL_LOOKUP(fl_fib6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	struct bpf_fib_lookup *fib = FL_CPU(fib);
 
-	if (!p6 || !fib)
-		return -1;
 	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = LB_LOOPBACK_IFINDEX};
 	lb_addr6_store((uint8_t *)fib->ipv6_src, p6->frontend);
 	lb_addr6_store((uint8_t *)fib->ipv6_dst, p6->client);
@@ -28,11 +21,11 @@ __noinline int fl_route6(LB_ENV_HOOK *hook)
 __noinline int fl_sample6(LB_ENV_HOOK *hook, uint32_t at, uint32_t length, uint32_t what, uint32_t backend)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	uint16_t ports_be[2] = {0};
 	struct lb_sample6 *s;
 
-	if (!config || !p6 || !p6->valid || (bpf_get_prandom_u32() & (config->sample_mask >> 1)))
+	if (!config || !p6->valid || (bpf_get_prandom_u32() & (config->sample_mask >> 1)))
 		return 0;
 	lb_env_read(&(struct lb_env){0}, hook, at + p6->header, (uint8_t *)ports_be, sizeof(ports_be));
 	s = bpf_ringbuf_reserve(&fl_samples, sizeof(*s), 0);
@@ -70,9 +63,9 @@ static __always_inline void fl_count6(LB_ENV_HOOK *ctx, const struct lb_config *
 /* After lb_uplink6_parse. A reply needs no order, because its entry node looks nothing up. */
 static __always_inline bool fl_needs_order6(bool tunnelled)
 {
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 
-	return fl_reorders && p6 && p6->valid && p6->fragment_be && !p6->reply && (tunnelled || p6->own) &&
+	return fl_reorders && p6->valid && p6->fragment_be && !p6->reply && (tunnelled || p6->own) &&
 	       (p6->proto == LB_PROTO_TCP || p6->proto == LB_PROTO_UDP);
 }
 #endif

@@ -20,31 +20,48 @@
 /* These return enum lb_direct_action. */
 __noinline int fl_direct6_find(LB_ENV_HOOK *ctx, uint32_t addressed)
 {
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
 	struct lb_env env = FL_DIRECT6_ENV(ctx);
 
-	return s ? lb_direct6_find(&env, ctx, &frame, addressed, &s->d) : LB_DIRECT_SKIP;
+	return lb_direct6_find(&env, ctx, &frame, addressed, &s->d);
 }
 
 __noinline int fl_direct6_resume(LB_ENV_HOOK *ctx, uint32_t picked)
 {
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
 	struct lb_env env = FL_DIRECT6_ENV(ctx);
 
-	return s ? lb_direct6_resume(&env, ctx, &frame, picked, &s->d) : LB_DIRECT_LEAVE;
+	return lb_direct6_resume(&env, ctx, &frame, picked, &s->d);
 }
 
-/* The route of a reply, into fl_directed.fib. Returns as bpf_fib_lookup. */
+__noinline int fl_direct6_opened(LB_ENV_HOOK *ctx, uint32_t ipv6, int action)
+{
+	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
+	struct lb_env env = {0};
+
+	return ipv6 ? lb_direct6_opened(&env, &frame, true, &FL_CPU(directed)->d, action)
+		    : lb_direct6_opened(&env, &frame, false, &FL_CPU(directed)->d, action);
+}
+
+/* Takes the result of either lookup. picked: as for lb_direct6_open. */
+static __always_inline int fl_direct6_open(LB_ENV_HOOK *ctx, int action, uint32_t picked)
+{
+	struct lb_env env = FL_DIRECT6_ENV(ctx);
+
+	return action == LB_DIRECT_OPEN ? fl_direct6_opened(ctx, !picked, lb_direct6_open(&env, &FL_CPU(directed)->d, picked)) : action;
+}
+
+/* The route of a reply, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. */
 __noinline int fl_direct6_fib(LB_ENV_HOOK *ctx)
 {
-	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	uint32_t length;
 
-	if (!d6 || !config || !s)
+	if (!config)
 		return -1;
 	length = d6->longest + (uint32_t)d6->growth;
 	length = length < UINT16_MAX ? length : UINT16_MAX;
@@ -59,13 +76,13 @@ __noinline int fl_direct6_fib(LB_ENV_HOOK *ctx)
 /* Counts the packet, and changes its bytes in place. at: where its IP header is. */
 static __always_inline int fl_direct6_write(LB_ENV_HOOK *ctx, uint32_t at, bool ipv6, uint32_t hop)
 {
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
 	struct lb_env env = {0};
 	struct lb_verdict v = {0};
 	struct lb_ip p = {0};
 
-	if (!s || !lb_direct6_parse(&env, &frame, at, ipv6, &p))
+	if (!lb_direct6_parse(&env, &frame, at, ipv6, &p))
 		return 0;
 	lb_direct_count(&env, &s->d, p.total, s->d.flow.conn.word & LB_CONN_REPLY);
 	lb_direct6_write(&env, &p, &s->d, hop & 1, &v);
@@ -90,20 +107,20 @@ __noinline int fl_direct6_write_ipv4(LB_ENV_HOOK *ctx)
 /* Both, for a packet that is forwarded, and then its front. 0: it is to be dropped. */
 __noinline int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
 {
-	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_directed6 *d6 = FL_CPU(directed6);
+	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 
-	return d6 && s && (d6->ipv6 ? fl_direct6_write_ipv6(ctx, LB_ETH_LEN, 1) : fl_direct6_write_ipv4(ctx)) &&
+	return (d6->ipv6 ? fl_direct6_write_ipv6(ctx, LB_ETH_LEN, 1) : fl_direct6_write_ipv4(ctx)) &&
 	       lb_direct6_front(&env, ctx, &s->d);
 }
 
 /* For `fairlead watch`, before the packet changes. */
 __noinline int fl_direct6_sample(LB_ENV_HOOK *ctx, uint32_t ipv6, uint32_t action, uint32_t length)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 
-	if (!s || !ipv6)
+	if (!ipv6)
 		return fl_direct_sample(action, length);
 	return fl_sample6(ctx, LB_ETH_LEN, length, LB_SAMPLE_DIRECTOR << 16 | (uint32_t)s->d.reason << 8 | action,
 			  lb_conn_server(s->d.flow.conn.word));

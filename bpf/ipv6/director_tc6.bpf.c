@@ -58,13 +58,11 @@ static __always_inline int fl_direct_redirect6(struct __sk_buff *skb, uint32_t i
 /* Puts this CPU's front before the packet, as the headers of a tunnel. 0: it failed. */
 __noinline int fl_skb_put_tunnel6(struct __sk_buff *skb)
 {
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	uint64_t flags = BPF_F_ADJ_ROOM_FIXED_GSO, length;
 	uint16_t type_be;
 	bool ipv6;
 
-	if (!p6)
-		return 0;
 	ipv6 = p6->front.bytes[0] >> 4 == 6;
 	type_be = ipv6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_IPV4_BE;
 	flags |= ipv6 ? BPF_F_ADJ_ROOM_ENCAP_L3_IPV6 : BPF_F_ADJ_ROOM_ENCAP_L3_IPV4;
@@ -78,12 +76,12 @@ __noinline int fl_skb_put_tunnel6(struct __sk_buff *skb)
 
 __noinline int fl_skb_to_server6(struct __sk_buff *skb)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
-	const struct lb_server *server = s ? FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word)) : (void *)0;
-	const struct lb_server6 *route = s ? FL_LOOKUP(fl_servers6, lb_conn_server(s->d.flow.conn.word)) : (void *)0;
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct fl_directed *s = FL_CPU(directed);
+	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
+	const struct lb_server6 *route = FL_LOOKUP(fl_servers6, lb_conn_server(s->d.flow.conn.word));
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 
-	if (!s || !server || !route || !p6 || !fl_direct6_rewrite(skb))
+	if (!server || !route || !fl_direct6_rewrite(skb))
 		return TC_ACT_SHOT;
 	if (p6->front.length && !(p6->front.replaces ? fl_skb_put_front(skb) : fl_skb_put_tunnel6(skb)))
 		return TC_ACT_SHOT;
@@ -94,10 +92,10 @@ __noinline int fl_skb_to_server6(struct __sk_buff *skb)
 /* routed: fl_direct6_fib has found the next hop. */
 __noinline int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct fl_directed *s = FL_CPU(directed);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 
-	if (!s || !p6 || !fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
+	if (!fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
 		return TC_ACT_SHOT;
 	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
 		return fl_skb_to_server_client(skb);
@@ -107,11 +105,9 @@ __noinline int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 /* An IPv6 frame that is not forwarded. */
 __noinline int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 {
-	const struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 
-	if (!s)
-		return TC_ACT_SHOT;
 	lb_director_count(&env, s->d.reason);
 	if (action == LB_DIRECT_ICMP)
 		return fl_skb_icmp6(skb, lb_icmp6_kind(s->d.icmp_type, s->d.icmp_code), s->d.icmp_mtu, true);
@@ -141,14 +137,14 @@ static __always_inline int fl_direct6_fit_reply(struct __sk_buff *skb, const str
 /* Carries out the verdict of a lookup. Returns an action of tc. */
 __noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 {
-	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const bool ipv6 = skb->protocol == LB_ETHERTYPE_IPV6_BE;
 	struct lb_env env = {0};
 	bool routed = false;
 
-	if (!d6 || !config || !s || action == LB_DIRECT_LEAVE)
+	if (!config || action == LB_DIRECT_LEAVE)
 		return TC_ACT_UNSPEC;
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_route(&env, &s->d);
@@ -173,13 +169,13 @@ __noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb, const struct lb_config *config)
 {
 	const bool addressed = skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex);
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_frame frame;
 	int action;
 
 	skb->cb[FL_CB_HAIRPIN] = 0;
 	fl_skb_frame(skb, &frame);
-	if (!p6 || fl_mark_read(&frame, 0, config) || (skb->vlan_tci & FL_VLAN_ID))
+	if (fl_mark_read(&frame, 0, config) || (skb->vlan_tci & FL_VLAN_ID))
 		return FL_NOT_DIRECTED;
 	if ((config->flags & LB_CONFIG_IPSEC) && fl_ipsec6_arrived(skb))
 		return TC_ACT_UNSPEC;
@@ -191,7 +187,7 @@ static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb, const stru
 		return action;
 	if ((config->flags & LB_CONFIG_OUTGOING) && fl_answers_outgoing6(skb))
 		return FL_NOT_DIRECTED;
-	action = fl_direct6_find(skb, addressed);
+	action = fl_direct6_open(skb, fl_direct6_find(skb, addressed), 0);
 	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_skb_direct6_act(skb, action);
 }
 
@@ -199,10 +195,11 @@ SEC("tc")
 int fl_direct6_skb(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const uint32_t picked = skb->cb[FL_CB_PICKED];
 	int action;
 
 	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
-		return fl_skb_direct6_act(skb, fl_direct6_resume(skb, skb->cb[FL_CB_PICKED]));
+		return fl_skb_direct6_act(skb, fl_direct6_open(skb, fl_direct6_resume(skb, picked), picked));
 	if (!config || (skb->cb[0] == FL_CB_BARE && !fl_skb_add_ethernet6(skb)))
 		return TC_ACT_UNSPEC;
 	action = fl_skb_direct6_ipv6(skb, config);
@@ -211,11 +208,11 @@ int fl_direct6_skb(struct __sk_buff *skb)
 
 __noinline int fl_local6_find(struct __sk_buff *skb, uint32_t at)
 {
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {0};
 
-	return s && lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), &s->d) &&
+	return lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), &s->d) &&
 	       lb_direct6_route(&env, &s->d) == LB_DIRECT_TO_CLIENT;
 }
 

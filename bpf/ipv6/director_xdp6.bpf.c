@@ -23,12 +23,12 @@
 /* Gives the packet this CPU's front and the EtherType for it. The Ethernet addresses are undefined then. 0: it failed. */
 __noinline int fl_xdp_put_front(struct xdp_md *ctx)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	uint8_t *data, *check;
 	uint64_t length;
 	uint16_t sum;
 
-	if (!p6 || bpf_xdp_adjust_head(ctx, p6->front.replaces - p6->front.length))
+	if (bpf_xdp_adjust_head(ctx, p6->front.replaces - p6->front.length))
 		return 0;
 	length = lb_syn_within(p6->front.length, LB_IP_MIN, sizeof(p6->front.bytes));
 	if (!length || bpf_xdp_store_bytes(ctx, LB_ETH_LEN, p6->front.bytes, (uint32_t)length))
@@ -44,17 +44,17 @@ __noinline int fl_xdp_put_front(struct xdp_md *ctx)
 	return 1;
 }
 
-/* Writes the Ethernet addresses of the packet's way out into fl_directed.fib. 0: tc has to find it. */
+/* Writes the Ethernet addresses of the packet's way out into fl_cpu.directed.fib. 0: tc has to find it. */
 __noinline int fl_direct6_way(struct xdp_md *ctx)
 {
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
-	const struct lb_directed6 *d6 = FL_LOOKUP(fl_directed6, 0);
+	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_server *server;
 	uint64_t hop;
 
-	if (!director || !d6 || !config || !s || !d6->plain)
+	if (!director || !config || !d6->plain)
 		return 0;
 	if (s->d.flow.conn.word & LB_CONN_REPLY)
 		return fl_direct6_fib(ctx) == BPF_FIB_LKUP_RET_SUCCESS && s->fib.ifindex == config->uplink_ifindex &&
@@ -70,12 +70,12 @@ __noinline int fl_direct6_way(struct xdp_md *ctx)
 __noinline int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	struct fl_directed *s = FL_LOOKUP(fl_directed, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 	uint8_t *data;
 
-	if (!config || !p6 || !s)
+	if (!config)
 		return XDP_PASS;
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_route(&env, &s->d);
@@ -97,26 +97,39 @@ __noinline int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 	return fl_xmit(config, ctx->ingress_ifindex);
 }
 
+/* Parses an IPv6 frame. Returns 0, XDP_PASS or FL_NOT_DIRECTED. */
+__noinline int fl_direct6_parse(struct xdp_md *ctx)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+
+	if (!config || !lb_parse6(&(struct lb_env){0}, ctx, LB_ETH_LEN, false))
+		return FL_NOT_DIRECTED;
+	return FL_CPU(packet6)->fragment_be || ((config->flags & LB_CONFIG_OUTGOING) && fl_answers_outgoing6(ctx)) ? XDP_PASS : 0;
+}
+
+static __always_inline bool fl_is_addressed(const struct xdp_md *ctx)
+{
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const uint8_t *data = (const uint8_t *)(long)ctx->data;
+
+	return director && data + LB_ETH_LEN <= (const uint8_t *)(long)ctx->data_end && lb_load_mac(data) == director->mac;
+}
+
 /* An action of XDP, or FL_NOT_DIRECTED. */
 static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 {
-	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint8_t *data = (const uint8_t *)(long)ctx->data;
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	bool addressed;
 	int action;
 
-	if (!director || !config || !p6 || (config->flags & LB_CONFIG_NEEDS_KERNEL) || data + LB_AT_L4 > (const uint8_t *)(long)ctx->data_end)
+	if (!config || (config->flags & LB_CONFIG_NEEDS_KERNEL) || data + LB_AT_L4 > (const uint8_t *)(long)ctx->data_end)
 		return XDP_PASS;
 	if (lb_load16(data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV6_BE)
 		return fl_direct6_act(ctx, fl_direct6_resume(ctx, 0), false);
-	addressed = lb_load_mac(data) == director->mac;
-	if (!lb_parse6(&(struct lb_env){0}, ctx, LB_ETH_LEN, false))
-		return FL_NOT_DIRECTED;
-	if (p6->fragment_be || ((config->flags & LB_CONFIG_OUTGOING) && fl_answers_outgoing6(ctx)))
-		return XDP_PASS;
-	action = fl_direct6_find(ctx, addressed);
+	action = fl_direct6_parse(ctx);
+	if (action)
+		return action;
+	action = fl_direct6_open(ctx, fl_direct6_find(ctx, fl_is_addressed(ctx)), 0);
 	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_direct6_act(ctx, action, true);
 }
 

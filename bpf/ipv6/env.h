@@ -7,15 +7,10 @@ lb_inline bool lb_env_is_ipv6(struct lb_env *env)
 	(void)env;
 	return true;
 }
-/* The lookup cannot fail, but only an exit tells the verifier so. The compiler then drops each caller's IPv4 branch. */
 lb_inline struct lb_packet6 *lb_env_packet6(struct lb_env *env)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-
 	(void)env;
-	__asm__ __volatile__("if %0 != 0 goto +2; r0 = 0; exit" : "+r"(p6));
-	__builtin_assume(p6);
-	return p6;
+	return FL_CPU(packet6);
 }
 lb_inline struct lb_config6 *lb_env_config6(struct lb_env *env)
 {

@@ -3,23 +3,15 @@
 #define FL_BPF_IPV6_IPSEC_H
 /* As bpf/ipsec.h, for IPv6 clients: the kernel gets a covered request, and a covered reply is dropped. */
 
-struct fl_ipsec6 {
-	struct lb_policy_key6 key;
-	struct lb_policy_flow flow;
-	uint32_t local_be[4];
-	uint8_t bytes[8];
-};
-FL_PER_CPU(fl_ipsec6, struct fl_ipsec6);
-
-/* Fills fl_ipsec6 from the IPv6 packet behind the Ethernet header. 0: it is too short. */
+/* Fills fl_cpu.ipsec6 from the IPv6 packet behind the Ethernet header. 0: it is too short. */
 __noinline int fl_ipsec6_parse(struct __sk_buff *skb, uint32_t direction)
 {
-	struct fl_ipsec6 *s = FL_LOOKUP(fl_ipsec6, 0);
+	struct fl_ipsec6 *s = FL_CPU(ipsec6);
 	const bool out = direction == LB_OUTBOUND;
 	uint32_t at = LB_ETH_LEN + LB_IP6_LEN;
 	uint16_t source, destination;
 
-	if (!s || bpf_skb_load_bytes(skb, LB_ETH_LEN + LB_IP6_NEXT, &s->flow.proto, 1) ||
+	if (bpf_skb_load_bytes(skb, LB_ETH_LEN + LB_IP6_NEXT, &s->flow.proto, 1) ||
 	    bpf_skb_load_bytes(skb, LB_ETH_LEN + (out ? LB_IP6_SADDR : LB_IP6_DADDR), s->local_be, sizeof(s->local_be)) ||
 	    bpf_skb_load_bytes(skb, LB_ETH_LEN + (out ? LB_IP6_DADDR : LB_IP6_SADDR), s->key.remote_be, sizeof(s->key.remote_be)))
 		return 0;
@@ -46,21 +38,20 @@ __noinline int fl_ipsec6_parse(struct __sk_buff *skb, uint32_t direction)
 /* Global, so that the verifier follows the masks once and not for each selector. */
 __noinline int fl_ipsec6_name_local(uint32_t bits)
 {
-	struct fl_ipsec6 *s = FL_LOOKUP(fl_ipsec6, 0);
+	struct fl_ipsec6 *s = FL_CPU(ipsec6);
 
-	if (s)
-		s->flow.local_be = lb_policy_local6(s->local_be, bits);
+	s->flow.local_be = lb_policy_local6(s->local_be, bits);
 	return 0;
 }
 
-/* Of the flow in fl_ipsec6. */
+/* Of the flow in fl_cpu.ipsec6. */
 __noinline int fl_ipsec6_covers(uint32_t direction)
 {
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
-	struct fl_ipsec6 *s = FL_LOOKUP(fl_ipsec6, 0);
+	struct fl_ipsec6 *s = FL_CPU(ipsec6);
 	const struct lb_policy_list *list;
 
-	if (!s || !ipsec || ipsec->error)
+	if (!ipsec || ipsec->error)
 		return 1;
 	s->key.bits = LB_POLICY_KEY6_BITS;
 	s->key.direction = direction;
@@ -83,13 +74,13 @@ static __always_inline bool fl_ipsec6_withholds(struct __sk_buff *skb, const str
 /* Before the decision. 1: a policy covers the packet or the reply to it, so it is the kernel's. */
 __noinline int fl_ipsec6_arrived(struct __sk_buff *skb)
 {
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	const struct fl_ipsec6 *s = FL_LOOKUP(fl_ipsec6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	const struct fl_ipsec6 *s = FL_CPU(ipsec6);
 	struct lb_env env = {0};
 
 	if (fl_is_cutter(skb->ifindex))
 		return 0;
-	if (!s || !p6 || !fl_ipsec6_parse(skb, LB_INBOUND))
+	if (!fl_ipsec6_parse(skb, LB_INBOUND))
 		return 1;
 	if (s->flow.proto != LB_PROTO_TCP && s->flow.proto != LB_PROTO_UDP)
 		return fl_ipsec6_covers(LB_INBOUND);

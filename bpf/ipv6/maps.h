@@ -10,5 +10,4 @@ FL_ARRAY(fl_tasks6, LB_TASKS_MAX, struct lb_addr6);
 FL_ARRAY(fl_flows6, LB_FLOW_BUCKETS_DEFAULT, struct lb_flow_bucket6);
 FL_MAP(fl_spill6, BPF_MAP_TYPE_HASH, LB_SPILL_DEFAULT, struct lb_spill_key, struct lb_spilled6, BPF_F_NO_PREALLOC);
 FL_MAP(fl_reasons6, BPF_MAP_TYPE_PERCPU_ARRAY, 1, uint32_t, struct lb_reason_counters, 0);
-FL_PER_CPU(fl_packet6, struct lb_packet6);
 #endif

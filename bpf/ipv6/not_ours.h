@@ -21,10 +21,10 @@ static __always_inline bool fl_read_ports6(LB_ENV_HOOK *ctx, struct lb_packet6 *
 
 __noinline int fl_answers_outgoing6(LB_ENV_HOOK *ctx)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct fl_outgoing_key key;
 
-	if (!p6 || !fl_read_ports6(ctx, p6))
+	if (!fl_read_ports6(ctx, p6))
 		return 0;
 	key = fl_outgoing_key6(p6->client, p6->frontend, p6->tuple.client_port_be, p6->tuple.port_be,
 			       p6->quoted_header ? p6->quoted_proto : p6->proto);
@@ -37,11 +37,11 @@ __noinline int fl_answers_outgoing6(LB_ENV_HOOK *ctx)
 /* The state of the node's own TCP socket for the current packet; BPF_TCP_CLOSE: it has none. */
 __noinline int fl_node_socket6(struct __sk_buff *skb)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct bpf_sock *socket;
 	int state;
 
-	if (!p6 || !fl_read_ports6(skb, p6))
+	if (!fl_read_ports6(skb, p6))
 		return BPF_TCP_CLOSE;
 	p6->tuple.client = p6->client;
 	p6->tuple.task = p6->frontend;
@@ -57,12 +57,12 @@ __noinline int fl_node_socket6(struct __sk_buff *skb)
 /* Is it TCP for an address that the node's kernel has got before the mesh? Then it is to be dropped. */
 __noinline int fl_is_early6(struct __sk_buff *skb)
 {
-	struct bpf_fib_lookup *fib = FL_LOOKUP(fl_fib6, 0);
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct bpf_fib_lookup *fib = FL_CPU(fib);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	const uint64_t *until = FL_LOOKUP(fl_follows, 0);
 	struct lb_env env = {0};
 
-	if (!p6 || !fib || !until || p6->own || p6->proto != LB_PROTO_TCP || (uint8_t)p6->frontend.half[0] >= 0xfe ||
+	if (!until || p6->own || p6->proto != LB_PROTO_TCP || (uint8_t)p6->frontend.half[0] >= 0xfe ||
 	    !fl_read_ports6(skb, p6) || !lb_port_read(&env, lb_port_index(p6->tuple.port_be, false), p6->handle_be).ring ||
 	    bpf_ktime_get_coarse_ns() > *until)
 		return 0;

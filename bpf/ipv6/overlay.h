@@ -5,22 +5,20 @@
 
 __noinline int fl_overlay6_decide(struct __sk_buff *skb)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
+	union lb_backend *outer = FL_CPU(outer);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (v && outer)
-		lb_overlay6_task(&(struct lb_env){.segment = skb->gso_size}, &frame, skb->ifindex, outer, v);
+	lb_overlay6_task(&(struct lb_env){.segment = skb->gso_size}, &frame, skb->ifindex, outer, v);
 	return 0;
 }
 
 __noinline int fl_overlay6_decide_tunnel(struct __sk_buff *skb)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (v)
-		lb_overlay6_uplink(&(struct lb_env){0}, &frame, v);
+	lb_overlay6_uplink(&(struct lb_env){0}, &frame, v);
 	return 0;
 }
 
@@ -35,22 +33,22 @@ __noinline int fl_vip6_read(struct __sk_buff *skb, uint32_t ifindex, int inbound
 
 __noinline int fl_vip6_send(struct __sk_buff *skb, const struct lb_vip_query *q)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
+	union lb_backend *outer = FL_CPU(outer);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (q && v && outer)
+	if (q)
 		lb_vip6_send(&(struct lb_env){.segment = skb->gso_size}, &frame, q, outer, v);
 	return 0;
 }
 
 __noinline int fl_vip6_apply(struct __sk_buff *skb, const struct lb_vip_query *q)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (!q || !v || !p6 || q->result != LB_VIP_TRANSLATED)
+	if (!q || q->result != LB_VIP_TRANSLATED)
 		return 0;
 	v->l4_check = 0;
 	p6->header_diff = 0;
@@ -62,10 +60,10 @@ __noinline int fl_vip6_apply(struct __sk_buff *skb, const struct lb_vip_query *q
 /* To the verdict's task, which may have flows to virtual IPs. */
 static __always_inline int fl_overlay6_deliver(struct __sk_buff *skb, const struct lb_verdict *v)
 {
-	struct lb_vip_query *q = FL_LOOKUP(fl_vip_query, 0);
+	struct lb_vip_query *q = FL_CPU(vip_query);
 	struct lb_env env = {0};
 
-	if (q && v->action == LB_DELIVER_TRANSLATED && lb_parse6(&env, skb, LB_ETH_LEN, false)) {
+	if (v->action == LB_DELIVER_TRANSLATED && lb_parse6(&env, skb, LB_ETH_LEN, false)) {
 		fl_vip6_read(skb, v->ifindex, true, q);
 		lb_vip_translate(&env, q, true);
 		fl_vip6_apply(skb, q);
@@ -90,14 +88,14 @@ SEC("tc")
 int fl_overlay6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
-	const union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
-	struct lb_vip_query *q = FL_LOOKUP(fl_vip_query, 0);
+	const struct lb_verdict *v = FL_CPU(verdict);
+	const union lb_backend *outer = FL_CPU(outer);
+	struct lb_vip_query *q = FL_CPU(vip_query);
 	struct lb_env env = {0};
 	struct lb_frame frame;
 
 	fl_skb_frame(skb, &frame);
-	if (!config || !v || !outer || !q || !lb_parse6(&env, skb, LB_ETH_LEN, false))
+	if (!config || !lb_parse6(&env, skb, LB_ETH_LEN, false))
 		return TC_ACT_UNSPEC;
 	fl_overlay6_decide(skb);
 	if (v->action == LB_MISS) {
@@ -134,10 +132,10 @@ SEC("tc")
 int fl_overlay6_arrived(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_verdict *v = FL_CPU(verdict);
 	struct lb_frame frame;
 
-	if (!config || !v)
+	if (!config)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	lb_parse6(&(struct lb_env){0}, skb, LB_OUTER_LEN + LB_ETH_LEN, false);

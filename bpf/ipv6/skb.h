@@ -8,24 +8,21 @@
  * CHECKSUM_COMPLETE right. */
 static __always_inline void fl_skb_checksum6(struct __sk_buff *skb, const struct lb_verdict *v)
 {
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 
-	if (p6)
-		bpf_csum_update(skb, p6->header_diff);
+	bpf_csum_update(skb, p6->header_diff);
 	fl_skb_checksum(skb, v);
 }
 
 /* Gives the packet this CPU's front, in either family. 0: it is to be dropped. */
 __noinline int fl_skb_put_front(struct __sk_buff *skb)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_front *front;
 	uint16_t type_be;
 	uint64_t length;
 	int growth;
 
-	if (!p6)
-		return 0;
 	front = &p6->front;
 	type_be = front->bytes[0] >> 4 == 6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_IPV4_BE;
 	growth = front->length - front->replaces;
@@ -51,11 +48,11 @@ __noinline int fl_skb_put_front(struct __sk_buff *skb)
 __noinline int fl_skb_to_client6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct bpf_fib_lookup *fib = FL_LOOKUP(fl_fib6, 0);
+	const struct bpf_fib_lookup *fib = FL_CPU(fib);
 	struct bpf_redir_neigh next = {.nh_family = FL_AF_INET6};
 	const int found = fl_route6(skb);
 
-	if (!config || !fib)
+	if (!config)
 		return TC_ACT_SHOT;
 	if (fl_ipsec6_withholds(skb, config))
 		return fl_ipsec_drop();
@@ -92,10 +89,10 @@ __noinline int fl_skb_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu, 
 __noinline int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
 {
 	const struct lb_task *task = FL_LOOKUP(fl_tasks, task_id % LB_TASKS_MAX);
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_env env = {0};
 
-	if (!task || !p6)
+	if (!task)
 		return TC_ACT_SHOT;
 	if (task_id & LB_TASK_TRANSLATED &&
 	    (!lb_parse6(&env, skb, LB_ETH_LEN, false) || !lb_to_ipv4(&env, skb, p6->pseudo_be, task->addr_be) || !fl_skb_put_front(skb)))
@@ -106,11 +103,9 @@ __noinline int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
 /* As fl_reorder, for the fragment that lb_parse6 has read. */
 __noinline int fl_reorder6(struct __sk_buff *skb, uint32_t side)
 {
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_fragment_key key;
 
-	if (!p6)
-		return FL_IN_ORDER;
 	key = (struct lb_fragment_key){(uint32_t)(p6->client_fold >> 32) ^ (uint32_t)p6->client_fold, p6->fragment_id_be,
 				       (uint16_t)lb_handle_id(p6->handle_be), p6->proto, (uint8_t)(side | LB_SIDE_IPV6)};
 	return fl_put_in_order(skb, &key, p6->fragment_be & LB_FRAGMENT6_OFFSET_BE, p6->total);

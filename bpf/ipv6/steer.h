@@ -9,10 +9,8 @@ const volatile bool fl_steers = false;
 
 static __always_inline bool fl_returns_elsewhere6(struct xdp_md *ctx, const struct lb_config *config, const uint8_t *ip)
 {
-	struct bpf_fib_lookup *fib = FL_LOOKUP(fl_fib6, 0);
+	struct bpf_fib_lookup *fib = FL_CPU(fib);
 
-	if (!fib)
-		return false;
 	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = LB_LOOPBACK_IFINDEX};
 	lb_addr6_store((uint8_t *)fib->ipv6_src, lb_addr6_load(ip + LB_IP6_SADDR));
 	lb_addr6_store((uint8_t *)fib->ipv6_dst, lb_addr6_load(ip + LB_IP6_DADDR));

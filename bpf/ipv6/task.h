@@ -4,21 +4,19 @@
 /* As bpf/task.h: a task's replies to IPv6 clients, which it sends by IPv6 or to a pseudo address. */
 __noinline int fl_reply6_native(struct __sk_buff *skb)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (v)
-		lb_reply6(&(struct lb_env){.segment = skb->gso_size}, &frame, skb->ifindex, v);
+	lb_reply6(&(struct lb_env){.segment = skb->gso_size}, &frame, skb->ifindex, v);
 	return 0;
 }
 
 __noinline int fl_reply6_translated(struct __sk_buff *skb)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (v)
-		lb_reply(&(struct lb_env){.segment = skb->gso_size}, &frame, skb->ifindex, v);
+	lb_reply(&(struct lb_env){.segment = skb->gso_size}, &frame, skb->ifindex, v);
 	return 0;
 }
 
@@ -36,12 +34,12 @@ static __always_inline bool fl_reply_to_ipv6(struct __sk_buff *skb, const struct
 
 __noinline int fl_reply6_send(struct __sk_buff *skb)
 {
-	const struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	bool sends;
 
-	if (!v || !config || !outer || v->reason == LB_REASON_NOT_OURS)
+	if (!config || v->reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	sends = v->action == LB_REPLY || v->action == LB_REPLY_TUNNEL;
 	if (sends) {

@@ -7,21 +7,10 @@ static __always_inline struct lb_frame fl_frame_now(struct xdp_md *ctx)
 	return fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 }
 
-/* A map keeps no pointer for the verifier, so the stored verdict's template is looked up again. */
-static __always_inline struct lb_verdict fl_verdict6_with_template(const struct lb_verdict *stored)
-{
-	struct lb_verdict v = *stored;
-
-	v.template = FL_LOOKUP(fl_backends, v.backend);
-	if (v.template)
-		lb_reacquire(v.template, word[1]);
-	return v;
-}
-
 static __always_inline int fl_xdp_outer6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *stored,
 					 uint32_t inner_length)
 {
-	const struct lb_verdict v = fl_verdict6_with_template(stored);
+	const struct lb_verdict v = fl_with_template(stored);
 	uint8_t *data;
 
 	if (v.action == LB_ENCAP && bpf_xdp_adjust_head(ctx, -LB_OUTER_LEN))
@@ -38,10 +27,10 @@ static __always_inline int fl_xdp_outer6(struct xdp_md *ctx, const struct lb_con
 __noinline int fl_xdp_route6(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct bpf_fib_lookup *fib = FL_LOOKUP(fl_fib6, 0);
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
+	const struct bpf_fib_lookup *fib = FL_CPU(fib);
+	union lb_backend *scratch = FL_CPU(outer);
 
-	if (!config || !fib || !scratch || fl_route6(ctx) != BPF_FIB_LKUP_RET_SUCCESS || fib->ifindex != config->uplink_ifindex)
+	if (!config || fl_route6(ctx) != BPF_FIB_LKUP_RET_SUCCESS || fib->ifindex != config->uplink_ifindex)
 		return 0;
 	lb_copy_mac(scratch->t.dst, fib->dmac);
 	lb_copy_mac(scratch->t.src, fib->smac);
@@ -52,10 +41,10 @@ __noinline int fl_xdp_route6(struct xdp_md *ctx)
 /* After fl_xdp_route6. */
 __noinline int fl_xdp_return6(struct xdp_md *ctx)
 {
-	const union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
+	const union lb_backend *scratch = FL_CPU(outer);
 	uint8_t *data;
 
-	if (!scratch || bpf_xdp_adjust_head(ctx, LB_OUTER_LEN))
+	if (bpf_xdp_adjust_head(ctx, LB_OUTER_LEN))
 		return 0;
 	data = (uint8_t *)(long)ctx->data;
 	if (data + LB_ETH_LEN > (uint8_t *)(long)ctx->data_end)
@@ -68,14 +57,12 @@ __noinline int fl_xdp_return6(struct xdp_md *ctx)
 /* Replaces the frame by the scratch's Ethernet or outer headers, and this CPU's front. 0: it failed. */
 __noinline int fl_xdp_replace6(struct xdp_md *ctx, int tunnelled)
 {
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
+	union lb_backend *scratch = FL_CPU(outer);
+	struct lb_packet6 *p6 = FL_CPU(packet6);
 	const uint32_t headers = tunnelled ? sizeof(*scratch) : LB_ETH_LEN;
 	uint64_t length;
 	int excess;
 
-	if (!p6 || !scratch)
-		return 0;
 	excess = (int)(bpf_xdp_get_buff_len(ctx) - headers - p6->front.length);
 	if ((excess && bpf_xdp_adjust_tail(ctx, -excess)) || bpf_xdp_store_bytes(ctx, 0, scratch, headers))
 		return 0;
@@ -86,10 +73,10 @@ __noinline int fl_xdp_replace6(struct xdp_md *ctx, int tunnelled)
 /* Turns the frame round as an ICMPv6 error. It grows at its head, where there is always room. */
 __noinline int fl_xdp_icmp6(struct xdp_md *ctx, uint32_t kind, uint32_t mtu)
 {
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *scratch = FL_CPU(outer);
 	const uint8_t *data = (const uint8_t *)(long)ctx->data;
 
-	if (!scratch || data + LB_ETH_LEN > (const uint8_t *)(long)ctx->data_end)
+	if (data + LB_ETH_LEN > (const uint8_t *)(long)ctx->data_end)
 		return 0;
 	lb_copy_mac(scratch->t.dst, data + LB_ETH_SOURCE);
 	lb_copy_mac(scratch->t.src, data);
@@ -101,14 +88,12 @@ __noinline int fl_xdp_icmp6(struct xdp_md *ctx, uint32_t kind, uint32_t mtu)
 static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v,
 					   uint32_t length)
 {
-	union lb_backend *scratch = FL_LOOKUP(fl_scratch, 0);
-	const struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	const struct lb_arrival *a = FL_LOOKUP(fl_arrival, 0);
+	union lb_backend *scratch = FL_CPU(outer);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	const struct lb_arrival *a = FL_CPU(arrival);
 
-	if (!scratch || !p6 || !a)
-		return XDP_DROP;
 	if (v->vtep_be) {
-		const struct lb_verdict whole = fl_verdict6_with_template(v);
+		const struct lb_verdict whole = fl_with_template(v);
 
 		lb_cookie_outer(scratch, config, &whole, LB_ETH_LEN + (uint32_t)p6->front.length);
 		lb_write_inner_ipv6((uint8_t *)scratch);
@@ -125,11 +110,11 @@ static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_c
 /* Carries out this CPU's verdict, as fl_xdp_act. */
 __noinline int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
 {
-	const struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint32_t length = fl_frame_now(ctx).length;
 
-	if (!v || !config)
+	if (!config)
 		return XDP_PASS;
 	if (v->action == LB_SYN_ACK)
 		return fl_xdp_syn_ack6(ctx, config, v, length);
@@ -162,10 +147,10 @@ __noinline int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
 static __always_inline int fl_decide6_begin(struct xdp_md *ctx, bool tunnelled)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_frame_now(ctx);
 
-	if (!config || !v)
+	if (!config)
 		return 0;
 	lb_uplink6_begin(&(struct lb_env){0}, config, &frame, tunnelled, v);
 	return v->action == LB_MISS;
@@ -183,11 +168,10 @@ __noinline int fl_decide6_tunnel(struct xdp_md *ctx)
 
 __noinline int fl_decide6_end(struct xdp_md *ctx)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_frame_now(ctx);
 
-	if (v)
-		lb_uplink_end(&(struct lb_env){0}, &frame, v);
+	lb_uplink_end(&(struct lb_env){0}, &frame, v);
 	return 0;
 }
 

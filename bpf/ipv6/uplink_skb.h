@@ -6,11 +6,11 @@
 /* The SYN-ACK takes the SYN's place, inside the tunnel's header if there is one (bpf/cookie_skb.h). */
 __noinline int fl_skb_cookie_write6(struct __sk_buff *skb, uint32_t strip)
 {
-	struct lb_packet6 *p6 = FL_LOOKUP(fl_packet6, 0);
-	const uint64_t length = p6 ? lb_syn_within(p6->front.length, LB_IP6_LEN, sizeof(p6->front.bytes)) : 0;
+	struct lb_packet6 *p6 = FL_CPU(packet6);
+	const uint64_t length = lb_syn_within(p6->front.length, LB_IP6_LEN, sizeof(p6->front.bytes));
 	const uint32_t at = LB_ETH_LEN + strip;
 
-	if (!p6 || !length || bpf_skb_store_bytes(skb, at, p6->front.bytes, (uint32_t)length, BPF_F_RECOMPUTE_CSUM))
+	if (!length || bpf_skb_store_bytes(skb, at, p6->front.bytes, (uint32_t)length, BPF_F_RECOMPUTE_CSUM))
 		return 0;
 	if (skb->len > at + length)
 		bpf_skb_change_tail(skb, at + (uint32_t)length, 0);
@@ -44,12 +44,12 @@ __noinline int fl_reset_unknown6(struct __sk_buff *skb)
 /* Carries out this CPU's verdict, as fl_skb_act. */
 __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 {
-	const struct lb_verdict *stored = FL_LOOKUP(fl_verdict6, 0);
+	const struct lb_verdict *stored = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_LOOKUP(fl_scratch, 0);
+	union lb_backend *outer = FL_CPU(outer);
 	struct lb_verdict v;
 
-	if (!stored || !config || !outer || stored->reason == LB_REASON_NOT_OURS)
+	if (!config || stored->reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	v = *stored;
 	/* XDP has counted what the decision leaves to the kernel. */
@@ -64,10 +64,9 @@ __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 	if (v.action == LB_SYN_ACK)
 		return fl_skb_cookie6(skb, config, &v, outer);
 	if (v.action == LB_ENCAP || v.action == LB_REENCAP) {
-		v.template = FL_LOOKUP(fl_backends, v.backend); /* a map keeps no pointer for the verifier */
+		v = fl_with_template(stored);
 		if (!v.template)
 			return TC_ACT_SHOT;
-		lb_reacquire(v.template, word[1]);
 		lb_write_outer((uint8_t *)outer, &v, v.action == LB_REENCAP ? skb->len - LB_OUTER_LEN : skb->len);
 		return fl_skb_tunnel6(skb, config, outer, v.action == LB_REENCAP);
 	}
@@ -95,10 +94,10 @@ __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 static __always_inline int fl_uplink6_begin(struct __sk_buff *skb, bool tunnelled)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (!config || !v)
+	if (!config)
 		return 0;
 	lb_uplink6_begin(&(struct lb_env){.segment = skb->gso_size}, config, &frame, tunnelled, v);
 	return v->action == LB_MISS;
@@ -116,11 +115,10 @@ __noinline int fl_uplink6_tunnel(struct __sk_buff *skb)
 
 __noinline int fl_uplink6_missed(struct __sk_buff *skb)
 {
-	struct lb_verdict *v = FL_LOOKUP(fl_verdict6, 0);
+	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
-	if (v)
-		lb_uplink_end(&(struct lb_env){.segment = skb->gso_size}, &frame, v);
+	lb_uplink_end(&(struct lb_env){.segment = skb->gso_size}, &frame, v);
 	return 0;
 }
 

@@ -103,6 +103,8 @@ bool BURST_NAME(direct6)(struct forwarder *f, BURST_FRAME *m, uint32_t picked, s
 	} else {
 		action = lb_direct6_resume(env, &x.frame, &x.frame, picked, &x.d);
 	}
+	if (action == LB_DIRECT_OPEN)
+		action = lb_direct6_opened(env, &x.frame, lb_is_ipv6_frame(&x.frame), &x.d, lb_direct6_open(env, &x.d, picked));
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_route(env, &x.d);
 	if (action == LB_DIRECT_TO_CLIENT)

@@ -409,24 +409,35 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 	return LB_CLAIMED;
 }
 
+/* Counts a flow's change from the old word, and returns 1. Inlined, it would deepen the stack of lb_conn_touch's retries. */
+lb_cold int lb_conn_touched(struct lb_env *env, const struct lb_conn *conn, uint64_t old)
+{
+	if (!env || !conn)
+		return 1;
+	lb_server_load_add(env, old, lb_conn_load(conn->word) - lb_conn_load(old));
+	lb_outcome_touched(env, conn, old, conn->word);
+	return 1;
+}
+
 /* Sets a found entry's time, and adds state bits to it. 0: it has been removed. */
 lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now, uint32_t state)
 {
 	struct lb_conn *entry = env && l ? lb_env_conn(env, l->index) : (struct lb_conn *)0;
+	uint64_t seen = (uint64_t)now << 32 | state;
 
 	LB_NO_UNROLL
 	for (int i = 0; entry && i < LB_CONN_TRIES; i++) {
 		const uint64_t old = l->conn.word;
-		uint64_t next = (uint64_t)now << 32 | (uint32_t)lb_conn_with_state(old, state);
+		uint64_t next;
 
+		__asm__ __volatile__("" : "+r"(seen)); /* one stack slot, not one for each part */
+		next = seen | (uint32_t)lb_conn_with_state(old, (uint32_t)seen);
 		if (old == next)
 			return 1;
 		next &= ~(uint64_t)LB_CONN_AWAITED;
 		if (__sync_val_compare_and_swap(&entry->word, old, next) == old) {
-			lb_server_load_add(env, old, lb_conn_load(next) - lb_conn_load(old));
 			l->conn.word = next;
-			lb_outcome_touched(env, &l->conn, old, next);
-			return 1;
+			return lb_conn_touched(env, &l->conn, old);
 		}
 		if (!lb_conn_find(env, l))
 			return 0;
@@ -492,10 +503,10 @@ lb_inline void lb_conn_key_bound(struct lb_env *env, uint32_t client_be, uint32_
 }
 
 /* Keeps the binding of a flow's client alive. scratch is overwritten. */
-lb_cold int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratch, uint32_t client_be, uint32_t server_id,
+lb_inline int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratch, uint32_t client_be, uint32_t server_id,
 				  uint32_t now)
 {
-	const struct lb_server *server = env && scratch ? lb_env_server(env, server_id) : (const struct lb_server *)0;
+	const struct lb_server *server = lb_env_server(env, server_id);
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
 
 	if (!server || !pool || !LB_ONCE(pool->affinity_ticks))

@@ -120,7 +120,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->state = lb_direct_state(p->tcp_flags, 0);
 	d->ring = port.ring;
 	d->target_port_be = port.target_port_be;
-	return lb_open(env, d);
+	return LB_DIRECT_OPEN;
 }
 
 /* Later fragments carry no ports: they use the flow of their first one. */
@@ -144,13 +144,13 @@ lb_inline bool lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d
 	return lb_conn_find(env, &d->flow);
 }
 
-/* Lowers the MTU of d->flow's server, if that is a tunnel to this address with these headers. */
+/* After lb_conn_find. Lowers the MTU of d->flow's server, if that is a tunnel to this address with these headers. */
 lb_cold int lb_direct_learn_mtu(struct lb_env *env, struct lb_directed *d, uint32_t server_be, uint32_t headers)
 {
 	struct lb_server *server;
 	uint32_t mtu;
 
-	if (!env || !d || !lb_conn_find(env, &d->flow))
+	if (!env || !d)
 		return 0;
 	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 	if (!server || server->addr_be != server_be || lb_server_headers(server) != headers)
@@ -184,7 +184,7 @@ lb_inline bool lb_direct_tunnel_error(struct lb_env *env, struct lb_directed *d,
 	d->flow.conn.ports = lb_load32(inner + LB_IP_MIN);
 	d->flow.conn.word = LB_CONN_LIVE | (inner[LB_IP_PROTO] == LB_PROTO_UDP ? LB_CONN_UDP : 0);
 	d->icmp_mtu = lb_swap16(lb_load16(icmp + LB_ICMP_MTU));
-	return lb_direct_learn_mtu(env, d, lb_load32(outer + LB_IP_DADDR), headers);
+	return lb_conn_find(env, &d->flow) && lb_direct_learn_mtu(env, d, lb_load32(outer + LB_IP_DADDR), headers);
 }
 
 /* The same about an IPv6 packet in such a tunnel. */
@@ -299,12 +299,33 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 	return lb_is_own(env, config, p->daddr_be) ? lb_direct_frontend(env, director, d, p, addressed) : LB_DIRECT_SKIP;
 }
 
+/* What follows the lookup, or lb_open. */
+lb_inline int lb_direct_found(struct lb_env *env, const struct lb_frame *frame, const struct lb_ip *p, struct lb_directed *d,
+			      int action)
+{
+	if (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT)
+		return action;
+	if (d->flow.conn.word & LB_CONN_IPV6)
+		return lb_direct_hand_over(d);
+	if (p->ttl <= 1)
+		return lb_direct_drop(d, LB_REASON_DROP_TTL);
+	if (p->fragment_first)
+		lb_direct_note_fragment(env, d, p);
+	if (action == LB_DIRECT_TO_SERVER)
+		return lb_direct_route(env, d, frame, p);
+	d->reason = LB_REASON_SERVER_REPLY;
+	return d->flow.conn.word & LB_CONN_LOCAL ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
+}
+
 /*
  * Returns enum lb_direct_action, and fills *p and *d unless that is SKIP or LEAVE. addressed: the frame has this node's
  * MAC. A switch floods frames that another node has sent to a dr server, and these must not be directed again.
+ *
+ * After LB_DIRECT_OPEN, BPF calls lb_open and then this again with its result as `opened`, so that their stacks do not add
+ * up. The first call has LB_DIRECT_SKIP there.
  */
-lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
-			const struct lb_frame *frame, bool addressed, struct lb_ip *p, struct lb_directed *d)
+lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			     const struct lb_frame *frame, bool addressed, struct lb_ip *p, struct lb_directed *d, int opened)
 {
 	uint8_t *ip = frame->data + LB_AT_IP;
 	int action;
@@ -321,7 +342,9 @@ lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, cons
 	}
 	if (lb_parse_l4(p, frame->end) != LB_PARSED_OK)
 		return LB_DIRECT_SKIP;
-	if (p->fragment_later) {
+	if (opened != LB_DIRECT_SKIP) {
+		action = opened;
+	} else if (p->fragment_later) {
 		d->flow.conn.addrs = p->addrs;
 		if (!addressed || !lb_direct_find_fragment(env, d, p))
 			return LB_DIRECT_SKIP;
@@ -329,18 +352,16 @@ lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, cons
 	} else {
 		action = lb_direct_ports(env, config, director, d, p, addressed);
 	}
-	if (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT)
-		return action;
-	if (d->flow.conn.word & LB_CONN_IPV6)
-		return lb_direct_hand_over(d);
-	if (p->ttl <= 1)
-		return lb_direct_drop(d, LB_REASON_DROP_TTL);
-	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p);
-	if (action == LB_DIRECT_TO_SERVER)
-		return lb_direct_route(env, d, frame, p);
-	d->reason = LB_REASON_SERVER_REPLY;
-	return d->flow.conn.word & LB_CONN_LOCAL ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
+	return lb_direct_found(env, frame, p, d, action);
+}
+
+/* lb_direct_find and lb_open, for a target with stack to spare. */
+lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			const struct lb_frame *frame, bool addressed, struct lb_ip *p, struct lb_directed *d)
+{
+	const int action = lb_direct_find(env, config, director, frame, addressed, p, d, LB_DIRECT_SKIP);
+
+	return action == LB_DIRECT_OPEN ? lb_direct_found(env, frame, p, d, lb_open(env, d)) : action;
 }
 
 /* A packet that the node's own kernel sends. True: it is a local server's reply, and is to be translated. */

@@ -7,6 +7,7 @@
  * BPF are functions side by side:
  *
  *   lb_parse6, lb_direct6_find    or lb_direct6_resume: the flow
+ *   lb_direct6_open, _opened      a new flow
  *   lb_direct6_route              and for a reply lb_direct6_fit with the MTU of its route
  *   lb_direct6_write.h
  *
@@ -115,7 +116,7 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 }
 
 /* Makes the flow for lb_direct_picked. */
-lb_cold int lb_direct6_open(struct lb_env *env, struct lb_directed *d, uint32_t picked)
+lb_cold int lb_direct6_open_picked(struct lb_env *env, struct lb_directed *d, uint32_t picked)
 {
 	const struct lb_server *server = env && d ? lb_env_server(env, (uint16_t)picked) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
@@ -161,7 +162,24 @@ lb_inline int lb_direct6_resume(struct lb_env *env, LB_ENV_HOOK *hook, const str
 		return LB_DIRECT_IPV6;
 	d->opening = lb_is_opening(&p);
 	d->state = lb_direct_state(p.tcp_flags, 0);
-	return lb_direct6_found(env, d, &p, lb_direct6_open(env, d, picked));
+	return LB_DIRECT_OPEN;
+}
+
+/* After LB_DIRECT_OPEN from either. picked: 0 after lb_direct6_find. */
+lb_inline int lb_direct6_open(struct lb_env *env, struct lb_directed *d, uint32_t picked)
+{
+	return picked ? lb_direct6_open_picked(env, d, picked) : lb_open(env, d);
+}
+
+/* Takes its result. */
+lb_inline int lb_direct6_opened(struct lb_env *env, const struct lb_frame *frame, bool ipv6, struct lb_directed *d, int action)
+{
+	struct lb_ip p = {0};
+
+	if (action != LB_DIRECT_TO_SERVER || !lb_direct6_parse(env, frame, LB_ETH_LEN, ipv6, &p))
+		return action;
+	p.addrs = d->flow.conn.addrs;
+	return lb_direct6_found(env, d, &p, action);
 }
 
 /* As lb_direct_local_reply, for an IPv6 packet at that offset. lb_direct6_route follows. */

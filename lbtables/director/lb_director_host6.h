@@ -49,14 +49,17 @@ static inline int lb_host_refuse6(struct lb_env *env, struct lb_host_frame *f, s
 static inline int lb_host_direct6(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
 {
 	struct lb_frame frame = lb_host_frame_of(f);
+	const uint32_t picked = lb_is_ipv6_frame(&frame) ? 0 : lb_direct_picked(d);
 	int action;
 
 	if (lb_is_ipv6_frame(&frame)) {
 		lb_parse6(env, &frame, LB_ETH_LEN, false);
 		action = lb_direct6_find(env, &frame, &frame, lb_load_mac(frame.data) == lb_env_director(env)->mac, d);
 	} else {
-		action = lb_direct6_resume(env, &frame, &frame, lb_direct_picked(d), d);
+		action = lb_direct6_resume(env, &frame, &frame, picked, d);
 	}
+	if (action == LB_DIRECT_OPEN)
+		action = lb_direct6_opened(env, &frame, lb_is_ipv6_frame(&frame), d, lb_direct6_open(env, d, picked));
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_route(env, d);
 	if (action == LB_DIRECT_TO_CLIENT)

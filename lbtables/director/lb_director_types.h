@@ -282,6 +282,7 @@ enum lb_direct_action {
 	LB_DIRECT_RESET,
 	LB_DIRECT_CUT, /* to be fragmented to icmp_mtu first */
 	LB_DIRECT_IPV6, /* an IPv4 packet of a flow whose other side is IPv6: lb_direct6 goes on */
+	LB_DIRECT_OPEN, /* no verdict yet: a lookup has missed, and lb_open goes on */
 };
 
 /* A packet in the director, and its verdict. It is this CPU's scratch space, which keeps it off BPF's stack. */

@@ -86,6 +86,8 @@ lb_cold int lb_tunnel6_error(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 	if ((proto != LB_PROTO_UDP && proto != LB_PROTO_IPIP && proto != LB_PROTO_IPV6) || (ipv6 && d->icmp_mtu < LB_MTU6_MIN) ||
 	    !lb_tunnel6_key(env, director, d, d6, outer + lb_bounded(headers, LB_GUE_LEN + LB_IP6_GROWTH)))
 		return 0;
+	if (!lb_conn_find(env, &d->flow))
+		return 0;
 	return lb_direct_learn_mtu(env, d, ipv6 ? lb_conn_name(director, lb_addr6_load(outer + LB_IP6_DADDR)) : lb_load32(outer + LB_IP_DADDR),
 				   headers);
 }

@@ -20,7 +20,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 Needs = collections.namedtuple("Needs", "maps stack frames")
-BUDGET = Needs(maps=64, stack=512, frames=8)
+BUDGET = Needs(maps=57, stack=448, frames=7)
 STEP = 32
 
 # linux/bpf.h: classes and operations of instructions, and a call of the program's own function.
@@ -173,6 +173,12 @@ class BudgetTest(unittest.TestCase):
                 self.assertEqual([line for program in found.programs for line in found.excess(program, BUDGET)], [])
                 self.assertEqual(found.refused_loops(), [], "the compiler enters this loop in its middle: rephrase it")
         print("{:40}{:4}{:6}{:7}".format("budget", *BUDGET))
+
+    def test_socket_hooks_use_no_scratch_space(self):
+        """A packet can interrupt them, and would overwrite it."""
+        found = Object((BUILD / "bpf/socket.bpf.o").read_bytes())
+        self.assertIn("fl_config", found.reached_maps("fl_connect4"))
+        self.assertEqual([program for program in found.programs if "fl_cpu" in found.reached_maps(program)], [])
 
 
 # Frames of known sizes: a top that calls another object's section, which calls a static function beside it.

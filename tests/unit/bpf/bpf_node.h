@@ -26,6 +26,7 @@
 #include "bpf/xdp.skel.h"
 #pragma GCC diagnostic pop
 
+#include "bpf/cpu.h"
 #include "bpf/handover.h"
 #include "tests/unit/lbtables/corpus.h"
 

@@ -120,8 +120,7 @@ static inline void begin_round(struct differential *d)
 	empty_hash(loaded_map(&dp->tc.maps, "fl_held"));
 	zero_array(loaded_map(&dp->tc.maps, "fl_marks"));
 	zero_array(loaded_map(&dp->tc.maps, "fl_redirects"));
-	zero_array(loaded_map(&dp->tc.maps, "fl_budget"));
-	zero_array(loaded_map(&dp->tc.maps, "fl_icmp"));
+	zero_array(loaded_map(&dp->tc.maps, "fl_cpu"));
 	node6_new_env(&d->env, &d->tables);
 	d->env.ticks = (uint32_t)run_clock(d, 0);
 }

@@ -42,14 +42,14 @@ static inline void mirror_flows(struct bpf_node *b, const struct lb_env *env)
 /* To every CPU. */
 static inline void mirror_budget(struct bpf_node *b, const struct lb_env *env)
 {
-	struct lb_budget *budgets = calloc((size_t)b->cpus, sizeof(*budgets));
+	struct fl_cpu *each = calloc((size_t)b->cpus, sizeof(*each));
 
-	if (!budgets)
+	if (!each)
 		abort();
 	for (int cpu = 0; cpu < b->cpus; cpu++)
-		budgets[cpu] = env->budget;
-	mirror_put(b->xdp->maps.fl_budget, &(uint32_t){0}, budgets);
-	free(budgets);
+		each[cpu].budget = env->budget;
+	mirror_put(b->xdp->maps.fl_cpu, &(uint32_t){0}, each);
+	free(each);
 }
 
 static inline void mirror_all(struct bpf_node *b, const struct lb_env *env)

@@ -252,7 +252,7 @@ static void test_icmp_limit(void **state)
 		const struct bpf_map *shared =
 		    bpf_object__find_map_by_name(bpf.xdp->obj, bpf_map__name(map));
 
-		if (!bpf_map__is_internal(map) && strcmp(bpf_map__name(map), "fl_icmp"))
+		if (!bpf_map__is_internal(map) && strcmp(bpf_map__name(map), "fl_cpu"))
 			assert_int_equal(bpf_map__reuse_fd(map, bpf_map__fd(shared)), 0);
 	}
 	assert_int_equal(fl_xdp__load(x), 0);
