@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* ARP for announced addresses. Its tc filter matches only ARP, so other packets never run it. */
 #include <stdint.h>
-/* order matters */
+
 #include <linux/bpf.h>
 #include <linux/if_packet.h>
 #include <linux/pkt_cls.h>
-/* order matters */
+
 #include <bpf/bpf_helpers.h>
 
 #include "lbtables/lb_announce.h"

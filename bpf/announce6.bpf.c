@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* Neighbour discovery for announced addresses. Its tc filter exists only while an IPv6 address is announced. */
 #include <stdint.h>
-/* order matters */
+
 #include <linux/bpf.h>
 #include <linux/if_packet.h>
 #include <linux/pkt_cls.h>
-/* order matters */
+
 #include <bpf/bpf_helpers.h>
 
 #include "lbtables/lb_announce6.h"

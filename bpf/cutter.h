@@ -10,9 +10,7 @@
  *
  * The first part goes first: the others find their way by what is noted of it.
  */
-#include "bpf/cutter_maps.h"
-
-int fl_reorder_note_cut(struct __sk_buff *skb, uint32_t mtu); /* reorder.h */
+#include "bpf/reorder.h"
 
 /* To flcut0; there, twice to itself. Without it the kernel says that nobody listens. */
 __noinline int fl_cut(struct __sk_buff *skb, uint32_t mtu)

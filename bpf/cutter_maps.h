@@ -2,17 +2,7 @@
 #ifndef FL_BPF_CUTTER_MAPS_H
 #define FL_BPF_CUTTER_MAPS_H
 /* The cutter's links and marks (cutter.h). */
-struct fl_cutter {
-	uint32_t out, in; /* flcut0, flcut1; 0: there is none */
-};
-
-/* Each start of the driver makes it anew. */
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, uint32_t);
-	__type(value, struct fl_cutter);
-} fl_cutters SEC(".maps");
+#include "bpf/env.h"
 
 enum {
 	FL_CUT = 0x666c0000, /* in skb->mark, with the MTU; nobody else marks what is on flcut1 */

@@ -2,9 +2,7 @@
 #ifndef FL_BPF_DELIVER_SKB_H
 #define FL_BPF_DELIVER_SKB_H
 /* tc delivers a client's packet to its task, in either family. */
-#include "bpf/hook_counters.h"
-
-FL_MAP(fl_hooks, BPF_MAP_TYPE_PERCPU_ARRAY, 1, uint32_t, struct hook_counters, 0);
+#include "bpf/skb.h"
 
 /* Takes the tunnel's header off. The outer Ethernet addresses stay. */
 static __always_inline bool fl_skb_strip(struct __sk_buff *skb)
@@ -40,10 +38,10 @@ static __always_inline int fl_skb_deliver(struct __sk_buff *skb, uint32_t task_i
 
 static __always_inline void fl_count_take_over(const struct __sk_buff *skb)
 {
-	struct hook_counters *counters = FL_LOOKUP(fl_hooks, 0);
+	struct fl_counters *counters = FL_LOOKUP(fl_counters, 0);
 
 	if (counters)
-		counters->taken_over += skb->gso_segs ? skb->gso_segs : 1;
+		counters->hooks.taken_over += skb->gso_segs ? skb->gso_segs : 1;
 }
 
 /* A frame that XDP has marked for a task. */
@@ -56,14 +54,14 @@ static __always_inline int fl_skb_take_over(struct __sk_buff *skb, uint32_t task
 static __always_inline void fl_count_beside_xdp(const struct __sk_buff *skb, const struct lb_config *config,
 						const struct lb_verdict *v)
 {
-	struct hook_counters *counters = FL_LOOKUP(fl_hooks, 0);
+	struct fl_counters *counters = FL_LOOKUP(fl_counters, 0);
 
 	if (!counters)
 		return;
 	if (v->action != LB_PASS && skb->ifindex == config->uplink_ifindex)
-		counters->decided++;
+		counters->hooks.decided++;
 	if (v->reason == LB_REASON_ENTRY_LOCAL || v->reason == LB_REASON_TUNNEL_DELIVER)
-		counters->delivered++;
+		counters->hooks.delivered++;
 }
 
 enum { FL_VLAN_ID = 0xfff }; /* of a tag; the rest is its priority */

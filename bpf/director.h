@@ -3,7 +3,6 @@
 #define FL_BPF_DIRECTOR_H
 /* What XDP and tc share of the director. */
 #include "bpf/director_env.h"
-/* after the accessors */
 #include "lbtables/director/lb_direct_write.h"
 
 /* Actions neither of XDP nor of tc. The last two ask for the call of FL_IPV6_DIRECTOR (bpf/ipv6/director.h). */

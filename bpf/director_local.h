@@ -2,7 +2,9 @@
 #ifndef FL_BPF_DIRECTOR_LOCAL_H
 #define FL_BPF_DIRECTOR_LOCAL_H
 /* The replies of servers that are programs of the node itself. */
-#include "bpf/ipv6/calls.h"
+#include "bpf/calls.h"
+#include "bpf/director.h"
+#include "bpf/skb.h"
 
 /* at: where the IP header is. */
 static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at)
@@ -14,10 +16,6 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	struct lb_verdict v;
 	struct lb_ip p;
 
-	if (skb->protocol == LB_ETHERTYPE_IPV6_BE) {
-		skb->cb[0] = at ? 0 : FL_CB_BARE;
-		return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR_LOCAL);
-	}
 	if (!director || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
@@ -31,16 +29,26 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	return TC_ACT_UNSPEC;
 }
 
+static __always_inline int fl_local_any(struct __sk_buff *skb, uint32_t at)
+{
+	if (skb->ingress_ifindex)
+		return TC_ACT_UNSPEC;
+	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
+		return fl_translate_local(skb, at);
+	skb->cb[0] = at ? 0 : FL_CB_BARE;
+	return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR_LOCAL);
+}
+
 /* tc egress, while a server is a program of the node itself: translates its replies. */
 SEC("tc")
 int fl_local(struct __sk_buff *skb)
 {
-	return skb->ingress_ifindex ? TC_ACT_UNSPEC : fl_translate_local(skb, LB_ETH_LEN);
+	return fl_local_any(skb, LB_ETH_LEN);
 }
 
 SEC("tc")
 int fl_local_raw(struct __sk_buff *skb)
 {
-	return skb->ingress_ifindex ? TC_ACT_UNSPEC : fl_translate_local(skb, 0);
+	return fl_local_any(skb, 0);
 }
 #endif

@@ -2,6 +2,8 @@
 #ifndef FL_BPF_DIRECTOR_XDP_H
 #define FL_BPF_DIRECTOR_XDP_H
 /* The director in XDP. It sends what leaves by the uplink to a resolved next hop, and passes all else to tc. */
+#include "bpf/director.h"
+#include "bpf/xdp_frame.h"
 #include "lbtables/director/lb_direct_fast.h"
 
 static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_director *director,
@@ -58,7 +60,7 @@ __noinline int fl_direct(struct xdp_md *ctx, int opened)
 	if (config->sample_mask)
 		fl_direct_sample((uint32_t)action, frame.length);
 	if (action == LB_DIRECT_DROP) {
-		lb_director_count(&env, s->d.reason);
+		lb_env_count(&env, s->d.reason);
 		return XDP_DROP;
 	}
 	lb_direct_count(&env, &s->d, p.total, !server);

@@ -7,9 +7,8 @@
  *   request:  lo --translate--> flcut0 ===> flcut1 --> the entry path
  *   reply:    the reply path --> lo --translate--> the socket, or by the kernel's routes to a task
  */
+#include "bpf/director_local.h"
 #include "lbtables/lb_hairpin.h"
-
-FL_MAP(fl_hairpins, BPF_MAP_TYPE_ARRAY, LB_HAIRPIN_SLOTS, uint32_t, struct lb_hairpin, 0);
 
 lb_inline struct lb_hairpin *lb_env_hairpin(struct lb_env *env, uint32_t slot)
 {
@@ -69,9 +68,6 @@ static __always_inline bool fl_hairpin_returns(struct __sk_buff *skb, const stru
 	       lb_load32(frame.data + LB_AT_IP + LB_IP_DADDR) == config->tunnel_be &&
 	       lb_load16(frame.data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV4_BE && fl_hairpin_is_reply(skb, direct);
 }
-
-/* Set where the driver knows the tasks: no interface for clients leads to one then. */
-const volatile bool fl_knows_tasks = false;
 
 /* Would the node route a client's packet to a stand-in, and so make it its own? */
 static __always_inline bool fl_hairpin_is_forged(struct __sk_buff *skb, const struct lb_config *config)
@@ -141,7 +137,7 @@ static __always_inline int fl_hairpin_enter(struct __sk_buff *skb)
 
 	if (!cutter || !cutter->out || fl_hairpin_write(skb))
 		return TC_ACT_SHOT;
-	lb_count(&(struct lb_env){0}, LB_REASON_HAIRPIN);
+	lb_env_count(&(struct lb_env){0}, LB_REASON_HAIRPIN);
 	skb->mark = FL_CUT | FL_CUT_HAIRPIN;
 	return (int)bpf_redirect(cutter->out, 0);
 }

@@ -6,32 +6,14 @@
  * sends them on when the first one comes. The table takes memory only for what it holds, and when it is full the oldest
  * fragment gives way.
  */
-enum {
-	FL_HELD_MAX = 256,
-	FL_HELD_OF_DATAGRAM = 64, /* 64 KiB in fragments of 1 KiB */
-};
+#include "bpf/env.h"
+
+enum { FL_HELD_OF_DATAGRAM = 64 }; /* 64 KiB in fragments of 1 KiB */
 #define FL_HELD_NS 2000000000ULL
 /* The barriers keep the two comparisons apart: Linux 6.1 learns no bounds from the single one that clang makes of them. */
 #define FL_HELD_FITS(length)                                                                       \
 	(({ asm volatile("" : "+r"(length)); }), (length) >= LB_IP_MIN &&                           \
 	 (({ asm volatile("" : "+r"(length)); }), (length) <= FL_HELD_BYTES))
-
-struct fl_held_key {
-	struct lb_fragment_key datagram;
-	uint32_t number; /* in the order of arrival */
-};
-struct {
-	__uint(type, BPF_MAP_TYPE_HASH);
-	__uint(map_flags, BPF_F_NO_PREALLOC);
-	__uint(max_entries, 2 * FL_HELD_MAX); /* the queue is the limit */
-	__type(key, struct fl_held_key);
-	__type(value, struct fl_held);
-} fl_held SEC(".maps");
-struct {
-	__uint(type, BPF_MAP_TYPE_QUEUE);
-	__uint(max_entries, FL_HELD_MAX);
-	__uint(value_size, sizeof(struct fl_held_key));
-} fl_held_order SEC(".maps");
 
 static __always_inline struct fl_held *fl_held_find(const struct fl_held_key *key)
 {

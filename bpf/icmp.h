@@ -5,9 +5,7 @@
  * How many ICMP errors leave (RFC 1812 section 4.3.2.8): the kernel's own limit does not see them, and whoever sends to
  * ports that nobody serves would have a packet for each of his, or for each address that he claims to have.
  */
-
-/* On each CPU, in each second. 0: no limit. Set before the programs are loaded. */
-const volatile uint32_t fl_icmp_per_s = 0;
+#include "bpf/env.h"
 
 /* May one more? */
 static __always_inline bool fl_icmp_allowed(void)

@@ -15,13 +15,7 @@
  */
 #include "bpf/deliver_skb.h"
 #include "lbtables/lb_policy.h"
-
-FL_MAP(fl_policies, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key, struct lb_policy_list,
-       BPF_F_NO_PREALLOC);
-/* For bpf/ipv6/ipsec.h. It is here because the driver fills it before it loads that. An empty trie takes no memory. */
-FL_MAP(fl_policies6, BPF_MAP_TYPE_LPM_TRIE, 2 * LB_POLICIES_MAX, struct lb_policy_key6, struct lb_policy_list,
-       BPF_F_NO_PREALLOC);
-FL_MAP(fl_ipsec, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct lb_ipsec, 0);
+#include "lbtables/lb_uplink.h"
 
 enum {
 	FL_IPSEC_CLEAR = -2,   /* no tc action: no policy covers the packet */
@@ -193,11 +187,6 @@ __noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 	return (int)bpf_redirect(ipsec->device, 0);
 }
 
-static __always_inline bool fl_skb_is_ip(const struct __sk_buff *skb)
-{
-	return skb->protocol == LB_ETHERTYPE_IPV4_BE || skb->protocol == LB_ETHERTYPE_IPV6_BE;
-}
-
 /* Makes the outer header of a frame from flvxlan. */
 static __always_inline bool fl_unwrap_begin(struct __sk_buff *skb, const struct lb_config *config, union lb_backend *outer,
 					    uint32_t peer_be, uint32_t vni)
@@ -207,48 +196,5 @@ static __always_inline bool fl_unwrap_begin(struct __sk_buff *skb, const struct 
 	lb_store32(outer->t.ip + LB_IP_DADDR, config->tunnel_be);
 	outer->t.vxlan_vni_be = __builtin_bswap32(vni << 8);
 	return !bpf_skb_load_bytes(skb, 0, outer->t.inner_dst, LB_ETH_LEN);
-}
-
-/* Puts it on the frame, for the decision. */
-static __always_inline int fl_unwrap_end(struct __sk_buff *skb, union lb_backend *outer, bool has_outer)
-{
-	lb_patch_outer((uint8_t *)outer, has_outer ? skb->len - LB_OUTER_LEN : skb->len, 0, 0);
-	/* A wrong checksum: if the decision leaves the frame to the kernel, it must not reach this device again. */
-	outer->t.ip[LB_IP_CHECK] ^= 1;
-	if (!fl_skb_set_outer(skb, outer, has_outer) ||
-	    bpf_skb_store_bytes(skb, LB_ETH_TYPE, &outer->t.outer_type_be, sizeof(outer->t.outer_type_be), 0) ||
-	    bpf_skb_change_type(skb, FL_PACKET_HOST))
-		return TC_ACT_SHOT;
-	return TC_ACT_UNSPEC;
-}
-
-#include "bpf/tunnel6.h"
-
-/* On flvxlan, in front of fl_uplink_skb: restores the outer header of a frame that has passed the kernel's check. */
-SEC("tc")
-int fl_unwrap(struct __sk_buff *skb)
-{
-	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	union lb_backend *outer = FL_CPU(outer);
-	struct bpf_tunnel_key key = {0};
-	uint32_t peer_be;
-	bool wrapped;
-
-	if (!config || !fl_skb_is_ip(skb))
-		return TC_ACT_SHOT;
-	if (config->flags & LB_CONFIG_TUNNEL6)
-		return fl_tunnel6_receive(skb) ? fl_unwrap_end(skb, outer, false) : fl_tunnel6_drop();
-	if (!(config->flags & LB_CONFIG_IPSEC) || bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0) ||
-	    __builtin_bswap32(key.local_ipv4) != config->tunnel_be)
-		return TC_ACT_SHOT;
-	peer_be = __builtin_bswap32(key.remote_ipv4);
-	if (!fl_ipsec_covers_peer(config, peer_be, LB_INBOUND)) /* the decision has seen this frame, and left it */
-		return TC_ACT_SHOT;
-	if (!fl_unwrap_begin(skb, config, outer, peer_be, key.tunnel_id))
-		return TC_ACT_SHOT;
-	wrapped = lb_is_mesh_mac(outer->t.inner_dst, LB_MAC_WRAPPED) && outer->t.vxlan_vni_be == config->vni_be;
-	if (wrapped && bpf_skb_load_bytes(skb, LB_AT_VXLAN, (uint8_t *)outer + LB_AT_VXLAN, LB_VXLAN_LEN + LB_ETH_LEN))
-		return TC_ACT_SHOT;
-	return fl_unwrap_end(skb, outer, wrapped);
 }
 #endif

@@ -9,10 +9,10 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-/* order matters */
+
 #include <linux/bpf.h>
 #include <linux/pkt_cls.h>
-/* order matters */
+
 #include <bpf/bpf_helpers.h>
 
 #include "bpf/link_tables.h"

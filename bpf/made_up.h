@@ -7,6 +7,7 @@
  * another engine, whose raw sockets say what they like: from there a tunnel is heard if some route
  * to its sender leads out by the same interface.
  */
+#include "bpf/env.h"
 
 /* 1: the frame is dropped. */
 __noinline int fl_is_made_up(struct __sk_buff *skb)

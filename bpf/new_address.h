@@ -7,15 +7,8 @@
  * connections too, because no socket is theirs. It is dropped: its sender repeats it, and then the
  * mesh takes it.
  */
-
-/* Until when (CLOCK_MONOTONIC, ns) the daemon is sure to follow the machine's addresses. Each start
- * of the driver makes it anew. */
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, 1);
-	__type(key, uint32_t);
-	__type(value, uint64_t);
-} fl_follows SEC(".maps");
+#include "bpf/env.h"
+#include "lbtables/lb_uplink.h"
 
 /* Is the address this machine's, and no socket listening or connected there? */
 static __always_inline bool fl_is_nobodys(struct __sk_buff *skb, const struct lb_config *config,

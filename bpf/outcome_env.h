@@ -1,14 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_OUTCOME_ENV_H
 #define FL_BPF_OUTCOME_ENV_H
-/* The maps and accessors of lb_outcome.h. The servers' are in director_env.h. */
+/* The accessors of lb_outcome.h. The servers' are in director_env.h. */
 #include "lbtables/lb_outcome_types.h"
-
-FL_MAP(fl_task_outcomes, BPF_MAP_TYPE_PERCPU_ARRAY, LB_TASKS_MAX, uint32_t, struct lb_outcome_counters, 0);
-FL_ARRAY(fl_syn_times, 1, struct lb_syn_times);
-
-/* A benchmark clears this before the programs are loaded, and the verifier removes the counting. */
-const volatile bool fl_counts_outcomes = true;
 
 lb_inline struct lb_outcome_counters *lb_env_task_outcomes(struct lb_env *env, uint32_t task)
 {

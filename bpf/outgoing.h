@@ -5,9 +5,7 @@
  * Connections that the node or a container opened from a port before it was published (dataplane/xdp/outgoing.h). Their
  * replies are the kernel's. The hooks look them up only while LB_CONFIG_OUTGOING says that there are any.
  */
-#include "bpf/outgoing_key.h"
-
-FL_MAP(fl_outgoing, BPF_MAP_TYPE_HASH, FL_OUTGOING_MAX, struct fl_outgoing_key, uint32_t, BPF_F_NO_PREALLOC);
+#include "bpf/env.h"
 
 /* Is the frame a reply of such a connection, or an ICMP error about it? */
 static __always_inline bool fl_is_outgoing(const uint8_t *data, const uint8_t *end)

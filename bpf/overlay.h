@@ -3,8 +3,9 @@
 #define FL_BPF_OVERLAY_H
 /* tc between tasks on overlay networks: what one sends, and what comes for one out of the tunnel.
  */
-#include "bpf/ipv6/calls.h"
+#include "bpf/calls.h"
 #include "bpf/overlay_send.h"
+#include "bpf/sample.h"
 #include "bpf/vip_packet.h"
 
 /* On the host side of a task's link to an overlay network. */
@@ -54,29 +55,9 @@ int fl_overlay(struct __sk_buff *skb)
 	}
 }
 
-/* On the idle device that opens the tunnel's port to the kernel (tunnel_port.h). */
+/* The stage for a frame from the tunnel that is not the ingress network's. */
 SEC("tc")
-int fl_drop(struct __sk_buff *skb)
-{
-	(void)skb;
-	return TC_ACT_SHOT;
-}
-
-/* The program for a tunnelled frame with IPv6 inside. */
-static __always_inline enum fl_ipv6_slot fl_tunnel6_slot(const struct lb_config *config, const struct lb_frame *frame)
-{
-	const uint8_t *vxlan = frame->data + LB_AT_VXLAN;
-
-	return vxlan + LB_VXLAN_LEN <= frame->end && (lb_load32(vxlan + LB_VXLAN_VNI) & LB_VXLAN_VNI_MASK_BE) != config->vni_be
-		   ? FL_IPV6_OVERLAY_TUNNEL
-		   : FL_IPV6_UPLINK;
-}
-
-/* Of fl_uplink_tunnel: VXLAN for this node, but not the ingress network's. */
-enum { FL_ACT_OVERLAY = 64 };
-
-/* After fl_uplink_tunnel, which has pulled the headers. */
-__noinline int fl_overlay_arrived(struct __sk_buff *skb)
+int fl_overlay_in(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct lb_env env = {0};

@@ -3,6 +3,8 @@
 #define FL_BPF_OVERLAY_SEND_H
 /* Out of the uplink in the outer header that is ready. Where the next hop is known the kernel looks
  * for no route. */
+#include "bpf/wireguard.h"
+
 static __always_inline int fl_overlay_send(struct __sk_buff *skb, const struct lb_config *config,
 					   const union lb_backend *outer, uint32_t hop_be)
 {

@@ -4,9 +4,9 @@
  * functions (what libxdp's dispatcher needs), and how fast its jiffies go.
  */
 #include <stdint.h>
-/* order matters */
+
 #include <linux/bpf.h>
-/* order matters */
+
 #include <bpf/bpf_helpers.h>
 
 __attribute__((noinline)) int fl_probe_slot(struct xdp_md *ctx)

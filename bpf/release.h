@@ -2,6 +2,7 @@
 #ifndef FL_BPF_RELEASE_H
 #define FL_BPF_RELEASE_H
 /* Holds a fragment of either family that is ahead of its first one, and releases it behind that. */
+#include "bpf/cutter_maps.h"
 #include "bpf/held.h"
 #include "lbtables/lb_reorder.h"
 
@@ -39,7 +40,7 @@ static __always_inline int fl_put_in_order(struct __sk_buff *skb, const struct l
 	    fl_held_find(&(struct fl_held_key){*key, FL_HELD_OF_DATAGRAM - 1}))
 		return FL_IN_ORDER;
 	fl_hold(skb, key);
-	lb_count(&env, LB_REASON_FRAGMENT_HELD);
+	lb_env_count(&env, LB_REASON_FRAGMENT_HELD);
 	return TC_ACT_STOLEN;
 }
 #endif

@@ -6,6 +6,7 @@
  * interface, in order. This runs before the decision, so it serves the mesh, the director and the node's own sockets alike.
  */
 #include "bpf/release.h"
+#include "bpf/skb.h"
 
 /* For a fragment. side: one of LB_SIDE_ORDER*. Returns FL_IN_ORDER or an action of tc. */
 __noinline int fl_reorder(struct __sk_buff *skb, uint32_t side)

@@ -5,6 +5,7 @@
  * The entry node's kernel resets a connection that no task has, but only at an address that it owns. It would
  * route a packet for an announced address back into the data plane (dataplane/machine/routes.h).
  */
+#include "bpf/wireguard.h"
 #include "lbtables/lb_reset.h"
 
 static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const struct lb_config *config,

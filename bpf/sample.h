@@ -2,6 +2,7 @@
 #ifndef FL_BPF_SAMPLE_H
 #define FL_BPF_SAMPLE_H
 /* Sampled verdicts for `fairlead watch`. Off by default: one branch on a word that is hot anyway. */
+#include "bpf/env.h"
 
 /* what: | hook | reason | action | */
 __noinline int fl_sample_send(LB_ENV_HOOK *ctx, uint32_t length, uint32_t what, uint32_t backend)

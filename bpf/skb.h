@@ -3,6 +3,9 @@
 #define FL_BPF_SKB_H
 /* What the tc programs do with a frame once lbtables has decided: headers, checksums, the way out.
  */
+#include "bpf/cutter_maps.h"
+#include "bpf/icmp.h"
+#include "bpf/task_client.h"
 #include "lbtables/ipv6/lb_tunnel6.h"
 
 #define FL_ENCAP_FLAGS                                                                             \

@@ -12,6 +12,7 @@
 #define LB_ENV_RESOLVES 0
 #define LB_ENV_OUTCOMES 0
 #define LB_ENV_HOOK     struct bpf_sock_addr
+#define FL_SOCKET_HOOKS
 #include "bpf/env.h"
 
 #include "bpf/director_env.h"
@@ -29,7 +30,7 @@ lb_inline void fl_count_dialled(uint32_t backend, uint32_t task)
 		__sync_fetch_and_add(&got->flows, 1);
 }
 #define LB_ENV_COUNT_DIALLED(env, backend, task) fl_count_dialled(backend, task)
-/* after the accessors */
+
 #include "lbtables/director/lb_dial_server.h"
 
 #include "bpf/ipv6/socket.h"
@@ -39,21 +40,12 @@ enum {
 	MPTCP = 262,
 	STREAM = 1,
 	FL_PEERS = 8,
-	FL_BACKENDS = 1 << 12,
 };
 
 /* Of the node's own network namespace (SO_NETNS_COOKIE). Set before the programs are loaded. */
 const volatile uint64_t fl_home = 0;
 /* Every other namespace is a task's; else fl_namespaces has those that are. */
 const volatile bool fl_all = false;
-struct {
-	__uint(type, BPF_MAP_TYPE_HASH);
-	__uint(map_flags, BPF_F_NO_PREALLOC);
-	__uint(max_entries, LB_TASKS_MAX);
-	__type(key, uint64_t);
-	__type(value, uint8_t);
-	__uint(pinning, LIBBPF_PIN_BY_NAME);
-} fl_namespaces SEC(".maps");
 
 /* Whom a socket asked for, and who that is. */
 struct fl_peer {
@@ -71,13 +63,6 @@ struct fl_peers {
 	uint32_t next;
 	uint32_t reserved;
 };
-struct {
-	__uint(type, BPF_MAP_TYPE_SK_STORAGE);
-	__uint(map_flags, BPF_F_NO_PREALLOC);
-	__type(key, int);
-	__type(value, struct fl_peers);
-	__uint(pinning, LIBBPF_PIN_BY_NAME); /* sockets outlive the programs of an older daemon */
-} fl_sockets SEC(".maps");
 
 /*
  * Of TCP sockets, for getpeername() alone: the last 65,536, which takes no time. Cookies count
@@ -87,13 +72,8 @@ struct fl_connection {
 	uint64_t socket;
 	struct fl_peer peer;
 };
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, FL_CONNECTIONS);
-	__type(key, uint32_t);
-	__type(value, struct fl_connection);
-	__uint(pinning, LIBBPF_PIN_BY_NAME);
-} fl_connections SEC(".maps");
+
+FL_SOCKETS_MAPS(FL_DECLARE)
 
 static __always_inline struct fl_connection *fl_connection_of(uint64_t socket)
 {
@@ -106,16 +86,9 @@ static __always_inline struct fl_connection *fl_connection_of(uint64_t socket)
  * MPTCP connects a subflow, and getpeername() asks its parent, which has another cookie. So a process's last connection
  * to each backend is kept too, with the process id in place of the socket.
  */
-struct {
-	__uint(type, BPF_MAP_TYPE_ARRAY);
-	__uint(max_entries, FL_BACKENDS);
-	__type(key, uint32_t);
-	__type(value, struct fl_connection);
-} fl_last_asked SEC(".maps");
-
 static __always_inline struct fl_connection *fl_last_asked_of(uint32_t process, uint32_t addr_be, uint16_t port_be)
 {
-	return FL_LOOKUP(fl_last_asked, ((process ^ addr_be ^ port_be) * 0x9e3779b1U >> 20) % FL_BACKENDS);
+	return FL_LOOKUP(fl_last_asked, ((process ^ addr_be ^ port_be) * 0x9e3779b1U >> 20) % FL_LAST_ASKED);
 }
 
 static __always_inline bool fl_is_mapped(const struct bpf_sock_addr *ctx)

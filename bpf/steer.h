@@ -8,6 +8,7 @@
  */
 #include "bpf/steer_director.h"
 #include "bpf/steer_sockets.h"
+#include "bpf/uplink.h"
 
 /* An IPv4 reply for another host. IPv6's program steers its own replies. */
 static __always_inline bool fl_returns_to_client(const struct lb_config *config, const uint8_t *data, const uint8_t *end)

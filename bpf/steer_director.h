@@ -5,6 +5,8 @@
  * Which of the director's frames go to fairlead-dpdk. A socket cannot hand a frame back, so this must never steer one
  * that only the kernel can carry. It changes no table.
  */
+#include "bpf/director.h"
+#include "bpf/xdp_frame.h"
 
 enum fl_steer { FL_STEER_SKIP /* not the director's */, FL_STEER_KERNEL, FL_STEER_FORWARDER };
 

@@ -3,7 +3,9 @@
 #define FL_BPF_SWEEP_H
 /* The sweep (lb_sweep.h) as a program, because only BPF can ask the tasks' kernels for a socket cheaply. It is
  * never attached: the driver runs it by BPF_PROG_RUN. */
+#include "bpf/env.h"
 #include "bpf/sweep_request.h"
+#include "lbtables/lb_sweep.h"
 
 SEC("tc")
 int fl_sweep(struct __sk_buff *skb)

@@ -2,7 +2,10 @@
 #ifndef FL_BPF_TASK_H
 #define FL_BPF_TASK_H
 /* tc on the host side of a task's veth: what the task sends. */
-#include "bpf/ipv6/calls.h"
+#include "bpf/calls.h"
+#include "bpf/reorder.h"
+#include "bpf/sample.h"
+#include "bpf/wireguard.h"
 #include "lbtables/ipv6/lb_reply6.h"
 
 SEC("tc")
@@ -25,8 +28,9 @@ int fl_task(struct __sk_buff *skb)
 	}
 	lb_reply(&env, &frame, skb->ifindex, v);
 	lb_barrier();
-	if (v->action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame)))
-		fl_skb_call_ipv6(skb, FL_IPV6_TASK); /* returns on a node without IPv6 */
+	if (v->action == LB_PASS && (skb->protocol == LB_ETHERTYPE_IPV6_BE || lb_is_for_pseudo(&frame)) &&
+	    fl_skb_call_ipv6(skb, FL_IPV6_TASK) == TC_ACT_SHOT)
+		return TC_ACT_SHOT;
 	if (v->reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v->reason);

@@ -6,7 +6,7 @@
 #include "lbtables/lb_bytes.h"
 
 /* A node-local address (lb_node_address), or the end of 172.17.0.0/16, where containers' addresses begin. */
-static __always_inline bool fl_may_be_task(uint32_t addr_be)
+lb_inline bool fl_may_be_task(uint32_t addr_be)
 {
 	return (uint8_t)addr_be == 247 || (addr_be & LB_BE32(0xfffff000U)) == LB_BE32(0xac11f000U);
 }

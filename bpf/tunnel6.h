@@ -8,11 +8,10 @@
  *   to a peer    --> flvxlan --> the kernel adds VXLAN, the UDP checksum and IPv6, and applies its IPsec policies
  *   from a peer  --> the kernel checks these --> flvxlan: fl_unwrap --> the usual decision
  *
- * Included by ipsec.h, whose device and scratch space it shares.
+ * It shares the device and the scratch space of ipsec.h.
  */
+#include "bpf/ipsec.h"
 #include "lbtables/ipv6/lb_tunnel6.h"
-
-FL_MAP(fl_vteps6, BPF_MAP_TYPE_LPM_TRIE, LB_VTEPS6_MAX, struct lb_vtep6_key, struct lb_vtep6, BPF_F_NO_PREALLOC);
 
 static __always_inline const struct lb_vtep6 *fl_vtep6(uint32_t alias_be)
 {
@@ -44,7 +43,7 @@ static __always_inline bool fl_vtep6_copy(uint32_t to_be[4], uint32_t alias_be)
 
 static __always_inline int fl_tunnel6_drop(void)
 {
-	lb_count(&(struct lb_env){0}, LB_REASON_DROP_UNKNOWN_NODE);
+	lb_env_count(&(struct lb_env){0}, LB_REASON_DROP_UNKNOWN_NODE);
 	return TC_ACT_SHOT;
 }
 

@@ -5,8 +5,6 @@
  * entries of tasks that are gone (dataplane/xdp/vip_counts.h). A full table counts no new member. */
 #include "bpf/overlay_maps.h"
 
-FL_SPARSE(fl_vip_counts, BPF_MAP_TYPE_HASH, LB_VIP_COUNTS_MAX, struct lb_member_key, uint64_t);
-
 __noinline int fl_vip_count(uint32_t vni_be, uint32_t vip_be, uint32_t backend_be)
 {
 	const struct lb_member_key key = {{vni_be, vip_be}, backend_be};

@@ -1,17 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_VIP_MAPS_H
 #define FL_BPF_VIP_MAPS_H
-/* The table of flows to virtual IPs, and the accessors of lb_vip_flow.h. */
+/* The accessors of lb_vip_flow.h. */
 #include "bpf/vip_counts.h"
-
-FL_SPARSE(fl_vip_flows, BPF_MAP_TYPE_HASH, LB_VIP_ENTRIES_MAX, struct lb_vip_key, struct lb_vip_entry);
-FL_MAP(fl_vip_direct, BPF_MAP_TYPE_ARRAY, LB_VIP_DIRECT_SLOTS, uint32_t, uint32_t, 0);
-struct {
-	__uint(type, BPF_MAP_TYPE_QUEUE);
-	__uint(max_entries, LB_VIP_QUEUE_MAX);
-	__uint(value_size, sizeof(struct lb_vip_key));
-	__uint(pinning, LIBBPF_PIN_BY_NAME);
-} fl_vip_queue SEC(".maps");
+#include "lbtables/lb_vip_flow.h"
 
 /* After lb_vip_translate. */
 lb_inline void fl_vip_count_flow(const struct lb_vip_query *q)

@@ -3,7 +3,9 @@
 #define FL_BPF_VIP_PACKET_H
 /* Virtual IPs by packet (lb_vip_packet.h): the slow paths of overlay.h. */
 #include "bpf/held.h"
+#include "bpf/skb.h"
 #include "bpf/vip_maps.h"
+#include "lbtables/lb_vip_packet.h"
 
 __noinline int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
 {
@@ -53,7 +55,7 @@ __noinline int fl_vip_rewrite_request(struct __sk_buff *skb, const struct lb_vip
 	if (!q || !v)
 		return 0;
 	lb_vip_send(&env, &frame, q, outer, v);
-	lb_count(&env, v->reason);
+	lb_env_count(&env, v->reason);
 	fl_skb_checksum(skb, v);
 	return 1;
 }

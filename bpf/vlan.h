@@ -6,10 +6,7 @@
  * may leave the tag in the frame, or strip it and attach it to the skb after XDP. The decision sees
  * an untagged frame either way, and each frame that XDP sends gets the uplink's tag.
  */
-
-/* Protocol and VLAN id, as in a frame; 0: the uplink is no VLAN. Set before the program is loaded,
- * so that the verifier removes all of this for other uplinks. */
-const volatile uint32_t fl_vlan_be = 0;
+#include "bpf/env.h"
 
 enum { FL_VLAN_LEN = 4 };
 #define FL_VLAN_MASK_BE LB_BE32(0xffff0fffU) /* without the priority */

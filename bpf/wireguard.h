@@ -10,16 +10,8 @@
  *
  * WireGuard accepts from a peer only packets whose source is that peer's VTEP.
  */
-#include "lbtables/lb_encryption.h"
-
-struct fl_encryption_status {
-	uint8_t bytes[LB_ENCRYPTION_STATUS_SIZE];
-};
-
-FL_SPARSE(fl_encrypted, BPF_MAP_TYPE_LPM_TRIE, LB_ENCRYPTED_MAX, struct lb_encrypted_key, uint32_t);
-FL_SPARSE(fl_key_ways, BPF_MAP_TYPE_HASH, LB_KEY_WAYS_MAX, uint32_t, struct lb_key_way);
-FL_MAP(fl_key_devices, BPF_MAP_TYPE_ARRAY, 2, uint32_t, uint32_t, 0);
-FL_MAP(fl_encryption, BPF_MAP_TYPE_ARRAY, 1, uint32_t, struct fl_encryption_status, 0);
+#include "bpf/overlay_maps.h"
+#include "bpf/tunnel6.h"
 
 /* enum lb_encrypted; 0: the network is plain. */
 static __always_inline uint32_t fl_wireguard_lookup(uint32_t vni_be, uint32_t addr_be)
@@ -34,7 +26,7 @@ static __always_inline uint32_t fl_wireguard_lookup(uint32_t vni_be, uint32_t ad
 
 static __always_inline int fl_wireguard_drop(uint8_t reason)
 {
-	lb_count(&(struct lb_env){0}, reason);
+	lb_env_count(&(struct lb_env){0}, reason);
 	return TC_ACT_SHOT;
 }
 
@@ -63,7 +55,7 @@ __noinline int fl_wireguard_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 	fl_wireguard_translate(outer->t.ip, LB_IP_SADDR, config->vtep_be);
 	if (!fl_skb_set_outer(skb, outer, has_outer))
 		return TC_ACT_SHOT;
-	lb_count(&(struct lb_env){0}, LB_REASON_TUNNEL_ENCRYPTED);
+	lb_env_count(&(struct lb_env){0}, LB_REASON_TUNNEL_ENCRYPTED);
 	return (int)bpf_redirect(way->device, 0);
 }
 
@@ -111,22 +103,5 @@ __noinline int fl_wireguard_contain(struct __sk_buff *skb)
 	    fl_wireguard_lookup(link->vni_be, daddr_be) != LB_ENCRYPTED_SUBNET)
 		return TC_ACT_UNSPEC;
 	return fl_wireguard_drop(LB_REASON_DROP_NO_KEY);
-}
-
-/* On the WireGuard devices, in front of fl_uplink_raw; the packet begins with its IP header. Only the tunnel passes. */
-SEC("tc")
-int fl_decrypted(struct __sk_buff *skb)
-{
-	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	uint8_t ip[LB_IP_MIN + 4] __attribute__((aligned(4)));
-
-	if (!config || bpf_skb_load_bytes(skb, 0, ip, sizeof(ip)) || ip[0] != LB_IP_PLAIN ||
-	    ip[LB_IP_PROTO] != LB_PROTO_UDP || lb_load32(ip + LB_IP_DADDR) != config->vtep_be ||
-	    lb_load16(ip + LB_IP_MIN + LB_L4_DPORT) != config->vxlan_port_be)
-		return TC_ACT_SHOT;
-	if (config->tunnel_be == config->vtep_be)
-		return TC_ACT_UNSPEC;
-	fl_wireguard_translate(ip, LB_IP_DADDR, config->tunnel_be);
-	return bpf_skb_store_bytes(skb, 0, ip, LB_IP_MIN, 0) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 #endif

@@ -2,7 +2,9 @@
 #ifndef FL_BPF_XDP_FRAME_H
 #define FL_BPF_XDP_FRAME_H
 /* What the XDP programs of both families do with a frame. */
+#include "bpf/env.h"
 #include "bpf/handover.h"
+#include "lbtables/lb_reorder.h"
 
 enum { FL_RARE = -1, FL_MISS = -2, FL_IPV6 = -3 }; /* no actions of XDP */
 
@@ -16,6 +18,12 @@ static __always_inline bool fl_has_ethertype(const struct xdp_md *ctx, uint16_t 
 static __always_inline bool fl_is_ipv6(const struct xdp_md *ctx)
 {
 	return fl_has_ethertype(ctx, LB_ETHERTYPE_IPV6_BE);
+}
+
+static __always_inline bool fl_is_left_to_order(const struct lb_frame *frame)
+{
+	return fl_reorders && frame->data + LB_AT_L4 <= frame->end && lb_is_fragment_at(frame, 0) &&
+	       lb_load16(frame->data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV4_BE;
 }
 
 /* Out of the uplink. XDP_TX on a virtual interface reaches nobody unless its peer runs XDP too. */

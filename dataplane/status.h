@@ -7,7 +7,7 @@
  */
 #include <stdint.h>
 
-#include "bpf/hook_counters.h"
+#include "bpf/counters.h"
 #include "dataplane/self_test.h"
 
 /* Why tc is alone on the uplink. The values are pinned. */

@@ -13,21 +13,6 @@
 #include "lbtables/director/lb_dial_server.h"
 #include "lbtables/director/lb_direct_write.h"
 
-enum {
-	/* A slot's source port lies below the kernel's ephemeral ports. */
-	LB_HAIRPIN_PORT_FIRST = 1 << 14,
-	LB_HAIRPIN_SLOTS = 1 << 14,
-	LB_HAIRPIN_PROBES = 8,
-};
-
-/* Two CPUs may fill one slot at once. Each client then takes another with its next datagram. */
-struct lb_hairpin {
-	uint64_t addrs; /* as in the client's packet */
-	uint32_t ports; /* likewise; 0: the slot is free */
-	uint32_t ticks; /* of the last packet */
-};
-_Static_assert(sizeof(struct lb_hairpin) == 16, "");
-
 lb_inline struct lb_hairpin *lb_env_hairpin(struct lb_env *env, uint32_t slot);
 
 /* The address that a destination stands for; 0: none of this node's. */

@@ -104,7 +104,7 @@ static inline void lb_host_overlay_task(struct lb_env *env, struct lb_host_frame
 		lb_vip_send(env, &frame, &q, &outer, v);
 	}
 	if (v->reason != LB_REASON_NOT_OURS)
-		lb_count(env, v->reason);
+		lb_env_count(env, v->reason);
 	lb_host_vip_receive(env, &frame, v);
 	if (v->action == LB_RESET) {
 		f->length = LB_RESET_FRAME;

@@ -143,7 +143,7 @@ lb_cold int lb_vip_age(struct lb_env *env, uint32_t now, int evicts)
 			return 0;
 		}
 		if (!lb_vip_is_closed(entry->state))
-			lb_count(env, LB_REASON_VIP_EVICTED);
+			lb_env_count(env, LB_REASON_VIP_EVICTED);
 	}
 	lb_env_vip_remove(env, &key);
 	return 1;
@@ -229,7 +229,7 @@ lb_inline bool lb_vip_choose_port(struct lb_env *env, struct lb_vip_query *q)
 	if (keeps && q->to_vip && lb_vip_is_free(env, q, true))
 		return true;
 	if (keeps || !q->to_vip)
-		lb_count(env, LB_REASON_VIP_ALIASED);
+		lb_env_count(env, LB_REASON_VIP_ALIASED);
 	LB_NO_UNROLL
 	for (uint32_t i = 0; i < LB_VIP_ALIAS_TRIES; i++) {
 		q->to.sport_be = lb_swap16((uint16_t)(LB_VIP_ALIAS_FIRST + (hash + i * (hash >> 16 | 1)) % LB_VIP_ALIAS_PORTS));
@@ -384,7 +384,7 @@ lb_cold int lb_vip_outbound(struct lb_env *env, struct lb_vip_query *q)
 	if (entry && backend_be == current_be && lb_vip_follow(env, q, entry))
 		return LB_VIP_TRANSLATED;
 	if (entry && backend_be != current_be)
-		lb_count(env, LB_REASON_VIP_MOVED);
+		lb_env_count(env, LB_REASON_VIP_MOVED);
 	q->scheduled = true;
 	return lb_vip_open(env, q, backend_be);
 }

@@ -180,7 +180,7 @@ lb_inline void lb_vip_send(struct lb_env *env, const struct lb_frame *frame, con
 	if (!translated || v->action == LB_DROP || v->action == LB_ICMP)
 		return;
 	lb_vip_rewrite(&p, q, v);
-	lb_count(env, LB_REASON_VIP_REQUEST);
+	lb_env_count(env, LB_REASON_VIP_REQUEST);
 }
 
 /* Translates a frame for a task back. The verdict becomes LB_DELIVER, or LB_DROP for a fragment that is to be held. */
@@ -192,10 +192,10 @@ lb_inline void lb_vip_receive(struct lb_env *env, const struct lb_frame *frame, 
 	v->action = LB_DELIVER;
 	if (q->result == LB_VIP_EARLY) {
 		lb_refuse(v, LB_REASON_FRAGMENT_HELD);
-		lb_count(env, LB_REASON_FRAGMENT_HELD);
+		lb_env_count(env, LB_REASON_FRAGMENT_HELD);
 	} else if (q->result == LB_VIP_TRANSLATED && lb_vip_parse(frame, &p) && lb_parse_l4(&p, frame->end) == LB_PARSED_OK) {
 		lb_vip_rewrite(&p, q, v);
-		lb_count(env, LB_REASON_VIP_ANSWER);
+		lb_env_count(env, LB_REASON_VIP_ANSWER);
 	}
 }
 #endif

@@ -17,9 +17,9 @@ load_sources = files('bench_load.c', 'load_answer.c', 'load_client.c', 'load_pla
 fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_packet.c', 'harness.c',
   'histogram.c', load_sources, bench_version, 'packet_bed.c',
   'packet_cases.c', 'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
-  'packet_options.c', 'packet_world.c', '../dataplane/machine/rtnl.c', '../dataplane/xdp/director_maps.c', '../dataplane/xdp/earlier.c',
+  'packet_options.c', 'packet_world.c', '../dataplane/machine/rtnl.c',
   floors_skeleton, bpf_skeletons,
-    dependencies: [lbtables_dep, bpf_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
+    dependencies: [maps_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
 if dpdk_dep.found()
   fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c',
     'dpdk_pktgen.c', 'pktgen_frames.c', 'pktgen_options.c', 'pktgen_report.c', 'pktgen_run.c', 'pktgen_search.c',

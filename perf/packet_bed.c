@@ -16,8 +16,8 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 
-#include "bpf/cpu.h"
 #include "dataplane/machine/rtnl.h"
+#include "dataplane/xdp/sizes.h"
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_hash.h"
 #include "perf/harness.h"
@@ -46,27 +46,19 @@ static int complain(const char *what, int err)
 
 static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets, bool servers)
 {
-	struct bpf_map *map;
 	int err = 0;
 
 	bed->xdp = fl_xdp__open();
 	if (!bed->xdp)
 		return -errno;
-	bpf_object__for_each_map(map, bed->xdp->obj)
-	{
-		if (bpf_map__pin_path(map))
-			err = bpf_map__set_pin_path(map, NULL);
-		if (err)
-			return err;
-	}
 	if (flow_buckets)
 		err = bpf_map__set_max_entries(bed->xdp->maps.fl_flows, flow_buckets);
 	bed->xdp->rodata->fl_directs = servers;
 	if (!err && servers)
-		err = director_maps_prepare(bed->xdp->obj, NULL, (uint64_t)flow_buckets * LB_CONN_WAYS / 2, 0);
+		err = sizes_prepare(bed->xdp->obj, NULL, &(struct dp_options){.flows = (uint64_t)flow_buckets * LB_CONN_WAYS / 2}, FOR_SERVERS);
 	if (!err)
 		err = fl_xdp__load(bed->xdp);
-	return err || !servers ? err : director_maps_of_object(&bed->director, bed->xdp->obj);
+	return err || !servers ? err : xdp_maps_adopt(&bed->director, bed->xdp->obj, FOR_SERVERS);
 }
 
 static int map_array(struct packet_bed *bed, struct bpf_map *map, void **out, uint32_t *count)
@@ -154,7 +146,6 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 	bed->driver = bpf_program__fd(bed->floors->progs.floors_drive);
 	bed->driver6 = bpf_program__fd(bed->floors->progs.floors_drive6);
 	bed->tunnel_driver = bpf_program__fd(bed->floors->progs.floors_drive_tunnel);
-	bed->reasons = bpf_map__fd(bed->xdp->maps.fl_reasons);
 	bed->target = bpf_map__fd(bed->floors->maps.floors_target);
 	err = peer->file ? packet_peer_load(peer, &bed->peer, &bed->programs[PACKET_PEER]) : 0;
 	if (err)
@@ -173,8 +164,6 @@ int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *obje
 	bpf_object__for_each_map(map, object) {
 		const struct bpf_map *same = bpf_object__find_map_by_name(bed->xdp->obj, bpf_map__name(map));
 
-		if (!err)
-			err = bpf_map__set_pin_path(map, NULL);
 		if (!err && same && !bpf_map__is_internal(map))
 			err = bpf_map__reuse_fd(map, bpf_map__fd(same));
 	}
@@ -197,7 +186,7 @@ int packet_bed_open_uncounted(struct packet_bed *bed)
 void packet_bed_close(struct packet_bed *bed)
 {
 	tables_close(bed->tables);
-	director_maps_close(&bed->director);
+	xdp_maps_close(&bed->director);
 	for (uint32_t i = 0; i < bed->map_count; i++)
 		munmap(bed->maps[i].at, bed->maps[i].size);
 	bpf_object__close(bed->peer);
@@ -300,10 +289,10 @@ int packet_bed_isolate(void)
 	return err ? complain("cannot make a network namespace", err) : 0;
 }
 
-int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX])
+int packet_bed_reasons(const struct packet_bed *bed, uint64_t out[LB_REASONS_MAX])
 {
 	int cpus = libbpf_num_possible_cpus(), err = 0;
-	struct lb_reason_counters *each = NULL;
+	struct fl_counters *each = NULL;
 	uint32_t key = 0;
 
 	if (cpus < 0)
@@ -311,12 +300,12 @@ int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX])
 	each = calloc((size_t)cpus, sizeof(*each));
 	if (!each)
 		return -ENOMEM;
-	if (bpf_map_lookup_elem(bed->reasons, &key, each))
+	if (bpf_map_lookup_elem(bpf_map__fd(bed->xdp->maps.fl_counters), &key, each))
 		err = -errno;
 	for (int r = 0; r < LB_REASONS_MAX; r++) {
 		out[r] = 0;
 		for (int cpu = 0; cpu < cpus; cpu++)
-			out[r] += each[cpu].packets[r];
+			out[r] += (bed->counts_ipv6 ? &each[cpu].ipv6 : &each[cpu].ipv4)->packets[r];
 	}
 	free(each);
 	return err;

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/xdp/director_maps.h"
+#include "dataplane/xdp/entries.h"
 #include "lbtables/tables.h"
 #include "perf/floors.h"
 #include "perf/packet_peer.h"
@@ -47,13 +47,13 @@ struct packet_bed {
 	struct floors_plan *plan; /* the driver's, in its global data */
 	struct lb_tables l;
 	struct tables *tables;
-	struct director_maps director; /* empty without servers */
+	struct xdp_maps director; /* empty without servers */
 	struct {
 		void *at;
 		size_t size;
 	} maps[PACKET_MAPS + PACKET_MAPS6];
 	uint32_t map_count;
-	int reasons; /* the counters of the program that is aimed at */
+	bool counts_ipv6; /* the program that is aimed at */
 	int programs[PACKET_PROGRAMS], driver, driver6, tunnel_driver, target;
 };
 
@@ -104,8 +104,8 @@ int packet_bed_refill(struct packet_bed *bed);
  * much as in a task's. 0 or a negative errno. */
 int packet_bed_isolate(void);
 
-/* bed->reasons, summed over CPUs. */
-int packet_bed_reasons(struct packet_bed *bed, uint64_t out[LB_REASONS_MAX]);
+/* That program's counters, summed over CPUs. */
+int packet_bed_reasons(const struct packet_bed *bed, uint64_t out[LB_REASONS_MAX]);
 
 /* Bytes that the kernel accounts to the production program's maps. */
 uint64_t packet_bed_memory(const struct packet_bed *bed);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "bpf/handover.h"
-#include "bpf/ipv6/slots.h"
+#include "bpf/slots.h"
 #include "lbtables/ipv6/address6.h"
 #include "lbtables/lb_flow_entry.h"
 #include "lbtables/lb_verdict.h"
@@ -75,7 +75,7 @@ int packet_ipv6_enable(struct packet_bed *bed, bool enabled)
 	const uint32_t slot = FL_IPV6_UPLINK;
 	const int err = enabled ? bpf_map_update_elem(calls, &slot, &program, BPF_ANY) : bpf_map_delete_elem(calls, &slot);
 
-	bed->reasons = bpf_map__fd(enabled ? bed->xdp6->maps.fl_reasons6 : bed->xdp->maps.fl_reasons);
+	bed->counts_ipv6 = enabled;
 	return err == -ENOENT ? 0 : err;
 }
 

@@ -154,7 +154,7 @@ static void route_server(void *context, uint32_t id)
 					     .mtu = bed->l.config->uplink_mtu,
 					     .mac = router_mac};
 
-	director_set_route(&bed->director.tables.servers[id], &route);
+	director_set_route(&bed->director.tables.director.servers[id], &route);
 }
 
 static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
@@ -184,7 +184,7 @@ static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
 		servers[0].port_be = floors_port_be(floors_mix(0));
 		pool.server_count = 1;
 	}
-	id = director_set_service(&bed->director.tables, &pool, route_server, bed);
+	id = director_set_service(&bed->director.tables.director, &pool, route_server, bed);
 	service.pool = (uint16_t)id;
 	return id < 0 ? id : tables_set_service(bed->tables, &service, NULL);
 }
@@ -201,7 +201,7 @@ int packet_servers_fill(struct packet_bed *bed)
 	if (!err)
 		err = tables_set_config(bed->tables, &config);
 	if (!err)
-		err = director_set_config(&bed->director.tables, &director);
+		err = director_set_config(&bed->director.tables.director, &director);
 	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE && !err; forward++)
 		if (forward != LB_FORWARD_LOCAL)
 			err = add_service(bed, FIRST_PORT + forward, forward);
@@ -239,7 +239,7 @@ static int drive(struct packet_bed *bed, enum packet_program program, const stru
 /* Empties the flow table, and opens the case's flows. New flows meet a table that holds many. */
 static int prepare(struct packet_bed *bed, uint32_t number, uint32_t flows, struct stream *s)
 {
-	const struct lb_director_tables *t = &bed->director.tables;
+	const struct lb_director_tables *t = &bed->director.tables.director;
 	const bool reply = number == FULLNAT_REPLY;
 	const uint16_t port = reply ? REPLY_PORT : FIRST_PORT + forwards[number];
 	const struct stream syns = stream_of(PACKET_ENTRY_SYN, port, ~0U, reply ? REPLY_CLIENT : 0);
@@ -328,7 +328,7 @@ static const char *check(uint32_t number, struct stream s, uint32_t flow, const 
 
 /* The director's counters, and the number of its flows. */
 struct tally {
-	struct lb_director_counters reasons;
+	uint64_t reasons[LB_REASONS_MAX];
 	uint64_t flows;
 };
 
@@ -336,16 +336,16 @@ static int tally(const struct packet_bed *bed, struct tally *t)
 {
 	t->flows = 0;
 	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
-		t->flows += bed->director.tables.loads[id];
-	return director_maps_sum(&bed->director, DIRECTOR_MAP_REASONS, 0, &t->reasons, sizeof(t->reasons));
+		t->flows += bed->director.tables.director.loads[id];
+	return packet_bed_reasons(bed, t->reasons);
 }
 
 static const char *check_counters(uint32_t number, uint32_t repeat, const struct tally *before, const struct tally *after)
 {
 	const struct packet_case *c = &packet_server_cases[number];
 
-	for (int r = 0; r < LB_DIRECTOR_REASONS_MAX; r++)
-		if (after->reasons.packets[r] - before->reasons.packets[r] != (r + LB_DIRECTOR_REASON_FIRST == c->reason ? repeat : 0))
+	for (int r = LB_REASON_DIRECTOR_FIRST; r < LB_REASON_DIRECTOR_END; r++)
+		if (after->reasons[r] - before->reasons[r] != (r == c->reason ? repeat : 0))
 			return "count of verdicts";
 	return after->flows - before->flows != (number < FIRST_OF_MESH && c->flows == PACKET_NEW ? repeat : 0)
 		   ? "count of new flows"
@@ -390,7 +390,7 @@ int packet_servers_measure(struct packet_bed *bed, uint32_t number, struct packe
 	int err;
 
 	/* The reply's case marks flow 0's client as a server, which would send that flow down the slow path. */
-	memset(bed->director.tables.director->filter, 0, sizeof(bed->director.tables.director->filter));
+	memset(bed->director.tables.director.director->filter, 0, sizeof(bed->director.tables.director.director->filter));
 	err = number < FIRST_OF_MESH ? prepare(bed, number, r->flows, &s) : 0;
 	if (fresh)
 		*r->fresh += warm + repeat;

@@ -2,10 +2,11 @@
 /* A mesh file has no overlay networks. This definition keeps their BPF object out of the program. */
 #include <errno.h>
 
-#include "dataplane/xdp/overlay6.h"
+#include "dataplane/xdp/object.h"
 
-int overlay6_start(struct dataplane *dp, struct error *error)
+struct object object_open_overlay6(const struct object_constants *c)
 {
-	(void)dp;
-	return error_set(error, -EOPNOTSUPP, "overlay networks need a cluster; use fairleadd");
+	(void)c;
+	errno = EOPNOTSUPP;
+	return (struct object){0};
 }

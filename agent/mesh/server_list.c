@@ -212,31 +212,3 @@ const struct server_row *server_list_find(const struct server_list *list, uint32
 			return &list->rows[i];
 	return NULL;
 }
-
-static int add_reasons(struct reason_count *out, uint32_t first, uint32_t end, const uint64_t *packets)
-{
-	for (uint32_t i = 0; i < end - first; i++)
-		out[i] = (struct reason_count){first + i, packets[i]};
-	return (int)(end - first);
-}
-
-int server_list_reasons(const struct dp_view *view, struct reason_count out[LB_MORE_REASON_END])
-{
-	const bool directs = dp_view_tables(view)->director.director;
-	struct lb_director_counters director;
-	struct lb_reason_counters common;
-	struct lb_more_counters more;
-	int count, err = dp_view_reasons(view, &common);
-
-	if (!err)
-		err = dp_view_more_reasons(view, &more);
-	if (!err && directs)
-		err = dp_view_director_reasons(view, &director);
-	if (err)
-		return err;
-	count = add_reasons(out, 0, LB_REASON_COUNT, common.packets);
-	count += add_reasons(out + count, LB_MORE_REASON_FIRST, LB_MORE_REASON_END, more.packets);
-	if (directs)
-		count += add_reasons(out + count, LB_DIRECTOR_REASON_FIRST, LB_DIRECTOR_REASON_END, director.packets);
-	return count;
-}

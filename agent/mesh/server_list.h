@@ -64,10 +64,4 @@ void server_list_free(struct server_list *list);
 const struct server_row *server_list_find(const struct server_list *list, uint32_t id);
 /* The pool of a frontend with servers; else 0. */
 uint32_t server_list_pool_of(const struct lb_tables *tables, const struct frontend *f);
-struct reason_count {
-	uint32_t reason;
-	uint64_t packets;
-};
-/* Packets by reason, the director's included. Returns how many reasons the node has, or a negative errno. */
-int server_list_reasons(const struct dp_view *view, struct reason_count out[LB_MORE_REASON_END]);
 #endif

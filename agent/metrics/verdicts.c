@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "agent/mesh/server_list.h"
 #include "agent/metrics/page.h"
 #include "lbtables/lb_reason_text.h"
 
@@ -12,17 +11,18 @@ struct verdict_family {
 };
 
 /* families: one for the counters named drop_*, after one for all others. */
-static void print_counts(FILE *page, const struct verdict_family families[2], const struct reason_count *counts, int count)
+static void print_counts(FILE *page, const struct verdict_family families[2], const struct lb_reason_counters *counts,
+			 uint32_t end, bool has_servers)
 {
 	static const char drop[] = "drop_";
 
 	for (int drops = 0; drops < 2; drops++) {
 		page_family(page, families[drops].name, PAGE_COUNTER, families[drops].help);
-		for (const struct reason_count *c = counts; c < counts + count; c++) {
-			const char *name = lb_reason_name(c->reason);
+		for (uint32_t reason = 0; reason < end; reason++) {
+			const char *name = lb_reason_name(reason);
 
-			if ((strncmp(name, drop, strlen(drop)) == 0) == drops)
-				page_count(page, families[drops].name, c->packets, drops ? "reason" : "verdict",
+			if (lb_reason_is_listed(reason, has_servers) && (strncmp(name, drop, strlen(drop)) == 0) == drops)
+				page_count(page, families[drops].name, counts->packets[reason], drops ? "reason" : "verdict",
 					   drops ? name + strlen(drop) : name, NULL);
 		}
 	}
@@ -37,19 +37,12 @@ void verdict_metrics_print(FILE *page, const struct dp_view *view)
 	static const struct verdict_family only6[] = {
 	    {"fairlead_ipv6_packets_total", "The IPv6 share of fairlead_packets_total."},
 	    {"fairlead_ipv6_dropped_packets_total", "The IPv6 share of fairlead_dropped_packets_total."}};
-	struct lb_reason_counters ipv6;
-	const bool has_ipv6 = dp_view_tables(view)->ipv6.config && !dp_view_reasons6(view, &ipv6);
-	struct reason_count counts[LB_MORE_REASON_END];
-	const int count = server_list_reasons(view, counts);
-	int count6 = 0;
+	const struct lb_tables *tables = dp_view_tables(view);
+	struct lb_reason_counters all, ipv6;
 
-	if (count < 0)
+	if (dp_view_reasons(view, &all, &ipv6))
 		return;
-	print_counts(page, both, counts, count);
-	if (!has_ipv6)
-		return;
-	for (int i = 0; i < count; i++)
-		if (counts[i].reason < LB_REASON_COUNT)
-			counts[count6++] = (struct reason_count){.reason = counts[i].reason, .packets = ipv6.packets[counts[i].reason]};
-	print_counts(page, only6, counts, count6);
+	print_counts(page, both, &all, LB_REASON_COUNT, tables->director.director);
+	if (tables->ipv6.config)
+		print_counts(page, only6, &ipv6, LB_REASON_DIRECTOR_FIRST, false);
 }

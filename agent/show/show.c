@@ -403,41 +403,40 @@ int show_backends(const struct show *s)
 	return 0;
 }
 
-static void counter_row(const struct reason_count *count, const struct lb_reason_counters *ipv6)
+static void counter_row(uint32_t reason, uint64_t packets, const struct lb_reason_counters *ipv6)
 {
-	printf("%-22s %14" PRIu64, lb_reason_name(count->reason), count->packets);
-	if (ipv6 && count->reason < LB_REASON_COUNT)
-		printf(" %14" PRIu64, ipv6->packets[count->reason]);
+	printf("%-22s %14" PRIu64, lb_reason_name(reason), packets);
+	if (ipv6 && reason < LB_REASON_DIRECTOR_FIRST)
+		printf(" %14" PRIu64, ipv6->packets[reason]);
 	else if (ipv6)
 		printf(" %14s", "-");
-	printf("  %s\n", lb_reason_help(count->reason));
+	printf("  %s\n", lb_reason_help(reason));
 }
 
 int show_counters(const struct show *s)
 {
-	struct lb_reason_counters ipv6;
-	const bool has_ipv6 = s->tables->ipv6.config && !dp_view_reasons6(s->view, &ipv6); /* first: it is part of the sums */
-	struct reason_count counts[LB_MORE_REASON_END];
-	const int count = server_list_reasons(s->view, counts);
-	json_t *all = json_object();
+	const bool has_ipv6 = s->tables->ipv6.config;
+	struct lb_reason_counters counts, ipv6;
 	bool some = false;
+	json_t *all;
 
-	if (count < 0) {
-		json_decref(all);
+	if (dp_view_reasons(s->view, &counts, &ipv6)) {
 		fputs("fairlead: cannot read the counters\n", stderr);
 		return 1;
 	}
-	for (uint32_t i = 0; i < (uint32_t)count; i++) {
-		const uint64_t packets = counts[i].packets;
-		const char *name = lb_reason_name(counts[i].reason);
+	all = json_object();
+	for (uint32_t reason = 0; reason < LB_REASON_COUNT; reason++) {
+		const uint64_t packets = counts.packets[reason];
 
+		if (!lb_reason_is_listed(reason, s->tables->director.director))
+			continue;
 		if (has_ipv6 && packets && !some && !s->json)
 			printf("%-22s %14s %14s\n", "COUNTER", "PACKETS", "OF THESE IPV6");
 		some |= packets != 0;
 		if (s->json)
-			json_object_set_new(all, name, json_integer((json_int_t)packets));
+			json_object_set_new(all, lb_reason_name(reason), json_integer((json_int_t)packets));
 		else if (packets)
-			counter_row(&counts[i], has_ipv6 ? &ipv6 : NULL);
+			counter_row(reason, packets, has_ipv6 ? &ipv6 : NULL);
 	}
 	if (!some && !s->json)
 		puts("no packet of the mesh has come by yet");

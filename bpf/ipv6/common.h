@@ -2,6 +2,9 @@
 #ifndef FL_BPF_IPV6_COMMON_H
 #define FL_BPF_IPV6_COMMON_H
 /* What XDP and tc share for IPv6 clients: routes, counting and samples. */
+#include "bpf/env.h"
+#include "lbtables/ipv6/lb_uplink6.h"
+
 enum { FL_AF_INET6 = 10 };
 
 /* The route from the current packet's frontend to its client, into fl_cpu.fib. dataplane/machine/routes6.h says why the

@@ -6,13 +6,15 @@
  * frame, and for the IPv4 frames that lb_direct hands over. IPv6 that is not the director's goes on to FL_IPV6_UPLINK.
  */
 #include "bpf/director.h"
-/* after the accessors */
+#include "bpf/ipv6/common.h"
 #include "lbtables/director/lb_direct6_write.h"
 
 #if LB_ENV_SKB
+#include "bpf/ipv6/skb.h"
 #define FL_DIRECT6_FRAME(ctx) fl_skb_pulled(ctx)
 #define FL_DIRECT6_ENV(ctx) {.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN]}
 #else
+#include "bpf/xdp_frame.h"
 #define FL_DIRECT6_FRAME(ctx) fl_frame(ctx, (uint8_t *)(long)(ctx)->data, (uint8_t *)(long)(ctx)->data_end)
 #define FL_DIRECT6_ENV(ctx) {0}
 #endif

@@ -6,41 +6,12 @@
 #define LB_ENV_HAS_IPV6 1
 #define LB_ENV_HOOK struct __sk_buff
 #define FL_DIRECTOR6
-#include "bpf/env.h"
 
-#include <linux/pkt_cls.h>
-
-#include "lbtables/ipv6/lb_translate.h"
-#include "lbtables/ipv6/lb_uplink6.h"
-#include "lbtables/lb_overlay_types.h"
-
-#include "bpf/icmp.h"
-/* before its users */
-#include "bpf/cutter.h"
-#include "bpf/handover.h"
-#include "bpf/ipv6/calls.h"
-#include "bpf/ipv6/common.h"
-#include "bpf/ipv6/not_ours.h"
-#include "bpf/task_client.h"
-/* order matters */
-#include "bpf/skb.h"
-/* order matters */
-#include "bpf/ipsec.h"
-/* order matters */
-#include "bpf/overlay_maps.h"
-/* order matters */
-#include "bpf/wireguard.h"
-/* order matters */
-#include "bpf/deliver_skb.h"
-#include "bpf/ipv6/ipsec.h"
-#include "bpf/release.h"
-/* after what it uses */
-#include "bpf/ipv6/skb.h"
-/* after what it uses */
-#include "bpf/ipv6/director.h"
-/* after what they use */
+#include "bpf/calls.h"
 #include "bpf/director_skb.h"
-#include "bpf/reorder.h"
+#include "bpf/handover.h"
+#include "bpf/ipv6/director.h"
+#include "bpf/ipv6/not_ours.h"
 
 static __always_inline int fl_direct_redirect6(struct __sk_buff *skb, uint32_t ifindex, const struct lb_addr6 *hop)
 {
@@ -108,7 +79,7 @@ __noinline int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 
-	lb_director_count(&env, s->d.reason);
+	lb_env_count(&env, s->d.reason);
 	if (action == LB_DIRECT_ICMP)
 		return fl_skb_icmp6(skb, lb_icmp6_kind(s->d.icmp_type, s->d.icmp_code), s->d.icmp_mtu, true);
 	if (action != LB_DIRECT_RESET || !lb_make_reset6(&env, skb, LB_ETH_LEN) || !fl_skb_put_front(skb))

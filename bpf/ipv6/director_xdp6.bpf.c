@@ -7,18 +7,11 @@
 #define LB_ENV_HAS_IPV6 1
 #define LB_ENV_HOOK struct xdp_md
 #define FL_DIRECTOR6
-#include "bpf/env.h"
 
-#include "lbtables/ipv6/lb_uplink6.h"
-
-#include "bpf/icmp.h"
-#include "bpf/ipv6/calls.h"
-#include "bpf/ipv6/common.h"
+#include "bpf/calls.h"
+#include "bpf/ipv6/director.h"
 #include "bpf/ipv6/not_ours.h"
 #include "bpf/vlan.h"
-#include "bpf/xdp_frame.h"
-/* after what it uses */
-#include "bpf/ipv6/director.h"
 
 /* Gives the packet this CPU's front and the EtherType for it. The Ethernet addresses are undefined then. 0: it failed. */
 __noinline int fl_xdp_put_front(struct xdp_md *ctx)
@@ -84,7 +77,7 @@ __noinline int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 	if (config->sample_mask)
 		fl_direct6_sample(ctx, ipv6, (uint32_t)action, (uint32_t)bpf_xdp_get_buff_len(ctx));
 	if (action == LB_DIRECT_DROP) {
-		lb_director_count(&env, s->d.reason);
+		lb_env_count(&env, s->d.reason);
 		return XDP_DROP;
 	}
 	if (!fl_direct6_rewrite(ctx) || (p6->front.length && !fl_xdp_put_front(ctx)))
@@ -133,9 +126,6 @@ static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_direct6_act(ctx, action, true);
 }
 
-/* An array takes programs of one kind alone. The driver puts the attached program's array in the place of either. */
-__typeof__(fl_ipv6_xdp) fl_ipv6_dispatched SEC(".maps");
-
 static __always_inline int fl_direct6_tagged(struct xdp_md *ctx, void *calls)
 {
 	const uint32_t tag_be = fl_vlan_be ? fl_vlan_pop(ctx) : 0;
@@ -159,7 +149,7 @@ int fl_direct6(struct xdp_md *ctx)
 SEC("xdp")
 int fl_direct6_dispatched(struct xdp_md *ctx)
 {
-	return fl_direct6_tagged(ctx, &fl_ipv6_dispatched);
+	return fl_direct6_tagged(ctx, &fl_ipv6_xdp_dispatched);
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -3,6 +3,7 @@
 #define FL_BPF_IPV6_NOT_OURS_H
 /* IPv6 packets for a published port that are no client's, or not yet: as bpf/outgoing.h and bpf/new_address.h. Both
  * functions follow lb_parse6 on a frame without a tunnel. */
+#include "bpf/ipv6/common.h"
 #include "bpf/outgoing.h"
 
 /* Writes both ports of the current packet's flow into its tuple. False: it has none. */

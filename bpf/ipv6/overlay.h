@@ -2,6 +2,10 @@
 #ifndef FL_BPF_IPV6_OVERLAY_H
 #define FL_BPF_IPV6_OVERLAY_H
 /* As bpf/overlay.h and bpf/vip_packet.h, for IPv6 between tasks. The steps share this CPU's verdict and query. */
+#include "bpf/ipv6/skb.h"
+#include "bpf/overlay_send.h"
+#include "bpf/vip_maps.h"
+#include "lbtables/ipv6/lb_vip6.h"
 
 __noinline int fl_overlay6_decide(struct __sk_buff *skb)
 {

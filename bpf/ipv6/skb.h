@@ -2,7 +2,11 @@
 #ifndef FL_BPF_IPV6_SKB_H
 #define FL_BPF_IPV6_SKB_H
 /* As bpf/skb.h, for IPv6 clients. */
+#include "bpf/ipv6/common.h"
+#include "bpf/ipv6/ipsec.h"
 #include "bpf/release.h"
+#include "bpf/wireguard.h"
+#include "lbtables/ipv6/lb_translate.h"
 
 /* After the decision has rewritten a packet in place. IPv6 has no header checksum that would keep the sum of an skb with
  * CHECKSUM_COMPLETE right. */

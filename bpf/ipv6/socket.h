@@ -9,8 +9,6 @@
 #include "lbtables/ipv6/lb_addr6.h"
 
 const volatile bool fl_ipv6 = false;
-FL_ARRAY(fl_ports6, 1, struct lb_port);
-FL_ARRAY(fl_addresses6, 1, struct lb_address6);
 
 /* The id of the node's own address that a socket asks for; 0: it is none. */
 static __noinline uint32_t fl_own_address6(const struct bpf_sock_addr *ctx)

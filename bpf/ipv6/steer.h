@@ -2,10 +2,9 @@
 #ifndef FL_BPF_IPV6_STEER_H
 #define FL_BPF_IPV6_STEER_H
 /* As bpf/steer.h, for IPv6 clients. Packets with extension headers stay with the kernel. */
+#include "bpf/ipv6/common.h"
 #include "bpf/steer_sockets.h"
-
-/* The forwarder has the IPv6 tables. Set before the program is loaded. */
-const volatile bool fl_steers = false;
+#include "lbtables/ipv6/lb_fast6.h"
 
 static __always_inline bool fl_returns_elsewhere6(struct xdp_md *ctx, const struct lb_config *config, const uint8_t *ip)
 {

@@ -5,40 +5,9 @@
 #define LB_ENV_RESOLVES 1
 #define LB_ENV_HAS_IPV6 1
 #define LB_ENV_HOOK struct __sk_buff
-#include "bpf/env.h"
 
-#include <linux/pkt_cls.h>
-
-#include "lbtables/ipv6/lb_reply6.h"
-#include "lbtables/ipv6/lb_uplink6.h"
-#include "lbtables/lb_overlay_types.h"
-#include "lbtables/lb_sweep.h"
-
-#include "bpf/icmp.h"
-/* before its users */
-#include "bpf/cutter_maps.h"
-#include "bpf/handover.h"
-#include "bpf/ipv6/calls.h"
-#include "bpf/ipv6/common.h"
-#include "bpf/ipv6/not_ours.h"
-#include "bpf/task_client.h"
-/* order matters */
-#include "bpf/skb.h"
-/* order matters */
-#include "bpf/ipsec.h"
-/* order matters */
-#include "bpf/overlay_maps.h"
-/* order matters */
-#include "bpf/wireguard.h"
-/* order matters */
-#include "bpf/deliver_skb.h"
-#include "bpf/ipv6/ipsec.h"
-#include "bpf/release.h"
-#include "bpf/sweep.h"
-/* after what it uses */
-#include "bpf/ipv6/skb.h"
-/* after what they use */
 #include "bpf/ipv6/task.h"
 #include "bpf/ipv6/uplink_skb.h"
+#include "bpf/sweep.h"
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

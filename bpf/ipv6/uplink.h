@@ -2,6 +2,13 @@
 #ifndef FL_BPF_IPV6_UPLINK_H
 #define FL_BPF_IPV6_UPLINK_H
 /* As bpf/uplink.h, for IPv6 clients. tc translates to IPv4, after GRO. */
+#include "bpf/icmp.h"
+#include "bpf/ipv6/not_ours.h"
+#include "bpf/ipv6/steer.h"
+#include "bpf/vlan.h"
+#include "bpf/xdp_frame.h"
+#include "lbtables/ipv6/lb_fast6.h"
+
 static __always_inline struct lb_frame fl_frame_now(struct xdp_md *ctx)
 {
 	return fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
@@ -194,7 +201,7 @@ static __always_inline int fl_decide6(struct xdp_md *ctx, bool outgoing)
 
 static __always_inline int fl_delivered6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v)
 {
-	lb_env_count(&(struct lb_env){0}, (enum lb_reason)v->reason);
+	lb_env_count(&(struct lb_env){0}, v->reason);
 	return fl_xdp_deliver(ctx, config, v);
 }
 

@@ -2,6 +2,10 @@
 #ifndef FL_BPF_IPV6_UPLINK_SKB_H
 #define FL_BPF_IPV6_UPLINK_SKB_H
 /* As bpf/uplink_skb.h, for IPv6 clients. The caller has checked where a tunnelled frame comes from. */
+#include "bpf/calls.h"
+#include "bpf/handover.h"
+#include "bpf/ipv6/not_ours.h"
+#include "bpf/ipv6/skb.h"
 
 /* The SYN-ACK takes the SYN's place, inside the tunnel's header if there is one (bpf/cookie_skb.h). */
 __noinline int fl_skb_cookie_write6(struct __sk_buff *skb, uint32_t strip)

@@ -6,17 +6,7 @@
 #define LB_ENV_SEQUENCES 0
 #define LB_ENV_HAS_IPV6 1
 #define LB_ENV_HOOK struct xdp_md
-#include "bpf/env.h"
 
-#include "lbtables/ipv6/lb_fast6.h"
-
-#include "bpf/icmp.h"
-#include "bpf/ipv6/common.h"
-#include "bpf/ipv6/not_ours.h"
-#include "bpf/ipv6/steer.h"
-#include "bpf/vlan.h"
-#include "bpf/xdp_frame.h"
-/* after what it uses */
 #include "bpf/ipv6/uplink.h"
 
 SEC("xdp.frags")

@@ -5,10 +5,6 @@
 #define LB_ENV_DIRECTOR(env) (&(env)->tables->director)
 #include "lbtables/director/lb_director_env_tables.h"
 
-lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env)
-{
-	return &env->director_counters->reasons;
-}
 lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id)
 {
 	return id < LB_SERVERS_MAX ? &env->director_counters->servers[id] : NULL;
@@ -45,7 +41,7 @@ static inline void direct_answer(struct forwarder *f, struct directed *x, struct
 		return;
 	}
 	lb_direct_answer(&x->p, &x->d, &v);
-	lb_director_count(&f->env, v.reason);
+	lb_env_count(&f->env, v.reason);
 	if (v.action == LB_ICMP)
 		burst_answer(f, x->m, done, &v);
 	else
@@ -60,11 +56,11 @@ static inline void direct_refuse(struct forwarder *f, struct directed *x, int ac
 	} else if (action == LB_DIRECT_CUT) {
 		burst_pass(f, x->m, LB_REASON_ENTRY_CUT, x->d.icmp_mtu, done);
 	} else if (action == LB_DIRECT_RESET && lb_direct_may_reset(&x->frame, &x->p) && burst_cut(x->m, LB_RESET_FRAME)) {
-		lb_director_count(&f->env, x->d.reason);
+		lb_env_count(&f->env, x->d.reason);
 		lb_write_reset(x->frame.data, &x->p);
 		burst_send(x->m, x->d.reason, done);
 	} else if (action == LB_DIRECT_RESET || action == LB_DIRECT_DROP) {
-		lb_director_count(&f->env, x->d.reason);
+		lb_env_count(&f->env, x->d.reason);
 		burst_drop(x->m, x->d.reason);
 	} else {
 		burst_pass(f, x->m, LB_REASON_NOT_OURS, 0, done);

@@ -16,7 +16,7 @@ static void reset_unknown(struct forwarder *f, BURST_FRAME *m, struct forwarded 
 	struct lb_frame frame;
 	struct lb_ip p;
 
-	lb_count(&f->env, v->reason);
+	lb_env_count(&f->env, v->reason);
 	burst_strip(m, v->strip);
 	frame = burst_frame_of(m);
 	if (lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
@@ -38,7 +38,7 @@ static inline void carry_out(struct forwarder *f, BURST_FRAME *m, struct forward
 		burst_pass(f, m, v->reason, v->icmp_mtu, done);
 		return;
 	}
-	lb_count(&f->env, v->reason);
+	lb_env_count(&f->env, v->reason);
 	if (burst_likely(v->action == LB_ENCAP || v->action == LB_REENCAP))
 		burst_encapsulate(f, m, done, v);
 	else if (v->action == LB_ICMP)

@@ -23,7 +23,7 @@ static void reset_unknown(struct forwarder *f, BURST_FRAME *m, struct forwarded 
 {
 	struct lb_frame frame;
 
-	lb_count(&f->env, v->reason);
+	lb_env_count(&f->env, v->reason);
 	burst_strip(m, v->strip);
 	frame = burst_frame_of(m);
 	if (lb_make_reset6(&f->env, &frame, LB_ETH_LEN))
@@ -54,7 +54,7 @@ static __attribute__((noinline)) void decide(struct forwarder *f, BURST_FRAME *m
 		burst_pass(f, m, v.reason, 0, done);
 		return;
 	}
-	lb_count(&f->env, v.reason);
+	lb_env_count(&f->env, v.reason);
 	if (v.action == LB_ENCAP || v.action == LB_REENCAP)
 		burst_encapsulate(f, m, done, &v);
 	else if (v.action == LB_ICMP)

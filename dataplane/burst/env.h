@@ -39,7 +39,8 @@ struct lb_env {
 	struct lb_outcome_counters *outcomes;             /* this thread's, by server; may be NULL */
 	struct lb_syn_times *syn_times;                   /* shared by threads; may be NULL */
 	uint64_t now_ns; /* read once for a burst on a node with servers; 0 elsewhere */
-	struct lb_reason_counters *reasons6; /* the IPv6 clients' share of the counters; may be NULL */
+	struct dpdk_mesh_reasons *reasons6; /* the IPv6 clients' share of the counters; may be NULL */
+	struct lb_reason_counters *other_reasons; /* those that are not the mesh's; may be NULL */
 	struct burst_search *search;         /* with LB_ENV_TASKS */
 	struct lb_directed6 *directed6;      /* during direct6.h */
 	uint32_t old_groups;             /* for LB_ENV_OLD_GROUPS */
@@ -99,17 +100,16 @@ lb_inline struct lb_outcome_counters *lb_env_task_outcomes(struct lb_env *env, u
 	return NULL;
 }
 
-lb_inline void lb_env_count(struct lb_env *env, enum lb_reason reason)
+lb_inline void lb_env_count(struct lb_env *env, uint32_t reason)
 {
+	if (reason >= LB_REASON_DIRECTOR_FIRST) {
+		if (env->other_reasons)
+			env->other_reasons->packets[reason]++;
+		return;
+	}
 	env->counters->reasons.packets[reason]++;
 	if (LB_ENV_IPV6(env) && env->reasons6)
 		env->reasons6->packets[reason]++;
-}
-/* These reasons belong to tasks, sockets and overlay networks, which the kernel serves. */
-lb_inline void lb_env_count_more(struct lb_env *env, uint32_t index)
-{
-	(void)env;
-	(void)index;
 }
 lb_inline void lb_env_count_backend(struct lb_env *env, uint32_t backend, uint32_t bytes,
 				    bool new_flow)

@@ -19,7 +19,7 @@
 #include "dataplane/dpdk/reach.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
-#include "dataplane/xdp/xdp.h"
+#include "dataplane/xdp/programs.h"
 
 enum {
 	START_MS = 20000, /* EAL takes its time on a busy machine */
@@ -270,10 +270,9 @@ static void steer_ipv6(struct dpdk *d)
 {
 	struct error error;
 
-	if (d->xdp->ipv6.steers || !d->state.shared->has_ipv6)
+	if (d->xdp->loader.constants.steers || !d->state.shared->has_ipv6)
 		return;
-	d->xdp->ipv6.steers = true;
-	if (ipv6_follow_xdp(d->xdp, &error))
+	if (programs_steer_ipv6(d->xdp, &error))
 		fprintf(stderr, "IPv6 stays with the kernel: %s\n", error.message);
 }
 
@@ -286,9 +285,9 @@ static void keep_running(struct dpdk *d)
 		retire(d, "the uplink has changed");
 	else if (d->lives && lacks_xdp(d))
 		retire(d, "the uplink has lost its XDP program");
-	else if (d->lives && d->xdp->directs && !d->state.shared->directs)
+	else if (d->lives && d->xdp->loader.constants.directs && !d->state.shared->directs)
 		retire(d, "the node has got its first servers");
-	else if (d->lives && d->xdp->ipv6.tc.maps && !d->state.shared->has_ipv6)
+	else if (d->lives && d->xdp->loader.features & FOR_IPV6 && !d->state.shared->has_ipv6)
 		retire(d, "the node has got its first IPv6 frontend");
 	if (d->lives) {
 		steer_ipv6(d);

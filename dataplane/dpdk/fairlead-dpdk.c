@@ -26,7 +26,7 @@
 #include "dataplane/dpdk/worker.h"
 #include "dataplane/dpdk/xsk.h"
 #include "dataplane/machine/uplink.h"
-#include "dataplane/xdp/director_maps.h"
+#include "dataplane/xdp/maps.h"
 
 enum {
 	CPUS_MAX = 1024,
@@ -50,7 +50,7 @@ struct program {
 	struct dpdk_options o;
 	struct uplink uplink;
 	struct dp_view *view;
-	struct director_maps director;
+	struct xdp_maps director;
 	struct lb_tables tables; /* the view's, but with a director that can be written */
 	struct dpdk_state state;
 	struct next_hops *next_hops;
@@ -244,6 +244,7 @@ static int start_lcore(struct program *p, uint16_t i)
 		     p->next_hops, p->fragments);
 	l->worker.forwarder.env.floods = dp_view_floods(p->view);
 	l->worker.forwarder.env.reasons6 = dpdk_state_reasons6(&p->state, i);
+	l->worker.forwarder.env.other_reasons = dpdk_state_other_reasons(&p->state, i);
 	l->worker.forwarder.env.director_counters = dpdk_state_director(&p->state, i);
 	l->worker.forwarder.env.outcomes = dpdk_state_outcomes(&p->state, i);
 	l->worker.forwarder.env.syn_times = dpdk_state_syn_times(&p->state);
@@ -374,11 +375,10 @@ static int run(struct program *p)
 		return complain("%s", error.message);
 	if (!dp_view_floods(p->view))
 		return complain("cannot map fl_floods: %s; is fairleadd of an older release?", strerror(errno));
-	err = director_maps_open(&p->director, p->o.pin_dir, DIRECTOR_MAPS_WRITE);
-	if (err && err != -ENOENT)
-		return complain("cannot map the servers' tables under %s/maps: %s", p->o.pin_dir, strerror(-err));
+	if (xdp_maps_open_servers(&p->director, p->o.pin_dir, &error))
+		return complain("%s", error.message);
 	p->tables = *dp_view_tables(p->view);
-	p->tables.director = p->director.tables;
+	p->tables.director = p->director.tables.director;
 	snprintf(path, sizeof(path), "%s/dpdk.state", p->o.run_dir);
 	if (dpdk_state_create(path, p->lcore_count, p->tables.backend_count, p->tables.director.director != NULL,
 			      &p->state, &error))

@@ -41,12 +41,17 @@ static uint64_t file_size(uint32_t lcores, uint32_t backend_count, bool directs)
 
 static uint64_t reasons6_size(uint32_t lcores)
 {
-	return lcores * sizeof(struct lb_reason_counters);
+	return lcores * sizeof(struct dpdk_mesh_reasons);
 }
 
 static uint64_t outcomes_size(uint32_t lcores)
 {
 	return sizeof(struct lb_syn_times) + (uint64_t)lcores * LB_SERVERS_MAX * sizeof(struct lb_outcome_counters);
+}
+
+static uint64_t size_before_others(uint32_t lcores, uint32_t backend_count, bool directs)
+{
+	return file_size(lcores, backend_count, directs) + reasons6_size(lcores) + (directs ? outcomes_size(lcores) : 0);
 }
 
 /* Of the servers that an lcore has had flows to, so that the other pages of the file stay holes. */
@@ -63,10 +68,11 @@ static void inherit_outcomes(const struct dpdk_state *from, uint32_t lcore, cons
 	}
 }
 
+/* from may be NULL, or an lcore's that runs. */
 static void add_words(void *to, const void *from, uint64_t bytes)
 {
-	for (uint64_t w = 0; w < bytes / sizeof(uint64_t); w++)
-		((uint64_t *)to)[w] += ((const uint64_t *)from)[w];
+	for (uint64_t w = 0; from && w < bytes / sizeof(uint64_t); w++)
+		((uint64_t *)to)[w] += __atomic_load_n((const uint64_t *)from + w, __ATOMIC_RELAXED);
 }
 
 /* Sums of a dead one's lcores become the first one's beginning. */
@@ -76,8 +82,8 @@ static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 		return;
 	for (uint32_t i = 0; i < from->shared->lcores; i++) {
 		add_words(dpdk_state_counters(to, 0), dpdk_state_counters(from, i), counters_size(to->shared->backend_count));
-		if (dpdk_state_reasons6(from, i))
-			add_words(dpdk_state_reasons6(to, 0), dpdk_state_reasons6(from, i), sizeof(struct lb_reason_counters));
+		add_words(dpdk_state_reasons6(to, 0), dpdk_state_reasons6(from, i), sizeof(struct dpdk_mesh_reasons));
+		add_words(dpdk_state_other_reasons(to, 0), dpdk_state_other_reasons(from, i), sizeof(struct lb_reason_counters));
 		if (from->shared->directs && to->shared->directs)
 			add_words(dpdk_state_director(to, 0), dpdk_state_director(from, i), sizeof(struct dpdk_director_counters));
 		inherit_outcomes(from, i, to);
@@ -87,7 +93,7 @@ static void inherit(const struct dpdk_state *from, const struct dpdk_state *to)
 int dpdk_state_create(const char *path, uint32_t lcores, uint32_t backend_count, bool directs,
 		      struct dpdk_state *out, struct error *error)
 {
-	uint64_t bytes = file_size(lcores, backend_count, directs) + reasons6_size(lcores) + (directs ? outcomes_size(lcores) : 0);
+	uint64_t bytes = size_before_others(lcores, backend_count, directs) + lcores * sizeof(struct lb_reason_counters);
 	struct dpdk_state s, old;
 	char new_path[PATH_MAX];
 	int err = dpdk_state_open(path, &old);
@@ -152,6 +158,8 @@ int dpdk_state_open(const char *path, struct dpdk_state *out)
 		     file_size(s.shared->lcores, s.shared->backend_count, s.shared->directs) +
 			     (s.shared->counts_ipv6 ? reasons6_size(s.shared->lcores) : 0) > s.bytes))
 		err = -EPROTO;
+	if (!err && s.bytes > size_before_others(s.shared->lcores, s.shared->backend_count, s.shared->directs) && !dpdk_state_other_reasons(&s, 0))
+		err = -EPROTO;
 	if (err)
 		dpdk_state_close(&s);
 	*out = s;
@@ -196,12 +204,32 @@ struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, u
 	return (struct dpdk_director_counters *)dpdk_state_counters(s, s->shared->lcores) + lcore;
 }
 
-struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore)
+struct dpdk_mesh_reasons *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore)
 {
 	const struct dpdk_shared *shared = s->shared;
 	const uint64_t at = file_size(shared->lcores, shared->backend_count, shared->directs) + reasons6_size(lcore);
 
-	return shared->counts_ipv6 ? (struct lb_reason_counters *)((uint8_t *)s->shared + at) : NULL;
+	return shared->counts_ipv6 ? (struct dpdk_mesh_reasons *)((uint8_t *)s->shared + at) : NULL;
+}
+
+struct lb_reason_counters *dpdk_state_other_reasons(const struct dpdk_state *s, uint32_t lcore)
+{
+	const uint64_t at = size_before_others(s->shared->lcores, s->shared->backend_count, s->shared->directs);
+
+	return at + s->shared->lcores * sizeof(struct lb_reason_counters) <= s->bytes ? (struct lb_reason_counters *)((uint8_t *)s->shared + at) + lcore : NULL;
+}
+
+void dpdk_state_add_reasons(const struct dpdk_state *s, struct lb_reason_counters *all, struct lb_reason_counters *ipv6)
+{
+	for (uint32_t i = 0; s->shared && i < s->shared->lcores; i++) {
+		const struct dpdk_director_counters *director = dpdk_state_director(s, i);
+
+		add_words(ipv6, dpdk_state_reasons6(s, i), sizeof(struct dpdk_mesh_reasons)); /* first: it is part of all */
+		add_words(all, &dpdk_state_counters(s, i)->reasons, sizeof(struct dpdk_mesh_reasons));
+		add_words(all, dpdk_state_other_reasons(s, i), sizeof(*all));
+		if (director)
+			add_words(&all->packets[LB_REASON_DIRECTOR_FIRST], director->reasons, sizeof(director->reasons));
+	}
 }
 
 struct lb_syn_times *dpdk_state_syn_times(const struct dpdk_state *s)

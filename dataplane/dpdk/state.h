@@ -7,9 +7,11 @@
  * the process.
  *
  *   | header: who, token | per lcore: the token it saw | counters of lcore 0 | of lcore 1 | ... | the director's, likewise
- *   | the IPv6 clients' share of each lcore's reasons | the times of SYNs | each lcore's outcomes, by server |
+ *   | the IPv6 clients' share of each lcore's reasons | the times of SYNs | each lcore's outcomes, by server
+ *   | each lcore's other reasons |
  *
- * The director's part and the last two exist only with `directs`. Readers of earlier releases ignore what they do not know.
+ * The director's part, the times and the outcomes exist only with `directs`.
+ * Readers of earlier releases ignore what they do not know.
  *
  * Grace periods. Tables are BPF maps that both map. Whoever changed them raises the token and waits
  * until each lcore has said between two bursts that it saw it: quiescent states, as in QSBR. liburcu's
@@ -25,9 +27,13 @@
 
 enum { DPDK_LCORES_MAX = 64 };
 
+struct dpdk_mesh_reasons {
+	uint64_t packets[LB_REASON_DIRECTOR_FIRST];
+};
+
 /* One lcore's; nobody else writes. */
 struct dpdk_counters {
-	struct lb_reason_counters reasons;
+	struct dpdk_mesh_reasons reasons;
 	uint64_t received; /* and decided on; spread.h's receivers only hand over */
 	uint64_t sent, to_kernel, no_room, not_sent, no_next_hop;
 	uint64_t handed_over, ring_full; /* to other lcores, or lost on the way there */
@@ -36,7 +42,7 @@ struct dpdk_counters {
 } __attribute__((aligned(64)));
 
 struct dpdk_director_counters {
-	struct lb_director_counters reasons;
+	uint64_t reasons[32]; /* from the director's first on, as 0.2.0 has counted them */
 	struct lb_task_counters servers[LB_SERVERS_MAX];
 } __attribute__((aligned(64)));
 
@@ -90,7 +96,10 @@ static inline uint32_t dpdk_state_directors(const struct dpdk_state *s)
 struct dpdk_director_counters *dpdk_state_director(const struct dpdk_state *s, uint32_t lcore);
 
 /* NULL: the forwarder is of an earlier release. */
-struct lb_reason_counters *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore);
+struct dpdk_mesh_reasons *dpdk_state_reasons6(const struct dpdk_state *s, uint32_t lcore);
+struct lb_reason_counters *dpdk_state_other_reasons(const struct dpdk_state *s, uint32_t lcore);
+/* Adds all lcores' counts, and the IPv6 clients' share of them. s->shared may be NULL. */
+void dpdk_state_add_reasons(const struct dpdk_state *s, struct lb_reason_counters *all, struct lb_reason_counters *ipv6);
 
 /* NULL: the forwarder has no director, or is of an earlier release. */
 struct lb_syn_times *dpdk_state_syn_times(const struct dpdk_state *s);

@@ -88,22 +88,15 @@ static int lcores(const char *command, const char *arguments, struct rte_tel_dat
 
 static int reasons(const char *command, const char *arguments, struct rte_tel_data *data)
 {
+	const uint32_t end = told.state->shared->directs ? LB_REASON_DIRECTOR_END : LB_REASON_DIRECTOR_FIRST;
+	struct lb_reason_counters all = {0}, ipv6 = {0};
+
 	(void)command, (void)arguments;
+	dpdk_state_add_reasons(told.state, &all, &ipv6);
 	rte_tel_data_start_dict(data);
-	for (uint32_t reason = 0; reason < LB_REASON_COUNT; reason++) {
-		uint64_t packets = 0;
-
-		for (uint32_t i = 0; i < told.state->shared->lcores; i++)
-			packets += dpdk_state_counters(told.state, i)->reasons.packets[reason];
-		add_number(data, lb_reason_name(reason), packets);
-	}
-	for (uint32_t reason = LB_DIRECTOR_REASON_FIRST; told.state->shared->directs && reason < LB_DIRECTOR_REASON_END; reason++) {
-		uint64_t packets = 0;
-
-		for (uint32_t i = 0; i < told.state->shared->lcores; i++)
-			packets += dpdk_state_director(told.state, i)->reasons.packets[reason - LB_DIRECTOR_REASON_FIRST];
-		add_number(data, lb_reason_name(reason), packets);
-	}
+	for (uint32_t reason = 0; reason < LB_REASON_COUNT; reason++)
+		if (reason < end || all.packets[reason])
+			add_number(data, lb_reason_name(reason), all.packets[reason]);
 	return 0;
 }
 

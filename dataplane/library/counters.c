@@ -50,22 +50,20 @@ static int unreadable(int err)
 
 int fairlead_node_counters(struct fairlead *lb, struct fairlead_reason *reasons, size_t count)
 {
-	uint64_t packets[LB_MORE_REASON_END] = {0};
+	struct lb_reason_counters sums = {0};
 	int err = (count ? library_check_out(reasons, "reasons[0]") : 0) ?: open_view(lb);
-	size_t total = 0;
 
 	if (err)
 		return err;
-	err = lb->view_ops->reasons(lb->view, packets);
+	err = lb->view_ops->reasons(lb->view, &sums);
 	if (err)
 		return unreadable(err);
-	for (uint32_t i = 0; i < LB_MORE_REASON_END; i++) {
-		const struct fairlead_reason reason = {.name = lb_reason_name(i), .help = lb_reason_help(i), .packets = packets[i]};
+	for (uint32_t i = 0; i < LB_REASON_COUNT && i < count; i++) {
+		const struct fairlead_reason reason = {.name = lb_reason_name(i), .help = lb_reason_help(i), .packets = sums.packets[i]};
 
-		if (*reason.help && total++ < count) /* the numbers have gaps */
-			library_copy_out(reasons, total - 1, &reason, sizeof(reason));
+		library_copy_out(reasons, i, &reason, sizeof(reason));
 	}
-	return (int)total;
+	return LB_REASON_COUNT;
 }
 
 static int count_outcomes(struct fairlead *lb, bool is_server, uint32_t id, struct fairlead_counters *to)

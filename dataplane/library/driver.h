@@ -10,8 +10,7 @@ struct library_view_ops {
 	int (*open)(struct dataplane *dp, const struct dp_options *options, bool with_flows, void **view, struct error *error);
 	void (*close)(void *view);
 	const struct lb_tables *(*tables)(void *view);
-	/* By enum lb_reason, the director's and the further reasons included. packets starts as zeros. */
-	int (*reasons)(void *view, uint64_t packets[LB_MORE_REASON_END]);
+	int (*reasons)(void *view, struct lb_reason_counters *out); /* *out starts as zeros */
 	int (*backends)(void *view, uint32_t first, uint32_t count, struct lb_backend_counters *out);
 	int (*task)(void *view, uint32_t id, struct lb_task_counters *out);
 	int (*server)(void *view, uint32_t id, struct lb_task_counters *out);

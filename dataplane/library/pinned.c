@@ -33,21 +33,9 @@ static const struct lb_tables *view_tables(void *view)
 	return dp_view_tables(view);
 }
 
-static int view_reasons(void *view, uint64_t packets[LB_MORE_REASON_END])
+static int view_reasons(void *view, struct lb_reason_counters *out)
 {
-	struct lb_director_counters director = {0};
-	struct lb_reason_counters common;
-	struct lb_more_counters more;
-	int err = dp_view_reasons(view, &common) ?: dp_view_more_reasons(view, &more);
-
-	if (!err && dp_view_tables(view)->director.director)
-		err = dp_view_director_reasons(view, &director);
-	if (err)
-		return err;
-	memcpy(packets, common.packets, LB_REASON_COUNT * sizeof(*packets));
-	memcpy(packets + LB_DIRECTOR_REASON_FIRST, director.packets, sizeof(director.packets));
-	memcpy(packets + LB_MORE_REASON_FIRST, more.packets, (LB_MORE_REASON_END - LB_MORE_REASON_FIRST) * sizeof(*packets));
-	return 0;
+	return dp_view_reasons(view, out, NULL);
 }
 
 static int view_backends(void *view, uint32_t first, uint32_t count, struct lb_backend_counters *out)

@@ -7,7 +7,7 @@
 
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/self_test.h"
-#include "dataplane/xdp/overlay6.h"
+#include "dataplane/xdp/object.h"
 
 bool self_test_is_enabled(void)
 {
@@ -37,8 +37,9 @@ void dpdk_stop(const char *run_dir)
 }
 
 /* The library has no overlay networks, so their BPF object stays out too. */
-int overlay6_start(struct dataplane *dp, struct error *error)
+struct object object_open_overlay6(const struct object_constants *c)
 {
-	(void)dp;
-	return error_set(error, -EOPNOTSUPP, "overlay networks need a cluster; use fairleadd");
+	(void)c;
+	errno = EOPNOTSUPP;
+	return (struct object){0};
 }

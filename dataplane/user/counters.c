@@ -79,14 +79,14 @@ static const struct lb_tables *view_tables(void *view)
 	return &u->view;
 }
 
-static int view_reasons(void *view, uint64_t packets[LB_MORE_REASON_END])
+static int view_reasons(void *view, struct lb_reason_counters *out)
 {
 	USER_FOR_EACH_WORKER((const struct user *)view, w) {
 		const struct dpdk_counters *counters = user_worker_counters(w);
 
-		add(packets, &counters->reasons, sizeof(counters->reasons));
-		add(packets + LB_DIRECTOR_REASON_FIRST, &w->director_counters.reasons, sizeof(w->director_counters.reasons));
-		packets[LB_REASON_DROP_HEADROOM] += read_counter(&counters->no_room);
+		add(out, &counters->reasons, sizeof(counters->reasons));
+		add(out, &w->other_reasons, sizeof(w->other_reasons));
+		out->packets[LB_REASON_DROP_HEADROOM] += read_counter(&counters->no_room);
 	}
 	return 0;
 }

@@ -67,7 +67,7 @@ static inline void burst_pass(struct forwarder *f, struct fairlead_frame *m, uin
 {
 	(void)done;
 	if (reason != LB_REASON_NOT_OURS)
-		lb_count(&f->env, reason);
+		lb_env_count(&f->env, reason);
 	m->mtu = mtu;
 	set_verdict(m, reason == LB_REASON_ENTRY_CUT ? FAIRLEAD_SPLIT : FAIRLEAD_PASS, reason);
 }

@@ -23,6 +23,7 @@ struct fairlead_worker {
 	struct fairlead_worker *next;
 	bool open;
 	struct burst_search search;
+	struct lb_reason_counters other_reasons;
 	struct dpdk_director_counters director_counters;
 	/* A struct dpdk_counters follows. */
 };

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "dataplane/log.h"
+#include "dataplane/xdp/object.h"
 
 #if FL_HAVE_LIBXDP
 #include <xdp/libxdp.h>
@@ -111,11 +112,12 @@ static int name_of(uint32_t prog_id, char name[BPF_OBJ_NAME_LEN])
 	return err;
 }
 
-static bool is_named(uint32_t prog_id, const char *name)
+static bool is_for_hook(uint32_t prog_id, enum program_hook hook)
 {
-	char found[BPF_OBJ_NAME_LEN];
+	char name[BPF_OBJ_NAME_LEN];
+	const enum program_id program = name_of(prog_id, name) ? FL_PROGRAM_COUNT : program_named(name);
 
-	return !name_of(prog_id, found) && !strcmp(found, name);
+	return program < FL_PROGRAM_COUNT ? program_rows[program].hook == hook : hook == HOOK_XDP && !strcmp(name, "fl_afxdp");
 }
 
 /*
@@ -135,8 +137,7 @@ static int replace_unlinked(unsigned int ifindex, int prog_fd)
 	if (bpf_xdp_query((int)ifindex, 0, &query))
 		return -ENOENT;
 	id = query.drv_prog_id ? query.drv_prog_id : query.skb_prog_id;
-	if (!id || !(is_named(id, "fl_afxdp") || is_named(id, "fl_uplink") ||
-		     is_named(id, "fl_uplink_steer")))
+	if (!id || !is_for_hook(id, HOOK_XDP))
 		return -ENOENT;
 	opts.old_prog_fd = bpf_prog_get_fd_by_id(id);
 	if (opts.old_prog_fd < 0)
@@ -200,19 +201,19 @@ int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, stru
 
 #if FL_HAVE_LIBXDP
 /* Ours that hangs in the interface's dispatcher since before, or NULL. */
-static struct xdp_program *dispatcher_find(struct xdp_multiprog *all, const char *name)
+static struct xdp_program *dispatcher_find(struct xdp_multiprog *all)
 {
 	struct xdp_program *p = NULL;
 
 	while ((p = xdp_multiprog__next_prog(p, all)))
-		if (!strcmp(xdp_program__name(p), name))
+		if (!strcmp(xdp_program__name(p), program_rows[FL_PROGRAM_XDP].name))
 			return p;
 	return NULL;
 }
 
-int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsigned int ifindex,
-			  struct error *error)
+int attach_xdp_dispatcher(struct bpf_object *object, unsigned int ifindex, struct error *error)
 {
+	const char *program = program_rows[FL_PROGRAM_XDP].name;
 	struct xdp_multiprog *before = xdp_multiprog__get_from_ifindex((int)ifindex);
 	struct xdp_program *mine = xdp_program__from_bpf_obj(object, "xdp.frags"), *old = NULL;
 	int err = (int)libxdp_get_error(mine);
@@ -222,7 +223,7 @@ int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsign
 	xdp_program__set_run_prio(mine, DISPATCHER_PRIORITY);
 	xdp_program__set_chain_call_enabled(mine, XDP_PASS, true);
 	if (!libxdp_get_error(before))
-		old = dispatcher_find(before, program);
+		old = dispatcher_find(before);
 	/* New first: for a moment both run, and what the first handles the second never sees. */
 	err = xdp_program__attach(mine, (int)ifindex, XDP_MODE_NATIVE, 0);
 	if (!err && old)
@@ -243,18 +244,16 @@ static int dispatcher_remove(unsigned int ifindex)
 
 	if (libxdp_get_error(all))
 		return 0;
-	mine = xdp_multiprog__is_legacy(all) ? NULL : dispatcher_find(all, "fl_uplink");
+	mine = xdp_multiprog__is_legacy(all) ? NULL : dispatcher_find(all);
 	if (mine)
 		err = xdp_program__detach(mine, (int)ifindex, xdp_multiprog__attach_mode(all), 0);
 	xdp_multiprog__close(all);
 	return err;
 }
 #else
-int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsigned int ifindex,
-			  struct error *error)
+int attach_xdp_dispatcher(struct bpf_object *object, unsigned int ifindex, struct error *error)
 {
 	(void)object;
-	(void)program;
 	(void)ifindex;
 	return error_set(error, -EOPNOTSUPP, "built without libxdp");
 }
@@ -272,15 +271,11 @@ static int pinned(char *path, size_t size, const char *pin_dir, const char *name
 	return 0;
 }
 
-int attach_sockets_map(struct bpf_map *map, struct bpf_program *program, const char *pin_dir, bool steer,
-		       struct error *error)
+int attach_sockets_map(struct bpf_map *map, const char *pin_dir, struct error *error)
 {
 	char path[PATH_MAX];
-	int err = bpf_program__set_autoload(program, steer);
+	int err = pinned(path, sizeof(path), pin_dir, "", error);
 
-	if (err || !steer)
-		return err;
-	err = pinned(path, sizeof(path), pin_dir, "", error);
 	if (!err && mkdir(path, 0700) && errno != EEXIST)
 		err = error_set(error, -errno, "cannot make %s: %s", path, strerror(errno));
 	if (!err)
@@ -403,7 +398,8 @@ int attach_list_tc(struct tc_filter **filters, uint32_t *count)
 		if (bpf_tc_query(&hook, &opts))
 			continue;
 		f.ifindex = (uint32_t)hook.ifindex;
-		err = name_of(opts.prog_id, f.program);
+		f.id = opts.prog_id;
+		err = name_of(f.id, f.program);
 		if (!err)
 			(*filters)[(*count)++] = f;
 		err = err == -ENOENT ? 0 : err; /* its interface has just gone */
@@ -418,13 +414,13 @@ int attach_replace_tc(const struct tc_filter *filter)
 	return attach_at(filter->point, filter->priority, filter->ifindex, filter->successor, NULL);
 }
 
-/* Others may have taken our handle: only the program of that name. */
-static void remove_at(enum bpf_tc_attach_point point, uint32_t priority, unsigned int ifindex, const char *program)
+/* Others may have taken our handle: only a program of ours for that hook. */
+static void remove_at(enum bpf_tc_attach_point point, uint32_t priority, unsigned int ifindex, enum program_hook kind)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = point);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = priority);
 
-	if (bpf_tc_query(&hook, &opts) || !is_named(opts.prog_id, program))
+	if (bpf_tc_query(&hook, &opts) || !is_for_hook(opts.prog_id, kind))
 		return;
 	opts.prog_fd = 0;
 	opts.prog_id = 0;
@@ -432,15 +428,9 @@ static void remove_at(enum bpf_tc_attach_point point, uint32_t priority, unsigne
 	bpf_tc_detach(&hook, &opts);
 }
 
-static void tc_remove(unsigned int ifindex, const char *program)
+static void tc_remove(unsigned int ifindex, enum program_hook kind)
 {
-	remove_at(BPF_TC_INGRESS, TC_PRIORITY, ifindex, program);
-}
-
-static void remove_decision(unsigned int ifindex)
-{
-	tc_remove(ifindex, "fl_uplink_skb");
-	tc_remove(ifindex, "fl_uplink_raw");
+	remove_at(kind == HOOK_EGRESS ? BPF_TC_EGRESS : BPF_TC_INGRESS, TC_PRIORITY, ifindex, kind);
 }
 
 void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct interfaces *others)
@@ -451,7 +441,7 @@ void attach_remove_tc(unsigned int uplink, unsigned int cutter, const struct int
 	for (const struct if_nameindex *i = all; i && i->if_index; i++)
 		if (i->if_index != uplink && i->if_index != cutter &&
 		    !interfaces_have(others, i->if_index))
-			remove_decision(i->if_index);
+			tc_remove(i->if_index, HOOK_INGRESS);
 	if_freenameindex(all);
 	libbpf_set_print(print);
 }
@@ -460,14 +450,8 @@ void attach_remove_loopback(void)
 {
 	libbpf_print_fn_t print = libbpf_set_print(quiet);
 
-	tc_remove(LB_LOOPBACK_IFINDEX, "fl_loopback");
+	tc_remove(LB_LOOPBACK_IFINDEX, HOOK_LOOPBACK);
 	libbpf_set_print(print);
-}
-
-static void remove_egress(unsigned int ifindex)
-{
-	remove_at(BPF_TC_EGRESS, TC_PRIORITY, ifindex, "fl_local");
-	remove_at(BPF_TC_EGRESS, TC_PRIORITY, ifindex, "fl_local_raw");
 }
 
 void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *others)
@@ -477,7 +461,7 @@ void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *other
 
 	for (const struct if_nameindex *i = all; i && i->if_index; i++)
 		if (i->if_index != uplink && !interfaces_have(others, i->if_index))
-			remove_egress(i->if_index);
+			tc_remove(i->if_index, HOOK_EGRESS);
 	if_freenameindex(all);
 	libbpf_set_print(print);
 }
@@ -528,11 +512,10 @@ int attach_remove_all(const char *pin_dir, struct error *error)
 	attach_remove_link(pin_dir);
 	stays = remove_xdp(all, 0);
 	for (const struct if_nameindex *i = all; i->if_index; i++) {
-		remove_decision(i->if_index);
-		remove_egress(i->if_index);
-		tc_remove(i->if_index, "fl_task");
-		remove_at(BPF_TC_INGRESS, TC_PRIORITY_BEHIND, i->if_index, "fl_task");
-		tc_remove(i->if_index, "fl_overlay");
+		tc_remove(i->if_index, HOOK_INGRESS);
+		tc_remove(i->if_index, HOOK_EGRESS);
+		tc_remove(i->if_index, HOOK_TASK);
+		remove_at(BPF_TC_INGRESS, TC_PRIORITY_BEHIND, i->if_index, HOOK_TASK);
 	}
 	if_freenameindex(all);
 	libbpf_set_print(print);

@@ -25,8 +25,7 @@ bool attach_has_link(const char *pin_dir);
 /* A loaded program on the uplink by link; -EOPNOTSUPP: its driver runs none. */
 int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, struct error *error);
 /* An object that is opened but not loaded: libxdp loads it for its dispatcher. */
-int attach_xdp_dispatcher(struct bpf_object *object, const char *program, unsigned int ifindex,
-			  struct error *error);
+int attach_xdp_dispatcher(struct bpf_object *object, unsigned int ifindex, struct error *error);
 
 enum { ATTACH_TC_PRIORITY = 0xf1 }; /* filters with a lower number run first */
 int attach_tc(unsigned int ifindex, int prog_fd, struct error *error);
@@ -42,7 +41,7 @@ bool attach_has_tc_egress(unsigned int ifindex);
 void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *others);
 /* One of the filters above, as it is attached. */
 struct tc_filter {
-	uint32_t ifindex, priority;
+	uint32_t ifindex, priority, id; /* id: of its program */
 	enum bpf_tc_attach_point point;
 	char program[BPF_OBJ_NAME_LEN];
 	int successor; /* the caller's: the program for attach_replace_tc */
@@ -54,9 +53,8 @@ int attach_replace_tc(const struct tc_filter *filter);
 void attach_remove_xdp(unsigned int but);
 
 /* Before the object is loaded: the map of AF_XDP sockets, pinned under <pin_dir>/dpdk for the forwarder
- * to fill; or, unless steer, a map that nobody fills, and the steering program is not loaded. */
-int attach_sockets_map(struct bpf_map *map, struct bpf_program *program, const char *pin_dir, bool steer,
-		       struct error *error);
+ * to fill. */
+int attach_sockets_map(struct bpf_map *map, const char *pin_dir, struct error *error);
 void attach_remove_sockets_map(const char *pin_dir);
 /* As attach_xdp_link, but in generic mode if the driver has no XDP, because AF_XDP needs a program. */
 int attach_xdp_steering(const char *pin_dir, unsigned int ifindex, int prog_fd,

@@ -20,9 +20,9 @@ struct map {
 	struct bpf_map_info info;
 };
 
-static int map_open(struct map *m, const char *pin_dir, const char *name)
+static int map_open(struct map *m, const char *pin_dir, enum xdp_map map)
 {
-	m->fd = pins_open_map(pin_dir, name, &m->info);
+	m->fd = pins_open_map(pin_dir, map, &m->info);
 	return m->fd < 0 ? m->fd : 0;
 }
 
@@ -47,7 +47,7 @@ static void rehash_index(struct lb_index_bucket *to, uint32_t buckets, const str
 				to[lb_table_hash(table_key, from[b].way[i].key) & (buckets - 1)].way[i] = from[b].way[i];
 }
 
-static int copy_array(const struct map *to, const struct map *from, enum sizes_carry carry, uint64_t table_key)
+static int copy_array(const struct map *to, const struct map *from, enum map_carry carry, uint64_t table_key)
 {
 	void *old = mmap(NULL, map_bytes(from), PROT_READ, MAP_SHARED, from->fd, 0);
 	void *new = old == MAP_FAILED ? old : mmap(NULL, map_bytes(to), PROT_READ | PROT_WRITE, MAP_SHARED, to->fd, 0);
@@ -117,12 +117,13 @@ int carry_group(const char *to_dir, const char *from_dir, enum fl_size group, ui
 {
 	int err = 0;
 
-	for (const struct sizes_map *row = sizes_maps; row->name && !err; row++) {
+	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
+		const struct map_row *row = &map_rows[i];
 		struct map to = {.fd = -1}, from;
 
 		if (row->group != group || (row->carry != CARRY_KEYS && row->carry != CARRY_CACHE))
 			continue;
-		err = map_open(&from, from_dir, row->name) ?: map_open(&to, to_dir, row->name);
+		err = map_open(&from, from_dir, i) ?: map_open(&to, to_dir, i);
 		if (!err && to.info.id != from.info.id && row->carry == CARRY_KEYS)
 			err = merge_keys(&to, &from);
 		else if (!err && to.info.id != from.info.id)
@@ -136,14 +137,11 @@ int carry_group(const char *to_dir, const char *from_dir, enum fl_size group, ui
 
 uint32_t carry_cache_percent(const char *pin_dir, enum fl_size group)
 {
-	const struct sizes_map *row = sizes_maps;
 	uint32_t used = 0, ways = 0;
 	uint64_t bucket[WORDS_MAX];
 	struct map cache;
 
-	while (row->group != group)
-		row++;
-	if (map_open(&cache, pin_dir, row->name))
+	if (map_open(&cache, pin_dir, map_of_group(group)))
 		return 0;
 	for (uint32_t i = 0; i < SAMPLE && !bpf_map_lookup_elem(cache.fd, &(uint32_t){i * (cache.info.max_entries / SAMPLE)}, bucket); i++)
 		for (uint32_t w = 0; w < cache.info.value_size / sizeof(*bucket); w += way_words(&cache, group), ways++)
@@ -162,7 +160,7 @@ static int link_all(const char *to, const char *from)
 	if (!folder)
 		return -errno;
 	for (const struct dirent *e; !err && (e = readdir(folder));)
-		if (e->d_name[0] != '.' && strcmp(e->d_name, "fl_sizes") != 0 &&
+		if (e->d_name[0] != '.' && strcmp(e->d_name, map_rows[XDP_MAP_SIZES].name) != 0 &&
 		    link(pins_map_path(old, from, e->d_name), pins_map_path(new, to, e->d_name)))
 			err = -errno;
 	closedir(folder);
@@ -170,12 +168,13 @@ static int link_all(const char *to, const char *from)
 }
 
 /* Puts a new map in place of the one that is pinned there. */
-static int renew(const char *pin_dir, const struct sizes_map *row, uint32_t entries, uint64_t table_key)
+static int renew(const char *pin_dir, enum xdp_map map, uint32_t entries, uint64_t table_key)
 {
+	const struct map_row *row = &map_rows[map];
 	LIBBPF_OPTS(bpf_map_create_opts, options);
 	char path[PATH_MAX];
 	struct map from, to;
-	int err = map_open(&from, pin_dir, row->name);
+	int err = map_open(&from, pin_dir, map);
 
 	if (err)
 		return err == -ENOENT ? 0 : err; /* the loader makes it when it is needed */
@@ -199,9 +198,12 @@ int carry_stage(const char *to, const char *from, const struct fl_sizes *now, co
 	struct lb_config config;
 	int err = link_all(to, from) ?: pins_read_config(from, &config);
 
-	for (const struct sizes_map *row = sizes_maps; row->name && !err; row++)
-		if (row->group == FL_SIZE_COUNT || next->halvings[row->group] != now->halvings[row->group])
-			err = renew(to, row, row->full >> next->halvings[row->group], config.table_key);
+	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
+		const struct map_row *row = &map_rows[i];
+
+		if (row->is_renewed && (row->group == FL_SIZE_COUNT || next->halvings[row->group] != now->halvings[row->group]))
+			err = renew(to, i, row->grows ? row->entries >> next->halvings[row->group] : 0, config.table_key);
+	}
 	if (err)
 		return err;
 	if (config.index_mask && next->halvings[FL_SIZE_INDEX] != now->halvings[FL_SIZE_INDEX])

@@ -10,6 +10,7 @@
 
 #include "dataplane/machine/routes.h"
 #include "dataplane/xdp/key_devices.h"
+#include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/rotation.h"
 #include "dataplane/xdp/xdp.h"
 #include "lbtables/lb_encryption.h"
@@ -99,13 +100,11 @@ static uint16_t flags_of(const struct dp_mesh *mesh)
 int dp_encryption_read(const char *pin_dir, struct dp_encryption_status *out)
 {
 	const uint32_t key = 0;
-	char path[PATH_MAX];
-	int fd, err;
+	const int fd = pins_open_map(pin_dir ? pin_dir : DP_PIN_DIR, XDP_MAP_ENCRYPTION, NULL);
+	int err;
 
-	snprintf(path, sizeof(path), "%s/maps/%s", pin_dir ? pin_dir : DP_PIN_DIR, xdp_map_names[XDP_MAP_ENCRYPTION]);
-	fd = bpf_obj_get(path);
 	if (fd < 0)
-		return -errno;
+		return fd;
 	err = bpf_map_lookup_elem(fd, &key, out);
 	close(fd);
 	return err;

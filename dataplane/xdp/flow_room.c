@@ -43,7 +43,7 @@ uint32_t flow_room_ticks(const struct flow_room *room, uint64_t now_ms)
 /* Here and there in the part that is in use; by system calls, which leave no pages mapped. */
 static bool take_sample(const struct xdp_maps *maps, const struct flow_table *table, struct lb_flow_bucket sample[FLOWS_SAMPLE])
 {
-	const int fd = table->ipv6 ? maps->ipv6.fd[IPV6_MAP_FLOWS] : maps->fd[XDP_MAP_FLOWS];
+	const int fd = maps->fd[table->ipv6 ? XDP_MAP_FLOWS6 : XDP_MAP_FLOWS];
 	struct lb_flow_bucket6 bucket;
 
 	for (uint32_t i = 0; i < FLOWS_SAMPLE; i++) {

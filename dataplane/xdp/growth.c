@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/xdp/growth.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -47,15 +46,9 @@ static uint64_t now_ms(void)
 static void unpin(const char *pin_dir)
 {
 	char path[PATH_MAX];
-	DIR *folder;
 
-	unlink(pins_map_path(path, pin_dir, "fl_sizes"));
-	folder = opendir(pins_map_path(path, pin_dir, ""));
-	for (const struct dirent *e; folder && (e = readdir(folder));)
-		unlinkat(dirfd(folder), e->d_name, 0);
-	if (folder)
-		closedir(folder);
-	rmdir(path);
+	unlink(pins_map_path(path, pin_dir, map_rows[XDP_MAP_SIZES].name));
+	pins_remove_folder(pins_map_path(path, pin_dir, ""));
 }
 
 static void remove_other(const char *pin_dir)
@@ -124,7 +117,7 @@ static int bypass_xdp(const struct retired *old)
 static int merge(struct dataplane *dp, const struct retired *old)
 {
 	const uint64_t table_key = dp->maps.tables.config->table_key;
-	int err = director_maps_wake(&dp->maps.director);
+	int err = xdp_maps_wake_servers(&dp->maps);
 
 	if (!err && has_grown(dp, old, FL_SIZE_CONNS) && old->maps.tables.director.director)
 		director_merge(&dp->maps.tables.director, &old->maps.tables.director);
@@ -152,7 +145,7 @@ static int find_successors(struct dataplane *dp, struct retired *old)
 	int err = attach_list_tc(&old->filters, &old->filter_count);
 
 	for (struct tc_filter *f = old->filters; !err && f < old->filters + old->filter_count; f++) {
-		f->successor = tc_program_named(&dp->tc, f->program);
+		f->successor = loader_filter_named(dp, f->program);
 		err = f->successor < 0 && f->successor != -ENOENT ? f->successor : 0;
 	}
 	return err;

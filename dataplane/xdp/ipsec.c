@@ -275,8 +275,8 @@ static bool attach_programs(struct dataplane *dp, uint32_t device)
 	if (dp->tunnel6.alias_be)
 		tunnel6_admit_replies();
 	/* fl_unwrap first: the decision must not see a frame without its outer header. */
-	return !attach_tc(device, tc_program(&dp->tc, TC_UNWRAP), NULL) &&
-	       !attach_tc_behind(device, tc_program(&dp->tc, TC_UPLINK), NULL);
+	return !attach_tc(device, loader_program(dp, FL_PROGRAM_UNWRAP), NULL) &&
+	       !attach_tc_behind(device, loader_program(dp, FL_PROGRAM_UPLINK), NULL);
 }
 
 void ipsec_attach(struct dataplane *dp)

@@ -12,15 +12,12 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/vtep6.h"
-#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/policy_map.h"
 
 static int open_map(const char *pin_dir, enum xdp_map map)
 {
-	char path[PATH_MAX];
-
-	snprintf(path, sizeof(path), "%s/maps/%s", pin_dir ? pin_dir : DP_PIN_DIR, xdp_map_names[map]);
-	return bpf_obj_get(path);
+	return pins_open_map(pin_dir ? pin_dir : DP_PIN_DIR, map, NULL);
 }
 
 struct ip_address dp_vtep_address(const char *pin_dir, uint32_t vtep_be)

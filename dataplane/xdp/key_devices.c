@@ -112,9 +112,9 @@ static int set_up(struct pass *p, unsigned int slot)
 
 	if (dp->encryption.attached[slot] && dp->encryption.mtu[slot] == mtu && is_up(names[slot]))
 		return 0;
-	err = attach_tc(ifindex, tc_program(&dp->tc, TC_DECRYPTED), NULL);
+	err = attach_tc(ifindex, loader_program(dp, FL_PROGRAM_DECRYPTED), NULL);
 	if (!err)
-		err = attach_tc_behind(ifindex, tc_program(&dp->tc, TC_UPLINK_RAW), NULL);
+		err = attach_tc_behind(ifindex, loader_program(dp, FL_PROGRAM_UPLINK_RAW), NULL);
 	if (!err)
 		err = uplink_set_mtu(names[slot], mtu);
 	if (!err)

@@ -202,7 +202,7 @@ static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct 
 				 strerror(-err));
 	vip_counts_prune(map[XDP_MAP_VIP_COUNTS], &now->endpoints);
 	return links_apply(&now->links, map[XDP_MAP_LINKS],
-			   wanted->links.count ? tc_program(&dp->tc, TC_OVERLAY) : -1, &wanted->links,
+			   wanted->links.count ? loader_program(dp, FL_PROGRAM_OVERLAY) : -1, &wanted->links,
 			   &now->endpoints, &dp->missing, error);
 }
 

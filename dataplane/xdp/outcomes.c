@@ -85,9 +85,8 @@ int outcomes_of_task(const struct xdp_maps *maps, uint32_t id, struct lb_outcome
 
 int outcomes_of_server(const struct xdp_maps *maps, const struct dpdk_state *dpdk, uint32_t id, struct lb_outcomes *out)
 {
-	const int fd = maps->tables.director.director ? maps->director.fd[DIRECTOR_MAP_SERVER_OUTCOMES] : -1;
-
-	return read_sum(&(struct source){fd, maps->cpus, dpdk, id, server_epoch(), &maps->director.earlier[DIRECTOR_MAP_SERVER_OUTCOMES]},
+	return read_sum(&(struct source){maps->fd[XDP_MAP_SERVER_OUTCOMES], maps->cpus, dpdk, id, server_epoch(),
+					 &maps->earlier[XDP_MAP_SERVER_OUTCOMES]},
 			out);
 }
 
@@ -95,4 +94,10 @@ void outcomes_clear_task(const struct xdp_maps *maps, uint32_t id)
 {
 	xdp_maps_store(maps, XDP_MAP_TASK_STATS, id, &(struct lb_task_counters){0}, sizeof(struct lb_task_counters));
 	xdp_maps_store(maps, XDP_MAP_TASK_OUTCOMES, id, &(struct lb_outcome_counters){0}, sizeof(struct lb_outcome_counters));
+}
+
+void outcomes_clear_server(const struct xdp_maps *maps, uint32_t id)
+{
+	xdp_maps_store(maps, XDP_MAP_SERVER_STATS, id, &(struct lb_task_counters){0}, sizeof(struct lb_task_counters));
+	xdp_maps_store(maps, XDP_MAP_SERVER_OUTCOMES, id, &(struct lb_outcome_counters){0}, sizeof(struct lb_outcome_counters));
 }

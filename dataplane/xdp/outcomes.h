@@ -4,7 +4,7 @@
 /* Reads and clears the maps of lbtables/lb_outcome.h. */
 #include "dataplane/dpdk/state.h"
 #include "dataplane/outcomes.h"
-#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/entries.h"
 
 /* The entries of fl_task_outcomes where the tables do not grow: each costs 192 bytes on every CPU. The writer keeps ids
  * below this while it can. A task with a higher one has no outcomes. */
@@ -16,4 +16,5 @@ int outcomes_of_server(const struct xdp_maps *maps, const struct dpdk_state *dpd
 
 /* The id has been given to a new task: its outcomes and its traffic begin at 0. */
 void outcomes_clear_task(const struct xdp_maps *maps, uint32_t id);
+void outcomes_clear_server(const struct xdp_maps *maps, uint32_t id);
 #endif

@@ -34,7 +34,7 @@ static uint16_t path_mtu(const struct dataplane *dp, uint32_t peer_mtu, uint32_t
 /* Entries have it in their templates, replies find it by VTEP. */
 static void set_path(struct dataplane *dp, struct in_addr peer, uint16_t mtu)
 {
-	const int fd = loaded_map(&dp->tc.maps, "fl_paths");
+	const int fd = dp->maps.fd[XDP_MAP_PATHS];
 	const uint32_t value = mtu;
 
 	if (!tables_set_mtu(dp->tables, peer.s_addr, mtu))

@@ -2,6 +2,7 @@
 #include "dataplane/xdp/pins.h"
 
 #include <bpf/bpf.h>
+#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <linux/magic.h>
@@ -39,11 +40,11 @@ const char *pins_map_path(char path[PATH_MAX], const char *pin_dir, const char *
 	return path;
 }
 
-int pins_open_map(const char *pin_dir, const char *name, struct bpf_map_info *info)
+int pins_open_map(const char *pin_dir, enum xdp_map map, struct bpf_map_info *info)
 {
 	uint32_t length = sizeof(*info);
 	char path[PATH_MAX];
-	const int fd = bpf_obj_get(pins_map_path(path, pin_dir, name));
+	const int fd = bpf_obj_get(pins_map_path(path, pin_dir, map_rows[map].name));
 	int err;
 
 	if (fd < 0 || !info)
@@ -55,9 +56,31 @@ int pins_open_map(const char *pin_dir, const char *name, struct bpf_map_info *in
 	return err ? err : fd;
 }
 
+uint32_t pins_entries(const char *pin_dir, enum xdp_map map)
+{
+	struct bpf_map_info info;
+	const int fd = pins_open_map(pin_dir, map, &info);
+
+	if (fd < 0)
+		return 0;
+	close(fd);
+	return info.max_entries;
+}
+
+void pins_remove_folder(const char *path)
+{
+	DIR *folder = opendir(path);
+
+	for (const struct dirent *e; folder && (e = readdir(folder));)
+		unlinkat(dirfd(folder), e->d_name, 0);
+	if (folder)
+		closedir(folder);
+	rmdir(path);
+}
+
 int pins_read_config(const char *pin_dir, struct lb_config *config)
 {
-	const int fd = pins_open_map(pin_dir, "fl_config", NULL);
+	const int fd = pins_open_map(pin_dir, XDP_MAP_CONFIG, NULL);
 	const int err = fd < 0 ? fd : bpf_map_lookup_elem(fd, &(uint32_t){0}, config);
 
 	if (fd >= 0)
@@ -67,7 +90,7 @@ int pins_read_config(const char *pin_dir, struct lb_config *config)
 
 int pins_write_config(const char *pin_dir, const struct lb_config *config)
 {
-	const int fd = pins_open_map(pin_dir, "fl_config", NULL);
+	const int fd = pins_open_map(pin_dir, XDP_MAP_CONFIG, NULL);
 	const int err = fd < 0 ? fd : bpf_map_update_elem(fd, &(uint32_t){0}, config, BPF_ANY);
 
 	if (fd >= 0)

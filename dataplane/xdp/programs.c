@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/xdp/programs.h"
 
-#include <bpf/bpf.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,72 +10,9 @@
 #include "dataplane/ipsec.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
-#include "dataplane/xdp/outcomes.h"
+#include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/refusal.h"
-#include "dataplane/xdp/sizes.h"
-
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wconversion"
-#pragma GCC diagnostic ignored "-Wsign-conversion"
-#include "bpf/xdp.skel.h"
-#pragma GCC diagnostic pop
-
-static uint32_t power_of_two(uint64_t n)
-{
-	uint32_t p = 1;
-
-	while (p < n && p < 1U << 30)
-		p *= 2;
-	return p;
-}
-
-/* Entries that a new map gets; an old one keeps its own. 0: as the object says. */
-static uint32_t map_entries(const struct dp_options *o, const char *pin_dir, enum xdp_map map)
-{
-	uint32_t pinned = xdp_maps_pinned_size(pin_dir, map);
-
-	if (pinned || !o)
-		return pinned;
-	switch (map) {
-	case XDP_MAP_FLOWS:
-		return o->flows ? power_of_two((o->flows + LB_WAYS - 1) / LB_WAYS) : 0;
-	case XDP_MAP_SPILL: /* a flow table that is filled to its size spills about an eighth */
-		return o->flows / LB_WAYS > LB_SPILL_DEFAULT ? power_of_two(o->flows / LB_WAYS) : 0;
-	case XDP_MAP_TASK_OUTCOMES:
-		return OUTCOMES_TASK_IDS;
-	case XDP_MAP_SLOTS:
-		return (uint32_t)((o->slots + 3) / 4);
-	case XDP_MAP_BACKENDS:
-	case XDP_MAP_BACKEND_STATS:
-		return (uint32_t)(o->backends ? o->backends : LB_BACKENDS_DEFAULT) + LB_ROSTER_ROOM;
-	default:
-		return 0;
-	}
-}
-
-/* o NULL: all of them are pinned. */
-static int prepare_maps(const struct dataplane *dp, struct bpf_object *object, const struct dp_options *o)
-{
-	const char *pin_dir = dp->pin_dir;
-	char path[PATH_MAX];
-
-	for (int i = 0; i < XDP_MAP_COUNT; i++) {
-		struct bpf_map *map = bpf_object__find_map_by_name(object, xdp_map_names[i]);
-		uint32_t entries = map_entries(o, pin_dir, (enum xdp_map)i);
-		int err;
-
-		if (!map)
-			continue;
-		snprintf(path, sizeof(path), "%s/maps/%s", pin_dir, xdp_map_names[i]);
-		err = bpf_map__set_pin_path(map, path);
-		if (!err && entries)
-			err = bpf_map__set_max_entries(map, entries);
-		if (err)
-			return err;
-	}
-	return (dp->directs ? director_maps_prepare(object, pin_dir, o ? o->flows : 0, o ? o->slots : 0) : 0)
-		   ?: sizes_prepare(object, pin_dir);
-}
+#include "dataplane/xdp/stages.h"
 
 static int load_error(struct error *error, int err, const char *pin_dir)
 {
@@ -93,7 +29,7 @@ static void recall_self_test(struct dataplane *dp)
 {
 	dp_status_read(dp->pin_dir, &dp->pinned_status);
 	if (!dp->tests_itself || dp->pinned_status.self_test.outcome <= SELF_TEST_RUNNING ||
-	    dp->pinned_status.build != tc_programs_checksum())
+	    dp->pinned_status.build != object_checksum())
 		return;
 	dp->status.build = dp->pinned_status.build;
 	dp->status.self_test = dp->pinned_status.self_test;
@@ -104,55 +40,25 @@ static void begin_self_test(struct dataplane *dp)
 {
 	if (!dp->tests_itself || dp->status.build)
 		return;
-	dp->status.build = tc_programs_checksum();
+	dp->status.build = object_checksum();
 	self_test_begin(&dp->self_test, true, &dp->status.self_test);
-}
-
-struct new_maps {
-	const struct dataplane *dp;
-	const struct dp_options *options;
-};
-
-static int prepare_new_maps(const void *context, struct bpf_object *object)
-{
-	const struct new_maps *maps = context;
-
-	return prepare_maps(maps->dp, object, maps->options);
 }
 
 int programs_load(struct dataplane *dp, const struct dp_options *options, struct error *error)
 {
 	int err;
 
-	dp->is_new = !xdp_maps_pinned_size(dp->pin_dir, XDP_MAP_CONFIG);
-	dp->directs = options->servers || director_maps_exist(dp->pin_dir);
-	dp->tests_itself = options->self_test && self_test_is_enabled();
+	dp->is_new = !pins_entries(dp->pin_dir, XDP_MAP_CONFIG);
+	dp->loader.constants.directs = options->servers || pins_entries(dp->pin_dir, XDP_MAP_DIRECTOR);
+	dp->loader.constants.knows_tasks = options->namespaces != NULL;
 	dp->status.containers = options->namespaces != NULL;
+	dp->tests_itself = options->self_test && self_test_is_enabled();
 	recall_self_test(dp);
-	err = tc_programs_open(&dp->tc, (struct tc_constants){.knows_tasks = options->namespaces != NULL, .directs = dp->directs},
-			       prepare_new_maps, &(struct new_maps){dp, options});
-	return err ? load_error(error, err, dp->pin_dir) : 0;
-}
-
-/* What the node will surely need. One load for all saves the kernel a copy of the BTF for each. */
-static uint32_t first_programs(const struct dataplane *dp, struct tc_constants constants)
-{
-	uint32_t set = 1U << (dp->uplink.raw ? TC_UPLINK_RAW : TC_UPLINK);
-
-	if (dp->uplink.raw) /* the cutter has Ethernet */
-		set |= 1U << TC_UPLINK;
-	if (!constants.servers_only)
-		set |= 1U << TC_TASK | 1U << TC_SWEEP | 1U << TC_DROP;
-	if (constants.knows_tasks)
-		set |= 1U << TC_OVERLAY | 1U << TC_LOOPBACK;
-	return set;
-}
-
-static int load_first_programs(struct dataplane *dp, struct tc_constants constants, struct error *error)
-{
-	const int err = tc_programs_load(&dp->tc, first_programs(dp, constants), constants);
-
-	return err ? load_error(error, err, dp->pin_dir) : 0;
+	err = loader_open(dp, dp->loader.constants.directs ? FOR_NODE | FOR_SERVERS : FOR_NODE);
+	if (err)
+		return load_error(error, err, dp->pin_dir);
+	stages_prune(dp->pin_dir, dp->maps.fd[XDP_MAP_STAGES], 1); /* of starts that have failed */
+	return stages_pin(dp->pin_dir, dp->maps.fd[XDP_MAP_STAGES], error);
 }
 
 /* The mesh of the daemon before is in force until the first apply. */
@@ -167,11 +73,17 @@ static bool has_tasks_or_peers(const struct dataplane *dp)
 
 int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error)
 {
-	dp->tc.constants.servers_only = options->servers_only && dp->directs && !dp->hooks.steer && !has_tasks_or_peers(dp);
-	if (!dp->is_new || dp->hooks.single_thread)
-		return load_first_programs(dp, dp->tc.constants, error);
-	tc_programs_begin(&dp->tc, first_programs(dp, dp->tc.constants));
-	return 0;
+	struct object_constants *c = &dp->loader.constants;
+	uint32_t features = FOR_NODE | (c->directs ? FOR_SERVERS : 0) | (c->knows_tasks ? FOR_TASKS : 0) | (dp->uplink.raw ? FOR_RAW_UPLINK : 0);
+	int err = 0;
+
+	c->servers_only = options->servers_only && c->directs && !dp->hooks.steer && !has_tasks_or_peers(dp);
+	features |= c->servers_only ? FOR_NO_MESH : FOR_MESH;
+	if (dp->is_new && !dp->hooks.single_thread)
+		loader_begin(dp, features);
+	else
+		err = loader_add(dp, features);
+	return err ? load_error(error, err, dp->pin_dir) : 0;
 }
 
 static bool has_only_servers(const struct dp_mesh *mesh)
@@ -184,17 +96,19 @@ static bool has_only_servers(const struct dp_mesh *mesh)
 
 int programs_fit(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	struct tc_constants whole = dp->tc.constants;
 	int err;
 
 	dp->is_new = false;
-	if (!whole.servers_only || has_only_servers(mesh))
+	if (!dp->loader.constants.servers_only || has_only_servers(mesh))
 		return 0;
-	whole.servers_only = false;
-	err = load_first_programs(dp, whole, error);
-	if (!err)
-		dp->attached = dp->ipsec.attached = 0;
-	return err;
+	loader_remove(dp, FOR_NO_MESH);
+	err = loader_add(dp, FOR_MESH);
+	if (err)
+		return load_error(error, err, dp->pin_dir);
+	dp->loader.constants.servers_only = false;
+	if (dp->mode != XDP_ATTACH_NONE)
+		dp->attached = 0;
+	return 0;
 }
 
 /* A forwarder's sockets are bound to the uplink itself, also where that is a VLAN. */
@@ -205,40 +119,53 @@ static uint32_t xdp_interface(const struct dataplane *dp)
 
 /* The XDP object, while it is loaded and attached. */
 struct attempt {
-	struct fl_xdp *xdp;
+	struct object xdp;
 	struct error why;
 };
+
+static enum program_id xdp_program(const struct dataplane *dp)
+{
+	return dp->hooks.steer ? FL_PROGRAM_XDP_STEER : FL_PROGRAM_XDP;
+}
+
+static const char *calls_path(char path[PATH_MAX], const struct dataplane *dp, bool dispatched)
+{
+	return pins_map_path(path, dp->pin_dir, map_rows[dispatched ? XDP_MAP_IPV6_DISPATCHED : XDP_MAP_IPV6_XDP].name);
+}
+
+/* The next XDP program needs callees and maps of its own kind. */
+static void forget_xdp(struct dataplane *dp)
+{
+	if (dp->loader.features & FOR_XDP)
+		loader_remove(dp, FOR_XDP | FOR_XDP_ALONE | FOR_XDP_DISPATCHED);
+	xdp_maps_drop(&dp->maps, FOR_XDP);
+}
 
 /* Opened; libxdp loads it for its dispatcher. */
 static int open_xdp(struct dataplane *dp, struct attempt *attempt)
 {
-	struct fl_xdp *xdp;
+	struct object *xdp = &attempt->xdp;
+	char path[PATH_MAX];
 	int err;
 
-	fl_xdp__destroy(attempt->xdp);
-	xdp = attempt->xdp = fl_xdp__open();
-	if (!xdp)
-		return error_set(&attempt->why, -errno, "cannot open the BPF objects: %s", strerror(errno));
-	xdp->rodata->fl_vlan_be = dp->xdp_vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
-	xdp->rodata->fl_icmp_per_s = PROGRAMS_ICMP_PER_S;
-	xdp->rodata->fl_reorders = true;
-	xdp->rodata->fl_directs = dp->directs;
-	xdp->rodata->fl_servers_only = dp->tc.constants.servers_only;
-	err = prepare_maps(dp, xdp->obj, NULL);
-	if (!err)
-		err = ipv6_prepare_xdp(dp, xdp->maps.fl_ipv6_xdp);
+	object_close(xdp);
+	forget_xdp(dp);
+	dp->loader.constants.vlan_be = dp->hooks.steer ? 0 : dp->uplink.vlan_be;
+	err = object_open(xdp, OBJECT_xdp, &dp->loader.constants, 1ULL << xdp_program(dp));
+	if (err)
+		return error_set(&attempt->why, err, "cannot open the BPF objects: %s", strerror(-err));
+	err = xdp_maps_share(&dp->maps, xdp->bpf)
+		  ?: bpf_map__set_pin_path(bpf_object__find_map_by_name(xdp->bpf, map_rows[XDP_MAP_IPV6_XDP].name),
+					   calls_path(path, dp, dp->mode == XDP_ATTACH_DISPATCHER));
 	if (err)
 		return load_error(&attempt->why, err, dp->pin_dir);
-	bpf_program__set_autoload(xdp->progs.fl_uplink, !dp->hooks.steer);
-	return attach_sockets_map(xdp->maps.xsks_map, xdp->progs.fl_uplink_steer, dp->pin_dir, dp->hooks.steer, &attempt->why);
+	return dp->hooks.steer ? attach_sockets_map(bpf_object__find_map_by_name(xdp->bpf, map_rows[XDP_MAP_XSKS].name), dp->pin_dir, &attempt->why) : 0;
 }
 
 /* Negative unless the program for the uplink is loaded. */
 static int uplink_program(const struct dataplane *dp, const struct attempt *attempt)
 {
-	if (!attempt->xdp)
-		return -ENOENT;
-	return bpf_program__fd(dp->hooks.steer ? attempt->xdp->progs.fl_uplink_steer : attempt->xdp->progs.fl_uplink);
+	return object_program(&attempt->xdp, xdp_program(dp));
 }
 
 static int load_xdp(struct dataplane *dp, struct attempt *attempt)
@@ -247,7 +174,7 @@ static int load_xdp(struct dataplane *dp, struct attempt *attempt)
 
 	if (err)
 		return err;
-	err = fl_xdp__load(attempt->xdp);
+	err = bpf_object__load(attempt->xdp.bpf);
 	return err ? load_error(&attempt->why, err, dp->pin_dir) : 0;
 }
 
@@ -265,7 +192,7 @@ static int attach_xdp(struct dataplane *dp, struct attempt *attempt)
 		int err;
 
 		dp->mode = XDP_ATTACH_DISPATCHER;
-		err = open_xdp(dp, attempt) ?: attach_xdp_dispatcher(attempt->xdp->obj, "fl_uplink", xdp_interface(dp), &attempt->why);
+		err = open_xdp(dp, attempt) ?: attach_xdp_dispatcher(attempt->xdp.bpf, xdp_interface(dp), &attempt->why);
 		if (!err || err == -EOPNOTSUPP)
 			return err;
 	}
@@ -273,11 +200,30 @@ static int attach_xdp(struct dataplane *dp, struct attempt *attempt)
 	return load_xdp(dp, attempt) ?: attach_xdp_link(dp->pin_dir, xdp_interface(dp), uplink_program(dp, attempt), &attempt->why);
 }
 
+/* Until its callees are loaded, XDP leaves IPv6 to tc, or to the programs of the daemon before. */
+static int add_callees(struct dataplane *dp, struct error *error)
+{
+	const int err = loader_add(dp, FOR_XDP | (dp->mode == XDP_ATTACH_DISPATCHER ? FOR_XDP_DISPATCHED : FOR_XDP_ALONE));
+
+	return err ? error_set(error, err, "the kernel refuses the XDP program for IPv6: %s", strerror(-err)) : 0;
+}
+
 static int follow_xdp(struct dataplane *dp, const struct attempt *attempt, struct error *error)
 {
-	const int err = loaded_keep(&dp->xdp, attempt->xdp->obj);
+	const int err = xdp_maps_adopt(&dp->maps, attempt->xdp.bpf, FOR_XDP);
+	char path[PATH_MAX];
 
-	return err ? error_set(error, err, "cannot keep the XDP program's maps: %s", strerror(-err)) : ipv6_follow_xdp(dp, error);
+	if (err)
+		return error_set(error, err, "cannot keep the XDP program's maps: %s", strerror(-err));
+	unlink(calls_path(path, dp, dp->mode != XDP_ATTACH_DISPATCHER));
+	return add_callees(dp, error);
+}
+
+int programs_steer_ipv6(struct dataplane *dp, struct error *error)
+{
+	dp->loader.constants.steers = true;
+	loader_remove(dp, FOR_XDP_ALONE);
+	return dp->mode == XDP_ATTACH_NONE ? 0 : add_callees(dp, error);
 }
 
 /* tc has its program by now, or the tables are empty: no frame for a published port meets neither. */
@@ -285,13 +231,13 @@ static void leave_to_tc(struct dataplane *dp)
 {
 	attach_remove_link(dp->pin_dir);
 	attach_remove_xdp(0);
-	loaded_close(&dp->xdp);
+	forget_xdp(dp);
 	dp->mode = XDP_ATTACH_NONE;
 }
 
 static int attach_decision(struct dataplane *dp, struct interface to, struct error *error)
 {
-	return attach_tc(to.ifindex, tc_program(&dp->tc, to.raw ? TC_UPLINK_RAW : TC_UPLINK), error);
+	return attach_tc(to.ifindex, loader_program(dp, to.raw ? FL_PROGRAM_UPLINK_RAW : FL_PROGRAM_UPLINK), error);
 }
 
 __attribute__((format(printf, 3, 4))) static void
@@ -375,7 +321,7 @@ int programs_attach_uplink(struct dataplane *dp, struct error *error)
 
 	if (!err)
 		err = choose_hook(dp, &attempt, error);
-	fl_xdp__destroy(attempt.xdp);
+	object_close(&attempt.xdp);
 	return err || !dp->is_new ? err : attach_decision(dp, uplink, error);
 }
 

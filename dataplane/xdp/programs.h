@@ -10,15 +10,17 @@
  */
 #include "dataplane/xdp/xdp.h"
 
-/* Opens dp->tc, with the maps that are pinned, or new ones of the sizes that the options name. Loads no program. */
+/* Makes the maps that are not pinned, of the sizes that the options name. Loads no program. */
 int programs_load(struct dataplane *dp, const struct dp_options *options, struct error *error);
 /* Once the tables are open: loads the tc programs that the node will surely need. Over new tables it only begins. */
 int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error);
-/* Before an apply. If the programs are for servers only and the mesh needs more, loads the whole ones and clears
- * dp->attached. */
+/* Before an apply. If the programs are for servers only and the mesh needs more, loads the mesh's stages, and clears
+ * dp->attached for XDP's whole program. */
 int programs_fit(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 /* Onto dp->uplink, in the mode that it can; also when that is another interface than before. */
 int programs_attach_uplink(struct dataplane *dp, struct error *error);
+/* Once fairlead-dpdk has the IPv6 tables: loads the XDP program for IPv6 again, so that it steers. */
+int programs_steer_ipv6(struct dataplane *dp, struct error *error);
 /* Onto dp->others, and off all interfaces that are neither these nor the uplink. Returns the first
  * error. */
 int programs_attach_others(struct dataplane *dp, struct error *error);

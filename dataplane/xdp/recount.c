@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/entries.h"
 #include "lbtables/census.h"
 
 enum { PERIOD_MS = 900 }; /* work() comes once a second, and not to the millisecond */
@@ -49,7 +50,7 @@ void recount_follow(struct recount *recount, struct xdp_maps *maps, const struct
 		census = census_begin(&maps->tables, flow_room_ticks(clock, now_ms), now_ms * 1000000);
 	if (census) {
 		xdp_maps_each_spilled(maps, add_spilled, census);
-		ipv6_maps_each_spilled(&maps->ipv6, add_spilled6, census);
+		xdp_maps_each_spilled6(maps, add_spilled6, census);
 		census_end(census);
 	}
 	xdp_maps_rest(maps);

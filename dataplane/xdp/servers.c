@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "dataplane/mesh_parts.h"
+#include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/programs.h"
 #include "lbtables/director/ends.h"
 
@@ -136,7 +137,7 @@ static void server_added(void *context, uint32_t id)
 {
 	struct router *r = context;
 
-	director_maps_clear_server(&r->dp->maps.director, id);
+	outcomes_clear_server(&r->dp->maps, id);
 	if (r->dp->hooks.server_added)
 		r->dp->hooks.server_added(r->dp->hooks.context, id);
 	route_server(r, id);
@@ -180,7 +181,7 @@ static int follow_filter(struct dataplane *dp, bool wanted, struct error *error)
 	for (uint32_t i = 0; wanted && i <= dp->others.count && !err; i++) {
 		const struct interface to = i ? dp->others.at[i - 1] : (struct interface){dp->uplink.ifindex, dp->uplink.raw};
 
-		err = attach_tc_egress(to.ifindex, tc_program(&dp->tc, to.raw ? TC_LOCAL_RAW : TC_LOCAL), error);
+		err = attach_tc_egress(to.ifindex, loader_program(dp, to.raw ? FL_PROGRAM_LOCAL_RAW : FL_PROGRAM_LOCAL), error);
 		err = err == -ENODEV ? 0 : err;
 	}
 	if (err)
@@ -259,9 +260,9 @@ bool servers_work(struct dataplane *dp, bool heard)
 	if (s->stale || now_ms - s->routed_ms >= ROUTES_MS)
 		route_all(dp);
 	part = (t->groups + SWEEP_PARTS - 1) / SWEEP_PARTS;
-	if (!director_maps_wake(&dp->maps.director))
+	if (!xdp_maps_wake_servers(&dp->maps))
 		director_sweep(t, s->next_group, part, now);
-	director_maps_rest(&dp->maps.director);
+	xdp_maps_rest(&dp->maps);
 	s->next_group = (s->next_group + part) % t->groups;
 	director_collect(t, now);
 	if (!s->filtered || !lacks_filter(s) || programs_are_detached(dp))

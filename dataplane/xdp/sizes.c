@@ -4,67 +4,10 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "bpf/outgoing_key.h"
-#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/pins.h"
-#include "lbtables/lb_encryption.h"
-#include "lbtables/lb_overlay_types.h"
-#include "lbtables/lb_vip_types.h"
-
-const struct sizes_map sizes_maps[] = {
-    {"fl_config", FL_SIZE_COUNT, 0, CARRY_BYTES},
-    /* Old programs must not call new ones, which use other tables. */
-    {"fl_ipv6_tc", FL_SIZE_COUNT, 0, CARRY_NOTHING},
-    {IPV6_CALLS_ALONE, FL_SIZE_COUNT, 0, CARRY_NOTHING},
-    {IPV6_CALLS_DISPATCHED, FL_SIZE_COUNT, 0, CARRY_NOTHING},
-    {"fl_rings", FL_SIZE_RINGS, LB_RINGS_DEFAULT, CARRY_BYTES},
-    {"fl_settings", FL_SIZE_RINGS, LB_RINGS_DEFAULT, CARRY_BYTES},
-    {"fl_settings6", FL_SIZE_RINGS, LB_RINGS_DEFAULT, CARRY_BYTES},
-    {"fl_slots", FL_SIZE_SLOTS, LB_SLOTS_DEFAULT / 4, CARRY_BYTES},
-    {"fl_backends", FL_SIZE_BACKENDS, LB_BACKENDS_DEFAULT + LB_ROSTER_ROOM, CARRY_BYTES},
-    {"fl_backend_stats", FL_SIZE_BACKENDS, LB_BACKENDS_DEFAULT + LB_ROSTER_ROOM, CARRY_COUNTERS},
-    {"fl_tasks", FL_SIZE_TASKS, LB_TASKS_MAX, CARRY_BYTES},
-    {"fl_tasks6", FL_SIZE_TASKS, LB_TASKS_MAX, CARRY_BYTES},
-    {"fl_loads", FL_SIZE_TASKS, LB_TASKS_MAX, CARRY_BYTES}, /* the census corrects them */
-    {"fl_task_stats", FL_SIZE_TASKS, LB_TASKS_MAX, CARRY_COUNTERS},
-    {"fl_task_outcomes", FL_SIZE_TASKS, LB_TASKS_MAX, CARRY_COUNTERS},
-    {"fl_vias", FL_SIZE_VIAS, LB_VIAS_MAX, CARRY_BYTES},
-    {"fl_index", FL_SIZE_INDEX, LB_INDEX_BUCKETS_DEFAULT, CARRY_INDEX},
-    {"fl_access", FL_SIZE_ACCESS, LB_ACCESS_ROWS, CARRY_BYTES},
-    {"fl_outgoing", FL_SIZE_OUTGOING, FL_OUTGOING_MAX, CARRY_KEYS},
-    {"fl_endpoints", FL_SIZE_NETWORKS, LB_ENDPOINTS_MAX, CARRY_NOTHING},
-    {"fl_links", FL_SIZE_NETWORKS, LB_LINKS_MAX, CARRY_NOTHING},
-    {"fl_members", FL_SIZE_NETWORKS, LB_MEMBERS_MAX, CARRY_NOTHING},
-    {"fl_vip_flows", FL_SIZE_NETWORKS, LB_VIP_ENTRIES_MAX, CARRY_NOTHING},
-    {"fl_vip_queue", FL_SIZE_NETWORKS, LB_VIP_QUEUE_MAX, CARRY_NOTHING},
-    {"fl_vip_direct", FL_SIZE_NETWORKS, LB_VIP_DIRECT_SLOTS, CARRY_NOTHING},
-    {"fl_vip_counts", FL_SIZE_NETWORKS, LB_VIP_COUNTS_MAX, CARRY_NOTHING},
-    {"fl_key_ways", FL_SIZE_NETWORKS, LB_KEY_WAYS_MAX, CARRY_NOTHING},
-    {"fl_aliases", FL_SIZE_NETWORKS, LB_ALIASES_DEFAULT, CARRY_NOTHING},
-    {"fl_pools", FL_SIZE_POOLS, LB_POOLS_MAX, CARRY_BYTES},
-    {"fl_pools6", FL_SIZE_POOLS, LB_POOLS_MAX, CARRY_BYTES},
-    {"fl_servers", FL_SIZE_SERVERS, LB_SERVERS_MAX, CARRY_BYTES},
-    {"fl_servers6", FL_SIZE_SERVERS, LB_SERVERS_MAX, CARRY_BYTES},
-    {"fl_server_stats", FL_SIZE_SERVERS, LB_SERVERS_MAX, CARRY_COUNTERS},
-    {"fl_server_outcomes", FL_SIZE_SERVERS, LB_SERVERS_MAX, CARRY_COUNTERS},
-    {"fl_cells", FL_SIZE_CELLS, LB_CELLS_DEFAULT / 4, CARRY_BYTES},
-    {"fl_flows", FL_SIZE_FLOWS, LB_FLOW_BUCKETS_DEFAULT, CARRY_FLOWS},
-    {"fl_flows6", FL_SIZE_FLOWS, LB_FLOW_BUCKETS_DEFAULT, CARRY_FLOWS},
-    {"fl_spill", FL_SIZE_FLOWS, LB_SPILL_DEFAULT, CARRY_KEYS},
-    {"fl_spill6", FL_SIZE_FLOWS, LB_SPILL_DEFAULT, CARRY_KEYS},
-    {"fl_tags", FL_SIZE_CONNS, LB_CONN_GROUPS_DEFAULT, CARRY_FLOWS},
-    {"fl_conns", FL_SIZE_CONNS, LB_CONN_GROUPS_DEFAULT * LB_CONN_WAYS, CARRY_FLOWS},
-    {"fl_conns6", FL_SIZE_CONNS, LB_CONN_GROUPS_DEFAULT * LB_CONN_WAYS, CARRY_FLOWS},
-    {"fl_server_loads", FL_SIZE_CONNS, 0, CARRY_FLOWS},
-    {"fl_director", FL_SIZE_CONNS, 0, CARRY_BYTES},
-    {"fl_bindings", FL_SIZE_BINDINGS, LB_BINDING_BUCKETS, CARRY_CACHE},
-    {"fl_redirects", FL_SIZE_REDIRECTS, LB_REDIRECT_BUCKETS, CARRY_CACHE},
-    {"fl_connections", FL_SIZE_SOCKETS, FL_CONNECTIONS, CARRY_CACHE},
-    {0},
-};
 
 /* Ten services of ten backends fit, with their changes. docs/limits.md has the table. */
 static const struct fl_sizes least = {
@@ -93,16 +36,12 @@ enum { BESIDE_SERVERS = 3 };
 
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group)
 {
-	const struct sizes_map *map = sizes_maps;
-
-	while (map->group != group)
-		map++;
-	return map->full >> sizes->halvings[group];
+	return map_rows[map_of_group(group)].entries >> sizes->halvings[group];
 }
 
 int sizes_read(const char *pin_dir, struct fl_sizes *sizes)
 {
-	const int fd = pins_open_map(pin_dir, "fl_sizes", NULL);
+	const int fd = pins_open_map(pin_dir, XDP_MAP_SIZES, NULL);
 	int err;
 
 	*sizes = (struct fl_sizes){0};
@@ -115,26 +54,27 @@ int sizes_read(const char *pin_dir, struct fl_sizes *sizes)
 
 int sizes_write(const char *pin_dir, const struct fl_sizes *sizes)
 {
-	int fd = pins_open_map(pin_dir, "fl_sizes", NULL), err;
+	int fd = pins_open_map(pin_dir, XDP_MAP_SIZES, NULL), err;
+	const char *name = map_rows[XDP_MAP_SIZES].name;
 	const bool is_new = fd == -ENOENT;
 	char path[PATH_MAX];
 
 	if (is_new)
-		fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, "fl_sizes", sizeof(uint32_t), sizeof(*sizes), 1, NULL);
+		fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, name, sizeof(uint32_t), sizeof(*sizes), 1, NULL);
 	if (fd < 0)
 		return fd;
 	err = bpf_map_update_elem(fd, &(uint32_t){0}, sizes, BPF_ANY) ? -errno : 0;
-	if (!err && is_new && bpf_obj_pin(fd, pins_map_path(path, pin_dir, "fl_sizes")))
+	if (!err && is_new && bpf_obj_pin(fd, pins_map_path(path, pin_dir, name)))
 		err = -errno;
 	close(fd);
 	return err;
 }
 
-static bool is_pinned(const char *pin_dir, const char *name)
+static bool is_pinned(const char *pin_dir, enum xdp_map map)
 {
 	char path[PATH_MAX];
 
-	return !access(pins_map_path(path, pin_dir, name), F_OK);
+	return !access(pins_map_path(path, pin_dir, map_rows[map].name), F_OK);
 }
 
 /* The director's maps may come long after the others. */
@@ -143,9 +83,9 @@ static void fix_named(const char *pin_dir, const struct dp_options *o, struct fl
 	const uint64_t named[FL_SIZE_COUNT] = {[FL_SIZE_SLOTS] = o->slots, [FL_SIZE_CELLS] = o->slots, [FL_SIZE_BACKENDS] = o->backends,
 					       [FL_SIZE_FLOWS] = o->flows, [FL_SIZE_CONNS] = o->flows};
 
-	for (const struct sizes_map *map = sizes_maps + 1; map->name; map++)
-		if (map->group != map[-1].group && named[map->group] && !is_pinned(pin_dir, map->name))
-			sizes->halvings[map->group] = 0;
+	for (enum fl_size group = 0; group < FL_SIZE_COUNT; group++)
+		if (named[group] && !is_pinned(pin_dir, map_of_group(group)))
+			sizes->halvings[group] = 0;
 }
 
 int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes *sizes)
@@ -154,7 +94,7 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 
 	if (err && err != -ENOENT)
 		return err;
-	if (err && o->grows && !is_pinned(pin_dir, "fl_config")) {
+	if (err && o->grows && !is_pinned(pin_dir, XDP_MAP_CONFIG)) {
 		*sizes = least;
 		if (o->servers) {
 			sizes->halvings[FL_SIZE_SLOTS] += BESIDE_SERVERS;
@@ -165,16 +105,79 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 	return sizes_write(pin_dir, sizes);
 }
 
-int sizes_prepare(struct bpf_object *object, const char *pin_dir)
+static uint32_t power_of_two(uint64_t n, uint32_t max)
 {
-	struct fl_sizes sizes;
-	int err = sizes_read(pin_dir, &sizes);
+	uint32_t p = 1;
 
-	for (const struct sizes_map *row = sizes_maps; !err && row->name; row++) {
-		struct bpf_map *map = row->full && sizes.halvings[row->group] ? bpf_object__find_map_by_name(object, row->name) : NULL;
+	while (p < n && p < max)
+		p *= 2;
+	return p;
+}
 
-		if (map && bpf_map__pin_path(map))
-			err = bpf_map__set_max_entries(map, row->full >> sizes.halvings[row->group]);
+static uint32_t pinned_entries(const char *pin_dir, enum xdp_map map)
+{
+	return pin_dir ? pins_entries(pin_dir, map) : 0;
+}
+
+/* A flow has two entries, and each entry has two groups to choose from. */
+static uint32_t conn_groups(const char *pin_dir, uint64_t flows)
+{
+	const uint64_t wanted = (2 * flows + LB_CONN_WAYS - 1) / LB_CONN_WAYS;
+
+	return pinned_entries(pin_dir, XDP_MAP_TAGS) ?: pinned_entries(pin_dir, XDP_MAP_CONNS) / LB_CONN_WAYS
+		   ?: flows ? power_of_two(wanted < 2 ? 2 : wanted, LB_CONN_GROUPS_MAX) : 0;
+}
+
+/* Of a new map that does not start small. 0: as its row says. */
+static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, enum xdp_map map)
+{
+	enum { BUCKETS_MAX = 1 << 30 };
+
+	switch (map) {
+	case XDP_MAP_FLOWS:
+		return o->flows ? power_of_two((o->flows + LB_WAYS - 1) / LB_WAYS, BUCKETS_MAX) : 0;
+	case XDP_MAP_SPILL: /* a flow table that is filled to its size spills about an eighth */
+		return o->flows / LB_WAYS > LB_SPILL_DEFAULT ? power_of_two(o->flows / LB_WAYS, BUCKETS_MAX) : 0;
+	case XDP_MAP_FLOWS6:
+		return pinned_entries(pin_dir, XDP_MAP_FLOWS);
+	case XDP_MAP_SPILL6:
+		return pinned_entries(pin_dir, XDP_MAP_SPILL);
+	case XDP_MAP_TASK_OUTCOMES:
+		return OUTCOMES_TASK_IDS;
+	case XDP_MAP_SLOTS:
+	case XDP_MAP_CELLS:
+		return (uint32_t)((o->slots + 3) / 4);
+	case XDP_MAP_BACKENDS:
+	case XDP_MAP_BACKEND_STATS:
+		return o->backends ? (uint32_t)o->backends + LB_ROSTER_ROOM : 0;
+	case XDP_MAP_TAGS:
+		return conn_groups(pin_dir, o->flows);
+	case XDP_MAP_CONNS:
+	case XDP_MAP_CONNS6:
+		return conn_groups(pin_dir, o->flows) * LB_CONN_WAYS;
+	default:
+		return 0;
 	}
-	return err == -ENOENT ? 0 : err;
+}
+
+int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *o, uint32_t features)
+{
+	struct fl_sizes sizes = {0};
+	char path[PATH_MAX];
+	int err = pin_dir ? sizes_read(pin_dir, &sizes) : 0;
+
+	err = err == -ENOENT ? 0 : err;
+	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
+		const struct map_row *row = &map_rows[i];
+		struct bpf_map *map = map_feature(i) & features ? bpf_object__find_map_by_name(object, row->name) : NULL;
+		const uint8_t halvings = row->grows ? sizes.halvings[row->group] : 0;
+
+		if (!map || bpf_map__fd(map) >= 0)
+			continue;
+		err = bpf_map__set_max_entries(map, pinned_entries(pin_dir, i) ?: halvings ? row->entries >> halvings
+											   : named_entries(pin_dir, o, i) ?: row->entries);
+		if (!err && pin_dir)
+			err = bpf_map__set_pin_path(map, pins_map_path(path, pin_dir, row->name));
+	}
+	return err;
 }

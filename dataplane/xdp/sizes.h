@@ -5,27 +5,8 @@
  * How large each map is. The pinned struct fl_sizes says for each group of maps how often its full size is halved. A
  * group with 0 never changes: it has the default size, or the one that the user or an earlier release gave it.
  */
-#include "bpf/sizes.h"
 #include "dataplane/dataplane.h"
-
-/* How a map's contents get into its successor (carry.h). */
-enum sizes_carry {
-	CARRY_NOTHING,
-	CARRY_BYTES,    /* an array that the writer fills */
-	CARRY_INDEX,    /* rehashed */
-	CARRY_COUNTERS, /* earlier.h */
-	CARRY_KEYS,     /* a hash map */
-	CARRY_CACHE,    /* rehashed; each way begins with its key */
-	CARRY_FLOWS,    /* by flows_merge or director_merge */
-};
-
-struct sizes_map {
-	const char *name;
-	enum fl_size group; /* FL_SIZE_COUNT: each growth renews it */
-	uint32_t full;      /* entries; 0: it is renewed with its group, at the same size */
-	enum sizes_carry carry;
-};
-extern const struct sizes_map sizes_maps[]; /* ends with a NULL name */
+#include "dataplane/xdp/map_rows.h"
 
 struct bpf_object;
 
@@ -34,8 +15,9 @@ int sizes_begin(const char *pin_dir, const struct dp_options *options, struct fl
 /* 0 or a negative errno; *sizes is all zeros then. */
 int sizes_read(const char *pin_dir, struct fl_sizes *sizes);
 int sizes_write(const char *pin_dir, const struct fl_sizes *sizes);
-/* Before an object is loaded, and after its pin paths are set: shrinks its pinned maps as the record says. */
-int sizes_prepare(struct bpf_object *object, const char *pin_dir);
+/* Before an object is loaded: sizes and pins its maps of these features, unless it shares them. A pinned map keeps its size.
+ * pin_dir NULL: they are not pinned. */
+int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *options, uint32_t features);
 /* Of the group's first map. */
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group);
 #endif

@@ -30,7 +30,7 @@ static const char *const hooks[] = {"fl_getpeername4", "fl_getpeername6", "fl_re
 				    "fl_sendmsg4"};
 enum { HOOKS = sizeof(hooks) / sizeof(hooks[0]) };
 /* Maps of what sockets asked for, and of tasks' namespaces: kept for the next daemon's programs. */
-static const char *const kept[] = {"fl_sockets", "fl_connections", "fl_namespaces"};
+static const enum xdp_map kept[] = {XDP_MAP_SOCKETS, XDP_MAP_CONNECTIONS, XDP_MAP_NAMESPACES};
 enum { KEPT = sizeof(kept) / sizeof(kept[0]) };
 
 static int pin_path(char path[PATH_MAX], const char *pin_dir, const char *name)
@@ -98,55 +98,31 @@ int sockets_namespace(uint64_t *cookie)
 	return err;
 }
 
-/* The tables are those of the other programs. */
-static int use_maps(struct fl_socket *socket, const struct xdp_maps *maps, const char *pin_dir)
+static int pin_maps(struct fl_socket *socket, const char *pin_dir)
 {
 	char path[PATH_MAX];
 	int err = 0;
 
-	for (int i = 0; i < XDP_MAP_COUNT && !err; i++) {
-		struct bpf_map *map = bpf_object__find_map_by_name(socket->obj, xdp_map_names[i]);
-
-		if (!map)
-			continue;
-		err = bpf_map__set_pin_path(map, NULL);
-		if (!err)
-			err = bpf_map__reuse_fd(map, maps->fd[i]);
-	}
-	for (int i = 0; i < KEPT && !err; i++) {
-		err = pin_path(path, pin_dir, kept[i]);
-		if (!err)
-			err = bpf_map__set_pin_path(
-			    bpf_object__find_map_by_name(socket->obj, kept[i]), path);
-	}
+	for (int i = 0; i < KEPT && !err; i++)
+		err = pin_path(path, pin_dir, map_rows[kept[i]].name)
+			  ?: bpf_map__set_pin_path(bpf_object__find_map_by_name(socket->obj, map_rows[kept[i]].name), path);
 	return err;
-}
-
-static int use_maps6(struct fl_socket *socket, const struct xdp_maps *maps)
-{
-	int err = bpf_map__set_pin_path(socket->maps.fl_ports6, NULL) ?: bpf_map__set_pin_path(socket->maps.fl_addresses6, NULL);
-
-	socket->rodata->fl_ipv6 = maps->tables.ipv6.config != NULL;
-	if (err || !socket->rodata->fl_ipv6)
-		return err;
-	return bpf_map__reuse_fd(socket->maps.fl_ports6, maps->ipv6.fd[IPV6_MAP_PORTS])
-		   ?: bpf_map__reuse_fd(socket->maps.fl_addresses6, maps->ipv6.fd[IPV6_MAP_ADDRESSES]);
 }
 
 /* A table that starts small is pinned with the others, because it grows with them. */
 static int size_maps(struct fl_socket *socket, const char *pin_dir)
 {
+	struct bpf_map *connections = socket->maps.fl_connections;
 	char path[PATH_MAX];
 	struct fl_sizes sizes;
 	int err = 0;
 
-	if (sizes_read(pin_dir, &sizes) ||
-	    (!sizes.halvings[FL_SIZE_SOCKETS] && access(pins_map_path(path, pin_dir, "fl_connections"), F_OK)))
-		return sizes_prepare(socket->obj, pin_dir);
+	if (sizes_read(pin_dir, &sizes) || (!sizes.halvings[FL_SIZE_SOCKETS] && !pins_entries(pin_dir, XDP_MAP_CONNECTIONS)))
+		return 0;
 	if (socket->rodata->fl_all) /* it is never read */
 		err = bpf_map__set_pin_path(socket->maps.fl_namespaces, NULL) ?: bpf_map__set_max_entries(socket->maps.fl_namespaces, 1);
-	return err ?: bpf_map__set_pin_path(socket->maps.fl_connections, pins_map_path(path, pin_dir, "fl_connections"))
-		   ?: sizes_prepare(socket->obj, pin_dir);
+	return err ?: bpf_map__set_pin_path(connections, pins_map_path(path, pin_dir, map_rows[XDP_MAP_CONNECTIONS].name))
+		   ?: bpf_map__set_max_entries(connections, sizes_entries(&sizes, FL_SIZE_SOCKETS));
 }
 
 /* False: nothing was kept. */
@@ -156,7 +132,7 @@ static bool forget(const char *pin_dir)
 	bool forgot = false;
 
 	for (int i = 0; i < KEPT; i++)
-		forgot = (!pin_path(path, pin_dir, kept[i]) && !unlink(path)) || forgot;
+		forgot = (!pin_path(path, pin_dir, map_rows[kept[i]].name) && !unlink(path)) || forgot;
 	return forgot;
 }
 
@@ -170,12 +146,9 @@ static int load(struct fl_socket **out, const struct xdp_maps *maps, const char 
 		socket->rodata->fl_home = home;
 		socket->rodata->fl_all = all;
 		socket->rodata->fl_directs = maps->tables.director.director != NULL;
-		err = use_maps(socket, maps, pin_dir) ?: use_maps6(socket, maps);
+		socket->rodata->fl_ipv6 = maps->tables.ipv6.config != NULL;
+		err = xdp_maps_share(maps, socket->obj) ?: pin_maps(socket, pin_dir) ?: size_maps(socket, pin_dir) ?: fl_socket__load(socket);
 	}
-	if (!err && socket->rodata->fl_directs)
-		err = director_maps_prepare(socket->obj, pin_dir, 0, 0);
-	if (!err)
-		err = size_maps(socket, pin_dir) ?: fl_socket__load(socket);
 	if (err) {
 		fl_socket__destroy(socket);
 		return err;
@@ -276,7 +249,7 @@ int sockets_attach(const char *pin_dir, const char *cgroup, bool all, const stru
 int sockets_namespaces_map(const char *pin_dir)
 {
 	char path[PATH_MAX];
-	int fd = pin_path(path, pin_dir, "fl_namespaces");
+	int fd = pin_path(path, pin_dir, map_rows[XDP_MAP_NAMESPACES].name);
 
 	if (!fd)
 		fd = bpf_obj_get(path);

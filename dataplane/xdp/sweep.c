@@ -46,7 +46,7 @@ void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, enum lb_fami
 		return;
 	sweep->swept_at_ms = now_ms;
 	sweep_buckets(sweep, program, *flow_table_of(&maps->tables, family).mask + 1);
-	sweep_spilled(sweep, program, family == LB_FAMILY_IPV6 ? maps->ipv6.fd[IPV6_MAP_SPILL] : maps->fd[XDP_MAP_SPILL]);
+	sweep_spilled(sweep, program, maps->fd[family == LB_FAMILY_IPV6 ? XDP_MAP_SPILL6 : XDP_MAP_SPILL]);
 }
 
 struct spill_detour {
@@ -76,5 +76,5 @@ static void detour_flow6(void *context, const struct lb_spill_key *key, const st
 void sweep_detour_spilled(const struct xdp_maps *maps, const struct tables_detours *detours)
 {
 	xdp_maps_each_spilled(maps, detour_flow, &(struct spill_detour){maps->fd[XDP_MAP_SPILL], detours});
-	ipv6_maps_each_spilled(&maps->ipv6, detour_flow6, &(struct spill_detour){maps->ipv6.fd[IPV6_MAP_SPILL], detours});
+	xdp_maps_each_spilled6(maps, detour_flow6, &(struct spill_detour){maps->fd[XDP_MAP_SPILL6], detours});
 }

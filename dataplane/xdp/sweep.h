@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_XDP_SWEEP_H
 #define FL_DATAPLANE_XDP_SWEEP_H
 /* Runs the sweep (lbtables/lb_sweep.h) over a part of the flows each second. */
-#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/entries.h"
 #include "lbtables/tables.h"
 
 enum {

@@ -17,7 +17,7 @@
 #include "dataplane/machine/probe.h"
 #include "dataplane/status.h"
 #include "dataplane/view_ipv6.h"
-#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/entries.h"
 #include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/vip_counts.h"
@@ -38,7 +38,7 @@ static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mod
 
 	if (!view)
 		return error_set(error, -ENOMEM, "out of memory");
-	err = xdp_maps_open(&view->maps, pin_dir ? pin_dir : DP_PIN_DIR, (int)mode, error);
+	err = xdp_maps_open(&view->maps, pin_dir ? pin_dir : DP_PIN_DIR, mode, error);
 	if (err) {
 		free(view);
 		return err;
@@ -128,8 +128,11 @@ void dp_view_status(const struct dp_view *view, struct dp_status *out)
 
 bool dp_view_hooks(const struct dp_view *view, struct hook_counters *out)
 {
-	return view->maps.fd[XDP_MAP_HOOKS] >= 0 &&
-	       !xdp_maps_sum(&view->maps, XDP_MAP_HOOKS, 0, out, sizeof(*out));
+	struct fl_counters counters;
+	const int err = xdp_maps_counters(&view->maps, view->pin_dir, &counters);
+
+	*out = counters.hooks;
+	return !err;
 }
 
 bool dp_view_ipsec(const struct dp_view *view, struct lb_ipsec *out)
@@ -155,55 +158,27 @@ struct lb_floods *dp_view_floods(struct dp_view *view)
 	return xdp_maps_floods(&view->maps);
 }
 
-int dp_view_director_reasons(const struct dp_view *view, struct lb_director_counters *out)
-{
-	const int err = view->maps.tables.director.director
-			    ? director_maps_sum(&view->maps.director, DIRECTOR_MAP_REASONS, 0, out, sizeof(*out))
-			    : -ENOENT;
-
-	for (uint32_t i = 0; !err && i < dpdk_state_directors(&view->dpdk); i++)
-		add_words(out, &dpdk_state_director(&view->dpdk, i)->reasons, sizeof(*out));
-	return err;
-}
-
 int dp_view_server(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
 {
-	const int err = view->maps.tables.director.director
-			    ? director_maps_sum(&view->maps.director, DIRECTOR_MAP_SERVER_STATS, id, out, sizeof(*out))
-			    : -ENOENT;
+	const int err = view->maps.tables.director.director ? xdp_maps_sum(&view->maps, XDP_MAP_SERVER_STATS, id, out, sizeof(*out)) : -ENOENT;
 
 	for (uint32_t i = 0; !err && i < dpdk_state_directors(&view->dpdk); i++)
 		add_words(out, &dpdk_state_director(&view->dpdk, i)->servers[id], sizeof(*out));
 	return err;
 }
 
-int dp_view_reasons6(const struct dp_view *view, struct lb_reason_counters *out)
+int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *all, struct lb_reason_counters *ipv6)
 {
-	const int err = ipv6_maps_reasons(&view->maps.ipv6, out);
+	struct fl_counters counters;
+	const int err = xdp_maps_counters(&view->maps, view->pin_dir, &counters);
 
-	for (uint32_t i = 0; !err && view->dpdk.shared && i < view->dpdk.shared->lcores; i++)
-		if (dpdk_state_reasons6(&view->dpdk, i))
-			add_words(out, dpdk_state_reasons6(&view->dpdk, i), sizeof(*out));
-	return err;
-}
-
-int dp_view_reasons(const struct dp_view *view, struct lb_reason_counters *out)
-{
-	int err = xdp_maps_sum(&view->maps, XDP_MAP_REASONS, 0, out, sizeof(*out));
-	struct lb_reason_counters ipv6;
-
-	if (!err && !ipv6_maps_reasons(&view->maps.ipv6, &ipv6))
-		add_words(out, &ipv6, sizeof(*out));
-	for (uint32_t i = 0; !err && view->dpdk.shared && i < view->dpdk.shared->lcores; i++)
-		add_words(out, &dpdk_state_counters(&view->dpdk, i)->reasons, sizeof(*out));
-	return err;
-}
-
-int dp_view_more_reasons(const struct dp_view *view, struct lb_more_counters *out)
-{
-	if (view->maps.fd[XDP_MAP_MORE_REASONS] >= 0)
-		return xdp_maps_sum(&view->maps, XDP_MAP_MORE_REASONS, 0, out, sizeof(*out));
-	*out = (struct lb_more_counters){0}; /* the daemon of an earlier release runs */
+	if (err && err != -ENODATA)
+		return err;
+	add_words(&counters.ipv4, &counters.ipv6, sizeof(counters.ipv4));
+	dpdk_state_add_reasons(&view->dpdk, &counters.ipv4, &counters.ipv6);
+	*all = counters.ipv4;
+	if (ipv6)
+		*ipv6 = counters.ipv6;
 	return 0;
 }
 
@@ -248,7 +223,7 @@ void dp_view_spilled(const struct dp_view *view, void (*each)(void *context, con
 void dp_view_spilled6(const struct dp_view *view,
 		      void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow), void *context)
 {
-	ipv6_maps_each_spilled(&view->maps.ipv6, each, context);
+	xdp_maps_each_spilled6(&view->maps, each, context);
 }
 
 int dp_view_task(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
@@ -302,7 +277,7 @@ static int on_sample(void *context, void *data, size_t size)
 /* By the pin, because a growth renews the config. */
 static int set_sampling(const struct dp_view *view, uint32_t mask)
 {
-	const int fd = pins_open_map(view->pin_dir, "fl_config", NULL);
+	const int fd = pins_open_map(view->pin_dir, XDP_MAP_CONFIG, NULL);
 	struct lb_config *config = fd < 0 ? MAP_FAILED : mmap(NULL, sizeof(*config), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	const int err = config == MAP_FAILED ? -errno : 0;
 

@@ -25,6 +25,7 @@
 #include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
+#include "dataplane/xdp/stages.h"
 #include "lbtables/task_ids.h"
 
 static void grace(void *context)
@@ -74,13 +75,11 @@ static void release(struct dataplane *dp)
 	announcer_close(dp->announcer);
 	outgoing_close(&dp->outgoing);
 	tables_close(dp->tables);
+	loader_close(dp);
 	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
 	ipsec_close(&dp->ipsec);
 	encryption_close(&dp->encryption);
-	ipv6_close(&dp->ipv6);
-	loaded_close(&dp->xdp);
-	tc_programs_close(&dp->tc);
 	free(dp->peers);
 	free(dp->peer_mtus);
 	free(dp->peer_hops);
@@ -105,7 +104,7 @@ static void xdp_close(struct dataplane *dp)
 
 static int open_tables(struct dataplane *dp, struct error *error)
 {
-	int err = xdp_maps_open(&dp->maps, dp->pin_dir, 1, error);
+	int err = xdp_maps_open(&dp->maps, dp->pin_dir, XDP_MAPS_WRITE, error);
 	uint64_t jiffies;
 
 	if (err)
@@ -127,7 +126,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 	dp->neighbours = neighbours_open();
 	if (!dp->neighbours)
 		return error_set(error, -errno, "cannot open a netlink socket: %s", strerror(errno));
-	dp->maps.director.may_rest = dp->growth.options.grows;
+	dp->maps.is_small = dp->growth.options.grows;
 	xdp_maps_rest(&dp->maps);
 	jiffies = probe_jiffies(&dp->hz);
 	flow_room_begin(&dp->flow_room, &dp->maps, jiffies, dp->hz);
@@ -168,8 +167,6 @@ static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_ho
 	dp->events = events;
 	dp->uplink_mode = o->uplink_mode;
 	dp->hooks = hooks;
-	for (int i = 0; i < XDP_MAP_COUNT; i++)
-		dp->maps.fd[i] = -1;
 	snprintf(dp->pin_dir, sizeof(dp->pin_dir), "%s", o->pin_dir ? o->pin_dir : DP_PIN_DIR);
 	snprintf(dp->uplink_name, sizeof(dp->uplink_name), "%s", o->uplink);
 	snprintf(dp->cgroup, sizeof(dp->cgroup), "%s", o->cgroup ? o->cgroup : "");
@@ -198,7 +195,7 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 	if (!err)
 		err = watch_events(dp, error);
 	if (!err && dp->maps.tables.ipv6.config)
-		err = ipv6_start(dp, error);
+		err = ipv6_start(dp, 0, error);
 	if (!err)
 		err = growth_switch(dp, error);
 	if (!err)
@@ -316,9 +313,10 @@ static void follow_connections(struct dataplane *dp)
 		return;
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-	if (!dp->tc.constants.servers_only) /* else it has no tasks, and so no flows */
-		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, tc_program(&dp->tc, TC_SWEEP), now_ms);
-	ipv6_sweep(dp, now_ms);
+	if (!dp->loader.constants.servers_only) /* else it has no tasks, and so no flows */
+		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP), now_ms);
+	if (dp->loader.features & FOR_IPV6)
+		sweep_follow(&dp->sweep6, &dp->maps, LB_FAMILY_IPV6, loader_program(dp, FL_PROGRAM_SWEEP6), now_ms);
 	route_probes(dp);
 	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
 		return;
@@ -378,7 +376,7 @@ static void unreserve(const char *pin_dir)
 
 	if (!dp)
 		return;
-	if (!xdp_maps_open(&dp->maps, pin_dir, 1, NULL)) { /* a writer's: not all of the big ones */
+	if (!xdp_maps_open(&dp->maps, pin_dir, XDP_MAPS_WRITE, NULL)) { /* a writer's: not all of the big ones */
 		reserve_published_ports(&dp->maps.tables, dp->reserved);
 		servers_reserve(&dp->maps.tables.director, dp->reserved);
 		reserve_ports(dp->reserved, none, NULL);
@@ -409,6 +407,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	cutter_remove();
 	tunnel_port_remove();
 	unreserve(pin_dir);
+	stages_unpin(pin_dir);
 	growth_unpin(pin_dir);
 	attach_remove_sockets_map(pin_dir);
 	rmdir(pin_dir);

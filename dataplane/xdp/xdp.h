@@ -18,13 +18,14 @@
 #include "dataplane/xdp/attach.h"
 #include "dataplane/xdp/compiled.h"
 #include "dataplane/xdp/encryption.h"
+#include "dataplane/xdp/entries.h"
 #include "dataplane/xdp/flow_room.h"
 #include "dataplane/xdp/growth.h"
 #include "dataplane/xdp/hairpin.h"
 #include "dataplane/xdp/ipsec.h"
 #include "dataplane/xdp/ipv6.h"
 #include "dataplane/xdp/liveness.h"
-#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/loader.h"
 #include "dataplane/xdp/namespaces.h"
 #include "dataplane/xdp/networks.h"
 #include "dataplane/xdp/outgoing.h"
@@ -33,7 +34,6 @@
 #include "dataplane/xdp/sockets.h"
 #include "dataplane/xdp/recount.h"
 #include "dataplane/xdp/sweep.h"
-#include "dataplane/xdp/tc_programs.h"
 #include "dataplane/xdp/tunnel6.h"
 #include "dataplane/xdp/tunnel_port.h"
 
@@ -69,9 +69,8 @@ struct dataplane {
 	bool has_pinned_status; /* this process has written it */
 	struct self_test self_test;
 	bool tests_itself;
-	struct loaded xdp;    /* the maps of the attached XDP program */
-	uint32_t xdp_vlan_be; /* its fl_vlan_be */
-	struct tc_programs tc;
+	struct loader loader;
+	bool has_applied;
 	bool is_new;          /* this process has made the tables, and not applied a mesh yet */
 	bool sockets_are_due; /* the next apply attaches the socket hooks */
 	enum xdp_mode mode;
@@ -79,9 +78,7 @@ struct dataplane {
 	struct tables *tables; /* NULL: xdp_reopen has failed */
 	struct growth growth;
 	struct flow_room flow_room;
-	struct sweep sweep;
-	struct ipv6 ipv6;
-	bool directs; /* the programs have the director */
+	struct sweep sweep, sweep6;
 	struct servers servers;
 	struct recount recount;
 	struct liveness liveness;

@@ -109,7 +109,7 @@ lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, 
 {
 	struct lb_task_counters *c = lb_env_server_counters(env, lb_conn_server(d->flow.conn.word));
 
-	lb_director_count(env, reply ? LB_REASON_SERVER_REPLY : LB_REASON_SERVER_REQUEST);
+	lb_env_count(env, reply ? LB_REASON_SERVER_REPLY : LB_REASON_SERVER_REQUEST);
 	if (c && reply) {
 		c->tx_packets++;
 		c->tx_bytes += bytes;

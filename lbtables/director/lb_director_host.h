@@ -8,10 +8,6 @@
 #define LB_ENV_DIRECTED6(env) ((env)->directed6)
 #include "lbtables/director/lb_director_env_tables.h"
 
-lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env)
-{
-	return &env->director_reasons;
-}
 lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id)
 {
 	return env->server_counters && id < LB_SERVERS_MAX ? &env->server_counters[id] : NULL;
@@ -60,7 +56,7 @@ static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, co
 		lb_write_reset(frame.data, p);
 		f->length = LB_RESET_FRAME;
 	}
-	lb_director_count(env, d->reason);
+	lb_env_count(env, d->reason);
 	return action;
 }
 

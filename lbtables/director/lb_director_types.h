@@ -221,35 +221,6 @@ lb_inline int32_t lb_conn_idle(uint64_t word, uint32_t now)
 	return (int32_t)(now - (uint32_t)(word >> 32));
 }
 
-/* The director's own reasons. They follow LB_REASONS, and new ones go to the end. */
-#define LB_DIRECTOR_REASONS(X)                                                                     \
-	X(SERVER_REQUEST, "server_request", "client's packet: forwarded to a server")              \
-	X(SERVER_REPLY, "server_reply", "server's reply: translated and forwarded to the client")  \
-	X(SERVER_RESET, "server_reset", "unknown connection, or its server is down: reset")        \
-	X(SERVER_ADOPTED, "server_adopted",                                                        \
-	  "unknown connection: continued at the server that its hash selects")                     \
-	X(SERVERS_FULL, "servers_full",                                                            \
-	  "all servers have max_connections open: answered with port unreachable")                 \
-	X(SERVER_PATH_MTU, "server_path_mtu", "a router reported the MTU of the tunnel to a server") \
-	X(DROP_SERVER_ROUTE, "drop_server_route", "no route leads to the server, or to its client") \
-	X(DROP_SOURCE_PORTS, "drop_source_ports",                                                  \
-	  "no source port towards the server is free: add addresses to the service's sources")     \
-	X(DROP_SERVER_FLOWS, "drop_server_flows",                                                  \
-	  "no capacity for a new flow to a server: raise limits.flows")
-
-enum { LB_DIRECTOR_REASON_FIRST = 64, LB_DIRECTOR_REASONS_MAX = 32 };
-enum lb_director_reason {
-	LB_DIRECTOR_REASON_BEFORE = LB_DIRECTOR_REASON_FIRST - 1,
-#define LB_REASON_ENUM(name, text, help) LB_REASON_##name,
-	LB_DIRECTOR_REASONS(LB_REASON_ENUM)
-#undef LB_REASON_ENUM
-	    LB_DIRECTOR_REASON_END
-};
-_Static_assert(LB_DIRECTOR_REASON_END <= LB_DIRECTOR_REASON_FIRST + LB_DIRECTOR_REASONS_MAX, "");
-struct lb_director_counters {
-	uint64_t packets[LB_DIRECTOR_REASONS_MAX]; /* by reason less LB_DIRECTOR_REASON_FIRST */
-};
-
 /* A lookup in the flow table. In: addrs, ports, and the kind in word. Out: the entry. */
 struct lb_lookup {
 	struct lb_conn conn;
@@ -295,7 +266,7 @@ struct lb_directed {
 	uint32_t state; /* what the packet shows, for lb_conn_with_state */
 	uint16_t target_port_be;
 	bool opening;
-	uint8_t reason; /* enum lb_reason or enum lb_director_reason */
+	uint8_t reason; /* enum lb_reason */
 	uint8_t icmp_type, icmp_code;
 	uint16_t icmp_mtu;
 	/* For lb_direct_write_tunnel. */

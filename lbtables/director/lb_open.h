@@ -12,23 +12,8 @@ enum {
 	LB_PORT_PROBES_FREE = 8, /* after these, a port that gives way will do */
 };
 
-/* The target supplies this CPU's counters. The server's may be NULL. */
-lb_inline struct lb_director_counters *lb_env_director_counters(struct lb_env *env);
+/* The target supplies this CPU's counters of a server, or NULL. */
 lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id);
-
-lb_inline void lb_director_count(struct lb_env *env, uint32_t reason)
-{
-	struct lb_director_counters *c;
-
-	if (reason < LB_DIRECTOR_REASON_FIRST) {
-		__asm__("" : "+r"(reason)); /* keeps the mask: Linux 6.1 may see the comparison on another copy */
-		lb_env_count(env, (enum lb_reason)(reason % LB_DIRECTOR_REASON_FIRST));
-		return;
-	}
-	c = lb_env_director_counters(env);
-	if (c)
-		c->packets[reason % LB_DIRECTOR_REASONS_MAX]++;
-}
 
 lb_inline int lb_direct_drop(struct lb_directed *d, uint32_t reason)
 {
@@ -321,7 +306,7 @@ lb_inline int lb_open_picked(struct lb_env *env, struct lb_directed *d, const st
 	if (port == LB_PROBE_FULL || lb_conn_insert(env, &d->flow) != LB_CLAIMED)
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
 	if (adopts)
-		lb_director_count(env, LB_REASON_SERVER_ADOPTED);
+		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
 	if (d->opening)
 		lb_outcome_server_syn(env, &d->flow.conn);
 	counters = lb_env_server_counters(env, d->pick.server);
@@ -369,7 +354,7 @@ lb_cold int lb_open(struct lb_env *env, struct lb_directed *d)
 	if (!server)
 		return adopts ? lb_direct_reset(d)
 			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,
-					       d->pick.full ? (uint32_t)LB_REASON_SERVERS_FULL : (uint32_t)LB_REASON_ICMP_UNREACHABLE);
+					       d->pick.full ? LB_REASON_SERVERS_FULL : LB_REASON_ICMP_UNREACHABLE);
 	return lb_open_picked(env, d, server, adopts);
 }
 #endif

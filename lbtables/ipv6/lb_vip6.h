@@ -78,6 +78,6 @@ lb_inline void lb_vip6_apply(struct lb_env *env, const struct lb_frame *frame, c
 	    !lb_overlay6_parse_frame(env, frame, &p) || lb_parse_ports6(p6, &p, frame->end) != LB_PARSED_OK)
 		return;
 	lb_vip6_rewrite(p6, &p, &q->to, v);
-	lb_count(env, q->key.scope & LB_VIP_SCOPE_INBOUND ? LB_REASON_VIP_ANSWER : LB_REASON_VIP_REQUEST);
+	lb_env_count(env, q->key.scope & LB_VIP_SCOPE_INBOUND ? LB_REASON_VIP_ANSWER : LB_REASON_VIP_REQUEST);
 }
 #endif

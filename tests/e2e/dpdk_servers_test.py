@@ -43,10 +43,10 @@ class Servers:
 
     def by_forwarder(self):
         """(requests, replies): all that were counted, less the kernel's."""
-        kernel = json.loads(self.node.output("bpftool -j map lookup pinned /sys/fs/bpf/fairlead/maps/fl_director_stats key 0 0 0 0"))
+        kernel = json.loads(self.node.output("bpftool -j map lookup pinned /sys/fs/bpf/fairlead/maps/fl_counters key 0 0 0 0"))
         counts = reasons(self.node)
-        return tuple(counts[name] - sum(cpu["value"]["packets"][i] for cpu in kernel["formatted"]["values"])
-                     for i, name in enumerate(("server_request", "server_reply")))
+        return tuple(counts[name] - sum(cpu["value"]["ipv4"]["packets"][list(counts).index(name)] for cpu in kernel["formatted"]["values"])
+                     for name in ("server_request", "server_reply"))
 
     def forwarder_takes(self, forward):
         before = self.by_forwarder()

@@ -71,7 +71,7 @@ class DpdkEntry(PublishedPort):
     def kernel_runs(self):
         """Packets that the node's XDP program encapsulated or returned itself."""
         per_cpu = json.loads(self.entry.output(
-            "bpftool -j map lookup pinned /sys/fs/bpf/fairlead/maps/fl_reasons key 0 0 0 0"))
+            "bpftool -j map lookup pinned /sys/fs/bpf/fairlead/maps/fl_counters key 0 0 0 0"))
         names = list(reasons(self.entry))
         words = [0] * len(names)
         for cpu in per_cpu["values"]:

@@ -16,9 +16,9 @@ class Ipv6DpdkTest(ipv6_test.Ipv6Test):
 
     def counted_by_kernel(self):
         """Packets that XDP and tc have counted, but for those that were left to the kernel."""
-        per_cpu = json.loads(self.entry.output("bpftool -j map lookup pinned /sys/fs/bpf/fairlead/maps/fl_reasons6 key 0 0 0 0"))
+        per_cpu = json.loads(self.entry.output("bpftool -j map lookup pinned /sys/fs/bpf/fairlead/maps/fl_counters key 0 0 0 0"))
         names = list(ipv6_test.reasons(self.entry))
-        return sum(cpu["value"]["packets"][names.index(name)] for cpu in per_cpu["formatted"]["values"]
+        return sum(cpu["value"]["ipv6"]["packets"][names.index(name)] for cpu in per_cpu["formatted"]["values"]
                    for name in ("entry_remote", "tunnel_return"))
 
     def only_dpdk_forwards(self):

@@ -13,6 +13,7 @@ import time
 
 from support import BUILD, RESET_AT_CLOSE, TIMEOUT_S, WEB, inside
 
+from lab import slots
 from lab.servers import HTTP, Farm, service
 
 PROGRAM = BUILD / "agent/balancer/fairlead-balancer"
@@ -71,7 +72,6 @@ class SmallNode:
     def libraries(self):
         return set(re.findall(r"/lib([\w+]+)[^/\n]*\.so[.\d]*$", self.proc("maps"), re.MULTILINE))
 
-    def tc_program(self):
-        """What bpftool says of the uplink's filter."""
-        number = re.search(r" id (\d+)", self.host.run("tc filter show dev eth0 ingress").stdout)[1]
-        return json.loads(self.host.run(["bpftool", "--json", "prog", "show", "id", number]).stdout)
+    def mesh_stage(self):
+        """The name of the program that tc calls after the director."""
+        return slots.program_name(self.host, ("stages", 1))

@@ -34,18 +34,18 @@ class SmallNodeTest(unittest.TestCase):
             self.assertLessEqual(node.libraries(), LIBRARIES)
             self.assertLessEqual(node.rss_bytes(), RSS_BYTES_MAX)
 
-        small = node.tc_program()["bytes_xlated"]
+        self.assertEqual(node.mesh_stage(), "fl_pass_skb")
         host.kill_daemon()
         node.launch()
         self.assertEqual(http.get("/whoami").split()[0], server)
         node.wait_ready()
-        self.assertEqual(node.tc_program()["bytes_xlated"], small)
+        self.assertEqual(node.mesh_stage(), "fl_pass_skb")
 
         # The mesh's decision refuses for a service without servers. Without it, the node's kernel would reset.
         mesh = node.mesh(check="http")
         mesh["services"].append(service("empty", WEB - 1, 80, []))
         host.reload(mesh, START_S)
-        self.assertGreater(node.tc_program()["bytes_xlated"], small)
+        self.assertEqual(node.mesh_stage(), "fl_mesh_skb")
         self.assertIn("curl", node.libraries())
         client.curl(f"http://{host.ip}:{WEB - 1}/", check=False)
         self.assertRegex(node.command("counters"), r"icmp_unreachable +[1-9]")

@@ -20,7 +20,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 Needs = collections.namedtuple("Needs", "maps stack frames")
-BUDGET = Needs(maps=57, stack=448, frames=7)
+BUDGET = Needs(maps=48, stack=448, frames=7)
 STEP = 32
 
 # linux/bpf.h: classes and operations of instructions, and a call of the program's own function.

@@ -106,8 +106,7 @@ class NamesTest(unittest.TestCase):
     maxDiff = None
 
     def test_each_counter_has_a_meaning_and_an_action(self):
-        real = [name for header in ("lb_reason.h", "lb_more_reasons.h", "director/lb_director_types.h")
-                for name in re.findall(r'X\(\w+, "(\w+)"', (ROOT / "lbtables" / header).read_text(encoding="utf-8"))]
+        real = re.findall(r'X\(\w+, "(\w+)"', (ROOT / "lbtables/lb_reason.h").read_text(encoding="utf-8"))
         listed = [row for row in rows(page("counters.md")) if re.fullmatch(r"`\w+`", row[0])]
         self.assertIn("entry_local", real)
         self.assertEqual(sorted(row[0].strip("`") for row in listed), sorted(real))

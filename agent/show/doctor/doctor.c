@@ -96,7 +96,7 @@ struct traffic {
 /* tc's counters enclose the verdicts' in time, so that a packet on its way never counts as lost. */
 static bool begin_traffic(const struct dp_view *view, struct traffic *before)
 {
-	return dp_view_hooks(view, &before->hooks) && !dp_view_reasons(view, &before->reasons);
+	return dp_view_hooks(view, &before->hooks) && !dp_view_reasons(view, &before->reasons, NULL);
 }
 
 static void end_traffic(struct facts *facts, const struct dp_view *view, const struct traffic *before)
@@ -105,7 +105,7 @@ static void end_traffic(struct facts *facts, const struct dp_view *view, const s
 	struct traffic now;
 	uint64_t *grown = now.reasons.packets, arrived;
 
-	if (dp_view_reasons(view, &now.reasons))
+	if (dp_view_reasons(view, &now.reasons, NULL))
 		return;
 	usleep(GRO_FLUSH_US);
 	if (!dp_view_hooks(view, &now.hooks))

@@ -87,8 +87,8 @@ if cmocka_dep.found()
   # Of tables that stand in for the kernel's.
   view_wraps = []
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
-      'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server', 'director_reasons', 'more_reasons',
-      'reasons6', 'spilled6', 'task_outcomes', 'server_outcomes', 'vip_counts']
+      'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server',
+      'spilled6', 'task_outcomes', 'server_outcomes', 'vip_counts']
     view_wraps += '-Wl,--wrap=dp_view_' + name
   endforeach
   foreach name : ['local_view', 'show', 'trace_floods']

@@ -99,7 +99,7 @@ static struct counted count(void)
 	for (uint32_t id = 1; id < LB_TASKS_MAX && !task; id++)
 		if (t->tasks[id].addr_be == BE32(TASK_ADDR(0, 1)))
 			task = id;
-	assert_int_equal(dp_view_reasons(view, &c.reasons), 0);
+	assert_int_equal(dp_view_reasons(view, &c.reasons, NULL), 0);
 	assert_int_equal(dp_view_task(view, task, &c.task), 0);
 	assert_int_equal(dp_view_backend(view, t->rings[t->ports[WEB + FAR].ring].backends, &c.far),
 			 0);

@@ -26,8 +26,8 @@
 #include "bpf/xdp.skel.h"
 #pragma GCC diagnostic pop
 
-#include "bpf/cpu.h"
 #include "bpf/handover.h"
+#include "bpf/map_list.h"
 #include "tests/unit/lbtables/corpus.h"
 
 struct bpf_node {
@@ -39,7 +39,7 @@ struct bpf_node {
 	uint32_t uplink, task[NODE_TASKS + 1];
 	int clock; /* a program that returns lb_env_ticks */
 	int cpus;
-	struct lb_reason_counters *per_cpu;
+	struct fl_counters *per_cpu;
 	int (*prepare)(struct bpf_node *node); /* before the objects are loaded; may be NULL */
 };
 
@@ -82,9 +82,6 @@ static inline bool bpf_node_namespace(void)
 
 static inline void bpf_node_size(struct fl_xdp *x)
 {
-	struct bpf_map *map;
-
-	bpf_object__for_each_map(map, x->obj) bpf_map__set_pin_path(map, NULL);
 	bpf_map__set_max_entries(x->maps.fl_rings, NODE_RINGS);
 	bpf_map__set_max_entries(x->maps.fl_settings, NODE_RINGS);
 	bpf_map__set_max_entries(x->maps.fl_slots, NODE_RINGS * NODE_RING_MAX / 4);
@@ -138,12 +135,22 @@ static inline bool bpf_node_share(struct bpf_node *b)
 
 	bpf_object__for_each_map(map, b->tc->obj)
 	{
-		bpf_map__set_pin_path(map, NULL);
 		shared = bpf_object__find_map_by_name(b->xdp->obj, bpf_map__name(map));
 		if (shared && bpf_map__reuse_fd(map, bpf_map__fd(shared)))
 			return false;
 	}
 	return true;
+}
+
+static inline int bpf_node_fill_stages(const struct fl_tc *tc)
+{
+	const struct bpf_program *stages[FL_STAGES] = {
+	    [FL_STAGE_DIRECTOR] = tc->progs.fl_direct_skb, [FL_STAGE_MESH] = tc->progs.fl_mesh_skb, [FL_STAGE_OVERLAY] = tc->progs.fl_overlay_in};
+	int err = 0;
+
+	for (uint32_t i = 0; i < FL_STAGES && !err; i++)
+		err = bpf_map_update_elem(bpf_map__fd(tc->maps.fl_stages), &i, &(int){bpf_program__fd(stages[i])}, BPF_ANY);
+	return err;
 }
 
 /* test_run takes a veth's receive queue only while the veth has a program: one that passes all. */
@@ -201,7 +208,7 @@ static inline int bpf_node_load(struct bpf_node *b)
 		return err;
 	if (!bpf_node_share(b))
 		return -EINVAL;
-	err = fl_tc__load(b->tc);
+	err = fl_tc__load(b->tc) ?: bpf_node_fill_stages(b->tc);
 	if (err)
 		return err;
 	if (!bpf_node_maps(b))
@@ -290,12 +297,12 @@ static inline void bpf_node_reasons(struct bpf_node *b, uint64_t out[LB_REASONS_
 {
 	uint32_t zero = 0;
 
-	if (bpf_map_lookup_elem(bpf_map__fd(b->xdp->maps.fl_reasons), &zero, b->per_cpu))
+	if (bpf_map_lookup_elem(bpf_map__fd(b->xdp->maps.fl_counters), &zero, b->per_cpu))
 		abort();
 	memset(out, 0, sizeof(*out) * LB_REASONS_MAX);
 	for (int cpu = 0; cpu < b->cpus; cpu++)
 		for (int i = 0; i < LB_REASONS_MAX; i++)
-			out[i] += b->per_cpu[cpu].packets[i];
+			out[i] += b->per_cpu[cpu].ipv4.packets[i] + b->per_cpu[cpu].ipv6.packets[i];
 }
 
 /* The host's tables into the maps: all that a corpus node has. Flows are not touched. */

@@ -262,10 +262,10 @@ static void test_what_is_below(void **state)
 
 static struct hook_counters hooks(void)
 {
-	struct hook_counters now;
+	struct fl_counters now;
 
-	assert_int_equal(xdp_maps_sum(&dp->maps, XDP_MAP_HOOKS, 0, &now, sizeof(now)), 0);
-	return now;
+	assert_int_equal(xdp_maps_counters(&dp->maps, dp->pin_dir, &now), 0);
+	return now.hooks;
 }
 
 /* With several interfaces, XDP leaves ICMP errors to tc. */

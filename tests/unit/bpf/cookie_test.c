@@ -31,7 +31,7 @@ static uint64_t counted(enum lb_reason reason)
 {
 	struct lb_reason_counters reasons;
 
-	assert_int_equal(dp_view_reasons(view, &reasons), 0);
+	assert_int_equal(dp_view_reasons(view, &reasons, NULL), 0);
 	return reasons.packets[reason];
 }
 

@@ -24,7 +24,7 @@ enum {
 };
 
 struct differential {
-	struct ipv6_maps driver;
+	struct xdp_maps driver;
 	struct lb_tables tables;
 	struct lb_config6 config;
 	struct lb_flow_bucket6 flows[FLOW_BUCKETS];
@@ -113,14 +113,14 @@ static inline void zero_array(int map)
 
 static inline void begin_round(struct differential *d)
 {
-	memset(d->driver.tables.flows, 0, sizeof(d->flows));
+	memset(d->driver.tables.ipv6.flows, 0, sizeof(d->flows));
 	memset(d->flows, 0, sizeof(d->flows));
-	empty_hash(dp->maps.ipv6.fd[IPV6_MAP_SPILL]);
-	empty_hash(loaded_map(&dp->tc.maps, "fl_fragments"));
-	empty_hash(loaded_map(&dp->tc.maps, "fl_held"));
-	zero_array(loaded_map(&dp->tc.maps, "fl_marks"));
-	zero_array(loaded_map(&dp->tc.maps, "fl_redirects"));
-	zero_array(loaded_map(&dp->tc.maps, "fl_cpu"));
+	empty_hash(dp->maps.fd[XDP_MAP_SPILL6]);
+	empty_hash(dp->maps.fd[XDP_MAP_FRAGMENTS]);
+	empty_hash(dp->maps.fd[XDP_MAP_HELD]);
+	zero_array(dp->maps.fd[XDP_MAP_MARKS]);
+	zero_array(dp->maps.fd[XDP_MAP_REDIRECTS]);
+	zero_array(dp->maps.fd[XDP_MAP_CPU]);
 	node6_new_env(&d->env, &d->tables);
 	d->env.ticks = (uint32_t)run_clock(d, 0);
 }
@@ -144,7 +144,7 @@ static inline int run_programs(const struct differential *d, uint32_t ifindex, c
 		assert_int_equal(action, XDP_PASS);
 		assert_true((v->action != LB_ENCAP && v->action != LB_REENCAP) || d->env.packet6.fragment_be);
 	}
-	return test_run(tc_program(&dp->tc, ifindex ? TC_TASK : TC_UPLINK), &skb, sizeof(skb),
+	return test_run(loader_program(dp, ifindex ? FL_PROGRAM_TASK : FL_PROGRAM_UPLINK), &skb, sizeof(skb),
 			keeps_sum ? d->sum_flag : 0, p);
 }
 
@@ -172,7 +172,7 @@ static inline bool same_packet(struct packet *got, struct packet *want, const st
 
 static inline const char *flows_difference(const struct differential *d)
 {
-	return memcmp(d->driver.tables.flows, d->flows, sizeof(d->flows)) != 0 ? "the flows" : NULL;
+	return memcmp(d->driver.tables.ipv6.flows, d->flows, sizeof(d->flows)) != 0 ? "the flows" : NULL;
 }
 
 /* The first difference, or NULL. */
@@ -186,7 +186,7 @@ static inline const char *compare_frame(struct differential *d, uint32_t task, c
 
 	d->actions[v.action]++;
 	/* tc holds a fragment that is ahead of its first one. Such a fragment changes no state in the host build. */
-	if (action == TC_ACT_STOLEN && empty_hash(loaded_map(&dp->tc.maps, "fl_held")))
+	if (action == TC_ACT_STOLEN && empty_hash(dp->maps.fd[XDP_MAP_HELD]))
 		return flows_difference(d);
 	if (v.action == LB_PASS && v.reason == LB_REASON_SEARCH_UNKNOWN)
 		wanted = node6_reset(&d->env, &v, want) ? TC_ACT_REDIRECT : TC_ACT_SHOT;
@@ -211,9 +211,9 @@ static inline void print_frame(const char *name, struct packet *p)
 }
 
 /* The driver maps only the parts that it writes. These mappings last as long as the process. */
-static inline void *whole_map(const char *name)
+static inline void *whole_map(enum xdp_map id)
 {
-	const int map = loaded_map(&dp->tc.maps, name);
+	const int map = dp->maps.fd[id];
 	const struct bpf_map_info info = info_of(map);
 	void *at = mmap(NULL, (size_t)info.value_size * info.max_entries, PROT_READ | PROT_WRITE, MAP_SHARED, map, 0);
 
@@ -225,19 +225,20 @@ static inline void open_tables(struct differential *d)
 {
 	struct lb_tables *l = &d->tables;
 
-	assert_int_equal(ipv6_maps_open(&d->driver, dp->pin_dir, true, true), 0);
+	assert_int_equal(xdp_maps_open(&d->driver, dp->pin_dir, XDP_MAPS_WRITE, NULL), 0);
+	assert_int_equal(xdp_maps_reach_census(&d->driver), 0);
 	*l = dp->maps.tables;
-	l->ports = whole_map("fl_ports");
-	l->rings = whole_map("fl_rings");
-	l->settings = whole_map("fl_settings");
-	l->slots = whole_map("fl_slots");
-	l->backends = whole_map("fl_backends");
-	l->tasks = whole_map("fl_tasks");
-	l->vias = whole_map("fl_vias");
-	l->index = whole_map("fl_index");
-	l->flows = whole_map("fl_flows");
+	l->ports = whole_map(XDP_MAP_PORTS);
+	l->rings = whole_map(XDP_MAP_RINGS);
+	l->settings = whole_map(XDP_MAP_SETTINGS);
+	l->slots = whole_map(XDP_MAP_SLOTS);
+	l->backends = whole_map(XDP_MAP_BACKENDS);
+	l->tasks = whole_map(XDP_MAP_TASKS);
+	l->vias = whole_map(XDP_MAP_VIAS);
+	l->index = whole_map(XDP_MAP_INDEX);
+	l->flows = whole_map(XDP_MAP_FLOWS);
 	l->loads = NULL;
-	l->ipv6 = d->driver.tables;
+	l->ipv6 = d->driver.tables.ipv6;
 	d->config = *l->ipv6.config;
 	l->ipv6.config = &d->config;
 	l->ipv6.flows = d->flows;
@@ -278,7 +279,7 @@ static void test_differential(void **state)
 	}
 	begin_round(&d);
 	close(d.clock);
-	ipv6_maps_close(&d.driver);
+	xdp_maps_close(&d.driver);
 	assert_int_equal(problems, 0);
 	for (uint32_t action = LB_PASS; action <= LB_REPLY_TUNNEL; action++)
 		assert_int_not_equal(d.actions[action], 0);

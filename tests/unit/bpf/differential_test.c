@@ -663,7 +663,7 @@ static void test_coverage(void **state)
 	uint32_t missing = 0;
 
 	print_message("%-22s %10s %10s %10s\n", "reason", "uplink", "task", "uplink skb");
-	for (uint32_t i = 0; i < LB_REASON_COUNT; i++) {
+	for (uint32_t i = 0; i < LB_REASON_DIRECTOR_FIRST; i++) {
 		uint64_t sum = p->host.env.reasons.packets[i];
 
 		for (int hook = 0; hook < HOOKS; hook++)

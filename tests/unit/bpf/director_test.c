@@ -14,8 +14,9 @@
 #include "bpf/director_xdp6.skel.h"
 #pragma GCC diagnostic pop
 
-#include "bpf/ipv6/slots.h"
-#include "dataplane/xdp/director_maps.h"
+#include "bpf/slots.h"
+#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/sizes.h"
 #include "tests/unit/bpf/bpf_node.h"
 #include "tests/unit/dataplane/user/user_side.h"
 #include "tests/unit/lbtables/director/families.h"
@@ -40,7 +41,8 @@ struct state {
 enum path { PATH_XDP, PATH_TC, PATH_EGRESS };
 
 static struct bpf_node node;
-static struct director_maps maps;
+static struct xdp_maps maps;
+static const struct dp_options sizes = {.flows = GROUPS * LB_CONN_WAYS / 2, .slots = CELLS};
 static uint64_t seed;
 static uint32_t frames, by_xdp, actions[LB_DIRECT_CUT + 1];
 
@@ -54,7 +56,7 @@ static void transfer(struct state *s, const struct lb_director_tables *t, bool t
 	TRANSFER(s->loads, t->loads);
 	TRANSFER(s->tags, t->tags);
 	TRANSFER(s->conns, t->conns);
-	if (maps.tables.ipv6.pools) {
+	if (maps.tables.director.ipv6.pools) {
 		TRANSFER(s->pools6, t->ipv6.pools);
 		TRANSFER(s->servers6, t->ipv6.servers);
 		TRANSFER(s->conns6, t->ipv6.conns);
@@ -108,10 +110,10 @@ static void publish(const struct lb_tables *t)
 
 static uint64_t counted(const struct outcome *o)
 {
-	struct lb_director_counters sum;
+	uint64_t sums[LB_REASONS_MAX];
 
-	BED_CHECK(!director_maps_sum(&maps, DIRECTOR_MAP_REASONS, 0, &sum, sizeof(sum)));
-	return o->reason >= LB_DIRECTOR_REASON_FIRST ? sum.packets[o->reason - LB_DIRECTOR_REASON_FIRST] : 0;
+	bpf_node_reasons(&node, sums);
+	return o->reason >= LB_REASON_DIRECTOR_FIRST ? sums[o->reason] : 0;
 }
 
 /* Returns whether XDP has disposed of the frame. */
@@ -171,7 +173,7 @@ static const char *compare_in_process(const struct outcome *o, struct packet *wa
 	const uint32_t from = o->action == LB_DIRECT_TO_CLIENT ? 12 : 0;
 
 	if (o->action == LB_DIRECT_SKIP)
-		return got->reason < LB_DIRECTOR_REASON_FIRST ? NULL : "not skipped";
+		return got->reason < LB_REASON_DIRECTOR_FIRST ? NULL : "not skipped";
 	if (o->action == LB_DIRECT_LEAVE || o->action == LB_DIRECT_TO_NODE)
 		return got->verdict == FAIRLEAD_PASS ? NULL : "not passed";
 	if (got->verdict != (o->action == LB_DIRECT_DROP ? FAIRLEAD_DROP : o->action == LB_DIRECT_CUT ? FAIRLEAD_SPLIT : FAIRLEAD_SEND))
@@ -200,17 +202,17 @@ static void run_in_process(const struct lb_env *env, struct state *before, const
 
 	config.uplink_ifindex = node.uplink;
 	tables.config = &config;
-	tables.director = maps.tables;
+	tables.director = maps.tables.director;
 	do {
 		tick = kernel_tick(false);
 		ticks = tick - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
-		transfer(before, &maps.tables, true);
-		shift(&maps.tables, ticks);
+		transfer(before, &maps.tables.director, true);
+		shift(&maps.tables.director, ticks);
 		p = *in;
 		frame = user_side_run(&tables, 0, &p);
 	} while (tick != kernel_tick(false));
-	shift(&maps.tables, 0 - ticks);
-	transfer(&got, &maps.tables, false);
+	shift(&maps.tables.director, 0 - ticks);
+	transfer(&got, &maps.tables.director, false);
 	problem = memcmp(&got, after, sizeof(got)) ? "the tables" : compare_in_process(o, want, &frame);
 	if (!problem)
 		return;
@@ -244,15 +246,15 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 		do {
 			tick = kernel_tick(true);
 			ticks = tick - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
-			transfer(&before, &maps.tables, true);
-			shift(&maps.tables, ticks);
+			transfer(&before, &maps.tables.director, true);
+			shift(&maps.tables.director, ticks);
 			count = counted(&o);
 			xdp = run(path, &in, &out);
 		} while (tick != kernel_tick(false));
-		shift(&maps.tables, 0 - ticks);
-		transfer(&got, &maps.tables, false);
+		shift(&maps.tables.director, 0 - ticks);
+		transfer(&got, &maps.tables.director, false);
 		problem = compare_frames(&o, p, &out, xdp, path);
-		if (!problem && counted(&o) - count != (o.reason >= LB_DIRECTOR_REASON_FIRST))
+		if (!problem && counted(&o) - count != (o.reason >= LB_REASON_DIRECTOR_FIRST))
 			problem = "the counter";
 		/* tc's second decision on a frame that XDP has passed need not be idle, but changes no bytes. */
 		if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want, sizeof(got)))
@@ -360,7 +362,7 @@ static void share(struct bpf_object *object, const struct bpf_object *loaded)
 	bpf_object__for_each_map(map, object) {
 		const struct bpf_map *same = bpf_map__is_internal(map) ? NULL : bpf_object__find_map_by_name(loaded, bpf_map__name(map));
 
-		BED_CHECK(!bpf_map__set_pin_path(map, NULL) && (!same || !bpf_map__reuse_fd(map, bpf_map__fd(same))));
+		BED_CHECK(!same || !bpf_map__reuse_fd(map, bpf_map__fd(same)));
 	}
 }
 
@@ -382,8 +384,8 @@ static void load_ipv6(struct fl_director_tc6 *tc, struct fl_director_xdp6 *xdp)
 	bpf_program__set_autoload(xdp->progs.fl_direct6_dispatched, false);
 	tc->rodata->fl_icmp_per_s = node.tc->rodata->fl_icmp_per_s;
 	share(tc->obj, node.tc->obj);
-	BED_CHECK(!bpf_map__set_max_entries(tc->maps.fl_flows6, 1) && !director_maps_prepare6(&maps, tc->obj, NULL));
-	BED_CHECK(!fl_director_tc6__load(tc) && !director_maps_add6(&maps, tc->obj));
+	BED_CHECK(!bpf_map__set_max_entries(tc->maps.fl_flows6, 1) && !sizes_prepare(tc->obj, NULL, &sizes, FOR_SERVERS6));
+	BED_CHECK(!fl_director_tc6__load(tc) && !xdp_maps_adopt(&maps, tc->obj, FOR_SERVERS6));
 	share(xdp->obj, tc->obj);
 	BED_CHECK(!bpf_map__reuse_fd(xdp->maps.fl_ipv6_xdp, bpf_map__fd(node.xdp->maps.fl_ipv6_xdp)) && !fl_director_xdp6__load(xdp));
 	call(node.tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR, tc->progs.fl_direct6_skb);
@@ -421,7 +423,7 @@ static void compare_families(void)
 static int switch_on(struct bpf_node *b)
 {
 	b->xdp->rodata->fl_directs = b->tc->rodata->fl_directs = true;
-	return director_maps_prepare(b->xdp->obj, NULL, GROUPS * LB_CONN_WAYS / 2, CELLS);
+	return sizes_prepare(b->xdp->obj, NULL, &sizes, FOR_SERVERS);
 }
 
 int main(void)
@@ -434,7 +436,7 @@ int main(void)
 	err = bpf_node_namespace() ? bpf_node_load(&node) : -EPERM;
 	if (err == -EPERM)
 		return SKIPPED;
-	BED_CHECK(!err && !director_maps_of_object(&maps, node.xdp->obj) && maps.tables.groups == GROUPS);
+	BED_CHECK(!err && !xdp_maps_adopt(&maps, node.xdp->obj, FOR_SERVERS) && maps.tables.director.groups == GROUPS);
 	user_side_open();
 	for (uint32_t round = 0; round < 4; round++) {
 		const struct history_options options = {
@@ -453,7 +455,7 @@ int main(void)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
 	compare_families();
 	user_side_close();
-	director_maps_close(&maps);
+	xdp_maps_close(&maps);
 	bpf_node_stop(&node);
 	return 0;
 }

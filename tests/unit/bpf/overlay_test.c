@@ -223,8 +223,8 @@ static void test_virtual_ip(void **state)
 			packet_tunnel(&p, &t);
 		compare(!answers, &p);
 	}
-	assert_true(host.env.more_reasons.packets[LB_REASON_VIP_REQUEST - LB_MORE_REASON_FIRST] > 100);
-	assert_true(host.env.more_reasons.packets[LB_REASON_VIP_ANSWER - LB_MORE_REASON_FIRST] > 20);
+	assert_true(host.env.reasons.packets[LB_REASON_VIP_REQUEST] > 100);
+	assert_true(host.env.reasons.packets[LB_REASON_VIP_ANSWER] > 20);
 }
 
 static uint32_t median_cost(const struct bpf_program *program, uint32_t ifindex,

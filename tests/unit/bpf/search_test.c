@@ -145,17 +145,10 @@ static void lose_flow(const struct connection *c)
 
 static uint64_t counted(enum lb_reason reason)
 {
-	const int cpus = libbpf_num_possible_cpus();
-	struct lb_reason_counters *per_cpu = calloc((size_t)cpus, sizeof(*per_cpu));
-	uint64_t sum = 0;
+	struct fl_counters now;
 
-	assert_non_null(per_cpu);
-	assert_int_equal(
-	    bpf_map_lookup_elem(loaded_map(&dp->tc.maps, "fl_reasons"), &(uint32_t){0}, per_cpu), 0);
-	for (int cpu = 0; cpu < cpus; cpu++)
-		sum += per_cpu[cpu].packets[reason];
-	free(per_cpu);
-	return sum;
+	assert_int_equal(xdp_maps_counters(&dp->maps, dp->pin_dir, &now), 0);
+	return now.ipv4.packets[reason];
 }
 
 static void wait_counted(enum lb_reason reason, uint64_t count)
@@ -288,7 +281,7 @@ static void sweep_all(void)
 	struct sweep sweep = {0};
 
 	for (uint64_t second = 1; second <= SWEEP_ROUND_S; second++)
-		sweep_follow(&sweep, &dp->maps, LB_FAMILY_IPV4, tc_program(&dp->tc, TC_SWEEP),
+		sweep_follow(&sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP),
 			     second * 1000);
 }
 
@@ -309,7 +302,7 @@ static void sweep_closes_a_flow_whose_socket_is_gone(void **state)
 static void sweep_empties_the_spill_table(void **state)
 {
 	const struct connection c[2] = {connect_to_task(), connect_to_task()};
-	const int spill = loaded_map(&dp->tc.maps, "fl_spill");
+	const int spill = dp->maps.fd[XDP_MAP_SPILL];
 	struct lb_spill_key key;
 
 	(void)state;
@@ -332,7 +325,7 @@ static void spilled_flow_follows_its_address_to_another_node(void **state)
 {
 	const struct connection c = connect_to_task();
 	const struct lb_spill_key key = {key_of(&c), BE16(WEB_TARGET)};
-	const int spill = loaded_map(&dp->tc.maps, "fl_spill");
+	const int spill = dp->maps.fd[XDP_MAP_SPILL];
 	uint64_t value = flow_of(&c)->value;
 
 	(void)state;

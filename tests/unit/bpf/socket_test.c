@@ -135,7 +135,7 @@ static struct lb_reason_counters counted(void)
 	struct dp_view *view;
 
 	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), 0);
-	assert_int_equal(dp_view_reasons(view, &now), 0);
+	assert_int_equal(dp_view_reasons(view, &now, NULL), 0);
 	dp_view_close(view);
 	return now;
 }

@@ -19,7 +19,7 @@ static inline uint64_t wire_rate_counted(const struct dp_view *view, uint64_t *d
 {
 	struct lb_reason_counters reasons;
 
-	assert_int_equal(dp_view_reasons(view, &reasons), 0);
+	assert_int_equal(dp_view_reasons(view, &reasons, NULL), 0);
 	*dropped = reasons.packets[LB_REASON_DROP_RATE];
 	return *dropped + reasons.packets[LB_REASON_ENTRY_REMOTE] + reasons.packets[LB_REASON_ENTRY_LOCAL];
 }

@@ -13,11 +13,9 @@
 static void each_has_a_name_of_its_own_and_help(void **state)
 {
 	(void)state;
-	for (uint32_t reason = 0; reason < LB_MORE_REASON_END; reason++) {
-		if (reason >= LB_DIRECTOR_REASON_END && reason < LB_MORE_REASON_FIRST)
-			continue;
+	for (uint32_t reason = 0; reason < LB_REASON_COUNT; reason++) {
 		assert_string_not_equal(lb_reason_help(reason), "");
-		for (uint32_t other = reason + 1; other <= LB_MORE_REASON_END; other++)
+		for (uint32_t other = reason + 1; other <= LB_REASON_COUNT; other++)
 			assert_string_not_equal(lb_reason_name(reason), lb_reason_name(other));
 	}
 }
@@ -26,10 +24,8 @@ static void each_has_a_name_of_its_own_and_help(void **state)
 static void one_that_this_build_does_not_know(void **state)
 {
 	(void)state;
-	assert_string_equal(lb_reason_name(LB_DIRECTOR_REASON_END), "unknown");
-	assert_string_equal(lb_reason_help(LB_DIRECTOR_REASON_END), "");
-	assert_string_equal(lb_reason_name(LB_MORE_REASON_END), "unknown");
-	assert_string_equal(lb_reason_help(LB_MORE_REASON_END), "");
+	assert_string_equal(lb_reason_name(LB_REASON_COUNT), "unknown");
+	assert_string_equal(lb_reason_help(LB_REASON_COUNT), "");
 }
 
 int main(void)

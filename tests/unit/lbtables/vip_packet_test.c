@@ -17,7 +17,7 @@
 
 enum { ASKER = 1, NEAR = 2, FAR = 3, VIRTUAL = 9, SERVICE = 53, STEPS = 40000, PORTS = 6 };
 #define SECOND 1000000000ULL
-#define COUNTED(reason) node.env.more_reasons.packets[LB_REASON_##reason - LB_MORE_REASON_FIRST]
+#define COUNTED(reason) node.env.reasons.packets[LB_REASON_##reason]
 
 static struct node node;
 static struct bed bed;

@@ -187,7 +187,7 @@ static void a_trace_takes_no_turn(void **state)
 static void counters_and_samples(void **state)
 {
 	(void)state;
-	view.director_reasons.packets[LB_REASON_DROP_SOURCE_PORTS - LB_DIRECTOR_REASON_FIRST] = 5;
+	view.reasons.packets[LB_REASON_DROP_SOURCE_PORTS] = 5;
 	assert_shown("counters", "drop_source_ports 5 no source port");
 	view.sample = (struct lb_sample){.hook = LB_SAMPLE_DIRECTOR, .reason = LB_REASON_SERVER_REQUEST, .backend = 2};
 	assert_shown("watch --limit 1", " server proto");

@@ -105,7 +105,7 @@ static void counters(void **state)
 	assert_shown("counters", "entry_remote 7 ");
 	assert_shown("counters --json", "\"entry_remote\": 7");
 	assert_shown("counters --json", "\"entry_local\": 0");
-	view.more_reasons.packets[LB_REASON_VIP_NO_TASK - LB_MORE_REASON_FIRST] = 9;
+	view.reasons.packets[LB_REASON_VIP_NO_TASK] = 9;
 	assert_shown("counters", "vip_no_task 9 ");
 	view.unread = -EIO;
 	assert_refused("counters", 1, "fairlead: cannot read the counters");

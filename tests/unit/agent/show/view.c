@@ -95,20 +95,14 @@ bool __wrap_dp_view_ipsec(const struct dp_view *at, struct lb_ipsec *out)
 	return out->policies;
 }
 
-int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out);
-int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *out)
+__typeof__(dp_view_reasons) __wrap_dp_view_reasons;
+int __wrap_dp_view_reasons(const struct dp_view *at, struct lb_reason_counters *all, struct lb_reason_counters *ipv6)
 {
 	(void)at;
-	*out = view.reasons;
+	*all = view.reasons;
+	if (ipv6)
+		*ipv6 = view.reasons6;
 	return view.unread;
-}
-
-int __wrap_dp_view_reasons6(const struct dp_view *at, struct lb_reason_counters *out);
-int __wrap_dp_view_reasons6(const struct dp_view *at, struct lb_reason_counters *out)
-{
-	(void)at;
-	*out = view.reasons6;
-	return 0;
 }
 
 __typeof__(dp_view_spilled6) __wrap_dp_view_spilled6;
@@ -179,22 +173,6 @@ void __wrap_dp_view_vip_counts(const struct dp_view *at, dp_vip_visitor *each, v
 {
 	(void)at;
 	each(context, &view.called, 5 * view.times);
-}
-
-int __wrap_dp_view_more_reasons(const struct dp_view *at, struct lb_more_counters *out);
-int __wrap_dp_view_more_reasons(const struct dp_view *at, struct lb_more_counters *out)
-{
-	(void)at;
-	*out = view.more_reasons;
-	return 0;
-}
-
-int __wrap_dp_view_director_reasons(const struct dp_view *at, struct lb_director_counters *out);
-int __wrap_dp_view_director_reasons(const struct dp_view *at, struct lb_director_counters *out)
-{
-	(void)at;
-	*out = view.director_reasons;
-	return 0;
 }
 
 struct lb_floods *__wrap_dp_view_floods(struct dp_view *at);

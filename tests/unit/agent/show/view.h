@@ -33,8 +33,6 @@ struct view_bed {
 	int refused; /* what opening it returns */
 	int unread;  /* and reading the counters */
 	struct lb_reason_counters reasons, reasons6;
-	struct lb_more_counters more_reasons;
-	struct lb_director_counters director_reasons;
 	uint64_t times; /* bytes and connections of tasks and backends are multiplied by it */
 	struct lb_outcomes outcomes[8]; /* of tasks and servers, by id */
 	struct lb_member_key called;    /* a member of a virtual IP, which has had 5 * times connections */

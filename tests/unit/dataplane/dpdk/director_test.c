@@ -20,7 +20,8 @@
 #include <time.h>
 
 #include "dataplane/dpdk/reach.h"
-#include "dataplane/xdp/director_maps.h"
+#include "dataplane/xdp/maps.h"
+#include "dataplane/xdp/sizes.h"
 #include "lbtables/director/director.h"
 #include "lbtables/director/lb_director_host.h"
 #include "tests/unit/bpf/bpf_node.h"
@@ -50,11 +51,12 @@ static const uint8_t router_macs[12] = {2, 0, 0, 0, 0, 0xfe, 2, 0, 0, 0, 0, 0x10
 
 static struct {
 	struct bpf_node bpf;
-	struct director_maps maps;
+	struct xdp_maps maps;
 	struct node host;
 	struct mutator random;
 	struct slot slots[BURST];
 	struct dpdk_director_counters counted, expected;
+	struct lb_reason_counters counted_reasons, expected_reasons;
 	uint64_t seen[LB_DIRECT_CUT + 1][DPDK_SIDE_FATES], steered[2][2]; /* [without steer_mtu][a reply] */
 	uint16_t id;
 	int socket;
@@ -78,7 +80,7 @@ static void added(void *context, uint32_t id)
 {
 	(void)context;
 	assert_in_range(id, 1, SERVERS);
-	set_route(&bed.maps.tables.servers[id], bed.bpf.uplink, true, NODE_MTU);
+	set_route(&bed.maps.tables.director.servers[id], bed.bpf.uplink, true, NODE_MTU);
 }
 
 static void add_service(uint8_t forward)
@@ -94,7 +96,7 @@ static void add_service(uint8_t forward)
 						      .weight = 1,
 						      .forward = forward,
 						      .state = LB_SERVER_ACTIVE};
-	pool = director_set_service(&bed.maps.tables, &service, added, NULL);
+	pool = director_set_service(&bed.maps.tables.director, &service, added, NULL);
 	assert_true(pool > 0);
 	bed.host.tables.settings[ring].pool = (uint16_t)pool;
 	for (uint32_t udp = 0; udp < 2; udp++)
@@ -104,7 +106,7 @@ static void add_service(uint8_t forward)
 static void change_server(bool reachable)
 {
 	static const uint8_t states[] = {LB_SERVER_ACTIVE, LB_SERVER_ACTIVE, LB_SERVER_ACTIVE, LB_SERVER_DRAIN, LB_SERVER_DOWN};
-	struct lb_server *server = &bed.maps.tables.servers[1 + below(SERVERS)];
+	struct lb_server *server = &bed.maps.tables.director.servers[1 + below(SERVERS)];
 	const uint32_t ifindex = !below(12) ? 0 : reachable || below(4) ? bed.bpf.uplink : bed.bpf.task[1];
 
 	if (server->state == LB_SERVER_FREE)
@@ -174,7 +176,7 @@ static void assert_same(const uint8_t *bytes, uint32_t length, struct packet *ex
 /* What DPDK must have done with a packet that goes on. */
 static enum dpdk_side_fate fate_of(int action, const struct lb_directed *d, bool has_kernel)
 {
-	const struct lb_server *server = &bed.maps.tables.servers[lb_conn_server(d->flow.conn.word)];
+	const struct lb_server *server = &bed.maps.tables.director.servers[lb_conn_server(d->flow.conn.word)];
 	const bool resolved = action == LB_DIRECT_TO_SERVER ? server->hop != 0
 							    : BE32((uint32_t)(d->flow.conn.to_addrs >> 32)) - CLIENT < KNOWN_CLIENTS;
 
@@ -202,8 +204,8 @@ static void check_forwarded(struct slot *s, int action, const struct lb_directed
 		return;
 	assert_same(r->bytes, r->length, &s->out, 12);
 	*(reply ? &server->tx_bytes : &server->rx_bytes) += s->in.length - LB_ETH_LEN;
-	bed.expected.reasons.packets[d->reason - LB_DIRECTOR_REASON_FIRST]++;
-	bed.steered[!bed.maps.tables.director->steer_mtu][reply] += s->steered;
+	bed.expected_reasons.packets[d->reason]++;
+	bed.steered[!bed.maps.tables.director.director->steer_mtu][reply] += s->steered;
 	if (r->fate != DPDK_SIDE_SENT)
 		return;
 	run_bpf(&s->in, false, &run);
@@ -236,8 +238,8 @@ static void check(struct slot *s, const struct dpdk_side_result *r, bool has_ker
 		assert_int_equal(r->fate, action == LB_DIRECT_DROP ? DPDK_SIDE_DROPPED : DPDK_SIDE_SENT);
 		if (action != LB_DIRECT_DROP)
 			assert_same(r->bytes, r->length, &s->out, 0);
-		if (d.reason >= LB_DIRECTOR_REASON_FIRST)
-			bed.expected.reasons.packets[d.reason - LB_DIRECTOR_REASON_FIRST]++;
+		if (d.reason >= LB_REASON_DIRECTOR_FIRST)
+			bed.expected_reasons.packets[d.reason]++;
 	} else {
 		assert_false(s->steered);
 		if (action == LB_DIRECT_SKIP && (get16(packet_at(&s->in, LB_AT_IP + 6)) & 0x1fff))
@@ -254,7 +256,7 @@ static void run_burst(uint32_t services)
 	const bool has_kernel = below(2);
 	struct bpf_run run;
 
-	bed.maps.tables.director->steer_mtu = reach_mtu(&bed.maps.tables, bed.bpf.uplink);
+	bed.maps.tables.director.director->steer_mtu = reach_mtu(&bed.maps.tables.director, bed.bpf.uplink);
 	bed.bpf.maps.config->flags = bed.host.tables.config->flags = below(2) ? LB_CONFIG_ROUTES : 0;
 	for (uint32_t i = 0; i < BURST; i++) {
 		struct slot *s = &bed.slots[i];
@@ -264,17 +266,17 @@ static void run_burst(uint32_t services)
 		s->steered = run.retval == XDP_REDIRECT;
 		frames[i] = (struct dpdk_side_frame){packet_at(&s->in, 0), s->in.length};
 	}
-	assert_true(dpdk_side_direct(&bed.host.tables, &bed.counted, has_kernel, frames, BURST, results));
+	assert_true(dpdk_side_direct(&bed.host.tables, &bed.counted, &bed.counted_reasons, has_kernel, frames, BURST, results));
 	for (uint32_t i = 0; i < BURST; i++)
 		check(&bed.slots[i], &results[i], has_kernel);
 }
 
 static void check_counters(void)
 {
-	const uint32_t adopted = LB_REASON_SERVER_ADOPTED - LB_DIRECTOR_REASON_FIRST; /* by the first of the three */
+	const uint32_t adopted = LB_REASON_SERVER_ADOPTED; /* by the first of the three */
 
-	bed.expected.reasons.packets[adopted] = bed.counted.reasons.packets[adopted];
-	assert_memory_equal(&bed.counted.reasons, &bed.expected.reasons, sizeof(bed.counted.reasons));
+	bed.expected_reasons.packets[adopted] = bed.counted_reasons.packets[adopted];
+	assert_memory_equal(&bed.counted_reasons, &bed.expected_reasons, sizeof(bed.counted_reasons));
 	for (uint32_t id = 1; id <= SERVERS; id++) {
 		assert_int_equal(bed.counted.servers[id].rx_bytes, bed.expected.servers[id].rx_bytes);
 		assert_int_equal(bed.counted.servers[id].tx_bytes, bed.expected.servers[id].tx_bytes);
@@ -320,8 +322,8 @@ static bool load(struct bpf_node *b)
 	b->uplink = if_nametoindex("up0");
 	b->task[1] = if_nametoindex("task1");
 	bpf_program__set_autoload(b->xdp->progs.fl_uplink, false);
-	return !director_maps_prepare(b->xdp->obj, NULL, 1 << 16, 1 << 20) && !fl_xdp__load(b->xdp) && bpf_node_maps(b) &&
-	       !director_maps_of_object(&bed.maps, b->xdp->obj) && !bpf_node_attach(b);
+	return !sizes_prepare(b->xdp->obj, NULL, &(struct dp_options){.flows = 1 << 16, .slots = 1 << 20}, FOR_SERVERS) && !fl_xdp__load(b->xdp) && bpf_node_maps(b) &&
+	       !xdp_maps_adopt(&bed.maps, b->xdp->obj, FOR_SERVERS) && !bpf_node_attach(b);
 }
 
 static int setup(void **state)
@@ -332,12 +334,12 @@ static int setup(void **state)
 	memcpy(config.mac, packet_mac_node, sizeof(config.mac));
 	bed.socket = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
 	if (setsockopt(bed.socket, SOL_XDP, XDP_RX_RING, &(int){64}, sizeof(int)) || !load(&bed.bpf) ||
-	    director_set_config(&bed.maps.tables, &config) || !dpdk_side_open(NULL) ||
+	    director_set_config(&bed.maps.tables.director, &config) || !dpdk_side_open(NULL) ||
 	    !shell("ip link set task1 up && ip link set peer1 up && ip route add 203.0.113.12 dev task1 && "
 		   "ip neighbour add 203.0.113.12 lladdr 02:00:00:00:00:12 dev task1 nud permanent"))
 		return -1;
 	node_start(&bed.host, 0, CORPUS_FLOW_BUCKETS);
-	bed.host.tables.director = bed.maps.tables;
+	bed.host.tables.director = bed.maps.tables.director;
 	bed.host.tables.config->uplink_ifindex = bed.bpf.uplink;
 	for (uint32_t i = 0; i < KNOWN_CLIENTS; i++)
 		if (!dpdk_side_next_hop(BE32(CLIENT + i), router_macs))
@@ -350,7 +352,7 @@ static int teardown(void **state)
 	(void)state;
 	close(bed.socket);
 	node_stop(&bed.host);
-	director_maps_close(&bed.maps);
+	xdp_maps_close(&bed.maps);
 	bpf_node_stop(&bed.bpf);
 	dpdk_side_close();
 	return 0;

@@ -157,7 +157,8 @@ bool dpdk_side_end(struct dpdk_side_counts *counts)
 	bool good;
 
 	*counts = (struct dpdk_side_counts){side.asked, c->no_room, c->not_sent, {0}};
-	memcpy(counts->reasons, c->reasons.packets, sizeof(counts->reasons));
+	memset(counts->reasons, 0, sizeof(counts->reasons));
+	memcpy(counts->reasons, c->reasons.packets, sizeof(c->reasons));
 	worker_stop(&side.worker);
 	free(side.counters);
 	fragments_close(side.fragments);
@@ -200,11 +201,11 @@ static void take_waiting(void *results, uint32_t addr_be, struct rte_mbuf *frame
 	take(results, frame, DPDK_SIDE_WAITS);
 }
 
-bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, bool has_kernel,
+bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, struct lb_reason_counters *reasons, bool has_kernel,
 		      const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results)
 {
 	static struct dpdk_counters others;
-	struct forwarder f = {.env = {.tables = tables, .counters = &others, .director_counters = counters},
+	struct forwarder f = {.env = {.tables = tables, .counters = &others, .director_counters = counters, .other_reasons = reasons},
 			      .next_hops = side.next_hops,
 			      .ask = take_waiting,
 			      .ask_context = results,

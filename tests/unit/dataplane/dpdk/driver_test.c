@@ -22,7 +22,7 @@
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
-#include "dataplane/xdp/xdp.h"
+#include "dataplane/xdp/programs.h"
 #include "tests/unit/shell.h"
 
 enum { BACKENDS = 8, LIFE_MS = 30000 };
@@ -85,9 +85,10 @@ const struct dataplane_ops dataplane_xdp = {.apply = below_apply,
 					    .describe = below_describe,
 					    .close = below_close,
 					    .detach = below_detach};
-int ipv6_follow_xdp(struct dataplane *xdp, struct error *e)
+int programs_steer_ipv6(struct dataplane *xdp, struct error *e)
 {
-	(void)xdp, (void)e;
+	(void)e;
+	xdp->loader.constants.steers = true;
 	note("ipv6 ");
 	return 0;
 }
@@ -380,7 +381,7 @@ static void test_servers(void **state)
 	before = pid();
 	dataplane_dpdk.close(dp);
 	fclose(fopen(path("servers"), "we"));
-	below.dp.directs = true;
+	below.dp.loader.constants.directs = true;
 	below.dp.maps.tables.director = (struct lb_director_tables){.director = &director, .servers = servers};
 	assert_int_equal(open_with(NULL), 0);
 	assert_replaced(&before);

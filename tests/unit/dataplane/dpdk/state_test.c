@@ -84,6 +84,7 @@ static void the_next_forwarder_inherits_the_sums(void **state)
 
 static void the_director_has_a_part_of_its_own(void **state)
 {
+	struct lb_reason_counters all = {0}, ipv6 = {0};
 	const uint32_t id = LB_SERVERS_MAX - 1;
 	struct dpdk_state cut;
 	off_t older_bytes;
@@ -95,7 +96,8 @@ static void the_director_has_a_part_of_its_own(void **state)
 	dpdk_state_close(&forwarder);
 	assert_int_equal(dpdk_state_create(PATH, 2, BACKENDS, true, &forwarder, NULL), 0);
 	for (uint32_t i = 0; i < 2; i++) {
-		dpdk_state_director(&forwarder, i)->reasons.packets[0] = 10 + i;
+		dpdk_state_director(&forwarder, i)->reasons[0] = 10 + i; /* as 0.2.0 counts */
+		dpdk_state_other_reasons(&forwarder, i)->packets[LB_REASON_SERVER_REQUEST] = 100;
 		dpdk_state_director(&forwarder, i)->servers[id].flows = 20 + i;
 		dpdk_state_director(&forwarder, i)->servers[1].flows = 1;
 		dpdk_state_outcomes(&forwarder, i)[id].refused = 30 + i;
@@ -105,7 +107,8 @@ static void the_director_has_a_part_of_its_own(void **state)
 	dpdk_state_close(&forwarder);
 	assert_int_equal(dpdk_state_create(PATH, 1, BACKENDS, true, &forwarder, NULL), 0);
 	assert_int_equal(dpdk_state_counters(&forwarder, 0)->sent, 5);
-	assert_int_equal(dpdk_state_director(&forwarder, 0)->reasons.packets[0], 21);
+	dpdk_state_add_reasons(&forwarder, &all, &ipv6);
+	assert_int_equal(all.packets[LB_REASON_SERVER_REQUEST], 221);
 	assert_int_equal(dpdk_state_director(&forwarder, 0)->servers[id].flows, 41);
 	assert_int_equal(dpdk_state_director(&forwarder, 0)->servers[1].flows, 0);
 	assert_int_equal(dpdk_state_outcomes(&forwarder, 0)[id].refused, 61);

@@ -78,8 +78,8 @@ static uint32_t work_until_tested(void)
 
 static void test_falls_back_to_tc(void **state)
 {
-	const struct lb_reason_counters none = {0};
-	struct lb_reason_counters counters;
+	const struct fl_counters none = {0};
+	struct fl_counters counters;
 	struct dp_status other_build;
 
 	(void)state;
@@ -89,7 +89,7 @@ static void test_falls_back_to_tc(void **state)
 	assert_int_equal(pinned().self_test.outcome, SELF_TEST_NOT_RUN); /* the start has not waited */
 	assert_int_equal(work_until_tested(), SELF_TEST_XDP_FAILED);
 	/* The packets that tc passed were not the node's. */
-	assert_int_equal(xdp_maps_sum(&dp->maps, XDP_MAP_REASONS, 0, &counters, sizeof(counters)), 0);
+	assert_int_equal(xdp_maps_counters(&dp->maps, dp->pin_dir, &counters), 0);
 	assert_memory_equal(&counters, &none, sizeof(none));
 	assert_int_equal(if_nametoindex(BED_UPLINK), 0);
 	assert_false(has_xdp());

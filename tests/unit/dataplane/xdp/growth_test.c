@@ -1,33 +1,22 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * A random history of growths on the links of wire.h, against a model of the open connections.
- *
- *   clients --- OUTSIDE --- node: 8000 --> tasks 1 and 2
- *   two servers --'               8001 --> the servers, by fullnat and rr
+ * A random history of growths against the model of traffic.h.
  *
  * Each daemon is a child process. Connections open and talk at each step of a growth, and at some step the daemon dies.
  * FL_SEED chooses the history, and FL_ROUNDS its length.
  */
-#include "tests/unit/dataplane/xdp/driver_node.h"
+#include "tests/unit/dataplane/xdp/traffic.h"
 
 #include <stdlib.h>
-#include <sys/mman.h>
 
+#include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/sizes.h"
 #include "lbtables/lb_overlay_types.h"
 
-enum { TASKS_PORT = WEB, SERVERS_PORT, TARGET = 80, CONNECTIONS_MAX = 60000, EXTRAS_MAX = 160, KILLED = 9 };
-#define SERVER(n) IP4(192, 0, 2, 50 + (n))
+enum { EXTRAS_MAX = 160, KILLED = 9 };
 
 enum change { CROWD_TASKS, CROWD_SERVERS, ADD_SERVICES, ADD_RULES, ADD_TASKS, CHANGES };
 enum step { STEP_PIN, STEP_EXCHANGE, STEP_GRACE, STEP_FILTER, STEP_XDP, STEPS };
-
-struct connection {
-	uint16_t port;        /* TASKS_PORT or SERVERS_PORT */
-	uint16_t source_port; /* as the backend sees it */
-	uint32_t source, backend;
-	bool closed;
-};
 
 /* Outlives the daemons. */
 static struct model {
@@ -38,93 +27,12 @@ static struct model {
 	uint32_t fatal_count; /* the daemon dies when it has taken that step so often; 0: never */
 	bool mixed;           /* a filter has been replaced in this pause */
 	uint32_t kills, pauses;
-	uint64_t requests; /* packets that backends have received */
-	uint32_t count;
-	struct connection connections[CONNECTIONS_MAX];
 } *model;
 static bool watching; /* the node forwards, and this is no step inside a step */
 
 static uint32_t below(uint32_t bound)
 {
 	return (uint32_t)rand_r(&model->seed) % bound;
-}
-
-static struct packet_spec from_client(const struct connection *c, uint8_t flags)
-{
-	const uint32_t number = (uint32_t)(c - model->connections);
-
-	return (struct packet_spec){.saddr = IP4(203, 0, 113, 1 + number % 200), .daddr = NODE_ADDR(0),
-				    .sport = (uint16_t)(2000 + number), .dport = c->port, .tcp_flags = flags};
-}
-
-static void send_spec(enum wire_end end, const struct packet_spec *spec)
-{
-	struct packet p;
-
-	packet_build(&p, spec);
-	wire_send(end, &p, NULL);
-}
-
-static enum wire_end end_of(const struct connection *c)
-{
-	return c->port == SERVERS_PORT ? OUTSIDE : c->backend == TASK_ADDR(0, 1) ? TASK1 : TASK2;
-}
-
-/* The first request tells the model the backend. All others must come out alike. */
-static void request(struct connection *c, uint8_t flags)
-{
-	const struct packet_spec spec = from_client(c, flags);
-	struct packet p;
-
-	send_spec(OUTSIDE, &spec);
-	wire_take(c->backend || c->port == SERVERS_PORT ? end_of(c) : wire_first_of(TASK1, TASK2), &p, NULL);
-	if (!c->backend)
-		*c = (struct connection){c->port, get16(packet_at(&p, 34)), get32(packet_at(&p, 26)), get32(packet_at(&p, 30)), false};
-	assert_int_equal(*packet_at(&p, 47), flags);
-	assert_int_equal(get32(packet_at(&p, 26)), c->source);
-	assert_int_equal(get32(packet_at(&p, 30)), c->backend);
-	assert_int_equal(get32(packet_at(&p, 34)), (uint32_t)c->source_port << 16 | TARGET);
-	model->requests++;
-}
-
-static void reply(const struct connection *c, uint8_t flags)
-{
-	const struct packet_spec client = from_client(c, 0);
-	struct packet_spec spec = {.saddr = c->backend, .daddr = c->source, .sport = TARGET, .dport = c->source_port, .tcp_flags = flags};
-	uint8_t macs[2][6];
-	struct packet p;
-
-	if (c->port == TASKS_PORT) {
-		spec.eth_src = task_mac(macs[0], 0, c->backend & 0xff);
-		spec.eth_dst = gateway_mac(macs[1], 0);
-	}
-	send_spec(end_of(c), &spec);
-	wire_take(OUTSIDE, &p, NULL);
-	assert_int_equal(*packet_at(&p, 47), flags);
-	assert_int_equal(get32(packet_at(&p, 26)), NODE_ADDR(0));
-	assert_int_equal(get32(packet_at(&p, 30)), client.saddr);
-	assert_int_equal(get32(packet_at(&p, 34)), (uint32_t)c->port << 16 | client.sport);
-}
-
-static void open_connection(uint16_t port)
-{
-	struct connection *c = &model->connections[model->count++];
-
-	assert_true(model->count < CONNECTIONS_MAX);
-	*c = (struct connection){.port = port};
-	request(c, TCP_SYN);
-	reply(c, TCP_SYN | TCP_ACK);
-	request(c, TCP_ACK);
-}
-
-/* The backend speaks first, because a client's packet could make a lost flow anew. */
-static void talk(struct connection *c, bool closes)
-{
-	if (c->closed)
-		return;
-	reply(c, closes ? TCP_FIN | TCP_ACK : TCP_ACK);
-	request(c, closes ? TCP_FIN | TCP_ACK : TCP_ACK);
-	c->closed = closes;
 }
 
 static uint64_t paused_until_ms(void)
@@ -147,7 +55,7 @@ static uint64_t now_ms(void)
 static void knock_in_pause(uint64_t until_ms)
 {
 	for (uint16_t port = TASKS_PORT; port <= SERVERS_PORT && now_ms() + 1000 < until_ms; port++) {
-		struct connection *c = &model->connections[model->count++];
+		struct connection *c = &traffic->connections[traffic->count++];
 		struct packet_spec spec;
 
 		*c = (struct connection){.port = port, .closed = true};
@@ -155,23 +63,6 @@ static void knock_in_pause(uint64_t until_ms)
 		send_spec(OUTSIDE, &spec);
 		model->pauses++;
 	}
-}
-
-static void check_counters(void)
-{
-	struct lb_task_counters counters;
-	struct dp_view *view;
-	uint64_t requests = 0;
-
-	assert_int_equal(dp_view_glance(NULL, "/nowhere", &view, NULL), 0);
-	for (uint32_t id = 1; id <= 2; id++) {
-		assert_int_equal(dp_view_task(view, id, &counters), 0);
-		requests += counters.rx_packets;
-		assert_int_equal(dp_view_server(view, id, &counters), 0);
-		requests += counters.rx_packets;
-	}
-	dp_view_close(view);
-	assert_int_equal(requests, model->requests);
 }
 
 static void some_traffic(void)
@@ -184,7 +75,7 @@ static void some_traffic(void)
 	for (int i = 0; i < 2 && !until_ms && (sizes_read(PINS "/other", &old) || !old.paused_until_ns); i++)
 		open_connection((uint16_t)(TASKS_PORT + i));
 	for (int i = 0; i < 12; i++) /* the newest are in most danger */
-		talk(&model->connections[i % 2 ? below(model->count) : model->count - 1 - below(model->count < 20 ? model->count : 20)],
+		talk(&traffic->connections[i % 2 ? below(traffic->count) : traffic->count - 1 - below(traffic->count < 20 ? traffic->count : 20)],
 		     !below(8));
 	check_counters();
 }
@@ -194,7 +85,7 @@ static void check_all(void)
 	const struct lb_director_tables *t = &dp->maps.tables.director;
 	uint32_t open = 0;
 
-	for (struct connection *c = model->connections; c < model->connections + model->count; c++) {
+	for (struct connection *c = traffic->connections; c < traffic->connections + traffic->count; c++) {
 		talk(c, false);
 		open += c->port == SERVERS_PORT && !c->closed;
 	}
@@ -248,14 +139,9 @@ static void apply_model(void)
 	static struct access_range ranges[4000];
 	static char names[2 + EXTRAS_MAX][16];
 
-	for (uint32_t i = 0; i < 2; i++) {
-		tasks[i] = backend;
-		tasks[i].address = ADDR(TASK_ADDR(0, i + 1));
-		tasks[i].interface = i ? "task2" : "task1";
-		tasks[i].weight = (uint16_t)(i ? 2 : 1 + model->weight);
-		task_mac(tasks[i].mac, 0, i + 1);
-		servers[i] = (struct director_server){.addr_be = BE32(SERVER(i)), .weight = 1, .state = LB_SERVER_ACTIVE};
-	}
+	traffic_backends(tasks, servers);
+	tasks[0].weight = (uint16_t)(1 + model->weight);
+	tasks[1].weight = 2;
 	for (uint32_t i = 0; i < model->ended_tasks; i++)
 		ended[i] = (struct dp_backend){.address = ADDR(IP4(10, 254, 0, 0) + i), .state = DP_DOWN, .local = true,
 					       .mac = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i}};
@@ -291,8 +177,8 @@ static void crowd(uint16_t port, enum fl_size group, uint32_t connections_per_en
 	const uint32_t entries = sizes_entries(&dp->growth.sizes, group), wanted = entries * connections_per_entry * 3 / 8;
 	uint32_t have = 0;
 
-	for (uint32_t i = 0; i < model->count; i++)
-		have += model->connections[i].port == port && model->connections[i].backend;
+	for (uint32_t i = 0; i < traffic->count; i++)
+		have += traffic->connections[i].port == port && traffic->connections[i].backend;
 	if (wanted > CONNECTIONS_MAX / 2)
 		return;
 	for (; have < wanted; have++)
@@ -333,7 +219,7 @@ static void play_round(void)
 __attribute__((noreturn)) static void be_daemon(enum dp_uplink_mode mode, bool grows)
 {
 	setenv("CMOCKA_TEST_ABORT", "1", 1);
-	watching = model->count;
+	watching = traffic->count;
 	open_node((struct dp_options){.uplink = "up0", .uplink_mode = mode, .servers = true, .grows = grows}, NULL);
 	apply_model();
 	wire_forget();
@@ -399,7 +285,7 @@ static void test_no_connection_notices_a_growth(void **state)
 	model->first_change = below(CHANGES);
 	model->rounds = number_of("FL_ROUNDS", CHANGES);
 	model->extras = 2;
-	wire_shell("for n in 50 51; do ip neighbour add 192.0.2.$n lladdr 02:00:00:00:02:$n dev up0 nud permanent; done");
+	traffic_begin();
 	assert_int_equal(pins_make_folder(PINS, "maps", NULL), 0);
 	assert_int_equal(sizes_begin(PINS, &(struct dp_options){.servers = true, .grows = true}, &first), 0);
 	run_daemons(mode, true);
@@ -409,9 +295,9 @@ static void test_no_connection_notices_a_growth(void **state)
 			fail_msg("group %d has not grown", grown[i]);
 
 	run_daemons(mode, false); /* as the cluster's daemon and the dpdk driver adopt them */
-	assert_int_equal(xdp_maps_pinned_size(PINS, XDP_MAP_FLOWS), LB_FLOW_BUCKETS_DEFAULT);
-	assert_int_equal(xdp_maps_pinned_size(PINS, XDP_MAP_ENDPOINTS), LB_ENDPOINTS_MAX);
-	print_message("%u connections, %u growths, %u kills, %u SYNs in a pause\n", model->count, (uint32_t)last.generation + 1,
+	assert_int_equal(pins_entries(PINS, XDP_MAP_FLOWS), LB_FLOW_BUCKETS_DEFAULT);
+	assert_int_equal(pins_entries(PINS, XDP_MAP_ENDPOINTS), LB_ENDPOINTS_MAX);
+	print_message("%u connections, %u growths, %u kills, %u SYNs in a pause\n", traffic->count, (uint32_t)last.generation + 1,
 		      model->kills, model->pauses);
 }
 

@@ -16,6 +16,7 @@
 #include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/pins.h"
 #include "dataplane/xdp/programs.h"
+#include "dataplane/xdp/stages.h"
 
 struct recorded recorded;
 
@@ -179,15 +180,16 @@ int __wrap_reserve_ports(uint64_t *ours, const uint64_t *wanted, struct error *e
 }
 
 /* maps.c: the tables are on the heap, and touched only while they are mapped. */
-const char *const xdp_map_names[XDP_MAP_COUNT] = {"fl_config", "fl_ports", "fl_rings"};
-
-int xdp_maps_open(struct xdp_maps *maps, const char *pin_dir, int writable, struct error *error)
+int xdp_maps_open(struct xdp_maps *maps, const char *pin_dir, enum xdp_maps_mode mode, struct error *error)
 {
 	if (fails(__func__, error))
 		return -EIO;
-	(void)pin_dir, (void)writable, (void)error;
+	(void)pin_dir, (void)mode, (void)error;
 	maps->tables = recorded.sizes;
 	maps->cpus = 1;
+	maps->fd[XDP_MAP_PATHS] = PATHS;
+	maps->fd[XDP_MAP_CUTTERS] = CUTTERS;
+	maps->fd[XDP_MAP_FOLLOWS] = FOLLOWS;
 	recorded.mapped = true;
 	return lb_tables_alloc(&maps->tables);
 }
@@ -285,23 +287,22 @@ int xdp_maps_store(const struct xdp_maps *maps, enum xdp_map map, unsigned int i
 }
 
 /* libbpf: a map's or program's descriptor is its address. */
-int loaded_map(const struct loaded *loaded, const char *name)
+int loader_program(struct dataplane *dp, enum program_id program)
 {
-	(void)loaded;
-	return !strcmp(name, "fl_paths") ? PATHS : !strcmp(name, "fl_cutters") ? CUTTERS : !strcmp(name, "fl_follows") ? FOLLOWS : -1;
+	(void)dp;
+	return program == FL_PROGRAM_TASK ? PROGRAM_TASK : program == FL_PROGRAM_DROP ? PROGRAM_DROP : -1;
 }
-void loaded_close(struct loaded *loaded)
+void loader_close(struct dataplane *dp)
 {
-	(void)loaded;
+	(void)dp;
 }
-int tc_program(struct tc_programs *tc, enum tc_program program)
+void stages_prune(const char *pin_dir, int array, uint32_t spared)
 {
-	(void)tc;
-	return program == TC_TASK ? PROGRAM_TASK : program == TC_DROP ? PROGRAM_DROP : -1;
+	(void)pin_dir, (void)array, (void)spared;
 }
-void tc_programs_close(struct tc_programs *tc)
+void stages_unpin(const char *pin_dir)
 {
-	(void)tc;
+	(void)pin_dir;
 }
 
 static uint32_t *path_to(uint32_t vtep_be)
@@ -770,9 +771,9 @@ void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RES
 	(void)tables, (void)ports;
 }
 /* These meshes have no IPv6 frontend. */
-int ipv6_start(struct dataplane *dp, struct error *error)
+int ipv6_start(struct dataplane *dp, uint32_t more, struct error *error)
 {
-	(void)dp;
+	(void)dp, (void)more;
 	return error_set(error, -ENOSYS, "no IPv6 here");
 }
 
@@ -786,16 +787,6 @@ uint32_t ipv6_vias(const struct dataplane *dp, const struct dp_mesh *mesh, struc
 {
 	(void)dp, (void)mesh, (void)vias;
 	return 0;
-}
-
-void ipv6_sweep(struct dataplane *dp, uint64_t now_ms)
-{
-	(void)dp, (void)now_ms;
-}
-
-void ipv6_close(struct ipv6 *ipv6)
-{
-	(void)ipv6;
 }
 
 /* These tables have their full size. */

@@ -154,7 +154,7 @@ static int look(void)
 
 	if (err)
 		return err;
-	err = dp_view_reasons(view, &reasons);
+	err = dp_view_reasons(view, &reasons, NULL);
 	if (!err && !dp_view_tables(view)->ports[lb_port_index(htons(WEB), false)].ring)
 		err = -ENODATA;
 	dp_view_close(view);

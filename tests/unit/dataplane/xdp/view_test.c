@@ -77,7 +77,7 @@ static void test_first_release(void **state)
 		   "samples)' | xargs rm");
 	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), 0);
 	assert_int_not_equal(dp_view_tables(view)->ports[WEB].ring, 0);
-	assert_int_equal(dp_view_reasons(view, &reasons), 0);
+	assert_int_equal(dp_view_reasons(view, &reasons, NULL), 0);
 	dp_view_close(view);
 	wire_shell("rm " DP_PIN_DIR "/maps/fl_samples");
 	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), -ENOENT);
@@ -146,7 +146,7 @@ static void test_view_of_dpdk(void **state)
 	assert_int_equal(dpdk.lcores[1].sent, 21);
 	assert_int_equal(dpdk.lcores[1].handed_over, 51);
 	assert_in_range(dpdk.uptime_s, 0, 60);
-	assert_int_equal(dp_view_reasons(view, &reasons), 0);
+	assert_int_equal(dp_view_reasons(view, &reasons, NULL), 0);
 	assert_int_equal(reasons.packets[LB_REASON_ENTRY_REMOTE], 121);
 	assert_int_equal(dp_view_backend(view, 999, &backend_counters), 0);
 	assert_int_equal(backend_counters.packets, 141);
