@@ -31,7 +31,8 @@ enum { FL_CONNECTIONS = 1 << 16 }; /* the socket hooks remember so many, at full
 struct fl_sizes {
 	uint64_t paused_until_ns; /* CLOCK_MONOTONIC: tc opens no flow before then */
 	uint64_t generation;      /* counts the growths */
-	uint8_t halvings[48];     /* by enum fl_size: the maps have their full size >> this */
+	uint8_t halvings[47];     /* by enum fl_size: the maps have their full size >> this */
+	uint8_t has_handed_over;  /* the next generation has all flows of this one */
 };
 _Static_assert(sizeof(struct fl_sizes) == 64, "pinned");
 #endif

@@ -170,6 +170,7 @@ static int switch_with_flows(struct dataplane *dp, struct retired *old)
 	err = err ?: merge(dp, old) ?: set_pause(dp, old, now_ms() + PAUSE_MS) ?: replace_filters(old);
 	grace_wait();
 	err = err ?: merge(dp, old);
+	old->sizes.has_handed_over = !err;
 	resumed = set_pause(dp, old, 0);
 	return err ?: resumed;
 }
@@ -180,7 +181,9 @@ static int switch_from(struct dataplane *dp, struct retired *old)
 
 	if (err)
 		return err;
-	if (!has_grown(dp, old, FL_SIZE_FLOWS) && !has_grown(dp, old, FL_SIZE_CONNS) && !has_grown(dp, old, FL_SIZE_BINDINGS))
+	/* A second merge would run beside the new XDP program, which no pause stops. */
+	if (old->sizes.has_handed_over ||
+	    (!has_grown(dp, old, FL_SIZE_FLOWS) && !has_grown(dp, old, FL_SIZE_CONNS) && !has_grown(dp, old, FL_SIZE_BINDINGS)))
 		return replace_filters(old);
 	err = xdp_maps_open(&old->maps, old->folder.path, XDP_MAPS_READ, NULL);
 	if (err)
