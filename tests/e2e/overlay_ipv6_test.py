@@ -20,7 +20,7 @@ import unittest
 from support import inside, reasons
 from swarm_support import Swarm, wait_for
 
-from lab import debian
+from lab import debian, slots
 
 INNER, WAIT_S = "2001:db8:77::/96", 20
 SERVICES = {"asker": (1, "app"), "web": (2, "app"), "inmate": (1, "inner"), "other": (1, "apart")}
@@ -124,6 +124,19 @@ class OverlayIpv6(Swarm):
                              [self.vip("web"), self.address("web")])
         self.assertEqual(self.do("asker", "dig", "+short", "-x", self.address("web")), f"web.1.{self.tasks['web']['ID']}.")
         self.assertNotIn(":", self.do("asker", "getent", "ahosts", "web").split()[0], "IPv4 comes first")
+
+    def test_empty_slots_drop_and_count(self):
+        """As empty_slots_test.py. The stage of tunnelled IPv4, and the programs of IPv6 from a task and from the tunnel."""
+        host, web = self.host("web"), self.tasks["web"]["NetworksAttachments"][0]["Addresses"][0].split("/")[0]
+        for place, address in ((("stages", 2), f"::ffff:{web}"), (("fl_ipv6_tc", 8), self.address("web")),
+                               (("fl_ipv6_tc", 9), self.address("web"))):
+            asking = self.open("asker", socket.SOCK_STREAM)
+            asking.connect((address, 80))
+            before = reasons(host)["drop_internal"]
+            with slots.emptied(host, place):
+                asking.sendall(b"GET / HTTP/1.0\r\n\r\n")
+                wait_for(lambda: reasons(host)["drop_internal"] > before, WAIT_S, f"{place} drops")
+            self.assertEqual(asking.recv(12), b"HTTP/1.1 200")
 
     def test_tcp(self):
         led = reasons(self.manager).get("vip_led", 0)
