@@ -29,6 +29,19 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	return TC_ACT_UNSPEC;
 }
 
+/* For an empty slot. A client would answer an untranslated reply with a reset. */
+static __always_inline bool fl_may_be_local_reply6(struct __sk_buff *skb, uint32_t at)
+{
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	struct lb_conn reply = {0};
+	uint8_t next;
+
+	return director && !bpf_skb_load_bytes(skb, at + LB_IP6_NEXT, &next, sizeof(next)) &&
+	       (next == LB_PROTO_TCP || next == LB_PROTO_UDP) &&
+	       !bpf_skb_load_bytes(skb, at + LB_IP6_LEN, &reply.ports, sizeof(reply.ports)) &&
+	       lb_server_filter_has(director, lb_server_filter_bit(&reply));
+}
+
 static __always_inline int fl_local_any(struct __sk_buff *skb, uint32_t at)
 {
 	if (skb->ingress_ifindex)
@@ -36,7 +49,8 @@ static __always_inline int fl_local_any(struct __sk_buff *skb, uint32_t at)
 	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
 		return fl_translate_local(skb, at);
 	skb->cb[0] = at ? 0 : FL_CB_BARE;
-	return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR_LOCAL);
+	bpf_tail_call(skb, &fl_ipv6_tc, FL_IPV6_DIRECTOR_LOCAL);
+	return fl_is_filled(FL_IPV6_DIRECTOR_LOCAL) && fl_may_be_local_reply6(skb, at) ? fl_drop_uncalled() : TC_ACT_UNSPEC;
 }
 
 /* tc egress, while a server is a program of the node itself: translates its replies. */

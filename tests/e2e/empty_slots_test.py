@@ -24,6 +24,8 @@ class EmptySlots(unittest.TestCase):
     def setUpClass(cls):
         cls.lab = cls.enterClassContext(upgrades.lab_of(BUILD, hosts=2, ipv6=True))
         cls.nodes = upgrades.Directors(cls.lab, has_tasks=True)
+        # Linux picks a new ECMP path when it retransmits, and the other node lacks the fullnat flow.
+        cls.nodes.farm.route(cls.lab.hosts[1:])
         cls.nodes.file["services"].append(service("local", LOCAL, LOCAL + 1, [{"address": "::1"}], families=["ipv6"]))
         cls.nodes.addresses[LOCAL] = [host.ip6 for host in cls.lab.hosts]
         for host in cls.lab.hosts:

@@ -81,7 +81,7 @@ class Directors:
 
     def __init__(self, lab, has_tasks):
         self.lab, self.modes = lab, dict(zip(lab.hosts, ("xdp", "tc")))
-        farm = Farm(lab)
+        farm = self.farm = Farm(lab)
         servers = [farm.add(name).start(http=(), lines=(FULLNAT, DR)).prepare("dr") for name in ("one", "two")]
         farm.route(lab.hosts)
         own = [address for host in lab.hosts for address in (host.ip, host.ip6)]

@@ -73,8 +73,9 @@ class Programs:
         """Starts each program on these ports, if any, and waits until they listen."""
         lab = self.machine.lab
         commands = [self._nginx(http, workers)] if http else []
-        commands += [[lab.tools / "udpecho", self.name, port, *(["ipv6"] if lab.ipv6 else [])] for port in echo]
-        commands += [[lab.tools / "lineserver", port, lab.static / bundle.LOCK_FILE] for port in lines]
+        both = ["ipv6"] if lab.ipv6 else []
+        commands += [[lab.tools / "udpecho", self.name, port, *both] for port in echo]
+        commands += [[lab.tools / "lineserver", port, lab.static / bundle.LOCK_FILE, *both] for port in lines]
         with open(self.data / "output.log", "ab") as log:
             self._processes += [self.machine.popen(command, stdout=log, stderr=log) for command in commands]
         wait_for(lambda: self._ports("tcp") >= {*http, *lines} and self._ports("udp") >= {*echo}, START_S,
@@ -112,7 +113,7 @@ class Programs:
     def _ports(self, protocol):
         if any(process.poll() is not None for process in self._processes):
             raise RuntimeError(f"a program of {self.name} has ended: {(self.data / 'output.log').read_text()}")
-        table = "udp6" if protocol == "udp" and self.machine.lab.ipv6 else protocol
+        table = f"{protocol}6" if self.machine.lab.ipv6 else protocol
         lines = pathlib.Path(f"/proc/{self.machine.spaces.pid}/net/{table}").read_text().splitlines()[1:]
         return {int(row[1].split(":")[1], 16) for row in map(str.split, lines) if protocol == "udp" or row[3] == "0A"}
 
