@@ -5,7 +5,6 @@ An edge node: fairlead-balancer with ten services of two servers. small_node_tes
     client1 -- switch --+-- host1
                         +-- web1, web2
 """
-import json
 import pathlib
 import re
 import socket
