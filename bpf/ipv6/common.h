@@ -7,17 +7,23 @@
 
 enum { FL_AF_INET6 = 10 };
 
-/* The route from the current packet's frontend to its client, into fl_cpu.fib. dataplane/machine/routes6.h says why the
- * loopback interface asks. */
-__noinline int fl_route6(LB_ENV_HOOK *hook)
+/* Looks a route up, into fl_cpu.fib. dataplane/machine/routes6.h says why the loopback interface asks. */
+static __always_inline int fl_lookup_route6(LB_ENV_HOOK *hook, struct lb_addr6 from, struct lb_addr6 to)
 {
-	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct bpf_fib_lookup *fib = FL_CPU(fib);
 
 	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = LB_LOOPBACK_IFINDEX};
-	lb_addr6_store((uint8_t *)fib->ipv6_src, p6->frontend);
-	lb_addr6_store((uint8_t *)fib->ipv6_dst, p6->client);
+	lb_addr6_store((uint8_t *)fib->ipv6_src, from);
+	lb_addr6_store((uint8_t *)fib->ipv6_dst, to);
 	return (int)bpf_fib_lookup(hook, fib, sizeof(*fib), 0);
+}
+
+/* The route from the current packet's frontend to its client. */
+__noinline int fl_route6(LB_ENV_HOOK *hook)
+{
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+
+	return fl_lookup_route6(hook, p6->frontend, p6->client);
 }
 
 /* what: | hook | reason | action |. The ports are those that the frame has by now. */

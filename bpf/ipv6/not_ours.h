@@ -58,7 +58,6 @@ __noinline int fl_node_socket6(struct __sk_buff *skb)
 /* Is it TCP for an address that the node's kernel has got before the mesh? Then it is to be dropped. */
 __noinline int fl_is_early6(struct __sk_buff *skb)
 {
-	struct bpf_fib_lookup *fib = FL_CPU(fib);
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	const uint64_t *until = FL_LOOKUP(fl_follows, 0);
 	struct lb_env env = {0};
@@ -67,9 +66,7 @@ __noinline int fl_is_early6(struct __sk_buff *skb)
 	    !fl_read_ports6(skb, p6) || !lb_port_read(&env, lb_port_index(p6->tuple.port_be, false), p6->handle_be).ring ||
 	    bpf_ktime_get_coarse_ns() > *until)
 		return 0;
-	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = LB_LOOPBACK_IFINDEX};
-	lb_addr6_store((uint8_t *)fib->ipv6_dst, p6->frontend);
-	if (bpf_fib_lookup(skb, fib, sizeof(*fib), 0) != BPF_FIB_LKUP_RET_NOT_FWDED || fl_node_socket6(skb) != BPF_TCP_CLOSE)
+	if (fl_lookup_route6(skb, (struct lb_addr6){0}, p6->frontend) != BPF_FIB_LKUP_RET_NOT_FWDED || fl_node_socket6(skb) != BPF_TCP_CLOSE)
 		return 0;
 	lb_env_count(&env, LB_REASON_DROP_NEW_ADDRESS);
 	return 1;

@@ -8,12 +8,9 @@
 
 static __always_inline bool fl_returns_elsewhere6(struct xdp_md *ctx, const struct lb_config *config, const uint8_t *ip)
 {
-	struct bpf_fib_lookup *fib = FL_CPU(fib);
+	const int found = fl_lookup_route6(ctx, lb_addr6_load(ip + LB_IP6_SADDR), lb_addr6_load(ip + LB_IP6_DADDR));
 
-	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = LB_LOOPBACK_IFINDEX};
-	lb_addr6_store((uint8_t *)fib->ipv6_src, lb_addr6_load(ip + LB_IP6_SADDR));
-	lb_addr6_store((uint8_t *)fib->ipv6_dst, lb_addr6_load(ip + LB_IP6_DADDR));
-	return fl_leaves_elsewhere(config, fib, bpf_fib_lookup(ctx, fib, sizeof(*fib), 0));
+	return fl_leaves_elsewhere(config, FL_CPU(fib), found);
 }
 
 /* Does the forwarder take the frame? */

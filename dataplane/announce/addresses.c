@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "dataplane/announce/pinned.h"
+#include "dataplane/clock.h"
 #include "dataplane/machine/routes.h"
 #include "lbtables/announce.h"
 
@@ -71,7 +72,7 @@ static void add(struct dp_addresses *all, struct dp_address address)
 static bool read_family(const char *pin_dir, bool ipv6, struct dp_addresses *all)
 {
 	const struct pinned_announce pinned = pinned_announce_map(pin_dir, ipv6);
-	const uint64_t now_ms = pinned_announce_now_ms();
+	const uint64_t now_ms = dp_now_ms();
 
 	if (!pinned.table)
 		return errno == ENOENT;
@@ -132,7 +133,7 @@ bool dp_addresses_hand_over(const char *pin_dir)
 		const struct pinned_announce pinned = pinned_announce_map(pin_dir, ipv6);
 
 		if (pinned.table && (!pinned.table->is_alone || lb_read_once(&pinned.table->leaving_ms)))
-			done &= hand_over(pinned, pinned_announce_now_ms());
+			done &= hand_over(pinned, dp_now_ms());
 		pinned_announce_unmap(pinned);
 	}
 	return done;

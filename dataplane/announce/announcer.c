@@ -10,6 +10,7 @@
 #include "dataplane/announce/filter.h"
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
+#include "dataplane/clock.h"
 #include "dataplane/log.h"
 #include "dataplane/machine/groups6.h"
 #include "dataplane/machine/routes.h"
@@ -213,7 +214,7 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 
 static void work(struct family *a, bool links_changed, bool is_alone)
 {
-	const uint64_t now_ms = pinned_announce_now_ms();
+	const uint64_t now_ms = dp_now_ms();
 	const bool repair = now_ms >= a->repair_ms, forwards = a->nd && routes6_node_forwards();
 
 	if (repair)
@@ -351,7 +352,7 @@ static void detach_family(const char *pin_dir, bool ipv6)
 		return;
 	if (table) {
 		/* A daemon that still runs has the table mapped, and must neither claim nor export again. */
-		lb_write_once(&table->leaving_ms, pinned_announce_now_ms());
+		lb_write_once(&table->leaving_ms, dp_now_ms());
 		for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
 			remove_routes(pinned, i);
 			table->entries[i].methods = 0;

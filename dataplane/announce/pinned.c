@@ -4,7 +4,6 @@
 #include <bpf/bpf.h>
 #include <errno.h>
 #include <sys/mman.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "dataplane/dataplane.h"
@@ -52,12 +51,4 @@ struct ip_address pinned_announce_address(struct pinned_announce pinned, uint32_
 	if (pinned.ipv6)
 		return ip_address_of6(address6_unpack(pinned.ipv6->addresses[entry].addr));
 	return ip_address_of4((struct in_addr){pinned.table->entries[entry].addr_be});
-}
-
-uint64_t pinned_announce_now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }

@@ -19,6 +19,4 @@ struct pinned_announce pinned_announce_map(const char *pin_dir, bool ipv6);
 void pinned_announce_unmap(struct pinned_announce pinned); /* one that is not mapped is fine */
 /* Not set: the entry is free. */
 struct ip_address pinned_announce_address(struct pinned_announce pinned, uint32_t entry);
-/* The clock of its times. */
-uint64_t pinned_announce_now_ms(void);
 #endif

@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/machine/aside.h"
 
 struct speaker {
@@ -58,7 +59,7 @@ static void *run(void *context)
 
 	pthread_mutex_lock(&s->lock);
 	while (!s->stops) {
-		const uint64_t now_ms = pinned_announce_now_ms(), next_ms = now_ms + ANNOUNCE_TICK_MS;
+		const uint64_t now_ms = dp_now_ms(), next_ms = now_ms + ANNOUNCE_TICK_MS;
 		const struct timespec next = {(time_t)(next_ms / 1000), (long)(next_ms % 1000) * 1000000};
 
 		tick(s, now_ms);

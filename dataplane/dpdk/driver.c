@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/clock.h"
 #include "dataplane/dpdk/process.h"
 #include "dataplane/dpdk/reach.h"
 #include "dataplane/dpdk/state.h"
@@ -43,14 +44,6 @@ struct dpdk {
 	bool ran;        /* it has been seen running, first at running_ms */
 	bool own_device; /* the forwarder has a device, and the uplink is not it */
 };
-
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static void pause_ms(long ms)
 {
@@ -126,18 +119,18 @@ static void watch(struct dpdk *d)
 {
 	if (dpdk_state_seen(&d->state, d->token)) {
 		d->token = dpdk_state_raise(&d->state);
-		d->seen_ms = now_ms();
-	} else if (now_ms() - d->seen_ms > STUCK_MS) {
+		d->seen_ms = dp_now_ms();
+	} else if (dp_now_ms() - d->seen_ms > STUCK_MS) {
 		end_stuck(d);
-		d->seen_ms = now_ms();
+		d->seen_ms = dp_now_ms();
 	}
 }
 
 static void wait_gone(const struct dpdk_state *state, uint64_t ms)
 {
-	const uint64_t end = now_ms() + ms;
+	const uint64_t end = dp_now_ms() + ms;
 
-	while (dpdk_state_alive(state) && now_ms() < end)
+	while (dpdk_state_alive(state) && dp_now_ms() < end)
 		pause_ms(10);
 }
 
@@ -200,7 +193,7 @@ static void dpdk_close(struct dataplane *dp)
 
 static void back_off(struct dpdk *d)
 {
-	d->again_ms = now_ms() + d->backoff_ms;
+	d->again_ms = dp_now_ms() + d->backoff_ms;
 	d->backoff_ms = d->backoff_ms ? d->backoff_ms * 2 : 1000;
 	if (d->backoff_ms > BACKOFF_MS_MAX)
 		d->backoff_ms = BACKOFF_MS_MAX;
@@ -215,7 +208,7 @@ static void note_running(struct dpdk *d)
 	dpdk_status_set(d->run_dir, d->own_device, reason);
 	d->ran = true;
 	d->token = 0;
-	d->seen_ms = d->running_ms = now_ms();
+	d->seen_ms = d->running_ms = dp_now_ms();
 }
 
 static void note_failure(struct dpdk *d, const char *reason)
@@ -232,7 +225,7 @@ static void start(struct dpdk *d)
 {
 	struct error error = {0};
 
-	d->launched_ms = now_ms();
+	d->launched_ms = dp_now_ms();
 	if (lacks_xdp(d))
 		error_set(&error, -EOPNOTSUPP, "AF_XDP needs XDP on %s: %.400s", d->uplink,
 			  d->xdp->reason);
@@ -260,7 +253,7 @@ static void supervise(struct dpdk *d)
 {
 	if (!d->ran && dpdk_state_runs(&d->state))
 		note_running(d);
-	if (d->ran && now_ms() - d->running_ms >= STEADY_MS)
+	if (d->ran && dp_now_ms() - d->running_ms >= STEADY_MS)
 		d->backoff_ms = 0;
 	watch(d);
 }
@@ -300,7 +293,7 @@ static void keep_running(struct dpdk *d)
 		d->ran = false;
 		back_off(d);
 	}
-	if (d->process.starting < 0 && now_ms() >= d->again_ms)
+	if (d->process.starting < 0 && dp_now_ms() >= d->again_ms)
 		start(d);
 }
 
@@ -314,7 +307,7 @@ static void adopt_or_start(struct dpdk *d)
 	else if (d->lives && dpdk_process_differs(&d->process, d->state.shared->pid))
 		retire(d, "its arguments have changed");
 	keep_running(d);
-	while (d->process.starting >= 0 && now_ms() < d->launched_ms + START_MS)
+	while (d->process.starting >= 0 && dp_now_ms() < d->launched_ms + START_MS)
 		follow_start(d, 10);
 	if (d->lives)
 		supervise(d);

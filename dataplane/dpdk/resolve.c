@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/machine/neighbours.h"
 #include "lbtables/ipv6/address6.h"
 
@@ -49,14 +49,6 @@ struct resolver {
 	bool news;
 	struct resolver_counters counters;
 };
-
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 /* A received frame's hash is of no use any more. */
 static struct place *place_of(struct rte_mbuf *frame)
@@ -298,7 +290,7 @@ void resolver_work(struct resolver *r, int timeout_ms)
 	if (r->waiting_count && timeout_ms > AGAIN_MS)
 		timeout_ms = AGAIN_MS;
 	poll(fds, 2, timeout_ms);
-	now = now_ms();
+	now = dp_now_ms();
 	(void)!read(r->event, &events, sizeof(events));
 	r->news |= neighbours_heard(r->neighbours, NULL);
 	take_asked(r, now);

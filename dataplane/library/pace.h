@@ -7,7 +7,8 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <time.h>
+
+#include "dataplane/clock.h"
 
 enum { PACE_FACTOR = 19, PACE_MIN_MS = 20, PACE_MAX_MS = 1000 };
 
@@ -17,10 +18,7 @@ struct pace {
 
 static inline int64_t pace_clock_us(clockid_t clock)
 {
-	struct timespec now;
-
-	clock_gettime(clock, &now);
-	return now.tv_sec * 1000000 + now.tv_nsec / 1000;
+	return (int64_t)(dp_clock_ns(clock) / 1000);
 }
 
 /* 0: a write may begin. */

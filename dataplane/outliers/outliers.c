@@ -10,6 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/outliers/rounds.h"
 #include "dataplane/outliers/watched.h"
 #include "lbtables/array.h"
@@ -40,14 +41,6 @@ struct outliers {
 	bool report_is_stale;
 	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
 };
-
-static int64_t read_ms(clockid_t clock)
-{
-	struct timespec now;
-
-	clock_gettime(clock, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / NS_PER_MS;
-}
 
 __attribute__((format(printf, 3, 4))) static void say(const struct outliers *o, const struct watched *w, const char *format, ...)
 {
@@ -178,7 +171,7 @@ static bool grant_service(struct outliers *o, struct outlier_claim *claims, size
 
 	for (size_t i = 0; i < count; i++)
 		quotas[i] = &((struct watched *)claims[i].backend)->quota;
-	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, read_ms(CLOCK_MONOTONIC));
+	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, (int64_t)dp_now_ms());
 	for (size_t i = 0; i < count; i++) {
 		if (!shared || quotas[i]->stage == OUTLIER_HELD)
 			quotas[i]->stage = room ? OUTLIER_HELD : OUTLIER_DENIED;
@@ -274,7 +267,7 @@ static bool conclude(struct outliers *o)
 			continue;
 		changed |= o->options.leader_ejects || w->rule.ejected != w->row.ejected;
 		o->report_is_stale = true;
-		w->row.since_ms = !cause ? 0 : w->row.cause ? w->row.since_ms : read_ms(CLOCK_REALTIME);
+		w->row.since_ms = !cause ? 0 : w->row.cause ? w->row.since_ms : (int64_t)(dp_clock_ns(CLOCK_REALTIME) / NS_PER_MS);
 		w->row.ejections += w->rule.ejected && !w->row.ejected;
 		w->row.ejected = w->rule.ejected;
 		w->row.cause = cause;
@@ -286,7 +279,7 @@ static bool conclude(struct outliers *o)
 
 bool outliers_work(struct outliers *o)
 {
-	const int64_t now_ms = read_ms(CLOCK_MONOTONIC);
+	const int64_t now_ms = (int64_t)dp_now_ms();
 	uint64_t ticks;
 	const bool looks = read(o->timer, &ticks, sizeof(ticks)) > 0;
 

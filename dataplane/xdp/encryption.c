@@ -5,9 +5,9 @@
 #include <bpf/bpf.h>
 #include <errno.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/machine/routes.h"
 #include "dataplane/xdp/key_devices.h"
 #include "dataplane/xdp/pins.h"
@@ -25,10 +25,7 @@ _Static_assert(sizeof(struct dp_encryption_status) == LB_ENCRYPTION_STATUS_SIZE,
 
 uint64_t encryption_now_s(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return (uint64_t)now.tv_sec;
+	return dp_clock_ns(CLOCK_BOOTTIME) / 1000000000;
 }
 
 /* -- the marks --------------------------------------------------------------------------------- */

@@ -2,27 +2,19 @@
 #include "dataplane/xdp/flow_room.h"
 
 #include <bpf/bpf.h>
-#include <time.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/xdp/maps.h"
 #include "lbtables/flows.h"
 
 enum { CALM_MIN = 60, AHEAD_S = 5 };
-
-static uint64_t seconds_now(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec;
-}
 
 void flow_room_begin(struct flow_room *room, const struct xdp_maps *maps, uint64_t jiffies,
 		     unsigned int hz)
 {
 	const struct lb_tables *l = &maps->tables;
 
-	*room = (struct flow_room){.hz = jiffies ? hz : 0, .jiffies = jiffies - seconds_now() * hz};
+	*room = (struct flow_room){.hz = jiffies ? hz : 0, .jiffies = jiffies - dp_now_ms() / 1000 * hz};
 	if (room->hz && !l->config->table_key && l->flow_buckets > FLOWS_BUCKETS_LEAST)
 		l->config->flow_mask = FLOWS_BUCKETS_LEAST - 1;
 }
@@ -71,7 +63,7 @@ static uint32_t wanted(const struct xdp_maps *maps, const struct flow_table *tab
 
 uint32_t flow_room_percent(const struct flow_room *room, const struct xdp_maps *maps)
 {
-	const uint32_t now = flow_room_ticks(room, seconds_now() * 1000);
+	const uint32_t now = flow_room_ticks(room, dp_now_ms());
 	struct lb_flow_bucket sample[FLOWS_SAMPLE];
 	uint32_t most = 0;
 
@@ -87,7 +79,7 @@ uint32_t flow_room_percent(const struct flow_room *room, const struct xdp_maps *
 void flow_room_follow(struct flow_room *room, struct xdp_maps *maps, void (*grace)(void *context),
 		      void *context)
 {
-	const uint64_t second = seconds_now();
+	const uint64_t second = dp_now_ms() / 1000;
 
 	if (!room->hz || !maps->tables.config->table_key || second == room->looked_at)
 		return;

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/machine/grace.h"
 #include "dataplane/xdp/carry.h"
 #include "dataplane/xdp/demand.h"
@@ -32,14 +32,6 @@ static struct folder other_of(const char *pin_dir)
 
 	snprintf(other.path, sizeof(other.path), "%s/other", pin_dir);
 	return other;
-}
-
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
 /* The record goes first: without it the rest counts for nothing. */
@@ -125,7 +117,7 @@ static int merge(struct dataplane *dp, const struct retired *old)
 		const struct flow_table to = flow_table_of(&dp->maps.tables, from.ipv6 ? LB_FAMILY_IPV6 : LB_FAMILY_IPV4);
 
 		if (!err && has_grown(dp, old, FL_SIZE_FLOWS))
-			err = flows_merge(&to, &from, flow_room_ticks(&dp->flow_room, now_ms()));
+			err = flows_merge(&to, &from, flow_room_ticks(&dp->flow_room, dp_now_ms()));
 	}
 	xdp_maps_rest(&dp->maps);
 	return err ?: carry_group(dp->pin_dir, old->folder.path, FL_SIZE_FLOWS, table_key)
@@ -164,10 +156,10 @@ static int replace_filters(const struct retired *old)
 
 static int switch_with_flows(struct dataplane *dp, struct retired *old)
 {
-	int err = bypass_xdp(old) ?: set_pause(dp, old, now_ms() + PAUSE_MS), resumed;
+	int err = bypass_xdp(old) ?: set_pause(dp, old, dp_now_ms() + PAUSE_MS), resumed;
 
 	grace_wait();
-	err = err ?: merge(dp, old) ?: set_pause(dp, old, now_ms() + PAUSE_MS) ?: replace_filters(old);
+	err = err ?: merge(dp, old) ?: set_pause(dp, old, dp_now_ms() + PAUSE_MS) ?: replace_filters(old);
 	grace_wait();
 	err = err ?: merge(dp, old);
 	old->sizes.has_handed_over = !err;
@@ -281,12 +273,12 @@ bool growth_for_traffic(struct dataplane *dp)
 	struct error error = {0};
 	int grown;
 
-	if (is_full_size(&next) || now_ms() < dp->growth.next_look_ms || programs_are_detached(dp))
+	if (is_full_size(&next) || dp_now_ms() < dp->growth.next_look_ms || programs_are_detached(dp))
 		return false;
 	demand_of_failure(dp, 0, &next); /* a new roster is written between applies */
 	demand_of_traffic(dp, &next);
 	grown = grow(dp, &next, &error);
 	dp->growth.failure = grown < 0 ? error : (struct error){0};
-	dp->growth.next_look_ms = now_ms() + (grown < 0 ? RETRY_MS : LOOK_MS);
+	dp->growth.next_look_ms = dp_now_ms() + (grown < 0 ? RETRY_MS : LOOK_MS);
 	return grown != 0;
 }

@@ -8,6 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
+
 enum {
 	LAG_NS = 50 * 1000 * 1000, /* behind the data plane's coarse clocks, and packets that are on their way */
 	READINGS_MAX = 4,
@@ -26,10 +28,7 @@ static uint32_t task_epoch(const struct lb_config *config)
 
 static uint32_t server_epoch(void)
 {
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint32_t)(((uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec - LAG_NS) >> LB_TICK_SHIFT);
+	return (uint32_t)((dp_clock_ns(CLOCK_MONOTONIC) - LAG_NS) >> LB_TICK_SHIFT);
 }
 
 struct source {

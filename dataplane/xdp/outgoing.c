@@ -8,9 +8,9 @@
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "bpf/outgoing_key.h"
+#include "dataplane/clock.h"
 #include "dataplane/machine/conntrack.h"
 #include "dataplane/machine/netlink_client.h"
 
@@ -35,14 +35,6 @@ static bool has(const uint64_t *ports, uint16_t port)
 static void add(uint64_t *ports, uint16_t port)
 {
 	ports[port / 64] |= 1ULL << (port % 64);
-}
-
-static uint64_t now_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
 static bool is_own(const struct outgoing *outgoing, uint32_t addr_be)
@@ -214,7 +206,7 @@ void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *me
 		scan(outgoing);
 		outgoing->any = has_entries(map);
 	}
-	outgoing->due_ms = has_fresh || outgoing->any ? now_ms() + SECOND_SCAN_MS : 0;
+	outgoing->due_ms = has_fresh || outgoing->any ? dp_now_ms() + SECOND_SCAN_MS : 0;
 }
 
 bool outgoing_work(struct outgoing *outgoing)
@@ -225,8 +217,8 @@ bool outgoing_work(struct outgoing *outgoing)
 		return false;
 	if (scanned) {
 		outgoing->any = has_entries(outgoing->map);
-		outgoing->due_ms = outgoing->any ? now_ms() + SCAN_EVERY_MS : 0;
-	} else if (outgoing->due_ms && now_ms() >= outgoing->due_ms) {
+		outgoing->due_ms = outgoing->any ? dp_now_ms() + SCAN_EVERY_MS : 0;
+	} else if (outgoing->due_ms && dp_now_ms() >= outgoing->due_ms) {
 		(void)aside_begin(&outgoing->aside, scan_again, outgoing); /* else in a second */
 	}
 	return outgoing->any != had;

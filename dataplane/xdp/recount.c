@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/xdp/recount.h"
 
-#include <time.h>
-
+#include "dataplane/clock.h"
 #include "dataplane/xdp/maps.h"
 #include "dataplane/xdp/entries.h"
 #include "lbtables/census.h"
@@ -35,13 +34,10 @@ void recount_follow(struct recount *recount, struct xdp_maps *maps, const struct
 {
 	const uint32_t buckets = maps->tables.config->flow_mask + 1;
 	struct census *census = NULL;
-	struct timespec now;
-	uint64_t now_ms;
+	const uint64_t now_ms = dp_now_ms();
 
 	if (!recount->services)
 		return;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	if (now_ms < recount->next_ms)
 		return;
 	/* A table beyond the default size takes the same share of the daemon's time. */

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/mesh_parts.h"
 #include "dataplane/xdp/outcomes.h"
 #include "dataplane/xdp/programs.h"
@@ -23,14 +23,6 @@ enum {
 static struct lb_director_tables *tables_of(struct dataplane *dp)
 {
 	return dp->maps.tables.director.director ? &dp->maps.tables.director : NULL;
-}
-
-static uint64_t now_ns(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 }
 
 /* Remembers the last interface and next hop, which most servers share. */
@@ -130,7 +122,7 @@ static void route_all(struct dataplane *dp)
 		if (servers[id].state != LB_SERVER_FREE)
 			route_server(&router, id);
 	dp->servers.stale = false;
-	dp->servers.routed_ms = now_ns() / 1000000;
+	dp->servers.routed_ms = dp_clock_ns(CLOCK_MONOTONIC_COARSE) / 1000000;
 }
 
 static void server_added(void *context, uint32_t id)
@@ -250,7 +242,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 {
 	struct lb_director_tables *t = tables_of(dp);
 	struct servers *s = &dp->servers;
-	const uint64_t now = now_ns(), now_ms = now / 1000000;
+	const uint64_t now = dp_clock_ns(CLOCK_MONOTONIC_COARSE), now_ms = now / 1000000;
 	uint32_t part;
 
 	s->stale |= heard;

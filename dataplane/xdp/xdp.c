@@ -14,9 +14,9 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/machine/grace.h"
@@ -305,14 +305,11 @@ static union lb_answers xdp_answers(const struct dataplane *dp, uint16_t batch)
 /* Probes the other nodes and sweeps flows. A node without published ports has no use for either. */
 static void follow_connections(struct dataplane *dp)
 {
-	struct timespec now;
-	uint64_t now_ms;
+	const uint64_t now_ms = dp_now_ms();
 
 	/* A node without ports is still a witness, and its digest depends on the down nodes' probes. */
 	if (!tables_usage(dp->tables).ports && !liveness_has_down_peer(&dp->liveness))
 		return;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	if (!dp->loader.constants.servers_only) /* else it has no tasks, and so no flows */
 		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP), now_ms);
 	if (dp->loader.features & FOR_IPV6)

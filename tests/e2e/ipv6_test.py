@@ -16,7 +16,7 @@ from support import (Http, ask_udp, checksum_errors, connect, file_digest, make_
                      start_lab, wait_for)
 from lab.lab import UPLINK
 from lab.machine import endpoint, twin
-from lab.tun import TunPair
+from lab.tun import TunLink
 
 BOTH = ["ipv4", "ipv6"]
 NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY, NAMES6, NAMES4, STICKY, GUARDED6, GUARDED4 = range(8001, 8013)
@@ -239,7 +239,7 @@ class Ipv6Test(unittest.TestCase):
         node = self.entry
         self.client.run(f"ip link add side type veth peer name side netns {node.network}", only_net=True)
         self.addCleanup(self.client.run, "ip link delete side")
-        with TunPair(self.client, node, "bare"):
+        with TunLink((self.client, node), "bare"):
             for number, link in enumerate(("side", "bare"), 1):
                 for machine, host in ((node, 1), (self.client, 2)):
                     machine.run(f"ethtool -K {link} tx off; ip link set {link} up; ip address add fd00:{number}::{host}/64 dev {link} nodad")

@@ -9,20 +9,14 @@ addresses than fit into the config.
          |                              | 10.99.0.1      | 10.99.0.2
     -----+------------------------------+----------------+-----  switch
 """
-import fcntl
-import os
-import select
-import socket
-import struct
 import sys
-import threading
 import unittest
 
-from support import ECHO, WEB, Http, ask_udp, inside, start_lab, wait_for
+from support import ECHO, WEB, Http, ask_udp, start_lab, wait_for
+from lab.tun import TunLink
 
 OWN, PEER = "172.31.7.1", "172.31.7.2"
 MORE = [f"10.99.0.{n}" for n in range(30, 50)]
-TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 1, 0x1000
 
 
 class UplinkCase(unittest.TestCase):
@@ -139,42 +133,6 @@ class TcTest(Cases, UplinkCase):
     mode = "tc"
 
 
-class Vpn:
-    """A private network without Ethernet, as WireGuard makes one: tun0 in each machine, packets passed by address."""
-
-    def __init__(self, addresses):
-        self.ends = {}
-        for machine, address in addresses.items():
-            self.ends[socket.inet_aton(address)] = inside(machine, self.make)
-            machine.run(f"ip address add {address}/24 dev tun0; ip link set tun0 mtu 1500 up")
-        self.stop_read, self.stop = os.pipe()
-        self.thread = threading.Thread(target=self.run)
-        self.thread.start()
-
-    @staticmethod
-    def make():
-        end = os.open("/dev/net/tun", os.O_RDWR | os.O_CLOEXEC)
-        fcntl.ioctl(end, TUNSETIFF, struct.pack("16sH22x", b"tun0", IFF_TUN | IFF_NO_PI))
-        return end
-
-    def run(self):
-        ends = [self.stop_read, *self.ends.values()]
-        while True:
-            ready, _, _ = select.select(ends, (), ())
-            if self.stop_read in ready:
-                return
-            for end in ready:
-                packet = os.read(end, 65536)
-                if packet[16:20] in self.ends:
-                    os.write(self.ends[packet[16:20]], packet)
-
-    def close(self):
-        os.close(self.stop)
-        self.thread.join()
-        for end in (self.stop_read, *self.ends.values()):
-            os.close(end)
-
-
 class VpnTest(UplinkCase):
     """The nodes reach each other by a VPN alone; clients come by that and by a card."""
     vpn = ("10.8.0.1", "10.8.0.2", "10.8.0.101")
@@ -182,8 +140,9 @@ class VpnTest(UplinkCase):
     @classmethod
     def start(cls):
         machines = (*cls.lab.hosts, cls.client)
-        network = Vpn(dict(zip(machines, cls.vpn)))
-        cls.addClassCleanup(network.close)
+        cls.enterClassContext(TunLink(machines, "tun0", cls.vpn))
+        for machine, address in zip(machines, cls.vpn):
+            machine.run(f"ip address add {address}/24 dev tun0; ip link set tun0 mtu 1500 up")
         for node, address in zip(cls.mesh["nodes"], cls.vpn):
             node["addresses"] = [address, node["vtep"]]
             node["vtep"] = address
