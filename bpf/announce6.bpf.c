@@ -8,7 +8,7 @@
 
 #include <bpf/bpf_helpers.h>
 
-#include "lbtables/lb_announce6.h"
+#include "lbtables/announce/lb_announce6.h"
 
 struct {
 	__uint(type, BPF_MAP_TYPE_ARRAY);

@@ -6,7 +6,7 @@
  * the verifier, and a node without IPv6 never loads them. Only a program's main function may make the call.
  */
 #include "bpf/env.h"
-#include "lbtables/ipv6/lb_packet6.h"
+#include "lbtables/packet/lb_packet6.h"
 
 /* Has the driver put a program into this slot of fl_ipv6_tc? A call that returns then means that the slot was emptied. */
 static __always_inline bool fl_is_filled(enum fl_ipv6_slot slot)

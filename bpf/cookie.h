@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_COOKIE_H
 #define FL_BPF_COOKIE_H
-/* XDP carries out LB_SYN_ACK: the SYN's frame leaves as its answer (lbtables/lb_cookie.h). */
+/* XDP carries out LB_SYN_ACK: the SYN's frame leaves as its answer (lbtables/mesh/lb_cookie.h). */
 #include "bpf/env.h"
-#include "lbtables/lb_uplink.h"
+#include "lbtables/mesh/lb_uplink.h"
 
 /* Writes the Ethernet addresses towards the client into this CPU's scratch. 0: tc has to find the way. */
 __noinline int fl_cookie_route(struct xdp_md *ctx)

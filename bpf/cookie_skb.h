@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_COOKIE_SKB_H
 #define FL_BPF_COOKIE_SKB_H
-/* tc carries out LB_SYN_ACK: the SYN's skb leaves as its answer (lbtables/lb_cookie.h). */
+/* tc carries out LB_SYN_ACK: the SYN's skb leaves as its answer (lbtables/mesh/lb_cookie.h). */
 #include "bpf/env.h"
-#include "lbtables/lb_cookie.h"
+#include "lbtables/mesh/lb_cookie.h"
 
 /* Writes the SYN-ACK over the SYN, inside the tunnel header if there is one. 0: the skb is to be dropped. */
 __noinline int fl_skb_cookie_write(struct __sk_buff *skb, uint32_t strip)

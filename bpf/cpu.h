@@ -8,11 +8,11 @@
 #include <linux/bpf.h>
 
 #include "lbtables/director/lb_director_types.h"
-#include "lbtables/lb_arrival.h"
-#include "lbtables/lb_encryption.h"
-#include "lbtables/lb_policy.h"
-#include "lbtables/lb_verdict.h"
-#include "lbtables/lb_vip_types.h"
+#include "lbtables/mesh/lb_arrival.h"
+#include "lbtables/overlay/lb_vip_types.h"
+#include "lbtables/packet/lb_encryption.h"
+#include "lbtables/packet/lb_policy.h"
+#include "lbtables/packet/lb_verdict.h"
 
 /* The director's verdict, and the route of a reply. */
 struct fl_directed {

@@ -72,7 +72,7 @@ struct {
 	__uint(pinning, LIBBPF_PIN_BY_NAME);
 } fl_dns_counts SEC(".maps");
 
-/* As lbtables/lb_bytes.h says, the compiler takes what is packed apart into bytes. */
+/* As lbtables/packet/lb_bytes.h says, the compiler takes what is packed apart into bytes. */
 struct headers {
 	uint8_t version_and_length, tos;
 	uint16_t length, id, fragment;

@@ -8,7 +8,7 @@
  *   reply:    the reply path --> lo --translate--> the socket, or by the kernel's routes to a task
  */
 #include "bpf/director_local.h"
-#include "lbtables/lb_hairpin.h"
+#include "lbtables/frontend/lb_hairpin.h"
 
 lb_inline struct lb_hairpin *lb_env_hairpin(struct lb_env *env, uint32_t slot)
 {

@@ -13,8 +13,8 @@
  * A tunnelled frame keeps its outer headers until tc. A card's "checksum is right" may describe the
  * outer UDP header alone, and the kernel applies it to the first checksum that it finds.
  */
-#include "lbtables/lb_packet.h"
 #include "lbtables/lb_types.h"
+#include "lbtables/packet/lb_packet.h"
 
 enum { FL_MARK_TASK = 8, FL_MARK_LEN = 12 };
 

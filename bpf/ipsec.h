@@ -14,8 +14,8 @@
  * whole inside a second VXLAN header, addressed to LB_MAC_WRAPPED.
  */
 #include "bpf/deliver_skb.h"
-#include "lbtables/lb_policy.h"
-#include "lbtables/lb_uplink.h"
+#include "lbtables/mesh/lb_uplink.h"
+#include "lbtables/packet/lb_policy.h"
 
 enum {
 	FL_IPSEC_CLEAR = -2,   /* no tc action: no policy covers the packet */

@@ -16,7 +16,7 @@
 #include <bpf/bpf_helpers.h>
 
 #include "bpf/link_tables.h"
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_packet.h"
 
 const volatile struct fl_task_links fl_own = {0};
 

@@ -3,7 +3,7 @@
 #define FL_BPF_MAP_LIST_H
 /*
  * Every map of the load balancer, one row each. The programs declare their maps from it (maps.h), and the driver pins,
- * sizes, grows, maps and removes them by it (dataplane/xdp/map_rows.h).
+ * sizes, grows, maps and removes them by it (dataplane/kernel/load/map_rows.h).
  *
  *   X(id, name, kind, key, value, entries at full size, life, mapping)
  *
@@ -20,10 +20,10 @@
 #include "bpf/sizes.h"
 #include "bpf/slots.h"
 #include "bpf/steer_limits.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
-#include "lbtables/lb_flood_types.h"
-#include "lbtables/lb_outcome_types.h"
-#include "lbtables/lb_overlay_types.h"
+#include "lbtables/frontend/lb_flood_types.h"
+#include "lbtables/frontend/lb_outcome_types.h"
+#include "lbtables/overlay/lb_overlay_types.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 enum {
 	FL_BACKEND_ENTRIES = LB_BACKENDS_DEFAULT + LB_ROSTER_ROOM,
@@ -114,7 +114,7 @@ struct fl_encryption_status {
 	X(HELD_ORDER, fl_held_order, QUEUE, void, struct fl_held_key, FL_HELD_MAX, UNPINNED, NEVER) \
 	X(CUTTERS, fl_cutters, ARRAY, uint32_t, struct fl_cutter, 1, UNPINNED, NEVER) \
 	X(FOLLOWS, fl_follows, ARRAY, uint32_t, uint64_t, 1, UNPINNED, NEVER) /* until when the daemon follows new addresses */ \
-	X(STAGES, fl_stages, CALLS, uint32_t, uint32_t, FL_STAGES, UNPINNED, NEVER) /* dataplane/xdp/stages.h pins it */
+	X(STAGES, fl_stages, CALLS, uint32_t, uint32_t, FL_STAGES, UNPINNED, NEVER) /* dataplane/kernel/load/stages.h pins it */
 
 /* From the node's first server until a detach. Without servers each has one entry, and is not pinned. */
 #define FL_SERVERS_MAPS(X) \
@@ -150,7 +150,7 @@ struct fl_encryption_status {
 	X(IPV6_DISPATCHED, fl_ipv6_xdp_dispatched, CALLS, uint32_t, uint32_t, FL_IPV6_SLOTS, RENEWED(ANY, NOTHING), NEVER) \
 	X(XSKS, xsks_map, XSKS, uint32_t, uint32_t, FL_STEER_QUEUES, KEPT, NEVER) /* by RX queue; fairlead-dpdk fills it */
 
-/* The socket hooks', which dataplane/xdp/sockets.c pins. */
+/* The socket hooks', which dataplane/kernel/apply/sockets.c pins. */
 #define FL_SOCKETS_MAPS(X) \
 	X(NAMESPACES, fl_namespaces, HASH, uint64_t, uint8_t, LB_TASKS_MAX, KEPT, NEVER) \
 	X(SOCKETS, fl_sockets, STORAGE, int, struct fl_peers, 0, KEPT, NEVER) \

@@ -8,7 +8,7 @@
 #include "bpf/new_address.h"
 #include "bpf/reset.h"
 #include "bpf/sample.h"
-#include "lbtables/lb_uplink.h"
+#include "lbtables/mesh/lb_uplink.h"
 
 /* To another node, with a new outer header or over the one that is there. */
 static __always_inline int fl_skb_forward(struct __sk_buff *skb, const struct lb_config *config,

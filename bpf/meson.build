@@ -12,7 +12,7 @@ bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Wer
   '-Wno-unused-function', '-ffreestanding',
   '-iquote' + source_root]
 if host_machine.cpu_family() == 'x86_64'
-  bpf_args += '-D__TARGET_ARCH_x86' # needs no instructions for memory order (lbtables/lb_bytes.h)
+  bpf_args += '-D__TARGET_ARCH_x86' # needs no instructions for memory order (lbtables/packet/lb_bytes.h)
 endif
 foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
   if dir != ''

@@ -8,7 +8,7 @@
  * mesh takes it.
  */
 #include "bpf/env.h"
-#include "lbtables/lb_uplink.h"
+#include "lbtables/mesh/lb_uplink.h"
 
 /* Is the address this machine's, and no socket listening or connected there? */
 static __always_inline bool fl_is_nobodys(struct __sk_buff *skb, const struct lb_config *config,

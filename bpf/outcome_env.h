@@ -2,7 +2,7 @@
 #ifndef FL_BPF_OUTCOME_ENV_H
 #define FL_BPF_OUTCOME_ENV_H
 /* The accessors of lb_outcome.h. The servers' are in director_env.h. */
-#include "lbtables/lb_outcome_types.h"
+#include "lbtables/frontend/lb_outcome_types.h"
 
 lb_inline struct lb_outcome_counters *lb_env_task_outcomes(struct lb_env *env, uint32_t task)
 {

@@ -2,7 +2,7 @@
 #ifndef FL_BPF_OUTGOING_H
 #define FL_BPF_OUTGOING_H
 /*
- * Connections that the node or a container opened from a port before it was published (dataplane/xdp/outgoing.h). Their
+ * Connections that the node or a container opened from a port before it was published (dataplane/kernel/apply/outgoing.h). Their
  * replies are the kernel's. The hooks look them up only while LB_CONFIG_OUTGOING says that there are any.
  */
 #include "bpf/env.h"

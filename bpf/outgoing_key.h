@@ -2,7 +2,7 @@
 #ifndef FL_BPF_OUTGOING_KEY_H
 #define FL_BPF_OUTGOING_KEY_H
 /* The key of the pinned map fl_outgoing: a connection as its replies arrive. The value is the daemon's. */
-#include "lbtables/ipv6/lb_addr6.h"
+#include "lbtables/packet/lb_addr6.h"
 
 enum { FL_OUTGOING_MAX = 1 << 16 };
 

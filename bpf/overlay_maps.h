@@ -3,7 +3,7 @@
 #define FL_BPF_OVERLAY_MAPS_H
 /* The accessors of overlay networks' tables (lb_overlay_types.h). */
 #include "bpf/env.h"
-#include "lbtables/lb_vip.h"
+#include "lbtables/overlay/lb_vip.h"
 
 lb_inline uint64_t lb_env_near(struct lb_env *env, uint32_t word)
 {

@@ -2,7 +2,7 @@
 #ifndef FL_BPF_PROGRAM_LIST_H
 #define FL_BPF_PROGRAM_LIST_H
 /*
- * Every program on a packet's path, one row each. The driver loads, replaces and removes them by it (dataplane/xdp/loader.h).
+ * Every program on a packet's path, one row each. The driver loads, replaces and removes them by it (dataplane/kernel/load/loader.h).
  *
  *   X(id, name, object, place, features)
  *

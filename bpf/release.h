@@ -4,7 +4,7 @@
 /* Holds a fragment of either family that is ahead of its first one, and releases it behind that. */
 #include "bpf/cutter_maps.h"
 #include "bpf/held.h"
-#include "lbtables/lb_reorder.h"
+#include "lbtables/packet/lb_reorder.h"
 
 enum { FL_IN_ORDER = -17 }; /* no action of tc */
 

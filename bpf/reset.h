@@ -6,7 +6,7 @@
  * route a packet for an announced address back into the data plane (dataplane/machine/routes.h).
  */
 #include "bpf/wireguard.h"
-#include "lbtables/lb_reset.h"
+#include "lbtables/packet/lb_reset.h"
 
 static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const struct lb_config *config,
 					       const uint8_t *ip)

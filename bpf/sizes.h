@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_SIZES_H
 #define FL_BPF_SIZES_H
-/* The pinned record of the tables' sizes (dataplane/xdp/sizes.h). All zeros: every table has its full size. */
+/* The pinned record of the tables' sizes (dataplane/kernel/load/sizes.h). All zeros: every table has its full size. */
 #include <stdint.h>
 
 /* Maps that grow together. The numbers are pinned, so new ones go to the end. */

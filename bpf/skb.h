@@ -6,7 +6,7 @@
 #include "bpf/cutter_maps.h"
 #include "bpf/icmp.h"
 #include "bpf/task_client.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 #define FL_ENCAP_FLAGS                                                                             \
 	(BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 | BPF_F_ADJ_ROOM_ENCAP_L4_UDP |   \

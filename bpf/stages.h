@@ -12,7 +12,7 @@
 #include "bpf/calls.h"
 #include "bpf/director.h"
 #include "bpf/skb.h"
-#include "lbtables/lb_socket.h"
+#include "lbtables/frontend/lb_socket.h"
 
 static __always_inline bool fl_is_reply_of_server(struct lb_env *env, const struct lb_ip *p)
 {

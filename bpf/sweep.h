@@ -5,7 +5,7 @@
  * never attached: the driver runs it by BPF_PROG_RUN. */
 #include "bpf/env.h"
 #include "bpf/sweep_request.h"
-#include "lbtables/lb_sweep.h"
+#include "lbtables/mesh/lb_sweep.h"
 
 SEC("tc")
 int fl_sweep(struct __sk_buff *skb)

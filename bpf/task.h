@@ -6,7 +6,7 @@
 #include "bpf/reorder.h"
 #include "bpf/sample.h"
 #include "bpf/wireguard.h"
-#include "lbtables/ipv6/lb_reply6.h"
+#include "lbtables/mesh/lb_reply6.h"
 
 SEC("tc")
 int fl_task(struct __sk_buff *skb)

@@ -3,7 +3,7 @@
 #define FL_BPF_TASK_CLIENT_H
 /* A task is a client of its own node when it forwards packets (agent/network/firewall.c). Only tc and the node's routes
  * lead replies to it. */
-#include "lbtables/lb_bytes.h"
+#include "lbtables/packet/lb_bytes.h"
 
 /* A node-local address (lb_node_address), or the end of 172.17.0.0/16, where containers' addresses begin. */
 lb_inline bool fl_may_be_task(uint32_t addr_be)

@@ -11,7 +11,7 @@
  * It shares the device and the scratch space of ipsec.h.
  */
 #include "bpf/ipsec.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 static __always_inline const struct lb_vtep6 *fl_vtep6(uint32_t alias_be)
 {

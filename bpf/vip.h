@@ -3,7 +3,7 @@
 #define FL_BPF_VIP_H
 /* TCP sockets of tasks that ask for a service's virtual IP (lb_vip.h). The port stays as it is. */
 #include "bpf/vip_counts.h"
-#include "lbtables/lb_socket.h"
+#include "lbtables/frontend/lb_socket.h"
 
 /* As fl_dial, for an address that lb_is_near. False: it is no virtual IP. UDP is left to vip_packet.h. */
 static __always_inline bool fl_dial_vip(struct bpf_sock *sk, uint64_t namespace, const struct lb_dial *dial,

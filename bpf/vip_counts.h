@@ -2,7 +2,7 @@
 #ifndef FL_BPF_VIP_COUNTS_H
 #define FL_BPF_VIP_COUNTS_H
 /* The connections and UDP flows of this node's tasks to a virtual IP, by its member's address. The driver removes the
- * entries of tasks that are gone (dataplane/xdp/vip_counts.h). A full table counts no new member. */
+ * entries of tasks that are gone (dataplane/kernel/overlay/vip_counts.h). A full table counts no new member. */
 #include "bpf/overlay_maps.h"
 
 __noinline int fl_vip_count(uint32_t vni_be, uint32_t vip_be, uint32_t backend_be)

@@ -3,7 +3,7 @@
 #define FL_BPF_VIP_MAPS_H
 /* The accessors of lb_vip_flow.h. */
 #include "bpf/vip_counts.h"
-#include "lbtables/lb_vip_flow.h"
+#include "lbtables/overlay/lb_vip_flow.h"
 
 /* After lb_vip_translate. */
 lb_inline void fl_vip_count_flow(const struct lb_vip_query *q)

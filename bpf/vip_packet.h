@@ -5,7 +5,7 @@
 #include "bpf/held.h"
 #include "bpf/skb.h"
 #include "bpf/vip_maps.h"
-#include "lbtables/lb_vip_packet.h"
+#include "lbtables/overlay/lb_vip_packet.h"
 
 __noinline int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
 {

@@ -4,7 +4,7 @@
 /* What the XDP programs of both families do with a frame. */
 #include "bpf/env.h"
 #include "bpf/handover.h"
-#include "lbtables/lb_reorder.h"
+#include "lbtables/packet/lb_reorder.h"
 
 enum { FL_RARE = -1, FL_MISS = -2, FL_IPV6 = -3 }; /* no actions of XDP */
 

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lbtables/announce/lb_announce.h"
 #include "lbtables/ip_address.h"
-#include "lbtables/lb_announce.h"
 
 enum dp_address_state {
 	DP_ADDRESS_HOLDER,

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 
 enum { HEADROOM = 128, FRAME_MAX = 65536 + LB_ETH_LEN + LB_IP6_LEN };
 

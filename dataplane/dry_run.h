@@ -8,7 +8,7 @@
 #include <netinet/in.h>
 
 #include "lbtables/director/lb_director_host6.h"
-#include "lbtables/ipv6/lb_host6.h"
+#include "lbtables/lb_host6.h"
 
 struct trace {
 	uint32_t saddr_be, daddr_be; /* IPv6: dry_run_find_port fills in the pseudo address and the handle */

@@ -5,7 +5,7 @@
  * Encrypted networks: their VXLAN packets travel inside the kernel's WireGuard (bpf/wireguard.h).
  *
  * A WireGuard device has one key, so a node rotates between two devices. Keys are numbered by an epoch that the whole
- * cluster shares, and the epoch's parity names the device and its UDP port. dataplane/xdp/rotation.h has the rules.
+ * cluster shares, and the epoch's parity names the device and its UDP port. dataplane/kernel/tunnel/rotation.h has the rules.
  * A private key exists only in its device. The caller publishes the public keys, and brings those of the other nodes.
  */
 #include <netinet/in.h>

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "lbtables/lb_policy.h"
+#include "lbtables/packet/lb_policy.h"
 
 enum { DP_IPSEC_TEXT_MAX = 512 };
 

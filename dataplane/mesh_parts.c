@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lbtables/ipv6/lb_tunnel6.h"
-#include "lbtables/lb_encryption.h"
-#include "lbtables/ring.h"
+#include "lbtables/packet/lb_encryption.h"
+#include "lbtables/packet/lb_tunnel6.h"
+#include "lbtables/rules/ring.h"
 
 /* The first addresses, and always the one at which the tunnel ends: nothing is taken in for others. */
 static void set_addresses(const struct dp_mesh *mesh, struct lb_config *c)

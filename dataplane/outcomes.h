@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_OUTCOMES_H
 #define FL_DATAPLANE_OUTCOMES_H
-/* What became of the TCP connections that backends were sent (lbtables/lb_outcome.h). Also for dp_view_glance. */
-#include "lbtables/lb_outcome_types.h"
-#include "lbtables/lb_overlay_types.h"
+/* What became of the TCP connections that backends were sent (lbtables/frontend/lb_outcome.h). Also for dp_view_glance. */
+#include "lbtables/frontend/lb_outcome_types.h"
+#include "lbtables/overlay/lb_overlay_types.h"
 
 struct dp_view;
 

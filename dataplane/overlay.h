@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <string.h>
 
-/* A network's IPv6 subnet. Its addresses end in the IPv4 ones (lbtables/ipv6/lb_prefix6.h). */
+/* A network's IPv6 subnet. Its addresses end in the IPv4 ones (lbtables/overlay/lb_prefix6.h). */
 struct dp_prefix6 {
 	uint8_t bytes[12];
 	uint32_t length; /* 0: the network has no IPv6 */

@@ -10,7 +10,7 @@
 
 #include "dataplane/overlay.h"
 #include "lbtables/error.h"
-#include "lbtables/lb_overlay_types.h"
+#include "lbtables/overlay/lb_overlay_types.h"
 
 struct overlay_view;
 

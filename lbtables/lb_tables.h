@@ -6,8 +6,8 @@
  * heap (sim, tests). Plain pointers and bounds, owned by whoever filled them in.
  */
 #include "lbtables/director/lb_director_tables.h"
-#include "lbtables/ipv6/lb_types6.h"
 #include "lbtables/lb_types.h"
+#include "lbtables/lb_types6.h"
 
 enum lb_part { LB_PART_RINGS, LB_PART_SLOTS, LB_PART_BACKENDS, LB_PART_ACCESS, LB_PART_FLOWS, LB_PART_FLOWS6, LB_PARTS };
 

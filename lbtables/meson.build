@@ -1,7 +1,7 @@
-lbtables = static_library('lbtables', 'announce.c', 'ring.c', 'ring_checksum.c', 'ring_weigh.c', 'tables.c', 'tables_index.c', 'tables_service.c',
-  'tables_settings.c', 'tables_roster.c', 'tables_detour.c', 'tables_access.c', 'access.c', 'access_text.c', 'access_wire.c', 'balancing.c', 'census.c', 'extent.c', 'flows.c', 'lb_tables.c',
-  'policies.c', 'director/director.c', 'director/lb_director_tables.c', 'director/merge.c', 'director/sweep.c',
-  'frontends.c', 'outlier.c', 'outlier_quota.c', 'shares.c', 'tables_frontends.c', 'ipv6/address6.c', 'ipv6/tables6.c',
+lbtables = static_library('lbtables', 'announce/announce.c', 'rules/ring.c', 'rules/ring_checksum.c', 'rules/ring_weigh.c', 'write/tables.c', 'write/tables_index.c', 'write/tables_service.c',
+  'write/tables_settings.c', 'write/tables_roster.c', 'write/tables_detour.c', 'write/tables_access.c', 'rules/access.c', 'rules/access_text.c', 'rules/access_wire.c', 'rules/balancing.c', 'write/census.c', 'write/extent.c', 'write/flows.c', 'lb_tables.c',
+  'write/policies.c', 'director/director.c', 'director/lb_director_tables.c', 'director/merge.c', 'director/sweep.c',
+  'write/frontends.c', 'rules/outlier.c', 'rules/outlier_quota.c', 'rules/shares.c', 'write/tables_frontends.c', 'write/address6.c', 'write/tables6.c',
   dependencies: m_dep)
 lbtables_dep = declare_dependency(link_with: lbtables,
   dependencies: m_dep)

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "control/base/clock.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { RUNS_DEFAULT = 101, RUNS_MIN = 51, RUNS_MAX = 100000, WEIGHT = 100, WEIGHT_CHANGED = 150 };
 

@@ -21,8 +21,8 @@
 
 #include "dataplane/dpdk/forward.h"
 #include "dataplane/library/fairlead.h"
-#include "lbtables/lb_packet.h"
-#include "lbtables/tables.h"
+#include "lbtables/packet/lb_packet.h"
+#include "lbtables/write/tables.h"
 #include "perf/dpdk_bench.h"
 #include "perf/dpdk_flow_side.h"
 #include "perf/floors.h"

@@ -7,7 +7,7 @@
 
 #include "lbtables/lb_host.h"
 /* after the host's environment */
-#include "lbtables/lb_task_fast.h"
+#include "lbtables/mesh/lb_task_fast.h"
 
 struct flow_side {
 	struct lb_env env;

@@ -9,7 +9,7 @@
 /* order matters */
 #include <bpf/bpf_helpers.h>
 
-#include "lbtables/lb_bytes.h"
+#include "lbtables/packet/lb_bytes.h"
 
 #include "perf/floors.h"
 

@@ -16,10 +16,10 @@
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 
+#include "dataplane/kernel/load/sizes.h"
 #include "dataplane/machine/rtnl.h"
-#include "dataplane/xdp/sizes.h"
-#include "lbtables/lb_flow_entry.h"
-#include "lbtables/lb_hash.h"
+#include "lbtables/mesh/lb_flow_entry.h"
+#include "lbtables/packet/lb_hash.h"
 #include "perf/harness.h"
 #include "perf/packet_ipv6.h"
 

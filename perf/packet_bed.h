@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dataplane/xdp/entries.h"
-#include "lbtables/tables.h"
+#include "dataplane/kernel/load/entries.h"
+#include "lbtables/write/tables.h"
 #include "perf/floors.h"
 #include "perf/packet_peer.h"
 

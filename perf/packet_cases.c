@@ -7,7 +7,7 @@
 
 #include "bpf/handover.h"
 #include "lbtables/lb_reason.h"
-#include "lbtables/lb_verdict.h"
+#include "lbtables/packet/lb_verdict.h"
 #include "perf/packet_ipv6.h"
 #include "perf/packet_options.h"
 #include "perf/packet_world.h"

@@ -9,9 +9,9 @@
 
 #include "bpf/handover.h"
 #include "bpf/slots.h"
-#include "lbtables/ipv6/address6.h"
-#include "lbtables/lb_flow_entry.h"
-#include "lbtables/lb_verdict.h"
+#include "lbtables/mesh/lb_flow_entry.h"
+#include "lbtables/packet/lb_verdict.h"
+#include "lbtables/write/address6.h"
 #include "perf/packet_world.h"
 
 #pragma GCC diagnostic push

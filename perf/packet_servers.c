@@ -11,7 +11,7 @@
 
 #include "dataplane/machine/rtnl.h"
 #include "lbtables/director/director.h"
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_packet.h"
 
 enum {
 	OWN = 0xc0000201,     /* 192.0.2.1 */

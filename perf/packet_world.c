@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lbtables/access.h"
-#include "lbtables/lb_flow_entry.h"
-#include "lbtables/lb_verdict.h"
+#include "lbtables/mesh/lb_flow_entry.h"
+#include "lbtables/packet/lb_verdict.h"
+#include "lbtables/rules/access.h"
 #include "perf/packet_ipv6.h"
 #include "perf/packet_options.h"
 

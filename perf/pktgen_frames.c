@@ -8,7 +8,7 @@
 #include <netinet/tcp.h>
 #include <string.h>
 
-#include "lbtables/lb_bytes.h"
+#include "lbtables/packet/lb_bytes.h"
 
 enum { ETH = 14, IP = 20, IP6 = 40, TCP = 20, UDP = 8, VXLAN = 8, GUE = 4, STAMP = 8 };
 enum { VXLAN_PORT = 4789, GUE_PORT = 6080, FIRST_PORT = 1024, TUNNELS_MAX = 2, ECHO_PREFIX_MAX = 64 };

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "lbtables/error.h"
-#include "lbtables/ipv6/vtep6.h"
+#include "lbtables/packet/vtep6.h"
 
 enum { ADDRESSES_PORT = 2377, ADDRESSES_TEXT = 80 };
 

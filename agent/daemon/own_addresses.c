@@ -12,7 +12,7 @@
 
 #include "agent/network/network.h"
 #include "dataplane/machine/netlink_client.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 enum {
 	GATHER_MS = 5, /* an interface comes with all its addresses */

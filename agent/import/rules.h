@@ -6,8 +6,8 @@
  * it out. The parsers of values report their own errors, and return false after one.
  */
 #include "agent/import/job.h"
-#include "lbtables/balancing.h"
 #include "lbtables/ip_address.h"
+#include "lbtables/rules/balancing.h"
 
 enum { RULES_PERSISTENCE_DEFAULT_S = 360, RULES_WEIGHT_MAX = INT32_MAX };
 

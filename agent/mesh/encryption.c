@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lbtables/lb_encryption.h"
+#include "lbtables/packet/lb_encryption.h"
 
 struct dp_keys tunnel_keys_read(Fl__TunnelKey *const *list, size_t count)
 {

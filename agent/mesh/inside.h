@@ -5,7 +5,7 @@
  * A task's handshakes and listeners, as its own kernel namespace has them (struct outliers_inside). A connection to a
  * virtual IP gets its task at connect(), so the data plane counts no outcome for it, and the node has no route to probe by.
  */
-#include "lbtables/outlier.h"
+#include "lbtables/rules/outlier.h"
 
 /* path: the namespace's file. NULL: it cannot be entered. The result keeps the namespace alive. */
 void *mesh_inside_open(const char *path);

@@ -5,7 +5,7 @@
 
 #include "agent/network/task_ipv6.h"
 #include "control/base/cleanup.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 static bool is_ipv6(const struct dp_mesh *mesh, const struct dp_service *service, const struct dp_port *port)
 {

@@ -8,7 +8,7 @@
 
 #include "dataplane/outliers/report.h"
 #include "lbtables/array.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
 
 struct node_name {
 	char name[64];

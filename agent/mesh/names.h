@@ -11,9 +11,9 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "lbtables/balancing.h"
-#include "lbtables/frontends.h"
 #include "lbtables/ip_address.h"
+#include "lbtables/rules/balancing.h"
+#include "lbtables/write/frontends.h"
 
 struct names;
 

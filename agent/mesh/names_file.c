@@ -10,7 +10,7 @@
 
 #include "agent/mesh/names.h"
 #include "control/base/durable.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { BYTES_PER_MS = 1000 }; /* names are for people, and many are not written too often */
 

@@ -8,9 +8,9 @@
 #include <strings.h>
 
 #include "lbtables/array.h"
-#include "lbtables/balancing.h"
-#include "lbtables/lb_overlay_types.h"
-#include "lbtables/shares.h"
+#include "lbtables/overlay/lb_overlay_types.h"
+#include "lbtables/rules/balancing.h"
+#include "lbtables/rules/shares.h"
 
 /* A virtual IP lists a task once for each of its turns. */
 enum {

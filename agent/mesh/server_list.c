@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "lbtables/director/ends.h"
-#include "lbtables/lb_backend.h"
-#include "lbtables/ring.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/rules/ring.h"
 
 uint32_t server_list_pool_of(const struct lb_tables *t, const struct frontend *f)
 {

@@ -9,7 +9,7 @@
 #include "agent/mesh/names.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/outliers/report.h"
-#include "lbtables/frontends.h"
+#include "lbtables/write/frontends.h"
 
 enum { SERVER_NAME_SIZE = IP_ENDPOINT_SIZE, SERVER_SERVICE_SIZE = 64 };
 

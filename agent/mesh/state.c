@@ -7,10 +7,10 @@
 
 #include "agent/mesh/overlay_change.h"
 #include "control/base/message_copy.h"
-#include "lbtables/access.h"
 #include "lbtables/array.h"
-#include "lbtables/balancing.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/access.h"
+#include "lbtables/rules/balancing.h"
+#include "lbtables/rules/ring.h"
 
 enum { MAC_SIZE = 6 };
 

@@ -3,7 +3,7 @@
 #define FL_AGENT_METRICS_BACKEND_H
 /* A scrape's row for a backend that this node leads connections to, or for a task of this node. A server has both. */
 #include "agent/mesh/server_list.h"
-#include "lbtables/lb_outcome_types.h"
+#include "lbtables/frontend/lb_outcome_types.h"
 
 enum backend_sight { BACKEND_SEES_NOTHING, BACKEND_SEES_CLIENTS, BACKEND_SEES_REPLIES };
 

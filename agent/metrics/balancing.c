@@ -6,7 +6,7 @@
 
 #include "agent/metrics/page.h"
 #include "agent/metrics/servers.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 struct row {
 	const struct names_backend *backend;

@@ -17,12 +17,12 @@
 #include "dataplane/outcomes.h"
 #include "dataplane/view_ipv6.h"
 #include "lbtables/array.h"
-#include "lbtables/flows.h"
-#include "lbtables/frontends.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/write/flows.h"
+#include "lbtables/write/frontends.h"
 
 #include "control/base/clock.h"
-#include "lbtables/lb_flow_entry.h"
+#include "lbtables/mesh/lb_flow_entry.h"
 
 struct service {
 	const char *name;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_METRICS_OUTCOMES_H
 #define FL_AGENT_METRICS_OUTCOMES_H
-/* The families of lbtables/lb_outcome.h, the names of tasks, and the connections to virtual IPs. */
+/* The families of lbtables/frontend/lb_outcome.h, the names of tasks, and the connections to virtual IPs. */
 #include <stdio.h>
 
 #include "agent/metrics/backend.h"

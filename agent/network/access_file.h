@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_NETWORK_ACCESS_FILE_H
 #define FL_AGENT_NETWORK_ACCESS_FILE_H
-/* The node's rules on who may reach published ports, as a file (lbtables/access.h). */
-#include "lbtables/access.h"
+/* The node's rules on who may reach published ports, as a file (lbtables/rules/access.h). */
+#include "lbtables/rules/access.h"
 
 #define ACCESS_FILE "/etc/fairlead/access.rules"
 

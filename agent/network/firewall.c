@@ -43,7 +43,7 @@ static const char make_sets[] = "table ip " TABLE " {\n"
 
 #define CUTTER_OUT "flcut0" /* dataplane/machine/cutter.c */
 #define CUTTER_IN  "flcut1"
-/* The tunnel's device (dataplane/xdp/tunnel_port.h) has a name like a task's link, and brings other nodes' replies. */
+/* The tunnel's device (dataplane/kernel/tunnel/tunnel_port.h) has a name like a task's link, and brings other nodes' replies. */
 #define PASS_TUNNEL "iifname \"flvxlan\" accept\n"
 #define CUTTER_MARK "0x666c0000" /* FL_CUT of bpf/cutter.h */
 

@@ -22,9 +22,9 @@
 #include "control/base/cleanup.h"
 #include "control/base/netns.h"
 #include "dataplane/task_links.h"
-#include "lbtables/lb_bytes.h"
+#include "lbtables/packet/lb_bytes.h"
 #include "lbtables/lb_types.h"
-#include "lbtables/ipv6/vtep6.h"
+#include "lbtables/packet/vtep6.h"
 
 _Static_assert((int)NETWORK_LINKS_MAX <= (int)FL_LINKS_MAX, "each link can be translated");
 
@@ -205,7 +205,7 @@ static int make_link(struct making *at, unsigned int number)
 	if (rc >= 0 && !number) {
 		at->first = index;
 		rc = task_routes_add_replies(&at->task, at->plan, index);
-		/* The data plane reads the tasks' gateways when the folder changes (dataplane/xdp/namespaces.h). */
+		/* The data plane reads the tasks' gateways when the folder changes (dataplane/kernel/apply/namespaces.h). */
 		(void)utimensat(AT_FDCWD, at->folder, NULL, 0);
 	}
 	if (rc < 0)

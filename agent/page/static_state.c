@@ -9,7 +9,7 @@
 #include "agent/mesh/server_list.h"
 #include "agent/page/state.h"
 #include "dataplane/vtep6.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
 
 struct round {
 	struct board *board;

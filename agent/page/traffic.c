@@ -12,8 +12,8 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/vtep6.h"
 #include "lbtables/array.h"
-#include "lbtables/frontends.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/write/frontends.h"
 
 #define SECOND_NS 1e9
 

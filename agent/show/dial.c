@@ -14,9 +14,9 @@
 
 #include "agent/show/trace.h"
 #include "dataplane/dns_port.h"
-#include "lbtables/lb_overlay_host.h"
+#include "lbtables/overlay/lb_overlay_host.h"
 #include "lbtables/lb_reason_text.h"
-#include "lbtables/lb_socket.h"
+#include "lbtables/frontend/lb_socket.h"
 
 enum {
 	ANSWERS_MAX = 16,

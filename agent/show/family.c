@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/show/family.h"
 
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 
 enum task_family family_of_task(const struct lb_tables *tables, uint32_t task, bool udp, uint16_t port_be)
 {

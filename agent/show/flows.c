@@ -4,9 +4,9 @@
 #include "agent/show/servers.h"
 #include "agent/show/show.h"
 #include "dataplane/view_ipv6.h"
-#include "lbtables/ipv6/address6.h"
-#include "lbtables/lb_backend.h"
-#include "lbtables/lb_flow_entry.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/mesh/lb_flow_entry.h"
+#include "lbtables/write/address6.h"
 
 enum { ENDPOINT_WIDTH = 21, ENDPOINT6_WIDTH = 47, NODE_WIDTH = 15 };
 

@@ -17,7 +17,7 @@
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
 #include "dataplane/addresses.h"
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_packet.h"
 
 const char local_view_usage[] =
     "Usage: fairlead COMMAND [OPTIONS]\n"

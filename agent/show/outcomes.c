@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "dataplane/outcomes.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
 
 struct shown_outcomes outcomes_of_backend(const struct show *s, const union lb_backend *backend)
 {

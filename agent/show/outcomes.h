@@ -3,7 +3,7 @@
 #define FL_AGENT_SHOW_OUTCOMES_H
 /* The outcomes of handshakes in `fairlead backends` and `fairlead services`. Only a task's own node knows them. */
 #include "agent/show/show.h"
-#include "lbtables/lb_outcome_types.h"
+#include "lbtables/frontend/lb_outcome_types.h"
 
 struct shown_outcomes {
 	struct lb_outcomes sum;

@@ -15,11 +15,11 @@
 #include "dataplane/view_ipv6.h"
 #include "lbtables/director/ends.h"
 #include "dataplane/vtep6.h"
-#include "lbtables/flows.h"
-#include "lbtables/frontends.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/write/flows.h"
+#include "lbtables/write/frontends.h"
+#include "lbtables/mesh/lb_backend.h"
 #include "lbtables/lb_reason_text.h"
-#include "lbtables/lb_verdict.h"
+#include "lbtables/packet/lb_verdict.h"
 
 static char *text_buffer(void)
 {

@@ -7,9 +7,9 @@
 #include "agent/show/family.h"
 #include "agent/show/trace_floods.h"
 #include "agent/show/trace_servers.h"
-#include "lbtables/access.h"
-#include "lbtables/ipv6/address6.h"
-#include "lbtables/ipv6/lb_host6.h"
+#include "lbtables/rules/access.h"
+#include "lbtables/write/address6.h"
+#include "lbtables/lb_host6.h"
 #include "lbtables/lb_reason_text.h"
 
 static struct ip_address source_of(const struct trace *t)

@@ -6,7 +6,7 @@
 
 #include "agent/show/servers.h"
 #include "lbtables/director/lb_director_host6.h"
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 #include "lbtables/lb_reason_text.h"
 
 enum { SERVERS_LISTED_MAX = 16 };

@@ -3,7 +3,7 @@
 #define FL_AGENT_STATIC_BALANCING_H
 /* A service's balancing options in the mesh file. */
 #include "agent/static/json_place.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 /* Appends their keys to a list that ends with NULL and has room for BALANCING_OPTIONS_MAX more. */
 void mesh_balancing_keys(const char **keys);

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/static/field.h"
-#include "lbtables/ipv6/vtep6.h"
+#include "lbtables/packet/vtep6.h"
 
 enum { NODES_SHOWN_MAX = 8 };
 

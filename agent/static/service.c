@@ -9,7 +9,7 @@
 #include "agent/static/field.h"
 #include "agent/static/server.h"
 #include "lbtables/lb_limits.h"
-#include "lbtables/tables.h"
+#include "lbtables/write/tables.h"
 
 static int read_port(const struct json_place *place, struct dp_port *port)
 {

@@ -2,8 +2,8 @@
 /* What the node's firewall lets through for a task (agent/network/firewall_sets.h), by its networks and ports. */
 #include "agent/network/links6.h"
 #include "agent/worker/internal.h"
-#include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
+#include "lbtables/packet/lb_bytes.h"
 
 /* The mesh's own network leads to published ports alone, and has no part in who gets out. */
 static bool gets_out(const struct network_plan *plan, int ingress)

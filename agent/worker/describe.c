@@ -8,7 +8,7 @@
 
 #include "agent/mesh/encryption.h"
 #include "agent/worker/internal.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 {

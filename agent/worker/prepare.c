@@ -12,7 +12,7 @@
 #include "agent/worker/task_files.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 #define NODE_NETWORK "/proc/self/ns/net"
 #define MTU_OPTION   "com.docker.network.driver.mtu"

@@ -14,7 +14,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "dataplane/ipsec.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 enum { LOOK_EVERY_MS = 5 };
 

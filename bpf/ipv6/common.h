@@ -3,7 +3,7 @@
 #define FL_BPF_IPV6_COMMON_H
 /* What XDP and tc share for IPv6 clients: routes, counting and samples. */
 #include "bpf/env.h"
-#include "lbtables/ipv6/lb_uplink6.h"
+#include "lbtables/mesh/lb_uplink6.h"
 
 enum { FL_AF_INET6 = 10 };
 

@@ -3,7 +3,7 @@
 #define FL_BPF_IPV6_IPSEC_H
 /* As bpf/ipsec.h, for IPv6 clients: the kernel gets a covered request, and a covered reply is dropped. */
 #include "bpf/ipsec.h"
-#include "lbtables/ipv6/lb_uplink6.h"
+#include "lbtables/mesh/lb_uplink6.h"
 
 /* Fills fl_cpu.ipsec6 from the IPv6 packet behind the Ethernet header. 0: it is too short. */
 __noinline int fl_ipsec6_parse(struct __sk_buff *skb, uint32_t direction)

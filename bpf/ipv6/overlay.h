@@ -5,7 +5,7 @@
 #include "bpf/ipv6/skb.h"
 #include "bpf/overlay_send.h"
 #include "bpf/vip_maps.h"
-#include "lbtables/ipv6/lb_vip6.h"
+#include "lbtables/overlay/lb_vip6.h"
 
 __noinline int fl_overlay6_decide(struct __sk_buff *skb)
 {

@@ -6,7 +6,7 @@
 #include "bpf/ipv6/ipsec.h"
 #include "bpf/release.h"
 #include "bpf/wireguard.h"
-#include "lbtables/ipv6/lb_translate.h"
+#include "lbtables/packet/lb_translate.h"
 
 /* After the decision has rewritten a packet in place. IPv6 has no header checksum that would keep the sum of an skb with
  * CHECKSUM_COMPLETE right. */

@@ -6,7 +6,7 @@
  * one that asks for ::1 is, unless that is an IPv6 server. The hooks are loaded again when the node gets its IPv6
  * tables; until then the maps have one entry.
  */
-#include "lbtables/ipv6/lb_addr6.h"
+#include "lbtables/packet/lb_addr6.h"
 
 const volatile bool fl_ipv6 = false;
 

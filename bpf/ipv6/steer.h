@@ -4,7 +4,7 @@
 /* As bpf/steer.h, for IPv6 clients. Packets with extension headers stay with the kernel. */
 #include "bpf/ipv6/common.h"
 #include "bpf/steer_sockets.h"
-#include "lbtables/ipv6/lb_fast6.h"
+#include "lbtables/mesh/lb_fast6.h"
 
 static __always_inline bool fl_returns_elsewhere6(struct xdp_md *ctx, const struct lb_config *config, const uint8_t *ip)
 {

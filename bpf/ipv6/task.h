@@ -3,7 +3,7 @@
 #define FL_BPF_IPV6_TASK_H
 /* As bpf/task.h: a task's replies to IPv6 clients, which it sends by IPv6 or to a pseudo address. */
 #include "bpf/ipv6/skb.h"
-#include "lbtables/ipv6/lb_reply6.h"
+#include "lbtables/mesh/lb_reply6.h"
 
 __noinline int fl_reply6_native(struct __sk_buff *skb)
 {

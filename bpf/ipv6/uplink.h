@@ -7,7 +7,7 @@
 #include "bpf/ipv6/steer.h"
 #include "bpf/vlan.h"
 #include "bpf/xdp_frame.h"
-#include "lbtables/ipv6/lb_fast6.h"
+#include "lbtables/mesh/lb_fast6.h"
 
 static __always_inline struct lb_frame fl_frame_now(struct xdp_md *ctx)
 {

@@ -2,7 +2,7 @@
 #ifndef FL_BPF_IPV6_VIP_H
 #define FL_BPF_IPV6_VIP_H
 /* As bpf/vip.h, for the IPv6 address of a virtual IP. Only its last 32 bits change (lb_prefix6.h). */
-#include "lbtables/ipv6/lb_prefix6.h"
+#include "lbtables/overlay/lb_prefix6.h"
 
 static __always_inline bool fl_is_vip6(struct bpf_sock_addr *ctx, uint64_t namespace, uint32_t addr_be)
 {

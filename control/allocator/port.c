@@ -5,7 +5,7 @@
 
 #include "control/allocator/state.h"
 #include "control/store/balancing.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 static bool is_ingress(const Fl__PortConfig *port)
 {

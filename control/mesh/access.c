@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "control/mesh/state.h"
-#include "lbtables/access.h"
+#include "lbtables/rules/access.h"
 
 static const char *label_of(const Fl__ServiceSpec *spec)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
  * Which tasks are ejected. Each node names its failing tasks in its description, and the leader ejects at most half of
- * a service (lbtables/outlier.h). The result depends only on the store and on which nodes are behind, so a new leader
+ * a service (lbtables/rules/outlier.h). The result depends only on the store and on which nodes are behind, so a new leader
  * arrives at the same one. A node that is behind could not withdraw its request, so the request does not count.
  */
 #include <errno.h>
@@ -10,7 +10,7 @@
 
 #include "control/mesh/state.h"
 #include "control/orchestrator/task.h"
-#include "lbtables/outlier.h"
+#include "lbtables/rules/outlier.h"
 
 struct ejection {
 	const char *id; /* the task's */

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lbtables/access.h"
+#include "lbtables/rules/access.h"
 
 struct balancing service_balancing(const Fl__ServiceSpec *spec)
 {

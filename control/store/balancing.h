@@ -2,13 +2,13 @@
 #ifndef FL_CONTROL_STORE_BALANCING_H
 #define FL_CONTROL_STORE_BALANCING_H
 /*
- * The balancing options (lbtables/balancing.h) in the store's labels, and the nodes that know them. Pure.
+ * The balancing options (lbtables/rules/balancing.h) in the store's labels, and the nodes that know them. Pure.
  *
  * No node of a cluster lacks an option that is in use: the API refuses the option while there is such a
  * node, and the leader refuses such a node while the option is in use.
  */
 #include "control/store/store.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 /* spec may be NULL. Skips invalid labels, which an early release stored unchecked. */
 struct balancing service_balancing(const Fl__ServiceSpec *spec);

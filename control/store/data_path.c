@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lbtables/ipv6/vtep6.h"
+#include "lbtables/packet/vtep6.h"
 
 bool data_path_is_ipv6(const Fl__NodeDescription *description)
 {

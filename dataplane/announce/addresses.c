@@ -11,7 +11,7 @@
 #include "dataplane/announce/pinned.h"
 #include "dataplane/clock.h"
 #include "dataplane/machine/routes.h"
-#include "lbtables/announce.h"
+#include "lbtables/announce/announce.h"
 
 enum {
 	WITHDRAW_MS = 2000,  /* for the routing daemon and its routers to follow */

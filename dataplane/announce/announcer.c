@@ -16,8 +16,8 @@
 #include "dataplane/machine/routes.h"
 #include "dataplane/machine/routes6.h"
 #include "dataplane/machine/subnets.h"
-#include "lbtables/ipv6/address6.h"
-#include "lbtables/lb_hash.h"
+#include "lbtables/packet/lb_hash.h"
+#include "lbtables/write/address6.h"
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"

@@ -6,7 +6,7 @@
  * an address whether or not it announces it, so a takeover changes no table. Pure.
  */
 #include "dataplane/dataplane.h"
-#include "lbtables/announce.h"
+#include "lbtables/announce/announce.h"
 
 struct announce_item {
 	struct ip_address address;

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "dataplane/dataplane.h"
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 
 void pinned_announce_path(const char *pin_dir, bool ipv6, char path[PATH_MAX])
 {

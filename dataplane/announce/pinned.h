@@ -4,8 +4,8 @@
 /* The pinned tables of announced addresses. Each family has one, while a service announces an address of it. */
 #include <limits.h>
 
+#include "lbtables/announce/lb_announce6.h"
 #include "lbtables/ip_address.h"
-#include "lbtables/lb_announce6.h"
 
 struct pinned_announce {
 	struct lb_announce *table; /* NULL: not mapped */

@@ -6,7 +6,7 @@
  * must not wait for an apply, and the death of a node causes applies.
  */
 #include "dataplane/announce/pinned.h"
-#include "lbtables/announce.h"
+#include "lbtables/announce/announce.h"
 
 struct speaker;
 

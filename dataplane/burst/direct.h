@@ -5,7 +5,7 @@
 #include "dataplane/burst/director_env.h"
 /* after the accessors */
 #include "lbtables/director/lb_direct_fast.h"
-#include "lbtables/lb_reorder.h"
+#include "lbtables/packet/lb_reorder.h"
 
 /* The hash of a plain packet's flow. Any other frame gives some number. */
 static inline uint64_t guess_hash(const struct lb_director *director, const uint8_t *data)

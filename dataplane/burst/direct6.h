@@ -6,7 +6,7 @@
 #include "dataplane/burst/director_env.h"
 /* after the accessors */
 #include "lbtables/director/lb_direct6_write.h"
-#include "lbtables/ipv6/lb_uplink6.h"
+#include "lbtables/mesh/lb_uplink6.h"
 
 /* False: the frame has been dropped. */
 static bool translate(struct forwarder *f, struct directed *x, bool reply)

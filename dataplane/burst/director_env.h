@@ -11,7 +11,7 @@ lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, ui
 }
 
 #include "lbtables/director/lb_direct_write.h"
-#include "lbtables/lb_reset.h"
+#include "lbtables/packet/lb_reset.h"
 /* after the decision */
 #include "dataplane/burst/stages.h"
 

@@ -2,9 +2,9 @@
 #ifndef FL_DATAPLANE_BURST_ENTRY_H
 #define FL_DATAPLANE_BURST_ENTRY_H
 /* A burst through the forwarding decision: the fast path first. One file of a target includes it. */
-#include "lbtables/ipv6/lb_uplink6.h"
-#include "lbtables/lb_entry_fast.h"
-#include "lbtables/lb_reorder.h"
+#include "lbtables/mesh/lb_entry_fast.h"
+#include "lbtables/mesh/lb_uplink6.h"
+#include "lbtables/packet/lb_reorder.h"
 /* after the decision */
 #include "dataplane/burst/stages.h"
 

@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_BURST_ENTRY6_H
 #define FL_DATAPLANE_BURST_ENTRY6_H
 /* The decision on IPv6 clients. One file of a target includes it, with LB_ENV_HAS_IPV6. */
-#include "lbtables/ipv6/lb_fast6.h"
+#include "lbtables/mesh/lb_fast6.h"
 /* after the decision */
 #include "dataplane/burst/stages.h"
 

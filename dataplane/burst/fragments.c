@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lbtables/lb_hash.h"
+#include "lbtables/packet/lb_hash.h"
 
 enum { WAYS = 4, KEY_WORDS = 3, WORDS = 5 };
 

@@ -2,9 +2,9 @@
 #ifndef FL_DATAPLANE_BURST_STAGES_H
 #define FL_DATAPLANE_BURST_STAGES_H
 /* What the stages of a burst share. The target's header comes first (README.md). */
-#include "lbtables/lb_backend.h"
-#include "lbtables/lb_reset.h"
-#include "lbtables/lb_verdict.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/packet/lb_reset.h"
+#include "lbtables/packet/lb_verdict.h"
 
 #define burst_likely(condition) __builtin_expect(!!(condition), 1)
 #define burst_unlikely(condition) __builtin_expect(!!(condition), 0)

@@ -20,7 +20,7 @@
 #include "dataplane/dpdk/reach.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
-#include "dataplane/xdp/programs.h"
+#include "dataplane/kernel/load/programs.h"
 
 enum {
 	START_MS = 20000, /* EAL takes its time on a busy machine */

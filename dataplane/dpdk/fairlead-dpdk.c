@@ -25,8 +25,8 @@
 #include "dataplane/dpdk/telemetry.h"
 #include "dataplane/dpdk/worker.h"
 #include "dataplane/dpdk/xsk.h"
+#include "dataplane/kernel/load/maps.h"
 #include "dataplane/machine/uplink.h"
-#include "dataplane/xdp/maps.h"
 
 enum {
 	CPUS_MAX = 1024,

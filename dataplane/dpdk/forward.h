@@ -14,7 +14,7 @@
 
 #include "dataplane/burst/env.h"
 #include "dataplane/dpdk/next_hop.h"
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_packet.h"
 
 enum { FORWARD_BURST = BURST_MAX, FORWARD_ASKED = 256 };
 

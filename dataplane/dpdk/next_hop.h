@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lbtables/ipv6/lb_types6.h"
+#include "lbtables/lb_types6.h"
 
 /* In place of an IPv4 address that a frame waits for: the frame's own IPv6 destination. */
 enum { NEXT_HOP_IPV6 = 0 };

@@ -10,7 +10,7 @@
 
 #include "dataplane/clock.h"
 #include "dataplane/machine/neighbours.h"
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 
 enum {
 	RING = RESOLVE_WAITING_MAX * 2,

@@ -6,7 +6,7 @@
 #include <rte_random.h>
 #include <string.h>
 
-#include "lbtables/ipv6/lb_addr6.h"
+#include "lbtables/packet/lb_addr6.h"
 
 struct spread_plan spread_plan(uint32_t queues, uint32_t lcores)
 {

@@ -22,7 +22,7 @@
 
 #include "lbtables/director/lb_director_types.h"
 #include "lbtables/error.h"
-#include "lbtables/lb_outcome_types.h"
+#include "lbtables/frontend/lb_outcome_types.h"
 #include "lbtables/lb_types.h"
 
 enum { DPDK_LCORES_MAX = 64 };

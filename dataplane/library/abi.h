@@ -5,9 +5,9 @@
 #include <stdbool.h>
 
 #include "dataplane/library/fairlead.h"
-#include "lbtables/access.h"
 #include "lbtables/error.h"
 #include "lbtables/ip_address.h"
+#include "lbtables/rules/access.h"
 
 /* All three return the code. */
 int library_fail(const struct error *error);

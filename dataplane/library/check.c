@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "dataplane/library/rules.h"
-#include "lbtables/announce.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
-#include "lbtables/ipv6/lb_types6.h"
+#include "lbtables/announce/announce.h"
+#include "lbtables/lb_types6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 /* An entry of the mesh uses a name, an address or a port. */
 struct claim {

@@ -6,10 +6,10 @@
 #include "dataplane/library/convert.h"
 #include "dataplane/library/handle.h"
 #include "lbtables/director/ends.h"
-#include "lbtables/frontends.h"
-#include "lbtables/lb_backend.h"
 #include "lbtables/lb_reason_text.h"
-#include "lbtables/ring.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/rules/ring.h"
+#include "lbtables/write/frontends.h"
 
 int library_check_attached(const struct fairlead *lb)
 {

@@ -7,8 +7,8 @@
 #include "dataplane/library/abi.h"
 #include "dataplane/library/values.h"
 #include "lbtables/director/director.h"
-#include "lbtables/ipv6/vtep6.h"
 #include "lbtables/lb_limits.h"
+#include "lbtables/packet/vtep6.h"
 
 _Static_assert((int)FAIRLEAD_IPV4 == BALANCING_IPV4 && (int)FAIRLEAD_IPV6 == BALANCING_IPV6, "");
 _Static_assert((int)FAIRLEAD_ACTIVE == DP_ACTIVE && (int)FAIRLEAD_DRAIN == DP_DRAIN && (int)FAIRLEAD_DOWN == DP_DOWN, "");

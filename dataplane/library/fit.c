@@ -12,8 +12,8 @@
 #include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/routes6.h"
 #include "dataplane/machine/uplink.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
-#include "lbtables/ipv6/lb_types6.h"
+#include "lbtables/lb_types6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 #define FOR_A_SERVER "for an ordinary server, or a program on the node, give only \"address\" (docs/servers.md)"
 

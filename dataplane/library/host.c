@@ -12,9 +12,9 @@
 
 #include "dataplane/library/mesh.h"
 #include "dataplane/machine/uplink.h"
-#include "lbtables/ipv6/vtep6.h"
-#include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
+#include "lbtables/packet/lb_bytes.h"
+#include "lbtables/packet/vtep6.h"
 
 /* 0: the entry has no address at which clients can reach the node. */
 static struct in_addr address_of(const struct ifaddrs *entry)

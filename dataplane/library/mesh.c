@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lbtables/ipv6/vtep6.h"
+#include "lbtables/packet/vtep6.h"
 
 /* Sets *failed if there is no memory. */
 static void *copy_of(const void *items, size_t count, size_t size, bool *failed)

@@ -46,7 +46,7 @@ struct mesh_addresses6 {
 struct static_node {
 	char name[MESH_NAME_MAX];
 	struct in_addr vtep;
-	struct in6_addr vtep6; /* if vtep is an alias (lbtables/ipv6/lb_tunnel6.h): the address */
+	struct in6_addr vtep6; /* if vtep is an alias (lbtables/packet/lb_tunnel6.h): the address */
 	struct in_addr *addresses;
 	uint32_t address_count;
 	struct mesh_addresses6 addresses6;

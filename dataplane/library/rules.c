@@ -4,8 +4,8 @@
 #include <errno.h>
 
 #include "lbtables/director/director.h"
-#include "lbtables/ipv6/vtep6.h"
 #include "lbtables/lb_limits.h"
+#include "lbtables/packet/vtep6.h"
 
 /* Below, a message begins with the position within the entry, and the caller puts the entry's own in front. */
 #define REFUSE(...) error_set(error, -EINVAL, __VA_ARGS__)

@@ -7,7 +7,7 @@
 #include "dataplane/library/handle.h"
 #include "lbtables/director/ends.h"
 #include "lbtables/lb_reason_text.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { PAYLOAD_MAX = UINT16_MAX - LB_IP_MIN - LB_TCP_MIN };
 

@@ -6,8 +6,8 @@
 #include <errno.h>
 
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/kernel/load/object.h"
 #include "dataplane/self_test.h"
-#include "dataplane/xdp/object.h"
 
 bool self_test_is_enabled(void)
 {

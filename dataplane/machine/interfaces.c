@@ -12,9 +12,9 @@
 #include <sys/socket.h>
 
 #include "dataplane/machine/uplink.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
-#include "lbtables/lb_bytes.h"
 #include "lbtables/lb_types.h"
+#include "lbtables/packet/lb_bytes.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 bool interfaces_have(const struct interfaces *all, uint32_t ifindex)
 {

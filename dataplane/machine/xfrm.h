@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 #include "dataplane/machine/netlink_client.h"
-#include "lbtables/policies.h"
+#include "lbtables/write/policies.h"
 
 struct xfrm {
 	struct mnl_socket *events; /* NULL: this kernel has no IPsec */

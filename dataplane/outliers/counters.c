@@ -3,7 +3,7 @@
 #include "dataplane/outcomes.h"
 #include "dataplane/outliers/watched.h"
 #include "lbtables/director/ends.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 static bool is_at(const struct watched *w, const struct lb_tables *t, uint32_t id)
 {

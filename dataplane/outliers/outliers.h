@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_OUTLIERS_OUTLIERS_H
 #define FL_DATAPLANE_OUTLIERS_OUTLIERS_H
 /*
- * Watches this node's backends by the rule of lbtables/outlier.h: reads their handshake counters, probes suspects,
+ * Watches this node's backends by the rule of lbtables/rules/outlier.h: reads their handshake counters, probes suspects,
  * logs, and keeps the report (report.h). It changes no table; its user applies the result.
  *
  * One thread at a time. No call blocks.

@@ -5,7 +5,7 @@
 #include <poll.h>
 
 #include "lbtables/ip_address.h"
-#include "lbtables/outlier.h"
+#include "lbtables/rules/outlier.h"
 
 enum { OUTLIER_PROBE_SOCKETS = 8 }; /* at a time */
 

@@ -8,7 +8,7 @@
  *	SERVICE ADDRESS PORT HAS_OPTION CAUSE EJECTED EJECTIONS SINCE_MS
  */
 #include "lbtables/ip_address.h"
-#include "lbtables/outlier.h"
+#include "lbtables/rules/outlier.h"
 
 enum { OUTLIER_NAME_SIZE = 64 };
 

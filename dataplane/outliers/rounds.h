@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_OUTLIERS_ROUNDS_H
 #define FL_DATAPLANE_OUTLIERS_ROUNDS_H
-/* Runs the rounds of lbtables/outlier_quota.h, batch by batch, for the services that also have backends on other nodes. */
+/* Runs the rounds of lbtables/rules/outlier_quota.h, batch by batch, for the services that also have backends on other nodes. */
 #include "dataplane/dataplane.h"
-#include "lbtables/outlier_quota.h"
+#include "lbtables/rules/outlier_quota.h"
 
 /* A service with the option. */
 struct rounds_service {

@@ -4,7 +4,7 @@
 /* One watched backend, shared by outliers.c and counters.c. */
 #include "dataplane/outliers/outliers.h"
 #include "dataplane/outliers/probe.h"
-#include "lbtables/outlier_quota.h"
+#include "lbtables/rules/outlier_quota.h"
 
 struct watched {
 	struct outlier_row row; /* first: lists are sorted and searched by it */

@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "dataplane/kernel/xdp.h"
 #include "dataplane/self_test/bed.h"
-#include "dataplane/xdp/xdp.h"
 
 enum { LIMIT_S = 300 }; /* the verifier needs a minute on an emulated CPU */
 

@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/kernel/apply/services.h"
 #include "dataplane/mesh_parts.h"
 #include "dataplane/user/driver.h"
 #include "dataplane/user/rcu.h"
-#include "dataplane/xdp/services.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
-#include "lbtables/ring.h"
+#include "lbtables/packet/lb_tunnel6.h"
+#include "lbtables/rules/ring.h"
 
 enum {
 	TICKS_PER_MINUTE = 56,

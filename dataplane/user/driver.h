@@ -3,9 +3,9 @@
 #define FL_DATAPLANE_USER_DRIVER_H
 /* The in-process driver's own state. */
 #include "dataplane/burst/fragments.h"
+#include "dataplane/kernel/apply/compiled.h"
+#include "dataplane/kernel/apply/seen.h"
 #include "dataplane/user/user.h"
-#include "dataplane/xdp/compiled.h"
-#include "dataplane/xdp/seen.h"
 
 enum { USER_IFINDEX = 1 }; /* of the one link */
 

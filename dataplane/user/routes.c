@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "lbtables/lb_hash.h"
+#include "lbtables/packet/lb_hash.h"
 
 enum { SLOTS_MIN = 16, LENGTH_WORDS = ROUTE_BITS / 64 + 1 };
 

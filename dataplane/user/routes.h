@@ -7,7 +7,7 @@
  */
 #include <stdbool.h>
 
-#include "lbtables/ipv6/lb_types6.h"
+#include "lbtables/lb_types6.h"
 
 /* A route is one word: these bits above the MAC, as lb_load_mac reads it. 0: there is none. */
 #define ROUTE_EXISTS (1ULL << 48)

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_packet.h"
 
 enum { HEADERS = LB_ETH_LEN + LB_IP_MIN, OFFSET_UNIT = 8, MORE_FRAGMENTS = 0x2000, OFFSET_MAX = 0x1fff };
 

@@ -7,10 +7,10 @@
 #include <sys/random.h>
 
 #include "lbtables/director/lb_conn6.h"
-#include "lbtables/extent.h"
-#include "lbtables/ipv6/address6.h"
 #include "lbtables/lb_limits.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
+#include "lbtables/write/address6.h"
+#include "lbtables/write/extent.h"
 
 enum {
 	CELL_UNIT = 32,

@@ -5,8 +5,8 @@
  * The writer of the director's tables. It keeps no state outside them, so a new daemon continues where the old one was
  * killed. One thread at a time; readers need no grace period.
  */
-#include "lbtables/balancing.h"
 #include "lbtables/director/lb_director_tables.h"
+#include "lbtables/rules/balancing.h"
 
 enum { DIRECTOR_TCP_TIMEOUT_S = 3 * 3600, DIRECTOR_UDP_TIMEOUT_S = 300, DIRECTOR_GUE_PORT = 6080 };
 

@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_ENDS_H
 #define FL_LBTABLES_DIRECTOR_ENDS_H
 /* The addresses of servers and flows in either family, for views. An IPv4 address is IPv4-mapped. */
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 
 static inline struct in6_addr director_mapped(uint32_t addr_be)
 {

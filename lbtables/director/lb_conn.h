@@ -20,8 +20,8 @@
 #include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_conn_life.h"
 #include "lbtables/director/lb_outcome_server.h"
-#include "lbtables/lb_hash.h"
-#include "lbtables/lb_settings.h"
+#include "lbtables/frontend/lb_settings.h"
+#include "lbtables/packet/lb_hash.h"
 
 /* For a target that resizes the table in place: the earlier numbers of groups by which entries may still lie, ORed. */
 #ifndef LB_ENV_OLD_GROUPS

@@ -3,7 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_CONN6_H
 /* IPv6 addresses in the keys of the flow table. Needs no lb_env. */
 #include "lbtables/director/lb_director_types.h"
-#include "lbtables/ipv6/lb_addr6.h"
+#include "lbtables/packet/lb_addr6.h"
 
 /* A client's, a server's or a source's address in 32 bits. It never leaves the node. */
 lb_inline uint32_t lb_conn_name(const struct lb_director *director, struct lb_addr6 a)

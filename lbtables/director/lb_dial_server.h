@@ -7,7 +7,7 @@
  * socket of the node that asks for an IPv6 frontend can reach the IPv6 servers.
  */
 #include "lbtables/director/lb_open.h"
-#include "lbtables/lb_socket.h"
+#include "lbtables/frontend/lb_socket.h"
 
 lb_inline bool lb_dial_is_ipv4_only(const struct lb_dial *dial)
 {

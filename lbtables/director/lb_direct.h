@@ -8,7 +8,7 @@
  * tc, which finds the same flow again. The target that sends calls lb_direct_write.h.
  */
 #include "lbtables/director/lb_open.h"
-#include "lbtables/lb_uplink.h"
+#include "lbtables/mesh/lb_uplink.h"
 
 /* A target whose clock is slow to read may cache the tick. */
 #ifndef LB_ENV_TICK

@@ -3,7 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_DIRECT6_WRITE_H
 /* The bytes that carry out lb_direct6's verdicts: first those that change in place, then a new front for the packet. */
 #include "lbtables/director/lb_direct6.h"
-#include "lbtables/ipv6/lb_rewrite6.h"
+#include "lbtables/packet/lb_rewrite6.h"
 
 /* Both addresses of an IPv6 header. Returns the sum's difference. */
 lb_inline uint64_t lb_direct6_write_addrs(uint8_t *ip, const struct lb_addr6 *from, const struct lb_addr6 *to)

@@ -18,7 +18,7 @@ lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env,
 }
 
 #include "lbtables/director/lb_direct_write.h"
-#include "lbtables/lb_reset.h"
+#include "lbtables/packet/lb_reset.h"
 
 static inline int lb_host_to_server(struct lb_env *env, struct lb_host_frame *f, const struct lb_directed *d)
 {

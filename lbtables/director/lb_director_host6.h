@@ -5,7 +5,7 @@
 #include "lbtables/director/lb_director_host.h"
 /* after the accessors */
 #include "lbtables/director/lb_direct6_write.h"
-#include "lbtables/ipv6/lb_host6.h"
+#include "lbtables/lb_host6.h"
 
 static inline int lb_host_forward6(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d, int action, uint32_t hop)
 {

@@ -9,7 +9,7 @@
  *
  * With IPv6, pools, servers and conns each have a second table with the same indexes.
  */
-#include "lbtables/ipv6/lb_types6.h"
+#include "lbtables/lb_types6.h"
 
 enum {
 	LB_POOLS_MAX = 1 << 11,   /* services; id 0 means "none" */

@@ -4,8 +4,8 @@
 /* Makes a flow: picks its server, takes a source port, and adds an entry for each direction. */
 #include "lbtables/director/lb_conn.h"
 #include "lbtables/director/lb_pool.h"
-#include "lbtables/lb_packet.h"
-#include "lbtables/lb_rate.h"
+#include "lbtables/frontend/lb_rate.h"
+#include "lbtables/packet/lb_packet.h"
 
 enum {
 	LB_PORT_PROBES = 64,

@@ -7,7 +7,7 @@
  * for a second, and stays unanswered. Without replies there are only attempts and the client's ACK.
  */
 #include "lbtables/director/lb_director_types.h"
-#include "lbtables/lb_outcome.h"
+#include "lbtables/frontend/lb_outcome.h"
 
 #if LB_ENV_OUTCOMES
 lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env, uint32_t id); /* this CPU's, or NULL */

@@ -3,7 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_POOL_H
 /* The schedulers. They pick as IPVS does: members are scanned in its order, and the first of equals wins. */
 #include "lbtables/director/lb_director_env.h"
-#include "lbtables/lb_hash.h"
+#include "lbtables/packet/lb_hash.h"
 
 enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4 };
 

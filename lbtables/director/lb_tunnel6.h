@@ -3,7 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_TUNNEL6_H
 /* The tunnels to servers with IPv6 inside or outside (RFC 4213, RFC 2473): their headers, and the errors about them. */
 #include "lbtables/director/lb_direct_write.h"
-#include "lbtables/ipv6/lb_translate.h"
+#include "lbtables/packet/lb_translate.h"
 
 /* The outer headers as this CPU's front, after lb_direct6_write. 0: the packet is to be dropped. */
 lb_cold int lb_tunnel6_front(struct lb_env *env, const struct lb_directed *d)

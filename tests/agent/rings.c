@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { SERVICES_MAX = 64, BACKENDS_MAX = 256 };
 

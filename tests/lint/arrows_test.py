@@ -133,15 +133,15 @@ class SelfTest(unittest.TestCase):
     """That it finds what it is there for."""
 
     GOOD = {
-        "lbtables/ring.h": "#include <stdint.h>\n#include <urcu/urcu-qsbr.h>\n",
-        "lbtables/ring.c": '#include "lbtables/ring.h"\n#include <jemalloc/jemalloc.h>\n#include <sys/mman.h>\n',
-        "bpf/maps.h": '#include "lbtables/ring.h"\n#include <bpf/bpf_helpers.h>\n',
-        "dataplane/dataplane.h": '#include "lbtables/ring.h"\n',
-        "dataplane/xdp/xdp.c": '#include "bpf/xdp.skel.h"\n#include "dataplane/dataplane.h"\n#include "bpf/maps.h"\n',
+        "lbtables/rules/ring.h": "#include <stdint.h>\n#include <urcu/urcu-qsbr.h>\n",
+        "lbtables/rules/ring.c": '#include "lbtables/rules/ring.h"\n#include <jemalloc/jemalloc.h>\n#include <sys/mman.h>\n',
+        "bpf/maps.h": '#include "lbtables/rules/ring.h"\n#include <bpf/bpf_helpers.h>\n',
+        "dataplane/dataplane.h": '#include "lbtables/rules/ring.h"\n',
+        "dataplane/kernel/xdp.c": '#include "bpf/xdp.skel.h"\n#include "dataplane/dataplane.h"\n#include "bpf/maps.h"\n',
         "raft/core/log.h": "",
         "raft/disk/wal.h": "",
         "raft/transport/tls.h": "",
-        "control/base/id.h": '#include "lbtables/ring.h"\n',
+        "control/base/id.h": '#include "lbtables/rules/ring.h"\n',
         "control/store/store.h": '#include "control/base/id.h"\n#include "control/proto/task.pb-c.h"\n',
         "control/manager/manager.h": '#include "raft/core/log.h"\n#include "control/store/store.h"\n',
         "agent/worker/worker.h": '#include "dataplane/dataplane.h"\n#include "control/base/id.h"\n',
@@ -163,13 +163,13 @@ class SelfTest(unittest.TestCase):
         for file, include in (
                 ("lbtables/x.c", "dataplane/dataplane.h"), ("bpf/x.h", "dataplane/dataplane.h"),
                 ("lbtables/x.c", "bpf/xdp.skel.h"), ("lbtables/x.c", "control/base/id.h"),
-                ("raft/node/x.c", "control/base/id.h"), ("raft/disk/x.c", "lbtables/ring.h"),
+                ("raft/node/x.c", "control/base/id.h"), ("raft/disk/x.c", "lbtables/rules/ring.h"),
                 ("raft/core/x.c", "raft/disk/wal.h"), ("raft/disk/x.c", "raft/transport/tls.h"),
                 ("control/store/x.c", "control/manager/manager.h"), ("control/json/x.c", "control/store/store.h"),
                 ("control/manager/x.c", "dataplane/dataplane.h"), ("control/engine/cluster/x.c", "agent/worker/worker.h"),
                 ("agent/worker/x.c", "control/store/store.h"),
                 ("agent/worker/x.c", "raft/core/log.h"), ("dataplane/x.c", "control/proto/task.pb-c.h"),
-                ("dataplane/x.c", "control/base/id.h"), ("control/proto/x.h", "lbtables/ring.h")):
+                ("dataplane/x.c", "control/base/id.h"), ("control/proto/x.h", "lbtables/rules/ring.h")):
             with self.subTest(file=file, include=include):
                 found = self.check(**{file: f'  #  include "{include}"\n'})
                 self.assertEqual(len(found), 1, found)

@@ -75,7 +75,7 @@ def find(path, text):
     code = blank(text)
     for finder in (_words, _ifs, _refusals, _units, _orders):
         for kind, start, end, new in finder(text, code):
-            if kind != "check" or not path.startswith(("lbtables/lb_", "bpf/")) or not FOR_VERIFIER.fullmatch(text, start, end):
+            if kind != "check" or not re.match(r"lbtables/(.*/)?lb_|bpf/", path) or not FOR_VERIFIER.fullmatch(text, start, end):
                 yield Slip(kind, path, start, end, new)
 
 

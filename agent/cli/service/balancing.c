@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/cli/spec.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 struct flag service_balancing_flags[BALANCING_OPTIONS_MAX + 1];
 

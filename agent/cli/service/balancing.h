@@ -4,6 +4,6 @@
 #include "agent/cli/flags.h"
 
 /* --lb-NAME VALUE sets the label fairlead.lb.NAME, and an empty value removes it. Filled from the table of
- * lbtables/balancing.h before main, and constant from then on. */
+ * lbtables/rules/balancing.h before main, and constant from then on. */
 extern struct flag service_balancing_flags[];
 #endif

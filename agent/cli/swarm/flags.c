@@ -11,7 +11,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "agent/cli/fields.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 enum { PEM_MAX = 1 << 20 };
 

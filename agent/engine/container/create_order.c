@@ -13,7 +13,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 enum { CPU_PERIOD_US = 100000, YEAR_S = 365 * 24 * 3600 };
 

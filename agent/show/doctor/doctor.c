@@ -12,8 +12,8 @@
 #include "agent/show/show.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/vtep6.h"
-#include "lbtables/frontends.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/write/frontends.h"
 
 /* Otherwise the daemon sends no probes, and its verdicts are old. */
 static bool publishes_ports(const struct lb_tables *tables)

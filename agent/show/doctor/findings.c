@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "control/base/architecture.h"
-#include "dataplane/xdp/attach.h"
+#include "dataplane/kernel/load/attach.h"
 
 /* Less traffic than this is no evidence. */
 enum { LOST_PACKETS_MIN = 3, DECIDED_PACKETS_MIN = 100 };

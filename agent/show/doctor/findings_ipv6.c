@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* The rules about ports that are published in IPv6. */
 #include "agent/show/doctor/findings.h"
-#include "lbtables/ipv6/lb_tunnel6.h"
+#include "lbtables/packet/lb_tunnel6.h"
 
 static void judge_reach(json_t *all, const struct facts *f)
 {

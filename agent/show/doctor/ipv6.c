@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "agent/show/doctor/facts.h"
-#include "lbtables/lb_backend.h"
+#include "lbtables/mesh/lb_backend.h"
 
 static bool has_default_route(void)
 {

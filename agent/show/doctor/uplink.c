@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "agent/show/doctor/facts.h"
+#include "dataplane/kernel/load/attach.h"
 #include "dataplane/machine/netlink_client.h"
 #include "dataplane/machine/uplink.h"
-#include "dataplane/xdp/attach.h"
 
 enum {
 	LAYERS_MAX = 4,   /* bridge, VLAN, bond, NIC */

@@ -3,7 +3,7 @@
 #define FL_CONTROL_ENGINE_CLUSTER_NETWORK_IPV6_H
 /*
  * The IPv6 subnet of a network with --ipv6. It is fixed when the network is created, and the allocator never sees it: an
- * IPv6 address is the subnet and the IPv4 address (lbtables/ipv6/lb_prefix6.h).
+ * IPv6 address is the subnet and the IPv4 address (lbtables/overlay/lb_prefix6.h).
  */
 #include "control/allocator/address.h"
 #include "control/engine/cluster/call.h"

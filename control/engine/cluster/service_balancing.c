@@ -5,7 +5,7 @@
 
 #include "control/engine/cluster/service_spec.h"
 #include "control/store/balancing.h"
-#include "lbtables/announce.h"
+#include "lbtables/announce/announce.h"
 
 static int check_placing(const Fl__ContainerSpec *container, struct error *problem)
 {

@@ -8,7 +8,7 @@
 #include "control/orchestrator/task.h"
 #include "control/store/balancing.h"
 #include "control/store/message.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 #define INVALID(...) error_set(problem, -EINVAL, "label " BALANCING_LABEL_PREFIX "canary-of: " __VA_ARGS__)
 

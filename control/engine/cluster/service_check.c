@@ -9,8 +9,8 @@
 #include "control/engine/cluster/service_spec.h"
 #include "control/scheduler/constraint.h"
 #include "control/store/stop_delay.h"
-#include "lbtables/access.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/access.h"
+#include "lbtables/rules/balancing.h"
 
 enum {
 	PORT_MAX = 65535,

@@ -10,7 +10,7 @@
 #include "control/engine/cluster/service_spec.h"
 #include "control/store/balancing.h"
 #include "lbtables/lb_limits.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum {
 	CLUSTER_WARNINGS_MAX = 10,

@@ -15,8 +15,8 @@
 #pragma GCC diagnostic pop
 
 #include "bpf/slots.h"
-#include "dataplane/xdp/maps.h"
-#include "dataplane/xdp/sizes.h"
+#include "dataplane/kernel/load/maps.h"
+#include "dataplane/kernel/load/sizes.h"
 #include "tests/unit/bpf/bpf_node.h"
 #include "tests/unit/dataplane/user/user_side.h"
 #include "tests/unit/lbtables/director/families.h"

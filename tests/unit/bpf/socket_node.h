@@ -12,7 +12,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#include "tests/unit/dataplane/xdp/driver_node.h"
+#include "tests/unit/dataplane/kernel/driver_node.h"
 
 enum { DNS = WEB + 1, TIME = WEB + 2, HERE = 0, IN_TASK = 1, PEER_TEXT = 80 };
 #define TASK TASK_ADDR(0, 3)

@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dataplane/xdp/xdp.h"
+#include "dataplane/kernel/xdp.h"
 #include "tests/unit/bpf/wire.h"
 #include "tests/unit/lbtables/golden.h"
 

@@ -5,10 +5,10 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
-#include "lbtables/access.h"
+#include "lbtables/rules/access.h"
 #include "lbtables/lb_host.h"
 /* order matters */
-#include "lbtables/lb_access.h"
+#include "lbtables/frontend/lb_access.h"
 
 enum { UNIT = 3, TEXT_SIZE = 1 << 16, NODE_ADDRESSES = 8, PORT = 80 };
 

@@ -6,10 +6,10 @@
 #include <arpa/inet.h>
 #include <errno.h>
 
-#include "lbtables/access.h"
+#include "lbtables/rules/access.h"
 #include "lbtables/lb_host.h"
 /* order matters */
-#include "lbtables/lb_access.h"
+#include "lbtables/frontend/lb_access.h"
 
 enum { UNIT = 3 };
 

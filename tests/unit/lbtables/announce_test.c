@@ -13,7 +13,7 @@
 /* order matters */
 #include <cmocka.h>
 
-#include "lbtables/announce.h"
+#include "lbtables/announce/announce.h"
 
 enum { NODES = 5, ROUTER = NODES, FOREIGN, NOBODY = -1, LINK = 2, STEP_MS = 10, FAILOVER_MS = 4000 };
 enum { HISTORIES = 60, EVENTS = 40, SETTLE_MS = 18000, LOSS_PERCENT = 30 };

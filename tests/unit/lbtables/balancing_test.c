@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* The table of balancing options: each accepted row needs examples here. */
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "lbtables/extent.h"
+#include "lbtables/write/extent.h"
 
 static void test_takes_whole_units(void **state)
 {

@@ -2,9 +2,9 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_FAST6_H
 #define FL_TESTS_UNIT_LBTABLES_FAST6_H
 /* lb_fast6.h on the host, in the order of bpf/ipv6/uplink.h. */
-#include "lbtables/ipv6/lb_host6.h"
+#include "lbtables/lb_host6.h"
 /* after the host's accessors */
-#include "lbtables/ipv6/lb_fast6.h"
+#include "lbtables/mesh/lb_fast6.h"
 
 static inline bool fast6_entry(struct lb_env *env, struct lb_host_frame *f, struct lb_verdict *v)
 {

@@ -17,7 +17,7 @@
 
 #include "tests/unit/lbtables/corpus.h"
 /* after the host's environment */
-#include "lbtables/lb_open_fast.h"
+#include "lbtables/mesh/lb_open_fast.h"
 
 enum { PACKETS = 400000, TAKEN_MIN = PACKETS / 100 };
 

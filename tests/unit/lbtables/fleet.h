@@ -16,7 +16,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { CASES = 300, CHAIN_LENGTH = 200, BACKENDS_MAX = 300, SIZE_MAX_TESTED = 16411 };
 

@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 
-#include "lbtables/flows.h"
+#include "lbtables/write/flows.h"
 
 enum { BUCKETS = 1024, CLIENTS = 300, FIRST_PORT = 20000, STEPS_MAX = 3 };
 

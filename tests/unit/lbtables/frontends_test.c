@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Ports that differ by address: the real writer and the real readers against a model. */
-#include "lbtables/frontends.h"
+#include "lbtables/write/frontends.h"
 
 #include <errno.h>
 
 #include "lbtables/lb_host.h"
-#include "lbtables/lb_socket.h"
+#include "lbtables/frontend/lb_socket.h"
 #include "tests/unit/lbtables/tables_bed.h"
 
 enum { SERVICES = 5, PORTS = 2, ADDRESSES = 12, CHANGES = 400, HTTPS = 443, NOBODY = 0 };
@@ -108,7 +108,7 @@ static void check_between(const struct model *before, const struct model *after)
 	}
 }
 
-/* As dataplane/xdp/services.c does it. */
+/* As dataplane/kernel/apply/services.c does it. */
 static void apply(const struct model *before, const struct model *m, unsigned int *seed)
 {
 	uint64_t ports[LB_PORTS_MAX / 64] = {0}, keep[PORTS * ADDRESSES];

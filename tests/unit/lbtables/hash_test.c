@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "lbtables/lb_hash.h"
+#include "lbtables/packet/lb_hash.h"
 
 static const uint64_t key[2] = {0x0123456789abcdef, 0xfedcba9876543210};
 

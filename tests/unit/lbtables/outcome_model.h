@@ -4,7 +4,7 @@
 /* For the tests of lb_outcome.h: the counters of some CPUs for backend 1, and their sum. Include cmocka first. */
 #include <string.h>
 
-#include "lbtables/lb_outcome_types.h"
+#include "lbtables/frontend/lb_outcome_types.h"
 
 enum { OUTCOME_CPUS = 3, OUTCOME_IDS = 16 };
 

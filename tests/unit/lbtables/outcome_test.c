@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "lbtables/lb_task_fast.h"
+#include "lbtables/mesh/lb_task_fast.h"
 #include "tests/unit/lbtables/outcome_model.h"
 
 enum { FIRST_TICK = (1 << 22) - 8 }; /* a flow's time wraps soon */

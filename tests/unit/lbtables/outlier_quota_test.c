@@ -4,7 +4,7 @@
  * answers are late or lost, and daemons restart. At no step are more than half ejected, and after a calm exactly as many
  * as may be. FL_SEED replays a history.
  */
-#include "lbtables/outlier_quota.h"
+#include "lbtables/rules/outlier_quota.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* The ejection rule in random histories of one service, against the promises of docs/balancing.md. */
-#include "lbtables/outlier.h"
+#include "lbtables/rules/outlier.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

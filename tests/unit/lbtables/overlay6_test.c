@@ -10,7 +10,7 @@
 #include "tests/unit/lbtables/overlay_bed.h"
 #include "tests/unit/lbtables/packets6.h"
 /* after the accessors */
-#include "lbtables/ipv6/lb_vip6.h"
+#include "lbtables/overlay/lb_vip6.h"
 
 static struct node node;
 static struct bed bed;

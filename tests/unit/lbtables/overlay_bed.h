@@ -7,7 +7,7 @@
  *   RED   .1 and .2 here, .3 on node 1, .4 gone, .9 a virtual IP
  *   BLUE  .1 here, .2 on node 1
  */
-#include "lbtables/lb_overlay_host.h"
+#include "lbtables/overlay/lb_overlay_host.h"
 
 #include "tests/unit/lbtables/nodes.h"
 

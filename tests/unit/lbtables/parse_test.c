@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_packet.h"
 #include "tests/unit/lbtables/packets.h"
 
 enum { OK = LB_PARSED_OK, OTHER = LB_PARSED_OTHER, BAD = LB_PARSED_MALFORMED };

@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <time.h>
 
-#include "lbtables/lb_entry_fast.h"
+#include "lbtables/mesh/lb_entry_fast.h"
 
 enum { RATE = 10, WEB_RING = 1, OTHER_RING = 2, OTHER_PORT = 8001, THREADS = 4 };
 #define SECOND_NS 1000000000ULL

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Weights and turns against the definition of shares, for random services and canaries. */
-#include "lbtables/shares.h"
+#include "lbtables/rules/shares.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /* Whom a socket of the node, or of one of its tasks, gets for a published port. */
 #include "tests/unit/lbtables/golden.h"
 
-#include "lbtables/lb_socket.h"
+#include "lbtables/frontend/lb_socket.h"
 
 #define LOOPBACK IP4(127, 0, 0, 1)
 enum { SOCKETS = 2000 };

@@ -2,7 +2,7 @@
 /* Established flows that find their bucket full (lb_flow.h, lb_reply.h), and the sweep (lb_sweep.h). */
 #include "tests/unit/lbtables/one_node.h"
 
-#include "lbtables/lb_sweep.h"
+#include "lbtables/mesh/lb_sweep.h"
 
 enum { ROOM = LB_WAYS + LB_HOST_SPILLED };
 

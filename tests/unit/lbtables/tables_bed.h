@@ -23,11 +23,11 @@
 #include <string.h>
 #include <time.h>
 
-#include "lbtables/lb_backend.h"
-#include "lbtables/lb_hash.h"
-#include "lbtables/lb_packet.h"
-#include "lbtables/ring.h"
-#include "lbtables/tables.h"
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/packet/lb_hash.h"
+#include "lbtables/packet/lb_packet.h"
+#include "lbtables/rules/ring.h"
+#include "lbtables/write/tables.h"
 
 #define BED_INLINE static inline __attribute__((unused))
 

@@ -13,7 +13,7 @@
 #include "tests/unit/lbtables/tables_fixture.h"
 #include "tests/unit/lbtables/tables_world.h"
 
-#include "lbtables/tables_internal.h"
+#include "lbtables/write/tables_internal.h"
 
 enum { KILLED = 99 };
 
@@ -54,13 +54,13 @@ static void counted_store32(uint32_t *p, uint32_t v)
 
 #define store64 counted_store64
 #define store32 counted_store32
-#include "lbtables/tables.c"
-#include "lbtables/tables_access.c"
-#include "lbtables/tables_frontends.c"
-#include "lbtables/tables_index.c"
-#include "lbtables/tables_roster.c"
-#include "lbtables/tables_service.c"
-#include "lbtables/tables_settings.c"
+#include "lbtables/write/tables.c"
+#include "lbtables/write/tables_access.c"
+#include "lbtables/write/tables_frontends.c"
+#include "lbtables/write/tables_index.c"
+#include "lbtables/write/tables_roster.c"
+#include "lbtables/write/tables_service.c"
+#include "lbtables/write/tables_settings.c"
 
 /* Tables that a child shares, in place of lb_tables.c. */
 enum { PARTS = 11 };

@@ -14,8 +14,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "lbtables/lb_bytes.h"
-#include "lbtables/tables.h"
+#include "lbtables/packet/lb_bytes.h"
+#include "lbtables/write/tables.h"
 
 enum { PORT = 1000, TASKS_MAX = 101, PAGE = 4096, NODES = 10 };
 

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "lbtables/ipv6/vtep6.h"
-#include "lbtables/lb_verdict.h"
+#include "lbtables/packet/lb_verdict.h"
+#include "lbtables/packet/vtep6.h"
 
 static uint32_t alias_of(const char *text)
 {

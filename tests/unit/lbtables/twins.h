@@ -2,7 +2,7 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_TWINS_H
 #define FL_TESTS_UNIT_LBTABLES_TWINS_H
 /* Twins are two IPv6 clients with the same pseudo address. */
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 #include "tests/unit/lbtables/packets6.h"
 
 /* In host order. */

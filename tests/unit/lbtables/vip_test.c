@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "lbtables/lb_host.h"
-#include "lbtables/lb_vip.h"
+#include "lbtables/overlay/lb_vip.h"
 
 #include "tests/unit/lbtables/packets.h"
 

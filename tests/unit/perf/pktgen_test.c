@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lbtables/lb_bytes.h"
+#include "lbtables/packet/lb_bytes.h"
 #include "perf/histogram.h"
 #include "perf/pktgen_options.h"
 #include "perf/pktgen_search.h"

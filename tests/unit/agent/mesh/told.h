@@ -20,7 +20,7 @@
 
 #include "agent/mesh/plan.h"
 #include "agent/mesh/tasks.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { RING = 61 }; /* slots: a prime */
 

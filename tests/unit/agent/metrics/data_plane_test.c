@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-#include "lbtables/lb_flow.h"
+#include "lbtables/mesh/lb_flow.h"
 
 static struct data_plane_metrics metrics;
 static char *page;

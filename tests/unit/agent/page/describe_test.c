@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* What the page is told of an object, and what it is not. */
 #include "agent/page/describe.h"
-#include "lbtables/balancing.h"
+#include "lbtables/rules/balancing.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -13,7 +13,7 @@
 #include "agent/metrics/data_plane.h"
 #include "agent/page/static_state.h"
 #include "agent/show/doctor/findings.h"
-#include "lbtables/ipv6/address6.h"
+#include "lbtables/write/address6.h"
 
 enum { OWN = 1, VIP_ID, OWN_VIA = 100, SIX_RING = 4, VIP_RING };
 #define TRACE "trace --src [2001:db8:c::7]:40000 --dst "

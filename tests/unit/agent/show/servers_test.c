@@ -15,7 +15,7 @@
 #include "agent/show/doctor/findings.h"
 #include "agent/show/trace.h"
 #include "lbtables/director/lb_director_host.h"
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 
 enum { SHOP = 7000, RING = 4, SERVERS = 4, PAST_S = 7200 + 330 };
 #define SERVER(n) BE32(IP4(10, 0, 0, n))

@@ -20,8 +20,8 @@
 #include <time.h>
 
 #include "dataplane/dpdk/reach.h"
-#include "dataplane/xdp/maps.h"
-#include "dataplane/xdp/sizes.h"
+#include "dataplane/kernel/load/maps.h"
+#include "dataplane/kernel/load/sizes.h"
 #include "lbtables/director/director.h"
 #include "lbtables/director/lb_director_host.h"
 #include "tests/unit/bpf/bpf_node.h"

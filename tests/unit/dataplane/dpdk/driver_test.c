@@ -22,7 +22,7 @@
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
-#include "dataplane/xdp/programs.h"
+#include "dataplane/kernel/load/programs.h"
 #include "tests/unit/shell.h"
 
 enum { BACKENDS = 8, LIFE_MS = 30000 };

@@ -19,8 +19,8 @@
 #include "dataplane/dpdk/pool.h"
 #include "dataplane/dpdk/spread.h"
 #include "dataplane/dpdk/worker.h"
-#include "lbtables/lb_bytes.h"
-#include "lbtables/lb_packet.h"
+#include "lbtables/packet/lb_bytes.h"
+#include "lbtables/packet/lb_packet.h"
 #include "tests/unit/dataplane/dpdk/eal.h"
 
 enum { POOL = 8191, WORKERS = 3, LENGTH = 64, TCP = 6, UDP = 17, ICMP = 1 };

@@ -17,12 +17,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dataplane/kernel/tunnel/tunnel_port.h"
 #include "dataplane/machine/cutter.h"
 #include "dataplane/machine/interfaces.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/machine/uplink.h"
-#include "dataplane/xdp/tunnel_port.h"
 #include "tests/unit/bpf/wire.h"
 
 /* What a command prints. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* The self-test where frames are lost, and the reasons that the driver pins. doctor_test.py sees it pass. */
-#include "tests/unit/dataplane/xdp/driver_node.h"
+#include "tests/unit/dataplane/kernel/driver_node.h"
 
 #include <signal.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "lbtables/flows.h"
+#include "lbtables/write/flows.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
 #include "tests/unit/lbtables/twins.h"
 

@@ -3,9 +3,9 @@
 
 #include "tests/unit/lbtables/cluster/cluster.h"
 /* after the host's accessors */
-#include "lbtables/census.h"
-#include "lbtables/flows.h"
-#include "lbtables/lb_sweep.h"
+#include "lbtables/mesh/lb_sweep.h"
+#include "lbtables/write/census.h"
+#include "lbtables/write/flows.h"
 
 enum { SWEEP_ONE_IN = 32, CENSUS_ONE_IN = 8 };
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "tests/unit/lbtables/cluster/node.h"
 
-#include "lbtables/flows.h"
+#include "lbtables/write/flows.h"
 #include "tests/unit/lbtables/cluster/cluster.h"
 #include "tests/unit/lbtables/fast6.h"
 /* after the host's environment */
-#include "lbtables/lb_open_fast.h"
+#include "lbtables/mesh/lb_open_fast.h"
 
 enum { VNI = 4096, VXLAN_PORT = 4789, FRAMES_IN_GRACE = 6, SPILL_LEFT = 4 };
 enum { VIAS_MAX = NODES_MAX * (VIRTUAL_IPS + 3) }; /* in each family */

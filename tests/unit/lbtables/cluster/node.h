@@ -2,7 +2,7 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_CLUSTER_NODE_H
 #define FL_TESTS_UNIT_LBTABLES_CLUSTER_NODE_H
 /* A node: real tables, the real writer as its daemon would call it, and the real decision. */
-#include "lbtables/ipv6/lb_host6.h"
+#include "lbtables/lb_host6.h"
 #include "tests/unit/lbtables/cluster/daemon.h"
 #include "tests/unit/lbtables/cluster/frame.h"
 #include "tests/unit/lbtables/cluster/view.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 #include "tests/unit/lbtables/packets.h"
 
 void view_task_mac(uint32_t task, uint8_t mac[6])

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lbtables/tables.h"
+#include "lbtables/write/tables.h"
 
 enum {
 	NODES_MAX = 12,

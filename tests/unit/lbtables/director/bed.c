@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "lbtables/director/lb_director_host.h"
-#include "lbtables/tables.h"
+#include "lbtables/write/tables.h"
 
 void bed_fail(const char *file, int line, const char *condition)
 {

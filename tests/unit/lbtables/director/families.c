@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "lbtables/director/lb_director_host6.h"
-#include "lbtables/tables.h"
+#include "lbtables/write/tables.h"
 
 enum { FLOWS = 32, ROUTER_MTU = 1400 };
 

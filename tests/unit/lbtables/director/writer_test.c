@@ -2,7 +2,7 @@
 /* The writer and the sweep: director.c, sweep.c. */
 #include <errno.h>
 
-#include "lbtables/ring.h"
+#include "lbtables/rules/ring.h"
 #include "tests/unit/lbtables/director/cases.h"
 
 static uint64_t digest(void)

@@ -2,8 +2,8 @@
 #ifndef FL_TESTS_UNIT_LBTABLES_IPV6_NODE6_H
 #define FL_TESTS_UNIT_LBTABLES_IPV6_NODE6_H
 /* Node 0 of mesh6.h on the host, with tables from the real writer. */
-#include "lbtables/ipv6/lb_host6.h"
-#include "lbtables/tables.h"
+#include "lbtables/lb_host6.h"
+#include "lbtables/write/tables.h"
 #include "tests/unit/lbtables/ipv6/mesh6.h"
 
 struct node6 {

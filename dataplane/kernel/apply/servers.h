@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
+#define FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
+/* The driver's part of the director: pools, routes to servers, the egress filter and expiry. */
+#include "dataplane/dataplane.h"
+#include "dataplane/machine/interfaces.h"
+#include "dataplane/machine/reserve.h"
+
+struct servers {
+	uint64_t kept[LB_POOLS_MAX / 64]; /* the pools of this apply */
+	uint64_t swept_ms, routed_ms;
+	uint32_t next_group;
+	bool stale;    /* the kernel has reported a change since the routes were read */
+	bool lacks_cells; /* the last service has failed for that */
+	bool filtered; /* the egress filter is attached, to these besides the uplink: */
+	struct interfaces others;
+	uint32_t uplink;
+};
+
+/* In an apply, in this order. On a node without a director only servers_set has an effect: it fails. */
+int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
+/* Returns the service's pool, or a negative errno. */
+int servers_set(struct dataplane *dp, const struct dp_service *service, struct error *error);
+bool servers_need_pool(struct dataplane *dp, const struct dp_service *s);
+int servers_end(struct dataplane *dp, struct error *error);
+
+/* Once a second, and after events. heard: of routes, neighbours or links. True: apply again. */
+bool servers_work(struct dataplane *dp, bool heard);
+/* Adds fullnat's source ports, where the kernel's own range leaves no room for them. */
+void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RESERVE_WORDS]);
+#endif

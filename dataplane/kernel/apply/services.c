@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/kernel/apply/services.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lbtables/mesh/lb_backend.h"
+#include "lbtables/rules/ring.h"
+
+_Static_assert((int)DP_PORT_ADDRESSES_MAX <= (int)BALANCING_ADDRESSES_MAX, "both fit struct tables_addresses");
+
+/* All that the mesh publishes. */
+struct published {
+	uint64_t ports[2 * LB_PORTS_MAX / 64];
+	uint64_t shared[2 * LB_PORTS_MAX / 64]; /* ports that it names more than once */
+	size_t count;
+	uint64_t frontends[]; /* filled service by service */
+};
+
+static uint32_t index_of(const struct dp_port *p, enum lb_family family)
+{
+	const bool udp = p->protocol == IPPROTO_UDP;
+
+	return family == LB_FAMILY_IPV6 ? lb_port_index6(htons(p->published), udp) : lb_port_index(htons(p->published), udp);
+}
+
+static void publish(struct published *all, uint32_t index)
+{
+	const uint64_t bit = 1ULL << (index % 64);
+
+	all->shared[index / 64] |= all->ports[index / 64] & bit;
+	all->ports[index / 64] |= bit;
+}
+
+static struct published *published_new(const struct dp_mesh *mesh)
+{
+	struct published *all;
+	size_t room = 0;
+
+	for (uint32_t s = 0; s < mesh->service_count; s++)
+		room += (size_t)mesh->services[s].port_count * 2 * BALANCING_ADDRESSES_MAX;
+	all = calloc(1, sizeof(*all) + room * sizeof(all->frontends[0]));
+	for (const struct dp_service *s = mesh->services; all && s < mesh->services + mesh->service_count; s++)
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++)
+			for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++)
+				if (dp_port_families(mesh, s, p) >> family & 1)
+					publish(all, index_of(p, family));
+	return all;
+}
+
+static void note_frontends(struct published *all, uint32_t index, const struct tables_addresses *at)
+{
+	for (uint32_t i = 0; i < tables_address_count(at); i++)
+		all->frontends[all->count++] = tables_frontend_key(index, tables_address(at, i));
+}
+
+/* A container's addresses become frontends only where it shares the port. Otherwise they stay in *p, for
+ * the access rows, which version 0.1.0 also understands after a downgrade. */
+static void take_addresses(struct published *all, const struct dp_service *s, struct dp_port *p,
+			   struct tables_addresses *at)
+{
+	const uint32_t index = index_of(p, LB_FAMILY_IPV4);
+
+	at->count = s->balancing.address_count;
+	memcpy(at->addresses_be, s->balancing.addresses_be, sizeof(at->addresses_be));
+	if (p->at_count && all->shared[index / 64] >> (index % 64) & 1) {
+		for (at->count = 0; at->count < p->at_count; at->count++)
+			at->addresses_be[at->count] = p->at[at->count].s_addr;
+		p->at_count = 0;
+	}
+}
+
+static void take_addresses6(const struct tables *tables, const struct dp_service *s, const struct dp_port *p,
+			    struct tables_addresses *at)
+{
+	const struct in6_addr *addresses = p->at6_count ? p->at6 : s->balancing.addresses6;
+
+	at->count = p->at6_count ? p->at6_count : s->balancing.address6_count;
+	for (uint32_t i = 0; i < at->count; i++)
+		at->addresses_be[i] = tables_handle(tables, &addresses[i]);
+}
+
+/* One port of the service in one family. */
+static int take_port(const struct services_writer *w, const struct dp_mesh *mesh, const struct dp_service *s, struct dp_port p,
+		     enum lb_family family, struct published *all, struct tables_port *port, struct tables_addresses *at)
+{
+	port->index = index_of(&p, family);
+	port->target_port_be = htons(p.target);
+	if (family == LB_FAMILY_IPV6)
+		take_addresses6(w->tables, s, &p, at);
+	else
+		take_addresses(all, s, &p, at);
+	note_frontends(all, port->index, at);
+	if (family == LB_FAMILY_IPV6)
+		return compiled_port6(w->compiled, w->tables, mesh, s, &p, &port->access);
+	return compiled_port(w->compiled, w->tables, mesh, s, &p, &port->access);
+}
+
+/* The director does the balancing. Of the options, the port's tables need only the rate limit. */
+static void take_pool(struct tables_service *service, uint16_t pool)
+{
+	service->pool = pool;
+	service->flags = LB_PORT_SERVERS;
+	service->ring_size = 0;
+	service->balancing = (struct balancing){.rate = service->balancing.rate,
+						.rate_prefix = service->balancing.rate_prefix,
+						.rate_prefix6 = service->balancing.rate_prefix6};
+}
+
+/* pool: 0 for a service without servers. */
+static int set_service(const struct services_writer *w, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
+		       struct published *all, struct dp_applied *applied)
+{
+	struct tables_addresses *addresses = calloc(2 * (size_t)s->port_count + 1, sizeof(*addresses));
+	struct tables_backend *backends = calloc(s->backend_count + 1, sizeof(*backends));
+	struct tables_port *ports = calloc(2 * (size_t)s->port_count + 1, sizeof(*ports));
+	struct tables_service service = {
+	    .name = (uint32_t)ring_name(s->name, strlen(s->name)),
+	    .ports = ports,
+	    .addresses = addresses,
+	    .backends = backends,
+	    .backend_count = s->backend_count,
+	    .ring_size = s->ring_size,
+	    .given = s->given,
+	    .flags = s->balancing.dsr ? LB_PORT_DSR : 0,
+	    .balancing = s->balancing,
+	};
+	uint32_t moved = 0;
+	bool here = false, takes = false;
+	int err = backends && ports && addresses ? 0 : -ENOMEM;
+
+	for (uint32_t i = 0; i < s->backend_count && !err; i++) {
+		const struct dp_backend *b = &s->backends[i];
+
+		memcpy(backends[i].mac, b->mac, 6);
+		backends[i].vtep_be = b->vtep.s_addr;
+		backends[i].task = b->local ? w->task_of(w->tasks, b) : 0;
+		backends[i].down = b->state == DP_DOWN || (b->local && !backends[i].task);
+		backends[i].weight = b->state == DP_ACTIVE ? b->weight : 0;
+		takes = takes || (backends[i].weight && !backends[i].down);
+		here = here || (b->local && b->state != DP_DOWN);
+	}
+	if (pool)
+		take_pool(&service, pool);
+	else if (w->steer && !here && takes) /* with an empty ring the kernel must search for open connections */
+		service.flags |= LB_PORT_STEER;
+	for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++) {
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count && !err; p++) {
+			if (!(dp_port_families(mesh, s, p) >> family & 1))
+				continue;
+			err = take_port(w, mesh, s, *p, family, all, &ports[service.port_count], &addresses[service.port_count]);
+			service.port_count++;
+		}
+	}
+	if (!err && !seen_service(w->seen, w->layout, &service))
+		err = tables_set_service(w->tables, &service, &moved);
+	applied->slots_moved += moved;
+	applied->generations += moved != 0;
+	applied->services++;
+	applied->ports += s->port_count;
+	applied->backends += s->backend_count + s->server_count;
+	free(addresses);
+	free(backends);
+	free(ports);
+	return err;
+}
+
+/* The key of mesh.json's "limits" by which there would be room. */
+static const char *scarcest(const struct services_writer *w)
+{
+	const struct tables_usage used = tables_usage(w->tables);
+	const struct lb_tables *l = w->layout;
+
+	return (double)used.backends / l->backend_count > (double)used.slots / (double)l->slot_count
+		   ? "backends"
+		   : "slots";
+}
+
+static int close_others(const struct services_writer *w, struct published *all, struct error *error)
+{
+	const uint64_t digest = ring_name(all->frontends, all->count * sizeof(all->frontends[0])) | 1;
+	int err;
+
+	if (w->published && *w->published == digest)
+		return 0;
+	if (w->published)
+		*w->published = digest;
+	err = tables_keep_ports(w->tables, all->ports);
+	if (err)
+		return err;
+	err = tables_keep_frontends(w->tables, all->frontends, all->count);
+	if (err)
+		error_set(error, err, "cannot take addresses off published ports: %s",
+			  err == -EMLINK ? "the tables are full" : strerror(-err));
+	return err;
+}
+
+int services_set(const struct services_writer *w, const struct dp_mesh *mesh, struct dp_applied *applied,
+		 struct error *error)
+{
+	struct published *all = published_new(mesh);
+	int err = all ? 0 : -ENOMEM;
+
+	for (uint32_t i = 0; i < mesh->service_count && !err; i++) {
+		const int pool = w->pool_of(w->driver, &mesh->services[i], error);
+
+		if (pool < 0) {
+			err = pool;
+			break;
+		}
+		err = set_service(w, mesh, &mesh->services[i], (uint16_t)pool, all, applied);
+		if (err == -EINVAL)
+			error_set(error, err,
+				  "service %s: its backends or its ring contradict themselves",
+				  mesh->services[i].name);
+		else if (err == -E2BIG)
+			error_set(
+			    error, err,
+			    "service %s: the rules on who may reach its ports do not fit into the "
+			    "tables; name fewer addresses",
+			    mesh->services[i].name);
+		else if (err == -EMLINK)
+			error_set(error, err,
+				  "service %s: its addresses do not fit into the tables; publish fewer "
+				  "ports at single addresses",
+				  mesh->services[i].name);
+		else if (err == -ENOSPC)
+			error_set(
+			    error, err,
+			    "service %s does not fit into the tables; raise limits.%s and start "
+			    "anew after: fairlead detach",
+			    mesh->services[i].name, scarcest(w));
+		else if (err)
+			error_set(error, err, "service %s cannot be written into the tables: %s",
+				  mesh->services[i].name, strerror(-err));
+	}
+	if (!err)
+		err = close_others(w, all, error);
+	if (err && w->published)
+		*w->published = 0;
+	if (!err)
+		compiled_end(w->compiled, w->tables);
+	free(all);
+	return err;
+}

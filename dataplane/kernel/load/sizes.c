@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/kernel/load/sizes.h"
+
+#include <bpf/bpf.h>
+#include <bpf/libbpf.h>
+#include <errno.h>
+#include <unistd.h>
+
+#include "dataplane/kernel/load/pins.h"
+#include "dataplane/kernel/view/outcomes.h"
+
+/* Ten services of ten backends fit, with their changes. docs/limits.md has the table. */
+static const struct fl_sizes least = {
+    .halvings = {
+	[FL_SIZE_RINGS] = 7,    /* 512 */
+	[FL_SIZE_SLOTS] = 6,    /* 262,144 */
+	[FL_SIZE_BACKENDS] = 6, /* 1,152 */
+	[FL_SIZE_TASKS] = 7,    /* 256 */
+	[FL_SIZE_VIAS] = 6,     /* 1,024 */
+	[FL_SIZE_INDEX] = 3,    /* 1,024 buckets */
+	[FL_SIZE_ACCESS] = 4,   /* 8,192 rows */
+	[FL_SIZE_OUTGOING] = 6, /* 1,024 */
+	[FL_SIZE_NETWORKS] = 10,
+	[FL_SIZE_POOLS] = 5,     /* 64 */
+	[FL_SIZE_SERVERS] = 6,   /* 256 */
+	[FL_SIZE_CELLS] = 5,     /* 262,144 */
+	[FL_SIZE_FLOWS] = 4,     /* 65,536 */
+	[FL_SIZE_CONNS] = 6,     /* 32,768 */
+	[FL_SIZE_BINDINGS] = 5,  /* 8,192 */
+	[FL_SIZE_REDIRECTS] = 6, /* 4,096 */
+	[FL_SIZE_SOCKETS] = 3,   /* 8,192 */
+    }};
+
+/* A node that begins with servers seldom has namespaces too. */
+enum { BESIDE_SERVERS = 3 };
+
+uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group)
+{
+	return map_rows[map_of_group(group)].entries >> sizes->halvings[group];
+}
+
+int sizes_read(const char *pin_dir, struct fl_sizes *sizes)
+{
+	const int fd = pins_open_map(pin_dir, XDP_MAP_SIZES, NULL);
+	int err;
+
+	*sizes = (struct fl_sizes){0};
+	if (fd < 0)
+		return fd;
+	err = bpf_map_lookup_elem(fd, &(uint32_t){0}, sizes) ? -errno : 0;
+	close(fd);
+	return err;
+}
+
+int sizes_write(const char *pin_dir, const struct fl_sizes *sizes)
+{
+	int fd = pins_open_map(pin_dir, XDP_MAP_SIZES, NULL), err;
+	const char *name = map_rows[XDP_MAP_SIZES].name;
+	const bool is_new = fd == -ENOENT;
+	char path[PATH_MAX];
+
+	if (is_new)
+		fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, name, sizeof(uint32_t), sizeof(*sizes), 1, NULL);
+	if (fd < 0)
+		return fd;
+	err = bpf_map_update_elem(fd, &(uint32_t){0}, sizes, BPF_ANY) ? -errno : 0;
+	if (!err && is_new && bpf_obj_pin(fd, pins_map_path(path, pin_dir, name)))
+		err = -errno;
+	close(fd);
+	return err;
+}
+
+static bool is_pinned(const char *pin_dir, enum xdp_map map)
+{
+	char path[PATH_MAX];
+
+	return !access(pins_map_path(path, pin_dir, map_rows[map].name), F_OK);
+}
+
+/* The director's maps may come long after the others. */
+static void fix_named(const char *pin_dir, const struct dp_options *o, struct fl_sizes *sizes)
+{
+	const uint64_t named[FL_SIZE_COUNT] = {[FL_SIZE_SLOTS] = o->slots, [FL_SIZE_CELLS] = o->slots, [FL_SIZE_BACKENDS] = o->backends,
+					       [FL_SIZE_FLOWS] = o->flows, [FL_SIZE_CONNS] = o->flows};
+
+	for (enum fl_size group = 0; group < FL_SIZE_COUNT; group++)
+		if (named[group] && !is_pinned(pin_dir, map_of_group(group)))
+			sizes->halvings[group] = 0;
+}
+
+int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes *sizes)
+{
+	const int err = sizes_read(pin_dir, sizes);
+
+	if (err && err != -ENOENT)
+		return err;
+	if (err && o->grows && !is_pinned(pin_dir, XDP_MAP_CONFIG)) {
+		*sizes = least;
+		if (o->servers) {
+			sizes->halvings[FL_SIZE_SLOTS] += BESIDE_SERVERS;
+			sizes->halvings[FL_SIZE_FLOWS] += BESIDE_SERVERS;
+		}
+	}
+	fix_named(pin_dir, o, sizes);
+	return sizes_write(pin_dir, sizes);
+}
+
+static uint32_t power_of_two(uint64_t n, uint32_t max)
+{
+	uint32_t p = 1;
+
+	while (p < n && p < max)
+		p *= 2;
+	return p;
+}
+
+static uint32_t pinned_entries(const char *pin_dir, enum xdp_map map)
+{
+	return pin_dir ? pins_entries(pin_dir, map) : 0;
+}
+
+/* A flow has two entries, and each entry has two groups to choose from. */
+static uint32_t conn_groups(const char *pin_dir, uint64_t flows)
+{
+	const uint64_t wanted = (2 * flows + LB_CONN_WAYS - 1) / LB_CONN_WAYS;
+
+	return pinned_entries(pin_dir, XDP_MAP_TAGS) ?: pinned_entries(pin_dir, XDP_MAP_CONNS) / LB_CONN_WAYS
+		   ?: flows ? power_of_two(wanted < 2 ? 2 : wanted, LB_CONN_GROUPS_MAX) : 0;
+}
+
+/* Of a new map that does not start small. 0: as its row says. */
+static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, enum xdp_map map)
+{
+	enum { BUCKETS_MAX = 1 << 30 };
+
+	switch (map) {
+	case XDP_MAP_FLOWS:
+		return o->flows ? power_of_two((o->flows + LB_WAYS - 1) / LB_WAYS, BUCKETS_MAX) : 0;
+	case XDP_MAP_SPILL: /* a flow table that is filled to its size spills about an eighth */
+		return o->flows / LB_WAYS > LB_SPILL_DEFAULT ? power_of_two(o->flows / LB_WAYS, BUCKETS_MAX) : 0;
+	case XDP_MAP_FLOWS6:
+		return pinned_entries(pin_dir, XDP_MAP_FLOWS);
+	case XDP_MAP_SPILL6:
+		return pinned_entries(pin_dir, XDP_MAP_SPILL);
+	case XDP_MAP_TASK_OUTCOMES:
+		return OUTCOMES_TASK_IDS;
+	case XDP_MAP_SLOTS:
+	case XDP_MAP_CELLS:
+		return (uint32_t)((o->slots + 3) / 4);
+	case XDP_MAP_BACKENDS:
+	case XDP_MAP_BACKEND_STATS:
+		return o->backends ? (uint32_t)o->backends + LB_ROSTER_ROOM : 0;
+	case XDP_MAP_TAGS:
+		return conn_groups(pin_dir, o->flows);
+	case XDP_MAP_CONNS:
+	case XDP_MAP_CONNS6:
+		return conn_groups(pin_dir, o->flows) * LB_CONN_WAYS;
+	default:
+		return 0;
+	}
+}
+
+int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *o, uint32_t features)
+{
+	struct fl_sizes sizes = {0};
+	char path[PATH_MAX];
+	int err = pin_dir ? sizes_read(pin_dir, &sizes) : 0;
+
+	err = err == -ENOENT ? 0 : err;
+	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
+		const struct map_row *row = &map_rows[i];
+		struct bpf_map *map = map_feature(i) & features ? bpf_object__find_map_by_name(object, row->name) : NULL;
+		const uint8_t halvings = row->grows ? sizes.halvings[row->group] : 0;
+
+		if (!map || bpf_map__fd(map) >= 0)
+			continue;
+		err = bpf_map__set_max_entries(map, pinned_entries(pin_dir, i) ?: halvings ? row->entries >> halvings
+											   : named_entries(pin_dir, o, i) ?: row->entries);
+		if (!err && pin_dir)
+			err = bpf_map__set_pin_path(map, pins_map_path(path, pin_dir, row->name));
+	}
+	return err;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_KERNEL_LOAD_SIZES_H
+#define FL_DATAPLANE_KERNEL_LOAD_SIZES_H
+/*
+ * How large each map is. The pinned struct fl_sizes says for each group of maps how often its full size is halved. A
+ * group with 0 never changes: it has the default size, or the one that the user or an earlier release gave it.
+ */
+#include "dataplane/dataplane.h"
+#include "dataplane/kernel/load/map_rows.h"
+
+struct bpf_object;
+
+/* Pins the record unless it is there, and reads it. New tables are small if options->grows. 0 or a negative errno. */
+int sizes_begin(const char *pin_dir, const struct dp_options *options, struct fl_sizes *sizes);
+/* 0 or a negative errno; *sizes is all zeros then. */
+int sizes_read(const char *pin_dir, struct fl_sizes *sizes);
+int sizes_write(const char *pin_dir, const struct fl_sizes *sizes);
+/* Before an object is loaded: sizes and pins its maps of these features, unless it shares them. A pinned map keeps its size.
+ * pin_dir NULL: they are not pinned. */
+int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *options, uint32_t features);
+/* Of the group's first map. */
+uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group);
+#endif

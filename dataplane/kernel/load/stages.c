@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#include "dataplane/kernel/load/stages.h"
+
+#include <bpf/bpf.h>
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "dataplane/kernel/load/attach.h"
+#include "dataplane/kernel/load/object.h"
+#include "dataplane/kernel/load/pins.h"
+#include "dataplane/machine/grace.h"
+
+enum { PROGRAM_MAPS_MAX = 64 }; /* the kernel's limit */
+
+static const char *folder_path(char path[PATH_MAX], const char *pin_dir)
+{
+	snprintf(path, PATH_MAX, "%s/stages", pin_dir);
+	return path;
+}
+
+/* 0: the kernel does not say. */
+static uint32_t id_of(int array)
+{
+	struct bpf_map_info info = {0};
+
+	return bpf_obj_get_info_by_fd(array, &info, &(uint32_t){sizeof(info)}) ? 0 : info.id;
+}
+
+int stages_pin(const char *pin_dir, int array, struct error *error)
+{
+	const int err = pins_make_folder(pin_dir, "stages", error);
+	const uint32_t id = err ? 0 : id_of(array);
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/stages/%u", pin_dir, id);
+	if (!err && (!id || bpf_obj_pin(array, path)))
+		return error_set(error, -errno, "cannot pin %s: %s", path, strerror(errno));
+	return err;
+}
+
+/* Also true when that cannot be known. */
+static bool uses(const struct tc_filter *filter, uint32_t array_id)
+{
+	const enum program_id program = program_named(filter->program);
+	uint32_t ids[PROGRAM_MAPS_MAX] = {0};
+	struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uintptr_t)ids};
+	bool used;
+	int fd;
+
+	if (program == FL_PROGRAM_COUNT || program_rows[program].hook != HOOK_INGRESS)
+		return false;
+	fd = bpf_prog_get_fd_by_id(filter->id);
+	used = fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)});
+	if (fd >= 0)
+		close(fd);
+	for (int i = 0; i < PROGRAM_MAPS_MAX; i++)
+		used |= ids[i] == array_id;
+	return used;
+}
+
+static bool is_used(uint32_t array_id)
+{
+	struct tc_filter *filters = NULL;
+	uint32_t count = 0;
+	bool used = attach_list_tc(&filters, &count) != 0;
+
+	for (uint32_t i = 0; i < count && !used; i++)
+		used = uses(&filters[i], array_id);
+	free(filters);
+	return used;
+}
+
+void stages_prune(const char *pin_dir, int array, uint32_t spared)
+{
+	const uint32_t own = id_of(array);
+	char path[PATH_MAX];
+	DIR *folder = own ? opendir(folder_path(path, pin_dir)) : NULL;
+	uint32_t others = 0;
+
+	for (const struct dirent *e; folder && (e = readdir(folder));) {
+		const uint32_t id = (uint32_t)strtoul(e->d_name, NULL, 10);
+
+		if (!id || id == own || ++others <= spared || is_used(id))
+			continue;
+		grace_wait(); /* for the packets that are still in a replaced filter */
+		unlinkat(dirfd(folder), e->d_name, 0);
+	}
+	if (folder)
+		closedir(folder);
+}
+
+void stages_unpin(const char *pin_dir)
+{
+	char path[PATH_MAX];
+
+	pins_remove_folder(folder_path(path, pin_dir));
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "lbtables/rules/outlier.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static int64_t decay_ms(struct outlier_policy policy)
+{
+	return (int64_t)policy.base_ms * OUTLIER_LEVEL_MAX;
+}
+
+static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests_until_ms, int64_t now_ms)
+{
+	if (outlier_fails(o))
+		o->decays_ms = now_ms + decay_ms(policy);
+	o->state = OUTLIER_WELL;
+	o->attempts = o->refused = 0;
+	o->until_ms = rests_until_ms;
+}
+
+/* OUTLIER_ACCEPTS: there are not enough failures in a row. */
+static enum outlier_result count_failures(struct outlier *o, uint32_t after, struct outlier_counts counts, int64_t now_ms)
+{
+	if (counts.answered) {
+		o->attempts = o->refused = 0;
+		return OUTLIER_ACCEPTS;
+	}
+	if (o->attempts < after)
+		o->silent_ms = now_ms;
+	o->attempts += counts.attempts;
+	o->refused += counts.refused;
+	if (o->refused >= after)
+		return OUTLIER_REFUSES;
+	return o->attempts >= after && now_ms - o->silent_ms >= OUTLIER_PATIENCE_MS ? OUTLIER_IGNORES : OUTLIER_ACCEPTS;
+}
+
+static void mark(struct outlier *o, struct outlier_counts counts, int64_t now_ms)
+{
+	const enum outlier_result seen = count_failures(o, OUTLIER_MARK_AFTER, counts, now_ms);
+
+	if (o->state == OUTLIER_WELL && seen) {
+		o->state = OUTLIER_FAILING;
+		o->cause = seen;
+		o->since_ms = now_ms;
+		o->until_ms = now_ms + OUTLIER_MARK_MAX_MS;
+	} else if (seen && counts.attempts) {
+		o->until_ms = now_ms + OUTLIER_MARK_MAX_MS;
+	} else if (o->state != OUTLIER_WELL && (now_ms >= o->until_ms || (!seen && now_ms - o->since_ms >= OUTLIER_MARK_MIN_MS))) {
+		*o = (struct outlier){0};
+	}
+}
+
+void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
+{
+	if (!policy.after) {
+		mark(o, counts, now_ms);
+		return;
+	}
+	if (outlier_fails(o)) {
+		/* An ejected backend serves its time, whatever it answers to stragglers. */
+		if (counts.answered && !o->ejected)
+			clear(o, policy, now_ms + OUTLIER_REST_MS, now_ms);
+		else if (now_ms >= o->until_ms)
+			o->state = OUTLIER_RETRIAL;
+		return;
+	}
+	for (; o->level && now_ms >= o->decays_ms; o->level--)
+		o->decays_ms += decay_ms(policy);
+	o->state = count_failures(o, policy.after, counts, now_ms) && now_ms >= o->until_ms ? OUTLIER_SUSPECT : OUTLIER_WELL;
+}
+
+uint32_t outlier_probe_ms(const struct outlier *o)
+{
+	return o->state == OUTLIER_SUSPECT ? OUTLIER_PROBE_MS : o->state == OUTLIER_RETRIAL ? OUTLIER_RETRIAL_MS : 0;
+}
+
+void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
+{
+	if (!outlier_probe_ms(o))
+		return;
+	if (result == OUTLIER_ACCEPTS) {
+		clear(o, policy, outlier_fails(o) ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
+		return;
+	}
+	if (!outlier_fails(o))
+		o->since_ms = now_ms;
+	o->state = OUTLIER_FAILING;
+	o->cause = result;
+	o->level += o->level < OUTLIER_LEVEL_MAX;
+	o->until_ms = now_ms + (int64_t)o->level * policy.base_ms;
+}
+
+static int compare_claims(const void *left, const void *right)
+{
+	const struct outlier_claim *a = left, *b = right;
+
+	return a->since != b->since ? (a->since > b->since) - (a->since < b->since) : strcmp(a->name, b->name);
+}
+
+size_t outlier_grant(struct outlier_claim *claims, size_t count, size_t serving)
+{
+	if (count > 1)
+		qsort(claims, count, sizeof(*claims), compare_claims);
+	return count < serving / 2 ? count : serving / 2;
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_RULES_OUTLIER_H
+#define FL_LBTABLES_RULES_OUTLIER_H
+/*
+ * Outlier detection: when a backend counts as failing, for how long, and which failing backends are ejected
+ * (docs/balancing.md#outlier-ejection). Pure: counts, probe results and time in, a state out.
+ *
+ *   WELL --failures in a row--> SUSPECT --probe fails--> FAILING --time is up--> RETRIAL --probe passes--> WELL
+ *    ^                             |                        ^                       |
+ *    '---- answer, or probe passes-'                        '--- probe fails: longer-'
+ *
+ * Clients' connections only raise a suspicion, because a client can aim them at a closed port. The node's own probe
+ * decides. As in Envoy, the time is the base time multiplied by a level, which rises with each failed probe up to a
+ * bound, and falls while the backend is well.
+ *
+ * Without the option there are no probes and no ejection: the counts alone mark a backend as failing, for the live page.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+	OUTLIER_PATIENCE_MS = 200,       /* for a SYN-ACK, before a SYN counts as ignored */
+	OUTLIER_PROBE_MS = 300,          /* a suspect's probe; any SYN-ACK meanwhile clears it too */
+	OUTLIER_RETRIAL_MS = 2000,       /* longer, so that a distant backend cannot stay out for ever */
+	OUTLIER_REST_MS = 1000,          /* after a passed probe: a scan costs one probe a second */
+	OUTLIER_LEVEL_MAX = 10,          /* a level decays in this many base times, too */
+	OUTLIER_MARK_AFTER = 3,          /* without the option: failures in a row, ... */
+	OUTLIER_MARK_MIN_MS = 10 * 1000, /* ... the mark's shortest life, ... */
+	OUTLIER_MARK_MAX_MS = 60 * 1000, /* ... and its life after the last failure */
+};
+
+/* As balancing.eject_after and eject_s. All zeros: the service lacks the option. */
+struct outlier_policy {
+	uint32_t after, base_ms;
+};
+
+/* TCP handshakes since the previous look. */
+struct outlier_counts {
+	uint64_t attempts, answered, refused;
+};
+
+enum outlier_state { OUTLIER_WELL, OUTLIER_SUSPECT, OUTLIER_FAILING, OUTLIER_RETRIAL };
+enum outlier_result { OUTLIER_ACCEPTS, OUTLIER_REFUSES, OUTLIER_IGNORES };
+
+/* One backend. It starts as zeros. Times are of one steady clock. */
+struct outlier {
+	enum outlier_state state;
+	enum outlier_result cause; /* while it fails */
+	bool ejected;              /* set by the caller, from outlier_grant */
+	uint32_t level;
+	uint64_t attempts, refused; /* since the last answer */
+	int64_t silent_ms;          /* when attempts reached the policy's number */
+	int64_t since_ms;           /* when it began to fail */
+	int64_t until_ms;           /* FAILING: the end of this period. WELL: of the rest */
+	int64_t decays_ms;
+};
+
+void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms);
+/* The timeout of the probe that is due; 0: none is, and one that runs is needless. */
+uint32_t outlier_probe_ms(const struct outlier *o);
+void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms);
+
+static inline bool outlier_fails(const struct outlier *o)
+{
+	return o->state >= OUTLIER_FAILING;
+}
+
+/* A failing backend that would otherwise take new connections. */
+struct outlier_claim {
+	int64_t since;
+	const char *name; /* breaks ties */
+	void *backend;    /* the caller's */
+};
+/* Sorts one service's claims, and returns how many of the first are ejected: the earliest, and at most half of the
+ * `serving` backends, among which the claimants count. */
+size_t outlier_grant(struct outlier_claim *claims, size_t count, size_t serving);
+#endif
