@@ -33,7 +33,8 @@ __noinline int fl_skb_lacks_ipv6(struct __sk_buff *skb)
 	struct bpf_sock *socket;
 	bool is_awaited;
 
-	if (skb->protocol != LB_ETHERTYPE_IPV6_BE || bpf_skb_load_bytes_relative(skb, 0, ip, LB_IP6_LEN + LB_UDP_LEN, BPF_HDR_START_NET) ||
+	if (skb->protocol != LB_ETHERTYPE_IPV6_BE ||
+	    bpf_skb_load_bytes_relative(skb, 0, ip, LB_IP6_LEN + LB_UDP_LEN, BPF_HDR_START_NET) ||
 	    ip[LB_IP6_NEXT] == LB_PROTO_FRAGMENT)
 		return fl_drop_uncalled();
 	if (ip[LB_IP6_NEXT] == LB_PROTO_UDP) {

@@ -21,8 +21,7 @@ __noinline int fl_cookie_route(struct xdp_md *ctx)
 		fib->ipv4_src = a->daddr_be;
 		flags = 0;
 	}
-	if (bpf_fib_lookup(ctx, fib, sizeof(*fib), flags) != BPF_FIB_LKUP_RET_SUCCESS ||
-	    fib->ifindex != config->uplink_ifindex) {
+	if (bpf_fib_lookup(ctx, fib, sizeof(*fib), flags) != BPF_FIB_LKUP_RET_SUCCESS || fib->ifindex != config->uplink_ifindex) {
 		lb_rate_refund(&(struct lb_env){0}, a);
 		return 0;
 	}
@@ -49,8 +48,7 @@ __noinline int fl_cookie_store(struct xdp_md *ctx, int tunnelled)
 }
 
 /* A direct answer needs fl_cookie_route first. False: the frame is to be dropped. */
-static __always_inline bool fl_cookie_write(struct xdp_md *ctx, const struct lb_config *config,
-					    const struct lb_verdict *v)
+static __always_inline bool fl_cookie_write(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v)
 {
 	union lb_backend *scratch = FL_CPU(outer);
 	struct lb_arrival *a = FL_CPU(arrival);

@@ -12,8 +12,7 @@ __noinline int fl_skb_cookie_write(struct __sk_buff *skb, uint32_t strip)
 	const uint32_t front = LB_ETH_LEN + strip;
 	const uint64_t length = lb_syn_length(&a->syn);
 
-	if (!length ||
-	    bpf_skb_store_bytes(skb, front, a->syn.headers, (uint32_t)length, BPF_F_RECOMPUTE_CSUM))
+	if (!length || bpf_skb_store_bytes(skb, front, a->syn.headers, (uint32_t)length, BPF_F_RECOMPUTE_CSUM))
 		return 0;
 	/* Fails if the NIC has marked the skb as tunnelled. The SYN's data then follow as link padding. */
 	if (skb->len > front + length)

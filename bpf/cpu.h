@@ -44,7 +44,7 @@ struct fl_held {
 };
 
 struct fl_cpu {
-	union lb_backend outer; /* tc builds outer headers here: on the stack their fields would be misaligned */
+	union lb_backend outer;    /* tc builds outer headers here: on the stack their fields would be misaligned */
 	struct lb_verdict verdict; /* lb_barrier after a decision keeps the compiler from giving each field a stack slot too */
 	struct lb_arrival arrival;
 	struct fl_directed directed;

@@ -9,7 +9,7 @@ enum {
 	FL_CUT_REST = 0x00010000,
 	FL_CUT_HAIRPIN = 0x00020000, /* the node's own datagram (hairpin.h); MTU 0 while it is whole */
 	FL_CUT_MASK = 0xfffc0000,
-	FL_CB_HAIRPIN = 4, /* in skb->cb: that bit, once the mark is cleared */
+	FL_CB_HAIRPIN = 4,  /* in skb->cb: that bit, once the mark is cleared */
 	FL_ROOM_MAX = 4088, /* bpf_skb_adjust_room takes less than 4096 away; in units of 8 */
 };
 

@@ -65,9 +65,8 @@ int fl_decrypted(struct __sk_buff *skb)
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	uint8_t ip[LB_IP_MIN + 4] __attribute__((aligned(4)));
 
-	if (!config || bpf_skb_load_bytes(skb, 0, ip, sizeof(ip)) || ip[0] != LB_IP_PLAIN ||
-	    ip[LB_IP_PROTO] != LB_PROTO_UDP || lb_load32(ip + LB_IP_DADDR) != config->vtep_be ||
-	    lb_load16(ip + LB_IP_MIN + LB_L4_DPORT) != config->vxlan_port_be)
+	if (!config || bpf_skb_load_bytes(skb, 0, ip, sizeof(ip)) || ip[0] != LB_IP_PLAIN || ip[LB_IP_PROTO] != LB_PROTO_UDP ||
+	    lb_load32(ip + LB_IP_DADDR) != config->vtep_be || lb_load16(ip + LB_IP_MIN + LB_L4_DPORT) != config->vxlan_port_be)
 		return TC_ACT_SHOT;
 	if (config->tunnel_be == config->vtep_be)
 		return TC_ACT_UNSPEC;

@@ -22,11 +22,11 @@ lb_inline uint32_t fl_director_tick(void)
 }
 #define LB_ENV_TICK(env) fl_director_tick()
 
-#define FL_ACCESSOR(type, name, map)                                                               \
-	lb_inline type *name(struct lb_env *env, uint32_t index)                                   \
-	{                                                                                          \
-		(void)env;                                                                         \
-		return FL_LOOKUP(map, index);                                                      \
+#define FL_ACCESSOR(type, name, map)                             \
+	lb_inline type *name(struct lb_env *env, uint32_t index) \
+	{                                                        \
+		(void)env;                                       \
+		return FL_LOOKUP(map, index);                    \
 	}
 
 FL_ACCESSOR(struct lb_pool, lb_env_pool, fl_pools)
@@ -47,11 +47,11 @@ lb_inline struct lb_outcome_counters *lb_env_server_outcomes(struct lb_env *env,
 #ifdef FL_DIRECTOR6
 #define FL_ACCESSOR6 FL_ACCESSOR
 #else
-#define FL_ACCESSOR6(type, name, map)                                                              \
-	lb_inline type *name(struct lb_env *env, uint32_t index)                                   \
-	{                                                                                          \
-		(void)env, (void)index;                                                            \
-		return (type *)0;                                                                  \
+#define FL_ACCESSOR6(type, name, map)                            \
+	lb_inline type *name(struct lb_env *env, uint32_t index) \
+	{                                                        \
+		(void)env, (void)index;                          \
+		return (type *)0;                                \
 	}
 #endif
 

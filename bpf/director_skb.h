@@ -28,7 +28,8 @@ __noinline int fl_skb_to_server_client(struct __sk_buff *skb)
 
 	if (!config)
 		return TC_ACT_SHOT;
-	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb, s->fib.ifindex, s->fib.ipv4_dst);
+	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb)
+						: fl_direct_redirect(skb, s->fib.ifindex, s->fib.ipv4_dst);
 }
 
 static __always_inline int fl_skb_to_node(struct __sk_buff *skb)

@@ -48,7 +48,8 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 		return LB_DIRECT_SKIP;
 	action = lb_direct_find(&env, config, director, &frame, addressed, &p, &s->d, opened);
 	if (action == LB_DIRECT_TO_CLIENT && !fl_direct_is_for_node(config, s)) {
-		const long found = fl_direct_fib(skb, config, s, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
+		const long found =
+		    fl_direct_fib(skb, config, s, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
 
 		if (found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
 			action = lb_direct_fit(&env, &s->d, &frame, &p, s->fib.mtu_result, LB_DIRECT_DROP);
@@ -70,7 +71,8 @@ int fl_direct_skb(struct __sk_buff *skb)
 	int action = fl_skb_direct_decide(skb, LB_DIRECT_SKIP);
 
 	if (action == LB_DIRECT_OPEN)
-		action = fl_skb_direct_decide(skb, lb_open(&(struct lb_env){.hairpin = skb->cb[FL_CB_HAIRPIN]}, &FL_CPU(directed)->d));
+		action =
+		    fl_skb_direct_decide(skb, lb_open(&(struct lb_env){.hairpin = skb->cb[FL_CB_HAIRPIN]}, &FL_CPU(directed)->d));
 	if (action == LB_DIRECT_SKIP)
 		return fl_call_stage(skb, FL_STAGE_MESH);
 	if (action == LB_DIRECT_IPV6) {

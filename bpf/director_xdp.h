@@ -6,8 +6,8 @@
 #include "bpf/xdp_frame.h"
 #include "lbtables/director/lb_direct_fast.h"
 
-static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_director *director,
-					    const struct lb_directed *d, const struct lb_server *server, uint64_t hop)
+static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_director *director, const struct lb_directed *d,
+					    const struct lb_server *server, uint64_t hop)
 {
 	const uint32_t headers = lb_tunnel_length(server->forward);
 	uint8_t *data;

@@ -53,8 +53,7 @@ __noinline int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
 	if (!config || !fl_hairpin_parse(skb, &p))
 		return 0;
 	if (direct && !p.fragment_later &&
-	    (lb_is_loopback(p.saddr_be) ||
-	     !(lb_port_read(&env, lb_port_index(p.sport_be, true), p.saddr_be).flags & LB_PORT_DSR)))
+	    (lb_is_loopback(p.saddr_be) || !(lb_port_read(&env, lb_port_index(p.sport_be, true), p.saddr_be).flags & LB_PORT_DSR)))
 		return 0;
 	return lb_hairpin_reply(&env, config, &p, &s->d);
 }
@@ -81,7 +80,8 @@ static __always_inline bool fl_hairpin_is_forged(struct __sk_buff *skb, const st
 
 static __always_inline bool fl_has_receiver(struct __sk_buff *skb, uint64_t addrs, uint32_t ports)
 {
-	struct bpf_sock_tuple tuple = {.ipv4 = {(uint32_t)addrs, (uint32_t)(addrs >> 32), (uint16_t)ports, (uint16_t)(ports >> 16)}};
+	struct bpf_sock_tuple tuple = {
+	    .ipv4 = {(uint32_t)addrs, (uint32_t)(addrs >> 32), (uint16_t)ports, (uint16_t)(ports >> 16)}};
 	struct bpf_sock *sk = bpf_sk_lookup_udp(skb, &tuple, sizeof(tuple.ipv4), BPF_F_CURRENT_NETNS, 0);
 
 	if (!sk)

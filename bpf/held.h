@@ -11,9 +11,11 @@
 enum { FL_HELD_OF_DATAGRAM = 64 }; /* 64 KiB in fragments of 1 KiB */
 #define FL_HELD_NS 2000000000ULL
 /* The barriers keep the two comparisons apart: Linux 6.1 learns no bounds from the single one that clang makes of them. */
-#define FL_HELD_FITS(length)                                                                       \
-	(({ asm volatile("" : "+r"(length)); }), (length) >= LB_IP_MIN &&                           \
-	 (({ asm volatile("" : "+r"(length)); }), (length) <= FL_HELD_BYTES))
+#define FL_HELD_FITS(length)                          \
+	(({ asm volatile(""                           \
+			 : "+r"(length)); }),      \
+	 (length) >= LB_IP_MIN && (({ asm volatile("" \
+						   : "+r"(length)); }), (length) <= FL_HELD_BYTES))
 
 static __always_inline struct fl_held *fl_held_find(const struct fl_held_key *key)
 {
@@ -64,8 +66,7 @@ static __always_inline bool fl_held_resize(struct __sk_buff *skb, uint32_t lengt
 	for (int i = 0; i <= FL_HELD_BYTES / STEP_MAX && skb->len != length; i++) {
 		const int more = (int)(length - skb->len);
 
-		if (bpf_skb_adjust_room(skb, more > STEP_MAX ? STEP_MAX : more < -STEP_MAX ? -STEP_MAX : more,
-					BPF_ADJ_ROOM_MAC, 0))
+		if (bpf_skb_adjust_room(skb, more > STEP_MAX ? STEP_MAX : more < -STEP_MAX ? -STEP_MAX : more, BPF_ADJ_ROOM_MAC, 0))
 			return false;
 	}
 	return skb->len == length;
@@ -102,8 +103,8 @@ __noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *wan
 
 /* Sends the frame, a first fragment, and then the held fragments of its datagram to an interface, as
  * bpf_clone_redirect does with these flags. The caller drops the frame. */
-__noinline int fl_release(struct __sk_buff *skb, const struct lb_fragment_key *datagram, uint32_t ifindex,
-			  uint32_t flags, uint32_t saddr_be)
+__noinline int fl_release(struct __sk_buff *skb, const struct lb_fragment_key *datagram, uint32_t ifindex, uint32_t flags,
+			  uint32_t saddr_be)
 {
 	struct fl_held_key key;
 

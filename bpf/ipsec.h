@@ -108,8 +108,7 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 		if (!fl_ipsec_covers())
 			return FL_IPSEC_CLEAR;
 	}
-	if (lb_port_read(&env, lb_port_index(port_be, udp), flow->local_be).ring &&
-	    lb_is_own(&env, config, flow->local_be))
+	if (lb_port_read(&env, lb_port_index(port_be, udp), flow->local_be).ring && lb_is_own(&env, config, flow->local_be))
 		lb_env_count(&env, LB_REASON_DROP_IPSEC);
 	return TC_ACT_UNSPEC;
 }
@@ -141,8 +140,7 @@ __noinline int fl_ipsec_to_client(struct __sk_buff *skb)
 	return fl_ipsec_bypass(skb);
 }
 
-static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config, uint32_t peer_be,
-						 enum lb_direction direction)
+static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config, uint32_t peer_be, enum lb_direction direction)
 {
 	struct lb_policy_flow *flow = FL_CPU(policy_flow);
 

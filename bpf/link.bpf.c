@@ -50,8 +50,7 @@ static __always_inline uint32_t fl_l4_at(const struct fl_header *ip)
 }
 
 /* In the IP header at ip_at. The header's sum stays 0, so an ICMP checksum over it stays right. */
-static __always_inline bool fl_set_address(struct __sk_buff *skb, uint32_t ip_at, uint32_t field, uint32_t from_be,
-					   uint32_t to_be)
+static __always_inline bool fl_set_address(struct __sk_buff *skb, uint32_t ip_at, uint32_t field, uint32_t from_be, uint32_t to_be)
 {
 	return !bpf_l3_csum_replace(skb, ip_at + LB_IP_CHECK, from_be, to_be, sizeof(to_be)) &&
 	       !bpf_skb_store_bytes(skb, ip_at + field, &to_be, sizeof(to_be), 0);
@@ -107,8 +106,8 @@ static __always_inline bool fl_is_stray_reply(struct __sk_buff *skb, const struc
 	uint16_t port_be;
 
 	if (!fl_own.udp_last || ip->proto != LB_PROTO_UDP || ip->fragment_be & (LB_IP_MF_BE | LB_IP_OFFSET_BE) ||
-	    bpf_skb_load_bytes(skb, fl_l4_at(ip), &port_be, sizeof(port_be)) ||
-	    lb_swap16(port_be) < fl_own.udp_first || lb_swap16(port_be) > fl_own.udp_last)
+	    bpf_skb_load_bytes(skb, fl_l4_at(ip), &port_be, sizeof(port_be)) || lb_swap16(port_be) < fl_own.udp_first ||
+	    lb_swap16(port_be) > fl_own.udp_last)
 		return false;
 #pragma GCC unroll 10
 	for (int i = 1; i < FL_LINKS_MAX; i++)

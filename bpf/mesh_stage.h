@@ -11,8 +11,8 @@
 #include "lbtables/mesh/lb_uplink.h"
 
 /* To another node, with a new outer header or over the one that is there. */
-static __always_inline int fl_skb_forward(struct __sk_buff *skb, const struct lb_config *config,
-					  const struct lb_verdict *stored, union lb_backend *outer)
+static __always_inline int fl_skb_forward(struct __sk_buff *skb, const struct lb_config *config, const struct lb_verdict *stored,
+					  union lb_backend *outer)
 {
 	const struct lb_verdict v = fl_with_template(stored);
 	const bool again = v.action == LB_REENCAP;
@@ -24,8 +24,8 @@ static __always_inline int fl_skb_forward(struct __sk_buff *skb, const struct lb
 }
 
 /* A SYN cookie takes the way of the task's replies. */
-static __always_inline int fl_skb_cookie(struct __sk_buff *skb, const struct lb_config *config,
-					 const struct lb_verdict *v, union lb_backend *outer)
+static __always_inline int fl_skb_cookie(struct __sk_buff *skb, const struct lb_config *config, const struct lb_verdict *v,
+					 union lb_backend *outer)
 {
 	if (!fl_skb_cookie_write(skb, v->strip))
 		return TC_ACT_SHOT;
@@ -42,8 +42,8 @@ enum { FL_ACT_OVERLAY = 64, FL_ACT_MISS, FL_ACT_FOREIGN, FL_ACT_RETURNED, FL_ACT
 /* Carries out a verdict that either part of the decision may give. skb->cb[0], which costs no stack: the
  * link has no Ethernet. may_return: a constant, so that only one caller has the stack for a route lookup.
  * FL_ACT_FOREIGN: not the mesh's. */
-static __always_inline int fl_skb_act(struct __sk_buff *skb, const struct lb_config *config,
-				      const struct lb_verdict *v, bool may_return)
+static __always_inline int fl_skb_act(struct __sk_buff *skb, const struct lb_config *config, const struct lb_verdict *v,
+				      bool may_return)
 {
 	union lb_backend *outer = FL_CPU(outer);
 	struct lb_env env = {0};

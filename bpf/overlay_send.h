@@ -5,8 +5,8 @@
  * for no route. */
 #include "bpf/wireguard.h"
 
-static __always_inline int fl_overlay_send(struct __sk_buff *skb, const struct lb_config *config,
-					   const union lb_backend *outer, uint32_t hop_be)
+static __always_inline int fl_overlay_send(struct __sk_buff *skb, const struct lb_config *config, const union lb_backend *outer,
+					   uint32_t hop_be)
 {
 	struct bpf_redir_neigh next = {.nh_family = 2, .ipv4_nh = hop_be};
 

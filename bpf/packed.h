@@ -17,7 +17,7 @@
 #include <zlib.h>
 
 struct packed_header {
-	uint32_t size;                /* of the ELF file */
+	uint32_t size;                 /* of the ELF file */
 	uint32_t lines_at, line_count; /* its longest run of struct bpf_line_info */
 };
 

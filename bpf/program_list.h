@@ -12,12 +12,12 @@
 #include "bpf/slots.h"
 
 /* An object comes after those that make its maps. */
-#define FL_OBJECTS(X) \
-	X(tc)         \
-	X(tc6)        \
-	X(overlay6)   \
-	X(director_tc6) \
-	X(xdp)        \
+#define FL_OBJECTS(X)    \
+	X(tc)            \
+	X(tc6)           \
+	X(overlay6)      \
+	X(director_tc6)  \
+	X(xdp)           \
 	X(director_xdp6) \
 	X(xdp6)
 

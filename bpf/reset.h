@@ -8,8 +8,7 @@
 #include "bpf/wireguard.h"
 #include "lbtables/packet/lb_reset.h"
 
-static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const struct lb_config *config,
-					       const uint8_t *ip)
+static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const struct lb_config *config, const uint8_t *ip)
 {
 	struct bpf_fib_lookup fib = {
 	    .family = 2, /* AF_INET */
@@ -20,8 +19,7 @@ static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const str
 	const long found = bpf_fib_lookup(skb, &fib, sizeof(fib), 0);
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
 
-	return (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH) && cutter &&
-	       cutter->out == fib.ifindex;
+	return (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH) && cutter && cutter->out == fib.ifindex;
 }
 
 /* The frame is the client's segment, without a tunnel. */

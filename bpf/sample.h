@@ -11,7 +11,8 @@ __noinline int fl_sample_send(LB_ENV_HOOK *ctx, uint32_t length, uint32_t what, 
 	const uint8_t *ip = (const uint8_t *)(long)ctx->data + LB_ETH_LEN;
 	struct lb_sample *s;
 
-	if (!config || (bpf_get_prandom_u32() & (config->sample_mask >> 1)) || ip + LB_IP_MIN + 4 > (const uint8_t *)(long)ctx->data_end)
+	if (!config || (bpf_get_prandom_u32() & (config->sample_mask >> 1)) ||
+	    ip + LB_IP_MIN + 4 > (const uint8_t *)(long)ctx->data_end)
 		return 0;
 	s = bpf_ringbuf_reserve(&fl_samples, sizeof(*s), 0);
 	if (!s)
@@ -36,7 +37,8 @@ __noinline int fl_sample_send(LB_ENV_HOOK *ctx, uint32_t length, uint32_t what, 
 /* It passes on no pointer, so that the caller's verdict needs no place on the stack. */
 static __always_inline void fl_sample(LB_ENV_HOOK *ctx, uint32_t length, const struct lb_verdict *v, uint32_t hook)
 {
-	fl_sample_send(ctx, length, hook << 16 | (uint32_t)v->reason << 8 | (v->action == LB_DELIVER_TRANSLATED ? LB_DELIVER : v->action),
+	fl_sample_send(ctx, length,
+		       hook << 16 | (uint32_t)v->reason << 8 | (v->action == LB_DELIVER_TRANSLATED ? LB_DELIVER : v->action),
 		       v->action == LB_DELIVER ? v->task : v->backend);
 }
 #endif

@@ -13,8 +13,8 @@ enum fl_stage {
 
 /* Programs of two releases may call each other by these, so the numbers are part of the pinned format. */
 enum fl_ipv6_slot {
-	FL_IPV6_UPLINK, /* XDP and tc: an IPv6 frame, or the tunnel with one inside */
-	FL_IPV6_TASK,   /* tc: a task's IPv6 frame, or its IPv4 frame for a pseudo address */
+	FL_IPV6_UPLINK,         /* XDP and tc: an IPv6 frame, or the tunnel with one inside */
+	FL_IPV6_TASK,           /* tc: a task's IPv6 frame, or its IPv4 frame for a pseudo address */
 	FL_IPV6_OVERLAY = 8,    /* tc: a task's IPv6 frame on an overlay network */
 	FL_IPV6_OVERLAY_TUNNEL, /* tc: the tunnel with such a frame inside */
 	FL_IPV6_DIRECTOR,       /* XDP and tc, before FL_IPV6_UPLINK: director.h */

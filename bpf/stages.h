@@ -35,7 +35,8 @@ __noinline int fl_lacks_stage(struct __sk_buff *skb)
 	    lb_parse_l4(&p, frame.end) != LB_PARSED_OK || p.fragment_later)
 		return TC_ACT_UNSPEC;
 	if (lb_is_tunnelled(config, &frame) || lb_is_stand_in(p.daddr_be) || skb->cb[FL_CB_HAIRPIN] ||
-	    (lb_is_own(&env, config, p.daddr_be) && lb_port_read(&env, lb_port_index(p.dport_be, p.proto == LB_PROTO_UDP), p.daddr_be).ring) ||
+	    (lb_is_own(&env, config, p.daddr_be) &&
+	     lb_port_read(&env, lb_port_index(p.dport_be, p.proto == LB_PROTO_UDP), p.daddr_be).ring) ||
 	    (fl_directs && fl_is_reply_of_server(&env, &p)))
 		return fl_drop_uncalled();
 	return TC_ACT_UNSPEC;

@@ -17,7 +17,8 @@ static __always_inline bool fl_steer_flow(struct lb_env *env, const struct lb_co
 	const struct lb_server *server = lb_conn_find(env, flow) ? lb_env_server(env, lb_conn_server(flow->conn.word)) : (void *)0;
 
 	return server && server->state <= LB_SERVER_DRAIN && server->forward != LB_FORWARD_LOCAL && !lb_server_is_ipv6(server) &&
-	       server->ifindex == config->uplink_ifindex && total <= server->mtu && (!server->path_mtu || total <= server->path_mtu);
+	       server->ifindex == config->uplink_ifindex && total <= server->mtu &&
+	       (!server->path_mtu || total <= server->path_mtu);
 }
 
 /* enum fl_steer, for an unfragmented TCP or UDP packet. */
@@ -42,8 +43,8 @@ __noinline int fl_steer_director(struct xdp_md *ctx)
 	if (addressed && lb_server_filter_has(director, lb_server_filter_bit(&s->d.flow.conn)) && lb_conn_find(&env, &s->d.flow)) {
 		if (fl_direct_is_for_node(config, s) || (s->d.flow.conn.word & LB_CONN_IPV6))
 			return FL_STEER_KERNEL;
-		if ((config->flags & LB_CONFIG_ROUTES) &&
-		    (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex))
+		if ((config->flags & LB_CONFIG_ROUTES) && (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS ||
+							   s->fib.ifindex != config->uplink_ifindex))
 			return FL_STEER_KERNEL;
 		return p.total <= config->uplink_mtu ? FL_STEER_FORWARDER : FL_STEER_KERNEL;
 	}

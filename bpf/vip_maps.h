@@ -22,8 +22,7 @@ lb_inline struct lb_vip_entry *lb_env_vip_entry(struct lb_env *env, const struct
 	(void)env;
 	return bpf_map_lookup_elem(&fl_vip_flows, key);
 }
-lb_inline int lb_env_vip_put(struct lb_env *env, const struct lb_vip_key *key, const struct lb_vip_entry *entry,
-			     bool is_new)
+lb_inline int lb_env_vip_put(struct lb_env *env, const struct lb_vip_key *key, const struct lb_vip_entry *entry, bool is_new)
 {
 	(void)env;
 	return (int)bpf_map_update_elem(&fl_vip_flows, key, entry, is_new ? BPF_NOEXIST : BPF_EXIST);

@@ -42,8 +42,7 @@ static __always_inline bool fl_xdp_may_turn(const struct lb_config *config)
 }
 
 /* To a task, by way of GRO and tc (handover.h). */
-static __always_inline int fl_xdp_deliver(struct xdp_md *ctx, const struct lb_config *config,
-					  const struct lb_verdict *v)
+static __always_inline int fl_xdp_deliver(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v)
 {
 	uint8_t *data = (uint8_t *)(long)ctx->data, *end = (uint8_t *)(long)ctx->data_end;
 	const uint32_t task = LB_ENV_HAS_IPV6 && v->action == LB_DELIVER_TRANSLATED ? v->task | LB_TASK_TRANSLATED : v->task;

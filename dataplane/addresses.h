@@ -35,7 +35,7 @@ struct dp_address {
 };
 
 struct dp_addresses {
-	uint32_t count, skipped; /* skipped: beyond the limit, and not announced */
+	uint32_t count, skipped;                    /* skipped: beyond the limit, and not announced */
 	struct dp_address at[2 * LB_ANNOUNCED_MAX]; /* by address; one for each method */
 };
 

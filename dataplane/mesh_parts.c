@@ -81,8 +81,7 @@ int mesh_parts_set_vias(struct tables *tables, const struct dp_mesh *mesh, struc
 	for (uint32_t i = 0; i < mesh->via_count; i++) {
 		const struct lb_via *via = &mesh->vias[i];
 
-		if (via->vtep_be != mesh->vtep.s_addr && via->addr_be != via->vtep_be &&
-		    !is_own(mesh, via->addr_be))
+		if (via->vtep_be != mesh->vtep.s_addr && via->addr_be != via->vtep_be && !is_own(mesh, via->addr_be))
 			vias[count++] = (struct lb_via){via->addr_be, via->addr_be};
 	}
 	err = tables_set_vias(tables, vias, count);
@@ -151,7 +150,8 @@ int mesh_parts_check_servers(const struct dp_mesh *mesh, struct error *error)
 
 		for (uint32_t i = 0; i < s->server_count; i++)
 			if (director_refusal(&s->servers[i], families))
-				return error_set(error, -EINVAL, "service %s: %s", s->name, director_refusal(&s->servers[i], families));
+				return error_set(error, -EINVAL, "service %s: %s", s->name,
+						 director_refusal(&s->servers[i], families));
 	}
 	return 0;
 }
@@ -183,17 +183,18 @@ int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s
 	case -EAFNOSUPPORT:
 		return error_set(error, pool, "service %s has IPv6 servers, but the data plane has no tables for them", s->name);
 	case -E2BIG:
-		return error_set(error, pool, "service %s has more than %d servers or %d sources", s->name,
-				 LB_POOL_SERVERS_MAX, LB_POOL_SOURCES_MAX);
+		return error_set(error, pool, "service %s has more than %d servers or %d sources", s->name, LB_POOL_SERVERS_MAX,
+				 LB_POOL_SOURCES_MAX);
 	case -EINVAL:
 		return error_set(error, pool, "service %s lists a server twice", s->name);
 	case -EMFILE:
-		return error_set(error, pool, "service %s does not fit: a node takes %d services with %d servers in all",
-				 s->name, LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
+		return error_set(error, pool, "service %s does not fit: a node takes %d services with %d servers in all", s->name,
+				 LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
 	case -ENOSPC:
 		return error_set(error, pool,
 				 "service %s does not fit into the tables; lower its ring_size, or raise limits.slots and "
-				 "start anew after: fairlead detach", s->name);
+				 "start anew after: fairlead detach",
+				 s->name);
 	case -ENOMEM:
 		return error_set(error, pool, "out of memory");
 	default:

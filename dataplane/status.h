@@ -35,8 +35,7 @@ _Static_assert(sizeof(struct dp_status) == 1420, "a record of another size is ig
 /* Could the uplink run XDP, and was it meant to? */
 static inline bool dp_status_is_fallback(const struct dp_status *status)
 {
-	return status->tc_cause == DP_TC_REFUSED || status->tc_cause == DP_TC_OTHER_PROGRAM ||
-	       status->tc_cause == DP_TC_SELF_TEST;
+	return status->tc_cause == DP_TC_REFUSED || status->tc_cause == DP_TC_OTHER_PROGRAM || status->tc_cause == DP_TC_SELF_TEST;
 }
 
 /* All zeros if there is no record. */

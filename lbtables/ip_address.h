@@ -110,7 +110,10 @@ static inline struct ip_endpoint_text ip_endpoint_text(struct ip_address address
 	struct ip_endpoint_text made;
 
 	snprintf(made.text, sizeof(made.text), "%s%s%s%.0u", brackets ? "[" : "", ip_address_text(address).text,
-		 brackets ? "]:" : port ? ":" : "", port);
+		 brackets ? "]:"
+		 : port   ? ":"
+			  : "",
+		 port);
 	return made;
 }
 

@@ -11,11 +11,15 @@
 struct lb_env;
 
 #if LB_ENV_HAS_IPV6
-#define LB_ENV_IPV6(env) lb_env_is_ipv6(env)
+#define LB_ENV_IPV6(env)           lb_env_is_ipv6(env)
 #define LB_ENV6(declaration, none) lb_inline declaration;
 #else
 #define LB_ENV_IPV6(env) false
-#define LB_ENV6(declaration, none) lb_inline declaration { return none; }
+#define LB_ENV6(declaration, none) \
+	lb_inline declaration      \
+	{                          \
+		return none;       \
+	}
 #endif
 
 #pragma GCC diagnostic push

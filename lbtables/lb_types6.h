@@ -9,17 +9,17 @@ enum {
 	LB_ADDRESSES6_MAX = 1 << 13, /* of all nodes and services; id 0 means "none" */
 	LB_ADDRESS6_HINTS = 256,
 	LB_LISTENERS6 = 512,
-	LB_ALIAS6_MAX = 15,      /* the alias index of an IPv6 flow leaves its top bit to LB_FLOW_TRANSLATED */
-	LB_ACCESS6_CELLS = 3,    /* entries of the access table that one IPv6 row takes */
+	LB_ALIAS6_MAX = 15,   /* the alias index of an IPv6 flow leaves its top bit to LB_FLOW_TRANSLATED */
+	LB_ACCESS6_CELLS = 3, /* entries of the access table that one IPv6 row takes */
 	LB_FRAGMENT6_LEN = 8,
-	LB_IP6_GROWTH = 20,      /* over an IPv4 header */
-	LB_EXTENSIONS_MAX = 4,   /* headers before the transport header (RFC 8504 section 5.3 allows a limit) */
+	LB_IP6_GROWTH = 20,                /* over an IPv4 header */
+	LB_EXTENSIONS_MAX = 4,             /* headers before the transport header (RFC 8504 section 5.3 allows a limit) */
 	LB_HEADER6_MAX = LB_IP6_LEN + 128, /* with them */
 	/* The longest headers that the decision reads, from the outer Ethernet header on. */
 	LB_HEADERS6_MAX = LB_OUTER_LEN + LB_ETH_LEN + LB_HEADER6_MAX + LB_ICMP_LEN + LB_IP6_LEN + LB_FRAGMENT6_LEN + 8,
-	LB_MTU6_MIN = 1280,      /* RFC 8200 section 5 */
+	LB_MTU6_MIN = 1280,              /* RFC 8200 section 5 */
 	LB_QUOTE6_MAX = LB_IP6_LEN + 64, /* of a packet in its ICMPv6 error: enough for a QUIC connection ID */
-	LB_SIDE_IPV6 = 0x80,     /* in lb_fragment_key.side */
+	LB_SIDE_IPV6 = 0x80,             /* in lb_fragment_key.side */
 };
 
 /* The task gets this TCP flow by IPv4. A UDP flow has no such bit, because it follows the task's sockets. */
@@ -68,8 +68,8 @@ enum {
 /* One entry. Each field may change on its own. */
 struct lb_config6 {
 	uint32_t flow_mask;
-	uint16_t flags;        /* LB_CONFIG_FLOWS_GROW and _SHRINK, of the IPv6 flow table */
-	uint16_t next_address; /* the writer's: ids are used in turn */
+	uint16_t flags;                    /* LB_CONFIG_FLOWS_GROW and _SHRINK, of the IPv6 flow table */
+	uint16_t next_address;             /* the writer's: ids are used in turn */
 	uint16_t hints[LB_ADDRESS6_HINTS]; /* by lb_address6_hint: an own address's id, which saves the index lookup */
 	uint64_t reserved[7];
 	/* Written by the data plane: | task | udp | target port | tick (31) | listens on IPv4 alone | */
@@ -119,23 +119,23 @@ struct lb_tuple6 {
 
 /* This CPU's current IPv6 packet. The slow path reads it in place of the frame. */
 struct lb_packet6 {
-	struct lb_addr6 client, frontend; /* of a task's own packet: the task's address in place of the frontend */
+	struct lb_addr6 client, frontend;    /* of a task's own packet: the task's address in place of the frontend */
 	uint64_t client_fold, frontend_fold; /* lb_addr6_fold */
 	uint32_t pseudo_be;
 	uint32_t handle_be; /* 0: the frontend is no address of the mesh */
 	uint32_t fragment_id_be;
-	uint16_t fragment_be; /* offset and M bit; 0: not a fragment */
-	uint16_t total;       /* with the IPv6 header */
-	uint16_t header;      /* offset of the transport header */
+	uint16_t fragment_be;   /* offset and M bit; 0: not a fragment */
+	uint16_t total;         /* with the IPv6 header */
+	uint16_t header;        /* offset of the transport header */
 	uint16_t quoted_header; /* the same within an ICMPv6 error's quote; 0: no error about TCP or UDP */
 	uint8_t proto, quoted_proto;
 	bool valid; /* false: malformed, and all else is undefined */
 	bool own;   /* the frontend is this node's */
 	bool reply; /* the packet goes to the client */
 
-	bool translated; /* the task gets the packet by IPv4; during a socket lookup: it asks by IPv4 */
-	bool collides;   /* the arrival's value is of another client with the same pseudo address */
-	uint32_t header_diff; /* for an skb's running checksum: what the decision has changed in place */
+	bool translated;             /* the task gets the packet by IPv4; during a socket lookup: it asks by IPv4 */
+	bool collides;               /* the arrival's value is of another client with the same pseudo address */
+	uint32_t header_diff;        /* for an skb's running checksum: what the decision has changed in place */
 	struct lb_addr6 flow_client; /* of the flow that was last read, or is about to be written */
 	struct lb_addr6 evicted_client;
 	struct lb_spilled6 spilled;

@@ -37,10 +37,8 @@ static void hang_up(struct load_client *client)
 
 static int watch(struct load_pool *pool, struct load_client *client)
 {
-	const bool writes = client->stream.wants_write ||
-			    (client->phase == LOAD_ASKING && client->sent < pool->request_size);
-	struct epoll_event event = {.events = EPOLLIN | (writes ? EPOLLOUT : 0),
-				    .data.ptr = client};
+	const bool writes = client->stream.wants_write || (client->phase == LOAD_ASKING && client->sent < pool->request_size);
+	struct epoll_event event = {.events = EPOLLIN | (writes ? EPOLLOUT : 0), .data.ptr = client};
 	const int how = client->events ? EPOLL_CTL_MOD : EPOLL_CTL_ADD;
 
 	if (client->stream.fd < 0 || event.events == client->events)
@@ -59,13 +57,11 @@ static void note_error(struct load_pool *pool, const char *text)
 
 static void count_break(struct load_pool *pool, int64_t now_ns)
 {
-	load_result_count_break(&pool->result,
-				pool->begin_ns ? (double)(now_ns - pool->begin_ns) / 1e9 : 0);
+	load_result_count_break(&pool->result, pool->begin_ns ? (double)(now_ns - pool->begin_ns) / 1e9 : 0);
 }
 
 /* A UDP flow outlives a lost datagram, so that the target sees the same flows throughout. */
-static void fail(struct load_pool *pool, struct load_client *client, enum load_count outcome,
-		 const char *why)
+static void fail(struct load_pool *pool, struct load_client *client, enum load_count outcome, const char *why)
 {
 	const int64_t now_ns = clock_read_ns(CLOCK_MONOTONIC);
 	const bool established = client->phase == LOAD_ASKING;
@@ -95,8 +91,7 @@ void load_client_expire(struct load_pool *pool, struct load_client *client, int6
 {
 	if (client->phase != LOAD_IDLE && now_ns >= client->limit_ns)
 		fail(pool, client, LOAD_LATE,
-		     client->phase == LOAD_CONNECTING ? "no connection within --timeout"
-						      : "no response within --timeout");
+		     client->phase == LOAD_CONNECTING ? "no connection within --timeout" : "no response within --timeout");
 }
 
 static void count_id(struct load_result *result, struct load_client *client)
@@ -116,8 +111,7 @@ static void count_latency(struct load_pool *pool, int64_t latency_ns, int64_t no
 {
 	int64_t least_ns = *pool->least_ns;
 
-	while (latency_ns < least_ns &&
-	       !atomic_compare_exchange_weak(pool->least_ns, &least_ns, latency_ns)) {
+	while (latency_ns < least_ns && !atomic_compare_exchange_weak(pool->least_ns, &least_ns, latency_ns)) {
 	}
 	histogram_add(&pool->result.latency, (uint64_t)latency_ns);
 	pool->in_window += now_ns - *pool->least_ns <= pool->end_ns;
@@ -143,8 +137,7 @@ static void complete(struct load_pool *pool, struct load_client *client)
 			count_id(result, client);
 	}
 	/* A server may respond before it has read the whole body. */
-	if (pool->mode == LOAD_CONNECTIONS || client->answer.closes ||
-	    client->sent < pool->request_size)
+	if (pool->mode == LOAD_CONNECTIONS || client->answer.closes || client->sent < pool->request_size)
 		hang_up(client);
 	become_idle(pool, client, now_ns);
 }
@@ -163,8 +156,7 @@ static void take_http(struct load_pool *pool, struct load_client *client, size_t
 static void take_tcp_echo(struct load_pool *pool, struct load_client *client, size_t length)
 {
 	load_request_set_serial(pool->request, client->serial);
-	if (length > client->sent - client->echoed ||
-	    memcmp(pool->bytes, pool->request + client->echoed, length) != 0) {
+	if (length > client->sent - client->echoed || memcmp(pool->bytes, pool->request + client->echoed, length) != 0) {
 		fail(pool, client, LOAD_MALFORMED, "the echo differs from the request");
 		return;
 	}
@@ -180,8 +172,7 @@ static void take_udp_echo(struct load_pool *pool, struct load_client *client, si
 
 	load_request_set_serial(pool->request, client->serial);
 	if (length < size ||
-	    memcmp(pool->bytes + prefix + LOAD_SERIAL_SIZE, pool->request + LOAD_SERIAL_SIZE,
-		   size - LOAD_SERIAL_SIZE) != 0) {
+	    memcmp(pool->bytes + prefix + LOAD_SERIAL_SIZE, pool->request + LOAD_SERIAL_SIZE, size - LOAD_SERIAL_SIZE) != 0) {
 		fail(pool, client, LOAD_MALFORMED, "the echo differs from the request");
 	} else if (memcmp(pool->bytes + prefix, pool->request, LOAD_SERIAL_SIZE) != 0) {
 		pool->result.count[LOAD_STALE]++;
@@ -213,8 +204,7 @@ static void receive(struct load_pool *pool, struct load_client *client)
 	else if (length >= 0 && is_udp(pool))
 		take_udp_echo(pool, client, (size_t)length);
 	else if (length > 0)
-		(pool->target->protocol == LOAD_TCP ? take_tcp_echo : take_http)(pool, client,
-										 (size_t)length);
+		(pool->target->protocol == LOAD_TCP ? take_tcp_echo : take_http)(pool, client, (size_t)length);
 	else if (!length && answer_ends(&client->answer))
 		complete(pool, client);
 	else
@@ -230,8 +220,7 @@ static void transmit(struct load_pool *pool, struct load_client *client)
 	if (!load_target_is_http(pool->target))
 		load_request_set_serial(pool->request, client->serial);
 	while (client->sent < pool->request_size &&
-	       (length = load_stream_write(&client->stream, pool->request + client->sent,
-					   pool->request_size - client->sent)) > 0)
+	       (length = load_stream_write(&client->stream, pool->request + client->sent, pool->request_size - client->sent)) > 0)
 		client->sent += (size_t)length;
 	if (length >= 0 || length == -EAGAIN)
 		return;

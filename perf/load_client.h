@@ -37,7 +37,7 @@ struct load_pool {
 	STAILQ_HEAD(, load_client) idle; /* first in, first out, so that all are used in turn */
 	unsigned int idle_count;
 	uint64_t serial;
-	uint64_t in_window; /* answered requests that count towards the rate: see load_run.h */
+	uint64_t in_window;        /* answered requests that count towards the rate: see load_run.h */
 	_Atomic int64_t *least_ns; /* the lowest latency of all threads, which shifts the window */
 	struct load_result result;
 	char bytes[64 << 10];

@@ -14,38 +14,37 @@
 
 const char *const load_mode_names[LOAD_MODES] = {"requests", "connections", "long"};
 
-static const char usage[] =
-    "usage: fairlead-bench load [options] [NAME=]TARGET...\n"
-    "\n"
-    "Loads each server or load balancer in turn, and prints one table. A target is\n"
-    "http://HOST[:PORT][/PATH], https://..., HOST:PORT for HTTP, or an echo server:\n"
-    "tcp://HOST:PORT, udp://HOST:PORT. HTTP is HTTP/1.1.\n"
-    "\n"
-    "  --target T        a target; up to 16\n"
-    "  --mode WORD       requests: keep-alive; connections: a new one per request; both;\n"
-    "                    long: hold the connections and count breaks (default: both)\n"
-    "  --connections N   concurrent connections (default: 50)\n"
-    "  --threads N       threads that share the connections (default: 1)\n"
-    "  --rate N          requests per second; latency then counts from the scheduled time\n"
-    "                    (default: unlimited; long: 1 for each connection)\n"
-    "  --seconds N       duration per target, mode and round (default: 3; long: 60)\n"
-    "  --rounds N        rounds over all targets (default: 3; long: 1)\n"
-    "  --timeout N       request timeout in seconds (default: 5)\n"
-    "  --id HEADER       header that identifies the backend; \"body\": the body's first word\n"
-    "  --json FILE       also write the results as JSON\n"
-    "\n"
-    "  --path PATH       request path of targets that have none (default: /)\n"
-    "  --method WORD     (default: GET; POST with a body)\n"
-    "  -H, --header H    \"Name: value\", also Host; up to 64\n"
-    "  --body TEXT       request body\n"
-    "  --body-file FILE  request body, from a file\n"
-    "  --size BYTES      size of an echo request (default: 64)\n"
-    "\n"
-    "  --cacert FILE     trust these CAs instead of the system's\n"
-    "  --sni NAME        server name to send and to verify (default: the target's host)\n"
-    "  -k, --insecure    do not verify certificates\n"
-    "\n"
-    "Exit status: 1 if a target had no successful request in a mode, 2 for bad input.\n";
+static const char usage[] = "usage: fairlead-bench load [options] [NAME=]TARGET...\n"
+			    "\n"
+			    "Loads each server or load balancer in turn, and prints one table. A target is\n"
+			    "http://HOST[:PORT][/PATH], https://..., HOST:PORT for HTTP, or an echo server:\n"
+			    "tcp://HOST:PORT, udp://HOST:PORT. HTTP is HTTP/1.1.\n"
+			    "\n"
+			    "  --target T        a target; up to 16\n"
+			    "  --mode WORD       requests: keep-alive; connections: a new one per request; both;\n"
+			    "                    long: hold the connections and count breaks (default: both)\n"
+			    "  --connections N   concurrent connections (default: 50)\n"
+			    "  --threads N       threads that share the connections (default: 1)\n"
+			    "  --rate N          requests per second; latency then counts from the scheduled time\n"
+			    "                    (default: unlimited; long: 1 for each connection)\n"
+			    "  --seconds N       duration per target, mode and round (default: 3; long: 60)\n"
+			    "  --rounds N        rounds over all targets (default: 3; long: 1)\n"
+			    "  --timeout N       request timeout in seconds (default: 5)\n"
+			    "  --id HEADER       header that identifies the backend; \"body\": the body's first word\n"
+			    "  --json FILE       also write the results as JSON\n"
+			    "\n"
+			    "  --path PATH       request path of targets that have none (default: /)\n"
+			    "  --method WORD     (default: GET; POST with a body)\n"
+			    "  -H, --header H    \"Name: value\", also Host; up to 64\n"
+			    "  --body TEXT       request body\n"
+			    "  --body-file FILE  request body, from a file\n"
+			    "  --size BYTES      size of an echo request (default: 64)\n"
+			    "\n"
+			    "  --cacert FILE     trust these CAs instead of the system's\n"
+			    "  --sni NAME        server name to send and to verify (default: the target's host)\n"
+			    "  -k, --insecure    do not verify certificates\n"
+			    "\n"
+			    "Exit status: 1 if a target had no successful request in a mode, 2 for bad input.\n";
 
 static const struct option known[] = {{"target", required_argument, NULL, 't'},
 				      {"mode", required_argument, NULL, 'm'},
@@ -82,8 +81,7 @@ static int bad_value(int option, const char *wanted)
 
 	while (found->val != option)
 		found++;
-	fprintf(stderr, "fairlead-bench: %s: not a value for --%s, which takes %s\n", optarg,
-		found->name, wanted);
+	fprintf(stderr, "fairlead-bench: %s: not a value for --%s, which takes %s\n", optarg, found->name, wanted);
 	return 2;
 }
 
@@ -114,8 +112,7 @@ static int take_mode(struct load_plan *plan)
 	bool found = false;
 
 	for (int mode = 0; mode < LOAD_MODES; mode++) {
-		plan->modes[mode] = !strcmp(optarg, load_mode_names[mode]) ||
-				    (mode != LOAD_LONG && !strcmp(optarg, "both"));
+		plan->modes[mode] = !strcmp(optarg, load_mode_names[mode]) || (mode != LOAD_LONG && !strcmp(optarg, "both"));
 		found |= plan->modes[mode];
 	}
 	return found ? 0 : bad_value('m', "requests, connections, both or long");
@@ -123,9 +120,8 @@ static int take_mode(struct load_plan *plan)
 
 static int take_target(struct load_plan *plan, const char *text)
 {
-	const char *problem = plan->target_count == LOAD_TARGETS_MAX
-				  ? "too many targets; the limit is 16"
-				  : load_target_parse(&plan->targets[plan->target_count], text);
+	const char *problem = plan->target_count == LOAD_TARGETS_MAX ? "too many targets; the limit is 16"
+								     : load_target_parse(&plan->targets[plan->target_count], text);
 
 	if (problem)
 		return load_complain(text, problem);
@@ -135,9 +131,8 @@ static int take_target(struct load_plan *plan, const char *text)
 
 static int take_header(struct load_plan *plan)
 {
-	const char *problem = plan->header_count == LOAD_HEADERS_MAX
-				  ? "too many headers; the limit is 64"
-				  : load_request_check_header(optarg);
+	const char *problem =
+	    plan->header_count == LOAD_HEADERS_MAX ? "too many headers; the limit is 64" : load_request_check_header(optarg);
 
 	if (problem)
 		return load_complain(optarg, problem);
@@ -202,9 +197,7 @@ static int take_option(struct load_plan *plan, int option)
 		return rc;
 	case 'i':
 		plan->id = optarg;
-		return load_request_is_token(optarg)
-			   ? 0
-			   : bad_value(option, "a header's name, or body");
+		return load_request_is_token(optarg) ? 0 : bad_value(option, "a header's name, or body");
 	case 'j':
 		plan->json = optarg;
 		return 0;
@@ -228,9 +221,7 @@ static int take_option(struct load_plan *plan, int option)
 		return 0;
 	case 'S':
 		plan->sni = optarg;
-		return *optarg && strlen(optarg) < LOAD_HOST_SIZE
-			   ? 0
-			   : bad_value(option, "a host name");
+		return *optarg && strlen(optarg) < LOAD_HOST_SIZE ? 0 : bad_value(option, "a host name");
 	case 'k':
 		plan->insecure = true;
 		return 0;
@@ -253,31 +244,25 @@ static int check_targets(const struct load_plan *plan)
 		const struct load_target *target = &plan->targets[t];
 
 		if (plan->path && *target->path)
-			return load_complain(target->name,
-					     "has a path of its own; leave out --path");
+			return load_complain(target->name, "has a path of its own; leave out --path");
 		if (plan->id && target->protocol == LOAD_TCP)
-			return load_complain(target->name,
-					     "a TCP echo names no backend; leave out --id");
+			return load_complain(target->name, "a TCP echo names no backend; leave out --id");
 		if (plan->id && target->protocol == LOAD_UDP && strcmp(plan->id, "body") != 0)
-			return load_complain(target->name,
-					     "a datagram has no headers; use --id body");
+			return load_complain(target->name, "a datagram has no headers; use --id body");
 		http |= load_target_is_http(target);
 		echo |= !load_target_is_http(target);
 		tls |= target->protocol == LOAD_HTTPS;
 	}
 	if (!http && (plan->path || plan->method || plan->header_count || plan->body))
-		return load_complain("--path, --method, --header and --body",
-				     "need an HTTP target");
+		return load_complain("--path, --method, --header and --body", "need an HTTP target");
 	if (!echo && plan->echo_size)
-		return load_complain("--size",
-				     "needs a tcp:// or udp:// target; HTTP takes --body");
+		return load_complain("--size", "needs a tcp:// or udp:// target; HTTP takes --body");
 	if (!tls && (plan->ca_file || plan->sni || plan->insecure))
 		return load_complain("--cacert, --sni and --insecure", "need an https:// target");
 	if (plan->ca_file && plan->insecure)
 		return load_complain("--cacert", "has no effect with --insecure; give one of them");
 	if (plan->threads > plan->connections)
-		return load_complain("--threads",
-				     "each thread needs a connection; raise --connections");
+		return load_complain("--threads", "each thread needs a connection; raise --connections");
 	return 0;
 }
 
@@ -311,9 +296,8 @@ static int prepare_targets(struct load_plan *plan)
 			continue;
 		plan->tls = load_stream_tls_context(plan->ca_file, plan->insecure);
 		if (!plan->tls)
-			return load_complain(
-			    plan->ca_file ? plan->ca_file : "TLS",
-			    "cannot load CA certificates; --cacert takes a PEM file");
+			return load_complain(plan->ca_file ? plan->ca_file : "TLS",
+					     "cannot load CA certificates; --cacert takes a PEM file");
 	}
 	return 0;
 }
@@ -322,10 +306,8 @@ int load_plan_read(struct load_plan *plan, int argc, char **argv)
 {
 	int option, rc = 0;
 
-	*plan = (struct load_plan){.connections = 50,
-				   .threads = 1,
-				   .timeout_s = 5,
-				   .modes = {[LOAD_REQUESTS] = true, [LOAD_CONNECTIONS] = true}};
+	*plan = (struct load_plan){
+	    .connections = 50, .threads = 1, .timeout_s = 5, .modes = {[LOAD_REQUESTS] = true, [LOAD_CONNECTIONS] = true}};
 	while (!rc && (option = getopt_long(argc, argv, "-hkH:", known, NULL)) >= 0)
 		rc = take_option(plan, option);
 	while (!rc && optind < argc) /* after "--" */

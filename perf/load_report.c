@@ -14,8 +14,7 @@ static const struct percentile {
 	const char *name;
 	double share;
 	uint64_t samples_min;
-} percentiles[] = {
-    {"p50", 0.5, 2}, {"p90", 0.9, 10}, {"p99", 0.99, 100}, {"p99.9", 0.999, 1000}, {"worst", 1, 1}};
+} percentiles[] = {{"p50", 0.5, 2}, {"p90", 0.9, 10}, {"p99", 0.99, 100}, {"p99.9", 0.999, 1000}, {"worst", 1, 1}};
 enum { PERCENTILES = sizeof(percentiles) / sizeof(*percentiles) };
 
 static const char *const failures[] = {[LOAD_4XX] = "status 4xx",
@@ -27,8 +26,8 @@ static const char *const failures[] = {[LOAD_4XX] = "status 4xx",
 				       [LOAD_LATE] = "timed out",
 				       [LOAD_UNASKED] = "never sent"};
 
-static const char *const titles[LOAD_MODES] = {
-    "requests on keep-alive connections", "a new connection for each request", "long connections"};
+static const char *const titles[LOAD_MODES] = {"requests on keep-alive connections", "a new connection for each request",
+					       "long connections"};
 
 /* -- figures; NAN is unknown ------------------------------------------------------------------ */
 
@@ -41,8 +40,7 @@ static double latency_ms(const struct load_result *result, const struct percenti
 
 static bool knows_backends(const struct load_result *result)
 {
-	return result->backend_count && !result->count[LOAD_WITHOUT_ID] &&
-	       !result->count[LOAD_SURPLUS_ID];
+	return result->backend_count && !result->count[LOAD_WITHOUT_ID] && !result->count[LOAD_SURPLUS_ID];
 }
 
 struct share {
@@ -54,8 +52,8 @@ static struct share share_of(const struct load_result *result)
 	struct share share = {NAN, NAN};
 
 	for (int i = 0; i < 2 * LOAD_BACKENDS_MAX && knows_backends(result); i++) {
-		const double part = (double)result->backends[i].requests * result->backend_count /
-				    (double)result->count[LOAD_ANSWERED];
+		const double part =
+		    (double)result->backends[i].requests * result->backend_count / (double)result->count[LOAD_ANSWERED];
 
 		if (result->backends[i].requests)
 			share = (struct share){fmin(share.least, part), fmax(share.most, part)};
@@ -74,25 +72,18 @@ static void note_failures(json_t *notes, const struct load_result *result)
 
 	for (int i = LOAD_ANSWERED + 1; i <= LOAD_UNASKED; i++)
 		if (result->count[i])
-			length += (size_t)snprintf(list + length, sizeof(list) - length,
-						   "%s%" PRIu64 " %s", length ? ", " : "",
+			length += (size_t)snprintf(list + length, sizeof(list) - length, "%s%" PRIu64 " %s", length ? ", " : "",
 						   result->count[i], failures[i]);
 	if (length)
-		NOTE(notes, "%s: %s%s%s",
-		     result->count[LOAD_ANSWERED] ? "failed, and not in rate or latency"
-						  : "all failed",
-		     list, *result->first_error ? ". First error: " : "", result->first_error);
+		NOTE(notes, "%s: %s%s%s", result->count[LOAD_ANSWERED] ? "failed, and not in rate or latency" : "all failed", list,
+		     *result->first_error ? ". First error: " : "", result->first_error);
 	if (result->count[LOAD_BREAKS])
-		NOTE(notes,
-		     "%" PRIu64 " of %" PRIu64 " connections broke, between second %.1f and %.1f",
-		     result->count[LOAD_BREAKS], result->count[LOAD_OPENED], result->first_break_s,
-		     result->last_break_s);
+		NOTE(notes, "%" PRIu64 " of %" PRIu64 " connections broke, between second %.1f and %.1f",
+		     result->count[LOAD_BREAKS], result->count[LOAD_OPENED], result->first_break_s, result->last_break_s);
 	if (result->count[LOAD_3XX])
-		NOTE(notes, "%" PRIu64 " successes had status 3xx; redirects are not followed",
-		     result->count[LOAD_3XX]);
+		NOTE(notes, "%" PRIu64 " successes had status 3xx; redirects are not followed", result->count[LOAD_3XX]);
 	if (result->count[LOAD_STALE])
-		NOTE(notes, "%" PRIu64 " replies came after their timeout, or twice",
-		     result->count[LOAD_STALE]);
+		NOTE(notes, "%" PRIu64 " replies came after their timeout, or twice", result->count[LOAD_STALE]);
 }
 
 /* Delays of fewer than 1 % of the requests do not reach p99, and get no note. */
@@ -134,21 +125,19 @@ static void note_unknown(json_t *notes, const struct load_plan *plan, const stru
 
 	for (int i = 0; i < PERCENTILES && count[LOAD_ANSWERED]; i++)
 		if (count[LOAD_ANSWERED] < percentiles[i].samples_min) {
-			NOTE(notes, "too few samples for %s: %" PRIu64 " of %" PRIu64,
-			     percentiles[i].name, count[LOAD_ANSWERED], percentiles[i].samples_min);
+			NOTE(notes, "too few samples for %s: %" PRIu64 " of %" PRIu64, percentiles[i].name, count[LOAD_ANSWERED],
+			     percentiles[i].samples_min);
 			break;
 		}
 	if (count[LOAD_WITHOUT_ID])
-		NOTE(notes, "the spread is unknown: %" PRIu64 " responses had no id (--id %s)",
-		     count[LOAD_WITHOUT_ID], plan->id);
+		NOTE(notes, "the spread is unknown: %" PRIu64 " responses had no id (--id %s)", count[LOAD_WITHOUT_ID], plan->id);
 	if (count[LOAD_SURPLUS_ID])
 		NOTE(notes,
 		     "the spread is unknown: more than %d different ids; does --id %s name "
 		     "the backend?",
 		     LOAD_BACKENDS_MAX, plan->id);
 	if (row->mode != LOAD_CONNECTIONS &&
-	    count[LOAD_OPENED] > (uint64_t)plan->connections * row->rounds + count[LOAD_BREAKS] +
-				     count[LOAD_MALFORMED])
+	    count[LOAD_OPENED] > (uint64_t)plan->connections * row->rounds + count[LOAD_BREAKS] + count[LOAD_MALFORMED])
 		NOTE(notes,
 		     "the server ended connections after a response: %" PRIu64 " were opened, "
 		     "and latency includes reconnecting",
@@ -171,9 +160,8 @@ static json_t *notes_of(const struct load_plan *plan, const struct load_row *row
 
 static void print_heading(const struct load_plan *plan, enum load_mode mode, int width)
 {
-	printf("\n%s\n%-*s %10s %17s %8s %8s %8s %8s %8s %8s %7s", titles[mode], width, "",
-	       "a second", "p10..p90", "p50 ms", "p90", "p99", "p99.9", "worst", "failed",
-	       "broken");
+	printf("\n%s\n%-*s %10s %17s %8s %8s %8s %8s %8s %8s %7s", titles[mode], width, "", "a second", "p10..p90", "p50 ms", "p90",
+	       "p99", "p99.9", "worst", "failed", "broken");
 	if (mode == LOAD_LONG)
 		printf(" %7s %7s", "breaks", "moves");
 	puts(plan->id ? " backends  share of the mean" : "");
@@ -196,17 +184,13 @@ static void print_row(const struct load_plan *plan, struct load_row *row, int wi
 
 	if (row->rounds > 1)
 		snprintf(between, sizeof(between), "%.0f..%.0f", rate.p10, rate.p90);
-	printf("%-*s %10.*f %17s", width, row->target->name, rate.median > 0 && rate.median < 10,
-	       rate.median, between);
+	printf("%-*s %10.*f %17s", width, row->target->name, rate.median > 0 && rate.median < 10, rate.median, between);
 	for (int i = 0; i < PERCENTILES; i++)
 		print_number(8, 2, latency_ms(result, &percentiles[i]));
 	printf(" %8" PRIu64 " %7" PRIu64, load_result_failed(result), result->count[LOAD_BROKEN]);
 	if (row->mode == LOAD_LONG) {
-		print_number(
-		    7, 0,
-		    row->target->protocol == LOAD_UDP ? NAN : (double)result->count[LOAD_BREAKS]);
-		print_number(7, 0,
-			     knows_backends(result) ? (double)result->count[LOAD_MOVES] : NAN);
+		print_number(7, 0, row->target->protocol == LOAD_UDP ? NAN : (double)result->count[LOAD_BREAKS]);
+		print_number(7, 0, knows_backends(result) ? (double)result->count[LOAD_MOVES] : NAN);
 	}
 	if (knows_backends(result))
 		printf(" %8u  %.2f..%.2f", result->backend_count, share.least, share.most);
@@ -233,8 +217,8 @@ void load_report_print(const struct load_plan *plan, struct load_row *rows, unsi
 	for (unsigned int i = 0; i < count; i++)
 		if ((int)strlen(rows[i].target->name) > width)
 			width = (int)strlen(rows[i].target->name);
-	printf("fairlead-bench %s: rounds %u x %g s, connections %u, threads %u", bench_version,
-	       plan->rounds, plan->seconds, plan->connections, plan->threads);
+	printf("fairlead-bench %s: rounds %u x %g s, connections %u, threads %u", bench_version, plan->rounds, plan->seconds,
+	       plan->connections, plan->threads);
 	if (plan->rate > 0)
 		printf(", rate %.10g", plan->rate);
 	puts(plan->insecure ? ", certificates not verified" : "");
@@ -270,13 +254,11 @@ static void set_count(json_t *object, const char *key, uint64_t count)
 static void set_counts(json_t *object, const struct load_result *result)
 {
 	static const char *const keys[LOAD_COUNTS] = {
-	    [LOAD_ANSWERED] = "answered", [LOAD_MALFORMED] = "malformed",
-	    [LOAD_REFUSED] = "refused",   [LOAD_TLS_FAILED] = "tls_failed",
-	    [LOAD_BROKEN] = "broken",     [LOAD_LATE] = "late",
-	    [LOAD_UNASKED] = "unasked",   [LOAD_OPENED] = "opened",
-	    [LOAD_BREAKS] = "breaks",     [LOAD_MOVES] = "moves",
-	    [LOAD_QUEUED] = "queued",     [LOAD_DELAYED] = "delayed",
-	    [LOAD_STALE] = "stale",       [LOAD_WITHOUT_ID] = "without_id"};
+	    [LOAD_ANSWERED] = "answered",     [LOAD_MALFORMED] = "malformed",  [LOAD_REFUSED] = "refused",
+	    [LOAD_TLS_FAILED] = "tls_failed", [LOAD_BROKEN] = "broken",        [LOAD_LATE] = "late",
+	    [LOAD_UNASKED] = "unasked",       [LOAD_OPENED] = "opened",        [LOAD_BREAKS] = "breaks",
+	    [LOAD_MOVES] = "moves",           [LOAD_QUEUED] = "queued",        [LOAD_DELAYED] = "delayed",
+	    [LOAD_STALE] = "stale",           [LOAD_WITHOUT_ID] = "without_id"};
 	const uint64_t *count = result->count;
 	json_t *statuses = json_object();
 
@@ -302,27 +284,23 @@ static json_t *row_json(const struct load_plan *plan, struct load_row *row)
 	json_t *latency = json_object(), *backends = json_object(), *object;
 
 	for (int i = 0; i < PERCENTILES; i++)
-		json_object_set_new(latency, percentiles[i].name,
-				    number(latency_ms(result, &percentiles[i])));
+		json_object_set_new(latency, percentiles[i].name, number(latency_ms(result, &percentiles[i])));
 	for (int i = 0; i < 2 * LOAD_BACKENDS_MAX; i++)
 		if (result->backends[i].requests)
 			set_count(backends, result->backends[i].id, result->backends[i].requests);
-	object = json_pack(
-	    "{s:s, s:s, s:f, s:f, s:f, s:o, s:o, s:{s:o, s:o}, s:f, s:f, s:o, s:s, s:i, s:f, s:i, "
-	    "s:i, s:o}",
-	    "target", row->target->name, "mode", load_mode_names[row->mode], "per_second",
-	    rate.median, "per_second_p10", rate.p10, "per_second_p90", rate.p90, "latency_ms",
-	    latency, "backends", backends, "share", "least", number(share.least), "most",
-	    number(share.most), "client_busy", result->busy, "client_waited", result->waited,
-	    "notes", notes_of(plan, row), "version", bench_version, "rounds", (int)row->rounds,
-	    "seconds", plan->seconds, "connections", (int)plan->connections, "threads",
-	    (int)plan->threads, "rate", number(plan->rate > 0 ? plan->rate : NAN));
+	object = json_pack("{s:s, s:s, s:f, s:f, s:f, s:o, s:o, s:{s:o, s:o}, s:f, s:f, s:o, s:s, s:i, s:f, s:i, "
+			   "s:i, s:o}",
+			   "target", row->target->name, "mode", load_mode_names[row->mode], "per_second", rate.median,
+			   "per_second_p10", rate.p10, "per_second_p90", rate.p90, "latency_ms", latency, "backends", backends,
+			   "share", "least", number(share.least), "most", number(share.most), "client_busy", result->busy,
+			   "client_waited", result->waited, "notes", notes_of(plan, row), "version", bench_version, "rounds",
+			   (int)row->rounds, "seconds", plan->seconds, "connections", (int)plan->connections, "threads",
+			   (int)plan->threads, "rate", number(plan->rate > 0 ? plan->rate : NAN));
 	set_counts(object, result);
 	return object;
 }
 
-int load_report_json(const struct load_plan *plan, struct load_row *rows, unsigned int count,
-		     FILE *out)
+int load_report_json(const struct load_plan *plan, struct load_row *rows, unsigned int count, FILE *out)
 {
 	json_t *list = json_array();
 	int rc = 0;

@@ -20,6 +20,5 @@ struct load_row {
 /* Rows of one mode must be adjacent. */
 void load_report_print(const struct load_plan *plan, struct load_row *rows, unsigned int count);
 /* 0 or -1 */
-int load_report_json(const struct load_plan *plan, struct load_row *rows, unsigned int count,
-		     FILE *out);
+int load_report_json(const struct load_plan *plan, struct load_row *rows, unsigned int count, FILE *out);
 #endif

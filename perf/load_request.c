@@ -43,11 +43,10 @@ static char *make_echo(size_t size)
 	return bytes;
 }
 
-char *load_request_make(const struct load_plan *plan, const struct load_target *target,
-			enum load_mode mode, size_t *size)
+char *load_request_make(const struct load_plan *plan, const struct load_target *target, enum load_mode mode, size_t *size)
 {
-	const bool wants_length = plan->body || !strcmp(plan->method, "POST") ||
-				  !strcmp(plan->method, "PUT") || !strcmp(plan->method, "PATCH");
+	const bool wants_length =
+	    plan->body || !strcmp(plan->method, "POST") || !strcmp(plan->method, "PUT") || !strcmp(plan->method, "PATCH");
 	bool has_host = false, failed;
 	char *bytes = NULL;
 	FILE *out;

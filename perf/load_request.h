@@ -16,7 +16,6 @@ bool load_request_is_token(const char *text);
 const char *load_request_check_header(const char *header);
 
 /* The caller frees the result. NULL: no memory. */
-char *load_request_make(const struct load_plan *plan, const struct load_target *target,
-			enum load_mode mode, size_t *size);
+char *load_request_make(const struct load_plan *plan, const struct load_target *target, enum load_mode mode, size_t *size);
 void load_request_set_serial(char *echo, uint64_t serial);
 #endif

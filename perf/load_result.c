@@ -55,8 +55,7 @@ void load_result_add(struct load_result *sum, const struct load_result *part)
 		memcpy(sum->first_error, part->first_error, sizeof(sum->first_error));
 	for (int i = 0; i < SLOTS; i++)
 		if (part->backends[i].requests)
-			load_result_count_backend(sum, part->backends[i].id,
-						  part->backends[i].requests);
+			load_result_count_backend(sum, part->backends[i].id, part->backends[i].requests);
 }
 
 uint64_t load_result_failed(const struct load_result *result)

@@ -42,8 +42,7 @@ struct load_result {
 	uint64_t count[LOAD_COUNTS];
 	struct histogram latency;           /* of LOAD_ANSWERED alone */
 	double first_break_s, last_break_s; /* since the start of a round */
-	double busy,
-	    waited; /* of the worst thread: its share of time on a CPU, and waiting for one */
+	double busy, waited;                /* of the worst thread: its share of time on a CPU, and waiting for one */
 	char first_error[LOAD_ERROR_SIZE];
 	uint32_t backend_count;
 	struct load_backend backends[2 * LOAD_BACKENDS_MAX]; /* a hash table */

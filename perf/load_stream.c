@@ -21,8 +21,7 @@ SSL_CTX *load_stream_tls_context(const char *ca_file, bool insecure)
 	SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
 	SSL_CTX_set_alpn_protos(context, protocols, sizeof(protocols) - 1);
 	SSL_CTX_set_verify(context, insecure ? SSL_VERIFY_NONE : SSL_VERIFY_PEER, NULL);
-	if (insecure || (ca_file ? SSL_CTX_load_verify_file(context, ca_file)
-				 : SSL_CTX_set_default_verify_paths(context)))
+	if (insecure || (ca_file ? SSL_CTX_load_verify_file(context, ca_file) : SSL_CTX_set_default_verify_paths(context)))
 		return context;
 	SSL_CTX_free(context);
 	return NULL;
@@ -38,8 +37,7 @@ static bool set_name(SSL *tls, const char *name)
 	return SSL_set_tlsext_host_name(tls, name) && SSL_set1_host(tls, name);
 }
 
-int load_stream_open(struct load_stream *stream, const struct load_plan *plan,
-		     const struct load_target *target)
+int load_stream_open(struct load_stream *stream, const struct load_plan *plan, const struct load_target *target)
 {
 	const int type = target->protocol == LOAD_UDP ? SOCK_DGRAM : SOCK_STREAM, yes = 1;
 
@@ -51,8 +49,7 @@ int load_stream_open(struct load_stream *stream, const struct load_plan *plan,
 	if (target->protocol != LOAD_HTTPS)
 		return 0;
 	stream->tls = SSL_new(plan->tls);
-	if (stream->tls && SSL_set_fd(stream->tls, stream->fd) &&
-	    set_name(stream->tls, plan->sni ? plan->sni : target->host))
+	if (stream->tls && SSL_set_fd(stream->tls, stream->fd) && set_name(stream->tls, plan->sni ? plan->sni : target->host))
 		return 0;
 	load_stream_close(stream);
 	return -ENOMEM;
@@ -61,8 +58,7 @@ int load_stream_open(struct load_stream *stream, const struct load_plan *plan,
 int load_stream_connect(struct load_stream *stream, const struct load_target *target)
 {
 	stream->wants_write = true;
-	if (connect(stream->fd, (const struct sockaddr *)&target->address, target->address_size) &&
-	    errno != EINPROGRESS)
+	if (connect(stream->fd, (const struct sockaddr *)&target->address, target->address_size) && errno != EINPROGRESS)
 		return -errno;
 	return 0;
 }
@@ -133,18 +129,14 @@ void load_stream_explain(const struct load_stream *stream, int error, char *text
 	}
 	verdict = SSL_get_verify_result(stream->tls);
 	if (ERR_GET_REASON(code) == SSL_R_CERTIFICATE_VERIFY_FAILED)
-		snprintf(text, size, "certificate: %s; use %s, or --insecure",
-			 X509_verify_cert_error_string(verdict),
-			 verdict == X509_V_ERR_HOSTNAME_MISMATCH ||
-				 verdict == X509_V_ERR_IP_ADDRESS_MISMATCH
-			     ? "--sni NAME"
-			     : "--cacert FILE");
+		snprintf(text, size, "certificate: %s; use %s, or --insecure", X509_verify_cert_error_string(verdict),
+			 verdict == X509_V_ERR_HOSTNAME_MISMATCH || verdict == X509_V_ERR_IP_ADDRESS_MISMATCH ? "--sni NAME"
+													      : "--cacert FILE");
 	else if (ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL)
 		snprintf(text, size, "the server refuses HTTP/1.1, and HTTP/2 is not supported");
 	else
 		snprintf(text, size, "TLS: %s%s", reason ? reason : "unknown error",
-			 ERR_GET_REASON(code) == SSL_R_WRONG_VERSION_NUMBER ? "; is it http://?"
-									    : "");
+			 ERR_GET_REASON(code) == SSL_R_WRONG_VERSION_NUMBER ? "; is it http://?" : "");
 }
 
 void load_stream_close(struct load_stream *stream)

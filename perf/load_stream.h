@@ -19,8 +19,7 @@ struct load_stream {
 SSL_CTX *load_stream_tls_context(const char *ca_file, bool insecure);
 
 /* Makes the socket. An error is the client's own, not the target's. */
-int load_stream_open(struct load_stream *stream, const struct load_plan *plan,
-		     const struct load_target *target);
+int load_stream_open(struct load_stream *stream, const struct load_plan *plan, const struct load_target *target);
 /* Begins to connect. Once the socket is writable, load_stream_establish() tells the outcome. */
 int load_stream_connect(struct load_stream *stream, const struct load_target *target);
 int load_stream_establish(struct load_stream *stream);

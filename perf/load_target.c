@@ -58,8 +58,7 @@ const char *load_target_parse(struct load_target *target, const char *text)
 	size_t length;
 
 	*target = (struct load_target){.protocol = LOAD_HTTP};
-	snprintf(target->name, sizeof(target->name), "%.*s", (int)(named ? head : strlen(text)),
-		 text);
+	snprintf(target->name, sizeof(target->name), "%.*s", (int)(named ? head : strlen(text)), text);
 	if (!*target->name || !load_target_is_printable(place))
 		return forms;
 	if (!strncasecmp(place, "h2://", 5) || !strncasecmp(place, "h2c://", 6))
@@ -74,13 +73,11 @@ const char *load_target_parse(struct load_target *target, const char *text)
 	length = strcspn(place, "/?#");
 	if (length && !strncmp(place + length - 1, "://", 3))
 		return "the scheme must be http, https, tcp or udp";
-	if (length >= sizeof(target->authority) ||
-	    strlen(place + length) >= sizeof(target->path) - 1)
+	if (length >= sizeof(target->authority) || strlen(place + length) >= sizeof(target->path) - 1)
 		return "the URL is too long";
 	memcpy(target->authority, place, length);
 	place += length;
-	snprintf(target->path, sizeof(target->path), "%s%.*s", *place == '?' ? "/" : "",
-		 (int)strcspn(place, "#"), place);
+	snprintf(target->path, sizeof(target->path), "%s%.*s", *place == '?' ? "/" : "", (int)strcspn(place, "#"), place);
 	if (*target->path && !load_target_is_http(target))
 		return "an echo target has no path";
 	return split_authority(target, default_port);

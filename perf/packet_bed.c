@@ -55,7 +55,8 @@ static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets, bool serve
 		err = bpf_map__set_max_entries(bed->xdp->maps.fl_flows, flow_buckets);
 	bed->xdp->rodata->fl_directs = servers;
 	if (!err && servers)
-		err = sizes_prepare(bed->xdp->obj, NULL, &(struct dp_options){.flows = (uint64_t)flow_buckets * LB_CONN_WAYS / 2}, FOR_SERVERS);
+		err = sizes_prepare(bed->xdp->obj, NULL, &(struct dp_options){.flows = (uint64_t)flow_buckets * LB_CONN_WAYS / 2},
+				    FOR_SERVERS);
 	if (!err)
 		err = fl_xdp__load(bed->xdp);
 	return err || !servers ? err : xdp_maps_adopt(&bed->director, bed->xdp->obj, FOR_SERVERS);

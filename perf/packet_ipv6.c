@@ -39,12 +39,9 @@ static int map_tables(struct packet_bed *bed)
 	struct lb_tables6 *l = &bed->l.ipv6;
 	const struct fl_xdp6 *x = bed->xdp6;
 	const struct packet_array arrays[PACKET_MAPS6] = {
-	    {x->maps.fl_config6, (void **)&l->config, NULL},
-	    {x->maps.fl_ports6, (void **)&l->ports, NULL},
-	    {x->maps.fl_settings6, (void **)&l->settings, NULL},
-	    {x->maps.fl_addresses6, (void **)&l->addresses, NULL},
-	    {x->maps.fl_tasks6, (void **)&l->tasks, NULL},
-	    {x->maps.fl_flows6, (void **)&l->flows, &l->flow_buckets},
+	    {x->maps.fl_config6, (void **)&l->config, NULL},     {x->maps.fl_ports6, (void **)&l->ports, NULL},
+	    {x->maps.fl_settings6, (void **)&l->settings, NULL}, {x->maps.fl_addresses6, (void **)&l->addresses, NULL},
+	    {x->maps.fl_tasks6, (void **)&l->tasks, NULL},       {x->maps.fl_flows6, (void **)&l->flows, &l->flow_buckets},
 	};
 
 	return packet_bed_map(bed, arrays, PACKET_MAPS6);

@@ -31,20 +31,18 @@ static int fill_service(struct tables *t, const struct option_service *from, uin
 	const struct tables_port port = {.index = from->port, .target_port_be = htons(TARGET_PORT)};
 	struct tables_addresses addresses = {.count = from->first_address ? BALANCING_ADDRESSES_MAX : 0};
 	struct tables_backend backends[BACKEND_COUNT];
-	const struct tables_service service = {
-	    .name = from->port,
-	    .ports = &port,
-	    .addresses = &addresses,
-	    .port_count = 1,
-	    .backends = backends,
-	    .backend_count = is_here && from->port != OFFER_PORT ? 1 : BACKEND_COUNT,
-	    .balancing = from->balancing};
+	const struct tables_service service = {.name = from->port,
+					       .ports = &port,
+					       .addresses = &addresses,
+					       .port_count = 1,
+					       .backends = backends,
+					       .backend_count = is_here && from->port != OFFER_PORT ? 1 : BACKEND_COUNT,
+					       .balancing = from->balancing};
 
 	for (uint32_t i = 0; i < addresses.count; i++)
 		addresses.addresses_be[i] = htonl(from->first_address + i);
 	for (uint32_t b = 0; b < BACKEND_COUNT; b++) {
-		backends[b] = (struct tables_backend){
-		    .weight = 100, .vtep_be = htonl(is_here ? NODES : NODES + b % NODE_COUNT)};
+		backends[b] = (struct tables_backend){.weight = 100, .vtep_be = htonl(is_here ? NODES : NODES + b % NODE_COUNT)};
 		backend_mac(backends[b].mac, b);
 	}
 	if (is_here) {

@@ -52,12 +52,12 @@ static const uint8_t forwards[FIRST_OF_MESH] = {
     [NAT_HOT] = LB_FORWARD_NAT,
 };
 
-#define CASE(name_, text_, flows_, ...)                                                                                \
-	{                                                                                                              \
-		.name = name_, .text = text_, .flows = flows_, .verdict = XDP_TX, .goal_case = -1,                     \
-		.frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, __VA_ARGS__                       \
+#define CASE(name_, text_, flows_, ...)                                                            \
+	{                                                                                          \
+		.name = name_, .text = text_, .flows = flows_, .verdict = XDP_TX, .goal_case = -1, \
+		.frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, __VA_ARGS__   \
 	}
-#define OURS(name, text, flows) CASE(name, text, flows, .program = PACKET_UPLINK, .reason = LB_REASON_SERVER_REQUEST)
+#define OURS(name, text, flows)       CASE(name, text, flows, .program = PACKET_UPLINK, .reason = LB_REASON_SERVER_REQUEST)
 #define PEER(name, text, flows, ours) CASE(name, text, flows, .program = PACKET_PEER, .effect = PACKET_TAKEN, .beside = (ours))
 
 const struct packet_case packet_server_cases[] = {
@@ -69,8 +69,8 @@ const struct packet_case packet_server_cases[] = {
     [FULLNAT_HOT] = OURS("fullnat_hot", "fullnat, 1 flow", PACKET_HOT),
     [FULLNAT_MANY] = OURS("fullnat_many", "fullnat, many flows", PACKET_MANY),
     [FULLNAT_NEW] = OURS("fullnat_new", "fullnat, new flows (SYN)", PACKET_NEW),
-    [FULLNAT_REPLY] = CASE("fullnat_reply", "fullnat, reply, 1 flow", PACKET_HOT, .program = PACKET_UPLINK,
-			   .reason = LB_REASON_SERVER_REPLY),
+    [FULLNAT_REPLY] =
+	CASE("fullnat_reply", "fullnat, reply, 1 flow", PACKET_HOT, .program = PACKET_UPLINK, .reason = LB_REASON_SERVER_REPLY),
     [NAT_HOT] = OURS("nat_hot", "nat, 1 flow", PACKET_HOT),
     CASE("entry_beside", "entry, beside servers", PACKET_HOT, .program = PACKET_UPLINK, .effect = PACKET_ENTERED),
     {.name = "other_beside",
@@ -124,8 +124,8 @@ static int add_router(uint32_t ifindex)
 	FILE *forwarding;
 	int err;
 
-	*(struct rtmsg *)new_entry(bytes, RTM_NEWROUTE, sizeof(struct rtmsg)) = (struct rtmsg){
-	    .rtm_family = AF_INET, .rtm_table = RT_TABLE_MAIN, .rtm_type = RTN_UNICAST, .rtm_flags = RTNH_F_ONLINK};
+	*(struct rtmsg *)new_entry(bytes, RTM_NEWROUTE, sizeof(struct rtmsg)) =
+	    (struct rtmsg){.rtm_family = AF_INET, .rtm_table = RT_TABLE_MAIN, .rtm_type = RTN_UNICAST, .rtm_flags = RTNH_F_ONLINK};
 	mnl_attr_put_u32(request, RTA_GATEWAY, htonl(ROUTER));
 	mnl_attr_put_u32(request, RTA_OIF, ifindex);
 	err = rtnl_talk(request);
@@ -225,13 +225,12 @@ static struct stream stream_of(enum packet_frame kind, uint16_t port, uint32_t m
 	return s;
 }
 
-static int drive(struct packet_bed *bed, enum packet_program program, const struct stream *s, uint32_t skip,
-		 uint32_t repeat, struct packet_run *run)
+static int drive(struct packet_bed *bed, enum packet_program program, const struct stream *s, uint32_t skip, uint32_t repeat,
+		 struct packet_run *run)
 {
 	const int err = packet_bed_aim(bed, program);
 
-	packet_plan_set(bed->plan, &(struct packet_case){.frame = PACKET_ENTRY_ACK}, s->mask, false,
-			s->next + skip);
+	packet_plan_set(bed->plan, &(struct packet_case){.frame = PACKET_ENTRY_ACK}, s->mask, false, s->next + skip);
 	memcpy(bed->plan->block, s->frame, FLOORS_BLOCK);
 	return err ? err : packet_bed_run(bed, bed->driver, s->frame, s->length, repeat, run);
 }
@@ -352,8 +351,7 @@ static const char *check_counters(uint32_t number, uint32_t repeat, const struct
 		   : NULL;
 }
 
-static int measure_case(struct packet_bed *bed, uint32_t number, const struct stream *s, uint32_t warm, uint32_t repeat,
-			double *ns)
+static int measure_case(struct packet_bed *bed, uint32_t number, const struct stream *s, uint32_t warm, uint32_t repeat, double *ns)
 {
 	const struct packet_case *c = &packet_server_cases[number];
 	const uint32_t last = floors_flow(s->next + warm + repeat - 1, s->mask, false);
@@ -375,8 +373,8 @@ static int measure_case(struct packet_bed *bed, uint32_t number, const struct st
 	if (!wrong)
 		wrong = check_counters(number, repeat, &before, &after);
 	if (wrong)
-		fprintf(stderr, "packet: %s: not what was to be measured: %s (verdict %u, %u bytes)\n", c->name, wrong,
-			run.verdict, run.length);
+		fprintf(stderr, "packet: %s: not what was to be measured: %s (verdict %u, %u bytes)\n", c->name, wrong, run.verdict,
+			run.length);
 	return wrong ? -EPROTO : 0;
 }
 

@@ -17,7 +17,7 @@ int packet_servers_fill(struct packet_bed *bed);
 
 struct packet_servers_run {
 	uint32_t flows, repeat;
-	uint32_t *fresh;         /* the next flow that no packet has belonged to */
+	uint32_t *fresh;           /* the next flow that no packet has belonged to */
 	double gross_ns, floor_ns; /* out */
 };
 /* One round of one case, in a flow table that holds only its own flows. 0 or a negative errno, said on stderr. */

@@ -74,11 +74,8 @@ static int fill_entry(struct tables *t, bool ipv6)
 	    {.index = RULES_PORT, .target_port_be = htons(TARGET_PORT)},
 	    {.index = LB_PORTS_MAX + ENTRY_PORT, .target_port_be = htons(TARGET_PORT)},
 	};
-	struct tables_service service = {.name = 1,
-					 .ports = ports,
-					 .port_count = ipv6 ? 4 : 3,
-					 .backends = backends,
-					 .backend_count = BACKEND_COUNT};
+	struct tables_service service = {
+	    .name = 1, .ports = ports, .port_count = ipv6 ? 4 : 3, .backends = backends, .backend_count = BACKEND_COUNT};
 
 	int err = take_access(t, 1, &ports[1].access);
 
@@ -102,8 +99,7 @@ static int fill_host(struct tables *t, bool ipv6)
 	int err;
 
 	for (uint32_t i = 0; i < TASK_COUNT; i++) {
-		tasks[i] = (struct lb_task){
-		    .addr_be = htonl(TASK + i), .ifindex = TASK_IFINDEX, .mtu = 1450, .netns = 1};
+		tasks[i] = (struct lb_task){.addr_be = htonl(TASK + i), .ifindex = TASK_IFINDEX, .mtu = 1450, .netns = 1};
 		memcpy(tasks[i].mac, task_mac, 6);
 		memcpy(tasks[i].gateway_mac, gateway_mac, 6);
 		tasks[i].mac[5] = (uint8_t)(task_mac[5] + i);
@@ -115,11 +111,8 @@ static int fill_host(struct tables *t, bool ipv6)
 		struct tables_backend backend = {.weight = 100, .task = numbers[i]};
 		struct tables_port port[] = {{.index = ports[i], .target_port_be = htons(TARGET_PORT)},
 					     {.index = LB_PORTS_MAX + (uint32_t)ports[i], .target_port_be = htons(TARGET_PORT)}};
-		const struct tables_service service = {.name = 2 + i,
-						       .ports = port,
-						       .port_count = ipv6 ? 2 : 1,
-						       .backends = &backend,
-						       .backend_count = 1};
+		const struct tables_service service = {
+		    .name = 2 + i, .ports = port, .port_count = ipv6 ? 2 : 1, .backends = &backend, .backend_count = 1};
 
 		memcpy(backend.mac, tasks[i].mac, 6);
 		err = tables_set_service(t, &service, NULL);
@@ -149,9 +142,8 @@ int packet_world_fill(struct packet_bed *bed)
 static int establish(struct packet_bed *bed, uint32_t flow, uint32_t task, uint32_t via, uint16_t port)
 {
 	const uint32_t mixed = floors_mix(flow);
-	const struct lb_flow entry = {
-	    lb_flow_key(floors_client_be(mixed), floors_port_be(mixed), task, false),
-	    lb_flow_value(via, htons(port), 0, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED)};
+	const struct lb_flow entry = {lb_flow_key(floors_client_be(mixed), floors_port_be(mixed), task, false),
+				      lb_flow_value(via, htons(port), 0, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED)};
 
 	return packet_bed_put_flow(bed, &entry, htons(TARGET_PORT));
 }

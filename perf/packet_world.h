@@ -29,8 +29,7 @@ enum {
 };
 
 static const uint8_t own_mac[6] = {0x02, 0, 0, 0, 0, 1}, router_mac[6] = {0x02, 0, 0, 0, 0, 2},
-		     task_mac[6] = {0x02, 0x42, 0xac, 0x1e, 0, 2},
-		     gateway_mac[6] = {0x02, 0x42, 0xac, 0x1e, 0, 1};
+		     task_mac[6] = {0x02, 0x42, 0xac, 0x1e, 0, 2}, gateway_mac[6] = {0x02, 0x42, 0xac, 0x1e, 0, 1};
 
 static inline void backend_mac(uint8_t mac[6], uint32_t number)
 {

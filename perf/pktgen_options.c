@@ -155,7 +155,8 @@ static bool parse_frames(const char *text, struct pktgen_options *o)
 	do {
 		const unsigned long size = strtoul(text, &end, 10);
 
-		if (size < PKTGEN_LENGTH_MIN + PKTGEN_FCS || size > PKTGEN_LENGTH_MAX + PKTGEN_FCS || o->length_count == PKTGEN_SIZES_MAX)
+		if (size < PKTGEN_LENGTH_MIN + PKTGEN_FCS || size > PKTGEN_LENGTH_MAX + PKTGEN_FCS ||
+		    o->length_count == PKTGEN_SIZES_MAX)
 			return false;
 		o->lengths[o->length_count++] = (uint16_t)(size - PKTGEN_FCS);
 		text = end + 1;
@@ -191,7 +192,8 @@ static bool fit_flows(struct pktgen_plan *plan, const char *from)
 	if (!from)
 		from = plan->ipv6 ? "2001:2::/48" : "198.18.0.0/15"; /* RFC 5180, RFC 2544 */
 	if (!parse_source(from, plan))
-		return refuse(from, plan->ipv6 ? "--from needs an IPv6 prefix, like --to" : "--from needs an IPv4 prefix, like --to");
+		return refuse(from,
+			      plan->ipv6 ? "--from needs an IPv6 prefix, like --to" : "--from needs an IPv4 prefix, like --to");
 	most = (uint32_t)MIN((uint64_t)plan->sources * PKTGEN_PORTS, UINT32_MAX);
 	if (!plan->flows)
 		plan->flows = plan->kind == PKTGEN_SYN ? most : 1024;

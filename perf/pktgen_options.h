@@ -12,7 +12,7 @@ struct pktgen_options {
 	char *eal;
 	uint16_t lengths[PKTGEN_SIZES_MAX];
 	uint32_t length_count, cores, wait_ms;
-	double rate, seconds; /* rate 0: unlimited */
+	double rate, seconds;   /* rate 0: unlimited */
 	uint64_t count, window; /* UINT64_MAX: no limit */
 	bool search;
 	double loss_percent, resolution_percent;

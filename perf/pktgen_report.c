@@ -33,7 +33,8 @@ bool pktgen_report_begin(struct pktgen_report *r, const struct pktgen_options *o
 	*r = (struct pktgen_report){.options = o, .trials = json_array()};
 	r->root = json_pack("{ss ss ss ss ss sI si sf si s[]}", "version", bench_version, "kernel", machine.kernel, "processor",
 			    machine.processor, "device", o->device, "kind", pktgen_kind_names[o->plan.kind], "flows",
-			    (json_int_t)o->plan.flows, "cores", (int)o->cores, "seconds", o->seconds, "wait_ms", (int)o->wait_ms, "results");
+			    (json_int_t)o->plan.flows, "cores", (int)o->cores, "seconds", o->seconds, "wait_ms", (int)o->wait_ms,
+			    "results");
 	return true;
 }
 
@@ -64,8 +65,9 @@ static json_t *latency_json(const struct histogram *h)
 	latency = json_pack("{sf sf}", "min", (double)h->least / 1e3, "max", (double)h->most / 1e3);
 	for (size_t i = 0; i < sizeof(quantiles) / sizeof(*quantiles); i++)
 		json_object_set_new(latency, quantiles[i].name,
-				    is_known(h, quantiles[i].share) ? json_real((double)histogram_quantile(h, quantiles[i].share) / 1e3)
-								    : json_null());
+				    is_known(h, quantiles[i].share)
+					? json_real((double)histogram_quantile(h, quantiles[i].share) / 1e3)
+					: json_null());
 	return latency;
 }
 
@@ -81,11 +83,12 @@ static void print_latency(const struct histogram *h)
 
 static json_t *trial_json(const struct pktgen_trial *t)
 {
-	return json_pack("{sf sf sf sf sI sI sI sI sI sI sI sI sI so}", "asked_pps", t->rate, "sent_pps", pktgen_sent_rate(t), "seconds",
-			 t->seconds, "lag_ms", t->lag_ms, "sent", (json_int_t)t->sent, "refused", (json_int_t)t->refused, "came_back",
-			 (json_int_t)t->returned, "lost", (json_int_t)(t->sent - t->returned), "resets", (json_int_t)t->resets, "repeated",
-			 (json_int_t)t->repeated, "icmp_errors", (json_int_t)t->icmp_errors, "foreign", (json_int_t)t->foreign, "missed",
-			 (json_int_t)t->missed, "latency_us", latency_json(&t->latency));
+	return json_pack("{sf sf sf sf sI sI sI sI sI sI sI sI sI so}", "asked_pps", t->rate, "sent_pps", pktgen_sent_rate(t),
+			 "seconds", t->seconds, "lag_ms", t->lag_ms, "sent", (json_int_t)t->sent, "refused", (json_int_t)t->refused,
+			 "came_back", (json_int_t)t->returned, "lost", (json_int_t)(t->sent - t->returned), "resets",
+			 (json_int_t)t->resets, "repeated", (json_int_t)t->repeated, "icmp_errors", (json_int_t)t->icmp_errors,
+			 "foreign", (json_int_t)t->foreign, "missed", (json_int_t)t->missed, "latency_us",
+			 latency_json(&t->latency));
 }
 
 static json_t *add_result(struct pktgen_report *r, const struct pktgen_plan *plan, json_t *result)
@@ -104,7 +107,8 @@ static double gigabits(const struct pktgen_plan *plan, double rate)
 static void note_trial(json_t *result, const struct pktgen_plan *plan, const struct pktgen_trial *t)
 {
 	if (t->missed)
-		note(result, "the generator's device dropped %" PRIu64 " received frames, so a part of the loss is its own", t->missed);
+		note(result, "the generator's device dropped %" PRIu64 " received frames, so a part of the loss is its own",
+		     t->missed);
 	if (t->lag_ms > LAG_MS)
 		note(result, "the generator was up to %.0f ms behind its rate, and caught up in bursts", t->lag_ms);
 	if (plan->kind == PKTGEN_SYN && t->sent > plan->flows)
@@ -117,9 +121,10 @@ void pktgen_report_run(struct pktgen_report *r, const struct pktgen_plan *plan, 
 
 	if (r->options->length_count > 1)
 		printf("\n%d-byte frames\n", plan->length + PKTGEN_FCS);
-	printf("sent       %12" PRIu64 "  %12.0f /s  %8.3f Gbit/s\n", t->sent, pktgen_sent_rate(t), gigabits(plan, pktgen_sent_rate(t)));
-	printf("came back  %12" PRIu64 "  %12.0f /s  %8.3f %% of what was sent\n", t->returned, t->seconds > 0 ? returned / t->seconds : 0,
-	       t->sent ? returned / sent * 100 : 0);
+	printf("sent       %12" PRIu64 "  %12.0f /s  %8.3f Gbit/s\n", t->sent, pktgen_sent_rate(t),
+	       gigabits(plan, pktgen_sent_rate(t)));
+	printf("came back  %12" PRIu64 "  %12.0f /s  %8.3f %% of what was sent\n", t->returned,
+	       t->seconds > 0 ? returned / t->seconds : 0, t->sent ? returned / sent * 100 : 0);
 	if (plan->kind != PKTGEN_UDP)
 		printf("resets     %12" PRIu64 "  among those that came back\n", t->resets);
 	printf("repeated   %12" PRIu64 "  further answers to a packet, such as a retransmitted SYN-ACK\n", t->repeated);
@@ -145,17 +150,18 @@ void pktgen_report_search(struct pktgen_report *r, const struct pktgen_plan *pla
 {
 	static const char *const limits[] = {"loss", "generator", "rate", "no rate passed"};
 	const bool found = s->limit != PKTGEN_LIMIT_NONE;
-	json_t *result = add_result(
-	    r, plan, json_pack("{so ss sf so so}", "throughput_pps", found ? json_real(s->good) : json_null(), "limited_by", limits[s->limit],
-			       "allowed_loss_percent", s->loss_percent, "latency_us", latency_json(&s->best.latency), "trials", r->trials));
+	json_t *result = add_result(r, plan,
+				    json_pack("{so ss sf so so}", "throughput_pps", found ? json_real(s->good) : json_null(),
+					      "limited_by", limits[s->limit], "allowed_loss_percent", s->loss_percent, "latency_us",
+					      latency_json(&s->best.latency), "trials", r->trials));
 
 	r->trials = json_array();
 	if (!found) {
 		note(result, "every trial lost too much, so the throughput is not known");
 		return;
 	}
-	printf("throughput %s%.0f /s  %.3f Gbit/s, with at most %g %% loss\n", s->limit == PKTGEN_LIMIT_LOSS ? "" : "at least ", s->good,
-	       gigabits(plan, s->good), s->loss_percent);
+	printf("throughput %s%.0f /s  %.3f Gbit/s, with at most %g %% loss\n", s->limit == PKTGEN_LIMIT_LOSS ? "" : "at least ",
+	       s->good, gigabits(plan, s->good), s->loss_percent);
 	print_latency(&s->best.latency);
 	if (s->limit == PKTGEN_LIMIT_GENERATOR)
 		note(result, "the generator was the limit; give it more --cores or a faster device");

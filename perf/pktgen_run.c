@@ -141,9 +141,10 @@ static bool take_token(struct core *core, uint32_t token, bool reset, uint32_t n
 	}
 	core->trial.returned++;
 	core->trial.resets += reset;
-	atomic_store_explicit(&core->returned_of[sender], atomic_load_explicit(&core->returned_of[sender], memory_order_relaxed) + 1,
-			      memory_order_relaxed);
-	histogram_add(&core->trial.latency, (uint64_t)((double)((uint64_t)((now - (uint32_t)(noted - PENDING)) / 2) << run->shift) * 1e9 / run->hz));
+	atomic_store_explicit(&core->returned_of[sender],
+			      atomic_load_explicit(&core->returned_of[sender], memory_order_relaxed) + 1, memory_order_relaxed);
+	histogram_add(&core->trial.latency,
+		      (uint64_t)((double)((uint64_t)((now - (uint32_t)(noted - PENDING)) / 2) << run->shift) * 1e9 / run->hz));
 	return true;
 }
 
@@ -260,7 +261,8 @@ static void add_trial(struct pktgen_trial *sum, const struct pktgen_trial *t)
 	histogram_merge(&sum->latency, &t->latency);
 }
 
-void pktgen_run_trial(struct pktgen_run *run, const struct pktgen_plan *plan, const struct pktgen_load *load, struct pktgen_trial *out)
+void pktgen_run_trial(struct pktgen_run *run, const struct pktgen_plan *plan, const struct pktgen_load *load,
+		      struct pktgen_trial *out)
 {
 	const uint64_t missed_before = missed(&run->ports);
 

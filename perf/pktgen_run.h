@@ -22,6 +22,7 @@ struct pktgen_run;
 
 /* NULL: no memory. The flag ends a trial early. */
 struct pktgen_run *pktgen_run_open(const struct pktgen_ports *ports, const atomic_bool *stopping);
-void pktgen_run_trial(struct pktgen_run *run, const struct pktgen_plan *plan, const struct pktgen_load *load, struct pktgen_trial *out);
+void pktgen_run_trial(struct pktgen_run *run, const struct pktgen_plan *plan, const struct pktgen_load *load,
+		      struct pktgen_trial *out);
 void pktgen_run_close(struct pktgen_run *run);
 #endif

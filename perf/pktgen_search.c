@@ -16,7 +16,8 @@ bool pktgen_search_step(struct pktgen_search *s, const struct pktgen_trial *tria
 {
 	const double reached = pktgen_sent_rate(trial), lost = (double)(trial->sent - trial->returned);
 	const double allowed = (double)trial->sent * s->loss_percent / 100;
-	const bool passed = trial->sent >= PACKETS_MIN && lost <= allowed, kept_up = trial->rate > 0 && reached >= trial->rate * KEPT_UP;
+	const bool passed = trial->sent >= PACKETS_MIN && lost <= allowed,
+		   kept_up = trial->rate > 0 && reached >= trial->rate * KEPT_UP;
 
 	s->trials++;
 	if (passed && reached > s->good) {

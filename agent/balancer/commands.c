@@ -8,7 +8,7 @@
 #include "agent/static/control.h"
 #include "dataplane/dataplane.h"
 
-#define BACKEND_HELP                                                                                      \
+#define BACKEND_HELP                                                                                     \
 	"\nBACKEND is its ADDRESS, or ADDRESS:PORT. The change applies to this node. It lasts until a\n" \
 	"reboot, or until the mesh file changes the same key.\n"
 

@@ -26,8 +26,7 @@ void check_io_close(const struct check_io *io, int *fd)
 	*fd = -1;
 }
 
-void check_attempt_finish(struct check_io *io, struct check_attempt *attempt,
-			  enum check_result result, const char *format, ...)
+void check_attempt_finish(struct check_io *io, struct check_attempt *attempt, enum check_result result, const char *format, ...)
 {
 	va_list arguments;
 
@@ -80,13 +79,11 @@ void check_attempt_finish_errno(struct check_io *io, struct check_attempt *attem
 	else if (number == EADDRNOTAVAIL || number == EAGAIN)
 		check_attempt_finish(io, attempt, CHECK_SKIPPED, "no free local port");
 	else
-		check_attempt_finish(io, attempt,
-				     is_shortage(number) ? CHECK_SKIPPED : CHECK_FAILED, "%c%s",
+		check_attempt_finish(io, attempt, is_shortage(number) ? CHECK_SKIPPED : CHECK_FAILED, "%c%s",
 				     tolower((unsigned char)text[0]), text + 1);
 }
 
-void check_attempt_finish_late(struct check_io *io, struct check_attempt *attempt,
-			       const char *missing)
+void check_attempt_finish_late(struct check_io *io, struct check_attempt *attempt, const char *missing)
 {
 	check_attempt_finish(io, attempt, CHECK_FAILED, "timeout: no %s within %gs", missing,
 			     attempt->plan->spec.timing.timeout_ms / 1000.0);
@@ -119,12 +116,9 @@ const char *check_attempt_mismatch(const struct check_attempt *attempt)
 	const char *answer = attempt->answer ? attempt->answer : "";
 	int rc;
 
-	if (request->expect.size &&
-	    !memmem(answer, attempt->answer_size, request->expect.bytes, request->expect.size))
+	if (request->expect.size && !memmem(answer, attempt->answer_size, request->expect.bytes, request->expect.size))
 		return "lacks the expected text";
-	rc = request->regex[0]
-		 ? check_pattern_match(attempt->plan->pattern, answer, attempt->answer_size)
-		 : 1;
+	rc = request->regex[0] ? check_pattern_match(attempt->plan->pattern, answer, attempt->answer_size) : 1;
 	if (rc < 0)
 		return "is too much work for the regex";
 	return rc ? NULL : "does not match the regex";

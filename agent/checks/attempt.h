@@ -44,20 +44,16 @@ struct check_io {
 enum check_owner { CHECK_OWNER_CALLER, CHECK_OWNER_SOCKET, CHECK_OWNER_HTTP, CHECK_OWNER_COMMAND };
 enum { CHECK_OWNER_BITS = 2, CHECK_OWNER_MASK = (1 << CHECK_OWNER_BITS) - 1 };
 
-int check_io_watch(const struct check_io *io, int operation, int fd, uint32_t events,
-		   uint64_t data);
+int check_io_watch(const struct check_io *io, int operation, int fd, uint32_t events, uint64_t data);
 /* A forked child may still hold the descriptor, so close alone would not end its events. */
 void check_io_close(const struct check_io *io, int *fd);
 
 /* Each of these three sets the result, frees the answer and queues the attempt as finished. */
-__attribute__((format(printf, 4, 5))) void check_attempt_finish(struct check_io *io,
-								struct check_attempt *attempt,
-								enum check_result result,
-								const char *format, ...);
+__attribute__((format(printf, 4, 5))) void check_attempt_finish(struct check_io *io, struct check_attempt *attempt,
+								enum check_result result, const char *format, ...);
 /* A failure or this node's trouble, by the errno of a socket. */
 void check_attempt_finish_errno(struct check_io *io, struct check_attempt *attempt, int number);
-void check_attempt_finish_late(struct check_io *io, struct check_attempt *attempt,
-			       const char *missing);
+void check_attempt_finish_late(struct check_io *io, struct check_attempt *attempt, const char *missing);
 
 /* Appends to the answer what fits into CHECK_ANSWER_BYTES_MAX. False: out of memory. */
 bool check_attempt_keep(struct check_attempt *attempt, const void *bytes, size_t size);

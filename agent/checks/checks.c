@@ -49,8 +49,7 @@ struct checks {
 	int64_t complain_ns; /* the earliest time for the next line about trouble */
 };
 
-__attribute__((format(printf, 2, 3))) static void say(const struct checks *checks,
-						      const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void say(const struct checks *checks, const char *format, ...)
 {
 	va_list arguments;
 	char line[512];
@@ -94,8 +93,7 @@ static void complain(struct checks *checks, const struct check_probe *probe, con
 
 static void read_clock(struct checks *checks)
 {
-	const int64_t expected =
-	    checks->armed_ns > checks->now_ns ? checks->armed_ns : checks->now_ns;
+	const int64_t expected = checks->armed_ns > checks->now_ns ? checks->armed_ns : checks->now_ns;
 
 	checks->now_ns = clock_steady_ns();
 	if (checks->now_ns - expected > STALL_NS)
@@ -120,8 +118,8 @@ static void save(struct checks *checks)
 	const int rc = check_verdicts_write(checks->options.run_dir, &checks->roster.verdicts);
 
 	if (rc < 0 && !checks->save_error)
-		say(checks, "cannot write %s/" CHECK_VERDICTS_FILE ": %s; health checks continue",
-		    checks->options.run_dir, strerror(-rc));
+		say(checks, "cannot write %s/" CHECK_VERDICTS_FILE ": %s; health checks continue", checks->options.run_dir,
+		    strerror(-rc));
 	checks->save_error = rc;
 	checks->state_unsaved &= rc < 0;
 	checks->saved_ns = checks->now_ns;
@@ -145,8 +143,8 @@ static void publish(struct checks *checks, const struct check_probe *probe, bool
 			continue;
 		checks->changed |= verdict->usable != up;
 		verdict->usable = up;
-		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text,
-		    check_state_names[probe->health.state], probe->health.reason);
+		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text, check_state_names[probe->health.state],
+		    probe->health.reason);
 	}
 	checks->state_unsaved |= changed;
 	save_within(checks, changed ? SAVE_STATE_NS : SAVE_COUNTERS_NS);
@@ -159,8 +157,7 @@ static void conclude(struct checks *checks, struct check_probe *probe)
 	int64_t wake_ns = probe->slot_ns;
 
 	/* The server may have tired of waiting for our request. */
-	if (attempt->result == CHECK_FAILED &&
-	    checks->stalled_ns - probe->stalled_ns > timeout_ns(probe) / 2) {
+	if (attempt->result == CHECK_FAILED && checks->stalled_ns - probe->stalled_ns > timeout_ns(probe) / 2) {
 		attempt->result = CHECK_SKIPPED;
 		strcpy(attempt->reason, "the daemon was stalled");
 	}
@@ -168,9 +165,7 @@ static void conclude(struct checks *checks, struct check_probe *probe)
 		complain(checks, probe, attempt->reason);
 		wake_ns = earlier(wake_ns, checks->now_ns + RETRY_NS);
 	}
-	publish(checks, probe,
-		check_probe_record(probe, clock_wall_ns() / NS_PER_MS,
-				   (uint32_t)earlier(duration_us, UINT32_MAX)));
+	publish(checks, probe, check_probe_record(probe, clock_wall_ns() / NS_PER_MS, (uint32_t)earlier(duration_us, UINT32_MAX)));
 	probe->phase = PROBE_IDLE;
 	checks->running--;
 	check_heap_move(&checks->heap, probe, wake_ns);
@@ -271,8 +266,7 @@ static void schedule_new(struct checks *checks, struct check_probe *probe, size_
 
 	probe->phase = PROBE_IDLE;
 	probe->wake_ns = checks->now_ns + (int64_t)(rank / FIRSTS_PER_TICK) * TICK_NS % interval;
-	probe->slot_ns =
-	    (probe->wake_ns / TICK_NS + 1 + (int64_t)scatter % (interval / TICK_NS)) * TICK_NS;
+	probe->slot_ns = (probe->wake_ns / TICK_NS + 1 + (int64_t)scatter % (interval / TICK_NS)) * TICK_NS;
 }
 
 /* Stops the probes that no server is linked to. */
@@ -396,8 +390,7 @@ int checks_open(const struct checks_options *options, struct checks **checks, st
 				.waiting_end = &made->waiting,
 				.armed_ns = INT64_MAX,
 				.save_ns = INT64_MAX};
-	if (made->epoll < 0 || made->timer < 0 ||
-	    epoll_ctl(made->epoll, EPOLL_CTL_ADD, made->timer, &event) ||
+	if (made->epoll < 0 || made->timer < 0 || epoll_ctl(made->epoll, EPOLL_CTL_ADD, made->timer, &event) ||
 	    !(made->runner = check_runner_open(made->epoll))) {
 		rc = -errno;
 		checks_close(made);
@@ -405,8 +398,8 @@ int checks_open(const struct checks_options *options, struct checks **checks, st
 	}
 	rc = check_verdicts_recover(options->run_dir, &made->roster.verdicts);
 	if (rc < 0)
-		say(made, "cannot read %s/" CHECK_VERDICTS_FILE ": %s; health checks start afresh",
-		    options->run_dir, strerror(-rc));
+		say(made, "cannot read %s/" CHECK_VERDICTS_FILE ": %s; health checks start afresh", options->run_dir,
+		    strerror(-rc));
 	*checks = made;
 	return 0;
 }
@@ -430,12 +423,10 @@ void checks_close(struct checks *checks)
 	free(checks);
 }
 
-int checks_set(struct checks *checks, const struct check_target *targets, size_t count,
-	       struct error *error)
+int checks_set(struct checks *checks, const struct check_target *targets, size_t count, struct error *error)
 {
 	struct check_roster made;
-	int rc = check_roster_make(&checks->pool, &checks->roster, targets, count,
-				   clock_wall_ns() / NS_PER_MS, &made, error);
+	int rc = check_roster_make(&checks->pool, &checks->roster, targets, count, clock_wall_ns() / NS_PER_MS, &made, error);
 
 	if (rc < 0)
 		return rc;
@@ -455,13 +446,10 @@ int checks_validate(const struct check_spec *spec, struct error *error)
 	return spec ? check_request_validate(&spec->request, error) : 0;
 }
 
-bool checks_usable(const struct checks *checks, const char *service, struct ip_address address,
-		   uint16_t port)
+bool checks_usable(const struct checks *checks, const char *service, struct ip_address address, uint16_t port)
 {
-	const struct check_roster *roster =
-	    checks->staged.links ? &checks->staged : &checks->roster;
-	const struct check_verdict *verdict =
-	    check_verdicts_find(&roster->verdicts, service, address, port);
+	const struct check_roster *roster = checks->staged.links ? &checks->staged : &checks->roster;
+	const struct check_verdict *verdict = check_verdicts_find(&roster->verdicts, service, address, port);
 
 	return !verdict || verdict->usable;
 }

@@ -44,8 +44,7 @@ void checks_close(struct checks *checks);
  * checks_usable answers for the new set at once, but the old set ends only in the next checks_work.
  * Until then another checks_set, or checks_revert, loses no verdict.
  */
-int checks_set(struct checks *checks, const struct check_target *targets, size_t count,
-	       struct error *error);
+int checks_set(struct checks *checks, const struct check_target *targets, size_t count, struct error *error);
 /* Takes back every checks_set since the last checks_work. */
 void checks_revert(struct checks *checks);
 
@@ -53,8 +52,7 @@ void checks_revert(struct checks *checks);
 int checks_validate(const struct check_spec *spec, struct error *error);
 
 /* Whether the server may take new connections. True for a server that is not in the set. */
-bool checks_usable(const struct checks *checks, const char *service, struct ip_address address,
-		   uint16_t port);
+bool checks_usable(const struct checks *checks, const char *service, struct ip_address address, uint16_t port);
 /* The same for all servers of a service. The list is borrowed until the next call that changes the checks. */
 struct check_verdicts checks_verdicts_of(const struct checks *checks, const char *service);
 

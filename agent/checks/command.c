@@ -55,25 +55,21 @@ static void reset_process(void)
 
 static _Noreturn void run_child(const struct launch *launch, int output, int status)
 {
-	const char *const environment[] = {
-	    "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-	    launch->address,
-	    launch->port,
-	    launch->name,
-	    launch->home,
-	    NULL};
+	const char *const environment[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+					   launch->address,
+					   launch->port,
+					   launch->name,
+					   launch->home,
+					   NULL};
 	int number;
 
 	close(STDIN_FILENO);
 	/* A change of user clears the signal for the parent's death, so that comes last. */
-	if (setsid() >= 0 && open("/dev/null", O_RDONLY) == STDIN_FILENO &&
-	    dup2(output, STDOUT_FILENO) >= 0 && dup2(output, STDERR_FILENO) >= 0 &&
-	    !fcntl(STDOUT_FILENO, F_SETFL, 0) && !close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) &&
-	    !chdir("/") && check_user_become(launch->user) && !prctl(PR_SET_PDEATHSIG, SIGKILL) &&
-	    getppid() == launch->parent) {
+	if (setsid() >= 0 && open("/dev/null", O_RDONLY) == STDIN_FILENO && dup2(output, STDOUT_FILENO) >= 0 &&
+	    dup2(output, STDERR_FILENO) >= 0 && !fcntl(STDOUT_FILENO, F_SETFL, 0) && !close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) &&
+	    !chdir("/") && check_user_become(launch->user) && !prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == launch->parent) {
 		reset_process();
-		execve(launch->arguments[0], (char *const *)launch->arguments,
-		       (char *const *)environment);
+		execve(launch->arguments[0], (char *const *)launch->arguments, (char *const *)environment);
 	}
 	number = errno;
 	(void)!write(status, &number, sizeof(number));
@@ -98,8 +94,7 @@ static void release(struct check_commands *commands, struct check_process *proce
 
 static int spawn(struct check_commands *commands, struct check_process *process)
 {
-	const uint64_t data =
-	    (uint64_t)(process - commands->processes) << CHECK_OWNER_BITS | CHECK_OWNER_COMMAND;
+	const uint64_t data = (uint64_t)(process - commands->processes) << CHECK_OWNER_BITS | CHECK_OWNER_COMMAND;
 	AUTO_FD int output = -1;
 	AUTO_FD int status = -1;
 	struct launch launch;
@@ -123,16 +118,15 @@ static int spawn(struct check_commands *commands, struct check_process *process)
 	if (process->pidfd < 0)
 		return -errno;
 	rc = check_io_watch(commands->io, EPOLL_CTL_ADD, process->pidfd, EPOLLIN, data);
-	return rc < 0 ? rc
-		      : check_io_watch(commands->io, EPOLL_CTL_ADD, process->output, EPOLLIN, data);
+	return rc < 0 ? rc : check_io_watch(commands->io, EPOLL_CTL_ADD, process->output, EPOLLIN, data);
 }
 
 static void not_started(struct check_io *io, struct check_attempt *attempt, int number)
 {
 	const struct check_request *request = &attempt->plan->spec.request;
 
-	check_attempt_finish(io, attempt, CHECK_SKIPPED, "cannot run %.60s as %s: %s",
-			     (const char *)request->command.bytes, request->user, strerror(number));
+	check_attempt_finish(io, attempt, CHECK_SKIPPED, "cannot run %.60s as %s: %s", (const char *)request->command.bytes,
+			     request->user, strerror(number));
 }
 
 void check_command_start(struct check_commands *commands, struct check_attempt *attempt)
@@ -142,8 +136,7 @@ void check_command_start(struct check_commands *commands, struct check_attempt *
 
 	while (process->pid)
 		process++;
-	*process =
-	    (struct check_process){.attempt = attempt, .pidfd = -1, .output = -1, .status = -1};
+	*process = (struct check_process){.attempt = attempt, .pidfd = -1, .output = -1, .status = -1};
 	attempt->process = process;
 	commands->count++;
 	rc = spawn(commands, process);
@@ -183,10 +176,8 @@ static void judge(struct check_io *io, struct check_process *process, const sigi
 	if (read(process->status, &number, sizeof(number)) == sizeof(number))
 		not_started(io, process->attempt, number);
 	else
-		check_attempt_finish(io, process->attempt,
-				     exited && !end->si_status ? CHECK_PASSED : CHECK_FAILED,
-				     "%s %d%s%.*s", exited ? "exit status" : "killed by signal",
-				     end->si_status, length ? ": " : "", length, line);
+		check_attempt_finish(io, process->attempt, exited && !end->si_status ? CHECK_PASSED : CHECK_FAILED, "%s %d%s%.*s",
+				     exited ? "exit status" : "killed by signal", end->si_status, length ? ": " : "", length, line);
 }
 
 void check_command_ready(struct check_commands *commands, size_t index)
@@ -230,8 +221,7 @@ void check_commands_close(struct check_commands *commands)
 
 		if (!process->pid)
 			continue;
-		poll(&(struct pollfd){process->pidfd, POLLIN, 0}, 1,
-		     left_ms > 0 ? (int)left_ms : 0);
+		poll(&(struct pollfd){process->pidfd, POLLIN, 0}, 1, left_ms > 0 ? (int)left_ms : 0);
 		waitpid(process->pid, NULL, WNOHANG);
 		release(commands, process);
 	}

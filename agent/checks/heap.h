@@ -15,8 +15,7 @@ static inline void check_heap_place(struct check_heap *heap, struct check_probe 
 	probe->heap_index = at;
 }
 
-static inline void check_heap_move(struct check_heap *heap, struct check_probe *probe,
-				   int64_t wake_ns)
+static inline void check_heap_move(struct check_heap *heap, struct check_probe *probe, int64_t wake_ns)
 {
 	struct check_probe **probes = heap->probes;
 	size_t at = probe->heap_index;
@@ -24,8 +23,7 @@ static inline void check_heap_move(struct check_heap *heap, struct check_probe *
 	for (; at && probes[(at - 1) / 2]->wake_ns > wake_ns; at = (at - 1) / 2)
 		check_heap_place(heap, probes[(at - 1) / 2], at);
 	for (size_t child; (child = 2 * at + 1) < heap->count; at = child) {
-		child +=
-		    child + 1 < heap->count && probes[child + 1]->wake_ns < probes[child]->wake_ns;
+		child += child + 1 < heap->count && probes[child + 1]->wake_ns < probes[child]->wake_ns;
 		if (probes[child]->wake_ns >= wake_ns)
 			break;
 		check_heap_place(heap, probes[child], at);

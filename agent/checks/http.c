@@ -13,12 +13,25 @@
 
 enum { HEADER_BYTES_MAX = 65536 };
 
-#define FUNCTIONS(X) \
-	X(easy_cleanup) X(easy_getinfo) X(easy_init) X(easy_setopt) X(easy_strerror) \
-	X(global_cleanup) X(global_init) X(multi_add_handle) X(multi_assign) X(multi_cleanup) \
-	X(multi_info_read) X(multi_init) X(multi_remove_handle) X(multi_setopt) X(multi_socket_action) \
-	X(slist_append) X(slist_free_all)
-#define POINTER(name) __typeof__(curl_##name) *(name);
+#define FUNCTIONS(X)           \
+	X(easy_cleanup)        \
+	X(easy_getinfo)        \
+	X(easy_init)           \
+	X(easy_setopt)         \
+	X(easy_strerror)       \
+	X(global_cleanup)      \
+	X(global_init)         \
+	X(multi_add_handle)    \
+	X(multi_assign)        \
+	X(multi_cleanup)       \
+	X(multi_info_read)     \
+	X(multi_init)          \
+	X(multi_remove_handle) \
+	X(multi_setopt)        \
+	X(multi_socket_action) \
+	X(slist_append)        \
+	X(slist_free_all)
+#define POINTER(name)  __typeof__(curl_##name) *(name);
 #define FUNCTION(name) {"curl_" #name, &curl.name},
 
 static struct {
@@ -55,8 +68,7 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *context, void
 		return 0;
 	}
 	rc = check_io_watch(http->io, known ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd,
-			    (what & CURL_POLL_IN ? EPOLLIN : 0) |
-				(what & CURL_POLL_OUT ? EPOLLOUT : 0),
+			    (what & CURL_POLL_IN ? EPOLLIN : 0) | (what & CURL_POLL_OUT ? EPOLLOUT : 0),
 			    (uint64_t)fd << CHECK_OWNER_BITS | CHECK_OWNER_HTTP);
 	if (rc == 0)
 		curl.multi_assign(http->multi, fd, http);
@@ -203,8 +215,7 @@ static bool set_options(struct check_attempt *attempt)
 	curl.easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
 	curl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
 	curl.easy_setopt(easy, CURLOPT_WRITEDATA, attempt);
-	return !curl.easy_setopt(easy, CURLOPT_PROXY, "") && set_destination(attempt) &&
-	       set_request(transfer, request) &&
+	return !curl.easy_setopt(easy, CURLOPT_PROXY, "") && set_destination(attempt) && set_request(transfer, request) &&
 	       (request->type == CHECK_HTTP || set_tls(easy, request));
 }
 
@@ -233,8 +244,7 @@ static void judge_response(struct check_io *io, struct check_attempt *attempt)
 	if (!check_status_passes(&attempt->plan->spec.request, status))
 		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld", status);
 	else if (mismatch)
-		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld, but the body %s",
-				     status, mismatch);
+		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld, but the body %s", status, mismatch);
 	else
 		check_attempt_finish(io, attempt, CHECK_PASSED, "status %ld", status);
 }
@@ -242,8 +252,7 @@ static void judge_response(struct check_io *io, struct check_attempt *attempt)
 static void judge(struct check_io *io, struct check_attempt *attempt, CURLcode code)
 {
 	const struct check_transfer *transfer = attempt->transfer;
-	const bool ours = code == CURLE_OUT_OF_MEMORY || code == CURLE_FAILED_INIT ||
-			  code == CURLE_SSL_CACERT_BADFILE;
+	const bool ours = code == CURLE_OUT_OF_MEMORY || code == CURLE_FAILED_INIT || code == CURLE_SSL_CACERT_BADFILE;
 	long number = 0;
 
 	curl.easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &number);
@@ -259,8 +268,7 @@ static void judge(struct check_io *io, struct check_attempt *attempt, CURLcode c
 		check_attempt_finish(io, attempt, CHECK_FAILED, "the reply is not HTTP");
 	else
 		check_attempt_finish(io, attempt, ours ? CHECK_SKIPPED : CHECK_FAILED, "%s",
-				     transfer->message[0] ? transfer->message
-							  : curl.easy_strerror(code));
+				     transfer->message[0] ? transfer->message : curl.easy_strerror(code));
 }
 
 static void act(struct check_http *http, curl_socket_t fd, int events)
@@ -299,8 +307,8 @@ void check_http_start(struct check_http *http, struct check_attempt *attempt)
 	struct check_transfer *transfer = calloc(1, sizeof(*transfer));
 
 	attempt->transfer = transfer;
-	if (transfer && (http->multi || open_multi(http)) && (transfer->easy = curl.easy_init()) &&
-	    set_options(attempt) && !curl.multi_add_handle(http->multi, transfer->easy))
+	if (transfer && (http->multi || open_multi(http)) && (transfer->easy = curl.easy_init()) && set_options(attempt) &&
+	    !curl.multi_add_handle(http->multi, transfer->easy))
 		return;
 	release(http, attempt);
 	check_attempt_finish_errno(http->io, attempt, ENOMEM);
@@ -309,8 +317,7 @@ void check_http_start(struct check_http *http, struct check_attempt *attempt)
 void check_http_ready(struct check_http *http, int fd, uint32_t events)
 {
 	act(http, fd,
-	    (events & (EPOLLIN | EPOLLERR | EPOLLHUP) ? CURL_CSELECT_IN : 0) |
-		(events & EPOLLOUT ? CURL_CSELECT_OUT : 0));
+	    (events & (EPOLLIN | EPOLLERR | EPOLLHUP) ? CURL_CSELECT_IN : 0) | (events & EPOLLOUT ? CURL_CSELECT_OUT : 0));
 }
 
 void check_http_tick(struct check_http *http)

@@ -24,8 +24,7 @@ static int compile(const char *text, uint32_t options, pcre2_code **code, struct
 	int number;
 
 	pcre2_code_free(*code);
-	*code =
-	    pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED, options, &number, &offset, NULL);
+	*code = pcre2_compile((PCRE2_SPTR)text, PCRE2_ZERO_TERMINATED, options, &number, &offset, NULL);
 	if (*code)
 		return 0;
 	pcre2_get_error_message(number, message, sizeof(message));
@@ -39,8 +38,7 @@ int check_pattern_compile(const char *text, struct check_pattern **pattern, stru
 	char anchored[CHECK_TEXT_SIZE + 32];
 	int rc;
 
-	if (!made || !(made->limits = pcre2_match_context_create(NULL)) ||
-	    !(made->match = pcre2_match_data_create(1, NULL))) {
+	if (!made || !(made->limits = pcre2_match_context_create(NULL)) || !(made->match = pcre2_match_data_create(1, NULL))) {
 		check_pattern_free(made);
 		return error_set(error, -ENOMEM, "out of memory");
 	}
@@ -69,8 +67,7 @@ void check_pattern_free(struct check_pattern *pattern)
 
 int check_pattern_match(struct check_pattern *pattern, const char *bytes, size_t size)
 {
-	const int rc = pcre2_match(pattern->code, (PCRE2_SPTR)bytes, size, 0, 0, pattern->match,
-				   pattern->limits);
+	const int rc = pcre2_match(pattern->code, (PCRE2_SPTR)bytes, size, 0, 0, pattern->match, pattern->limits);
 
 	if (rc >= 0 || rc == PCRE2_ERROR_NOMATCH)
 		return rc >= 0;

@@ -20,20 +20,14 @@ static int resolve_user(const char *name, struct check_user *user, struct error 
 	int rc = getpwnam_r(name, &entry, strings, sizeof(strings), &found);
 
 	if (rc)
-		return error_set(error, -rc, "cannot look up the check's user %s: %s", name,
-				 strerror(rc));
+		return error_set(error, -rc, "cannot look up the check's user %s: %s", name, strerror(rc));
 	if (!found)
-		return error_set(error, -ENOENT,
-				 "the check's user %s does not exist; add it, or set \"user\"",
-				 name);
-	*user = (struct check_user){
-	    .uid = entry.pw_uid, .gid = entry.pw_gid, .group_count = CHECK_GROUPS_MAX};
+		return error_set(error, -ENOENT, "the check's user %s does not exist; add it, or set \"user\"", name);
+	*user = (struct check_user){.uid = entry.pw_uid, .gid = entry.pw_gid, .group_count = CHECK_GROUPS_MAX};
 	snprintf(user->home, sizeof(user->home), "%s", entry.pw_dir);
 	if (getgrouplist(name, entry.pw_gid, user->groups, &user->group_count) < 0)
-		return error_set(
-		    error, -E2BIG,
-		    "the check's user %s is in more than %d groups; set another \"user\"", name,
-		    CHECK_GROUPS_MAX);
+		return error_set(error, -E2BIG, "the check's user %s is in more than %d groups; set another \"user\"", name,
+				 CHECK_GROUPS_MAX);
 	return 0;
 }
 
@@ -42,17 +36,13 @@ static int require_file(const char *noun, const char *path, int mode, struct err
 	struct stat status;
 
 	if (stat(path, &status) || access(path, mode))
-		return error_set(error, -errno,
-				 "the check's %s %s: %s; correct its path or its mode", noun, path,
-				 strerror(errno));
+		return error_set(error, -errno, "the check's %s %s: %s; correct its path or its mode", noun, path, strerror(errno));
 	if (!S_ISREG(status.st_mode))
-		return error_set(error, -EINVAL,
-				 "the check's %s %s is not a file; correct its path", noun, path);
+		return error_set(error, -EINVAL, "the check's %s %s is not a file; correct its path", noun, path);
 	return 0;
 }
 
-static int resolve(const struct check_request *request, struct check_user *user,
-		   struct error *error)
+static int resolve(const struct check_request *request, struct check_user *user, struct error *error)
 {
 	int rc = request->type == CHECK_HTTP || request->type == CHECK_HTTPS ? check_http_load(error) : 0;
 
@@ -71,13 +61,11 @@ bool check_user_become(const struct check_user *user)
 	if (user->uid == geteuid())
 		return true;
 	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-	return !setgroups((size_t)user->group_count, user->groups) && !setgid(user->gid) &&
-	       !setuid(user->uid);
+	return !setgroups((size_t)user->group_count, user->groups) && !setgid(user->gid) && !setuid(user->uid);
 }
 
 /* A script below /root is the usual mistake. Only root can ask on behalf of another user. */
-static int require_permission(const struct check_request *request, const struct check_user *user,
-			      struct error *error)
+static int require_permission(const struct check_request *request, const struct check_user *user, struct error *error)
 {
 	const char *program = (const char *)request->command.bytes;
 	int status = 0;
@@ -88,14 +76,12 @@ static int require_permission(const struct check_request *request, const struct 
 	child = fork();
 	if (child == 0)
 		_exit(check_user_become(user) && !access(program, X_OK) ? 0 : errno);
-	if (child < 0 || waitpid(child, &status, 0) < 0 || !WIFEXITED(status) ||
-	    !WEXITSTATUS(status))
+	if (child < 0 || waitpid(child, &status, 0) < 0 || !WIFEXITED(status) || !WEXITSTATUS(status))
 		return 0;
-	return error_set(
-	    error, -WEXITSTATUS(status),
-	    "the check's user %s cannot run %s: %s; move the program, change its mode, or set "
-	    "\"user\"",
-	    request->user, program, strerror(WEXITSTATUS(status)));
+	return error_set(error, -WEXITSTATUS(status),
+			 "the check's user %s cannot run %s: %s; move the program, change its mode, or set "
+			 "\"user\"",
+			 request->user, program, strerror(WEXITSTATUS(status)));
 }
 
 int check_request_validate(const struct check_request *request, struct error *error)
@@ -145,8 +131,7 @@ static int add(void **plans, struct check_plan *plan, struct error *error)
 	return error_set(error, -ENOMEM, "out of memory");
 }
 
-int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan,
-		   struct error *error)
+int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan, struct error *error)
 {
 	AUTO_FREE struct check_plan *made = calloc(1, sizeof(*made));
 	struct check_plan **known;

@@ -32,8 +32,7 @@ bool check_user_become(const struct check_user *user);
 int check_request_validate(const struct check_request *request, struct error *error);
 
 /* Finds or adds the plan in `plans`, a tree of tsearch(3), and takes a reference. */
-int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan,
-		   struct error *error);
+int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan, struct error *error);
 void check_plan_put(void **plans, struct check_plan *plan);
 
 /* Identifies the request at a destination, whatever its timing. */

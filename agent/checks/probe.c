@@ -3,14 +3,12 @@
 
 #include <string.h>
 
-void check_probe_inherit(struct check_probe *probe, const struct check_health *health,
-			 int64_t now_ms)
+void check_probe_inherit(struct check_probe *probe, const struct check_health *health, int64_t now_ms)
 {
 	const struct check_timing *timing = &probe->attempt.plan->spec.timing;
 
 	probe->health = *health;
-	probe->stale = now_ms - health->checked_ms >
-		       (int64_t)timing->interval_ms * timing->fall + timing->timeout_ms;
+	probe->stale = now_ms - health->checked_ms > (int64_t)timing->interval_ms * timing->fall + timing->timeout_ms;
 }
 
 bool check_probe_record(struct check_probe *probe, int64_t now_ms, uint32_t duration_us)
@@ -33,8 +31,7 @@ bool check_probe_record(struct check_probe *probe, int64_t now_ms, uint32_t dura
 	health->failures += seen == CHECK_DOWN;
 	health->checked_ms = now_ms;
 	health->duration_us = duration_us;
-	if (seen != before && !decides &&
-	    ++health->streak < (seen == CHECK_UP ? timing->rise : timing->fall))
+	if (seen != before && !decides && ++health->streak < (seen == CHECK_UP ? timing->rise : timing->fall))
 		return false;
 	health->streak = 0;
 	memcpy(health->reason, attempt->reason, sizeof(health->reason));

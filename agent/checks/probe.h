@@ -23,8 +23,7 @@ struct check_probe {
 };
 
 /* Takes over a verdict about the same request and destination. */
-void check_probe_inherit(struct check_probe *probe, const struct check_health *health,
-			 int64_t now_ms);
+void check_probe_inherit(struct check_probe *probe, const struct check_health *health, int64_t now_ms);
 /* Counts the attempt's result by rise and fall. True: the state has changed. */
 bool check_probe_record(struct check_probe *probe, int64_t now_ms, uint32_t duration_us);
 #endif

@@ -42,8 +42,7 @@ static int by_server(const void *a, const void *b)
 
 static int by_digest(const void *a, const void *b)
 {
-	return compare((*(const struct check_verdict *const *)a)->digest,
-		       (*(const struct check_verdict *const *)b)->digest);
+	return compare((*(const struct check_verdict *const *)a)->digest, (*(const struct check_verdict *const *)b)->digest);
 }
 
 /* A probe begins with its attempt. */
@@ -56,47 +55,40 @@ static int by_destination(const void *one, const void *other)
 	return ip_address_compare(a->address, b->address) ?: compare(a->port, b->port);
 }
 
-static const struct check_verdict *previous(const struct check_verdicts *before,
-					    const struct check_server *server)
+static const struct check_verdict *previous(const struct check_verdicts *before, const struct check_server *server)
 {
 	return check_verdicts_find(before, server->service, server->address, server->port);
 }
 
 /* The server's own verdict about this request, else that of another service. */
-static void inherit(const struct builder *builder, const struct check_server *server,
-		    struct check_probe *probe)
+static void inherit(const struct builder *builder, const struct check_server *server, struct check_probe *probe)
 {
 	const struct check_verdict *own = previous(builder->before, server);
 	const struct check_verdict *key = &(struct check_verdict){.digest = probe->digest};
 	const struct check_verdict **found =
 	    own && own->digest == probe->digest
 		? &own
-		: bsearch(&key, builder->by_digest, builder->before->count, sizeof(void *),
-			  by_digest);
+		: bsearch(&key, builder->by_digest, builder->before->count, sizeof(void *), by_digest);
 
 	if (found && (*found)->type != CHECK_NONE)
 		check_probe_inherit(probe, &(*found)->health, builder->now_ms);
 	else
-		probe->health =
-		    (struct check_health){.state = CHECK_PENDING, .since_ms = builder->now_ms};
+		probe->health = (struct check_health){.state = CHECK_PENDING, .since_ms = builder->now_ms};
 }
 
 static struct check_attempt attempt_of(const struct check_target *target, struct check_plan *plan)
 {
 	const struct check_request *request = &target->spec->request;
-	struct check_attempt attempt = {
-	    .plan = plan, .address = target->spec->address, .port = request->port};
+	struct check_attempt attempt = {.plan = plan, .address = target->spec->address, .port = request->port};
 
 	if (!ip_address_is_set(attempt.address))
-		attempt.address =
-		    ip_address_is_set(target->real_address) ? target->real_address : target->address;
+		attempt.address = ip_address_is_set(target->real_address) ? target->real_address : target->address;
 	if (!attempt.port)
 		attempt.port = target->real_port ? target->real_port : target->port;
 	return attempt;
 }
 
-static int get_probe(struct builder *builder, const struct candidate *candidate,
-		     struct check_probe **probe, struct error *error)
+static int get_probe(struct builder *builder, const struct candidate *candidate, struct check_probe **probe, struct error *error)
 {
 	struct check_pool *pool = builder->pool;
 	struct check_probe *made, **known;
@@ -107,8 +99,8 @@ static int get_probe(struct builder *builder, const struct candidate *candidate,
 		struct error cause;
 
 		if (check_plan_get(&pool->plans, candidate->target->spec, &plan, &cause))
-			return error_set(error, cause.code, "%s: %.300s",
-					 check_server_text(&candidate->server).text, cause.message);
+			return error_set(error, cause.code, "%s: %.300s", check_server_text(&candidate->server).text,
+					 cause.message);
 		check_plan_put(&pool->plans, builder->plan);
 		builder->spec = candidate->target->spec;
 		builder->plan = plan;
@@ -123,9 +115,7 @@ static int get_probe(struct builder *builder, const struct candidate *candidate,
 	made = malloc(sizeof(*made));
 	if (made)
 		*made = (struct check_probe){
-		    .attempt = attempt,
-		    .digest = check_plan_digest(attempt.plan, attempt.address, attempt.port),
-		    .references = 1};
+		    .attempt = attempt, .digest = check_plan_digest(attempt.plan, attempt.address, attempt.port), .references = 1};
 	if (!made || !tsearch(made, &pool->probes, by_destination)) {
 		free(made);
 		return error_set(error, -ENOMEM, "out of memory");
@@ -136,18 +126,15 @@ static int get_probe(struct builder *builder, const struct candidate *candidate,
 	return 0;
 }
 
-static int add_server(struct builder *builder, const struct candidate *candidate,
-		      struct check_roster *roster, struct error *error)
+static int add_server(struct builder *builder, const struct candidate *candidate, struct check_roster *roster, struct error *error)
 {
 	struct check_verdict *verdict = &roster->verdicts.list[roster->verdicts.count];
 	struct check_probe **probe = &roster->links[roster->verdicts.count].probe;
 	const struct check_spec *spec = candidate->target->spec;
 	int rc;
 
-	if (roster->verdicts.count &&
-	    !check_server_compare(&verdict[-1].server, &candidate->server))
-		return error_set(error, -EINVAL, "%s is listed twice; remove one",
-				 check_server_text(&candidate->server).text);
+	if (roster->verdicts.count && !check_server_compare(&verdict[-1].server, &candidate->server))
+		return error_set(error, -EINVAL, "%s is listed twice; remove one", check_server_text(&candidate->server).text);
 	*verdict = (struct check_verdict){.server = candidate->server, .usable = true};
 	roster->verdicts.count++;
 	if (!spec || spec->request.type == CHECK_NONE)
@@ -166,8 +153,7 @@ static int add_server(struct builder *builder, const struct candidate *candidate
  * Until its first result a known server stays as it was. A new one waits if the service has a
  * known server to rely on; otherwise waiting would only refuse clients. Returns the next service.
  */
-static struct check_verdict *admit_pending(const struct check_verdicts *before,
-					   struct check_verdict *first,
+static struct check_verdict *admit_pending(const struct check_verdicts *before, struct check_verdict *first,
 					   const struct check_verdict *last)
 {
 	struct check_verdict *end = first;
@@ -186,8 +172,8 @@ static struct check_verdict *admit_pending(const struct check_verdicts *before,
 	return end;
 }
 
-static int build(struct builder *builder, const struct candidate *candidates, size_t count,
-		 struct check_roster *roster, struct error *error)
+static int build(struct builder *builder, const struct candidate *candidates, size_t count, struct check_roster *roster,
+		 struct error *error)
 {
 	const struct check_verdicts *before = builder->before;
 	struct check_verdict *list = roster->verdicts.list;
@@ -204,17 +190,13 @@ static int build(struct builder *builder, const struct candidate *candidates, si
 	return rc;
 }
 
-int check_roster_make(struct check_pool *pool, const struct check_roster *before,
-		      const struct check_target *targets, size_t count, int64_t now_ms,
-		      struct check_roster *roster, struct error *error)
+int check_roster_make(struct check_pool *pool, const struct check_roster *before, const struct check_target *targets, size_t count,
+		      int64_t now_ms, struct check_roster *roster, struct error *error)
 {
 	AUTO_FREE struct candidate *candidates = calloc(count + 1, sizeof(*candidates));
-	AUTO_FREE const struct check_verdict **index =
-	    calloc(before->verdicts.count + 1, sizeof(void *));
-	struct builder builder = {
-	    .pool = pool, .before = &before->verdicts, .by_digest = index, .now_ms = now_ms};
-	struct check_roster made = {.verdicts.list =
-					calloc(count + 1, sizeof(struct check_verdict)),
+	AUTO_FREE const struct check_verdict **index = calloc(before->verdicts.count + 1, sizeof(void *));
+	struct builder builder = {.pool = pool, .before = &before->verdicts, .by_digest = index, .now_ms = now_ms};
+	struct check_roster made = {.verdicts.list = calloc(count + 1, sizeof(struct check_verdict)),
 				    .links = calloc(count + 1, sizeof(struct check_link)),
 				    .heap = calloc(count + 1, sizeof(void *))};
 	int rc;
@@ -224,10 +206,8 @@ int check_roster_make(struct check_pool *pool, const struct check_roster *before
 		return error_set(error, -ENOMEM, "out of memory");
 	}
 	for (size_t i = 0; i < count; i++) {
-		candidates[i] = (struct candidate){
-		    {.address = targets[i].address, .port = targets[i].port}, &targets[i]};
-		snprintf(candidates[i].server.service, CHECK_SERVICE_SIZE, "%s",
-			 targets[i].service);
+		candidates[i] = (struct candidate){{.address = targets[i].address, .port = targets[i].port}, &targets[i]};
+		snprintf(candidates[i].server.service, CHECK_SERVICE_SIZE, "%s", targets[i].service);
 	}
 	qsort(candidates, count, sizeof(*candidates), by_server);
 	rc = build(&builder, candidates, count, &made, error);

@@ -23,9 +23,8 @@ struct check_roster {
 };
 
 /* Changes no probe of `before`. */
-int check_roster_make(struct check_pool *pool, const struct check_roster *before,
-		      const struct check_target *targets, size_t count, int64_t now_ms,
-		      struct check_roster *roster, struct error *error);
+int check_roster_make(struct check_pool *pool, const struct check_roster *before, const struct check_target *targets, size_t count,
+		      int64_t now_ms, struct check_roster *roster, struct error *error);
 /* Frees the probes that no other roster has; their attempts must not be running. */
 void check_roster_free(struct check_pool *pool, struct check_roster *roster);
 

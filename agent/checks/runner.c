@@ -84,12 +84,10 @@ bool check_runner_poll(struct check_runner *runner)
 
 		switch (data & CHECK_OWNER_MASK) {
 		case CHECK_OWNER_SOCKET:
-			check_socket_ready(
-			    &runner->io, (void *)((char *)events[i].data.ptr - CHECK_OWNER_SOCKET));
+			check_socket_ready(&runner->io, (void *)((char *)events[i].data.ptr - CHECK_OWNER_SOCKET));
 			break;
 		case CHECK_OWNER_HTTP:
-			check_http_ready(&runner->http, (int)(data >> CHECK_OWNER_BITS),
-					 events[i].events);
+			check_http_ready(&runner->http, (int)(data >> CHECK_OWNER_BITS), events[i].events);
 			break;
 		case CHECK_OWNER_COMMAND:
 			check_command_ready(&runner->commands, data >> CHECK_OWNER_BITS);

@@ -37,8 +37,8 @@ static int udp_socket(int family)
 	return fd;
 }
 
-static void finish(struct check_io *io, struct check_attempt *attempt, enum check_result result,
-		   const char *subject, const char *predicate)
+static void finish(struct check_io *io, struct check_attempt *attempt, enum check_result result, const char *subject,
+		   const char *predicate)
 {
 	check_io_close(io, &attempt->socket.fd);
 	check_attempt_finish(io, attempt, result, "%s%s", subject, predicate);
@@ -50,24 +50,20 @@ static void fail(struct check_io *io, struct check_attempt *attempt, int number)
 	check_attempt_finish_errno(io, attempt, number);
 }
 
-static void watch(struct check_io *io, struct check_attempt *attempt, int operation,
-		  uint32_t events)
+static void watch(struct check_io *io, struct check_attempt *attempt, int operation, uint32_t events)
 {
-	const int rc = check_io_watch(io, operation, attempt->socket.fd, events,
-				      (uintptr_t)attempt | CHECK_OWNER_SOCKET);
+	const int rc = check_io_watch(io, operation, attempt->socket.fd, events, (uintptr_t)attempt | CHECK_OWNER_SOCKET);
 
 	if (rc < 0)
 		fail(io, attempt, -rc);
 }
 
 /* RFC 1035, section 4.1: one question, recursion desired. */
-static size_t dns_query(const struct check_request *request, uint16_t id,
-			uint8_t query[DNS_QUERY_SIZE])
+static size_t dns_query(const struct check_request *request, uint16_t id, uint8_t query[DNS_QUERY_SIZE])
 {
 	uint8_t *at = query + NS_HFIXEDSZ;
 
-	memcpy(query, (uint8_t[NS_HFIXEDSZ]){(uint8_t)(id >> 8), (uint8_t)id, 1, 0, 0, 1},
-	       NS_HFIXEDSZ);
+	memcpy(query, (uint8_t[NS_HFIXEDSZ]){(uint8_t)(id >> 8), (uint8_t)id, 1, 0, 0, 1}, NS_HFIXEDSZ);
 	for (const char *label = request->name; *label && *label != '.';) {
 		const size_t length = strcspn(label, ".");
 
@@ -75,26 +71,19 @@ static size_t dns_query(const struct check_request *request, uint16_t id,
 		at = mempcpy(at, label, length);
 		label += length + (label[length] == '.');
 	}
-	at = mempcpy(
-	    at,
-	    (uint8_t[]){0, (uint8_t)(request->record >> 8), (uint8_t)request->record, 0, ns_c_in},
-	    1 + NS_QFIXEDSZ);
+	at = mempcpy(at, (uint8_t[]){0, (uint8_t)(request->record >> 8), (uint8_t)request->record, 0, ns_c_in}, 1 + NS_QFIXEDSZ);
 	return (size_t)(at - query);
 }
 
 /* Only the header counts. Other datagrams than the response are ignored. */
-static void dns_response(struct check_io *io, struct check_attempt *attempt, const uint8_t *bytes,
-			 size_t size)
+static void dns_response(struct check_io *io, struct check_attempt *attempt, const uint8_t *bytes, size_t size)
 {
-	static const char *const codes[16] = {"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN",
-					      "NOTIMP",  "REFUSED", "YXDOMAIN", "YXRRSET",
-					      "NXRRSET", "NOTAUTH", "NOTZONE",  "11",
-					      "12",      "13",      "14",       "15"};
+	static const char *const codes[16] = {"NOERROR",  "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP",  "REFUSED",
+					      "YXDOMAIN", "YXRRSET", "NXRRSET",  "NOTAUTH",  "NOTZONE", "11",
+					      "12",       "13",      "14",       "15"};
 
-	if (size >= NS_HFIXEDSZ && (bytes[0] << 8 | bytes[1]) == attempt->socket.dns_id &&
-	    bytes[2] & 0x80)
-		finish(io, attempt, bytes[3] & 15 ? CHECK_FAILED : CHECK_PASSED, "response code ",
-		       codes[bytes[3] & 15]);
+	if (size >= NS_HFIXEDSZ && (bytes[0] << 8 | bytes[1]) == attempt->socket.dns_id && bytes[2] & 0x80)
+		finish(io, attempt, bytes[3] & 15 ? CHECK_FAILED : CHECK_PASSED, "response code ", codes[bytes[3] & 15]);
 }
 
 /* A new socket's buffer takes the whole request. */
@@ -132,8 +121,7 @@ void check_socket_start(struct check_io *io, struct check_attempt *attempt)
 	 * never sees the connection. */
 	if (rc == 0 && tcp && !check_attempt_reads(attempt))
 		setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
-	if (rc == 0 && connect(fd, (const struct sockaddr *)&to, length) &&
-	    errno != EINPROGRESS)
+	if (rc == 0 && connect(fd, (const struct sockaddr *)&to, length) && errno != EINPROGRESS)
 		rc = -errno;
 	if (rc == 0 && !tcp)
 		rc = send_request(attempt);
@@ -197,7 +185,6 @@ void check_socket_expire(struct check_io *io, struct check_attempt *attempt)
 		finish(io, attempt, CHECK_FAILED, "the reply ", check_attempt_mismatch(attempt));
 	} else {
 		check_io_close(io, &attempt->socket.fd);
-		check_attempt_finish_late(io, attempt,
-					  attempt->socket.sent ? "reply" : "connection");
+		check_attempt_finish_late(io, attempt, attempt->socket.sent ? "reply" : "connection");
 	}
 }

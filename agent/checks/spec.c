@@ -5,9 +5,8 @@
 #include <string.h>
 
 const char *const check_type_names[CHECK_TYPES + 1] = {
-    [CHECK_NONE] = "none",       [CHECK_TCP] = "tcp", [CHECK_HTTP] = "http",
-    [CHECK_HTTPS] = "https",     [CHECK_DNS] = "dns", [CHECK_UDP] = "udp",
-    [CHECK_COMMAND] = "command",
+    [CHECK_NONE] = "none", [CHECK_TCP] = "tcp", [CHECK_HTTP] = "http",       [CHECK_HTTPS] = "https",
+    [CHECK_DNS] = "dns",   [CHECK_UDP] = "udp", [CHECK_COMMAND] = "command",
 };
 
 void check_statuses_add(struct check_request *request, unsigned int first, unsigned int last)
@@ -18,8 +17,7 @@ void check_statuses_add(struct check_request *request, unsigned int first, unsig
 
 uint32_t check_default_timeout_ms(uint32_t interval_ms)
 {
-	return interval_ms / 2 < CHECK_TIMEOUT_MS_DEFAULT_MAX ? interval_ms / 2
-							      : CHECK_TIMEOUT_MS_DEFAULT_MAX;
+	return interval_ms / 2 < CHECK_TIMEOUT_MS_DEFAULT_MAX ? interval_ms / 2 : CHECK_TIMEOUT_MS_DEFAULT_MAX;
 }
 
 void check_spec_init(struct check_spec *spec, enum check_type type)

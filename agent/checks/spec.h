@@ -75,8 +75,7 @@ struct check_spec {
 
 static inline bool check_status_passes(const struct check_request *request, long status)
 {
-	return status >= CHECK_STATUS_MIN && status <= CHECK_STATUS_MAX &&
-	       request->statuses[status / 8] >> status % 8 & 1;
+	return status >= CHECK_STATUS_MIN && status <= CHECK_STATUS_MAX && request->statuses[status / 8] >> status % 8 & 1;
 }
 
 void check_statuses_add(struct check_request *request, unsigned int first, unsigned int last);
@@ -87,7 +86,7 @@ uint32_t check_default_timeout_ms(uint32_t interval_ms);
 
 /* Appends a string with its NUL. False: it does not fit. */
 bool check_bytes_add_string(struct check_bytes *list, const char *text);
-#define CHECK_FOR_EACH_STRING(text, list)                                                          \
-	for (const char *text = (const char *)(list)->bytes;                                       \
-	     text < (const char *)(list)->bytes + (list)->size; text += strlen(text) + 1)
+#define CHECK_FOR_EACH_STRING(text, list)                                                                       \
+	for (const char *text = (const char *)(list)->bytes; text < (const char *)(list)->bytes + (list)->size; \
+	     text += strlen(text) + 1)
 #endif

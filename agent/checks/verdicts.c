@@ -58,11 +58,10 @@ static bool parse_line(const char *line, struct check_verdict *verdict)
 	*verdict = (struct check_verdict){0};
 	if (!reason || !strchr(reason, '\n') ||
 	    sscanf(line,
-		   "%127s %45s %5" SCNu16 " %15s %16" SCNx64 " %1d %15s %3" SCNu16 " %15" SCNd64
-		   " %15" SCNd64 " %" SCNu32 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64,
-		   verdict->server.service, address, &verdict->server.port, type_name,
-		   &verdict->digest, &usable, state_name, &health->streak, &health->since_ms,
-		   &health->checked_ms, &health->duration_us, &health->runs, &health->failures,
+		   "%127s %45s %5" SCNu16 " %15s %16" SCNx64 " %1d %15s %3" SCNu16 " %15" SCNd64 " %15" SCNd64 " %" SCNu32
+		   " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64,
+		   verdict->server.service, address, &verdict->server.port, type_name, &verdict->digest, &usable, state_name,
+		   &health->streak, &health->since_ms, &health->checked_ms, &health->duration_us, &health->runs, &health->failures,
 		   &health->skipped, &health->transitions) != 15)
 		return false;
 	type = index_of(type_name, check_type_names, CHECK_TYPES);
@@ -108,13 +107,12 @@ static void print_line(FILE *file, const struct check_verdict *verdict)
 	const struct check_health *health = &verdict->health;
 
 	fprintf(file,
-		"%s %s %u %s %016" PRIx64 " %d %s %u %" PRId64 " %" PRId64 " %" PRIu32
-		" %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " |%s\n",
-		verdict->server.service, ip_address_text(verdict->server.address).text,
-		verdict->server.port, check_type_names[verdict->type], verdict->digest,
-		verdict->usable, check_state_names[health->state], health->streak, health->since_ms,
-		health->checked_ms, health->duration_us, health->runs, health->failures,
-		health->skipped, health->transitions, health->reason);
+		"%s %s %u %s %016" PRIx64 " %d %s %u %" PRId64 " %" PRId64 " %" PRIu32 " %" PRIu64 " %" PRIu64 " %" PRIu64
+		" %" PRIu64 " |%s\n",
+		verdict->server.service, ip_address_text(verdict->server.address).text, verdict->server.port,
+		check_type_names[verdict->type], verdict->digest, verdict->usable, check_state_names[health->state], health->streak,
+		health->since_ms, health->checked_ms, health->duration_us, health->runs, health->failures, health->skipped,
+		health->transitions, health->reason);
 }
 
 /* No fsync: verdicts from before a power cut are worthless. */
@@ -153,7 +151,8 @@ static int replace_file(const char *run_dir, const char *name, const struct chec
 
 int check_verdicts_write(const char *run_dir, const struct check_verdicts *verdicts)
 {
-	return replace_file(run_dir, CHECK_VERDICTS_FILE, verdicts) ?: replace_file(run_dir, AHEAD_FILE, &(struct check_verdicts){0});
+	return replace_file(run_dir, CHECK_VERDICTS_FILE, verdicts)
+		   ?: replace_file(run_dir, AHEAD_FILE, &(struct check_verdicts){0});
 }
 
 int check_verdicts_write_ahead(const char *run_dir, const struct check_verdicts *verdicts)
@@ -172,17 +171,15 @@ int check_verdicts_recover(const char *run_dir, struct check_verdicts *verdicts)
 	return check_verdicts_read(run_dir, verdicts);
 }
 
-const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,
-						const char *service, struct ip_address address,
-						uint16_t port)
+const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts, const char *service,
+						struct ip_address address, uint16_t port)
 {
 	struct check_server server = {.address = address, .port = port};
 
 	if (!verdicts->count || strlen(service) >= sizeof(server.service))
 		return NULL;
 	strcpy(server.service, service);
-	return bsearch(&server, verdicts->list, verdicts->count, sizeof(*verdicts->list),
-		       by_server);
+	return bsearch(&server, verdicts->list, verdicts->count, sizeof(*verdicts->list), by_server);
 }
 
 /* The index of the first verdict of this service, or with `behind` of the first one behind its last. */

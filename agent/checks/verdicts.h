@@ -69,9 +69,8 @@ int check_verdicts_write_ahead(const char *run_dir, const struct check_verdicts 
 /* For a starting daemon: reads the list that was written last, by either function. */
 int check_verdicts_recover(const char *run_dir, struct check_verdicts *verdicts);
 /* NULL: no such server. */
-const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts,
-						const char *service, struct ip_address address,
-						uint16_t port);
+const struct check_verdict *check_verdicts_find(const struct check_verdicts *verdicts, const char *service,
+						struct ip_address address, uint16_t port);
 /* One service's part of the list; it is borrowed. */
 struct check_verdicts check_verdicts_of(const struct check_verdicts *verdicts, const char *service);
 void check_verdicts_free(struct check_verdicts *verdicts);

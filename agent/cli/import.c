@@ -8,8 +8,7 @@
 
 static int convert(const struct cli *cli, enum import_format format, const char *config_id)
 {
-	const struct import_input input = {
-	    .format = format, .path = cli->args[0], .config_id = config_id};
+	const struct import_input input = {.format = format, .path = cli->args[0], .config_id = config_id};
 
 	if (import_convert(&input, stdout, stderr))
 		return 1;
@@ -29,8 +28,7 @@ static int import_keepalived(struct cli *cli)
 
 	uname(&machine);
 	machine.nodename[strcspn(machine.nodename, ".")] = 0;
-	return convert(cli, IMPORT_KEEPALIVED,
-		       cli_given(cli, "config-id") ? cli_text(cli, "config-id") : machine.nodename);
+	return convert(cli, IMPORT_KEEPALIVED, cli_given(cli, "config-id") ? cli_text(cli, "config-id") : machine.nodename);
 }
 
 static const struct flag keepalived_flags[] = {
@@ -39,10 +37,8 @@ static const struct flag keepalived_flags[] = {
 };
 
 const struct command import_commands[] = {
-    {"import ipvsadm", "FILE|-", "Print the mesh file for the rules of ipvsadm -S -n",
-     import_ipvsadm, NULL, 1, 1, false},
-    {"import keepalived", "FILE|-",
-     "Print the mesh file for the virtual servers of a keepalived.conf", import_keepalived,
+    {"import ipvsadm", "FILE|-", "Print the mesh file for the rules of ipvsadm -S -n", import_ipvsadm, NULL, 1, 1, false},
+    {"import keepalived", "FILE|-", "Print the mesh file for the virtual servers of a keepalived.conf", import_keepalived,
      keepalived_flags, 1, 1, false},
     {0},
 };

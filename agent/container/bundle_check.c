@@ -50,8 +50,7 @@ static int check_spec(struct container_options options, struct error *error)
 		sources[i] = "/";
 	options.mounts = mounts;
 	options.mount_count = count;
-	options.seccomp =
-	    options.seccomp ? options.seccomp : "unconfined"; /* the default is valid */
+	options.seccomp = options.seccomp ? options.seccomp : "unconfined"; /* the default is valid */
 	return spec_make(&input, &spec, error);
 }
 
@@ -82,16 +81,13 @@ static int check_log(const struct container_options *options, struct error *erro
 static int check_process(const struct container_options *options, struct error *error)
 {
 	if (strlen(options->hostname) > HOST_NAME_MAX)
-		return error_set(error, -EINVAL, "hostname %.100s is longer than %d characters",
-				 options->hostname, HOST_NAME_MAX);
+		return error_set(error, -EINVAL, "hostname %.100s is longer than %d characters", options->hostname, HOST_NAME_MAX);
 	if (options->oom_score_adj < -OOM_SCORE_MAX || options->oom_score_adj > OOM_SCORE_MAX)
-		return error_set(error, -EINVAL,
-				 "Invalid value %d, range for oom score adj is [-1000, 1000]",
+		return error_set(error, -EINVAL, "Invalid value %d, range for oom score adj is [-1000, 1000]",
 				 options->oom_score_adj);
 	for (const char *const *at = options->env; at && *at; at++) {
 		if (**at == '=')
-			return error_set(error, -EINVAL,
-					 "invalid environment variable: it has no name before '='");
+			return error_set(error, -EINVAL, "invalid environment variable: it has no name before '='");
 	}
 	for (const char *const *at = options->labels; at && *at; at++) {
 		if (**at == '=')

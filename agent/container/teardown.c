@@ -74,8 +74,7 @@ static int take_down(const char *folder, const struct container_record *record, 
 
 /* record is NULL for a folder that is half made or damaged. */
 static int each(DIR *dir, const char *tasks, int64_t begun_ns,
-		int (*act)(const char *folder, const struct container_record *record, int64_t begun_ns),
-		struct error *error)
+		int (*act)(const char *folder, const struct container_record *record, int64_t begun_ns), struct error *error)
 {
 	const struct dirent *entry;
 	int first = 0;
@@ -95,8 +94,7 @@ static int each(DIR *dir, const char *tasks, int64_t begun_ns,
 		if (known)
 			record_release(&record);
 		if (rc && !first)
-			first = error_set(error, rc, "cannot stop and unmount the container in %.300s: %s",
-					  folder, strerror(-rc));
+			first = error_set(error, rc, "cannot stop and unmount the container in %.300s: %s", folder, strerror(-rc));
 	}
 	return first;
 }

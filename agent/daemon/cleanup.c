@@ -78,8 +78,7 @@ static int remove_namespaces(struct cleanup *cleanup, struct error *error)
 		cleanup->had_namespaces = true;
 		rc = network_remove(path, entry->d_name);
 		if (rc && !first)
-			first = error_set(error, rc, "cannot remove %.200s/%.100s: %s", path,
-					  entry->d_name, strerror(-rc));
+			first = error_set(error, rc, "cannot remove %.200s/%.100s: %s", path, entry->d_name, strerror(-rc));
 	}
 	return first;
 }
@@ -99,9 +98,7 @@ static int unload_profile(struct cleanup *cleanup, struct error *error)
 	const int rc = apparmor_unload();
 
 	(void)cleanup;
-	return rc ? error_set(error, rc, "cannot unload the AppArmor profile " APPARMOR_PROFILE ": %s",
-			      strerror(-rc))
-		  : 0;
+	return rc ? error_set(error, rc, "cannot unload the AppArmor profile " APPARMOR_PROFILE ": %s", strerror(-rc)) : 0;
 }
 
 static int delete_tree(const char *folder, const char *name, struct error *error)
@@ -109,9 +106,7 @@ static int delete_tree(const char *folder, const char *name, struct error *error
 	AUTO_FD int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	const int rc = fd < 0 ? -errno : tree_delete(fd, name);
 
-	return rc && rc != -ENOENT
-		   ? error_set(error, rc, "cannot delete %.200s/%s: %s", folder, name, strerror(-rc))
-		   : 0;
+	return rc && rc != -ENOENT ? error_set(error, rc, "cannot delete %.200s/%s: %s", folder, name, strerror(-rc)) : 0;
 }
 
 /* A --run-dir may hold other programs' files, so it loses only the containers' folders. */
@@ -125,21 +120,18 @@ static int empty_run_dir(struct cleanup *cleanup, struct error *error)
 	(void)umount2(join(path, run_dir, "memory"), MNT_DETACH | UMOUNT_NOFOLLOW);
 	for (size_t i = 0; !rc && i < sizeof(names) / sizeof(names[0]); i++)
 		rc = delete_tree(run_dir, names[i], error);
-	return rc || strcmp(run_dir, "/run/fairlead") != 0 ? rc
-							    : delete_tree("/run", "fairlead", error);
+	return rc || strcmp(run_dir, "/run/fairlead") != 0 ? rc : delete_tree("/run", "fairlead", error);
 }
 
 int cleanup_node(const struct settings *settings, struct error *error)
 {
 	static int (*const steps[])(struct cleanup *, struct error *) = {
-	    stop_containers, unmount_volumes, detach_data_plane, remove_namespaces,
-	    remove_firewall, unload_profile,  empty_run_dir};
+	    stop_containers, unmount_volumes, detach_data_plane, remove_namespaces, remove_firewall, unload_profile, empty_run_dir};
 	struct cleanup cleanup = {.settings = settings};
 	int first = state_folder_lock(settings->state_dir, error);
 
 	if (first == -EBUSY)
-		return error_set(error, first,
-				 "fairleadd is running in %.200s; stop it first: systemctl stop fairleadd",
+		return error_set(error, first, "fairleadd is running in %.200s; stop it first: systemctl stop fairleadd",
 				 settings->state_dir);
 	if (first && first != -ENOENT) /* static mode needs no state directory */
 		return first;

@@ -82,8 +82,8 @@ static void read_routes(struct site_report_list *list)
 	for (int i = 0; i < ROUTES_READ_MAX && list->count < SITE_REPORT_MAX && fgets(line, sizeof(line), file); i++) {
 		uint32_t bits;
 
-		if (!i || sscanf(line, "%15s %8s %*s %*s %*s %*s %*s %8s", name, destination, mask) != 3 ||
-		    *name == '*' || network_is_interface(name))
+		if (!i || sscanf(line, "%15s %8s %*s %*s %*s %*s %*s %8s", name, destination, mask) != 3 || *name == '*' ||
+		    network_is_interface(name))
 			continue;
 		bits = (uint32_t)strtoul(mask, NULL, 16);
 		if (__builtin_popcount(bits) >= ROUTE_LENGTH_MIN)

@@ -30,16 +30,14 @@ static bool read_address(const char *text, size_t length, struct server_address 
 		if (inet_pton(AF_INET6, address, &v6) != 1)
 			return false;
 		if (!IN6_IS_ADDR_V4MAPPED(&v6)) {
-			out->v6 = (struct sockaddr_in6){.sin6_family = AF_INET6,
-							.sin6_port = htons(NS_DEFAULTPORT),
-							.sin6_addr = v6};
+			out->v6 =
+			    (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = htons(NS_DEFAULTPORT), .sin6_addr = v6};
 			out->is_loopback = IN6_IS_ADDR_LOOPBACK(&v6) || IN6_IS_ADDR_UNSPECIFIED(&v6);
 			return true;
 		}
 		memcpy(&v4, &v6.s6_addr[12], sizeof(v4));
 	}
-	out->v4 = (struct sockaddr_in){
-	    .sin_family = AF_INET, .sin_port = htons(NS_DEFAULTPORT), .sin_addr = v4};
+	out->v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(NS_DEFAULTPORT), .sin_addr = v4};
 	out->is_loopback = !v4.s_addr || ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET;
 	return true;
 }
@@ -93,8 +91,7 @@ const char *entry_check_host(const char *text)
 
 	if (!is_one_line(text))
 		return entry_check_option(text);
-	if (!read_address(text, strcspn(text, " \t%"), &address) ||
-	    !text[length + strspn(text + length, " \t")])
+	if (!read_address(text, strcspn(text, " \t%"), &address) || !text[length + strspn(text + length, " \t")])
 		return "it is not an IP address followed by a name";
 	return NULL;
 }

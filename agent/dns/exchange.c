@@ -36,14 +36,12 @@ static int send_query(const struct exchange *exchange)
 {
 	const size_t skipped = exchange->options.tcp ? 0 : LENGTH;
 	uint8_t bytes[LENGTH + QUERY_MAX];
-	const size_t size = dns_question_write(exchange->question, exchange->id,
-					       exchange->options.edns, bytes + LENGTH);
+	const size_t size = dns_question_write(exchange->question, exchange->id, exchange->options.edns, bytes + LENGTH);
 
 	bytes[0] = (uint8_t)(size >> 8);
 	bytes[1] = (uint8_t)size;
 	/* The buffer of a new socket takes all of it. */
-	return send(exchange->fd, bytes + skipped, LENGTH + size - skipped, MSG_NOSIGNAL) < 0 ? -errno
-											      : 0;
+	return send(exchange->fd, bytes + skipped, LENGTH + size - skipped, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
 static void datagram_ready(uv_poll_t *poll, int status, int events)
@@ -89,8 +87,7 @@ static void stream_ready(uv_poll_t *poll, int status, int events)
 		uv_poll_start(poll, UV_READABLE, stream_ready);
 		return;
 	}
-	got = recv(exchange->fd, bytes + exchange->received,
-		   LENGTH + UINT16_MAX - exchange->received, 0);
+	got = recv(exchange->fd, bytes + exchange->received, LENGTH + UINT16_MAX - exchange->received, 0);
 	if (got <= 0) {
 		if (!got || errno != EAGAIN)
 			finish(exchange, NULL, 0);
@@ -155,8 +152,8 @@ static void release(struct exchange *exchange)
 	free(exchange);
 }
 
-int exchange_open(uv_loop_t *loop, const struct dns_question *question,
-		  const struct exchange_options *options, struct exchange **out)
+int exchange_open(uv_loop_t *loop, const struct dns_question *question, const struct exchange_options *options,
+		  struct exchange **out)
 {
 	AUTO_FD int fd = open_socket(options);
 	struct exchange *exchange = fd < 0 ? NULL : malloc(sizeof(*exchange));

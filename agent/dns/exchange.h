@@ -26,8 +26,8 @@ struct exchange_options {
 };
 
 /* The question must outlive the exchange. 0 or a negative errno. */
-int exchange_open(uv_loop_t *loop, const struct dns_question *question,
-		  const struct exchange_options *options, struct exchange **out);
+int exchange_open(uv_loop_t *loop, const struct dns_question *question, const struct exchange_options *options,
+		  struct exchange **out);
 /* Also after done. NULL is fine. */
 void exchange_close(struct exchange *exchange);
 #endif

@@ -77,8 +77,7 @@ static bool send_attempt(struct attempt *attempt)
 						 .edns = attempt->edns,
 						 .done = attempt_done,
 						 .context = attempt};
-	const int err =
-	    exchange_open(lookup->upstream->loop, &lookup->question, &options, &attempt->exchange);
+	const int err = exchange_open(lookup->upstream->loop, &lookup->question, &options, &attempt->exchange);
 
 	lookup->outcomes[attempt->place].is_over |= err != 0;
 	if (err && !is_our_shortage(err)) /* no route or no interface, whatever the name */
@@ -103,9 +102,7 @@ static bool ask(struct dns_lookup *lookup, unsigned int place)
 	struct attempt *attempt = take_slot(lookup);
 
 	*attempt = (struct attempt){
-	    .lookup = lookup,
-	    .place = place,
-	    .edns = uv_now(lookup->upstream->loop) >= lookup->order[place]->plain_until_ms};
+	    .lookup = lookup, .place = place, .edns = uv_now(lookup->upstream->loop) >= lookup->order[place]->plain_until_ms};
 	if (!send_attempt(attempt))
 		return false;
 	lookup->outcomes[place].cause = -ETIMEDOUT;
@@ -173,8 +170,7 @@ static bool adapt(struct attempt *attempt, const uint8_t *answer)
 
 static bool is_failure(int code)
 {
-	return code == ns_r_servfail || code == ns_r_refused || code == ns_r_notimpl ||
-	       code == ns_r_formerr;
+	return code == ns_r_servfail || code == ns_r_refused || code == ns_r_notimpl || code == ns_r_formerr;
 }
 
 static void attempt_done(void *context, const uint8_t *answer, size_t size)
@@ -200,18 +196,18 @@ static void attempt_done(void *context, const uint8_t *answer, size_t size)
 		finish(lookup, NULL, 0);
 }
 
-struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question,
-				    dns_lookup_done done, void *context)
+struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question, dns_lookup_done done,
+				    void *context)
 {
 	struct dns_lookup *lookup = malloc(sizeof(*lookup));
 
 	if (!lookup)
 		return NULL;
 	*lookup = (struct dns_lookup){.upstream = upstream_keep(upstream),
-				  .question = *question,
-				  .done = done,
-				  .context = context,
-				  .deadline_ms = uv_now(upstream->loop) + LOOKUP_DEADLINE_MS};
+				      .question = *question,
+				      .done = done,
+				      .context = context,
+				      .deadline_ms = uv_now(upstream->loop) + LOOKUP_DEADLINE_MS};
 	uv_timer_init(upstream->loop, &lookup->timer);
 	lookup->timer.data = lookup;
 	upstream_order(upstream, question, lookup->order);

@@ -22,8 +22,8 @@ typedef void (*dns_lookup_done)(void *context, const uint8_t *answer, size_t siz
 
 /* Copies the question and keeps a reference to the upstream. NULL: no memory, or nothing could be
  * sent to any server. */
-struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question,
-				    dns_lookup_done done, void *context);
+struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question, dns_lookup_done done,
+				    void *context);
 /* Not during or after done. */
 void dns_lookup_cancel(struct dns_lookup *lookup);
 #endif

@@ -87,8 +87,7 @@ struct rule {
 static const struct option *find_option(const char *name, int letter)
 {
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
-		if (name ? !strcmp(options[i].name, name)
-			 : letter > ' ' && options[i].key == letter)
+		if (name ? !strcmp(options[i].name, name) : letter > ' ' && options[i].key == letter)
 			return &options[i];
 	return NULL;
 }
@@ -101,17 +100,14 @@ static bool take_option(struct rule *rule, const struct option *option, char *at
 	static char none[1];
 
 	if (rival || rule->values[option->key])
-		return job_error(rule->job, rule->place, "--%s follows --%s; keep one of them",
-				 option->name, (rival ?: option)->name);
+		return job_error(rule->job, rule->place, "--%s follows --%s; keep one of them", option->name,
+				 (rival ?: option)->name);
 	if (option->takes == NO_VALUE && attached)
-		return job_error(rule->job, rule->place, "--%s takes no value; remove it",
-				 option->name);
-	if (!attached && next &&
-	    (option->takes == VALUE || (option->takes == MAYBE_VALUE && *next != '-')))
+		return job_error(rule->job, rule->place, "--%s takes no value; remove it", option->name);
+	if (!attached && next && (option->takes == VALUE || (option->takes == MAYBE_VALUE && *next != '-')))
 		attached = *rule->next++;
 	if (!attached && option->takes == VALUE)
-		return job_error(rule->job, rule->place, "--%s needs a value; add it",
-				 option->name);
+		return job_error(rule->job, rule->place, "--%s needs a value; add it", option->name);
 	rule->last[option->role] = option;
 	rule->values[option->key] = attached ?: none;
 	return true;
@@ -119,9 +115,7 @@ static bool take_option(struct rule *rule, const struct option *option, char *at
 
 static bool refuse_word(const struct rule *rule, const char *word)
 {
-	return job_error(rule->job, rule->place,
-			 "\"%.60s\" is not an option of an ipvsadm rule; correct or remove it",
-			 word);
+	return job_error(rule->job, rule->place, "\"%.60s\" is not an option of an ipvsadm rule; correct or remove it", word);
 }
 
 /* "--weight=3", or letters such as "-At" and "-w3". */
@@ -171,13 +165,10 @@ static bool read_frontend(const struct rule *rule, struct rule_endpoint *at)
 	const struct option *option = rule->last[FRONTEND];
 
 	if (!option)
-		return job_error(rule->job, rule->place,
-				 "the rule names no service; add -t or -u with ADDRESS:PORT");
+		return job_error(rule->job, rule->place, "the rule names no service; add -t or -u with ADDRESS:PORT");
 	if (option->key == 'f' || option->key == SCTP)
-		return rules_refuse(rule->job, rule->place,
-				    option->key == SCTP ? RULE_SCTP : RULE_FWMARK);
-	return read_endpoint(rule, rule->values[option->key], at) &&
-	       rules_published_port(rule->job, rule->place, at->port);
+		return rules_refuse(rule->job, rule->place, option->key == SCTP ? RULE_SCTP : RULE_FWMARK);
+	return read_endpoint(rule, rule->values[option->key], at) && rules_published_port(rule->job, rule->place, at->port);
 }
 
 /* BALANCING_IPV*; 0: the rule names no address. */
@@ -215,19 +206,15 @@ static bool read_server(const struct rule *rule, struct rule_server *server)
 	char *const *values = rule->values;
 	struct job *job = rule->job;
 
-	*server = (struct rule_server){
-	    .place = rule->place, .weight = 1, .forward.method = values['m'] ? RULE_NAT : RULE_DR};
+	*server = (struct rule_server){.place = rule->place, .weight = 1, .forward.method = values['m'] ? RULE_NAT : RULE_DR};
 	if (values['i'])
-		rules_tunnel(job, rule->place, values[TUNNEL_TYPE], values[TUNNEL_PORT],
-			     values[TUNNEL_CHECKSUM], &server->forward);
+		rules_tunnel(job, rule->place, values[TUNNEL_TYPE], values[TUNNEL_PORT], values[TUNNEL_CHECKSUM], &server->forward);
 	else if (values[TUNNEL_TYPE] || values[TUNNEL_PORT] || values[TUNNEL_CHECKSUM])
 		job_error(job, rule->place, "tunnel options need -i; add it, or remove them");
 	if (values['w'])
-		rules_number(job, rule->place, "weight", values['w'], 0, RULES_WEIGHT_MAX,
-			     &server->weight);
+		rules_number(job, rule->place, "weight", values['w'], 0, RULES_WEIGHT_MAX, &server->weight);
 	if (values['x'])
-		rules_number(job, rule->place, "upper threshold", values['x'], 0, INT32_MAX,
-			     &server->max_connections);
+		rules_number(job, rule->place, "upper threshold", values['x'], 0, INT32_MAX, &server->max_connections);
 	if (values['y'] && strcmp(values['y'], "0"))
 		rules_refuse(job, rule->place, RULE_LOWER_THRESHOLD);
 	if (!values['r'])
@@ -235,8 +222,7 @@ static bool read_server(const struct rule *rule, struct rule_server *server)
 	return read_endpoint(rule, values['r'], &server->at);
 }
 
-static void change_server(const struct rule *rule, int command, struct rule_service *service,
-			  const struct rule_server *server)
+static void change_server(const struct rule *rule, int command, struct rule_service *service, const struct rule_server *server)
 {
 	const uint16_t port = server->at.port ?: service->port;
 	struct rule_server **link = &service->servers, *after;
@@ -245,12 +231,11 @@ static void change_server(const struct rule *rule, int command, struct rule_serv
 		rules_add_server(rule->job, link, server);
 		return;
 	}
-	while (*link && (!ip_address_equals((*link)->at.address, server->at.address) ||
-			 ((*link)->at.port ?: service->port) != port))
+	while (*link &&
+	       (!ip_address_equals((*link)->at.address, server->at.address) || ((*link)->at.port ?: service->port) != port))
 		link = &(*link)->next;
 	if (!*link) {
-		job_error(rule->job, rule->place,
-			  "the service has no such server; add it with -a first");
+		job_error(rule->job, rule->place, "the service has no such server; add it with -a first");
 		return;
 	}
 	after = (*link)->next;
@@ -265,17 +250,15 @@ static void change_server(const struct rule *rule, int command, struct rule_serv
 static void change(const struct rule *rule, int command, struct rules *rules)
 {
 	const bool of_server = islower(command), udp = rule->values['u'];
-	const struct option *stray =
-	    of_server ? rule->last[OF_SERVICE] : rule->last[OF_SERVER] ?: rule->last[METHOD];
+	const struct option *stray = of_server ? rule->last[OF_SERVICE] : rule->last[OF_SERVER] ?: rule->last[METHOD];
 	const struct rule_options read = read_service_options(rule);
 	struct rule_service *service;
 	struct rule_endpoint at = {0};
 	struct rule_server server;
 
 	if (stray)
-		job_error(rule->job, rule->place,
-			  "--%s does not go with -%c; move it to the -%c rule", stray->name,
-			  command, of_server ? 'A' : 'a');
+		job_error(rule->job, rule->place, "--%s does not go with -%c; move it to the -%c rule", stray->name, command,
+			  of_server ? 'A' : 'a');
 	if (!read_frontend(rule, &at) || (of_server && !read_server(rule, &server)))
 		return;
 	service = rules_find(rules, at, udp);
@@ -302,8 +285,7 @@ static void set_timeouts(struct rule *rule, struct rules *rules)
 	uint32_t seconds[3] = {0};
 
 	for (size_t i = 0; i < 3; i++)
-		if (!rules_number(rule->job, rule->place, "--set", *rule->next ? *rule->next++ : "",
-				  0, INT32_MAX, &seconds[i]))
+		if (!rules_number(rule->job, rule->place, "--set", *rule->next ? *rule->next++ : "", 0, INT32_MAX, &seconds[i]))
 			return;
 	if (*rule->next)
 		refuse_word(rule, *rule->next);
@@ -324,12 +306,10 @@ static void run_rule(struct rule *rule, struct rules *rules)
 			return;
 		}
 		if (rule->values[DAEMON]) {
-			job_note(rule->job, rule->place,
-				 "the sync daemon is left out: nodes share no connection table");
+			job_note(rule->job, rule->place, "the sync daemon is left out: nodes share no connection table");
 			return;
 		}
-		if (rule->values['L'] || rule->values['l'] || rule->values['S'] ||
-		    rule->values['Z'])
+		if (rule->values['L'] || rule->values['l'] || rule->values['S'] || rule->values['Z'])
 			return;
 	}
 	if (!rule->last[COMMAND])
@@ -402,11 +382,10 @@ void ipvsadm_read(struct text *text, struct rules *rules)
 			return;
 		}
 		if (*first != '-' && strcmp(basename(first), "ipvsadm")) {
-			job_error(
-			    rule.job, rule.place,
-			    "\"%.60s\" does not start an ipvsadm rule; remove the line, or run "
-			    "the script and import the output of ipvsadm -S -n",
-			    first);
+			job_error(rule.job, rule.place,
+				  "\"%.60s\" does not start an ipvsadm rule; remove the line, or run "
+				  "the script and import the output of ipvsadm -S -n",
+				  first);
 			continue;
 		}
 		rule.next += *first != '-';

@@ -48,8 +48,8 @@ json_t *job_keep(struct job *job, json_t *value)
 	return job_need(json_array_append_new(job->kept, value) ? NULL : value);
 }
 
-__attribute__((format(printf, 4, 0))) static void
-add(struct job *job, struct place place, const char *kind, const char *format, va_list arguments)
+__attribute__((format(printf, 4, 0))) static void add(struct job *job, struct place place, const char *kind, const char *format,
+						      va_list arguments)
 {
 	char text[600], line[16] = "", whole[1200];
 	json_int_t rank;
@@ -98,8 +98,7 @@ bool job_spend(struct job *job, struct place place, size_t bytes)
 {
 	job->spent += bytes;
 	if (job->spent > job->bytes_max) {
-		job_error(job, place, "the input grows beyond %zu MiB here; import it in parts",
-			  job->bytes_max >> 20);
+		job_error(job, place, "the input grows beyond %zu MiB here; import it in parts", job->bytes_max >> 20);
 		job->stopped = true;
 	}
 	return !job->stopped;
@@ -114,8 +113,7 @@ static int by_rank(const void *left, const void *right)
 
 void job_end(struct job *job, FILE *messages)
 {
-	AUTO_FREE struct message *list =
-	    job_need(calloc(json_object_size(job->messages) + 1, sizeof(*list)));
+	AUTO_FREE struct message *list = job_need(calloc(json_object_size(job->messages) + 1, sizeof(*list)));
 	const char *text;
 	size_t count = 0;
 	json_t *rank;

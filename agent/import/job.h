@@ -33,10 +33,8 @@ void *job_need(void *allocated);
 bool job_spend(struct job *job, struct place place, size_t bytes);
 
 /* An error fails the job, which goes on to find the others. Returns false. */
-__attribute__((format(printf, 3, 4))) bool job_error(struct job *job, struct place place,
-						     const char *format, ...);
-__attribute__((format(printf, 3, 4))) void job_note(struct job *job, struct place place,
-						    const char *format, ...);
+__attribute__((format(printf, 3, 4))) bool job_error(struct job *job, struct place place, const char *format, ...);
+__attribute__((format(printf, 3, 4))) void job_note(struct job *job, struct place place, const char *format, ...);
 
 /* Prints each message once, in the order of the input, and frees everything. */
 void job_end(struct job *job, FILE *messages);

@@ -9,12 +9,10 @@
 #include "control/base/json_auto.h"
 #include "lbtables/lb_limits.h"
 
-static const char *const method_names[] = {
-    [RULE_NAT] = "nat", [RULE_DR] = "dr", [RULE_IPIP] = "ipip", [RULE_GUE] = "gue"};
+static const char *const method_names[] = {[RULE_NAT] = "nat", [RULE_DR] = "dr", [RULE_IPIP] = "ipip", [RULE_GUE] = "gue"};
 
-#define SERVERS_FOR_EACH(server, service)                                                          \
-	for (const struct rule_server *(server) = (service)->servers; server;                      \
-	     (server) = (server)->next)
+#define SERVERS_FOR_EACH(server, service) \
+	for (const struct rule_server *(server) = (service)->servers; server; (server) = (server)->next)
 
 static void put(json_t *object, const char *key, json_t *value)
 {
@@ -33,11 +31,7 @@ static json_t *duration(uint32_t seconds, uint8_t prefix, bool ipv6)
 
 	if (prefix && prefix < (ipv6 ? 128 : 32))
 		snprintf(tail, sizeof(tail), "%s,/%u", ipv6 ? ",/32" : "", prefix);
-	return json_sprintf("%u%c%s", seconds / unit,
-			    unit == 1    ? 's'
-			    : unit == 60 ? 'm'
-					 : 'h',
-			    tail);
+	return json_sprintf("%u%c%s", seconds / unit, unit == 1 ? 's' : unit == 60 ? 'm' : 'h', tail);
 }
 
 /* IPVS's sh and mh differ in their tables. Fairlead's differ in whether they hash the ports. */
@@ -53,8 +47,7 @@ static const char *scheduler_of(const struct rule_options *options)
 /* Only NAT changes the port. */
 static uint16_t port_of(const struct rule_service *service, const struct rule_server *server)
 {
-	return server->forward.method == RULE_NAT && server->at.port ? server->at.port
-								     : service->port;
+	return server->forward.method == RULE_NAT && server->at.port ? server->at.port : service->port;
 }
 
 static uint32_t heaviest(const struct rule_service *service)
@@ -67,8 +60,7 @@ static uint32_t heaviest(const struct rule_service *service)
 }
 
 /* Weights that are too large keep their ratios, or for fo their order. */
-static uint32_t weight_of(const struct rule_service *service, const struct rule_server *server,
-			  uint32_t most)
+static uint32_t weight_of(const struct rule_service *service, const struct rule_server *server, uint32_t most)
 {
 	uint32_t divisor = 0, rank = 1;
 
@@ -93,8 +85,7 @@ static uint32_t weight_of(const struct rule_service *service, const struct rule_
 /* A check without a port goes to the server's. */
 static json_t *check_of(const struct rule_service *service, const struct rule_server *server)
 {
-	json_t *check =
-	    job_need(server->check ? json_copy(server->check) : json_pack("{ss}", "type", "none"));
+	json_t *check = job_need(server->check ? json_copy(server->check) : json_pack("{ss}", "type", "none"));
 
 	if (json_number_or(check, "port", 0) == port_of(service, server))
 		json_object_del(check, "port");
@@ -102,13 +93,10 @@ static json_t *check_of(const struct rule_service *service, const struct rule_se
 }
 
 /* The first server sets the service's target, method and check. The others state their differences. */
-static json_t *backend_of(const struct rule_service *service, const struct rule_server *server,
-			  uint32_t weight, uint16_t target)
+static json_t *backend_of(const struct rule_service *service, const struct rule_server *server, uint32_t weight, uint16_t target)
 {
-	json_t *backend =
-	    job_need(json_pack("{ss}", "address", ip_address_text(server->at.address).text));
-	AUTO_JSON json_t *check = check_of(service, server),
-			 *usual = check_of(service, service->servers);
+	json_t *backend = job_need(json_pack("{ss}", "address", ip_address_text(server->at.address).text));
+	AUTO_JSON json_t *check = check_of(service, server), *usual = check_of(service, service->servers);
 
 	if (port_of(service, server) != target)
 		put(backend, "port", json_integer(port_of(service, server)));
@@ -126,23 +114,16 @@ static json_t *backend_of(const struct rule_service *service, const struct rule_
 }
 
 /* False: the server is left out, after an error. */
-static bool fits(struct job *job, const struct rule_service *service,
-		 const struct rule_server *server, uint16_t gue_port)
+static bool fits(struct job *job, const struct rule_service *service, const struct rule_server *server, uint16_t gue_port)
 {
 	if (server->at.port && server->at.port != port_of(service, server))
-		job_note(job, server->place,
-			 "port %u is left out: as in IPVS, only NAT changes the service's port",
+		job_note(job, server->place, "port %u is left out: as in IPVS, only NAT changes the service's port",
 			 server->at.port);
 	if (server->forward.method == RULE_GUE && server->forward.gue_port != gue_port)
-		return job_error(job, server->place,
-				 "a service has one GUE port; use %u for this server too",
-				 gue_port);
-	for (const struct rule_server *other = service->servers; other != server;
-	     other = other->next)
-		if (ip_address_equals(other->at.address, server->at.address) &&
-		    port_of(service, other) == port_of(service, server))
-			return job_error(job, server->place,
-					 "the service already has this server, at %s:%u; keep one",
+		return job_error(job, server->place, "a service has one GUE port; use %u for this server too", gue_port);
+	for (const struct rule_server *other = service->servers; other != server; other = other->next)
+		if (ip_address_equals(other->at.address, server->at.address) && port_of(service, other) == port_of(service, server))
+			return job_error(job, server->place, "the service already has this server, at %s:%u; keep one",
 					 other->place.file, other->place.line);
 	return true;
 }
@@ -222,8 +203,8 @@ static const char *after(const char *text, const char *prefix)
 /* Reports each backend that the daemon would refuse, and takes it out to find the next. */
 static void verify(struct job *job, struct place place, json_t *service, struct place *places)
 {
-	AUTO_JSON json_t *document = job_need(json_pack(
-	    "{sO s[O]}", "vips", json_object_get(service, "addresses"), "services", service));
+	AUTO_JSON json_t *document =
+	    job_need(json_pack("{sO s[O]}", "vips", json_object_get(service, "addresses"), "services", service));
 	json_t *backends = json_object_get(service, "backends");
 	struct error error;
 	const char *fault;
@@ -252,20 +233,16 @@ static json_t *service_of(struct job *job, const struct rule_service *service)
 	const uint32_t most = heaviest(service);
 
 	if (most > LB_WEIGHT_MAX)
-		job_note(job, service->place, "the weights are scaled down to at most %d",
-			 LB_WEIGHT_MAX);
+		job_note(job, service->place, "the weights are scaled down to at most %d", LB_WEIGHT_MAX);
 	if (!service->servers && !job->errors)
-		job_note(job, service->place,
-			 "the service has no servers, so it refuses connections");
+		job_note(job, service->place, "the service has no servers, so it refuses connections");
 	put(made, "backends", backends);
 	SERVERS_FOR_EACH (server, service) {
 		/* A group repeats its servers in many services. */
-		if (!job_spend(job, server->place, 32 * IMPORT_STEP_BYTES) ||
-		    !fits(job, service, server, gue_port))
+		if (!job_spend(job, server->place, 32 * IMPORT_STEP_BYTES) || !fits(job, service, server, gue_port))
 			continue;
 		places[json_array_size(backends)] = server->place;
-		push(backends,
-		     backend_of(service, server, weight_of(service, server, most), target));
+		push(backends, backend_of(service, server, weight_of(service, server, most), target));
 	}
 	verify(job, service->place, made, places);
 	return made;

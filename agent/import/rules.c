@@ -40,8 +40,7 @@ void rules_add(struct rules *rules, const struct rule_service *service)
 	struct rule_service *copy;
 
 	if (++rules->service_count > IMPORT_SERVICES_MAX) {
-		job_error(job, service->place, "more than %d services; import the file in parts",
-			  IMPORT_SERVICES_MAX);
+		job_error(job, service->place, "more than %d services; import the file in parts", IMPORT_SERVICES_MAX);
 		job->stopped = true;
 		return;
 	}
@@ -53,15 +52,12 @@ void rules_add(struct rules *rules, const struct rule_service *service)
 		const struct rule_service *other = rules_find(rules, at, service->udp);
 
 		if (other) {
-			job_error(job, service->place,
-				  "%s/%s is already defined at %s:%u; keep one definition",
-				  ip_endpoint_text(at.address, at.port).text,
-				  service->udp ? "udp" : "tcp", other->place.file,
+			job_error(job, service->place, "%s/%s is already defined at %s:%u; keep one definition",
+				  ip_endpoint_text(at.address, at.port).text, service->udp ? "udp" : "tcp", other->place.file,
 				  other->place.line);
 			return;
 		}
-		json_object_set_new(rules->frontends, frontend_key(at, service->udp).text,
-				    json_integer((intptr_t)copy));
+		json_object_set_new(rules->frontends, frontend_key(at, service->udp).text, json_integer((intptr_t)copy));
 	}
 	*(rules->last ? &rules->last->next : &rules->first) = copy;
 	rules->last = copy;
@@ -80,8 +76,7 @@ void rules_add_server(struct job *job, struct rule_server **list, const struct r
 	for (; *list; list = &(*list)->next)
 		count++;
 	if (count == IMPORT_SERVICE_SERVERS_MAX)
-		job_error(job, server->place, "a service has at most %d servers; remove some",
-			  IMPORT_SERVICE_SERVERS_MAX);
+		job_error(job, server->place, "a service has at most %d servers; remove some", IMPORT_SERVICE_SERVERS_MAX);
 	else
 		*list = memcpy(job_alloc(job, sizeof(*server)), server, sizeof(*server));
 }
@@ -103,16 +98,14 @@ bool rules_refuse(struct job *job, struct place place, enum rule_missing missing
 	return job_error(job, place, "%s", messages[missing]);
 }
 
-bool rules_number(struct job *job, struct place place, const char *what, const char *text,
-		  uint32_t min, uint32_t max, uint32_t *number)
+bool rules_number(struct job *job, struct place place, const char *what, const char *text, uint32_t min, uint32_t max,
+		  uint32_t *number)
 {
 	char *end;
 	const unsigned long long value = strtoull(text, &end, 10);
 
 	if (!isdigit((unsigned char)*text) || *end || value < min || value > max)
-		return job_error(job, place,
-				 "%s: \"%.60s\" is not valid; use a number from %u to %u", what,
-				 text, min, max);
+		return job_error(job, place, "%s: \"%.60s\" is not valid; use a number from %u to %u", what, text, min, max);
 	*number = (uint32_t)value;
 	return true;
 }
@@ -122,12 +115,11 @@ bool rules_address(struct job *job, struct place place, const char *text, struct
 	if (ip_address_parse(strcmp(text, "localhost") ? text : "127.0.0.1", address))
 		return true;
 	return job_error(job, place, "\"%.60s\" is not an IPv%d address; %s", text, strchr(text, ':') ? 6 : 4,
-			 strchr(text, '$')   ? "define the variable, or write its value"
-			 : strchr(text, ':') ? "write one such as 2001:db8::10"
-			 : isalpha((unsigned char)*text)
-			     ? "names are not resolved, so write the "
-			       "address (ipvsadm -S needs -n for that)"
-			     : "write four numbers, such as 192.0.2.10");
+			 strchr(text, '$')               ? "define the variable, or write its value"
+			 : strchr(text, ':')             ? "write one such as 2001:db8::10"
+			 : isalpha((unsigned char)*text) ? "names are not resolved, so write the "
+							   "address (ipvsadm -S needs -n for that)"
+							 : "write four numbers, such as 192.0.2.10");
 }
 
 bool rules_port(struct job *job, struct place place, const char *text, uint16_t *port)
@@ -143,8 +135,7 @@ bool rules_port(struct job *job, struct place place, const char *text, uint16_t 
 	}
 	known = getservbyname(text, NULL);
 	if (!known)
-		return job_error(job, place,
-				 "port \"%.60s\" is not in /etc/services; write its number", text);
+		return job_error(job, place, "port \"%.60s\" is not in /etc/services; write its number", text);
 	*port = ntohs((uint16_t)known->s_port);
 	return true;
 }
@@ -156,8 +147,7 @@ bool rules_published_port(struct job *job, struct place place, uint16_t port)
 				 "define one for each port");
 }
 
-bool rules_scheduler(struct job *job, struct place place, const char *text,
-		     struct rule_options *options)
+bool rules_scheduler(struct job *job, struct place place, const char *text, struct rule_options *options)
 {
 	if (text_among(text, SCHEDULERS)) {
 		options->scheduler = job_copy(job, text, strlen(text));
@@ -166,14 +156,12 @@ bool rules_scheduler(struct job *job, struct place place, const char *text,
 	if (!strcmp(text, "ovf"))
 		return job_error(job, place, "the scheduler ovf is not supported; use fo or wlc");
 	if (text_among(text, "dh lblc lblcr"))
-		return job_error(job, place, "the scheduler %s is not supported; use sh or wlc",
-				 text);
+		return job_error(job, place, "the scheduler %s is not supported; use sh or wlc", text);
 	return job_error(job, place, "\"%.60s\" is not a scheduler; use one of " SCHEDULERS, text);
 }
 
 /* Fairlead always falls back, and no scheduler reads flag-3. */
-bool rules_scheduler_flag(struct job *job, struct place place, const char *text,
-			  struct rule_options *options)
+bool rules_scheduler_flag(struct job *job, struct place place, const char *text, struct rule_options *options)
 {
 	if (text_among(text, "sh-port mh-port flag-2"))
 		options->hash_port = true;
@@ -185,16 +173,13 @@ bool rules_scheduler_flag(struct job *job, struct place place, const char *text,
 	return true;
 }
 
-bool rules_persistence(struct job *job, struct place place, const char *text,
-		       struct rule_options *options)
+bool rules_persistence(struct job *job, struct place place, const char *text, struct rule_options *options)
 {
 	options->persistence_s = RULES_PERSISTENCE_DEFAULT_S;
-	return !text || rules_number(job, place, "persistence", text, 0, PERSISTENCE_S_MAX,
-				     &options->persistence_s);
+	return !text || rules_number(job, place, "persistence", text, 0, PERSISTENCE_S_MAX, &options->persistence_s);
 }
 
-bool rules_netmask(struct job *job, struct place place, const char *text, uint8_t families,
-		   struct rule_options *options)
+bool rules_netmask(struct job *job, struct place place, const char *text, uint8_t families, struct rule_options *options)
 {
 	struct in_addr parsed;
 	const uint32_t mask = inet_pton(AF_INET, text, &parsed) == 1 ? ntohl(parsed.s_addr) : 0;
@@ -215,27 +200,23 @@ bool rules_netmask(struct job *job, struct place place, const char *text, uint8_
 	return true;
 }
 
-bool rules_tunnel(struct job *job, struct place place, const char *type, const char *port,
-		  bool checksum, struct rule_forward *forward)
+bool rules_tunnel(struct job *job, struct place place, const char *type, const char *port, bool checksum,
+		  struct rule_forward *forward)
 {
 	uint32_t number = 0;
 
 	if (!type || !strcmp(type, "ipip")) {
 		*forward = (struct rule_forward){RULE_IPIP, 0};
-		return !port || !strcmp(port, "0") ||
-		       job_error(job, place, "an ipip tunnel has no port; remove it, or use gue");
+		return !port || !strcmp(port, "0") || job_error(job, place, "an ipip tunnel has no port; remove it, or use gue");
 	}
 	if (strcmp(type, "gue"))
-		return job_error(job, place,
-				 "the tunnel type \"%.60s\" is not supported; use ipip or gue",
-				 type);
+		return job_error(job, place, "the tunnel type \"%.60s\" is not supported; use ipip or gue", type);
 	if (!port)
 		return job_error(job, place, "a gue tunnel needs a port; add the servers' port");
 	if (!rules_number(job, place, "tunnel port", port, 1, UINT16_MAX, &number))
 		return false;
 	if (checksum)
-		job_note(job, place,
-			 "Fairlead sends GUE without an outer checksum, which servers accept");
+		job_note(job, place, "Fairlead sends GUE without an outer checksum, which servers accept");
 	*forward = (struct rule_forward){RULE_GUE, (uint16_t)number};
 	return true;
 }

@@ -36,7 +36,7 @@ struct rule_server {
 struct rule_options {
 	const char *scheduler; /* NULL: wlc */
 	bool hash_port;
-	uint32_t persistence_s; /* 0: none */
+	uint32_t persistence_s;  /* 0: none */
 	uint8_t prefix, prefix6; /* of persistence; 0: the whole address */
 };
 
@@ -69,25 +69,21 @@ void rules_clear(struct rules *rules);
 void rules_add_server(struct job *job, struct rule_server **list, const struct rule_server *server);
 
 /* `what` names the option or keyword in the error. */
-bool rules_number(struct job *job, struct place place, const char *what, const char *text,
-		  uint32_t min, uint32_t max, uint32_t *number);
+bool rules_number(struct job *job, struct place place, const char *what, const char *text, uint32_t min, uint32_t max,
+		  uint32_t *number);
 bool rules_address(struct job *job, struct place place, const char *text, struct ip_address *address);
 /* A number from 0, or a name of /etc/services. */
 bool rules_port(struct job *job, struct place place, const char *text, uint16_t *port);
 /* Refuses port 0, which stands for all ports. */
 bool rules_published_port(struct job *job, struct place place, uint16_t port);
-bool rules_scheduler(struct job *job, struct place place, const char *text,
-		     struct rule_options *options);
-bool rules_scheduler_flag(struct job *job, struct place place, const char *text,
-			  struct rule_options *options);
-bool rules_persistence(struct job *job, struct place place, const char *text,
-		       struct rule_options *options);
+bool rules_scheduler(struct job *job, struct place place, const char *text, struct rule_options *options);
+bool rules_scheduler_flag(struct job *job, struct place place, const char *text, struct rule_options *options);
+bool rules_persistence(struct job *job, struct place place, const char *text, struct rule_options *options);
 /* A netmask for IPv4, a length for IPv6. families: BALANCING_IPV* of the service; 0: not known. */
-bool rules_netmask(struct job *job, struct place place, const char *text, uint8_t families,
-		   struct rule_options *options);
+bool rules_netmask(struct job *job, struct place place, const char *text, uint8_t families, struct rule_options *options);
 /* type and port may be NULL. */
-bool rules_tunnel(struct job *job, struct place place, const char *type, const char *port,
-		  bool checksum, struct rule_forward *forward);
+bool rules_tunnel(struct job *job, struct place place, const char *type, const char *port, bool checksum,
+		  struct rule_forward *forward);
 
 /* What both formats can say and a mesh file cannot. */
 enum rule_missing {

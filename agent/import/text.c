@@ -12,8 +12,7 @@
 /* Byte order marks, and the blanks that come with text copied from web pages. */
 static void blank_wide_spaces(char *text)
 {
-	static const char *const spaces[] = {"\xef\xbb\xbf", "\xc2\xa0", "\xe3\x80\x80",
-					     "\xe2\x80\x8b", "\xe2\x80\xaf"};
+	static const char *const spaces[] = {"\xef\xbb\xbf", "\xc2\xa0", "\xe3\x80\x80", "\xe2\x80\x8b", "\xe2\x80\xaf"};
 
 	for (char *at = text; *at; at++)
 		for (size_t i = 0; *at & 0x80 && i < sizeof(spaces) / sizeof(spaces[0]); i++)
@@ -21,8 +20,7 @@ static void blank_wide_spaces(char *text)
 				memset(at, ' ', strlen(spaces[i]));
 }
 
-bool text_open(struct job *job, const char *name, const char *bytes, size_t length,
-	       struct text *text)
+bool text_open(struct job *job, const char *name, const char *bytes, size_t length, struct text *text)
 {
 	const struct place place = {job_copy(job, name, strlen(name)), 0, ++job->lines_read};
 	AUTO_FREE char *decoded = NULL;
@@ -30,8 +28,7 @@ bool text_open(struct job *job, const char *name, const char *bytes, size_t leng
 	if (!job_spend(job, place, length + IMPORT_FILE_BYTES))
 		return false;
 	if (length >= 2 && (!memcmp(bytes, "\xff\xfe", 2) || !memcmp(bytes, "\xfe\xff", 2)))
-		bytes = decoded =
-		    job_need(utf16_decode(bytes + 2, length - 2, bytes[0] == '\xfe', &length));
+		bytes = decoded = job_need(utf16_decode(bytes + 2, length - 2, bytes[0] == '\xfe', &length));
 	if (memchr(bytes, 0, length))
 		return job_error(job, place, "is not a text file; save it as UTF-8");
 	*text = (struct text){job, place, job_copy(job, bytes, length)};
@@ -46,8 +43,7 @@ static bool read_stdin(struct job *job, struct text *text)
 	const size_t length = fread(bytes, 1, IMPORT_BYTES_MAX, stdin);
 
 	if (ferror(stdin))
-		return job_error(job, (struct place){.file = "stdin"}, "cannot read it: %s",
-				 strerror(errno));
+		return job_error(job, (struct place){.file = "stdin"}, "cannot read it: %s", strerror(errno));
 	/* A full buffer exceeds the job's budget. */
 	return text_open(job, "stdin", bytes, length, text);
 }
@@ -61,8 +57,7 @@ bool text_read(struct job *job, const char *path, const struct place *from, stru
 	if (!from && !strcmp(path, "-"))
 		return read_stdin(job, text);
 	if (json_file_read(path, IMPORT_BYTES_MAX, &bytes, &length, &error))
-		return job_error(job, from ? *from : (struct place){.file = "import"}, "%s",
-				 error.message);
+		return job_error(job, from ? *from : (struct place){.file = "import"}, "%s", error.message);
 	return text_open(job, path, bytes, length, text);
 }
 
@@ -94,8 +89,7 @@ char *text_line(struct text *text, const char *comment)
 		line = trim(line, comment);
 		if (strlen(line) < IMPORT_LINE_SIZE)
 			return line;
-		job_error(text->job, text->place, "the line has more than %d bytes; shorten it",
-			  IMPORT_LINE_SIZE - 1);
+		job_error(text->job, text->place, "the line has more than %d bytes; shorten it", IMPORT_LINE_SIZE - 1);
 	}
 	return NULL;
 }

@@ -14,8 +14,7 @@ struct text {
 
 /* Both are false after an error. `from` is the line that asked for the file, or NULL. */
 bool text_read(struct job *job, const char *path, const struct place *from, struct text *text);
-bool text_open(struct job *job, const char *name, const char *bytes, size_t length,
-	       struct text *text);
+bool text_open(struct job *job, const char *name, const char *bytes, size_t length, struct text *text);
 
 /*
  * The next line, shorter than IMPORT_LINE_SIZE, without blanks around it and without its comment,

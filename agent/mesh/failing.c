@@ -33,7 +33,8 @@ static void join(struct membership *m, const char *service, const struct balanci
 	m->published = published ? published : m->published;
 }
 
-static struct membership *membership_of(struct membership *all, const struct mesh_self *self, const char *node_id, const char *task_id)
+static struct membership *membership_of(struct membership *all, const struct mesh_self *self, const char *node_id,
+					const char *task_id)
 {
 	if (!node_id || !task_id || strcmp(node_id, self->node_id) != 0)
 		return NULL;
@@ -216,7 +217,8 @@ struct mesh_failing *mesh_failing_open(const struct mesh_apply_options *options)
 
 	if (!failing)
 		return NULL;
-	if (outliers_open(&watch, &failing->outliers) || uv_poll_init(options->loop, &failing->poll, outliers_fd(failing->outliers))) {
+	if (outliers_open(&watch, &failing->outliers) ||
+	    uv_poll_init(options->loop, &failing->poll, outliers_fd(failing->outliers))) {
 		outliers_close(failing->outliers);
 		free(failing);
 		return NULL;

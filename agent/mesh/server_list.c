@@ -77,7 +77,8 @@ static double ports_used(const struct lb_director_tables *t, const struct server
 	for (uint32_t i = 0; i < sources && i < LB_POOL_SOURCES_MAX; i++) {
 		const struct in6_addr source = pool6 ? address6_unpack(pool6->sources[i]) : director_mapped(pool->sources_be[i]);
 
-		ports += ip_address_equals(ip_address_of6(source), row->source) ? t->director->shared_count : 65536U - LB_SOURCE_PORT_FIRST;
+		ports += ip_address_equals(ip_address_of6(source), row->source) ? t->director->shared_count
+										: 65536U - LB_SOURCE_PORT_FIRST;
 	}
 	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
 	return ports && row->entry.forward == LB_FORWARD_FULLNAT ? ((double)row->active + row->inactive) / (double)ports : 0;
@@ -153,8 +154,7 @@ static void share_out(struct server_pool *pool, struct server_row *rows, const s
 		row->share = entry->scheduler == LB_POOL_FO ? row == heaviest : row->share / total;
 }
 
-int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names,
-		     const char *run_dir)
+int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names, const char *run_dir)
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;

@@ -16,18 +16,18 @@ enum { SERVER_NAME_SIZE = IP_ENDPOINT_SIZE, SERVER_SERVICE_SIZE = 64 };
 struct server_row {
 	uint32_t id;
 	struct lb_server entry;
-	const char *service;         /* "": the service has been removed */
-	char name[SERVER_NAME_SIZE]; /* ADDRESS or ADDRESS:PORT, as in the mesh file */
-	struct ip_address address;   /* likewise */
-	struct ip_address real;      /* as in the tables */
+	const char *service;               /* "": the service has been removed */
+	char name[SERVER_NAME_SIZE];       /* ADDRESS or ADDRESS:PORT, as in the mesh file */
+	struct ip_address address;         /* likewise */
+	struct ip_address real;            /* as in the tables */
 	struct ip_address gateway, source; /* of its route; the gateway may be the server */
 	/* "active", "drain", "failed", "ejected", "standby", "down", "removed" or "no-route" */
 	const char *state;
 	bool usable; /* it takes new connections */
 	bool backup;
-	const struct names_backend *known;     /* NULL: the names lack it */
-	const struct check_verdict *check;     /* NULL: it has none */
-	const struct outlier_row *outlier;     /* NULL: it is well, and lacks the option eject */
+	const struct names_backend *known; /* NULL: the names lack it */
+	const struct check_verdict *check; /* NULL: it has none */
+	const struct outlier_row *outlier; /* NULL: it is well, and lacks the option eject */
 	uint32_t position;
 	uint32_t active, inactive; /* open TCP connections; closing ones and UDP flows */
 	double share;              /* intended, of new connections */
@@ -42,7 +42,7 @@ struct server_pool {
 	uint32_t ports;     /* published ones, each once whatever its addresses; 0: it has only removed servers */
 	uint32_t last_port; /* the highest one's lb_port_index */
 	bool tcp, udp;
-	bool ipv6; /* it is published for IPv6 clients */
+	bool ipv6;                   /* it is published for IPv6 clients */
 	uint32_t primaries, backups; /* usable ones */
 };
 
@@ -56,8 +56,7 @@ struct server_list {
 };
 
 /* A glance must have reached LB_PART_RINGS. names must outlive the list. 0 or -ENOMEM; free the list either way. */
-int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names,
-		     const char *run_dir);
+int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names, const char *run_dir);
 void server_list_free(struct server_list *list);
 
 /* NULL: no such server. */

@@ -28,10 +28,8 @@ static const struct family {
 	uint64_t (*value)(const struct dp_address *address);
 } families[] = {
     {"fairlead_address_announced", PAGE_GAUGE, "Whether this node holds the address, or exports its route.", announced},
-    {"fairlead_address_conflict", PAGE_GAUGE, "Whether something other than Fairlead answers ARP for the address.",
-     conflict},
-    {"fairlead_address_takeovers_total", PAGE_COUNTER, "Times that this node became the holder of the address.",
-     takeovers},
+    {"fairlead_address_conflict", PAGE_GAUGE, "Whether something other than Fairlead answers ARP for the address.", conflict},
+    {"fairlead_address_takeovers_total", PAGE_COUNTER, "Times that this node became the holder of the address.", takeovers},
 };
 
 void addresses_print(const char *pin_dir, FILE *page)

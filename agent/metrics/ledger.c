@@ -164,7 +164,8 @@ void ledger_end(struct ledger *ledger, const char *run_dir)
 {
 	char *bytes = NULL;
 	size_t length = 0;
-	struct walk walk = {.oldest_s = ledger->now_s - LEDGER_KEPT_S, .to = ledger->changed ? open_memstream(&bytes, &length) : NULL};
+	struct walk walk = {.oldest_s = ledger->now_s - LEDGER_KEPT_S,
+			    .to = ledger->changed ? open_memstream(&bytes, &length) : NULL};
 
 	if (walk.to)
 		fwrite(MAGIC, sizeof(MAGIC), 1, walk.to);

@@ -41,7 +41,8 @@ static void print_encryption(FILE *page, const struct dp_view *view)
 	page_family(page, peers, PAGE_GAUGE, "Nodes that this node reaches by WireGuard, by the key in use.");
 	page_count(page, peers, status.peers - status.peers_on_old_key, "key", "newest", NULL);
 	page_count(page, peers, status.peers_on_old_key, "key", "old", NULL);
-	page_family(page, "fairlead_encryption_problem", PAGE_GAUGE, "1 if WireGuard cannot be set up, or a key rotation is stuck.");
+	page_family(page, "fairlead_encryption_problem", PAGE_GAUGE,
+		    "1 if WireGuard cannot be set up, or a key rotation is stuck.");
 	page_count(page, "fairlead_encryption_problem", *status.problem != 0, NULL);
 }
 
@@ -67,7 +68,6 @@ void mode_metrics_print(FILE *page, const struct dp_view *view)
 	page_count(page, "fairlead_dataplane_fallback", tc_alone && dp_status_is_fallback(&status), NULL);
 	page_family(page, "fairlead_dataplane_self_test", PAGE_GAUGE, "1 for the result of the daemon's self-test.");
 	for (uint32_t i = 0; i < SELF_TEST_OUTCOMES; i++)
-		page_count(page, "fairlead_dataplane_self_test", status.self_test.outcome == i, "result",
-			   self_test_name(i), NULL);
+		page_count(page, "fairlead_dataplane_self_test", status.self_test.outcome == i, "result", self_test_name(i), NULL);
 	print_hooks(page, view);
 }

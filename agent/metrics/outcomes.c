@@ -7,11 +7,11 @@
 #include "agent/metrics/page.h"
 #include "dataplane/outcomes.h"
 
-#define SECONDS "fairlead_task_handshake_seconds"
-#define LABELS(b) "service", (b)->service, "task", (b)->name
+#define SECONDS    "fairlead_task_handshake_seconds"
+#define LABELS(b)  "service", (b)->service, "task", (b)->name
 #define FORWARD(b) (b)->forward ? "forward" : NULL, (b)->forward
-#define FOR_EACH_WITH(b, all, count, least)                                                        \
-	for (const struct backend *(b) = (all); (b) < (all) + (count); (b)++)                      \
+#define FOR_EACH_WITH(b, all, count, least)                                   \
+	for (const struct backend *(b) = (all); (b) < (all) + (count); (b)++) \
 		if ((b)->sight >= (least))
 
 static void print_histogram(FILE *page, const struct backend *b)
@@ -23,8 +23,8 @@ static void print_histogram(FILE *page, const struct backend *b)
 	for (uint32_t i = 0; i < LB_ANSWER_BUCKETS; i++) {
 		count += o->answer_times[i];
 		snprintf(bound, sizeof(bound), "%g", lb_answer_bound_us(i) / 1e6);
-		page_count(page, SECONDS "_bucket", count, LABELS(b), "le",
-			   i + 1 < LB_ANSWER_BUCKETS ? bound : "+Inf", FORWARD(b), NULL);
+		page_count(page, SECONDS "_bucket", count, LABELS(b), "le", i + 1 < LB_ANSWER_BUCKETS ? bound : "+Inf", FORWARD(b),
+			   NULL);
 	}
 	page_number(page, SECONDS "_sum", (double)o->answer_us / 1e6, LABELS(b), FORWARD(b), NULL);
 	page_count(page, SECONDS "_count", count, LABELS(b), FORWARD(b), NULL);
@@ -88,8 +88,10 @@ static void print_member(void *context, const struct lb_member_key *member, uint
 	if (!vip || !network)
 		return;
 	inet_ntop(AF_INET, &member->index_be, address, sizeof(address));
-	if (ledger_book(p->ledger, ledger_series(network, vip->service, address), (uint64_t)vni << 32 | member->vip.addr_be, &connections, 1))
-		page_count(p->page, VIP_CONNECTIONS, connections, "service", vip->service, "network", network, "backend", address, NULL);
+	if (ledger_book(p->ledger, ledger_series(network, vip->service, address), (uint64_t)vni << 32 | member->vip.addr_be,
+			&connections, 1))
+		page_count(p->page, VIP_CONNECTIONS, connections, "service", vip->service, "network", network, "backend", address,
+			   NULL);
 }
 
 void vip_metrics_print(FILE *page, const struct dp_view *view, const struct names *names, struct ledger *ledger)

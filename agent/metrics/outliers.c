@@ -19,7 +19,8 @@ void outlier_metrics_print(FILE *page, const struct names *names, const char *ru
 	struct outlier_report report = outlier_report_read(run_dir);
 
 	if (report.count)
-		page_family(page, ejected, PAGE_GAUGE, "Whether the backend is ejected, because it refuses or ignores new connections.");
+		page_family(page, ejected, PAGE_GAUGE,
+			    "Whether the backend is ejected, because it refuses or ignores new connections.");
 	for (size_t i = 0; i < report.count; i++)
 		print_row(page, ejected, report.rows[i].ejected, &report.rows[i], names);
 	if (report.count)

@@ -5,7 +5,7 @@
 
 #include "agent/metrics/page.h"
 
-#define FOR_EACH_SERVER(row, list)                                                                 \
+#define FOR_EACH_SERVER(row, list)                                                                         \
 	for (const struct server_row *(row) = (list)->rows; (row) < (list)->rows + (list)->count; (row)++) \
 		if ((row)->entry.state != LB_SERVER_REMOVED && servers_are_named((row)->service))
 

@@ -11,8 +11,8 @@ struct verdict_family {
 };
 
 /* families: one for the counters named drop_*, after one for all others. */
-static void print_counts(FILE *page, const struct verdict_family families[2], const struct lb_reason_counters *counts,
-			 uint32_t end, bool has_servers)
+static void print_counts(FILE *page, const struct verdict_family families[2], const struct lb_reason_counters *counts, uint32_t end,
+			 bool has_servers)
 {
 	static const char drop[] = "drop_";
 

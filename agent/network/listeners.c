@@ -83,9 +83,7 @@ static int read_family(struct netlink_client *netlink, uint8_t family, uint8_t p
 		struct nlmsghdr header;
 		struct inet_diag_req_v2 about;
 	} request = {
-	    {.nlmsg_len = sizeof(request),
-	     .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-	     .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
+	    {.nlmsg_len = sizeof(request), .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
 	    {.sdiag_family = family,
 	     .sdiag_protocol = protocol,
 	     .idiag_states = 1U << (protocol == IPPROTO_TCP ? TCP_LISTEN : TCP_CLOSE)},

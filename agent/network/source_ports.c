@@ -8,7 +8,7 @@ enum {
 	PORTS = SOURCE_PORTS_WORDS * 64,
 	UNPRIVILEGED = 1024,
 	EPHEMERAL = 32768,
-	ENOUGH = 8192,  /* connections to one destination */
+	ENOUGH = 8192, /* connections to one destination */
 	REST_MAX = 64, /* of the rule's text, after its list */
 };
 
@@ -53,8 +53,8 @@ void source_ports_rule(const uint64_t published[SOURCE_PORTS_WORDS], char rule[S
 	/* Where the list has no room, all further ports are moved. */
 	for (; run.first + run.count < EPHEMERAL && length < SOURCE_PORTS_RULE_MAX - 2 * REST_MAX;
 	     run = next_run(published, run.first + run.count, true))
-		length += snprintf(rule + length, REST_MAX, run.count > 1 ? "%u-%u, " : "%u, ", run.first,
-				   run.first + run.count - 1);
+		length +=
+		    snprintf(rule + length, REST_MAX, run.count > 1 ? "%u-%u, " : "%u, ", run.first, run.first + run.count - 1);
 	snprintf(rule + length, REST_MAX, "%u-65535 } masquerade to :%u-%u", run.first < EPHEMERAL ? run.first : EPHEMERAL,
 		 to.first, to.first + to.count - 1);
 }

@@ -6,8 +6,7 @@
 
 enum { TABLE_REPLIES = 241 };
 
-static struct netlink_route route_to(const struct network_subnet *subnet, int interface, struct in_addr gateway,
-				     uint8_t table)
+static struct netlink_route route_to(const struct network_subnet *subnet, int interface, struct in_addr gateway, uint8_t table)
 {
 	return (struct netlink_route){.interface = interface,
 				      .to = {subnet->address.s_addr & network_mask(subnet->prefix)},
@@ -57,8 +56,7 @@ int task_routes_add_replies(struct netlink *task, const struct network_plan *pla
 	const struct network_subnet own = {first->address, 32};
 	int rc;
 
-	if (!plan->publishes || !first->node_address.s_addr || !first->gateway.s_addr ||
-	    (first->vni && plan->link_count == 1))
+	if (!plan->publishes || !first->node_address.s_addr || !first->gateway.s_addr || (first->vni && plan->link_count == 1))
 		return 0;
 	rc = add_rule(task, (struct netlink_rule){.from = first->address, .sent = true, .table = TABLE_REPLIES});
 	if (rc == -EOPNOTSUPP) /* a kernel without policy routing */

@@ -47,7 +47,8 @@ static json_t *key_of(const struct round *r, const char *service)
 static json_t *new_service(const struct round *r, const char *name, const struct frontend *f)
 {
 	const uint32_t pool = server_list_pool_of(r->tables, f);
-	json_t *service = json_pack("{s:s, s:o, s:[]}", "name", name, "key", number_text(json_object_size(r->services) + 1), "ports");
+	json_t *service =
+	    json_pack("{s:s, s:o, s:[]}", "name", name, "key", number_text(json_object_size(r->services) + 1), "ports");
 	char line[BALANCING_LINE_SIZE];
 
 	balancing_format_line(names_options_of(r->names, name), line);
@@ -56,9 +57,12 @@ static json_t *new_service(const struct round *r, const char *name, const struct
 	if (pool && r->servers.pools) {
 		const struct server_pool *p = &r->servers.pools[pool];
 
-		json_object_update_new(service, json_pack("{s:I, s:I, s:s*}", "usable", (json_int_t)p->primaries + p->backups, "servers",
-							  (json_int_t)lb_run_count(r->tables->director.pools[pool].members), "message",
-							  p->primaries ? NULL : p->backups ? "running on its backup" : "no server is usable"));
+		json_object_update_new(service,
+				       json_pack("{s:I, s:I, s:s*}", "usable", (json_int_t)p->primaries + p->backups, "servers",
+						 (json_int_t)lb_run_count(r->tables->director.pools[pool].members), "message",
+						 p->primaries ? NULL
+						 : p->backups ? "running on its backup"
+							      : "no server is usable"));
 	}
 	return service;
 }
@@ -116,10 +120,11 @@ static void put_servers(struct round *r)
 	for (uint32_t i = 0; i < r->servers.count && r->cards < PAGE_TASKS_MAX; i++) {
 		const struct server_row *row = &r->servers.rows[i];
 		const struct check_health *h = row->check ? &row->check->health : NULL;
-		json_t *server = json_pack("{s:O*, s:s, s:i, s:s, s:s, s:b, s:i, s:I, s:o*}", "service", key_of(r, row->service), "name",
-					   row->name, "position", (int)row->position, "forward",
-					   director_forward_name(row->entry.forward), "state", row->state, "backup", row->backup,
-					   "weight", (int)row->entry.weight, "active", (json_int_t)row->active, "fails", fails(row->outlier));
+		json_t *server =
+		    json_pack("{s:O*, s:s, s:i, s:s, s:s, s:b, s:i, s:I, s:o*}", "service", key_of(r, row->service), "name",
+			      row->name, "position", (int)row->position, "forward", director_forward_name(row->entry.forward),
+			      "state", row->state, "backup", row->backup, "weight", (int)row->entry.weight, "active",
+			      (json_int_t)row->active, "fails", fails(row->outlier));
 
 		if (h)
 			json_object_update_new(server, json_pack("{s:s, s:s, s:I}", "health", check_state_names[h->state], "reason",
@@ -140,8 +145,9 @@ static void put_tasks(struct round *r)
 		const uint32_t vtep_be = names_vtep_of_node(r->names, b->node);
 		json_t *address = json_string(ip_address_text(b->address).text);
 
-		put(r->board, "node", vtep_be, json_pack("{s:s, s:s, s:s, s:s}", "name", b->node, "state", "ready", "availability",
-							 "active", "address", ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text));
+		put(r->board, "node", vtep_be,
+		    json_pack("{s:s, s:s, s:s, s:s}", "name", b->node, "state", "ready", "availability", "active", "address",
+			      ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text));
 		put(r->board, "task", i + 1,
 		    json_pack("{s:O*, s:s, s:O, s:I, s:o, s:s, s:s, s:b, s:i, s:[o], s:o*}", "service", key_of(r, b->service),
 			      "name", b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
@@ -168,15 +174,17 @@ void page_static_round(struct board *board, const char *pin_dir, const char *run
 		r.tables = dp_view_tables(view);
 		vtep_be = r.tables->config->vtep_be;
 		name = names_node_of_vtep(names, vtep_be);
-		if (!dp_view_reach(view, LB_PART_RINGS, r.tables->ring_count) && !server_list_read(&r.servers, view, names, run_dir)) {
+		if (!dp_view_reach(view, LB_PART_RINGS, r.tables->ring_count) &&
+		    !server_list_read(&r.servers, view, names, run_dir)) {
 			put_services(&r);
 			put_servers(&r);
 			put_tasks(&r);
 		}
 	}
-	put(board, "cluster", 0, json_pack("{s:s, s:o, s:s, s:s*, s:b, s:[], s:s*}", "state", "static", "node", number_text(vtep_be), "name",
-					   name ? name : "this node", "error", error.code ? error.message : NULL, "traffic",
-					   view != NULL, "managers", "warning", dp_dpdk_down(run_dir, why) ? why : NULL));
+	put(board, "cluster", 0,
+	    json_pack("{s:s, s:o, s:s, s:s*, s:b, s:[], s:s*}", "state", "static", "node", number_text(vtep_be), "name",
+		      name ? name : "this node", "error", error.code ? error.message : NULL, "traffic", view != NULL, "managers",
+		      "warning", dp_dpdk_down(run_dir, why) ? why : NULL));
 	board_end(board);
 	json_decref(r.services);
 	server_list_free(&r.servers);

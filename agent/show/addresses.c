@@ -26,11 +26,11 @@ static int print_json(const struct show *s, const struct dp_addresses *all)
 	json_t *rows = json_array();
 
 	for (const struct dp_address *a = all->at; a < all->at + all->count; a++)
-		json_array_append_new(rows, json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?,s:I}", "address", ip_address_text(a->address).text,
-						      "announce", a->method, "state", dp_address_state_name(a->state),
-						      "interface", or_else(a->interface, NULL), "holder", holder_of(s, a),
-						      "conflict", or_else(a->conflict, NULL), "takeovers",
-						      (json_int_t)a->takeovers));
+		json_array_append_new(rows,
+				      json_pack("{s:s,s:s,s:s,s:s?,s:s?,s:s?,s:I}", "address", ip_address_text(a->address).text,
+						"announce", a->method, "state", dp_address_state_name(a->state), "interface",
+						or_else(a->interface, NULL), "holder", holder_of(s, a), "conflict",
+						or_else(a->conflict, NULL), "takeovers", (json_int_t)a->takeovers));
 	return show_json(rows);
 }
 

@@ -42,19 +42,17 @@ static json_t *lcores_json(const struct dp_dpdk *d)
 	for (uint32_t i = 0; i < d->lcore_count; i++) {
 		const struct dp_dpdk_lcore *l = &d->lcores[i];
 
-		json_array_append_new(all, json_pack("{s:i, s:I, s:I, s:I}", "cpu", (int)l->cpu,
-						     "received", l->received, "sent", l->sent,
-						     "handed_over", l->handed_over));
+		json_array_append_new(all, json_pack("{s:i, s:I, s:I, s:I}", "cpu", (int)l->cpu, "received", l->received, "sent",
+						     l->sent, "handed_over", l->handed_over));
 	}
 	return all;
 }
 
 static json_t *dpdk_json(const struct dp_dpdk *d)
 {
-	return json_pack("{s:i, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "pid", d->pid, "description",
-			 d->description, "uptime_seconds", d->uptime_s, "received", d->received, "sent", d->sent,
-			 "to_kernel", d->to_kernel, "waited", d->waited, "lost", d->lost, "lcores",
-			 lcores_json(d));
+	return json_pack("{s:i, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "pid", d->pid, "description", d->description,
+			 "uptime_seconds", d->uptime_s, "received", d->received, "sent", d->sent, "to_kernel", d->to_kernel,
+			 "waited", d->waited, "lost", d->lost, "lcores", lcores_json(d));
 }
 
 static json_t *encryption_json(const struct show *s, const struct dp_encryption_status *e)
@@ -76,8 +74,8 @@ static void print_encryption(const struct show *s, const struct dp_encryption_st
 {
 	if (dp_keys_newest(&e->keys))
 		printf("WireGuard  key %u, UDP ports %u and %u, peers: %u (%u on the old key)%s\n", dp_keys_newest(&e->keys),
-		       dp_encryption_port((uint16_t)e->vxlan_port, 0), dp_encryption_port((uint16_t)e->vxlan_port, 1),
-		       e->peers, e->peers_on_old_key,
+		       dp_encryption_port((uint16_t)e->vxlan_port, 0), dp_encryption_port((uint16_t)e->vxlan_port, 1), e->peers,
+		       e->peers_on_old_key,
 		       s->tables->config->flags & LB_CONFIG_ENCRYPTED_INGRESS ? "; also for published ports" : "");
 	if (*e->problem)
 		printf("WireGuard  %s\n", e->problem);
@@ -87,20 +85,18 @@ static json_t *running_json(const struct show *s, const struct running *r)
 {
 	const struct self_test_result *test = &r->status.self_test;
 	const bool is_dpdk = r->has_dpdk && !*r->ipsec && !(s->tables->config->flags & LB_CONFIG_NEEDS_KERNEL);
-	json_t *all = json_pack("{s:s, s:s, s:s, s:o}", "driver", r->has_dpdk ? "dpdk" : "xdp", "uplink",
-				r->uplink, "uplink_mode", show_uplink_mode(s), "dpdk",
-				r->has_dpdk ? dpdk_json(&r->dpdk) : json_null());
+	json_t *all = json_pack("{s:s, s:s, s:s, s:o}", "driver", r->has_dpdk ? "dpdk" : "xdp", "uplink", r->uplink, "uplink_mode",
+				show_uplink_mode(s), "dpdk", r->has_dpdk ? dpdk_json(&r->dpdk) : json_null());
 
 	json_object_set_new(all, "mode", json_string(is_dpdk ? "dpdk" : show_uplink_mode(s)));
 	json_object_set_new(all, "reason", json_pack("s?", or_null(r->status.reason)));
 	json_object_set_new(all, "dpdk_error", json_pack("s?", or_null(r->dpdk.down)));
 	json_object_set_new(all, "nic_driver", json_pack("s?", or_null(r->nic.driver)));
 	json_object_set_new(all, "self_test",
-			    json_pack("{s:s, s:s?}", "result", self_test_name(test->outcome), "detail",
-				      or_null(test->detail)));
+			    json_pack("{s:s, s:s?}", "result", self_test_name(test->outcome), "detail", or_null(test->detail)));
 	json_object_set_new(all, "behind_xdp",
-			    r->has_hooks ? json_pack("{s:I, s:I}", "taken_over", (json_int_t)r->hooks.taken_over,
-						     "decided", (json_int_t)r->hooks.decided)
+			    r->has_hooks ? json_pack("{s:I, s:I}", "taken_over", (json_int_t)r->hooks.taken_over, "decided",
+						     (json_int_t)r->hooks.decided)
 					 : json_null());
 	json_object_set_new(all, "ipsec", json_pack("s?", or_null(r->ipsec)));
 	json_object_set_new(all, "encryption", r->encrypts ? encryption_json(s, &r->encryption) : json_null());
@@ -117,22 +113,19 @@ static void print_self_test(const struct self_test_result *test)
 	    [SELF_TEST_FAILED] = "failed",
 	};
 
-	printf("self-test  %s%s%s\n", words[test->outcome < SELF_TEST_OUTCOMES ? test->outcome : 0],
-	       *test->detail ? ": " : "", test->detail);
+	printf("self-test  %s%s%s\n", words[test->outcome < SELF_TEST_OUTCOMES ? test->outcome : 0], *test->detail ? ": " : "",
+	       test->detail);
 }
 
 static void print_dpdk(const struct dp_dpdk *d)
 {
-	printf("forwarder  fairlead-dpdk, pid %d, up %" PRIu64 " s: %s\n", d->pid, d->uptime_s,
-	       d->description);
-	printf("frames     %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64
-	       " to the kernel, %" PRIu64 " waited for a next hop, %" PRIu64 " lost\n",
+	printf("forwarder  fairlead-dpdk, pid %d, up %" PRIu64 " s: %s\n", d->pid, d->uptime_s, d->description);
+	printf("frames     %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64 " to the kernel, %" PRIu64
+	       " waited for a next hop, %" PRIu64 " lost\n",
 	       d->received, d->sent, d->to_kernel, d->waited, d->lost);
 	for (uint32_t i = 0; d->lcore_count > 1 && i < d->lcore_count; i++)
-		printf("CPU %-6u %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64
-		       " handed to other CPUs\n",
-		       d->lcores[i].cpu, d->lcores[i].received, d->lcores[i].sent,
-		       d->lcores[i].handed_over);
+		printf("CPU %-6u %" PRIu64 " received, %" PRIu64 " sent, %" PRIu64 " handed to other CPUs\n", d->lcores[i].cpu,
+		       d->lcores[i].received, d->lcores[i].sent, d->lcores[i].handed_over);
 }
 
 int show_dataplane(const struct show *s)
@@ -151,8 +144,7 @@ int show_dataplane(const struct show *s)
 		return show_json(running_json(s, &r));
 	printf("driver     %s\n", r.has_dpdk ? "dpdk" : "xdp");
 	if (s->tables->config->uplink_ifindex)
-		printf("uplink     %s, %s, MTU %u\n", r.uplink, show_uplink_mode(s),
-		       s->tables->config->uplink_mtu);
+		printf("uplink     %s, %s, MTU %u\n", r.uplink, show_uplink_mode(s), s->tables->config->uplink_mtu);
 	else /* a dedicated device's forwarder runs outside a cluster too */
 		puts("uplink     passes all traffic to the kernel, because this node has no mesh yet");
 	if (*r.status.reason)

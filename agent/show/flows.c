@@ -57,16 +57,18 @@ static void list(struct flow_listing *l, struct lb_flow flow, const struct lb_ad
 	if ((s->limit && l->shown == s->limit) || !show_is_wanted(s, service))
 		return;
 	l->shown++;
-	from = ip_endpoint_text(client6 ? ip_address_of6(address6_unpack(*client6)) : ip_address_of4((struct in_addr){(uint32_t)flow.key}),
+	from = ip_endpoint_text(client6 ? ip_address_of6(address6_unpack(*client6))
+					: ip_address_of4((struct in_addr){(uint32_t)flow.key}),
 				ntohs((uint16_t)(flow.key >> 32)));
 	to = ip_endpoint_text(frontends_address(s->tables, &at), (uint16_t)index);
 	pseudo = client6 && is_translated(s->tables, flow, via) ? show_ip((uint32_t)flow.key) : NULL;
 	task = show_ip(s->tables->tasks[lb_flow_task(flow.key)].addr_be);
 	if (s->json)
-		json_array_append_new(l->all, json_pack("{s:s?,s:s,s:s,s:s,s:s,s:s,s:s,s:f,s:b,s:s,s:s?}", "service", service, "protocol",
-							udp ? "udp" : "tcp", "client", from.text, "published", to.text, "entry",
-							show_vtep(s, via->vtep_be), "task", task, "state", state, "idle_seconds", idle, "aliased",
-							aliased, "family", client6 ? "ipv6" : "ipv4", "pseudo_address", pseudo));
+		json_array_append_new(l->all,
+				      json_pack("{s:s?,s:s,s:s,s:s,s:s,s:s,s:s,s:f,s:b,s:s,s:s?}", "service", service, "protocol",
+						udp ? "udp" : "tcp", "client", from.text, "published", to.text, "entry",
+						show_vtep(s, via->vtep_be), "task", task, "state", state, "idle_seconds", idle,
+						"aliased", aliased, "family", client6 ? "ipv6" : "ipv4", "pseudo_address", pseudo));
 	else
 		printf("%-20s %-4s %-*s %-*s %-*s %-15s %-11s %8.0f%s%s%s\n", service ? service : "-", udp ? "udp" : "tcp",
 		       l->client_width, from.text, l->published_width, to.text, l->node_width, show_vtep(s, via->vtep_be), task,

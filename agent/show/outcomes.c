@@ -68,6 +68,7 @@ json_t *with_outcomes(json_t *object, struct shown_outcomes o)
 	json_object_set_new(object, "handshakes",
 			    json_pack("{s:o,s:o,s:o,s:o,s:o}", "answered", known(o.sees_replies, o.sum.answered), "refused",
 				      known(o.sees_replies, o.sum.refused), "unanswered", known(o.sees_replies, o.sum.unanswered),
-				      "completed", known(o.sees_clients, o.sum.completed), "resets", known(o.sees_replies, o.sum.resets)));
+				      "completed", known(o.sees_clients, o.sum.completed), "resets",
+				      known(o.sees_replies, o.sum.resets)));
 	return object;
 }

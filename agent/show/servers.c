@@ -109,9 +109,8 @@ static json_t *health_json(const struct check_verdict *check)
 	const struct check_health *h = &check->health;
 
 	return json_pack("{s:s,s:s,s:s,s:I,s:I,s:I,s:I}", "type", check_type_names[check->type], "state",
-			 check_state_names[h->state], "reason", h->reason, "since", (json_int_t)(h->since_ms / 1000),
-			 "checked", (json_int_t)(h->checked_ms / 1000), "runs", (json_int_t)h->runs, "failures",
-			 (json_int_t)h->failures);
+			 check_state_names[h->state], "reason", h->reason, "since", (json_int_t)(h->since_ms / 1000), "checked",
+			 (json_int_t)(h->checked_ms / 1000), "runs", (json_int_t)h->runs, "failures", (json_int_t)h->failures);
 }
 
 /* It has all keys of a backend in a namespace. */
@@ -138,8 +137,8 @@ static void print_server(const struct server_row *row, int service_width, int na
 	if (row->entry.forward < LB_FORWARD_DR)
 		snprintf(replies, sizeof(replies), "%" PRIu64, row->traffic.tx_bytes);
 	printf("%-*s  %-*s  %-7s  %-8s %6u %7u %8u %11" PRIu64 " %12" PRIu64 " %12s  %s%s", service_width,
-	       *row->service ? row->service : "-", name_width, row->name, director_forward_name(row->entry.forward),
-	       row->state, row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies,
+	       *row->service ? row->service : "-", name_width, row->name, director_forward_name(row->entry.forward), row->state,
+	       row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies,
 	       *health ? health : "-", row->backup ? "  (backup)" : "");
 	show_override(row->known);
 }
@@ -202,7 +201,8 @@ static struct flow_text describe_flow(const struct show *s, uint32_t index, cons
 	struct flow_text f = {.row = row, .word = c->word};
 
 	if (c->word & LB_CONN_BINDING) {
-		snprintf(f.client.text, sizeof(f.client.text), "%s/%u", ip_address_text(ip_address_of6(ends.client)).text, (uint8_t)c->ports);
+		snprintf(f.client.text, sizeof(f.client.text), "%s/%u", ip_address_text(ip_address_of6(ends.client)).text,
+			 (uint8_t)c->ports);
 		snprintf(f.server.text, sizeof(f.server.text), "%s", row->name);
 	} else {
 		f.client = endpoint(ends.client, c->ports);
@@ -226,14 +226,15 @@ static void print_flow(const struct show *s, json_t *all, const struct flow_text
 	const int width = endpoint_width(s);
 
 	if (s->json)
-		json_array_append_new(all, json_pack("{s:s?,s:s?,s:s,s:s?,s:s?,s:s,s:s,s:s,s:f}", "service", or_null(f->row->service),
-						     "protocol", or_null(protocol), "client", f->client.text, "published",
-						     or_null(f->published.text), "source", or_null(f->source.text), "server",
-						     f->server.text, "forward", forward, "state", state, "idle_seconds", idle));
+		json_array_append_new(all,
+				      json_pack("{s:s?,s:s?,s:s,s:s?,s:s?,s:s,s:s,s:s,s:f}", "service", or_null(f->row->service),
+						"protocol", or_null(protocol), "client", f->client.text, "published",
+						or_null(f->published.text), "source", or_null(f->source.text), "server",
+						f->server.text, "forward", forward, "state", state, "idle_seconds", idle));
 	else
-		printf("%-20s %-4s %-*s %-*s %-*s %-*s %-7s %-11s %8.0f\n", or_null(f->row->service) ?: "-", or_null(protocol) ?: "-",
-		       width, f->client.text, width, or_null(f->published.text) ?: "-", width, or_null(f->source.text) ?: "-", width,
-		       f->server.text, forward, state, idle);
+		printf("%-20s %-4s %-*s %-*s %-*s %-*s %-7s %-11s %8.0f\n", or_null(f->row->service) ?: "-",
+		       or_null(protocol) ?: "-", width, f->client.text, width, or_null(f->published.text) ?: "-", width,
+		       or_null(f->source.text) ?: "-", width, f->server.text, forward, state, idle);
 }
 
 /* False: the entry is free, or has changed meanwhile. */
@@ -299,7 +300,8 @@ void show_servers_usage(const struct show *s)
 		pools += pool->name != 0;
 		cells += (uint64_t)lb_run_count(pool->members) + lb_run_count(pool->ring);
 	}
-	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS, sizeof(*t->conns) + 1 + (t->ipv6.conns ? sizeof(*t->ipv6.conns) : 0));
+	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS,
+		    sizeof(*t->conns) + 1 + (t->ipv6.conns ? sizeof(*t->ipv6.conns) : 0));
 	print_usage("pools", pools, t->pool_count ? t->pool_count : LB_POOLS_MAX, sizeof(*t->pools));
 	print_usage("servers", s->servers.count, t->server_count ? t->server_count : LB_SERVERS_MAX, sizeof(*t->servers));
 	print_usage("cells", cells, t->cell_count, sizeof(*t->cells));

@@ -39,7 +39,8 @@ void trace_floods_say(struct lb_env *env, const struct trace *t, struct lb_port 
 	if (!port.ring || !settings || !env->floods || t->protocol != LB_PROTO_TCP)
 		return;
 	if (settings->rate)
-		printf("  rate: at most %u new connections a second from %s\n", settings->rate,
-		       trace_network(t, settings->rate_prefix, t->ipv6 ? env->tables->ipv6.settings[port.ring].rate_prefix : 0).text);
+		printf(
+		    "  rate: at most %u new connections a second from %s\n", settings->rate,
+		    trace_network(t, settings->rate_prefix, t->ipv6 ? env->tables->ipv6.settings[port.ring].rate_prefix : 0).text);
 	say_cookies(env, settings->syn_cookies);
 }

@@ -91,7 +91,8 @@ static void say_icmp(const struct lb_directed *d, const uint8_t *frame)
 {
 	const uint8_t *icmp6 = lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE ? frame + LB_ETH_LEN + LB_IP6_LEN : NULL;
 
-	printf("  %stype %u code %u", icmp6 ? "ICMPv6 " : "", icmp6 ? icmp6[0] : d->icmp_type, icmp6 ? icmp6[LB_ICMP_CODE] : d->icmp_code);
+	printf("  %stype %u code %u", icmp6 ? "ICMPv6 " : "", icmp6 ? icmp6[0] : d->icmp_type,
+	       icmp6 ? icmp6[LB_ICMP_CODE] : d->icmp_code);
 	if (d->icmp_mtu)
 		printf(" (%s, MTU %u)", icmp6 ? "packet too big" : "fragmentation needed", d->icmp_mtu);
 	putchar('\n');

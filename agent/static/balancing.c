@@ -32,8 +32,7 @@ static int join(const struct json_place *place, char text[BALANCING_LINE_SIZE])
 	return rc;
 }
 
-static int read_option(const struct json_place *place, const struct balancing_option *option,
-		       struct balancing *options)
+static int read_option(const struct json_place *place, const struct balancing_option *option, struct balancing *options)
 {
 	char made[BALANCING_LINE_SIZE] = "";
 	const char *text = made;

@@ -35,8 +35,7 @@ static int serve_metrics(const struct static_options *o, struct metrics_server *
 	if (!o->metrics_address)
 		return 0;
 	metrics = (struct data_plane_metrics){.pin_dir = o->pin_dir, .run_dir = o->run_dir};
-	if (metrics_server_start(o->metrics_address, &(struct metrics_source){data_plane_print, &metrics}, 1, server,
-				 &error))
+	if (metrics_server_start(o->metrics_address, &(struct metrics_source){data_plane_print, &metrics}, 1, server, &error))
 		static_log("%s", error.message);
 	return error.code;
 }

@@ -20,13 +20,11 @@ static int read_duration(const struct json_place *place, uint32_t min_ms, uint32
 	struct error error;
 	int64_t ns;
 
-	if (!text || duration_parse(text, &ns, &error) || ns < min_ms * NS_PER_MS ||
-	    ns > CHECK_INTERVAL_MS_MAX * NS_PER_MS)
-		return json_place_error(
-		    place, -EINVAL,
-		    "must be a duration from %ums to 1h, with its unit, such as "
-		    "\"2s\" or \"500ms\"",
-		    min_ms);
+	if (!text || duration_parse(text, &ns, &error) || ns < min_ms * NS_PER_MS || ns > CHECK_INTERVAL_MS_MAX * NS_PER_MS)
+		return json_place_error(place, -EINVAL,
+					"must be a duration from %ums to 1h, with its unit, such as "
+					"\"2s\" or \"500ms\"",
+					min_ms);
 	*ms = (uint32_t)(ns / NS_PER_MS);
 	return 0;
 }
@@ -59,8 +57,7 @@ static int read_text(const struct json_place *place, char *to, size_t size)
 	if (rc < 0)
 		return rc;
 	if (!text[0] || strlen(text) >= size)
-		return json_place_error(place, -EINVAL, "has %zu bytes; must have 1 to %zu",
-					strlen(text), size - 1);
+		return json_place_error(place, -EINVAL, "has %zu bytes; must have 1 to %zu", strlen(text), size - 1);
 	memset(to, 0, size);
 	strcpy(to, text);
 	return 0;
@@ -68,8 +65,7 @@ static int read_text(const struct json_place *place, char *to, size_t size)
 
 static int refuse(const struct json_place *place, const char *cure)
 {
-	return json_place_error(place, -EINVAL, "\"%s\" %s",
-				json_shown(json_string_value(place->value)).text, cure);
+	return json_place_error(place, -EINVAL, "\"%s\" %s", json_shown(json_string_value(place->value)).text, cure);
 }
 
 static bool consists_of(const char *text, const char *characters)
@@ -119,8 +115,7 @@ static int read_path(const struct json_place *place, struct check_spec *spec)
 	char *path = spec->request.path;
 	int rc = read_text(place, path, sizeof(spec->request.path));
 
-	if (rc == 0 &&
-	    (path[0] != '/' || !consists_of(path, ALPHANUMERIC "/?%-._~!$&'()*+,;=:@[]|")))
+	if (rc == 0 && (path[0] != '/' || !consists_of(path, ALPHANUMERIC "/?%-._~!$&'()*+,;=:@[]|")))
 		return refuse(place, "is not a URL's path; begin with \"/\", and write blanks and "
 				     "special characters as %20 and the like");
 	return rc;
@@ -145,8 +140,7 @@ static int read_host(const struct json_place *place, struct check_spec *spec)
 	int rc = read_text(place, host, sizeof(spec->request.host));
 	const char *rest = skip_host(host);
 
-	if (rc == 0 && (rest == host || (*rest && (*rest != ':' || !rest[1] ||
-						   !consists_of(rest + 1, "0123456789")))))
+	if (rc == 0 && (rest == host || (*rest && (*rest != ':' || !rest[1] || !consists_of(rest + 1, "0123456789")))))
 		return refuse(place, "is not a host; write a name such as \"www.example.com\", or an IPv6 address in brackets");
 	return rc;
 }
@@ -170,16 +164,14 @@ static int read_header(const struct json_place *place, struct check_bytes *heade
 	if (rc < 0)
 		return rc;
 	if (!place->key[0] || !consists_of(place->key, ALPHANUMERIC "-_"))
-		return json_place_error(place, -EINVAL,
-					"is not a header's name; use letters, digits and \"-\"");
+		return json_place_error(place, -EINVAL, "is not a header's name; use letters, digits and \"-\"");
 	if (!strcasecmp(place->key, "host"))
 		return json_place_error(place, -EINVAL, "use the check's key \"host\" instead");
 	if (consists_of(value, " \t") || strpbrk(value, "\r\n"))
 		return json_place_error(place, -EINVAL, "must be one line of text");
 	snprintf(line, sizeof(line), "%s: %s", place->key, value);
 	if (!check_bytes_add_string(headers, line))
-		return json_place_error(
-		    place, -EINVAL, "the headers have more than %d bytes in all", CHECK_LONG_SIZE);
+		return json_place_error(place, -EINVAL, "the headers have more than %d bytes in all", CHECK_LONG_SIZE);
 	return 0;
 }
 
@@ -189,8 +181,7 @@ static int read_headers(const struct json_place *place, struct check_spec *spec)
 	json_t *value;
 
 	if (!json_is_object(place->value))
-		return json_place_error(place, -EINVAL,
-					"must be an object, such as {\"Accept\": \"text/plain\"}");
+		return json_place_error(place, -EINVAL, "must be an object, such as {\"Accept\": \"text/plain\"}");
 	memset(&spec->request.headers, 0, sizeof(spec->request.headers));
 	json_object_foreach (place->value, name, value) {
 		const struct json_place header = json_place_member(place, name);
@@ -253,8 +244,7 @@ static int read_bytes(const struct json_place *place, struct check_bytes *to)
 		return refuse(place, "is not pairs of hex digits, such as \"00ff\"");
 	memset(to, 0, sizeof(*to));
 	for (const char *at = text; *at; at += hex ? 2 : 1)
-		to->bytes[to->size++] =
-		    hex ? (uint8_t)strtoul((char[]){at[0], at[1], 0}, NULL, 16) : (uint8_t)*at;
+		to->bytes[to->size++] = hex ? (uint8_t)strtoul((char[]){at[0], at[1], 0}, NULL, 16) : (uint8_t)*at;
 	return 0;
 }
 
@@ -309,8 +299,7 @@ static int read_verify(const struct json_place *place, struct check_spec *spec)
 	if (rc < 0 || spec->request.verify)
 		return rc;
 	if (json_place_given(&ca))
-		return json_place_error(&ca, -EINVAL,
-					"is unused with \"verify\": false; remove one");
+		return json_place_error(&ca, -EINVAL, "is unused with \"verify\": false; remove one");
 	memset(spec->request.ca, 0, sizeof(spec->request.ca));
 	return 0;
 }
@@ -334,8 +323,7 @@ static int read_name(const struct json_place *place, struct check_spec *spec)
 
 static int read_record(const struct json_place *place, struct check_spec *spec)
 {
-	static const char *const names[] = {"A",  "NS",  "CNAME", "SOA", "PTR",
-					    "MX", "TXT", "AAAA",  "SRV", NULL};
+	static const char *const names[] = {"A", "NS", "CNAME", "SOA", "PTR", "MX", "TXT", "AAAA", "SRV", NULL};
 	static const uint16_t types[] = {1, 2, 5, 6, 12, 15, 16, 28, 33};
 	unsigned int choice;
 	int rc = json_place_choice(place, names, &choice);
@@ -364,9 +352,7 @@ static int read_command(const struct json_place *place, struct check_spec *spec)
 		if (rc == 0 && i == 0 && text[0] != '/')
 			return refuse(&item, "is not an absolute path; begin with \"/\"");
 		if (rc == 0 && !check_bytes_add_string(&spec->request.command, text))
-			return json_place_error(place, -EINVAL,
-						"has more than %d bytes; move it into a script",
-						CHECK_LONG_SIZE);
+			return json_place_error(place, -EINVAL, "has more than %d bytes; move it into a script", CHECK_LONG_SIZE);
 	}
 	return rc;
 }
@@ -466,8 +452,7 @@ static const char *conflict_of(const json_t *object, const struct check_spec *sp
 	return NULL;
 }
 
-int mesh_health_read(const struct json_place *place, const struct check_spec *service,
-		     struct check_spec **spec)
+int mesh_health_read(const struct json_place *place, const struct check_spec *service, struct check_spec **spec)
 {
 	AUTO_FREE struct check_spec *made = NULL;
 	struct json_place type;
@@ -480,8 +465,7 @@ int mesh_health_read(const struct json_place *place, const struct check_spec *se
 		return 0;
 	}
 	if (!json_is_object(place->value))
-		return json_place_error(place, -EINVAL,
-					"must be an object, such as {\"type\": \"tcp\"}");
+		return json_place_error(place, -EINVAL, "must be an object, such as {\"type\": \"tcp\"}");
 	rc = json_place_room(place, 1, sizeof(*made), &made);
 	if (rc < 0)
 		return rc;

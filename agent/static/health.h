@@ -10,8 +10,7 @@
  * *spec is the caller's to free(); it is NULL if the place is absent. For a backend, `service` is
  * the check of its service, or NULL: an object without "type" changes single keys of that check.
  */
-int mesh_health_read(const struct json_place *place, const struct check_spec *service,
-		     struct check_spec **spec);
+int mesh_health_read(const struct json_place *place, const struct check_spec *service, struct check_spec **spec);
 
 /* The port that a server's check goes to by default: the service's first of the check's protocol,
  * else its first. spec may be NULL. */

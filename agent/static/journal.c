@@ -39,15 +39,13 @@ static void print_namespace(FILE *f, const struct mesh *m, const char *service, 
 		mesh_state_names[mesh_backend_state(m, b)]);
 }
 
-static void print_server(FILE *f, const struct host *host, const struct static_service *service,
-			 const struct static_backend *b)
+static void print_server(FILE *f, const struct host *host, const struct static_service *service, const struct static_backend *b)
 {
 	const struct check_spec *check = mesh_server_check(service, b);
 
 	fprintf(f, "server %s %s %u %s %s %u %s %s %s\n", service->name, names_address_text(b->address).text, b->port,
-		names_address_text(static_server_address(host, b)).text,
-		director_forward_name(static_server_forward(host, b)), b->weight,
-		mesh_state_names[b->state], b->backup ? "backup" : "primary",
+		names_address_text(static_server_address(host, b)).text, director_forward_name(static_server_forward(host, b)),
+		b->weight, mesh_state_names[b->state], b->backup ? "backup" : "primary",
 		check_type_names[check ? check->request.type : CHECK_NONE]);
 }
 

@@ -40,8 +40,8 @@ static void restore_line(struct mesh *mesh, const char *line)
 		return;
 	service = mesh_find_service(mesh, name);
 	b = service ? mesh_find_backend(service, address, port) : NULL;
-	if (b && !strcmp(field, "weight") && parse_number(old, &weight) && weight == b->file_weight &&
-	    parse_number(new, &weight) && (weight || service->has_servers))
+	if (b && !strcmp(field, "weight") && parse_number(old, &weight) && weight == b->file_weight && parse_number(new, &weight) &&
+	    (weight || service->has_servers))
 		b->weight = weight;
 	if (b && !strcmp(field, "state") && !strcmp(old, mesh_state_names[b->file_state]) && can_run(mesh, b))
 		for (enum dp_state state = DP_ACTIVE; state <= DP_DRAIN; state++)
@@ -112,8 +112,7 @@ static bool parse_backend(const char *text, struct ip_address *address, uint16_t
 	return ip_address_parse(host, address) && (!*rest || (*rest == ':' && parse_number(rest + 1, port) && *port));
 }
 
-static int find_backend(const struct static_service *service, const char *text, struct static_backend **found,
-			struct error *error)
+static int find_backend(const struct static_service *service, const char *text, struct static_backend **found, struct error *error)
 {
 	struct ip_address address;
 	uint32_t matches = 0;
@@ -134,15 +133,14 @@ static int find_backend(const struct static_service *service, const char *text, 
 		}
 	}
 	if (matches > 1)
-		return error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", service->name,
-				 matches, text, ip_endpoint_text(address, mesh_server_port(*found, service->ports)).text);
+		return error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", service->name, matches,
+				 text, ip_endpoint_text(address, mesh_server_port(*found, service->ports)).text);
 	return matches ? 0
 		       : error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s",
 				   service->name, text, service->name);
 }
 
-int override_parse(const struct mesh *mesh, const char *const *words, size_t count, struct override *override,
-		   struct error *error)
+int override_parse(const struct mesh *mesh, const char *const *words, size_t count, struct override *override, struct error *error)
 {
 	const bool weighs = count == 4 && !strcmp(words[0], "weight");
 	const bool drains = count == 3 && !strcmp(words[0], "drain");

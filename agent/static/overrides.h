@@ -24,8 +24,7 @@ struct override {
 };
 
 /* words: "drain" or "enable" with SERVICE BACKEND, or "weight" with SERVICE BACKEND N. Changes nothing. */
-int override_parse(const struct mesh *mesh, const char *const *words, size_t count, struct override *override,
-		   struct error *error);
+int override_parse(const struct mesh *mesh, const char *const *words, size_t count, struct override *override, struct error *error);
 /* Exchanges its values with the backend's: once to apply it, and again to take it back. */
 void override_swap(struct override *override);
 #endif

@@ -91,7 +91,8 @@ static int check_specs(const struct running *r, const struct mesh *mesh, struct 
 
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		if (s->check && checks_validate(s->check, &why))
-			return error_set(error, -EINVAL, "%s: services[%td].check: %s", r->file_name.text, s - mesh->services, why.message);
+			return error_set(error, -EINVAL, "%s: services[%td].check: %s", r->file_name.text, s - mesh->services,
+					 why.message);
 		for (uint32_t i = 0; i < s->backend_count; i++)
 			if (s->backends[i].check && checks_validate(s->backends[i].check, &why))
 				return error_set(error, -EINVAL, "%s: services[%td].backends[%u].check: %s", r->file_name.text,
@@ -137,7 +138,8 @@ static void log_status(struct running *r, bool applied)
 	if (applied)
 		static_log("applied %s: %" PRIu64 " services, %" PRIu64 " published ports, %" PRIu64 " backends; %" PRIu64
 			   " services changed, %" PRIu64 " slots moved",
-			   r->options->file, status.services, status.ports, status.backends, status.services_changed, status.slots_moved);
+			   r->options->file, status.services, status.ports, status.backends, status.services_changed,
+			   status.slots_moved);
 }
 
 /* Opening the checks reads the previous daemon's verdicts, so the first apply already leaves failed servers out. */
@@ -166,8 +168,8 @@ static int set_checks(struct running *r, const struct static_config *c, struct e
 			    .address = s->backends[i].address,
 			    .port = s->backends[i].port,
 			    .real_address = static_server_address(host, &s->backends[i]),
-			    .real_port = mesh_server_port(&s->backends[i],
-							  mesh_health_port(s, mesh_server_check(s, &s->backends[i]))),
+			    .real_port =
+				mesh_server_port(&s->backends[i], mesh_health_port(s, mesh_server_check(s, &s->backends[i]))),
 			    .spec = mesh_server_check(s, &s->backends[i]),
 			};
 	err = checks_set(r->checks, targets, count, error);

@@ -20,10 +20,10 @@ struct running {
 	struct static_config config;
 	struct fairlead *lb;
 	struct json_file_name file_name;
-	bool lost;     /* the data plane could not be opened again, and the daemon must end */
-	bool restages; /* a failed commit has discarded verdicts or an override that config has */
+	bool lost;               /* the data plane could not be opened again, and the daemon must end */
+	bool restages;           /* a failed commit has discarded verdicts or an override that config has */
 	struct error work_error; /* the last one logged */
-	struct in_addr primary; /* the addresses at which local servers are checked */
+	struct in_addr primary;  /* the addresses at which local servers are checked */
 	struct in6_addr primary6;
 	struct checks *checks;
 	char *described; /* the last line logged about the data plane */

@@ -69,8 +69,7 @@ int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struc
 static int read_forward(const struct json_place *object, uint8_t *forward)
 {
 	static const char *const words[] = {"fullnat", "nat", "dr", "ipip", "gue", NULL};
-	static const uint8_t values[] = {LB_FORWARD_FULLNAT, LB_FORWARD_NAT, LB_FORWARD_DR, LB_FORWARD_IPIP,
-					 LB_FORWARD_GUE};
+	static const uint8_t values[] = {LB_FORWARD_FULLNAT, LB_FORWARD_NAT, LB_FORWARD_DR, LB_FORWARD_IPIP, LB_FORWARD_GUE};
 	const struct json_place place = json_place_member(object, "forward");
 	unsigned int choice;
 	int rc;
@@ -100,8 +99,7 @@ static int read_limits(const struct json_place *object, struct static_backend *s
 	return 0;
 }
 
-static int read_server(const struct json_place *place, const struct static_service *service,
-		       struct static_backend *server)
+static int read_server(const struct json_place *place, const struct static_service *service, struct static_backend *server)
 {
 	static const char *const keys[] = {"address", "port",   "weight",          "state", "forward",
 					   "check",   "backup", "max_connections", "node",  NULL};

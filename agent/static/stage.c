@@ -75,15 +75,19 @@ static int stage_nodes(struct fairlead *lb, const struct mesh *mesh)
 		    .size = sizeof(*nodes),
 		    .name = n->name,
 		    .addresses = by_default ? NULL : addresses + used,
-		    .address_count = by_default ? 0 : join_addresses(n->addresses, n->address_count, &n->addresses6, addresses + used),
+		    .address_count =
+			by_default ? 0 : join_addresses(n->addresses, n->address_count, &n->addresses6, addresses + used),
 		    .vtep = ipv6 ? address6(n->vtep6) : address4(n->vtep),
 		    .mtu = n->mtu,
-		    .state = n->down ? FAIRLEAD_DOWN : n->drained ? FAIRLEAD_DRAIN : FAIRLEAD_ACTIVE,
+		    .state = n->down      ? FAIRLEAD_DOWN
+			     : n->drained ? FAIRLEAD_DRAIN
+					  : FAIRLEAD_ACTIVE,
 		};
 		used += nodes[i].address_count;
 	}
-	err = nodes && addresses ? fairlead_nodes_set(lb, nodes, mesh->node_count, mesh->node_count ? mesh->nodes[mesh->self].name : NULL)
-				 : out_of_memory();
+	err = nodes && addresses
+		  ? fairlead_nodes_set(lb, nodes, mesh->node_count, mesh->node_count ? mesh->nodes[mesh->self].name : NULL)
+		  : out_of_memory();
 	free(addresses);
 	free(nodes);
 	return err;
@@ -91,9 +95,11 @@ static int stage_nodes(struct fairlead *lb, const struct mesh *mesh)
 
 static uint16_t forward_of(uint8_t forward)
 {
-	static const uint16_t values[] = {
-	    [LB_FORWARD_FULLNAT] = FAIRLEAD_FORWARD_FULLNAT, [LB_FORWARD_NAT] = FAIRLEAD_FORWARD_NAT, [LB_FORWARD_DR] = FAIRLEAD_FORWARD_DR,
-	    [LB_FORWARD_IPIP] = FAIRLEAD_FORWARD_IPIP,       [LB_FORWARD_GUE] = FAIRLEAD_FORWARD_GUE};
+	static const uint16_t values[] = {[LB_FORWARD_FULLNAT] = FAIRLEAD_FORWARD_FULLNAT,
+					  [LB_FORWARD_NAT] = FAIRLEAD_FORWARD_NAT,
+					  [LB_FORWARD_DR] = FAIRLEAD_FORWARD_DR,
+					  [LB_FORWARD_IPIP] = FAIRLEAD_FORWARD_IPIP,
+					  [LB_FORWARD_GUE] = FAIRLEAD_FORWARD_GUE};
 
 	return values[forward];
 }
@@ -177,7 +183,8 @@ static bool take_verdicts(struct static_service *s, const struct checks *checks)
 	for (size_t i = 0; i < verdicts.count; i++)
 		any_failed |= !verdicts.list[i].usable;
 	for (struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++) {
-		const struct check_verdict *verdict = any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
+		const struct check_verdict *verdict =
+		    any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
 		const bool failed = verdict && !verdict->usable && b->state != DP_DOWN;
 
 		changed |= failed != b->failed;

@@ -13,7 +13,6 @@
 
 #include "control/base/message_copy.h"
 
-
 /* Whose messages have their ID as the first field, as all objects of the cluster have. */
 struct message_files {
 	const ProtobufCMessageDescriptor *kind;

@@ -103,8 +103,8 @@ static void take_outcome(struct candidate *one)
 	task->busy--;
 	task_push(task);
 	if (one->rc)
-		worker_say(task->worker, "task %s: cannot take its addresses out of this node's routes: %s",
-			   task->order->id, strerror(-one->rc));
+		worker_say(task->worker, "task %s: cannot take its addresses out of this node's routes: %s", task->order->id,
+			   strerror(-one->rc));
 	if (one->in_use || one->rc)
 		return;
 	task->untranslated = false;

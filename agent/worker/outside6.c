@@ -27,7 +27,8 @@ void outside6_ran(struct outside *outside, const struct command *command)
 		return;
 	}
 	retry_failed(&ipv6->retry, uv_now(outside->worker->options.loop));
-	worker_say(outside->worker, "tasks have no way out by IPv6; that needs the modules nft_fib_ipv6 and nft_reject_ipv6. nft: %.*s",
+	worker_say(outside->worker,
+		   "tasks have no way out by IPv6; that needs the modules nft_fib_ipv6 and nft_reject_ipv6. nft: %.*s",
 		   (int)strcspn(command->output, "\n"), command->output);
 	if (ipv6->planned.guard)
 		(void)forwarding6_set(false);

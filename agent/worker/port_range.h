@@ -20,11 +20,9 @@ static inline bool port_range_parse(const char *text, struct port_range *out)
 {
 	char *end;
 	const unsigned long first = strtoul(text, &end, 10);
-	const unsigned long last =
-	    *end == '-' && isdigit((unsigned char)end[1]) ? strtoul(end + 1, &end, 10) : first;
+	const unsigned long last = *end == '-' && isdigit((unsigned char)end[1]) ? strtoul(end + 1, &end, 10) : first;
 
-	if (!isdigit((unsigned char)*text) || *end || last < first || last > UINT16_MAX ||
-	    (!first && last))
+	if (!isdigit((unsigned char)*text) || *end || last < first || last > UINT16_MAX || (!first && last))
 		return false;
 	*out = (struct port_range){(uint32_t)first, (uint32_t)last};
 	return true;

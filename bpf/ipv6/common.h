@@ -58,15 +58,16 @@ __noinline int fl_sample6(LB_ENV_HOOK *hook, uint32_t at, uint32_t length, uint3
 }
 
 /* Counts a verdict. tunnelled: the client's packet lies behind the tunnel's headers. hook: as in struct lb_sample. */
-static __always_inline void fl_count6(LB_ENV_HOOK *ctx, const struct lb_config *config, const struct lb_verdict *v,
-				      bool tunnelled, uint32_t length, uint32_t hook)
+static __always_inline void fl_count6(LB_ENV_HOOK *ctx, const struct lb_config *config, const struct lb_verdict *v, bool tunnelled,
+				      uint32_t length, uint32_t hook)
 {
 	const bool delivers = v->action == LB_DELIVER || v->action == LB_DELIVER_TRANSLATED;
 
 	lb_env_count(&(struct lb_env){0}, v->reason);
 	if (config->sample_mask)
 		fl_sample6(ctx, tunnelled ? LB_OUTER_LEN + LB_ETH_LEN : LB_ETH_LEN, length,
-			   hook << 16 | (uint32_t)v->reason << 8 | (delivers ? LB_DELIVER : v->action), delivers ? v->task : v->backend);
+			   hook << 16 | (uint32_t)v->reason << 8 | (delivers ? LB_DELIVER : v->action),
+			   delivers ? v->task : v->backend);
 }
 
 /* After lb_uplink6_parse. A reply needs no order, because its entry node looks nothing up. */

@@ -12,11 +12,17 @@
 #if LB_ENV_SKB
 #include "bpf/ipv6/skb.h"
 #define FL_DIRECT6_FRAME(ctx) fl_skb_pulled(ctx)
-#define FL_DIRECT6_ENV(ctx) {.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN]}
+#define FL_DIRECT6_ENV(ctx)                                                     \
+	{                                                                       \
+		.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN] \
+	}
 #else
 #include "bpf/xdp_frame.h"
 #define FL_DIRECT6_FRAME(ctx) fl_frame(ctx, (uint8_t *)(long)(ctx)->data, (uint8_t *)(long)(ctx)->data_end)
-#define FL_DIRECT6_ENV(ctx) {0}
+#define FL_DIRECT6_ENV(ctx) \
+	{                   \
+		0           \
+	}
 #endif
 
 /* These return enum lb_direct_action. */
@@ -52,7 +58,8 @@ static __always_inline int fl_direct6_open(LB_ENV_HOOK *ctx, int action, uint32_
 {
 	struct lb_env env = FL_DIRECT6_ENV(ctx);
 
-	return action == LB_DIRECT_OPEN ? fl_direct6_opened(ctx, !picked, lb_direct6_open(&env, &FL_CPU(directed)->d, picked)) : action;
+	return action == LB_DIRECT_OPEN ? fl_direct6_opened(ctx, !picked, lb_direct6_open(&env, &FL_CPU(directed)->d, picked))
+					: action;
 }
 
 /* The route of a reply, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. */

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* lb_direct6 at tc: every verdict, on every interface. The kernel resolves next hops. */
-#define LB_ENV_SKB 1
-#define LB_ENV_TASKS 1
+#define LB_ENV_SKB      1
+#define LB_ENV_TASKS    1
 #define LB_ENV_RESOLVES 1
 #define LB_ENV_HAS_IPV6 1
-#define LB_ENV_HOOK struct __sk_buff
+#define LB_ENV_HOOK     struct __sk_buff
 #define FL_DIRECTOR6
 
 #include "bpf/calls.h"

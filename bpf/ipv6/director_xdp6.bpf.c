@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* lb_direct6 in XDP. It sends whole TCP and UDP that leaves by the uplink to a resolved next hop, and passes all else to tc. */
-#define LB_ENV_SKB 0
-#define LB_ENV_TASKS 1
-#define LB_ENV_RESOLVES 0
+#define LB_ENV_SKB       0
+#define LB_ENV_TASKS     1
+#define LB_ENV_RESOLVES  0
 #define LB_ENV_SEQUENCES 0
-#define LB_ENV_HAS_IPV6 1
-#define LB_ENV_HOOK struct xdp_md
+#define LB_ENV_HAS_IPV6  1
+#define LB_ENV_HOOK      struct xdp_md
 #define FL_DIRECTOR6
 
 #include "bpf/calls.h"

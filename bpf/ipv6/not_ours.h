@@ -62,11 +62,11 @@ __noinline int fl_is_early6(struct __sk_buff *skb)
 	const uint64_t *until = FL_LOOKUP(fl_follows, 0);
 	struct lb_env env = {0};
 
-	if (!until || p6->own || p6->proto != LB_PROTO_TCP || (uint8_t)p6->frontend.half[0] >= 0xfe ||
-	    !fl_read_ports6(skb, p6) || !lb_port_read(&env, lb_port_index(p6->tuple.port_be, false), p6->handle_be).ring ||
-	    bpf_ktime_get_coarse_ns() > *until)
+	if (!until || p6->own || p6->proto != LB_PROTO_TCP || (uint8_t)p6->frontend.half[0] >= 0xfe || !fl_read_ports6(skb, p6) ||
+	    !lb_port_read(&env, lb_port_index(p6->tuple.port_be, false), p6->handle_be).ring || bpf_ktime_get_coarse_ns() > *until)
 		return 0;
-	if (fl_lookup_route6(skb, (struct lb_addr6){0}, p6->frontend) != BPF_FIB_LKUP_RET_NOT_FWDED || fl_node_socket6(skb) != BPF_TCP_CLOSE)
+	if (fl_lookup_route6(skb, (struct lb_addr6){0}, p6->frontend) != BPF_FIB_LKUP_RET_NOT_FWDED ||
+	    fl_node_socket6(skb) != BPF_TCP_CLOSE)
 		return 0;
 	lb_env_count(&env, LB_REASON_DROP_NEW_ADDRESS);
 	return 1;

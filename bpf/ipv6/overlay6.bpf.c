@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* tc for IPv6 on overlay networks. fl_overlay, fl_uplink_skb and fl_uplink_raw call these programs (calls.h). */
-#define LB_ENV_SKB 1
-#define LB_ENV_TASKS 1
+#define LB_ENV_SKB      1
+#define LB_ENV_TASKS    1
 #define LB_ENV_RESOLVES 1
 #define LB_ENV_HAS_IPV6 1
-#define LB_ENV_HOOK struct __sk_buff
+#define LB_ENV_HOOK     struct __sk_buff
 
 #include "bpf/ipv6/overlay.h"
 

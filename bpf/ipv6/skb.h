@@ -45,7 +45,7 @@ __noinline int fl_skb_put_front(struct __sk_buff *skb)
 	    bpf_skb_store_bytes(skb, LB_ETH_TYPE, &type_be, sizeof(type_be), 0))
 		return 0;
 	return !front->l4_check || !bpf_l4_csum_replace(skb, LB_ETH_LEN + (uint32_t)front->l4_check, 0, front->addr_diff,
-							 BPF_F_PSEUDO_HDR | (front->udp ? BPF_F_MARK_MANGLED_0 : 0));
+							BPF_F_PSEUDO_HDR | (front->udp ? BPF_F_MARK_MANGLED_0 : 0));
 }
 
 /* To the current packet's client, by the node's routes. */
@@ -98,8 +98,8 @@ __noinline int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
 
 	if (!task)
 		return TC_ACT_SHOT;
-	if (task_id & LB_TASK_TRANSLATED &&
-	    (!lb_parse6(&env, skb, LB_ETH_LEN, false) || !lb_to_ipv4(&env, skb, p6->pseudo_be, task->addr_be) || !fl_skb_put_front(skb)))
+	if (task_id & LB_TASK_TRANSLATED && (!lb_parse6(&env, skb, LB_ETH_LEN, false) ||
+					     !lb_to_ipv4(&env, skb, p6->pseudo_be, task->addr_be) || !fl_skb_put_front(skb)))
 		return TC_ACT_SHOT;
 	return fl_skb_deliver(skb, task_id % LB_TASKS_MAX, false);
 }

@@ -14,8 +14,8 @@ const volatile bool fl_ipv6 = false;
 static __noinline uint32_t fl_own_address6(const struct bpf_sock_addr *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_addr6 asked = {{(uint64_t)ctx->user_ip6[1] << 32 | ctx->user_ip6[0],
-					(uint64_t)ctx->user_ip6[3] << 32 | ctx->user_ip6[2]}};
+	const struct lb_addr6 asked = {
+	    {(uint64_t)ctx->user_ip6[1] << 32 | ctx->user_ip6[0], (uint64_t)ctx->user_ip6[3] << 32 | ctx->user_ip6[2]}};
 	const struct lb_address6 *entry;
 	uint32_t id;
 

@@ -39,7 +39,8 @@ __noinline int fl_steered6(struct xdp_md *ctx)
 		return 0;
 	address = lb_address6_find(&env, config, lb_addr6_load(ip + LB_IP6_DADDR), &id);
 	return address && address->flags & LB_ADDRESS6_OWN &&
-	       lb_port_read(&env, lb_port_index(lb_load16(data + LB_AT_L4_6 + LB_L4_DPORT), ip[LB_IP6_NEXT] == LB_PROTO_UDP), lb_handle(id))
+	       lb_port_read(&env, lb_port_index(lb_load16(data + LB_AT_L4_6 + LB_L4_DPORT), ip[LB_IP6_NEXT] == LB_PROTO_UDP),
+			    lb_handle(id))
 		       .flags &
 		   LB_PORT_STEER;
 }

@@ -133,7 +133,8 @@ static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, const struct
 	int action;
 
 	lb_uplink6_parse(&env, skb, &frame, tunnelled);
-	if (fl_needs_order6(tunnelled) && (action = fl_reorder6(skb, tunnelled ? LB_SIDE_ORDER_TUNNEL : LB_SIDE_ORDER)) != FL_IN_ORDER)
+	if (fl_needs_order6(tunnelled) &&
+	    (action = fl_reorder6(skb, tunnelled ? LB_SIDE_ORDER_TUNNEL : LB_SIDE_ORDER)) != FL_IN_ORDER)
 		return action;
 	if (config->flags & LB_CONFIG_OUTGOING && !tunnelled && fl_answers_outgoing6(skb))
 		return TC_ACT_UNSPEC;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
 /* XDP for IPv6 clients. fl_uplink calls it (calls.h), and it ends as that would. */
-#define LB_ENV_SKB 0
-#define LB_ENV_TASKS 1
-#define LB_ENV_RESOLVES 0
+#define LB_ENV_SKB       0
+#define LB_ENV_TASKS     1
+#define LB_ENV_RESOLVES  0
 #define LB_ENV_SEQUENCES 0
-#define LB_ENV_HAS_IPV6 1
-#define LB_ENV_HOOK struct xdp_md
+#define LB_ENV_HAS_IPV6  1
+#define LB_ENV_HOOK      struct xdp_md
 
 #include "bpf/ipv6/uplink.h"
 

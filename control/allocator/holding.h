@@ -21,7 +21,6 @@ static inline bool task_holds_addresses(const Fl__Task *task)
 /* It is to run and has no addresses yet. */
 static inline bool task_awaits_addresses(const Fl__Task *task)
 {
-	return task->status && task->status->state == FL__TASK_STATE__NEW &&
-	       task->desired_state <= FL__TASK_STATE__COMPLETE;
+	return task->status && task->status->state == FL__TASK_STATE__NEW && task->desired_state <= FL__TASK_STATE__COMPLETE;
 }
 #endif

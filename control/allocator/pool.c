@@ -6,8 +6,8 @@
 #include "control/allocator/state.h"
 
 /* The words of libnetwork. */
-#define NO_POOL                                                                                    \
-	"could not find an available, non-overlapping IPv4 address pool among the defaults to "    \
+#define NO_POOL                                                                                 \
+	"could not find an available, non-overlapping IPv4 address pool among the defaults to " \
 	"assign to the network"
 
 enum {
@@ -20,13 +20,11 @@ enum {
 void pool_set(struct allocator *allocator, const Fl__Cluster *cluster)
 {
 	allocator->pool_count = 0;
-	allocator->subnet_size =
-	    cluster && cluster->subnet_size ? cluster->subnet_size : POOL_LENGTH_DEFAULT;
+	allocator->subnet_size = cluster && cluster->subnet_size ? cluster->subnet_size : POOL_LENGTH_DEFAULT;
 	for (size_t i = 0; cluster && i < cluster->n_default_addr_pool; i++) {
 		struct prefix pool;
 
-		if (allocator->pool_count < ALLOCATOR_POOLS_MAX &&
-		    !prefix_parse(cluster->default_addr_pool[i], &pool) &&
+		if (allocator->pool_count < ALLOCATOR_POOLS_MAX && !prefix_parse(cluster->default_addr_pool[i], &pool) &&
 		    address_is_v4(pool.first))
 			allocator->pools[allocator->pool_count++] = pool;
 	}
@@ -35,8 +33,8 @@ void pool_set(struct allocator *allocator, const Fl__Cluster *cluster)
 }
 
 /* The lowest or highest aligned block of a pool that neither a network nor the site uses. */
-static bool find_block(const struct allocator *allocator, const struct prefix *pool, enum site_level level,
-		       unsigned length, bool highest, struct prefix *subnet)
+static bool find_block(const struct allocator *allocator, const struct prefix *pool, enum site_level level, unsigned length,
+		       bool highest, struct prefix *subnet)
 {
 	const ip_address size = (ip_address)1 << (32 - length);
 	ip_address first = highest ? pool->last + 1 - size : pool->first;
@@ -97,8 +95,7 @@ bool pool_find_extension(const struct allocator *allocator, size_t count, uint64
 		for (size_t i = allocator->pool_count; i-- > 0;) {
 			const struct prefix *pool = &allocator->pools[i];
 
-			for (unsigned length = extension_length(allocator, pool, size); length <= allocator->subnet_size;
-			     length++)
+			for (unsigned length = extension_length(allocator, pool, size); length <= allocator->subnet_size; length++)
 				if (find_block(allocator, pool, level, length, true, subnet))
 					return true;
 		}
@@ -115,13 +112,11 @@ uint64_t pool_network_size(const struct allocation *network)
 	return size;
 }
 
-static bool find_extension(const struct allocator *allocator, const struct allocation *network,
-			   struct prefix *subnet)
+static bool find_extension(const struct allocator *allocator, const struct allocation *network, struct prefix *subnet)
 {
 	const Fl__Network *object = network_of(network);
 
-	return network == allocator->ingress && network->subnet_count && pool_network_grows(object) &&
-	       !object->pending_delete &&
+	return network == allocator->ingress && network->subnet_count && pool_network_grows(object) && !object->pending_delete &&
 	       pool_find_extension(allocator, object->ipam_options->n_configs, pool_network_size(network), subnet);
 }
 

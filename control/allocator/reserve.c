@@ -49,8 +49,7 @@ static int take(struct allocator *allocator, struct allocation *record)
 
 	for (size_t i = 0; i < count; i++)
 		for (size_t k = 0; !rc && k < list[i]->n_addresses; k++)
-			rc = network_take_if_free(allocator, list[i]->network_id, list[i]->addresses[k],
-						  &record->reserved);
+			rc = network_take_if_free(allocator, list[i]->network_id, list[i]->addresses[k], &record->reserved);
 	return rc;
 }
 

@@ -36,8 +36,7 @@ static size_t read_uses(const Fl__Node *node, struct use *uses)
 		if (known[i] && !address_parse(known[i], &address))
 			uses[count++] = address_use(address);
 	for (size_t i = 0; told && i < told->n_addresses && i < REPORTED_MAX; i++) {
-		if (address_parse_with_length(told->addresses[i], &address, &length) ||
-		    prefix_parse(told->addresses[i], &prefix))
+		if (address_parse_with_length(told->addresses[i], &address, &length) || prefix_parse(told->addresses[i], &prefix))
 			continue;
 		uses[count++] = address_use(address);
 		uses[count++] = (struct use){prefix, SITE_SUBNETS};
@@ -101,8 +100,7 @@ static int fill(struct range_set *set, const struct use *uses, size_t count, enu
 
 		if (uses[i].level > level || (top && top->last >= prefix->last))
 			continue;
-		rc = range_set_take(set, top && top->last >= prefix->first ? top->last + 1 : prefix->first,
-				    prefix->last);
+		rc = range_set_take(set, top && top->last >= prefix->first ? top->last + 1 : prefix->first, prefix->last);
 	}
 	return rc;
 }
@@ -153,8 +151,7 @@ void site_clear(struct site *site)
 	site->stale = false;
 }
 
-enum site_level site_node_overlaps(const Fl__Node *node, const struct prefix *subnet,
-				   char text[ADDRESS_TEXT_SIZE])
+enum site_level site_node_overlaps(const Fl__Node *node, const struct prefix *subnet, char text[ADDRESS_TEXT_SIZE])
 {
 	struct use uses[USES_MAX];
 	const size_t count = read_uses(node, uses);

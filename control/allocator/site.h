@@ -27,6 +27,5 @@ int site_refresh(struct site *site);
 void site_clear(struct site *site);
 
 /* The lowest level at which the node uses part of a subnet, and that part; SITE_NOTHING: none. */
-enum site_level site_node_overlaps(const Fl__Node *node, const struct prefix *subnet,
-				   char text[ADDRESS_TEXT_SIZE]);
+enum site_level site_node_overlaps(const Fl__Node *node, const struct prefix *subnet, char text[ADDRESS_TEXT_SIZE]);
 #endif

@@ -48,8 +48,7 @@ uint64_t network_capacity(const struct allocator *allocator, const struct alloca
 }
 
 /* The first free address from `from` on that is no node's. */
-static bool find_free(const struct allocator *allocator, const struct subnet *subnet, ip_address from,
-		      ip_address *found)
+static bool find_free(const struct allocator *allocator, const struct subnet *subnet, ip_address from, ip_address *found)
 {
 	from = from > subnet->low ? from : subnet->low;
 	while (from <= subnet->high && !range_set_find(&subnet->used, from, subnet->high, from, 1, found)) {
@@ -68,8 +67,7 @@ static void rewind_cursors(struct allocation *network, bool v4)
 }
 
 /* Goes through all subnets before it returns to the first, so that a freed address rests. */
-static struct subnet *find_subnet(const struct allocator *allocator, struct allocation *network, bool v4,
-				  ip_address *found)
+static struct subnet *find_subnet(const struct allocator *allocator, struct allocation *network, bool v4, ip_address *found)
 {
 	for (int again = 0; again < 2; again++) {
 		for (size_t i = 0; i < network->subnet_count; i++) {
@@ -94,9 +92,8 @@ static bool has_family(const struct allocation *network, bool v4)
 	return false;
 }
 
-int network_take_address(const struct allocator *allocator, struct allocation *network, bool v4,
-			 struct claims *claims, char text[ADDRESS_TEXT_SIZE], ip_address *number,
-			 struct error *error)
+int network_take_address(const struct allocator *allocator, struct allocation *network, bool v4, struct claims *claims,
+			 char text[ADDRESS_TEXT_SIZE], ip_address *number, struct error *error)
 {
 	ip_address found;
 	struct subnet *subnet = find_subnet(allocator, network, v4, &found);
@@ -120,9 +117,8 @@ int network_take_address(const struct allocator *allocator, struct allocation *n
 	return 0;
 }
 
-int network_take_wish(const struct allocator *allocator, struct allocation *network, const char *wish,
-		      struct claims *claims, char text[ADDRESS_TEXT_SIZE], ip_address *number,
-		      struct error *error)
+int network_take_wish(const struct allocator *allocator, struct allocation *network, const char *wish, struct claims *claims,
+		      char text[ADDRESS_TEXT_SIZE], ip_address *number, struct error *error)
 {
 	int rc;
 
@@ -147,8 +143,7 @@ int network_take_wish(const struct allocator *allocator, struct allocation *netw
 /* -EEXIST, -ENOMEM. */
 static int take_named(struct allocator *allocator, const char *network_id, const char *text, struct claims *claims)
 {
-	struct allocation *network =
-	    network_id ? id_map_get(&allocator->objects[ALLOCATION_NETWORKS], network_id) : NULL;
+	struct allocation *network = network_id ? id_map_get(&allocator->objects[ALLOCATION_NETWORKS], network_id) : NULL;
 	ip_address number;
 	uint8_t length;
 
@@ -163,8 +158,7 @@ static int take_named(struct allocator *allocator, const char *network_id, const
 	return 0;
 }
 
-int network_retake_address(struct allocator *allocator, const char *network_id, const char *text,
-			   struct claims *claims)
+int network_retake_address(struct allocator *allocator, const char *network_id, const char *text, struct claims *claims)
 {
 	const int rc = take_named(allocator, network_id, text, claims);
 
@@ -172,8 +166,7 @@ int network_retake_address(struct allocator *allocator, const char *network_id, 
 	return rc == -ENOMEM ? rc : 0;
 }
 
-int network_take_if_free(struct allocator *allocator, const char *network_id, const char *text,
-			 struct claims *claims)
+int network_take_if_free(struct allocator *allocator, const char *network_id, const char *text, struct claims *claims)
 {
 	return take_named(allocator, network_id, text, claims) == -ENOMEM ? -ENOMEM : 0;
 }

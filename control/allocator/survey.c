@@ -80,8 +80,8 @@ bool survey_warns_of_spec(const struct allocator *survey, const struct store_vie
 	return warns_of_subnet(survey, view, spec->name, &subnet, SITE_SUBNETS, warning);
 }
 
-bool survey_warns_of_network(const struct allocator *survey, const struct store_view *view,
-			     const Fl__Network *network, struct error *warning)
+bool survey_warns_of_network(const struct allocator *survey, const struct store_view *view, const Fl__Network *network,
+			     struct error *warning)
 {
 	return warns_of_subnets(survey, view, network_name(network), network->ipam_options, SITE_ADDRESSES, warning);
 }

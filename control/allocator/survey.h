@@ -14,6 +14,6 @@ uint64_t survey_capacity(struct allocator *survey, const char *network_id, uint6
 bool survey_warns_of_spec(const struct allocator *survey, const struct store_view *view, const Fl__NetworkSpec *spec,
 			  struct error *warning);
 /* Whether a network's subnets hold a node's address. */
-bool survey_warns_of_network(const struct allocator *survey, const struct store_view *view,
-			     const Fl__Network *network, struct error *warning);
+bool survey_warns_of_network(const struct allocator *survey, const struct store_view *view, const Fl__Network *network,
+			     struct error *warning);
 #endif

@@ -7,8 +7,7 @@
 /* As Go's strconv.ParseBool. Returns false if the text is neither true nor false. */
 static inline bool boolean_parse(const char *text, bool *out)
 {
-	static const char *const words[] = {"0",     "1",    "f",     "t",    "F",     "T",
-					    "false", "true", "False", "True", "FALSE", "TRUE"};
+	static const char *const words[] = {"0", "1", "f", "t", "F", "T", "false", "true", "False", "True", "FALSE", "TRUE"};
 
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
 		if (!strcmp(text, words[i])) {

@@ -32,7 +32,7 @@ static inline int shared_library_load(const struct shared_library *library, stru
 	}
 	if (address)
 		return 0;
-	return error_set(error, -ELIBACC, "%s needs the package %s; install it (%s)", library->needed_by,
-			 library->package, dlerror());
+	return error_set(error, -ELIBACC, "%s needs the package %s; install it (%s)", library->needed_by, library->package,
+			 dlerror());
 }
 #endif

@@ -17,8 +17,7 @@ static void normalize(char *text)
 	char *out = text;
 
 	for (const char *at = text; *at;) {
-		if ((out == text || out[-1] == '\n') &&
-		    !strncmp(at, UTF8_MARK, strlen(UTF8_MARK))) {
+		if ((out == text || out[-1] == '\n') && !strncmp(at, UTF8_MARK, strlen(UTF8_MARK))) {
 			at += strlen(UTF8_MARK);
 		} else if (*at == '\r') {
 			at += at[1] == '\n' ? 2 : 1;
@@ -42,11 +41,9 @@ int text_file_read(const char *path, size_t bytes_max, char **text, struct error
 		return rc;
 	content = bytes;
 	if (length >= 2 && (!memcmp(bytes, "\xff\xfe", 2) || !memcmp(bytes, "\xfe\xff", 2)))
-		content = decoded =
-		    utf16_decode(bytes + 2, length - 2, bytes[0] == '\xfe', &length);
+		content = decoded = utf16_decode(bytes + 2, length - 2, bytes[0] == '\xfe', &length);
 	if (content && memchr(content, 0, length))
-		return error_set(error, -EINVAL,
-				 "%s is not a text file: it holds a NUL; save it as UTF-8",
+		return error_set(error, -EINVAL, "%s is not a text file: it holds a NUL; save it as UTF-8",
 				 json_file_name(path).text);
 	copy = content ? calloc(length + 1, 1) : NULL;
 	if (!copy)

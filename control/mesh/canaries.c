@@ -76,8 +76,7 @@ struct mesh_groups mesh_groups_of(const struct mesh_table *table, const char *se
 	const struct mesh_canary *canary;
 
 	for (size_t slot = 0; name && (canary = id_map_next(&table->canaries, &slot));) {
-		if (groups.count == SHARES_GROUPS_MAX || strcmp(canary->main, name) != 0 ||
-		    strcmp(canary->id, service_id) == 0)
+		if (groups.count == SHARES_GROUPS_MAX || strcmp(canary->main, name) != 0 || strcmp(canary->id, service_id) == 0)
 			continue;
 		groups.shares[groups.count] = canary->share;
 		groups.ids[groups.count++] = canary->id;

@@ -13,7 +13,7 @@
 #include "lbtables/rules/outlier.h"
 
 struct ejection {
-	const char *id; /* the task's */
+	const char *id;       /* the task's */
 	const Fl__Task *task; /* held */
 };
 
@@ -69,7 +69,8 @@ static int add_claims(struct claims *claims, const struct mesh_table *table, con
 	claims->at = at;
 	for (size_t i = 0; i < description->n_failing_tasks; i++) {
 		const Fl__FailingTask *failing = description->failing_tasks[i];
-		const Fl__Task *task = failing->eject && failing->task_id ? store_get(table->view, STORE_TASK, failing->task_id) : NULL;
+		const Fl__Task *task =
+		    failing->eject && failing->task_id ? store_get(table->view, STORE_TASK, failing->task_id) : NULL;
 
 		if (task && task->service_id && !strcmp(task_node_id(task), node->item.id) &&
 		    task_state(task) == FL__TASK_STATE__RUNNING && would_serve(table, task))

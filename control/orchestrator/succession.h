@@ -19,8 +19,7 @@ struct succession {
 /* The addresses that the instance's tasks hold or reserve, those of the newest task first. */
 void succession_gather(const struct roster *roster, const struct instance *instance, struct succession *out);
 /* Whether an update may stop the task: its successor has all its addresses, or will inherit them. */
-bool succession_is_safe(const struct roster *roster, const struct instance *instance,
-			const struct roster_task *old);
+bool succession_is_safe(const struct roster *roster, const struct instance *instance, const struct roster_task *old);
 /* Whether the instance waits for addresses that it never had. An update goes on without it. */
 bool succession_is_starved(const struct roster *roster, const struct instance *instance);
 /* Decides roster_task.keeps, after all tasks' desired states. */

@@ -127,8 +127,10 @@ int balancing_check_nodes(const struct store_view *view, const struct balancing 
 		const struct balancing_option *option = balancing_unknown_at(options, level_of(node->description));
 
 		if (option && option->level <= level_of(node->description))
-			return error_set(error, -EINVAL, "label %s: node %.64s runs an older release that knows no IPv6 in it; "
-					 "upgrade all nodes first, or remove that node", option->label, name_of(node));
+			return error_set(error, -EINVAL,
+					 "label %s: node %.64s runs an older release that knows no IPv6 in it; "
+					 "upgrade all nodes first, or remove that node",
+					 option->label, name_of(node));
 		if (option)
 			return refuse_label(option->label, node, error);
 	}
@@ -182,9 +184,10 @@ int balancing_check_ipv6_network(const struct store_view *view, struct error *er
 	store_iterate(view, STORE_NODE, &nodes);
 	while ((node = store_next(&nodes)))
 		if (level_of(node->description) < BALANCING_IPV6_LEVEL)
-			return error_set(error, -EINVAL,
-					 "--ipv6: node %.64s runs an older release without IPv6; upgrade all nodes first, or remove that node",
-					 name_of(node));
+			return error_set(
+			    error, -EINVAL,
+			    "--ipv6: node %.64s runs an older release without IPv6; upgrade all nodes first, or remove that node",
+			    name_of(node));
 	return 0;
 }
 
@@ -196,9 +199,10 @@ static int admit_to_networks(const struct store_view *view, uint32_t level, stru
 	store_iterate(view, STORE_NETWORK, &networks);
 	while (level < BALANCING_IPV6_LEVEL && (network = store_next(&networks)))
 		if (network->ipv6_subnet)
-			return error_set(error, -EINVAL,
-					 "this node's release has no IPv6, which network %.64s has; upgrade the node, or remove the network",
-					 network->spec && network->spec->name ? network->spec->name : network->id);
+			return error_set(
+			    error, -EINVAL,
+			    "this node's release has no IPv6, which network %.64s has; upgrade the node, or remove the network",
+			    network->spec && network->spec->name ? network->spec->name : network->id);
 	return 0;
 }
 
@@ -210,8 +214,7 @@ static int refuse_node(const char *label, const char *kind, const char *name, st
 			 label, kind, name);
 }
 
-int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description,
-			 struct error *error)
+int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description, struct error *error)
 {
 	const uint32_t level = level_of(description);
 	struct store_iterator i;
@@ -228,8 +231,10 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 		const struct balancing_option *option = balancing_unknown_at(&options, level);
 
 		if (option && option->level <= level)
-			return error_set(error, -EINVAL, "this node's release knows no IPv6 in the label %s, which service %.64s has; "
-					 "upgrade the node, or change the label", option->label, service->spec->name);
+			return error_set(error, -EINVAL,
+					 "this node's release knows no IPv6 in the label %s, which service %.64s has; "
+					 "upgrade the node, or change the label",
+					 option->label, service->spec->name);
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
 		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))

@@ -18,8 +18,7 @@ static bool share_an_alias(struct ip_address own, const char *text)
 	return ip_address_parse(text, &other) && !ip_address_equals(own, other) && vtep_of(own).s_addr == vtep_of(other).s_addr;
 }
 
-int data_path_admit_node(const struct store_view *view, const char *id, const Fl__NodeDescription *description,
-			 struct error *error)
+int data_path_admit_node(const struct store_view *view, const char *id, const Fl__NodeDescription *description, struct error *error)
 {
 	const bool ipv6 = data_path_is_ipv6(description);
 	struct store_iterator nodes;

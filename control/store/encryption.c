@@ -25,8 +25,7 @@ int encryption_check_nodes(const struct store_view *view, struct error *error)
 			return error_set(error, -EINVAL,
 					 "--opt encrypted: node %.64s runs an older release that cannot encrypt; "
 					 "upgrade all nodes first, or remove that node",
-					 node->description && node->description->hostname ? node->description->hostname
-											  : node->id);
+					 node->description && node->description->hostname ? node->description->hostname : node->id);
 	}
 	return 0;
 }

@@ -21,29 +21,26 @@ enum {
 const char *dp_address_state_name(enum dp_address_state state)
 {
 	static const char *const names[] = {
-	    [DP_ADDRESS_HOLDER] = "holder",     [DP_ADDRESS_STANDBY] = "standby",
-	    [DP_ADDRESS_NO_LINK] = "no-link",   [DP_ADDRESS_CONFLICT] = "conflict",
-	    [DP_ADDRESS_EXPORTED] = "exported", [DP_ADDRESS_WITHDRAWN] = "withdrawn",
+	    [DP_ADDRESS_HOLDER] = "holder",     [DP_ADDRESS_STANDBY] = "standby",   [DP_ADDRESS_NO_LINK] = "no-link",
+	    [DP_ADDRESS_CONFLICT] = "conflict", [DP_ADDRESS_EXPORTED] = "exported", [DP_ADDRESS_WITHDRAWN] = "withdrawn",
 	};
 
 	return names[state];
 }
 
-static struct dp_address read_arp(const struct lb_announce *table, const struct lb_announced *entry,
-				  struct ip_address address, uint64_t now_ms)
+static struct dp_address read_arp(const struct lb_announce *table, const struct lb_announced *entry, struct ip_address address,
+				  uint64_t now_ms)
 {
-	struct dp_address out = {.address = address,
-				 .method = "arp",
-				 .holder_be = announce_holder(table, entry, now_ms),
-				 .takeovers = entry->takeovers};
+	struct dp_address out = {
+	    .address = address, .method = "arp", .holder_be = announce_holder(table, entry, now_ms), .takeovers = entry->takeovers};
 	uint8_t mac[6];
 
 	memcpy(mac, &entry->foreign_mac, sizeof(mac));
 	if (entry->is_local)
 		snprintf(out.conflict, sizeof(out.conflict), "local");
 	else if (announce_has_foreign(entry, now_ms))
-		snprintf(out.conflict, sizeof(out.conflict), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2],
-			 mac[3], mac[4], mac[5]);
+		snprintf(out.conflict, sizeof(out.conflict), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3],
+			 mac[4], mac[5]);
 	if (entry->ifindex)
 		if_indextoname(entry->ifindex, out.interface);
 	if (out.holder_be == table->vtep_be)

@@ -156,7 +156,8 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 		link.ifindex = 0;
 	err = link.ifindex ? listen_on(a, i, link.ifindex) : 0;
 	if (err && err != address->link_error)
-		say(a, i, "cannot %s: %s", a->nd ? "listen for neighbour solicitations" : "attach the tc filter for ARP", strerror(-err));
+		say(a, i, "cannot %s: %s", a->nd ? "listen for neighbour solicitations" : "attach the tc filter for ARP",
+		    strerror(-err));
 	address->link_error = err;
 	address->filtered = err ? 0 : link.ifindex;
 	if (entry->ifindex != address->filtered)
@@ -376,8 +377,7 @@ static uint16_t cluster_of(const struct dp_mesh *mesh)
 	return (uint16_t)lb_flow_hash_words(key, 0, 0);
 }
 
-static int apply_family(struct family **family, bool ipv6, const char *pin_dir, const struct announce_list *list,
-			bool is_alone)
+static int apply_family(struct family **family, bool ipv6, const char *pin_dir, const struct announce_list *list, bool is_alone)
 {
 	const uint32_t first = ipv6 ? list->ipv4_count : 0, end = ipv6 ? list->count : list->ipv4_count;
 	struct family *a;
@@ -406,8 +406,8 @@ static int apply_family(struct family **family, bool ipv6, const char *pin_dir, 
 	return 0;
 }
 
-int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
-		    bool is_alone, struct error *error)
+int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list, bool is_alone,
+		    struct error *error)
 {
 	int err = 0;
 
@@ -422,8 +422,8 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 	if (!*announcer)
 		return error_set(error, -ENOMEM, "out of memory");
 	if (list->skipped && list->skipped != (*announcer)->skipped)
-		dp_log("the highest %u addresses are not announced: the limit with %u nodes is %u",
-		       list->skipped, list->mesh.peer_count + 1, list->count);
+		dp_log("the highest %u addresses are not announced: the limit with %u nodes is %u", list->skipped,
+		       list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
 		err = apply_family(&(*announcer)->families[ipv6], ipv6, pin_dir, list, is_alone);

@@ -11,8 +11,8 @@ struct announcer; /* NULL while no address is announced */
 
 /* Call it once the tables forward the list's addresses. It creates, adopts or removes *announcer.
  * is_alone: no other node is alive. pin_dir must outlive the announcer. */
-int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
-		    bool is_alone, struct error *error);
+int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list, bool is_alone,
+		    struct error *error);
 /* At least once a second. links_changed: interfaces or their addresses may have changed. */
 void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone);
 /* The addresses stay announced. */

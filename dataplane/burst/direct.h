@@ -43,7 +43,8 @@ lb_inline void to_server(struct forwarder *f, struct directed *x, const struct l
 	struct lb_verdict v;
 	uint8_t *eth;
 
-	if (burst_unlikely(!resolved && (burst_has_kernel(f) || LB_ONCE(server->ifindex) != lb_env_config(&f->env)->uplink_ifindex))) {
+	if (burst_unlikely(!resolved &&
+			   (burst_has_kernel(f) || LB_ONCE(server->ifindex) != lb_env_config(&f->env)->uplink_ifindex))) {
 		burst_pass(f, x->m, LB_REASON_NOT_OURS, 0, done);
 		return;
 	}
@@ -99,8 +100,8 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 	if (x.frame.end - x.frame.data < LB_ETH_LEN || (burst_leaves_fragments(f) && lb_is_fragment_at(&x.frame, 0)))
 		return false;
 	x.p = (struct lb_ip){0};
-	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(director->mac), &x.p,
-			   &x.d);
+	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(director->mac),
+			   &x.p, &x.d);
 #if BURST_DIRECTS6
 	if (action == LB_DIRECT_IPV6)
 		return BURST_NAME(direct6)(f, m, lb_direct_picked(&x.d), done);

@@ -99,7 +99,8 @@ bool BURST_NAME(direct6)(struct forwarder *f, BURST_FRAME *m, uint32_t picked, s
 	env->directed6 = &d6;
 	if (lb_is_ipv6_frame(&x.frame)) {
 		lb_parse6(env, &x.frame, LB_ETH_LEN, false);
-		action = lb_direct6_find(env, &x.frame, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(lb_env_director(env)->mac), &x.d);
+		action =
+		    lb_direct6_find(env, &x.frame, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(lb_env_director(env)->mac), &x.d);
 	} else {
 		action = lb_direct6_resume(env, &x.frame, &x.frame, picked, &x.d);
 	}

@@ -39,7 +39,7 @@ struct lb_env {
 	struct lb_outcome_counters *outcomes;             /* this thread's, by server; may be NULL */
 	struct lb_syn_times *syn_times;                   /* shared by threads; may be NULL */
 	uint64_t now_ns; /* read once for a burst on a node with servers; 0 elsewhere */
-	struct dpdk_mesh_reasons *reasons6; /* the IPv6 clients' share of the counters; may be NULL */
+	struct dpdk_mesh_reasons *reasons6;       /* the IPv6 clients' share of the counters; may be NULL */
 	struct lb_reason_counters *other_reasons; /* those that are not the mesh's; may be NULL */
 	struct burst_search *search;         /* with LB_ENV_TASKS */
 	struct lb_directed6 *directed6;      /* during direct6.h */

@@ -95,8 +95,7 @@ static bool try_write(struct way *way, const struct note *note)
 	return true;
 }
 
-void fragments_put(struct fragments *f, const struct lb_fragment_key *key,
-		   const struct lb_fragment *fragment)
+void fragments_put(struct fragments *f, const struct lb_fragment_key *key, const struct lb_fragment *fragment)
 {
 	struct note note = {0};
 	struct bucket *b;

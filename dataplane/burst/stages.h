@@ -6,7 +6,7 @@
 #include "lbtables/packet/lb_reset.h"
 #include "lbtables/packet/lb_verdict.h"
 
-#define burst_likely(condition) __builtin_expect(!!(condition), 1)
+#define burst_likely(condition)   __builtin_expect(!!(condition), 1)
 #define burst_unlikely(condition) __builtin_expect(!!(condition), 0)
 
 /* Each is compiled apart, so that the entry's IPv4 path pays nothing for it. */

@@ -17,9 +17,7 @@ static bool starts_with(const char *text, const char *start)
 
 static const char *without_bus(const char *arguments)
 {
-	return starts_with(arguments, "pci:") || starts_with(arguments, "vdev:")
-		   ? strchr(arguments, ':') + 1
-		   : arguments;
+	return starts_with(arguments, "pci:") || starts_with(arguments, "vdev:") ? strchr(arguments, ':') + 1 : arguments;
 }
 
 /* [DOMAIN:]BUS:DEVICE.FUNCTION */
@@ -52,8 +50,8 @@ const char *devargs_name(const char *arguments, char name[DEVARGS_NAME_MAX])
 	unsigned long a[4];
 
 	if (parse_pci(arguments, a))
-		snprintf(name, DEVARGS_NAME_MAX, "%04x:%02x:%02x.%x", (unsigned int)a[0],
-			 (unsigned int)a[1], (unsigned int)a[2], (unsigned int)a[3]);
+		snprintf(name, DEVARGS_NAME_MAX, "%04x:%02x:%02x.%x", (unsigned int)a[0], (unsigned int)a[1], (unsigned int)a[2],
+			 (unsigned int)a[3]);
 	else
 		snprintf(name, DEVARGS_NAME_MAX, "%.*s", (int)strcspn(start, ","), start);
 	return name;
@@ -75,22 +73,18 @@ bool devargs_value(const char *arguments, const char *key, char value[DEVARGS_NA
 static void explain_virtual(const char *name, int abi, char *text, size_t size)
 {
 	static const char *const drivers[][2] = {
-	    {"net_af_xdp", "af-xdp"},  {"net_af_packet", "af-packet"}, {"net_tap", "tap"},
-	    {"virtio_user", "virtio"}, {"net_virtio_user", "virtio"},  {"net_pcap", "pcap"},
-	    {"net_memif", "memif"},    {"net_bonding", "bond"},        {"net_vhost", "vhost"},
-	    {"net_null", "null"},
+	    {"net_af_xdp", "af-xdp"},      {"net_af_packet", "af-packet"}, {"net_tap", "tap"},     {"virtio_user", "virtio"},
+	    {"net_virtio_user", "virtio"}, {"net_pcap", "pcap"},           {"net_memif", "memif"}, {"net_bonding", "bond"},
+	    {"net_vhost", "vhost"},        {"net_null", "null"},
 	};
 
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(*drivers); i++)
 		if (starts_with(name, drivers[i][0])) {
-			snprintf(text, size,
-				 "DPDK's driver %s is missing; install the package librte-net-%s%d",
-				 drivers[i][0], drivers[i][1], abi);
+			snprintf(text, size, "DPDK's driver %s is missing; install the package librte-net-%s%d", drivers[i][0],
+				 drivers[i][1], abi);
 			return;
 		}
-	snprintf(text, size,
-		 "%s is no PCI address, and no installed DPDK driver has a device of that name",
-		 name);
+	snprintf(text, size, "%s is no PCI address, and no installed DPDK driver has a device of that name", name);
 }
 
 /* The vendors that have one driver. The package's name lacks the ABI's number. */
@@ -130,16 +124,13 @@ static void explain_pci(const char *name, const char *sys, int abi, char *text, 
 	if (vendor_package(vendor))
 		snprintf(package, sizeof(package), "%s%d", vendor_package(vendor), abi);
 	if (vendor != VENDOR_MELLANOX && strcmp(driver, "vfio-pci") && !strstr(driver, "uio"))
-		snprintf(
-		    text, size,
-		    "%s is bound to %.32s; enable the IOMMU, and run: driverctl set-override %s "
-		    "vfio-pci",
-		    name, driver, name);
+		snprintf(text, size,
+			 "%s is bound to %.32s; enable the IOMMU, and run: driverctl set-override %s "
+			 "vfio-pci",
+			 name, driver, name);
 	else
-		snprintf(
-		    text, size,
-		    "DPDK's driver for %s is missing or refuses the device; install the package %s",
-		    name, package);
+		snprintf(text, size, "DPDK's driver for %s is missing or refuses the device; install the package %s", name,
+			 package);
 }
 
 void devargs_explain(const char *arguments, const char *sys, int abi, char *text, size_t size)

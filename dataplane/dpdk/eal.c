@@ -34,19 +34,16 @@ static int not_started(const struct dpdk_options *o, uint32_t memory_mib, struct
 	const int err = rte_errno;
 
 	if (o->huge && (err == EACCES || err == ENOMEM))
-		return error_set(
-		    error, -err,
-		    "--huge needs %u MiB of free hugepages; add %u pages of 2 MiB to the "
-		    "sysctl vm.nr_hugepages",
-		    memory_mib, (memory_mib + 1) / 2);
+		return error_set(error, -err,
+				 "--huge needs %u MiB of free hugepages; add %u pages of 2 MiB to the "
+				 "sysctl vm.nr_hugepages",
+				 memory_mib, (memory_mib + 1) / 2);
 	if (o->device && devargs_is_pci(o->device) && (err == ENODEV || err == ENOTSUP))
 		return no_driver(o->device, error);
-	return error_set(error, -EIO, "EAL does not start with %u MiB: %s", memory_mib,
-			 rte_strerror(err));
+	return error_set(error, -EIO, "EAL does not start with %u MiB: %s", memory_mib, rte_strerror(err));
 }
 
-int eal_start(const struct dpdk_options *o, const struct core *cpu, uint32_t count,
-	      uint32_t memory_mib, struct error *error)
+int eal_start(const struct dpdk_options *o, const struct core *cpu, uint32_t count, uint32_t memory_mib, struct error *error)
 {
 	static char lcores[1024], memory[16], more[1024]; /* EAL keeps pointers into them */
 	/* One forwarder runs on a host, and it takes over the files of a dead one. */
@@ -59,12 +56,10 @@ int eal_start(const struct dpdk_options *o, const struct core *cpu, uint32_t cou
 					  (char *)"--file-prefix=fairlead",
 					  (char *)(o->huge ? "--in-memory" : "--no-huge")};
 	int n = 0;
-	int length =
-	    snprintf(lcores, sizeof(lcores), "0@(0-%ld)", sysconf(_SC_NPROCESSORS_CONF) - 1);
+	int length = snprintf(lcores, sizeof(lcores), "0@(0-%ld)", sysconf(_SC_NPROCESSORS_CONF) - 1);
 
 	for (uint32_t i = 0; i < count; i++)
-		length += snprintf(lcores + length, sizeof(lcores) - (size_t)length, ",%u@%u",
-				   i + 1, cpu[i].cpu);
+		length += snprintf(lcores + length, sizeof(lcores) - (size_t)length, ",%u@%u", i + 1, cpu[i].cpu);
 	snprintf(memory, sizeof(memory), "%u", memory_mib);
 	while (arguments[n])
 		n++;
@@ -102,8 +97,7 @@ int eal_plug(const char *arguments, uint16_t *port, struct error *error)
 			return no_driver(arguments, error);
 		free(parsed.data);
 		if (rte_dev_probe(arguments))
-			return error_set(error, -EINVAL, "%s: the driver refuses these arguments",
-					 arguments);
+			return error_set(error, -EINVAL, "%s: the driver refuses these arguments", arguments);
 	}
 	found = device_find(arguments);
 	if (found == WORKER_NO_PORT)

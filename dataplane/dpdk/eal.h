@@ -9,8 +9,7 @@
 #include "dataplane/dpdk/options.h"
 
 /* Lcore i + 1 runs on cpu[i]. EAL probes no PCI device except the one that --device names. */
-int eal_start(const struct dpdk_options *o, const struct core *cpu, uint32_t count,
-	      uint32_t memory_mib, struct error *error);
+int eal_start(const struct dpdk_options *o, const struct core *cpu, uint32_t count, uint32_t memory_mib, struct error *error);
 /* The port of a device. A virtual device is created here. */
 int eal_plug(const char *arguments, uint16_t *port, struct error *error);
 #endif

@@ -12,32 +12,31 @@
 
 enum { MEMORY_MIB_MAX = 1 << 20, IDLE_US_MAX = 999999 };
 
-static const char usage[] =
-    "Usage: fairlead-dpdk --uplink INTERFACE [options]\n"
-    "\n"
-    "Takes published traffic in by DPDK, beside the kernel (fairleadd --dataplane dpdk starts "
-    "it).\n"
-    "\n"
-    "      --uplink NAME     interface towards clients and nodes\n"
-    "      --cores LIST      CPUs that forward: 1,3 (one on the card's NUMA node); they share the "
-    "queues\n"
-    "      --queues N        of the device (AF_XDP: all that the uplink has; else one for each "
-    "core).\n"
-    "                        Where cores are more than queues, some receive for the others\n"
-    "      --device ARGS     a dedicated device instead of AF_XDP on the uplink: a PCI address or "
-    "a\n"
-    "                        virtual device, each with its arguments: 0000:01:00.0,key=value\n"
-    "      --kernel ARGS     with --device: the device that exchanges all other traffic with the\n"
-    "                        kernel: net_tap0. Its interface is the --uplink, which gets the\n"
-    "                        device's MAC address and gives the device its MTU\n"
-    "      --copy            AF_XDP copies frames, so that a start restarts no queue of the NIC\n"
-    "      --huge            hugepages (without: ordinary memory)\n"
-    "      --memory MIB      memory for frames (as much as the queues need)\n"
-    "      --idle USECONDS   an lcore without frames sleeps so long (0: it never sleeps)\n"
-    "      --eal ARGS        more arguments for EAL, separated by spaces\n"
-    "      --pin-dir DIR     where the data plane is pinned (" DP_PIN_DIR ")\n"
-    "      --run-dir DIR     where its state is kept (/run/fairlead)\n"
-    "      --version, --help\n";
+static const char usage[] = "Usage: fairlead-dpdk --uplink INTERFACE [options]\n"
+			    "\n"
+			    "Takes published traffic in by DPDK, beside the kernel (fairleadd --dataplane dpdk starts "
+			    "it).\n"
+			    "\n"
+			    "      --uplink NAME     interface towards clients and nodes\n"
+			    "      --cores LIST      CPUs that forward: 1,3 (one on the card's NUMA node); they share the "
+			    "queues\n"
+			    "      --queues N        of the device (AF_XDP: all that the uplink has; else one for each "
+			    "core).\n"
+			    "                        Where cores are more than queues, some receive for the others\n"
+			    "      --device ARGS     a dedicated device instead of AF_XDP on the uplink: a PCI address or "
+			    "a\n"
+			    "                        virtual device, each with its arguments: 0000:01:00.0,key=value\n"
+			    "      --kernel ARGS     with --device: the device that exchanges all other traffic with the\n"
+			    "                        kernel: net_tap0. Its interface is the --uplink, which gets the\n"
+			    "                        device's MAC address and gives the device its MTU\n"
+			    "      --copy            AF_XDP copies frames, so that a start restarts no queue of the NIC\n"
+			    "      --huge            hugepages (without: ordinary memory)\n"
+			    "      --memory MIB      memory for frames (as much as the queues need)\n"
+			    "      --idle USECONDS   an lcore without frames sleeps so long (0: it never sleeps)\n"
+			    "      --eal ARGS        more arguments for EAL, separated by spaces\n"
+			    "      --pin-dir DIR     where the data plane is pinned (" DP_PIN_DIR ")\n"
+			    "      --run-dir DIR     where its state is kept (/run/fairlead)\n"
+			    "      --version, --help\n";
 
 int complain(const char *format, ...)
 {
@@ -51,8 +50,7 @@ int complain(const char *format, ...)
 	return -1;
 }
 
-static int parse_number(const char *option, const char *text, uint32_t min, uint32_t max,
-			uint32_t *out)
+static int parse_number(const char *option, const char *text, uint32_t min, uint32_t max, uint32_t *out)
 {
 	char *end;
 	const unsigned long number = strtoul(text, &end, 10);
@@ -70,11 +68,9 @@ static int check(const struct dpdk_options *o)
 	if (!o->uplink)
 		return complain("--uplink INTERFACE is required");
 	if (o->kernel && !o->device)
-		return complain(
-		    "--kernel goes with --device; AF_XDP leaves the rest to the kernel by itself");
+		return complain("--kernel goes with --device; AF_XDP leaves the rest to the kernel by itself");
 	if (o->copy && o->device)
-		return complain(
-		    "--copy is for AF_XDP on the uplink, and does not go with --device");
+		return complain("--copy is for AF_XDP on the uplink, and does not go with --device");
 	if (o->kernel && devargs_is_pci(o->kernel))
 		return complain("--kernel %s: not a virtual device; use net_tap0", o->kernel);
 	if (o->kernel && devargs_value(o->kernel, "iface", iface) && strcmp(iface, o->uplink))

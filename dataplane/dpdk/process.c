@@ -51,8 +51,7 @@ bool dpdk_process_differs(const struct dpdk_process *p, int pid)
 /* Beside this program, or in the build folder's place for it; else PATH has it. */
 static void find_program(struct dpdk_process *p, const char *wanted)
 {
-	static const char *const places[] = {"%s/fairlead-dpdk",
-					     "%s/../../dataplane/dpdk/fairlead-dpdk"};
+	static const char *const places[] = {"%s/fairlead-dpdk", "%s/../../dataplane/dpdk/fairlead-dpdk"};
 	char self[PATH_MAX / 2] = "";
 	const char *folder;
 
@@ -109,8 +108,7 @@ void dpdk_process_last_line(const struct dpdk_process *p, char *line, size_t siz
 		while (fgets(text, sizeof(text), f)) {
 			text[strcspn(text, "\n")] = 0;
 			if (*text)
-				snprintf(line, size, "%s",
-					 text + (strstr(text, name) == text ? strlen(name) : 0));
+				snprintf(line, size, "%s", text + (strstr(text, name) == text ? strlen(name) : 0));
 		}
 	fclose(f);
 }
@@ -125,11 +123,9 @@ static off_t trim_log(const struct dpdk_process *p)
 	return info.st_size > LOG_BYTES_MAX && !truncate(p->log, 0) ? 0 : info.st_size;
 }
 
-int dpdk_process_prepare(struct dpdk_process *p, const struct dp_options *o, char *uplink,
-			 char *pin_dir, char *run_dir)
+int dpdk_process_prepare(struct dpdk_process *p, const struct dp_options *o, char *uplink, char *pin_dir, char *run_dir)
 {
-	char *const own[] = {p->program, (char *)"--uplink",  uplink, (char *)"--pin-dir",
-			     pin_dir,    (char *)"--run-dir", run_dir};
+	char *const own[] = {p->program, (char *)"--uplink", uplink, (char *)"--pin-dir", pin_dir, (char *)"--run-dir", run_dir};
 	uint32_t n = 0;
 
 	find_program(p, o->dpdk_program);

@@ -17,8 +17,7 @@ struct dpdk_process {
 };
 
 /* The command line points to the three strings, and to o's arguments. Returns 0 or -E2BIG. */
-int dpdk_process_prepare(struct dpdk_process *p, const struct dp_options *o, char *uplink,
-			 char *pin_dir, char *run_dir);
+int dpdk_process_prepare(struct dpdk_process *p, const struct dp_options *o, char *uplink, char *pin_dir, char *run_dir);
 /* Returns at once, with 0 or a negative errno. The start is followed until dpdk_process_forget. */
 int dpdk_process_start(struct dpdk_process *p, struct error *error);
 bool dpdk_process_has_ended(const struct dpdk_process *p, int wait_ms);

@@ -158,7 +158,8 @@ int dpdk_state_open(const char *path, struct dpdk_state *out)
 		     file_size(s.shared->lcores, s.shared->backend_count, s.shared->directs) +
 			     (s.shared->counts_ipv6 ? reasons6_size(s.shared->lcores) : 0) > s.bytes))
 		err = -EPROTO;
-	if (!err && s.bytes > size_before_others(s.shared->lcores, s.shared->backend_count, s.shared->directs) && !dpdk_state_other_reasons(&s, 0))
+	if (!err && s.bytes > size_before_others(s.shared->lcores, s.shared->backend_count, s.shared->directs) &&
+	    !dpdk_state_other_reasons(&s, 0))
 		err = -EPROTO;
 	if (err)
 		dpdk_state_close(&s);
@@ -216,7 +217,9 @@ struct lb_reason_counters *dpdk_state_other_reasons(const struct dpdk_state *s, 
 {
 	const uint64_t at = size_before_others(s->shared->lcores, s->shared->backend_count, s->shared->directs);
 
-	return at + s->shared->lcores * sizeof(struct lb_reason_counters) <= s->bytes ? (struct lb_reason_counters *)((uint8_t *)s->shared + at) + lcore : NULL;
+	return at + s->shared->lcores * sizeof(struct lb_reason_counters) <= s->bytes
+		   ? (struct lb_reason_counters *)((uint8_t *)s->shared + at) + lcore
+		   : NULL;
 }
 
 void dpdk_state_add_reasons(const struct dpdk_state *s, struct lb_reason_counters *all, struct lb_reason_counters *ipv6)

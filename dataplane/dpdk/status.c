@@ -10,8 +10,7 @@
 
 const char *dpdk_status_effect(bool dedicated)
 {
-	return dedicated ? "the node receives nothing on its dedicated device"
-			 : "the kernel forwards";
+	return dedicated ? "the node receives nothing on its dedicated device" : "the kernel forwards";
 }
 
 void dpdk_status_set(const char *run_dir, bool dedicated, const char *reason)
@@ -24,8 +23,7 @@ void dpdk_status_set(const char *run_dir, bool dedicated, const char *reason)
 	f = fopen(new_path, "we");
 	if (!f)
 		return;
-	fprintf(f, "fairlead-dpdk is wanted and does not run, so %s: %s",
-		dpdk_status_effect(dedicated), reason);
+	fprintf(f, "fairlead-dpdk is wanted and does not run, so %s: %s", dpdk_status_effect(dedicated), reason);
 	if (fclose(f) || rename(new_path, path))
 		unlink(new_path);
 }

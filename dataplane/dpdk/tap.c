@@ -12,8 +12,7 @@
 #include "dataplane/dpdk/eal.h"
 
 /* A NIC drops frames for other addresses. A virtual device may have no real address, so mac= counts. */
-static int choose_mac(const struct dpdk_options *o, uint16_t nic, struct rte_ether_addr *mac,
-		      struct error *error)
+static int choose_mac(const struct dpdk_options *o, uint16_t nic, struct rte_ether_addr *mac, struct error *error)
 {
 	char given[DEVARGS_NAME_MAX];
 	struct rte_ether_addr own;
@@ -26,10 +25,8 @@ static int choose_mac(const struct dpdk_options *o, uint16_t nic, struct rte_eth
 	if (rte_ether_unformat_addr(given, mac))
 		return error_set(error, -EINVAL, "--kernel: mac=%s is no MAC address", given);
 	if (devargs_is_pci(o->device) && !rte_is_same_ether_addr(mac, &own))
-		return error_set(
-		    error, -EINVAL,
-		    "--kernel has mac=%s, but %s has " RTE_ETHER_ADDR_PRT_FMT "; omit mac=", given,
-		    o->device, RTE_ETHER_ADDR_BYTES(&own));
+		return error_set(error, -EINVAL, "--kernel has mac=%s, but %s has " RTE_ETHER_ADDR_PRT_FMT "; omit mac=", given,
+				 o->device, RTE_ETHER_ADDR_BYTES(&own));
 	return 0;
 }
 
@@ -39,8 +36,7 @@ static void add_default(char *arguments, size_t size, const char *key, const cha
 	char given[DEVARGS_NAME_MAX];
 
 	if (!devargs_value(arguments, key, given))
-		snprintf(arguments + length, size - length, ",%s%s%s", key, *value ? "=" : "",
-			 value);
+		snprintf(arguments + length, size - length, ",%s%s%s", key, *value ? "=" : "", value);
 }
 
 int tap_plug(const struct dpdk_options *o, uint16_t nic, struct uplink *uplink, struct error *error)
@@ -64,9 +60,7 @@ int tap_plug(const struct dpdk_options *o, uint16_t nic, struct uplink *uplink, 
 		add_default(arguments, sizeof(arguments), "persist", "");
 	err = eal_plug(arguments, &port, error);
 	if (err == -EINVAL && net_tap)
-		return error_set(error, err,
-				 "net_tap cannot open %s; it must be a tap with multi_queue",
-				 uplink->name);
+		return error_set(error, err, "net_tap cannot open %s; it must be a tap with multi_queue", uplink->name);
 	/* net_tap has set the MTU to 1500. After a failed start the next one would take that. */
 	return err ? err : tap_configure(uplink, error);
 }
@@ -98,7 +92,5 @@ int tap_configure(const struct uplink *uplink, struct error *error)
 		err = set_mac_and_up(fd, uplink);
 	if (fd >= 0)
 		close(fd);
-	return err ? error_set(error, err, "cannot set %s up with MTU %u: %s", uplink->name,
-			       uplink->mtu, strerror(-err))
-		   : 0;
+	return err ? error_set(error, err, "cannot set %s up with MTU %u: %s", uplink->name, uplink->mtu, strerror(-err)) : 0;
 }

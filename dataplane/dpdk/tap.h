@@ -11,8 +11,7 @@
 #include "lbtables/error.h"
 
 /* Creates the device of --kernel for the NIC at this port. uplink->mac becomes the NIC's address. */
-int tap_plug(const struct dpdk_options *o, uint16_t nic, struct uplink *uplink,
-	     struct error *error);
+int tap_plug(const struct dpdk_options *o, uint16_t nic, struct uplink *uplink, struct error *error);
 /* Gives the interface this MAC address and MTU, and sets it up. */
 int tap_configure(const struct uplink *uplink, struct error *error);
 #endif

@@ -6,9 +6,9 @@
 
 #include "dataplane/dpdk/forward.h"
 
-#define BURST_FRAME struct rte_mbuf
+#define BURST_FRAME       struct rte_mbuf
 #define BURST_NAME(stage) forward_##stage
-#define BURST_DIRECTS6 0
+#define BURST_DIRECTS6    0
 
 static inline struct lb_frame burst_frame_of(const struct rte_mbuf *m)
 {
@@ -116,8 +116,8 @@ static inline void burst_send_by(struct forwarder *f, struct rte_mbuf *m, const 
 	burst_send(m, reason, done);
 }
 
-static inline void burst_send_by6(struct forwarder *f, struct rte_mbuf *m, const struct next_hop *hop,
-				  const struct lb_addr6 *addr, uint8_t reason, struct forwarded *done)
+static inline void burst_send_by6(struct forwarder *f, struct rte_mbuf *m, const struct next_hop *hop, const struct lb_addr6 *addr,
+				  uint8_t reason, struct forwarded *done)
 {
 	(void)addr;
 	burst_send_by(f, m, hop, NEXT_HOP_IPV6, reason, done);

@@ -23,9 +23,8 @@ static struct {
 	uint32_t entered;
 } uplink;
 
-int xsk_socket__create(struct xsk_socket **xsk, const char *ifname, __u32 queue_id,
-		       struct xsk_umem *umem, struct xsk_ring_cons *rx, struct xsk_ring_prod *tx,
-		       const struct xsk_socket_config *config)
+int xsk_socket__create(struct xsk_socket **xsk, const char *ifname, __u32 queue_id, struct xsk_umem *umem, struct xsk_ring_cons *rx,
+		       struct xsk_ring_prod *tx, const struct xsk_socket_config *config)
 {
 	__typeof__(xsk_socket__create) *create;
 	struct xsk_socket_config ours;
@@ -55,8 +54,7 @@ int xsk_plug(const char *name, uint16_t queues, bool copy, struct error *error)
 
 	uplink.plugged = true;
 	uplink.copy = copy;
-	snprintf(arguments, sizeof(arguments), XSK_DEVICE ",iface=%s,start_queue=0,queue_count=%u",
-		 name, queues);
+	snprintf(arguments, sizeof(arguments), XSK_DEVICE ",iface=%s,start_queue=0,queue_count=%u", name, queues);
 	return eal_plug(arguments, &port, error);
 }
 
@@ -65,9 +63,7 @@ bool xsk_is_zero_copy(void)
 	struct xdp_options options = {0};
 	socklen_t length = sizeof(options);
 
-	return uplink.sockets[0] &&
-	       !getsockopt(xsk_socket__fd(uplink.sockets[0]), SOL_XDP, XDP_OPTIONS, &options,
-			   &length) &&
+	return uplink.sockets[0] && !getsockopt(xsk_socket__fd(uplink.sockets[0]), SOL_XDP, XDP_OPTIONS, &options, &length) &&
 	       options.flags & XDP_OPTIONS_ZEROCOPY;
 }
 
@@ -78,14 +74,12 @@ int xsk_enter(const char *pin_dir, uint16_t queues, struct error *error)
 	snprintf(path, sizeof(path), "%s/dpdk/xsks_map", pin_dir);
 	uplink.map_fd = bpf_obj_get(path);
 	if (uplink.map_fd < 0)
-		return error_set(error, -errno, "no %s; start fairleadd --dataplane dpdk first",
-				 path);
+		return error_set(error, -errno, "no %s; start fairleadd --dataplane dpdk first", path);
 	for (uint32_t queue = 0; queue < queues; queue++) {
 		const int fd = uplink.sockets[queue] ? xsk_socket__fd(uplink.sockets[queue]) : -1;
 
 		if (bpf_map_update_elem(uplink.map_fd, &queue, &fd, BPF_ANY))
-			return error_set(error, -errno,
-					 "cannot add the socket of queue %u to %s: %s", queue, path,
+			return error_set(error, -errno, "cannot add the socket of queue %u to %s: %s", queue, path,
 					 strerror(errno));
 		uplink.entered++;
 	}

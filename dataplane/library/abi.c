@@ -76,8 +76,10 @@ int library_copy_in(void *to, size_t known, const void *from, const char *what)
 		return err;
 	for (size_t i = known; i < size_of(from); i++)
 		if (bytes[i])
-			return library_refuse(-E2BIG, "%s: sets a field at byte %zu, which libfairlead " FL_VERSION
-						      " does not know; leave it zero, or upgrade the library", what, i);
+			return library_refuse(-E2BIG,
+					      "%s: sets a field at byte %zu, which libfairlead " FL_VERSION
+					      " does not know; leave it zero, or upgrade the library",
+					      what, i);
 	memset(to, 0, known);
 	memcpy(to, from, size_of(from) < known ? size_of(from) : known);
 	return 0;
@@ -91,8 +93,8 @@ int library_copy_item(void *to, size_t known, const void *array, size_t index, c
 	if (err)
 		return err;
 	if (size_of(item) != size_of(array))
-		return library_refuse(-EINVAL, "%s: has the size %zu, and the first element %zu; set the size of each element", what,
-				      size_of(item), size_of(array));
+		return library_refuse(-EINVAL, "%s: has the size %zu, and the first element %zu; set the size of each element",
+				      what, size_of(item), size_of(array));
 	return library_copy_in(to, known, item, what);
 }
 

@@ -73,12 +73,15 @@ static int check(struct fairlead *lb, struct error *error)
 	const struct mesh *mesh = newest(lb);
 
 	if (mesh->node_count > 1 && !mesh->has_key)
-		return error_set(error, -EINVAL, "settings.key: missing; nodes that tunnel to each other must hash alike, so give all "
-						 "of them the same key");
+		return error_set(error, -EINVAL,
+				 "settings.key: missing; nodes that tunnel to each other must hash alike, so give all "
+				 "of them the same key");
 	for (uint32_t i = 0; !lb->outliers && i < mesh->service_count; i++)
 		if (mesh->services[i].balancing.eject_after)
-			return error_set(error, -EINVAL, SERVICES "%u].eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
-							 "and set a failing server's state yourself", i);
+			return error_set(error, -EINVAL,
+					 SERVICES "%u].eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
+						  "and set a failing server's state yourself",
+					 i);
 	return mesh_check(mesh, error)
 		   ?: library_read_addresses(lb, error)
 		   ?: ask_driver(lb, mesh, error)

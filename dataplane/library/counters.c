@@ -13,7 +13,8 @@
 
 int library_check_attached(const struct fairlead *lb)
 {
-	return lb->dp && lb->has_committed ? 0 : library_refuse(-ENODATA, "the handle has no data plane; call fairlead_commit() first");
+	return lb->dp && lb->has_committed ? 0
+					   : library_refuse(-ENODATA, "the handle has no data plane; call fairlead_commit() first");
 }
 
 int fairlead_status_get(struct fairlead *lb, struct fairlead_status *status)
@@ -59,7 +60,8 @@ int fairlead_node_counters(struct fairlead *lb, struct fairlead_reason *reasons,
 	if (err)
 		return unreadable(err);
 	for (uint32_t i = 0; i < LB_REASON_COUNT && i < count; i++) {
-		const struct fairlead_reason reason = {.name = lb_reason_name(i), .help = lb_reason_help(i), .packets = sums.packets[i]};
+		const struct fairlead_reason reason = {
+		    .name = lb_reason_name(i), .help = lb_reason_help(i), .packets = sums.packets[i]};
 
 		library_copy_out(reasons, i, &reason, sizeof(reason));
 	}
@@ -119,7 +121,8 @@ static int index_servers(struct fairlead *lb, const struct lb_director_tables *t
 		const struct lb_server *s = &t->servers[id];
 
 		if (s->state != LB_SERVER_FREE && s->state != LB_SERVER_REMOVED)
-			lb->servers[lb->server_count++] = (struct library_server){ip_address_of6(director_server_address(s)), s->port_be, s->pool, id};
+			lb->servers[lb->server_count++] =
+			    (struct library_server){ip_address_of6(director_server_address(s)), s->port_be, s->pool, id};
 	}
 	qsort(lb->servers, lb->server_count, sizeof(*lb->servers), compare_servers);
 	return 0;
@@ -132,7 +135,8 @@ static int count_servers(struct fairlead *lb, const struct static_service *s, st
 	int err = pool ? index_servers(lb, t) : 0;
 
 	for (uint32_t i = 0; pool && i < s->backend_count && !err; i++) {
-		const struct library_server key = {static_server_address(&lb->host, &s->backends[i]), htons(s->backends[i].port), pool, 0};
+		const struct library_server key = {static_server_address(&lb->host, &s->backends[i]), htons(s->backends[i].port),
+						   pool, 0};
 		const struct library_server *found = bsearch(&key, lb->servers, lb->server_count, sizeof(key), compare_servers);
 
 		if (found)

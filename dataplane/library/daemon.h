@@ -11,7 +11,8 @@ struct library_daemon {
 	const struct dataplane_ops *ops;
 	char *const *dpdk_arguments;
 	const char *file; /* errors then give positions as in this file: "FILE: services[2].ports[0]: " */
-	int (*open_in_process)(struct fairlead *lb, const struct fairlead_options *options, struct error *error); /* not for a daemon */
+	int (*open_in_process)(struct fairlead *lb, const struct fairlead_options *options,
+			       struct error *error); /* not for a daemon */
 };
 
 /* As fairlead_open, but the driver tests itself and logs to stderr, and the caller holds the lock (run_file_lock). */

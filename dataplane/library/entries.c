@@ -21,7 +21,9 @@ enum { OPTIONAL = 1 << 2, LOOPBACK = 1 << 3, ANY_FAMILY = FAIRLEAD_IPV4 | FAIRLE
 /* 0 is the default, and always valid. */
 static int check_number(const char *field, uint32_t value, uint32_t least, uint32_t most)
 {
-	return !value || (value >= least && value <= most) ? 0 : REFUSE("%s: %u is out of range; use %u to %u", field, value, least, most);
+	return !value || (value >= least && value <= most)
+		   ? 0
+		   : REFUSE("%s: %u is out of range; use %u to %u", field, value, least, most);
 }
 
 static int check_flags(uint32_t flags, uint32_t known)
@@ -140,7 +142,8 @@ static int read_node(const struct fairlead_node *n, struct static_node *to)
 	to->drained = n->state == FAIRLEAD_DRAIN;
 	to->down = n->state == FAIRLEAD_DOWN;
 	if (n->addresses || n->address_count)
-		return read_addresses(".addresses", n->addresses, n->address_count, &to->addresses, &to->address_count, &to->addresses6);
+		return read_addresses(".addresses", n->addresses, n->address_count, &to->addresses, &to->address_count,
+				      &to->addresses6);
 	return mesh_node_default_addresses(to) ? library_refuse(-ENOMEM, ": out of memory") : 0;
 }
 
@@ -179,9 +182,11 @@ static int read_port(const struct fairlead_port *ports, size_t index, struct dp_
 
 static int read_forward(uint32_t forward, uint8_t standard, uint8_t *to)
 {
-	static const uint8_t values[] = {
-	    [FAIRLEAD_FORWARD_FULLNAT] = LB_FORWARD_FULLNAT, [FAIRLEAD_FORWARD_NAT] = LB_FORWARD_NAT, [FAIRLEAD_FORWARD_DR] = LB_FORWARD_DR,
-	    [FAIRLEAD_FORWARD_IPIP] = LB_FORWARD_IPIP,       [FAIRLEAD_FORWARD_GUE] = LB_FORWARD_GUE};
+	static const uint8_t values[] = {[FAIRLEAD_FORWARD_FULLNAT] = LB_FORWARD_FULLNAT,
+					 [FAIRLEAD_FORWARD_NAT] = LB_FORWARD_NAT,
+					 [FAIRLEAD_FORWARD_DR] = LB_FORWARD_DR,
+					 [FAIRLEAD_FORWARD_IPIP] = LB_FORWARD_IPIP,
+					 [FAIRLEAD_FORWARD_GUE] = LB_FORWARD_GUE};
 
 	if (forward > FAIRLEAD_FORWARD_GUE)
 		return REFUSE(".forward: %u is no FAIRLEAD_FORWARD_*", forward);
@@ -216,8 +221,9 @@ static int read_namespace(const struct fairlead_backend *b, const struct mesh *m
 	int err;
 
 	if (b->port || b->forward || b->max_connections || b->flags || b->state == FAIRLEAD_FAILED)
-		return REFUSE(": port, forward, max_connections, flags and FAIRLEAD_FAILED apply only to servers, which are backends "
-			      "without a node");
+		return REFUSE(
+		    ": port, forward, max_connections, flags and FAIRLEAD_FAILED apply only to servers, which are backends "
+		    "without a node");
 	to->node = entries_find_node(mesh->nodes, mesh->node_count, b->node);
 	if (to->node == MESH_NO_NODE)
 		return REFUSE(".node: no node is called \"%.70s\"; stage it with fairlead_nodes_set() first", b->node);
@@ -240,7 +246,8 @@ static int read_namespace(const struct fairlead_backend *b, const struct mesh *m
 	return 0;
 }
 
-static int read_backend(const struct fairlead_backend *backends, size_t index, const struct mesh *mesh, struct static_service *service)
+static int read_backend(const struct fairlead_backend *backends, size_t index, const struct mesh *mesh,
+			struct static_service *service)
 {
 	struct static_backend *to = &service->backends[index];
 	struct fairlead_backend b;
@@ -253,7 +260,8 @@ static int read_backend(const struct fairlead_backend *backends, size_t index, c
 		return err;
 	if (index && service->has_servers != !b.node)
 		return REFUSE(".node: %s, unlike in backends[0]; a service has either servers or network namespaces, so make two "
-			      "services", b.node ? "given" : "missing");
+			      "services",
+			      b.node ? "given" : "missing");
 	service->has_servers = !b.node;
 	to->weight = (uint16_t)(b.weight || b.flags & FAIRLEAD_WEIGHT_ZERO ? b.weight : 1);
 	to->failed = b.state == FAIRLEAD_FAILED;

@@ -117,8 +117,7 @@ static bool is_answered(const struct fit *fit, struct ip_address address)
 	return is_vip(mesh, address) || (!mesh->node_count && static_is_own(fit->host, address));
 }
 
-static const struct static_service *service_at(const struct mesh *mesh, struct ip_address address, uint8_t protocol,
-					       uint16_t port)
+static const struct static_service *service_at(const struct mesh *mesh, struct ip_address address, uint8_t protocol, uint16_t port)
 {
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		if (!(balancing_families(&s->balancing, mesh->families) & mesh_family_of(address)) ||
@@ -159,9 +158,9 @@ static int check_twin(const struct place *at)
 	for (const struct static_backend *b = s->backends; b < at->backend; b++)
 		if (ip_address_equals(static_server_address(at->fit->host, b), address) &&
 		    mesh_servers_share_ports(s, b, at->backend))
-			return refuse(at, "",
-				      "is the same server as backends[%td], because %s stands for %s; remove one",
-				      b - s->backends, ip_address_is6(address) ? "::1" : "127.0.0.0/8", ip_address_text(address).text);
+			return refuse(at, "", "is the same server as backends[%td], because %s stands for %s; remove one",
+				      b - s->backends, ip_address_is6(address) ? "::1" : "127.0.0.0/8",
+				      ip_address_text(address).text);
 	return 0;
 }
 
@@ -222,12 +221,14 @@ static int check_route(struct place *at)
 	const struct route route = route_to(at->routes, b->address);
 
 	if (b->forward == LB_FORWARD_DR && (!route.exists || ip_address_is_set(route.gateway))) {
-		refuse(at, "", "%s is %s%s, and dr reaches only servers on one of the node's links; use ipip, gue or fullnat", server.text,
-		       route.exists ? "behind the router " : "unreachable", route.exists ? ip_address_text(route.gateway).text : "");
+		refuse(at, "", "%s is %s%s, and dr reaches only servers on one of the node's links; use ipip, gue or fullnat",
+		       server.text, route.exists ? "behind the router " : "unreachable",
+		       route.exists ? ip_address_text(route.gateway).text : "");
 		return tolerate_for_now(at);
 	}
 	if (lacks_source6(at, &route)) {
-		refuse(at, "", "the node has no IPv6 address from which to reach %s; give it a global or unique local one", server.text);
+		refuse(at, "", "the node has no IPv6 address from which to reach %s; give it a global or unique local one",
+		       server.text);
 		return tolerate_for_now(at);
 	}
 	if (route.exists)
@@ -245,7 +246,8 @@ static int check_local(struct place *at)
 	if (refusal)
 		return refuse(at, "", "%s", refusal);
 	if (ip_address_is6(b->address) && !at->fit->host->addresses6.count)
-		return refuse(at, "", "::1 stands for the uplink's IPv6 address, and it has none; give %s one", at->fit->mesh->uplink);
+		return refuse(at, "", "::1 stands for the uplink's IPv6 address, and it has none; give %s one",
+			      at->fit->mesh->uplink);
 	return check_twin(at);
 }
 
@@ -258,7 +260,8 @@ static int check_server(struct place *at)
 	if (node && at->fit->mesh->node_count > 1 && b->forward >= LB_FORWARD_DR)
 		err = refuse(at, "",
 			     "%s is node %s, which would balance the packets of %s again; use fullnat and a port that "
-			     "is not published", ip_address_text(b->address).text, node->name, director_forward_name(b->forward));
+			     "is not published",
+			     ip_address_text(b->address).text, node->name, director_forward_name(b->forward));
 	if (!err)
 		err = check_loop(at);
 	if (err || at->fit->host->unknown)
@@ -279,7 +282,8 @@ static int check_sources(struct place *at)
 			continue;
 		refuse(at, ".sources",
 		       "%s is not an address of this node; add it to the interface towards the servers, or to \"vips\" if "
-		       "keepalived brings it", ip_address_text(*a).text);
+		       "keepalived brings it",
+		       ip_address_text(*a).text);
 		if (!at->fit->await_network && !(running && mesh_sources_have(running->sources, running->source_count, *a)))
 			return -EINVAL;
 		tolerate(at);
@@ -316,7 +320,8 @@ static int check_ipv6(struct place *at)
 
 	if (!(balancing_families(&at->service->balancing, at->fit->mesh->families) & BALANCING_IPV6) || !check_uplink6(at))
 		return 0;
-	if (at->fit->await_network || (running && balancing_families(&running->balancing, at->fit->running->families) & BALANCING_IPV6))
+	if (at->fit->await_network ||
+	    (running && balancing_families(&running->balancing, at->fit->running->families) & BALANCING_IPV6))
 		return tolerate(at);
 	return -EINVAL;
 }

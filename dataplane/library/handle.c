@@ -14,7 +14,8 @@
 #include "dataplane/library/values.h"
 
 _Static_assert((int)FAIRLEAD_MODE_AUTO == DP_UPLINK_AUTO && (int)FAIRLEAD_MODE_XDP == DP_UPLINK_XDP &&
-		   (int)FAIRLEAD_MODE_TC == DP_UPLINK_TC, "");
+		   (int)FAIRLEAD_MODE_TC == DP_UPLINK_TC,
+	       "");
 
 static int check_limit(const char *name, uint64_t value, uint64_t least, uint64_t most)
 {
@@ -31,9 +32,11 @@ static int check_options(const struct fairlead_options *o)
 	if (o->flags & ~(uint32_t)FAIRLEAD_AWAIT_NETWORK)
 		return library_refuse(-EINVAL, "options.flags: %#x has a flag that this release does not know", o->flags);
 	if (o->mode == FAIRLEAD_MODE_IN_PROCESS && (o->uplink || o->pin_dir || o->run_dir || o->cgroup))
-		return library_refuse(-EINVAL, "options: uplink, pin_dir, run_dir and cgroup do not apply to FAIRLEAD_MODE_IN_PROCESS; "
-					       "leave them NULL");
-	if (o->mode != FAIRLEAD_MODE_IN_PROCESS && (o->addresses || o->address_count || o->min_flows || o->mtu || lb_load_mac(o->mac)))
+		return library_refuse(-EINVAL,
+				      "options: uplink, pin_dir, run_dir and cgroup do not apply to FAIRLEAD_MODE_IN_PROCESS; "
+				      "leave them NULL");
+	if (o->mode != FAIRLEAD_MODE_IN_PROCESS &&
+	    (o->addresses || o->address_count || o->min_flows || o->mtu || lb_load_mac(o->mac)))
 		return library_refuse(-EINVAL, "options: addresses, min_flows, mac and mtu apply only to FAIRLEAD_MODE_IN_PROCESS; "
 					       "leave them zero");
 	if (o->uplink && mesh_interface_fault(o->uplink))
@@ -63,7 +66,11 @@ static struct fairlead *make_handle(const struct fairlead_options *o)
 	    .log = {o->log, o->log_context},
 	    .await_network = o->flags & FAIRLEAD_AWAIT_NETWORK,
 	    .committed = calloc(1, sizeof(*lb->committed)),
-	    .events = -1, .timer = -1, .addresses = -1, .run_lock = -1, .pin_lock = -1,
+	    .events = -1,
+	    .timer = -1,
+	    .addresses = -1,
+	    .run_lock = -1,
+	    .pin_lock = -1,
 	};
 	if (!lb->committed || !keep(&lb->dp_options.pin_dir, o->pin_dir) || !keep(&lb->dp_options.cgroup, o->cgroup) ||
 	    !keep(&lb->dp_options.run_dir, o->run_dir ? o->run_dir : DP_RUN_DIR)) {
@@ -112,8 +119,9 @@ static int claim_machine(struct fairlead *lb, struct error *error)
 		return lb->run_lock;
 	snprintf(path, sizeof(path), "%s/dpdk.state", run_dir);
 	if (!access(path, F_OK))
-		return error_set(error, -EBUSY, "this node forwards with fairlead-dpdk, which the library cannot drive; remove it with: "
-						"fairlead detach");
+		return error_set(error, -EBUSY,
+				 "this node forwards with fairlead-dpdk, which the library cannot drive; remove it with: "
+				 "fairlead detach");
 	return lock_pins(lb, error);
 }
 
@@ -153,7 +161,8 @@ int library_open_for_daemon(const struct fairlead_options *options, const struct
 	lb = make_handle(&o);
 	if (!lb)
 		return library_refuse(-ENOMEM, "out of memory");
-	if (o.mode == FAIRLEAD_MODE_IN_PROCESS ? daemon->open_in_process(lb, &o, &error) : open_on_machine(lb, &o, daemon, &error)) {
+	if (o.mode == FAIRLEAD_MODE_IN_PROCESS ? daemon->open_in_process(lb, &o, &error)
+					       : open_on_machine(lb, &o, daemon, &error)) {
 		fairlead_close(lb);
 		return library_fail(&error);
 	}
@@ -210,7 +219,8 @@ int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *e
 		return err;
 	lb->dp = dp;
 	err = lock_pins(lb, error);
-	if (!err && driver_fd(lb) >= 0 && epoll_ctl(lb->events, EPOLL_CTL_ADD, driver_fd(lb), &(struct epoll_event){.events = EPOLLIN}))
+	if (!err && driver_fd(lb) >= 0 &&
+	    epoll_ctl(lb->events, EPOLL_CTL_ADD, driver_fd(lb), &(struct epoll_event){.events = EPOLLIN}))
 		err = error_set(error, -errno, "cannot wait for the data plane's events: %s", strerror(errno));
 	if (err)
 		close_driver(lb);

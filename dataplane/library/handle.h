@@ -13,12 +13,12 @@ struct fairlead {
 	const struct dataplane_ops *ops;
 	const struct library_view_ops *view_ops;
 	int (*check_driver)(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error); /* its refusals; may be NULL */
-	struct dp_options dp_options; /* it owns the strings */
-	struct dataplane *dp;         /* NULL: not attached */
-	void *view;                   /* for counters, until the tables may change */
+	struct dp_options dp_options;                                                               /* it owns the strings */
+	struct dataplane *dp;                                                                       /* NULL: not attached */
+	void *view;                     /* for counters, until the tables may change */
 	struct library_server *servers; /* an index of the view's; NULL: not built */
 	uint32_t server_count;
-	struct outliers *outliers;    /* NULL: FAIRLEAD_MODE_IN_PROCESS */
+	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
 	bool await_network;

@@ -207,7 +207,8 @@ bool host_has(const struct host *host, struct in_addr address)
 bool host_equals(const struct host *a, const struct host *b)
 {
 	return a->address_count == b->address_count && a->addresses6.count == b->addresses6.count &&
-	       (!a->addresses6.count || !memcmp(a->addresses6.at, b->addresses6.at, a->addresses6.count * sizeof(*a->addresses6.at))) &&
+	       (!a->addresses6.count ||
+		!memcmp(a->addresses6.at, b->addresses6.at, a->addresses6.count * sizeof(*a->addresses6.at))) &&
 	       (!a->address_count || !memcmp(a->addresses, b->addresses, a->address_count * sizeof(*a->addresses)));
 }
 

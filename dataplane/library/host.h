@@ -13,9 +13,9 @@ struct host {
 	struct in_addr *addresses; /* but for loopback addresses; the uplink's come first */
 	uint32_t address_count;
 	struct mesh_addresses6 addresses6; /* but for link-local, tentative and temporary ones */
-	struct in_addr primary; /* the first of them; 0: there is none */
-	struct in6_addr primary6; /* the uplink's oldest, else another interface's; all zeros: there is none */
-	bool unknown; /* the caller forwards, so the machine's interfaces, addresses and routes do not count */
+	struct in_addr primary;            /* the first of them; 0: there is none */
+	struct in6_addr primary6;          /* the uplink's oldest, else another interface's; all zeros: there is none */
+	bool unknown;                      /* the caller forwards, so the machine's interfaces, addresses and routes do not count */
 };
 
 /* The interface that has `vtep` (may be 0), else that of the default route, else the only one with an address.

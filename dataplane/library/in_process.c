@@ -33,7 +33,8 @@ static int read_addresses(struct host *host, const struct fairlead_options *o, s
 	int err = 0;
 
 	if (!o->addresses || !o->address_count || o->address_count > MESH_NODES_MAX)
-		return error_set(error, -EINVAL, "options.addresses: list the node's own addresses on the link, 1 to %d", MESH_NODES_MAX);
+		return error_set(error, -EINVAL, "options.addresses: list the node's own addresses on the link, 1 to %d",
+				 MESH_NODES_MAX);
 	host->addresses = calloc(o->address_count, sizeof(*host->addresses));
 	host->addresses6.at = calloc(o->address_count, sizeof(*host->addresses6.at));
 	if (!host->addresses || !host->addresses6.at)
@@ -47,8 +48,11 @@ static int read_addresses(struct host *host, const struct fairlead_options *o, s
 
 static int open_in_process(struct fairlead *lb, const struct fairlead_options *o, struct error *error)
 {
-	struct user_options user = {
-	    .mtu = o->mtu, .flows_min = o->min_flows, .flows_max = o->max_flows, .slots = o->max_slots, .backends = o->max_backends};
+	struct user_options user = {.mtu = o->mtu,
+				    .flows_min = o->min_flows,
+				    .flows_max = o->max_flows,
+				    .slots = o->max_slots,
+				    .backends = o->max_backends};
 	int err;
 
 	lb->host.unknown = lb->dp_options.servers = true;
@@ -64,7 +68,8 @@ static int open_in_process(struct fairlead *lb, const struct fairlead_options *o
 
 int fairlead_open(const struct fairlead_options *options, struct fairlead **lb)
 {
-	return library_open_for_daemon(options, &(struct library_daemon){.ops = &dataplane_xdp, .open_in_process = open_in_process}, lb);
+	return library_open_for_daemon(options, &(struct library_daemon){.ops = &dataplane_xdp, .open_in_process = open_in_process},
+				       lb);
 }
 
 static int check_mode(const struct fairlead *lb)
@@ -111,7 +116,8 @@ static int set_route(struct fairlead *lb, const struct fairlead_range *prefix, e
 	if (err)
 		return err;
 	if (!prefix || !read_prefix(*prefix, &key))
-		return library_refuse(-EINVAL, "prefix: is no prefix; fill it in with fairlead_range_parse(), as from \"0.0.0.0/0\"");
+		return library_refuse(-EINVAL,
+				      "prefix: is no prefix; fill it in with fairlead_range_parse(), as from \"0.0.0.0/0\"");
 	if (mac && mesh_mac_fault(mac))
 		return library_refuse(-EINVAL, "mac: %s", mesh_mac_fault(mac));
 	err = user_set_route(lb->dp, &key, route, mac);

@@ -56,8 +56,8 @@ struct static_node {
 
 /* A network namespace on a node, or a server. */
 struct static_backend {
-	uint32_t node; /* index into nodes; MESH_NO_NODE: a server */
-	struct ip_address address; /* of a namespace: IPv4 */
+	uint32_t node;                /* index into nodes; MESH_NO_NODE: a server */
+	struct ip_address address;    /* of a namespace: IPv4 */
 	uint16_t weight, file_weight; /* they differ by an override (agent/static/overrides.h) */
 	enum dp_state state, file_state;
 	/* Of a namespace. */
@@ -69,7 +69,7 @@ struct static_backend {
 	uint16_t port;   /* 0: each published port's target */
 	uint8_t forward; /* enum lb_forward, never LB_FORWARD_LOCAL */
 	bool backup;
-	bool failed; /* by its health check */
+	bool failed;              /* by its health check */
 	uint32_t max_connections; /* 0: the service's */
 	struct check_spec *check; /* NULL: the service's */
 };

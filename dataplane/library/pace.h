@@ -38,6 +38,8 @@ static inline void pace_end(struct pace *pace, bool failed)
 {
 	const int64_t ms = (pace_clock_us(CLOCK_THREAD_CPUTIME_ID) - pace->began_us) * PACE_FACTOR / 1000;
 
-	pace->ends_ms = pace_clock_us(CLOCK_MONOTONIC) / 1000 + (failed || ms > PACE_MAX_MS ? PACE_MAX_MS : ms < PACE_MIN_MS ? PACE_MIN_MS : ms);
+	pace->ends_ms = pace_clock_us(CLOCK_MONOTONIC) / 1000 + (failed || ms > PACE_MAX_MS ? PACE_MAX_MS
+								 : ms < PACE_MIN_MS         ? PACE_MIN_MS
+											    : ms);
 }
 #endif

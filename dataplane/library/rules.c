@@ -18,13 +18,13 @@ static int check_vtep(const struct static_node *first, const struct static_node 
 	if (ipv6 && IN6_IS_ADDR_UNSPECIFIED(&node->vtep6))
 		return REFUSE(".vtep: 246.0.0.0/8 is reserved for the aliases of IPv6 nodes; use another address");
 	if (ipv6 != lb_is_vtep_alias(first->vtep.s_addr))
-		return REFUSE(".vtep: is %s, unlike that of node %s; give all nodes a \"vtep\" of one family", ipv6 ? "IPv6" : "IPv4",
-			      first->name);
+		return REFUSE(".vtep: is %s, unlike that of node %s; give all nodes a \"vtep\" of one family",
+			      ipv6 ? "IPv6" : "IPv4", first->name);
 	for (const struct static_node *other = first; ipv6 && other < node; other++)
 		if (other->vtep.s_addr == node->vtep.s_addr)
 			return REFUSE(".vtep: %s node %s; use another address",
 				      IN6_ARE_ADDR_EQUAL(&other->vtep6, &node->vtep6) ? "is already used by"
-										     : "has the same 32-bit alias as that of",
+										      : "has the same 32-bit alias as that of",
 				      other->name);
 	return 0;
 }
@@ -71,14 +71,17 @@ static int check_namespaces(const struct mesh *mesh, const struct static_service
 		const struct static_backend *b = &s->backends[i];
 
 		if (!*b->interface && b->node == mesh->self && b->state != DP_DOWN)
-			return REFUSE(".backends[%u].interface: missing; the task runs on this node (\"%.40s\"): name the host side of "
-				      "its veth, or set state \"down\"; for an ordinary server remove \"node\"",
-				      i, mesh->nodes[b->node].name);
+			return REFUSE(
+			    ".backends[%u].interface: missing; the task runs on this node (\"%.40s\"): name the host side of "
+			    "its veth, or set state \"down\"; for an ordinary server remove \"node\"",
+			    i, mesh->nodes[b->node].name);
 		if (b->gateway.s_addr == ip_address_to4(b->address).s_addr)
 			return REFUSE(".backends[%u].gateway: is the task's own address; give its next hop", i);
 		if (s->balancing.eject_after && !IN6_IS_ADDR_UNSPECIFIED(&b->address6) &&
 		    balancing_families(&s->balancing, mesh->families) == BALANCING_IPV6)
-			return REFUSE(".eject: the node probes by IPv4, and backends[%u] gets IPv6 alone; add ipv4 to families, or remove it", i);
+			return REFUSE(
+			    ".eject: the node probes by IPv4, and backends[%u] gets IPv6 alone; add ipv4 to families, or remove it",
+			    i);
 	}
 	return 0;
 }
@@ -90,17 +93,19 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 	const bool keeps_port = b->forward >= LB_FORWARD_DR && !ip_address_is_loopback(b->address);
 
 	if (keeps_port && s->balancing.eject_after)
-		return REFUSE(".eject: replies from backends[%u] bypass the node with %s; use a health check, or fullnat or nat", index,
-			      director_forward_name(b->forward));
+		return REFUSE(".eject: replies from backends[%u] bypass the node with %s; use a health check, or fullnat or nat",
+			      index, director_forward_name(b->forward));
 	for (const struct dp_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
 		if (mesh_server_port(b, p) != p->published)
-			return REFUSE(".backends[%u]: %s cannot change the port from %u to %u; remove %s and let the server listen on "
-				      "%u, or use fullnat or nat",
-				      index, director_forward_name(b->forward), p->published, mesh_server_port(b, p),
-				      b->port ? "\"port\"" : "the port's \"target\"", p->published);
+			return REFUSE(
+			    ".backends[%u]: %s cannot change the port from %u to %u; remove %s and let the server listen on "
+			    "%u, or use fullnat or nat",
+			    index, director_forward_name(b->forward), p->published, mesh_server_port(b, p),
+			    b->port ? "\"port\"" : "the port's \"target\"", p->published);
 	for (uint32_t i = 0; i < index; i++)
 		if (ip_address_equals(s->backends[i].address, b->address) && mesh_servers_share_ports(s, &s->backends[i], b))
-			return REFUSE(".backends[%u]: has the address and port of backends[%u]; remove one, or raise its weight", index, i);
+			return REFUSE(".backends[%u]: has the address and port of backends[%u]; remove one, or raise its weight",
+				      index, i);
 	return 0;
 }
 
@@ -114,7 +119,8 @@ static int check_families(const struct static_service *s, uint8_t published, str
 {
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		const struct static_backend *b = &s->backends[i];
-		const char *refusal = mesh_server_refusal(b, ip_address_is_loopback(b->address) ? LB_FORWARD_LOCAL : b->forward, published);
+		const char *refusal =
+		    mesh_server_refusal(b, ip_address_is_loopback(b->address) ? LB_FORWARD_LOCAL : b->forward, published);
 
 		if (refusal)
 			return REFUSE(".backends[%u]: %s", i, refusal);
@@ -129,7 +135,9 @@ static int check_used(const struct static_service *s, const char *key, uint8_t f
 
 	for (uint32_t i = 0; i < s->backend_count; i++)
 		used |= s->backends[i].forward == forward;
-	return used ? 0 : REFUSE(".%s: applies only to \"forward\": \"%s\", which no server has; remove it", key, director_forward_name(forward));
+	return used ? 0
+		    : REFUSE(".%s: applies only to \"forward\": \"%s\", which no server has; remove it", key,
+			     director_forward_name(forward));
 }
 
 /* Also true without any fullnat server, so that the servers may come later. */
@@ -149,8 +157,8 @@ static int check_sources(const struct static_service *s, struct error *error)
 		if (mesh_sources_have(s->sources, i, s->sources[i]))
 			return REFUSE(".sources[%u]: is listed twice; remove one", i);
 		if (!has_use_for(s, s->sources[i]))
-			return REFUSE(".sources[%u]: no fullnat server has an IPv%d address; give sources of the servers' family", i,
-				      ip_address_is6(s->sources[i]) ? 6 : 4);
+			return REFUSE(".sources[%u]: no fullnat server has an IPv%d address; give sources of the servers' family",
+				      i, ip_address_is6(s->sources[i]) ? 6 : 4);
 	}
 	return s->source_count ? check_used(s, "sources", LB_FORWARD_FULLNAT, error) : 0;
 }

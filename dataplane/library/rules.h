@@ -4,7 +4,7 @@
 /* The rules within one node or service. mesh_check runs them first. */
 #include "dataplane/library/mesh.h"
 
-#define MESH_SERVERS_NO_RETURN "does not apply to servers; for direct replies use \"forward\": \"dr\", \"ipip\" or \"gue\""
+#define MESH_SERVERS_NO_RETURN  "does not apply to servers; for direct replies use \"forward\": \"dr\", \"ipip\" or \"gue\""
 #define MESH_SERVERS_NO_COOKIES "does not apply to servers, which send their own cookies; remove it"
 
 /* 0, or -EINVAL and a message that begins with the position. */

@@ -36,7 +36,8 @@ static int take_lock(int fd, int command, struct flock lock, struct error *error
 	(void)fcntl(fd, F_OFD_GETLK, &lock);
 	close(fd);
 	if (lock.l_pid <= 0)
-		return error_set(error, -EBUSY, "a program that embeds libfairlead drives this node; end it, or close its handle, first");
+		return error_set(error, -EBUSY,
+				 "a program that embeds libfairlead drives this node; end it, or close its handle, first");
 	return error_set(error, -EBUSY,
 			 "another fairleadd (pid %d) runs on this node; end it first, for example with: systemctl stop %s",
 			 (int)lock.l_pid, lock.l_type == F_RDLCK ? "fairleadd" : "fairlead-balancer");
@@ -58,7 +59,8 @@ int run_file_claim(const char *dir, struct error *error)
 	const int fd = open_lock(dir);
 
 	if (fd < 0)
-		return error_set(error, -errno, "cannot open %s/daemon.lock: %s; run as root, and give a run_dir whose parent exists", dir,
+		return error_set(error, -errno,
+				 "cannot open %s/daemon.lock: %s; run as root, and give a run_dir whose parent exists", dir,
 				 strerror(errno));
 	return take_lock(fd, F_OFD_SETLK, (struct flock){.l_type = F_WRLCK}, error) ?: fd;
 }
@@ -89,8 +91,8 @@ static int print_to(const char *path, void (*print)(FILE *file, const void *cont
 	return fclose(file) && !err ? -errno : err;
 }
 
-int run_file_write(const char *dir, const char *name, void (*print)(FILE *file, const void *context),
-		   const void *context, struct error *error)
+int run_file_write(const char *dir, const char *name, void (*print)(FILE *file, const void *context), const void *context,
+		   struct error *error)
 {
 	char path[PATH_MAX], temporary[PATH_MAX + 8];
 	int err;

@@ -158,8 +158,10 @@ static int renumber_backends(struct mesh *mesh, const uint32_t *moves)
 			const uint32_t node = s->backends[i].node;
 
 			if (moves[node] == MESH_NO_NODE)
-				return library_refuse(-EBUSY, "nodes: the list lacks %s, on which service %s has a backend; set or remove "
-							      "that service first", mesh->nodes[node].name, s->name);
+				return library_refuse(-EBUSY,
+						      "nodes: the list lacks %s, on which service %s has a backend; set or remove "
+						      "that service first",
+						      mesh->nodes[node].name, s->name);
 			if (moves[node] != node && !unshare_service(s))
 				return out_of_memory();
 		}
@@ -184,7 +186,9 @@ static int replace_nodes(struct mesh *mesh, struct static_node *nodes, uint32_t 
 	if (!moves)
 		return out_of_memory();
 	for (uint32_t i = 0; i < mesh->node_count; i++)
-		moves[i] = i < count && !strcmp(nodes[i].name, mesh->nodes[i].name) ? i : entries_find_node(nodes, count, mesh->nodes[i].name);
+		moves[i] = i < count && !strcmp(nodes[i].name, mesh->nodes[i].name)
+			       ? i
+			       : entries_find_node(nodes, count, mesh->nodes[i].name);
 	err = renumber_backends(mesh, moves);
 	free(moves);
 	if (err)
@@ -234,7 +238,8 @@ static bool is_same_service(const struct static_service *a, const struct static_
 {
 	if (a->port_count != b->port_count || a->backend_count != b->backend_count || a->source_count != b->source_count ||
 	    a->allowed_count != b->allowed_count || a->ring_size != b->ring_size || a->has_servers != b->has_servers ||
-	    a->forward != b->forward || a->gue_port != b->gue_port || memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) != 0 ||
+	    a->forward != b->forward || a->gue_port != b->gue_port ||
+	    memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) != 0 ||
 	    memcmp(a->ports, b->ports, a->port_count * sizeof(*a->ports)) != 0 ||
 	    memcmp(a->sources, b->sources, a->source_count * sizeof(*a->sources)) != 0 ||
 	    memcmp(a->allowed, b->allowed, a->allowed_count * sizeof(*a->allowed)) != 0)

@@ -27,7 +27,8 @@ static int read_packet(const struct fairlead_packet *packet, struct trace *to)
 	if (p.flags & ~(uint32_t)FAIRLEAD_MID_FLOW)
 		return library_refuse(-EINVAL, "packet.flags: %#x has a flag that this release does not know", p.flags);
 	if (p.payload_bytes > PAYLOAD_MAX)
-		return library_refuse(-EINVAL, "packet.payload_bytes: %u is out of range; use up to %d", p.payload_bytes, PAYLOAD_MAX);
+		return library_refuse(-EINVAL, "packet.payload_bytes: %u is out of range; use up to %d", p.payload_bytes,
+				      PAYLOAD_MAX);
 	*to = (struct trace){
 	    .saddr_be = ip_address_to4(source).s_addr,
 	    .daddr_be = ip_address_to4(destination).s_addr,
@@ -108,7 +109,7 @@ static struct fairlead_trace_result decide(const struct fairlead *lb, struct dry
 
 	dry_run_decide(run);
 	result.decision = decision_of(run);
-	result.reason = lb_reason_name(run->direct == LB_DIRECT_SKIP	? run->verdict.reason
+	result.reason = lb_reason_name(run->direct == LB_DIRECT_SKIP    ? run->verdict.reason
 				       : run->direct == LB_DIRECT_LEAVE ? LB_REASON_NOT_OURS
 									: run->directed.reason);
 	for (uint32_t i = 0; s && result.decision == FAIRLEAD_DECISION_FORWARD && i < s->backend_count; i++)

@@ -7,7 +7,7 @@
 
 /* isalnum() would follow the caller's locale. */
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-#define USE_UNICAST "; use a unicast address"
+#define USE_UNICAST  "; use a unicast address"
 
 const char *mesh_name_fault(const char *name)
 {
@@ -61,8 +61,7 @@ const char *mesh_mac_fault(const uint8_t mac[ETH_ALEN])
 		return "is a multicast address; use a unicast one";
 	if (!memcmp(mac, none, ETH_ALEN))
 		return "is all zero; use the MAC of the task's own interface";
-	if (mac[0] == LB_MAC_PREFIX &&
-	    ((mac[1] & 0xf0) == LB_MAC_ENTRY || (mac[1] & 0xf0) == LB_MAC_RETURN))
+	if (mac[0] == LB_MAC_PREFIX && ((mac[1] & 0xf0) == LB_MAC_ENTRY || (mac[1] & 0xf0) == LB_MAC_RETURN))
 		return "is reserved: the mesh itself uses 0a:1x and 0a:2x; give the task another";
 	return NULL;
 }

@@ -42,15 +42,14 @@ static struct attributes inside(const struct nlattr *nest)
 /* proto 0: it has no ports. */
 static struct conntrack_tuple tuple_of(const struct nlattr *nest)
 {
-	const struct attributes tuple = inside(nest), ip = inside(tuple.of[CTA_TUPLE_IP]),
-				l4 = inside(tuple.of[CTA_TUPLE_PROTO]);
+	const struct attributes tuple = inside(nest), ip = inside(tuple.of[CTA_TUPLE_IP]), l4 = inside(tuple.of[CTA_TUPLE_PROTO]);
 
 	if (!ip.of[CTA_IP_V4_SRC] || !ip.of[CTA_IP_V4_DST] || !l4.of[CTA_PROTO_NUM] || !l4.of[CTA_PROTO_SRC_PORT] ||
 	    !l4.of[CTA_PROTO_DST_PORT])
 		return (struct conntrack_tuple){0};
 	return (struct conntrack_tuple){mnl_attr_get_u32(ip.of[CTA_IP_V4_SRC]), mnl_attr_get_u32(ip.of[CTA_IP_V4_DST]),
-					mnl_attr_get_u16(l4.of[CTA_PROTO_SRC_PORT]),
-					mnl_attr_get_u16(l4.of[CTA_PROTO_DST_PORT]), mnl_attr_get_u8(l4.of[CTA_PROTO_NUM])};
+					mnl_attr_get_u16(l4.of[CTA_PROTO_SRC_PORT]), mnl_attr_get_u16(l4.of[CTA_PROTO_DST_PORT]),
+					mnl_attr_get_u8(l4.of[CTA_PROTO_NUM])};
 }
 
 static bool is_open(const struct nlattr *info)

@@ -65,8 +65,7 @@ int lower_of_vlan(uint32_t ifindex, struct lower_vlan *out)
 {
 	char bytes[128] __attribute__((aligned(8)));
 	struct vlan_reply reply = {0};
-	const int err =
-	    netlink_client_request_once(NETLINK_ROUTE, get_link(bytes, NLM_F_ACK, ifindex), on_vlan, &reply);
+	const int err = netlink_client_request_once(NETLINK_ROUTE, get_link(bytes, NLM_F_ACK, ifindex), on_vlan, &reply);
 
 	if (err)
 		return err;

@@ -24,8 +24,7 @@ int netlink_client_open(struct netlink_client *client, int bus, unsigned int tim
 		netlink_client_close(client);
 		return rc;
 	}
-	setsockopt(mnl_socket_get_fd(client->socket), SOL_SOCKET, SO_RCVTIMEO, &limit,
-		   sizeof(limit));
+	setsockopt(mnl_socket_get_fd(client->socket), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 	return 0;
 }
 
@@ -36,11 +35,9 @@ void netlink_client_close(struct netlink_client *client)
 	client->socket = NULL;
 }
 
-int netlink_client_request(struct netlink_client *client, struct nlmsghdr *request,
-			   mnl_cb_t on_reply, void *context)
+int netlink_client_request(struct netlink_client *client, struct nlmsghdr *request, mnl_cb_t on_reply, void *context)
 {
-	const bool has_end =
-	    (request->nlmsg_flags & NLM_F_ACK) || (request->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP;
+	const bool has_end = (request->nlmsg_flags & NLM_F_ACK) || (request->nlmsg_flags & NLM_F_DUMP) == NLM_F_DUMP;
 	char reply[REPLY_BYTES_MAX] __attribute__((aligned(8)));
 	const struct nlmsghdr *first = (const void *)reply;
 
@@ -59,8 +56,7 @@ int netlink_client_request(struct netlink_client *client, struct nlmsghdr *reque
 		/* An earlier request that failed may have left replies unread. */
 		if (mnl_nlmsg_ok(first, (int)size) && first->nlmsg_seq != client->sequence)
 			continue;
-		rc = mnl_cb_run(reply, (size_t)size, client->sequence,
-				mnl_socket_get_portid(client->socket), on_reply, context);
+		rc = mnl_cb_run(reply, (size_t)size, client->sequence, mnl_socket_get_portid(client->socket), on_reply, context);
 		if (rc < 0)
 			return -errno;
 		if (rc == MNL_CB_STOP || !has_end)

@@ -22,11 +22,9 @@ void netlink_client_close(struct netlink_client *client); /* a closed one is fin
 
 /* Sets the request's NLM_F_REQUEST and sequence number, and passes each reply to on_reply (may be
  * NULL). Reads to the end of a dump or to the acknowledgement; without either flag, one reply. */
-int netlink_client_request(struct netlink_client *client, struct nlmsghdr *request,
-			   mnl_cb_t on_reply, void *context);
+int netlink_client_request(struct netlink_client *client, struct nlmsghdr *request, mnl_cb_t on_reply, void *context);
 /* The same on a socket of its own. */
-int netlink_client_request_once(int bus, struct nlmsghdr *request, mnl_cb_t on_reply,
-				void *context);
+int netlink_client_request_once(int bus, struct nlmsghdr *request, mnl_cb_t on_reply, void *context);
 
 /* Sends an nfnetlink batch of `count` messages that ask for acknowledgement, on a socket of its
  * own. Returns the first error, or -EIO if the kernel acknowledges nothing. */

@@ -20,8 +20,7 @@ static const struct sockaddr_ll *ethernet_of(const struct ifaddrs *all, const ch
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
 		const struct sockaddr_ll *link = (const void *)a->ifa_addr;
 
-		if (link && link->sll_family == AF_PACKET && !strncmp(a->ifa_name, label, length) &&
-		    !a->ifa_name[length])
+		if (link && link->sll_family == AF_PACKET && !strncmp(a->ifa_name, label, length) && !a->ifa_name[length])
 			return link->sll_hatype == ARPHRD_ETHER ? link : NULL;
 	}
 	return NULL;
@@ -49,8 +48,7 @@ struct subnet_link subnets_find(const struct ifaddrs *all, uint32_t addr_be)
 		if ((address_of(a->ifa_addr) ^ address) & mask)
 			continue;
 		found.is_local |= address_of(a->ifa_addr) == address;
-		if ((a->ifa_flags & (IFF_RUNNING | IFF_NOARP)) != IFF_RUNNING || mask <= longest ||
-		    !is_host(address, mask))
+		if ((a->ifa_flags & (IFF_RUNNING | IFF_NOARP)) != IFF_RUNNING || mask <= longest || !is_host(address, mask))
 			continue;
 		link = ethernet_of(all, a->ifa_name);
 		if (!link)

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 struct subnet_link {
-	bool is_local; /* the machine has the address itself */
+	bool is_local;    /* the machine has the address itself */
 	uint32_t ifindex; /* Ethernet, with ARP and a carrier, of the longest prefix; 0: there is none */
 	uint8_t mac[6];
 	struct in6_addr source; /* IPv6: the interface's own address on the subnet */

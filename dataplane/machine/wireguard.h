@@ -16,9 +16,9 @@ struct wireguard {
 
 struct wireguard_peer {
 	uint8_t public_key[WIREGUARD_KEY_SIZE];
-	uint32_t addr_be;     /* its endpoint, and the only address that it may send from */
-	uint16_t port;        /* of the endpoint; not read */
-	uint16_t keepalive_s; /* not 0: the device shakes hands without waiting for a packet */
+	uint32_t addr_be;      /* its endpoint, and the only address that it may send from */
+	uint16_t port;         /* of the endpoint; not read */
+	uint16_t keepalive_s;  /* not 0: the device shakes hands without waiting for a packet */
 	bool has_shaken_hands; /* only read */
 	bool remove;           /* only written */
 };

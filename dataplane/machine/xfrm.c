@@ -97,8 +97,8 @@ static struct policy convert(const struct xfrm_selector *s, bool out)
 			 .local_mask_be = local_mask_be,
 			 .local_bits6 = ipv6 ? local_bits : 0,
 			 .ports = out ? lb_policy_ports(s->sport, s->dport) : lb_policy_ports(s->dport, s->sport),
-			 .ports_mask = out ? lb_policy_ports(s->sport_mask, s->dport_mask)
-					   : lb_policy_ports(s->dport_mask, s->sport_mask),
+			 .ports_mask =
+			     out ? lb_policy_ports(s->sport_mask, s->dport_mask) : lb_policy_ports(s->dport_mask, s->sport_mask),
 			 .proto = s->proto},
 	};
 }

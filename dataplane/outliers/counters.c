@@ -72,5 +72,6 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused};
 	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
-	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered, now.refused - before.refused};
+	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered,
+				       now.refused - before.refused};
 }

@@ -68,7 +68,8 @@ static int watch(struct outliers *outliers, const struct dp_mesh *mesh)
 
 /* A failed server keeps its TCP connections but loses its bound clients. A draining backend does the same, and its node
  * hands on the SYNs that other nodes still send to it. Its ring must therefore lack the other nodes' ejected backends too. */
-static void take_out(const struct outliers *outliers, struct dp_service *s, struct director_server *servers, struct dp_backend *backends)
+static void take_out(const struct outliers *outliers, struct dp_service *s, struct director_server *servers,
+		     struct dp_backend *backends)
 {
 	bool hands_on = false;
 
@@ -79,7 +80,8 @@ static void take_out(const struct outliers *outliers, struct dp_service *s, stru
 	}
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		backends[i] = s->backends[i];
-		backends[i].claimed = backends[i].local && outliers_is_claimed(outliers, s->name, ip_address_of4(backends[i].address));
+		backends[i].claimed =
+		    backends[i].local && outliers_is_claimed(outliers, s->name, ip_address_of4(backends[i].address));
 		if (backends[i].local && outliers_is_ejected(outliers, s->name, ip_address_of4(backends[i].address), 0)) {
 			backends[i].state = DP_DRAIN;
 			hands_on = true;

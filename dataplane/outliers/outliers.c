@@ -52,7 +52,10 @@ __attribute__((format(printf, 3, 4))) static void say(const struct outliers *o, 
 	va_start(args, format);
 	vsnprintf(what, sizeof(what), format, args);
 	va_end(args);
-	snprintf(line, sizeof(line), "%s: %s %s %s", w->row.service, w->is_server ? "server" : *w->row.task_id ? "task" : "backend",
+	snprintf(line, sizeof(line), "%s: %s %s %s", w->row.service,
+		 w->is_server      ? "server"
+		 : *w->row.task_id ? "task"
+				   : "backend",
 		 *w->row.task_id ? w->row.task_id : ip_endpoint_text(w->row.address, w->row.port).text, what);
 	o->options.log(o->options.context, line);
 }
@@ -193,7 +196,8 @@ static bool grant(struct outliers *o)
 
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
 		w->rule.ejected = false;
-		if (!w->policy.after || !outlier_fails(&w->rule) || (!claims && !(claims = calloc(o->now.count, sizeof(*claims))))) {
+		if (!w->policy.after || !outlier_fails(&w->rule) ||
+		    (!claims && !(claims = calloc(o->now.count, sizeof(*claims))))) {
 			w->quota = (struct outlier_quota){0};
 			continue;
 		}
@@ -216,7 +220,8 @@ static bool grant(struct outliers *o)
 /* A new failure shows once the other nodes have answered, so that the log has one line for it. */
 static enum outlier_result cause_of(const struct outliers *o, const struct watched *w)
 {
-	const bool decided = o->options.leader_ejects || !w->policy.after || w->quota.stage == OUTLIER_HELD || w->quota.stage == OUTLIER_DENIED;
+	const bool decided =
+	    o->options.leader_ejects || !w->policy.after || w->quota.stage == OUTLIER_HELD || w->quota.stage == OUTLIER_DENIED;
 
 	return outlier_fails(&w->rule) && (decided || w->row.cause) ? w->rule.cause : OUTLIER_ACCEPTS;
 }

@@ -95,8 +95,8 @@ int outlier_report_write(const char *run_dir, const struct outlier_row *(*row_at
 			continue;
 		if (!f && !(f = fopen(draft, "we")))
 			return -errno;
-		fprintf(f, "%s %s %u %d %d %d %" PRIu64 " %" PRId64 "\n", row->service, ip_address_text(row->address).text, row->port,
-			row->has_option, (int)row->cause, row->ejected, row->ejections, row->since_ms);
+		fprintf(f, "%s %s %u %d %d %d %" PRIu64 " %" PRId64 "\n", row->service, ip_address_text(row->address).text,
+			row->port, row->has_option, (int)row->cause, row->ejected, row->ejections, row->since_ms);
 	}
 	if (!f)
 		return unlink(path) && errno != ENOENT ? -errno : 0;

@@ -10,8 +10,8 @@ struct rounds_service {
 	char *name;
 	uint32_t local_count, remote_count; /* of serving backends */
 	struct dp_remote *remotes;
-	uint8_t *answers;   /* the last of each of remotes */
-	bool claims_fit;    /* into the limit, by the last round */
+	uint8_t *answers; /* the last of each of remotes */
+	bool claims_fit;  /* into the limit, by the last round */
 
 	bool runs;                  /* a round */
 	struct outlier_tally tally; /* of its finished batches */

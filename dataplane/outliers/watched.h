@@ -20,7 +20,7 @@ struct watched {
 	uint32_t logged_level;
 	struct outlier_probe *probe; /* NULL: none runs */
 	void *inside;
-	uint32_t id;              /* in the tables; 0: not found */
+	uint32_t id;               /* in the tables; 0: not found */
 	struct ip_address dialled; /* where the node reaches it */
 	bool has_totals;
 	struct outlier_counts totals;

@@ -32,8 +32,8 @@ static int make_namespaces(struct bed *bed)
 		if (bed->netns[host] < 0)
 			return -errno;
 	}
-	if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
-	    mount("sysfs", "/sys", "sysfs", 0, NULL) || mount("bpf", "/sys/fs/bpf", "bpf", 0, NULL))
+	if (unshare(CLONE_NEWNS) || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) || mount("sysfs", "/sys", "sysfs", 0, NULL) ||
+	    mount("bpf", "/sys/fs/bpf", "bpf", 0, NULL))
 		return -errno;
 	return 0;
 }
@@ -83,8 +83,7 @@ static int set_up(const char *name, uint32_t address, uint32_t gateway)
 	set_address(&route.rt_dst, 0);
 	set_address(&route.rt_genmask, 0);
 	set_address(&route.rt_gateway, gateway);
-	if ((address && ioctl(fd, SIOCSIFADDR, &own)) || ioctl(fd, SIOCSIFFLAGS, &up) ||
-	    (gateway && ioctl(fd, SIOCADDRT, &route)))
+	if ((address && ioctl(fd, SIOCSIFADDR, &own)) || ioctl(fd, SIOCSIFFLAGS, &up) || (gateway && ioctl(fd, SIOCADDRT, &route)))
 		err = -errno;
 	close(fd);
 	return err;

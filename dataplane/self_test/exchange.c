@@ -39,8 +39,7 @@ struct tunnelled {
 
 static struct sockaddr_in endpoint(uint32_t address, uint16_t port)
 {
-	return (struct sockaddr_in){
-	    .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(address)};
+	return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(address)};
 }
 
 static bool is_ready(int fd, short events)
@@ -72,8 +71,7 @@ static int open_sockets(const struct bed *bed, struct exchange *x)
 			return -errno;
 	}
 	/* As between nodes, the outer UDP checksum is 0. */
-	if (setsockopt(x->fd[PEER_TUNNEL], SOL_SOCKET, SO_NO_CHECK, &on, sizeof(on)) ||
-	    listen(x->fd[TASK_LISTENER], 1))
+	if (setsockopt(x->fd[PEER_TUNNEL], SOL_SOCKET, SO_NO_CHECK, &on, sizeof(on)) || listen(x->fd[TASK_LISTENER], 1))
 		return -errno;
 	return 0;
 }
@@ -86,8 +84,7 @@ static void send_to_node(int fd, uint16_t port, const void *bytes, size_t size)
 }
 
 /* True: the payload has arrived behind `headers` bytes, from this address. */
-static bool receives(const struct exchange *x, int socket, size_t headers, uint32_t sender,
-		     struct sockaddr_in *from)
+static bool receives(const struct exchange *x, int socket, size_t headers, uint32_t sender, struct sockaddr_in *from)
 {
 	uint8_t bytes[sizeof(struct tunnelled) + 1];
 	socklen_t size = sizeof(*from);
@@ -95,17 +92,15 @@ static bool receives(const struct exchange *x, int socket, size_t headers, uint3
 	return is_ready(x->fd[socket], POLLIN) &&
 	       recvfrom(x->fd[socket], bytes, sizeof(bytes), 0, (struct sockaddr *)from, &size) ==
 		   (ssize_t)(headers + DATAGRAM_BYTES) &&
-	       from->sin_addr.s_addr == htonl(sender) &&
-	       !memcmp(bytes + headers, x->payload, DATAGRAM_BYTES);
+	       from->sin_addr.s_addr == htonl(sender) && !memcmp(bytes + headers, x->payload, DATAGRAM_BYTES);
 }
 
 static bool task_echoes(const struct exchange *x, uint32_t client)
 {
 	struct sockaddr_in from = {0};
 
-	return receives(x, TASK_UDP, 0, client, &from) &&
-	       sendto(x->fd[TASK_UDP], x->payload, DATAGRAM_BYTES, 0, (const struct sockaddr *)&from,
-		      sizeof(from)) == DATAGRAM_BYTES;
+	return receives(x, TASK_UDP, 0, client, &from) && sendto(x->fd[TASK_UDP], x->payload, DATAGRAM_BYTES, 0,
+								 (const struct sockaddr *)&from, sizeof(from)) == DATAGRAM_BYTES;
 }
 
 /* Each of the three returns the step that failed, or NULL. */
@@ -130,7 +125,7 @@ static uint16_t header_checksum(const struct iphdr *ip)
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		sum += words[i];
 	sum = (sum & 0xffff) + (sum >> 16);
-	return (uint16_t)~(sum + (sum >> 16));
+	return (uint16_t) ~(sum + (sum >> 16));
 }
 
 static const char *try_tunnel(const struct bed *bed, const struct exchange *x)
@@ -142,14 +137,13 @@ static const char *try_tunnel(const struct bed *bed, const struct exchange *x)
 			   .protocol = IPPROTO_UDP,
 			   .saddr = htonl(BED_FAR_CLIENT),
 			   .daddr = htonl(BED_CLIENT)};
-	struct tunnelled frame = {.flags_be = htonl(1U << 27), /* RFC 7348 section 5: a valid VNI */
-				  .vni_be = htonl(BED_VNI << 8),
-				  .source = {LB_MAC_PREFIX, LB_MAC_ENTRY},
-				  .entry_be = htonl(BED_CLIENT),
-				  .type_be = htons(0x0800),
-				  .udp = {.source = htons(40000),
-					  .dest = htons(BED_PUBLISHED),
-					  .len = htons(sizeof(struct udphdr) + DATAGRAM_BYTES)}};
+	struct tunnelled frame = {
+	    .flags_be = htonl(1U << 27), /* RFC 7348 section 5: a valid VNI */
+	    .vni_be = htonl(BED_VNI << 8),
+	    .source = {LB_MAC_PREFIX, LB_MAC_ENTRY},
+	    .entry_be = htonl(BED_CLIENT),
+	    .type_be = htons(0x0800),
+	    .udp = {.source = htons(40000), .dest = htons(BED_PUBLISHED), .len = htons(sizeof(struct udphdr) + DATAGRAM_BYTES)}};
 	struct sockaddr_in from = {0};
 
 	ip.check = header_checksum(&ip);
@@ -170,8 +164,7 @@ static bool streams(const struct exchange *x, int from, int to)
 	size_t sent = 0, received = 0;
 
 	while (received < sizeof(bytes)) {
-		ssize_t size = send(x->fd[from], x->payload + sent, sizeof(bytes) - sent,
-				    MSG_NOSIGNAL | MSG_DONTWAIT);
+		ssize_t size = send(x->fd[from], x->payload + sent, sizeof(bytes) - sent, MSG_NOSIGNAL | MSG_DONTWAIT);
 
 		sent += size > 0 ? (size_t)size : 0;
 		if (!is_ready(x->fd[to], POLLIN))
@@ -188,8 +181,7 @@ static const char *try_tcp(struct exchange *x)
 {
 	const struct sockaddr_in to = endpoint(BED_NODE, BED_PUBLISHED);
 
-	if ((!connect(x->fd[CLIENT_TCP], (const struct sockaddr *)&to, sizeof(to)) ||
-	     errno == EINPROGRESS) &&
+	if ((!connect(x->fd[CLIENT_TCP], (const struct sockaddr *)&to, sizeof(to)) || errno == EINPROGRESS) &&
 	    is_ready(x->fd[TASK_LISTENER], POLLIN))
 		x->fd[TASK_TCP] = accept4(x->fd[TASK_LISTENER], NULL, NULL, SOCK_CLOEXEC);
 	if (x->fd[TASK_TCP] < 0)

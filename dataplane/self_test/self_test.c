@@ -18,8 +18,7 @@ enum { LIMIT_S = 300 }; /* the verifier needs a minute on an emulated CPU */
 
 const char *self_test_name(uint32_t outcome)
 {
-	static const char *const names[SELF_TEST_OUTCOMES] = {"not_run", "running", "passed",
-							      "xdp_failed", "failed"};
+	static const char *const names[SELF_TEST_OUTCOMES] = {"not_run", "running", "passed", "xdp_failed", "failed"};
 
 	return names[outcome < SELF_TEST_OUTCOMES ? outcome : SELF_TEST_NOT_RUN];
 }
@@ -43,9 +42,8 @@ static int publish(struct dataplane *dp, const struct bed *bed, struct error *er
 {
 	const struct in_addr node = {htonl(BED_NODE)}, peer = {htonl(BED_CLIENT)};
 	const struct lb_via vias[] = {{node.s_addr, node.s_addr}, {peer.s_addr, peer.s_addr}};
-	const struct dp_port ports[] = {
-	    {.protocol = IPPROTO_TCP, .published = BED_PUBLISHED, .target = BED_TARGET},
-	    {.protocol = IPPROTO_UDP, .published = BED_PUBLISHED, .target = BED_TARGET}};
+	const struct dp_port ports[] = {{.protocol = IPPROTO_TCP, .published = BED_PUBLISHED, .target = BED_TARGET},
+					{.protocol = IPPROTO_UDP, .published = BED_PUBLISHED, .target = BED_TARGET}};
 	struct dp_backend task = {.address = {htonl(BED_TASK)},
 				  .weight = 1,
 				  .vtep = node,
@@ -137,8 +135,7 @@ void self_test_begin(struct self_test *test, bool xdp, struct self_test_result *
 	pid = fork();
 	if (!pid)
 		be_child(ends[1], xdp);
-	*result = pid < 0 ? result_of(SELF_TEST_NOT_RUN, strerror(errno))
-			  : result_of(SELF_TEST_RUNNING, "");
+	*result = pid < 0 ? result_of(SELF_TEST_NOT_RUN, strerror(errno)) : result_of(SELF_TEST_RUNNING, "");
 	close(ends[1]);
 	if (pid < 0)
 		close(ends[0]);

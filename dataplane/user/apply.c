@@ -30,10 +30,13 @@ static int check_server(const struct user *u, const struct dp_service *s, const 
 	if (server->forward == LB_FORWARD_LOCAL)
 		return error_set(error, -EOPNOTSUPP,
 				 "service %s: a server is this node itself, and in process no frame is delivered locally; run the "
-				 "server on another machine, " KERNEL_MODE, s->name);
+				 "server on another machine, " KERNEL_MODE,
+				 s->name);
 	if (needs_source && !has_source)
-		return error_set(error, -EADDRNOTAVAIL, "service %s: the node has no %s address from which to reach its servers; "
-				 "add one to options.addresses", s->name, ipv6 ? "IPv6" : "IPv4");
+		return error_set(error, -EADDRNOTAVAIL,
+				 "service %s: the node has no %s address from which to reach its servers; "
+				 "add one to options.addresses",
+				 s->name, ipv6 ? "IPv6" : "IPv4");
 	return 0;
 }
 
@@ -43,8 +46,10 @@ static int check_service(const struct user *u, const struct dp_mesh *mesh, const
 	int err = 0;
 
 	if (s->balancing.announce)
-		return error_set(error, -EOPNOTSUPP, "service %s: in process no address is announced; remove the option announce "
-				 "and answer ARP or speak BGP yourself, " KERNEL_MODE, s->name);
+		return error_set(error, -EOPNOTSUPP,
+				 "service %s: in process no address is announced; remove the option announce "
+				 "and answer ARP or speak BGP yourself, " KERNEL_MODE,
+				 s->name);
 	if ((mesh_parts_families(mesh, s) & BALANCING_IPV6) && u->options.mtu < least_mtu)
 		return error_set(error, -EINVAL, "service %s is published in IPv6, for which options.mtu must be at least %u",
 				 s->name, least_mtu);
@@ -52,7 +57,8 @@ static int check_service(const struct user *u, const struct dp_mesh *mesh, const
 		if (s->backends[i].local)
 			return error_set(error, -EOPNOTSUPP,
 					 "service %s: a backend is a namespace on this node, and in process no frame is delivered "
-					 "locally; list it as a server or run it on another node, " KERNEL_MODE, s->name);
+					 "locally; list it as a server or run it on another node, " KERNEL_MODE,
+					 s->name);
 	for (uint32_t i = 0; i < s->server_count && !err; i++)
 		err = check_server(u, s, &s->servers[i], error);
 	return err;
@@ -64,9 +70,11 @@ int user_check(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 	int err = 0;
 
 	if (lb_is_vtep_alias(mesh->vtep.s_addr))
-		return error_set(error, -EOPNOTSUPP, "in process the tunnel runs only over IPv4; give the nodes IPv4 vteps, " KERNEL_MODE);
+		return error_set(error, -EOPNOTSUPP,
+				 "in process the tunnel runs only over IPv4; give the nodes IPv4 vteps, " KERNEL_MODE);
 	if (mesh->overlay || mesh->encryption || mesh->task_count)
-		return error_set(error, -EOPNOTSUPP, "in process there are no tasks, overlay networks or encryption; remove them, " KERNEL_MODE);
+		return error_set(error, -EOPNOTSUPP,
+				 "in process there are no tasks, overlay networks or encryption; remove them, " KERNEL_MODE);
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++)
 		err = check_service(u, mesh, &mesh->services[i], error);
 	return err ? err : mesh_parts_check_servers(mesh, error);
@@ -147,7 +155,8 @@ static int set_peers(struct user *u, const struct dp_mesh *mesh)
 
 	for (uint32_t i = 0; i < mesh->peer_count && !err; i++) {
 		peers[i] = (struct user_peer){mesh->peers[i].s_addr, path_mtu(u, mesh->peer_mtus ? mesh->peer_mtus[i] : 0)};
-		nodes[i] = (struct tables_node){peers[i].vtep_be, mesh->peers_down && mesh->peers_down[i] ? LB_NODE_DOWN | LB_NODE_SILENT : 0};
+		nodes[i] = (struct tables_node){peers[i].vtep_be,
+						mesh->peers_down && mesh->peers_down[i] ? LB_NODE_DOWN | LB_NODE_SILENT : 0};
 		err = route_peer(u, &peers[i]);
 	}
 	if (!err)
@@ -294,9 +303,13 @@ static int set_node(struct user *u, const struct dp_mesh *mesh, struct error *er
 int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied, struct error *error)
 {
 	struct user *u = user_of(dp);
-	const struct services_writer writer = {
-	    .tables = u->tables, .layout = &u->layout, .seen = &u->seen, .compiled = &u->compiled,
-	    .published = &u->written.frontends, .pool_of = pool_of, .driver = u};
+	const struct services_writer writer = {.tables = u->tables,
+					       .layout = &u->layout,
+					       .seen = &u->seen,
+					       .compiled = &u->compiled,
+					       .published = &u->written.frontends,
+					       .pool_of = pool_of,
+					       .driver = u};
 	struct dp_applied done = {0};
 	int err = user_check(dp, mesh, error);
 

@@ -25,7 +25,7 @@ static struct lb_backend_counters backend_sum(const struct user *u, uint32_t ind
 {
 	struct lb_backend_counters sum = u->backend_bases[index];
 
-	USER_FOR_EACH_WORKER(u, w)
+	USER_FOR_EACH_WORKER (u, w)
 		add(&sum, &user_worker_counters(w)->backends[index], sizeof(sum));
 	return sum;
 }
@@ -34,7 +34,7 @@ static struct lb_task_counters server_sum(const struct user *u, uint32_t id)
 {
 	struct lb_task_counters sum = u->server_bases[id];
 
-	USER_FOR_EACH_WORKER(u, w)
+	USER_FOR_EACH_WORKER (u, w)
 		add(&sum, &w->director_counters.servers[id], sizeof(sum));
 	return sum;
 }
@@ -81,7 +81,7 @@ static const struct lb_tables *view_tables(void *view)
 
 static int view_reasons(void *view, struct lb_reason_counters *out)
 {
-	USER_FOR_EACH_WORKER((const struct user *)view, w) {
+	USER_FOR_EACH_WORKER ((const struct user *)view, w) {
 		const struct dpdk_counters *counters = user_worker_counters(w);
 
 		add(out, &counters->reasons, sizeof(counters->reasons));

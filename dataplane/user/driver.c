@@ -56,7 +56,8 @@ static int check_options(const struct user_options *o, struct error *error)
 	if (o->flows_max && o->flows_min > o->flows_max)
 		return error_set(error, -EINVAL, "options.min_flows is above max_flows; lower it");
 	if (o->slots > SLOTS_LIMIT || o->backends > BACKENDS_LIMIT)
-		return error_set(error, -EINVAL, "options.max_slots can be at most %d, and max_backends %d", SLOTS_LIMIT, BACKENDS_LIMIT);
+		return error_set(error, -EINVAL, "options.max_slots can be at most %d, and max_backends %d", SLOTS_LIMIT,
+				 BACKENDS_LIMIT);
 	return 0;
 }
 
@@ -71,7 +72,9 @@ static void set_sizes(struct user *u)
 	l->backend_count = (backends + BACKENDS_UNIT - 1) / BACKENDS_UNIT * BACKENDS_UNIT + LB_ROSTER_ROOM;
 	l->index_buckets = LB_INDEX_BUCKETS_DEFAULT;
 	l->director.cell_count = l->slot_count;
-	l->director.groups = groups_for(o->flows_max ? o->flows_max : o->flows_min > FLOWS_MAX_DEFAULT ? o->flows_min : FLOWS_MAX_DEFAULT);
+	l->director.groups = groups_for(o->flows_max                       ? o->flows_max
+					: o->flows_min > FLOWS_MAX_DEFAULT ? o->flows_min
+									   : FLOWS_MAX_DEFAULT);
 	u->groups_min = groups_for(o->flows_min ? o->flows_min : FLOWS_MIN_DEFAULT);
 	if (u->groups_min > l->director.groups)
 		u->groups_min = l->director.groups;
@@ -113,7 +116,8 @@ int user_open(const struct user_options *options, struct dataplane **dp, struct 
 		err = tables_open(&u->layout, user_grace, u, &u->tables);
 	if (err) {
 		user_close((struct dataplane *)u);
-		return error_set(error, err, "cannot reserve the tables: %s; lower options.max_flows, or raise the limit on address space",
+		return error_set(error, err,
+				 "cannot reserve the tables: %s; lower options.max_flows, or raise the limit on address space",
 				 strerror(-err));
 	}
 	user_memory_fit_flows(u);

@@ -56,7 +56,7 @@ struct user {
 	bool collected; /* servers' entries may have been freed since the last grace period */
 
 	uint32_t groups, groups_min, old_groups; /* of the flow table */
-	uint32_t next_part; /* of the sweep */
+	uint32_t next_part;                      /* of the sweep */
 	uint64_t swept_ns;
 
 	/* A counter is its base plus the workers' counts, because only a worker may write its own. */

@@ -104,7 +104,8 @@ static uint64_t catch_up(struct lb_env *env, const struct move *m)
 	if (!original)
 		lb_conn_remove(env, copy.index, m->copy.conn.word);
 	else if (lb_conn_server(original) == lb_conn_server(copy.conn.word))
-		lb_conn_touch(env, &copy, (uint32_t)((original > copy.conn.word ? original : copy.conn.word) >> 32), original & STATES);
+		lb_conn_touch(env, &copy, (uint32_t)((original > copy.conn.word ? original : copy.conn.word) >> 32),
+			      original & STATES);
 	return original;
 }
 

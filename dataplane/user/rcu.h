@@ -22,10 +22,10 @@
 #ifdef USER_TSAN
 #include <sanitizer/tsan_interface.h>
 #define USER_HAPPENS_BEFORE(domain) __tsan_release(domain)
-#define USER_HAPPENS_AFTER(domain) __tsan_acquire(domain)
+#define USER_HAPPENS_AFTER(domain)  __tsan_acquire(domain)
 #else
 #define USER_HAPPENS_BEFORE(domain) ((void)(domain))
-#define USER_HAPPENS_AFTER(domain) ((void)(domain))
+#define USER_HAPPENS_AFTER(domain)  ((void)(domain))
 #endif
 
 static inline void user_read_lock(void)

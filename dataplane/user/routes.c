@@ -62,7 +62,8 @@ uint64_t routes_find(const struct routes *routes, const struct route_key *destin
 
 		while (lengths) {
 			const uint32_t bit = 63U - (uint32_t)__builtin_clzll(lengths), length = word * 64 + bit;
-			struct slot *vacant, *slot = probe(t, masked(destination->address, length), tag_of(length, destination->ipv6), &vacant);
+			struct slot *vacant,
+			    *slot = probe(t, masked(destination->address, length), tag_of(length, destination->ipv6), &vacant);
 			const uint64_t route = slot ? __atomic_load_n(&slot->route, __ATOMIC_RELAXED) : 0;
 
 			if (route)

@@ -10,7 +10,7 @@
 #include "lbtables/lb_types6.h"
 
 /* A route is one word: these bits above the MAC, as lb_load_mac reads it. 0: there is none. */
-#define ROUTE_EXISTS (1ULL << 48)
+#define ROUTE_EXISTS  (1ULL << 48)
 #define ROUTE_HAS_MAC (1ULL << 49)
 #define ROUTE_TO_HOST (1ULL << 50) /* its prefix is a whole address */
 

@@ -17,7 +17,8 @@ static void set_piece(struct fairlead_frame *frame, uint32_t payload, uint32_t f
 
 	lb_store16(ip + LB_IP_TOTAL, total_be);
 	lb_store16(ip + LB_IP_FRAGMENT, fragment_be);
-	lb_store16(ip + LB_IP_CHECK, lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff32(old, (uint32_t)total_be << 16 | fragment_be)));
+	lb_store16(ip + LB_IP_CHECK,
+		   lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff32(old, (uint32_t)total_be << 16 | fragment_be)));
 	frame->length = HEADERS + payload;
 	frame->verdict = FAIRLEAD_PASS;
 }
@@ -29,7 +30,8 @@ int user_split(struct fairlead_frame *frame, struct fairlead_frame *rest, struct
 
 	total = frame->verdict == FAIRLEAD_SPLIT && frame->length >= HEADERS ? lb_swap16(lb_load16(ip + LB_IP_TOTAL)) : 0;
 	if (frame->mtu < LB_IP_MIN + OFFSET_UNIT || total <= frame->mtu || total + LB_ETH_LEN > frame->length)
-		return error_set(error, -EINVAL, "the frame needs no split; pass it as fairlead_burst() left it with FAIRLEAD_SPLIT");
+		return error_set(error, -EINVAL,
+				 "the frame needs no split; pass it as fairlead_burst() left it with FAIRLEAD_SPLIT");
 	first = (frame->mtu - (uint32_t)LB_IP_MIN) / OFFSET_UNIT * OFFSET_UNIT;
 	second = total - LB_IP_MIN - first;
 	fragment = lb_swap16(lb_load16(ip + LB_IP_FRAGMENT));

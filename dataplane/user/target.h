@@ -4,10 +4,10 @@
 /* The burst pipeline's operations on the caller's frames (dataplane/burst/README.md). */
 #include "dataplane/user/worker.h"
 
-#define BURST_FRAME struct fairlead_frame
-#define BURST_NAME(stage) user_##stage
-#define BURST_DIRECTS6 1
-#define LB_ENV_HANDS_PICKS 1
+#define BURST_FRAME            struct fairlead_frame
+#define BURST_NAME(stage)      user_##stage
+#define BURST_DIRECTS6         1
+#define LB_ENV_HANDS_PICKS     1
 #define LB_ENV_OLD_GROUPS(env) ((env)->old_groups)
 
 struct forwarded; /* each frame holds its own result */

@@ -17,7 +17,7 @@ struct fairlead_worker *user_worker_open(struct dataplane *dp)
 	struct fairlead_worker *worker;
 
 	urcu_bp_register_thread(); /* else this thread's first burst would do it, under a mutex */
-	USER_FOR_EACH_WORKER(u, closed)
+	USER_FOR_EACH_WORKER (u, closed)
 		if (!__atomic_exchange_n(&closed->open, true, __ATOMIC_ACQUIRE))
 			return closed;
 	worker = user_memory_map(size_of_worker(u));

@@ -47,8 +47,7 @@ static uint32_t delay_ticks(const struct lb_announce *table, const struct lb_ann
 	       (readiness == LB_NODE_READY ? 0 : RANKS + 1);
 }
 
-static unsigned int tick_holder(const struct lb_announced *entry, struct announce_timers *t, uint8_t readiness,
-				uint64_t now_ms)
+static unsigned int tick_holder(const struct lb_announced *entry, struct announce_timers *t, uint8_t readiness, uint64_t now_ms)
 {
 	const uint32_t challenges = lb_read_once32(&entry->challenges);
 	unsigned int send = 0;
@@ -80,8 +79,8 @@ static unsigned int take(struct lb_announced *entry, struct announce_timers *t, 
 	return tick_holder(entry, t, readiness, now_ms);
 }
 
-static unsigned int tick_standby(const struct lb_announce *table, struct lb_announced *entry,
-				 struct announce_timers *t, uint8_t readiness, uint64_t now_ms)
+static unsigned int tick_standby(const struct lb_announce *table, struct lb_announced *entry, struct announce_timers *t,
+				 uint8_t readiness, uint64_t now_ms)
 {
 	const uint64_t holder_ms = lb_read_once(&entry->holder_ms), foreign_ms = lb_read_once(&entry->foreign_ms);
 	const bool is_foreign = foreign_ms > holder_ms;
@@ -104,8 +103,8 @@ static unsigned int tick_standby(const struct lb_announce *table, struct lb_anno
 	return t->unanswered++ % STANDBY_PROBE_TICKS ? 0 : ANNOUNCE_SEND_PROBE;
 }
 
-unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry,
-			   struct announce_timers *timers, uint64_t now_ms)
+unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry, struct announce_timers *timers,
+			   uint64_t now_ms)
 {
 	const uint8_t readiness = lb_announce_readiness(table, now_ms);
 
@@ -117,8 +116,8 @@ unsigned int announce_tick(const struct lb_announce *table, struct lb_announced 
 	return 0;
 }
 
-void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table,
-			  const struct lb_announced *entry, unsigned int kind, uint64_t now_ms)
+void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table, const struct lb_announced *entry,
+			  unsigned int kind, uint64_t now_ms)
 {
 	const uint32_t term = lb_read_once32(&entry->term);
 

@@ -21,7 +21,7 @@ enum {
 /* Of one address; all zeros at first. Counts are in ticks, so a daemon that was paused concludes nothing. */
 struct announce_timers {
 	uint64_t heard_ms;
-	uint32_t unanswered, outranking;      /* a standby's */
+	uint32_t unanswered, outranking;       /* a standby's */
 	uint32_t to_probe, to_announce, pause; /* a holder's; pause 0: it was no holder at the last tick */
 	uint32_t challenges;
 	uint8_t readiness;
@@ -30,11 +30,11 @@ struct announce_timers {
 enum { ANNOUNCE_SEND_PROBE = 1, ANNOUNCE_SEND_ANNOUNCEMENT = 2 };
 
 /* Call it every ANNOUNCE_TICK_MS. Returns the ANNOUNCE_SEND_* frames to broadcast. */
-unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry,
-			   struct announce_timers *timers, uint64_t now_ms);
+unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry, struct announce_timers *timers,
+			   uint64_t now_ms);
 /* kind: one ANNOUNCE_SEND_*. */
-void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table,
-			  const struct lb_announced *entry, unsigned int kind, uint64_t now_ms);
+void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table, const struct lb_announced *entry,
+			  unsigned int kind, uint64_t now_ms);
 void announce_write_frame6(uint8_t frame[LB_ND_FRAME], const struct lb_announce6 *all, uint32_t entry, unsigned int kind,
 			   uint64_t now_ms);
 

@@ -173,13 +173,11 @@ lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac
 }
 
 /* A tagged frame, from another node. True: it has become the answer. */
-lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_announced *entry,
-				     uint8_t *eth, uint64_t now_ms)
+lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_announced *entry, uint8_t *eth, uint64_t now_ms)
 {
 	const uint8_t *arp = eth + LB_ETH_LEN;
 	const uint32_t own = lb_acquire(entry, term);
-	const enum lb_claim_answer answer =
-	    lb_announce_hear(table, entry, own, eth, lb_load_mac(arp + LB_ARP_SENDER_MAC), now_ms);
+	const enum lb_claim_answer answer = lb_announce_hear(table, entry, own, eth, lb_load_mac(arp + LB_ARP_SENDER_MAC), now_ms);
 
 	if (answer == LB_CLAIM_YIELD) {
 		lb_copy_mac(eth, eth + LB_ETH_SOURCE);
@@ -206,15 +204,13 @@ lb_inline bool lb_is_tagged(const struct lb_announce *table, const struct lb_fra
 }
 
 /* An ARP frame that arrived on ifindex. True: it has become the answer, to be sent out there. */
-lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_frame *frame,
-				   uint32_t ifindex, uint64_t now_ms)
+lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_frame *frame, uint32_t ifindex, uint64_t now_ms)
 {
 	uint8_t *eth = frame->data, *arp = eth + LB_ETH_LEN;
 	struct lb_announced *claimed, *asked = (struct lb_announced *)0;
 	uint64_t mac;
 
-	if (arp + LB_ARP_LEN > frame->end || lb_load32(arp) != LB_BE32(0x00010800U) ||
-	    lb_load16(arp + 4) != LB_BE16(0x0604))
+	if (arp + LB_ARP_LEN > frame->end || lb_load32(arp) != LB_BE32(0x00010800U) || lb_load16(arp + 4) != LB_BE16(0x0604))
 		return false;
 	claimed = lb_announce_entry(table, lb_load32(arp + LB_ARP_SENDER), ifindex);
 	if (lb_is_arp_request(frame))

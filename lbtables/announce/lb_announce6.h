@@ -126,15 +126,22 @@ lb_inline uint32_t lb_nd_write(uint8_t *eth, const struct lb_announce *table, co
 
 lb_inline struct lb_nd_message lb_nd_probe(const struct lb_announced6 *address, uint32_t term)
 {
-	return (struct lb_nd_message){.from = address->source, .to = lb_nd_solicited_node(address->addr),
-				      .type = LB_ND_SOLICITATION, .tagged = true, .term = term};
+	return (struct lb_nd_message){.from = address->source,
+				      .to = lb_nd_solicited_node(address->addr),
+				      .type = LB_ND_SOLICITATION,
+				      .tagged = true,
+				      .term = term};
 }
 
 /* An unsolicited advertisement, which is also the answer to duplicate address detection. */
 lb_inline struct lb_nd_message lb_nd_announcement(const struct lb_announced6 *address, uint32_t term)
 {
-	return (struct lb_nd_message){.from = address->addr, .to = lb_nd_all_nodes(), .type = LB_ND_ADVERTISEMENT,
-				      .flags = LB_ND_OVERRIDE, .tagged = true, .term = term};
+	return (struct lb_nd_message){.from = address->addr,
+				      .to = lb_nd_all_nodes(),
+				      .type = LB_ND_ADVERTISEMENT,
+				      .flags = LB_ND_OVERRIDE,
+				      .tagged = true,
+				      .term = term};
 }
 
 /* The length that a frame's IPv6 header gives it. */

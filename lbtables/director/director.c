@@ -24,10 +24,9 @@ enum {
 #define STORE(field, value) __atomic_store_n(&(field), value, __ATOMIC_RELEASE)
 
 static const uint8_t schedulers[] = {
-    [BALANCING_MH] = LB_POOL_HASH, [BALANCING_SH] = LB_POOL_HASH, [BALANCING_RR] = LB_POOL_TURN,
-    [BALANCING_WRR] = LB_POOL_TURN, [BALANCING_LC] = LB_POOL_LC,  [BALANCING_WLC] = LB_POOL_WLC,
-    [BALANCING_SED] = LB_POOL_SED, [BALANCING_NQ] = LB_POOL_NQ,   [BALANCING_TWOS] = LB_POOL_TWOS,
-    [BALANCING_FO] = LB_POOL_FO,
+    [BALANCING_MH] = LB_POOL_HASH,   [BALANCING_SH] = LB_POOL_HASH, [BALANCING_RR] = LB_POOL_TURN, [BALANCING_WRR] = LB_POOL_TURN,
+    [BALANCING_LC] = LB_POOL_LC,     [BALANCING_WLC] = LB_POOL_WLC, [BALANCING_SED] = LB_POOL_SED, [BALANCING_NQ] = LB_POOL_NQ,
+    [BALANCING_TWOS] = LB_POOL_TWOS, [BALANCING_FO] = LB_POOL_FO,
 };
 
 const char *director_forward_name(uint32_t forward)
@@ -271,8 +270,7 @@ uint32_t director_ring_size(const struct director_service *service)
 
 static uint64_t digest_of(const struct plan *plan, const struct director_service *service)
 {
-	uint64_t parts[] = {ring_name(plan->id, plan->count * sizeof(*plan->id)), 0, plan->ring_size,
-			    service->balancing.scheduler};
+	uint64_t parts[] = {ring_name(plan->id, plan->count * sizeof(*plan->id)), 0, plan->ring_size, service->balancing.scheduler};
 
 	for (uint32_t i = 0; i < plan->count; i++)
 		parts[1] = ring_name((uint64_t[]){parts[1], plan->shares[i].name, plan->shares[i].weight}, 3 * sizeof(uint64_t));
@@ -398,8 +396,7 @@ static void write_sources6(struct lb_pool6 *pool, const struct director_service 
 	STORE(pool->source_count, service->source6_count);
 }
 
-int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
-			 void *context)
+int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added, void *context)
 {
 	const uint32_t ring_size = director_ring_size(service), known = director_find(t, service->name);
 	struct plan *plan;

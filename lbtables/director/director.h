@@ -22,8 +22,8 @@ int director_set_config(struct lb_director_tables *t, const struct director_conf
 struct director_server {
 	uint32_t addr_be; /* 0: it has address6 */
 	struct in6_addr address6;
-	uint16_t port_be;        /* 0: each published port's target */
-	uint16_t tunnel_port_be; /* LB_FORWARD_GUE */
+	uint16_t port_be;         /* 0: each published port's target */
+	uint16_t tunnel_port_be;  /* LB_FORWARD_GUE */
 	uint32_t max_connections; /* 0: the service's */
 	uint16_t weight;          /* 0 drains */
 	uint8_t forward;          /* enum lb_forward */
@@ -40,8 +40,8 @@ struct director_service {
 	uint64_t name; /* ring_name of it */
 	const struct director_server *servers;
 	uint32_t server_count;
-	const uint32_t *sources_be; /* for fullnat */
-	uint32_t source_count;      /* 0: each server's route decides */
+	const uint32_t *sources_be;      /* for fullnat */
+	uint32_t source_count;           /* 0: each server's route decides */
 	const struct in6_addr *sources6; /* the same for IPv6 servers */
 	uint32_t source6_count;
 	uint32_t ring_size;         /* 0: by the number of servers */

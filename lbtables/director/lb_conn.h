@@ -171,7 +171,8 @@ lb_cold int lb_conn_find_by_tag(struct lb_env *env, struct lb_lookup *l)
 
 	if (!director)
 		return 0;
-	if (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) || lb_conn_search(env, lb_conn_group(director, l->hash, 1), l))
+	if (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) ||
+	    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l))
 		return 1;
 	for (uint32_t old = LB_ENV_OLD_GROUPS(env); old; old &= old - 1)
 		for (uint32_t choice = 0; choice < 2; choice++)
@@ -202,7 +203,8 @@ lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *dire
 {
 	if (lb_conn_at_home(env, director, l))
 		return true;
-	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1) | LB_ENV_OLD_GROUPS(env)) &&
+	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1) |
+		LB_ENV_OLD_GROUPS(env)) &&
 	       lb_conn_find_by_tag(env, l);
 }
 
@@ -321,8 +323,7 @@ lb_inline int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
 	if (!(vacant >> (way * 8) & 0x80))
 		way = lb_tags_way(home ? home : vacant);
 	l->index = group * LB_CONN_WAYS + way;
-	return __sync_val_compare_and_swap(tags, old, old | lb_conn_tag(l->hash) << (way * 8)) == old ? LB_CLAIMED
-												   : LB_CLAIM_RACE;
+	return __sync_val_compare_and_swap(tags, old, old | lb_conn_tag(l->hash) << (way * 8)) == old ? LB_CLAIMED : LB_CLAIM_RACE;
 }
 
 /* The same after a failure. If the groups are full and no entry gives way, it is LB_CLAIM_FULL. */
@@ -504,7 +505,7 @@ lb_inline void lb_conn_key_bound(struct lb_env *env, uint32_t client_be, uint32_
 
 /* Keeps the binding of a flow's client alive. scratch is overwritten. */
 lb_inline int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratch, uint32_t client_be, uint32_t server_id,
-				  uint32_t now)
+				    uint32_t now)
 {
 	const struct lb_server *server = lb_env_server(env, server_id);
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
@@ -512,7 +513,6 @@ lb_inline int lb_conn_touch_binding(struct lb_env *env, struct lb_lookup *scratc
 	if (!server || !pool || !LB_ONCE(pool->affinity_ticks))
 		return 0;
 	lb_conn_key_bound(env, client_be, server->pool, pool, &scratch->conn);
-	return lb_conn_find(env, scratch) && lb_conn_server(scratch->conn.word) == server_id &&
-	       lb_conn_touch(env, scratch, now, 0);
+	return lb_conn_find(env, scratch) && lb_conn_server(scratch->conn.word) == server_id && lb_conn_touch(env, scratch, now, 0);
 }
 #endif

@@ -15,7 +15,8 @@ lb_inline uint32_t lb_conn_name(const struct lb_director *director, struct lb_ad
 lb_inline void lb_conn_key_binding6(const struct lb_director *director, struct lb_addr6 client, uint32_t pool, uint32_t prefix,
 				    struct lb_conn *key)
 {
-	const uint64_t hash = lb_flow_hash_words(director->secret, lb_addr6_fold(director->secret[0], lb_addr6_mask(client, prefix)), 0);
+	const uint64_t hash =
+	    lb_flow_hash_words(director->secret, lb_addr6_fold(director->secret[0], lb_addr6_mask(client, prefix)), 0);
 
 	key->addrs = (uint64_t)pool << 32 | (uint32_t)hash;
 	key->ports = (uint32_t)(hash >> 32) << 9 | LB_BINDING_IPV6 | prefix;

@@ -7,7 +7,7 @@
 enum {
 	/* At least 66 s. Linux ends TIME-WAIT after 60 s, but its timer wheel may be 5.1 s late. */
 	LB_TICKS_REST = 63,
-	LB_TICKS_LONG = 838, /* 15 minutes */
+	LB_TICKS_LONG = 838,  /* 15 minutes */
 	LB_TICKS_SETTLED = 2, /* at least a second: no earlier packet is still on its way */
 	LB_TICKS_HANDSHAKE = 4,
 	LB_TICKS_UDP_ANSWER = 5,
@@ -42,8 +42,7 @@ lb_inline bool lb_conn_is_open(uint64_t word)
 }
 
 /* An entry that has been idle for this long has expired. */
-lb_inline int32_t lb_conn_timeout(struct lb_env *env, const struct lb_director *director, uint64_t addrs,
-				  uint64_t word)
+lb_inline int32_t lb_conn_timeout(struct lb_env *env, const struct lb_director *director, uint64_t addrs, uint64_t word)
 {
 	if (word & LB_CONN_BINDING) {
 		const struct lb_pool *pool = lb_env_pool(env, (uint32_t)(addrs >> 32));

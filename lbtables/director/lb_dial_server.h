@@ -17,7 +17,7 @@ lb_inline bool lb_dial_is_ipv4_only(const struct lb_dial *dial)
 /* A scan of a pool's members. */
 struct lb_dial_members {
 	uint64_t members, hash;
-	uint32_t total;  /* of the weights so far */
+	uint32_t total;   /* of the weights so far */
 	uint32_t addr_be; /* 0: loopback */
 	uint16_t port_be, target_port_be;
 	bool weighs;
@@ -26,8 +26,8 @@ struct lb_dial_members {
 /* 1: this member is a program on the node that listens where the socket connects. */
 lb_cold int lb_dial_is_listener(struct lb_env *env, const struct lb_dial_members *scan, uint32_t position)
 {
-	const struct lb_server *server =
-	    env && scan ? lb_env_server(env, lb_env_cell(env, lb_run_first(scan->members) + position)) : (const struct lb_server *)0;
+	const struct lb_server *server = env && scan ? lb_env_server(env, lb_env_cell(env, lb_run_first(scan->members) + position))
+						     : (const struct lb_server *)0;
 
 	return server && server->forward == LB_FORWARD_LOCAL && (!scan->addr_be || scan->addr_be == server->addr_be) &&
 	       (server->port_be ? server->port_be : scan->target_port_be) == scan->port_be;
@@ -89,11 +89,11 @@ lb_cold uint32_t lb_dial_scan(struct lb_env *env, const struct lb_dial *dial, ui
 		return 0;
 	pick.ipv4_only = lb_dial_is_ipv4_only(dial);
 	scan = (struct lb_dial_members){.members = lb_read_once(&pool->members),
-				     .hash = dial->socket,
-				     .addr_be = (uint8_t)dial->addr_be == 127 ? 0 : dial->addr_be,
-				     .port_be = dial->port_be,
-				     .target_port_be = (uint16_t)target_port_be,
-				     .weighs = pool->scheduler != LB_POOL_LC && (pool->scheduler != LB_POOL_TURN || pool->step)};
+					.hash = dial->socket,
+					.addr_be = (uint8_t)dial->addr_be == 127 ? 0 : dial->addr_be,
+					.port_be = dial->port_be,
+					.target_port_be = (uint16_t)target_port_be,
+					.weighs = pool->scheduler != LB_POOL_LC && (pool->scheduler != LB_POOL_TURN || pool->step)};
 	/* In any state, so that another server never answers this one's health check. */
 	LB_NO_UNROLL
 	for (uint32_t i = 0; i < LB_POOL_SERVERS_MAX && i < lb_run_count(scan.members); i++)
@@ -110,13 +110,13 @@ lb_cold uint32_t lb_dial_scan(struct lb_env *env, const struct lb_dial *dial, ui
 /* Does a UDP client ask a server on the node itself, at that server's own port? */
 lb_inline bool lb_dial_means_local_server(struct lb_env *env, const struct lb_dial *dial, struct lb_port port)
 {
-	const struct lb_settings *settings = port.flags & LB_PORT_SERVERS ? lb_env_settings(env, port.ring) : (const struct lb_settings *)0;
+	const struct lb_settings *settings =
+	    port.flags & LB_PORT_SERVERS ? lb_env_settings(env, port.ring) : (const struct lb_settings *)0;
 
 	return settings && lb_dial_scan(env, dial, settings->pool, port.target_port_be) == LB_DIAL_SCAN_LISTENER;
 }
 
-lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dial *dial, struct lb_port port,
-					 struct lb_peer *peer)
+lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dial *dial, struct lb_port port, struct lb_peer *peer)
 {
 	const struct lb_settings *settings = lb_env_settings(env, port.ring);
 	const uint32_t pool = settings ? settings->pool : 0;

@@ -220,8 +220,8 @@ lb_inline uint32_t lb_server_mtu(const struct lb_server *server)
 }
 
 /* Turns a verdict into a refusal if the packet exceeds mtu. */
-lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame,
-			    const struct lb_ip *p, uint32_t mtu, int action)
+lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame, const struct lb_ip *p,
+			    uint32_t mtu, int action)
 {
 	(void)env;
 	if (frame->length <= mtu + LB_ETH_LEN || lb_longest(LB_ENV_SEGMENT(env), frame) <= mtu + LB_ETH_LEN)
@@ -237,8 +237,7 @@ lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const str
 }
 
 /* The way to d->flow's server. */
-lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame,
-			      const struct lb_ip *p)
+lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame, const struct lb_ip *p)
 {
 	const struct lb_server *server;
 
@@ -330,8 +329,7 @@ lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config,
 	uint8_t *ip = frame->data + LB_AT_IP;
 	int action;
 
-	if (ip + LB_IP_MIN > frame->end || (frame->data[0] & 1) ||
-	    lb_load16(frame->data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
+	if (ip + LB_IP_MIN > frame->end || (frame->data[0] & 1) || lb_load16(frame->data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
 	    lb_parse_ip(p, ip, frame->end, frame->length - LB_ETH_LEN) != LB_PARSED_OK)
 		return LB_DIRECT_SKIP;
 	if (p->proto == LB_PROTO_ICMP && addressed && !p->fragment_later) {
@@ -365,14 +363,13 @@ lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, cons
 }
 
 /* A packet that the node's own kernel sends. True: it is a local server's reply, and is to be translated. */
-lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, uint8_t *ip,
-				     const uint8_t *end, uint32_t room, struct lb_ip *p, struct lb_directed *d)
+lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, uint8_t *ip, const uint8_t *end,
+				     uint32_t room, struct lb_ip *p, struct lb_directed *d)
 {
 	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
 		return false;
 	d->flow.conn.addrs = (uint64_t)p->daddr_be << 32;
-	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p)
-			      : !lb_direct_is_reply(env, director, d, p, d->flow.conn.addrs))
+	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p) : !lb_direct_is_reply(env, director, d, p, d->flow.conn.addrs))
 		return false;
 	if (d->flow.conn.word & LB_CONN_IPV6)
 		return false;

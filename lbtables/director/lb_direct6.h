@@ -62,8 +62,9 @@ lb_inline bool lb_direct6_is_reply(struct lb_env *env, const struct lb_director 
 				   const struct lb_ip *p)
 {
 	lb_direct_key(d, p, p->addrs, LB_CONN_REPLY);
-	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p) || !(d->flow.conn.word & LB_CONN_REPLY)
-			      : !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
+	if (p->fragment_later
+		? !lb_direct_find_fragment(env, d, p) || !(d->flow.conn.word & LB_CONN_REPLY)
+		: !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
 		return false;
 	if (!lb_direct6_is_from_server(env, d))
 		return false;
@@ -112,7 +113,8 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	lb_direct_key(d, &p, p.addrs, 0);
 	if (!p.fragment_later)
 		return lb_direct6_found(env, d, &p, lb_direct_frontend(env, director, d, &p, addressed));
-	return addressed && lb_direct_find_fragment(env, d, &p) ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER) : LB_DIRECT_SKIP;
+	return addressed && lb_direct_find_fragment(env, d, &p) ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
+								: LB_DIRECT_SKIP;
 }
 
 /* Makes the flow for lb_direct_picked. */

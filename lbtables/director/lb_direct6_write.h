@@ -28,7 +28,8 @@ lb_inline uint64_t lb_direct6_write_ports(const struct lb_ip *p, const struct lb
  * As lb_direct_write. A packet that changes its family keeps its addresses until lb_direct6_front. lb_packet6.header_diff gets
  * the difference that no checksum makes up for.
  */
-lb_inline void lb_direct6_write(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, uint32_t hop, struct lb_verdict *v)
+lb_inline void lb_direct6_write(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, uint32_t hop,
+				struct lb_verdict *v)
 {
 	const struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_packet6 *p6 = lb_packet6(env);

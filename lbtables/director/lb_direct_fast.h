@@ -27,7 +27,8 @@ lb_inline uint32_t lb_direct_fast_kind(const struct lb_director *director, const
 		return length >= LB_TCP_MIN && length + LB_IP_MIN <= total ? LB_CONN_LIVE | LB_CONN_ESTABLISHED : 0;
 	}
 	length = lb_swap16(lb_load16(l4 + LB_UDP_LENGTH));
-	return ip[LB_IP_PROTO] == LB_PROTO_UDP && length >= LB_UDP_LEN && length + LB_IP_MIN <= total ? LB_CONN_LIVE | LB_CONN_UDP : 0;
+	return ip[LB_IP_PROTO] == LB_PROTO_UDP && length >= LB_UDP_LEN && length + LB_IP_MIN <= total ? LB_CONN_LIVE | LB_CONN_UDP
+												      : 0;
 }
 
 /* Such a packet, as lb_parse_ip and lb_parse_l4 give it to lb_direct_write. */
@@ -53,7 +54,8 @@ lb_inline bool lb_direct_fast_touch(struct lb_env *env, const struct lb_directed
 
 	if (lb_conn_idle(word, d->now) <= 0)
 		return true;
-	entry = (word & (LB_CONN_ONE_WAY | LB_CONN_BOUND)) == LB_CONN_ONE_WAY ? lb_env_conn(env, d->flow.index) : (struct lb_conn *)0;
+	entry =
+	    (word & (LB_CONN_ONE_WAY | LB_CONN_BOUND)) == LB_CONN_ONE_WAY ? lb_env_conn(env, d->flow.index) : (struct lb_conn *)0;
 	return entry && __sync_val_compare_and_swap(&entry->word, word, (uint64_t)d->now << 32 | (uint32_t)word) == word;
 }
 
@@ -74,11 +76,13 @@ lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config,
 	flow->word = kind & LB_CONN_KIND;
 	if (lb_server_filter_has(director, lb_server_filter_bit(flow)))
 		return LB_DIRECT_UNDECIDED;
-	port.port = lb_port_read(env, lb_port_index((uint16_t)(flow->ports >> 16), kind & LB_CONN_UDP), (uint32_t)(flow->addrs >> 32));
+	port.port =
+	    lb_port_read(env, lb_port_index((uint16_t)(flow->ports >> 16), kind & LB_CONN_UDP), (uint32_t)(flow->addrs >> 32));
 	if (!(port.port.flags & LB_PORT_SERVERS) || !lb_is_own(env, config, (uint32_t)(flow->addrs >> 32)))
 		return LB_DIRECT_SKIP;
 	if (port.port.access || (!(kind & LB_CONN_UDP) && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST))) ||
-	    !lb_conn_at_home(env, director, &d->flow) || (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
+	    !lb_conn_at_home(env, director, &d->flow) ||
+	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
 	s = lb_env_server(env, lb_conn_server(flow->word));
 	if (!s || LB_PEEK(s->state) > LB_SERVER_DRAIN || !LB_PEEK(s->ifindex) || LB_PEEK(s->path_mtu) ||

@@ -69,8 +69,7 @@ lb_inline void lb_direct_write(const struct lb_ip *p, struct lb_directed *d, uin
 }
 
 /* The outer IP header (RFC 2003), after lb_direct_write. headers: lb_tunnel_length. */
-lb_inline void lb_direct_write_tunnel(uint8_t *ip, const struct lb_directed *d, const struct lb_server *server,
-				      uint32_t headers)
+lb_inline void lb_direct_write_tunnel(uint8_t *ip, const struct lb_directed *d, const struct lb_server *server, uint32_t headers)
 {
 	const uint32_t first = LB_IP_PLAIN | (uint32_t)d->tos << 8 | (uint32_t)lb_swap16((uint16_t)(d->total + headers)) << 16;
 	const uint32_t second = d->id_be | (uint32_t)d->df_be << 16;

@@ -4,7 +4,7 @@
 /* The director on the host, for `fairlead trace`, tests and fuzzers. See lb_host.h. */
 #include "lbtables/lb_host.h"
 
-#define LB_ENV_DIRECTOR(env) (&(env)->tables->director)
+#define LB_ENV_DIRECTOR(env)  (&(env)->tables->director)
 #define LB_ENV_DIRECTED6(env) ((env)->directed6)
 #include "lbtables/director/lb_director_env_tables.h"
 
@@ -40,7 +40,8 @@ static inline int lb_host_to_server(struct lb_env *env, struct lb_host_frame *f,
 }
 
 /* Answers and counts an IPv4 frame that is not forwarded. Returns what has become of the action. */
-static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, const struct lb_ip *p, struct lb_directed *d, int action)
+static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, const struct lb_ip *p, struct lb_directed *d,
+				 int action)
 {
 	const struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
 	struct lb_verdict v = {0};

@@ -23,7 +23,8 @@ static inline int lb_host_forward6(struct lb_env *env, struct lb_host_frame *f, 
 		uint8_t *eth = f->bytes + f->head;
 		const uint16_t type_be = lb_load16(eth + LB_ETH_TYPE);
 
-		lb_direct_write_ethernet(eth, lb_env_director(env), lb_read_once(&lb_env_server(env, lb_conn_server(d->flow.conn.word))->hop));
+		lb_direct_write_ethernet(eth, lb_env_director(env),
+					 lb_read_once(&lb_env_server(env, lb_conn_server(d->flow.conn.word))->hop));
 		lb_store16(eth + LB_ETH_TYPE, type_be);
 	}
 	return action;
@@ -36,7 +37,8 @@ static inline int lb_host_refuse6(struct lb_env *env, struct lb_host_frame *f, s
 	struct lb_ip p = {0};
 
 	if (!lb_is_ipv6_frame(&frame))
-		return lb_host_refuse(env, f, &p, d, lb_direct6_parse(env, &frame, LB_ETH_LEN, false, &p) ? action : LB_DIRECT_DROP);
+		return lb_host_refuse(env, f, &p, d,
+				      lb_direct6_parse(env, &frame, LB_ETH_LEN, false, &p) ? action : LB_DIRECT_DROP);
 	lb_env_count(env, d->reason);
 	if (action == LB_DIRECT_ICMP)
 		return lb_host_icmp6(env, f, &v) ? action : LB_DIRECT_DROP;

@@ -129,11 +129,11 @@ struct lb_server {
 	uint8_t forward; /* enum lb_forward */
 	uint8_t state;   /* enum lb_server_state */
 	uint16_t weight;
-	uint16_t mtu;             /* of the route, less the tunnel's headers */
-	uint32_t max_connections; /* 0: no limit */
-	uint32_t ifindex;         /* 0: no route leads to it */
-	uint32_t gateway_be;      /* the next hop, which may be the server */
-	uint32_t source_be;       /* the route's */
+	uint16_t mtu;                   /* of the route, less the tunnel's headers */
+	uint32_t max_connections;       /* 0: no limit */
+	uint32_t ifindex;               /* 0: no route leads to it */
+	uint32_t gateway_be;            /* the next hop, which may be the server */
+	uint32_t source_be;             /* the route's */
 	uint32_t path_mtu, path_mtu_at; /* written by the data plane: what a router told a tunnel, and when; 0: nothing */
 	struct lb_addr6 addr6;          /* zeros: an IPv4 server */
 };
@@ -158,7 +158,7 @@ struct lb_server6 {
 };
 
 /* A server's flows, in one word of an array of its own: all others << 32 | TCP flows before their first FIN or RST. */
-#define LB_LOAD_ACTIVE 1ULL
+#define LB_LOAD_ACTIVE   1ULL
 #define LB_LOAD_INACTIVE (1ULL << 32)
 
 /*
@@ -201,9 +201,9 @@ enum {
 	LB_CONN_RESET = 1 << 8,
 	LB_CONN_FINS = LB_CONN_FIN_CLIENT | LB_CONN_FIN_SERVER,
 	LB_CONN_CLOSING = LB_CONN_FINS | LB_CONN_RESET,
-	LB_CONN_ONE_WAY = 1 << 9, /* there is no entry for replies */
-	LB_CONN_LOCAL = 1 << 10,  /* the reply's key has source address 0, because the kernel chooses that address */
-	LB_CONN_BOUND = 1 << 11,  /* the flow keeps its client's binding alive */
+	LB_CONN_ONE_WAY = 1 << 9,  /* there is no entry for replies */
+	LB_CONN_LOCAL = 1 << 10,   /* the reply's key has source address 0, because the kernel chooses that address */
+	LB_CONN_BOUND = 1 << 11,   /* the flow keeps its client's binding alive */
 	LB_CONN_ABORTED = 1 << 12, /* a state: the reset was the server's */
 	LB_CONN_CLIENT6 = 1 << 13,
 	LB_CONN_SERVER6 = 1 << 14,
@@ -237,7 +237,7 @@ struct lb_pick {
 	uint32_t heaviest; /* of the servers with room */
 	uint16_t pool;
 	uint8_t scheduler;
-	bool full; /* a server was at its limit */
+	bool full;      /* a server was at its limit */
 	bool unlimited; /* limits do not apply */
 	bool ipv4_only;
 };
@@ -251,7 +251,7 @@ enum lb_direct_action {
 	LB_DIRECT_TO_NODE,   /* translated, to the kernel */
 	LB_DIRECT_ICMP,      /* as LB_ICMP */
 	LB_DIRECT_RESET,
-	LB_DIRECT_CUT, /* to be fragmented to icmp_mtu first */
+	LB_DIRECT_CUT,  /* to be fragmented to icmp_mtu first */
 	LB_DIRECT_IPV6, /* an IPv4 packet of a flow whose other side is IPv6: lb_direct6 goes on */
 	LB_DIRECT_OPEN, /* no verdict yet: a lookup has missed, and lb_open goes on */
 };

@@ -57,7 +57,8 @@ lb_cold int lb_port_source6(struct lb_env *env, struct lb_directed *d, uint32_t 
 	if (!d6 || !server || !pool)
 		return 0;
 	sources = lb_read_once(&pool->source_count);
-	d6->flow.source = lb_addr6_read(sources ? &pool->sources[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX] : &server->source);
+	d6->flow.source =
+	    lb_addr6_read(sources ? &pool->sources[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX] : &server->source);
 	return lb_addr6_equal(d6->flow.source, lb_addr6_read(&server->source));
 }
 
@@ -117,8 +118,7 @@ lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_
 enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_FULL, LB_PROBE_BUSY, LB_PROBE_RACE };
 
 /* Removes the entry in d->other, which holds the wanted port, if it may. */
-lb_inline bool lb_port_release(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
-			       uint32_t probe)
+lb_inline bool lb_port_release(struct lb_env *env, const struct lb_director *director, struct lb_directed *d, uint32_t probe)
 {
 	const uint64_t word = d->other.conn.word;
 	int32_t ticks = lb_conn_timeout(env, director, 0, word);
@@ -202,7 +202,8 @@ lb_inline uint64_t lb_open_hash(struct lb_env *env, const struct lb_config *conf
 	if (d6 && !prefix)
 		return d6->hash;
 	if (d6)
-		return lb_flow_hash_words(config->key, lb_addr6_fold(config->key[0], lb_addr6_mask(d6->flow.client, LB_ONCE(pool->prefix6))), 0);
+		return lb_flow_hash_words(config->key,
+					  lb_addr6_fold(config->key[0], lb_addr6_mask(d6->flow.client, LB_ONCE(pool->prefix6))), 0);
 	return lb_source_hash(config, prefix, (uint32_t)flow->addrs,
 			      lb_flow_hash_words(config->key, flow->addrs, (flow->word & LB_CONN_UDP) << 32 | flow->ports));
 }

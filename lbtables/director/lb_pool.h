@@ -104,8 +104,8 @@ lb_cold int lb_pool_take_turn(struct lb_env *env, struct lb_pick *pick)
 	if (!pool)
 		return 1;
 	lb_pool_turn(env, pick, pool);
-	return !pick->server || __sync_val_compare_and_swap(&pool->cursor, pick->load,
-							    (uint64_t)pick->level << 32 | pick->position) == pick->load;
+	return !pick->server ||
+	       __sync_val_compare_and_swap(&pool->cursor, pick->load, (uint64_t)pick->level << 32 | pick->position) == pick->load;
 }
 
 lb_cold int lb_pool_draw(struct lb_env *env, struct lb_pick *pick, uint64_t ring, uint64_t hash)
@@ -127,7 +127,7 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 	pick->full = false;
 	members = lb_read_once(&pool->members);
 	if (pick->scheduler == LB_POOL_TURN) {
-			LB_NO_UNROLL
+		LB_NO_UNROLL
 		for (int i = 0; i < LB_POOL_TURN_TRIES; i++)
 			if (lb_pool_take_turn(env, pick))
 				break;

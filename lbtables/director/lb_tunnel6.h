@@ -8,8 +8,10 @@
 /* The outer headers as this CPU's front, after lb_direct6_write. 0: the packet is to be dropped. */
 lb_cold int lb_tunnel6_front(struct lb_env *env, const struct lb_directed *d)
 {
-	const struct lb_server *server = env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
-	const struct lb_server6 *route = server ? lb_env_server6(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server6 *)0;
+	const struct lb_server *server =
+	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
+	const struct lb_server6 *route =
+	    server ? lb_env_server6(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server6 *)0;
 	struct lb_packet6 *p6 = route ? lb_packet6(env) : (struct lb_packet6 *)0;
 	uint8_t inner, proto, *ip, *udp;
 	uint32_t headers;
@@ -28,7 +30,8 @@ lb_cold int lb_tunnel6_front(struct lb_env *env, const struct lb_directed *d)
 		lb_store16(ip + 2, (uint16_t)(d->flow.hash >> 32)); /* the flow label, for ECMP (RFC 6438) */
 		udp = ip + LB_IP6_LEN;
 	} else {
-		lb_write_ip4(ip, d->tos, (uint16_t)(d->total + headers), 0, LB_IP_DF_BE, 64, proto, server->source_be, server->addr_be);
+		lb_write_ip4(ip, d->tos, (uint16_t)(d->total + headers), 0, LB_IP_DF_BE, 64, proto, server->source_be,
+			     server->addr_be);
 		udp = ip + LB_IP_MIN;
 	}
 	/* Its checksum is 0 in IPv6 too (RFC 6935). */
@@ -88,7 +91,7 @@ lb_cold int lb_tunnel6_error(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 		return 0;
 	if (!lb_conn_find(env, &d->flow))
 		return 0;
-	return lb_direct_learn_mtu(env, d, ipv6 ? lb_conn_name(director, lb_addr6_load(outer + LB_IP6_DADDR)) : lb_load32(outer + LB_IP_DADDR),
-				   headers);
+	return lb_direct_learn_mtu(
+	    env, d, ipv6 ? lb_conn_name(director, lb_addr6_load(outer + LB_IP6_DADDR)) : lb_load32(outer + LB_IP_DADDR), headers);
 }
 #endif

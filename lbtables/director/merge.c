@@ -7,7 +7,7 @@ struct lb_env {
 	struct lb_directed6 directed6;
 };
 #define LB_ENV_DIRECTED6(env) (&(env)->directed6)
-#define LB_ENV_DIRECTOR(env) ((env)->tables)
+#define LB_ENV_DIRECTOR(env)  ((env)->tables)
 #include "lbtables/director/lb_director_env_tables.h"
 /* after the accessors */
 #include "lbtables/director/lb_conn.h"
@@ -29,7 +29,8 @@ static bool read_entry(const struct lb_director_tables *t, uint32_t index, struc
 	conn->to_ports = lb_read_once32(&entry->to_ports);
 	*whole = (struct lb_conn6){0};
 	if ((conn->word & LB_CONN_IPV6) && t->ipv6.conns)
-		*whole = (struct lb_conn6){lb_addr6_read(&t->ipv6.conns[index].client), lb_addr6_read(&t->ipv6.conns[index].source)};
+		*whole =
+		    (struct lb_conn6){lb_addr6_read(&t->ipv6.conns[index].client), lb_addr6_read(&t->ipv6.conns[index].source)};
 	return conn->word && lb_conn_has_key(entry, conn);
 }
 

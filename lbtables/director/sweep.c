@@ -7,7 +7,7 @@ struct lb_env {
 	struct lb_directed6 directed6;
 };
 #define LB_ENV_DIRECTED6(env) (&(env)->directed6)
-#define LB_ENV_DIRECTOR(env) ((env)->tables)
+#define LB_ENV_DIRECTOR(env)  ((env)->tables)
 #include "lbtables/director/lb_director_env_tables.h"
 /* after the accessors */
 #include "lbtables/director/lb_conn.h"

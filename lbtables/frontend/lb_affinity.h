@@ -92,8 +92,7 @@ lb_cold int lb_binding_store(struct lb_env *env, uint64_t key, uint64_t binding)
 		const uint64_t old_value = lb_flow_peek(way, key);
 
 		lb_flow_update(way, old_value, value);
-	} else if (binding && old_key != LB_FLOW_BUSY &&
-		   __sync_val_compare_and_swap(&way->key, old_key, LB_FLOW_BUSY) == old_key) {
+	} else if (binding && old_key != LB_FLOW_BUSY && __sync_val_compare_and_swap(&way->key, old_key, LB_FLOW_BUSY) == old_key) {
 		lb_write_once(&way->value, value);
 		lb_barrier();
 		lb_release(&way->key, key); /* pairs with lb_flow_peek */

@@ -149,8 +149,7 @@ lb_inline bool lb_hairpin_request(struct lb_env *env, const struct lb_config *co
 }
 
 /* The same for a reply, or an ICMP error about a request. False: the packet is neither. */
-lb_inline bool lb_hairpin_reply(struct lb_env *env, const struct lb_config *config, const struct lb_ip *p,
-				struct lb_directed *d)
+lb_inline bool lb_hairpin_reply(struct lb_env *env, const struct lb_config *config, const struct lb_ip *p, struct lb_directed *d)
 {
 	struct lb_hairpin *slot;
 	uint32_t at;

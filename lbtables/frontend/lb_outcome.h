@@ -27,7 +27,7 @@ struct lb_env;
 lb_inline struct lb_syn_times *lb_env_syn_times(struct lb_env *env); /* NULL: nothing is timed */
 lb_inline uint64_t lb_env_precise_ns(struct lb_env *env);            /* CLOCK_MONOTONIC */
 #else
-#define lb_env_syn_times(env) ((void)(env), (struct lb_syn_times *)0)
+#define lb_env_syn_times(env)  ((void)(env), (struct lb_syn_times *)0)
 #define lb_env_precise_ns(env) 0U
 #endif
 
@@ -98,9 +98,9 @@ lb_inline uint64_t *lb_answer_bucket(struct lb_outcome_counters *c, uint32_t too
 {
 	uint64_t *bucket = c->answer_times;
 
-#define LB_BOUND(us)                                                                               \
-	if (took_us <= (us))                                                                       \
-		return bucket;                                                                     \
+#define LB_BOUND(us)           \
+	if (took_us <= (us))   \
+		return bucket; \
 	bucket++;
 	LB_ANSWER_BOUNDS(LB_BOUND)
 #undef LB_BOUND
@@ -108,8 +108,8 @@ lb_inline uint64_t *lb_answer_bucket(struct lb_outcome_counters *c, uint32_t too
 }
 
 /* The backend answers a SYN of that epoch, in the epoch now. */
-lb_inline void lb_outcome_answer(struct lb_env *env, struct lb_outcome_counters *c, uint64_t flow, uint32_t epoch,
-				 uint32_t now, bool refuses)
+lb_inline void lb_outcome_answer(struct lb_env *env, struct lb_outcome_counters *c, uint64_t flow, uint32_t epoch, uint32_t now,
+				 bool refuses)
 {
 	const uint32_t hash = lb_syn_time_hash(flow, epoch);
 	struct lb_syn_times *times;

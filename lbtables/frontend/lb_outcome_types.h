@@ -22,7 +22,18 @@ enum {
 };
 
 /* The upper bounds of all buckets but the last, in microseconds. */
-#define LB_ANSWER_BOUNDS(X) X(50) X(100) X(250) X(500) X(1000) X(2500) X(5000) X(10000) X(25000) X(100000) X(500000)
+#define LB_ANSWER_BOUNDS(X) \
+	X(50)               \
+	X(100)              \
+	X(250)              \
+	X(500)              \
+	X(1000)             \
+	X(2500)             \
+	X(5000)             \
+	X(10000)            \
+	X(25000)            \
+	X(100000)           \
+	X(500000)
 
 /* One CPU's, of one backend. A handshake that is not timed touches the first cache line alone. */
 struct lb_outcome_counters {

@@ -38,15 +38,15 @@ struct lb_settings {
 		uint16_t pool;        /* with LB_PORT_SERVERS */
 	};
 	uint16_t local_count;
-	uint8_t measure;                   /* enum lb_measure */
-	uint8_t flags;                     /* LB_SETTINGS_* */
+	uint8_t measure;       /* enum lb_measure */
+	uint8_t flags;         /* LB_SETTINGS_* */
 	uint8_t source_prefix; /* the ring's hash covers so many bits of the source; 0: the 5-tuple */
 	uint8_t former_prefix; /* the same before its last change */
 	uint8_t former_depth;  /* of the ring that was the newest then */
 	uint8_t rate_prefix;
 	uint8_t hints_left; /* generations until the hints of former options are dropped */
 	uint8_t lag_bits;   /* clock catches up with another node's once it lags by 2^lag_bits */
-	uint32_t clock; /* written by the data plane: the virtual time of round robin */
+	uint32_t clock;     /* written by the data plane: the virtual time of round robin */
 };
 _Static_assert(sizeof(struct lb_settings) == 32, "two per cache line");
 

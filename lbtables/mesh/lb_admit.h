@@ -106,8 +106,8 @@ lb_cold int lb_admit_found(struct lb_env *env, struct lb_arrival *a)
 		return lb_admit_anew(env, a, lb_flow_next_state(LB_FLOW_REPLIED, false, a->tcp_flags, false));
 	state = lb_flow_next_state(lb_flow_state(a->value), a->proto == LB_PROTO_UDP, a->tcp_flags, false);
 	/* Replies keep their old way while this node does not know the new one. */
-	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be,
-			      lb_flow_next_ticks(env, a->value, a->tcp_flags), state);
+	value = lb_flow_value(a->via ? a->via : lb_flow_via(a->value), a->dport_be, lb_flow_next_ticks(env, a->value, a->tcp_flags),
+			      state);
 	lb_flow_is_next(lb_packet6(env));
 	if (a->spilled)
 		lb_flow_unspill(env, a->key, a->port.target_port_be, value);
@@ -144,8 +144,7 @@ lb_cold int lb_choose_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 		/* After both FINs the task may still retransmit. TIME-WAIT holds no port: the task's
 		 * kernel sorts that out with the client (RFC 9293 section 3.6.1). */
 		if (seen < LB_SEEK_TAKEN &&
-		    (!may_have_socket ||
-		     lb_socket_state(env, hook, a->key, a->port.target_port_be) < LB_SOCKET_HANDSHAKE))
+		    (!may_have_socket || lb_socket_state(env, hook, a->key, a->port.target_port_be) < LB_SOCKET_HANDSHAKE))
 			return 1;
 	}
 	return 0;

@@ -16,11 +16,10 @@
 
 enum { LB_ALIAS_PORT_MIN = 1024 }; /* servers trust lower ports */
 
-lb_inline uint16_t lb_alias_offset(const struct lb_config *config, uint32_t client_be,
-				   uint32_t addr_be, uint16_t port_be, uint32_t index)
+lb_inline uint16_t lb_alias_offset(const struct lb_config *config, uint32_t client_be, uint32_t addr_be, uint16_t port_be,
+				   uint32_t index)
 {
-	const uint64_t frontend = lb_table_hash(config->table_key, (uint64_t)addr_be << 32 |
-								       (uint32_t)port_be << 16 | index);
+	const uint64_t frontend = lb_table_hash(config->table_key, (uint64_t)addr_be << 32 | (uint32_t)port_be << 16 | index);
 
 	return (uint16_t)lb_table_hash(config->table_key, frontend << 32 | client_be);
 }
@@ -35,8 +34,7 @@ lb_inline uint16_t lb_alias_stored_port(struct lb_env *env, uint64_t key, uint16
 }
 
 /* The client's own port of an aliased flow. */
-lb_cold uint16_t lb_alias_client_port(struct lb_env *env, uint64_t key, uint64_t value,
-				      uint16_t target_port_be)
+lb_cold uint16_t lb_alias_client_port(struct lb_env *env, uint64_t key, uint64_t value, uint16_t target_port_be)
 {
 	const struct lb_config *config;
 	const struct lb_via *via;
@@ -49,9 +47,9 @@ lb_cold uint16_t lb_alias_client_port(struct lb_env *env, uint64_t key, uint64_t
 	via = lb_env_via(env, lb_flow_via(value));
 	if (port_be || !config || !via)
 		return port_be;
-	return lb_swap16((uint16_t)(lb_swap16(lb_flow_client_port(key)) -
-				    lb_alias_offset(config, lb_flow_client(key), via->addr_be,
-						    lb_flow_port(value), lb_alias_index(env, value))));
+	return lb_swap16(
+	    (uint16_t)(lb_swap16(lb_flow_client_port(key)) - lb_alias_offset(config, lb_flow_client(key), via->addr_be,
+									     lb_flow_port(value), lb_alias_index(env, value))));
 }
 
 lb_cold int lb_alias_compute(struct lb_env *env, struct lb_arrival *a, uint32_t index)
@@ -61,12 +59,10 @@ lb_cold int lb_alias_compute(struct lb_env *env, struct lb_arrival *a, uint32_t 
 
 	if (!config || !a)
 		return 0;
-	port = (uint16_t)(lb_swap16(a->sport_be) +
-			  lb_alias_offset(config, a->saddr_be, a->daddr_be, a->dport_be, index));
+	port = (uint16_t)(lb_swap16(a->sport_be) + lb_alias_offset(config, a->saddr_be, a->daddr_be, a->dport_be, index));
 	a->key = lb_flow_key_port(a->key, lb_swap16(port));
 	a->alias = index << LB_FLOW_ALIAS_SHIFT | LB_FLOW_ALIASED;
-	return port >= LB_ALIAS_PORT_MIN &&
-	       !lb_alias_stored_port(env, a->key, a->port.target_port_be);
+	return port >= LB_ALIAS_PORT_MIN && !lb_alias_stored_port(env, a->key, a->port.target_port_be);
 }
 
 /* Sets a->key and a->alias for an alias index; 0 is the client's own port. False: that alias is unusable. */
@@ -119,8 +115,8 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 	if (!config || !via)
 		return LB_SEEK_NOTHING;
 	alias_mask = (a->alias >> LB_FLOW_ALIAS_SHIFT ? lb_alias_max(env) << LB_FLOW_ALIAS_SHIFT : 0) | LB_FLOW_ALIASED;
-	if (lb_flow_port(value) == a->dport_be && via->addr_be == a->daddr_be &&
-	    (value & alias_mask) == a->alias && !lb_flow_collides(lb_packet6(env)))
+	if (lb_flow_port(value) == a->dport_be && via->addr_be == a->daddr_be && (value & alias_mask) == a->alias &&
+	    !lb_flow_collides(lb_packet6(env)))
 		return lb_flow_is_open(value) ? LB_SEEK_OPEN : LB_SEEK_CLOSED;
 	port = lb_flow_published(env, a->key, value);
 	/* A port that is not published now may be again, and its replies look the same then. */
@@ -134,8 +130,7 @@ lb_cold int lb_flow_classify(struct lb_env *env, const struct lb_arrival *a, uin
 }
 
 /* Returns seen, or the kind of a flow in the bucket that matters more, and then sets a->value. */
-lb_inline int lb_flow_seek_in(struct lb_env *env, struct lb_arrival *a,
-			      const struct lb_flow_bucket *bucket, int seen)
+lb_inline int lb_flow_seek_in(struct lb_env *env, struct lb_arrival *a, const struct lb_flow_bucket *bucket, int seen)
 {
 	struct lb_packet6 *p6 = lb_packet6(env);
 

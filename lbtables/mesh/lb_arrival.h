@@ -23,8 +23,8 @@ struct lb_choice {
 
 struct lb_arrival {
 	/* The packet. */
-	uint64_t hash; /* lb_flow_hash */
-	uint64_t slot_hash; /* lb_slot_hash */
+	uint64_t hash;       /* lb_flow_hash */
+	uint64_t slot_hash;  /* lb_slot_hash */
 	struct lb_port port; /* ring 0: not published here, which only a search's packet may be */
 	uint32_t saddr_be, daddr_be;
 	uint32_t entry_vtep_be;
@@ -40,10 +40,10 @@ struct lb_arrival {
 	/* The last lookup (lb_alias.h). */
 	bool spilled; /* value is from the spill table */
 	uint32_t task;
-	uint64_t key;   /* with the client's port as the task sees it */
-	uint64_t value; /* of the flow that has this key and target port; 0: none has */
-	uint32_t alias; /* LB_FLOW_ALIAS_BITS for that port */
-	uint32_t found; /* enum lb_found */
+	uint64_t key;     /* with the client's port as the task sees it */
+	uint64_t value;   /* of the flow that has this key and target port; 0: none has */
+	uint32_t alias;   /* LB_FLOW_ALIAS_BITS for that port */
+	uint32_t found;   /* enum lb_found */
 	uint32_t lookups; /* that a walk has made on this node */
 
 	struct lb_choice choice;
@@ -77,12 +77,12 @@ enum lb_outcome {
 	LB_FULL,    /* answer by ICMP: all tasks are at their limit */
 	LB_COOKIE,  /* answer by the SYN-ACK in syn */
 	/* Inside the slow path: */
-	LB_GO_ON,     /* no outcome yet */
-	LB_PLACE,     /* lb_schedule decides */
-	LB_TOUR,      /* the other nodes are to be asked for the client */
-	LB_HAS,       /* task has the connection, as found says */
-	LB_HAS_MOVED, /* the same, and the search's origin does not know it */
-	LB_OPEN,      /* task gets the packet, and a flow for it if it has none */
+	LB_GO_ON,         /* no outcome yet */
+	LB_PLACE,         /* lb_schedule decides */
+	LB_TOUR,          /* the other nodes are to be asked for the client */
+	LB_HAS,           /* task has the connection, as found says */
+	LB_HAS_MOVED,     /* the same, and the search's origin does not know it */
+	LB_OPEN,          /* task gets the packet, and a flow for it if it has none */
 	LB_OPEN_SEARCHED, /* the same after a walk: the task may reset the connection */
 };
 #endif

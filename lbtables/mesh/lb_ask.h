@@ -26,8 +26,8 @@ lb_inline struct lb_socket_query lb_flow_query(const struct lb_task *task, uint6
 }
 
 /* The socket that a flow stands for: enum lb_socket_state. For an IPv6 client, lb_packet6.translated tells its family. */
-lb_inline int lb_flow_socket(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key,
-			     uint16_t target_port_be, struct lb_socket_query *query)
+lb_inline int lb_flow_socket(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key, uint16_t target_port_be,
+			     struct lb_socket_query *query)
 {
 	const struct lb_task *task = lb_env_task(env, lb_flow_task(key));
 	struct lb_packet6 *p6 = lb_packet6(env);
@@ -46,8 +46,7 @@ lb_inline int lb_flow_socket(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key
 	return state4 > state ? state4 : state;
 }
 
-lb_cold int lb_socket_state(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key,
-			    uint16_t target_port_be)
+lb_cold int lb_socket_state(struct lb_env *env, LB_ENV_HOOK *hook, uint64_t key, uint16_t target_port_be)
 {
 	struct lb_socket_query query;
 
@@ -107,8 +106,7 @@ lb_cold int lb_ask_socket(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriv
  */
 lb_inline int lb_ask_closed(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_arrival *a)
 {
-	const bool recent = lb_flow_is_closed(a->value) &&
-			    lb_flow_age(a->value, lb_env_ticks(env)) <= LB_RECENT_TICKS;
+	const bool recent = lb_flow_is_closed(a->value) && lb_flow_age(a->value, lb_env_ticks(env)) <= LB_RECENT_TICKS;
 	int state;
 
 	if (recent && (a->search.step == LB_STEP_FIRST || a->search.step == LB_STEP_REDIRECT))
@@ -161,8 +159,7 @@ lb_cold int lb_ask_sockets(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 	int found = LB_FOUND_NOT;
 	uint64_t marks;
 
-	if (!env || !a || a->proto != LB_PROTO_TCP || a->icmp || !a->port.ring ||
-	    !lb_task_runs(env, a->task))
+	if (!env || !a || a->proto != LB_PROTO_TCP || a->icmp || !a->port.ring || !lb_task_runs(env, a->task))
 		return found;
 	marks = lb_marks(env, a->task) | 1;
 	for (uint32_t index = 0; index <= lb_alias_max(env) && marks >> index && !found; index++) {

@@ -19,7 +19,7 @@
 
 enum {
 	/* In lb_flood_second's seconds. */
-	LB_COOKIE_HOLD_S = 2, /* the rest of this second and the next */
+	LB_COOKIE_HOLD_S = 2,  /* the rest of this second and the next */
 	LB_COOKIE_AGE_S = 120, /* Linux takes a cookie for up to two minutes */
 };
 
@@ -92,8 +92,8 @@ lb_cold int lb_cookie_ask(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arriv
 }
 
 /* Is it known what the listener answers to these options? */
-lb_inline bool lb_listener_knows(const struct lb_listener *listener, const struct lb_syn_guard *guard,
-				 uint32_t options, uint32_t now)
+lb_inline bool lb_listener_knows(const struct lb_listener *listener, const struct lb_syn_guard *guard, uint32_t options,
+				 uint32_t now)
 {
 	uint32_t known = 0;
 
@@ -155,8 +155,7 @@ lb_inline bool lb_cookie_is_refused(const struct lb_arrival *a)
 {
 	const uint8_t first = (uint8_t)a->saddr_be;
 
-	return !a->saddr_be || first == 127 || first >> 4 == 0xe || a->saddr_be == UINT32_MAX ||
-	       (a->tcp_flags & LB_TCP_FIN);
+	return !a->saddr_be || first == 127 || first >> 4 == 0xe || a->saddr_be == UINT32_MAX || (a->tcp_flags & LB_TCP_FIN);
 }
 
 /* Does the SYN-ACK go back through the entry node, as the task's replies do? */
@@ -263,8 +262,8 @@ lb_inline void lb_cookie_verdict(struct lb_env *env, const struct lb_arrival *a,
 }
 
 /* The outer header of a tunnelled LB_SYN_ACK, with the Ethernet addresses of v->template if there is one. */
-lb_inline void lb_cookie_outer(union lb_backend *outer, const struct lb_config *config,
-			       const struct lb_verdict *v, uint32_t inner_length)
+lb_inline void lb_cookie_outer(union lb_backend *outer, const struct lb_config *config, const struct lb_verdict *v,
+			       uint32_t inner_length)
 {
 	lb_make_return(outer, config, v, inner_length);
 	if (!v->template)

@@ -33,7 +33,8 @@ lb_inline void lb_entry_fast6_slot(struct lb_env *env, const struct lb_config *c
 	}
 	hash = lb_addr6_fold(config->key[0], frontend);
 	payload = lb_swap16(lb_load16(ip + LB_IP6_PAYLOAD));
-	if (ip[LB_IP6_HOPS] <= 1 || payload + LB_AT_L4_6 > frame->length || frame->length > (uint32_t)config->inner_mtu + LB_ETH_LEN)
+	if (ip[LB_IP6_HOPS] <= 1 || payload + LB_AT_L4_6 > frame->length ||
+	    frame->length > (uint32_t)config->inner_mtu + LB_ETH_LEN)
 		return;
 	ports = lb_load32(l4);
 	port_index = LB_BE32(ports) & 0xffff;
@@ -73,8 +74,7 @@ lb_inline void lb_entry_fast6_slot(struct lb_env *env, const struct lb_config *c
 	out->tos = lb_traffic_class(ip);
 }
 
-lb_inline void lb_entry_fast6(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
-			      struct lb_fast *out)
+lb_inline void lb_entry_fast6(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame, struct lb_fast *out)
 {
 	lb_entry_fast6_slot(env, config, frame, out);
 	if (out->ring) {
@@ -145,7 +145,8 @@ lb_inline bool lb_task_fast6_flows_on(struct lb_env *env, const struct lb_config
 	v->ifindex = task->ifindex;
 	v->task = task_id;
 	lb_address_task(eth, task);
-	lb_outcome_update(env, flow, key, value, lb_flow_changed(value, lb_env_ticks(env), lb_flow_next_state(lb_flow_state(value), false, 0, false)));
+	lb_outcome_update(env, flow, key, value,
+			  lb_flow_changed(value, lb_env_ticks(env), lb_flow_next_state(lb_flow_state(value), false, 0, false)));
 	lb_env_count_task(env, task_id, lb_swap16(lb_load16(ip + LB_IP6_PAYLOAD)) + (uint32_t)LB_IP6_LEN, false, false);
 	lb_rewrite6(&(struct lb_ip){.ip = ip, .l4 = l4, .check = l4 + LB_TCP_CHECK, .proto = LB_PROTO_TCP, .ttl = ip[LB_IP6_HOPS]},
 		    LB_IP6_DADDR, to, lb_diff16(lb_flow_port(value), port.target_port_be), v);
@@ -160,8 +161,7 @@ lb_inline bool lb_fast6_is_plain_segment(const uint8_t *eth)
 }
 
 /* Of a frame that lb_is_tunnelled and lb_tunnels_ipv6. */
-lb_inline bool lb_task_fast6(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
-			     struct lb_verdict *v)
+lb_inline bool lb_task_fast6(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame, struct lb_verdict *v)
 {
 	uint8_t *p = frame->data, *eth = p + LB_OUTER_LEN, *ip = eth + LB_AT_IP;
 	uint32_t sender_be, payload, offset, task;

@@ -56,8 +56,7 @@ lb_inline struct lb_mark lb_eviction_mark(uint64_t key)
 
 lb_inline uint64_t lb_flow_value(uint32_t via, uint16_t port_be, uint32_t ticks, uint32_t state)
 {
-	return (uint64_t)via << 48 | (uint64_t)port_be << 32 |
-	       (uint64_t)(ticks & LB_FLOW_TICKS_MASK) << LB_FLOW_STATE_BITS | state;
+	return (uint64_t)via << 48 | (uint64_t)port_be << 32 | (uint64_t)(ticks & LB_FLOW_TICKS_MASK) << LB_FLOW_STATE_BITS | state;
 }
 lb_inline uint32_t lb_flow_via(uint64_t value)
 {
@@ -176,8 +175,7 @@ enum lb_flow_rank {
 };
 
 /* How gladly an entry gives way. Only expired and empty ones do so without loss. */
-lb_inline enum lb_flow_rank lb_flow_rank(const struct lb_config *config, uint64_t key,
-					 uint64_t value, uint32_t now)
+lb_inline enum lb_flow_rank lb_flow_rank(const struct lb_config *config, uint64_t key, uint64_t value, uint32_t now)
 {
 	uint32_t age = lb_flow_age(value, now);
 	uint32_t state = lb_flow_state(value);

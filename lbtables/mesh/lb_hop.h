@@ -39,8 +39,7 @@ lb_cold int lb_hop(struct lb_env *env, struct lb_arrival *a, uint32_t step, uint
 	return a->backend ? LB_FORWARD : lb_refuse_arrival(a, LB_REASON_DROP_TOO_BIG);
 }
 
-lb_inline int lb_hop_to_node(struct lb_env *env, struct lb_arrival *a, uint32_t vtep_be,
-			     uint32_t step, uint32_t reason)
+lb_inline int lb_hop_to_node(struct lb_env *env, struct lb_arrival *a, uint32_t vtep_be, uint32_t step, uint32_t reason)
 {
 	a->backend = lb_roster_find(env, vtep_be);
 	return lb_hop(env, a, step, reason);

@@ -64,8 +64,8 @@ lb_cold int lb_flow_moved_by_task(struct lb_env *env, uint64_t key, uint64_t old
 }
 
 /* lb_flow_update for a packet that may end the handshake or the connection. to_client: the client gets it. */
-lb_inline void lb_flow_update_load(struct lb_env *env, struct lb_flow *way, uint64_t key, uint64_t old_value,
-				   uint64_t new_value, uint32_t ring, bool to_client)
+lb_inline void lb_flow_update_load(struct lb_env *env, struct lb_flow *way, uint64_t key, uint64_t old_value, uint64_t new_value,
+				   uint32_t ring, bool to_client)
 {
 	if (old_value == new_value || __sync_val_compare_and_swap(&way->value, old_value, new_value) != old_value ||
 	    (new_value & (LB_FLOW_ESTABLISHED | LB_FLOW_CLOSED) & (old_value | LB_FLOW_CLOSED)) == LB_FLOW_ESTABLISHED)

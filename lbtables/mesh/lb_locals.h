@@ -12,7 +12,7 @@
 #include "lbtables/mesh/lb_hop.h"
 
 enum {
-	LB_DRAWS_MAX = 8,       /* tries to draw a task of another node */
+	LB_DRAWS_MAX = 8, /* tries to draw a task of another node */
 	LB_LOAD_MAX = 0x3fffffff,
 	LB_LOAD_UNDRAWN = LB_LOAD_MAX + 1, /* added where only drawn tasks compete */
 	LB_STRIDES_AHEAD_MAX = 64,         /* a pass seems further ahead only if it lags, modulo 2^32 */
@@ -28,8 +28,7 @@ lb_inline union lb_backend *lb_local_at(struct lb_env *env, uint32_t index)
 {
 	const union lb_backend *entry = lb_env_backend(env, index);
 
-	return entry && lb_backend_kind(entry) == LB_BACKEND_LOCAL ? (union lb_backend *)entry
-								   : (union lb_backend *)0;
+	return entry && lb_backend_kind(entry) == LB_BACKEND_LOCAL ? (union lb_backend *)entry : (union lb_backend *)0;
 }
 
 /* A backend by weight. Draw 0 is the slot's owner; the others depend on the flow alone. */
@@ -138,16 +137,15 @@ lb_inline void lb_turn_take(struct lb_settings *settings, union lb_backend *entr
 }
 
 /* The scheduler's figure for a->task, which has so many active connections. The lowest wins. */
-lb_inline uint32_t lb_local_load(const struct lb_arrival *a, const struct lb_settings *settings,
-				 const union lb_backend *entry, uint64_t active)
+lb_inline uint32_t lb_local_load(const struct lb_arrival *a, const struct lb_settings *settings, const union lb_backend *entry,
+				 uint64_t active)
 {
 	const uint32_t measure = settings->measure;
 	uint64_t load;
 
 	if (measure == LB_MEASURE_TURN)
 		return lb_turn_ahead(settings, entry);
-	load = (active + (measure == LB_MEASURE_DELAY || (measure == LB_MEASURE_IDLE && active))) *
-	       entry->turn.stride;
+	load = (active + (measure == LB_MEASURE_DELAY || (measure == LB_MEASURE_IDLE && active))) * entry->turn.stride;
 	if (load > LB_LOAD_MAX)
 		load = LB_LOAD_MAX;
 	if ((measure == LB_MEASURE_NONE || measure == LB_MEASURE_TWO) && a->backend != a->choice.drawn[0] &&

@@ -89,8 +89,7 @@ lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *con
 }
 
 /* Of a frame that lb_is_for_node, out of the tunnel. */
-lb_inline bool lb_open_fast(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
-			    struct lb_verdict *v)
+lb_inline bool lb_open_fast(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame, struct lb_verdict *v)
 {
 	uint8_t *eth = frame->data + LB_OUTER_LEN;
 	uint32_t via, task;

@@ -28,8 +28,7 @@ lb_inline void lb_redirect_forget(struct lb_env *env, const struct lb_arrival *a
 		lb_write_once(&redirect->hash, 0);
 }
 
-lb_cold int lb_redirect_note(struct lb_env *env, const struct lb_arrival *a, uint32_t vtep_be,
-			     uint32_t task)
+lb_cold int lb_redirect_note(struct lb_env *env, const struct lb_arrival *a, uint32_t vtep_be, uint32_t task)
 {
 	struct lb_redirect_bucket *bucket;
 	struct lb_redirect *way;

@@ -88,8 +88,7 @@ lb_cold int lb_schedule_tour(struct lb_env *env, struct lb_arrival *a, uint32_t 
 
 	if (!settings || !lb_budget_charge(env, a->saddr_be, 0))
 		return LB_GO_ON;
-	lb_budget_charge(env, a->saddr_be,
-			 1U + (settings->local_count < LB_LOCALS_MAX ? settings->local_count : LB_LOCALS_MAX));
+	lb_budget_charge(env, a->saddr_be, 1U + (settings->local_count < LB_LOCALS_MAX ? settings->local_count : LB_LOCALS_MAX));
 	a->search.step = (uint8_t)step;
 	outcome = lb_walk_on(env, a);
 	if (outcome == LB_FORWARD)
@@ -135,8 +134,7 @@ lb_inline int lb_schedule_visit(struct lb_env *env, struct lb_arrival *a, struct
 	if (step == LB_STEP_OFFER)
 		willing = a->choice.best && lb_schedule_beats(a, settings);
 	if (willing && a->choice.best)
-		return a->choice.client && !addressed ? lb_schedule_answer(env, a, LB_STEP_WILLING)
-						      : lb_schedule_take(env, a);
+		return a->choice.client && !addressed ? lb_schedule_answer(env, a, LB_STEP_WILLING) : lb_schedule_take(env, a);
 	if (tour == LB_STEP_TOUR_CLIENT || tour == LB_STEP_TOUR_ROOM)
 		outcome = lb_schedule_tour(env, a, tour);
 	return outcome == LB_GO_ON ? lb_schedule_answer(env, a, LB_STEP_DECLINED) : outcome;
@@ -239,8 +237,7 @@ lb_cold int lb_schedule(struct lb_env *env, struct lb_arrival *a)
 }
 
 /* To the slot's owner by the hash and the ring that the service had before. LB_GO_ON: that one has been asked. */
-lb_inline int lb_hint_former(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a,
-			     const struct lb_settings *settings)
+lb_inline int lb_hint_former(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a, const struct lb_settings *settings)
 {
 	const struct lb_config *config = lb_env_config(env);
 	const struct lb_ring *ring = lb_env_ring(env, a->port.ring);

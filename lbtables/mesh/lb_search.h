@@ -95,16 +95,15 @@ lb_inline int lb_follow_redirect(struct lb_env *env, LB_ENV_HOOK *hook, struct l
  * generation, or all of them after FOUND. */
 lb_inline bool lb_search_is_addressed(const struct lb_search *s)
 {
-	return s->step == LB_STEP_FIRST ||
-	       (s->step == LB_STEP_REDIRECT && (!s->asked || s->asked == LB_ASKED_ALL));
+	return s->step == LB_STEP_FIRST || (s->step == LB_STEP_REDIRECT && (!s->asked || s->asked == LB_ASKED_ALL));
 }
 
 /* The addressed task, and this node's redirect. LB_GO_ON: neither leads to the connection. */
 lb_inline int lb_search_addressed(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
 	/* Two redirects in a row could lead in a circle, and the origin has followed its own already. */
-	const bool tried = a->search.step == LB_STEP_REDIRECT ||
-			   (a->search.step == LB_STEP_HINT && a->search.origin_be == lb_own_vtep(env));
+	const bool tried =
+	    a->search.step == LB_STEP_REDIRECT || (a->search.step == LB_STEP_HINT && a->search.origin_be == lb_own_vtep(env));
 
 	if (a->absent || !lb_ask_flows(env, hook, a)) {
 		/* Before the sockets: a moved connection's packets all come this way. */
@@ -218,9 +217,7 @@ lb_inline int lb_search_after_hints(struct lb_env *env, struct lb_arrival *a)
 	const uint32_t origin_be = a->search.origin_be;
 
 	if (a->proto == LB_PROTO_UDP)
-		return a->search.step == LB_STEP_FIRST && lb_task_takes_flows(env, a->task)
-			   ? LB_OPEN
-			   : lb_hand_on(env, a);
+		return a->search.step == LB_STEP_FIRST && lb_task_takes_flows(env, a->task) ? LB_OPEN : lb_hand_on(env, a);
 	/* A node of release 6699dbd has begun this search, and may end it its own way. */
 	if (!origin_be && a->search.step != LB_STEP_WALK) {
 		const int outcome = lb_hand_on(env, a);
@@ -259,17 +256,15 @@ lb_inline int lb_search(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival
 		outcome = lb_walk(env, hook, a);
 	if (outcome != LB_GO_ON)
 		return outcome;
-	return lb_is_walking(a) || step == LB_STEP_UNKNOWN
-		   ? lb_search_unknown(env, hook, a)
-		   : lb_refuse_arrival(a, LB_REASON_DROP_MALFORMED);
+	return lb_is_walking(a) || step == LB_STEP_UNKNOWN ? lb_search_unknown(env, hook, a)
+							   : lb_refuse_arrival(a, LB_REASON_DROP_MALFORMED);
 }
 
 /* Is this the first node of a connection that the service's options place? UDP goes by the hash, except for
  * affinity. */
 lb_inline bool lb_is_to_be_placed(struct lb_env *env, const struct lb_arrival *a)
 {
-	const struct lb_settings *settings =
-	    lb_may_be_scheduled(a) ? lb_env_settings(env, a->port.ring) : (struct lb_settings *)0;
+	const struct lb_settings *settings = lb_may_be_scheduled(a) ? lb_env_settings(env, a->port.ring) : (struct lb_settings *)0;
 
 	if (!settings || !(settings->flags & LB_SETTINGS_PLACES))
 		return false;

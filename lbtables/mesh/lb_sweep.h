@@ -59,12 +59,10 @@ lb_inline int lb_sweep_spilled(struct lb_env *env, LB_ENV_HOOK *hook, const stru
 	if (!value)
 		return 0;
 	now = lb_env_ticks(env);
-	if (lb_flow_rank(config, key->flow, value, now) != LB_RANK_ESTABLISHED ||
-	    lb_flow_is_orphan(env, hook, key->flow, value))
+	if (lb_flow_rank(config, key->flow, value, now) != LB_RANK_ESTABLISHED || lb_flow_is_orphan(env, hook, key->flow, value))
 		lb_spill_remove(env, key);
 	else if (lb_flow_victim(env, key->flow, now) >> 3 >= LB_RANK_CLOSED)
-		lb_flow_unspill(env, key->flow, (uint16_t)key->target_port_be,
-				lb_flow_changed(value, now, lb_flow_state(value)));
+		lb_flow_unspill(env, key->flow, (uint16_t)key->target_port_be, lb_flow_changed(value, now, lb_flow_state(value)));
 	return 0;
 }
 #endif

@@ -19,8 +19,8 @@ lb_inline void lb_uplink6_parse(struct lb_env *env, LB_ENV_HOOK *hook, const str
 }
 
 /* As lb_uplink_begin. lb_arrive and lb_uplink_end follow LB_MISS. */
-lb_inline void lb_uplink6_begin(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
-				bool tunnelled, struct lb_verdict *v)
+lb_inline void lb_uplink6_begin(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame, bool tunnelled,
+				struct lb_verdict *v)
 {
 	const struct lb_packet6 *p6 = lb_packet6(env);
 	uint8_t *ip = frame->data + LB_AT_IP;
@@ -44,9 +44,9 @@ lb_inline void lb_uplink6_begin(struct lb_env *env, const struct lb_config *conf
 /* Is the frame for lb_uplink6, and not for lb_uplink? */
 lb_inline bool lb_is_for_uplink6(const struct lb_config *config, const struct lb_frame *frame)
 {
-	return lb_is_ipv6_frame(frame) || (frame->data + LB_ETH_LEN <= frame->end &&
-					   lb_load16(frame->data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV4_BE &&
-					   lb_is_tunnelled(config, frame) && lb_tunnels_ipv6(frame));
+	return lb_is_ipv6_frame(frame) ||
+	       (frame->data + LB_ETH_LEN <= frame->end && lb_load16(frame->data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV4_BE &&
+		lb_is_tunnelled(config, frame) && lb_tunnels_ipv6(frame));
 }
 
 /* The whole decision, for a target whose hook is the frame. */

@@ -95,8 +95,7 @@ lb_cold int lb_walk_on(struct lb_env *env, struct lb_arrival *a)
 	if (!next)
 		return lb_refuse_arrival(a, LB_REASON_DROP_INTERNAL);
 	own_be = lb_own_vtep(env);
-	if (lb_walk_distance(own_be, lb_backend_vtep(next), down) <
-	    lb_walk_distance(own_be, a->search.origin_be, down)) {
+	if (lb_walk_distance(own_be, lb_backend_vtep(next), down) < lb_walk_distance(own_be, a->search.origin_be, down)) {
 		if (lb_roster_node(next)->flags & LB_NODE_DOWN)
 			step |= LB_STEP_ASIDE;
 	} else if (a->search.origin_be == own_be) {
@@ -112,8 +111,7 @@ lb_inline const struct lb_roster_head *lb_roster_head(struct lb_env *env)
 {
 	const uint32_t first = lb_roster_read(env).first;
 
-	return first ? (const struct lb_roster_head *)(const void *)lb_env_backend(env, first)
-		     : (const struct lb_roster_head *)0;
+	return first ? (const struct lb_roster_head *)(const void *)lb_env_backend(env, first) : (const struct lb_roster_head *)0;
 }
 
 /* This node becomes the origin of a walk. */

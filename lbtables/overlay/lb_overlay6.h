@@ -49,8 +49,8 @@ lb_inline void lb_overlay6_refuse(struct lb_env *env, const struct lb_frame *fra
 	if (p->proto == LB_PROTO_TCP)
 		v->action = LB_RESET;
 	else if (p->proto != LB_PROTO_ICMP6 || l4[0] == LB_ICMP6_ECHO)
-		lb_answer(p, LB_ICMP_UNREACHABLE, p->proto == LB_PROTO_UDP ? LB_ICMP_PORT_UNREACHABLE : 0, 0, LB_REASON_OVERLAY_GONE,
-			  LB_REASON_OVERLAY_GONE, v);
+		lb_answer(p, LB_ICMP_UNREACHABLE, p->proto == LB_PROTO_UDP ? LB_ICMP_PORT_UNREACHABLE : 0, 0,
+			  LB_REASON_OVERLAY_GONE, LB_REASON_OVERLAY_GONE, v);
 }
 
 /* As lb_overlay_echo (RFC 4443 section 4). False: the packet is no ping. */
@@ -62,8 +62,9 @@ lb_inline bool lb_overlay6_echo(struct lb_env *env, const struct lb_frame *frame
 		return false;
 	if (icmp) {
 		icmp[0] = LB_ICMP6_ECHO_REPLY;
-		lb_store16(icmp + LB_ICMP_CHECK, lb_csum_apply(lb_load16(icmp + LB_ICMP_CHECK),
-							       lb_diff16(LB_BE16(LB_ICMP6_ECHO << 8), LB_BE16(LB_ICMP6_ECHO_REPLY << 8))));
+		lb_store16(icmp + LB_ICMP_CHECK,
+			   lb_csum_apply(lb_load16(icmp + LB_ICMP_CHECK),
+					 lb_diff16(LB_BE16(LB_ICMP6_ECHO << 8), LB_BE16(LB_ICMP6_ECHO_REPLY << 8))));
 	}
 	lb_swap_macs(frame->data);
 	lb_store32(p->ip + LB_IP6_SADDR + LB_IP6_HOST, p->daddr_be);
@@ -78,7 +79,8 @@ lb_inline uint32_t lb_overlay6_hash(struct lb_env *env, const struct lb_config *
 				    const struct lb_ip *p)
 {
 	const uint8_t *l4 = lb_overlay6_transport(env, frame, p);
-	const uint32_t ports = l4 && !p->fragment_first && (p->proto == LB_PROTO_TCP || p->proto == LB_PROTO_UDP) ? lb_load32(l4) : 0;
+	const uint32_t ports =
+	    l4 && !p->fragment_first && (p->proto == LB_PROTO_TCP || p->proto == LB_PROTO_UDP) ? lb_load32(l4) : 0;
 
 	return (uint32_t)lb_flow_hash_words(config->key, p->addrs, (uint64_t)p->proto << 32 | ports);
 }

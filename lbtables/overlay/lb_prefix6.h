@@ -27,12 +27,14 @@ lb_inline uint64_t lb_prefix6_high(const struct lb_endpoint *prefix)
 /* The IPv4 address within an address of the network; 0: it has another prefix. */
 lb_inline uint32_t lb_prefix6_host(const struct lb_endpoint *prefix, struct lb_addr6 a)
 {
-	return a.half[0] == lb_prefix6_high(prefix) && (uint32_t)a.half[1] == prefix->prefix_low_be ? (uint32_t)(a.half[1] >> 32) : 0;
+	return a.half[0] == lb_prefix6_high(prefix) && (uint32_t)a.half[1] == prefix->prefix_low_be ? (uint32_t)(a.half[1] >> 32)
+												    : 0;
 }
 
 /* Is the address in the network's subnet? */
 lb_inline bool lb_prefix6_covers(const struct lb_endpoint *prefix, struct lb_addr6 a)
 {
-	return lb_addr6_equal(lb_addr6_mask(a, prefix->prefix_length), (struct lb_addr6){{lb_prefix6_high(prefix), prefix->prefix_low_be}});
+	return lb_addr6_equal(lb_addr6_mask(a, prefix->prefix_length),
+			      (struct lb_addr6){{lb_prefix6_high(prefix), prefix->prefix_low_be}});
 }
 #endif

@@ -44,8 +44,8 @@ lb_inline void lb_vip6_rewrite(struct lb_packet6 *p6, const struct lb_ip *p, con
 }
 
 /* The first half of lb_vip_send. It comes before the rewrite, so that an ICMP error quotes what the client has sent. */
-lb_inline void lb_vip6_send(struct lb_env *env, const struct lb_frame *frame, const struct lb_vip_query *q,
-			    union lb_backend *outer, struct lb_verdict *v)
+lb_inline void lb_vip6_send(struct lb_env *env, const struct lb_frame *frame, const struct lb_vip_query *q, union lb_backend *outer,
+			    struct lb_verdict *v)
 {
 	const struct lb_config *config = lb_env_config(env);
 	const bool translated = q->result == LB_VIP_TRANSLATED;

@@ -22,14 +22,14 @@
 
 /* Times are in units of lb_vip_now. */
 enum {
-	LB_VIP_UDP_IDLE = 280,      /* 300 s, as in IPVS */
-	LB_VIP_OPEN_IDLE = 400000,  /* five days, as in conntrack */
-	LB_VIP_UNOPENED_IDLE = 56,  /* 60 s: TCP before the handshake's end, or closed */
-	LB_VIP_DIRECT_IDLE = 28,    /* 30 s: so long a direct datagram may wait for its answer */
-	LB_VIP_AGE_STEPS = 4,       /* twice the entries that a new flow adds */
+	LB_VIP_UDP_IDLE = 280,     /* 300 s, as in IPVS */
+	LB_VIP_OPEN_IDLE = 400000, /* five days, as in conntrack */
+	LB_VIP_UNOPENED_IDLE = 56, /* 60 s: TCP before the handshake's end, or closed */
+	LB_VIP_DIRECT_IDLE = 28,   /* 30 s: so long a direct datagram may wait for its answer */
+	LB_VIP_AGE_STEPS = 4,      /* twice the entries that a new flow adds */
 	LB_VIP_EVICT_STEPS = 32,
 	LB_VIP_ALIAS_TRIES = 16,
-	LB_VIP_ALIAS_FIRST = 1024,  /* up to Linux's ephemeral ports, which the task's own sockets use */
+	LB_VIP_ALIAS_FIRST = 1024, /* up to Linux's ephemeral ports, which the task's own sockets use */
 	LB_VIP_ALIAS_PORTS = 32768 - LB_VIP_ALIAS_FIRST,
 };
 
@@ -37,8 +37,7 @@ enum {
 lb_inline struct lb_link *lb_env_link(struct lb_env *env, uint32_t ifindex);
 lb_inline struct lb_vip_entry *lb_env_vip_entry(struct lb_env *env, const struct lb_vip_key *key);
 /* is_new: the key must be absent; else it must be present. */
-lb_inline int lb_env_vip_put(struct lb_env *env, const struct lb_vip_key *key, const struct lb_vip_entry *entry,
-			     bool is_new);
+lb_inline int lb_env_vip_put(struct lb_env *env, const struct lb_vip_key *key, const struct lb_vip_entry *entry, bool is_new);
 lb_inline void lb_env_vip_remove(struct lb_env *env, const struct lb_vip_key *key);
 lb_inline int lb_env_vip_enqueue(struct lb_env *env, const struct lb_vip_key *key);
 lb_inline int lb_env_vip_dequeue(struct lb_env *env, struct lb_vip_key *key);
@@ -72,8 +71,8 @@ lb_inline bool lb_vip_is_reverse(const struct lb_vip_tuple *a, const struct lb_v
 
 lb_inline uint32_t lb_vip_hash(const struct lb_vip_tuple *t)
 {
-	return lb_table_hash(0xd6e8feb86659fd93ULL, ((uint64_t)t->daddr_be << 32 | t->saddr_be) +
-							((uint64_t)t->sport_be << 16 | t->dport_be) * 0x10001);
+	return lb_table_hash(0xd6e8feb86659fd93ULL,
+			     ((uint64_t)t->daddr_be << 32 | t->saddr_be) + ((uint64_t)t->sport_be << 16 | t->dport_be) * 0x10001);
 }
 
 /* The key of the other direction. */
@@ -266,9 +265,8 @@ lb_cold int lb_vip_open(struct lb_env *env, struct lb_vip_query *q, uint32_t bac
 	for (int i = 0; i < LB_VIP_AGE_STEPS; i++)
 		lb_vip_age(env, q->now, false);
 	lb_vip_mark_client(env, q);
-	return lb_vip_choose_port(env, q) && lb_vip_store(env, q, LB_VIP_ANSWERS) && lb_vip_store(env, q, 0)
-		   ? LB_VIP_TRANSLATED
-		   : LB_VIP_FULL;
+	return lb_vip_choose_port(env, q) && lb_vip_store(env, q, LB_VIP_ANSWERS) && lb_vip_store(env, q, 0) ? LB_VIP_TRANSLATED
+													     : LB_VIP_FULL;
 }
 
 /* Notes a packet in both entries. Returns 0 if the flow has lost its entry for answers, and with it its port. */

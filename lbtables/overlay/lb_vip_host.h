@@ -34,8 +34,8 @@ static inline int lb_host_vip_place(const struct lb_host_vip_flows *flows, const
 	return -1;
 }
 
-static inline int lb_host_vip_put(struct lb_host_vip_flows *flows, const struct lb_vip_key *key,
-				  const struct lb_vip_entry *entry, int is_new)
+static inline int lb_host_vip_put(struct lb_host_vip_flows *flows, const struct lb_vip_key *key, const struct lb_vip_entry *entry,
+				  int is_new)
 {
 	int place = lb_host_vip_place(flows, key);
 

@@ -54,8 +54,7 @@ lb_inline void lb_vip_read_flow(struct lb_env *env, const struct lb_ip *p, uint3
 }
 
 /* Makes the query for a frame from the task behind that link, or for it. */
-lb_inline void lb_vip_read(struct lb_env *env, const struct lb_frame *frame, uint32_t ifindex, bool inbound,
-			   struct lb_vip_query *q)
+lb_inline void lb_vip_read(struct lb_env *env, const struct lb_frame *frame, uint32_t ifindex, bool inbound, struct lb_vip_query *q)
 {
 	struct lb_ip p;
 
@@ -88,8 +87,7 @@ lb_cold int lb_vip_later_fragment(struct lb_env *env, struct lb_vip_query *q)
 	if (!env || !q || !(q->to_vip || q->key.scope & LB_VIP_SCOPE_INBOUND)) /* an alias changes nothing in it */
 		return LB_VIP_UNCHANGED;
 	key = q->datagram;
-	if (lb_env_fragment_get(env, &key, &first) ||
-	    (uint16_t)(q->now - first.port_be + 1) > LB_VIP_FRAGMENT_AGE + 1)
+	if (lb_env_fragment_get(env, &key, &first) || (uint16_t)(q->now - first.port_be + 1) > LB_VIP_FRAGMENT_AGE + 1)
 		return LB_VIP_EARLY;
 	if (first.backend == q->datagram.daddr_be)
 		return LB_VIP_UNCHANGED;
@@ -154,8 +152,8 @@ lb_inline void lb_vip_refuse(const struct lb_frame *frame, struct lb_ip *p, int 
 }
 
 /* Decides on a frame from a task, with the verdicts of lb_overlay_task except LB_MISS. */
-lb_inline void lb_vip_send(struct lb_env *env, const struct lb_frame *frame, const struct lb_vip_query *q,
-			   union lb_backend *outer, struct lb_verdict *v)
+lb_inline void lb_vip_send(struct lb_env *env, const struct lb_frame *frame, const struct lb_vip_query *q, union lb_backend *outer,
+			   struct lb_verdict *v)
 {
 	const struct lb_config *config = lb_env_config(env);
 	const bool translated = q->result == LB_VIP_TRANSLATED;
@@ -184,8 +182,7 @@ lb_inline void lb_vip_send(struct lb_env *env, const struct lb_frame *frame, con
 }
 
 /* Translates a frame for a task back. The verdict becomes LB_DELIVER, or LB_DROP for a fragment that is to be held. */
-lb_inline void lb_vip_receive(struct lb_env *env, const struct lb_frame *frame, const struct lb_vip_query *q,
-			      struct lb_verdict *v)
+lb_inline void lb_vip_receive(struct lb_env *env, const struct lb_frame *frame, const struct lb_vip_query *q, struct lb_verdict *v)
 {
 	struct lb_ip p;
 

@@ -51,7 +51,7 @@ struct lb_vip_query {
 };
 
 enum {
-	LB_VIP_ENTRIES_MAX = 1 << 17, /* two for each flow */
+	LB_VIP_ENTRIES_MAX = 1 << 17,                 /* two for each flow */
 	LB_VIP_QUEUE_MAX = LB_VIP_ENTRIES_MAX + 4096, /* each CPU may overshoot the table's size by one */
 	LB_VIP_DIRECT_SLOTS = 1 << 14,
 };

@@ -78,8 +78,7 @@ lb_inline uint64_t lb_addr6_fold(uint64_t secret, struct lb_addr6 a)
 lb_inline uint64_t lb_flow_hash6(const uint64_t key[2], uint64_t client_fold, uint64_t frontend_fold, uint16_t sport_be,
 				 uint16_t dport_be, uint8_t proto)
 {
-	return lb_flow_hash_words(key, client_fold,
-				  frontend_fold + ((uint64_t)proto << 32 | (uint32_t)sport_be << 16 | dport_be));
+	return lb_flow_hash_words(key, client_fold, frontend_fold + ((uint64_t)proto << 32 | (uint32_t)sport_be << 16 | dport_be));
 }
 
 /* The same on every node of a mesh. */

@@ -47,7 +47,8 @@ lb_inline uint8_t lb_traffic_class(const uint8_t *ip)
 
 lb_inline bool lb_is_extension(uint32_t proto)
 {
-	return proto == LB_PROTO_HOP_OPTIONS || proto == LB_PROTO_ROUTING || proto == LB_PROTO_FRAGMENT || proto == LB_PROTO_OPTIONS;
+	return proto == LB_PROTO_HOP_OPTIONS || proto == LB_PROTO_ROUTING || proto == LB_PROTO_FRAGMENT ||
+	       proto == LB_PROTO_OPTIONS;
 }
 
 /* Steps over the extension header at p6->header. Returns whether the walk goes on. A header that is not for this node to

@@ -82,10 +82,10 @@ struct lb_policy_flow {
 
 /* The daemon's summary, for the tc programs and for `fairlead`. */
 struct lb_ipsec {
-	uint32_t device;   /* the vxlan device for covered peers; 0: there is none, and they are refused */
-	uint32_t error;    /* errno: the policies are not known, so every packet counts as covered */
-	uint32_t policies; /* that touch the mesh */
-	uint32_t peers, peer_be; /* covered ones, and the first of them */
+	uint32_t device;                     /* the vxlan device for covered peers; 0: there is none, and they are refused */
+	uint32_t error;                      /* errno: the policies are not known, so every packet counts as covered */
+	uint32_t policies;                   /* that touch the mesh */
+	uint32_t peers, peer_be;             /* covered ones, and the first of them */
 	uint32_t client_policies, client_be; /* that match a published port; the first one's prefix */
 	uint8_t client_bits;
 	uint8_t tunnel6;      /* all peers need the device, because the tunnel runs over IPv6 */

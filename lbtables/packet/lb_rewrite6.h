@@ -39,8 +39,7 @@ lb_inline uint64_t lb_rewrite_ports(const struct lb_ip *p, uint16_t sport_be, ui
  * Replaces the address at this offset, and lowers the hop limit unless it is 1. l4_diff: what has changed behind the
  * IPv6 header. Returns the difference of the bytes that neither a checksum nor the skb's helper makes up for.
  */
-lb_inline uint32_t lb_rewrite6(const struct lb_ip *p, uint32_t offset, struct lb_addr6 to, uint64_t l4_diff,
-			       struct lb_verdict *v)
+lb_inline uint32_t lb_rewrite6(const struct lb_ip *p, uint32_t offset, struct lb_addr6 to, uint64_t l4_diff, struct lb_verdict *v)
 {
 	const uint8_t hops = (uint8_t)(p->ttl - (p->ttl > 1));
 	const uint64_t addr_diff = lb_addr6_diff(lb_addr6_load(p->ip + offset), to);
@@ -93,7 +92,8 @@ lb_inline bool lb_rewrite_reply6(struct lb_env *env, const struct lb_ip *p, cons
 		return false;
 	p6->frontend = lb_addr6_read(&frontend->addr);
 	if (p->ipv6) {
-		p6->header_diff += lb_rewrite6(p, LB_IP6_SADDR, p6->frontend, lb_rewrite_ports(p, to->port_be, to->client_port_be), v);
+		p6->header_diff +=
+		    lb_rewrite6(p, LB_IP6_SADDR, p6->frontend, lb_rewrite_ports(p, to->port_be, to->client_port_be), v);
 		return true;
 	}
 	ports.addr_be = p->saddr_be;
@@ -102,7 +102,8 @@ lb_inline bool lb_rewrite_reply6(struct lb_env *env, const struct lb_ip *p, cons
 		return true;
 	}
 	lb_rewrite_ip(p, LB_IP_SADDR, p->saddr_be, p->saddr_be);
-	lb_rewrite_check(p, v, 0, lb_rewrite_ports(p, to->port_be, to->client_port_be) + lb_clamp_mss(p, end, LB_IP6_GROWTH, UINT16_MAX));
+	lb_rewrite_check(p, v, 0,
+			 lb_rewrite_ports(p, to->port_be, to->client_port_be) + lb_clamp_mss(p, end, LB_IP6_GROWTH, UINT16_MAX));
 	return true;
 }
 

@@ -31,7 +31,7 @@ struct lb_syn {
 	uint32_t timestamp_be; /* the client's */
 	uint16_t mss;
 	uint8_t scale;
-	uint8_t options; /* that a cookie can keep: bits by enum lb_tcp_option */
+	uint8_t options;              /* that a cookie can keep: bits by enum lb_tcp_option */
 	uint16_t pseudo_sum, tcp_sum; /* of the SYN-ACK */
 	uint8_t length;               /* of the headers */
 };

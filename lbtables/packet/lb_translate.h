@@ -99,7 +99,8 @@ lb_cold int lb_to_ipv4(struct lb_env *env, LB_ENV_HOOK *hook, uint32_t saddr_be,
 	if (p6->quoted_header)
 		return lb_error_to_ipv4(env, hook, p6, ip[LB_IP6_HOPS], saddr_be, daddr_be);
 	if (p6->fragment_be)
-		fragment_be = lb_swap16(lb_swap16(p6->fragment_be) >> 3) | (p6->fragment_be & LB_FRAGMENT6_MORE_BE ? LB_IP_MF_BE : 0);
+		fragment_be =
+		    lb_swap16(lb_swap16(p6->fragment_be) >> 3) | (p6->fragment_be & LB_FRAGMENT6_MORE_BE ? LB_IP_MF_BE : 0);
 	lb_write_ip4(p6->front.bytes, lb_traffic_class(ip), (uint32_t)(LB_IP_MIN + p6->total - p6->header),
 		     (uint16_t)(p6->fragment_id_be >> 16), fragment_be, ip[LB_IP6_HOPS], p6->proto, saddr_be, daddr_be);
 	lb_front_translates(&p6->front, LB_IP_MIN, p6->header, p6->proto, !(p6->fragment_be & LB_FRAGMENT6_OFFSET_BE),

@@ -18,6 +18,7 @@ static inline struct in_addr vtep_of_socket(const struct sockaddr *address)
 
 	if (address && address->sa_family == AF_INET6)
 		return vtep_of(ip_address_of6(in6->sin6_addr));
-	return address && address->sa_family == AF_INET && !lb_is_vtep_alias(in->sin_addr.s_addr) ? in->sin_addr : (struct in_addr){0};
+	return address && address->sa_family == AF_INET && !lb_is_vtep_alias(in->sin_addr.s_addr) ? in->sin_addr
+												  : (struct in_addr){0};
 }
 #endif

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define COUNT(array)      (sizeof(array) / sizeof((array)[0]))
 #define FORMAT(text, ...) snprintf(text, BALANCING_TEXT_SIZE, __VA_ARGS__)
 
 #include "lbtables/frontend/lb_flood_types.h"
@@ -90,8 +90,7 @@ static bool insert_address(struct balancing *to, uint32_t address_be)
 		at++;
 	if (to->address_count == BALANCING_ADDRESSES_MAX || to->addresses_be[at] == address_be)
 		return false;
-	memmove(&to->addresses_be[at + 1], &to->addresses_be[at],
-		(to->address_count++ - at) * sizeof(address_be));
+	memmove(&to->addresses_be[at + 1], &to->addresses_be[at], (to->address_count++ - at) * sizeof(address_be));
 	to->addresses_be[at] = address_be;
 	return true;
 }
@@ -187,9 +186,8 @@ static void format_families(const struct balancing *from, char text[BALANCING_TE
 }
 
 static const char *const schedulers[] = {
-    [BALANCING_MH] = "mh",     [BALANCING_SH] = "sh",   [BALANCING_RR] = "rr",   [BALANCING_WRR] = "wrr",
-    [BALANCING_LC] = "lc",     [BALANCING_WLC] = "wlc", [BALANCING_SED] = "sed", [BALANCING_NQ] = "nq",
-    [BALANCING_TWOS] = "twos", [BALANCING_FO] = "fo",
+    [BALANCING_MH] = "mh",   [BALANCING_SH] = "sh",   [BALANCING_RR] = "rr", [BALANCING_WRR] = "wrr",   [BALANCING_LC] = "lc",
+    [BALANCING_WLC] = "wlc", [BALANCING_SED] = "sed", [BALANCING_NQ] = "nq", [BALANCING_TWOS] = "twos", [BALANCING_FO] = "fo",
 };
 
 static bool parse_scheduler(const char *text, struct balancing *to)
@@ -388,66 +386,39 @@ static bool rate_uses_ipv6(const struct balancing *options)
 #define NAMED(suffix) .name = (suffix), .label = BALANCING_LABEL_PREFIX suffix, .flag = "lb-" suffix
 
 static const struct balancing_option table[] = {
-    {NAMED("address"), .key = "addresses", .is_list = true,
-     .level = 1,
-     .help = "Publish the ports at these addresses only: A[,B]",
-     .values = "1 to 8 different unicast addresses of each family, such as 192.0.2.10,2001:db8::10",
-     .parse = parse_addresses, .format = format_addresses, .uses_ipv6 = addresses_use_ipv6},
-    {NAMED("families"), .key = "families", .is_list = true,
-     .level = BALANCING_IPV6_LEVEL,
-     .help = "Publish the ports for these clients: ipv4, ipv6 or ipv4,ipv6",
-     .values = "ipv4, ipv6 or ipv4,ipv6",
+    {NAMED("address"), .key = "addresses", .is_list = true, .level = 1, .help = "Publish the ports at these addresses only: A[,B]",
+     .values = "1 to 8 different unicast addresses of each family, such as 192.0.2.10,2001:db8::10", .parse = parse_addresses,
+     .format = format_addresses, .uses_ipv6 = addresses_use_ipv6},
+    {NAMED("families"), .key = "families", .is_list = true, .level = BALANCING_IPV6_LEVEL,
+     .help = "Publish the ports for these clients: ipv4, ipv6 or ipv4,ipv6", .values = "ipv4, ipv6 or ipv4,ipv6",
      .parse = parse_families, .format = format_families},
-    {NAMED("announce"), .key = "announce",
-     .level = 1,
-     .help = "How the cluster announces those addresses: arp or route",
-     .values = "one of none, arp, route",
-     .parse = parse_announce, .format = format_announce},
-    {NAMED("scheduler"), .key = "scheduler",
-     .level = 1,
-     .help = "How a new connection gets its task (mh)",
-     .values = "one of mh, sh, rr, wrr, lc, wlc, sed, nq, twos, fo",
-     .parse = parse_scheduler, .format = format_scheduler},
-    {NAMED("affinity"), .key = "affinity",
-     .level = 1,
-     .help = "Keep a client on its task for this long: 10m[,/24]",
+    {NAMED("announce"), .key = "announce", .level = 1, .help = "How the cluster announces those addresses: arp or route",
+     .values = "one of none, arp, route", .parse = parse_announce, .format = format_announce},
+    {NAMED("scheduler"), .key = "scheduler", .level = 1, .help = "How a new connection gets its task (mh)",
+     .values = "one of mh, sh, rr, wrr, lc, wlc, sed, nq, twos, fo", .parse = parse_scheduler, .format = format_scheduler},
+    {NAMED("affinity"), .key = "affinity", .level = 1, .help = "Keep a client on its task for this long: 10m[,/24]",
      .values = "a time from 1s to 24h and optional prefix lengths for IPv4 and IPv6, such as 10m, 10m,/24 or 10m,/24,/56",
      .parse = parse_affinity, .format = format_affinity, .uses_ipv6 = affinity_uses_ipv6},
-    {NAMED("max-connections"), .key = "max_connections",
-     .level = 1,
-     .help = "Open connections of each task at most",
-     .values = "a whole number from 1 to 1000000",
-     .parse = parse_max_connections, .format = format_max_connections},
-    {NAMED("return"), .key = "return",
-     .level = 1,
-     .help = "The path of replies: symmetric or dsr (symmetric)",
-     .values = "one of symmetric, dsr",
-     .parse = parse_return, .format = format_return},
-    {NAMED("rate"), .key = "rate",
-     .level = 1,
-     .help = "New connections a second from one source at most: N[,/24]",
-     .values = "a whole number from 1 to 1000000 and optional prefix lengths for IPv4 and IPv6, such as 100, 100,/24 or 100,/24,/56",
+    {NAMED("max-connections"), .key = "max_connections", .level = 1, .help = "Open connections of each task at most",
+     .values = "a whole number from 1 to 1000000", .parse = parse_max_connections, .format = format_max_connections},
+    {NAMED("return"), .key = "return", .level = 1, .help = "The path of replies: symmetric or dsr (symmetric)",
+     .values = "one of symmetric, dsr", .parse = parse_return, .format = format_return},
+    {NAMED("rate"), .key = "rate", .level = 1, .help = "New connections a second from one source at most: N[,/24]",
+     .values =
+	 "a whole number from 1 to 1000000 and optional prefix lengths for IPv4 and IPv6, such as 100, 100,/24 or 100,/24,/56",
      .parse = parse_rate, .format = format_rate, .uses_ipv6 = rate_uses_ipv6},
-    {NAMED("syn-cookies"), .key = "syn_cookies",
-     .level = 1,
+    {NAMED("syn-cookies"), .key = "syn_cookies", .level = 1,
      .help = "SYNs a second to one task above which its node sends SYN cookies, or off (1000)",
-     .values = "off, or a whole number from 1 to 1000000",
-     .parse = parse_syn_cookies, .format = format_syn_cookies},
-    {NAMED("eject"), .key = "eject",
-     .level = BALANCING_EJECT_LEVEL,
+     .values = "off, or a whole number from 1 to 1000000", .parse = parse_syn_cookies, .format = format_syn_cookies},
+    {NAMED("eject"), .key = "eject", .level = BALANCING_EJECT_LEVEL,
      .help = "Send no new connections to a task that refuses or ignores them: on, or FAILURES[,TIME] (3,5s)",
-     .values = "on, off, or 1 to 1000 failures and an optional time from 1s to 60m, such as 5 or 5,30s",
-     .parse = parse_eject, .format = format_eject},
-    {NAMED("canary-of"),
-     .level = 1,
-     .help = "Take a share of this service's new connections",
-     .values = "the name of a service",
+     .values = "on, off, or 1 to 1000 failures and an optional time from 1s to 60m, such as 5 or 5,30s", .parse = parse_eject,
+     .format = format_eject},
+    {NAMED("canary-of"), .level = 1, .help = "Take a share of this service's new connections", .values = "the name of a service",
      .parse = parse_canary_of, .format = format_canary_of},
-    {NAMED("share"),
-     .level = 1,
-     .help = "The canary's share: 10%",
-     .values = "a percentage from 0% to 100% with one decimal at most, such as 10% or 0.5%",
-     .parse = parse_share, .format = format_share},
+    {NAMED("share"), .level = 1, .help = "The canary's share: 10%",
+     .values = "a percentage from 0% to 100% with one decimal at most, such as 10% or 0.5%", .parse = parse_share,
+     .format = format_share},
 };
 _Static_assert(COUNT(table) <= BALANCING_OPTIONS_MAX, "callers size their lists by it");
 
@@ -460,14 +431,16 @@ int balancing_check(const struct balancing *options, struct error *error)
 {
 	if (options->families && (options->address_count || options->address6_count) &&
 	    options->families != named_families(options))
-		return error_set(error, -EINVAL, "families is %s, but the addresses are %s; name an address of each family, "
-						 "or leave families out",
+		return error_set(error, -EINVAL,
+				 "families is %s, but the addresses are %s; name an address of each family, "
+				 "or leave families out",
 				 balancing_families_text(options->families), balancing_families_text(named_families(options)));
 	if (options->announce && !named_families(options))
 		return error_set(error, -EINVAL, "announce needs the addresses to announce; set them too");
 	if (options->scheduler == BALANCING_FO && options->max_connections)
-		return error_set(error, -EINVAL, "the scheduler fo uses one task, and cannot spill over at max-connections; "
-						 "use wlc or no limit");
+		return error_set(error, -EINVAL,
+				 "the scheduler fo uses one task, and cannot spill over at max-connections; "
+				 "use wlc or no limit");
 	if (*options->canary_of && !options->has_share)
 		return error_set(error, -EINVAL, "canary-of needs a share, such as share=10%%");
 	if (options->has_share && !*options->canary_of)
@@ -515,23 +488,25 @@ int balancing_check_without_tcp(const struct balancing *options, struct error *e
 {
 	if (!options->rate && !options->syn_cookies && !options->eject_after)
 		return 0;
-	return error_set(error, -EINVAL, "%s acts on TCP SYNs, and the service publishes no TCP port; "
-			 "publish one, or leave the option out", options->rate ? "rate" : options->syn_cookies ? "syn-cookies" : "eject");
+	return error_set(error, -EINVAL,
+			 "%s acts on TCP SYNs, and the service publishes no TCP port; "
+			 "publish one, or leave the option out",
+			 options->rate          ? "rate"
+			 : options->syn_cookies ? "syn-cookies"
+						: "eject");
 }
 
 /* -- by the table ----------------------------------------------------------------------------- */
 
 const struct balancing_option *balancing_next(const struct balancing_option *previous)
 {
-	for (const struct balancing_option *option = previous ? previous + 1 : table;
-	     option < table + COUNT(table); option++)
+	for (const struct balancing_option *option = previous ? previous + 1 : table; option < table + COUNT(table); option++)
 		if (option->level)
 			return option;
 	return NULL;
 }
 
-int balancing_parse(const struct balancing_option *option, const char *text, struct balancing *to,
-		    struct error *error)
+int balancing_parse(const struct balancing_option *option, const char *text, struct balancing *to, struct error *error)
 {
 	struct balancing parsed = *to;
 	char shown[128];
@@ -562,8 +537,7 @@ int balancing_parse_label(const char *key, const char *value, struct balancing *
 				   : 0;
 		snprintf(known + used, sizeof(known) - used, "%s%s", used ? ", " : "", option->name);
 	}
-	return error_set(error, -EINVAL,
-			 "label %.64s is not known on a service; after " BALANCING_LABEL_PREFIX " use one of %s",
+	return error_set(error, -EINVAL, "label %.64s is not known on a service; after " BALANCING_LABEL_PREFIX " use one of %s",
 			 key, known);
 }
 
@@ -576,14 +550,12 @@ int balancing_parse_node_label(const char *key, const char *value, uint16_t *wei
 	if (strcmp(key, BALANCING_WEIGHT_LABEL) != 0)
 		return error_set(error, -EINVAL, "label %.64s is not known on a node; use " BALANCING_WEIGHT_LABEL, key);
 	if (!take_number(&value, 0, BALANCING_WEIGHT_MAX, &number) || *value)
-		return error_set(error, -EINVAL, "label %s: use a whole number from 0 to %d", key,
-				 BALANCING_WEIGHT_MAX);
+		return error_set(error, -EINVAL, "label %s: use a whole number from 0 to %d", key, BALANCING_WEIGHT_MAX);
 	*weight = (uint16_t)number;
 	return 0;
 }
 
-bool balancing_format(const struct balancing_option *option, const struct balancing *from,
-		      char text[BALANCING_TEXT_SIZE])
+bool balancing_format(const struct balancing_option *option, const struct balancing *from, char text[BALANCING_TEXT_SIZE])
 {
 	text[0] = '\0';
 	option->format(from, text);
@@ -599,8 +571,7 @@ void balancing_format_line(const struct balancing *from, char line[BALANCING_LIN
 		const size_t used = strlen(line);
 
 		if (balancing_format(option, from, text))
-			snprintf(line + used, BALANCING_LINE_SIZE - used, "%s%s=%s", used ? " " : "",
-				 option->name, text);
+			snprintf(line + used, BALANCING_LINE_SIZE - used, "%s%s=%s", used ? " " : "", option->name, text);
 	}
 }
 

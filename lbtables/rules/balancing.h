@@ -15,8 +15,8 @@
 
 #include "lbtables/error.h"
 
-#define BALANCING_LABEL_PREFIX "fairlead.lb."
-#define BALANCING_WEIGHT_LABEL BALANCING_LABEL_PREFIX "weight" /* the one label of a node */
+#define BALANCING_LABEL_PREFIX   "fairlead.lb."
+#define BALANCING_WEIGHT_LABEL   BALANCING_LABEL_PREFIX "weight"   /* the one label of a node */
 #define BALANCING_FAMILIES_LABEL BALANCING_LABEL_PREFIX "families" /* the one label of a cluster, too */
 
 enum {
@@ -55,18 +55,18 @@ enum { BALANCING_IPV4 = 1 << 0, BALANCING_IPV6 = 1 << 1 }; /* 1 << enum lb_famil
 
 /* All zeros: no option is set. It has no pointers and no padding, so copy it by = and compare it by memcmp. */
 struct balancing {
-	uint32_t addresses_be[BALANCING_ADDRESSES_MAX]; /* ascending */
-	uint32_t address_count;                         /* with address6_count 0: all addresses */
+	uint32_t addresses_be[BALANCING_ADDRESSES_MAX];      /* ascending */
+	uint32_t address_count;                              /* with address6_count 0: all addresses */
 	struct in6_addr addresses6[BALANCING_ADDRESSES_MAX]; /* ascending */
 	uint8_t address6_count;
 	uint8_t families;                       /* BALANCING_IPV*; 0: not set */
 	uint8_t affinity_prefix6, rate_prefix6; /* 1 to 128; 0: the default */
-	uint32_t affinity_s;                            /* 0: none */
-	uint32_t max_connections;                       /* for each task; 0: no limit */
-	uint32_t rate;                                  /* new connections a second from one source; 0: no limit */
-	uint32_t syn_cookies;                           /* SYNs a second to a task, or LB_SYN_COOKIES_OFF; 0: the default */
-	uint16_t eject_after, eject_s;                  /* failures in a row, and the first ejection's length; 0: off */
-	uint16_t share;                                 /* of BALANCING_SHARE_ALL */
+	uint32_t affinity_s;                    /* 0: none */
+	uint32_t max_connections;               /* for each task; 0: no limit */
+	uint32_t rate;                          /* new connections a second from one source; 0: no limit */
+	uint32_t syn_cookies;                   /* SYNs a second to a task, or LB_SYN_COOKIES_OFF; 0: the default */
+	uint16_t eject_after, eject_s;          /* failures in a row, and the first ejection's length; 0: off */
+	uint16_t share;                         /* of BALANCING_SHARE_ALL */
 	uint8_t has_share;
 	uint8_t affinity_prefix, rate_prefix; /* 1 to 32 where the option is set */
 	uint8_t scheduler;                    /* enum balancing_scheduler */
@@ -100,8 +100,7 @@ const struct balancing_option *balancing_next(const struct balancing_option *pre
 	for (const struct balancing_option *option = balancing_next(NULL); option; option = balancing_next(option))
 
 /* -EINVAL leaves *to unchanged. The message lists the right values; the caller adds the label, key or flag. */
-int balancing_parse(const struct balancing_option *option, const char *text, struct balancing *to,
-		    struct error *error);
+int balancing_parse(const struct balancing_option *option, const char *text, struct balancing *to, struct error *error);
 /* The same for a label. Labels without the prefix are ignored. The message names the label. */
 int balancing_parse_label(const char *key, const char *value, struct balancing *to, struct error *error);
 /* The same for a node's label. */
@@ -112,8 +111,7 @@ int balancing_check(const struct balancing *options, struct error *error);
 int balancing_check_without_tcp(const struct balancing *options, struct error *error);
 
 /* The value as balancing_parse reads it. False: the option has its default, and text is empty. */
-bool balancing_format(const struct balancing_option *option, const struct balancing *from,
-		      char text[BALANCING_TEXT_SIZE]);
+bool balancing_format(const struct balancing_option *option, const struct balancing *from, char text[BALANCING_TEXT_SIZE]);
 /* All options that are set, as "name=value name=value". */
 enum { BALANCING_LINE_SIZE = 1024 };
 void balancing_format_line(const struct balancing *from, char line[BALANCING_LINE_SIZE]);

@@ -41,7 +41,9 @@ bool outlier_round_end(struct outlier_quota *const *failing, size_t count, uint3
 			q->stage = q->stage == OUTLIER_ASKED ? OUTLIER_HELD : OUTLIER_CLAIMED;
 			taken++;
 		}
-		q->asks_ms = now_ms + (q->stage == OUTLIER_CLAIMED ? 0 : q->stage == OUTLIER_HELD ? OUTLIER_ROUND_MS : random % OUTLIER_ROUND_MS);
+		q->asks_ms = now_ms + (q->stage == OUTLIER_CLAIMED ? 0
+				       : q->stage == OUTLIER_HELD  ? OUTLIER_ROUND_MS
+								   : random % OUTLIER_ROUND_MS);
 	}
 	return taken + tally.claimed <= half;
 }

@@ -61,8 +61,7 @@ void census_add_flow(struct census *census, uint64_t key, uint64_t value, const 
 	if ((settings->flags & LB_SETTINGS_COUNTS) && lb_flow_is_active(key, value))
 		census->counted[task]++;
 	if (settings->affinity_s)
-		renew_binding(env, lb_binding_key(env, port.ring, ring, settings, lb_flow_client(key)), task,
-			      settings->affinity_s);
+		renew_binding(env, lb_binding_key(env, port.ring, ring, settings, lb_flow_client(key)), task, settings->affinity_s);
 }
 
 /* A count that lies between the loads before and after the census confirms the data plane's. */
@@ -73,8 +72,7 @@ static void correct_load(struct census *census, uint32_t task)
 	const int64_t counted = census->counted[task];
 
 	if (counted < low || counted > high)
-		__atomic_fetch_add(&census->env.tables->loads[task], counted - (counted < low ? low : high),
-				   __ATOMIC_RELAXED);
+		__atomic_fetch_add(&census->env.tables->loads[task], counted - (counted < low ? low : high), __ATOMIC_RELAXED);
 }
 
 static void add_bucket(struct census *census, const struct lb_flow_bucket *bucket, bool ipv6)
@@ -94,7 +92,7 @@ static void add_bucket(struct census *census, const struct lb_flow_bucket *bucke
 
 void census_end(struct census *census)
 {
-	FLOW_TABLES_FOR_EACH(census->env.tables, table)
+	FLOW_TABLES_FOR_EACH (census->env.tables, table)
 		for (uint32_t bucket = 0; bucket <= *table.mask; bucket++)
 			add_bucket(census, flow_table_bucket(&table, bucket), table.ipv6);
 	for (uint32_t task = 0; task < LB_TASKS_MAX; task++)

@@ -76,8 +76,8 @@ struct frontend_text frontends_text(const struct lb_tables *tables, const struct
 	struct frontend_text made;
 
 	if (f->address_be)
-		snprintf(made.text, sizeof(made.text), "%s/%s", ip_endpoint_text(frontends_address(tables, f), (uint16_t)f->index).text,
-			 protocol);
+		snprintf(made.text, sizeof(made.text), "%s/%s",
+			 ip_endpoint_text(frontends_address(tables, f), (uint16_t)f->index).text, protocol);
 	else
 		snprintf(made.text, sizeof(made.text), "%u/%s", f->index & 0xffff, protocol);
 	return made;

@@ -7,7 +7,8 @@
 
 enum { DIRECTION_BITS = 32 };
 
-_Static_assert(sizeof(struct policy) == sizeof(int64_t) + sizeof(struct lb_policy_key6) + sizeof(struct lb_selector) + sizeof(uint32_t),
+_Static_assert(sizeof(struct policy) ==
+		   sizeof(int64_t) + sizeof(struct lb_policy_key6) + sizeof(struct lb_selector) + sizeof(uint32_t),
 	       "compared as bytes");
 
 int policies_add(struct policies *all, const struct policy *policy)

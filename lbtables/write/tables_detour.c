@@ -108,8 +108,7 @@ static void move_flow(struct lb_flow *flow, const struct tables_detours *detours
 
 	/* Again if a packet has changed the flow meanwhile. */
 	while ((moved = tables_detoured(detours, old)) != old)
-		if (__atomic_compare_exchange_n(&flow->value, &old, moved, false, __ATOMIC_ACQ_REL,
-						__ATOMIC_ACQUIRE))
+		if (__atomic_compare_exchange_n(&flow->value, &old, moved, false, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE))
 			break;
 }
 
@@ -118,7 +117,7 @@ static void move_flows(const struct tables *t, const struct tables_detours *deto
 {
 	if (t->detour_spilled)
 		t->detour_spilled(t->context, detours);
-	FLOW_TABLES_FOR_EACH(t->l, table)
+	FLOW_TABLES_FOR_EACH (t->l, table)
 		for (uint32_t b = 0; b <= *table.mask; b++)
 			for (int i = 0; i < LB_WAYS; i++)
 				move_flow(&flow_table_bucket(&table, b)->way[i], detours);
@@ -139,7 +138,7 @@ int tables_detour(struct tables *t)
 	const uint64_t digest = err ? 0 : plan(t, holders, detour);
 
 	if (digest && digest != t->detours) {
-		FLOW_TABLES_FOR_EACH(t->l, table)
+		FLOW_TABLES_FOR_EACH (t->l, table)
 			err = err ? err : flow_table_reach(&table, *table.mask + 1);
 		if (!err)
 			move_flows(t, &(struct tables_detours){detour, t->via_last});

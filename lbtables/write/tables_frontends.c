@@ -13,7 +13,7 @@
 #include "lbtables/write/tables_internal.h"
 
 struct entry {
-	uint32_t address; /* in host order */
+	uint32_t address;    /* in host order */
 	struct lb_port port; /* ring 0: the ring that is about to be published */
 };
 
@@ -46,8 +46,7 @@ int tables_frontends_adopt(struct tables *t)
 			t->ports += u.word != 0;
 			continue;
 		}
-		if (!u.list.count || u.list.count > LB_FRONTENDS_MAX ||
-		    extent_mark(&t->access, first, rows_for(u.list.count)))
+		if (!u.list.count || u.list.count > LB_FRONTENDS_MAX || extent_mark(&t->access, first, rows_for(u.list.count)))
 			return -EUCLEAN;
 		err = tables_reach(t, LB_PART_ACCESS, first + rows_for(u.list.count));
 		if (err)
@@ -128,8 +127,7 @@ static int list_take_rows(struct tables *t, struct tables_list *list)
 
 	if (!needs_rows(list))
 		return 0;
-	first = list->count <= LB_FRONTENDS_MAX ? tables_take(t, LB_PART_ACCESS, rows_for(list->count))
-						: EXTENT_NONE;
+	first = list->count <= LB_FRONTENDS_MAX ? tables_take(t, LB_PART_ACCESS, rows_for(list->count)) : EXTENT_NONE;
 	if (first == EXTENT_NONE)
 		return -EMLINK;
 	list->first = first;
@@ -211,8 +209,7 @@ int tables_frontends_prepare(struct tables *t, const struct tables_service *s, s
 	for (uint32_t i = 0; !err && i < s->port_count; i++) {
 		const uint32_t index = s->ports[i].index;
 
-		if ((!tables_address(addresses_of(s, i), 0) && !lb_port_is_list(word_at(t, index).word)) ||
-		    has_list(lists, index))
+		if ((!tables_address(addresses_of(s, i), 0) && !lb_port_is_list(word_at(t, index).word)) || has_list(lists, index))
 			continue;
 		if (!lists->items)
 			lists->items = calloc(s->port_count, sizeof(*lists->items));
@@ -221,8 +218,7 @@ int tables_frontends_prepare(struct tables *t, const struct tables_service *s, s
 	return err;
 }
 
-void tables_frontends_publish(struct tables *t, const struct tables_service *s, struct tables_lists *lists,
-			      uint32_t ring)
+void tables_frontends_publish(struct tables *t, const struct tables_service *s, struct tables_lists *lists, uint32_t ring)
 {
 	tables_ring_hold(t, ring); /* not freed while its ports change hands */
 	for (uint32_t i = 0; i < lists->count; i++)

@@ -43,8 +43,7 @@ struct lb_roster_node *tables_node(const struct tables *t, uint32_t vtep_be)
 {
 	const struct lb_roster roster = roster_read(t);
 
-	return bsearch(&vtep_be, &t->l->backends[roster.first + 1], roster.count,
-		       sizeof(union lb_backend), compare_entry);
+	return bsearch(&vtep_be, &t->l->backends[roster.first + 1], roster.count, sizeof(union lb_backend), compare_entry);
 }
 
 static struct lb_roster_head head_of(union lb_backend *nodes, uint32_t count)
@@ -70,8 +69,7 @@ static bool roster_is_whole(const struct tables *t, struct lb_roster roster)
 {
 	const struct lb_roster_head head = head_of(&t->l->backends[roster.first + 1], roster.count);
 
-	return roster.own < roster.count &&
-	       !memcmp(&head, &t->l->backends[roster.first], sizeof(head));
+	return roster.own < roster.count && !memcmp(&head, &t->l->backends[roster.first], sizeof(head));
 }
 
 int tables_roster_adopt(struct tables *t)
@@ -102,8 +100,8 @@ static int compare_nodes(const void *a, const void *b)
 }
 
 /* This node and the others, in order, each VTEP once. NULL: no memory. */
-static struct tables_node *sort_nodes(uint32_t own_be, const struct tables_node *others,
-				      uint32_t other_count, struct lb_roster *roster)
+static struct tables_node *sort_nodes(uint32_t own_be, const struct tables_node *others, uint32_t other_count,
+				      struct lb_roster *roster)
 {
 	struct tables_node *all = calloc(other_count + 1, sizeof(*all));
 
@@ -159,8 +157,7 @@ static bool is_in_force(const struct tables *t, const struct tables_node *all, s
 		union lb_backend *entry = &t->l->backends[roster.first + 1 + i], now;
 
 		node_make(t, &all[i], &now);
-		if (memcmp(entry->t.ip, now.t.ip, sizeof(now.t.ip)) != 0 ||
-		    entry->t.udp_dst_be != now.t.udp_dst_be ||
+		if (memcmp(entry->t.ip, now.t.ip, sizeof(now.t.ip)) != 0 || entry->t.udp_dst_be != now.t.udp_dst_be ||
 		    entry->t.vxlan_vni_be != now.t.vxlan_vni_be || node_of(entry)->flags != all[i].flags)
 			return false;
 	}
@@ -177,8 +174,7 @@ static int roster_replace(struct tables *t, const struct tables_node *all, struc
 	if (roster.first == EXTENT_NONE)
 		return -ENOSPC;
 	/* Whole units: the writer looks through them for templates. */
-	memset(&t->l->backends[roster.first], 0,
-	       (roster.count / TABLES_BACKEND_UNIT + 1) * sizeof(*nodes) * TABLES_BACKEND_UNIT);
+	memset(&t->l->backends[roster.first], 0, (roster.count / TABLES_BACKEND_UNIT + 1) * sizeof(*nodes) * TABLES_BACKEND_UNIT);
 	nodes = &t->l->backends[roster.first + 1];
 	for (uint32_t i = 0; i < roster.count; i++) {
 		const struct lb_roster_node *before = tables_node(t, all[i].vtep_be);

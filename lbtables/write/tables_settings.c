@@ -9,9 +9,9 @@ enum {
 };
 
 static const uint8_t measures[] = {
-    [BALANCING_RR] = LB_MEASURE_TURN,   [BALANCING_WRR] = LB_MEASURE_TURN, [BALANCING_LC] = LB_MEASURE_OPEN,
-    [BALANCING_WLC] = LB_MEASURE_OPEN,  [BALANCING_SED] = LB_MEASURE_DELAY, [BALANCING_NQ] = LB_MEASURE_IDLE,
-    [BALANCING_TWOS] = LB_MEASURE_TWO,  [BALANCING_FO] = LB_MEASURE_NONE,
+    [BALANCING_RR] = LB_MEASURE_TURN,  [BALANCING_WRR] = LB_MEASURE_TURN,  [BALANCING_LC] = LB_MEASURE_OPEN,
+    [BALANCING_WLC] = LB_MEASURE_OPEN, [BALANCING_SED] = LB_MEASURE_DELAY, [BALANCING_NQ] = LB_MEASURE_IDLE,
+    [BALANCING_TWOS] = LB_MEASURE_TWO, [BALANCING_FO] = LB_MEASURE_NONE,
 };
 
 static uint8_t source_prefix(const struct balancing *options)
@@ -128,8 +128,8 @@ static uint32_t stride_unit(const struct tables_service *service, uint32_t *ligh
 }
 
 /* A reader that meets the list half linked misses a task once, which costs a worse choice or a walk. */
-static void link_locals(union lb_backend *region, const struct tables_service *service,
-			const uint16_t *ordinals, struct lb_settings *s)
+static void link_locals(union lb_backend *region, const struct tables_service *service, const uint16_t *ordinals,
+			struct lb_settings *s)
 {
 	uint32_t lightest;
 	const uint32_t unit = stride_unit(service, &lightest);
@@ -164,8 +164,8 @@ static void write_prefixes6(struct lb_settings6 *entry, const struct balancing *
 	lb_write_once8(&entry->rate_prefix, options->rate_prefix6 ? options->rate_prefix6 : BALANCING_RATE_PREFIX6);
 }
 
-void tables_settings_write(struct tables *t, const struct tables_service *service, uint32_t old_ring,
-			   uint32_t ring, const uint16_t *ordinals)
+void tables_settings_write(struct tables *t, const struct tables_service *service, uint32_t old_ring, uint32_t ring,
+			   const uint16_t *ordinals)
 {
 	union {
 		struct lb_settings settings;

@@ -60,8 +60,10 @@ int main(int argc, char **argv)
 	for (uint32_t i = 0; i < SERVICES6 * SHAPES6 * 2; i++) {
 		const enum shape6 shape = (enum shape6)(i / 2 % SHAPES6);
 		const bool udp = i % 2;
-		const struct talk t = {
-		    CLIENT6, VIP6, (enum service6)(i / 2 / SHAPES6), {.sport = 40000, .payload = 24, .proto = udp ? PROTO_UDP : PROTO_TCP}};
+		const struct talk t = {CLIENT6,
+				       VIP6,
+				       (enum service6)(i / 2 / SHAPES6),
+				       {.sport = 40000, .payload = 24, .proto = udp ? PROTO_UDP : PROTO_TCP}};
 		FILE *file;
 
 		if (shape == SHAPE6_LATER && (udp || t.service > TRANSLATED)) /* later fragments are with their first ones */

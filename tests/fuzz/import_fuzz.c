@@ -14,16 +14,14 @@ static void convert(enum import_format format, const char *bytes, size_t size)
 	const struct import_input input = {format, "fuzz", bytes, size, "main", 1 << 16};
 	char *text, *said;
 	size_t text_size, said_size;
-	FILE *out = open_memstream(&text, &text_size),
-	     *messages = open_memstream(&said, &said_size);
+	FILE *out = open_memstream(&text, &text_size), *messages = open_memstream(&said, &said_size);
 	const int rc = import_convert(&input, out, messages);
 	struct mesh *mesh = NULL;
 	struct error error;
 
 	fclose(out);
 	fclose(messages);
-	if (rc ? text_size || !strstr(said, ": error: ")
-	       : mesh_parse(text, text_size, "fuzz", NULL, NULL, &mesh, &error))
+	if (rc ? text_size || !strstr(said, ": error: ") : mesh_parse(text, text_size, "fuzz", NULL, NULL, &mesh, &error))
 		abort();
 	for (const char *line = said; *line; line = strchr(line, '\n') + 1)
 		if (strncmp(line, "fuzz:", 5))

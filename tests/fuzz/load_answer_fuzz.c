@@ -25,8 +25,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	parse(&whole, data, size, size);
 	parse(&pieces, data, size, 1 + (size_t)(data[0] >> 2));
-	if (whole.state != pieces.state || whole.status != pieces.status ||
-	    whole.closes != pieces.closes || strcmp(whole.id, pieces.id) != 0)
+	if (whole.state != pieces.state || whole.status != pieces.status || whole.closes != pieces.closes ||
+	    strcmp(whole.id, pieces.id) != 0)
 		abort();
 	if (answer_ends(&whole) && (whole.status < 200 || whole.status > 599))
 		abort();

@@ -126,8 +126,8 @@ static void timer_tick(struct server *server)
 		if (!subscriber->ticks_left)
 			continue;
 		subscriber->ticks_left--;
-		sendto(server->udp, server->push, strlen(server->push), 0,
-		       (struct sockaddr *)&subscriber->address, sizeof(subscriber->address));
+		sendto(server->udp, server->push, strlen(server->push), 0, (struct sockaddr *)&subscriber->address,
+		       sizeof(subscriber->address));
 	}
 }
 
@@ -184,12 +184,10 @@ static void server_open(struct server *server, uint16_t port, const char *lock_p
 	gethostname(name, sizeof(name) - 1);
 	snprintf(server->answer, LINE_BYTES_MAX, "%s %lld\n", name, id);
 	snprintf(server->push, LINE_BYTES_MAX, "%s %lld push\n", name, id);
-	snprintf(server->http, LINE_BYTES_MAX,
-		 "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s\n",
+	snprintf(server->http, LINE_BYTES_MAX, "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n%s\n",
 		 strlen(name) + 1, name);
 	server->epoll = checked(epoll_create1(0), "epoll_create1");
-	server->timer =
-	    watch(server, checked(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK), "timerfd_create"));
+	server->timer = watch(server, checked(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK), "timerfd_create"));
 	server->udp = watch(server, socket_bind(server->family, SOCK_DGRAM, port));
 	server->listener = socket_bind(server->family, SOCK_STREAM, port);
 	checked(listen(server->listener, FDS_MAX), "listen");

@@ -35,9 +35,11 @@ static struct slot slot_of(const struct store_view *view, const Fl__Task *task, 
 	struct store_iterator tasks;
 	const Fl__Task *other;
 
-	store_iterate_index(view, STORE_TASKS_BY_INSTANCE, store_instance_key(task->service_id, task->slot, task->node_id, key), &tasks);
+	store_iterate_index(view, STORE_TASKS_BY_INSTANCE, store_instance_key(task->service_id, task->slot, task->node_id, key),
+			    &tasks);
 	while ((other = store_next(&tasks))) {
-		if (other->created_at > slot.newest->created_at || (other->created_at == slot.newest->created_at && other > slot.newest))
+		if (other->created_at > slot.newest->created_at ||
+		    (other->created_at == slot.newest->created_at && other > slot.newest))
 			slot.newest = other;
 		slot.runs |= task_state(other) == FL__TASK_STATE__RUNNING && task_desired(other) <= FL__TASK_STATE__COMPLETE;
 		slot.recent_failures += task_ended_by_itself(other) && now - task_changed_at(other) < RECENT_S * NS_PER_S &&
@@ -48,7 +50,8 @@ static struct slot slot_of(const struct store_view *view, const Fl__Task *task, 
 
 static uint64_t count_missing(const struct slot *slot)
 {
-	return !slot->runs && task_state(slot->newest) < FL__TASK_STATE__RUNNING && task_desired(slot->newest) <= FL__TASK_STATE__COMPLETE;
+	return !slot->runs && task_state(slot->newest) < FL__TASK_STATE__RUNNING &&
+	       task_desired(slot->newest) <= FL__TASK_STATE__COMPLETE;
 }
 
 static uint64_t count_failures(const struct slot *slot)
@@ -88,8 +91,9 @@ static void print_failing(FILE *page, const struct store_view *view, const char 
 		char name[TASK_NAME_SIZE];
 
 		if (task && task->service_name && task_state(task) == FL__TASK_STATE__RUNNING)
-			page_count(page, family, 1, "service", task->service_name, "name", slot_name(task, name), "task_id", task->id, "cause",
-				   failing->ignores ? "ignores" : "refuses", "ejected", failing->ejected ? "true" : "false", NULL);
+			page_count(page, family, 1, "service", task->service_name, "name", slot_name(task, name), "task_id",
+				   task->id, "cause", failing->ignores ? "ignores" : "refuses", "ejected",
+				   failing->ejected ? "true" : "false", NULL);
 	}
 }
 

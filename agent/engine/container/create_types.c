@@ -82,8 +82,7 @@ int create_check_types(const json_t *body, struct error *error)
 
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
 		if (!fits((json_t *)body, fields[i].path, fields[i].type))
-			return error_set(error, -EINVAL, "invalid JSON: %s must be %s",
-					 fields[i].path, names[fields[i].type]);
+			return error_set(error, -EINVAL, "invalid JSON: %s must be %s", fields[i].path, names[fields[i].type]);
 	}
 	return 0;
 }

@@ -42,10 +42,9 @@ static void read_timer(struct job *job, const struct statement *line, uint32_t m
 	if (!statement_takes(job, line, 1, 1))
 		return;
 	value = strtod(text, &end) * 1000 + 0.5;
-	if (!*text || *end || text[strspn(text, "0123456789.")] || value < min_ms ||
-	    value >= CHECK_INTERVAL_MS_MAX + 1)
-		job_error(job, line->place, "%s: \"%.60s\" is not valid; use seconds from %g to %d",
-			  line->words[0], text, min_ms / 1000.0, CHECK_INTERVAL_MS_MAX / 1000);
+	if (!*text || *end || text[strspn(text, "0123456789.")] || value < min_ms || value >= CHECK_INTERVAL_MS_MAX + 1)
+		job_error(job, line->place, "%s: \"%.60s\" is not valid; use seconds from %g to %d", line->words[0], text,
+			  min_ms / 1000.0, CHECK_INTERVAL_MS_MAX / 1000);
 	else
 		*ms = (uint32_t)value;
 }
@@ -68,8 +67,7 @@ bool checker_setting(struct job *job, const struct statement *line, struct check
 }
 
 /* Asks the mesh file's own reader about the key, so that an error has its line. Steals value. */
-static void set(struct checker *checker, const struct statement *line, const char *key,
-		json_t *value)
+static void set(struct checker *checker, const struct statement *line, const char *key, json_t *value)
 {
 	AUTO_JSON json_t *trial = job_need(json_pack("{ss}", "type", checker->kind->type));
 	AUTO_FREE struct check_spec *spec = NULL;
@@ -79,11 +77,9 @@ static void set(struct checker *checker, const struct statement *line, const cha
 	if (!strcmp(checker->kind->type, "command"))
 		json_object_set_new(trial, "command", json_pack("[s]", "/"));
 	if (json_object_set_new(trial, key, value))
-		job_error(checker->job, line->place, "%s is not UTF-8; save the file as UTF-8",
-			  line->words[0]);
+		job_error(checker->job, line->place, "%s is not UTF-8; save the file as UTF-8", line->words[0]);
 	else if (mesh_health_read(&place, NULL, &spec))
-		job_error(checker->job, line->place, "%s",
-			  error.message + (strcmp(key, line->words[0]) ? 0 : strlen(key) + 2));
+		job_error(checker->job, line->place, "%s", error.message + (strcmp(key, line->words[0]) ? 0 : strlen(key) + 2));
 	else
 		json_object_set(checker->keys, key, value);
 }
@@ -105,25 +101,18 @@ static bool read_connection(struct checker *checker, const struct statement *lin
 	struct rule_endpoint at = checker->server;
 
 	if (statement_is(line, "connect_ip")) {
-		if (statement_takes(job, line, 1, 1) &&
-		    rules_address(job, line->place, line->words[1], &at.address) &&
+		if (statement_takes(job, line, 1, 1) && rules_address(job, line->place, line->words[1], &at.address) &&
 		    !ip_address_equals(at.address, checker->server.address))
-			set(checker, line, "address",
-			    json_string(ip_address_text(at.address).text));
+			set(checker, line, "address", json_string(ip_address_text(at.address).text));
 	} else if (statement_is(line, "connect_port")) {
-		if (statement_takes(job, line, 1, 1) &&
-		    rules_port(job, line->place, line->words[1], &at.port))
+		if (statement_takes(job, line, 1, 1) && rules_port(job, line->place, line->words[1], &at.port))
 			set(checker, line, "port", json_integer(at.port));
 	} else if (statement_is(line, "bindto bind_port bind_if fwmark")) {
-		refuse(checker, line,
-		       "remove it, and the check follows the node's route to the server");
+		refuse(checker, line, "remove it, and the check follows the node's route to the server");
 	} else if (statement_is(line, "nb_get_retry")) {
-		job_note(
-		    job, line->place,
-		    "nb_get_retry is left out: keepalived reads it only in HTTP_GET and SSL_GET");
+		job_note(job, line->place, "nb_get_retry is left out: keepalived reads it only in HTTP_GET and SSL_GET");
 	} else {
-		return statement_is(line, "log_all_failures") ||
-		       checker_setting(job, line, &checker->settings);
+		return statement_is(line, "log_all_failures") || checker_setting(job, line, &checker->settings);
 	}
 	return true;
 }
@@ -135,11 +124,9 @@ static void read_statuses(struct checker *checker, const struct statement *line)
 	if (!statement_takes(checker->job, line, 1, IMPORT_WORDS_MAX))
 		return;
 	for (const char *const *word = line->words + 1; *word; word++)
-		json_array_append_new(list, (*word)[strspn(*word, "0123456789")]
-						? json_string(*word) ?: json_null()
-						: json_integer(strtol(*word, NULL, 10)));
-	set(checker, line, "status",
-	    json_incref(line->count == 2 ? json_array_get(list, 0) : list));
+		json_array_append_new(list, (*word)[strspn(*word, "0123456789")] ? json_string(*word) ?: json_null()
+										 : json_integer(strtol(*word, NULL, 10)));
+	set(checker, line, "status", json_incref(line->count == 2 ? json_array_get(list, 0) : list));
 }
 
 static void read_url(struct checker *checker, const struct statement *block)
@@ -150,16 +137,12 @@ static void read_url(struct checker *checker, const struct statement *block)
 	set(checker, block, "status", json_string("200-299"));
 	STATEMENTS_FOR_EACH (line, block) {
 		if (statement_is(line, "path regex virtualhost"))
-			set_text(checker, line,
-				 statement_is(line, "virtualhost") ? "host" : line->words[0]);
+			set_text(checker, line, statement_is(line, "virtualhost") ? "host" : line->words[0]);
 		else if (statement_is(line, "status_code"))
 			read_statuses(checker, line);
 		else if (statement_is(line, "digest"))
-			refuse(checker, line,
-			       "check status_code, or a text of the page with regex");
-		else if (statement_is(
-			     line,
-			     "regex_no_match regex_options regex_min_offset regex_max_offset"))
+			refuse(checker, line, "check status_code, or a text of the page with regex");
+		else if (statement_is(line, "regex_no_match regex_options regex_min_offset regex_max_offset"))
 			refuse(checker, line, "put it into the regex, such as (?i) for caseless");
 		else if (!statement_is(line, "regex_stack tls_compliant"))
 			statement_unknown(checker->job, line, block);
@@ -171,8 +154,7 @@ static bool read_http(struct checker *checker, const struct statement *line)
 	if (statement_is(line, "url"))
 		read_url(checker, line);
 	else if (statement_is(line, "nb_get_retry"))
-		statement_number(checker->job, line, 0, CHECK_STREAK_MAX - 1,
-				 &checker->settings.retry);
+		statement_number(checker->job, line, 0, CHECK_STREAK_MAX - 1, &checker->settings.retry);
 	else if (statement_is(line, "sni_name"))
 		refuse(checker, line, "use virtualhost, which sets both Host and SNI");
 	else
@@ -244,8 +226,7 @@ static void read_command(struct checker *checker, const struct statement *line)
 
 		for (; *at && (quote || !strchr(TEXT_BLANKS, *at)); at++) {
 			if (*at == '\\' && isalnum((unsigned char)at[1]))
-				job_error(checker->job, line->place,
-					  "the escape \\%c is not supported; move it into a script",
+				job_error(checker->job, line->place, "the escape \\%c is not supported; move it into a script",
 					  at[1]);
 			/* keepalived 1.2 gave the command to a shell, and later releases do not. */
 			if (!quote && strchr("<>|;`", *at))
@@ -275,8 +256,7 @@ static bool read_misc(struct checker *checker, const struct statement *line)
 	} else if (statement_is(line, "user")) {
 		checker->settings.user = line;
 	} else if (statement_is(line, "misc_dynamic")) {
-		refuse(checker, line,
-		       "let the script exit with 0 or 1, and set weights with fairlead weight");
+		refuse(checker, line, "let the script exit with 0 or 1, and set weights with fairlead weight");
 	} else {
 		return false;
 	}
@@ -325,8 +305,7 @@ static void set_implied(struct checker *checker, const struct statement *block)
 {
 	const struct kind *kind = checker->kind;
 
-	if (kind->read == read_http && checker->settings.host &&
-	    !json_object_get(checker->keys, "host"))
+	if (kind->read == read_http && checker->settings.host && !json_object_get(checker->keys, "host"))
 		set_text(checker, checker->settings.host, "host");
 	if (kind->read == read_misc)
 		set_user(checker);
@@ -347,27 +326,23 @@ static json_t *timing(const struct checker *checker)
 {
 	const struct checker_settings *from = &checker->settings;
 	const uint32_t timeout_ms = from->timeout_ms ?: from->interval_ms;
-	const uint32_t interval_ms =
-	    from->interval_ms > timeout_ms ? from->interval_ms : timeout_ms;
+	const uint32_t interval_ms = from->interval_ms > timeout_ms ? from->interval_ms : timeout_ms;
 	const uint32_t retry = from->retry == BY_TYPE ? checker->kind->retry : from->retry;
-	const uint32_t delay_ms = from->retry_delay_ms == BY_TYPE
-				      ? checker->kind->retry_delay_ms ?: from->interval_ms
-				      : from->retry_delay_ms;
+	const uint32_t delay_ms =
+	    from->retry_delay_ms == BY_TYPE ? checker->kind->retry_delay_ms ?: from->interval_ms : from->retry_delay_ms;
 	const uint32_t before_ms = from->interval_ms + retry * delay_ms;
 	const uint32_t now_ms = (retry + 1) * interval_ms;
 
 	if (interval_ms != from->interval_ms)
-		job_note(checker->job, from->service,
-			 "the interval becomes %g s, because it cannot be shorter than the timeout",
+		job_note(checker->job, from->service, "the interval becomes %g s, because it cannot be shorter than the timeout",
 			 interval_ms / 1000.0);
 	else if (now_ms != before_ms)
-		job_note(
-		    checker->job, from->service,
-		    "retries come at the interval, so a failed server is out within %g s instead "
-		    "of %g s; adjust \"interval\" or \"fall\"",
-		    now_ms / 1000.0, before_ms / 1000.0);
-	return json_pack("{so so si si}", "interval", duration(interval_ms), "timeout",
-			 duration(timeout_ms), "rise", 1, "fall", (int)retry + 1);
+		job_note(checker->job, from->service,
+			 "retries come at the interval, so a failed server is out within %g s instead "
+			 "of %g s; adjust \"interval\" or \"fall\"",
+			 now_ms / 1000.0, before_ms / 1000.0);
+	return json_pack("{so so si si}", "interval", duration(interval_ms), "timeout", duration(timeout_ms), "rise", 1, "fall",
+			 (int)retry + 1);
 }
 
 static json_t *read_checker(struct checker *checker, const struct statement *block)
@@ -378,18 +353,14 @@ static json_t *read_checker(struct checker *checker, const struct statement *blo
 	if (kind->read == read_misc)
 		checker->settings.timeout_ms = 0;
 	STATEMENTS_FOR_EACH (line, block) {
-		if (kind->required && statement_is(line, kind->required) &&
-		    checker->required_lines++)
-			job_error(
-			    checker->job, line->place,
-			    "a check has one %s; keep one, or check all in a MISC_CHECK script",
-			    kind->required);
+		if (kind->required && statement_is(line, kind->required) && checker->required_lines++)
+			job_error(checker->job, line->place, "a check has one %s; keep one, or check all in a MISC_CHECK script",
+				  kind->required);
 		if (!(kind->read && kind->read(checker, line)) && !read_connection(checker, line))
 			statement_unknown(checker->job, line, block);
 	}
 	if (kind->required && !checker->required_lines)
-		job_error(checker->job, block->place, "%s has no %s; add one", kind->keyword,
-			  kind->required);
+		job_error(checker->job, block->place, "%s has no %s; add one", kind->keyword, kind->required);
 	set_implied(checker, block);
 	check = job_keep(checker->job, json_pack("{ss}", "type", kind->type));
 	json_object_update(check, checker->keys);
@@ -419,8 +390,7 @@ json_t *checker_read(struct job *job, const struct statement *block, struct rule
 				  "script");
 		checker.keys = keys = job_need(json_object());
 		/* A TCP_CHECK without braces is valid. */
-		if (line->has_block ? statement_opens(job, line, 0, 0)
-				    : statement_takes(job, line, 0, 0))
+		if (line->has_block ? statement_opens(job, line, 0, 0) : statement_takes(job, line, 0, 0))
 			check = read_checker(&checker, line);
 	}
 	return job->errors == errors ? check : NULL;

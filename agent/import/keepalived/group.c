@@ -72,8 +72,7 @@ static bool read_range(struct job *job, const struct statement *line, number128 
 	} else if (separator && !read_range_end(job, line->place, address, end, last)) {
 		return false;
 	}
-	return *first <= *last ||
-	       job_error(job, line->place, "the range ends before it starts; swap its ends");
+	return *first <= *last || job_error(job, line->place, "the range ends before it starts; swap its ends");
 }
 
 void keepalived_group_read(struct job *job, json_t *groups, const struct statement *block)
@@ -85,8 +84,7 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 		return;
 	if (json_object_get(groups, block->words[1]) || !block->children)
 		job_error(job, block->place, "the group %.60s %s", block->words[1],
-			  block->children ? "is defined twice; rename one"
-					  : "is empty; add an address");
+			  block->children ? "is defined twice; rename one" : "is empty; add an address");
 	ports = job_keep(job, json_object());
 	json_object_set_nocheck(groups, block->words[1], ports);
 	STATEMENTS_FOR_EACH (line, block) {
@@ -103,8 +101,7 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 		    !rules_published_port(job, line->place, port))
 			continue;
 		if (last - first >= IMPORT_GROUP_FRONTENDS_MAX - count) {
-			job_error(job, line->place,
-				  "a group has at most %d addresses; narrow the range",
+			job_error(job, line->place, "a group has at most %d addresses; narrow the range",
 				  IMPORT_GROUP_FRONTENDS_MAX);
 			return;
 		}
@@ -113,7 +110,8 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 		if (!json_object_get(ports, key))
 			json_object_set_new(ports, key, json_array());
 		for (size_t i = 0; i <= last - first && job_spend(job, line->place, 4 * IMPORT_STEP_BYTES); i++)
-			json_array_append_new(json_object_get(ports, key), json_string(ip_address_text(address_of(first + i)).text));
+			json_array_append_new(json_object_get(ports, key),
+					      json_string(ip_address_text(address_of(first + i)).text));
 	}
 }
 
@@ -128,8 +126,7 @@ uint8_t keepalived_group_families(const json_t *groups, const char *name)
 	return families;
 }
 
-void keepalived_group_add(struct rules *rules, const json_t *groups, const char *name,
-			  const struct rule_service *service)
+void keepalived_group_add(struct rules *rules, const json_t *groups, const char *name, const struct rule_service *service)
 {
 	json_t *ports = json_object_get(groups, name), *addresses, *address;
 	struct rule_service part = *service;
@@ -137,15 +134,13 @@ void keepalived_group_add(struct rules *rules, const json_t *groups, const char 
 	size_t i;
 
 	if (!ports)
-		job_error(rules->job, service->place,
-			  "there is no virtual_server_group \"%.60s\"; define or include it", name);
+		job_error(rules->job, service->place, "there is no virtual_server_group \"%.60s\"; define or include it", name);
 	json_object_foreach (ports, port, addresses) {
 		part.port = (uint16_t)strtoul(port, NULL, 10);
 		part.address_count = 0;
 		json_array_foreach (addresses, i, address) {
 			ip_address_parse(json_string_value(address), &part.addresses[part.address_count++]);
-			if (part.address_count == BALANCING_ADDRESSES_MAX ||
-			    i + 1 == json_array_size(addresses)) {
+			if (part.address_count == BALANCING_ADDRESSES_MAX || i + 1 == json_array_size(addresses)) {
 				rules_add(rules, &part);
 				part.address_count = 0;
 			}

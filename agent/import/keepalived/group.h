@@ -11,6 +11,5 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 uint8_t keepalived_group_families(const json_t *groups, const char *name);
 
 /* Adds copies of the service: one for each port and family of the group, with as many addresses as fit. */
-void keepalived_group_add(struct rules *rules, const json_t *groups, const char *name,
-			  const struct rule_service *service);
+void keepalived_group_add(struct rules *rules, const json_t *groups, const char *name, const struct rule_service *service);
 #endif

@@ -43,11 +43,9 @@ static void read_method(struct job *job, const struct statement *line, struct ru
 		return;
 	}
 	if (strcmp(method, "TUN")) {
-		job_error(job, line->place, "%s: \"%.60s\" is not valid; use NAT, DR or TUN%s",
-			  line->words[0], method,
-			  text_among(method, "FNAT FULLNAT")
-			      ? ", and then set \"forward\": \"fullnat\" in the mesh file"
-			      : ", in capitals");
+		job_error(job, line->place, "%s: \"%.60s\" is not valid; use NAT, DR or TUN%s", line->words[0], method,
+			  text_among(method, "FNAT FULLNAT") ? ", and then set \"forward\": \"fullnat\" in the mesh file"
+							     : ", in capitals");
 		return;
 	}
 	for (const char *const *word = line->words + 2; *word; word++) {
@@ -58,9 +56,7 @@ static void read_method(struct job *job, const struct statement *line, struct ru
 		else if (text_among(*word, "nocsum csum remcsum"))
 			checksum = **word != 'n';
 		else
-			job_error(job, line->place,
-				  "\"%.60s\" is not valid; write TUN, or TUN type gue port NUMBER",
-				  *word);
+			job_error(job, line->place, "\"%.60s\" is not valid; write TUN, or TUN type gue port NUMBER", *word);
 	}
 	rules_tunnel(job, line->place, type, port, checksum, to);
 }
@@ -91,12 +87,10 @@ static bool read_endpoint(struct job *job, const struct statement *line, struct 
 	       (!line->words[2] || rules_port(job, line->place, line->words[2], &at->port));
 }
 
-static void read_real_server(struct job *job, const struct statement *block,
-			     struct inherited settings, struct rule_server **list)
+static void read_real_server(struct job *job, const struct statement *block, struct inherited settings, struct rule_server **list)
 {
 	struct rule_server server = {.place = block->place};
-	const bool valid =
-	    statement_opens(job, block, 1, 2) && read_endpoint(job, block, &server.at);
+	const bool valid = statement_opens(job, block, 1, 2) && read_endpoint(job, block, &server.at);
 	uint32_t lower = 0;
 
 	STATEMENTS_FOR_EACH (line, block) {
@@ -123,8 +117,7 @@ static bool read_option(struct job *job, const struct statement *line, uint8_t f
 	if (statement_is(line, "lb_algo lvs_sched")) {
 		if (statement_takes(job, line, 1, 1))
 			rules_scheduler(job, line->place, value, to);
-	} else if (statement_is(line,
-				"sh-port sh-fallback mh-port mh-fallback flag-1 flag-2 flag-3")) {
+	} else if (statement_is(line, "sh-port sh-fallback mh-port mh-fallback flag-1 flag-2 flag-3")) {
 		if (statement_takes(job, line, 0, 0))
 			rules_scheduler_flag(job, line->place, line->words[0], to);
 	} else if (statement_is(line, "persistence_timeout")) {
@@ -134,8 +127,7 @@ static bool read_option(struct job *job, const struct statement *line, uint8_t f
 		if (statement_takes(job, line, 1, 1) && rules_netmask(job, line->place, value, families, to))
 			to->persistence_s = to->persistence_s ?: RULES_PERSISTENCE_DEFAULT_S;
 	} else if (statement_is(line, "ops persistence_engine")) {
-		rules_refuse(job, line->place,
-			     statement_is(line, "ops") ? RULE_ONE_PACKET : RULE_ENGINE);
+		rules_refuse(job, line->place, statement_is(line, "ops") ? RULE_ONE_PACKET : RULE_ENGINE);
 	} else {
 		return false;
 	}
@@ -148,26 +140,23 @@ static bool read_unused(struct job *job, const struct statement *line)
 	uint32_t number = 0;
 
 	if (statement_is(line, "quorum hysteresis")) {
-		if (statement_number(job, line, 0, UINT32_MAX, &number) &&
-		    number > (statement_is(line, "quorum") ? 1 : 0))
+		if (statement_number(job, line, 0, UINT32_MAX, &number) && number > (statement_is(line, "quorum") ? 1 : 0))
 			job_error(job, line->place,
 				  "%s is not supported; remove it, and the sorry server takes over "
 				  "when no other server is left",
 				  line->words[0]);
 	} else if (statement_is(line, "nat_mask net_mask")) {
-		job_note(job, line->place, "%s is left out: keepalived ignores it too",
-			 line->words[0]);
+		job_note(job, line->place, "%s is left out: keepalived ignores it too", line->words[0]);
 	} else if (statement_is(line, "ha_suspend")) {
-		job_note(job, line->place,
-			 "ha_suspend is left out: standby nodes check servers too");
+		job_note(job, line->place, "ha_suspend is left out: standby nodes check servers too");
 	} else {
 		return statement_is(line, "omega hashed sorry_server_inhibit");
 	}
 	return true;
 }
 
-static void read_protocol(struct job *job, const struct statement *block,
-			  const struct statement *line, struct rule_service *service)
+static void read_protocol(struct job *job, const struct statement *block, const struct statement *line,
+			  struct rule_service *service)
 {
 	if (!line) {
 		job_error(job, block->place,
@@ -178,15 +167,13 @@ static void read_protocol(struct job *job, const struct statement *block,
 		if (!strcasecmp(line->words[1], "SCTP"))
 			rules_refuse(job, line->place, RULE_SCTP);
 		else if (!service->udp && strcasecmp(line->words[1], "TCP"))
-			job_error(job, line->place,
-				  "protocol: \"%.60s\" is not valid; use TCP or UDP",
-				  line->words[1]);
+			job_error(job, line->place, "protocol: \"%.60s\" is not valid; use TCP or UDP", line->words[1]);
 	}
 }
 
 /* Settings come first, because they apply to the servers above them too. */
-static void read_servers(struct job *job, const struct statement *block,
-			 const struct inherited *settings, struct rule_server **list)
+static void read_servers(struct job *job, const struct statement *block, const struct inherited *settings,
+			 struct rule_server **list)
 {
 	struct rule_server sorry = {.forward = settings->forward, .weight = 1, .backup = true};
 
@@ -232,8 +219,7 @@ static void check_family(struct job *job, const struct statement *line, uint8_t 
 
 static void read_virtual_server(const struct reader *reader, const struct statement *block)
 {
-	struct inherited settings = {
-	    .weight = 1, .checker = checker_defaults(block->place, reader->script_user)};
+	struct inherited settings = {.weight = 1, .checker = checker_defaults(block->place, reader->script_user)};
 	struct rule_service service = {.place = block->place, .address_count = 1};
 	const struct statement *protocol = NULL;
 	struct job *job = reader->job;
@@ -260,10 +246,8 @@ static void read_virtual_server(const struct reader *reader, const struct statem
 	}
 	read_protocol(job, block, protocol, &service);
 	if (!strcmp(block->words[1], "group")) {
-		keepalived_group_add(reader->rules, reader->groups, block->words[2] ?: "",
-				     &service);
-	} else if (read_endpoint(job, block, &at) &&
-		   rules_published_port(job, block->place, at.port)) {
+		keepalived_group_add(reader->rules, reader->groups, block->words[2] ?: "", &service);
+	} else if (read_endpoint(job, block, &at) && rules_published_port(job, block->place, at.port)) {
 		service.addresses[0] = at.address;
 		service.port = at.port;
 		rules_add(reader->rules, &service);
@@ -278,16 +262,12 @@ static void read_timeouts(struct rules *rules, const struct statement *line)
 		const char *name = line->words[i];
 
 		if (text_among(name, "tcp udp"))
-			rules_number(rules->job, line->place, name, line->words[i + 1] ?: "", 0,
-				     INT32_MAX,
+			rules_number(rules->job, line->place, name, line->words[i + 1] ?: "", 0, INT32_MAX,
 				     *name == 't' ? &rules->tcp_timeout_s : &rules->udp_timeout_s);
 		else if (!strcmp(name, "tcpfin"))
-			job_note(rules->job, line->place,
-				 "the timeout after a FIN is fixed in Fairlead");
+			job_note(rules->job, line->place, "the timeout after a FIN is fixed in Fairlead");
 		else
-			job_error(rules->job, line->place,
-				  "lvs_timeouts: \"%.60s\" is not valid; use tcp, tcpfin or udp",
-				  name);
+			job_error(rules->job, line->place, "lvs_timeouts: \"%.60s\" is not valid; use tcp, tcpfin or udp", name);
 	}
 }
 
@@ -296,9 +276,8 @@ static void refuse_hidden(struct job *job, const struct statement *block)
 {
 	STATEMENTS_FOR_EACH (line, block) {
 		if (statement_is(line, "virtual_server virtual_server_group real_server"))
-			job_error(job, line->place,
-				  "%s is inside %.60s; add the } that is missing before it",
-				  line->words[0], block->words[0]);
+			job_error(job, line->place, "%s is inside %.60s; add the } that is missing before it", line->words[0],
+				  block->words[0]);
 		else
 			refuse_hidden(job, line);
 	}

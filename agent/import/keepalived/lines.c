@@ -60,8 +60,7 @@ static bool descend(struct lines *lines, size_t bytes)
 static bool append(struct lines *lines, struct buffer *to, const char *text, size_t length)
 {
 	if (length >= sizeof(to->text) - to->used)
-		return job_error(lines->job, lines->place,
-				 "the line grows beyond %d bytes; shorten its parameters",
+		return job_error(lines->job, lines->place, "the line grows beyond %d bytes; shorten its parameters",
 				 IMPORT_LINE_SIZE - 1);
 	memcpy(to->text + to->used, text, length);
 	to->used += length;
@@ -73,16 +72,14 @@ static size_t name_length(const char *text)
 {
 	size_t length = 0;
 
-	while (isalpha((unsigned char)text[length]) || text[length] == '_' ||
-	       (length && isdigit((unsigned char)text[length])))
+	while (isalpha((unsigned char)text[length]) || text[length] == '_' || (length && isdigit((unsigned char)text[length])))
 		length++;
 	return length;
 }
 
 static void define(struct lines *lines, const char *name, size_t length, const char *value)
 {
-	json_object_setn_new_nocheck(lines->parameters, name, length,
-				     job_need(json_string_nocheck(value)));
+	json_object_setn_new_nocheck(lines->parameters, name, length, job_need(json_string_nocheck(value)));
 }
 
 static bool is_definition(const char *line)
@@ -119,8 +116,7 @@ static bool substitute(struct lines *lines, const char *text, struct buffer *to)
 		const char *value = take_parameter(lines, &text);
 
 		if (value && strchr(value, '\n'))
-			ok = job_error(lines->job, lines->place,
-				       "a parameter of several lines must stand alone on its line");
+			ok = job_error(lines->job, lines->place, "a parameter of several lines must stand alone on its line");
 		else
 			ok = value ? substitute(lines, value, to) : append(lines, to, text++, 1);
 	}
@@ -136,15 +132,12 @@ static void include_file(struct lines *lines, const char *path)
 	struct text text;
 
 	if (stat(path, &identity) || !S_ISREG(identity.st_mode)) {
-		job_error(lines->job, lines->place, "%s is not a regular file; correct the include",
-			  path);
+		job_error(lines->job, lines->place, "%s is not a regular file; correct the include", path);
 		return;
 	}
 	for (const struct open_file *file = lines->file; file; file = file->includer)
-		if (file->identity.st_dev == identity.st_dev &&
-		    file->identity.st_ino == identity.st_ino) {
-			job_error(lines->job, lines->place,
-				  "%s would include itself; remove the line, or narrow its pattern",
+		if (file->identity.st_dev == identity.st_dev && file->identity.st_ino == identity.st_ino) {
+			job_error(lines->job, lines->place, "%s would include itself; remove the line, or narrow its pattern",
 				  path);
 			return;
 		}
@@ -168,8 +161,7 @@ static bool full_pattern(struct lines *lines, const char *pattern, struct buffer
 
 	if (*pattern != '/' && strcmp(folder, ".")) {
 		for (const char *at = folder; *at; at++)
-			if ((strchr("*?[]{}\\", *at) && !append(lines, to, "\\", 1)) ||
-			    !append(lines, to, at, 1))
+			if ((strchr("*?[]{}\\", *at) && !append(lines, to, "\\", 1)) || !append(lines, to, at, 1))
 				return false;
 		if (!append(lines, to, "/", 1))
 			return false;
@@ -185,24 +177,19 @@ static void include(struct lines *lines, const char *keyword, char *pattern)
 
 	if (*pattern == '"' && strchr(pattern + 1, '"'))
 		*strchr(++pattern, '"') = 0;
-	if (lines->input->bytes || !*pattern || count_of(pattern, '{') > 4 ||
-	    count_of(pattern, ',') > 32) {
-		job_error(lines->job, lines->place, "cannot include \"%.200s\"; name a file",
-			  pattern);
+	if (lines->input->bytes || !*pattern || count_of(pattern, '{') > 4 || count_of(pattern, ',') > 32) {
+		job_error(lines->job, lines->place, "cannot include \"%.200s\"; name a file", pattern);
 		return;
 	}
-	if (!job_spend(lines->job, lines->place, IMPORT_FILE_BYTES) ||
-	    !full_pattern(lines, pattern, &full))
+	if (!job_spend(lines->job, lines->place, IMPORT_FILE_BYTES) || !full_pattern(lines, pattern, &full))
 		return;
 	rc = glob(full.text, GLOB_BRACE | GLOB_MARK | GLOB_ERR, NULL, &found);
 	if (rc == GLOB_ABORTED && errno != ENOENT && errno != ENOTDIR)
-		job_error(lines->job, lines->place, "cannot search %.400s: %s", full.text,
-			  strerror(errno));
+		job_error(lines->job, lines->place, "cannot search %.400s: %s", full.text, strerror(errno));
 	else if (rc && strpbrk(pattern, "*?[") && !text_among(keyword, "includew includea"))
 		job_note(lines->job, lines->place, "no file matches %.400s", full.text);
 	else if (rc)
-		job_error(lines->job, lines->place,
-			  "no file matches %.400s; copy it there, or remove the line", full.text);
+		job_error(lines->job, lines->place, "no file matches %.400s; copy it there, or remove the line", full.text);
 	for (size_t i = 0; !rc && i < found.gl_pathc && !lines->job->stopped; i++)
 		if (found.gl_pathv[i][strlen(found.gl_pathv[i]) - 1] != '/')
 			include_file(lines, found.gl_pathv[i]);
@@ -232,8 +219,7 @@ static size_t split_items(char *list, char *items[IMPORT_LINE_SIZE / 8])
 }
 
 /* ~SEQ(NAME, [START, [STEP,]] END) */
-static bool run_sequence(struct lines *lines, char **items, size_t count, bool hex,
-			 const char *body)
+static bool run_sequence(struct lines *lines, char **items, size_t count, bool hex, const char *body)
 {
 	long numbers[3] = {0}, start, step, end;
 
@@ -262,8 +248,7 @@ static bool run_sequence(struct lines *lines, char **items, size_t count, bool h
 }
 
 /* ~LST(NAME, VALUE...), or ~LST({NAME, NAME}, {VALUE, VALUE}...) */
-static bool run_list(struct lines *lines, char **items, size_t count, size_t width,
-		     const char *body)
+static bool run_list(struct lines *lines, char **items, size_t count, size_t width, const char *body)
 {
 	if (count < 2 * width || count % width)
 		return false;
@@ -278,8 +263,7 @@ static bool run_list(struct lines *lines, char **items, size_t count, size_t wid
 static bool run_loop(struct lines *lines, const char *line)
 {
 	const char *open = strchr(line, '('), *close = open ? strchr(open, ')') : NULL;
-	AUTO_FREE char *raw =
-	    close ? job_need(strndup(open + 1, (size_t)(close - open - 1))) : NULL;
+	AUTO_FREE char *raw = close ? job_need(strndup(open + 1, (size_t)(close - open - 1))) : NULL;
 	char *items[IMPORT_LINE_SIZE / 8];
 	struct buffer list = {0};
 	size_t width = 1;
@@ -287,13 +271,11 @@ static bool run_loop(struct lines *lines, const char *line)
 	if (!raw || !substitute(lines, raw, &list))
 		return false;
 	if (!strncmp(line, "~SEQ(", 5) || !strncmp(line, "~SEQx(", 6))
-		return run_sequence(lines, items, split_items(list.text, items), line[4] == 'x',
-				    close + 1);
+		return run_sequence(lines, items, split_items(list.text, items), line[4] == 'x', close + 1);
 	if (list.text[strspn(list.text, TEXT_BLANKS)] == '{')
 		for (const char *at = list.text; *at && *at != '}'; at++)
 			width += *at == ',';
-	return !strncmp(line, "~LST(", 5) &&
-	       run_list(lines, items, split_items(list.text, items), width, close + 1);
+	return !strncmp(line, "~LST(", 5) && run_list(lines, items, split_items(list.text, items), width, close + 1);
 }
 
 /* -- lines ------------------------------------------------------------------------------------ */
@@ -306,9 +288,7 @@ static const char *after_condition(struct lines *lines, const char *line)
 	const size_t length = strcspn(id, TEXT_BLANKS "\n");
 
 	if (!lines->id_noted)
-		job_note(lines->job, lines->place,
-			 "conditional lines are read for \"%.100s\"; --config-id selects another",
-			 own);
+		job_note(lines->job, lines->place, "conditional lines are read for \"%.100s\"; --config-id selects another", own);
 	lines->id_noted = true;
 	return (length == strlen(own) && !memcmp(id, own, length)) != negated ? id + length : NULL;
 }
@@ -338,8 +318,7 @@ static void process_plain(struct lines *lines, const char *line)
 	length = strcspn(start, TEXT_BLANKS);
 	if (*start == '@' || *start == '~') {
 		process(lines, start);
-	} else if (!strncmp(start, "include", 7) &&
-		   (length == 7 || (length == 8 && strchr("rmwba", start[7])))) {
+	} else if (!strncmp(start, "include", 7) && (length == 7 || (length == 8 && strchr("rmwba", start[7])))) {
 		rest = start + length + strspn(start + length, TEXT_BLANKS);
 		start[length] = 0;
 		include(lines, start, rest);
@@ -366,8 +345,7 @@ static void process(struct lines *lines, const char *line)
 			job_error(lines->job, lines->place,
 				  "the loop is not valid; write ~SEQ(NAME, START, STEP, END) or "
 				  "~LST(NAME, VALUE, ...)");
-	} else if (*line && (value = take_parameter(lines, &rest)) &&
-		   !rest[strspn(rest, TEXT_BLANKS)]) {
+	} else if (*line && (value = take_parameter(lines, &rest)) && !rest[strspn(rest, TEXT_BLANKS)]) {
 		process_each(lines, value);
 	} else if (*line) {
 		process_plain(lines, line);
@@ -419,8 +397,7 @@ static void process_file(struct lines *lines, struct text *text, const char *pat
 }
 
 void keepalived_lines(struct text *text, const struct import_input *input,
-		      void (*take)(void *context, struct place place, const char *line),
-		      void *context)
+		      void (*take)(void *context, struct place place, const char *line), void *context)
 {
 	struct lines lines = {.job = text->job, .input = input, .take = take, .context = context};
 

@@ -7,6 +7,5 @@
 
 /* Calls take for each line that results. A line of a parameter has the place of its use. */
 void keepalived_lines(struct text *text, const struct import_input *input,
-		      void (*take)(void *context, struct place place, const char *line),
-		      void *context);
+		      void (*take)(void *context, struct place place, const char *line), void *context);
 #endif

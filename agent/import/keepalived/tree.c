@@ -82,8 +82,7 @@ static const char *take_word(struct builder *builder, struct place place, const 
 		end += *end == '\\' && end[1] ? 2 : 1;
 	builder->open_quote = quoted && !*end;
 	if (builder->count < IMPORT_WORDS_MAX)
-		builder->words[builder->count++] =
-		    job_copy(builder->job, start, (size_t)(end - start));
+		builder->words[builder->count++] = job_copy(builder->job, start, (size_t)(end - start));
 	else
 		job_error(builder->job, place, "too many words; write one keyword on each line");
 	return end + (quoted && *end);
@@ -93,8 +92,7 @@ static void take_line(void *context, struct place place, const char *at)
 {
 	struct builder *builder = context;
 
-	while (*(at += strspn(at, TEXT_BLANKS)) &&
-	       job_spend(builder->job, place, IMPORT_STEP_BYTES)) {
+	while (*(at += strspn(at, TEXT_BLANKS)) && job_spend(builder->job, place, IMPORT_STEP_BYTES)) {
 		if (*at != '{' && *at != '}') {
 			at = take_word(builder, place, at);
 			continue;
@@ -119,51 +117,43 @@ const struct statement *keepalived_tree(struct text *text, const struct import_i
 	keepalived_lines(text, input, take_line, &builder);
 	for (const struct level *level = builder.level; level > builder.levels; level--)
 		if (level->block->count)
-			job_error(text->job, level->block->place,
-				  "the block of %.60s is not closed; add a }",
+			job_error(text->job, level->block->place, "the block of %.60s is not closed; add a }",
 				  level->block->words[0]);
 	return root;
 }
 
-static bool has_arguments(struct job *job, const struct statement *statement, size_t min,
-			  size_t max)
+static bool has_arguments(struct job *job, const struct statement *statement, size_t min, size_t max)
 {
 	if (statement->open_quote)
 		return job_error(job, statement->place, "a quote is not closed; add a \"");
 	if (statement->count - 1 < min)
-		return job_error(job, statement->place, "%.60s needs a value; add it",
-				 statement->words[0]);
+		return job_error(job, statement->place, "%.60s needs a value; add it", statement->words[0]);
 	if (statement->count - 1 > max)
-		return job_error(
-		    job, statement->place,
-		    "%.60s does not take \"%.60s\"; write one keyword on each line, and "
-		    "quote a value that has blanks",
-		    statement->words[0], statement->words[max + 1]);
+		return job_error(job, statement->place,
+				 "%.60s does not take \"%.60s\"; write one keyword on each line, and "
+				 "quote a value that has blanks",
+				 statement->words[0], statement->words[max + 1]);
 	return true;
 }
 
 bool statement_takes(struct job *job, const struct statement *statement, size_t min, size_t max)
 {
 	if (statement->has_block)
-		return job_error(job, statement->place, "%.60s takes no block; remove the braces",
-				 statement->words[0]);
+		return job_error(job, statement->place, "%.60s takes no block; remove the braces", statement->words[0]);
 	return has_arguments(job, statement, min, max);
 }
 
 bool statement_opens(struct job *job, const struct statement *statement, size_t min, size_t max)
 {
 	if (!statement->has_block)
-		return job_error(job, statement->place, "%.60s needs a block; add { and }",
-				 statement->words[0]);
+		return job_error(job, statement->place, "%.60s needs a block; add { and }", statement->words[0]);
 	return has_arguments(job, statement, min, max);
 }
 
-bool statement_number(struct job *job, const struct statement *statement, uint32_t min,
-		      uint32_t max, uint32_t *number)
+bool statement_number(struct job *job, const struct statement *statement, uint32_t min, uint32_t max, uint32_t *number)
 {
 	return statement_takes(job, statement, 1, 1) &&
-	       rules_number(job, statement->place, statement->words[0], statement->words[1], min,
-			    max, number);
+	       rules_number(job, statement->place, statement->words[0], statement->words[1], min, max, number);
 }
 
 bool statement_switch(struct job *job, const struct statement *statement)
@@ -173,12 +163,10 @@ bool statement_switch(struct job *job, const struct statement *statement)
 	if (!statement_takes(job, statement, 0, 1) || text_among(value, "off no false"))
 		return false;
 	return text_among(value, "on yes true") ||
-	       job_error(job, statement->place, "%s: \"%.60s\" is not valid; use on or off",
-			 statement->words[0], value);
+	       job_error(job, statement->place, "%s: \"%.60s\" is not valid; use on or off", statement->words[0], value);
 }
 
-void statement_unknown(struct job *job, const struct statement *statement,
-		       const struct statement *block)
+void statement_unknown(struct job *job, const struct statement *statement, const struct statement *block)
 {
 	job_error(job, statement->place,
 		  "\"%.60s\" is not a keyword of %s; correct or remove it, or check the braces "

@@ -14,8 +14,7 @@ struct statement {
 	const char *words[]; /* with a NULL at the end */
 };
 
-#define STATEMENTS_FOR_EACH(each, block)                                                           \
-	for (const struct statement *each = (block)->children; each; (each) = (each)->next)
+#define STATEMENTS_FOR_EACH(each, block) for (const struct statement *each = (block)->children; each; (each) = (each)->next)
 
 /* Returns a block with the statements of the top level. */
 const struct statement *keepalived_tree(struct text *text, const struct import_input *input);
@@ -29,10 +28,8 @@ static inline bool statement_is(const struct statement *statement, const char *k
 /* These report an error if they return false. */
 bool statement_takes(struct job *job, const struct statement *statement, size_t min, size_t max);
 bool statement_opens(struct job *job, const struct statement *statement, size_t min, size_t max);
-bool statement_number(struct job *job, const struct statement *statement, uint32_t min,
-		      uint32_t max, uint32_t *number);
+bool statement_number(struct job *job, const struct statement *statement, uint32_t min, uint32_t max, uint32_t *number);
 /* A keyword alone, or with on, off, yes, no, true or false. An error counts as off. */
 bool statement_switch(struct job *job, const struct statement *statement);
-void statement_unknown(struct job *job, const struct statement *statement,
-		       const struct statement *block);
+void statement_unknown(struct job *job, const struct statement *statement, const struct statement *block);
 #endif

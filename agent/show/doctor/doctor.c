@@ -78,8 +78,7 @@ static void read_mode(struct facts *facts, const struct dp_view *view)
 		facts->uplink_gone = true;
 }
 
-static void read_peers(struct facts *facts, const struct lb_tables *tables, const char *pin_dir,
-		       const struct names *names)
+static void read_peers(struct facts *facts, const struct lb_tables *tables, const char *pin_dir, const struct names *names)
 {
 	list_peers(facts, tables, names);
 	read_ipsec(facts, tables->config, pin_dir);
@@ -152,19 +151,17 @@ static int report(json_t *findings, bool json)
 	const size_t warnings = count_level(findings, FINDING_WARNING);
 
 	if (json)
-		return show_json(json_pack("{s:I, s:I, s:o}", "faults", (json_int_t)faults, "warnings",
-					   (json_int_t)warnings, "findings", findings)) ||
+		return show_json(json_pack("{s:I, s:I, s:o}", "faults", (json_int_t)faults, "warnings", (json_int_t)warnings,
+					   "findings", findings)) ||
 		       faults;
 	for (size_t i = 0; i < json_array_size(findings); i++) {
 		const json_t *finding = json_array_get(findings, i);
 
-		printf("%-8s %-11s %s\n", text_at(finding, "level"), text_at(finding, "check"),
-		       text_at(finding, "message"));
+		printf("%-8s %-11s %s\n", text_at(finding, "level"), text_at(finding, "check"), text_at(finding, "message"));
 		if (text_at(finding, "cure"))
 			printf("%-20s cure: %s\n", "", text_at(finding, "cure"));
 	}
-	printf("\n%zu fault%s, %zu warning%s\n", faults, faults == 1 ? "" : "s", warnings,
-	       warnings == 1 ? "" : "s");
+	printf("\n%zu fault%s, %zu warning%s\n", faults, faults == 1 ? "" : "s", warnings, warnings == 1 ? "" : "s");
 	json_decref(findings);
 	return faults != 0;
 }

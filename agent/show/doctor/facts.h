@@ -40,11 +40,11 @@ struct filter_facts {
 struct peer_facts {
 	char name[64];
 	uint32_t vtep_be;
-	bool down;            /* the leader or the mesh file says so */
-	bool silent;          /* it does not answer the daemon's tunnel probes */
-	bool output_blocked;  /* this node's firewall refuses UDP to its tunnel port */
+	bool down;           /* the leader or the mesh file says so */
+	bool silent;         /* it does not answer the daemon's tunnel probes */
+	bool output_blocked; /* this node's firewall refuses UDP to its tunnel port */
 	bool no_route;
-	bool ipsec;           /* a policy covers its tunnel, and takes room from the MTU */
+	bool ipsec; /* a policy covers its tunnel, and takes room from the MTU */
 	bool answers_ping;
 	uint32_t mtu;         /* that the tables assume for the path */
 	uint32_t carried_mtu; /* the longest ping that returns, if that is less */
@@ -55,7 +55,8 @@ struct peer_facts {
 
 static inline struct ip_address peer_data_path(const struct peer_facts *peer)
 {
-	return IN6_IS_ADDR_UNSPECIFIED(&peer->vtep6) ? ip_address_of4((struct in_addr){peer->vtep_be}) : ip_address_of6(peer->vtep6);
+	return IN6_IS_ADDR_UNSPECIFIED(&peer->vtep6) ? ip_address_of4((struct in_addr){peer->vtep_be})
+						     : ip_address_of6(peer->vtep6);
 }
 
 /* A server's TCP flows that were used in the last minute. */

@@ -56,8 +56,8 @@ static void judge_self_test(json_t *all, const struct facts *f)
 			     "UDP, TCP and tunnelled packets reach a task and return (on veths, not through the NIC)");
 		break;
 	case SELF_TEST_XDP_FAILED:
-		findings_add(all, f->xdp ? FINDING_FAULT : FINDING_WARNING, "self-test",
-			     "with XDP on this kernel, %s; tc works", detail);
+		findings_add(all, f->xdp ? FINDING_FAULT : FINDING_WARNING, "self-test", "with XDP on this kernel, %s; tc works",
+			     detail);
 		if (f->xdp)
 			cure_by_tc(all, f);
 		else
@@ -68,16 +68,15 @@ static void judge_self_test(json_t *all, const struct facts *f)
 		cure_by_kernel(all);
 		break;
 	default:
-		findings_add(all, f->attached ? FINDING_WARNING : FINDING_FAULT, "self-test",
-			     "it could not run: %s", detail);
+		findings_add(all, f->attached ? FINDING_WARNING : FINDING_FAULT, "self-test", "it could not run: %s", detail);
 	}
 }
 
 /* The NICs' rules add the cure for a refusal. */
 static void judge_tc_alone(json_t *all, const struct facts *f)
 {
-	findings_add(all, dp_status_is_fallback(&f->status) ? FINDING_WARNING : FINDING_OK, "mode",
-		     "tc on %s%s%s", f->uplink, *f->status.reason ? ": " : "", f->status.reason);
+	findings_add(all, dp_status_is_fallback(&f->status) ? FINDING_WARNING : FINDING_OK, "mode", "tc on %s%s%s", f->uplink,
+		     *f->status.reason ? ": " : "", f->status.reason);
 	if (f->status.tc_cause == DP_TC_OTHER_PROGRAM)
 		findings_cure(all, "ip link set dev %s xdp off && " FINDING_RESTART, f->uplink);
 }
@@ -143,8 +142,7 @@ static void judge_uplink(json_t *all, const struct facts *f)
 	}
 	if (f->attached && f->forwarding_off) {
 		findings_add(all, FINDING_FAULT, "forwarding",
-			     "forwarding is off on %s, so route lookups for replies and tasks' own connections fail",
-			     f->uplink);
+			     "forwarding is off on %s, so route lookups for replies and tasks' own connections fail", f->uplink);
 		findings_cure(all, "sysctl -w net/ipv4/conf/%s/forwarding=1", f->uplink);
 	}
 	for (const struct filter_facts *filter = f->filters; filter < f->filters + f->filter_count; filter++) {
@@ -171,24 +169,19 @@ static const struct {
 	enum need need;
 	const char *effect, *cure;
 } features[FEATURES] = {
-    [FEATURE_BPFFS] = {"the BPF file system", NEEDED_ALWAYS, "the data plane cannot be pinned",
-		       "mount -t bpf bpf /sys/fs/bpf"},
+    [FEATURE_BPFFS] = {"the BPF file system", NEEDED_ALWAYS, "the data plane cannot be pinned", "mount -t bpf bpf /sys/fs/bpf"},
     [FEATURE_VETH] = {"the module veth", NEEDED_ALWAYS, "tasks cannot get an interface", "modprobe veth"},
-    [FEATURE_CLSACT] = {"the module sch_ingress", NEEDED_ALWAYS, "tc programs cannot be attached",
-			"modprobe sch_ingress"},
-    [FEATURE_CLS_BPF] = {"the module cls_bpf", NEEDED_ALWAYS, "tc programs cannot be attached",
-			 "modprobe cls_bpf"},
-    [FEATURE_VXLAN] = {"the module vxlan", WANTED, "GRO cannot merge TCP segments in the tunnel",
-		       "modprobe vxlan"},
+    [FEATURE_CLSACT] = {"the module sch_ingress", NEEDED_ALWAYS, "tc programs cannot be attached", "modprobe sch_ingress"},
+    [FEATURE_CLS_BPF] = {"the module cls_bpf", NEEDED_ALWAYS, "tc programs cannot be attached", "modprobe cls_bpf"},
+    [FEATURE_VXLAN] = {"the module vxlan", WANTED, "GRO cannot merge TCP segments in the tunnel", "modprobe vxlan"},
     [FEATURE_CGROUP2] = {"cgroup v2", WANTED, "localhost and virtual IPs do not reach services",
 			 "mkdir -p /sys/fs/cgroup/unified && mount -t cgroup2 cgroup2 /sys/fs/cgroup/unified "
 			 "&& " FINDING_RESTART},
     [FEATURE_JIT] = {"the BPF JIT compiler", WANTED, "the kernel interprets the programs",
 		     "sysctl -w net.core.bpf_jit_enable=1 && " FINDING_RESTART},
-    [FEATURE_OVERLAYFS] = {"the module overlay", NEEDED_BY_CONTAINERS, "containers cannot start",
-			   "modprobe overlay"},
-    [FEATURE_NF_TABLES] = {"the module nf_tables", NEEDED_BY_CONTAINERS,
-			   "containers are neither isolated nor masqueraded", "modprobe nf_tables"},
+    [FEATURE_OVERLAYFS] = {"the module overlay", NEEDED_BY_CONTAINERS, "containers cannot start", "modprobe overlay"},
+    [FEATURE_NF_TABLES] = {"the module nf_tables", NEEDED_BY_CONTAINERS, "containers are neither isolated nor masqueraded",
+			   "modprobe nf_tables"},
     [FEATURE_NFT] = {"the program nft", NEEDED_BY_CONTAINERS, "containers are neither isolated nor masqueraded",
 		     "apt-get install nftables"},
     /* The daemon's --crun may name one elsewhere. */
@@ -205,16 +198,13 @@ static void judge_features(json_t *all, const struct facts *f)
 
 		if (!f->missing[i] || (is_static && (need == NEEDED_BY_CONTAINERS || i == FEATURE_CRUN)))
 			continue;
-		findings_add(all,
-			     need == NEEDED_ALWAYS || (need == NEEDED_BY_CONTAINERS && f->attached)
-				 ? FINDING_FAULT
-				 : FINDING_WARNING,
-			     "features", "%s is missing, so %s", features[i].name, features[i].effect);
+		findings_add(
+		    all, need == NEEDED_ALWAYS || (need == NEEDED_BY_CONTAINERS && f->attached) ? FINDING_FAULT : FINDING_WARNING,
+		    "features", "%s is missing, so %s", features[i].name, features[i].effect);
 		findings_cure(all, "%s", features[i].cure);
 	}
 	if (*f->status.no_sockets && !f->missing[FEATURE_CGROUP2])
-		findings_add(all, FINDING_WARNING, "features", "%s: %s", features[FEATURE_CGROUP2].effect,
-			     f->status.no_sockets);
+		findings_add(all, FINDING_WARNING, "features", "%s: %s", features[FEATURE_CGROUP2].effect, f->status.no_sockets);
 	if (json_array_size(all) == before)
 		findings_add(all, FINDING_OK, "features", "no kernel feature or program is missing");
 }

@@ -16,8 +16,7 @@
 json_t *findings_of(const struct facts *facts);
 
 /* For the files with the rules. Each new finding is the array's last, and findings_cure completes that one. */
-__attribute__((format(printf, 4, 5))) void findings_add(json_t *all, const char *level, const char *check,
-							const char *format, ...);
+__attribute__((format(printf, 4, 5))) void findings_add(json_t *all, const char *level, const char *check, const char *format, ...);
 __attribute__((format(printf, 2, 3))) void findings_cure(json_t *all, const char *format, ...);
 void findings_of_nics(json_t *all, const struct facts *facts);
 void findings_of_ipv6(json_t *all, const struct facts *facts);

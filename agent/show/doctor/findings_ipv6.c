@@ -16,16 +16,18 @@ static void judge_reach(json_t *all, const struct facts *f)
 		return;
 	}
 	if (ipv6->no_address) {
-		findings_add(all, FINDING_WARNING, "ipv6",
-			     "%s is published in IPv6, but this node has no IPv6 address for it; IPv6 clients must enter at other nodes",
-			     ipv6->service);
+		findings_add(
+		    all, FINDING_WARNING, "ipv6",
+		    "%s is published in IPv6, but this node has no IPv6 address for it; IPv6 clients must enter at other nodes",
+		    ipv6->service);
 		findings_cure(all, "ip -6 address show dev %s", f->uplink);
 	}
 	if (!ipv6->no_route)
 		return;
 	findings_add(all, FINDING_WARNING, "ipv6-route",
 		     "%s is published in IPv6, but this node has no default route for IPv6, so replies to most clients are lost%s",
-		     ipv6->service, ipv6->ignores_advertisements ? "; an interface that forwards ignores router advertisements" : "");
+		     ipv6->service,
+		     ipv6->ignores_advertisements ? "; an interface that forwards ignores router advertisements" : "");
 	if (ipv6->ignores_advertisements)
 		findings_cure(all, "sysctl -w net/ipv6/conf/%s/accept_ra=2", f->uplink);
 	else
@@ -38,8 +40,9 @@ static void judge_mtu(json_t *all, const struct facts *f)
 	const uint32_t overhead = f->ipv6.tunnel_mtu && f->mtu > f->ipv6.tunnel_mtu ? f->mtu - f->ipv6.tunnel_mtu : 0;
 
 	if (f->mtu && f->mtu < LB_MTU6_MIN + overhead) {
-		findings_add(all, FINDING_FAULT, "ipv6-mtu", "the MTU of %s leaves %u bytes for a client's packet, and IPv6 needs %d",
-			     f->uplink, f->mtu - overhead, LB_MTU6_MIN);
+		findings_add(all, FINDING_FAULT, "ipv6-mtu",
+			     "the MTU of %s leaves %u bytes for a client's packet, and IPv6 needs %d", f->uplink, f->mtu - overhead,
+			     LB_MTU6_MIN);
 		findings_cure(all, "ip link set dev %s mtu %u", f->uplink, LB_MTU6_MIN + overhead);
 		return;
 	}
@@ -66,7 +69,8 @@ void findings_of_ipv6(json_t *all, const struct facts *f)
 	/* The daemon sets it without losing advertised routes, which sysctl would delete. */
 	if (f->ipv6.lookups_off && !f->ipv6.disabled) {
 		findings_add(all, FINDING_WARNING, "ipv6-route",
-			     "net.ipv6.conf.lo.forwarding is 0, so replies to IPv6 clients all go through tc and leave by %s", f->uplink);
+			     "net.ipv6.conf.lo.forwarding is 0, so replies to IPv6 clients all go through tc and leave by %s",
+			     f->uplink);
 		findings_cure(all, FINDING_RESTART);
 	}
 	if (json_array_size(all) == before)

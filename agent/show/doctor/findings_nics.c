@@ -55,16 +55,15 @@ static void judge_refusal(json_t *all, const struct facts *f, const struct nic_f
 	const struct driver *driver = driver_of(nic);
 
 	if (driver->xdp_mtu_max && nic->mtu > driver->xdp_mtu_max) {
-		findings_add(all, FINDING_WARNING, "xdp-mtu", "the MTU of %s, %u, %s too large for XDP on %s",
-			     nic->name, nic->mtu, driver->name ? "is" : "may be", nic->driver);
+		findings_add(all, FINDING_WARNING, "xdp-mtu", "the MTU of %s, %u, %s too large for XDP on %s", nic->name, nic->mtu,
+			     driver->name ? "is" : "may be", nic->driver);
 		/* A bond passes its MTU to its members; a VLAN's follows its NIC's down. */
 		findings_cure(all, "ip link set dev %s mtu %u && " FINDING_RESTART,
 			      f->nic_count > 1 && !f->is_vlan ? f->uplink : nic->name, driver->xdp_mtu_max);
 	}
 	if (driver->half_the_queues && nic->queues_max > 1 && nic->queues * 2 > nic->queues_max) {
-		findings_add(all, FINDING_WARNING, "xdp-queues",
-			     "%s uses %u of %u queues, and %s needs half of them free for XDP", nic->name,
-			     nic->queues, nic->queues_max, nic->driver);
+		findings_add(all, FINDING_WARNING, "xdp-queues", "%s uses %u of %u queues, and %s needs half of them free for XDP",
+			     nic->name, nic->queues, nic->queues_max, nic->driver);
 		cure_queues(all, nic, nic->queues_max / 2, " && " FINDING_RESTART);
 	}
 	if (driver->refuses_lro && nic->lro) {
@@ -81,15 +80,13 @@ static void judge_xdp(json_t *all, const struct facts *f, const struct nic_facts
 	if (refused)
 		judge_refusal(all, f, nic);
 	if ((refused || f->xdp) && nic->striding_rq && nic->mtu > MLX5_LINEAR_MTU) {
-		findings_add(all, FINDING_WARNING, "xdp-mtu",
-			     "with jumbo frames and striding RQ, %s %s, so tc does the work", nic->driver,
-			     refused ? "refuses XDP" : "shows XDP no packet headers");
+		findings_add(all, FINDING_WARNING, "xdp-mtu", "with jumbo frames and striding RQ, %s %s, so tc does the work",
+			     nic->driver, refused ? "refuses XDP" : "shows XDP no packet headers");
 		findings_cure(all, "ethtool --set-priv-flags %s rx_striding_rq off%s", nic->name,
 			      refused ? " && " FINDING_RESTART : "");
 	}
 	/* If the driver had found a queue per CPU for XDP, the count would include them. */
-	if (f->xdp && !strcmp(nic->driver, "virtio_net") && cpus > 1 && nic->queues &&
-	    nic->queues <= cpus)
+	if (f->xdp && !strcmp(nic->driver, "virtio_net") && cpus > 1 && nic->queues && nic->queues <= cpus)
 		findings_add(all, FINDING_WARNING, "xdp-queues",
 			     "%s has no transmit queue per CPU left for XDP, which therefore takes a lock; give the "
 			     "virtual NIC %u queues in the hypervisor",
@@ -116,20 +113,18 @@ static void judge_queues(json_t *all, const struct facts *f, const struct nic_fa
 		findings_cure(all, "ethtool -N %s rx-flow-hash udp4 sdfn", nic->name);
 	}
 	if (nic->queues == 1 && usable > 1 && cpus > 1 && strcmp(nic->driver, "veth")) {
-		findings_add(all, FINDING_WARNING, "queues", "%s uses one of its %u queues, so one CPU forwards",
-			     nic->name, nic->queues_max);
+		findings_add(all, FINDING_WARNING, "queues", "%s uses one of its %u queues, so one CPU forwards", nic->name,
+			     nic->queues_max);
 		cure_queues(all, nic, usable < cpus ? usable : cpus, "");
 	}
 	if (nic->missed && nic->ring < nic->ring_max) {
-		findings_add(all, FINDING_WARNING, "ring",
-			     "%s has missed %" PRIu64 " frames, with a receive ring of %u out of %u", nic->name,
-			     nic->missed, nic->ring, nic->ring_max);
+		findings_add(all, FINDING_WARNING, "ring", "%s has missed %" PRIu64 " frames, with a receive ring of %u out of %u",
+			     nic->name, nic->missed, nic->ring, nic->ring_max);
 		findings_cure(all, "ethtool -G %s rx %u", nic->name, nic->ring_max);
 	}
 	/* A veth has it off by default, and gets large frames without it. */
 	if (nic->gro_off && strcmp(nic->driver, "veth")) {
-		findings_add(all, FINDING_WARNING, "gro", "GRO is off on %s, so tasks receive TCP segments one by one",
-			     nic->name);
+		findings_add(all, FINDING_WARNING, "gro", "GRO is off on %s, so tasks receive TCP segments one by one", nic->name);
 		findings_cure(all, "ethtool -K %s gro on", nic->name);
 	}
 }
@@ -164,16 +159,15 @@ static void judge_interrupts(json_t *all, const struct facts *f, const struct ni
 	if (CPU_COUNT(&disturbed)) {
 		list_cpus(&disturbed, list, sizeof(list));
 		findings_add(all, FINDING_WARNING, "nohz_full",
-			     "%s interrupts the nohz_full CPUs %s, so forwarding disturbs the programs there",
-			     nic->name, list);
+			     "%s interrupts the nohz_full CPUs %s, so forwarding disturbs the programs there", nic->name, list);
 		list_cpus(&housekeeping, list, sizeof(list));
 		findings_cure(all,
 			      "for irq in $(ls /sys/class/net/%s/device/msi_irqs); do echo %s > "
 			      "/proc/irq/$irq/smp_affinity_list; done",
 			      nic->name, list);
 	} else if (nic->queues > 1 && CPU_COUNT(&nic->irq_cpus) == 1 && CPU_COUNT(&housekeeping) > 1) {
-		findings_add(all, FINDING_WARNING, "interrupts", "one CPU gets the interrupts of all %u queues of %s",
-			     nic->queues, nic->name);
+		findings_add(all, FINDING_WARNING, "interrupts", "one CPU gets the interrupts of all %u queues of %s", nic->queues,
+			     nic->name);
 		findings_cure(all, "apt-get install irqbalance");
 	}
 }
@@ -187,7 +181,7 @@ void findings_of_nics(json_t *all, const struct facts *facts)
 		judge_queues(all, facts, nic);
 		judge_interrupts(all, facts, nic);
 		if (json_array_size(all) == before)
-			findings_add(all, FINDING_OK, "nic", "%s: %s, MTU %u, receive queues: %u", nic->name,
-				     nic->driver, nic->mtu, nic->queues ? nic->queues : 1);
+			findings_add(all, FINDING_OK, "nic", "%s: %s, MTU %u, receive queues: %u", nic->name, nic->driver, nic->mtu,
+				     nic->queues ? nic->queues : 1);
 	}
 }

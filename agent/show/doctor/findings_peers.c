@@ -15,7 +15,8 @@ struct peer_text {
 static struct peer_text text_of(const struct peer_facts *peer)
 {
 	const struct ip_address_text address = ip_address_text(peer_data_path(peer));
-	const struct ip_address gateway = peer->gateway_be ? ip_address_of4((struct in_addr){peer->gateway_be}) : ip_address_of6(peer->gateway6);
+	const struct ip_address gateway =
+	    peer->gateway_be ? ip_address_of4((struct in_addr){peer->gateway_be}) : ip_address_of6(peer->gateway6);
 	struct peer_text text = {.ipv6 = ip_address_is6(peer_data_path(peer))};
 
 	snprintf(text.prefix, sizeof(text.prefix), "%s/%s", address.text, text.ipv6 ? "128" : "32");
@@ -28,8 +29,7 @@ static struct peer_text text_of(const struct peer_facts *peer)
 	return text;
 }
 
-static void judge_route(json_t *all, const struct facts *f, const struct peer_facts *peer,
-			const struct peer_text *text)
+static void judge_route(json_t *all, const struct facts *f, const struct peer_facts *peer, const struct peer_text *text)
 {
 	if (peer->no_route) {
 		findings_add(all, FINDING_FAULT, "route", "there is no route to %s", text->name);
@@ -41,8 +41,7 @@ static void judge_route(json_t *all, const struct facts *f, const struct peer_fa
 	findings_add(all, FINDING_WARNING, "route",
 		     "the route to %s leaves by %s and not by the uplink, so XDP cannot send to that node", text->name,
 		     peer->route_interface);
-	findings_cure(all, "ip route replace %s dev %s   # add \"via GATEWAY\" if it is behind a router",
-		      text->prefix, f->uplink);
+	findings_cure(all, "ip route replace %s dev %s   # add \"via GATEWAY\" if it is behind a router", text->prefix, f->uplink);
 	/* Published ports and tunnels bypass rp_filter. ARP and the daemon's connections do not. */
 	if (f->strict_rp_filter) {
 		findings_add(all, FINDING_FAULT, "rp_filter",
@@ -68,16 +67,14 @@ static void cure_tunnel_port(json_t *all, const struct facts *f)
 	static const char where[] = "   # on the router or hypervisor";
 
 	if (f->firewall == FIREWALL_FIREWALLD)
-		findings_cure(all, "firewall-cmd --permanent --add-port=%u/udp && firewall-cmd --reload%s",
-			      f->vxlan_port, where);
+		findings_cure(all, "firewall-cmd --permanent --add-port=%u/udp && firewall-cmd --reload%s", f->vxlan_port, where);
 	else if (f->firewall == FIREWALL_UFW)
 		findings_cure(all, "ufw route allow %u/udp%s", f->vxlan_port, where);
 	else
 		findings_cure(all, "nft insert rule inet filter forward udp dport %u accept%s", f->vxlan_port, where);
 }
 
-static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_facts *peer,
-			 const struct peer_text *text)
+static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_facts *peer, const struct peer_text *text)
 {
 	if (peer->output_blocked) {
 		findings_add(all, FINDING_WARNING, "tunnel",
@@ -91,13 +88,13 @@ static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_f
 						: "neither ping nor tunnel probes: it is offline",
 			     f->vxlan_port);
 		if (text->ipv6) /* the kernel receives this tunnel, behind the input chains */
-			findings_cure(all, "nft insert rule inet filter input udp dport %u accept   # on both nodes", f->vxlan_port);
+			findings_cure(all, "nft insert rule inet filter input udp dport %u accept   # on both nodes",
+				      f->vxlan_port);
 		cure_tunnel_port(all, f);
 	}
 }
 
-static void judge_mtu(json_t *all, const struct facts *f, const struct peer_facts *peer,
-		      const struct peer_text *text)
+static void judge_mtu(json_t *all, const struct facts *f, const struct peer_facts *peer, const struct peer_text *text)
 {
 	if (peer->carried_mtu) {
 		findings_add(all, FINDING_FAULT, "path-mtu",
@@ -139,6 +136,6 @@ void findings_of_peers(json_t *all, const struct facts *facts)
 			     facts->peer_count);
 	if (unmeasured)
 		findings_add(all, FINDING_WARNING, "peers",
-			     "%zu of %zu other nodes answer no ping, so the MTU of their paths was not checked",
-			     unmeasured, facts->peer_count);
+			     "%zu of %zu other nodes answer no ping, so the MTU of their paths was not checked", unmeasured,
+			     facts->peer_count);
 }

@@ -17,9 +17,10 @@ static void say_route(json_t *all, const struct facts *f, const struct server_ro
 {
 	(void)f;
 	if (row->entry.forward == LB_FORWARD_DR)
-		findings_add(all, FINDING_FAULT, "server-route",
-			     "%s: server %s is on no link of this node, which dr requires; use \"forward\": \"ipip\" or \"fullnat\"",
-			     row->service, row->name);
+		findings_add(
+		    all, FINDING_FAULT, "server-route",
+		    "%s: server %s is on no link of this node, which dr requires; use \"forward\": \"ipip\" or \"fullnat\"",
+		    row->service, row->name);
 	else
 		findings_add(all, FINDING_FAULT, "server-route", "%s: there is no route to server %s", row->service, row->name);
 	findings_cure(all, "ip route get %s", ip_address_text(row->real).text);
@@ -58,7 +59,8 @@ static void say_silent(json_t *all, const struct facts *f, const struct server_r
 	    "gue requires that it has an IPv6 fou port, the service's address, and ip6tnl0 up in mode any",
 	};
 	const uint32_t forward = row->entry.forward % (LB_FORWARD_GUE + 1);
-	const char *cause = forward >= LB_FORWARD_IPIP && ip_address_is6(row->real) ? tunnels6[forward - LB_FORWARD_IPIP] : causes[forward];
+	const char *cause =
+	    forward >= LB_FORWARD_IPIP && ip_address_is6(row->real) ? tunnels6[forward - LB_FORWARD_IPIP] : causes[forward];
 	const bool needs_sit = forward >= LB_FORWARD_IPIP && !ip_address_is6(row->real) && f->servers.pools[row->entry.pool].ipv6;
 
 	findings_add(all, row->entry.forward < LB_FORWARD_DR ? FINDING_FAULT : FINDING_WARNING, "replies",
@@ -98,8 +100,9 @@ static void judge_servers(json_t *all, const struct facts *f, const struct rule 
 	if (count <= NAMED_MAX)
 		return;
 	last = json_array_get(all, json_array_size(all) - 1);
-	json_object_set_new(last, "message", json_sprintf("%s (and %u more servers)",
-							  json_string_value(json_object_get(last, "message")), count - NAMED_MAX));
+	json_object_set_new(
+	    last, "message",
+	    json_sprintf("%s (and %u more servers)", json_string_value(json_object_get(last, "message")), count - NAMED_MAX));
 }
 
 static void judge_pools(json_t *all, const struct server_list *list)
@@ -119,8 +122,8 @@ static void judge_neighbours(json_t *all, const struct neighbour_facts *n, int v
 	if (!n->max || n->next_hops <= (n->soft_max < n->max ? n->soft_max : n->max))
 		return;
 	findings_add(all, n->next_hops >= n->max ? FINDING_FAULT : FINDING_WARNING, "neighbours",
-		     "the servers have %u next hops, but the kernel evicts neighbours above %u and holds at most %u",
-		     n->next_hops, n->soft_max, n->max);
+		     "the servers have %u next hops, but the kernel evicts neighbours above %u and holds at most %u", n->next_hops,
+		     n->soft_max, n->max);
 	findings_cure(all, "sysctl -w net.ipv%d.neigh.default.gc_thresh2=%u net.ipv%d.neigh.default.gc_thresh3=%u", version,
 		      2 * n->next_hops, version, 4 * n->next_hops);
 }
@@ -137,5 +140,6 @@ void findings_of_servers(json_t *all, const struct facts *f)
 	judge_neighbours(all, &f->neighbours, 4);
 	judge_neighbours(all, &f->neighbours6, 6);
 	if (json_array_size(all) == before)
-		findings_add(all, FINDING_OK, "servers", "each service has a usable server, and no server lacks a route or fails its check");
+		findings_add(all, FINDING_OK, "servers",
+			     "each service has a usable server, and no server lacks a route or fails its check");
 }

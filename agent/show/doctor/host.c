@@ -75,10 +75,8 @@ static void try_tc(struct facts *facts)
 	    {.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = BPF_REG_0},
 	    {.code = BPF_JMP | BPF_EXIT},
 	};
-	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex("lo"),
-		    .attach_point = BPF_TC_INGRESS);
-	LIBBPF_OPTS(bpf_tc_opts, filter,
-		    .prog_fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "fl_probe_tc", "BSD", pass, 2, NULL));
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex("lo"), .attach_point = BPF_TC_INGRESS);
+	LIBBPF_OPTS(bpf_tc_opts, filter, .prog_fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "fl_probe_tc", "BSD", pass, 2, NULL));
 	const int program = filter.prog_fd;
 
 	if (bpf_tc_hook_create(&hook) == -ENOENT)
@@ -152,8 +150,7 @@ static bool lacks_bpffs(const char *pin_dir)
 /* In the PATH that systemd gives the daemon. */
 static bool lacks_program(const char *name)
 {
-	static const char *const folders[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
-					      "/usr/bin",        "/sbin",          "/bin"};
+	static const char *const folders[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"};
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {

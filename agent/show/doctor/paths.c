@@ -82,7 +82,8 @@ static void read_route(struct peer_facts *peer, struct ip_address source)
 	int err;
 
 	request->nlmsg_type = RTM_GETROUTE;
-	*route = (struct rtmsg){.rtm_family = ipv6 ? AF_INET6 : AF_INET, .rtm_dst_len = ipv6 ? 128 : 32, .rtm_src_len = ipv6 ? 128 : 32};
+	*route =
+	    (struct rtmsg){.rtm_family = ipv6 ? AF_INET6 : AF_INET, .rtm_dst_len = ipv6 ? 128 : 32, .rtm_src_len = ipv6 ? 128 : 32};
 	put_address(request, RTA_DST, peer_data_path(peer));
 	put_address(request, RTA_SRC, source);
 	err = netlink_client_request_once(NETLINK_ROUTE, request, on_route, peer);
@@ -121,7 +122,7 @@ static void send_ping(struct pinger *p, const struct search *search)
 
 	sum = (sum & 0xffff) + (sum >> 16);
 	p->out.icmp = (struct icmphdr){.type = p->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
-				       .checksum = htons((uint16_t)~(sum + (sum >> 16))),
+				       .checksum = htons((uint16_t) ~(sum + (sum >> 16))),
 				       .un.echo = {htons(id), htons((uint16_t)search->size)}};
 	sendto(p->fd, &p->out, search->size - (p->ipv6 ? sizeof(struct ip6_hdr) : sizeof(struct iphdr)), 0,
 	       (const struct sockaddr *)&to, length);
@@ -133,7 +134,8 @@ static bool take_reply(struct pinger *p)
 	struct sockaddr_in6 from = {0};
 	const ssize_t size = recvfrom(p->fd, &p->in, sizeof(p->in), 0, (struct sockaddr *)&from, &(socklen_t){sizeof(from)});
 	const size_t at = p->ipv6 ? 0 : p->in.ip.ihl * 4U;
-	const struct ip_address sender = p->ipv6 ? ip_address_of6(from.sin6_addr) : ip_address_of4((struct in_addr){p->in.ip.saddr});
+	const struct ip_address sender =
+	    p->ipv6 ? ip_address_of6(from.sin6_addr) : ip_address_of4((struct in_addr){p->in.ip.saddr});
 	struct icmphdr icmp;
 
 	if (size < (ssize_t)(at + sizeof(icmp)))
@@ -162,8 +164,7 @@ static void ping_once(struct pinger *p)
 		}
 	start_ms = clock_steady_ms();
 	while (due && (left_ms = start_ms + p->wait_ms - clock_steady_ms()) > 0) {
-		if (poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, (int)left_ms) != 1 ||
-		    !take_reply(p))
+		if (poll(&(struct pollfd){.fd = p->fd, .events = POLLIN}, 1, (int)left_ms) != 1 || !take_reply(p))
 			continue;
 		due--;
 		if (clock_steady_ms() - start_ms > p->slowest_ms)

@@ -38,7 +38,8 @@ static uint32_t neighbour_limit(int version, int number)
 
 static struct neighbour_facts neighbours_of(const struct server_list *list, int version)
 {
-	return (struct neighbour_facts){count_next_hops(list, version == 6), neighbour_limit(version, 2), neighbour_limit(version, 3)};
+	return (struct neighbour_facts){count_next_hops(list, version == 6), neighbour_limit(version, 2),
+					neighbour_limit(version, 3)};
 }
 
 static void count_handshakes(struct handshake_facts *by_id, const struct lb_director_tables *t)

@@ -44,9 +44,7 @@ static long long read_number(const char *folder, const char *name, const char *f
 {
 	char line[32];
 
-	return facts_read_line(line, sizeof(line), "%s/%s/%s", folder, name, file)
-		   ? strtoll(line, NULL, 10)
-		   : -1;
+	return facts_read_line(line, sizeof(line), "%s/%s/%s", folder, name, file) ? strtoll(line, NULL, 10) : -1;
 }
 
 static bool has_private_flag(const char *name, const char *flag)
@@ -81,8 +79,7 @@ static void read_interrupts(struct nic_facts *nic)
 	if (glob(pattern, 0, NULL, &found))
 		return;
 	for (size_t i = 0; i < found.gl_pathc; i++)
-		if (facts_read_line(list, sizeof(list), "/proc/irq%s/effective_affinity_list",
-				    strrchr(found.gl_pathv[i], '/')))
+		if (facts_read_line(list, sizeof(list), "/proc/irq%s/effective_affinity_list", strrchr(found.gl_pathv[i], '/')))
 			facts_add_cpus(&nic->irq_cpus, list);
 	globfree(&found);
 }
@@ -186,16 +183,14 @@ static bool read_filters(struct facts *facts, const char *name, uint32_t ifindex
 	struct filter_listing listing = {.facts = facts, .interface = name};
 	uint32_t tcx_programs = 0;
 
-	if (!bpf_prog_query((int)ifindex, (enum bpf_attach_type)TCX_INGRESS, 0, NULL, NULL, &tcx_programs) &&
-	    tcx_programs)
+	if (!bpf_prog_query((int)ifindex, (enum bpf_attach_type)TCX_INGRESS, 0, NULL, NULL, &tcx_programs) && tcx_programs)
 		add_filter(&listing, "tcx", 0);
 	request->nlmsg_type = RTM_GETTFILTER;
 	request->nlmsg_flags = NLM_F_DUMP;
 	hook->tcm_ifindex = (int)ifindex;
 	hook->tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS);
 	mnl_attr_put_u32(request, TCA_CHAIN, 0);
-	return !netlink_client_request_once(NETLINK_ROUTE, request, on_filter, &listing) &&
-	       !listing.has_ours;
+	return !netlink_client_request_once(NETLINK_ROUTE, request, on_filter, &listing) && !listing.has_ours;
 }
 
 static bool lacks_xdp(uint32_t ifindex)
@@ -212,8 +207,7 @@ static uint32_t default_route_interface(void)
 	uint32_t ifindex = 0;
 
 	while (routes && !ifindex && fgets(line, sizeof(line), routes))
-		if (sscanf(line, "%15s %*s %*s %*s %*s %*s %*s %8s", name, mask) == 2 &&
-		    !strcmp(mask, "00000000"))
+		if (sscanf(line, "%15s %*s %*s %*s %*s %*s %*s %8s", name, mask) == 2 && !strcmp(mask, "00000000"))
 			ifindex = if_nametoindex(name);
 	if (routes)
 		fclose(routes);
@@ -227,8 +221,7 @@ void facts_of_uplink(struct facts *facts, uint32_t ifindex)
 	long long all, own;
 	struct uplink link;
 
-	if (!if_indextoname(ifindex ? ifindex : default_route_interface(), facts->uplink) ||
-	    uplink_follow(name, &link)) {
+	if (!if_indextoname(ifindex ? ifindex : default_route_interface(), facts->uplink) || uplink_follow(name, &link)) {
 		facts->uplink_gone = ifindex;
 		*facts->uplink = 0;
 		return;

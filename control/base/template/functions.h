@@ -25,12 +25,10 @@ struct template_function {
 };
 
 /* Searches the caller's functions, then the built-in ones. NULL: not found. */
-const struct template_function *template_function_find(const struct template_function *own,
-						       size_t count, const char *name,
+const struct template_function *template_function_find(const struct template_function *own, size_t count, const char *name,
 						       size_t length);
 /* A new reference. NULL: call->error is set, or memory ran out. */
-json_t *template_function_call(const struct template_function *function,
-			       const struct template_call *call);
+json_t *template_function_call(const struct template_function *function, const struct template_call *call);
 
 /* Marks a JSON object as a Go struct, which prints as {a b} and is no map. Takes the reference
  * over and returns it. NULL: object was NULL, or memory ran out. */

@@ -17,14 +17,11 @@ int walk_refuse(struct walk *w, const char *format, ...)
 	va_start(arguments, format);
 	vsnprintf(reason, sizeof(reason), format, arguments);
 	va_end(arguments);
-	return error_set(
-	    w->error, -EINVAL, "%s %s",
-	    is_service(w) ? "template:" : "template parsing error: template: :1:", reason);
+	return error_set(w->error, -EINVAL, "%s %s", is_service(w) ? "template:" : "template parsing error: template: :1:", reason);
 }
 
 /* Says which of a chain's fields is not there; the column is that of the chain's last one. */
-static void refuse_field(struct walk *w, const json_t *of, const char *chain, const char *field,
-			 size_t length)
+static void refuse_field(struct walk *w, const json_t *of, const char *chain, const char *field, size_t length)
 {
 	const char *end = chain, *last = chain;
 
@@ -33,11 +30,10 @@ static void refuse_field(struct walk *w, const json_t *of, const char *chain, co
 		end += 1 + name_length(end + 1);
 	}
 	if (!is_service(w))
-		error_set(
-		    w->error, -EINVAL,
-		    "template parsing error: template: :1:%d: executing \"\" at <%.*s>: map has no "
-		    "entry for key \"%.*s\"",
-		    (int)(last - w->text), (int)(end - chain), chain, (int)length, field);
+		error_set(w->error, -EINVAL,
+			  "template parsing error: template: :1:%d: executing \"\" at <%.*s>: map has no "
+			  "entry for key \"%.*s\"",
+			  (int)(last - w->text), (int)(end - chain), chain, (int)length, field);
 	else if (template_is_map(of))
 		walk_refuse(w, "map has no entry for key \"%.*s\"", (int)length, field);
 	else
@@ -148,8 +144,7 @@ static json_t *number(struct walk *w)
 		walk_refuse(w, "number out of range: %.*s", (int)(end - start), start);
 		return NULL;
 	}
-	return memchr(start, '.', (size_t)(end - start)) ? json_real(real)
-							 : json_integer((json_int_t)real);
+	return memchr(start, '.', (size_t)(end - start)) ? json_real(real) : json_integer((json_int_t)real);
 }
 
 static bool is_boolean(const char *at)
@@ -208,8 +203,7 @@ static size_t size_of(const json_t *value)
 	return size;
 }
 
-static json_t *call(struct walk *w, const char *name, size_t length, const json_t *arguments,
-		    bool silent)
+static json_t *call(struct walk *w, const char *name, size_t length, const json_t *arguments, bool silent)
 {
 	const struct template_options *options = w->options;
 	const struct template_function *function =
@@ -231,8 +225,7 @@ static json_t *call(struct walk *w, const char *name, size_t length, const json_
 		return json_null();
 	if (options->headers && function->text)
 		return json_incref(json_array_get(arguments, count - 1));
-	value = template_function_call(
-	    function, &(struct template_call){arguments, options->context, w->error});
+	value = template_function_call(function, &(struct template_call){arguments, options->context, w->error});
 	/* index, and, or and the like return a value that exists already. */
 	if (value && value->refcount == 1)
 		w->result_bytes += size_of(value);
@@ -265,15 +258,13 @@ static json_t *command(struct walk *w, const json_t *dot, json_t *piped, bool si
 		}
 		if (value && (last || (*w->at && !strchr("|})-", *w->at)))) {
 			json_decref(value);
-			walk_refuse(w, "can't give argument to non-function %.*s",
-				    (int)(w->at - name), name);
+			walk_refuse(w, "can't give argument to non-function %.*s", (int)(w->at - name), name);
 			return NULL;
 		}
 		return value;
 	}
 	w->at += length;
-	for (skip_blanks(w); *w->at && !strchr("|)}", *w->at) && strncmp(w->at, "-}}", 3);
-	     skip_blanks(w)) {
+	for (skip_blanks(w); *w->at && !strchr("|)}", *w->at) && strncmp(w->at, "-}}", 3); skip_blanks(w)) {
 		value = operand(w, dot, silent);
 		if (!value || json_array_append_new(arguments, value))
 			return NULL;

@@ -22,8 +22,7 @@ struct declaration {
 	bool assigns;
 };
 
-static int walk_until(struct walk *w, const json_t *dot, bool silent, const char *ends,
-		      char *ended);
+static int walk_until(struct walk *w, const json_t *dot, bool silent, const char *ends, char *ended);
 
 static int put(struct walk *w, const char *text, size_t size)
 {
@@ -64,8 +63,7 @@ static int declare(struct walk *w, const struct declaration *names, int index, c
 
 	if (!added)
 		return -ENOMEM;
-	*added = (struct variable){w->variables, names->names[index], names->lengths[index],
-				   json_incref((json_t *)value)};
+	*added = (struct variable){w->variables, names->names[index], names->lengths[index], json_incref((json_t *)value)};
 	w->variables = added;
 	return 0;
 }
@@ -110,8 +108,7 @@ static int close_action(struct walk *w)
 	skip_blanks(w);
 	trim = *w->at == '-';
 	if (strncmp(w->at + trim, "}}", 2))
-		return *w->at ? walk_refuse(w, "unexpected %.1s", w->at)
-			      : walk_refuse(w, "unclosed action");
+		return *w->at ? walk_refuse(w, "unexpected %.1s", w->at) : walk_refuse(w, "unclosed action");
 	w->at += 2 + trim;
 	if (trim)
 		skip_blanks(w);
@@ -157,9 +154,7 @@ static int branch(struct walk *w, const json_t *dot, bool silent, bool with)
 
 		code = value ? bind_value(w, &names, value, done) : -EINVAL;
 		code = code ?: close_action(w);
-		code = code
-			   ?: walk_until(w, with && take ? value : dot, !take, with ? "e" : "ie",
-					 &ended);
+		code = code ?: walk_until(w, with && take ? value : dot, !take, with ? "e" : "ie", &ended);
 		done |= take;
 	}
 	if (!code && ended == 'e')
@@ -169,8 +164,8 @@ static int branch(struct walk *w, const json_t *dot, bool silent, bool with)
 }
 
 /* Takes the key over. */
-static int one_round(struct walk *w, const struct declaration *names, json_t *key,
-		     const json_t *item, const char *body, char *ended)
+static int one_round(struct walk *w, const struct declaration *names, json_t *key, const json_t *item, const char *body,
+		     char *ended)
 {
 	const struct variable *variables = w->variables;
 	int code = names->count == 2 ? declare(w, names, 0, key) : 0;
@@ -196,15 +191,12 @@ static int loop(struct walk *w, const json_t *dot, bool silent)
 	char ended = 0;
 
 	if (!code && !silent && is_service(w) && !json_is_array(items) && !template_is_map(items))
-		return walk_refuse(w,
-				   "range can't iterate over a value that is not a map or a list");
+		return walk_refuse(w, "range can't iterate over a value that is not a map or a list");
 	for (size_t i = 0; !code && !silent && i < json_array_size(items); i++, rounds++)
-		code = one_round(w, &names, json_integer((json_int_t)i), json_array_get(items, i),
-				 body, &ended);
-	for (void *at = json_object_iter(items); !code && !silent && at;
-	     at = json_object_iter_next(items, at), rounds++)
-		code = one_round(w, &names, json_string_nocheck(json_object_iter_key(at)),
-				 json_object_iter_value(at), body, &ended);
+		code = one_round(w, &names, json_integer((json_int_t)i), json_array_get(items, i), body, &ended);
+	for (void *at = json_object_iter(items); !code && !silent && at; at = json_object_iter_next(items, at), rounds++)
+		code =
+		    one_round(w, &names, json_string_nocheck(json_object_iter_key(at)), json_object_iter_value(at), body, &ended);
 	if (!code && !rounds) {
 		for (int i = 0; i < names.count && !code; i++)
 			code = declare(w, &names, i, json_null());
@@ -302,8 +294,7 @@ static int walk_until(struct walk *w, const json_t *dot, bool silent, const char
 	if (code)
 		return code;
 	if (!ended)
-		return found ? walk_refuse(w, "unexpected {{%s}}", found == '.' ? "end" : "else")
-			     : 0;
+		return found ? walk_refuse(w, "unexpected {{%s}}", found == '.' ? "end" : "else") : 0;
 	if (!found)
 		return walk_refuse(w, "unexpected EOF");
 	if (found != '.' && !strchr(ends, found))
@@ -312,26 +303,18 @@ static int walk_until(struct walk *w, const json_t *dot, bool silent, const char
 	return 0;
 }
 
-int template_run(const char *text, const json_t *data, const struct template_options *options,
-		 FILE *out, struct error *error)
+int template_run(const char *text, const json_t *data, const struct template_options *options, FILE *out, struct error *error)
 {
 	struct error cause = {0};
-	struct walk w = {.text = text,
-			 .at = text,
-			 .root = data,
-			 .options = options,
-			 .out = out,
-			 .error = &cause};
+	struct walk w = {.text = text, .at = text, .root = data, .options = options, .out = out, .error = &cause};
 
 	if (walk_until(&w, data, !out, "", NULL) == 0)
 		return 0;
 	/* Only a failed allocation leaves no message. */
-	return cause.code ? error_set(error, cause.code, "%s", cause.message)
-			  : error_set(error, -ENOMEM, "out of memory");
+	return cause.code ? error_set(error, cause.code, "%s", cause.message) : error_set(error, -ENOMEM, "out of memory");
 }
 
-int template_write(const char *text, const json_t *data, bool headers, FILE *out,
-		   struct error *error)
+int template_write(const char *text, const json_t *data, bool headers, FILE *out, struct error *error)
 {
 	const struct template_options options = {.dialect = TEMPLATE_FORMAT, .headers = headers};
 

@@ -32,9 +32,7 @@ struct template_options {
  * Writes the expansion of text to out. With out NULL, checks syntax and names and evaluates
  * nothing. Returns 0, -EINVAL or -ENOMEM; after an error, out may hold part of the expansion.
  */
-int template_run(const char *text, const json_t *data, const struct template_options *options,
-		 FILE *out, struct error *error);
+int template_run(const char *text, const json_t *data, const struct template_options *options, FILE *out, struct error *error);
 /* template_run() for --format. */
-int template_write(const char *text, const json_t *data, bool headers, FILE *out,
-		   struct error *error);
+int template_write(const char *text, const json_t *data, bool headers, FILE *out, struct error *error);
 #endif

@@ -50,14 +50,19 @@ static int read_subnet(const Fl__NetworkIPAMConfig *config, struct prefix *subne
 	if (prefix_parse(config->subnet, subnet))
 		return INVALID("ipam configuration: invalid subnet %.64s", config->subnet);
 	if (!is_within(subnet, "2000::/3") && !is_within(subnet, "fc00::/7"))
-		return INVALID("subnet %.64s is neither global nor unique local: choose one in 2000::/3 or fd00::/8", config->subnet);
+		return INVALID("subnet %.64s is neither global nor unique local: choose one in 2000::/3 or fd00::/8",
+			       config->subnet);
 	if (overlaps(subnet, "fd66:6c62::/96"))
-		return INVALID("subnet %.64s overlaps fd66:6c62::/96, where tasks receive published ports: choose another", config->subnet);
+		return INVALID("subnet %.64s overlaps fd66:6c62::/96, where tasks receive published ports: choose another",
+			       config->subnet);
 	if (subnet->length > LENGTH_MAX)
-		return UNSUPPORTED("subnet %.64s is too small, because a task's IPv6 address ends in its IPv4 address: use a /96 or "
-				   "a shorter prefix", config->subnet);
+		return UNSUPPORTED(
+		    "subnet %.64s is too small, because a task's IPv6 address ends in its IPv4 address: use a /96 or "
+		    "a shorter prefix",
+		    config->subnet);
 	if (config->ip_range && *config->ip_range)
-		return UNSUPPORTED("--ip-range %.64s: a task's IPv6 address ends in its IPv4 address, so give an IPv4 range", config->ip_range);
+		return UNSUPPORTED("--ip-range %.64s: a task's IPv6 address ends in its IPv4 address, so give an IPv4 range",
+				   config->ip_range);
 	if (config->gateway && *config->gateway && (address_parse(config->gateway, &gateway) || gateway != subnet->first + 1))
 		return UNSUPPORTED("--gateway %.64s: the IPv6 gateway is always %s; leave it out", config->gateway,
 				   address_format(subnet->first + 1, -1, text));
@@ -85,7 +90,9 @@ static int find_config(const Fl__NetworkCreateRequest *wanted, const Fl__Network
 		if (!network_config_is_ipv6(config))
 			continue;
 		if (!network_wants_ipv6(wanted))
-			return INVALID("subnet %.64s needs --ipv6, or in a stack file the driver option " NETWORK_IPV6_OPTION "=true", config->subnet);
+			return INVALID("subnet %.64s needs --ipv6, or in a stack file the driver option " NETWORK_IPV6_OPTION
+				       "=true",
+				       config->subnet);
 		if (*out)
 			return UNSUPPORTED("subnet %.64s: a network has one IPv6 subnet; leave the others out", config->subnet);
 		*out = config;
@@ -126,7 +133,8 @@ char *network_ipv6_address(const Fl__Network *network, const char *ipv4, char te
 	uint8_t length;
 
 	*text = '\0';
-	if (network->ipv6_subnet && !prefix_parse(network->ipv6_subnet, &subnet) && !address_parse_with_length(ipv4, &address, &length))
+	if (network->ipv6_subnet && !prefix_parse(network->ipv6_subnet, &subnet) &&
+	    !address_parse_with_length(ipv4, &address, &length))
 		address_format(subnet.first | (uint32_t)address, subnet.length, text);
 	return text;
 }

@@ -10,8 +10,7 @@
 static int check_placing(const Fl__ContainerSpec *container, struct error *problem)
 {
 	for (size_t i = 0; container && i < container->n_labels; i++)
-		if (strncmp(container->labels[i]->key, BALANCING_LABEL_PREFIX,
-			    strlen(BALANCING_LABEL_PREFIX)) == 0)
+		if (strncmp(container->labels[i]->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) == 0)
 			return error_set(problem, -EINVAL,
 					 "%.64s is a label of the service, not of its containers: "
 					 "use --label, or deploy.labels in a Compose file",
@@ -28,8 +27,7 @@ static int check_endpoint(const Fl__EndpointSpec *endpoint, struct balancing opt
 	options.has_share = false;
 	option = balancing_unknown_at(&options, 0);
 	if (option && endpoint->mode == FL__ENDPOINT_SPEC__MODE__DNSRR)
-		return error_set(problem, -EINVAL,
-				 "label %s has no effect with endpoint mode dnsrr, where clients choose the task",
+		return error_set(problem, -EINVAL, "label %s has no effect with endpoint mode dnsrr, where clients choose the task",
 				 option->label);
 	for (size_t i = 0; option && i < endpoint->n_ports; i++)
 		if (endpoint->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__HOST)
@@ -74,8 +72,7 @@ int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *prob
 }
 
 /* A service may keep its addresses, although nodes that joined later have lowered the limit. */
-static int check_announced(const struct store_view *view, const char *name, const struct balancing *options,
-			   struct error *problem)
+static int check_announced(const struct store_view *view, const char *name, const struct balancing *options, struct error *problem)
 {
 	const Fl__Service *old = options->announce && name ? service_named(view, name) : NULL, *service;
 	const struct balancing before = service_balancing(old ? old->spec : NULL);
@@ -96,8 +93,7 @@ static int check_announced(const struct store_view *view, const char *name, cons
 	return announce_tally_check(&tally, (uint32_t)store_count(view, STORE_NODE), problem);
 }
 
-int service_spec_check_in_cluster(const struct store_view *view, const Fl__ServiceSpec *spec,
-				  struct error *problem)
+int service_spec_check_in_cluster(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *problem)
 {
 	const struct balancing options = service_balancing(spec);
 

@@ -42,14 +42,12 @@ static int check_pair(const Fl__ServiceSpec *main, const char *canary, struct er
 	const struct balancing options = service_balancing(main);
 
 	if (*options.canary_of)
-		return INVALID("%s cannot both be a canary of %s and have the canary %s", main->name,
-			       options.canary_of, canary);
+		return INVALID("%s cannot both be a canary of %s and have the canary %s", main->name, options.canary_of, canary);
 	if (main->endpoint_spec && main->endpoint_spec->mode == FL__ENDPOINT_SPEC__MODE__DNSRR)
-		return INVALID("%s cannot get a share of %s with endpoint mode dnsrr, where clients choose the task",
-			       canary, main->name);
+		return INVALID("%s cannot get a share of %s with endpoint mode dnsrr, where clients choose the task", canary,
+			       main->name);
 	if (ring_ignores_weights(options.scheduler) || options.scheduler == BALANCING_FO)
-		return INVALID("%s cannot get a share of %s with the schedulers rr, lc and fo; use wrr or wlc",
-			       canary, main->name);
+		return INVALID("%s cannot get a share of %s with the schedulers rr, lc and fo; use wrr or wlc", canary, main->name);
 	return 0;
 }
 
@@ -67,8 +65,7 @@ static bool is_on(const Fl__Task *task, const Fl__Network *network)
 }
 
 /* A task gets its link to the ingress network when it is made. Does a service become a canary with older tasks? */
-static bool keeps_unlinked_tasks(const struct store_view *view, const Fl__Service *before,
-				 const Fl__ServiceSpec *spec)
+static bool keeps_unlinked_tasks(const struct store_view *view, const Fl__Service *before, const Fl__ServiceSpec *spec)
 {
 	const Fl__Network *ingress = lookup_ingress(view);
 	struct store_iterator tasks;
@@ -85,8 +82,8 @@ static bool keeps_unlinked_tasks(const struct store_view *view, const Fl__Servic
 	return false;
 }
 
-static int check_canary(const struct store_view *view, const Fl__ServiceSpec *spec,
-			const struct balancing *options, struct error *problem)
+static int check_canary(const struct store_view *view, const Fl__ServiceSpec *spec, const struct balancing *options,
+			struct error *problem)
 {
 	const Fl__Service *main = service_named(view, options->canary_of), *before = service_named(view, spec->name);
 	const struct canaries others = canaries_of(view, options->canary_of, spec->name);
@@ -94,11 +91,10 @@ static int check_canary(const struct store_view *view, const Fl__ServiceSpec *sp
 	if (strcmp(options->canary_of, spec->name) == 0)
 		return INVALID("a service cannot be its own canary");
 	if (others.count >= BALANCING_CANARIES_MAX)
-		return INVALID("%s has %d canaries already, which is the most", options->canary_of,
-			       BALANCING_CANARIES_MAX);
+		return INVALID("%s has %d canaries already, which is the most", options->canary_of, BALANCING_CANARIES_MAX);
 	if (others.shares + options->share > BALANCING_SHARE_ALL)
-		return INVALID("other canaries of %s have %g%% already; lower their shares first",
-			       options->canary_of, others.shares / 100.0);
+		return INVALID("other canaries of %s have %g%% already; lower their shares first", options->canary_of,
+			       others.shares / 100.0);
 	if (main && publishes(main->spec) && keeps_unlinked_tasks(view, before, spec))
 		return INVALID("the running tasks of %s have no link to the ingress network, so the ports of %s "
 			       "cannot reach them; add --force to replace them",

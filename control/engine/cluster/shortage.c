@@ -115,18 +115,19 @@ static void check_addresses(const struct request *request, struct allocator *sur
 	json_t *text = NULL;
 
 	if (network->allocation_error)
-		text = json_sprintf("network %s has no subnet, so the service's tasks will wait: %s", name,
-				    network->allocation_error);
+		text =
+		    json_sprintf("network %s has no subnet, so the service's tasks will wait: %s", name, network->allocation_error);
 	else if (tasks > room)
 		text = json_sprintf("network %s has addresses for %" PRIu64 " of the service's %" PRIu64
 				    " tasks, and the others will wait. %s",
 				    name, room, tasks, cure_for(network));
 	else if (tasks && tasks == room && update && update->order == FL__UPDATE_CONFIG__ORDER__START_FIRST)
 		text = json_sprintf("network %s has no address to spare, so a start-first update will wait. "
-				    "Use --update-order stop-first", name);
+				    "Use --update-order stop-first",
+				    name);
 	else if (tasks && taken + tasks > capacity)
-		text = json_sprintf("network %s is full: this service keeps its addresses, but other tasks wait. %s",
-				    name, cure_for(network));
+		text = json_sprintf("network %s is full: this service keeps its addresses, but other tasks wait. %s", name,
+				    cure_for(network));
 	if (text)
 		json_array_append_new(request->warnings, text);
 }
@@ -137,8 +138,8 @@ static void check_networks(const struct request *request)
 	struct allocator *survey = NULL;
 
 	for (size_t i = 0; task && i <= task->n_networks; i++) {
-		const Fl__Network *network = i ? store_get(request->view, STORE_NETWORK, task->networks[i - 1]->target)
-					       : lookup_ingress(request->view);
+		const Fl__Network *network =
+		    i ? store_get(request->view, STORE_NETWORK, task->networks[i - 1]->target) : lookup_ingress(request->view);
 
 		if (!network || !network->spec || !is_on(request->spec, network))
 			continue;
@@ -232,8 +233,7 @@ static void check_slots(const struct store_view *view, const char *left_out, uin
 
 /* --- Answers --- */
 
-void shortage_of_service(const struct store_view *view, const char *service_id, const Fl__ServiceSpec *spec,
-			 json_t *warnings)
+void shortage_of_service(const struct store_view *view, const char *service_id, const Fl__ServiceSpec *spec, json_t *warnings)
 {
 	const struct request request = {view, service_id, spec, warnings};
 	const uint64_t slots = slots_of(view, spec);
@@ -276,8 +276,7 @@ static json_t *service_waits(const struct store_view *view, const Fl__Service *s
 }
 
 /* NULL: the network has subnets, and they hold no node's address. */
-static json_t *network_trouble(const struct allocator *survey, const struct store_view *view,
-			       const Fl__Network *network)
+static json_t *network_trouble(const struct allocator *survey, const struct store_view *view, const Fl__Network *network)
 {
 	struct error warning;
 

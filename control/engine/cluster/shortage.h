@@ -10,8 +10,7 @@
 #include "control/store/store.h"
 
 /* Appends strings to the array. The spec names its networks by ID. service_id: NULL for a new service. */
-void shortage_of_service(const struct store_view *view, const char *service_id, const Fl__ServiceSpec *spec,
-			 json_t *warnings);
+void shortage_of_service(const struct store_view *view, const char *service_id, const Fl__ServiceSpec *spec, json_t *warnings);
 /* `Warning` of a new network, a new reference; "" if there is none. */
 json_t *shortage_of_network(const struct store_view *view, const Fl__NetworkSpec *spec);
 /* For `docker info`: appends the services and networks that wait now, and subnets that hold a node's address. */

@@ -13,7 +13,7 @@
 #include "lbtables/packet/lb_verdict.h"
 
 enum {
-	PERIOD_MS = 900, /* work() comes once a second, and not to the millisecond */
+	PERIOD_MS = 900,        /* work() comes once a second, and not to the millisecond */
 	PROTO_EXPERIMENT = 253, /* RFC 3692: a probe carries an IP header, and nothing in it */
 	PROBE_FRAME = LB_OUTER_LEN + LB_ETH_LEN + LB_IP_MIN,
 };
@@ -43,8 +43,7 @@ static const struct liveness_peer *find_peer(const struct liveness *l, uint32_t 
 	return l->count ? bsearch(&key, l->peers, l->count, sizeof(key), compare_vteps) : NULL;
 }
 
-static struct liveness_peer recall(const struct liveness *l, const struct tables *tables,
-				   uint32_t vtep_be)
+static struct liveness_peer recall(const struct liveness *l, const struct tables *tables, uint32_t vtep_be)
 {
 	struct liveness_peer peer = {.vtep_be = vtep_be};
 	const struct liveness_peer *known = find_peer(l, vtep_be);
@@ -112,8 +111,7 @@ void liveness_free(struct liveness *l)
 /* From the address that the other nodes accept tunnels from. -1: that is not possible now. */
 static int open_socket4(const struct lb_config *config, bool encrypted)
 {
-	const struct sockaddr_in own = {.sin_family = AF_INET,
-					.sin_addr.s_addr = encrypted ? config->vtep_be : config->tunnel_be};
+	const struct sockaddr_in own = {.sin_family = AF_INET, .sin_addr.s_addr = encrypted ? config->vtep_be : config->tunnel_be};
 	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1;
 
 	/* The answer is the same frame, so no device may be left to write a checksum into it. */
@@ -159,9 +157,8 @@ static bool send_probe(const struct liveness *l, int fd, const struct lb_config 
 	memcpy(ip, outer.t.ip, LB_IP_MIN);
 	lb_store16(ip + LB_IP_TOTAL, LB_BE16(LB_IP_MIN));
 	ip[LB_IP_PROTO] = PROTO_EXPERIMENT;
-	lb_store16(ip + LB_IP_CHECK,
-		   (uint16_t)~lb_fold((uint64_t)lb_load16(ip + LB_IP_CHECK) + LB_BE16(LB_IP_MIN) +
-				      LB_BE16(PROTO_EXPERIMENT - LB_PROTO_UDP)));
+	lb_store16(ip + LB_IP_CHECK, (uint16_t)~lb_fold((uint64_t)lb_load16(ip + LB_IP_CHECK) + LB_BE16(LB_IP_MIN) +
+							LB_BE16(PROTO_EXPERIMENT - LB_PROTO_UDP)));
 	return sendto(fd, frame + LB_AT_VXLAN, sizeof(frame) - LB_AT_VXLAN, 0, &to.any,
 		      l->tunnel6 ? sizeof(to.in6) : sizeof(to.in)) >= 0 ||
 	       errno == EHOSTUNREACH || errno == ENETUNREACH;
@@ -237,8 +234,7 @@ bool liveness_is_alone(const struct liveness *l)
 	return true;
 }
 
-bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
-		    uint64_t now_ms)
+bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config, uint64_t now_ms)
 {
 	bool stale = false;
 

@@ -28,7 +28,7 @@ struct liveness {
 	struct liveness_peer *peers; /* in ascending order of vtep_be */
 	uint32_t count, turn;
 	uint64_t probed_at_ms;
-	const struct mirror *ways; /* fl_key_ways, if the ingress network is encrypted; else NULL */
+	const struct mirror *ways;     /* fl_key_ways, if the ingress network is encrypted; else NULL */
 	const struct tunnel6 *tunnel6; /* NULL: the tunnel runs over IPv4 */
 };
 
@@ -37,8 +37,7 @@ struct liveness {
 int liveness_set(struct liveness *l, struct tables *tables, const struct dp_mesh *mesh);
 /* Reads the answers and sends the next probes, if they are due. Uses only the config and the backends.
  * True: the roster is out of date, call liveness_write. */
-bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config,
-		    uint64_t now_ms);
+bool liveness_probe(struct liveness *l, const struct tables *tables, const struct lb_config *config, uint64_t now_ms);
 /* Sends the queries of dataplane_ops.ask_claims. */
 uint16_t liveness_ask_claims(const struct liveness *l, const struct lb_config *config, uint16_t batch,
 			     const struct dp_remote *backends, uint32_t count);

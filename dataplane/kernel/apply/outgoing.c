@@ -66,7 +66,8 @@ static void note_socket6(struct outgoing *outgoing, const struct inet_diag_socki
 	const struct lb_addr6 peer = lb_addr6_load((const uint8_t *)id->idiag_dst);
 
 	if (lb_addr6_is_unicast(peer))
-		store(outgoing, fl_outgoing_key6(peer, lb_addr6_load((const uint8_t *)id->idiag_src), id->idiag_dport, id->idiag_sport, proto));
+		store(outgoing, fl_outgoing_key6(peer, lb_addr6_load((const uint8_t *)id->idiag_src), id->idiag_dport,
+						 id->idiag_sport, proto));
 }
 
 static void note_flow(void *outgoing, const struct conntrack_flow *flow)
@@ -188,8 +189,7 @@ static void keep_addresses(struct outgoing *outgoing, const struct dp_mesh *mesh
 	outgoing->address_count = mesh->address_count;
 }
 
-void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *mesh,
-		    const uint64_t published[RESERVE_WORDS])
+void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *mesh, const uint64_t published[RESERVE_WORDS])
 {
 	uint64_t fresh[RESERVE_WORDS] = {0};
 	const bool has_fresh = find_fresh(mesh, published, fresh);

@@ -13,21 +13,20 @@
 #include "dataplane/machine/reserve.h"
 
 struct outgoing {
-	bool any; /* the map has entries: LB_CONFIG_OUTGOING */
-	bool full; /* a scan has found no room in it; atomic */
+	bool any;        /* the map has entries: LB_CONFIG_OUTGOING */
+	bool full;       /* a scan has found no room in it; atomic */
 	uint64_t due_ms; /* of the next scan; 0: none */
 	struct aside aside;
 	/* A running scan owns the rest. */
 	int map;
-	uint32_t scan; /* counts them; the value of the entries that it has found */
+	uint32_t scan;                 /* counts them; the value of the entries that it has found */
 	uint64_t fresh[RESERVE_WORDS]; /* ports whose connections it adds */
 	struct in_addr *addresses;
 	uint32_t address_count;
 };
 
 /* Before an apply. published: the ports that are so far. It blocks for a scan if the mesh has others. */
-void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *mesh,
-		    const uint64_t published[RESERVE_WORDS]);
+void outgoing_begin(struct outgoing *outgoing, int map, const struct dp_mesh *mesh, const uint64_t published[RESERVE_WORDS]);
 static inline bool outgoing_is_full(const struct outgoing *outgoing)
 {
 	return __atomic_load_n(&outgoing->full, __ATOMIC_RELAXED);

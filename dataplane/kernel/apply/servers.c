@@ -13,7 +13,7 @@
 #include "lbtables/director/ends.h"
 
 enum {
-	WORK_MS = 900, /* the caller's timer is a second */
+	WORK_MS = 900,    /* the caller's timer is a second */
 	ROUTES_MS = 5000, /* asking keeps the kernel's neighbour entries fresh */
 	SWEEP_PARTS = 4,
 	LOCAL_FIRST_DEFAULT = 32768,
@@ -79,8 +79,9 @@ static bool find_hop(struct router *r, uint32_t ifindex, const struct in6_addr *
 	if (r->mtu && !IN6_ARE_ADDR_EQUAL(&r->hop, hop)) {
 		r->hop = *hop;
 		r->resolved = ifindex == r->dp->uplink.ifindex && !r->dp->uplink.raw &&
-			      !(IN6_IS_ADDR_V4MAPPED(hop) ? neighbours_mac(r->dp->neighbours, (struct in_addr){unmapped(hop)}, ifindex, r->mac)
-							  : neighbours_mac6(r->dp->neighbours, hop, ifindex, r->mac));
+			      !(IN6_IS_ADDR_V4MAPPED(hop)
+				    ? neighbours_mac(r->dp->neighbours, (struct in_addr){unmapped(hop)}, ifindex, r->mac)
+				    : neighbours_mac6(r->dp->neighbours, hop, ifindex, r->mac));
 	}
 	return r->mtu;
 }

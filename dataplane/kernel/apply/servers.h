@@ -10,9 +10,9 @@ struct servers {
 	uint64_t kept[LB_POOLS_MAX / 64]; /* the pools of this apply */
 	uint64_t swept_ms, routed_ms;
 	uint32_t next_group;
-	bool stale;    /* the kernel has reported a change since the routes were read */
+	bool stale;       /* the kernel has reported a change since the routes were read */
 	bool lacks_cells; /* the last service has failed for that */
-	bool filtered; /* the egress filter is attached, to these besides the uplink: */
+	bool filtered;    /* the egress filter is attached, to these besides the uplink: */
 	struct interfaces others;
 	uint32_t uplink;
 };

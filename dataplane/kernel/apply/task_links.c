@@ -35,9 +35,9 @@ static struct nlmsghdr *begin(char *bytes, uint16_t type, uint16_t flags, struct
 static int add_clsact(uint32_t ifindex)
 {
 	char bytes[128] __attribute__((aligned(8))) = {0};
-	struct nlmsghdr *request = begin(
-	    bytes, RTM_NEWQDISC, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL,
-	    (struct tcmsg){.tcm_ifindex = (int)ifindex, .tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0), .tcm_parent = TC_H_CLSACT});
+	struct nlmsghdr *request =
+	    begin(bytes, RTM_NEWQDISC, NLM_F_ACK | NLM_F_CREATE | NLM_F_EXCL,
+		  (struct tcmsg){.tcm_ifindex = (int)ifindex, .tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0), .tcm_parent = TC_H_CLSACT});
 	int err;
 
 	mnl_attr_put_strz(request, TCA_KIND, "clsact");
@@ -59,8 +59,8 @@ bool dp_task_link_is_attached(uint32_t ifindex)
 static int attach(uint32_t ifindex, enum bpf_tc_attach_point point, const struct bpf_program *program)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = point);
-	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = TC_PRIORITY,
-		    .prog_fd = bpf_program__fd(program), .flags = BPF_TC_F_REPLACE);
+	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = TC_PRIORITY, .prog_fd = bpf_program__fd(program),
+		    .flags = BPF_TC_F_REPLACE);
 
 	return bpf_tc_attach(&hook, &opts);
 }

@@ -110,7 +110,8 @@ static void merge_cache(const struct map *to, const struct map *from, enum fl_si
 	for (uint32_t b = 0; !bpf_map_lookup_elem(from->fd, &b, bucket); b++)
 		for (const uint64_t *way = bucket; way < bucket + from->info.value_size / sizeof(*way); way += words)
 			if (*way && *way != LB_FLOW_BUSY)
-				cache_add(to, group == FL_SIZE_BINDINGS ? lb_table_hash(table_key, *way) : (uint32_t)*way, way, words);
+				cache_add(to, group == FL_SIZE_BINDINGS ? lb_table_hash(table_key, *way) : (uint32_t)*way, way,
+					  words);
 }
 
 int carry_group(const char *to_dir, const char *from_dir, enum fl_size group, uint64_t table_key)
@@ -143,7 +144,8 @@ uint32_t carry_cache_percent(const char *pin_dir, enum fl_size group)
 
 	if (map_open(&cache, pin_dir, map_of_group(group)))
 		return 0;
-	for (uint32_t i = 0; i < SAMPLE && !bpf_map_lookup_elem(cache.fd, &(uint32_t){i * (cache.info.max_entries / SAMPLE)}, bucket); i++)
+	for (uint32_t i = 0;
+	     i < SAMPLE && !bpf_map_lookup_elem(cache.fd, &(uint32_t){i * (cache.info.max_entries / SAMPLE)}, bucket); i++)
 		for (uint32_t w = 0; w < cache.info.value_size / sizeof(*bucket); w += way_words(&cache, group), ways++)
 			used += bucket[w] != 0;
 	map_close(&cache);
@@ -181,7 +183,8 @@ static int renew(const char *pin_dir, enum xdp_map map, uint32_t entries, uint64
 	to.info = from.info;
 	to.info.max_entries = entries > from.info.max_entries ? entries : from.info.max_entries;
 	options.map_flags = from.info.map_flags;
-	to.fd = bpf_map_create(from.info.type, from.info.name, from.info.key_size, from.info.value_size, to.info.max_entries, &options);
+	to.fd =
+	    bpf_map_create(from.info.type, from.info.name, from.info.key_size, from.info.value_size, to.info.max_entries, &options);
 	pins_map_path(path, pin_dir, row->name);
 	err = to.fd < 0 ? to.fd : unlink(path) || bpf_obj_pin(to.fd, path) ? -errno : 0;
 	if (!err && row->carry == CARRY_COUNTERS)

@@ -88,8 +88,9 @@ static void of_servers(const struct lb_director_tables *t, const struct dp_mesh 
 			continue;
 		pools += !director_find(t, ring_name(s->name, strlen(s->name)));
 		servers += s->server_count;
-		cells += s->server_count + director_ring_size(&(struct director_service){
-					       .server_count = s->server_count, .ring_size = s->ring_size, .balancing = s->balancing});
+		cells +=
+		    s->server_count + director_ring_size(&(struct director_service){
+					  .server_count = s->server_count, .ring_size = s->ring_size, .balancing = s->balancing});
 	}
 	need(sizes, FL_SIZE_POOLS, pools);
 	need(sizes, FL_SIZE_SERVERS, servers);
@@ -105,8 +106,10 @@ void demand_of_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct fl_
 
 void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes)
 {
-	static const enum fl_size groups[] = {[LB_PART_RINGS] = FL_SIZE_RINGS, [LB_PART_SLOTS] = FL_SIZE_SLOTS,
-					      [LB_PART_BACKENDS] = FL_SIZE_BACKENDS, [LB_PART_ACCESS] = FL_SIZE_ACCESS};
+	static const enum fl_size groups[] = {[LB_PART_RINGS] = FL_SIZE_RINGS,
+					      [LB_PART_SLOTS] = FL_SIZE_SLOTS,
+					      [LB_PART_BACKENDS] = FL_SIZE_BACKENDS,
+					      [LB_PART_ACCESS] = FL_SIZE_ACCESS};
 	const uint32_t parts = tables_shortage(dp->tables);
 	const bool lacks_cells = dp->servers.lacks_cells;
 

@@ -18,8 +18,7 @@ static void sum_cpus(const struct xdp_maps *m, const uint64_t *values, uint64_t 
 			sum[w] += values[(size_t)cpu * words + w];
 }
 
-int xdp_maps_sum(const struct xdp_maps *m, enum xdp_map map, unsigned int index, void *out,
-		 size_t size)
+int xdp_maps_sum(const struct xdp_maps *m, enum xdp_map map, unsigned int index, void *out, size_t size)
 {
 	uint64_t *values = calloc((size_t)m->cpus, size);
 	int err = 0;
@@ -34,8 +33,7 @@ int xdp_maps_sum(const struct xdp_maps *m, enum xdp_map map, unsigned int index,
 	return err ?: earlier_add(&m->earlier[map], index, 1, out, size);
 }
 
-int xdp_maps_sum_range(const struct xdp_maps *m, enum xdp_map map, unsigned int first,
-		       unsigned int count, void *out, size_t size)
+int xdp_maps_sum_range(const struct xdp_maps *m, enum xdp_map map, unsigned int first, unsigned int count, void *out, size_t size)
 {
 	const size_t words = size / sizeof(uint64_t);
 	uint64_t *values = reallocarray(NULL, (size_t)count * (size_t)m->cpus + 1, size);
@@ -44,23 +42,19 @@ int xdp_maps_sum_range(const struct xdp_maps *m, enum xdp_map map, unsigned int 
 	uint32_t before = first - 1, last, got = count;
 	int err = values && keys ? 0 : -ENOMEM;
 
-	if (!err && count &&
-	    bpf_map_lookup_batch(m->fd[map], first ? &before : NULL, &last, keys, values, &got,
-				 NULL) &&
+	if (!err && count && bpf_map_lookup_batch(m->fd[map], first ? &before : NULL, &last, keys, values, &got, NULL) &&
 	    errno != ENOENT) /* that was the map's end */
 		err = -errno;
 	if (!err && got != count)
 		err = -ERANGE;
 	for (size_t i = 0; !err && i < count; i++)
-		sum_cpus(m, &values[i * words * (size_t)m->cpus], (uint64_t *)out + i * words,
-			 words);
+		sum_cpus(m, &values[i * words * (size_t)m->cpus], (uint64_t *)out + i * words, words);
 	free(values);
 	free(keys);
 	return err ?: earlier_add(&m->earlier[map], first, count, out, size);
 }
 
-int xdp_maps_store(const struct xdp_maps *m, enum xdp_map map, unsigned int index,
-		   const void *value, size_t size)
+int xdp_maps_store(const struct xdp_maps *m, enum xdp_map map, unsigned int index, const void *value, size_t size)
 {
 	char *values = calloc((size_t)m->cpus, size);
 	int err = 0;
@@ -158,7 +152,8 @@ void xdp_maps_each_spilled(const struct xdp_maps *m, void (*each)(void *context,
 }
 
 void xdp_maps_each_spilled6(const struct xdp_maps *m,
-			    void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow), void *context)
+			    void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow),
+			    void *context)
 {
 	struct batch batch = {.fd = m->fd[XDP_MAP_SPILL6]};
 	struct lb_spilled6 flows[SPILL_BATCH];

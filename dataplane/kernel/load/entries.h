@@ -21,5 +21,6 @@ void xdp_maps_each_spilled(const struct xdp_maps *maps, void (*each)(void *conte
 			   void *context);
 /* Does nothing on a node without IPv6. */
 void xdp_maps_each_spilled6(const struct xdp_maps *maps,
-			    void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow), void *context);
+			    void (*each)(void *context, const struct lb_spill_key *key, const struct lb_spilled6 *flow),
+			    void *context);
 #endif

@@ -113,7 +113,7 @@ static int merge(struct dataplane *dp, const struct retired *old)
 
 	if (!err && has_grown(dp, old, FL_SIZE_CONNS) && old->maps.tables.director.director)
 		director_merge(&dp->maps.tables.director, &old->maps.tables.director);
-	FLOW_TABLES_FOR_EACH(&old->maps.tables, from) {
+	FLOW_TABLES_FOR_EACH (&old->maps.tables, from) {
 		const struct flow_table to = flow_table_of(&dp->maps.tables, from.ipv6 ? LB_FAMILY_IPV6 : LB_FAMILY_IPV4);
 
 		if (!err && has_grown(dp, old, FL_SIZE_FLOWS))

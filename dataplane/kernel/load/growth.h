@@ -25,7 +25,7 @@
 #include "dataplane/dataplane.h"
 
 struct growth {
-	struct fl_sizes sizes; /* of the tables that are open */
+	struct fl_sizes sizes;     /* of the tables that are open */
 	struct dp_options options; /* to open them again; their strings are in struct dataplane */
 	uint64_t next_look_ms;
 	struct error failure; /* of growth_for_traffic, for the description */

@@ -47,7 +47,8 @@ static bool has_network6(const struct dp_overlay *overlay)
 
 int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	const uint32_t more = (dp->loader.constants.directs && has_servers6(mesh) ? FOR_SERVERS6 : 0) | (has_network6(mesh->overlay) ? FOR_NETWORKS6 : 0);
+	const uint32_t more = (dp->loader.constants.directs && has_servers6(mesh) ? FOR_SERVERS6 : 0) |
+			      (has_network6(mesh->overlay) ? FOR_NETWORKS6 : 0);
 	const bool needed = more & FOR_SERVERS6 || has_frontend6(mesh), had_tables = dp->loader.features & FOR_IPV6;
 	int err = needed || more ? ipv6_start(dp, more, error) : 0;
 

@@ -11,7 +11,7 @@ enum xdp_feature {
 	FOR_IPV6 = 1 << 2,
 	FOR_SERVERS6 = 1 << 3,
 	FOR_PINNED = FOR_NODE | FOR_SERVERS | FOR_IPV6 | FOR_SERVERS6, /* their maps are under <pin_dir>/maps */
-	FOR_THIS_START = 1 << 4, /* the maps that are UNPINNED */
+	FOR_THIS_START = 1 << 4,                                       /* the maps that are UNPINNED */
 	FOR_XDP = 1 << 5,
 	FOR_SOCKETS = 1 << 6,
 	/* Only programs ask for these. */

@@ -274,7 +274,8 @@ static int add(struct xdp_maps *m, enum xdp_map map, int fd)
 /* The daemon of an earlier release may still run. Its programs then refer to none of the maps that it lacks. */
 static bool may_lack(const struct xdp_maps *m, enum xdp_map map)
 {
-	return map > XDP_MAP_SAMPLES && (map_rows[map].mapping == MAPPING_NEVER || (map_feature(map) == FOR_NODE && m->mode != XDP_MAPS_WRITE));
+	return map > XDP_MAP_SAMPLES &&
+	       (map_rows[map].mapping == MAPPING_NEVER || (map_feature(map) == FOR_NODE && m->mode != XDP_MAPS_WRITE));
 }
 
 /* A feature has all of its tables, or none. */
@@ -292,7 +293,8 @@ static int open_pinned(struct xdp_maps *m, const char *pin_dir, uint32_t feature
 		if (err != -ENOENT)
 			return error_set(error, err, "cannot open %s/maps/%s: %s", pin_dir, map_rows[i].name, strerror(-err));
 		if (map_feature(i) == FOR_NODE)
-			return error_set(error, err, "no data plane is pinned under %s; start it with fairleadd --static mesh.json", pin_dir);
+			return error_set(error, err, "no data plane is pinned under %s; start it with fairleadd --static mesh.json",
+					 pin_dir);
 		xdp_maps_drop(m, map_feature(i));
 		features &= ~(uint32_t)map_feature(i);
 	}
@@ -342,7 +344,8 @@ int xdp_maps_adopt(struct xdp_maps *m, const struct bpf_object *object, uint32_t
 
 	begin(m, XDP_MAPS_WRITE);
 	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
-		const int fd = map_feature(i) & features && m->fd[i] < 0 ? bpf_object__find_map_fd_by_name(object, map_rows[i].name) : -1;
+		const int fd =
+		    map_feature(i) & features && m->fd[i] < 0 ? bpf_object__find_map_fd_by_name(object, map_rows[i].name) : -1;
 		const int copy = fd < 0 ? -1 : fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1); /* libbpf takes 0 for none */
 
 		is_new[i] = fd >= 0;
@@ -361,11 +364,13 @@ int xdp_maps_share(const struct xdp_maps *m, struct bpf_object *object)
 
 	for (enum xdp_map i = 0; m->cpus && i < XDP_MAP_COUNT && !err; i++) {
 		struct bpf_map *map = bpf_object__find_map_by_name(object, map_rows[i].name);
-		const int fd = m->fd[i == XDP_MAP_IPV6_DISPATCHED ? XDP_MAP_IPV6_XDP : i]; /* one program is attached, of either kind */
+		const int fd =
+		    m->fd[i == XDP_MAP_IPV6_DISPATCHED ? XDP_MAP_IPV6_XDP : i]; /* one program is attached, of either kind */
 
 		if (map && fd >= 0)
 			err = bpf_map__reuse_fd(map, fd);
-		else if (map && m->tables.config && map_feature(i) == FOR_NODE) /* it would get a table of its own, which nothing fills */
+		else if (map && m->tables.config &&
+			 map_feature(i) == FOR_NODE) /* it would get a table of its own, which nothing fills */
 			err = -EBADF;
 	}
 	return err;

@@ -49,7 +49,7 @@ int object_open(struct object *object, enum object_id id, const struct object_co
 	*object = openers[id](constants);
 	if (!object->bpf)
 		return -errno;
-	bpf_object__for_each_program(program, object->bpf)
+	bpf_object__for_each_program (program, object->bpf)
 		bpf_program__set_autoload(program, false);
 	for (enum program_id i = 0; i < FL_PROGRAM_COUNT; i++)
 		if (programs >> i & 1)
@@ -76,5 +76,6 @@ uint32_t object_checksum(void)
 	size_t size;
 	const Bytef *object = fl_tc__elf_bytes(&size);
 
-	return (uint32_t)crc32_z(crc32_z(0, (const Bytef *)FL_VERSION, strlen(FL_VERSION)), object + size - ADLER_BYTES, ADLER_BYTES);
+	return (uint32_t)crc32_z(crc32_z(0, (const Bytef *)FL_VERSION, strlen(FL_VERSION)), object + size - ADLER_BYTES,
+				 ADLER_BYTES);
 }

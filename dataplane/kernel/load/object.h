@@ -11,14 +11,14 @@ enum object_id { FL_OBJECTS(OBJECT_ID) OBJECT_COUNT };
 enum program_id { FL_PROGRAMS(PROGRAM_ID) FL_PROGRAM_COUNT };
 
 enum program_hook {
-	HOOK_NONE,     /* the driver runs it */
-	HOOK_SLOT,     /* another program calls it */
+	HOOK_NONE, /* the driver runs it */
+	HOOK_SLOT, /* another program calls it */
 	HOOK_XDP,
-	HOOK_INGRESS,  /* tc, on the node's interfaces */
+	HOOK_INGRESS, /* tc, on the node's interfaces */
 	HOOK_EGRESS,
-	HOOK_TASK,     /* tc ingress, on tasks' links */
+	HOOK_TASK, /* tc ingress, on tasks' links */
 	HOOK_LOOPBACK,
-	HOOK_DEVICE,   /* tc ingress, on a device of the driver's own */
+	HOOK_DEVICE, /* tc ingress, on a device of the driver's own */
 };
 
 struct program_row {

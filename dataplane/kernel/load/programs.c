@@ -74,7 +74,8 @@ static bool has_tasks_or_peers(const struct dataplane *dp)
 int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error)
 {
 	struct object_constants *c = &dp->loader.constants;
-	uint32_t features = FOR_NODE | (c->directs ? FOR_SERVERS : 0) | (c->knows_tasks ? FOR_TASKS : 0) | (dp->uplink.raw ? FOR_RAW_UPLINK : 0);
+	uint32_t features =
+	    FOR_NODE | (c->directs ? FOR_SERVERS : 0) | (c->knows_tasks ? FOR_TASKS : 0) | (dp->uplink.raw ? FOR_RAW_UPLINK : 0);
 	int err = 0;
 
 	c->servers_only = options->servers_only && c->directs && !dp->hooks.steer && !has_tasks_or_peers(dp);
@@ -159,7 +160,9 @@ static int open_xdp(struct dataplane *dp, struct attempt *attempt)
 					   calls_path(path, dp, dp->mode == XDP_ATTACH_DISPATCHER));
 	if (err)
 		return load_error(&attempt->why, err, dp->pin_dir);
-	return dp->hooks.steer ? attach_sockets_map(bpf_object__find_map_by_name(xdp->bpf, map_rows[XDP_MAP_XSKS].name), dp->pin_dir, &attempt->why) : 0;
+	return dp->hooks.steer ? attach_sockets_map(bpf_object__find_map_by_name(xdp->bpf, map_rows[XDP_MAP_XSKS].name),
+						    dp->pin_dir, &attempt->why)
+			       : 0;
 }
 
 /* Negative unless the program for the uplink is loaded. */

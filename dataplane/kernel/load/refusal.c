@@ -14,8 +14,7 @@ enum { FLAGS = XDP_FLAGS_DRV_MODE | XDP_FLAGS_UPDATE_IF_NOEXIST };
 
 static int find_message(const struct nlattr *attribute, void *message)
 {
-	if (mnl_attr_get_type(attribute) == NLMSGERR_ATTR_MSG &&
-	    !mnl_attr_validate(attribute, MNL_TYPE_NUL_STRING))
+	if (mnl_attr_get_type(attribute) == NLMSGERR_ATTR_MSG && !mnl_attr_validate(attribute, MNL_TYPE_NUL_STRING))
 		*(const char **)message = mnl_attr_get_str(attribute);
 	return MNL_CB_OK;
 }
@@ -63,8 +62,7 @@ void refusal_explain(unsigned int ifindex, char *text, size_t size)
 	*text = 0;
 	if (program < 0)
 		return;
-	if (!netlink_client_open(&client, NETLINK_ROUTE, NETLINK_TIMEOUT_S) &&
-	    attach(client.socket, ifindex, program, text, size))
+	if (!netlink_client_open(&client, NETLINK_ROUTE, NETLINK_TIMEOUT_S) && attach(client.socket, ifindex, program, text, size))
 		bpf_xdp_detach((int)ifindex, XDP_FLAGS_DRV_MODE, NULL);
 	netlink_client_close(&client);
 	close(program);

@@ -10,26 +10,25 @@
 #include "dataplane/kernel/view/outcomes.h"
 
 /* Ten services of ten backends fit, with their changes. docs/limits.md has the table. */
-static const struct fl_sizes least = {
-    .halvings = {
-	[FL_SIZE_RINGS] = 7,    /* 512 */
-	[FL_SIZE_SLOTS] = 6,    /* 262,144 */
-	[FL_SIZE_BACKENDS] = 6, /* 1,152 */
-	[FL_SIZE_TASKS] = 7,    /* 256 */
-	[FL_SIZE_VIAS] = 6,     /* 1,024 */
-	[FL_SIZE_INDEX] = 3,    /* 1,024 buckets */
-	[FL_SIZE_ACCESS] = 4,   /* 8,192 rows */
-	[FL_SIZE_OUTGOING] = 6, /* 1,024 */
-	[FL_SIZE_NETWORKS] = 10,
-	[FL_SIZE_POOLS] = 5,     /* 64 */
-	[FL_SIZE_SERVERS] = 6,   /* 256 */
-	[FL_SIZE_CELLS] = 5,     /* 262,144 */
-	[FL_SIZE_FLOWS] = 4,     /* 65,536 */
-	[FL_SIZE_CONNS] = 6,     /* 32,768 */
-	[FL_SIZE_BINDINGS] = 5,  /* 8,192 */
-	[FL_SIZE_REDIRECTS] = 6, /* 4,096 */
-	[FL_SIZE_SOCKETS] = 3,   /* 8,192 */
-    }};
+static const struct fl_sizes least = {.halvings = {
+					  [FL_SIZE_RINGS] = 7,    /* 512 */
+					  [FL_SIZE_SLOTS] = 6,    /* 262,144 */
+					  [FL_SIZE_BACKENDS] = 6, /* 1,152 */
+					  [FL_SIZE_TASKS] = 7,    /* 256 */
+					  [FL_SIZE_VIAS] = 6,     /* 1,024 */
+					  [FL_SIZE_INDEX] = 3,    /* 1,024 buckets */
+					  [FL_SIZE_ACCESS] = 4,   /* 8,192 rows */
+					  [FL_SIZE_OUTGOING] = 6, /* 1,024 */
+					  [FL_SIZE_NETWORKS] = 10,
+					  [FL_SIZE_POOLS] = 5,     /* 64 */
+					  [FL_SIZE_SERVERS] = 6,   /* 256 */
+					  [FL_SIZE_CELLS] = 5,     /* 262,144 */
+					  [FL_SIZE_FLOWS] = 4,     /* 65,536 */
+					  [FL_SIZE_CONNS] = 6,     /* 32,768 */
+					  [FL_SIZE_BINDINGS] = 5,  /* 8,192 */
+					  [FL_SIZE_REDIRECTS] = 6, /* 4,096 */
+					  [FL_SIZE_SOCKETS] = 3,   /* 8,192 */
+				      }};
 
 /* A node that begins with servers seldom has namespaces too. */
 enum { BESIDE_SERVERS = 3 };
@@ -80,8 +79,11 @@ static bool is_pinned(const char *pin_dir, enum xdp_map map)
 /* The director's maps may come long after the others. */
 static void fix_named(const char *pin_dir, const struct dp_options *o, struct fl_sizes *sizes)
 {
-	const uint64_t named[FL_SIZE_COUNT] = {[FL_SIZE_SLOTS] = o->slots, [FL_SIZE_CELLS] = o->slots, [FL_SIZE_BACKENDS] = o->backends,
-					       [FL_SIZE_FLOWS] = o->flows, [FL_SIZE_CONNS] = o->flows};
+	const uint64_t named[FL_SIZE_COUNT] = {[FL_SIZE_SLOTS] = o->slots,
+					       [FL_SIZE_CELLS] = o->slots,
+					       [FL_SIZE_BACKENDS] = o->backends,
+					       [FL_SIZE_FLOWS] = o->flows,
+					       [FL_SIZE_CONNS] = o->flows};
 
 	for (enum fl_size group = 0; group < FL_SIZE_COUNT; group++)
 		if (named[group] && !is_pinned(pin_dir, map_of_group(group)))

@@ -201,9 +201,8 @@ static int apply(struct dataplane *dp, const struct dp_overlay *overlay, struct 
 		return error_set(error, err, "cannot tell the kernel of overlay networks: %s",
 				 strerror(-err));
 	vip_counts_prune(map[XDP_MAP_VIP_COUNTS], &now->endpoints);
-	return links_apply(&now->links, map[XDP_MAP_LINKS],
-			   wanted->links.count ? loader_program(dp, FL_PROGRAM_OVERLAY) : -1, &wanted->links,
-			   &now->endpoints, &dp->missing, error);
+	return links_apply(&now->links, map[XDP_MAP_LINKS], wanted->links.count ? loader_program(dp, FL_PROGRAM_OVERLAY) : -1,
+			   &wanted->links, &now->endpoints, &dp->missing, error);
 }
 
 static void start(struct networks *networks)

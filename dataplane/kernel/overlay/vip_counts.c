@@ -36,7 +36,8 @@ static void prune(void *context, const struct lb_member_key *key, uint64_t conne
 	const struct lb_endpoint *task = mirror_find(p->endpoints, &(struct lb_endpoint_key){key->vip.vni_be, key->index_be});
 
 	(void)connections;
-	if (!vip || vip->kind != LB_ENDPOINT_VIP || !task || (task->kind != LB_ENDPOINT_HERE && task->kind != LB_ENDPOINT_ELSEWHERE))
+	if (!vip || vip->kind != LB_ENDPOINT_VIP || !task ||
+	    (task->kind != LB_ENDPOINT_HERE && task->kind != LB_ENDPOINT_ELSEWHERE))
 		bpf_map_delete_elem(p->map, key);
 }
 

@@ -138,8 +138,8 @@ void encryption_describe(const struct encryption *encryption, char text[DP_ENCRY
 
 	*text = 0;
 	if (dp_keys_newest(&status->keys))
-		snprintf(text, DP_ENCRYPTION_TEXT_MAX, "WireGuard on UDP ports %u and %u, key %u%s",
-			 dp_encryption_port(port, 0), dp_encryption_port(port, 1), dp_keys_newest(&status->keys),
+		snprintf(text, DP_ENCRYPTION_TEXT_MAX, "WireGuard on UDP ports %u and %u, key %u%s", dp_encryption_port(port, 0),
+			 dp_encryption_port(port, 1), dp_keys_newest(&status->keys),
 			 encryption->flags & LB_CONFIG_ENCRYPTED_INGRESS
 			     ? "; the ingress network is encrypted, so tc forwards all packets"
 			     : "");

@@ -101,8 +101,7 @@ static struct lb_ipsec summarize(const struct ipsec *ipsec, const struct dp_mesh
 		const struct lb_policy_flow in = tunnel_flow(mesh, mesh->peers[i].s_addr, LB_INBOUND);
 		const struct lb_policy_flow out = tunnel_flow(mesh, mesh->peers[i].s_addr, LB_OUTBOUND);
 
-		if ((policies_cover(&ipsec->policies, &in) || policies_cover(&ipsec->policies, &out)) &&
-		    !status.peers++)
+		if ((policies_cover(&ipsec->policies, &in) || policies_cover(&ipsec->policies, &out)) && !status.peers++)
 			status.peer_be = mesh->peers[i].s_addr;
 	}
 	for (uint32_t i = 0; i < ipsec->policies6.count; i++)
@@ -229,7 +228,8 @@ int ipsec_open(struct dataplane *dp, struct error *error)
 	(void)bpf_map_lookup_elem(dp->maps.fd[XDP_MAP_IPSEC], &key, &ipsec->status);
 	ipsec->enforced = config->flags & LB_CONFIG_IPSEC;
 	/* The device of the last daemon carries traffic: creating it anew would lose packets. */
-	if (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_TUNNEL6) && ipsec->status.device && ipsec->status.device == tunnel_port_device())
+	if (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_TUNNEL6) && ipsec->status.device &&
+	    ipsec->status.device == tunnel_port_device())
 		dp->tunnel_port = (struct tunnel_port){.number = ntohs(config->vxlan_port_be), .external = true};
 	follow(dp, true);
 	return 0;
@@ -303,8 +303,7 @@ void ipsec_end(struct dataplane *dp, const struct dp_mesh *mesh)
 bool ipsec_covers_peer(const struct dataplane *dp, struct in_addr peer)
 {
 	const struct lb_config *config = dp->maps.tables.config;
-	const struct lb_policy_flow flow =
-	    lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer.s_addr, LB_OUTBOUND);
+	const struct lb_policy_flow flow = lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer.s_addr, LB_OUTBOUND);
 
 	return dp->ipsec.enforced && policies_cover(&dp->ipsec.policies, &flow);
 }

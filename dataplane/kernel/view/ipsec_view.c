@@ -95,11 +95,9 @@ void dp_ipsec_describe(const struct lb_ipsec *ipsec, char text[DP_IPSEC_TEXT_MAX
 {
 	*text = 0;
 	if (ipsec->error == E2BIG) {
-		add(text, "all clients are refused, because the host has more than %d IPsec policies: merge them",
-		    LB_POLICIES_MAX);
+		add(text, "all clients are refused, because the host has more than %d IPsec policies: merge them", LB_POLICIES_MAX);
 	} else if (ipsec->error) {
-		add(text, "all clients are refused until the host's IPsec policies can be read: %s",
-		    strerror((int)ipsec->error));
+		add(text, "all clients are refused until the host's IPsec policies can be read: %s", strerror((int)ipsec->error));
 	} else if (ipsec->tunnel6 && !ipsec->device) {
 		add(text, "the tunnel over IPv6 is down, because the device flvxlan cannot be created: free the tunnel's UDP "
 			  "port, load the module vxlan, and restart fairleadd");
@@ -115,8 +113,7 @@ void dp_ipsec_describe(const struct lb_ipsec *ipsec, char text[DP_IPSEC_TEXT_MAX
 enum dp_ipsec_way dp_ipsec_way(const char *pin_dir, const struct lb_config *config, uint32_t peer_be)
 {
 	const struct lb_policy_flow in = lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer_be, LB_INBOUND);
-	const struct lb_policy_flow out =
-	    lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer_be, LB_OUTBOUND);
+	const struct lb_policy_flow out = lb_policy_tunnel(config->tunnel_be, config->vxlan_port_be, peer_be, LB_OUTBOUND);
 	struct lb_ipsec ipsec;
 	bool covered;
 	int fd;

@@ -51,8 +51,7 @@ int dp_status_write(const char *pin_dir, const struct dp_status *status)
 	const bool is_new = fd < 0;
 
 	if (is_new)
-		fd = bpf_map_create(BPF_MAP_TYPE_HASH, "fl_status", sizeof(key), sizeof(*status), 1,
-				    &options);
+		fd = bpf_map_create(BPF_MAP_TYPE_HASH, "fl_status", sizeof(key), sizeof(*status), 1, &options);
 	if (fd < 0)
 		return -errno;
 	if (is_new)

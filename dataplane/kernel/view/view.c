@@ -160,7 +160,8 @@ struct lb_floods *dp_view_floods(struct dp_view *view)
 
 int dp_view_server(const struct dp_view *view, uint32_t id, struct lb_task_counters *out)
 {
-	const int err = view->maps.tables.director.director ? xdp_maps_sum(&view->maps, XDP_MAP_SERVER_STATS, id, out, sizeof(*out)) : -ENOENT;
+	const int err =
+	    view->maps.tables.director.director ? xdp_maps_sum(&view->maps, XDP_MAP_SERVER_STATS, id, out, sizeof(*out)) : -ENOENT;
 
 	for (uint32_t i = 0; !err && i < dpdk_state_directors(&view->dpdk); i++)
 		add_words(out, &dpdk_state_director(&view->dpdk, i)->servers[id], sizeof(*out));

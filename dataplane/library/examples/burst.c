@@ -42,10 +42,12 @@ int main(int argc, char **argv)
 	fputs("forwarding; press Ctrl-D to stop\n", stderr);
 
 	struct pollfd fds[3] = {{fd, POLLIN, 0}, {fairlead_fd(lb), POLLIN, 0}, {0, POLLIN, 0}};
-	while (poll(fds, 3, -1) >= 0 && !(fds[0].revents & POLLERR) && !fds[2].revents && (!fds[1].revents || fairlead_work(lb) >= 0)) {
+	while (poll(fds, 3, -1) >= 0 && !(fds[0].revents & POLLERR) && !fds[2].revents &&
+	       (!fds[1].revents || fairlead_work(lb) >= 0)) {
 		const ssize_t length = read(fd, buffer + FAIRLEAD_HEADROOM, sizeof(buffer) - FAIRLEAD_HEADROOM);
 
-		frame.data = buffer + FAIRLEAD_HEADROOM, frame.headroom = FAIRLEAD_HEADROOM, frame.length = length > 0 ? (uint32_t)length : 0;
+		frame.data = buffer + FAIRLEAD_HEADROOM, frame.headroom = FAIRLEAD_HEADROOM,
+		frame.length = length > 0 ? (uint32_t)length : 0;
 		fairlead_burst(worker, &frame, 1); /* a tap gives one frame at a time; pass as many as you have */
 		if (frame.verdict == FAIRLEAD_SEND && write(fd, frame.data, frame.length) < 0)
 			perror("burst: write");

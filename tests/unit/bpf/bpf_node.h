@@ -144,8 +144,9 @@ static inline bool bpf_node_share(struct bpf_node *b)
 
 static inline int bpf_node_fill_stages(const struct fl_tc *tc)
 {
-	const struct bpf_program *stages[FL_STAGES] = {
-	    [FL_STAGE_DIRECTOR] = tc->progs.fl_direct_skb, [FL_STAGE_MESH] = tc->progs.fl_mesh_skb, [FL_STAGE_OVERLAY] = tc->progs.fl_overlay_in};
+	const struct bpf_program *stages[FL_STAGES] = {[FL_STAGE_DIRECTOR] = tc->progs.fl_direct_skb,
+						       [FL_STAGE_MESH] = tc->progs.fl_mesh_skb,
+						       [FL_STAGE_OVERLAY] = tc->progs.fl_overlay_in};
 	int err = 0;
 
 	for (uint32_t i = 0; i < FL_STAGES && !err; i++)

@@ -18,8 +18,7 @@ static struct cards *cards;
 static bool stacked;
 static const char *card = "up0";
 
-static void attach(const char *name, enum bpf_tc_attach_point point, uint32_t priority,
-		   const struct bpf_program *program)
+static void attach(const char *name, enum bpf_tc_attach_point point, uint32_t priority, const struct bpf_program *program)
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex(name), .attach_point = point);
 	LIBBPF_OPTS(bpf_tc_opts, options, .handle = 1, .priority = priority, .prog_fd = bpf_program__fd(program));
@@ -194,8 +193,7 @@ static void test_other_filters_see_the_kernels_frames(void **state)
 /* As `tc qdisc del dev NAME ingress` does, with which traffic shapers begin. */
 static void test_deleted_filter_comes_back(void **state)
 {
-	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex(uplink_name),
-		    .attach_point = BPF_TC_INGRESS | BPF_TC_EGRESS);
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex(uplink_name), .attach_point = BPF_TC_INGRESS | BPF_TC_EGRESS);
 
 	assert_false(dataplane_xdp.work(dp));
 	assert_int_equal(bpf_tc_hook_destroy(&hook), 0);

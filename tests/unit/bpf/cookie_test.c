@@ -62,8 +62,7 @@ static void take_segment(struct client *c, struct packet *p)
 		c->came_tunnelled = inner;
 		assert_macs(p, inner ? mac_node1 : packet_mac_router, packet_mac_node);
 		if (inner)
-			assert_outer(p, &(struct outer_expected){NODE_VTEP(0), NODE_VTEP(1),
-								 .inner_length = p->length - inner,
+			assert_outer(p, &(struct outer_expected){NODE_VTEP(0), NODE_VTEP(1), .inner_length = p->length - inner,
 								 .inner_dst = mesh_mac(dst, LB_MAC_RETURN, NODE_VTEP(1)),
 								 .inner_src = mesh_mac(src, LB_MAC_ENTRY, NODE_VTEP(0))});
 		p->head += inner;

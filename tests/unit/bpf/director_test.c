@@ -123,7 +123,8 @@ static bool run(enum path path, const struct packet *in, struct bpf_run *out)
 	struct packet passed;
 
 	if (path != PATH_XDP) {
-		BED_CHECK(!bpf_run_tc(path == PATH_TC ? node.tc->progs.fl_uplink_skb : node.tc->progs.fl_local, node.uplink, 0, in, out));
+		BED_CHECK(
+		    !bpf_run_tc(path == PATH_TC ? node.tc->progs.fl_uplink_skb : node.tc->progs.fl_local, node.uplink, 0, in, out));
 		return false;
 	}
 	BED_CHECK(!bpf_run(node.xdp->progs.fl_uplink, &md, sizeof(md), in, out));
@@ -155,7 +156,9 @@ static const char *compare_frames(const struct outcome *o, struct packet *want, 
 	/* tc changes the rest of the quote, and so the checksum (lb_close_quoted_checksum). */
 	if (o->action == LB_DIRECT_ICMP && ip_is_6(packet_at(want, 14)))
 		return upper_check_valid(got->bytes + 14) && !memcmp(got->bytes + 12, packet_at(want, 12), 2 + 40 + 2) &&
-			       !memcmp(got->bytes + 58, packet_at(want, 58), 4 + 40 + 4) ? NULL : "the ICMPv6 error";
+			       !memcmp(got->bytes + 58, packet_at(want, 58), 4 + 40 + 4)
+			   ? NULL
+			   : "the ICMPv6 error";
 	return memcmp(got->bytes + from, packet_at(want, from), got->length - from) ? "the bytes" : NULL;
 }
 
@@ -176,7 +179,9 @@ static const char *compare_in_process(const struct outcome *o, struct packet *wa
 		return got->reason < LB_REASON_DIRECTOR_FIRST ? NULL : "not skipped";
 	if (o->action == LB_DIRECT_LEAVE || o->action == LB_DIRECT_TO_NODE)
 		return got->verdict == FAIRLEAD_PASS ? NULL : "not passed";
-	if (got->verdict != (o->action == LB_DIRECT_DROP ? FAIRLEAD_DROP : o->action == LB_DIRECT_CUT ? FAIRLEAD_SPLIT : FAIRLEAD_SEND))
+	if (got->verdict != (o->action == LB_DIRECT_DROP  ? FAIRLEAD_DROP
+			     : o->action == LB_DIRECT_CUT ? FAIRLEAD_SPLIT
+							  : FAIRLEAD_SEND))
 		return "the verdict";
 	if (got->verdict == FAIRLEAD_DROP)
 		return got->reason == o->reason || o->reason == LB_REASON_SERVER_REQUEST || o->reason == LB_REASON_SERVER_REPLY
@@ -186,7 +191,8 @@ static const char *compare_in_process(const struct outcome *o, struct packet *wa
 		return "the reason";
 	if (from && (memcmp(got->data, packet_mac_router, 6) || memcmp(got->data + 6, packet_mac_node, 6)))
 		return "the next hop's Ethernet addresses";
-	return got->length != want->length || memcmp(got->data + from, packet_at(want, from), got->length - from) ? "the bytes" : NULL;
+	return got->length != want->length || memcmp(got->data + from, packet_at(want, from), got->length - from) ? "the bytes"
+														  : NULL;
 }
 
 static void run_in_process(const struct lb_env *env, struct state *before, const struct state *after, const struct packet *in,
@@ -260,8 +266,8 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 		if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want, sizeof(got)))
 			problem = "the tables";
 		if (problem) {
-			fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem, o.action,
-				o.reason, (int)out.retval);
+			fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem,
+				o.action, o.reason, (int)out.retval);
 			dump("in  ", in.bytes + in.head, in.length);
 			dump("host", packet_at(p, 0), p->length);
 			dump("BPF ", out.bytes, out.length);
@@ -359,8 +365,9 @@ static void share(struct bpf_object *object, const struct bpf_object *loaded)
 {
 	struct bpf_map *map;
 
-	bpf_object__for_each_map(map, object) {
-		const struct bpf_map *same = bpf_map__is_internal(map) ? NULL : bpf_object__find_map_by_name(loaded, bpf_map__name(map));
+	bpf_object__for_each_map (map, object) {
+		const struct bpf_map *same =
+		    bpf_map__is_internal(map) ? NULL : bpf_object__find_map_by_name(loaded, bpf_map__name(map));
 
 		BED_CHECK(!same || !bpf_map__reuse_fd(map, bpf_map__fd(same)));
 	}
@@ -379,7 +386,7 @@ static void load_ipv6(struct fl_director_tc6 *tc, struct fl_director_xdp6 *xdp)
 	BED_CHECK(shell("echo 1 > /proc/sys/net/ipv6/conf/lo/forwarding && ip address add 2001:db8:1::10/64 dev up0 nodad && "
 			"ip neighbour add 2001:db8:1::1 lladdr 02:00:00:00:00:fe dev up0 nud permanent && "
 			"ip -6 route add default via 2001:db8:1::1"));
-	bpf_object__for_each_program(program, tc->obj)
+	bpf_object__for_each_program (program, tc->obj)
 		bpf_program__set_autoload(program, program == tc->progs.fl_direct6_skb || program == tc->progs.fl_local6);
 	bpf_program__set_autoload(xdp->progs.fl_direct6_dispatched, false);
 	tc->rodata->fl_icmp_per_s = node.tc->rodata->fl_icmp_per_s;
@@ -387,7 +394,8 @@ static void load_ipv6(struct fl_director_tc6 *tc, struct fl_director_xdp6 *xdp)
 	BED_CHECK(!bpf_map__set_max_entries(tc->maps.fl_flows6, 1) && !sizes_prepare(tc->obj, NULL, &sizes, FOR_SERVERS6));
 	BED_CHECK(!fl_director_tc6__load(tc) && !xdp_maps_adopt(&maps, tc->obj, FOR_SERVERS6));
 	share(xdp->obj, tc->obj);
-	BED_CHECK(!bpf_map__reuse_fd(xdp->maps.fl_ipv6_xdp, bpf_map__fd(node.xdp->maps.fl_ipv6_xdp)) && !fl_director_xdp6__load(xdp));
+	BED_CHECK(!bpf_map__reuse_fd(xdp->maps.fl_ipv6_xdp, bpf_map__fd(node.xdp->maps.fl_ipv6_xdp)) &&
+		  !fl_director_xdp6__load(xdp));
 	call(node.tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR, tc->progs.fl_direct6_skb);
 	call(node.tc->maps.fl_ipv6_tc, FL_IPV6_DIRECTOR_LOCAL, tc->progs.fl_local6);
 	call(node.xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, xdp->progs.fl_direct6);

@@ -75,8 +75,9 @@ static int open_node6(void **state)
 	for (int i = 0; i < SERVICES6; i++) {
 		vias[i] = (struct dp_via6){i < 2 ? FRONTEND6(i) : VIP6, ADDR(NODE_VTEP(i % 2))};
 		for (int udp = 0; udp < 2; udp++)
-			ports[i][udp] = (struct dp_port){
-			    .protocol = udp ? IPPROTO_UDP : IPPROTO_TCP, .published = (uint16_t)(MESH6_PORT + i), .target = MESH6_TARGET};
+			ports[i][udp] = (struct dp_port){.protocol = udp ? IPPROTO_UDP : IPPROTO_TCP,
+							 .published = (uint16_t)(MESH6_PORT + i),
+							 .target = MESH6_TARGET};
 		services[i] = (struct dp_service){.name = names[i],
 						  .ports = ports[i],
 						  .port_count = 2,
@@ -123,7 +124,7 @@ static void test_merged_replies(void **state)
 		return;
 	wire_set_merging(false);
 	for (uint32_t entry = 0; entry < 2; entry++)
-		FOR_BOTH_TASKS(service) {
+		FOR_BOTH_TASKS (service) {
 			struct talk t = open_talk(service, PROTO_TCP, entry);
 
 			t.spec.payload = SEGMENTS * SEGMENT;
@@ -140,7 +141,7 @@ static void test_merged_requests(void **state)
 	(void)state;
 	if (mode == DP_UPLINK_XDP)
 		return;
-	FOR_BOTH_TASKS(service) {
+	FOR_BOTH_TASKS (service) {
 		struct packet got, want;
 		struct wire_aside aside;
 
@@ -185,17 +186,16 @@ static int fill_in(void **state)
 	return be_silent(state);
 }
 
-#define OPEN_TEST(name) {#name ", open checksums", name, leave_open, fill_in, NULL}
+#define OPEN_TEST(name)                                                   \
+	{                                                                 \
+#name ", open checksums", name, leave_open, fill_in, NULL \
+	}
 
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
-	    RFC_CASES(WIRE_TEST),
-	    RFC_CASES(OPEN_TEST),
-	    WIRE_TEST(test_fragments_out_of_order),
-	    WIRE_TEST(test_differential),
-	    WIRE_TEST(test_merged_replies),
-	    WIRE_TEST(test_merged_requests),
+	    RFC_CASES(WIRE_TEST),         RFC_CASES(OPEN_TEST),           WIRE_TEST(test_fragments_out_of_order),
+	    WIRE_TEST(test_differential), WIRE_TEST(test_merged_replies), WIRE_TEST(test_merged_requests),
 	};
 	int failed;
 

@@ -21,8 +21,7 @@ static inline void mirror_put(const struct bpf_map *map, const void *key, const 
 }
 
 /* The way that has the hash, or else the first free one; NULL: the bucket is full. */
-static inline struct lb_redirect *mirror_redirect(struct lb_redirect_bucket *buckets,
-						  uint32_t count, uint64_t hash)
+static inline struct lb_redirect *mirror_redirect(struct lb_redirect_bucket *buckets, uint32_t count, uint64_t hash)
 {
 	struct lb_redirect *way = buckets[(uint32_t)hash % count].way;
 
@@ -59,17 +58,14 @@ static inline void mirror_all(struct bpf_node *b, const struct lb_env *env)
 	mirror_clear(b->xdp->maps.fl_aliases);
 	mirror_flows(b, env);
 	for (uint32_t i = 0; i < LB_HOST_FRAGMENTS && i < env->fragment_next; i++)
-		mirror_put(b->xdp->maps.fl_fragments, &env->fragments[i].key,
-			   &env->fragments[i].value);
+		mirror_put(b->xdp->maps.fl_fragments, &env->fragments[i].key, &env->fragments[i].value);
 	for (uint32_t i = 0; i < LB_HOST_ALIASES && env->aliases[i].key.flow; i++)
 		mirror_put(b->xdp->maps.fl_aliases, &env->aliases[i].key, &env->aliases[i].value);
-	mirror_put(b->xdp->maps.fl_no_alias, &(uint32_t){0},
-		   &(uint32_t){!env->aliases[0].key.flow});
+	mirror_put(b->xdp->maps.fl_no_alias, &(uint32_t){0}, &(uint32_t){!env->aliases[0].key.flow});
 	memcpy(b->marks, env->marks, sizeof(env->marks));
 	memset(b->redirects, 0, LB_REDIRECT_BUCKETS * sizeof(*b->redirects));
 	for (uint32_t i = 0; i < LB_HOST_REDIRECT_BUCKETS * LB_REDIRECT_WAYS; i++) {
-		const struct lb_redirect *r =
-		    &env->redirects[i / LB_REDIRECT_WAYS].way[i % LB_REDIRECT_WAYS];
+		const struct lb_redirect *r = &env->redirects[i / LB_REDIRECT_WAYS].way[i % LB_REDIRECT_WAYS];
 
 		if (r->hash)
 			*mirror_redirect(b->redirects, LB_REDIRECT_BUCKETS, r->hash) = *r;
@@ -91,24 +87,19 @@ static inline bool mirror_same_spill(const struct bpf_node *b, struct lb_env *en
 
 /* The first difference after a packet, or NULL. Of the redirects: the one of the last packet that missed.
  * filters: the large part of the marks too, where a difference stays for a later look. */
-static inline const char *mirror_difference(const struct bpf_node *b, struct lb_env *env,
-					    bool filters)
+static inline const char *mirror_difference(const struct bpf_node *b, struct lb_env *env, bool filters)
 {
 	const uint64_t hash = env->arrival.hash;
-	const struct lb_redirect *host =
-	    mirror_redirect(env->redirects, LB_HOST_REDIRECT_BUCKETS, hash);
+	const struct lb_redirect *host = mirror_redirect(env->redirects, LB_HOST_REDIRECT_BUCKETS, hash);
 	const struct lb_redirect *bpf = mirror_redirect(b->redirects, LB_REDIRECT_BUCKETS, hash);
 
-	if (memcmp(b->maps.flows, env->tables->flows,
-		   CORPUS_FLOW_BUCKETS * sizeof(*b->maps.flows)) != 0)
+	if (memcmp(b->maps.flows, env->tables->flows, CORPUS_FLOW_BUCKETS * sizeof(*b->maps.flows)) != 0)
 		return "flows";
-	if (memcmp(b->marks, env->marks,
-		   (filters ? LB_MARKS : NODE_TASKS + 1) * sizeof(*b->marks)) != 0)
+	if (memcmp(b->marks, env->marks, (filters ? LB_MARKS : NODE_TASKS + 1) * sizeof(*b->marks)) != 0)
 		return "marks";
 	if (!host || !bpf || memcmp(host, bpf, sizeof(*host)) != 0)
 		return "redirects";
-	if (memcmp(b->maps.backends, env->tables->backends,
-		   NODE_BACKENDS * sizeof(*b->maps.backends)) != 0)
+	if (memcmp(b->maps.backends, env->tables->backends, NODE_BACKENDS * sizeof(*b->maps.backends)) != 0)
 		return "roster";
 	return mirror_same_spill(b, env) ? NULL : "spilled flows";
 }

@@ -39,8 +39,7 @@ static inline void oracle_read_flows(struct oracle_flows *flows, const struct lb
 			flows->flow[flows->count++] = *way;
 	}
 	for (uint32_t i = 0; i < env->spilled_count; i++)
-		flows->flow[flows->count++] =
-		    (struct lb_flow){env->spilled[i].key.flow, env->spilled[i].value};
+		flows->flow[flows->count++] = (struct lb_flow){env->spilled[i].key.flow, env->spilled[i].value};
 }
 
 static inline bool oracle_is_searched(uint64_t value)
@@ -50,21 +49,17 @@ static inline bool oracle_is_searched(uint64_t value)
 
 /* Does the task have a flow of this connection? surely: an open one under the client's own port. Otherwise
  * any, and any alias of the client towards that frontend counts. */
-static inline bool oracle_task_has(const struct oracle_flows *flows, const struct lb_tables *t,
-				   const struct oracle_flow *f, uint32_t task, bool surely)
+static inline bool oracle_task_has(const struct oracle_flows *flows, const struct lb_tables *t, const struct oracle_flow *f,
+				   uint32_t task, bool surely)
 {
 	for (uint32_t i = 0; i < flows->count; i++) {
 		const uint64_t key = flows->flow[i].key, value = flows->flow[i].value;
-		const bool open =
-		    (value & LB_FLOW_CLOSED) != LB_FLOW_CLOSED && !oracle_is_searched(value);
+		const bool open = (value & LB_FLOW_CLOSED) != LB_FLOW_CLOSED && !oracle_is_searched(value);
 
-		if (key >> 49 != task || (key >> 48 & 1) != (f->proto == PROTO_UDP) ||
-		    (uint32_t)key != BE32(f->client) || BE16(value >> 32) != f->port ||
-		    t->vias[value >> 48].addr_be != BE32(f->addr))
+		if (key >> 49 != task || (key >> 48 & 1) != (f->proto == PROTO_UDP) || (uint32_t)key != BE32(f->client) ||
+		    BE16(value >> 32) != f->port || t->vias[value >> 48].addr_be != BE32(f->addr))
 			continue;
-		if (value & LB_FLOW_ALIASED
-			? !surely
-			: BE16(key >> 32) == f->client_port && (open || !surely))
+		if (value & LB_FLOW_ALIASED ? !surely : BE16(key >> 32) == f->client_port && (open || !surely))
 			return true;
 	}
 	return false;
@@ -78,8 +73,7 @@ struct oracle_search {
 
 static inline struct oracle_search oracle_read_search(const uint8_t *frame)
 {
-	struct oracle_search s = {search_origin(frame), get32(frame + 58), get32(frame + 52),
-				  frame[51], frame[57]};
+	struct oracle_search s = {search_origin(frame), get32(frame + 58), get32(frame + 52), frame[51], frame[57]};
 
 	if (frame[56] == 0x12 && frame[50] == 0x0a && s.step >= STEP_REDIRECT)
 		return s;
@@ -87,13 +81,11 @@ static inline struct oracle_search oracle_read_search(const uint8_t *frame)
 		s.step = s.asked == 0xff ? ORACLE_KEEP : ORACLE_HINT;
 		return s;
 	}
-	return (struct oracle_search){.entry = get16(frame + 56) == 0x0a10 ? s.entry
-									   : get32(frame + 26)};
+	return (struct oracle_search){.entry = get16(frame + 56) == 0x0a10 ? s.entry : get32(frame + 26)};
 }
 
 /* The search as a frame brings it here. A frame that is on none makes this node the origin. */
-static inline struct oracle_search oracle_arrival(const struct lb_tables *t, const uint8_t *frame,
-						  bool tunnel)
+static inline struct oracle_search oracle_arrival(const struct lb_tables *t, const uint8_t *frame, bool tunnel)
 {
 	struct oracle_search s = {.entry = BE32(t->config->vtep_be)};
 
@@ -163,8 +155,7 @@ static inline const char *oracle_proof(const struct oracle_hop *h)
 		return "a connection was called unknown without a roster";
 	if (!oracle_walks(&h->in))
 		return head.witnesses ? "a connection was called unknown without a walk" : NULL;
-	return h->in.origin == BE32(h->t->config->vtep_be) && h->in.word == head.digest &&
-		       h->in.asked == head.witnesses
+	return h->in.origin == BE32(h->t->config->vtep_be) && h->in.word == head.digest && h->in.asked == head.witnesses
 		   ? NULL
 		   : "a connection was called unknown without proof";
 }
@@ -189,9 +180,8 @@ static inline const char *oracle_walk(const struct oracle_hop *h)
 	if (!oracle_walks(&h->in)) {
 		if (h->f->proto == PROTO_UDP)
 			return "UDP began a walk";
-		want = (struct oracle_search){.origin = BE32(h->t->config->vtep_be),
-					      .word = oracle_head(h->t).digest,
-					      .step = h->out.step};
+		want = (struct oracle_search){
+		    .origin = BE32(h->t->config->vtep_be), .word = oracle_head(h->t).digest, .step = h->out.step};
 	} else if (oracle_is_open_here(h)) {
 		return "a walk passed a task that has the connection";
 	} else if (!(h->in.step & STEP_ASIDE)) {
@@ -203,8 +193,7 @@ static inline const char *oracle_walk(const struct oracle_hop *h)
 		return "a walk did not go to the next node";
 	if (h->to != want.origin && oracle_marks(h->t, h->to) & LB_NODE_DOWN)
 		want.step |= STEP_ASIDE;
-	return h->out.step == want.step && h->out.origin == want.origin &&
-		       h->out.word == want.word && h->out.asked == want.asked
+	return h->out.step == want.step && h->out.origin == want.origin && h->out.word == want.word && h->out.asked == want.asked
 		   ? NULL
 		   : "a walk's step, origin, digest or count";
 }
@@ -227,23 +216,19 @@ static inline const char *oracle_hint(const struct oracle_hop *h)
 {
 	/* A SYN is handed on once more, and then without an origin. */
 	if (h->in.step == ORACLE_KEEP)
-		return oracle_is_syn(h->f) && h->in.origin && h->out.step == ORACLE_KEEP &&
-			       !h->out.origin
+		return oracle_is_syn(h->f) && h->in.origin && h->out.step == ORACLE_KEEP && !h->out.origin
 			   ? NULL
 			   : "a packet that was to be kept was sent on";
 	if (h->out.origin != h->in.origin)
 		return "a hint changed the origin";
 	if (h->out.step == ORACLE_KEEP)
 		return NULL;
-	return h->in.asked & ~h->out.asked || h->in.asked == h->out.asked
-		   ? "forgot whom it had asked"
-		   : NULL;
+	return h->in.asked & ~h->out.asked || h->in.asked == h->out.asked ? "forgot whom it had asked" : NULL;
 }
 
 static inline const char *oracle_answer(const struct oracle_hop *h)
 {
-	return h->out.step == STEP_ANSWER && h->to == h->in.entry &&
-		       h->out.entry == BE32(h->t->config->vtep_be)
+	return h->out.step == STEP_ANSWER && h->to == h->in.entry && h->out.entry == BE32(h->t->config->vtep_be)
 		   ? NULL
 		   : "a probe's answer";
 }
@@ -259,8 +244,7 @@ static inline const char *oracle_search_hop(const struct oracle_hop *h)
 	if (h->out.step == ORACLE_FIRST)
 		return h->in.step == ORACLE_FIRST ? NULL : "a search was forgotten";
 	if (h->f->later)
-		return h->out.asked == h->in.asked + 1 ? NULL
-						       : "a later fragment did not count its hop";
+		return h->out.asked == h->in.asked + 1 ? NULL : "a later fragment did not count its hop";
 	if (oracle_walks(&h->out))
 		return oracle_walk(h);
 	switch (h->out.step) {
@@ -270,15 +254,12 @@ static inline const char *oracle_search_hop(const struct oracle_hop *h)
 	case STEP_REDIRECT:
 		return oracle_redirect(h);
 	case STEP_FOUND:
-		return h->to == h->in.origin && h->out.origin == own &&
-			       oracle_task_has(h->before, h->t, h->f, h->out.word, false)
+		return h->to == h->in.origin && h->out.origin == own && oracle_task_has(h->before, h->t, h->f, h->out.word, false)
 			   ? NULL
 			   : "found at a task that has no such flow, or told to another node than "
 			     "the origin";
 	case STEP_WALK:
-		return h->to == h->in.origin && h->out.origin == h->to
-			   ? NULL
-			   : "a walk was left to another node than the origin";
+		return h->to == h->in.origin && h->out.origin == h->to ? NULL : "a walk was left to another node than the origin";
 	case STEP_UNKNOWN:
 		return oracle_proof(h);
 	case STEP_TOO_BIG:

@@ -51,8 +51,7 @@ static void client_takes(struct packet *p, uint16_t frontend_port, uint16_t port
 {
 	do
 		wire_take(OUTSIDE, p, NULL);
-	while (packet_at(p, 23)[0] != PROTO_TCP || get16(packet_at(p, 36)) != port ||
-	       !(packet_at(p, 47)[0] & tcp_flags));
+	while (packet_at(p, 23)[0] != PROTO_TCP || get16(packet_at(p, 36)) != port || !(packet_at(p, 47)[0] & tcp_flags));
 	assert_macs(p, packet_mac_router, packet_mac_node);
 	assert_int_equal(get32(packet_at(p, 26)), NODE_ADDR(0));
 	assert_int_equal(get32(packet_at(p, 30)), CLIENT);
@@ -160,8 +159,7 @@ static void wait_counted(enum lb_reason reason, uint64_t count)
 
 static struct search_spec from_node1(uint8_t step, uint32_t word)
 {
-	return (struct search_spec){NODE_VTEP(1), NODE_VTEP(0), NODE_VTEP(1),
-				    NODE_VTEP(0), word,         .step = step};
+	return (struct search_spec){NODE_VTEP(1), NODE_VTEP(0), NODE_VTEP(1), NODE_VTEP(0), word, .step = step};
 }
 
 /* The client's segment begins a walk. Node 1 has no such connection, and returns it as a witness. */
@@ -174,9 +172,8 @@ static void walk_in_vain(const struct connection *c)
 	do
 		wire_take(OUTSIDE, &p, NULL);
 	while (!is_tunnelled(&p));
-	assert_outer(&p, &(struct outer_expected){NODE_VTEP(0), NODE_VTEP(1),
-						  .inner_length = inner.length,
-						  .origin = NODE_VTEP(0)});
+	assert_outer(&p,
+		     &(struct outer_expected){NODE_VTEP(0), NODE_VTEP(1), .inner_length = inner.length, .origin = NODE_VTEP(0)});
 	assert_macs(&p, mac_node1, packet_mac_node);
 	assert_in_range(packet_at(&p, 51)[0], STEP_UP, STEP_DOWN);
 	assert_memory_equal(packet_at(&p, 64), packet_at(&inner, 14), inner.length - 14);
@@ -196,8 +193,7 @@ static void socket_restores_a_lost_flow(void **state)
 	lose_flow(&c);
 	assert_lives(&c);
 	assert_int_equal(flow_of(&c)->value & 31, LB_FLOW_REPLIED | LB_FLOW_ESTABLISHED);
-	wait_counted(LB_REASON_ENTRY_LOCAL,
-		     delivered + 1); /* once, although XDP and tc have seen it */
+	wait_counted(LB_REASON_ENTRY_LOCAL, delivered + 1); /* once, although XDP and tc have seen it */
 	vanish(&c);
 }
 
@@ -270,9 +266,8 @@ static void make_idle(const struct connection *c)
 {
 	struct lb_flow *flow = flow_of(c);
 
-	flow->value = lb_flow_changed(
-	    flow->value, lb_flow_ticks(flow->value) - dp->maps.tables.config->ticks_closed - 1,
-	    lb_flow_state(flow->value));
+	flow->value = lb_flow_changed(flow->value, lb_flow_ticks(flow->value) - dp->maps.tables.config->ticks_closed - 1,
+				      lb_flow_state(flow->value));
 }
 
 /* A whole round, in the time that the sweep is told. */
@@ -281,8 +276,7 @@ static void sweep_all(void)
 	struct sweep sweep = {0};
 
 	for (uint64_t second = 1; second <= SWEEP_ROUND_S; second++)
-		sweep_follow(&sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP),
-			     second * 1000);
+		sweep_follow(&sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP), second * 1000);
 }
 
 static void sweep_closes_a_flow_whose_socket_is_gone(void **state)
@@ -309,8 +303,7 @@ static void sweep_empties_the_spill_table(void **state)
 	for (int i = 0; i < 2; i++) {
 		make_idle(&c[i]);
 		key = (struct lb_spill_key){key_of(&c[i]), BE16(WEB_TARGET)};
-		assert_int_equal(bpf_map_update_elem(spill, &key, &flow_of(&c[i])->value, BPF_ANY),
-				 0);
+		assert_int_equal(bpf_map_update_elem(spill, &key, &flow_of(&c[i])->value, BPF_ANY), 0);
 		lose_flow(&c[i]);
 	}
 	vanish(&c[0]);
@@ -335,8 +328,7 @@ static void spilled_flow_follows_its_address_to_another_node(void **state)
 	apply();
 	assert_int_equal(bpf_map_lookup_elem(spill, &key, &value), 0);
 	assert_int_equal(xdp_maps_wake(&dp->maps), 0);
-	assert_memory_equal(&dp->maps.tables.vias[lb_flow_via(value)], &told.vias[0],
-			    sizeof(struct lb_via));
+	assert_memory_equal(&dp->maps.tables.vias[lb_flow_via(value)], &told.vias[0], sizeof(struct lb_via));
 	assert_int_equal(bpf_map_delete_elem(spill, &key), 0);
 	tell();
 	apply();
@@ -345,8 +337,7 @@ static void spilled_flow_follows_its_address_to_another_node(void **state)
 
 static void probe_is_answered_and_an_answer_is_noted(void **state)
 {
-	struct search_spec probe = {NODE_VTEP(1), NODE_VTEP(0), .entry = NODE_VTEP(1),
-				    .step = STEP_PROBE};
+	struct search_spec probe = {NODE_VTEP(1), NODE_VTEP(0), .entry = NODE_VTEP(1), .step = STEP_PROBE};
 	const uint8_t dst[6] = {0x0a, STEP_ANSWER}, src[6] = {0x12, 0, 10, 9, 0, 10};
 	const uint64_t probes = counted(LB_REASON_TUNNEL_PROBE);
 	struct packet inner, p;
@@ -354,14 +345,12 @@ static void probe_is_answered_and_an_answer_is_noted(void **state)
 	(void)state;
 	packet_build(&inner, &(struct packet_spec){.saddr = NODE_VTEP(1), .daddr = NODE_VTEP(0)});
 	inner.length = 14 + 20; /* an IP header with nothing in it */
-	ip_header(packet_at(&inner, 14),
-		  &(struct packet_spec){NODE_VTEP(1), NODE_VTEP(0), .proto = 253}, 0);
+	ip_header(packet_at(&inner, 14), &(struct packet_spec){NODE_VTEP(1), NODE_VTEP(0), .proto = 253}, 0);
 	p = inner;
 	packet_search(&p, &probe);
 	wire_send(OUTSIDE, &p, NULL);
 	wire_take(OUTSIDE, &p, NULL);
-	assert_outer(&p, &(struct outer_expected){NODE_VTEP(0), NODE_VTEP(1),
-						  .inner_length = inner.length, .inner_dst = dst,
+	assert_outer(&p, &(struct outer_expected){NODE_VTEP(0), NODE_VTEP(1), .inner_length = inner.length, .inner_dst = dst,
 						  .inner_src = src});
 	assert_macs(&p, mac_node1, packet_mac_node);
 	assert_int_equal(tables_node(dp->tables, BE32(NODE_VTEP(1)))->heard, 0);
@@ -424,14 +413,12 @@ static bool start_task(void)
 {
 	const struct sockaddr_in at = {AF_INET, BE16(WEB_TARGET), ADDR(TASK_ADDR(0, 1)), {0}};
 
-	wire_far_shell(
-	    "ip link set eth1 address 02:00:00:ff:00:01 && ip address add 10.255.0.1/24 dev eth1 "
-	    "&& "
-	    "ip neighbour add 10.255.0.254 lladdr 02:00:00:fe:00:fe dev eth1 nud permanent && "
-	    "ip route add default via 10.255.0.254");
+	wire_far_shell("ip link set eth1 address 02:00:00:ff:00:01 && ip address add 10.255.0.1/24 dev eth1 "
+		       "&& "
+		       "ip neighbour add 10.255.0.254 lladdr 02:00:00:fe:00:fe dev eth1 nud permanent && "
+		       "ip route add default via 10.255.0.254");
 	listener = wire_far_socket(SOCK_STREAM);
-	return listener >= 0 && !bind(listener, (const struct sockaddr *)&at, sizeof(at)) &&
-	       !listen(listener, 8);
+	return listener >= 0 && !bind(listener, (const struct sockaddr *)&at, sizeof(at)) && !listen(listener, 8);
 }
 
 /* The task's kernel acknowledges and retransmits when it likes. */

@@ -30,8 +30,7 @@ static void one_port_reaches_a_task_through_many_frontends(void **state)
 
 	(void)state;
 	for (uint16_t i = 0; i < 200; i++) {
-		c[i] = (struct connection){i % 2 ? VIP : NODE_ADDR(0), (uint16_t)(WEB + i / 2),
-					   CLIENT_PORT, 0};
+		c[i] = (struct connection){i % 2 ? VIP : NODE_ADDR(0), (uint16_t)(WEB + i / 2), CLIENT_PORT, 0};
 		node_port(&a, c[i].port, false, 1, WEB_TARGET, 0);
 		establish(&c[i]);
 	}
@@ -87,22 +86,17 @@ static void ended_connection_holds_no_port(void **state)
 		enum lb_socket_state socket;
 		bool holds;
 	} cases[] = {
-	    {TCP_FIN, TCP_FIN, LB_SOCKET_NONE, false},
-	    {TCP_FIN, TCP_FIN, LB_SOCKET_TIME_WAIT, false},
-	    {TCP_RST, 0, LB_SOCKET_NONE, false},
-	    {0, TCP_RST, LB_SOCKET_NONE, false},
+	    {TCP_FIN, TCP_FIN, LB_SOCKET_NONE, false},   {TCP_FIN, TCP_FIN, LB_SOCKET_TIME_WAIT, false},
+	    {TCP_RST, 0, LB_SOCKET_NONE, false},         {0, TCP_RST, LB_SOCKET_NONE, false},
 	    {TCP_FIN, TCP_FIN, LB_SOCKET_CLOSING, true}, /* the task waits for the last ACK */
 	    {TCP_RST, 0, LB_SOCKET_ESTABLISHED, true},   /* the task has not believed the reset */
-	    {TCP_FIN, 0, LB_SOCKET_ESTABLISHED, true},
-	    {0, TCP_FIN, LB_SOCKET_ESTABLISHED, true},
+	    {TCP_FIN, 0, LB_SOCKET_ESTABLISHED, true},   {0, TCP_FIN, LB_SOCKET_ESTABLISHED, true},
 	};
-	struct kernel_socket *socket =
-	    kernels_open(&kernels, TASK_ADDR(0, 1), CLIENT_PORT, LB_SOCKET_NONE);
+	struct kernel_socket *socket = kernels_open(&kernels, TASK_ADDR(0, 1), CLIENT_PORT, LB_SOCKET_NONE);
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT),
-				  second = to_web(VIP, CLIENT_PORT);
+		struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 
 		forget_flows();
 		establish(&first);
@@ -116,8 +110,7 @@ static void ended_connection_holds_no_port(void **state)
 
 static void expired_handshake_holds_no_port(void **state)
 {
-	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT),
-			  second = to_web(VIP, CLIENT_PORT);
+	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 
 	(void)state;
 	for (uint32_t late = 0; late < 2; late++) {
@@ -131,8 +124,7 @@ static void expired_handshake_holds_no_port(void **state)
 
 static void evicted_handshake_holds_its_port_while_its_socket_lives(void **state)
 {
-	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT),
-			  second = to_web(VIP, CLIENT_PORT);
+	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 	struct connection others[LB_WAYS];
 
 	(void)state;
@@ -147,30 +139,26 @@ static void evicted_handshake_holds_its_port_while_its_socket_lives(void **state
 
 static void alias_stays_when_the_clients_own_port_becomes_free(void **state)
 {
-	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT),
-			  second = to_web(VIP, CLIENT_PORT);
+	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 
 	(void)state;
 	establish(&first);
 	establish(&second);
 	*flow_of(&first) = (struct lb_flow){0};
 	assert_lives(&second);
-	assert_int_equal(client_sends(&second, TCP_SYN),
-			 LB_REASON_ENTRY_LOCAL); /* an old duplicate */
+	assert_int_equal(client_sends(&second, TCP_SYN), LB_REASON_ENTRY_LOCAL); /* an old duplicate */
 	assert_int_not_equal(second.seen, CLIENT_PORT);
 }
 
 /* The first connection's socket has the client's own port, and other sequence numbers. */
 static void socket_restores_a_lost_flow_with_its_alias(void **state)
 {
-	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT),
-			  second = to_web(VIP, CLIENT_PORT);
+	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 
 	(void)state;
 	establish(&first);
 	establish(&second);
-	kernels_open(&kernels, TASK_ADDR(0, 1), first.seen, LB_SOCKET_ESTABLISHED)->rcv_nxt +=
-	    1U << 30;
+	kernels_open(&kernels, TASK_ADDR(0, 1), first.seen, LB_SOCKET_ESTABLISHED)->rcv_nxt += 1U << 30;
 	kernels_open(&kernels, TASK_ADDR(0, 1), second.seen, LB_SOCKET_ESTABLISHED);
 	forget_flows();
 	assert_lives(&second);
@@ -181,15 +169,13 @@ static void flows_of_6699dbd_go_on_whatever_their_ticks(void **state)
 {
 	(void)state;
 	for (uint32_t high = 0; high < 32; high++) {
-		struct connection c = to_web(NODE_ADDR(0), CLIENT_PORT),
-				  second = to_web(VIP, CLIENT_PORT);
+		struct connection c = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 
 		a.env.ticks = high << 22 | 1000;
 		c.seen = CLIENT_PORT;
 		forget_flows();
 		a.tables.flows[0].way[0] =
-		    (struct lb_flow){key_of(&c), 1ULL << 48 | (uint64_t)BE16(WEB) << 32 |
-						     a.env.ticks << 5 | ESTABLISHED};
+		    (struct lb_flow){key_of(&c), 1ULL << 48 | (uint64_t)BE16(WEB) << 32 | a.env.ticks << 5 | ESTABLISHED};
 		a.env.ticks += 7;
 		assert_int_equal(lb_flow_age(flow_of(&c)->value, a.env.ticks), 7);
 		assert_lives(&c);
@@ -203,8 +189,7 @@ static void flows_of_6699dbd_go_on_whatever_their_ticks(void **state)
 
 static struct connection store_alias(uint16_t alias, uint32_t ticks)
 {
-	node_stored_alias(
-	    &a, 0, &(struct stored_alias){CLIENT_PORT, alias, WEB, WEB_TARGET, VIA_VIP, ticks});
+	node_stored_alias(&a, 0, &(struct stored_alias){CLIENT_PORT, alias, WEB, WEB_TARGET, VIA_VIP, ticks});
 	return (struct connection){VIP, WEB, CLIENT_PORT, alias};
 }
 

@@ -286,8 +286,7 @@ static void check_one_event(void)
 	for (uint32_t ms = 0; ms < SETTLE_MS; ms += ANNOUNCE_TICK_MS) {
 		run(ANNOUNCE_TICK_MS);
 		/* A handover has no gap, and a failover ends in time. */
-		if (rank_of(before) >= 0 ||
-		    (ms + ANNOUNCE_TICK_MS >= FAILOVER_MS && !was_cut_off && best_rank() > LB_NODE_LEAVING))
+		if (rank_of(before) >= 0 || (ms + ANNOUNCE_TICK_MS >= FAILOVER_MS && !was_cut_off && best_rank() > LB_NODE_LEAVING))
 			assert_true(count_holders() && rank_of(router_cache) >= 0);
 	}
 	expect_best_holder();
@@ -485,13 +484,15 @@ static void test_other_frames_are_left_alone(void **state)
 static void test_solicitations(void **state)
 {
 	static const uint8_t asking[LB_ND_FRAME] = {
-	    0x33, 0x33, 0xff, 0xab, 0xcd, 200, 2, 0, 0, 0, 0, ROUTER, 0x86, 0xdd, 0x60, 0, 0, 0, 0, 32, 58, 255,
-	    0xfe, 0x80, [37] = 1, 0xff, 2, [49] = 1, 0xff, 0xab, 0xcd, 200,
-	    135, 0, 0xae, 0x77, 0, 0, 0, 0, 0x20, 1, 0x0d, 0xb8, [75] = 0xab, 0xcd, 200, 1, 1, 2, 0, 0, 0, 0, ROUTER};
+	    0x33, 0x33, 0xff,        0xab, 0xcd, 200, 2,    0,    0,    0,    0,        ROUTER, 0x86,  0xdd,
+	    0x60, 0,    0,           0,    0,    32,  58,   255,  0xfe, 0x80, [37] = 1, 0xff,   2,     [49] = 1,
+	    0xff, 0xab, 0xcd,        200,  135,  0,   0xae, 0x77, 0,    0,    0,        0,      0x20,  1,
+	    0x0d, 0xb8, [75] = 0xab, 0xcd, 200,  1,   1,    2,    0,    0,    0,        0,      ROUTER};
 	static const uint8_t answer[LB_ND_FRAME] = {
-	    2, 0, 0, 0, 0, ROUTER, 2, 0, 0, 0, 0, 0, 0x86, 0xdd, 0x60, 0, 0, 0, 0, 32, 58, 255,
-	    0x20, 1, 0x0d, 0xb8, [35] = 0xab, 0xcd, 200, 0xfe, 0x80, [53] = 1,
-	    136, 0, 0x1c, 0xc8, 0x60, 0, 0, 0, 0x20, 1, 0x0d, 0xb8, [75] = 0xab, 0xcd, 200, 2, 1, 2, 0, 0, 0, 0, 0};
+	    2,    0,        0,   0, 0,    ROUTER, 2,    0,    0, 0,    0,    0,           0x86, 0xdd, 0x60,
+	    0,    0,        0,   0, 32,   58,     255,  0x20, 1, 0x0d, 0xb8, [35] = 0xab, 0xcd, 200,  0xfe,
+	    0x80, [53] = 1, 136, 0, 0x1c, 0xc8,   0x60, 0,    0, 0,    0x20, 1,           0x0d, 0xb8, [75] = 0xab,
+	    0xcd, 200,      2,   1, 2,    0,      0,    0,    0, 0};
 	static const int spoilt[] = {LB_ETH_LEN + LB_IP6_HOPS, LB_ETH_LEN + LB_IP6_NEXT, LB_ND_CHECKSUM};
 	struct lb_announce6 *table = &nodes[0].table6;
 	uint8_t in[LB_ND_FRAME], out[LB_ND_FRAME] = {0};

@@ -96,12 +96,9 @@ static void client_shares_a_floods_account_for_one_epoch_only(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    NODE_TEST(one_address_gets_a_quarter),
-	    NODE_TEST(one_prefix_gets_half),
-	    NODE_TEST(all_sources_together_get_the_total),
-	    NODE_TEST(budget_refills_with_time_up_to_one_second),
-	    NODE_TEST(overdraft_is_paid_back_first),
-	    NODE_TEST(client_shares_a_floods_account_for_one_epoch_only),
+	    NODE_TEST(one_address_gets_a_quarter),         NODE_TEST(one_prefix_gets_half),
+	    NODE_TEST(all_sources_together_get_the_total), NODE_TEST(budget_refills_with_time_up_to_one_second),
+	    NODE_TEST(overdraft_is_paid_back_first),       NODE_TEST(client_shares_a_floods_account_for_one_epoch_only),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

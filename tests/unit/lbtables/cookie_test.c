@@ -277,8 +277,7 @@ static void walk_delivers_an_ack_at_once(void **state)
 	cookie = take_cookie(&s, &all);
 	s.tcp_flags = TCP_ACK;
 	ack_build(&p, s, &cookie);
-	packet_search(&p, &(struct search_spec){NODE_VTEP(1), NODE_VTEP(0), NODE_VTEP(1), NODE_VTEP(0), 7,
-						.step = STEP_UP});
+	packet_search(&p, &(struct search_spec){NODE_VTEP(1), NODE_VTEP(0), NODE_VTEP(1), NODE_VTEP(0), 7, .step = STEP_UP});
 	assert_verdict(node_uplink(&a, &p), LB_DELIVER, LB_REASON_TUNNEL_DELIVER);
 }
 

@@ -75,8 +75,7 @@ struct way {
 
 static inline void way_note_step(struct way *w, const uint8_t *frame)
 {
-	static const char *const names[] = {"redirect", "found", "walk",  "up",    "down",
-					    "unknown",  "big",   "probe", "answer"};
+	static const char *const names[] = {"redirect", "found", "walk", "up", "down", "unknown", "big", "probe", "answer"};
 	char *at = w->text + strlen(w->text);
 
 	at += sprintf(at, " %u", w->last);
@@ -84,8 +83,7 @@ static inline void way_note_step(struct way *w, const uint8_t *frame)
 		sprintf(at, "/schedule");
 	} else if (frame[56] == 0x12) {
 		assert_in_range(frame[51] & ~STEP_ASIDE, STEP_REDIRECT, STEP_ANSWER);
-		sprintf(at, "/%s%s", names[(frame[51] & ~STEP_ASIDE) - STEP_REDIRECT],
-			frame[51] & STEP_ASIDE ? "*" : "");
+		sprintf(at, "/%s%s", names[(frame[51] & ~STEP_ASIDE) - STEP_REDIRECT], frame[51] & STEP_ASIDE ? "*" : "");
 	} else if (frame[56] == 0x0e && frame[57] == 0xff) {
 		sprintf(at, "/keep");
 	} else if (frame[56] == 0x0e) {
@@ -120,14 +118,12 @@ static inline void go_on(struct way *w, unsigned int first)
 			return;
 		frame = packet_at(&w->packet, 0);
 		assert_true(w->hops < HOPS_MAX);
-		assert_outer(
-		    &w->packet,
-		    &(struct outer_expected){
-			.saddr = NODE_VTEP(w->last),
-			.daddr = get32(frame + 30),
-			.inner_tos = frame[65],
-			.inner_length = length - (w->verdict.action == LB_REENCAP ? 50 : 0),
-			.origin = search_origin(frame)});
+		assert_outer(&w->packet,
+			     &(struct outer_expected){.saddr = NODE_VTEP(w->last),
+						      .daddr = get32(frame + 30),
+						      .inner_tos = frame[65],
+						      .inner_length = length - (w->verdict.action == LB_REENCAP ? 50 : 0),
+						      .origin = search_origin(frame)});
 		w->last = get32(frame + 30) - NODE_VTEP(0);
 		assert_true(w->last < NODES);
 		assert_int_equal(frame[5], w->last); /* the next hop's MAC */
@@ -144,26 +140,24 @@ static inline void travel(struct way *w, const struct packet_spec *s)
 }
 
 /* In the middle of a search. */
-static inline void travel_from(struct way *w, const struct packet_spec *s,
-			       const struct search_spec *search)
+static inline void travel_from(struct way *w, const struct packet_spec *s, const struct search_spec *search)
 {
 	packet_build(&w->packet, s);
 	packet_search(&w->packet, search);
 	go_on(w, search->to - NODE_VTEP(0));
 }
 
-#define assert_way(w, wanted, action, reason)                                                      \
-	do {                                                                                       \
-		assert_string_equal((w).text, wanted);                                             \
-		assert_verdict((w).verdict, action, reason);                                       \
+#define assert_way(w, wanted, action, reason)                \
+	do {                                                 \
+		assert_string_equal((w).text, wanted);       \
+		assert_verdict((w).verdict, action, reason); \
 	} while (0)
 #define assert_way_to_task(w, wanted) assert_way(w, wanted, LB_DELIVER, LB_REASON_TUNNEL_DELIVER)
 
 /* Changes the segment's IP ID until its walk takes that direction: STEP_UP or STEP_DOWN. */
 static inline void steer(struct packet_spec *s, uint8_t direction)
 {
-	const struct search_spec begin = {NODE_VTEP(2), NODE_VTEP(1), NODE_VTEP(1), NODE_VTEP(0),
-					  .step = STEP_WALK};
+	const struct search_spec begin = {NODE_VTEP(2), NODE_VTEP(1), NODE_VTEP(1), NODE_VTEP(0), .step = STEP_WALK};
 	static struct node scratch;
 	struct packet p;
 

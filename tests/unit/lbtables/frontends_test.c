@@ -16,9 +16,8 @@ static struct lb_env env;
 static int set_up(void **state)
 {
 	(void)state;
-	bed = bed_new((struct lb_tables){.ring_count = 2 * LB_FRONTENDS_MAX,
-					 .backend_count = 32 * LB_FRONTENDS_MAX,
-					 .slot_count = 1 << 18});
+	bed = bed_new(
+	    (struct lb_tables){.ring_count = 2 * LB_FRONTENDS_MAX, .backend_count = 32 * LB_FRONTENDS_MAX, .slot_count = 1 << 18});
 	env = (struct lb_env){.tables = &bed->l};
 	return 0;
 }
@@ -47,8 +46,7 @@ static int publish(uint32_t name, const struct tables_addresses *at, uint32_t po
 	const struct tables_port ports[PORTS] = {{.index = HTTPS, .target_port_be = (uint16_t)name},
 						 {.index = HTTPS + 1, .target_port_be = (uint16_t)name}};
 	const struct tables_addresses addresses[PORTS] = {*at, *at};
-	const struct tables_backend backend = {
-	    .mac = {2, 0, 0, 0, 0, (uint8_t)node}, .weight = 1, .vtep_be = address(node)};
+	const struct tables_backend backend = {.mac = {2, 0, 0, 0, 0, (uint8_t)node}, .weight = 1, .vtep_be = address(node)};
 	const struct tables_service service = {.name = name,
 					       .ports = ports,
 					       .addresses = addresses,

@@ -20,8 +20,7 @@ struct kernels {
 	uint32_t count;
 };
 
-static inline int kernels_answer(void *context, const struct lb_task *task,
-				 struct lb_socket_query *query)
+static inline int kernels_answer(void *context, const struct lb_task *task, struct lb_socket_query *query)
 {
 	const struct kernels *k = context;
 
@@ -30,8 +29,7 @@ static inline int kernels_answer(void *context, const struct lb_task *task,
 		const struct kernel_socket *s = &k->socket[i];
 
 		if (query->client_be != BE32(CLIENT) || query->port_be != BE16(WEB_TARGET) ||
-		    query->task_be != BE32(s->task_addr) ||
-		    query->client_port_be != BE16(s->client_port))
+		    query->task_be != BE32(s->task_addr) || query->client_port_be != BE16(s->client_port))
 			continue;
 		query->rcv_nxt = s->rcv_nxt;
 		query->snd_una = s->snd_una;
@@ -50,12 +48,11 @@ static inline void kernels_start(struct kernels *k, struct node *n)
 }
 
 /* A socket for CLIENT that expects just the numbers of packets.h. */
-static inline struct kernel_socket *kernels_open(struct kernels *k, uint32_t task_addr,
-						 uint16_t client_port, enum lb_socket_state state)
+static inline struct kernel_socket *kernels_open(struct kernels *k, uint32_t task_addr, uint16_t client_port,
+						 enum lb_socket_state state)
 {
 	assert_true(k->count < KERNELS_SOCKETS);
-	k->socket[k->count] =
-	    (struct kernel_socket){task_addr, client_port, state, PACKET_SEQ, PACKET_ACK};
+	k->socket[k->count] = (struct kernel_socket){task_addr, client_port, state, PACKET_SEQ, PACKET_ACK};
 	return &k->socket[k->count++];
 }
 #endif

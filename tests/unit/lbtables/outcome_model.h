@@ -37,15 +37,15 @@ static inline uint64_t outcomes_timed(const struct lb_outcomes *o)
 	return count;
 }
 
-#define assert_outcomes_equal(got, want)                                                           \
-	do {                                                                                       \
-		const struct lb_outcomes got_ = (got), want_ = (want);                             \
-		assert_int_equal(got_.attempts, want_.attempts);                                   \
-		assert_int_equal(got_.answered, want_.answered);                                   \
-		assert_int_equal(got_.refused, want_.refused);                                     \
-		assert_int_equal(got_.unanswered, want_.unanswered);                               \
-		assert_int_equal(got_.completed, want_.completed);                                 \
-		assert_int_equal(got_.resets, want_.resets);                                       \
+#define assert_outcomes_equal(got, want)                               \
+	do {                                                           \
+		const struct lb_outcomes got_ = (got), want_ = (want); \
+		assert_int_equal(got_.attempts, want_.attempts);       \
+		assert_int_equal(got_.answered, want_.answered);       \
+		assert_int_equal(got_.refused, want_.refused);         \
+		assert_int_equal(got_.unanswered, want_.unanswered);   \
+		assert_int_equal(got_.completed, want_.completed);     \
+		assert_int_equal(got_.resets, want_.resets);           \
 	} while (0)
 #define assert_outcomes(epoch, ...) assert_outcomes_equal(outcomes_at(epoch), ((struct lb_outcomes){__VA_ARGS__}))
 #endif

@@ -7,10 +7,9 @@
 #include "tests/unit/lbtables/packets.h"
 
 /* 2001:db8:NET:SUBNET::HOST (RFC 3849). */
-#define IP6(net, subnet, host)                                                                                     \
-	((struct in6_addr){.s6_addr = {0x20, 0x01, 0x0d, 0xb8, (uint8_t)((net) >> 8), (uint8_t)(net),              \
-				       (uint8_t)((subnet) >> 8), (uint8_t)(subnet), [14] = (uint8_t)((host) >> 8), \
-				       (uint8_t)(host)}})
+#define IP6(net, subnet, host)                                                                                                  \
+	((struct in6_addr){.s6_addr = {0x20, 0x01, 0x0d, 0xb8, (uint8_t)((net) >> 8), (uint8_t)(net), (uint8_t)((subnet) >> 8), \
+				       (uint8_t)(subnet), [14] = (uint8_t)((host) >> 8), (uint8_t)(host)}})
 
 enum {
 	ETHER_IPV6 = 0x86dd,
@@ -43,8 +42,8 @@ static inline struct upper_layer upper_layer(const uint8_t *ip)
 	struct upper_layer u = {.at = 40, .proto = ip[6]};
 
 	if (!ip_is_6(ip))
-		return (struct upper_layer){ip_header_length(ip), l4_length(ip), get16(ip + 4), (get16(ip + 6) & 0x1fffU) * 8,
-					    ip[9], get16(ip + 6) & FRAG_MF};
+		return (struct upper_layer){ip_header_length(ip),          l4_length(ip), get16(ip + 4),
+					    (get16(ip + 6) & 0x1fffU) * 8, ip[9],         get16(ip + 6) & FRAG_MF};
 	while (u.proto == NEXT_HOP_BY_HOP || u.proto == NEXT_ROUTING || u.proto == NEXT_FRAGMENT || u.proto == NEXT_OPTIONS) {
 		const uint8_t *header = ip + u.at;
 
@@ -95,8 +94,8 @@ static inline void upper_check_set(uint8_t *ip)
 }
 
 /* Starts a frame. s->tos is the traffic class, s->ttl the hop limit, s->id the flow label. */
-static inline uint8_t *packet6_header(struct packet *p, struct in6_addr from, struct in6_addr to,
-				      const struct packet_spec *s, uint32_t payload)
+static inline uint8_t *packet6_header(struct packet *p, struct in6_addr from, struct in6_addr to, const struct packet_spec *s,
+				      uint32_t payload)
 {
 	uint8_t *ip = p->bytes + PACKET_HEAD + 14;
 

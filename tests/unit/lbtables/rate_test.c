@@ -167,8 +167,7 @@ static void syn_that_xdp_leaves_to_tc_is_not_charged(void **state)
 
 static void refund_returns_one_syn(void **state)
 {
-	const struct lb_arrival arrival = {
-	    .port = a.tables.ports[WEB], .saddr_be = BE32(CLIENT), .opening = true};
+	const struct lb_arrival arrival = {.port = a.tables.ports[WEB], .saddr_be = BE32(CLIENT), .opening = true};
 
 	(void)state;
 	admitted(syn(CLIENT, WEB));
@@ -182,8 +181,7 @@ static bool takes_fast_path(struct packet_spec s)
 	struct packet p;
 
 	packet_build(&p, &s);
-	lb_entry_fast(&a.env, a.tables.config,
-		      &(struct lb_frame){packet_at(&p, 0), packet_at(&p, p.length), p.length}, &fast);
+	lb_entry_fast(&a.env, a.tables.config, &(struct lb_frame){packet_at(&p, 0), packet_at(&p, p.length), p.length}, &fast);
 	return fast.template;
 }
 
@@ -293,8 +291,7 @@ static void random_history_agrees_with_token_buckets(void **state)
 			limit(ring, rates[below(sizeof(rates) / sizeof(*rates))], below(2) ? 24 : 32);
 		if (!below(4))
 			a.env.now_ns += 16ULL * below(below(2000) ? 100000 : 200000000);
-		wanted = take_token(&model[ring][network][settings->rate_prefix == 24 ? 0 : host], settings->rate,
-				    a.env.now_ns);
+		wanted = take_token(&model[ring][network][settings->rate_prefix == 24 ? 0 : host], settings->rate, a.env.now_ns);
 		assert_int_equal(decide(syn(IP4(198, 18, network, host), ports[ring])).reason,
 				 wanted ? LB_REASON_ENTRY_REMOTE : LB_REASON_DROP_RATE);
 		dropped += !wanted;

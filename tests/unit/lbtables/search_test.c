@@ -95,8 +95,7 @@ static void entry_node_reports_a_narrow_hop_to_the_client(void **state)
 static void probe_is_answered_and_the_answer_is_noted(void **state)
 {
 	const struct packet_spec s = {.saddr = NODE_VTEP(3), .daddr = NODE_VTEP(1)};
-	struct search_spec probe = {NODE_VTEP(3), NODE_VTEP(1), .entry = NODE_VTEP(3),
-				    .step = STEP_PROBE};
+	struct search_spec probe = {NODE_VTEP(3), NODE_VTEP(1), .entry = NODE_VTEP(3), .step = STEP_PROBE};
 	struct way w;
 
 	(void)state;
@@ -104,8 +103,7 @@ static void probe_is_answered_and_the_answer_is_noted(void **state)
 	assert_way(w, "1 3/answer", LB_DROP, LB_REASON_TUNNEL_PROBE);
 	assert_string_equal(w.header[0], "08000000 00100000 0a8900000000 12000a09000b");
 	for (unsigned int i = 0; i < NODES * NODES; i++)
-		assert_int_equal(node_roster_entry(&node[i / NODES], i % NODES)->heard,
-				 i == 3 * NODES + 1);
+		assert_int_equal(node_roster_entry(&node[i / NODES], i % NODES)->heard, i == 3 * NODES + 1);
 	mark(3, NODE_ABSENT);
 	travel_from(&w, &s, &probe);
 	assert_way(w, "1", LB_DROP, LB_REASON_DROP_UNKNOWN_NODE);
@@ -125,8 +123,12 @@ static void answers_about_claims_are_noted_in_their_batch(void **state)
 	*noted = 7;
 	/* Node 1 has no task 0, and batch 3 has the same word. */
 	for (uint32_t task = 0; task <= 4; task++) {
-		const struct search_spec query = {NODE_VTEP(3), NODE_VTEP(1), TASK_ADDR(1, task), NODE_VTEP(3),
-						  .word = (task + 12) % 16 << 16 | (task < 4 ? 7 : 3), .step = STEP_PROBE};
+		const struct search_spec query = {NODE_VTEP(3),
+						  NODE_VTEP(1),
+						  TASK_ADDR(1, task),
+						  NODE_VTEP(3),
+						  .word = (task + 12) % 16 << 16 | (task < 4 ? 7 : 3),
+						  .step = STEP_PROBE};
 
 		travel_from(&w, &s, &query);
 		assert_int_equal(w.verdict.reason, LB_REASON_TUNNEL_PROBE);
@@ -138,8 +140,7 @@ static void answers_about_claims_are_noted_in_their_batch(void **state)
 static void hint_of_6699dbd_is_delivered_without_a_return(void **state)
 {
 	const struct packet_spec s = request(NODE_ADDR(0), TCP_ACK);
-	const struct search_spec hint = {NODE_VTEP(1), NODE_VTEP(2), .entry = NODE_VTEP(0),
-					 .word = BACKEND(2, 1), .asked = 0x0c};
+	const struct search_spec hint = {NODE_VTEP(1), NODE_VTEP(2), .entry = NODE_VTEP(0), .word = BACKEND(2, 1), .asked = 0x0c};
 	struct way w;
 
 	(void)state;
@@ -154,8 +155,7 @@ static void hint_of_6699dbd_is_delivered_without_a_return(void **state)
 static void search_of_6699dbd_ends_with_keep(void **state)
 {
 	const struct packet_spec s = segment(STEP_UP);
-	const struct search_spec hint = {NODE_VTEP(2), NODE_VTEP(3), .entry = NODE_VTEP(0),
-					 .word = BACKEND(3, 1), .asked = 0x0e};
+	const struct search_spec hint = {NODE_VTEP(2), NODE_VTEP(3), .entry = NODE_VTEP(0), .word = BACKEND(3, 1), .asked = 0x0e};
 	struct way w;
 
 	(void)state;
@@ -179,8 +179,7 @@ static void syn_goes_to_the_newest_owner(void **state)
 /* The entry node has not heard yet that the task drains. */
 static void syn_for_a_draining_task_is_handed_on(void **state)
 {
-	const struct packet_spec syn = request(NODE_ADDR(0), TCP_SYN),
-				 ack = request(NODE_ADDR(0), TCP_ACK);
+	const struct packet_spec syn = request(NODE_ADDR(0), TCP_SYN), ack = request(NODE_ADDR(0), TCP_ACK);
 	struct way w;
 
 	(void)state;
@@ -282,8 +281,7 @@ static void reply_returns_through_the_entry_node_after_a_search(void **state)
 		assert_delivered(&w.packet, &s, 3, 1, WEB_TARGET);
 	}
 	packet_build(&w.packet, &r);
-	assert_verdict(node_from_task(&node[3], &w.packet, TASK_IFINDEX(3, 1)), LB_REPLY_TUNNEL,
-		       LB_REASON_REPLY_TUNNEL);
+	assert_verdict(node_from_task(&node[3], &w.packet, TASK_IFINDEX(3, 1)), LB_REPLY_TUNNEL, LB_REASON_REPLY_TUNNEL);
 	assert_int_equal(get32(packet_at(&w.packet, 30)), NODE_VTEP(0));
 	assert_verdict(node_uplink(&node[0], &w.packet), LB_RETURN, LB_REASON_TUNNEL_RETURN);
 	assert_replied(&w.packet, 0, &r, NODE_ADDR(0), WEB);
@@ -296,8 +294,7 @@ static void icmp_error_searches_and_makes_no_flow(void **state)
 	struct way w;
 
 	(void)state;
-	packet_build(&quoted,
-		     &(struct packet_spec){NODE_ADDR(0), CLIENT, WEB, .dport = CLIENT_PORT});
+	packet_build(&quoted, &(struct packet_spec){NODE_ADDR(0), CLIENT, WEB, .dport = CLIENT_PORT});
 	packet_icmp(&w.packet, CLIENT, NODE_ADDR(0), 3, 4, 1400, &quoted, 28);
 	go_on(&w, 0);
 	assert_verdict(w.verdict, LB_DROP, LB_REASON_DROP_ICMP_NO_FLOW);
@@ -413,8 +410,7 @@ static void socket_restores_a_lost_flow(void **state)
 	for (int socket = LB_SOCKET_HANDSHAKE; socket <= LB_SOCKET_CLOSING; socket++) {
 		forget_flows_and_redirects();
 		kernels[2].count = 0;
-		kernels_open(&kernels[2], TASK_ADDR(2, 1), CLIENT_PORT,
-			     (enum lb_socket_state)socket);
+		kernels_open(&kernels[2], TASK_ADDR(2, 1), CLIENT_PORT, (enum lb_socket_state)socket);
 		assert_verdict(task_sends(2, 1, TCP_ACK), LB_PASS, LB_REASON_REPLY_NO_FLOW);
 		travel(&w, &s);
 		assert_way_to_task(w, "0 1 2/32 1/found 2/redirect");
@@ -437,8 +433,7 @@ static void socket_with_far_numbers_gets_no_packet_and_voids_the_proof(void **st
 	    {0, -(1 << 22) - 1, false},
 	};
 	const struct packet_spec s = segment(STEP_UP);
-	struct kernel_socket *socket =
-	    kernels_open(&kernels[3], TASK_ADDR(3, 2), CLIENT_PORT, LB_SOCKET_ESTABLISHED);
+	struct kernel_socket *socket = kernels_open(&kernels[3], TASK_ADDR(3, 2), CLIENT_PORT, LB_SOCKET_ESTABLISHED);
 	struct way w;
 
 	(void)state;
@@ -476,8 +471,7 @@ static void closed_flow_takes_late_packets_for_two_ticks(void **state)
 
 static void socket_reopens_a_flow_that_a_forged_reset_has_closed(void **state)
 {
-	const struct packet_spec s = request(NODE_ADDR(0), TCP_ACK),
-				 reset = request(NODE_ADDR(0), TCP_RST);
+	const struct packet_spec s = request(NODE_ADDR(0), TCP_ACK), reset = request(NODE_ADDR(0), TCP_RST);
 	struct way w;
 
 	(void)state;
@@ -500,10 +494,8 @@ static void every_frame_comes_to_an_end(void **state)
 
 	(void)state;
 	for (uint32_t i = 0; i < 2 * 129 * 256; i++) {
-		const struct packet_spec s =
-		    i % 2 ? query(NODE_ADDR(0)) : request(NODE_ADDR(0), TCP_ACK);
-		const uint32_t step = i / 2 % 129, asked = i / 2 / 129,
-			       origin = asked % (NODES + 1);
+		const struct packet_spec s = i % 2 ? query(NODE_ADDR(0)) : request(NODE_ADDR(0), TCP_ACK);
+		const uint32_t step = i / 2 % 129, asked = i / 2 / 129, origin = asked % (NODES + 1);
 		const struct search_spec frame = {NODE_VTEP(0),
 						  NODE_VTEP(2),
 						  origin < NODES ? NODE_VTEP(origin) : 0,
@@ -512,15 +504,12 @@ static void every_frame_comes_to_an_end(void **state)
 						  .step = (uint8_t)(step ? 0x7f + step : 0),
 						  (uint8_t)asked};
 		const uint64_t hash =
-		    lb_flow_hash(node[0].tables.config->key, BE32(s.saddr), BE32(s.daddr),
-				 BE16(s.sport), BE16(s.dport), s.proto);
+		    lb_flow_hash(node[0].tables.config->key, BE32(s.saddr), BE32(s.daddr), BE16(s.sport), BE16(s.dport), s.proto);
 
 		for (unsigned int n = 0; n < NODES; n++) {
-			memset(node[n].tables.flows, 0,
-			       FLOW_BUCKETS * sizeof(*node[n].tables.flows));
+			memset(node[n].tables.flows, 0, FLOW_BUCKETS * sizeof(*node[n].tables.flows));
 			lb_env_redirects(&node[n].env, (uint32_t)hash)->way[0] =
-			    (struct lb_redirect){hash,
-						 1ULL << 32 | BE32(NODE_VTEP((n + 1) % NODES))};
+			    (struct lb_redirect){hash, 1ULL << 32 | BE32(NODE_VTEP((n + 1) % NODES))};
 			node[n].env.now_ns += 1000 * 1000;
 		}
 		travel_from(&w, &s, &frame);

@@ -89,8 +89,7 @@ static void weights_are_small_numbers_where_they_can_be(void **state)
 	shares_weigh(members, 2, (uint16_t[SHARES_GROUPS_MAX]){0});
 	assert_int_equal(members[1].weight, 20);
 	shares_weigh(members, 3, (uint16_t[SHARES_GROUPS_MAX]){0, 10 * PERCENT});
-	assert_memory_equal(members, ((struct share_member[]){{SHARES_MAIN, 3}, {SHARES_MAIN, 6}, {1, 1}}),
-			    sizeof(members));
+	assert_memory_equal(members, ((struct share_member[]){{SHARES_MAIN, 3}, {SHARES_MAIN, 6}, {1, 1}}), sizeof(members));
 }
 
 /* A client that opens 20 connections sees the shares too, wherever the round stands. */

@@ -62,8 +62,7 @@ static void flow_that_has_to_stay_spilled_still_closes(void **state)
 
 static void spilled_flow_holds_its_port_and_keeps_its_alias(void **state)
 {
-	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT),
-			  second = to_web(VIP, CLIENT_PORT);
+	struct connection first = to_web(NODE_ADDR(0), CLIENT_PORT), second = to_web(VIP, CLIENT_PORT);
 
 	(void)state;
 	establish(&first);
@@ -117,8 +116,7 @@ static void sweep_closes_an_idle_flow_only_if_its_socket_is_gone(void **state)
 	(void)state;
 	establish_many(c, LB_SOCKET_CLOSING + 1);
 	for (int socket = LB_SOCKET_UNKNOWN; socket <= LB_SOCKET_CLOSING; socket++)
-		kernels_open(&kernels, TASK_ADDR(0, 1), c[socket].seen,
-			     (enum lb_socket_state)socket);
+		kernels_open(&kernels, TASK_ADDR(0, 1), c[socket].seen, (enum lb_socket_state)socket);
 	a.env.ticks += 1000;
 	lb_sweep_bucket(&a.env, NULL, 0);
 	for (int socket = LB_SOCKET_UNKNOWN; socket <= LB_SOCKET_CLOSING; socket++)

@@ -37,9 +37,7 @@ static int set_nodes(const char *text)
 
 		*n = (struct tables_node){bed_vtep((uint32_t)strtoul(text, &end, 10)), 0};
 		for (; *end && *end != ' '; end++)
-			n->flags |= *end == 'd'   ? LB_NODE_DOWN
-				    : *end == 's' ? LB_NODE_SILENT
-						  : LB_NODE_ANSWERED;
+			n->flags |= *end == 'd' ? LB_NODE_DOWN : *end == 's' ? LB_NODE_SILENT : LB_NODE_ANSWERED;
 	}
 	return tables_set_nodes(b->t, nodes, count);
 }
@@ -80,10 +78,9 @@ static const char *roster_text(void)
 	for (uint32_t i = 0; i < roster().count; i++) {
 		const uint8_t flags = lb_roster_node(entry(i))->flags;
 
-		at +=
-		    sprintf(at, "%s%u%s%s%s%s", i ? " " : "", number_at(i),
-			    i == roster().own ? "*" : "", flags & LB_NODE_DOWN ? "d" : "",
-			    flags & LB_NODE_SILENT ? "s" : "", flags & LB_NODE_ANSWERED ? "a" : "");
+		at += sprintf(at, "%s%u%s%s%s%s", i ? " " : "", number_at(i), i == roster().own ? "*" : "",
+			      flags & LB_NODE_DOWN ? "d" : "", flags & LB_NODE_SILENT ? "s" : "",
+			      flags & LB_NODE_ANSWERED ? "a" : "");
 	}
 	return text;
 }
@@ -197,14 +194,12 @@ static void every_node_of_the_largest_roster_is_found(void **state)
 	env.tables = &b->l;
 	for (uint32_t i = 0; i < LB_ROSTER_MAX; i++)
 		nodes[i].vtep_be = LB_BE32(i * 500009U + 7);
-	for (uint32_t count = 0; count < LB_ROSTER_MAX;
-	     count = count < 9 ? count + 1 : count << 1 | 15) {
+	for (uint32_t count = 0; count < LB_ROSTER_MAX; count = count < 9 ? count + 1 : count << 1 | 15) {
 		assert_int_equal(tables_set_nodes(b->t, nodes, count), 0);
 		for (uint32_t i = 0; i < LB_ROSTER_MAX; i++) {
 			const uint32_t at = lb_roster_find(&env, nodes[i].vtep_be);
 
-			assert_int_equal(at ? lb_backend_vtep(&b->l.backends[at]) : 0,
-					 i < count ? nodes[i].vtep_be : 0);
+			assert_int_equal(at ? lb_backend_vtep(&b->l.backends[at]) : 0, i < count ? nodes[i].vtep_be : 0);
 		}
 	}
 	assert_int_equal(roster().count, LB_ROSTER_MAX);
@@ -262,8 +257,7 @@ static void next_writer_adopts_the_roster(void **state)
 /* Release 6699dbd keeps the word that publishes a roster, and takes its entries for free ones. */
 static void roster_that_a_downgrade_has_overwritten_is_withdrawn(void **state)
 {
-	const struct lb_roster wild[] = {
-	    {2047, 3, 0}, {UINT32_MAX, 3, 0}, {8, UINT16_MAX, 0}, {0, 3, 0}, {64, 0, 0}};
+	const struct lb_roster wild[] = {{2047, 3, 0}, {UINT32_MAX, 3, 0}, {8, UINT16_MAX, 0}, {0, 3, 0}, {64, 0, 0}};
 	const uint32_t cases = 5 + sizeof(wild) / sizeof(*wild);
 
 	(void)state;
@@ -340,9 +334,7 @@ static uint32_t return_node(const struct lb_flow *flow, uint32_t addr)
 {
 	const struct lb_via *via = &b->l.vias[flow->value >> 48];
 
-	return via->addr_be == bed_vtep(addr) && flow->value << 16 == flow_rest << 16
-		   ? LB_BE32(via->vtep_be) & 0xff
-		   : 0;
+	return via->addr_be == bed_vtep(addr) && flow->value << 16 == flow_rest << 16 ? LB_BE32(via->vtep_be) & 0xff : 0;
 }
 
 static void replies_leave_an_entry_node_that_is_lost_down_or_gone(void **state)
@@ -416,8 +408,7 @@ static const char *judge_trial(int err)
 {
 	if (err && err != -ENOMEM)
 		return "another error than ENOMEM";
-	if (strcmp(roster_text(), "1* 2sa 3") != 0 &&
-	    (!err || strcmp(roster_text(), "1* 2 3") != 0))
+	if (strcmp(roster_text(), "1* 2sa 3") != 0 && (!err || strcmp(roster_text(), "1* 2 3") != 0))
 		return "the roster is neither the old one nor the new one";
 	if (err && lose_node())
 		return "the second try has failed";

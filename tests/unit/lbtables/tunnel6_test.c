@@ -38,7 +38,8 @@ static void a_search_needs_no_reserved_bytes(void **state)
 		union lb_backend sent, carried;
 
 		lb_make_outer(&sent, &config, alias_of("2001:db8::2"));
-		lb_write_search((uint8_t *)&sent, &(struct lb_search){.origin_be = alias_of("2001:db8::3"), .step = *step}, config.vtep_be);
+		lb_write_search((uint8_t *)&sent, &(struct lb_search){.origin_be = alias_of("2001:db8::3"), .step = *step},
+				config.vtep_be);
 		carried = sent;
 		assert_true(lb_tunnel6_pack(&carried));
 		assert_int_equal(carried.t.vxlan_flags_be, LB_VXLAN_FLAGS_BE);

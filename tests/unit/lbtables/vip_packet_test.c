@@ -16,7 +16,7 @@
 #include "tests/unit/lbtables/overlay_bed.h"
 
 enum { ASKER = 1, NEAR = 2, FAR = 3, VIRTUAL = 9, SERVICE = 53, STEPS = 40000, PORTS = 6 };
-#define SECOND 1000000000ULL
+#define SECOND          1000000000ULL
 #define COUNTED(reason) node.env.reasons.packets[LB_REASON_##reason]
 
 static struct node node;
@@ -63,8 +63,11 @@ static struct ends carry(uint32_t sender)
 	const uint8_t *ip;
 
 	if (sender == FAR) {
-		packet_tunnel(&packet, &(struct tunnel_spec){.saddr = NODE_VTEP(1), .daddr = NODE_VTEP(0), .vni = RED,
-							     .inner_dst = bed_gateway, .inner_src = packet_mac_router});
+		packet_tunnel(&packet, &(struct tunnel_spec){.saddr = NODE_VTEP(1),
+							     .daddr = NODE_VTEP(0),
+							     .vni = RED,
+							     .inner_dst = bed_gateway,
+							     .inner_src = packet_mac_router});
 		verdict = bed_uplink(&node, &packet);
 	} else {
 		verdict = bed_from_task(&node, &packet, sender == ASKER ? RED1 : RED2);

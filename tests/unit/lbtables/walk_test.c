@@ -13,11 +13,10 @@ static int start_without_hints(void **state)
 }
 
 /* The walk has ended at the slot's owner, whose reset goes to the client. */
-#define assert_proved(w, wanted)                                                                   \
-	do {                                                                                       \
-		assert_way_to_task(w, wanted);                                                     \
-		assert_verdict(task_sends(1, 1, TCP_RST), LB_REPLY_TUNNEL,                         \
-			       LB_REASON_REPLY_TUNNEL);                                            \
+#define assert_proved(w, wanted)                                                                    \
+	do {                                                                                        \
+		assert_way_to_task(w, wanted);                                                      \
+		assert_verdict(task_sends(1, 1, TCP_RST), LB_REPLY_TUNNEL, LB_REASON_REPLY_TUNNEL); \
 	} while (0)
 #define assert_not_proved(w, wanted) assert_way(w, wanted, LB_DROP, LB_REASON_DROP_SEARCH)
 
@@ -80,10 +79,8 @@ static void proof_needs_the_digest_and_the_count(void **state)
 	static const struct {
 		uint32_t digest;
 		uint8_t count;
-	} wrong[] = {{0, 3},      {DIGEST ^ 1, 3}, {DIGEST ^ 1U << 31, 3},
-		     {DIGEST, 2}, {DIGEST, 4},     {DIGEST, 0}};
-	struct search_spec back = {NODE_VTEP(0), NODE_VTEP(1), NODE_VTEP(1), NODE_VTEP(0),
-				   .step = STEP_UP};
+	} wrong[] = {{0, 3}, {DIGEST ^ 1, 3}, {DIGEST ^ 1U << 31, 3}, {DIGEST, 2}, {DIGEST, 4}, {DIGEST, 0}};
+	struct search_spec back = {NODE_VTEP(0), NODE_VTEP(1), NODE_VTEP(1), NODE_VTEP(0), .step = STEP_UP};
 	const struct packet_spec s = request(NODE_ADDR(0), TCP_ACK);
 	struct way w;
 
@@ -229,8 +226,7 @@ static void walk_asks_more_tasks_than_one_batch(void **state)
 
 	(void)state;
 	for (uint32_t id = NODE_TASKS + 1; id <= LAST; id++) {
-		tasks[id] = (struct lb_task){
-		    .addr_be = BE32(IP4(10, 200, 0, 0) + id), .ifindex = id, .netns = 1};
+		tasks[id] = (struct lb_task){.addr_be = BE32(IP4(10, 200, 0, 0) + id), .ifindex = id, .netns = 1};
 		tasks[id - 1].next = (uint16_t)id;
 	}
 	kernels_open(&kernels[2], IP4(10, 200, 0, 0) + LAST, CLIENT_PORT, LB_SOCKET_ESTABLISHED);
@@ -304,8 +300,7 @@ static void withheld_reset_passes_after_the_next_walk(void **state)
 	assert_verdict(task_sends(1, 1, TCP_RST), LB_DROP, LB_REASON_RESET_WITHHELD);
 	travel(&w, &s);
 	assert_proved(w, "0 1 2/up 3/up 0/up 1/up");
-	assert_verdict(task_sends(1, 1, TCP_RST), LB_DROP,
-		       LB_REASON_RESET_WITHHELD); /* one for each proof */
+	assert_verdict(task_sends(1, 1, TCP_RST), LB_DROP, LB_REASON_RESET_WITHHELD); /* one for each proof */
 }
 
 static void proof_lasts_for_two_ticks(void **state)
@@ -318,8 +313,7 @@ static void proof_lasts_for_two_ticks(void **state)
 		forget_flows_and_redirects();
 		travel(&w, &s);
 		node[1].env.ticks += ticks;
-		assert_int_equal(task_sends(1, 1, TCP_RST).reason,
-				 ticks == 2 ? LB_REASON_REPLY_TUNNEL : LB_REASON_RESET_WITHHELD);
+		assert_int_equal(task_sends(1, 1, TCP_RST).reason, ticks == 2 ? LB_REASON_REPLY_TUNNEL : LB_REASON_RESET_WITHHELD);
 	}
 }
 
@@ -329,8 +323,7 @@ static void refusal_with_ack_passes_at_once(void **state)
 
 	(void)state;
 	open_at(1, 1, &s);
-	assert_verdict(task_sends(1, 1, TCP_RST | TCP_ACK), LB_REPLY_TUNNEL,
-		       LB_REASON_REPLY_TUNNEL);
+	assert_verdict(task_sends(1, 1, TCP_RST | TCP_ACK), LB_REPLY_TUNNEL, LB_REASON_REPLY_TUNNEL);
 }
 
 static void flood_from_one_address_stalls_no_other_client(void **state)

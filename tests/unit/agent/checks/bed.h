@@ -13,8 +13,7 @@
 
 #include "agent/static/health.h"
 
-static inline int spec_read(const char *text, const struct check_spec *service,
-			    struct check_spec **spec, struct error *error)
+static inline int spec_read(const char *text, const struct check_spec *service, struct check_spec **spec, struct error *error)
 {
 	char *copy = strdup(text);
 	struct json_place place;
@@ -44,10 +43,10 @@ static inline struct check_spec *spec_of(const char *text, const struct check_sp
 	return spec;
 }
 
-#define assert_contains(text, words)                                                               \
-	do {                                                                                       \
-		const char *whole_ = (text);                                                       \
-		if (!strstr(whole_, words))                                                        \
-			fail_msg("no \"%s\" in \"%s\"", words, whole_);                            \
+#define assert_contains(text, words)                                    \
+	do {                                                            \
+		const char *whole_ = (text);                            \
+		if (!strstr(whole_, words))                             \
+			fail_msg("no \"%s\" in \"%s\"", words, whole_); \
 	} while (0)
 #endif

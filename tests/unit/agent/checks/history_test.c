@@ -20,10 +20,8 @@ enum listing { TCP, HTTP, COMMAND, REQUESTS, UNCHECKED = REQUESTS, ABSENT, LISTI
 enum behaviour { ANSWERS, REFUSES, SILENT, NODE_TROUBLE, BEHAVIOURS };
 
 static const char *const service_names[SERVICES] = {"a", "b", "c"};
-static const char *const requests[REQUESTS] = {"{'type':'tcp'}", "{'type':'http'}",
-					       "{'type':'command','command':['/bin/true']}"};
-static const struct check_timing timings[] = {
-    {2000, 1000, 2, 3}, {500, 500, 1, 1}, {330, 100, 3, 2}};
+static const char *const requests[REQUESTS] = {"{'type':'tcp'}", "{'type':'http'}", "{'type':'command','command':['/bin/true']}"};
+static const struct check_timing timings[] = {{2000, 1000, 2, 3}, {500, 500, 1, 1}, {330, 100, 3, 2}};
 
 static char run_dir[] = "/dev/shm/fairlead-checks-XXXXXX";
 static struct check_spec *specs[REQUESTS];
@@ -136,8 +134,7 @@ static void expect_result(uint32_t host, enum listing request, enum check_result
 }
 
 /* The model: what a reload or a restart keeps. */
-static struct model expect_set(enum listing listed[SERVICES][HOSTS], struct check_timing timing,
-			       bool restarted)
+static struct model expect_set(enum listing listed[SERVICES][HOSTS], struct check_timing timing, bool restarted)
 {
 	const bool anew = restarted || memcmp(&timing, &model.timing, sizeof(timing));
 	struct model next = {.timing = timing, .lines = model.lines};
@@ -159,16 +156,14 @@ static struct model expect_set(enum listing listed[SERVICES][HOSTS], struct chec
 			probe = &next.probes[host][request];
 			*probe = model.probes[host][request];
 			if (!probe->exists) {
-				*probe = (struct expected){
-				    true, false, {CHECK_PENDING, .since_ms = wall_ms()}, now_ns};
+				*probe = (struct expected){true, false, {CHECK_PENDING, .since_ms = wall_ms()}, now_ns};
 			} else if (anew) {
 				probe->begun_ns = now_ns;
-				probe->old = wall_ms() - probe->health.checked_ms >
-					     timing.interval_ms * timing.fall + timing.timeout_ms;
+				probe->old =
+				    wall_ms() - probe->health.checked_ms > timing.interval_ms * timing.fall + timing.timeout_ms;
 			}
-			*usable = probe->health.state == CHECK_PENDING
-				      ? model.usable[service][host]
-				      : probe->health.state == CHECK_UP;
+			*usable =
+			    probe->health.state == CHECK_PENDING ? model.usable[service][host] : probe->health.state == CHECK_UP;
 			fresh[host] = !known && probe->health.state == CHECK_PENDING;
 			served |= known && *usable;
 		}
@@ -203,8 +198,7 @@ bool check_runner_has_room(const struct check_runner *runner)
 
 void check_runner_start(struct check_runner *runner, struct check_attempt *attempt)
 {
-	static const enum check_result results[BEHAVIOURS] = {CHECK_PASSED, CHECK_FAILED,
-							      CHECK_FAILED, CHECK_SKIPPED};
+	static const enum check_result results[BEHAVIOURS] = {CHECK_PASSED, CHECK_FAILED, CHECK_FAILED, CHECK_SKIPPED};
 	const enum behaviour behaviour = hosts[host_of(attempt)].behaviour;
 
 	assert_true(request_of(attempt) != COMMAND || check_runner_has_room(runner));
@@ -213,8 +207,7 @@ void check_runner_start(struct check_runner *runner, struct check_attempt *attem
 			     request_of(flights[i].attempt) == request_of(attempt));
 	attempt->result = results[behaviour];
 	strcpy(attempt->reason, behaviour == ANSWERS ? "good" : "bad");
-	flights[flight_count++] = (struct flight){
-	    attempt, behaviour == SILENT ? INT64_MAX : now_ns + draw(30) * NS_PER_MS};
+	flights[flight_count++] = (struct flight){attempt, behaviour == SILENT ? INT64_MAX : now_ns + draw(30) * NS_PER_MS};
 	started++;
 }
 
@@ -276,17 +269,15 @@ static void on_log(void *context, const char *line)
 static void open_checks(void)
 {
 	timer_ns = INT64_MAX;
-	assert_int_equal(
-	    checks_open(&(struct checks_options){run_dir, on_log, NULL}, &checks, NULL), 0);
+	assert_int_equal(checks_open(&(struct checks_options){run_dir, on_log, NULL}, &checks, NULL), 0);
 }
 
 static void assert_usable_as(const struct model *expected)
 {
 	for (int service = 0; service < SERVICES; service++)
 		for (uint32_t host = 0; host < HOSTS; host++)
-			assert_int_equal(
-			    checks_usable(checks, service_names[service], address_of(host), 80),
-			    expected->usable[service][host]);
+			assert_int_equal(checks_usable(checks, service_names[service], address_of(host), 80),
+					 expected->usable[service][host]);
 }
 
 /* Commands may have to wait for their turn, so they get more time. */
@@ -296,20 +287,15 @@ static void assert_in_time(void)
 
 	for (int host = 0; host < HOSTS; host++) {
 		const bool alive = hosts[host].behaviour == ANSWERS;
-		const int64_t limit_ms =
-		    timing->interval_ms * (alive ? timing->rise : timing->fall) +
-		    timing->timeout_ms;
+		const int64_t limit_ms = timing->interval_ms * (alive ? timing->rise : timing->fall) + timing->timeout_ms;
 
 		for (int request = TCP; request < REQUESTS; request++) {
 			const struct expected *probe = &model.probes[host][request];
-			const int64_t limit_ns =
-			    limit_ms * NS_PER_MS * (request == COMMAND ? HOSTS + 1 : 1);
+			const int64_t limit_ns = limit_ms * NS_PER_MS * (request == COMMAND ? HOSTS + 1 : 1);
 
-			if (probe->exists && hosts[host].behaviour != NODE_TROUBLE &&
-			    now_ns - hosts[host].since_ns > limit_ns &&
+			if (probe->exists && hosts[host].behaviour != NODE_TROUBLE && now_ns - hosts[host].since_ns > limit_ns &&
 			    now_ns - probe->begun_ns > limit_ns)
-				assert_int_equal(probe->health.state,
-						 alive ? CHECK_UP : CHECK_DOWN);
+				assert_int_equal(probe->health.state, alive ? CHECK_UP : CHECK_DOWN);
 		}
 	}
 }
@@ -337,8 +323,7 @@ static void pass_time(int64_t ms, bool modelled)
 	now_ns = end_ns;
 }
 
-static struct model set(enum listing listed[SERVICES][HOSTS], struct check_timing timing,
-			bool restarted)
+static struct model set(enum listing listed[SERVICES][HOSTS], struct check_timing timing, bool restarted)
 {
 	const struct model next = expect_set(listed, timing, restarted);
 	struct check_target targets[SERVICES * HOSTS];
@@ -351,9 +336,8 @@ static struct model set(enum listing listed[SERVICES][HOSTS], struct check_timin
 			const enum listing request = listed[service][host];
 
 			if (request != ABSENT)
-				targets[count++] = (struct check_target){
-				    service_names[service], address_of(host), 80,
-				    .spec = request < REQUESTS ? specs[request] : NULL};
+				targets[count++] = (struct check_target){service_names[service], address_of(host), 80,
+									 .spec = request < REQUESTS ? specs[request] : NULL};
 		}
 	}
 	assert_int_equal(checks_set(checks, targets, count, NULL), 0);
@@ -379,8 +363,8 @@ static void assert_saved(void)
 	for (int service = 0; service < SERVICES; service++) {
 		for (uint32_t host = 0; host < HOSTS; host++) {
 			const enum listing request = model.listed[service][host];
-			const struct check_verdict *verdict = check_verdicts_find(
-			    &saved, service_names[service], address_of(host), 80);
+			const struct check_verdict *verdict =
+			    check_verdicts_find(&saved, service_names[service], address_of(host), 80);
 			const struct check_health *health;
 
 			assert_int_equal(!verdict, request == ABSENT);
@@ -395,8 +379,7 @@ static void assert_saved(void)
 			assert_int_equal(verdict->health.skipped, health->skipped);
 			assert_int_equal(verdict->health.transitions, health->transitions);
 			if (health->state != CHECK_PENDING)
-				assert_string_equal(verdict->health.reason,
-						    health->state == CHECK_UP ? "good" : "bad");
+				assert_string_equal(verdict->health.reason, health->state == CHECK_UP ? "good" : "bad");
 		}
 	}
 	check_verdicts_free(&saved);
@@ -436,7 +419,8 @@ static void crash(void)
 	for (int service = 0; service < SERVICES; service++) {
 		for (uint32_t host = 0; host < HOSTS; host++) {
 			const enum listing request = model.listed[service][host];
-			const struct check_verdict *verdict = check_verdicts_find(&saved, service_names[service], address_of(host), 80);
+			const struct check_verdict *verdict =
+			    check_verdicts_find(&saved, service_names[service], address_of(host), 80);
 
 			assert_int_equal(!verdict, request == ABSENT);
 			if (request < REQUESTS)
@@ -455,8 +439,7 @@ static void a_random_history_follows_the_model(void **state)
 		const uint32_t kind = draw(20);
 
 		if (kind < 7) {
-			hosts[draw(HOSTS)] =
-			    (struct host){draw(2) ? ANSWERS : draw(BEHAVIOURS), now_ns};
+			hosts[draw(HOSTS)] = (struct host){draw(2) ? ANSWERS : draw(BEHAVIOURS), now_ns};
 		} else if (kind < 12) {
 			model = set_something(false);
 		} else if (kind < 14) { /* a reload that the data plane refuses */
@@ -489,8 +472,7 @@ static void set_crowd(uint32_t count)
 
 	specs[TCP]->timing = timings[0];
 	for (uint32_t host = 0; host < count; host++)
-		targets[host] =
-		    (struct check_target){"a", address_of(host), 80, .spec = specs[TCP]};
+		targets[host] = (struct check_target){"a", address_of(host), 80, .spec = specs[TCP]};
 	assert_int_equal(checks_set(checks, targets, count, NULL), 0);
 }
 
@@ -555,8 +537,7 @@ static void only_a_full_queue_of_commands_is_reported(void **state)
 	(void)state;
 	specs[COMMAND]->timing = timings[0];
 	for (uint32_t host = 0; host < 8; host++)
-		targets[host] =
-		    (struct check_target){"a", address_of(host), 80, .spec = specs[COMMAND]};
+		targets[host] = (struct check_target){"a", address_of(host), 80, .spec = specs[COMMAND]};
 	assert_int_equal(checks_set(checks, targets, 8, NULL), 0);
 	pass_time(1000, false);
 	stall(60000);
@@ -597,8 +578,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_random_history_follows_the_model, begin, end),
 	    cmocka_unit_test_setup_teardown(checks_are_scattered_and_reloads_add_none, begin, end),
 	    cmocka_unit_test_setup_teardown(a_stalled_daemon_condemns_no_server, begin, end),
-	    cmocka_unit_test_setup_teardown(a_daemon_that_is_always_late_still_finds_the_dead,
-					    begin, end),
+	    cmocka_unit_test_setup_teardown(a_daemon_that_is_always_late_still_finds_the_dead, begin, end),
 	    cmocka_unit_test_setup_teardown(only_a_full_queue_of_commands_is_reported, begin, end),
 	};
 	const char *seed = getenv("FL_SEED");

@@ -81,8 +81,8 @@ static void turn(int64_t end_ms)
 		serve();
 }
 
-#define run_until(condition)                                                                       \
-	for (const int64_t end_ms = clock_steady_ms() + 60000; !(condition);)                      \
+#define run_until(condition)                                                  \
+	for (const int64_t end_ms = clock_steady_ms() + 60000; !(condition);) \
 	turn(end_ms)
 
 /* Checks 127.0.0.1 and the addresses after it, with no verdict from before. */
@@ -95,8 +95,7 @@ static void begin(const char *json, uint16_t port, uint32_t count)
 	checks_close(checks);
 	unlink(RUN_DIR "/checks");
 	logged[0] = '\0';
-	assert_int_equal(
-	    checks_open(&(struct checks_options){RUN_DIR, on_log, NULL}, &checks, &error), 0);
+	assert_int_equal(checks_open(&(struct checks_options){RUN_DIR, on_log, NULL}, &checks, &error), 0);
 	for (uint32_t i = 0; i < count; i++)
 		targets[i] = (struct check_target){"web", loopback(1 + i), port, .spec = spec};
 	if (checks_set(checks, targets, count, &error))
@@ -107,8 +106,7 @@ static const char *first_verdict(const char *json, uint16_t port)
 {
 	begin(json, port, 1);
 	run_until(strstr(logged, " is up: ") || strstr(logged, " is down: "));
-	assert_int_equal(checks_usable(checks, "web", loopback(1), port),
-			 !!strstr(logged, " is up: "));
+	assert_int_equal(checks_usable(checks, "web", loopback(1), port), !!strstr(logged, " is up: "));
 	return logged;
 }
 
@@ -138,11 +136,9 @@ static void tcp_connects_and_reads(void **state)
 	expect(8080, "'type':'tcp'," PATIENT, "web: server 127.0.0.1:8080 is up: connected\n");
 	expect(7001, "'type':'tcp'," PATIENT, "is down: connection refused");
 	expect(7001, "'type':'tcp','port':8080," PATIENT, "127.0.0.1:7001 is up");
-	expect(8080, "'type':'tcp','address':'192.0.2.1'," PATIENT,
-	       "is down: network is unreachable");
+	expect(8080, "'type':'tcp','address':'192.0.2.1'," PATIENT, "is down: network is unreachable");
 	expect(8080, "'type':'tcp','send':'GET /ok\\r\\n','expect':'all well'," PATIENT, "is up");
-	expect(7002, "'type':'tcp','expect':'220'," HASTY,
-	       "is down: timeout: no reply within 0.05s");
+	expect(7002, "'type':'tcp','expect':'220'," HASTY, "is down: timeout: no reply within 0.05s");
 	listen_with(SOCK_STREAM, serve_banner);
 	banner = "220 ready\r\n";
 	expect(7000, "'type':'tcp','regex':'^220 '," PATIENT, "is up: replied");
@@ -180,22 +176,18 @@ static void https_verifies_only_if_asked(void **state)
 {
 	(void)state;
 	expect(8443, "'type':'https','path':'/ok'," PATIENT, "is up: status 200");
-	expect(8443, "'type':'https','path':'/ok','host':'web.test','verify':true," PATIENT,
-	       "is down: SSL certificate problem");
+	expect(8443, "'type':'https','path':'/ok','host':'web.test','verify':true," PATIENT, "is down: SSL certificate problem");
 	expect(8443,
 	       "'type':'https','path':'/sni','host':'web.test:443','ca':'/tmp/web/cert.pem',"
 	       "'expect':'<web.test>'," PATIENT,
 	       "is up");
-	expect(8443,
-	       "'type':'https','path':'/ok','host':'other.test','ca':'/tmp/web/cert.pem'," PATIENT,
-	       "is down: SSL: ");
+	expect(8443, "'type':'https','path':'/ok','host':'other.test','ca':'/tmp/web/cert.pem'," PATIENT, "is down: SSL: ");
 	expect(8080, "'type':'https'," PATIENT, "is down: ");
 }
 
 static void checks_leave_no_socket_in_time_wait(void **state)
 {
-	static const char *const specs[] = {"{'type':'tcp'," PATIENT "}",
-					    "{'type':'tcp','expect':'2'," HASTY "}",
+	static const char *const specs[] = {"{'type':'tcp'," PATIENT "}", "{'type':'tcp','expect':'2'," HASTY "}",
 					    "{'type':'http'," HASTY "}"};
 
 	(void)state;
@@ -246,8 +238,7 @@ static void udp_needs_a_reply_only_to_a_request(void **state)
 	listen_with(SOCK_DGRAM, serve_echo);
 	expect(7000, "'type':'udp','send_hex':'00ff0041','expect_hex':'ff00'," PATIENT, "is up");
 	assert_int_equal(asked_size, 4);
-	expect(7000, "'type':'udp','send':'ping','expect':'pong'," PATIENT,
-	       "down: the reply lacks");
+	expect(7000, "'type':'udp','send':'ping','expect':'pong'," PATIENT, "down: the reply lacks");
 	listen_with(SOCK_DGRAM, serve_silence);
 	expect(7000, "'type':'udp'," HASTY, "is up: not refused");
 	expect(7000, "'type':'udp','send':'ping'," HASTY, "is down: timeout: no reply");
@@ -257,8 +248,7 @@ static void udp_needs_a_reply_only_to_a_request(void **state)
 static void assert_asked_as_libc_would(const char *name, int type)
 {
 	uint8_t query[512];
-	const int size =
-	    res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof(query));
+	const int size = res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof(query));
 
 	assert_int_equal(asked_size, size);
 	assert_memory_equal(asked + 4, query + 4, (size_t)size - 4);
@@ -273,8 +263,7 @@ static void dns_wants_noerror(void **state)
 	expect(7000, "'type':'dns'," PATIENT, "is up: response code NOERROR");
 	assert_asked_as_libc_would(".", ns_t_soa);
 	response_code = ns_r_servfail;
-	expect(7000, "'type':'dns','name':'_x.web.test.','record':'AAAA'," PATIENT,
-	       "is down: response code SERVFAIL");
+	expect(7000, "'type':'dns','name':'_x.web.test.','record':'AAAA'," PATIENT, "is down: response code SERVFAIL");
 	assert_asked_as_libc_would("_x.web.test", ns_t_aaaa);
 }
 
@@ -290,18 +279,12 @@ static void a_command_inherits_nothing_from_the_daemon(void **state)
 	sigemptyset(&set);
 	sigaddset(&set, SIGTERM);
 	sigprocmask(SIG_BLOCK, &set, NULL);
-	expect(80, "'type':'command','command':['/bin/grep','SigBlk','/proc/self/status']," PATIENT,
-	       "SigBlk: 0000000000000000");
+	expect(80, "'type':'command','command':['/bin/grep','SigBlk','/proc/self/status']," PATIENT, "SigBlk: 0000000000000000");
 	sigprocmask(SIG_UNBLOCK, &set, NULL);
-	expect(
-	    80,
-	    SCRIPT("echo $(id -un) $(id -G) $FAIRLEAD_ADDRESS $FAIRLEAD_PORT [$http_proxy] $(pwd)")
-		PATIENT,
-	    "is up: exit status 0: nobody 65534 127.0.0.1 80 [] /\n");
-	expect(80, "'type':'command','command':['/bin/ls','-m','/proc/self/fd']," PATIENT,
-	       ": 0, 1, 2, 3\n");
-	expect(80, "'type':'command','command':['/bin/echo','$USER;','*']," PATIENT,
-	       ": $USER; *\n");
+	expect(80, SCRIPT("echo $(id -un) $(id -G) $FAIRLEAD_ADDRESS $FAIRLEAD_PORT [$http_proxy] $(pwd)") PATIENT,
+	       "is up: exit status 0: nobody 65534 127.0.0.1 80 [] /\n");
+	expect(80, "'type':'command','command':['/bin/ls','-m','/proc/self/fd']," PATIENT, ": 0, 1, 2, 3\n");
+	expect(80, "'type':'command','command':['/bin/echo','$USER;','*']," PATIENT, ": $USER; *\n");
 	expect(80, SCRIPT("id -u") "'user':'root'," PATIENT, "exit status 0: 0\n");
 }
 
@@ -314,7 +297,8 @@ static void each_type_works_by_ipv6(void **state)
 	expect(8080, "'type':'tcp'," PATIENT, "is down: connection refused");
 	expect(8086, "'type':'http','path':'/echo','expect':'/echo [::1]:8086 '," PATIENT, "is up: status 200");
 	expect(8446, "'type':'https','path':'/ok'," PATIENT, "is up: status 200");
-	expect(8446, "'type':'https','path':'/sni','host':'web.test','ca':'/tmp/web/cert.pem','expect':'<web.test>'," PATIENT, "is up");
+	expect(8446, "'type':'https','path':'/sni','host':'web.test','ca':'/tmp/web/cert.pem','expect':'<web.test>'," PATIENT,
+	       "is up");
 	expect(8446, "'type':'https','path':'/echo','host':'[2001:db8::5]:443','expect':' [2001:db8::5]:443 '," PATIENT, "is up");
 	expect(7001, "'type':'udp'," PATIENT, "is down: connection refused");
 	listen_with(SOCK_DGRAM, serve_echo);
@@ -361,19 +345,18 @@ static void a_verdict_of_an_older_release_is_taken_over(void **state)
 {
 	(void)state;
 	checks_close(checks);
-	alone_write(RUN_DIR "/checks", "fairlead checks 1\nweb 127.0.0.1 7001 tcp 2e90e94f0ad54138 0 down 0 5 6 7 8 9 10 11 |refused\n");
+	alone_write(RUN_DIR "/checks",
+		    "fairlead checks 1\nweb 127.0.0.1 7001 tcp 2e90e94f0ad54138 0 down 0 5 6 7 8 9 10 11 |refused\n");
 	assert_false(is_usable_after_restart("{'type':'tcp'," PATIENT "}", 7001));
 }
 
 static void a_command_is_judged_by_its_end(void **state)
 {
 	(void)state;
-	expect(80, SCRIPT("echo \\u001bdisk full >&2; echo more; exit 3") PATIENT,
-	       "is down: exit status 3: ?disk full\n");
+	expect(80, SCRIPT("echo \\u001bdisk full >&2; echo more; exit 3") PATIENT, "is down: exit status 3: ?disk full\n");
 	expect(80, SCRIPT("kill -TERM $$") PATIENT, "is down: killed by signal 15");
 	expect(80, SCRIPT("head -c 1000000 /dev/zero") PATIENT, "is up: exit status 0\n");
-	expect(80, "'type':'command','command':['/usr/bin/yes']," HASTY,
-	       "is down: timeout: no exit");
+	expect(80, "'type':'command','command':['/usr/bin/yes']," HASTY, "is down: timeout: no exit");
 }
 
 /* The command's processes hold a FIFO open, so it hangs up when the last of them is gone. */
@@ -387,11 +370,9 @@ static void no_process_of_a_command_outlives_its_check(void **state)
 		checks_close(steal_ptr(&checks));
 		shell("rm -f /tmp/fifo; mkfifo -m 666 /tmp/fifo");
 		fifo.fd = open("/tmp/fifo", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-		begin(end == 0 ? "{" SCRIPT("exec >/tmp/fifo; sleep 999 & echo") PATIENT "}"
-		      : end == 1
-			  ? "{" SCRIPT(
-				"exec >/tmp/fifo; sleep 999 & echo; wait") "'interval':'200ms'}"
-			  : "{" SCRIPT("exec >/tmp/fifo; sleep 999 & echo; wait") PATIENT "}",
+		begin(end == 0   ? "{" SCRIPT("exec >/tmp/fifo; sleep 999 & echo") PATIENT "}"
+		      : end == 1 ? "{" SCRIPT("exec >/tmp/fifo; sleep 999 & echo; wait") "'interval':'200ms'}"
+				 : "{" SCRIPT("exec >/tmp/fifo; sleep 999 & echo; wait") PATIENT "}",
 		      80, 1);
 		run_until(read(fifo.fd, &byte, 1) == 1);
 		if (end == 2)
@@ -408,15 +389,12 @@ static void commands_take_turns(void **state)
 	(void)state;
 	shell("mkfifo -m 666 /tmp/gate; install -m 666 /dev/null /tmp/started");
 	gate = open("/tmp/gate", O_RDWR | O_CLOEXEC);
-	begin("{" SCRIPT(
-		  "echo x >>/tmp/started; read line </tmp/gate") "'interval':'1h','timeout':'1h'}",
-	      80, CHECK_COMMANDS_MAX + 2);
+	begin("{" SCRIPT("echo x >>/tmp/started; read line </tmp/gate") "'interval':'1h','timeout':'1h'}", 80,
+	      CHECK_COMMANDS_MAX + 2);
 	for (size_t ended = 0; ended < 2; ended++) {
-		run_until(occurrences(alone_read("/tmp/started"), "x") >=
-			      CHECK_COMMANDS_MAX + ended &&
+		run_until(occurrences(alone_read("/tmp/started"), "x") >= CHECK_COMMANDS_MAX + ended &&
 			  occurrences(logged, " is up") == ended);
-		assert_int_equal(occurrences(alone_read("/tmp/started"), "x"),
-				 CHECK_COMMANDS_MAX + ended);
+		assert_int_equal(occurrences(alone_read("/tmp/started"), "x"), CHECK_COMMANDS_MAX + ended);
 		assert_int_equal(write(gate, "\n", 1), 1);
 	}
 }
@@ -426,10 +404,8 @@ static void what_the_machine_lacks_is_refused(void **state)
 	static const char *const cases[][2] = {
 	    {"{'type':'command','command':['/bin/none']}", "program /bin/none: No such file"},
 	    {"{'type':'command','command':['/etc/passwd']}", "Permission denied"},
-	    {"{'type':'command','command':['/bin/true'],'user':'no-such'}",
-	     "user no-such does not"},
-	    {"{'type':'command','command':['/tmp/private']}",
-	     "user nobody cannot run /tmp/private"},
+	    {"{'type':'command','command':['/bin/true'],'user':'no-such'}", "user no-such does not"},
+	    {"{'type':'command','command':['/tmp/private']}", "user nobody cannot run /tmp/private"},
 	    {"{'type':'https','ca':'/tmp'}", "CA file /tmp is not a file"},
 	};
 
@@ -517,13 +493,12 @@ static void damaged_lines_of_the_file_are_left_out(void **state)
 	struct check_verdicts verdicts;
 
 	(void)state;
-	alone_write("/tmp/old/checks",
-		    "fairlead checks 1\n"
-		    "b 10.0.0.2 80 tcp 1f 0 down 1 5 6 7 8 9 10 11 later fields |no | yes\n"
-		    "b 10.0.0.3 80 icmp 1f 0 down 1 5 6 7 8 9 10 11 |new type\n"
-		    "b 10.0.0.4 80 tcp 1f 0 down 1 5 |short\n"
-		    "a 10.0.0.9 0 none 0 1 unchecked 0 0 0 0 0 0 0 0 |\n"
-		    "b 10.0.0.5 80 tcp 1f 0 down 1 5 6 7 8 9 10 11 |cut");
+	alone_write("/tmp/old/checks", "fairlead checks 1\n"
+				       "b 10.0.0.2 80 tcp 1f 0 down 1 5 6 7 8 9 10 11 later fields |no | yes\n"
+				       "b 10.0.0.3 80 icmp 1f 0 down 1 5 6 7 8 9 10 11 |new type\n"
+				       "b 10.0.0.4 80 tcp 1f 0 down 1 5 |short\n"
+				       "a 10.0.0.9 0 none 0 1 unchecked 0 0 0 0 0 0 0 0 |\n"
+				       "b 10.0.0.5 80 tcp 1f 0 down 1 5 6 7 8 9 10 11 |cut");
 	assert_int_equal(check_verdicts_read("/tmp/old", &verdicts), 0);
 	assert_int_equal(verdicts.count, 2);
 	assert_string_equal(verdicts.list[0].server.service, "a");
@@ -535,21 +510,19 @@ static void damaged_lines_of_the_file_are_left_out(void **state)
 static int start_servers(void **state)
 {
 	(void)state;
-	alone_write(
-	    "/tmp/web/nginx.conf",
-	    "pid /tmp/web/pid; error_log /tmp/web/log; master_process off; events {}\n"
-	    "http { access_log off; client_body_temp_path /tmp/web; proxy_temp_path /tmp/web;\n"
-	    "  fastcgi_temp_path /tmp/web; uwsgi_temp_path /tmp/web; scgi_temp_path /tmp/web;\n"
-	    "  server { listen 127.0.0.1:8080; listen 127.0.0.1:8443 ssl; root /tmp/web;\n"
-	    "    listen [::1]:8086; listen [::1]:8446 ssl;\n"
-	    "    ssl_certificate /tmp/web/cert.pem; ssl_certificate_key /tmp/web/key.pem;\n"
-	    "    location /ok { return 200 'state:\\nall well\\n'; }\n"
-	    "    location /busy { return 503; }\n"
-	    "    location /drop { return 444; }\n"
-	    "    location /moved { return 302 /ok; }\n"
-	    "    location /sni { return 200 '<$ssl_server_name>'; }\n"
-	    "    location /echo { return 200 '$request_method $request_uri $http_host "
-	    "$http_x_token $content_length $http_connection'; } } }\n");
+	alone_write("/tmp/web/nginx.conf", "pid /tmp/web/pid; error_log /tmp/web/log; master_process off; events {}\n"
+					   "http { access_log off; client_body_temp_path /tmp/web; proxy_temp_path /tmp/web;\n"
+					   "  fastcgi_temp_path /tmp/web; uwsgi_temp_path /tmp/web; scgi_temp_path /tmp/web;\n"
+					   "  server { listen 127.0.0.1:8080; listen 127.0.0.1:8443 ssl; root /tmp/web;\n"
+					   "    listen [::1]:8086; listen [::1]:8446 ssl;\n"
+					   "    ssl_certificate /tmp/web/cert.pem; ssl_certificate_key /tmp/web/key.pem;\n"
+					   "    location /ok { return 200 'state:\\nall well\\n'; }\n"
+					   "    location /busy { return 503; }\n"
+					   "    location /drop { return 444; }\n"
+					   "    location /moved { return 302 /ok; }\n"
+					   "    location /sni { return 200 '<$ssl_server_name>'; }\n"
+					   "    location /echo { return 200 '$request_method $request_uri $http_host "
+					   "$http_x_token $content_length $http_connection'; } } }\n");
 	shell("ip link set lo up && cd /tmp/web && truncate -s 1T huge && "
 	      "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 "
 	      "-subj /CN=web.test -keyout key.pem -out cert.pem 2>&1 && "

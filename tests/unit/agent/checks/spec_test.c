@@ -19,8 +19,7 @@ static void defaults_are_those_of_the_manual(void **state)
 	assert_int_equal(http->timing.rise, 2);
 	assert_int_equal(http->timing.fall, 3);
 	for (long status = -1; status < 1000; status++)
-		assert_int_equal(check_status_passes(&http->request, status),
-				 status >= 200 && status < 400);
+		assert_int_equal(check_status_passes(&http->request, status), status >= 200 && status < 400);
 	assert_int_equal(slow->timing.timeout_ms, 5000);
 	assert_int_equal(fast->timing.timeout_ms, 150);
 	assert_false(fast->request.require_reply);
@@ -34,13 +33,10 @@ static void a_backend_changes_keys_or_replaces_the_check(void **state)
 	     "{'type':'http','path':'/x','rise':5,'port':81}"},
 	    {"{'type':'http','path':'/x','rise':5}", "{'type':'tcp'}", "{'type':'tcp'}"},
 	    {"{'type':'tcp'}", "{'interval':'500ms'}", "{'type':'tcp','interval':'0.5s'}"},
-	    {"{'type':'tcp','timeout':'300ms'}", "{'interval':'9s'}",
-	     "{'type':'tcp','interval':'9s','timeout':'300ms'}"},
+	    {"{'type':'tcp','timeout':'300ms'}", "{'interval':'9s'}", "{'type':'tcp','interval':'9s','timeout':'300ms'}"},
 	    {"{'type':'https','ca':'/ca.pem'}", "{'verify':false}", "{'type':'https'}"},
-	    {"{'type':'udp','send':'long text'}", "{'send_hex':'4a4B'}",
-	     "{'type':'udp','send':'JK'}"},
-	    {"{'type':'http','status':500}", "{'status':['200-202',204]}",
-	     "{'type':'http','status':[204,'200',201,202]}"},
+	    {"{'type':'udp','send':'long text'}", "{'send_hex':'4a4B'}", "{'type':'udp','send':'JK'}"},
+	    {"{'type':'http','status':500}", "{'status':['200-202',204]}", "{'type':'http','status':[204,'200',201,202]}"},
 	};
 
 	(void)state;

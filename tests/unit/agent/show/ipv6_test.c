@@ -63,7 +63,8 @@ static int set_up(void **state)
 	snprintf(path, sizeof(path), "%s/names", view.run_dir);
 	names = fopen(path, "a");
 	fputs("port six 17 9000\noptions six families=ipv6\nport vip 6 443\noptions vip addresses=2001:db8::80\n"
-	      "backend six host1 0101ff0a 020000ff0101 1 active\n", names);
+	      "backend six host1 0101ff0a 020000ff0101 1 active\n",
+	      names);
 	return fclose(names);
 }
 
@@ -85,11 +86,12 @@ static int occurrences(const char *words, const char *part)
 static void each_service_is_listed_once(void **state)
 {
 	(void)state;
-	assert_shown("services", "SERVICE PUBLISHED FAMILIES TARGET RETURN GENERATION LIVE RING SIZE BACKENDS CHECKSUM ACCESS OPTIONS\n"
-				 "web 8000/tcp ipv4,ipv6 80 symmetric 2 2 4 3 00000abc open -\n"
-				 "one 9000/udp ipv4 53 dsr 1 1 1 1 00000000 open -\n"
-				 "vip [2001:db8::80]:443/tcp ipv6 443 symmetric 1 1 1 1 00000000 open -\n"
-				 "six 9000/udp ipv6 53 symmetric 1 1 1 1 00000000 open -\n");
+	assert_shown("services",
+		     "SERVICE PUBLISHED FAMILIES TARGET RETURN GENERATION LIVE RING SIZE BACKENDS CHECKSUM ACCESS OPTIONS\n"
+		     "web 8000/tcp ipv4,ipv6 80 symmetric 2 2 4 3 00000abc open -\n"
+		     "one 9000/udp ipv4 53 dsr 1 1 1 1 00000000 open -\n"
+		     "vip [2001:db8::80]:443/tcp ipv6 443 symmetric 1 1 1 1 00000000 open -\n"
+		     "six 9000/udp ipv6 53 symmetric 1 1 1 1 00000000 open -\n");
 	assert_int_equal(occurrences("services --json", "\"name\""), 4);
 	assert_shown("services --json --service web", "\"families\": [\n\"ipv4\",\n\"ipv6\"\n]");
 	assert_shown("services --json --service vip", "\"address\": \"2001:db8::80\"");
@@ -101,8 +103,9 @@ static void each_service_is_listed_once(void **state)
 
 static struct lb_flow flow_of(uint16_t client_port, bool udp, uint64_t bits)
 {
-	return (struct lb_flow){lb_flow_key(BE32(IP4(240, 1, 2, 3)), htons(client_port), 1, udp),
-				lb_flow_value(OWN_VIA + OWN, htons(udp ? 9000 : 8000), 1000, LB_FLOW_ESTABLISHED | LB_FLOW_REPLIED) | bits};
+	return (struct lb_flow){
+	    lb_flow_key(BE32(IP4(240, 1, 2, 3)), htons(client_port), 1, udp),
+	    lb_flow_value(OWN_VIA + OWN, htons(udp ? 9000 : 8000), 1000, LB_FLOW_ESTABLISHED | LB_FLOW_REPLIED) | bits};
 }
 
 /* Two in the table, and one that is spilled. */
@@ -165,7 +168,8 @@ static void a_trace_names_the_tasks_family(void **state)
 	assert_shown(TRACE "host0:8000", "task fd00::1 port 80, interface 1, MAC 02:00:00:ff:00:01\n"
 					 "family: IPv6; the task sees 2001:db8:c::7\n");
 	assert_int_equal(occurrences("flows", "2001:"), 0);
-	snprintf(line, sizeof(line), "00:ff:01:01\nfamily: IPv6 if the task listens on IPv6, else translated to IPv4 from %s\n", pseudo);
+	snprintf(line, sizeof(line), "00:ff:01:01\nfamily: IPv6 if the task listens on IPv6, else translated to IPv4 from %s\n",
+		 pseudo);
 	assert_shown(TRACE "[2001:db8::80]:443", line);
 	assert_shown(TRACE "[2001:db8::80]:443 --size 1400", "ICMPv6 type 2 code 0 (packet too big, MTU 1450)\n");
 }
@@ -210,7 +214,8 @@ static void counters_and_samples(void **state)
 	view.reasons.packets[LB_REASON_ENTRY_REMOTE] = 7;
 	view.reasons6.packets[LB_REASON_ENTRY_REMOTE] = 5;
 	assert_shown("counters", "COUNTER PACKETS OF THESE IPV6\nentry_remote 7 5 ");
-	view.sample6 = (struct lb_sample6){{.sport_be = BE16(1), .dport_be = BE16(80)}, addr("2001:db8:c::7"), addr("2001:db8::10")};
+	view.sample6 =
+	    (struct lb_sample6){{.sport_be = BE16(1), .dport_be = BE16(80)}, addr("2001:db8:c::7"), addr("2001:db8::10")};
 	assert_shown("watch --limit 1", " [2001:db8:c::7]:1 -> [2001:db8::10]:80 ");
 }
 
@@ -266,7 +271,9 @@ static void the_page_has_each_port_once(void **state)
 	page_static_round(board, NULL, view.run_dir);
 	board_read(board, &(struct board_place){0}, text, sizeof(text) - 1);
 	contains(text, "\"ports\":[{\"published\":8000,\"target\":80,\"protocol\":\"tcp\"}],\"families\":\"ipv4,ipv6\"");
-	contains(text, "\"ports\":[{\"published\":9000,\"target\":53,\"protocol\":\"udp\"}],\"options\":\"families=ipv6\",\"families\":\"ipv6\"");
+	contains(
+	    text,
+	    "\"ports\":[{\"published\":9000,\"target\":53,\"protocol\":\"udp\"}],\"options\":\"families=ipv6\",\"families\":\"ipv6\"");
 	board_free(board);
 }
 
@@ -306,7 +313,7 @@ static void the_doctors_rules(void **state)
 
 int main(void)
 {
-#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, view_tear_down)
+#define CASE(name)  cmocka_unit_test_setup_teardown(name, set_up, view_tear_down)
 #define CASE4(name) cmocka_unit_test_setup_teardown(name, view_set_up, view_tear_down)
 	const struct CMUnitTest tests[] = {
 	    CASE(each_service_is_listed_once),

@@ -31,8 +31,8 @@ static void route(void *context, uint32_t id)
 	struct lb_server *server = &tables->servers[id];
 
 	(void)context;
-	director_set_route(server, &(struct director_route){.ifindex = 1, .gateway_be = server->addr_be,
-							    .source_be = SERVER(1), .mtu = 1500});
+	director_set_route(
+	    server, &(struct director_route){.ifindex = 1, .gateway_be = server->addr_be, .source_be = SERVER(1), .mtu = 1500});
 }
 
 static void apply(void)
@@ -59,8 +59,16 @@ static void write_files(void)
 {
 	const int64_t now_ms = time(NULL) * 1000, since_ms = now_ms - PAST_S * 1000LL;
 	struct check_verdict list[] = {
-	    {{"shop", ip_address_of4((struct in_addr){SERVER(11)}), 0}, CHECK_HTTP, 1, true, {CHECK_UP, 0, since_ms, now_ms, 1500, 9, 0, 0, 0, "status 200"}},
-	    {{"shop", ip_address_of4((struct in_addr){SERVER(13)}), 0}, CHECK_TCP, 2, false, {CHECK_DOWN, 0, since_ms, since_ms, 70, 9, 4, 2, 1, "connection refused"}},
+	    {{"shop", ip_address_of4((struct in_addr){SERVER(11)}), 0},
+	     CHECK_HTTP,
+	     1,
+	     true,
+	     {CHECK_UP, 0, since_ms, now_ms, 1500, 9, 0, 0, 0, "status 200"}},
+	    {{"shop", ip_address_of4((struct in_addr){SERVER(13)}), 0},
+	     CHECK_TCP,
+	     2,
+	     false,
+	     {CHECK_DOWN, 0, since_ms, since_ms, 70, 9, 4, 2, 1, "connection refused"}},
 	};
 	char lines[512];
 
@@ -80,8 +88,12 @@ static int set_up(void **state)
 	    {.addr_be = SERVER(11), .weight = 1, .state = LB_SERVER_ACTIVE},
 	    {.addr_be = SERVER(12), .port_be = BE16(8080), .weight = 3, .forward = LB_FORWARD_NAT, .state = LB_SERVER_ACTIVE},
 	    {.addr_be = SERVER(13), .weight = 1, .state = LB_SERVER_FAILED},
-	    {.addr_be = BE32(NODE_ADDR(0)), .port_be = BE16(81), .weight = 1, .forward = LB_FORWARD_LOCAL,
-	     .state = LB_SERVER_ACTIVE, .backup = true},
+	    {.addr_be = BE32(NODE_ADDR(0)),
+	     .port_be = BE16(81),
+	     .weight = 1,
+	     .forward = LB_FORWARD_LOCAL,
+	     .state = LB_SERVER_ACTIVE,
+	     .backup = true},
 	};
 
 	if (view_set_up(state))
@@ -91,8 +103,8 @@ static int set_up(void **state)
 	    director_set_config(tables, &(struct director_config){.mac = {2, 1}, .local_first = 32768, .local_last = 60999}))
 		return -1;
 	memcpy(servers, file, sizeof(file));
-	shop = (struct director_service){.name = ring_name("shop", 4), .servers = servers, .server_count = SERVERS,
-					 .balancing.scheduler = BALANCING_RR};
+	shop = (struct director_service){
+	    .name = ring_name("shop", 4), .servers = servers, .server_count = SERVERS, .balancing.scheduler = BALANCING_RR};
 	node_port(&view.node, SHOP, false, RING, 80, LB_PORT_SERVERS);
 	apply();
 	write_files();
@@ -115,8 +127,11 @@ static void segment(uint16_t port, uint8_t flags, uint32_t ago_s)
 	struct lb_host_frame frame = {.bytes = bytes, .head = 128, .size = sizeof(bytes)};
 	struct lb_directed d = {0};
 
-	frame.length = trace_frame(bytes + frame.head, &(struct trace){.saddr_be = BE32(IP4(198, 51, 100, 9)), .daddr_be = BE32(NODE_ADDR(0)),
-								       .sport_be = htons(port), .dport_be = BE16(SHOP), .protocol = LB_PROTO_TCP,
+	frame.length = trace_frame(bytes + frame.head, &(struct trace){.saddr_be = BE32(IP4(198, 51, 100, 9)),
+								       .daddr_be = BE32(NODE_ADDR(0)),
+								       .sport_be = htons(port),
+								       .dport_be = BE16(SHOP),
+								       .protocol = LB_PROTO_TCP,
 								       .tcp_flags = flags});
 	memcpy(bytes + frame.head, &tables->director->mac, 6);
 	view.node.env.now_ns = show_now_ns() - ago_s * 1000000000ULL;
@@ -131,12 +146,14 @@ static void services_and_backends(void **state)
 	segment(4001, LB_TCP_RST, 0);
 	assert_shown("services", "shop 7000/tcp 80 fullnat,nat,local - - 0 2/4 - open -\n");
 	assert_shown("services --json --service shop", "\"usable\": 2,\n\"forward\": \"fullnat,nat,local\"");
-	assert_shown("backends", "\n\nSERVICE SERVER FORWARD STATE WEIGHT ACTIVE INACTIVE CONNECTIONS BYTES IN BYTES OUT HEALTH\n"
-				 "shop 10.0.0.11 fullnat active 1 0 1 7 10 1000 up for 2h5m: status 200\n"
-				 "shop 10.0.0.12:8080 nat active 3 1 0 14 20 2000 - (file: drain, weight 1)\n"
-				 "shop 10.0.0.13 fullnat failed 1 0 0 21 30 3000 down for 2h5m: connection refused (last checked 2h5m ago)\n"
-				 "shop 127.0.0.1:81 local standby 1 0 0 28 40 4000 - (backup)\n");
-	assert_shown("backends --json --service shop", "\"type\": \"tcp\",\n\"state\": \"down\",\n\"reason\": \"connection refused\"");
+	assert_shown("backends",
+		     "\n\nSERVICE SERVER FORWARD STATE WEIGHT ACTIVE INACTIVE CONNECTIONS BYTES IN BYTES OUT HEALTH\n"
+		     "shop 10.0.0.11 fullnat active 1 0 1 7 10 1000 up for 2h5m: status 200\n"
+		     "shop 10.0.0.12:8080 nat active 3 1 0 14 20 2000 - (file: drain, weight 1)\n"
+		     "shop 10.0.0.13 fullnat failed 1 0 0 21 30 3000 down for 2h5m: connection refused (last checked 2h5m ago)\n"
+		     "shop 127.0.0.1:81 local standby 1 0 0 28 40 4000 - (backup)\n");
+	assert_shown("backends --json --service shop",
+		     "\"type\": \"tcp\",\n\"state\": \"down\",\n\"reason\": \"connection refused\"");
 	assert_null(strstr(view_show("backends --service web", &(int){0}), "SERVER"));
 	assert_null(strstr(view_show("backends --service shop", &(int){0}), "MAC"));
 	assert_shown("usage", "conns 4 512 16896\npools 1 2048 655360\nservers 4 16384 1048576\ncells 4 65536 131072\n");
@@ -164,7 +181,8 @@ static void flows_and_bindings(void **state)
 	assert_shown("flows", "shop tcp 198.51.100.9:4000 192.0.2.10:7000 198.51.100.9:4000 10.0.0.12:8080 nat new ");
 	assert_shown("flows", "shop - 198.51.100.0/24 - - 10.0.0.12:8080 nat bound ");
 	assert_shown("flows --json", "\"source\": \"198.51.100.9:4000\",\n\"server\": \"10.0.0.12:8080\"");
-	assert_true(!strstr(view_show("flows --limit 1", &(int){0}), "bound") != !strstr(view_show("flows --limit 1", &(int){0}), "new"));
+	assert_true(!strstr(view_show("flows --limit 1", &(int){0}), "bound") !=
+		    !strstr(view_show("flows --limit 1", &(int){0}), "new"));
 	assert_shown(TRACE, "flow: none yet\naffinity: bound to server 10.0.0.12:8080\n");
 }
 
@@ -172,9 +190,10 @@ static void a_trace_takes_no_turn(void **state)
 {
 	(void)state;
 	for (int i = 0; i < 2; i++)
-		assert_shown(TRACE, "flow: none yet\nverdict: forward to the server (server_request: client's packet: forwarded to a "
-				    "server)\nserver 10.0.0.12:8080 by nat, as 198.51.100.9:5000 -> 10.0.0.12:8080\n"
-				    "route: interface lo, next hop 10.0.0.12, MTU 1500\n");
+		assert_shown(TRACE,
+			     "flow: none yet\nverdict: forward to the server (server_request: client's packet: forwarded to a "
+			     "server)\nserver 10.0.0.12:8080 by nat, as 198.51.100.9:5000 -> 10.0.0.12:8080\n"
+			     "route: interface lo, next hop 10.0.0.12, MTU 1500\n");
 	assert_shown("usage", "conns 0 ");
 	segment(5000, LB_TCP_SYN, 0);
 	assert_shown(TRACE " --mid-flow", "flow: new, at server 10.0.0.12:8080\n");
@@ -210,7 +229,8 @@ static void assert_found(uint32_t neighbours_max, const char *expected)
 		json_t *cure;
 
 		assert_int_equal(json_unpack(json_array_get(all, i), "{s:s, s:s, s:s, s:o}", "level", &level, "check", &check,
-					     "message", &message, "cure", &cure), 0);
+					     "message", &message, "cure", &cure),
+				 0);
 		snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s %s: %s [%s]\n", level, check, message,
 			 json_is_null(cure) ? "" : json_string_value(cure));
 	}
@@ -236,12 +256,14 @@ static void the_doctor(void **state)
 	assert_found(0, "ok servers");
 	tables->loads[1] = 0;
 	segment(4000, LB_TCP_SYN, 5);
-	assert_found(0, "fault replies: shop: no handshake with server 10.0.0.12:8080 has completed in the last minute, of 1; nat "
-			"requires that it routes its replies through this node [ip route replace default via 10.0.0.1   # on the server]\n");
+	assert_found(
+	    0, "fault replies: shop: no handshake with server 10.0.0.12:8080 has completed in the last minute, of 1; nat "
+	       "requires that it routes its replies through this node [ip route replace default via 10.0.0.1   # on the server]\n");
 	servers[0].state = servers[1].state = LB_SERVER_DRAIN;
 	apply();
 	assert_found(0, "warning servers: shop: only backup servers take new connections");
-	servers[0] = (struct director_server){.addr_be = SERVER(11), .weight = 1, .forward = LB_FORWARD_DR, .state = LB_SERVER_ACTIVE};
+	servers[0] =
+	    (struct director_server){.addr_be = SERVER(11), .weight = 1, .forward = LB_FORWARD_DR, .state = LB_SERVER_ACTIVE};
 	apply();
 	director_set_route(&tables->servers[SERVERS + 1], &(struct director_route){0});
 	assert_found(0, "fault servers: shop: no server takes new connections [fairlead backends --service shop]\n"
@@ -274,8 +296,10 @@ static void metrics(void **state)
 	(void)state;
 	segment(4000, LB_TCP_SYN, 0);
 	scrape();
-	says("fairlead_server_up{service=\"shop\",backend=\"10.0.0.13\"} 0\nfairlead_server_up{service=\"shop\",backend=\"127.0.0.1:81\"} 1\n");
-	says("fairlead_server_info{service=\"shop\",backend=\"10.0.0.13\",state=\"failed\",role=\"primary\",forward=\"fullnat\",check=\"tcp\"} 1\n");
+	says(
+	    "fairlead_server_up{service=\"shop\",backend=\"10.0.0.13\"} 0\nfairlead_server_up{service=\"shop\",backend=\"127.0.0.1:81\"} 1\n");
+	says(
+	    "fairlead_server_info{service=\"shop\",backend=\"10.0.0.13\",state=\"failed\",role=\"primary\",forward=\"fullnat\",check=\"tcp\"} 1\n");
 	says("fairlead_server_check_failures_total{service=\"shop\",backend=\"10.0.0.13\"} 4\n");
 	says("fairlead_service_usable_servers{service=\"shop\",role=\"primary\"} 2\n");
 	says("fairlead_service_backends{service=\"shop\"} 2\n");
@@ -301,7 +325,8 @@ static void metrics(void **state)
 static void an_ipv6_server(void **state)
 {
 #define LONGEST "2001:db8:1111:2222:3333:4444:5555:6666"
-	struct check_verdict verdict = {.server = {"shop", .port = 8080}, .type = CHECK_TCP, .health = {CHECK_UP, .reason = "connected"}};
+	struct check_verdict verdict = {
+	    .server = {"shop", .port = 8080}, .type = CHECK_TCP, .health = {CHECK_UP, .reason = "connected"}};
 	struct in6_addr router, own;
 
 	(void)state;
@@ -314,7 +339,8 @@ static void an_ipv6_server(void **state)
 	inet_pton(AF_INET6, "2001:db8::1", &own);
 	director_set_route6(&tables->ipv6.servers[SERVERS + 1], &router, &own);
 	assert_int_equal(check_verdicts_write(view.run_dir, &(struct check_verdicts){&verdict, 1}), 0);
-	write_names("a", "server shop " LONGEST " 8080 " LONGEST " fullnat 5 active primary tcp\noverride shop " LONGEST " 8080 1 active\n");
+	write_names("a", "server shop " LONGEST " 8080 " LONGEST " fullnat 5 active primary tcp\noverride shop " LONGEST
+			 " 8080 1 active\n");
 	assert_shown("backends", "shop [" LONGEST "]:8080 fullnat active 5 0 0 35 50 5000 up for ");
 	assert_shown("backends", "connected (file: active, weight 1)\n");
 	assert_shown("backends --json", "\"address\": \"" LONGEST "\"");
@@ -332,10 +358,14 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest all[] = {
-	    CASE(services_and_backends), CASE(a_removed_server_is_shown_while_it_has_flows),
-	    CASE(flows_and_bindings),    CASE(a_trace_takes_no_turn),
-	    CASE(counters_and_samples),  CASE(the_doctor),
-	    CASE(metrics),               CASE(an_ipv6_server),
+	    CASE(services_and_backends),
+	    CASE(a_removed_server_is_shown_while_it_has_flows),
+	    CASE(flows_and_bindings),
+	    CASE(a_trace_takes_no_turn),
+	    CASE(counters_and_samples),
+	    CASE(the_doctor),
+	    CASE(metrics),
+	    CASE(an_ipv6_server),
 	};
 
 	return cmocka_run_group_tests(all, NULL, NULL);

@@ -13,12 +13,11 @@
 #include "agent/static/control.h"
 #include "tests/unit/alone.h"
 
-#define MESH_PATH "/run/mesh.json"
-#define RUN_DIR "/run/fairlead"
-#define WEB(keys, backends) \
-	"'services': [{'name': 'web', 'ports': [{'published': 80}], " keys "'backends': [" backends "]}]}"
-#define ONE_NODE "{'nodes': [{'name': 'a', 'vtep': '10.0.0.1'}], "
-#define TWO_NODES                                                                                              \
+#define MESH_PATH           "/run/mesh.json"
+#define RUN_DIR             "/run/fairlead"
+#define WEB(keys, backends) "'services': [{'name': 'web', 'ports': [{'published': 80}], " keys "'backends': [" backends "]}]}"
+#define ONE_NODE            "{'nodes': [{'name': 'a', 'vtep': '10.0.0.1'}], "
+#define TWO_NODES                                                                                                \
 	"{'node': 'a', 'key': '000102030405060708090a0b0c0d0e0f', 'nodes': [{'name': 'a', 'vtep': '10.0.0.1'}, " \
 	"{'name': 'b', 'vtep': '10.0.0.2'}], "
 
@@ -273,7 +272,8 @@ static void overrides_of_namespaces(void **state)
 {
 	(void)state;
 	assert_int_equal(load(ONE_NODE WEB("", "{'node': 'a', 'address': '10.5.0.2', 'interface': 'later'}, "
-					       "{'node': 'a', 'address': '10.5.0.3', 'state': 'down'}")), 0);
+					       "{'node': 'a', 'address': '10.5.0.3', 'state': 'down'}")),
+			 0);
 	assert_int_equal(command("drain", "10.5.0.2", NULL), 0);
 	assert_int_equal(plane.namespace_state, DP_DRAIN);
 	assert_non_null(strstr(alone_read(RUN_DIR "/names"), " 1 drain\noverride web 0200050a 0 1 active\n"));

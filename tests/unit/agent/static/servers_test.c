@@ -49,7 +49,8 @@ static void faults(void **state)
 	    {"'sources'", "'return': 'dsr', 'sources'", "services[0].return: does not apply to servers"},
 	    {"'sources'", "'syn_cookies': 10, 'sources'", "services[0].syn_cookies: does not apply to servers"},
 	    {"'gue_port'", "'eject': 'on', 'gue_port'", "services[1]: eject acts on TCP SYNs"},
-	    {"'protocol': 'udp'}], ", "'protocol': 'tcp'}], 'eject': true, ", "services[1].eject: replies from backends[0] bypass the node"},
+	    {"'protocol': 'udp'}], ", "'protocol': 'tcp'}], 'eject': true, ",
+	     "services[1].eject: replies from backends[0] bypass the node"},
 	    {"'45s'", "45", "timeouts.udp: must be a duration from 1s to 720h"},
 	    {"'45s'", "'10ms'", "timeouts.udp: must be a duration"},
 	    {"'1h30m'", "'721h'", "timeouts.tcp: must be a duration"},
@@ -59,7 +60,8 @@ static void faults(void **state)
 	for (size_t i = 0; i < COUNT(cases); i++)
 		is_refused(servers, cases[i][0], cases[i][1], cases[i][2]);
 	is_refused(full, "'return'", "'check': {'type': 'tcp'}, 'return'", "services[0].check: applies only to servers");
-	is_refused(full, "'return'", "'eject': 5, 'return'", "services[1].backends[1].address: 10.1.2.2 is in two services, and one has 'eject'");
+	is_refused(full, "'return'", "'eject': 5, 'return'",
+		   "services[1].backends[1].address: 10.1.2.2 is in two services, and one has 'eject'");
 	is_refused(full, "'weight': 3", "'backup': true", "backends[0].backup: applies only to servers");
 	is_refused(full, "'vni'", "'timeouts': {}, 'vni'", "timeouts: applies only to servers");
 	is_refused(full, "{'node': 'host1', 'address': '10.1.1.3',", "{'address': '10.1.1.3',",
@@ -91,7 +93,8 @@ static void conversion(void **state)
 
 	(void)state;
 	assert_int_equal(parse(json, strlen(json), &mesh, NULL), 0);
-	assert_int_equal(static_mesh_make(mesh, &(struct host){.addresses = own, .address_count = COUNT(own), .primary = own[0]}, &made), 0);
+	assert_int_equal(
+	    static_mesh_make(mesh, &(struct host){.addresses = own, .address_count = COUNT(own), .primary = own[0]}, &made), 0);
 	assert_int_equal(made.dp.vtep.s_addr, own[0].s_addr);
 	assert_true(made.dp.follows_addresses);
 	assert_int_equal(made.dp.address_count, COUNT(published_at));
@@ -226,7 +229,8 @@ static void ipv6_overrides(void **state)
 		struct error error = {0};
 		const int err = override_parse(mesh, (const char *[]){"drain", "both", cases[i].text}, 3, &override, &error);
 
-		if (cases[i].error ? !strstr(error.message, cases[i].error) : err || override.backend - mesh->services->backends != cases[i].index)
+		if (cases[i].error ? !strstr(error.message, cases[i].error)
+				   : err || override.backend - mesh->services->backends != cases[i].index)
 			fail_msg("%s: %s", cases[i].text, error.message);
 	}
 	override_swap(&override);
@@ -243,8 +247,8 @@ static void ipv6_overrides(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(faults), cmocka_unit_test(conversion),
-					   cmocka_unit_test(ipv6_faults), cmocka_unit_test(ipv6_conversion), cmocka_unit_test(ipv6_overrides)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(faults), cmocka_unit_test(conversion), cmocka_unit_test(ipv6_faults),
+					   cmocka_unit_test(ipv6_conversion), cmocka_unit_test(ipv6_overrides)};
 
 	return cmocka_run_group_tests_name("servers", tests, NULL, NULL);
 }

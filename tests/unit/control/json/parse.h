@@ -7,9 +7,8 @@
 #include "control/json/map.h"
 
 /* Turns text into a message in the two steps that the daemon takes with a request's body. */
-static inline int parse_message(const struct json_map *map, const ProtobufCMessageDescriptor *type,
-				const char *text, size_t size, ProtobufCMessage **message,
-				struct error *error)
+static inline int parse_message(const struct json_map *map, const ProtobufCMessageDescriptor *type, const char *text, size_t size,
+				ProtobufCMessage **message, struct error *error)
 {
 	AUTO_JSON json_t *json = NULL;
 	const int rc = api_json_load(text, size, API_BODY_DEPTH_MAX, &json, error);

@@ -110,8 +110,8 @@ static void check_beside_others(struct world *w, const Fl__Task *task)
 		    task_state(other) != FL__TASK_STATE__RUNNING || other->desired_state == FL__TASK_STATE__REMOVE)
 			continue;
 		assert_true(service->start_first);
-		service->had_spare |= runs(w, other) && task->spec->force_update == service->forced &&
-				      other->spec->force_update != service->forced;
+		service->had_spare |=
+		    runs(w, other) && task->spec->force_update == service->forced && other->spec->force_update != service->forced;
 	}
 }
 
@@ -226,8 +226,7 @@ static void write_nodes(struct world *w)
 		Fl__Node node = FL__NODE__INIT;
 
 		spec.has_availability = true;
-		spec.availability =
-		    i == w->drained ? FL__NODE_SPEC__AVAILABILITY__DRAIN : FL__NODE_SPEC__AVAILABILITY__ACTIVE;
+		spec.availability = i == w->drained ? FL__NODE_SPEC__AVAILABILITY__DRAIN : FL__NODE_SPEC__AVAILABILITY__ACTIVE;
 		node.id = t(node_ids[i]);
 		node.spec = &spec;
 		cluster_put(&w->c, &node.base);
@@ -381,8 +380,8 @@ static void open_world(struct world *w)
 	put_network(&w->c, (struct test_network){.id = "in", .ingress = true, .subnets = "10.0.0.0/28"});
 	put_network(&w->c, (struct test_network){.id = "back", .subnets = "10.0.1.0/29"});
 	for (unsigned i = 0; i < SERVICES; i++) {
-		w->services[i] = (struct model){
-		    .id = {'s', (char)('0' + i)}, .replicas = 2, .parallelism = 1, .start_first = i % 2};
+		w->services[i] =
+		    (struct model){.id = {'s', (char)('0' + i)}, .replicas = 2, .parallelism = 1, .start_first = i % 2};
 		w->services[i].parallelism += roll(w, 2);
 		w->services[i].delay_s = roll(w, 3);
 		write_service(w, &w->services[i]);
@@ -448,8 +447,7 @@ static void test_random(void **unused)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_start_first_keeps_its_spare),
-					   cmocka_unit_test(test_random)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_start_first_keeps_its_spare), cmocka_unit_test(test_random)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,9 +11,9 @@
 
 enum { BYTES_MAX = 1 << 20, FIELDS_OF_6699DBD = 987 };
 
-static const ProtobufCMessageDescriptor *const types[] = {&fl__cluster__descriptor, &fl__node__descriptor,  &fl__network__descriptor,
-							  &fl__service__descriptor, &fl__task__descriptor,  &fl__secret__descriptor,
-							  &fl__config__descriptor,  &fl__volume__descriptor};
+static const ProtobufCMessageDescriptor *const types[] = {
+    &fl__cluster__descriptor, &fl__node__descriptor,   &fl__network__descriptor, &fl__service__descriptor,
+    &fl__task__descriptor,    &fl__secret__descriptor, &fl__config__descriptor,  &fl__volume__descriptor};
 static const char *entry_path, *snapshot_path;
 static uint8_t bytes[BYTES_MAX];
 
@@ -105,7 +105,8 @@ static const void *find_value(const ProtobufCMessage *message, const ProtobufCFi
 /* The versions and the times. */
 static bool is_set_by_the_store(const ProtobufCMessageDescriptor *type, const ProtobufCFieldDescriptor *f)
 {
-	return (store_table_of(type) && f->id >= 2 && f->id <= 4) || (type == &fl__service__descriptor && !strcmp(f->name, "spec_version"));
+	return (store_table_of(type) && f->id >= 2 && f->id <= 4) ||
+	       (type == &fl__service__descriptor && !strcmp(f->name, "spec_version"));
 }
 
 /* Returns the number of fields that are set. */

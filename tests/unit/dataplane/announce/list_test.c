@@ -27,8 +27,15 @@ static int set_up(void **state)
 		peers[i].s_addr = NODE(i + 2);
 	for (uint32_t i = 0; i < SERVICES; i++)
 		services[i] = (struct dp_service){0};
-	mesh = (struct dp_mesh){.vtep = own[0], .addresses = own, .address_count = 2, .vias = &via, .via_count = 1,
-				.peers = peers, .peer_count = 2, .services = services, .service_count = SERVICES};
+	mesh = (struct dp_mesh){.vtep = own[0],
+				.addresses = own,
+				.address_count = 2,
+				.vias = &via,
+				.via_count = 1,
+				.peers = peers,
+				.peer_count = 2,
+				.services = services,
+				.service_count = SERVICES};
 	return 0;
 }
 

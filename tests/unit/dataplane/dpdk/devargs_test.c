@@ -72,8 +72,7 @@ static void the_advice_names_the_next_step(void **state)
 	shell("mkdir -p %s && echo 0x1af4 > %s/vendor", card, card);
 	assert_advice(sys, "00:09.0", "is bound to no driver; enable the IOMMU");
 	shell("ln -s ../virtio-pci %s/driver", card);
-	assert_advice(sys, "00:09.0,a=b",
-		      "is bound to virtio-pci; enable the IOMMU, and run: driverctl");
+	assert_advice(sys, "00:09.0,a=b", "is bound to virtio-pci; enable the IOMMU, and run: driverctl");
 	shell("ln -sfn ../vfio-pci %s/driver", card);
 	assert_advice(sys, "00:09.0", "install the package librte-net-virtio23");
 	shell("ln -sfn ../mlx5_core %s/driver && echo 0x15b3 > %s/vendor", card, card);

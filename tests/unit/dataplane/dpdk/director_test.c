@@ -162,8 +162,8 @@ static void run_bpf(const struct packet *in, bool with_socket, struct bpf_run *r
 	const int sockets = bpf_map__fd(bed.bpf.xdp->maps.xsks_map);
 	const uint32_t queue = 0;
 
-	assert_int_equal(with_socket ? bpf_map_update_elem(sockets, &queue, &bed.socket, BPF_ANY)
-				     : bpf_map_delete_elem(sockets, &queue), 0);
+	assert_int_equal(
+	    with_socket ? bpf_map_update_elem(sockets, &queue, &bed.socket, BPF_ANY) : bpf_map_delete_elem(sockets, &queue), 0);
 	assert_int_equal(bpf_run(bed.bpf.xdp->progs.fl_uplink_steer, &md, sizeof(md), in, run), 0);
 }
 
@@ -177,8 +177,9 @@ static void assert_same(const uint8_t *bytes, uint32_t length, struct packet *ex
 static enum dpdk_side_fate fate_of(int action, const struct lb_directed *d, bool has_kernel)
 {
 	const struct lb_server *server = &bed.maps.tables.director.servers[lb_conn_server(d->flow.conn.word)];
-	const bool resolved = action == LB_DIRECT_TO_SERVER ? server->hop != 0
-							    : BE32((uint32_t)(d->flow.conn.to_addrs >> 32)) - CLIENT < KNOWN_CLIENTS;
+	const bool resolved = action == LB_DIRECT_TO_SERVER
+				  ? server->hop != 0
+				  : BE32((uint32_t)(d->flow.conn.to_addrs >> 32)) - CLIENT < KNOWN_CLIENTS;
 
 	if (resolved)
 		return DPDK_SIDE_SENT;
@@ -198,8 +199,8 @@ static void check_forwarded(struct slot *s, int action, const struct lb_directed
 	if (reply && get32(ip + 16) == CLIENT + ELSEWHERE && (bed.host.tables.config->flags & LB_CONFIG_ROUTES))
 		assert_false(s->steered);
 	if (!(d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_REPLY)) && !(get16(ip + 6) & 0x1fff))
-		s->reply = (struct packet_spec){get32(ip + 16), get32(ip + 12), get16(ip + 22), get16(ip + 20),
-						.payload = 24, .proto = ip[9]};
+		s->reply = (struct packet_spec){get32(ip + 16), get32(ip + 12), get16(ip + 22),
+						get16(ip + 20), .payload = 24,  .proto = ip[9]};
 	if (r->fate == DPDK_SIDE_KERNEL)
 		return;
 	assert_same(r->bytes, r->length, &s->out, 12);
@@ -322,8 +323,9 @@ static bool load(struct bpf_node *b)
 	b->uplink = if_nametoindex("up0");
 	b->task[1] = if_nametoindex("task1");
 	bpf_program__set_autoload(b->xdp->progs.fl_uplink, false);
-	return !sizes_prepare(b->xdp->obj, NULL, &(struct dp_options){.flows = 1 << 16, .slots = 1 << 20}, FOR_SERVERS) && !fl_xdp__load(b->xdp) && bpf_node_maps(b) &&
-	       !xdp_maps_adopt(&bed.maps, b->xdp->obj, FOR_SERVERS) && !bpf_node_attach(b);
+	return !sizes_prepare(b->xdp->obj, NULL, &(struct dp_options){.flows = 1 << 16, .slots = 1 << 20}, FOR_SERVERS) &&
+	       !fl_xdp__load(b->xdp) && bpf_node_maps(b) && !xdp_maps_adopt(&bed.maps, b->xdp->obj, FOR_SERVERS) &&
+	       !bpf_node_attach(b);
 }
 
 static int setup(void **state)

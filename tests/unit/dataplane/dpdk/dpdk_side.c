@@ -201,15 +201,16 @@ static void take_waiting(void *results, uint32_t addr_be, struct rte_mbuf *frame
 	take(results, frame, DPDK_SIDE_WAITS);
 }
 
-bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, struct lb_reason_counters *reasons, bool has_kernel,
-		      const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results)
+bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, struct lb_reason_counters *reasons,
+		      bool has_kernel, const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results)
 {
 	static struct dpdk_counters others;
-	struct forwarder f = {.env = {.tables = tables, .counters = &others, .director_counters = counters, .other_reasons = reasons},
-			      .next_hops = side.next_hops,
-			      .ask = take_waiting,
-			      .ask_context = results,
-			      .has_kernel = has_kernel};
+	struct forwarder f = {
+	    .env = {.tables = tables, .counters = &others, .director_counters = counters, .other_reasons = reasons},
+	    .next_hops = side.next_hops,
+	    .ask = take_waiting,
+	    .ask_context = results,
+	    .has_kernel = has_kernel};
 	struct rte_mbuf *in[FORWARD_BURST];
 	struct forwarded done;
 

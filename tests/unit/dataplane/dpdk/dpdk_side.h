@@ -51,6 +51,6 @@ struct dpdk_side_result {
 	uint8_t bytes[2048];
 };
 /* One burst through a forwarder with the director, without devices. Notes of fragments stay. False: a frame leaked. */
-bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, struct lb_reason_counters *reasons, bool has_kernel,
-		      const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results);
+bool dpdk_side_direct(const struct lb_tables *tables, struct dpdk_director_counters *counters, struct lb_reason_counters *reasons,
+		      bool has_kernel, const struct dpdk_side_frame *frames, uint32_t count, struct dpdk_side_result *results);
 #endif

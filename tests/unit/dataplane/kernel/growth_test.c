@@ -27,7 +27,7 @@ static struct model {
 	uint32_t fatal_count; /* the daemon dies when it has taken that step so often; 0: never */
 	bool mixed;           /* a filter has been replaced in this pause */
 	uint32_t kills, pauses;
-} *model;
+} * model;
 static bool watching; /* the node forwards, and this is no step inside a step */
 
 static uint32_t below(uint32_t bound)
@@ -75,7 +75,8 @@ static void some_traffic(void)
 	for (int i = 0; i < 2 && !until_ms && (sizes_read(PINS "/other", &old) || !old.paused_until_ns); i++)
 		open_connection((uint16_t)(TASKS_PORT + i));
 	for (int i = 0; i < 12; i++) /* the newest are in most danger */
-		talk(&traffic->connections[i % 2 ? below(traffic->count) : traffic->count - 1 - below(traffic->count < 20 ? traffic->count : 20)],
+		talk(&traffic->connections[i % 2 ? below(traffic->count)
+						 : traffic->count - 1 - below(traffic->count < 20 ? traffic->count : 20)],
 		     !below(8));
 	check_counters();
 }
@@ -106,21 +107,21 @@ static void at_step(enum step step)
 	watching = true;
 }
 
-#define AFTER(step, name, parameters, arguments)                                                   \
-	int __real_##name parameters;                                                              \
-	int __wrap_##name parameters;                                                              \
-	int __wrap_##name parameters                                                               \
-	{                                                                                          \
-		const int result = __real_##name arguments, saved = errno;                         \
-                                                                                                   \
-		at_step(step);                                                                     \
-		errno = saved;                                                                     \
-		return result;                                                                     \
+#define AFTER(step, name, parameters, arguments)                           \
+	int __real_##name parameters;                                      \
+	int __wrap_##name parameters;                                      \
+	int __wrap_##name parameters                                       \
+	{                                                                  \
+		const int result = __real_##name arguments, saved = errno; \
+                                                                           \
+		at_step(step);                                             \
+		errno = saved;                                             \
+		return result;                                             \
 	}
 AFTER(STEP_PIN, bpf_obj_pin, (int fd, const char *path), (fd, path))
 AFTER(STEP_EXCHANGE, renameat2, (int a, const char *from, int b, const char *to, unsigned int flags), (a, from, b, to, flags))
 AFTER(STEP_FILTER, attach_replace_tc, (const struct tc_filter *filter), (filter))
-AFTER(STEP_XDP, programs_attach_uplink, (struct dataplane *d, struct error *e), (d, e))
+AFTER(STEP_XDP, programs_attach_uplink, (struct dataplane * d, struct error *e), (d, e))
 
 void __real_grace_wait(void);
 void __wrap_grace_wait(void);
@@ -143,7 +144,9 @@ static void apply_model(void)
 	tasks[0].weight = (uint16_t)(1 + model->weight);
 	tasks[1].weight = 2;
 	for (uint32_t i = 0; i < model->ended_tasks; i++)
-		ended[i] = (struct dp_backend){.address = ADDR(IP4(10, 254, 0, 0) + i), .state = DP_DOWN, .local = true,
+		ended[i] = (struct dp_backend){.address = ADDR(IP4(10, 254, 0, 0) + i),
+					       .state = DP_DOWN,
+					       .local = true,
 					       .mac = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i}};
 	for (uint32_t i = 0; i < model->ranges; i++)
 		ranges[i] = (struct access_range){.first = IP4(11, 0, 0, 0) + 4 * i, .last = IP4(11, 0, 0, 0) + 4 * i};
@@ -195,7 +198,8 @@ static uint32_t raised(uint32_t value, uint32_t by, uint32_t most)
 
 static void play_round(void)
 {
-	static const uint32_t counts[STEPS] = {[STEP_PIN] = 6, [STEP_EXCHANGE] = 1, [STEP_GRACE] = 3, [STEP_FILTER] = 3, [STEP_XDP] = 1};
+	static const uint32_t counts[STEPS] = {
+	    [STEP_PIN] = 6, [STEP_EXCHANGE] = 1, [STEP_GRACE] = 3, [STEP_FILTER] = 3, [STEP_XDP] = 1};
 	const enum change change = (model->first_change + model->round++) % CHANGES;
 
 	model->weight = below(3);

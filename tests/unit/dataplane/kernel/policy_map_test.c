@@ -96,8 +96,8 @@ static unsigned int pick(unsigned int count)
 /* Priorities differ, because the kernel's order among equal ones is not documented. */
 static void set_random_policies(void)
 {
-	static const char *const protocols[] = {"", "", "proto udp", "proto tcp", "proto udp sport 1000",
-						"proto udp dport 1001", "proto udp sport 1002 dport 1000"};
+	static const char *const protocols[] = {
+	    "", "", "proto udp", "proto tcp", "proto udp sport 1000", "proto udp dport 1001", "proto udp sport 1002 dport 1000"};
 	static const char *const others[] = {"", "", "", "", "", "", "mark 3", "mark 0 mask 1", "if_id 3"};
 	static const unsigned int lengths[] = {0, 16, 29, 30, 31, 32};
 	FILE *ip = begin_batch();
@@ -139,8 +139,8 @@ static int setup(void **state)
 		   "ip address add 10.1.0.1/8 dev up0 && ip address add 10.1.0.2/8 dev up0") ||
 	    xfrm_open(&xfrm))
 		return -1;
-	trie = bpf_map_create(BPF_MAP_TYPE_LPM_TRIE, "policies", sizeof(struct lb_policy_key),
-			      sizeof(struct lb_policy_list), 2 * LB_POLICIES_MAX, &options);
+	trie = bpf_map_create(BPF_MAP_TYPE_LPM_TRIE, "policies", sizeof(struct lb_policy_key), sizeof(struct lb_policy_list),
+			      2 * LB_POLICIES_MAX, &options);
 	return trie < 0;
 }
 

@@ -82,7 +82,8 @@ static void apply(size_t n)
 			continue;
 		node->way[i] = rotation_way(&node->keys, peer, node->way[i], node->shaken[i] == newest);
 		for (unsigned int slot = 0; slot < DP_KEY_SLOTS; slot++)
-			node->listed[slot][i] = rotation_keeps_peer(&node->keys, slot, peer, node->way[i]) ? peer->slot[slot].epoch : 0;
+			node->listed[slot][i] =
+			    rotation_keeps_peer(&node->keys, slot, peer, node->way[i]) ? peer->slot[slot].epoch : 0;
 		needed += node->listed[dp_key_slot(newest + 1)][i];
 		if (node->way[i] && node->way[i] != newest && !nodes[i].down)
 			older->idle = 0;

@@ -26,7 +26,7 @@ static struct traffic {
 	uint64_t requests; /* packets that backends have received */
 	uint32_t count;
 	struct connection connections[CONNECTIONS_MAX];
-} *traffic;
+} * traffic;
 
 static void traffic_begin(void)
 {
@@ -49,8 +49,11 @@ static struct packet_spec from_client(const struct connection *c, uint8_t flags)
 {
 	const uint32_t number = (uint32_t)(c - traffic->connections);
 
-	return (struct packet_spec){.saddr = IP4(203, 0, 113, 1 + number % 200), .daddr = NODE_ADDR(0),
-				    .sport = (uint16_t)(2000 + number), .dport = c->port, .tcp_flags = flags};
+	return (struct packet_spec){.saddr = IP4(203, 0, 113, 1 + number % 200),
+				    .daddr = NODE_ADDR(0),
+				    .sport = (uint16_t)(2000 + number),
+				    .dport = c->port,
+				    .tcp_flags = flags};
 }
 
 static void send_spec(enum wire_end end, const struct packet_spec *spec)
@@ -75,7 +78,8 @@ static void request(struct connection *c, uint8_t flags)
 	send_spec(OUTSIDE, &spec);
 	wire_take(c->backend || c->port == SERVERS_PORT ? end_of(c) : wire_first_of(TASK1, TASK2), &p, NULL);
 	if (!c->backend)
-		*c = (struct connection){c->port, get16(packet_at(&p, 34)), get32(packet_at(&p, 26)), get32(packet_at(&p, 30)), false};
+		*c = (struct connection){c->port, get16(packet_at(&p, 34)), get32(packet_at(&p, 26)), get32(packet_at(&p, 30)),
+					 false};
 	assert_int_equal(*packet_at(&p, 47), flags);
 	assert_int_equal(get32(packet_at(&p, 26)), c->source);
 	assert_int_equal(get32(packet_at(&p, 30)), c->backend);
@@ -86,7 +90,8 @@ static void request(struct connection *c, uint8_t flags)
 static void reply(const struct connection *c, uint8_t flags)
 {
 	const struct packet_spec client = from_client(c, 0);
-	struct packet_spec spec = {.saddr = c->backend, .daddr = c->source, .sport = TARGET, .dport = c->source_port, .tcp_flags = flags};
+	struct packet_spec spec = {
+	    .saddr = c->backend, .daddr = c->source, .sport = TARGET, .dport = c->source_port, .tcp_flags = flags};
 	uint8_t macs[2][6];
 	struct packet p;
 

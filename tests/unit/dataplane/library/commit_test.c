@@ -87,7 +87,8 @@ static int set_up(void **state)
 	(void)state;
 	memset(&plane, 0, sizeof(plane));
 	*logged = 0;
-	return open_handle(&(struct fairlead_options){.size = sizeof(struct fairlead_options), .log = log_line, .log_context = logged}, &lb);
+	return open_handle(
+	    &(struct fairlead_options){.size = sizeof(struct fairlead_options), .log = log_line, .log_context = logged}, &lb);
 }
 
 static int tear_down(void **state)
@@ -172,8 +173,8 @@ static void values_are_refused_when_staged(void **state)
 	service.allow = &range;
 	FAILS(fairlead_service_set(lb, &service), EINVAL, ".allow[0]: needs two addresses");
 	FAILS(fairlead_service_remove(lb, "web"), ENOENT, "no staged service");
-	FAILS(fairlead_settings_set(lb, &(struct fairlead_settings){.size = sizeof(struct fairlead_settings), .vni = 1 << 24}), EINVAL,
-	      "settings.vni");
+	FAILS(fairlead_settings_set(lb, &(struct fairlead_settings){.size = sizeof(struct fairlead_settings), .vni = 1 << 24}),
+	      EINVAL, "settings.vni");
 	WORKS(fairlead_commit(lb));
 	assert_int_equal(plane.services, 0);
 }
@@ -186,7 +187,11 @@ static void contradictions_change_no_table(void **state)
 		uint16_t port;
 		const char *options, *text;
 	} cases[] = {
-	    {{{0}}, 0, 100, NULL, "services[\"web\"].ports[0]: published port 100/tcp is already used by service \"a\" (services[\"a\"])"},
+	    {{{0}},
+	     0,
+	     100,
+	     NULL,
+	     "services[\"web\"].ports[0]: published port 100/tcp is already used by service \"a\" (services[\"a\"])"},
 	    {{SERVER("10.0.0.11"), SERVER("10.0.0.11", .port = 80)}, 2, 80, NULL, "has the address and port of backends[0]"},
 	    {{SERVER("10.0.0.11", .port = 81, .forward = FAIRLEAD_FORWARD_DR)}, 1, 80, NULL, "dr cannot change the port"},
 	    {{SERVER("10.2.0.11", .forward = FAIRLEAD_FORWARD_DR)}, 1, 80, NULL, "is behind the router 10.0.0.254"},

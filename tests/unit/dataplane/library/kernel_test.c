@@ -17,7 +17,7 @@
 #include "dataplane/dry_run.h"
 
 #define PIN_DIR "/run/bpf/fairlead"
-#define OUTPUT "/run/output"
+#define OUTPUT  "/run/output"
 
 enum { FDS_MAX = 1024, PATIENCE_MS = 20000 };
 
@@ -47,8 +47,10 @@ static int start(void)
 	const struct fairlead_settings settings = {
 	    .size = sizeof(settings), .vips = vips, .vip_count = 1, .key = (const uint8_t *)"0123456789abcdef"};
 	const struct fairlead_backend servers[] = {SERVER("10.0.0.11", .state = FAIRLEAD_DRAIN), SERVER("10.0.0.12"),
-						   SERVER("10.0.0.13", .state = FAIRLEAD_FAILED), SERVER("10.0.0.14", .flags = FAIRLEAD_BACKUP)};
-	const struct fairlead_backend tasks[] = {SERVER("10.5.0.3", .node = "b", .state = FAIRLEAD_DRAIN), SERVER("10.5.0.2", .node = "b")};
+						   SERVER("10.0.0.13", .state = FAIRLEAD_FAILED),
+						   SERVER("10.0.0.14", .flags = FAIRLEAD_BACKUP)};
+	const struct fairlead_backend tasks[] = {SERVER("10.5.0.3", .node = "b", .state = FAIRLEAD_DRAIN),
+						 SERVER("10.5.0.2", .node = "b")};
 	const struct fairlead_backend local[] = {tasks[0], SERVER("10.5.0.4", .node = "a", .interface = "task0")};
 
 	return fairlead_open(&options, &lb)
@@ -90,8 +92,11 @@ static void it_leaves_the_process_alone(void **state)
 
 static void is_traced(const char *destination, uint16_t port, uint32_t decision, const char *service, int backend)
 {
-	const struct fairlead_packet packet = {.size = sizeof(packet), .source = address("198.51.100.7"),
-					       .destination = address(destination), .source_port = 4000, .destination_port = port};
+	const struct fairlead_packet packet = {.size = sizeof(packet),
+					       .source = address("198.51.100.7"),
+					       .destination = address(destination),
+					       .source_port = 4000,
+					       .destination_port = port};
 	struct fairlead_trace_result result = {.size = sizeof(result)};
 
 	WORKS(fairlead_trace(lb, &packet, &result));
@@ -114,8 +119,12 @@ static void traces(void **state)
 static void send_syn(uint16_t port)
 {
 	const struct sockaddr_ll peer = {.sll_family = AF_PACKET, .sll_ifindex = (int)if_nametoindex("peer0")};
-	const struct trace syn = {.saddr_be = inet_addr("198.51.100.7"), .daddr_be = inet_addr("192.0.2.10"), .sport_be = htons(4000),
-				  .dport_be = htons(port), .protocol = IPPROTO_TCP, .tcp_flags = LB_TCP_SYN};
+	const struct trace syn = {.saddr_be = inet_addr("198.51.100.7"),
+				  .daddr_be = inet_addr("192.0.2.10"),
+				  .sport_be = htons(4000),
+				  .dport_be = htons(port),
+				  .protocol = IPPROTO_TCP,
+				  .tcp_flags = LB_TCP_SYN};
 	const int fd = socket(AF_PACKET, SOCK_RAW, 0);
 	uint8_t frame[128] = {2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2};
 
@@ -184,13 +193,15 @@ static void close_keeps_and_detach_removes(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(it_leaves_the_process_alone), cmocka_unit_test(traces), cmocka_unit_test(counters),
-					   cmocka_unit_test(another_run_dir_is_no_way_in), cmocka_unit_test(close_keeps_and_detach_removes)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(it_leaves_the_process_alone), cmocka_unit_test(traces),
+					   cmocka_unit_test(counters), cmocka_unit_test(another_run_dir_is_no_way_in),
+					   cmocka_unit_test(close_keeps_and_detach_removes)};
 
 	alone_enter();
 	if (mkdir("/run/bpf", 0700) || mount("bpf", "/run/bpf", "bpf", 0, NULL) ||
-	    system(MACHINE "; ip link set eth0 address 02:00:00:00:00:01; ip link add task0 up type veth peer name task1; "
-			   "ip link set task1 up; for n in 2 12; do ip neighbour add 10.0.0.$n lladdr 02:00:00:00:00:$n dev eth0; done"))
+	    system(MACHINE
+		   "; ip link set eth0 address 02:00:00:00:00:01; ip link add task0 up type veth peer name task1; "
+		   "ip link set task1 up; for n in 2 12; do ip neighbour add 10.0.0.$n lladdr 02:00:00:00:00:$n dev eth0; done"))
 		return 1;
 	return cmocka_run_group_tests_name("library_kernel", tests, NULL, NULL);
 }

@@ -46,12 +46,19 @@ static struct fairlead_range range(const char *text)
 static void open_node(void)
 {
 	const struct fairlead_address own = address("192.0.2.1"), vip = address("192.0.2.10");
-	const struct fairlead_options options = {.size = sizeof(options), .mode = FAIRLEAD_MODE_IN_PROCESS,
-	    .addresses = &own, .address_count = 1, .mac = {2, 0, 0, 0, 0, 1}, .mtu = MTU};
-	const struct fairlead_settings settings = {.size = sizeof(settings), .vips = &vip, .vip_count = 1,
-	    .key = (const uint8_t *)"0123456789abcdef", .families = FAIRLEAD_IPV4};
+	const struct fairlead_options options = {.size = sizeof(options),
+						 .mode = FAIRLEAD_MODE_IN_PROCESS,
+						 .addresses = &own,
+						 .address_count = 1,
+						 .mac = {2, 0, 0, 0, 0, 1},
+						 .mtu = MTU};
+	const struct fairlead_settings settings = {.size = sizeof(settings),
+						   .vips = &vip,
+						   .vip_count = 1,
+						   .key = (const uint8_t *)"0123456789abcdef",
+						   .families = FAIRLEAD_IPV4};
 	const struct fairlead_node nodes[] = {{.size = sizeof(nodes[0]), .name = "other", .vtep = address("192.0.2.2")},
-	    {.size = sizeof(nodes[0]), .name = "own", .vtep = own}};
+					      {.size = sizeof(nodes[0]), .name = "own", .vtep = own}};
 
 	WORKS(fairlead_open(&options, &lb));
 	WORKS(fairlead_settings_set(lb, &settings));
@@ -63,13 +70,20 @@ static void publish(void)
 {
 	const struct fairlead_range clients = range("203.0.113.0/24");
 	const struct fairlead_port ports[] = {{.size = sizeof(ports[0]), .published = PUBLISHED, .protocol = IPPROTO_UDP},
-	    {.size = sizeof(ports[0]), .published = PUBLISHED, .target = TARGET}};
+					      {.size = sizeof(ports[0]), .published = PUBLISHED, .target = TARGET}};
 	const struct fairlead_backend servers[] = {
 	    {.size = sizeof(servers[0]), .address = address("10.0.0.11"), .state = FAIRLEAD_DRAIN},
 	    {.size = sizeof(servers[0]), .address = address("10.0.0.12"), .weight = 3}};
-	const struct fairlead_service service = {.size = sizeof(service), .name = "web", .ports = ports, .port_count = 2,
-	    .backends = servers, .backend_count = 2, .options = "scheduler=rr", .allow = &clients, .allow_count = 1,
-	    .forward = FAIRLEAD_FORWARD_NAT};
+	const struct fairlead_service service = {.size = sizeof(service),
+						 .name = "web",
+						 .ports = ports,
+						 .port_count = 2,
+						 .backends = servers,
+						 .backend_count = 2,
+						 .options = "scheduler=rr",
+						 .allow = &clients,
+						 .allow_count = 1,
+						 .forward = FAIRLEAD_FORWARD_NAT};
 	struct fairlead_status status;
 
 	WORKS(fairlead_service_set(lb, &service));
@@ -86,8 +100,11 @@ static void publish(void)
 
 static struct fairlead_trace_result trace(const char *client)
 {
-	const struct fairlead_packet packet = {.size = sizeof(packet), .source = address(client),
-	    .destination = address("192.0.2.10"), .source_port = 4000, .destination_port = PUBLISHED};
+	const struct fairlead_packet packet = {.size = sizeof(packet),
+					       .source = address(client),
+					       .destination = address("192.0.2.10"),
+					       .source_port = 4000,
+					       .destination_port = PUBLISHED};
 	struct fairlead_trace_result result = {.size = sizeof(result)};
 
 	WORKS(fairlead_trace(lb, &packet, &result));
@@ -98,8 +115,12 @@ static struct fairlead_trace_result trace(const char *client)
 static struct fairlead_frame send_syn(struct fairlead_worker *worker, uint16_t ip_bytes)
 {
 	static uint8_t buffer[FAIRLEAD_HEADROOM + ETHERNET + 2 * MTU];
-	const uint8_t headers[] = "\2\0\0\0\0\1" "\2\0\0\0\0\xfe" "\x08\0"
-				  "\x45\0LL\0\0\0\0\x40\6\0\0" "\xcb\0\x71\7" "\xc0\0\2\x0a"
+	const uint8_t headers[] = "\2\0\0\0\0\1"
+				  "\2\0\0\0\0\xfe"
+				  "\x08\0"
+				  "\x45\0LL\0\0\0\0\x40\6\0\0"
+				  "\xcb\0\x71\7"
+				  "\xc0\0\2\x0a"
 				  "\x0f\xa0\0\x50\0\0\0\1\0\0\0\0\x50\2\xff\xff\0\0\0\0";
 	struct fairlead_frame frame = {
 	    .data = buffer + FAIRLEAD_HEADROOM, .length = ETHERNET + ip_bytes, .headroom = FAIRLEAD_HEADROOM};

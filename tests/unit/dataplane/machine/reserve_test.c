@@ -39,7 +39,7 @@ static const struct pattern none = {1, 0, 1, 1};
 static void any_number_of_scattered_ports(void **state)
 {
 	static const struct pattern patterns[] = {
-	    {7000, 9040, 10, 1}, {10000, 16810, 10, 1}, {10000, 16820, 10, 1}, {1, 65535, 2, 1},
+	    {7000, 9040, 10, 1}, {10000, 16810, 10, 1},    {10000, 16820, 10, 1}, {1, 65535, 2, 1},
 	    {1, 65534, 3, 2},    {1, 65535, 65535, 65535}, {65535, 65535, 1, 1},
 	};
 

@@ -95,8 +95,8 @@ static void test_falls_back_to_tc(void **state)
 	assert_false(has_xdp());
 	assert_true(dp->maps.tables.config->flags & LB_CONFIG_TC_ALONE);
 	assert_int_equal(pinned().tc_cause, DP_TC_SELF_TEST);
-	assert_non_null(strstr(dataplane_xdp.describe(dp),
-			       "tc on up0 (XDP failed the self-test: a UDP datagram for a published port did not"));
+	assert_non_null(
+	    strstr(dataplane_xdp.describe(dp), "tc on up0 (XDP failed the self-test: a UDP datagram for a published port did not"));
 	/* A restart remembers it, and another build tries again. */
 	start();
 	assert_false(has_xdp());

@@ -4,7 +4,7 @@
 
 #include "lbtables/lb_types.h"
 
-#define CLIENT IP4(203, 0, 113, 7)
+#define CLIENT         IP4(203, 0, 113, 7)
 #define TASK(text, on) SERVER(text, .node = (on))
 
 static const uint8_t neighbour[6] = {2, 0, 0, 0, 0, 0x77}, no_mac[6];
@@ -78,7 +78,8 @@ static void test_refusals_change_nothing(void **state)
 	expect(send_segment(CLIENT, 80, TCP_SYN), FAIRLEAD_PASS, "not_ours", NULL);
 	edge_join(lb);
 	publish("web", 80, NULL, (struct fairlead_backend)TASK("10.1.0.1", "n1"));
-	WORKS(set_service(lb, "web", 80, NULL, &(struct fairlead_backend)SERVER("10.1.0.2", .node = "edge", .interface = "veth0"), 1));
+	WORKS(set_service(lb, "web", 80, NULL, &(struct fairlead_backend)SERVER("10.1.0.2", .node = "edge", .interface = "veth0"),
+			  1));
 	FAILS(fairlead_check(lb), EOPNOTSUPP, "a backend is a namespace on this node");
 	FAILS(fairlead_commit(lb), EOPNOTSUPP, "let the kernel forward");
 	WORKS(set_service(lb, "own", 81, NULL, &(struct fairlead_backend)SERVER("127.0.0.1", .port = 8081), 1));
@@ -118,8 +119,15 @@ static void test_access_rate_and_headroom(void **state)
 	const struct fairlead_backend server = SERVER("10.2.0.1", .forward = FAIRLEAD_FORWARD_GUE);
 	const struct fairlead_range allowed = {address("203.0.113.0"), address("203.0.113.255")};
 	const struct fairlead_port port = {.size = sizeof(port), .published = 80};
-	const struct fairlead_service service = {.size = sizeof(service), .name = "web", .ports = &port, .port_count = 1, .backends = &server,
-						 .backend_count = 1, .options = "rate=1", .allow = &allowed, .allow_count = 1};
+	const struct fairlead_service service = {.size = sizeof(service),
+						 .name = "web",
+						 .ports = &port,
+						 .port_count = 1,
+						 .backends = &server,
+						 .backend_count = 1,
+						 .options = "rate=1",
+						 .allow = &allowed,
+						 .allow_count = 1};
 	struct fairlead_frame frame;
 
 	(void)state;
@@ -170,7 +178,8 @@ static void test_split(void **state)
 		assert_int_equal(pieces[i].length, 64U + get16(ip + 2));
 		assert_memory_equal(ip + 20, packet_at(&whole, 34 + i * 1424), l4_length(ip));
 	}
-	packet_build(&packet, &(struct packet_spec){CLIENT, EDGE, 40000, 80, .fragment = FRAG_DF, .payload = 1460, .tcp_flags = TCP_ACK});
+	packet_build(&packet,
+		     &(struct packet_spec){CLIENT, EDGE, 40000, 80, .fragment = FRAG_DF, .payload = 1460, .tcp_flags = TCP_ACK});
 	expect(send_packet(), FAIRLEAD_SEND, "icmp_too_big", packet_mac_router);
 }
 
@@ -223,8 +232,10 @@ static void test_flow_table_grows(void **state)
 	assert_int_equal(counters.active_connections, FLOWS);
 	assert_int_equal(counters.packets, 2 * FLOWS);
 	WORKS(fairlead_worker_open(lb, &worker));
-	WORKS(fairlead_trace(lb, &(struct fairlead_packet){sizeof(struct fairlead_packet), address("203.0.113.7"), address("192.0.2.10"),
-							   40000, 80, .flags = FAIRLEAD_MID_FLOW}, &traced));
+	WORKS(fairlead_trace(lb,
+			     &(struct fairlead_packet){sizeof(struct fairlead_packet), address("203.0.113.7"),
+						       address("192.0.2.10"), 40000, 80, .flags = FAIRLEAD_MID_FLOW},
+			     &traced));
 	assert_int_equal(traced.decision, FAIRLEAD_DECISION_FORWARD);
 }
 
@@ -262,7 +273,8 @@ static void test_service_leaves_and_returns(void **state)
 		expect(send_segment(CLIENT + 2, 80, TCP_SYN), FAIRLEAD_PASS, "not_ours", NULL);
 	}
 	publish("six", 80, "addresses=2001:db8:1::10", (struct fairlead_backend)SERVER("10.2.0.1"));
-	packet6_build(&packet, IP6(9, 0, 1), IP6(1, 0, 0x10), &(struct packet_spec){.sport = 40000, .dport = 80, .tcp_flags = TCP_SYN});
+	packet6_build(&packet, IP6(9, 0, 1), IP6(1, 0, 0x10),
+		      &(struct packet_spec){.sport = 40000, .dport = 80, .tcp_flags = TCP_SYN});
 	expect(send_packet(), FAIRLEAD_SEND, "server_request", packet_mac_router);
 }
 
@@ -284,11 +296,15 @@ static int close_edge(void **state)
 int main(void)
 {
 #define EDGE_TEST(test) cmocka_unit_test_setup_teardown(test, open_edge, close_edge)
-	const struct CMUnitTest tests[] = {
-	    EDGE_TEST(test_bad_options),	      EDGE_TEST(test_refusals_change_nothing), EDGE_TEST(test_next_hops),
-	    EDGE_TEST(test_access_rate_and_headroom), EDGE_TEST(test_split),		       EDGE_TEST(test_flow_table_grows),
-	    EDGE_TEST(test_counters_follow_backends), EDGE_TEST(test_service_leaves_and_returns),
-	    EDGE_TEST(test_unknown_connection_is_reset)};
+	const struct CMUnitTest tests[] = {EDGE_TEST(test_bad_options),
+					   EDGE_TEST(test_refusals_change_nothing),
+					   EDGE_TEST(test_next_hops),
+					   EDGE_TEST(test_access_rate_and_headroom),
+					   EDGE_TEST(test_split),
+					   EDGE_TEST(test_flow_table_grows),
+					   EDGE_TEST(test_counters_follow_backends),
+					   EDGE_TEST(test_service_leaves_and_returns),
+					   EDGE_TEST(test_unknown_connection_is_reset)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

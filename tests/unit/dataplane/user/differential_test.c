@@ -105,8 +105,8 @@ static void compare(const struct lb_env *host, const struct packet *in, const st
 static void report(void)
 {
 	print_message("%" PRIu64 " frames, 0 differences: passed %" PRIu64 ", dropped %" PRIu64 ", encapsulated %" PRIu64
-		      ", passed on %" PRIu64 ", returned %" PRIu64 ", answered %" PRIu64 ", reset %" PRIu64
-		      ", to split %" PRIu64 "\n",
+		      ", passed on %" PRIu64 ", returned %" PRIu64 ", answered %" PRIu64 ", reset %" PRIu64 ", to split %" PRIu64
+		      "\n",
 		      packets, actions[LB_PASS], actions[LB_DROP], actions[LB_ENCAP], actions[LB_REENCAP], actions[LB_RETURN],
 		      actions[LB_ICMP], resets, verdicts[FAIRLEAD_SPLIT]);
 	for (int action = LB_PASS; action <= LB_ICMP; action++)

@@ -10,8 +10,12 @@
 static inline struct fairlead *edge_open(uint64_t min_flows)
 {
 	const struct fairlead_address own[] = {address("192.0.2.10"), address("2001:db8:1::10")};
-	struct fairlead_options options = {.size = sizeof(options), .mode = FAIRLEAD_MODE_IN_PROCESS, .addresses = own,
-					   .address_count = COUNT(own), .mtu = 1500, .min_flows = min_flows};
+	struct fairlead_options options = {.size = sizeof(options),
+					   .mode = FAIRLEAD_MODE_IN_PROCESS,
+					   .addresses = own,
+					   .address_count = COUNT(own),
+					   .mtu = 1500,
+					   .min_flows = min_flows};
 	struct fairlead *lb;
 
 	memcpy(options.mac, packet_mac_node, sizeof(options.mac));

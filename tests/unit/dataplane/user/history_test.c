@@ -26,9 +26,9 @@ enum {
 	IDS = 1 << 16,
 	LISTED_MIN = 2,
 	LISTED_MAX = 6,
-	OPEN = 64,        /* a reader's connections */
-	OPENINGS = 1500,  /* in all, so that the closed ones fit into the smallest table */
-	HALF_BURST = 8,   /* frames of each service */
+	OPEN = 64,             /* a reader's connections */
+	OPENINGS = 1500,       /* in all, so that the closed ones fit into the smallest table */
+	HALF_BURST = 8,        /* frames of each service */
 	COMMITS_PER_BURST = 4, /* at most */
 	RESIZES = 40,
 	PAUSE_NS_MAX = 8000000,
@@ -143,7 +143,8 @@ static void check_segment(struct reader *r, struct connection *c, bool reply, co
 	const struct packet_spec *other = reply ? &c->request : &c->reply;
 
 	/* The SYN is sent again. */
-	if (!c->steps && (f->reason == LB_REASON_DROP_FLOW_RACE || (f->reason == LB_REASON_ICMP_UNREACHABLE && w.first != w.last))) {
+	if (!c->steps &&
+	    (f->reason == LB_REASON_DROP_FLOW_RACE || (f->reason == LB_REASON_ICMP_UNREACHABLE && w.first != w.last))) {
 		r->raced++;
 		return;
 	}
@@ -216,10 +217,10 @@ static void add_backend(enum kind kind, struct listed *l)
 	const uint32_t id = ++l->last_id;
 
 	assert_true(id < IDS);
-	l->backends[l->count++] = (struct fairlead_backend){
-	    .size = sizeof(struct fairlead_backend),
-	    .address = {FAIRLEAD_IPV4, {10, (uint8_t)(1 + kind), (uint8_t)(id >> 8), (uint8_t)id}},
-	    .node = kind == TASKS ? nodes[node_of(id)] : NULL};
+	l->backends[l->count++] =
+	    (struct fairlead_backend){.size = sizeof(struct fairlead_backend),
+				      .address = {FAIRLEAD_IPV4, {10, (uint8_t)(1 + kind), (uint8_t)(id >> 8), (uint8_t)id}},
+				      .node = kind == TASKS ? nodes[node_of(id)] : NULL};
 	STORE(lives[kind][id].added, started + 1);
 }
 
@@ -253,11 +254,17 @@ static void change(uint64_t *seed, enum kind kind, struct listed *l)
 
 static void stage(uint64_t *seed, enum kind kind, const struct listed *l)
 {
-	static const char *const options[KINDS][3] = {{NULL, "scheduler=sh", "rate=1000000"}, {NULL, "scheduler=wrr", "scheduler=wlc"}};
+	static const char *const options[KINDS][3] = {{NULL, "scheduler=sh", "rate=1000000"},
+						      {NULL, "scheduler=wrr", "scheduler=wlc"}};
 	const struct fairlead_port port = {.size = sizeof(port), .published = (uint16_t)(FIRST_PORT + kind)};
-	const struct fairlead_service service = {.size = sizeof(service), .name = kind == TASKS ? "tasks" : "servers",
-						 .ports = &port, .port_count = 1, .backends = l->backends, .backend_count = l->count,
-						 .ring_size = 101, .options = options[kind][below(seed, 8) ? 0 : 1 + below(seed, 2)]};
+	const struct fairlead_service service = {.size = sizeof(service),
+						 .name = kind == TASKS ? "tasks" : "servers",
+						 .ports = &port,
+						 .port_count = 1,
+						 .backends = l->backends,
+						 .backend_count = l->count,
+						 .ring_size = 101,
+						 .options = options[kind][below(seed, 8) ? 0 : 1 + below(seed, 2)]};
 
 	WORKS(fairlead_service_set(lb, &service));
 }
@@ -300,7 +307,8 @@ static void check_sums(const struct reader *readers)
 	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
 		load += (uint32_t)t->loads[id];
 	print_message("%u commits, %" PRIu64 " bursts during one; %" PRIu64 " frames tunnelled, %" PRIu64 " to servers, %" PRIu64
-		      " back, %" PRIu64 " SYNs lost to a race\n", commits, overlapped, tunnelled, requests, replies, raced);
+		      " back, %" PRIu64 " SYNs lost to a race\n",
+		      commits, overlapped, tunnelled, requests, replies, raced);
 	assert_int_equal(edge_counted(lb, "entry_remote"), tunnelled);
 	assert_int_equal(edge_counted(lb, "server_request"), requests);
 	assert_int_equal(edge_counted(lb, "server_reply"), replies);

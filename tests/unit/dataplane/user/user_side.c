@@ -48,7 +48,8 @@ void user_side_forget(void)
 
 struct fairlead_frame user_side_run(const struct lb_tables *tables, uint32_t ticks, struct packet *p)
 {
-	const struct user_snapshot snapshot = {.tables = *tables, .directs = tables->director.director}, *own = user_of(dp)->snapshot;
+	const struct user_snapshot snapshot = {.tables = *tables, .directs = tables->director.director},
+				   *own = user_of(dp)->snapshot;
 	uint8_t *buffer = malloc(FAIRLEAD_HEADROOM + p->length);
 	struct fairlead_frame frame = {.data = buffer + FAIRLEAD_HEADROOM, .length = p->length, .headroom = FAIRLEAD_HEADROOM};
 

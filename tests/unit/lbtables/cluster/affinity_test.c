@@ -62,8 +62,7 @@ static void a_client_keeps_its_task_while_the_ring_changes(void **state)
 			bench_publish(c);
 			c->now += 59;
 			for (uint32_t i = 0; i < 2 * CLIENTS_BOUND; i++)
-				assert_int_equal(visit(c, CLIENT(i / 2) + (by_prefix ? cluster_below(c, 250) : 0)),
-						 tasks[i / 2]);
+				assert_int_equal(visit(c, CLIENT(i / 2) + (by_prefix ? cluster_below(c, 250) : 0)), tasks[i / 2]);
 		}
 		assert_int_equal(bench_count(c, LB_REASON_SEARCH_WALK), 0);
 		c->now += 61;
@@ -144,8 +143,8 @@ static void concurrent_first_connections_reach_one_task(void **state)
 			struct flight flights[FLIGHTS];
 
 			for (uint32_t i = 0; i < FLIGHTS; i++)
-				flights[i] = bench_launch(
-				    c, bench_tuple(c, CLIENT(round * BROWSERS + i / EACH), BENCH_PORT), TCP_SYN);
+				flights[i] =
+				    bench_launch(c, bench_tuple(c, CLIENT(round * BROWSERS + i / EACH), BENCH_PORT), TCP_SYN);
 			for (uint32_t left = FLIGHTS; left;) {
 				struct flight *flight = &flights[cluster_below(c, FLIGHTS)];
 

@@ -135,8 +135,7 @@ struct flight bench_send(struct cluster *c, struct tuple tuple, uint8_t tcp_flag
 
 static void reply(struct cluster *c, const struct connection *connection, uint8_t tcp_flags)
 {
-	struct frame *f =
-	    frame_tcp((struct label){0}, tuple_reverse(connection->seen), &(struct segment){.flags = tcp_flags});
+	struct frame *f = frame_tcp((struct label){0}, tuple_reverse(connection->seen), &(struct segment){.flags = tcp_flags});
 	const struct lb_verdict v = node_from_task(c->tasks[connection->task].node, f, connection->task);
 
 	free(f);

@@ -19,8 +19,8 @@ void check_fail(struct cluster *c, enum fault fault, struct label label, const c
 {
 	cluster_trace(c, label, "FAULT: %s", text);
 	if (c->figures->faults[fault]++ < FAULTS_SHOWN)
-		printf("%s: tick %u, connection %u (FL_TRACE=%u): %s\n", c->scenario->name, c->now,
-		       label.serial, label.client_port, text);
+		printf("%s: tick %u, connection %u (FL_TRACE=%u): %s\n", c->scenario->name, c->now, label.serial, label.client_port,
+		       text);
 }
 
 void check_arrival_at_task(struct cluster *c, const struct task *t, const struct frame *f)
@@ -60,16 +60,12 @@ static const struct client *open_connection_of(struct cluster *c, const struct f
 {
 	const struct client *client = &c->clients[f->label.client];
 
-	return client->label.serial == f->label.serial && client->tcp.state == TCP_OPEN &&
-		       client_socket(c, client)
-		   ? client
-		   : NULL;
+	return client->label.serial == f->label.serial && client->tcp.state == TCP_OPEN && client_socket(c, client) ? client : NULL;
 }
 
 /* s is left from an earlier connection. In TIME-WAIT its flow is open only if a SYN has reopened it, or if it was
  * evicted and has missed a FIN. */
-static void note_stale_socket(const struct cluster *c, struct client *sender,
-			      const struct socket *s, const struct frame *f)
+static void note_stale_socket(const struct cluster *c, struct client *sender, const struct socket *s, const struct frame *f)
 {
 	const bool time_wait = s->tcp.state == TCP_TIME_WAIT;
 
@@ -81,20 +77,19 @@ static void note_stale_socket(const struct cluster *c, struct client *sender,
 }
 
 /* Sequence numbers would hide nearly every mix-up, so arriving at the wrong socket is the fault. */
-void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s,
-			     const struct frame *f)
+void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s, const struct frame *f)
 {
 	struct client *sender = &c->clients[f->label.client];
 	struct figures *figures = c->figures;
 
 	if (sender->label.serial == f->label.serial && t->serial != sender->task)
 		note_stale_socket(c, sender, s, f);
-	if (s->forgotten && s->label.serial == sender->label.serial &&
-	    s->tcp.state == TCP_SYN_RECEIVED && !client_of_socket(c, t, s))
+	if (s->forgotten && s->label.serial == sender->label.serial && s->tcp.state == TCP_SYN_RECEIVED &&
+	    !client_of_socket(c, t, s))
 		sender->met_evicted_at = c->now;
 	if (s->label.serial != f->label.serial) {
-		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN &&
-		    client_of_socket(c, t, s) && open_connection_of(c, f))
+		if (segment_of(frame_ip(f)).length && s->tcp.state == TCP_OPEN && client_of_socket(c, t, s) &&
+		    open_connection_of(c, f))
 			check_fail(c, FAULT_CROSSED, f->label, "data reached another's socket");
 	} else if (f->measured && client_of_socket(c, t, s)) {
 		figures->arrived++;
@@ -109,16 +104,13 @@ void check_arrival_at_client(struct cluster *c, const struct frame *f)
 	const struct client *own = segment_of(frame_ip(f)).length ? open_connection_of(c, f) : NULL;
 
 	if (own && !tuple_equal(own->tuple, tuple_reverse(tuple_of(frame_ip(f)))))
-		check_fail(c, FAULT_CROSSED, f->label,
-			   "a reply left with another's address or port");
+		check_fail(c, FAULT_CROSSED, f->label, "a reply left with another's address or port");
 }
 
-void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s,
-			enum tcp_state before)
+void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s, enum tcp_state before)
 {
 	const struct client *client = client_of_socket(c, t, s);
-	const bool had_finished =
-	    s->tcp.fin_sent && s->tcp.fin_received && s->tcp.snd_una == s->tcp.snd_nxt;
+	const bool had_finished = s->tcp.fin_sent && s->tcp.fin_received && s->tcp.snd_una == s->tcp.snd_nxt;
 
 	if (!client || client->tcp.state != TCP_OPEN || had_finished)
 		return;
@@ -133,15 +125,13 @@ void check_client_reset(struct cluster *c, const struct client *client, enum tcp
 	if (before == TCP_SYN_SENT)
 		check_fail(c, FAULT_NOT_OPENED, client->label, "a connect was reset");
 	else if (before == TCP_OPEN && client_socket(c, client))
-		check_fail(c, FAULT_RESET, client->label,
-			   "the client was reset while its task lives");
+		check_fail(c, FAULT_RESET, client->label, "the client was reset while its task lives");
 }
 
 void check_unreachable(struct cluster *c, const struct node *n, const struct frame *f)
 {
 	const uint8_t *quote = frame_quote(f);
-	const uint32_t service =
-	    cluster_find_port(tuple_of(quote).dport, upper_layer(quote).proto == PROTO_UDP)->service;
+	const uint32_t service = cluster_find_port(tuple_of(quote).dport, upper_layer(quote).proto == PROTO_UDP)->service;
 
 	if (!n->writing && n->active_backends[service])
 		check_fail(c, FAULT_NOT_OPENED, f->label, "refused although a backend is active");
@@ -156,14 +146,11 @@ static bool is_served(struct cluster *c, uint32_t service)
 static bool has_stale_socket(struct cluster *c, const struct client *client)
 {
 	for (const struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
-		for (const struct socket *s = t->sockets; s && s < t->sockets + t->socket_count;
-		     s++)
+		for (const struct socket *s = t->sockets; s && s < t->sockets + t->socket_count; s++)
 			if (s->tcp.state != TCP_CLOSED && s->tcp.state != TCP_TIME_WAIT &&
-			    share_address(s->dialed, client->tuple) &&
-			    s->dialed.sport == client->tuple.sport &&
+			    share_address(s->dialed, client->tuple) && s->dialed.sport == client->tuple.sport &&
 			    t->service == client->service &&
-			    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset ||
-			     !client_of_socket(c, t, s)))
+			    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset || !client_of_socket(c, t, s)))
 				return true;
 	return false;
 }
@@ -177,25 +164,21 @@ static bool may_search_from_down_node(struct cluster *c, const struct client *cl
 }
 
 /* The limit that explains a fault of a connection that waited too long, or LIMITS. */
-static enum limit limit_behind(struct cluster *c, const struct client *client, enum fault fault,
-			       bool client_spoke)
+static enum limit limit_behind(struct cluster *c, const struct client *client, enum fault fault, bool client_spoke)
 {
 	const struct socket *s = client_socket(c, client);
 
 	if (fault != FAULT_NOT_OPENED && c->now - client->misled_at < PATIENCE_TICKS / 2)
 		return LIMIT_STALE_SOCKET;
-	if (fault == FAULT_NOT_RESET &&
-	    (has_stale_socket(c, client) || may_search_from_down_node(c, client)))
+	if (fault == FAULT_NOT_RESET && (has_stale_socket(c, client) || may_search_from_down_node(c, client)))
 		return LIMIT_RESET_DELAYED;
 	/* SYNs evict each other's flows, so the reset that would end TIME-WAIT finds none. */
-	if (fault == FAULT_NOT_OPENED && client->met_time_wait &&
-	    c->scenario->flow_buckets == BUCKETS_TINY)
+	if (fault == FAULT_NOT_OPENED && client->met_time_wait && c->scenario->flow_buckets == BUCKETS_TINY)
 		return LIMIT_FORGOTTEN;
 	if (fault == FAULT_STALLED && c->now - client->met_evicted_at < PATIENCE_TICKS / 2)
 		return LIMIT_FORGOTTEN;
 	/* An evicted handshake under an alias: another socket, at the client's own port, gets the ACKs. */
-	if (fault == FAULT_STALLED && s->forgotten && s->tcp.state == TCP_SYN_RECEIVED &&
-	    s->tuple.dport != client->tuple.sport)
+	if (fault == FAULT_STALLED && s->forgotten && s->tcp.state == TCP_SYN_RECEIVED && s->tuple.dport != client->tuple.sport)
 		return LIMIT_FORGOTTEN;
 	if (fault != FAULT_STALLED || client_spoke || tcp_has_unacked(&client->tcp))
 		return LIMITS;
@@ -311,11 +294,9 @@ static void check_no_flow_left(struct cluster *c, const struct node *n, const st
 	for (uint32_t b = 0; b <= *table->mask; b++)
 		for (int i = 0; i < LB_WAYS; i++) {
 			const struct lb_flow *way = &flow_table_bucket(table, b)->way[i];
-			const struct label label = {.client_port =
-							lb_swap16(lb_flow_client_port(way->key))};
+			const struct label label = {.client_port = lb_swap16(lb_flow_client_port(way->key))};
 
-			if (lb_flow_rank(config, way->key, way->value, c->now) ==
-			    LB_RANK_ESTABLISHED)
+			if (lb_flow_rank(config, way->key, way->value, c->now) == LB_RANK_ESTABLISHED)
 				check_fail(c, FAULT_LEAK, label, "a flow outlives its socket");
 		}
 }
@@ -332,7 +313,7 @@ void check_flows_end(struct cluster *c)
 		if (!n->alive)
 			continue;
 		daemon_sweep(n);
-		FLOW_TABLES_FOR_EACH(&n->tables, table)
+		FLOW_TABLES_FOR_EACH (&n->tables, table)
 			check_no_flow_left(c, n, &table);
 		daemon_census(n);
 		for (uint32_t task = 0; task < LB_TASKS_MAX; task++)

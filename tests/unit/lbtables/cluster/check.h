@@ -26,11 +26,9 @@ void check_fail(struct cluster *c, enum fault fault, struct label label, const c
 
 void check_arrival_at_task(struct cluster *c, const struct task *t, const struct frame *f);
 void check_new_socket(struct cluster *c, const struct task *t, const struct socket *s);
-void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s,
-			     const struct frame *f);
+void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s, const struct frame *f);
 void check_arrival_at_client(struct cluster *c, const struct frame *f);
-void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s,
-			enum tcp_state before);
+void check_socket_reset(struct cluster *c, const struct task *t, const struct socket *s, enum tcp_state before);
 void check_client_reset(struct cluster *c, const struct client *client, enum tcp_state before);
 /* f: the "port unreachable" that n sends. */
 void check_unreachable(struct cluster *c, const struct node *n, const struct frame *f);

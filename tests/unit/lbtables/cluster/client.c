@@ -21,8 +21,7 @@ struct socket *client_socket(struct cluster *c, const struct client *client)
 		struct socket *s = &t->sockets[i];
 
 		/* A repeated SYN can make a second socket, under an alias. */
-		if (s->label.serial == client->label.serial &&
-		    s->tcp.snd_nxt - client->tcp.rcv_nxt <= TCP_WINDOW &&
+		if (s->label.serial == client->label.serial && s->tcp.snd_nxt - client->tcp.rcv_nxt <= TCP_WINDOW &&
 		    (s->tcp.state == TCP_OPEN || s->tcp.state == TCP_SYN_RECEIVED))
 			return s;
 	}
@@ -37,8 +36,7 @@ struct client *client_of_socket(struct cluster *c, const struct task *t, const s
 		return NULL;
 	if (client->tcp.state == TCP_SYN_SENT)
 		return client;
-	return client->tcp.state == TCP_OPEN && client->task == t->serial &&
-		       s->tcp.snd_nxt - client->tcp.rcv_nxt <= TCP_WINDOW
+	return client->tcp.state == TCP_OPEN && client->task == t->serial && s->tcp.snd_nxt - client->tcp.rcv_nxt <= TCP_WINDOW
 		   ? client
 		   : NULL;
 }

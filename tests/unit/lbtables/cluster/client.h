@@ -22,9 +22,8 @@ struct client {
 	uint32_t met_evicted_at; /* or a second request socket of its own, whose flow was evicted */
 	bool met_time_wait;      /* a socket in TIME-WAIT got one of its SYNs */
 	uint32_t pause;          /* mean ticks between two actions */
-	uint32_t
-	    misled_at; /* tick at which a stale socket of the same tuple last got its segment */
-	bool vanished; /* it answers nothing, until it connects again */
+	uint32_t misled_at;      /* tick at which a stale socket of the same tuple last got its segment */
+	bool vanished;           /* it answers nothing, until it connects again */
 };
 
 /* The task's end of a client's connection, if that is still open; else NULL. */

@@ -11,8 +11,7 @@ enum { CHANGES_BETWEEN_CHECKS = 40, HOPS_BEFORE_CHANGE_MAX = 1000 };
 
 /* Two ports lead to one target port, so that a task can see one client port twice. */
 const struct published_port published_ports[PUBLISHED_PORTS] = {
-    {0, 8000, 80, false}, {0, 8001, 80, false}, {0, 8000, 53, true},
-    {1, 9000, 90, false}, {1, 9053, 53, true},
+    {0, 8000, 80, false}, {0, 8001, 80, false}, {0, 8000, 53, true}, {1, 9000, 90, false}, {1, 9053, 53, true},
 };
 
 /* SplitMix64. */
@@ -91,11 +90,10 @@ void cluster_trace_frame(const struct cluster *c, const struct frame *f, const c
 	t = tuple_of(ip);
 	if (frame_protocol(f) == PROTO_TCP)
 		s = segment_of(ip);
-	cluster_trace(c, f->label,
-		      "%s IPv%u %08x:%u > %08x:%u proto %u [%s%s%s%s] seq %x ack %x length %u", event,
-		      ip[0] >> 4, t.saddr, t.sport, t.daddr, t.dport, frame_protocol(f), s.flags & TCP_SYN ? "S" : "",
-		      s.flags & TCP_FIN ? "F" : "", s.flags & TCP_RST ? "R" : "",
-		      s.flags & TCP_ACK ? "." : "", s.seq, s.ack, s.length);
+	cluster_trace(c, f->label, "%s IPv%u %08x:%u > %08x:%u proto %u [%s%s%s%s] seq %x ack %x length %u", event, ip[0] >> 4,
+		      t.saddr, t.sport, t.daddr, t.dport, frame_protocol(f), s.flags & TCP_SYN ? "S" : "",
+		      s.flags & TCP_FIN ? "F" : "", s.flags & TCP_RST ? "R" : "", s.flags & TCP_ACK ? "." : "", s.seq, s.ack,
+		      s.length);
 }
 
 const struct view *cluster_newest_view(const struct cluster *c)
@@ -130,8 +128,7 @@ uint32_t cluster_find_target(uint16_t target)
 const struct published_port *cluster_pick_port(struct cluster *c, bool udp)
 {
 	for (;;) {
-		const struct published_port *p =
-		    &published_ports[cluster_below(c, PUBLISHED_PORTS)];
+		const struct published_port *p = &published_ports[cluster_below(c, PUBLISHED_PORTS)];
 
 		if (p->udp == udp)
 			return p;
@@ -175,8 +172,7 @@ static void play_change(struct cluster *c)
 	wire_run(c);
 }
 
-void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t changes,
-		  struct figures *figures)
+void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t changes, struct figures *figures)
 {
 	const char *trace = getenv("FL_TRACE");
 	struct cluster *c = calloc(1, sizeof(*c));

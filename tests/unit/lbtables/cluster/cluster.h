@@ -49,12 +49,11 @@ struct scenario {
 	uint32_t flow_buckets; /* at most; a node also runs with a half and a quarter */
 	bool has_leader;       /* else each node builds its own rings, as in static mode */
 	bool nodes_die;
-	bool churn; /* nodes join and die far more often */
-	bool
-	    deaths_unmarked; /* only probes tell of most dead nodes: their backends go, they stay */
-	bool down_but_alive; /* living nodes are marked down */
+	bool churn;           /* nodes join and die far more often */
+	bool deaths_unmarked; /* only probes tell of most dead nodes: their backends go, they stay */
+	bool down_but_alive;  /* living nodes are marked down */
 	bool narrow_paths;
-	bool options; /* schedulers, affinity and limits change */
+	bool options;    /* schedulers, affinity and limits change */
 	bool spill_full; /* but for a few places, except while the checks wait */
 	bool syn_flood, ack_flood;
 };
@@ -63,8 +62,8 @@ struct cluster {
 	const struct scenario *scenario;
 	struct figures *figures;
 	uint64_t random, hash_key[2];
-	uint32_t now;           /* in ticks, of about a second */
-	uint32_t trace_port;    /* FL_TRACE; 0: none */
+	uint32_t now;        /* in ticks, of about a second */
+	uint32_t trace_port; /* FL_TRACE; 0: none */
 	uint32_t last_serial, last_task, last_node;
 	uint16_t last_ip_id;
 	uint32_t replicas_max[SERVICES];
@@ -79,8 +78,7 @@ struct cluster {
 };
 
 /* Plays so many changes in a new cluster, and adds to figures. */
-void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t changes,
-		  struct figures *figures);
+void cluster_play(const struct scenario *scenario, uint64_t seed, uint32_t changes, struct figures *figures);
 /* Advances the time, and runs the timers of clients and tasks. */
 void cluster_tick(struct cluster *c);
 
@@ -102,9 +100,7 @@ void cluster_choose_key(struct cluster *c);
 
 void cluster_must(int result, const char *call);
 /* With FL_TRACE: an event of the history, or one of a connection from that client port. */
-__attribute__((format(printf, 2, 3))) void cluster_log(const struct cluster *c, const char *format,
-						       ...);
-__attribute__((format(printf, 3, 4))) void
-cluster_trace(const struct cluster *c, struct label label, const char *format, ...);
+__attribute__((format(printf, 2, 3))) void cluster_log(const struct cluster *c, const char *format, ...);
+__attribute__((format(printf, 3, 4))) void cluster_trace(const struct cluster *c, struct label label, const char *format, ...);
 void cluster_trace_frame(const struct cluster *c, const struct frame *f, const char *event);
 #endif

@@ -44,8 +44,8 @@ int main(void)
 		printf("FL_SEED=%" PRIu64 " FL_CHANGES=%" PRIu64 "\n", seed, changes);
 		for (uint32_t i = 0; i < SCENARIOS; i++)
 			if (!only || strcmp(only, scenarios[i].name) == 0)
-				cluster_play(&scenarios[i], cluster_mix(seed) + i,
-					     (uint32_t)((changes + i) / SCENARIOS), &figures[i]);
+				cluster_play(&scenarios[i], cluster_mix(seed) + i, (uint32_t)((changes + i) / SCENARIOS),
+					     &figures[i]);
 	}
 	for (uint32_t i = 0; i < SCENARIOS; i++) {
 		if (figures[i].changes)

@@ -11,8 +11,7 @@ enum { SWEEP_ONE_IN = 32, CENSUS_ONE_IN = 8 };
 
 static uint8_t probe_flags(const struct probe_state *p)
 {
-	return (p->missed >= PROBES_MISSED_MAX ? LB_NODE_SILENT : 0) |
-	       (p->answered ? LB_NODE_ANSWERED : 0);
+	return (p->missed >= PROBES_MISSED_MAX ? LB_NODE_SILENT : 0) | (p->answered ? LB_NODE_ANSWERED : 0);
 }
 
 void daemon_write_roster(struct node *n)
@@ -27,16 +26,14 @@ void daemon_write_roster(struct node *n)
 			n->probes[i] = (struct probe_state){.vtep = peer->vtep};
 		if (peer->vtep && peer->vtep != n->self.vtep)
 			others[count++] = (struct tables_node){
-			    .vtep_be = LB_BE32(peer->vtep),
-			    .flags = probe_flags(&n->probes[i]) | (peer->down ? LB_NODE_DOWN : 0)};
+			    .vtep_be = LB_BE32(peer->vtep), .flags = probe_flags(&n->probes[i]) | (peer->down ? LB_NODE_DOWN : 0)};
 	}
 	MUST(tables_set_nodes(n->writer, others, count));
 }
 
 static struct frame *probe_frame(const struct node *n, uint32_t vtep)
 {
-	struct frame *f =
-	    frame_udp((struct label){0}, (struct tuple){n->self.vtep, vtep, 0, 0, false}, 0);
+	struct frame *f = frame_udp((struct label){0}, (struct tuple){n->self.vtep, vtep, 0, 0, false}, 0);
 	const struct lb_verdict v = {
 	    .template = (const void *)tables_node(n->writer, LB_BE32(vtep)),
 	    .vtep_be = n->tables.config->vtep_be,
@@ -57,8 +54,7 @@ static bool answers_probe(struct node *n, uint32_t vtep)
 	struct frame *f = probe_frame(n, vtep);
 
 	entry->heard = 0;
-	if (peer && node_from_uplink(peer, f).action == LB_REENCAP &&
-	    tuple_of(frame_ip(f)).daddr == n->self.vtep)
+	if (peer && node_from_uplink(peer, f).action == LB_REENCAP && tuple_of(frame_ip(f)).daddr == n->self.vtep)
 		node_from_uplink(n, f);
 	free(f);
 	return entry->heard;
@@ -84,7 +80,7 @@ static void probe_peers(struct node *n)
 void daemon_sweep(struct node *n)
 {
 	node_set_clock(n);
-	FLOW_TABLES_FOR_EACH(&n->tables, table) {
+	FLOW_TABLES_FOR_EACH (&n->tables, table) {
 		n->env.ipv6 = table.ipv6;
 		for (uint32_t i = 0; i <= *table.mask; i++)
 			lb_sweep_bucket(&n->env, NULL, i);
@@ -108,7 +104,8 @@ void daemon_census(struct node *n)
 	for (uint32_t i = 0; i < n->env.spilled_count; i++)
 		census_add_flow(census, n->env.spilled[i].key.flow, n->env.spilled[i].value, NULL);
 	for (uint32_t i = 0; i < n->env.spilled6_count; i++)
-		census_add_flow(census, n->env.spilled6[i].key.flow, n->env.spilled6[i].flow.value, &n->env.spilled6[i].flow.client);
+		census_add_flow(census, n->env.spilled6[i].key.flow, n->env.spilled6[i].flow.value,
+				&n->env.spilled6[i].flow.client);
 	census_end(census);
 }
 

@@ -14,15 +14,9 @@ static const char *const limit_names[LIMITS] = {
 const char *fault_name(enum fault fault)
 {
 	static const char *const names[FAULTS] = {
-	    [FAULT_RESET] = "reset",
-	    [FAULT_STALLED] = "stalled",
-	    [FAULT_NOT_RESET] = "not reset",
-	    [FAULT_NOT_OPENED] = "not opened",
-	    [FAULT_CROSSED] = "crossed",
-	    [FAULT_UDP_SILENT] = "UDP unanswered",
-	    [FAULT_CORRUPT] = "corrupt",
-	    [FAULT_LOOP] = "loops",
-	    [FAULT_UNBOUNDED] = "unbounded floods",
+	    [FAULT_RESET] = "reset",           [FAULT_STALLED] = "stalled", [FAULT_NOT_RESET] = "not reset",
+	    [FAULT_NOT_OPENED] = "not opened", [FAULT_CROSSED] = "crossed", [FAULT_UDP_SILENT] = "UDP unanswered",
+	    [FAULT_CORRUPT] = "corrupt",       [FAULT_LOOP] = "loops",      [FAULT_UNBOUNDED] = "unbounded floods",
 	    [FAULT_LEAK] = "leaked flows",
 	};
 
@@ -68,14 +62,13 @@ static double ratio(uint64_t part, uint64_t whole)
 
 void figures_print(const struct figures *f, const char *name)
 {
-	printf("%-14s %" PRIu64 " changes: lost %" PRIu64 " of %" PRIu64
-	       "; extra hops %.2f, worst %" PRIu64 "; %.2f %% of packets waited; UDP: %" PRIu64
-	       " moves in %" PRIu64 " flows; %.2f hops a stray",
-	       name, f->changes, f->faults[FAULT_RESET] + f->faults[FAULT_STALLED], f->opened,
-	       ratio(f->extra_hops, f->arrived), f->extra_hops_worst,
-	       100 * ratio(f->segments - f->arrived, f->segments), f->udp_moved, f->udp_flows,
+	printf("%-14s %" PRIu64 " changes: lost %" PRIu64 " of %" PRIu64 "; extra hops %.2f, worst %" PRIu64
+	       "; %.2f %% of packets waited; UDP: %" PRIu64 " moves in %" PRIu64 " flows; %.2f hops a stray",
+	       name, f->changes, f->faults[FAULT_RESET] + f->faults[FAULT_STALLED], f->opened, ratio(f->extra_hops, f->arrived),
+	       f->extra_hops_worst, 100 * ratio(f->segments - f->arrived, f->segments), f->udp_moved, f->udp_flows,
 	       ratio(f->stray_hops, f->strays));
-	printf("; IPv6: %" PRIu64 " opened, %" PRIu64 " translated, %" PRIu64 " beside a twin", f->opened6, f->translated, f->twins);
+	printf("; IPv6: %" PRIu64 " opened, %" PRIu64 " translated, %" PRIu64 " beside a twin", f->opened6, f->translated,
+	       f->twins);
 	for (int i = 0; i < LIMITS; i++)
 		if (f->limits[i])
 			printf("; (%s %" PRIu64 ")", limit_names[i], f->limits[i]);

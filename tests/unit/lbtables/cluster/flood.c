@@ -20,8 +20,7 @@ static void send_stray(struct cluster *c, uint32_t address, bool ipv6, uint8_t f
 {
 	struct tuple tuple = {.saddr = address, .ipv6 = ipv6};
 	const uint64_t numbers = cluster_random(c);
-	const struct segment stray = {
-	    .seq = (uint32_t)numbers, .ack = (uint32_t)(numbers >> 32), .flags = flags};
+	const struct segment stray = {.seq = (uint32_t)numbers, .ack = (uint32_t)(numbers >> 32), .flags = flags};
 
 	tuple.daddr = cluster_pick_frontend(c);
 	tuple.sport = (uint16_t)(1024 + cluster_below(c, 30000));

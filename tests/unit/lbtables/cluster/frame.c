@@ -27,10 +27,8 @@ static struct frame *frame_new(struct label label, struct tuple tuple, struct pa
 
 struct frame *frame_tcp(struct label label, struct tuple tuple, const struct segment *segment)
 {
-	const struct packet_spec spec = {.payload = segment->length,
-					 .tcp_flags = segment->flags,
-					 .fragment = FRAG_DF,
-					 .no_check = true};
+	const struct packet_spec spec = {
+	    .payload = segment->length, .tcp_flags = segment->flags, .fragment = FRAG_DF, .no_check = true};
 	struct frame *f = frame_new(label, tuple, spec);
 	uint8_t *ip = packet_at(&f->packet, ETHERNET), *tcp = ip + upper_layer(ip).at;
 

@@ -45,8 +45,7 @@ static uint32_t known_from(const struct cluster *c, uint32_t from, const struct 
 static bool is_known(const struct cluster *c, const struct node *n, const struct node *except)
 {
 	for (uint32_t i = 0; i < NODES_MAX; i++)
-		if (c->nodes[i].alive && &c->nodes[i] != except &&
-		    !(known_from(c, i, except) >> (n - c->nodes) & 1))
+		if (c->nodes[i].alive && &c->nodes[i] != except && !(known_from(c, i, except) >> (n - c->nodes) & 1))
 			return false;
 	return true;
 }
@@ -87,8 +86,7 @@ static bool start_task(struct cluster *c)
 	struct node *n = c->scenario->churn ? pick_new_node(c) : pick_node(c);
 	struct task *t = NULL;
 
-	if (s->backend_count >= c->replicas_max[service] || !is_known(c, n, NULL) ||
-	    c->draft.nodes[n - c->nodes].down)
+	if (s->backend_count >= c->replicas_max[service] || !is_known(c, n, NULL) || c->draft.nodes[n - c->nodes].down)
 		return false;
 	for (uint32_t i = 0; i < TASKS_MAX && (!t || t->serial); i++)
 		t = &c->tasks[++c->last_task % TASKS_MAX];
@@ -96,8 +94,7 @@ static bool start_task(struct cluster *c)
 		return false;
 	*t = (struct task){.serial = c->last_task, .service = service, .node = n, .alive = true};
 	t->stack = (enum task_stack)cluster_below(c, TASK_STACKS);
-	s->backends[s->backend_count++] =
-	    (struct view_backend){.task = t->serial, .vtep = n->self.vtep, .weight = 1};
+	s->backends[s->backend_count++] = (struct view_backend){.task = t->serial, .vtep = n->self.vtep, .weight = 1};
 	cluster_log(c, "task %u starts on node %u", t->serial, NODE_NUMBER(n->self.vtep));
 	tell_node(n);
 	return true;
@@ -156,8 +153,7 @@ static void unlist_ended(struct cluster *c, uint32_t vtep)
 			const struct view_backend *b = &s->backends[i];
 			const struct task *t = task_find(c, b->task);
 
-			if ((t && t->alive) ||
-			    (vtep ? b->vtep != vtep : !cluster_find_node(c, b->vtep)))
+			if ((t && t->alive) || (vtep ? b->vtep != vtep : !cluster_find_node(c, b->vtep)))
 				s->backends[kept++] = *b;
 		}
 		s->backend_count = kept;
@@ -193,10 +189,10 @@ static struct node *list_node(struct cluster *c)
 
 	for (uint32_t i = 0; i < NODES_MAX; i++)
 		if (!c->draft.nodes[i].vtep) {
-			c->draft.nodes[i] = (struct view_node){
-			    .vtep = NODE_VTEP(number),
-			    .address = number % 2 ? NODE_VTEP(number) : IP4(172, 16, 0, 0) + number,
-			    .mtu = narrow ? NARROW_MTU : INNER_MTU};
+			c->draft.nodes[i] =
+			    (struct view_node){.vtep = NODE_VTEP(number),
+					       .address = number % 2 ? NODE_VTEP(number) : IP4(172, 16, 0, 0) + number,
+					       .mtu = narrow ? NARROW_MTU : INNER_MTU};
 			return &c->nodes[i];
 		}
 	return NULL;
@@ -206,8 +202,7 @@ static bool all_hear_each_other(const struct cluster *c)
 {
 	for (const struct node *n = c->nodes; n < c->nodes + NODES_MAX; n++)
 		for (uint32_t i = 0; n->alive && i < NODES_MAX; i++)
-			if (c->nodes[i].alive &&
-			    (n->probes[i].vtep != c->nodes[i].self.vtep || n->probes[i].missed))
+			if (c->nodes[i].alive && (n->probes[i].vtep != c->nodes[i].self.vtep || n->probes[i].missed))
 				return false;
 	return true;
 }
@@ -222,8 +217,7 @@ static bool toggle_down(struct cluster *c)
 	    (!listed->down && (!cluster_one_in(c, 8) || !all_hear_each_other(c))))
 		return false;
 	listed->down = !listed->down;
-	cluster_log(c, "living node %u is marked %s", NODE_NUMBER(listed->vtep),
-		    listed->down ? "down" : "up");
+	cluster_log(c, "living node %u is marked %s", NODE_NUMBER(listed->vtep), listed->down ? "down" : "up");
 	for (struct view_service *s = c->draft.services; s < c->draft.services + SERVICES; s++)
 		for (uint32_t b = 0; b < s->backend_count; b++)
 			if (s->backends[b].vtep == listed->vtep)
@@ -249,8 +243,7 @@ static void move_floating(struct cluster *c)
 
 	c->floating = pick_node(c);
 	c->draft.floating_vtep = c->floating->self.vtep;
-	cluster_log(c, "the floating address moves to node %u",
-		    NODE_NUMBER(c->floating->self.vtep));
+	cluster_log(c, "the floating address moves to node %u", NODE_NUMBER(c->floating->self.vtep));
 	tell_node(c->floating);
 	if (before)
 		tell_node(before);
@@ -303,8 +296,7 @@ static bool report_death(struct cluster *c)
 	const uint32_t i = cluster_below(c, NODES_MAX);
 	struct view_node *listed = &c->draft.nodes[i];
 
-	if (!listed->vtep || c->nodes[i].alive ||
-	    (c->scenario->deaths_unmarked && !cluster_one_in(c, 16)))
+	if (!listed->vtep || c->nodes[i].alive || (c->scenario->deaths_unmarked && !cluster_one_in(c, 16)))
 		return false;
 	if (!listed->down) {
 		mark_dead(c, listed);
@@ -451,9 +443,7 @@ void history_spread(struct cluster *c)
 		if (!n->alive || n->frozen || !lag)
 			continue;
 		if (lag > LAG_MAX || cluster_one_in(c, (n - c->nodes) % 3 ? 2 : 8))
-			apply_view(c, n,
-				   c->draft.version -
-				       cluster_below(c, lag < LAG_MAX ? lag : LAG_MAX));
+			apply_view(c, n, c->draft.version - cluster_below(c, lag < LAG_MAX ? lag : LAG_MAX));
 	}
 }
 

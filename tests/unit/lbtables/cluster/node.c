@@ -43,8 +43,7 @@ static void open_writer(struct node *n)
 static void write_config(struct node *n)
 {
 	struct lb_config config = {
-	    .addrs_be = {be32(n->self.vtep), be32(n->self.address), be32(VIRTUAL_IP(0)),
-			 be32(VIRTUAL_IP(1))},
+	    .addrs_be = {be32(n->self.vtep), be32(n->self.address), be32(VIRTUAL_IP(0)), be32(VIRTUAL_IP(1))},
 	    .vtep_be = be32(n->self.vtep),
 	    .vni_be = be32((uint32_t)VNI << 8),
 	    .vxlan_port_be = lb_swap16(VXLAN_PORT),
@@ -68,9 +67,9 @@ static void add_vias6(struct node *n, struct lb_via *vias, uint32_t count)
 	struct tables_address6 addresses[VIAS_MAX] = {0};
 
 	for (uint32_t i = 0; i < count; i++)
-		addresses[i] = (struct tables_address6){
-		    address6_of_host(be32(vias[i].addr_be)),
-		    vias[i].vtep_be == be32(n->self.vtep) ? LB_ADDRESS6_OWN | LB_ADDRESS6_NODE : LB_ADDRESS6_NODE};
+		addresses[i] = (struct tables_address6){address6_of_host(be32(vias[i].addr_be)),
+							vias[i].vtep_be == be32(n->self.vtep) ? LB_ADDRESS6_OWN | LB_ADDRESS6_NODE
+											      : LB_ADDRESS6_NODE};
 	MUST(tables_set_addresses6(n->writer, addresses, count));
 	for (uint32_t i = 0; i < count; i++)
 		vias[count + i] = (struct lb_via){tables_handle(n->writer, &addresses[i].address), vias[i].vtep_be};
@@ -81,8 +80,7 @@ static void write_vias(struct node *n)
 	struct lb_via vias[2 * VIAS_MAX];
 	uint32_t count = 0;
 
-	for (const struct view_node *peer = n->view.nodes; peer < n->view.nodes + NODES_MAX;
-	     peer++) {
+	for (const struct view_node *peer = n->view.nodes; peer < n->view.nodes + NODES_MAX; peer++) {
 		const uint32_t vtep_be = be32(peer->vtep);
 
 		if (!peer->vtep)
@@ -92,8 +90,7 @@ static void write_vias(struct node *n)
 			vias[count++] = (struct lb_via){be32(peer->address), vtep_be};
 		for (uint32_t i = 0; i < VIRTUAL_IPS; i++)
 			vias[count++] = (struct lb_via){be32(VIRTUAL_IP(i)), vtep_be};
-		if (peer->vtep == n->self.vtep ? n->cluster->floating == n
-					       : peer->vtep == n->view.floating_vtep)
+		if (peer->vtep == n->self.vtep ? n->cluster->floating == n : peer->vtep == n->view.floating_vtep)
 			vias[count++] = (struct lb_via){be32(FLOATING_IP), vtep_be};
 	}
 	add_vias6(n, vias, count);
@@ -103,14 +100,12 @@ static void write_vias(struct node *n)
 static void write_paths(struct node *n)
 {
 	n->env.path_count = 0;
-	for (const struct view_node *peer = n->view.nodes; peer < n->view.nodes + NODES_MAX;
-	     peer++) {
+	for (const struct view_node *peer = n->view.nodes; peer < n->view.nodes + NODES_MAX; peer++) {
 		const uint16_t mtu = peer->mtu < n->self.mtu ? peer->mtu : n->self.mtu;
 
 		if (!peer->vtep || peer->vtep == n->self.vtep)
 			continue;
-		MUST(tables_set_next_hop(n->writer, be32(peer->vtep), packet_mac_router,
-					 packet_mac_node));
+		MUST(tables_set_next_hop(n->writer, be32(peer->vtep), packet_mac_router, packet_mac_node));
 		tables_set_mtu(n->writer, be32(peer->vtep), mtu < INNER_MTU ? mtu : UINT16_MAX);
 		if (mtu < INNER_MTU)
 			n->paths[n->env.path_count++] = (struct lb_path){be32(peer->vtep), mtu};
@@ -180,14 +175,13 @@ static void write_service(struct node *n, uint32_t index)
 					 .balancing = own.balancing};
 	bool drains_early = false;
 
-	for (const struct published_port *p = published_ports;
-	     p < published_ports + PUBLISHED_PORTS; p++) {
+	for (const struct published_port *p = published_ports; p < published_ports + PUBLISHED_PORTS; p++) {
 		if (p->service != index)
 			continue;
-		ports[service.port_count++] =
-		    (struct tables_port){.index = lb_port_index(lb_swap16(p->port), p->udp), .target_port_be = lb_swap16(p->target)};
-		ports[service.port_count++] =
-		    (struct tables_port){.index = lb_port_index6(lb_swap16(p->port), p->udp), .target_port_be = lb_swap16(p->target)};
+		ports[service.port_count++] = (struct tables_port){.index = lb_port_index(lb_swap16(p->port), p->udp),
+								   .target_port_be = lb_swap16(p->target)};
+		ports[service.port_count++] = (struct tables_port){.index = lb_port_index6(lb_swap16(p->port), p->udp),
+								   .target_port_be = lb_swap16(p->target)};
 	}
 	for (uint32_t i = 0; i < own.backend_count; i++)
 		drains_early |= correct_backend(n, &own.backends[i], &backends[i]);
@@ -292,8 +286,7 @@ void node_set_clock(struct node *n)
 
 static struct lb_host_frame host_frame(struct packet *p)
 {
-	return (struct lb_host_frame){
-	    .bytes = p->bytes, .head = p->head, .length = p->length, .size = sizeof(p->bytes)};
+	return (struct lb_host_frame){.bytes = p->bytes, .head = p->head, .length = p->length, .size = sizeof(p->bytes)};
 }
 
 /* The fast paths, in the order of bpf/uplink.h. False: they leave the frame to lb_uplink. */

@@ -142,8 +142,8 @@ static void twos_compares_two_drawn_tasks(void **state)
 
 static void connections_spread_evenly_over_nodes(void **state)
 {
-	static const char *const schedulers[] = {"",              "scheduler=rr",  "scheduler=lc",  "scheduler=sed",
-						 "scheduler=nq", "scheduler=wrr", "scheduler=twos"};
+	static const char *const schedulers[] = {
+	    "", "scheduler=rr", "scheduler=lc", "scheduler=sed", "scheduler=nq", "scheduler=wrr", "scheduler=twos"};
 
 	(void)state;
 	for (uint32_t nodes = 2; nodes <= TASKS; nodes += nodes < 4 ? 1 : 2)
@@ -157,8 +157,8 @@ static void connections_spread_evenly_over_nodes(void **state)
 				syn_hops += connections[i].syn_hops;
 				hops += bench_talk(c, &connections[i]);
 			}
-			print_message("%u nodes, %-14s spread %2u, extra hops: SYN %.2f, later %.2f\n", nodes,
-				      schedulers[s], spread(counts), (double)syn_hops / OPEN, (double)hops / OPEN);
+			print_message("%u nodes, %-14s spread %2u, extra hops: SYN %.2f, later %.2f\n", nodes, schedulers[s],
+				      spread(counts), (double)syn_hops / OPEN, (double)hops / OPEN);
 			assert_in_range(spread(counts), 0, s ? 10 : OPEN);
 			assert_in_range(syn_hops, 0, s ? 2 * OPEN : 0);
 			assert_in_range(hops, 0, s ? OPEN / 2 : 0);
@@ -179,8 +179,7 @@ static void weights_hold_within_two_percent(void **state)
 
 			open_many(start(nodes, schedulers[s], unequal), EACH * UNEQUAL_SUM, counts);
 			for (uint32_t task = 1; task <= TASKS; task++)
-				assert_in_range(counts[task] * 100, unequal[task - 1] * EACH * 98,
-						unequal[task - 1] * EACH * 102);
+				assert_in_range(counts[task] * 100, unequal[task - 1] * EACH * 98, unequal[task - 1] * EACH * 102);
 		}
 }
 
@@ -284,8 +283,7 @@ static void fo_uses_the_heaviest_task_alone(void **state)
 
 static void a_repeated_syn_reaches_the_same_task(void **state)
 {
-	static const char *const options[] = {"scheduler=rr", "scheduler=lc", "scheduler=twos",
-					      "scheduler=lc affinity=1m"};
+	static const char *const options[] = {"scheduler=rr", "scheduler=lc", "scheduler=twos", "scheduler=lc affinity=1m"};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
@@ -322,8 +320,8 @@ static void a_client_with_one_port_is_balanced(void **state)
 
 static void a_change_of_options_needs_no_walk(void **state)
 {
-	static const char *const options[] = {"", "scheduler=sh", "scheduler=lc", "scheduler=fo", "affinity=1m,/28",
-					      "scheduler=rr affinity=1m"};
+	static const char *const options[] = {
+	    "", "scheduler=sh", "scheduler=lc", "scheduler=fo", "affinity=1m,/28", "scheduler=rr affinity=1m"};
 	enum { COUNT = sizeof(options) / sizeof(*options) };
 
 	(void)state;

@@ -21,8 +21,7 @@ struct task *task_find(struct cluster *c, uint32_t serial)
 struct socket *task_find_socket(struct task *t, struct tuple from_task)
 {
 	for (uint32_t i = 0; i < t->socket_count; i++)
-		if (tuple_equal(t->sockets[i].tuple, from_task) &&
-		    t->sockets[i].tcp.state != TCP_CLOSED)
+		if (tuple_equal(t->sockets[i].tuple, from_task) && t->sockets[i].tcp.state != TCP_CLOSED)
 			return &t->sockets[i];
 	return NULL;
 }
@@ -70,10 +69,8 @@ static void listener_receive(struct cluster *c, struct task *t, const struct fra
 	} else if (in.flags == TCP_SYN) {
 		struct socket *s = add_socket(t);
 
-		*s = (struct socket){.tuple = back,
-				     .dialed = c->clients[f->label.client].tuple,
-				     .label = f->label,
-				     .heard_at = c->now};
+		*s = (struct socket){
+		    .tuple = back, .dialed = c->clients[f->label.client].tuple, .label = f->label, .heard_at = c->now};
 		tcp_accept(&s->tcp, &in, (uint32_t)cluster_random(c), mss_for(INNER_MTU, back.ipv6));
 		check_new_socket(c, t, s);
 		task_send(c, t, s, tcp_output(&s->tcp));
@@ -86,8 +83,7 @@ static void listener_receive(struct cluster *c, struct task *t, const struct fra
 static void note_eviction(const struct cluster *c, struct socket *s)
 {
 	if (c->scenario->flow_buckets == BUCKETS_TINY &&
-	    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset ||
-	     (s->tcp.fin_sent && s->tcp.fin_received)))
+	    (s->tcp.state == TCP_SYN_RECEIVED || s->ignored_reset || (s->tcp.fin_sent && s->tcp.fin_received)))
 		s->forgotten = true;
 }
 
@@ -107,8 +103,7 @@ static void receive_tcp(struct cluster *c, struct task *t, const struct frame *f
 		listener_receive(c, t, f);
 		return;
 	}
-	if ((in.flags == TCP_SYN || s->tcp.state == TCP_SYN_RECEIVED) &&
-	    s->label.serial != f->label.serial)
+	if ((in.flags == TCP_SYN || s->tcp.state == TCP_SYN_RECEIVED) && s->label.serial != f->label.serial)
 		note_eviction(c, s);
 	check_arrival_at_socket(c, t, s, f);
 	before = s->tcp.state;

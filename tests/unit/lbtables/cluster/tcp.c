@@ -100,8 +100,7 @@ static enum tcp_result refuse(const struct segment *in, struct segment *out)
 }
 
 /* Linux limits the rate of these ACKs (tcp_invalid_ratelimit), except in answer to data. */
-static enum tcp_result challenge(struct tcp *t, const struct segment *in, uint32_t now,
-				 struct segment *out)
+static enum tcp_result challenge(struct tcp *t, const struct segment *in, uint32_t now, struct segment *out)
 {
 	if (!in->length && !(in->flags & TCP_FIN)) {
 		if (t->challenged_at == now)
@@ -156,11 +155,9 @@ static enum tcp_result input_valid(struct tcp *t, const struct segment *in, stru
 	return end_of(in) != in->seq ? TCP_ANSWER : TCP_SILENT;
 }
 
-enum tcp_result tcp_input(struct tcp *t, const struct segment *in, uint32_t now,
-			  struct segment *out)
+enum tcp_result tcp_input(struct tcp *t, const struct segment *in, uint32_t now, struct segment *out)
 {
-	const bool in_window =
-	    !after(t->rcv_nxt, end_of(in)) && !after(in->seq, t->rcv_nxt + TCP_WINDOW);
+	const bool in_window = !after(t->rcv_nxt, end_of(in)) && !after(in->seq, t->rcv_nxt + TCP_WINDOW);
 
 	if (t->state == TCP_CLOSED)
 		return refuse(in, out);

@@ -49,8 +49,7 @@ struct segment tcp_abort(struct tcp *t);
 
 /* The oldest unacknowledged segment, or else a bare ACK. */
 struct segment tcp_output(const struct tcp *t);
-enum tcp_result tcp_input(struct tcp *t, const struct segment *in, uint32_t now,
-			  struct segment *out);
+enum tcp_result tcp_input(struct tcp *t, const struct segment *in, uint32_t now, struct segment *out);
 /* The answer of a kernel that has no socket for the segment. False: none. */
 bool tcp_refuse(const struct segment *in, struct segment *out);
 

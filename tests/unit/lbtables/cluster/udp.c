@@ -20,15 +20,13 @@ static void begin_flow(struct cluster *c, struct udp_flow *flow)
 	for (uint32_t i = 0; i < UDP_FLOWS; i++)
 		if (tuple_equal(c->udp_flows[i].tuple, tuple))
 			return;
-	*flow = (struct udp_flow){.tuple = tuple,
-				  .label = {++c->last_serial, (uint16_t)index, tuple.sport},
-				  .service = port->service};
+	*flow =
+	    (struct udp_flow){.tuple = tuple, .label = {++c->last_serial, (uint16_t)index, tuple.sport}, .service = port->service};
 	c->figures->udp_flows++;
 }
 
 /* From a task, or from the client if that is NULL. */
-static void send_datagram(struct cluster *c, struct task *t, struct label label, struct tuple tuple,
-			  bool in_fragments)
+static void send_datagram(struct cluster *c, struct task *t, struct label label, struct tuple tuple, bool in_fragments)
 {
 	struct frame *frames[2] = {frame_udp(label, tuple, in_fragments ? LONG_DATAGRAM : SHORT_DATAGRAM)};
 
@@ -58,8 +56,7 @@ void udp_act(struct cluster *c)
 }
 
 /* True when f completes a datagram, whose addresses and ports are then in r->tuple. */
-static bool reassemble(struct cluster *c, struct reassembly *r, uint32_t receiver,
-		       const struct frame *f)
+static bool reassemble(struct cluster *c, struct reassembly *r, uint32_t receiver, const struct frame *f)
 {
 	const uint8_t *ip = frame_ip(f);
 	const struct tuple tuple = tuple_of(ip);
@@ -90,8 +87,7 @@ void udp_task_receive(struct cluster *c, struct task *t, const struct frame *f)
 	struct udp_flow *flow = flow_of(c, f);
 
 	if (flow && reassemble(c, &flow->request, t->serial, f))
-		send_datagram(c, t, f->label, tuple_reverse(flow->request.tuple),
-			      flow->request.bytes > FRAGMENT);
+		send_datagram(c, t, f->label, tuple_reverse(flow->request.tuple), flow->request.bytes > FRAGMENT);
 }
 
 void udp_client_receive(struct cluster *c, const struct frame *f)

@@ -49,8 +49,7 @@ static void name_backends(const struct view_service *s, struct ring_backend *nam
 }
 
 /* The owners of previous as indexes into the backends of s. */
-static void inherit_owners(const struct view_service *s, const struct view_service *previous,
-			   uint16_t *owners)
+static void inherit_owners(const struct view_service *s, const struct view_service *previous, uint16_t *owners)
 {
 	uint16_t index[BACKENDS_MAX];
 
@@ -80,8 +79,7 @@ void view_plan_ring(struct view_service *s, const struct view_service *previous)
 			s->ring_size = old_size;
 		if (s->ring_size > VIEW_RING_MAX)
 			abort();
-		moved = ring_build(names, s->backend_count, s->ring_size,
-				   old_size ? inherited : NULL, old_size, s->owners);
+		moved = ring_build(names, s->backend_count, s->ring_size, old_size ? inherited : NULL, old_size, s->owners);
 	}
 	if (moved < 0)
 		abort();

@@ -35,8 +35,8 @@ struct node *wire_entry_node(struct cluster *c, struct tuple tuple)
 			return n;
 		if (!is_virtual || !n->is_entry)
 			continue;
-		score = cluster_mix(c->wire.ecmp_key + ((uint64_t)tuple.saddr << 32) + tuple.daddr +
-				    ((uint64_t)n->self.vtep << 16));
+		score =
+		    cluster_mix(c->wire.ecmp_key + ((uint64_t)tuple.saddr << 32) + tuple.daddr + ((uint64_t)n->self.vtep << 16));
 		if (score >= best_score) {
 			best = n;
 			best_score = score;
@@ -47,8 +47,7 @@ struct node *wire_entry_node(struct cluster *c, struct tuple tuple)
 
 bool wire_has_frontend(struct cluster *c, uint32_t address)
 {
-	return address - VIRTUAL_IP(0) < VIRTUAL_IPS ||
-	       wire_entry_node(c, (struct tuple){.daddr = address});
+	return address - VIRTUAL_IP(0) < VIRTUAL_IPS || wire_entry_node(c, (struct tuple){.daddr = address});
 }
 
 static bool is_lost(struct cluster *c, const struct frame *f)
@@ -94,8 +93,7 @@ static void to_client(struct cluster *c, const struct frame *f)
 		clients_receive(c, f);
 }
 
-static void to_task(struct cluster *c, const struct node *n, uint32_t ifindex,
-		    const struct frame *f)
+static void to_task(struct cluster *c, const struct node *n, uint32_t ifindex, const struct frame *f)
 {
 	struct task *t = task_find(c, ifindex);
 
@@ -145,15 +143,13 @@ static void to_node_kernel(struct cluster *c, const struct node *n, const struct
 	free(reset);
 }
 
-static void trace_verdict(struct cluster *c, const struct node *n, const struct frame *f,
-			  const struct lb_verdict *v)
+static void trace_verdict(struct cluster *c, const struct node *n, const struct frame *f, const struct lb_verdict *v)
 {
 #define REASON_NAME(name, text, help) text,
 	static const char *const reasons[] = {LB_REASONS(REASON_NAME)};
 #undef REASON_NAME
 
-	cluster_trace(c, f->label, "  node %u (view %u): %s", NODE_NUMBER(n->self.vtep),
-		      n->view.version, reasons[v->reason]);
+	cluster_trace(c, f->label, "  node %u (view %u): %s", NODE_NUMBER(n->self.vtep), n->view.version, reasons[v->reason]);
 }
 
 /* These two return true if the frame is back in the queue. */
@@ -167,8 +163,7 @@ static bool hop_from_uplink(struct cluster *c, struct node *n, struct frame *f)
 	case LB_REENCAP:
 		f->extra_hops += v.reason != LB_REASON_ENTRY_REMOTE;
 		c->figures->stray_hops += !f->label.serial;
-		cluster_trace(c, f->label, "    step %x, asked %x, word %x", v.search.step,
-			      v.search.asked, v.search.word);
+		cluster_trace(c, f->label, "    step %x, asked %x, word %x", v.search.step, v.search.asked, v.search.word);
 		return to_tunnel(c, n, f);
 	case LB_DELIVER:
 	case LB_DELIVER_TRANSLATED:

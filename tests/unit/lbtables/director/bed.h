@@ -12,12 +12,12 @@
 #include "lbtables/lb_host.h"
 #include "tests/unit/lbtables/packets.h"
 
-#define BED_NODE      IP4(192, 0, 2, 10)
-#define BED_VIP       IP4(198, 51, 100, 80)
-#define BED_ROUTER    IP4(192, 0, 2, 1)
-#define BED_CLIENT(n) (IP4(203, 0, 0, 1) + (n))
-#define BED_SERVER(n) (IP4(10, 0, 0, 0) + (n))
-#define BED_SECOND    1000000000ULL
+#define BED_NODE             IP4(192, 0, 2, 10)
+#define BED_VIP              IP4(198, 51, 100, 80)
+#define BED_ROUTER           IP4(192, 0, 2, 1)
+#define BED_CLIENT(n)        (IP4(203, 0, 0, 1) + (n))
+#define BED_SERVER(n)        (IP4(10, 0, 0, 0) + (n))
+#define BED_SECOND           1000000000ULL
 #define BED_CHECK(condition) ((condition) ? (void)0 : bed_fail(__FILE__, __LINE__, #condition))
 
 enum { BED_PORT = 8000, BED_TARGET = 80, BED_MTU = 1500, BED_RINGS = 48 };

@@ -50,8 +50,10 @@ static void route(void *bed, uint32_t id)
 void families_set(struct bed *b, const struct director_service *service)
 {
 	const uint16_t port_be = htons((uint16_t)service->name), target_be = htons(BED_TARGET);
-	const struct tables_port ports[] = {{lb_port_index(port_be, false), target_be, 0}, {lb_port_index(port_be, true), target_be, 0},
-					    {lb_port_index6(port_be, false), target_be, 0}, {lb_port_index6(port_be, true), target_be, 0}};
+	const struct tables_port ports[] = {{lb_port_index(port_be, false), target_be, 0},
+					    {lb_port_index(port_be, true), target_be, 0},
+					    {lb_port_index6(port_be, false), target_be, 0},
+					    {lb_port_index6(port_be, true), target_be, 0}};
 	const int pool = director_set_service(&b->tables.director, service, route, b);
 	const struct tables_service published = {
 	    .name = (uint32_t)service->name,
@@ -66,7 +68,8 @@ void families_set(struct bed *b, const struct director_service *service)
 
 void families_build(struct packet *p, struct ends e, uint8_t flags, uint16_t payload)
 {
-	struct packet_spec s = bed_spec((struct tuple){get32(e.from.s6_addr + 12), get32(e.to.s6_addr + 12), e.sport, e.dport}, flags);
+	struct packet_spec s =
+	    bed_spec((struct tuple){get32(e.from.s6_addr + 12), get32(e.to.s6_addr + 12), e.sport, e.dport}, flags);
 
 	s.payload = payload;
 	s.tos = 0x2a;
@@ -167,7 +170,8 @@ static uint32_t tunnel_length(const struct history *h, const struct flow *f)
 {
 	if (f->forward < LB_FORWARD_IPIP)
 		return 0;
-	return (lb_server_is_ipv6(&h->bed->tables.director.servers[f->server_id]) ? 40U : 20U) + (f->forward == LB_FORWARD_GUE ? 12 : 0);
+	return (lb_server_is_ipv6(&h->bed->tables.director.servers[f->server_id]) ? 40U : 20U) +
+	       (f->forward == LB_FORWARD_GUE ? 12 : 0);
 }
 
 static uint8_t class_of(const uint8_t *ip)
@@ -194,7 +198,8 @@ static uint8_t *unwrap(const struct history *h, const struct flow *f, struct pac
 	BED_CHECK(!request || f->forward == LB_FORWARD_LOCAL || get32(packet_at(p, 2)) == ntohl(server->addr_be));
 	if (inner == outer)
 		return inner;
-	BED_CHECK(is_same(e.to, director_server_address(server)) && is_same(e.from, ip_is_6(outer) ? BED_NODE6 : bed_mapped(BED_NODE)));
+	BED_CHECK(is_same(e.to, director_server_address(server)) &&
+		  is_same(e.from, ip_is_6(outer) ? BED_NODE6 : bed_mapped(BED_NODE)));
 	BED_CHECK(class_of(outer) == class_of(inner) && u.proto == (f->forward == LB_FORWARD_GUE ? PROTO_UDP : proto));
 	if (f->forward == LB_FORWARD_GUE)
 		BED_CHECK(get16(outer + u.at + 2) == DIRECTOR_GUE_PORT && get16(outer + u.at + 4) == u.length &&
@@ -314,7 +319,8 @@ static void build_too_big(struct packet *p, const struct packet *about, uint16_t
 	const uint8_t *ip = about->bytes + about->head + 14;
 
 	if (ip_is_6(ip))
-		packet6_error(p, &(struct error6){IP6(9, 0, 1), addresses_of(ip).from, ERROR6_TOO_BIG, .word = mtu, .quoted = 200}, about);
+		packet6_error(p, &(struct error6){IP6(9, 0, 1), addresses_of(ip).from, ERROR6_TOO_BIG, .word = mtu, .quoted = 200},
+			      about);
 	else
 		packet_icmp(p, BED_ROUTER, get32(ip + 12), 3, 4, mtu, about, 200);
 }
@@ -385,7 +391,8 @@ static void end_flow(struct history *h, struct flow *f)
 		server->state = LB_SERVER_DOWN;
 		families_build(&p, f->client, TCP_ACK, 10);
 		BED_CHECK(families_send(h->bed, &p, false).action == LB_DIRECT_RESET);
-		BED_CHECK(ends_equal(families_ends(packet_at(&p, 14)), ends_reverse(f->client)) && upper_check_valid(packet_at(&p, 14)));
+		BED_CHECK(ends_equal(families_ends(packet_at(&p, 14)), ends_reverse(f->client)) &&
+			  upper_check_valid(packet_at(&p, 14)));
 		server->state = LB_SERVER_ACTIVE;
 	}
 	f->server_id = 0;
@@ -428,16 +435,16 @@ static void set_services(struct history *h)
 		const struct director_server servers[] = {families_server(1, forward),
 							  is_dual(i) ? bed_server(2, forward, 1) : families_server(2, forward)};
 
-		families_set(h->bed, &(struct director_service){
-					 .name = BED_PORT + i,
-					 .servers = servers,
-					 .server_count = 2,
-					 .sources6 = sources,
-					 .source6_count = i ? 0 : 2,
-					 .ring_size = 61,
-					 .balancing = {.scheduler = (uint8_t)bed_below(&h->seed, BALANCING_FO),
-						       .affinity_s = i == FAMILIES_SERVICES - 1 ? 600 : 0,
-						       .affinity_prefix = 32}});
+		families_set(h->bed,
+			     &(struct director_service){.name = BED_PORT + i,
+							.servers = servers,
+							.server_count = 2,
+							.sources6 = sources,
+							.source6_count = i ? 0 : 2,
+							.ring_size = 61,
+							.balancing = {.scheduler = (uint8_t)bed_below(&h->seed, BALANCING_FO),
+								      .affinity_s = i == FAMILIES_SERVICES - 1 ? 600 : 0,
+								      .affinity_prefix = 32}});
 	}
 }
 

@@ -199,8 +199,9 @@ static void rest(struct history *h, struct slot *c)
 static void check_refusal(struct history *h, const struct slot *c, const struct outcome *o)
 {
 	if (o->action == LB_DIRECT_DROP) {
-		BED_CHECK(o->reason == LB_REASON_DROP_SOURCE_PORTS ? h->options.few_ports
-								   : o->reason == LB_REASON_DROP_SERVER_FLOWS && h->options.crowded);
+		BED_CHECK(o->reason == LB_REASON_DROP_SOURCE_PORTS
+			      ? h->options.few_ports
+			      : o->reason == LB_REASON_DROP_SERVER_FLOWS && h->options.crowded);
 		(*(o->reason == LB_REASON_DROP_SOURCE_PORTS ? &h->figures->no_port : &h->figures->no_room))++;
 		return;
 	}
@@ -344,7 +345,8 @@ static void adopt(struct history *h, const struct slot *c)
 static void shake_hands(struct history *h, struct slot *c)
 {
 	if (!below(h, 4)) { /* the SYN again */
-		if (state_of(c->service, &c->seen) <= (c->phase == ANSWERED || is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
+		if (state_of(c->service, &c->seen) <=
+		    (c->phase == ANSWERED || is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
 			client_sends(h, c, TCP_SYN);
 		} else {
 			c->lingers = true;

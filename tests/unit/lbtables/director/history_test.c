@@ -26,8 +26,8 @@ int main(void)
 	}
 	printf("%u closed, %u packets outlived, %u reset, %u bound, %u adopted, %u renumbered, %u returned, %u fragmented, "
 	       "%u errors; refused: %u for servers, %u for ports, %u for room\n",
-	       f.closed, f.outlived, f.reset, f.bound, f.adopted, f.renumbered, f.returned, f.fragmented, f.errors,
-	       f.no_server, f.no_port, f.no_room);
+	       f.closed, f.outlived, f.reset, f.bound, f.adopted, f.renumbered, f.returned, f.fragmented, f.errors, f.no_server,
+	       f.no_port, f.no_room);
 	BED_CHECK(f.closed && f.outlived && f.reset && f.bound && f.adopted && f.renumbered && f.returned);
 	BED_CHECK(f.fragmented && f.errors && f.no_server && f.no_port && f.no_room);
 	return 0;

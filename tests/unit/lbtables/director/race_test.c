@@ -116,7 +116,8 @@ static void reload(uint64_t *seed)
 	struct director_service service = {.name = BED_PORT, .servers = servers, .ring_size = 61};
 
 	for (uint32_t n = 0; n < SERVERS; n++) {
-		servers[service.server_count] = bed_server(n, n ? LB_FORWARD_FULLNAT : LB_FORWARD_GUE, (uint16_t)(1 + bed_below(seed, 3)));
+		servers[service.server_count] =
+		    bed_server(n, n ? LB_FORWARD_FULLNAT : LB_FORWARD_GUE, (uint16_t)(1 + bed_below(seed, 3)));
 		servers[service.server_count].state = bed_below(seed, 4) ? LB_SERVER_ACTIVE : LB_SERVER_FAILED;
 		service.server_count += bed_below(seed, 8) != 0;
 	}

@@ -33,7 +33,8 @@ static void a_refused_service_changes_nothing(void **state)
 	for (uint32_t n = 1; n <= LB_POOL_SERVERS_MAX + 1; n++)
 		servers[n] = bed_server(n + 1, LB_FORWARD_NAT, 5);
 	for (uint64_t name = BED_PORT; name <= BED_PORT + 1; name++) {
-		const struct director_service s = {.name = name, .servers = &servers[1], .server_count = 4, .sources_be = sources_be};
+		const struct director_service s = {
+		    .name = name, .servers = &servers[1], .server_count = 4, .sources_be = sources_be};
 		struct director_service bad = s;
 
 		bad.server_count = LB_POOL_SERVERS_MAX + 1;

@@ -34,7 +34,8 @@ static void send_frame(enum wire_end end, struct packet p)
 	const struct lb_verdict v = node6_decide(&node.env, end == OUTSIDE ? 0 : TASK_IFINDEX(0, 1U + end - TASK1), &p);
 
 	wire_silent();
-	out.waits = v.action == LB_PASS ? v.reason == LB_REASON_SEARCH_UNKNOWN && node6_reset(&node.env, &v, &p) : v.action != LB_DROP;
+	out.waits =
+	    v.action == LB_PASS ? v.reason == LB_REASON_SEARCH_UNKNOWN && node6_reset(&node.env, &v, &p) : v.action != LB_DROP;
 	out.packet = p;
 	if (v.action == LB_DELIVER || v.action == LB_DELIVER_TRANSLATED)
 		out.end = v.ifindex == TASK_IFINDEX(0, 1) ? TASK1 : TASK2;
@@ -111,7 +112,7 @@ static void test_syn_cookies(void **state)
 {
 	(void)state;
 	node.env.cookie = listener_answers;
-	FOR_BOTH_TASKS(service) {
+	FOR_BOTH_TASKS (service) {
 		const uint16_t mss = NODE_INNER_MTU - 60;
 		struct packet p;
 		struct talk t;
@@ -171,7 +172,8 @@ static void test_rate_by_prefix(void **state)
 		node.env.now_ns += 2ULL << 30;
 		assert_int_equal(knock(CLIENT6).action, LB_ENCAP);
 		for (uint32_t bit = 8; bit < 128; bit++)
-			assert_int_equal(knock(client_but(bit)).reason, bit < cases[i].prefix ? LB_REASON_ENTRY_REMOTE : LB_REASON_DROP_RATE);
+			assert_int_equal(knock(client_but(bit)).reason,
+					 bit < cases[i].prefix ? LB_REASON_ENTRY_REMOTE : LB_REASON_DROP_RATE);
 		for (int n = 0; n < 3; n++) /* nodes are exempt */
 			assert_int_equal(knock(FRONTEND6(1)).action, LB_ENCAP);
 	}

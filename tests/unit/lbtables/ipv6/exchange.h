@@ -6,7 +6,7 @@
 #include "tests/unit/lbtables/golden.h"
 #include "tests/unit/lbtables/ipv6/mesh6.h"
 
-#define FOR_BOTH_TASKS(service) for (enum service6 service = NATIVE; service <= TRANSLATED; service++)
+#define FOR_BOTH_TASKS(service)   for (enum service6 service = NATIVE; service <= TRANSLATED; service++)
 #define FOR_BOTH_PROTOCOLS(proto) for (uint8_t proto = PROTO_TCP; proto <= PROTO_UDP; proto += PROTO_UDP - PROTO_TCP)
 
 /* The test that includes this file supplies these two. */

@@ -64,15 +64,17 @@ static void test_seeded_frames(void **state)
 		want = node6_decide(&whole.node.env, task, &b);
 		problem = judge6(packet_at(&in, 0), in.length, packet_at(&b, 0), b.length, &want);
 		if (problem || got.action != want.action || got.reason != want.reason)
-			fail_msg("frame %" PRIu64 ": %s; action %u, reason %u", i, problem ? problem : "the verdicts differ", want.action, want.reason);
+			fail_msg("frame %" PRIu64 ": %s; action %u, reason %u", i, problem ? problem : "the verdicts differ",
+				 want.action, want.reason);
 		assert_unchanged(&a, &b);
-		assert_memory_equal(quick.node.tables.ipv6.flows, whole.node.tables.ipv6.flows, BUCKETS * sizeof(struct lb_flow_bucket6));
+		assert_memory_equal(quick.node.tables.ipv6.flows, whole.node.tables.ipv6.flows,
+				    BUCKETS * sizeof(struct lb_flow_bucket6));
 	}
 	assert_memory_equal(quick.tasks, whole.tasks, sizeof(quick.tasks));
 	assert_memory_equal(quick.backends, whole.backends, sizeof(quick.backends));
 	assert_true(fast[LB_PASS] && fast[LB_ENCAP] && fast[LB_DELIVER] && fast[LB_DELIVER_TRANSLATED]);
-	print_message("fast: %u passed, %u tunnelled, %u delivered, %u translated\n", fast[LB_PASS], fast[LB_ENCAP], fast[LB_DELIVER],
-		      fast[LB_DELIVER_TRANSLATED]);
+	print_message("fast: %u passed, %u tunnelled, %u delivered, %u translated\n", fast[LB_PASS], fast[LB_ENCAP],
+		      fast[LB_DELIVER], fast[LB_DELIVER_TRANSLATED]);
 	node6_stop(&quick.node);
 	node6_stop(&whole.node);
 }

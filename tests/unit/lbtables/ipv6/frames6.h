@@ -57,8 +57,13 @@ static inline uint32_t frames6_build(const struct choice6 *c, struct packet *p)
 	const struct talk *t = &c->talk;
 	const uint32_t detail = c->variant / 256;
 	const uint8_t outer_tos = (detail / 64 % 4 ? t->spec.tos : detail) & 3;
-	struct search_spec search = {NODE_VTEP(1), NODE_VTEP(0), NODE_VTEP(detail / 8 % 2), NODE_VTEP(detail / 16 % 2),
-				     .word = talk_task(t), .step = steps[detail % 8], .tos = outer_tos};
+	struct search_spec search = {NODE_VTEP(1),
+				     NODE_VTEP(0),
+				     NODE_VTEP(detail / 8 % 2),
+				     NODE_VTEP(detail / 16 % 2),
+				     .word = talk_task(t),
+				     .step = steps[detail % 8],
+				     .tos = outer_tos};
 
 	if (c->way == WAY6_TASK)
 		*p = task_reply(t);

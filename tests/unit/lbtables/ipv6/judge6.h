@@ -47,7 +47,8 @@ static inline const char *judge6_rewritten(struct judged in, struct judged out)
 		return "the IPv4 header's checksum";
 	if (icmp && translated)
 		return upper_check_valid(out.ip) ? NULL : "a translated error's checksum";
-	if (before.proto != after.proto || before.length != after.length || before.offset != after.offset || before.more != after.more)
+	if (before.proto != after.proto || before.length != after.length || before.offset != after.offset ||
+	    before.more != after.more)
 		return "the protocol, the length or the fragment's place has changed";
 	if (!icmp && after.length > rewritten &&
 	    memcmp(in.ip + before.at + rewritten, out.ip + after.at + rewritten, after.length - rewritten) != 0)
@@ -78,7 +79,8 @@ static inline const char *judge6(const uint8_t *from, uint32_t from_length, cons
 				 const struct lb_verdict *v)
 {
 	const struct judged in = judged_of(from, from_length, v->strip);
-	const struct judged out = judged_of(to, to_length, v->action == LB_ENCAP || v->action == LB_REENCAP || v->action == LB_REPLY_TUNNEL);
+	const struct judged out =
+	    judged_of(to, to_length, v->action == LB_ENCAP || v->action == LB_REENCAP || v->action == LB_REPLY_TUNNEL);
 
 	switch (v->action) {
 	case LB_PASS: /* what tc goes on with may have taken over the tunnel's congestion mark */
@@ -98,7 +100,8 @@ static inline const char *judge6(const uint8_t *from, uint32_t from_length, cons
 	case LB_REPLY_TUNNEL:
 		if (!ip_is_6(out.ip) || !judge6_is_frontend(out.ip + 8))
 			return "a reply does not come from a frontend";
-		return ip_is_6(in.ip) && memcmp(in.ip + 24, out.ip + 24, 16) != 0 ? "a reply has changed its client" : judge6_rewritten(in, out);
+		return ip_is_6(in.ip) && memcmp(in.ip + 24, out.ip + 24, 16) != 0 ? "a reply has changed its client"
+										  : judge6_rewritten(in, out);
 	case LB_ICMP:
 		if (ip_is_6(out.ip) && (upper_layer(in.ip).proto == NEXT_ICMP6 || out.ip[24] == 0xff))
 			return "an error about an error, or to a group";

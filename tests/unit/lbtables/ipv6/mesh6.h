@@ -110,7 +110,10 @@ static inline struct packet client_reply(const struct talk *t)
 static inline struct packet from_node1(struct packet p, uint32_t task, uint8_t outer_tos)
 {
 	uint8_t dst[6], src[6];
-	const struct tunnel_spec t = {NODE_VTEP(1), NODE_VTEP(0), NODE_VNI, outer_tos,
+	const struct tunnel_spec t = {NODE_VTEP(1),
+				      NODE_VTEP(0),
+				      NODE_VNI,
+				      outer_tos,
 				      task ? task_mac(dst, 0, task) : mesh_mac(dst, LB_MAC_RETURN, NODE_VTEP(0)),
 				      mesh_mac(src, LB_MAC_ENTRY, NODE_VTEP(1))};
 

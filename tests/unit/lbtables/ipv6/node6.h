@@ -113,8 +113,8 @@ static inline void node6_start(struct node6 *n, uint32_t flow_buckets)
 					 .ticks_new = 100,
 					 .ticks_udp = 50};
 
-	n->tables = (struct lb_tables){
-	    .ring_count = 64, .slot_count = 1 << 18, .backend_count = 1 << 12, .flow_buckets = flow_buckets};
+	n->tables =
+	    (struct lb_tables){.ring_count = 64, .slot_count = 1 << 18, .backend_count = 1 << 12, .flow_buckets = flow_buckets};
 	node6_must(lb_tables_alloc(&n->tables) || lb_tables_alloc6(&n->tables));
 	n->tables.config->table_key = 0x9e3779b97f4a7c15ULL;
 	node6_new_env(&n->env, &n->tables);

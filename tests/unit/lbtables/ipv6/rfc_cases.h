@@ -14,8 +14,8 @@ static void test_requests_and_replies(void **state)
 {
 	(void)state;
 	for (uint32_t entry = 0; entry < 2; entry++)
-		FOR_BOTH_TASKS(service)
-			FOR_BOTH_PROTOCOLS(proto) {
+		FOR_BOTH_TASKS (service)
+			FOR_BOTH_PROTOCOLS (proto) {
 				struct talk t = open_talk(service, proto, entry);
 
 				t.spec.tos = 0xb8 | ECN_ECT0;
@@ -30,7 +30,7 @@ static void test_requests_and_replies(void **state)
 static void test_transit(void **state)
 {
 	(void)state;
-	FOR_BOTH_PROTOCOLS(proto) {
+	FOR_BOTH_PROTOCOLS (proto) {
 		struct talk t = new_talk(REMOTE, proto);
 
 		t.frontend = VIP6;
@@ -49,12 +49,13 @@ static void test_transit(void **state)
 static void test_congestion_marks(void **state)
 {
 	enum { DROP = 4 };
-	static const uint8_t figure[4][4] = {
-	    {ECN_NOT, ECN_NOT, ECN_NOT, DROP}, {ECN_ECT1, ECN_ECT1, ECN_ECT1, ECN_CE},
-	    {ECN_ECT0, ECN_ECT1, ECN_ECT0, ECN_CE}, {ECN_CE, ECN_CE, ECN_CE, ECN_CE}};
+	static const uint8_t figure[4][4] = {{ECN_NOT, ECN_NOT, ECN_NOT, DROP},
+					     {ECN_ECT1, ECN_ECT1, ECN_ECT1, ECN_CE},
+					     {ECN_ECT0, ECN_ECT1, ECN_ECT0, ECN_CE},
+					     {ECN_CE, ECN_CE, ECN_CE, ECN_CE}};
 
 	(void)state;
-	FOR_BOTH_TASKS(service) {
+	FOR_BOTH_TASKS (service) {
 		struct talk t = open_talk(service, PROTO_TCP, 1);
 
 		t.spec.id = 0xffff;
@@ -72,8 +73,8 @@ static void test_congestion_marks(void **state)
 static void test_hop_limit(void **state)
 {
 	(void)state;
-	FOR_BOTH_TASKS(service)
-		FOR_BOTH_PROTOCOLS(proto) {
+	FOR_BOTH_TASKS (service)
+		FOR_BOTH_PROTOCOLS (proto) {
 			struct talk t = open_talk(service, proto, 0);
 
 			t.spec.ttl = 2;
@@ -90,7 +91,7 @@ static void test_hop_limit(void **state)
 static void test_port_unreachable(void **state)
 {
 	(void)state;
-	FOR_BOTH_PROTOCOLS(proto) {
+	FOR_BOTH_PROTOCOLS (proto) {
 		struct talk t = new_talk(EMPTY, proto);
 		struct packet about = client_reply(&t), error;
 
@@ -117,7 +118,7 @@ static uint16_t payload_for(const struct talk *t, uint32_t ipv6_length)
 static void test_entry_answers_too_big(void **state)
 {
 	(void)state;
-	FOR_BOTH_PROTOCOLS(proto) {
+	FOR_BOTH_PROTOCOLS (proto) {
 		struct talk t = new_talk(REMOTE, proto);
 
 		t.spec.payload = payload_for(&t, NODE_INNER_MTU);
@@ -150,7 +151,7 @@ static void expect_needs_fragmenting(const struct talk *t, uint32_t mtu)
 static void test_task_is_told_too_big(void **state)
 {
 	(void)state;
-	FOR_BOTH_PROTOCOLS(proto) {
+	FOR_BOTH_PROTOCOLS (proto) {
 		const uint32_t spare = proto == PROTO_UDP ? 8 : 0;
 		struct talk t = open_talk(NATIVE, proto, 1);
 
@@ -227,9 +228,15 @@ static void assert_errors_reach_task(const struct talk *t, struct packet quoted)
 		uint8_t type4, code4; /* type 0: an IPv4 task gets none */
 	} errors[] = {
 	    {ERROR6_TOO_BIG, 0, IPV6_MTU_MIN - 1, 0, 0}, /* RFC 8201 section 4 */
-	    {ERROR6_TOO_BIG, 0, 0x10000 + 600, 0, 0}, {ERROR6_PARAMETER, 0, 6, 0, 0}, {ERROR6_TOO_BIG, 0, IPV6_MTU_MIN, 3, 4},
-	    {ERROR6_UNREACHABLE, 0, 0, 3, 1}, {ERROR6_UNREACHABLE, 1, 0, 3, 10}, {ERROR6_UNREACHABLE, 3, 0, 3, 1},
-	    {ERROR6_UNREACHABLE, 4, 0, 3, 3}, {ERROR6_TIME_EXCEEDED, 0, 0, 11, 0}, {ERROR6_TIME_EXCEEDED, 1, 0, 11, 1},
+	    {ERROR6_TOO_BIG, 0, 0x10000 + 600, 0, 0},
+	    {ERROR6_PARAMETER, 0, 6, 0, 0},
+	    {ERROR6_TOO_BIG, 0, IPV6_MTU_MIN, 3, 4},
+	    {ERROR6_UNREACHABLE, 0, 0, 3, 1},
+	    {ERROR6_UNREACHABLE, 1, 0, 3, 10},
+	    {ERROR6_UNREACHABLE, 3, 0, 3, 1},
+	    {ERROR6_UNREACHABLE, 4, 0, 3, 3},
+	    {ERROR6_TIME_EXCEEDED, 0, 0, 11, 0},
+	    {ERROR6_TIME_EXCEEDED, 1, 0, 11, 1},
 	};
 
 	for (size_t i = 0; i < sizeof(errors) / sizeof(*errors); i++) {
@@ -248,8 +255,8 @@ static void test_errors_reach_the_task(void **state)
 {
 	(void)state;
 	for (uint32_t entry = 0; entry < 2; entry++)
-		FOR_BOTH_TASKS(service)
-			FOR_BOTH_PROTOCOLS(proto) {
+		FOR_BOTH_TASKS (service)
+			FOR_BOTH_PROTOCOLS (proto) {
 				struct talk t = open_talk(service, proto, entry);
 				struct packet quoted = client_reply(&t);
 
@@ -318,9 +325,15 @@ static void test_ipv4_task_sends_errors(void **state)
 		uint8_t type, code; /* type 0: none */
 		uint16_t mtu;
 	} errors[] = {
-	    {12, 0, 0, 0, 0, 0}, {3, 2, 0, 0, 0, 0}, {3, 3, 0, ERROR6_UNREACHABLE, 4, 0}, {3, 1, 0, ERROR6_UNREACHABLE, 0, 0},
-	    {3, 10, 0, ERROR6_UNREACHABLE, 1, 0}, {3, 13, 0, ERROR6_UNREACHABLE, 1, 0}, {3, 4, 1400, ERROR6_TOO_BIG, 0, 1420},
-	    {3, 4, 576, ERROR6_TOO_BIG, 0, IPV6_MTU_MIN}, {11, 1, 0, ERROR6_TIME_EXCEEDED, 1, 0},
+	    {12, 0, 0, 0, 0, 0},
+	    {3, 2, 0, 0, 0, 0},
+	    {3, 3, 0, ERROR6_UNREACHABLE, 4, 0},
+	    {3, 1, 0, ERROR6_UNREACHABLE, 0, 0},
+	    {3, 10, 0, ERROR6_UNREACHABLE, 1, 0},
+	    {3, 13, 0, ERROR6_UNREACHABLE, 1, 0},
+	    {3, 4, 1400, ERROR6_TOO_BIG, 0, 1420},
+	    {3, 4, 576, ERROR6_TOO_BIG, 0, IPV6_MTU_MIN},
+	    {11, 1, 0, ERROR6_TIME_EXCEEDED, 1, 0},
 	};
 
 	(void)state;
@@ -335,8 +348,10 @@ static void test_ipv4_task_sends_errors(void **state)
 		send_frame(TASK2, error);
 		*packet_at(&sent, 14 + 7) = 63;
 		memcpy(packet_at(&sent, 14 + 46), packet_at(&got, 14 + 26), 2); /* the checksum is not translated */
-		packet6_error(&error, &(struct error6){t.frontend, t.client, errors[i / 2].type, errors[i / 2].code, 63,
-						       errors[i / 2].mtu, 48}, &sent);
+		packet6_error(
+		    &error,
+		    &(struct error6){t.frontend, t.client, errors[i / 2].type, errors[i / 2].code, 63, errors[i / 2].mtu, 48},
+		    &sent);
 		if (errors[i / 2].type)
 			client_expects(&t, error);
 	}
@@ -360,17 +375,14 @@ static struct packet with_chain(struct packet p, const struct chain *chain)
 static void test_extension_headers(void **state)
 {
 	static const struct chain chains[] = {
-	    {{{NEXT_HOP_BY_HOP, 8}}},
-	    {{{NEXT_OPTIONS, 16}}},
-	    {{{NEXT_ROUTING, 24}}},
-	    {{{NEXT_FRAGMENT, 8}}}, /* atomic (RFC 6946) */
-	    {{{NEXT_OPTIONS, 128}}},
-	    {{{NEXT_HOP_BY_HOP, 8}, {NEXT_ROUTING, 104}, {NEXT_FRAGMENT, 8}, {NEXT_OPTIONS, 8}}},
+	    {{{NEXT_HOP_BY_HOP, 8}}}, {{{NEXT_OPTIONS, 16}}},
+	    {{{NEXT_ROUTING, 24}}},   {{{NEXT_FRAGMENT, 8}}}, /* atomic (RFC 6946) */
+	    {{{NEXT_OPTIONS, 128}}},  {{{NEXT_HOP_BY_HOP, 8}, {NEXT_ROUTING, 104}, {NEXT_FRAGMENT, 8}, {NEXT_OPTIONS, 8}}},
 	};
 
 	(void)state;
 	for (uint32_t i = 0; i < 2 * sizeof(chains) / sizeof(*chains); i++)
-		FOR_BOTH_PROTOCOLS(proto) {
+		FOR_BOTH_PROTOCOLS (proto) {
 			const struct chain *chain = &chains[i / 2];
 			struct talk t = open_talk(NATIVE, proto, i % 2);
 
@@ -425,7 +437,7 @@ static void test_fragments(void **state)
 
 	(void)state;
 	for (uint32_t i = 0; i < 4; i++)
-		FOR_BOTH_PROTOCOLS(proto) {
+		FOR_BOTH_PROTOCOLS (proto) {
 			struct talk t = open_talk(i / 2 ? TRANSLATED : NATIVE, proto, i % 2), far = new_talk(REMOTE, proto);
 			const uint32_t id = FRAGMENT_ID + t.spec.sport, far_id = id + 1;
 			const uint32_t reply_id = i / 2 ? task_sum << 16 | (id & 0xffff) : id;
@@ -460,7 +472,7 @@ static void test_udp_without_checksum(void **state)
 {
 	(void)state;
 	for (uint32_t entry = 0; entry < 2; entry++)
-		FOR_BOTH_TASKS(service) {
+		FOR_BOTH_TASKS (service) {
 			struct talk t = open_talk(service, PROTO_UDP, entry), far = new_talk(REMOTE, PROTO_UDP);
 
 			t.spec.no_check = far.spec.no_check = true;
@@ -487,7 +499,7 @@ static void test_udp_checksum_that_computes_to_zero(void **state)
 {
 	(void)state;
 	for (uint32_t entry = 0; entry < 2; entry++)
-		FOR_BOTH_TASKS(service) {
+		FOR_BOTH_TASKS (service) {
 			const struct talk t = open_talk(service, PROTO_UDP, entry);
 			struct packet in = client_request(&t), out = task_request(&t);
 
@@ -570,8 +582,8 @@ static void test_twins(void **state)
 
 	(void)state;
 	twins_search(mesh6_key, twins);
-	FOR_BOTH_TASKS(service)
-		FOR_BOTH_PROTOCOLS(proto) {
+	FOR_BOTH_TASKS (service)
+		FOR_BOTH_PROTOCOLS (proto) {
 			struct talk first = new_talk(service, proto), second, seen;
 			struct packet p;
 
@@ -594,17 +606,18 @@ static void test_twins(void **state)
 				expect(task_end(&seen), task_request(&seen));
 				assert_request_passes(&first);
 			}
-			if (service == NATIVE) /* the task's own packet to the second twin's port must not take the first one's flow */
+			if (service ==
+			    NATIVE) /* the task's own packet to the second twin's port must not take the first one's flow */
 				send_frame(TASK1, task_reply(&second));
 		}
 }
 
-#define RFC_CASES(test)                                                                                                    \
-	test(test_requests_and_replies), test(test_transit), test(test_congestion_marks), test(test_hop_limit),            \
-	    test(test_port_unreachable), test(test_entry_answers_too_big), test(test_task_is_told_too_big),                \
-	    test(test_errors_reach_the_task), test(test_errors_pass_the_entry), test(test_other_icmp_reaches_no_task),     \
-	    test(test_native_task_sends_an_error), test(test_ipv4_task_sends_errors), test(test_extension_headers),        \
-	    test(test_refused_extension_headers), test(test_fragments), test(test_first_fragment_without_its_header),      \
+#define RFC_CASES(test)                                                                                                       \
+	test(test_requests_and_replies), test(test_transit), test(test_congestion_marks), test(test_hop_limit),               \
+	    test(test_port_unreachable), test(test_entry_answers_too_big), test(test_task_is_told_too_big),                   \
+	    test(test_errors_reach_the_task), test(test_errors_pass_the_entry), test(test_other_icmp_reaches_no_task),        \
+	    test(test_native_task_sends_an_error), test(test_ipv4_task_sends_errors), test(test_extension_headers),           \
+	    test(test_refused_extension_headers), test(test_fragments), test(test_first_fragment_without_its_header),         \
 	    test(test_udp_without_checksum), test(test_udp_checksum_that_computes_to_zero), test(test_mss), test(test_reset), \
 	    test(test_twins)
 #endif

@@ -167,8 +167,8 @@ static void test_a_new_writer_keeps_flows_and_ports(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    NODE_TEST(test_flags_of_both_entries),	  NODE_TEST(test_an_unlisted_address_keeps_its_handle),
-	    NODE_TEST(test_handles_are_reused),		  NODE_TEST(test_refused_lists_change_nothing),
+	    NODE_TEST(test_flags_of_both_entries),        NODE_TEST(test_an_unlisted_address_keeps_its_handle),
+	    NODE_TEST(test_handles_are_reused),           NODE_TEST(test_refused_lists_change_nothing),
 	    NODE_TEST(test_tasks_change_their_addresses), NODE_TEST(test_a_new_writer_keeps_flows_and_ports),
 	};
 

@@ -15,8 +15,8 @@
 
 #include "control/base/architecture.h"
 
-#define RESTART " && systemctl restart fairleadd"
-#define BY_TC   "systemctl restart fairleadd   # after adding \"uplink-mode\": \"tc\" to /etc/fairlead/daemon.json"
+#define RESTART      " && systemctl restart fairleadd"
+#define BY_TC        "systemctl restart fairleadd   # after adding \"uplink-mode\": \"tc\" to /etc/fairlead/daemon.json"
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 static struct facts healthy(void)
@@ -43,12 +43,12 @@ static void assert_findings(const struct facts *f, const char *expected)
 		const char *level, *check, *message;
 		json_t *cure;
 
-		assert_int_equal(json_unpack(json_array_get(all, i), "{s:s, s:s, s:s, s:o}", "level", &level, "check",
-					     &check, "message", &message, "cure", &cure),
+		assert_int_equal(json_unpack(json_array_get(all, i), "{s:s, s:s, s:s, s:o}", "level", &level, "check", &check,
+					     "message", &message, "cure", &cure),
 				 0);
 		if (strcmp(level, FINDING_OK))
-			snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%s %s: %s", *text ? "; " : "",
-				 level, check, json_is_null(cure) ? "-" : json_string_value(cure));
+			snprintf(text + strlen(text), sizeof(text) - strlen(text), "%s%s %s: %s", *text ? "; " : "", level, check,
+				 json_is_null(cure) ? "-" : json_string_value(cure));
 	}
 	json_decref(all);
 	assert_string_equal(text, expected);
@@ -56,8 +56,10 @@ static void assert_findings(const struct facts *f, const char *expected)
 
 static void test_nics(void **state)
 {
-#define NIC(driver_, mtu_, queues_, max_, ...)                                                                    \
-	{.name = "eth0", .driver = {driver_}, .mtu = (mtu_), .queues = (queues_), .queues_max = (max_), __VA_ARGS__}
+#define NIC(driver_, mtu_, queues_, max_, ...)                                                                             \
+	{                                                                                                                  \
+		.name = "eth0", .driver = {driver_}, .mtu = (mtu_), .queues = (queues_), .queues_max = (max_), __VA_ARGS__ \
+	}
 #define REFUSED "warning mode: -; "
 	static const struct {
 		enum dp_tc_cause cause;
@@ -69,8 +71,7 @@ static void test_nics(void **state)
 	     "warning rss: ethtool -N eth0 rx-flow-hash udp4 sdfn"},
 	    {DP_TC_NO_NATIVE_XDP, NIC("e1000e", 9000, 1, 1, .rss_without_udp_ports = true), ""},
 	    {DP_TC_REFUSED, NIC("ixgbe", 9000, 8, 63, .lro = true),
-	     REFUSED "warning xdp-mtu: ip link set dev eth0 mtu 3050" RESTART
-		     "; warning xdp-lro: ethtool -K eth0 lro off" RESTART},
+	     REFUSED "warning xdp-mtu: ip link set dev eth0 mtu 3050" RESTART "; warning xdp-lro: ethtool -K eth0 lro off" RESTART},
 	    {DP_TC_CONFIGURED, NIC("ixgbe", 9000, 8, 63, .lro = true), ""},
 	    {DP_TC_REFUSED, NIC("igc", 1508, 4, 4), REFUSED "warning xdp-mtu: ip link set dev eth0 mtu 1500" RESTART},
 	    {DP_TC_REFUSED, NIC("ena", 9001, 8, 8),
@@ -80,8 +81,7 @@ static void test_nics(void **state)
 	    {DP_TC_NONE, NIC("ena", 1500, 1, 2), ""}, /* a second queue would end XDP */
 	    {DP_TC_REFUSED, NIC("gve", 1460, 16, 16, .separate_queues = true),
 	     REFUSED "warning xdp-queues: ethtool -L eth0 rx 8 tx 8" RESTART},
-	    {DP_TC_REFUSED, NIC("unheard_of", 9000, 2, 2),
-	     REFUSED "warning xdp-mtu: ip link set dev eth0 mtu 1500" RESTART},
+	    {DP_TC_REFUSED, NIC("unheard_of", 9000, 2, 2), REFUSED "warning xdp-mtu: ip link set dev eth0 mtu 1500" RESTART},
 	    {DP_TC_NONE, NIC("bnxt_en", 9000, 8, 16), ""},
 	    {DP_TC_NONE, NIC("mlx5_core", 1500, 8, 8, .striding_rq = true), ""},
 	    {DP_TC_NONE, NIC("mlx5_core", 9000, 8, 8), ""},
@@ -145,8 +145,7 @@ static void test_peers(void **state)
 	    {{.answers_ping = true, .route_interface = "eth1"},
 	     .expected = ELSEWHERE "; fault rp_filter: sysctl -w net/ipv4/conf/eth0/rp_filter=2",
 	     .strict = true},
-	    {{.no_route = true, .silent = true},
-	     .expected = "fault route: ip route add 10.0.0.2/32 via GATEWAY dev eth0"},
+	    {{.no_route = true, .silent = true}, .expected = "fault route: ip route add 10.0.0.2/32 via GATEWAY dev eth0"},
 	    {{.answers_ping = false}, .expected = "warning peers: -"},
 	    {{.down = true, .silent = true}, .expected = "warning peers: -"},
 	    {{.answers_ping = true}, .expected = "", .firewall = FIREWALL_FIREWALLD},
@@ -234,9 +233,8 @@ static void test_data_plane(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_nics),     cmocka_unit_test(test_interrupts_and_vlans),
-	    cmocka_unit_test(test_peers),    cmocka_unit_test(test_features),
-	    cmocka_unit_test(test_data_plane),
+	    cmocka_unit_test(test_nics),     cmocka_unit_test(test_interrupts_and_vlans), cmocka_unit_test(test_peers),
+	    cmocka_unit_test(test_features), cmocka_unit_test(test_data_plane),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
