@@ -18,12 +18,12 @@ import tarfile
 import tempfile
 import unittest
 
+import history
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
 LINTED = "c1a4dab5"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
-# Folders that have moved since the first release. git misses a rename if the file has also changed much.
-MOVED = {"agent/daemon/": "control/daemon/", "agent/cli/": "control/cli/", "agent/engine/": "control/engine/"}
 BATCH = 4  # files for one clang-tidy
 PARTS = 12
 
@@ -42,12 +42,6 @@ def tidy(build, files):
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         batches = [files[i:i + BATCH] for i in range(0, len(files), BATCH)]
         return "".join(pool.map(lambda batch: run("clang-tidy-16", "-p", build, "--quiet", *batch), batches))
-
-
-def former_path(name):
-    for now, then in MOVED.items():
-        name = name.replace(now, then)
-    return name
 
 
 def interpreter(path):
@@ -86,11 +80,7 @@ class NewCodeTest(unittest.TestCase):
     def setUpClass(cls):
         if not (ROOT / ".git").exists():
             raise unittest.SkipTest("this tree has no history, which tells new files from old")
-        first = available(FIRST_RELEASE)
-        # A moved file is not new. -l0: detect renames however many files have changed.
-        added = git("diff", "-M", "-l0", "--diff-filter=A", "--name-only", first) + git("ls-files", "--others", "--exclude-standard")
-        old = set(git("ls-tree", "-r", "--name-only", first).decode().splitlines())
-        cls.files = [name for name in added.decode().splitlines() if (ROOT / name).is_file() and former_path(name) not in old]
+        cls.files = sorted(history.files(ROOT) - history.origins(ROOT, available(FIRST_RELEASE)).keys())
         if not cls.files:
             raise unittest.SkipTest("this checkout's history is too short to tell new files from old")
         built = {os.path.relpath(os.path.join(entry["directory"], entry["file"]), ROOT)
