@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
- * What new tables have room for (lbtables/README.md), while every service is updated task by task.
+ * What new tables have room for (lbtables/rules/README.md), while every service is updated task by task.
  * Where the writer has not asked for a part, nothing is mapped: reading there ends the test.
  */
 #include <setjmp.h>
