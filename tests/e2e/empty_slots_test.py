@@ -38,12 +38,16 @@ class EmptySlots(unittest.TestCase):
             self.groups.append(self.enterContext(Connections(self.lab.client, port)))
             self.groups[-1].open(addresses, 4 * len(addresses), kinds=("talking",))
 
-    def stalls(self):
-        """Waits until each connection has been answered twice, or repeats its question. True: one repeats it."""
+    def drops(self, host, before):
+        """Waits until each connection has been answered twice more, or the node has counted a drop. True: it has."""
         wanted = {each: each.answered + 2 for group in self.groups for each in group.all()}
+        wait_for(lambda: reasons(host)["drop_internal"] > before or all(each.answered >= count for each, count in wanted.items()),
+                 SETTLE_S, f"{host.name} forwards, or drops and counts")
+        if reasons(host)["drop_internal"] == before:
+            return False
         wait_for(lambda: all(each.failure or each.answered >= count or each.retransmissions > 1 for each, count in wanted.items()),
                  SETTLE_S, "each connection is answered or repeats its question")
-        return any(each.answered < count for each, count in wanted.items())
+        return True
 
     def assert_none_broken(self):
         self.assertEqual([str(each) for group in self.groups for each in group.verdict().broken], [])
@@ -54,10 +58,8 @@ class EmptySlots(unittest.TestCase):
             for place in slots.filled(host):
                 before = reasons(host)["drop_internal"]
                 with slots.emptied(host, place):
-                    stalled = self.stalls()
+                    dropping[self.nodes.modes[host], place] = self.drops(host, before)
                 self.assert_none_broken()
-                dropping[self.nodes.modes[host], place] = reasons(host)["drop_internal"] > before
-                self.assertTrue(dropping[self.nodes.modes[host], place] or not stalled, f"{host.name}, {place}: no drop is counted")
         at_tc = {DIRECTOR, MESH, UPLINK6, TASK6, DIRECTOR6, LOCAL6}
         self.assertEqual(dropping.keys(), {(mode, place) for mode in ("xdp", "tc") for place in (*at_tc, OVERLAY)} |
                          {("xdp", place) for place in XDP})
@@ -69,8 +71,7 @@ class EmptySlots(unittest.TestCase):
         before = reasons(host)["drop_internal"]
         host.kill_daemon()
         host.run(f"rm {slots.PINS}/stages/* {slots.PINS}/maps/fl_ipv6_tc")
-        wait_for(self.stalls, SETTLE_S, "the kernel has emptied them")
-        self.assertGreater(reasons(host)["drop_internal"], before)
+        wait_for(lambda: self.drops(host, before), SETTLE_S, "the kernel has emptied them")
         for address in (host.ip, host.ip6):
             with Http(self.lab.client, address, HTTP) as http:
                 self.assertEqual(http.whoami()[0], host.name, "the node's own programs stay reachable")
