@@ -13,10 +13,12 @@
 
 /* What lb_verdict would say of an LB_ENCAP with LB_REASON_ENTRY_REMOTE. */
 struct lb_fast {
-	const struct lb_ring *ring; /* NULL: not such a packet; all but foreign is undefined */
+	const struct lb_ring *ring;       /* NULL: not such a packet; all but foreign and limited is undefined */
 	const union lb_backend *template; /* the like, after the second half */
 	uint32_t task; /* then, without a template: of this node, for lb_task_fast_here; 0: none */
 	bool foreign; /* lb_uplink would leave it to the kernel, as LB_REASON_NOT_OURS */
+	bool limited; /* a SYN under a rate limit: for a target that calls lb_rate_charge itself */
+	uint32_t ring_index;
 	uint32_t slot;
 	uint32_t backend;
 	uint32_t hash;
@@ -61,22 +63,25 @@ lb_inline uint32_t lb_entry_fast_port(const struct lb_config *config, const stru
 	return lb_port_index((uint16_t)dport_be, true);
 }
 
-/* For a port with access rules or settings: the upper half of the hash that picks the slot, or -1 for the slow path. */
+enum { LB_FAST_REFUSED = -1, LB_FAST_LIMITED = -2 };
+
+/* For a port with access rules or settings: the upper half of the hash that picks the slot, or one of the above. */
 lb_cold int64_t lb_entry_fast_options(struct lb_env *env, uint64_t word, uint64_t addrs, uint64_t hash, uint32_t opening)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 	const struct lb_port options = {.ring = (uint32_t)word, .flags = word >> 48 & 15};
 
-	if (!config || (opening && lb_rate_is_limited(env, options.ring)) ||
-	    (word >> 52 && lb_access_refuses(env, (uint32_t)(word >> 52), (uint32_t)addrs, (uint32_t)(addrs >> 32))))
-		return -1;
+	if (config && opening && lb_rate_is_limited(env, options.ring))
+		return LB_FAST_LIMITED;
+	if (!config || (word >> 52 && lb_access_refuses(env, (uint32_t)(word >> 52), (uint32_t)addrs, (uint32_t)(addrs >> 32))))
+		return LB_FAST_REFUSED;
 	return (int64_t)(lb_slot_hash(env, config, options, (uint32_t)addrs, hash) >> 32);
 }
 
 /* Of a frame that lb_is_for_node. Nothing is counted or written. Fields are loaded where they are needed, because BPF
- * keeps only four registers across a lookup. */
-lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *config,
-				  const struct lb_frame *frame, struct lb_fast *out)
+ * keeps only four registers across a lookup. charges: the caller applies the rate limit. */
+lb_inline void lb_entry_fast_find(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame, bool charges,
+				  struct lb_fast *out)
 {
 	const uint8_t *p = frame->data;
 	const struct lb_port *port;
@@ -85,7 +90,7 @@ lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *co
 	uint32_t index, ports;
 
 	out->ring = (const struct lb_ring *)0;
-	out->foreign = false;
+	out->foreign = out->limited = false;
 	if (p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end)
 		return;
 	index = lb_entry_fast_port(config, frame);
@@ -105,7 +110,8 @@ lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *co
 	hash = lb_flow_hash_words(config->key, addrs << 32 | addrs >> 32, (uint64_t)p[23] << 32 | (ports << 16 | ports >> 16));
 	out->hash = (uint32_t)hash;
 	if (__builtin_expect(word >> 51 != 0, 0)) { /* access rules or LB_PORT_SETTINGS */
-		hash = (uint64_t)lb_entry_fast_options(env, word, addrs, hash, lb_entry_fast_is_opening(p));
+		hash = (uint64_t)lb_entry_fast_options(env, word, addrs, hash, !charges && lb_entry_fast_is_opening(p));
+		out->limited = (int64_t)hash == LB_FAST_LIMITED;
 		if ((int64_t)hash < 0)
 			return;
 		hash <<= 32;
@@ -114,8 +120,15 @@ lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *co
 	if (!ring || !ring->size)
 		return;
 	out->ring = ring;
+	out->ring_index = (uint32_t)word;
 	out->slot = ring->slots + lb_ring_slot(hash, ring->size);
 	lb_entry_fast_describe(p, out);
+}
+
+lb_inline void lb_entry_fast_slot(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
+				  struct lb_fast *out)
+{
+	lb_entry_fast_find(env, config, frame, false, out);
 }
 
 /* Of what has a ring: whose its slot is. length: the frame's. */
