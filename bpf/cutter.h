@@ -42,6 +42,8 @@ __noinline int fl_take_part(struct __sk_buff *skb)
 	uint16_t was[2], now[2];
 
 	skb->mark = 0;
+	if (mark == FL_HELD_MARK) /* the daemon has a copy */
+		return -1;
 	skb->cb[FL_CB_HAIRPIN] = mark & FL_CUT_HAIRPIN;
 	/* FL_CUT alone: a task has forwarded it (agent/network/firewall.c). If no service takes it, the kernel refuses it. */
 	if (mark == FL_CUT)

@@ -13,6 +13,8 @@ enum {
 	FL_ROOM_MAX = 4088, /* bpf_skb_adjust_room takes less than 4096 away; in units of 8 */
 };
 
+_Static_assert(FL_HELD_MARK == (FL_CUT | FL_CUT_REST), "no part has it");
+
 enum { FL_PACKET_HOST = 0 };
 
 static __always_inline bool fl_is_cutter(uint32_t ifindex)

@@ -6,7 +6,7 @@
 #include "lbtables/director/lb_direct_write.h"
 
 /* Actions neither of XDP nor of tc. The last two ask for the call of FL_IPV6_DIRECTOR (bpf/ipv6/director.h). */
-enum { FL_DIRECT_OPEN = -15, FL_NOT_DIRECTED = -16, FL_DIRECT_HANDED_OVER = -20, FL_DIRECT_IPV6 = -21 };
+enum { FL_DIRECT_TRACK = -14, FL_DIRECT_OPEN = -15, FL_NOT_DIRECTED = -16, FL_DIRECT_HANDED_OVER = -20, FL_DIRECT_IPV6 = -21 };
 
 /* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
 static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)

@@ -21,8 +21,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	fl_skb_frame(skb, &frame);
 	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, &p, &s->d))
 		return TC_ACT_UNSPEC;
-	lb_direct_count(&env, &s->d, p.total, true);
-	lb_direct_write(&p, &s->d, 0, &v);
+	lb_direct_forward(&env, &p, &s->d, true, 0, &v);
 	if (v.l4_check)
 		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);
 	fl_skb_checksum(skb, &v);

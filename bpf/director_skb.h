@@ -39,6 +39,25 @@ static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
+/* Carries out LB_DIRECT_EDIT, and returns the next action. */
+__noinline int fl_skb_edit(struct __sk_buff *skb)
+{
+	struct lb_directed *d = &FL_CPU(directed)->d;
+	const struct lb_segment *s = &d->segment;
+	uint64_t length;
+
+	if (skb->len != LB_ETH_LEN + (uint32_t)s->total && bpf_skb_change_tail(skb, LB_ETH_LEN + (uint32_t)s->total, 0))
+		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
+	length = lb_syn_within(s->length, LB_TCP_MIN, sizeof(s->tcp));
+	if (!length || bpf_skb_store_bytes(skb, LB_ETH_LEN + (uint32_t)s->at, s->tcp, (uint32_t)length, BPF_F_RECOMPUTE_CSUM) ||
+	    bpf_skb_store_bytes(skb, LB_ETH_LEN, s->ip, LB_IP_MIN, BPF_F_RECOMPUTE_CSUM))
+		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
+	fl_skb_checksum(skb, &(struct lb_verdict){.l4_check = (uint16_t)(s->at + LB_TCP_CHECK),
+						  .addr_diff = s->pseudo_sum,
+						  .port_diff = s->tcp_sum});
+	return lb_direct_onward(d);
+}
+
 /* LB_DIRECT_ICMP or LB_DIRECT_RESET. By route, because the frame may have come through the cutter. */
 __noinline int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 {
@@ -67,6 +86,19 @@ __noinline int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 	return fl_skb_to_client(skb, config, p.saddr_be);
 }
 
+/* The daemon takes a held frame from the cutter, and sends it again (dataplane/kernel/load/held.h). */
+static __always_inline int fl_drop_or_hold(struct __sk_buff *skb, uint32_t reason)
+{
+	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
+	const bool holds = reason == LB_REASON_FLOW_HELD && cutter && cutter->out && !skb->cb[FL_CB_HAIRPIN];
+
+	lb_env_count(&(struct lb_env){0}, reason == LB_REASON_FLOW_HELD && !holds ? LB_REASON_DROP_FLOW_RACE : reason);
+	if (!holds)
+		return TC_ACT_SHOT;
+	skb->mark = FL_HELD_MARK;
+	return (int)bpf_redirect(cutter->out, 0);
+}
+
 /* An IPv4 frame that is not forwarded. */
 static __always_inline int fl_skb_direct_refuse(struct __sk_buff *skb, int action)
 {
@@ -74,8 +106,10 @@ static __always_inline int fl_skb_direct_refuse(struct __sk_buff *skb, int actio
 
 	if (action == LB_DIRECT_ICMP || action == LB_DIRECT_RESET)
 		return fl_skb_direct_answer(skb, (uint32_t)action);
+	if (action != LB_DIRECT_CUT)
+		return fl_drop_or_hold(skb, s->d.reason);
 	if (!fl_is_cutter(skb->ifindex))
 		lb_env_count(&(struct lb_env){0}, s->d.reason);
-	return action == LB_DIRECT_CUT ? fl_cut(skb, s->d.icmp_mtu) : TC_ACT_SHOT;
+	return fl_cut(skb, s->d.icmp_mtu);
 }
 #endif

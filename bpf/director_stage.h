@@ -58,8 +58,7 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 	}
 	if (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT && action != LB_DIRECT_TO_NODE)
 		return action;
-	lb_direct_count(&env, &s->d, p.total, action == LB_DIRECT_TO_CLIENT);
-	lb_direct_write(&p, &s->d, action != LB_DIRECT_TO_NODE, &v);
+	lb_direct_forward(&env, &p, &s->d, action == LB_DIRECT_TO_CLIENT, action != LB_DIRECT_TO_NODE, &v);
 	fl_skb_checksum(skb, &v);
 	return action;
 }
@@ -70,9 +69,10 @@ int fl_direct_skb(struct __sk_buff *skb)
 	const struct lb_config *config;
 	int action = fl_skb_direct_decide(skb, LB_DIRECT_SKIP);
 
-	if (action == LB_DIRECT_OPEN)
-		action =
-		    fl_skb_direct_decide(skb, lb_open(&(struct lb_env){.hairpin = skb->cb[FL_CB_HAIRPIN]}, &FL_CPU(directed)->d));
+	if (lb_direct_is_undecided(action)) {
+		action = lb_direct_decide(&(struct lb_env){.hairpin = skb->cb[FL_CB_HAIRPIN]}, skb, &FL_CPU(directed)->d, action);
+		action = fl_skb_direct_decide(skb, action == LB_DIRECT_EDIT ? fl_skb_edit(skb) : action);
+	}
 	if (action == LB_DIRECT_SKIP)
 		return fl_call_stage(skb, FL_STAGE_MESH);
 	if (action == LB_DIRECT_IPV6) {

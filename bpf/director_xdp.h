@@ -25,7 +25,7 @@ static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_
 	return XDP_TX;
 }
 
-/* An action of XDP, or FL_NOT_DIRECTED, FL_DIRECT_OPEN or FL_DIRECT_HANDED_OVER. opened: as for lb_direct_find. */
+/* An action of XDP, or FL_NOT_DIRECTED, FL_DIRECT_OPEN, FL_DIRECT_TRACK or FL_DIRECT_HANDED_OVER. opened: as for lb_direct_find. */
 __noinline int fl_direct(struct xdp_md *ctx, int opened)
 {
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
@@ -52,8 +52,10 @@ __noinline int fl_direct(struct xdp_md *ctx, int opened)
 	} else if (action == LB_DIRECT_TO_CLIENT) {
 		if (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex)
 			return XDP_PASS;
-	} else if (action == LB_DIRECT_OPEN || action == LB_DIRECT_IPV6) {
-		return action == LB_DIRECT_OPEN ? FL_DIRECT_OPEN : FL_DIRECT_HANDED_OVER;
+	} else if (lb_direct_is_undecided(action)) {
+		return action == LB_DIRECT_OPEN ? FL_DIRECT_OPEN : FL_DIRECT_TRACK;
+	} else if (action == LB_DIRECT_IPV6) {
+		return FL_DIRECT_HANDED_OVER;
 	} else if (action != LB_DIRECT_DROP) {
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : XDP_PASS;
 	}
@@ -63,8 +65,7 @@ __noinline int fl_direct(struct xdp_md *ctx, int opened)
 		lb_env_count(&env, s->d.reason);
 		return XDP_DROP;
 	}
-	lb_direct_count(&env, &s->d, p.total, !server);
-	lb_direct_write(&p, &s->d, 1, &v);
+	lb_direct_forward(&env, &p, &s->d, !server, 1, &v);
 	if (!server) {
 		lb_copy_mac(frame.data, s->fib.dmac);
 		lb_copy_mac(frame.data + LB_ETH_SOURCE, s->fib.smac);
@@ -74,7 +75,27 @@ __noinline int fl_direct(struct xdp_md *ctx, int opened)
 	return fl_xmit(config, ctx->ingress_ifindex);
 }
 
-/* The same for the commonest packets, or LB_DIRECT_UNDECIDED. */
+/* Sends a request that lb_direct_fast_fits. */
+static __always_inline int fl_direct_send_fast(struct xdp_md *ctx, const struct lb_config *config,
+					       const struct lb_director *director, uint8_t *data, struct lb_directed *d,
+					       const struct lb_server *server)
+{
+	const uint64_t hop = lb_read_once(&server->hop);
+	struct lb_env env = {0};
+	struct lb_verdict v;
+	struct lb_ip p;
+	int action;
+
+	if (!(hop & LB_HOP_UPLINK))
+		return XDP_PASS;
+	lb_barrier(); /* reading the packet again is cheaper than spilling its fields */
+	p = lb_direct_fast_ip(data + LB_AT_IP, d->flow.conn.word);
+	lb_direct_forward_fast(&env, &p, d, false, 1, &v);
+	action = fl_xdp_to_server(ctx, director, d, server, hop);
+	return action == XDP_TX ? fl_xmit(config, ctx->ingress_ifindex) : action;
+}
+
+/* As fl_direct for the commonest packets, or LB_DIRECT_UNDECIDED. */
 __noinline int fl_direct_fast(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -83,9 +104,6 @@ __noinline int fl_direct_fast(struct xdp_md *ctx)
 	struct lb_env env = {0};
 	struct lb_directed d;
 	struct lb_frame frame;
-	struct lb_verdict v;
-	struct lb_ip p;
-	uint64_t hop;
 	int action;
 
 	if (!config || !director || (config->flags & (LB_CONFIG_NEEDS_KERNEL | LB_CONFIG_OUTGOING)) || config->sample_mask)
@@ -94,14 +112,22 @@ __noinline int fl_direct_fast(struct xdp_md *ctx)
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server);
 	if (action != LB_DIRECT_TO_SERVER)
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : LB_DIRECT_UNDECIDED;
-	hop = lb_read_once(&server->hop);
-	if (!(hop & LB_HOP_UPLINK))
-		return XDP_PASS;
-	lb_barrier(); /* reading the packet again is cheaper than spilling its fields */
-	p = lb_direct_fast_ip(frame.data + LB_AT_IP, d.flow.conn.word);
-	lb_direct_write(&p, &d, 1, &v);
-	lb_direct_count(&env, &d, p.total, false);
-	action = fl_xdp_to_server(ctx, director, &d, server, hop);
-	return action == XDP_TX ? fl_xmit(config, ctx->ingress_ifindex) : action;
+	return fl_direct_send_fast(ctx, config, director, frame.data, &d, server);
+}
+
+/* The same after lb_direct_decide has said LB_DIRECT_TO_SERVER. It spares a new flow's packet the second parse. */
+__noinline int fl_direct_decided(struct xdp_md *ctx)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	struct lb_directed *d = &FL_CPU(directed)->d;
+	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(d->flow.conn.word));
+	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
+
+	if (!config || !director || !server || config->sample_mask ||
+	    (d->flow.conn.word & (LB_CONN_LOCAL | LB_CONN_COUNTED | LB_CONN_IPV6)) || !lb_direct_fast_kind(director, &frame) ||
+	    !lb_direct_fast_fits(server, &frame))
+		return LB_DIRECT_UNDECIDED;
+	return fl_direct_send_fast(ctx, config, director, frame.data, d, server);
 }
 #endif

@@ -2,7 +2,7 @@
 #ifndef FL_BPF_HAIRPIN_H
 #define FL_BPF_HAIRPIN_H
 /*
- * tc ingress on the loopback interface, while a UDP port is published (lb_hairpin.h).
+ * tc ingress on the loopback interface, while a UDP port or one with the PROXY protocol is published (lb_hairpin.h).
  *
  *   request:  lo --translate--> flcut0 ===> flcut1 --> the entry path
  *   reply:    the reply path --> lo --translate--> the socket, or by the kernel's routes to a task
@@ -16,13 +16,13 @@ lb_inline struct lb_hairpin *lb_env_hairpin(struct lb_env *env, uint32_t slot)
 	return FL_LOOKUP(fl_hairpins, slot);
 }
 
-/* UDP, or an ICMP error about it. */
+/* UDP or TCP, or an ICMP error about it. */
 static __always_inline bool fl_hairpin_parse(struct __sk_buff *skb, struct lb_ip *p)
 {
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
 	return lb_parse_ip(p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) == LB_PARSED_OK &&
-	       lb_parse_l4(p, frame.end) == LB_PARSED_OK && p->proto == LB_PROTO_UDP;
+	       lb_parse_l4(p, frame.end) == LB_PARSED_OK;
 }
 
 /* Translates by fl_cpu.directed. */
@@ -36,7 +36,7 @@ __noinline int fl_hairpin_write(struct __sk_buff *skb)
 	if (bpf_skb_pull_data(skb, 0) || !fl_hairpin_parse(skb, &p))
 		return -1;
 	lb_direct_write(&p, &s->d, 0, &v);
-	if (!(s->d.flow.conn.word & LB_CONN_REPLY))
+	if (!(s->d.flow.conn.word & LB_CONN_REPLY) && p.proto == LB_PROTO_UDP)
 		lb_hairpin_clear_df(p.ip, (uint16_t)bpf_get_prandom_u32());
 	fl_skb_checksum(skb, &v);
 	return 0;
@@ -51,6 +51,8 @@ __noinline int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
 	struct lb_ip p;
 
 	if (!config || !fl_hairpin_parse(skb, &p))
+		return 0;
+	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_has_proxy(&env, p.saddr_be, p.sport_be)))
 		return 0;
 	if (direct && !p.fragment_later &&
 	    (lb_is_loopback(p.saddr_be) || !(lb_port_read(&env, lb_port_index(p.sport_be, true), p.saddr_be).flags & LB_PORT_DSR)))
@@ -78,11 +80,12 @@ static __always_inline bool fl_hairpin_is_forged(struct __sk_buff *skb, const st
 	       (fl_knows_tasks || skb->ifindex == config->uplink_ifindex);
 }
 
-static __always_inline bool fl_has_receiver(struct __sk_buff *skb, uint64_t addrs, uint32_t ports)
+static __always_inline bool fl_has_receiver(struct __sk_buff *skb, uint64_t addrs, uint32_t ports, uint32_t proto)
 {
 	struct bpf_sock_tuple tuple = {
 	    .ipv4 = {(uint32_t)addrs, (uint32_t)(addrs >> 32), (uint16_t)ports, (uint16_t)(ports >> 16)}};
-	struct bpf_sock *sk = bpf_sk_lookup_udp(skb, &tuple, sizeof(tuple.ipv4), BPF_F_CURRENT_NETNS, 0);
+	struct bpf_sock *sk = proto == LB_PROTO_TCP ? bpf_sk_lookup_tcp(skb, &tuple, sizeof(tuple.ipv4), BPF_F_CURRENT_NETNS, 0)
+						    : bpf_sk_lookup_udp(skb, &tuple, sizeof(tuple.ipv4), BPF_F_CURRENT_NETNS, 0);
 
 	if (!sk)
 		return false;
@@ -101,14 +104,18 @@ __noinline int fl_hairpin_request(struct __sk_buff *skb)
 
 	if (!config || !fl_hairpin_parse(skb, &p) || p.icmp)
 		return LB_HAIRPIN_LEAVE;
+	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_has_proxy(&env, p.daddr_be, p.dport_be)))
+		return LB_HAIRPIN_LEAVE;
 	if (p.fragment_later) {
 		slot = lb_hairpin_find_fragment(&env, &p, LB_SIDE_HAIRPIN);
 	} else {
-		const int verdict = lb_hairpin_admit(&env, p.saddr_be, p.daddr_be, p.dport_be, fl_directs);
+		const int verdict =
+		    lb_hairpin_admit(&env, p.saddr_be, p.daddr_be, p.dport_be,
+				     (fl_directs ? LB_HAIRPIN_DIRECTS : 0U) | (p.proto == LB_PROTO_TCP ? LB_HAIRPIN_TCP : 0U));
 
 		if (verdict != LB_HAIRPIN_TAKE)
 			return verdict;
-		if (lb_is_loopback(p.daddr_be) && fl_has_receiver(skb, p.addrs, lb_ports_of(&p)))
+		if (lb_is_loopback(p.daddr_be) && fl_has_receiver(skb, p.addrs, lb_ports_of(&p), p.proto))
 			return LB_HAIRPIN_LEAVE;
 		slot = lb_hairpin_slot(&env, p.addrs, lb_ports_of(&p));
 	}
@@ -142,6 +149,15 @@ static __always_inline int fl_hairpin_enter(struct __sk_buff *skb)
 	return (int)bpf_redirect(cutter->out, 0);
 }
 
+static __always_inline bool fl_has_published_port(const struct lb_frame *frame)
+{
+	struct lb_env env = {0};
+
+	return fl_directs && frame->data + LB_AT_L4 + 4 <= frame->end &&
+	       (lb_port_word(&env, lb_port_index(lb_load16(frame->data + LB_AT_L4 + LB_L4_SPORT), false)) ||
+		lb_port_word(&env, lb_port_index(lb_load16(frame->data + LB_AT_L4 + LB_L4_DPORT), false)));
+}
+
 SEC("tc")
 int fl_loopback(struct __sk_buff *skb)
 {
@@ -154,14 +170,14 @@ int fl_loopback(struct __sk_buff *skb)
 		return TC_ACT_UNSPEC;
 	daddr_be = lb_load32(frame.data + LB_AT_IP + LB_IP_DADDR);
 	/* A packet that is left for a stand-in would be routed here again. */
-	if (frame.data[LB_AT_IP + LB_IP_PROTO] == LB_PROTO_TCP)
+	if (frame.data[LB_AT_IP + LB_IP_PROTO] == LB_PROTO_TCP && !fl_has_published_port(&frame))
 		return lb_is_stand_in(daddr_be) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	config = FL_LOOKUP(fl_config, 0);
 	if (!config || lb_is_stand_in(lb_load32(frame.data + LB_AT_IP + LB_IP_SADDR)))
 		return lb_is_stand_in(daddr_be) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	if (daddr_be == config->tunnel_be) {
-		if (fl_directs)
+		if (fl_directs && frame.data + LB_AT_L4 <= frame.end && frame.data[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP)
 			fl_hairpin_local_server(skb);
 		if (fl_hairpin_is_reply(skb, 0))
 			return fl_hairpin_deliver(skb);

@@ -28,6 +28,8 @@ enum fl_size {
 
 enum { FL_CONNECTIONS = 1 << 16 }; /* the socket hooks remember so many, at full size */
 
+enum { FL_HELD_MARK = 0x666d0000 }; /* of a frame on the cutter that would have opened a flow during the pause */
+
 struct fl_sizes {
 	uint64_t paused_until_ns; /* CLOCK_MONOTONIC: tc opens no flow before then */
 	uint64_t generation;      /* counts the growths */

@@ -14,12 +14,10 @@
 #include "lbtables/packet/lb_packet.h"
 
 enum {
-	OWN = 0xc0000201,     /* 192.0.2.1 */
-	SOURCES = 0xc0000202, /* and on */
+	OWN = 0xc0000201, /* 192.0.2.1 */
 	ROUTER = 0xc00002fe,
 	SERVERS = 0xcb007101, /* 203.0.113.1 and on */
 	SERVER_COUNT = 100,
-	SOURCE_COUNT = 8,
 	TARGET_PORT = 80,
 	FIRST_PORT = 8100, /* plus enum lb_forward */
 	/* The driver writes flow 0's client into each source, so this service has one server at that address and port. */
@@ -163,16 +161,9 @@ static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
 	const struct tables_port port = {.index = number, .target_port_be = htons(translates ? TARGET_PORT : number)};
 	struct tables_service service = {.name = number, .ports = &port, .port_count = 1, .flags = LB_PORT_SERVERS};
 	struct director_server servers[SERVER_COUNT];
-	uint32_t sources_be[SOURCE_COUNT];
-	struct director_service pool = {.name = number,
-					.servers = servers,
-					.server_count = SERVER_COUNT,
-					.sources_be = sources_be,
-					.source_count = SOURCE_COUNT};
+	struct director_service pool = {.name = number, .servers = servers, .server_count = SERVER_COUNT};
 	int id;
 
-	for (uint32_t i = 0; i < SOURCE_COUNT; i++)
-		sources_be[i] = htonl(SOURCES + i);
 	for (uint32_t i = 0; i < SERVER_COUNT; i++)
 		servers[i] = (struct director_server){.addr_be = htonl(SERVERS + i),
 						      .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(DIRECTOR_GUE_PORT) : 0,
@@ -249,6 +240,9 @@ static int prepare(struct packet_bed *bed, uint32_t number, uint32_t flows, stru
 	memset(t->conns, 0, (size_t)t->groups * LB_CONN_WAYS * sizeof(*t->conns));
 	memset(t->loads, 0, LB_SERVERS_MAX * sizeof(*t->loads));
 	err = drive(bed, PACKET_UPLINK, &syns, 0, packet_server_cases[number].flows == PACKET_HOT ? 1 : flows, &run);
+	for (struct lb_conn *c = t->conns; c < t->conns + (size_t)t->groups * LB_CONN_WAYS; c++) /* as their handshakes would */
+		if (c->word)
+			c->word = (c->word & ~(uint64_t)LB_CONN_AWAITED) | LB_CONN_ANSWERED | LB_CONN_ESTABLISHED;
 	lb_store16(s->frame + LB_AT_L4 + LB_L4_DPORT, reply ? lb_load16(run.frame + LB_AT_L4 + LB_L4_SPORT) : htons(port));
 	if (reply)
 		lb_store32(s->frame + LB_AT_IP + LB_IP_DADDR, lb_load32(run.frame + LB_AT_IP + LB_IP_SADDR));
@@ -301,8 +295,7 @@ static bool has_right_tuple(uint32_t number, const uint8_t *ip, const uint8_t *i
 		       lb_load32(ip + LB_IP_DADDR) == floors_client_be(client) &&
 		       lb_load16(tcp + LB_L4_DPORT) == floors_port_be(client);
 	return is_among(ip + LB_IP_DADDR, SERVERS, SERVER_COUNT) && lb_load16(tcp + LB_L4_DPORT) == htons(TARGET_PORT) &&
-	       (number == NAT_HOT ? !memcmp(ip + LB_IP_SADDR, in_ip + LB_IP_SADDR, 4)
-				  : is_among(ip + LB_IP_SADDR, SOURCES, SOURCE_COUNT));
+	       (number == NAT_HOT ? !memcmp(ip + LB_IP_SADDR, in_ip + LB_IP_SADDR, 4) : is_among(ip + LB_IP_SADDR, OWN, 1));
 }
 
 /* NULL, or what is wrong with the last packet of a run. */

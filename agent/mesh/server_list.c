@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lbtables/director/ends.h"
+#include "lbtables/director/lb_director_host.h"
 #include "lbtables/mesh/lb_backend.h"
 #include "lbtables/rules/ring.h"
 
@@ -66,9 +67,28 @@ static const char *state_of(const struct lb_server *entry, const struct names_ba
 	}
 }
 
-/* Each protocol and target port has source ports of its own. This assumes that the flows are spread over them. */
-static double ports_used(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service)
+/* Estimates each server's flows whose ports a new flow may take at once, from a part of the table. */
+static void count_ended(const struct lb_director_tables *t, uint32_t *ended)
 {
+	enum { GROUPS_READ = 1 << 14 };
+	const uint32_t groups = t->groups < GROUPS_READ ? t->groups : GROUPS_READ;
+
+	for (uint32_t i = 0; t->conns && i < groups * LB_CONN_WAYS; i++) {
+		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
+		const uint32_t id = lb_conn_server(word) % LB_SERVERS_MAX;
+		const bool reuses = t->pools[t->servers[id].pool % LB_POOLS_MAX].options & LB_POOL_REUSES_PORTS;
+
+		if ((word & LB_CONN_RECORD) == LB_CONN_REPLY &&
+		    (word & LB_CONN_UDP ? lb_conn_is_replied(word) : reuses && (word & LB_CONN_CLOSING) && !lb_conn_is_open(word)))
+			ended[id] += t->groups / groups;
+	}
+}
+
+/* Each protocol and target port has source ports of its own. This assumes that the flows are spread over them. */
+static double ports_used(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service,
+			 uint32_t ended)
+{
+	const double held = (double)row->active + row->inactive - ended;
 	const struct lb_pool *pool = &t->pools[row->entry.pool];
 	const struct lb_pool6 *pool6 = t->ipv6.pools && ip_address_is6(row->real) ? &t->ipv6.pools[row->entry.pool] : NULL;
 	const uint64_t sources = pool6 ? pool6->source_count : pool->source_count;
@@ -81,7 +101,7 @@ static double ports_used(const struct lb_director_tables *t, const struct server
 										: 65536U - LB_SOURCE_PORT_FIRST;
 	}
 	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
-	return ports && row->entry.forward == LB_FORWARD_FULLNAT ? ((double)row->active + row->inactive) / (double)ports : 0;
+	return ports && held > 0 && row->entry.forward == LB_FORWARD_FULLNAT ? held / (double)ports : 0;
 }
 
 static void read_route(struct server_row *row, const struct lb_director_tables *t)
@@ -113,7 +133,6 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->position = known ? known->position : (row->entry.state == LB_SERVER_REMOVED ? 2U : 1U) * LB_SERVERS_MAX + row->id;
 	row->active = active > 0 ? (uint32_t)active : 0;
 	row->inactive = inactive > 0 ? (uint32_t)inactive : 0;
-	row->ports_used = ports_used(t, row, pool);
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
 	row->known = known;
@@ -158,8 +177,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;
+	uint32_t room = 0, ended[LB_SERVERS_MAX] = {0};
 	bool has_removed = false;
-	uint32_t room = 0;
 
 	*list = (struct server_list){.outliers = outlier_report_read(run_dir)};
 	if (!t->director)
@@ -173,6 +192,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 	if (!list->rows || !list->pools || check_verdicts_read(run_dir ? run_dir : DP_RUN_DIR, &list->verdicts) == -ENOMEM)
 		return -ENOMEM;
 	name_pools(list, tables, names, has_removed);
+	count_ended(t, ended);
 	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
 		const struct lb_server entry = t->servers[id];
 		struct server_row *row = &list->rows[list->count];
@@ -182,6 +202,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		*row = (struct server_row){.id = id, .entry = entry, .real = ip_address_of6(director_server_address(&entry))};
 		read_route(row, t);
 		describe(list, row, t, names);
+		row->ports_used = ports_used(t, row, &list->pools[entry.pool], ended[id]);
 		dp_view_server(view, id, &row->traffic);
 		list->count++;
 	}

@@ -10,6 +10,7 @@
 #include "lbtables/director/lb_direct6_write.h"
 
 #if LB_ENV_SKB
+#include "bpf/director_skb.h"
 #include "bpf/ipv6/skb.h"
 #define FL_DIRECT6_FRAME(ctx) fl_skb_pulled(ctx)
 #define FL_DIRECT6_ENV(ctx)                                                     \
@@ -47,7 +48,7 @@ __noinline int fl_direct6_resume(LB_ENV_HOOK *ctx, uint32_t picked)
 __noinline int fl_direct6_opened(LB_ENV_HOOK *ctx, uint32_t ipv6, int action)
 {
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
-	struct lb_env env = {0};
+	struct lb_env env = FL_DIRECT6_ENV(ctx);
 
 	return ipv6 ? lb_direct6_opened(&env, &frame, true, &FL_CPU(directed)->d, action)
 		    : lb_direct6_opened(&env, &frame, false, &FL_CPU(directed)->d, action);
@@ -58,8 +59,17 @@ static __always_inline int fl_direct6_open(LB_ENV_HOOK *ctx, int action, uint32_
 {
 	struct lb_env env = FL_DIRECT6_ENV(ctx);
 
-	return action == LB_DIRECT_OPEN ? fl_direct6_opened(ctx, !picked, lb_direct6_open(&env, &FL_CPU(directed)->d, picked))
-					: action;
+	if (!lb_direct_is_undecided(action))
+		return action;
+	action = lb_direct6_open(&env, ctx, &FL_CPU(directed)->d, action, picked);
+#if LB_ENV_SKB
+	if (action == LB_DIRECT_EDIT) {
+		action = fl_skb_edit(ctx);
+		fl_skb_frame(ctx, &(struct lb_frame){0});
+		lb_parse6(&env, ctx, LB_ETH_LEN, false);
+	}
+#endif
+	return fl_direct6_opened(ctx, FL_CPU(directed6)->ipv6, action);
 }
 
 /* The route of a reply, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. */
@@ -93,8 +103,7 @@ static __always_inline int fl_direct6_write(LB_ENV_HOOK *ctx, uint32_t at, bool 
 
 	if (!lb_direct6_parse(&env, &frame, at, ipv6, &p))
 		return 0;
-	lb_direct_count(&env, &s->d, p.total, s->d.flow.conn.word & LB_CONN_REPLY);
-	lb_direct6_write(&env, &p, &s->d, hop & 1, &v);
+	lb_direct6_forward(&env, &p, frame.end, &s->d, hop & 1, &v);
 #if LB_ENV_SKB
 	if (v.l4_check)
 		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);
@@ -117,7 +126,7 @@ __noinline int fl_direct6_write_ipv4(LB_ENV_HOOK *ctx)
 __noinline int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
 {
 	const struct lb_directed6 *d6 = FL_CPU(directed6);
-	const struct fl_directed *s = FL_CPU(directed);
+	struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 
 	return (d6->ipv6 ? fl_direct6_write_ipv6(ctx, LB_ETH_LEN, 1) : fl_direct6_write_ipv4(ctx)) &&

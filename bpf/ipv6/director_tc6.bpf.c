@@ -79,6 +79,8 @@ __noinline int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 
+	if (action == LB_DIRECT_DROP)
+		return fl_drop_or_hold(skb, s->d.reason);
 	lb_env_count(&env, s->d.reason);
 	if (action == LB_DIRECT_ICMP)
 		return fl_skb_icmp6(skb, lb_icmp6_kind(s->d.icmp_type, s->d.icmp_code), s->d.icmp_mtu, true);

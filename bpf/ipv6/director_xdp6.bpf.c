@@ -118,7 +118,7 @@ static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 	if (!config || (config->flags & LB_CONFIG_NEEDS_KERNEL) || data + LB_AT_L4 > (const uint8_t *)(long)ctx->data_end)
 		return XDP_PASS;
 	if (lb_load16(data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV6_BE)
-		return fl_direct6_act(ctx, fl_direct6_resume(ctx, 0), false);
+		return fl_direct6_act(ctx, fl_direct6_open(ctx, fl_direct6_resume(ctx, 0), 0), false);
 	action = fl_direct6_parse(ctx);
 	if (action)
 		return action;

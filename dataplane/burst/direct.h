@@ -35,7 +35,7 @@ static inline void prefetch_flows(const struct lb_director_tables *t, BURST_FRAM
 }
 
 /* Inlined, so that the fast path keeps *x in registers. */
-lb_inline void to_server(struct forwarder *f, struct directed *x, const struct lb_server *server, struct forwarded *done)
+lb_inline void to_server(struct forwarder *f, struct directed *x, const struct lb_server *server, bool fast, struct forwarded *done)
 {
 	const uint32_t headers = lb_tunnel_length(server->forward);
 	const uint64_t hop = lb_read_once(&server->hop);
@@ -53,8 +53,10 @@ lb_inline void to_server(struct forwarder *f, struct directed *x, const struct l
 		burst_drop_for_room(f, x->m);
 		return;
 	}
-	lb_direct_count(&f->env, &x->d, x->p.total, false);
-	lb_direct_write(&x->p, &x->d, 1, &v);
+	if (fast)
+		lb_direct_forward_fast(&f->env, &x->p, &x->d, false, 1, &v);
+	else
+		lb_direct_forward(&f->env, &x->p, &x->d, false, 1, &v);
 	lb_direct_write_ethernet(eth, lb_env_director(&f->env), hop);
 	if (headers)
 		lb_direct_write_tunnel(eth + LB_AT_IP, &x->d, server, headers);
@@ -83,8 +85,7 @@ static inline void to_client(struct forwarder *f, struct directed *x, struct for
 		direct_refuse(f, x, action, done);
 		return;
 	}
-	lb_direct_count(&f->env, &x->d, x->p.total, true);
-	lb_direct_write(&x->p, &x->d, 1, &v);
+	lb_direct_forward(&f->env, &x->p, &x->d, true, 1, &v);
 	burst_send_by(f, x->m, hop, client_be, LB_REASON_SERVER_REPLY, done);
 }
 
@@ -102,6 +103,10 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 	x.p = (struct lb_ip){0};
 	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(director->mac),
 			   &x.p, &x.d);
+	if (action == LB_DIRECT_EDIT) {
+		action = direct_edit(f, &x);
+		action = lb_direct_find(&f->env, lb_env_config(&f->env), director, &x.frame, true, &x.p, &x.d, action);
+	}
 #if BURST_DIRECTS6
 	if (action == LB_DIRECT_IPV6)
 		return BURST_NAME(direct6)(f, m, lb_direct_picked(&x.d), done);
@@ -109,7 +114,7 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 		return BURST_NAME(direct6)(f, m, 0, done);
 #endif
 	if (action == LB_DIRECT_TO_SERVER)
-		to_server(f, &x, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), done);
+		to_server(f, &x, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), false, done);
 	else if (action == LB_DIRECT_TO_CLIENT)
 		to_client(f, &x, done);
 	else if (action != LB_DIRECT_SKIP)
@@ -135,7 +140,7 @@ uint16_t BURST_NAME(direct)(struct forwarder *f, BURST_FRAME **in, uint16_t coun
 		action = lb_direct_fast(&f->env, config, director, &x.frame, &x.d, &server);
 		if (action == LB_DIRECT_TO_SERVER) {
 			x.p = lb_direct_fast_ip(x.frame.data + LB_AT_IP, x.d.flow.conn.word);
-			to_server(f, &x, server, done);
+			to_server(f, &x, server, true, done);
 		} else if (action == LB_DIRECT_SKIP || !direct_any(f, x.m, done)) {
 			in[left++] = x.m;
 		}

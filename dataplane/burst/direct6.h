@@ -9,7 +9,7 @@
 #include "lbtables/mesh/lb_uplink6.h"
 
 /* False: the frame has been dropped. */
-static bool translate(struct forwarder *f, struct directed *x, bool reply)
+static bool translate(struct forwarder *f, struct directed *x)
 {
 	struct lb_env *env = &f->env;
 	struct lb_verdict v = {0};
@@ -19,8 +19,7 @@ static bool translate(struct forwarder *f, struct directed *x, bool reply)
 		burst_drop(x->m, LB_REASON_DROP_INTERNAL);
 		return false;
 	}
-	lb_direct_count(env, &x->d, x->p.total, reply);
-	lb_direct6_write(env, &x->p, &x->d, 1, &v);
+	lb_direct6_forward(env, &x->p, x->frame.end, &x->d, 1, &v);
 	if (!lb_direct6_front(env, &x->frame, &x->d)) {
 		burst_drop(x->m, LB_REASON_DROP_MALFORMED);
 		return false;
@@ -38,7 +37,7 @@ static void to_server(struct forwarder *f, struct directed *x, struct forwarded 
 	uint16_t type_be;
 	uint8_t *eth;
 
-	if (!translate(f, x, false))
+	if (!translate(f, x))
 		return;
 	eth = burst_frame_of(x->m).data;
 	type_be = lb_load16(eth + LB_ETH_TYPE);
@@ -61,7 +60,7 @@ static int to_client(struct forwarder *f, struct directed *x, struct forwarded *
 	const struct next_hop *hop = ipv6 ? burst_find_hop6(f, &d6->to) : burst_find_hop(f, client_be);
 	const int action = lb_direct6_fit(&x->d, d6, direct_reply_mtu(f, hop), LB_DIRECT_TO_CLIENT);
 
-	if (action != LB_DIRECT_TO_CLIENT || !translate(f, x, true))
+	if (action != LB_DIRECT_TO_CLIENT || !translate(f, x))
 		return action;
 	if (ipv6)
 		burst_send_by6(f, x->m, hop, &d6->to, LB_REASON_SERVER_REPLY, done);
@@ -104,8 +103,14 @@ bool BURST_NAME(direct6)(struct forwarder *f, BURST_FRAME *m, uint32_t picked, s
 	} else {
 		action = lb_direct6_resume(env, &x.frame, &x.frame, picked, &x.d);
 	}
-	if (action == LB_DIRECT_OPEN)
-		action = lb_direct6_opened(env, &x.frame, lb_is_ipv6_frame(&x.frame), &x.d, lb_direct6_open(env, &x.d, picked));
+	if (lb_direct_is_undecided(action)) {
+		action = lb_direct6_open(env, &x.frame, &x.d, action, picked);
+		if (action == LB_DIRECT_EDIT) {
+			action = direct_edit(f, &x);
+			lb_parse6(env, &x.frame, LB_ETH_LEN, false);
+		}
+		action = lb_direct6_opened(env, &x.frame, lb_is_ipv6_frame(&x.frame), &x.d, action);
+	}
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_route(env, &x.d);
 	if (action == LB_DIRECT_TO_CLIENT)

@@ -31,6 +31,22 @@ static inline uint32_t direct_reply_mtu(struct forwarder *f, const struct next_h
 	return hop && hop->mtu && hop->mtu < uplink_mtu ? hop->mtu : uplink_mtu;
 }
 
+/* Carries out LB_DIRECT_EDIT, and returns the next action. The kernel would edit a frame again that is passed to it later. */
+static inline int direct_edit(struct forwarder *f, struct directed *x)
+{
+	const struct lb_segment *s = &x->d.segment;
+	uint8_t *eth;
+
+	if (burst_has_kernel(f))
+		return LB_DIRECT_LEAVE;
+	eth = burst_prepend(x->m, lb_segment_growth(s, (uint32_t)(x->frame.end - x->frame.data)));
+	if (!eth || !burst_cut(x->m, LB_ETH_LEN + (uint32_t)s->total))
+		return lb_direct_drop(&x->d, LB_REASON_DROP_HEADROOM);
+	lb_segment_write(s, eth, x->frame.data);
+	x->frame = burst_frame_of(x->m);
+	return lb_direct_onward(&x->d);
+}
+
 static inline void direct_answer(struct forwarder *f, struct directed *x, struct forwarded *done)
 {
 	struct lb_verdict v = {0};

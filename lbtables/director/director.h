@@ -36,6 +36,15 @@ _Static_assert(sizeof(struct director_server) == 36, "no padding, because digest
 /* Why the server cannot take clients of these families (BALANCING_IPV*), and the cure. NULL: it can. */
 const char *director_refusal(const struct director_server *server, uint8_t families);
 
+enum director_choice { DIRECTOR_DEFAULT, DIRECTOR_YES, DIRECTOR_NO };
+
+/* What only a service of servers has. All zeros: the defaults. It has no padding. */
+struct director_options {
+	uint32_t tcp_timeout_s, udp_timeout_s;         /* 0: those of struct director_config */
+	uint8_t port_reuse, proxy_protocol, one_reply; /* enum director_choice. By default yes; no; for DNS and NTP */
+	uint8_t zero;
+};
+
 struct director_service {
 	uint64_t name; /* ring_name of it */
 	const struct director_server *servers;
@@ -46,6 +55,7 @@ struct director_service {
 	uint32_t source6_count;
 	uint32_t ring_size;         /* 0: by the number of servers */
 	struct balancing balancing; /* of which scheduler, affinity and max_connections count */
+	struct director_options options;
 };
 
 /* Called for a new server's entry before any flow can use it, to set its route and clear its counters. */

@@ -244,34 +244,57 @@ lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
 	return 1;
 }
 
+/* With so many half-open flows among a key's 16 entries there is a SYN flood, and the oldest of them gives way at any age. */
+enum { LB_CONN_FLOODED = 6 };
+/* In a rank. A half-open flow that is not ready has no more than LB_TICKS_SETTLED above them. */
+enum { LB_RANK_HALF_OPEN_BIT = 31, LB_RANK_INDEX = INT32_MAX };
+
 /* How readily the entry at index gives way, above its index: mostly for how long it has been ready. 0: it is not. */
 lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_t now)
 {
-	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
-	const struct lb_conn *entry = director ? lb_env_conn(env, index) : (const struct lb_conn *)0;
-	const uint64_t word = entry ? lb_acquire(entry, word) : 0;
+	const struct lb_conn *entry = env ? lb_env_conn(env, index) : (const struct lb_conn *)0;
+	struct lb_conn conn = {.word = entry ? lb_acquire(entry, word) : 0};
+	const int32_t idle = lb_conn_idle(conn.word, now);
 	int32_t timeout, overdue;
+	uint32_t has_lease;
 
-	if (!director || !entry || !word)
+	if (!entry || !conn.word)
 		return 0;
-	timeout = lb_conn_timeout(env, director, lb_read_once(&entry->addrs), word);
-	overdue = lb_conn_idle(word, now) - lb_conn_yields_entry(word, timeout);
+	conn.addrs = lb_read_once(&entry->addrs);
+	conn.ports = lb_read_once32(&entry->ports);
+	conn.to_addrs = lb_read_once(&entry->to_addrs);
+	conn.to_ports = lb_read_once32(&entry->to_ports);
+	index |= (uint32_t)lb_conn_is_half_open(conn.word) << LB_RANK_HALF_OPEN_BIT;
+	has_lease = lb_conn_has_lease(&conn);
+	__asm__ __volatile__("" : "+r"(has_lease)); /* one stack slot, not one for each field */
+	timeout = lb_conn_timeout(env, conn.addrs, conn.word);
+	overdue = idle - lb_conn_yields_entry(conn.word, has_lease, timeout);
 	if (overdue < 0)
-		return 0;
-	/* Of a closed connection only the reply's entry is still needed: it lets the source port rest. */
-	if ((word & (LB_CONN_FINS | LB_CONN_REPLY)) == LB_CONN_FINS)
+		return lb_conn_is_half_open(conn.word) ? (idle > 0 ? 2ULL : 1ULL) << 32 | index : 0;
+	/* These go first. Of a closed connection only the reply's entry is still needed: it lets the source port rest. */
+	if (lb_conn_is_half_open(conn.word) || (conn.word & LB_CONN_RECORD) == LB_CONN_RECORD ||
+	    (conn.word & (LB_CONN_FINS | LB_CONN_REPLY)) == LB_CONN_FINS)
 		overdue += LB_TICKS_REST;
-	if (lb_conn_idle(word, now) >= timeout)
+	if (idle >= timeout)
 		overdue = 1 << 30;
-	return ((uint64_t)overdue + 1) << 32 | index;
+	return ((uint64_t)overdue + 1 + LB_TICKS_SETTLED) << 32 | index;
+}
+
+/* The greater one, without a branch for the verifier to follow. */
+lb_inline uint64_t lb_rank_max(uint64_t best, uint64_t rank)
+{
+	uint64_t higher = (uint64_t)((int64_t)(best - rank) >> 63);
+
+	__asm__ __volatile__("" : "+r"(higher));
+	return best + ((rank - best) & higher);
 }
 
 /* Frees one entry in the two groups of a hash. False: none gives way. */
 lb_inline bool lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 {
 	const struct lb_director *director = lb_env_director(env);
+	uint64_t best = 0, half_open = 0, count = 0, word;
 	const struct lb_conn *entry;
-	uint64_t best = 0, word;
 
 	if (!director)
 		return 0;
@@ -279,15 +302,21 @@ lb_inline bool lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 	for (uint32_t i = 0; i < 2 * LB_CONN_WAYS; i++) {
 		const uint32_t index = lb_conn_group(director, hash, i / LB_CONN_WAYS) * LB_CONN_WAYS + i % LB_CONN_WAYS;
 		const uint64_t rank = lb_conn_victim_rank(env, index, now);
-		uint64_t higher = (uint64_t)((int64_t)(best - rank) >> 63); /* no branch for the verifier to follow */
+		uint64_t is_half_open = (uint64_t)((int64_t)(rank << (63 - LB_RANK_HALF_OPEN_BIT)) >> 63);
 
-		__asm__ __volatile__("" : "+r"(higher));
-		best += (rank - best) & higher;
+		__asm__ __volatile__("" : "+r"(is_half_open));
+		best = lb_rank_max(best, rank);
+		half_open = lb_rank_max(half_open, rank & is_half_open);
+		count -= is_half_open;
 	}
-	entry = best ? lb_env_conn(env, (uint32_t)best) : (const struct lb_conn *)0;
+	if (count >= LB_CONN_FLOODED && best >> 32 < 1 << 30)
+		best = half_open;
+	entry = best ? lb_env_conn(env, best & LB_RANK_INDEX) : (const struct lb_conn *)0;
 	word = entry ? lb_read_once(&entry->word) : 0;
-	/* A CPU whose clock is a tick behind may have used the entry since it was ranked. */
-	return word && lb_conn_idle(word, now) >= LB_TICKS_SETTLED && lb_conn_remove(env, (uint32_t)best, word);
+	/* Another CPU may have used the entry since it was ranked. */
+	if (lb_conn_idle(word, now) < LB_TICKS_SETTLED && (count < LB_CONN_FLOODED || !lb_conn_is_half_open(word)))
+		return false;
+	return lb_conn_remove(env, best & LB_RANK_INDEX, word);
 }
 
 enum lb_claim { LB_CLAIMED, LB_CLAIM_RACE, LB_CLAIM_FULL };
@@ -472,6 +501,15 @@ lb_inline void lb_conn_key_opposite(const struct lb_conn *conn, struct lb_conn *
 	key->addrs = lb_conn_opposite_addrs(conn);
 	key->ports = lb_swap_ports(conn->to_ports);
 	key->word = (conn->word & LB_CONN_KIND) ^ LB_CONN_REPLY;
+}
+
+/* The key of the flow's replies, from either direction. */
+lb_inline void lb_conn_key_reply(const struct lb_conn *conn, struct lb_conn *key)
+{
+	if (conn->word & LB_CONN_REPLY)
+		*key = *conn;
+	else
+		lb_conn_key_opposite(conn, key);
 }
 
 /* Is other, which has the key of conn's opposite direction, of the same flow? */

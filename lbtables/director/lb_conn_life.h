@@ -7,9 +7,9 @@
 enum {
 	/* At least 66 s. Linux ends TIME-WAIT after 60 s, but its timer wheel may be 5.1 s late. */
 	LB_TICKS_REST = 63,
-	LB_TICKS_LONG = 838,  /* 15 minutes */
-	LB_TICKS_SETTLED = 2, /* at least a second: no earlier packet is still on its way */
-	LB_TICKS_HANDSHAKE = 4,
+	LB_TICKS_LONG = 838,      /* 15 minutes */
+	LB_TICKS_SETTLED = 2,     /* at least a second: no earlier packet is still on its way */
+	LB_TICKS_UNANSWERED = 29, /* at least 30 s, as in conntrack; also IP's time for reassembly */
 	LB_TICKS_UDP_ANSWER = 5,
 	LB_TICKS_BINDING = 10,
 };
@@ -41,29 +41,74 @@ lb_inline bool lb_conn_is_open(uint64_t word)
 	return (word & LB_CONN_FINS) != (word & LB_CONN_ONE_WAY ? LB_CONN_FIN_CLIENT : LB_CONN_FINS);
 }
 
-/* An entry that has been idle for this long has expired. */
-lb_inline int32_t lb_conn_timeout(struct lb_env *env, const struct lb_director *director, uint64_t addrs, uint64_t word)
+/* A TCP flow whose client has not completed the handshake, and may not exist. */
+lb_inline bool lb_conn_is_half_open(uint64_t word)
 {
-	if (word & LB_CONN_BINDING) {
-		const struct lb_pool *pool = lb_env_pool(env, (uint32_t)(addrs >> 32));
-
-		return pool ? (int32_t)LB_ONCE(pool->affinity_ticks) : 0;
-	}
-	if (word & LB_CONN_UDP)
-		return (int32_t)LB_PEEK(director->udp_ticks);
-	if (!lb_conn_is_open(word))
-		return LB_TICKS_REST;
-	return (word & LB_CONN_FINS) && LB_PEEK(director->tcp_ticks) > LB_TICKS_LONG ? LB_TICKS_LONG
-										     : (int32_t)LB_PEEK(director->tcp_ticks);
+	return !(word & (LB_CONN_UDP | LB_CONN_BINDING | LB_CONN_ESTABLISHED | LB_CONN_FIN_SERVER));
 }
 
-/* After this long an entry gives way to a new flow that finds the table full. */
-lb_inline int32_t lb_conn_yields_entry(uint64_t word, int32_t timeout)
+/* Of a UDP reply's entry: has each request got its one reply? */
+lb_inline bool lb_conn_is_replied(uint64_t word)
+{
+	return (word & (LB_CONN_COUNTED | LB_CONN_ANSWERED | LB_CONN_REQUESTS)) == (LB_CONN_COUNTED | LB_CONN_ANSWERED);
+}
+
+/* Does the server see a source that is not the client's own, and that another client may get later? */
+lb_inline bool lb_conn_has_lease(const struct lb_conn *conn)
+{
+	const uint64_t addrs = conn->addrs ^ conn->to_addrs;
+	const uint32_t ports = conn->ports ^ conn->to_ports;
+
+	return conn->word & LB_CONN_REPLY ? (addrs >> 32 | ports >> 16) != 0 : ((uint32_t)addrs | (uint16_t)ports) != 0;
+}
+
+lb_inline const struct lb_pool *lb_conn_pool(struct lb_env *env, uint64_t word)
+{
+	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
+
+	return server ? lb_env_pool(env, LB_PEEK(server->pool)) : (const struct lb_pool *)0;
+}
+
+lb_inline uint32_t lb_conn_options(struct lb_env *env, uint64_t word)
+{
+	const struct lb_pool *pool = lb_conn_pool(env, word);
+
+	return pool ? LB_PEEK(pool->options) : 0;
+}
+
+/* An entry that has been idle for this long has expired. */
+lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t word)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_pool *pool;
+	uint32_t ticks, most = INT32_MAX;
+
+	if ((word & LB_CONN_RECORD) == LB_CONN_RECORD) /* a handshake's lasts as long as a SYN cookie */
+		return word & LB_CONN_UDP ? 2 * LB_TICKS_REST : LB_TICKS_REST;
+	if (!director || (!(word & (LB_CONN_UDP | LB_CONN_BINDING)) && !lb_conn_is_open(word)))
+		return LB_TICKS_REST;
+	pool = word & LB_CONN_BINDING ? lb_env_pool(env, (uint32_t)(addrs >> 32)) : lb_conn_pool(env, word);
+	if (word & LB_CONN_BINDING)
+		return pool ? (int32_t)LB_ONCE(pool->affinity_ticks) : 0;
+	if (word & LB_CONN_UDP) {
+		ticks = pool && LB_PEEK(pool->udp_ticks) ? LB_PEEK(pool->udp_ticks) : LB_PEEK(director->udp_ticks);
+		most = word & LB_CONN_COUNTED ? LB_TICKS_UNANSWERED : most;
+	} else {
+		ticks = pool && LB_PEEK(pool->tcp_ticks) ? LB_PEEK(pool->tcp_ticks) : LB_PEEK(director->tcp_ticks);
+		most = word & LB_CONN_FINS ? LB_TICKS_LONG : most;
+	}
+	return (int32_t)(ticks < most ? ticks : most);
+}
+
+/* After this long an entry gives way to a new flow that finds the table full. A UDP flow keeps its port (RFC 4787, REQ-5). */
+lb_inline int32_t lb_conn_yields_entry(uint64_t word, bool has_lease, int32_t timeout)
 {
 	int32_t ticks = timeout;
 
 	if (word & LB_CONN_BINDING)
-		ticks = LB_TICKS_BINDING;
+		ticks = word & LB_CONN_REPLY ? LB_TICKS_SETTLED : LB_TICKS_BINDING;
+	else if ((word & LB_CONN_UDP) && (word & LB_CONN_REPLY) && has_lease)
+		ticks = lb_conn_is_replied(word) ? LB_TICKS_SETTLED : word & LB_CONN_ANSWERED ? timeout : LB_TICKS_UNANSWERED;
 	else if (word & LB_CONN_UDP)
 		ticks = LB_TICKS_UDP_ANSWER;
 	else if (!lb_conn_is_open(word))
@@ -71,15 +116,5 @@ lb_inline int32_t lb_conn_yields_entry(uint64_t word, int32_t timeout)
 	else if (word & LB_CONN_ONE_WAY) /* forged packets can establish these */
 		ticks = LB_TICKS_LONG;
 	return ticks < timeout ? ticks : timeout;
-}
-
-/* The same for a source port that has become scarce. A port that may be in the server's TIME-WAIT never gives way. */
-lb_inline int32_t lb_conn_yields_port(uint64_t word, int32_t timeout)
-{
-	if (word & LB_CONN_UDP)
-		return LB_TICKS_UDP_ANSWER;
-	if ((word & LB_CONN_RESET) && (word & LB_CONN_FINS) != LB_CONN_FINS)
-		return LB_TICKS_SETTLED;
-	return word & (LB_CONN_ESTABLISHED | LB_CONN_FINS) ? timeout : LB_TICKS_HANDSHAKE;
 }
 #endif

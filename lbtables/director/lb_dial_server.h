@@ -63,17 +63,15 @@ lb_inline bool lb_dial_draws(const struct lb_pool *pool)
 /* Schedules as for a client at the node's address, with the socket in place of its ports. 0: no server is usable. */
 lb_cold uint32_t lb_dial_schedule(struct lb_env *env, const struct lb_dial *dial, uint32_t pool, uint32_t node_be)
 {
-	struct lb_directed d = {0};
+	struct lb_conn flow = {.addrs = node_be, .word = LB_CONN_LIVE};
+	struct lb_pick pick = {.pool = (uint16_t)pool};
+	struct lb_lookup binding = {0};
 
 	if (!env || !dial)
 		return 0;
-	d.pick.pool = (uint16_t)pool;
-	d.pick.ipv4_only = lb_dial_is_ipv4_only(dial);
-	d.flow.conn.addrs = node_be;
-	d.flow.conn.ports = (uint32_t)dial->socket;
-	d.flow.conn.word = LB_CONN_LIVE;
-	d.now = (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT);
-	return lb_open_pick(env, &d, 0);
+	pick.ipv4_only = lb_dial_is_ipv4_only(dial);
+	flow.ports = (uint32_t)dial->socket;
+	return lb_open_pick(env, &flow, &binding, &pick, (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT), false);
 }
 
 enum { LB_DIAL_SCAN_LISTENER = LB_SERVERS_MAX, LB_DIAL_SCAN_SCHEDULE };
@@ -141,6 +139,16 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 	return LB_DIAL_CONNECT;
 }
 
+/* Only the entry path can give a connection its PROXY header, so such TCP takes the hairpin (lb_hairpin.h) as UDP does. */
+lb_inline bool lb_port_has_proxy(struct lb_env *env, struct lb_port port)
+{
+	const struct lb_settings *settings =
+	    port.flags & LB_PORT_SERVERS ? lb_env_settings(env, port.ring) : (const struct lb_settings *)0;
+	const struct lb_pool *pool = settings ? lb_env_pool(env, settings->pool) : (const struct lb_pool *)0;
+
+	return pool && (LB_PEEK(pool->options) & LB_POOL_PROXY);
+}
+
 /* lb_dial for both kinds of backend. directs: the node has the director's tables. */
 lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *dial, bool directs, struct lb_peer *peer)
 {
@@ -152,7 +160,7 @@ lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *
 	if (dial->udp)
 		return directs && lb_dial_means_local_server(env, dial, port) ? LB_DIAL_LEAVE : lb_dial_udp(env, dial, peer);
 	if (directs && (port.flags & LB_PORT_SERVERS))
-		return lb_dial_server(env, dial, port, peer);
+		return lb_port_has_proxy(env, port) ? lb_dial_udp(env, dial, peer) : lb_dial_server(env, dial, port, peer);
 	return lb_dial_task(env, dial, port, by_address, peer);
 }
 #endif

@@ -7,72 +7,14 @@
  * It writes nothing into the packet and counts no packet. A target that cannot carry a verdict out leaves the frame to
  * tc, which finds the same flow again. The target that sends calls lb_direct_write.h.
  */
-#include "lbtables/director/lb_open.h"
-#include "lbtables/mesh/lb_uplink.h"
-
-/* A target whose clock is slow to read may cache the tick. */
-#ifndef LB_ENV_TICK
-#define LB_ENV_TICK(env) ((uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT))
-#endif
+#include "lbtables/director/lb_datagram.h"
+#include "lbtables/director/lb_track.h"
 
 enum { LB_PROTO_IPIP = 4, LB_PROTO_IPV6 = 41 };
 
 lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 {
 	return forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
-}
-
-/* The state that a TCP segment adds to a flow in this state; word 0: to a new flow. */
-lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
-{
-	const bool reply = word & LB_CONN_REPLY;
-	uint32_t state = reply ? LB_CONN_ANSWERED : 0;
-
-	if (tcp_flags & LB_TCP_RST)
-		return reply ? state | LB_CONN_RESET | LB_CONN_ABORTED : LB_CONN_RESET;
-	if ((tcp_flags & (LB_TCP_FIN | LB_TCP_SYN)) == LB_TCP_FIN) /* a flow that is born closed would be scheduled twice */
-		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
-	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
-		state |= LB_CONN_ESTABLISHED;
-	if (!word && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN)) == LB_TCP_SYN)
-		state |= LB_CONN_AWAITED;
-	return state;
-}
-
-/* Writes the time and d->state into both directions of a flow. 0: the flow has ended. */
-lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d)
-{
-	uint64_t word;
-
-	if (!env || !d)
-		return 0;
-	word = d->flow.conn.word;
-	if (!(word & LB_CONN_ONE_WAY)) {
-		lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
-		if (!lb_conn_find(env, &d->other) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn) ||
-		    !lb_conn_touch(env, &d->other, d->now, d->state)) {
-			/* Another flow may have the source port by now. A reply's entry stays, so that its port rests. */
-			if (!(word & LB_CONN_REPLY))
-				lb_conn_remove(env, d->flow.index, word);
-			return (word & LB_CONN_REPLY) && lb_conn_touch(env, &d->flow, d->now, d->state);
-		}
-	}
-	if (word & LB_CONN_BOUND)
-		lb_conn_touch_binding(env, &d->other,
-				      (uint32_t)(word & LB_CONN_REPLY ? d->flow.conn.to_addrs >> 32 : d->flow.conn.addrs),
-				      lb_conn_server(word), d->now);
-	return lb_conn_touch(env, &d->flow, d->now, d->state);
-}
-
-/* Most packets change neither the state nor the tick. */
-lb_inline bool lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
-{
-	const uint64_t word = d->flow.conn.word;
-
-	if (p->icmp)
-		return true;
-	d->state = lb_direct_state(p->tcp_flags, word);
-	return (lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d);
 }
 
 /*
@@ -97,6 +39,8 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
 				const struct lb_ip *p, struct lb_port port)
 {
+	int action = LB_DIRECT_SKIP;
+
 	d->opening = lb_is_opening(p);
 	if (lb_conn_lookup(env, director, &d->flow)) {
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
@@ -111,37 +55,19 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 				d->state = lb_direct_state(p->tcp_flags, 0);
 				return lb_direct_reset(d);
 			}
-		} else if (lb_direct_follow(env, d, p)) {
-			return LB_DIRECT_TO_SERVER;
+		} else if ((action = lb_direct_follow(env, d, p, LB_DIRECT_TO_SERVER)) == LB_DIRECT_TO_SERVER) {
+			return action;
 		}
 	}
 	if (p->icmp)
 		return lb_direct_drop(d, LB_REASON_DROP_ICMP_NO_FLOW);
-	d->state = lb_direct_state(p->tcp_flags, 0);
 	d->ring = port.ring;
 	d->target_port_be = port.target_port_be;
+	if (action == LB_DIRECT_TRACK)
+		return action;
+	d->state = lb_direct_state(p->tcp_flags, 0);
+	lb_segment_locate(&d->segment, p);
 	return LB_DIRECT_OPEN;
-}
-
-/* Later fragments carry no ports: they use the flow of their first one. */
-lb_inline void lb_direct_note_fragment(struct lb_env *env, const struct lb_directed *d, const struct lb_ip *p)
-{
-	const struct lb_fragment_key key = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
-	const struct lb_fragment fragment = {.backend = d->flow.conn.ports, .via = (uint16_t)(d->flow.conn.word & LB_CONN_KIND)};
-
-	lb_env_fragment_put(env, &key, &fragment);
-}
-
-lb_inline bool lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
-{
-	const struct lb_fragment_key key = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
-	struct lb_fragment fragment = {0};
-
-	if (lb_env_fragment_get(env, &key, &fragment))
-		return false;
-	d->flow.conn.ports = fragment.backend;
-	d->flow.conn.word = fragment.via;
-	return lb_conn_find(env, &d->flow);
 }
 
 /* After lb_conn_find. Lowers the MTU of d->flow's server, if that is a tunnel to this address with these headers. */
@@ -257,15 +183,26 @@ lb_inline void lb_direct_key(struct lb_directed *d, const struct lb_ip *p, uint6
 	d->flow.conn.word = LB_CONN_LIVE | kind | (p->proto == LB_PROTO_UDP ? LB_CONN_UDP : 0);
 }
 
-/* Is it a server's packet of a translated flow? addrs: as in the key. */
-lb_inline bool lb_direct_is_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
-				  const struct lb_ip *p, uint64_t addrs)
+/* As lb_direct_follow, for a reply's entry. */
+lb_inline int lb_direct_follow_reply(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
 {
+	const int action = lb_direct_follow(env, d, p, LB_DIRECT_TO_CLIENT);
+
+	return action == LB_DIRECT_SKIP ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : action;
+}
+
+/* LB_DIRECT_SKIP: it is no server's packet of a translated flow. addrs: as in the key. */
+lb_inline int lb_direct_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d, const struct lb_ip *p,
+			      uint64_t addrs)
+{
+	if (p->fragment_first)
+		lb_direct_forget_fragment(env, p->addrs, lb_fragment_name(p));
 	lb_direct_key(d, p, addrs, LB_CONN_REPLY);
 	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_lookup(env, director, &d->flow))
-		return false;
+		return LB_DIRECT_SKIP;
 	d->now = LB_ENV_TICK(env);
-	return (d->flow.conn.word & LB_CONN_IPV6) || lb_direct_follow(env, d, p); /* else lb_direct6 follows it */
+	return d->flow.conn.word & LB_CONN_IPV6 ? LB_DIRECT_TO_CLIENT
+						: lb_direct_follow_reply(env, d, p); /* else lb_direct6 does */
 }
 
 /* A client's packet for one of the node's addresses. In: the key in d->flow. */
@@ -293,8 +230,10 @@ lb_inline int lb_direct_frontend(struct lb_env *env, const struct lb_director *d
 lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
 			      struct lb_directed *d, const struct lb_ip *p, bool addressed)
 {
-	if (addressed && lb_direct_is_reply(env, director, d, p, p->addrs))
-		return LB_DIRECT_TO_CLIENT;
+	const int action = addressed ? lb_direct_reply(env, director, d, p, p->addrs) : LB_DIRECT_SKIP;
+
+	if (action != LB_DIRECT_SKIP)
+		return action;
 	return lb_is_own(env, config, p->daddr_be) ? lb_direct_frontend(env, director, d, p, addressed) : LB_DIRECT_SKIP;
 }
 
@@ -309,7 +248,7 @@ lb_inline int lb_direct_found(struct lb_env *env, const struct lb_frame *frame, 
 	if (p->ttl <= 1)
 		return lb_direct_drop(d, LB_REASON_DROP_TTL);
 	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p);
+		lb_direct_note_fragment(env, d, p->addrs, lb_fragment_name(p));
 	if (action == LB_DIRECT_TO_SERVER)
 		return lb_direct_route(env, d, frame, p);
 	d->reason = LB_REASON_SERVER_REPLY;
@@ -320,8 +259,8 @@ lb_inline int lb_direct_found(struct lb_env *env, const struct lb_frame *frame, 
  * Returns enum lb_direct_action, and fills *p and *d unless that is SKIP or LEAVE. addressed: the frame has this node's
  * MAC. A switch floods frames that another node has sent to a dr server, and these must not be directed again.
  *
- * After LB_DIRECT_OPEN, BPF calls lb_open and then this again with its result as `opened`, so that their stacks do not add
- * up. The first call has LB_DIRECT_SKIP there.
+ * BPF calls lb_direct_decide beside it, so that their stacks do not add up, and then this again with the result as `opened`.
+ * Every target does so after LB_DIRECT_EDIT. The first call has LB_DIRECT_SKIP there.
  */
 lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
 			     const struct lb_frame *frame, bool addressed, struct lb_ip *p, struct lb_directed *d, int opened)
@@ -344,7 +283,7 @@ lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config,
 		action = opened;
 	} else if (p->fragment_later) {
 		d->flow.conn.addrs = p->addrs;
-		if (!addressed || !lb_direct_find_fragment(env, d, p))
+		if (!addressed || !lb_direct_find_fragment(env, d, p->addrs, lb_fragment_name(p)))
 			return LB_DIRECT_SKIP;
 		action = d->flow.conn.word & LB_CONN_REPLY ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
 	} else {
@@ -353,13 +292,15 @@ lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config,
 	return lb_direct_found(env, frame, p, d, action);
 }
 
-/* lb_direct_find and lb_open, for a target with stack to spare. */
+/* lb_direct_find and lb_direct_decide, for a target with stack to spare. */
 lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
 			const struct lb_frame *frame, bool addressed, struct lb_ip *p, struct lb_directed *d)
 {
 	const int action = lb_direct_find(env, config, director, frame, addressed, p, d, LB_DIRECT_SKIP);
 
-	return action == LB_DIRECT_OPEN ? lb_direct_found(env, frame, p, d, lb_open(env, d)) : action;
+	if (!lb_direct_is_undecided(action))
+		return action;
+	return lb_direct_found(env, frame, p, d, lb_direct_decide(env, (LB_ENV_HOOK *)(uintptr_t)frame, d, action));
 }
 
 /* A packet that the node's own kernel sends. True: it is a local server's reply, and is to be translated. */
@@ -369,12 +310,13 @@ lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_directo
 	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
 		return false;
 	d->flow.conn.addrs = (uint64_t)p->daddr_be << 32;
-	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p) : !lb_direct_is_reply(env, director, d, p, d->flow.conn.addrs))
+	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p->addrs, lb_fragment_name(p))
+			      : lb_direct_reply(env, director, d, p, d->flow.conn.addrs) != LB_DIRECT_TO_CLIENT)
 		return false;
 	if (d->flow.conn.word & LB_CONN_IPV6)
 		return false;
 	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p);
+		lb_direct_note_fragment(env, d, p->addrs, lb_fragment_name(p));
 	d->reason = LB_REASON_SERVER_REPLY;
 	return true;
 }

@@ -7,7 +7,7 @@
  * BPF are functions side by side:
  *
  *   lb_parse6, lb_direct6_find    or lb_direct6_resume: the flow
- *   lb_direct6_open, _opened      a new flow
+ *   lb_direct6_open, _opened      a new flow, a handshake or a close; between them LB_DIRECT_EDIT, and lb_parse6 again
  *   lb_direct6_route              and for a reply lb_direct6_fit with the MTU of its route
  *   lb_direct6_write.h
  *
@@ -57,19 +57,20 @@ lb_cold int lb_direct6_is_from_server(struct lb_env *env, const struct lb_direct
 	       ((d->flow.conn.word & LB_CONN_LOCAL) || lb_addr6_equal(server->addr6, p6->client));
 }
 
-/* As lb_direct_is_reply, for fragments too. */
-lb_inline bool lb_direct6_is_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
-				   const struct lb_ip *p)
+/* As lb_direct_reply, for fragments too. */
+lb_inline int lb_direct6_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d, const struct lb_ip *p)
 {
+	if (p->fragment_first)
+		lb_direct_forget_fragment(env, p->addrs, lb_fragment_name(p));
 	lb_direct_key(d, p, p->addrs, LB_CONN_REPLY);
 	if (p->fragment_later
-		? !lb_direct_find_fragment(env, d, p) || !(d->flow.conn.word & LB_CONN_REPLY)
+		? !lb_direct_find_fragment(env, d, p->addrs, lb_fragment_name(p)) || !(d->flow.conn.word & LB_CONN_REPLY)
 		: !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
-		return false;
+		return LB_DIRECT_SKIP;
 	if (!lb_direct6_is_from_server(env, d))
-		return false;
+		return LB_DIRECT_SKIP;
 	d->now = LB_ENV_TICK(env);
-	return p->fragment_later || lb_direct_follow(env, d, p);
+	return p->fragment_later ? LB_DIRECT_TO_CLIENT : lb_direct_follow_reply(env, d, p);
 }
 
 /* What follows the lookup in either family. */
@@ -80,7 +81,7 @@ lb_inline int lb_direct6_found(struct lb_env *env, struct lb_directed *d, const 
 	if (p->ttl <= 1)
 		return lb_direct_drop(d, LB_REASON_DROP_TTL);
 	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p);
+		lb_direct_note_fragment(env, d, p->addrs, lb_fragment_name(p));
 	return action;
 }
 
@@ -93,6 +94,7 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	const struct lb_packet6 *p6 = lb_packet6(env);
 	struct lb_ip p = {0};
+	int action;
 
 	if (!director || !config || !d6 || !p6 || !p6->valid || frame->data + LB_ETH_LEN > frame->end || (frame->data[0] & 1))
 		return LB_DIRECT_SKIP;
@@ -104,8 +106,9 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	d6->hash = lb_packet_hash(env, config, &p);
 	p.saddr_be = lb_conn_name(director, p6->client);
 	p.daddr_be = lb_conn_name(director, p6->frontend);
-	if (addressed && lb_direct6_is_reply(env, director, d, &p))
-		return lb_direct6_found(env, d, &p, LB_DIRECT_TO_CLIENT);
+	action = addressed ? lb_direct6_reply(env, director, d, &p) : LB_DIRECT_SKIP;
+	if (action != LB_DIRECT_SKIP)
+		return lb_direct6_found(env, d, &p, action);
 	if (!p6->own)
 		return LB_DIRECT_SKIP;
 	p.daddr_be = p6->handle_be;
@@ -113,23 +116,24 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	lb_direct_key(d, &p, p.addrs, 0);
 	if (!p.fragment_later)
 		return lb_direct6_found(env, d, &p, lb_direct_frontend(env, director, d, &p, addressed));
-	return addressed && lb_direct_find_fragment(env, d, &p) ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
-								: LB_DIRECT_SKIP;
+	return addressed && lb_direct_find_fragment(env, d, p.addrs, lb_fragment_name(&p))
+		   ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
+		   : LB_DIRECT_SKIP;
 }
 
 /* Makes the flow for lb_direct_picked. */
-lb_cold int lb_direct6_open_picked(struct lb_env *env, struct lb_directed *d, uint32_t picked)
+lb_cold int lb_direct6_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, uint32_t picked)
 {
 	const struct lb_server *server = env && d ? lb_env_server(env, (uint16_t)picked) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
 
 	if (!server || !pool)
 		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
-	d->pick.server = (uint16_t)picked;
+	d->pick = (struct lb_pick){.server = (uint16_t)picked, .pool = server->pool, .unlimited = !d->opening};
 	d->target_port_be = (uint16_t)(picked >> 16);
 	d->flow.conn.word |= LB_ONCE(pool->affinity_ticks) ? LB_CONN_BOUND : 0U;
 	d->now = LB_ENV_TICK(env);
-	return lb_open_picked(env, d, server, lb_open_adopts(d));
+	return lb_open_picked(env, hook, d);
 }
 
 /*
@@ -142,6 +146,7 @@ lb_inline int lb_direct6_resume(struct lb_env *env, LB_ENV_HOOK *hook, const str
 	const struct lb_director *director = lb_env_director(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_ip p = {0};
+	int action;
 
 	if (!director || !d6 || frame->data + LB_AT_L4 > frame->end)
 		return LB_DIRECT_LEAVE;
@@ -151,12 +156,13 @@ lb_inline int lb_direct6_resume(struct lb_env *env, LB_ENV_HOOK *hook, const str
 		return LB_DIRECT_LEAVE;
 	lb_direct6_measure(env, d6, frame, &p);
 	d6->unsummed = p.check && p.proto == LB_PROTO_UDP && !lb_load16(p.check);
-	if (!picked && lb_direct6_is_reply(env, director, d, &p))
-		return lb_direct6_found(env, d, &p, LB_DIRECT_TO_CLIENT);
+	action = picked ? LB_DIRECT_SKIP : lb_direct6_reply(env, director, d, &p);
+	if (action != LB_DIRECT_SKIP)
+		return lb_direct6_found(env, d, &p, action);
 	d6->flow.client = (struct lb_addr6){0};
 	lb_direct_key(d, &p, p.addrs, 0);
 	d->reason = LB_REASON_DROP_FLOW_RACE;
-	if (p.fragment_later ? lb_direct_find_fragment(env, d, &p) : lb_conn_find(env, &d->flow))
+	if (p.fragment_later ? lb_direct_find_fragment(env, d, p.addrs, lb_fragment_name(&p)) : lb_conn_find(env, &d->flow))
 		return (d->flow.conn.word & (LB_CONN_IPV6 | LB_CONN_REPLY)) == LB_CONN_SERVER6
 			   ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
 			   : LB_DIRECT_IPV6;
@@ -164,22 +170,26 @@ lb_inline int lb_direct6_resume(struct lb_env *env, LB_ENV_HOOK *hook, const str
 		return LB_DIRECT_IPV6;
 	d->opening = lb_is_opening(&p);
 	d->state = lb_direct_state(p.tcp_flags, 0);
+	lb_segment_locate(&d->segment, &p);
 	return LB_DIRECT_OPEN;
 }
 
-/* After LB_DIRECT_OPEN from either. picked: 0 after lb_direct6_find. */
-lb_inline int lb_direct6_open(struct lb_env *env, struct lb_directed *d, uint32_t picked)
+/* As lb_direct_decide, after either. picked: 0 after lb_direct6_find. */
+lb_inline int lb_direct6_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, int action, uint32_t picked)
 {
-	return picked ? lb_direct6_open_picked(env, d, picked) : lb_open(env, d);
+	return picked ? lb_direct6_open_picked(env, hook, d, picked) : lb_direct_decide(env, hook, d, action);
 }
 
 /* Takes its result. */
 lb_inline int lb_direct6_opened(struct lb_env *env, const struct lb_frame *frame, bool ipv6, struct lb_directed *d, int action)
 {
+	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_ip p = {0};
 
-	if (action != LB_DIRECT_TO_SERVER || !lb_direct6_parse(env, frame, LB_ETH_LEN, ipv6, &p))
+	if ((action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT) || !d6 ||
+	    !lb_direct6_parse(env, frame, LB_ETH_LEN, ipv6, &p))
 		return action;
+	lb_direct6_measure(env, d6, frame, &p);
 	p.addrs = d->flow.conn.addrs;
 	return lb_direct6_found(env, d, &p, action);
 }
@@ -197,10 +207,10 @@ lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame 
 	d6->ipv6 = true;
 	d6->total = p.total;
 	p.addrs = (uint64_t)lb_conn_name(director, p6->frontend) << 32;
-	if (!lb_direct6_is_reply(env, director, d, &p))
+	if (lb_direct6_reply(env, director, d, &p) != LB_DIRECT_TO_CLIENT)
 		return false;
 	if (p.fragment_first)
-		lb_direct_note_fragment(env, d, &p);
+		lb_direct_note_fragment(env, d, p.addrs, lb_fragment_name(&p));
 	return true;
 }
 

@@ -24,12 +24,25 @@ lb_inline uint64_t lb_direct6_write_ports(const struct lb_ip *p, const struct lb
 	return p->fragment_later ? 0 : lb_rewrite_ports(p, (uint16_t)flow->to_ports, (uint16_t)(flow->to_ports >> 16));
 }
 
+/* Many clients share the source, and may count the IDs of their fragments alike. Returns the sum's difference. */
+lb_inline uint64_t lb_direct6_write_id(const struct lb_packet6 *p6, const struct lb_ip *p, const uint8_t *end,
+				       const struct lb_directed *d)
+{
+	uint8_t *id = p->ip + lb_bounded(p6->header - 4U, LB_HEADER6_MAX);
+	const uint32_t id_be = p6->fragment_id_be ^ (uint32_t)d->flow.hash;
+
+	if (!p6->fragment_be || (d->flow.conn.word & LB_CONN_REPLY) || !lb_conn_has_lease(&d->flow.conn) || id + 4 > end)
+		return 0;
+	lb_store32(id, id_be);
+	return lb_diff32(p6->fragment_id_be, id_be);
+}
+
 /*
- * As lb_direct_write. A packet that changes its family keeps its addresses until lb_direct6_front. lb_packet6.header_diff gets
+ * As lb_direct_forward. A packet that changes its family keeps its addresses until lb_direct6_front. lb_packet6.header_diff gets
  * the difference that no checksum makes up for.
  */
-lb_inline void lb_direct6_write(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, uint32_t hop,
-				struct lb_verdict *v)
+lb_inline void lb_direct6_forward(struct lb_env *env, const struct lb_ip *p, const uint8_t *end, struct lb_directed *d,
+				  uint32_t hop, struct lb_verdict *v)
 {
 	const struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_packet6 *p6 = lb_packet6(env);
@@ -40,7 +53,8 @@ lb_inline void lb_direct6_write(struct lb_env *env, const struct lb_ip *p, struc
 	if (!d6 || !p6)
 		return;
 	p6->header_diff = 0;
-	if (!p->ipv6 && (d->flow.conn.word & LB_CONN_ONE_WAY)) {
+	lb_direct_count(env, d, p, d->flow.conn.word & LB_CONN_REPLY);
+	if (!p->ipv6 && !d6->growth) {
 		lb_direct_write(p, d, hop, v);
 		return;
 	}
@@ -51,8 +65,10 @@ lb_inline void lb_direct6_write(struct lb_env *env, const struct lb_ip *p, struc
 	if (d->flow.conn.word & LB_CONN_ONE_WAY)
 		return;
 	port_diff = lb_direct6_write_ports(p, &d->flow.conn);
-	if (p->ipv6 && !d6->growth)
+	if (p->ipv6 && !d6->growth) {
 		addr_diff = lb_direct6_write_addrs(p->ip, &d6->from, &d6->to);
+		p6->header_diff += lb_fold(lb_direct6_write_id(p6, p, end, d));
+	}
 	if (p->icmp && p->ipv6 && !d6->growth) {
 		addr_diff += lb_direct6_write_addrs(p->icmp + LB_ICMP_LEN, &d6->to, &d6->from);
 		lb_store16(p->icmp + LB_ICMP_CHECK, lb_csum_apply(lb_load16(p->icmp + LB_ICMP_CHECK), addr_diff + port_diff));
@@ -64,7 +80,7 @@ lb_inline void lb_direct6_write(struct lb_env *env, const struct lb_ip *p, struc
 }
 
 /* Writes this CPU's front: the tunnel's headers, the other family's header, or one of length 0. 0: the packet is to be dropped. */
-lb_inline int lb_direct6_front(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_directed *d)
+lb_inline int lb_direct6_front(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
 	const struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_packet6 *p6 = lb_packet6(env);
@@ -74,6 +90,8 @@ lb_inline int lb_direct6_front(struct lb_env *env, LB_ENV_HOOK *hook, const stru
 		return 0;
 	if (flow->word & LB_CONN_ONE_WAY)
 		return lb_tunnel6_front(env, d);
+	if (d6->may_answer) /* neither an error nor a later fragment */
+		lb_datagram_count(env, d);
 	p6->front.length = 0;
 	p6->frontend = d6->from;
 	p6->client = d6->to;
@@ -81,9 +99,8 @@ lb_inline int lb_direct6_front(struct lb_env *env, LB_ENV_HOOK *hook, const stru
 		return 1;
 	if (!d6->ipv6)
 		return lb_to_ipv6(env, hook);
-	/* Many clients share fullnat's address, and may count their IDs alike. */
-	if (p6->fragment_be)
-		p6->fragment_id_be ^= (uint32_t)d->flow.hash;
+	if (p6->fragment_be && !(flow->word & LB_CONN_REPLY))
+		p6->fragment_id_be = (uint32_t)d->id_be << 16;
 	return lb_to_ipv4(env, hook, (uint32_t)flow->to_addrs, (uint32_t)(flow->to_addrs >> 32));
 }
 #endif

@@ -46,6 +46,12 @@ lb_inline struct lb_ip lb_direct_fast_ip(uint8_t *ip, uint64_t word)
 	};
 }
 
+/* Does a route lead to the server, which surely takes the frame? */
+lb_inline bool lb_direct_fast_fits(const struct lb_server *s, const struct lb_frame *frame)
+{
+	return LB_PEEK(s->ifindex) && !LB_PEEK(s->path_mtu) && frame->length <= LB_PEEK(s->mtu) + (uint32_t)LB_ETH_LEN;
+}
+
 /* Only a flow with one entry and no binding gets its new tick here. */
 lb_inline bool lb_direct_fast_touch(struct lb_env *env, const struct lb_directed *d)
 {
@@ -82,11 +88,10 @@ lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config,
 		return LB_DIRECT_SKIP;
 	if (port.port.access || (!(kind & LB_CONN_UDP) && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST))) ||
 	    !lb_conn_at_home(env, director, &d->flow) ||
-	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
+	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_FIN_SERVER | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
 	s = lb_env_server(env, lb_conn_server(flow->word));
-	if (!s || LB_PEEK(s->state) > LB_SERVER_DRAIN || !LB_PEEK(s->ifindex) || LB_PEEK(s->path_mtu) ||
-	    frame->length > LB_PEEK(s->mtu) + (uint32_t)LB_ETH_LEN)
+	if (!s || LB_PEEK(s->state) > LB_SERVER_DRAIN || !lb_direct_fast_fits(s, frame))
 		return LB_DIRECT_UNDECIDED;
 	*server = s;
 	d->now = LB_ENV_TICK(env);

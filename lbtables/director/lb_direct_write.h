@@ -52,12 +52,9 @@ lb_inline void lb_direct_write(const struct lb_ip *p, struct lb_directed *d, uin
 		d->id_be = (uint16_t)(p->id_be + fragment + (d->flow.hash >> 16));
 		return;
 	}
-	/* Many clients share fullnat's address, and may count their IDs alike. */
 	if ((p->fragment_first || p->fragment_later) && !(flow->word & LB_CONN_REPLY)) {
-		const uint16_t id_be = (uint16_t)(p->id_be ^ d->flow.hash >> 16);
-
-		diff += lb_diff16(p->id_be, id_be);
-		lb_store16(p->ip + LB_IP_ID, id_be);
+		diff += lb_diff16(p->id_be, d->id_be);
+		lb_store16(p->ip + LB_IP_ID, d->id_be);
 	}
 	diff = lb_direct_write_addrs(p->ip, flow->to_addrs, diff);
 	if (p->icmp)
@@ -104,18 +101,49 @@ lb_inline void lb_direct_write_ethernet(uint8_t *eth, const struct lb_director *
 }
 
 /* Counts a packet that is forwarded. */
-lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, uint32_t bytes, bool reply)
+lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, const struct lb_ip *p, bool reply)
 {
 	struct lb_task_counters *c = lb_env_server_counters(env, lb_conn_server(d->flow.conn.word));
 
 	lb_env_count(env, reply ? LB_REASON_SERVER_REPLY : LB_REASON_SERVER_REQUEST);
 	if (c && reply) {
 		c->tx_packets++;
-		c->tx_bytes += bytes;
+		c->tx_bytes += p->total;
 	} else if (c) {
 		c->rx_packets++;
-		c->rx_bytes += bytes;
+		c->rx_bytes += p->total;
 	}
+}
+
+/* Gives a whole request that a router may fragment an ID of the shared source's. GSO counts on from it. */
+lb_inline void lb_direct_write_id(struct lb_env *env, const struct lb_ip *p, const struct lb_conn *flow)
+{
+	uint16_t id_be;
+
+	if (lb_load16(p->ip + LB_IP_FRAGMENT) || p->total <= LB_IP_UNCUT_MAX || !lb_conn_has_lease(flow))
+		return;
+	id_be = lb_datagram_id(env, LB_ENV_SEGMENT(env) ? p->total / LB_ENV_SEGMENT(env) + 1U : 1U);
+	lb_store16(p->ip + LB_IP_CHECK, lb_csum_apply(lb_load16(p->ip + LB_IP_CHECK), lb_diff16(p->id_be, id_be)));
+	lb_store16(p->ip + LB_IP_ID, id_be);
+}
+
+/* Counts and translates an IPv4 packet that keeps its family. The rest is as for lb_direct_write. */
+lb_inline void lb_direct_forward_fast(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, bool reply, uint32_t hop,
+				      struct lb_verdict *v)
+{
+	lb_direct_write(p, d, hop, v);
+	if (!reply && !(d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_LOCAL)))
+		lb_direct_write_id(env, p, &d->flow.conn);
+	lb_direct_count(env, d, p, reply);
+}
+
+/* The same for a packet that lb_direct_fast has left. */
+lb_inline void lb_direct_forward(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, bool reply, uint32_t hop,
+				 struct lb_verdict *v)
+{
+	lb_direct_forward_fast(env, p, d, reply, hop, v);
+	if (!p->icmp && !p->fragment_later)
+		lb_datagram_count(env, d);
 }
 
 /* The reason of LB_DIRECT_ICMP for a packet about which no error may be sent. */

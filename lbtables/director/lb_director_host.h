@@ -39,6 +39,19 @@ static inline int lb_host_to_server(struct lb_env *env, struct lb_host_frame *f,
 	return LB_DIRECT_TO_SERVER;
 }
 
+/* Carries out LB_DIRECT_EDIT, and returns the next action. */
+static inline int lb_host_edit(struct lb_host_frame *f, struct lb_directed *d)
+{
+	const uint32_t growth = lb_segment_growth(&d->segment, f->length);
+
+	if (f->head < growth)
+		return lb_direct_drop(d, LB_REASON_DROP_HEADROOM);
+	f->head -= growth;
+	f->length = LB_ETH_LEN + (uint32_t)d->segment.total;
+	lb_segment_write(&d->segment, f->bytes + f->head, f->bytes + f->head + growth);
+	return lb_direct_onward(d);
+}
+
 /* Answers and counts an IPv4 frame that is not forwarded. Returns what has become of the action. */
 static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, const struct lb_ip *p, struct lb_directed *d,
 				 int action)
@@ -67,7 +80,7 @@ static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, co
  */
 static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
 {
-	const struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
+	struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
 	const struct lb_director *director = lb_env_director(env);
 	struct lb_verdict v = {0};
 	struct lb_ip p = {0};
@@ -76,6 +89,11 @@ static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, st
 	if (!director || f->length < LB_ETH_LEN)
 		return LB_DIRECT_SKIP;
 	action = lb_direct(env, env->tables->config, director, &frame, lb_load_mac(frame.data) == director->mac, &p, d);
+	if (action == LB_DIRECT_EDIT) {
+		action = lb_host_edit(f, d);
+		frame = (struct lb_frame){f->bytes + f->head, f->bytes + f->head + f->length, f->length};
+		action = lb_direct_find(env, env->tables->config, director, &frame, true, &p, d, action);
+	}
 	if (action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct_fit(env, d, &frame, &p, env->tables->config->uplink_mtu, action);
 	switch (action) {
@@ -86,8 +104,7 @@ static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, st
 	case LB_DIRECT_TO_SERVER:
 	case LB_DIRECT_TO_CLIENT:
 	case LB_DIRECT_TO_NODE:
-		lb_direct_count(env, d, p.total, action == LB_DIRECT_TO_CLIENT);
-		lb_direct_write(&p, d, action != LB_DIRECT_TO_NODE, &v);
+		lb_direct_forward(env, &p, d, action == LB_DIRECT_TO_CLIENT, action != LB_DIRECT_TO_NODE, &v);
 		return action == LB_DIRECT_TO_SERVER ? lb_host_to_server(env, f, d) : action;
 	default:
 		return lb_host_refuse(env, f, &p, d, action);
@@ -105,8 +122,7 @@ static inline bool lb_host_local_reply(struct lb_env *env, struct lb_host_frame 
 	if (!director || f->length < LB_ETH_LEN || lb_load16(eth + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
 	    !lb_direct_local_reply(env, director, eth + LB_AT_IP, eth + f->length, f->length - LB_ETH_LEN, &p, d))
 		return false;
-	lb_direct_count(env, d, p.total, true);
-	lb_direct_write(&p, d, 0, &v);
+	lb_direct_forward(env, &p, d, true, 0, &v);
 	return true;
 }
 #endif

@@ -15,8 +15,7 @@ static inline int lb_host_forward6(struct lb_env *env, struct lb_host_frame *f, 
 
 	if (!lb_direct6_parse(env, &frame, LB_ETH_LEN, env->directed6->ipv6, &p))
 		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
-	lb_direct_count(env, d, p.total, action == LB_DIRECT_TO_CLIENT);
-	lb_direct6_write(env, &p, d, hop, &v);
+	lb_direct6_forward(env, &p, frame.end, d, hop, &v);
 	if (!lb_direct6_front(env, &frame, d) || (env->packet6.front.length && !lb_host_put_front(f, &env->packet6.front)))
 		return LB_DIRECT_DROP;
 	if (action == LB_DIRECT_TO_SERVER) {
@@ -60,8 +59,15 @@ static inline int lb_host_direct6(struct lb_env *env, struct lb_host_frame *f, s
 	} else {
 		action = lb_direct6_resume(env, &frame, &frame, picked, d);
 	}
-	if (action == LB_DIRECT_OPEN)
-		action = lb_direct6_opened(env, &frame, lb_is_ipv6_frame(&frame), d, lb_direct6_open(env, d, picked));
+	if (lb_direct_is_undecided(action)) {
+		action = lb_direct6_open(env, &frame, d, action, picked);
+		if (action == LB_DIRECT_EDIT) {
+			action = lb_host_edit(f, d);
+			frame = lb_host_frame_of(f);
+			lb_parse6(env, &frame, LB_ETH_LEN, false);
+		}
+		action = lb_direct6_opened(env, &frame, lb_is_ipv6_frame(&frame), d, action);
+	}
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_route(env, d);
 	if (action == LB_DIRECT_TO_CLIENT)

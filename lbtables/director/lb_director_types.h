@@ -72,11 +72,19 @@ lb_inline uint32_t lb_run_count(uint64_t run)
 	return (uint32_t)(run >> 32);
 }
 
+enum {
+	LB_POOL_REUSES_PORTS = 1 << 0,
+	LB_POOL_PROXY = 1 << 1,
+	LB_POOL_ONE_REPLY = 1 << 2,         /* a UDP flow ends when each request has its reply */
+	LB_POOL_ONE_REPLY_BY_PORT = 1 << 3, /* the same for DNS and NTP alone */
+};
+
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
 	uint64_t members; /* in the order of IPVS's list: the last configured server comes first */
 	uint64_t ring;    /* empty unless the scheduler hashes */
-	/* Written by the data plane: the least weight of this round << 32 | position of the next member. */
+	/* Written by the data plane: the least weight of this round << 32 | position of the next member.
+	 * In pool 0: the next IP ID (lb_datagram.h). */
 	uint64_t cursor;
 	uint64_t name;   /* hash of the service's name; 0: the entry is free */
 	uint64_t digest; /* the writer's: of the input of members and ring */
@@ -85,9 +93,10 @@ struct lb_pool {
 	uint8_t scheduler;  /* enum lb_pool_scheduler */
 	uint8_t prefix;     /* of the client's address, for affinity and the ring; 0: the ring hashes the 5-tuple */
 	uint16_t source_count;
-	uint8_t prefix6; /* as prefix, for IPv6 clients */
-	bool has_ipv6;   /* a member has an IPv6 address */
-	uint16_t reserved[5];
+	uint8_t prefix6;               /* as prefix, for IPv6 clients */
+	bool has_ipv6;                 /* a member has an IPv6 address */
+	uint16_t options;              /* LB_POOL_REUSES_PORTS and the like */
+	uint32_t tcp_ticks, udp_ticks; /* 0: those of struct lb_director */
 	uint32_t sources_be[LB_POOL_SOURCES_MAX];
 };
 _Static_assert(sizeof(struct lb_pool) == 320, "");
@@ -167,7 +176,8 @@ struct lb_server6 {
  *   word  63      32 31     16 15       0
  *         | tick    | server  | LB_CONN_* |     tick: of the last packet in either direction
  *
- * A binding's addrs is pool << 32 | the masked client, and its ports the prefix length.
+ * A binding's addrs is pool << 32 | the masked client, and its ports the prefix length. A record (lb_record.h) has the
+ * key of a reply, and TCP's numbers in place of the translation.
  *
  * For an IPv6 address an entry holds a name: the frontend's handle, or else lb_conn_name. An IPv6 client's binding has a
  * hash of its prefix in place of the masked client, and LB_BINDING_IPV6 and more of that hash in its ports.
@@ -176,7 +186,10 @@ struct lb_conn {
 	uint64_t addrs;
 	uint32_t ports;
 	uint32_t to_ports;
-	uint64_t to_addrs;
+	union {
+		uint64_t to_addrs;
+		uint32_t numbers[2]; /* of a record: the client's and the server's */
+	};
 	uint64_t word; /* 0: the entry is free, or being written */
 };
 _Static_assert(sizeof(struct lb_conn) == 32, "two per cache line");
@@ -209,6 +222,12 @@ enum {
 	LB_CONN_SERVER6 = 1 << 14,
 	LB_CONN_AWAITED = 1 << 15, /* the word is as the first SYN has left it (lb_outcome_server.h) */
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
+
+	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
+	/* UDP has other uses for TCP's states. The reply's entry counts the requests without a reply, and stays at 7. */
+	LB_CONN_COUNTED = LB_CONN_RESET,
+	LB_CONN_REQUEST = LB_CONN_ESTABLISHED,
+	LB_CONN_REQUESTS = LB_CONN_ESTABLISHED | LB_CONN_FINS,
 };
 
 lb_inline uint32_t lb_conn_server(uint64_t word)
@@ -236,6 +255,8 @@ struct lb_pick {
 	uint32_t level;    /* LB_POOL_TURN: the least weight that may be picked */
 	uint32_t heaviest; /* of the servers with room */
 	uint16_t pool;
+	uint16_t first; /* the scheduler's server, if that has no source port */
+	uint16_t after; /* the scan skips all members up to this one */
 	uint8_t scheduler;
 	bool full;      /* a server was at its limit */
 	bool unlimited; /* limits do not apply */
@@ -251,15 +272,32 @@ enum lb_direct_action {
 	LB_DIRECT_TO_NODE,   /* translated, to the kernel */
 	LB_DIRECT_ICMP,      /* as LB_ICMP */
 	LB_DIRECT_RESET,
-	LB_DIRECT_CUT,  /* to be fragmented to icmp_mtu first */
-	LB_DIRECT_IPV6, /* an IPv4 packet of a flow whose other side is IPv6: lb_direct6 goes on */
-	LB_DIRECT_OPEN, /* no verdict yet: a lookup has missed, and lb_open goes on */
+	LB_DIRECT_CUT,   /* to be fragmented to icmp_mtu first */
+	LB_DIRECT_IPV6,  /* an IPv4 packet of a flow whose other side is IPv6: lb_direct6 goes on */
+	LB_DIRECT_OPEN,  /* no verdict yet: a lookup has missed, and lb_open goes on */
+	LB_DIRECT_TRACK, /* the same for a segment of a handshake or a close: lb_track goes on */
+	LB_DIRECT_EDIT,  /* the target replaces the TCP segment by lb_directed.segment, and goes on with lb_direct_onward */
+};
+
+enum { LB_TCP_MAX = 60, LB_PROXY_LEN = 16 + 12, LB_PROXY6_LEN = 16 + 36 };
+
+/* A copy of a packet's TCP header (lb_segment.h). */
+struct lb_segment {
+	_Alignas(8) uint8_t ip[40];
+	uint8_t tcp[LB_TCP_MAX + LB_PROXY6_LEN];
+	uint16_t at, total;           /* the IP headers' length, and the packet's */
+	uint16_t pseudo_sum, tcp_sum; /* of an edited one */
+	uint8_t length;               /* of tcp; 0: not read */
+	uint8_t stamp_at;             /* in tcp, of the timestamp option; 0: none */
+	bool ipv6, fragment;
+	bool unstamps; /* the SYN's source port is usable only without that option */
 };
 
 /* A packet in the director, and its verdict. It is this CPU's scratch space, which keeps it off BPF's stack. */
 struct lb_directed {
 	struct lb_lookup flow;  /* of the packet's direction */
 	struct lb_lookup other; /* the opposite direction, or the binding */
+	struct lb_lookup record;
 	struct lb_pick pick;
 	uint32_t now;
 	uint32_t ring;  /* of the published port */
@@ -270,14 +308,17 @@ struct lb_directed {
 	uint8_t icmp_type, icmp_code;
 	uint16_t icmp_mtu;
 	/* For lb_direct_write_tunnel. */
-	uint16_t total, id_be, df_be;
+	uint16_t total, id_be, df_be; /* id_be: also a translated fragment's */
 	uint8_t tos;
+	uint8_t lapsed; /* of the source ports that were probed: those that give way if no other is free */
+	struct lb_segment segment;
 };
 
 /* The same for the parts that only lb_direct6 needs. */
 struct lb_directed6 {
 	struct lb_conn6 flow;     /* a lookup of a client's entry compares the client, and fills in the source */
 	struct lb_conn6 found;    /* of the reply's entry that was last read */
+	struct lb_conn6 opened;   /* a new flow's, while another is looked up */
 	struct lb_addr6 from, to; /* after the translation, if the packet leaves as IPv6 */
 	uint64_t hash;            /* of an IPv6 client's packet, the same on every node */
 	uint32_t longest;         /* the IP length; with GSO that of a segment */

@@ -59,9 +59,16 @@ lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t i
 /* Visits the member at pick->position, and steps past it. 1: the scan is over. */
 lb_cold int lb_pool_step(struct lb_env *env, struct lb_pick *pick, uint64_t members)
 {
+	uint32_t id;
+
 	if (!env || !pick || pick->position >= lb_run_count(members))
 		return 1;
-	return lb_pool_visit(env, pick, lb_env_cell(env, lb_run_first(members) + pick->position++));
+	id = lb_env_cell(env, lb_run_first(members) + pick->position++);
+	if (!pick->after)
+		return lb_pool_visit(env, pick, id);
+	if (id == pick->after)
+		pick->after = 0;
+	return 0;
 }
 
 /* From a position to the end. Returns the pick. */
@@ -123,7 +130,7 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 	if (!pool)
 		return 0;
 	pick->scheduler = LB_ONCE(pool->scheduler);
-	pick->server = pick->level = pick->heaviest = 0;
+	pick->server = pick->level = pick->heaviest = pick->after = 0;
 	pick->full = false;
 	members = lb_read_once(&pool->members);
 	if (pick->scheduler == LB_POOL_TURN) {
@@ -140,5 +147,21 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 	if (pick->server || lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
 		return pick->server;
 	return lb_pool_scan(env, pick, members, 0);
+}
+
+/* Replaces pick->server by the next usable member, which may be the same. 0: there is none. */
+lb_cold uint32_t lb_pool_next(struct lb_env *env, struct lb_pick *pick)
+{
+	const struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
+
+	if (!pool)
+		return 0;
+	pick->after = (uint16_t)pick->server;
+	pick->scheduler = LB_POOL_TURN;
+	pick->server = pick->level = 0;
+	if (lb_pool_scan(env, pick, lb_read_once(&pool->members), 0))
+		return pick->server;
+	pick->after = 0;
+	return lb_pool_scan(env, pick, lb_read_once(&pool->members), 0);
 }
 #endif

@@ -47,6 +47,11 @@ static bool update(struct lb_env *env, struct lb_lookup *found, const struct lb_
 			  lb_conn_server(word) == lb_conn_server(conn->word);
 	uint32_t state = (uint32_t)(conn->word & ~word) & STATES;
 
+	/* Either copy may be the newer one. Without acknowledged FINs, the port rests. */
+	if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_RECORD) && !same) {
+		__sync_val_compare_and_swap(&env->tables->conns[found->index].word, word, word & ~(uint64_t)LB_CONN_FINS);
+		return true;
+	}
 	if (lead > 0 && (!same || (word & ~conn->word & ENDINGS)))
 		return !lb_conn_remove(env, found->index, word);
 	if (lead <= -LB_TICKS_SETTLED) /* the end of an earlier flow */

@@ -22,7 +22,7 @@ static void sweep_entry(struct lb_env *env, uint32_t index, uint32_t now)
 
 	if (!word)
 		return;
-	if (lb_conn_idle(word, now) >= lb_conn_timeout(env, env->tables->director, addrs, word)) {
+	if (lb_conn_idle(word, now) >= lb_conn_timeout(env, addrs, word)) {
 		lb_conn_remove(env, index, word);
 	} else if ((word & (LB_CONN_BOUND | LB_CONN_REPLY)) == LB_CONN_BOUND && lb_conn_is_open(word)) {
 		const struct lb_conn6 *whole = word & LB_CONN_CLIENT6 ? lb_env_conn6(env, index) : NULL;

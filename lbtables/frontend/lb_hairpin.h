@@ -3,7 +3,8 @@
 #define FL_LBTABLES_FRONTEND_LB_HAIRPIN_H
 /*
  * Hairpin NAT: UDP from the node and its tasks to the node's own published ports. A UDP socket outlives backends and may
- * have many peers, so each datagram takes the entry path, with the node as its client.
+ * have many peers, so each datagram takes the entry path, with the node as its client. So does TCP to a service
+ * with the PROXY protocol.
  *
  *   client:port --> 127.0.0.1, an own address or a stand-in (lb_socket.h)    on the loopback interface
  *   node:slot   --> frontend                                                 in the entry path
@@ -29,7 +30,7 @@ lb_inline uint32_t lb_hairpin_asked(struct lb_env *env, const struct lb_config *
 }
 
 /* The destination in the entry path. Other nodes know no loopback address, so only a frontend that has one keeps it. */
-lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint32_t port_be)
+lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint32_t port_be, uint32_t udp)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 	uint32_t asked_be;
@@ -40,7 +41,7 @@ lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint
 	asked_be = lb_hairpin_asked(env, config, daddr_be);
 	if (!lb_is_loopback(asked_be))
 		return asked_be;
-	word = lb_port_word(env, lb_port_index((uint16_t)port_be, true));
+	word = lb_port_word(env, lb_port_index((uint16_t)port_be, udp));
 	return lb_port_is_list(word) && lb_frontend_find(env, word, asked_be) != lb_frontend_find(env, word, config->vtep_be)
 		   ? asked_be
 		   : config->vtep_be;
@@ -48,18 +49,29 @@ lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint
 
 enum lb_hairpin_verdict { LB_HAIRPIN_LEAVE, LB_HAIRPIN_TAKE, LB_HAIRPIN_DENY };
 
-/* Is a datagram on the loopback interface for a published port? enum lb_hairpin_verdict. */
-lb_cold int lb_hairpin_admit(struct lb_env *env, uint32_t saddr_be, uint32_t daddr_be, uint32_t port_be, uint32_t directs)
+/* Does TCP take the hairpin at this port? */
+lb_cold int lb_hairpin_has_proxy(struct lb_env *env, uint32_t daddr_be, uint32_t port_be)
+{
+	const uint32_t index = lb_port_index((uint16_t)port_be, false);
+
+	return env && lb_port_word(env, index) &&
+	       lb_port_has_proxy(env, lb_port_read(env, index, lb_hairpin_frontend(env, daddr_be, port_be, false)));
+}
+
+enum { LB_HAIRPIN_DIRECTS = 1 << 0, LB_HAIRPIN_TCP = 1 << 1 };
+
+/* Is a packet on the loopback interface for a published port? enum lb_hairpin_verdict. */
+lb_cold int lb_hairpin_admit(struct lb_env *env, uint32_t saddr_be, uint32_t daddr_be, uint32_t port_be, uint32_t flags)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
-	struct lb_dial dial = {.port_be = (uint16_t)port_be, .udp = true, .home = true};
+	struct lb_dial dial = {.port_be = (uint16_t)port_be, .udp = !(flags & LB_HAIRPIN_TCP), .home = true};
 	struct lb_port port;
 	bool by_address;
 
 	if (!config || !(dial.addr_be = lb_hairpin_asked(env, config, daddr_be)))
 		return LB_HAIRPIN_LEAVE;
 	port = lb_dial_port(env, &dial, &by_address);
-	if (!port.ring || (directs && lb_dial_means_local_server(env, &dial, port)))
+	if (!port.ring || (flags == LB_HAIRPIN_DIRECTS && lb_dial_means_local_server(env, &dial, port)))
 		return LB_HAIRPIN_LEAVE;
 	/* Any host can have the node route a packet to a stand-in. The node and its tasks are under no rule. */
 	if (port.access && lb_is_stand_in(daddr_be) && !lb_is_own(env, config, saddr_be) &&
@@ -139,10 +151,11 @@ lb_inline bool lb_hairpin_request(struct lb_env *env, const struct lb_config *co
 		return false;
 	lb_hairpin_note_fragment(env, p, LB_SIDE_HAIRPIN, at);
 	port_be = slot->ports >> 16;
-	d->flow.hash = at << 16; /* tells the clients' IP IDs apart */
+	d->id_be = (uint16_t)(p->id_be ^ at); /* tells the clients' fragments apart */
 	d->flow.conn = (struct lb_conn){
 	    .ports = lb_ports_of(p),
-	    .to_addrs = (uint64_t)lb_hairpin_frontend(env, p->daddr_be, port_be) << 32 | config->tunnel_be,
+	    .to_addrs =
+		(uint64_t)lb_hairpin_frontend(env, p->daddr_be, port_be, p->proto == LB_PROTO_UDP) << 32 | config->tunnel_be,
 	    .to_ports = port_be << 16 | lb_swap16((uint16_t)(LB_HAIRPIN_PORT_FIRST + at)),
 	};
 	return true;
@@ -154,13 +167,13 @@ lb_inline bool lb_hairpin_reply(struct lb_env *env, const struct lb_config *conf
 	struct lb_hairpin *slot;
 	uint32_t at;
 
-	if (p->proto != LB_PROTO_UDP || p->daddr_be != config->tunnel_be)
+	if (p->daddr_be != config->tunnel_be)
 		return false;
 	at = p->fragment_later ? lb_hairpin_find_fragment(env, p, LB_SIDE_HAIRPIN_REPLY)
 			       : (uint32_t)lb_swap16(p->dport_be) - LB_HAIRPIN_PORT_FIRST;
 	slot = lb_env_hairpin(env, at);
 	if (!slot || !slot->ports || (!p->fragment_later && p->sport_be != slot->ports >> 16) ||
-	    p->saddr_be != lb_hairpin_frontend(env, (uint32_t)(slot->addrs >> 32), slot->ports >> 16))
+	    p->saddr_be != lb_hairpin_frontend(env, (uint32_t)(slot->addrs >> 32), slot->ports >> 16, p->proto == LB_PROTO_UDP))
 		return false;
 	lb_hairpin_note_fragment(env, p, LB_SIDE_HAIRPIN_REPLY, at);
 	slot->ticks = lb_env_ticks(env);

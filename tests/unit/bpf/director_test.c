@@ -2,7 +2,7 @@
 /*
  * The director in XDP, in tc, in process and on the host. Each frame of a random history (director/history.h), and a damaged copy of
  * some, meets the same tables in all four. They must leave the same bytes, counters and tables. Histories with IPv6
- * (director/families.h) follow. FL_SEED, FL_STEPS.
+ * (director/families.h) and a busy site (director/site.h) follow. FL_SEED, FL_STEPS.
  */
 #include <arpa/inet.h>
 #include <time.h>
@@ -21,7 +21,9 @@
 #include "tests/unit/dataplane/user/user_side.h"
 #include "tests/unit/lbtables/director/families.h"
 #include "tests/unit/lbtables/director/history.h"
+#include "tests/unit/lbtables/director/site.h"
 
+enum { QUARTER_SHIFT = LB_TICK_SHIFT - 2, MARGIN_NS = 20000000 };
 enum { GROUPS = 32, CELLS = 4096, SERVERS = 512, ADDRESSES6 = 4, SKIPPED = 77 };
 enum { SERVICES = (int)HISTORY_SERVICES > FAMILIES_SERVICES ? (int)HISTORY_SERVICES : FAMILIES_SERVICES, POOLS = SERVICES + 2 };
 
@@ -73,20 +75,38 @@ static void shift(const struct lb_director_tables *t, uint32_t ticks)
 		s->path_mtu_at += s->path_mtu ? ticks : 0;
 }
 
-/* The kernel's tick, once the next and the last one are far enough away for any clock that BPF reads. */
-static uint32_t kernel_tick(bool waits)
+/* The kernel's time in quarters of a tick, the finest that the director reads. */
+static uint64_t kernel_quarter(uint64_t *into_ns)
 {
-	const uint64_t margin = 25000000;
+	struct timespec now;
+	uint64_t ns;
 
-	for (;; usleep(5000)) {
-		struct timespec now;
-		uint64_t ns;
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+	ns = (uint64_t)now.tv_sec * BED_SECOND + (uint64_t)now.tv_nsec;
+	if (into_ns)
+		*into_ns = ns % (1U << QUARTER_SHIFT);
+	return ns >> QUARTER_SHIFT;
+}
 
-		clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-		ns = (uint64_t)now.tv_sec * BED_SECOND + (uint64_t)now.tv_nsec;
-		if (!waits || ns % (1U << LB_TICK_SHIFT) > margin)
-			return (uint32_t)(ns >> LB_TICK_SHIFT);
+/* Waits until any clock that BPF reads is in the same quarter of its tick as the history's. */
+static uint64_t await_quarter(const struct lb_env *env)
+{
+	for (;; usleep(2000)) {
+		uint64_t into_ns;
+		const uint64_t quarter = kernel_quarter(&into_ns);
+
+		if (into_ns > MARGIN_NS && quarter % 4 == (env->now_ns >> QUARTER_SHIFT) % 4)
+			return quarter;
 	}
+}
+
+/* Moves the history's time within its tick, to a quarter in which the kernel is, or soon will be. */
+static void align(struct lb_env *env)
+{
+	uint64_t into_ns;
+	const uint64_t quarter = kernel_quarter(&into_ns) + (into_ns > (1U << QUARTER_SHIFT) - MARGIN_NS);
+
+	env->now_ns = (env->now_ns >> LB_TICK_SHIFT << 2 | quarter % 4) << QUARTER_SHIFT;
 }
 
 static void publish(const struct lb_tables *t)
@@ -203,20 +223,21 @@ static void run_in_process(const struct lb_env *env, struct state *before, const
 	struct lb_config config = *tables.config;
 	struct fairlead_frame frame;
 	const char *problem;
-	uint32_t tick, ticks;
+	uint64_t quarter;
+	uint32_t ticks;
 	struct packet p;
 
 	config.uplink_ifindex = node.uplink;
 	tables.config = &config;
 	tables.director = maps.tables.director;
 	do {
-		tick = kernel_tick(false);
-		ticks = tick - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
+		quarter = await_quarter(env);
+		ticks = (uint32_t)(quarter / 4) - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
 		transfer(before, &maps.tables.director, true);
 		shift(&maps.tables.director, ticks);
 		p = *in;
 		frame = user_side_run(&tables, 0, &p);
-	} while (tick != kernel_tick(false));
+	} while (quarter != kernel_quarter(NULL));
 	shift(&maps.tables.director, 0 - ticks);
 	transfer(&got, &maps.tables.director, false);
 	problem = memcmp(&got, after, sizeof(got)) ? "the tables" : compare_in_process(o, want, &frame);
@@ -234,29 +255,31 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 {
 	static struct state before, want, got;
 	const struct lb_director_tables *host = &env->tables->director;
+	const uint64_t now_ns = env->now_ns;
 	const struct packet in = *p;
 	struct outcome o;
 
+	align(env);
 	BED_CHECK(host->director->next_server < SERVERS);
 	publish(env->tables);
 	transfer(&before, host, false);
 	o = (host->ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
 	transfer(&want, host, false);
 	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
-		uint32_t tick, ticks;
+		uint64_t quarter, count;
 		const char *problem;
 		struct bpf_run out;
-		uint64_t count;
+		uint32_t ticks;
 		bool xdp;
 
 		do {
-			tick = kernel_tick(true);
-			ticks = tick - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
+			quarter = await_quarter(env);
+			ticks = (uint32_t)(quarter / 4) - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
 			transfer(&before, &maps.tables.director, true);
 			shift(&maps.tables.director, ticks);
 			count = counted(&o);
 			xdp = run(path, &in, &out);
-		} while (tick != kernel_tick(false));
+		} while (quarter != kernel_quarter(NULL));
 		shift(&maps.tables.director, 0 - ticks);
 		transfer(&got, &maps.tables.director, false);
 		problem = compare_frames(&o, p, &out, xdp, path);
@@ -277,6 +300,7 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 	}
 	if (!from_node)
 		run_in_process(env, &before, &want, &in, &o, p);
+	env->now_ns = now_ns;
 	frames++;
 	actions[o.action]++;
 	return o;
@@ -428,6 +452,28 @@ static void compare_families(void)
 	fl_director_tc6__destroy(tc);
 }
 
+/* Ports that are used again, and PROXY headers. */
+static void compare_site(void)
+{
+	for (uint32_t round = 0; round < 2; round++) {
+		const struct site_options options = {.seed = seed + round,
+						     .connections = 200,
+						     .rate = 10,
+						     .clients = 4,
+						     .delay_ms = 5,
+						     .ports = 12,
+						     .loss = 30,
+						     .service.proxy_protocol = round ? DIRECTOR_YES : DIRECTOR_DEFAULT};
+		struct bed *b = bed_open(GROUPS, options.seed);
+
+		b->tables.director.cell_count = CELLS;
+		b->ifindex = node.uplink;
+		b->tap = tap;
+		BED_CHECK(site_run(b, &options).reused);
+		bed_close(b);
+	}
+}
+
 static int switch_on(struct bpf_node *b)
 {
 	b->xdp->rodata->fl_directs = b->tc->rodata->fl_directs = true;
@@ -461,6 +507,7 @@ int main(void)
 	BED_CHECK(by_xdp > frames / 2);
 	for (int action = 0; action <= LB_DIRECT_CUT; action++)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
+	compare_site();
 	compare_families();
 	user_side_close();
 	xdp_maps_close(&maps);

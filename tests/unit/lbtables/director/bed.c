@@ -170,7 +170,7 @@ static bool sums_agree(uint32_t a, uint32_t b)
 	return a % 0xffff == b % 0xffff;
 }
 
-/* Only addresses, ports, the TTL and a fragment's ID may change, and each checksum is as right or wrong as it was. */
+/* Only addresses, ports, the TTL and the ID of a packet that may be fragmented can change, and each checksum is as right or wrong as it was. */
 static void judge_translation(const uint8_t *in, const uint8_t *out, uint32_t hops)
 {
 	const uint32_t header = ip_header_length(in), length = l4_length(in);
@@ -179,7 +179,7 @@ static void judge_translation(const uint8_t *in, const uint8_t *out, uint32_t ho
 	memcpy(want, in, header + length);
 	want[8] = (uint8_t)(want[8] - hops);
 	memcpy(want + 10, out + 10, 10);
-	if (get16(in + 6) & (FRAG_MF | 0x1fff))
+	if (get16(in + 6) != FRAG_DF)
 		memcpy(want + 4, out + 4, 2);
 	BED_CHECK(sums_agree(sum16(in, header, 0), sum16(out, header, 0)) && (out[8] || !hops));
 	if (in[9] == PROTO_ICMP) {
@@ -238,6 +238,16 @@ static void judge_forwarded(const uint8_t *in, uint32_t length, struct packet *p
 			  (o->forward == LB_FORWARD_FULLNAT || o->tuple.saddr == tuple_of(in + 14).saddr));
 }
 
+/* The director has made the segment anew. site.c and sources_test.c judge its contents. */
+static void judge_edited(struct packet *p, struct outcome *o)
+{
+	const uint8_t *ip = packet_at(p, 14);
+
+	BED_CHECK(ip[9] == PROTO_TCP && p->length == 14U + get16(ip + 2) && l4_check_valid(ip));
+	o->tuple = tuple_of(ip);
+	BED_CHECK(o->action == LB_DIRECT_TO_CLIENT || o->tuple.daddr == o->server);
+}
+
 static void judge_answer(const uint8_t *in, struct packet *p, int action)
 {
 	const uint8_t *ip = packet_at(p, 14);
@@ -258,11 +268,13 @@ struct outcome bed_direct(struct lb_env *env, struct packet *p, bool from_node)
 	struct lb_host_frame f = {malloc(PACKET_HEAD + p->length), PACKET_HEAD, p->length, PACKET_HEAD + p->length};
 	const uint32_t length = p->length;
 	struct outcome o = {0};
-	struct lb_directed d;
+	struct lb_directed d, unused;
 	uint8_t in[PACKET_MAX];
+	bool is_edited;
 
 	BED_CHECK(f.bytes);
 	memset(&d, 0xa5, sizeof(d)); /* BPF's scratch space has the last packet's */
+	unused = d;
 	memcpy(in, packet_at(p, 0), length);
 	memcpy(f.bytes + f.head, in, length);
 	if (from_node)
@@ -274,15 +286,19 @@ struct outcome bed_direct(struct lb_env *env, struct packet *p, bool from_node)
 	p->length = f.length;
 	memcpy(packet_at(p, 0), f.bytes + f.head, f.length);
 	free(f.bytes);
+	is_edited = d.segment.tcp_sum != unused.segment.tcp_sum || d.segment.pseudo_sum != unused.segment.pseudo_sum;
 	if (bed_is_forwarded(&o)) {
 		const struct lb_server *server = &env->tables->director.servers[lb_conn_server(d.flow.conn.word)];
 
 		o.server = ntohl(server->addr_be);
 		o.forward = server->forward;
-		judge_forwarded(in, length, p, &o, from_node);
+		if (is_edited)
+			judge_edited(p, &o);
+		else
+			judge_forwarded(in, length, p, &o, from_node);
 	} else if (o.action == LB_DIRECT_ICMP || o.action == LB_DIRECT_RESET) {
 		judge_answer(in, p, o.action);
-	} else {
+	} else if (!is_edited || o.action != LB_DIRECT_DROP) {
 		BED_CHECK(p->length == length && !memcmp(in, packet_at(p, 0), length));
 	}
 	return o;

@@ -310,7 +310,7 @@ static void a_flood_of_syns_evicts_no_open_connection(void **state)
 		bed->env.now_ns += BED_SECOND / 500;
 		admitted += server_of(client(1000 + i), TCP_SYN) != 0;
 	}
-	assert_in_range(admitted, 1000, 10000);
+	assert_in_range(admitted, 19000, 20000);
 	for (uint32_t i = 0; i < 100; i++) {
 		assert_true(tuple_equals(bed_reply(bed, &open[i], TCP_ACK).tuple, tuple_reverse(client(i))));
 		assert_true(tuple_equals(bed_request(bed, client(i), TCP_ACK).tuple, open[i].tuple));

@@ -50,6 +50,7 @@ struct history {
 		uint64_t until;
 	} rests[RESTS_MAX];
 	uint32_t rest_count;
+	bool had_fin[1 << 16]; /* by source port */
 };
 
 static uint32_t below(struct history *h, uint32_t bound)
@@ -108,7 +109,7 @@ static uint32_t promise_s(const struct history *h, const struct slot *c)
 	const bool scarce = h->options.crowded || h->options.few_ports;
 
 	if (c->udp)
-		return scarce ? 4 : h->udp_s;
+		return scarce ? 4 : h->udp_s; /* site_test.c holds a scarce port to its whole timeout */
 	if (c->phase != OPEN || (c->fin_client && (c->fin_server || is_one_way(c))))
 		return scarce ? 1 : 60;
 	if (is_one_way(c) ? h->options.crowded : c->fin_client || c->fin_server)
@@ -116,9 +117,30 @@ static uint32_t promise_s(const struct history *h, const struct slot *c)
 	return h->tcp_s;
 }
 
+/* Half-open flows give way at any age when they take most ports or entries. */
+static bool has_given_way(const struct history *h, const struct slot *c)
+{
+	const struct lb_director_tables *t = &h->bed->tables.director;
+	const uint64_t addrs = (uint64_t)htonl(c->tuple.daddr) << 32 | htonl(c->tuple.saddr);
+	const uint32_t ports = (uint32_t)htons(c->tuple.dport) << 16 | htons(c->tuple.sport);
+	bool request = false, reply = is_one_way(c);
+
+	if (c->udp || c->phase == OPEN || !(h->options.crowded || h->options.few_ports))
+		return false;
+	for (const struct lb_conn *e = t->conns; e < t->conns + (size_t)t->groups * LB_CONN_WAYS; e++) {
+		request |= (e->word & LB_CONN_KIND) == LB_CONN_LIVE && e->addrs == addrs && e->ports == ports;
+		reply |= (e->word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_REPLY) && e->to_addrs == (addrs << 32 | addrs >> 32) &&
+			 e->to_ports == (ports << 16 | ports >> 16) &&
+			 e->ports == ((uint32_t)htons(c->seen.tuple.sport) << 16 | htons(c->seen.tuple.dport)) &&
+			 e->addrs == ((uint64_t)htonl(c->seen.tuple.saddr) << 32 |
+				      (c->seen.forward == LB_FORWARD_LOCAL ? 0 : htonl(c->seen.server)));
+	}
+	return !request || !reply;
+}
+
 static bool is_alive(const struct history *h, const struct slot *c)
 {
-	return c->phase != IDLE && now(h) - c->last <= promise_s(h, c) * BED_SECOND;
+	return c->phase != IDLE && now(h) - c->last <= promise_s(h, c) * BED_SECOND && !has_given_way(h, c);
 }
 
 static void end(struct slot *c, bool lingers)
@@ -227,7 +249,8 @@ static void check_choice(struct history *h, struct slot *c)
 		BED_CHECK(c->seen.tuple.sport >= 1024 && (c->seen.tuple.saddr != BED_NODE || c->seen.tuple.sport < 32768));
 	}
 	BED_CHECK(c->seen.forward > LB_FORWARD_NAT || c->seen.tuple.dport == BED_TARGET);
-	c->hashed = !s->balancing.affinity_s && s->balancing.scheduler <= BALANCING_SH;
+	/* A server without a port passes the flow on. */
+	c->hashed = !s->balancing.affinity_s && s->balancing.scheduler <= BALANCING_SH && !h->options.few_ports;
 	if (!s->balancing.affinity_s || h->options.crowded)
 		return;
 	if (binding->until > now(h)) {
@@ -345,8 +368,10 @@ static void adopt(struct history *h, const struct slot *c)
 static void shake_hands(struct history *h, struct slot *c)
 {
 	if (!below(h, 4)) { /* the SYN again */
-		if (state_of(c->service, &c->seen) <=
-		    (c->phase == ANSWERED || is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
+		const bool may_be_refused = c->phase == SYN_SENT && !is_one_way(c) && h->had_fin[c->seen.tuple.sport];
+
+		if (!may_be_refused && state_of(c->service, &c->seen) <=
+					   (c->phase == ANSWERED || is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
 			client_sends(h, c, TCP_SYN);
 		} else {
 			c->lingers = true;
@@ -368,6 +393,7 @@ static void converse(struct history *h, struct slot *c)
 {
 	const uint32_t choice = below(h, 40);
 
+	h->had_fin[c->seen.tuple.sport] |= choice >= 22 && choice < 34;
 	if (c->fin_client && c->fin_server) {
 		server_sends(h, c, TCP_ACK);
 		if (client_sends(h, c, TCP_ACK))

@@ -110,7 +110,7 @@ groups:
             Sent: a task's SYN queue is full, and the node answers with SYN cookies. Declined: the node cannot make them
             for a task. The manual's page floods.md has the reasons.
       - alert: FairleadPacketsDropped
-        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget|source_ports|server_flows"}[5m])) > 10
+        expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget|source_ports|server_flows|server_stale"}[5m])) > 10
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DATAGRAM_H
+#define FL_LBTABLES_DIRECTOR_LB_DATAGRAM_H
+/* What a flow keeps of single datagrams: the ports of fragments, the IP IDs of a shared source, and the requests that await a reply. */
+#include "lbtables/director/lb_conn.h"
+#include "lbtables/mesh/lb_uplink.h"
+
+/* A target whose clock is slow to read may cache the tick. */
+#ifndef LB_ENV_TICK
+#define LB_ENV_TICK(env) ((uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT))
+#endif
+
+enum { LB_IP_UNCUT_MAX = 68 }; /* RFC 791: no router fragments a packet of this length */
+
+/* Reserves IP IDs. Clients count theirs alike, so behind one source their fragments could mix (RFC 6864 section 4.3). */
+lb_inline uint16_t lb_datagram_id(struct lb_env *env, uint32_t count)
+{
+	struct lb_pool *none = lb_env_pool(env, 0);
+
+	return none ? lb_swap16((uint16_t)__sync_fetch_and_add(&none->cursor, count)) : 0;
+}
+
+/* In four ticks, above the flow's kind. */
+lb_inline uint16_t lb_fragment_time(struct lb_env *env)
+{
+	(void)env;
+	return (uint16_t)(LB_ENV_TICK(env) / 4 * (LB_CONN_KIND + 1));
+}
+
+lb_inline bool lb_fragment_is_fresh(struct lb_env *env, const struct lb_fragment *fragment)
+{
+	return (uint16_t)(lb_fragment_time(env) + LB_CONN_KIND - fragment->via) / (LB_CONN_KIND + 1) < LB_TICKS_UNANSWERED / 4;
+}
+
+/* Tells a reply's flow from a later one with the same source port. */
+lb_inline uint16_t lb_fragment_client(const struct lb_conn *reply)
+{
+	return (uint16_t)(((reply->to_addrs ^ reply->to_ports) * 0x9e3779b97f4a7c15ULL) >> 48);
+}
+
+/* With the addresses, this names a datagram. BPF passes both in registers. */
+lb_inline uint32_t lb_fragment_name(const struct lb_ip *p)
+{
+	const struct lb_fragment_key key = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
+
+	return (uint32_t)key.side << 24 | (uint32_t)key.proto << 16 | key.id_be;
+}
+
+lb_inline struct lb_fragment_key lb_fragment_key_by(uint64_t addrs, uint32_t name)
+{
+	return (struct lb_fragment_key){(uint32_t)addrs, (uint32_t)(addrs >> 32), (uint16_t)name, (uint8_t)(name >> 16),
+					(uint8_t)(name >> 24)};
+}
+
+/* Later fragments carry no ports: they use the flow of their first one. A request's fragments get d->id_be. */
+lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d, uint64_t addrs, uint32_t name)
+{
+	const struct lb_fragment_key key = lb_fragment_key_by(addrs, name);
+	struct lb_fragment fragment = {0};
+
+	if (!env || !d)
+		return 0;
+	d->id_be = key.id_be;
+	if (d->flow.conn.word & LB_CONN_REPLY) {
+		d->id_be = lb_fragment_client(&d->flow.conn);
+	} else if (lb_conn_has_lease(&d->flow.conn)) {
+		d->id_be = lb_datagram_id(env, 1);
+		if (!lb_env_fragment_get(env, &key, &fragment) && fragment.backend == d->flow.conn.ports &&
+		    lb_fragment_is_fresh(env, &fragment))
+			d->id_be = fragment.port_be; /* a duplicate, or tc's turn after XDP's */
+	}
+	fragment = (struct lb_fragment){.backend = d->flow.conn.ports,
+					.port_be = d->id_be,
+					.via = (uint16_t)(lb_fragment_time(env) | (d->flow.conn.word & LB_CONN_KIND))};
+	lb_env_fragment_put(env, &key, &fragment);
+	return 0;
+}
+
+/* A first fragment ends the note of an earlier datagram with its ID, whether it has a flow or not. */
+lb_cold int lb_direct_forget_fragment(struct lb_env *env, uint64_t addrs, uint32_t name)
+{
+	const struct lb_fragment_key key = lb_fragment_key_by(addrs, name);
+	struct lb_fragment fragment = {0};
+
+	if (!env || lb_env_fragment_get(env, &key, &fragment))
+		return 0;
+	fragment.via &= (uint16_t)~LB_CONN_LIVE;
+	lb_env_fragment_put(env, &key, &fragment);
+	return 0;
+}
+
+lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d, uint64_t addrs, uint32_t name)
+{
+	const struct lb_fragment_key key = lb_fragment_key_by(addrs, name);
+	struct lb_fragment fragment = {0};
+
+	if (!env || !d || lb_env_fragment_get(env, &key, &fragment) || !(fragment.via & LB_CONN_LIVE) ||
+	    !lb_fragment_is_fresh(env, &fragment))
+		return 0;
+	d->flow.conn.ports = fragment.backend;
+	d->flow.conn.word = fragment.via & LB_CONN_KIND;
+	d->id_be = fragment.port_be;
+	return lb_conn_find(env, &d->flow) &&
+	       (!(d->flow.conn.word & LB_CONN_REPLY) || d->id_be == lb_fragment_client(&d->flow.conn));
+}
+
+/* Adds a request to its flow's count, or takes one off for a reply. */
+lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d)
+{
+	LB_NO_UNROLL
+	for (int i = 0; env && d && i < LB_CONN_TRIES; i++) {
+		const bool reply = d->flow.conn.word & LB_CONN_REPLY;
+		struct lb_conn *entry;
+		uint64_t word;
+
+		lb_conn_key_reply(&d->flow.conn, &d->record.conn);
+		entry = lb_conn_find(env, &d->record) ? lb_env_conn(env, d->record.index) : (struct lb_conn *)0;
+		word = d->record.conn.word;
+		if (!entry || (word & LB_CONN_REQUESTS) == LB_CONN_REQUESTS || (reply && !(word & LB_CONN_REQUESTS)) ||
+		    __sync_val_compare_and_swap(&entry->word, word, reply ? word - LB_CONN_REQUEST : word + LB_CONN_REQUEST) ==
+			word)
+			break;
+	}
+	return 0;
+}
+
+/* Only the target that sends a datagram may call it, because XDP and tc can both decide on one. */
+lb_inline void lb_datagram_count(struct lb_env *env, struct lb_directed *d)
+{
+	if ((d->flow.conn.word & LB_CONN_COUNTED) && (d->flow.conn.word & LB_CONN_UDP))
+		lb_datagram_add(env, d);
+}
+#endif

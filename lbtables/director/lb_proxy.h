@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_PROXY_H
+#define FL_LBTABLES_DIRECTOR_LB_PROXY_H
+/*
+ * The PROXY protocol, version 2, within the handshake. The SYN's number is lowered by the header's length, and the header
+ * fills that gap, so all later packets keep their numbers.
+ *
+ *   client            director                                server
+ *   SYN n        -->  SYN n - L
+ *                <--  SYN-ACK, acknowledges n + 1        <--  acknowledges n - L + 1
+ *   ACK          -->  the header, at n - L + 1
+ *                     the header again: a *turn*         <--  any segment that still points at the gap
+ *                <--  LB_CONN_ESTABLISHED                <--  acknowledges n + 1 or more
+ *
+ * A client must never write into the gap, because it could then name any address.
+ */
+#include "lbtables/director/lb_record.h"
+
+lb_inline uint32_t lb_proxy_length(uint64_t word)
+{
+	return word & LB_CONN_CLIENT6 ? LB_PROXY6_LEN : LB_PROXY_LEN;
+}
+
+/* Fast Open and Multipath TCP would number the data by themselves. */
+lb_inline void lb_proxy_lower(struct lb_directed *d)
+{
+	lb_segment_options(&d->segment, true);
+	lb_segment_put(&d->segment, LB_TCP_SEQ, lb_segment_get(&d->segment, LB_TCP_SEQ) - lb_proxy_length(d->flow.conn.word));
+}
+
+/* For the SYN of a new flow. 0: the table is full. */
+lb_inline int lb_proxy_open(struct lb_env *env, struct lb_directed *d)
+{
+	if (!lb_record_make(env, d, LB_RECORD_HANDSHAKE) || !lb_record_mark(env, d, LB_RECORD_FLAGS, 0))
+		return 0;
+	lb_record_put_number(env, d, false, lb_segment_get(&d->segment, LB_TCP_SEQ) + 1);
+	lb_proxy_lower(d);
+	return 1;
+}
+
+/* Makes d->segment the header's segment, but for flags, window and acknowledgement. */
+lb_cold int lb_proxy_write(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_directed6 *d6 = env && d ? lb_conn_client6(env) : (const struct lb_directed6 *)0;
+	const struct lb_address6 *frontend;
+	struct lb_segment *s;
+	uint64_t addrs;
+	uint32_t ports;
+	uint8_t *at;
+
+	if (!env || !d)
+		return 0;
+	s = &d->segment;
+	addrs = d->flow.conn.word & LB_CONN_REPLY ? lb_swap_addrs(d->flow.conn.to_addrs) : d->flow.conn.addrs;
+	ports = d->flow.conn.word & LB_CONN_REPLY ? lb_swap_ports(d->flow.conn.to_ports) : d->flow.conn.ports;
+	lb_segment_options(s, true);
+	at = s->tcp + lb_syn_within(s->length, 1, LB_TCP_MAX);
+	lb_store32(at, LB_BE32(0x0d0a0d0aU));
+	lb_store32(at + 4, LB_BE32(0x000d0a51U));
+	lb_store32(at + 8, LB_BE32(0x5549540aU));
+	if (d6 && (frontend = lb_env_address6(env, lb_handle_id((uint32_t)(addrs >> 32))))) {
+		lb_store32(at + 12, LB_BE32(0x21210000U | (LB_PROXY6_LEN - 16)));
+		lb_addr6_store(at + 16, d6->flow.client);
+		lb_addr6_store(at + 32, lb_addr6_read(&frontend->addr));
+		lb_store32(at + 48, ports);
+	} else {
+		lb_store32(at + 12, LB_BE32(0x21110000U | (LB_PROXY_LEN - 16)));
+		lb_store32(at + 16, (uint32_t)addrs);
+		lb_store32(at + 20, (uint32_t)(addrs >> 32));
+		lb_store32(at + 24, ports);
+	}
+	s->length = (uint8_t)(s->length + lb_proxy_length(d->flow.conn.word));
+	s->tcp[LB_TCP_FLAGS] |= LB_TCP_PSH;
+	lb_segment_put(s, LB_TCP_SEQ, d->record.conn.numbers[0] - lb_proxy_length(d->flow.conn.word));
+	return 1;
+}
+
+/* The server's segment becomes the header, and d->flow a translation that swaps its addresses and ports. */
+lb_inline void lb_proxy_turn(struct lb_env *env, struct lb_directed *d)
+{
+	struct lb_segment *s = &d->segment;
+	struct lb_conn *flow = &d->flow.conn;
+
+	if (s->stamp_at) {
+		uint8_t *stamps = s->tcp + lb_segment_stamp_at(s);
+		const uint32_t sent_be = lb_load32(stamps);
+
+		lb_store32(stamps, lb_load32(stamps + 4));
+		lb_store32(stamps + 4, sent_be);
+	}
+	s->tcp[LB_TCP_OFFSET] &= 0xf0;
+	s->tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
+	lb_store16(s->tcp + LB_TCP_WINDOW, (uint16_t)d->record.conn.to_ports);
+	lb_segment_put(s, LB_TCP_ACK_SEQ, d->record.conn.numbers[1]);
+	lb_proxy_write(env, d);
+	flow->to_addrs = lb_swap_addrs(flow->addrs);
+	flow->to_ports = lb_swap_ports(flow->ports);
+	flow->word = (flow->word & ~(uint64_t)(LB_CONN_REPLY | LB_CONN_IPV6)) | (s->ipv6 ? LB_CONN_IPV6 : 0);
+}
+
+/* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */
+lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
+{
+	struct lb_segment *s;
+	uint32_t flags, seq, first;
+	bool known;
+
+	if (!env || !d)
+		return LB_DIRECT_DROP;
+	s = &d->segment;
+	flags = s->tcp[LB_TCP_FLAGS];
+	d->state &= ~(uint32_t)LB_CONN_ESTABLISHED;
+	if (flags & LB_TCP_RST)
+		return LB_DIRECT_TO_SERVER;
+	known = lb_record_find(env, d, LB_RECORD_HANDSHAKE);
+	seq = lb_segment_get(s, LB_TCP_SEQ);
+	first = d->record.conn.numbers[0];
+	if (d->flow.conn.word & LB_CONN_ESTABLISHED) {
+		/* The server answers as it would to the SYN, but opens no connection if it has lost this one. */
+		if (d->opening) {
+			s->tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
+			return LB_DIRECT_EDIT;
+		}
+		/* A SYN cookie could open the closed connection again. It tolerates a number that is off by 3. */
+		return known && lb_segment_payload(s) && first - 1 - seq < LB_PROXY6_LEN + 4 ? LB_DIRECT_DROP : LB_DIRECT_TO_SERVER;
+	}
+	if (d->opening && (!known || seq + 1 != first))
+		return LB_DIRECT_OPEN;
+	if (d->opening) {
+		lb_proxy_lower(d);
+		return LB_DIRECT_EDIT;
+	}
+	if (!known)
+		return LB_DIRECT_RESET;
+	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (flags & LB_TCP_SYN) || lb_number_before(seq, first) ||
+	    lb_segment_get(s, LB_TCP_ACK_SEQ) != d->record.conn.numbers[1] || !lb_record_mark(env, d, LB_RECORD_TURNS, 0))
+		return LB_DIRECT_DROP;
+	lb_record_put_detail(env, d, lb_load16(s->tcp + LB_TCP_WINDOW));
+	return lb_segment_payload(s) || (flags & LB_TCP_FIN) || !lb_proxy_write(env, d) ? LB_DIRECT_TO_SERVER : LB_DIRECT_EDIT;
+}
+
+lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
+{
+	struct lb_segment *s;
+	uint32_t flags, ack, first, turns;
+	bool at_gap;
+
+	if (!env || !d || (d->flow.conn.word & LB_CONN_ESTABLISHED))
+		return LB_DIRECT_TO_CLIENT;
+	s = &d->segment;
+	flags = s->tcp[LB_TCP_FLAGS];
+	if (!(flags & LB_TCP_ACK) || !lb_record_find(env, d, LB_RECORD_HANDSHAKE))
+		return flags & LB_TCP_RST ? LB_DIRECT_TO_CLIENT : LB_DIRECT_DROP;
+	ack = lb_segment_get(s, LB_TCP_ACK_SEQ);
+	first = d->record.conn.numbers[0];
+	at_gap = ack == first - lb_proxy_length(d->flow.conn.word);
+	if (at_gap && (flags & (LB_TCP_SYN | LB_TCP_RST))) {
+		if ((flags & LB_TCP_SYN) && lb_record_mark(env, d, 0, LB_CONN_ANSWERED))
+			lb_record_put_number(env, d, true, lb_segment_get(s, LB_TCP_SEQ) + 1);
+		lb_segment_put(s, LB_TCP_ACK_SEQ, first);
+		return LB_DIRECT_EDIT;
+	}
+	if (flags & LB_TCP_RST)
+		return LB_DIRECT_TO_CLIENT;
+	/* Each client's packet allows so many turns. A server that keeps refusing the header would loop otherwise. */
+	turns = (uint32_t)d->record.conn.word & LB_RECORD_TURNS;
+	if (at_gap && turns != LB_RECORD_TURNS && lb_record_mark(env, d, LB_RECORD_TURNS, turns + LB_RECORD_TURN)) {
+		lb_proxy_turn(env, d);
+		return LB_DIRECT_EDIT;
+	}
+	if ((flags & LB_TCP_SYN) || lb_number_before(ack, first))
+		return LB_DIRECT_DROP;
+	d->state |= d->flow.conn.word & LB_CONN_RESET ? 0 : LB_CONN_ESTABLISHED;
+	return LB_DIRECT_TO_CLIENT;
+}
+#endif

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_SEGMENT_H
+#define FL_LBTABLES_DIRECTOR_LB_SEGMENT_H
+/*
+ * Reads a TCP header into struct lb_segment, and makes a whole segment of that copy: LB_DIRECT_EDIT. The edited segment has no
+ * payload of the original. A target applies it before the translation, so it has the family and ports that it arrived with.
+ */
+#include "lbtables/director/lb_director_types.h"
+#include "lbtables/packet/lb_syn.h"
+
+enum { LB_TCP_PSH = 0x08, LB_TCP_STAMP_LEN = 10 };
+
+lb_inline void lb_segment_locate(struct lb_segment *s, const struct lb_ip *p)
+{
+	s->at = (uint16_t)(p->l4 - p->ip);
+	s->total = p->total;
+	s->ipv6 = p->ipv6;
+	s->fragment = p->fragment_first;
+}
+
+lb_inline uint32_t lb_segment_get(const struct lb_segment *s, uint32_t at)
+{
+	return LB_BE32(lb_load32(s->tcp + at));
+}
+
+lb_inline void lb_segment_put(struct lb_segment *s, uint32_t at, uint32_t number)
+{
+	lb_store32(s->tcp + at, LB_BE32(number));
+}
+
+lb_inline uint32_t lb_segment_payload(const struct lb_segment *s)
+{
+	return (uint32_t)s->total - s->at - s->length;
+}
+
+/* The offset of the sender's timestamp. The echoed one follows. */
+lb_inline uint32_t lb_segment_stamp_at(const struct lb_segment *s)
+{
+	return (uint32_t)lb_syn_within(s->stamp_at, 1, LB_TCP_MAX) + 2;
+}
+
+lb_inline bool lb_number_before(uint32_t a, uint32_t b)
+{
+	return (int32_t)(a - b) < 0;
+}
+
+/* Overwrites the option at this offset with NOPs. */
+lb_inline void lb_segment_blank(struct lb_segment *s, uint32_t at, uint32_t length)
+{
+	LB_NO_UNROLL
+	for (uint32_t i = 0; i < LB_SYN_OPTIONS_MAX && i < length; i++)
+		s->tcp[(at + i) % 64] = LB_TCP_NOP;
+}
+
+/* Notes the option at this offset, and returns the next one's. filters: it blanks all but the four that every host has. */
+lb_cold uint32_t lb_segment_option(struct lb_segment *s, uint32_t at, uint32_t filters)
+{
+	uint32_t head, length;
+
+	if (!s)
+		return LB_TCP_MAX;
+	head = lb_swap16(lb_load16(s->tcp + at % 64));
+	length = head & 0xff;
+	if (head >> 8 == LB_TCP_NOP)
+		return at + 1;
+	if (head >> 8 == LB_TCP_END || length < 2 || at + length > s->length)
+		return LB_TCP_MAX;
+	if (head == LB_TCP_TIMESTAMPS)
+		s->stamp_at = (uint8_t)at;
+	else if (filters && head != LB_TCP_MSS && head != LB_TCP_SCALE && head != LB_TCP_SACK)
+		lb_segment_blank(s, at, length);
+	return at + length;
+}
+
+lb_cold int lb_segment_options(struct lb_segment *s, uint32_t filters)
+{
+	LB_NO_UNROLL
+	for (uint32_t i = 0, at = LB_TCP_MIN; s && i < LB_SYN_OPTIONS_MAX && at < s->length; i++)
+		at = lb_segment_option(s, at, filters);
+	return 0;
+}
+
+/* After lb_segment_locate. 0: the header is cut short. */
+lb_cold int lb_segment_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_segment *s)
+{
+	uint64_t length;
+
+	if (!env || !s)
+		return 0;
+	length = (uint64_t)s->total - s->at;
+	length = lb_syn_within(length < LB_TCP_MAX ? length : LB_TCP_MAX, LB_TCP_MIN, LB_TCP_MAX);
+	s->length = s->stamp_at = 0;
+	if (!length || lb_env_read(env, hook, LB_ETH_LEN + (uint32_t)s->at, s->tcp, (uint32_t)length) ||
+	    (s->tcp[LB_TCP_OFFSET] >> 4) * 4U > length)
+		return 0;
+	s->length = (uint8_t)((s->tcp[LB_TCP_OFFSET] >> 4) * 4);
+	lb_segment_options(s, false);
+	return 1;
+}
+
+/* Completes the IP header and the checksums of an edited segment. With LB_ENV_SKB the TCP checksum is left 0. */
+lb_cold int lb_segment_finish(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_segment *s)
+{
+	uint64_t pseudo, sum = 0;
+	uint16_t total_be;
+
+	if (!env || !s || s->fragment || lb_env_read(env, hook, LB_ETH_LEN, s->ip, LB_IP6_LEN))
+		return 0;
+	s->total = (uint16_t)(s->at + s->length);
+	total_be = lb_swap16(s->total);
+	if (s->ipv6) {
+		lb_store16(s->ip + LB_IP6_PAYLOAD, lb_swap16((uint16_t)(s->total - LB_IP6_LEN)));
+		pseudo = lb_syn_sum(s->ip + LB_IP6_SADDR, 8);
+	} else {
+		lb_store16(s->ip + LB_IP_CHECK,
+			   lb_csum_apply(lb_load16(s->ip + LB_IP_CHECK), lb_diff16(lb_load16(s->ip + LB_IP_TOTAL), total_be)));
+		lb_store16(s->ip + LB_IP_TOTAL, total_be);
+		pseudo = lb_syn_sum(s->ip + LB_IP_SADDR, 2);
+	}
+	lb_store16(s->tcp + LB_TCP_CHECK, 0);
+	LB_NO_UNROLL
+	for (uint64_t i = 0; i < sizeof(s->tcp) && i < s->length; i += 4)
+		sum += lb_load32(s->tcp + i);
+	s->pseudo_sum = lb_fold(pseudo + LB_BE32((uint32_t)LB_PROTO_TCP << 16 | s->length));
+	s->tcp_sum = lb_fold(sum);
+	if (!LB_ENV_SKB)
+		lb_store16(s->tcp + LB_TCP_CHECK, (uint16_t)~lb_fold32((uint32_t)s->pseudo_sum + s->tcp_sum));
+	return 1;
+}
+
+#ifndef __bpf__
+/* The bytes by which a frame of this length has to grow at its front for lb_segment_write. */
+lb_inline uint32_t lb_segment_growth(const struct lb_segment *s, uint32_t length)
+{
+	return LB_ETH_LEN + (uint32_t)s->total > length ? LB_ETH_LEN + s->total - length : 0;
+}
+
+/* Writes the frame that lies at `from` to `to`, with the edited segment. */
+lb_inline void lb_segment_write(const struct lb_segment *s, uint8_t *to, const uint8_t *from)
+{
+	__builtin_memmove(to, from, LB_ETH_LEN + (uint32_t)s->at);
+	__builtin_memcpy(to + LB_ETH_LEN, s->ip, LB_IP_MIN);
+	__builtin_memcpy(to + LB_ETH_LEN + s->at, s->tcp, s->length);
+}
+#endif
+#endif

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_TRACK_H
+#define FL_LBTABLES_DIRECTOR_LB_TRACK_H
+/* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
+#include "lbtables/director/lb_open.h"
+
+/* The state that a TCP segment adds to a flow in this state; word 0: to a new flow. */
+lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
+{
+	const bool reply = word & LB_CONN_REPLY;
+	uint32_t state = reply ? LB_CONN_ANSWERED : 0;
+
+	if (tcp_flags & LB_TCP_RST)
+		return reply ? state | LB_CONN_RESET | LB_CONN_ABORTED : LB_CONN_RESET;
+	if ((tcp_flags & (LB_TCP_FIN | LB_TCP_SYN)) == LB_TCP_FIN) /* a flow that is born closed would be scheduled twice */
+		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
+	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
+		state |= LB_CONN_ESTABLISHED;
+	if (!word && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN)) == LB_TCP_SYN)
+		state |= LB_CONN_AWAITED;
+	return state;
+}
+
+/* Writes the time and d->state into both directions of a flow. 0: the flow has ended. */
+lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d)
+{
+	uint64_t word;
+
+	if (!env || !d)
+		return 0;
+	word = d->flow.conn.word;
+	if (!(word & LB_CONN_ONE_WAY)) {
+		lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
+		if (!lb_conn_find(env, &d->other) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn) ||
+		    !lb_conn_touch(env, &d->other, d->now, d->state)) {
+			/* Another flow may have the source port by now. A reply's entry stays, so that its port rests. Its
+			 * SYN-ACK must not reach a client whose SYN has moved on. */
+			if (!(word & LB_CONN_REPLY))
+				lb_conn_remove(env, d->flow.index, word);
+			return (word & LB_CONN_REPLY) && (word & (LB_CONN_UDP | LB_CONN_ESTABLISHED | LB_CONN_LOCAL)) &&
+			       lb_conn_touch(env, &d->flow, d->now, d->state);
+		}
+	}
+	if (word & LB_CONN_BOUND)
+		lb_conn_touch_binding(env, &d->other,
+				      (uint32_t)(word & LB_CONN_REPLY ? d->flow.conn.to_addrs >> 32 : d->flow.conn.addrs),
+				      lb_conn_server(word), d->now);
+	return lb_conn_touch(env, &d->flow, d->now, d->state);
+}
+
+/* Does a segment of a translated connection need lb_track? It is not lb_is_plainly_open. */
+lb_cold int lb_track_is_needed(struct lb_env *env, const struct lb_conn *flow, uint32_t tcp_flags)
+{
+	const uint64_t word = env && flow ? flow->word : 0;
+	const bool closes = (tcp_flags & LB_TCP_FIN) || (word & LB_CONN_FINS) == LB_CONN_FINS;
+	uint32_t options;
+
+	if (!env || !flow || (word & LB_CONN_LOCAL))
+		return 0;
+	options = lb_conn_options(env, word);
+	if (options & LB_POOL_PROXY)
+		return closes || (tcp_flags & LB_TCP_SYN) || (word & (LB_CONN_ESTABLISHED | LB_CONN_RESET)) != LB_CONN_ESTABLISHED;
+	if (!lb_conn_has_lease(flow))
+		return 0;
+	if ((word & (LB_CONN_REPLY | LB_CONN_ANSWERED)) == LB_CONN_REPLY)
+		return !(tcp_flags & (LB_TCP_SYN | LB_TCP_RST));
+	return (options & LB_POOL_REUSES_PORTS) && (word & LB_CONN_ANSWERED ? closes : tcp_flags & LB_TCP_SYN);
+}
+
+lb_inline bool lb_is_plainly_open(uint64_t word, uint32_t tcp_flags)
+{
+	return !(((word ^ LB_CONN_ESTABLISHED) & (LB_CONN_ESTABLISHED | LB_CONN_FIN_SERVER | LB_CONN_RESET)) |
+		 (tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)));
+}
+
+/*
+ * Returns onward, or LB_DIRECT_TRACK, or LB_DIRECT_SKIP if the flow has ended. Most packets change neither state nor tick. A
+ * half-open connection may lose its port within a tick, so each of its packets looks for the other entry.
+ */
+lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, int onward)
+{
+	const uint64_t word = d->flow.conn.word;
+
+	if (p->icmp)
+		return onward;
+	d->state = lb_direct_state(p->tcp_flags, word);
+	if (!lb_is_plainly_open(word, p->tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
+		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags)) {
+			lb_segment_locate(&d->segment, p);
+			return LB_DIRECT_TRACK;
+		}
+		if (!(word & LB_CONN_ESTABLISHED))
+			return lb_direct_note(env, d) ? onward : LB_DIRECT_SKIP;
+	}
+	if (lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0)
+		return onward;
+	return lb_direct_note(env, d) ? onward : LB_DIRECT_SKIP;
+}
+
+/* A SYN that comes again: from XDP to tc, or from the client. A TIME-WAIT may have refused it in silence, as FreeBSD's does. */
+lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
+{
+	if (!lb_record_find(env, d, LB_RECORD_CLOSE))
+		return LB_DIRECT_TO_SERVER;
+	if (lb_conn_idle(d->flow.conn.word, d->now) > 0)
+		return LB_DIRECT_OPEN;
+	if (!lb_record_is_newer(d))
+		return LB_DIRECT_TO_SERVER;
+	lb_segment_blank(&d->segment, d->segment.stamp_at, LB_TCP_STAMP_LEN);
+	return LB_DIRECT_EDIT;
+}
+
+/* Updates the records for d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
+lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
+{
+	uint32_t options, flags;
+	int action, proxied;
+
+	options = lb_conn_options(env, d->flow.conn.word);
+	options &= lb_conn_has_lease(&d->flow.conn) ? ~0U : ~(uint32_t)LB_POOL_REUSES_PORTS;
+	flags = d->segment.tcp[LB_TCP_FLAGS];
+	action = lb_direct_onward(d);
+	d->reason = LB_REASON_DROP_SERVER_STALE;
+	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
+		/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
+		if (action == LB_DIRECT_TO_CLIENT && !(flags & (LB_TCP_SYN | LB_TCP_RST)))
+			return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
+		if (action == LB_DIRECT_TO_SERVER && d->opening && (options & LB_POOL_REUSES_PORTS))
+			action = lb_track_syn(env, d);
+	}
+	if ((options & LB_POOL_PROXY) && action != LB_DIRECT_OPEN) {
+		const bool reply = action == LB_DIRECT_TO_CLIENT;
+
+		proxied = reply ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
+		if (proxied != LB_DIRECT_TO_SERVER && proxied != LB_DIRECT_TO_CLIENT)
+			return proxied;
+	}
+	if ((options & LB_POOL_REUSES_PORTS) && !(flags & (LB_TCP_SYN | LB_TCP_RST)) &&
+	    ((flags & LB_TCP_FIN) || (d->flow.conn.word & LB_CONN_FINS) == LB_CONN_FINS))
+		lb_record_close(env, d);
+	return action;
+}
+
+/* After LB_DIRECT_TRACK. Returns enum lb_direct_action; LB_DIRECT_OPEN: the client's packet needs a new flow. */
+lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	bool reply;
+	int action;
+
+	if (!env || !d)
+		return LB_DIRECT_DROP;
+	if (!lb_segment_read(env, hook, &d->segment))
+		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
+	reply = d->flow.conn.word & LB_CONN_REPLY;
+	action = lb_track_numbers(env, d);
+	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)
+		return action == LB_DIRECT_SKIP ? LB_DIRECT_TO_CLIENT : action == LB_DIRECT_RESET ? lb_direct_reset(d) : action;
+	if (action == LB_DIRECT_OPEN && !lb_conn_remove(env, d->flow.index, d->flow.conn.word))
+		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+	/* A turned reply is no packet of either direction. */
+	if (action != LB_DIRECT_OPEN && (reply != !!(d->flow.conn.word & LB_CONN_REPLY) || lb_direct_note(env, d)))
+		return action != LB_DIRECT_EDIT || lb_segment_finish(env, hook, &d->segment) ? action : LB_DIRECT_DROP;
+	if (reply || !lb_segment_read(env, hook, &d->segment))
+		return LB_DIRECT_DROP;
+	d->state = lb_direct_state(d->segment.tcp[LB_TCP_FLAGS], 0);
+	return LB_DIRECT_OPEN;
+}
+
+lb_inline bool lb_direct_is_undecided(int action)
+{
+	return action == LB_DIRECT_OPEN || action == LB_DIRECT_TRACK;
+}
+
+/* Goes on after either of these. */
+lb_inline int lb_direct_decide(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, int action)
+{
+	if (action == LB_DIRECT_TRACK)
+		action = lb_track(env, hook, d);
+	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d) : action;
+}
+#endif

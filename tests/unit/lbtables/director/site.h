@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_TESTS_UNIT_LBTABLES_DIRECTOR_SITE_H
+#define FL_TESTS_UNIT_LBTABLES_DIRECTOR_SITE_H
+/*
+ * A busy site in simulated time: short TCP connections to one fullnat server. Clients and the server are models of TCP with
+ * random first numbers, timestamps, retransmission and TIME-WAIT. It aborts if a byte reaches another connection.
+ *
+ *   clients --(up to delay_ms)-- director --(0.3 ms)-- server
+ */
+#include "tests/unit/lbtables/director/bed.h"
+
+struct site_options {
+	uint64_t seed;
+	uint32_t connections, rate; /* a second */
+	uint32_t clients;           /* addresses, each with a clock of its own */
+	uint32_t delay_ms;
+	uint32_t ports;      /* of the node; 0: its default */
+	uint32_t loss;       /* on each link, per thousand */
+	uint32_t flood_rate; /* forged SYNs a second */
+	bool freebsd;        /* its TIME-WAIT ignores timestamps and resets, and refuses in silence */
+	struct director_options service;
+};
+
+struct site_figures {
+	uint32_t completed, failed; /* the client has got the whole response, or a reset or nothing */
+	uint32_t late;              /* handshakes that needed a repeated SYN */
+	uint32_t refused;           /* SYNs, by the server's TIME-WAIT */
+	uint32_t dropped;           /* real SYNs, by the director */
+	uint32_t reused;            /* SYNs that ended a TIME-WAIT */
+	uint32_t unstamped, turned; /* SYNs that lost their timestamp; PROXY headers made of a server's segment */
+};
+
+/* The bed is empty afterwards. */
+struct site_figures site_run(struct bed *b, const struct site_options *options);
+#endif

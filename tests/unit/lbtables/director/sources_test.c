@@ -1,0 +1,251 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* What clients share behind fullnat: source ports, IP IDs and the notes of fragments. And a client that forges a PROXY header. */
+#include "tests/unit/lbtables/director/cases.h"
+
+enum { FIRST = 1000000, SERVER_FIRST = 7000000, HEADER = 28, LATER = 185 };
+
+struct sent {
+	struct outcome outcome;
+	uint32_t seq, ack, payload;
+	uint16_t id;
+	uint8_t flags;
+};
+
+static struct sent send_spec(struct packet_spec spec, uint32_t seq, uint32_t ack)
+{
+	struct packet p;
+	struct sent s;
+	uint8_t *ip;
+
+	packet_build(&p, &spec);
+	if (spec.proto == PROTO_TCP) {
+		put32(packet_at(&p, 38), seq);
+		put32(packet_at(&p, 42), ack);
+		l4_check_set(packet_at(&p, 14), l4_length(packet_at(&p, 14)));
+	}
+	s.outcome = bed_send(bed, &p, false);
+	ip = packet_at(&p, 14);
+	return (struct sent){s.outcome, get32(ip + 24), get32(ip + 28), l4_length(ip) - 20, get16(ip + 4), ip[33]};
+}
+
+static struct sent send_tcp(struct tuple t, uint8_t flags, uint32_t seq, uint32_t ack, uint16_t payload)
+{
+	struct packet_spec spec = bed_spec(t, flags);
+
+	spec.payload = payload;
+	return send_spec(spec, seq, ack);
+}
+
+static struct sent send_udp(struct tuple t, uint16_t id, uint16_t fragment)
+{
+	struct packet_spec spec = bed_spec(t, 0);
+
+	spec.id = id;
+	spec.fragment = fragment;
+	spec.payload = 1000;
+	return send_spec(spec, 0, 0);
+}
+
+static void assert_dropped(struct sent s, uint8_t reason)
+{
+	assert_int_equal(s.outcome.action, LB_DIRECT_DROP);
+	assert_int_equal(s.outcome.reason, reason);
+}
+
+static void serve_ports(const char *weights, uint16_t ports)
+{
+	serve(BALANCING_FO, LB_FORWARD_FULLNAT, weights);
+	bed->tables.director.director->shared_count = ports;
+}
+
+/* Returns the server's tuple. The client's FIN ends at FIRST + 2. */
+static struct tuple open_and_close(struct tuple t, bool acknowledges)
+{
+	const struct tuple back = tuple_reverse(send_tcp(t, TCP_SYN, FIRST, 0, 0).outcome.tuple);
+
+	send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST + 1, 0);
+	send_tcp(t, TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0);
+	send_tcp(back, TCP_FIN | TCP_ACK, SERVER_FIRST + 1, FIRST + 1, 10);
+	send_tcp(t, TCP_FIN | TCP_ACK, FIRST + 1, SERVER_FIRST + 12, 0);
+	if (acknowledges)
+		send_tcp(back, TCP_ACK, SERVER_FIRST + 12, FIRST + 2, 0);
+	return back;
+}
+
+static void port_is_free_when_both_fins_are_acknowledged(void **state)
+{
+	struct tuple back;
+
+	(void)state;
+	serve_ports("1", 1);
+	back = open_and_close(client(1), false);
+	assert_dropped(send_tcp(client(2), TCP_SYN, 2 * FIRST, 0, 0), LB_REASON_DROP_SOURCE_PORTS);
+	send_tcp(back, TCP_ACK, SERVER_FIRST + 12, FIRST + 2, 0);
+	assert_dropped(send_tcp(client(2), TCP_SYN, FIRST + 2, 0, 0), LB_REASON_DROP_SOURCE_PORTS);
+	assert_true(tuple_equals(send_tcp(client(2), TCP_SYN, FIRST + 3, 0, 0).outcome.tuple, tuple_reverse(back)));
+	/* Neither end of the old connection reaches the new one. */
+	assert_int_equal(send_tcp(client(1), TCP_FIN | TCP_ACK, FIRST + 1, SERVER_FIRST + 12, 0).outcome.action, LB_DIRECT_RESET);
+	assert_dropped(send_tcp(back, TCP_FIN | TCP_ACK, SERVER_FIRST + 1, FIRST + 1, 10), LB_REASON_DROP_SERVER_STALE);
+}
+
+static void repeated_syn_leaves_a_reused_port(void **state)
+{
+	struct tuple first, second;
+
+	(void)state;
+	serve_ports("1", 1);
+	open_and_close(client(1), true);
+	first = send_tcp(client(2), TCP_SYN, 2 * FIRST, 0, 0).outcome.tuple;
+	bed->tables.director.director->shared_count = 2;
+	pass(2);
+	second = send_tcp(client(2), TCP_SYN, 2 * FIRST, 0, 0).outcome.tuple;
+	assert_int_equal(first.sport + 1, second.sport);
+	assert_dropped(send_tcp(tuple_reverse(first), TCP_SYN | TCP_ACK, SERVER_FIRST, 2 * FIRST + 1, 0),
+		       LB_REASON_DROP_SERVER_STALE);
+}
+
+static void server_without_a_port_passes_the_syn_on(void **state)
+{
+	(void)state;
+	serve_ports("121", 1);
+	assert_int_equal(establish(client(1)).server, BED_SERVER(2));
+	assert_int_equal(establish(client(2)).server, BED_SERVER(1));
+	assert_int_equal(establish(client(3)).server, BED_SERVER(3));
+	assert_int_equal(bed_request(bed, client(4), TCP_SYN).reason, LB_REASON_DROP_SOURCE_PORTS);
+	service.balancing.affinity_s = 60;
+	service.balancing.affinity_prefix = 32;
+	serve_ports("121", 1);
+	establish(client(1));
+	assert_int_equal(bed_request(bed, client(2), TCP_SYN).reason, LB_REASON_DROP_SOURCE_PORTS);
+}
+
+static void service_has_its_own_timeouts(void **state)
+{
+	struct outcome udp;
+
+	(void)state;
+	service.options = (struct director_options){.tcp_timeout_s = 200, .udp_timeout_s = 10};
+	serve_ports("1", 1);
+	establish(client(1));
+	udp = bed_request(bed, client(1), 0);
+	bed_reply(bed, &udp, 0);
+	pass(10);
+	assert_int_equal(bed_request(bed, client(2), 0).reason, LB_REASON_DROP_SOURCE_PORTS);
+	pass(3);
+	assert_int_equal(server_of(client(2), 0), 1);
+	pass(190);
+	assert_int_equal(bed_request(bed, client(1), TCP_ACK).action, LB_DIRECT_RESET);
+}
+
+static void clients_get_different_ip_ids(void **state)
+{
+	uint16_t ids[4];
+
+	(void)state;
+	serve_ports("1", 100);
+	ids[0] = send_udp(client(1), 7, 0).id;
+	ids[1] = send_udp(client(1001), 7, 0).id;
+	ids[2] = send_udp(client(2001), 7, FRAG_MF).id;
+	ids[3] = send_udp(client(3001), 7, FRAG_MF).id;
+	for (int i = 0; i < 4; i++)
+		for (int j = 0; j < i; j++)
+			assert_int_not_equal(ids[i], ids[j]);
+	assert_int_equal(send_udp(client(2001), 7, LATER).id, ids[2]);
+	assert_int_equal(send_udp(client(1), 7, FRAG_DF).id, 7);
+}
+
+static void note_of_a_fragment_ends(void **state)
+{
+	struct tuple back, to_node;
+
+	(void)state;
+	service.options.one_reply = DIRECTOR_YES;
+	serve_ports("1", 1);
+	back = to_node = tuple_reverse(send_udp(client(1), 1, 0).outcome.tuple);
+	to_node.dport = 40000;
+	/* With the next datagram of that ID, */
+	send_udp(back, 9, FRAG_MF);
+	assert_int_equal(send_udp(back, 9, LATER).outcome.action, LB_DIRECT_TO_CLIENT);
+	send_udp(to_node, 9, FRAG_MF);
+	assert_int_equal(send_udp(to_node, 9, LATER).outcome.action, LB_DIRECT_SKIP);
+	/* when another client has the port, */
+	send_udp(back, 10, FRAG_MF);
+	pass(3);
+	assert_int_equal(server_of(client(2), 0), 1);
+	assert_int_equal(send_udp(back, 10, LATER).outcome.action, LB_DIRECT_SKIP);
+	/* and with the time for reassembly. */
+	send_udp(back, 11, FRAG_MF);
+	for (int i = 0; i < 2; i++) {
+		pass(20);
+		assert_int_equal(send_udp(back, 11, LATER).outcome.action, i ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT);
+		assert_int_equal(server_of(client(2), 0), 1);
+	}
+}
+
+/* Returns the server's tuple, after its SYN-ACK. */
+static struct tuple begin_with_proxy(uint8_t forward)
+{
+	struct tuple back;
+	struct sent syn;
+
+	service.options.proxy_protocol = DIRECTOR_YES;
+	serve(BALANCING_MH, forward, "1");
+	syn = send_tcp(client(1), TCP_SYN, FIRST, 0, HEADER);
+	assert_int_equal(syn.seq, FIRST - HEADER);
+	assert_int_equal(syn.payload, 0);
+	back = tuple_reverse(syn.outcome.tuple);
+	assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1, 0, 1), LB_REASON_DROP_SERVER_STALE);
+	assert_int_equal(send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST + 1 - HEADER, 0).ack, FIRST + 1);
+	return back;
+}
+
+static void client_cannot_write_the_header(void **state)
+{
+	(void)state;
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
+		const struct tuple back = begin_with_proxy(forward);
+
+		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
+			       LB_REASON_DROP_SERVER_STALE);
+		assert_int_equal(send_tcp(client(1), TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0).payload, HEADER);
+		send_tcp(back, TCP_ACK, SERVER_FIRST + 1, FIRST + 1, 0);
+		/* Not by a new SYN on the open flow, nor by the server's cookie after a reset. */
+		assert_int_equal(send_tcp(client(1), TCP_SYN, 2 * FIRST, 0, 0).flags, TCP_ACK);
+		send_tcp(client(1), TCP_RST, FIRST + 1, 0, 0);
+		send_tcp(client(1), TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0);
+		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
+			       LB_REASON_DROP_SERVER_STALE);
+		/* Nor by a second SYN that moves the gap, or as an unknown connection. */
+		assert_int_equal(begin_with_proxy(forward).dport, back.dport);
+		assert_int_not_equal(send_tcp(client(1), TCP_SYN, FIRST - HEADER, 0, 0).outcome.tuple.sport, back.dport);
+		assert_int_equal(send_tcp(client(2), TCP_ACK, FIRST, SERVER_FIRST, HEADER).outcome.action, LB_DIRECT_RESET);
+	}
+}
+
+static void server_that_refuses_the_header_gets_few(void **state)
+{
+	const struct tuple back = begin_with_proxy(LB_FORWARD_FULLNAT);
+	uint32_t turns = 0;
+
+	(void)state;
+	for (int i = 0; i < 100; i++)
+		turns += send_tcp(back, TCP_ACK, SERVER_FIRST + 1, FIRST + 1 - HEADER, 5).outcome.action == LB_DIRECT_TO_SERVER;
+	assert_in_range(turns, 2, 8);
+	assert_int_equal(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1 - HEADER, 0).ack, FIRST + 1);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    CASE(port_is_free_when_both_fins_are_acknowledged),
+	    CASE(repeated_syn_leaves_a_reused_port),
+	    CASE(server_without_a_port_passes_the_syn_on),
+	    CASE(service_has_its_own_timeouts),
+	    CASE(clients_get_different_ip_ids),
+	    CASE(note_of_a_fragment_ends),
+	    CASE(client_cannot_write_the_header),
+	    CASE(server_that_refuses_the_header_gets_few),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
