@@ -174,6 +174,7 @@ int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s
 	    .source6_count = s->source6_count,
 	    .ring_size = s->ring_size,
 	    .balancing = s->balancing,
+	    .options = s->server_options,
 	};
 	const int pool = t ? director_set_service(t, &service, added, context) : -EOPNOTSUPP;
 

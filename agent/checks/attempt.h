@@ -23,6 +23,7 @@ struct check_attempt {
 	/* While it runs. */
 	char *answer;
 	size_t answer_size;
+	bool connects; /* an HTTP check whose socket has not sent its PROXY header yet */
 	union {
 		struct {
 			int fd;

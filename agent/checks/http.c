@@ -54,6 +54,7 @@ struct check_transfer {
 	size_t header_bytes;
 	bool enough; /* we broke the transfer off, because the rest cannot change the result */
 	int trouble; /* an errno of this node */
+	int fd;      /* a connected socket that libcurl has not taken yet, or -1 */
 	char message[CURL_ERROR_SIZE];
 };
 
@@ -89,13 +90,20 @@ static int on_timer(CURLM *multi, long ms, void *context)
 static curl_socket_t on_open(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
 	struct check_transfer *transfer = context;
-	const int fd = check_socket_tcp(address->family);
+	const int fd = transfer->fd < 0 ? check_socket_tcp(address->family) : transfer->fd;
 
 	(void)purpose;
+	transfer->fd = -1;
 	if (fd >= 0)
 		return fd;
 	transfer->trouble = -fd;
 	return CURL_SOCKET_BAD;
+}
+
+static int on_connected_socket(void *context, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)context, (void)fd, (void)purpose;
+	return CURL_SOCKOPT_ALREADY_CONNECTED;
 }
 
 static size_t on_header(char *bytes, size_t one, size_t size, void *context)
@@ -211,6 +219,8 @@ static bool set_options(struct check_attempt *attempt)
 	curl.easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
 	curl.easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, on_open);
 	curl.easy_setopt(easy, CURLOPT_OPENSOCKETDATA, transfer);
+	if (transfer->fd >= 0)
+		curl.easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_connected_socket);
 	curl.easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
 	curl.easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
 	curl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body);
@@ -231,6 +241,7 @@ static void release(struct check_http *http, struct check_attempt *attempt)
 		curl.slist_free_all(transfer->headers);
 		curl.slist_free_all(transfer->connect_to);
 	}
+	check_io_close(http->io, &transfer->fd);
 	free(transfer);
 	attempt->transfer = NULL;
 }
@@ -302,11 +313,15 @@ static bool open_multi(struct check_http *http)
 	return true;
 }
 
-void check_http_start(struct check_http *http, struct check_attempt *attempt)
+void check_http_start(struct check_http *http, struct check_attempt *attempt, int fd)
 {
 	struct check_transfer *transfer = calloc(1, sizeof(*transfer));
 
 	attempt->transfer = transfer;
+	if (transfer)
+		transfer->fd = fd;
+	else
+		check_io_close(http->io, &fd);
 	if (transfer && (http->multi || open_multi(http)) && (transfer->easy = curl.easy_init()) && set_options(attempt) &&
 	    !curl.multi_add_handle(http->multi, transfer->easy))
 		return;

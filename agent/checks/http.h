@@ -12,7 +12,8 @@ struct check_http {
 
 /* Loads libcurl at the first call. */
 int check_http_load(struct error *error);
-void check_http_start(struct check_http *http, struct check_attempt *attempt);
+/* fd: a connected socket, which it then owns; or -1. */
+void check_http_start(struct check_http *http, struct check_attempt *attempt, int fd);
 void check_http_ready(struct check_http *http, int fd, uint32_t events);
 void check_http_tick(struct check_http *http);
 void check_http_expire(struct check_http *http, struct check_attempt *attempt);

@@ -47,15 +47,18 @@ static enum check_owner owner_of(const struct check_attempt *attempt)
 {
 	const enum check_type type = attempt->plan->spec.request.type;
 
-	if (type == CHECK_HTTP || type == CHECK_HTTPS)
+	if ((type == CHECK_HTTP || type == CHECK_HTTPS) && !attempt->connects)
 		return CHECK_OWNER_HTTP;
 	return type == CHECK_COMMAND ? CHECK_OWNER_COMMAND : CHECK_OWNER_SOCKET;
 }
 
 void check_runner_start(struct check_runner *runner, struct check_attempt *attempt)
 {
+	const struct check_request *request = &attempt->plan->spec.request;
+
+	attempt->connects = request->proxy_protocol && request->type != CHECK_TCP; /* libcurl knows only version 1 */
 	if (owner_of(attempt) == CHECK_OWNER_HTTP)
-		check_http_start(&runner->http, attempt);
+		check_http_start(&runner->http, attempt, -1);
 	else if (owner_of(attempt) == CHECK_OWNER_COMMAND)
 		check_command_start(&runner->commands, attempt);
 	else
@@ -72,6 +75,14 @@ void check_runner_expire(struct check_runner *runner, struct check_attempt *atte
 		check_socket_expire(&runner->io, attempt);
 }
 
+static void take_socket_event(struct check_runner *runner, struct check_attempt *attempt)
+{
+	const int fd = check_socket_ready(&runner->io, attempt);
+
+	if (fd >= 0)
+		check_http_start(&runner->http, attempt, fd);
+}
+
 bool check_runner_poll(struct check_runner *runner)
 {
 	struct epoll_event events[EVENTS_MAX];
@@ -84,7 +95,7 @@ bool check_runner_poll(struct check_runner *runner)
 
 		switch (data & CHECK_OWNER_MASK) {
 		case CHECK_OWNER_SOCKET:
-			check_socket_ready(&runner->io, (void *)((char *)events[i].data.ptr - CHECK_OWNER_SOCKET));
+			take_socket_event(runner, (void *)((char *)events[i].data.ptr - CHECK_OWNER_SOCKET));
 			break;
 		case CHECK_OWNER_HTTP:
 			check_http_ready(&runner->http, (int)(data >> CHECK_OWNER_BITS), events[i].events);

@@ -111,7 +111,7 @@ void check_socket_start(struct check_io *io, struct check_attempt *attempt)
 	struct sockaddr_storage to;
 	const socklen_t length = ip_address_socket(attempt->address, attempt->port, &to);
 	const struct check_request *request = &attempt->plan->spec.request;
-	const bool tcp = request->type == CHECK_TCP;
+	const bool tcp = request->type == CHECK_TCP || attempt->connects;
 	const int fd = tcp ? check_socket_tcp(to.ss_family) : udp_socket(to.ss_family);
 	int rc = fd < 0 ? fd : 0;
 
@@ -131,12 +131,22 @@ void check_socket_start(struct check_io *io, struct check_attempt *attempt)
 		watch(io, attempt, EPOLL_CTL_ADD, tcp ? EPOLLOUT : EPOLLIN);
 }
 
-static void connected(struct check_io *io, struct check_attempt *attempt)
+static int connected(struct check_io *io, struct check_attempt *attempt)
 {
+	/* Version 2 with the command LOCAL, which the protocol has for health checks. */
+	static const uint8_t header[16] = "\r\n\r\n\0\r\nQUIT\n\x20";
 	socklen_t size = sizeof(int);
 	int number = 0;
 
 	getsockopt(attempt->socket.fd, SOL_SOCKET, SO_ERROR, &number, &size);
+	if (!number && attempt->plan->spec.request.proxy_protocol &&
+	    send(attempt->socket.fd, header, sizeof(header), MSG_NOSIGNAL) < 0)
+		number = errno;
+	if (!number && attempt->connects) {
+		epoll_ctl(io->epoll, EPOLL_CTL_DEL, attempt->socket.fd, NULL);
+		attempt->connects = false;
+		return attempt->socket.fd;
+	}
 	if (!number)
 		number = -send_request(attempt);
 	if (number)
@@ -145,19 +155,18 @@ static void connected(struct check_io *io, struct check_attempt *attempt)
 		watch(io, attempt, EPOLL_CTL_MOD, EPOLLIN);
 	else
 		finish(io, attempt, CHECK_PASSED, "connected", "");
+	return -1;
 }
 
-void check_socket_ready(struct check_io *io, struct check_attempt *attempt)
+int check_socket_ready(struct check_io *io, struct check_attempt *attempt)
 {
 	const enum check_type type = attempt->plan->spec.request.type;
 	uint8_t bytes[CHECK_ANSWER_BYTES_MAX];
 	const char *mismatch;
 	ssize_t size;
 
-	if (!attempt->socket.sent) {
-		connected(io, attempt);
-		return;
-	}
+	if (!attempt->socket.sent)
+		return connected(io, attempt);
 	size = recv(attempt->socket.fd, bytes, sizeof(bytes), 0);
 	if (size < 0) {
 		if (errno != EAGAIN)
@@ -173,6 +182,7 @@ void check_socket_ready(struct check_io *io, struct check_attempt *attempt)
 	} else if (type == CHECK_UDP || !size || attempt->answer_size == CHECK_ANSWER_BYTES_MAX) {
 		finish(io, attempt, CHECK_FAILED, "the reply ", mismatch);
 	}
+	return -1;
 }
 
 void check_socket_expire(struct check_io *io, struct check_attempt *attempt)

@@ -5,7 +5,8 @@
 #include "agent/checks/attempt.h"
 
 void check_socket_start(struct check_io *io, struct check_attempt *attempt);
-void check_socket_ready(struct check_io *io, struct check_attempt *attempt);
+/* Returns -1, or the descriptor of an attempt that `connects`, which the caller now owns. */
+int check_socket_ready(struct check_io *io, struct check_attempt *attempt);
 void check_socket_expire(struct check_io *io, struct check_attempt *attempt);
 
 /*

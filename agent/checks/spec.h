@@ -54,7 +54,7 @@ struct check_spec {
 	} timing;
 	struct check_request {
 		enum check_type type;
-		uint32_t reserved;                          /* 0; stored digests cover it */
+		uint32_t proxy_protocol;                    /* 1: a PROXY header comes first */
 		uint16_t port;                              /* 0: the server's */
 		uint16_t record;                            /* dns: the query's type */
 		bool verify;                                /* https */

@@ -48,6 +48,15 @@ static int read_flag(const struct json_place *place, bool *flag)
 	return 0;
 }
 
+static int read_proxy_protocol(const struct json_place *place, struct check_spec *spec)
+{
+	bool flag = false;
+	const int rc = read_flag(place, &flag);
+
+	spec->request.proxy_protocol = flag ? DIRECTOR_YES : DIRECTOR_NO;
+	return rc;
+}
+
 /* Pads with zeros. */
 static int read_text(const struct json_place *place, char *to, size_t size)
 {
@@ -384,6 +393,7 @@ static const struct key {
     {"fall", ALL, read_fall},
     {"address", ALL, read_address},
     {"port", ALL, read_port},
+    {"proxy_protocol", WEB | 1 << CHECK_TCP, read_proxy_protocol},
     {"path", WEB, read_path},
     {"host", WEB, read_host},
     {"method", WEB, read_method},
@@ -486,6 +496,25 @@ int mesh_health_read(const struct json_place *place, const struct check_spec *se
 		return json_place_error(place, -EINVAL, "%s", conflict);
 	*spec = steal_ptr(&made);
 	return 0;
+}
+
+static void follow_proxy(const struct static_service *service, struct check_spec *spec)
+{
+	struct check_request *request = spec ? &spec->request : NULL;
+
+	if (!request)
+		return;
+	if (!request->proxy_protocol && (WEB | 1 << CHECK_TCP) >> request->type & 1 && !request->port &&
+	    !ip_address_is_set(spec->address))
+		request->proxy_protocol = service->server_options.proxy_protocol;
+	request->proxy_protocol = request->proxy_protocol == DIRECTOR_YES;
+}
+
+void mesh_health_follow_proxy(struct static_service *service)
+{
+	follow_proxy(service, service->check);
+	for (uint32_t i = 0; i < service->backend_count; i++)
+		follow_proxy(service, service->backends[i].check);
 }
 
 const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec)

@@ -10,10 +10,9 @@
 #include "agent/static/field.h"
 #include "agent/static/json_place.h"
 #include "agent/static/node.h"
+#include "agent/static/server.h"
 #include "agent/static/service.h"
-#include "control/base/duration.h"
 #include "control/base/json_file.h"
-#include "control/base/nanoseconds.h"
 #include "lbtables/lb_limits.h"
 
 static void mesh_release(struct mesh **mesh)
@@ -137,28 +136,10 @@ static int read_limits(struct mesh *mesh, const struct json_place *root)
 	return rc;
 }
 
-static int read_timeout(const struct json_place *timeouts, const char *key, uint32_t *seconds)
-{
-	const struct json_place place = json_place_member(timeouts, key);
-	const char *text = json_string_value(place.value);
-	struct error error;
-	int64_t ns;
-
-	if (!json_place_given(&place))
-		return 0;
-	if (!text || duration_parse(text, &ns, &error) || ns < NS_PER_S || ns > MESH_TIMEOUT_S_MAX * NS_PER_S)
-		return json_place_error(&place, -EINVAL,
-					"must be a duration from 1s to 720h, with its unit, such as \"90s\" or \"3h\"");
-	*seconds = (uint32_t)((ns + NS_PER_S - 1) / NS_PER_S);
-	return 0;
-}
-
 static int read_timeouts(struct mesh *mesh, const struct json_place *root)
 {
-	static const char *const keys[] = {"tcp", "udp", NULL};
 	const struct json_place place = json_place_member(root, "timeouts");
 	bool used = !mesh->service_count;
-	int rc;
 
 	if (!json_place_given(&place))
 		return 0;
@@ -166,10 +147,7 @@ static int read_timeouts(struct mesh *mesh, const struct json_place *root)
 		used |= mesh->services[i].has_servers || !mesh->services[i].backend_count;
 	if (!used)
 		return json_place_error(&place, -EINVAL, "applies only to servers, and no service has any; remove it");
-	rc = json_place_object(&place, keys);
-	if (rc == 0)
-		rc = read_timeout(&place, "tcp", &mesh->tcp_timeout_s);
-	return rc < 0 ? rc : read_timeout(&place, "udp", &mesh->udp_timeout_s);
+	return mesh_servers_read_timeouts(&place, &mesh->tcp_timeout_s, &mesh->udp_timeout_s);
 }
 
 static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node,

@@ -302,6 +302,8 @@ bool running_work(struct running *r)
 	if (addresses)
 		follow_addresses(r);
 	log_status(r, events > 0 && events & FAIRLEAD_LINKS_CHANGED);
+	if (r->config.mesh && mesh_has_servers(r->config.mesh))
+		refusals_work(&r->refusals, r->lb);
 	return addresses;
 }
 

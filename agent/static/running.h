@@ -5,6 +5,7 @@
 #include "agent/checks/checks.h"
 #include "agent/static/daemon.h"
 #include "agent/static/mesh_file.h"
+#include "agent/static/refusals.h"
 #include "control/base/json_file.h"
 #include "dataplane/library/daemon.h"
 
@@ -26,6 +27,7 @@ struct running {
 	struct in_addr primary;  /* the addresses at which local servers are checked */
 	struct in6_addr primary6;
 	struct checks *checks;
+	struct refusals refusals;
 	char *described; /* the last line logged about the data plane */
 };
 

@@ -6,6 +6,8 @@
 
 #include "agent/static/field.h"
 #include "agent/static/health.h"
+#include "control/base/duration.h"
+#include "control/base/nanoseconds.h"
 #include "dataplane/library/rules.h"
 #include "lbtables/director/director.h"
 
@@ -152,6 +154,48 @@ static int read_sources(const struct json_place *place, struct static_service *s
 	return rc;
 }
 
+static int read_timeout(const struct json_place *timeouts, const char *key, uint32_t *seconds)
+{
+	const struct json_place place = json_place_member(timeouts, key);
+	const char *text = json_string_value(place.value);
+	struct error error;
+	int64_t ns;
+
+	if (!json_place_given(&place))
+		return 0;
+	if (!text || duration_parse(text, &ns, &error) || ns < NS_PER_S || ns > MESH_TIMEOUT_S_MAX * NS_PER_S)
+		return json_place_error(&place, -EINVAL,
+					"must be a duration from 1s to 720h, with its unit, such as \"90s\" or \"3h\"");
+	*seconds = (uint32_t)((ns + NS_PER_S - 1) / NS_PER_S);
+	return 0;
+}
+
+int mesh_servers_read_timeouts(const struct json_place *place, uint32_t *tcp_s, uint32_t *udp_s)
+{
+	static const char *const keys[] = {"tcp", "udp", NULL};
+
+	return json_place_object(place, keys) ?: read_timeout(place, "tcp", tcp_s) ?: read_timeout(place, "udp", udp_s);
+}
+
+static int read_choice(const struct json_place *object, const char *key, uint8_t *choice)
+{
+	const struct json_place place = json_place_member(object, key);
+
+	if (!json_place_given(&place))
+		return 0;
+	*choice = json_is_true(place.value) ? DIRECTOR_YES : DIRECTOR_NO;
+	return json_is_boolean(place.value) ? 0 : json_place_error(&place, -EINVAL, "must be true or false, without quotes");
+}
+
+static int read_options(const struct json_place *place, struct director_options *o)
+{
+	const struct json_place timeouts = json_place_member(place, "timeouts");
+
+	return read_choice(place, "port_reuse", &o->port_reuse) ?: read_choice(place, "proxy_protocol", &o->proxy_protocol)
+		   ?: read_choice(place, "udp_one_reply", &o->one_reply)
+		   ?: json_place_given(&timeouts) ? mesh_servers_read_timeouts(&timeouts, &o->tcp_timeout_s, &o->udp_timeout_s) : 0;
+}
+
 /* The rules cannot see a key that has its default value. */
 static int refuse_mesh_options(const struct json_place *place, const struct static_service *service)
 {
@@ -181,5 +225,9 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 		rc = read_sources(&sources, service);
 	if (rc == 0 && json_place_given(&gue_port))
 		rc = mesh_field_port(&gue_port, &service->gue_port);
+	if (rc == 0)
+		rc = read_options(place, &service->server_options);
+	if (rc == 0)
+		mesh_health_follow_proxy(service);
 	return rc < 0 ? rc : refuse_mesh_options(place, service);
 }

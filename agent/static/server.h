@@ -5,10 +5,13 @@
 #include "agent/static/json_place.h"
 #include "agent/static/mesh_file.h"
 
-#define MESH_SERVER_SERVICE_KEYS "forward", "sources", "gue_port", "check"
+#define MESH_SERVER_SERVICE_KEYS \
+	"forward", "sources", "gue_port", "check", "timeouts", "port_reuse", "proxy_protocol", "udp_one_reply"
 
 /* Sets service->has_servers, and refuses a service that mixes the two kinds of backends or their keys. */
 int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service);
 /* The service's ports and options must have been read. mesh_free frees the result, after an error too. */
 int mesh_servers_read(const struct json_place *place, struct static_service *service);
+/* A "timeouts" object, of a service or of the file. */
+int mesh_servers_read_timeouts(const struct json_place *place, uint32_t *tcp_s, uint32_t *udp_s);
 #endif

@@ -355,9 +355,14 @@ static bool follow_machine(struct dataplane *dp)
 	return policies || (heard && dp->missing) || (encryption_work(&dp->encryption) && !programs_are_detached(dp));
 }
 
+static bool xdp_grow(struct dataplane *dp)
+{
+	return dp->tables && growth_for_traffic(dp);
+}
+
 static bool xdp_work(struct dataplane *dp)
 {
-	return !dp->tables || growth_for_traffic(dp) || follow_machine(dp);
+	return !dp->tables || xdp_grow(dp) || follow_machine(dp);
 }
 
 static const char *xdp_describe(const struct dataplane *dp)
@@ -417,6 +422,7 @@ const struct dataplane_ops dataplane_xdp = {
     .apply = xdp_apply,
     .fd = xdp_fd,
     .work = xdp_work,
+    .grow = xdp_grow,
     .describe = xdp_describe,
     .close = xdp_close,
     .detach = xdp_detach,

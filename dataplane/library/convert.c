@@ -98,6 +98,7 @@ static void add_servers(const struct host *host, const struct static_service *fr
 	to->servers = servers;
 	to->sources_be = sources_be;
 	to->sources6 = sources6;
+	to->server_options = from->server_options;
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[to->server_count++] = server_of(host, from, &from->backends[i]);
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {

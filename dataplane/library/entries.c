@@ -26,9 +26,9 @@ static int check_number(const char *field, uint32_t value, uint32_t least, uint3
 		   : REFUSE("%s: %u is out of range; use %u to %u", field, value, least, most);
 }
 
-static int check_flags(uint32_t flags, uint32_t known)
+static int check_flags(uint64_t flags, uint64_t known)
 {
-	return flags & ~known ? REFUSE(".flags: %#x has a flag that this release does not know", flags) : 0;
+	return flags & ~known ? REFUSE(".flags: %#llx has a flag that this release does not know", (unsigned long long)flags) : 0;
 }
 
 static int check_count(const char *field, const void *items, size_t count, size_t most)
@@ -358,9 +358,28 @@ static int read_lists(const struct fairlead_service *s, const struct mesh *mesh,
 	return 0;
 }
 
+static int read_server_options(const struct fairlead_service *s, struct director_options *to)
+{
+	enum { REPLIES = FAIRLEAD_UDP_ONE_REPLY | FAIRLEAD_UDP_MANY_REPLIES };
+
+	*to = (struct director_options){
+	    .tcp_timeout_s = s->tcp_timeout_s,
+	    .udp_timeout_s = s->udp_timeout_s,
+	    .port_reuse = s->flags & FAIRLEAD_NO_PORT_REUSE ? DIRECTOR_NO : DIRECTOR_DEFAULT,
+	    .proxy_protocol = s->flags & FAIRLEAD_PROXY_PROTOCOL ? DIRECTOR_YES : DIRECTOR_DEFAULT,
+	};
+	if (s->flags & REPLIES)
+		to->one_reply = s->flags & FAIRLEAD_UDP_ONE_REPLY ? DIRECTOR_YES : DIRECTOR_NO;
+	if ((s->flags & REPLIES) == REPLIES)
+		return REFUSE(".flags: has both FAIRLEAD_UDP_ONE_REPLY and FAIRLEAD_UDP_MANY_REPLIES; remove one");
+	return check_flags(s->flags, FAIRLEAD_PROXY_PROTOCOL | FAIRLEAD_NO_PORT_REUSE | REPLIES)
+		   ?: check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
+		   ?: check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX);
+}
+
 static int read_service(const struct fairlead_service *s, const struct mesh *mesh, struct static_service *to)
 {
-	const bool for_servers = s->forward || s->gue_port || s->source_count;
+	const bool for_servers = s->forward || s->gue_port || s->source_count || s->tcp_timeout_s || s->udp_timeout_s || s->flags;
 	int err;
 
 	to->has_servers = for_servers || !mesh->node_count; /* until a backend shows its kind */
@@ -369,12 +388,14 @@ static int read_service(const struct fairlead_service *s, const struct mesh *mes
 	err = check_number(".ring_size", s->ring_size, 1, LB_RING_SIZE_MAX)
 		  ?: read_forward(s->forward, LB_FORWARD_FULLNAT, &to->forward)
 		  ?: read_options(s->options ? s->options : "", &to->balancing)
+		  ?: read_server_options(s, &to->server_options)
 		  ?: allocate_lists(s, to)
 		  ?: read_lists(s, mesh, to);
 	if (err)
 		return err;
 	if (for_servers && !to->has_servers)
-		return REFUSE(": forward, gue_port and sources apply only to servers, which are backends without a node");
+		return REFUSE(
+		    ": forward, gue_port, sources, timeouts and flags apply only to servers, which are backends without a node");
 	return to->has_servers ? check_count(".backends", s->backends, s->backend_count, LB_POOL_SERVERS_MAX) : 0;
 }
 

@@ -220,6 +220,14 @@ struct fairlead_backend {
 	struct fairlead_address address6; /* without it, IPv6 clients are translated to IPv4 */
 };
 
+enum fairlead_service_flags {
+	FAIRLEAD_PROXY_PROTOCOL = 1 << 0, /* each TCP connection begins with a PROXY protocol v2 header */
+	FAIRLEAD_NO_PORT_REUSE = 1 << 1,  /* fullnat lets each source port rest for 67 s after a close */
+	/* A UDP flow of fullnat ends when each request has one reply. Without either flag, that holds for ports 53 and 123. */
+	FAIRLEAD_UDP_ONE_REPLY = 1 << 2,
+	FAIRLEAD_UDP_MANY_REPLIES = 1 << 3
+};
+
 struct fairlead_service {
 	size_t size;
 	const char *name;
@@ -239,6 +247,8 @@ struct fairlead_service {
 	uint16_t gue_port;                      /* 0: 6080 */
 	const struct fairlead_address *sources; /* fullnat's source addresses; none: that of the route to each server */
 	size_t source_count;
+	uint32_t tcp_timeout_s, udp_timeout_s; /* of its idle flows; 0: as in struct fairlead_settings */
+	uint64_t flags;                        /* enum fairlead_service_flags */
 };
 
 /* Adds the service, or replaces the one with its name. Backends that stay keep their connections and counters. */

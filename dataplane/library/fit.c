@@ -245,6 +245,11 @@ static int check_local(struct place *at)
 
 	if (refusal)
 		return refuse(at, "", "%s", refusal);
+	if (at->service->server_options.proxy_protocol == DIRECTOR_YES)
+		return refuse(
+		    at, "",
+		    "%s is this node, and a program on it cannot get the PROXY header; give it a service without \"proxy_protocol\"",
+		    ip_address_text(b->address).text);
 	if (ip_address_is6(b->address) && !at->fit->host->addresses6.count)
 		return refuse(at, "", "::1 stands for the uplink's IPv6 address, and it has none; give %s one",
 			      at->fit->mesh->uplink);

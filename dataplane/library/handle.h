@@ -35,6 +35,7 @@ struct fairlead {
 	struct dp_applied applied;
 
 	int events, timer, addresses; /* the epoll set, and two of its members; -1: not open */
+	int tick_ms, unworked_ms;     /* the timer's period; the ticks since the driver's last work() */
 	int run_lock, pin_lock;
 	int pending; /* enum fairlead_events, for the next fairlead_work */
 	bool addresses_unread;

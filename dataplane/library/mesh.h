@@ -89,6 +89,7 @@ struct static_service {
 	uint16_t gue_port;      /* 0: DIRECTOR_GUE_PORT */
 	struct ip_address *sources;
 	uint32_t source_count;
+	struct director_options server_options;
 	struct check_spec *check; /* NULL: none */
 	uint32_t *owners;         /* how many meshes share its arrays; NULL: one */
 };

@@ -239,6 +239,7 @@ static bool is_same_service(const struct static_service *a, const struct static_
 	if (a->port_count != b->port_count || a->backend_count != b->backend_count || a->source_count != b->source_count ||
 	    a->allowed_count != b->allowed_count || a->ring_size != b->ring_size || a->has_servers != b->has_servers ||
 	    a->forward != b->forward || a->gue_port != b->gue_port ||
+	    memcmp(&a->server_options, &b->server_options, sizeof(a->server_options)) != 0 ||
 	    memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) != 0 ||
 	    memcmp(a->ports, b->ports, a->port_count * sizeof(*a->ports)) != 0 ||
 	    memcmp(a->sources, b->sources, a->source_count * sizeof(*a->sources)) != 0 ||

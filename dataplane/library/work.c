@@ -9,9 +9,13 @@
 
 #include "dataplane/library/handle.h"
 
+/* A small flow table can fill up within a second. */
+enum { WORK_MS = 1000, GROW_MS = 250 };
+
 static int set_timer(const struct fairlead *lb, int first_ms)
 {
-	const struct itimerspec times = {.it_value = {first_ms / 1000, first_ms % 1000 * 1000000L}, .it_interval.tv_sec = 1};
+	const struct itimerspec times = {.it_value = {first_ms / 1000, first_ms % 1000 * 1000000L},
+					 .it_interval = {lb->tick_ms / 1000, lb->tick_ms % 1000 * 1000000L}};
 
 	return timerfd_settime(lb->timer, 0, &times, NULL);
 }
@@ -39,7 +43,8 @@ int library_open_events(struct fairlead *lb, struct error *error)
 
 	lb->events = epoll_create1(EPOLL_CLOEXEC);
 	lb->timer = lb->events < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
-	if (lb->timer < 0 || set_timer(lb, 1000) || watch(lb, lb->timer))
+	lb->tick_ms = GROW_MS;
+	if (lb->timer < 0 || set_timer(lb, GROW_MS) || watch(lb, lb->timer))
 		err = -errno;
 	if (!err && !lb->host.unknown) {
 		lb->addresses = host_watch();
@@ -97,44 +102,61 @@ static int write_if_due(struct fairlead *lb, struct error *error)
 	return err;
 }
 
-static int follow_driver(struct fairlead *lb, struct error *error)
+static void follow_tables(struct fairlead *lb)
+{
+	const bool grows = lb->ops->grow && (!lb->has_committed || (mesh_has_servers(lb->committed) && !lb->committed->flows_max));
+
+	if (lb->tick_ms == (grows ? GROW_MS : WORK_MS))
+		return;
+	lb->tick_ms = grows ? GROW_MS : WORK_MS;
+	set_timer(lb, lb->tick_ms);
+}
+
+/* step: the driver's work or grow, or NULL. */
+static int follow_driver(struct fairlead *lb, bool (*step)(struct dataplane *dp), struct error *error)
 {
 	int err;
 
-	if (!lb->dp || !lb->ops->work(lb->dp) || !lb->has_committed)
+	if (!lb->dp || !step || !step(lb->dp) || !lb->has_committed)
 		return 0;
 	err = library_write(lb, lb->committed, error);
 	lb->pending |= err ? 0 : FAIRLEAD_LINKS_CHANGED;
 	return err;
 }
 
-/* The watcher wakes ten times a second, which is too often for the driver's work. */
-static bool only_outliers_are_due(const struct fairlead *lb)
+/* The watcher wakes ten times a second, and the timer up to four times. That is too often for the driver's work. */
+static bool is_work_due(struct fairlead *lb)
 {
 	struct pollfd fds[] = {{lb->outliers ? outliers_fd(lb->outliers) : -1, POLLIN, 0},
 			       {lb->timer, POLLIN, 0},
 			       {lb->dp && lb->ops->fd ? lb->ops->fd(lb->dp) : -1, POLLIN, 0}};
+	const bool is_asked = poll(fds, sizeof(fds) / sizeof(fds[0]), 0) <= 0 || fds[2].revents;
+	uint64_t ticks = 0;
 
-	return poll(fds, sizeof(fds) / sizeof(fds[0]), 0) == 1 && fds[0].revents;
+	(void)!read(lb->timer, &ticks, sizeof(ticks));
+	lb->unworked_ms += ticks > WORK_MS / GROW_MS ? WORK_MS : (int)ticks * lb->tick_ms;
+	if (lb->unworked_ms < WORK_MS)
+		return is_asked;
+	lb->unworked_ms = 0;
+	return true;
 }
 
 /* A step that fails does not hold up the others. */
 int fairlead_work(struct fairlead *lb)
 {
-	const bool spares_driver = only_outliers_are_due(lb);
+	const bool works = is_work_due(lb);
 	struct error errors[3] = {0};
-	uint64_t ticks;
 	int events;
 
-	(void)!read(lb->timer, &ticks, sizeof(ticks));
 	library_drop_view(lb);
 	library_enter(lb);
 	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
 	if (lb->outliers && outliers_work(lb->outliers))
 		lb->stale |= lb->has_committed;
+	follow_tables(lb);
 	errors[1].code = write_if_due(lb, &errors[1]);
-	errors[2].code = spares_driver ? 0 : follow_driver(lb, &errors[2]);
+	errors[2].code = follow_driver(lb, works ? lb->ops->work : lb->ops->grow, &errors[2]);
 	library_leave(lb);
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
 		if (errors[i].code)

@@ -216,6 +216,7 @@ static uint64_t pool_digest(const struct dp_service *s)
 {
 	uint64_t digest = DIGEST_WITH(s->ring_size, &s->balancing, 1);
 
+	digest = DIGEST_WITH(digest, &s->server_options, 1);
 	digest = DIGEST_WITH(digest, s->servers, s->server_count);
 	digest = DIGEST_WITH(digest, s->sources_be, s->source_count);
 	return DIGEST_WITH(digest, s->sources6, s->source6_count);

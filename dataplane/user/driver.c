@@ -153,6 +153,7 @@ const struct dataplane_ops dataplane_user = {
     .apply = user_apply,
     .fd = user_fd,
     .work = user_work,
+    .grow = user_work,
     .describe = user_describe,
     .close = user_close,
 };

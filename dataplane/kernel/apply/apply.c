@@ -133,19 +133,19 @@ static int follow_others(struct dataplane *dp, const struct task_list *tasks, st
 	return err;
 }
 
-static uint32_t count_udp_ports(const struct dp_mesh *mesh)
+static uint32_t count_hairpin_ports(const struct dp_mesh *mesh)
 {
 	uint32_t count = 0;
 
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
 		for (uint32_t i = 0; i < s->port_count; i++)
-			count += s->ports[i].protocol == IPPROTO_UDP;
+			count += s->ports[i].protocol == IPPROTO_UDP || s->server_options.proxy_protocol == DIRECTOR_YES;
 	return count;
 }
 
 static int follow_hairpin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	const bool wanted = count_udp_ports(mesh);
+	const bool wanted = count_hairpin_ports(mesh);
 
 	return hairpin_follow(&dp->hairpin, wanted, wanted ? loader_program(dp, FL_PROGRAM_LOOPBACK) : -1, error);
 }
@@ -198,7 +198,7 @@ static int set_vias(struct dataplane *dp, const struct dp_mesh *mesh)
 	if (dp->tunnel6.alias_be)
 		count += alias_vias(mesh, vias + count);
 	count += ipv6_vias(dp, mesh, vias + count);
-	if (count_udp_ports(mesh))
+	if (count_hairpin_ports(mesh))
 		count += hairpin_vias(mesh, vias + count);
 	err = mesh_parts_set_vias(dp->tables, mesh, vias, count);
 	free(vias);
