@@ -16,7 +16,7 @@ from lab.servers import HTTP, LINES, Farm, service
 SERVICES, BACKENDS = 10, 10
 MIB = 1 << 20
 MEMORY_MAX, PER_FURTHER_CPU = 8 * MIB, MIB // 5  # docs/limits.md
-FIRST_ENTRIES = 32768  # a connection takes two
+FIRST_ENTRIES = 65536  # a connection takes two, and a third when it closes
 WAIT_S = 60
 # Prints bpftool's JSON for each program that is attached, and for each pinned map.
 HELD = """
@@ -83,10 +83,10 @@ class GrowthTest(unittest.TestCase):
         with Connections(client, LINES) as connections:
             connections.open([host.ip], 200)
             # A closed connection keeps its entries for a minute.
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 6, ports=(2000, 9999)).errors, {})
+            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 12, ports=(2000, 9999)).errors, {})
             wait_for(lambda: connections.open([host.ip], 2) and self.entries(host) > FIRST_ENTRIES, WAIT_S, "the table grows")
             wait_for(lambda: "other" not in host.run("ls /sys/fs/bpf/fairlead").stdout, WAIT_S, "the old tables are gone")
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 2, ports=(10000, 29999), timeout=WAIT_S).errors, {})
+            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 3, ports=(10000, 31999), timeout=WAIT_S).errors, {})
             verdict = connections.verdict()
             self.assertEqual(verdict.broken, [], verdict)
         used = next(line.split()[1] for line in host.fairlead("usage").splitlines() if line.startswith("conns"))

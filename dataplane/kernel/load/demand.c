@@ -13,6 +13,8 @@ enum {
 	VIAS_BESIDES = 2 + 256, /* set_vias in apply.c: aliases and hairpins */
 	/* A growth takes a second or two, in which the table must not fill up. */
 	EARLY_PERCENT = 25,
+	CONNS_EARLY_PERCENT = 12, /* a short connection has three entries */
+	CONNS_FAST_PERCENT = 4,   /* between two looks */
 	LATE_PERCENT = 75,
 	TRAFFIC_STEP = 3, /* doublings */
 	FAILURE_STEP = 2,
@@ -145,12 +147,18 @@ static uint32_t percent_of(const struct dataplane *dp, enum fl_size group)
 	return carry_cache_percent(dp->pin_dir, group);
 }
 
-void demand_of_traffic(const struct dataplane *dp, struct fl_sizes *sizes)
+/* A table that fills fast gets its full size at once, because a second growth would pause it for longer. */
+void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes)
 {
 	for (enum fl_size group = FL_SIZE_FLOWS; group <= FL_SIZE_SOCKETS; group++) {
 		const uint32_t percent = sizes->halvings[group] ? percent_of(dp, group) : 0;
+		const bool is_conns = group == FL_SIZE_CONNS;
+		const bool is_fast =
+		    percent > LATE_PERCENT || (is_conns && percent >= dp->growth.conns_percent + CONNS_FAST_PERCENT);
 
-		if (percent > EARLY_PERCENT)
-			step(sizes, group, percent > LATE_PERCENT ? 2 * TRAFFIC_STEP : TRAFFIC_STEP);
+		if (percent > (is_conns ? CONNS_EARLY_PERCENT : EARLY_PERCENT))
+			step(sizes, group, is_fast ? 2 * TRAFFIC_STEP : TRAFFIC_STEP);
+		if (is_conns)
+			dp->growth.conns_percent = percent;
 	}
 }

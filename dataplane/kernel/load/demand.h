@@ -10,5 +10,5 @@ void demand_of_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct fl_
 /* After an apply has failed with err. Only the writer knows whether a run of slots or rows fits. */
 void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes);
 /* By samples of the tables that programs fill. */
-void demand_of_traffic(const struct dataplane *dp, struct fl_sizes *sizes);
+void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes);
 #endif

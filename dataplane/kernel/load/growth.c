@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/kernel/load/growth.h"
 
+#include <bpf/bpf.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -11,14 +12,16 @@
 #include "dataplane/clock.h"
 #include "dataplane/kernel/load/carry.h"
 #include "dataplane/kernel/load/demand.h"
+#include "dataplane/kernel/load/held.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/programs.h"
+#include "dataplane/machine/cutter.h"
 #include "dataplane/machine/grace.h"
 #include "lbtables/write/flows.h"
 
 enum {
 	PAUSE_MS = 2000, /* at most, if the daemon dies in it */
-	LOOK_MS = 900,   /* work() comes once a second, and not to the millisecond */
+	LOOK_MS = 200,   /* grow() comes four times a second, and not to the millisecond */
 	RETRY_MS = 10000,
 };
 
@@ -109,9 +112,9 @@ static int bypass_xdp(const struct retired *old)
 static int merge(struct dataplane *dp, const struct retired *old)
 {
 	const uint64_t table_key = dp->maps.tables.config->table_key;
-	int err = xdp_maps_wake_servers(&dp->maps);
+	int err = 0;
 
-	if (!err && has_grown(dp, old, FL_SIZE_CONNS) && old->maps.tables.director.director)
+	if (has_grown(dp, old, FL_SIZE_CONNS) && old->maps.tables.director.director)
 		director_merge(&dp->maps.tables.director, &old->maps.tables.director);
 	FLOW_TABLES_FOR_EACH (&old->maps.tables, from) {
 		const struct flow_table to = flow_table_of(&dp->maps.tables, from.ipv6 ? LB_FAMILY_IPV6 : LB_FAMILY_IPV4);
@@ -119,7 +122,6 @@ static int merge(struct dataplane *dp, const struct retired *old)
 		if (!err && has_grown(dp, old, FL_SIZE_FLOWS))
 			err = flows_merge(&to, &from, flow_room_ticks(&dp->flow_room, dp_now_ms()));
 	}
-	xdp_maps_rest(&dp->maps);
 	return err ?: carry_group(dp->pin_dir, old->folder.path, FL_SIZE_FLOWS, table_key)
 		   ?: carry_group(dp->pin_dir, old->folder.path, FL_SIZE_BINDINGS, table_key);
 }
@@ -156,7 +158,8 @@ static int replace_filters(const struct retired *old)
 
 static int switch_with_flows(struct dataplane *dp, struct retired *old)
 {
-	int err = bypass_xdp(old) ?: set_pause(dp, old, dp_now_ms() + PAUSE_MS), resumed;
+	const int held = held_open();
+	int err = xdp_maps_wake_servers(&dp->maps) ?: bypass_xdp(old) ?: set_pause(dp, old, dp_now_ms() + PAUSE_MS), resumed;
 
 	grace_wait();
 	err = err ?: merge(dp, old) ?: set_pause(dp, old, dp_now_ms() + PAUSE_MS) ?: replace_filters(old);
@@ -164,6 +167,8 @@ static int switch_with_flows(struct dataplane *dp, struct retired *old)
 	err = err ?: merge(dp, old);
 	old->sizes.has_handed_over = !err;
 	resumed = set_pause(dp, old, 0);
+	held_release(held);
+	xdp_maps_rest(&dp->maps);
 	return err ?: resumed;
 }
 
@@ -189,7 +194,11 @@ int growth_switch(struct dataplane *dp, struct error *error)
 {
 	struct retired old = {.folder = other_of(dp->pin_dir)};
 	int err = find_retired(dp, &old.sizes);
+	struct cutter cutter;
 
+	/* The new programs need it from their first packet, and not only after the next apply. */
+	if (!cutter_find(&cutter) && cutter.out && cutter.in)
+		bpf_map_update_elem(dp->maps.fd[XDP_MAP_CUTTERS], &(uint32_t){0}, &cutter, BPF_ANY);
 	if (err > 0)
 		err = switch_from(dp, &old);
 	free(old.filters);

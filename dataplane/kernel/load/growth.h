@@ -16,7 +16,8 @@
  *
  *   XDP leaves all frames to tc, and tc opens no flow | merge, replace the filters | merge again, end the pause
  *
- * with a grace period at each bar. No flow can then exist in one generation alone while both run.
+ * with a grace period at each bar. No flow can then exist in one generation alone while both run. Packets for servers
+ * wait out the pause (held.h).
  *
  * Each open finishes a growth that it finds, so a killed daemon needs no other recovery. Until then the old programs
  * forward by the old tables, and a pause ends by itself.
@@ -28,7 +29,8 @@ struct growth {
 	struct fl_sizes sizes;     /* of the tables that are open */
 	struct dp_options options; /* to open them again; their strings are in struct dataplane */
 	uint64_t next_look_ms;
-	struct error failure; /* of growth_for_traffic, for the description */
+	uint32_t conns_percent; /* at the last look */
+	struct error failure;   /* of growth_for_traffic, for the description */
 };
 
 /* The steps of an open, in this order: before the programs are loaded, before any is attached, and after all are. */
@@ -43,7 +45,7 @@ int growth_end(struct dataplane *dp, struct error *error);
 int growth_to_full_size(struct dataplane *dp, struct error *error);
 int growth_for_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 int growth_for_failure(struct dataplane *dp, int err, struct error *error);
-/* Looks at most once a second. True: apply again. */
+/* Looks at most five times a second. True: apply again. */
 bool growth_for_traffic(struct dataplane *dp);
 
 /* Unpins all maps of both generations. */

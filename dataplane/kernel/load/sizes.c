@@ -24,7 +24,7 @@ static const struct fl_sizes least = {.halvings = {
 					  [FL_SIZE_SERVERS] = 6,   /* 256 */
 					  [FL_SIZE_CELLS] = 5,     /* 262,144 */
 					  [FL_SIZE_FLOWS] = 4,     /* 65,536 */
-					  [FL_SIZE_CONNS] = 6,     /* 32,768 */
+					  [FL_SIZE_CONNS] = 5,     /* 65,536 */
 					  [FL_SIZE_BINDINGS] = 5,  /* 8,192 */
 					  [FL_SIZE_REDIRECTS] = 6, /* 4,096 */
 					  [FL_SIZE_SOCKETS] = 3,   /* 8,192 */
