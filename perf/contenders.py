@@ -58,16 +58,13 @@ class FairleadXdp(Contender):
     title = "Fairlead, XDP"
     method = "Fairlead {version}, fullnat in native XDP on a veth, which copies each frame as a NIC does not. Forwards packets."
     programs: tuple[str, ...] = needs.DAEMON
-    sources = range(201, 209)  # 8 x 64,512 ports for each server, because a port rests for a minute
 
     def arguments(self) -> list[str]:
         return ["--uplink-mode", "xdp"]
 
     def start(self) -> None:
-        sources = [f"10.99.0.{number}" for number in self.sources]
-        self.host.ip_batch(*(f"address add {source}/32 dev eth0" for source in sources))
-        web = service("web", beds.PUBLISHED, beds.WEB, self.servers, scheduler="rr", sources=sources)
-        self.host.start_daemon({"services": [web], "limits": beds.LIMITS}, self.arguments(), timeout=START_S)
+        web = service("web", beds.PUBLISHED, beds.WEB, self.servers, scheduler="rr")
+        self.host.start_daemon({"services": [web]}, self.arguments(), timeout=START_S)
 
     def version_command(self) -> list[object]:
         return [needs.ours("fairleadd"), "--version"]
@@ -79,7 +76,6 @@ class FairleadDpdk(FairleadXdp):
     method = ("Fairlead {version}, fullnat in the DPDK forwarder ({dpdk}), on an AF_XDP socket that copies each frame. "
               "This is not the speed of DPDK on a dedicated NIC and CPU. Forwards packets.")
     programs = (*needs.DAEMON, "fairlead-dpdk")
-    sources = range(211, 219)
 
     def arguments(self) -> list[str]:
         return ["--dataplane", "dpdk", "--dpdk", self.dpdk]

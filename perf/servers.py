@@ -16,8 +16,6 @@ import needs
 from e2e import beds, report, stop
 from lab.servers import Farm, Server, service
 
-# 8 x 64,512 ports for each server. A port rests for a minute, and the load runs for a part of that.
-SOURCES = [f"10.99.0.{201 + i}" for i in range(8)]
 # What wrk does not report, because TCP repairs it. Each costs a connection a second.
 KERNEL_TROUBLES = ("TcpExtTCPSynRetrans", "TcpExtListenDrops", "TcpExtPAWSActive")
 
@@ -47,10 +45,9 @@ class Fairlead(ServerBed):
     mode = "xdp"
 
     def build(self) -> None:
-        self.entry.ip_batch(*(f"address add {source}/32 dev eth0" for source in SOURCES))
         self.lab.uplink_arguments = ("--uplink-mode", self.mode)
-        self.entry.start_daemon({"limits": beds.LIMITS, "services": [
-            service(name, published, target, self.tasks, scheduler="rr", sources=SOURCES)
+        self.entry.start_daemon({"services": [
+            service(name, published, target, self.tasks, scheduler="rr")
             for name, published, target in (("web", beds.PUBLISHED, beds.WEB), ("bulk", beds.BULK, beds.BULK))]}, timeout=60)
 
     def troubles(self) -> dict[str, int]:
