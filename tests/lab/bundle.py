@@ -32,6 +32,7 @@ http {{
     server {{
 {listen}
         root /static;
+        add_header X-Flow $http_x_flow;
         location = / {{ return 200 "{name}\\n"; }}
         location = /whoami {{
             return 200 "{name} $remote_addr:$remote_port $server_addr:$server_port\\n"; }}

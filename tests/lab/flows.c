@@ -9,6 +9,9 @@
  *   -s A-B        source addresses        -p P-Q      source ports; flow i takes address A + i % n
  *   -t SECONDS    for all of it           -w MS       for one flow (UDP: for one attempt)
  *   -a N          UDP attempts per flow   -r N        at most so many new flows a second
+ *   -d SECONDS    start none after that   -e WHO      closes first: server, client, or half (after the request)
+ *
+ * With -e each request carries its number, and an answer counts only if it is whole and ends with that number.
  *
  *     flow:  connect --> send --> receive (TCP: to the end) --> count --> the slot's next flow
  */
@@ -28,9 +31,11 @@
 
 enum { ANSWERS_MAX = 4096, WORD_MAX = 64, HEAD_BYTES_MAX = 2048, EVENTS_MAX = 256, SCAN_MS = 20 };
 
-enum failure { BIND, REFUSED, RESET, TIMEOUT, SHORT, OTHER, FAILURES };
-static const char *const failure_names[FAILURES] = {"bind",    "refused", "reset",
-						    "timeout", "short",   "other"};
+enum failure { BIND, REFUSED, RESET, TIMEOUT, SHORT, OTHER, WRONG, FAILURES };
+static const char *const failure_names[FAILURES] = {"bind", "refused", "reset", "timeout", "short", "other", "wrong"};
+enum closer { UNCHECKED, SERVER, CLIENT, HALF, CLOSERS };
+static const char *const closer_names[CLOSERS] = {"", "server", "client", "half"};
+enum { LATE_MS = 200 };
 
 union address {
 	struct sockaddr any;
@@ -40,7 +45,8 @@ union address {
 
 struct options {
 	bool udp;
-	uint32_t count, parallel, attempts, wait_ms, limit_ms, rate;
+	uint32_t count, parallel, attempts, wait_ms, limit_ms, rate, duration_ms;
+	enum closer closer;
 	const char *path;
 	union address source; /* the first */
 	uint32_t addresses;   /* 0: the kernel chooses */
@@ -51,9 +57,9 @@ struct options {
 struct slot {
 	int fd; /* -1: idle */
 	bool sent;
-	uint32_t attempt;
-	uint64_t deadline_ms;
-	size_t length;
+	uint32_t attempt, number;
+	uint64_t started_ms, deadline_ms;
+	size_t length, total;
 	char head[HEAD_BYTES_MAX + 1];
 };
 
@@ -61,7 +67,7 @@ static struct {
 	char word[WORD_MAX];
 	uint32_t count;
 } answers[ANSWERS_MAX];
-static uint32_t answer_count, failures[FAILURES], started, finished, again;
+static uint32_t answer_count, failures[FAILURES], started, finished, again, late, slowest_ms;
 
 static uint64_t now_ms(void)
 {
@@ -116,13 +122,36 @@ static enum failure failure_of(int error)
 						       : OTHER;
 }
 
+static bool slot_is_whole(struct slot *slot)
+{
+	const char *size, *body;
+
+	slot->head[slot->length] = '\0';
+	size = strstr(slot->head, "Content-Length: ");
+	body = strstr(slot->head, "\r\n\r\n");
+	return size && body && slot->total == (size_t)(body + 4 - slot->head) + strtoul(strchr(size, ' '), NULL, 10);
+}
+
+/* An HTTP answer has the number in a header, so that its body can be any file. */
+static bool slot_is_own(struct slot *slot, bool udp)
+{
+	char number[32];
+
+	snprintf(number, sizeof(number), "flow-%u.", slot->number);
+	return (udp || slot_is_whole(slot)) && strstr(slot->head, number);
+}
+
 /* The answer is complete: the body follows the HTTP header, or is the datagram. */
-static void slot_finish(struct slot *slot, bool udp)
+static void slot_finish(struct slot *slot, const struct options *options)
 {
 	const char *body = slot->head;
 
 	slot->head[slot->length] = '\0';
-	if (!udp) {
+	if (options->closer && !slot_is_own(slot, options->udp)) {
+		slot_fail(slot, WRONG);
+		return;
+	}
+	if (!options->udp) {
 		body = strstr(slot->head, "\r\n\r\n");
 		body = body ? body + 4 : "";
 	}
@@ -161,18 +190,24 @@ static int source_bind(int fd, const struct options *options, uint32_t flow)
 
 static void slot_send(struct slot *slot, const struct options *options)
 {
-	char request[512];
-	int length = options->udp ? snprintf(request, sizeof(request), "flow")
-				  : snprintf(request, sizeof(request),
-					     "GET %s HTTP/1.1\r\nHost: lab\r\n"
-					     "Connection: close\r\n\r\n",
-					     options->path);
+	const uint32_t waited_ms = (uint32_t)(now_ms() - slot->started_ms);
+	char request[512], number[32] = "";
+	int length;
 
+	if (options->closer)
+		snprintf(number, sizeof(number), options->udp ? "-%u." : "X-Flow: flow-%u.\r\n", slot->number);
+	length = options->udp ? snprintf(request, sizeof(request), "flow%s", number)
+			      : snprintf(request, sizeof(request), "GET %s HTTP/1.1\r\nHost: lab\r\n%s%s\r\n", options->path,
+					 number, options->closer > SERVER ? "" : "Connection: close\r\n");
+	late += !slot->sent && waited_ms >= LATE_MS;
+	slowest_ms = !slot->sent && waited_ms > slowest_ms ? waited_ms : slowest_ms;
 	if (length >= (int)sizeof(request))
 		length = (int)sizeof(request) - 1;
 	slot->sent = true;
 	if (send(slot->fd, request, (size_t)length, MSG_NOSIGNAL) < 0)
 		slot_fail(slot, failure_of(errno));
+	else if (options->closer == HALF)
+		shutdown(slot->fd, SHUT_WR);
 }
 
 static void slot_start(struct slot *slot, int epoll, const struct options *options)
@@ -183,8 +218,10 @@ static void slot_start(struct slot *slot, int epoll, const struct options *optio
 
 	slot->sent = false;
 	slot->attempt = 1;
-	slot->length = 0;
-	slot->deadline_ms = now_ms() + options->wait_ms;
+	slot->number = flow;
+	slot->length = slot->total = 0;
+	slot->started_ms = now_ms();
+	slot->deadline_ms = slot->started_ms + options->wait_ms;
 	slot->fd = socket(options->target.any.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (slot->fd < 0) {
 		perror("flows: socket");
@@ -217,8 +254,9 @@ static void slot_receive(struct slot *slot, const struct options *options)
 			return;
 		}
 		slot->length += room ? (size_t)got : 0;
-		if (got == 0 || options->udp) {
-			slot_finish(slot, options->udp);
+		slot->total += (size_t)got;
+		if (got == 0 || options->udp || (options->closer == CLIENT && slot_is_whole(slot))) {
+			slot_finish(slot, options);
 			return;
 		}
 	}
@@ -254,7 +292,7 @@ static void slot_expire(struct slot *slot, const struct options *options, uint64
 	slot_send(slot, options);
 }
 
-static void flows_run(const struct options *options)
+static void flows_run(struct options *options)
 {
 	struct slot *slots = calloc(options->parallel, sizeof(*slots));
 	struct epoll_event events[EVENTS_MAX];
@@ -272,6 +310,8 @@ static void flows_run(const struct options *options)
 		    options->rate ? (now_ms() - begin) * options->rate / 1000 : UINT64_MAX;
 		int ready;
 
+		if (options->duration_ms && now_ms() - begin >= options->duration_ms)
+			options->count = started;
 		for (i = 0; i < options->parallel && started < options->count && started < due; i++)
 			if (slots[i].fd < 0)
 				slot_start(&slots[i], epoll, options);
@@ -303,13 +343,13 @@ static void report(double seconds)
 		printf("%s\"%s\": %u", first ? "" : ", ", failure_names[i], failures[i]);
 		first = false;
 	}
-	printf("}, \"again\": %u, \"seconds\": %.3f}\n", again, seconds);
+	printf("}, \"again\": %u, \"late\": %u, \"slowest_ms\": %u, \"seconds\": %.3f}\n", again, late, slowest_ms, seconds);
 }
 
 static void usage(void)
 {
 	fprintf(stderr, "usage: flows [-u] [-n N] [-c N] [-g PATH] [-s A-B] [-p P-Q] [-t SECONDS] "
-			"[-w MS] [-a N] [-r N] ADDRESS:PORT\n");
+			"[-w MS] [-a N] [-r N] [-d SECONDS] [-e WHO] ADDRESS:PORT\n");
 	exit(2);
 }
 
@@ -356,7 +396,7 @@ static void options_parse(int argc, char **argv, struct options *options)
 {
 	int letter;
 
-	while ((letter = getopt(argc, argv, "un:c:g:s:p:t:w:a:r:")) != -1) {
+	while ((letter = getopt(argc, argv, "un:c:g:s:p:t:w:a:r:d:e:")) != -1) {
 		switch (letter) {
 		case 'u':
 			options->udp = true;
@@ -387,6 +427,14 @@ static void options_parse(int argc, char **argv, struct options *options)
 			break;
 		case 'r':
 			options->rate = (uint32_t)strtoul(optarg, NULL, 10);
+			break;
+		case 'd':
+			options->duration_ms = (uint32_t)(strtod(optarg, NULL) * 1000);
+			break;
+		case 'e':
+			while (strcmp(closer_names[options->closer], optarg) != 0)
+				if (++options->closer == CLOSERS)
+					usage();
 			break;
 		default:
 			usage();

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 fullnat's source ports under load. The servers close first, so each used port stays in their TIME-WAIT for a minute. The
-clients have many addresses, and so unrelated timestamps: a server rejects the SYN of a port that is used too soon.
+clients have many addresses, and so unrelated timestamps: a server rejects most SYNs to such a port.
 
     client1 (198.18.0.1 ... 64) -- switch -- host1, server1, server2
 """
@@ -19,7 +19,6 @@ from support import WEB, reasons
 from . import report
 
 CLIENTS = [f"198.18.0.{n}" for n in range(1, 65)]
-SOURCES = [f"10.99.0.{n}" for n in range(31, 35)]
 HELD_MAX = 12500      # by one process of the client, and by one lineserver
 SHARED_PORTS = 31744  # at the route's source
 REST_S = 61
@@ -65,7 +64,7 @@ class Load(contextlib.ExitStack):
         for server in self.servers:
             server.run("echo 4000000 > /proc/sys/net/ipv4/tcp_max_tw_buckets")
         self.client.own("198.18.0.0/24")
-        self.node.ip_batch(f"route add 198.18.0.0/24 via {self.client.ip}", *(f"address add {source}/32 dev eth0" for source in SOURCES))
+        self.node.run(f"ip route add 198.18.0.0/24 via {self.client.ip}")
         backends = [server.backend(port=port) for port in ports for server in self.servers][:backend_count]
         self.node.start_daemon({"services": [service("load", WEB, LINES, backends, scheduler="rr", **keys)]}, timeout=60)
         self.pipes = [self._hold(min(HELD_MAX, held - first)) for first in range(0, held, HELD_MAX)]
@@ -106,7 +105,7 @@ class Load(contextlib.ExitStack):
 
 
 def flood(options):
-    with Load(max(8, -(-options.open // HELD_MAX)), options.open, sources=SOURCES) as load:
+    with Load(max(8, -(-options.open // HELD_MAX)), options.open) as load:
         passed = report("flood, open connections", (opened := load.servers_count("TcpCurrEstab")), opened == options.open)
         made, errors, begin = 0, collections.Counter(), time.monotonic()
         while (seconds := time.monotonic() - begin) < options.seconds:
@@ -126,7 +125,7 @@ def flood(options):
 
 def exhaustion(_options):
     held = 10000
-    with Load(1, held) as load:
+    with Load(1, held, port_reuse=False) as load:
         flows = load.flows(SHARED_PORTS, parallel=2048, rate=2000, wait_ms=900)
         used, dropped = held + sum(flows.answers.values()), load.drops().get("drop_source_ports", 0)
         lost = load.lost_on_links()
