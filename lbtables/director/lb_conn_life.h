@@ -76,6 +76,12 @@ lb_inline uint32_t lb_conn_options(struct lb_env *env, uint64_t word)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
+/* A handshake's record lasts as long as a SYN cookie. */
+lb_inline int32_t lb_record_timeout(uint64_t word)
+{
+	return word & LB_CONN_UDP ? 2 * LB_TICKS_REST : LB_TICKS_REST;
+}
+
 /* An entry that has been idle for this long has expired. */
 lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t word)
 {
@@ -83,8 +89,8 @@ lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t w
 	const struct lb_pool *pool;
 	uint32_t ticks, most = INT32_MAX;
 
-	if ((word & LB_CONN_RECORD) == LB_CONN_RECORD) /* a handshake's lasts as long as a SYN cookie */
-		return word & LB_CONN_UDP ? 2 * LB_TICKS_REST : LB_TICKS_REST;
+	if ((word & LB_CONN_RECORD) == LB_CONN_RECORD)
+		return lb_record_timeout(word);
 	if (!director || (!(word & (LB_CONN_UDP | LB_CONN_BINDING)) && !lb_conn_is_open(word)))
 		return LB_TICKS_REST;
 	pool = word & LB_CONN_BINDING ? lb_env_pool(env, (uint32_t)(addrs >> 32)) : lb_conn_pool(env, word);

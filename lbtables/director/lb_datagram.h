@@ -108,7 +108,7 @@ lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d, u
 lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d)
 {
 	LB_NO_UNROLL
-	for (int i = 0; env && d && i < LB_CONN_TRIES; i++) {
+	for (uint64_t i = 0; env && d && i < LB_CONN_TRIES; i++) {
 		const bool reply = d->flow.conn.word & LB_CONN_REPLY;
 		struct lb_conn *entry;
 		uint64_t word;

@@ -217,7 +217,7 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 
 	d->pick.first = (uint16_t)d->pick.server;
 	LB_NO_UNROLL
-	for (int i = 0; i < LB_OPEN_SERVERS; i++) {
+	for (uint64_t i = 0; i < LB_OPEN_SERVERS; i++) {
 		const int action = lb_open_prepare(env, hook, d);
 
 		if (action != LB_DIRECT_OPEN)

@@ -30,7 +30,7 @@ lb_inline bool lb_record_lookup(struct lb_env *env, struct lb_directed *d, uint3
 	d->record.conn.word = kind;
 	if (!lb_conn_find(env, &d->record))
 		return false;
-	return lb_conn_idle(d->record.conn.word, d->now) < lb_conn_timeout(env, 0, kind) ||
+	return lb_conn_idle(d->record.conn.word, d->now) < lb_record_timeout(kind) ||
 	       !lb_conn_remove(env, d->record.index, d->record.conn.word);
 }
 
@@ -39,13 +39,13 @@ lb_cold int lb_record_find(struct lb_env *env, struct lb_directed *d, uint32_t k
 	return env && d && lb_record_lookup(env, d, kind);
 }
 
-/* The same, but it adds a missing one. Both directions may do so at once. */
+/* The same, but it adds a missing one. Both directions may do so at once. Linux 6.1 loses track of a narrow counter on the stack. */
 lb_cold int lb_record_make(struct lb_env *env, struct lb_directed *d, uint32_t kind)
 {
 	int claim = LB_CLAIM_RACE;
 
 	LB_NO_UNROLL
-	for (int i = 0; env && d && i < LB_CONN_TRIES && claim == LB_CLAIM_RACE; i++) {
+	for (uint64_t i = 0; env && d && i < LB_CONN_TRIES && claim == LB_CLAIM_RACE; i++) {
 		if (lb_record_lookup(env, d, kind))
 			return 1;
 		d->record.conn.to_addrs = d->record.conn.to_ports = 0;
@@ -59,7 +59,7 @@ lb_cold int lb_record_make(struct lb_env *env, struct lb_directed *d, uint32_t k
 lb_cold int lb_record_mark(struct lb_env *env, struct lb_directed *d, uint32_t clear, uint32_t set)
 {
 	LB_NO_UNROLL
-	for (int i = 0; env && d && i < LB_CONN_TRIES; i++) {
+	for (uint64_t i = 0; env && d && i < LB_CONN_TRIES; i++) {
 		struct lb_conn *entry = lb_env_conn(env, d->record.index);
 		const uint64_t old = d->record.conn.word, next = (uint64_t)d->now << 32 | ((uint32_t)old & ~clear) | set;
 

@@ -168,7 +168,7 @@ lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 		d6->flow.client = d6->found.client;
 	}
 	LB_NO_UNROLL
-	for (int i = 0; i < LB_CONN_TRIES; i++) {
+	for (uint64_t i = 0; i < LB_CONN_TRIES; i++) {
 		lb_conn_key_opposite(&d->other.conn, &d->record.conn);
 		if (!lb_conn_find(env, &d->record) || lb_conn_opposite_addrs(&d->record.conn) != d->other.conn.addrs ||
 		    lb_swap_ports(d->record.conn.to_ports) != d->other.conn.ports ||

@@ -173,6 +173,16 @@ static void assert_same(const uint8_t *bytes, uint32_t length, struct packet *ex
 	assert_memory_equal(bytes + from, packet_at(expected, from), length - from);
 }
 
+/* The builds draw a request's IP ID from one counter, each in its turn. */
+static void take_id(uint8_t *frame, const uint8_t *from, const struct lb_directed *d)
+{
+	if ((d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_REPLY)) || get16(frame + LB_AT_IP + 6) == FRAG_DF)
+		return;
+	assert_true(ip_check_valid(frame + LB_AT_IP) && ip_check_valid(from + LB_AT_IP));
+	memcpy(frame + LB_AT_IP + LB_IP_ID, from + LB_AT_IP + LB_IP_ID, 2);
+	memcpy(frame + LB_AT_IP + LB_IP_CHECK, from + LB_AT_IP + LB_IP_CHECK, 2);
+}
+
 /* What DPDK must have done with a packet that goes on. */
 static enum dpdk_side_fate fate_of(int action, const struct lb_directed *d, bool has_kernel)
 {
@@ -203,6 +213,7 @@ static void check_forwarded(struct slot *s, int action, const struct lb_directed
 						get16(ip + 20), .payload = 24,  .proto = ip[9]};
 	if (r->fate == DPDK_SIDE_KERNEL)
 		return;
+	take_id(packet_at(&s->out, 0), r->bytes, d);
 	assert_same(r->bytes, r->length, &s->out, 12);
 	*(reply ? &server->tx_bytes : &server->rx_bytes) += s->in.length - LB_ETH_LEN;
 	bed.expected_reasons.packets[d->reason]++;
@@ -212,6 +223,7 @@ static void check_forwarded(struct slot *s, int action, const struct lb_directed
 	run_bpf(&s->in, false, &run);
 	assert_int_equal(run.retval, XDP_TX);
 	assert_int_equal(run.length, r->length);
+	take_id(run.bytes, r->bytes, d);
 	assert_memory_equal(run.bytes, r->bytes, r->length);
 }
 

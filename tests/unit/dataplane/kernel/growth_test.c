@@ -27,8 +27,12 @@ static struct model {
 	uint32_t fatal_count; /* the daemon dies when it has taken that step so often; 0: never */
 	bool mixed;           /* a filter has been replaced in this pause */
 	uint32_t kills, pauses;
+	uint32_t unfinished; /* handshakes of held SYNs */
 } * model;
 static bool watching; /* the node forwards, and this is no step inside a step */
+
+static bool holds;    /* this daemon has begun a pause */
+static uint32_t held; /* SYNs to servers that it owes */
 
 static uint32_t below(uint32_t bound)
 {
@@ -51,7 +55,7 @@ static uint64_t now_ms(void)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* If a SYN came out, the next packet's check would find it. */
+/* If a SYN came out too soon, the next packet's check would find it. */
 static void knock_in_pause(uint64_t until_ms)
 {
 	for (uint16_t port = TASKS_PORT; port <= SERVERS_PORT && now_ms() + 1000 < until_ms; port++) {
@@ -62,6 +66,20 @@ static void knock_in_pause(uint64_t until_ms)
 		spec = from_client(c, TCP_SYN);
 		send_spec(OUTSIDE, &spec);
 		model->pauses++;
+		held += holds && port == SERVERS_PORT;
+	}
+}
+
+static void take_held(void)
+{
+	struct packet p;
+
+	for (holds = false; held; held--) {
+		wire_take(OUTSIDE, &p, NULL);
+		assert_int_equal(*packet_at(&p, 47), TCP_SYN);
+		assert_int_equal(get16(packet_at(&p, 36)), TARGET);
+		traffic->requests++;
+		model->unfinished++;
 	}
 }
 
@@ -72,6 +90,8 @@ static void some_traffic(void)
 
 	if (until_ms)
 		knock_in_pause(until_ms);
+	else if (holds)
+		take_held();
 	for (int i = 0; i < 2 && !until_ms && (sizes_read(PINS "/other", &old) || !old.paused_until_ns); i++)
 		open_connection((uint16_t)(TASKS_PORT + i));
 	for (int i = 0; i < 12; i++) /* the newest are in most danger */
@@ -84,7 +104,7 @@ static void some_traffic(void)
 static void check_all(void)
 {
 	const struct lb_director_tables *t = &dp->maps.tables.director;
-	uint32_t open = 0;
+	uint32_t open = model->unfinished;
 
 	for (struct connection *c = traffic->connections; c < traffic->connections + traffic->count; c++) {
 		talk(c, false);
@@ -122,6 +142,14 @@ AFTER(STEP_PIN, bpf_obj_pin, (int fd, const char *path), (fd, path))
 AFTER(STEP_EXCHANGE, renameat2, (int a, const char *from, int b, const char *to, unsigned int flags), (a, from, b, to, flags))
 AFTER(STEP_FILTER, attach_replace_tc, (const struct tc_filter *filter), (filter))
 AFTER(STEP_XDP, programs_attach_uplink, (struct dataplane * d, struct error *e), (d, e))
+
+int __real_held_open(void);
+int __wrap_held_open(void);
+int __wrap_held_open(void)
+{
+	holds = watching;
+	return __real_held_open();
+}
 
 void __real_grace_wait(void);
 void __wrap_grace_wait(void);

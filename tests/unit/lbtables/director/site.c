@@ -92,9 +92,11 @@ static void schedule(struct site *s, enum place place, uint64_t delay_ns, const 
 	size_t i = s->event_count++;
 
 	if (s->event_count > s->event_room) {
+		struct event *larger = realloc(s->events, 2 * s->event_count * sizeof(*s->events));
+
+		BED_CHECK(larger);
+		s->events = larger;
 		s->event_room = 2 * s->event_count;
-		s->events = realloc(s->events, s->event_room * sizeof(*s->events));
-		BED_CHECK(s->events);
 	}
 	for (; i && is_earlier(&event, &s->events[(i - 1) / 2]); i = (i - 1) / 2)
 		s->events[i] = s->events[(i - 1) / 2];

@@ -183,13 +183,13 @@ static void note_of_a_fragment_ends(void **state)
 }
 
 /* Returns the server's tuple, after its SYN-ACK. */
-static struct tuple begin_with_proxy(uint8_t forward)
+static struct tuple begin_with_proxy(int forward)
 {
 	struct tuple back;
 	struct sent syn;
 
 	service.options.proxy_protocol = DIRECTOR_YES;
-	serve(BALANCING_MH, forward, "1");
+	serve(BALANCING_MH, (uint8_t)forward, "1");
 	syn = send_tcp(client(1), TCP_SYN, FIRST, 0, HEADER);
 	assert_int_equal(syn.seq, FIRST - HEADER);
 	assert_int_equal(syn.payload, 0);
@@ -202,7 +202,7 @@ static struct tuple begin_with_proxy(uint8_t forward)
 static void client_cannot_write_the_header(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
+	for (int forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
 		const struct tuple back = begin_with_proxy(forward);
 
 		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
