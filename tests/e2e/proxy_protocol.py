@@ -144,7 +144,7 @@ class ProxyProtocol:
         self.assertRaises(ConnectionRefusedError, connect, self.client, VIP, 9)
 
     def test_node_is_a_client_too(self):
-        for address in ("127.0.0.1", self.node.ip):
+        for address in ("127.0.0.1", self.node.ip, "[::1]", f"[{self.node.ip6}]"):
             with self.subTest(address):
                 self.assertEqual(self.node.curl(f"http://{address}:{NGINX}/").split()[0], self.node.ip)
 
