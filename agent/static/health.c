@@ -48,12 +48,14 @@ static int read_flag(const struct json_place *place, bool *flag)
 	return 0;
 }
 
+enum { PROXY_YES = 1, PROXY_NO }; /* until mesh_health_follow_proxy */
+
 static int read_proxy_protocol(const struct json_place *place, struct check_spec *spec)
 {
 	bool flag = false;
 	const int rc = read_flag(place, &flag);
 
-	spec->request.proxy_protocol = flag ? DIRECTOR_YES : DIRECTOR_NO;
+	spec->request.proxy_protocol = flag ? PROXY_YES : PROXY_NO;
 	return rc;
 }
 
@@ -498,23 +500,13 @@ int mesh_health_read(const struct json_place *place, const struct check_spec *se
 	return 0;
 }
 
-static void follow_proxy(const struct static_service *service, struct check_spec *spec)
+void mesh_health_follow_proxy(const struct static_service *service, struct check_spec *spec)
 {
-	struct check_request *request = spec ? &spec->request : NULL;
-
-	if (!request)
-		return;
-	if (!request->proxy_protocol && (WEB | 1 << CHECK_TCP) >> request->type & 1 && !request->port &&
-	    !ip_address_is_set(spec->address))
-		request->proxy_protocol = service->server_options.proxy_protocol;
-	request->proxy_protocol = request->proxy_protocol == DIRECTOR_YES;
-}
-
-void mesh_health_follow_proxy(struct static_service *service)
-{
-	follow_proxy(service, service->check);
-	for (uint32_t i = 0; i < service->backend_count; i++)
-		follow_proxy(service, service->backends[i].check);
+	if (spec && spec->request.proxy_protocol)
+		spec->request.proxy_protocol = spec->request.proxy_protocol == PROXY_YES;
+	else if (spec && (WEB | 1 << CHECK_TCP) >> spec->request.type & 1 && !spec->request.port &&
+		 !ip_address_is_set(spec->address))
+		spec->request.proxy_protocol = (service->server_options.flags & LB_POOL_PROXY) != 0;
 }
 
 const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec)

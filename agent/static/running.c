@@ -12,6 +12,7 @@
 #include "agent/static/journal.h"
 #include "agent/static/overrides.h"
 #include "agent/static/stage.h"
+#include "control/base/clock.h"
 #include "control/base/notify.h"
 #include "dataplane/library/convert.h"
 
@@ -288,6 +289,26 @@ static void follow_addresses(struct running *r)
 }
 
 /* The library tries again after a failure, so a series of them is logged once. */
+/* Looks every 5 s, and is silent for a minute after a message. */
+static void log_refusals(struct running *r)
+{
+	static const char *const cures[] = {"add servers or \"sources\"; for UDP, set \"udp_one_reply\" or shorter \"timeouts\"",
+					    "raise limits.flows, or shorten \"timeouts\""};
+	struct fairlead_reason all[LB_REASON_COUNT] = {{.size = sizeof(all[0])}};
+	const struct fairlead_reason *lacks[] = {&all[LB_REASON_DROP_SOURCE_PORTS], &all[LB_REASON_DROP_SERVER_FLOWS]};
+	int64_t pause_s = 5;
+
+	for (size_t i = fairlead_node_counters(r->lb, all, LB_REASON_COUNT) < 0 ? 2 : 0; i < 2; i++) {
+		if (r->next_count_ns && lacks[i]->packets > r->refused_flows[i]) {
+			static_log("%s: refused %" PRIu64 " new flows; %s", lacks[i]->name, lacks[i]->packets - r->refused_flows[i],
+				   cures[i]);
+			pause_s = 60;
+		}
+		r->refused_flows[i] = lacks[i]->packets;
+	}
+	r->next_count_ns = clock_steady_ns() + pause_s * NS_PER_S;
+}
+
 bool running_work(struct running *r)
 {
 	const int events = fairlead_work(r->lb);
@@ -302,8 +323,8 @@ bool running_work(struct running *r)
 	if (addresses)
 		follow_addresses(r);
 	log_status(r, events > 0 && events & FAIRLEAD_LINKS_CHANGED);
-	if (r->config.mesh && mesh_has_servers(r->config.mesh))
-		refusals_work(&r->refusals, r->lb);
+	if (r->config.mesh && mesh_has_servers(r->config.mesh) && clock_steady_ns() >= r->next_count_ns)
+		log_refusals(r);
 	return addresses;
 }
 

@@ -5,7 +5,6 @@
 #include "agent/checks/checks.h"
 #include "agent/static/daemon.h"
 #include "agent/static/mesh_file.h"
-#include "agent/static/refusals.h"
 #include "control/base/json_file.h"
 #include "dataplane/library/daemon.h"
 
@@ -27,8 +26,9 @@ struct running {
 	struct in_addr primary;  /* the addresses at which local servers are checked */
 	struct in6_addr primary6;
 	struct checks *checks;
-	struct refusals refusals;
-	char *described; /* the last line logged about the data plane */
+	int64_t next_count_ns;     /* 0: the counters have not been read yet */
+	uint64_t refused_flows[2]; /* by then, for lack of a source port and of room */
+	char *described;           /* the last line logged about the data plane */
 };
 
 __attribute__((format(printf, 1, 2))) void static_log(const char *format, ...);

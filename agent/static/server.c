@@ -84,21 +84,28 @@ static int read_forward(const struct json_place *object, uint8_t *forward)
 	return rc;
 }
 
+static int read_flags(const struct json_place *object, const char *key, uint32_t if_true, uint32_t if_false, uint32_t *flags)
+{
+	const struct json_place place = json_place_member(object, key);
+
+	if (json_place_given(&place) && !json_is_boolean(place.value))
+		return json_place_error(&place, -EINVAL, "must be true or false, without quotes");
+	*flags |= json_is_true(place.value) ? if_true : json_is_false(place.value) ? if_false : 0;
+	return 0;
+}
+
 static int read_limits(const struct json_place *object, struct static_backend *server)
 {
 	static const struct json_range range = {1, MESH_CONNECTIONS_MAX, "a number of connections", NULL};
 	const struct json_place limit = json_place_member(object, "max_connections");
-	const struct json_place backup = json_place_member(object, "backup");
+	uint32_t backup = 0;
 	int64_t number = 0;
-	const int rc = json_place_given(&limit) ? json_place_integer(&limit, &range, &number) : 0;
+	const int rc = (json_place_given(&limit) ? json_place_integer(&limit, &range, &number) : 0)
+			   ?: read_flags(object, "backup", 1, 0, &backup);
 
-	if (rc < 0)
-		return rc;
-	if (json_place_given(&backup) && !json_is_boolean(backup.value))
-		return json_place_error(&backup, -EINVAL, "must be true or false, without quotes");
 	server->max_connections = (uint32_t)number;
-	server->backup = json_is_true(backup.value);
-	return 0;
+	server->backup = backup;
+	return rc;
 }
 
 static int read_server(const struct json_place *place, const struct static_service *service, struct static_backend *server)
@@ -177,22 +184,13 @@ int mesh_servers_read_timeouts(const struct json_place *place, uint32_t *tcp_s, 
 	return json_place_object(place, keys) ?: read_timeout(place, "tcp", tcp_s) ?: read_timeout(place, "udp", udp_s);
 }
 
-static int read_choice(const struct json_place *object, const char *key, uint8_t *choice)
-{
-	const struct json_place place = json_place_member(object, key);
-
-	if (!json_place_given(&place))
-		return 0;
-	*choice = json_is_true(place.value) ? DIRECTOR_YES : DIRECTOR_NO;
-	return json_is_boolean(place.value) ? 0 : json_place_error(&place, -EINVAL, "must be true or false, without quotes");
-}
-
 static int read_options(const struct json_place *place, struct director_options *o)
 {
 	const struct json_place timeouts = json_place_member(place, "timeouts");
 
-	return read_choice(place, "port_reuse", &o->port_reuse) ?: read_choice(place, "proxy_protocol", &o->proxy_protocol)
-		   ?: read_choice(place, "udp_one_reply", &o->one_reply)
+	return read_flags(place, "port_reuse", 0, LB_POOL_RESTS_PORTS, &o->flags)
+		   ?: read_flags(place, "proxy_protocol", LB_POOL_PROXY, 0, &o->flags)
+		   ?: read_flags(place, "udp_one_reply", LB_POOL_ONE_REPLY, LB_POOL_MANY_REPLIES, &o->flags)
 		   ?: json_place_given(&timeouts) ? mesh_servers_read_timeouts(&timeouts, &o->tcp_timeout_s, &o->udp_timeout_s) : 0;
 }
 
@@ -216,7 +214,7 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 	int rc;
 
 	service->forward = LB_FORWARD_FULLNAT;
-	rc = read_forward(place, &service->forward);
+	rc = read_forward(place, &service->forward) ?: read_options(place, &service->server_options);
 	if (rc == 0)
 		rc = mesh_health_read(&check, NULL, &service->check);
 	if (rc == 0)
@@ -225,9 +223,7 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 		rc = read_sources(&sources, service);
 	if (rc == 0 && json_place_given(&gue_port))
 		rc = mesh_field_port(&gue_port, &service->gue_port);
-	if (rc == 0)
-		rc = read_options(place, &service->server_options);
-	if (rc == 0)
-		mesh_health_follow_proxy(service);
+	for (uint32_t i = 0; rc == 0 && i <= service->backend_count; i++)
+		mesh_health_follow_proxy(service, i ? service->backends[i - 1].check : service->check);
 	return rc < 0 ? rc : refuse_mesh_options(place, service);
 }

@@ -129,7 +129,6 @@ static int stage_service(struct fairlead *lb, const struct mesh *mesh, const str
 	struct fairlead_backend *backends = calloc(s->backend_count + 1, sizeof(*backends));
 	struct fairlead_range *allow = calloc(s->allowed_count + 1, sizeof(*allow));
 	struct fairlead_port *ports = calloc(s->port_count + 1, sizeof(*ports));
-	const struct director_options *o = &s->server_options;
 	struct fairlead_address sources[LB_POOL_SOURCES_MAX];
 	char options[BALANCING_LINE_SIZE];
 	const struct fairlead_service service = {
@@ -147,12 +146,9 @@ static int stage_service(struct fairlead *lb, const struct mesh *mesh, const str
 	    .gue_port = s->gue_port,
 	    .sources = sources,
 	    .source_count = s->source_count,
-	    .tcp_timeout_s = o->tcp_timeout_s,
-	    .udp_timeout_s = o->udp_timeout_s,
-	    .flags = (o->proxy_protocol == DIRECTOR_YES ? FAIRLEAD_PROXY_PROTOCOL : 0U) |
-		     (o->port_reuse == DIRECTOR_NO ? FAIRLEAD_NO_PORT_REUSE : 0U) |
-		     (o->one_reply == DIRECTOR_YES ? FAIRLEAD_UDP_ONE_REPLY : 0U) |
-		     (o->one_reply == DIRECTOR_NO ? FAIRLEAD_UDP_MANY_REPLIES : 0U),
+	    .tcp_timeout_s = s->server_options.tcp_timeout_s,
+	    .udp_timeout_s = s->server_options.udp_timeout_s,
+	    .flags = s->server_options.flags,
 	};
 	int err;
 

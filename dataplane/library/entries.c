@@ -358,24 +358,9 @@ static int read_lists(const struct fairlead_service *s, const struct mesh *mesh,
 	return 0;
 }
 
-static int read_server_options(const struct fairlead_service *s, struct director_options *to)
-{
-	enum { REPLIES = FAIRLEAD_UDP_ONE_REPLY | FAIRLEAD_UDP_MANY_REPLIES };
-
-	*to = (struct director_options){
-	    .tcp_timeout_s = s->tcp_timeout_s,
-	    .udp_timeout_s = s->udp_timeout_s,
-	    .port_reuse = s->flags & FAIRLEAD_NO_PORT_REUSE ? DIRECTOR_NO : DIRECTOR_DEFAULT,
-	    .proxy_protocol = s->flags & FAIRLEAD_PROXY_PROTOCOL ? DIRECTOR_YES : DIRECTOR_DEFAULT,
-	};
-	if (s->flags & REPLIES)
-		to->one_reply = s->flags & FAIRLEAD_UDP_ONE_REPLY ? DIRECTOR_YES : DIRECTOR_NO;
-	if ((s->flags & REPLIES) == REPLIES)
-		return REFUSE(".flags: has both FAIRLEAD_UDP_ONE_REPLY and FAIRLEAD_UDP_MANY_REPLIES; remove one");
-	return check_flags(s->flags, FAIRLEAD_PROXY_PROTOCOL | FAIRLEAD_NO_PORT_REUSE | REPLIES)
-		   ?: check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
-		   ?: check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX);
-}
+_Static_assert((int)FAIRLEAD_PROXY_PROTOCOL == LB_POOL_PROXY && (int)FAIRLEAD_NO_PORT_REUSE == LB_POOL_RESTS_PORTS &&
+		   (int)FAIRLEAD_UDP_ONE_REPLY == LB_POOL_ONE_REPLY && (int)FAIRLEAD_UDP_MANY_REPLIES == LB_POOL_MANY_REPLIES,
+	       "");
 
 static int read_service(const struct fairlead_service *s, const struct mesh *mesh, struct static_service *to)
 {
@@ -385,10 +370,13 @@ static int read_service(const struct fairlead_service *s, const struct mesh *mes
 	to->has_servers = for_servers || !mesh->node_count; /* until a backend shows its kind */
 	to->ring_size = s->ring_size;
 	to->gue_port = s->gue_port;
+	to->server_options = (struct director_options){s->tcp_timeout_s, s->udp_timeout_s, (uint32_t)s->flags};
 	err = check_number(".ring_size", s->ring_size, 1, LB_RING_SIZE_MAX)
 		  ?: read_forward(s->forward, LB_FORWARD_FULLNAT, &to->forward)
 		  ?: read_options(s->options ? s->options : "", &to->balancing)
-		  ?: read_server_options(s, &to->server_options)
+		  ?: check_flags(s->flags, 2 * FAIRLEAD_UDP_MANY_REPLIES - 1)
+		  ?: check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
+		  ?: check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
 		  ?: allocate_lists(s, to)
 		  ?: read_lists(s, mesh, to);
 	if (err)

@@ -245,7 +245,7 @@ static int check_local(struct place *at)
 
 	if (refusal)
 		return refuse(at, "", "%s", refusal);
-	if (at->service->server_options.proxy_protocol == DIRECTOR_YES)
+	if (at->service->server_options.flags & LB_POOL_PROXY)
 		return refuse(
 		    at, "",
 		    "%s is this node, and a program on it cannot get the PROXY header; give it a service without \"proxy_protocol\"",

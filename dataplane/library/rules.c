@@ -95,7 +95,7 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 	if (keeps_port && s->balancing.eject_after)
 		return REFUSE(".eject: replies from backends[%u] bypass the node with %s; use a health check, or fullnat or nat",
 			      index, director_forward_name(b->forward));
-	if (s->server_options.proxy_protocol == DIRECTOR_YES && (keeps_port || ip_address_is_loopback(b->address)))
+	if ((s->server_options.flags & LB_POOL_PROXY) && (keeps_port || ip_address_is_loopback(b->address)))
 		return REFUSE(".proxy_protocol: backends[%u] cannot get the header with %s, and sees the client's address anyway; "
 			      "use fullnat or nat, or remove this key",
 			      index, director_forward_name(keeps_port ? b->forward : LB_FORWARD_LOCAL));
@@ -167,25 +167,21 @@ static int check_sources(const struct static_service *s, struct error *error)
 	return s->source_count ? check_used(s, "sources", LB_FORWARD_FULLNAT, error) : 0;
 }
 
-static bool publishes(const struct static_service *s, int protocol)
+static int check_server_flags(const struct static_service *s, struct error *error)
 {
+	const uint32_t flags = s->server_options.flags, replies = flags & (LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES);
+	uint32_t tcp = 0;
+
 	for (uint32_t i = 0; i < s->port_count; i++)
-		if (s->ports[i].protocol == protocol)
-			return true;
-	return false;
-}
-
-static int check_server_options(const struct static_service *s, struct error *error)
-{
-	const struct director_options *o = &s->server_options;
-
-	if (o->proxy_protocol == DIRECTOR_YES && !publishes(s, IPPROTO_TCP))
+		tcp += s->ports[i].protocol == IPPROTO_TCP;
+	if ((flags & LB_POOL_PROXY) && !tcp)
 		return REFUSE(".proxy_protocol: applies only to TCP, and the service publishes no TCP port; remove it");
-	if (o->one_reply && !publishes(s, IPPROTO_UDP))
+	if (replies && tcp == s->port_count)
 		return REFUSE(".udp_one_reply: applies only to UDP, and the service publishes no UDP port; remove it");
-	if (o->one_reply && check_used(s, "udp_one_reply", LB_FORWARD_FULLNAT, error))
-		return -EINVAL;
-	return o->port_reuse == DIRECTOR_NO ? check_used(s, "port_reuse", LB_FORWARD_FULLNAT, error) : 0;
+	if (replies == (LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES))
+		return REFUSE(".flags: has both FAIRLEAD_UDP_ONE_REPLY and FAIRLEAD_UDP_MANY_REPLIES; remove one");
+	return flags & ~(uint32_t)LB_POOL_PROXY ? check_used(s, replies ? "udp_one_reply" : "port_reuse", LB_FORWARD_FULLNAT, error)
+						: 0;
 }
 
 static int check_servers(const struct mesh *mesh, const struct static_service *s, struct error *error)
@@ -197,7 +193,7 @@ static int check_servers(const struct mesh *mesh, const struct static_service *s
 	if (!err)
 		err = check_families(s, balancing_families(&s->balancing, mesh->families), error);
 	if (!err)
-		err = check_sources(s, error) ?: check_server_options(s, error);
+		err = check_sources(s, error) ?: check_server_flags(s, error);
 	if (!err && s->gue_port)
 		err = check_used(s, "gue_port", LB_FORWARD_GUE, error);
 	if (err || !s->backend_count) /* without servers these options do no harm, and older files have them */

@@ -102,16 +102,6 @@ static int write_if_due(struct fairlead *lb, struct error *error)
 	return err;
 }
 
-static void follow_tables(struct fairlead *lb)
-{
-	const bool grows = lb->ops->grow && (!lb->has_committed || (mesh_has_servers(lb->committed) && !lb->committed->flows_max));
-
-	if (lb->tick_ms == (grows ? GROW_MS : WORK_MS))
-		return;
-	lb->tick_ms = grows ? GROW_MS : WORK_MS;
-	set_timer(lb, lb->tick_ms);
-}
-
 /* step: the driver's work or grow, or NULL. */
 static int follow_driver(struct fairlead *lb, bool (*step)(struct dataplane *dp), struct error *error)
 {
@@ -144,6 +134,8 @@ static bool is_work_due(struct fairlead *lb)
 /* A step that fails does not hold up the others. */
 int fairlead_work(struct fairlead *lb)
 {
+	const bool grows = lb->ops->grow && (!lb->has_committed || (mesh_has_servers(lb->committed) && !lb->committed->flows_max));
+	const int tick_ms = grows ? GROW_MS : WORK_MS;
 	const bool works = is_work_due(lb);
 	struct error errors[3] = {0};
 	int events;
@@ -154,7 +146,10 @@ int fairlead_work(struct fairlead *lb)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
 	if (lb->outliers && outliers_work(lb->outliers))
 		lb->stale |= lb->has_committed;
-	follow_tables(lb);
+	if (lb->tick_ms != tick_ms) {
+		lb->tick_ms = tick_ms;
+		set_timer(lb, tick_ms);
+	}
 	errors[1].code = write_if_due(lb, &errors[1]);
 	errors[2].code = follow_driver(lb, works ? lb->ops->work : lb->ops->grow, &errors[2]);
 	library_leave(lb);

@@ -378,19 +378,15 @@ static void write_cells(struct lb_director_tables *t, const struct plan *plan, c
 
 static void write_options(struct lb_pool *pool, const struct director_service *service)
 {
-	const struct director_options *o = &service->options;
 	const struct balancing *b = &service->balancing;
 
 	STORE(pool->prefix, b->affinity_s ? b->affinity_prefix : b->scheduler == BALANCING_SH ? 32 : 0);
 	STORE(pool->prefix6, b->affinity_s && b->affinity_prefix6 ? b->affinity_prefix6 : (uint8_t)BALANCING_AFFINITY_PREFIX6);
 	STORE(pool->has_ipv6, has_ipv6_server(service));
 	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
-	STORE(pool->tcp_ticks, ticks_of(o->tcp_timeout_s));
-	STORE(pool->udp_ticks, ticks_of(o->udp_timeout_s));
-	STORE(pool->options, (uint16_t)((o->port_reuse != DIRECTOR_NO ? LB_POOL_REUSES_PORTS : 0) |
-					(o->proxy_protocol == DIRECTOR_YES ? LB_POOL_PROXY : 0) |
-					(o->one_reply == DIRECTOR_YES ? LB_POOL_ONE_REPLY : 0) |
-					(o->one_reply == DIRECTOR_DEFAULT ? LB_POOL_ONE_REPLY_BY_PORT : 0)));
+	STORE(pool->tcp_ticks, ticks_of(service->options.tcp_timeout_s));
+	STORE(pool->udp_ticks, ticks_of(service->options.udp_timeout_s));
+	STORE(pool->options, (uint16_t)service->options.flags);
 	for (uint32_t i = 0; i < service->source_count; i++)
 		STORE(pool->sources_be[i], service->sources_be[i]);
 	STORE(pool->source_count, (uint16_t)service->source_count);

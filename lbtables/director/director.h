@@ -36,13 +36,10 @@ _Static_assert(sizeof(struct director_server) == 36, "no padding, because digest
 /* Why the server cannot take clients of these families (BALANCING_IPV*), and the cure. NULL: it can. */
 const char *director_refusal(const struct director_server *server, uint8_t families);
 
-enum director_choice { DIRECTOR_DEFAULT, DIRECTOR_YES, DIRECTOR_NO };
-
-/* What only a service of servers has. All zeros: the defaults. It has no padding. */
+/* What only a service of servers has. All zeros: the defaults. */
 struct director_options {
-	uint32_t tcp_timeout_s, udp_timeout_s;         /* 0: those of struct director_config */
-	uint8_t port_reuse, proxy_protocol, one_reply; /* enum director_choice. By default yes; no; for DNS and NTP */
-	uint8_t zero;
+	uint32_t tcp_timeout_s, udp_timeout_s; /* 0: those of struct director_config */
+	uint32_t flags;                        /* LB_POOL_PROXY and the like */
 };
 
 struct director_service {

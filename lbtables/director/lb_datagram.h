@@ -38,63 +38,53 @@ lb_inline uint16_t lb_fragment_client(const struct lb_conn *reply)
 	return (uint16_t)(((reply->to_addrs ^ reply->to_ports) * 0x9e3779b97f4a7c15ULL) >> 48);
 }
 
-/* With the addresses, this names a datagram. BPF passes both in registers. */
-lb_inline uint32_t lb_fragment_name(const struct lb_ip *p)
+/* The functions below take a datagram's key from *d, which keeps it off BPF's stack. */
+lb_inline struct lb_directed *lb_fragment_of(struct lb_directed *d, const struct lb_ip *p)
 {
-	const struct lb_fragment_key key = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
-
-	return (uint32_t)key.side << 24 | (uint32_t)key.proto << 16 | key.id_be;
-}
-
-lb_inline struct lb_fragment_key lb_fragment_key_by(uint64_t addrs, uint32_t name)
-{
-	return (struct lb_fragment_key){(uint32_t)addrs, (uint32_t)(addrs >> 32), (uint16_t)name, (uint8_t)(name >> 16),
-					(uint8_t)(name >> 24)};
+	d->datagram = lb_fragment_key_of(p, LB_SIDE_DIRECTOR);
+	return d;
 }
 
 /* Later fragments carry no ports: they use the flow of their first one. A request's fragments get d->id_be. */
-lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d, uint64_t addrs, uint32_t name)
+lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d)
 {
-	const struct lb_fragment_key key = lb_fragment_key_by(addrs, name);
 	struct lb_fragment fragment = {0};
 
 	if (!env || !d)
 		return 0;
-	d->id_be = key.id_be;
+	d->id_be = d->datagram.id_be;
 	if (d->flow.conn.word & LB_CONN_REPLY) {
 		d->id_be = lb_fragment_client(&d->flow.conn);
 	} else if (lb_conn_has_lease(&d->flow.conn)) {
 		d->id_be = lb_datagram_id(env, 1);
-		if (!lb_env_fragment_get(env, &key, &fragment) && fragment.backend == d->flow.conn.ports &&
+		if (!lb_env_fragment_get(env, &d->datagram, &fragment) && fragment.backend == d->flow.conn.ports &&
 		    lb_fragment_is_fresh(env, &fragment))
 			d->id_be = fragment.port_be; /* a duplicate, or tc's turn after XDP's */
 	}
 	fragment = (struct lb_fragment){.backend = d->flow.conn.ports,
 					.port_be = d->id_be,
 					.via = (uint16_t)(lb_fragment_time(env) | (d->flow.conn.word & LB_CONN_KIND))};
-	lb_env_fragment_put(env, &key, &fragment);
+	lb_env_fragment_put(env, &d->datagram, &fragment);
 	return 0;
 }
 
 /* A first fragment ends the note of an earlier datagram with its ID, whether it has a flow or not. */
-lb_cold int lb_direct_forget_fragment(struct lb_env *env, uint64_t addrs, uint32_t name)
+lb_cold int lb_direct_forget_fragment(struct lb_env *env, const struct lb_directed *d)
 {
-	const struct lb_fragment_key key = lb_fragment_key_by(addrs, name);
 	struct lb_fragment fragment = {0};
 
-	if (!env || lb_env_fragment_get(env, &key, &fragment))
+	if (!env || !d || lb_env_fragment_get(env, &d->datagram, &fragment))
 		return 0;
 	fragment.via &= (uint16_t)~LB_CONN_LIVE;
-	lb_env_fragment_put(env, &key, &fragment);
+	lb_env_fragment_put(env, &d->datagram, &fragment);
 	return 0;
 }
 
-lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d, uint64_t addrs, uint32_t name)
+lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d)
 {
-	const struct lb_fragment_key key = lb_fragment_key_by(addrs, name);
 	struct lb_fragment fragment = {0};
 
-	if (!env || !d || lb_env_fragment_get(env, &key, &fragment) || !(fragment.via & LB_CONN_LIVE) ||
+	if (!env || !d || lb_env_fragment_get(env, &d->datagram, &fragment) || !(fragment.via & LB_CONN_LIVE) ||
 	    !lb_fragment_is_fresh(env, &fragment))
 		return 0;
 	d->flow.conn.ports = fragment.backend;

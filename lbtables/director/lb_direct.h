@@ -183,26 +183,18 @@ lb_inline void lb_direct_key(struct lb_directed *d, const struct lb_ip *p, uint6
 	d->flow.conn.word = LB_CONN_LIVE | kind | (p->proto == LB_PROTO_UDP ? LB_CONN_UDP : 0);
 }
 
-/* As lb_direct_follow, for a reply's entry. */
-lb_inline int lb_direct_follow_reply(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
-{
-	const int action = lb_direct_follow(env, d, p, LB_DIRECT_TO_CLIENT);
-
-	return action == LB_DIRECT_SKIP ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : action;
-}
-
 /* LB_DIRECT_SKIP: it is no server's packet of a translated flow. addrs: as in the key. */
 lb_inline int lb_direct_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d, const struct lb_ip *p,
 			      uint64_t addrs)
 {
 	if (p->fragment_first)
-		lb_direct_forget_fragment(env, p->addrs, lb_fragment_name(p));
+		lb_direct_forget_fragment(env, lb_fragment_of(d, p));
 	lb_direct_key(d, p, addrs, LB_CONN_REPLY);
 	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_lookup(env, director, &d->flow))
 		return LB_DIRECT_SKIP;
 	d->now = LB_ENV_TICK(env);
 	return d->flow.conn.word & LB_CONN_IPV6 ? LB_DIRECT_TO_CLIENT
-						: lb_direct_follow_reply(env, d, p); /* else lb_direct6 does */
+						: lb_direct_follow(env, d, p, LB_DIRECT_TO_CLIENT); /* else lb_direct6 does */
 }
 
 /* A client's packet for one of the node's addresses. In: the key in d->flow. */
@@ -248,7 +240,7 @@ lb_inline int lb_direct_found(struct lb_env *env, const struct lb_frame *frame, 
 	if (p->ttl <= 1)
 		return lb_direct_drop(d, LB_REASON_DROP_TTL);
 	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p->addrs, lb_fragment_name(p));
+		lb_direct_note_fragment(env, lb_fragment_of(d, p));
 	if (action == LB_DIRECT_TO_SERVER)
 		return lb_direct_route(env, d, frame, p);
 	d->reason = LB_REASON_SERVER_REPLY;
@@ -283,7 +275,7 @@ lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config,
 		action = opened;
 	} else if (p->fragment_later) {
 		d->flow.conn.addrs = p->addrs;
-		if (!addressed || !lb_direct_find_fragment(env, d, p->addrs, lb_fragment_name(p)))
+		if (!addressed || !lb_direct_find_fragment(env, lb_fragment_of(d, p)))
 			return LB_DIRECT_SKIP;
 		action = d->flow.conn.word & LB_CONN_REPLY ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
 	} else {
@@ -310,13 +302,13 @@ lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_directo
 	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
 		return false;
 	d->flow.conn.addrs = (uint64_t)p->daddr_be << 32;
-	if (p->fragment_later ? !lb_direct_find_fragment(env, d, p->addrs, lb_fragment_name(p))
+	if (p->fragment_later ? !lb_direct_find_fragment(env, lb_fragment_of(d, p))
 			      : lb_direct_reply(env, director, d, p, d->flow.conn.addrs) != LB_DIRECT_TO_CLIENT)
 		return false;
 	if (d->flow.conn.word & LB_CONN_IPV6)
 		return false;
 	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p->addrs, lb_fragment_name(p));
+		lb_direct_note_fragment(env, lb_fragment_of(d, p));
 	d->reason = LB_REASON_SERVER_REPLY;
 	return true;
 }

@@ -61,16 +61,16 @@ lb_cold int lb_direct6_is_from_server(struct lb_env *env, const struct lb_direct
 lb_inline int lb_direct6_reply(struct lb_env *env, const struct lb_director *director, struct lb_directed *d, const struct lb_ip *p)
 {
 	if (p->fragment_first)
-		lb_direct_forget_fragment(env, p->addrs, lb_fragment_name(p));
+		lb_direct_forget_fragment(env, lb_fragment_of(d, p));
 	lb_direct_key(d, p, p->addrs, LB_CONN_REPLY);
 	if (p->fragment_later
-		? !lb_direct_find_fragment(env, d, p->addrs, lb_fragment_name(p)) || !(d->flow.conn.word & LB_CONN_REPLY)
+		? !lb_direct_find_fragment(env, lb_fragment_of(d, p)) || !(d->flow.conn.word & LB_CONN_REPLY)
 		: !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
 		return LB_DIRECT_SKIP;
 	if (!lb_direct6_is_from_server(env, d))
 		return LB_DIRECT_SKIP;
 	d->now = LB_ENV_TICK(env);
-	return p->fragment_later ? LB_DIRECT_TO_CLIENT : lb_direct_follow_reply(env, d, p);
+	return p->fragment_later ? LB_DIRECT_TO_CLIENT : lb_direct_follow(env, d, p, LB_DIRECT_TO_CLIENT);
 }
 
 /* What follows the lookup in either family. */
@@ -81,7 +81,7 @@ lb_inline int lb_direct6_found(struct lb_env *env, struct lb_directed *d, const 
 	if (p->ttl <= 1)
 		return lb_direct_drop(d, LB_REASON_DROP_TTL);
 	if (p->fragment_first)
-		lb_direct_note_fragment(env, d, p->addrs, lb_fragment_name(p));
+		lb_direct_note_fragment(env, lb_fragment_of(d, p));
 	return action;
 }
 
@@ -116,9 +116,8 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	lb_direct_key(d, &p, p.addrs, 0);
 	if (!p.fragment_later)
 		return lb_direct6_found(env, d, &p, lb_direct_frontend(env, director, d, &p, addressed));
-	return addressed && lb_direct_find_fragment(env, d, p.addrs, lb_fragment_name(&p))
-		   ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
-		   : LB_DIRECT_SKIP;
+	return addressed && lb_direct_find_fragment(env, lb_fragment_of(d, &p)) ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
+										: LB_DIRECT_SKIP;
 }
 
 /* Makes the flow for lb_direct_picked. */
@@ -162,7 +161,7 @@ lb_inline int lb_direct6_resume(struct lb_env *env, LB_ENV_HOOK *hook, const str
 	d6->flow.client = (struct lb_addr6){0};
 	lb_direct_key(d, &p, p.addrs, 0);
 	d->reason = LB_REASON_DROP_FLOW_RACE;
-	if (p.fragment_later ? lb_direct_find_fragment(env, d, p.addrs, lb_fragment_name(&p)) : lb_conn_find(env, &d->flow))
+	if (p.fragment_later ? lb_direct_find_fragment(env, lb_fragment_of(d, &p)) : lb_conn_find(env, &d->flow))
 		return (d->flow.conn.word & (LB_CONN_IPV6 | LB_CONN_REPLY)) == LB_CONN_SERVER6
 			   ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
 			   : LB_DIRECT_IPV6;
@@ -210,7 +209,7 @@ lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame 
 	if (lb_direct6_reply(env, director, d, &p) != LB_DIRECT_TO_CLIENT)
 		return false;
 	if (p.fragment_first)
-		lb_direct_note_fragment(env, d, p.addrs, lb_fragment_name(&p));
+		lb_direct_note_fragment(env, lb_fragment_of(d, &p));
 	return true;
 }
 

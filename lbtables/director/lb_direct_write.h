@@ -115,29 +115,23 @@ lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, 
 	}
 }
 
-/* Gives a whole request that a router may fragment an ID of the shared source's. GSO counts on from it. */
-lb_inline void lb_direct_write_id(struct lb_env *env, const struct lb_ip *p, const struct lb_conn *flow)
-{
-	uint16_t id_be;
-
-	if (lb_load16(p->ip + LB_IP_FRAGMENT) || p->total <= LB_IP_UNCUT_MAX || !lb_conn_has_lease(flow))
-		return;
-	id_be = lb_datagram_id(env, LB_ENV_SEGMENT(env) ? p->total / LB_ENV_SEGMENT(env) + 1U : 1U);
-	lb_store16(p->ip + LB_IP_CHECK, lb_csum_apply(lb_load16(p->ip + LB_IP_CHECK), lb_diff16(p->id_be, id_be)));
-	lb_store16(p->ip + LB_IP_ID, id_be);
-}
-
-/* Counts and translates an IPv4 packet that keeps its family. The rest is as for lb_direct_write. */
+/* Counts and translates an IPv4 packet that keeps its family, if lb_direct_fast could take it. The rest is as for lb_direct_write. */
 lb_inline void lb_direct_forward_fast(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, bool reply, uint32_t hop,
 				      struct lb_verdict *v)
 {
 	lb_direct_write(p, d, hop, v);
-	if (!reply && !(d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_LOCAL)))
-		lb_direct_write_id(env, p, &d->flow.conn);
+	/* A whole request that a router may fragment gets an ID of the shared source's. GSO counts on from it. */
+	if (!reply && !(d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_LOCAL)) && !lb_load16(p->ip + LB_IP_FRAGMENT) &&
+	    p->total > LB_IP_UNCUT_MAX && lb_conn_has_lease(&d->flow.conn)) {
+		const uint16_t id_be = lb_datagram_id(env, LB_ENV_SEGMENT(env) ? p->total / LB_ENV_SEGMENT(env) + 1U : 1U);
+
+		lb_store16(p->ip + LB_IP_CHECK, lb_csum_apply(lb_load16(p->ip + LB_IP_CHECK), lb_diff16(p->id_be, id_be)));
+		lb_store16(p->ip + LB_IP_ID, id_be);
+	}
 	lb_direct_count(env, d, p, reply);
 }
 
-/* The same for a packet that lb_direct_fast has left. */
+/* The same for any such packet. */
 lb_inline void lb_direct_forward(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, bool reply, uint32_t hop,
 				 struct lb_verdict *v)
 {

@@ -72,12 +72,8 @@ lb_inline uint32_t lb_run_count(uint64_t run)
 	return (uint32_t)(run >> 32);
 }
 
-enum {
-	LB_POOL_REUSES_PORTS = 1 << 0,
-	LB_POOL_PROXY = 1 << 1,
-	LB_POOL_ONE_REPLY = 1 << 2,         /* a UDP flow ends when each request has its reply */
-	LB_POOL_ONE_REPLY_BY_PORT = 1 << 3, /* the same for DNS and NTP alone */
-};
+/* As enum fairlead_service_flags. */
+enum { LB_POOL_PROXY = 1 << 0, LB_POOL_RESTS_PORTS = 1 << 1, LB_POOL_ONE_REPLY = 1 << 2, LB_POOL_MANY_REPLIES = 1 << 3 };
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
@@ -95,7 +91,7 @@ struct lb_pool {
 	uint16_t source_count;
 	uint8_t prefix6;               /* as prefix, for IPv6 clients */
 	bool has_ipv6;                 /* a member has an IPv6 address */
-	uint16_t options;              /* LB_POOL_REUSES_PORTS and the like */
+	uint16_t options;              /* LB_POOL_PROXY and the like */
 	uint32_t tcp_ticks, udp_ticks; /* 0: those of struct lb_director */
 	uint32_t sources_be[LB_POOL_SOURCES_MAX];
 };
@@ -298,6 +294,7 @@ struct lb_directed {
 	struct lb_lookup flow;  /* of the packet's direction */
 	struct lb_lookup other; /* the opposite direction, or the binding */
 	struct lb_lookup record;
+	struct lb_fragment_key datagram;
 	struct lb_pick pick;
 	uint32_t now;
 	uint32_t ring;  /* of the published port */

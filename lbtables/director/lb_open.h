@@ -157,8 +157,8 @@ lb_inline bool lb_open_has_one_reply(uint32_t options, const struct lb_conn *flo
 	const uint32_t published_be = flow->ports >> 16, target_be = flow->to_ports >> 16;
 
 	return (options & LB_POOL_ONE_REPLY) ||
-	       ((options & LB_POOL_ONE_REPLY_BY_PORT) && (published_be == LB_PORT_DNS_BE || published_be == LB_PORT_NTP_BE ||
-							  target_be == LB_PORT_DNS_BE || target_be == LB_PORT_NTP_BE));
+	       (!(options & LB_POOL_MANY_REPLIES) && (published_be == LB_PORT_DNS_BE || published_be == LB_PORT_NTP_BE ||
+						      target_be == LB_PORT_DNS_BE || target_be == LB_PORT_NTP_BE));
 }
 
 /* Fills d->flow for d->pick.server. Returns LB_DIRECT_OPEN if it lacks only its entries, or else the verdict. */
@@ -189,7 +189,7 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	if (!d->opening && forward == LB_FORWARD_FULLNAT && lb_open_has_one_reply(options, &d->flow.conn))
 		d->flow.conn.word |= LB_CONN_COUNTED;
-	if (d->opening && (options & (forward == LB_FORWARD_FULLNAT ? LB_POOL_REUSES_PORTS | LB_POOL_PROXY : LB_POOL_PROXY)) &&
+	if (d->opening && ((options & LB_POOL_PROXY) || (forward == LB_FORWARD_FULLNAT && !(options & LB_POOL_RESTS_PORTS))) &&
 	    !lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	return LB_DIRECT_OPEN;

@@ -33,7 +33,7 @@ lb_inline int lb_proxy_open(struct lb_env *env, struct lb_directed *d)
 {
 	if (!lb_record_make(env, d, LB_RECORD_HANDSHAKE) || !lb_record_mark(env, d, LB_RECORD_FLAGS, 0))
 		return 0;
-	lb_record_put_number(env, d, false, lb_segment_get(&d->segment, LB_TCP_SEQ) + 1);
+	lb_record_put(env, d, LB_RECORD_CLIENT, lb_segment_get(&d->segment, LB_TCP_SEQ) + 1);
 	lb_proxy_lower(d);
 	return 1;
 }
@@ -135,7 +135,7 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (flags & LB_TCP_SYN) || lb_number_before(seq, first) ||
 	    lb_segment_get(s, LB_TCP_ACK_SEQ) != d->record.conn.numbers[1] || !lb_record_mark(env, d, LB_RECORD_TURNS, 0))
 		return LB_DIRECT_DROP;
-	lb_record_put_detail(env, d, lb_load16(s->tcp + LB_TCP_WINDOW));
+	lb_record_put(env, d, LB_RECORD_DETAIL, lb_load16(s->tcp + LB_TCP_WINDOW));
 	return lb_segment_payload(s) || (flags & LB_TCP_FIN) || !lb_proxy_write(env, d) ? LB_DIRECT_TO_SERVER : LB_DIRECT_EDIT;
 }
 
@@ -156,7 +156,7 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 	at_gap = ack == first - lb_proxy_length(d->flow.conn.word);
 	if (at_gap && (flags & (LB_TCP_SYN | LB_TCP_RST))) {
 		if ((flags & LB_TCP_SYN) && lb_record_mark(env, d, 0, LB_CONN_ANSWERED))
-			lb_record_put_number(env, d, true, lb_segment_get(s, LB_TCP_SEQ) + 1);
+			lb_record_put(env, d, LB_RECORD_SERVER, lb_segment_get(s, LB_TCP_SEQ) + 1);
 		lb_segment_put(s, LB_TCP_ACK_SEQ, first);
 		return LB_DIRECT_EDIT;
 	}

@@ -73,21 +73,15 @@ lb_cold int lb_record_mark(struct lb_env *env, struct lb_directed *d, uint32_t c
 	return 0;
 }
 
-/* After lb_record_mark. server: whose number it is. */
-lb_inline void lb_record_put_number(struct lb_env *env, const struct lb_directed *d, bool server, uint32_t number)
+enum lb_record_field { LB_RECORD_CLIENT, LB_RECORD_SERVER, LB_RECORD_DETAIL };
+
+/* After lb_record_mark. */
+lb_inline void lb_record_put(struct lb_env *env, const struct lb_directed *d, enum lb_record_field field, uint32_t value)
 {
-	struct lb_conn *entry = lb_env_conn(env, d->record.index);
+	struct lb_conn *e = lb_env_conn(env, d->record.index);
 
-	if (entry)
-		lb_write_once32(server ? &entry->numbers[1] : &entry->numbers[0], number);
-}
-
-lb_inline void lb_record_put_detail(struct lb_env *env, const struct lb_directed *d, uint32_t detail)
-{
-	struct lb_conn *entry = lb_env_conn(env, d->record.index);
-
-	if (entry)
-		lb_write_once32(&entry->to_ports, detail);
+	if (e)
+		lb_write_once32(field == LB_RECORD_DETAIL ? &e->to_ports : &e->numbers[field == LB_RECORD_SERVER], value);
 }
 
 /* Notes d->segment: a FIN, or any segment after both. It comes before the flow's entries get the segment's state. */
@@ -108,12 +102,12 @@ lb_cold int lb_record_close(struct lb_env *env, struct lb_directed *d)
 	if (!lb_record_mark(env, d, !begins ? 0 : reply ? own : own | LB_RECORD_STAMPED, 0))
 		return 0;
 	if (begins)
-		lb_record_put_number(env, d, reply, end);
+		lb_record_put(env, d, reply ? LB_RECORD_SERVER : LB_RECORD_CLIENT, end);
 	if (!reply && s->stamp_at) {
 		const uint32_t stamp = lb_segment_get(s, lb_segment_stamp_at(s));
 
 		if (!(d->record.conn.word & LB_RECORD_STAMPED) || lb_number_before(d->record.conn.to_ports, stamp))
-			lb_record_put_detail(env, d, stamp);
+			lb_record_put(env, d, LB_RECORD_DETAIL, stamp);
 		set = LB_RECORD_STAMPED;
 	}
 	if ((s->tcp[LB_TCP_FLAGS] & LB_TCP_ACK) &&

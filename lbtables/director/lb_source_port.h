@@ -106,10 +106,8 @@ lb_inline bool lb_port_has_lapsed(struct lb_env *env, struct lb_directed *d)
 	return age >= (met < 16 ? 16 >> (met / 4) : 1);
 }
 
-lb_inline bool lb_port_yields_udp(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+lb_inline bool lb_port_yields_udp(struct lb_env *env, struct lb_directed *d, uint64_t word, uint32_t probe)
 {
-	const uint64_t word = d->other.conn.word;
-
 	if (lb_conn_is_replied(word))
 		return lb_port_has_lapsed(env, d);
 	return !(word & LB_CONN_ANSWERED) && probe >= LB_PORT_PROBES_SCARCE && lb_conn_idle(word, d->now) >= LB_TICKS_UNANSWERED;
@@ -142,7 +140,7 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 	options = lb_conn_options(env, d->flow.conn.word);
 	closed = (word & LB_CONN_FINS) == LB_CONN_FINS;
 	/* An unanswered SYN has left the earlier TIME-WAIT as it was. */
-	recorded = (options & LB_POOL_REUSES_PORTS) && ((word & LB_CONN_FIN_CLIENT) || !(word & LB_CONN_ANSWERED)) &&
+	recorded = !(options & LB_POOL_RESTS_PORTS) && ((word & LB_CONN_FIN_CLIENT) || !(word & LB_CONN_ANSWERED)) &&
 		   lb_conn_has_lease(&d->other.conn) && lb_record_lookup(env, d, LB_RECORD_CLOSE);
 	/* A SYN that met silence may fare better elsewhere. After the client's reset the server has let go of this port. */
 	if (!(word & LB_CONN_ESTABLISHED) && ((options & LB_POOL_PROXY) || (recorded && !(word & LB_CONN_RESET))))
@@ -186,7 +184,7 @@ lb_inline bool lb_port_release(struct lb_env *env, struct lb_directed *d, uint32
 	const bool returns = lb_conn_is_mate(env, &d->flow.conn, &d->other.conn);
 
 	if (lb_conn_idle(d->other.conn.word, d->now) < lb_conn_timeout(env, 0, d->other.conn.word) &&
-	    !(d->other.conn.word & LB_CONN_UDP ? returns || lb_port_yields_udp(env, d, probe)
+	    !(d->other.conn.word & LB_CONN_UDP ? returns || lb_port_yields_udp(env, d, d->other.conn.word, probe)
 					       : lb_port_yields_tcp(env, d, probe, returns)))
 		return false;
 	return lb_conn_remove(env, d->other.index, d->other.conn.word) && (returns || lb_port_forget_client(env, d));

@@ -51,20 +51,19 @@ lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d)
 /* Does a segment of a translated connection need lb_track? It is not lb_is_plainly_open. */
 lb_cold int lb_track_is_needed(struct lb_env *env, const struct lb_conn *flow, uint32_t tcp_flags)
 {
-	const uint64_t word = env && flow ? flow->word : 0;
+	const uint64_t word = flow ? flow->word : 0;
 	const bool closes = (tcp_flags & LB_TCP_FIN) || (word & LB_CONN_FINS) == LB_CONN_FINS;
-	uint32_t options;
+	const uint32_t options = env ? lb_conn_options(env, word) : 0;
 
-	if (!env || !flow || (word & LB_CONN_LOCAL))
+	if (!flow || (word & LB_CONN_LOCAL))
 		return 0;
-	options = lb_conn_options(env, word);
 	if (options & LB_POOL_PROXY)
 		return closes || (tcp_flags & LB_TCP_SYN) || (word & (LB_CONN_ESTABLISHED | LB_CONN_RESET)) != LB_CONN_ESTABLISHED;
 	if (!lb_conn_has_lease(flow))
 		return 0;
 	if ((word & (LB_CONN_REPLY | LB_CONN_ANSWERED)) == LB_CONN_REPLY)
 		return !(tcp_flags & (LB_TCP_SYN | LB_TCP_RST));
-	return (options & LB_POOL_REUSES_PORTS) && (word & LB_CONN_ANSWERED ? closes : tcp_flags & LB_TCP_SYN);
+	return !(options & LB_POOL_RESTS_PORTS) && (word & LB_CONN_ANSWERED ? closes : tcp_flags & LB_TCP_SYN);
 }
 
 lb_inline bool lb_is_plainly_open(uint64_t word, uint32_t tcp_flags)
@@ -74,27 +73,26 @@ lb_inline bool lb_is_plainly_open(uint64_t word, uint32_t tcp_flags)
 }
 
 /*
- * Returns onward, or LB_DIRECT_TRACK, or LB_DIRECT_SKIP if the flow has ended. Most packets change neither state nor tick. A
- * half-open connection may lose its port within a tick, so each of its packets looks for the other entry.
+ * Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. Most packets change neither
+ * state nor tick. A half-open connection may lose its port within a tick, so each of its packets looks for the other entry.
  */
 lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, int onward)
 {
 	const uint64_t word = d->flow.conn.word;
+	bool is_settled = true;
 
 	if (p->icmp)
 		return onward;
 	d->state = lb_direct_state(p->tcp_flags, word);
 	if (!lb_is_plainly_open(word, p->tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
-		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags)) {
-			lb_segment_locate(&d->segment, p);
+		lb_segment_locate(&d->segment, p);
+		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags))
 			return LB_DIRECT_TRACK;
-		}
-		if (!(word & LB_CONN_ESTABLISHED))
-			return lb_direct_note(env, d) ? onward : LB_DIRECT_SKIP;
+		is_settled = word & LB_CONN_ESTABLISHED;
 	}
-	if (lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0)
+	if ((is_settled && lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d))
 		return onward;
-	return lb_direct_note(env, d) ? onward : LB_DIRECT_SKIP;
+	return onward == LB_DIRECT_TO_CLIENT ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : LB_DIRECT_SKIP;
 }
 
 /* A SYN that comes again: from XDP to tc, or from the client. A TIME-WAIT may have refused it in silence, as FreeBSD's does. */
@@ -113,29 +111,26 @@ lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 /* Updates the records for d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
 lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t options, flags;
-	int action, proxied;
+	const uint32_t options =
+	    lb_conn_options(env, d->flow.conn.word) | (lb_conn_has_lease(&d->flow.conn) ? 0 : LB_POOL_RESTS_PORTS);
+	const uint32_t flags = d->segment.tcp[LB_TCP_FLAGS];
+	int action = lb_direct_onward(d);
 
-	options = lb_conn_options(env, d->flow.conn.word);
-	options &= lb_conn_has_lease(&d->flow.conn) ? ~0U : ~(uint32_t)LB_POOL_REUSES_PORTS;
-	flags = d->segment.tcp[LB_TCP_FLAGS];
-	action = lb_direct_onward(d);
 	d->reason = LB_REASON_DROP_SERVER_STALE;
 	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
 		/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
 		if (action == LB_DIRECT_TO_CLIENT && !(flags & (LB_TCP_SYN | LB_TCP_RST)))
 			return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
-		if (action == LB_DIRECT_TO_SERVER && d->opening && (options & LB_POOL_REUSES_PORTS))
+		if (action == LB_DIRECT_TO_SERVER && d->opening && !(options & LB_POOL_RESTS_PORTS))
 			action = lb_track_syn(env, d);
 	}
 	if ((options & LB_POOL_PROXY) && action != LB_DIRECT_OPEN) {
-		const bool reply = action == LB_DIRECT_TO_CLIENT;
+		const int proxied = action == LB_DIRECT_TO_CLIENT ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
 
-		proxied = reply ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
 		if (proxied != LB_DIRECT_TO_SERVER && proxied != LB_DIRECT_TO_CLIENT)
 			return proxied;
 	}
-	if ((options & LB_POOL_REUSES_PORTS) && !(flags & (LB_TCP_SYN | LB_TCP_RST)) &&
+	if (!(options & LB_POOL_RESTS_PORTS) && !(flags & (LB_TCP_SYN | LB_TCP_RST)) &&
 	    ((flags & LB_TCP_FIN) || (d->flow.conn.word & LB_CONN_FINS) == LB_CONN_FINS))
 		lb_record_close(env, d);
 	return action;

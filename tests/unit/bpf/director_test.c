@@ -463,7 +463,7 @@ static void compare_site(void)
 						     .delay_ms = 5,
 						     .ports = 12,
 						     .loss = 30,
-						     .service.proxy_protocol = round ? DIRECTOR_YES : DIRECTOR_DEFAULT};
+						     .service.flags = round ? LB_POOL_PROXY : 0};
 		struct bed *b = bed_open(GROUPS, options.seed);
 
 		b->tables.director.cell_count = CELLS;

@@ -202,7 +202,7 @@ static void check_header(const struct site *s, const struct socket *k, const uin
 static void run_program(struct site *s, struct socket *k)
 {
 	struct connection *c = &s->connections[k->connection];
-	const bool has_all = k->received == DATA + (k->is_server && s->options.service.proxy_protocol ? HEADER : 0U);
+	const bool has_all = k->received == DATA + (k->is_server && (s->options.service.flags & LB_POOL_PROXY) ? HEADER : 0U);
 
 	if (k->is_server) {
 		k->has_data = has_all;
@@ -227,7 +227,8 @@ static void on_segment(struct site *s, struct socket *k, const struct segment *i
 	}
 	/* A segment may repeat the data before its FIN. */
 	if (!(in->flags & TCP_SYN) && (in->seq == k->expected || in->seq + in->length == k->expected) && !k->got_fin) {
-		if (in->seq == k->expected && in->length && k->is_server && s->options.service.proxy_protocol && !k->received)
+		if (in->seq == k->expected && in->length && k->is_server && (s->options.service.flags & LB_POOL_PROXY) &&
+		    !k->received)
 			check_header(s, k, in->bytes);
 		k->received += in->seq == k->expected ? in->length : 0;
 		k->got_fin = in->flags & TCP_FIN;

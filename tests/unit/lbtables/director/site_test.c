@@ -52,8 +52,8 @@ static void freebsd_refuses_none_of_two_clients(void **state)
 static void few_ports_with_proxy_headers(void **state)
 {
 	(void)state;
-	assert_no_refusal((struct site_options){
-	    .rate = 10000, .clients = 2, .delay_ms = 1, .ports = FEW_PORTS, .service.proxy_protocol = DIRECTOR_YES});
+	assert_no_refusal(
+	    (struct site_options){.rate = 10000, .clients = 2, .delay_ms = 1, .ports = FEW_PORTS, .service.flags = LB_POOL_PROXY});
 }
 
 static void loss_fails_no_connection(void **state)
@@ -66,7 +66,7 @@ static void loss_fails_no_connection(void **state)
 					       .ports = FEW_PORTS,
 					       .loss = 10,
 					       .freebsd = i & 1,
-					       .service.proxy_protocol = i & 2 ? DIRECTOR_YES : DIRECTOR_DEFAULT};
+					       .service.flags = i & 2 ? LB_POOL_PROXY : 0};
 		const struct site_figures f = run(o, FIRST_GROUPS, 10 * seconds);
 
 		assert_int_equal(f.failed, 0);
@@ -77,7 +77,7 @@ static void loss_fails_no_connection(void **state)
 static void ports_rest_without_reuse(void **state)
 {
 	const struct site_options o = {
-	    .rate = 100, .clients = 4, .delay_ms = 1, .ports = FEW_PORTS, .service.port_reuse = DIRECTOR_NO};
+	    .rate = 100, .clients = 4, .delay_ms = 1, .ports = FEW_PORTS, .service.flags = LB_POOL_RESTS_PORTS};
 	const struct site_figures f = run(o, FIRST_GROUPS, 4);
 
 	(void)state;

@@ -159,7 +159,7 @@ static void note_of_a_fragment_ends(void **state)
 	struct tuple back, to_node;
 
 	(void)state;
-	service.options.one_reply = DIRECTOR_YES;
+	service.options.flags = LB_POOL_ONE_REPLY;
 	serve_ports("1", 1);
 	back = to_node = tuple_reverse(send_udp(client(1), 1, 0).outcome.tuple);
 	to_node.dport = 40000;
@@ -188,7 +188,7 @@ static struct tuple begin_with_proxy(int forward)
 	struct tuple back;
 	struct sent syn;
 
-	service.options.proxy_protocol = DIRECTOR_YES;
+	service.options.flags = LB_POOL_PROXY;
 	serve(BALANCING_MH, (uint8_t)forward, "1");
 	syn = send_tcp(client(1), TCP_SYN, FIRST, 0, HEADER);
 	assert_int_equal(syn.seq, FIRST - HEADER);
