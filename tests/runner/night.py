@@ -15,7 +15,7 @@ RELEASE_FOLDERS = ("tests/unit/agent", "tests/unit/control", "tests/unit/perf", 
 PARSERS = ("tests/unit/agent/dns", "tests/unit/agent/image", "tests/unit/control/api", "tests/unit/control/base")
 # CI also runs these in the release build. The sanitized one has fewer cases, or is four times as slow.
 SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
-    "api", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
+    "api", "director_site", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
     "tables_regions"))
 
 # Tests of the tests, and of a benchmark.
