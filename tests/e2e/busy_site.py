@@ -17,6 +17,7 @@ from lab.servers import HTTP, VIP, Farm, service
 PORT, DNS, CONTROL = 8000, 53, 8001
 CLIENTS = ("10.200.0.1", "10.200.15.160")  # 4,000 addresses
 CLIENTS_PREFIX = "10.200.0.0/20"
+ONE_WAY = ("dr", "ipip", "gue")
 WAIT_S = 60
 SHARED_COUNT_AT = 38  # in struct lb_director
 DIRECTOR = "pinned /sys/fs/bpf/fairlead/maps/fl_director key 0 0 0 0"
@@ -67,7 +68,7 @@ class Site:
         if self.node.daemon.running:
             self.node.kill_daemon()
             self.node.fairlead("detach")
-        one_way = keys.get("forward") == "dr"
+        one_way = keys.get("forward") in ONE_WAY
         self.target = f"{VIP}:{HTTP}" if one_way else f"{self.node.ip}:{PORT}"
         backends = [self.servers[0].backend(), self.servers[1].backend(weight=2)]
         web = service("web", HTTP if one_way else PORT, HTTP, backends, check={"type": "tcp"}, **keys)
