@@ -267,6 +267,8 @@ static void at_client(struct site *s, const struct segment *in)
 			close_socket(s, k);
 	} else if (k->state == CLOSED || (k->state == SYN_SENT && in->ack != k->first + 1)) {
 		reset(s, k, in);
+		if (s->options.backlog && k->state == SYN_SENT && !k->tries++) /* Linux repeats its first SYN at once */
+			transmit(s, k, k->first);
 	} else if (k->state == TIME_WAIT) {
 		if (in->flags & TCP_FIN)
 			send_segment(s, k, k->next, TCP_ACK, 0);
@@ -300,6 +302,10 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 		transmit(s, k, k->first);
 		return;
 	}
+	if (k->state == SYN_RECEIVED && s->options.backlog) {
+		send_segment(s, k, k->next, TCP_ACK, 0);
+		return;
+	}
 	if (k->state == OPEN || (k->state == TIME_WAIT && !time_wait_accepts(s, k, in))) {
 		s->figures.refused += k->state == TIME_WAIT;
 		if (k->state == OPEN || !s->options.freebsd)
@@ -314,8 +320,9 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 		transmit(s, k, first);
 		return;
 	}
-	send_segment(s, k, first, TCP_SYN | TCP_ACK, 0); /* a cookie */
-	k->state = CLOSED;
+	send_segment(s, k, first, TCP_SYN | TCP_ACK, 0);
+	if (!s->options.backlog) /* a cookie */
+		k->state = CLOSED;
 }
 
 static void at_server(struct site *s, const struct segment *in)

@@ -18,6 +18,7 @@ struct site_options {
 	uint32_t loss;       /* on each link, per thousand */
 	uint32_t flood_rate; /* forged SYNs a second */
 	bool freebsd;        /* its TIME-WAIT ignores timestamps and resets, and refuses in silence */
+	bool backlog;        /* the server keeps forged handshakes and sends no cookies */
 	struct director_options service;
 };
 

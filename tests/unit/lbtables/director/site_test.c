@@ -102,6 +102,23 @@ static void flood_leaves_real_clients_their_ports(void **state)
 	}
 }
 
+/* The server has a forged handshake on each port. A real client resets that, and its next SYN must find the same port. */
+static void flood_that_fits_the_servers_backlog(void **state)
+{
+	(void)state;
+	for (uint32_t proxy = 0; proxy < 2; proxy++) {
+		const struct site_options o = {.rate = 500,
+					       .clients = 50,
+					       .delay_ms = 30,
+					       .flood_rate = 20000,
+					       .backlog = true,
+					       .service.flags = proxy ? LB_POOL_PROXY : 0};
+		const struct site_figures f = run(o, GROUPS, seconds + 4);
+
+		assert_in_range(f.failed + f.late, 0, f.completed / 100);
+	}
+}
+
 /* A client's socket, as its server has seen it. */
 struct datagrams {
 	struct tuple client;
@@ -195,10 +212,15 @@ static void dns_frees_a_port_with_its_last_reply(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(linux_refuses_no_syn),         cmocka_unit_test(freebsd_refuses_none_of_two_clients),
-	    cmocka_unit_test(few_ports_with_proxy_headers), cmocka_unit_test(loss_fails_no_connection),
-	    cmocka_unit_test(ports_rest_without_reuse),     cmocka_unit_test(flood_leaves_real_clients_their_ports),
-	    CASE(udp_replies_reach_their_own_client),       CASE(dns_frees_a_port_with_its_last_reply),
+	    cmocka_unit_test(linux_refuses_no_syn),
+	    cmocka_unit_test(freebsd_refuses_none_of_two_clients),
+	    cmocka_unit_test(few_ports_with_proxy_headers),
+	    cmocka_unit_test(loss_fails_no_connection),
+	    cmocka_unit_test(ports_rest_without_reuse),
+	    cmocka_unit_test(flood_leaves_real_clients_their_ports),
+	    cmocka_unit_test(flood_that_fits_the_servers_backlog),
+	    CASE(udp_replies_reach_their_own_client),
+	    CASE(dns_frees_a_port_with_its_last_reply),
 	};
 
 	seed = bed_seed();
