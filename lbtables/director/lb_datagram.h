@@ -45,6 +45,20 @@ lb_inline struct lb_directed *lb_fragment_of(struct lb_directed *d, const struct
 	return d;
 }
 
+/* These two copy the key, because Linux 6.1 takes none through a global function's pointer. */
+lb_inline int lb_direct_fragment_get(struct lb_env *env, const struct lb_directed *d, struct lb_fragment *fragment)
+{
+	const struct lb_fragment_key key = d->datagram;
+
+	return lb_env_fragment_get(env, &key, fragment);
+}
+lb_inline void lb_direct_fragment_put(struct lb_env *env, const struct lb_directed *d, const struct lb_fragment *fragment)
+{
+	const struct lb_fragment_key key = d->datagram;
+
+	lb_env_fragment_put(env, &key, fragment);
+}
+
 /* Later fragments carry no ports: they use the flow of their first one. A request's fragments get d->id_be. */
 lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d)
 {
@@ -57,14 +71,14 @@ lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d)
 		d->id_be = lb_fragment_client(&d->flow.conn);
 	} else if (lb_conn_has_lease(&d->flow.conn)) {
 		d->id_be = lb_datagram_id(env, 1);
-		if (!lb_env_fragment_get(env, &d->datagram, &fragment) && fragment.backend == d->flow.conn.ports &&
+		if (!lb_direct_fragment_get(env, d, &fragment) && fragment.backend == d->flow.conn.ports &&
 		    lb_fragment_is_fresh(env, &fragment))
 			d->id_be = fragment.port_be; /* a duplicate, or tc's turn after XDP's */
 	}
 	fragment = (struct lb_fragment){.backend = d->flow.conn.ports,
 					.port_be = d->id_be,
 					.via = (uint16_t)(lb_fragment_time(env) | (d->flow.conn.word & LB_CONN_KIND))};
-	lb_env_fragment_put(env, &d->datagram, &fragment);
+	lb_direct_fragment_put(env, d, &fragment);
 	return 0;
 }
 
@@ -73,10 +87,10 @@ lb_cold int lb_direct_forget_fragment(struct lb_env *env, const struct lb_direct
 {
 	struct lb_fragment fragment = {0};
 
-	if (!env || !d || lb_env_fragment_get(env, &d->datagram, &fragment))
+	if (!env || !d || lb_direct_fragment_get(env, d, &fragment))
 		return 0;
 	fragment.via &= (uint16_t)~LB_CONN_LIVE;
-	lb_env_fragment_put(env, &d->datagram, &fragment);
+	lb_direct_fragment_put(env, d, &fragment);
 	return 0;
 }
 
@@ -84,7 +98,7 @@ lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d)
 {
 	struct lb_fragment fragment = {0};
 
-	if (!env || !d || lb_env_fragment_get(env, &d->datagram, &fragment) || !(fragment.via & LB_CONN_LIVE) ||
+	if (!env || !d || lb_direct_fragment_get(env, d, &fragment) || !(fragment.via & LB_CONN_LIVE) ||
 	    !lb_fragment_is_fresh(env, &fragment))
 		return 0;
 	d->flow.conn.ports = fragment.backend;
