@@ -16,13 +16,14 @@ enum {
 
 /*
  * The word after a packet that shows this state. States only add up, but for a reset from the client's side: the director
- * checks no sequence numbers, and a client that still acknowledges did not send it.
+ * checks no sequence numbers, and a client that still acknowledges did not send it. A repeated SYN, which shows as
+ * LB_CONN_AWAITED, undoes it too.
  */
 lb_inline uint64_t lb_conn_with_state(uint64_t word, uint32_t state)
 {
-	const bool lives = (state & LB_CONN_ESTABLISHED) && !(word & LB_CONN_ABORTED);
+	const bool lives = (state & (LB_CONN_ESTABLISHED | LB_CONN_AWAITED)) && !(word & LB_CONN_ABORTED);
 
-	return (lives ? word & ~(uint64_t)LB_CONN_RESET : word) | state;
+	return (lives ? word & ~(uint64_t)LB_CONN_RESET : word) | (state & ~(uint32_t)LB_CONN_AWAITED);
 }
 
 /* What an entry adds to its server's load. */

@@ -19,17 +19,19 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 
 /*
  * Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. A
- * draining server loses the flow only if the node has seen that it ignored the SYN.
+ * draining server loses the flow only if the node has seen that it ignored the SYN. A client's reset before any answer may
+ * have ended the server's earlier handshake on the source port, so the repeated SYN keeps that port.
  */
 lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
 {
 	const uint64_t word = d->flow.conn.word;
+	const bool keeps_port = (word & (LB_CONN_CLOSING | LB_CONN_ANSWERED)) == LB_CONN_RESET && lb_conn_has_lease(&d->flow.conn);
 
 	if (word & LB_CONN_UDP)
 		return server_state > LB_SERVER_DRAIN;
 	if (!d->opening)
 		return false;
-	if ((word & LB_CONN_CLOSING) || server_state == LB_SERVER_DOWN)
+	if (((word & LB_CONN_CLOSING) && !keeps_port) || server_state == LB_SERVER_DOWN)
 		return true;
 	return server_state > (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
 	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;

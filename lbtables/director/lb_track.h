@@ -16,7 +16,7 @@ lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
 		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
 	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
 		state |= LB_CONN_ESTABLISHED;
-	if (!word && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN)) == LB_TCP_SYN)
+	if (!reply && !(word & LB_CONN_ANSWERED) && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN)) == LB_TCP_SYN)
 		state |= LB_CONN_AWAITED;
 	return state;
 }
@@ -85,9 +85,6 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 		return onward;
 	d->state = lb_direct_state(p->tcp_flags, word);
 	if (!lb_is_plainly_open(word, p->tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
-		/* This reset ends what the server still had on the port. The client's next SYN must find that port again. */
-		if (d->state == LB_CONN_RESET && !(word & LB_CONN_ANSWERED) && lb_conn_has_lease(&d->flow.conn))
-			d->state = 0;
 		lb_segment_locate(&d->segment, p);
 		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags))
 			return LB_DIRECT_TRACK;
