@@ -385,6 +385,20 @@ static struct outcome tap6(struct lb_env *env, struct packet *p, bool from_node)
 	return compare(env, p, from_node);
 }
 
+/* A new history repeats the IP IDs of the last one, so the targets must forget their fragments too. */
+static void join(struct bed *b, struct outcome (*through)(struct lb_env *env, struct packet *p, bool from_node))
+{
+	const int fragments = bpf_map__fd(node.xdp->maps.fl_fragments);
+	struct lb_fragment_key key;
+
+	while (!bpf_map_get_next_key(fragments, NULL, &key))
+		BED_CHECK(!bpf_map_delete_elem(fragments, &key));
+	user_side_forget();
+	b->tables.director.cell_count = CELLS;
+	b->ifindex = node.uplink;
+	b->tap = through;
+}
+
 static void share(struct bpf_object *object, const struct bpf_object *loaded)
 {
 	struct bpf_map *map;
@@ -440,9 +454,7 @@ static void compare_families(void)
 	for (uint32_t round = 0; round < 4; round++) {
 		struct bed *b = families_open(GROUPS, seed + round);
 
-		b->tables.director.cell_count = CELLS;
-		b->ifindex = node.uplink;
-		b->tap = tap6;
+		join(b, tap6);
 		families_run(b, seed + round, bed_number("FL_STEPS", 600));
 		bed_close(b);
 	}
@@ -466,9 +478,7 @@ static void compare_site(void)
 						     .service.flags = round ? LB_POOL_PROXY : 0};
 		struct bed *b = bed_open(GROUPS, options.seed);
 
-		b->tables.director.cell_count = CELLS;
-		b->ifindex = node.uplink;
-		b->tap = tap;
+		join(b, tap);
 		BED_CHECK(site_run(b, &options).reused);
 		bed_close(b);
 	}
@@ -497,9 +507,7 @@ int main(void)
 		    .seed = seed + round, .steps = bed_number("FL_STEPS", 3000), .crowded = true, .few_ports = round % 2};
 		struct bed *b = bed_open(GROUPS, options.seed);
 
-		b->tables.director.cell_count = CELLS;
-		b->ifindex = node.uplink;
-		b->tap = tap;
+		join(b, tap);
 		history_run(b, &options, &figures);
 		bed_close(b);
 	}
