@@ -35,6 +35,15 @@ enum {
 	LB_CONN_CROWDED = 5, /* with fewer entries in the first group, the second is not considered */
 };
 
+lb_inline uint64_t lb_swap_addrs(uint64_t addrs)
+{
+	return addrs << 32 | addrs >> 32;
+}
+lb_inline uint32_t lb_swap_ports(uint32_t ports)
+{
+	return ports << 16 | ports >> 16;
+}
+
 lb_inline uint64_t lb_conn_hash(const struct lb_director *director, const struct lb_conn *key)
 {
 	return lb_flow_hash_words(director->secret, key->addrs, (key->word & LB_CONN_KIND) << 32 | key->ports);
@@ -249,12 +258,12 @@ enum { LB_CONN_FLOODED = 6 };
 /* In a rank. A half-open flow that is not ready has no more than LB_TICKS_SETTLED above them. */
 enum { LB_RANK_HALF_OPEN_BIT = 31, LB_RANK_INDEX = INT32_MAX };
 
-/* How readily the entry at index gives way, above its index: mostly for how long it has been ready. 0: it is not. */
-lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_t now)
+/* How readily the entry at index gives way to a new one, above its index: mostly for how long it has been ready. 0: it is not. */
+lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const struct lb_conn *added)
 {
-	const struct lb_conn *entry = env ? lb_env_conn(env, index) : (const struct lb_conn *)0;
+	const struct lb_conn *entry = env && added ? lb_env_conn(env, index) : (const struct lb_conn *)0;
 	struct lb_conn conn = {.word = entry ? lb_acquire(entry, word) : 0};
-	const int32_t idle = lb_conn_idle(conn.word, now);
+	const int32_t idle = entry ? lb_conn_idle(conn.word, (uint32_t)(added->word >> 32)) : 0;
 	int32_t timeout, overdue;
 	uint32_t has_lease;
 
@@ -264,6 +273,8 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, uint32_
 	conn.ports = lb_read_once32(&entry->ports);
 	conn.to_addrs = lb_read_once(&entry->to_addrs);
 	conn.to_ports = lb_read_once32(&entry->to_ports);
+	if (conn.to_ports == lb_swap_ports(added->ports) && conn.to_addrs == lb_swap_addrs(added->addrs) && idle <= 0)
+		return 0; /* the new flow's own entry for replies */
 	index |= (uint32_t)lb_conn_is_half_open(conn.word) << LB_RANK_HALF_OPEN_BIT;
 	has_lease = lb_conn_has_lease(&conn);
 	__asm__ __volatile__("" : "+r"(has_lease)); /* one stack slot, not one for each field */
@@ -289,8 +300,8 @@ lb_inline uint64_t lb_rank_max(uint64_t best, uint64_t rank)
 	return best + ((rank - best) & higher);
 }
 
-/* Frees one entry in the two groups of a hash. False: none gives way. */
-lb_inline bool lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
+/* Frees one entry in the two groups of a new one. False: none gives way. */
+lb_inline bool lb_conn_evict(struct lb_env *env, const struct lb_lookup *l)
 {
 	const struct lb_director *director = lb_env_director(env);
 	uint64_t best = 0, half_open = 0, count = 0, word;
@@ -300,8 +311,8 @@ lb_inline bool lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 		return 0;
 	LB_NO_UNROLL
 	for (uint32_t i = 0; i < 2 * LB_CONN_WAYS; i++) {
-		const uint32_t index = lb_conn_group(director, hash, i / LB_CONN_WAYS) * LB_CONN_WAYS + i % LB_CONN_WAYS;
-		const uint64_t rank = lb_conn_victim_rank(env, index, now);
+		const uint32_t index = lb_conn_group(director, l->hash, i / LB_CONN_WAYS) * LB_CONN_WAYS + i % LB_CONN_WAYS;
+		const uint64_t rank = lb_conn_victim_rank(env, index, &l->conn);
 		uint64_t is_half_open = (uint64_t)((int64_t)(rank << (63 - LB_RANK_HALF_OPEN_BIT)) >> 63);
 
 		__asm__ __volatile__("" : "+r"(is_half_open));
@@ -314,7 +325,8 @@ lb_inline bool lb_conn_evict(struct lb_env *env, uint64_t hash, uint32_t now)
 	entry = best ? lb_env_conn(env, best & LB_RANK_INDEX) : (const struct lb_conn *)0;
 	word = entry ? lb_read_once(&entry->word) : 0;
 	/* Another CPU may have used the entry since it was ranked. */
-	if (lb_conn_idle(word, now) < LB_TICKS_SETTLED && (count < LB_CONN_FLOODED || !lb_conn_is_half_open(word)))
+	if (lb_conn_idle(word, (uint32_t)(l->conn.word >> 32)) < LB_TICKS_SETTLED &&
+	    (count < LB_CONN_FLOODED || !lb_conn_is_half_open(word)))
 		return false;
 	return lb_conn_remove(env, best & LB_RANK_INDEX, word);
 }
@@ -360,7 +372,7 @@ lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
 {
 	const int claim = env && l ? lb_conn_claim(env, l) : LB_CLAIM_FULL;
 
-	if (claim == LB_CLAIM_FULL && env && l && lb_conn_evict(env, l->hash, (uint32_t)(l->conn.word >> 32)))
+	if (claim == LB_CLAIM_FULL && env && l && lb_conn_evict(env, l))
 		return LB_CLAIM_RACE;
 	return claim;
 }
@@ -477,15 +489,6 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 			return 0;
 	}
 	return entry != (struct lb_conn *)0;
-}
-
-lb_inline uint64_t lb_swap_addrs(uint64_t addrs)
-{
-	return addrs << 32 | addrs >> 32;
-}
-lb_inline uint32_t lb_swap_ports(uint32_t ports)
-{
-	return ports << 16 | ports >> 16;
 }
 
 /* The addresses in the key of an entry's opposite direction. */
