@@ -6,7 +6,8 @@
 
 enum {
 	LB_PORT_PROBES = 64,
-	LB_PORT_PROBES_FREE = 8,     /* after these, the port of a half-open or a reset connection will do */
+	LB_PORT_PROBES_RESTED = 4,   /* after these, a port that was in use in this tick will do */
+	LB_PORT_PROBES_FREE = 8,     /* then that of a half-open or a reset connection */
 	LB_PORT_PROBES_STAMPED = 16, /* then one that costs the SYN its timestamp */
 	LB_PORT_PROBES_SCARCE = 32,  /* then that of a UDP flow that was never answered */
 	LB_PORT_FLOODED = 48,        /* after so many half-open or reset connections, the next one gives way at any age */
@@ -136,6 +137,9 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 	bool recorded, closed;
 
 	if (!env || !d || (!returns && lb_conn_is_open(word)))
+		return 0;
+	/* Linux drops a SYN that arrives while close() still holds the old socket's lock. */
+	if (!returns && probe < LB_PORT_PROBES_RESTED && lb_conn_idle(word, d->now) <= 0)
 		return 0;
 	options = lb_conn_options(env, d->flow.conn.word);
 	closed = (word & LB_CONN_FINS) == LB_CONN_FINS;

@@ -63,26 +63,25 @@ class Site:
     def close(self):
         self.lab.close()
 
-    def start(self, services=(), **keys):
-        """Starts the example on new tables. keys: of its service."""
+    def restart(self, services=(), limits=None, **keys):
+        """Starts the example on new tables, which know nothing of the servers' TIME-WAITs. keys: of its service."""
         if self.node.daemon.running:
             self.node.kill_daemon()
             self.node.fairlead("detach")
         one_way = keys.get("forward") in ONE_WAY
         self.target = f"{VIP}:{HTTP}" if one_way else f"{self.node.ip}:{PORT}"
         backends = [self.servers[0].backend(), self.servers[1].backend(weight=2)]
-        web = service("web", HTTP if one_way else PORT, HTTP, backends, check={"type": "tcp"}, **keys)
-        self.mesh = {"services": [web, *services], **({"vips": [VIP]} if one_way else {})}
+        web = service("web", HTTP if one_way else PORT, HTTP, backends, **keys)
+        self.mesh = {"services": [web, *services], **({"vips": [VIP]} if one_way else {}), **({"limits": limits} if limits else {})}
         self.node.start_daemon(self.mesh, timeout=WAIT_S)
+
+    def start(self, services=(), **keys):
+        self.restart(services, check={"type": "tcp"}, **keys)
         wait_for(lambda: self.client.flows(self.target, 12, wait_ms=300).answers.keys() == {"web1", "web2"}, WAIT_S, "both answer")
 
     def start_with_few_ports(self, count):
         """No setting gives so few. A write of the tables would undo it, so they have a fixed size."""
-        self.start()
-        self.node.kill_daemon()
-        self.node.fairlead("detach")
-        self.mesh["services"][0].pop("check")
-        self.node.start_daemon(self.mesh | {"limits": {"flows": 1 << 16}}, timeout=WAIT_S)
+        self.restart(limits={"flows": 1 << 16})
         value = json.loads(self.node.output(f"bpftool -j map lookup {DIRECTOR}"))["value"]
         value[SHARED_COUNT_AT:SHARED_COUNT_AT + 2] = [hex(byte) for byte in count.to_bytes(2, sys.byteorder)]
         self.node.run(["bpftool", "map", "update", *DIRECTOR.split(), "value", *value])

@@ -12,24 +12,31 @@ FULL_SIZE = 1 << 21
 
 
 class BusySiteTest(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.site = Site()
-        cls.addClassCleanup(cls.site.close)
+    def setUp(self):
+        """Each test has its own servers: another test's TIME-WAITs would refuse SYNs from new tables."""
+        self.site = Site()
+        self.addCleanup(self.site.close)
 
     def repeated_syns(self):
         return self.site.client.snmp("TcpExtTCPSynRetrans")
 
+    def refused_syns(self):
+        """A TIME-WAIT refuses a SYN by an ACK, which the client resets, or counts that it has skipped the ACK."""
+        return self.site.client.snmp("TcpOutRsts") + sum(server.snmp("TcpExtTCPACKSkippedTimeWait") for server in self.site.servers)
+
     def test_few_ports_are_used_again(self):
-        """A repeated SYN would show that a TIME-WAIT has refused one."""
         site = self.site
         site.start_with_few_ports(FEW_PORTS)
-        before = self.repeated_syns()
         for closer, sources in (("server", CLIENTS), ("server", None), ("client", CLIENTS), ("half", None)):
             with self.subTest(closer=closer, sources=sources):
                 self.assertEqual(site.load(4000, closer=closer, sources=sources, parallel=16).errors, {})
-        self.assertEqual((self.repeated_syns() - before, site.drops()), (0, {}))
+        self.assertEqual((self.refused_syns(), site.drops()), (0, {}))
         self.assertNotIn("source ports", site.node.fairlead("doctor", check=False))
+
+        site.load(2000, sources=CLIENTS, parallel=16)
+        site.start_with_few_ports(FEW_PORTS)  # the control: new tables do not know these TIME-WAITs
+        self.assertEqual(site.load(200, sources=CLIENTS, parallel=16).errors, {})
+        self.assertGreater(self.refused_syns(), 0)
 
     def test_table_grows_without_a_loss(self):
         site = self.site
@@ -45,7 +52,6 @@ class BusySiteTest(unittest.TestCase):
         site.start([service("game", 7000, DNS, site.servers[:1], ("udp",), udp_one_reply=False)])
         site.mesh["services"][1]["ports"][0]["published"] = 7001
         site.node.run("echo 17408 65535 > /proc/sys/net/ipv4/ip_local_port_range")  # leaves 16,384
-        self.addCleanup(site.node.run, "echo 32768 60999 > /proc/sys/net/ipv4/ip_local_port_range")
         site.node.reload(site.mesh, WAIT_S)
 
         def is_logged():
