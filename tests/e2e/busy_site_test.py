@@ -21,8 +21,13 @@ class BusySiteTest(unittest.TestCase):
         return self.site.client.snmp("TcpExtTCPSynRetrans")
 
     def refused_syns(self):
-        """A TIME-WAIT refuses a SYN by an ACK, which the client resets, or counts that it has skipped the ACK."""
-        return self.site.client.snmp("TcpOutRsts") + sum(server.snmp("TcpExtTCPACKSkippedTimeWait") for server in self.site.servers)
+        """
+        By TIME-WAITs, which answer with an ACK that the client resets, or count that they have skipped it. A socket in LAST-ACK
+        answers alike when a SYN overtakes its last ACK on the other CPU, and counts a challenge.
+        """
+        resets = min(self.site.client.snmp("TcpOutRsts"), self.repeated_syns())
+        counts = [server.snmp() for server in self.site.servers]
+        return max(0, resets + sum(count["TcpExtTCPACKSkippedTimeWait"] - count["TcpExtTCPSYNChallenge"] for count in counts))
 
     def test_few_ports_are_used_again(self):
         site = self.site
