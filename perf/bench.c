@@ -56,6 +56,7 @@ static const struct {
     {"servers", "fullnat to ordinary servers, compared with nftables and HAProxy (root)", bench_lab},
     {"all", "balancers, whole paths, packet, overlay and dns in one report (root)", bench_lab},
     {"compare", "list the regressions between two reports", bench_lab},
+    {"versus", "compare the time per packet of two builds, with confidence intervals (root)", bench_lab},
     {"load", "HTTP, HTTPS, TCP and UDP load on any servers or load balancers", bench_load},
     {"ring", "time to build and rebuild a ring", bench_ring},
 };

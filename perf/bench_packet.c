@@ -31,7 +31,7 @@ enum {
 struct options {
 	uint32_t rounds, repeat, flows, buckets;
 	int cpu;
-	bool memory, servers;
+	bool memory, servers, paced;
 	const char *json, *only;
 	struct packet_peer_options peer;
 };
@@ -57,27 +57,27 @@ struct bench {
 
 static int usage(void)
 {
-	fprintf(
-	    stderr,
-	    "usage: fairlead-bench packet [--rounds N] [--repeat N] [--flows N] [--buckets N]\n"
-	    "                             [--cpu N] [--no-memory] [--servers] [--json FILE]\n"
-	    "                             [--only NAME,...]\n"
-	    "                             [--peer FILE.o [--peer-program NAME] [--peer-maps "
-	    "FOLDER]]\n"
-	    "  --rounds N   rounds, each with every case (default: %d)\n"
-	    "  --repeat N   packets per case and round (default: %d)\n"
-	    "  --flows N    flows in the \"many flows\" cases, a power of two (default: %d)\n"
-	    "  --buckets N  size of the flow table in buckets of 8, a power of two (default: %d)\n"
-	    "  --cpu N      CPU to run on (default: the last)\n"
-	    "  --no-memory  skip the large tables\n"
-	    "  --servers    measure a node that forwards to ordinary servers\n"
-	    "  --only NAME,...  measure these cases alone, by their names in the JSON\n"
-	    "  --json FILE  also write the results as JSON\n"
-	    "  --peer FILE.o          another balancer's XDP program, run on the same packets: TCP\n"
-	    "                         to 192.0.2.1:8000. It must encapsulate and send them back\n"
-	    "  --peer-program NAME    program in that file (default: the first)\n"
-	    "  --peer-maps FOLDER     its maps: MAP.json, as `bpftool -j map dump` writes it\n",
-	    ROUNDS_DEFAULT, REPEAT_DEFAULT, FLOWS_DEFAULT, BUCKETS_DEFAULT);
+	fprintf(stderr,
+		"usage: fairlead-bench packet [--rounds N] [--repeat N] [--flows N] [--buckets N]\n"
+		"                             [--cpu N] [--no-memory] [--servers] [--json FILE]\n"
+		"                             [--only NAME,...]\n"
+		"                             [--peer FILE.o [--peer-program NAME] [--peer-maps "
+		"FOLDER]]\n"
+		"  --rounds N   rounds, each with every case (default: %d)\n"
+		"  --repeat N   packets per case and round (default: %d)\n"
+		"  --flows N    flows in the \"many flows\" cases, a power of two (default: %d)\n"
+		"  --buckets N  size of the flow table in buckets of 8, a power of two (default: %d)\n"
+		"  --cpu N      CPU to run on (default: the last)\n"
+		"  --no-memory  skip the large tables\n"
+		"  --servers    measure a node that forwards to ordinary servers\n"
+		"  --only NAME,...  measure these cases alone, by their names in the JSON\n"
+		"  --paced      measure each case that the input names, for `fairlead-bench versus`\n"
+		"  --json FILE  also write the results as JSON\n"
+		"  --peer FILE.o          another balancer's XDP program, run on the same packets: TCP\n"
+		"                         to 192.0.2.1:8000. It must encapsulate and send them back\n"
+		"  --peer-program NAME    program in that file (default: the first)\n"
+		"  --peer-maps FOLDER     its maps: MAP.json, as `bpftool -j map dump` writes it\n",
+		ROUNDS_DEFAULT, REPEAT_DEFAULT, FLOWS_DEFAULT, BUCKETS_DEFAULT);
 	return 2;
 }
 
@@ -102,6 +102,7 @@ static bool parse_options(int argc, char **argv, struct options *o)
 	    {"cpu", required_argument, NULL, 'c'},
 	    {"no-memory", no_argument, NULL, 'm'},
 	    {"servers", no_argument, NULL, 's'},
+	    {"paced", no_argument, NULL, 'a'},
 	    {"json", required_argument, NULL, 'j'},
 	    {"only", required_argument, NULL, 'o'},
 	    {"peer", required_argument, NULL, 'P'},
@@ -138,6 +139,9 @@ static bool parse_options(int argc, char **argv, struct options *o)
 			o->memory = false;
 		} else if (c == 's') {
 			o->servers = true;
+			o->memory = false;
+		} else if (c == 'a') {
+			o->paced = true;
 			o->memory = false;
 		} else if (c == 'j') {
 			o->json = optarg;
@@ -241,6 +245,15 @@ static int measure_case(struct bench *b, uint32_t number, uint32_t mask, uint32_
 			   &b->cases[number].evicted);
 }
 
+static void note(struct samples *s, const struct packet_case *c, uint32_t round, double gross_ns, double floor_ns)
+{
+	s->floor[round] = floor_ns;
+	s->gross[round] = gross_ns;
+	s->net[round] = gross_ns - floor_ns;
+	if (packet_is_ipv6(c))
+		s->ratio[round] = s[-1].net[round] > 0 ? s->net[round] / s[-1].net[round] : 0;
+}
+
 /* The case between two halves of its floor, on the same packets: the processor's clock drifts. */
 static int measure(struct bench *b, uint32_t number, uint32_t round)
 {
@@ -249,7 +262,6 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 	uint32_t mask = c->flows == PACKET_HOT ? 0 : many ? b->o.flows - 1 : ~0U;
 	uint32_t warm = many ? b->o.flows : WARM_UP, next = 0;
 	uint32_t repeat = b->o.repeat;
-	struct samples *s = &b->cases[number];
 	double ns, floor_before, floor_after;
 	int err;
 
@@ -269,11 +281,7 @@ static int measure(struct bench *b, uint32_t number, uint32_t round)
 		err = measure_floor(b, c, mask, next, repeat / 2, &floor_after);
 	if (err)
 		return err;
-	s->floor[round] = (floor_before + floor_after) / 2;
-	s->gross[round] = ns;
-	s->net[round] = ns - s->floor[round];
-	if (packet_is_ipv6(c))
-		s->ratio[round] = s[-1].net[round] > 0 ? s->net[round] / s[-1].net[round] : 0;
+	note(&b->cases[number], c, round, ns, (floor_before + floor_after) / 2);
 	return 0;
 }
 
@@ -323,20 +331,43 @@ static int establish(struct bench *b)
 	return err ? err : drive(b, &found, 0, 0, 1, &run);
 }
 
-static int measure_servers(struct bench *b, uint32_t round)
+static int measure_server_case(struct bench *b, uint32_t number, uint32_t round)
 {
 	struct packet_servers_run run = {.flows = b->o.flows, .repeat = b->o.repeat, .fresh = &b->fresh};
+	const int err = packet_servers_measure(&b->bed, number, &run);
+
+	note(&b->cases[number], &packet_server_cases[number], round, run.gross_ns, run.floor_ns);
+	return err;
+}
+
+static int measure_mesh_case(struct bench *b, uint32_t number, uint32_t round)
+{
+	const struct packet_case *c = &packet_cases[number];
+	const bool opens = packet_opens_flow(c);
+	void *flows = packet_is_ipv6(c) ? (void *)b->bed.l.ipv6.flows : b->bed.l.flows;
+	const size_t size = packet_is_ipv6(c) ? flows6_size(b) : flows_size(b);
 	int err = 0;
 
-	for (uint32_t i = 0; i < b->case_count && !err; i++) {
-		if (b->figures[i].skipped)
-			continue;
-		err = packet_servers_measure(&b->bed, i, &run);
-		b->cases[i].floor[round] = run.floor_ns;
-		b->cases[i].gross[round] = run.gross_ns;
-		b->cases[i].net[round] = run.gross_ns - run.floor_ns;
+	if (opens) { /* anew each time: flows move between their buckets and the spill table */
+		memcpy(b->established, flows, size);
+		err = packet_bed_copy_marks(&b->bed, b->marks, false);
+	}
+	if (err)
+		return err;
+	if (c->frame == PACKET_TUNNEL_FLOOD)
+		err = measure_flooded(b, number, round);
+	else
+		err = c->listens ? measure_listening(b, number, round) : measure(b, number, round);
+	if (opens && !err) { /* marks that stayed would send later cases' SYNs down the slow path */
+		memcpy(flows, b->established, size);
+		err = packet_bed_copy_marks(&b->bed, b->marks, true);
 	}
 	return err;
+}
+
+static int measure_any(struct bench *b, uint32_t number, uint32_t round)
+{
+	return b->o.servers ? measure_server_case(b, number, round) : measure_mesh_case(b, number, round);
 }
 
 static int measure_round(struct bench *b, uint32_t round)
@@ -351,30 +382,30 @@ static int measure_round(struct bench *b, uint32_t round)
 			     &run);
 	b->bare[round] = run.ns;
 	b->read[round] = harness_chain_ns(b->chain, CHAIN_STEPS);
-	if (b->o.servers)
-		return err ? err : measure_servers(b, round);
-	for (uint32_t i = 0; i < b->case_count && !err; i++) {
-		const struct packet_case *c = &packet_cases[i];
-		const bool opens = packet_opens_flow(c);
-		void *flows = packet_is_ipv6(c) ? (void *)b->bed.l.ipv6.flows : b->bed.l.flows;
-		const size_t size = packet_is_ipv6(c) ? flows6_size(b) : flows_size(b);
+	for (uint32_t i = 0; i < b->case_count && !err; i++)
+		if (!b->figures[i].skipped)
+			err = measure_any(b, i, round);
+	return err;
+}
 
-		if (b->figures[i].skipped)
-			continue;
-		if (opens) { /* anew each time: flows move between their buckets and the spill table */
-			memcpy(b->established, flows, size);
-			err = packet_bed_copy_marks(&b->bed, b->marks, false);
-		}
-		if (err)
-			break;
-		if (c->frame == PACKET_TUNNEL_FLOOD)
-			err = measure_flooded(b, i, round);
-		else
-			err = c->listens ? measure_listening(b, i, round) : measure(b, i, round);
-		if (opens && !err) { /* marks that stayed would send later cases' SYNs down the slow path */
-			memcpy(flows, b->established, size);
-			err = packet_bed_copy_marks(&b->bed, b->marks, true);
-		}
+/* For versus.py. Prints the cases' names on one line, and then the net time of each case that a line of the input names. */
+static int measure_paced(struct bench *b, const struct packet_case *kinds)
+{
+	char name[64];
+	int err = 0;
+
+	for (uint32_t i = 0; i < b->case_count; i++)
+		if (!b->figures[i].skipped)
+			printf("%s ", kinds[i].name);
+	putchar('\n');
+	while (!err && !fflush(stdout) && scanf("%63s", name) == 1) {
+		uint32_t i = 0;
+
+		while (i < b->case_count && strcmp(kinds[i].name, name) != 0)
+			i++;
+		err = i < b->case_count ? measure_any(b, i, 0) : -ENOENT;
+		if (!err)
+			printf("%.3f\n", b->cases[i].net[0]);
 	}
 	return err;
 }
@@ -385,10 +416,10 @@ static int bench_open(struct bench *b)
 	int err = packet_bed_open(&b->bed, b->o.buckets, b->o.servers, &b->o.peer);
 	double *next;
 
-	if (!err && !b->o.servers)
+	if (!err)
 		err = packet_ipv6_open(&b->bed);
-	if (!err && !b->o.servers)
-		err = packet_bed_open_uncounted(&b->bed);
+	if (!err)
+		err = b->o.servers ? packet_director_open(&b->bed) : packet_bed_open_uncounted(&b->bed);
 	if (err)
 		return err;
 	b->established = malloc(flows6_size(b));
@@ -413,7 +444,7 @@ static int bench_open(struct bench *b)
 	err = packet_world_fill(&b->bed);
 	if (err)
 		return err;
-	return b->o.servers ? packet_servers_fill(&b->bed) : establish(b);
+	return b->o.servers ? packet_director_fill(&b->bed) : establish(b);
 }
 
 static void bench_close(struct bench *b)
@@ -455,7 +486,7 @@ static void compare(struct bench *b, struct packet_report *r, uint32_t number)
 
 static void summarize(struct bench *b, struct packet_report *r)
 {
-	for (uint32_t i = 0; i < PACKET_RATIOS && !b->o.servers; i++)
+	for (uint32_t i = 0; i < PACKET_RATIOS; i++)
 		compare(b, r, i);
 	for (uint32_t i = 0; i < b->o.rounds; i++)
 		r->busy_rounds += b->busy[i] >= BUSY_PERCENT;
@@ -478,6 +509,8 @@ static int measure_all(const struct options *o, struct packet_report *r)
 	__attribute__((cleanup(bench_close))) struct bench b = {.o = *o, .figures = r->cases, .case_count = r->case_count};
 	int err = bench_open(&b);
 
+	if (!err && o->paced)
+		return measure_paced(&b, r->kinds);
 	for (uint32_t round = 0; round < o->rounds && !err; round++)
 		err = measure_round(&b, round);
 	if (!err)
@@ -547,6 +580,8 @@ int bench_packet(int argc, char **argv)
 		free(r.cases);
 		return 2;
 	}
+	for (uint32_t i = 0; i < r.case_count && !err; i++)
+		r.cases[i].skipped |= r.kinds[i].two_cores && r.machine.cpus < 2;
 	if (!err)
 		err = packet_bed_isolate();
 	if (!err && o.memory) {
@@ -555,7 +590,7 @@ int bench_packet(int argc, char **argv)
 	}
 	if (!err)
 		err = measure_all(&o, &r);
-	if (!err) {
+	if (!err && !o.paced) {
 		packet_report_print(&r, stdout);
 		err = o.json ? write_json(&r, o.json) : 0;
 	}

@@ -6,6 +6,7 @@
  * the head to be moved even where it is in its place.
  */
 #include <linux/bpf.h>
+#include <linux/pkt_cls.h>
 /* order matters */
 #include <bpf/bpf_helpers.h>
 
@@ -20,7 +21,15 @@ struct {
 	__uint(max_entries, 1);
 	__type(key, uint32_t);
 	__type(value, uint32_t);
-} floors_target SEC(".maps");
+} floors_target SEC(".maps"), floors_target_skb SEC(".maps");
+
+struct {
+	__uint(type, BPF_MAP_TYPE_ARRAY);
+	__uint(map_flags, BPF_F_MMAPABLE);
+	__uint(max_entries, FLOORS_TUPLES);
+	__type(key, uint32_t);
+	__type(value, struct floors_tuple);
+} floors_tuples SEC(".maps");
 
 lb_inline uint64_t floors_load64(const uint8_t *p)
 {
@@ -31,21 +40,12 @@ lb_inline void floors_store64(uint8_t *p, uint64_t v)
 	((struct lb_u64 *)p)->v = v;
 }
 
-lb_inline int floors_next(struct xdp_md *ctx, int ipv6)
+lb_inline void floors_write(uint8_t *p, int ipv6, int lists)
 {
+	const uint32_t flow = floors_flow(floors_plan.next++, floors_plan.mask, floors_plan.draw), mixed = floors_mix(flow);
+	const struct floors_tuple *tuple = lists && floors_plan.listed ? bpf_map_lookup_elem(&floors_tuples, &flow) : (void *)0;
 	const uint8_t *block = floors_plan.block;
-	uint32_t length = (uint32_t)(ctx->data_end - ctx->data), mixed;
-	uint8_t *p;
 
-	/* As it stands: the verifier takes a sum of pointers and numbers amiss. */
-	__asm__ __volatile__("" : "+r"(length));
-	if (bpf_xdp_adjust_head(ctx, (int)(length - floors_plan.length)))
-		return XDP_ABORTED;
-	p = (uint8_t *)(long)ctx->data + (floors_plan.at & 63);
-	if (p + (ipv6 ? FLOORS_BLOCK6 : FLOORS_BLOCK) > (uint8_t *)(long)ctx->data_end)
-		return XDP_ABORTED;
-	mixed = floors_mix(
-	    floors_flow(floors_plan.next++, floors_plan.mask, floors_plan.draw));
 	/* As wide as no reader's load straddles two stores, which would stall it. */
 	floors_store64(p, floors_load64(block));
 	lb_store32(p + 8, lb_load32(block + 8));
@@ -62,11 +62,31 @@ lb_inline int floors_next(struct xdp_md *ctx, int ipv6)
 	} else {
 		lb_store32(p + 14, lb_load32(block + 14));
 		floors_store64(p + 18, floors_load64(block + 18));
-		floors_store64(p + 26, (uint64_t)lb_load32(block + 30) << 32 | floors_client_be(mixed));
-		floors_store64(p + 34, (floors_load64(block + 34) & ~0xffffULL) | floors_port_be(mixed));
+		if (tuple) {
+			floors_store64(p + 26, tuple->addrs);
+			floors_store64(p + 34, (floors_load64(block + 34) & ~0xffffffffULL) | tuple->ports);
+		} else {
+			floors_store64(p + 26, (uint64_t)lb_load32(block + 30) << 32 | floors_client_be(mixed));
+			floors_store64(p + 34, (floors_load64(block + 34) & ~0xffffULL) | floors_port_be(mixed));
+		}
 		floors_store64(p + 42, floors_load64(block + 42));
 		lb_store32(p + 50, lb_load32(block + 50));
 	}
+}
+
+lb_inline int floors_next(struct xdp_md *ctx, int ipv6, int lists)
+{
+	uint32_t length = (uint32_t)(ctx->data_end - ctx->data);
+	uint8_t *p;
+
+	/* As it stands: the verifier takes a sum of pointers and numbers amiss. */
+	__asm__ __volatile__("" : "+r"(length));
+	if (bpf_xdp_adjust_head(ctx, (int)(length - floors_plan.length)))
+		return XDP_ABORTED;
+	p = (uint8_t *)(long)ctx->data + (floors_plan.at & 63);
+	if (p + (ipv6 ? FLOORS_BLOCK6 : FLOORS_BLOCK) > (uint8_t *)(long)ctx->data_end)
+		return XDP_ABORTED;
+	floors_write(p, ipv6, lists);
 	bpf_tail_call(ctx, &floors_target, 0);
 	return XDP_ABORTED;
 }
@@ -74,13 +94,39 @@ lb_inline int floors_next(struct xdp_md *ctx, int ipv6)
 SEC("xdp.frags")
 int floors_drive(struct xdp_md *ctx)
 {
-	return floors_next(ctx, 0);
+	return floors_next(ctx, 0, 0);
 }
 
 SEC("xdp.frags")
 int floors_drive6(struct xdp_md *ctx)
 {
-	return floors_next(ctx, 1);
+	return floors_next(ctx, 1, 0);
+}
+
+SEC("xdp.frags")
+int floors_drive_listed(struct xdp_md *ctx)
+{
+	return floors_next(ctx, 0, 1);
+}
+
+/* For a program that keeps the frame's length. */
+SEC("tc")
+int floors_drive_skb(struct __sk_buff *skb)
+{
+	uint8_t *p = (uint8_t *)(long)skb->data;
+
+	if (p + FLOORS_BLOCK > (uint8_t *)(long)skb->data_end)
+		return TC_ACT_SHOT;
+	floors_write(p, 0, 1);
+	bpf_tail_call(skb, &floors_target_skb, 0);
+	return TC_ACT_SHOT;
+}
+
+SEC("tc")
+int floors_empty_skb(struct __sk_buff *skb)
+{
+	(void)skb;
+	return TC_ACT_OK;
 }
 
 /* For a program that sends a tunnelled frame on, and so overwrites its outer header. */
@@ -94,7 +140,7 @@ int floors_drive_tunnel(struct xdp_md *ctx)
 #pragma GCC unroll 8
 	for (int i = 0; i < FLOORS_OUTER / 8; i++)
 		floors_store64(p + 8 * i, floors_load64(floors_plan.tunnel + 8 * i));
-	return floors_next(ctx, 0);
+	return floors_next(ctx, 0, 0);
 }
 
 SEC("xdp.frags")

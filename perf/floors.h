@@ -28,10 +28,19 @@ struct floors_plan {
 	uint32_t mask;   /* packet i belongs to flow floors_flow(i, mask, draw) */
 	uint32_t draw;
 	uint32_t next;   /* number of the next packet */
+	uint32_t listed; /* floors_drive_listed, floors_drive_skb: flows are places in the list of tuples */
+	uint32_t reserved;
 	uint8_t block[80];
 	uint8_t outer[FLOORS_OUTER];
 	uint8_t tunnel[FLOORS_OUTER]; /* floors_drive_tunnel: the frame's first bytes */
 };
+
+/* A packet's addresses and ports, as they lie in it. The drivers for the director take a reply's from a list. */
+struct floors_tuple {
+	uint64_t addrs;
+	uint32_t ports, reserved;
+};
+enum { FLOORS_TUPLES = 1 << 20 };
 
 /* Flow numbers to clients, one to one: Wang's and Wellons' 32-bit mixer, then 24 bits of address
  * and 8 of port. Flows that follow each other share no bits that a table could profit from. */

@@ -2,6 +2,7 @@
 #include "perf/harness.h"
 
 #include <errno.h>
+#include <math.h>
 #include <sched.h>
 #include <stdlib.h>
 #include <string.h>
@@ -187,11 +188,15 @@ static int compare(const void *left, const void *right)
 
 struct harness_spread harness_spread(double *values, uint32_t count)
 {
+	const double below = (count - 1.96 * sqrt(count) - 1) / 2; /* the binomial distribution, by the normal one */
+	const uint32_t rank = below > 0 ? (uint32_t)below : 0;
+
 	qsort(values, count, sizeof(*values), compare);
 	return (struct harness_spread){
-	    .median =
-		count % 2 ? values[count / 2] : (values[count / 2 - 1] + values[count / 2]) / 2,
+	    .median = count % 2 ? values[count / 2] : (values[count / 2 - 1] + values[count / 2]) / 2,
 	    .p10 = values[(count - 1) / 10],
 	    .p90 = values[count - 1 - (count - 1) / 10],
+	    .low = values[rank],
+	    .high = values[count - 1 - rank],
 	};
 }

@@ -38,6 +38,7 @@ void harness_chain_free(uint32_t *chain, size_t bytes);
 
 struct harness_spread {
 	double median, p10, p90;
+	double low, high; /* the median's 95 % confidence interval, by ranks; it needs 6 values */
 };
 /* Sorts values. */
 struct harness_spread harness_spread(double *values, uint32_t count);

@@ -16,7 +16,8 @@ load_sources = files('bench_load.c', 'load_answer.c', 'load_client.c', 'load_pla
   'load_result.c', 'load_run.c', 'load_stream.c', 'load_target.c')
 fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_packet.c', 'harness.c',
   'histogram.c', load_sources, bench_version, 'packet_bed.c',
-  'packet_cases.c', 'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
+  'packet_cases.c', 'packet_director.c',
+  'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
   'packet_options.c', 'packet_world.c', '../dataplane/machine/rtnl.c',
   floors_skeleton, bpf_skeletons,
     dependencies: [maps_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
@@ -40,7 +41,7 @@ install_data(configure_file(input: 'lab.sh.in', output: 'installed-lab', configu
     'environment': 'PYTHONDONTWRITEBYTECODE=1 FAIRLEAD_INSTALLED="$here:@0@:@1@"'.format(bench_places['bin'], bench_places['sbin'])}),
   rename: 'fairlead-bench-lab', install_dir: bench_libexec, install_mode: 'rwxr-xr-x')
 install_data('all.py', 'balancers.py', 'cluster.py', 'compare.py', 'contenders.py', 'cost.py', 'dns.py', 'end_to_end.py',
-  'figures.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', install_dir: bench_scripts)
+  'figures.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', 'versus.py', install_dir: bench_scripts)
 install_subdir('e2e', install_dir: bench_scripts, exclude_directories: '__pycache__')
 foreach module : ['__init__', 'bundle', 'capture', 'cleanup', 'daemon', 'dockercli', 'engine', 'flows', 'group', 'host', 'image',
     'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'screen', 'servers', 'stats', 'task', 'tools', 'waiting']

@@ -21,12 +21,14 @@
 #include "lbtables/mesh/lb_flow_entry.h"
 #include "lbtables/packet/lb_hash.h"
 #include "perf/harness.h"
+#include "perf/packet_director.h"
 #include "perf/packet_ipv6.h"
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
 #pragma GCC diagnostic ignored "-Wsign-conversion"
 #include "bpf/xdp.skel.h"
+#include "bpf/xdp6.skel.h"
 #include "perf/floors.skel.h"
 #pragma GCC diagnostic pop
 
@@ -154,17 +156,26 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 	return err;
 }
 
-int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *object, const char *name)
+static bool is_named(const char *name, const char *names)
+{
+	const char *at = strstr(names, name);
+
+	return at && (!at[strlen(name)] || at[strlen(name)] == ' ');
+}
+
+int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *object, const char *names)
 {
 	struct bpf_program *program;
 	struct bpf_map *map;
 	int err = 0;
 
 	bpf_object__for_each_program(program, object)
-		bpf_program__set_autoload(program, !strcmp(bpf_program__name(program), name));
+		bpf_program__set_autoload(program, is_named(bpf_program__name(program), names));
 	bpf_object__for_each_map(map, object) {
 		const struct bpf_map *same = bpf_object__find_map_by_name(bed->xdp->obj, bpf_map__name(map));
 
+		if (!same && bed->xdp6 && bed->xdp6->obj != object)
+			same = bpf_object__find_map_by_name(bed->xdp6->obj, bpf_map__name(map));
 		if (!err && same && !bpf_map__is_internal(map))
 			err = bpf_map__reuse_fd(map, bpf_map__fd(same));
 	}
@@ -192,6 +203,7 @@ void packet_bed_close(struct packet_bed *bed)
 		munmap(bed->maps[i].at, bed->maps[i].size);
 	bpf_object__close(bed->peer);
 	fl_floors__destroy(bed->floors);
+	packet_director_close(bed);
 	packet_ipv6_close(bed);
 	fl_xdp__destroy(bed->uncounted);
 	fl_xdp__destroy(bed->xdp);
@@ -210,13 +222,19 @@ int packet_bed_aim(struct packet_bed *bed, enum packet_program program)
 int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, uint32_t length,
 		   uint32_t repeat, struct packet_run *out)
 {
-	LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = frame, .data_size_in = length,
-		    .data_out = out->frame, .data_size_out = sizeof(out->frame),
+	(void)bed;
+	return packet_bed_run_at(program, 0, frame, length, repeat, out);
+}
+
+int packet_bed_run_at(int program, uint32_t ifindex, const uint8_t *frame, uint32_t length, uint32_t repeat, struct packet_run *out)
+{
+	const struct __sk_buff skb = {.ifindex = ifindex};
+	LIBBPF_OPTS(bpf_test_run_opts, opts, .data_in = frame, .data_size_in = length, .data_out = out->frame,
+		    .data_size_out = sizeof(out->frame), .ctx_in = ifindex ? &skb : NULL, .ctx_size_in = ifindex ? sizeof(skb) : 0,
 		    .repeat = (int)repeat);
 	double start_ns = harness_thread_ns();
 	int err = bpf_prog_test_run_opts(program, &opts);
 
-	(void)bed;
 	if (err)
 		return complain("BPF_PROG_TEST_RUN", err);
 	out->ns = (harness_thread_ns() - start_ns) / repeat;

@@ -20,15 +20,18 @@ struct bpf_object;
 struct fl_xdp;
 struct fl_xdp6;
 struct fl_floors;
+struct fl_tc;
+struct fl_director_xdp6;
 
 enum packet_program {
 	PACKET_EMPTY,
 	PACKET_SWAP,
 	PACKET_ENCAPSULATE,
 	PACKET_UPLINK,
-	PACKET_UPLINK6, /* the same, with fl_uplink6 behind its tail call */
-	PACKET_UNCOUNTED, /* PACKET_UPLINK without the outcomes of handshakes */
-	PACKET_PEER, /* somebody else's, if there is one */
+	PACKET_UPLINK6,    /* the same, with fl_uplink6 behind its tail call */
+	PACKET_UNCOUNTED,  /* PACKET_UPLINK without the outcomes of handshakes */
+	PACKET_UPLINK_SKB, /* tc's, with packet_director_open */
+	PACKET_PEER,       /* somebody else's, if there is one */
 	PACKET_PROGRAMS,
 };
 
@@ -43,6 +46,10 @@ struct packet_bed {
 	struct fl_xdp *uncounted; /* NULL without packet_bed_open_uncounted */
 	struct fl_xdp6 *xdp6; /* NULL without packet_ipv6_open */
 	struct fl_floors *floors;
+	struct fl_tc *tc; /* these four are packet_director_open's */
+	struct fl_director_xdp6 *director6;
+	struct fl_floors *second_floors;
+	struct floors_tuple *tuples;
 	struct bpf_object *peer;
 	struct floors_plan *plan; /* the driver's, in its global data */
 	struct lb_tables l;
@@ -51,7 +58,7 @@ struct packet_bed {
 	struct {
 		void *at;
 		size_t size;
-	} maps[PACKET_MAPS + PACKET_MAPS6];
+	} maps[PACKET_MAPS + PACKET_MAPS6 + 1];
 	uint32_t map_count;
 	bool counts_ipv6; /* the program that is aimed at */
 	int programs[PACKET_PROGRAMS], driver, driver6, tunnel_driver, target;
@@ -71,8 +78,8 @@ struct packet_array {
 /* Maps them until the bed is closed. */
 int packet_bed_map(struct packet_bed *bed, const struct packet_array *arrays, uint32_t count);
 
-/* Loads one program of another object over the bed's maps. */
-int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *object, const char *name);
+/* Loads some programs of another object over the bed's maps. names: separated by spaces. */
+int packet_bed_load_beside(const struct packet_bed *bed, struct bpf_object *object, const char *names);
 int packet_bed_open_uncounted(struct packet_bed *bed);
 
 /* What the driver calls from now on. */
@@ -88,6 +95,9 @@ struct packet_run {
 /* A program by itself, or (bed->driver) what is aimed at. */
 int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, uint32_t length,
 		   uint32_t repeat, struct packet_run *out);
+/* The same for a tc program at this interface; 0: it is an XDP program. */
+int packet_bed_run_at(int program, uint32_t ifindex, const uint8_t *frame, uint32_t length, uint32_t repeat,
+		      struct packet_run *out);
 
 /* Puts a flow into its bucket, or into the spill table. 0 or a negative errno, said on stderr. */
 int packet_bed_put_flow(struct packet_bed *bed, const struct lb_flow *flow, uint16_t target_port_be);

@@ -64,6 +64,7 @@ struct packet_case {
 	uint32_t beside;  /* a peer's: our case with the same packets */
 	double goal_ratio; /* of an IPv6 case: to its IPv4 twin, which is the case before it */
 	bool listens;      /* the task has a listener meanwhile */
+	bool two_cores;
 };
 extern const struct packet_case packet_cases[];
 extern const uint32_t packet_case_count; /* then come those of a peer */

@@ -11,6 +11,26 @@ const struct packet_ratio packet_ratios[PACKET_RATIOS] = {
     {"reads_many", "host side, many flows less 1 flow, in random reads", "host_many", "host_hot", "read", -1},
     {"reads_new", "host side, new flows less 1 flow, in random reads", "host_new", "host_hot", "read", -1},
     {"outcomes_ns", "counting the outcome of a SYN, in ns", "host_new", "host_new_uncounted", NULL, -1},
+    {"rr_to_plain", "host side, a SYN with rr, to one without", "host_new_rr", NULL, "host_new", 0},
+    {"lc_to_plain", "the same with lc", "host_new_lc", NULL, "host_new", 0},
+    {"max_to_plain", "the same with a limit", "host_new_max", NULL, "host_new", 0},
+    {"affinity_to_plain", "the same with affinity", "host_new_affinity", NULL, "host_new", 0},
+    {"rate_to_plain", "entry, a SYN within a rate, to one without", "entry_rate", NULL, "entry_new", 0},
+    {"ipv6_to_ipv4", "host side, an IPv6 SYN, to IPv4", "host_new_ipv6", NULL, "host_new_listener", 0},
+    {"fullnat_to_peer_hot", "fullnat, to the peer, 1 flow", "fullnat_hot", NULL, "peer_hot", 0},
+    {"fullnat_to_peer_many", "fullnat, to the peer, many flows", "fullnat_many", NULL, "peer_many", 0},
+    {"fullnat_to_peer_new", "fullnat, to the peer, new flows", "fullnat_new", NULL, "peer_new", 0},
+    {"ipip_to_peer_hot", "ipip, to the peer, 1 flow", "ipip_hot", NULL, "peer_hot", 0},
+    {"ipip_to_peer_many", "ipip, to the peer, many flows", "ipip_many", NULL, "peer_many", 0},
+    {"ipip_to_peer_new", "ipip, to the peer, new flows", "ipip_new", NULL, "peer_new", 0},
+    {"ipip_reads_many", "ipip, many flows less 1 flow, in random reads", "ipip_many", "ipip_hot", "read", -1},
+    {"reply_to_request", "fullnat, a reply to its request, 1 flow", "fullnat_reply", NULL, "fullnat_hot", 0},
+    {"reply_to_request_many", "fullnat, a reply to its request, many flows", "fullnat_reply_many", NULL, "fullnat_many", 0},
+    {"resting_to_free", "fullnat, new flows, resting ports to free ones", "fullnat_new_resting", NULL, "fullnat_new", 0},
+    {"tc_to_xdp", "fullnat, tc to XDP, a request", "fullnat_hot_tc", NULL, "fullnat_hot", 0},
+    {"tc_to_xdp_reply", "fullnat, tc to XDP, a reply", "fullnat_reply_tc", NULL, "fullnat_reply", 0},
+    {"two_cores_many", "wlc, the rate of 2 cores to 1, many flows", "wlc_many", NULL, "wlc_many_two", 0},
+    {"two_cores_new", "wlc, the rate of 2 cores to 1, new flows", "wlc_new", NULL, "wlc_new_two", 0},
 };
 
 /* Only the JSON has these, for programs that read its keys. */
@@ -26,7 +46,7 @@ static enum goal goal_of(const struct packet_report *r, uint32_t i)
 {
 	double limit = goal_ns(r, &r->kinds[i]);
 
-	if (packet_is_ipv6(&r->kinds[i]))
+	if (r->kinds[i].goal_ratio > 0)
 		return r->cases[i].ratio.median <= r->kinds[i].goal_ratio ? GOAL_MET : GOAL_MISSED;
 	if (limit <= 0)
 		return GOAL_NONE;
@@ -68,13 +88,13 @@ static void print_case(const struct packet_report *r, uint32_t i, FILE *out)
 
 static void print_ratios(const struct packet_report *r, FILE *out)
 {
-	const char *title = "\nnet times compared, round by round                  median   p10..p90\n";
+	const char *title = "\nnet times compared, round by round                  median    p10..p90  95 % interval\n";
 
 	for (uint32_t i = 0; i < PACKET_RATIOS; i++) {
 		if (!r->ratio_known[i])
 			continue;
-		fprintf(out, "%s%-51s %6.2f  %.2f..%.2f\n", title, packet_ratios[i].text, r->ratios[i].median, r->ratios[i].p10,
-			r->ratios[i].p90);
+		fprintf(out, "%s%-51s %6.2f  %.2f..%.2f  %.2f..%.2f\n", title, packet_ratios[i].text, r->ratios[i].median,
+			r->ratios[i].p10, r->ratios[i].p90, r->ratios[i].low, r->ratios[i].high);
 		title = "";
 	}
 }
@@ -105,8 +125,8 @@ void packet_report_print(const struct packet_report *r, FILE *out)
 
 static void json_spread(const char *name, const struct harness_spread *s, FILE *out)
 {
-	fprintf(out, "\"%s\": {\"median\": %.2f, \"p10\": %.2f, \"p90\": %.2f}", name, s->median,
-		s->p10, s->p90);
+	fprintf(out, "\"%s\": {\"median\": %.2f, \"p10\": %.2f, \"p90\": %.2f, \"low\": %.2f, \"high\": %.2f}", name, s->median,
+		s->p10, s->p90, s->low, s->high);
 }
 
 static void json_case(const struct packet_report *r, uint32_t i, FILE *out)

@@ -22,7 +22,7 @@ struct packet_ratio {
 	const char *name, *text, *of, *other, *to;
 	int sign;
 };
-enum { PACKET_RATIOS = 7 };
+enum { PACKET_RATIOS = 27 };
 extern const struct packet_ratio packet_ratios[PACKET_RATIOS];
 
 struct packet_report {

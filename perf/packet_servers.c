@@ -4,73 +4,64 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/bpf.h>
-#include <linux/rtnetlink.h>
-#include <net/if.h>
+#include <linux/pkt_cls.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "dataplane/machine/rtnl.h"
 #include "lbtables/director/director.h"
+#include "lbtables/lb_reason_text.h"
 #include "lbtables/packet/lb_packet.h"
+#include "perf/packet_ipv6.h"
+#include "perf/packet_world.h"
 
 enum {
-	OWN = 0xc0000201, /* 192.0.2.1 */
-	ROUTER = 0xc00002fe,
-	SERVERS = 0xcb007101, /* 203.0.113.1 and on */
-	SERVER_COUNT = 100,
-	TARGET_PORT = 80,
-	FIRST_PORT = 8100, /* plus enum lb_forward */
-	/* The driver writes flow 0's client into each source, so this service has one server at that address and port. */
-	REPLY_PORT = 8110,
-	REPLY_CLIENT = 1,
 	WARM_UP = 4096,
 	NEW_FLOWS_MAX = 1 << 16, /* in one run */
+	RESTED_TICKS = 5,
+	AT_TCP6 = LB_ETH_LEN + LB_IP6_LEN,
 };
-
-static const uint8_t own_mac[6] = {0x02, 0, 0, 0, 0, 1}, router_mac[6] = {0x02, 0, 0, 0, 0, 2};
 
 enum {
-	IPIP_HOT,
-	IPIP_MANY,
-	IPIP_NEW,
-	GUE_HOT,
-	DR_HOT,
-	FULLNAT_HOT,
-	FULLNAT_MANY,
-	FULLNAT_NEW,
-	FULLNAT_REPLY,
-	NAT_HOT,
-	FIRST_OF_MESH, /* from here on the director only lets the packet pass */
+	FULLNAT = PACKET_FORWARD_PORT + LB_FORWARD_FULLNAT,
+	NAT = PACKET_FORWARD_PORT + LB_FORWARD_NAT,
+	DR = PACKET_FORWARD_PORT + LB_FORWARD_DR,
+	IPIP = PACKET_FORWARD_PORT + LB_FORWARD_IPIP,
+	GUE = PACKET_FORWARD_PORT + LB_FORWARD_GUE,
 };
 
-static const uint8_t forwards[FIRST_OF_MESH] = {
-    [IPIP_HOT] = LB_FORWARD_IPIP,        [IPIP_MANY] = LB_FORWARD_IPIP,      [IPIP_NEW] = LB_FORWARD_IPIP,
-    [GUE_HOT] = LB_FORWARD_GUE,          [DR_HOT] = LB_FORWARD_DR,           [FULLNAT_HOT] = LB_FORWARD_FULLNAT,
-    [FULLNAT_MANY] = LB_FORWARD_FULLNAT, [FULLNAT_NEW] = LB_FORWARD_FULLNAT, [FULLNAT_REPLY] = LB_FORWARD_FULLNAT,
-    [NAT_HOT] = LB_FORWARD_NAT,
-};
-
-#define CASE(name_, text_, flows_, ...)                                                            \
-	{                                                                                          \
-		.name = name_, .text = text_, .flows = flows_, .verdict = XDP_TX, .goal_case = -1, \
-		.frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, __VA_ARGS__   \
+#define CASE(name_, text_, flows_, program_, ...)                                                                       \
+	{                                                                                                               \
+		.name = name_, .text = text_, .flows = flows_, .program = program_, .verdict = XDP_TX, .goal_case = -1, \
+		.frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, __VA_ARGS__                        \
 	}
-#define OURS(name, text, flows)       CASE(name, text, flows, .program = PACKET_UPLINK, .reason = LB_REASON_SERVER_REQUEST)
-#define PEER(name, text, flows, ours) CASE(name, text, flows, .program = PACKET_PEER, .effect = PACKET_TAKEN, .beside = (ours))
+#define REQUEST(name, text, flows, program, ...) CASE(name, text, flows, program, .reason = LB_REASON_SERVER_REQUEST, __VA_ARGS__)
+#define XDP(name, text, flows, ...)              REQUEST(name, text, flows, PACKET_UPLINK, __VA_ARGS__)
+#define REPLY(name, text, flows, program)        CASE(name, text, flows, program, .reason = LB_REASON_SERVER_REPLY, .port = FULLNAT)
+#define PEER(name, text, flows, ours)            CASE(name, text, flows, PACKET_PEER, .effect = PACKET_TAKEN, .beside = (ours))
 
+/* A case without a port is the mesh's: the director only lets its packets pass. */
 const struct packet_case packet_server_cases[] = {
-    [IPIP_HOT] = OURS("ipip_hot", "ipip, 1 flow", PACKET_HOT),
-    [IPIP_MANY] = OURS("ipip_many", "ipip, many flows", PACKET_MANY),
-    [IPIP_NEW] = OURS("ipip_new", "ipip, new flows (SYN)", PACKET_NEW),
-    [GUE_HOT] = OURS("gue_hot", "gue, 1 flow", PACKET_HOT),
-    [DR_HOT] = OURS("dr_hot", "dr, 1 flow", PACKET_HOT),
-    [FULLNAT_HOT] = OURS("fullnat_hot", "fullnat, 1 flow", PACKET_HOT),
-    [FULLNAT_MANY] = OURS("fullnat_many", "fullnat, many flows", PACKET_MANY),
-    [FULLNAT_NEW] = OURS("fullnat_new", "fullnat, new flows (SYN)", PACKET_NEW),
-    [FULLNAT_REPLY] =
-	CASE("fullnat_reply", "fullnat, reply, 1 flow", PACKET_HOT, .program = PACKET_UPLINK, .reason = LB_REASON_SERVER_REPLY),
-    [NAT_HOT] = OURS("nat_hot", "nat, 1 flow", PACKET_HOT),
-    CASE("entry_beside", "entry, beside servers", PACKET_HOT, .program = PACKET_UPLINK, .effect = PACKET_ENTERED),
+    XDP("ipip_hot", "ipip, 1 flow", PACKET_HOT, .port = IPIP),
+    XDP("ipip_many", "ipip, many flows", PACKET_MANY, .port = IPIP),
+    XDP("ipip_new", "ipip, new flows (SYN)", PACKET_NEW, .port = IPIP),
+    XDP("gue_hot", "gue, 1 flow", PACKET_HOT, .port = GUE),
+    XDP("dr_hot", "dr, 1 flow", PACKET_HOT, .port = DR),
+    XDP("fullnat_hot", "fullnat, 1 flow", PACKET_HOT, .port = FULLNAT),
+    REQUEST("fullnat_hot_ipv6", "fullnat, 1 flow, IPv6", PACKET_HOT, PACKET_UPLINK6, .port = PACKET_IPV6_PORT),
+    XDP("fullnat_many", "fullnat, many flows", PACKET_MANY, .port = FULLNAT),
+    XDP("fullnat_new", "fullnat, new flows (SYN)", PACKET_NEW, .port = FULLNAT),
+    REQUEST("fullnat_new_ipv6", "fullnat, new flows, IPv6", PACKET_NEW, PACKET_UPLINK6, .port = PACKET_IPV6_PORT),
+    XDP("fullnat_new_resting", "fullnat, new, ports rest", PACKET_NEW, .port = PACKET_FEW_PORT),
+    REPLY("fullnat_reply", "fullnat, reply, 1 flow", PACKET_HOT, PACKET_UPLINK),
+    REPLY("fullnat_reply_many", "fullnat, reply, many flows", PACKET_MANY, PACKET_UPLINK),
+    REQUEST("fullnat_hot_tc", "fullnat, 1 flow, tc", PACKET_HOT, PACKET_UPLINK_SKB, .port = FULLNAT),
+    REPLY("fullnat_reply_tc", "fullnat, reply, 1 flow, tc", PACKET_HOT, PACKET_UPLINK_SKB),
+    XDP("wlc_many", "wlc, many flows", PACKET_MANY, .port = PACKET_WLC_PORT),
+    XDP("wlc_many_two", "wlc, many flows, 2 cores", PACKET_MANY, .port = PACKET_WLC_PORT, .two_cores = true),
+    XDP("wlc_new", "wlc, new flows (SYN)", PACKET_NEW, .port = PACKET_WLC_PORT),
+    XDP("wlc_new_two", "wlc, new flows, 2 cores", PACKET_NEW, .port = PACKET_WLC_PORT, .two_cores = true),
+    XDP("nat_hot", "nat, 1 flow", PACKET_HOT, .port = NAT),
+    CASE("entry_beside", "entry, beside servers", PACKET_HOT, PACKET_UPLINK, .effect = PACKET_ENTERED),
     {.name = "other_beside",
      .text = "port 22, beside servers",
      .program = PACKET_UPLINK,
@@ -78,175 +69,90 @@ const struct packet_case packet_server_cases[] = {
      .effect = PACKET_SAME,
      .verdict = XDP_PASS,
      .goal_case = -1},
-    PEER("peer_hot", "peer, 1 flow", PACKET_HOT, IPIP_HOT),
-    PEER("peer_many", "peer, many flows", PACKET_MANY, IPIP_MANY),
-    PEER("peer_new", "peer, new flows (SYN)", PACKET_NEW, IPIP_NEW),
-};
-
-static int add_uplink(uint32_t *ifindex)
-{
-	char bytes[256] __attribute__((aligned(8)));
-	struct nlmsghdr *request = rtnl_new_link(bytes, "uplink");
-	struct nlattr *kind;
-	int err;
-
-	mnl_attr_put(request, IFLA_ADDRESS, sizeof(own_mac), own_mac);
-	kind = mnl_attr_nest_start(request, IFLA_LINKINFO);
-	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
-	mnl_attr_nest_end(request, kind);
-	err = rtnl_talk(request);
-	if (!err)
-		err = rtnl_bring_up("veth0"); /* the kernel's name for the other end */
-	if (!err)
-		err = rtnl_bring_up("uplink");
-	if (!err)
-		err = rtnl_bring_up("lo"); /* without a local table the kernel takes no gateway */
-	*ifindex = if_nametoindex("uplink");
-	return err;
-}
-
-static void *new_entry(char *bytes, uint16_t type, size_t header)
-{
-	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
-
-	request->nlmsg_type = type;
-	request->nlmsg_flags = NLM_F_CREATE;
-	return mnl_nlmsg_put_extra_header(request, header);
-}
-
-/* A reply's next hop comes from the kernel's tables, which are this process's own (packet_bed_isolate). */
-static int add_router(uint32_t ifindex)
-{
-	char bytes[256] __attribute__((aligned(8)));
-	struct nlmsghdr *request = (struct nlmsghdr *)bytes;
-	FILE *forwarding;
-	int err;
-
-	*(struct rtmsg *)new_entry(bytes, RTM_NEWROUTE, sizeof(struct rtmsg)) =
-	    (struct rtmsg){.rtm_family = AF_INET, .rtm_table = RT_TABLE_MAIN, .rtm_type = RTN_UNICAST, .rtm_flags = RTNH_F_ONLINK};
-	mnl_attr_put_u32(request, RTA_GATEWAY, htonl(ROUTER));
-	mnl_attr_put_u32(request, RTA_OIF, ifindex);
-	err = rtnl_talk(request);
-	if (err)
-		return err;
-	*(struct ndmsg *)new_entry(bytes, RTM_NEWNEIGH, sizeof(struct ndmsg)) =
-	    (struct ndmsg){.ndm_family = AF_INET, .ndm_ifindex = (int)ifindex, .ndm_state = NUD_PERMANENT};
-	mnl_attr_put_u32(request, NDA_DST, htonl(ROUTER));
-	mnl_attr_put(request, NDA_LLADDR, sizeof(router_mac), router_mac);
-	err = rtnl_talk(request);
-	if (err)
-		return err;
-	forwarding = fopen("/proc/sys/net/ipv4/conf/uplink/forwarding", "we");
-	if (!forwarding)
-		return -errno;
-	fputs("1", forwarding);
-	return fclose(forwarding) ? -errno : 0;
-}
-
-static void route_server(void *context, uint32_t id)
-{
-	const struct packet_bed *bed = context;
-	const struct director_route route = {.ifindex = bed->l.config->uplink_ifindex,
-					     .gateway_be = htonl(ROUTER),
-					     .source_be = htonl(OWN),
-					     .mtu = bed->l.config->uplink_mtu,
-					     .mac = router_mac};
-
-	director_set_route(&bed->director.tables.director.servers[id], &route);
-}
-
-static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
-{
-	const bool translates = forward < LB_FORWARD_DR;
-	const struct tables_port port = {.index = number, .target_port_be = htons(translates ? TARGET_PORT : number)};
-	struct tables_service service = {.name = number, .ports = &port, .port_count = 1, .flags = LB_PORT_SERVERS};
-	struct director_server servers[SERVER_COUNT];
-	struct director_service pool = {.name = number, .servers = servers, .server_count = SERVER_COUNT};
-	int id;
-
-	for (uint32_t i = 0; i < SERVER_COUNT; i++)
-		servers[i] = (struct director_server){.addr_be = htonl(SERVERS + i),
-						      .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(DIRECTOR_GUE_PORT) : 0,
-						      .weight = 1,
-						      .forward = forward,
-						      .state = LB_SERVER_ACTIVE};
-	if (number == REPLY_PORT) {
-		servers[0].addr_be = floors_client_be(floors_mix(0));
-		servers[0].port_be = floors_port_be(floors_mix(0));
-		pool.server_count = 1;
-	}
-	id = director_set_service(&bed->director.tables.director, &pool, route_server, bed);
-	service.pool = (uint16_t)id;
-	return id < 0 ? id : tables_set_service(bed->tables, &service, NULL);
-}
-
-int packet_servers_fill(struct packet_bed *bed)
-{
-	struct director_config director = {.local_first = 32768, .local_last = 60999, .has_fullnat = true};
-	struct lb_config config = *bed->l.config;
-	int err = add_uplink(&config.uplink_ifindex);
-
-	memcpy(director.mac, own_mac, sizeof(own_mac));
-	if (!err)
-		err = add_router(config.uplink_ifindex);
-	if (!err)
-		err = tables_set_config(bed->tables, &config);
-	if (!err)
-		err = director_set_config(&bed->director.tables.director, &director);
-	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE && !err; forward++)
-		if (forward != LB_FORWARD_LOCAL)
-			err = add_service(bed, FIRST_PORT + forward, forward);
-	return err ? err : add_service(bed, REPLY_PORT, LB_FORWARD_FULLNAT);
-}
-
-/* Packets of one kind, for the driver. */
-struct stream {
-	uint8_t frame[PACKET_FRAME_MAX];
-	uint32_t length, mask, next;
+    PEER("peer_hot", "peer, 1 flow", PACKET_HOT, 0),
+    PEER("peer_many", "peer, many flows", PACKET_MANY, 1),
+    PEER("peer_new", "peer, new flows (SYN)", PACKET_NEW, 2),
 };
 
 /* port 0: the frame's own. */
-static struct stream stream_of(enum packet_frame kind, uint16_t port, uint32_t mask, uint32_t next)
+static struct packet_stream stream_of(enum packet_program program, enum packet_frame kind, uint16_t port, uint8_t flags)
 {
-	struct stream s = {.mask = mask, .next = next};
+	struct packet_stream s = {.program = program, .driven = program, .mask = ~0U};
 
-	s.length = packet_frame_make(&(struct packet_case){.frame = kind}, s.frame);
+	if (program == PACKET_UPLINK6) {
+		s.length = packet_ipv6_segment(s.frame, true, port, flags);
+		return s;
+	}
+	s.length = packet_frame_make(&(struct packet_case){.frame = kind, .port = port}, s.frame);
 	if (port)
-		lb_store16(s.frame + LB_AT_L4 + LB_L4_DPORT, htons(port));
+		s.frame[LB_AT_L4 + LB_TCP_FLAGS] = flags;
 	return s;
 }
 
-static int drive(struct packet_bed *bed, enum packet_program program, const struct stream *s, uint32_t skip, uint32_t repeat,
-		 struct packet_run *run)
+/* Sends one packet for each of the first flows, by XDP. */
+static int send_all(struct packet_bed *bed, const struct packet_case *c, uint16_t port, uint8_t flags, uint32_t flows)
 {
-	const int err = packet_bed_aim(bed, program);
+	const struct packet_stream s = stream_of(packet_is_ipv6(c) ? PACKET_UPLINK6 : PACKET_UPLINK, PACKET_ENTRY_ACK, port, flags);
+	struct packet_run run;
 
-	packet_plan_set(bed->plan, &(struct packet_case){.frame = PACKET_ENTRY_ACK}, s->mask, false, s->next + skip);
-	memcpy(bed->plan->block, s->frame, FLOORS_BLOCK);
-	return err ? err : packet_bed_run(bed, bed->driver, s->frame, s->length, repeat, run);
+	return packet_director_drive(bed, &s, flows, &run);
+}
+
+static struct lb_conn *conns_end(const struct lb_director_tables *t)
+{
+	return t->conns + (size_t)t->groups * LB_CONN_WAYS;
+}
+
+/* The replies' tuples, in an order that has nothing to do with their places. Returns their number. */
+static uint32_t list_replies(struct packet_bed *bed)
+{
+	const struct lb_director_tables *t = &bed->director.tables.director;
+	uint32_t count = 0;
+
+	for (const struct lb_conn *c = t->conns; c < conns_end(t) && count < FLOORS_TUPLES; c++) {
+		const uint32_t place = floors_mix(count) % (count + 1);
+
+		if (!(c->word & LB_CONN_REPLY))
+			continue;
+		bed->tuples[count++] = bed->tuples[place];
+		bed->tuples[place] = (struct floors_tuple){.addrs = c->addrs, .ports = c->ports};
+	}
+	return count;
+}
+
+/* Ends every flow as its two FINs would have, some seconds ago, so that the servers' TIME-WAITs would accept a SYN. */
+static int close_flows(struct packet_bed *bed, const struct packet_case *c, uint32_t flows)
+{
+	const struct lb_director_tables *t = &bed->director.tables.director;
+	const int err = send_all(bed, c, c->port, LB_TCP_FIN | LB_TCP_ACK, flows);
+
+	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++) {
+		if (entry->word)
+			entry->word = (entry->word | LB_CONN_FINS) - ((uint64_t)RESTED_TICKS << 32);
+		if ((entry->word & LB_CONN_RECORD) == LB_CONN_RECORD)
+			entry->numbers[0] -= UINT16_MAX;
+	}
+	return err;
 }
 
 /* Empties the flow table, and opens the case's flows. New flows meet a table that holds many. */
-static int prepare(struct packet_bed *bed, uint32_t number, uint32_t flows, struct stream *s)
+static int prepare(struct packet_bed *bed, const struct packet_case *c, uint32_t flows)
 {
 	const struct lb_director_tables *t = &bed->director.tables.director;
-	const bool reply = number == FULLNAT_REPLY;
-	const uint16_t port = reply ? REPLY_PORT : FIRST_PORT + forwards[number];
-	const struct stream syns = stream_of(PACKET_ENTRY_SYN, port, ~0U, reply ? REPLY_CLIENT : 0);
-	struct packet_run run = {0};
+	/* The same flows as by wlc, sooner. */
+	const uint16_t port = c->port == PACKET_WLC_PORT && c->flows == PACKET_NEW ? FULLNAT : c->port;
 	int err;
 
 	memset(t->tags, 0, t->groups * sizeof(*t->tags));
 	memset(t->conns, 0, (size_t)t->groups * LB_CONN_WAYS * sizeof(*t->conns));
 	memset(t->loads, 0, LB_SERVERS_MAX * sizeof(*t->loads));
-	err = drive(bed, PACKET_UPLINK, &syns, 0, packet_server_cases[number].flows == PACKET_HOT ? 1 : flows, &run);
-	for (struct lb_conn *c = t->conns; c < t->conns + (size_t)t->groups * LB_CONN_WAYS; c++) /* as their handshakes would */
-		if (c->word)
-			c->word = (c->word & ~(uint64_t)LB_CONN_AWAITED) | LB_CONN_ANSWERED | LB_CONN_ESTABLISHED;
-	lb_store16(s->frame + LB_AT_L4 + LB_L4_DPORT, reply ? lb_load16(run.frame + LB_AT_L4 + LB_L4_SPORT) : htons(port));
-	if (reply)
-		lb_store32(s->frame + LB_AT_IP + LB_IP_DADDR, lb_load32(run.frame + LB_AT_IP + LB_IP_SADDR));
-	return err;
+	err = send_all(bed, c, port, LB_TCP_SYN, flows);
+	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++) /* as their handshakes would */
+		if (entry->word)
+			entry->word = (entry->word & ~(uint64_t)LB_CONN_AWAITED) | LB_CONN_ANSWERED | LB_CONN_ESTABLISHED;
+	if (!err && c->reason == LB_REASON_SERVER_REPLY && list_replies(bed) != flows)
+		err = -ENOSPC;
+	return err || c->port != PACKET_FEW_PORT ? err : close_flows(bed, c, flows);
 }
 
 static uint16_t sum_of(const uint8_t *p, uint32_t length)
@@ -278,121 +184,157 @@ static const char *check_tunnel(const uint8_t *ip, uint32_t total, bool gue)
 {
 	if (ip[LB_IP_PROTO] != (gue ? IPPROTO_UDP : IPPROTO_IPIP) || lb_load16(ip + 2) != htons((uint16_t)total) ||
 	    sum_of(ip, LB_IP_MIN) != 0xffff || !is_among(ip + LB_IP_SADDR, OWN, 1) ||
-	    !is_among(ip + LB_IP_DADDR, SERVERS, SERVER_COUNT))
+	    !is_among(ip + LB_IP_DADDR, PACKET_SERVERS, PACKET_SERVER_COUNT))
 		return "outer IP header";
 	return gue && lb_load16(ip + LB_IP_MIN + LB_L4_DPORT) != htons(DIRECTOR_GUE_PORT) ? "GUE's port" : NULL;
 }
 
-static bool has_right_tuple(uint32_t number, const uint8_t *ip, const uint8_t *in_ip)
+static bool has_right_tuple(const struct packet_case *c, const uint8_t *ip, const uint8_t *in_ip)
 {
 	const uint8_t *tcp = ip + LB_IP_MIN;
-	const uint32_t client = floors_mix(REPLY_CLIENT);
 
-	if (forwards[number] >= LB_FORWARD_DR)
+	if (c->port == DR || c->port == IPIP || c->port == GUE)
 		return !memcmp(ip + LB_IP_SADDR, in_ip + LB_IP_SADDR, 12);
-	if (number == FULLNAT_REPLY)
-		return is_among(ip + LB_IP_SADDR, OWN, 1) && lb_load16(tcp) == htons(REPLY_PORT) &&
-		       lb_load32(ip + LB_IP_DADDR) == floors_client_be(client) &&
-		       lb_load16(tcp + LB_L4_DPORT) == floors_port_be(client);
-	return is_among(ip + LB_IP_DADDR, SERVERS, SERVER_COUNT) && lb_load16(tcp + LB_L4_DPORT) == htons(TARGET_PORT) &&
-	       (number == NAT_HOT ? !memcmp(ip + LB_IP_SADDR, in_ip + LB_IP_SADDR, 4) : is_among(ip + LB_IP_SADDR, OWN, 1));
+	if (c->reason == LB_REASON_SERVER_REPLY)
+		return is_among(ip + LB_IP_SADDR, OWN, 1) && lb_load16(tcp) == htons(c->port) &&
+		       is_among(ip + LB_IP_DADDR, CLIENTS, 1 << 24);
+	return is_among(ip + LB_IP_DADDR, PACKET_SERVERS, PACKET_SERVER_COUNT) &&
+	       lb_load16(tcp + LB_L4_DPORT) == htons(TARGET_PORT) &&
+	       (c->port == NAT ? !memcmp(ip + LB_IP_SADDR, in_ip + LB_IP_SADDR, 4) : is_among(ip + LB_IP_SADDR, OWN, 1));
 }
 
-/* NULL, or what is wrong with the last packet of a run. */
-static const char *check(uint32_t number, struct stream s, uint32_t flow, const struct packet_run *run)
+static const char *check_ipv6(struct packet_stream *s, uint32_t flow, const struct packet_run *run)
 {
-	const uint8_t forward = forwards[number];
-	const uint32_t headers = forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
-	const uint8_t *ip = run->frame + LB_AT_IP + headers, *in_ip = s.frame + LB_AT_IP;
+	const uint8_t *ip = run->frame + LB_AT_IP, *in_ip = s->frame + LB_AT_IP;
+	const uint32_t summed = s->length - LB_AT_IP - LB_IP6_SADDR;
+
+	packet_ipv6_set_flow(s->frame, floors_mix(flow));
+	if (memcmp(ip + LB_IP6_SADDR, in_ip + LB_IP6_DADDR, 16) || ip[LB_IP6_DADDR + 5] != 5 ||
+	    lb_load16(run->frame + AT_TCP6 + LB_L4_DPORT) != htons(TARGET_PORT))
+		return "addresses and ports";
+	return sum_of(ip + LB_IP6_SADDR, summed) != sum_of(in_ip + LB_IP6_SADDR, summed) ? "checksum" : NULL;
+}
+
+/* NULL, or what is wrong with the last packet of a run. At tc the kernel writes the Ethernet addresses later. */
+static const char *check(const struct packet_bed *bed, const struct packet_case *c, struct packet_stream s, uint32_t flow,
+			 const struct packet_run *run)
+{
+	const uint32_t headers = c->port == IPIP ? LB_IPIP_LEN : c->port == GUE ? LB_GUE_LEN : 0;
+	const bool skb = c->program == PACKET_UPLINK_SKB;
+	const uint8_t *ip = run->frame + LB_AT_IP + headers;
+	uint8_t *in_ip = s.frame + LB_AT_IP;
 	const char *wrong;
 
-	lb_store32(s.frame + LB_AT_IP + LB_IP_SADDR, floors_client_be(floors_mix(flow)));
-	lb_store16(s.frame + LB_AT_L4 + LB_L4_SPORT, floors_port_be(floors_mix(flow)));
-	if (run->verdict != XDP_TX || run->length != s.length + headers)
+	if (run->verdict != (skb ? TC_ACT_REDIRECT : XDP_TX) || run->length != s.length + headers)
 		return "verdict or length";
-	if (memcmp(run->frame, router_mac, 6) || memcmp(run->frame + LB_ETH_SOURCE, own_mac, 6))
+	if (!skb && (memcmp(run->frame, router_mac, 6) || memcmp(run->frame + LB_ETH_SOURCE, own_mac, 6)))
 		return "Ethernet header";
-	if (!has_right_tuple(number, ip, in_ip))
+	if (packet_is_ipv6(c))
+		return check_ipv6(&s, flow, run);
+	lb_store32(in_ip + LB_IP_SADDR, floors_client_be(floors_mix(flow)));
+	lb_store16(in_ip + LB_IP_MIN + LB_L4_SPORT, floors_port_be(floors_mix(flow)));
+	if (s.listed)
+		memcpy(in_ip + LB_IP_SADDR, &bed->tuples[flow], 12);
+	if (!has_right_tuple(c, ip, in_ip))
 		return "addresses and ports";
-	wrong = headers ? check_tunnel(run->frame + LB_AT_IP, run->length - LB_ETH_LEN, forward == LB_FORWARD_GUE) : NULL;
+	wrong = headers ? check_tunnel(run->frame + LB_AT_IP, run->length - LB_ETH_LEN, c->port == GUE) : NULL;
 	return wrong ? wrong : check_inner(ip, in_ip, s.length - LB_ETH_LEN);
 }
 
-/* The director's counters, and the number of its flows. */
+/* The director's counters, and the number of its active flows. */
 struct tally {
 	uint64_t reasons[LB_REASONS_MAX];
-	uint64_t flows;
+	uint32_t flows;
 };
 
-static int tally(const struct packet_bed *bed, struct tally *t)
+static int tally(struct packet_bed *bed, const struct packet_case *c, struct tally *t)
 {
 	t->flows = 0;
 	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
-		t->flows += bed->director.tables.director.loads[id];
+		t->flows += (uint32_t)bed->director.tables.director.loads[id];
+	bed->counts_ipv6 = packet_is_ipv6(c);
 	return packet_bed_reasons(bed, t->reasons);
 }
 
-static const char *check_counters(uint32_t number, uint32_t repeat, const struct tally *before, const struct tally *after)
+static const char *check_counters(const struct packet_case *c, uint32_t packets, const struct tally *before,
+				  const struct tally *after)
 {
-	const struct packet_case *c = &packet_server_cases[number];
-
-	for (int r = LB_REASON_DIRECTOR_FIRST; r < LB_REASON_DIRECTOR_END; r++)
-		if (after->reasons[r] - before->reasons[r] != (r == c->reason ? repeat : 0))
-			return "count of verdicts";
-	return after->flows - before->flows != (number < FIRST_OF_MESH && c->flows == PACKET_NEW ? repeat : 0)
-		   ? "count of new flows"
-		   : NULL;
+	for (int r = LB_REASON_DIRECTOR_END - 1; r >= LB_REASON_DIRECTOR_FIRST; r--)
+		if (after->reasons[r] - before->reasons[r] != (r == c->reason ? packets : 0))
+			return lb_reason_name((uint32_t)r);
+	/* A closed flow that the preparation has left in the loads takes one off when it gives its port up. */
+	if (c->port == PACKET_FEW_PORT)
+		return NULL;
+	return after->flows - before->flows != (c->port && c->flows == PACKET_NEW ? packets : 0) ? "count of new flows" : NULL;
 }
 
-static int measure_case(struct packet_bed *bed, uint32_t number, const struct stream *s, uint32_t warm, uint32_t repeat, double *ns)
+static int measure_case(struct packet_bed *bed, const struct packet_case *c, struct packet_stream s, uint32_t warm, uint32_t repeat,
+			double *ns)
 {
-	const struct packet_case *c = &packet_server_cases[number];
-	const uint32_t last = floors_flow(s->next + warm + repeat - 1, s->mask, false);
+	const uint32_t last = floors_flow(s.next + warm + repeat - 1, s.mask, false);
 	struct tally before, after;
 	struct packet_run run;
 	const char *wrong;
-	int err = drive(bed, c->program, s, 0, warm, &run);
+	int err = packet_director_drive(bed, &s, warm, &run) ?: tally(bed, c, &before);
 
-	if (!err)
-		err = tally(bed, &before);
-	if (!err)
-		err = drive(bed, c->program, s, warm, repeat, &run);
-	if (!err)
-		err = tally(bed, &after);
+	s.next += warm;
+	err = err ?: packet_director_drive(bed, &s, repeat, &run) ?: tally(bed, c, &after);
 	if (err)
 		return err;
 	*ns = run.ns;
-	wrong = number < FIRST_OF_MESH ? check(number, *s, last, &run) : packet_check(c, last, &run);
+	wrong = c->port ? check(bed, c, s, last, &run) : packet_check(c, last, &run);
 	if (!wrong)
-		wrong = check_counters(number, repeat, &before, &after);
+		wrong = check_counters(c, c->two_cores ? 2 * repeat : repeat, &before, &after);
 	if (wrong)
 		fprintf(stderr, "packet: %s: not what was to be measured: %s (verdict %u, %u bytes)\n", c->name, wrong, run.verdict,
 			run.length);
 	return wrong ? -EPROTO : 0;
 }
 
-int packet_servers_measure(struct packet_bed *bed, uint32_t number, struct packet_servers_run *r)
+static int measure_between_floors(struct packet_bed *bed, const struct packet_case *c, uint32_t warm, uint32_t repeat,
+				  struct packet_servers_run *r)
 {
-	const struct packet_case *c = &packet_server_cases[number];
-	const bool many = c->flows == PACKET_MANY, fresh = c->flows == PACKET_NEW;
-	const uint32_t warm = many ? r->flows : WARM_UP, repeat = fresh && r->repeat > NEW_FLOWS_MAX ? NEW_FLOWS_MAX : r->repeat;
-	struct stream s = stream_of(c->frame, 0, many ? r->flows - 1 : fresh ? ~0U : 0, fresh ? *r->fresh : 0);
+	const bool fresh = c->flows == PACKET_NEW;
+	struct packet_stream s = stream_of(c->program, c->frame, c->port, fresh ? LB_TCP_SYN : LB_TCP_ACK), floor;
 	struct packet_run before = {0}, after = {0};
 	int err;
 
-	/* The reply's case marks flow 0's client as a server, which would send that flow down the slow path. */
-	memset(bed->director.tables.director.director->filter, 0, sizeof(bed->director.tables.director.director->filter));
-	err = number < FIRST_OF_MESH ? prepare(bed, number, r->flows, &s) : 0;
+	s.mask = c->flows == PACKET_MANY ? r->flows - 1 : fresh ? ~0U : 0;
+	s.next = fresh ? *r->fresh : 0;
+	s.listed = c->reason == LB_REASON_SERVER_REPLY;
+	s.two_cores = c->two_cores;
 	if (fresh)
 		*r->fresh += warm + repeat;
-	if (!err)
-		err = drive(bed, PACKET_EMPTY, &s, 0, WARM_UP, &before);
-	if (!err)
-		err = drive(bed, PACKET_EMPTY, &s, 0, repeat / 2, &before);
-	if (!err)
-		err = measure_case(bed, number, &s, warm, repeat, &r->gross_ns);
-	if (!err)
-		err = drive(bed, PACKET_EMPTY, &s, 0, repeat / 2, &after);
+	floor = s;
+	floor.program = PACKET_EMPTY;
+	err = packet_director_drive(bed, &floor, WARM_UP, &before)
+		  ?: packet_director_drive(bed, &floor, repeat / 2, &before)
+		  ?: measure_case(bed, c, s, warm, repeat, &r->gross_ns)
+		  ?: packet_director_drive(bed, &floor, repeat / 2, &after);
 	r->floor_ns = (before.ns + after.ns) / 2;
+	return err;
+}
+
+int packet_servers_measure(struct packet_bed *bed, uint32_t number, struct packet_servers_run *r)
+{
+	const struct packet_case *c = &packet_server_cases[number];
+	struct lb_director *director = bed->director.tables.director.director;
+	const uint16_t all_ports = director->shared_count;
+	uint32_t flows = c->flows == PACKET_HOT ? 1 : r->flows, warm = c->flows == PACKET_MANY ? r->flows : WARM_UP;
+	uint32_t repeat = c->flows == PACKET_NEW && r->repeat > NEW_FLOWS_MAX ? NEW_FLOWS_MAX : r->repeat;
+	int err;
+
+	if (c->two_cores && c->flows == PACKET_NEW) /* the table fills as far as with one */
+		repeat /= 2;
+	/* 15 of 16 ports rest, and an eighth of them is used again. A small table gets fewer ports. */
+	if (c->port == PACKET_FEW_PORT) {
+		if (r->flows / 16 < all_ports)
+			director->shared_count = (uint16_t)(r->flows / 16 + 16);
+		flows = PACKET_FEW_SERVERS * (uint32_t)director->shared_count / 16 * 15;
+		repeat = flows / 8;
+		warm = repeat / 4;
+	}
+	err = (c->port ? prepare(bed, c, flows) : 0) ?: measure_between_floors(bed, c, warm, repeat, r);
+	director->shared_count = all_ports;
 	return err;
 }

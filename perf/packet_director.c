@@ -1,0 +1,261 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "perf/packet_director.h"
+
+#include <arpa/inet.h>
+#include <bpf/bpf.h>
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "bpf/slots.h"
+#include "dataplane/kernel/load/sizes.h"
+#include "dataplane/machine/rtnl.h"
+#include "lbtables/director/director.h"
+#include "perf/harness.h"
+#include "perf/packet_world.h"
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+#include "bpf/director_xdp6.skel.h"
+#include "bpf/tc.skel.h"
+#include "bpf/xdp.skel.h"
+#include "bpf/xdp6.skel.h"
+#include "perf/floors.skel.h"
+#pragma GCC diagnostic pop
+
+enum { ROUTER = 0xc00002fe };
+
+static int put_program(const struct bpf_map *calls, uint32_t slot, int program)
+{
+	return bpf_map_update_elem(bpf_map__fd(calls), &slot, &program, BPF_ANY);
+}
+
+static int load_tc(struct packet_bed *bed)
+{
+	struct fl_tc *tc = bed->tc = fl_tc__open();
+
+	if (!tc)
+		return -errno;
+	tc->rodata->fl_directs = true;
+	return packet_bed_load_beside(bed, tc->obj, "fl_uplink_skb fl_direct_skb")
+		   ?: put_program(tc->maps.fl_stages, FL_STAGE_DIRECTOR, bpf_program__fd(tc->progs.fl_direct_skb));
+}
+
+static int load_ipv6(struct packet_bed *bed)
+{
+	struct fl_director_xdp6 *x = bed->director6 = fl_director_xdp6__open();
+	const struct dp_options sizes = {.flows = (uint64_t)bed->director.tables.director.groups * LB_CONN_WAYS / 2};
+
+	if (!x)
+		return -errno;
+	return sizes_prepare(x->obj, NULL, &sizes, FOR_SERVERS6)
+		   ?: packet_bed_load_beside(bed, x->obj, "fl_direct6")
+		   ?: xdp_maps_adopt(&bed->director, x->obj, FOR_SERVERS6)
+		   ?: put_program(bed->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, bpf_program__fd(x->progs.fl_direct6));
+}
+
+int packet_director_open(struct packet_bed *bed)
+{
+	const struct packet_array tuples = {bed->floors->maps.floors_tuples, (void **)&bed->tuples, NULL};
+	const int err = load_tc(bed) ?: load_ipv6(bed) ?: packet_bed_map(bed, &tuples, 1);
+
+	if (err)
+		return err;
+	bed->programs[PACKET_UPLINK_SKB] = bpf_program__fd(bed->tc->progs.fl_uplink_skb);
+	bed->second_floors = fl_floors__open_and_load();
+	return bed->second_floors ? 0 : -errno;
+}
+
+void packet_director_close(struct packet_bed *bed)
+{
+	fl_floors__destroy(bed->second_floors);
+	fl_director_xdp6__destroy(bed->director6);
+	fl_tc__destroy(bed->tc);
+}
+
+static int add_uplink(uint32_t *ifindex)
+{
+	char bytes[256] __attribute__((aligned(8)));
+	struct nlmsghdr *request = rtnl_new_link(bytes, "uplink");
+	struct nlattr *kind;
+	int err;
+
+	mnl_attr_put(request, IFLA_ADDRESS, sizeof(own_mac), own_mac);
+	kind = mnl_attr_nest_start(request, IFLA_LINKINFO);
+	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
+	mnl_attr_nest_end(request, kind);
+	err = rtnl_talk(request);
+	if (!err)
+		err = rtnl_bring_up("veth0"); /* the kernel's name for the other end */
+	if (!err)
+		err = rtnl_bring_up("uplink");
+	if (!err)
+		err = rtnl_bring_up("lo"); /* without a local table the kernel takes no gateway */
+	*ifindex = if_nametoindex("uplink");
+	return err;
+}
+
+static void *new_entry(char *bytes, uint16_t type, size_t header)
+{
+	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
+
+	request->nlmsg_type = type;
+	request->nlmsg_flags = NLM_F_CREATE;
+	return mnl_nlmsg_put_extra_header(request, header);
+}
+
+/* A reply's next hop comes from the kernel's tables, which are this process's own (packet_bed_isolate). */
+static int add_router(uint32_t ifindex)
+{
+	char bytes[256] __attribute__((aligned(8)));
+	struct nlmsghdr *request = (struct nlmsghdr *)bytes;
+	FILE *forwarding;
+	int err;
+
+	*(struct rtmsg *)new_entry(bytes, RTM_NEWROUTE, sizeof(struct rtmsg)) =
+	    (struct rtmsg){.rtm_family = AF_INET, .rtm_table = RT_TABLE_MAIN, .rtm_type = RTN_UNICAST, .rtm_flags = RTNH_F_ONLINK};
+	mnl_attr_put_u32(request, RTA_GATEWAY, htonl(ROUTER));
+	mnl_attr_put_u32(request, RTA_OIF, ifindex);
+	err = rtnl_talk(request);
+	if (err)
+		return err;
+	*(struct ndmsg *)new_entry(bytes, RTM_NEWNEIGH, sizeof(struct ndmsg)) =
+	    (struct ndmsg){.ndm_family = AF_INET, .ndm_ifindex = (int)ifindex, .ndm_state = NUD_PERMANENT};
+	mnl_attr_put_u32(request, NDA_DST, htonl(ROUTER));
+	mnl_attr_put(request, NDA_LLADDR, sizeof(router_mac), router_mac);
+	err = rtnl_talk(request);
+	if (err)
+		return err;
+	forwarding = fopen("/proc/sys/net/ipv4/conf/uplink/forwarding", "we");
+	if (!forwarding)
+		return -errno;
+	fputs("1", forwarding);
+	return fclose(forwarding) ? -errno : 0;
+}
+
+static void route_server(void *context, uint32_t id)
+{
+	static const struct in6_addr router6 = {.s6_addr = {0xfe, 0x80, [15] = 1}},
+				     own6 = {.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0, 1, [15] = 1}};
+	const struct packet_bed *bed = context;
+	const struct lb_director_tables *t = &bed->director.tables.director;
+	const struct director_route route = {.ifindex = bed->l.config->uplink_ifindex,
+					     .gateway_be = htonl(ROUTER),
+					     .source_be = htonl(OWN),
+					     .mtu = bed->l.config->uplink_mtu,
+					     .mac = router_mac};
+
+	director_set_route6(&t->ipv6.servers[id], &router6, &own6);
+	director_set_route(&t->servers[id], &route);
+}
+
+static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
+{
+	const bool translates = forward < LB_FORWARD_DR, ipv6 = number == PACKET_IPV6_PORT;
+	const struct tables_port port = {.index = ipv6 ? (uint32_t)LB_PORTS_MAX + number : number,
+					 .target_port_be = htons(translates ? TARGET_PORT : number)};
+	struct tables_service service = {.name = number, .ports = &port, .port_count = 1, .flags = LB_PORT_SERVERS};
+	struct director_server servers[PACKET_SERVER_COUNT];
+	struct director_service pool = {.name = number,
+					.servers = servers,
+					.server_count = number == PACKET_FEW_PORT ? PACKET_FEW_SERVERS : PACKET_SERVER_COUNT};
+	int id;
+
+	for (uint8_t i = 0; i < PACKET_SERVER_COUNT; i++) {
+		servers[i] = (struct director_server){.addr_be = ipv6 ? 0 : htonl((uint32_t)PACKET_SERVERS + i),
+						      .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(DIRECTOR_GUE_PORT) : 0,
+						      .weight = 1,
+						      .forward = forward,
+						      .state = LB_SERVER_ACTIVE};
+		if (ipv6)
+			servers[i].address6 = (struct in6_addr){.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0, 5, [15] = i + 1}};
+	}
+	if (number == PACKET_WLC_PORT)
+		pool.balancing.scheduler = BALANCING_WLC;
+	id = director_set_service(&bed->director.tables.director, &pool, route_server, bed);
+	service.pool = (uint16_t)id;
+	return id < 0 ? id : tables_set_service(bed->tables, &service, NULL);
+}
+
+int packet_director_fill(struct packet_bed *bed)
+{
+	struct director_config director = {.local_first = 32768, .local_last = 60999, .has_fullnat = true};
+	struct lb_config config = *bed->l.config;
+	int err = add_uplink(&config.uplink_ifindex);
+
+	memcpy(director.mac, own_mac, sizeof(own_mac));
+	if (!err)
+		err = add_router(config.uplink_ifindex);
+	if (!err)
+		err = tables_set_config(bed->tables, &config);
+	if (!err)
+		err = director_set_config(&bed->director.tables.director, &director);
+	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE && !err; forward++)
+		if (forward != LB_FORWARD_LOCAL)
+			err = add_service(bed, PACKET_FORWARD_PORT + forward, forward);
+	for (uint16_t port = PACKET_WLC_PORT; port <= PACKET_IPV6_PORT && !err; port++)
+		err = add_service(bed, port, LB_FORWARD_FULLNAT);
+	return err;
+}
+
+/* One CPU's part of a run. */
+struct lane {
+	struct packet_bed *bed;
+	struct fl_floors *floors;
+	const struct packet_stream *stream;
+	uint32_t next, repeat;
+	uint32_t *absent; /* lanes that are not ready */
+	int cpu, err;
+	struct packet_run run;
+};
+
+static void *run_lane(void *context)
+{
+	struct lane *lane = context;
+	const struct packet_stream *s = lane->stream;
+	struct fl_floors *f = lane->floors;
+	const bool skb = s->driven == PACKET_UPLINK_SKB;
+	const struct bpf_program *driver = skb                           ? f->progs.floors_drive_skb
+					   : s->driven == PACKET_UPLINK6 ? f->progs.floors_drive6
+					   : s->listed                   ? f->progs.floors_drive_listed
+									 : f->progs.floors_drive;
+	const int program =
+	    skb && s->program == PACKET_EMPTY ? bpf_program__fd(f->progs.floors_empty_skb) : lane->bed->programs[s->program];
+
+	f->bss->floors_plan = (struct floors_plan){.length = s->length, .mask = s->mask, .next = lane->next, .listed = s->listed};
+	memcpy(f->bss->floors_plan.block, s->frame, FLOORS_BLOCK6);
+	lane->err =
+	    harness_pin(lane->cpu) < 0 ? -EINVAL : put_program(skb ? f->maps.floors_target_skb : f->maps.floors_target, 0, program);
+	__atomic_sub_fetch(lane->absent, 1, __ATOMIC_RELEASE);
+	while (__atomic_load_n(lane->absent, __ATOMIC_ACQUIRE))
+		sched_yield();
+	if (!lane->err)
+		lane->err = packet_bed_run_at(bpf_program__fd(driver), skb ? lane->bed->l.config->uplink_ifindex : 0, s->frame,
+					      s->length, lane->repeat, &lane->run);
+	return NULL;
+}
+
+int packet_director_drive(struct packet_bed *bed, const struct packet_stream *s, uint32_t repeat, struct packet_run *run)
+{
+	uint32_t absent = s->two_cores ? 2 : 1;
+	struct lane first = {bed, bed->floors, s, s->next, repeat, &absent, .cpu = sched_getcpu()}, second = first;
+	pthread_t thread;
+
+	second.floors = bed->second_floors;
+	second.next += PACKET_SECOND_FLOWS;
+	second.cpu = first.cpu ? 0 : 1;
+	if (s->two_cores && pthread_create(&thread, NULL, run_lane, &second))
+		return -EAGAIN;
+	run_lane(&first);
+	*run = first.run;
+	if (s->two_cores) {
+		pthread_join(thread, NULL);
+		run->ns = (first.run.ns + second.run.ns) / 4;
+	}
+	return first.err ?: second.err;
+}

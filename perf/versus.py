@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Compares the time per packet of two builds. Both run `fairlead-bench packet`, and take turns on one CPU, so that the
+machine's changes of speed hit both alike. Each start of a program places its tables anew, so the confidence interval is
+over several starts. The exit status is 1 if a case has become slower.
+
+    fairlead-bench versus old/perf/fairlead-bench new/perf/fairlead-bench --servers --only fullnat_hot,fullnat_new
+
+Other options go to `fairlead-bench packet`.
+"""
+import argparse
+import contextlib
+import json
+import math
+import pathlib
+import statistics
+import subprocess
+import sys
+import tempfile
+import typing
+
+REPEAT = 1 << 15  # packets in a turn: a few milliseconds
+# Student's t for a 95 % interval, by the number of starts. A larger number takes the nearest one below it.
+STUDENT = {2: 12.71, 3: 4.30, 4: 3.18, 5: 2.78, 6: 2.57, 7: 2.45, 8: 2.36, 10: 2.26, 15: 2.14, 30: 2.05}
+
+
+class Failed(Exception):
+    """A build has not measured."""
+
+
+class Build:
+    """One start of a build's `packet --paced`."""
+
+    def __init__(self, command: list[str], stack: contextlib.ExitStack) -> None:
+        self.command = command
+        self.process = stack.enter_context(subprocess.Popen([*command, "--paced"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                                            text=True, bufsize=1))
+
+    def answer(self) -> str:
+        assert self.process.stdout
+        if line := self.process.stdout.readline():
+            return line
+        raise Failed(f"{' '.join(self.command)}: ended with status {self.process.wait()}")
+
+    def cases(self) -> list[str]:
+        return self.answer().split()
+
+    def measure(self, case: str) -> float:
+        print(case, file=self.process.stdin)
+        return float(self.answer())
+
+
+def takes_turns(program: str) -> bool:
+    return "--paced" in subprocess.run([program, "packet", "--help"], capture_output=True, text=True).stderr
+
+
+Pairs = dict[str, list[tuple[float, float]]]
+
+
+def in_turns(commands: list[list[str]], rounds: int) -> Pairs:
+    with contextlib.ExitStack() as stack:
+        first, second = (Build(command, stack) for command in commands)
+        both = second.cases()
+        pairs: Pairs = {case: [] for case in first.cases() if case in both}
+        for case, found in pairs.items():
+            for number in range(rounds):
+                step = -1 if number % 2 else 1
+                a, b = [build.measure(case) for build in (first, second)[::step]][::step]
+                found.append((a, b))
+        return pairs
+
+
+def in_whole_runs(commands: list[list[str]], rounds: int) -> Pairs:
+    """For a build without --paced. It needs far more starts for the same interval."""
+    medians = []
+    for command in commands:
+        with tempfile.NamedTemporaryFile("r") as file:
+            if subprocess.run([*command, "--no-memory", "--rounds", str(rounds), "--json", file.name], stdout=subprocess.DEVNULL).returncode:
+                raise Failed(f"{' '.join(command)}: failed")
+            medians.append({case["name"]: case["net_ns"]["median"] for case in json.load(file)["cases"]})
+    return {case: [(time, medians[1][case])] for case, time in medians[0].items() if case in medians[1]}
+
+
+class Row(typing.NamedTuple):
+    old_ns: float
+    new_ns: float
+    ratio: float
+    low: float
+    high: float
+
+    def verdict(self, least: float) -> str:
+        if self.low > 1 and self.ratio >= 1 + least:
+            return "SLOWER"
+        return "faster" if self.high < 1 and self.ratio <= 1 - least else ""
+
+
+def summarize(starts: list[list[tuple[float, float]]]) -> Row:
+    """starts: the pairs of old and new times of each. A time is a difference, so a tiny one may not be positive."""
+    logs = [statistics.median(math.log(max(new, 0.1) / max(old, 0.1)) for old, new in pairs) for pairs in starts]
+    mean = statistics.fmean(logs)
+    margin = STUDENT[max(count for count in STUDENT if count <= len(logs))] * statistics.stdev(logs) / math.sqrt(len(logs))
+    old, new = (statistics.median(pair[side] for pairs in starts for pair in pairs) for side in (0, 1))
+    return Row(old, new, math.exp(mean), math.exp(mean - margin), math.exp(mean + margin))
+
+
+def measure(arguments: argparse.Namespace, options: list[str]) -> dict[str, Row]:
+    commands = [[program, "packet", "--repeat", str(REPEAT), *options] for program in (arguments.old, arguments.new)]
+    method = in_turns if takes_turns(arguments.old) and takes_turns(arguments.new) else in_whole_runs
+    if method is in_whole_runs:
+        print("One of the builds has no `packet --paced`, so whole runs take turns. Raise --starts.", file=sys.stderr)
+    starts: dict[str, list[list[tuple[float, float]]]] = {}
+    for number in range(arguments.starts):
+        step = -1 if number % 2 else 1
+        for case, pairs in method(commands[::step], arguments.rounds).items():
+            starts.setdefault(case, []).append([(b, a) if step < 0 else (a, b) for a, b in pairs])
+    return {case: summarize(found) for case, found in starts.items()}
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="fairlead-bench versus", description=__doc__, allow_abbrev=False,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("old", help="a build's fairlead-bench")
+    parser.add_argument("new")
+    parser.add_argument("--starts", type=int, default=8, help="of both programs (default 8)")
+    parser.add_argument("--rounds", type=int, default=16, help="pairs of turns for each start and case (default 16)")
+    parser.add_argument("--least", type=float, default=2.5, metavar="PERCENT", help="smaller changes are none (default 2.5)")
+    parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the rows to a file")
+    arguments, options = parser.parse_known_args()
+    if arguments.starts < 2 or arguments.rounds < 1:
+        parser.error("--starts is at least 2, and --rounds at least 1")
+    try:
+        rows = measure(arguments, options)
+    except (Failed, OSError) as error:
+        parser.exit(2, f"{parser.prog}: {error}\n")
+    if not rows:
+        parser.exit(2, f"{parser.prog}: the two builds have no case in common\n")
+    verdicts = {case: row.verdict(arguments.least / 100) for case, row in rows.items()}
+    print(f"{'net ns per packet':<24} {'old':>8} {'new':>8} {'ratio':>7}  95 % interval")
+    for case, row in rows.items():
+        print(f"{case:<24} {row.old_ns:>8.1f} {row.new_ns:>8.1f} {row.ratio:>7.3f}  {row.low:.3f}..{row.high:.3f}  {verdicts[case]}".rstrip())
+    if arguments.json:
+        arguments.json.write_text(json.dumps({case: row._asdict() | {"verdict": verdicts[case]} for case, row in rows.items()}, indent=1))
+    return 1 if "SLOWER" in verdicts.values() else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
