@@ -14,6 +14,15 @@
 #include "lbtables/packet/lb_policy.h"
 #include "lbtables/packet/lb_verdict.h"
 
+/* The kernel's route of a reply, as it was found in one jiffy. */
+struct fl_route {
+	uint64_t addrs, jiffies;
+	uint32_t ifindex, gateway_be;
+	uint32_t longest; /* IP length that is known to fit */
+	uint8_t macs[12]; /* as in the frame */
+};
+enum { FL_ROUTE_BITS = 6 };
+
 /* The director's verdict, and the route of a reply. */
 struct fl_directed {
 	struct lb_directed d;
@@ -56,8 +65,9 @@ struct fl_cpu {
 	_Alignas(8) struct lb_encrypted_key encrypted_key;
 	_Alignas(8) struct lb_policy_flow policy_flow;
 	_Alignas(8) struct fl_ipsec6 ipsec6;
-	struct lb_budget budget; /* this and the next outlive a packet */
+	struct lb_budget budget; /* this and the next two outlive a packet */
 	struct fl_icmp_spent icmp;
+	struct fl_route routes[1 << FL_ROUTE_BITS];
 	struct fl_held held;
 };
 _Static_assert(sizeof(struct fl_cpu) <= 32768, "the kernel's limit for a per-CPU value");

@@ -8,17 +8,59 @@
 /* Actions neither of XDP nor of tc. The last two ask for the call of FL_IPV6_DIRECTOR (bpf/ipv6/director.h). */
 enum { FL_DIRECT_TRACK = -14, FL_DIRECT_OPEN = -15, FL_NOT_DIRECTED = -16, FL_DIRECT_HANDED_OVER = -20, FL_DIRECT_IPV6 = -21 };
 
+static __always_inline long fl_lookup_route(void *ctx, const struct lb_config *config, struct bpf_fib_lookup *fib, uint64_t addrs,
+					    uint32_t length)
+{
+	*fib = (struct bpf_fib_lookup){
+	    .family = 2, /* AF_INET */
+	    .tot_len = (uint16_t)length,
+	    .ipv4_src = (uint32_t)addrs,
+	    .ipv4_dst = (uint32_t)(addrs >> 32),
+	    .ifindex = config->uplink_ifindex,
+	};
+	return bpf_fib_lookup(ctx, fib, sizeof(*fib), 0);
+}
+
 /* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
 static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)
 {
-	s->fib = (struct bpf_fib_lookup){
-	    .family = 2, /* AF_INET */
-	    .tot_len = (uint16_t)length,
-	    .ipv4_src = (uint32_t)s->d.flow.conn.to_addrs,
-	    .ipv4_dst = (uint32_t)(s->d.flow.conn.to_addrs >> 32),
-	    .ifindex = config->uplink_ifindex,
-	};
-	return bpf_fib_lookup(ctx, &s->fib, sizeof(s->fib), 0);
+	return fl_lookup_route(ctx, config, &s->fib, s->d.flow.conn.to_addrs, length);
+}
+
+static __always_inline struct fl_route *fl_route_place(uint64_t addrs)
+{
+	return &(*FL_CPU(routes))[addrs * 0x9e3779b97f4a7c15ULL >> (64 - FL_ROUTE_BITS)];
+}
+
+/* 0: the route has no resolved IPv4 next hop, or does not take the packet. */
+__noinline int fl_route_learn(LB_ENV_HOOK *ctx, uint64_t addrs, uint32_t length)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct bpf_fib_lookup *fib = &FL_CPU(directed)->fib;
+	struct fl_route *route;
+
+	if (!config || addrs >> 32 == config->tunnel_be || length > UINT16_MAX ||
+	    fl_lookup_route(ctx, config, fib, addrs, length) != BPF_FIB_LKUP_RET_SUCCESS || fib->family != 2)
+		return 0;
+	route = fl_route_place(addrs);
+	*route = (struct fl_route){addrs, bpf_jiffies64(), fib->ifindex, fib->ipv4_dst, length, {0}};
+	lb_copy_mac(route->macs, fib->dmac);
+	lb_copy_mac(route->macs + LB_ETH_SOURCE, fib->smac);
+	return 1;
+}
+
+/*
+ * The same for the fast paths, or NULL. The kernel's lookup costs four times as much as the rest of a reply, so a CPU keeps its
+ * result until the jiffy ends. No event needs to be heard of: a new route or MAC applies within 10 ms, also without the daemon.
+ */
+static __always_inline const struct fl_route *fl_route_of(LB_ENV_HOOK *ctx, uint64_t addrs, uint32_t length)
+{
+	const struct fl_route *route = fl_route_place(addrs);
+
+	if ((route->addrs == addrs && route->jiffies == bpf_jiffies64() && length <= route->longest) ||
+	    fl_route_learn(ctx, addrs, length))
+		return route;
+	return (const struct fl_route *)0;
 }
 
 /* Is the node itself the client of this reply (lb_hairpin.h)? */

@@ -2,6 +2,7 @@
 #ifndef FL_BPF_DIRECTOR_STAGE_H
 #define FL_BPF_DIRECTOR_STAGE_H
 /* The director at tc: every verdict, on every interface. */
+#include "bpf/director_fast_skb.h"
 #include "bpf/director_skb.h"
 #include "bpf/stages.h"
 
@@ -67,12 +68,18 @@ SEC("tc")
 int fl_direct_skb(struct __sk_buff *skb)
 {
 	const struct lb_config *config;
-	int action = fl_skb_direct_decide(skb, LB_DIRECT_SKIP);
+	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN]};
+	int action = LB_DIRECT_SKIP, opened = LB_DIRECT_UNDECIDED;
 
-	if (lb_direct_is_undecided(action)) {
-		action = lb_direct_decide(&(struct lb_env){.hairpin = skb->cb[FL_CB_HAIRPIN]}, skb, &FL_CPU(directed)->d, action);
-		action = fl_skb_direct_decide(skb, action == LB_DIRECT_EDIT ? fl_skb_edit(skb) : action);
+	if (skb->cb[FL_CB_SYN])
+		opened = lb_direct_syn(&env, skb, &FL_CPU(directed)->d);
+	if (opened == LB_DIRECT_UNDECIDED) {
+		action = fl_skb_direct_decide(skb, LB_DIRECT_SKIP);
+		if (lb_direct_is_undecided(action))
+			opened = lb_direct_decide(&env, skb, &FL_CPU(directed)->d, action);
 	}
+	if (opened != LB_DIRECT_UNDECIDED)
+		action = fl_skb_direct_decide(skb, opened == LB_DIRECT_EDIT ? fl_skb_edit(skb) : opened);
 	if (action == LB_DIRECT_SKIP)
 		return fl_call_stage(skb, FL_STAGE_MESH);
 	if (action == LB_DIRECT_IPV6) {

@@ -4,7 +4,7 @@
 /* The director in XDP. It sends what leaves by the uplink to a resolved next hop, and passes all else to tc. */
 #include "bpf/director.h"
 #include "bpf/xdp_frame.h"
-#include "lbtables/director/lb_direct_fast.h"
+#include "lbtables/director/lb_direct_syn.h"
 
 static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_director *director, const struct lb_directed *d,
 					    const struct lb_server *server, uint64_t hop)
@@ -95,7 +95,25 @@ static __always_inline int fl_direct_send_fast(struct xdp_md *ctx, const struct 
 	return action == XDP_TX ? fl_xmit(config, ctx->ingress_ifindex) : action;
 }
 
-/* As fl_direct for the commonest packets, or LB_DIRECT_UNDECIDED. */
+static __always_inline int fl_direct_reply_fast(struct xdp_md *ctx, const struct lb_config *config, uint8_t *data,
+						struct lb_directed *d)
+{
+	const struct fl_route *route = fl_route_of(ctx, d->flow.conn.to_addrs, lb_swap16(lb_load16(data + LB_AT_IP + LB_IP_TOTAL)));
+	struct lb_verdict v;
+	struct lb_ip p;
+
+	if (!route)
+		return LB_DIRECT_UNDECIDED;
+	if (route->ifindex != config->uplink_ifindex)
+		return XDP_PASS;
+	((struct lb_u64 *)data)->v = (uint64_t)lb_load32(route->macs + 4) << 32 | lb_load32(route->macs);
+	lb_store32(data + 8, lb_load32(route->macs + 8));
+	p = lb_direct_fast_ip(data + LB_AT_IP, d->flow.conn.word);
+	lb_direct_forward_fast(&(struct lb_env){0}, &p, d, true, 1, &v);
+	return fl_xmit(config, ctx->ingress_ifindex);
+}
+
+/* As fl_direct for the commonest packets, or LB_DIRECT_UNDECIDED. FL_DIRECT_OPEN: lb_direct_syn goes on. */
 __noinline int fl_direct_fast(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -103,13 +121,20 @@ __noinline int fl_direct_fast(struct xdp_md *ctx)
 	const struct lb_server *server;
 	struct lb_env env = {0};
 	struct lb_directed d;
+	union lb_port_word port;
 	struct lb_frame frame;
 	int action;
 
 	if (!config || !director || (config->flags & (LB_CONFIG_NEEDS_KERNEL | LB_CONFIG_OUTGOING)) || config->sample_mask)
 		return LB_DIRECT_UNDECIDED;
 	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
-	action = lb_direct_fast(&env, config, director, &frame, &d, &server);
+	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
+	if (action == LB_DIRECT_TO_CLIENT)
+		return fl_direct_reply_fast(ctx, config, frame.data, &d);
+	if (action == LB_DIRECT_OPEN) {
+		lb_direct_syn_describe(&env, &frame, port.port, &FL_CPU(directed)->d);
+		return FL_DIRECT_OPEN;
+	}
 	if (action != LB_DIRECT_TO_SERVER)
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : LB_DIRECT_UNDECIDED;
 	return fl_direct_send_fast(ctx, config, director, frame.data, &d, server);
@@ -126,7 +151,7 @@ __noinline int fl_direct_decided(struct xdp_md *ctx)
 
 	if (!config || !director || !server || config->sample_mask ||
 	    (d->flow.conn.word & (LB_CONN_LOCAL | LB_CONN_COUNTED | LB_CONN_IPV6)) || !lb_direct_fast_kind(director, &frame) ||
-	    !lb_direct_fast_fits(server, &frame))
+	    !lb_direct_fast_fits(&(struct lb_env){0}, server, &frame))
 		return LB_DIRECT_UNDECIDED;
 	return fl_direct_send_fast(ctx, config, director, frame.data, d, server);
 }

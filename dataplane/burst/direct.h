@@ -4,7 +4,7 @@
 /* A burst through the director (lbtables/director), before the decision for tasks. One file of a target includes it. */
 #include "dataplane/burst/director_env.h"
 /* after the accessors */
-#include "lbtables/director/lb_direct_fast.h"
+#include "lbtables/director/lb_direct_syn.h"
 #include "lbtables/packet/lb_reorder.h"
 
 /* The hash of a plain packet's flow. Any other frame gives some number. */
@@ -68,6 +68,21 @@ lb_inline void to_server(struct forwarder *f, struct directed *x, const struct l
 		burst_send_by(f, x->m, burst_find_server_hop(f, server->addr_be), server->addr_be, LB_REASON_SERVER_REQUEST, done);
 }
 
+/* False: the reply needs more than the fast path has. */
+lb_inline bool to_client_fast(struct forwarder *f, struct directed *x, struct forwarded *done)
+{
+	const uint32_t client_be = (uint32_t)(x->d.flow.conn.to_addrs >> 32);
+	const struct next_hop *hop = burst_find_hop(f, client_be);
+	struct lb_verdict v;
+
+	if (burst_unlikely(!hop || x->frame.length > direct_reply_mtu(f, hop) + LB_ETH_LEN))
+		return false;
+	x->p = lb_direct_fast_ip(x->frame.data + LB_AT_IP, x->d.flow.conn.word);
+	lb_direct_forward_fast(&f->env, &x->p, &x->d, true, 1, &v);
+	burst_send_by(f, x->m, hop, client_be, LB_REASON_SERVER_REPLY, done);
+	return true;
+}
+
 static inline void to_client(struct forwarder *f, struct directed *x, struct forwarded *done)
 {
 	const uint32_t client_be = (uint32_t)(x->d.flow.conn.to_addrs >> 32);
@@ -89,20 +104,27 @@ static inline void to_client(struct forwarder *f, struct directed *x, struct for
 	burst_send_by(f, x->m, hop, client_be, LB_REASON_SERVER_REPLY, done);
 }
 
-/* Any frame. False: it is not the director's. */
-static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAME *m, struct forwarded *done)
+/* Any frame. False: it is not the director's. syn: its port if lb_direct_fast has said LB_DIRECT_OPEN, else zeros. */
+static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAME *m, struct lb_port syn, struct forwarded *done)
 {
 	const struct lb_director *director = lb_env_director(&f->env);
 	struct directed x; /* the decision fills what it reads, and clearing it would cost as much */
-	int action;
+	int action = LB_DIRECT_UNDECIDED;
 
 	x.m = m;
 	x.frame = burst_frame_of(m);
 	if (x.frame.end - x.frame.data < LB_ETH_LEN || (burst_leaves_fragments(f) && lb_is_fragment_at(&x.frame, 0)))
 		return false;
 	x.p = (struct lb_ip){0};
-	action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame, lb_load_mac(x.frame.data) == LB_PEEK(director->mac),
-			   &x.p, &x.d);
+	if (syn.ring) {
+		lb_direct_syn_describe(&f->env, &x.frame, syn, &x.d);
+		action = lb_direct_syn(&f->env, &x.frame, &x.d);
+	}
+	if (action == LB_DIRECT_UNDECIDED)
+		action = lb_direct(&f->env, lb_env_config(&f->env), director, &x.frame,
+				   lb_load_mac(x.frame.data) == LB_PEEK(director->mac), &x.p, &x.d);
+	else
+		action = lb_direct_find(&f->env, lb_env_config(&f->env), director, &x.frame, true, &x.p, &x.d, action);
 	if (action == LB_DIRECT_EDIT) {
 		action = direct_edit(f, &x);
 		action = lb_direct_find(&f->env, lb_env_config(&f->env), director, &x.frame, true, &x.p, &x.d, action);
@@ -133,15 +155,19 @@ uint16_t BURST_NAME(direct)(struct forwarder *f, BURST_FRAME **in, uint16_t coun
 	prefetch_flows(&f->env.tables->director, in, count);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct lb_server *server = NULL;
+		union lb_port_word port = {0};
 		int action;
 
 		x.m = in[i];
 		x.frame = burst_frame_of(x.m);
-		action = lb_direct_fast(&f->env, config, director, &x.frame, &x.d, &server);
+		action = lb_direct_fast(&f->env, config, director, &x.frame, &x.d, &server, &port);
 		if (action == LB_DIRECT_TO_SERVER) {
 			x.p = lb_direct_fast_ip(x.frame.data + LB_AT_IP, x.d.flow.conn.word);
 			to_server(f, &x, server, true, done);
-		} else if (action == LB_DIRECT_SKIP || !direct_any(f, x.m, done)) {
+		} else if (action == LB_DIRECT_TO_CLIENT && to_client_fast(f, &x, done)) {
+			continue;
+		} else if (action == LB_DIRECT_SKIP ||
+			   !direct_any(f, x.m, action == LB_DIRECT_OPEN ? port.port : (struct lb_port){0}, done)) {
 			in[left++] = x.m;
 		}
 	}

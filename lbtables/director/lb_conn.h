@@ -416,6 +416,19 @@ lb_inline bool lb_conn_is_contested(struct lb_env *env, const struct lb_lookup *
 	return false;
 }
 
+/* Writes a claimed entry. The load comes first, because an atomic instruction would wait for the stores' cache miss. */
+lb_inline void lb_conn_fill(struct lb_env *env, struct lb_conn *entry, const struct lb_lookup *l)
+{
+	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
+	lb_write_once(&entry->addrs, l->conn.addrs);
+	lb_write_once32(&entry->ports, l->conn.ports);
+	lb_fence(env); /* a reader that sees the new translation sees the new key */
+	lb_write_once32(&entry->to_ports, l->conn.to_ports);
+	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
+	lb_conn_write6(env, l);
+	lb_release(&entry->word, l->conn.word);
+}
+
 /* Adds l->conn, after lb_conn_find has missed it. Returns enum lb_claim; LB_CLAIM_RACE only for a reply's entry. */
 lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 {
@@ -439,15 +452,7 @@ lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
 	entry = lb_env_conn(env, l->index);
 	if (!entry)
 		return LB_CLAIM_FULL;
-	/* Before the stores, because an atomic instruction would wait for their cache miss. */
-	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
-	lb_write_once(&entry->addrs, l->conn.addrs);
-	lb_write_once32(&entry->ports, l->conn.ports);
-	lb_fence(env); /* a reader that sees the new translation sees the new key */
-	lb_write_once32(&entry->to_ports, l->conn.to_ports);
-	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
-	lb_conn_write6(env, l);
-	lb_release(&entry->word, l->conn.word);
+	lb_conn_fill(env, entry, l);
 	return LB_CLAIMED;
 }
 

@@ -2,20 +2,21 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_DIRECT_FAST_H
 #define FL_LBTABLES_DIRECTOR_LB_DIRECT_FAST_H
 /*
- * lb_direct for the commonest packets: those that are not the director's, and a client's packets in the middle of a
- * flow. No call takes *d, so a target can keep it in registers. The differential test holds this to lb_direct.
+ * lb_direct for the commonest packets: those that are not the director's, and those in the middle of a flow, in both
+ * directions. No call takes *d, so a target can keep it in registers. The differential test holds this to lb_direct.
  */
 #include "lbtables/director/lb_direct.h"
 
 enum { LB_DIRECT_UNDECIDED = -1 };
 
-/* Of whole TCP or UDP without IP options, for this node's MAC: its kind, with the state that it must find. Else 0. */
+/* Of whole TCP or UDP without IP options, for this node's MAC: its kind, with the state that it must find. Else 0.
+ * tc checks the packet's type instead, because each interface has its own MAC. */
 lb_inline uint32_t lb_direct_fast_kind(const struct lb_director *director, const struct lb_frame *frame)
 {
 	const uint8_t *data = frame->data, *ip = data + LB_AT_IP, *l4 = data + LB_AT_L4;
 	uint32_t total, length;
 
-	if (l4 + LB_TCP_MIN > frame->end || (((const struct lb_u64 *)data)->v ^ LB_PEEK(director->mac)) << 16 ||
+	if (l4 + LB_TCP_MIN > frame->end || (!LB_ENV_SKB && (((const struct lb_u64 *)data)->v ^ LB_PEEK(director->mac)) << 16) ||
 	    (lb_load32(data + LB_ETH_TYPE) & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
 	    (lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) || ip[LB_IP_TTL] <= 1)
 		return 0;
@@ -47,9 +48,11 @@ lb_inline struct lb_ip lb_direct_fast_ip(uint8_t *ip, uint64_t word)
 }
 
 /* Does a route lead to the server, which surely takes the frame? */
-lb_inline bool lb_direct_fast_fits(const struct lb_server *s, const struct lb_frame *frame)
+lb_inline bool lb_direct_fast_fits(struct lb_env *env, const struct lb_server *s, const struct lb_frame *frame)
 {
-	return LB_PEEK(s->ifindex) && !LB_PEEK(s->path_mtu) && frame->length <= LB_PEEK(s->mtu) + (uint32_t)LB_ETH_LEN;
+	(void)env;
+	return LB_PEEK(s->ifindex) && !LB_PEEK(s->path_mtu) &&
+	       lb_longest(LB_ENV_SEGMENT(env), frame) <= LB_PEEK(s->mtu) + (uint32_t)LB_ETH_LEN;
 }
 
 /* Only a flow with one entry and no binding gets its new tick here. */
@@ -65,33 +68,64 @@ lb_inline bool lb_direct_fast_touch(struct lb_env *env, const struct lb_directed
 	return entry && __sync_val_compare_and_swap(&entry->word, word, (uint64_t)d->now << 32 | (uint32_t)word) == word;
 }
 
-/* Returns LB_DIRECT_TO_SERVER and sets *server, or LB_DIRECT_SKIP or LB_DIRECT_UNDECIDED. */
-lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
-			     const struct lb_frame *frame, struct lb_directed *d, const struct lb_server **server)
+/* The first entry with the key's tag, for the one key in ten that is not in its home. */
+lb_inline bool lb_direct_fast_away(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
 {
-	const uint32_t kind = lb_direct_fast_kind(director, frame);
-	const uint8_t *l4 = frame->data + LB_AT_L4;
+	uint64_t match = lb_conn_candidates(env, director, l->hash, 0);
+	uint32_t group = lb_conn_group(director, l->hash, 0);
+
+	if (!match) {
+		match = lb_conn_candidates(env, director, l->hash, 1);
+		group = lb_conn_group(director, l->hash, 1);
+	}
+	return match && lb_conn_read(env, group * LB_CONN_WAYS + lb_tags_way(match), l);
+}
+
+lb_inline void lb_direct_fast_key(const struct lb_frame *frame, uint32_t kind, struct lb_conn *key)
+{
+	key->addrs = ((const struct lb_u64 *)(frame->data + LB_AT_IP + LB_IP_SADDR))->v;
+	key->ports = lb_load32(frame->data + LB_AT_L4);
+	key->word = kind & LB_CONN_KIND;
+}
+
+/*
+ * Returns LB_DIRECT_TO_SERVER and sets *server, or LB_DIRECT_TO_CLIENT, LB_DIRECT_SKIP or LB_DIRECT_UNDECIDED. Or, for a
+ * client's SYN, it sets *port and returns LB_DIRECT_OPEN: lb_direct_syn.h goes on.
+ */
+lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
+			     const struct lb_frame *frame, struct lb_directed *d, const struct lb_server **server,
+			     union lb_port_word *port)
+{
+	uint32_t kind = lb_direct_fast_kind(director, frame), flags;
 	struct lb_conn *flow = &d->flow.conn;
 	const struct lb_server *s;
-	union lb_port_word port;
 
 	if (!kind)
 		return LB_DIRECT_UNDECIDED;
-	flow->addrs = ((const struct lb_u64 *)(frame->data + LB_AT_IP + LB_IP_SADDR))->v;
-	flow->ports = lb_load32(l4);
-	flow->word = kind & LB_CONN_KIND;
-	if (lb_server_filter_has(director, lb_server_filter_bit(flow)))
-		return LB_DIRECT_UNDECIDED;
-	port.port =
-	    lb_port_read(env, lb_port_index((uint16_t)(flow->ports >> 16), kind & LB_CONN_UDP), (uint32_t)(flow->addrs >> 32));
-	if (!(port.port.flags & LB_PORT_SERVERS) || !lb_is_own(env, config, (uint32_t)(flow->addrs >> 32)))
-		return LB_DIRECT_SKIP;
-	if (port.port.access || (!(kind & LB_CONN_UDP) && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST))) ||
-	    !lb_conn_at_home(env, director, &d->flow) ||
+	lb_direct_fast_key(frame, kind, flow);
+	if (lb_server_filter_has(director, lb_server_filter_bit(flow))) {
+		kind |= LB_CONN_REPLY | LB_CONN_ANSWERED;
+		flow->word |= LB_CONN_REPLY;
+	} else {
+		port->port = lb_port_read(env, lb_port_index((uint16_t)(flow->ports >> 16), kind & LB_CONN_UDP),
+					  (uint32_t)(flow->addrs >> 32));
+		if (!(port->port.flags & LB_PORT_SERVERS) || !lb_is_own(env, config, (uint32_t)(flow->addrs >> 32)))
+			return LB_DIRECT_SKIP;
+		if (port->port.access)
+			return LB_DIRECT_UNDECIDED;
+	}
+	flags = frame->data[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST | LB_TCP_ACK);
+	if (!(kind & LB_CONN_UDP) && (flags & ~(uint32_t)LB_TCP_ACK))
+		return flags == LB_TCP_SYN && !(kind & LB_CONN_REPLY) ? LB_DIRECT_OPEN : LB_DIRECT_UNDECIDED;
+	if ((!lb_conn_at_home(env, director, &d->flow) && !lb_direct_fast_away(env, director, &d->flow)) ||
 	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_FIN_SERVER | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
+	if (flow->word & LB_CONN_REPLY) {
+		d->now = LB_ENV_TICK(env);
+		return lb_conn_idle(flow->word, d->now) <= 0 ? LB_DIRECT_TO_CLIENT : LB_DIRECT_UNDECIDED;
+	}
 	s = lb_env_server(env, lb_conn_server(flow->word));
-	if (!s || LB_PEEK(s->state) > LB_SERVER_DRAIN || !lb_direct_fast_fits(s, frame))
+	if (!s || LB_PEEK(s->state) > LB_SERVER_DRAIN || !lb_direct_fast_fits(env, s, frame))
 		return LB_DIRECT_UNDECIDED;
 	*server = s;
 	d->now = LB_ENV_TICK(env);

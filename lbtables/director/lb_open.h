@@ -209,10 +209,20 @@ lb_cold int lb_open_edit(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 	return lb_segment_finish(env, hook, &d->segment) ? LB_DIRECT_EDIT : lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 }
 
+lb_inline void lb_open_count(struct lb_env *env, const struct lb_directed *d)
+{
+	struct lb_task_counters *counters;
+
+	if (d->opening)
+		lb_outcome_server_syn(env, &d->flow.conn);
+	counters = lb_env_server_counters(env, d->pick.server);
+	if (counters)
+		counters->flows++;
+}
+
 /* The second half of lb_open, for d->pick.server. A server without a free port passes an unbound client to the next one. */
 lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
-	struct lb_task_counters *counters;
 	int port = LB_PROBE_BUSY;
 
 	d->pick.first = (uint16_t)d->pick.server;
@@ -235,11 +245,7 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
 	if (lb_open_adopts(d))
 		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
-	if (d->opening)
-		lb_outcome_server_syn(env, &d->flow.conn);
-	counters = lb_env_server_counters(env, d->pick.server);
-	if (counters)
-		counters->flows++;
+	lb_open_count(env, d);
 	return d->segment.length ? lb_open_edit(env, hook, d) : LB_DIRECT_TO_SERVER;
 }
 
@@ -255,17 +261,14 @@ lb_inline bool lb_open_is_left_to_tc(struct lb_env *env, uint32_t pool_id)
 	return pool && LB_ONCE(pool->has_ipv6);
 }
 
-/*
- * Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_EDIT, or a
- * refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6.
- */
-lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+/* The first half of lb_open. LB_DIRECT_OPEN: d->pick.server is to get the flow. */
+lb_inline int lb_open_choose(struct lb_env *env, struct lb_directed *d)
 {
-	const struct lb_settings *settings = env && d ? lb_env_settings(env, d->ring) : (const struct lb_settings *)0;
+	const struct lb_settings *settings = lb_env_settings(env, d->ring);
 	bool adopts;
 
 	if (!settings)
-		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
+		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
 	if (LB_ENV_PAUSED(env))
 		return lb_direct_drop(d, LB_REASON_FLOW_HELD);
 	d->flow.conn.word &= LB_CONN_KIND;
@@ -281,6 +284,20 @@ lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d
 		return adopts ? lb_direct_reset(d)
 			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,
 					       d->pick.full ? LB_REASON_SERVERS_FULL : LB_REASON_ICMP_UNREACHABLE);
-	return lb_open_picked(env, hook, d);
+	return LB_DIRECT_OPEN;
+}
+
+/*
+ * Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_EDIT, or a
+ * refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6. chosen: the first half has run.
+ */
+lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, uint32_t chosen)
+{
+	int action;
+
+	if (!env || !d)
+		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
+	action = chosen ? LB_DIRECT_OPEN : lb_open_choose(env, d);
+	return action == LB_DIRECT_OPEN ? lb_open_picked(env, hook, d) : action;
 }
 #endif

@@ -5,7 +5,7 @@
 #include "lbtables/director/lb_director_env.h"
 #include "lbtables/packet/lb_hash.h"
 
-enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4 };
+enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4, LB_POOL_STEP = 8 };
 
 /* Considers one server for *pick. 1: the scan is over. */
 lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t id)
@@ -56,18 +56,21 @@ lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t i
 	return 0;
 }
 
-/* Visits the member at pick->position, and steps past it. 1: the scan is over. */
+/* Visits some members from pick->position on, and steps past them. 1: the scan is over. A call costs half as much as a visit. */
 lb_cold int lb_pool_step(struct lb_env *env, struct lb_pick *pick, uint64_t members)
 {
-	uint32_t id;
+	LB_NO_UNROLL
+	for (uint64_t i = 0; i < LB_POOL_STEP; i++) {
+		uint32_t id;
 
-	if (!env || !pick || pick->position >= lb_run_count(members))
-		return 1;
-	id = lb_env_cell(env, lb_run_first(members) + pick->position++);
-	if (!pick->after)
-		return lb_pool_visit(env, pick, id);
-	if (id == pick->after)
-		pick->after = 0;
+		if (!env || !pick || pick->position >= lb_run_count(members))
+			return 1;
+		id = lb_env_cell(env, lb_run_first(members) + pick->position++);
+		if (!pick->after && lb_pool_visit(env, pick, id))
+			return 1;
+		if (id == pick->after)
+			pick->after = 0;
+	}
 	return 0;
 }
 
@@ -78,7 +81,7 @@ lb_cold uint32_t lb_pool_scan(struct lb_env *env, struct lb_pick *pick, uint64_t
 		return 0;
 	pick->position = from;
 	LB_NO_UNROLL
-	for (int i = 0; i < LB_POOL_SERVERS_MAX; i++)
+	for (int i = 0; i < LB_POOL_SERVERS_MAX / LB_POOL_STEP; i++)
 		if (lb_pool_step(env, pick, members))
 			break;
 	return pick->server;

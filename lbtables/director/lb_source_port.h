@@ -23,6 +23,12 @@ lb_inline bool lb_server_filter_has(const struct lb_director *director, uint32_t
 	return lb_read_once(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS]) >> (bit % 64) & 1;
 }
 
+lb_inline void lb_server_filter_add(struct lb_director *director, uint32_t bit)
+{
+	if (!lb_server_filter_has(director, bit))
+		__sync_fetch_and_or(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
+}
+
 /* Writes fullnat's source towards an IPv6 server into struct lb_directed6, and returns whether it is the route's. */
 lb_cold int lb_port_source6(struct lb_env *env, struct lb_directed *d, uint32_t pool_id, uint32_t probe)
 {
@@ -49,9 +55,9 @@ lb_inline bool lb_open_crosses(uint64_t word)
  * Writes the source address and port of this probe into d->flow's translation. The first probes of one client never
  * collide with each other, and a client that returns from the same port meets its former source port again.
  */
-lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t probe)
 {
-	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_director *director = lb_env_director(env);
 	const struct lb_server *server = director ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
 	uint32_t first = LB_SOURCE_PORT_FIRST, count = 65536 - LB_SOURCE_PORT_FIRST, source_be, shared_be, place, sources;
@@ -90,6 +96,11 @@ lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_
 	flow->to_addrs = flow->to_addrs >> 32 << 32 | source_be;
 	flow->to_ports = (flow->to_ports & 0xffff0000) | lb_swap16((uint16_t)(first + place % count));
 	return 1;
+}
+
+lb_cold int lb_port_candidate(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+{
+	return env && d && lb_port_propose(env, d, probe);
 }
 
 enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_FULL, LB_PROBE_BUSY, LB_PROBE_RACE };
@@ -194,11 +205,18 @@ lb_inline bool lb_port_release(struct lb_env *env, struct lb_directed *d, uint32
 	return lb_conn_remove(env, d->other.index, d->other.conn.word) && (returns || lb_port_forget_client(env, d));
 }
 
+/* Completes the entry for replies in d->other, which has its key. */
+lb_inline void lb_port_describe(struct lb_directed *d)
+{
+	d->other.conn.to_addrs = lb_swap_addrs(d->flow.conn.addrs);
+	d->other.conn.to_ports = lb_swap_ports(d->flow.conn.ports);
+	d->other.conn.word = d->flow.conn.word | LB_CONN_REPLY;
+}
+
 /* Adds the entry for replies to the source port that d->flow names. */
 lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t probe)
 {
 	struct lb_director *director = env && d ? lb_env_director(env) : (struct lb_director *)0;
-	uint32_t bit;
 	int claim;
 
 	if (!director)
@@ -207,15 +225,11 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t pro
 	lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
 	if (lb_conn_find(env, &d->other) && !lb_port_release(env, d, probe))
 		return LB_PROBE_BUSY;
-	d->other.conn.to_addrs = lb_swap_addrs(d->flow.conn.addrs);
-	d->other.conn.to_ports = lb_swap_ports(d->flow.conn.ports);
-	d->other.conn.word = d->flow.conn.word | LB_CONN_REPLY;
+	lb_port_describe(d);
 	claim = lb_conn_insert(env, &d->other);
 	if (claim != LB_CLAIMED)
 		return claim == LB_CLAIM_RACE ? LB_PROBE_RACE : LB_PROBE_FULL;
-	bit = lb_server_filter_bit(&d->other.conn);
-	if (!lb_server_filter_has(director, bit))
-		__sync_fetch_and_or(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
+	lb_server_filter_add(director, lb_server_filter_bit(&d->other.conn));
 	return LB_PROBE_TAKEN;
 }
 

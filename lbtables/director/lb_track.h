@@ -171,6 +171,6 @@ lb_inline int lb_direct_decide(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_
 {
 	if (action == LB_DIRECT_TRACK)
 		action = lb_track(env, hook, d);
-	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d) : action;
+	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d, false) : action;
 }
 #endif
