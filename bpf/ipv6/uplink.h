@@ -214,6 +214,14 @@ static __noinline int fl_from_tunnel6(struct xdp_md *ctx, const struct lb_config
 	return lb_task_fast6(&(struct lb_env){0}, config, &frame, &v) ? fl_delivered6(ctx, config, &v) : FL_RARE;
 }
 
+static __noinline int fl_opens_from_tunnel6(struct xdp_md *ctx, const struct lb_config *config)
+{
+	const struct lb_frame frame = fl_frame_now(ctx);
+	struct lb_verdict v = {0};
+
+	return lb_open_fast6(&(struct lb_env){0}, config, &frame, &v) ? fl_delivered6(ctx, config, &v) : FL_RARE;
+}
+
 static __noinline int fl_to_task_here6(struct xdp_md *ctx, const struct lb_config *config, uint32_t backend, uint32_t task,
 				       uint32_t total)
 {
@@ -259,8 +267,14 @@ static __always_inline int fl_uplink6_untagged(struct xdp_md *ctx)
 		return XDP_PASS;
 	if (fl_is_for_forwarder6(ctx))
 		return (int)bpf_redirect_map(&xsks_map, ctx->rx_queue_index, 0);
-	if (!config->sample_mask && !(config->flags & LB_CONFIG_OUTGOING))
-		action = fl_is_ipv6(ctx) ? fl_into_tunnel6(ctx, config) : fl_from_tunnel6(ctx, config);
+	if (!config->sample_mask && !(config->flags & LB_CONFIG_OUTGOING)) {
+		const struct lb_frame frame = lb_env_frame((struct lb_env *)0, ctx);
+
+		if (lb_is_ipv6_frame(&frame))
+			action = fl_into_tunnel6(ctx, config);
+		else
+			action = lb_open_fast6_is_syn(&frame) ? fl_opens_from_tunnel6(ctx, config) : fl_from_tunnel6(ctx, config);
+	}
 	return action == FL_RARE ? fl_decide6(ctx, config->flags & LB_CONFIG_OUTGOING) : action;
 }
 

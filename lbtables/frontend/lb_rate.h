@@ -37,14 +37,19 @@ lb_cold uint32_t lb_rate_way(struct lb_env *env, uint64_t hash, uint64_t now)
 {
 	const struct lb_floods *floods = env ? lb_env_floods(env) : (const struct lb_floods *)0;
 	uint64_t least = INT64_MAX;
+	const uint64_t *ways;
 
-	for (uint32_t i = 0; floods && i < LB_RATE_WAYS; i++) {
-		const uint64_t way = lb_read_once(&floods->rates[hash % LB_RATE_BUCKETS].way[i]);
-		const uint64_t score = lb_rate_debt(way, now) * LB_RATE_WAYS + i;
+	if (!floods)
+		return 0;
+	ways = floods->rates[hash % LB_RATE_BUCKETS].way;
+#pragma GCC unroll 8
+	for (uint32_t i = 0; i < LB_RATE_WAYS; i++)
+		if (!((lb_read_once(&ways[i]) ^ hash) >> LB_RATE_TIME_BITS))
+			return i;
+	for (uint32_t i = 0; i < LB_RATE_WAYS && least >= LB_RATE_WAYS; i++) { /* until one has no debt */
+		const uint64_t score = lb_rate_debt(lb_read_once(&ways[i]), now) * LB_RATE_WAYS + i;
 		uint64_t less = (uint64_t)((int64_t)(score - least) >> 63);
 
-		if (!((way ^ hash) >> LB_RATE_TIME_BITS))
-			return i;
 		__asm__ __volatile__("" : "+r"(less));
 		least += (score - least) & less;
 	}

@@ -176,6 +176,29 @@ lb_cold int lb_flow_seek(struct lb_env *env, struct lb_arrival *a)
 	return kind;
 }
 
+/* May the task have this connection although the key's bucket does not: under an alias, spilled or evicted? */
+lb_inline bool lb_flow_may_be_elsewhere(struct lb_env *env, uint64_t key)
+{
+	return lb_marks(env, lb_flow_task(key)) || lb_env_has_aliases(env) || lb_flow_may_be_spilled(env, key) ||
+	       lb_flow_may_be_evicted(env, key);
+}
+
+lb_inline bool lb_flow_bucket_has(const struct lb_flow_bucket *bucket, uint64_t key)
+{
+#pragma GCC unroll 8
+	for (int i = 0; i < LB_WAYS; i++)
+		if (lb_read_once(&bucket->way[i].key) == key)
+			return true;
+	return false;
+}
+
+/* Has no flow of the task this key, and no flow the key's connection? bucket: the key's. */
+lb_inline bool lb_flow_is_absent(struct lb_env *env, const struct lb_config *config, const struct lb_flow_bucket *bucket,
+				 uint64_t key)
+{
+	return !lb_flow_bucket_has(bucket, key) && !lb_flow_resizing(env, config) && !lb_flow_may_be_elsewhere(env, key);
+}
+
 /*
  * The packet's own flow at a->task, under whichever port: LB_SEEK_OPEN, LB_SEEK_CLOSED or
  * LB_SEEK_NOTHING. A connection has one flow, because a new one of the same name reuses a closed flow.

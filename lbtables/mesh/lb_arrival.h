@@ -19,6 +19,7 @@ struct lb_choice {
 	uint32_t drawn[2];
 	uint32_t best; /* 0: none takes the connection */
 	bool full;     /* one is at its limit */
+	bool absent;   /* lb_flow_is_absent holds for the best one */
 };
 
 struct lb_arrival {
@@ -35,7 +36,7 @@ struct lb_arrival {
 	uint16_t sport_be, dport_be;
 	uint8_t proto, tcp_flags;
 	bool opening, icmp, fragment_first, tunnel;
-	bool absent; /* no flow of the addressed task has this key; in lb_arrive, no spilled or aliased one */
+	bool absent; /* no flow of the addressed task has this key; in lb_arrive, lb_flow_is_absent for a->task */
 
 	/* The last lookup (lb_alias.h). */
 	bool spilled; /* value is from the spill table */

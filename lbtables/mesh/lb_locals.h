@@ -60,23 +60,31 @@ lb_cold uint32_t lb_second_candidate(struct lb_env *env, const struct lb_arrival
 	return 0;
 }
 
+/* Do only drawn tasks compete? */
+lb_inline bool lb_measure_draws(uint32_t measure)
+{
+	return measure == LB_MEASURE_NONE || measure == LB_MEASURE_TWO;
+}
+
 /* Prepares a->choice for lb_local_next. Returns the number of local tasks. */
 lb_cold uint32_t lb_locals_begin(struct lb_env *env, struct lb_arrival *a)
 {
 	const struct lb_settings *settings = env && a ? lb_env_settings(env, a->port.ring) : (struct lb_settings *)0;
 	const struct lb_ring *ring = settings ? lb_env_ring(env, a->port.ring) : (const struct lb_ring *)0;
 	struct lb_choice *c;
+	bool is_ordered;
 
 	if (!ring)
 		return 0;
 	c = &a->choice;
 	c->region = ring->backends;
-	c->drawn[0] = lb_draw(env, a, 0);
-	c->drawn[1] = lb_draw(env, a, 1);
 	c->next = ring->backends + settings->first_local;
+	is_ordered = (settings->flags & LB_SETTINGS_ALONE) && settings->local_count <= LB_LOCALS_MAX;
+	c->drawn[0] = !is_ordered || lb_measure_draws(settings->measure) ? lb_draw(env, a, 0) : 0;
+	c->drawn[1] = !is_ordered || settings->measure == LB_MEASURE_TWO ? lb_draw(env, a, 1) : 0;
 	/* Ties go to the first task: in the list's order where that gives an exact order, else to the slot's
 	 * owner, whose packets need no redirect. */
-	if ((settings->flags & LB_SETTINGS_ALONE) && settings->local_count <= LB_LOCALS_MAX)
+	if (is_ordered)
 		return settings->local_count;
 	if (lb_local_at(env, c->drawn[0]))
 		c->next = c->drawn[0];
@@ -148,7 +156,7 @@ lb_inline uint32_t lb_local_load(const struct lb_arrival *a, const struct lb_set
 	load = (active + (measure == LB_MEASURE_DELAY || (measure == LB_MEASURE_IDLE && active))) * entry->turn.stride;
 	if (load > LB_LOAD_MAX)
 		load = LB_LOAD_MAX;
-	if ((measure == LB_MEASURE_NONE || measure == LB_MEASURE_TWO) && a->backend != a->choice.drawn[0] &&
+	if (lb_measure_draws(measure) && a->backend != a->choice.drawn[0] &&
 	    (measure == LB_MEASURE_NONE || a->backend != a->choice.drawn[1]))
 		load += LB_LOAD_UNDRAWN;
 	return (uint32_t)load;
@@ -175,8 +183,21 @@ lb_cold int lb_local_compete(struct lb_env *env, struct lb_arrival *a)
 	if (!a->choice.best || rank < a->choice.rank) {
 		a->choice.best = a->backend;
 		a->choice.rank = rank;
+		a->choice.absent = a->absent;
 	}
 	return 0;
+}
+
+/* Sets a->absent for a->task. */
+lb_inline bool lb_survey_is_absent(struct lb_env *env, struct lb_arrival *a)
+{
+	const struct lb_config *config = lb_env_config(env);
+	const struct lb_flow_bucket *bucket;
+
+	lb_alias_choose(env, a, 0);
+	bucket = config ? lb_flow_bucket_of(env, config, a->key) : (const struct lb_flow_bucket *)0;
+	a->absent = bucket && lb_flow_is_absent(env, config, bucket, a->key);
+	return a->absent;
 }
 
 /* One task of lb_survey. */
@@ -186,7 +207,7 @@ lb_cold int lb_survey_next(struct lb_env *env, struct lb_arrival *a)
 
 	if (!env || !a || !lb_local_next(env, a) || !lb_task_runs(env, a->task))
 		return 0;
-	seen = lb_flow_find(env, a);
+	seen = lb_survey_is_absent(env, a) ? LB_SEEK_NOTHING : lb_flow_find(env, a);
 	if (seen == LB_SEEK_OPEN && !lb_flow_abandon(env, a))
 		return 1;
 	if (seen == LB_SEEK_CLOSED) /* it must not take the new connection's packets for late ones */
@@ -205,6 +226,7 @@ lb_inline bool lb_survey(struct lb_env *env, struct lb_arrival *a)
 	for (uint32_t i = 0; i < count && i < LB_LOCALS_MAX; i++)
 		if (lb_survey_next(env, a))
 			return true;
+	a->absent = false;
 	return false;
 }
 

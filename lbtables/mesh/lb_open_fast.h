@@ -14,15 +14,6 @@ lb_inline bool lb_open_fast_is_syn(const uint8_t *eth)
 	return (eth[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN | LB_TCP_RST)) == LB_TCP_SYN;
 }
 
-lb_inline bool lb_open_fast_has(const struct lb_flow_bucket *bucket, uint64_t key)
-{
-#pragma GCC unroll 8
-	for (int i = 0; i < LB_WAYS; i++)
-		if (lb_read_once(&bucket->way[i].key) == key)
-			return true;
-	return false;
-}
-
 /* lb_flow_insert. An empty way needs no ranking, and saves two calls that could only begin after the cache miss. */
 lb_inline int lb_open_fast_insert(struct lb_env *env, struct lb_flow_bucket *bucket, uint64_t key, uint64_t value)
 {
@@ -59,20 +50,36 @@ lb_inline bool lb_open_fast_passes(struct lb_env *env, uint32_t ring, uint32_t t
 	return true;
 }
 
+/* Do the service's options place the SYN? Then this starts the slow path's two cache misses at once. */
+lb_inline bool lb_open_fast_defers(struct lb_env *env, const struct lb_config *config, const struct lb_ip *q, uint32_t ring,
+				   const struct lb_flow_bucket *bucket)
+{
+	const struct lb_settings *settings = lb_env_settings(env, ring);
+	const struct lb_redirect_bucket *redirects;
+
+	if (!settings || !(settings->flags & LB_SETTINGS_PLACES))
+		return false;
+	redirects = lb_env_redirects(env, (uint32_t)lb_packet_hash(env, config, q) % LB_REDIRECT_BUCKETS);
+	(void)lb_read_once(&bucket->way[0].key);
+	if (redirects)
+		(void)lb_read_once(&redirects->way[0].hash);
+	return true;
+}
+
 /* True: *v says what happens to the SYN, and if the task gets it, it has a flow and has been counted and rewritten. */
 lb_inline bool lb_open_fast_flow(struct lb_env *env, const struct lb_config *config, const struct lb_ip *q, uint32_t via,
 				 uint32_t task, struct lb_verdict *v)
 {
 	const uint64_t key = lb_flow_key(q->saddr_be, q->sport_be, task, false);
 	struct lb_flow_bucket *bucket = lb_flow_bucket_of(env, config, key);
-	struct lb_port port;
+	const struct lb_port port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
 	uint64_t value;
 	int refusal;
 
-	if (!bucket || lb_open_fast_has(bucket, key) || lb_flow_resizing(env, config) || lb_flow_may_be_elsewhere(env, key) ||
-	    !lb_task_takes_flows(env, task))
+	if (bucket && (port.flags & LB_PORT_SETTINGS) && lb_open_fast_defers(env, config, q, port.ring, bucket))
 		return false;
-	port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
+	if (!bucket || !lb_flow_is_absent(env, config, bucket, key) || !lb_task_takes_flows(env, task))
+		return false;
 	if (!port.ring || !lb_open_fast_passes(env, port.ring, task))
 		return false;
 	value = lb_flow_value(via, q->dport_be, lb_env_ticks(env), 0);

@@ -54,6 +54,7 @@ lb_cold int lb_schedule_take(struct lb_env *env, struct lb_arrival *a)
 	if (!entry)
 		return a ? lb_refuse_arrival(a, LB_REASON_DROP_UNKNOWN_TASK) : LB_REFUSE;
 	a->task = entry->local.task;
+	a->absent = a->choice.absent;
 	/* Turns of other schedulers would part the nodes' clocks before a change to round robin. */
 	if (settings->measure == LB_MEASURE_TURN || (settings->measure && (settings->flags & LB_SETTINGS_ALONE)))
 		lb_turn_take(settings, entry);

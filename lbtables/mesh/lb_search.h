@@ -294,13 +294,6 @@ lb_inline int lb_place(struct lb_env *env, struct lb_arrival *a)
 	return lb_newest_owner(env, a) == LB_ADMIT ? LB_OPEN : lb_refuse_arrival(a, LB_REASON_DROP_NO_BACKEND);
 }
 
-/* May the task have this connection although the key's bucket does not: under an alias, spilled or evicted? */
-lb_inline bool lb_flow_may_be_elsewhere(struct lb_env *env, uint64_t key)
-{
-	return lb_marks(env, lb_flow_task(key)) || lb_env_has_aliases(env) || lb_flow_may_be_spilled(env, key) ||
-	       lb_flow_may_be_evicted(env, key);
-}
-
 /* The slow path, between lb_uplink_begin and lb_uplink_end: decides on this CPU's arrival. */
 lb_cold int lb_arrive(struct lb_env *env, LB_ENV_HOOK *hook)
 {
@@ -324,10 +317,12 @@ lb_cold int lb_arrive(struct lb_env *env, LB_ENV_HOOK *hook)
 	else
 		outcome = lb_open_here(env, hook, a);
 	if (outcome == LB_PLACE || (placed && outcome == LB_OPEN)) {
-		outcome = lb_place(env, a);
 		a->absent = false; /* it held for the addressed task */
-		if (outcome == LB_OPEN && a->opening)
-			outcome = lb_cookie_offer(env, hook, a);
+		outcome = lb_place(env, a);
+		if (outcome == LB_OPEN && a->opening) {
+			lb_alias_choose(env, a, 0);
+			outcome = lb_open_here(env, hook, a);
+		}
 	}
 	if (outcome == LB_OPEN || outcome == LB_OPEN_SEARCHED)
 		outcome = lb_admit_new(env, hook, a, outcome == LB_OPEN ? 0 : LB_FLOW_SEARCHED);

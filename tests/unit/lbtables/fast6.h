@@ -37,7 +37,9 @@ static inline bool fast6_decide(struct lb_env *env, struct lb_host_frame *f, str
 	if (lb_is_ipv6_frame(&frame))
 		decided = fast6_entry(env, f, v);
 	else
-		decided = lb_task_fast6(env, env->tables->config, &frame, v) && lb_host_apply6(env, f, v);
+		decided =
+		    (lb_task_fast6(env, env->tables->config, &frame, v) || lb_open_fast6(env, env->tables->config, &frame, v)) &&
+		    lb_host_apply6(env, f, v);
 	env->ipv6 = false;
 	return decided;
 }
