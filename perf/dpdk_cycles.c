@@ -25,6 +25,7 @@
 #include "lbtables/write/tables.h"
 #include "perf/dpdk_bench.h"
 #include "perf/dpdk_flow_side.h"
+#include "perf/dpdk_servers.h"
 #include "perf/floors.h"
 #include "perf/harness.h"
 
@@ -46,11 +47,13 @@ enum {
 };
 
 enum program { MAKER, CONTROL, ENTRY, LIBRARY, FLOW };
+enum stream { MESH, FULLNAT, REPLIES, IPIP, STREAMS }; /* all but the first are for servers */
 
 struct case_ {
 	const char *text;
 	enum program program;
 	uint32_t flows, frames;
+	enum stream stream;
 	double gross[64], net[64], ratio[64], net_ratio[64];
 	double to_forwarder[64]; /* LIBRARY: net, to the case before it */
 };
@@ -66,6 +69,12 @@ static struct case_ cases[] = {
     {.text = "flow table, 1 flow", .program = FLOW, .flows = 1, .frames = NEAR},
     {.text = "flow table, 64k flows", .program = FLOW, .flows = 1 << 16, .frames = NEAR},
     {.text = "flow table, 1M flows", .program = FLOW, .flows = 1 << 20, .frames = NEAR},
+    {.text = "fullnat, 1M flows", .program = ENTRY, .flows = 1 << 20, .frames = NEAR, .stream = FULLNAT},
+    {.text = "library, fullnat", .program = LIBRARY, .flows = 1 << 20, .frames = NEAR, .stream = FULLNAT},
+    {.text = "fullnat, 1M flows, replies", .program = ENTRY, .flows = 1 << 20, .frames = NEAR, .stream = REPLIES},
+    {.text = "library, fullnat, replies", .program = LIBRARY, .flows = 1 << 20, .frames = NEAR, .stream = REPLIES},
+    {.text = "ipip, 1M flows", .program = ENTRY, .flows = 1 << 20, .frames = NEAR, .stream = IPIP},
+    {.text = "library, ipip", .program = LIBRARY, .flows = 1 << 20, .frames = NEAR, .stream = IPIP},
     {.text = "MAC swap, many buffers", .program = CONTROL, .flows = 1 << 20, .frames = FAR},
     {.text = "entry, 1M flows, buffers", .program = ENTRY, .flows = 1 << 20, .frames = FAR},
 };
@@ -83,6 +92,7 @@ struct lane {
 	uint32_t packets;
 	volatile uint32_t sink;
 	enum program program;
+	const struct floors_tuple *tuples; /* NULL: the mesh's flows */
 	double ns; /* of a run in which all lanes run at once */
 	int err;
 } __attribute__((aligned(128)));
@@ -97,6 +107,10 @@ static struct {
 	struct fragments *fragments;
 	uint8_t block[FLOORS_BLOCK];
 	struct lane lanes[LANES];
+	struct forwarder director;
+	struct fairlead_worker *director_worker;
+	struct floors_tuple *streams[2][STREAMS]; /* of the forwarder, and of the library: they choose other source ports */
+	uint32_t server_flows;                    /* a power of two */
 	uint32_t go; /* lanes start when it is 1 */
 } bed;
 
@@ -268,6 +282,18 @@ static inline void make(struct lane *lane, struct rte_mbuf **frames, uint32_t ma
 	}
 }
 
+/* The same for servers. */
+static inline void make_listed(struct lane *lane, struct rte_mbuf **frames, uint8_t flags, bool views)
+{
+	make(lane, frames, 0, 0, views);
+	for (uint32_t i = 0; i < FORWARD_BURST; i++) {
+		uint8_t *p = (uint8_t *)frames[i]->buf_addr + RTE_PKTMBUF_HEADROOM;
+
+		memcpy(p + LB_AT_IP + LB_IP_SADDR, &lane->tuples[(lane->next - FORWARD_BURST + i) & (bed.server_flows - 1)], 12);
+		p[LB_AT_L4 + LB_TCP_FLAGS] = flags;
+	}
+}
+
 /* The least that a packet processor does: parse what the decision parses, exchange addresses. */
 static inline void control(struct lane *lane, struct rte_mbuf **frames)
 {
@@ -294,7 +320,7 @@ static int entry(struct lane *lane, struct rte_mbuf **frames)
 {
 	struct forwarded done;
 
-	forward_burst(&lane->forwarder, frames, FORWARD_BURST, &done);
+	forward_burst(lane->tuples ? &bed.director : &lane->forwarder, frames, FORWARD_BURST, &done);
 	return done.out_count == FORWARD_BURST ? 0 : -EPROTO;
 }
 
@@ -312,13 +338,15 @@ static int run(struct lane *lane, enum program program, uint32_t flows, uint32_t
 	for (uint32_t n = 0; n < packets && !err; n += FORWARD_BURST) {
 		struct rte_mbuf **burst = lane->frames + n % frames;
 
-		if (program == LIBRARY) {
+		if (lane->tuples)
+			make_listed(lane, burst, LB_TCP_ACK, program == LIBRARY);
+		else if (program == LIBRARY)
 			make(lane, burst, flows - 1, port, true);
-			fairlead_burst(bed.worker, lane->views, FORWARD_BURST);
-			continue;
-		}
-		make(lane, burst, flows - 1, port, false);
-		if (program == CONTROL)
+		else
+			make(lane, burst, flows - 1, port, false);
+		if (program == LIBRARY)
+			fairlead_burst(lane->tuples ? bed.director_worker : bed.worker, lane->views, FORWARD_BURST);
+		else if (program == CONTROL)
 			control(lane, burst);
 		else if (program == ENTRY)
 			err = entry(lane, burst);
@@ -352,11 +380,68 @@ static void open_flows(void)
 	}
 }
 
+/* Sends one segment of each flow. answers: gets the tuples of the other direction, unless it is NULL. */
+static int send_stream(bool library, enum stream stream, uint8_t flags, struct floors_tuple *answers)
+{
+	struct lane *lane = &bed.lanes[0];
+
+	lane->tuples = bed.streams[library][stream];
+	for (lane->next = 0; lane->next < bed.server_flows;) {
+		make_listed(lane, lane->frames, flags, library);
+		if (library)
+			fairlead_burst(bed.director_worker, lane->views, FORWARD_BURST);
+		else if (entry(lane, lane->frames))
+			return -EPROTO;
+		for (uint32_t i = 0; answers && i < FORWARD_BURST; i++) {
+			const uint8_t *ip = (uint8_t *)lane->frames[i]->buf_addr + RTE_PKTMBUF_HEADROOM + LB_AT_IP;
+
+			*answers++ = (struct floors_tuple){
+			    .addrs = (uint64_t)lb_load32(ip + LB_IP_SADDR) << 32 | lb_load32(ip + LB_IP_DADDR),
+			    .ports = (uint32_t)lb_load16(ip + LB_IP_MIN) << 16 | lb_load16(ip + LB_IP_MIN + LB_L4_DPORT)};
+		}
+	}
+	return 0;
+}
+
+/* By whole handshakes. */
+static int open_server_flows(bool library)
+{
+	struct floors_tuple **streams = bed.streams[library];
+
+	for (enum stream s = FULLNAT; s < STREAMS; s++) {
+		streams[s] = calloc(bed.server_flows, sizeof(**streams));
+		if (!streams[s])
+			return -ENOMEM;
+		for (uint32_t i = 0; i < bed.server_flows; i++)
+			streams[s][i] = servers_request(OWN, s == IPIP ? SERVERS_IPIP_PORT : SERVERS_FULLNAT_PORT, i);
+	}
+	return send_stream(library, FULLNAT, LB_TCP_SYN, streams[REPLIES])
+		   ?: send_stream(library, REPLIES, LB_TCP_SYN | LB_TCP_ACK, NULL)
+		   ?: send_stream(library, FULLNAT, LB_TCP_ACK, NULL)
+		   ?: send_stream(library, IPIP, LB_TCP_SYN, NULL)
+		   ?: send_stream(library, IPIP, LB_TCP_ACK, NULL);
+}
+
+/* A short run has as many flows as packets. */
+static int open_servers(uint32_t packets)
+{
+	bed.server_flows = packets < PACKETS ? rte_align32prevpow2(packets) : PACKETS;
+	bed.director = bed.lanes[0].forwarder;
+	return servers_open_forwarder(&bed.director, OWN, bed.server_flows)
+		   ?: servers_open_library(&bed.director_worker, OWN, bed.server_flows)
+		   ?: open_server_flows(false)
+		   ?: open_server_flows(true);
+}
+
 /* Last, because it looks at what a case left: a right VXLAN frame for the last flow. */
-static int judge_frame(const uint8_t *p, uint32_t length)
+static int judge_frame(enum stream stream, const uint8_t *p, uint32_t length)
 {
 	uint64_t sum = 0;
 
+	if (stream != MESH) /* from this node, and neither a reset nor an ICMP error */
+		return length == FRAME + (stream == IPIP ? LB_IPIP_LEN : 0U) && lb_load32(p + LB_AT_IP + LB_IP_SADDR) == htonl(OWN)
+			   ? 0
+			   : -EPROTO;
 	for (int i = 0; i < LB_IP_MIN; i += 2)
 		sum += lb_load16(p + LB_ETH_LEN + i);
 	return length == FRAME + LB_OUTER_LEN &&
@@ -366,14 +451,14 @@ static int judge_frame(const uint8_t *p, uint32_t length)
 		   : -EPROTO;
 }
 
-static int judge(enum program program)
+static int judge(enum program program, enum stream stream)
 {
 	const struct lane *lane = &bed.lanes[0];
 	const struct rte_mbuf *last = lane->frames[FORWARD_BURST - 1];
-	int err = program == ENTRY ? judge_frame(rte_pktmbuf_mtod(last, const uint8_t *), last->pkt_len) : 0;
+	int err = program == ENTRY ? judge_frame(stream, rte_pktmbuf_mtod(last, const uint8_t *), last->pkt_len) : 0;
 
 	for (const struct fairlead_frame *f = lane->views; program == LIBRARY && f < lane->views + FORWARD_BURST && !err; f++)
-		err = f->verdict == FAIRLEAD_SEND ? judge_frame(f->data, f->length) : -EPROTO;
+		err = f->verdict == FAIRLEAD_SEND ? judge_frame(stream, f->data, f->length) : -EPROTO;
 	return err;
 }
 
@@ -384,16 +469,20 @@ static int measure_round(uint32_t round, uint32_t packets)
 	for (int i = 0; i < CASES; i++) {
 		struct case_ *c = &cases[i];
 		double maker, again, gross;
-		int err = run(&bed.lanes[0], MAKER, c->flows, c->frames, packets, &maker);
+		int err;
 
+		bed.lanes[0].tuples = bed.streams[c->program == LIBRARY][c->stream];
+		err = run(&bed.lanes[0], MAKER, c->flows, c->frames, packets, &maker);
+		if (c->stream && packets >= PACKETS)
+			harness_await_tick(900);
 		/* Warm: all flows that a table keeps. */
 		if (!err)
 			err = run(&bed.lanes[0], c->program, c->flows, c->frames,
-				  c->program == FLOW ? packets : packets / 4, &gross);
+				  c->program == FLOW || c->stream ? packets : packets / 4, &gross);
 		if (!err)
 			err = run(&bed.lanes[0], c->program, c->flows, c->frames, packets, &gross);
 		if (!err)
-			err = judge(c->program);
+			err = judge(c->program, c->stream);
 		if (!err)
 			err = run(&bed.lanes[0], MAKER, c->flows, c->frames, packets, &again);
 		if (err)
@@ -538,8 +627,10 @@ int dpdk_cycles(int argc, char **argv)
 		snprintf(cpus, sizeof(cpus), err ? "%d,%d" : "%d", err, err - 1);
 		err = rte_eal_init((int)(sizeof(eal) / sizeof(*eal)) - 1, eal) < 0 ? -EINVAL : open_bed();
 	}
-	if (err >= 0)
+	if (err >= 0) {
 		open_flows();
+		err = open_servers(packets);
+	}
 	busy = harness_wait_quiet(15, 10000);
 	for (uint32_t r = 0; r < rounds && err >= 0; r++)
 		err = measure_round(r, packets);

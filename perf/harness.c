@@ -11,6 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lbtables/director/lb_director_types.h"
+
 #include "control/base/clock.h"
 
 enum {
@@ -114,6 +116,14 @@ double harness_wait_quiet(double limit, uint32_t patience_ms)
 	     waited += WINDOW_MS)
 		percent = harness_busy(WINDOW_MS);
 	return percent;
+}
+
+void harness_await_tick(uint32_t left_ms)
+{
+	const double tick_ms = (1 << LB_TICK_SHIFT) / 1e6, rest_ms = tick_ms - fmod(harness_now_ms(), tick_ms);
+
+	if (rest_ms < left_ms)
+		usleep((useconds_t)((rest_ms + 10) * 1000)); /* the data plane's clock is coarse */
 }
 
 double harness_now_ms(void)

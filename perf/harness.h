@@ -23,6 +23,9 @@ double harness_busy(uint32_t window_ms);
 /* Waits up to patience_ms for a window under limit; returns the last window's. */
 double harness_wait_quiet(double limit, uint32_t patience_ms);
 
+/* Sleeps until so much is left of the director's tick. A flow's first packet in a tick costs more, and has its own case. */
+void harness_await_tick(uint32_t left_ms);
+
 double harness_now_ms(void);
 /* CPU time of this thread: without what others took from it. */
 double harness_thread_ns(void);

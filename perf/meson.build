@@ -22,7 +22,7 @@ fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_
   floors_skeleton, bpf_skeletons,
     dependencies: [maps_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
 if dpdk_dep.found()
-  fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c',
+  fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c', 'dpdk_servers.c',
     'dpdk_pktgen.c', 'pktgen_frames.c', 'pktgen_options.c', 'pktgen_report.c', 'pktgen_run.c', 'pktgen_search.c',
     bench_version, 'histogram.c', 'harness.c',
     dependencies: [dpdk_forward_dep, library_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)

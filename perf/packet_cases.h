@@ -65,6 +65,7 @@ struct packet_case {
 	double goal_ratio; /* of an IPv6 case: to its IPv4 twin, which is the case before it */
 	bool listens;      /* the task has a listener meanwhile */
 	bool two_cores;
+	bool refreshes; /* each packet is its flow's first in a tick */
 };
 extern const struct packet_case packet_cases[];
 extern const uint32_t packet_case_count; /* then come those of a peer */

@@ -11,6 +11,7 @@
 #include "lbtables/director/director.h"
 #include "lbtables/lb_reason_text.h"
 #include "lbtables/packet/lb_packet.h"
+#include "perf/harness.h"
 #include "perf/packet_ipv6.h"
 #include "perf/packet_world.h"
 
@@ -18,6 +19,7 @@ enum {
 	WARM_UP = 4096,
 	NEW_FLOWS_MAX = 1 << 16, /* in one run */
 	RESTED_TICKS = 5,
+	FLOWS_PER_MS = 1000, /* at least, even if each is refreshed */
 	AT_TCP6 = LB_ETH_LEN + LB_IP6_LEN,
 };
 
@@ -49,6 +51,7 @@ const struct packet_case packet_server_cases[] = {
     XDP("fullnat_hot", "fullnat, 1 flow", PACKET_HOT, .port = FULLNAT),
     REQUEST("fullnat_hot_ipv6", "fullnat, 1 flow, IPv6", PACKET_HOT, PACKET_UPLINK6, .port = PACKET_IPV6_PORT),
     XDP("fullnat_many", "fullnat, many flows", PACKET_MANY, .port = FULLNAT),
+    XDP("fullnat_refresh", "fullnat, many, after a pause", PACKET_MANY, .port = FULLNAT, .refreshes = true),
     XDP("fullnat_new", "fullnat, new flows (SYN)", PACKET_NEW, .port = FULLNAT),
     REQUEST("fullnat_new_ipv6", "fullnat, new flows, IPv6", PACKET_NEW, PACKET_UPLINK6, .port = PACKET_IPV6_PORT),
     XDP("fullnat_new_resting", "fullnat, new, ports rest", PACKET_NEW, .port = PACKET_FEW_PORT),
@@ -150,6 +153,8 @@ static int prepare(struct packet_bed *bed, const struct packet_case *c, uint32_t
 	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++) /* as their handshakes would */
 		if (entry->word)
 			entry->word = (entry->word & ~(uint64_t)LB_CONN_AWAITED) | LB_CONN_ANSWERED | LB_CONN_ESTABLISHED;
+	for (struct lb_conn *entry = t->conns; c->refreshes && entry < conns_end(t); entry++)
+		entry->word -= entry->word ? (uint64_t)RESTED_TICKS << 32 : 0;
 	if (!err && c->reason == LB_REASON_SERVER_REPLY && list_replies(bed) != flows)
 		err = -ENOSPC;
 	return err || c->port != PACKET_FEW_PORT ? err : close_flows(bed, c, flows);
@@ -305,6 +310,8 @@ static int measure_between_floors(struct packet_bed *bed, const struct packet_ca
 	s.two_cores = c->two_cores;
 	if (fresh)
 		*r->fresh += warm + repeat;
+	if (c->flows == PACKET_MANY && c->port && !c->refreshes)
+		harness_await_tick((warm + repeat) / FLOWS_PER_MS);
 	floor = s;
 	floor.program = PACKET_EMPTY;
 	err = packet_director_drive(bed, &floor, WARM_UP, &before)
@@ -326,6 +333,8 @@ int packet_servers_measure(struct packet_bed *bed, uint32_t number, struct packe
 
 	if (c->two_cores && c->flows == PACKET_NEW) /* the table fills as far as with one */
 		repeat /= 2;
+	if (c->refreshes)
+		warm = repeat = (repeat < flows / 2 ? repeat : flows / 2) ?: 1;
 	/* 15 of 16 ports rest, and an eighth of them is used again. A small table gets fewer ports. */
 	if (c->port == PACKET_FEW_PORT) {
 		if (r->flows / 16 < all_ports)

@@ -4,7 +4,7 @@
 /* The director's cases (`--servers`). */
 #include "perf/packet_director.h"
 
-enum { PACKET_SERVER_CASES = 22 }; /* PACKET_PEER_CASES follow them */
+enum { PACKET_SERVER_CASES = 23 }; /* PACKET_PEER_CASES follow them */
 extern const struct packet_case packet_server_cases[PACKET_SERVER_CASES + PACKET_PEER_CASES];
 
 struct packet_servers_run {
