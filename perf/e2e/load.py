@@ -91,6 +91,8 @@ def _measure_once(bed, kind, seconds, patience):
     with CpuMeter() as cpu:
         if kind in ("keepalive", "new"):
             result = _wrk(bed, seconds, kind == "new")
+        elif kind == "packets":
+            result = bed.send_packets(seconds)
         else:
             result = _bulk_rate(bed, kind, seconds)
     # Processor time of all ends and hops together, per request or megabyte.

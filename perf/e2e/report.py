@@ -7,6 +7,7 @@ KINDS = {
     "new": ("new connections", "thousand requests/s", 1e-3, "us/request"),
     "download": ("bulk, task to client", "Gbit/s", 1, "us/MB"),
     "upload": ("bulk, client to task", "Gbit/s", 1, "us/MB"),
+    "packets": ("small packets", "thousand packets/s", 1e-3, "us/packet"),
 }
 LINKS = {
     "wire": "links like wires: checksums and MTU-size frames on every link and from the tasks",
@@ -58,6 +59,11 @@ class Results:
         mine, other = (self.rounds.get(n, {}).get(kind, []) for n in (name, peer))
         return [b["cpu_us"] / a["cpu_us"] for a, b in zip(mine, other)
                 if not a["failed"] and not b["failed"] and a["cpu_us"] and b["cpu_us"]]
+
+    def added(self, name, baseline, kind):
+        """The processor time that this one takes more than the baseline, round by round."""
+        mine, other = (self.rounds.get(n, {}).get(kind, []) for n in (name, baseline))
+        return [a["cpu_us"] - b["cpu_us"] for a, b in zip(mine, other) if not a["failed"] and not b["failed"]]
 
     def failed(self, name, kind):
         return sum(1 for m in self.rounds[name].get(kind, []) if m["failed"])
