@@ -19,23 +19,35 @@ static inline uint64_t guess_hash(const struct lb_director *director, const uint
 	return lb_conn_hash(director, &key);
 }
 
-/* Lets the cache misses of a whole burst overlap. A known flow needs its home line, a new one the tags. */
-static inline void prefetch_flows(const struct lb_director_tables *t, BURST_FRAME **in, uint16_t count)
-{
-	for (uint32_t i = 0; i < count; i++)
-		__builtin_prefetch(burst_frame_of(in[i]).data);
-	for (uint32_t i = 0; i < count; i++) {
-		const struct lb_frame frame = burst_frame_of(in[i]);
-		const uint64_t hash = frame.end - frame.data >= LB_AT_L4 + 4 ? guess_hash(t->director, frame.data) : 0;
-		const uint32_t group = lb_conn_group(t->director, hash, 0);
+/*
+ * A flow is loaded in two steps, so many frames before its turn: its home line and its tags, then the entry that the tags name.
+ * A whole burst's loads at once would leave the core idle while page walks queue up.
+ */
+enum { HOME_AHEAD = 12, AWAY_AHEAD = 5 };
 
-		__builtin_prefetch(&t->conns[group * LB_CONN_WAYS + lb_conn_home(hash)]);
-		__builtin_prefetch(&t->tags[group]);
-	}
+static inline uint64_t prefetch_home(const struct lb_director_tables *t, BURST_FRAME *m)
+{
+	const struct lb_frame frame = burst_frame_of(m);
+	const uint64_t hash = frame.end - frame.data >= LB_AT_L4 + 4 ? guess_hash(t->director, frame.data) : 0;
+	const uint32_t group = lb_conn_group(t->director, hash, 0);
+
+	__builtin_prefetch(&t->conns[group * LB_CONN_WAYS + lb_conn_home(hash)]);
+	__builtin_prefetch(&t->tags[group]);
+	return hash;
+}
+
+static inline void prefetch_away(const struct lb_director_tables *t, uint64_t hash)
+{
+	const uint32_t group = lb_conn_group(t->director, hash, 0);
+	const uint64_t match = lb_tags_match(lb_read_once(&t->tags[group]), lb_conn_tag(hash));
+
+	__builtin_prefetch(match ? (const void *)&t->conns[group * LB_CONN_WAYS + (uint32_t)__builtin_ctzll(match) / 8]
+				 : (const void *)&t->tags[lb_conn_group(t->director, hash, 1)]);
 }
 
 /* Inlined, so that the fast path keeps *x in registers. */
-lb_inline void to_server(struct forwarder *f, struct directed *x, const struct lb_server *server, bool fast, struct forwarded *done)
+lb_inline void to_server(struct forwarder *f, struct directed *x, const struct lb_ip *p, const struct lb_server *server, bool fast,
+			 struct forwarded *done)
 {
 	const uint32_t headers = lb_tunnel_length(server->forward);
 	const uint64_t hop = lb_read_once(&server->hop);
@@ -54,9 +66,9 @@ lb_inline void to_server(struct forwarder *f, struct directed *x, const struct l
 		return;
 	}
 	if (fast)
-		lb_direct_forward_fast(&f->env, &x->p, &x->d, false, 1, &v);
+		lb_direct_forward_fast(&f->env, p, &x->d, false, 1, &v);
 	else
-		lb_direct_forward(&f->env, &x->p, &x->d, false, 1, &v);
+		lb_direct_forward(&f->env, p, &x->d, false, 1, &v);
 	lb_direct_write_ethernet(eth, lb_env_director(&f->env), hop);
 	if (headers)
 		lb_direct_write_tunnel(eth + LB_AT_IP, &x->d, server, headers);
@@ -73,12 +85,12 @@ lb_inline bool to_client_fast(struct forwarder *f, struct directed *x, struct fo
 {
 	const uint32_t client_be = (uint32_t)(x->d.flow.conn.to_addrs >> 32);
 	const struct next_hop *hop = burst_find_hop(f, client_be);
+	const struct lb_ip p = lb_direct_fast_ip(x->frame.data + LB_AT_IP, x->d.flow.conn.word);
 	struct lb_verdict v;
 
 	if (burst_unlikely(!hop || x->frame.length > direct_reply_mtu(f, hop) + LB_ETH_LEN))
 		return false;
-	x->p = lb_direct_fast_ip(x->frame.data + LB_AT_IP, x->d.flow.conn.word);
-	lb_direct_forward_fast(&f->env, &x->p, &x->d, true, 1, &v);
+	lb_direct_forward_fast(&f->env, &p, &x->d, true, 1, &v);
 	burst_send_by(f, x->m, hop, client_be, LB_REASON_SERVER_REPLY, done);
 	return true;
 }
@@ -136,7 +148,7 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 		return BURST_NAME(direct6)(f, m, 0, done);
 #endif
 	if (action == LB_DIRECT_TO_SERVER)
-		to_server(f, &x, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), false, done);
+		to_server(f, &x, &x.p, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), false, done);
 	else if (action == LB_DIRECT_TO_CLIENT)
 		to_client(f, &x, done);
 	else if (action != LB_DIRECT_SKIP)
@@ -148,23 +160,33 @@ uint16_t BURST_NAME(direct)(struct forwarder *f, BURST_FRAME **in, uint16_t coun
 {
 	const struct lb_config *config = lb_env_config(&f->env);
 	const struct lb_director *director = lb_env_director(&f->env);
+	const struct lb_director_tables *t = &f->env.tables->director;
+	uint64_t hashes[BURST_MAX];
 	struct directed x = {0};
 	uint16_t left = 0;
 
 	f->env.now_ns = env_read_clock();
-	prefetch_flows(&f->env.tables->director, in, count);
+	for (uint32_t i = 0; i < count; i++)
+		__builtin_prefetch(burst_frame_of(in[i]).data);
+	for (uint32_t i = 0; i < count && i < HOME_AHEAD; i++)
+		hashes[i] = prefetch_home(t, in[i]);
 	for (uint32_t i = 0; i < count; i++) {
 		const struct lb_server *server = NULL;
 		union lb_port_word port = {0};
 		int action;
 
+		if (i + HOME_AHEAD < count)
+			hashes[i + HOME_AHEAD] = prefetch_home(t, in[i + HOME_AHEAD]);
+		if (i + AWAY_AHEAD < count)
+			prefetch_away(t, hashes[i + AWAY_AHEAD]);
 		x.m = in[i];
 		x.frame = burst_frame_of(x.m);
 		action = lb_direct_fast(&f->env, config, director, &x.frame, &x.d, &server, &port);
-		if (action == LB_DIRECT_TO_SERVER) {
-			x.p = lb_direct_fast_ip(x.frame.data + LB_AT_IP, x.d.flow.conn.word);
-			to_server(f, &x, server, true, done);
-		} else if (action == LB_DIRECT_TO_CLIENT && to_client_fast(f, &x, done)) {
+		if (burst_likely(action == LB_DIRECT_TO_SERVER)) {
+			const struct lb_ip p = lb_direct_fast_ip(x.frame.data + LB_AT_IP, x.d.flow.conn.word);
+
+			to_server(f, &x, &p, server, true, done);
+		} else if (burst_likely(action == LB_DIRECT_TO_CLIENT && to_client_fast(f, &x, done))) {
 			continue;
 		} else if (action == LB_DIRECT_SKIP ||
 			   !direct_any(f, x.m, action == LB_DIRECT_OPEN ? port.port : (struct lb_port){0}, done)) {
