@@ -388,11 +388,12 @@ static int measure_round(struct bench *b, uint32_t round)
 	return err;
 }
 
-/* For versus.py. Prints the cases' names on one line, and then the net time of each case that a line of the input names. */
+/* For versus.py. Prints the cases' names on one line, then two times for each case that the input names: gross, empty. */
 static int measure_paced(struct bench *b, const struct packet_case *kinds)
 {
 	char name[64];
-	int err = 0;
+	const int cpu = harness_pin(b->o.cpu);
+	int err = cpu < 0 ? cpu : 0;
 
 	for (uint32_t i = 0; i < b->case_count; i++)
 		if (!b->figures[i].skipped)
@@ -405,7 +406,7 @@ static int measure_paced(struct bench *b, const struct packet_case *kinds)
 			i++;
 		err = i < b->case_count ? measure_any(b, i, 0) : -ENOENT;
 		if (!err)
-			printf("%.3f\n", b->cases[i].net[0]);
+			printf("%.3f %.3f\n", b->cases[i].gross[0], b->cases[i].floor[0]);
 	}
 	return err;
 }
@@ -570,7 +571,7 @@ int bench_packet(int argc, char **argv)
 	r.repeat = o.repeat;
 	r.flows = o.flows;
 	r.buckets = o.buckets;
-	r.cpu = harness_pin(o.cpu);
+	r.cpu = o.paced ? 0 : harness_pin(o.cpu); /* two paced runs load their programs side by side */
 	harness_machine(&r.machine);
 	r.kinds = o.servers ? packet_server_cases : packet_cases;
 	r.case_count = (o.servers ? PACKET_SERVER_CASES : packet_case_count) + (o.peer.file ? PACKET_PEER_CASES : 0);

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Compares the time per packet of two builds. Both run `fairlead-bench packet`, and take turns on one CPU, so that the
-machine's changes of speed hit both alike. Each start of a program places its tables anew, so the confidence interval is
+Compares the time per packet of two builds. Both run a case of `fairlead-bench packet` at once on one CPU, so that
+the machine's changes of speed hit both alike. Each start of a program places its tables anew, so the confidence interval is
 over several starts. The exit status is 1 if a case has become slower.
 
     fairlead-bench versus old/perf/fairlead-bench new/perf/fairlead-bench --servers --only fullnat_hot,fullnat_new
@@ -20,9 +20,9 @@ import sys
 import tempfile
 import typing
 
-REPEAT = 1 << 15  # packets in a turn: a few milliseconds
-# Student's t for a 95 % interval, by the number of starts. A larger number takes the nearest one below it.
-STUDENT = {2: 12.71, 3: 4.30, 4: 3.18, 5: 2.78, 6: 2.57, 7: 2.45, 8: 2.36, 10: 2.26, 15: 2.14, 30: 2.05}
+REPEAT = 1 << 21  # packets in a round: many of the scheduler's time slices
+# Student's t for a 95 % interval, by the number of starts that count. A larger number takes the nearest one below it.
+STUDENT = {2: 12.71, 3: 4.30, 4: 3.18, 5: 2.78, 6: 2.57, 7: 2.45, 8: 2.36, 10: 2.26, 12: 2.20, 15: 2.14, 30: 2.05}
 
 
 class Failed(Exception):
@@ -34,7 +34,7 @@ class Build:
 
     def __init__(self, command: list[str], stack: contextlib.ExitStack) -> None:
         self.command = command
-        self.process = stack.enter_context(subprocess.Popen([*command, "--paced"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        self.process = stack.enter_context(subprocess.Popen([*command[:2], "--repeat", str(REPEAT), *command[2:], "--paced"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                                             text=True, bufsize=1))
 
     def answer(self) -> str:
@@ -46,29 +46,37 @@ class Build:
     def cases(self) -> list[str]:
         return self.answer().split()
 
-    def measure(self, case: str) -> float:
+    def begin(self, case: str) -> None:
         print(case, file=self.process.stdin)
-        return float(self.answer())
+
+    def times(self) -> list[float]:
+        """Of the case, and of the empty program behind the same driver."""
+        return [float(word) for word in self.answer().split()]
 
 
-def takes_turns(program: str) -> bool:
+def is_paced(program: str) -> bool:
     return "--paced" in subprocess.run([program, "packet", "--help"], capture_output=True, text=True).stderr
 
 
-Pairs = dict[str, list[tuple[float, float]]]
+Pairs = dict[str, tuple[float, float]]  # each case's net times in the two builds
 
 
-def in_turns(commands: list[list[str]], rounds: int) -> Pairs:
+def side_by_side(commands: list[list[str]], rounds: int) -> Pairs:
+    """
+    Disturbances only add time, so the fastest round counts. Both builds have the same driver, so its time is the mean of theirs:
+    two estimates of it would double the noise.
+    """
+    found: dict[str, list[tuple[float, float, float]]] = {}
     with contextlib.ExitStack() as stack:
-        first, second = (Build(command, stack) for command in commands)
-        both = second.cases()
-        pairs: Pairs = {case: [] for case in first.cases() if case in both}
-        for case, found in pairs.items():
-            for number in range(rounds):
-                step = -1 if number % 2 else 1
-                a, b = [build.measure(case) for build in (first, second)[::step]][::step]
-                found.append((a, b))
-        return pairs
+        builds = [Build(command, stack) for command in commands]
+        first, second = (build.cases() for build in builds)
+        for case in [case for case in first if case in second] * rounds:
+            for build in builds:
+                build.begin(case)
+            (a, a_empty), (b, b_empty) = (build.times() for build in builds)
+            found.setdefault(case, []).append((a, b, (a_empty + b_empty) / 2))
+    fastest = {case: min(times, key=sum) for case, times in found.items()}
+    return {case: (a - empty, b - empty) for case, (a, b, empty) in fastest.items()}
 
 
 def in_whole_runs(commands: list[list[str]], rounds: int) -> Pairs:
@@ -79,7 +87,7 @@ def in_whole_runs(commands: list[list[str]], rounds: int) -> Pairs:
             if subprocess.run([*command, "--no-memory", "--rounds", str(rounds), "--json", file.name], stdout=subprocess.DEVNULL).returncode:
                 raise Failed(f"{' '.join(command)}: failed")
             medians.append({case["name"]: case["net_ns"]["median"] for case in json.load(file)["cases"]})
-    return {case: [(time, medians[1][case])] for case, time in medians[0].items() if case in medians[1]}
+    return {case: (time, medians[1][case]) for case, time in medians[0].items() if case in medians[1]}
 
 
 class Row(typing.NamedTuple):
@@ -95,25 +103,28 @@ class Row(typing.NamedTuple):
         return "faster" if self.high < 1 and self.ratio <= 1 - least else ""
 
 
-def summarize(starts: list[list[tuple[float, float]]]) -> Row:
-    """starts: the pairs of old and new times of each. A time is a difference, so a tiny one may not be positive."""
-    logs = [statistics.median(math.log(max(new, 0.1) / max(old, 0.1)) for old, new in pairs) for pairs in starts]
-    mean = statistics.fmean(logs)
-    margin = STUDENT[max(count for count in STUDENT if count <= len(logs))] * statistics.stdev(logs) / math.sqrt(len(logs))
-    old, new = (statistics.median(pair[side] for pairs in starts for pair in pairs) for side in (0, 1))
+def summarize(starts: list[tuple[float, float]]) -> Row:
+    """Of each start's old and new time. A sixth at either end does not count: Tukey and McLaughlin's interval for a trimmed mean."""
+    logs = sorted(math.log(max(new, 0.1) / max(old, 0.1)) for old, new in starts)  # a tiny net time may not be positive
+    cut = len(logs) // 6
+    kept = logs[cut:len(logs) - cut]
+    mean = statistics.fmean(kept)
+    error = statistics.stdev([kept[0]] * cut + kept + [kept[-1]] * cut) * math.sqrt(len(logs)) / len(kept)
+    margin = STUDENT[max(count for count in STUDENT if count <= len(kept))] * error
+    old, new = map(statistics.median, zip(*starts))
     return Row(old, new, math.exp(mean), math.exp(mean - margin), math.exp(mean + margin))
 
 
 def measure(arguments: argparse.Namespace, options: list[str]) -> dict[str, Row]:
-    commands = [[program, "packet", "--repeat", str(REPEAT), *options] for program in (arguments.old, arguments.new)]
-    method = in_turns if takes_turns(arguments.old) and takes_turns(arguments.new) else in_whole_runs
+    commands = [[program, "packet", *options] for program in (arguments.old, arguments.new)]
+    method = side_by_side if is_paced(arguments.old) and is_paced(arguments.new) else in_whole_runs
     if method is in_whole_runs:
         print("One of the builds has no `packet --paced`, so whole runs take turns. Raise --starts.", file=sys.stderr)
-    starts: dict[str, list[list[tuple[float, float]]]] = {}
+    starts: dict[str, list[tuple[float, float]]] = {}
     for number in range(arguments.starts):
         step = -1 if number % 2 else 1
-        for case, pairs in method(commands[::step], arguments.rounds).items():
-            starts.setdefault(case, []).append([(b, a) if step < 0 else (a, b) for a, b in pairs])
+        for case, (a, b) in method(commands[::step], arguments.rounds).items():
+            starts.setdefault(case, []).append((b, a) if step < 0 else (a, b))
     return {case: summarize(found) for case, found in starts.items()}
 
 
@@ -122,8 +133,8 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("old", help="a build's fairlead-bench")
     parser.add_argument("new")
-    parser.add_argument("--starts", type=int, default=8, help="of both programs (default 8)")
-    parser.add_argument("--rounds", type=int, default=16, help="pairs of turns for each start and case (default 16)")
+    parser.add_argument("--starts", type=int, default=18, help="of both programs (default 18)")
+    parser.add_argument("--rounds", type=int, default=3, help="for each start and case; the fastest counts (default 3)")
     parser.add_argument("--least", type=float, default=2.5, metavar="PERCENT", help="smaller changes are none (default 2.5)")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the rows to a file")
     arguments, options = parser.parse_known_args()

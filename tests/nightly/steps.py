@@ -57,8 +57,8 @@ STEPS = [
     *scripts("package", "ipsec", "encrypted", "ipvs", "machines", "arm64"),
 
     Step("footprint", "tests/nightly/footprint || echo 'an edge node misses a goal'"),
-    *scripts("load-peers"),
-    *(Step(f"bench/{name}", f"{BENCH} {name}") for name in ("ring", "packet", "balancers")),
+    *scripts("load-peers", "versus"),
+    *(Step(f"bench/{name}", f"{BENCH} {name}") for name in ("ring", "packet", "balancers", "servers")),
     Step("bench/cycles", f"{WITH_DPDK} {BENCH} cycles"),
     Step("bench/end-to-end", "perf/end_to_end.py --goals"),
     Step("bench/raft", "perf/raft_bench.py"),

@@ -60,6 +60,21 @@ class PeerTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"(?s)fullnat, reply.*peer, 1 flow .* ours: -?[\d.]+ of it")
 
+    def test_versus(self):
+        """Behind a filter that multiplies its times, the same build is the slower one."""
+        slower = self.folder / "slower"
+        slower.write_text(f'#!/bin/sh\n"{BENCH}" "$@" | while read -r a b; do\n'
+                          'case $a in [0-9]*) echo "$a $b" | awk \'{ print 1000 * $1, $2 }\' ;; *) echo "$a $b" ;; esac; done\n')
+        slower.chmod(0o755)
+        options = ["--starts", "3", "--rounds", "1", "--repeat", "1000", "--flows", "1024", "--buckets", "1024", "--only"]
+        done = subprocess.run([BENCH, "versus", BENCH, slower, *options, "host_hot", "--json", self.folder / "rows"],
+                              capture_output=True, text=True, timeout=200)
+        self.assertRegex(done.stdout, r"host_hot +-?[\d.]+ +[\d.]+ +[\d.]+  [\d.]+\.\.[\d.]+", done.stderr)
+        self.assertGreater(json.loads((self.folder / "rows").read_text())["host_hot"]["ratio"], 1)
+        done = subprocess.run([BENCH, "versus", BENCH, BENCH, *options, "hots"], capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn('no case "hots"', done.stderr)
+
     def test_refused(self):
         balance = ("--peer-program", "balance")
         maps = ("--peer-maps", self.folder)
