@@ -109,7 +109,10 @@ lb_inline void lb_entry_fast_find(struct lb_env *env, const struct lb_config *co
 	ports = lb_load32(p + 34);
 	hash = lb_flow_hash_words(config->key, addrs << 32 | addrs >> 32, (uint64_t)p[23] << 32 | (ports << 16 | ports >> 16));
 	out->hash = (uint32_t)hash;
-	if (__builtin_expect(word >> 51 != 0, 0)) { /* access rules or LB_PORT_SETTINGS */
+	if (charges && word >> 51 == 1) { /* LB_PORT_SETTINGS alone: no call is needed */
+		hash = lb_slot_hash(env, config, (struct lb_port){.ring = (uint32_t)word, .flags = LB_PORT_SETTINGS},
+				    (uint32_t)addrs, hash);
+	} else if (__builtin_expect(word >> 51 != 0, 0)) { /* access rules or LB_PORT_SETTINGS */
 		hash = (uint64_t)lb_entry_fast_options(env, word, addrs, hash, !charges && lb_entry_fast_is_opening(p));
 		out->limited = (int64_t)hash == LB_FAST_LIMITED;
 		if ((int64_t)hash < 0)
