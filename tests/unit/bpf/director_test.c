@@ -46,7 +46,7 @@ static struct bpf_node node;
 static struct xdp_maps maps;
 static const struct dp_options sizes = {.flows = GROUPS * LB_CONN_WAYS / 2, .slots = CELLS};
 static uint64_t seed;
-static uint32_t frames, by_xdp, actions[LB_DIRECT_CUT + 1];
+static uint32_t frames, by_xdp, followed, actions[LB_DIRECT_CUT + 1];
 
 static void transfer(struct state *s, const struct lb_director_tables *t, bool to_tables)
 {
@@ -355,8 +355,28 @@ static void compare_path_mtu(struct lb_env *env, const struct outcome *o, const 
 	transfer(&kept, &env->tables->director, true);
 }
 
+/* XDP keeps a reply's route, but must follow the kernel without being told. Each tick's first reply takes the slow path. */
+static void follow_next_hop(const struct packet *reply)
+{
+	static const char *const commands[] = {"ip neighbour replace 192.0.2.1 lladdr 02:00:00:00:00:fd dev up0 nud permanent",
+					       "ip neighbour replace 192.0.2.1 lladdr 02:00:00:00:00:fe dev up0 nud permanent"};
+	struct bpf_run out;
+
+	for (uint32_t i = 0; i < 4; i++) {
+		uint32_t in_a_row = 0;
+
+		BED_CHECK(shell(commands[i % 2]));
+		for (uint32_t tries = 0; in_a_row < 3; tries++, usleep(1000)) {
+			BED_CHECK(tries < 5000 && run(PATH_XDP, reply, &out));
+			in_a_row = out.bytes[5] == 0xfd + i % 2 ? in_a_row + 1 : 0;
+		}
+	}
+	followed++;
+}
+
 static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 {
+	const struct packet in = *p;
 	struct outcome o;
 
 	if (!bed_below(&seed, 3))
@@ -364,6 +384,11 @@ static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 	o = compare(env, p, from_node);
 	if (o.action == LB_DIRECT_TO_SERVER && o.forward >= LB_FORWARD_IPIP && !bed_below(&seed, 16))
 		compare_path_mtu(env, &o, p);
+	if (o.action == LB_DIRECT_TO_CLIENT && !from_node && !followed && *packet_at(p, 14 + 9) == LB_PROTO_UDP &&
+	    !(get16(packet_at(p, 14 + 6)) & (FRAG_MF | 0x1fff))) {
+		shift(&maps.tables.director, (uint32_t)(kernel_quarter(NULL) / 4) - (uint32_t)(env->now_ns >> LB_TICK_SHIFT));
+		follow_next_hop(&in);
+	}
 	return o;
 }
 
@@ -512,7 +537,7 @@ int main(void)
 		bed_close(b);
 	}
 	printf("%u frames, %u of them ended in XDP\n", frames, by_xdp);
-	BED_CHECK(by_xdp > frames / 2);
+	BED_CHECK(by_xdp > frames / 2 && followed);
 	for (int action = 0; action <= LB_DIRECT_CUT; action++)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
 	compare_site();
