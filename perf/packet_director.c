@@ -166,14 +166,14 @@ static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
 					.server_count = number == PACKET_FEW_PORT ? PACKET_FEW_SERVERS : PACKET_SERVER_COUNT};
 	int id;
 
-	for (uint8_t i = 0; i < PACKET_SERVER_COUNT; i++) {
-		servers[i] = (struct director_server){.addr_be = ipv6 ? 0 : htonl((uint32_t)PACKET_SERVERS + i),
+	for (uint32_t i = 0; i < PACKET_SERVER_COUNT; i++) {
+		servers[i] = (struct director_server){.addr_be = ipv6 ? 0 : htonl(PACKET_SERVERS + i),
 						      .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(DIRECTOR_GUE_PORT) : 0,
 						      .weight = 1,
 						      .forward = forward,
 						      .state = LB_SERVER_ACTIVE};
 		if (ipv6)
-			servers[i].address6 = (struct in6_addr){.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0, 5, [15] = i + 1}};
+			servers[i].address6 = (struct in6_addr){.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0, 5, [15] = (uint8_t)(i + 1)}};
 	}
 	if (number == PACKET_WLC_PORT)
 		pool.balancing.scheduler = BALANCING_WLC;

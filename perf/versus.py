@@ -111,7 +111,7 @@ def summarize(starts: list[tuple[float, float]]) -> Row:
     mean = statistics.fmean(kept)
     error = statistics.stdev([kept[0]] * cut + kept + [kept[-1]] * cut) * math.sqrt(len(logs)) / len(kept)
     margin = STUDENT[max(count for count in STUDENT if count <= len(kept))] * error
-    old, new = map(statistics.median, zip(*starts))
+    old, new = (statistics.median(pair[side] for pair in starts) for side in (0, 1))
     return Row(old, new, math.exp(mean), math.exp(mean - margin), math.exp(mean + margin))
 
 

@@ -94,7 +94,7 @@ class Bed:
     about = ""  # for readers of a report
     hosts = 3  # the last is the entry
     backends = 2
-    kinds = ("keepalive", "new", "download", "upload")
+    kinds: tuple[str, ...] = ("keepalive", "new", "download", "upload")
 
     def __init__(self, links="wire"):
         self.links = links

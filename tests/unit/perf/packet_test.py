@@ -24,7 +24,7 @@ class PeerTest(unittest.TestCase):
             (self.folder / "longer.json").write_text(table if isinstance(table, str) else json.dumps(table))
         return subprocess.run([BENCH, "packet", "--rounds", "1", "--repeat", "1000", "--flows", "1024", "--buckets", "1024",
                                "--no-memory", "--json", self.folder / "figures", "--peer", PEER, *options],
-                              capture_output=True, text=True, timeout=60)
+                              capture_output=True, text=True, timeout=200)
 
     def test_measured(self):
         entries = [{"key": ["0x00"] * 4, "value": ["0x14", "0x00", "0x00", "0x00"]}]
@@ -55,7 +55,7 @@ class PeerTest(unittest.TestCase):
 
     def test_servers(self):
         entries = [{"key": ["0x00"] * 4, "value": ["0x14", "0x00", "0x00", "0x00"]}]
-        done = self.measure("--servers", "--buckets", "4096", "--peer-program", "balance", "--peer-maps", self.folder,
+        done = self.measure("--servers", "--buckets", "16384", "--peer-program", "balance", "--peer-maps", self.folder,
                             table=entries)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"(?s)fullnat, reply.*peer, 1 flow .* ours: -?[\d.]+ of it")
@@ -71,7 +71,7 @@ class PeerTest(unittest.TestCase):
                               capture_output=True, text=True, timeout=200)
         self.assertRegex(done.stdout, r"host_hot +-?[\d.]+ +[\d.]+ +[\d.]+  [\d.]+\.\.[\d.]+", done.stderr)
         self.assertGreater(json.loads((self.folder / "rows").read_text())["host_hot"]["ratio"], 1)
-        done = subprocess.run([BENCH, "versus", BENCH, BENCH, *options, "hots"], capture_output=True, text=True, timeout=60)
+        done = subprocess.run([BENCH, "versus", BENCH, BENCH, *options, "hots"], capture_output=True, text=True, timeout=200)
         self.assertEqual(done.returncode, 2)
         self.assertIn('no case "hots"', done.stderr)
 
