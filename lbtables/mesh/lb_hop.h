@@ -14,14 +14,12 @@ lb_inline uint32_t lb_own_vtep(struct lb_env *env)
 }
 
 /* To a->backend. If the packet does not fit, the entry node tells the client what does. */
-lb_cold int lb_hop(struct lb_env *env, struct lb_arrival *a, uint32_t step, uint32_t reason)
+lb_inline int lb_hop_on(struct lb_env *env, struct lb_arrival *a, uint32_t step, uint32_t reason)
 {
 	const union lb_backend *next;
 	const struct lb_config *config;
 	uint32_t mtu;
 
-	if (!env || !a)
-		return LB_REFUSE;
 	config = lb_env_config(env);
 	next = a->backend ? lb_env_backend(env, a->backend) : (const union lb_backend *)0;
 	if (!config || !next || !lb_is_elsewhere(lb_backend_kind(next)))
@@ -37,6 +35,11 @@ lb_cold int lb_hop(struct lb_env *env, struct lb_arrival *a, uint32_t step, uint
 		return LB_TOO_BIG;
 	a->backend = lb_roster_find(env, a->entry_vtep_be);
 	return a->backend ? LB_FORWARD : lb_refuse_arrival(a, LB_REASON_DROP_TOO_BIG);
+}
+
+lb_cold int lb_hop(struct lb_env *env, struct lb_arrival *a, uint32_t step, uint32_t reason)
+{
+	return env && a ? lb_hop_on(env, a, step, reason) : LB_REFUSE;
 }
 
 lb_inline int lb_hop_to_node(struct lb_env *env, struct lb_arrival *a, uint32_t vtep_be, uint32_t step, uint32_t reason)

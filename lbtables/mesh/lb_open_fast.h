@@ -110,7 +110,7 @@ lb_inline bool lb_open_fast(struct lb_env *env, const struct lb_config *config, 
 	return lb_open_fast_flow(env, config, &q, via, task, v);
 }
 
-/* As lb_task_fast_here. */
+/* As lb_task_fast_here. via: its way in, of lb_via_find. */
 lb_inline bool lb_open_fast_here(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
 				 const struct lb_fast *fast, uint32_t via, struct lb_verdict *v)
 {

@@ -28,14 +28,12 @@ lb_inline struct lb_roster_node *lb_roster_node(const union lb_backend *entry)
 }
 
 /* The index of the entry of the node with this VTEP; 0: it is not listed. */
-lb_cold uint32_t lb_roster_find(struct lb_env *env, uint32_t vtep_be)
+lb_inline uint32_t lb_roster_search(struct lb_env *env, uint32_t vtep_be)
 {
 	const union lb_backend *entry;
 	struct lb_roster roster;
 	uint32_t at, count;
 
-	if (!env)
-		return 0;
 	roster = lb_roster_read(env);
 	at = lb_roster_at(roster, 0);
 	count = roster.count;
@@ -54,6 +52,11 @@ lb_cold uint32_t lb_roster_find(struct lb_env *env, uint32_t vtep_be)
 	}
 	entry = lb_env_backend(env, at);
 	return count && entry && lb_backend_vtep(entry) == vtep_be ? at : 0;
+}
+
+lb_cold uint32_t lb_roster_find(struct lb_env *env, uint32_t vtep_be)
+{
+	return env ? lb_roster_search(env, vtep_be) : 0;
 }
 
 /* LB_NODE_* of the node with this VTEP; none if it is not listed. */

@@ -74,14 +74,15 @@ lb_inline int lb_follow_redirect(struct lb_env *env, LB_ENV_HOOK *hook, struct l
 		return LB_GO_ON;
 	vtep_task = lb_read_once(&redirect->vtep_task);
 	if ((uint32_t)vtep_task != lb_own_vtep(env)) {
-		const uint32_t at = lb_roster_find(env, (uint32_t)vtep_task);
+		/* Without calls, because each packet of a moved connection comes this way. */
+		const uint32_t at = lb_roster_search(env, (uint32_t)vtep_task);
 		const union lb_backend *node = lb_env_backend(env, at);
 
 		if (!at || !node || (lb_roster_node(node)->flags & LB_NODE_SILENT))
 			return LB_GO_ON;
 		a->backend = at;
 		a->search.word = (uint32_t)(vtep_task >> 32);
-		return lb_hop(env, a, LB_STEP_REDIRECT, LB_REASON_SEARCH_REDIRECT);
+		return lb_hop_on(env, a, LB_STEP_REDIRECT, LB_REASON_SEARCH_REDIRECT);
 	}
 	named = a->task;
 	a->task = (uint32_t)(vtep_task >> 32);

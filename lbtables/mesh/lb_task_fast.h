@@ -115,9 +115,18 @@ lb_inline struct lb_flow *lb_task_fast_flow(struct lb_flow_bucket *bucket, uint6
 	return flow;
 }
 
-/* True: the flow is known; the packet has been counted and rewritten for its task, and *v says where it goes. */
+/* Has this node itself taken the flow in, at that address? Reading its way in is cheaper than searching the index for it. */
+lb_inline bool lb_task_fast_came_here(struct lb_env *env, const struct lb_config *config, uint64_t value, uint32_t addr_be)
+{
+	const struct lb_via *via = lb_flow_via(value) ? lb_env_via(env, lb_flow_via(value)) : (const struct lb_via *)0;
+
+	return via && via->addr_be == addr_be && via->vtep_be == config->vtep_be;
+}
+
+/* True: the flow is known; the packet has been counted and rewritten for its task, and *v says where it goes.
+ * via: of a tunnelled packet. here: a constant. */
 lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config *config,
-				     const struct lb_ip *q, uint32_t via, uint32_t task,
+				     const struct lb_ip *q, uint32_t via, bool here, uint32_t task,
 				     struct lb_verdict *v)
 {
 	const struct lb_port port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
@@ -129,6 +138,10 @@ lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config 
 	if (!port.ring || !bucket)
 		return false;
 	flow = lb_task_fast_flow(bucket, key, &value);
+	if (here && !lb_task_fast_came_here(env, config, value, q->daddr_be))
+		return false;
+	if (here)
+		via = lb_flow_via(value);
 	if ((uint32_t)(value >> 32) != (via << 16 | q->dport_be) ||
 	    (value & (LB_FLOW_ALIASED | LB_FLOW_CLOSED)))
 		return false;
@@ -154,25 +167,25 @@ lb_inline bool lb_task_fast(struct lb_env *env, const struct lb_config *config,
 		return false;
 	v->reason = LB_REASON_TUNNEL_DELIVER;
 	v->strip = LB_OUTER_LEN;
-	return lb_task_fast_flows_on(env, config, &q, via, task, v);
+	return lb_task_fast_flows_on(env, config, &q, via, false, task, v);
 }
 
-/* Of a frame for which lb_entry_fast has found a task of this node. via: its way in, of lb_via_find. */
+/* Of a frame for which lb_entry_fast has found a task of this node. */
 lb_inline bool lb_task_fast_here(struct lb_env *env, const struct lb_config *config,
 				 const struct lb_frame *frame, const struct lb_fast *fast,
-				 uint32_t via, struct lb_verdict *v)
+				 struct lb_verdict *v)
 {
 	uint8_t *p = frame->data;
 	struct lb_ip q;
 
-	if (!via || p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end ||
+	if (p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end ||
 	    p[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP ||
 	    (p[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
 		return false;
 	q = lb_task_fast_ip(p, fast->total);
 	v->reason = LB_REASON_ENTRY_LOCAL;
 	v->strip = 0;
-	if (!lb_task_fast_flows_on(env, config, &q, via, fast->task, v))
+	if (!lb_task_fast_flows_on(env, config, &q, 0, true, fast->task, v))
 		return false;
 	lb_env_count_backend(env, fast->backend, fast->total, false);
 	return true;

@@ -91,7 +91,7 @@ static bool ask_quick(struct lb_env *env, struct lb_host_frame *f, struct lb_ver
 	via = fast.task ? lb_via_find(env, env->tables->config, lb_load32(frame.data + 30),
 				      env->tables->config->vtep_be)
 			: 0;
-	if (fast.task && lb_task_fast_here(env, env->tables->config, &frame, &fast, via, v))
+	if (fast.task && lb_task_fast_here(env, env->tables->config, &frame, &fast, v))
 		return carry_out(env, f, v, &by_task_here);
 	if (fast.task && lb_open_fast_here(env, env->tables->config, &frame, &fast, via, v))
 		return carry_out(env, f, v, &by_open_here);
