@@ -125,9 +125,8 @@ lb_inline bool lb_task_fast_came_here(struct lb_env *env, const struct lb_config
 
 /* True: the flow is known; the packet has been counted and rewritten for its task, and *v says where it goes.
  * via: of a tunnelled packet. here: a constant. */
-lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config *config,
-				     const struct lb_ip *q, uint32_t via, bool here, uint32_t task,
-				     struct lb_verdict *v)
+lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config *config, const struct lb_ip *q, uint32_t via,
+				     bool here, uint32_t task, struct lb_verdict *v)
 {
 	const struct lb_port port = lb_port_read(env, lb_port_index(q->dport_be, false), q->daddr_be);
 	const uint64_t key = lb_flow_key(q->saddr_be, q->sport_be, task, false);
@@ -171,15 +170,13 @@ lb_inline bool lb_task_fast(struct lb_env *env, const struct lb_config *config,
 }
 
 /* Of a frame for which lb_entry_fast has found a task of this node. */
-lb_inline bool lb_task_fast_here(struct lb_env *env, const struct lb_config *config,
-				 const struct lb_frame *frame, const struct lb_fast *fast,
-				 struct lb_verdict *v)
+lb_inline bool lb_task_fast_here(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame,
+				 const struct lb_fast *fast, struct lb_verdict *v)
 {
 	uint8_t *p = frame->data;
 	struct lb_ip q;
 
-	if (p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end ||
-	    p[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP ||
+	if (p + LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN > frame->end || p[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP ||
 	    (p[LB_AT_L4 + LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_FIN | LB_TCP_RST)))
 		return false;
 	q = lb_task_fast_ip(p, fast->total);
