@@ -54,7 +54,7 @@ uint32_t flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t
 {
 	const struct lb_config *config = s->env.tables->config;
 	struct lb_fast fast[FLOW_SIDE_BURST];
-	uint32_t delivered = 0, address_be = 0, via = 0;
+	uint32_t delivered = 0;
 	struct lb_verdict v;
 	uint8_t reason;
 
@@ -77,13 +77,7 @@ uint32_t flow_side_burst(struct flow_side *s, struct rte_mbuf **frames, uint32_t
 	for (uint32_t i = 0; i < count; i++) {
 		const struct lb_frame frame = frame_of(frames[i]);
 
-		/* Most come in by the same address. */
-		if (unlikely(fast[i].task && lb_load32(frame.data + 30) != address_be)) {
-			address_be = lb_load32(frame.data + 30);
-			via = lb_via_find(&s->env, config, address_be, config->vtep_be);
-		}
-		if (likely(fast[i].task &&
-			   lb_task_fast_here(&s->env, config, &frame, &fast[i], via, &v))) {
+		if (likely(fast[i].task && lb_task_fast_here(&s->env, config, &frame, &fast[i], &v))) {
 			lb_env_count(&s->env, v.reason);
 			delivered += v.action == LB_DELIVER;
 		} else {
