@@ -314,8 +314,8 @@ static bool decide_fast(struct node *n, struct lb_host_frame *f, struct lb_verdi
 		return true;
 	}
 	via = lb_via_find(&n->env, config, lb_load32(data + 30), config->vtep_be);
-	return fast.task && (lb_task_fast_here(&n->env, config, &frame, &fast, v) ||
-			     lb_open_fast_here(&n->env, config, &frame, &fast, via, v));
+	return fast.task &&
+	       (lb_task_fast_here(&n->env, config, &frame, &fast, v) || lb_open_fast_here(&n->env, config, &frame, &fast, via, v));
 }
 
 struct lb_verdict node_from_uplink(struct node *n, struct frame *f)
