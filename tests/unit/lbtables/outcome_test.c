@@ -141,7 +141,7 @@ static void the_fast_path_counts_the_ack(void **state)
 
 		packet_build(&p, &s);
 		q = lb_task_fast_ip(packet_at(&p, 0), p.length - LB_ETH_LEN);
-		assert_true(lb_task_fast_flows_on(&a.env, a.tables.config, &q, via, 1, &v));
+		assert_true(lb_task_fast_flows_on(&a.env, a.tables.config, &q, via, false, 1, &v));
 	}
 	assert_outcomes(a.env.ticks, .attempts = 1, .answered = 1, .completed = 1);
 }
