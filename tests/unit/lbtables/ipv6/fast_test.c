@@ -12,7 +12,7 @@
 #include "tests/unit/lbtables/ipv6/frames6.h"
 #include "tests/unit/lbtables/ipv6/judge6.h"
 
-enum { BUCKETS = 4, FRAMES_A_TICK = 16, BACKENDS = 1 << 12 };
+enum { BUCKETS = 4, FRAMES_A_TICK = 16, FRAMES_A_TABLE = 64, BACKENDS = 1 << 12 };
 
 static struct side {
 	struct node6 node;
@@ -38,14 +38,22 @@ static bool decide_fast(struct packet *p, struct lb_verdict *v)
 	return decided;
 }
 
-static void test_seeded_frames(void **state)
+/* With the marks of aliases, after which a task's SYNs take the slow path. */
+static void empty(struct node6 *node)
+{
+	memset(node->tables.ipv6.flows, 0, BUCKETS * sizeof(struct lb_flow_bucket6));
+	memset(node->env.marks, 0, sizeof(node->env.marks));
+}
+
+/* emptied: the flow table never fills, so SYNs find an empty way. */
+static void compare_frames(bool emptied)
 {
 	const char *seed = getenv("FL_SEED"), *count = getenv("FL_MUTATIONS");
 	const uint64_t frames = count ? strtoull(count, NULL, 0) : 100000;
 	struct draws6 draws = draws6_start(seed ? strtoull(seed, NULL, 0) : 1);
-	uint32_t fast[LB_DELIVER_TRANSLATED + 1] = {0};
+	uint32_t fast[LB_DELIVER_TRANSLATED + 1] = {0}, opened = 0;
 
-	(void)state;
+	quick = whole = (struct side){0};
 	start(&quick);
 	start(&whole);
 	for (uint64_t i = 0; i < frames; i++) {
@@ -54,13 +62,20 @@ static void test_seeded_frames(void **state)
 		struct lb_verdict got, want;
 		const char *problem;
 
+		if (emptied && i % FRAMES_A_TABLE == 0) {
+			empty(&quick.node);
+			empty(&whole.node);
+		}
 		a = b = in;
 		quick.node.env.ticks = whole.node.env.ticks = (uint32_t)(1000 + i / FRAMES_A_TICK);
 		quick.node.env.now_ns = whole.node.env.now_ns = (uint64_t)whole.node.env.ticks << 30;
-		if (!task && decide_fast(&a, &got))
+		if (!task && decide_fast(&a, &got)) {
 			fast[got.action]++;
-		else
+			opened += got.reason == LB_REASON_TUNNEL_DELIVER &&
+				  *packet_at(&in, LB_OUTER_LEN + LB_AT_L4_6 + LB_TCP_FLAGS) & LB_TCP_SYN;
+		} else {
 			got = node6_decide(&quick.node.env, task, &a);
+		}
 		want = node6_decide(&whole.node.env, task, &b);
 		problem = judge6(packet_at(&in, 0), in.length, packet_at(&b, 0), b.length, &want);
 		if (problem || got.action != want.action || got.reason != want.reason)
@@ -73,15 +88,28 @@ static void test_seeded_frames(void **state)
 	assert_memory_equal(quick.tasks, whole.tasks, sizeof(quick.tasks));
 	assert_memory_equal(quick.backends, whole.backends, sizeof(quick.backends));
 	assert_true(fast[LB_PASS] && fast[LB_ENCAP] && fast[LB_DELIVER] && fast[LB_DELIVER_TRANSLATED]);
-	print_message("fast: %u passed, %u tunnelled, %u delivered, %u translated\n", fast[LB_PASS], fast[LB_ENCAP],
-		      fast[LB_DELIVER], fast[LB_DELIVER_TRANSLATED]);
+	assert_true(!emptied || opened);
+	print_message("fast: %u passed, %u tunnelled, %u delivered, %u translated, %u opened\n", fast[LB_PASS], fast[LB_ENCAP],
+		      fast[LB_DELIVER], fast[LB_DELIVER_TRANSLATED], opened);
 	node6_stop(&quick.node);
 	node6_stop(&whole.node);
 }
 
+static void test_seeded_frames(void **state)
+{
+	(void)state;
+	compare_frames(false);
+}
+
+static void test_seeded_frames_with_room(void **state)
+{
+	(void)state;
+	compare_frames(true);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_seeded_frames)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_seeded_frames), cmocka_unit_test(test_seeded_frames_with_room)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
