@@ -133,7 +133,7 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("old", help="a build's fairlead-bench")
     parser.add_argument("new")
-    parser.add_argument("--starts", type=int, default=18, help="of both programs (default 18)")
+    parser.add_argument("--starts", type=int, default=48, help="of both programs (default 48)")
     parser.add_argument("--rounds", type=int, default=3, help="for each start and case; the fastest counts (default 3)")
     parser.add_argument("--least", type=float, default=2.5, metavar="PERCENT", help="smaller changes are none (default 2.5)")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the rows to a file")
