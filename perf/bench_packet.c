@@ -411,10 +411,19 @@ static int measure_paced(struct bench *b, const struct packet_case *kinds)
 	return err;
 }
 
-static int bench_open(struct bench *b)
+static uint32_t wanted_programs(const struct bench *b, const struct packet_case *kinds)
+{
+	uint32_t wanted = 0;
+
+	for (uint32_t i = 0; i < b->case_count; i++)
+		wanted |= (uint32_t)!b->figures[i].skipped << kinds[i].program;
+	return wanted;
+}
+
+static int bench_open(struct bench *b, const struct packet_case *kinds)
 {
 	uint32_t columns = 4 * b->case_count + 4;
-	int err = packet_bed_open(&b->bed, b->o.buckets, b->o.servers, &b->o.peer);
+	int err = packet_bed_open(&b->bed, b->o.buckets, b->o.servers, wanted_programs(b, kinds), &b->o.peer);
 	double *next;
 
 	if (!err)
@@ -508,7 +517,7 @@ static void summarize(struct bench *b, struct packet_report *r)
 static int measure_all(const struct options *o, struct packet_report *r)
 {
 	__attribute__((cleanup(bench_close))) struct bench b = {.o = *o, .figures = r->cases, .case_count = r->case_count};
-	int err = bench_open(&b);
+	int err = bench_open(&b, r->kinds);
 
 	if (!err && o->paced)
 		return measure_paced(&b, r->kinds);

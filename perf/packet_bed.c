@@ -32,12 +32,13 @@
 #include "perf/floors.skel.h"
 #pragma GCC diagnostic pop
 
-/* Readers run in test_run, never while this thread writes; what membarrier costs belongs to
- * filling. */
+/* Readers run in test_run, never while this thread writes. Only a bed that measures the filling pays for membarrier. */
 static void grace(void *context)
 {
-	(void)context;
-	syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
+	const struct packet_bed *bed = context;
+
+	if (!bed->wanted)
+		syscall(SYS_membarrier, MEMBARRIER_CMD_GLOBAL, 0, 0);
 }
 
 static int complain(const char *what, int err)
@@ -48,11 +49,14 @@ static int complain(const char *what, int err)
 
 static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets, bool servers)
 {
+	struct bpf_program *program;
 	int err = 0;
 
 	bed->xdp = fl_xdp__open();
 	if (!bed->xdp)
 		return -errno;
+	bpf_object__for_each_program(program, bed->xdp->obj)
+		bpf_program__set_autoload(program, program == bed->xdp->progs.fl_uplink);
 	if (flow_buckets)
 		err = bpf_map__set_max_entries(bed->xdp->maps.fl_flows, flow_buckets);
 	bed->xdp->rodata->fl_directs = servers;
@@ -119,12 +123,12 @@ static int map_tables(struct packet_bed *bed)
 	return err;
 }
 
-int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
+int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers, uint32_t wanted,
 		    const struct packet_peer_options *peer)
 {
 	int err;
 
-	*bed = (struct packet_bed){0};
+	*bed = (struct packet_bed){.wanted = wanted};
 	err = load_uplink(bed, flow_buckets, servers);
 	if (err) {
 		packet_bed_close(bed);
@@ -132,7 +136,7 @@ int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
 	}
 	err = map_tables(bed);
 	if (!err)
-		err = tables_open(&bed->l, grace, NULL, &bed->tables);
+		err = tables_open(&bed->l, grace, bed, &bed->tables);
 	if (!err) {
 		bed->floors = fl_floors__open_and_load();
 		err = bed->floors ? 0 : -errno;
@@ -186,6 +190,8 @@ int packet_bed_open_uncounted(struct packet_bed *bed)
 {
 	int err;
 
+	if (!packet_bed_wants(bed, PACKET_UNCOUNTED))
+		return 0;
 	bed->uncounted = fl_xdp__open();
 	if (!bed->uncounted)
 		return -errno;
@@ -216,7 +222,7 @@ int packet_bed_aim(struct packet_bed *bed, enum packet_program program)
 
 	if (bpf_map_update_elem(bed->target, &place, &bed->programs[program], BPF_ANY))
 		return -errno;
-	return bed->xdp6 ? packet_ipv6_enable(bed, program == PACKET_UPLINK6) : 0;
+	return packet_bed_wants(bed, PACKET_UPLINK6) ? packet_ipv6_enable(bed, program == PACKET_UPLINK6) : 0;
 }
 
 int packet_bed_run(struct packet_bed *bed, int program, const uint8_t *frame, uint32_t length,

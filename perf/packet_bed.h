@@ -60,14 +60,19 @@ struct packet_bed {
 		size_t size;
 	} maps[PACKET_MAPS + PACKET_MAPS6 + 1];
 	uint32_t map_count;
+	uint32_t wanted;  /* a bit for each enum packet_program that will run */
 	bool counts_ipv6; /* the program that is aimed at */
 	int programs[PACKET_PROGRAMS], driver, driver6, tunnel_driver, target;
 };
 
-/* Loads everything; tables are new. flow_buckets: 0 is the default. servers: with the director, whose table has
- * as many groups. 0 or a negative errno, said on stderr. */
-int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers,
+/* Tables are new. flow_buckets: 0 is the default. servers: with the director, whose table has as many groups. wanted: as in the
+ * struct; the verifier takes most of a start, so other programs stay unloaded. 0 or a negative errno, said on stderr. */
+int packet_bed_open(struct packet_bed *bed, uint32_t flow_buckets, bool servers, uint32_t wanted,
 		    const struct packet_peer_options *peer);
+static inline bool packet_bed_wants(const struct packet_bed *bed, enum packet_program program)
+{
+	return bed->wanted >> program & 1;
+}
 void packet_bed_close(struct packet_bed *bed);
 
 struct packet_array {

@@ -42,6 +42,8 @@ static int load_tc(struct packet_bed *bed)
 	if (!tc)
 		return -errno;
 	tc->rodata->fl_directs = true;
+	if (!packet_bed_wants(bed, PACKET_UPLINK_SKB))
+		return 0;
 	return packet_bed_load_beside(bed, tc->obj, "fl_uplink_skb fl_direct_skb")
 		   ?: put_program(tc->maps.fl_stages, FL_STAGE_DIRECTOR, bpf_program__fd(tc->progs.fl_direct_skb));
 }
@@ -50,13 +52,15 @@ static int load_ipv6(struct packet_bed *bed)
 {
 	struct fl_director_xdp6 *x = bed->director6 = fl_director_xdp6__open();
 	const struct dp_options sizes = {.flows = (uint64_t)bed->director.tables.director.groups * LB_CONN_WAYS / 2};
+	const bool runs = packet_bed_wants(bed, PACKET_UPLINK6);
+	int err;
 
 	if (!x)
 		return -errno;
-	return sizes_prepare(x->obj, NULL, &sizes, FOR_SERVERS6)
-		   ?: packet_bed_load_beside(bed, x->obj, "fl_direct6")
-		   ?: xdp_maps_adopt(&bed->director, x->obj, FOR_SERVERS6)
-		   ?: put_program(bed->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, bpf_program__fd(x->progs.fl_direct6));
+	err = sizes_prepare(x->obj, NULL, &sizes, FOR_SERVERS6)
+		  ?: packet_bed_load_beside(bed, x->obj, runs ? "fl_direct6" : "")
+		  ?: xdp_maps_adopt(&bed->director, x->obj, FOR_SERVERS6);
+	return err || !runs ? err : put_program(bed->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, bpf_program__fd(x->progs.fl_direct6));
 }
 
 int packet_director_open(struct packet_bed *bed)

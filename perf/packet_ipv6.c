@@ -31,7 +31,7 @@ static int load(struct packet_bed *bed)
 {
 	const int err = bpf_map__set_max_entries(bed->xdp6->maps.fl_flows6, bed->l.flow_buckets);
 
-	return err ? err : packet_bed_load_beside(bed, bed->xdp6->obj, "fl_uplink6");
+	return err ? err : packet_bed_load_beside(bed, bed->xdp6->obj, packet_bed_wants(bed, PACKET_UPLINK6) ? "fl_uplink6" : "");
 }
 
 static int map_tables(struct packet_bed *bed)

@@ -74,7 +74,7 @@ int packet_memory(struct packet_memory *out)
 {
 	struct packet_memory m = {.rss_before = harness_rss()};
 	struct packet_bed bed;
-	int err = packet_bed_open(&bed, 0, false, &(struct packet_peer_options){0});
+	int err = packet_bed_open(&bed, 0, false, 0, &(struct packet_peer_options){0});
 
 	if (err)
 		return err;
