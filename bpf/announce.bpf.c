@@ -18,6 +18,21 @@ struct {
 	__type(value, struct lb_announce);
 } fl_announced SEC(".maps");
 
+/*
+ * Sends the answer to a neighbour's request. The kernel would have learnt that neighbour's MAC from the request, and replies
+ * go by the kernel's table. So the frame goes on to it as the neighbour's gratuitous ARP.
+ */
+static __always_inline int answer_and_learn(struct __sk_buff *skb)
+{
+	uint8_t neighbour[10]; /* MAC and address */
+
+	bpf_clone_redirect(skb, skb->ifindex, 0);
+	if (bpf_skb_load_bytes(skb, LB_ETH_LEN + LB_ARP_TARGET_MAC, neighbour, sizeof(neighbour)) ||
+	    bpf_skb_store_bytes(skb, LB_ETH_LEN + LB_ARP_SENDER_MAC, neighbour, sizeof(neighbour), 0))
+		return TC_ACT_SHOT;
+	return TC_ACT_OK;
+}
+
 SEC("tc")
 int fl_arp(struct __sk_buff *skb)
 {
@@ -31,6 +46,10 @@ int fl_arp(struct __sk_buff *skb)
 	frame = (struct lb_frame){(uint8_t *)(long)skb->data, (uint8_t *)(long)skb->data_end, skb->len};
 	if (!lb_announce_receive(table, &frame, skb->ifindex, bpf_ktime_get_ns() / 1000000))
 		return TC_ACT_UNSPEC;
+	if (frame.data + LB_ETH_LEN + LB_ARP_LEN <= frame.end && frame.data[LB_ETH_LEN + LB_ARP_OPERATION_LOW] == 2 &&
+	    lb_load32(frame.data + LB_ETH_LEN + LB_ARP_TARGET) &&
+	    lb_load32(frame.data + LB_ETH_LEN + LB_ARP_TARGET) != lb_load32(frame.data + LB_ETH_LEN + LB_ARP_SENDER))
+		return answer_and_learn(skb);
 	return (int)bpf_redirect(skb->ifindex, 0);
 }
 

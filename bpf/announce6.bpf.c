@@ -45,11 +45,14 @@ static __always_inline int answer(struct __sk_buff *skb)
 	length = lb_nd_length(frames->in);
 	if ((length >= LB_ND_TAG_OPTION && bpf_skb_load_bytes(skb, 0, frames->in, LB_ND_TAG_OPTION)) ||
 	    (length >= LB_ND_TAG_OPTION + 8 && bpf_skb_load_bytes(skb, 0, frames->in, LB_ND_TAG_OPTION + 8)) ||
+	    (length >= LB_ND_TAG_OPTION + 16 && bpf_skb_load_bytes(skb, 0, frames->in, LB_ND_TAG_OPTION + 16)) ||
 	    (length >= LB_ND_FRAME && bpf_skb_load_bytes(skb, 0, frames->in, LB_ND_FRAME)))
 		return TC_ACT_UNSPEC;
 	length = lb_announce6_receive(all, frames->in, frames->out, skb->ifindex, bpf_ktime_get_ns() / 1000000);
 	if (!length)
 		return TC_ACT_UNSPEC;
+	if (lb_nd_readdress(all, frames->in) && !bpf_skb_store_bytes(skb, 0, frames->in, LB_ND_TAG_OPTION, 0))
+		bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS);
 	if (bpf_skb_change_tail(skb, LB_ND_FRAME, 0) || bpf_skb_store_bytes(skb, 0, frames->out, LB_ND_FRAME, 0) ||
 	    bpf_skb_change_tail(skb, (uint32_t)length, 0))
 		return TC_ACT_SHOT;

@@ -50,7 +50,7 @@ static __always_inline int fl_direct_fast_skb(struct __sk_buff *skb)
 		return FL_SKB_UNDECIDED;
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
 	if (action == LB_DIRECT_TO_CLIENT) {
-		const struct fl_route *route = fl_route_of(skb, d.flow.conn.to_addrs, lb_longest(env.segment, &frame) - LB_ETH_LEN);
+		const struct fl_route *route = fl_route_of(skb, &d.flow.conn, lb_longest(env.segment, &frame) - LB_ETH_LEN);
 
 		if (!route)
 			return FL_SKB_UNDECIDED;
@@ -65,6 +65,8 @@ static __always_inline int fl_direct_fast_skb(struct __sk_buff *skb)
 	} else {
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : FL_SKB_UNDECIDED;
 	}
+	if (!next.ipv4_nh) /* an IPv6 next hop, or LB_HOP_ASKS */
+		return FL_SKB_UNDECIDED;
 	lb_barrier(); /* as in fl_direct_send_fast */
 	p = lb_direct_fast_ip(frame.data + LB_AT_IP, d.flow.conn.word);
 	check = lb_load16(frame.data + LB_AT_L4 + LB_TCP_CHECK);

@@ -19,7 +19,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	if (!director || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
-	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, &p, &s->d))
+	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, skb->ingress_ifindex, &p, &s->d))
 		return TC_ACT_UNSPEC;
 	lb_direct_forward(&env, &p, &s->d, true, 0, &v);
 	if (v.l4_check)
@@ -35,7 +35,7 @@ static __always_inline bool fl_may_be_local_reply6(struct __sk_buff *skb, uint32
 	struct lb_conn reply = {0};
 	uint8_t next;
 
-	return director && !bpf_skb_load_bytes(skb, at + LB_IP6_NEXT, &next, sizeof(next)) &&
+	return director && !skb->ingress_ifindex && !bpf_skb_load_bytes(skb, at + LB_IP6_NEXT, &next, sizeof(next)) &&
 	       (next == LB_PROTO_TCP || next == LB_PROTO_UDP) &&
 	       !bpf_skb_load_bytes(skb, at + LB_IP6_LEN, &reply.ports, sizeof(reply.ports)) &&
 	       lb_server_filter_has(director, lb_server_filter_bit(&reply));
@@ -43,8 +43,6 @@ static __always_inline bool fl_may_be_local_reply6(struct __sk_buff *skb, uint32
 
 static __always_inline int fl_local_any(struct __sk_buff *skb, uint32_t at)
 {
-	if (skb->ingress_ifindex)
-		return TC_ACT_UNSPEC;
 	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
 		return fl_translate_local(skb, at);
 	skb->cb[0] = at ? 0 : FL_CB_BARE;

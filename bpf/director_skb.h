@@ -8,16 +8,62 @@
 
 enum { FL_CB_PICKED = 1 }; /* in skb->cb, for FL_IPV6_DIRECTOR: lb_direct_picked */
 
-static __always_inline int fl_direct_redirect(struct __sk_buff *skb, uint32_t ifindex, uint32_t hop_be)
+/* The ports and the protocol with which a request leaves. */
+static __always_inline uint32_t fl_request_ports(const struct lb_directed *d, const struct lb_server *server, uint8_t *protocol)
+{
+	*protocol = fl_flow_protocol(&d->flow.conn);
+	if (!(d->flow.conn.word & LB_CONN_ONE_WAY))
+		return d->flow.conn.to_ports;
+	*protocol = server->forward == LB_FORWARD_GUE     ? LB_PROTO_UDP
+		    : d->flow.conn.word & LB_CONN_CLIENT6 ? LB_PROTO_IPV6
+							  : LB_PROTO_IPIP;
+	return server->forward == LB_FORWARD_GUE
+		   ? (uint32_t)server->tunnel_port_be << 16 | lb_entropy_port_be((uint32_t)(d->flow.hash >> 32))
+		   : 0;
+}
+
+/*
+ * The route of a packet to an IPv4 client or server, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. length and a resulting
+ * MTU leave a tunnel's headers out.
+ */
+__noinline int fl_skb_direct_route(struct __sk_buff *skb, uint32_t length)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct bpf_redir_neigh next = {.nh_family = 2 /* AF_INET */, .ipv4_nh = hop_be};
+	struct fl_directed *s = FL_CPU(directed);
+	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
+	uint32_t headers, ports;
+	uint8_t protocol;
+	long found;
+
+	if (!config || !server)
+		return -1;
+	if (s->d.flow.conn.word & LB_CONN_REPLY)
+		return (int)fl_direct_fib(skb, config, s, length);
+	if (!(lb_read_once(&server->hop) & LB_HOP_ASKS)) {
+		s->fib.family = 2; /* AF_INET */
+		s->fib.ifindex = server->ifindex;
+		s->fib.ipv4_dst = server->gateway_be;
+		return BPF_FIB_LKUP_RET_SUCCESS;
+	}
+	headers = s->d.flow.conn.word & LB_CONN_ONE_WAY ? lb_server_headers(server) : 0;
+	ports = fl_request_ports(&s->d, server, &protocol);
+	found = fl_lookup_route(skb, config, &s->fib,
+				headers ? (uint64_t)server->addr_be << 32 | server->source_be : s->d.flow.conn.to_addrs, ports,
+				protocol, length + headers);
+	s->fib.mtu_result -= (uint16_t)headers;
+	return (int)found;
+}
+
+/* Sends an IPv4 packet by that route. */
+static __always_inline int fl_direct_redirect(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 
 	if (!config)
 		return TC_ACT_SHOT;
 	if ((config->flags & LB_CONFIG_IPSEC) && (!fl_ipsec_parse(skb, LB_OUTBOUND) || fl_ipsec_covers()))
 		return fl_ipsec_drop();
-	return (int)bpf_redirect_neigh(ifindex, &next, sizeof(next), 0);
+	return fl_redirect_by(&FL_CPU(directed)->fib);
 }
 
 /* After lb_direct_write, for a reply whose route fl_direct_fib has found. */
@@ -28,8 +74,7 @@ __noinline int fl_skb_to_server_client(struct __sk_buff *skb)
 
 	if (!config)
 		return TC_ACT_SHOT;
-	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb)
-						: fl_direct_redirect(skb, s->fib.ifindex, s->fib.ipv4_dst);
+	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb);
 }
 
 static __always_inline int fl_skb_to_node(struct __sk_buff *skb)

@@ -29,7 +29,7 @@ __noinline int fl_skb_to_server(struct __sk_buff *skb)
 		if (headers == LB_GUE_LEN)
 			lb_direct_write_gue(data + LB_AT_L4, &s->d, server);
 	}
-	return fl_direct_redirect(skb, server->ifindex, server->gateway_be);
+	return fl_direct_redirect(skb);
 }
 
 /* Decides, and translates a packet that goes on. opened and the result: as for lb_direct_find. */
@@ -48,9 +48,8 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 	if (!config || !director)
 		return LB_DIRECT_SKIP;
 	action = lb_direct_find(&env, config, director, &frame, addressed, &p, &s->d, opened);
-	if (action == LB_DIRECT_TO_CLIENT && !fl_direct_is_for_node(config, s)) {
-		const long found =
-		    fl_direct_fib(skb, config, s, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
+	if (action == LB_DIRECT_TO_SERVER || (action == LB_DIRECT_TO_CLIENT && !fl_direct_is_for_node(config, s))) {
+		const int found = fl_skb_direct_route(skb, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
 
 		if (found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
 			action = lb_direct_fit(&env, &s->d, &frame, &p, s->fib.mtu_result, LB_DIRECT_DROP);

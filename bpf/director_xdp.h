@@ -98,7 +98,7 @@ static __always_inline int fl_direct_send_fast(struct xdp_md *ctx, const struct 
 static __always_inline int fl_direct_reply_fast(struct xdp_md *ctx, const struct lb_config *config, uint8_t *data,
 						struct lb_directed *d)
 {
-	const struct fl_route *route = fl_route_of(ctx, d->flow.conn.to_addrs, lb_swap16(lb_load16(data + LB_AT_IP + LB_IP_TOTAL)));
+	const struct fl_route *route = fl_route_of(ctx, &d->flow.conn, lb_swap16(lb_load16(data + LB_AT_IP + LB_IP_TOTAL)));
 	struct lb_verdict v;
 	struct lb_ip p;
 

@@ -61,7 +61,7 @@ struct fl_encryption_status {
 	X(BACKENDS, fl_backends, TABLE, uint32_t, union lb_backend, FL_BACKEND_ENTRIES, GROWS(BACKENDS, BYTES), FRONT) \
 	X(TASKS, fl_tasks, TABLE, uint32_t, struct lb_task, LB_TASKS_MAX, GROWS(TASKS, BYTES), AWAKE) \
 	X(VIAS, fl_vias, TABLE, uint32_t, struct lb_via, LB_VIAS_MAX, GROWS(VIAS, BYTES), AWAKE) \
-	X(INDEX, fl_index, TABLE, uint32_t, struct lb_index_bucket, LB_INDEX_BUCKETS_DEFAULT, GROWS(INDEX, INDEX), AWAKE) \
+	X(INDEX, fl_index, TABLE, uint32_t, struct lb_index_bucket, LB_INDEX_BUCKETS_MAX, GROWS(INDEX, INDEX), AWAKE) \
 	X(FLOWS, fl_flows, TABLE, uint32_t, struct lb_flow_bucket, LB_FLOW_BUCKETS_DEFAULT, GROWS(FLOWS, FLOWS), RARELY) \
 	X(FRAGMENTS, fl_fragments, LRU, struct lb_fragment_key, struct lb_fragment, LB_FRAGMENTS_DEFAULT, KEPT, NEVER) \
 	X(ALIASES, fl_aliases, LRU, struct lb_alias_key, struct lb_alias, LB_ALIASES_DEFAULT, GROWS(NETWORKS, NOTHING), NEVER) \

@@ -152,9 +152,14 @@ static __always_inline enum fl_ipv6_slot fl_tunnel6_slot(const struct lb_config 
 /* A frame for the kernel, unless it answers the node's own UDP, or would do harm there. foreign: it was not tunnelled. */
 static __always_inline int fl_skb_pass(struct __sk_buff *skb, const struct lb_config *config, bool foreign)
 {
+	int action;
+
 	if (fl_hairpin_returns(skb, config, foreign))
 		return fl_skb_to_loopback(skb);
-	return foreign && (fl_hairpin_is_forged(skb, config) || fl_is_early(skb)) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
+	if (!foreign)
+		return TC_ACT_UNSPEC;
+	action = fl_hairpin_is_forged(skb, config) || fl_is_early(skb) ? TC_ACT_SHOT : fl_answer_announced(skb);
+	return action == FL_ANSWER_RESET ? fl_reset_unknown(skb) : action;
 }
 
 SEC("tc")

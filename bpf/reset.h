@@ -3,9 +3,11 @@
 #define FL_BPF_RESET_H
 /*
  * The entry node's kernel resets a connection that no task has, but only at an address that it owns. It would
- * route a packet for an announced address back into the data plane (dataplane/machine/routes.h).
+ * route a packet for an announced address back into the data plane (dataplane/machine/routes.h). So tc answers there in the
+ * kernel's place.
  */
 #include "bpf/wireguard.h"
+#include "lbtables/mesh/lb_uplink.h"
 #include "lbtables/packet/lb_reset.h"
 
 static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const struct lb_config *config, const uint8_t *ip)
@@ -40,6 +42,54 @@ __noinline int fl_reset_unknown(struct __sk_buff *skb)
 	p.total = lb_swap16(lb_load16(frame.data + LB_AT_IP + LB_IP_TOTAL));
 	lb_write_reset(frame.data, &p);
 	if (bpf_skb_change_tail(skb, LB_RESET_FRAME, 0))
+		return TC_ACT_SHOT;
+	return fl_skb_to_client(skb, config, p.saddr_be);
+}
+
+/* Turns a whole echo request into its reply. */
+static __always_inline void fl_write_echo_reply(uint8_t *ip, const struct lb_ip *p)
+{
+	uint8_t *icmp = ip + LB_IP_MIN;
+
+	lb_store32(ip + LB_IP_SADDR, p->daddr_be);
+	lb_store32(ip + LB_IP_DADDR, p->saddr_be);
+	lb_store16(ip + LB_IP_CHECK, lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff16(ip[LB_IP_TTL], 64)));
+	ip[LB_IP_TTL] = 64;
+	lb_store16(icmp + LB_ICMP_CHECK, lb_csum_apply(lb_load16(icmp + LB_ICMP_CHECK), lb_diff16(LB_ICMP_ECHO, 0)));
+	icmp[0] = 0;
+}
+
+enum { FL_ANSWER_RESET = 64 }; /* no action of tc: fl_reset_unknown goes on */
+
+/* A frame that no service takes. An announced address answers ping, and refuses at its closed ports. */
+__noinline int fl_answer_announced(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	uint8_t *ip = frame.data + LB_AT_IP, *l4 = ip + LB_IP_MIN;
+	struct lb_verdict *v = FL_CPU(verdict);
+	struct lb_ip p = {.ip = ip};
+
+	if (!config || l4 + LB_UDP_LEN > frame.end || lb_load32(ip + LB_IP_DADDR) == config->tunnel_be ||
+	    skb->protocol != LB_ETHERTYPE_IPV4_BE || ip[0] != LB_IP_PLAIN ||
+	    lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE))
+		return TC_ACT_UNSPEC;
+	p.saddr_be = lb_load32(ip + LB_IP_SADDR);
+	p.daddr_be = lb_load32(ip + LB_IP_DADDR);
+	lb_answer(&p, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE, 0, LB_REASON_NOT_OURS, LB_REASON_NOT_OURS, v);
+	if (v->action != LB_ICMP || !lb_is_own(&(struct lb_env){0}, config, p.daddr_be) ||
+	    (skb->pkt_type != FL_PACKET_HOST && !fl_is_cutter(skb->ifindex)))
+		return TC_ACT_UNSPEC;
+	if (ip[LB_IP_PROTO] == LB_PROTO_TCP)
+		return l4 + LB_TCP_MIN <= frame.end && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_RST)) == LB_TCP_SYN
+			   ? FL_ANSWER_RESET
+			   : TC_ACT_UNSPEC;
+	if ((ip[LB_IP_PROTO] != LB_PROTO_UDP && (ip[LB_IP_PROTO] != LB_PROTO_ICMP || l4[0] != LB_ICMP_ECHO)) ||
+	    !fl_is_routed_inward(skb, config, ip))
+		return TC_ACT_UNSPEC;
+	if (ip[LB_IP_PROTO] == LB_PROTO_ICMP)
+		fl_write_echo_reply(ip, &p);
+	else if (fl_skb_icmp(skb, v, 1) != TC_ACT_REDIRECT)
 		return TC_ACT_SHOT;
 	return fl_skb_to_client(skb, config, p.saddr_be);
 }

@@ -5,6 +5,7 @@
  */
 #include "bpf/cutter_maps.h"
 #include "bpf/icmp.h"
+#include "bpf/route.h"
 #include "bpf/task_client.h"
 #include "lbtables/packet/lb_tunnel6.h"
 
@@ -140,15 +141,13 @@ static __always_inline int fl_skb_icmp(struct __sk_buff *skb, const struct lb_ve
 
 static __always_inline int fl_skb_follow_route(struct __sk_buff *skb, struct bpf_fib_lookup *fib)
 {
-	struct bpf_redir_neigh next = {.nh_family = 2};
 	long found = bpf_fib_lookup(skb, fib, sizeof(*fib), 0);
 
 	/* The last: too long for the way out. Whoever sends it there says so. */
 	if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH &&
 	    found != BPF_FIB_LKUP_RET_FRAG_NEEDED)
 		return TC_ACT_SHOT;
-	next.ipv4_nh = fib->ipv4_dst;
-	return (int)bpf_redirect_neigh(fib->ifindex, &next, sizeof(next), 0);
+	return fl_redirect_by(fib);
 }
 
 /* To a client by the node's routes, as seen from the uplink. */
@@ -158,6 +157,7 @@ __noinline int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t sad
 	struct bpf_fib_lookup *fib = FL_CPU(fib);
 
 	*fib = (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ipv4_src = saddr_be, .ipv4_dst = daddr_be, .ifindex = uplink};
+	fl_fib_describe(fib, (const uint8_t *)(long)skb->data + LB_AT_IP, (const uint8_t *)(long)skb->data_end);
 	return fl_skb_follow_route(skb, fib);
 }
 

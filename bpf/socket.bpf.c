@@ -287,7 +287,7 @@ int fl_connect6(struct bpf_sock_addr *ctx)
 		const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 		const uint32_t address = six ? 0 : fl_own_address6(ctx);
 
-		frontend6 = six || address ? fl_frontend6(frontend6, address) : 0;
+		frontend6 = six || address ? fl_frontend6(frontend6, address, (uint16_t)ctx->user_port) : 0;
 		if (frontend6 && address && config) {
 			six = 1 + address;
 			addr_be = config->vtep_be;

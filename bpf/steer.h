@@ -32,6 +32,7 @@ __noinline int fl_returns_elsewhere(struct xdp_md *ctx)
 	fib.ifindex = config->uplink_ifindex;
 	fib.ipv4_src = lb_load32(ip + LB_IP_SADDR);
 	fib.ipv4_dst = lb_load32(ip + LB_IP_DADDR);
+	fl_fib_describe(&fib, ip, (const uint8_t *)(long)ctx->data_end);
 	return fl_leaves_elsewhere(config, &fib, bpf_fib_lookup(ctx, &fib, sizeof(fib), 0));
 }
 

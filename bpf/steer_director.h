@@ -17,7 +17,7 @@ static __always_inline bool fl_steer_flow(struct lb_env *env, const struct lb_co
 	const struct lb_server *server = lb_conn_find(env, flow) ? lb_env_server(env, lb_conn_server(flow->conn.word)) : (void *)0;
 
 	return server && server->state <= LB_SERVER_DRAIN && server->forward != LB_FORWARD_LOCAL && !lb_server_is_ipv6(server) &&
-	       server->ifindex == config->uplink_ifindex && total <= server->mtu &&
+	       !lb_server_needs_tc(server) && server->ifindex == config->uplink_ifindex && total <= server->mtu &&
 	       (!server->path_mtu || total <= server->path_mtu);
 }
 
@@ -41,7 +41,8 @@ __noinline int fl_steer_director(struct xdp_md *ctx)
 	/* Only the flow tells a reply from an answer to the node's own socket, such as a health check's. */
 	lb_direct_key(&s->d, &p, p.addrs, LB_CONN_REPLY);
 	if (addressed && lb_server_filter_has(director, lb_server_filter_bit(&s->d.flow.conn)) && lb_conn_find(&env, &s->d.flow)) {
-		if (fl_direct_is_for_node(config, s) || (s->d.flow.conn.word & LB_CONN_IPV6))
+		if (fl_direct_is_for_node(config, s) || (s->d.flow.conn.word & LB_CONN_IPV6) ||
+		    (director->routing & LB_ROUTING_RULES))
 			return FL_STEER_KERNEL;
 		if ((config->flags & LB_CONFIG_ROUTES) && (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS ||
 							   s->fib.ifindex != config->uplink_ifindex))

@@ -109,7 +109,8 @@ static void list_addresses(const struct dp_mesh *mesh, struct address_list *list
 		add_addresses(list, &via->address, 1,
 			      via->vtep.s_addr == mesh->vtep.s_addr ? LB_ADDRESS6_OWN | LB_ADDRESS6_NODE : LB_ADDRESS6_NODE);
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		add_addresses(list, s->balancing.addresses6, s->balancing.address6_count, 0);
+		add_addresses(list, s->balancing.addresses6, s->balancing.address6_count,
+			      s->balancing.announce ? LB_ADDRESS6_ANNOUNCED : 0);
 		for (uint32_t i = 0; i < s->port_count; i++)
 			add_addresses(list, s->ports[i].at6, s->ports[i].at6_count, 0);
 	}
@@ -132,6 +133,20 @@ int mesh_parts_set_addresses6(struct tables *tables, const struct dp_mesh *mesh,
 	if (err == -ENOSPC)
 		return error_set(error, err, "the nodes and services have more IPv6 addresses than the tables hold; name fewer");
 	return err ? error_set(error, err, "cannot write the IPv6 addresses into the tables: %s", strerror(-err)) : 0;
+}
+
+int mesh_parts_set_ways_in(struct tables *tables, const struct dp_mesh *mesh, struct error *error)
+{
+	struct lb_via *vias = calloc(2 * (size_t)mesh->via_count + mesh->via6_count + mesh->peer_count + 1, sizeof(*vias));
+	int err = vias ? mesh_parts_set_addresses6(tables, mesh, error) : -ENOMEM;
+
+	if (!err) {
+		const uint32_t count = mesh_parts_vias(mesh, vias);
+
+		err = mesh_parts_set_vias(tables, mesh, vias, count + mesh_parts_vias6(tables, mesh, vias + count));
+	}
+	free(vias);
+	return err;
 }
 
 uint8_t mesh_parts_families(const struct dp_mesh *mesh, const struct dp_service *service)
@@ -161,10 +176,9 @@ bool mesh_parts_needs_pool(const struct lb_director_tables *t, const struct dp_s
 	return s->server_count || (!s->backend_count && t && director_find(t, ring_name(s->name, strlen(s->name))));
 }
 
-int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s, director_added *added, void *context,
-			struct error *error)
+struct director_service mesh_parts_pool(const struct dp_service *s)
 {
-	const struct director_service service = {
+	return (struct director_service){
 	    .name = ring_name(s->name, strlen(s->name)),
 	    .servers = s->servers,
 	    .server_count = s->server_count,
@@ -176,6 +190,23 @@ int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s
 	    .balancing = s->balancing,
 	    .options = s->server_options,
 	};
+}
+
+void mesh_parts_size_rings(struct dp_service *services, uint32_t count, uint64_t slots)
+{
+	uint64_t cells = 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		cells += director_cells((const struct director_service[]){mesh_parts_pool(&services[i])});
+	for (uint32_t i = 0; cells >= LB_CELLS_DEFAULT && cells >= slots && i < count; i++)
+		if (services[i].server_count && !services[i].ring_size)
+			services[i].ring_size = director_ring_size_small(services[i].server_count);
+}
+
+int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s, director_added *added, void *context,
+			struct error *error)
+{
+	const struct director_service service = mesh_parts_pool(s);
 	const int pool = t ? director_set_service(t, &service, added, context) : -EOPNOTSUPP;
 
 	switch (pool) {
@@ -189,8 +220,10 @@ int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s
 	case -EINVAL:
 		return error_set(error, pool, "service %s lists a server twice", s->name);
 	case -EMFILE:
-		return error_set(error, pool, "service %s does not fit: a node takes %d services with %d servers in all", s->name,
-				 LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
+		return error_set(
+		    error, pool,
+		    "service %s does not fit: a node takes %d services with %d servers in all, and removed ones count until their flows end",
+		    s->name, LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
 	case -ENOSPC:
 		return error_set(error, pool,
 				 "service %s does not fit into the tables; lower its ring_size, or raise limits.slots and "

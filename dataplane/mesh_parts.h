@@ -19,6 +19,12 @@ uint32_t mesh_parts_vias6(const struct tables *tables, const struct dp_mesh *mes
  */
 int mesh_parts_set_vias(struct tables *tables, const struct dp_mesh *mesh, struct lb_via *vias, uint32_t count);
 
+/* The IPv6 addresses and the ways in, for a driver that adds none of its own. */
+int mesh_parts_set_ways_in(struct tables *tables, const struct dp_mesh *mesh, struct error *error);
+
+struct director_service mesh_parts_pool(const struct dp_service *service);
+/* If the usual rings of servers exceed limits.slots, or its default, each gets a size by its number of servers. */
+void mesh_parts_size_rings(struct dp_service *services, uint32_t count, uint64_t slots);
 /* BALANCING_IPV* of all of a service's ports. */
 uint8_t mesh_parts_families(const struct dp_mesh *mesh, const struct dp_service *service);
 /* -EINVAL: a server cannot take its service's clients. */

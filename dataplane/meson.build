@@ -5,6 +5,8 @@ netlink_client_dep = declare_dependency(dependencies: mnl_dep,
 maps_dep = declare_dependency(dependencies: [lbtables_dep, bpf_dep],
   link_with: static_library('maps', 'kernel/load/earlier.c', 'kernel/load/entries.c', 'kernel/load/map_rows.c', 'kernel/load/maps.c', 'kernel/load/pins.c', 'kernel/load/sizes.c',
     dependencies: [lbtables_dep, bpf_dep]))
+# Likewise, for the health checks.
+inject_dep = declare_dependency(link_with: static_library('inject', 'machine/inject.c', dependencies: lbtables_dep))
 dataplane = static_library('dataplane',
   'mesh_parts.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
   'dry_run.c', 'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
@@ -17,13 +19,15 @@ dataplane = static_library('dataplane',
   'machine/xfrm.c', 'kernel/tunnel/ipsec.c', 'kernel/view/ipsec_view.c', 'kernel/tunnel/policy_map.c', 'kernel/tunnel/tunnel6.c',
   'machine/wireguard.c', 'kernel/tunnel/encryption.c', 'kernel/tunnel/key_devices.c', 'kernel/tunnel/rotation.c',
   'kernel/load/ipv6.c', 'machine/routes6.c', 'kernel/apply/hairpin.c', 'kernel/apply/servers.c',
+  'announce/offers.c', 'kernel/apply/routing.c', 'kernel/apply/server_routes.c', 'kernel/apply/sysctls.c', 'kernel/apply/tickles.c',
+  'rehearsal.c', 'table_memory.c',
   'kernel/load/loader.c', 'kernel/load/object.c', 'kernel/load/object_overlay6.c', 'kernel/load/stages.c',
   'kernel/load/carry.c', 'kernel/load/demand.c', 'kernel/load/growth.c', 'kernel/load/held.c',
   'kernel/view/view.c', 'kernel/overlay/vip_counts.c', 'kernel/xdp.c', 'dpdk/driver.c', 'dpdk/process.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'kernel/load/refusal.c', 'kernel/view/status.c',
   'outliers/counters.c', 'outliers/filter.c', 'outliers/outliers.c', 'outliers/probe.c', 'outliers/report.c', 'outliers/rounds.c',
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
-  dependencies: [maps_dep, xdp_dep, netlink_client_dep, cc.find_library('elf'), threads_dep])
+  dependencies: [maps_dep, xdp_dep, netlink_client_dep, inject_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [maps_dep, xdp_dep, netlink_client_dep])
 subdir('user')

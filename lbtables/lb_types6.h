@@ -63,6 +63,7 @@ struct lb_address6 {
 enum {
 	LB_ADDRESS6_OWN = 1 << 0,  /* this node takes packets for it */
 	LB_ADDRESS6_NODE = 1 << 1, /* some node does: access rules and rate limits exempt it as a source */
+	LB_ADDRESS6_ANNOUNCED = 1 << 2,
 };
 
 /* One entry. Each field may change on its own. */

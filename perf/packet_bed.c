@@ -55,7 +55,7 @@ static int load_uplink(struct packet_bed *bed, uint32_t flow_buckets, bool serve
 	bed->xdp = fl_xdp__open();
 	if (!bed->xdp)
 		return -errno;
-	bpf_object__for_each_program(program, bed->xdp->obj)
+	bpf_object__for_each_program (program, bed->xdp->obj)
 		bpf_program__set_autoload(program, program == bed->xdp->progs.fl_uplink);
 	if (flow_buckets)
 		err = bpf_map__set_max_entries(bed->xdp->maps.fl_flows, flow_buckets);

@@ -76,6 +76,9 @@ void check_attempt_finish_errno(struct check_io *io, struct check_attempt *attem
 	/* Without a free port, connect(2) says EADDRNOTAVAIL for TCP and EAGAIN for UDP. */
 	if (number == EADDRNOTAVAIL && lacks_source(attempt))
 		check_attempt_finish(io, attempt, CHECK_FAILED, "the node has no IPv6 source address");
+	else if (number == ENXIO) /* check_socket_open */
+		check_attempt_finish(io, attempt, CHECK_SKIPPED, "the node lacks the source address %s",
+				     ip_address_text(attempt->source).text);
 	else if (number == EADDRNOTAVAIL || number == EAGAIN)
 		check_attempt_finish(io, attempt, CHECK_SKIPPED, "no free local port");
 	else

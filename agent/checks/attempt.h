@@ -15,12 +15,16 @@ struct check_attempt {
 	struct check_plan *plan;
 	struct ip_address address;
 	uint16_t port;
+	struct check_way way;
+	const struct ip_address *frontends; /* the service's addresses, way.frontend_count of them */
 
 	enum check_result result;
 	char reason[CHECK_REASON_SIZE];
 	struct check_attempt *next_finished;
 
 	/* While it runs. */
+	enum { CHECK_STEP_REQUEST, CHECK_STEP_DELIVERY, CHECK_STEP_OVER } step;
+	struct ip_address source; /* none: the kernel chooses */
 	char *answer;
 	size_t answer_size;
 	bool connects; /* an HTTP check whose socket has not sent its PROXY header yet */
@@ -30,6 +34,12 @@ struct check_attempt {
 			bool sent;
 			uint16_t dns_id;
 		} socket;
+		struct {
+			struct check_attempt *next;
+			int fd;
+			uint16_t port;
+			uint32_t sequence, awaited; /* the latter: a bit for each frontend */
+		} delivery;
 		struct check_transfer *transfer;
 		struct check_process *process;
 	};
@@ -43,7 +53,11 @@ struct check_io {
 
 /* The low bits of an epoll event's data say whose descriptor it is. */
 enum check_owner { CHECK_OWNER_CALLER, CHECK_OWNER_SOCKET, CHECK_OWNER_HTTP, CHECK_OWNER_COMMAND };
-enum { CHECK_OWNER_BITS = 2, CHECK_OWNER_MASK = (1 << CHECK_OWNER_BITS) - 1 };
+enum {
+	CHECK_OWNER_BITS = 2,
+	CHECK_OWNER_MASK = (1 << CHECK_OWNER_BITS) - 1,
+	CHECK_EVENT_DELIVERY = 1 << CHECK_OWNER_BITS | CHECK_OWNER_CALLER
+};
 
 int check_io_watch(const struct check_io *io, int operation, int fd, uint32_t events, uint64_t data);
 /* A forked child may still hold the descriptor, so close alone would not end its events. */

@@ -192,6 +192,9 @@ static void start(struct checks *checks, struct check_probe *probe)
 	probe->stalled_ns = checks->stalled_ns;
 	checks->running++;
 	check_heap_move(&checks->heap, probe, now + timeout_ns(probe));
+	probe->attempt.source = probe->attempt.way.source;
+	if (!ip_address_is_set(probe->attempt.source) && checks->options.source_towards)
+		probe->attempt.source = checks->options.source_towards(checks->options.context, probe->attempt.address);
 	check_runner_start(checks->runner, &probe->attempt);
 }
 
@@ -231,6 +234,12 @@ static void time_out(struct checks *checks, struct check_probe *probe)
 	}
 	probe->stalled_ns = checks->stalled_ns; /* made up for */
 	check_runner_expire(checks->runner, &probe->attempt);
+	if (probe->attempt.result == CHECK_PASSED && probe->attempt.plan->spec.request.type == CHECK_UDP &&
+	    checks->options.refuses_clients &&
+	    checks->options.refuses_clients(checks->options.context, probe->attempt.address, probe->attempt.port)) {
+		probe->attempt.result = CHECK_FAILED;
+		strcpy(probe->attempt.reason, "refuses the clients' datagrams");
+	}
 }
 
 /* Takes the next start or timeout. False: none is due. */

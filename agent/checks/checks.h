@@ -18,6 +18,10 @@ struct checks_options {
 	const char *run_dir; /* must outlive the checks */
 	/* Gets a line, without its newline, for each change of a verdict and for trouble. */
 	void (*log)(void *context, const char *line);
+	/* Both may be NULL. The source for a check that has none, if the kernel's choice will not do. */
+	struct ip_address (*source_towards)(void *context, struct ip_address server);
+	/* Has the server just refused a client's datagram? It limits its ICMP errors, so a check may get none. */
+	bool (*refuses_clients)(void *context, struct ip_address server, uint16_t port);
 	void *context;
 };
 
@@ -30,6 +34,8 @@ struct check_target {
 	struct ip_address real_address;
 	uint16_t real_port;
 	const struct check_spec *spec; /* NULL or CHECK_NONE: the server is always usable */
+	struct check_way way;
+	const struct ip_address *frontends; /* way.frontend_count of them */
 };
 
 /* Reads the verdicts of the previous daemon. */

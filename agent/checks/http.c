@@ -52,9 +52,10 @@ struct check_transfer {
 	CURL *easy;
 	struct curl_slist *headers, *connect_to;
 	size_t header_bytes;
-	bool enough; /* we broke the transfer off, because the rest cannot change the result */
-	int trouble; /* an errno of this node */
-	int fd;      /* a connected socket that libcurl has not taken yet, or -1 */
+	bool has_headers; /* all of them, or of an interim response */
+	bool enough;      /* we broke the transfer off, because the rest cannot change the result */
+	int trouble;      /* an errno of this node */
+	int fd;           /* a connected socket that libcurl has not taken yet, or -1 */
 	char message[CURL_ERROR_SIZE];
 };
 
@@ -89,10 +90,11 @@ static int on_timer(CURLM *multi, long ms, void *context)
 
 static curl_socket_t on_open(void *context, curlsocktype purpose, struct curl_sockaddr *address)
 {
-	struct check_transfer *transfer = context;
-	const int fd = transfer->fd < 0 ? check_socket_tcp(address->family) : transfer->fd;
+	const struct check_attempt *attempt = context;
+	struct check_transfer *transfer = attempt->transfer;
+	const int fd = transfer->fd < 0 ? check_socket_open(attempt, true) : transfer->fd;
 
-	(void)purpose;
+	(void)purpose, (void)address;
 	transfer->fd = -1;
 	if (fd >= 0)
 		return fd;
@@ -110,11 +112,22 @@ static size_t on_header(char *bytes, size_t one, size_t size, void *context)
 {
 	struct check_transfer *transfer = context;
 
-	(void)bytes;
+	transfer->has_headers = size && (*bytes == '\r' || *bytes == '\n');
 	transfer->header_bytes += one * size;
 	return transfer->header_bytes > HEADER_BYTES_MAX ? 0 : size;
 }
 
+/* What follows cannot make it fail: a reset, or a page without an end. */
+static bool has_passed(const struct check_attempt *attempt)
+{
+	long status = 0;
+
+	curl.easy_getinfo(attempt->transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+	return attempt->transfer->has_headers && check_status_passes(&attempt->plan->spec.request, status) &&
+	       !check_attempt_mismatch(attempt);
+}
+
+/* A regex may match a part of a body and not the whole, so it waits for the end. */
 static size_t on_body(char *bytes, size_t one, size_t size, void *context)
 {
 	struct check_attempt *attempt = context;
@@ -123,7 +136,8 @@ static size_t on_body(char *bytes, size_t one, size_t size, void *context)
 	if (!check_attempt_reads(attempt))
 		transfer->enough = true;
 	else if (check_attempt_keep(attempt, bytes, one * size))
-		transfer->enough = attempt->answer_size == CHECK_ANSWER_BYTES_MAX;
+		transfer->enough =
+		    attempt->answer_size == CHECK_ANSWER_BYTES_MAX || (!attempt->plan->pattern && has_passed(attempt));
 	else
 		transfer->trouble = ENOMEM;
 	return transfer->enough || transfer->trouble ? 0 : size;
@@ -218,7 +232,7 @@ static bool set_options(struct check_attempt *attempt)
 	/* libcurl caches addresses too, and walks the whole cache after each transfer. */
 	curl.easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
 	curl.easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, on_open);
-	curl.easy_setopt(easy, CURLOPT_OPENSOCKETDATA, transfer);
+	curl.easy_setopt(easy, CURLOPT_OPENSOCKETDATA, attempt);
 	if (transfer->fd >= 0)
 		curl.easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_connected_socket);
 	curl.easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
@@ -269,7 +283,7 @@ static void judge(struct check_io *io, struct check_attempt *attempt, CURLcode c
 	curl.easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &number);
 	if (transfer->trouble)
 		check_attempt_finish_errno(io, attempt, transfer->trouble);
-	else if (code == CURLE_OK || transfer->enough)
+	else if (code == CURLE_OK || transfer->enough || has_passed(attempt))
 		judge_response(io, attempt);
 	else if (code == CURLE_COULDNT_CONNECT && number)
 		check_attempt_finish_errno(io, attempt, (int)number);
@@ -351,6 +365,8 @@ void check_http_expire(struct check_http *http, struct check_attempt *attempt)
 	curl.easy_getinfo(transfer->easy, CURLINFO_REQUEST_SIZE, &sent);
 	if (transfer->trouble)
 		check_attempt_finish_errno(http->io, attempt, transfer->trouble);
+	else if (has_passed(attempt))
+		judge_response(http->io, attempt);
 	else
 		check_attempt_finish_late(http->io, attempt,
 					  transfer->header_bytes ? "complete response"

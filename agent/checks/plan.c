@@ -140,7 +140,7 @@ int check_plan_get(void **plans, const struct check_spec *spec, struct check_pla
 	if (!made)
 		return error_set(error, -ENOMEM, "out of memory");
 	memcpy(&made->spec, spec, sizeof(*spec));
-	made->spec.address = (struct ip_address){0};
+	made->spec.address = made->spec.source = (struct ip_address){0};
 	made->spec.request.port = 0;
 	rc = resolve(&spec->request, &made->user, error);
 	if (rc < 0)

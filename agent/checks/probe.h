@@ -20,6 +20,8 @@ struct check_probe {
 	int64_t slot_ns;    /* the next regular start */
 	int64_t started_ns; /* of the running attempt, or of the wait for room */
 	int64_t stalled_ns; /* the checker's total at that start */
+
+	struct ip_address frontends[]; /* the attempt's */
 };
 
 /* Takes over a verdict about the same request and destination. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/base/cleanup.h"
+#include "lbtables/rules/ring.h"
 
 struct builder {
 	struct check_pool *pool;
@@ -52,7 +53,8 @@ static int by_destination(const void *one, const void *other)
 
 	if (a->plan != b->plan)
 		return compare((uintptr_t)a->plan, (uintptr_t)b->plan);
-	return ip_address_compare(a->address, b->address) ?: compare(a->port, b->port);
+	return ip_address_compare(a->address, b->address) ?: compare(a->port, b->port) ?: memcmp(&a->way, &b->way, sizeof(a->way))
+		   ?: a->way.frontend_count ? memcmp(a->frontends, b->frontends, a->way.frontend_count * sizeof(*a->frontends)) : 0;
 }
 
 static const struct check_verdict *previous(const struct check_verdicts *before, const struct check_server *server)
@@ -79,13 +81,33 @@ static void inherit(const struct builder *builder, const struct check_server *se
 static struct check_attempt attempt_of(const struct check_target *target, struct check_plan *plan)
 {
 	const struct check_request *request = &target->spec->request;
-	struct check_attempt attempt = {.plan = plan, .address = target->spec->address, .port = request->port};
+	struct check_attempt attempt = {.plan = plan,
+					.address = target->spec->address,
+					.port = request->port,
+					.way = target->way,
+					.frontends = target->frontends};
 
 	if (!ip_address_is_set(attempt.address))
 		attempt.address = ip_address_is_set(target->real_address) ? target->real_address : target->address;
 	if (!attempt.port)
 		attempt.port = target->real_port ? target->real_port : target->port;
 	return attempt;
+}
+
+static struct check_probe *new_probe(const struct check_attempt *attempt)
+{
+	const size_t size = attempt->way.frontend_count * sizeof(*attempt->frontends);
+	struct check_probe *made = malloc(sizeof(*made) + size);
+
+	if (!made)
+		return NULL;
+	*made = (struct check_probe){
+	    .attempt = *attempt, .digest = check_plan_digest(attempt->plan, attempt->address, attempt->port), .references = 1};
+	if (size) {
+		made->attempt.frontends = memcpy(made->frontends, attempt->frontends, size);
+		made->digest ^= ring_name(made->frontends, size) + attempt->way.forward;
+	}
+	return made;
 }
 
 static int get_probe(struct builder *builder, const struct candidate *candidate, struct check_probe **probe, struct error *error)
@@ -112,10 +134,7 @@ static int get_probe(struct builder *builder, const struct candidate *candidate,
 		(*probe)->references++;
 		return 0;
 	}
-	made = malloc(sizeof(*made));
-	if (made)
-		*made = (struct check_probe){
-		    .attempt = attempt, .digest = check_plan_digest(attempt.plan, attempt.address, attempt.port), .references = 1};
+	made = new_probe(&attempt);
 	if (!made || !tsearch(made, &pool->probes, by_destination)) {
 		free(made);
 		return error_set(error, -ENOMEM, "out of memory");

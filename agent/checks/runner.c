@@ -5,6 +5,7 @@
 #include <sys/epoll.h>
 
 #include "agent/checks/command.h"
+#include "agent/checks/delivery.h"
 #include "agent/checks/http.h"
 #include "agent/checks/socket.h"
 
@@ -15,6 +16,7 @@ struct check_runner {
 	struct check_io io;
 	struct check_http http;
 	struct check_commands commands;
+	struct check_deliveries deliveries;
 };
 
 struct check_runner *check_runner_open(int epoll)
@@ -25,7 +27,8 @@ struct check_runner *check_runner_open(int epoll)
 		return NULL;
 	runner->io.epoll = epoll;
 	runner->http = (struct check_http){.io = &runner->io, .due_ns = INT64_MAX};
-	runner->commands.io = &runner->io;
+	runner->commands.io = runner->deliveries.io = &runner->io;
+	runner->deliveries.taps[0].fd = runner->deliveries.taps[1].fd = -1;
 	return runner;
 }
 
@@ -35,6 +38,8 @@ void check_runner_close(struct check_runner *runner)
 		return;
 	check_http_close(&runner->http);
 	check_commands_close(&runner->commands);
+	check_io_close(&runner->io, &runner->deliveries.taps[0].fd);
+	check_io_close(&runner->io, &runner->deliveries.taps[1].fd);
 	free(runner);
 }
 
@@ -56,6 +61,7 @@ void check_runner_start(struct check_runner *runner, struct check_attempt *attem
 {
 	const struct check_request *request = &attempt->plan->spec.request;
 
+	attempt->step = CHECK_STEP_REQUEST;
 	attempt->connects = request->proxy_protocol && request->type != CHECK_TCP; /* libcurl knows only version 1 */
 	if (owner_of(attempt) == CHECK_OWNER_HTTP)
 		check_http_start(&runner->http, attempt, -1);
@@ -67,12 +73,15 @@ void check_runner_start(struct check_runner *runner, struct check_attempt *attem
 
 void check_runner_expire(struct check_runner *runner, struct check_attempt *attempt)
 {
-	if (owner_of(attempt) == CHECK_OWNER_HTTP)
+	if (attempt->step == CHECK_STEP_DELIVERY)
+		check_delivery_expire(&runner->deliveries, attempt);
+	else if (owner_of(attempt) == CHECK_OWNER_HTTP)
 		check_http_expire(&runner->http, attempt);
 	else if (owner_of(attempt) == CHECK_OWNER_COMMAND)
 		check_command_expire(&runner->commands, attempt);
 	else
 		check_socket_expire(&runner->io, attempt);
+	attempt->step = CHECK_STEP_OVER;
 }
 
 static void take_socket_event(struct check_runner *runner, struct check_attempt *attempt)
@@ -104,6 +113,8 @@ bool check_runner_poll(struct check_runner *runner)
 			check_command_ready(&runner->commands, data >> CHECK_OWNER_BITS);
 			break;
 		default:
+			if (data == CHECK_EVENT_DELIVERY)
+				check_deliveries_ready(&runner->deliveries);
 			break;
 		}
 	}
@@ -117,9 +128,13 @@ int64_t check_runner_due_ns(const struct check_runner *runner)
 
 struct check_attempt *check_runner_finished(struct check_runner *runner)
 {
-	struct check_attempt *attempt = runner->io.finished;
+	struct check_attempt *attempt;
 
-	if (attempt)
+	while ((attempt = runner->io.finished)) {
 		runner->io.finished = attempt->next_finished;
+		if (attempt->result != CHECK_PASSED || attempt->step != CHECK_STEP_REQUEST || !attempt->way.frontend_count)
+			break;
+		check_delivery_start(&runner->deliveries, attempt);
+	}
 	return attempt;
 }

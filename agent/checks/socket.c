@@ -9,10 +9,11 @@
 #include <sys/socket.h>
 
 #include "control/base/clock.h"
+#include "dataplane/machine/source.h"
 
 enum { DNS_QUERY_SIZE = NS_HFIXEDSZ + CHECK_TEXT_SIZE + 1 + NS_QFIXEDSZ };
 
-int check_socket_tcp(int family)
+static int tcp_socket(int family)
 {
 	const struct linger reset = {.l_onoff = 1, .l_linger = 0};
 	const int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -35,6 +36,17 @@ static int udp_socket(int family)
 	else
 		setsockopt(fd, IPPROTO_IP, IP_RECVERR, &(int){1}, sizeof(int));
 	return fd;
+}
+
+int check_socket_open(const struct check_attempt *attempt, bool tcp)
+{
+	const int fd = (tcp ? tcp_socket : udp_socket)(ip_address_is6(attempt->address) ? AF_INET6 : AF_INET);
+	const int rc = fd < 0 ? 0 : source_bind(fd, attempt->source, attempt->way.is_for_fullnat);
+
+	if (rc == 0)
+		return fd;
+	close(fd);
+	return rc == -EADDRNOTAVAIL ? -ENXIO : rc == -EADDRINUSE ? -EAGAIN : rc;
 }
 
 static void finish(struct check_io *io, struct check_attempt *attempt, enum check_result result, const char *subject,
@@ -86,21 +98,25 @@ static void dns_response(struct check_io *io, struct check_attempt *attempt, con
 		finish(io, attempt, bytes[3] & 15 ? CHECK_FAILED : CHECK_PASSED, "response code ", codes[bytes[3] & 15]);
 }
 
+size_t check_socket_payload(const struct check_request *request, uint16_t dns_id, uint8_t bytes[CHECK_LONG_SIZE])
+{
+	if (request->type == CHECK_DNS)
+		return dns_query(request, dns_id, bytes);
+	memcpy(bytes, request->send.bytes, request->send.size);
+	return request->send.size;
+}
+
 /* A new socket's buffer takes the whole request. */
 static int send_request(struct check_attempt *attempt)
 {
 	const struct check_request *request = &attempt->plan->spec.request;
-	const void *bytes = request->send.bytes;
-	size_t size = request->send.size;
-	uint8_t query[DNS_QUERY_SIZE];
+	uint8_t bytes[CHECK_LONG_SIZE];
+	size_t size;
 
 	attempt->socket.sent = true;
-	if (request->type == CHECK_DNS) {
-		/* It tells a late response from this one. The kernel randomises the port. */
-		attempt->socket.dns_id = (uint16_t)(clock_steady_ns() / NS_PER_US);
-		size = dns_query(request, attempt->socket.dns_id, query);
-		bytes = query;
-	}
+	/* It tells a late response from this one. The kernel randomises the port. */
+	attempt->socket.dns_id = (uint16_t)(clock_steady_ns() / NS_PER_US);
+	size = check_socket_payload(request, attempt->socket.dns_id, bytes);
 	if (request->type == CHECK_TCP && !size)
 		return 0;
 	return send(attempt->socket.fd, bytes, size, MSG_NOSIGNAL) < 0 ? -errno : 0;
@@ -112,7 +128,7 @@ void check_socket_start(struct check_io *io, struct check_attempt *attempt)
 	const socklen_t length = ip_address_socket(attempt->address, attempt->port, &to);
 	const struct check_request *request = &attempt->plan->spec.request;
 	const bool tcp = request->type == CHECK_TCP || attempt->connects;
-	const int fd = tcp ? check_socket_tcp(to.ss_family) : udp_socket(to.ss_family);
+	const int fd = check_socket_open(attempt, tcp);
 	int rc = fd < 0 ? fd : 0;
 
 	attempt->socket.fd = fd;

@@ -10,8 +10,10 @@ int check_socket_ready(struct check_io *io, struct check_attempt *attempt);
 void check_socket_expire(struct check_io *io, struct check_attempt *attempt);
 
 /*
- * A non-blocking TCP socket that closes with a reset, or -errno. An orderly close would leave a
+ * A non-blocking socket with the attempt's source, or -errno. For TCP it closes with a reset. An orderly close would leave a
  * socket in TIME-WAIT for each check: 30,000 of them for 1,000 servers.
  */
-int check_socket_tcp(int family);
+int check_socket_open(const struct check_attempt *attempt, bool tcp);
+/* What the check sends. Returns its size. */
+size_t check_socket_payload(const struct check_request *request, uint16_t dns_id, uint8_t bytes[CHECK_LONG_SIZE]);
 #endif

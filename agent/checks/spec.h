@@ -71,6 +71,18 @@ struct check_spec {
 		struct check_bytes headers, command; /* strings, each with its NUL */
 	} request;
 	struct ip_address address; /* none: the server's */
+	struct ip_address source;  /* none: the traffic's */
+};
+
+/* How traffic reaches one server. It has no padding, so memcmp compares it. */
+struct check_way {
+	struct ip_address source; /* none: the route's */
+	/* For delivery.h. frontend_count 0: that step is left out. */
+	uint16_t port, tunnel_port;
+	uint32_t frontend_count;
+	uint8_t forward;
+	bool udp, needs_one; /* the latter: one of the addresses is enough */
+	bool is_for_fullnat; /* the source is one of "sources" */
 };
 
 static inline bool check_status_passes(const struct check_request *request, long status)

@@ -194,8 +194,7 @@ static struct rule_options read_service_options(const struct rule *rule)
 		rules_netmask(rule->job, rule->place, values['M'], family_of(rule), &read);
 	while (flags)
 		rules_scheduler_flag(rule->job, rule->place, strsep(&flags, ","), &read);
-	if (values['o'])
-		rules_refuse(rule->job, rule->place, RULE_ONE_PACKET);
+	read.one_packet = values['o'];
 	if (values[ENGINE])
 		rules_refuse(rule->job, rule->place, RULE_ENGINE);
 	return read;

@@ -177,6 +177,8 @@ static json_t *head_of(const struct rule_service *service)
 		put(head, "affinity", duration(options->persistence_s, ipv6 ? options->prefix6 : options->prefix, ipv6));
 	if (first)
 		put(head, "forward", json_string(method_names[first->forward.method]));
+	if (options->one_packet && service->udp) /* IPVS ignores it for TCP */
+		put(head, "udp_per_datagram", json_true());
 	if (gue_port_of(service))
 		put(head, "gue_port", json_integer(gue_port_of(service)));
 	if (first && first->check)

@@ -87,8 +87,6 @@ bool rules_refuse(struct job *job, struct place place, enum rule_missing missing
 	    [RULE_FWMARK] = "firewall marks are not supported; define a service for each address "
 			    "and port that the mark stands for",
 	    [RULE_SCTP] = "SCTP is not supported; remove the service, and leave it to IPVS",
-	    [RULE_ONE_PACKET] = "one-packet scheduling is not supported; remove the option, and "
-				"each UDP flow keeps its server",
 	    [RULE_ENGINE] = "persistence engines are not supported; remove the option, and "
 			    "persistence goes by the client's address",
 	    [RULE_LOWER_THRESHOLD] = "a lower threshold is not supported; remove it, and a server "

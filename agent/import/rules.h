@@ -35,7 +35,7 @@ struct rule_server {
 
 struct rule_options {
 	const char *scheduler; /* NULL: wlc */
-	bool hash_port;
+	bool hash_port, one_packet;
 	uint32_t persistence_s;  /* 0: none */
 	uint8_t prefix, prefix6; /* of persistence; 0: the whole address */
 };
@@ -89,7 +89,6 @@ bool rules_tunnel(struct job *job, struct place place, const char *type, const c
 enum rule_missing {
 	RULE_FWMARK,
 	RULE_SCTP,
-	RULE_ONE_PACKET,
 	RULE_ENGINE,
 	RULE_LOWER_THRESHOLD,
 };

@@ -169,7 +169,7 @@ Fl__FailingTask **mesh_failing_tasks(const struct mesh_failing *failing, size_t 
 		task->task_id = (char *)(uintptr_t)row->task_id;
 		task->has_since = true;
 		task->since = row->since_ms * NS_PER_MS;
-		task->has_ignores = task->ignores = row->cause == OUTLIER_IGNORES;
+		task->has_ignores = task->ignores = row->cause >= OUTLIER_IGNORES;
 		task->has_eject = task->eject = row->has_option;
 		task->has_ejected = task->ejected = row->ejected;
 	}

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/clock.h"
 #include "lbtables/director/ends.h"
 #include "lbtables/director/lb_director_host.h"
 #include "lbtables/mesh/lb_backend.h"
@@ -44,7 +45,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 		pool = &list->pools[id];
 		if (!id || *pool->service)
 			continue;
-		snprintf(pool->service, sizeof(pool->service), "%s", name ? name : frontends_text(t, &f).text);
+		snprintf(pool->service, sizeof(pool->service), "%.63s", name ? name : frontends_text(t, &f).text);
 	}
 }
 
@@ -61,7 +62,7 @@ static const char *state_of(const struct lb_server *entry, const struct names_ba
 	case LB_SERVER_STANDBY:
 		return entry->ifindex ? "standby" : "no-route";
 	case LB_SERVER_DOWN:
-		return "down";
+		return known && strcmp(known->state, "down") != 0 ? "failed" : "down"; /* "on_down" */
 	default:
 		return "removed";
 	}
@@ -177,8 +178,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;
-	uint32_t room = 0, ended[LB_SERVERS_MAX] = {0};
-	bool has_removed = false;
+	uint32_t room = 0, ended[LB_SERVERS_MAX] = {0}, udp[LB_SERVERS_MAX] = {0};
+	bool has_removed = false, has_udp = false;
 
 	*list = (struct server_list){.outliers = outlier_report_read(run_dir)};
 	if (!t->director)
@@ -193,6 +194,10 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		return -ENOMEM;
 	name_pools(list, tables, names, has_removed);
 	count_ended(t, ended);
+	for (uint32_t id = 1; id < LB_POOLS_MAX; id++)
+		has_udp |= list->pools[id].udp;
+	if (has_udp && t->conns)
+		director_count_udp(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), udp);
 	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
 		const struct lb_server entry = t->servers[id];
 		struct server_row *row = &list->rows[list->count];
@@ -203,6 +208,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		read_route(row, t);
 		describe(list, row, t, names);
 		row->ports_used = ports_used(t, row, &list->pools[entry.pool], ended[id]);
+		row->active += udp[id];
+		row->inactive -= udp[id] < row->inactive ? udp[id] : row->inactive;
 		dp_view_server(view, id, &row->traffic);
 		list->count++;
 	}

@@ -73,7 +73,7 @@ static bool is_last_port(const json_t *ports, const json_t *port)
 }
 
 /* Each of a service's addresses has a frontend. Its IPv6 frontends come last, and repeat the ports of its IPv4 ones. */
-static void add_frontend(json_t *service, const struct frontend *f)
+static void add_frontend(json_t *service, const struct frontend *f, uint32_t count)
 {
 	const char *families = json_string_value(json_object_get(service, "families"));
 	json_t *ports = json_object_get(service, "ports"), *port;
@@ -86,7 +86,11 @@ static void add_frontend(json_t *service, const struct frontend *f)
 		return;
 	port = json_pack("{s:i, s:i, s:s}", "published", (int)(f->index & 0xffff), "target", (int)ntohs(f->port.target_port_be),
 			 "protocol", lb_port_is_udp(f->index) ? "udp" : "tcp");
-	if (!is_last_port(ports, port))
+	if (count > 1) {
+		json_object_set_new(port, "published", json_sprintf("%u-%u", f->index & 0xffff, (f->index & 0xffff) + count - 1));
+		json_object_set(port, "target", json_object_get(port, "published"));
+	}
+	if (count && !is_last_port(ports, port))
 		json_array_append(ports, port);
 	json_decref(port);
 }
@@ -103,7 +107,7 @@ static void put_services(struct round *r)
 			continue;
 		if (!json_object_get(r->services, name))
 			json_object_set_new(r->services, name, new_service(r, name, &f));
-		add_frontend(json_object_get(r->services, name), &f);
+		add_frontend(json_object_get(r->services, name), &f, frontends_range(r->tables, &f));
 	}
 	json_object_foreach (r->services, name, service)
 		put(r->board, "service", ++number, json_incref(service));

@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "agent/network/firewall.h"
+#include "agent/network/forwarding.h"
 #include "agent/network/forwarding6.h"
+#include "dataplane/status.h"
 #include "agent/show/addresses.h"
 #include "agent/show/dial.h"
 #include "agent/show/doctor/doctor.h"
@@ -277,6 +279,22 @@ static int parse_option(struct options *o, int option)
 	}
 }
 
+/* Without its rules, a cluster's node would route for its neighbours. In static mode the driver restores what it has changed. */
+static void stop_forwarding(const char *pin_dir, const char *run_dir)
+{
+	char uplink[IF_NAMESIZE];
+	struct dp_status status;
+	struct dp_view *view;
+
+	if (dp_view_glance(pin_dir, run_dir, &view, NULL))
+		return;
+	dp_view_status(view, &status);
+	if (status.containers && if_indextoname(dp_view_tables(view)->config->uplink_ifindex, uplink) &&
+	    !forwarding_is_wanted(uplink))
+		(void)forwarding_set_outside(uplink, false);
+	dp_view_close(view);
+}
+
 int local_view_run(const struct local_view_program *caller, int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -324,6 +342,7 @@ int local_view_run(const struct local_view_program *caller, int argc, char **arg
 				optind < argc ? argv[optind + 1] : "");
 	if (!strcmp(argv[optind], "detach")) {
 		dp_addresses_hand_over_and_wait(o.pin_dir);
+		stop_forwarding(o.pin_dir, o.run_dir);
 		if (firewall_guards_ipv6())
 			forwarding6_release();
 		if (!dataplane_dpdk.detach(o.pin_dir, o.run_dir, &error) &&

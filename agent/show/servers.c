@@ -180,7 +180,7 @@ const char *show_server_flow_state(uint64_t word)
 	if (word & LB_CONN_UDP)
 		return word & LB_CONN_ANSWERED ? "replied" : "new";
 	if (lb_conn_is_open(word))
-		return word & LB_CONN_FINS ? "closing" : "established";
+		return !(word & LB_CONN_FINS) ? "established" : word & LB_CONN_ONE_WAY ? "idle" : "closing";
 	return word & LB_CONN_RESET ? "reset" : word & LB_CONN_FINS ? "closed" : "new";
 }
 

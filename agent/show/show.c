@@ -235,6 +235,8 @@ int show_services(const struct show *s)
 			json_array_append_new(all, with_outcomes(with_servers(s, &f, service_json(s, &f)), outcomes_of_frontend(s, &f)));
 			continue;
 		}
+		if (!frontends_range(s->tables, &f))
+			continue;
 		service_row(s, &f, width);
 		show_outcomes(outcomes_of_frontend(s, &f));
 		putchar('\n');

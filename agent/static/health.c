@@ -116,6 +116,11 @@ static int read_address(const struct json_place *place, struct check_spec *spec)
 	return mesh_field_server_address(place, &spec->address);
 }
 
+static int read_source(const struct json_place *place, struct check_spec *spec)
+{
+	return mesh_field_any_address(place, &spec->source);
+}
+
 static int read_port(const struct json_place *place, struct check_spec *spec)
 {
 	return mesh_field_port(place, &spec->request.port);
@@ -395,6 +400,7 @@ static const struct key {
     {"fall", ALL, read_fall},
     {"address", ALL, read_address},
     {"port", ALL, read_port},
+    {"source", ALL & ~(1 << CHECK_COMMAND), read_source},
     {"proxy_protocol", WEB | 1 << CHECK_TCP, read_proxy_protocol},
     {"path", WEB, read_path},
     {"host", WEB, read_host},

@@ -58,7 +58,8 @@ static void print(FILE *f, const void *context)
 	for (const struct static_service *s = m->services; s < m->services + m->service_count; s++) {
 		names_print_options(f, s->name, &s->balancing);
 		for (uint32_t p = 0; p < s->port_count; p++)
-			fprintf(f, "port %s %u %u\n", s->name, s->ports[p].protocol, s->ports[p].published);
+			for (uint32_t number = s->ports[p].published; number <= dp_port_last(&s->ports[p]); number++)
+				fprintf(f, "port %s %u %u\n", s->name, s->ports[p].protocol, number);
 		for (uint32_t i = 0; i < s->backend_count; i++) {
 			const struct static_backend *b = &s->backends[i];
 

@@ -8,13 +8,14 @@
 #include <string.h>
 
 #include "agent/network/access_file.h"
-#include "agent/static/health.h"
 #include "agent/static/journal.h"
 #include "agent/static/overrides.h"
 #include "agent/static/stage.h"
+#include "agent/static/targets.h"
 #include "control/base/clock.h"
 #include "control/base/notify.h"
 #include "dataplane/library/convert.h"
+#include "dataplane/machine/source.h"
 
 void static_log(const char *format, ...)
 {
@@ -90,15 +91,8 @@ static int check_specs(const struct running *r, const struct mesh *mesh, struct 
 {
 	struct error why;
 
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		if (s->check && checks_validate(s->check, &why))
-			return error_set(error, -EINVAL, "%s: services[%td].check: %s", r->file_name.text, s - mesh->services,
-					 why.message);
-		for (uint32_t i = 0; i < s->backend_count; i++)
-			if (s->backends[i].check && checks_validate(s->backends[i].check, &why))
-				return error_set(error, -EINVAL, "%s: services[%td].backends[%u].check: %s", r->file_name.text,
-						 s - mesh->services, i, why.message);
-	}
+	if (targets_validate(mesh, library_host(r->lb), r->options->await_network && !r->config.mesh, &why))
+		return error_set(error, -EINVAL, "%s: %s", r->file_name.text, why.message);
 	return 0;
 }
 
@@ -111,8 +105,8 @@ static int config_read(struct running *r, struct static_config *c, struct error 
 		   ?: access_file_read(o->access_rules, &c->rules, error)
 		   ?: choose_uplink(r, c->mesh, error)
 		   ?: open_library(r, c->mesh, error)
-		   ?: check_specs(r, c->mesh, error)
-		   ?: take_error(stage_mesh(r->lb, c->mesh) ?: library_rules_set(r->lb, &c->rules) ?: fairlead_check(r->lb), error);
+		   ?: take_error(stage_mesh(r->lb, c->mesh) ?: library_rules_set(r->lb, &c->rules) ?: fairlead_check(r->lb), error)
+		   ?: check_specs(r, c->mesh, error);
 }
 
 static void write_journal(const struct running *r)
@@ -143,43 +137,36 @@ static void log_status(struct running *r, bool applied)
 			   status.slots_moved);
 }
 
+static struct ip_address choose_source(void *running, struct ip_address server)
+{
+	const struct dp_mesh *mesh = &((const struct running *)running)->sources.dp;
+
+	return mesh->substitute_count ? dp_substitute(mesh->substitutes, mesh->substitute_count, source_towards(server))
+				      : (struct ip_address){0};
+}
+
+static bool refuses_clients(void *running, struct ip_address server, uint16_t port)
+{
+	return library_server_refuses(((struct running *)running)->lb, server, port);
+}
+
+static void find_substitutes(struct running *r)
+{
+	dp_plan_free(&r->sources);
+	static_add_substitutes(r->config.mesh, library_host(r->lb), &r->sources);
+}
+
 /* Opening the checks reads the previous daemon's verdicts, so the first apply already leaves failed servers out. */
 static int set_checks(struct running *r, const struct static_config *c, struct error *error)
 {
-	const struct host *host = library_host(r->lb);
-	const struct mesh *mesh = c->mesh;
-	struct check_target *targets;
-	size_t count = 0;
-	int err = 0;
+	const struct checks_options options = {.run_dir = r->options->run_dir,
+					       .log = log_line,
+					       .source_towards = choose_source,
+					       .refuses_clients = refuses_clients,
+					       .context = r};
 
-	for (uint32_t i = 0; i < mesh->service_count; i++)
-		count += mesh->services[i].has_servers ? mesh->services[i].backend_count : 0;
-	if (!r->checks)
-		err = checks_open(&(struct checks_options){.run_dir = r->options->run_dir, .log = log_line}, &r->checks, error);
-	if (err)
-		return err;
-	targets = calloc(count + 1, sizeof(*targets));
-	if (!targets)
-		return error_set(error, -ENOMEM, "out of memory");
-	count = 0;
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
-		for (uint32_t i = 0; s->has_servers && i < s->backend_count; i++)
-			targets[count++] = (struct check_target){
-			    .service = s->name,
-			    .address = s->backends[i].address,
-			    .port = s->backends[i].port,
-			    .real_address = static_server_address(host, &s->backends[i]),
-			    .real_port =
-				mesh_server_port(&s->backends[i], mesh_health_port(s, mesh_server_check(s, &s->backends[i]))),
-			    .spec = mesh_server_check(s, &s->backends[i]),
-			};
-	err = checks_set(r->checks, targets, count, error);
-	free(targets);
-	if (err)
-		return err;
-	r->primary = host->primary;
-	r->primary6 = host->primary6;
-	return 0;
+	return (r->checks ? 0 : checks_open(&options, &r->checks, error))
+		   ?: targets_set(r->checks, c->mesh, library_host(r->lb), error);
 }
 
 static int commit(struct running *r, struct mesh *mesh, bool logs, struct error *error)
@@ -236,6 +223,7 @@ int running_reload(struct running *r, struct error *error)
 	}
 	config_free(&r->config);
 	r->config = next;
+	find_substitutes(r);
 	if (applies)
 		write_files(r);
 	return 0;
@@ -279,11 +267,10 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 
 static void follow_addresses(struct running *r)
 {
-	const struct host *host = library_host(r->lb);
 	struct error error;
 
-	if ((host->primary.s_addr != r->primary.s_addr || !IN6_ARE_ADDR_EQUAL(&host->primary6, &r->primary6)) &&
-	    set_checks(r, &r->config, &error))
+	find_substitutes(r);
+	if (set_checks(r, &r->config, &error))
 		static_log("%s", error.message);
 	write_journal(r);
 }
@@ -332,6 +319,7 @@ void running_close(struct running *r)
 {
 	checks_close(r->checks);
 	fairlead_close(r->lb);
+	dp_plan_free(&r->sources);
 	config_free(&r->config);
 	free(r->described);
 }

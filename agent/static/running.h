@@ -7,6 +7,7 @@
 #include "agent/static/mesh_file.h"
 #include "control/base/json_file.h"
 #include "dataplane/library/daemon.h"
+#include "dataplane/plan.h"
 
 /* Everything that a reload reads. */
 struct static_config {
@@ -23,8 +24,7 @@ struct running {
 	bool lost;               /* the data plane could not be opened again, and the daemon must end */
 	bool restages;           /* a failed commit has discarded verdicts or an override that config has */
 	struct error work_error; /* the last one logged */
-	struct in_addr primary;  /* the addresses at which local servers are checked */
-	struct in6_addr primary6;
+	struct dp_plan sources;  /* only its substitutes, for the checks */
 	struct checks *checks;
 	int64_t next_count_ns;     /* 0: the counters have not been read yet */
 	uint64_t refused_flows[2]; /* by then, for lack of a source port and of room */

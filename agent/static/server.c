@@ -184,6 +184,17 @@ int mesh_servers_read_timeouts(const struct json_place *place, uint32_t *tcp_s, 
 	return json_place_object(place, keys) ?: read_timeout(place, "tcp", tcp_s) ?: read_timeout(place, "udp", udp_s);
 }
 
+static int read_on_down(const struct json_place *object, uint32_t *flags)
+{
+	static const char *const words[] = {"keep", "reset", NULL};
+	const struct json_place place = json_place_member(object, "on_down");
+	unsigned int choice = 0;
+	const int rc = json_place_given(&place) ? json_place_choice(&place, words, &choice) : 0;
+
+	*flags |= choice ? LB_POOL_RESETS : 0;
+	return rc;
+}
+
 static int read_options(const struct json_place *place, struct director_options *o)
 {
 	const struct json_place timeouts = json_place_member(place, "timeouts");
@@ -191,6 +202,9 @@ static int read_options(const struct json_place *place, struct director_options 
 	return read_flags(place, "port_reuse", 0, LB_POOL_RESTS_PORTS, &o->flags)
 		   ?: read_flags(place, "proxy_protocol", LB_POOL_PROXY, 0, &o->flags)
 		   ?: read_flags(place, "udp_one_reply", LB_POOL_ONE_REPLY, LB_POOL_MANY_REPLIES, &o->flags)
+		   ?: read_flags(place, "udp_per_datagram", LB_POOL_PER_DATAGRAM, 0, &o->flags)
+		   ?: read_flags(place, "hairpin", 0, LB_POOL_NO_HAIRPIN, &o->flags)
+		   ?: read_on_down(place, &o->flags)
 		   ?: json_place_given(&timeouts) ? mesh_servers_read_timeouts(&timeouts, &o->tcp_timeout_s, &o->udp_timeout_s) : 0;
 }
 

@@ -5,8 +5,9 @@
 #include "agent/static/json_place.h"
 #include "agent/static/mesh_file.h"
 
-#define MESH_SERVER_SERVICE_KEYS \
-	"forward", "sources", "gue_port", "check", "timeouts", "port_reuse", "proxy_protocol", "udp_one_reply"
+#define MESH_SERVER_SERVICE_KEYS                                                                                \
+	"forward", "sources", "gue_port", "check", "timeouts", "port_reuse", "proxy_protocol", "udp_one_reply", \
+	    "udp_per_datagram", "on_down", "hairpin"
 
 /* Sets service->has_servers, and refuses a service that mixes the two kinds of backends or their keys. */
 int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service);

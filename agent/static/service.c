@@ -8,8 +8,28 @@
 #include "agent/static/balancing.h"
 #include "agent/static/field.h"
 #include "agent/static/server.h"
+#include "dataplane/library/rules.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/write/tables.h"
+
+static int read_published(const struct json_place *place, struct dp_port *port)
+{
+	const char *text = json_string_value(place->value);
+	unsigned long first, last;
+	char *end;
+
+	if (!text || !text[strspn(text, "0123456789")] || !strpbrk(text, "0123456789"))
+		return mesh_field_port(place, &port->published);
+	first = strtoul(text, &end, 10);
+	last = *end == '-' ? strtoul(end + 1, &end, 10) : 0;
+	if (*end || text[strspn(text, "0123456789-")] || !first || first > last || last > UINT16_MAX)
+		return json_place_error(place, -EINVAL,
+					"\"%s\" is not a range of ports; write the lower one first, as in \"10000-20000\"",
+					json_shown(text).text);
+	port->published = (uint16_t)first;
+	port->last = last > first ? (uint16_t)last : 0;
+	return 0;
+}
 
 static int read_port(const struct json_place *place, struct dp_port *port)
 {
@@ -22,7 +42,10 @@ static int read_port(const struct json_place *place, struct dp_port *port)
 	int rc = json_place_object(place, keys);
 
 	if (rc == 0)
-		rc = mesh_field_port(&published_place, &port->published);
+		rc = read_published(&published_place, port);
+	if (rc == 0 && port->last && json_place_given(&target_place))
+		return json_place_error(&target_place, -EINVAL,
+					"each port of a range is its own target; remove it, or give the servers a \"port\"");
 	port->target = port->published;
 	if (rc == 0 && json_place_given(&target_place))
 		rc = mesh_field_port(&target_place, &port->target);
@@ -158,7 +181,7 @@ static int read_allowed(const struct json_place *place, struct static_service *s
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
-	const char *keys[10 + BALANCING_OPTIONS_MAX] = {"name",      "ports",    "allow",
+	const char *keys[17 + BALANCING_OPTIONS_MAX] = {"name",      "ports",    "allow",
 							"ring_size", "backends", MESH_SERVER_SERVICE_KEYS};
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place ports = json_place_member(place, "ports");
@@ -190,11 +213,15 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 int mesh_services_read(const struct json_place *place, struct mesh_service_reader *reader,
 		       struct mesh *mesh)
 {
+	struct mesh_servers_tally tally = {0};
+	const char *excess;
 	int rc = json_place_list(place, 0, MESH_SERVICES_MAX, sizeof(*mesh->services), &mesh->services, &mesh->service_count);
 
 	for (size_t i = 0; i < mesh->service_count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		rc = read_service(reader, &item, &mesh->services[i]);
+		if (rc == 0 && (excess = mesh_servers_tally(&tally, &mesh->services[i])))
+			rc = json_place_error(&item, -EINVAL, "%s", excess);
 	}
 	return rc;
 }

@@ -158,7 +158,8 @@ static int stage_service(struct fairlead *lb, const struct mesh *mesh, const str
 	for (uint32_t i = 0; allow && i < s->allowed_count; i++)
 		allow[i] = library_range_out(s->allowed[i]);
 	for (uint32_t i = 0; ports && i < s->port_count; i++)
-		ports[i] = (struct fairlead_port){sizeof(*ports), s->ports[i].published, s->ports[i].target, s->ports[i].protocol};
+		ports[i] = (struct fairlead_port){sizeof(*ports),       s->ports[i].published, s->ports[i].target,
+						  s->ports[i].protocol, s->ports[i].last,      0};
 	for (uint32_t i = 0; i < s->source_count; i++)
 		sources[i] = library_address_out(s->sources[i]);
 	err = backends && allow && ports ? fairlead_service_set(lb, &service) : out_of_memory();

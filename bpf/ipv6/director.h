@@ -72,6 +72,23 @@ static __always_inline int fl_direct6_open(LB_ENV_HOOK *ctx, int action, uint32_
 	return fl_direct6_opened(ctx, FL_CPU(directed6)->ipv6, action);
 }
 
+static __always_inline int fl_direct6_lookup(LB_ENV_HOOK *ctx, const struct lb_addr6 *from, uint32_t ports, uint8_t protocol,
+					     uint32_t length)
+{
+	struct bpf_fib_lookup *fib = &FL_CPU(directed)->fib;
+
+	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6,
+				       .l4_protocol = protocol,
+				       .sport = (uint16_t)ports,
+				       .dport = (uint16_t)(ports >> 16),
+				       .flowinfo = __builtin_bswap32((uint32_t)fl_frame_tos(ctx) << 20),
+				       .tot_len = (uint16_t)length,
+				       .ifindex = LB_LOOPBACK_IFINDEX};
+	lb_addr6_store((uint8_t *)fib->ipv6_src, *from);
+	lb_addr6_store((uint8_t *)fib->ipv6_dst, FL_CPU(directed6)->to);
+	return (int)bpf_fib_lookup(ctx, fib, sizeof(*fib), 0);
+}
+
 /* The route of a reply, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. */
 __noinline int fl_direct6_fib(LB_ENV_HOOK *ctx)
 {
@@ -86,10 +103,7 @@ __noinline int fl_direct6_fib(LB_ENV_HOOK *ctx)
 	length = length < UINT16_MAX ? length : UINT16_MAX;
 	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
 		return (int)fl_direct_fib(ctx, config, s, length);
-	s->fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .tot_len = (uint16_t)length, .ifindex = LB_LOOPBACK_IFINDEX};
-	lb_addr6_store((uint8_t *)s->fib.ipv6_src, d6->from);
-	lb_addr6_store((uint8_t *)s->fib.ipv6_dst, d6->to);
-	return (int)bpf_fib_lookup(ctx, &s->fib, sizeof(s->fib), 0);
+	return fl_direct6_lookup(ctx, &d6->from, s->d.flow.conn.to_ports, fl_flow_protocol(&s->d.flow.conn), length);
 }
 
 /* Counts the packet, and changes its bytes in place. at: where its IP header is. */

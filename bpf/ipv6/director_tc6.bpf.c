@@ -13,17 +13,40 @@
 #include "bpf/ipv6/director.h"
 #include "bpf/ipv6/not_ours.h"
 
-static __always_inline int fl_direct_redirect6(struct __sk_buff *skb, uint32_t ifindex, const struct lb_addr6 *hop)
+/* As fl_skb_direct_route, to a server of either family. */
+__noinline int fl_skb_route_request6(struct __sk_buff *skb, uint32_t length)
+{
+	struct fl_directed *s = FL_CPU(directed);
+	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
+	const struct lb_server6 *route = FL_LOOKUP(fl_servers6, lb_conn_server(s->d.flow.conn.word));
+	uint32_t headers, ports;
+	uint8_t protocol;
+	int found;
+
+	if (!server || !route || !lb_server_is_ipv6(server))
+		return fl_skb_direct_route(skb, length);
+	if (!(lb_read_once(&server->hop) & LB_HOP_ASKS)) {
+		s->fib.family = FL_AF_INET6;
+		s->fib.ifindex = server->ifindex;
+		lb_addr6_store((uint8_t *)s->fib.ipv6_dst, route->gateway);
+		return BPF_FIB_LKUP_RET_SUCCESS;
+	}
+	headers = s->d.flow.conn.word & LB_CONN_ONE_WAY ? lb_server_headers(server) : 0;
+	ports = fl_request_ports(&s->d, server, &protocol);
+	found = fl_direct6_lookup(skb, headers ? &route->source : &FL_CPU(directed6)->from, ports, protocol, length + headers);
+	s->fib.mtu_result -= (uint16_t)headers;
+	return found;
+}
+
+static __always_inline int fl_direct_redirect6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	struct bpf_redir_neigh next = {.nh_family = FL_AF_INET6};
 
 	if (!config)
 		return TC_ACT_SHOT;
 	if ((config->flags & LB_CONFIG_IPSEC) && (!fl_ipsec6_parse(skb, LB_OUTBOUND) || fl_ipsec6_covers(LB_OUTBOUND)))
 		return fl_ipsec_drop();
-	__builtin_memcpy(next.ipv6_nh, hop, sizeof(next.ipv6_nh));
-	return (int)bpf_redirect_neigh(ifindex, &next, sizeof(next), 0);
+	return fl_redirect_by(&FL_CPU(directed)->fib);
 }
 
 /* Puts this CPU's front before the packet, as the headers of a tunnel. 0: it failed. */
@@ -49,15 +72,13 @@ __noinline int fl_skb_to_server6(struct __sk_buff *skb)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
-	const struct lb_server6 *route = FL_LOOKUP(fl_servers6, lb_conn_server(s->d.flow.conn.word));
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 
-	if (!server || !route || !fl_direct6_rewrite(skb))
+	if (!server || !fl_direct6_rewrite(skb))
 		return TC_ACT_SHOT;
 	if (p6->front.length && !(p6->front.replaces ? fl_skb_put_front(skb) : fl_skb_put_tunnel6(skb)))
 		return TC_ACT_SHOT;
-	return lb_server_is_ipv6(server) ? fl_direct_redirect6(skb, server->ifindex, &route->gateway)
-					 : fl_direct_redirect(skb, server->ifindex, server->gateway_be);
+	return lb_server_is_ipv6(server) ? fl_direct_redirect6(skb) : fl_direct_redirect(skb);
 }
 
 /* routed: fl_direct6_fib has found the next hop. */
@@ -70,7 +91,7 @@ __noinline int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 		return TC_ACT_SHOT;
 	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
 		return fl_skb_to_server_client(skb);
-	return routed ? fl_direct_redirect6(skb, s->fib.ifindex, (const struct lb_addr6 *)s->fib.ipv6_dst) : fl_skb_to_client6(skb);
+	return routed ? fl_direct_redirect6(skb) : fl_skb_to_client6(skb);
 }
 
 /* An IPv6 frame that is not forwarded. */
@@ -107,6 +128,17 @@ static __always_inline int fl_direct6_fit_reply(struct __sk_buff *skb, const str
 	return lb_direct6_fit(&s->d, d6, *routed ? UINT16_MAX : config->uplink_mtu, LB_DIRECT_TO_CLIENT);
 }
 
+static __always_inline int fl_direct6_fit_request(struct __sk_buff *skb, struct fl_directed *s, const struct lb_directed6 *d6)
+{
+	const int found = fl_skb_route_request6(skb, d6->longest + (uint32_t)d6->growth);
+
+	if (found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
+		return lb_direct6_fit(&s->d, d6, s->fib.mtu_result, LB_DIRECT_DROP);
+	return found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH
+		   ? LB_DIRECT_TO_SERVER
+		   : lb_direct_drop(&s->d, LB_REASON_DROP_SERVER_ROUTE);
+}
+
 /* Carries out the verdict of a lookup. Returns an action of tc. */
 __noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 {
@@ -123,6 +155,8 @@ __noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 		action = lb_direct6_route(&env, &s->d);
 	if (action == LB_DIRECT_TO_CLIENT)
 		action = fl_direct6_fit_reply(skb, config, s, d6, &routed);
+	else if (action == LB_DIRECT_TO_SERVER)
+		action = fl_direct6_fit_request(skb, s, d6);
 	action = action == LB_DIRECT_IPV6 ? LB_DIRECT_DROP : lb_direct6_answer(&s->d, d6, action);
 	if (config->sample_mask)
 		fl_direct6_sample(skb, ipv6, (uint32_t)action, skb->len);
@@ -185,7 +219,7 @@ __noinline int fl_local6_find(struct __sk_buff *skb, uint32_t at)
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {0};
 
-	return lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), &s->d) &&
+	return lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), skb->ingress_ifindex, &s->d) &&
 	       lb_direct6_route(&env, &s->d) == LB_DIRECT_TO_CLIENT;
 }
 

@@ -53,18 +53,14 @@ __noinline int fl_skb_to_client6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct bpf_fib_lookup *fib = FL_CPU(fib);
-	struct bpf_redir_neigh next = {.nh_family = FL_AF_INET6};
 	const int found = fl_route6(skb);
 
 	if (!config)
 		return TC_ACT_SHOT;
 	if (fl_ipsec6_withholds(skb, config))
 		return fl_ipsec_drop();
-	if (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH || found == BPF_FIB_LKUP_RET_FRAG_NEEDED) {
-		for (int i = 0; i < 4; i++)
-			next.ipv6_nh[i] = fib->ipv6_dst[i];
-		return (int)bpf_redirect_neigh(fib->ifindex, &next, sizeof(next), 0);
-	}
+	if (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH || found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
+		return fl_redirect_by(fib);
 	if (lb_client6_flags(&(struct lb_env){0}) & LB_ADDRESS6_OWN)
 		return fl_skb_to_loopback(skb);
 	/* The helper takes no link-local client, and nothing at all while the loopback interface does not forward. */

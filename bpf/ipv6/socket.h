@@ -34,9 +34,11 @@ static __always_inline uint64_t fl_tcp_port6(const struct bpf_sock_addr *ctx)
 }
 
 /* address: an id; 0: only a frontend at all addresses will do. */
-static __always_inline uint64_t fl_frontend6(uint64_t word, uint32_t address)
+static __always_inline uint64_t fl_frontend6(uint64_t word, uint32_t address, uint16_t port_be)
 {
-	return lb_port_is_list(word) ? lb_frontend_find(&(struct lb_env){0}, word, address ? lb_handle(address) : 0) : word;
+	return lb_port_is_list(word)
+		   ? lb_frontend_find(&(struct lb_env){0}, word, address ? lb_handle(address) : 0, lb_swap16(port_be))
+		   : word;
 }
 
 static __always_inline void fl_set_address6(struct bpf_sock_addr *ctx, const struct lb_addr6 *addr)

@@ -45,6 +45,35 @@ __noinline int fl_reset_unknown6(struct __sk_buff *skb)
 	return lb_make_reset6(&env, skb, LB_ETH_LEN) && fl_skb_put_front(skb) ? fl_skb_to_client6(skb) : TC_ACT_SHOT;
 }
 
+/* As fl_answer_announced. The kernel answers at an address that it has too, and forwards no packet to that. */
+__noinline int fl_answer_announced6(struct __sk_buff *skb)
+{
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	const struct lb_address6 *address = lb_env_address6(&(struct lb_env){0}, lb_handle_id(p6->handle_be));
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	uint8_t *ip = frame.data + LB_AT_IP, *l4 = ip + LB_IP6_LEN;
+	int found;
+
+	if (!p6->valid || !p6->own || !address || !(address->flags & LB_ADDRESS6_ANNOUNCED) || p6->header != LB_IP6_LEN ||
+	    l4 + LB_UDP_LEN > frame.end || skb->pkt_type != FL_PACKET_HOST || !p6->client.half[0] || ip[LB_IP6_SADDR] == 0xff)
+		return TC_ACT_UNSPEC;
+	found = fl_lookup_route6(skb, p6->client, p6->frontend);
+	if (found == BPF_FIB_LKUP_RET_NOT_FWDED || found == BPF_FIB_LKUP_RET_FWD_DISABLED)
+		return TC_ACT_UNSPEC;
+	if (p6->proto == LB_PROTO_TCP)
+		return l4 + LB_TCP_MIN <= frame.end && (l4[LB_TCP_FLAGS] & LB_TCP_SYN) ? fl_reset_unknown6(skb) : TC_ACT_UNSPEC;
+	if (p6->proto == LB_PROTO_UDP)
+		return fl_skb_icmp6(skb, lb_icmp6_kind(LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE), 0, true);
+	if (p6->proto != LB_PROTO_ICMP6 || l4[0] != LB_ICMP6_ECHO)
+		return TC_ACT_UNSPEC;
+	lb_addr6_store(ip + LB_IP6_SADDR, p6->frontend);
+	lb_addr6_store(ip + LB_IP6_DADDR, p6->client);
+	ip[LB_IP6_HOPS] = 64;
+	lb_store16(l4 + LB_ICMP_CHECK, lb_csum_apply(lb_load16(l4 + LB_ICMP_CHECK), lb_diff16(LB_ICMP6_ECHO, LB_ICMP6_ECHO_REPLY)));
+	l4[0] = LB_ICMP6_ECHO_REPLY;
+	return fl_skb_to_client6(skb);
+}
+
 /* Carries out this CPU's verdict, as fl_skb_act. */
 __noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 {
@@ -142,7 +171,8 @@ static __always_inline int fl_uplink6_decide(struct __sk_buff *skb, const struct
 		lb_arrive(&env, skb);
 		fl_uplink6_missed(skb);
 	}
-	return fl_skb_act6(skb, tunnelled);
+	action = fl_skb_act6(skb, tunnelled);
+	return action == TC_ACT_UNSPEC && !tunnelled ? fl_answer_announced6(skb) : action;
 }
 
 SEC("tc")

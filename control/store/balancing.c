@@ -128,9 +128,9 @@ int balancing_check_nodes(const struct store_view *view, const struct balancing 
 
 		if (option && option->level <= level_of(node->description))
 			return error_set(error, -EINVAL,
-					 "label %s: node %.64s runs an older release that knows no IPv6 in it; "
+					 "label %s: node %.64s runs an older release that knows no %s in it; "
 					 "upgrade all nodes first, or remove that node",
-					 option->label, name_of(node));
+					 option->label, name_of(node), option->later_values);
 		if (option)
 			return refuse_label(option->label, node, error);
 	}
@@ -232,9 +232,9 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 
 		if (option && option->level <= level)
 			return error_set(error, -EINVAL,
-					 "this node's release knows no IPv6 in the label %s, which service %.64s has; "
+					 "this node's release knows no %s in the label %s, which service %.64s has; "
 					 "upgrade the node, or change the label",
-					 option->label, service->spec->name);
+					 option->later_values, option->label, service->spec->name);
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
 		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "dataplane/announce/filter.h"
+#include "dataplane/announce/offers.h"
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
 #include "dataplane/clock.h"
@@ -32,6 +33,8 @@ enum { REPAIR_MS = 10000 }; /* retries what failed, and restores what an adminis
 struct address {
 	uint32_t filtered; /* the interface that has this daemon's program */
 	bool is_vtep;
+	struct offer_count services;
+	bool is_useless;      /* as last logged */
 	bool held, contested; /* as last logged */
 	int link_error, route_error;
 };
@@ -43,6 +46,7 @@ struct family {
 	struct pinned_announce pinned;
 	struct lb_announce *table; /* pinned.table */
 	struct speaker *speaker;
+	struct offers offers;
 	bool is_drained;
 	uint64_t repair_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
@@ -87,7 +91,7 @@ static void follow_routes(struct family *a, uint32_t i, bool forwards, bool repa
 	struct lb_announced *entry = &a->table->entries[i];
 	struct address *address = &a->addresses[i];
 	const bool routed = entry->methods & LB_ANNOUNCE_ROUTE && !address->is_vtep;
-	const bool exported = routed && !a->is_drained && !lb_read_once(&a->table->leaving_ms);
+	const bool exported = routed && address->services.keeps_route && !a->is_drained && !lb_read_once(&a->table->leaving_ms);
 	/* A standby reaches the address through the holder, and must not hide a foreign owner. */
 	const bool inward = a->pinned.ipv6 ? routed && forwards : routed || lb_read_once32(&entry->term);
 	const int first = set_route(a, i, ROUTE_INWARD, inward, repair);
@@ -209,8 +213,30 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	if (contested && !address->contested)
 		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
 		    entry->is_local ? "an interface of this node" : "another machine");
+	if (entry->addr_be && address->is_useless != !address->services.served)
+		say(a, i, "this node has %s", address->is_useless ? "a usable backend for it again" : "no usable backend for it");
+	address->is_useless = entry->addr_be && !address->services.served;
 	address->held = held;
 	address->contested = contested;
+}
+
+/* With the lock. Tied addresses share one count, to which each missing link adds. */
+static void count_unserved(struct family *a)
+{
+	struct offer_count counts[LB_ANNOUNCED_MAX];
+	uint32_t all = 0;
+
+	offers_count(&a->offers, counts);
+	for (uint32_t i = 0; i < a->table->count; i++)
+		if (a->table->entries[i].methods & LB_ANNOUNCE_ARP)
+			all += counts[i].unserved + !a->table->entries[i].ifindex;
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		const uint32_t unserved = a->offers.is_tied ? all : counts[i].unserved;
+
+		a->addresses[i].services = counts[i];
+		a->table->entries[i].unserved = unserved < UINT8_MAX ? (uint8_t)unserved : UINT8_MAX;
+	}
+	speaker_tie(a->speaker, a->offers.is_tied);
 }
 
 static void work(struct family *a, bool links_changed, bool is_alone)
@@ -223,6 +249,7 @@ static void work(struct family *a, bool links_changed, bool is_alone)
 	if (repair || links_changed)
 		follow_links(a);
 	speaker_lock(a->speaker);
+	count_unserved(a);
 	a->table->is_alone = is_alone;
 	a->table->readiness = is_alone ? LB_NODE_ISOLATED : a->is_drained ? LB_NODE_DRAINED : LB_NODE_READY;
 	lb_write_once(&a->table->ready_until_ms, now_ms + ANNOUNCE_READY_MS);
@@ -297,6 +324,7 @@ static void close_family(struct family *a)
 	if (!a)
 		return;
 	speaker_stop(a->speaker);
+	free(a->offers.at);
 	pinned_announce_unmap(a->pinned);
 	fl_announce__destroy(a->arp);
 	fl_announce6__destroy(a->nd);
@@ -402,8 +430,9 @@ static int apply_family(struct family **family, bool ipv6, const char *pin_dir, 
 		put(a, &list->items[i]);
 	speaker_unlock(a->speaker);
 	a->is_drained = list->mesh.drained;
+	err = offers_set(&a->offers, a->pinned, list);
 	work(a, true, is_alone); /* this apply may have added the clsact */
-	return 0;
+	return err;
 }
 
 int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list, bool is_alone,

@@ -22,6 +22,9 @@ struct announce_list {
 	struct in_addr *addresses;   /* for mesh */
 	struct lb_via *vias;
 	struct dp_via6 *vias6;
+	/* The driver sets these on a node with servers. The bits, one for each pool with a usable server, outlive the announcer. */
+	const struct lb_director_tables *director;
+	const uint64_t *usable_pools;
 };
 
 /* mesh must outlive the list. 0 or -ENOMEM; free the list in both cases. */

@@ -19,7 +19,7 @@ struct speaker {
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	bool stops;
-	struct announce_timers timers[LB_ANNOUNCED_MAX];
+	struct announce_state state;
 };
 
 /* A frame that cannot be sent counts as lost, which the election allows for. */
@@ -42,13 +42,13 @@ static void send_frame(const struct speaker *s, uint32_t i, unsigned int kind, u
 static void tick(struct speaker *s, uint64_t now_ms)
 {
 	struct lb_announce *table = s->pinned.table;
+	uint8_t send[LB_ANNOUNCED_MAX];
 
+	announce_tick(table, &s->state, now_ms, send);
 	for (uint32_t i = 0; i < table->count; i++) {
-		const unsigned int send = announce_tick(table, &table->entries[i], &s->timers[i], now_ms);
-
-		if (send & ANNOUNCE_SEND_ANNOUNCEMENT)
+		if (send[i] & ANNOUNCE_SEND_ANNOUNCEMENT)
 			send_frame(s, i, ANNOUNCE_SEND_ANNOUNCEMENT, now_ms);
-		if (send & ANNOUNCE_SEND_PROBE)
+		if (send[i] & ANNOUNCE_SEND_PROBE)
 			send_frame(s, i, ANNOUNCE_SEND_PROBE, now_ms);
 	}
 }
@@ -126,5 +126,10 @@ void speaker_unlock(struct speaker *s)
 
 void speaker_reset(struct speaker *s, uint32_t entry)
 {
-	s->timers[entry] = (struct announce_timers){0};
+	s->state.timers[entry] = (struct announce_timers){0};
+}
+
+void speaker_tie(struct speaker *s, bool is_tied)
+{
+	s->state.is_tied = is_tied;
 }

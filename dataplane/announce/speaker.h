@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_ANNOUNCE_SPEAKER_H
 #define FL_DATAPLANE_ANNOUNCE_SPEAKER_H
 /*
- * Runs announce_tick for each address and sends its frames. It has a thread of its own, because a takeover
+ * Runs announce_tick and sends its frames. It has a thread of its own, because a takeover
  * must not wait for an apply, and the death of a node causes applies.
  */
 #include "dataplane/announce/pinned.h"
@@ -18,4 +18,6 @@ void speaker_lock(struct speaker *speaker);
 void speaker_unlock(struct speaker *speaker);
 /* With the lock: the entry has another address or interface now. */
 void speaker_reset(struct speaker *speaker, uint32_t entry);
+/* With the lock: sets announce_state.is_tied. */
+void speaker_tie(struct speaker *speaker, bool is_tied);
 #endif

@@ -80,6 +80,12 @@ lb_inline void to_server(struct forwarder *f, struct directed *x, const struct l
 		burst_send_by(f, x->m, burst_find_server_hop(f, server->addr_be), server->addr_be, LB_REASON_SERVER_REQUEST, done);
 }
 
+/* The forwarder knows next hops by destination alone. */
+static inline bool kernel_routes_replies(struct forwarder *f)
+{
+	return burst_has_kernel(f) && (LB_PEEK(lb_env_director(&f->env)->routing) & LB_ROUTING_RULES);
+}
+
 /* False: the reply needs more than the fast path has. */
 lb_inline bool to_client_fast(struct forwarder *f, struct directed *x, struct forwarded *done)
 {
@@ -88,7 +94,7 @@ lb_inline bool to_client_fast(struct forwarder *f, struct directed *x, struct fo
 	const struct lb_ip p = lb_direct_fast_ip(x->frame.data + LB_AT_IP, x->d.flow.conn.word);
 	struct lb_verdict v;
 
-	if (burst_unlikely(!hop || x->frame.length > direct_reply_mtu(f, hop) + LB_ETH_LEN))
+	if (burst_unlikely(!hop || kernel_routes_replies(f) || x->frame.length > direct_reply_mtu(f, hop) + LB_ETH_LEN))
 		return false;
 	lb_direct_forward_fast(&f->env, &p, &x->d, true, 1, &v);
 	burst_send_by(f, x->m, hop, client_be, LB_REASON_SERVER_REPLY, done);
@@ -102,8 +108,9 @@ static inline void to_client(struct forwarder *f, struct directed *x, struct for
 	struct lb_verdict v;
 	int action;
 
-	if (burst_unlikely(!hop && burst_has_kernel(f))) {
-		burst_ask_for_later(f, x->m, client_be);
+	if (burst_unlikely((!hop && burst_has_kernel(f)) || kernel_routes_replies(f))) {
+		if (!hop)
+			burst_ask_for_later(f, x->m, client_be);
 		burst_pass(f, x->m, LB_REASON_NOT_OURS, 0, done);
 		return;
 	}

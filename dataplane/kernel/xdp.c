@@ -19,6 +19,7 @@
 #include "dataplane/clock.h"
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/kernel/apply/peers.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/programs.h"
 #include "dataplane/kernel/load/stages.h"
@@ -80,6 +81,7 @@ static void release(struct dataplane *dp)
 	neighbours_close(dp->neighbours);
 	ipsec_close(&dp->ipsec);
 	encryption_close(&dp->encryption);
+	free(dp->servers.routes.substitutes);
 	free(dp->peers);
 	free(dp->peer_mtus);
 	free(dp->peer_hops);
@@ -302,30 +304,32 @@ static union lb_answers xdp_answers(const struct dataplane *dp, uint16_t batch)
 	return answers.batch == batch ? answers : (union lb_answers){0};
 }
 
-/* Probes the other nodes and sweeps flows. A node without published ports has no use for either. */
-static void follow_connections(struct dataplane *dp)
+/* Probes the other nodes and sweeps flows. A node without published ports has no use for either. True: apply again. */
+static bool follow_connections(struct dataplane *dp)
 {
 	const uint64_t now_ms = dp_now_ms();
 
 	/* A node without ports is still a witness, and its digest depends on the down nodes' probes. */
 	if (!tables_usage(dp->tables).ports && !liveness_has_down_peer(&dp->liveness))
-		return;
+		return false;
 	if (!dp->loader.constants.servers_only) /* else it has no tasks, and so no flows */
 		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP), now_ms);
 	if (dp->loader.features & FOR_IPV6)
 		sweep_follow(&dp->sweep6, &dp->maps, LB_FAMILY_IPV6, loader_program(dp, FL_PROGRAM_SWEEP6), now_ms);
 	route_probes(dp);
-	if (!liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms))
-		return;
-	if (!xdp_maps_wake(&dp->maps))
-		(void)liveness_write(&dp->liveness, dp->tables); /* else after the next probes */
-	xdp_maps_rest(&dp->maps);
+	if (liveness_probe(&dp->liveness, dp->tables, dp->maps.tables.config, now_ms)) {
+		if (!xdp_maps_wake(&dp->maps))
+			(void)liveness_write(&dp->liveness, dp->tables); /* else after the next probes */
+		xdp_maps_rest(&dp->maps);
+	}
+	return peers_find_dead(dp);
 }
 
 static bool follow_machine(struct dataplane *dp)
 {
 	const bool policies = ipsec_work(dp);
 	bool addresses = false, heard = neighbours_heard(dp->neighbours, &addresses);
+	bool applies = heard && routing_follow(dp);
 	struct interfaces others;
 	struct uplink now;
 
@@ -336,9 +340,11 @@ static bool follow_machine(struct dataplane *dp)
 	xdp_set_next_hops(dp);
 	xdp_set_follows(dp);
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
-	follow_connections(dp);
+	sysctls_repair(dp);
+	applies |= follow_connections(dp);
+	applies |= servers_work(dp, heard);
 	announcer_work(dp->announcer, addresses, liveness_is_alone(&dp->liveness));
-	if (servers_work(dp, heard) || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
+	if (applies || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);
 	if (!uplink_follow(dp->uplink_name, &now) &&
@@ -409,6 +415,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	cutter_remove();
 	tunnel_port_remove();
 	unreserve(pin_dir);
+	sysctls_restore(pin_dir);
 	stages_unpin(pin_dir);
 	growth_unpin(pin_dir);
 	attach_remove_sockets_map(pin_dir);

@@ -29,7 +29,9 @@
 #include "dataplane/kernel/apply/namespaces.h"
 #include "dataplane/kernel/overlay/networks.h"
 #include "dataplane/kernel/apply/outgoing.h"
+#include "dataplane/kernel/apply/routing.h"
 #include "dataplane/kernel/apply/seen.h"
+#include "dataplane/kernel/apply/sysctls.h"
 #include "dataplane/kernel/apply/servers.h"
 #include "dataplane/kernel/apply/sockets.h"
 #include "dataplane/kernel/apply/recount.h"
@@ -80,6 +82,8 @@ struct dataplane {
 	struct flow_room flow_room;
 	struct sweep sweep, sweep6;
 	struct servers servers;
+	struct routing routing;
+	struct sysctls sysctls;
 	struct recount recount;
 	struct liveness liveness;
 	struct announcer *announcer;

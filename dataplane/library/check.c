@@ -218,10 +218,10 @@ static uint32_t frontend_addresses(const struct mesh *mesh, const struct static_
 }
 
 /* | IPv4 address | is IPv6 | protocol | port | */
-static void claim_port(struct claims *claims, const struct mesh *mesh, uint32_t index, uint32_t port)
+static void claim_port(struct claims *claims, const struct mesh *mesh, uint32_t index, uint32_t port, uint32_t number)
 {
 	const struct static_service *service = &mesh->services[index];
-	const uint64_t key = (uint64_t)service->ports[port].protocol << 16 | service->ports[port].published;
+	const uint64_t key = (uint64_t)service->ports[port].protocol << 16 | number;
 
 	for (uint32_t a = 0; a < frontend_addresses(mesh, service, BALANCING_IPV4); a++)
 		claims_add(claims, (uint64_t)service->balancing.addresses_be[a] << 32 | key, index, port);
@@ -237,14 +237,19 @@ static int check_ports(const struct mesh *mesh, struct error *error)
 	int rc;
 
 	for (uint32_t i = 0; i < mesh->service_count; i++)
-		count += (size_t)mesh->services[i].port_count * (frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV4) +
-								  frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV6));
+		count += dp_ports_count(mesh->services[i].ports, mesh->services[i].port_count) *
+			 (frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV4) +
+			  frontend_addresses(mesh, &mesh->services[i], BALANCING_IPV6));
+	if (count > MESH_FRONTENDS_MAX)
+		return error_set(error, -EINVAL, "services: they publish %zu ports, counting each address; the limit is %d", count,
+				 MESH_FRONTENDS_MAX);
 	rc = claims_open(&claims, count, error);
 	if (rc < 0)
 		return rc;
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		for (uint32_t j = 0; j < mesh->services[i].port_count; j++)
-			claim_port(&claims, mesh, i, j);
+			for (uint32_t n = mesh->services[i].ports[j].published; n <= dp_port_last(&mesh->services[i].ports[j]); n++)
+				claim_port(&claims, mesh, i, j, n);
 	later = claims_conflict(&claims, mesh, NULL, &earlier);
 	if (!later)
 		return 0;
@@ -275,9 +280,10 @@ static int check_service_addresses(const struct mesh *mesh, struct error *error)
 		const struct balancing *options = &mesh->services[i].balancing;
 
 		announce_tally_add(&announced, options);
-		if (announce_tally_check(&announced, mesh->node_count, &problem))
+		if (announce_tally_check(&announced, mesh->node_count ?: 1, &problem))
 			return error_set(error, -EINVAL, "services[%u].addresses: %s", i, problem.message);
-		for (uint32_t a = 0; !options->announce && a < options->address_count + options->address6_count; a++) {
+		for (uint32_t a = 0; mesh->node_count && !options->announce && a < options->address_count + options->address6_count;
+		     a++) {
 			const struct ip_address address = a < options->address_count
 							      ? ip_address_of4((struct in_addr){options->addresses_be[a]})
 							      : ip_address_of6(options->addresses6[a - options->address_count]);
@@ -466,7 +472,7 @@ int mesh_check(const struct mesh *mesh, struct error *error)
 		rc = check_addresses(mesh, error);
 	if (rc == 0)
 		rc = check_ports(mesh, error);
-	if (rc == 0 && mesh->node_count)
+	if (rc == 0)
 		rc = check_service_addresses(mesh, error);
 	if (rc == 0 && mesh->node_count)
 		rc = check_ipv6(mesh, error);

@@ -4,11 +4,14 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "dataplane/kernel/load/sizes.h"
 #include "dataplane/library/check.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/fit.h"
 #include "dataplane/library/handle.h"
 #include "dataplane/library/run_file.h"
+#include "dataplane/mesh_parts.h"
+#include "dataplane/rehearsal.h"
 
 #define SERVICES "services["
 
@@ -54,16 +57,40 @@ static void warn(void *context, struct error *warning)
 		lb->log.write(lb->log.context, line);
 }
 
-static int ask_driver(const struct fairlead *lb, const struct mesh *mesh, struct error *error)
+static int make_plan(const struct fairlead *lb, const struct mesh *mesh, struct dp_plan *plan, struct error *error)
 {
-	struct dp_plan m;
+	if (static_mesh_make(mesh, &lb->host, plan))
+		return error_set(error, -ENOMEM, "out of memory");
+	mesh_parts_size_rings(plan->services, plan->dp.service_count, lb->dp_options.slots);
+	return 0;
+}
+
+/* Pinned tables count even if another writer has them, because a commit would adopt them. */
+static int rehearse(struct fairlead *lb, struct dp_mesh *mesh, struct error *error)
+{
+	const struct lb_tables *live = NULL;
+	struct lb_tables capacity;
+	void *view;
 	int err;
 
-	if (!lb->check_driver)
-		return 0;
-	if (static_mesh_make(mesh, &lb->host, &m))
-		return error_set(error, -ENOMEM, "out of memory");
-	err = lb->check_driver(lb->dp, &m.dp, error);
+	if (!lb->view_ops->open(lb->dp, &lb->dp_options, false, &view, error))
+		live = lb->view_ops->tables(view);
+	capacity = live && lb->host.unknown ? *live : sizes_capacity(&lb->dp_options, lb->ops->grow);
+	err = rehearsal_run(live, &capacity, mesh, error);
+	lb->makes_room = mesh->makes_room;
+	if (live)
+		lb->view_ops->close(view);
+	return err;
+}
+
+static int ask_driver(struct fairlead *lb, const struct mesh *mesh, struct error *error)
+{
+	struct dp_plan m;
+	int err = make_plan(lb, mesh, &m, error);
+
+	if (err)
+		return err;
+	err = (lb->check_driver ? lb->check_driver(lb->dp, &m.dp, error) : 0) ?: rehearse(lb, &m.dp, error);
 	dp_plan_free(&m);
 	return err;
 }
@@ -125,11 +152,10 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	int err = mesh->has_key ? 0 : draw_key(lb, error);
 
 	if (!err)
-		err = library_attach(lb, mesh, error);
+		err = library_attach(lb, mesh, error) ?: make_plan(lb, mesh, &m, error);
 	if (err)
 		return err;
-	if (static_mesh_make(mesh, &lb->host, &m))
-		return error_set(error, -ENOMEM, "out of memory");
+	m.dp.makes_room = lb->makes_room;
 	if (!mesh->has_key)
 		memcpy(m.dp.key, lb->key, sizeof(m.dp.key));
 	library_drop_view(lb);
@@ -137,6 +163,7 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 			   : lb->ops->apply(lb->dp, &m.dp, &applied, error);
 	dp_plan_free(&m);
 	lb->stale = lb->write_failed = err;
+	lb->makes_room &= err != 0;
 	if (!err)
 		lb->applied = applied;
 	return err;

@@ -70,6 +70,97 @@ uint8_t static_server_forward(const struct host *host, const struct static_backe
 	return ip_address_is_loopback(server->address) || static_is_own(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
 }
 
+const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address)
+{
+	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
+		if (ip_address_equals(ip_address_of4(n->vtep), address) ||
+		    mesh_either_has(n->addresses, n->address_count, &n->addresses6, address))
+			return n;
+	return NULL;
+}
+
+bool static_names_address(const struct static_service *service, struct ip_address address)
+{
+	return ip_address_is6(address) ? balancing_has_address6(&service->balancing, &address.in6)
+				       : balancing_has_address(&service->balancing, ip_address_to4(address).s_addr);
+}
+
+enum sharing { NOT_SHARED, MAY_FLOAT, ON_SERVERS };
+
+static enum sharing sharing_of(const struct mesh *mesh, struct ip_address address)
+{
+	const bool is_vip = mesh_either_has(mesh->vips, mesh->vip_count, &mesh->vips6, address);
+	enum sharing sharing = is_vip ? MAY_FLOAT : NOT_SHARED;
+
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (!(s->balancing.address_count || s->balancing.address6_count ? static_names_address(s, address) : is_vip))
+			continue;
+		sharing = MAY_FLOAT;
+		for (uint32_t i = 0; s->has_servers && i < s->backend_count; i++)
+			if (s->backends[i].forward >= LB_FORWARD_DR)
+				return ON_SERVERS;
+	}
+	return sharing;
+}
+
+static int common_bits(struct ip_address a, struct ip_address b)
+{
+	for (int i = 0; i < 4; i++)
+		if (a.in6.s6_addr32[i] != b.in6.s6_addr32[i])
+			return 32 * i + __builtin_clz(ntohl(a.in6.s6_addr32[i] ^ b.in6.s6_addr32[i]));
+	return 128;
+}
+
+static struct ip_address own_address(const struct host *host, uint32_t index)
+{
+	return index < host->address_count ? ip_address_of4(host->addresses[index])
+					   : ip_address_of6(host->addresses6.at[index - host->address_count]);
+}
+
+/*
+ * A server that has the address too cannot answer it, so the nearest other one must do. IPv6 prefers a subnet's newest address, which
+ * keepalived may take away again, so another one of that subnet is better.
+ */
+void static_add_substitutes(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
+{
+	const uint32_t count = mesh_has_servers(mesh) ? host->address_count + host->addresses6.count : 0;
+	struct dp_substitute *all = dp_plan_take(plan, count, sizeof(*all));
+	enum sharing *sharing = dp_plan_take(plan, count, sizeof(*sharing));
+
+	plan->dp.substitutes = all;
+	for (uint32_t i = 0; sharing && i < count; i++)
+		sharing[i] = sharing_of(mesh, own_address(host, i));
+	for (uint32_t i = 0; all && sharing && i < count; i++) {
+		struct dp_substitute found = {.shared = own_address(host, i)};
+		int least = sharing[i] == ON_SERVERS ? 0 : ip_address_is6(found.shared) ? 64 : 128;
+
+		for (uint32_t other = 0; other < count; other++) {
+			if (sharing[other] < sharing[i] && (other < host->address_count) == (i < host->address_count) &&
+			    common_bits(found.shared, own_address(host, other)) >= least) {
+				found.own = own_address(host, other);
+				least = common_bits(found.shared, found.own) + 1;
+			}
+		}
+		if (ip_address_is_set(found.own))
+			all[plan->dp.substitute_count++] = found;
+	}
+}
+
+/* A node that finds itself among the dr or tunnel servers must assume that the others run the same file. */
+static void mark_directors(const struct mesh *mesh, const struct static_service *from, struct director_server *servers)
+{
+	bool is_server = false;
+
+	for (uint32_t i = 0; i < from->backend_count; i++) {
+		const struct static_backend *b = &from->backends[i];
+
+		servers[i].is_director = b->forward >= LB_FORWARD_DR && !(b->backup && ip_address_is_loopback(b->address));
+		is_server |= servers[i].is_director && servers[i].forward == LB_FORWARD_LOCAL;
+	}
+	for (uint32_t i = 0; i < from->backend_count && !is_server; i++)
+		servers[i].is_director = servers[i].is_director && static_node_at(mesh, from->backends[i].address);
+}
+
 static struct director_server server_of(const struct host *host, const struct static_service *service, const struct static_backend *b)
 {
 	static const uint8_t states[] = {[DP_ACTIVE] = LB_SERVER_ACTIVE, [DP_DRAIN] = LB_SERVER_DRAIN, [DP_DOWN] = LB_SERVER_DOWN};
@@ -83,13 +174,14 @@ static struct director_server server_of(const struct host *host, const struct st
 	    .max_connections = b->max_connections,
 	    .weight = b->weight,
 	    .forward = forward,
-	    .state = b->failed ? LB_SERVER_FAILED : states[b->state],
+	    .state = b->failed ? director_failed_state(&service->server_options) : states[b->state],
 	    .backup = b->backup,
 	};
 }
 
 /* Replies to a source that the node lacks at the moment would go elsewhere, so it is left out. */
-static void add_servers(const struct host *host, const struct static_service *from, struct dp_service *to, struct dp_plan *plan)
+static void add_servers(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_service *to,
+			struct dp_plan *plan)
 {
 	struct director_server *servers = dp_plan_take(plan, from->backend_count, sizeof(*servers));
 	uint32_t *sources_be = from->source_count ? dp_plan_take(plan, from->source_count, sizeof(*sources_be)) : NULL;
@@ -101,6 +193,8 @@ static void add_servers(const struct host *host, const struct static_service *fr
 	to->server_options = from->server_options;
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[to->server_count++] = server_of(host, from, &from->backends[i]);
+	if (servers)
+		mark_directors(mesh, from, servers);
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
 		if (!host->unknown && !static_is_own(host, *a))
 			continue;
@@ -148,7 +242,7 @@ static void add_service(const struct mesh *mesh, const struct host *host, const 
 	for (uint32_t i = 0; backends && i < count; i++)
 		backends[i] = backend_of(mesh, &from->backends[i]);
 	if (from->has_servers)
-		add_servers(host, from, to, plan);
+		add_servers(mesh, host, from, to, plan);
 }
 
 int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out)
@@ -163,11 +257,13 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp
 			add_lone_node(mesh, host, out);
 		for (uint32_t i = 0; i < mesh->service_count; i++)
 			add_service(mesh, host, &mesh->services[i], out);
+		static_add_substitutes(mesh, host, out);
 	}
 	if (out->failed) {
 		dp_plan_free(out);
 		return -ENOMEM;
 	}
+	dp->skips_dead_nodes = true;
 	dp->rules = &mesh->rules;
 	dp->families = mesh->families;
 	dp->vni = mesh->vni;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/handle.h"
 #include "lbtables/director/ends.h"
@@ -80,6 +81,20 @@ static int count_outcomes(struct fairlead *lb, bool is_server, uint32_t id, stru
 	return err == -ENOENT ? 0 : err; /* not every task has outcomes */
 }
 
+/* It reads all flows, once for each view. */
+static uint32_t count_udp(struct fairlead *lb, uint32_t id)
+{
+	struct error error;
+	void *view;
+
+	if (!lb->udp_flows && (lb->udp_flows = calloc(LB_SERVERS_MAX, sizeof(*lb->udp_flows))) &&
+	    !lb->view_ops->open(lb->dp, &lb->dp_options, true, &view, &error)) {
+		director_count_udp(&lb->view_ops->tables(view)->director, dp_clock_ns(CLOCK_MONOTONIC_COARSE), lb->udp_flows);
+		lb->view_ops->close(view);
+	}
+	return lb->udp_flows ? lb->udp_flows[id] : 0;
+}
+
 static int count_server(struct fairlead *lb, const struct lb_director_tables *t, uint32_t id, struct fairlead_counters *to)
 {
 	const int32_t active = (int32_t)lb_read_once(&t->loads[id]); /* a close may be counted before its open */
@@ -93,7 +108,8 @@ static int count_server(struct fairlead *lb, const struct lb_director_tables *t,
 	to->bytes = c.rx_bytes;
 	to->reply_packets = c.tx_packets;
 	to->reply_bytes = c.tx_bytes;
-	to->active_connections = active > 0 ? (uint64_t)active : 0;
+	to->active_connections =
+	    (active > 0 ? (uint64_t)active : 0) + (t->servers[id].state == LB_SERVER_DRAIN ? count_udp(lb, id) : 0);
 	return t->servers[id].forward < LB_FORWARD_DR ? count_outcomes(lb, true, id, to) : 0;
 }
 
@@ -126,6 +142,19 @@ static int index_servers(struct fairlead *lb, const struct lb_director_tables *t
 	}
 	qsort(lb->servers, lb->server_count, sizeof(*lb->servers), compare_servers);
 	return 0;
+}
+
+/* With nat the error may concern one client alone. */
+bool library_server_refuses(struct fairlead *lb, struct ip_address address, uint16_t port)
+{
+	const struct lb_director_tables *t = open_view(lb) ? NULL : &lb->view_ops->tables(lb->view)->director;
+
+	for (uint32_t id = 1; t && t->director && id < t->server_count; id++)
+		if (LB_ONCE(t->servers[id].refusal) >> 16 == htons(port) && t->servers[id].forward == LB_FORWARD_FULLNAT &&
+		    t->servers[id].state != LB_SERVER_FREE &&
+		    ip_address_equals(ip_address_of6(director_server_address(&t->servers[id])), address))
+			return true;
+	return false;
 }
 
 static int count_servers(struct fairlead *lb, const struct static_service *s, struct fairlead_counters *each)

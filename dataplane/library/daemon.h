@@ -23,4 +23,6 @@ int library_rules_set(struct fairlead *lb, const struct access_rules *rules);
 void library_limits_set(struct fairlead *lb, const struct mesh *mesh);
 /* The machine's addresses, as the last check or fairlead_work found them. */
 const struct host *library_host(const struct fairlead *lb);
+/* Has the server answered a datagram of fullnat with an ICMP error in the last seconds? */
+bool library_server_refuses(struct fairlead *lb, struct ip_address address, uint16_t port);
 #endif

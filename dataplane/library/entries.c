@@ -166,7 +166,7 @@ uint32_t entries_find_node(const struct static_node *nodes, uint32_t count, cons
 static int read_port(const struct fairlead_port *ports, size_t index, struct dp_port *to)
 {
 	struct fairlead_port p;
-	const int err = library_copy_item(&p, sizeof(p), ports, index, "");
+	const int err = library_copy_item(&p, sizeof(p), ports, index, "") ?: check_flags(p.flags, 0) ?: check_number(".last", p.last, p.published, UINT16_MAX);
 
 	if (err)
 		return err;
@@ -174,6 +174,9 @@ static int read_port(const struct fairlead_port *ports, size_t index, struct dp_
 		return REFUSE(".published: missing; use 1 to 65535");
 	if (p.protocol && p.protocol != IPPROTO_TCP && p.protocol != IPPROTO_UDP)
 		return REFUSE(".protocol: %u is neither IPPROTO_TCP nor IPPROTO_UDP", p.protocol);
+	if (p.last > p.published && p.target && p.target != p.published)
+		return REFUSE(".target: each port of a range is its own target; leave it 0");
+	to->last = p.last > p.published ? (uint16_t)p.last : 0;
 	to->published = p.published;
 	to->target = p.target ? p.target : p.published;
 	to->protocol = p.protocol == IPPROTO_UDP ? IPPROTO_UDP : IPPROTO_TCP;
@@ -374,7 +377,7 @@ static int read_service(const struct fairlead_service *s, const struct mesh *mes
 	err = check_number(".ring_size", s->ring_size, 1, LB_RING_SIZE_MAX)
 		  ?: read_forward(s->forward, LB_FORWARD_FULLNAT, &to->forward)
 		  ?: read_options(s->options ? s->options : "", &to->balancing)
-		  ?: check_flags(s->flags, 2 * FAIRLEAD_UDP_MANY_REPLIES - 1)
+		  ?: check_flags(s->flags, 2 * FAIRLEAD_NO_HAIRPIN - 1)
 		  ?: check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
 		  ?: check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
 		  ?: allocate_lists(s, to)

@@ -182,6 +182,8 @@ struct fairlead_port {
 	uint16_t published;
 	uint16_t target;   /* at the backends; 0: the published port */
 	uint32_t protocol; /* IPPROTO_TCP or IPPROTO_UDP; 0: TCP */
+	uint32_t last;     /* of a range that begins at published, and then has no target; 0: one port */
+	uint32_t flags;    /* none is defined yet */
 };
 
 /* How packets reach a server. */
@@ -225,7 +227,10 @@ enum fairlead_service_flags {
 	FAIRLEAD_NO_PORT_REUSE = 1 << 1,  /* fullnat lets each source port rest for 67 s after a close */
 	/* A UDP flow of fullnat ends when each request has one reply. Without either flag, that holds for ports 53 and 123. */
 	FAIRLEAD_UDP_ONE_REPLY = 1 << 2,
-	FAIRLEAD_UDP_MANY_REPLIES = 1 << 3
+	FAIRLEAD_UDP_MANY_REPLIES = 1 << 3,
+	FAIRLEAD_RESET_ON_DOWN = 1 << 4,    /* a server that is failed or down loses its connections, by resets to both sides */
+	FAIRLEAD_UDP_PER_DATAGRAM = 1 << 5, /* the scheduler places each datagram by itself */
+	FAIRLEAD_NO_HAIRPIN = 1 << 6        /* nat keeps the address of a client in the server's subnet too */
 };
 
 struct fairlead_service {
@@ -261,8 +266,8 @@ int fairlead_services_clear(struct fairlead *lb);
 /* ---- Committing ----------------------------------------------------------------------------------------------- */
 
 /*
- * Checks the staged configuration as a whole, also against the machine's interfaces, addresses and routes, and then
- * writes what differs into the tables. A commit that changes only weights and states skips the checks.
+ * Checks the staged configuration as a whole, also against the machine's interfaces, addresses and routes and the tables' room,
+ * and then writes what differs into the tables. A commit that changes only weights and states skips the checks.
  *
  * The first commit attaches the data plane, or adopts the one that an earlier writer left. It removes every service
  * that is not staged, so stage them all first.
@@ -329,7 +334,7 @@ struct fairlead_counters {
 	uint64_t connections;
 	uint64_t packets, bytes;             /* from clients */
 	uint64_t reply_packets, reply_bytes; /* of servers by fullnat or nat, and of namespaces on this node */
-	uint64_t active_connections;         /* servers only: open TCP connections */
+	uint64_t active_connections;         /* servers only: open TCP connections; of a draining one, UDP flows in use too */
 	/* The backend's answers to TCP handshakes: a SYN-ACK, a reset, or none within 2 seconds; and its resets of
 	 * connections that it had answered. Counted in the kernel modes, wherever replies are. */
 	uint64_t answered, refused, unanswered, resets;

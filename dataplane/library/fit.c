@@ -10,6 +10,7 @@
 #include "dataplane/library/convert.h"
 #include "dataplane/library/rules.h"
 #include "dataplane/machine/neighbours.h"
+#include "dataplane/machine/reserve.h"
 #include "dataplane/machine/routes6.h"
 #include "dataplane/machine/uplink.h"
 #include "lbtables/lb_types6.h"
@@ -61,23 +62,9 @@ static bool node_has(const struct static_node *node, struct ip_address address)
 	return mesh_either_has(node->addresses, node->address_count, &node->addresses6, address);
 }
 
-static const struct static_node *node_at(const struct mesh *mesh, struct ip_address address)
-{
-	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
-		if (ip_address_equals(ip_address_of4(n->vtep), address) || node_has(n, address))
-			return n;
-	return NULL;
-}
-
 static bool is_vip(const struct mesh *mesh, struct ip_address address)
 {
 	return mesh_either_has(mesh->vips, mesh->vip_count, &mesh->vips6, address);
-}
-
-static bool names_address(const struct static_service *service, struct ip_address address)
-{
-	return ip_address_is6(address) ? balancing_has_address6(&service->balancing, &address.in6)
-				       : balancing_has_address(&service->balancing, ip_address_to4(address).s_addr);
 }
 
 /* An interface that does not exist yet is no fault: its backend counts as down. */
@@ -112,20 +99,25 @@ static bool is_answered(const struct fit *fit, struct ip_address address)
 		if (node_has(n, address))
 			return true;
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
-		if (names_address(s, address))
+		if (static_names_address(s, address))
 			return true;
 	return is_vip(mesh, address) || (!mesh->node_count && static_is_own(fit->host, address));
 }
 
-static const struct static_service *service_at(const struct mesh *mesh, struct ip_address address, uint8_t protocol, uint16_t port)
+/* The service that has one of the ports from *port to last, which *port becomes. */
+static const struct static_service *service_at(const struct mesh *mesh, struct ip_address address, uint8_t protocol, uint16_t *port,
+					       uint32_t last)
 {
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		if (!(balancing_families(&s->balancing, mesh->families) & mesh_family_of(address)) ||
-		    ((s->balancing.address_count || s->balancing.address6_count) && !names_address(s, address)))
+		    ((s->balancing.address_count || s->balancing.address6_count) && !static_names_address(s, address)))
 			continue;
-		for (uint32_t i = 0; i < s->port_count; i++)
-			if (s->ports[i].published == port && s->ports[i].protocol == protocol)
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++) {
+			if (p->protocol == protocol && p->published <= last && dp_port_last(p) >= *port) {
+				*port = p->published > *port ? p->published : *port;
 				return s;
+			}
+		}
 	}
 	return NULL;
 }
@@ -137,8 +129,9 @@ static int check_loop(const struct place *at)
 	if (!is_answered(at->fit, address))
 		return 0;
 	for (const struct dp_port *p = at->service->ports; p < at->service->ports + at->service->port_count; p++) {
-		const uint16_t port = mesh_server_port(at->backend, p);
-		const struct static_service *owner = service_at(at->fit->mesh, address, p->protocol, port);
+		uint16_t port = mesh_server_port(at->backend, p);
+		const struct static_service *owner =
+		    service_at(at->fit->mesh, address, p->protocol, &port, p->last && !at->backend->port ? p->last : port);
 
 		if (owner)
 			return refuse(at, "",
@@ -165,20 +158,21 @@ static int check_twin(const struct place *at)
 }
 
 struct route {
-	bool exists;
+	bool exists, encapsulates;
 	struct ip_address gateway, source;
 };
 
-static struct route route_to(struct neighbours *routes, struct ip_address address)
+static struct route route_to(const struct place *at)
 {
-	struct neighbours_route6 route6;
+	const struct static_service *s = at->service;
+	const struct ip_address address = at->backend->address;
 	struct neighbours_route route;
+	int err = neighbours_route(at->routes, address, (struct ip_address){0}, &route);
 
-	if (ip_address_is6(address) && !neighbours_route6(routes, &address.in6, &route6))
-		return (struct route){true, ip_address_of6(route6.gateway), ip_address_of6(route6.source)};
-	if (!ip_address_is6(address) && !neighbours_route(routes, ip_address_to4(address), &route))
-		return (struct route){true, ip_address_of4(route.gateway), ip_address_of4(route.source)};
-	return (struct route){0};
+	for (uint32_t i = 0; err && i < s->source_count; i++) /* a rule may have one for that source */
+		if (ip_address_is6(s->sources[i]) == ip_address_is6(address))
+			err = neighbours_route(at->routes, address, s->sources[i], &route);
+	return err ? (struct route){0} : (struct route){true, route.encapsulates, route.gateway, route.source};
 }
 
 static bool has_sources6(const struct static_service *service)
@@ -218,8 +212,14 @@ static int check_route(struct place *at)
 {
 	const struct static_backend *b = at->backend;
 	const struct ip_address_text server = ip_address_text(b->address);
-	const struct route route = route_to(at->routes, b->address);
+	const struct route route = route_to(at);
 
+	if (route.encapsulates) {
+		refuse(at, "",
+		       "the route to %s has an \"encap\", which the data plane cannot add; route it through a tunnel interface",
+		       server.text);
+		return tolerate_for_now(at);
+	}
 	if (b->forward == LB_FORWARD_DR && (!route.exists || ip_address_is_set(route.gateway))) {
 		refuse(at, "", "%s is %s%s, and dr reaches only servers on one of the node's links; use ipip, gue or fullnat",
 		       server.text, route.exists ? "behind the router " : "unreachable",
@@ -259,16 +259,8 @@ static int check_local(struct place *at)
 static int check_server(struct place *at)
 {
 	const struct static_backend *b = at->backend;
-	const struct static_node *node = node_at(at->fit->mesh, b->address);
-	int err = 0;
+	const int err = check_loop(at);
 
-	if (node && at->fit->mesh->node_count > 1 && b->forward >= LB_FORWARD_DR)
-		err = refuse(at, "",
-			     "%s is node %s, which would balance the packets of %s again; use fullnat and a port that "
-			     "is not published",
-			     ip_address_text(b->address).text, node->name, director_forward_name(b->forward));
-	if (!err)
-		err = check_loop(at);
 	if (err || at->fit->host->unknown)
 		return err;
 	if (static_server_forward(at->fit->host, b) == LB_FORWARD_LOCAL)
@@ -359,6 +351,32 @@ static bool suits_ipv6_alone(const struct fit *fit)
 	return fit->host->addresses6.count;
 }
 
+/* The kernel gives no socket a published port (dataplane/machine/reserve.h). */
+static int check_local_ports(const struct mesh *mesh, struct error *error)
+{
+	enum { LEFT_MIN = 1024 };
+	uint64_t taken[RESERVE_WORDS] = {0};
+	uint16_t first, last;
+	int left;
+
+	reserve_local_range(&first, &last);
+	left = last - first + 1;
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++) {
+			for (uint32_t n = p->published > first ? p->published : first; n <= p->last && n <= last; n++) {
+				if (!(taken[n / 64] >> n % 64 & 1) && --left < LEFT_MIN)
+					return error_set(
+					    error, -EINVAL,
+					    "services[%td].ports[%td]: leaves the node's own connections under %d of the ports %u to %u; "
+					    "shorten the range, or move net.ipv4.ip_local_port_range",
+					    s - mesh->services, p - s->ports, LEFT_MIN, first, last);
+				taken[n / 64] |= 1ULL << n % 64;
+			}
+		}
+	}
+	return 0;
+}
+
 int fit_check(const struct fit *fit, struct error *error)
 {
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
@@ -368,6 +386,8 @@ int fit_check(const struct fit *fit, struct error *error)
 	if (on_machine && !fit->host->address_count && (has_servers || !fit->mesh->node_count) && !suits_ipv6_alone(fit))
 		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one%s", fit->mesh->uplink,
 				 fit->host->addresses6.count ? ", or set \"families\": [\"ipv6\"] and list only IPv6 servers" : "");
+	if (on_machine && check_local_ports(fit->mesh, error))
+		return -EINVAL;
 	routes = has_servers ? neighbours_open() : NULL;
 	if (has_servers && !routes)
 		return error_set(error, -EIO, "cannot look up routes: %s", strerror(errno));

@@ -18,6 +18,7 @@ struct fairlead {
 	void *view;                     /* for counters, until the tables may change */
 	struct library_server *servers; /* an index of the view's; NULL: not built */
 	uint32_t server_count;
+	uint32_t *udp_flows;       /* by server; NULL: not counted */
 	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
@@ -31,6 +32,7 @@ struct fairlead {
 	uint32_t service_room;  /* in staged */
 	void *names;            /* tsearch(3): the index of each service of the newer mesh; NULL: not built */
 	bool unchecked;         /* staged has changes that the rules have not seen */
+	bool makes_room;        /* as in struct dp_mesh, by the last check */
 	bool has_committed;     /* since the handle was opened or detached */
 	struct dp_applied applied;
 

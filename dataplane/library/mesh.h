@@ -23,6 +23,7 @@ enum {
 	MESH_NODES_MAX = 4096,
 	MESH_NAME_MAX = 64, /* with the final 0; [A-Za-z0-9][A-Za-z0-9_.-]* */
 	MESH_SERVICES_MAX = 65535,
+	MESH_FRONTENDS_MAX = 1 << 19, /* ports times their addresses */
 	MESH_CONNECTIONS_MAX = 1000000,
 	MESH_TIMEOUT_S_MAX = 30 * 24 * 3600,
 	MESH_FLOWS_MIN = 1024,
@@ -165,7 +166,7 @@ static inline bool mesh_servers_share_ports(const struct static_service *service
 	if (!a->port == !b->port)
 		return a->port == b->port;
 	for (uint32_t i = 0; i < service->port_count; i++)
-		if (mesh_server_port(a, &service->ports[i]) != mesh_server_port(b, &service->ports[i]))
+		if (service->ports[i].last || mesh_server_port(a, &service->ports[i]) != mesh_server_port(b, &service->ports[i]))
 			return false;
 	return true;
 }

@@ -100,12 +100,12 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 			      "use fullnat or nat, or remove this key",
 			      index, director_forward_name(keeps_port ? b->forward : LB_FORWARD_LOCAL));
 	for (const struct dp_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
-		if (mesh_server_port(b, p) != p->published)
+		if (mesh_server_port(b, p) != p->published || (p->last && b->port))
 			return REFUSE(
 			    ".backends[%u]: %s cannot change the port from %u to %u; remove %s and let the server listen on "
 			    "%u, or use fullnat or nat",
-			    index, director_forward_name(b->forward), p->published, mesh_server_port(b, p),
-			    b->port ? "\"port\"" : "the port's \"target\"", p->published);
+			    index, director_forward_name(b->forward), dp_port_last(p), mesh_server_port(b, p),
+			    b->port ? "\"port\"" : "the port's \"target\"", dp_port_last(p));
 	for (uint32_t i = 0; i < index; i++)
 		if (ip_address_equals(s->backends[i].address, b->address) && mesh_servers_share_ports(s, &s->backends[i], b))
 			return REFUSE(".backends[%u]: has the address and port of backends[%u]; remove one, or raise its weight",
@@ -180,8 +180,17 @@ static int check_server_flags(const struct static_service *s, struct error *erro
 		return REFUSE(".udp_one_reply: applies only to UDP, and the service publishes no UDP port; remove it");
 	if (replies == (LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES))
 		return REFUSE(".flags: has both FAIRLEAD_UDP_ONE_REPLY and FAIRLEAD_UDP_MANY_REPLIES; remove one");
-	return flags & ~(uint32_t)LB_POOL_PROXY ? check_used(s, replies ? "udp_one_reply" : "port_reuse", LB_FORWARD_FULLNAT, error)
-						: 0;
+	if ((flags & LB_POOL_PER_DATAGRAM) && tcp == s->port_count)
+		return REFUSE(".udp_per_datagram: applies only to UDP, and the service publishes no UDP port; remove it");
+	if ((flags & LB_POOL_PER_DATAGRAM) &&
+	    (s->balancing.affinity_s || s->balancing.scheduler == BALANCING_SH || s->balancing.scheduler > BALANCING_WRR))
+		return REFUSE(
+		    ".udp_per_datagram: keeps no flow to count or to bind; use the scheduler mh, rr or wrr, and no \"affinity\"");
+	if ((flags & LB_POOL_NO_HAIRPIN) && check_used(s, "hairpin", LB_FORWARD_NAT, error))
+		return -EINVAL;
+	return replies || (flags & LB_POOL_RESTS_PORTS)
+		   ? check_used(s, replies ? "udp_one_reply" : "port_reuse", LB_FORWARD_FULLNAT, error)
+		   : 0;
 }
 
 static int check_servers(const struct mesh *mesh, const struct static_service *s, struct error *error)
@@ -203,8 +212,19 @@ static int check_servers(const struct mesh *mesh, const struct static_service *s
 	return s->balancing.syn_cookies ? REFUSE(".syn_cookies: " MESH_SERVERS_NO_COOKIES) : 0;
 }
 
+const char *mesh_servers_tally(struct mesh_servers_tally *tally, const struct static_service *s)
+{
+	_Static_assert(LB_POOLS_MAX - 1 == 2047 && LB_SERVERS_MAX - 1 == 16383, "as the messages say");
+	tally->services += s->has_servers && s->backend_count;
+	tally->servers += s->has_servers ? s->backend_count : 0;
+	return tally->services >= LB_POOLS_MAX    ? "a node takes 2047 services with servers; give one service several ports"
+	       : tally->servers >= LB_SERVERS_MAX ? "a node takes 16383 servers in all; let services with the same servers be one"
+						  : NULL;
+}
+
 int mesh_check_entries(const struct mesh *mesh, struct error *error)
 {
+	struct mesh_servers_tally tally = {0};
 	struct error within;
 
 	for (uint32_t i = 0; i < mesh->node_count; i++)
@@ -212,7 +232,10 @@ int mesh_check_entries(const struct mesh *mesh, struct error *error)
 			return REFUSE("nodes[%u]%s", i, within.message);
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct static_service *s = &mesh->services[i];
+		const char *excess = mesh_servers_tally(&tally, s);
 
+		if (excess)
+			return REFUSE("services[%u]: %s", i, excess);
 		if (check_options(s, &within) || check_ring_size(s->ring_size, &within) ||
 		    (s->has_servers ? check_servers : check_namespaces)(mesh, s, &within))
 			return REFUSE("services[%u]%s", i, within.message);

@@ -11,4 +11,10 @@
 int mesh_check_entries(const struct mesh *mesh, struct error *error);
 /* Why the server cannot take clients of these families (BALANCING_IPV*) by this enum lb_forward. NULL: it can. */
 const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published);
+
+/* Counts one more service, from zeros. Returns NULL, or the limit that it exceeds and the cure. */
+struct mesh_servers_tally {
+	uint32_t services, servers;
+};
+const char *mesh_servers_tally(struct mesh_servers_tally *tally, const struct static_service *service);
 #endif

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
+#include <linux/fib_rules.h>
 #include <linux/if_addr.h>
 #include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
@@ -11,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "dataplane/machine/netlink_client.h"
+#include "lbtables/director/lb_director_types.h"
 
 /* mnl_attr_for_each() narrows a pointer difference. */
 #pragma GCC diagnostic ignored "-Wconversion"
@@ -20,12 +22,15 @@ enum { TIMEOUT_S = 1 }; /* requests run in the daemon's event loop */
 struct neighbours {
 	struct mnl_socket *events;
 	struct netlink_client requests;
+	bool knows_rules;
+	uint16_t rules;
 };
 
 struct neighbours *neighbours_open(void)
 {
-	const unsigned int groups =
-	    RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR;
+	const unsigned int groups = RTMGRP_NEIGH | RTMGRP_IPV4_ROUTE | RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
+				    RTMGRP_IPV6_ROUTE | RTMGRP_IPV4_RULE | 1U << (RTNLGRP_IPV6_RULE - 1) |
+				    1U << (RTNLGRP_NEXTHOP - 1);
 	struct neighbours *n = calloc(1, sizeof(*n));
 
 	if (!n)
@@ -68,6 +73,7 @@ static bool is_about_addresses(const char *buffer, ssize_t length)
 bool neighbours_heard(struct neighbours *n, bool *addresses)
 {
 	char buffer[8192] __attribute__((aligned(8)));
+	const struct nlmsghdr *first = (const void *)buffer;
 	bool heard = false;
 	ssize_t length;
 
@@ -76,6 +82,8 @@ bool neighbours_heard(struct neighbours *n, bool *addresses)
 	       errno == ENOBUFS) {
 		if (addresses && (length <= 0 || is_about_addresses(buffer, length)))
 			*addresses = true;
+		if (length <= 0 || first->nlmsg_type == RTM_NEWRULE || first->nlmsg_type == RTM_DELRULE)
+			n->knows_rules = false;
 		heard = true;
 		errno = 0;
 	}
@@ -95,72 +103,129 @@ static int parse_metric(const struct nlattr *attr, void *context)
 	return MNL_CB_OK;
 }
 
-/* An address of either family, as netlink takes it. */
-struct address {
-	uint8_t family, size;
-	const void *bytes;
-};
+static uint8_t family_of(struct ip_address address)
+{
+	return ip_address_is6(address) ? AF_INET6 : AF_INET;
+}
 
-/* Where the parts of the answer go. */
-struct route_answer {
-	void *gateway, *source;
-	uint32_t *ifindex, *mtu;
-	bool *local;
-	size_t size;
-};
+/* Returns its length in bits. */
+static uint8_t put_address(struct nlmsghdr *nlh, uint16_t type, struct ip_address address)
+{
+	const size_t size = ip_address_is6(address) ? sizeof(struct in6_addr) : sizeof(struct in_addr);
+
+	mnl_attr_put(nlh, type, size, address.in6.s6_addr + sizeof(address) - size);
+	return size * 8;
+}
+
+static struct ip_address get_address(const struct nlattr *attr, size_t offset)
+{
+	const size_t size = mnl_attr_get_payload_len(attr) - offset;
+	struct in6_addr bytes = {0};
+
+	memcpy(&bytes, (const char *)mnl_attr_get_payload(attr) + offset, size <= sizeof(bytes) ? size : 0);
+	return size == sizeof(bytes) ? ip_address_of6(bytes) : ip_address_of4((struct in_addr){bytes.s6_addr32[0]});
+}
+
+static void parse_paths(const struct nlattr *attr, struct neighbours_route *route)
+{
+	const char *at = mnl_attr_get_payload(attr), *end = at + mnl_attr_get_payload_len(attr);
+	struct rtnexthop hop;
+
+	for (; at + sizeof(hop) <= end && route->path_count < NEIGHBOURS_PATHS_MAX; at += RTNH_ALIGN(hop.rtnh_len)) {
+		memcpy(&hop, at, sizeof(hop));
+		route->paths[route->path_count++] = (uint32_t)hop.rtnh_ifindex;
+	}
+}
 
 static int parse_route(const struct nlmsghdr *nlh, void *context)
 {
 	const struct rtmsg *rtm = mnl_nlmsg_get_payload(nlh);
-	const struct route_answer *route = context;
+	struct neighbours_route *route = context;
 	struct nlattr *attr;
 
-	*route->local = rtm->rtm_type == RTN_LOCAL;
+	route->local = rtm->rtm_type == RTN_LOCAL;
+	route->prefix = rtm->rtm_dst_len;
 	mnl_attr_for_each(attr, nlh, sizeof(struct rtmsg))
 	{
-		const bool is_address = mnl_attr_get_payload_len(attr) == route->size;
+		const uint16_t type = mnl_attr_get_type(attr);
 
-		if (mnl_attr_get_type(attr) == RTA_GATEWAY && is_address)
-			memcpy(route->gateway, mnl_attr_get_payload(attr), route->size);
-		else if (mnl_attr_get_type(attr) == RTA_PREFSRC && is_address)
-			memcpy(route->source, mnl_attr_get_payload(attr), route->size);
-		else if (mnl_attr_get_type(attr) == RTA_OIF)
-			*route->ifindex = mnl_attr_get_u32(attr);
-		else if (mnl_attr_get_type(attr) == RTA_METRICS)
-			mnl_attr_parse_nested(attr, parse_metric, route->mtu);
+		if (type == RTA_GATEWAY || type == RTA_VIA)
+			route->gateway = get_address(attr, type == RTA_VIA ? sizeof(struct rtvia) : 0);
+		else if (type == RTA_PREFSRC && !ip_address_is_set(route->source))
+			route->source = get_address(attr, 0);
+		else if (type == RTA_OIF)
+			route->ifindex = mnl_attr_get_u32(attr);
+		else if (type == RTA_METRICS)
+			mnl_attr_parse_nested(attr, parse_metric, &route->mtu);
+		else if (type == RTA_MULTIPATH)
+			parse_paths(attr, route);
+		route->encapsulates |= type == RTA_ENCAP;
+	}
+	if (!route->path_count && route->ifindex)
+		route->paths[route->path_count++] = route->ifindex;
+	return MNL_CB_OK;
+}
+
+static int get_route(struct neighbours *n, struct ip_address to, struct ip_address from, uint32_t flags,
+		     struct neighbours_route *route)
+{
+	char buffer[256] = {0};
+	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
+	struct rtmsg *rtm = mnl_nlmsg_put_extra_header(nlh, sizeof(*rtm));
+
+	nlh->nlmsg_type = RTM_GETROUTE;
+	rtm->rtm_family = family_of(to);
+	rtm->rtm_flags = flags;
+	rtm->rtm_dst_len = put_address(nlh, RTA_DST, to);
+	if (ip_address_is_set(from))
+		rtm->rtm_src_len = put_address(nlh, RTA_SRC, from);
+	*route = (struct neighbours_route){.source = from};
+	return request(n, nlh, parse_route, route);
+}
+
+int neighbours_route(struct neighbours *n, struct ip_address to, struct ip_address from, struct neighbours_route *route)
+{
+	return get_route(n, to, from, 0, route);
+}
+
+int neighbours_match(struct neighbours *n, struct ip_address to, struct ip_address from, struct neighbours_route *route)
+{
+	return get_route(n, to, from, RTM_F_FIB_MATCH, route);
+}
+
+static int parse_rule(const struct nlmsghdr *nlh, void *context)
+{
+	enum { RULE_DSCP = 25 }; /* FRA_DSCP, since Linux 6.12 */
+	const struct fib_rule_hdr *rule = mnl_nlmsg_get_payload(nlh);
+	uint16_t *selects = context;
+	struct nlattr *attr;
+
+	*selects |= rule->tos ? LB_ROUTING_PORTS : 0;
+	mnl_attr_for_each (attr, nlh, sizeof(*rule)) {
+		const uint16_t type = mnl_attr_get_type(attr);
+
+		if (type == FRA_SRC || type == FRA_IIFNAME)
+			*selects |= LB_ROUTING_SOURCE;
+		else if (type == FRA_IP_PROTO || type == FRA_SPORT_RANGE || type == FRA_DPORT_RANGE || type == RULE_DSCP)
+			*selects |= LB_ROUTING_PORTS;
 	}
 	return MNL_CB_OK;
 }
 
-static int get_route(struct neighbours *n, struct address address, struct route_answer answer)
+uint16_t neighbours_rules(struct neighbours *n)
 {
-	char buffer[256] = {0};
+	char buffer[64] = {0};
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
-	struct rtmsg *rtm;
+	uint16_t selects = 0;
 
-	nlh->nlmsg_type = RTM_GETROUTE;
-	nlh->nlmsg_flags = NLM_F_REQUEST;
-	rtm = mnl_nlmsg_put_extra_header(nlh, sizeof(*rtm));
-	rtm->rtm_family = address.family;
-	rtm->rtm_dst_len = address.size * 8;
-	mnl_attr_put(nlh, RTA_DST, address.size, address.bytes);
-	return request(n, nlh, parse_route, &answer);
-}
-
-int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route)
-{
-	*route = (struct neighbours_route){0};
-	return get_route(n, (struct address){AF_INET, sizeof(address), &address},
-			 (struct route_answer){&route->gateway, &route->source, &route->ifindex, &route->mtu, &route->local,
-					       sizeof(address)});
-}
-
-int neighbours_route6(struct neighbours *n, const struct in6_addr *address, struct neighbours_route6 *route)
-{
-	*route = (struct neighbours_route6){0};
-	return get_route(n, (struct address){AF_INET6, sizeof(*address), address},
-			 (struct route_answer){&route->gateway, &route->source, &route->ifindex, &route->mtu, &route->local,
-					       sizeof(*address)});
+	nlh->nlmsg_type = RTM_GETRULE;
+	nlh->nlmsg_flags = NLM_F_DUMP;
+	mnl_nlmsg_put_extra_header(nlh, sizeof(struct fib_rule_hdr));
+	if (!n->knows_rules && !request(n, nlh, parse_rule, &selects)) {
+		n->knows_rules = true;
+		n->rules = selects;
+	}
+	return n->rules;
 }
 
 struct neighbour {
@@ -189,8 +254,7 @@ static int parse_neighbour(const struct nlmsghdr *nlh, void *context)
 	return MNL_CB_OK;
 }
 
-static struct nlmsghdr *neighbour_message(char *buffer, uint16_t type, uint16_t flags,
-					  struct address address, uint32_t ifindex)
+static struct nlmsghdr *neighbour_message(char *buffer, uint16_t type, uint16_t flags, struct ip_address address, uint32_t ifindex)
 {
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
 	struct ndmsg *ndm;
@@ -198,14 +262,14 @@ static struct nlmsghdr *neighbour_message(char *buffer, uint16_t type, uint16_t 
 	nlh->nlmsg_type = type;
 	nlh->nlmsg_flags = flags;
 	ndm = mnl_nlmsg_put_extra_header(nlh, sizeof(*ndm));
-	ndm->ndm_family = address.family;
+	ndm->ndm_family = family_of(address);
 	ndm->ndm_ifindex = (int)ifindex;
-	mnl_attr_put(nlh, NDA_DST, address.size, address.bytes);
+	put_address(nlh, NDA_DST, address);
 	return nlh;
 }
 
 /* Asks the kernel to use the entry as if a packet went there: to find it, or to confirm it. */
-static void use(struct neighbours *n, struct address address, uint32_t ifindex)
+static void use(struct neighbours *n, struct ip_address address, uint32_t ifindex)
 {
 	char buffer[256] = {0};
 	struct nlmsghdr *nlh = neighbour_message(
@@ -217,7 +281,7 @@ static void use(struct neighbours *n, struct address address, uint32_t ifindex)
 	request(n, nlh, NULL, NULL);
 }
 
-static int get_mac(struct neighbours *n, struct address hop, uint32_t ifindex, uint8_t mac[6])
+int neighbours_mac(struct neighbours *n, struct ip_address hop, uint32_t ifindex, uint8_t mac[6])
 {
 	struct neighbour neighbour = {0};
 	char buffer[256] = {0};
@@ -234,45 +298,33 @@ static int get_mac(struct neighbours *n, struct address hop, uint32_t ifindex, u
 	return 0;
 }
 
-int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6])
+static int resolve(struct neighbours *n, struct ip_address address, uint32_t ifindex, uint8_t mac[6],
+		   struct neighbours_route *route)
 {
-	return get_mac(n, (struct address){AF_INET, sizeof(hop), &hop}, ifindex, mac);
-}
+	const int err = neighbours_route(n, address, (struct ip_address){0}, route);
 
-int neighbours_mac6(struct neighbours *n, const struct in6_addr *hop, uint32_t ifindex, uint8_t mac[6])
-{
-	return get_mac(n, (struct address){AF_INET6, sizeof(*hop), hop}, ifindex, mac);
+	if (err || route->ifindex != ifindex)
+		return err ?: -EHOSTUNREACH;
+	if (!ip_address_is_set(route->gateway))
+		route->gateway = address;
+	return neighbours_mac(n, route->gateway, ifindex, mac);
 }
 
 int neighbours_resolve6(struct neighbours *n, const struct in6_addr *address, uint32_t ifindex, uint8_t mac[6])
 {
-	struct neighbours_route6 route;
-	const int err = neighbours_route6(n, address, &route);
-
-	if (err)
-		return err;
-	if (route.ifindex != ifindex)
-		return -EHOSTUNREACH;
-	return neighbours_mac6(n, IN6_IS_ADDR_UNSPECIFIED(&route.gateway) ? address : &route.gateway, ifindex, mac);
+	return resolve(n, ip_address_of6(*address), ifindex, mac, &(struct neighbours_route){0});
 }
 
 int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t ifindex,
 		       uint8_t mac[6], uint32_t *mtu, struct in_addr *hop_out)
 {
 	struct neighbours_route route;
-	struct in_addr hop;
-	int err = neighbours_route(n, address, &route);
+	const int err = resolve(n, ip_address_of4(address), ifindex, mac, &route);
 
 	if (mtu)
 		*mtu = route.mtu;
-	if (err)
-		return err;
-	if (route.ifindex != ifindex)
-		return -EHOSTUNREACH;
-	hop = route.gateway.s_addr ? route.gateway : address;
-	err = neighbours_mac(n, hop, ifindex, mac);
 	if (!err && hop_out)
-		*hop_out = hop;
+		*hop_out = ip_address_to4(route.gateway);
 	return err;
 }
 

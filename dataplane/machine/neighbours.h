@@ -6,9 +6,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lbtables/ip_address.h"
+
 struct neighbours;
 
-/* A socket that hears of changes to routes, neighbours, links and own addresses. NULL without
+/* A socket that hears of changes to routes, rules, neighbours, links and own addresses. NULL without
  * memory or sockets. */
 struct neighbours *neighbours_open(void);
 void neighbours_close(struct neighbours *n);
@@ -19,29 +21,30 @@ bool neighbours_heard(struct neighbours *n, bool *addresses);
 /* Ethernet address of the next hop towards address out of ifindex. 0; -ENOENT: not known yet, and
  * the kernel was asked to find it; -EHOSTUNREACH: the route leads elsewhere. mtu (may be NULL): that the
  * administrator gave the route, or that a router told; 0: the interface's. hop (may be NULL): its address, written on
- * success alone. */
+ * success alone; 0 for an IPv6 next hop. */
 int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t ifindex,
 		       uint8_t mac[6], uint32_t *mtu, struct in_addr *hop);
+int neighbours_resolve6(struct neighbours *n, const struct in6_addr *address, uint32_t ifindex, uint8_t mac[6]);
+
+enum { NEIGHBOURS_PATHS_MAX = 16 };
 
 struct neighbours_route {
-	struct in_addr gateway; /* 0: the address is on the link */
-	struct in_addr source;
+	struct ip_address gateway; /* not set: the address is on the link. It may be IPv6 in an IPv4 route (RFC 8950) */
+	struct ip_address source;
 	uint32_t ifindex, mtu; /* mtu 0: the interface's */
 	bool local;            /* the address is this machine's */
+	bool encapsulates;     /* as with `ip route add ... encap` */
+	/* Of neighbours_match alone. */
+	uint8_t prefix, path_count;
+	uint32_t paths[NEIGHBOURS_PATHS_MAX]; /* the interfaces of all next hops */
 };
-/* The two halves of that. 0, or the kernel's negative errno. */
-int neighbours_route(struct neighbours *n, struct in_addr address, struct neighbours_route *route);
-int neighbours_mac(struct neighbours *n, struct in_addr hop, uint32_t ifindex, uint8_t mac[6]);
-
-/* The same for IPv6. */
-struct neighbours_route6 {
-	struct in6_addr gateway, source;
-	uint32_t ifindex, mtu;
-	bool local;
-};
-int neighbours_route6(struct neighbours *n, const struct in6_addr *address, struct neighbours_route6 *route);
-int neighbours_mac6(struct neighbours *n, const struct in6_addr *hop, uint32_t ifindex, uint8_t mac[6]);
-int neighbours_resolve6(struct neighbours *n, const struct in6_addr *address, uint32_t ifindex, uint8_t mac[6]);
+/* The two halves of resolving. from: an own address, or not set. 0, or the kernel's negative errno. */
+int neighbours_route(struct neighbours *n, struct ip_address to, struct ip_address from, struct neighbours_route *route);
+int neighbours_mac(struct neighbours *n, struct ip_address hop, uint32_t ifindex, uint8_t mac[6]);
+/* The table's entry that neighbours_route would use. */
+int neighbours_match(struct neighbours *n, struct ip_address to, struct ip_address from, struct neighbours_route *route);
+/* What the routing rules of both families select by: LB_ROUTING_RULES. It asks the kernel only after a change was heard. */
+uint16_t neighbours_rules(struct neighbours *n);
 
 /* What this machine sends out of the interface by itself comes from this address, and nothing else does. 0, also
  * if it has it; or a negative errno. */

@@ -108,6 +108,27 @@ static int write_list(const uint64_t *ports)
 	return err;
 }
 
+void reserve_local_range(uint16_t *first, uint16_t *last)
+{
+	FILE *file = fopen("/proc/sys/net/ipv4/ip_local_port_range", "re");
+	char line[32], *rest;
+
+	*first = (uint16_t)strtoul(file && fgets(line, sizeof(line), file) ? line : "32768 60999", &rest, 10);
+	*last = (uint16_t)strtoul(rest, NULL, 10);
+	if (file)
+		fclose(file);
+}
+
+bool reserve_has_lost(const uint64_t ours[RESERVE_WORDS])
+{
+	uint64_t now[RESERVE_WORDS] = {0}, lost = 0;
+	const int err = read_list(now);
+
+	for (int i = 0; i < RESERVE_WORDS; i++)
+		lost |= ours[i] & ~now[i];
+	return !err && lost;
+}
+
 int reserve_ports(uint64_t ours[RESERVE_WORDS], const uint64_t wanted[RESERVE_WORDS],
 		  struct error *error)
 {

@@ -20,4 +20,8 @@ void reserve_published_ports(const struct lb_tables *tables, uint64_t ports[RESE
 /* Replaces ours (a bit per port, the caller's memory of it) by wanted. */
 int reserve_ports(uint64_t ours[RESERVE_WORDS], const uint64_t wanted[RESERVE_WORDS],
 		  struct error *error);
+/* Is one of these no longer reserved? */
+bool reserve_has_lost(const uint64_t ours[RESERVE_WORDS]);
+/* net.ipv4.ip_local_port_range, or Linux's default. */
+void reserve_local_range(uint16_t *first, uint16_t *last);
 #endif

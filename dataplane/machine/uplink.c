@@ -69,6 +69,7 @@ int uplink_read(const char *name, struct uplink *out)
 		err = interface_ioctl(fd, name, SIOCGIFHWADDR, &ifr);
 	u.raw = !err && ifr.ifr_hwaddr.sa_family != ARPHRD_ETHER;
 	memcpy(u.mac, ifr.ifr_hwaddr.sa_data, 6);
+	u.is_running = interface_ioctl(fd, name, SIOCGIFFLAGS, &ifr) || ifr.ifr_flags & IFF_RUNNING;
 	memset(&ifr, 0, sizeof(ifr));
 	ifr.ifr_data = (void *)&driver;
 	if (!err && !interface_ioctl(fd, name, SIOCETHTOOL, &ifr))
@@ -114,7 +115,7 @@ static bool master_of(const char *name, char master[IF_NAMESIZE])
 	return slash && snprintf(master, IF_NAMESIZE, "%s", slash + 1) < IF_NAMESIZE;
 }
 
-static int read_by_index(uint32_t ifindex, struct uplink *out)
+int uplink_read_by_index(uint32_t ifindex, struct uplink *out)
 {
 	char name[IF_NAMESIZE];
 
@@ -133,7 +134,7 @@ static int look_below_vlan(struct uplink *u)
 
 	if (err || !vlan.ifindex)
 		return err;
-	err = read_by_index(vlan.ifindex, &parent);
+	err = uplink_read_by_index(vlan.ifindex, &parent);
 	if (err || master_of(parent.name, master))
 		return err;
 	u->card = parent.ifindex;
@@ -153,7 +154,7 @@ static int look_below_bond(struct uplink *u)
 	for (uint32_t i = 0; !err && i < members.count; i++) {
 		struct uplink member = {0};
 
-		err = read_by_index(members.ifindex[i], &member);
+		err = uplink_read_by_index(members.ifindex[i], &member);
 		err = err == -ENODEV ? 0 : err; /* gone since it was listed */
 		u->virtual_link |= member.virtual_link;
 		u->big_frames |= member.big_frames;

@@ -13,6 +13,7 @@ struct uplink {
 	uint8_t mac[6];
 	char driver[32];   /* as ethtool -i says it; may be empty */
 	bool raw; /* without Ethernet: WireGuard, PPP, tun */
+	bool is_running;   /* it is up, and has a carrier */
 	bool virtual_link; /* veth: XDP_TX reaches nobody */
 	bool big_frames; /* hands on what others sent in one piece, unless it has an XDP program */
 	/* The interface that runs XDP for it: itself, or the card or bond below a VLAN. The driver's name and
@@ -28,6 +29,7 @@ struct uplink {
 int uplink_index(const char *name, uint32_t *ifindex);
 /* 0, or a negative errno (-ENODEV: no such interface). */
 int uplink_read(const char *name, struct uplink *out);
+int uplink_read_by_index(uint32_t ifindex, struct uplink *out);
 /* The same for the interface on which the kernel sees what comes in there: when it was made a port
  * of a bridge or bond, and has no address of its own any more, that one. Only this looks below a
  * VLAN or bond. */

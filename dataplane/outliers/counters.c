@@ -59,6 +59,16 @@ void watched_locate(struct watched *all, size_t count, const struct dp_view *vie
 					  : ip_address_of4((struct in_addr){w->id ? lb_task_node_address(&t->tasks[w->id]) : 0});
 }
 
+/* The data plane counts no payload, but segments without one are short. Very short answers cost a needless probe. */
+static bool has_sent_data(struct watched *w, const struct dp_view *view)
+{
+	const uint64_t headers = ip_address_is6(w->row.address) || w->has_ipv6 ? 84 : 64;
+	const struct lb_task_counters before = w->traffic;
+
+	return (w->is_server ? dp_view_server : dp_view_task)(view, w->id, &w->traffic) ||
+	       w->traffic.tx_bytes - before.tx_bytes > headers * (w->traffic.tx_packets - before.tx_packets);
+}
+
 /* Counters start anew with a new data plane or forwarder. */
 struct outlier_counts watched_count(struct watched *w, const struct dp_view *view)
 {
@@ -69,9 +79,9 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 	w->has_totals = w->id && !(w->is_server ? dp_view_server_outcomes : dp_view_task_outcomes)(view, w->id, &now);
 	if (!w->has_totals)
 		return (struct outlier_counts){0};
-	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused};
+	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false};
 	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
-	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered,
-				       now.refused - before.refused};
+	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered, now.refused - before.refused,
+				       now.completed - before.completed, w->policy.after && has_sent_data(w, view)};
 }

@@ -27,6 +27,9 @@ static void add_backends(struct outliers *outliers, const struct dp_service *s, 
 		target.address = address_of(&s->servers[i]);
 		target.port = ntohs(s->servers[i].port_be);
 		target.serves = server_serves(&s->servers[i]);
+		if (s->servers[i].forward == LB_FORWARD_FULLNAT && (s->servers[i].addr_be ? s->source_count : s->source6_count))
+			target.source =
+			    s->servers[i].addr_be ? ip_address_of4((struct in_addr){*s->sources_be}) : ip_address_of6(*s->sources6);
 		if (target.port) {
 			target.ports = &target.port;
 			target.port_count = 1;

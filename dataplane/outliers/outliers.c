@@ -81,8 +81,13 @@ static int probe_ports(struct outliers *o, struct watched *w, int64_t now_ms)
 {
 	int result;
 
+	if (w->probe && w->probe->needs_program != w->rule.may_hang)
+		end_probe(o, w);
 	if (!w->probe && o->probe_count < PROBES_MAX && ip_address_is_set(w->dialled) && (w->probe = malloc(sizeof(*w->probe)))) {
-		*w->probe = (struct outlier_probe){.address = w->dialled, .timeout_ms = outlier_probe_ms(&w->rule)};
+		*w->probe = (struct outlier_probe){.address = w->dialled,
+						   .source = w->source,
+						   .needs_program = w->rule.may_hang,
+						   .timeout_ms = outlier_probe_ms(&w->rule)};
 		o->probe_count++;
 	}
 	if (!w->probe)
@@ -122,7 +127,7 @@ static struct outlier_counts count(const struct outliers *o, struct watched *w)
 	const struct outlier_counts inside = w->inside && w->is_counted_inside ? o->options.inside->count(w->inside) : outside;
 
 	return (struct outlier_counts){MAX(inside.attempts, outside.attempts), MAX(inside.answered, outside.answered),
-				       MAX(inside.refused, outside.refused)};
+				       MAX(inside.refused, outside.refused), outside.completed, outside.has_data};
 }
 
 static void look(struct outliers *o, int64_t now_ms)
@@ -352,6 +357,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .row = outlier_row_key(t->service, t->address, t->port),
 	    .policy = {t->options.eject_after, t->options.eject_s * 1000U},
 	    .is_server = t->is_server,
+	    .source = t->source,
 	    .is_counted_inside = t->is_counted_inside,
 	    .has_ipv6 = t->has_ipv6,
 	    .serves = t->serves,
@@ -387,6 +393,7 @@ static bool carry_over(struct watched *w, struct watched *old)
 	w->dialled = old->dialled;
 	w->has_totals = old->has_totals;
 	w->totals = old->totals;
+	w->traffic = old->traffic;
 	w->inside = old->inside;
 	old->inside = NULL;
 	if (!w->serves)

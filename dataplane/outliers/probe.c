@@ -7,6 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "dataplane/machine/source.h"
+
 /* A child between fork and exec shares the socket, so closing alone would leave it in the set. */
 static void close_socket(struct outlier_probe *probe, size_t i, int events)
 {
@@ -44,7 +46,7 @@ static int dial(struct outlier_probe *probe, uint16_t port, int events)
 	/* A reset takes the place of the handshake's ACK, so the backend's program sees no connection. */
 	setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
 	setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
-	if (connect(fd, (const struct sockaddr *)&to, length) && errno != EINPROGRESS) {
+	if (source_bind(fd, probe->source, true) || (connect(fd, (const struct sockaddr *)&to, length) && errno != EINPROGRESS)) {
 		err = take_error(probe, errno);
 	} else if (epoll_ctl(events, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLOUT})) {
 		err = -errno;
@@ -61,14 +63,22 @@ static int collect(struct outlier_probe *probe, int events, int64_t now_ms)
 	if (poll(probe->sockets, probe->socket_count, 0) < 0)
 		return -errno;
 	for (size_t i = probe->socket_count; i-- > 0;) {
+		const bool is_open = probe->sockets[i].events == POLLIN;
 		int number = probe->sockets[i].revents ? 0 : ETIMEDOUT, err;
 
 		if (number && now_ms < probe->ends_ms)
 			continue;
-		if (!number)
+		if (!number && !is_open)
 			getsockopt(probe->sockets[i].fd, SOL_SOCKET, SO_ERROR, &number, &(socklen_t){sizeof(number)});
-		if (!number)
+		if (!number && (is_open || !probe->needs_program))
 			return OUTLIER_ACCEPTS;
+		if (!number) {
+			shutdown(probe->sockets[i].fd, SHUT_WR);
+			probe->sockets[i].events = POLLIN;
+			epoll_ctl(events, EPOLL_CTL_MOD, probe->sockets[i].fd, &(struct epoll_event){.events = EPOLLIN});
+			continue;
+		}
+		probe->hung |= is_open;
 		close_socket(probe, i, events);
 		err = take_error(probe, number);
 		if (err)
@@ -87,7 +97,7 @@ int outlier_probe_work(struct outlier_probe *probe, const uint16_t *ports, size_
 			result = dial(probe, ports[probe->next++], events) ?: -EINPROGRESS;
 	}
 	if (result == -EINPROGRESS && !probe->socket_count)
-		return probe->ignored ? OUTLIER_IGNORES : OUTLIER_REFUSES;
+		return probe->hung ? OUTLIER_HANGS : probe->ignored ? OUTLIER_IGNORES : OUTLIER_REFUSES;
 	if (result != -EINPROGRESS)
 		outlier_probe_cancel(probe, events);
 	return result;

@@ -10,16 +10,17 @@
 enum { OUTLIER_PROBE_SOCKETS = 8 }; /* at a time */
 
 struct outlier_probe {
-	struct ip_address address;
+	struct ip_address address, source;
+	bool needs_program; /* it half-closes the connection, and waits for data or a close */
 	int64_t timeout_ms, ends_ms;
 	size_t next; /* of the ports */
-	bool ignored;
+	bool ignored, hung;
 	struct pollfd sockets[OUTLIER_PROBE_SOCKETS];
 	size_t socket_count;
 };
 
 /*
- * A probe starts as zeros but for address and timeout_ms. Call this, with the same ports, until it returns other than
+ * A probe starts as zeros but for its first four fields. Call this, with the same ports, until it returns other than
  * -EINPROGRESS: an enum outlier_result, or a negative errno if the node lacks the means. Its sockets make the epoll
  * set `events` readable, and are closed by then.
  */

@@ -24,6 +24,8 @@ struct watched {
 	struct ip_address dialled; /* where the node reaches it */
 	bool has_totals;
 	struct outlier_counts totals;
+	struct lb_task_counters traffic;
+	struct ip_address source; /* as in struct outlier_target */
 };
 
 /* Finds the backends in the tables, unless all are still where they were. Between searches, pass search = false to

@@ -20,10 +20,14 @@ enum {
 
 #define KERNEL_MODE "or let the kernel forward (FAIRLEAD_MODE_AUTO)"
 
+static bool has_source(const struct user *u, bool ipv6)
+{
+	return ipv6 ? !IN6_IS_ADDR_UNSPECIFIED(&u->options.source6) : u->options.source.s_addr != 0;
+}
+
 static int check_server(const struct user *u, const struct dp_service *s, const struct director_server *server, struct error *error)
 {
 	const bool ipv6 = !server->addr_be;
-	const bool has_source = ipv6 ? !IN6_IS_ADDR_UNSPECIFIED(&u->options.source6) : u->options.source.s_addr != 0;
 	const bool needs_source = server->forward >= LB_FORWARD_IPIP ||
 				  (server->forward == LB_FORWARD_FULLNAT && !(ipv6 ? s->source6_count : s->source_count));
 
@@ -32,7 +36,7 @@ static int check_server(const struct user *u, const struct dp_service *s, const 
 				 "service %s: a server is this node itself, and in process no frame is delivered locally; run the "
 				 "server on another machine, " KERNEL_MODE,
 				 s->name);
-	if (needs_source && !has_source)
+	if (needs_source && !has_source(u, ipv6))
 		return error_set(error, -EADDRNOTAVAIL,
 				 "service %s: the node has no %s address from which to reach its servers; "
 				 "add one to options.addresses",
@@ -114,6 +118,9 @@ static void route_server(struct user *u, uint32_t id)
 	director_set_route(server, &(struct director_route){.ifindex = USER_IFINDEX,
 							    .source_be = key.ipv6 ? 0 : u->options.source.s_addr,
 							    .mtu = u->options.mtu,
+							    .prefix = server->forward == LB_FORWARD_NAT && has_source(u, key.ipv6)
+									  ? director_subnet_guess(key.ipv6)
+									  : 0,
 							    .mac = usable ? mac_of(&route) : NULL});
 }
 
@@ -170,21 +177,6 @@ static int set_peers(struct user *u, const struct dp_mesh *mesh)
 	return err;
 }
 
-static int set_vias(struct user *u, const struct dp_mesh *mesh)
-{
-	struct lb_via *vias = calloc(2 * (size_t)mesh->via_count + mesh->via6_count + mesh->peer_count + 1, sizeof(*vias));
-	uint32_t count;
-	int err;
-
-	if (!vias)
-		return -ENOMEM;
-	count = mesh_parts_vias(mesh, vias);
-	count += mesh_parts_vias6(u->tables, mesh, vias + count);
-	err = mesh_parts_set_vias(u->tables, mesh, vias, count);
-	free(vias);
-	return err;
-}
-
 static uint64_t digest_with(uint64_t digest, const void *items, size_t count, size_t size)
 {
 	return ring_name((uint64_t[]){digest, count ? ring_name(items, count * size) : 0}, sizeof(uint64_t[2])) | 1;
@@ -209,7 +201,7 @@ static int set_ways_in(struct user *u, const struct dp_mesh *mesh, struct error 
 	if (digest == u->written.ways_in)
 		return 0;
 	u->written.ways_in = digest;
-	return mesh_parts_set_addresses6(u->tables, mesh, error) ?: set_vias(u, mesh);
+	return mesh_parts_set_ways_in(u->tables, mesh, error);
 }
 
 static uint64_t pool_digest(const struct dp_service *s)
@@ -319,6 +311,8 @@ int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_appli
 	if (u->collected)
 		user_grace(u);
 	u->collected = false;
+	if (mesh->makes_room)
+		memset(&u->written, 0, sizeof(u->written));
 	error_set(error, 0, "out of memory or room in the tables");
 	err = set_node(u, mesh, error);
 	if (!err)

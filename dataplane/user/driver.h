@@ -72,8 +72,6 @@ static inline struct user *user_of(struct dataplane *dp)
 /* memory.c: reserves address space for all tables. Only pages that are written take memory. */
 int user_memory_reserve(struct user *u);
 void user_memory_release(struct user *u);
-/* Zeroed address space of that kind, or NULL. */
-void *user_memory_map(size_t size);
 /* Tells the kernel how much of the flow table is in use now. No reader uses the rest. */
 void user_memory_fit_flows(struct user *u);
 

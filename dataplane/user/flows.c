@@ -10,6 +10,7 @@
  */
 #include <sys/mman.h>
 
+#include "dataplane/table_memory.h"
 #include "dataplane/user/driver.h"
 #include "dataplane/user/rcu.h"
 
@@ -156,7 +157,7 @@ static bool move_all(struct user *u, struct move *moves)
 void user_flows_resize(struct user *u, uint32_t groups)
 {
 	const size_t size = MOVES_MAX * sizeof(struct move);
-	struct move *moves = groups != u->groups || u->old_groups ? user_memory_map(size) : NULL;
+	struct move *moves = groups != u->groups || u->old_groups ? table_memory_map(size) : NULL;
 
 	if (!moves)
 		return;

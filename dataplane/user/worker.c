@@ -3,6 +3,7 @@
 
 #include <sys/mman.h>
 
+#include "dataplane/table_memory.h"
 #include "dataplane/user/rcu.h"
 
 static size_t size_of_worker(const struct user *u)
@@ -20,7 +21,7 @@ struct fairlead_worker *user_worker_open(struct dataplane *dp)
 	USER_FOR_EACH_WORKER (u, closed)
 		if (!__atomic_exchange_n(&closed->open, true, __ATOMIC_ACQUIRE))
 			return closed;
-	worker = user_memory_map(size_of_worker(u));
+	worker = table_memory_map(size_of_worker(u));
 	if (!worker)
 		return NULL;
 	worker->open = true;

@@ -15,7 +15,11 @@ enum {
 	RANKS = 6,
 	/* A node that returns must not replace a holder that has yet to notice the return. */
 	ISOLATED_TICKS = 50,
-	PAUSE_TICKS_MAX = 100, /* between announcements; it doubles from one tick */
+	/* Nodes see a backend fail, or learn of a new address, at different moments. */
+	DISAGREEMENT_TICKS = 30,
+	PAUSE_TICKS_MAX = 100,  /* between announcements; it doubles from one tick */
+	URGENT_PAUSE_TICKS = 2, /* after longer pauses, a link's addresses take turns */
+	ANNOUNCEMENT_TICKS = 10,
 	FOREIGN_PROBE_MS = 5000,
 	FOREIGN_MS = FOREIGN_PROBE_MS + 2000,
 	HOLDER_MS = OVERDUE_MS + VACANT_TICKS * ANNOUNCE_TICK_MS,
@@ -38,82 +42,241 @@ uint32_t announce_holder(const struct lb_announce *table, const struct lb_announ
 	return is_within(lb_read_once(&entry->holder_ms), HOLDER_MS, now_ms) ? entry->holder_vtep_be : 0;
 }
 
-/* Ready nodes go first. The hash spreads addresses over the nodes, and makes simultaneous claims rare. */
-static uint32_t delay_ticks(const struct lb_announce *table, const struct lb_announced *entry, uint8_t readiness)
-{
-	static const uint64_t no_key[2];
+struct tick {
+	struct lb_announce *table;
+	struct announce_state *state;
+	uint8_t *send;
+	uint64_t now_ms;
+	uint8_t readiness;
+	bool holds_any, is_disputed; /* the latter: another node has claimed an address that this one held */
+};
 
-	return (uint32_t)(lb_flow_hash_words(no_key, entry->addr_be, table->vtep_be) % RANKS) +
-	       (readiness == LB_NODE_READY ? 0 : RANKS + 1);
+#define FOR_EACH_ENTRY(k, e) for (struct lb_announced *e = (k)->table->entries; e < (k)->table->entries + (k)->table->count; e++)
+
+static const uint64_t no_key[2];
+
+static bool is_held(const struct lb_announced *entry)
+{
+	return entry->ifindex && lb_read_once32(&entry->term);
 }
 
-static unsigned int tick_holder(const struct lb_announced *entry, struct announce_timers *t, uint8_t readiness, uint64_t now_ms)
+static struct announce_timers *timers_of(const struct tick *k, const struct lb_announced *entry)
+{
+	return &k->state->timers[entry - k->table->entries];
+}
+
+static uint16_t digest_part(const struct lb_announced *entry, uint32_t term, uint8_t unserved)
+{
+	return (uint16_t)lb_flow_hash_words(no_key, entry->addr_be, (uint64_t)term << 8 | unserved);
+}
+
+/* -- a holder ---------------------------------------------------------------------------------- */
+
+static void probe(const struct tick *k, const struct lb_announced *entry)
+{
+	k->send[entry - k->table->entries] |= ANNOUNCE_SEND_PROBE;
+	timers_of(k, entry)->probed = k->state->tick;
+	timers_of(k, entry)->unserved = entry->unserved;
+}
+
+static void announce_if_due(const struct tick *k, const struct lb_announced *entry)
+{
+	struct announce_timers *t = timers_of(k, entry);
+
+	if ((int32_t)(k->state->tick - t->announce_at) < 0)
+		return;
+	/* RFC 5227 section 2.4: do not fight a foreign machine for ever. */
+	if (t->pause < PAUSE_TICKS_MAX || !announce_has_foreign(entry, k->now_ms))
+		k->send[entry - k->table->entries] |= ANNOUNCE_SEND_ANNOUNCEMENT;
+	t->announce_at = k->state->tick + t->pause;
+	t->pause = 2 * t->pause < PAUSE_TICKS_MAX ? 2 * t->pause : PAUSE_TICKS_MAX;
+}
+
+/* The frames that cannot wait for the address's turn. */
+static void tick_holder(const struct tick *k, const struct lb_announced *entry)
 {
 	const uint32_t challenges = lb_read_once32(&entry->challenges);
-	unsigned int send = 0;
+	struct announce_timers *t = timers_of(k, entry);
 
 	if (!t->pause || t->challenges != challenges)
-		*t = (struct announce_timers){.pause = 1, .to_announce = 1, .to_probe = 1, .challenges = challenges};
-	if (!--t->to_announce) {
-		/* RFC 5227 section 2.4: do not fight a foreign machine for ever. */
-		if (t->pause < PAUSE_TICKS_MAX || !announce_has_foreign(entry, now_ms))
-			send |= ANNOUNCE_SEND_ANNOUNCEMENT;
-		t->to_announce = t->pause;
-		t->pause = 2 * t->pause < PAUSE_TICKS_MAX ? 2 * t->pause : PAUSE_TICKS_MAX;
-	}
-	/* The probe finds foreign machines and second holders, and spares the standbys their own. */
-	if (!--t->to_probe || t->readiness != readiness) {
-		send |= ANNOUNCE_SEND_PROBE;
-		t->to_probe = HOLDER_PROBE_TICKS;
-		t->readiness = readiness;
-	}
-	return send;
+		*t = (struct announce_timers){.pause = 1,
+					      .announce_at = k->state->tick,
+					      .probed = t->probed,
+					      .challenges = challenges,
+					      .unserved = entry->unserved};
+	if (t->pause <= URGENT_PAUSE_TICKS)
+		announce_if_due(k, entry);
+	else if (k->is_disputed || t->unserved != entry->unserved ||
+		 (announce_has_foreign(entry, k->now_ms) && k->state->tick - t->probed >= FOREIGN_PROBE_MS / ANNOUNCE_TICK_MS))
+		probe(k, entry);
 }
 
-static unsigned int take(struct lb_announced *entry, struct announce_timers *t, uint8_t readiness, uint64_t now_ms)
+/*
+ * Switches with ARP inspection limit a port's rate, so the addresses of a link take turns. A probe finds foreign machines and second
+ * holders, and its digest spares the standbys their own probes. Only the call for the link's first held entry acts.
+ */
+static void tick_link(const struct tick *k, const struct lb_announced *first)
 {
-	const uint32_t term = entry->holder_term + 1;
+	const struct lb_announced *to_probe = first, *to_announce = first;
+	uint16_t digest = 0;
 
-	lb_announce_set_term(entry, term ? term : 1);
-	entry->takeovers++;
-	return tick_holder(entry, t, readiness, now_ms);
+	FOR_EACH_ENTRY (k, e) {
+		if (!is_held(e) || e->ifindex != first->ifindex)
+			continue;
+		if (e < first)
+			return;
+		digest += digest_part(e, e->term, e->unserved);
+		if (k->state->tick - timers_of(k, e)->probed > k->state->tick - timers_of(k, to_probe)->probed)
+			to_probe = e;
+		if ((int32_t)(timers_of(k, e)->announce_at - timers_of(k, to_announce)->announce_at) < 0)
+			to_announce = e;
+	}
+	FOR_EACH_ENTRY (k, e)
+		if (e->ifindex == first->ifindex)
+			e->digest = digest ?: 1;
+	if (k->state->tick % HOLDER_PROBE_TICKS == 0 || k->state->readiness != k->readiness)
+		probe(k, to_probe);
+	if (k->state->tick % ANNOUNCEMENT_TICKS == 0)
+		announce_if_due(k, to_announce);
 }
 
-static unsigned int tick_standby(const struct lb_announce *table, struct lb_announced *entry, struct announce_timers *t,
-				 uint8_t readiness, uint64_t now_ms)
+/* -- a standby --------------------------------------------------------------------------------- */
+
+static bool has_holder_of(const struct lb_announced *entry, const struct lb_announced *other)
+{
+	return !is_held(entry) && entry->holder_ms && entry->ifindex == other->ifindex &&
+	       entry->holder_vtep_be == other->holder_vtep_be;
+}
+
+/* A frame counts for all addresses of its sender, if its digest matches what this node knows of them. */
+static void confirm_others(const struct tick *k, const struct lb_announced *heard)
+{
+	const uint64_t heard_ms = lb_read_once(&heard->holder_ms);
+	uint16_t digest = 0;
+
+	FOR_EACH_ENTRY (k, e)
+		if (has_holder_of(e, heard))
+			digest += digest_part(e, e->holder_term, e->holder_unserved);
+	if ((digest ?: 1) != heard->holder_digest)
+		return;
+	FOR_EACH_ENTRY (k, e) {
+		const uint64_t old_ms = lb_read_once(&e->holder_ms);
+
+		if (old_ms < heard_ms && has_holder_of(e, heard) && __sync_bool_compare_and_swap(&e->holder_ms, old_ms, heard_ms)) {
+			e->holder_readiness = heard->holder_readiness;
+			e->holder_digest = 0;
+		}
+	}
+}
+
+/* Does an earlier entry's probe ask the same silent holder? */
+static bool is_asked_for(const struct tick *k, const struct lb_announced *entry)
+{
+	bool asked = false;
+
+	FOR_EACH_ENTRY (k, e) {
+		if (has_holder_of(e, entry) && e->holder_ms > entry->holder_ms)
+			return false;
+		asked |= e < entry && has_holder_of(e, entry) && e->holder_ms == entry->holder_ms && e->foreign_ms < e->holder_ms;
+	}
+	return asked;
+}
+
+static int rank(uint8_t readiness, uint8_t unserved)
+{
+	return readiness == LB_NODE_LEAVING ? 0 : (UINT8_MAX - unserved) << 2 | readiness;
+}
+
+/* Of two equal nodes that each hold some tied addresses, the one with the higher VTEP gets all. */
+static bool outranks_holder(const struct tick *k, const struct lb_announced *entry)
+{
+	const int lead = rank(k->readiness, entry->unserved) - rank(entry->holder_readiness, entry->holder_unserved);
+
+	return lead ? lead > 0 : k->state->is_tied && k->holds_any && k->table->vtep_be > entry->holder_vtep_be;
+}
+
+static bool leaves_tied_to_another(const struct tick *k)
+{
+	FOR_EACH_ENTRY (k, e)
+		if (k->state->is_tied && e->ifindex && !is_held(e) &&
+		    is_within(lb_read_once(&e->holder_ms), HOLDER_MS, k->now_ms) && !outranks_holder(k, e))
+			return true;
+	return false;
+}
+
+/* Ready nodes go first. The hash spreads addresses over the nodes, and makes simultaneous claims rare. */
+static uint32_t delay_ticks(const struct tick *k, const struct lb_announced *entry)
+{
+	return (uint32_t)(lb_flow_hash_words(no_key, k->state->is_tied ? 0 : entry->addr_be, k->table->vtep_be) % RANKS) +
+	       (k->readiness == LB_NODE_READY && !entry->unserved ? 0 : RANKS + 1);
+}
+
+/* How long a node must outrank a live holder. */
+static uint32_t patience_ticks(const struct tick *k, const struct lb_announced *entry)
+{
+	if (k->state->is_tied && k->holds_any)
+		return 0;
+	if (entry->holder_readiness >= k->readiness)
+		return delay_ticks(k, entry) + DISAGREEMENT_TICKS;
+	return delay_ticks(k, entry) + (entry->holder_readiness == LB_NODE_ISOLATED ? ISOLATED_TICKS : 0);
+}
+
+/* True: it takes the address. */
+static bool tick_standby(const struct tick *k, const struct lb_announced *entry, bool defers)
 {
 	const uint64_t holder_ms = lb_read_once(&entry->holder_ms), foreign_ms = lb_read_once(&entry->foreign_ms);
 	const bool is_foreign = foreign_ms > holder_ms;
 	const uint64_t heard_ms = is_foreign ? foreign_ms : holder_ms;
-	const uint32_t delay = delay_ticks(table, entry, readiness);
+	struct announce_timers *t = timers_of(k, entry);
 
 	t->pause = 0;
 	if (t->heard_ms != heard_ms)
 		t->unanswered = 0;
 	t->heard_ms = heard_ms;
-	if (entry->holder_readiness >= readiness)
+	if (defers || !outranks_holder(k, entry))
 		t->outranking = 0;
-	else if (is_within(holder_ms, OVERDUE_MS, now_ms) &&
-		 t->outranking++ >= delay + (entry->holder_readiness == LB_NODE_ISOLATED ? ISOLATED_TICKS : 0))
-		return take(entry, t, readiness, now_ms);
-	if (is_within(heard_ms, is_foreign ? FOREIGN_PROBE_MS : OVERDUE_MS, now_ms))
-		return 0;
-	if (t->unanswered >= VACANT_TICKS + delay)
-		return take(entry, t, readiness, now_ms);
-	return t->unanswered++ % STANDBY_PROBE_TICKS ? 0 : ANNOUNCE_SEND_PROBE;
+	else if (is_within(holder_ms, OVERDUE_MS, k->now_ms) && t->outranking++ >= patience_ticks(k, entry))
+		return true;
+	if (is_within(heard_ms, is_foreign ? FOREIGN_PROBE_MS : OVERDUE_MS, k->now_ms))
+		return false;
+	if (t->unanswered >= VACANT_TICKS + delay_ticks(k, entry) + (defers ? DISAGREEMENT_TICKS : 0))
+		return true;
+	if (t->unanswered++ % STANDBY_PROBE_TICKS == 0 && (is_foreign || !is_asked_for(k, entry)))
+		probe(k, entry);
+	return false;
 }
 
-unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry, struct announce_timers *timers,
-			   uint64_t now_ms)
+void announce_tick(struct lb_announce *table, struct announce_state *state, uint64_t now_ms, uint8_t send[LB_ANNOUNCED_MAX])
 {
-	const uint8_t readiness = lb_announce_readiness(table, now_ms);
+	struct tick k = {
+	    .table = table, .state = state, .send = send, .now_ms = now_ms, .readiness = lb_announce_readiness(table, now_ms)};
+	bool defers;
 
-	if (entry->ifindex && lb_read_once32(&entry->term))
-		return tick_holder(entry, timers, readiness, now_ms);
-	if (entry->ifindex && readiness != LB_NODE_LEAVING)
-		return tick_standby(table, entry, timers, readiness, now_ms);
-	*timers = (struct announce_timers){0};
-	return 0;
+	memset(send, 0, LB_ANNOUNCED_MAX);
+	state->tick++;
+	FOR_EACH_ENTRY (&k, e) {
+		const struct announce_timers *t = timers_of(&k, e);
+
+		k.holds_any |= is_held(e);
+		k.is_disputed |= t->pause > URGENT_PAUSE_TICKS && (!is_held(e) || t->challenges != lb_read_once32(&e->challenges));
+		if (e->ifindex && !is_held(e) && lb_read_once(&e->holder_ms) > t->heard_ms && e->holder_digest)
+			confirm_others(&k, e);
+	}
+	defers = leaves_tied_to_another(&k);
+	FOR_EACH_ENTRY (&k, e) {
+		if (!is_held(e) && (!e->ifindex || k.readiness == LB_NODE_LEAVING)) {
+			*timers_of(&k, e) = (struct announce_timers){0};
+		} else if (!is_held(e) && tick_standby(&k, e, defers)) {
+			lb_announce_set_term(e, e->holder_term + 1 ?: 1);
+			e->takeovers++;
+		}
+		if (is_held(e))
+			tick_holder(&k, e);
+	}
+	FOR_EACH_ENTRY (&k, e)
+		if (is_held(e))
+			tick_link(&k, e);
+	state->readiness = k.readiness;
 }
 
 void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table, const struct lb_announced *entry,
@@ -125,7 +288,7 @@ void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_anno
 	memset(frame, 0xff, sizeof(entry->mac));
 	/* The kernel may have yielded since the tick. */
 	lb_write_arp_request(frame, entry, term && kind == ANNOUNCE_SEND_ANNOUNCEMENT ? entry->addr_be : 0);
-	lb_write_tag(frame, table, term, now_ms);
+	lb_write_tag(frame, table, entry, term, now_ms);
 }
 
 void announce_write_frame6(uint8_t frame[LB_ND_FRAME], const struct lb_announce6 *all, uint32_t entry, unsigned int kind,

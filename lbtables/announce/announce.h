@@ -21,17 +21,25 @@ enum {
 /* Of one address; all zeros at first. Counts are in ticks, so a daemon that was paused concludes nothing. */
 struct announce_timers {
 	uint64_t heard_ms;
-	uint32_t unanswered, outranking;       /* a standby's */
-	uint32_t to_probe, to_announce, pause; /* a holder's; pause 0: it was no holder at the last tick */
+	uint32_t unanswered, outranking; /* a standby's */
+	uint32_t probed, announce_at;    /* a holder's, as announce_state.tick */
+	uint32_t pause;                  /* 0: it was no holder at the last tick */
 	uint32_t challenges;
+	uint8_t unserved;
+};
+
+/* Of one table; all zeros at first. */
+struct announce_state {
+	bool is_tied; /* one node holds all addresses, as with a sync group of keepalived. The caller sets it */
 	uint8_t readiness;
+	uint32_t tick;
+	struct announce_timers timers[LB_ANNOUNCED_MAX];
 };
 
 enum { ANNOUNCE_SEND_PROBE = 1, ANNOUNCE_SEND_ANNOUNCEMENT = 2 };
 
-/* Call it every ANNOUNCE_TICK_MS. Returns the ANNOUNCE_SEND_* frames to broadcast. */
-unsigned int announce_tick(const struct lb_announce *table, struct lb_announced *entry, struct announce_timers *timers,
-			   uint64_t now_ms);
+/* Call it every ANNOUNCE_TICK_MS. send: for each entry, the ANNOUNCE_SEND_* frames to broadcast. */
+void announce_tick(struct lb_announce *table, struct announce_state *state, uint64_t now_ms, uint8_t send[LB_ANNOUNCED_MAX]);
 /* kind: one ANNOUNCE_SEND_*. */
 void announce_write_frame(uint8_t frame[LB_ANNOUNCE_FRAME], const struct lb_announce *table, const struct lb_announced *entry,
 			  unsigned int kind, uint64_t now_ms);

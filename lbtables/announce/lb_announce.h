@@ -8,11 +8,12 @@
  * Nodes use the probes and announcements of RFC 5227. A tag in the frame's padding tells their frames from
  * a foreign machine's, and orders two holders:
  *
- *   0          14      42      44        46       50       54          55       60
- *   | Ethernet |  ARP  | magic | cluster |  VTEP  |  term  | readiness | zeros  |
+ *   0          14      42      44        46       50       54          55         56       58       60
+ *   | Ethernet |  ARP  | magic | cluster |  VTEP  |  term  | readiness | unserved | 253, 1 | digest |
  *
  * The term is 0 unless the sender holds the address. The higher term wins, then the higher VTEP. The tag
- * authenticates nothing, like the rest of ARP.
+ * authenticates nothing, like the rest of ARP. The digest covers all addresses that the sender holds on the link, so one
+ * frame confirms them all. Version 0.2.0 sends zeros after the readiness.
  */
 #include "lbtables/packet/lb_arp.h"
 
@@ -24,10 +25,14 @@ enum {
 	LB_TAG_VTEP = LB_TAG_CLUSTER + 2,
 	LB_TAG_TERM = LB_TAG_VTEP + 4,
 	LB_TAG_READINESS = LB_TAG_TERM + 4,
+	LB_TAG_UNSERVED = LB_TAG_READINESS + 1,
+	LB_TAG_OPTION = LB_TAG_UNSERVED + 1, /* neighbour discovery needs a second option for the digest */
+	LB_TAG_DIGEST = LB_TAG_OPTION + 2,
 	LB_TAG_MAGIC_BE = LB_BE16(0xf1a1),
+	LB_TAG_OPTION_BE = LB_BE16(0xfd01),
 };
 
-/* A node takes an address over from a holder with a lower value. */
+/* A node takes an address over from a holder with more unserved services, or else with a lower value. */
 enum lb_readiness {
 	LB_NODE_LEAVING,  /* its daemon stops or is gone */
 	LB_NODE_ISOLATED, /* it reaches no other node through the tunnel */
@@ -46,11 +51,15 @@ struct lb_announced {
 	uint8_t routes;   /* the daemon's record of the kernel routes that may exist */
 	uint32_t term;    /* 0: this node is not the holder. The daemon sets it, and both halves clear it */
 	uint32_t takeovers;
-	uint32_t is_local; /* an interface of this node has the address, so the kernel answers for it */
+	uint8_t is_local; /* an interface of this node has the address, so the kernel answers for it */
+	uint8_t unserved; /* the address's services for which this node has no backend */
+	uint16_t digest;  /* of a holder */
 	/* The kernel writes the rest. */
 	uint32_t challenges; /* claims of other nodes that lost against this node's */
 	uint32_t holder_vtep_be, holder_term;
-	uint64_t holder_readiness;
+	uint8_t holder_readiness, holder_unserved;
+	uint16_t holder_digest;
+	uint32_t unused;
 	uint64_t holder_mac, holder_ms;
 	uint64_t foreign_mac, foreign_ms;
 };
@@ -93,13 +102,17 @@ lb_cold int lb_announce_find(const struct lb_announce *table, uint32_t addr_be)
 	return -1;
 }
 
-lb_inline void lb_write_tag(uint8_t *eth, const struct lb_announce *table, uint32_t term, uint64_t now_ms)
+lb_inline void lb_write_tag(uint8_t *eth, const struct lb_announce *table, const struct lb_announced *entry, uint32_t term,
+			    uint64_t now_ms)
 {
 	lb_store16(eth + LB_TAG_MAGIC, LB_TAG_MAGIC_BE);
 	lb_store16(eth + LB_TAG_CLUSTER, table->cluster);
 	lb_store32(eth + LB_TAG_VTEP, table->vtep_be);
 	lb_store32(eth + LB_TAG_TERM, LB_BE32(term));
 	eth[LB_TAG_READINESS] = lb_announce_readiness(table, now_ms);
+	eth[LB_TAG_UNSERVED] = entry->unserved;
+	lb_store16(eth + LB_TAG_OPTION, LB_TAG_OPTION_BE);
+	lb_store16(eth + LB_TAG_DIGEST, entry->digest);
 }
 
 /* All of a request for the entry's address but its Ethernet destination. sender_be: 0 for a probe, the
@@ -155,6 +168,8 @@ lb_inline enum lb_claim_answer lb_announce_hear(const struct lb_announce *table,
 	entry->holder_vtep_be = vtep_be;
 	entry->holder_term = term;
 	entry->holder_readiness = eth[LB_TAG_READINESS];
+	entry->holder_unserved = eth[LB_TAG_UNSERVED];
+	entry->holder_digest = lb_load16(eth + LB_TAG_DIGEST);
 	entry->holder_mac = mac;
 	lb_release(&entry->holder_ms, now_ms); /* the daemon reads it first */
 	if (!own)
@@ -187,7 +202,7 @@ lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_
 	} else {
 		return false;
 	}
-	lb_write_tag(eth, table, own, now_ms);
+	lb_write_tag(eth, table, entry, own, now_ms);
 	return true;
 }
 

@@ -8,7 +8,7 @@
  * one from :: would make a foreign machine's duplicate address detection fail, or make it advertise to all nodes.
  * The tag is an option of an experimental type (RFC 4727), which other receivers ignore:
  *
- *   0          14     54                  62       78         86                  88    102
+ *   0          14     54                  62       78         86                  88    110
  *   | Ethernet | IPv6 | type, sum, flags | target | MAC option | type 253, length | tag |
  */
 #include "lbtables/announce/lb_announce.h"
@@ -21,7 +21,7 @@ enum {
 	LB_ND_TARGET = LB_ND_TYPE + 8,
 	LB_ND_MAC_OPTION = LB_ND_TARGET + 16,
 	LB_ND_TAG_OPTION = LB_ND_MAC_OPTION + 8,
-	LB_ND_FRAME = LB_ND_TAG_OPTION + 16,
+	LB_ND_FRAME = LB_ND_TAG_OPTION + 24,
 	LB_ND_TAG_SHIFT = LB_ND_TAG_OPTION + 2 - LB_TAG_MAGIC, /* from the tag's place in an ARP frame */
 
 	LB_ND_PROTO = 58,
@@ -118,7 +118,7 @@ lb_inline uint32_t lb_nd_write(uint8_t *eth, const struct lb_announce *table, co
 	lb_copy_mac(eth + LB_ND_MAC_OPTION + 2, entry->mac);
 	if (m->tagged) {
 		lb_store16(eth + LB_ND_TAG_OPTION, LB_ND_TAG_BE);
-		lb_write_tag(eth + LB_ND_TAG_SHIFT, table, m->term, now_ms);
+		lb_write_tag(eth + LB_ND_TAG_SHIFT, table, entry, m->term, now_ms);
 	}
 	lb_store16(eth + LB_ND_CHECKSUM, (uint16_t)~lb_nd_sum(eth));
 	return length;
@@ -215,5 +215,24 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	if (m.flags != LB_ND_OVERRIDE) /* all others go to the sender alone (RFC 6085) */
 		lb_copy_mac(out, eth + LB_ETH_SOURCE);
 	return length;
+}
+
+/*
+ * Turns a solicitation that the node has answered into one for its own address, from which its kernel learns the sender's MAC.
+ * False: the frame has nothing to teach.
+ */
+lb_inline bool lb_nd_readdress(const struct lb_announce6 *all, uint8_t *eth)
+{
+	const struct lb_addr6 target = lb_addr6_load(eth + LB_ND_TARGET);
+	const uint64_t at = (uint64_t)(int64_t)lb_announce6_find(all, target.half[0], target.half[1]);
+
+	if (at >= LB_ANNOUNCED_MAX || lb_nd_length(eth) != LB_ND_TAG_OPTION ||
+	    lb_load16(eth + LB_ND_MAC_OPTION) != LB_ND_SOURCE_MAC_BE)
+		return false;
+	lb_addr6_store(eth + LB_ETH_LEN + LB_IP6_DADDR, all->addresses[at].source);
+	lb_addr6_store(eth + LB_ND_TARGET, all->addresses[at].source);
+	lb_store16(eth + LB_ND_CHECKSUM, 0);
+	lb_store16(eth + LB_ND_CHECKSUM, (uint16_t)~lb_nd_sum(eth));
+	return true;
 }
 #endif

@@ -14,6 +14,7 @@
 
 enum {
 	CELL_UNIT = 32,
+	DIGEST_STALE = 2, /* no plan's, so the next writer writes the cells again; with 0 the pool could be freed */
 	/* A ring keeps its size while servers come and go, because another size moves every client. */
 	RING_SIZE_SMALL = 16411,
 	RING_SMALL_SERVERS_MAX = 128,
@@ -21,7 +22,7 @@ enum {
 	SHARED_PORTS_RESERVED = 32768 - LB_SOURCE_PORT_FIRST,
 };
 
-#define STORE(field, value) __atomic_store_n(&(field), value, __ATOMIC_RELEASE)
+#define STORE LB_SET
 
 static const uint8_t schedulers[] = {
     [BALANCING_MH] = LB_POOL_HASH,   [BALANCING_SH] = LB_POOL_HASH, [BALANCING_RR] = LB_POOL_TURN, [BALANCING_WRR] = LB_POOL_TURN,
@@ -90,7 +91,8 @@ void director_set_route(struct lb_server *s, const struct director_route *route)
 	const uint32_t headers = lb_server_headers(s);
 	const uint32_t mtu = route->mtu > UINT16_MAX ? UINT16_MAX : route->mtu;
 	const uint16_t inner = (uint16_t)(mtu > LB_MTU_MIN + headers ? mtu - headers : LB_MTU_MIN);
-	const uint64_t hop = route->ifindex && route->mac ? lb_load_mac(route->mac) | LB_HOP_UPLINK : 0;
+	const uint64_t hop = (route->ifindex && route->mac ? lb_load_mac(route->mac) | LB_HOP_UPLINK : 0) |
+			     (route->asks ? LB_HOP_ASKS : 0) | (uint64_t)route->prefix << LB_HOP_PREFIX_SHIFT;
 
 	/* A store would take the entry's cache line from every CPU. */
 	if (route->ifindex && (s->mtu != inner || s->gateway_be != route->gateway_be || s->source_be != route->source_be)) {
@@ -160,10 +162,17 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 {
 	bool has_primary = false;
 
-	for (uint32_t i = 0; i < plan->count; i++)
-		has_primary |= !service->servers[i].backup && state_of(&service->servers[i]) == LB_SERVER_ACTIVE;
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct director_server *s = plan->server[i] = &service->servers[plan->count - 1 - i];
+
+		has_primary |= !s->backup && state_of(s) == LB_SERVER_ACTIVE;
+		if (s->is_director && s->forward == LB_FORWARD_LOCAL) { /* for lb_pool_own */
+			plan->server[i] = plan->server[0];
+			plan->server[0] = s;
+		}
+	}
+	for (uint32_t i = 0; i < plan->count; i++) {
+		const struct director_server *s = plan->server[i];
 		const struct lb_addr6 addr6 = address6_pack(&s->address6);
 		const uint64_t identity[] = {(uint64_t)s->port_be << 32 | s->addr_be, addr6.half[0], addr6.half[1]};
 
@@ -268,6 +277,21 @@ uint32_t director_ring_size(const struct director_service *service)
 	return service->server_count <= RING_SMALL_SERVERS_MAX ? RING_SIZE_SMALL : LB_RING_SIZE_DEFAULT;
 }
 
+uint32_t director_ring_size_small(uint32_t server_count)
+{
+	static const uint32_t primes[] = {1031, 2053, 4099, 8209, RING_SIZE_SMALL, 32771};
+
+	for (size_t i = 0; i < sizeof(primes) / sizeof(primes[0]); i++)
+		if (server_count * (RING_SIZE_SMALL / RING_SMALL_SERVERS_MAX) <= primes[i])
+			return primes[i];
+	return LB_RING_SIZE_DEFAULT;
+}
+
+uint32_t director_cells(const struct director_service *service)
+{
+	return (units_of(service->server_count) + units_of(director_ring_size(service))) * CELL_UNIT;
+}
+
 static uint64_t digest_of(const struct plan *plan, const struct director_service *service)
 {
 	uint64_t parts[] = {ring_name(plan->id, plan->count * sizeof(*plan->id)), 0, plan->ring_size, service->balancing.scheduler};
@@ -298,6 +322,7 @@ static void write_servers(struct lb_director_tables *t, const struct plan *plan,
 			t->director->next_server = plan->id[i];
 			added(context, plan->id[i]);
 		}
+		STORE(entry->is_director, s->is_director);
 		STORE(entry->max_connections, s->max_connections ? s->max_connections : service->balancing.max_connections);
 		if (plan->state[i] == LB_SERVER_ACTIVE)
 			STORE(entry->weight, s->weight);
@@ -361,8 +386,16 @@ static void write_cursor(struct lb_director_tables *t, const struct plan *plan, 
 static void write_cells(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service)
 {
 	struct lb_pool *pool = &t->pools[plan->pool];
-	uint16_t *members = &t->cells[lb_run_first(plan->members)], *ring = &t->cells[lb_run_first(plan->ring)];
+	uint16_t *members, *ring;
 
+	if (!t->cells) {
+		pool->members = plan->members;
+		pool->ring = plan->ring;
+		pool->digest = plan->digest;
+		return;
+	}
+	members = &t->cells[lb_run_first(plan->members)];
+	ring = &t->cells[lb_run_first(plan->ring)];
 	pool->digest = 0;
 	write_cursor(t, plan, service->balancing.scheduler);
 	for (uint32_t i = 0; i < plan->count; i++)
@@ -426,7 +459,7 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 	}
 	if (changes)
 		err = plan_cells(t, plan);
-	if (changes && !err)
+	if (changes && !err && t->cells)
 		err = plan_ring(plan);
 	if (!err) {
 		t->pools[plan->pool].name = service->name;
@@ -441,6 +474,57 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 	}
 	free(plan);
 	return err;
+}
+
+uint32_t director_shed(struct lb_director_tables *t, const struct director_service *service)
+{
+	const uint32_t pool = director_find(t, service->name);
+
+	if (!pool)
+		return 0;
+	for (struct lb_server *s = t->servers; s < t->servers + LB_SERVERS_MAX; s++) {
+		bool stays = s->pool != pool || s->state == LB_SERVER_FREE;
+
+		for (uint32_t i = 0; i < service->server_count && !stays; i++)
+			stays = is_same(s, &service->servers[i]);
+		if (!stays)
+			STORE(s->state, LB_SERVER_REMOVED);
+	}
+	if (lb_run_count(t->pools[pool].ring) != director_ring_size(service)) {
+		t->pools[pool].digest = DIGEST_STALE;
+		STORE(t->pools[pool].ring, 0);
+	}
+	return pool;
+}
+
+static int compare_runs(const void *a, const void *b)
+{
+	return (int)lb_run_first(**(uint64_t *const *)a) - (int)lb_run_first(**(uint64_t *const *)b);
+}
+
+/* A reader of a run that moves may meet another cell of the same pool, which is as good for a new flow. */
+void director_compact(struct lb_director_tables *t)
+{
+	uint64_t *runs[2 * LB_POOLS_MAX];
+	uint32_t count = 0, next = CELL_UNIT;
+
+	for (struct lb_pool *p = t->pools; p < t->pools + LB_POOLS_MAX; p++) {
+		if (lb_run_count(p->members))
+			runs[count++] = &p->members;
+		if (lb_run_count(p->ring))
+			runs[count++] = &p->ring;
+	}
+	qsort((void *)runs, count, sizeof(*runs), compare_runs);
+	for (uint64_t **run = runs; run < runs + count; next += units_of(lb_run_count(**run++)) * CELL_UNIT) {
+		struct lb_pool *pool = &t->pools[(size_t)((char *)*run - (char *)t->pools) / sizeof(*pool)];
+		const uint64_t digest = pool->digest;
+
+		STORE(pool->digest, DIGEST_STALE);
+		for (uint32_t i = 0; t->cells && next != lb_run_first(**run) && i < lb_run_count(**run); i++)
+			STORE(t->cells[next + i], t->cells[lb_run_first(**run) + i]);
+		STORE(**run, (uint64_t)lb_run_count(**run) << 32 | next);
+		STORE(pool->digest, digest);
+	}
 }
 
 void director_keep(struct lb_director_tables *t, const uint64_t *keep)

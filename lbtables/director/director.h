@@ -29,7 +29,8 @@ struct director_server {
 	uint8_t forward;          /* enum lb_forward */
 	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED or _DOWN */
 	bool backup;              /* takes new flows only while no other server does */
-	uint8_t zeros[3];
+	bool is_director;         /* as in struct lb_server */
+	uint8_t zeros[2];
 };
 _Static_assert(sizeof(struct director_server) == 36, "no padding, because digests read all bytes");
 
@@ -41,6 +42,12 @@ struct director_options {
 	uint32_t tcp_timeout_s, udp_timeout_s; /* 0: those of struct director_config */
 	uint32_t flags;                        /* LB_POOL_PROXY and the like */
 };
+
+/* Of a server whose health check fails. */
+static inline uint8_t director_failed_state(const struct director_options *options)
+{
+	return options->flags & LB_POOL_RESETS ? LB_SERVER_DOWN : LB_SERVER_FAILED;
+}
 
 struct director_service {
 	uint64_t name; /* ring_name of it */
@@ -67,6 +74,15 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 			 void *context);
 /* Removes the servers of all pools but these. keep: a bit for each of LB_POOLS_MAX. */
 void director_keep(struct lb_director_tables *t, const uint64_t *keep);
+/*
+ * For tables that cannot hold the old and the new state at once. The first removes the servers that a service is about to lose, and a
+ * ring that is about to change its size, and returns the pool or 0. The second joins the free cells.
+ */
+uint32_t director_shed(struct lb_director_tables *t, const struct director_service *service);
+void director_compact(struct lb_director_tables *t);
+/* The cells that a service takes, and a ring so small that the limits on services and servers fit into LB_CELLS_DEFAULT. */
+uint32_t director_cells(const struct director_service *service);
+uint32_t director_ring_size_small(uint32_t server_count);
 /* The cells that its ring takes. */
 uint32_t director_ring_size(const struct director_service *service);
 /* A service's pool, or 0. */
@@ -77,15 +93,26 @@ struct director_route {
 	uint32_t gateway_be, source_be;
 	uint32_t mtu;
 	const uint8_t *mac; /* of the next hop if it is resolved and behind the uplink, else NULL */
+	bool asks;          /* LB_HOP_ASKS */
+	uint8_t prefix;     /* the length of a nat server's subnet; 0: not known */
 };
+/* Where no route tells it. */
+static inline uint8_t director_subnet_guess(bool ipv6)
+{
+	return ipv6 ? 64 : 24;
+}
 void director_set_route(struct lb_server *server, const struct director_route *route);
 /* Before that, for an IPv6 server that has a route. */
 void director_set_route6(struct lb_server6 *server, const struct in6_addr *gateway, const struct in6_addr *source);
 
 /* Removes expired entries of these groups, and keeps the bindings of open flows alive. */
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);
-/* Frees removed servers without flows and pools without servers, and forgets old path MTUs. */
+/* Frees removed servers without flows, and pools without servers. */
+void director_free_unused(struct lb_director_tables *t);
+/* The same, once a second. It also times drains, and forgets old path MTUs and refusals. */
 void director_collect(struct lb_director_tables *t, uint64_t now_ns);
+/* Adds each server's UDP flows that are still in use, which its load counts as inactive. It reads the whole table. */
+void director_count_udp(const struct lb_director_tables *t, uint64_t now_ns, uint32_t counts[LB_SERVERS_MAX]);
 
 /*
  * Brings a larger flow table, with a struct lb_director and loads of its own, up to date with one that it replaces.

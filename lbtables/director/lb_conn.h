@@ -288,6 +288,8 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 		overdue += LB_TICKS_REST;
 	if (idle >= timeout)
 		overdue = 1 << 30;
+	else if (idle >= LB_TICKS_REST && lb_conn_lingers(conn.word))
+		overdue += 1 << 29;
 	return ((uint64_t)overdue + 1 + LB_TICKS_SETTLED) << 32 | index;
 }
 

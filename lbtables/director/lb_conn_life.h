@@ -22,8 +22,9 @@ enum {
 lb_inline uint64_t lb_conn_with_state(uint64_t word, uint32_t state)
 {
 	const bool lives = (state & (LB_CONN_ESTABLISHED | LB_CONN_AWAITED)) && !(word & LB_CONN_ABORTED);
+	const uint64_t undone = LB_CONN_RESET | (word & LB_CONN_ONE_WAY) / (LB_CONN_ONE_WAY / LB_CONN_DORMANT);
 
-	return (lives ? word & ~(uint64_t)LB_CONN_RESET : word) | (state & ~(uint32_t)LB_CONN_AWAITED);
+	return (lives ? word & ~undone : word) | (state & ~(uint32_t)LB_CONN_AWAITED);
 }
 
 /* What an entry adds to its server's load. */
@@ -39,7 +40,15 @@ lb_inline bool lb_conn_is_open(uint64_t word)
 {
 	if (!(word & LB_CONN_ESTABLISHED) || (word & LB_CONN_RESET))
 		return false;
-	return (word & LB_CONN_FINS) != (word & LB_CONN_ONE_WAY ? LB_CONN_FIN_CLIENT : LB_CONN_FINS);
+	return !(word & LB_CONN_FIN_CLIENT) || !(word & (LB_CONN_ONE_WAY | LB_CONN_FIN_SERVER));
+}
+
+/* After such a FIN the client may still await its answer. The entry lives on while the table has room. */
+lb_inline bool lb_conn_lingers(uint64_t word)
+{
+	const uint64_t wanted = LB_CONN_ONE_WAY | LB_CONN_ESTABLISHED | LB_CONN_FIN_CLIENT;
+
+	return (word & (wanted | LB_CONN_RESET)) == wanted;
 }
 
 /* A TCP flow whose client has not completed the handshake, and may not exist. */
@@ -92,7 +101,7 @@ lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t w
 
 	if ((word & LB_CONN_RECORD) == LB_CONN_RECORD)
 		return lb_record_timeout(word);
-	if (!director || (!(word & (LB_CONN_UDP | LB_CONN_BINDING)) && !lb_conn_is_open(word)))
+	if (!director || (!(word & (LB_CONN_UDP | LB_CONN_BINDING)) && !lb_conn_is_open(word) && !lb_conn_lingers(word)))
 		return LB_TICKS_REST;
 	pool = word & LB_CONN_BINDING ? lb_env_pool(env, (uint32_t)(addrs >> 32)) : lb_conn_pool(env, word);
 	if (word & LB_CONN_BINDING)
@@ -102,7 +111,7 @@ lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t w
 		most = word & LB_CONN_COUNTED ? LB_TICKS_UNANSWERED : most;
 	} else {
 		ticks = pool && LB_PEEK(pool->tcp_ticks) ? LB_PEEK(pool->tcp_ticks) : LB_PEEK(director->tcp_ticks);
-		most = word & LB_CONN_FINS ? LB_TICKS_LONG : most;
+		most = word & (word & LB_CONN_ONE_WAY ? LB_CONN_FIN_CLIENT : LB_CONN_FINS) ? LB_TICKS_LONG : most;
 	}
 	return (int32_t)(ticks < most ? ticks : most);
 }

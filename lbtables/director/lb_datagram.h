@@ -108,11 +108,21 @@ lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d)
 	       (!(d->flow.conn.word & LB_CONN_REPLY) || d->id_be == lb_fragment_client(&d->flow.conn));
 }
 
-/* Adds a request to its flow's count, or takes one off for a reply. */
-lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d)
+/* Is it a client's entry that lasts for one datagram? */
+lb_inline bool lb_datagram_is_single(struct lb_env *env, uint64_t word)
 {
+	return (word & (LB_CONN_UDP | LB_CONN_REPLY)) == LB_CONN_UDP && (lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM);
+}
+
+/* Adds a request to its flow's count, or takes one off for a reply. whole: no fragment follows, which would need the flow. */
+lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d, uint32_t whole)
+{
+	if (env && d && whole && lb_datagram_is_single(env, d->flow.conn.word))
+		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
+	if (!env || !d || (d->flow.conn.word & LB_CONN_ONE_WAY))
+		return 0;
 	LB_NO_UNROLL
-	for (uint64_t i = 0; env && d && i < LB_CONN_TRIES; i++) {
+	for (uint64_t i = 0; i < LB_CONN_TRIES; i++) {
 		const bool reply = d->flow.conn.word & LB_CONN_REPLY;
 		struct lb_conn *entry;
 		uint64_t word;
@@ -129,9 +139,9 @@ lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d)
 }
 
 /* Only the target that sends a datagram may call it, because XDP and tc can both decide on one. */
-lb_inline void lb_datagram_count(struct lb_env *env, struct lb_directed *d)
+lb_inline void lb_datagram_count(struct lb_env *env, struct lb_directed *d, bool whole)
 {
 	if ((d->flow.conn.word & LB_CONN_COUNTED) && (d->flow.conn.word & LB_CONN_UDP))
-		lb_datagram_add(env, d);
+		lb_datagram_add(env, d, whole);
 }
 #endif

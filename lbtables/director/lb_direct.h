@@ -19,7 +19,7 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 
 /*
  * Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. A
- * draining server loses the flow only if the node has seen that it ignored the SYN. A client's reset before any answer may
+ * draining server keeps the flow only if the node has seen it answer, or the SYN is recent. A client's reset before any answer may
  * have ended the server's earlier handshake on the source port, so the repeated SYN keeps that port.
  */
 lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
@@ -33,7 +33,7 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 		return false;
 	if (((word & LB_CONN_CLOSING) && !keeps_port) || server_state == LB_SERVER_DOWN)
 		return true;
-	return server_state > (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
+	return server_state > (word & LB_CONN_ANSWERED ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
 	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
 }
 
@@ -44,18 +44,22 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	int action = LB_DIRECT_SKIP;
 
 	d->opening = lb_is_opening(p);
+	d->placed = p->ttl == LB_TTL_PLACED;
 	if (lb_conn_lookup(env, director, &d->flow)) {
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 		const uint32_t state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_DOWN;
 
-		if (!p->icmp && lb_direct_is_over(d, state)) {
+		if (!p->icmp &&
+		    (lb_direct_is_over(d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 		} else if (state == LB_SERVER_DOWN && !p->icmp) {
 			d->state = LB_CONN_RESET;
 			if (lb_direct_note(env, d)) {
 				d->state = lb_direct_state(p->tcp_flags, 0);
-				return lb_direct_reset(d);
+				return (d->state & LB_CONN_RESET) && lb_direct_is_cut_off(env, d->flow.conn.word)
+					   ? LB_DIRECT_TO_SERVER
+					   : lb_direct_reset(d);
 			}
 		} else if ((action = lb_direct_follow(env, d, p, LB_DIRECT_TO_SERVER)) == LB_DIRECT_TO_SERVER) {
 			return action;
@@ -86,7 +90,8 @@ lb_cold int lb_direct_learn_mtu(struct lb_env *env, struct lb_directed *d, uint3
 	mtu = d->icmp_mtu > LB_MTU_MIN + headers ? d->icmp_mtu - headers : LB_MTU_MIN;
 	if (mtu < LB_PEEK(server->mtu) && (!LB_PEEK(server->path_mtu) || mtu < LB_PEEK(server->path_mtu))) {
 		lb_write_once32(&server->path_mtu_at, (uint32_t)(lb_env_now_ns(env) >> LB_TICK_SHIFT));
-		lb_release32(&server->path_mtu, mtu); /* the sweep reads it before its time */
+		lb_fence(env); /* the sweep reads the MTU before its time */
+		LB_SET(server->path_mtu, (uint16_t)mtu);
 	}
 	return 1;
 }
@@ -297,13 +302,30 @@ lb_inline int lb_direct(struct lb_env *env, const struct lb_config *config, cons
 	return lb_direct_found(env, frame, p, d, lb_direct_decide(env, (LB_ENV_HOOK *)(uintptr_t)frame, d, action));
 }
 
-/* A packet that the node's own kernel sends. True: it is a local server's reply, and is to be translated. */
+/*
+ * A forwarded packet is a local server's only if it has that server's address: netfilter has translated it back, as for a
+ * container's published port. In: the key in d->flow.
+ */
+lb_cold int lb_direct_is_from_local(struct lb_env *env, struct lb_directed *d, uint32_t source_be)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_server *server;
+
+	if (!director || !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_find(env, &d->flow))
+		return 0;
+	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	return server && server->addr_be == source_be;
+}
+
+/* A packet that the node's own kernel sends or forwards. True: it is a local server's reply, and is to be translated. */
 lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, uint8_t *ip, const uint8_t *end,
-				     uint32_t room, struct lb_ip *p, struct lb_directed *d)
+				     uint32_t room, bool forwarded, struct lb_ip *p, struct lb_directed *d)
 {
 	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
 		return false;
-	d->flow.conn.addrs = (uint64_t)p->daddr_be << 32;
+	lb_direct_key(d, p, (uint64_t)p->daddr_be << 32, LB_CONN_REPLY);
+	if (forwarded && !p->fragment_later && !lb_direct_is_from_local(env, d, p->saddr_be))
+		return false;
 	if (p->fragment_later ? !lb_direct_find_fragment(env, lb_fragment_of(d, p))
 			      : lb_direct_reply(env, director, d, p, d->flow.conn.addrs) != LB_DIRECT_TO_CLIENT)
 		return false;

@@ -194,7 +194,8 @@ lb_inline int lb_direct6_opened(struct lb_env *env, const struct lb_frame *frame
 }
 
 /* As lb_direct_local_reply, for an IPv6 packet at that offset. lb_direct6_route follows. */
-lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame *frame, uint32_t at, struct lb_directed *d)
+lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame *frame, uint32_t at, bool forwarded,
+				      struct lb_directed *d)
 {
 	const struct lb_director *director = lb_env_director(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
@@ -206,6 +207,9 @@ lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame 
 	d6->ipv6 = true;
 	d6->total = p.total;
 	p.addrs = (uint64_t)lb_conn_name(director, p6->frontend) << 32;
+	lb_direct_key(d, &p, p.addrs, LB_CONN_REPLY);
+	if (forwarded && !p.fragment_later && !lb_direct_is_from_local(env, d, lb_conn_name(director, p6->client)))
+		return false;
 	if (lb_direct6_reply(env, director, d, &p) != LB_DIRECT_TO_CLIENT)
 		return false;
 	if (p.fragment_first)

@@ -46,7 +46,7 @@ lb_inline void lb_direct6_forward(struct lb_env *env, const struct lb_ip *p, con
 {
 	const struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	struct lb_packet6 *p6 = lb_packet6(env);
-	const uint8_t ttl = (uint8_t)(p->ttl - hop);
+	const uint8_t ttl = (uint8_t)(p->ttl - lb_direct_hops(env, d, p, hop));
 	uint64_t port_diff, addr_diff = 0;
 
 	v->l4_check = 0;
@@ -55,7 +55,7 @@ lb_inline void lb_direct6_forward(struct lb_env *env, const struct lb_ip *p, con
 	p6->header_diff = 0;
 	lb_direct_count(env, d, p, d->flow.conn.word & LB_CONN_REPLY);
 	if (!p->ipv6 && !d6->growth) {
-		lb_direct_write(p, d, hop, v);
+		lb_direct_write(p, d, (uint8_t)(p->ttl - ttl), v);
 		return;
 	}
 	p->ip[p->ipv6 ? LB_IP6_HOPS : LB_IP_TTL] = ttl;
@@ -88,10 +88,10 @@ lb_inline int lb_direct6_front(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_
 
 	if (!d6 || !p6)
 		return 0;
+	if (d6->may_answer) /* neither an error nor a later fragment */
+		lb_datagram_count(env, d, d6->plain);
 	if (flow->word & LB_CONN_ONE_WAY)
 		return lb_tunnel6_front(env, d);
-	if (d6->may_answer) /* neither an error nor a later fragment */
-		lb_datagram_count(env, d);
 	p6->front.length = 0;
 	p6->frontend = d6->from;
 	p6->client = d6->to;

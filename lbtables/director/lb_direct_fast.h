@@ -18,7 +18,7 @@ lb_inline uint32_t lb_direct_fast_kind(const struct lb_director *director, const
 
 	if (l4 + LB_TCP_MIN > frame->end || (!LB_ENV_SKB && (((const struct lb_u64 *)data)->v ^ LB_PEEK(director->mac)) << 16) ||
 	    (lb_load32(data + LB_ETH_TYPE) & 0xffffff) != (LB_ETHERTYPE_IPV4_BE | LB_IP_PLAIN << 16) ||
-	    (lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) || ip[LB_IP_TTL] <= 1)
+	    (lb_load16(ip + LB_IP_FRAGMENT) & (LB_IP_MF_BE | LB_IP_OFFSET_BE)) || ip[LB_IP_TTL] <= LB_TTL_PLACED)
 		return 0;
 	total = lb_swap16(lb_load16(ip + LB_IP_TOTAL));
 	if (total + LB_ETH_LEN > frame->length)
@@ -51,7 +51,7 @@ lb_inline struct lb_ip lb_direct_fast_ip(uint8_t *ip, uint64_t word)
 lb_inline bool lb_direct_fast_fits(struct lb_env *env, const struct lb_server *s, const struct lb_frame *frame)
 {
 	(void)env;
-	return LB_PEEK(s->ifindex) && !LB_PEEK(s->path_mtu) &&
+	return LB_PEEK(s->ifindex) && !(LB_PEEK(s->unusual) & 0xffffff) &&
 	       lb_longest(LB_ENV_SEGMENT(env), frame) <= LB_PEEK(s->mtu) + (uint32_t)LB_ETH_LEN;
 }
 

@@ -131,13 +131,22 @@ lb_inline void lb_direct_forward_fast(struct lb_env *env, const struct lb_ip *p,
 	lb_direct_count(env, d, p, reply);
 }
 
-/* The same for any such packet. */
+/* By how much a packet's TTL falls. */
+lb_inline uint32_t lb_direct_hops(struct lb_env *env, const struct lb_directed *d, const struct lb_ip *p, uint32_t hop)
+{
+	const struct lb_server *server = d->flow.conn.word & LB_CONN_ONE_WAY ? lb_env_server(env, lb_conn_server(d->flow.conn.word))
+									     : (const struct lb_server *)0;
+
+	return server && LB_PEEK(server->is_director) && p->ttl > LB_TTL_PLACED ? p->ttl - (uint32_t)LB_TTL_PLACED : hop;
+}
+
+/* lb_direct_forward_fast for any IPv4 packet that keeps its family. */
 lb_inline void lb_direct_forward(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, bool reply, uint32_t hop,
 				 struct lb_verdict *v)
 {
-	lb_direct_forward_fast(env, p, d, reply, hop, v);
+	lb_direct_forward_fast(env, p, d, reply, lb_direct_hops(env, d, p, hop), v);
 	if (!p->icmp && !p->fragment_later)
-		lb_datagram_count(env, d);
+		lb_datagram_count(env, d, !p->fragment_first);
 }
 
 /* The reason of LB_DIRECT_ICMP for a packet about which no error may be sent. */

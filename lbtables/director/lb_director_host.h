@@ -120,7 +120,7 @@ static inline bool lb_host_local_reply(struct lb_env *env, struct lb_host_frame 
 	struct lb_ip p;
 
 	if (!director || f->length < LB_ETH_LEN || lb_load16(eth + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
-	    !lb_direct_local_reply(env, director, eth + LB_AT_IP, eth + f->length, f->length - LB_ETH_LEN, &p, d))
+	    !lb_direct_local_reply(env, director, eth + LB_AT_IP, eth + f->length, f->length - LB_ETH_LEN, false, &p, d))
 		return false;
 	lb_direct_forward(env, &p, d, true, 0, &v);
 	return true;

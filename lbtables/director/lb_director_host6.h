@@ -111,7 +111,7 @@ static inline bool lb_host_local_reply_any(struct lb_env *env, struct lb_host_fr
 	if (!lb_is_ipv6_frame(&frame))
 		return lb_host_local_reply(env, f, d);
 	translated = lb_host_enter6(env, &d6) && lb_parse6(env, &frame, LB_ETH_LEN, false) &&
-		     lb_direct6_local_reply(env, &frame, LB_ETH_LEN, d) && lb_direct6_route(env, d) == LB_DIRECT_TO_CLIENT &&
+		     lb_direct6_local_reply(env, &frame, LB_ETH_LEN, false, d) && lb_direct6_route(env, d) == LB_DIRECT_TO_CLIENT &&
 		     lb_host_forward6(env, f, d, LB_DIRECT_TO_CLIENT, 0) == LB_DIRECT_TO_CLIENT;
 	lb_host_enter6(env, NULL);
 	return translated;

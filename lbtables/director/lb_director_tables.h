@@ -14,11 +14,11 @@ struct lb_director_tables6 {
 struct lb_director_tables {
 	struct lb_director *director; /* NULL: there are none */
 	struct lb_pool *pools;        /* LB_POOLS_MAX */
-	uint16_t *cells;
-	struct lb_server *servers; /* LB_SERVERS_MAX */
-	uint64_t *loads;           /* as many */
-	uint64_t *tags;            /* a word for each group */
-	struct lb_conn *conns;     /* LB_CONN_WAYS for each group */
+	uint16_t *cells;              /* NULL: the writer only counts them */
+	struct lb_server *servers;    /* LB_SERVERS_MAX */
+	uint64_t *loads;              /* as many */
+	uint64_t *tags;               /* a word for each group */
+	struct lb_conn *conns;        /* LB_CONN_WAYS for each group */
 	uint32_t cell_count, groups;
 	uint32_t pool_count, server_count; /* not 0: only so many have memory yet, and the rest reads as free */
 	struct lb_director_tables6 ipv6;

@@ -29,10 +29,20 @@ enum {
 
 /* Reads a field that the writer changes in place. */
 #ifdef __bpf__
-#define LB_ONCE(field) (*(const volatile __typeof__(field) *)&(field))
+#define LB_ONCE(field)       (*(const volatile __typeof__(field) *)&(field))
+#define LB_SET(field, value) (*(volatile __typeof__(field) *)&(field) = (value))
 #else
-#define LB_ONCE(field) __atomic_load_n(&(field), __ATOMIC_ACQUIRE)
+#define LB_ONCE(field)       __atomic_load_n(&(field), __ATOMIC_ACQUIRE)
+#define LB_SET(field, value) __atomic_store_n(&(field), value, __ATOMIC_RELEASE)
 #endif
+
+/* What the kernel's choice of a route depends on, besides the destination. */
+enum {
+	LB_ROUTING_SOURCE = 1 << 0, /* a rule names a source or an input interface */
+	LB_ROUTING_PORTS = 1 << 1,  /* a rule names ports, a protocol or a TOS */
+	LB_ROUTING_HASH = 1 << 2,   /* multipath routes hash ports */
+	LB_ROUTING_RULES = LB_ROUTING_SOURCE | LB_ROUTING_PORTS,
+};
 
 /* One entry. Each field may change on its own. */
 struct lb_director {
@@ -46,7 +56,8 @@ struct lb_director {
 	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
 	/* The dpdk driver's: every server lies behind the uplink and takes packets of this length. 0: not so. */
 	uint32_t steer_mtu;
-	uint32_t reserved;
+	uint16_t routing; /* LB_ROUTING_* */
+	uint16_t reserved;
 	/* The data plane sets a bit for the address and port of each server whose replies it translates. */
 	uint64_t filter[LB_SERVER_FILTER_WORDS];
 };
@@ -73,7 +84,15 @@ lb_inline uint32_t lb_run_count(uint64_t run)
 }
 
 /* As enum fairlead_service_flags. */
-enum { LB_POOL_PROXY = 1 << 0, LB_POOL_RESTS_PORTS = 1 << 1, LB_POOL_ONE_REPLY = 1 << 2, LB_POOL_MANY_REPLIES = 1 << 3 };
+enum {
+	LB_POOL_PROXY = 1 << 0,
+	LB_POOL_RESTS_PORTS = 1 << 1,
+	LB_POOL_ONE_REPLY = 1 << 2,
+	LB_POOL_MANY_REPLIES = 1 << 3,
+	LB_POOL_RESETS = 1 << 4,
+	LB_POOL_PER_DATAGRAM = 1 << 5,
+	LB_POOL_NO_HAIRPIN = 1 << 6,
+};
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
@@ -123,6 +142,12 @@ enum lb_server_state {
 
 /* In lb_server.hop, above the MAC: the next hop is resolved and lies behind the uplink. */
 #define LB_HOP_UPLINK (1ULL << 48)
+/* tc asks the kernel for each packet's route, because it depends on the packet, or its next hop is of the other family. */
+#define LB_HOP_ASKS (1ULL << 49)
+enum { LB_HOP_PREFIX_SHIFT = 56 }; /* the top byte: the prefix length of a nat server's subnet; 0: not known */
+
+/* A director sends a packet with this TTL to a server that is a director too, which then delivers it to its own program. */
+enum { LB_TTL_PLACED = 2 };
 
 struct lb_server {
 	uint64_t hop;
@@ -134,19 +159,35 @@ struct lb_server {
 	uint8_t forward; /* enum lb_forward */
 	uint8_t state;   /* enum lb_server_state */
 	uint16_t weight;
-	uint16_t mtu;                   /* of the route, less the tunnel's headers */
-	uint32_t max_connections;       /* 0: no limit */
-	uint32_t ifindex;               /* 0: no route leads to it */
-	uint32_t gateway_be;            /* the next hop, which may be the server */
-	uint32_t source_be;             /* the route's */
-	uint32_t path_mtu, path_mtu_at; /* written by the data plane: what a router told a tunnel, and when; 0: nothing */
-	struct lb_addr6 addr6;          /* zeros: an IPv4 server */
+	uint16_t mtu;             /* of the route, less the tunnel's headers */
+	uint32_t max_connections; /* 0: no limit */
+	uint32_t ifindex;         /* 0: no route leads to it */
+	uint32_t gateway_be;      /* the next hop, which may be the server */
+	uint32_t source_be;       /* the route's */
+	union {
+		struct {
+			uint16_t path_mtu; /* written by the data plane: what a router told a tunnel; 0: nothing */
+			bool is_director;  /* it may be one. Of a local server: other directors place packets on it */
+			uint8_t drained;   /* the sweep's: when its drain began */
+		};
+		uint32_t unusual; /* the fast path tests the first two at once */
+	};
+	union {
+		uint32_t path_mtu_at;
+		uint32_t refusal; /* without a tunnel: port << 16 | tick, of the last ICMP error for a datagram to it */
+	};
+	struct lb_addr6 addr6; /* zeros: an IPv4 server */
 };
 _Static_assert(sizeof(struct lb_server) == 64, "one cache line");
 
 lb_inline bool lb_server_is_ipv6(const struct lb_server *server)
 {
 	return server->addr6.half[0] != 0;
+}
+
+lb_inline bool lb_server_needs_tc(const struct lb_server *server)
+{
+	return (LB_ONCE(server->hop) & (LB_HOP_ASKS | LB_HOP_UPLINK)) == LB_HOP_ASKS;
 }
 
 /* The length of the tunnel's headers; 0: there is no tunnel. */
@@ -220,6 +261,8 @@ enum {
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
 
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
+	/* A one-way connection that its server may have reset unseen. It is not active until its client's next packet. */
+	LB_CONN_DORMANT = LB_CONN_FIN_SERVER,
 	/* UDP has other uses for TCP's states. The reply's entry counts the requests without a reply, and stays at 7. */
 	LB_CONN_COUNTED = LB_CONN_RESET,
 	LB_CONN_REQUEST = LB_CONN_ESTABLISHED,
@@ -308,6 +351,7 @@ struct lb_directed {
 	uint16_t total, id_be, df_be; /* id_be: also a translated fragment's */
 	uint8_t tos;
 	uint8_t lapsed; /* of the source ports that were probed: those that give way if no other is free */
+	bool placed;    /* the packet's TTL is LB_TTL_PLACED */
 	struct lb_segment segment;
 };
 

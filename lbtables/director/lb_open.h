@@ -72,12 +72,14 @@ lb_inline void lb_open_bind(struct lb_env *env, struct lb_lookup *binding, uint3
 }
 
 /* For the ring. It is the same on every node, so it takes no name of an IPv6 address. */
-lb_inline uint64_t lb_open_hash(struct lb_env *env, const struct lb_config *config, const struct lb_pool *pool,
+lb_inline uint64_t lb_open_hash(struct lb_env *env, const struct lb_config *config, struct lb_pool *pool,
 				const struct lb_conn *flow, uint32_t scheduler)
 {
 	const uint32_t prefix = scheduler == LB_POOL_HASH ? LB_ONCE(pool->prefix) : 0;
 	const struct lb_directed6 *d6 = lb_conn_client6(env);
 
+	if ((flow->word & LB_CONN_UDP) && scheduler == LB_POOL_HASH && (LB_PEEK(pool->options) & LB_POOL_PER_DATAGRAM))
+		return __sync_fetch_and_add(&pool->cursor, 1) * 0x9e3779b97f4a7c15ULL;
 	if (d6 && !prefix)
 		return d6->hash;
 	if (d6)
@@ -92,7 +94,7 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_conn *flow, struct
 				uint32_t now, bool adopts)
 {
 	const struct lb_config *config = lb_env_config(env);
-	const struct lb_pool *pool = config ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
+	struct lb_pool *pool = config ? lb_env_pool(env, pick->pool) : (struct lb_pool *)0;
 	uint32_t scheduler;
 
 	if (!config || !pool)
@@ -179,9 +181,13 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
 	d->flow.conn.word |= d->state & lb_conn_awaited(&d->flow.conn);
+	options = lb_conn_options(env, d->flow.conn.word);
+	if ((d->flow.conn.word & LB_CONN_UDP) && (options & LB_POOL_PER_DATAGRAM))
+		d->flow.conn.word |= LB_CONN_COUNTED;
 	if (forward >= LB_FORWARD_DR)
 		return LB_DIRECT_OPEN;
-	options = lb_conn_options(env, d->flow.conn.word);
+	if (lb_port_masquerades(env, d, forward))
+		forward = LB_FORWARD_FULLNAT;
 	if (lb_open_adopts(d))
 		return forward == LB_FORWARD_NAT && !(options & LB_POOL_PROXY) ? LB_DIRECT_OPEN : lb_direct_reset(d);
 	if (d->opening && forward == LB_FORWARD_LOCAL &&
@@ -280,6 +286,8 @@ lb_inline int lb_open_choose(struct lb_env *env, struct lb_directed *d)
 	adopts = lb_open_adopts(d);
 	if (d->opening && LB_PEEK(settings->rate) && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
 		return lb_direct_drop(d, LB_REASON_DROP_RATE);
+	if (d->placed && lb_pool_own(env, &d->pick))
+		return LB_DIRECT_OPEN;
 	if (!lb_open_pick(env, &d->flow.conn, &d->other, &d->pick, d->now, adopts))
 		return adopts ? lb_direct_reset(d)
 			      : lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE,

@@ -7,6 +7,14 @@
 
 enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4, LB_POOL_STEP = 8 };
 
+/* Closed one-way flows linger 13 times as long as others. At full weight they would send all clients to a new server for minutes. */
+lb_inline uint64_t lb_pool_inactive(const struct lb_server *server, uint64_t flows)
+{
+	const uint64_t inactive = (int64_t)flows > 0 ? flows >> 32 : 0;
+
+	return inactive > 256 && server->forward >= LB_FORWARD_DR ? 240 + inactive / 16 : inactive;
+}
+
 /* Considers one server for *pick. 1: the scan is over. */
 lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t id)
 {
@@ -45,7 +53,7 @@ lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t i
 	else if (pick->scheduler == LB_POOL_SED || pick->scheduler == LB_POOL_NQ)
 		load = (uint64_t)active + 1;
 	else
-		load = ((uint64_t)active << LB_POOL_ACTIVE_SHIFT) + ((int64_t)flows > 0 ? flows >> 32 : 0);
+		load = ((uint64_t)active << LB_POOL_ACTIVE_SHIFT) + lb_pool_inactive(server, flows);
 	if (pick->scheduler == LB_POOL_LC)
 		weight = 1;
 	if (!pick->server || pick->load * weight > load * pick->weight) {
@@ -150,6 +158,19 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 	if (pick->server || lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
 		return pick->server;
 	return lb_pool_scan(env, pick, members, 0);
+}
+
+/* Picks the node's own server for a packet that another director has placed. The writer lists it first. 0: there is none. */
+lb_cold uint32_t lb_pool_own(struct lb_env *env, struct lb_pick *pick)
+{
+	const struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
+	const uint32_t id = pool ? lb_env_cell(env, lb_run_first(lb_read_once(&pool->members))) : 0;
+	const struct lb_server *server = id ? lb_env_server(env, id) : (const struct lb_server *)0;
+
+	if (!pick || !server || server->pool != pick->pool || server->forward != LB_FORWARD_LOCAL || !LB_ONCE(server->is_director))
+		return 0;
+	pick->unlimited = false;
+	return pick->server = id;
 }
 
 /* Replaces pick->server by the next usable member, which may be the same. 0: there is none. */

@@ -51,6 +51,27 @@ lb_inline bool lb_open_crosses(uint64_t word)
 	return !(word & LB_CONN_CLIENT6) != !(word & LB_CONN_SERVER6);
 }
 
+/* Is the new flow's client in its nat server's subnet? The server's replies to it would then bypass the node. */
+lb_cold int lb_port_is_for_neighbour(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_server *server = env && d ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
+	const uint32_t prefix = server ? (uint32_t)(lb_read_once(&server->hop) >> LB_HOP_PREFIX_SHIFT) : 0;
+	const struct lb_directed6 *d6;
+
+	if (!server || !prefix || LB_ENV_HAIRPIN(env) || (lb_conn_options(env, d->flow.conn.word) & LB_POOL_NO_HAIRPIN))
+		return 0;
+	d6 = lb_conn_client6(env);
+	if (d6)
+		return lb_addr6_equal(lb_addr6_mask(d6->flow.client, prefix), lb_addr6_mask(server->addr6, prefix));
+	return !(((uint32_t)d->flow.conn.addrs ^ server->addr_be) & lb_prefix_mask_be(prefix));
+}
+
+/* Does the new flow get a source of the node? */
+lb_inline bool lb_port_masquerades(struct lb_env *env, const struct lb_directed *d, uint32_t forward)
+{
+	return forward == LB_FORWARD_FULLNAT || (forward == LB_FORWARD_NAT && lb_port_is_for_neighbour(env, d));
+}
+
 /*
  * Writes the source address and port of this probe into d->flow's translation. The first probes of one client never
  * collide with each other, and a client that returns from the same port meets its former source port again.
@@ -69,7 +90,7 @@ lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_
 		return 0;
 	flow = &d->flow.conn;
 	d6 = LB_ENV_DIRECTED6(env);
-	masquerades = server->forward == LB_FORWARD_FULLNAT || (d6 && lb_open_crosses(flow->word));
+	masquerades = lb_port_masquerades(env, d, server->forward) || (d6 && lb_open_crosses(flow->word));
 	if (!masquerades && !probe)
 		return 1;
 	place = probe ? (uint32_t)lb_flow_hash_words(director->secret, d->flow.hash, probe)
@@ -213,6 +234,19 @@ lb_inline void lb_port_describe(struct lb_directed *d)
 	d->other.conn.word = d->flow.conn.word | LB_CONN_REPLY;
 }
 
+/* Datagrams that are placed one by one share the entry for a server's replies. Replacing it could lose a reply. */
+lb_cold int lb_port_renews(struct lb_env *env, struct lb_directed *d)
+{
+	struct lb_conn *entry = env && d ? lb_env_conn(env, d->other.index) : (struct lb_conn *)0;
+	const uint64_t word = entry ? d->other.conn.word : 0;
+
+	if (!entry || !(word & LB_CONN_COUNTED) || lb_conn_server(word) != d->pick.server ||
+	    !(lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn))
+		return 0;
+	return lb_conn_idle(word, d->now) <= 0 ||
+	       __sync_val_compare_and_swap(&entry->word, word, (uint64_t)d->now << 32 | (uint32_t)word) == word;
+}
+
 /* Adds the entry for replies to the source port that d->flow names. */
 lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t probe)
 {
@@ -223,8 +257,12 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t pro
 		return LB_PROBE_FULL;
 	d->segment.unstamps = false;
 	lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
-	if (lb_conn_find(env, &d->other) && !lb_port_release(env, d, probe))
-		return LB_PROBE_BUSY;
+	if (lb_conn_find(env, &d->other)) {
+		if ((d->other.conn.word & LB_CONN_UDP) && lb_port_renews(env, d))
+			return LB_PROBE_TAKEN;
+		if (!lb_port_release(env, d, probe))
+			return LB_PROBE_BUSY;
+	}
 	lb_port_describe(d);
 	claim = lb_conn_insert(env, &d->other);
 	if (claim != LB_CLAIMED)

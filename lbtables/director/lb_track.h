@@ -3,6 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_TRACK_H
 /* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
 #include "lbtables/director/lb_open.h"
+#include "lbtables/packet/lb_packet6.h"
 
 /* The state that a TCP segment adds to a flow in this state; word 0: to a new flow. */
 lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
@@ -72,6 +73,30 @@ lb_inline bool lb_is_plainly_open(uint64_t word, uint32_t tcp_flags)
 		 (tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)));
 }
 
+/* For health checks. A server limits its ICMP errors, and the clients' datagrams may use them all up. */
+lb_cold int lb_direct_note_refusal(struct lb_env *env, const struct lb_directed *d)
+{
+	struct lb_server *server = env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (struct lb_server *)0;
+
+	if (server && server->forward < LB_FORWARD_DR)
+		lb_write_once32(&server->refusal, d->flow.conn.ports << 16 | (uint16_t)d->now);
+	return 0;
+}
+
+lb_inline bool lb_is_unreachable(const struct lb_ip *p)
+{
+	return p->ipv6 ? p->icmp[0] == LB_ICMP6_UNREACHABLE
+		       : p->icmp[0] == LB_ICMP_UNREACHABLE && p->icmp[LB_ICMP_CODE] != LB_ICMP_NEEDS_FRAGMENTING;
+}
+
+/* Is the flow's server down, in a service that then resets both sides? */
+lb_inline bool lb_direct_is_cut_off(struct lb_env *env, uint64_t word)
+{
+	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
+
+	return server && LB_PEEK(server->state) == LB_SERVER_DOWN && (lb_conn_options(env, word) & LB_POOL_RESETS);
+}
+
 /*
  * Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. Most packets change neither
  * state nor tick. A half-open connection may lose its port within a tick, so each of its packets looks for the other entry.
@@ -81,9 +106,14 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 	const uint64_t word = d->flow.conn.word;
 	bool is_settled = true;
 
-	if (p->icmp)
+	if (p->icmp) {
+		if (onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_is_unreachable(p))
+			lb_direct_note_refusal(env, d);
 		return onward;
+	}
 	d->state = lb_direct_state(p->tcp_flags, word);
+	if (onward == LB_DIRECT_TO_CLIENT && !(word & (LB_CONN_UDP | LB_CONN_LOCAL)) && lb_direct_is_cut_off(env, word))
+		return lb_direct_reset(d);
 	if (!lb_is_plainly_open(word, p->tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
 		lb_segment_locate(&d->segment, p);
 		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags))

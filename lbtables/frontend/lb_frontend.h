@@ -12,15 +12,17 @@
  * Addresses ascend, in host order. Address 0 stands for all addresses that the list does not name. The
  * first row is the head of a list of access rules, so that version 0.1.0 can still adopt the tables.
  *
+ * In a list, target port 0 stands for the published port, so that all ports of a range can share one list.
+ *
  * A list's ring is 0, like that of an unpublished port, so only packets for such ports test for a list.
  */
 #include "lbtables/mesh/lb_backend.h"
 #include "lbtables/lb_env.h"
 
-/* The word of an address in a list; 0: the port is not published there. */
-lb_cold uint64_t lb_frontend_find(struct lb_env *env, uint64_t list_word, uint32_t addr_be)
+/* The word of an address in a list; 0: the port is not published there. In place of its ring, list_word has the published port. */
+lb_cold uint64_t lb_frontend_search(struct lb_env *env, uint64_t list_word, uint32_t addr_be)
 {
-	const union lb_port_word u = {.word = list_word};
+	union lb_port_word u = {.word = list_word};
 	const uint32_t first = u.list.unit * (uint32_t)LB_ACCESS_UNIT + 1, address = LB_BE32(addr_be);
 	const struct lb_access *row;
 	uint32_t at = first, count = u.list.count;
@@ -42,8 +44,14 @@ lb_cold uint64_t lb_frontend_find(struct lb_env *env, uint64_t list_word, uint32
 		if (row && row->key)
 			return 0;
 	}
+	__asm__ __volatile__("" : "+r"(u.word)); /* else clang keeps its fields on the stack */
 	row = row ? lb_env_access(env, at + u.list.count) : row;
-	return row ? (uint64_t)row->value << 32 | row->key : 0;
+	return row ? (uint64_t)(row->value | ((uint16_t)row->value ? 0U : lb_swap16((uint16_t)u.word))) << 32 | row->key : 0;
+}
+
+lb_inline uint64_t lb_frontend_find(struct lb_env *env, uint64_t list_word, uint32_t addr_be, uint32_t index)
+{
+	return lb_frontend_search(env, list_word | index, addr_be);
 }
 
 /* What ports[] holds; 0: the port is published at no address. */
@@ -60,7 +68,7 @@ lb_inline struct lb_port lb_port_read(struct lb_env *env, uint32_t index, uint32
 	union lb_port_word u = {.word = lb_port_word(env, index)};
 
 	if (__builtin_expect(lb_port_is_list(u.word), 0))
-		u.word = lb_frontend_find(env, u.word, addr_be);
+		u.word = lb_frontend_find(env, u.word, addr_be, index);
 	return u.port;
 }
 
@@ -72,7 +80,7 @@ lb_inline struct lb_port lb_port_read_via(struct lb_env *env, uint32_t index, ui
 	if (__builtin_expect(lb_port_is_list(u.word), 0)) {
 		const struct lb_via *via = lb_env_via(env, via_id);
 
-		u.word = via ? lb_frontend_find(env, u.word, via->addr_be) : 0;
+		u.word = via ? lb_frontend_find(env, u.word, via->addr_be, index) : 0;
 	}
 	return u.port;
 }

@@ -42,7 +42,7 @@ lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint
 	if (!lb_is_loopback(asked_be))
 		return asked_be;
 	word = lb_port_word(env, lb_port_index((uint16_t)port_be, udp));
-	return lb_port_is_list(word) && lb_frontend_find(env, word, asked_be) != lb_frontend_find(env, word, config->vtep_be)
+	return lb_port_is_list(word) && lb_frontend_search(env, word, asked_be) != lb_frontend_search(env, word, config->vtep_be)
 		   ? asked_be
 		   : config->vtep_be;
 }

@@ -162,7 +162,7 @@ lb_inline struct lb_port lb_dial_port(struct lb_env *env, const struct lb_dial *
 	}
 	*by_address = lb_port_is_list(u.word);
 	if (*by_address)
-		u.word = lb_frontend_find(env, u.word, lb_dial_address(dial));
+		u.word = lb_frontend_find(env, u.word, lb_dial_address(dial), lb_swap16(dial->port_be));
 	if (!u.port.ring)
 		return u.port;
 	config = lb_env_config(env);

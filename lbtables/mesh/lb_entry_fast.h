@@ -100,7 +100,8 @@ lb_inline void lb_entry_fast_find(struct lb_env *env, const struct lb_config *co
 	word = lb_read_once((const uint64_t *)port);
 	if (__builtin_expect(!(uint32_t)word, 0)) {
 		if (word)
-			word = lb_frontend_find(env, word, lb_load32(p + 30));
+			word = lb_frontend_find(env, word, lb_load32(p + 30),
+						lb_swap16(lb_load16(p + LB_ETH_LEN + LB_IP_MIN + LB_L4_DPORT)));
 		out->foreign = !(uint32_t)word;
 		if (out->foreign)
 			return;

@@ -59,7 +59,7 @@ lb_inline void lb_entry_fast6_slot(struct lb_env *env, const struct lb_config *c
 	hash += (uint64_t)proto << 32 | (ports << 16 | ports >> 16);
 	word = lb_port_word(env, port_index);
 	if (__builtin_expect(lb_port_is_list(word), 0))
-		word = lb_frontend_find(env, word, lb_handle(id));
+		word = lb_frontend_find(env, word, lb_handle(id), port_index);
 	out->foreign = !(uint32_t)word;
 	client = lb_addr6_load(ip + LB_IP6_SADDR);
 	if (out->foreign || word >> 51 || !lb_addr6_is_unicast(client))

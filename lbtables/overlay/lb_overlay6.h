@@ -11,8 +11,6 @@
 
 enum {
 	LB_IP6_HOST = 12, /* offset of the IPv4 address within an address */
-	LB_ICMP6_ECHO = 128,
-	LB_ICMP6_ECHO_REPLY = 129,
 };
 
 lb_inline bool lb_overlay6_parse(struct lb_env *env, struct lb_ip *p, uint8_t *ip, const uint8_t *end, uint32_t room)

@@ -354,8 +354,10 @@ static void format_share(const struct balancing *from, char text[BALANCING_TEXT_
 		FORMAT(text, "%g%%", from->share / 100.0);
 }
 
-static const char *const announcements[] = {
-    [BALANCING_ANNOUNCE_NONE] = "none", [BALANCING_ANNOUNCE_ARP] = "arp", [BALANCING_ANNOUNCE_ROUTE] = "route"};
+static const char *const announcements[] = {[BALANCING_ANNOUNCE_NONE] = "none",
+					    [BALANCING_ANNOUNCE_ARP] = "arp",
+					    [BALANCING_ANNOUNCE_ROUTE] = "route",
+					    [BALANCING_ANNOUNCE_ROUTE_ALWAYS] = "route-always"};
 
 static bool parse_announce(const char *text, struct balancing *to)
 {
@@ -368,19 +370,24 @@ static void format_announce(const struct balancing *from, char text[BALANCING_TE
 		FORMAT(text, "%s", announcements[from->announce]);
 }
 
-static bool addresses_use_ipv6(const struct balancing *options)
+static uint32_t announce_level(const struct balancing *options)
 {
-	return options->address6_count;
+	return options->announce == BALANCING_ANNOUNCE_ROUTE_ALWAYS ? BALANCING_ROUTE_ALWAYS_LEVEL : 0;
 }
 
-static bool affinity_uses_ipv6(const struct balancing *options)
+static uint32_t addresses_level(const struct balancing *options)
 {
-	return options->affinity_prefix6;
+	return options->address6_count ? BALANCING_IPV6_LEVEL : 0;
 }
 
-static bool rate_uses_ipv6(const struct balancing *options)
+static uint32_t affinity_level(const struct balancing *options)
 {
-	return options->rate_prefix6;
+	return options->affinity_prefix6 ? BALANCING_IPV6_LEVEL : 0;
+}
+
+static uint32_t rate_level(const struct balancing *options)
+{
+	return options->rate_prefix6 ? BALANCING_IPV6_LEVEL : 0;
 }
 
 #define NAMED(suffix) .name = (suffix), .label = BALANCING_LABEL_PREFIX suffix, .flag = "lb-" suffix
@@ -388,17 +395,18 @@ static bool rate_uses_ipv6(const struct balancing *options)
 static const struct balancing_option table[] = {
     {NAMED("address"), .key = "addresses", .is_list = true, .level = 1, .help = "Publish the ports at these addresses only: A[,B]",
      .values = "1 to 8 different unicast addresses of each family, such as 192.0.2.10,2001:db8::10", .parse = parse_addresses,
-     .format = format_addresses, .uses_ipv6 = addresses_use_ipv6},
+     .format = format_addresses, .value_level = addresses_level, .later_values = "IPv6"},
     {NAMED("families"), .key = "families", .is_list = true, .level = BALANCING_IPV6_LEVEL,
      .help = "Publish the ports for these clients: ipv4, ipv6 or ipv4,ipv6", .values = "ipv4, ipv6 or ipv4,ipv6",
      .parse = parse_families, .format = format_families},
     {NAMED("announce"), .key = "announce", .level = 1, .help = "How the cluster announces those addresses: arp or route",
-     .values = "one of none, arp, route", .parse = parse_announce, .format = format_announce},
+     .values = "one of none, arp, route, route-always", .parse = parse_announce, .format = format_announce,
+     .value_level = announce_level, .later_values = "route-always"},
     {NAMED("scheduler"), .key = "scheduler", .level = 1, .help = "How a new connection gets its task (mh)",
      .values = "one of mh, sh, rr, wrr, lc, wlc, sed, nq, twos, fo", .parse = parse_scheduler, .format = format_scheduler},
     {NAMED("affinity"), .key = "affinity", .level = 1, .help = "Keep a client on its task for this long: 10m[,/24]",
      .values = "a time from 1s to 24h and optional prefix lengths for IPv4 and IPv6, such as 10m, 10m,/24 or 10m,/24,/56",
-     .parse = parse_affinity, .format = format_affinity, .uses_ipv6 = affinity_uses_ipv6},
+     .parse = parse_affinity, .format = format_affinity, .value_level = affinity_level, .later_values = "IPv6"},
     {NAMED("max-connections"), .key = "max_connections", .level = 1, .help = "Open connections of each task at most",
      .values = "a whole number from 1 to 1000000", .parse = parse_max_connections, .format = format_max_connections},
     {NAMED("return"), .key = "return", .level = 1, .help = "The path of replies: symmetric or dsr (symmetric)",
@@ -406,7 +414,7 @@ static const struct balancing_option table[] = {
     {NAMED("rate"), .key = "rate", .level = 1, .help = "New connections a second from one source at most: N[,/24]",
      .values =
 	 "a whole number from 1 to 1000000 and optional prefix lengths for IPv4 and IPv6, such as 100, 100,/24 or 100,/24,/56",
-     .parse = parse_rate, .format = format_rate, .uses_ipv6 = rate_uses_ipv6},
+     .parse = parse_rate, .format = format_rate, .value_level = rate_level, .later_values = "IPv6"},
     {NAMED("syn-cookies"), .key = "syn_cookies", .level = 1,
      .help = "SYNs a second to one task above which its node sends SYN cookies, or off (1000)",
      .values = "off, or a whole number from 1 to 1000000", .parse = parse_syn_cookies, .format = format_syn_cookies},
@@ -597,7 +605,7 @@ const struct balancing_option *balancing_unknown_at(const struct balancing *opti
 
 	BALANCING_FOR_EACH (option)
 		if ((option->level > level && balancing_format(option, options, text)) ||
-		    (level < BALANCING_IPV6_LEVEL && option->uses_ipv6 && option->uses_ipv6(options)))
+		    (option->value_level && option->value_level(options) > level))
 			return option;
 	return NULL;
 }

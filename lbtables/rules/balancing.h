@@ -21,9 +21,10 @@
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
-	BALANCING_LEVEL = 3,
+	BALANCING_LEVEL = 4,
 	BALANCING_IPV6_LEVEL = 2, /* families, and IPv6 in the other options' values */
 	BALANCING_EJECT_LEVEL = 3,
+	BALANCING_ROUTE_ALWAYS_LEVEL = 4,
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,
@@ -49,7 +50,12 @@ enum balancing_scheduler {
 	BALANCING_FO,
 };
 
-enum balancing_announce { BALANCING_ANNOUNCE_NONE, BALANCING_ANNOUNCE_ARP, BALANCING_ANNOUNCE_ROUTE };
+enum balancing_announce {
+	BALANCING_ANNOUNCE_NONE,
+	BALANCING_ANNOUNCE_ARP,
+	BALANCING_ANNOUNCE_ROUTE,
+	BALANCING_ANNOUNCE_ROUTE_ALWAYS
+};
 
 enum { BALANCING_IPV4 = 1 << 0, BALANCING_IPV6 = 1 << 1 }; /* 1 << enum lb_family */
 
@@ -90,8 +96,9 @@ struct balancing_option {
 	bool (*parse)(const char *text, struct balancing *to);
 	/* Writes nothing if the option has its default. */
 	void (*format)(const struct balancing *from, char text[BALANCING_TEXT_SIZE]);
-	/* May be NULL. True: the value needs BALANCING_IPV6_LEVEL. */
-	bool (*uses_ipv6)(const struct balancing *options);
+	/* May be NULL. The level that the value needs, if it came later than the option; else 0. */
+	uint32_t (*value_level)(const struct balancing *options);
+	const char *later_values; /* those, for errors */
 };
 
 /* The accepted option after `previous`, or the first for NULL. NULL: there are no more. */

@@ -13,8 +13,10 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 {
 	if (outlier_fails(o))
 		o->decays_ms = now_ms + decay_ms(policy);
+	else if (o->may_hang)
+		o->mute_ms = now_ms + OUTLIER_MUTE_REST_MS;
 	o->state = OUTLIER_WELL;
-	o->attempts = o->refused = 0;
+	o->attempts = o->refused = o->mute = 0;
 	o->until_ms = rests_until_ms;
 }
 
@@ -32,6 +34,14 @@ static enum outlier_result count_failures(struct outlier *o, uint32_t after, str
 	if (o->refused >= after)
 		return OUTLIER_REFUSES;
 	return o->attempts >= after && now_ms - o->silent_ms >= OUTLIER_PATIENCE_MS ? OUTLIER_IGNORES : OUTLIER_ACCEPTS;
+}
+
+static bool is_mute(struct outlier *o, uint32_t after, struct outlier_counts counts, int64_t now_ms)
+{
+	if (o->mute < after && o->mute_ms < now_ms + OUTLIER_MUTE_MS)
+		o->mute_ms = now_ms + OUTLIER_MUTE_MS;
+	o->mute = counts.has_data ? 0 : o->mute + counts.completed;
+	return o->mute >= after && now_ms >= o->mute_ms;
 }
 
 static void mark(struct outlier *o, struct outlier_counts counts, int64_t now_ms)
@@ -58,7 +68,7 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 	}
 	if (outlier_fails(o)) {
 		/* An ejected backend serves its time, whatever it answers to stragglers. */
-		if (counts.answered && !o->ejected)
+		if ((o->cause == OUTLIER_HANGS ? counts.has_data : counts.answered) && !o->ejected)
 			clear(o, policy, now_ms + OUTLIER_REST_MS, now_ms);
 		else if (now_ms >= o->until_ms)
 			o->state = OUTLIER_RETRIAL;
@@ -67,11 +77,16 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 	for (; o->level && now_ms >= o->decays_ms; o->level--)
 		o->decays_ms += decay_ms(policy);
 	o->state = count_failures(o, policy.after, counts, now_ms) && now_ms >= o->until_ms ? OUTLIER_SUSPECT : OUTLIER_WELL;
+	o->may_hang = is_mute(o, policy.after, counts, now_ms) && o->state == OUTLIER_WELL;
+	if (o->may_hang)
+		o->state = OUTLIER_SUSPECT;
 }
 
 uint32_t outlier_probe_ms(const struct outlier *o)
 {
-	return o->state == OUTLIER_SUSPECT ? OUTLIER_PROBE_MS : o->state == OUTLIER_RETRIAL ? OUTLIER_RETRIAL_MS : 0;
+	if (o->state == OUTLIER_SUSPECT)
+		return o->may_hang ? OUTLIER_RETRIAL_MS : OUTLIER_PROBE_MS;
+	return o->state == OUTLIER_RETRIAL ? OUTLIER_RETRIAL_MS : 0;
 }
 
 void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)

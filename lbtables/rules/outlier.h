@@ -20,14 +20,16 @@
 #include <stdint.h>
 
 enum {
-	OUTLIER_PATIENCE_MS = 200,       /* for a SYN-ACK, before a SYN counts as ignored */
-	OUTLIER_PROBE_MS = 300,          /* a suspect's probe; any SYN-ACK meanwhile clears it too */
-	OUTLIER_RETRIAL_MS = 2000,       /* longer, so that a distant backend cannot stay out for ever */
-	OUTLIER_REST_MS = 1000,          /* after a passed probe: a scan costs one probe a second */
-	OUTLIER_LEVEL_MAX = 10,          /* a level decays in this many base times, too */
-	OUTLIER_MARK_AFTER = 3,          /* without the option: failures in a row, ... */
-	OUTLIER_MARK_MIN_MS = 10 * 1000, /* ... the mark's shortest life, ... */
-	OUTLIER_MARK_MAX_MS = 60 * 1000, /* ... and its life after the last failure */
+	OUTLIER_PATIENCE_MS = 200,        /* for a SYN-ACK, before a SYN counts as ignored */
+	OUTLIER_PROBE_MS = 300,           /* a suspect's probe; any SYN-ACK meanwhile clears it too */
+	OUTLIER_RETRIAL_MS = 2000,        /* longer, so that a distant backend cannot stay out for ever */
+	OUTLIER_REST_MS = 1000,           /* after a passed probe: a scan costs one probe a second */
+	OUTLIER_MUTE_MS = 1000,           /* for a first byte, before accepted connections raise a suspicion */
+	OUTLIER_MUTE_REST_MS = 10 * 1000, /* after that probe has passed, because the backend's program sees it */
+	OUTLIER_LEVEL_MAX = 10,           /* a level decays in this many base times, too */
+	OUTLIER_MARK_AFTER = 3,           /* without the option: failures in a row, ... */
+	OUTLIER_MARK_MIN_MS = 10 * 1000,  /* ... the mark's shortest life, ... */
+	OUTLIER_MARK_MAX_MS = 60 * 1000,  /* ... and its life after the last failure */
 };
 
 /* As balancing.eject_after and eject_s. All zeros: the service lacks the option. */
@@ -38,10 +40,12 @@ struct outlier_policy {
 /* TCP handshakes since the previous look. */
 struct outlier_counts {
 	uint64_t attempts, answered, refused;
+	uint64_t completed;
+	bool has_data; /* the backend has sent more than headers */
 };
 
 enum outlier_state { OUTLIER_WELL, OUTLIER_SUSPECT, OUTLIER_FAILING, OUTLIER_RETRIAL };
-enum outlier_result { OUTLIER_ACCEPTS, OUTLIER_REFUSES, OUTLIER_IGNORES };
+enum outlier_result { OUTLIER_ACCEPTS, OUTLIER_REFUSES, OUTLIER_IGNORES, OUTLIER_HANGS };
 
 /* One backend. It starts as zeros. Times are of one steady clock. */
 struct outlier {
@@ -54,6 +58,9 @@ struct outlier {
 	int64_t since_ms;           /* when it began to fail */
 	int64_t until_ms;           /* FAILING: the end of this period. WELL: of the rest */
 	int64_t decays_ms;
+	uint64_t mute;   /* connections completed since the last data */
+	int64_t mute_ms; /* from when they are suspect */
+	bool may_hang;   /* the kernel completes handshakes for a program that hangs, so the probe must reach the program */
 };
 
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms);

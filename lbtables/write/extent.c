@@ -80,17 +80,26 @@ bool extent_has(const struct extent *e, uint32_t entry)
 	return unit_used(e, entry / e->unit);
 }
 
+/* The bits of one word that lie in [first, end). */
+static uint64_t word_mask(uint32_t word, uint32_t first, uint32_t end)
+{
+	return (word == first / 64 ? ~0ULL << first % 64 : ~0ULL) & (word == end / 64 ? ~(~0ULL << end % 64) : ~0ULL);
+}
+
 int extent_mark(struct extent *e, uint32_t first, uint32_t count)
 {
 	uint32_t unit = first / e->unit, units = units_of(e, count ? count : 1);
 
 	if (first % e->unit || units > e->units || unit > e->units - units)
 		return -ERANGE;
-	for (uint32_t i = 0; i < units; i++)
-		if (unit_used(e, unit + i))
+	for (uint32_t word = unit / 64; word * 64 < unit + units; word++)
+		if (e->used[word] & word_mask(word, unit, unit + units))
 			return -EEXIST;
-	for (uint32_t i = 0; i < units; i++)
-		unit_set(e, unit + i, true);
+	for (uint32_t word = unit / 64; word * 64 < unit + units; word++)
+		e->used[word] |= word_mask(word, unit, unit + units);
+	e->used_units += units;
+	if (unit + units > e->top)
+		e->top = unit + units;
 	return 0;
 }
 

@@ -30,6 +30,7 @@ bool frontends_next_of_port(const struct lb_tables *tables, struct frontend *at)
 	at->by_address = lb_port_is_list(u.word);
 	if (!at->by_address) {
 		at->address_be = 0;
+		at->keeps_port = false;
 		at->port = u.port;
 		return u.word && at->next++ == 0;
 	}
@@ -38,6 +39,9 @@ bool frontends_next_of_port(const struct lb_tables *tables, struct frontend *at)
 		return false;
 	at->address_be = LB_BE32(rows[at->next].key);
 	memcpy(&at->port, &rows[u.list.count + at->next++], sizeof(at->port));
+	at->keeps_port = !at->port.target_port_be;
+	if (at->keeps_port)
+		at->port.target_port_be = htons((uint16_t)at->index);
 	return true;
 }
 
@@ -70,16 +74,40 @@ struct ip_address frontends_address(const struct lb_tables *tables, const struct
 					 : ip_address_of4((struct in_addr){f->address_be});
 }
 
+/* How many ports from f's on, in one direction, lead to its service with their own number. */
+static uint32_t run_length(const struct lb_tables *tables, const struct frontend *f, uint32_t step, uint32_t most)
+{
+	uint32_t length = 0;
+
+	for (uint32_t index = f->index; length < most && (uint16_t)index; index += step, length++) {
+		const struct frontend other = length ? frontends_find(tables, index, f->address_be) : *f;
+
+		if (!other.port.ring || other.port.ring != f->port.ring || other.address_be != f->address_be ||
+		    ntohs(other.port.target_port_be) != (uint16_t)index)
+			break;
+	}
+	return length;
+}
+
+uint32_t frontends_range(const struct lb_tables *tables, const struct frontend *f)
+{
+	enum { SHORTEST = 16 };
+	const uint32_t down = run_length(tables, f, -1U, SHORTEST), up = run_length(tables, f, 1, down > 1 ? SHORTEST : UINT16_MAX);
+
+	return down + up <= SHORTEST ? 1 : down > 1 ? 0 : up;
+}
+
 struct frontend_text frontends_text(const struct lb_tables *tables, const struct frontend *f)
 {
-	const char *protocol = lb_port_is_udp(f->index) ? "udp" : "tcp";
+	const uint32_t count = frontends_range(tables, f);
 	struct frontend_text made;
+	int length = f->address_be
+			 ? sprintf(made.text, "%s", ip_endpoint_text(frontends_address(tables, f), (uint16_t)f->index).text)
+			 : sprintf(made.text, "%u", (uint16_t)f->index);
 
-	if (f->address_be)
-		snprintf(made.text, sizeof(made.text), "%s/%s",
-			 ip_endpoint_text(frontends_address(tables, f), (uint16_t)f->index).text, protocol);
-	else
-		snprintf(made.text, sizeof(made.text), "%u/%s", f->index & 0xffff, protocol);
+	if (count > 1)
+		length += sprintf(made.text + length, "-%u", (uint16_t)(f->index + count - 1));
+	strcpy(made.text + length, lb_port_is_udp(f->index) ? "/udp" : "/tcp");
 	return made;
 }
 

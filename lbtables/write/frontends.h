@@ -15,6 +15,7 @@ struct frontend {
 	uint32_t address_be; /* 0: every address at which no other frontend has the port. IPv6: a handle */
 	struct lb_port port;
 	bool by_address; /* it is in a list */
+	bool keeps_port; /* there its target port is 0, which port has resolved */
 	uint32_t next;   /* position of the port's next frontend */
 };
 
@@ -39,11 +40,13 @@ static inline uint32_t frontends_generations(const struct lb_tables *tables, uin
 
 /* Not set: the frontend has no address of its own. */
 struct ip_address frontends_address(const struct lb_tables *tables, const struct frontend *f);
-/* "80/tcp", "192.0.2.1:80/tcp" or "[2001:db8::1]:80/tcp". */
+/* "80/tcp", "10000-20000/udp", "192.0.2.1:80/tcp" or "[2001:db8::1]:80/tcp". */
 struct frontend_text {
-	char text[IP_ENDPOINT_SIZE + sizeof("/tcp")];
+	char text[IP_ENDPOINT_SIZE + sizeof("-65535/tcp")];
 };
 struct frontend_text frontends_text(const struct lb_tables *tables, const struct frontend *f);
+/* Views show a long run of like ports as one range. Returns how many ports f stands for; 0: an earlier one stands for it. */
+uint32_t frontends_range(const struct lb_tables *tables, const struct frontend *f);
 /* A port at all addresses of both families is two frontends, which views show as one. This is the other one, if
  * port.ring is not 0. */
 struct frontend frontends_twin(const struct lb_tables *tables, const struct frontend *f);

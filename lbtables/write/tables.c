@@ -99,8 +99,9 @@ static int alloc_parts(struct tables *t)
 	t->ring_refs = calloc(t->l->ring_count, sizeof(*t->ring_refs));
 	t->region_refs = calloc(t->l->backend_count, sizeof(*t->region_refs));
 	t->access_rows = calloc(LB_ACCESS_ROWS / LB_ACCESS_UNIT, sizeof(*t->access_rows));
+	t->list_refs = calloc(LB_ACCESS_ROWS / LB_ACCESS_UNIT, sizeof(*t->list_refs));
 	t->retired = calloc(RETIRED_MAX, sizeof(*t->retired));
-	return t->ring_refs && t->region_refs && t->access_rows && t->retired ? 0 : -ENOMEM;
+	return t->ring_refs && t->region_refs && t->access_rows && t->list_refs && t->retired ? 0 : -ENOMEM;
 }
 
 /* 0: never configured. Masks of another size would lead past the tables' end; of the flows' a part may be in use. */
@@ -163,6 +164,7 @@ void tables_close(struct tables *t)
 	extent_free(&t->backends);
 	extent_free(&t->access);
 	free(t->access_rows);
+	free(t->list_refs);
 	free(t->ring_refs);
 	free(t->region_refs);
 	free(t->retired);

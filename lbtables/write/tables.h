@@ -68,6 +68,12 @@ struct lb_roster_node *tables_node(const struct tables *t, uint32_t vtep_be);
  * (same address and MAC) keeps its id. -ENOSPC: more than LB_TASKS_MAX - 1, or index full. */
 int tables_set_tasks(struct tables *t, const struct lb_task *tasks, uint32_t count, uint32_t *ids);
 
+/* 0: no task has the address. */
+uint32_t tables_task_at(const struct tables *t, uint32_t addr_be);
+/* Copies an index of count buckets into an empty one that is no smaller. */
+void tables_index_rehash(struct lb_index_bucket *to, uint32_t buckets, const struct lb_index_bucket *from, uint32_t count,
+			 uint64_t table_key);
+
 /* The IPv6 addresses of the tasks with these ids; all zeros and every other task: none. -ENOSPC, -ENOMEM. */
 int tables_set_tasks6(struct tables *t, const struct in6_addr *addresses, const uint32_t *ids, uint32_t count);
 
@@ -80,7 +86,7 @@ struct tables_backend {
 };
 struct tables_port {
 	uint32_t index; /* lb_port_index, lb_port_index6 */
-	uint16_t target_port_be;
+	uint16_t target_port_be; /* 0: the published port. Such ports share their list of addresses */
 	uint16_t access; /* who may reach it, by tables_take_access; 0: everybody */
 };
 /* Where a port is published. count 0: at every address at which no other service has the port. */

@@ -2,11 +2,13 @@
 /*
  * Replies return through the node that took the client's last packet in. A client that only listens sends
  * none when that node dies or loses the address, so the writer moves its flow to a node that has the address.
- * The client's next packet corrects the choice.
+ * The client's next packet corrects the choice. If no node has the address, a UDP flow ends, because the task's own
+ * datagrams would keep it alive for ever. They then leave from the task's node.
  */
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lbtables/mesh/lb_flow_entry.h"
 #include "lbtables/packet/lb_bytes.h"
 #include "lbtables/packet/lb_hash.h"
 #include "lbtables/write/flows.h"
@@ -15,17 +17,29 @@
 enum { VIA_SHIFT = 48 }; /* in a flow's value */
 
 struct tables_detours {
-	const uint16_t *to; /* by via: the one that replaces it, or 0 */
+	const uint16_t *to; /* by via: the one that replaces it, or 0. Itself: it is given up, and none does */
 	uint32_t via_last;
 };
 
-static bool returns_replies(const struct tables *t, uint32_t id)
+/* flags: those of a node that does not count. */
+static bool exists_without(const struct tables *t, uint32_t id, uint8_t flags)
 {
 	const struct lb_via *via = &t->l->vias[id];
 	const struct lb_roster_node *node = tables_node(t, via->vtep_be);
 
-	return node && (node->flags & LB_NODE_LOST) != LB_NODE_LOST &&
+	return node && (node->flags & flags) != flags &&
 	       tables_index_get(t, (uint64_t)via->vtep_be << 32 | via->addr_be, LB_INDEX_VIA) == id;
+}
+
+static bool returns_replies(const struct tables *t, uint32_t id)
+{
+	return exists_without(t, id, LB_NODE_LOST);
+}
+
+/* A node that is only silent may return. */
+static bool is_given_up(const struct tables *t, uint32_t id)
+{
+	return t->l->vias[id].vtep_be != t->l->config->vtep_be && !exists_without(t, id, LB_NODE_LOST | LB_NODE_DOWN);
 }
 
 static bool is_down(const struct tables *t, uint32_t id)
@@ -87,6 +101,8 @@ static uint64_t plan(const struct tables *t, uint64_t *holders, uint16_t *detour
 			detour[id] = first_holder(holders, count, t->l->vias[id].addr_be);
 		if (detour[id] == id)
 			detour[id] = 0;
+		if (dead && !detour[id] && is_given_up(t, id))
+			detour[id] = (uint16_t)id;
 		if (detour[id])
 			digest = lb_flow_hash_words(no_key, digest, dead << 32 | id << 16 | detour[id]);
 	}
@@ -104,8 +120,12 @@ uint64_t tables_detoured(const struct tables_detours *detours, uint64_t value)
 
 static void move_flow(struct lb_flow *flow, const struct tables_detours *detours)
 {
+	const uint64_t key = lb_read_once(&flow->key);
 	uint64_t old = lb_read_once(&flow->value), moved;
+	const uint64_t via = old >> VIA_SHIFT;
 
+	if (lb_flow_is_udp(key) && via && via <= detours->via_last && detours->to[via] == via)
+		__sync_bool_compare_and_swap(&flow->key, key, 0);
 	/* Again if a packet has changed the flow meanwhile. */
 	while ((moved = tables_detoured(detours, old)) != old)
 		if (__atomic_compare_exchange_n(&flow->value, &old, moved, false, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE))

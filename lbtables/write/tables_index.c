@@ -34,6 +34,21 @@ uint32_t tables_index_get(const struct tables *t, uint64_t key, enum lb_index_ki
 	return e ? e->value : 0;
 }
 
+uint32_t tables_task_at(const struct tables *t, uint32_t addr_be)
+{
+	return tables_index_get(t, addr_be, LB_INDEX_TASK_ADDR);
+}
+
+/* A new bucket takes the entries of one old bucket at most, so they fit, each in the same way as before. */
+void tables_index_rehash(struct lb_index_bucket *to, uint32_t buckets, const struct lb_index_bucket *from, uint32_t count,
+			 uint64_t table_key)
+{
+	for (uint32_t b = 0; b < count; b++)
+		for (int i = 0; i < LB_WAYS; i++)
+			if (from[b].way[i].kind != LB_INDEX_EMPTY)
+				to[lb_table_hash(table_key, from[b].way[i].key) & (buckets - 1)].way[i] = from[b].way[i];
+}
+
 int tables_index_put(struct tables *t, uint64_t key, enum lb_index_kind kind, uint32_t value)
 {
 	struct lb_index_entry *e = find(t, key, kind);

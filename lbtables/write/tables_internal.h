@@ -30,6 +30,7 @@ struct tables {
 	void (*detour_spilled)(void *context, const struct tables_detours *detours);
 	struct extent rings, slots, backends, access;
 	uint32_t *access_rows; /* by unit: how many rows begin there; 0: none */
+	uint32_t *list_refs;   /* by unit: the ports whose list of frontends begins there */
 	uint32_t *ring_refs;   /* ports and newer rings that refer to a ring */
 	uint32_t *region_refs; /* rings that refer to a region, by its first backend */
 	struct next_hop *next_hops;
@@ -84,6 +85,7 @@ uint32_t tables_frontends_ring(const struct tables *t, const struct tables_servi
 /* Room for a service's new lists is taken first, so that publishing cannot fail. */
 struct tables_lists {
 	struct tables_list *items;
+	uint64_t *listed; /* a bit for each of their ports */
 	uint32_t count;
 };
 /* -EMLINK, -ENOMEM. Call tables_frontends_finish in any case. */

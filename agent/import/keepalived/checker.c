@@ -107,7 +107,10 @@ static bool read_connection(struct checker *checker, const struct statement *lin
 	} else if (statement_is(line, "connect_port")) {
 		if (statement_takes(job, line, 1, 1) && rules_port(job, line->place, line->words[1], &at.port))
 			set(checker, line, "port", json_integer(at.port));
-	} else if (statement_is(line, "bindto bind_port bind_if fwmark")) {
+	} else if (statement_is(line, "bindto")) {
+		if (statement_takes(job, line, 1, 1) && rules_address(job, line->place, line->words[1], &at.address))
+			set(checker, line, "source", json_string(ip_address_text(at.address).text));
+	} else if (statement_is(line, "bind_port bind_if fwmark")) {
 		refuse(checker, line, "remove it, and the check follows the node's route to the server");
 	} else if (statement_is(line, "nb_get_retry")) {
 		job_note(job, line->place, "nb_get_retry is left out: keepalived reads it only in HTTP_GET and SSL_GET");

@@ -126,8 +126,10 @@ static bool read_option(struct job *job, const struct statement *line, uint8_t f
 	} else if (statement_is(line, "persistence_granularity")) {
 		if (statement_takes(job, line, 1, 1) && rules_netmask(job, line->place, value, families, to))
 			to->persistence_s = to->persistence_s ?: RULES_PERSISTENCE_DEFAULT_S;
-	} else if (statement_is(line, "ops persistence_engine")) {
-		rules_refuse(job, line->place, statement_is(line, "ops") ? RULE_ONE_PACKET : RULE_ENGINE);
+	} else if (statement_is(line, "ops")) {
+		to->one_packet = statement_takes(job, line, 0, 0);
+	} else if (statement_is(line, "persistence_engine")) {
+		rules_refuse(job, line->place, RULE_ENGINE);
 	} else {
 		return false;
 	}

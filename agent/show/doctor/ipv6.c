@@ -35,7 +35,7 @@ static void read_frontends(struct ipv6_facts *facts, const struct lb_tables *tab
 		const char *name = names ? names_service_of_frontend(names, tables, &f) : NULL;
 
 		if (!*facts->service)
-			snprintf(facts->service, sizeof(facts->service), "%s", name ? name : frontends_text(tables, &f).text);
+			snprintf(facts->service, sizeof(facts->service), "%.63s", name ? name : frontends_text(tables, &f).text);
 		if (f.port.ring < tables->ring_count && tables->rings[f.port.ring].backend_count)
 			facts->tunnel_mtu = tables->config->inner_mtu;
 	}

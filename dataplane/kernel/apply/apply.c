@@ -25,7 +25,7 @@ static void make_config(const struct dataplane *dp, const struct dp_mesh *mesh,
 		c->flags |= LB_CONFIG_TX_REDIRECT;
 	if (dp->mode == XDP_ATTACH_NONE)
 		c->flags |= LB_CONFIG_TC_ALONE;
-	if (dp->others.count)
+	if (dp->others.count || dp->routing.rules)
 		c->flags |= LB_CONFIG_ROUTES;
 	if (dp->narrow)
 		c->flags |= LB_CONFIG_PATHS;
@@ -35,19 +35,6 @@ static void make_config(const struct dataplane *dp, const struct dp_mesh *mesh,
 		c->flags |= LB_CONFIG_OUTGOING;
 	c->flags |= dp->encryption.flags;
 	c->uplink_ifindex = dp->uplink.ifindex;
-}
-
-/* Packets towards clients are forwarded packets to bpf_fib_lookup. */
-static int allow_forwarding(const struct dataplane *dp, struct error *error)
-{
-	char path[PATH_MAX];
-	FILE *f;
-
-	snprintf(path, sizeof(path), "/proc/sys/net/ipv4/conf/%s/forwarding", dp->uplink.name);
-	f = fopen(path, "we");
-	if (!f || fputs("1\n", f) < 0 || fclose(f))
-		return error_set(error, -errno, "cannot write 1 to %s: %s", path, strerror(errno));
-	return 0;
 }
 
 /* A failure harms only those of the node's own connections that draw a published port, so it is
@@ -125,6 +112,7 @@ static int follow_others(struct dataplane *dp, const struct task_list *tasks, st
 		if (!task && now->at[i].ifindex != others.at[0].ifindex)
 			others.at[others.count++] = now->at[i];
 	}
+	routing_add_links(dp, &others);
 	if (dp->followed && !memcmp(&others, &dp->others, sizeof(others)))
 		return 0;
 	dp->others = others;
@@ -231,6 +219,11 @@ static uint32_t task_of(const void *tasks, const struct dp_backend *backend)
 	return tasks_find(tasks, backend->address.s_addr);
 }
 
+static bool is_dead(const void *dp, struct in_addr vtep)
+{
+	return liveness_is_dead(&((const struct dataplane *)dp)->liveness, vtep.s_addr);
+}
+
 static int set_services(struct dataplane *dp, const struct dp_mesh *mesh, const struct task_list *tasks,
 			struct dp_applied *applied, struct error *error)
 {
@@ -240,10 +233,12 @@ static int set_services(struct dataplane *dp, const struct dp_mesh *mesh, const 
 					       .compiled = &dp->compiled,
 					       .steer = dp->hooks.steer,
 					       .pool_of = pool_of,
+					       .is_dead = is_dead,
 					       .driver = dp,
 					       .task_of = task_of,
 					       .tasks = tasks};
 
+	peers_find_dead(dp);
 	return services_set(&writer, mesh, applied, error);
 }
 
@@ -261,7 +256,7 @@ static int apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_app
 	if (!err)
 		err = follow_uplink(dp, error);
 	if (!err)
-		err = allow_forwarding(dp, error);
+		err = sysctls_set(dp, error);
 	if (!err)
 		err = encryption_begin(dp, mesh, error);
 	if (err)
@@ -272,6 +267,7 @@ static int apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_app
 		error_set(error, err, "cannot list the tasks' interfaces: %s", strerror(-err));
 	} else {
 		follow_cutter(dp);
+		routing_follow(dp);
 		err = follow_others(dp, &tasks, error);
 	}
 	if (!err)
@@ -351,6 +347,8 @@ static int apply_and_announce(struct dataplane *dp, const struct dp_mesh *mesh, 
 		error_set(error, err, "out of memory");
 	else
 		err = apply(dp, &list.mesh, applied, error);
+	list.director = dp->maps.tables.director.director ? &dp->maps.tables.director : NULL;
+	list.usable_pools = dp->servers.routes.usable_pools;
 	if (!err)
 		err = announcer_apply(&dp->announcer, dp->pin_dir, &list, liveness_is_alone(&dp->liveness), error);
 	announce_list_free(&list);

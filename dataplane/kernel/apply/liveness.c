@@ -84,6 +84,7 @@ int liveness_set(struct liveness *l, struct tables *tables, const struct dp_mesh
 	}
 	free(l->peers);
 	l->peers = peers;
+	l->skips_dead = mesh->skips_dead_nodes;
 	l->count = merge_twins(peers, mesh->peer_count);
 	return liveness_write(l, tables);
 }
@@ -216,6 +217,13 @@ uint16_t liveness_ask_claims(const struct liveness *l, const struct lb_config *c
 	if (fd >= 0)
 		close(fd);
 	return asked;
+}
+
+bool liveness_is_dead(const struct liveness *l, uint32_t vtep_be)
+{
+	const struct liveness_peer *peer = find_peer(l, vtep_be);
+
+	return peer && peer->is_dead;
 }
 
 bool liveness_has_down_peer(const struct liveness *l)

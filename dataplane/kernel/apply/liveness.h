@@ -22,12 +22,14 @@ struct liveness_peer {
 	uint32_t vtep_be;
 	uint8_t misses;
 	bool down, answered, probed;
+	bool is_dead; /* peers_find_dead */
 };
 
 struct liveness {
 	struct liveness_peer *peers; /* in ascending order of vtep_be */
 	uint32_t count, turn;
 	uint64_t probed_at_ms;
+	bool skips_dead;               /* as in struct dp_mesh */
 	const struct mirror *ways;     /* fl_key_ways, if the ingress network is encrypted; else NULL */
 	const struct tunnel6 *tunnel6; /* NULL: the tunnel runs over IPv4 */
 };
@@ -41,6 +43,7 @@ bool liveness_probe(struct liveness *l, const struct tables *tables, const struc
 /* Sends the queries of dataplane_ops.ask_claims. */
 uint16_t liveness_ask_claims(const struct liveness *l, const struct lb_config *config, uint16_t batch,
 			     const struct dp_remote *backends, uint32_t count);
+bool liveness_is_dead(const struct liveness *l, uint32_t vtep_be);
 bool liveness_has_down_peer(const struct liveness *l);
 /* Is every other node down or silent? */
 bool liveness_is_alone(const struct liveness *l);

@@ -167,12 +167,15 @@ static bool find_fresh(const struct dp_mesh *mesh, const uint64_t *published, ui
 
 	for (uint32_t s = 0; s < mesh->service_count; s++)
 		for (uint32_t i = 0; i < mesh->services[s].port_count; i++) {
-			const uint16_t port = mesh->services[s].ports[i].published;
+			const struct dp_port *p = &mesh->services[s].ports[i];
 
-			if (port < PORT_FIRST || has(published, port))
-				continue;
-			add(fresh, port);
-			any = true;
+			for (uint32_t port = p->published < PORT_FIRST ? PORT_FIRST : p->published; port <= dp_port_last(p);
+			     port++) {
+				if (has(published, (uint16_t)port))
+					continue;
+				add(fresh, (uint16_t)port);
+				any = true;
+			}
 		}
 	return any;
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "dataplane/kernel/xdp.h"
+#include "dataplane/log.h"
 #include "lbtables/mesh/lb_backend.h"
 
 /* The longest packet that fits through the tunnel to a peer: what the smaller of both uplinks and
@@ -102,6 +103,28 @@ void xdp_set_next_hops(struct dataplane *dp)
 	set_narrow(dp, narrow);
 	if (moved)
 		networks_set_hops(dp);
+}
+
+/* A node that never answered may run version 0.1.0, which knows no probes. It is dead only if its next hop is unknown too. */
+bool peers_find_dead(struct dataplane *dp)
+{
+	bool changed = false;
+
+	for (uint32_t i = 0; dp->liveness.skips_dead && i < dp->liveness.count; i++) {
+		struct liveness_peer *peer = &dp->liveness.peers[i];
+		const struct in_addr vtep = {peer->vtep_be};
+		uint8_t mac[6];
+		const bool is_dead = peer->misses >= LIVENESS_MISSES && !peer->down &&
+				     (peer->answered || dp->tunnel6.alias_be ||
+				      neighbours_resolve(dp->neighbours, vtep, dp->uplink.ifindex, mac, NULL, NULL) == -ENOENT);
+
+		if (is_dead != peer->is_dead && !peer->down)
+			dp_log("node %s %s", ip_address_text(ip_address_of4(vtep)).text,
+			       is_dead ? "does not answer; its backends get no new connections" : "answers again");
+		changed |= is_dead != peer->is_dead;
+		peer->is_dead = is_dead;
+	}
+	return changed;
 }
 
 int peers_set(struct dataplane *dp, const struct dp_mesh *mesh)

@@ -6,4 +6,6 @@
 
 /* Those of a mesh, from now on. 0 or -ENOMEM. */
 int peers_set(struct dataplane *dp, const struct dp_mesh *mesh);
+/* For dp_mesh.skips_dead_nodes. True: a verdict has changed. */
+bool peers_find_dead(struct dataplane *dp);
 #endif

@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
 #define FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
-/* The driver's part of the director: pools, routes to servers, the egress filter and expiry. */
+/* The driver's part of the director: pools, the egress filter and expiry. */
 #include "dataplane/dataplane.h"
+#include "dataplane/kernel/apply/server_routes.h"
+#include "dataplane/kernel/apply/tickles.h"
 #include "dataplane/machine/interfaces.h"
 #include "dataplane/machine/reserve.h"
 
 struct servers {
 	uint64_t kept[LB_POOLS_MAX / 64]; /* the pools of this apply */
-	uint64_t swept_ms, routed_ms;
+	struct server_routes routes;
+	struct tickles tickles;
+	struct director_config config; /* as last applied */
+	uint64_t swept_ms;
 	uint32_t next_group;
-	bool stale;       /* the kernel has reported a change since the routes were read */
 	bool lacks_cells; /* the last service has failed for that */
 	bool filtered;    /* the egress filter is attached, to these besides the uplink: */
 	struct interfaces others;

@@ -5,10 +5,32 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/mesh_parts.h"
 #include "lbtables/mesh/lb_backend.h"
+#include "lbtables/write/frontends.h"
 #include "lbtables/rules/ring.h"
 
 _Static_assert((int)DP_PORT_ADDRESSES_MAX <= (int)BALANCING_ADDRESSES_MAX, "both fit struct tables_addresses");
+
+/* From so many on, single ports share their list as a range does. Release 0.2.0's forwarder cannot read such a list. */
+enum { MANY_PORTS = 1024 };
+
+/* Steps through a service's ports, those of its ranges too. It begins as zeros. */
+struct port_cursor {
+	struct dp_port port;
+	uint32_t next;
+};
+
+static bool next_port(const struct dp_service *s, struct port_cursor *at)
+{
+	if (at->port.published < at->port.last)
+		at->port.published++;
+	else if (at->next < s->port_count)
+		at->port = s->ports[at->next++];
+	else
+		return false;
+	return true;
+}
 
 /* All that the mesh publishes. */
 struct published {
@@ -39,13 +61,13 @@ static struct published *published_new(const struct dp_mesh *mesh)
 	size_t room = 0;
 
 	for (uint32_t s = 0; s < mesh->service_count; s++)
-		room += (size_t)mesh->services[s].port_count * 2 * BALANCING_ADDRESSES_MAX;
+		room += dp_ports_count(mesh->services[s].ports, mesh->services[s].port_count) * 2 * BALANCING_ADDRESSES_MAX;
 	all = calloc(1, sizeof(*all) + room * sizeof(all->frontends[0]));
 	for (const struct dp_service *s = mesh->services; all && s < mesh->services + mesh->service_count; s++)
-		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++)
+		for (struct port_cursor at = {0}; next_port(s, &at);)
 			for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++)
-				if (dp_port_families(mesh, s, p) >> family & 1)
-					publish(all, index_of(p, family));
+				if (dp_port_families(mesh, s, &at.port) >> family & 1)
+					publish(all, index_of(&at.port, family));
 	return all;
 }
 
@@ -86,7 +108,8 @@ static int take_port(const struct services_writer *w, const struct dp_mesh *mesh
 		     enum lb_family family, struct published *all, struct tables_port *port, struct tables_addresses *at)
 {
 	port->index = index_of(&p, family);
-	port->target_port_be = htons(p.target);
+	port->target_port_be =
+	    p.last || (s->port_count > MANY_PORTS && p.target == p.published && !p.at_count && !p.at6_count) ? 0 : htons(p.target);
 	if (family == LB_FAMILY_IPV6)
 		take_addresses6(w->tables, s, &p, at);
 	else
@@ -108,13 +131,26 @@ static void take_pool(struct tables_service *service, uint16_t pool)
 						.rate_prefix6 = service->balancing.rate_prefix6};
 }
 
+/* If no other backend is left, the verdict is more likely wrong than useful. */
+static void drain_dead(const struct services_writer *w, const struct dp_service *s, struct tables_backend *backends)
+{
+	bool has_other = false;
+
+	for (uint32_t i = 0; i < s->backend_count && !has_other; i++)
+		has_other = backends[i].weight && !backends[i].down && !w->is_dead(w->driver, s->backends[i].vtep);
+	for (uint32_t i = 0; i < s->backend_count && has_other; i++)
+		if (w->is_dead(w->driver, s->backends[i].vtep))
+			backends[i].weight = 0;
+}
+
 /* pool: 0 for a service without servers. */
 static int set_service(const struct services_writer *w, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
 		       struct published *all, struct dp_applied *applied)
 {
-	struct tables_addresses *addresses = calloc(2 * (size_t)s->port_count + 1, sizeof(*addresses));
+	const size_t port_count = dp_ports_count(s->ports, s->port_count);
+	struct tables_addresses *addresses = calloc(2 * port_count + 1, sizeof(*addresses));
 	struct tables_backend *backends = calloc(s->backend_count + 1, sizeof(*backends));
-	struct tables_port *ports = calloc(2 * (size_t)s->port_count + 1, sizeof(*ports));
+	struct tables_port *ports = calloc(2 * port_count + 1, sizeof(*ports));
 	struct tables_service service = {
 	    .name = (uint32_t)ring_name(s->name, strlen(s->name)),
 	    .ports = ports,
@@ -141,15 +177,18 @@ static int set_service(const struct services_writer *w, const struct dp_mesh *me
 		takes = takes || (backends[i].weight && !backends[i].down);
 		here = here || (b->local && b->state != DP_DOWN);
 	}
+	if (!err && mesh->skips_dead_nodes && w->is_dead)
+		drain_dead(w, s, backends);
 	if (pool)
 		take_pool(&service, pool);
 	else if (w->steer && !here && takes) /* with an empty ring the kernel must search for open connections */
 		service.flags |= LB_PORT_STEER;
 	for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++) {
-		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count && !err; p++) {
-			if (!(dp_port_families(mesh, s, p) >> family & 1))
+		for (struct port_cursor at = {0}; !err && next_port(s, &at);) {
+			if (!(dp_port_families(mesh, s, &at.port) >> family & 1))
 				continue;
-			err = take_port(w, mesh, s, *p, family, all, &ports[service.port_count], &addresses[service.port_count]);
+			err =
+			    take_port(w, mesh, s, at.port, family, all, &ports[service.port_count], &addresses[service.port_count]);
 			service.port_count++;
 		}
 	}
@@ -158,7 +197,7 @@ static int set_service(const struct services_writer *w, const struct dp_mesh *me
 	applied->slots_moved += moved;
 	applied->generations += moved != 0;
 	applied->services++;
-	applied->ports += s->port_count;
+	applied->ports += (uint32_t)port_count;
 	applied->backends += s->backend_count + s->server_count;
 	free(addresses);
 	free(backends);
@@ -196,11 +235,66 @@ static int close_others(const struct services_writer *w, struct published *all, 
 	return err;
 }
 
+/* Notes those frontends of a port that the service has already. */
+static void note_staying(const struct services_writer *w, const struct dp_service *s, struct dp_port p, enum lb_family family,
+			 struct published *all)
+{
+	const uint32_t index = index_of(&p, family);
+	struct tables_addresses at;
+
+	if (family == LB_FAMILY_IPV6)
+		take_addresses6(w->tables, s, &p, &at);
+	else
+		take_addresses(all, s, &p, &at);
+	for (uint32_t i = 0; i < tables_address_count(&at); i++) {
+		const struct frontend f = frontends_find(w->layout, index, tables_address(&at, i));
+
+		if (!f.port.ring || w->layout->rings[f.port.ring].service != (uint32_t)ring_name(s->name, strlen(s->name)))
+			continue;
+		all->frontends[all->count++] = tables_frontend_key(index, f.address_be);
+		all->ports[index / 64] |= 1ULL << (index % 64);
+	}
+}
+
+/* Removes what the mesh lacks before anything is added. A port that changes its service is closed in between. */
+static int make_room(const struct services_writer *w, const struct dp_mesh *mesh, struct error *error)
+{
+	struct lb_director_tables *director = w->layout->director.director ? &w->layout->director : NULL;
+	struct published *all = published_new(mesh);
+	uint64_t pools[LB_POOLS_MAX / 64] = {0};
+	int err;
+
+	if (!all)
+		return -ENOMEM;
+	memset(all->ports, 0, sizeof(all->ports));
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		const struct director_service servers = mesh_parts_pool(s);
+		const uint32_t pool = director && !s->backend_count ? director_shed(director, &servers) : 0;
+
+		pools[pool / 64] |= 1ULL << (pool % 64);
+		for (struct port_cursor at = {0}; next_port(s, &at);)
+			for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++)
+				if (dp_port_families(mesh, s, &at.port) >> family & 1)
+					note_staying(w, s, at.port, family, all);
+	}
+	err = close_others(w, all, error);
+	free(all);
+	tables_forget_access(w->tables);
+	compiled_fail(w->compiled);
+	if (err || !director)
+		return err;
+	director_keep(director, pools);
+	tables_reclaim(w->tables); /* no packet still opens a flow to a removed server */
+	director_free_unused(director);
+	director_compact(director);
+	return 0;
+}
+
 int services_set(const struct services_writer *w, const struct dp_mesh *mesh, struct dp_applied *applied,
 		 struct error *error)
 {
 	struct published *all = published_new(mesh);
-	int err = all ? 0 : -ENOMEM;
+	int err = !all ? -ENOMEM : mesh->makes_room ? make_room(w, mesh, error) : 0;
 
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++) {
 		const int pool = w->pool_of(w->driver, &mesh->services[i], error);

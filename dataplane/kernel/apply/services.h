@@ -7,7 +7,7 @@
 
 struct services_writer {
 	struct tables *tables;
-	const struct lb_tables *layout;
+	struct lb_tables *layout;
 	struct seen *seen;
 	struct compiled *compiled;
 	/* May be NULL. The digest of the frontends that the last call left, which spares a scan of all ports. 0: not known. */
@@ -15,6 +15,7 @@ struct services_writer {
 	bool steer; /* as in struct xdp_hooks */
 	/* Writes a service's servers. Returns its pool, 0 if it needs none, or a negative errno. */
 	int (*pool_of)(void *driver, const struct dp_service *service, struct error *error);
+	bool (*is_dead)(const void *driver, struct in_addr vtep); /* dp_mesh.skips_dead_nodes; may be NULL */
 	void *driver;
 	/* The id of a local backend's task; 0: it has none. May be NULL if no backend is local. */
 	uint32_t (*task_of)(const void *tasks, const struct dp_backend *backend);

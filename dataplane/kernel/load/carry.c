@@ -37,16 +37,6 @@ static size_t map_bytes(const struct map *m)
 	return (size_t)((m->info.value_size + 7) / 8 * 8) * m->info.max_entries;
 }
 
-/* A new bucket takes the entries of one old bucket at most, so they fit, each in the same way as before. */
-static void rehash_index(struct lb_index_bucket *to, uint32_t buckets, const struct lb_index_bucket *from, uint32_t count,
-			 uint64_t table_key)
-{
-	for (uint32_t b = 0; b < count; b++)
-		for (int i = 0; i < LB_WAYS; i++)
-			if (from[b].way[i].kind != LB_INDEX_EMPTY)
-				to[lb_table_hash(table_key, from[b].way[i].key) & (buckets - 1)].way[i] = from[b].way[i];
-}
-
 static int copy_array(const struct map *to, const struct map *from, enum map_carry carry, uint64_t table_key)
 {
 	void *old = mmap(NULL, map_bytes(from), PROT_READ, MAP_SHARED, from->fd, 0);
@@ -54,7 +44,7 @@ static int copy_array(const struct map *to, const struct map *from, enum map_car
 	const int err = new == MAP_FAILED ? -errno : 0;
 
 	if (!err && carry == CARRY_INDEX)
-		rehash_index(new, to->info.max_entries, old, from->info.max_entries, table_key);
+		tables_index_rehash(new, to->info.max_entries, old, from->info.max_entries, table_key);
 	else if (!err)
 		memcpy(new, old, map_bytes(from));
 	if (new != MAP_FAILED)

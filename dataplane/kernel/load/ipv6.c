@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "dataplane/kernel/xdp.h"
-#include "dataplane/machine/routes6.h"
 #include "dataplane/mesh_parts.h"
 
 int ipv6_start(struct dataplane *dp, uint32_t more, struct error *error)
@@ -59,7 +58,7 @@ int ipv6_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 	if (err || !dp->maps.tables.ipv6.config)
 		return err;
 	if (needed)
-		routes6_allow_lookups();
+		sysctls_set6(dp);
 	return mesh_parts_set_addresses6(dp->tables, mesh, error);
 }
 

@@ -16,7 +16,7 @@ static const struct fl_sizes least = {.halvings = {
 					  [FL_SIZE_BACKENDS] = 6, /* 1,152 */
 					  [FL_SIZE_TASKS] = 7,    /* 256 */
 					  [FL_SIZE_VIAS] = 6,     /* 1,024 */
-					  [FL_SIZE_INDEX] = 3,    /* 1,024 buckets */
+					  [FL_SIZE_INDEX] = 5,    /* 1,024 buckets */
 					  [FL_SIZE_ACCESS] = 4,   /* 8,192 rows */
 					  [FL_SIZE_OUTGOING] = 6, /* 1,024 */
 					  [FL_SIZE_NETWORKS] = 10,
@@ -144,6 +144,8 @@ static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, e
 		return pinned_entries(pin_dir, XDP_MAP_FLOWS);
 	case XDP_MAP_SPILL6:
 		return pinned_entries(pin_dir, XDP_MAP_SPILL);
+	case XDP_MAP_INDEX:
+		return LB_INDEX_BUCKETS_DEFAULT;
 	case XDP_MAP_TASK_OUTCOMES:
 		return OUTCOMES_TASK_IDS;
 	case XDP_MAP_SLOTS:
@@ -160,6 +162,29 @@ static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, e
 	default:
 		return 0;
 	}
+}
+
+static uint32_t capacity_of(const struct dp_options *o, enum xdp_map map, bool grows)
+{
+	const char *pin_dir = o->pin_dir ?: DP_PIN_DIR;
+	const uint32_t pinned = pins_entries(pin_dir, map);
+	struct fl_sizes sizes;
+
+	(void)sizes_read(pin_dir, &sizes);
+	if (pinned ? sizes.halvings[map_rows[map].group] : grows && map == XDP_MAP_INDEX)
+		return map_rows[map].entries;
+	return pinned ?: named_entries(pin_dir, o, map) ?: map_rows[map].entries;
+}
+
+struct lb_tables sizes_capacity(const struct dp_options *o, bool grows)
+{
+	const uint32_t per_entry = sizeof(struct fl_slots) / sizeof(uint16_t);
+
+	return (struct lb_tables){.ring_count = capacity_of(o, XDP_MAP_RINGS, grows),
+				  .slot_count = capacity_of(o, XDP_MAP_SLOTS, grows) * per_entry,
+				  .backend_count = capacity_of(o, XDP_MAP_BACKENDS, grows),
+				  .index_buckets = capacity_of(o, XDP_MAP_INDEX, grows),
+				  .director.cell_count = capacity_of(o, XDP_MAP_CELLS, grows) * per_entry};
 }
 
 int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *o, uint32_t features)

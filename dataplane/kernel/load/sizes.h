@@ -18,6 +18,8 @@ int sizes_write(const char *pin_dir, const struct fl_sizes *sizes);
 /* Before an object is loaded: sizes and pins its maps of these features, unless it shares them. A pinned map keeps its size.
  * pin_dir NULL: they are not pinned. */
 int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *options, uint32_t features);
+/* The counts of the writer's tables once they have grown as far as they can, whether or not they exist. */
+struct lb_tables sizes_capacity(const struct dp_options *options, bool grows);
 /* Of the group's first map. */
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group);
 #endif

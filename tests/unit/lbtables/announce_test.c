@@ -25,16 +25,17 @@ static struct node {
 		struct lb_announce table;
 		struct lb_announce6 table6;
 	};
-	struct announce_timers timers;
+	struct announce_state state;
 	bool powered, runs; /* the machine, and its daemon */
 	bool cut_off;       /* from the link, with a carrier */
-	uint8_t readiness;
+	uint8_t readiness, unserved;
 	uint64_t next_tick_ms;
 } nodes[NODES];
 static uint64_t now_ms, random_state;
 static uint32_t loss_percent, broadcasts;
 static int router_cache;
-static bool has_foreign, ipv6;
+static bool has_foreign, ipv6, is_tied;
+static uint32_t address_count; /* the router and the foreign machine know only the first */
 
 static uint32_t random_below(uint32_t bound)
 {
@@ -76,7 +77,7 @@ static bool receive6(int to, uint8_t *frame)
 {
 	uint8_t answer[LB_ND_FRAME] = {0};
 
-	if (to == ROUTER && frame[LB_ND_TYPE] == LB_ND_ADVERTISEMENT)
+	if (to == ROUTER && frame[LB_ND_TYPE] == LB_ND_ADVERTISEMENT && frame[LB_ND_TARGET + 15] == 200)
 		router_cache = frame[LB_ND_MAC_OPTION + 7];
 	if (to == FOREIGN && has_foreign && frame[LB_ND_TYPE] == LB_ND_SOLICITATION) {
 		write_nd(answer, FOREIGN, LB_ND_ADVERTISEMENT);
@@ -146,21 +147,25 @@ static int resolve(void)
 static void tick(int number)
 {
 	struct node *node = &nodes[number];
-	uint8_t frame[LB_ND_FRAME] = {0};
-	unsigned int send;
+	uint8_t frame[LB_ND_FRAME] = {0}, send[LB_ANNOUNCED_MAX];
 
 	node->next_tick_ms = now_ms + ANNOUNCE_TICK_MS + (random_below(4) ? 0 : STEP_MS);
 	node->table.readiness = node->readiness;
 	node->table.ready_until_ms = now_ms + ANNOUNCE_READY_MS;
-	send = announce_tick(&node->table, entry_of(number), &node->timers, now_ms);
-	for (unsigned int kind = ANNOUNCE_SEND_ANNOUNCEMENT; kind; kind >>= 1)
-		if (send & kind) {
+	for (uint32_t i = 0; i < address_count; i++)
+		node->table.entries[i].unserved = node->unserved;
+	announce_tick(&node->table, &node->state, now_ms, send);
+	for (uint32_t i = 0; i < address_count; i++) {
+		for (unsigned int kind = ANNOUNCE_SEND_ANNOUNCEMENT; kind; kind >>= 1) {
+			if (!(send[i] & kind))
+				continue;
 			if (ipv6)
-				announce_write_frame6(frame, &node->table6, 0, kind, now_ms);
+				announce_write_frame6(frame, &node->table6, i, kind, now_ms);
 			else
-				announce_write_frame(frame, &node->table, entry_of(number), kind, now_ms);
+				announce_write_frame(frame, &node->table, &node->table.entries[i], kind, now_ms);
 			broadcast(number, frame);
 		}
+	}
 }
 
 static void run(uint32_t ms)
@@ -176,12 +181,16 @@ static void start_daemon(int number)
 	struct node *node = &nodes[number];
 
 	if (!node->powered) {
-		node->table = (struct lb_announce){.vtep_be = LB_BE32(0x0a630001U + (uint32_t)number), .cluster = 7, .count = 1};
-		*entry_of(number) = station(number);
-		node->table6.addresses[0] = (struct lb_announced6){address6(200), address6(number)};
+		node->table =
+		    (struct lb_announce){.vtep_be = LB_BE32(0x0a630001U + (uint32_t)number), .cluster = 7, .count = address_count};
+		for (uint32_t i = 0; i < address_count; i++) {
+			node->table.entries[i] = station(number);
+			node->table.entries[i].addr_be += LB_BE32(i);
+			node->table6.addresses[i] = (struct lb_announced6){address6(200 + (int)i), address6(number)};
+		}
 	}
 	node->table.leaving_ms = 0;
-	node->timers = (struct announce_timers){0};
+	node->state = (struct announce_state){.is_tied = is_tied};
 	node->powered = node->runs = true;
 	node->next_tick_ms = now_ms + STEP_MS * (uint64_t)random_below(10);
 }
@@ -230,7 +239,8 @@ static int rank_of(int number)
 {
 	if (number == NOBODY || !is_on_link(number))
 		return -1;
-	return nodes[number].runs && !nodes[number].table.leaving_ms ? nodes[number].readiness : LB_NODE_LEAVING;
+	return nodes[number].runs && !nodes[number].table.leaving_ms ? 4 * (2 - nodes[number].unserved) + nodes[number].readiness
+								     : LB_NODE_LEAVING;
 }
 
 static int best_rank(void)
@@ -242,7 +252,7 @@ static int best_rank(void)
 	return best;
 }
 
-enum event { POWER_OFF, START, START_TOO, KILL, STOP, CHANGE_READINESS, CUT_OR_HEAL, EVENT_KINDS };
+enum event { POWER_OFF, START, START_TOO, KILL, STOP, CHANGE_READINESS, CHANGE_BACKENDS, CUT_OR_HEAL, EVENT_KINDS };
 
 static void happen(enum event event, int number)
 {
@@ -258,6 +268,8 @@ static void happen(enum event event, int number)
 		node->table.leaving_ms = now_ms;
 	else if (event == CHANGE_READINESS)
 		node->readiness = (uint8_t)(LB_NODE_ISOLATED + random_below(3));
+	else if (event == CHANGE_BACKENDS)
+		node->unserved = (uint8_t)random_below(3);
 	else if (event == CUT_OR_HEAL)
 		node->cut_off = !node->cut_off && !random_below(2);
 }
@@ -271,6 +283,17 @@ static void expect_best_holder(void)
 	found = holder();
 	assert_int_equal(rank_of(found), best_rank());
 	assert_int_equal(resolve(), found);
+	for (uint32_t a = 1; a < address_count; a++) {
+		int holders = 0;
+
+		for (int i = 0; i < NODES; i++) {
+			if (!is_on_link(i) || !nodes[i].table.entries[a].term)
+				continue;
+			holders++;
+			assert_true(is_tied ? i == found : rank_of(i) == best_rank());
+		}
+		assert_int_equal(holders, 1);
+	}
 	for (int i = 0; i < NODES; i++)
 		if (rank_of(i) > LB_NODE_LEAVING)
 			assert_int_equal(announce_holder(&nodes[i].table, entry_of(i), now_ms), nodes[found].table.vtep_be);
@@ -320,6 +343,16 @@ static void test_overlapping_events_with_loss_converge(void **state)
 			run(2 * SETTLE_MS);
 			expect_best_holder();
 		}
+	}
+}
+
+static void test_many_addresses_follow_the_model(void **state)
+{
+	address_count = 4;
+	for (int tied = 0; tied <= 1; tied++) {
+		is_tied = tied;
+		test_single_events_follow_the_model(state);
+		test_overlapping_events_with_loss_converge(state);
 	}
 }
 
@@ -459,6 +492,37 @@ static void test_only_the_holder_broadcasts(void **state)
 	assert_in_range(broadcasts, 100, 125);
 }
 
+static void test_broadcasts_do_not_grow_with_the_addresses(void **state)
+{
+	(void)state;
+	address_count = 50;
+	is_tied = true;
+	begin(false);
+	run(SETTLE_MS);
+	broadcasts = 0;
+	run(100000);
+	assert_in_range(broadcasts, 100, 215);
+	nodes[holder()].runs = false; /* the standbys ask its kernel */
+	broadcasts = 0;
+	run(ANNOUNCE_READY_MS - 1000);
+	assert_in_range(broadcasts, 1, 9 * (NODES - 1));
+}
+
+static void test_address_stays_while_nodes_see_a_failure_one_after_the_other(void **state)
+{
+	int first;
+
+	(void)state;
+	begin(false);
+	first = holder();
+	nodes[first].unserved = 1;
+	run(2500);
+	for (int i = 0; i < NODES; i++)
+		nodes[i].unserved = 1;
+	run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
 static void test_other_frames_are_left_alone(void **state)
 {
 	const struct lb_announced router = station(ROUTER);
@@ -531,6 +595,8 @@ static int seed(void **state)
 	const char *given = getenv("FL_SEED");
 
 	(void)state;
+	address_count = 1;
+	is_tied = false;
 	random_state = given ? strtoull(given, NULL, 0) : 1;
 	print_message("FL_SEED=%" PRIu64 "\n", random_state);
 	return 0;
@@ -541,6 +607,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(test_single_events_follow_the_model, seed),
 	    cmocka_unit_test_setup(test_overlapping_events_with_loss_converge, seed),
+	    cmocka_unit_test_setup(test_many_addresses_follow_the_model, seed),
+	    cmocka_unit_test_setup(test_broadcasts_do_not_grow_with_the_addresses, seed),
+	    cmocka_unit_test_setup(test_address_stays_while_nodes_see_a_failure_one_after_the_other, seed),
 	    cmocka_unit_test_setup(test_restart_keeps_the_address, seed),
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_returning_node_waits_for_an_isolated_holder, seed),

@@ -159,14 +159,14 @@ static void an_answer_ends_a_run_of_failures(void **state)
 	struct outlier o = {0};
 
 	(void)state;
-	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2}, 100);
-	outlier_observe(&o, policy, (struct outlier_counts){9, 1, 8}, 200);
-	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2}, 300);
+	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2, 0, false}, 100);
+	outlier_observe(&o, policy, (struct outlier_counts){9, 1, 8, 0, false}, 200);
+	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2, 0, false}, 300);
 	assert_int_equal(outlier_probe_ms(&o), 0);
-	outlier_observe(&o, policy, (struct outlier_counts){1, 0, 1}, 400);
+	outlier_observe(&o, policy, (struct outlier_counts){1, 0, 1, 0, false}, 400);
 	assert_int_equal(outlier_probe_ms(&o), OUTLIER_PROBE_MS);
 	outlier_probed(&o, policy, OUTLIER_ACCEPTS, 400);
-	outlier_observe(&o, policy, (struct outlier_counts){9, 0, 9}, 300 + OUTLIER_REST_MS);
+	outlier_observe(&o, policy, (struct outlier_counts){9, 0, 9, 0, false}, 300 + OUTLIER_REST_MS);
 	assert_int_equal(outlier_probe_ms(&o), 0);
 }
 
@@ -176,26 +176,51 @@ static void without_the_option_counts_mark_a_backend(void **state)
 	struct outlier o = {0};
 
 	(void)state;
-	outlier_observe(&o, none, (struct outlier_counts){5, 0, 0}, 2000);
+	outlier_observe(&o, none, (struct outlier_counts){5, 0, 0, 0, false}, 2000);
 	assert_false(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 4000);
 	assert_int_equal(o.cause, OUTLIER_IGNORES);
 	assert_int_equal(outlier_probe_ms(&o), 0);
-	outlier_observe(&o, none, (struct outlier_counts){5, 5, 0}, 6000);
+	outlier_observe(&o, none, (struct outlier_counts){5, 5, 0, 0, false}, 6000);
 	assert_true(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 4000 + OUTLIER_MARK_MIN_MS);
 	assert_false(outlier_fails(&o));
-	outlier_observe(&o, none, (struct outlier_counts){5, 0, 5}, 20000);
+	outlier_observe(&o, none, (struct outlier_counts){5, 0, 5, 0, false}, 20000);
 	outlier_observe(&o, none, (struct outlier_counts){0}, 19000 + OUTLIER_MARK_MAX_MS);
 	assert_true(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 20000 + OUTLIER_MARK_MAX_MS);
 	assert_false(outlier_fails(&o));
 }
 
+static void connections_without_data_raise_a_suspicion(void **state)
+{
+	const struct outlier_counts mute = {.attempts = 3, .answered = 3, .completed = 3};
+	const struct outlier_policy policy = {3, 5000};
+	struct outlier o = {0};
+	int64_t now_ms = 1;
+
+	(void)state;
+	outlier_observe(&o, policy, mute, now_ms);
+	outlier_observe(&o, policy, (struct outlier_counts){.has_data = true}, now_ms += OUTLIER_MUTE_MS);
+	outlier_observe(&o, policy, mute, now_ms += STEP_MS);
+	assert_int_equal(outlier_probe_ms(&o), 0);
+	outlier_observe(&o, policy, mute, now_ms += OUTLIER_MUTE_MS);
+	assert_true(o.may_hang && outlier_probe_ms(&o));
+	outlier_probed(&o, policy, OUTLIER_ACCEPTS, now_ms); /* a collector, which never answers */
+	outlier_observe(&o, policy, mute, now_ms + STEP_MS);
+	outlier_observe(&o, policy, mute, now_ms + OUTLIER_MUTE_REST_MS - STEP_MS);
+	assert_int_equal(outlier_probe_ms(&o), 0);
+	outlier_observe(&o, policy, mute, now_ms += OUTLIER_MUTE_REST_MS);
+	outlier_probed(&o, policy, OUTLIER_HANGS, now_ms);
+	outlier_observe(&o, policy, mute, now_ms + policy.base_ms);
+	assert_true(outlier_fails(&o) && o.may_hang && outlier_probe_ms(&o));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(random_histories_keep_the_promises),
+	    cmocka_unit_test(connections_without_data_raise_a_suspicion),
 	    cmocka_unit_test(an_answer_ends_a_run_of_failures),
 	    cmocka_unit_test(without_the_option_counts_mark_a_backend),
 	};

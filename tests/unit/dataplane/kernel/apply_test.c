@@ -139,8 +139,7 @@ static void test_order(void **state)
 	 * after. */
 	told.backends[0] = task(2, DP_ACTIVE);
 	apply();
-	assert_string_equal(recorded.log, "forwarding of up0 written\n"
-					  "config, MTU 1500\n"
+	assert_string_equal(recorded.log, "config, MTU 1500\n"
 					  "5 ways in\n"
 					  "tasks 10.0.0.2 10.0.0.1\n"
 					  "task's link 102 has fl_task\n"
@@ -465,6 +464,8 @@ static void test_reserved_ports(void **state)
 	assert_int_equal(dp->unreserved.code, 0);
 	assert_string_equal(recorded.reserved, "64");
 	recorded.read_only = "forwarding";
+	apply(); /* it is on already */
+	strcpy(recorded.forwarding, "0\n");
 	refused(-EROFS, "cannot write 1 to /proc/sys/net/ipv4/conf/up0/forwarding");
 }
 

@@ -629,6 +629,15 @@ int neighbours_resolve(struct neighbours *n, struct in_addr address, uint32_t if
 	}
 	return -EHOSTUNREACH;
 }
+bool routing_follow(struct dataplane *dp)
+{
+	(void)dp;
+	return false;
+}
+void routing_add_links(struct dataplane *dp, struct interfaces *others)
+{
+	(void)dp, (void)others;
+}
 int neighbours_set_source(struct neighbours *n, struct in_addr address, uint32_t ifindex)
 {
 	(void)n;

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_STATIC_TARGETS_H
+#define FL_AGENT_STATIC_TARGETS_H
+/* From a mesh to what the health checks probe. Each check takes the way of its server's traffic. */
+#include "agent/checks/checks.h"
+#include "dataplane/library/host.h"
+
+/* Refuses a check that cannot run on this machine. The message begins with its position. */
+int targets_validate(const struct mesh *mesh, const struct host *host, bool await_network, struct error *error);
+/* Calls checks_set for the mesh's servers. */
+int targets_set(struct checks *checks, const struct mesh *mesh, const struct host *host, struct error *error);
+#endif

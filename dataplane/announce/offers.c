@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/announce/offers.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lbtables/rules/ring.h"
+
+static struct offer offer_of(const struct announce_list *list, const struct dp_service *s)
+{
+	struct offer offer = {.keeps_route = s->balancing.announce == BALANCING_ANNOUNCE_ROUTE_ALWAYS};
+
+	if (list->director && s->server_count)
+		offer.pool = (uint16_t)director_find(list->director, ring_name(s->name, strlen(s->name)));
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		offer.has_backend |= s->backends[i].state != DP_DOWN;
+	return offer;
+}
+
+static bool is_published_at(const struct dp_mesh *mesh, const struct balancing *options, struct ip_address address)
+{
+	if (!options->address_count && !options->address6_count)
+		return balancing_families(options, mesh->families) & (ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4);
+	return ip_address_is6(address) ? balancing_has_address6(options, &address.in6)
+				       : balancing_has_address(options, ip_address_to4(address).s_addr);
+}
+
+static bool has_nat(const struct dp_service *s)
+{
+	for (uint32_t i = 0; i < s->server_count; i++)
+		if (s->servers[i].forward == LB_FORWARD_NAT)
+			return true;
+	return false;
+}
+
+/* Without to->at it only counts. A service for all addresses is offered only at those whose own services have no backend listed. */
+static void collect(struct offers *to, struct pinned_announce pinned, const struct announce_list *list)
+{
+	const struct dp_mesh *mesh = &list->mesh;
+	bool is_dedicated[LB_ANNOUNCED_MAX] = {0};
+
+	to->count = 0;
+	for (int named = 1; named >= 0; named--) {
+		for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+			struct offer offer;
+
+			if (named != (s->balancing.address_count || s->balancing.address6_count))
+				continue;
+			for (offer = offer_of(list, s); offer.entry < pinned.table->count; offer.entry++) {
+				if (!pinned.table->entries[offer.entry].addr_be ||
+				    !is_published_at(mesh, &s->balancing, pinned_announce_address(pinned, offer.entry)))
+					continue;
+				to->is_tied = to->is_tied || has_nat(s);
+				is_dedicated[offer.entry] |= named && (s->backend_count || s->server_count);
+				if (to->at)
+					to->at[to->count] = offer;
+				to->count += named || !is_dedicated[offer.entry];
+			}
+		}
+	}
+}
+
+int offers_set(struct offers *offers, struct pinned_announce pinned, const struct announce_list *list)
+{
+	struct offers next = {.usable_pools = list->usable_pools};
+
+	collect(&next, pinned, list);
+	next.at = calloc(next.count + 1, sizeof(*next.at));
+	if (!next.at)
+		return -ENOMEM;
+	collect(&next, pinned, list);
+	free(offers->at);
+	*offers = next;
+	return 0;
+}
+
+void offers_count(const struct offers *offers, struct offer_count counts[LB_ANNOUNCED_MAX])
+{
+	memset(counts, 0, LB_ANNOUNCED_MAX * sizeof(*counts));
+	for (uint32_t i = 0; i < offers->count; i++) {
+		const struct offer *o = &offers->at[i];
+		const bool serves = o->pool ? offers->usable_pools[o->pool / 64] >> (o->pool % 64) & 1 : o->has_backend;
+
+		counts[o->entry].served += serves;
+		counts[o->entry].unserved += !serves;
+		counts[o->entry].keeps_route |= serves || o->keeps_route;
+	}
+}

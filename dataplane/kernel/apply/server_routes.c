@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/kernel/apply/server_routes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "dataplane/clock.h"
+#include "dataplane/kernel/xdp.h"
+#include "lbtables/director/ends.h"
+
+enum {
+	REFRESH_MS = 2900, /* asking keeps the kernel's neighbour entries fresh, and some sysctls send no event */
+	REST_FACTOR = 10,  /* a storm of events takes at most a tenth of the daemon's time */
+};
+
+static void set_bit(uint64_t *bits, uint32_t index, bool value)
+{
+	bits[index / 64] = (bits[index / 64] & ~(1ULL << index % 64)) | (uint64_t)value << index % 64;
+}
+
+/* fullnat's source address of this index; not set: there are no more. */
+static struct ip_address named_source(const struct lb_director_tables *t, const struct lb_server *s, uint32_t index)
+{
+	if (s->forward == LB_FORWARD_FULLNAT && !lb_server_is_ipv6(s) && index < t->pools[s->pool].source_count)
+		return ip_address_of4((struct in_addr){t->pools[s->pool].sources_be[index]});
+	if (s->forward == LB_FORWARD_FULLNAT && lb_server_is_ipv6(s) && t->ipv6.pools &&
+	    index < t->ipv6.pools[s->pool].source_count)
+		return ip_address_of6(address6_unpack(t->ipv6.pools[s->pool].sources[index]));
+	return (struct ip_address){0};
+}
+
+/* As connect(2) does, it looks a second time with the source that the first lookup chose. */
+static int find_route(struct dataplane *dp, const struct lb_server *s, struct ip_address to, struct neighbours_route *found)
+{
+	const struct server_routes *r = &dp->servers.routes;
+	const struct ip_address named = named_source(&dp->maps.tables.director, s, 0);
+	const bool by_source = dp->routing.rules & LB_ROUTING_SOURCE;
+	const int err = neighbours_route(dp->neighbours, to, (struct ip_address){0}, found);
+	const struct ip_address own =
+	    ip_address_is_set(found->source) ? dp_substitute(r->substitutes, r->substitute_count, found->source) : named;
+	const int second = by_source && s->forward != LB_FORWARD_DR
+			       ? neighbours_route(dp->neighbours, to, ip_address_is_set(named) ? named : own, found)
+			       : err;
+
+	found->source = own;
+	return second;
+}
+
+/* Can two packets to the server have different routes? */
+static bool depends_on_packet(struct dataplane *dp, const struct lb_server *s, struct ip_address to,
+			      const struct neighbours_route *found)
+{
+	struct neighbours_route other;
+	struct ip_address source;
+
+	if (s->forward == LB_FORWARD_DR || !dp->routing.rules)
+		return false;
+	if (s->forward == LB_FORWARD_NAT || (dp->routing.rules & LB_ROUTING_PORTS))
+		return true;
+	for (uint32_t i = 1; ip_address_is_set(source = named_source(&dp->maps.tables.director, s, i)); i++)
+		if (neighbours_route(dp->neighbours, to, source, &other) || other.ifindex != found->ifindex ||
+		    other.mtu != found->mtu || !ip_address_equals(other.gateway, found->gateway))
+			return true;
+	return false;
+}
+
+/* NULL: the interface has gone meanwhile. */
+static struct server_hop *find_hop(struct dataplane *dp, uint32_t ifindex, struct ip_address address)
+{
+	struct server_hop *hop = &dp->servers.routes.hop;
+
+	if (hop->link.ifindex != ifindex) {
+		*hop = (struct server_hop){0};
+		if (uplink_read_by_index(ifindex, &hop->link))
+			return NULL;
+	}
+	if (!ip_address_equals(hop->address, address))
+		hop->is_resolved = !hop->link.raw && !neighbours_mac(dp->neighbours, address, ifindex, hop->mac);
+	hop->address = address;
+	return hop;
+}
+
+/* A router's advertisement or a sysctl may lower an interface's MTU for IPv6 alone. */
+static uint32_t mtu_of(struct server_hop *hop, const struct neighbours_route *found, bool ipv6)
+{
+	char name[sizeof("ipv6/conf//mtu") + IF_NAMESIZE];
+	uint32_t mtu;
+
+	if (ipv6 && !hop->mtu6) {
+		snprintf(name, sizeof(name), "ipv6/conf/%s/mtu", hop->link.name);
+		hop->mtu6 = (uint32_t)sysctls_read(name);
+	}
+	mtu = found->mtu ?: ipv6 ? hop->mtu6 : UINT32_MAX;
+	return mtu < hop->link.mtu ? mtu : hop->link.mtu;
+}
+
+/* What only the table's entry tells: all next hops, and the subnet. */
+static void follow_entry(struct dataplane *dp, const struct lb_server *s, struct ip_address to,
+			 const struct neighbours_route *found, struct director_route *route)
+{
+	const uint8_t least = ip_address_is_set(found->gateway) ? director_subnet_guess(ip_address_is6(to)) : 0;
+	struct neighbours_route entry;
+
+	routing_note_links(dp, found);
+	if ((!least && s->forward != LB_FORWARD_NAT) || neighbours_match(dp->neighbours, to, found->source, &entry))
+		return;
+	routing_note_links(dp, &entry);
+	route->asks |= entry.path_count > 1 && (dp->maps.tables.director.director->routing & LB_ROUTING_HASH);
+	if (s->forward == LB_FORWARD_NAT)
+		route->prefix = entry.prefix > least ? entry.prefix : least;
+}
+
+void server_routes_add(struct dataplane *dp, uint32_t id)
+{
+	const struct lb_director_tables *t = &dp->maps.tables.director;
+	struct lb_server *s = &t->servers[id];
+	const struct ip_address to = ip_address_of6(director_server_address(s));
+	struct director_route route = {0};
+	struct server_hop *hop = NULL;
+	struct neighbours_route found;
+	const int err = find_route(dp, s, to, &found);
+	const bool on_link = !ip_address_is_set(found.gateway), has_source = ip_address_is_set(found.source);
+
+	if (err && err != -ENETUNREACH && err != -EHOSTUNREACH && err != -EINVAL && err != -EACCES)
+		return; /* no answer, so the last one stands */
+	route.asks = s->forward != LB_FORWARD_LOCAL && depends_on_packet(dp, s, to, &found);
+	if (s->forward == LB_FORWARD_LOCAL || (err && route.asks && (has_source || s->forward == LB_FORWARD_NAT))) {
+		route.ifindex = dp->uplink.ifindex;
+		route.mtu = UINT16_MAX;
+	} else if (!err && !found.local && !found.encapsulates && has_source && (s->forward != LB_FORWARD_DR || on_link)) {
+		hop = find_hop(dp, found.ifindex, on_link ? to : found.gateway);
+		if (!hop)
+			return;
+		follow_entry(dp, s, to, &found, &route);
+		route.ifindex = found.ifindex;
+		route.source_be = ip_address_to4(found.source).s_addr;
+		route.mtu = mtu_of(hop, &found, ip_address_is6(to));
+		route.mac = hop->is_resolved && found.ifindex == dp->uplink.ifindex && !route.asks ? hop->mac : NULL;
+		route.gateway_be = route.asks ? 0 : ip_address_to4(hop->address).s_addr;
+		route.asks |= ip_address_is6(hop->address) != ip_address_is6(to);
+		if (ip_address_is6(to) && t->ipv6.servers)
+			director_set_route6(&t->ipv6.servers[id], &hop->address.in6, &found.source.in6);
+	}
+	director_set_route(s, &route);
+	set_bit(dp->servers.routes.unreachable, id,
+		!route.ifindex || (hop && !(hop->link.is_running && (hop->is_resolved || hop->link.raw))));
+}
+
+static void read_routing(struct dataplane *dp)
+{
+	struct lb_director *director = dp->maps.tables.director.director;
+	const bool hashes =
+	    sysctls_read("ipv4/fib_multipath_hash_policy") > 0 || sysctls_read("ipv6/fib_multipath_hash_policy") > 0;
+	const uint16_t routing = dp->routing.rules | (hashes ? LB_ROUTING_HASH : 0);
+
+	if (director->routing != routing)
+		LB_SET(director->routing, routing);
+	dp->servers.routes.hop = (struct server_hop){0};
+}
+
+int server_routes_begin(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	struct server_routes *r = &dp->servers.routes;
+	struct dp_substitute *copy = reallocarray(r->substitutes, mesh->substitute_count + 1, sizeof(*copy));
+
+	if (!copy)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < mesh->substitute_count; i++)
+		copy[i] = mesh->substitutes[i];
+	r->substitutes = copy;
+	r->substitute_count = mesh->substitute_count;
+	r->stale = true; /* the sources may be others now */
+	read_routing(dp);
+	return 0;
+}
+
+void server_routes_end(struct dataplane *dp)
+{
+	const struct lb_server *servers = dp->maps.tables.director.servers;
+	struct server_routes *r = &dp->servers.routes;
+
+	memset(r->usable_pools, 0, sizeof(r->usable_pools));
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+		if ((servers[id].state == LB_SERVER_ACTIVE || servers[id].state == LB_SERVER_DRAIN) &&
+		    !(r->unreachable[id / 64] >> id % 64 & 1))
+			set_bit(r->usable_pools, servers[id].pool, true);
+}
+
+void server_routes_work(struct dataplane *dp, bool heard)
+{
+	struct server_routes *r = &dp->servers.routes;
+	const uint64_t now_ms = dp_now_ms(), used_ns = dp_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+
+	r->stale |= heard || now_ms - r->routed_ms >= REFRESH_MS;
+	if (!r->stale || now_ms < r->rested_ms)
+		return;
+	read_routing(dp);
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+		if (dp->maps.tables.director.servers[id].state != LB_SERVER_FREE)
+			server_routes_add(dp, id);
+	server_routes_end(dp);
+	r->stale = false;
+	r->routed_ms = now_ms;
+	r->rested_ms = now_ms + (dp_clock_ns(CLOCK_THREAD_CPUTIME_ID) - used_ns) / 1000000 * REST_FACTOR;
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/kernel/apply/tickles.h"
+
+#include "dataplane/machine/inject.h"
+#include "lbtables/director/ends.h"
+#include "lbtables/packet/lb_packet.h"
+
+enum { PASSES = 3, CONNECTIONS_A_SECOND = 10000 };
+
+bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t)
+{
+	for (uint32_t id = 1; id < (t->server_count ?: LB_SERVERS_MAX); id++) {
+		const uint64_t bit = 1ULL << id % 64;
+
+		if (t->servers[id].state != LB_SERVER_DOWN || !(t->pools[t->servers[id].pool].options & LB_POOL_RESETS)) {
+			tickles->down[id / 64] &= ~bit;
+		} else if (!(tickles->down[id / 64] & bit)) {
+			tickles->down[id / 64] |= bit;
+			tickles->passes = PASSES + (tickles->next != 0);
+		}
+	}
+	return tickles->passes;
+}
+
+static void tickle(const struct lb_tables *tables, uint32_t index, const struct lb_conn *conn)
+{
+	const struct lb_server *server = &tables->director.servers[lb_conn_server(conn->word)];
+	const struct director_ends ends = director_conn_ends(tables, index, conn);
+	const struct inject_way way = {
+	    .server = {director_server_address(server)}, .forward = server->forward, .tunnel_port = ntohs(server->tunnel_port_be)};
+	const bool is_one_way = conn->word & LB_CONN_ONE_WAY;
+	const uint32_t ports = is_one_way ? conn->ports : conn->to_ports;
+
+	if (!(conn->word & LB_CONN_RESET))
+		(void)inject_send(&(struct inject_packet){.from = {ends.frontend},
+							  .to = {ends.client},
+							  .from_port = ntohs((uint16_t)(conn->ports >> 16)),
+							  .to_port = ntohs((uint16_t)conn->ports),
+							  .tcp_flags = LB_TCP_ACK},
+				  NULL);
+	(void)inject_send(&(struct inject_packet){.from = {ends.source},
+						  .to = is_one_way ? ip_address_of6(ends.frontend) : way.server,
+						  .from_port = ntohs((uint16_t)ports),
+						  .to_port = ntohs((uint16_t)(ports >> 16)),
+						  .tcp_flags = LB_TCP_ACK},
+			  is_one_way ? &way : NULL);
+}
+
+void tickles_send(struct tickles *tickles, const struct lb_tables *tables)
+{
+	const struct lb_director_tables *t = &tables->director;
+
+	for (uint32_t sent = 0; tickles->next < t->groups * LB_CONN_WAYS; tickles->next++) {
+		const struct lb_conn *entry = &t->conns[tickles->next];
+		const uint64_t word = lb_read_once(&t->tags[tickles->next / LB_CONN_WAYS]) ? lb_read_once(&entry->word) : 0;
+		const uint32_t id = lb_conn_server(word) % LB_SERVERS_MAX;
+		struct lb_conn conn;
+
+		if ((word & (LB_CONN_KIND | LB_CONN_ESTABLISHED)) != (LB_CONN_LIVE | LB_CONN_ESTABLISHED) ||
+		    (word & LB_CONN_FINS) == LB_CONN_FINS || !(tickles->down[id / 64] >> id % 64 & 1))
+			continue;
+		if (sent++ == CONNECTIONS_A_SECOND)
+			return;
+		conn = *entry;
+		if (conn.word == word && lb_read_once(&entry->word) == word)
+			tickle(tables, tickles->next, &conn);
+	}
+	tickles->next = 0;
+	tickles->passes--;
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_KERNEL_APPLY_TICKLES_H
+#define FL_DATAPLANE_KERNEL_APPLY_TICKLES_H
+/*
+ * Ends the idle connections of a server that is down, for "on_down": "reset". A reset needs the exact sequence number (RFC 5961),
+ * which the node does not keep. So it sends each side an ACK with wrong numbers. That side answers with the right ones, and the data
+ * plane turns the answer into a reset.
+ */
+#include "lbtables/lb_tables.h"
+
+struct tickles {
+	uint64_t down[LB_SERVERS_MAX / 64]; /* such servers at the last look */
+	uint32_t passes, next;              /* over the flow table: how many are left, and where this one continues */
+};
+
+/* Once a second. */
+bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *tables);
+void tickles_send(struct tickles *tickles, const struct lb_tables *tables);
+#endif

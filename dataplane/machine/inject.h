@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_MACHINE_INJECT_H
+#define FL_DATAPLANE_MACHINE_INJECT_H
+/* Sends a TCP segment or a UDP datagram with any addresses, by the kernel's routes or as the data plane would send it to a server. */
+#include "lbtables/ip_address.h"
+
+enum { INJECT_PAYLOAD_MAX = 1024 };
+
+struct inject_packet {
+	struct ip_address from, to; /* of one family */
+	uint16_t from_port, to_port;
+	uint8_t ttl;       /* 0: 64 */
+	uint8_t tcp_flags; /* 0: UDP */
+	uint32_t sequence;
+	const void *payload;
+	size_t payload_size;
+};
+
+struct inject_way {
+	struct ip_address server;
+	struct ip_address source; /* of a tunnel; not set: the route's */
+	uint8_t forward;          /* LB_FORWARD_DR, _IPIP or _GUE */
+	uint16_t tunnel_port;
+};
+
+/* way may be NULL. 0 or a negative errno. */
+int inject_send(const struct inject_packet *packet, const struct inject_way *way);
+#endif

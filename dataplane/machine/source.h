@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_MACHINE_SOURCE_H
+#define FL_DATAPLANE_MACHINE_SOURCE_H
+/* The source address of the node's own probes, which must be the one that its forwarded traffic has. */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lbtables/ip_address.h"
+
+/* fullnat uses all ports from 1024 on of an address in "sources". No common service has one of these. */
+enum { SOURCE_PORT_FIRST = 755, SOURCE_PORTS = 75 };
+
+/* It does nothing without an address. is_for_fullnat: it is one of "sources". 0 or a negative errno. */
+static inline int source_bind(int fd, struct ip_address source, bool is_for_fullnat)
+{
+	struct sockaddr_storage own;
+	socklen_t length;
+
+	if (!ip_address_is_set(source))
+		return 0;
+	length = ip_address_socket(source, (uint16_t)(SOURCE_PORT_FIRST + arc4random_uniform(SOURCE_PORTS)), &own);
+	if (is_for_fullnat && !setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) &&
+	    !bind(fd, (const struct sockaddr *)&own, length))
+		return 0;
+	ip_address_socket(source, 0, &own);
+	return bind(fd, (const struct sockaddr *)&own, length) ? -errno : 0;
+}
+
+/* The kernel's choice; not set: there is no route. Nothing is sent. */
+static inline struct ip_address source_towards(struct ip_address address)
+{
+	union {
+		struct sockaddr_storage storage;
+		struct sockaddr any;
+		struct sockaddr_in in;
+		struct sockaddr_in6 in6;
+	} at;
+	socklen_t length = ip_address_socket(address, 1, &at.storage);
+	const int fd = socket(at.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	const bool found = fd >= 0 && !connect(fd, &at.any, length) && !getsockname(fd, &at.any, &length);
+
+	if (fd >= 0)
+		close(fd);
+	return !found                    ? (struct ip_address){0}
+	       : ip_address_is6(address) ? ip_address_of6(at.in6.sin6_addr)
+					 : ip_address_of4(at.in.sin_addr);
+}
+#endif
