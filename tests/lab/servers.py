@@ -22,6 +22,7 @@ In a Lab(ipv6=True) every machine also has the twin of its address, and nginx an
 """
 import os
 import pathlib
+import platform
 import re
 import signal
 
@@ -167,6 +168,14 @@ class Server(Machine):
         if forward in ("dr", "ipip", "gue"):
             self.run(f"ip address replace {VIP6}/128 dev lo" if inner == 6 else f"{NO_ARP}ip address replace {VIP}/32 dev {device}")
         return self
+
+    def unwrap(self):
+        """A BPF program stands in for the devices of ipip and gue, which many kernels lack. The server is prepared as for dr."""
+        program = self.lab.static / "unwrap.o"
+        if not program.exists():
+            self.run(["clang", "-O2", "-target", "bpf", f"-I/usr/include/{platform.machine()}-linux-gnu", "-c",
+                      pathlib.Path(__file__).with_name("unwrap.bpf.c"), "-o", program])
+        self.run(f"tc qdisc replace dev eth0 clsact; tc filter replace dev eth0 ingress pref 1 handle 1 bpf da obj {program} sec tc")
 
     def reset(self):
         """Undoes prepare(). The routed servers share their gateway's routes."""

@@ -25,8 +25,11 @@ UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 KERNELS = tuple(f"kernels/*.{test}" for test in (
     "differential", "director", "cards", "xdp", "dispatched6", "packets6", "e1000e", "bridge"))
 
+NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "flow_ends", "host_changes", "offers")
+
 OTHER_UPLINKS = (
     "uplinks/tc",
+    *(f"e2e/{name}_test.*TcTest" for name in NETWORKS_AS_THEY_ARE),
     "uplinks/bridge/edge_test",
     "uplinks/bridge/published_port_test.*DsrTest",
     "uplinks/bridge/published_port_test.RoutedSymmetricTest",
@@ -43,6 +46,7 @@ OTHER_RETURN_PATHS = (
 
 # CI has DpdkSymmetricTest, DpdkLifeTest, OwnDeviceSpreadTest and dpdk_servers_test, and compares DPDK's packets with BPF's.
 DPDK_AGAIN = (
+    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity")),
     "e2e/access_test.AccessDpdkTest",
     "e2e/dpdk_servers_test.OwnDeviceServersTest",
     "e2e/dpdk_test.DpdkDsrTest",
@@ -77,6 +81,7 @@ LONGER = (
     "e2e/addresses_test.HalfTranslatedTest",
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
     "e2e/attached_test",  # run_test.Networks
+    "e2e/capacity_test.LimitsTest.test_all_ipv6_*",  # test_all_services_and_servers_start
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
     "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # restart_rings_test
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
@@ -98,6 +103,8 @@ LONGER = (
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
+    "e2e/offers_test.OffersTest.test_address_leaves_*",  # test_addresses_of_nat_move_with_the_servers_gateway
+    "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test announce
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
