@@ -269,7 +269,7 @@ static void on_log(void *context, const char *line)
 static void open_checks(void)
 {
 	timer_ns = INT64_MAX;
-	assert_int_equal(checks_open(&(struct checks_options){run_dir, on_log, NULL}, &checks, NULL), 0);
+	assert_int_equal(checks_open(&(struct checks_options){.run_dir = run_dir, .log = on_log}, &checks, NULL), 0);
 }
 
 static void assert_usable_as(const struct model *expected)

@@ -95,7 +95,7 @@ static void begin(const char *json, uint16_t port, uint32_t count)
 	checks_close(checks);
 	unlink(RUN_DIR "/checks");
 	logged[0] = '\0';
-	assert_int_equal(checks_open(&(struct checks_options){RUN_DIR, on_log, NULL}, &checks, &error), 0);
+	assert_int_equal(checks_open(&(struct checks_options){.run_dir = RUN_DIR, .log = on_log}, &checks, &error), 0);
 	for (uint32_t i = 0; i < count; i++)
 		targets[i] = (struct check_target){"web", loopback(1 + i), port, .spec = spec};
 	if (checks_set(checks, targets, count, &error))
@@ -326,7 +326,7 @@ static bool is_usable_after_restart(const char *json, uint16_t port)
 	AUTO_FREE struct check_spec *spec = spec_of(json, NULL);
 	struct error error;
 
-	assert_int_equal(checks_open(&(struct checks_options){RUN_DIR, on_log, NULL}, &checks, &error), 0);
+	assert_int_equal(checks_open(&(struct checks_options){.run_dir = RUN_DIR, .log = on_log}, &checks, &error), 0);
 	/* Another service, so that only the digest can link it to the verdict. */
 	assert_int_equal(checks_set(checks, &(struct check_target){"renamed", loopback(1), port, .spec = spec}, 1, &error), 0);
 	return checks_usable(checks, "renamed", loopback(1), port);

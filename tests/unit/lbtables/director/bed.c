@@ -108,7 +108,7 @@ void bed_route(void *bed, uint32_t id)
 	uint8_t mac[6] = {2, 1};
 
 	put32(mac + 2, ntohl(s->addr_be));
-	director_set_route(s, &(struct director_route){b->ifindex, s->addr_be, htonl(BED_NODE), BED_MTU, mac});
+	director_set_route(s, &(struct director_route){b->ifindex, s->addr_be, htonl(BED_NODE), BED_MTU, mac, false, 0});
 }
 
 int bed_set(struct bed *b, const struct director_service *service)
