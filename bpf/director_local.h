@@ -7,7 +7,7 @@
 #include "bpf/skb.h"
 
 /* at: where the IP header is. */
-static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at)
+static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at, bool forwarded)
 {
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	struct fl_directed *s = FL_CPU(directed);
@@ -19,7 +19,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	if (!director || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
-	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, skb->ingress_ifindex, &p, &s->d))
+	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, forwarded, &p, &s->d))
 		return TC_ACT_UNSPEC;
 	lb_direct_forward(&env, &p, &s->d, true, 0, &v);
 	if (v.l4_check)
@@ -44,7 +44,7 @@ static __always_inline bool fl_may_be_local_reply6(struct __sk_buff *skb, uint32
 static __always_inline int fl_local_any(struct __sk_buff *skb, uint32_t at)
 {
 	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
-		return fl_translate_local(skb, at);
+		return fl_translate_local(skb, at, skb->ingress_ifindex);
 	skb->cb[0] = at ? 0 : FL_CB_BARE;
 	bpf_tail_call(skb, &fl_ipv6_tc, FL_IPV6_DIRECTOR_LOCAL);
 	return fl_is_filled(FL_IPV6_DIRECTOR_LOCAL) && fl_may_be_local_reply6(skb, at) ? fl_drop_uncalled() : TC_ACT_UNSPEC;

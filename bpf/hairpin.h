@@ -125,7 +125,7 @@ __noinline int fl_hairpin_request(struct __sk_buff *skb)
 /* The reply of a server on the node itself gets its frontend's address first. */
 __noinline int fl_hairpin_local_server(struct __sk_buff *skb)
 {
-	return fl_translate_local(skb, LB_ETH_LEN);
+	return fl_translate_local(skb, LB_ETH_LEN, false);
 }
 
 static __always_inline int fl_hairpin_deliver(struct __sk_buff *skb)
