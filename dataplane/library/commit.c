@@ -83,8 +83,21 @@ static int rehearse(struct fairlead *lb, struct dp_mesh *mesh, struct error *err
 	return err;
 }
 
+static int fit(struct fairlead *lb, const struct mesh *mesh, struct error *error)
+{
+	return fit_check(&(struct fit){.mesh = mesh,
+				       .running = lb->has_committed ? lb->committed : NULL,
+				       .host = &lb->host,
+				       .await_network = lb->await_network && !lb->has_committed,
+				       .warn = warn,
+				       .context = lb},
+			 error);
+}
+
+/* The rehearsal is quicker than a route lookup for each server, but fit_check explains an invalid entry better. */
 static int ask_driver(struct fairlead *lb, const struct mesh *mesh, struct error *error)
 {
+	struct error unfit = {0};
 	struct dp_plan m;
 	int err = make_plan(lb, mesh, &m, error);
 
@@ -92,6 +105,8 @@ static int ask_driver(struct fairlead *lb, const struct mesh *mesh, struct error
 		return err;
 	err = (lb->check_driver ? lb->check_driver(lb->dp, &m.dp, error) : 0) ?: rehearse(lb, &m.dp, error);
 	dp_plan_free(&m);
+	if ((!err || err == -EINVAL) && fit(lb, mesh, &unfit))
+		err = error_set(error, unfit.code, "%s", unfit.message);
 	return err;
 }
 
@@ -109,16 +124,7 @@ static int check(struct fairlead *lb, struct error *error)
 					 SERVICES "%u].eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
 						  "and set a failing server's state yourself",
 					 i);
-	return mesh_check(mesh, error)
-		   ?: library_read_addresses(lb, error)
-		   ?: ask_driver(lb, mesh, error)
-		   ?: fit_check(&(struct fit){.mesh = mesh,
-					      .running = lb->has_committed ? lb->committed : NULL,
-					      .host = &lb->host,
-					      .await_network = lb->await_network && !lb->has_committed,
-					      .warn = warn,
-					      .context = lb},
-				error);
+	return mesh_check(mesh, error) ?: library_read_addresses(lb, error) ?: ask_driver(lb, mesh, error);
 }
 
 int fairlead_check(struct fairlead *lb)
