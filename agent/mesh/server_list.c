@@ -50,7 +50,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 }
 
 /* A drained server stays "drain" when its check fails, because the operator may have stopped it. */
-static const char *state_of(const struct lb_server *entry, const struct names_backend *known)
+static const char *state_of(const struct lb_server *entry, const struct names_backend *known, bool resets)
 {
 	switch (entry->state) {
 	case LB_SERVER_ACTIVE:
@@ -62,7 +62,7 @@ static const char *state_of(const struct lb_server *entry, const struct names_ba
 	case LB_SERVER_STANDBY:
 		return entry->ifindex ? "standby" : "no-route";
 	case LB_SERVER_DOWN:
-		return known && strcmp(known->state, "down") != 0 ? "failed" : "down"; /* "on_down" */
+		return resets && known && strcmp(known->state, "down") != 0 ? "failed" : "down";
 	default:
 		return "removed";
 	}
@@ -128,7 +128,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->service = pool->service;
 	row->address = known ? known->address : real;
 	snprintf(row->name, sizeof(row->name), "%s", ip_endpoint_text(row->address, port).text);
-	row->state = state_of(&row->entry, known);
+	row->state = state_of(&row->entry, known, t->pools[row->entry.pool].options & LB_POOL_RESETS);
 	row->usable = row->entry.state == LB_SERVER_ACTIVE && row->entry.ifindex;
 	row->backup = known ? known->backup : row->entry.state == LB_SERVER_STANDBY;
 	row->position = known ? known->position : (row->entry.state == LB_SERVER_REMOVED ? 2U : 1U) * LB_SERVERS_MAX + row->id;
