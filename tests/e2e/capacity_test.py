@@ -137,7 +137,7 @@ class AgreementTest(Files, unittest.TestCase):
     @staticmethod
     def near_a_limit(generator):
         """(what, whether the limits allow it or None if they do not say, services)"""
-        off, name, first = generator.choice((-2, -1, 0, 0, 1)), generator.choice("ab"), generator.randrange(2)
+        off, name, first = generator.choice((-1, 0, 0, 1, 1)), generator.choice("ab"), generator.randrange(2)
         count = generator.choice((16, 127, 600))
         lists = [{**many(1, 1, name)[0], "name": f"{name}{i}", "addresses": [VIP],
                   "ports": [{"published": 4000 + 5000 * first + n, "target": 1} for n in range(i, 4094 + off, 8)]} for i in range(8)]

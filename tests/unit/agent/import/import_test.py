@@ -128,6 +128,13 @@ class MistakesTest(Case):
         self.assert_refused('"?[2J"', "ipvsadm", text="\x1b[2J")
 
 
+class OptionsTest(Case):
+    def test_one_packet_scheduling_and_a_checks_source_are_converted(self):
+        text = (SERVICE % "lb_algo rr\nops\nreal_server 10.2.0.1 {\nTCP_CHECK {\nbindto 10.2.0.254\n}\n}").replace("TCP\n", "UDP\n")
+        made = json.loads(run("keepalived", text=text)[1])["services"][0]
+        self.assertEqual((made["udp_per_datagram"], made["check"]["source"]), (True, "10.2.0.254"))
+
+
 class WeightsTest(Case):
     def test_large_weights_keep_their_ratios_or_order(self):
         for scheduler, given, expected in (("wrr", [65535, 2], [65535, 2]), ("wrr", [300000, 200000, 100000], [3, 2, 1]),

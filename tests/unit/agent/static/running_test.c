@@ -129,7 +129,7 @@ static void files_that_cannot_work(void **state)
 	    {TWO_NODES WEB("", "{'node': 'b', 'address': '10.0.0.2', 'interface': 'lo'}"), "interface: is the loopback"},
 	    {TWO_NODES WEB("", "{'node': 'b', 'address': '10.0.0.2'}"), "address: 10.0.0.2 is node b itself"},
 	    {TWO_NODES WEB("", "{'node': 'b', 'address': '10.0.0.2', 'interface': 'eth0'}"), "is node b itself"},
-	    {TWO_NODES WEB("", "{'address': '10.0.0.2', 'forward': 'ipip'}"), "is node b, which would balance"},
+	    {TWO_NODES WEB("", "{'address': '10.0.0.2', 'forward': 'ipip'}"), "limit the service to other \"addresses\""},
 	    {TWO_NODES WEB("", "{'address': '10.0.0.2'}"), "10.0.0.2:80 is where service web is published"},
 	    {"{" WEB("", "{'address': '127.0.0.1'}"), "10.0.0.1:80 is where service web is published"},
 	    {"{" WEB("", "{'address': '10.1.0.1'}"), "10.1.0.1:80 is where service web is published"},

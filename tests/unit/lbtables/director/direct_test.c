@@ -201,8 +201,8 @@ static void a_draining_server_loses_the_syns_that_it_ignored(void **state)
 		apply();
 		assert_int_equal(server_of(client(0), TCP_SYN), 1); /* its answer may be on the way */
 		pass(10);
-		assert_int_equal(server_of(client(0), TCP_SYN), forward < LB_FORWARD_DR ? 2 : 1);
-		assert_int_equal(server_of(client(1), TCP_SYN), 1);
+		assert_int_equal(server_of(client(0), TCP_SYN), 2);
+		assert_int_equal(server_of(client(1), TCP_SYN), forward < LB_FORWARD_DR ? 1 : 2);
 	}
 }
 

@@ -371,7 +371,7 @@ static void shake_hands(struct history *h, struct slot *c)
 		const bool may_be_refused = c->phase == SYN_SENT && !is_one_way(c) && h->had_fin[c->seen.tuple.sport];
 
 		if (!may_be_refused && state_of(c->service, &c->seen) <=
-					   (c->phase == ANSWERED || is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
+					   (c->phase == ANSWERED && !is_one_way(c) ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE)) {
 			client_sends(h, c, TCP_SYN);
 		} else {
 			c->lingers = true;
@@ -503,13 +503,25 @@ static void reload(struct history *h)
 		bed_keep(h->bed, kept);
 }
 
+/* A sweep may take UDP flows off a draining server, with their bindings. ends_test.c holds it to the times. */
+static void sweep(struct history *h)
+{
+	bed_sweep(h->bed);
+	for (struct slot *c = h->slots; c < h->slots + SLOTS; c++) {
+		if (!c->udp || !bed_is_forwarded(&c->seen) || state_of(c->service, &c->seen) != LB_SERVER_DRAIN)
+			continue;
+		end(c, true);
+		c->service->bindings[c->service->balancing.affinity_prefix == 24 ? c->client & 1 : c->client].until = 0;
+	}
+}
+
 static void pass_time(struct history *h)
 {
 	const uint32_t ms_max = below(h, 16) ? 600 : below(h, 8) ? 70000 : 1200000;
 
 	h->bed->env.now_ns += below(h, ms_max) * (BED_SECOND / 1000);
 	if (!h->options.unswept && !below(h, 3))
-		bed_sweep(h->bed);
+		sweep(h);
 	if (!below(h, 16))
 		bed_audit(h->bed);
 }

@@ -90,7 +90,7 @@ static void a_removed_server_stays_until_its_last_flow_ends(void **state)
 		assert_int_equal(server_of(client(0), TCP_ACK), 2);
 	}
 	bed_request(bed, client(0), TCP_FIN | TCP_ACK);
-	pass(70);
+	pass(16 * 60); /* the client may have closed only its half */
 	assert_int_equal(servers_in_use(), 1);
 }
 
