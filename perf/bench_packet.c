@@ -393,7 +393,7 @@ static int measure_paced(struct bench *b, const struct packet_case *kinds)
 {
 	char name[64];
 	const int cpu = harness_pin(b->o.cpu);
-	int err = cpu < 0 ? cpu : 0;
+	int err = cpu < 0 ? cpu : packet_bed_attach_drivers(&b->bed);
 
 	for (uint32_t i = 0; i < b->case_count; i++)
 		if (!b->figures[i].skipped)

@@ -5,6 +5,7 @@
 #include <linux/membarrier.h>
 #include <linux/net_namespace.h>
 #include <linux/rtnetlink.h>
+#include <net/if.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -312,6 +313,32 @@ int packet_bed_isolate(void)
 	mnl_attr_put_u32(request, NETNSA_NSID, 0);
 	err = unshare(CLONE_NEWNET) ? -errno : rtnl_talk(request);
 	return err ? complain("cannot make a network namespace", err) : 0;
+}
+
+int packet_bed_add_veth(const char *name, const uint8_t *mac)
+{
+	char bytes[256] __attribute__((aligned(8)));
+	struct nlmsghdr *request = rtnl_new_link(bytes, name);
+	struct nlattr *kind;
+
+	if (mac)
+		mnl_attr_put(request, IFLA_ADDRESS, 6, mac);
+	kind = mnl_attr_nest_start(request, IFLA_LINKINFO);
+	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
+	mnl_attr_nest_end(request, kind);
+	return rtnl_talk(request);
+}
+
+int packet_bed_attach_drivers(const struct packet_bed *bed)
+{
+	const int drivers[] = {bed->driver, bed->driver6, bed->tunnel_driver, bpf_program__fd(bed->floors->progs.floors_drive_listed)};
+	char name[] = "driver0";
+	int err = 0;
+
+	for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]) && !err; i++, name[sizeof(name) - 2]++)
+		if (drivers[i] > 0)
+			err = packet_bed_add_veth(name, NULL) ?: bpf_xdp_attach((int)if_nametoindex(name), drivers[i], 0, NULL);
+	return err ? complain("cannot attach a driver to a veth", err) : 0;
 }
 
 int packet_bed_reasons(const struct packet_bed *bed, uint64_t out[LB_REASONS_MAX])

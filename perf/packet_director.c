@@ -84,16 +84,8 @@ void packet_director_close(struct packet_bed *bed)
 
 static int add_uplink(uint32_t *ifindex)
 {
-	char bytes[256] __attribute__((aligned(8)));
-	struct nlmsghdr *request = rtnl_new_link(bytes, "uplink");
-	struct nlattr *kind;
-	int err;
+	int err = packet_bed_add_veth("uplink", own_mac);
 
-	mnl_attr_put(request, IFLA_ADDRESS, sizeof(own_mac), own_mac);
-	kind = mnl_attr_nest_start(request, IFLA_LINKINFO);
-	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
-	mnl_attr_nest_end(request, kind);
-	err = rtnl_talk(request);
 	if (!err)
 		err = rtnl_bring_up("veth0"); /* the kernel's name for the other end */
 	if (!err)

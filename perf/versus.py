@@ -18,9 +18,11 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import time
 import typing
 
-REPEAT = 1 << 21  # packets in a round: many of the scheduler's time slices
+REPEAT = 1 << 13  # packets in a round: the machine seldom changes its speed within a pair of these
+CASE_S = 0.25  # of rounds, for each start
 # Student's t for a 95 % interval, by the number of starts that count. A larger number takes the nearest one below it.
 STUDENT = {2: 12.71, 3: 4.30, 4: 3.18, 5: 2.78, 6: 2.57, 7: 2.45, 8: 2.36, 10: 2.26, 12: 2.20, 15: 2.14, 30: 2.05}
 
@@ -61,22 +63,29 @@ def is_paced(program: str) -> bool:
 Pairs = dict[str, tuple[float, float]]  # each case's net times in the two builds
 
 
+def log_ratio(pair: tuple[float, float]) -> float:
+    return math.log(max(pair[1], 0.1) / max(pair[0], 0.1))  # a tiny net time may not be positive
+
+
 def side_by_side(commands: list[list[str]], rounds: int) -> Pairs:
     """
-    Disturbances only add time, so the fastest round counts. Both builds have the same driver, so its time is the mean of theirs:
+    The round with the median ratio counts. Both builds have the same driver, so its time is the mean of theirs:
     two estimates of it would double the noise.
     """
-    found: dict[str, list[tuple[float, float, float]]] = {}
+    found: Pairs = {}
     with contextlib.ExitStack() as stack:
         builds = [Build(command, stack) for command in commands]
         first, second = (build.cases() for build in builds)
-        for case in [case for case in first if case in second] * rounds:
-            for build in builds:
-                build.begin(case)
-            (a, a_empty), (b, b_empty) = (build.times() for build in builds)
-            found.setdefault(case, []).append((a, b, (a_empty + b_empty) / 2))
-    fastest = {case: min(times, key=sum) for case, times in found.items()}
-    return {case: (a - empty, b - empty) for case, (a, b, empty) in fastest.items()}
+        for case in [case for case in first if case in second]:
+            pairs: list[tuple[float, float]] = []
+            end = time.monotonic() + CASE_S
+            while len(pairs) < rounds or time.monotonic() < end:
+                for build in builds[::-1 if len(pairs) % 2 else 1]:
+                    build.begin(case)
+                (a, a_empty), (b, b_empty) = (build.times() for build in builds)
+                pairs.append((a - (a_empty + b_empty) / 2, b - (a_empty + b_empty) / 2))
+            found[case] = sorted(pairs, key=log_ratio)[len(pairs) // 2]
+    return found
 
 
 def in_whole_runs(commands: list[list[str]], rounds: int) -> Pairs:
@@ -87,7 +96,7 @@ def in_whole_runs(commands: list[list[str]], rounds: int) -> Pairs:
             if subprocess.run([*command, "--no-memory", "--rounds", str(rounds), "--json", file.name], stdout=subprocess.DEVNULL).returncode:
                 raise Failed(f"{' '.join(command)}: failed")
             medians.append({case["name"]: case["net_ns"]["median"] for case in json.load(file)["cases"]})
-    return {case: (time, medians[1][case]) for case, time in medians[0].items() if case in medians[1]}
+    return {case: (ns, medians[1][case]) for case, ns in medians[0].items() if case in medians[1]}
 
 
 class Row(typing.NamedTuple):
@@ -105,7 +114,7 @@ class Row(typing.NamedTuple):
 
 def summarize(starts: list[tuple[float, float]]) -> Row:
     """Of each start's old and new time. A sixth at either end does not count: Tukey and McLaughlin's interval for a trimmed mean."""
-    logs = sorted(math.log(max(new, 0.1) / max(old, 0.1)) for old, new in starts)  # a tiny net time may not be positive
+    logs = sorted(map(log_ratio, starts))
     cut = len(logs) // 6
     kept = logs[cut:len(logs) - cut]
     mean = statistics.fmean(kept)
@@ -133,8 +142,8 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("old", help="a build's fairlead-bench")
     parser.add_argument("new")
-    parser.add_argument("--starts", type=int, default=48, help="of both programs (default 48)")
-    parser.add_argument("--rounds", type=int, default=3, help="for each start and case; the fastest counts (default 3)")
+    parser.add_argument("--starts", type=int, default=24, help="of both programs (default 24)")
+    parser.add_argument("--rounds", type=int, default=3, help="for each start and case, at least (default 3)")
     parser.add_argument("--least", type=float, default=2.5, metavar="PERCENT", help="smaller changes are none (default 2.5)")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the rows to a file")
     arguments, options = parser.parse_known_args()
