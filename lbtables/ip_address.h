@@ -29,6 +29,19 @@ static inline struct ip_address ip_address_of6(struct in6_addr address)
 	return (struct ip_address){address};
 }
 
+/* Not set for NULL, or another family. */
+static inline struct ip_address ip_address_of_socket(const struct sockaddr *address)
+{
+	struct sockaddr_in6 in6 = {0};
+	struct sockaddr_in in = {0};
+
+	if (address)
+		memcpy(&in, address, sizeof(in));
+	if (address && in.sin_family == AF_INET6)
+		memcpy(&in6, address, sizeof(in6));
+	return in.sin_family == AF_INET ? ip_address_of4(in.sin_addr) : ip_address_of6(in6.sin6_addr);
+}
+
 static inline bool ip_address_is_set(struct ip_address address)
 {
 	return !IN6_IS_ADDR_UNSPECIFIED(&address.in6);

@@ -301,6 +301,38 @@ static uint64_t digest_of(const struct plan *plan, const struct director_service
 	return ring_name(parts, sizeof(parts)) | 1;
 }
 
+static void write_identity(struct lb_director_tables *t, uint32_t id, uint32_t pool, const struct director_server *s)
+{
+	struct lb_server *entry = &t->servers[id];
+
+	*entry = (struct lb_server){.addr_be = s->addr_be,
+				    .port_be = s->port_be,
+				    .tunnel_port_be = s->tunnel_port_be,
+				    .pool = (uint16_t)pool,
+				    .forward = s->forward};
+	if (!s->addr_be) {
+		entry->addr6 = address6_pack(&s->address6);
+		entry->addr_be = lb_conn_name(t->director, entry->addr6);
+	}
+	t->director->next_server = id;
+}
+
+uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const struct director_server *server)
+{
+	for (uint32_t i = 1; i <= LB_SERVERS_MAX; i++) {
+		const uint32_t id = (t->director->next_server + i) % LB_SERVERS_MAX;
+
+		if (t->server_count && id >= t->server_count)
+			break;
+		if (id && t->servers[id].state == LB_SERVER_FREE && !lb_read_once(&t->loads[id])) {
+			write_identity(t, id, pool, server);
+			STORE(t->servers[id].state, LB_SERVER_REMOVED);
+			return id;
+		}
+	}
+	return 0;
+}
+
 /* Servers that gain flows change before the pool does, so that a new flow always finds one. */
 static void write_servers(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service,
 			  director_added *added, void *context)
@@ -310,16 +342,7 @@ static void write_servers(struct lb_director_tables *t, const struct plan *plan,
 		struct lb_server *entry = &t->servers[plan->id[i]];
 
 		if (entry->state == LB_SERVER_FREE) {
-			*entry = (struct lb_server){.addr_be = s->addr_be,
-						    .port_be = s->port_be,
-						    .tunnel_port_be = s->tunnel_port_be,
-						    .pool = (uint16_t)plan->pool,
-						    .forward = s->forward};
-			if (!s->addr_be) {
-				entry->addr6 = address6_pack(&s->address6);
-				entry->addr_be = lb_conn_name(t->director, entry->addr6);
-			}
-			t->director->next_server = plan->id[i];
+			write_identity(t, plan->id[i], plan->pool, s);
 			added(context, plan->id[i]);
 		}
 		STORE(entry->is_director, s->is_director);

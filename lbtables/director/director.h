@@ -72,6 +72,8 @@ typedef void director_added(void *context, uint32_t id);
  */
 int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added,
 			 void *context);
+/* An entry in LB_SERVER_REMOVED, for another node's flows to a server that this one does not list. 0: there is no room. */
+uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const struct director_server *server);
 /* Removes the servers of all pools but these. keep: a bit for each of LB_POOLS_MAX. */
 void director_keep(struct lb_director_tables *t, const uint64_t *keep);
 /*

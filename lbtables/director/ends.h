@@ -19,10 +19,10 @@ struct director_ends {
 	struct in6_addr source;           /* the client as the server sees it */
 };
 
-/* Of a client's entry or a binding. conn: a copy of the entry at that index. */
-static inline struct director_ends director_conn_ends(const struct lb_tables *tables, uint32_t index, const struct lb_conn *conn)
+/* Of a client's entry or a binding. whole may be NULL on a node without IPv6. */
+static inline struct director_ends director_ends_of(const struct lb_tables *tables, const struct lb_conn *conn,
+						    const struct lb_conn6 *whole)
 {
-	const struct lb_conn6 *whole = tables->director.ipv6.conns ? &tables->director.ipv6.conns[index] : NULL;
 	struct director_ends ends = {director_mapped((uint32_t)conn->addrs), director_mapped((uint32_t)(conn->addrs >> 32)),
 				     director_mapped((uint32_t)conn->to_addrs)};
 
@@ -37,5 +37,11 @@ static inline struct director_ends director_conn_ends(const struct lb_tables *ta
 	else if (whole && (conn->word & LB_CONN_SERVER6))
 		ends.source = address6_unpack(lb_addr6_read(&whole->source));
 	return ends;
+}
+
+/* conn: a copy of the entry at that index. */
+static inline struct director_ends director_conn_ends(const struct lb_tables *tables, uint32_t index, const struct lb_conn *conn)
+{
+	return director_ends_of(tables, conn, tables->director.ipv6.conns ? &tables->director.ipv6.conns[index] : NULL);
 }
 #endif

@@ -225,15 +225,32 @@ lb_inline int lb_direct_frontend(struct lb_env *env, const struct lb_director *d
 	return lb_direct_request(env, director, d, p, port);
 }
 
+/*
+ * For a packet that has no flow and no frontend, with its key in d->flow. After a takeover it may be a server's reply whose copy is
+ * on its way. The kernel would refuse it or route it untranslated, and either resets the connection.
+ */
+lb_cold int lb_direct_stray(struct lb_env *env, struct lb_directed *d, uint32_t destination_be)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director || (uint16_t)((lb_env_now_ns(env) >> LB_TICK_SHIFT) - LB_PEEK(director->took_over)) >= LB_TICKS_COPY ||
+	    !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) ||
+	    lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = destination_be})))
+		return LB_DIRECT_SKIP;
+	return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+}
+
 /* A packet with ports, or an ICMP error that quotes some. */
 lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config, const struct lb_director *director,
 			      struct lb_directed *d, const struct lb_ip *p, bool addressed)
 {
-	const int action = addressed ? lb_direct_reply(env, director, d, p, p->addrs) : LB_DIRECT_SKIP;
+	int action = addressed ? lb_direct_reply(env, director, d, p, p->addrs) : LB_DIRECT_SKIP;
 
-	if (action != LB_DIRECT_SKIP)
-		return action;
-	return lb_is_own(env, config, p->daddr_be) ? lb_direct_frontend(env, director, d, p, addressed) : LB_DIRECT_SKIP;
+	if (action == LB_DIRECT_SKIP && lb_is_own(env, config, p->daddr_be))
+		action = lb_direct_frontend(env, director, d, p, addressed);
+	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over) && lb_direct_stray(env, d, p->daddr_be))
+		return LB_DIRECT_DROP;
+	return action;
 }
 
 /* What follows the lookup, or lb_open. */

@@ -85,6 +85,14 @@ lb_inline int lb_direct6_found(struct lb_env *env, struct lb_directed *d, const 
 	return action;
 }
 
+lb_cold int lb_direct6_stray(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_packet6 *p6 = director ? lb_packet6(env) : (const struct lb_packet6 *)0;
+
+	return director && p6 ? lb_direct_stray(env, d, lb_conn_name(director, p6->frontend)) : LB_DIRECT_SKIP;
+}
+
 /* For an IPv6 frame. Returns enum lb_direct_action. addressed: as in lb_direct. */
 lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_frame *frame, bool addressed,
 			      struct lb_directed *d)
@@ -109,15 +117,18 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	action = addressed ? lb_direct6_reply(env, director, d, &p) : LB_DIRECT_SKIP;
 	if (action != LB_DIRECT_SKIP)
 		return lb_direct6_found(env, d, &p, action);
-	if (!p6->own)
-		return LB_DIRECT_SKIP;
-	p.daddr_be = p6->handle_be;
-	d6->flow = (struct lb_conn6){.client = p6->client};
-	lb_direct_key(d, &p, p.addrs, 0);
-	if (!p.fragment_later)
-		return lb_direct6_found(env, d, &p, lb_direct_frontend(env, director, d, &p, addressed));
-	return addressed && lb_direct_find_fragment(env, lb_fragment_of(d, &p)) ? lb_direct6_found(env, d, &p, LB_DIRECT_TO_SERVER)
-										: LB_DIRECT_SKIP;
+	if (p6->own) {
+		p.daddr_be = p6->handle_be;
+		d6->flow = (struct lb_conn6){.client = p6->client};
+		lb_direct_key(d, &p, p.addrs, 0);
+		if (!p.fragment_later)
+			action = lb_direct_frontend(env, director, d, &p, addressed);
+		else if (addressed && lb_direct_find_fragment(env, lb_fragment_of(d, &p)))
+			action = LB_DIRECT_TO_SERVER;
+	}
+	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over))
+		return lb_direct6_stray(env, d);
+	return lb_direct6_found(env, d, &p, action);
 }
 
 /* Makes the flow for lb_direct_picked. */

@@ -44,6 +44,10 @@ enum {
 	LB_ROUTING_RULES = LB_ROUTING_SOURCE | LB_ROUTING_PORTS,
 };
 
+/* How long the packets of an unknown connection are dropped, before the hash adopts it or the node resets it. */
+enum lb_awaits { LB_AWAITS_NOTHING, LB_AWAITS_BRIEFLY, LB_AWAITS_ALL_COPIES };
+enum { LB_TICKS_COPY = 3 }; /* briefly: at least 2 s */
+
 /* One entry. Each field may change on its own. */
 struct lb_director {
 	uint64_t secret[2]; /* of the flow table's hash */
@@ -52,13 +56,14 @@ struct lb_director {
 	uint32_t tcp_ticks, udp_ticks; /* idle timeouts */
 	/* fullnat's ports at an address that the node's own sockets use too. */
 	uint16_t shared_first, shared_count;
-	uint32_t reserves;    /* the writer has made those reserved local ports */
+	uint16_t reserves;    /* the writer has made those reserved local ports */
+	uint16_t took_over;   /* the tick in which the node took an address from a peer; 0: long ago */
 	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
 	/* The dpdk driver's: every server lies behind the uplink and takes packets of this length. 0: not so. */
 	uint32_t steer_mtu;
 	uint16_t routing; /* LB_ROUTING_* */
-	uint16_t reserved;
-	/* The data plane sets a bit for the address and port of each server whose replies it translates. */
+	uint16_t awaits;  /* enum lb_awaits */
+	/* A bit for the address and port of each server whose replies are translated. With peers, one for port 0 of each own address. */
 	uint64_t filter[LB_SERVER_FILTER_WORDS];
 };
 
@@ -93,6 +98,8 @@ enum {
 	LB_POOL_PER_DATAGRAM = 1 << 5,
 	LB_POOL_NO_HAIRPIN = 1 << 6,
 };
+/* Nodes that use the same sources divide their ports, so that no two give out the same. The options' top byte has this node's share. */
+enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MAX = 16 };
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
@@ -261,6 +268,7 @@ enum {
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
 
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
+	LB_CONN_MISSED = LB_CONN_REPLY, /* a kind without LB_CONN_LIVE: when an unknown connection's first packet came */
 	/* A one-way connection that its server may have reset unseen. It is not active until its client's next packet. */
 	LB_CONN_DORMANT = LB_CONN_FIN_SERVER,
 	/* UDP has other uses for TCP's states. The reply's entry counts the requests without a reply, and stays at 7. */

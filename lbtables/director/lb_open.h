@@ -295,6 +295,24 @@ lb_inline int lb_open_choose(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_OPEN;
 }
 
+/* May a peer still send the copy of this unknown connection? The note of its first packet gives way like a half-open flow. */
+lb_cold int lb_open_awaits_copy(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const uint32_t awaits = director ? LB_PEEK(director->awaits) : 0;
+
+	if (!director || awaits != LB_AWAITS_BRIEFLY)
+		return awaits != LB_AWAITS_NOTHING;
+	d->other.conn.addrs = d->flow.conn.addrs;
+	d->other.conn.ports = d->flow.conn.ports;
+	d->other.conn.word = LB_CONN_MISSED;
+	if (lb_conn_find(env, &d->other))
+		return lb_conn_idle(d->other.conn.word, d->now) < LB_TICKS_COPY;
+	d->other.conn.to_addrs = d->other.conn.to_ports = 0;
+	d->other.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
+	return lb_conn_insert(env, &d->other) != LB_CLAIM_FULL;
+}
+
 /*
  * Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_EDIT, or a
  * refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6. chosen: the first half has run.
@@ -305,6 +323,8 @@ lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d
 
 	if (!env || !d)
 		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
+	if (lb_open_adopts(d) && !d->placed && lb_open_awaits_copy(env, d))
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	action = chosen ? LB_DIRECT_OPEN : lb_open_choose(env, d);
 	return action == LB_DIRECT_OPEN ? lb_open_picked(env, hook, d) : action;
 }

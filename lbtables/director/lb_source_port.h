@@ -13,22 +13,6 @@ enum {
 	LB_PORT_FLOODED = 48,        /* after so many half-open or reset connections, the next one gives way at any age */
 };
 
-/* The filter's bit for a reply's source. */
-lb_inline uint32_t lb_server_filter_bit(const struct lb_conn *reply)
-{
-	return (uint32_t)((((uint64_t)(uint32_t)reply->addrs << 16 | (uint16_t)reply->ports) * 0x9e3779b97f4a7c15ULL) >> 48);
-}
-lb_inline bool lb_server_filter_has(const struct lb_director *director, uint32_t bit)
-{
-	return lb_read_once(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS]) >> (bit % 64) & 1;
-}
-
-lb_inline void lb_server_filter_add(struct lb_director *director, uint32_t bit)
-{
-	if (!lb_server_filter_has(director, bit))
-		__sync_fetch_and_or(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
-}
-
 /* Writes fullnat's source towards an IPv6 server into struct lb_directed6, and returns whether it is the route's. */
 lb_cold int lb_port_source6(struct lb_env *env, struct lb_directed *d, uint32_t pool_id, uint32_t probe)
 {
@@ -111,6 +95,12 @@ lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_
 			first = director->shared_first;
 			count = director->shared_count;
 		}
+	}
+	if (masquerades && LB_PEEK(pool->options) >> LB_POOL_LAST_SHARE_SHIFT) {
+		const uint32_t options = LB_PEEK(pool->options);
+
+		count /= (options >> LB_POOL_LAST_SHARE_SHIFT) + 1;
+		first += (options >> LB_POOL_SHARE_SHIFT) % LB_POOL_SHARES_MAX * count;
 	}
 	if (!count)
 		return 0;

@@ -1,38 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Moves flows into a larger table. Entries are added and changed as a program does it, so the loads stay exact. */
-#include "lbtables/director/director.h"
-
-struct lb_env {
-	struct lb_director_tables *tables;
-	struct lb_directed6 directed6;
-};
-#define LB_ENV_DIRECTED6(env) (&(env)->directed6)
-#define LB_ENV_DIRECTOR(env)  ((env)->tables)
-#include "lbtables/director/lb_director_env_tables.h"
-/* after the accessors */
-#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/entries.h"
 
 enum {
 	ENDINGS = LB_CONN_CLOSING | LB_CONN_ABORTED,
 	STATES = LB_CONN_ANSWERED | LB_CONN_ESTABLISHED | ENDINGS,
 };
-
-/* False: the entry is free. */
-static bool read_entry(const struct lb_director_tables *t, uint32_t index, struct lb_conn *conn, struct lb_conn6 *whole)
-{
-	const struct lb_conn *entry = &t->conns[index];
-
-	conn->addrs = lb_read_once(&entry->addrs);
-	conn->ports = lb_read_once32(&entry->ports);
-	conn->word = LB_ONCE(entry->word);
-	conn->to_addrs = lb_read_once(&entry->to_addrs);
-	conn->to_ports = lb_read_once32(&entry->to_ports);
-	*whole = (struct lb_conn6){0};
-	if ((conn->word & LB_CONN_IPV6) && t->ipv6.conns)
-		*whole =
-		    (struct lb_conn6){lb_addr6_read(&t->ipv6.conns[index].client), lb_addr6_read(&t->ipv6.conns[index].source)};
-	return conn->word && lb_conn_has_key(entry, conn);
-}
 
 /*
  * False: conn is a later flow with the same key, and found has been removed for it. That takes a writer that was killed
@@ -64,18 +37,14 @@ static bool update(struct lb_env *env, struct lb_lookup *found, const struct lb_
 static void merge_entry(struct lb_env *env, const struct lb_director_tables *from, uint32_t index)
 {
 	struct lb_lookup l = {0};
-	struct lb_conn6 whole;
-	struct lb_conn conn;
+	struct entry e;
 
-	if (!read_entry(from, index, &conn, &whole))
+	if (!entry_read(from, index, &e))
 		return;
-	l.conn = conn;
-	env->directed6.flow = whole;
-	if (lb_conn_find(env, &l) && update(env, &l, &conn))
-		return;
-	l.conn = conn;
-	env->directed6.flow = whole;
-	lb_conn_insert(env, &l);
+	l.conn = e.conn;
+	env->directed6.flow = e.whole;
+	if (!lb_conn_find(env, &l) || !update(env, &l, &e.conn))
+		entry_insert(env, &e);
 }
 
 void director_merge(struct lb_director_tables *to, const struct lb_director_tables *from)

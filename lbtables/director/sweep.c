@@ -1,16 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Expiry. Without it the data plane still forwards: new flows then replace expired ones, and loads are too high. */
-#include "lbtables/director/director.h"
-
-struct lb_env {
-	struct lb_director_tables *tables;
-	struct lb_directed6 directed6;
-};
-#define LB_ENV_DIRECTED6(env) (&(env)->directed6)
-#define LB_ENV_DIRECTOR(env)  ((env)->tables)
-#include "lbtables/director/lb_director_env_tables.h"
-/* after the accessors */
-#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/entries.h"
 
 enum {
 	PATH_MTU_TICKS = 559, /* ten minutes: RFC 1191 section 6.3 */
@@ -111,7 +101,10 @@ static void follow_drain(const struct lb_director_tables *t, struct lb_server *s
 void director_collect(struct lb_director_tables *t, uint64_t now_ns)
 {
 	const uint32_t now = (uint32_t)(now_ns >> LB_TICK_SHIFT);
+	const uint16_t took_over = LB_ONCE(t->director->took_over);
 
+	if (took_over && (uint16_t)(now + 1 - took_over) > LB_TICKS_COPY)
+		__sync_val_compare_and_swap(&t->director->took_over, took_over, 0);
 	for (struct lb_server *s = t->servers + 1; s < t->servers + LB_SERVERS_MAX; s++) {
 		if (s->state == LB_SERVER_FREE)
 			continue;

@@ -37,7 +37,7 @@ struct director_server families_server(uint32_t n, uint8_t forward)
 	return s;
 }
 
-static void route(void *bed, uint32_t id)
+void families_route(void *bed, uint32_t id)
 {
 	const struct lb_director_tables *t = &((struct bed *)bed)->tables.director;
 	const struct in6_addr address = director_server_address(&t->servers[id]), source = BED_NODE6;
@@ -54,7 +54,7 @@ void families_set(struct bed *b, const struct director_service *service)
 					    {lb_port_index(port_be, true), target_be, 0},
 					    {lb_port_index6(port_be, false), target_be, 0},
 					    {lb_port_index6(port_be, true), target_be, 0}};
-	const int pool = director_set_service(&b->tables.director, service, route, b);
+	const int pool = director_set_service(&b->tables.director, service, families_route, b);
 	const struct tables_service published = {
 	    .name = (uint32_t)service->name,
 	    .ports = ports,

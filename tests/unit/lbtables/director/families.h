@@ -25,6 +25,7 @@ struct ends {
 /* As bed_open, bed_server and bed_set. The port is published in both families. */
 struct bed *families_open(uint32_t groups, uint64_t secret);
 struct director_server families_server(uint32_t n, uint8_t forward);
+void families_route(void *bed, uint32_t id);
 void families_set(struct bed *b, const struct director_service *service);
 
 /* flags 0: UDP. IPv4 has DF. */

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_COPIES_COPIES_H
+#define FL_LBTABLES_COPIES_COPIES_H
+/* Copies of flows and bindings between directors (README.md). Pure; one thread at a time, beside the programs. */
+#include "lbtables/director/ends.h"
+
+enum { COPY_VERSION = 1, COPIES_ORIGINS = 64, COPIES_ENDED_MAX = 1 << 18 };
+
+enum copy_role {
+	/* The sender has seen the packets of these three. They differ in which close of the same second they undo. */
+	COPY_NEW,      /* any: the client has connected again from its port */
+	COPY_OWN,      /* in the whole table; one that the receiver knows only from a third node */
+	COPY_UPDATE,   /* none */
+	COPY_RELAYED,  /* it has the flow from a third node */
+	COPY_RETURNED, /* it has the flow from the receiver */
+	COPY_GONE,     /* the flow has left its table; it has no server, and of its translation only the source port */
+};
+
+/* A flow or a binding in terms that all nodes share. Numbers are little-endian, ports as in a packet, and IPv4 addresses mapped. */
+struct copy {
+	uint8_t version, role, forward, handshake_flags;
+	uint32_t idle_ms;
+	uint64_t service; /* ring_name of it */
+	struct director_ends ends;
+	struct in6_addr server;
+	uint32_t ports, to_ports; /* a binding has its prefix length in the first */
+	uint16_t server_port_be, tunnel_port_be;
+	uint32_t flags;        /* LB_CONN_* */
+	uint32_t handshake[3]; /* of the PROXY protocol (lb_record.h) */
+	uint32_t zero;
+};
+_Static_assert(sizeof(struct copy) == 112, "other nodes and the library's callers read it");
+
+/* What the peers know of the table's entry with the same index. */
+struct copy_note {
+	uint32_t check; /* a hash of the flow; 0: no note */
+	uint16_t tick;  /* with state: as last sent or received, else as first seen */
+	uint8_t state : 6, is_shared : 1, is_relayed : 1;
+	uint8_t origin : 7, is_doubted : 1; /* 0: this node */
+};
+
+/* It outlives the daemon. All zeros at first, but for id. */
+struct copy_notes {
+	uint64_t id; /* random: a node that has lost its flows is another origin */
+	uint64_t table_id;
+	uint64_t next_origin, origins[COPIES_ORIGINS];
+	struct copy_note at[];
+};
+
+/* The caller sets the first part, and zeroes the rest. */
+struct copies {
+	struct lb_tables *tables;
+	void (*send)(void *context, const struct copy *copy); /* to all peers */
+	void (*server_added)(void *context, uint32_t id);     /* it needs its route */
+	void *context;
+	uint64_t now_ns;
+
+	struct copy_notes *notes; /* NULL: only copies_export and copies_import work */
+	struct copy_key *keys;
+	struct lb_addr6 *clients6;
+	uint32_t entries, least_ticks; /* no open connection expires sooner */
+	struct copy_ended *ended; /* a ring: flows that this node took over, for a first node that was cut off when they ended */
+	uint64_t ended_count, scanned_ns;
+	uint16_t server_ids[4 * LB_SERVERS_MAX]; /* a cache */
+};
+
+/* Starts with these notes, or moves to them after the table has grown. They have room for all its entries. 0 or -ENOMEM. */
+int copies_set_notes(struct copies *c, struct copy_notes *notes);
+void copies_free(struct copies *c);
+
+/* Sends what has changed since the last scan. is_last: also the youngest handshakes. */
+void copies_scan(struct copies *c, bool is_last);
+static inline uint32_t copies_export_end(const struct copies *c)
+{
+	return c->entries + (c->ended_count < COPIES_ENDED_MAX ? (uint32_t)c->ended_count : COPIES_ENDED_MAX);
+}
+/* The copy at an index below that, for a peer that has connected, or without notes for the library. False: there is none. */
+bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct copy *copy);
+
+enum copy_result { COPY_TAKEN, COPY_FULL, COPY_UNKNOWN /* its service */, COPY_MALFORMED };
+bool copy_is_valid(const struct copy *copy);
+/* A copy that loses against a later flow counts as taken. age_ms: since it was made. */
+enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32_t origin, uint32_t age_ms);
+
+/* The origin of the peer with this copy_notes.id. */
+uint32_t copies_origin(struct copies *c, uint64_t id);
+/* Before and after a peer sends all its flows. Those that came from it and that it no longer has are removed. */
+void copies_doubt(struct copies *c, uint32_t origin);
+void copies_purge(struct copies *c, uint32_t origin);
+
+/* The node's own sockets get their replies at this address, also just after a takeover (lb_direct_stray). */
+void copies_spare_address(struct lb_director *director, const struct in6_addr *address);
+#endif

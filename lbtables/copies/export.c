@@ -1,0 +1,143 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Decides which entries the peers get, and when. */
+#include "lbtables/copies/internal.h"
+
+enum { REFRESH_TICKS = 56, REFRESH_UDP_TICKS = LB_TICKS_UNANSWERED - 4 }; /* a minute; a UDP flow must go on counting as active */
+
+/* Forged packets can make any number of most kinds of flow. Each kind has its own rate, so that none crowds out another. */
+enum urgency { NOT_DUE, AT_ONCE, REFRESH, ONE_WAY, WITHOUT_HANDSHAKE, UNFINISHED, URGENCIES };
+static const uint32_t copies_a_second[URGENCIES] = {
+    [AT_ONCE] = UINT32_MAX, [REFRESH] = 100000, [ONE_WAY] = 100000, [WITHOUT_HANDSHAKE] = 50000, [UNFINISHED] = 10000};
+
+/* lasts: it has had packets in two ticks. A handshake that two scans have met may be going on at another node. */
+static enum urgency urgency_of_new(uint64_t word, int32_t idle, bool was_met, bool lasts)
+{
+	if ((word & LB_CONN_UDP) && (word & LB_CONN_COUNTED))
+		return NOT_DUE;
+	if (word & (LB_CONN_UDP | LB_CONN_BINDING))
+		return lasts ? AT_ONCE : WITHOUT_HANDSHAKE;
+	if (lb_conn_is_open(word))
+		return lasts || !(word & LB_CONN_ONE_WAY) ? AT_ONCE : ONE_WAY;
+	if (lb_conn_lingers(word) && lasts)
+		return AT_ONCE;
+	return idle <= LB_TICKS_COPY && (lb_conn_lingers(word) || (was_met && !is_closed(word))) ? UNFINISHED : NOT_DUE;
+}
+
+static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint32_t index, bool hurries)
+{
+	const struct lb_conn *conn = &env->tables->conns[index];
+	const uint32_t now = (uint32_t)(c->now_ns >> LB_TICK_SHIFT);
+	const struct copy_note seen = note_for(conn);
+	struct copy_note *note = &c->notes->at[index];
+	const bool was_met = note->check == seen.check;
+	const uint16_t age = (uint16_t)(now - note->tick);
+
+	if (!was_met) {
+		notes_retire(c, index, false);
+		if (!note->is_shared)
+			*note = seen;
+	}
+	if (!seen.check || note->check != seen.check)
+		return NOT_DUE;
+	if (!note->is_shared)
+		return urgency_of_new(conn->word, lb_conn_idle(conn->word, now), was_met || hurries, note->tick != seen.tick);
+	if (note->state != seen.state)
+		return AT_ONCE;
+	if (note->tick == seen.tick)
+		return NOT_DUE;
+	if (note->origin || age >= (conn->word & LB_CONN_UDP ? REFRESH_UDP_TICKS : REFRESH_TICKS))
+		return REFRESH;
+	return 4 * age >= lb_conn_timeout(env, conn->addrs, conn->word) ? REFRESH : NOT_DUE;
+}
+
+static bool read_copied(const struct copies *c, uint32_t index, struct entry *e)
+{
+	return entry_read(&c->tables->director, index, e) && note_for(&e->conn).check;
+}
+
+static bool send_own(struct copies *c, uint32_t index)
+{
+	const struct copy_note *note;
+	struct entry e;
+
+	if (!read_copied(c, index, &e))
+		return false;
+	note = notes_find(c, &e);
+	return notes_send(c, &e, note && !(note->state & ~note_for(&e.conn).state) ? COPY_UPDATE : COPY_NEW);
+}
+
+/* A bit for each way that has a note or a client's entry. Branches on each way would cost more than the reading. */
+static uint32_t ways_to_visit(const struct copies *c, uint32_t group)
+{
+	const struct lb_director_tables *t = &c->tables->director;
+	const uint32_t first = group * LB_CONN_WAYS;
+	uint32_t ways = 0;
+
+	for (uint32_t way = 0; way < LB_CONN_WAYS; way++)
+		ways |= (c->notes->at[first + way].check & 1) << way;
+	if (!lb_read_once(&t->tags[group]))
+		return ways;
+	for (uint32_t way = 0; way < LB_CONN_WAYS; way++) {
+		__builtin_prefetch((const char *)&t->conns[first + way] + 2048);
+		ways |= (uint32_t)((LB_PEEK(t->conns[first + way].word) & (LB_CONN_LIVE | LB_CONN_REPLY)) == LB_CONN_LIVE) << way;
+	}
+	return ways;
+}
+
+static uint32_t least_ticks(const struct lb_director_tables *t)
+{
+	uint32_t least = t->director->tcp_ticks < LB_TICKS_LONG ? t->director->tcp_ticks : LB_TICKS_LONG;
+
+	for (const struct lb_pool *p = t->pools; p < t->pools + (t->pool_count ?: LB_POOLS_MAX); p++)
+		least = p->tcp_ticks && p->tcp_ticks < least ? p->tcp_ticks : least;
+	return least;
+}
+
+/* Each scan begins elsewhere, so that no part of the table always finds the budgets spent. */
+void copies_scan(struct copies *c, bool is_last)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	const uint64_t ms = (c->now_ns - c->scanned_ns) / 1000000;
+	const uint32_t start = (uint32_t)(c->now_ns * 0x9e3779b97f4a7c15ULL >> 32);
+	uint64_t budgets[URGENCIES];
+
+	c->scanned_ns = c->now_ns;
+	c->least_ticks = least_ticks(env.tables);
+	for (int i = 0; i < URGENCIES; i++)
+		budgets[i] = copies_a_second[i] * (is_last || ms >= 1000 ? 1000 : ms + 1) / 1000;
+	for (uint32_t i = 0; i < env.tables->groups; i++) {
+		const uint32_t group = (start + i) & (env.tables->groups - 1);
+
+		for (uint32_t ways = ways_to_visit(c, group); ways; ways &= ways - 1) {
+			const uint32_t index = group * LB_CONN_WAYS + (uint32_t)__builtin_ctz(ways);
+			uint64_t *budget = &budgets[urgency_of(c, &env, index, is_last)];
+
+			if (*budget)
+				*budget -= send_own(c, index);
+		}
+	}
+}
+
+bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct copy *copy)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	enum urgency urgency;
+	struct entry e;
+	uint32_t from;
+
+	if (c->notes && index >= c->entries)
+		return notes_export_ended(c, index - c->entries, copy);
+	if (!lb_read_once(&env.tables->tags[index / LB_CONN_WAYS]) || !read_copied(c, index, &e))
+		return false;
+	if (!c->notes)
+		return copy_encode(c, &e, COPY_UPDATE, copy);
+	if (!notes_find(c, &e)) { /* no peer has it yet */
+		urgency = urgency_of(c, &env, index, false);
+		if (urgency != NOT_DUE && urgency != UNFINISHED)
+			send_own(c, index);
+		return false;
+	}
+	from = notes_origin(c, &e);
+	c->notes->at[index].is_relayed |= from != origin;
+	return copy_encode(c, &e, !from ? COPY_OWN : from == origin ? COPY_RETURNED : COPY_RELAYED, copy);
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_COPIES_INTERNAL_H
+#define FL_LBTABLES_COPIES_INTERNAL_H
+#include "lbtables/copies/copies.h"
+#include "lbtables/director/entries.h"
+
+enum {
+	COPY_OPENED = LB_CONN_ANSWERED | LB_CONN_ESTABLISHED,
+	COPY_STATES = COPY_OPENED | LB_CONN_CLOSING | LB_CONN_ABORTED,
+	COPY_FLAGS = LB_CONN_UDP | LB_CONN_BINDING | LB_CONN_BOUND | COPY_STATES,
+};
+
+/* Enough of a shared flow to name it when its entry is gone. */
+struct copy_key {
+	uint64_t addrs;
+	uint32_t ports;
+	uint16_t source_port_be, flags; /* the kind, LB_CONN_CLIENT6 and KEY_IMPORTED */
+};
+enum { KEY_IMPORTED = 1 << 15 };
+
+struct copy_ended {
+	struct copy_key key; /* with the last state */
+	struct lb_addr6 client6;
+	uint64_t tick;
+};
+
+/* Each node decides by itself whether a connection is dormant. */
+static inline uint32_t state_of(uint64_t word)
+{
+	return (word & LB_CONN_ONE_WAY ? word & ~(uint64_t)LB_CONN_DORMANT : word) & COPY_STATES;
+}
+
+static inline bool is_closed(uint64_t word)
+{
+	return (state_of(word) & LB_CONN_CLOSING) && !lb_conn_is_open(word);
+}
+
+/* Zeros for an entry of a kind that is never copied. */
+static inline struct copy_note note_for(const struct lb_conn *conn)
+{
+	const uint64_t word = conn->word, rest = (word & (0xffff0000 | LB_CONN_KIND)) ^ ((uint64_t)conn->to_ports << 32);
+	const uint64_t hash = (conn->addrs ^ (conn->to_addrs + conn->ports) * 0xbf58476d1ce4e5b9ULL ^ rest) * 0x9e3779b97f4a7c15ULL;
+	const uint32_t state = state_of(word);
+
+	if ((word & (LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_LOCAL)) != LB_CONN_LIVE)
+		return (struct copy_note){0};
+	return (struct copy_note){.check = (uint32_t)(hash >> 32) | 1,
+				  .tick = (uint16_t)(word >> 32),
+				  .state = (state / LB_CONN_ANSWERED % 32 | state / LB_CONN_ABORTED * 32) & 63};
+}
+
+/* record.c. The first two are for COPY_GONE. copy_decode gives server 0 to a copy that this node has no use for. */
+struct copy copy_of_key(const struct copies *c, const struct entry *e);
+bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e);
+bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role role, struct copy *copy);
+enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e);
+void copy_add_handshake(struct lb_env *env, const struct copy *copy, const struct entry *e);
+
+/* notes.c. NULL: the peers do not know the flow. */
+struct copy_note *notes_find(const struct copies *c, const struct entry *e);
+/* 0: this node has seen a packet of it since the last copy. */
+uint32_t notes_origin(const struct copies *c, const struct entry *e);
+void notes_share(struct copies *c, const struct entry *e, uint32_t origin);
+/* Shares it as this node's own. */
+bool notes_send(struct copies *c, const struct entry *e, enum copy_role role);
+bool notes_export_ended(const struct copies *c, uint32_t index, struct copy *copy);
+/* The noted flow has left its entry. */
+void notes_retire(struct copies *c, uint32_t index, bool by_import);
+#endif

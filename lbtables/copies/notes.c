@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Remembers which flows the peers know, and which node each came from. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lbtables/copies/internal.h"
+
+struct copy_note *notes_find(const struct copies *c, const struct entry *e)
+{
+	struct copy_note *note = c->notes ? &c->notes->at[e->index] : NULL;
+
+	return note && note->is_shared && note->check == note_for(&e->conn).check ? note : NULL;
+}
+
+uint32_t notes_origin(const struct copies *c, const struct entry *e)
+{
+	const struct copy_note *note = notes_find(c, e), now = note_for(&e->conn);
+
+	return note && note->tick == now.tick && note->state == now.state ? note->origin : 0;
+}
+
+static void save_key(struct copies *c, const struct entry *e, uint16_t flags)
+{
+	c->keys[e->index] = (struct copy_key){e->conn.addrs, e->conn.ports, (uint16_t)e->conn.to_ports,
+					      (uint16_t)((e->conn.word & (LB_CONN_KIND | LB_CONN_CLIENT6)) | flags)};
+	if (e->conn.word & LB_CONN_CLIENT6)
+		c->clients6[e->index] = e->whole.client;
+}
+
+static struct copy_ended recall(const struct copies *c, struct copy_note note, struct copy_key key, const struct lb_addr6 *client6)
+{
+	const uint32_t now = (uint32_t)(c->now_ns >> LB_TICK_SHIFT);
+
+	key.flags |= (uint16_t)(note.state % 32 * LB_CONN_ANSWERED);
+	return (struct copy_ended){key, key.flags & LB_CONN_CLIENT6 ? *client6 : (struct lb_addr6){{0, 0}},
+				   now + 1 - (uint16_t)(now + 1 - note.tick)};
+}
+
+static struct entry entry_of(struct copy_ended e)
+{
+	return (struct entry){.conn = {.addrs = e.key.addrs,
+				       .ports = e.key.ports,
+				       .to_ports = e.key.source_port_be,
+				       .word = e.tick << 32 | e.key.flags},
+			      .whole.client = e.client6};
+}
+
+bool notes_export_ended(const struct copies *c, uint32_t index, struct copy *copy)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry e = entry_of(c->ended[index]);
+
+	*copy = copy_of_key(c, &e);
+	return !entry_find(&env, e, &e) || notes_origin(c, &e);
+}
+
+/* COPY_GONE cannot tell a later flow with the same key from the old one. So that flow is sent instead, and replaces it. */
+static void send_gone(struct copies *c, struct copy_note note, struct copy_ended ended)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry e = entry_of(ended);
+	struct copy copy = copy_of_key(c, &e);
+
+	if ((note.origin && !note.is_relayed) || (e.conn.word & (LB_CONN_LIVE | LB_CONN_BINDING)) != LB_CONN_LIVE)
+		return;
+	if (entry_find(&env, e, &e)) {
+		if (!notes_find(c, &e))
+			notes_send(c, &e, COPY_NEW);
+		return;
+	}
+	if (!note.origin && (ended.key.flags & KEY_IMPORTED) && (ended.key.flags & LB_CONN_CLOSING))
+		c->ended[c->ended_count++ % COPIES_ENDED_MAX] = ended;
+	c->send(c->context, &copy);
+}
+
+/* An open connection that leaves before its time has closed since the last scan, and another has taken its port. */
+void notes_retire(struct copies *c, uint32_t index, bool by_import)
+{
+	struct copy_note note = c->notes->at[index];
+	struct copy_ended ended;
+
+	c->notes->at[index] = (struct copy_note){0};
+	if (!note.is_shared)
+		return;
+	ended = recall(c, note, c->keys[index], &c->clients6[index]);
+	if (by_import) {
+		ended.key.flags &= (uint16_t)~COPY_STATES;
+	} else if ((ended.key.flags & (LB_CONN_ESTABLISHED | LB_CONN_CLOSING)) == LB_CONN_ESTABLISHED &&
+		   (uint32_t)((c->now_ns >> LB_TICK_SHIFT) + 1 - ended.tick) < c->least_ticks) {
+		ended.key.flags |= LB_CONN_RESET;
+		ended.tick = c->now_ns >> LB_TICK_SHIFT;
+		note.origin = 0;
+	}
+	send_gone(c, note, ended);
+}
+
+void notes_share(struct copies *c, const struct entry *e, uint32_t origin)
+{
+	struct copy_note note = note_for(&e->conn);
+
+	if (!c->notes)
+		return;
+	if (!notes_find(c, e))
+		notes_retire(c, e->index, false);
+	if (origin || !notes_find(c, e))
+		save_key(c, e, origin ? KEY_IMPORTED : 0);
+	note.is_shared = true;
+	note.is_relayed = c->notes->at[e->index].is_relayed;
+	note.origin = origin % COPIES_ORIGINS;
+	c->notes->at[e->index] = note;
+}
+
+bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
+{
+	struct copy copy;
+
+	if (!copy_encode(c, e, role, &copy))
+		return false;
+	notes_share(c, e, 0);
+	c->send(c->context, &copy);
+	return true;
+}
+
+int copies_set_notes(struct copies *c, struct copy_notes *notes)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	const uint32_t entries = env.tables->groups * LB_CONN_WAYS, old_entries = c->entries;
+	struct copy_key *keys = calloc(entries, sizeof(*keys) + sizeof(*c->clients6)), *old_keys = c->keys;
+	const struct lb_addr6 *old_clients6 = c->clients6;
+	const struct copy_notes *old = c->notes;
+	struct entry e;
+
+	c->ended = c->ended ?: calloc(COPIES_ENDED_MAX, sizeof(*c->ended));
+	if (!keys || !c->ended) {
+		free(keys);
+		return -ENOMEM;
+	}
+	c->notes = notes;
+	c->keys = keys;
+	c->clients6 = (struct lb_addr6 *)(keys + entries);
+	c->entries = entries;
+	if (old)
+		*notes = *old;
+	for (uint32_t i = 0; !old && i < entries; i++)
+		if (notes->at[i].is_shared && entry_read(env.tables, i, &e) && notes_find(c, &e))
+			save_key(c, &e, KEY_IMPORTED); /* it may have been */
+	for (uint32_t i = 0; old && i < old_entries; i++) {
+		const struct copy_ended key = recall(c, old->at[i], old_keys[i], &old_clients6[i]);
+
+		if (old->at[i].is_shared && old_keys[i].flags && entry_find(&env, entry_of(key), &e) &&
+		    note_for(&e.conn).check == old->at[i].check) {
+			notes->at[e.index] = old->at[i];
+			save_key(c, &e, old_keys[i].flags & KEY_IMPORTED);
+		} else if (old->at[i].is_shared) {
+			send_gone(c, old->at[i], key);
+		}
+	}
+	free(old_keys);
+	return 0;
+}
+
+void copies_free(struct copies *c)
+{
+	free(c->keys);
+	free(c->ended);
+}
+
+/* The flows of the oldest origin become this node's own. */
+uint32_t copies_origin(struct copies *c, uint64_t id)
+{
+	struct copy_notes *notes = c->notes;
+	uint32_t origin;
+
+	for (origin = 1; origin < COPIES_ORIGINS; origin++)
+		if (notes->origins[origin] == id)
+			return origin;
+	origin = (uint32_t)(notes->next_origin++ % (COPIES_ORIGINS - 1)) + 1;
+	for (uint32_t i = 0; notes->origins[origin] && i < c->entries; i++)
+		if (notes->at[i].origin == origin)
+			notes->at[i].origin = 0;
+	notes->origins[origin] = id;
+	return origin;
+}
+
+void copies_doubt(struct copies *c, uint32_t origin)
+{
+	for (uint32_t i = 0; i < c->entries; i++)
+		if (c->notes->at[i].origin == origin)
+			c->notes->at[i].is_doubted = true;
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Between an entry, with this node's ids, ticks and names, and its copy. */
+#include "lbtables/copies/internal.h"
+#include "lbtables/ip_address.h"
+#include "lbtables/rules/ring.h"
+
+enum {
+	NS_PER_MS = 1000000,
+	TICK_NS = 1 << LB_TICK_SHIFT,
+	CACHE_PROBES = 16,
+	HANDSHAKE = LB_CONN_LIVE | LB_CONN_RECORD | LB_CONN_UDP
+};
+
+static bool is_ipv6(const struct in6_addr *address)
+{
+	return !IN6_IS_ADDR_V4MAPPED(address);
+}
+
+static uint32_t name_of(const struct lb_director *director, const struct in6_addr *address)
+{
+	return is_ipv6(address) ? lb_conn_name(director, address6_pack(address)) : address->s6_addr32[3];
+}
+
+void copies_spare_address(struct lb_director *director, const struct in6_addr *address)
+{
+	lb_server_filter_add(director, lb_server_filter_bit(&(struct lb_conn){.addrs = name_of(director, address)}));
+}
+
+static struct entry handshake_of(const struct entry *e)
+{
+	struct entry key = entry_opposite(e);
+
+	key.conn.word = e->conn.word >> 32 << 32 | HANDSHAKE;
+	return key;
+}
+
+void copy_add_handshake(struct lb_env *env, const struct copy *copy, const struct entry *e)
+{
+	struct entry record = handshake_of(e), old;
+
+	if (!copy->handshake_flags || (entry_find(env, record, &old) && !lb_conn_remove(env, old.index, old.conn.word)))
+		return;
+	record.conn.word |= copy->handshake_flags & LB_CONN_ANSWERED;
+	memcpy(record.conn.numbers, copy->handshake, sizeof(record.conn.numbers));
+	record.conn.to_ports = copy->handshake[2];
+	entry_insert(env, &record);
+}
+
+/* The idle time counts from the middle of the last packet's tick. */
+struct copy copy_of_key(const struct copies *c, const struct entry *e)
+{
+	const int64_t ticks = lb_conn_idle(e->conn.word, (uint32_t)(c->now_ns >> LB_TICK_SHIFT));
+	const int64_t idle_ns = ticks * TICK_NS - TICK_NS / 2 + (int64_t)(c->now_ns % TICK_NS);
+
+	return (struct copy){.version = COPY_VERSION,
+			     .role = COPY_GONE,
+			     .idle_ms = idle_ns > 0 ? (uint32_t)(idle_ns / NS_PER_MS) : 0,
+			     .ends = director_ends_of(c->tables, &e->conn, &e->whole),
+			     .ports = e->conn.word & LB_CONN_BINDING ? (uint8_t)e->conn.ports : e->conn.ports,
+			     .to_ports = e->conn.to_ports,
+			     .flags = (e->conn.word & COPY_FLAGS & ~(uint32_t)COPY_STATES) | state_of(e->conn.word)};
+}
+
+bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role role, struct copy *copy)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	const uint64_t word = e->conn.word;
+	const struct lb_server *server = &env.tables->servers[lb_conn_server(word) % LB_SERVERS_MAX];
+	const struct lb_pool *pool = &env.tables->pools[server->pool];
+	struct entry record;
+
+	/* A binding may outlive its server. The node's own connections go to stand-ins, or are translated even for a dr server. */
+	if (server->forward == LB_FORWARD_LOCAL ||
+	    (word & LB_CONN_BINDING ? server->pool != e->conn.addrs >> 32 || server->addr_be != e->conn.to_addrs
+				    : (uint16_t)(e->conn.addrs >> 32) == LB_STAND_IN_BE ||
+					  !(word & LB_CONN_ONE_WAY) != (server->forward < LB_FORWARD_DR)))
+		return false;
+	*copy = copy_of_key(c, e);
+	copy->role = (uint8_t)role;
+	copy->forward = server->forward;
+	copy->service = pool->name;
+	copy->server = director_server_address(server);
+	copy->server_port_be = server->port_be;
+	copy->tunnel_port_be = server->tunnel_port_be;
+	if (lb_conn_is_half_open(word) && (pool->options & LB_POOL_PROXY) && entry_find(&env, handshake_of(e), &record)) {
+		copy->handshake_flags = record.conn.word & (LB_CONN_LIVE | LB_CONN_ANSWERED);
+		memcpy(copy->handshake, record.conn.numbers, sizeof(record.conn.numbers));
+		copy->handshake[2] = record.conn.to_ports;
+	}
+	/* The flows of a removed service or address only wait for their timeouts. */
+	return (LB_ONCE(pool->members) || LB_ONCE(pool->digest)) &&
+	       ((word & LB_CONN_BINDING) || !IN6_IS_ADDR_UNSPECIFIED(&copy->ends.frontend)) && copy_is_valid(copy);
+}
+
+bool copy_is_valid(const struct copy *copy)
+{
+	const bool client6 = is_ipv6(&copy->ends.client), server6 = is_ipv6(&copy->server);
+
+	if (copy->version != COPY_VERSION || copy->role > COPY_GONE || (copy->flags & ~(uint32_t)COPY_FLAGS) ||
+	    (client6 && !address6_pack(&copy->ends.client).half[0] && !(copy->flags & LB_CONN_BINDING)))
+		return false;
+	if (copy->role == COPY_GONE)
+		return !(copy->flags & LB_CONN_BINDING);
+	if (!copy->service || copy->forward == LB_FORWARD_LOCAL || copy->forward > LB_FORWARD_GUE ||
+	    !(server6 ? address6_pack(&copy->server).half[0] : copy->server.s6_addr32[3]))
+		return false;
+	if (copy->flags & LB_CONN_BINDING)
+		return copy->flags == LB_CONN_BINDING && copy->ports && copy->ports <= (client6 ? 128U : 32U);
+	if (client6 != is_ipv6(&copy->ends.frontend) ||
+	    ((copy->flags & LB_CONN_UDP) && (copy->flags & COPY_STATES) > LB_CONN_ANSWERED))
+		return false;
+	return copy->forward > LB_FORWARD_DR || server6 == (copy->forward == LB_FORWARD_DR ? client6 : is_ipv6(&copy->ends.source));
+}
+
+/* A server that is this node has its own flow for the same client, which must stay. */
+static bool is_server_of(const struct lb_director_tables *t, uint32_t id, const struct copy *copy)
+{
+	const struct lb_server *s = &t->servers[id];
+
+	return s->state != LB_SERVER_FREE && t->pools[s->pool].name == copy->service && s->port_be == copy->server_port_be &&
+	       ip_address_equals(ip_address_of6(director_server_address(s)), ip_address_of6(copy->server)) &&
+	       (s->forward == LB_FORWARD_LOCAL || (s->forward == copy->forward && s->tunnel_port_be == copy->tunnel_port_be));
+}
+
+static enum copy_result find_server(struct copies *c, const struct copy *copy, bool adds, uint32_t *id)
+{
+	struct lb_director_tables *t = &c->tables->director;
+	const uint64_t hash =
+	    lb_flow_hash_words(t->director->secret, copy->service + copy->server_port_be, name_of(t->director, &copy->server));
+	uint16_t *first = &c->server_ids[hash % (4 * LB_SERVERS_MAX - CACHE_PROBES)], *slot = first;
+	uint32_t pool;
+
+	for (; t->servers[*slot].state != LB_SERVER_FREE && slot < first + CACHE_PROBES; slot++)
+		if (is_server_of(t, *id = *slot, copy))
+			return COPY_TAKEN;
+	pool = director_find(t, copy->service);
+	if (!pool)
+		return COPY_UNKNOWN;
+	for (*id = (t->server_count ?: LB_SERVERS_MAX) - 1; *id && !is_server_of(t, *id, copy);)
+		--*id;
+	if (!*id && adds) {
+		*id = director_add_removed(t, pool,
+					   &(struct director_server){.addr_be = ip_address_to4(ip_address_of6(copy->server)).s_addr,
+								     .address6 = copy->server,
+								     .port_be = copy->server_port_be,
+								     .tunnel_port_be = copy->tunnel_port_be,
+								     .forward = copy->forward});
+		if (!*id)
+			return COPY_FULL;
+		c->server_added(c->context, *id);
+	}
+	*(slot < first + CACHE_PROBES ? slot : first) = (uint16_t)*id;
+	return COPY_TAKEN;
+}
+
+bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e)
+{
+	const int64_t then_ns = (int64_t)c->now_ns - ((int64_t)copy->idle_ms + age_ms) * NS_PER_MS;
+	const bool ipv6 = is_ipv6(&copy->ends.client);
+	const uint32_t frontend_be = ipv6 ? address6_handle(c->tables, &copy->ends.frontend) : copy->ends.frontend.s6_addr32[3];
+
+	*e = (struct entry){
+	    .conn = {.addrs = (uint64_t)frontend_be << 32 | name_of(c->tables->director.director, &copy->ends.client),
+		     .ports = copy->ports,
+		     .to_ports = copy->to_ports,
+		     .word =
+			 (uint64_t)(then_ns >> LB_TICK_SHIFT) << 32 | LB_CONN_LIVE | copy->flags | (ipv6 ? LB_CONN_CLIENT6 : 0)}};
+	if (ipv6)
+		e->whole.client = e->whole.source = address6_pack(&copy->ends.client);
+	return (frontend_be || (copy->flags & LB_CONN_BINDING)) && (!ipv6 || c->tables->director.ipv6.conns);
+}
+
+enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e)
+{
+	const struct lb_director_tables *t = &c->tables->director;
+	const bool is_tcp = !(copy->flags & (LB_CONN_UDP | LB_CONN_BINDING));
+	const struct lb_server *server;
+	enum copy_result result;
+	uint32_t id = 0;
+	uint64_t word;
+
+	if (!copy_decode_key(c, copy, age_ms, e) || (is_ipv6(&copy->server) && !t->ipv6.conns))
+		return COPY_UNKNOWN;
+	result = find_server(c, copy, is_tcp && copy->role != COPY_RETURNED, &id);
+	server = &t->servers[id];
+	if (result || !id || server->forward == LB_FORWARD_LOCAL)
+		return result;
+	word = e->conn.word | id << 16;
+	if (word & LB_CONN_BINDING) {
+		if (word & LB_CONN_CLIENT6)
+			lb_conn_key_binding6(t->director, e->whole.client, server->pool, copy->ports, &e->conn);
+		else
+			lb_conn_key_binding((uint32_t)e->conn.addrs, server->pool, copy->ports, &e->conn);
+		e->conn.to_addrs = server->addr_be;
+	} else if (server->forward >= LB_FORWARD_DR) {
+		word |= LB_CONN_ONE_WAY;
+		e->conn.to_addrs = e->conn.addrs;
+		e->conn.to_ports = e->conn.ports;
+	} else {
+		e->conn.to_addrs = (uint64_t)server->addr_be << 32 | name_of(t->director, &copy->ends.source);
+		if (lb_server_is_ipv6(server))
+			e->whole.source = address6_pack(&copy->ends.source);
+	}
+	e->conn.word = word | (lb_server_is_ipv6(server) && !(word & LB_CONN_BINDING) ? LB_CONN_SERVER6 : 0);
+	return COPY_TAKEN;
+}

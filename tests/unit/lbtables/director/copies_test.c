@@ -1,0 +1,266 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Copies of flows between two directors: the cases that failover_test.c's model leaves open. */
+#include "tests/unit/lbtables/director/cases.h"
+#include "tests/unit/lbtables/director/peers.h"
+
+enum { A, B, SETTLE_MS = 2000, MINUTE_MS = 60000 };
+static struct peers all;
+
+static int stop(void **state)
+{
+	(void)state;
+	peers_power_off(&all, A);
+	peers_power_off(&all, B);
+	service = (struct director_service){0};
+	return 0;
+}
+
+static void start(uint8_t scheduler, uint8_t forward, uint32_t groups_a, uint32_t groups_b)
+{
+	service.name = BED_PORT;
+	service.servers = servers;
+	service.balancing.scheduler = scheduler;
+	for (service.server_count = 0; service.server_count < 2; service.server_count++)
+		servers[service.server_count] = bed_server(service.server_count + 1, forward, 1);
+	for (uint32_t node = A; node <= B; node++) {
+		peers_boot(&all, node, node == A ? groups_a : groups_b);
+		families_set(all.at[node].bed, &service);
+	}
+	peers_link_all(&all, true);
+	peers_pass(&all, SETTLE_MS);
+	bed = all.at[A].bed;
+}
+
+static void settle_and_use(uint32_t node)
+{
+	peers_pass(&all, SETTLE_MS);
+	bed = all.at[node].bed;
+}
+
+static void limits_count_the_connections_of_all_nodes(void **state)
+{
+	(void)state;
+	service.balancing.max_connections = 1;
+	start(BALANCING_LC, LB_FORWARD_NAT, 64, 64);
+	assert_int_equal(establish(client(0)).server, BED_SERVER(2));
+	settle_and_use(B);
+	assert_int_equal(establish(client(1)).server, BED_SERVER(1));
+	assert_int_equal(server_of(client(2), TCP_SYN), 0);
+	bed_request(bed, client(0), TCP_RST);
+	settle_and_use(A);
+	assert_int_equal(server_of(client(2), TCP_SYN), 2);
+}
+
+static void nodes_that_bind_a_client_at_once_agree_afterwards(void **state)
+{
+	struct ends ends[] = {{bed_mapped(BED_CLIENT(9)), bed_mapped(BED_VIP), 1, BED_PORT},
+			      {IP6(0xc, 1, 1), BED_VIP6, 1, BED_PORT}};
+
+	(void)state;
+	service.balancing = (struct balancing){.affinity_s = 600, .affinity_prefix = 32};
+	start(BALANCING_RR, LB_FORWARD_IPIP, 64, 64);
+	establish(client(0));
+	for (struct ends *e = ends; e < ends + 2; e++) {
+		for (int round = 0; round < 2; round++) {
+			const uint8_t at_a = (e->sport++, peers_send(&all, A, *e, TCP_SYN).server.s6_addr[15]);
+			const uint8_t at_b = (e->sport++, peers_send(&all, B, *e, TCP_SYN).server.s6_addr[15]);
+
+			assert_int_equal(at_a == at_b, round);
+			peers_pass(&all, SETTLE_MS);
+		}
+	}
+}
+
+static void a_busy_flow_costs_a_copy_a_minute_and_an_idle_one_none(void **state)
+{
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	establish(client(0));
+	establish(client(1));
+	for (int second = 0; second < 630; second++) {
+		bed_request(bed, client(0), TCP_ACK);
+		peers_pass(&all, 1000);
+	}
+	assert_int_equal(all.at[A].sent, 2 + 10);
+	assert_int_equal(all.at[B].sent, 0);
+}
+
+static void a_short_timeout_does_not_expire_a_busy_flows_copy(void **state)
+{
+	(void)state;
+	service.options.tcp_timeout_s = 10;
+	start(BALANCING_RR, LB_FORWARD_DR, 64, 64);
+	establish(client(0));
+	for (int i = 0; i < 50; i++) {
+		bed_request(bed, client(0), TCP_ACK);
+		peers_pass(&all, SETTLE_MS);
+		assert_int_equal(peers_active(&all, B), 1);
+	}
+}
+
+static void connections_that_end_during_a_split_do_not_return(void **state)
+{
+	for (uint32_t holder = A; holder <= B; holder++) {
+		start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+		establish(client(0));
+		establish(client(1));
+		settle_and_use(holder);
+		peers_link_all(&all, false);
+		bed_request(bed, client(0), TCP_RST);
+		peers_pass(&all, 5 * MINUTE_MS);
+		peers_restart_daemon(&all, !holder);
+		peers_link_all(&all, true);
+		peers_pass(&all, 3 * SETTLE_MS);
+		assert_int_equal(peers_active(&all, A), 1);
+		assert_int_equal(peers_active(&all, B), 1);
+		stop(state);
+	}
+}
+
+static void a_handshake_goes_on_at_another_node(void **state)
+{
+	for (uint32_t flags = 0; flags <= LB_POOL_PROXY; flags++) {
+		struct packet_spec spec = bed_spec(client(0), TCP_SYN);
+		struct outcome syn;
+		struct packet p;
+
+		service.options.flags = flags;
+		start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+		packet_build(&p, &spec);
+		syn = bed_send(bed, &p, false);
+		copies_scan(&all.at[A].copies, true);
+		settle_and_use(B);
+		assert_int_equal(bed_audit(bed), 2 + flags);
+		assert_true(tuple_equals(bed_request(bed, client(0), TCP_SYN).tuple, syn.tuple));
+		stop(state);
+	}
+}
+
+static void an_unknown_connection_is_reset_when_no_copy_has_come(void **state)
+{
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_DR, 64, 64);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(bed_request(bed, client(0), TCP_ACK).reason, LB_REASON_AWAITS_COPY);
+		peers_pass(&all, SETTLE_MS);
+	}
+	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_RESET);
+	bed->tables.director.director->awaits = LB_AWAITS_ALL_COPIES;
+	assert_int_equal(bed_request(bed, client(0), TCP_ACK).reason, LB_REASON_AWAITS_COPY);
+}
+
+static void an_unknown_reply_stays_from_the_kernel_just_after_a_takeover(void **state)
+{
+	const struct tuple to_client = {BED_SERVER(2), BED_CLIENT(7), BED_TARGET, 1},
+			   to_node = {BED_SERVER(2), BED_NODE, BED_TARGET, 1};
+	const struct in6_addr own = bed_mapped(BED_NODE);
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_NAT, 64, 64);
+	establish(client(0));
+	settle_and_use(B);
+	copies_spare_address(bed->tables.director.director, &own);
+	bed->tables.director.director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	assert_int_equal(bed_request(bed, to_client, TCP_ACK).reason, LB_REASON_AWAITS_COPY);
+	assert_int_equal(bed_request(bed, to_node, TCP_ACK).action, LB_DIRECT_SKIP);
+	peers_pass(&all, 2 * SETTLE_MS);
+	assert_int_equal(bed_request(bed, to_client, TCP_ACK).action, LB_DIRECT_SKIP);
+}
+
+static void a_full_table_keeps_its_own_connections(void **state)
+{
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_NAT, 1024, 16);
+	for (uint32_t n = 0; n < 500; n++) {
+		bed = all.at[n < 20 ? B : A].bed;
+		establish(client(n));
+	}
+	settle_and_use(B);
+	assert_true(all.at[B].dropped >= 500 - 64);
+	for (uint32_t n = 0; n < 20; n++)
+		assert_int_not_equal(server_of(client(n), TCP_ACK), 0);
+}
+
+static void a_flood_does_not_delay_real_connections(void **state)
+{
+	enum { FORGED = 70000, REAL = 100 };
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_DR, 1 << 15, 1 << 15);
+	for (uint32_t n = REAL; n < FORGED; n++) {
+		bed_request(bed, client(n), TCP_SYN);
+		bed_request(bed, client(n), 0);
+	}
+	for (uint32_t n = 0; n < REAL; n++)
+		establish(client(n));
+	copies_scan(&all.at[A].copies, true);
+	assert_int_equal(all.at[A].sent, REAL + 50000 + 10000);
+	all.at[A].scan_ms = all.now_ms + SETTLE_MS + PEERS_STEP_MS;
+	settle_and_use(B);
+	for (uint32_t n = 0; n < REAL; n++)
+		assert_int_not_equal(server_of(client(n), TCP_ACK), 0);
+}
+
+static void a_node_that_is_the_server_keeps_its_own_flow(void **state)
+{
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_DR, 64, 64);
+	service.server_count = 1;
+	for (uint32_t node = A; node <= B; node++) {
+		servers[0].addr_be = htonl(BED_NODE);
+		servers[0].forward = node == A ? LB_FORWARD_DR : LB_FORWARD_LOCAL;
+		families_set(bed = all.at[node].bed, &service);
+		establish(client(0));
+	}
+	peers_pass(&all, 2 * MINUTE_MS);
+	bed_request(all.at[A].bed, client(0), TCP_ACK);
+	settle_and_use(B);
+	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_TO_NODE);
+	assert_int_equal(all.at[B].sent, 0);
+}
+
+/* stop() audits the table. */
+static void damaged_copies_leave_the_table_sound(void **state)
+{
+	uint32_t results[COPY_MALFORMED + 1] = {0};
+	struct copy good;
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	establish(client(0));
+	settle_and_use(B);
+	for (uint32_t index = 0; !copies_export(&all.at[A].copies, index, 1, &good);)
+		index++;
+	for (int i = 0; i < 20000; i++) {
+		struct copy copy = good;
+
+		for (int flips = 0; flips < 3; flips++)
+			((uint8_t *)&copy)[bed_below(&all.seed, sizeof(copy))] ^= (uint8_t)(1 << bed_below(&all.seed, 8));
+		results[copies_import(&all.at[B].copies, &copy, 1, 0)]++;
+	}
+	assert_true(results[COPY_TAKEN] && results[COPY_UNKNOWN] && results[COPY_MALFORMED]);
+	peers_pass(&all, SETTLE_MS);
+}
+
+#define PAIR(name) cmocka_unit_test_teardown(name, stop)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    PAIR(limits_count_the_connections_of_all_nodes),
+	    PAIR(nodes_that_bind_a_client_at_once_agree_afterwards),
+	    PAIR(a_busy_flow_costs_a_copy_a_minute_and_an_idle_one_none),
+	    PAIR(a_short_timeout_does_not_expire_a_busy_flows_copy),
+	    PAIR(connections_that_end_during_a_split_do_not_return),
+	    PAIR(a_handshake_goes_on_at_another_node),
+	    PAIR(an_unknown_connection_is_reset_when_no_copy_has_come),
+	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
+	    PAIR(a_full_table_keeps_its_own_connections),
+	    PAIR(a_flood_does_not_delay_real_connections),
+	    PAIR(a_node_that_is_the_server_keeps_its_own_flow),
+	    PAIR(damaged_copies_leave_the_table_sound),
+	};
+
+	all.seed = bed_seed();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
