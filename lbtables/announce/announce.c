@@ -6,13 +6,17 @@
 
 #include "lbtables/packet/lb_hash.h"
 
-/* A dead holder is replaced after OVERDUE_MS, VACANT_TICKS and the successor's delay: in 2.1 to 3.4 s. */
+/*
+ * A dead holder is replaced after OVERDUE_MS, PROBES ticks and the successor's delay: within 0.75 s. That is before a client's third
+ * retransmission, and the fourth comes after 1.7 s.
+ */
 enum {
-	HOLDER_PROBE_TICKS = 9,
-	OVERDUE_MS = 1200,
-	STANDBY_PROBE_TICKS = 3,
-	VACANT_TICKS = 3 * STANDBY_PROBE_TICKS,
+	HOLDER_PROBE_TICKS = 2,
+	OVERDUE_MS = 250,
+	PROBES = 3,
+	VACANT_PROBE_TICKS = 3, /* for an address without a recent holder, whose owner may be a slower machine */
 	RANKS = 6,
+	SUCCESSOR_RANKS = 2,
 	/* A node that returns must not replace a holder that has yet to notice the return. */
 	ISOLATED_TICKS = 50,
 	/* Nodes see a backend fail, or learn of a new address, at different moments. */
@@ -22,7 +26,8 @@ enum {
 	ANNOUNCEMENT_TICKS = 10,
 	FOREIGN_PROBE_MS = 5000,
 	FOREIGN_MS = FOREIGN_PROBE_MS + 2000,
-	HOLDER_MS = OVERDUE_MS + VACANT_TICKS * ANNOUNCE_TICK_MS,
+	DEAD_MS = OVERDUE_MS + PROBES * ANNOUNCE_TICK_MS,
+	HOLDER_MS = 2100,
 };
 
 static bool is_within(uint64_t then_ms, uint64_t span_ms, uint64_t now_ms)
@@ -58,6 +63,16 @@ static const uint64_t no_key[2];
 static bool is_held(const struct lb_announced *entry)
 {
 	return entry->ifindex && lb_read_once32(&entry->term);
+}
+
+static bool is_homed(const struct lb_announced *entry)
+{
+	return entry->methods & LB_ANNOUNCE_HOMED;
+}
+
+static bool is_tied(const struct tick *k, const struct lb_announced *entry)
+{
+	return k->state->is_tied && !is_homed(entry);
 }
 
 static struct announce_timers *timers_of(const struct tick *k, const struct lb_announced *entry)
@@ -192,33 +207,39 @@ static bool outranks_holder(const struct tick *k, const struct lb_announced *ent
 {
 	const int lead = rank(k->readiness, entry->unserved) - rank(entry->holder_readiness, entry->holder_unserved);
 
+	if (is_homed(entry))
+		return entry->holder_unserved && lead > 0;
+	if (k->state->follows)
+		return k->state->follows == ANNOUNCE_HERE;
 	return lead ? lead > 0 : k->state->is_tied && k->holds_any && k->table->vtep_be > entry->holder_vtep_be;
 }
 
 static bool leaves_tied_to_another(const struct tick *k)
 {
 	FOR_EACH_ENTRY (k, e)
-		if (k->state->is_tied && e->ifindex && !is_held(e) &&
-		    is_within(lb_read_once(&e->holder_ms), HOLDER_MS, k->now_ms) && !outranks_holder(k, e))
+		if (is_tied(k, e) && e->ifindex && !is_held(e) && is_within(lb_read_once(&e->holder_ms), DEAD_MS, k->now_ms) &&
+		    !outranks_holder(k, e))
 			return true;
-	return false;
+	return k->state->follows == ANNOUNCE_ELSEWHERE;
 }
 
 /* Ready nodes go first. The hash spreads addresses over the nodes, and makes simultaneous claims rare. */
-static uint32_t delay_ticks(const struct tick *k, const struct lb_announced *entry)
+static uint32_t delay_ticks(const struct tick *k, const struct lb_announced *entry, uint32_t ranks)
 {
-	return (uint32_t)(lb_flow_hash_words(no_key, k->state->is_tied ? 0 : entry->addr_be, k->table->vtep_be) % RANKS) +
-	       (k->readiness == LB_NODE_READY && !entry->unserved ? 0 : RANKS + 1);
+	const bool is_worse = entry->unserved > entry->holder_unserved && !(is_homed(entry) && entry->holder_ms);
+
+	return (uint32_t)(lb_flow_hash_words(no_key, is_tied(k, entry) ? 0 : entry->addr_be, k->table->vtep_be) % ranks) +
+	       (k->readiness == LB_NODE_READY && !is_worse ? 0 : ranks + 1);
 }
 
 /* How long a node must outrank a live holder. */
 static uint32_t patience_ticks(const struct tick *k, const struct lb_announced *entry)
 {
-	if (k->state->is_tied && k->holds_any)
+	if (is_homed(entry) ? !entry->unserved : k->state->follows || (k->state->is_tied && k->holds_any))
 		return 0;
 	if (entry->holder_readiness >= k->readiness)
-		return delay_ticks(k, entry) + DISAGREEMENT_TICKS;
-	return delay_ticks(k, entry) + (entry->holder_readiness == LB_NODE_ISOLATED ? ISOLATED_TICKS : 0);
+		return delay_ticks(k, entry, RANKS) + DISAGREEMENT_TICKS;
+	return delay_ticks(k, entry, RANKS) + (entry->holder_readiness == LB_NODE_ISOLATED ? ISOLATED_TICKS : 0);
 }
 
 /* True: it takes the address. */
@@ -227,21 +248,25 @@ static bool tick_standby(const struct tick *k, const struct lb_announced *entry,
 	const uint64_t holder_ms = lb_read_once(&entry->holder_ms), foreign_ms = lb_read_once(&entry->foreign_ms);
 	const bool is_foreign = foreign_ms > holder_ms;
 	const uint64_t heard_ms = is_foreign ? foreign_ms : holder_ms;
+	const bool succeeds = !is_foreign && is_within(holder_ms, HOLDER_MS, k->now_ms);
+	const uint32_t probe_ticks = succeeds ? 1 : VACANT_PROBE_TICKS;
 	struct announce_timers *t = timers_of(k, entry);
 
 	t->pause = 0;
 	if (t->heard_ms != heard_ms)
 		t->unanswered = 0;
 	t->heard_ms = heard_ms;
-	if (defers || !outranks_holder(k, entry))
+	if (defers || k->state->is_waiting || !outranks_holder(k, entry))
 		t->outranking = 0;
 	else if (is_within(holder_ms, OVERDUE_MS, k->now_ms) && t->outranking++ >= patience_ticks(k, entry))
 		return true;
 	if (is_within(heard_ms, is_foreign ? FOREIGN_PROBE_MS : OVERDUE_MS, k->now_ms))
 		return false;
-	if (t->unanswered >= VACANT_TICKS + delay_ticks(k, entry) + (defers ? DISAGREEMENT_TICKS : 0))
+	if (!k->state->is_waiting && t->unanswered >= PROBES * probe_ticks +
+							  delay_ticks(k, entry, succeeds ? SUCCESSOR_RANKS : RANKS) +
+							  (defers ? DISAGREEMENT_TICKS : 0))
 		return true;
-	if (t->unanswered++ % STANDBY_PROBE_TICKS == 0 && (is_foreign || !is_asked_for(k, entry)))
+	if (t->unanswered++ % probe_ticks == 0 && (is_foreign || !is_asked_for(k, entry)))
 		probe(k, entry);
 	return false;
 }
@@ -257,21 +282,26 @@ void announce_tick(struct lb_announce *table, struct announce_state *state, uint
 	FOR_EACH_ENTRY (&k, e) {
 		const struct announce_timers *t = timers_of(&k, e);
 
-		k.holds_any |= is_held(e);
+		k.holds_any |= is_held(e) && !is_homed(e);
 		k.is_disputed |= t->pause > URGENT_PAUSE_TICKS && (!is_held(e) || t->challenges != lb_read_once32(&e->challenges));
 		if (e->ifindex && !is_held(e) && lb_read_once(&e->holder_ms) > t->heard_ms && e->holder_digest)
 			confirm_others(&k, e);
 	}
 	defers = leaves_tied_to_another(&k);
+	state->place = defers ? ANNOUNCE_ELSEWHERE : ANNOUNCE_NOWHERE;
+	state->took_over = false;
 	FOR_EACH_ENTRY (&k, e) {
 		if (!is_held(e) && (!e->ifindex || k.readiness == LB_NODE_LEAVING)) {
 			*timers_of(&k, e) = (struct announce_timers){0};
-		} else if (!is_held(e) && tick_standby(&k, e, defers)) {
+		} else if (!is_held(e) && tick_standby(&k, e, defers && !is_homed(e))) {
+			state->took_over |= e->holder_ms != 0;
 			lb_announce_set_term(e, e->holder_term + 1 ?: 1);
 			e->takeovers++;
 		}
 		if (is_held(e))
 			tick_holder(&k, e);
+		if (is_held(e) && is_tied(&k, e))
+			state->place = ANNOUNCE_HERE;
 	}
 	FOR_EACH_ENTRY (&k, e)
 		if (is_held(e))

@@ -28,9 +28,16 @@ struct announce_timers {
 	uint8_t unserved;
 };
 
-/* Of one table; all zeros at first. */
+/* Which node holds a table's tied addresses. */
+enum announce_place { ANNOUNCE_NOWHERE, ANNOUNCE_HERE, ANNOUNCE_ELSEWHERE };
+
+/* Of one table; all zeros at first. The caller sets the first three. */
 struct announce_state {
-	bool is_tied; /* one node holds all addresses, as with a sync group of keepalived. The caller sets it */
+	bool is_tied;    /* one node holds all addresses, as with a sync group of keepalived */
+	bool is_waiting; /* for the peers' flows, so it takes no address */
+	uint8_t follows; /* the place of the other family's addresses, if these must be there too */
+	uint8_t place;
+	bool took_over; /* in the last tick, from another node */
 	uint8_t readiness;
 	uint32_t tick;
 	struct announce_timers timers[LB_ANNOUNCED_MAX];

@@ -40,7 +40,12 @@ enum lb_readiness {
 	LB_NODE_READY,
 };
 
-enum { LB_ANNOUNCE_ARP = 1, LB_ANNOUNCE_ROUTE = 2 };
+enum {
+	LB_ANNOUNCE_ARP = 1,
+	LB_ANNOUNCE_ROUTE = 2,
+	LB_ANNOUNCE_HOMED =
+	    4, /* with ARP: one node's source, which it holds for as long as it forwards. Its `unserved` is 0 only there */
+};
 
 /* Times are of CLOCK_MONOTONIC; 0: never. MACs are as lb_load_mac returns them. */
 struct lb_announced {

@@ -113,9 +113,9 @@ class OffersTest(Premises, unittest.TestCase):
 
         def is_calm():
             """Switches with ARP inspection allow a port 15 a second. A slow machine only lowers the rate."""
-            times = [self.arrival(heard) for _ in range(10)]
+            times = [self.arrival(heard) for _ in range(22)]
             return times[-1] - times[0] > 1.5
-        wait_for(is_calm, WAIT_S, "two nodes together send fewer than 7 frames a second")
+        wait_for(is_calm, WAIT_S, "two nodes together send fewer than 14 frames a second")
 
     def arp_socket(self):
         return inside(self.router, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(0x0806)))

@@ -482,6 +482,50 @@ static void test_terms_wrap_around(void **state)
 	assert_int_equal(entry_of(holder())->term, 1);
 }
 
+static void test_a_successor_comes_before_the_third_retransmission(void **state)
+{
+	(void)state;
+	for (uint32_t phase_ms = 0; phase_ms < 400; phase_ms += STEP_MS) {
+		begin(false);
+		run(phase_ms);
+		power_off(holder());
+		run(750);
+		assert_int_equal(count_holders(), 1);
+	}
+}
+
+static void test_a_node_without_its_peers_flows_takes_nothing(void **state)
+{
+	(void)state;
+	begin(false);
+	for (int i = 0; i < NODES; i++)
+		nodes[i].state.is_waiting = true;
+	run(SETTLE_MS);
+	power_off(holder());
+	run(SETTLE_MS);
+	assert_int_equal(count_holders(), 0);
+}
+
+static void test_a_source_stays_at_home_while_that_node_forwards(void **state)
+{
+	int home;
+
+	(void)state;
+	begin(false);
+	home = (holder() + 1) % NODES;
+	for (int i = 0; i < NODES; i++) {
+		entry_of(i)->methods |= LB_ANNOUNCE_HOMED;
+		nodes[i].unserved = i != home;
+	}
+	run(1000);
+	nodes[home].runs = false;
+	run(SETTLE_MS);
+	assert_int_equal(holder(), home);
+	power_off(home);
+	run(750);
+	assert_int_equal(count_holders(), 1);
+}
+
 static void test_only_the_holder_broadcasts(void **state)
 {
 	(void)state;
@@ -489,7 +533,7 @@ static void test_only_the_holder_broadcasts(void **state)
 	run(SETTLE_MS);
 	broadcasts = 0;
 	run(100000);
-	assert_in_range(broadcasts, 100, 125);
+	assert_in_range(broadcasts, 450, 525);
 }
 
 static void test_broadcasts_do_not_grow_with_the_addresses(void **state)
@@ -501,11 +545,11 @@ static void test_broadcasts_do_not_grow_with_the_addresses(void **state)
 	run(SETTLE_MS);
 	broadcasts = 0;
 	run(100000);
-	assert_in_range(broadcasts, 100, 215);
+	assert_in_range(broadcasts, 450, 615);
 	nodes[holder()].runs = false; /* the standbys ask its kernel */
 	broadcasts = 0;
 	run(ANNOUNCE_READY_MS - 1000);
-	assert_in_range(broadcasts, 1, 9 * (NODES - 1));
+	assert_in_range(broadcasts, 1, 30 * (NODES - 1));
 }
 
 static void test_address_stays_while_nodes_see_a_failure_one_after_the_other(void **state)
@@ -618,6 +662,9 @@ int main(void)
 	    cmocka_unit_test_setup(test_another_cluster_is_foreign, seed),
 	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
 	    cmocka_unit_test_setup(test_only_the_holder_broadcasts, seed),
+	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),
+	    cmocka_unit_test_setup(test_a_node_without_its_peers_flows_takes_nothing, seed),
+	    cmocka_unit_test_setup(test_a_source_stays_at_home_while_that_node_forwards, seed),
 	};
 	const struct CMUnitTest arp[] = {
 	    cmocka_unit_test_setup(test_owner_of_a_contested_address_gets_answers, seed),
