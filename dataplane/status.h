@@ -38,6 +38,9 @@ static inline bool dp_status_is_fallback(const struct dp_status *status)
 	return status->tc_cause == DP_TC_REFUSED || status->tc_cause == DP_TC_OTHER_PROGRAM || status->tc_cause == DP_TC_SELF_TEST;
 }
 
+/* As the next two, for any pinned record. */
+void dp_record_read(const char *pin_dir, const char *name, void *out, uint32_t size);
+int dp_record_write(const char *pin_dir, const char *name, const void *record, uint32_t size);
 /* All zeros if there is no record. */
 void dp_status_read(const char *pin_dir, struct dp_status *out);
 /* 0 or a negative errno. */

@@ -23,7 +23,7 @@ struct daemon {
 	struct running running;
 	int signals, control; /* -1: not open */
 	bool stale;           /* a verdict has changed since the last commit */
-	bool refresh_failed;
+	bool refresh_failed, is_ready;
 	struct pace pace;
 };
 
@@ -76,9 +76,11 @@ static bool take_signal(struct daemon *d)
 	if (read(d->signals, &info, sizeof(info)) != sizeof(info))
 		return true;
 	if (info.ssi_signo == SIGHUP) {
-		notify_supervisor("RELOADING=1");
+		if (d->is_ready)
+			notify_supervisor("RELOADING=1");
 		reload(d, &error);
-		notify_supervisor("READY=1");
+		if (d->is_ready)
+			notify_supervisor("READY=1");
 		return true;
 	}
 	if (info.ssi_signo == SIGTERM) /* SIGINT: a restart follows */
@@ -102,6 +104,18 @@ static void refresh_if_due(struct daemon *d)
 	d->refresh_failed = d->stale;
 }
 
+/* keepalived or a routing daemon that starts after this unit then attracts no traffic too early. */
+static void tell_if_ready(struct daemon *d)
+{
+	struct fairlead_status status = {.size = sizeof(status)};
+
+	if (d->is_ready || fairlead_status_get(d->running.lb, &status) || status.awaits_flows)
+		return;
+	d->is_ready = true;
+	static_log("ready");
+	notify_supervisor("READY=1");
+}
+
 /* 0 when a signal ended it. */
 static int run(struct daemon *d)
 {
@@ -116,6 +130,7 @@ static int run(struct daemon *d)
 		    [CHECKS] = {.fd = r->checks ? checks_fd(r->checks) : -1, .events = POLLIN},
 		};
 
+		tell_if_ready(d);
 		if (poll(fds, COUNT, d->stale ? pace_left_ms(&d->pace) : -1) < 0 && errno != EINTR)
 			return -errno;
 		if ((fds[LIBRARY].revents && running_work(r)) || fds[CHECKS].revents)
@@ -163,8 +178,6 @@ int static_daemon_run(const struct static_options *options)
 		if (d.control < 0)
 			static_log("%s; `fairlead drain` and `reload` will not work", error.message);
 		malloc_trim(0);
-		static_log("ready");
-		notify_supervisor("READY=1");
 		work_on_checks(&d);
 		err = run(&d);
 	}

@@ -102,6 +102,27 @@ static int read_tunnel(struct mesh *mesh, const struct json_place *root)
 	return 0;
 }
 
+static int read_failover(struct mesh *mesh, const struct json_place *root)
+{
+	const struct json_place sync = json_place_member(root, "sync"), port = json_place_member(root, "sync_port");
+	const struct json_place floating = json_place_member(root, "floating");
+	int rc = json_place_given(&port) ? mesh_field_port(&port, &mesh->sync_port) : 0;
+
+	if (json_place_given(&sync) && !json_is_boolean(sync.value))
+		return json_place_error(&sync, -EINVAL, "must be true or false");
+	mesh->no_sync = json_is_false(sync.value);
+	if (!json_object_get(root->value, "nodes") && (mesh->sync_port || json_is_true(sync.value)))
+		return json_place_error(mesh->sync_port ? &port : &sync, -EINVAL, "needs peers; list the balancers in \"nodes\"");
+	if (json_place_given(&floating) && (!json_is_array(floating.value) || json_array_size(floating.value) > MESH_FLOATING_MAX))
+		return json_place_error(&floating, -EINVAL, "must be a list of up to %d addresses", MESH_FLOATING_MAX);
+	for (; rc == 0 && mesh->floating_count < json_array_size(floating.value); mesh->floating_count++) {
+		const struct json_place item = json_place_item(&floating, mesh->floating_count);
+
+		rc = mesh_field_any_address(&item, &mesh->floating[mesh->floating_count]);
+	}
+	return rc;
+}
+
 static int read_limit(const struct json_place *limits, const char *key, int64_t min, int64_t max,
 		      uint64_t *limit)
 {
@@ -153,9 +174,8 @@ static int read_timeouts(struct mesh *mesh, const struct json_place *root)
 static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node,
 		     const char *uplink)
 {
-	static const char *const keys[] = {"node", "uplink", "vni",      "vxlan_port", "key",
-					   "vips", "nodes",  "services", "limits",     "timeouts",
-					   "families", NULL};
+	static const char *const keys[] = {"node",   "uplink",   "vni",      "vxlan_port", "key",  "vips",      "nodes", "services",
+					   "limits", "timeouts", "families", "floating",   "sync", "sync_port", NULL};
 	__attribute__((cleanup(mesh_node_index_close))) struct mesh_node_index index = {0};
 	const struct json_place vips = json_place_member(root, "vips");
 	const struct json_place families = json_place_member(root, "families");
@@ -167,7 +187,7 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 	if (rc == 0)
 		rc = read_uplink(mesh, root, uplink);
 	if (rc == 0)
-		rc = read_tunnel(mesh, root);
+		rc = read_tunnel(mesh, root) ?: read_failover(mesh, root);
 	if (rc == 0 && json_place_given(&vips))
 		rc = mesh_field_any_addresses(&vips, &mesh->vips, &mesh->vip_count, &mesh->vips6);
 	if (rc == 0 && json_place_given(&families))

@@ -36,10 +36,13 @@ static size_t join_addresses(const struct in_addr *addresses, uint32_t count, co
 static int stage_settings(struct fairlead *lb, const struct mesh *mesh)
 {
 	struct fairlead_address *vips = calloc((size_t)mesh->vip_count + mesh->vips6.count + 1, sizeof(*vips));
+	struct fairlead_address floating[MESH_FLOATING_MAX];
 	int err;
 
 	if (!vips)
 		return out_of_memory();
+	for (uint32_t i = 0; i < mesh->floating_count; i++)
+		floating[i] = library_address_out(mesh->floating[i]);
 	err = fairlead_settings_set(lb, &(struct fairlead_settings){
 					    .size = sizeof(struct fairlead_settings),
 					    .vips = vips,
@@ -50,6 +53,10 @@ static int stage_settings(struct fairlead *lb, const struct mesh *mesh)
 					    .vxlan_port = mesh->vxlan_port,
 					    .tcp_timeout_s = mesh->tcp_timeout_s,
 					    .udp_timeout_s = mesh->udp_timeout_s,
+					    .flags = mesh->no_sync ? FAIRLEAD_NO_SYNC : 0,
+					    .floating = floating,
+					    .floating_count = mesh->floating_count,
+					    .sync_port = mesh->sync_port,
 					});
 	free(vips);
 	return err;

@@ -116,7 +116,7 @@ static bool hand_over(struct pinned_announce pinned, uint64_t now_ms)
 				entry->routes &= (uint8_t)~ROUTE_EXPORTED;
 			wait_ms = wait_ms ? wait_ms : WITHDRAW_MS;
 		}
-		if (lb_read_once32(&entry->term))
+		if (lb_read_once32(&entry->term) && (!(entry->methods & LB_ANNOUNCE_HOMED) || entry->unserved))
 			wait_ms = HAND_OVER_MS;
 	}
 	return now_ms >= lb_read_once(&table->leaving_ms) + wait_ms;

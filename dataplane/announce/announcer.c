@@ -32,7 +32,7 @@ enum { REPAIR_MS = 10000 }; /* retries what failed, and restores what an adminis
 /* This daemon's knowledge of an entry. */
 struct address {
 	uint32_t filtered; /* the interface that has this daemon's program */
-	bool is_vtep;
+	bool is_vtep, is_away;
 	struct offer_count services;
 	bool is_useless;      /* as last logged */
 	bool held, contested; /* as last logged */
@@ -47,6 +47,8 @@ struct family {
 	struct lb_announce *table; /* pinned.table */
 	struct speaker *speaker;
 	struct offers offers;
+	struct speaker_rules rules;
+	const bool *awaits_flows;
 	bool is_drained;
 	uint64_t repair_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
@@ -55,6 +57,7 @@ struct family {
 struct announcer {
 	struct family *families[2]; /* IPv4, IPv6; NULL: no address of it is announced */
 	uint32_t skipped;           /* as last logged */
+	uint8_t place;              /* for struct speaker_rules */
 };
 
 __attribute__((format(printf, 3, 4))) static void say(const struct family *a, uint32_t i, const char *format, ...)
@@ -91,7 +94,8 @@ static void follow_routes(struct family *a, uint32_t i, bool forwards, bool repa
 	struct lb_announced *entry = &a->table->entries[i];
 	struct address *address = &a->addresses[i];
 	const bool routed = entry->methods & LB_ANNOUNCE_ROUTE && !address->is_vtep;
-	const bool exported = routed && address->services.keeps_route && !a->is_drained && !lb_read_once(&a->table->leaving_ms);
+	const bool exported = routed && address->services.keeps_route && !a->is_drained && !lb_read_once(&a->table->leaving_ms) &&
+			      (!a->rules.is_waiting || (entry->routes & ROUTE_EXPORTED));
 	/* A standby reaches the address through the holder, and must not hide a foreign owner. */
 	const bool inward = a->pinned.ipv6 ? routed && forwards : routed || lb_read_once32(&entry->term);
 	const int first = set_route(a, i, ROUTE_INWARD, inward, repair);
@@ -207,15 +211,16 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	const bool held = lb_read_once32(&entry->term);
 	const bool contested = entry->is_local || announce_has_foreign(entry, now_ms);
 	struct address *address = &a->addresses[i];
+	const bool is_useless = entry->addr_be && address->services.unserved && !address->services.served;
 
 	if (held != address->held)
 		say(a, i, "this node %s", held ? "holds it" : "no longer holds it");
 	if (contested && !address->contested)
 		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
 		    entry->is_local ? "an interface of this node" : "another machine");
-	if (entry->addr_be && address->is_useless != !address->services.served)
+	if (entry->addr_be && address->is_useless != is_useless)
 		say(a, i, "this node has %s", address->is_useless ? "a usable backend for it again" : "no usable backend for it");
-	address->is_useless = entry->addr_be && !address->services.served;
+	address->is_useless = is_useless;
 	address->held = held;
 	address->contested = contested;
 }
@@ -228,15 +233,18 @@ static void count_unserved(struct family *a)
 
 	offers_count(&a->offers, counts);
 	for (uint32_t i = 0; i < a->table->count; i++)
-		if (a->table->entries[i].methods & LB_ANNOUNCE_ARP)
+		if ((a->table->entries[i].methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) == LB_ANNOUNCE_ARP)
 			all += counts[i].unserved + !a->table->entries[i].ifindex;
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		const uint32_t unserved = a->offers.is_tied ? all : counts[i].unserved;
+		const bool is_homed = a->table->entries[i].methods & LB_ANNOUNCE_HOMED;
+		const uint32_t unserved = is_homed ? a->addresses[i].is_away : a->offers.is_tied ? all : counts[i].unserved;
 
 		a->addresses[i].services = counts[i];
 		a->table->entries[i].unserved = unserved < UINT8_MAX ? (uint8_t)unserved : UINT8_MAX;
 	}
-	speaker_tie(a->speaker, a->offers.is_tied);
+	a->rules.is_tied = a->offers.is_tied;
+	a->rules.is_waiting = a->awaits_flows && *a->awaits_flows;
+	speaker_set_rules(a->speaker, a->rules);
 }
 
 static void work(struct family *a, bool links_changed, bool is_alone)
@@ -317,6 +325,7 @@ static void put(struct family *a, const struct announce_item *item)
 		say(a, at, "conflict: it is another node's own address; choose another one");
 	table->entries[at].methods = item->methods;
 	a->addresses[at].is_vtep = item->is_vtep;
+	a->addresses[at].is_away = item->is_away;
 }
 
 static void close_family(struct family *a)
@@ -405,10 +414,11 @@ static uint16_t cluster_of(const struct dp_mesh *mesh)
 	return (uint16_t)lb_flow_hash_words(key, 0, 0);
 }
 
-static int apply_family(struct family **family, bool ipv6, const char *pin_dir, const struct announce_list *list, bool is_alone)
+static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list,
+			bool is_alone)
 {
 	const uint32_t first = ipv6 ? list->ipv4_count : 0, end = ipv6 ? list->count : list->ipv4_count;
-	struct family *a;
+	struct family **family = &announcer->families[ipv6], *a;
 	int err;
 
 	if (first == end && (list->count || !list->skipped || ipv6)) { /* some table must have the count of skipped ones */
@@ -430,6 +440,9 @@ static int apply_family(struct family **family, bool ipv6, const char *pin_dir, 
 		put(a, &list->items[i]);
 	speaker_unlock(a->speaker);
 	a->is_drained = list->mesh.drained;
+	a->awaits_flows = list->awaits_flows;
+	a->rules.director = list->director ? list->director->director : NULL;
+	a->rules.place = list->mesh.ties_families && list->ipv4_count ? &announcer->place : NULL;
 	err = offers_set(&a->offers, a->pinned, list);
 	work(a, true, is_alone); /* this apply may have added the clsact */
 	return err;
@@ -455,7 +468,7 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		       list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
-		err = apply_family(&(*announcer)->families[ipv6], ipv6, pin_dir, list, is_alone);
+		err = apply_family(*announcer, ipv6, pin_dir, list, is_alone);
 	return err ? error_set(error, err, "cannot announce addresses: %s", strerror(-err)) : 0;
 }
 

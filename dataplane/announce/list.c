@@ -31,7 +31,12 @@ static uint32_t collect(const struct dp_mesh *mesh, struct announce_item *items)
 			if (items)
 				items[count] = (struct announce_item){.address = address, .methods = method};
 	}
-	return count;
+	for (uint32_t i = 0; items && i < mesh->floating_count; i++)
+		items[count + i] = (struct announce_item){
+		    .address = mesh->floating[i].address,
+		    .methods = mesh->floating[i].home.s_addr ? LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED : LB_ANNOUNCE_ARP,
+		    .is_away = mesh->floating[i].home.s_addr != mesh->vtep.s_addr};
+	return count + mesh->floating_count;
 }
 
 static void merge_and_limit(struct announce_list *list, uint32_t count, uint32_t nodes)

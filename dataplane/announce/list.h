@@ -11,6 +11,7 @@
 struct announce_item {
 	struct ip_address address;
 	uint8_t methods; /* LB_ANNOUNCE_* */
+	bool is_away;    /* with LB_ANNOUNCE_HOMED: its home is another node */
 	bool is_vtep;    /* or another node's own IPv6 address: a mistake, which must not cut that node off */
 };
 
@@ -25,6 +26,7 @@ struct announce_list {
 	/* The driver sets these on a node with servers. The bits, one for each pool with a usable server, outlive the announcer. */
 	const struct lb_director_tables *director;
 	const uint64_t *usable_pools;
+	const bool *awaits_flows; /* likewise */
 };
 
 /* mesh must outlive the list. 0 or -ENOMEM; free the list in both cases. */

@@ -25,6 +25,15 @@ static bool is_published_at(const struct dp_mesh *mesh, const struct balancing *
 				       : balancing_has_address(options, ip_address_to4(address).s_addr);
 }
 
+/* With tied families, a source's election must count a service whose addresses are all of the other family. */
+static bool has_source(const struct dp_service *s, struct ip_address address)
+{
+	for (uint32_t i = 0; i < s->source_count; i++)
+		if (s->sources_be[i] == ip_address_to4(address).s_addr)
+			return true;
+	return false;
+}
+
 static bool has_nat(const struct dp_service *s)
 {
 	for (uint32_t i = 0; i < s->server_count; i++)
@@ -47,8 +56,10 @@ static void collect(struct offers *to, struct pinned_announce pinned, const stru
 			if (named != (s->balancing.address_count || s->balancing.address6_count))
 				continue;
 			for (offer = offer_of(list, s); offer.entry < pinned.table->count; offer.entry++) {
+				const struct ip_address address = pinned_announce_address(pinned, offer.entry);
+
 				if (!pinned.table->entries[offer.entry].addr_be ||
-				    !is_published_at(mesh, &s->balancing, pinned_announce_address(pinned, offer.entry)))
+				    (!is_published_at(mesh, &s->balancing, address) && !has_source(s, address)))
 					continue;
 				to->is_tied = to->is_tied || has_nat(s);
 				is_dedicated[offer.entry] |= named && (s->backend_count || s->server_count);
@@ -62,7 +73,7 @@ static void collect(struct offers *to, struct pinned_announce pinned, const stru
 
 int offers_set(struct offers *offers, struct pinned_announce pinned, const struct announce_list *list)
 {
-	struct offers next = {.usable_pools = list->usable_pools};
+	struct offers next = {.usable_pools = list->usable_pools, .is_tied = list->mesh.ties_addresses};
 
 	collect(&next, pinned, list);
 	next.at = calloc(next.count + 1, sizeof(*next.at));

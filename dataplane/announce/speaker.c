@@ -19,6 +19,7 @@ struct speaker {
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	bool stops;
+	struct speaker_rules rules;
 	struct announce_state state;
 };
 
@@ -44,7 +45,15 @@ static void tick(struct speaker *s, uint64_t now_ms)
 	struct lb_announce *table = s->pinned.table;
 	uint8_t send[LB_ANNOUNCED_MAX];
 
+	s->state.is_tied = s->rules.is_tied;
+	s->state.is_waiting = s->rules.is_waiting;
+	s->state.follows = s->pinned.ipv6 && s->rules.place ? LB_ONCE(*s->rules.place) : 0;
 	announce_tick(table, &s->state, now_ms, send);
+	if (!s->pinned.ipv6 && s->rules.place)
+		LB_SET(*s->rules.place, s->state.place);
+	if (s->state.took_over && s->rules.director && LB_ONCE(s->rules.director->awaits))
+		LB_SET(s->rules.director->took_over,
+		       (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
 	for (uint32_t i = 0; i < table->count; i++) {
 		if (send[i] & ANNOUNCE_SEND_ANNOUNCEMENT)
 			send_frame(s, i, ANNOUNCE_SEND_ANNOUNCEMENT, now_ms);
@@ -88,6 +97,7 @@ int speaker_start(struct pinned_announce pinned, struct speaker **out)
 	if (!s)
 		return -ENOMEM;
 	s->pinned = pinned;
+	s->rules.is_waiting = true;
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_condattr_init(&monotonic);
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -129,7 +139,7 @@ void speaker_reset(struct speaker *s, uint32_t entry)
 	s->state.timers[entry] = (struct announce_timers){0};
 }
 
-void speaker_tie(struct speaker *s, bool is_tied)
+void speaker_set_rules(struct speaker *s, struct speaker_rules rules)
 {
-	s->state.is_tied = is_tied;
+	s->rules = rules;
 }

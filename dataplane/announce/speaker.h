@@ -7,6 +7,7 @@
  */
 #include "dataplane/announce/pinned.h"
 #include "lbtables/announce/announce.h"
+#include "lbtables/director/lb_director_types.h"
 
 struct speaker;
 
@@ -18,6 +19,13 @@ void speaker_lock(struct speaker *speaker);
 void speaker_unlock(struct speaker *speaker);
 /* With the lock: the entry has another address or interface now. */
 void speaker_reset(struct speaker *speaker, uint32_t entry);
-/* With the lock: sets announce_state.is_tied. */
-void speaker_tie(struct speaker *speaker, bool is_tied);
+
+/* What the node's flows demand of the election. The pointers may be NULL. */
+struct speaker_rules {
+	bool is_tied, is_waiting;     /* as in struct announce_state */
+	uint8_t *place;               /* IPv4's speaker writes it, and IPv6's follows it */
+	struct lb_director *director; /* learns of a takeover before the neighbours do */
+};
+/* With the lock. */
+void speaker_set_rules(struct speaker *speaker, struct speaker_rules rules);
 #endif

@@ -27,6 +27,7 @@
 #include "dataplane/kernel/view/outcomes.h"
 #include "dataplane/machine/grace.h"
 #include "dataplane/machine/probe.h"
+#include "dataplane/sync/pinned.h"
 #include "lbtables/write/task_ids.h"
 
 static void grace(void *context)
@@ -69,7 +70,7 @@ bool dp_uplink_mode_parse(const char *text, enum dp_uplink_mode *out)
 	return false;
 }
 
-/* All but dp->events, which the caller polls. */
+/* All but dp->sync, and dp->events, which the caller polls. */
 static void release(struct dataplane *dp)
 {
 	programs_cancel_self_test(dp);
@@ -98,6 +99,7 @@ static void xdp_close(struct dataplane *dp)
 {
 	if (!dp)
 		return;
+	sync_close(dp->sync);
 	release(dp);
 	if (dp->events >= 0)
 		close(dp->events);
@@ -163,9 +165,10 @@ int xdp_attach_sockets(struct dataplane *dp, struct error *error)
 	return 0;
 }
 
-static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_hooks hooks, int events)
+static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_hooks hooks, int events, struct sync *sync)
 {
 	memset(dp, 0, sizeof(*dp));
+	dp->sync = sync;
 	dp->events = events;
 	dp->uplink_mode = o->uplink_mode;
 	dp->hooks = hooks;
@@ -200,8 +203,10 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 		err = ipv6_start(dp, 0, error);
 	if (!err)
 		err = growth_switch(dp, error);
-	if (!err)
+	if (!err) {
+		sync_follow_tables(dp->sync);
 		err = programs_attach_uplink(dp, error);
+	}
 	if (!err) {
 		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
 		/* A new load balancer forwards its clients' packets first. */
@@ -229,11 +234,11 @@ int xdp_reopen(struct dataplane *dp, struct error *error)
 	o.pin_dir = strcpy(pin_dir, dp->pin_dir);
 	o.cgroup = dp->has_cgroup ? strcpy(cgroup, dp->cgroup) : NULL;
 	release(dp);
-	init(dp, &o, dp->hooks, dp->events);
+	init(dp, &o, dp->hooks, dp->events, dp->sync);
 	err = start(dp, &o, error);
 	if (err) {
 		release(dp);
-		init(dp, &o, dp->hooks, dp->events);
+		init(dp, &o, dp->hooks, dp->events, dp->sync);
 	}
 	return err;
 }
@@ -256,7 +261,7 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 	dp = malloc(sizeof(*dp));
 	if (!dp)
 		return error_set(error, -ENOMEM, "out of memory");
-	init(dp, o, hooks ? *hooks : (struct xdp_hooks){0}, -1);
+	init(dp, o, hooks ? *hooks : (struct xdp_hooks){0}, -1, NULL);
 	err = start(dp, o, error);
 	if (!err && !dp->growth.options.grows)
 		err = growth_to_full_size(dp, error);
@@ -342,8 +347,9 @@ static bool follow_machine(struct dataplane *dp)
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
 	sysctls_repair(dp);
 	applies |= follow_connections(dp);
+	servers_follow_sync(dp, addresses);
 	applies |= servers_work(dp, heard);
-	announcer_work(dp->announcer, addresses, liveness_is_alone(&dp->liveness));
+	announcer_work(dp->announcer, addresses, xdp_is_alone(dp));
 	if (applies || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);
@@ -417,6 +423,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	unreserve(pin_dir);
 	sysctls_restore(pin_dir);
 	stages_unpin(pin_dir);
+	sync_unpin(pin_dir);
 	growth_unpin(pin_dir);
 	attach_remove_sockets_map(pin_dir);
 	rmdir(pin_dir);
@@ -435,4 +442,6 @@ const struct dataplane_ops dataplane_xdp = {
     .detach = xdp_detach,
     .ask_claims = xdp_ask_claims,
     .answers = xdp_answers,
+    .open_flows = servers_open_flows,
+    .close_flows = servers_close_flows,
 };

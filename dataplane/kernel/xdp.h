@@ -15,6 +15,7 @@
 #include "dataplane/machine/reserve.h"
 #include "dataplane/machine/uplink.h"
 #include "dataplane/status.h"
+#include "dataplane/sync/sync.h"
 #include "dataplane/kernel/load/attach.h"
 #include "dataplane/kernel/apply/compiled.h"
 #include "dataplane/kernel/tunnel/encryption.h"
@@ -82,6 +83,7 @@ struct dataplane {
 	struct flow_room flow_room;
 	struct sweep sweep, sweep6;
 	struct servers servers;
+	struct sync *sync; /* it outlives xdp_reopen */
 	struct routing routing;
 	struct sysctls sysctls;
 	struct recount recount;
@@ -111,6 +113,11 @@ struct dataplane {
 	struct tunnel6 tunnel6;
 	uint32_t missing; /* interfaces that the last apply did not find */
 };
+
+static inline bool xdp_is_alone(const struct dataplane *dp)
+{
+	return liveness_is_alone(&dp->liveness) && !sync_has_peer(dp->sync);
+}
 
 /* hooks may be NULL. */
 int xdp_open_with(const struct dp_options *options, const struct xdp_hooks *hooks,

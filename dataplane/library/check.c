@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/library/failover.h"
 #include "dataplane/library/rules.h"
 #include "lbtables/announce/announce.h"
 #include "lbtables/lb_types6.h"
@@ -273,8 +274,10 @@ static bool is_answered(const struct mesh *mesh, struct ip_address address)
 /* Announced addresses need no other entry. */
 static int check_service_addresses(const struct mesh *mesh, struct error *error)
 {
-	struct announce_tally announced = {0};
+	struct announce_tally announced = {.count = mesh->floating_count};
 	struct error problem;
+
+	memcpy(announced.addresses, mesh->floating, sizeof(mesh->floating));
 
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct balancing *options = &mesh->services[i].balancing;
@@ -473,7 +476,7 @@ int mesh_check(const struct mesh *mesh, struct error *error)
 	if (rc == 0)
 		rc = check_ports(mesh, error);
 	if (rc == 0)
-		rc = check_service_addresses(mesh, error);
+		rc = check_service_addresses(mesh, error) ?: failover_check(mesh, error);
 	if (rc == 0 && mesh->node_count)
 		rc = check_ipv6(mesh, error);
 	for (uint32_t i = 0; i < mesh->service_count; i++)

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "dataplane/library/failover.h"
+
 #define DUMMY_ADDRESS 0xc0000008U /* 192.0.0.8, RFC 7600 */
 
 /* A node answers at its addresses and at the virtual IPs. */
@@ -68,21 +70,6 @@ struct ip_address static_server_address(const struct host *host, const struct st
 uint8_t static_server_forward(const struct host *host, const struct static_backend *server)
 {
 	return ip_address_is_loopback(server->address) || static_is_own(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
-}
-
-const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address)
-{
-	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
-		if (ip_address_equals(ip_address_of4(n->vtep), address) ||
-		    mesh_either_has(n->addresses, n->address_count, &n->addresses6, address))
-			return n;
-	return NULL;
-}
-
-bool static_names_address(const struct static_service *service, struct ip_address address)
-{
-	return ip_address_is6(address) ? balancing_has_address6(&service->balancing, &address.in6)
-				       : balancing_has_address(&service->balancing, ip_address_to4(address).s_addr);
 }
 
 enum sharing { NOT_SHARED, MAY_FLOAT, ON_SERVERS };
@@ -179,7 +166,28 @@ static struct director_server server_of(const struct host *host, const struct st
 	};
 }
 
-/* Replies to a source that the node lacks at the moment would go elsewhere, so it is left out. */
+/* Replies to another node's source, or to one that the node lacks at the moment, would go elsewhere. */
+static bool takes_source(const struct mesh *mesh, const struct host *host, struct ip_address source, struct dp_mesh *dp)
+{
+	const struct in_addr home = failover_home(mesh, source);
+
+	if (!failover_floats(mesh, source))
+		return host->unknown || static_is_own(host, source);
+	dp->ties_addresses |= !home.s_addr;
+	return !home.s_addr || home.s_addr == dp->vtep.s_addr;
+}
+
+static void add_floating(const struct mesh *mesh, struct dp_plan *plan)
+{
+	struct dp_floating *all = dp_plan_take(plan, mesh->floating_count, sizeof(*all));
+
+	plan->dp.floating = all;
+	for (uint32_t i = 0; all && i < mesh->floating_count; i++) {
+		all[plan->dp.floating_count++] = (struct dp_floating){mesh->floating[i], failover_home(mesh, mesh->floating[i])};
+		plan->dp.ties_addresses |= !all[i].home.s_addr;
+	}
+}
+
 static void add_servers(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_service *to,
 			struct dp_plan *plan)
 {
@@ -191,13 +199,16 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	to->sources_be = sources_be;
 	to->sources6 = sources6;
 	to->server_options = from->server_options;
+	to->server_options.flags |= failover_port_share(mesh, from);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[to->server_count++] = server_of(host, from, &from->backends[i]);
 	if (servers)
 		mark_directors(mesh, from, servers);
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
-		if (!host->unknown && !static_is_own(host, *a))
+		if (!takes_source(mesh, host, *a, &plan->dp))
 			continue;
+		plan->dp.ties_families |= from->balancing.announce == BALANCING_ANNOUNCE_ARP && failover_floats(mesh, *a) &&
+					  (ip_address_is6(*a) ? from->balancing.address_count : from->balancing.address6_count);
 		if (ip_address_is6(*a))
 			sources6[to->source6_count++] = a->in6;
 		else
@@ -258,12 +269,14 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp
 		for (uint32_t i = 0; i < mesh->service_count; i++)
 			add_service(mesh, host, &mesh->services[i], out);
 		static_add_substitutes(mesh, host, out);
+		add_floating(mesh, out);
 	}
 	if (out->failed) {
 		dp_plan_free(out);
 		return -ENOMEM;
 	}
 	dp->skips_dead_nodes = true;
+	dp->sync_port = failover_sync_port(mesh);
 	dp->rules = &mesh->rules;
 	dp->families = mesh->families;
 	dp->vni = mesh->vni;

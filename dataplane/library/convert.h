@@ -14,9 +14,6 @@ void static_add_substitutes(const struct mesh *mesh, const struct host *host, st
 
 /* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */
 struct in_addr static_lone_vtep(const struct host *host);
-/* NULL: no listed node has the address. */
-const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address);
-bool static_names_address(const struct static_service *service, struct ip_address address);
 bool static_is_own(const struct host *host, struct ip_address address);
 /* The server's address in the tables: a loopback address stands for the uplink's. */
 struct ip_address static_server_address(const struct host *host, const struct static_backend *server);

@@ -5,7 +5,9 @@
 
 #include "dataplane/clock.h"
 #include "dataplane/library/convert.h"
+#include "dataplane/library/failover.h"
 #include "dataplane/library/handle.h"
+#include "dataplane/sync_status.h"
 #include "lbtables/director/ends.h"
 #include "lbtables/lb_reason_text.h"
 #include "lbtables/mesh/lb_backend.h"
@@ -26,9 +28,12 @@ int fairlead_status_get(struct fairlead *lb, struct fairlead_status *status)
 				       .backends = lb->applied.backends,
 				       .services_changed = lb->applied.generations,
 				       .slots_moved = lb->applied.slots_moved};
+	struct dp_sync sync;
 
 	if (err)
 		return err;
+	made.awaits_flows = !lb->host.unknown && failover_sync_port(lb->committed) && dp_sync_read(lb->dp_options.pin_dir, &sync) &&
+			    sync.awaits_flows;
 	made.description = lb->ops->describe(lb->dp) ?: "";
 	library_copy_out(status, 0, &made, sizeof(made));
 	return 0;

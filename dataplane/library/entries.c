@@ -100,11 +100,22 @@ static int read_addresses(const char *field, const struct fairlead_address *from
 	return err;
 }
 
+static int read_floating(const struct fairlead_settings *s, struct mesh *to)
+{
+	int err = check_count(".floating", s->floating, s->floating_count, MESH_FLOATING_MAX);
+
+	for (to->floating_count = 0; !err && to->floating_count < s->floating_count; to->floating_count++)
+		err = read_address(".floating", &s->floating[to->floating_count], ANY_FAMILY, &to->floating[to->floating_count]);
+	return err;
+}
+
 int entries_read_settings(const struct fairlead_settings *settings, struct mesh *to)
 {
 	struct fairlead_settings s;
 	const int err = library_copy_in(&s, sizeof(s), settings, "")
-			    ?: check_flags(s.flags, 0)
+			    ?: check_flags(s.flags, FAIRLEAD_NO_SYNC)
+			    ?: check_number(".sync_port", s.sync_port >> 32 ? UINT32_MAX : (uint32_t)s.sync_port, 1, UINT16_MAX)
+			    ?: read_floating(&s, to)
 			    ?: check_number(".families", s.families, FAIRLEAD_IPV4, ANY_FAMILY)
 			    ?: check_number(".vni", s.vni, 1, MESH_VNI_MAX)
 			    ?: check_number(".vxlan_port", s.vxlan_port, 1, UINT16_MAX)
@@ -119,6 +130,8 @@ int entries_read_settings(const struct fairlead_settings *settings, struct mesh 
 	to->vxlan_port = (uint16_t)(s.vxlan_port ? s.vxlan_port : MESH_VXLAN_PORT_DEFAULT);
 	to->tcp_timeout_s = s.tcp_timeout_s;
 	to->udp_timeout_s = s.udp_timeout_s;
+	to->sync_port = (uint16_t)s.sync_port;
+	to->no_sync = s.flags & FAIRLEAD_NO_SYNC;
 	to->has_key = s.key;
 	if (s.key)
 		memcpy(to->key, s.key, sizeof(to->key));

@@ -136,6 +136,10 @@ int fairlead_detach(struct fairlead *lb);
 
 enum { FAIRLEAD_KEY_SIZE = 16 };
 
+enum fairlead_settings_flags {
+	FAIRLEAD_NO_SYNC = 1 << 0 /* the nodes do not copy their flows to each other, as in process they never do */
+};
+
 struct fairlead_settings {
 	size_t size;
 	const struct fairlead_address *vips; /* addresses at which every node answers, besides its own */
@@ -143,10 +147,13 @@ struct fairlead_settings {
 	/* FAIRLEAD_KEY_SIZE secret bytes for the flow hash. Several nodes need one, and all the same. NULL: a random key,
 	 * which run_dir keeps for the next writer. */
 	const uint8_t *key;
-	uint32_t families;                     /* of the services that name none; 0: IPv4 */
-	uint32_t vni, vxlan_port;              /* of the tunnel between nodes; 0: 4096 and 4789 */
-	uint32_t tcp_timeout_s, udp_timeout_s; /* of idle flows to servers; 0: 3 hours and 5 minutes */
-	uint32_t flags;                        /* none is defined yet */
+	uint32_t families;                       /* of the services that name none; 0: IPv4 */
+	uint32_t vni, vxlan_port;                /* of the tunnel between nodes; 0: 4096 and 4789 */
+	uint32_t tcp_timeout_s, udp_timeout_s;   /* of idle flows to servers; 0: 3 hours and 5 minutes */
+	uint32_t flags;                          /* enum fairlead_settings_flags */
+	const struct fairlead_address *floating; /* sources and gateways that the nodes announce by ARP (failover.md) */
+	size_t floating_count;
+	uint64_t sync_port; /* the TCP port of the copies; 0: the number of vxlan_port */
 };
 
 int fairlead_settings_set(struct fairlead *lb, const struct fairlead_settings *settings);
@@ -317,6 +324,7 @@ struct fairlead_status {
 	const char *description; /* one line: driver, uplink, hook. Valid until the next call with the handle */
 	uint64_t services, ports, backends;
 	uint64_t services_changed, slots_moved; /* rings that the last write changed, and their slots with a new owner */
+	uint64_t awaits_flows; /* 1: the node has started and still lacks its peers' flows, so attract no traffic yet */
 };
 
 int fairlead_status_get(struct fairlead *lb, struct fairlead_status *status);
@@ -381,6 +389,27 @@ struct fairlead_trace_result {
 /* Runs the data plane's own code for one packet, on a copy of the tables: nothing is sent, counted or remembered. The
  * copy takes milliseconds. Across nodes, the backend is the first that is asked; it may pass a known flow on. */
 int fairlead_trace(struct fairlead *lb, const struct fairlead_packet *packet, struct fairlead_trace_result *result);
+
+/* ---- Carrying flows to another node ---------------------------------------------------------------------------
+ *
+ * In the kernel modes, listed nodes do this by themselves. Without a committed service of servers, both return -ENODATA.
+ */
+
+enum { FAIRLEAD_FLOW_VERSION = 1 };
+
+/* A flow to a server, or a client's binding, as bytes for any machine. Later releases read it too. It is not authenticated. */
+struct fairlead_flow {
+	uint8_t version;
+	uint8_t bytes[111];
+};
+
+/* Fills in up to count flows, and returns how many; 0: there are no more. Set *cursor to 0 for each pass. A flow may come twice. */
+int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead_flow *flows, size_t count);
+/*
+ * Merges flows that were exported age_ms ago. Of two flows with one client or source port, the later stays. Returns count,
+ * less the flows of unknown services and those that found the table full. One damaged record fails the call, and nothing changes.
+ */
+int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows, size_t count, uint32_t age_ms);
 
 /* ---- Bursts, for FAIRLEAD_MODE_IN_PROCESS ---------------------------------------------------------------------
  *

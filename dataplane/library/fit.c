@@ -8,10 +8,12 @@
 
 #include "dataplane/library/check.h"
 #include "dataplane/library/convert.h"
+#include "dataplane/library/failover.h"
 #include "dataplane/library/rules.h"
 #include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/reserve.h"
 #include "dataplane/machine/routes6.h"
+#include "dataplane/machine/subnets.h"
 #include "dataplane/machine/uplink.h"
 #include "lbtables/lb_types6.h"
 #include "lbtables/packet/lb_tunnel6.h"
@@ -275,12 +277,13 @@ static int check_sources(struct place *at)
 	const struct mesh *mesh = at->fit->mesh;
 
 	for (const struct ip_address *a = at->service->sources; a < at->service->sources + at->service->source_count; a++) {
-		if (static_is_own(at->fit->host, *a) || is_vip(mesh, *a))
+		if (static_is_own(at->fit->host, *a) || is_vip(mesh, *a) || failover_floats(mesh, *a))
 			continue;
-		refuse(at, ".sources",
-		       "%s is not an address of this node; add it to the interface towards the servers, or to \"vips\" if "
-		       "keepalived brings it",
-		       ip_address_text(*a).text);
+		refuse(
+		    at, ".sources",
+		    "%s is not an address of this node; add it to the interface towards the servers, to \"floating\", or to \"vips\" if "
+		    "keepalived brings it",
+		    ip_address_text(*a).text);
 		if (!at->fit->await_network && !(running && mesh_sources_have(running->sources, running->source_count, *a)))
 			return -EINVAL;
 		tolerate(at);
@@ -377,6 +380,49 @@ static int check_local_ports(const struct mesh *mesh, struct error *error)
 	return 0;
 }
 
+static int check_floating(const struct fit *fit, struct error *error)
+{
+	struct place at = {.fit = fit, .error = error};
+	struct ifaddrs *all;
+	int err = 0;
+
+	if (!fit->mesh->floating_count || getifaddrs(&all))
+		return 0;
+	for (uint32_t i = 0; i < fit->mesh->floating_count && !err; i++) {
+		const struct ip_address a = fit->mesh->floating[i];
+
+		if ((ip_address_is6(a) ? subnets_find6(all, &a.in6) : subnets_find(all, ip_address_to4(a).s_addr)).ifindex ||
+		    static_is_own(fit->host, a))
+			continue;
+		err = error_set(
+		    error, -EINVAL,
+		    "floating[%u]: %s is in no subnet of a working interface; choose a free address on the link towards the servers",
+		    i, ip_address_text(a).text);
+		if (fit->await_network ||
+		    (fit->running && mesh_sources_have(fit->running->floating, fit->running->floating_count, a)))
+			err = tolerate(&at);
+	}
+	freeifaddrs(all);
+	return err;
+}
+
+/* One sentence for the file, unless the running mesh has had it. */
+static void warn_of_failover(const struct fit *fit, struct error *error)
+{
+	for (uint32_t i = 0; i < fit->mesh->service_count; i++) {
+		struct place at = {.fit = fit, .service = &fit->mesh->services[i], .error = error};
+		const char *gap = failover_gap(fit->mesh, at.service);
+
+		if (!gap)
+			continue;
+		if (!running_service(&at) || failover_gap(fit->running, running_service(&at)) != gap) {
+			refuse(&at, "", "its connections would not survive the loss of a node, because %s", gap);
+			tolerate(&at);
+		}
+		return;
+	}
+}
+
 int fit_check(const struct fit *fit, struct error *error)
 {
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
@@ -386,7 +432,7 @@ int fit_check(const struct fit *fit, struct error *error)
 	if (on_machine && !fit->host->address_count && (has_servers || !fit->mesh->node_count) && !suits_ipv6_alone(fit))
 		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one%s", fit->mesh->uplink,
 				 fit->host->addresses6.count ? ", or set \"families\": [\"ipv6\"] and list only IPv6 servers" : "");
-	if (on_machine && check_local_ports(fit->mesh, error))
+	if (on_machine && (check_local_ports(fit->mesh, error) || check_floating(fit, error)))
 		return -EINVAL;
 	routes = has_servers ? neighbours_open() : NULL;
 	if (has_servers && !routes)
@@ -395,5 +441,7 @@ int fit_check(const struct fit *fit, struct error *error)
 		err = check_service(
 		    &(struct place){.fit = fit, .service = &fit->mesh->services[i], .routes = routes, .error = error});
 	neighbours_close(routes);
+	if (!err && has_servers)
+		warn_of_failover(fit, error);
 	return err;
 }

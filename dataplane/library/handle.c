@@ -272,6 +272,7 @@ void fairlead_close(struct fairlead *lb)
 	mesh_free(lb->staged);
 	mesh_free(lb->committed);
 	host_free(&lb->host);
+	free(lb->copies);
 	free((void *)lb->dp_options.uplink);
 	free((void *)lb->dp_options.pin_dir);
 	free((void *)lb->dp_options.run_dir);

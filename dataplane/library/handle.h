@@ -20,6 +20,7 @@ struct fairlead {
 	uint32_t server_count;
 	uint32_t *udp_flows;       /* by server; NULL: not counted */
 	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */
+	struct copies *copies;     /* NULL: no flow has been exported or imported */
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
 	bool await_network;

@@ -95,6 +95,21 @@ struct static_backend *mesh_find_backend(const struct static_service *service, s
 	return NULL;
 }
 
+const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address)
+{
+	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
+		if (ip_address_equals(ip_address_of4(n->vtep), address) ||
+		    mesh_either_has(n->addresses, n->address_count, &n->addresses6, address))
+			return n;
+	return NULL;
+}
+
+bool static_names_address(const struct static_service *service, struct ip_address address)
+{
+	return ip_address_is6(address) ? balancing_has_address6(&service->balancing, &address.in6)
+				       : balancing_has_address(&service->balancing, ip_address_to4(address).s_addr);
+}
+
 int mesh_node_default_addresses(struct static_node *node)
 {
 	bool failed = false;

@@ -24,6 +24,7 @@ enum {
 	MESH_NAME_MAX = 64, /* with the final 0; [A-Za-z0-9][A-Za-z0-9_.-]* */
 	MESH_SERVICES_MAX = 65535,
 	MESH_FRONTENDS_MAX = 1 << 19, /* ports times their addresses */
+	MESH_FLOATING_MAX = 128,
 	MESH_CONNECTIONS_MAX = 1000000,
 	MESH_TIMEOUT_S_MAX = 30 * 24 * 3600,
 	MESH_FLOWS_MIN = 1024,
@@ -106,6 +107,10 @@ struct mesh {
 	struct in_addr *vips;
 	uint32_t vip_count;
 	struct mesh_addresses6 vips6;
+	struct ip_address floating[MESH_FLOATING_MAX];
+	uint32_t floating_count;
+	uint16_t sync_port; /* 0: not given */
+	bool no_sync;
 	uint8_t families; /* of services that name none; 0: not given */
 	struct static_node *nodes;
 	uint32_t node_count; /* 0: this node is alone, and answers at all its addresses */
@@ -201,6 +206,9 @@ void mesh_free(struct mesh *mesh);
 /* NULL: there is none. port: the backend's own, or 0. */
 const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name);
 struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port);
+/* NULL: no listed node has the address. */
+const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address);
+bool static_names_address(const struct static_service *service, struct ip_address address);
 
 /* The defaults: a node answers at its VTEP alone (0 or -ENOMEM), and a namespace's MAC holds its address. */
 int mesh_node_default_addresses(struct static_node *node);

@@ -76,6 +76,10 @@ int user_check(struct dataplane *dp, const struct dp_mesh *mesh, struct error *e
 	if (lb_is_vtep_alias(mesh->vtep.s_addr))
 		return error_set(error, -EOPNOTSUPP,
 				 "in process the tunnel runs only over IPv4; give the nodes IPv4 vteps, " KERNEL_MODE);
+	if (mesh->floating_count)
+		return error_set(
+		    error, -EOPNOTSUPP,
+		    "settings.floating: in process no address is announced; use vips and answer ARP yourself, " KERNEL_MODE);
 	if (mesh->overlay || mesh->encryption || mesh->task_count)
 		return error_set(error, -EOPNOTSUPP,
 				 "in process there are no tasks, overlay networks or encryption; remove them, " KERNEL_MODE);
@@ -227,7 +231,7 @@ static void remove_other_pools(struct user *u)
 			u->written.pools[pool] = 0;
 }
 
-static void server_added(void *user, uint32_t id)
+void user_server_added(void *user, uint32_t id)
 {
 	user_counters_clear_server(user, id);
 	route_server(user, id);
@@ -243,7 +247,7 @@ static int pool_of(void *user, const struct dp_service *service, struct error *e
 		return 0;
 	pool = (int)director_find(&u->layout.director, ring_name(service->name, strlen(service->name)));
 	if (!pool || u->written.pools[pool] != digest)
-		pool = mesh_parts_set_pool(&u->layout.director, service, server_added, u, error);
+		pool = mesh_parts_set_pool(&u->layout.director, service, user_server_added, u, error);
 	if (pool > 0) {
 		u->written.pools[pool] = digest;
 		u->kept_pools[pool / 64] |= 1ULL << (pool % 64);

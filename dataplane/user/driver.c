@@ -156,4 +156,5 @@ const struct dataplane_ops dataplane_user = {
     .grow = user_work,
     .describe = user_describe,
     .close = user_close,
+    .open_flows = user_flows_open,
 };

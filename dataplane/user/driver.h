@@ -57,7 +57,7 @@ struct user {
 
 	uint32_t groups, groups_min, old_groups; /* of the flow table */
 	uint32_t next_part;                      /* of the sweep */
-	uint64_t swept_ns;
+	uint64_t swept_ns, imported;
 
 	/* A counter is its base plus the workers' counts, because only a worker may write its own. */
 	struct lb_backend_counters *backend_bases;
@@ -79,12 +79,15 @@ void user_memory_fit_flows(struct user *u);
 void user_publish(struct user *u);
 
 /* apply.c */
+void user_server_added(void *user, uint32_t id);
 int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied, struct error *error);
 
 /* flows.c: moves the flows to so many groups, or goes on with an earlier move. */
 void user_flows_resize(struct user *u, uint32_t groups);
 /* How many groups may hold flows. */
 uint32_t user_flows_groups(const struct user *u);
+/* As dataplane_ops.open_flows. */
+int user_flows_open(struct dataplane *dp, size_t imports, struct copies *copies);
 /* Expires flows, and fits the table to their number. */
 void user_flows_work(struct user *u, uint64_t now_ns);
 

@@ -8,11 +8,13 @@
  * with a grace period at each bar. While an old size is published, a lookup that misses searches by it too (lb_conn.h).
  * A copy adds its own share to its server's load, and the original's removal takes one off, so loads end up exact.
  */
+#include <errno.h>
 #include <sys/mman.h>
 
 #include "dataplane/table_memory.h"
 #include "dataplane/user/driver.h"
 #include "dataplane/user/rcu.h"
+#include "lbtables/copies/copies.h"
 
 struct lb_env {
 	struct lb_director_tables *tables;
@@ -176,12 +178,12 @@ void user_flows_resize(struct user *u, uint32_t groups)
 	munmap(moves, size);
 }
 
-static uint32_t groups_wanted(const struct user *u)
+/* used: entries that are about to be added. */
+static uint32_t groups_wanted(const struct user *u, uint64_t used)
 {
 	const struct lb_director_tables *t = &u->layout.director;
 	const uint64_t room = (uint64_t)u->groups * LB_CONN_WAYS;
 	uint32_t groups = u->groups_min;
-	uint64_t used = 0;
 
 	for (uint32_t group = 0; group < u->groups; group++)
 		used += lb_tags_used(lb_read_once(&t->tags[group]));
@@ -203,5 +205,26 @@ void user_flows_work(struct user *u, uint64_t now_ns)
 		director_collect(t, now_ns);
 		u->collected = true;
 	}
-	user_flows_resize(u, groups_wanted(u));
+	user_flows_resize(u, groups_wanted(u, 0));
+}
+
+/* Counting the entries reads all tags, so small imports share one count. */
+int user_flows_open(struct dataplane *dp, size_t imports, struct copies *copies)
+{
+	struct user *u = user_of(dp);
+
+	if (!u->directs)
+		return -ENODATA;
+	if (u->collected)
+		user_grace(u);
+	u->collected = false;
+	u->imported += imports;
+	if (u->old_groups || u->imported > u->groups / 2) {
+		user_flows_resize(u, groups_wanted(u, 2 * imports));
+		u->imported = 0;
+	}
+	copies->tables = &u->layout;
+	copies->server_added = user_server_added;
+	copies->context = u;
+	return u->old_groups ? -EAGAIN : 0;
 }

@@ -308,7 +308,7 @@ static int apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_app
 	if (!err)
 		err = set_services(dp, mesh, &tasks, &done, error);
 	if (!err)
-		err = servers_end(dp, error);
+		err = servers_end(dp, mesh, error);
 	if (!err)
 		err = tables_set_tasks(dp->tables, tasks.task, tasks.count, tasks.id);
 	tasks_free(&tasks);
@@ -348,9 +348,10 @@ static int apply_and_announce(struct dataplane *dp, const struct dp_mesh *mesh, 
 	else
 		err = apply(dp, &list.mesh, applied, error);
 	list.director = dp->maps.tables.director.director ? &dp->maps.tables.director : NULL;
+	list.awaits_flows = &dp->servers.awaits_flows;
 	list.usable_pools = dp->servers.routes.usable_pools;
 	if (!err)
-		err = announcer_apply(&dp->announcer, dp->pin_dir, &list, liveness_is_alone(&dp->liveness), error);
+		err = announcer_apply(&dp->announcer, dp->pin_dir, &list, xdp_is_alone(dp), error);
 	announce_list_free(&list);
 	if (!err && dp->sockets_are_due) {
 		err = xdp_attach_sockets(dp, error);
@@ -377,16 +378,19 @@ int xdp_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applie
 {
 	int err = dp->tables ? 0 : xdp_reopen(dp, error);
 
+	sync_hold_imports(dp->sync, true);
 	while (!err) {
 		int grown = growth_for_mesh(dp, mesh, error); /* a failed apply has used ids too */
 
+		err = grown;
 		if (grown < 0)
-			return grown;
+			break;
 		err = apply_awake(dp, mesh, applied, error);
 		grown = err ? growth_for_failure(dp, err, error) : 0;
 		if (!grown)
 			break;
 		err = grown < 0 ? grown : 0;
 	}
+	sync_hold_imports(dp->sync, !dp->tables);
 	return err;
 }

@@ -38,10 +38,12 @@ static int find_route(struct dataplane *dp, const struct lb_server *s, struct ip
 	const int err = neighbours_route(dp->neighbours, to, (struct ip_address){0}, found);
 	const struct ip_address own =
 	    ip_address_is_set(found->source) ? dp_substitute(r->substitutes, r->substitute_count, found->source) : named;
-	const int second = by_source && s->forward != LB_FORWARD_DR
-			       ? neighbours_route(dp->neighbours, to, ip_address_is_set(named) ? named : own, found)
-			       : err;
+	int second = by_source && s->forward != LB_FORWARD_DR
+			 ? neighbours_route(dp->neighbours, to, ip_address_is_set(named) ? named : own, found)
+			 : err;
 
+	if (second == -ENETUNREACH && !err && ip_address_is_set(named)) /* the kernel routes from no floating address */
+		second = neighbours_route(dp->neighbours, to, own, found);
 	found->source = own;
 	return second;
 }

@@ -8,6 +8,7 @@
 #include "dataplane/kernel/load/programs.h"
 #include "dataplane/kernel/view/outcomes.h"
 #include "dataplane/mesh_parts.h"
+#include "lbtables/copies/copies.h"
 
 enum {
 	WORK_MS = 900, /* the caller's timer is a second */
@@ -80,6 +81,8 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 	memcpy(config.mac, dp->uplink.mac, sizeof(config.mac));
 	reserve_local_range(&config.local_first, &config.local_last);
 	dp->servers.config = config;
+	if (mesh->sync_port && !dp->sync) /* before any port is published */
+		LB_SET(tables_of(dp)->director->awaits, LB_AWAITS_ALL_COPIES);
 	err = director_set_config(tables_of(dp), &config);
 	if (err)
 		return error_set(error, err, "cannot draw the flow table's secret: %s", strerror(-err));
@@ -101,13 +104,48 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 	return pool;
 }
 
-int servers_end(struct dataplane *dp, struct error *error)
+void servers_follow_sync(struct dataplane *dp, bool addresses_changed)
 {
+	dp->servers.awaits_flows = sync_work(dp->sync, addresses_changed, server_added, dp);
+}
+
+int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
+{
+	int err;
+
 	if (!tables_of(dp))
 		return 0;
 	director_keep(tables_of(dp), dp->servers.kept);
 	server_routes_end(dp);
-	return follow_filter(dp, false, error);
+	err = sync_apply(&dp->sync, dp->pin_dir, dp->events, mesh, error);
+	if (!dp->sync)
+		LB_SET(tables_of(dp)->director->awaits, LB_AWAITS_NOTHING);
+	servers_follow_sync(dp, true);
+	return err ?: follow_filter(dp, false, error);
+}
+
+int servers_open_flows(struct dataplane *dp, size_t imports, struct copies *copies)
+{
+	int result;
+
+	if (!dp->tables || !tables_of(dp))
+		return -ENODATA;
+	dp->growth.conns_coming = 2 * imports;
+	if (!dp->growth.failure.code)
+		dp->growth.next_look_ms = 0;
+	result = imports && growth_for_traffic(dp) ? 1 : xdp_maps_wake(&dp->maps);
+	dp->growth.conns_coming = 0;
+	sync_hold_imports(dp->sync, result >= 0);
+	copies->tables = &dp->maps.tables;
+	copies->server_added = server_added;
+	copies->context = dp;
+	return result;
+}
+
+void servers_close_flows(struct dataplane *dp)
+{
+	xdp_maps_rest(&dp->maps);
+	sync_hold_imports(dp->sync, false);
 }
 
 static bool lacks_filter(const struct servers *s)
@@ -140,7 +178,9 @@ bool servers_work(struct dataplane *dp, bool heard)
 		tickles_send(&s->tickles, &dp->maps.tables);
 	xdp_maps_rest(&dp->maps);
 	s->next_group = (s->next_group + part) % t->groups;
+	sync_hold_imports(dp->sync, true);
 	director_collect(t, now);
+	sync_hold_imports(dp->sync, false);
 	reserve_local_range(&config.local_first, &config.local_last);
 	if (dp->routing.lacks_link ||
 	    (s->config.has_fullnat && (config.local_first != s->config.local_first || config.local_last != s->config.local_last)))

@@ -15,8 +15,9 @@ struct servers {
 	struct director_config config; /* as last applied */
 	uint64_t swept_ms;
 	uint32_t next_group;
-	bool lacks_cells; /* the last service has failed for that */
-	bool filtered;    /* the egress filter is attached, to these besides the uplink: */
+	bool awaits_flows; /* of its peers, since the start */
+	bool lacks_cells;  /* the last service has failed for that */
+	bool filtered;     /* the egress filter is attached, to these besides the uplink: */
 	struct interfaces others;
 	uint32_t uplink;
 };
@@ -26,10 +27,14 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 /* Returns the service's pool, or a negative errno. */
 int servers_set(struct dataplane *dp, const struct dp_service *service, struct error *error);
 bool servers_need_pool(struct dataplane *dp, const struct dp_service *s);
-int servers_end(struct dataplane *dp, struct error *error);
+int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 
 /* Once a second, and after events. heard: of routes, neighbours or links. True: apply again. */
 bool servers_work(struct dataplane *dp, bool heard);
+void servers_follow_sync(struct dataplane *dp, bool addresses_changed);
+/* As in struct dataplane_ops. */
+int servers_open_flows(struct dataplane *dp, size_t imports, struct copies *copies);
+void servers_close_flows(struct dataplane *dp);
 /* Adds fullnat's source ports, where the kernel's own range leaves no room for them. */
 void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RESERVE_WORDS]);
 #endif

@@ -127,7 +127,7 @@ void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes)
 		step(sizes, lacks_cells ? FL_SIZE_CELLS : FL_SIZE_INDEX, FAILURE_STEP);
 }
 
-static uint32_t conns_percent(const struct lb_director_tables *t)
+uint32_t demand_conns_percent(const struct lb_director_tables *t)
 {
 	uint32_t used = 0;
 
@@ -143,13 +143,16 @@ static uint32_t percent_of(const struct dataplane *dp, enum fl_size group)
 	if (group == FL_SIZE_FLOWS)
 		return flow_room_percent(&dp->flow_room, &dp->maps);
 	if (group == FL_SIZE_CONNS)
-		return t->director ? conns_percent(t) : 0;
+		return t->director ? demand_conns_percent(t) + (uint32_t)(dp->growth.conns_coming * 100 / t->groups / LB_CONN_WAYS)
+				   : 0;
 	return carry_cache_percent(dp->pin_dir, group);
 }
 
 /* A table that fills fast gets its full size at once, because a second growth would pause it for longer. */
 void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes)
 {
+	if (dp->sync) /* for a server that only a peer lists */
+		need(sizes, FL_SIZE_SERVERS, dp->maps.tables.director.director->next_server + 2);
 	for (enum fl_size group = FL_SIZE_FLOWS; group <= FL_SIZE_SOCKETS; group++) {
 		const uint32_t percent = sizes->halvings[group] ? percent_of(dp, group) : 0;
 		const bool is_conns = group == FL_SIZE_CONNS;

@@ -243,6 +243,7 @@ static int grow(struct dataplane *dp, struct fl_sizes *next, struct error *error
 
 	if (!memcmp(next->halvings, dp->growth.sizes.halvings, sizeof(next->halvings)))
 		return 0;
+	sync_hold_imports(dp->sync, true); /* until the apply that follows */
 	next->generation++;
 	next->paused_until_ns = 0;
 	err = failure(error, stage_and_exchange(dp, next)) ?: xdp_reopen(dp, error);

@@ -30,6 +30,7 @@ struct growth {
 	struct dp_options options; /* to open them again; their strings are in struct dataplane */
 	uint64_t next_look_ms;
 	uint32_t conns_percent; /* at the last look */
+	uint64_t conns_coming;  /* entries that an import is about to add */
 	struct error failure;   /* of growth_for_traffic, for the description */
 };
 

@@ -17,6 +17,7 @@
 #include "dataplane/kernel/view/outcomes.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/machine/rtnl.h"
+#include "dataplane/sync/pinned.h"
 
 struct recorded recorded;
 
@@ -765,10 +766,43 @@ bool servers_need_pool(struct dataplane *dp, const struct dp_service *s)
 	(void)dp;
 	return s->server_count;
 }
-int servers_end(struct dataplane *dp, struct error *error)
+int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	(void)dp, (void)error;
+	(void)dp, (void)mesh, (void)error;
 	return 0;
+}
+void servers_follow_sync(struct dataplane *dp, bool addresses_changed)
+{
+	(void)dp, (void)addresses_changed;
+}
+int servers_open_flows(struct dataplane *dp, size_t imports, struct copies *copies)
+{
+	(void)dp, (void)imports, (void)copies;
+	abort();
+}
+void servers_close_flows(struct dataplane *dp)
+{
+	(void)dp;
+}
+void sync_close(struct sync *sync)
+{
+	(void)sync;
+}
+void sync_hold_imports(struct sync *sync, bool holds)
+{
+	(void)sync, (void)holds;
+}
+void sync_follow_tables(struct sync *sync)
+{
+	(void)sync;
+}
+bool sync_has_peer(const struct sync *sync)
+{
+	return sync;
+}
+void sync_unpin(const char *pin_dir)
+{
+	(void)pin_dir;
 }
 bool servers_work(struct dataplane *dp, bool heard)
 {

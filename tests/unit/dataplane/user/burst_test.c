@@ -278,6 +278,45 @@ static void test_service_leaves_and_returns(void **state)
 	expect(send_packet(), FAIRLEAD_SEND, "server_request", packet_mac_router);
 }
 
+static int open_edge(void **state);
+static int close_edge(void **state);
+
+/* The second handle starts with a small table, and does not list the flows' server. */
+static void test_flows_move_to_another_handle(void **state)
+{
+	enum { FLOWS = 5000 };
+	static struct fairlead_flow flows[FLOWS + 100];
+	static uint8_t translated[FLOWS][12];
+	uint64_t cursor = 0;
+	int count = 0;
+
+	FAILS(fairlead_flows_export(lb, &cursor, flows, 1), ENODATA, "commit");
+	WORKS(edge_route(lb, "0.0.0.0/0", packet_mac_router));
+	publish("web", 80, "scheduler=wlc", (struct fairlead_backend)SERVER("10.2.0.1"));
+	for (uint32_t n = 0; n < FLOWS; n++) {
+		memcpy(translated[n], send_segment(CLIENT + n, 80, TCP_SYN).data + 26, sizeof(*translated));
+		if (n % 32 == 0)
+			WORKS(fairlead_work(lb));
+	}
+	for (int more; (more = fairlead_flows_export(lb, &cursor, flows + count, 100)); count += more)
+		WORKS(more);
+	assert_int_equal(count, FLOWS);
+	close_edge(state);
+	open_edge(state);
+	WORKS(edge_route(lb, "0.0.0.0/0", packet_mac_router));
+	publish("other", 81, NULL, (struct fairlead_backend)SERVER("10.2.0.1"));
+	assert_int_equal(fairlead_flows_import(lb, flows, 10, 0), 0);
+	publish("web", 80, "scheduler=wlc", (struct fairlead_backend)SERVER("10.2.0.2"));
+	FAILS(fairlead_flows_import(lb, flows, FLOWS + 1, 0), EPROTONOSUPPORT, "flows[5000]: has version 0");
+	flows[FLOWS].version = FAIRLEAD_FLOW_VERSION;
+	FAILS(fairlead_flows_import(lb, flows, FLOWS + 1, 0), EINVAL, "flows[5000]: is damaged");
+	assert_string_equal(fairlead_reason_name(send_segment(CLIENT, 80, TCP_ACK).reason), "server_reset");
+	for (uint32_t n = 0; n < FLOWS; n += 10)
+		assert_int_equal(fairlead_flows_import(lb, flows + n, 10, 0), 10);
+	for (uint32_t n = 0; n < FLOWS; n++)
+		assert_memory_equal(send_segment(CLIENT + n, 80, TCP_ACK).data + 26, translated[n], sizeof(*translated));
+}
+
 static int open_edge(void **state)
 {
 	(void)state;
@@ -301,6 +340,7 @@ int main(void)
 					   EDGE_TEST(test_next_hops),
 					   EDGE_TEST(test_access_rate_and_headroom),
 					   EDGE_TEST(test_split),
+					   EDGE_TEST(test_flows_move_to_another_handle),
 					   EDGE_TEST(test_flow_table_grows),
 					   EDGE_TEST(test_counters_follow_backends),
 					   EDGE_TEST(test_service_leaves_and_returns),

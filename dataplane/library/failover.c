@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/library/failover.h"
+
+#include <errno.h>
+
+#include "dataplane/sync_status.h"
+
+#define FOR_EACH_SERVICE(mesh, s) \
+	for (const struct static_service *s = (mesh)->services; s < (mesh)->services + (mesh)->service_count; s++)
+
+static bool is_by_arp(const struct static_service *s)
+{
+	return s->balancing.announce == BALANCING_ANNOUNCE_ARP;
+}
+
+static bool is_vip(const struct mesh *mesh, struct ip_address address)
+{
+	return mesh_either_has(mesh->vips, mesh->vip_count, &mesh->vips6, address);
+}
+
+static bool is_floating(const struct mesh *mesh, struct ip_address address)
+{
+	return mesh_sources_have(mesh->floating, mesh->floating_count, address);
+}
+
+/* BALANCING_IPV* of the service's servers with one of these ways of forwarding. */
+static uint8_t families_by(const struct static_service *s, enum lb_forward first, enum lb_forward last)
+{
+	uint8_t families = 0;
+
+	for (const struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++)
+		if (b->forward >= first && b->forward <= last && !ip_address_is_loopback(b->address))
+			families |= mesh_family_of(b->address);
+	return families;
+}
+
+uint16_t failover_sync_port(const struct mesh *mesh)
+{
+	return mesh->no_sync || mesh->node_count < 2 || mesh->node_count > DP_SYNC_NODES_MAX ? 0 : mesh->sync_port ?: mesh->vxlan_port;
+}
+
+bool failover_floats(const struct mesh *mesh, struct ip_address source)
+{
+	FOR_EACH_SERVICE(mesh, s)
+	if (is_by_arp(s) && static_names_address(s, source))
+		return !is_vip(mesh, source);
+	return is_floating(mesh, source);
+}
+
+/* By VTEP, so that the order of the list does not matter. */
+static uint32_t rank_of(const struct mesh *mesh, uint32_t node)
+{
+	uint32_t rank = 0;
+
+	for (uint32_t i = 0; i < mesh->node_count; i++)
+		rank += ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
+	return rank;
+}
+
+/* The first service that has it as a source deals its floating sources of that family to the nodes in turn. */
+struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
+{
+	if (mesh->node_count < 2 || !is_floating(mesh, address))
+		return (struct in_addr){0};
+	FOR_EACH_SERVICE(mesh, s)
+	{
+		uint32_t turn = 0;
+
+		if (is_by_arp(s) || !mesh_sources_have(s->sources, s->source_count, address))
+			continue;
+		for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
+			turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
+		for (uint32_t i = 0; i < mesh->node_count; i++)
+			if (rank_of(mesh, i) == turn % mesh->node_count)
+				return mesh->nodes[i].vtep;
+	}
+	return (struct in_addr){0};
+}
+
+uint32_t failover_port_share(const struct mesh *mesh, const struct static_service *s)
+{
+	for (uint32_t i = 0; failover_sync_port(mesh) && i < s->source_count; i++)
+		if (is_vip(mesh, s->sources[i]) || (is_by_arp(s) && failover_floats(mesh, s->sources[i])))
+			return rank_of(mesh, mesh->self) << LB_POOL_SHARE_SHIFT | (mesh->node_count - 1)
+										      << LB_POOL_LAST_SHARE_SHIFT;
+	return 0;
+}
+
+static const char *floating_fault(const struct mesh *mesh, uint32_t index)
+{
+	const struct ip_address address = mesh->floating[index];
+
+	if (mesh_sources_have(mesh->floating, index, address) || is_vip(mesh, address))
+		return "is listed twice, here or in \"vips\"; remove one";
+	if (static_node_at(mesh, address))
+		return "is a node's own address; choose a free one";
+	FOR_EACH_SERVICE(mesh, s)
+	{
+		if (static_names_address(s, address))
+			return "is a service's address, which \"announce\" moves; remove it here";
+		for (uint32_t i = 0; i < s->backend_count; i++)
+			if (ip_address_equals(s->backends[i].address, address))
+				return "is a backend's address; choose a free one";
+	}
+	return NULL;
+}
+
+static const char *source_fault(const struct mesh *mesh, const struct static_service *service, struct ip_address source)
+{
+	if (!failover_floats(mesh, source))
+		return NULL;
+	FOR_EACH_SERVICE(mesh, s)
+	if (static_names_address(s, source) && families_by(s, LB_FORWARD_DR, LB_FORWARD_GUE))
+		return "is also on the dr or tunnel servers, which would keep their replies; use a \"floating\" address";
+	if (mesh->node_count > 1 && is_by_arp(service) == (failover_home(mesh, source).s_addr != 0))
+		return "would have to follow a service with \"announce\": \"arp\" and one without; give each its own \"floating\" addresses";
+	return NULL;
+}
+
+int failover_check(const struct mesh *mesh, struct error *error)
+{
+	if (mesh->no_sync && mesh->sync_port)
+		return error_set(error, -EINVAL, "sync_port: has no effect while \"sync\" is false; remove one");
+	for (uint32_t i = 0; i < mesh->floating_count; i++)
+		if (floating_fault(mesh, i))
+			return error_set(error, -EINVAL, "floating[%u]: %s %s", i, ip_address_text(mesh->floating[i]).text,
+					 floating_fault(mesh, i));
+	FOR_EACH_SERVICE(mesh, s)
+	for (uint32_t i = 0; i < s->source_count; i++)
+		if (source_fault(mesh, s, s->sources[i]))
+			return error_set(error, -EINVAL, "services[%td].sources[%u]: %s %s", s - mesh->services, i,
+					 ip_address_text(s->sources[i]).text, source_fault(mesh, s, s->sources[i]));
+	return 0;
+}
+
+/* Does every node have a source in each of these families, and do all sources move? */
+static bool has_moving_sources(const struct mesh *mesh, const struct static_service *s, uint8_t families)
+{
+	uint8_t found[DP_SYNC_NODES_MAX] = {0};
+
+	for (const struct ip_address *a = s->sources; a < s->sources + s->source_count; a++) {
+		const struct in_addr home = failover_home(mesh, *a);
+
+		if (!is_vip(mesh, *a) && !failover_floats(mesh, *a))
+			return false;
+		for (uint32_t i = 0; i < mesh->node_count; i++)
+			if (!home.s_addr || home.s_addr == mesh->nodes[i].vtep.s_addr)
+				found[i] |= mesh_family_of(*a);
+	}
+	for (uint32_t i = 0; i < mesh->node_count; i++)
+		if (families & ~found[i])
+			return false;
+	return true;
+}
+
+static bool publishes_sync_port(const struct mesh *mesh)
+{
+	FOR_EACH_SERVICE(mesh, s)
+	for (uint32_t i = 0; !s->balancing.address_count && !s->balancing.address6_count && i < s->port_count; i++)
+		if (s->ports[i].protocol == IPPROTO_TCP && dp_port_has(&s->ports[i], failover_sync_port(mesh)))
+			return true;
+	return false;
+}
+
+/* A key without nodes means that other balancers run the same file. */
+const char *failover_gap(const struct mesh *mesh, const struct static_service *s)
+{
+	const uint8_t fullnat = families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_FULLNAT);
+	uint8_t nat = families_by(s, LB_FORWARD_NAT, LB_FORWARD_NAT);
+	const bool is_adopted = !fullnat && (s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH);
+
+	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) || !mesh->has_key || mesh->node_count == 1 ||
+	    (is_adopted && !failover_sync_port(mesh)))
+		return NULL;
+	if (!failover_sync_port(mesh))
+		return mesh->no_sync ? "no other node has their flows; remove \"sync\": false"
+				     : "no other node has their flows; list 2 to 16 balancers in \"nodes\"";
+	if (publishes_sync_port(mesh))
+		return "a service takes the TCP port of the copies; set another \"sync_port\"";
+	if (!has_moving_sources(mesh, s, fullnat))
+		return is_by_arp(s)
+			   ? "fullnat's source stays behind; set \"sources\" to the service's address or a \"floating\" one"
+			   : "fullnat's source stays behind; set \"sources\" to a \"floating\" address for each node";
+	if (nat && s->balancing.announce && !is_by_arp(s))
+		return "a nat server sends all replies to one node; use \"announce\": \"arp\", or another \"forward\"";
+	for (uint32_t i = 0; i < mesh->floating_count; i++)
+		nat &= (uint8_t)~mesh_family_of(mesh->floating[i]);
+	return nat && is_by_arp(s) ? "the servers' gateway stays behind, unless it is an announced address; list it in \"floating\""
+				   : NULL;
+}

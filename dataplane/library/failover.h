@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_LIBRARY_FAILOVER_H
+#define FL_DATAPLANE_LIBRARY_FAILOVER_H
+/* What a mesh needs so that connections to servers outlive a node (docs/failover.md). Pure. */
+#include "dataplane/library/mesh.h"
+
+/* 0: the nodes copy no flows. */
+uint16_t failover_sync_port(const struct mesh *mesh);
+/* Do the nodes announce this source by ARP? */
+bool failover_floats(const struct mesh *mesh, struct ip_address source);
+/* The VTEP of the only node that opens flows from a floating address. 0: all do, because it moves with the clients' packets. */
+struct in_addr failover_home(const struct mesh *mesh, struct ip_address address);
+/* This node's share of the service's source ports, for lb_pool.options. */
+uint32_t failover_port_share(const struct mesh *mesh, const struct static_service *service);
+
+int failover_check(const struct mesh *mesh, struct error *error);
+/* Why the service's connections would not survive the loss of a node, and the cure. NULL: they would, or the node is alone. */
+const char *failover_gap(const struct mesh *mesh, const struct static_service *service);
+#endif

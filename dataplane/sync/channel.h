@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_SYNC_CHANNEL_H
+#define FL_DATAPLANE_SYNC_CHANNEL_H
+/* Authenticated frames on a stream socket (README.md). Nothing blocks. */
+#include "lbtables/copies/copies.h"
+
+enum { FRAME_COPIES_MAX = 512, CHANNEL_QUEUE_MAX = 32 << 20 };
+
+enum frame_type {
+	FRAME_PROOF, /* the first in each direction; value: copy_notes.id */
+	FRAME_COPIES,
+	FRAME_COMPLETE, /* the receiver has had all flows */
+	FRAME_SCANNED,  /* and all changes up to this scan; value: its number */
+	FRAME_ACK,      /* value: the last such number */
+};
+
+/* Its copies and its code follow. */
+struct frame {
+	uint32_t type, count;
+	uint64_t number, sent_ms, value;
+};
+
+struct channel_ends {
+	uint64_t key[2], id;
+	uint32_t own_be, peer_be; /* VTEPs */
+	bool dials;
+};
+
+struct channel_buffer {
+	char *bytes;
+	size_t begin, end, room;
+};
+
+struct channel {
+	int fd;
+	int error; /* the first. -EBADMSG: a wrong code, -ENOBUFS: the peer reads too slowly */
+	struct channel_ends ends;
+	uint64_t greeting[4], keys[2][2]; /* for sending and receiving */
+	uint64_t sent, received;          /* frames */
+	uint64_t heard_ms;                /* of the last valid one, or the opening */
+	struct channel_buffer in, out;
+};
+
+/* Takes the socket, which may still be connecting. NULL: no memory. */
+struct channel *channel_open(int fd, const struct channel_ends *ends);
+void channel_close(struct channel **channel);
+/* Queues a frame, once the peer's proof has come. */
+void channel_send(struct channel *channel, struct frame frame, const struct copy *copies);
+void channel_flush(struct channel *channel);
+/* Valid until the next call. NULL: none has come, or channel->error is set. */
+const struct frame *channel_receive(struct channel *channel);
+
+static inline size_t channel_queued(const struct channel *channel)
+{
+	return channel->out.end - channel->out.begin;
+}
+#endif

@@ -1,0 +1,385 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/sync/peers.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "dataplane/clock.h"
+
+enum {
+	/* Between these, the scans take a fortieth of a core. */
+	SCAN_MIN_MS = 200,
+	SCAN_MAX_MS = 1200,
+	SCAN_REST_FACTOR = 40,
+	LAST_SCAN_MS = 100, /* the neighbours may still send to the old holder */
+	TICK_MS = 250,
+	CONNECT_MS = 1500,
+	SILENCE_MS = 5000,
+	RENEW_MS = 30000, /* after a dropped copy, until the node asks for all again */
+	FRAMES_AT_ONCE = 16,
+	QUEUE_LOW = 256 << 10,
+};
+
+/* How long a node that starts waits for a peer in this state. One that refuses may be restarting its daemon. */
+static const uint32_t patience_ms[] = {[DP_SYNC_UNREACHABLE] = 5000,
+				       [DP_SYNC_REFUSES] = 2000,
+				       [DP_SYNC_WRONG_KEY] = 0,
+				       [DP_SYNC_COPYING] = 60000,
+				       [DP_SYNC_CURRENT] = 0};
+
+#define FOR_EACH_PEER(all, p) for (struct sync_peer *p = (all)->at; p < (all)->at + (all)->status.peer_count; p++)
+
+static struct dp_sync_peer *status_of(struct sync_peers *all, const struct sync_peer *p)
+{
+	return &all->status.peers[p - all->at];
+}
+
+static uint64_t now_of(const struct sync_peers *all)
+{
+	return all->copies.now_ns / 1000000;
+}
+
+static void send_frame(struct sync_peers *all, struct sync_peer *p, struct frame frame, const struct copy *copies)
+{
+	struct channel *c = p->channels[frame.type == FRAME_ACK ? SYNC_FROM : SYNC_TO];
+
+	if (!c || !c->received || (copies && !frame.count))
+		return;
+	frame.sent_ms = now_of(all);
+	channel_send(c, frame, copies);
+	channel_flush(c);
+	status_of(all, p)->sent += frame.count;
+}
+
+static void send_batch(struct sync_peers *all)
+{
+	FOR_EACH_PEER(all, p)
+	send_frame(all, p, (struct frame){.type = FRAME_COPIES, .count = all->batched}, all->batch);
+	all->batched = 0;
+}
+
+static void add_to_batch(void *context, const struct copy *copy)
+{
+	struct sync_peers *all = context;
+
+	all->batch[all->batched++] = *copy;
+	if (all->batched == FRAME_COPIES_MAX)
+		send_batch(all);
+}
+
+static void scan(struct sync_peers *all)
+{
+	const uint64_t began_ns = dp_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+	uint64_t rest_ms;
+
+	all->scan++;
+	copies_scan(&all->copies, all->last_scan);
+	send_batch(all);
+	FOR_EACH_PEER(all, p)
+	send_frame(all, p, (struct frame){.type = FRAME_SCANNED, .value = all->scan}, NULL);
+	rest_ms = (dp_clock_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns) * SCAN_REST_FACTOR / 1000000;
+	all->scan_ms = now_of(all) + (rest_ms < SCAN_MIN_MS ? SCAN_MIN_MS : rest_ms < SCAN_MAX_MS ? rest_ms : SCAN_MAX_MS);
+}
+
+/* The queue stays short, so that the scans' copies do not wait behind the whole table. */
+static void send_table(struct sync_peers *all, struct sync_peer *p)
+{
+	const uint32_t origin = copies_origin(&all->copies, p->to_id), end = p->next_entry + FRAMES_AT_ONCE * FRAME_COPIES_MAX;
+	struct copy copies[FRAME_COPIES_MAX];
+	uint32_t count = 0;
+
+	send_batch(all);
+	while (count < FRAME_COPIES_MAX && p->next_entry < end && p->next_entry < copies_export_end(&all->copies))
+		count += copies_export(&all->copies, p->next_entry++, origin, &copies[count]);
+	send_batch(all);
+	send_frame(all, p, (struct frame){.type = FRAME_COPIES, .count = count}, copies);
+	if (p->next_entry < copies_export_end(&all->copies))
+		return;
+	p->next_entry = UINT32_MAX;
+	send_frame(all, p, (struct frame){.type = FRAME_COMPLETE}, NULL);
+}
+
+static void import(struct sync_peers *all, struct sync_peer *p, const struct frame *frame, uint32_t origin, uint32_t age_ms)
+{
+	struct dp_sync_peer *status = status_of(all, p);
+	const struct copy *copies = (const void *)(frame + 1);
+
+	status->received += frame->count;
+	for (uint32_t i = 0; i < frame->count; i++) {
+		const enum copy_result result = copies_import(&all->copies, &copies[i], origin, age_ms);
+
+		if (result == COPY_TAKEN)
+			continue;
+		++*(result == COPY_FULL ? &status->full : &status->unknown);
+		p->renew_ms = p->renew_ms ?: now_of(all) + RENEW_MS;
+	}
+}
+
+static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct frame *frame)
+{
+	const int64_t offset_ms = (int64_t)(now_of(all) - frame->sent_ms);
+	uint32_t origin;
+
+	if (frame->type == FRAME_PROOF)
+		p->from_id = frame->value;
+	if (frame->type == FRAME_PROOF || offset_ms < p->offset_ms)
+		p->offset_ms = offset_ms;
+	origin = copies_origin(&all->copies, p->from_id);
+	switch (frame->type) {
+	case FRAME_PROOF:
+		copies_doubt(&all->copies, origin);
+		status_of(all, p)->state = DP_SYNC_COPYING;
+		p->renew_ms = p->scan = 0;
+		break;
+	case FRAME_COPIES:
+		import(all, p, frame, origin, (uint32_t)(offset_ms - p->offset_ms));
+		break;
+	case FRAME_COMPLETE:
+		copies_purge(&all->copies, origin);
+		status_of(all, p)->state = DP_SYNC_CURRENT;
+		p->scan_ms = frame->sent_ms + (uint64_t)p->offset_ms;
+		break;
+	case FRAME_SCANNED:
+		if (status_of(all, p)->state != DP_SYNC_CURRENT)
+			break;
+		p->scan = frame->value;
+		p->scan_ms = frame->sent_ms + (uint64_t)p->offset_ms++; /* the clocks may drift apart */
+		p->acked_ms = 0;
+		break;
+	default: /* of a later release */
+		break;
+	}
+}
+
+/* A socket at the node's address, which may come later, or a negative errno. */
+static int open_socket(const struct sync_peers *all, uint16_t port)
+{
+	struct sockaddr_storage own;
+	const socklen_t size = ip_address_socket(all->address, port, &own);
+	const int fd = socket(own.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0), on = 1;
+	int err;
+
+	if (fd < 0)
+		return -errno;
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+	setsockopt(fd, IPPROTO_IP, port ? IP_FREEBIND : IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
+	if (!bind(fd, (struct sockaddr *)&own, size) && (!port || !listen(fd, SOMAXCONN)))
+		return fd;
+	err = -errno;
+	close(fd);
+	return err;
+}
+
+static void open_channel(struct sync_peers *all, struct sync_peer *p, int which, int fd)
+{
+	all->ends.id = all->copies.notes->id;
+	all->ends.peer_be = status_of(all, p)->vtep_be;
+	all->ends.dials = which == SYNC_FROM;
+	channel_close(&p->channels[which]);
+	p->channels[which] = channel_open(fd, &all->ends);
+}
+
+static void dial(struct sync_peers *all, struct sync_peer *p)
+{
+	struct sockaddr_storage to;
+	const socklen_t size = ip_address_socket(status_of(all, p)->address, all->status.port, &to);
+	const int fd = open_socket(all, 0);
+
+	p->dial_ms = now_of(all) + 2ULL * TICK_MS;
+	if (fd < 0)
+		return;
+	(void)!connect(fd, (struct sockaddr *)&to, size); /* the first send() fails too */
+	open_channel(all, p, SYNC_FROM, fd);
+}
+
+/* A connection replaces the peer's last one only after its proof. */
+static bool accept_one(struct sync_peers *all)
+{
+	struct sockaddr_in6 from = {0};
+	const int fd = accept4(all->listener, (struct sockaddr *)&from, &(socklen_t){sizeof(from)}, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+	if (fd < 0)
+		return false;
+	FOR_EACH_PEER(all, p)
+	{
+		if (ip_address_equals(status_of(all, p)->address, ip_address_of_socket((struct sockaddr *)&from))) {
+			open_channel(all, p, SYNC_UNPROVEN, fd);
+			return true;
+		}
+	}
+	all->status.rejected++;
+	close(fd);
+	return true;
+}
+
+static void drop_if_failed(struct sync_peers *all, struct sync_peer *p, int which)
+{
+	struct dp_sync_peer *status = status_of(all, p);
+	const struct channel *c = p->channels[which];
+
+	if (!c || (!c->error && now_of(all) < c->heard_ms + (c->sent ? SILENCE_MS : CONNECT_MS)))
+		return;
+	all->status.rejected += c->error == -EBADMSG;
+	if (which == SYNC_TO && (!c->error || c->error == -ENOBUFS))
+		status->slow += channel_queued(c) / sizeof(struct copy);
+	if (which == SYNC_FROM && c->error == -EBADMSG)
+		status->state = DP_SYNC_WRONG_KEY;
+	else if (which == SYNC_FROM)
+		status->state =
+		    c->error == -ECONNREFUSED || (c->error == -ECONNRESET && !c->sent) ? DP_SYNC_REFUSES : DP_SYNC_UNREACHABLE;
+	channel_close(&p->channels[which]);
+}
+
+static bool is_held(const struct sync_peers *all, const struct channel *c)
+{
+	return all->holds_imports && c->ends.dials && c->received;
+}
+
+static void receive_copies(struct sync_peers *all, struct sync_peer *p)
+{
+	const bool renews = p->renew_ms && now_of(all) >= p->renew_ms && status_of(all, p)->state == DP_SYNC_CURRENT;
+	const struct frame *frame;
+	struct channel *c = p->channels[SYNC_FROM];
+
+	if (now_of(all) >= p->dial_ms && (!c || (renews && c->received)))
+		dial(all, p);
+	c = p->channels[SYNC_FROM];
+	if (c && is_held(all, c))
+		c->heard_ms = now_of(all);
+	for (int i = 0; c && !is_held(all, c) && i < FRAMES_AT_ONCE && (frame = channel_receive(c)); i++)
+		take_frame(all, p, frame);
+	if (now_of(all) < p->acked_ms + SCAN_MAX_MS)
+		return;
+	p->acked_ms = now_of(all);
+	send_frame(all, p, (struct frame){.type = FRAME_ACK, .value = p->scan}, NULL);
+}
+
+static void send_copies(struct sync_peers *all, struct sync_peer *p)
+{
+	const struct frame *frame = p->channels[SYNC_UNPROVEN] ? channel_receive(p->channels[SYNC_UNPROVEN]) : NULL;
+
+	if (frame) {
+		channel_close(&p->channels[SYNC_TO]);
+		p->channels[SYNC_TO] = p->channels[SYNC_UNPROVEN];
+		p->channels[SYNC_UNPROVEN] = NULL;
+		p->to_id = frame->value;
+		p->dial_ms = p->acked_scan = p->next_entry = 0;
+		if (p->from_id != p->to_id && p->channels[SYNC_FROM] && p->channels[SYNC_FROM]->received)
+			p->channels[SYNC_FROM]->error = -ESTALE; /* it has rebooted */
+	}
+	if (!p->channels[SYNC_TO])
+		return;
+	while ((frame = channel_receive(p->channels[SYNC_TO])))
+		if (frame->type == FRAME_ACK)
+			p->acked_scan = frame->value;
+	if (p->next_entry != UINT32_MAX && channel_queued(p->channels[SYNC_TO]) < QUEUE_LOW)
+		send_table(all, p);
+}
+
+/* An unreachable peer may be back at any moment, together with its clients. */
+static void sum_up(struct sync_peers *all)
+{
+	struct lb_director *director = all->copies.tables->director.director;
+	uint16_t awaits = LB_AWAITS_NOTHING;
+	bool is_patient = false, is_copying = false;
+
+	FOR_EACH_PEER(all, p)
+	{
+		struct dp_sync_peer *status = status_of(all, p);
+
+		status->lag_ms = now_of(all) - p->scan_ms;
+		status->is_subscribed = p->channels[SYNC_TO];
+		status->is_incomplete = p->renew_ms;
+		if (status->is_down && status->state < DP_SYNC_COPYING)
+			continue;
+		is_patient |= now_of(all) < all->opened_ms + patience_ms[status->state];
+		is_copying |= status->state == DP_SYNC_COPYING;
+		if (status->state != DP_SYNC_REFUSES && status->state != DP_SYNC_WRONG_KEY)
+			awaits = LB_AWAITS_BRIEFLY;
+	}
+	all->status.awaits_flows &= is_patient;
+	awaits = is_copying || all->status.awaits_flows ? LB_AWAITS_ALL_COPIES : awaits;
+	if (director->awaits != awaits)
+		LB_SET(director->awaits, awaits);
+}
+
+nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms)
+{
+	nfds_t count = 0;
+
+	all->copies.now_ns = dp_clock_ns(CLOCK_MONOTONIC);
+	if (all->listener < 0)
+		all->listener = open_socket(all, all->status.port);
+	if (now_of(all) >= all->scan_ms)
+		scan(all);
+	for (int i = 0; i < SYNC_FDS_MAX && all->listener >= 0 && accept_one(all);)
+		i++;
+	fds[count++] = (struct pollfd){all->listener, POLLIN, 0};
+	FOR_EACH_PEER(all, p)
+	{
+		send_copies(all, p);
+		receive_copies(all, p);
+	}
+	send_batch(all);
+	FOR_EACH_PEER(all, p)
+	{
+		for (int which = 0; which < SYNC_CHANNELS; which++) {
+			struct channel *c = p->channels[which];
+			bool writes;
+
+			if (c)
+				channel_flush(c);
+			drop_if_failed(all, p, which);
+			c = p->channels[which];
+			writes = c && (channel_queued(c) || (which == SYNC_TO && p->next_entry != UINT32_MAX));
+			if (c && !is_held(all, c))
+				fds[count++] = (struct pollfd){c->fd, writes ? POLLIN | POLLOUT : POLLIN, 0};
+		}
+	}
+	sum_up(all);
+	*timeout_ms = all->scan_ms - now_of(all) < TICK_MS ? (int)(all->scan_ms - now_of(all)) : TICK_MS;
+	return count;
+}
+
+void sync_peers_retry(struct sync_peers *all, bool has_grown)
+{
+	FOR_EACH_PEER(all, p)
+	{
+		if (p->renew_ms)
+			p->renew_ms = now_of(all);
+		if (has_grown && p->next_entry != UINT32_MAX)
+			p->next_entry = 0;
+	}
+}
+
+bool sync_peers_hand_over(struct sync_peers *all)
+{
+	if (!all->last_scan) {
+		all->last_scan = all->scan + 1;
+		all->scan_ms = dp_now_ms() + LAST_SCAN_MS;
+	}
+	FOR_EACH_PEER(all, p)
+	if (p->channels[SYNC_TO] && p->acked_scan < all->last_scan)
+		return false;
+	return true;
+}
+
+void sync_peers_open(struct sync_peers *all)
+{
+	all->copies.send = add_to_batch;
+	all->copies.context = all;
+	all->listener = open_socket(all, all->status.port);
+	all->opened_ms = dp_now_ms();
+	FOR_EACH_PEER(all, p)
+	p->scan_ms = all->opened_ms;
+}
+
+void sync_peers_close(struct sync_peers *all)
+{
+	FOR_EACH_PEER(all, p)
+	for (int which = 0; which < SYNC_CHANNELS; which++)
+		channel_close(&p->channels[which]);
+	if (all->listener >= 0)
+		close(all->listener);
+	copies_free(&all->copies);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_SYNC_PEERS_H
+#define FL_DATAPLANE_SYNC_PEERS_H
+/* The exchange of copies with all peers, as steps of an event loop. */
+#include <poll.h>
+
+#include "dataplane/sync/channel.h"
+#include "dataplane/sync_status.h"
+
+enum { SYNC_FROM, SYNC_TO, SYNC_UNPROVEN, SYNC_CHANNELS, SYNC_FDS_MAX = SYNC_CHANNELS * DP_SYNC_NODES_MAX };
+
+struct sync_peer {
+	struct channel *channels[SYNC_CHANNELS];
+	/* Of the copies from it. */
+	uint64_t from_id, dial_ms, acked_ms, renew_ms;
+	uint64_t scan, scan_ms;
+	int64_t offset_ms; /* from its clock to this node's, by its quickest frame */
+	/* Of those to it. */
+	uint64_t to_id, acked_scan;
+	uint32_t next_entry; /* UINT32_MAX: it has had all */
+};
+
+/* The caller sets the first part, with the port and the peers' addresses in status, and then calls sync_peers_open. */
+struct sync_peers {
+	struct copies copies;
+	struct dp_sync status;
+	struct channel_ends ends;
+	struct ip_address address;
+	bool holds_imports;
+
+	int listener;
+	struct sync_peer at[DP_SYNC_NODES_MAX - 1];
+	uint64_t opened_ms, scan, scan_ms, last_scan;
+	uint32_t batched;
+	struct copy batch[FRAME_COPIES_MAX];
+};
+
+void sync_peers_open(struct sync_peers *all);
+void sync_peers_close(struct sync_peers *all);
+/* Does what is due. Returns how many descriptors to poll, and for how long. */
+nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms);
+/* The tables have changed, so copies that were dropped may fit now. has_grown: the entries have other indexes. */
+void sync_peers_retry(struct sync_peers *all, bool has_grown);
+/* Schedules the last scan. True: all peers have it. */
+bool sync_peers_hand_over(struct sync_peers *all);
+#endif

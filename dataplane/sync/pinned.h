@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_SYNC_PINNED_H
+#define FL_DATAPLANE_SYNC_PINNED_H
+/* What the copying keeps beside the tables: its notes, so that the next daemon knows whose each flow is, and its status. */
+#include "dataplane/sync_status.h"
+#include "lbtables/copies/copies.h"
+
+/* Gives *copies the notes for its table's size, unless it has them. 0 or a negative errno. */
+int sync_notes_map(const char *pin_dir, struct copies *copies);
+void sync_notes_unmap(struct copy_notes *notes, uint32_t entries);
+void sync_status_write(const char *pin_dir, const struct dp_sync *status);
+void sync_unpin(const char *pin_dir);
+#endif

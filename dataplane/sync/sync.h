@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_SYNC_SYNC_H
+#define FL_DATAPLANE_SYNC_SYNC_H
+/* The driver's thread that copies flows. It maps the tables by itself, and so goes on sending during an apply or a growth. */
+#include "dataplane/dataplane.h"
+
+struct sync; /* all functions take NULL: the node copies no flows */
+
+/* After an apply, with imports held. It starts, changes or ends *sync. events: an epoll set that wakes for sync_work. */
+int sync_apply(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error);
+/* Sends the youngest flows first, which takes 2 s at most. */
+void sync_close(struct sync *sync);
+
+/* An import may add a server, so the driver holds imports while it adds or frees one, and while the tables grow. */
+void sync_hold_imports(struct sync *sync, bool holds);
+/* After the programs have changed to other tables. */
+void sync_follow_tables(struct sync *sync);
+
+/* Once a second, and after events. It reports the servers that imports have added. True: the node still awaits its peers' flows. */
+bool sync_work(struct sync *sync, bool addresses_changed, director_added *added, void *context);
+/* As of that call. It is quicker than the tunnel's probes to notice a peer that has started. */
+bool sync_has_peer(const struct sync *sync);
+#endif
