@@ -13,6 +13,7 @@
 #include "agent/metrics/outliers.h"
 #include "agent/metrics/page.h"
 #include "agent/metrics/servers.h"
+#include "agent/metrics/sync.h"
 #include "agent/metrics/verdicts.h"
 #include "dataplane/outcomes.h"
 #include "dataplane/view_ipv6.h"
@@ -534,6 +535,7 @@ void data_plane_print(void *context, FILE *page)
 		print_all(&r);
 	ledger_end(&metrics->ledger, run_dir);
 	addresses_print(metrics->pin_dir, page);
+	sync_print(metrics->pin_dir, page);
 	server_list_free(&r.servers);
 	names_free(r.names);
 	free(r.services);

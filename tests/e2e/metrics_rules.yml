@@ -142,6 +142,25 @@ tests:
       - expr: count by (alertname, address) (ALERTS{alertstate="firing"})
         eval_time: 3m
         exp_samples: [{labels: '{alertname="FairleadAddressConflict",address="10.0.0.9"}', value: 1}]
+  - name: FairleadFlowsNotCopied
+    interval: 1m
+    input_series:
+      - {series: 'fairlead_sync_peer_up{instance="host1", peer="rebooted"}', values: 0 0 0 1x9}
+      - {series: 'fairlead_sync_peer_up{instance="host1", peer="down"}', values: 0x12}
+      - {series: 'fairlead_sync_peer_up{instance="host2", peer="full"}', values: 1x12}
+      - {series: 'fairlead_sync_dropped_copies_total{instance="host2", peer="full", reason="table_full"}', values: 0+5x12}
+      - {series: 'fairlead_task_open_connections{instance="host1", service="web", task="a", forward="dr"}', values: 7x12}
+      - {series: 'fairlead_task_open_connections{instance="host2", service="web", task="a", forward="dr"}', values: 6x12}
+      - {series: 'fairlead_task_open_connections{instance="host3", service="web", task="a", forward="dr"}', values: 10x12}
+    promql_expr_test:
+      - expr: count by (alertname, peer) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="FairleadFlowsNotCopied",peer="down"}', value: 1}
+          - {labels: '{alertname="FairleadFlowsNotCopied",peer="full"}', value: 1}
+      - expr: sum(service:fairlead_open_connections:sum)
+        eval_time: 10m
+        exp_samples: [{labels: '{}', value: 17}]
   - name: FairleadSynFlood
     interval: 1m
     input_series:

@@ -81,6 +81,7 @@ static void read_mode(struct facts *facts, const struct dp_view *view)
 static void read_peers(struct facts *facts, const struct lb_tables *tables, const char *pin_dir, const struct names *names)
 {
 	list_peers(facts, tables, names);
+	dp_sync_read(pin_dir, &facts->sync);
 	read_ipsec(facts, tables->config, pin_dir);
 	for (size_t i = 0; i < facts->peer_count; i++)
 		facts->peers[i].vtep6 = ip_address_to6(dp_vtep_address(pin_dir, facts->peers[i].vtep_be));

@@ -14,6 +14,7 @@
 #include "agent/mesh/server_list.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/status.h"
+#include "dataplane/sync_status.h"
 #include "lbtables/ip_address.h"
 
 enum { FACTS_NICS_MAX = 8, FACTS_FILTERS_MAX = 8 };
@@ -97,6 +98,7 @@ enum firewall { FIREWALL_OTHER, FIREWALL_FIREWALLD, FIREWALL_UFW };
 
 struct facts {
 	/* The data plane. */
+	struct dp_sync sync;
 	bool attached, xdp; /* xdp: as the tables say */
 	struct dp_status status;
 	bool uplink_gone, xdp_program_missing, tc_filter_missing;

@@ -221,6 +221,7 @@ json_t *findings_of(const struct facts *facts)
 	findings_of_peers(all, facts);
 	findings_of_ipv6(all, facts);
 	findings_of_servers(all, facts);
+	findings_of_sync(all, facts);
 	judge_features(all, facts);
 	return all;
 }

@@ -101,6 +101,15 @@ groups:
         annotations:
           summary: "Another machine answers ARP for {{ $labels.address }}"
           description: "`fairlead addresses` shows its MAC. Remove the address there."
+      - alert: FairleadFlowsNotCopied
+        expr: >-
+          group by (instance, peer)
+          (fairlead_sync_peer_up == 0 or fairlead_sync_lag_seconds > 5 or rate(fairlead_sync_dropped_copies_total[2m]) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} and {{ $labels.peer }} lack each other's flows"
+          description: "A failover would break connections. `fairlead doctor` shows the cause."
       - alert: FairleadSynFlood
         expr: rate(fairlead_packets_total{verdict=~"syn_cookie_sent|syn_cookie_declined"}[5m]) > 10
         labels: {severity: warning}

@@ -28,8 +28,14 @@ groups:
         expr: sum by (service) (rate(fairlead_task_receive_bytes_total[1m]))
       - record: service:fairlead_transmit_bytes:rate1m
         expr: sum by (service) (rate(fairlead_task_transmit_bytes_total[1m]))
+      # Nodes that copy their flows each count a server's connections of all.
+      - record: task:fairlead_open_connections:distinct
+        expr: >-
+          topk by (service, task) (1, fairlead_task_open_connections{forward!~"|local"} and on (instance) fairlead_sync_peer_up == 1)
+          or (fairlead_task_open_connections unless on (instance) fairlead_sync_peer_up == 1)
+          or fairlead_task_open_connections{forward=~"|local"}
       - record: service:fairlead_open_connections:sum
-        expr: sum by (service) (fairlead_task_open_connections)
+        expr: sum by (service) (task:fairlead_open_connections:distinct)
       # Every manager says how many there are; the leader knows first.
       - record: service:fairlead_tasks_running:leader
         expr: max by (service) (fairlead_service_tasks_running and on (instance) swarm_manager_leader == 1)

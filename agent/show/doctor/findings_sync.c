@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The rules about the copies of flows. Forwarding works without them, so none is a fault. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "agent/show/doctor/findings.h"
+
+enum { LAG_MAX_MS = 2000 };
+
+static void cure_port(json_t *all, const struct facts *f)
+{
+	if (f->firewall == FIREWALL_FIREWALLD)
+		findings_cure(all, "firewall-cmd --permanent --add-port=%u/tcp && firewall-cmd --reload   # on both nodes",
+			      f->sync.port);
+	else if (f->firewall == FIREWALL_UFW)
+		findings_cure(all, "ufw allow %u/tcp   # on both nodes", f->sync.port);
+	else
+		findings_cure(all, "nft insert rule inet filter input tcp dport %u accept   # on both nodes", f->sync.port);
+}
+
+static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_peer *p)
+{
+	const struct ip_endpoint_text peer = ip_endpoint_text(p->address, f->sync.port);
+
+	if (p->state != DP_SYNC_CURRENT || !p->is_subscribed) {
+		findings_add(all, FINDING_WARNING, "sync", "connections would not survive a failover, because %s %s", peer.text,
+			     p->state == DP_SYNC_CURRENT ? "does not reach this node's port" : dp_sync_state_text(p->state));
+		if (p->state == DP_SYNC_WRONG_KEY)
+			findings_cure(all, "fairlead reload   # with the same file on all nodes");
+		else if (p->state != DP_SYNC_COPYING)
+			cure_port(all, f);
+		return;
+	}
+	findings_add(all, p->is_incomplete || p->lag_ms > LAG_MAX_MS ? FINDING_WARNING : FINDING_OK, "sync",
+		     "flows of %s: lag %.1f s; dropped copies: %" PRIu64 " for a full table, %" PRIu64
+		     " of unknown services, %" PRIu64 " for a slow peer",
+		     peer.text, (double)p->lag_ms / 1000, p->full, p->unknown, p->slow);
+	if (p->is_incomplete)
+		findings_cure(all, "%s",
+			      p->full ? "fairlead detach   # then start with a higher limits.flows"
+				      : "fairlead reload   # with the same file on all nodes");
+}
+
+void findings_of_sync(json_t *all, const struct facts *f)
+{
+	if (f->sync.peer_count && !f->sync.written_ms) {
+		findings_add(all, FINDING_WARNING, "sync",
+			     "no daemon copies this node's flows, so new connections would not survive a failover");
+		return;
+	}
+	if (f->sync.error)
+		findings_add(all, FINDING_WARNING, "sync", "cannot copy flows at TCP port %u: %s", f->sync.port,
+			     strerror(-f->sync.error));
+	if (f->sync.error == -EADDRINUSE)
+		findings_cure(all, "ss -tlnp sport = %u   # stop that program, or set \"sync_port\"", f->sync.port);
+	for (uint32_t i = 0; i < f->sync.peer_count; i++)
+		if (!f->sync.peers[i].is_down)
+			judge_peer(all, f, &f->sync.peers[i]);
+}
