@@ -8,7 +8,10 @@
 
 static int convert(const struct cli *cli, enum import_format format, const char *config_id)
 {
-	const struct import_input input = {.format = format, .path = cli->args[0], .config_id = config_id};
+	const struct import_input input = {.format = format,
+					   .path = cli->args[0],
+					   .config_id = config_id,
+					   .nodes = cli_given(cli, "nodes") ? cli_text(cli, "nodes") : NULL};
 
 	if (import_convert(&input, stdout, stderr))
 		return 1;
@@ -33,11 +36,14 @@ static int import_keepalived(struct cli *cli)
 
 static const struct flag keepalived_flags[] = {
     {"config-id", 'i', &flag_string, "Name that selects @NAME lines (default: this host's name)"},
+    /* ipvsadm has those from here on. */
+    {"nodes", 0, &flag_string, "Addresses of all directors, with commas, this one's first"},
     {0},
 };
 
 const struct command import_commands[] = {
-    {"import ipvsadm", "FILE|-", "Print the mesh file for the rules of ipvsadm -S -n", import_ipvsadm, NULL, 1, 1, false},
+    {"import ipvsadm", "FILE|-", "Print the mesh file for the rules of ipvsadm -S -n", import_ipvsadm, keepalived_flags + 1, 1, 1,
+     false},
     {"import keepalived", "FILE|-", "Print the mesh file for the virtual servers of a keepalived.conf", import_keepalived,
      keepalived_flags, 1, 1, false},
     {0},

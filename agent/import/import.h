@@ -14,6 +14,7 @@ struct import_input {
 	const char *bytes; /* if not NULL, the contents of path. Then no file is read or included */
 	size_t length;
 	const char *config_id; /* what keepalived's `@NAME` lines are compared with */
+	const char *nodes;     /* the directors' addresses, with commas, this one's first; may be NULL */
 	size_t bytes_max;      /* 0: IMPORT_BYTES_MAX */
 };
 

@@ -305,7 +305,7 @@ static void run_rule(struct rule *rule, struct rules *rules)
 			return;
 		}
 		if (rule->values[DAEMON]) {
-			job_note(rule->job, rule->place, "the sync daemon is left out: nodes share no connection table");
+			rules->peers_place = rule->place;
 			return;
 		}
 		if (rule->values['L'] || rule->values['l'] || rule->values['S'] || rule->values['Z'])

@@ -145,17 +145,22 @@ static uint16_t gue_port_of(const struct rule_service *service)
 }
 
 /* A name has no colons, so 2001:db8::10 becomes 2001.db8..10. */
-static json_t *name_of(const struct rule_service *service)
+static struct ip_address_text name_part(struct ip_address of)
 {
-	struct ip_address_text address = ip_address_text(service->addresses[0]);
+	struct ip_address_text address = ip_address_text(of);
 
 	for (char *colon = address.text; (colon = strchr(colon, ':'));)
 		*colon = '.';
-	return json_sprintf("%s-%u%s", address.text, service->port, service->udp ? "-udp" : "");
+	return address;
+}
+
+static json_t *name_of(const struct rule_service *service)
+{
+	return json_sprintf("%s-%u%s", name_part(service->addresses[0]).text, service->port, service->udp ? "-udp" : "");
 }
 
 /* A service without its backends. */
-static json_t *head_of(const struct rule_service *service)
+static json_t *head_of(const struct rule_service *service, const json_t *announced)
 {
 	json_t *head = job_need(json_object()), *addresses = json_array(), *port = json_object();
 	const struct rule_options *options = &service->options;
@@ -171,6 +176,8 @@ static json_t *head_of(const struct rule_service *service)
 		put(port, "protocol", json_string("udp"));
 	put(head, "name", name_of(service));
 	put(head, "addresses", addresses);
+	if (json_object_get(announced, ip_address_text(service->addresses[0]).text))
+		put(head, "announce", json_string("arp"));
 	put(head, "ports", json_pack("[o]", port));
 	put(head, "scheduler", json_string(scheduler_of(options)));
 	if (options->persistence_s)
@@ -227,10 +234,10 @@ static void verify(struct job *job, struct place place, json_t *service, struct 
 	}
 }
 
-static json_t *service_of(struct job *job, const struct rule_service *service)
+static json_t *service_of(struct job *job, const struct rule_service *service, const json_t *announced)
 {
 	const uint16_t target = target_of(service), gue_port = gue_port_of(service);
-	json_t *made = head_of(service), *backends = json_array();
+	json_t *made = head_of(service, announced), *backends = json_array();
 	struct place places[IMPORT_SERVICE_SERVERS_MAX];
 	const uint32_t most = heaviest(service);
 
@@ -268,6 +275,40 @@ static void put_timeouts(const struct rules *rules, json_t *mesh)
 		job_error(rules->job, rules->timeouts_place, "%s", fault);
 }
 
+/* VRRP and IPVS's sync daemon use multicast, so their files need not name the peers. */
+static void put_nodes(const struct rules *rules, struct place file, json_t *mesh)
+{
+	AUTO_JSON json_t *nodes = job_need(json_array());
+	struct ip_address address;
+
+	for (size_t i = 0; i < json_array_size(rules->nodes); i++)
+		if (rules_address(rules->job, file, json_string_value(json_array_get(rules->nodes, i)), &address))
+			push(nodes, json_pack("{ss ss}", "name", name_part(address).text, "vtep", ip_address_text(address).text));
+	if (!json_array_size(nodes)) {
+		if (rules->peers_place.file)
+			job_note(
+			    rules->job, rules->peers_place,
+			    "the directors copy their connections only if the file lists them; import again with --nodes OWN_ADDRESS,PEER_ADDRESS");
+		return;
+	}
+	put(mesh, "node", json_incref(json_object_get(json_array_get(nodes, 0), "name")));
+	put(mesh, "key", json_sprintf("%08x%08x%08x%08x", arc4random(), arc4random(), arc4random(), arc4random()));
+	put(mesh, "nodes", json_incref(nodes));
+	job_note(rules->job, file,
+		 "the directors copy their connections; give each this file, with the same \"key\" and its own \"node\"");
+}
+
+static void put_floating(const struct rules *rules, json_t *mesh)
+{
+	AUTO_JSON json_t *floating = job_need(json_array());
+
+	for (void *at = json_object_iter(rules->announced); at; at = json_object_iter_next(rules->announced, at))
+		if (json_is_true(json_object_iter_value(at)))
+			push(floating, json_string(json_object_iter_key(at)));
+	if (json_array_size(floating))
+		put(mesh, "floating", json_incref(floating));
+}
+
 const json_t *import_mesh(const struct rules *rules, struct place file)
 {
 	struct job *job = rules->job;
@@ -276,6 +317,8 @@ const json_t *import_mesh(const struct rules *rules, struct place file)
 	struct error error;
 	const char *fault;
 
+	put_nodes(rules, file, mesh);
+	put_floating(rules, mesh);
 	put(mesh, "vips", vips);
 	put_timeouts(rules, mesh);
 	put(mesh, "services", services);
@@ -283,13 +326,15 @@ const json_t *import_mesh(const struct rules *rules, struct place file)
 		for (uint32_t i = 0; !at->deleted && i < at->address_count; i++) {
 			const struct ip_address_text address = ip_address_text(at->addresses[i]);
 
-			if (!json_object_get(seen, address.text))
+			if (!json_object_get(seen, address.text) && !json_object_get(rules->announced, address.text))
 				push(vips, json_string(address.text));
 			put(seen, address.text, json_true());
 		}
 		if (!at->deleted)
-			push(services, service_of(job, at));
+			push(services, service_of(job, at, rules->announced));
 	}
+	if (!json_array_size(vips))
+		json_object_del(mesh, "vips");
 	if (!job->errors && !json_array_size(services))
 		job_error(job, file, "defines no virtual service, so there is nothing to import");
 	if (!job->errors && (fault = fault_of(mesh, &error)))

@@ -51,7 +51,7 @@ struct rule_service {
 	struct rule_server *servers; /* several services may share the list */
 };
 
-/* Starts as zeros but for job. */
+/* Starts as zeros but for job and nodes. */
 struct rules {
 	struct job *job;
 	struct rule_service *first, *last;
@@ -59,6 +59,9 @@ struct rules {
 	size_t service_count;
 	uint32_t tcp_timeout_s, udp_timeout_s; /* 0: not given */
 	struct place timeouts_place;
+	json_t *nodes;            /* the directors' addresses, this one's first */
+	json_t *announced;        /* by address: true if no service has it. May be NULL */
+	struct place peers_place; /* of a line that shows that there are other directors */
 };
 
 /* Adds a copy, unless another service has one of its frontends. */

@@ -6,7 +6,7 @@
 
 #include "agent/import/keepalived/checker.h"
 #include "agent/import/keepalived/group.h"
-#include "agent/import/keepalived/tree.h"
+#include "agent/import/keepalived/vrrp.h"
 
 /* Keywords of the top level that have nothing to do with virtual servers. */
 #define NOT_LVS                                                                                    \
@@ -287,8 +287,8 @@ static void refuse_hidden(struct job *job, const struct statement *block)
 
 static void read_other(struct reader *reader, const struct statement *block)
 {
-	job_note(reader->job, block->place, "%s stays with keepalived%s", block->words[0],
-		 statement_is(block, "vrrp_instance") ? ", which keeps moving the address" : "");
+	if (!statement_is(block, "vrrp_instance vrrp_sync_group"))
+		job_note(reader->job, block->place, "%s stays with keepalived", block->words[0]);
 	refuse_hidden(reader->job, block);
 	if (!statement_is(block, "global_defs"))
 		return;
@@ -298,9 +298,7 @@ static void read_other(struct reader *reader, const struct statement *block)
 		else if (statement_is(line, "script_user"))
 			reader->script_user = line;
 		else if (statement_is(line, "lvs_sync_daemon"))
-			job_note(reader->job, line->place,
-				 "the sync daemon has no effect on Fairlead: nodes share no "
-				 "connection table");
+			reader->rules->peers_place = line->place;
 	}
 }
 
@@ -336,4 +334,5 @@ void keepalived_read(struct text *text, const struct import_input *input, struct
 	STATEMENTS_FOR_EACH (block, root)
 		if (statement_is(block, "virtual_server") && !reader.job->stopped)
 			read_virtual_server(&reader, block);
+	keepalived_vrrp_read(rules, root);
 }

@@ -135,6 +135,35 @@ class OptionsTest(Case):
         self.assertEqual((made["udp_per_datagram"], made["check"]["source"]), (True, "10.2.0.254"))
 
 
+class VrrpTest(Case):
+    def convert(self, lines="", addresses="", kind="DR", before=""):
+        status, out, said = run("keepalived", text=f"{before}\nvrrp_instance a {{\nstate MASTER\n{lines}\nvirtual_ipaddress {{\n"
+                                f"192.0.2.10/24 dev eth0\n{addresses}\n}}\n}}\n" + SERVICE % f"lb_kind {kind}\nreal_server 10.2.0.1 {{}}")
+        self.assertEqual(status, 0, said)
+        return json.loads(out), said
+
+    def test_a_plain_instance_becomes_announced_addresses(self):
+        mesh, _ = self.convert("unicast_src_ip 10.2.0.8\nunicast_peer {\n10.2.0.9\n}", "10.2.0.254", "NAT")
+        self.assertEqual((mesh["services"][0]["announce"], mesh["floating"], "vips" in mesh), ("arp", ["10.2.0.254"], False))
+        self.assertEqual((mesh["node"], [node["vtep"] for node in mesh["nodes"]]), ("10.2.0.8", ["10.2.0.8", "10.2.0.9"]))
+
+    def test_an_instance_that_does_more_stays(self):
+        for words, keys in (("notify_master", {"lines": "notify_master /bin/true"}), ("use_vmac", {"lines": "use_vmac"}),
+                            ("an address without", {"addresses": "192.0.2.11"}), ("notify", {"before": "vrrp_sync_group g {\nnotify x\n}"})):
+            mesh, said = self.convert(**keys)
+            self.assertIn(f"stays with keepalived, because VRRP has {words}", said)
+            self.assertEqual((mesh["vips"], mesh["services"][0].get("announce")), (["192.0.2.10"], None))
+
+    def test_the_sync_daemon_asks_for_the_nodes_in_both_places(self):
+        self.assertRegex(self.convert("use_vmac", before="global_defs {\nlvs_sync_daemon eth0 a\n}")[1], ":2: note: .*--nodes")
+        self.assertRegex(self.convert("use_vmac\nlvs_sync_daemon_interface eth0")[1], ":5: note: .*--nodes")
+
+    def test_the_option_lists_the_nodes(self):
+        for nodes, count in ("10.2.0.8,10.2.0.9", 2), ("10.2.0.8,", 0), ("10.2.0.8,10.2.0.8", 0):
+            done = subprocess.run([FAIRLEAD, "import", "ipvsadm", "--nodes", nodes, SAMPLES / "typed.rules"], capture_output=True)
+            self.assertEqual((done.returncode, done.stdout.count(b"vtep")), (not count, count), done.stderr)
+
+
 class WeightsTest(Case):
     def test_large_weights_keep_their_ratios_or_order(self):
         for scheduler, given, expected in (("wrr", [65535, 2], [65535, 2]), ("wrr", [300000, 200000, 100000], [3, 2, 1]),

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/import/keepalived/vrrp.h"
+
+#include <string.h>
+
+/* The election needs none of these. */
+#define PLAIN                                                                                                           \
+	"state interface virtual_router_id priority advert_int authentication nopreempt preempt preempt_delay version " \
+	"accept smtp_alert track_interface mcast_src_ip native_ipv6 group global_tracking"
+
+struct vrrp {
+	struct rules *rules;
+	json_t *addresses, *nodes;        /* sets */
+	const char *own;                  /* unicast_src_ip */
+	const struct statement *obstacle; /* the first line that only keepalived can do */
+};
+
+/* ADDRESS[/LENGTH] */
+static void add_address(struct vrrp *v, json_t *set, const struct statement *line)
+{
+	struct ip_address address;
+
+	if (!ip_address_parse(job_copy(v->rules->job, line->words[0], strcspn(line->words[0], "/")), &address) ||
+	    IN6_IS_ADDR_LINKLOCAL(&address.in6))
+		v->obstacle = v->obstacle ?: line;
+	else
+		json_object_set_new(set, ip_address_text(address).text, json_true());
+}
+
+static void read_line(struct vrrp *v, const struct statement *line)
+{
+	if (statement_is(line, "virtual_ipaddress virtual_ipaddress_excluded unicast_peer")) {
+		STATEMENTS_FOR_EACH (item, line)
+			add_address(v, statement_is(line, "unicast_peer") ? v->nodes : v->addresses, item);
+	} else if (statement_is(line, "unicast_src_ip")) {
+		v->own = line->words[1];
+	} else if (statement_is(line, "lvs_sync_daemon_interface lvs_sync_daemon")) {
+		v->rules->peers_place = line->place;
+	} else if (!statement_is(line, PLAIN) && strncmp(line->words[0], "garp_", strlen("garp_")) != 0) {
+		v->obstacle = v->obstacle ?: line;
+	}
+}
+
+/* The first instance that names all its nodes counts, because others may be on other links. */
+static void read_instance(struct vrrp *v, const struct statement *block)
+{
+	v->own = NULL;
+	json_object_clear(v->nodes);
+	STATEMENTS_FOR_EACH (line, block)
+		read_line(v, line);
+	if (!v->own || !json_object_size(v->nodes) || json_array_size(v->rules->nodes))
+		return;
+	json_object_del(v->nodes, v->own);
+	json_array_append_new(v->rules->nodes, json_string(v->own));
+	for (void *at = json_object_iter(v->nodes); at; at = json_object_iter_next(v->nodes, at))
+		json_array_append_new(v->rules->nodes, json_string(json_object_iter_key(at)));
+}
+
+/* Marks the services' addresses false. Another address is the gateway of nat servers, or else that of a program on the node. */
+static const char *fit_services(const struct vrrp *v)
+{
+	bool has_nat = false;
+
+	for (const struct rule_service *s = v->rules->first; s; s = s->next) {
+		uint32_t moved = 0;
+
+		for (uint32_t i = 0; i < s->address_count; i++)
+			if (json_object_get(v->addresses, ip_address_text(s->addresses[i]).text))
+				moved += !json_object_set_new(v->addresses, ip_address_text(s->addresses[i]).text, json_false());
+		if (moved && moved < s->address_count)
+			return "a group with other addresses too";
+		has_nat |= moved && s->servers && s->servers->forward.method == RULE_NAT;
+	}
+	for (void *at = json_object_iter(v->addresses); at && !has_nat; at = json_object_iter_next(v->addresses, at))
+		if (json_is_true(json_object_iter_value(at)))
+			return "an address without a virtual server";
+	return json_object_size(v->addresses) ? NULL : "no address";
+}
+
+void keepalived_vrrp_read(struct rules *rules, const struct statement *root)
+{
+	struct vrrp v = {rules, job_keep(rules->job, json_object()), job_keep(rules->job, json_object()), NULL, NULL};
+	const char *obstacle;
+
+	STATEMENTS_FOR_EACH (block, root)
+		if (statement_is(block, "vrrp_instance vrrp_sync_group"))
+			read_instance(&v, block);
+	obstacle = v.obstacle ? v.obstacle->words[0] : fit_services(&v);
+	STATEMENTS_FOR_EACH (block, root) {
+		if (!statement_is(block, "vrrp_instance"))
+			continue;
+		if (obstacle) {
+			job_note(rules->job, block->place, "vrrp_instance stays with keepalived, because VRRP has %.60s", obstacle);
+			continue;
+		}
+		job_note(
+		    rules->job, block->place,
+		    "vrrp_instance becomes \"announce\": \"arp\", for which its addresses must be in a subnet of the directors");
+		rules->announced = v.addresses;
+		rules->peers_place = rules->peers_place.file ? rules->peers_place : block->place;
+	}
+}
