@@ -152,10 +152,10 @@ class Connections:
                 if not connection.failure:
                     self._close(connection)
 
-    def stream(self):
-        """The servers send on each connection from now on, and the client only acknowledges."""
+    def stream(self, connections=None):
+        """The servers send on these connections, or on all, from now on, and the client only acknowledges."""
         with self._lock:
-            for connection in self.all():
+            for connection in connections or self.all():
                 self._send(connection, b">")
 
     def push(self):

@@ -34,6 +34,7 @@ STEPS = [
     Step("dpdk-headers", f"{WITH_DPDK} tests/nightly/dpdk-headers"),
     Step("tables-race", f"FL_RACE_SECONDS=300 {UNIT}/test_tables_race"),
     Step("director/history", f"FL_ROUNDS=250 {DIRECTOR}/test_director_history"),
+    Step("director/failover", f"{DIRECTOR}/test_director_failover", times=50),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),
     Step("director/race", f"FL_STEPS=20000000 {DIRECTOR}/test_director_race"),
     Step("director/builds", f"{UNIT}/test_bpf_director; {DIRECTOR}/test_director_pool", times=50),
@@ -50,7 +51,7 @@ STEPS = [
     Step("scale", "FL_ROUNDS=20 env -C tests/e2e python3 -m unittest scale_test.ScaleTest.test_many_rounds"),
     *scripts("connections", "addresses", "schedulers", "checks", "faults"),
     Step("ejection", "FL_ROUNDS=100 tests/nightly/ejection"),
-    *scripts("flood", "servers", "busy-site"),
+    *scripts("flood", "servers", "busy-site", "failover"),
     Step("published", f"tests/nightly/published --before {releases.UNSEARCHING}"),
     *e2e("late", "LAB_LATE=1"),
 

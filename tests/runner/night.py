@@ -25,7 +25,7 @@ UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 KERNELS = tuple(f"kernels/*.{test}" for test in (
     "differential", "director", "cards", "xdp", "dispatched6", "packets6", "e1000e", "bridge"))
 
-NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "flow_ends", "host_changes", "offers")
+NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "host_changes", "offers")
 
 OTHER_UPLINKS = (
     "uplinks/tc",
@@ -100,6 +100,8 @@ LONGER = (
     "e2e/load_test",  # unit tests daemon_sizes and daemon_clients
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
+    "e2e/failover_test.BadPeersTest.test_s[elp]*",  # unit tests director_copies and sync_channel
+    "e2e/failover_test.OldPeerTest",  # upgrade_test
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest

@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""A lost balancer breaks no established connection, and a bad peer does not stop the forwarding."""
+import contextlib
+import json
+import os
+import signal
+import unittest
+
+from dpdk_test import needs_dpdk
+from failover import FRONT, GATEWAY, SOURCES, SYNC_PORT, Balancers, Ecmp, Pair, in_both
+from premises import WAIT_S, Premises
+from support import connect, wait_for
+from lab import releases
+from lab.announced import announced, wait_holder
+from lab.connections import Connections
+from lab.lab import KEY
+from lab.servers import ECHO, HTTP, LINES, VIP, service
+from lab.tools import BUILD, program
+
+
+class PairTest(Pair, unittest.TestCase):
+    pass
+
+
+class PairTcTest(PairTest):
+    mode = "tc"
+
+
+@needs_dpdk
+class PairDpdkTest(PairTest):
+    mode = "dpdk"
+
+
+class EcmpTest(Ecmp, unittest.TestCase):
+    mode = "tc"
+
+
+class BadPeersTest(Balancers, unittest.TestCase):
+    mode, forwards = "tc", ("fullnat", "dr")
+
+    @staticmethod
+    def doctor(host):
+        findings = json.loads(host.fairlead("doctor", "--json", check=False))["findings"]
+        return "\n".join(f"{finding['level']}: {finding['message']}" for finding in findings if finding["check"] == "sync")
+
+    def wait_counted(self, host, name, above=0):
+        wait_for(lambda: self.metric(host, name) > above, WAIT_S, f"{name} rises")
+
+    def test_split_link_heals(self):
+        """The holder keeps its carrier, so it goes on holding."""
+        holder, other = self.holder()
+        made = self.open()
+        self.wait_copied()
+        self.lab.switch.run(f"bridge link set dev {holder.name} state 0")
+        wait_for(lambda: not self.metric(other, "sync_peer_up"), WAIT_S, "the peer is down")
+        for connections in made.values():
+            connections.open(in_both(FRONT), 4)
+        self.lab.switch.run(f"bridge link set dev {holder.name} state 3")
+        self.wait_copied()
+        self.cut_power(self.holder()[0])
+        self.judge(made)
+
+    def test_strangers_and_a_wrong_key_are_counted(self):
+        holder, other = self.holder()
+        made = self.open()
+        for machine in self.one, other:
+            before = self.metric(holder, "sync_rejected_total")
+            with connect(machine, holder.ip, SYNC_PORT) as stranger:
+                with contextlib.suppress(OSError):
+                    stranger.sendall(b"fairlead" + os.urandom(24) + bytes(40))
+                self.wait_counted(holder, "sync_rejected_total", before)
+        self.assertIn("ok: flows of", self.doctor(holder))
+        other.reload(self.mesh(key=os.urandom(16).hex()))
+        wait_for(lambda: 'has another "key"' in holder.daemon.log(), WAIT_S, "the holder logs the cause")
+        self.assertRegex(self.doctor(holder), 'warning: .* has another "key"')
+        self.assertGreater(self.metric(holder, "sync_rejected_total"), before + 1)
+        received = self.metric(other, 'sync_copies_total.*"received"')
+        self.judge(made)
+        self.assertEqual(received, 0)
+
+    def test_slow_peer_catches_up(self):
+        """Both tables grow meanwhile."""
+        holder, other = self.holder()
+        other.daemon.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(other.daemon.process.send_signal, signal.SIGCONT)
+        self.assertEqual(self.client.flows(f"{FRONT}:{ECHO}", 20000, udp=True, attempts=5, ports=(2000, 22000)).errors, {})
+        made = self.open()
+        wait_for(lambda: not self.metric(holder, "sync_peer_up"), WAIT_S, "the holder gives its peer up")
+        other.daemon.process.send_signal(signal.SIGCONT)
+        self.wait_copied()
+        self.assertEqual(self.metric(other, 'sync_dropped_copies_total.*"table_full"'), 0)
+        self.cut_power(holder)
+        self.judge(made)
+
+    def test_full_peer_counts_what_it_drops(self):
+        holder, other = self.holder()
+        made = self.open()
+        other.kill_daemon()
+        self.boot(other, self.mesh(limits={"flows": 1024}))
+        self.addCleanup(other.fairlead, "detach")
+        self.addCleanup(other.kill_daemon)
+        self.assertEqual(self.client.flows(f"{FRONT}:{ECHO}", 3000, udp=True, attempts=5, ports=(30000, 33000)).errors, {})
+        self.wait_counted(other, 'sync_dropped_copies_total.*"table_full"')
+        self.assertRegex(self.doctor(other), r"warning: .* [1-9]\d* for a full table")
+        self.judge(made)
+
+    def test_service_that_comes_later_gets_its_flows(self):
+        holder, other = self.holder()
+        mesh = self.mesh()
+        mesh["services"] += self.services("late", LINES, LINES, "fullnat")
+        holder.reload(mesh)
+        late = self.enterContext(Connections(self.client, LINES))
+        late.open(in_both(FRONT), 4)
+        self.wait_counted(other, 'sync_dropped_copies_total.*"unknown_service"')
+        self.start_all(mesh)
+        self.cut_power(holder)
+        self.judge({"late": late})
+
+
+@unittest.skipIf(releases.why_missing(releases.LATEST), "the last release is not in this checkout")
+class OldPeerTest(Balancers, unittest.TestCase):
+    mode, forwards = "tc", ("dr",)
+
+    def setUp(self):
+        pass
+
+    def mesh(self):
+        mesh = super().mesh()
+        return {"key": KEY, "nodes": mesh["nodes"], "services": [each for each in mesh["services"] if each["forward"] == "dr"]}
+
+    def test_connections_of_the_last_release_survive_after_its_upgrade(self):
+        old, new = self.lab.hosts
+        old.use_build(releases.build(releases.LATEST))
+        self.start(old)
+        for address in in_both(FRONT):
+            wait_holder([old], address)
+        made = self.open()
+        self.start(new)
+        self.assertIn("its daemon is stopped or older", new.daemon.log())
+        self.judge(made)
+        self.assertEqual({row["state"] for row in announced(new).values()}, {"standby"})
+        old.kill_daemon(signal.SIGINT)
+        old.use_build(BUILD)
+        self.start_all(self.mesh())
+        self.cut_power(old)
+        self.judge(made)
+
+
+class CheckTest(Premises, unittest.TestCase):
+    servers = ()
+
+    def says(self, *services, **keys):
+        mesh = {"key": KEY, "nodes": [{"name": self.node.name, "vtep": self.node.ip}, {"name": "b", "vtep": "10.99.0.2"}], **keys,
+                "services": [service(f"s{i}", HTTP + i, HTTP + i, [{"address": "10.99.0.11"}],
+                                     **{"addresses": [FRONT], "announce": "arp", **each}) for i, each in enumerate(services)]}
+        path = self.node.folder / "checked.json"
+        path.write_text(json.dumps({key: value for key, value in mesh.items() if value is not None}))
+        done = self.node.run([program(BUILD, "fairleadd"), "--static", path, "--node", self.node.name, "--check"], check=False)
+        self.assertLessEqual(done.stderr.count("\n"), 1, done.stderr)
+        return f"{done.returncode} {done.stderr}"
+
+    def test_one_sentence_names_the_cure(self):
+        routed = {"addresses": [VIP], "announce": "route"}
+        for words, said in (('"sources" to the service', self.says({}, {})), ('in "floating"', self.says({"forward": "nat"})),
+                            ('in "nodes"', self.says({}, nodes=None)), ('remove "sync"', self.says({}, sync=False)),
+                            ("for each node", self.says({**routed, "sources": SOURCES[:1]}, floating=SOURCES[:1])),
+                            ("to one node", self.says({**routed, "forward": "nat"}))):
+            self.assertRegex(said, f"^0 .*would not survive.*{words}")
+        for said in (self.says({"sources": [FRONT]}), self.says({"forward": "nat"}, floating=[GATEWAY]), self.says({"forward": "dr"}),
+                     self.says({**routed, "sources": SOURCES}, floating=SOURCES), self.says({}, nodes=None, key=None)):
+            self.assertEqual(said, "0 ")
+
+    def test_what_cannot_work_is_refused(self):
+        routed = {"addresses": [VIP], "announce": "route", "sources": SOURCES}
+        for words, said in (("dr or tunnel servers", self.says({"sources": [FRONT]}, {"forward": "dr"})),
+                            ("its own", self.says({"sources": SOURCES}, routed, floating=SOURCES)),
+                            ("no subnet", self.says({}, floating=[VIP])), ("node's own", self.says({}, floating=["10.99.0.2"])),
+                            ("twice", self.says({}, floating=[GATEWAY] * 2)), ("a list", self.says({}, floating=GATEWAY)),
+                            ("needs peers", self.says({}, nodes=None, sync=True)), ("true or false", self.says({}, sync="off"))):
+            self.assertRegex(said, f"^1 .*{words}")
+
+
+if __name__ == "__main__":
+    unittest.main()
