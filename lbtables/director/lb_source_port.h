@@ -13,6 +13,12 @@ enum {
 	LB_PORT_FLOODED = 48,        /* after so many half-open or reset connections, the next one gives way at any age */
 };
 
+/* A standby must get the replies to its own clients, so they use no source that nodes share. */
+lb_inline bool lb_port_skips_sources(struct lb_env *env, const struct lb_directed *d)
+{
+	return LB_ENV_HAIRPIN(env) && lb_conn_options(env, d->flow.conn.word) >> LB_POOL_LAST_SHARE_SHIFT;
+}
+
 /* Writes fullnat's source towards an IPv6 server into struct lb_directed6, and returns whether it is the route's. */
 lb_cold int lb_port_source6(struct lb_env *env, struct lb_directed *d, uint32_t pool_id, uint32_t probe)
 {
@@ -23,7 +29,7 @@ lb_cold int lb_port_source6(struct lb_env *env, struct lb_directed *d, uint32_t 
 
 	if (!d6 || !server || !pool)
 		return 0;
-	sources = lb_read_once(&pool->source_count);
+	sources = lb_port_skips_sources(env, d) ? 0 : lb_read_once(&pool->source_count);
 	d6->flow.source =
 	    lb_addr6_read(sources ? &pool->sources[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX] : &server->source);
 	return lb_addr6_equal(d6->flow.source, lb_addr6_read(&server->source));
@@ -88,7 +94,7 @@ lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_
 		}
 		source_be = lb_conn_name(director, d6->flow.source);
 	} else if (masquerades) {
-		sources = LB_ONCE(pool->source_count);
+		sources = lb_port_skips_sources(env, d) ? 0 : LB_ONCE(pool->source_count);
 		shared_be = LB_ONCE(server->source_be);
 		source_be = sources ? LB_ONCE(pool->sources_be[(d->flow.hash + probe) % sources % LB_POOL_SOURCES_MAX]) : shared_be;
 		if (source_be == shared_be) {

@@ -10,7 +10,7 @@ import re
 import signal
 
 from premises import FAMILIES, WAIT_S, Premises
-from support import reasons, send_until_answered, wait_for
+from support import ask_udp, reasons, send_until_answered, wait_for
 from lab.announced import announced
 from lab.connections import Connections
 from lab.lab import KEY
@@ -143,6 +143,11 @@ class Pair(Balancers):
             connections.open(in_both(self.address), 2)
         self.boot(holder)
         self.judge(made)
+
+    def test_standby_reaches_the_service_itself(self):
+        for host in self.holder():
+            self.assertTrue(ask_udp(host, FRONT, port=ECHO))
+            self.wait_served(FRONT, by=host, port=HTTP + 1)
 
     def test_nodes_reboot_in_turn(self):
         """The idle connections sleep through it. One server has left the file, so the nodes know it only from their copies."""
