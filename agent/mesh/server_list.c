@@ -101,6 +101,7 @@ static double ports_used(const struct lb_director_tables *t, const struct server
 		ports += ip_address_equals(ip_address_of6(source), row->source) ? t->director->shared_count
 										: 65536U - LB_SOURCE_PORT_FIRST;
 	}
+	ports /= (pool->options >> LB_POOL_LAST_SHARE_SHIFT) + 1U;
 	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
 	return ports && held > 0 && row->entry.forward == LB_FORWARD_FULLNAT ? held / (double)ports : 0;
 }
