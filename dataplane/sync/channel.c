@@ -85,7 +85,7 @@ void channel_flush(struct channel *c)
 {
 	const ssize_t sent = channel_queued(c) ? send(c->fd, c->out.bytes + c->out.begin, channel_queued(c), MSG_NOSIGNAL) : 0;
 
-	if (sent < 0 && errno != EAGAIN)
+	if (sent < 0 && errno != EAGAIN && !(c->ends.dials && c->received)) /* a peer's last copies may still be unread */
 		fail(c, -errno);
 	c->out.begin += sent > 0 ? (size_t)sent : 0;
 	if (channel_queued(c))

@@ -293,7 +293,7 @@ static void sum_up(struct sync_peers *all)
 		if (status->is_down && status->state < DP_SYNC_COPYING)
 			continue;
 		is_patient |= now_of(all) < all->opened_ms + patience_ms[status->state];
-		is_copying |= status->state == DP_SYNC_COPYING;
+		is_copying |= status->state == DP_SYNC_COPYING || (status->state == DP_SYNC_CURRENT && all->holds_imports);
 		if (status->state != DP_SYNC_REFUSES && status->state != DP_SYNC_WRONG_KEY)
 			awaits = LB_AWAITS_BRIEFLY;
 	}
