@@ -191,10 +191,32 @@ static void close_keeps_and_detach_removes(void **state)
 	assert_int_equal(callers_prints, 0);
 }
 
+/* The records of version 1 keep their layout, which this relies on. So many make the table grow. */
+static void flows_come_and_go(void **state)
+{
+	enum { FLOWS = 40000, AT_CLIENT_PORT = 79, AT_SOURCE_PORT = 83 };
+	static struct fairlead_flow flows[FLOWS + 1];
+	uint64_t cursor = 0;
+
+	(void)state;
+	assert_int_equal(fairlead_flows_export(lb, &cursor, flows, FLOWS), 1);
+	for (uint16_t n = 0; n < FLOWS; n++) {
+		flows[n] = flows[0];
+		memcpy(flows[n].bytes + AT_CLIENT_PORT, &(uint16_t){htons((uint16_t)(5000 + n))}, 2);
+		memcpy(flows[n].bytes + AT_SOURCE_PORT, (uint16_t[]){n, htons(8080)}, 4);
+	}
+	assert_int_equal(fairlead_flows_import(lb, flows, FLOWS, 0), FLOWS);
+	assert_int_equal(fairlead_flows_export(lb, &cursor, flows, FLOWS + 1), FLOWS + 1);
+	assert_int_equal(fairlead_flows_export(lb, &cursor, flows, 1), 0);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(it_leaves_the_process_alone), cmocka_unit_test(traces),
-					   cmocka_unit_test(counters), cmocka_unit_test(another_run_dir_is_no_way_in),
+	const struct CMUnitTest tests[] = {cmocka_unit_test(it_leaves_the_process_alone),
+					   cmocka_unit_test(traces),
+					   cmocka_unit_test(counters),
+					   cmocka_unit_test(flows_come_and_go),
+					   cmocka_unit_test(another_run_dir_is_no_way_in),
 					   cmocka_unit_test(close_keeps_and_detach_removes)};
 
 	alone_enter();
