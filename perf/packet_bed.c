@@ -331,7 +331,8 @@ int packet_bed_add_veth(const char *name, const uint8_t *mac)
 
 int packet_bed_attach_drivers(const struct packet_bed *bed)
 {
-	const int drivers[] = {bed->driver, bed->driver6, bed->tunnel_driver, bpf_program__fd(bed->floors->progs.floors_drive_listed)};
+	const int drivers[] = {bed->driver, bed->driver6, bed->tunnel_driver,
+			       bpf_program__fd(bed->floors->progs.floors_drive_listed)};
 	char name[] = "driver0";
 	int err = 0;
 
