@@ -14,7 +14,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	struct lb_env env = {0};
 	struct lb_frame frame;
 	struct lb_verdict v;
-	struct lb_ip p;
+	struct lb_ip p = {0};
 
 	if (!director || skb->protocol != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;

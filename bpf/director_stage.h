@@ -42,7 +42,7 @@ __noinline int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {.segment = skb->gso_size, .hairpin = skb->cb[FL_CB_HAIRPIN]};
 	struct lb_verdict v;
-	struct lb_ip p;
+	struct lb_ip p = {0};
 	int action;
 
 	if (!config || !director)

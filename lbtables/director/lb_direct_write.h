@@ -40,7 +40,11 @@ lb_inline void lb_direct_write(const struct lb_ip *p, struct lb_directed *d, uin
 	const uint8_t ttl = (uint8_t)(p->ttl - hop);
 	uint64_t diff = lb_diff16(p->ttl, ttl);
 
+	/* All of them: clang may load an unset one from a slot with a pointer, which Linux up to 6.12 refuses. */
 	v->l4_check = 0;
+	v->addr_diff = 0;
+	v->port_diff = 0;
+	v->udp = false;
 	p->ip[LB_IP_TTL] = ttl;
 	if (flow->word & LB_CONN_ONE_WAY) {
 		const uint16_t fragment = lb_load16(p->ip + LB_IP_FRAGMENT);
