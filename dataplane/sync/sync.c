@@ -174,17 +174,28 @@ static struct ip_address address_of(const struct dp_mesh *mesh, struct in_addr v
 	return ip_address_of4(vtep);
 }
 
-static void describe(struct sync_peers *all, const struct dp_mesh *mesh)
+/* Counters outlive the daemon, as the data plane's do. */
+static void describe(struct sync_peers *all, const struct dp_mesh *mesh, const char *pin_dir)
 {
+	struct dp_sync old;
+
+	dp_sync_read(pin_dir, &old);
+	all->status.rejected = old.rejected;
 	memcpy(all->ends.key, mesh->key, sizeof(all->ends.key));
 	all->ends.own_be = mesh->vtep.s_addr;
 	all->address = address_of(mesh, mesh->tunnel.s_addr ? mesh->tunnel : mesh->vtep);
 	all->status.port = mesh->sync_port;
-	for (uint32_t i = 0; i < mesh->peer_count && i < DP_SYNC_NODES_MAX - 1; i++)
-		all->status.peers[all->status.peer_count++] =
-		    (struct dp_sync_peer){.address = address_of(mesh, mesh->peers[i]),
-					  .vtep_be = mesh->peers[i].s_addr,
-					  .is_down = mesh->peers_down && mesh->peers_down[i]};
+	for (uint32_t i = 0; i < mesh->peer_count && i < DP_SYNC_NODES_MAX - 1; i++) {
+		struct dp_sync_peer *peer = &all->status.peers[all->status.peer_count++];
+
+		for (uint32_t j = 0; j < old.peer_count; j++)
+			if (old.peers[j].vtep_be == mesh->peers[i].s_addr)
+				*peer = old.peers[j];
+		peer->address = address_of(mesh, mesh->peers[i]);
+		peer->vtep_be = mesh->peers[i].s_addr;
+		peer->state = DP_SYNC_UNREACHABLE;
+		peer->is_down = mesh->peers_down && mesh->peers_down[i];
+	}
 }
 
 static int start(struct sync **out, const char *pin_dir, int events, const struct dp_mesh *mesh, bool awaits_flows)
@@ -201,7 +212,7 @@ static int start(struct sync **out, const char *pin_dir, int events, const struc
 	s->peers.copies.tables = &s->maps.tables;
 	s->peers.copies.server_added = note_server;
 	s->peers.status.awaits_flows = awaits_flows;
-	describe(&s->peers, mesh);
+	describe(&s->peers, mesh, pin_dir);
 	sync_peers_open(&s->peers);
 	s->to_thread = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	s->to_driver = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

@@ -76,8 +76,9 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.assertRegex(self.doctor(holder), 'warning: .* has another "key"')
         self.assertGreater(self.metric(holder, "sync_rejected_total"), before + 1)
         received = self.metric(other, 'sync_copies_total.*"received"')
+        self.judge(self.open())
         self.judge(made)
-        self.assertEqual(received, 0)
+        self.assertEqual(self.metric(other, 'sync_copies_total.*"received"'), received)
 
     def test_slow_peer_catches_up(self):
         """Both tables grow meanwhile."""
