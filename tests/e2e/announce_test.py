@@ -57,10 +57,13 @@ class AnnounceTest(unittest.TestCase):
     def check_reset_without_backends(self):
         """No kernel has the address, so the data plane sends the reset."""
         with connect(self.lab.client, ROUTED, PORT + 1) as orphan:
-            self.routed_tasks = []
+            tasks, self.routed_tasks = self.routed_tasks, []
             self.lab.reload(self.mesh())
             orphan.send(b"?")
             self.assertRaises(ConnectionResetError, orphan.recv, 100)
+        self.assertEqual(routes(self.lab.host(1), ROUTED), {INWARD})
+        self.routed_tasks = tasks
+        self.lab.reload(self.mesh())
 
     def check_deleted_filter_comes_back(self, host):
         host.run(f"tc qdisc del dev {host.uplink} clsact")

@@ -38,7 +38,8 @@ class Servers:
 
     @classmethod
     def mesh(cls, *more):
-        services = [service(forward, port, HTTP, [cls.near], forward=forward) for forward, port in PORTS.items()]
+        services = [service(forward, port, HTTP, [cls.near], forward=forward, **({"hairpin": False} if forward == "nat" else {}))
+                    for forward, port in PORTS.items()]
         return {"vips": [VIP], "services": [*services, service("echo", ECHO, ECHO, [cls.near], ("udp",)), *more]}
 
     def by_forwarder(self):

@@ -7,6 +7,7 @@ The commands, the metrics and the load generators on real IPv6 traffic.
                `--- host2: web6 and echo listen in both families, web4 on IPv4 alone
 """
 import json
+import signal
 import re
 import unittest
 
@@ -72,6 +73,8 @@ class Ipv6ViewsTest(unittest.TestCase):
         self.assertIn("<html", self.host.output(["curl", "-fsg", f"http://[::1]:{PAGE}/"]))
 
     def test_doctor(self):
+        self.entry.daemon.process.send_signal(signal.SIGSTOP)  # it would repair the sysctl
+        self.addCleanup(self.entry.daemon.process.send_signal, signal.SIGCONT)
         self.entry.run(f"ip -6 route replace default via {self.client.ip6}; echo 0 > {LOOKUPS}")
         self.addCleanup(self.entry.run, f"echo 1 > {LOOKUPS}")
         findings = json.loads(self.entry.fairlead("doctor", "--json", check=False))["findings"]

@@ -174,8 +174,9 @@ class PagesTest(unittest.TestCase):
             reader.run("dr", 2)
             both = {(name, reader.lab.client.ip) for name in ("server1", "server2")}
             wait_for(lambda: reader.servers_at("10.99.0.200") == both, PATIENCE_S, "both servers see the client")
-            pair, = (block for block in manual.blocks("docs/servers.md") if block.language == "json")
-            reader.lab.host(1).run([BUILD / PROGRAMS[0], "--static", "/dev/stdin", "--check"], input=pair.text)
+            pair, = (block for block in manual.blocks("docs/failover.md") if block.language == "json")
+            done = reader.lab.host(1).run([BUILD / PROGRAMS[0], "--static", "/dev/stdin", "--node", "host1", "--check"], input=pair.text)
+            self.assertEqual(done.stderr, "")
 
     def test_load_balancer(self):
         with Reader("docs/load-balancer.md", hosts=2) as reader:

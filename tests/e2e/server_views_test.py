@@ -32,7 +32,7 @@ class ServerViewsTest(unittest.TestCase):
         backends = [cls.web1, cls.web2, cls.web2.backend(port=81), cls.web1.backend(port=8080, backup=True)]
         cls.mesh = cls.lab.mesh([cls.lab.service("app", APP, HTTP, [cls.node.task("app1")])])
         cls.mesh["services"] += [service("web", WEB, HTTP, backends, scheduler="rr", check={"type": "tcp"}),
-                                 service("astray", NAT, HTTP, [cls.web1], forward="nat")]
+                                 service("astray", NAT, HTTP, [cls.web1], forward="nat", hairpin=False)]
         cls.start()
         wanted = [("active", "up"), ("active", "up"), ("failed", "down"), ("standby", "up")]
         wait_for(lambda: [(row["state"], row["health"] and row["health"]["state"])
