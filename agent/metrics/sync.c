@@ -4,7 +4,7 @@
 #include "agent/metrics/page.h"
 #include "dataplane/sync_status.h"
 
-#define FOR_EACH_PEER(all, p) for (const struct dp_sync_peer *p = (all).peers; p < (all).peers + (all).peer_count; p++)
+#define FOR_EACH_PEER(all, p) for (const struct dp_sync_peer *(p) = (all).peers; (p) < (all).peers + (all).peer_count; (p)++)
 #define PEER(p)               "peer", ip_address_text((p)->address).text
 
 void sync_print(const char *pin_dir, FILE *page)
@@ -17,22 +17,20 @@ void sync_print(const char *pin_dir, FILE *page)
 	if (!dp_sync_read(pin_dir, &sync))
 		return;
 	page_family(page, up, PAGE_GAUGE, "Whether this node and the peer copy their flows to each other.");
-	FOR_EACH_PEER(sync, p)
-	if (!p->is_down)
-		page_count(page, up, sync.written_ms && p->state == DP_SYNC_CURRENT && p->is_subscribed, PEER(p), NULL);
+	FOR_EACH_PEER (sync, p)
+		if (!p->is_down)
+			page_count(page, up, sync.written_ms && p->state == DP_SYNC_CURRENT && p->is_subscribed, PEER(p), NULL);
 	page_family(page, lag, PAGE_GAUGE, "Age of the peer's flows as this node has them.");
-	FOR_EACH_PEER(sync, p)
-	if (!p->is_down)
-		page_number(page, lag, (double)p->lag_ms / 1000, PEER(p), NULL);
+	FOR_EACH_PEER (sync, p)
+		if (!p->is_down)
+			page_number(page, lag, (double)p->lag_ms / 1000, PEER(p), NULL);
 	page_family(page, copies, PAGE_COUNTER, "Copies of flows and bindings.");
-	FOR_EACH_PEER(sync, p)
-	{
+	FOR_EACH_PEER (sync, p) {
 		page_count(page, copies, p->sent, PEER(p), "direction", "sent", NULL);
 		page_count(page, copies, p->received, PEER(p), "direction", "received", NULL);
 	}
 	page_family(page, dropped, PAGE_COUNTER, "Copies that this node dropped.");
-	FOR_EACH_PEER(sync, p)
-	{
+	FOR_EACH_PEER (sync, p) {
 		page_count(page, dropped, p->full, PEER(p), "reason", "table_full", NULL);
 		page_count(page, dropped, p->unknown, PEER(p), "reason", "unknown_service", NULL);
 		page_count(page, dropped, p->slow, PEER(p), "reason", "slow_peer", NULL);

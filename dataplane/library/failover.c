@@ -6,7 +6,7 @@
 #include "dataplane/sync_status.h"
 
 #define FOR_EACH_SERVICE(mesh, s) \
-	for (const struct static_service *s = (mesh)->services; s < (mesh)->services + (mesh)->service_count; s++)
+	for (const struct static_service *(s) = (mesh)->services; (s) < (mesh)->services + (mesh)->service_count; (s)++)
 
 static bool is_by_arp(const struct static_service *s)
 {
@@ -41,9 +41,9 @@ uint16_t failover_sync_port(const struct mesh *mesh)
 
 bool failover_floats(const struct mesh *mesh, struct ip_address source)
 {
-	FOR_EACH_SERVICE(mesh, s)
-	if (is_by_arp(s) && static_names_address(s, source))
-		return !is_vip(mesh, source);
+	FOR_EACH_SERVICE (mesh, s)
+		if (is_by_arp(s) && static_names_address(s, source))
+			return !is_vip(mesh, source);
 	return is_floating(mesh, source);
 }
 
@@ -62,8 +62,7 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 {
 	if (mesh->node_count < 2 || !is_floating(mesh, address))
 		return (struct in_addr){0};
-	FOR_EACH_SERVICE(mesh, s)
-	{
+	FOR_EACH_SERVICE (mesh, s) {
 		uint32_t turn = 0;
 
 		if (is_by_arp(s) || !mesh_sources_have(s->sources, s->source_count, address))
@@ -94,8 +93,7 @@ static const char *floating_fault(const struct mesh *mesh, uint32_t index)
 		return "is listed twice, here or in \"vips\"; remove one";
 	if (static_node_at(mesh, address))
 		return "is a node's own address; choose a free one";
-	FOR_EACH_SERVICE(mesh, s)
-	{
+	FOR_EACH_SERVICE (mesh, s) {
 		if (static_names_address(s, address))
 			return "is a service's address, which \"announce\" moves; remove it here";
 		for (uint32_t i = 0; i < s->backend_count; i++)
@@ -109,9 +107,9 @@ static const char *source_fault(const struct mesh *mesh, const struct static_ser
 {
 	if (!failover_floats(mesh, source))
 		return NULL;
-	FOR_EACH_SERVICE(mesh, s)
-	if (static_names_address(s, source) && families_by(s, LB_FORWARD_DR, LB_FORWARD_GUE))
-		return "is also on the dr or tunnel servers, which would keep their replies; use a \"floating\" address";
+	FOR_EACH_SERVICE (mesh, s)
+		if (static_names_address(s, source) && families_by(s, LB_FORWARD_DR, LB_FORWARD_GUE))
+			return "is also on the dr or tunnel servers, which would keep their replies; use a \"floating\" address";
 	if (mesh->node_count > 1 && is_by_arp(service) == (failover_home(mesh, source).s_addr != 0))
 		return "would have to follow a service with \"announce\": \"arp\" and one without; give each its own \"floating\" addresses";
 	return NULL;
@@ -125,11 +123,11 @@ int failover_check(const struct mesh *mesh, struct error *error)
 		if (floating_fault(mesh, i))
 			return error_set(error, -EINVAL, "floating[%u]: %s %s", i, ip_address_text(mesh->floating[i]).text,
 					 floating_fault(mesh, i));
-	FOR_EACH_SERVICE(mesh, s)
-	for (uint32_t i = 0; i < s->source_count; i++)
-		if (source_fault(mesh, s, s->sources[i]))
-			return error_set(error, -EINVAL, "services[%td].sources[%u]: %s %s", s - mesh->services, i,
-					 ip_address_text(s->sources[i]).text, source_fault(mesh, s, s->sources[i]));
+	FOR_EACH_SERVICE (mesh, s)
+		for (uint32_t i = 0; i < s->source_count; i++)
+			if (source_fault(mesh, s, s->sources[i]))
+				return error_set(error, -EINVAL, "services[%td].sources[%u]: %s %s", s - mesh->services, i,
+						 ip_address_text(s->sources[i]).text, source_fault(mesh, s, s->sources[i]));
 	return 0;
 }
 
@@ -155,10 +153,10 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 
 static bool publishes_sync_port(const struct mesh *mesh)
 {
-	FOR_EACH_SERVICE(mesh, s)
-	for (uint32_t i = 0; !s->balancing.address_count && !s->balancing.address6_count && i < s->port_count; i++)
-		if (s->ports[i].protocol == IPPROTO_TCP && dp_port_has(&s->ports[i], failover_sync_port(mesh)))
-			return true;
+	FOR_EACH_SERVICE (mesh, s)
+		for (uint32_t i = 0; !s->balancing.address_count && !s->balancing.address6_count && i < s->port_count; i++)
+			if (s->ports[i].protocol == IPPROTO_TCP && dp_port_has(&s->ports[i], failover_sync_port(mesh)))
+				return true;
 	return false;
 }
 

@@ -27,7 +27,7 @@ static const uint32_t patience_ms[] = {[DP_SYNC_UNREACHABLE] = 5000,
 				       [DP_SYNC_COPYING] = 60000,
 				       [DP_SYNC_CURRENT] = 0};
 
-#define FOR_EACH_PEER(all, p) for (struct sync_peer *p = (all)->at; p < (all)->at + (all)->status.peer_count; p++)
+#define FOR_EACH_PEER(all, p) for (struct sync_peer * (p) = (all)->at; (p) < (all)->at + (all)->status.peer_count; (p)++)
 
 static struct dp_sync_peer *status_of(struct sync_peers *all, const struct sync_peer *p)
 {
@@ -53,8 +53,8 @@ static void send_frame(struct sync_peers *all, struct sync_peer *p, struct frame
 
 static void send_batch(struct sync_peers *all)
 {
-	FOR_EACH_PEER(all, p)
-	send_frame(all, p, (struct frame){.type = FRAME_COPIES, .count = all->batched}, all->batch);
+	FOR_EACH_PEER (all, p)
+		send_frame(all, p, (struct frame){.type = FRAME_COPIES, .count = all->batched}, all->batch);
 	all->batched = 0;
 }
 
@@ -75,8 +75,8 @@ static void scan(struct sync_peers *all)
 	all->scan++;
 	copies_scan(&all->copies, all->last_scan);
 	send_batch(all);
-	FOR_EACH_PEER(all, p)
-	send_frame(all, p, (struct frame){.type = FRAME_SCANNED, .value = all->scan}, NULL);
+	FOR_EACH_PEER (all, p)
+		send_frame(all, p, (struct frame){.type = FRAME_SCANNED, .value = all->scan}, NULL);
 	rest_ms = (dp_clock_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns) * SCAN_REST_FACTOR / 1000000;
 	all->scan_ms = now_of(all) + (rest_ms < SCAN_MIN_MS ? SCAN_MIN_MS : rest_ms < SCAN_MAX_MS ? rest_ms : SCAN_MAX_MS);
 }
@@ -200,8 +200,7 @@ static bool accept_one(struct sync_peers *all)
 
 	if (fd < 0)
 		return false;
-	FOR_EACH_PEER(all, p)
-	{
+	FOR_EACH_PEER (all, p) {
 		if (ip_address_equals(status_of(all, p)->address, ip_address_of_socket((struct sockaddr *)&from))) {
 			open_channel(all, p, SYNC_UNPROVEN, fd);
 			return true;
@@ -283,8 +282,7 @@ static void sum_up(struct sync_peers *all)
 	uint16_t awaits = LB_AWAITS_NOTHING;
 	bool is_patient = false, is_copying = false;
 
-	FOR_EACH_PEER(all, p)
-	{
+	FOR_EACH_PEER (all, p) {
 		struct dp_sync_peer *status = status_of(all, p);
 
 		status->lag_ms = now_of(all) - p->scan_ms;
@@ -315,14 +313,12 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	for (int i = 0; i < SYNC_FDS_MAX && all->listener >= 0 && accept_one(all);)
 		i++;
 	fds[count++] = (struct pollfd){all->listener, POLLIN, 0};
-	FOR_EACH_PEER(all, p)
-	{
+	FOR_EACH_PEER (all, p) {
 		send_copies(all, p);
 		receive_copies(all, p);
 	}
 	send_batch(all);
-	FOR_EACH_PEER(all, p)
-	{
+	FOR_EACH_PEER (all, p) {
 		for (int which = 0; which < SYNC_CHANNELS; which++) {
 			struct channel *c = p->channels[which];
 			bool writes;
@@ -343,8 +339,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 
 void sync_peers_retry(struct sync_peers *all, bool has_grown)
 {
-	FOR_EACH_PEER(all, p)
-	{
+	FOR_EACH_PEER (all, p) {
 		if (p->renew_ms)
 			p->renew_ms = now_of(all);
 		if (has_grown && p->next_entry != UINT32_MAX)
@@ -358,9 +353,9 @@ bool sync_peers_hand_over(struct sync_peers *all)
 		all->last_scan = all->scan + 1;
 		all->scan_ms = dp_now_ms() + LAST_SCAN_MS;
 	}
-	FOR_EACH_PEER(all, p)
-	if (p->channels[SYNC_TO] && p->acked_scan < all->last_scan)
-		return false;
+	FOR_EACH_PEER (all, p)
+		if (p->channels[SYNC_TO] && p->acked_scan < all->last_scan)
+			return false;
 	return true;
 }
 
@@ -370,15 +365,15 @@ void sync_peers_open(struct sync_peers *all)
 	all->copies.context = all;
 	all->listener = open_socket(all, all->status.port);
 	all->opened_ms = dp_now_ms();
-	FOR_EACH_PEER(all, p)
-	p->scan_ms = all->opened_ms;
+	FOR_EACH_PEER (all, p)
+		p->scan_ms = all->opened_ms;
 }
 
 void sync_peers_close(struct sync_peers *all)
 {
-	FOR_EACH_PEER(all, p)
-	for (int which = 0; which < SYNC_CHANNELS; which++)
-		channel_close(&p->channels[which]);
+	FOR_EACH_PEER (all, p)
+		for (int which = 0; which < SYNC_CHANNELS; which++)
+			channel_close(&p->channels[which]);
 	if (all->listener >= 0)
 		close(all->listener);
 	copies_free(&all->copies);

@@ -56,7 +56,8 @@ struct tick {
 	bool holds_any, is_disputed; /* the latter: another node has claimed an address that this one held */
 };
 
-#define FOR_EACH_ENTRY(k, e) for (struct lb_announced *e = (k)->table->entries; e < (k)->table->entries + (k)->table->count; e++)
+#define FOR_EACH_ENTRY(k, e) \
+	for (struct lb_announced * (e) = (k)->table->entries; (e) < (k)->table->entries + (k)->table->count; (e)++)
 
 static const uint64_t no_key[2];
 

@@ -7,8 +7,8 @@ The commands, the metrics and the load generators on real IPv6 traffic.
                `--- host2: web6 and echo listen in both families, web4 on IPv4 alone
 """
 import json
-import signal
 import re
+import signal
 import unittest
 
 from support import BUILD, Http, checksum_errors, start_lab, wait_for

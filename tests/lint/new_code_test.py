@@ -76,6 +76,8 @@ def linted():
 
 
 class NewCodeTest(unittest.TestCase):
+    maxDiff = None
+
     @classmethod
     def setUpClass(cls):
         if not (ROOT / ".git").exists():

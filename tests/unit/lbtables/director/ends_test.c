@@ -23,7 +23,7 @@ static void connections_that_a_server_has_reset_unseen_free_its_limit(void **sta
 static void a_half_closed_client_may_wait_for_its_answer(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_DR; forward <= LB_FORWARD_GUE; forward++) {
+	for (uint8_t forward = LB_FORWARD_DR; forward <= (uint8_t)LB_FORWARD_GUE; forward++) {
 		serve(BALANCING_RR, forward, "1");
 		establish(client(0));
 		assert_int_equal(server_of(client(0), TCP_FIN | TCP_ACK), 1);
@@ -37,7 +37,7 @@ static void a_half_closed_client_may_wait_for_its_answer(void **state)
 static void a_stale_handshake_does_not_lead_to_a_draining_server(void **state)
 {
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_DR; forward <= LB_FORWARD_GUE; forward++) {
+	for (uint8_t forward = LB_FORWARD_DR; forward <= (uint8_t)LB_FORWARD_GUE; forward++) {
 		uint32_t first;
 
 		serve(BALANCING_RR, forward, "11");

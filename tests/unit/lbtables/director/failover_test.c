@@ -35,8 +35,8 @@ static struct {
 	uint32_t opened, moved, orphaned, awaited, reused, boots;
 } seen;
 
-#define FOR_EACH_OPEN(c)                                                             \
-	for (struct connection *c = connections; c < connections + CONNECTIONS; c++) \
+#define FOR_EACH_OPEN(c)                                                                    \
+	for (struct connection * (c) = connections; (c) < connections + CONNECTIONS; (c)++) \
 		if ((c)->is_open)
 
 static uint32_t below(uint32_t bound)
@@ -46,9 +46,9 @@ static uint32_t below(uint32_t bound)
 
 static void arrived(uint32_t from, uint32_t to, bool is_table, uint64_t at_ms)
 {
-	FOR_EACH_OPEN(c)
-	if (!c->had_ms[to] && c->had_ms[from] && c->had_ms[from] < at_ms && (is_table || from == c->first))
-		c->had_ms[to] = all.now_ms;
+	FOR_EACH_OPEN (c)
+		if (!c->had_ms[to] && c->had_ms[from] && c->had_ms[from] < at_ms && (is_table || from == c->first))
+			c->had_ms[to] = all.now_ms;
 }
 
 /* Each node has its own list. The first server stays, for UDP, whose flows leave a server that is removed. */
@@ -87,8 +87,7 @@ static void power_off(uint32_t node)
 	BED_CHECK(!all.at[node].dropped);
 	peers_power_off(&all, node);
 	is_ready[node] = false;
-	FOR_EACH_OPEN(c)
-	{
+	FOR_EACH_OPEN (c) {
 		c->had_ms[node] = 0;
 		c->first = c->first == node ? PEERS_MAX : c->first;
 		c->is_open = c->had_ms[0] || c->had_ms[1] || c->had_ms[2] || c->had_ms[3];
@@ -134,8 +133,8 @@ static void open_at(struct connection *c, uint32_t node)
 	if (c->seen.reason == LB_REASON_DROP_SOURCE_PORTS || (c->udp && c->seen.server.s6_addr[15] != 1))
 		return;
 	BED_CHECK(c->seen.action == LB_DIRECT_TO_SERVER);
-	FOR_EACH_OPEN(other)
-	BED_CHECK(other->udp != c->udp || !ends_equal(other->seen.ends, c->seen.ends));
+	FOR_EACH_OPEN (other)
+		BED_CHECK(other->udp != c->udp || !ends_equal(other->seen.ends, c->seen.ends));
 	reply(c, node, TCP_SYN | TCP_ACK);
 	request(c, node, TCP_ACK);
 	memset(c->had_ms, 0, sizeof(c->had_ms));
@@ -238,8 +237,7 @@ static void follow_readiness(uint32_t node)
 
 	for (uint32_t from = 0; from < PEERS_MAX; from++)
 		has_all &= from == node || !all.at[from].bed || all.at[from].to[node].is_complete;
-	FOR_EACH_OPEN(c)
-	{
+	FOR_EACH_OPEN (c) {
 		has_all &= c->had_ms[node] || c->first < PEERS_MAX;
 		BED_CHECK(has_faults || c->had_ms[node] || all.now_ms < c->opened_ms + PROMISE_MS);
 	}
@@ -252,8 +250,8 @@ static void check_loads(void)
 	uint32_t open = 0;
 
 	peers_pass(&all, 3 * PROMISE_MS);
-	FOR_EACH_OPEN(c)
-	open += !c->udp;
+	FOR_EACH_OPEN (c)
+		open += !c->udp;
 	for (uint32_t node = 0; node < PEERS_MAX; node++) {
 		BED_CHECK(peers_active(&all, node) - open <= 2);
 		if (peers_active(&all, node) != open)
