@@ -71,8 +71,11 @@ static void shift(const struct lb_director_tables *t, uint32_t ticks)
 {
 	for (struct lb_conn *c = t->conns; c < t->conns + GROUPS * LB_CONN_WAYS; c++)
 		c->word += c->word ? (uint64_t)ticks << 32 : 0;
-	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++)
+	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++) {
 		s->path_mtu_at += s->path_mtu ? ticks : 0;
+		if (s->forward < LB_FORWARD_DR && s->refusal)
+			s->refusal = (s->refusal & 0xffff0000) | (uint16_t)(s->refusal + ticks);
+	}
 }
 
 /* The kernel's time in quarters of a tick, the finest that the director reads. */
