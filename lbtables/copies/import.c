@@ -47,6 +47,8 @@ static bool set_entry(struct lb_env *env, struct entry *e, uint64_t tick, uint32
 {
 	const uint64_t old = e->conn.word;
 
+	if ((old & LB_CONN_ONE_WAY) && (state & LB_CONN_CLOSING)) /* for lb_direct_may_be_stale */
+		state |= LB_CONN_DORMANT;
 	e->conn.word = tick << 32 | ((uint32_t)old & ~(uint32_t)(COPY_STATES | LB_CONN_AWAITED)) | state;
 	if (!__sync_bool_compare_and_swap(&env->tables->conns[e->index].word, old, e->conn.word))
 		return false;

@@ -97,6 +97,19 @@ lb_inline bool lb_direct_is_cut_off(struct lb_env *env, uint64_t word)
 	return server && LB_PEEK(server->state) == LB_SERVER_DOWN && (lb_conn_options(env, word) & LB_POOL_RESETS);
 }
 
+/* May a client's packet for this closed flow belong to a later connection, which a peer has opened? A closed one-way copy is dormant. */
+lb_inline bool lb_direct_may_be_stale(struct lb_env *env, const struct lb_directed *d)
+{
+	const uint64_t word = d->flow.conn.word;
+	const struct lb_director *director;
+
+	if (!(word & (LB_CONN_FIN_SERVER | LB_CONN_RESET)) || (word & (LB_CONN_UDP | LB_CONN_REPLY | LB_CONN_LOCAL)))
+		return false;
+	director = lb_env_director(env);
+	return director && LB_PEEK(director->awaits) && !d->opening && !lb_conn_is_open(word) &&
+	       (word & LB_CONN_ONE_WAY ? word & LB_CONN_DORMANT : lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED);
+}
+
 /*
  * Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. Most packets change neither
  * state nor tick. A half-open connection may lose its port within a tick, so each of its packets looks for the other entry.
@@ -114,6 +127,10 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 	d->state = lb_direct_state(p->tcp_flags, word);
 	if (onward == LB_DIRECT_TO_CLIENT && !(word & (LB_CONN_UDP | LB_CONN_LOCAL)) && lb_direct_is_cut_off(env, word))
 		return lb_direct_reset(d);
+	if (onward == LB_DIRECT_TO_SERVER && lb_direct_may_be_stale(env, d)) {
+		lb_segment_locate(&d->segment, p);
+		return LB_DIRECT_TRACK;
+	}
 	if (!lb_is_plainly_open(word, p->tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
 		lb_segment_locate(&d->segment, p);
 		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags))
@@ -174,6 +191,10 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 
 	if (!env || !d)
 		return LB_DIRECT_DROP;
+	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	if (d->flow.conn.word & LB_CONN_ONE_WAY)
+		return lb_direct_note(env, d) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	reply = d->flow.conn.word & LB_CONN_REPLY;

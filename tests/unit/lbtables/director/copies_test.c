@@ -149,6 +149,29 @@ static void an_unknown_connection_is_reset_when_no_copy_has_come(void **state)
 	assert_int_equal(bed_request(bed, client(0), TCP_ACK).reason, LB_REASON_AWAITS_COPY);
 }
 
+static void a_closed_copy_does_not_take_the_next_connection_from_its_port(void **state)
+{
+	for (int one_way = 0; one_way <= 1; one_way++) {
+		struct outcome first;
+
+		start(BALANCING_RR, one_way ? LB_FORWARD_DR : LB_FORWARD_FULLNAT, 64, 64);
+		first = establish(client(0));
+		peers_pass(&all, SETTLE_MS);
+		bed_request(bed, client(0), TCP_FIN | TCP_ACK);
+		bed_reply(bed, &first, TCP_FIN | TCP_ACK);
+		peers_pass(&all, 2 * SETTLE_MS);
+		assert_int_equal(establish(client(0)).server, BED_SERVER(1));
+		assert_int_equal(bed_request(all.at[B].bed, client(0), TCP_ACK).reason, LB_REASON_AWAITS_COPY);
+		settle_and_use(B);
+		assert_int_equal(server_of(client(0), TCP_FIN | TCP_ACK), 1);
+		settle_and_use(A); /* a half-closed one goes on */
+		bed_request(bed, client(0), TCP_ACK);
+		peers_pass(&all, 2 * SETTLE_MS);
+		assert_int_equal(server_of(client(0), TCP_ACK), 1);
+		stop(state);
+	}
+}
+
 static void an_unknown_reply_stays_from_the_kernel_just_after_a_takeover(void **state)
 {
 	const struct tuple to_client = {BED_SERVER(2), BED_CLIENT(7), BED_TARGET, 1},
@@ -254,6 +277,7 @@ int main(void)
 	    PAIR(connections_that_end_during_a_split_do_not_return),
 	    PAIR(a_handshake_goes_on_at_another_node),
 	    PAIR(an_unknown_connection_is_reset_when_no_copy_has_come),
+	    PAIR(a_closed_copy_does_not_take_the_next_connection_from_its_port),
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
 	    PAIR(a_full_table_keeps_its_own_connections),
 	    PAIR(a_flood_does_not_delay_real_connections),
