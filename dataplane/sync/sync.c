@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
-#include "dataplane/kernel/load/demand.h"
 #include "dataplane/kernel/load/maps.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/sizes.h"
@@ -21,14 +20,14 @@
 #include "lbtables/packet/vtep6.h"
 #include "lbtables/rules/ring.h"
 
-enum { HAND_OVER_MS = 2000, GROWTH_PERCENT = 30 }; /* imports wait for a small table that is so full to grow */
+enum { HAND_OVER_MS = 2000 };
 
 struct sync {
 	struct sync_peers peers; /* first: it is the context of the copies' callbacks */
 	struct xdp_maps maps;
 	struct fl_sizes sizes;
 	int map_error; /* the thread rests meanwhile */
-	bool holds_imports, has_news;
+	bool has_news;
 	uint64_t ends_ms;
 	uint64_t added[LB_SERVERS_MAX / 64];
 	/* The first guards the fields above. A thread takes the second before it, so that neither starves the other. */
@@ -90,12 +89,8 @@ static void *run(void *context)
 		int timeout_ms = -1;
 		nfds_t count = 0;
 
-		if (!s->map_error) {
-			s->peers.holds_imports =
-			    s->holds_imports ||
-			    (s->sizes.halvings[FL_SIZE_CONNS] && demand_conns_percent(&s->maps.tables.director) > GROWTH_PERCENT);
+		if (!s->map_error)
 			count = sync_peers_work(&s->peers, fds + 1, &timeout_ms);
-		}
 		if (s->has_news || awaited != s->peers.status.awaits_flows || had_peer != has_peer(&s->peers.status))
 			eventfd_write(s->to_driver, 1);
 		s->has_news = false;
@@ -113,7 +108,7 @@ void sync_hold_imports(struct sync *s, bool holds)
 	if (!s)
 		return;
 	lock(s);
-	s->holds_imports = holds;
+	s->peers.holds_imports = holds;
 	unlock_and_wake(s);
 }
 
@@ -208,7 +203,7 @@ static int start(struct sync **out, const char *pin_dir, int events, const struc
 	snprintf(s->pin_dir, sizeof(s->pin_dir), "%s", pin_dir);
 	s->lock = s->turn = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	s->map_error = -ENOENT;
-	s->holds_imports = true;
+	s->peers.holds_imports = true;
 	s->peers.copies.tables = &s->maps.tables;
 	s->peers.copies.server_added = note_server;
 	s->peers.status.awaits_flows = awaits_flows;

@@ -81,7 +81,6 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.assertEqual(self.metric(other, 'sync_copies_total.*"received"'), received)
 
     def test_slow_peer_catches_up(self):
-        """Both tables grow meanwhile."""
         holder, other = self.holder()
         other.daemon.process.send_signal(signal.SIGSTOP)
         self.addCleanup(other.daemon.process.send_signal, signal.SIGCONT)

@@ -94,6 +94,8 @@ static void of_servers(const struct lb_director_tables *t, const struct dp_mesh 
 		    s->server_count + director_ring_size(&(struct director_service){
 					  .server_count = s->server_count, .ring_size = s->ring_size, .balancing = s->balancing});
 	}
+	if (mesh->sync_port) /* copies wait during a growth, so a flood must not be able to cause one */
+		sizes->halvings[FL_SIZE_CONNS] = sizes->halvings[FL_SIZE_BINDINGS] = 0;
 	need(sizes, FL_SIZE_POOLS, pools);
 	need(sizes, FL_SIZE_SERVERS, servers);
 	need(sizes, FL_SIZE_CELLS, cells / SLOTS_PER_ENTRY);
@@ -127,7 +129,7 @@ void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes)
 		step(sizes, lacks_cells ? FL_SIZE_CELLS : FL_SIZE_INDEX, FAILURE_STEP);
 }
 
-uint32_t demand_conns_percent(const struct lb_director_tables *t)
+static uint32_t conns_percent(const struct lb_director_tables *t)
 {
 	uint32_t used = 0;
 
@@ -143,8 +145,7 @@ static uint32_t percent_of(const struct dataplane *dp, enum fl_size group)
 	if (group == FL_SIZE_FLOWS)
 		return flow_room_percent(&dp->flow_room, &dp->maps);
 	if (group == FL_SIZE_CONNS)
-		return t->director ? demand_conns_percent(t) + (uint32_t)(dp->growth.conns_coming * 100 / t->groups / LB_CONN_WAYS)
-				   : 0;
+		return t->director ? conns_percent(t) + (uint32_t)(dp->growth.conns_coming * 100 / t->groups / LB_CONN_WAYS) : 0;
 	return carry_cache_percent(dp->pin_dir, group);
 }
 

@@ -11,6 +11,4 @@ void demand_of_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct fl_
 void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes);
 /* By samples of the tables that programs fill. */
 void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes);
-/* How full the director's flow table is, by a sample. */
-uint32_t demand_conns_percent(const struct lb_director_tables *t);
 #endif
