@@ -56,7 +56,8 @@ class FormsTest(Host, unittest.TestCase):
         self.add(self.node, "route", f"{self.client.ip} via inet6 {self.router.ip6}")
         self.serve(self.both([self.far]))
         self.wait_served(VIP, **BULK)
-        self.node.run(f"ip route replace {self.client.ip} via inet6 {twin(INNER_ROUTER)}; ip neighbour flush all")
+        self.node.run(f"ip route replace {self.client.ip} via inet6 {twin(INNER_ROUTER)}")
+        self.node.run("ip neighbour flush all", check=False)  # it fails if the entries come back at once
         self.addCleanup(self.node.run, f"ip route replace {self.client.ip} via inet6 {self.router.ip6}")
         self.wait_served(VIP, **BULK)
 

@@ -96,7 +96,7 @@ class OffersTest(Premises, unittest.TestCase):
         self.serve(self.both([self.inner], address=FLOATING, announce="arp"))
         self.wait_served(FLOATING, twin(FLOATING), by=self.one, within=WAIT_S)
         for host in self.lab.hosts:
-            self.addCleanup(host.run, "ip neighbour flush all")
+            self.addCleanup(host.run, "ip neighbour flush all", check=False)  # it fails if the entries come back at once
         self.one.run("ip link set eth0 address 02:00:00:00:77:01")
         for address in FLOATING, twin(FLOATING):
             with make_socket(self.one, address=self.one.ip6 if ":" in address else self.one.ip) as asking, contextlib.suppress(TimeoutError):
