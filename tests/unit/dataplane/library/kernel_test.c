@@ -200,7 +200,7 @@ static void flows_come_and_go(void **state)
 
 	(void)state;
 	assert_int_equal(fairlead_flows_export(lb, &cursor, flows, FLOWS), 1);
-	for (uint16_t n = 0; n < FLOWS; n++) {
+	for (uint16_t n = 0; n < (uint16_t)FLOWS; n++) {
 		flows[n] = flows[0];
 		memcpy(flows[n].bytes + AT_CLIENT_PORT, &(uint16_t){htons((uint16_t)(5000 + n))}, 2);
 		memcpy(flows[n].bytes + AT_SOURCE_PORT, (uint16_t[]){n, htons(8080)}, 4);
