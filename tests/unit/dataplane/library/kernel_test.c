@@ -206,6 +206,7 @@ static void flows_come_and_go(void **state)
 		memcpy(flows[n].bytes + AT_SOURCE_PORT, (uint16_t[]){n, htons(8080)}, 4);
 	}
 	assert_int_equal(fairlead_flows_import(lb, flows, FLOWS, 0), FLOWS);
+	cursor = 0;
 	assert_int_equal(fairlead_flows_export(lb, &cursor, flows, FLOWS + 1), FLOWS + 1);
 	assert_int_equal(fairlead_flows_export(lb, &cursor, flows, 1), 0);
 }
