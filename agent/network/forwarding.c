@@ -112,12 +112,24 @@ int forwarding_watch(void)
 	return steal_fd(&fd);
 }
 
-static int take_interface(const struct nlattr *attribute, void *all)
+/*
+ * The kernel reports a change for all interfaces before it has made it on each, so whoever reacts at once finds nothing to mend.
+ * Its later report for each interface therefore counts too. That of a new interface has more attributes.
+ */
+static bool concerns_forwarding(const struct nlmsghdr *message)
 {
-	if (mnl_attr_get_type(attribute) == NETCONFA_IFINDEX &&
-	    (int)mnl_attr_get_u32(attribute) == NETCONFA_IFINDEX_ALL)
-		*(bool *)all = true;
-	return MNL_CB_OK;
+	const struct nlattr *attribute = mnl_nlmsg_get_payload_offset(message, sizeof(struct netconfmsg));
+	const char *end = mnl_nlmsg_get_payload_tail(message);
+	bool is_off = false;
+	int count = 0;
+
+	for (; mnl_attr_ok(attribute, (int)(end - (const char *)attribute)); attribute = mnl_attr_next(attribute)) {
+		if (mnl_attr_get_type(attribute) == NETCONFA_IFINDEX && (int)mnl_attr_get_u32(attribute) == NETCONFA_IFINDEX_ALL)
+			return true;
+		is_off |= mnl_attr_get_type(attribute) == NETCONFA_FORWARDING && !mnl_attr_get_u32(attribute);
+		count++;
+	}
+	return is_off && count == 2;
 }
 
 static bool is_new_default_route(const struct nlmsghdr *message)
@@ -142,9 +154,7 @@ bool forwarding_heard(int fd)
 		all |= got < 0 && errno == ENOBUFS; /* some were lost */
 		for (; mnl_nlmsg_ok(message, rest); message = mnl_nlmsg_next(message, &rest)) {
 			all |= is_new_default_route(message);
-			if (message->nlmsg_type == RTM_NEWNETCONF)
-				mnl_attr_parse(message, sizeof(struct netconfmsg), take_interface,
-					       &all);
+			all |= message->nlmsg_type == RTM_NEWNETCONF && concerns_forwarding(message);
 		}
 	}
 }

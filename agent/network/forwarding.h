@@ -18,7 +18,7 @@ int forwarding_set_outside(const char *uplink, bool on);
  * that tasks do not need it for. */
 bool forwarding_is_wanted(const char *uplink);
 
-/* A socket that is readable when it is switched on or off for all interfaces, or when a default
+/* A socket that is readable when it is switched on for all interfaces or off for any, or when a default
  * route appears, whose interface then needs it. Or a negative errno. */
 int forwarding_watch(void);
 bool forwarding_heard(int fd); /* reads it empty; false: neither has happened */

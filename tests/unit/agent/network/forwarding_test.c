@@ -77,7 +77,7 @@ static void a_router(void **state)
 	assert_true(forwarding_is_wanted("up0"));
 }
 
-/* sysctl --system; of single interfaces it is no news. */
+/* sysctl --system. The kernel switches single interfaces off after it has told of all. */
 static void others_switch_it(void **state)
 {
 	const int fd = forwarding_watch();
@@ -90,6 +90,8 @@ static void others_switch_it(void **state)
 	shell("echo 1 >" CONF "all/forwarding");
 	assert_true(forwarding_heard(fd));
 	assert_false(forwarding_heard(fd)); /* all is read */
+	shell("echo 0 >" CONF "lan0/forwarding");
+	assert_true(forwarding_heard(fd));
 	close(fd);
 }
 
