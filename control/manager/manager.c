@@ -159,6 +159,8 @@ static void was_applied(void *context, const struct store_result *result)
 		shut_out_removed(manager);
 	if (manager->leadership == MANAGER_LEADS)
 		loops_tell(manager, result);
+	if (!list_is_empty(&manager->queues[REQUEST_ARRIVED])) /* the leader's reply has overtaken its commit */
+		manager_hurry(manager);
 	if (manager->options.applied)
 		manager->options.applied(manager->options.context, result);
 }
