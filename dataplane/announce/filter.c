@@ -12,6 +12,16 @@
 
 enum { HANDLE = 0xf1, ARP_PRIORITY = 0xf0, IPV6_PRIORITY = 0xef, REQUEST_BYTES = 256 };
 
+static uint32_t info_of(bool ipv6)
+{
+	return TC_H_MAKE((uint32_t)(ipv6 ? IPV6_PRIORITY : ARP_PRIORITY) << 16, htons(ipv6 ? ETH_P_IPV6 : ETH_P_ARP));
+}
+
+bool announce_filter_is_at(uint32_t info)
+{
+	return info == info_of(false) || info == info_of(true);
+}
+
 static struct nlmsghdr *filter_request(char *bytes, uint16_t type, bool ipv6, uint32_t ifindex)
 {
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
@@ -21,7 +31,7 @@ static struct nlmsghdr *filter_request(char *bytes, uint16_t type, bool ipv6, ui
 	filter->tcm_ifindex = (int)ifindex;
 	filter->tcm_handle = HANDLE;
 	filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS);
-	filter->tcm_info = TC_H_MAKE((uint32_t)(ipv6 ? IPV6_PRIORITY : ARP_PRIORITY) << 16, htons(ipv6 ? ETH_P_IPV6 : ETH_P_ARP));
+	filter->tcm_info = info_of(ipv6);
 	mnl_attr_put_strz(request, TCA_KIND, "bpf");
 	return request;
 }

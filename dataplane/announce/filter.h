@@ -8,4 +8,6 @@
 /* Adds or replaces one, on an interface that has the data plane's clsact. 0 or a negative errno. */
 int announce_filter_attach(bool ipv6, uint32_t ifindex, int prog_fd);
 void announce_filter_remove_all(bool ipv6);
+/* info: a filter's priority and protocol, as in tcm_info. */
+bool announce_filter_is_at(uint32_t info);
 #endif

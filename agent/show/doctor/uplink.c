@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "agent/show/doctor/facts.h"
+#include "dataplane/announce/filter.h"
 #include "dataplane/kernel/load/attach.h"
 #include "dataplane/machine/netlink_client.h"
 #include "dataplane/machine/uplink.h"
@@ -168,7 +169,7 @@ static int on_filter(const struct nlmsghdr *reply, void *context)
 	const char *kind = "";
 
 	mnl_attr_parse(reply, sizeof(*filter), find_kind, &kind);
-	if (priority < ATTACH_TC_PRIORITY && !filter->tcm_handle)
+	if (priority < ATTACH_TC_PRIORITY && !filter->tcm_handle && !announce_filter_is_at(filter->tcm_info))
 		add_filter(listing, kind, priority);
 	listing->has_ours |= priority == ATTACH_TC_PRIORITY && filter->tcm_handle && !strcmp(kind, "bpf");
 	return MNL_CB_OK;
