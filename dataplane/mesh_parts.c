@@ -173,7 +173,19 @@ int mesh_parts_check_servers(const struct dp_mesh *mesh, struct error *error)
 
 bool mesh_parts_needs_pool(const struct lb_director_tables *t, const struct dp_service *s)
 {
-	return s->server_count || (!s->backend_count && t && director_find(t, ring_name(s->name, strlen(s->name))));
+	const uint32_t pool = t && !s->server_count ? director_find(t, ring_name(s->name, strlen(s->name))) : 0;
+
+	return s->server_count || (pool && (!s->backend_count || (s->given && director_has_servers(t, pool))));
+}
+
+struct balancing mesh_parts_beside_servers(const struct dp_service *s)
+{
+	struct balancing options = s->balancing;
+
+	options.scheduler =
+	    s->backend_count && (options.affinity_s || options.scheduler == BALANCING_SH) ? BALANCING_SH : BALANCING_MH;
+	options.affinity_s = options.max_connections = 0;
+	return options;
 }
 
 struct director_service mesh_parts_pool(const struct dp_service *s)
@@ -190,6 +202,18 @@ struct director_service mesh_parts_pool(const struct dp_service *s)
 	    .balancing = s->balancing,
 	    .options = s->server_options,
 	};
+}
+
+uint64_t mesh_parts_pool_digest(const struct dp_service *s)
+{
+	const uint64_t parts[] = {ring_name(s->servers, s->server_count * sizeof(*s->servers)),
+				  ring_name(s->sources_be, s->source_count * sizeof(*s->sources_be)),
+				  ring_name(s->sources6, s->source6_count * sizeof(*s->sources6)),
+				  ring_name(&s->balancing, sizeof(s->balancing)),
+				  ring_name(&s->server_options, sizeof(s->server_options)),
+				  s->ring_size};
+
+	return ring_name(parts, sizeof(parts));
 }
 
 void mesh_parts_size_rings(struct dp_service *services, uint32_t count, uint64_t slots)

@@ -90,7 +90,7 @@ void offers_count(const struct offers *offers, struct offer_count counts[LB_ANNO
 	memset(counts, 0, LB_ANNOUNCED_MAX * sizeof(*counts));
 	for (uint32_t i = 0; i < offers->count; i++) {
 		const struct offer *o = &offers->at[i];
-		const bool serves = o->pool ? offers->usable_pools[o->pool / 64] >> (o->pool % 64) & 1 : o->has_backend;
+		const bool serves = o->has_backend || (o->pool && offers->usable_pools[o->pool / 64] >> (o->pool % 64) & 1);
 
 		counts[o->entry].served += serves;
 		counts[o->entry].unserved += !serves;

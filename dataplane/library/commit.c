@@ -86,7 +86,7 @@ static int rehearse(struct fairlead *lb, struct dp_mesh *mesh, struct error *err
 static int fit(struct fairlead *lb, const struct mesh *mesh, struct error *error)
 {
 	return fit_check(&(struct fit){.mesh = mesh,
-				       .running = lb->has_committed ? lb->committed : NULL,
+				       .running = library_committed(lb),
 				       .host = &lb->host,
 				       .await_network = lb->await_network && !lb->has_committed,
 				       .warn = warn,

@@ -256,6 +256,17 @@ static void add_service(const struct mesh *mesh, const struct host *host, const 
 		add_servers(mesh, host, from, to, plan);
 }
 
+void static_add_services(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		add_service(mesh, host, &mesh->services[i], plan);
+	static_add_substitutes(mesh, host, plan);
+	add_floating(mesh, plan);
+	plan->dp.sync_port = failover_sync_port(mesh);
+	plan->dp.tcp_timeout_s = mesh->tcp_timeout_s;
+	plan->dp.udp_timeout_s = mesh->udp_timeout_s;
+}
+
 int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out)
 {
 	struct dp_mesh *dp = &out->dp;
@@ -266,23 +277,17 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp
 			add_node(mesh, &mesh->nodes[i], out);
 		if (!mesh->node_count)
 			add_lone_node(mesh, host, out);
-		for (uint32_t i = 0; i < mesh->service_count; i++)
-			add_service(mesh, host, &mesh->services[i], out);
-		static_add_substitutes(mesh, host, out);
-		add_floating(mesh, out);
+		static_add_services(mesh, host, out);
 	}
 	if (out->failed) {
 		dp_plan_free(out);
 		return -ENOMEM;
 	}
 	dp->skips_dead_nodes = true;
-	dp->sync_port = failover_sync_port(mesh);
 	dp->rules = &mesh->rules;
 	dp->families = mesh->families;
 	dp->vni = mesh->vni;
 	dp->vxlan_port = mesh->vxlan_port;
-	dp->tcp_timeout_s = mesh->tcp_timeout_s;
-	dp->udp_timeout_s = mesh->udp_timeout_s;
 	memcpy(dp->key, mesh->key, sizeof(dp->key));
 	return 0;
 }

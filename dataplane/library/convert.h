@@ -9,7 +9,9 @@
 /* mesh must outlive out, which borrows from it. 0 or -ENOMEM; free with dp_plan_free. */
 int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out);
 
-/* That part of it: plan->dp.substitutes. */
+/* The part of it that a cluster's director shares: the services and all that their servers need. The plan has its VTEP. */
+void static_add_services(const struct mesh *mesh, const struct host *host, struct dp_plan *plan);
+/* A part of that: plan->dp.substitutes. */
 void static_add_substitutes(const struct mesh *mesh, const struct host *host, struct dp_plan *plan);
 
 /* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */

@@ -152,9 +152,12 @@ static int index_servers(struct fairlead *lb, const struct lb_director_tables *t
 /* With nat the error may concern one client alone. */
 bool library_server_refuses(struct fairlead *lb, struct ip_address address, uint16_t port)
 {
-	const struct lb_director_tables *t = open_view(lb) ? NULL : &lb->view_ops->tables(lb->view)->director;
+	return !open_view(lb) && library_tables_refuse(&lb->view_ops->tables(lb->view)->director, address, port);
+}
 
-	for (uint32_t id = 1; t && t->director && id < t->server_count; id++)
+bool library_tables_refuse(const struct lb_director_tables *t, struct ip_address address, uint16_t port)
+{
+	for (uint32_t id = 1; t->director && id < t->server_count; id++)
 		if (LB_ONCE(t->servers[id].refusal) >> 16 == htons(port) && t->servers[id].forward == LB_FORWARD_FULLNAT &&
 		    t->servers[id].state != LB_SERVER_FREE &&
 		    ip_address_equals(ip_address_of6(director_server_address(&t->servers[id])), address))

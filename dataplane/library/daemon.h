@@ -21,8 +21,11 @@ int library_open_for_daemon(const struct fairlead_options *options, const struct
 int library_rules_set(struct fairlead *lb, const struct access_rules *rules);
 /* Takes the file's limits, for tables that a later commit makes. */
 void library_limits_set(struct fairlead *lb, const struct mesh *mesh);
+/* NULL before the first commit. */
+const struct mesh *library_committed(const struct fairlead *lb);
 /* The machine's addresses, as the last check or fairlead_work found them. */
 const struct host *library_host(const struct fairlead *lb);
 /* Has the server answered a datagram of fullnat with an ICMP error in the last seconds? */
 bool library_server_refuses(struct fairlead *lb, struct ip_address address, uint16_t port);
+bool library_tables_refuse(const struct lb_director_tables *t, struct ip_address address, uint16_t port);
 #endif

@@ -47,13 +47,23 @@ bool failover_floats(const struct mesh *mesh, struct ip_address source)
 	return is_floating(mesh, source);
 }
 
-/* By VTEP, so that the order of the list does not matter. */
-static uint32_t rank_of(const struct mesh *mesh, uint32_t node)
+static bool directs(const struct static_service *s, uint32_t node)
+{
+	return node >= 32 || !(s->idle_nodes >> node & 1);
+}
+
+static uint32_t director_count(const struct mesh *mesh, const struct static_service *s)
+{
+	return mesh->node_count - (uint32_t)__builtin_popcount(s->idle_nodes);
+}
+
+/* Among the service's directors. By VTEP, so that the order of the list does not matter. */
+static uint32_t rank_of(const struct mesh *mesh, const struct static_service *s, uint32_t node)
 {
 	uint32_t rank = 0;
 
 	for (uint32_t i = 0; i < mesh->node_count; i++)
-		rank += ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
+		rank += directs(s, i) && ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
 	return rank;
 }
 
@@ -70,7 +80,7 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 		for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
 			turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
 		for (uint32_t i = 0; i < mesh->node_count; i++)
-			if (rank_of(mesh, i) == turn % mesh->node_count)
+			if (directs(s, i) && rank_of(mesh, s, i) == turn % director_count(mesh, s))
 				return mesh->nodes[i].vtep;
 	}
 	return (struct in_addr){0};
@@ -80,8 +90,8 @@ uint32_t failover_port_share(const struct mesh *mesh, const struct static_servic
 {
 	for (uint32_t i = 0; failover_sync_port(mesh) && i < s->source_count; i++)
 		if (is_vip(mesh, s->sources[i]) || (is_by_arp(s) && failover_floats(mesh, s->sources[i])))
-			return rank_of(mesh, mesh->self) << LB_POOL_SHARE_SHIFT | (mesh->node_count - 1)
-										      << LB_POOL_LAST_SHARE_SHIFT;
+			return rank_of(mesh, s, mesh->self) << LB_POOL_SHARE_SHIFT | (director_count(mesh, s) - 1)
+											 << LB_POOL_LAST_SHARE_SHIFT;
 	return 0;
 }
 
@@ -146,7 +156,7 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 				found[i] |= mesh_family_of(*a);
 	}
 	for (uint32_t i = 0; i < mesh->node_count; i++)
-		if (families & ~found[i])
+		if (directs(s, i) && families & ~found[i])
 			return false;
 	return true;
 }
@@ -171,8 +181,9 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	    (is_adopted && !failover_sync_port(mesh)))
 		return NULL;
 	if (!failover_sync_port(mesh))
-		return mesh->no_sync ? "no other node has their flows; remove \"sync\": false"
-				     : "no other node has their flows; list 2 to 16 balancers in \"nodes\"";
+		return mesh->no_sync
+			   ? "no other node has their flows; remove \"sync\": false"
+			   : "no other node has their flows; list 2 to 16 balancers in \"nodes\", or in a cluster choose them by \"constraints\"";
 	if (publishes_sync_port(mesh))
 		return "a service takes the TCP port of the copies; set another \"sync_port\"";
 	if (!has_moving_sources(mesh, s, fullnat))

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "dataplane/library/check.h"
@@ -26,7 +27,7 @@ struct place {
 	const struct static_service *service;
 	const struct static_backend *backend; /* NULL: the service itself */
 	struct neighbours *routes;
-	bool warned;
+	bool warned, omits_position;
 	struct error *error;
 };
 
@@ -39,6 +40,9 @@ __attribute__((format(printf, 3, 4))) static int refuse(const struct place *at, 
 	va_start(args, format);
 	vsnprintf(why, sizeof(why), format, args);
 	va_end(args);
+	if (at->omits_position)
+		return error_set(at->error, -EINVAL, "service %s: server %s is left out: %s", at->service->name,
+				 ip_endpoint_text(at->backend->address, at->backend->port).text, why);
 	if (at->backend)
 		snprintf(backend, sizeof(backend), ".backends[%td]", at->backend - at->service->backends);
 	return error_set(at->error, -EINVAL, "services[%td]%s%s: %s", at->service - at->fit->mesh->services, backend, key, why);
@@ -407,9 +411,9 @@ static int check_floating(const struct fit *fit, struct error *error)
 }
 
 /* One sentence for the file, unless the running mesh has had it. */
-static void warn_of_failover(const struct fit *fit, struct error *error)
+static void warn_of_failover(const struct fit *fit, uint32_t first, uint32_t end, struct error *error)
 {
-	for (uint32_t i = 0; i < fit->mesh->service_count; i++) {
+	for (uint32_t i = first; i < end; i++) {
 		struct place at = {.fit = fit, .service = &fit->mesh->services[i], .error = error};
 		const char *gap = failover_gap(fit->mesh, at.service);
 
@@ -423,7 +427,7 @@ static void warn_of_failover(const struct fit *fit, struct error *error)
 	}
 }
 
-int fit_check(const struct fit *fit, struct error *error)
+static int check_services(const struct fit *fit, uint32_t first, uint32_t end, struct error *error)
 {
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
 	struct neighbours *routes;
@@ -437,11 +441,47 @@ int fit_check(const struct fit *fit, struct error *error)
 	routes = has_servers ? neighbours_open() : NULL;
 	if (has_servers && !routes)
 		return error_set(error, -EIO, "cannot look up routes: %s", strerror(errno));
-	for (uint32_t i = 0; i < fit->mesh->service_count && !err; i++)
+	for (uint32_t i = first; i < end && !err; i++)
 		err = check_service(
 		    &(struct place){.fit = fit, .service = &fit->mesh->services[i], .routes = routes, .error = error});
 	neighbours_close(routes);
 	if (!err && has_servers)
-		warn_of_failover(fit, error);
+		warn_of_failover(fit, first, end, error);
 	return err;
+}
+
+int fit_check(const struct fit *fit, struct error *error)
+{
+	return check_services(fit, 0, fit->mesh->service_count, error);
+}
+
+int fit_check_service(const struct fit *fit, const struct static_service *service, struct error *error)
+{
+	const uint32_t index = (uint32_t)(service - fit->mesh->services);
+
+	return check_services(fit, index, index + 1, error);
+}
+
+void fit_remove_servers(const struct fit *fit, struct static_service *service, uint32_t first)
+{
+	struct error error;
+	struct place at = {
+	    .fit = fit, .service = service, .routes = neighbours_open(), .warned = true, .omits_position = true, .error = &error};
+	uint32_t kept = first;
+
+	if (!at.routes)
+		return;
+	for (uint32_t i = first; i < service->backend_count; i++) {
+		service->backends[kept] = service->backends[i];
+		at.backend = &service->backends[kept];
+		if (!check_server(&at)) {
+			kept++;
+			continue;
+		}
+		fit->warn(fit->context, &error);
+		if (!mesh_is_resolved(at.backend))
+			free(at.backend->check);
+	}
+	service->backend_count = kept;
+	neighbours_close(at.routes);
 }

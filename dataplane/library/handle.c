@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "dataplane/library/failover.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/library/values.h"
 
@@ -215,6 +216,7 @@ int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *e
 		return 0;
 	close_driver(lb);
 	lb->dp_options.servers = servers;
+	lb->dp_options.copies_flows = servers && failover_sync_port(mesh);
 	lb->dp_options.servers_only = mesh->node_count < 2 && has_only_servers(mesh);
 	err = lock_pins(lb, error) ?: lb->ops->open(&lb->dp_options, &dp, error);
 	if (err)
@@ -278,6 +280,11 @@ void fairlead_close(struct fairlead *lb)
 	free((void *)lb->dp_options.run_dir);
 	free((void *)lb->dp_options.cgroup);
 	free(lb);
+}
+
+const struct mesh *library_committed(const struct fairlead *lb)
+{
+	return lb->has_committed ? lb->committed : NULL;
 }
 
 const struct host *library_host(const struct fairlead *lb)

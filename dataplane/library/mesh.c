@@ -43,13 +43,23 @@ struct mesh *mesh_copy(const struct mesh *mesh)
 	return NULL;
 }
 
+static void free_backends(struct static_backend *backends, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		if (mesh_is_resolved(&backends[i]))
+			continue;
+		free(backends[i].check);
+		free(backends[i].name);
+	}
+	free(backends);
+}
+
 void mesh_service_release(struct static_service *service)
 {
 	if (service->owners && --*service->owners)
 		return;
-	for (uint32_t i = 0; i < service->backend_count; i++)
-		free(service->backends[i].check);
-	free(service->backends);
+	free_backends(service->backends, service->backend_count);
+	free_backends(service->named, service->named_count);
 	free(service->ports);
 	free(service->allowed);
 	free(service->sources);

@@ -3,7 +3,7 @@
 #define FL_DATAPLANE_LIBRARY_MESH_H
 /*
  * A load balancer's configuration, as the library's rules read it. The library stages one from its caller's structs,
- * and static mode parses one from its file. Health checks and the file_* fields are static mode's alone.
+ * and static mode parses one from its file. Health checks, names and the file_* fields are the daemon's alone.
  *
  * A mesh is a value: make it, look at it, free it. One thread at a time.
  */
@@ -74,6 +74,7 @@ struct static_backend {
 	bool failed;              /* by its health check */
 	uint32_t max_connections; /* 0: the service's */
 	struct check_spec *check; /* NULL: the service's */
+	char *name;               /* in DNS. With an address too, it has come of the entry that owns this and the check */
 };
 
 struct static_service {
@@ -92,8 +93,11 @@ struct static_service {
 	struct ip_address *sources;
 	uint32_t source_count;
 	struct director_options server_options;
-	struct check_spec *check; /* NULL: none */
-	uint32_t *owners;         /* how many meshes share its arrays; NULL: one */
+	struct check_spec *check;     /* NULL: none */
+	struct static_backend *named; /* the entries that have a name in place of an address */
+	uint32_t named_count;
+	uint32_t idle_nodes; /* a bit for each of the first nodes that does not direct it */
+	uint32_t *owners;    /* how many meshes share its arrays; NULL: one */
 };
 
 struct mesh {
@@ -156,6 +160,11 @@ static inline bool mesh_either_has(const struct in_addr *addresses, uint32_t cou
 static inline uint8_t mesh_family_of(struct ip_address address)
 {
 	return ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4;
+}
+
+static inline bool mesh_is_resolved(const struct static_backend *server)
+{
+	return server->name && ip_address_is_set(server->address);
 }
 
 /* Where a server listens for a published port. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "dataplane/library/values.h"
 #include "lbtables/director/director.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/packet/vtep6.h"
@@ -86,6 +87,12 @@ static int check_namespaces(const struct mesh *mesh, const struct static_service
 	return 0;
 }
 
+static bool is_same_host(const struct static_backend *a, const struct static_backend *b)
+{
+	return ip_address_equals(a->address, b->address) &&
+	       (ip_address_is_set(a->address) || !a->name || !b->name || !strcmp(a->name, b->name));
+}
+
 static int check_server(const struct static_service *s, uint32_t index, struct error *error)
 {
 	const struct static_backend *b = &s->backends[index];
@@ -107,7 +114,7 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 			    index, director_forward_name(b->forward), dp_port_last(p), mesh_server_port(b, p),
 			    b->port ? "\"port\"" : "the port's \"target\"", dp_port_last(p));
 	for (uint32_t i = 0; i < index; i++)
-		if (ip_address_equals(s->backends[i].address, b->address) && mesh_servers_share_ports(s, &s->backends[i], b))
+		if (is_same_host(&s->backends[i], b) && mesh_servers_share_ports(s, &s->backends[i], b))
 			return REFUSE(".backends[%u]: has the address and port of backends[%u]; remove one, or raise its weight",
 				      index, i);
 	return 0;
@@ -126,7 +133,7 @@ static int check_families(const struct static_service *s, uint8_t published, str
 		const char *refusal =
 		    mesh_server_refusal(b, ip_address_is_loopback(b->address) ? LB_FORWARD_LOCAL : b->forward, published);
 
-		if (refusal)
+		if (refusal && !b->name)
 			return REFUSE(".backends[%u]: %s", i, refusal);
 	}
 	return 0;
@@ -151,7 +158,7 @@ static bool has_use_for(const struct static_service *service, struct ip_address 
 
 	for (const struct static_backend *b = service->backends; b < service->backends + service->backend_count; b++)
 		if (b->forward == LB_FORWARD_FULLNAT && !ip_address_is_loopback(b->address))
-			families |= mesh_family_of(b->address);
+			families |= b->name ? BALANCING_IPV4 | BALANCING_IPV6 : mesh_family_of(b->address);
 	return !families || families & mesh_family_of(source);
 }
 
@@ -210,6 +217,28 @@ static int check_servers(const struct mesh *mesh, const struct static_service *s
 	if (s->balancing.dsr)
 		return REFUSE(".return: " MESH_SERVERS_NO_RETURN);
 	return s->balancing.syn_cookies ? REFUSE(".syn_cookies: " MESH_SERVERS_NO_COOKIES) : 0;
+}
+
+const char *mesh_resolved_fault(const struct mesh *mesh, const struct static_service *s, uint32_t index)
+{
+	const struct static_backend *b = &s->backends[index];
+	const bool is_local = ip_address_is_loopback(b->address);
+
+	if (!is_local &&
+	    (ip_address_is6(b->address) ? mesh_address6_fault(&b->address.in6) : mesh_address_fault(ip_address_to4(b->address))))
+		return "no server can have that address";
+	if (index >= LB_POOL_SERVERS_MAX)
+		return "the service has as many servers as it can";
+	for (uint32_t i = 0; i < index; i++)
+		if (is_same_host(&s->backends[i], b) && mesh_servers_share_ports(s, &s->backends[i], b))
+			return "";
+	if (s->source_count && b->forward == LB_FORWARD_FULLNAT && mesh_family_of(*s->sources) != mesh_family_of(b->address))
+		return "the service's first source is of the other family";
+	if (mesh_sources_have(mesh->floating, mesh->floating_count, b->address))
+		return "it is a floating address";
+	return check_server(s, index, NULL) ? "its port or address does not suit the way of forwarding"
+					    : mesh_server_refusal(b, is_local ? LB_FORWARD_LOCAL : b->forward,
+								  balancing_families(&s->balancing, mesh->families));
 }
 
 const char *mesh_servers_tally(struct mesh_servers_tally *tally, const struct static_service *s)

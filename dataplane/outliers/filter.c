@@ -45,7 +45,7 @@ static void add_backends(struct outliers *outliers, const struct dp_service *s, 
 	}
 }
 
-static int watch(struct outliers *outliers, const struct dp_mesh *mesh)
+int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh)
 {
 	uint16_t *ports;
 	uint32_t room = 1;
@@ -69,6 +69,16 @@ static int watch(struct outliers *outliers, const struct dp_mesh *mesh)
 	return outliers_commit(outliers);
 }
 
+void outliers_take_out_servers(const struct outliers *outliers, struct dp_service *s, struct director_server *servers)
+{
+	for (uint32_t i = 0; i < s->server_count; i++) {
+		servers[i] = s->servers[i];
+		if (outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
+			servers[i].state = LB_SERVER_FAILED;
+	}
+	s->servers = s->servers ? servers : NULL;
+}
+
 /* A failed server keeps its TCP connections but loses its bound clients. A draining backend does the same, and its node
  * hands on the SYNs that other nodes still send to it. Its ring must therefore lack the other nodes' ejected backends too. */
 static void take_out(const struct outliers *outliers, struct dp_service *s, struct director_server *servers,
@@ -76,11 +86,7 @@ static void take_out(const struct outliers *outliers, struct dp_service *s, stru
 {
 	bool hands_on = false;
 
-	for (uint32_t i = 0; i < s->server_count; i++) {
-		servers[i] = s->servers[i];
-		if (outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
-			servers[i].state = LB_SERVER_FAILED;
-	}
+	outliers_take_out_servers(outliers, s, servers);
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		backends[i] = s->backends[i];
 		backends[i].claimed =
@@ -93,7 +99,6 @@ static void take_out(const struct outliers *outliers, struct dp_service *s, stru
 	for (uint32_t i = 0; hands_on && i < s->backend_count; i++)
 		if (outliers_remote_is_out(outliers, s->name, (struct dp_remote){backends[i].address, backends[i].vtep}))
 			backends[i].state = DP_DRAIN;
-	s->servers = s->servers ? servers : NULL;
 	s->backends = backends;
 }
 
@@ -113,7 +118,7 @@ int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, s
 	}
 	servers = calloc(server_count + 1, sizeof(*servers));
 	backends = calloc(backend_count + 1, sizeof(*backends));
-	err = services && servers && backends ? outliers_set_remotes(outliers, mesh) ?: watch(outliers, mesh) : -ENOMEM;
+	err = services && servers && backends ? outliers_set_remotes(outliers, mesh) ?: outliers_watch(outliers, mesh) : -ENOMEM;
 	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
 		services[i] = mesh->services[i];
 		if (!services[i].balancing.eject_after)

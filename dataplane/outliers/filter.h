@@ -10,4 +10,7 @@
  */
 int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, struct dataplane *dp, const struct dp_mesh *mesh,
 		   struct dp_applied *applied, struct error *error);
+/* Its steps, for a caller that applies on another thread and watches only servers. servers: room for the service's new list. */
+int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh);
+void outliers_take_out_servers(const struct outliers *outliers, struct dp_service *s, struct director_server *servers);
 #endif

@@ -253,7 +253,7 @@ static const struct outlier_row *row_at(const void *outliers, size_t i)
 static void publish(struct outliers *o)
 {
 	if (o->report_is_stale && !o->awaits_apply)
-		o->report_is_stale = outlier_report_write(o->options.run_dir, row_at, o) != 0;
+		o->report_is_stale = outlier_report_write(o->options.report_dir ?: o->options.run_dir, row_at, o) != 0;
 }
 
 void outliers_applied(struct outliers *o)

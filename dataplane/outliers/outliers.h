@@ -24,6 +24,7 @@ struct outliers_inside {
 /* The strings must outlive the watcher. */
 struct outliers_options {
 	const char *pin_dir, *run_dir;        /* as in dp_options */
+	const char *report_dir;               /* NULL: run_dir */
 	bool leader_ejects;                   /* else this node does */
 	const struct outliers_inside *inside; /* may be NULL */
 	const struct dataplane_ops *ops;      /* without leader_ejects: it asks the other nodes */

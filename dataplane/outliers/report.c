@@ -55,15 +55,19 @@ struct outlier_report outlier_report_read(const char *run_dir)
 {
 	struct outlier_report report = {0};
 	char path[PATH_MAX], line[256];
-	FILE *f;
 
-	snprintf(path, sizeof(path), "%s/outliers", run_dir ? run_dir : DP_RUN_DIR);
-	f = fopen(path, "re");
-	if (!f)
-		return report;
-	while (fgets(line, sizeof(line), f) && ARRAY_ROOM(report.rows, report.count))
-		report.count += parse_row(line, &report.rows[report.count]);
-	fclose(f);
+	for (int i = 0; i < 2; i++) {
+		FILE *f;
+
+		snprintf(path, sizeof(path), "%s/%soutliers", run_dir ? run_dir : DP_RUN_DIR, i ? DP_DIRECTOR_DIR "/" : "");
+		f = fopen(path, "re");
+		while (f && fgets(line, sizeof(line), f) && ARRAY_ROOM(report.rows, report.count))
+			report.count += parse_row(line, &report.rows[report.count]);
+		if (f)
+			fclose(f);
+	}
+	if (report.count)
+		qsort(report.rows, report.count, sizeof(*report.rows), outlier_row_compare);
 	return report;
 }
 

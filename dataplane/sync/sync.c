@@ -230,7 +230,7 @@ static uint64_t digest_peers(const struct dp_mesh *mesh)
 	return ring_name(parts, sizeof(parts));
 }
 
-int sync_apply(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error)
+static int follow_mesh(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error)
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
 	uint64_t services_digest = mesh->via6_count;
@@ -257,6 +257,17 @@ int sync_apply(struct sync **sync, const char *pin_dir, int events, const struct
 	(*sync)->peers_digest = digest_peers(mesh);
 	unlock_and_wake(*sync);
 	return 0;
+}
+
+/* A director that the leader has given up may be back before this node hears of it, so none counts as down. */
+int sync_apply(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error)
+{
+	struct dp_mesh among_directors = *mesh;
+
+	among_directors.peers = mesh->directors;
+	among_directors.peer_count = mesh->director_count;
+	among_directors.peers_down = NULL;
+	return follow_mesh(sync, pin_dir, events, mesh->directors ? &among_directors : mesh, error);
 }
 
 static void spare_addresses(struct lb_director *director)

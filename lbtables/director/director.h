@@ -90,6 +90,9 @@ uint32_t director_ring_size(const struct director_service *service);
 /* A service's pool, or 0. */
 uint32_t director_find(const struct lb_director_tables *t, uint64_t name);
 
+/* Removed ones count until their last flow has ended. */
+bool director_has_servers(const struct lb_director_tables *t, uint32_t pool);
+
 struct director_route {
 	uint32_t ifindex; /* 0: there is none */
 	uint32_t gateway_be, source_be;

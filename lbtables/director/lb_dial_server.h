@@ -6,7 +6,7 @@
  * forwarding. The kernel routes such a connection, so it has no flow and adds nothing to the server's load. Only a
  * socket of the node that asks for an IPv6 frontend can reach the IPv6 servers.
  */
-#include "lbtables/director/lb_open.h"
+#include "lbtables/director/lb_task_share.h"
 #include "lbtables/frontend/lb_socket.h"
 
 lb_inline bool lb_dial_is_ipv4_only(const struct lb_dial *dial)
@@ -159,7 +159,7 @@ lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *
 		return LB_DIAL_LEAVE;
 	if (dial->udp)
 		return directs && lb_dial_means_local_server(env, dial, port) ? LB_DIAL_LEAVE : lb_dial_udp(env, dial, peer);
-	if (directs && (port.flags & LB_PORT_SERVERS))
+	if (directs && (port.flags & LB_PORT_SERVERS) && !lb_draws_task(env, port.ring, dial->socket))
 		return lb_port_has_proxy(env, port) ? lb_dial_udp(env, dial, peer) : lb_dial_server(env, dial, port, peer);
 	return lb_dial_task(env, dial, port, by_address, peer);
 }

@@ -8,6 +8,7 @@
  * tc, which finds the same flow again. The target that sends calls lb_direct_write.h.
  */
 #include "lbtables/director/lb_datagram.h"
+#include "lbtables/director/lb_task_share.h"
 #include "lbtables/director/lb_track.h"
 
 enum { LB_PROTO_IPIP = 4, LB_PROTO_IPV6 = 41 };
@@ -65,9 +66,11 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 			return action;
 		}
 	}
+	d->ring = port.ring;
+	if (action != LB_DIRECT_TRACK && lb_is_for_tasks(env, d, p->icmp != 0))
+		return LB_DIRECT_SKIP;
 	if (p->icmp)
 		return lb_direct_drop(d, LB_REASON_DROP_ICMP_NO_FLOW);
-	d->ring = port.ring;
 	d->target_port_be = port.target_port_be;
 	if (action == LB_DIRECT_TRACK)
 		return action;

@@ -117,6 +117,14 @@ void director_collect(struct lb_director_tables *t, uint64_t now_ns)
 	director_free_unused(t);
 }
 
+bool director_has_servers(const struct lb_director_tables *t, uint32_t pool)
+{
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+		if (t->servers[id].pool == pool && t->servers[id].state != LB_SERVER_FREE)
+			return true;
+	return false;
+}
+
 void director_free_unused(struct lb_director_tables *t)
 {
 	uint64_t has_servers[LB_POOLS_MAX / 64] = {0};

@@ -37,7 +37,10 @@ struct lb_settings {
 		uint16_t first_local; /* ordinal in the circular list of local backends */
 		uint16_t pool;        /* with LB_PORT_SERVERS */
 	};
-	uint16_t local_count;
+	union {
+		uint16_t local_count;
+		uint16_t task_share; /* with LB_PORT_SERVERS (lb_task_share.h) */
+	};
 	uint8_t measure;       /* enum lb_measure */
 	uint8_t flags;         /* LB_SETTINGS_* */
 	uint8_t source_prefix; /* the ring's hash covers so many bits of the source; 0: the 5-tuple */

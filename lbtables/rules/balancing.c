@@ -321,7 +321,7 @@ static bool parse_canary_of(const char *text, struct balancing *to)
 	if (!length || length >= sizeof(to->canary_of))
 		return false;
 	for (size_t i = 0; i < length; i++)
-		if (!isalnum((unsigned char)text[i]) && text[i] != '-' && text[i] != '_')
+		if (!isalnum((unsigned char)text[i]) && !strchr("-_.", text[i]))
 			return false;
 	memset(to->canary_of, 0, sizeof(to->canary_of));
 	memcpy(to->canary_of, text, length);

@@ -122,7 +122,8 @@ struct tables_service {
 	uint32_t ring_size; /* 0: ring_size_fit */
 	const struct tables_given *given; /* NULL: a ring is built from weights and history */
 	uint8_t flags;      /* LB_PORT_* */
-	uint16_t pool;      /* with LB_PORT_SERVERS, and without backends: director_set_service's */
+	uint16_t pool;      /* with LB_PORT_SERVERS: director_set_service's */
+	uint16_t task_share; /* then the backends' share of new flows, of BALANCING_SHARE_ALL */
 	struct balancing balancing;
 };
 

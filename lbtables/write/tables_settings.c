@@ -177,10 +177,13 @@ void tables_settings_write(struct tables *t, const struct tables_service *servic
 		inherit_hints(&next.settings, &t->l->settings[old_ring], ring != old_ring);
 	if (next.settings.affinity_s)
 		next.settings.flags |= key_flags(t->l, &service->balancing, old_ring);
+	if (service->pool) {
+		next.settings.flags &= (uint8_t)~LB_SETTINGS_HINT_LOCAL;
+		next.settings.pool = service->pool;
+		next.settings.task_share = service->backend_count ? 1 + service->task_share : 0;
+	}
 	if (next.settings.flags & LB_SETTINGS_HINT_LOCAL)
 		link_locals(&t->l->backends[t->l->rings[ring].backends], service, ordinals, &next.settings);
-	if (service->pool)
-		next.settings.pool = service->pool;
 	for (size_t i = 0; i < offsetof(struct lb_settings, clock) / 4; i++)
 		if (entry[i] != next.words[i])
 			store32(&entry[i], next.words[i]);

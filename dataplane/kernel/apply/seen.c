@@ -39,8 +39,16 @@ static uint64_t digest_of(const struct tables_service *s)
 	    s->addresses ? ring_name(s->addresses, s->port_count * sizeof(*s->addresses)) : 0,
 	    ring_name(s->backends, s->backend_count * sizeof(*s->backends)),
 	    ring_name(&s->balancing, sizeof(s->balancing)),
-	    s->port_count, s->backend_count, s->ring_size, s->flags, s->pool,
-	    g != NULL, g ? g->generation : 0, g ? g->size : 0, g ? g->checksum : 0,
+	    s->port_count,
+	    s->backend_count,
+	    s->ring_size,
+	    s->flags,
+	    s->pool,
+	    s->task_share,
+	    g != NULL,
+	    g ? g->generation : 0,
+	    g ? g->size : 0,
+	    g ? g->checksum : 0,
 	};
 
 	return ring_name(parts, sizeof(parts));

@@ -7,10 +7,12 @@
 #include "dataplane/clock.h"
 #include "dataplane/kernel/xdp.h"
 #include "lbtables/director/ends.h"
+#include "lbtables/rules/ring.h"
 
 enum {
-	REFRESH_MS = 2900, /* asking keeps the kernel's neighbour entries fresh, and some sysctls send no event */
-	REST_FACTOR = 10,  /* a storm of events takes at most a tenth of the daemon's time */
+	REFRESH_MS = 2900,   /* asking keeps the kernel's neighbour entries fresh, and some sysctls send no event */
+	REFRESH_BATCH = 512, /* servers in one call, unless an event asks for all */
+	REST_FACTOR = 10,    /* a storm of events takes at most a tenth of the daemon's time */
 };
 
 static void set_bit(uint64_t *bits, uint32_t index, bool value)
@@ -160,9 +162,22 @@ static void read_routing(struct dataplane *dp)
 	dp->servers.routes.hop = (struct server_hop){0};
 }
 
+static uint64_t digest_sources(const struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	uint64_t digest = dp->uplink.ifindex + ring_name(mesh->substitutes, mesh->substitute_count * sizeof(*mesh->substitutes));
+
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		if (s->source_count || s->source6_count)
+			digest += ring_name(s->name, strlen(s->name)) ^
+				  ring_name(s->sources_be, s->source_count * sizeof(*s->sources_be)) ^
+				  ring_name(s->sources6, s->source6_count * sizeof(*s->sources6));
+	return digest;
+}
+
 int server_routes_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 {
 	struct server_routes *r = &dp->servers.routes;
+	const uint64_t sources = digest_sources(dp, mesh);
 	struct dp_substitute *copy = reallocarray(r->substitutes, mesh->substitute_count + 1, sizeof(*copy));
 
 	if (!copy)
@@ -171,7 +186,8 @@ int server_routes_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 		copy[i] = mesh->substitutes[i];
 	r->substitutes = copy;
 	r->substitute_count = mesh->substitute_count;
-	r->stale = true; /* the sources may be others now */
+	r->stale |= r->sources != sources;
+	r->sources = sources;
 	read_routing(dp);
 	return 0;
 }
@@ -192,14 +208,19 @@ void server_routes_work(struct dataplane *dp, bool heard)
 {
 	struct server_routes *r = &dp->servers.routes;
 	const uint64_t now_ms = dp_now_ms(), used_ns = dp_clock_ns(CLOCK_THREAD_CPUTIME_ID);
+	uint32_t id, done = 0;
 
-	r->stale |= heard || now_ms - r->routed_ms >= REFRESH_MS;
-	if (!r->stale || now_ms < r->rested_ms)
+	r->stale |= heard;
+	if ((!r->stale && !r->next_id && now_ms - r->routed_ms < REFRESH_MS) || now_ms < r->rested_ms)
 		return;
 	read_routing(dp);
-	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
-		if (dp->maps.tables.director.servers[id].state != LB_SERVER_FREE)
-			server_routes_add(dp, id);
+	for (id = r->stale ? 1 : r->next_id ?: 1; id < LB_SERVERS_MAX && (r->stale || done < REFRESH_BATCH); id++) {
+		if (dp->maps.tables.director.servers[id].state == LB_SERVER_FREE)
+			continue;
+		server_routes_add(dp, id);
+		done++;
+	}
+	r->next_id = id % LB_SERVERS_MAX;
 	server_routes_end(dp);
 	r->stale = false;
 	r->routed_ms = now_ms;

@@ -9,6 +9,7 @@
 #include "dataplane/kernel/view/outcomes.h"
 #include "dataplane/mesh_parts.h"
 #include "lbtables/copies/copies.h"
+#include "lbtables/rules/ring.h"
 
 enum {
 	WORK_MS = 900, /* the caller's timer is a second */
@@ -78,6 +79,9 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 	if (err)
 		return err;
 	memset(dp->servers.kept, 0, sizeof(dp->servers.kept));
+	memset(dp->servers.lingering, 0, sizeof(dp->servers.lingering));
+	if (mesh->makes_room)
+		memset(dp->servers.digests, 0, sizeof(dp->servers.digests));
 	memcpy(config.mac, dp->uplink.mac, sizeof(config.mac));
 	reserve_local_range(&config.local_first, &config.local_last);
 	dp->servers.config = config;
@@ -94,13 +98,21 @@ bool servers_need_pool(struct dataplane *dp, const struct dp_service *s)
 	return mesh_parts_needs_pool(tables_of(dp), s);
 }
 
+/* Writing a pool scans all servers of the node, so one that has not changed is left alone. */
 int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *error)
 {
-	const int pool = mesh_parts_set_pool(tables_of(dp), s, server_added, dp, error);
+	struct lb_director_tables *t = tables_of(dp);
+	const uint64_t digest = mesh_parts_pool_digest(s) + (t && t->ipv6.pools);
+	int pool = t ? (int)director_find(t, ring_name(s->name, strlen(s->name))) : 0;
 
+	if (!pool || dp->servers.digests[pool] != (digest ^ t->pools[pool].digest))
+		pool = mesh_parts_set_pool(t, s, server_added, dp, error);
 	dp->servers.lacks_cells = pool == -ENOSPC;
-	if (pool > 0)
-		dp->servers.kept[pool / 64] |= 1ULL << (pool % 64);
+	if (!t || pool <= 0)
+		return pool;
+	dp->servers.digests[pool] = digest ^ t->pools[pool].digest;
+	dp->servers.kept[pool / 64] |= 1ULL << (pool % 64);
+	dp->servers.lingering[pool / 64] |= (uint64_t)(s->backend_count && !s->server_count) << (pool % 64);
 	return pool;
 }
 
@@ -181,6 +193,9 @@ bool servers_work(struct dataplane *dp, bool heard)
 	sync_hold_imports(dp->sync, true);
 	director_collect(t, now);
 	sync_hold_imports(dp->sync, false);
+	for (uint32_t pool = 1; pool < LB_POOLS_MAX; pool++)
+		if (s->lingering[pool / 64] >> (pool % 64) & 1 && !director_has_servers(t, pool))
+			return !programs_are_detached(dp);
 	reserve_local_range(&config.local_first, &config.local_last);
 	if (dp->routing.lacks_link ||
 	    (s->config.has_fullnat && (config.local_first != s->config.local_first || config.local_last != s->config.local_last)))

@@ -9,7 +9,9 @@
 #include "dataplane/machine/reserve.h"
 
 struct servers {
-	uint64_t kept[LB_POOLS_MAX / 64]; /* the pools of this apply */
+	uint64_t kept[LB_POOLS_MAX / 64];      /* the pools of this apply */
+	uint64_t digests[LB_POOLS_MAX];        /* of each pool as it was last written */
+	uint64_t lingering[LB_POOLS_MAX / 64]; /* pools of services that have gone over to tasks */
 	struct server_routes routes;
 	struct tickles tickles;
 	struct director_config config; /* as last applied */

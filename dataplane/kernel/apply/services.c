@@ -120,15 +120,20 @@ static int take_port(const struct services_writer *w, const struct dp_mesh *mesh
 	return compiled_port(w->compiled, w->tables, mesh, s, &p, &port->access);
 }
 
-/* The director does the balancing. Of the options, the port's tables need only the rate limit. */
-static void take_pool(struct tables_service *service, uint16_t pool)
+/* The director does the balancing. The port's tables need only the rate limit, and a hash for the tasks beside the servers. */
+static void take_pool(struct tables_service *service, const struct dp_service *s, uint16_t pool)
 {
+	bool has_server = false;
+
+	for (uint32_t i = 0; s->backend_count && i < s->server_count; i++)
+		has_server |= s->servers[i].state == LB_SERVER_ACTIVE && s->servers[i].weight;
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (service->backends[i].weight && !service->backends[i].down)
+			service->task_share = has_server ? s->task_share : BALANCING_SHARE_ALL;
 	service->pool = pool;
 	service->flags = LB_PORT_SERVERS;
 	service->ring_size = 0;
-	service->balancing = (struct balancing){.rate = service->balancing.rate,
-						.rate_prefix = service->balancing.rate_prefix,
-						.rate_prefix6 = service->balancing.rate_prefix6};
+	service->balancing = mesh_parts_beside_servers(s);
 }
 
 /* If no other backend is left, the verdict is more likely wrong than useful. */
@@ -180,7 +185,7 @@ static int set_service(const struct services_writer *w, const struct dp_mesh *me
 	if (!err && mesh->skips_dead_nodes && w->is_dead)
 		drain_dead(w, s, backends);
 	if (pool)
-		take_pool(&service, pool);
+		take_pool(&service, s, pool);
 	else if (w->steer && !here && takes) /* with an empty ring the kernel must search for open connections */
 		service.flags |= LB_PORT_STEER;
 	for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++) {

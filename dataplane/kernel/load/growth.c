@@ -262,8 +262,9 @@ int growth_to_full_size(struct dataplane *dp, struct error *error)
 
 int growth_for_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	struct fl_sizes next = dp->growth.sizes;
+	struct fl_sizes next = dp->growth.is_deferred ? dp->growth.deferred : dp->growth.sizes;
 
+	dp->growth.is_deferred = false;
 	if (!is_full_size(&next))
 		demand_of_mesh(dp, mesh, &next);
 	return grow(dp, &next, error);
@@ -287,7 +288,9 @@ bool growth_for_traffic(struct dataplane *dp)
 		return false;
 	demand_of_failure(dp, 0, &next); /* a new roster is written between applies */
 	demand_of_traffic(dp, &next);
-	grown = grow(dp, &next, &error);
+	dp->growth.deferred = next;
+	dp->growth.is_deferred = dp->growth.options.defers_growth && memcmp(&next, &dp->growth.sizes, sizeof(next)) != 0;
+	grown = dp->growth.is_deferred ? 1 : grow(dp, &next, &error);
 	dp->growth.failure = grown < 0 ? error : (struct error){0};
 	dp->growth.next_look_ms = dp_now_ms() + (grown < 0 ? RETRY_MS : LOOK_MS);
 	return grown != 0;

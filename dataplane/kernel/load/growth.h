@@ -28,6 +28,8 @@
 struct growth {
 	struct fl_sizes sizes;     /* of the tables that are open */
 	struct dp_options options; /* to open them again; their strings are in struct dataplane */
+	struct fl_sizes deferred;  /* with is_deferred: what the traffic needs */
+	bool is_deferred;
 	uint64_t next_look_ms;
 	uint32_t conns_percent; /* at the last look */
 	uint64_t conns_coming;  /* entries that an import is about to add */

@@ -102,6 +102,8 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 			sizes->halvings[FL_SIZE_SLOTS] += BESIDE_SERVERS;
 			sizes->halvings[FL_SIZE_FLOWS] += BESIDE_SERVERS;
 		}
+		if (o->copies_flows) /* as demand_of_mesh will ask */
+			sizes->halvings[FL_SIZE_CONNS] = sizes->halvings[FL_SIZE_BINDINGS] = 0;
 	}
 	fix_named(pin_dir, o, sizes);
 	return sizes_write(pin_dir, sizes);
