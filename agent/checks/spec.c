@@ -38,7 +38,7 @@ void check_spec_init(struct check_spec *spec, enum check_type type)
 		strcpy(request->name, ".");
 		request->record = ns_t_soa;
 	} else if (type == CHECK_COMMAND) {
-		strcpy(request->user, "nobody");
+		strcpy(request->user, CHECK_USER);
 	}
 }
 

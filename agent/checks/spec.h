@@ -9,6 +9,8 @@
 
 #include "lbtables/ip_address.h"
 
+#define CHECK_USER "nobody" /* runs a command by default */
+
 enum check_type {
 	CHECK_NONE,
 	CHECK_TCP,

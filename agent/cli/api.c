@@ -233,7 +233,7 @@ static int perform(struct api *api, const char *method, const char *url, const c
 		curl_easy_setopt(api->curl, CURLOPT_READDATA, stream->input);
 		headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
 		headers = curl_slist_append(headers, "Content-Type: application/x-tar");
-	} else if (!strcmp(method, "POST")) {
+	} else if (body || !strcmp(method, "POST")) {
 		curl_easy_setopt(api->curl, CURLOPT_POSTFIELDS, body ?: "");
 		headers = curl_slist_append(headers, body ? "Content-Type: application/json"
 							  : "Content-Type:");

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "agent/cli/balancer.h"
+
 static const struct {
 	const char *name, *about;
 	const struct command *commands;
@@ -17,6 +19,7 @@ static const struct {
     {"image", "Manage images", image_commands},
     {"volume", "Manage volumes", volume_commands},
     {"system", "Manage the daemon", system_commands},
+    {"server", "Manage a cluster's ordinary servers", balancer_commands},
     {"import", "Convert the configuration of IPVS or keepalived", import_commands},
 };
 
@@ -97,21 +100,28 @@ void help_group(const char *program, const char *group, FILE *out)
 		group);
 }
 
+static void list_commands(bool of_balancer, FILE *out)
+{
+	for (int singles = 0; singles <= 1; singles++) {
+		for (size_t i = 0; i < GROUPS; i++) {
+			if (of_balancer != (groups[i].commands == import_commands || groups[i].commands == balancer_commands))
+				continue;
+			if (!singles)
+				fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
+			for (const struct command *command = groups[i].commands; singles && command->name; command++)
+				if (!strchr(command->name, ' '))
+					fprintf(out, "  %-12s%s\n", command->name, command->about);
+		}
+		if (singles || !of_balancer)
+			fputc('\n', out);
+	}
+}
+
 void help_all(const char *program, FILE *out)
 {
 	fprintf(out, "Usage:  %s [OPTIONS] COMMAND\n\nCluster commands, as in docker:\n", program);
-	for (size_t i = 0; i < GROUPS; i++)
-		if (groups[i].commands != import_commands)
-			fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
-	fputc('\n', out);
-	for (size_t i = 0; i < GROUPS; i++)
-		for (const struct command *command = groups[i].commands; command->name; command++)
-			if (!strchr(command->name, ' '))
-				fprintf(out, "  %-12s%s\n", command->name, command->about);
-	fprintf(out,
-		"\n  -H, --host string   Socket of the daemon (FAIRLEAD_HOST, DOCKER_HOST)\n"
-		"\nMesh files:\n"
-		"  import      Convert the configuration of IPVS or keepalived\n"
-		"\nRun '%s COMMAND --help' for more information on a command.\n",
-		program);
+	list_commands(false, out);
+	fputs("  -H, --host string   Socket of the daemon (FAIRLEAD_HOST, DOCKER_HOST)\n\nMesh files and servers:\n", out);
+	list_commands(true, out);
+	fprintf(out, "Run '%s COMMAND --help' for more information on a command.\n", program);
 }

@@ -11,7 +11,10 @@
 #include "agent/show/task_view.h"
 #include "control/base/json_auto.h"
 #include "agent/cli/api.h"
+#include "agent/cli/balancer.h"
 #include "agent/cli/help.h"
+#include "agent/static/control.h"
+#include "dataplane/dataplane.h"
 
 #define HOST_STANDARD "unix:///run/fairlead/fairlead.sock"
 
@@ -126,6 +129,34 @@ static int help(const struct cli *cli, const char *word)
 	return 0;
 }
 
+/* The option's value, or for one without a value anything but NULL. NULL: it is not given. */
+static const char *find_option(char **argv, const char *name)
+{
+	while (*++argv)
+		if (!strncmp(*argv, name, strlen(name)))
+			return strchr(*argv, '=') ? strchr(*argv, '=') + 1 : argv[1] ?: "";
+	return NULL;
+}
+
+/* Both modes have `drain` and its like. */
+static bool means_cluster(const struct cli *cli, char **argv)
+{
+	return !find_option(argv, "--run-dir") && !find_option(argv, "--pin-dir") && !find_option(argv, "--local") &&
+	       !control_is_listening(DP_RUN_DIR) &&
+	       (strcmp(cli->host, HOST_STANDARD) != 0 || !access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK));
+}
+
+static int list_backends(const struct cli *cli, const struct local_view_program *program, int argc, char **argv)
+{
+	const bool asks = means_cluster(cli, argv) && !find_option(argv, "--json") && !find_option(argv, "--help");
+	const char *service = find_option(argv, "--service");
+	const int status = local_view_run(program, argc, argv);
+
+	if (asks && !status)
+		balancer_print_cluster(cli->host, service);
+	return status;
+}
+
 int main(int argc, char **argv)
 {
 	static const struct local_view_program program = {"fairlead", local_view_usage, task_view_run};
@@ -143,8 +174,14 @@ int main(int argc, char **argv)
 	}
 	if (next == argc || !strcmp(argv[next], "--help") || !strcmp(argv[next], "help"))
 		return help(&cli, next + 1 < argc ? argv[next + 1] : NULL);
-	if (balancer_is_command(argc, argv))
+	if (balancer_is_command(argc, argv) && (!command_find(NULL, argv[next]) || !means_cluster(&cli, argv)))
 		return balancer_main(program.name, argc, argv);
+	if (next == 1 && !strcmp(argv[next], "server") && control_is_listening(DP_RUN_DIR))
+		return cli_fail(
+		    &cli,
+		    "static mode has its servers in its file; edit that and run `fairlead reload`. `fairlead backends` lists them");
+	if (!strcmp(argv[next], "backends"))
+		return list_backends(&cli, &program, argc, argv);
 	if (argv[next][0] == '-' || local_view_is_command(argv[next]))
 		return local_view_run(&program, argc, argv);
 	return dispatch(&cli, argc - next, argv + next);

@@ -1,15 +1,15 @@
 # `fairlead`: docker's grammar over the Engine API, and this node's data plane.
 cli_lib = static_library('cli',
-  'api.c', 'cli.c', 'container.c', 'container_change.c', 'env_file.c', 'fields.c', 'flag_kinds.c', 'flags.c',
+  'api.c', 'balancer.c', 'cli.c', 'container.c', 'container_change.c', 'env_file.c', 'fields.c', 'flag_kinds.c', 'flags.c',
   'help.c', 'image.c', 'import.c', 'info.c', 'inspect.c', 'inspect_any.c', 'listing.c', 'logs.c', 'network.c', 'node.c',
   'prune.c', 'resolve.c', 'secret.c', 'spec.c', 'system.c',
   'tasks.c', 'volume.c', 'output/frames.c', 'output/human.c', 'output/json_lines.c', 'output/progress.c',
   'output/table.c',
   'service/balancing.c', 'service/converge.c', 'service/converge_tasks.c', 'service/flags.c', 'service/image.c', 'service/kinds.c', 'service/pretty.c',
   'service/service.c', 'service/show.c', 'service/spec.c', 'swarm/flags.c', 'swarm/rotation.c', 'swarm/swarm.c',
-  dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep],
+  dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep, balancer_commands_dep],
   c_args: '-Wno-missing-field-initializers') # most flags go nowhere in a spec
-cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep])
-fairlead = executable('fairlead', 'main.c', dependencies: [balancer_commands_dep, cli_dep, local_view_dep], install: true)
+cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep, balancer_commands_dep])
+fairlead = executable('fairlead', 'main.c', dependencies: [cli_dep, local_view_dep], install: true)
 install_data('completion/fairlead.bash', rename: 'fairlead', install_dir: get_option('datadir') / 'bash-completion/completions')
 install_data('completion/_fairlead', install_dir: get_option('datadir') / 'zsh/site-functions')

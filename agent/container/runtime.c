@@ -437,7 +437,7 @@ struct container *runtime_find(struct runtime *runtime, const char *id)
 void runtime_each(struct runtime *runtime, void (*visit)(void *arg, struct container *container),
 		  void *arg)
 {
-	for (struct container *at = runtime->first, *next; at; at = next) {
+	for (struct container *at = runtime ? runtime->first : NULL, *next; at; at = next) {
 		next = at->next;
 		if (at->state != CONTAINER_CREATING)
 			visit(arg, at);

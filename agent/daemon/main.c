@@ -24,17 +24,14 @@
 #include "agent/daemon/state_folder.h"
 #include "agent/daemon/static_page.h"
 #include "agent/daemon/this_node.h"
+#include "agent/director/director.h"
+#include "agent/engine/balancer/balancer.h"
 #include "agent/engine/node/node.h"
 #include "agent/daemon/metrics/metrics.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/addresses.h"
 
-enum {
-	DPDK_ARGUMENTS_MAX = 32,
-	TABLES = HANDLERS_TABLES + LOCAL_TABLES,
-	SIGNALS = 3,
-	END_MS_MAX = 5000
-};
+enum { DPDK_ARGUMENTS_MAX = 32, TABLES = HANDLERS_TABLES + LOCAL_TABLES + 1, SIGNALS = 3, END_MS_MAX = 5000 };
 
 struct program {
 	struct settings settings;
@@ -42,6 +39,7 @@ struct program {
 	struct worker *worker;
 	struct node *node;
 	struct local *local;
+	struct balancer_api balancer_api;
 	struct api_server *servers[SETTINGS_LIST_MAX + 1]; /* ends with NULL */
 	size_t server_count; /* and docker_socket and page, if they are open */
 	struct docker_socket docker_socket;
@@ -215,11 +213,12 @@ static int open_worker(struct program *program, struct error *error)
 	program->crun = programs_find(s->crun);
 	program->shim = programs_find_helper("fairlead-shim");
 	program->init_program = programs_find_helper("fairlead-init");
-	if (!program->crun)
-		return error_set(error, -ENOENT,
-				 "%.100s, which runs containers, is not installed (Debian: crun)",
-				 s->crun);
-	if (!program->shim)
+	if (!program->crun && !s->no_containers)
+		return error_set(
+		    error, -ENOENT,
+		    "%.100s, which runs containers, is not installed (Debian: crun); a balancer can do with --no-containers",
+		    s->crun);
+	if (!program->shim && !s->no_containers)
 		return error_set(error, -ENOENT,
 				 "fairlead-shim is not where it was installed (libexec/fairlead)");
 	program->registry = (struct registry_options){.insecure = s->insecure_registries,
@@ -232,6 +231,7 @@ static int open_worker(struct program *program, struct error *error)
 		.state = s->state_dir,
 		.run = s->run_dir,
 		.crun = program->crun,
+		.no_containers = s->no_containers,
 		.shim = program->shim,
 		.init_program = program->init_program,
 		.cgroup_parent = s->cgroup_parent ? s->cgroup_parent : monitors_find_parent(),
@@ -239,6 +239,9 @@ static int open_worker(struct program *program, struct error *error)
 		.dataplane_options = {.uplink = s->uplink,
 				      .uplink_mode = uplink_mode,
 				      .self_test = true,
+				      .servers = s->no_containers,
+				      .grows = s->no_containers,
+				      .defers_growth = true,
 				      .pin_dir = s->pin_dir,
 				      .run_dir = s->run_dir,
 				      .cgroup = s->socket_cgroup ? s->socket_cgroup : "",
@@ -253,6 +256,24 @@ static int open_worker(struct program *program, struct error *error)
 			   .context = &program->node},
 	    },
 	    &program->worker, error);
+}
+
+static int open_balancer(struct program *program, struct error *error)
+{
+	const struct settings *s = &program->settings;
+
+	program->balancer_api =
+	    (struct balancer_api){.engine = &program->node->engine, .ask = node_survey, .context = &program->node};
+	program->node->balancer_api = &program->balancer_api;
+	program->node->director = director_open(&(struct director_setup){.loop = &program->loop,
+									 .mesh = worker_mesh_apply(program->worker),
+									 .pin_dir = s->pin_dir,
+									 .run_dir = s->run_dir,
+									 .check_commands = s->check_commands,
+									 .log = said_line,
+									 .answer = node_survey,
+									 .context = &program->node});
+	return program->node->director ? 0 : error_set(error, -ENOMEM, "out of memory");
 }
 
 static void api_said(void *context, const char *line)
@@ -349,6 +370,7 @@ static int open_api(struct program *program, struct error *error)
 
 	handlers_tables(&program->node->engine, program->tables);
 	local_tables(program->local, program->tables + HANDLERS_TABLES);
+	program->tables[TABLES - 1] = balancer_api_routes(&program->balancer_api);
 	if (!hosts[0]) {
 		if (asprintf(&usual, "unix://%s/fairlead.sock", program->settings.run_dir) < 0)
 			return -ENOMEM;
@@ -430,7 +452,7 @@ static int run(struct program *program, struct error *error)
 	if (!rc)
 		rc = node_open_local(program->node, &program->registry, &program->local, error);
 	if (!rc)
-		rc = open_api(program, error);
+		rc = open_balancer(program, error) ?: open_api(program, error);
 	if (!rc)
 		rc = open_metrics(program, error);
 	if (rc)

@@ -63,6 +63,8 @@ struct node {
 
 	struct cluster_counters counters; /* of its time as a manager */
 
+	struct director *director; /* the worker's mesh closes it */
+	struct balancer_api *balancer_api;
 	struct session *session;
 	uint64_t mesh_in_force; /* its version in the data plane */
 	bool mesh_failed;
@@ -100,6 +102,7 @@ void node_report(void *context, const char *task_id, const Fl__TaskStatus *statu
 void node_happened(void *context, const char *type, const char *action, const char *id,
 		   const char *const *attributes);
 void node_mesh_in_force(void *context, uint64_t version, bool failed);
+void node_survey(void *context, const Fl__Survey *survey);
 void node_keys_changed(void *context);
 uint64_t node_await_mesh(void *context);
 /* The same; context: struct node *. */

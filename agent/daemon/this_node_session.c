@@ -8,6 +8,8 @@
 #include "control/base/clock.h"
 #include "agent/daemon/site_report.h"
 #include "agent/daemon/this_node.h"
+#include "agent/director/director.h"
+#include "agent/engine/balancer/balancer.h"
 
 /* -- what is said of the node ------------------------------------------------------------------ */
 
@@ -142,6 +144,14 @@ void node_mesh_in_force(void *context, uint64_t version, bool failed)
 	session_mesh_in_force(node->session, version, failed);
 	if (news)
 		node_describe_again(node);
+}
+
+void node_survey(void *context, const Fl__Survey *survey)
+{
+	const struct node *node = *(struct node **)context;
+
+	if (node && node->session)
+		session_survey(node->session, survey);
 }
 
 void node_keys_changed(void *context)
@@ -335,6 +345,16 @@ static void connected(void *context, bool is)
 	node_check_request(node);
 }
 
+static void surveyed(void *context, const Fl__Survey *survey)
+{
+	const struct node *node = context;
+
+	if (survey->answer)
+		balancer_api_take(node->balancer_api, survey);
+	else
+		director_survey(node->director, survey);
+}
+
 static void attached(void *context, const Fl__AttachmentAnswer *answer)
 {
 	attachments_take(((struct node *)context)->attachments, answer);
@@ -457,6 +477,7 @@ int node_open_session(struct node *node)
 			   .logs_cancelled = logs_cancelled,
 			   .logs_drained = logs_drained,
 			   .attached = attached,
+			   .surveyed = surveyed,
 			   .connected = connected,
 			   .said = said_line,
 			   .context = node},

@@ -11,6 +11,7 @@
 #include "control/base/nanoseconds.h"
 #include "control/ca/signer.h"
 #include "agent/daemon/this_node.h"
+#include "agent/engine/balancer/balancer.h"
 #include "agent/engine/container/networks.h"
 #include "agent/engine/node/internal.h"
 #include "control/membership/founding.h"
@@ -517,6 +518,7 @@ const struct engine_ops node_swarm_ops = {
     .unlock = swarm_unlock,
     .each_network = each_network,
     .check_task = node_check_task,
+    .check_servers = balancer_check_servers,
     .check_template = template_check,
     .bridge_containers = bridge_containers,
     .network_containers = network_containers,

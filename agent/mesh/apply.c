@@ -10,7 +10,7 @@
 #include "agent/mesh/apply_internal.h"
 #include "dataplane/addresses.h"
 
-enum { TICK_MS = 1000 };
+enum { TICK_MS = 1000, GROW_TICKS = 4 /* a small table can fill up within a second */ };
 
 void mesh_apply_say(const struct mesh_apply *mesh, const char *format, ...)
 {
@@ -107,6 +107,8 @@ static void tell_drained(struct mesh_apply *mesh)
 
 static void tell_in_force(struct mesh_apply *mesh, uint64_t version, bool failed)
 {
+	if (mesh->director.context)
+		mesh->director.applied(mesh->director.context, version);
 	if (!mesh->options.in_force || (mesh->in_force == version && mesh->failed == failed))
 		return;
 	mesh->in_force = version;
@@ -123,15 +125,32 @@ static bool must_open_empty(const struct mesh_apply *mesh)
 	       ops->carries_the_node(&mesh->options.dataplane) && may_try(mesh);
 }
 
-static void follow(struct mesh_apply *mesh)
+static void follow_names(struct mesh_apply *mesh)
 {
 	const struct mesh_self self = mesh_apply_self(mesh);
+
+	if (mesh->self.node_id)
+		names_file_follow(&mesh->names, run_folder(mesh), &mesh->state, &self, uv_now(mesh->options.loop));
+}
+
+void mesh_apply_write_names(struct mesh_apply *mesh)
+{
+	mesh->names.due = 0;
+	follow_names(mesh);
+}
+
+void mesh_apply_set_director(struct mesh_apply *mesh, const struct mesh_director *director)
+{
+	mesh->director = *director;
+	mesh->names.print_servers = director->print_names;
+	mesh->names.context = director->context;
+}
+
+static void follow_data_plane(struct mesh_apply *mesh)
+{
 	struct error error;
 	int rc = 0;
 
-	if (mesh->self.node_id)
-		names_file_follow(&mesh->names, run_folder(mesh), &mesh->state, &self,
-				  uv_now(mesh->options.loop));
 	if (mesh->thread.busy || mesh->leaves)
 		return; /* applied() or the next tick goes on */
 	if (mesh->stale && mesh->self.node_id && may_try(mesh)) {
@@ -140,6 +159,8 @@ static void follow(struct mesh_apply *mesh)
 		else
 			mesh->stale = false;
 	}
+	if (rc == -EINPROGRESS) /* the director says when */
+		return;
 	if (!rc && must_open_empty(mesh))
 		rc = mesh_thread_apply(&mesh->thread, NULL);
 	if (rc) {
@@ -152,6 +173,12 @@ static void follow(struct mesh_apply *mesh)
 		if (mesh->self.node_id)
 			tell_in_force(mesh, mesh->state.version, mesh->stale);
 	}
+}
+
+static void follow(struct mesh_apply *mesh)
+{
+	follow_data_plane(mesh);
+	follow_names(mesh);
 }
 
 static void on_soon(uv_timer_t *timer)
@@ -174,6 +201,8 @@ static void take_off(struct mesh_apply *mesh)
 	if (mesh->leaves)
 		return;
 	mesh_thread_let_go(&mesh->thread);
+	if (mesh->director.context)
+		(void)mesh->director.follow(mesh->director.context, &mesh->state, &mesh->self, options->uplink);
 	describe(mesh, false);
 	mesh->keys = (struct dp_encryption_status){0};
 	mesh->error = (struct error){0};
@@ -216,6 +245,8 @@ static void timer_closed(uv_handle_t *handle)
 static void close_timers(struct mesh_apply *mesh)
 {
 	mesh_thread_let_go(&mesh->thread);
+	if (mesh->director.context)
+		mesh->director.close(mesh->director.context);
 	uv_close((uv_handle_t *)&mesh->soon, timer_closed);
 	uv_close((uv_handle_t *)&mesh->tick, timer_closed);
 }
@@ -263,6 +294,11 @@ static void on_tick(uv_timer_t *timer)
 {
 	struct mesh_apply *mesh = timer->data;
 
+	if (mesh->options.dataplane.grows && ++mesh->ticks % GROW_TICKS) {
+		if (!mesh->thread.busy && mesh->thread.dp && mesh->options.ops->grow && mesh->options.ops->grow(mesh->thread.dp))
+			mesh_apply_changed(mesh);
+		return;
+	}
 	forget_ended(mesh);
 	if (mesh->leaves)
 		take_off(mesh);
@@ -327,7 +363,7 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 	uv_timer_init(options->loop, &mesh->tick);
 	mesh->soon.data = mesh->tick.data = mesh;
 	mesh->handles = 2;
-	uv_timer_start(&mesh->tick, on_tick, TICK_MS, TICK_MS);
+	uv_timer_start(&mesh->tick, on_tick, TICK_MS, options->dataplane.grows ? TICK_MS / GROW_TICKS : TICK_MS);
 	*out = mesh;
 	return 0;
 }

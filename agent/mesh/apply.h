@@ -59,6 +59,20 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 /* The data plane goes on forwarding. closed (may be NULL): from the loop, when all is free. */
 void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), void *context);
 
+/* The part for ordinary servers, which lies above this folder (agent/director/). */
+struct mesh_director {
+	/* Before each plan, and when the node leaves. Both pointers to state and uplink last. -EAGAIN: the apply must wait. */
+	int (*follow)(void *context, const struct mesh_state *state, const struct mesh_self *self, const char *uplink);
+	void (*plan)(void *context, struct dp_plan *plan);
+	void (*print_names)(void *context, FILE *file);
+	void (*applied)(void *context, uint64_t version); /* or mesh_apply_problem says why not */
+	void (*close)(void *context);
+	void *context; /* NULL: there is none */
+};
+void mesh_apply_set_director(struct mesh_apply *mesh, const struct mesh_director *director);
+void mesh_apply_changed(struct mesh_apply *mesh);     /* the data plane follows after this turn of the loop */
+void mesh_apply_write_names(struct mesh_apply *mesh); /* now, if the file is stale */
+
 /* Who we are, and where our tunnels end. node_id NULL: no longer in a cluster; the mesh is
  * forgotten and the data plane taken off. */
 int mesh_apply_set_node(struct mesh_apply *mesh, const char *node_id, struct in_addr vtep);

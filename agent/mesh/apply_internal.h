@@ -26,6 +26,7 @@ struct mesh_apply {
 	struct access_rules rules;
 	struct mesh_tasks tasks;
 
+	struct mesh_director director;
 	struct mesh_thread thread;
 	struct overlay_plan overlay;      /* made anew only after changes that concern it, because names may be many */
 	bool overlay_stale, overlay_told; /* told: the name server has it */
@@ -51,6 +52,7 @@ struct mesh_apply {
 	struct dp_encryption_status keys; /* as the last apply left them */
 
 	uv_timer_t soon, tick;
+	unsigned int ticks;
 	unsigned int handles; /* timers that are open */
 	bool closing;
 	void (*closed)(void *context);
@@ -66,8 +68,7 @@ static inline void mesh_apply_forget_message(struct mesh_apply *mesh)
 /* apply.c */
 __attribute__((format(printf, 2, 3))) void mesh_apply_say(const struct mesh_apply *mesh, const char *format, ...);
 void mesh_apply_say_error(struct mesh_apply *mesh, struct error *said, const struct error *error);
-void mesh_apply_changed(struct mesh_apply *mesh); /* the data plane follows after this turn of the loop */
-void mesh_apply_leave(struct mesh_apply *mesh);   /* forgets the mesh, and takes the data plane off */
+void mesh_apply_leave(struct mesh_apply *mesh); /* forgets the mesh, and takes the data plane off */
 
 /* apply_plan.c: between begin and end the thread has the plan, and prepare runs on it. */
 int mesh_apply_begin_plan(struct mesh_apply *mesh);

@@ -33,13 +33,32 @@ static void plan_free(struct mesh_apply *mesh)
 	mesh->planned = NULL;
 }
 
+/* The first server needs other programs. */
+static void plan_servers(struct mesh_apply *mesh)
+{
+	bool has_servers = false;
+
+	mesh->director.plan(mesh->director.context, &mesh->plan);
+	for (uint32_t i = 0; i < mesh->plan.dp.service_count; i++)
+		has_servers |= mesh->plan.services[i].server_count != 0;
+	if (has_servers && !mesh->options.dataplane.servers)
+		mesh_thread_let_go(&mesh->thread);
+	mesh->options.dataplane.servers |= has_servers;
+	mesh->options.dataplane.copies_flows = mesh->plan.dp.sync_port;
+	mesh->names.stale |= mesh->options.dataplane.servers;
+}
+
 /* The thread has a list of tasks of its own: this one's may move. What they point to stays
  * (apply.c, forget_ended). */
 int mesh_apply_begin_plan(struct mesh_apply *mesh)
 {
 	struct mesh_self self = mesh_apply_self(mesh);
-	int rc;
+	int rc = mesh->director.context
+		     ? mesh->director.follow(mesh->director.context, &mesh->state, &self, mesh->options.dataplane.uplink)
+		     : 0;
 
+	if (rc)
+		return rc == -EAGAIN ? -EINPROGRESS : rc;
 	mesh->planned = mesh_tasks_copy(&mesh->tasks);
 	if (!mesh->planned)
 		return -ENOMEM;
@@ -47,8 +66,10 @@ int mesh_apply_begin_plan(struct mesh_apply *mesh)
 	mesh_tasks_plan_ways(mesh->planned, mesh->planned_count, &mesh->state, mesh->self.node_id);
 	self.tasks = mesh->planned;
 	rc = mesh_plan_make(&mesh->state, &self, &mesh->plan);
+	if (!rc && mesh->director.context)
+		plan_servers(mesh);
 	if (!rc)
-		rc = mesh_encryption_plan(&mesh->state, &self, &mesh->plan, &mesh->encryption);
+		rc = mesh->plan.failed ? -ENOMEM : mesh_encryption_plan(&mesh->state, &self, &mesh->plan, &mesh->encryption);
 	if (!rc)
 		rc = plan_overlay(mesh, &self);
 	mesh->plan.dp.overlay = overlay_of(mesh);

@@ -112,7 +112,7 @@ static void print_vips(FILE *f, const Fl__OverlayService *service, const struct 
 			fprintf(f, "vip %s %u %08x %u\n", service->name, service->networks[i]->vni, service->networks[i]->virtual_ip, tasks);
 }
 
-static int print(const struct mesh_state *state, const struct mesh_self *self, char **text,
+static int print(const struct names_file *file, const struct mesh_state *state, const struct mesh_self *self, char **text,
 		 size_t *length)
 {
 	const Fl__MeshNode *node = mesh_state_node(state, self->node_id);
@@ -124,6 +124,8 @@ static int print(const struct mesh_state *state, const struct mesh_self *self, c
 		print_node(f, mesh_state_node_at(state, i), self);
 	for (size_t i = 0; i < state->services.count; i++)
 		print_service(f, state, mesh_state_service(state, i));
+	if (file->print_servers)
+		file->print_servers(file->context, f);
 	for (size_t i = 0; i < state->overlay.count; i++)
 		print_vips(f, mesh_state_overlay(state, i), self);
 	for (size_t i = 0; i < self->task_count; i++)
@@ -142,7 +144,7 @@ void names_file_follow(struct names_file *file, const char *folder, const struct
 	char *text = NULL;
 	size_t length = 0;
 
-	if (!file->stale || now < file->due || print(state, self, &text, &length))
+	if (!file->stale || now < file->due || print(file, state, self, &text, &length))
 		return;
 	file->due = now + length / BYTES_PER_MS;
 	file->stale = false;

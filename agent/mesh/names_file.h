@@ -7,6 +7,8 @@
 struct names_file {
 	bool stale;
 	uint64_t due; /* not before */
+	void (*print_servers)(void *context, FILE *file); /* may be NULL */
+	void *context;
 };
 
 /* If it is stale and due. now: ms, of any clock that only rises. */

@@ -13,6 +13,7 @@
 #include "agent/metrics/outliers.h"
 #include "agent/metrics/page.h"
 #include "agent/metrics/servers.h"
+#include "agent/metrics/resolved.h"
 #include "agent/metrics/sync.h"
 #include "agent/metrics/verdicts.h"
 #include "dataplane/outcomes.h"
@@ -536,6 +537,7 @@ void data_plane_print(void *context, FILE *page)
 	ledger_end(&metrics->ledger, run_dir);
 	addresses_print(metrics->pin_dir, page);
 	sync_print(metrics->pin_dir, page);
+	resolved_print(metrics->run_dir ?: DP_RUN_DIR, page);
 	server_list_free(&r.servers);
 	names_free(r.names);
 	free(r.services);

@@ -82,9 +82,17 @@ static int explain_no_connection(const char *run_dir, int err, struct error *rep
 	if (err == -ENOENT || err == -ECONNREFUSED)
 		return error_set(reply, err,
 				 "no `fairleadd --static` listens on %s/" SOCKET_NAME "; start it with: systemctl start "
-				 "fairlead-balancer (in a cluster, use `docker node update` or `docker service update`)",
+				 "fairlead-balancer (in a cluster, run `fairlead` on a manager, without --run-dir)",
 				 run_dir);
 	return error_set(reply, err, "cannot connect to %s/" SOCKET_NAME ": %s", run_dir, strerror(-err));
+}
+
+bool control_is_listening(const char *run_dir)
+{
+	AUTO_FD int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0), dir = open(run_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	const struct sockaddr_un address = address_in(dir, SOCKET_NAME);
+
+	return fd >= 0 && !connect(fd, (const struct sockaddr *)&address, sizeof(address));
 }
 
 int control_ask(const char *run_dir, const char *const *words, size_t count, struct error *reply)

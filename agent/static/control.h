@@ -8,6 +8,7 @@
  *   request   the command's words, each with its NUL
  *   answer    '0' (done) or '1' (refused), then a line for the user
  */
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "lbtables/error.h"
@@ -22,6 +23,8 @@ int control_listen(const char *run_dir, struct error *error);
 /* Answers one waiting client. A silent one delays the caller by a second at most. */
 void control_serve(int fd, control_handler *handle, void *context);
 
+/* False also where the caller may not connect. */
+bool control_is_listening(const char *run_dir);
 /* The client. Returns 0 or a negative errno; either way reply->message is for the user. */
 int control_ask(const char *run_dir, const char *const *words, size_t count, struct error *reply);
 #endif

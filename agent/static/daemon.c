@@ -61,6 +61,10 @@ static int take_command(void *context, const char *const *words, size_t count, s
 	struct daemon *d = context;
 	int err;
 
+	if (!strcmp(words[0], "node"))
+		return error_set(reply, 0, "%s", d->running.options->node ?: "");
+	if (!strcmp(words[0], "connections"))
+		return running_count(&d->running, words, count, reply);
 	if (count != 1 || strcmp(words[0], "reload") != 0)
 		return running_override(&d->running, words, count, reply);
 	err = reload(d, reply);
@@ -119,7 +123,7 @@ static void tell_if_ready(struct daemon *d)
 /* 0 when a signal ended it. */
 static int run(struct daemon *d)
 {
-	enum { SIGNALS, CONTROL, LIBRARY, CHECKS, COUNT };
+	enum { SIGNALS, CONTROL, LIBRARY, CHECKS, NAMES, COUNT };
 	struct running *r = &d->running;
 
 	while (!r->lost) {
@@ -128,6 +132,7 @@ static int run(struct daemon *d)
 		    [CONTROL] = {.fd = d->control, .events = POLLIN},
 		    [LIBRARY] = {.fd = fairlead_fd(r->lb), .events = POLLIN},
 		    [CHECKS] = {.fd = r->checks ? checks_fd(r->checks) : -1, .events = POLLIN},
+		    [NAMES] = {.fd = resolver_fd(r->resolver), .events = POLLIN},
 		};
 
 		tell_if_ready(d);
@@ -135,6 +140,10 @@ static int run(struct daemon *d)
 			return -errno;
 		if ((fds[LIBRARY].revents && running_work(r)) || fds[CHECKS].revents)
 			work_on_checks(d);
+		if ((fds[LIBRARY].revents || fds[NAMES].revents) && running_follow_names(r)) {
+			work_on_checks(d);
+			d->stale = true;
+		}
 		refresh_if_due(d);
 		if (fds[SIGNALS].revents && !take_signal(d))
 			return 0;

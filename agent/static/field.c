@@ -245,6 +245,15 @@ int mesh_field_key(const struct json_place *place, uint8_t key[16])
 	return 0;
 }
 
+struct host_port_text mesh_field_backend(const json_t *backend)
+{
+	struct host_port at = {0};
+
+	(void)host_port_parse(json_string_value(json_object_get(backend, "address")) ?: "", &at);
+	at.port = (uint16_t)json_integer_value(json_object_get(backend, "port"));
+	return host_port_text(&at);
+}
+
 int mesh_field_setting(const struct json_place *place, uint16_t weight_min, struct static_backend *backend)
 {
 	const struct json_range weight_range = {

@@ -12,6 +12,7 @@
 
 #include "agent/static/json_place.h"
 #include "agent/static/mesh_file.h"
+#include "control/base/host_port.h"
 #include "dataplane/library/values.h"
 
 int mesh_field_port(const struct json_place *place, uint16_t *port);
@@ -37,4 +38,6 @@ int mesh_field_mac(const struct json_place *place, uint8_t mac[ETH_ALEN]);
 int mesh_field_key(const struct json_place *place, uint8_t key[16]);
 /* "weight" and "state" of the backend at this place. */
 int mesh_field_setting(const struct json_place *place, uint16_t weight_min, struct static_backend *backend);
+/* What identifies a valid backend within its service: HOST or HOST:PORT. */
+struct host_port_text mesh_field_backend(const json_t *backend);
 #endif

@@ -49,6 +49,21 @@ static void print_server(FILE *f, const struct host *host, const struct static_s
 		check_type_names[check ? check->request.type : CHECK_NONE]);
 }
 
+void journal_print_backends(FILE *f, const struct mesh *m, const struct host *host, const struct static_service *s)
+{
+	for (uint32_t i = 0; i < s->backend_count; i++) {
+		const struct static_backend *b = &s->backends[i];
+
+		if (s->has_servers)
+			print_server(f, host, s, b);
+		else
+			print_namespace(f, m, s->name, b);
+		if (b->weight != b->file_weight || b->state != b->file_state)
+			fprintf(f, "override %s %s %u %u %s\n", s->name, names_address_text(b->address).text, b->port,
+				b->file_weight, mesh_state_names[b->file_state]);
+	}
+}
+
 static void print(FILE *f, const void *context)
 {
 	const struct journal *journal = context;
@@ -60,17 +75,7 @@ static void print(FILE *f, const void *context)
 		for (uint32_t p = 0; p < s->port_count; p++)
 			for (uint32_t number = s->ports[p].published; number <= dp_port_last(&s->ports[p]); number++)
 				fprintf(f, "port %s %u %u\n", s->name, s->ports[p].protocol, number);
-		for (uint32_t i = 0; i < s->backend_count; i++) {
-			const struct static_backend *b = &s->backends[i];
-
-			if (s->has_servers)
-				print_server(f, journal->host, s, b);
-			else
-				print_namespace(f, m, s->name, b);
-			if (b->weight != b->file_weight || b->state != b->file_state)
-				fprintf(f, "override %s %s %u %u %s\n", s->name, names_address_text(b->address).text, b->port,
-					b->file_weight, mesh_state_names[b->file_state]);
-		}
+		journal_print_backends(f, m, journal->host, s);
 	}
 }
 

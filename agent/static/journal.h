@@ -6,4 +6,5 @@
 #include "agent/static/mesh_file.h"
 
 int journal_write(const char *run_dir, const struct mesh *mesh, const struct host *host, struct error *error);
+void journal_print_backends(FILE *f, const struct mesh *mesh, const struct host *host, const struct static_service *service);
 #endif

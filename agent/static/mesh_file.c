@@ -102,7 +102,7 @@ static int read_tunnel(struct mesh *mesh, const struct json_place *root)
 	return 0;
 }
 
-static int read_failover(struct mesh *mesh, const struct json_place *root)
+static int read_failover(struct mesh *mesh, const struct json_place *root, bool in_cluster)
 {
 	const struct json_place sync = json_place_member(root, "sync"), port = json_place_member(root, "sync_port");
 	const struct json_place floating = json_place_member(root, "floating");
@@ -111,7 +111,7 @@ static int read_failover(struct mesh *mesh, const struct json_place *root)
 	if (json_place_given(&sync) && !json_is_boolean(sync.value))
 		return json_place_error(&sync, -EINVAL, "must be true or false");
 	mesh->no_sync = json_is_false(sync.value);
-	if (!json_object_get(root->value, "nodes") && (mesh->sync_port || json_is_true(sync.value)))
+	if (!in_cluster && !json_object_get(root->value, "nodes") && (mesh->sync_port || json_is_true(sync.value)))
 		return json_place_error(mesh->sync_port ? &port : &sync, -EINVAL, "needs peers; list the balancers in \"nodes\"");
 	if (json_place_given(&floating) && (!json_is_array(floating.value) || json_array_size(floating.value) > MESH_FLOATING_MAX))
 		return json_place_error(&floating, -EINVAL, "must be a list of up to %d addresses", MESH_FLOATING_MAX);
@@ -171,8 +171,7 @@ static int read_timeouts(struct mesh *mesh, const struct json_place *root)
 	return mesh_servers_read_timeouts(&place, &mesh->tcp_timeout_s, &mesh->udp_timeout_s);
 }
 
-static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node,
-		     const char *uplink)
+static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node, const char *uplink, bool in_cluster)
 {
 	static const char *const keys[] = {"node",   "uplink",   "vni",      "vxlan_port", "key",  "vips",      "nodes", "services",
 					   "limits", "timeouts", "families", "floating",   "sync", "sync_port", NULL};
@@ -181,13 +180,13 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 	const struct json_place families = json_place_member(root, "families");
 	const struct json_place nodes = json_place_member(root, "nodes");
 	const struct json_place services = json_place_member(root, "services");
-	struct mesh_service_reader reader = {.nodes = &index};
+	struct mesh_service_reader reader = {.nodes = &index, .in_cluster = in_cluster};
 	int rc = json_place_object(root, keys);
 
 	if (rc == 0)
 		rc = read_uplink(mesh, root, uplink);
 	if (rc == 0)
-		rc = read_tunnel(mesh, root) ?: read_failover(mesh, root);
+		rc = read_tunnel(mesh, root) ?: read_failover(mesh, root, in_cluster);
 	if (rc == 0 && json_place_given(&vips))
 		rc = mesh_field_any_addresses(&vips, &mesh->vips, &mesh->vip_count, &mesh->vips6);
 	if (rc == 0 && json_place_given(&families))
@@ -205,14 +204,39 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 	return rc < 0 ? rc : read_timeouts(mesh, root);
 }
 
+static int read_and_check(const struct json_place *root, const char *node, const char *uplink, bool in_cluster, struct mesh **mesh)
+{
+	__attribute__((cleanup(mesh_release))) struct mesh *read = calloc(1, sizeof(*read));
+	const int rc = read ? read_mesh(read, root, node, uplink, in_cluster) : 0;
+	bool lacks_memory = !read;
+	struct error fault;
+
+	if (rc < 0)
+		return rc;
+	if (read && mesh_check(read, &fault))
+		return json_place_error(root, fault.code, "%s", fault.message);
+	for (uint32_t i = 0; !lacks_memory && i < read->service_count; i++)
+		lacks_memory = mesh_servers_set_names_aside(&read->services[i]);
+	if (lacks_memory)
+		return json_place_error(root, -ENOMEM, "not enough memory to read it");
+	*mesh = read;
+	read = NULL;
+	return 0;
+}
+
+int mesh_read_for_cluster(json_t *document, const char *name, struct mesh **mesh, struct error *error)
+{
+	const struct json_place root = json_place_root(document, name, error);
+
+	return read_and_check(&root, NULL, NULL, true, mesh);
+}
+
 int mesh_parse(const char *bytes, size_t length, const char *name, const char *node,
 	       const char *uplink, struct mesh **mesh, struct error *error)
 {
 	const struct json_file_name file = json_file_name(name);
 	__attribute__((cleanup(document_release))) json_t *document = NULL;
-	__attribute__((cleanup(mesh_release))) struct mesh *read = NULL;
 	struct json_place root;
-	struct error fault;
 	int rc;
 
 	if (length > MESH_FILE_BYTES_MAX)
@@ -221,18 +245,8 @@ int mesh_parse(const char *bytes, size_t length, const char *name, const char *n
 	rc = json_file_parse(bytes, length, file.text, &document, error);
 	if (rc < 0)
 		return rc;
-	read = calloc(1, sizeof(*read));
-	if (!read)
-		return error_set(error, -ENOMEM, "%s: not enough memory to read it", file.text);
 	root = json_place_root(document, file.text, error);
-	rc = read_mesh(read, &root, node, uplink);
-	if (rc < 0)
-		return rc;
-	if (mesh_check(read, &fault))
-		return error_set(error, fault.code, "%s: %s", file.text, fault.message);
-	*mesh = read;
-	read = NULL;
-	return 0;
+	return read_and_check(&root, node, uplink, false, mesh);
 }
 
 int mesh_load(const char *path, const char *node, const char *uplink, struct mesh **mesh,

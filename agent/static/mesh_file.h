@@ -5,8 +5,12 @@
  * The file that `fairleadd --static` reads. docs/load-balancer.md and docs/servers.md list its keys.
  * Parsing is pure; libfairlead compares a mesh with the machine.
  */
+#include <jansson.h>
+
 #include "agent/checks/spec.h"
 #include "dataplane/library/mesh.h"
+
+#define MESH_APPLIED_FILE "applied" /* in the run directory: static mode's copy of the file in force */
 
 enum { MESH_FILE_BYTES_MAX = 64 << 20 };
 
@@ -31,4 +35,6 @@ int mesh_load(const char *path, const char *node, const char *uplink, struct mes
 /* The same for bytes in memory; name stands for the file in messages. */
 int mesh_parse(const char *bytes, size_t length, const char *name, const char *node,
 	       const char *uplink, struct mesh **mesh, struct error *error);
+/* The same for a cluster, which has peers without "nodes", and reads a service's "constraints" itself. */
+int mesh_read_for_cluster(json_t *document, const char *name, struct mesh **mesh, struct error *error);
 #endif

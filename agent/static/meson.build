@@ -1,13 +1,15 @@
 # A mesh out of a file: static mode.
 mesh_file_deps = [base_dep, mesh_rules_dep, access_file_dep, check_spec_dep]
 mesh_file_lib = static_library('mesh_file',
-  'balancing.c', 'field.c', 'health.c', 'json_place.c', 'mesh_file.c', 'node.c', 'server.c', 'service.c',
+  'balancing.c', 'difference.c', 'field.c', 'health.c', 'json_place.c', 'mesh_file.c', 'node.c', 'server.c', 'service.c',
   dependencies: mesh_file_deps)
 mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_file_deps)
 static_control_dep = declare_dependency(link_with: static_library('static_control', 'control.c', dependencies: base_dep))
-static_mode_deps = [mesh_file_dep, checks_dep, library_dep, metrics_dep, static_control_dep]
+overrides_dep = declare_dependency(dependencies: [mesh_file_dep, library_dep],
+  link_with: static_library('overrides', 'overrides.c', dependencies: [mesh_file_dep, library_dep]))
+static_mode_deps = [overrides_dep, resolver_dep, checks_dep, library_dep, metrics_dep, static_control_dep]
 static_mode_lib = static_library('static_mode',
-  'daemon.c', 'journal.c', 'mode.c', 'overrides.c', 'running.c', 'stage.c', 'targets.c',
+  'daemon.c', 'journal.c', 'mode.c', 'running.c', 'stage.c', 'targets.c',
   dependencies: static_mode_deps)
 static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: static_mode_deps)
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',

@@ -2,178 +2,346 @@
 #include "agent/static/overrides.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "agent/static/json_place.h"
+#include "agent/static/field.h"
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
 #include "dataplane/library/run_file.h"
+#include "lbtables/array.h"
 
 #define OVERRIDES_FILE "overrides"
 
-static bool parse_number(const char *text, uint16_t *number)
-{
-	const size_t digits = strspn(text, "0123456789");
-	const unsigned long value = strtoul(text, NULL, 10);
+enum { NO_VALUE = -1 };
 
-	if (!digits || text[digits] || value > UINT16_MAX)
-		return false;
-	*number = (uint16_t)value;
-	return true;
+struct override {
+	char service[MESH_NAME_MAX];
+	struct host_port backend;
+	bool is_weight;
+	int was, value; /* weights, or enum dp_state */
+};
+
+static int parse_value(const char *text, bool is_number)
+{
+	const unsigned long number = strtoul(text, NULL, 10);
+
+	for (int state = DP_ACTIVE; !is_number && mesh_state_names[state]; state++)
+		if (!strcmp(text, mesh_state_names[state]))
+			return state;
+	return is_number && *text && !text[strspn(text, "0123456789")] && number <= UINT16_MAX ? (int)number : NO_VALUE;
 }
 
-/* A namespace on this node needs its interface to leave the state "down". */
-static bool can_run(const struct mesh *mesh, const struct static_backend *backend)
+int overrides_parse(const char *text, struct overrides *to)
 {
-	return backend->node != mesh->self || *backend->interface;
+	AUTO_FREE char *copy = strdup(text ?: "");
+
+	for (char *rest = copy, *line; (line = strsep(&rest, "\n"));) {
+		char port[8], key[8], was[8], value[8];
+		struct override o = {0};
+
+		if (sscanf(line, "%63s %254s %7s %7s %7s %7s", o.service, o.backend.host, port, key, was, value) != 6)
+			continue;
+		o.backend.port = (uint16_t)parse_value(port, true);
+		o.is_weight = !strcmp(key, "weight");
+		o.was = parse_value(was, o.is_weight);
+		o.value = parse_value(value, o.is_weight);
+		if (o.value == NO_VALUE)
+			continue;
+		if (!ARRAY_ROOM(to->at, to->count))
+			return -ENOMEM;
+		to->at[to->count++] = o;
+	}
+	return copy ? 0 : -ENOMEM;
 }
 
-static void restore_line(struct mesh *mesh, const char *line)
+static void print_value(FILE *file, const struct override *o, int value)
 {
-	char name[MESH_NAME_MAX], host[INET6_ADDRSTRLEN], port_text[8], field[8], old[8], new[8];
-	const struct static_service *service;
-	struct static_backend *b;
-	struct ip_address address;
-	uint16_t port, weight;
-
-	if (sscanf(line, "%63s %45s %7s %7s %7s %7s", name, host, port_text, field, old, new) != 6 ||
-	    !ip_address_parse(host, &address) || !parse_number(port_text, &port))
-		return;
-	service = mesh_find_service(mesh, name);
-	b = service ? mesh_find_backend(service, address, port) : NULL;
-	if (b && !strcmp(field, "weight") && parse_number(old, &weight) && weight == b->file_weight && parse_number(new, &weight) &&
-	    (weight || service->has_servers))
-		b->weight = weight;
-	if (b && !strcmp(field, "state") && !strcmp(old, mesh_state_names[b->file_state]) && can_run(mesh, b))
-		for (enum dp_state state = DP_ACTIVE; state <= DP_DRAIN; state++)
-			if (!strcmp(new, mesh_state_names[state]))
-				b->state = state;
+	if (o->is_weight && value != NO_VALUE)
+		fprintf(file, " %d", value);
+	else
+		fprintf(file, " %s", value == NO_VALUE ? "-" : mesh_state_names[value]);
 }
 
-int overrides_restore(const char *run_dir, struct mesh *mesh, struct error *error)
+char *overrides_text(const struct overrides *all, const char *service)
 {
-	FILE *file = run_file_open(run_dir, OVERRIDES_FILE);
-	char line[256];
+	AUTO_FREE char *text = NULL;
+	size_t size;
+	FILE *file = open_memstream(&text, &size);
 
-	if (!file && (errno == ENOENT || errno == ENOTDIR))
-		return 0;
-	if (!file)
+	for (size_t i = 0; file && i < all->count; i++) {
+		const struct override *o = &all->at[i];
+
+		if (service && strcmp(o->service, service) != 0)
+			continue;
+		fprintf(file, "%s %s %u %s", o->service, o->backend.host, o->backend.port, o->is_weight ? "weight" : "state");
+		print_value(file, o, o->was);
+		print_value(file, o, o->value);
+		fputc('\n', file);
+	}
+	return file && !fclose(file) ? steal_ptr(&text) : NULL;
+}
+
+int overrides_restore(const char *run_dir, struct overrides *to, struct error *error)
+{
+	AUTO_FILE FILE *file = run_file_open(run_dir, OVERRIDES_FILE);
+	char line[512];
+
+	if (!file && errno != ENOENT && errno != ENOTDIR)
 		return error_set(error, -errno, "cannot read %s/" OVERRIDES_FILE ": %s", run_dir, strerror(errno));
-	while (fgets(line, sizeof(line), file))
-		restore_line(mesh, line);
-	fclose(file);
+	while (file && fgets(line, sizeof(line), file))
+		if (overrides_parse(line, to))
+			return error_set(error, -ENOMEM, "out of memory");
 	return 0;
 }
 
-static void print(FILE *file, const void *context)
+static void print_text(FILE *file, const void *text)
 {
-	const struct mesh *mesh = context;
-
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		for (uint32_t i = 0; i < s->backend_count; i++) {
-			const struct static_backend *b = &s->backends[i];
-			const struct ip_address_text host = ip_address_text(b->address);
-
-			if (b->state != b->file_state)
-				fprintf(file, "%s %s %u state %s %s\n", s->name, host.text, b->port,
-					mesh_state_names[b->file_state], mesh_state_names[b->state]);
-			if (b->weight != b->file_weight)
-				fprintf(file, "%s %s %u weight %u %u\n", s->name, host.text, b->port, b->file_weight, b->weight);
-		}
-	}
+	fputs(text, file);
 }
 
-int overrides_store(const char *run_dir, const struct mesh *mesh, struct error *error)
+int overrides_store(const char *run_dir, const struct overrides *all, struct error *error)
 {
-	return run_file_write(run_dir, OVERRIDES_FILE, print, mesh, error);
+	AUTO_FREE char *text = overrides_text(all, NULL);
+
+	return text ? run_file_write(run_dir, OVERRIDES_FILE, print_text, text, error) : error_set(error, -ENOMEM, "out of memory");
 }
 
-static bool listens_on(const struct static_service *service, const struct static_backend *b, uint16_t port)
+void overrides_free(struct overrides *all)
 {
-	for (uint32_t i = 0; i < service->port_count; i++)
-		if (mesh_server_port(b, &service->ports[i]) == port)
-			return true;
-	return false;
+	free(all->at);
+	*all = (struct overrides){.below = all->below};
 }
 
-/* ADDRESS or [ADDRESS], which give port 0; IPV4:PORT or [ADDRESS]:PORT. */
-static bool parse_backend(const char *text, struct ip_address *address, uint16_t *port)
+/* Its backends, and then the entries with names. NULL: past the last. */
+static struct static_backend *entry_at(const struct static_service *s, uint32_t i)
 {
-	const bool brackets = *text == '[';
-	const size_t length = strcspn(text + brackets, brackets ? "]" : ":");
-	const char *rest = text + brackets + length;
-	char host[INET6_ADDRSTRLEN];
+	return i < s->backend_count                    ? &s->backends[i]
+	       : i - s->backend_count < s->named_count ? &s->named[i - s->backend_count]
+						       : NULL;
+}
 
-	*port = 0;
-	if (ip_address_parse(text, address))
+/* address: what the host stands for, if it is no name. */
+static bool is_at(const struct static_backend *b, const char *host, struct ip_address address)
+{
+	return ip_address_is_set(b->address) ? ip_address_equals(b->address, address) : !strcmp(b->name, host);
+}
+
+static int file_value(const struct static_backend *b, bool is_weight)
+{
+	return mesh_is_resolved(b) ? NO_VALUE : is_weight ? b->file_weight : (int)b->file_state;
+}
+
+/* A namespace has a weight, and on this node needs its interface to leave the state "down". */
+static bool suits(const struct mesh *mesh, const struct static_backend *b, const struct override *o)
+{
+	return b->node == MESH_NO_NODE || (o->is_weight ? o->value != 0 : b->node != mesh->self || *b->interface);
+}
+
+static void set(struct static_backend *b, const struct override *o)
+{
+	if (o->is_weight)
+		b->weight = (uint16_t)o->value;
+	else
+		b->state = (enum dp_state)o->value;
+}
+
+/* False: it has ended. */
+static bool apply_one(const struct override *o, const struct mesh *mesh, const struct static_service *s)
+{
+	struct ip_address address = {0};
+	struct static_backend *b;
+
+	(void)ip_address_parse(o->backend.host, &address);
+	for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
+		if (!is_at(b, o->backend.host, address) || b->port != o->backend.port || file_value(b, o->is_weight) != o->was ||
+		    !suits(mesh, b, o))
+			continue;
+		set(b, o);
+		for (uint32_t j = 0; i >= s->backend_count && j < s->backend_count; j++)
+			if (s->backends[j].name == b->name)
+				set(&s->backends[j], o);
 		return true;
-	if (length >= sizeof(host) || (brackets && *rest++ != ']'))
-		return false;
-	snprintf(host, sizeof(host), "%.*s", (int)length, text + brackets);
-	return ip_address_parse(host, address) && (!*rest || (*rest == ':' && parse_number(rest + 1, port) && *port));
+	}
+	return o->was == NO_VALUE && s->named_count;
 }
 
-static int find_backend(const struct static_service *service, const char *text, struct static_backend **found, struct error *error)
+static void apply_to_service(const struct overrides *all, const struct mesh *mesh, const struct static_service *s)
 {
-	struct ip_address address;
-	uint32_t matches = 0;
-	uint16_t port;
+	const struct overrides *lists[] = {all->below, all};
+	struct static_backend *b;
 
-	if (!parse_backend(text, &address, &port))
-		return error_set(error, -EINVAL, "\"%s\" is not a backend; write ADDRESS or ADDRESS:PORT, for IPv6 [ADDRESS]:PORT",
-				 json_shown(text).text);
-	*found = port ? mesh_find_backend(service, address, port) : NULL;
-	if (*found)
+	for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
+		b->weight = b->file_weight;
+		b->state = b->file_state;
+	}
+	for (int list = !all->below; list < 2; list++)
+		for (size_t i = 0; i < lists[list]->count; i++)
+			if (!strcmp(lists[list]->at[i].service, s->name))
+				apply_one(&lists[list]->at[i], mesh, s);
+}
+
+void overrides_apply(struct overrides *all, const struct mesh *mesh)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < all->count; i++) {
+		const struct static_service *s = mesh_find_service(mesh, all->at[i].service);
+
+		if (s && apply_one(&all->at[i], mesh, s))
+			all->at[kept++] = all->at[i];
+	}
+	all->count = kept;
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		apply_to_service(all, mesh, &mesh->services[i]);
+}
+
+void overrides_export(const struct overrides *all, json_t *file)
+{
+	for (size_t i = 0; i < all->count; i++) {
+		const struct override *o = &all->at[i];
+		json_t *service, *backend;
+		size_t s, b;
+
+		json_array_foreach (json_object_get(file, "services"), s, service)
+			json_array_foreach (
+			    strcmp(json_text(service, "name") ?: "", o->service) ? NULL : json_object_get(service, "backends"), b,
+			    backend)
+				if (!strcmp(mesh_field_backend(backend).text, host_port_text(&o->backend).text))
+					json_object_set_new(backend, o->is_weight ? "weight" : "state",
+							    o->is_weight ? json_integer(o->value)
+									 : json_string(mesh_state_names[o->value]));
+	}
+}
+
+struct host_port overrides_host_port(const struct static_backend *b)
+{
+	struct host_port at = {.port = b->port};
+
+	snprintf(at.host, sizeof(at.host), "%s", ip_address_is_set(b->address) ? ip_address_text(b->address).text : b->name);
+	return at;
+}
+
+/* 2: it has that very port; 1: it listens there, or the user names no port; 0: it is not meant. */
+static int rate_match(const struct static_service *s, const struct static_backend *b, const struct host_port *at,
+		      struct ip_address address)
+{
+	bool listens = !at->port;
+
+	if (!is_at(b, at->host, address))
 		return 0;
-	for (uint32_t i = 0; i < service->backend_count; i++) {
-		struct static_backend *b = &service->backends[i];
+	for (uint32_t i = 0; i < s->port_count; i++)
+		listens |= mesh_server_port(b, &s->ports[i]) == at->port;
+	return listens + (at->port && b->port == at->port);
+}
 
-		if (ip_address_equals(b->address, address) && (!port || listens_on(service, b, port))) {
-			*found = b;
-			matches++;
+int overrides_select(const struct mesh *mesh, const char *service, const char *backend, backend_visitor *visit, void *context,
+		     struct error *error)
+{
+	const struct static_service *only = service ? mesh_find_service(mesh, service) : NULL;
+	const struct static_backend *b, *found = NULL;
+	struct ip_address address = {0};
+	uint32_t matches = 0;
+	struct host_port at;
+
+	if (service && !only)
+		return error_set(error, -ENOENT, "no service is called \"%s\"; see: fairlead services", json_shown(service).text);
+	if (!host_port_parse(backend, &at))
+		return error_set(error, -EINVAL, "\"%s\" is not a backend; write ADDRESS or ADDRESS:PORT, for IPv6 [ADDRESS]:PORT",
+				 json_shown(backend).text);
+	(void)ip_address_parse(at.host, &address);
+	for (const struct static_service *s = only ?: mesh->services; s < (only ? only + 1 : mesh->services + mesh->service_count);
+	     s++) {
+		for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
+			const int match = rate_match(s, b, &at, address);
+
+			if (only && match == 2)
+				return visit(context, s, b, error);
+			if (!only && match && visit(context, s, b, error))
+				return error->code;
+			matches += match != 0;
+			found = match ? b : found;
 		}
 	}
-	if (matches > 1)
-		return error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", service->name, matches,
-				 text, ip_endpoint_text(address, mesh_server_port(*found, service->ports)).text);
-	return matches ? 0
-		       : error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s",
-				   service->name, text, service->name);
+	if (!only)
+		return found ? 0 : error_set(error, -ENOENT, "no service has a backend %s; see: fairlead backends", backend);
+	if (!found)
+		return error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s", service,
+				 backend, service);
+	at.port = mesh_server_port(found, only->ports);
+	return matches == 1 ? visit(context, only, found, error)
+			    : error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", service,
+					matches, backend, host_port_text(&at).text);
 }
 
-int override_parse(const struct mesh *mesh, const char *const *words, size_t count, struct override *override, struct error *error)
+struct command {
+	const struct mesh *mesh;
+	struct overrides next;
+	struct override wanted;
+	const char *weight;
+	struct override_result last;
+};
+
+static int set_override(void *context, const struct static_service *s, const struct static_backend *b, struct error *error)
 {
-	const bool weighs = count == 4 && !strcmp(words[0], "weight");
-	const bool drains = count == 3 && !strcmp(words[0], "drain");
-	const struct static_service *service;
-	struct override o = {0};
+	struct command *c = context;
+	struct override o = c->wanted;
+	size_t kept = 0;
+
+	memcpy(o.service, s->name, sizeof(o.service));
+	o.backend = overrides_host_port(b);
+	o.was = file_value(b, o.is_weight);
+	if (o.is_weight && (o.value == NO_VALUE || !suits(c->mesh, b, &o)))
+		return error_set(error, -EINVAL, "\"%s\" is not a weight; use %d to %d, or: fairlead drain",
+				 json_shown(c->weight).text, !s->has_servers, UINT16_MAX);
+	if (!suits(c->mesh, b, &o))
+		return error_set(error, -EINVAL, "%s: backend %s is down and has no \"interface\"; add that to the file", s->name,
+				 o.backend.host);
+	for (size_t i = 0; i < c->next.count; i++) {
+		const struct override *old = &c->next.at[i];
+
+		if (old->is_weight != o.is_weight || old->backend.port != b->port || strcmp(old->service, s->name) != 0 ||
+		    strcmp(old->backend.host, o.backend.host) != 0)
+			c->next.at[kept++] = *old;
+	}
+	c->next.count = kept;
+	c->last = (struct override_result){s, b, c->last.count + 1};
+	apply_to_service(&c->next, c->mesh, s);
+	if (o.value == (o.is_weight ? b->weight : (int)b->state) &&
+	    !(o.is_weight && mesh_is_resolved(b))) /* its record's may change */
+		return 0;
+	if (!ARRAY_ROOM(c->next.at, c->next.count))
+		return error_set(error, -ENOMEM, "out of memory");
+	c->next.at[c->next.count++] = o;
+	return 0;
+}
+
+int overrides_command(struct overrides *all, const struct mesh *mesh, const char *run_dir, const char *const *words, size_t count,
+		      struct override_result *last, struct error *reply)
+{
+	const bool weighs = !strcmp(words[0], "weight"), drains = !strcmp(words[0], "drain");
+	const size_t backend = count - 1 - weighs;
+	struct command c = {.mesh = mesh, .next.below = all->below, .wanted.is_weight = weighs, .weight = words[count - 1]};
+	AUTO_FREE char *text = overrides_text(all, NULL);
+	const struct static_backend *b;
+	char others[48] = "";
 	int err;
 
-	if (!weighs && !drains && (count != 3 || strcmp(words[0], "enable") != 0))
-		return error_set(error, -EINVAL, "the daemon does not know this command; restart it after an upgrade");
-	service = mesh_find_service(mesh, words[1]);
-	if (!service)
-		return error_set(error, -ENOENT, "no service is called \"%s\"; see: fairlead services", json_shown(words[1]).text);
-	err = find_backend(service, words[2], &o.backend, error);
-	if (err)
+	if ((!weighs && !drains && strcmp(words[0], "enable") != 0) || (backend != 1 && backend != 2))
+		return error_set(reply, -EINVAL, "the daemon does not know this command; restart it after an upgrade");
+	c.wanted.value = weighs ? parse_value(c.weight, true) : drains ? DP_DRAIN : DP_ACTIVE;
+	err = !text || overrides_parse(text, &c.next) ? error_set(reply, -ENOMEM, "out of memory") : 0;
+	err = err ?: overrides_select(mesh, backend == 2 ? words[1] : NULL, words[backend], set_override, &c, reply) ?: run_dir ? overrides_store(run_dir, &c.next, reply) : 0;
+	overrides_free(err ? &c.next : all);
+	if (!err)
+		*all = c.next;
+	overrides_apply(all, mesh);
+	b = c.last.backend;
+	if (err || !b)
 		return err;
-	snprintf(o.name, sizeof(o.name), "%s: backend %s", service->name, words[2]);
-	o.weight = o.backend->weight;
-	o.state = weighs ? o.backend->state : drains ? DP_DRAIN : DP_ACTIVE;
-	if (weighs && (!parse_number(words[3], &o.weight) || (!o.weight && !service->has_servers)))
-		return error_set(error, -EINVAL, "\"%s\" is not a weight; use %d to %d, or: fairlead drain",
-				 json_shown(words[3]).text, !service->has_servers, UINT16_MAX);
-	if (!weighs && !can_run(mesh, o.backend))
-		return error_set(error, -EINVAL, "%s is down and has no \"interface\"; add that to the file", o.name);
-	*override = o;
-	return 0;
-}
-
-void override_swap(struct override *override)
-{
-	const struct override wanted = *override;
-
-	override->state = wanted.backend->state;
-	override->weight = wanted.backend->weight;
-	wanted.backend->state = wanted.state;
-	wanted.backend->weight = wanted.weight;
+	*last = c.last;
+	if (last->count > 1)
+		snprintf(others, sizeof(others), " and %u more", last->count - 1);
+	return error_set(reply, 0, "%s%s: backend %s has state %s and weight %u%s", last->service->name, others, words[backend],
+			 mesh_state_names[b->state], b->weight,
+			 b->state == b->file_state && b->weight == b->file_weight ? ", as in the file" : "");
 }

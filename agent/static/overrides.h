@@ -3,28 +3,52 @@
 #define FL_AGENT_STATIC_OVERRIDES_H
 /*
  * `fairlead drain`, `enable` and `weight`. An override is a backend's state or weight that differs from the file's.
- * RUN_DIR/overrides has a line for each:
+ * RUN_DIR/overrides, and in a cluster the service's object, has a line for each:
  *
- *   SERVICE ADDRESS PORT state|weight FILE_VALUE VALUE
+ *   SERVICE HOST PORT state|weight FILE_VALUE VALUE
  *
- * An override ends when the file's value changes or the backend leaves the file, so the later decision wins.
+ * An override ends when the file's value changes or the backend leaves the file, so the later decision wins. One for a name covers
+ * all of its addresses. One for a single address of a name has the FILE_VALUE "-", and lasts while the service has names.
  */
+#include <jansson.h>
+
 #include "agent/static/mesh_file.h"
+#include "control/base/host_port.h"
 
-/* Applies the stored overrides that still hold to a mesh that was just read. */
-int overrides_restore(const char *run_dir, struct mesh *mesh, struct error *error);
-int overrides_store(const char *run_dir, const struct mesh *mesh, struct error *error);
-
-/* What a command asks for. */
-struct override {
-	struct static_backend *backend;
-	enum dp_state state;
-	uint16_t weight;
-	char name[2 * MESH_NAME_MAX + 16]; /* "web: backend 10.0.0.11:80" */
+/* It starts as zeros. */
+struct overrides {
+	struct override *at;
+	size_t count;
+	const struct overrides *below; /* apply first; may be NULL */
 };
 
-/* words: "drain" or "enable" with SERVICE BACKEND, or "weight" with SERVICE BACKEND N. Changes nothing. */
-int override_parse(const struct mesh *mesh, const char *const *words, size_t count, struct override *override, struct error *error);
-/* Exchanges its values with the backend's: once to apply it, and again to take it back. */
-void override_swap(struct override *override);
+/* Appends the lines that it can read. text may be NULL. 0 or -ENOMEM. */
+int overrides_parse(const char *text, struct overrides *to);
+/* The lines of one service, or with NULL of all, for free(). NULL: no memory. */
+char *overrides_text(const struct overrides *all, const char *service);
+int overrides_restore(const char *run_dir, struct overrides *to, struct error *error);
+int overrides_store(const char *run_dir, const struct overrides *all, struct error *error);
+void overrides_free(struct overrides *all);
+
+/* Sets each backend's state and weight, and drops the overrides that have ended. */
+void overrides_apply(struct overrides *all, const struct mesh *mesh);
+/* Writes them into a mesh file's backends. */
+void overrides_export(const struct overrides *all, json_t *file);
+
+struct host_port overrides_host_port(const struct static_backend *backend);
+/* Calls visit for the backend that the user means, or with the service NULL for that host in all services. Stops at an error. */
+typedef int backend_visitor(void *context, const struct static_service *service, const struct static_backend *backend,
+			    struct error *error);
+int overrides_select(const struct mesh *mesh, const char *service, const char *backend, backend_visitor *visit, void *context,
+		     struct error *error);
+
+/* words: "drain" or "enable" with [SERVICE] BACKEND, or "weight" with [SERVICE] BACKEND N. With a run_dir it stores the result first, so
+ * that a daemon that is killed applies it when it is back. An error changes nothing. *last is the last backend that it has set. */
+struct override_result {
+	const struct static_service *service;
+	const struct static_backend *backend;
+	uint32_t count;
+};
+int overrides_command(struct overrides *all, const struct mesh *mesh, const char *run_dir, const char *const *words, size_t count,
+		      struct override_result *last, struct error *reply);
 #endif

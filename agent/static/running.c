@@ -3,19 +3,20 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/network/access_file.h"
 #include "agent/static/journal.h"
-#include "agent/static/overrides.h"
 #include "agent/static/stage.h"
 #include "agent/static/targets.h"
+#include "control/base/cleanup.h"
 #include "control/base/clock.h"
 #include "control/base/notify.h"
 #include "dataplane/library/convert.h"
-#include "dataplane/machine/source.h"
+#include "dataplane/library/run_file.h"
 
 void static_log(const char *format, ...)
 {
@@ -33,6 +34,8 @@ static void config_free(struct static_config *c)
 {
 	mesh_free(c->mesh);
 	access_rules_free(&c->rules);
+	overrides_free(&c->overrides);
+	free(c->bytes);
 }
 
 /* A running daemon keeps the uplink that it has found. */
@@ -96,17 +99,47 @@ static int check_specs(const struct running *r, const struct mesh *mesh, struct 
 	return 0;
 }
 
+static void log_warning(void *context, struct error *warning)
+{
+	(void)context;
+	static_log("warning: %s", warning->message);
+}
+
+static void expand_names(const struct running *r, struct mesh *mesh)
+{
+	const struct fit fit = {
+	    .mesh = mesh, .running = library_committed(r->lb), .host = library_host(r->lb), .warn = log_warning};
+
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		resolver_expand(r->resolver, &fit, &mesh->services[i]);
+}
+
+static int resolve(struct running *r, struct mesh *mesh, struct error *error)
+{
+	if (!r->resolver)
+		r->resolver = resolver_open(r->options->check ? NULL : r->options->run_dir, log_line, NULL);
+	if (!r->resolver || resolver_set(r->resolver, mesh, false))
+		return error_set(error, -ENOMEM, "cannot look up names: %s", strerror(errno));
+	while (resolver_is_pending(r->resolver)) {
+		poll(&(struct pollfd){.fd = resolver_fd(r->resolver), .events = POLLIN}, 1, 100);
+		r->has_new_names |= resolver_work(r->resolver);
+	}
+	expand_names(r, mesh);
+	return 0;
+}
+
 /* Leaves the file staged and checked. */
 static int config_read(struct running *r, struct static_config *c, struct error *error)
 {
 	const struct static_options *o = r->options;
 
-	return mesh_load(o->file, o->node, o->uplink, &c->mesh, error)
+	return json_file_read(o->file, MESH_FILE_BYTES_MAX, &c->bytes, &c->length, error)
+		   ?: mesh_parse(c->bytes, c->length, o->file, o->node, o->uplink, &c->mesh, error)
 		   ?: access_file_read(o->access_rules, &c->rules, error)
 		   ?: choose_uplink(r, c->mesh, error)
 		   ?: open_library(r, c->mesh, error)
 		   ?: take_error(stage_mesh(r->lb, c->mesh) ?: library_rules_set(r->lb, &c->rules) ?: fairlead_check(r->lb), error)
-		   ?: check_specs(r, c->mesh, error);
+		   ?: check_specs(r, c->mesh, error) ?: resolve(r, c->mesh, error);
 }
 
 static void write_journal(const struct running *r)
@@ -139,10 +172,7 @@ static void log_status(struct running *r, bool applied)
 
 static struct ip_address choose_source(void *running, struct ip_address server)
 {
-	const struct dp_mesh *mesh = &((const struct running *)running)->sources.dp;
-
-	return mesh->substitute_count ? dp_substitute(mesh->substitutes, mesh->substitute_count, source_towards(server))
-				      : (struct ip_address){0};
+	return targets_source(&((const struct running *)running)->sources.dp, server);
 }
 
 static bool refuses_clients(void *running, struct ip_address server, uint16_t port)
@@ -188,14 +218,21 @@ int running_refresh(struct running *r, struct error *error)
 	return commit(r, r->config.mesh, false, error);
 }
 
+static void print_bytes(FILE *file, const void *config)
+{
+	fwrite(((const struct static_config *)config)->bytes, 1, ((const struct static_config *)config)->length, file);
+}
+
 /* Drops the overrides that the file has ended, so that a later file cannot revive them. */
-static void write_files(const struct running *r)
+static void write_files(struct running *r)
 {
 	struct error error;
 
 	write_journal(r);
-	if (overrides_store(r->options->run_dir, r->config.mesh, &error))
+	if (overrides_store(r->options->run_dir, &r->config.overrides, &error) ||
+	    (r->config.bytes && run_file_write(r->options->run_dir, MESH_APPLIED_FILE, print_bytes, &r->config, &error)))
 		static_log("%s", error.message);
+	free(steal_ptr(&r->config.bytes));
 }
 
 int running_reload(struct running *r, struct error *error)
@@ -205,8 +242,9 @@ int running_reload(struct running *r, struct error *error)
 	const bool applies = !err && !r->options->check;
 
 	if (applies)
-		err = overrides_restore(r->options->run_dir, next.mesh, error) ?: set_checks(r, &next, error);
+		err = overrides_restore(r->options->run_dir, &next.overrides, error) ?: set_checks(r, &next, error);
 	if (applies && !err) {
+		overrides_apply(&next.overrides, next.mesh);
 		r->restages = true;
 		err = commit(r, next.mesh, true, error);
 	}
@@ -223,46 +261,75 @@ int running_reload(struct running *r, struct error *error)
 	}
 	config_free(&r->config);
 	r->config = next;
+	r->has_new_names = false;
+	(void)resolver_set(r->resolver, next.mesh, true);
 	find_substitutes(r);
 	if (applies)
 		write_files(r);
 	return 0;
 }
 
-/* The override is stored first: a daemon that is killed in between applies it when it is back. */
 int running_override(struct running *r, const char *const *words, size_t count, struct error *reply)
 {
-	const struct mesh *mesh = r->config.mesh;
+	struct static_config *c = &r->config;
+	AUTO_FREE char *before = overrides_text(&c->overrides, NULL);
 	const struct static_backend *b;
+	struct override_result last;
 	const char *note = "";
-	struct override override;
-	int err = override_parse(mesh, words, count, &override, reply);
+	struct error said;
+	int err = overrides_command(&c->overrides, c->mesh, r->options->run_dir, words, count, &last, reply);
 
 	if (err)
 		return err;
-	override_swap(&override);
-	err = overrides_store(r->options->run_dir, mesh, reply);
-	if (err) {
-		override_swap(&override);
-		return err;
-	}
+	said = *reply;
 	r->restages = true;
 	err = running_refresh(r, reply);
 	if (err) {
-		override_swap(&override);
+		overrides_free(&c->overrides);
+		(void)overrides_parse(before, &c->overrides);
+		overrides_apply(&c->overrides, c->mesh);
 		write_files(r);
 		return err;
 	}
 	write_journal(r);
-	b = override.backend;
-	if (b->node == MESH_NO_NODE && !checks_usable(r->checks, words[1], b->address, b->port))
+	b = last.backend;
+	if (b->node == MESH_NO_NODE && !checks_usable(r->checks, last.service->name, b->address, b->port))
 		note = "; its health check fails";
-	else if (mesh_backend_state(mesh, b) != b->state)
+	else if (mesh_backend_state(c->mesh, b) != b->state)
 		note = "; its node is not up";
-	error_set(reply, 0, "%s has state %s and weight %u%s%s", override.name, mesh_state_names[b->state], b->weight,
-		  b->state == b->file_state && b->weight == b->file_weight ? ", as in the file" : "", note);
+	error_set(reply, 0, "%s%s", said.message, note);
 	static_log("%s", reply->message);
 	return 0;
+}
+
+struct count {
+	struct fairlead *lb;
+	uint64_t open;
+};
+
+static int count_connections(void *context, const struct static_service *s, const struct static_backend *b, struct error *error)
+{
+	AUTO_FREE struct fairlead_counters *all = calloc(s->backend_count + 1, sizeof(*all));
+	struct count *count = context;
+
+	if (!all || !s->has_servers)
+		return error_set(error, -EINVAL,
+				 all ? "only a server's connections can be awaited; see: fairlead flows" : "out of memory");
+	all->size = sizeof(*all);
+	if (take_error(fairlead_backend_counters(count->lb, s->name, all, s->backend_count), error))
+		return error->code;
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (ip_address_is_set(b->address) ? &s->backends[i] == b : s->backends[i].name == b->name)
+			count->open += all[i].active_connections;
+	return 0;
+}
+
+int running_count(struct running *r, const char *const *words, size_t count, struct error *reply)
+{
+	struct count found = {.lb = r->lb};
+
+	return overrides_select(r->config.mesh, count > 2 ? words[1] : NULL, words[count - 1], count_connections, &found, reply)
+		   ?: error_set(reply, 0, "%" PRIu64, found.open);
 }
 
 static void follow_addresses(struct running *r)
@@ -275,7 +342,18 @@ static void follow_addresses(struct running *r)
 	write_journal(r);
 }
 
-/* The library tries again after a failure, so a series of them is logged once. */
+bool running_follow_names(struct running *r)
+{
+	if (!resolver_work(r->resolver) && !r->has_new_names)
+		return false;
+	expand_names(r, r->config.mesh);
+	overrides_apply(&r->config.overrides, r->config.mesh);
+	follow_addresses(r);
+	r->has_new_names = false;
+	r->restages = true;
+	return true;
+}
+
 /* Looks every 5 s, and is silent for a minute after a message. */
 static void log_refusals(struct running *r)
 {
@@ -296,6 +374,7 @@ static void log_refusals(struct running *r)
 	r->next_count_ns = clock_steady_ns() + pause_s * NS_PER_S;
 }
 
+/* The library tries again after a failure, so a series of them is logged once. */
 bool running_work(struct running *r)
 {
 	const int events = fairlead_work(r->lb);
@@ -307,6 +386,8 @@ bool running_work(struct running *r)
 	}
 	if (events > 0)
 		r->work_error = (struct error){0};
+	for (uint32_t i = 0; addresses && i < r->config.mesh->service_count; i++)
+		r->has_new_names |= r->config.mesh->services[i].named_count != 0;
 	if (addresses)
 		follow_addresses(r);
 	log_status(r, events > 0 && events & FAIRLEAD_LINKS_CHANGED);
@@ -318,6 +399,7 @@ bool running_work(struct running *r)
 void running_close(struct running *r)
 {
 	checks_close(r->checks);
+	resolver_close(r->resolver);
 	fairlead_close(r->lb);
 	dp_plan_free(&r->sources);
 	config_free(&r->config);

@@ -3,8 +3,9 @@
 #define FL_AGENT_STATIC_RUNNING_H
 /* The configuration in force, and every change to it. A change that fails leaves the previous one in the tables. */
 #include "agent/checks/checks.h"
+#include "agent/resolver/resolver.h"
 #include "agent/static/daemon.h"
-#include "agent/static/mesh_file.h"
+#include "agent/static/overrides.h"
 #include "control/base/json_file.h"
 #include "dataplane/library/daemon.h"
 #include "dataplane/plan.h"
@@ -13,6 +14,9 @@
 struct static_config {
 	struct mesh *mesh; /* with its overrides, verdicts and uplink */
 	struct access_rules rules;
+	struct overrides overrides;
+	char *bytes; /* the file's, until they are in the run directory */
+	size_t length;
 };
 
 /* Starts as zeros but for the options. */
@@ -26,6 +30,8 @@ struct running {
 	struct error work_error; /* the last one logged */
 	struct dp_plan sources;  /* only its substitutes, for the checks */
 	struct checks *checks;
+	struct resolver *resolver;
+	bool has_new_names;        /* or the machine may now take addresses that it has refused */
 	int64_t next_count_ns;     /* 0: the counters have not been read yet */
 	uint64_t refused_flows[2]; /* by then, for lack of a source port and of room */
 	char *described;           /* the last line logged about the data plane */
@@ -37,6 +43,10 @@ __attribute__((format(printf, 1, 2))) void static_log(const char *format, ...);
 int running_reload(struct running *r, struct error *error);
 /* A command of overrides.h. reply->message gets the outcome, good or bad. */
 int running_override(struct running *r, const char *const *words, size_t count, struct error *reply);
+/* words: "connections" with [SERVICE] BACKEND. reply->message gets the number of its open ones. */
+int running_count(struct running *r, const char *const *words, size_t count, struct error *reply);
+/* Call it when resolver_fd is readable, and once a second. True: checks_work and running_refresh are due. */
+bool running_follow_names(struct running *r);
 /* Commits the current verdicts and overrides. */
 int running_refresh(struct running *r, struct error *error);
 /* Call it when fairlead_fd(r->lb) is readable. True: checks_work is due. */

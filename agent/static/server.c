@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "agent/resolver/lookup.h"
 #include "agent/static/field.h"
 #include "agent/static/health.h"
 #include "control/base/duration.h"
@@ -108,6 +109,19 @@ static int read_limits(const struct json_place *object, struct static_backend *s
 	return rc;
 }
 
+static int read_host(const struct json_place *address, const struct json_place *port, struct static_backend *server)
+{
+	const char *text = json_string_value(address->value) ?: "";
+	struct host_port at;
+
+	if (!host_is_name(text) || !host_port_parse(text, &at))
+		return mesh_field_server_address(address, &server->address);
+	if (name_is_srv(text) && json_place_given(port))
+		return json_place_error(port, -EINVAL, "the SRV records of %s have the ports; remove it", json_shown(text).text);
+	server->name = strdup(at.host);
+	return server->name ? 0 : json_place_error(address, -ENOMEM, "not enough memory to read it");
+}
+
 static int read_server(const struct json_place *place, const struct static_service *service, struct static_backend *server)
 {
 	static const char *const keys[] = {"address", "port",   "weight",          "state", "forward",
@@ -118,7 +132,7 @@ static int read_server(const struct json_place *place, const struct static_servi
 	int rc = json_place_object(place, keys);
 
 	if (rc == 0)
-		rc = mesh_field_server_address(&address, &server->address);
+		rc = read_host(&address, &port, server);
 	if (rc == 0 && json_place_given(&port))
 		rc = mesh_field_port(&port, &server->port);
 	if (rc == 0)
@@ -217,6 +231,23 @@ static int refuse_mesh_options(const struct json_place *place, const struct stat
 		return 0;
 	return first_given(place, returns) ? refuse_keys(place, returns, MESH_SERVERS_NO_RETURN)
 					   : refuse_keys(place, cookies, MESH_SERVERS_NO_COOKIES);
+}
+
+int mesh_servers_set_names_aside(struct static_service *s)
+{
+	uint32_t names = 0, kept = 0;
+
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		names += s->backends[i].name != NULL;
+	if (!names)
+		return 0;
+	s->named = calloc(names, sizeof(*s->named));
+	if (!s->named)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		*(s->backends[i].name ? &s->named[s->named_count++] : &s->backends[kept++]) = s->backends[i];
+	s->backend_count = kept;
+	return 0;
 }
 
 int mesh_servers_read(const struct json_place *place, struct static_service *service)

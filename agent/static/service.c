@@ -181,8 +181,9 @@ static int read_allowed(const struct json_place *place, struct static_service *s
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
-	const char *keys[17 + BALANCING_OPTIONS_MAX] = {"name",      "ports",    "allow",
-							"ring_size", "backends", MESH_SERVER_SERVICE_KEYS};
+	const char *keys[18 + BALANCING_OPTIONS_MAX] = {
+	    "name", "ports", "allow", "ring_size", "backends", MESH_SERVER_SERVICE_KEYS, reader->in_cluster ? "constraints" : NULL};
+	const struct json_place constraints = json_place_member(place, "constraints");
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place ports = json_place_member(place, "ports");
 	const struct json_place allow = json_place_member(place, "allow");
@@ -190,6 +191,9 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 	const struct json_place backends = json_place_member(place, "backends");
 	int rc;
 
+	if (!reader->in_cluster && json_place_given(&constraints))
+		return json_place_error(&constraints, -EINVAL,
+					"chooses among a cluster's nodes; remove it, or give the file to `fairlead apply`");
 	mesh_balancing_keys(keys);
 	rc = json_place_object(place, keys);
 	if (rc == 0)

@@ -11,6 +11,7 @@
 
 struct mesh_service_reader {
 	const struct mesh_node_index *nodes;
+	bool in_cluster;
 	uint64_t backends_max;   /* limits.backends */
 	uint64_t backends_taken; /* of these, so far */
 };

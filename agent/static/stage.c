@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "agent/static/targets.h"
 #include "dataplane/library/abi.h"
 #include "lbtables/director/director.h"
 
@@ -185,31 +186,12 @@ int stage_mesh(struct fairlead *lb, const struct mesh *mesh)
 	return err;
 }
 
-/* True if one has changed. Most services have no failed server, and need no lookups. */
-static bool take_verdicts(struct static_service *s, const struct checks *checks)
-{
-	const struct check_verdicts verdicts = checks_verdicts_of(checks, s->name);
-	bool any_failed = false, changed = false;
-
-	for (size_t i = 0; i < verdicts.count; i++)
-		any_failed |= !verdicts.list[i].usable;
-	for (struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++) {
-		const struct check_verdict *verdict =
-		    any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
-		const bool failed = verdict && !verdict->usable && b->state != DP_DOWN;
-
-		changed |= failed != b->failed;
-		b->failed = failed;
-	}
-	return changed;
-}
-
 int stage_verdicts(struct fairlead *lb, struct mesh *mesh, const struct checks *checks, bool all)
 {
 	int err = 0;
 
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++)
-		if (take_verdicts(&mesh->services[i], checks) || all)
+		if (targets_take_verdicts(&mesh->services[i], checks) || all)
 			err = stage_service(lb, mesh, &mesh->services[i]);
 	return err;
 }

@@ -6,6 +6,7 @@
 #include "agent/static/health.h"
 #include "control/base/cleanup.h"
 #include "dataplane/library/convert.h"
+#include "dataplane/machine/source.h"
 
 static const char *source_fault(const struct mesh *mesh, const struct host *host, const struct check_spec *spec,
 				struct ip_address server)
@@ -26,6 +27,10 @@ int targets_validate(const struct mesh *mesh, const struct host *host, bool awai
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		if (checks_validate(s->check, &why))
 			return error_set(error, -EINVAL, "services[%td].check: %s", s - mesh->services, why.message);
+		for (uint32_t i = 0; i < s->named_count; i++)
+			if (checks_validate(s->named[i].check, &why))
+				return error_set(error, -EINVAL, "services[%td].backends: the check of %s: %s", s - mesh->services,
+						 s->named[i].name, why.message);
 		for (uint32_t i = 0; i < s->backend_count; i++) {
 			const struct check_spec *spec = mesh_server_check(s, &s->backends[i]);
 			const char *fault = source_fault(mesh, await_network ? NULL : host, spec, s->backends[i].address);
@@ -39,6 +44,31 @@ int targets_validate(const struct mesh *mesh, const struct host *host, bool awai
 		}
 	}
 	return 0;
+}
+
+/* Most services have no failed server, and need no lookups. */
+bool targets_take_verdicts(struct static_service *s, const struct checks *checks)
+{
+	const struct check_verdicts verdicts = checks_verdicts_of(checks, s->name);
+	bool any_failed = false, changed = false;
+
+	for (size_t i = 0; i < verdicts.count; i++)
+		any_failed |= !verdicts.list[i].usable;
+	for (struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++) {
+		const struct check_verdict *verdict =
+		    any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
+		const bool failed = verdict && !verdict->usable && b->state != DP_DOWN;
+
+		changed |= failed != b->failed;
+		b->failed = failed;
+	}
+	return changed;
+}
+
+struct ip_address targets_source(const struct dp_mesh *plan, struct ip_address server)
+{
+	return plan->substitute_count ? dp_substitute(plan->substitutes, plan->substitute_count, source_towards(server))
+				      : (struct ip_address){0};
 }
 
 struct frontends {

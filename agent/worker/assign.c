@@ -122,12 +122,25 @@ static bool is_named(const Fl__Assignments *assignments, const char *id)
 	return false;
 }
 
+/* A leader of an older release does not know that this node takes no tasks. */
+static int reject_task(const struct worker *worker, const Fl__Task *task)
+{
+	Fl__TaskStatus status = FL__TASK_STATUS__INIT;
+
+	status.has_state = true;
+	status.state = FL__TASK_STATE__REJECTED;
+	status.err = (char *)"this node runs with --no-containers";
+	worker->options.events.report(worker->options.events.context, task->id, &status);
+	return 0;
+}
+
 int worker_assign(struct worker *worker, const Fl__Assignments *assignments)
 {
 	int rc = take_needs(worker, assignments);
 
 	for (size_t i = 0; !rc && i < assignments->n_tasks; i++)
-		rc = take_task(worker, assignments->tasks[i]);
+		rc = worker->options.no_containers ? reject_task(worker, assignments->tasks[i])
+						   : take_task(worker, assignments->tasks[i]);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < assignments->n_removed_tasks; i++) {

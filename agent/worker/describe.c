@@ -46,6 +46,7 @@ int worker_describe(const struct worker *worker, Fl__NodeDescription **out)
 	description.hostname = (char *)worker->hostname;
 	description.has_balancing_level = true;
 	description.balancing_level = BALANCING_LEVEL;
+	description.has_no_containers = description.no_containers = worker->options.no_containers;
 	description.has_knows_encryption = description.knows_encryption = true;
 	if (worker->mesh)
 		description.n_tunnel_keys = tunnel_keys_write(&mesh_apply_encryption(worker->mesh)->keys, &keys);

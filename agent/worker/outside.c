@@ -248,7 +248,7 @@ static void look(uv_timer_t *timer)
 
 	if (worker->closing)
 		let_start(outside);
-	if (outside->busy || worker->closing)
+	if (outside->busy || worker->closing || worker->options.no_containers)
 		return;
 	forward(outside);
 	rc = plan(outside);

@@ -143,7 +143,7 @@ static int open_mesh(struct worker *worker, struct error *error)
 	int rc = make_path(&folder, options->state, "worker");
 
 	mesh.state = folder;
-	mesh.dataplane.namespaces = worker->namespaces;
+	mesh.dataplane.namespaces = worker->options.no_containers ? NULL : worker->namespaces;
 	rc = rc < 0 ? rc : durable_make_private(folder);
 	if (rc < 0)
 		return error_set(error, rc, "%s/worker: %s", options->state, strerror(-rc));
@@ -167,6 +167,16 @@ static int open_images(struct worker *worker, struct error *error)
 	return 0;
 }
 
+static int open_without_containers(struct worker *worker, struct error *error)
+{
+	if (rmdir(worker->tasks_folder) && errno == ENOTEMPTY)
+		return error_set(error, -EBUSY,
+				 "--no-containers: %s holds containers, which nothing would watch; start without the flag, "
+				 "drain the node, and remove them",
+				 worker->tasks_folder);
+	return open_mesh(worker, error);
+}
+
 static int open_all(struct worker *worker, struct error *error)
 {
 	int rc = make_folders(worker);
@@ -175,6 +185,8 @@ static int open_all(struct worker *worker, struct error *error)
 	if (rc < 0)
 		return error_set(error, rc, "%s, %s: %s", worker->options.state,
 				 worker->options.run, strerror(-rc));
+	if (worker->options.no_containers)
+		return open_without_containers(worker, error);
 	rc = open_images(worker, error);
 	rc = rc < 0 ? rc : open_mesh(worker, error);
 	rc = rc < 0 ? rc : open_containers(worker, error);
@@ -388,6 +400,11 @@ void worker_each_problem(const struct worker *worker,
 struct dns_counters worker_dns_counters(const struct worker *worker)
 {
 	return dns_counters(worker->dns);
+}
+
+struct mesh_apply *worker_mesh_apply(struct worker *worker)
+{
+	return worker->mesh;
 }
 
 struct runtime *worker_runtime(struct worker *worker)

@@ -51,6 +51,7 @@ struct worker_options {
 	const char *state; /* folder: images/, tasks/, volumes/, worker/ */
 	const char *run;   /* folder that a reboot empties: "/run/fairlead" */
 	const char *crun, *shim, *init_program, *cgroup_parent;
+	bool no_containers;                    /* then it has no runtime, images, jobs or firewall rules, and rejects tasks */
 	const struct dataplane_ops *dataplane; /* NULL: none (simulated agents, tests) */
 	/* uplink NULL: the interface that has the node's address (worker_set_node). */
 	struct dp_options dataplane_options;
@@ -106,6 +107,7 @@ void worker_logs_close(struct worker_logs *logs);
 
 struct dns_counters worker_dns_counters(const struct worker *worker);
 
+struct mesh_apply *worker_mesh_apply(struct worker *worker);
 /* For the Engine API of this node. */
 struct runtime *worker_runtime(struct worker *worker);
 struct image_store *worker_images(struct worker *worker);

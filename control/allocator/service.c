@@ -6,6 +6,7 @@
 #include "control/allocator/state.h"
 #include "control/store/balancing.h"
 #include "control/store/message.h"
+#include "control/store/servers.h"
 
 static const Fl__EndpointSpec *endpoint_spec_of(const Fl__Service *service)
 {
@@ -71,7 +72,8 @@ static int list_wanted(const struct allocator *allocator, const Fl__Service *ser
 	wanted->ids = malloc((count + 1) * sizeof(*wanted->ids));
 	if (!wanted->ids)
 		return -ENOMEM;
-	if (has_ingress_port(spec->ports, spec->n_ports)) {
+	/* Nothing uses that address, and the network has far fewer than a node takes services with servers. */
+	if (has_ingress_port(spec->ports, spec->n_ports) && !service_has_pool(service->spec)) {
 		if (!allocator->ingress)
 			return -EAGAIN;
 		want(wanted, allocator->ingress->id);

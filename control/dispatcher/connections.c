@@ -445,6 +445,8 @@ static int take(struct connection *connection, uint32_t kind, uint64_t call, con
 		dispatcher_node_in_force(d, connection->node, mesh_in_force);
 		return 0;
 	}
+	case FL__KIND__SURVEY:
+		return dispatcher_survey_take(connection, bytes, size);
 	case FL__KIND__MESH_BARRIER:
 		connection->barrier = 0;
 		connection->barrier_call = call;
@@ -507,7 +509,7 @@ static void received(void *context, struct link *link, uint32_t kind, uint64_t c
 		redirect(connection);
 		return;
 	}
-	if (size > CONNECTION_MESSAGE_SIZE_MAX) {
+	if (size > CONNECTION_MESSAGE_SIZE_MAX && kind != FL__KIND__SURVEY) {
 		rc = -EMSGSIZE;
 	} else if (kind == FL__KIND__SESSION_OPEN) {
 		AUTO_MESSAGE Fl__SessionOpen *session_open =

@@ -190,6 +190,7 @@ static void stop(void *context)
 		return;
 	d->leads = d->busy = false;
 	dispatcher_logs_stop(d, false);
+	dispatcher_surveys_pass(d);
 	dispatcher_connection_redirect(d);
 	dispatcher_nodes_clear(d);
 	reports_forget(d->reports);
@@ -291,6 +292,8 @@ static void tell_nodes(struct dispatcher *d)
 	if (d->mesh_sent != mesh_table_version(d->mesh) || d->info_sent != d->info)
 		update_all(d);
 	dispatcher_connection_pass(d);
+	if (!d->mesh_changed && d->mesh_sent == mesh_table_version(d->mesh))
+		dispatcher_surveys_pass(d);
 }
 
 /* Before the loop sleeps. Logs last: a node hears no request before it has heard of its session. */
@@ -311,6 +314,7 @@ static void free_dispatcher(struct dispatcher *d)
 	mesh_table_free(d->mesh);
 	link_identity_release(d->identity);
 	free(d->trust);
+	free(d->surveys);
 	free(d);
 }
 

@@ -9,6 +9,7 @@
  *   connections.c  agents' connections: what comes in, and what each agent lacks
  *   attach.c       nodes' containers of no service on the cluster's networks
  *   info.c         what a node is told of the cluster
+ *   survey.c       managers' questions about the servers, and the nodes' answers
  *   logs.c         lines of tasks, from agents to their readers
  *
  * Callbacks mark what has changed; the end of the loop's turn looks, and sends to each what it
@@ -128,6 +129,11 @@ struct dispatcher {
 	int64_t patience; /* with silent nodes, in percent; users may wish for more of it */
 	char ingress[ID_SIZE];
 
+	struct {
+		Fl__Survey *question;
+	} * surveys; /* that wait for the mesh's next build */
+	size_t survey_count;
+
 	struct list logs;
 	uint64_t subscriptions;
 
@@ -204,6 +210,12 @@ void dispatcher_connection_pass(struct dispatcher *dispatcher);
 void dispatcher_answer(struct dispatcher *dispatcher);
 /* The node is none of the cluster's any more. */
 void dispatcher_connection_dismiss(struct connection *connection);
+
+/* -- survey.c */
+
+int dispatcher_survey_take(struct connection *connection, const uint8_t *bytes, size_t size); /* -EBADMSG */
+/* A manager that leads no more drops them. */
+void dispatcher_surveys_pass(struct dispatcher *dispatcher);
 
 /* -- logs */
 

@@ -10,6 +10,6 @@ session_lib = static_library('session', 'session.c', 'session_finder.c', 'sessio
   dependencies: session_deps)
 session_dep = declare_dependency(link_with: session_lib, dependencies: session_deps)
 dispatcher_deps = [manager_dep, founding_dep, assignments_dep, attachment_plan_dep, mesh_table_dep, link_dep]
-dispatcher_lib = static_library('dispatcher', 'attach.c', 'connections.c', 'dispatcher.c', 'info.c', 'logs.c', 'nodes.c',
+dispatcher_lib = static_library('dispatcher', 'attach.c', 'connections.c', 'dispatcher.c', 'info.c', 'logs.c', 'nodes.c', 'survey.c',
   dependencies: dispatcher_deps)
 dispatcher_dep = declare_dependency(link_with: dispatcher_lib, dependencies: dispatcher_deps)

@@ -259,6 +259,18 @@ static void take_answer(struct session *s, const Fl__AttachmentAnswer *answer)
 		s->events.attached(s->events.context, answer);
 }
 
+static void take_survey(struct session *s, const Fl__Survey *survey)
+{
+	if (s->events.surveyed && survey->from)
+		s->events.surveyed(s->events.context, survey);
+}
+
+void session_survey(struct session *s, const Fl__Survey *survey)
+{
+	if (s->connected)
+		(void)link_send(s->link, FL__KIND__SURVEY, 0, &survey->base);
+}
+
 /* -- logs */
 
 static void take_subscription(struct session *s, const Fl__AgentLogsRequest *request)
@@ -354,6 +366,8 @@ static int take(struct session *s, uint32_t kind, uint64_t call, const uint8_t *
 		return 0;
 	case FL__KIND__ATTACHMENT_ANSWER:
 		TAKE(fl__attachment_answer__unpack(NULL, size, bytes), take_answer);
+	case FL__KIND__SURVEY:
+		TAKE(fl__survey__unpack(NULL, size, bytes), take_survey);
 	case FL__KIND__AGENT_LOGS_SUBSCRIBE:
 		TAKE(fl__agent_logs_request__unpack(NULL, size, bytes), take_subscription);
 	case FL__KIND__AGENT_LOGS_CANCEL:

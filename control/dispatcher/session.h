@@ -36,6 +36,7 @@ struct session_events {
 	void (*mesh_everywhere)(void *context, uint64_t ticket);
 	/* What session_set_attachments asked for. May be NULL. */
 	void (*attached)(void *context, const Fl__AttachmentAnswer *answer);
+	void (*surveyed)(void *context, const Fl__Survey *survey); /* a question or an answer. May be NULL */
 	/* Connected to the leader, or no longer. */
 	void (*connected)(void *context, bool connected);
 	void (*said)(void *context, const char *line);
@@ -84,5 +85,7 @@ void session_set_identity(struct session *session, struct link_identity *identit
 /* -ENOBUFS: too much waits; logs_drained says when to try again. -ENOTCONN: nobody reads any more.
  */
 int session_send_logs(struct session *session, const Fl__LogsMessage *message);
+/* A question or an answer. It is lost while nobody leads. */
+void session_survey(struct session *session, const Fl__Survey *survey);
 bool session_is_connected(const struct session *session);
 #endif

@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "control/mesh/state.h"
-#include "control/store/balancing.h"
+#include "control/store/servers.h"
 
 static bool is_in_mesh(const Fl__PortConfig *port)
 {
@@ -63,13 +63,18 @@ static int add(struct ports *ports, const Fl__PortConfig *from)
 	return 0;
 }
 
-static int add_published(struct ports *ports, const Fl__Endpoint *endpoint)
+/* Servers and their ports must change at once, so those do not wait for the allocator. */
+static int add_published(struct ports *ports, const Fl__Service *from)
 {
+	const Fl__EndpointSpec *wanted = from && service_has_pool(from->spec) ? from->spec->endpoint_spec : NULL;
+	const Fl__Endpoint *granted = from ? from->endpoint : NULL;
 	int rc = 0;
 
-	for (size_t i = 0; !rc && endpoint && i < endpoint->n_ports; i++)
-		if (is_in_mesh(endpoint->ports[i]))
-			rc = add(ports, endpoint->ports[i]);
+	for (size_t i = 0; !rc && i < (wanted ? wanted->n_ports : granted ? granted->n_ports : 0); i++) {
+		const Fl__PortConfig *port = wanted ? wanted->ports[i] : granted->ports[i];
+
+		rc = is_in_mesh(port) ? add(ports, port) : 0;
+	}
 	ports->published = ports->count;
 	return rc;
 }
@@ -175,7 +180,7 @@ int mesh_ports_take(struct mesh_service *service, const struct mesh_table *table
 {
 	const char *id = service->item.id;
 	struct ports ports = {0};
-	int rc = add_published(&ports, from ? from->endpoint : NULL);
+	int rc = add_published(&ports, from);
 
 	for (size_t i = 0; !rc && i < ports.published; i++)
 		ports.items[i].target = target_of(table, id, &ports.items[i]);

@@ -206,11 +206,13 @@ static int handle_event(struct mesh_table *table, const struct store_event *even
 		mark_left_ports(table);
 		return mark_service(table, ((const Fl__Service *)object)->id);
 	case STORE_NODE:
+		mesh_pools_mark(table, true);
 		return mesh_mark(table, MESH_NODE, ((const Fl__Node *)object)->id);
 	case STORE_NETWORK:
 		table->settings_dirty = true;
 		return mesh_overlay_mark_network(table, event->before, event->after);
 	case STORE_CLUSTER:
+		mesh_pools_mark(table, false);
 		table->settings_dirty = true;
 		return 0;
 	default:

@@ -8,7 +8,7 @@ static enum instance_fate fate_on(const struct roster *roster, const Fl__Node *n
 {
 	const Fl__TaskSpec *spec = roster->service->spec->task_template;
 
-	if (node->membership != FL__NODE__MEMBERSHIP__ACCEPTED ||
+	if (node->membership != FL__NODE__MEMBERSHIP__ACCEPTED || (node->description && node->description->no_containers) ||
 	    (node->status && node->status->state == FL__NODE_STATUS__STATE__DOWN))
 		return INSTANCE_STOP;
 	if (node->spec && node->spec->availability == FL__NODE_SPEC__AVAILABILITY__DRAIN)

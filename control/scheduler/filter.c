@@ -11,6 +11,7 @@
 static bool is_ready(const Fl__Node *node)
 {
 	return node->status && node->status->state == FL__NODE_STATUS__STATE__READY &&
+	       !(node->description && node->description->no_containers) &&
 	       (!node->spec || node->spec->availability == FL__NODE_SPEC__AVAILABILITY__ACTIVE);
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "control/store/servers.h"
 #include "lbtables/rules/access.h"
 
 struct balancing service_balancing(const Fl__ServiceSpec *spec)
@@ -13,7 +14,8 @@ struct balancing service_balancing(const Fl__ServiceSpec *spec)
 	for (size_t i = 0; spec && i < spec->n_labels; i++) {
 		const Fl__KeyValue *label = spec->labels[i];
 
-		(void)balancing_parse_label(label->key, label->value ? label->value : "", &options, NULL);
+		if (!servers_is_label(label->key))
+			(void)balancing_parse_label(label->key, label->value ? label->value : "", &options, NULL);
 	}
 	return options;
 }
@@ -145,17 +147,24 @@ static bool allows_ipv6(const Fl__ServiceSpec *spec)
 	return false;
 }
 
-/* An older manager cannot read such a list, and would block all clients when it leads. */
-int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
+static int check_level(const struct store_view *view, uint32_t level, const char *label, struct error *error)
 {
 	struct store_iterator nodes;
 	const Fl__Node *node;
 
 	store_iterate(view, STORE_NODE, &nodes);
-	while (allows_ipv6(spec) && (node = store_next(&nodes)))
-		if (level_of(node->description) < BALANCING_IPV6_LEVEL)
-			return refuse_label(ACCESS_LABEL " with IPv6 addresses", node, error);
+	while ((node = store_next(&nodes)))
+		if (level_of(node->description) < level)
+			return refuse_label(label, node, error);
 	return 0;
+}
+
+/* An older manager cannot read a list with IPv6, and would block all clients when it leads. */
+int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
+{
+	if (service_has_pool(spec))
+		return check_level(view, BALANCING_SERVERS_LEVEL, SERVERS_LABEL "*", error);
+	return allows_ipv6(spec) ? check_level(view, BALANCING_IPV6_LEVEL, ACCESS_LABEL " with IPv6 addresses", error) : 0;
 }
 
 int balancing_check_cluster_labels(const struct store_view *view, const Fl__ClusterSpec *spec, struct error *error)
@@ -167,6 +176,9 @@ int balancing_check_cluster_labels(const struct store_view *view, const Fl__Clus
 
 		if (label == families_label(spec)) {
 			if (balancing_parse_label(label->key, label->value ? label->value : "", &options, error))
+				return -EINVAL;
+		} else if (view && servers_is_cluster_label(label->key)) {
+			if (check_level(view, BALANCING_SERVERS_LEVEL, label->key, error))
 				return -EINVAL;
 		} else if (strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) == 0) {
 			return error_set(error, -EINVAL, "label %.64s is not known on a swarm; use " BALANCING_FAMILIES_LABEL,
@@ -237,6 +249,8 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 					 option->later_values, option->label, service->spec->name);
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
+		if (level < BALANCING_SERVERS_LEVEL && service_has_pool(service->spec))
+			return refuse_node(SERVERS_LABEL "*", "service", service->spec->name, error);
 		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))
 			return refuse_node(ACCESS_LABEL " with IPv6 addresses", "service", service->spec->name, error);
 	}

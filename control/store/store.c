@@ -26,6 +26,15 @@ struct store *store_new(void)
 	return store;
 }
 
+struct store *store_fork(const struct store_view *view)
+{
+	struct store *store = malloc(sizeof(*store));
+
+	if (store)
+		store->now = (struct store_view *)(uintptr_t)store_view_hold(view);
+	return store;
+}
+
 void store_free(struct store *store)
 {
 	if (!store)

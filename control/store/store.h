@@ -140,6 +140,7 @@ void store_object_release(const void *object); /* NULL is fine */
 struct store;
 
 struct store *store_new(void);        /* empty, at index 0; NULL: no memory */
+struct store *store_fork(const struct store_view *view); /* for trying a transaction out */
 void store_free(struct store *store); /* NULL is fine. Views that are held live on */
 
 const struct store_view *store_now(const struct store *store);

@@ -16,12 +16,12 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(?:"([^"\n]+)"|<([^>\n]+)>)', 
 FLOORS = """
     agent/daemon agent/cli
     agent/page agent/daemon/metrics agent/balancer
-    agent/engine/image agent/engine/container
-    agent/engine/node agent/import
+    agent/engine/image agent/engine/container agent/engine/balancer
+    agent/engine/node agent/import agent/director
     agent/worker agent/static agent/show
     agent/metrics
     agent/container agent/mesh
-    agent/log agent/dns agent/checks
+    agent/log agent/dns agent/checks agent/resolver
     agent/oci
     agent/image agent/network
     dataplane

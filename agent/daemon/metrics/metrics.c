@@ -62,8 +62,10 @@ static struct node_state *take_state(const struct metrics *metrics)
 	state->event_listeners = event_hub_listeners(engine->events);
 	state->events = event_hub_next(engine->events);
 	runtime_each(worker_runtime(worker), count_container, state);
-	state->runtime = *runtime_counters(worker_runtime(worker));
-	state->images = image_jobs_counters(worker_jobs(worker));
+	if (worker_runtime(worker)) {
+		state->runtime = *runtime_counters(worker_runtime(worker));
+		state->images = image_jobs_counters(worker_jobs(worker));
+	}
 	state->dns = worker_dns_counters(worker);
 	state->swarm = engine->state;
 	snprintf(state->node_id, sizeof(state->node_id), "%s", engine->node_id);

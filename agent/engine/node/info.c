@@ -237,7 +237,7 @@ void local_info(struct api_request *request, void *context)
 {
 	const struct local *local = context;
 	const struct local_options *options = &local->options;
-	AUTO_JSON json_t *images = image_store_list(options->images);
+	AUTO_JSON json_t *images = options->images ? image_store_list(options->images) : json_array();
 	AUTO_JSON json_t *problems = options->problems ? options->problems(options->context) : NULL;
 	struct counts counts = {0};
 	json_t *info;

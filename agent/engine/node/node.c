@@ -136,9 +136,24 @@ static const struct api_route routes[] = {
     {"POST", "/build/prune", "builder prune", local_build_prune, 0},
 };
 
+static void refuse(struct api_request *request, void *local)
+{
+	(void)local;
+	api_reply_error(request, 501,
+			"this node has no containers, images or volumes, because fairleadd runs with --no-containers");
+}
+
 void local_tables(struct local *local, struct api_routes tables[LOCAL_TABLES])
 {
-	tables[0] = (struct api_routes){routes, sizeof(routes) / sizeof(routes[0]), local};
+	enum { COUNT = sizeof(routes) / sizeof(routes[0]) };
+	static struct api_route without_containers[COUNT];
+
+	for (size_t i = 0; i < COUNT; i++) {
+		without_containers[i] = routes[i];
+		if (routes[i].handler != local_info && routes[i].handler != local_distribution && routes[i].handler != local_auth)
+			without_containers[i].handler = refuse;
+	}
+	tables[0] = (struct api_routes){local->options.runtime ? routes : without_containers, COUNT, local};
 }
 
 struct container *local_container(struct local *local, struct api_request *request)

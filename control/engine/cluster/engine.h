@@ -34,6 +34,10 @@ struct engine_ops {
 			     void *context);
 	/* Whether nodes could run the service's tasks; NULL: nobody knows. -EINVAL. */
 	int (*check_task)(const Fl__ServiceSpec *spec, struct error *error);
+	/* Whether the servers of all services would make a valid mesh file, with these settings and this service; NULL: the stored
+	 * ones. *overrides (may be NULL) gets those of the service's overrides that still hold, for free(). */
+	int (*check_servers)(const struct store_view *view, const Fl__ClusterSpec *cluster, const Fl__Service *service,
+			     char **overrides, struct error *error);
 	/* The same of a secret's or config's text that is a template. */
 	int (*check_template)(const char *text, struct error *error);
 	/* `Containers` of the node's own network "bridge", or of its docker_gwbridge, a new

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "control/engine/cluster/service_spec.h"
-#include "control/store/balancing.h"
+#include "control/store/servers.h"
 #include "lbtables/announce/announce.h"
 
 static int check_placing(const Fl__ContainerSpec *container, struct error *problem)
@@ -54,6 +54,33 @@ static int check_without_tcp(const Fl__ServiceSpec *spec, struct balancing optio
 	return balancing_check_without_tcp(&options, problem);
 }
 
+/* Clients may add a tag or a digest to the image. */
+static int check_pool(const Fl__ServiceSpec *spec, const struct balancing *options, struct error *problem)
+{
+	const char *image = spec->task_template->container_spec->image;
+	bool lacks_tasks = strcspn(image, ":@") == strlen(SERVERS_IMAGE) && !strncmp(image, SERVERS_IMAGE, strlen(SERVERS_IMAGE));
+
+	for (size_t i = 0; i < spec->n_labels; i++)
+		lacks_tasks |= !strncmp(spec->labels[i]->key, SERVERS_LABEL, strlen(SERVERS_LABEL));
+	if (lacks_tasks && (!spec->mode->replicated || spec->mode->replicated->replicas))
+		return error_set(
+		    problem, -EINVAL,
+		    "a service with servers has no tasks of its own; give it 0 replicas. For tasks beside the servers, create a "
+		    "service with the label " BALANCING_LABEL_PREFIX "canary-of=%s",
+		    spec->name);
+	if (*options->canary_of || !spec->endpoint_spec->n_ports)
+		return error_set(
+		    problem, -EINVAL,
+		    "servers get only the connections to their own service's published ports; publish one, and make it no canary");
+	for (size_t i = 0; i < spec->endpoint_spec->n_ports; i++)
+		if (!spec->endpoint_spec->ports[i]->published_port ||
+		    spec->endpoint_spec->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__HOST)
+			return error_set(
+			    problem, -EINVAL,
+			    "a service with servers needs ports with fixed numbers and mode=ingress, as in --publish 80:8080");
+	return 0;
+}
+
 int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *problem)
 {
 	struct balancing options = {0};
@@ -62,10 +89,13 @@ int service_spec_check_balancing(const Fl__ServiceSpec *spec, struct error *prob
 	for (size_t i = 0; !rc && i < spec->n_labels; i++) {
 		const Fl__KeyValue *label = spec->labels[i];
 
-		rc = balancing_parse_label(label->key, label->value ? label->value : "", &options, problem);
+		if (!servers_is_label(label->key))
+			rc = balancing_parse_label(label->key, label->value ? label->value : "", &options, problem);
 	}
 	if (!rc)
 		rc = balancing_check(&options, problem);
+	if (!rc && service_has_pool(spec))
+		rc = check_pool(spec, &options, problem);
 	if (!rc && !publishes_tcp(spec->endpoint_spec))
 		rc = check_without_tcp(spec, options, problem);
 	return !rc && spec->endpoint_spec ? check_endpoint(spec->endpoint_spec, options, problem) : rc;

@@ -8,6 +8,7 @@
 #include "control/base/clean_path.h"
 #include "control/engine/cluster/service_spec.h"
 #include "control/scheduler/constraint.h"
+#include "control/store/servers.h"
 #include "control/store/stop_delay.h"
 #include "lbtables/rules/access.h"
 #include "lbtables/rules/balancing.h"
@@ -412,9 +413,10 @@ static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
 	return 0;
 }
 
+/* A service with servers is named by the mesh file's rule, which allows the addresses that `fairlead import` writes. */
 int service_spec_check(const Fl__ServiceSpec *spec, struct error *problem)
 {
-	int rc = service_spec_check_name(spec->name, problem);
+	int rc = spec->name && service_has_pool(spec) ? 0 : service_spec_check_name(spec->name, problem);
 
 	if (!rc)
 		rc = check_task(spec->task_template, problem);

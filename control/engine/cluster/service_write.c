@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/allocator/allocator.h"
+#include "control/base/cleanup.h"
 #include "control/base/clock.h"
 #include "control/base/random_name.h"
 #include "control/engine/cluster/endpoints.h"
@@ -12,6 +13,7 @@
 #include "control/engine/cluster/service_spec.h"
 #include "control/engine/cluster/shortage.h"
 #include "control/store/message.h"
+#include "control/store/servers.h"
 
 /* With more services than this a random name may be taken, which is then said. */
 enum { NAMES_USED_MAX = 2000 };
@@ -183,6 +185,18 @@ static json_t *with_warnings(json_t *body, const struct store_view *view, const 
 	return body;
 }
 
+/* False: it was answered. */
+static bool check_servers(const struct engine *engine, struct api_request *request, const struct store_view *view,
+			  const Fl__Service *service, char **overrides)
+{
+	struct error error;
+
+	if (!engine->ops->check_servers || !engine->ops->check_servers(view, NULL, service, overrides, &error))
+		return true;
+	api_reply_rpc(request, API_RPC_INVALID_ARGUMENT, "%s", error.message);
+	return false;
+}
+
 /* --- Create --- */
 
 static bool is_job(const Fl__ServiceSpec *spec)
@@ -213,13 +227,14 @@ void services_create(struct engine *engine, struct api_request *request,
 
 	if (!spec)
 		return;
-	body = take_credentials(request, spec->task_template->container_spec,
-				api_request_header(request, "X-Registry-Auth"))
-		   ? call_new_id(request, "ID", id)
-		   : NULL;
+	service.spec = spec;
+	body =
+	    check_servers(engine, request, view, &service, NULL) &&
+		    take_credentials(request, spec->task_template->container_spec, api_request_header(request, "X-Registry-Auth"))
+		? call_new_id(request, "ID", id)
+		: NULL;
 	if (body) {
 		service.id = id;
-		service.spec = spec;
 		job.has_job_iteration = job.has_last_execution = true;
 		job.last_execution = clock_wall_ns();
 		service.job_status = is_job(spec) ? &job : NULL;
@@ -271,7 +286,11 @@ static void propose_update(struct engine *engine, struct api_request *request, c
 {
 	Fl__JobStatus job = FL__JOB_STATUS__INIT;
 	const int rc = count_run(service, changed, &job);
+	AUTO_FREE char *overrides = NULL;
 
+	if (!check_servers(engine, request, view, changed, &overrides))
+		return;
+	changed->server_overrides = overrides;
 	changed->previous_spec = service->spec;
 	changed->has_previous_spec_version = service->has_spec_version;
 	changed->previous_spec_version = service->spec_version;
@@ -295,7 +314,9 @@ static void roll_back(struct engine *engine, struct api_request *request, const 
 			      "service %s does not have a previous spec", service->id);
 		return;
 	}
-	if (service_spec_check_in_cluster(view, service->previous_spec, &error)) {
+	if (service_spec_check_in_cluster(view, service->previous_spec, &error) ||
+	    (service_has_pool(service->previous_spec) &&
+	     allocator_check_ports(view, service->id, service->previous_spec, &error))) {
 		api_reply_rpc(request, API_RPC_FAILED_PRECONDITION, "%s", error.message);
 		return;
 	}

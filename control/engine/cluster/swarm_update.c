@@ -153,7 +153,8 @@ void swarm_update(struct engine *engine, struct api_request *request, const stru
 	if (!spec)
 		return;
 	founding_merge_spec(cluster->spec, spec, &merged);
-	if (balancing_check_cluster_labels(view, &merged.spec, &error))
+	if (balancing_check_cluster_labels(view, &merged.spec, &error) ||
+	    (engine->ops->check_servers && engine->ops->check_servers(view, &merged.spec, NULL, NULL, &error)))
 		api_reply_rpc(request, API_RPC_INVALID_ARGUMENT, "%s", error.message);
 	else
 		apply(engine, request, cluster, &merged.spec, version);

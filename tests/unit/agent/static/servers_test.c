@@ -231,21 +231,24 @@ static void ipv6_overrides(void **state)
 	};
 	char run_dir[] = "/tmp/overrides-XXXXXX", path[64];
 	struct mesh *mesh = mesh6(), *restarted = mesh6();
-	struct override override;
+	struct overrides overrides = {0}, restored = {0};
+	struct override_result last;
 
 	(void)state;
+	assert_non_null(mkdtemp(run_dir));
 	for (size_t i = 0; i < COUNT(cases); i++) {
+		const char *words[] = {cases[i].index == 3 ? "drain" : "enable", "both", cases[i].text};
 		struct error error = {0};
-		const int err = override_parse(mesh, (const char *[]){"drain", "both", cases[i].text}, 3, &override, &error);
+		const int err = overrides_command(&overrides, mesh, run_dir, words, 3, &last, &error);
 
 		if (cases[i].error ? !strstr(error.message, cases[i].error)
-				   : err || override.backend - mesh->services->backends != cases[i].index)
+				   : err || last.backend - mesh->services->backends != cases[i].index)
 			fail_msg("%s: %s", cases[i].text, error.message);
 	}
-	override_swap(&override);
-	assert_non_null(mkdtemp(run_dir));
-	assert_int_equal(overrides_store(run_dir, mesh, NULL), 0);
-	assert_int_equal(overrides_restore(run_dir, restarted, NULL), 0);
+	assert_int_equal(overrides_restore(run_dir, &restored, NULL), 0);
+	overrides_apply(&restored, restarted);
+	overrides_free(&overrides);
+	overrides_free(&restored);
 	for (int i = 0; i < 4; i++)
 		assert_int_equal(restarted->services->backends[i].state, i == 3 ? DP_DRAIN : DP_ACTIVE);
 	snprintf(path, sizeof(path), "%s/overrides", run_dir);

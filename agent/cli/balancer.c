@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* A cluster's ordinary servers. agent/balancer/commands.c has static mode's commands of the same names. */
+#include "agent/cli/balancer.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "agent/balancer/commands.h"
+#include "agent/cli/api.h"
+#include "agent/cli/output/table.h"
+#include "agent/static/difference.h"
+#include "control/base/cleanup.h"
+#include "control/base/host_port.h"
+#include "control/base/json_auto.h"
+#include "control/base/json_file.h"
+
+/* A node that is down gets the change when it returns, so it is no failure. */
+static int report(const struct cli *cli, int err, json_t *reply)
+{
+	const json_t *item;
+	int status = 0;
+	size_t i;
+
+	if (err)
+		return cli_fail_api(cli);
+	balancer_print_changes(json_object_get(reply, "changes"));
+	json_array_foreach (json_object_get(reply, "warnings"), i, item)
+		fprintf(stderr, "warning: %s\n", json_string_value(item));
+	json_array_foreach (json_object_get(reply, "nodes"), i, item) {
+		const char *state = json_text(item, "state") ?: "";
+
+		if (!strcmp(state, "down"))
+			fprintf(stderr, "warning: node %s is down, and gets the change when it returns\n", json_text(item, "node"));
+		else if (strcmp(state, "applied") != 0)
+			status = cli_fail(cli, "the change is stored, but node %s has not applied it: %s", json_text(item, "node"),
+					  json_text(item, "reason") ?: "it does not answer");
+	}
+	json_decref(reply);
+	return status;
+}
+
+static int apply(struct cli *cli)
+{
+	json_t *file = NULL, *reply = NULL;
+	struct error error;
+	int err;
+
+	if (balancer_read_file(cli_text(cli, "file"), &file, &error))
+		return cli_fail(cli, "%s", error.message);
+	err = api_call(cli->api, "PUT",
+		       json_pack("{sb sb so*}", "dry-run", cli_true(cli, "dry-run"), "prune", cli_true(cli, "prune"), "name",
+				 json_string(json_file_name(cli_text(cli, "file")).text)),
+		       file, &reply, "fairlead/mesh", NULL);
+	return report(cli, err, reply);
+}
+
+static int export(struct cli *cli)
+{
+	AUTO_JSON json_t *file = NULL;
+
+	if (api_get(cli->api, NULL, &file, "fairlead/mesh"))
+		return cli_fail_api(cli);
+	mesh_print(file, stdout);
+	return fflush(stdout) || ferror(stdout) ? cli_fail(cli, "cannot write the mesh file: %s", strerror(errno)) : 0;
+}
+
+/* count: of the arguments [SERVICE] SERVER. */
+static int change_server(struct cli *cli, const char *method, size_t count, json_t *body)
+{
+	json_t *reply = NULL;
+	int err;
+
+	if (cli_given(cli, "local"))
+		return cli_fail(cli, "--local acts on this machine; leave out -H");
+	err = count > 1
+		  ? api_call(cli->api, method, NULL, body, &reply, "fairlead/services", cli->args[0], "servers", cli->args[1], NULL)
+		  : api_call(cli->api, method, NULL, body, &reply, "fairlead/servers", cli->args[0], NULL);
+	return report(cli, err, reply);
+}
+
+static int get_servers(const struct cli *cli, const char *service, json_t **rows)
+{
+	return service ? api_get(cli->api, NULL, rows, "fairlead/services", service, "servers")
+		       : api_get(cli->api, NULL, rows, "fairlead/servers");
+}
+
+static int add(struct cli *cli)
+{
+	return change_server(cli, "PUT", 2,
+			     json_pack("{sO* sO* sO* sO*}", "weight", json_object_get(cli->flags, "weight"), "backup",
+				       json_object_get(cli->flags, "backup"), "forward", json_object_get(cli->flags, "forward"),
+				       "max_connections", json_object_get(cli->flags, "max-connections")));
+}
+
+static int remove_server(struct cli *cli)
+{
+	return change_server(cli, "DELETE", cli->arg_count, NULL);
+}
+
+static int enable(struct cli *cli)
+{
+	return change_server(cli, "PATCH", cli->arg_count, json_pack("{ss}", "state", "active"));
+}
+
+static int weight(struct cli *cli)
+{
+	const char *text = cli->args[cli->arg_count - 1];
+
+	return change_server(cli, "PATCH", cli->arg_count - 1,
+			     json_pack("{so}", "weight", json_loads(text, JSON_DECODE_ANY, NULL) ?: json_string(text)));
+}
+
+/* A director that does not answer may have connections, and so counts as one. An election is no reason to give up. */
+static int count_connections(void *context, uint64_t *open, struct error *error)
+{
+	const struct cli *cli = context;
+	AUTO_JSON json_t *rows = NULL;
+	struct host_port wanted = {0}, at;
+	const json_t *row, *director;
+	size_t i, d;
+
+	*open = get_servers(cli, cli->arg_count > 1 ? cli->args[0] : NULL, &rows) != 0;
+	if (*open && api_status(cli->api) != 503)
+		return error_set(error, -EIO, "%s", api_error(cli->api));
+	(void)host_port_parse(cli->args[cli->arg_count - 1], &wanted);
+	json_array_foreach (rows, i, row) {
+		if (!host_port_parse(json_text(row, "server") ?: "", &at) ||
+		    (strcmp(at.host, wanted.host) != 0 && strcmp(json_text(row, "name") ?: "", wanted.host) != 0) ||
+		    (wanted.port && at.port != wanted.port && (at.port || !strcmp(json_text(row, "state") ?: "", "active"))))
+			continue;
+		*open += (uint64_t)json_number_or(row, "connections", 0);
+		json_array_foreach (json_object_get(row, "directors"), d, director)
+			*open += !strcmp(json_text(director, "state") ?: "", "unknown");
+	}
+	return 0;
+}
+
+static int drain(struct cli *cli)
+{
+	struct error error;
+
+	if (change_server(cli, "PATCH", cli->arg_count, json_pack("{ss}", "state", "drain")))
+		return 1;
+	return (cli_true(cli, "wait") || cli_given(cli, "timeout")) &&
+		       balancer_await_idle(count_connections, cli, cli_number(cli, "timeout"), &error)
+		   ? cli_fail(cli, "%s", error.message)
+		   : 0;
+}
+
+/* Directors that say the same come together. */
+static void print_dissent(const json_t *row, FILE *out)
+{
+	AUTO_JSON json_t *notes = json_object();
+	const char *text, *before = "";
+	json_t *director, *nodes;
+	size_t i;
+
+	json_array_foreach (json_object_get(row, "directors"), i, director) {
+		text = json_text(director, "reason")
+			   ?: !json_equal(json_object_get(director, "state"), json_object_get(row, "state"))
+			      ? json_text(director, "state")
+			  : json_number_or(director, "weight", 0) != json_number_or(row, "weight", 0) ? "another weight"
+												      : NULL;
+		if (text)
+			json_object_set_new(notes, text,
+					    json_sprintf("%s, %s", json_text(notes, text) ?: "", json_text(director, "node")));
+	}
+	json_object_foreach (notes, text, nodes) {
+		fprintf(out, "%s%s: %s", before, json_string_value(nodes) + strlen(", "), text);
+		before = "; ";
+	}
+}
+
+static void print_servers(const json_t *rows)
+{
+	AUTO_FREE char *text = NULL;
+	const json_t *row;
+	size_t i, size;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return;
+	fputs("SERVICE\tSERVER\tSTATE\tWEIGHT\tACTIVE\tUP ON\tNOTE\n", out);
+	json_array_foreach (rows, i, row) {
+		fprintf(out, json_text(row, "name") ? "%s\t%s (%s)" : "%s\t%s%s", json_text(row, "service"),
+			json_text(row, "server"), json_text(row, "name") ?: "");
+		fprintf(out, "\t%s\t%lld\t%lld\t%lld of %zu nodes\t", json_text(row, "state"), json_number_or(row, "weight", 0),
+			json_number_or(row, "connections", 0), json_number_or(row, "up", 0),
+			json_array_size(json_object_get(row, "directors")));
+		print_dissent(row, out);
+		fputc('\n', out);
+	}
+	if (!fclose(out))
+		table_write(text, stdout);
+}
+
+static int list(struct cli *cli)
+{
+	AUTO_JSON json_t *rows = NULL;
+
+	if (get_servers(cli, cli->arg_count ? cli->args[0] : NULL, &rows))
+		return cli_fail_api(cli);
+	if (cli_true(cli, "json"))
+		return json_dumpf(rows, stdout, JSON_INDENT(2)) || puts("") < 0;
+	print_servers(rows);
+	return 0;
+}
+
+void balancer_print_cluster(const char *host, const char *service)
+{
+	const struct cli cli = {.api = api_open(host)};
+	AUTO_JSON json_t *rows = NULL;
+
+	fflush(stdout);
+	if (cli.api && !get_servers(&cli, service, &rows) && json_array_size(rows)) {
+		puts("\nOn all directors:");
+		print_servers(rows);
+	}
+	api_close(cli.api);
+}
+
+static const struct flag apply_flags[] = {
+    {"file", 'f', &flag_string, "The mesh file, or - for the standard input"},
+    {"dry-run", 0, &flag_bool, "Check it on all directors and print the difference, but change nothing"},
+    {"prune", 0, &flag_bool, "Also remove the settings and the applied services that the file lacks"},
+    {0},
+};
+static const struct flag add_flags[] = {
+    {"weight", 0, &flag_uint, "Its share of new connections (default 1)"},
+    {"backup", 0, &flag_bool, "Use it only while no other server is usable"},
+    {"forward", 0, &flag_string, "fullnat, nat, dr, ipip or gue (default: the service's)"},
+    {"max-connections", 0, &flag_uint, "Its open connections at most"},
+    {0},
+};
+static const struct flag drain_flags[] = {
+    {"wait", 0, &flag_bool, "Return when it has no open connection"},
+    {"timeout", 0, &flag_duration_positive, "The same, but fail after this time"},
+    /* The others have those from here on. */
+    {"local", 0, &flag_bool, "On this node alone, which needs no leader"},
+    {0},
+};
+static const struct flag list_flags[] = {{"json", 0, &flag_bool, "Print JSON"}, {0}};
+
+const struct command balancer_commands[] = {
+    {"apply", "-f FILE", "Apply a mesh file to all nodes", apply, apply_flags, 0, 0, false},
+    {"export", "", "Print the running configuration as a mesh file", export, NULL, 0, 0, false},
+    {"drain", "[SERVICE] SERVER", "Send a server no new connections", drain, drain_flags, 1, 2, false},
+    {"enable", "[SERVICE] SERVER", "Send it new connections again", enable, drain_flags + 2, 1, 2, false},
+    {"weight", "[SERVICE] SERVER N", "Set a server's weight", weight, drain_flags + 2, 2, 3, false},
+    {"server add", "SERVICE HOST[:PORT]", "Add a server to a service, or replace its settings", add, add_flags, 2, 2, false},
+    {"server ls", "[SERVICE]", "List servers as all directors see them", list, list_flags, 0, 1, false},
+    {"server rm", "[SERVICE] SERVER", "Remove a server; its TCP connections go on", remove_server, NULL, 1, 2, false},
+    {0},
+};

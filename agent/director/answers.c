@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* What this node answers to a manager's survey. README.md has the format. */
+#include "agent/director/internal.h"
+#include "agent/mesh/server_list.h"
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
+#include "control/base/message_copy.h"
+#include "control/mesh/table.h"
+#include "dataplane/library/failover.h"
+#include "lbtables/array.h"
+
+enum { WAITING_MAX = 1024 };
+
+static json_t *entry_of(json_t *services, const char *name)
+{
+	if (!json_object_get(services, name))
+		json_object_set_new(services, name, json_object());
+	return json_object_get(services, name);
+}
+
+/* The manager knows the service's position in the user's file. */
+static void note(json_t *entry, const char *key, const struct error *error)
+{
+	const bool has_position = !strncmp(error->message, "services[", strlen("services["));
+
+	if (!json_object_get(entry, key))
+		json_object_set_new(
+		    entry, key, has_position ? json_string(strchr(error->message, ']') + 1) : json_sprintf(": %s", error->message));
+}
+
+static void note_warning(void *entry, struct error *warning)
+{
+	note(entry, "warning", warning);
+}
+
+static void try_services(const struct director *d, struct mesh *mesh, uint32_t first, json_t *services)
+{
+	struct error error;
+	const int err = failover_check(mesh, &error);
+
+	for (struct static_service *s = mesh->services + first; s < mesh->services + mesh->service_count; s++) {
+		const struct fit fit = {.mesh = mesh,
+					.running = &d->mesh,
+					.host = &d->host,
+					.warn = note_warning,
+					.context = entry_of(services, s->name)};
+
+		if (err || pool_check_checks(d, mesh, s, false, &error) || fit_check_service(&fit, s, &error))
+			note(fit.context, "refusal", &error);
+	}
+}
+
+/* As `fairleadd --check` does for a file. The proposed pools come after those that they leave alone. */
+static void try_proposal(struct director *d, const Fl__Survey *question, json_t *services)
+{
+	AUTO_FREE struct pool *all = calloc(d->pool_count + question->n_proposal, sizeof(*all));
+	AUTO_JSON json_t *names = json_object();
+	struct pool *proposed = all + d->pool_count;
+	struct mesh mesh = {0};
+	uint32_t first = 0;
+
+	if (!d->checks)
+		host_free(&d->host);
+	if (!all || (!d->checks && host_read(d->uplink, &d->host)))
+		return;
+	for (size_t i = 0; i < question->n_proposal; i++) {
+		proposed[i].told = question->proposal[i];
+		pool_read(&proposed[i]);
+		proposed[i].is_directed = proposed[i].file && pool_is_directed_by(proposed[i].told, d->node_id);
+		if (proposed[i].file)
+			json_object_set_new(names, proposed[i].file->services->name, json_true());
+	}
+	for (size_t i = 0; i < d->pool_count; i++) {
+		if (d->pools[i].file && !json_object_get(names, d->pools[i].file->services->name))
+			all[i] = d->pools[i];
+		first += all[i].is_directed;
+	}
+	if (!pools_compose(d, all, d->pool_count + question->n_proposal, &mesh))
+		try_services(d, &mesh, first, services);
+	pools_decompose(&mesh);
+	for (size_t i = 0; i < question->n_proposal; i++)
+		mesh_free(proposed[i].file);
+}
+
+/* A server that has failed without a check of its own has the service's problem as its reason. */
+static json_t *row_of(const struct static_service *s, const struct server_row *row)
+{
+	const struct static_backend *b = mesh_find_backend(s, row->address, ntohs(row->entry.port_be));
+	const bool fails = row->check && !row->check->usable;
+	const bool is_up = !fails && row->entry.ifindex && row->entry.state != LB_SERVER_FAILED;
+
+	return json_pack("{ss ss* ss si sI sb ss*}", "server", row->name, "name", b ? b->name : NULL, "state",
+			 b ? mesh_state_names[b->state] : "removed", "weight", row->entry.weight, "connections",
+			 (json_int_t)row->active, "up", is_up, "reason",
+			 is_up                        ? NULL
+			 : !fails                     ? (b && b->failed ? NULL : row->state)
+			 : *row->check->health.reason ? row->check->health.reason
+						      : "not checked yet");
+}
+
+static void list_servers(const struct director *d, const char *only, json_t *services)
+{
+	const struct static_service *s = NULL;
+	struct server_list list = {0};
+	struct dp_view *view;
+	struct names *names;
+
+	if (!d->mesh.service_count || dp_view_open(d->setup.pin_dir, d->setup.run_dir, &view, NULL))
+		return;
+	mesh_apply_write_names(d->setup.mesh);
+	names = names_load(d->setup.run_dir);
+	for (uint32_t i = 0; i < d->mesh.service_count; i++)
+		if (!*only || !strcmp(only, d->mesh.services[i].name))
+			json_object_set_new(entry_of(services, d->mesh.services[i].name), "servers", json_array());
+	for (uint32_t i = server_list_read(&list, view, names, d->setup.run_dir) ? list.count : 0; i < list.count; i++) {
+		json_t *rows = json_object_get(json_object_get(services, list.rows[i].service), "servers");
+
+		if (rows && (!s || strcmp(s->name, list.rows[i].service) != 0))
+			s = mesh_find_service(&d->mesh, list.rows[i].service);
+		if (rows && (list.rows[i].entry.state != LB_SERVER_REMOVED || list.rows[i].active))
+			json_array_append_new(rows, row_of(s, &list.rows[i]));
+	}
+	server_list_free(&list);
+	names_free(names);
+	dp_view_close(view);
+}
+
+static void answer(struct director *d, const Fl__Survey *question)
+{
+	const char *failure = mesh_apply_problem(d->setup.mesh);
+	AUTO_JSON json_t *all = json_pack("{s{} sb}", "services", "copies", failover_sync_port(&d->mesh));
+	json_t *services = json_object_get(all, "services");
+	Fl__Survey reply = FL__SURVEY__INIT;
+
+	if (question->n_proposal && d->state)
+		try_proposal(d, question, services);
+	if (question->servers_of)
+		list_servers(d, question->servers_of, services);
+	for (const struct pool *p = d->pools; !question->n_proposal && p < d->pools + d->pool_count; p++) {
+		failure = p->file ? failure : p->problem.message;
+		if (p->file && p->is_directed && p->problem.code)
+			json_object_set_new(entry_of(services, p->file->services->name), "problem",
+					    json_string(p->problem.message));
+	}
+	if (*failure)
+		json_object_set_new(all, "failure", json_string(failure));
+	reply.has_number = true;
+	reply.number = question->number;
+	reply.to = (char *[]){question->from};
+	reply.n_to = 1;
+	reply.answer = json_dumps(all, JSON_COMPACT);
+	if (reply.answer)
+		d->setup.answer(d->setup.context, &reply);
+	free(reply.answer);
+}
+
+void director_survey(struct director *d, const Fl__Survey *question)
+{
+	if (!question->has_mesh || mesh_version_covers(d->in_force, question->mesh))
+		answer(d, question);
+	else if (d->waiting_count < WAITING_MAX && ARRAY_ROOM(d->waiting, d->waiting_count) &&
+		 (d->waiting[d->waiting_count].question = message_copy(&question->base)))
+		d->waiting_count++;
+}
+
+/* The question of an earlier leader is dropped, and its manager asks again. */
+void director_answer_waiting(struct director *d)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < d->waiting_count; i++) {
+		Fl__Survey *question = d->waiting[i].question;
+
+		if (mesh_version_covers(d->in_force, question->mesh)) {
+			answer(d, question);
+		} else if (mesh_version_covers(mesh_apply_version(d->setup.mesh), question->mesh)) {
+			d->waiting[kept++].question = question;
+			continue;
+		}
+		fl__survey__free_unpacked(question, NULL);
+	}
+	d->waiting_count = kept;
+}

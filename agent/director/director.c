@@ -1,0 +1,233 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The director's life, and its events: verdicts, names, outliers, the machine's addresses and local commands. */
+#include <errno.h>
+#include <sys/epoll.h>
+
+#include "agent/director/internal.h"
+#include "agent/static/control.h"
+#include "agent/static/journal.h"
+#include "agent/static/targets.h"
+#include "control/base/cleanup.h"
+#include "control/base/durable.h"
+#include "dataplane/library/daemon.h"
+
+enum { TICK_MS = 1000, PENDING_MS = 100, RETRY_MS = 5000 };
+
+static void log_line(void *director, const char *line)
+{
+	const struct director *d = director;
+
+	d->setup.log(d->setup.context, line);
+}
+
+static struct ip_address choose_source(void *director, struct ip_address server)
+{
+	return targets_source(&((struct director *)director)->sources.dp, server);
+}
+
+static bool refuses_clients(void *director, struct ip_address server, uint16_t port)
+{
+	const struct director *d = director;
+	struct dp_view *view;
+	bool refuses;
+
+	if (dp_view_glance(d->setup.pin_dir, d->setup.run_dir, &view, NULL))
+		return false;
+	refuses = library_tables_refuse(&dp_view_tables(view)->director, server, port);
+	dp_view_close(view);
+	return refuses;
+}
+
+static int take_command(void *director, const char *const *words, size_t count, struct error *reply)
+{
+	struct director *d = director;
+	struct override_result last;
+
+	if (overrides_command(&d->local, &d->mesh, d->own_dir, words, count, &last, reply))
+		return reply->code;
+	log_line(d, reply->message);
+	mesh_apply_changed(d->setup.mesh);
+	return 0;
+}
+
+/* A node that loses its last address keeps its primary one, which names its local servers. */
+static bool read_host(struct director *d)
+{
+	struct host now;
+	bool changed;
+
+	if (host_read(d->uplink, &now))
+		return false;
+	changed = !host_equals(&now, &d->host);
+	now.primary = now.address_count ? now.primary : d->host.primary;
+	now.primary6 = now.addresses6.count ? now.primary6 : d->host.primary6;
+	host_free(&d->host);
+	d->host = now;
+	return changed;
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+	struct director *d = timer->data;
+
+	d->has_new_names |= resolver_work(d->resolver);
+	for (size_t i = 0; i < d->pool_count && uv_now(timer->loop) >= d->retry_at; i++)
+		d->retries |= d->pools[i].cannot_check;
+	if (d->retries)
+		d->retry_at = uv_now(timer->loop) + RETRY_MS;
+	if (d->is_stale || d->has_new_names || d->retries)
+		mesh_apply_changed(d->setup.mesh);
+	d->is_stale = false;
+}
+
+static void on_events(uv_poll_t *poll, int status, int events)
+{
+	struct director *d = poll->data;
+	struct epoll_event ready[8];
+	bool changed = false;
+
+	(void)status, (void)events;
+	for (int i = epoll_wait(d->events, ready, 8, 0); i-- > 0;) {
+		const int fd = ready[i].data.fd;
+
+		if (fd == checks_fd(d->checks))
+			changed |= checks_work(d->checks);
+		else if (fd == outliers_fd(d->outliers))
+			changed |= outliers_work(d->outliers);
+		else if (fd == d->control)
+			control_serve(fd, take_command, d);
+		else if (fd == d->addresses && host_watch_drain(fd) && read_host(d))
+			changed = d->rereads = true;
+		else if (fd == resolver_fd(d->resolver) && resolver_work(d->resolver))
+			changed = d->has_new_names = true;
+	}
+	d->is_stale |= changed;
+	if (changed)
+		uv_timer_start(&d->timer, on_timer, (uint64_t)pace_left_ms(&d->pace), TICK_MS);
+}
+
+static int watch(const struct director *d, int fd)
+{
+	return fd < 0 ? fd : epoll_ctl(d->events, EPOLL_CTL_ADD, fd, &(struct epoll_event){EPOLLIN, {.fd = fd}}) ? -errno : 0;
+}
+
+static void close_parts(struct director *d)
+{
+	checks_close(steal_ptr(&d->checks));
+	resolver_close(steal_ptr(&d->resolver));
+	outliers_close(steal_ptr(&d->outliers));
+	overrides_free(&d->local);
+	cleanup_fd(&d->addresses);
+	cleanup_fd(&d->control);
+	d->addresses = d->control = -1;
+}
+
+static int open_parts(struct director *d)
+{
+	const struct checks_options checks = {d->setup.run_dir, log_line, choose_source, refuses_clients, d};
+	const struct outliers_options outliers = {
+	    .pin_dir = d->setup.pin_dir, .run_dir = d->setup.run_dir, .report_dir = d->own_dir, .log = log_line, .context = d};
+	struct error error;
+	int err = durable_make_folder(d->own_dir, 0755) ?: checks_open(&checks, &d->checks, &error) ?: outliers_open(&outliers, &d->outliers) ?: overrides_restore(d->own_dir, &d->local, &error);
+
+	d->resolver = resolver_open(d->setup.run_dir, log_line, d);
+	d->addresses = host_watch();
+	d->control = control_listen(d->own_dir, &error);
+	if (!err)
+		err = !d->resolver ? -ENOMEM : watch(d, checks_fd(d->checks)) ?: watch(d, outliers_fd(d->outliers)) ?: watch(d, resolver_fd(d->resolver)) ?: watch(d, d->addresses) ?: watch(d, d->control);
+	if (err) {
+		close_parts(d);
+		return err;
+	}
+	read_host(d);
+	return uv_timer_start(&d->timer, on_timer, TICK_MS, TICK_MS);
+}
+
+static int follow(void *director, const struct mesh_state *state, const struct mesh_self *self, const char *uplink)
+{
+	struct director *d = director;
+	int err = 0;
+
+	d->state = state;
+	d->vtep = self->vtep;
+	d->uplink = uplink;
+	snprintf(d->node_id, sizeof(d->node_id), "%s", self->node_id ?: "");
+	for (size_t i = 0; !err && !d->checks && i < state->services.count; i++)
+		if (mesh_state_service(state, i)->pool)
+			err = open_parts(d);
+	if (err || !d->checks)
+		return err;
+	pace_begin(&d->pace);
+	err = pools_follow(d);
+	d->is_stale = err == -EAGAIN;
+	if (d->is_stale)
+		uv_timer_start(&d->timer, on_timer, resolver_is_pending(d->resolver) ? PENDING_MS : 1, TICK_MS);
+	return err;
+}
+
+static void plan(void *director, struct dp_plan *to)
+{
+	director_plan(director, to);
+	pace_end(&((struct director *)director)->pace, false);
+}
+
+static void print_names(void *director, FILE *file)
+{
+	const struct director *d = director;
+
+	for (uint32_t i = 0; i < d->mesh.service_count; i++)
+		journal_print_backends(file, &d->mesh, &d->host, &d->mesh.services[i]);
+}
+
+static void applied(void *director, uint64_t version)
+{
+	struct director *d = director;
+
+	d->in_force = version;
+	if (d->outliers && !d->is_stale)
+		outliers_applied(d->outliers);
+	director_answer_waiting(d);
+}
+
+static void handle_closed(uv_handle_t *handle)
+{
+	struct director *d = handle->data;
+
+	if (--d->handles)
+		return;
+	close_parts(d);
+	pools_clear(d);
+	overrides_free(&d->told);
+	dp_plan_free(&d->sources);
+	host_free(&d->host);
+	for (size_t i = 0; i < d->waiting_count; i++)
+		fl__survey__free_unpacked(d->waiting[i].question, NULL);
+	free(d->waiting);
+	free(d->own_dir);
+	close(d->events);
+	free(d);
+}
+
+static void close_director(void *director)
+{
+	uv_close((uv_handle_t *)&((struct director *)director)->poll, handle_closed);
+	uv_close((uv_handle_t *)&((struct director *)director)->timer, handle_closed);
+}
+
+struct director *director_open(const struct director_setup *setup)
+{
+	AUTO_FREE struct director *d = malloc(sizeof(*d));
+	AUTO_FD int events = epoll_create1(EPOLL_CLOEXEC);
+
+	if (!d || events < 0)
+		return NULL;
+	*d = (struct director){.setup = *setup, .local.below = &d->told, .addresses = -1, .control = -1, .handles = 2};
+	if (asprintf(&d->own_dir, "%s/" DP_DIRECTOR_DIR, setup->run_dir) < 0 || uv_poll_init(setup->loop, &d->poll, events))
+		return NULL;
+	d->events = steal_fd(&events);
+	uv_timer_init(setup->loop, &d->timer);
+	d->poll.data = d->timer.data = d;
+	uv_poll_start(&d->poll, UV_READABLE, on_events);
+	mesh_apply_set_director(setup->mesh, &(struct mesh_director){follow, plan, print_names, applied, close_director, d});
+	return steal_ptr(&d);
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_DIRECTOR_DIRECTOR_H
+#define FL_AGENT_DIRECTOR_DIRECTOR_H
+/* A cluster's node as a director of ordinary servers. All on the loop's thread. */
+#include "agent/mesh/apply.h"
+
+struct director;
+
+struct director_setup {
+	uv_loop_t *loop;
+	struct mesh_apply *mesh; /* it owns the director, and closes it */
+	const char *pin_dir, *run_dir;
+	const char *check_commands; /* the directory of the programs that checks may run; NULL: none */
+	void (*log)(void *context, const char *line);
+	void (*answer)(void *context, const Fl__Survey *answer);
+	void *context;
+};
+struct director *director_open(const struct director_setup *setup); /* NULL: no memory */
+
+/* Answers a manager's question, at once or when the mesh is in force. */
+void director_survey(struct director *director, const Fl__Survey *question);
+#endif

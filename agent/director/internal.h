@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_DIRECTOR_INTERNAL_H
+#define FL_AGENT_DIRECTOR_INTERNAL_H
+#include "agent/checks/checks.h"
+#include "agent/director/director.h"
+#include "agent/resolver/resolver.h"
+#include "agent/static/overrides.h"
+#include "dataplane/library/pace.h"
+#include "dataplane/outliers/filter.h"
+
+/* One service with servers. */
+struct pool {
+	char *id;
+	Fl__MeshPool *told;
+	struct mesh *file; /* with its only service. NULL: this release cannot read it */
+	bool is_directed;  /* by this node */
+	bool is_fitted;    /* to the machine */
+	bool cannot_check;
+	struct error problem; /* the first reason for which the node leaves servers out */
+};
+
+struct director {
+	struct director_setup setup;
+	const struct mesh_state *state; /* NULL before the first mesh */
+	char node_id[64];
+	struct in_addr vtep;
+	const char *uplink;
+
+	struct pool *pools; /* all of the cluster's, by ID */
+	size_t pool_count;
+	struct mesh mesh; /* of pools_compose */
+	struct host host;
+	struct dp_plan sources;       /* only its substitutes, for the checks */
+	struct overrides told, local; /* the cluster's, and those of `--local` */
+	bool has_new_names, has_new_servers, rereads, retries;
+	uint64_t watched; /* a digest of what the outliers have */
+
+	/* Open from the first pool on. */
+	char *own_dir;
+	struct checks *checks;
+	struct resolver *resolver;
+	struct outliers *outliers;
+	int events, addresses, control;
+	uv_poll_t poll;
+	uv_timer_t timer;
+	int handles;
+	struct pace pace;
+	bool is_stale; /* by a verdict, which waits for the pace */
+	uint64_t retry_at;
+
+	uint64_t in_force;
+	struct {
+		Fl__Survey *question;
+	} * waiting;
+	size_t waiting_count;
+};
+
+/* pools.c */
+bool pool_is_directed_by(const Fl__MeshPool *told, const char *node_id);
+/* Sets file, or problem. */
+void pool_read(struct pool *pool);
+/* Makes a mesh of the pools that this node directs, in their order, with their directors as its nodes. It borrows the services' arrays, and
+ * until the state changes the nodes' addresses. The last pool has the settings. */
+int pools_compose(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh);
+void pools_decompose(struct mesh *mesh);
+/* Whether the node may and can run the service's checks. The message begins with "services[0]". */
+int pool_check_checks(const struct director *d, const struct mesh *mesh, struct static_service *service, bool await_network,
+		      struct error *error);
+/* Brings pools and mesh to the state. -EAGAIN: a new name has no result yet. */
+int pools_follow(struct director *d);
+void pools_clear(struct director *d);
+
+/* plan.c */
+void director_plan(void *director, struct dp_plan *plan);
+
+/* answers.c */
+void director_answer_waiting(struct director *d);
+#endif

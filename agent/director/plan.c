@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Adds the servers to the plan that agent/mesh has made for the tasks. */
+#include "agent/director/internal.h"
+#include "agent/static/targets.h"
+#include "dataplane/library/convert.h"
+#include "dataplane/mesh_parts.h"
+#include "lbtables/rules/ring.h"
+
+static void take_verdicts(struct director *d)
+{
+	struct static_service *s = d->mesh.services;
+
+	checks_write_ahead(d->checks);
+	for (const struct pool *p = d->pools; p < d->pools + d->pool_count; s += p++->is_directed) {
+		if (p->is_directed)
+			targets_take_verdicts(s, d->checks);
+		for (uint32_t i = 0; p->is_directed && p->cannot_check && i < s->backend_count; i++)
+			s->backends[i].failed = s->backends[i].state != DP_DOWN;
+	}
+}
+
+/* The plan has only the pools so far. A change of a weight alone is no news to the outliers. */
+static void take_out_ejected(struct director *d, struct dp_plan *plan)
+{
+	struct dp_mesh pools = plan->dp;
+	uint64_t digest = 1;
+
+	pools.services = plan->services;
+	for (const struct dp_service *s = pools.services; s < pools.services + pools.service_count; s++)
+		for (uint32_t i = 0; i < s->server_count; i++)
+			digest = ring_name((uint64_t[]){digest + (s->servers[i].state == LB_SERVER_ACTIVE && s->servers[i].weight)},
+					   sizeof(digest));
+	if (digest != d->watched && !outliers_watch(d->outliers, &pools))
+		d->watched = digest;
+	for (struct dp_service *s = plan->services; s < plan->services + pools.service_count; s++) {
+		struct director_server *servers =
+		    s->balancing.eject_after ? dp_plan_take(plan, s->server_count, sizeof(*servers)) : NULL;
+
+		if (servers)
+			outliers_take_out_servers(d->outliers, s, servers);
+	}
+}
+
+static bool is_a_nodes(const struct dp_plan *plan, uint32_t vias, uint32_t vias6, struct ip_address address)
+{
+	for (uint32_t i = 0; i < vias6; i++)
+		if (IN6_ARE_ADDR_EQUAL(&plan->vias6[i].address, &address.in6))
+			return true;
+	for (uint32_t i = 0; i < vias && !ip_address_is6(address); i++)
+		if (plan->vias[i].addr_be == ip_address_to4(address).s_addr)
+			return true;
+	return false;
+}
+
+/* As in static mode, a director answers at the addresses that the file names, although no interface has them. */
+static void add_own_addresses(const struct mesh *mesh, struct dp_plan *plan)
+{
+	const uint32_t vias = plan->dp.via_count, vias6 = plan->dp.via6_count;
+
+	for (uint32_t i = 0; i < mesh->vip_count; i++)
+		dp_plan_add_address(plan, mesh->vips[i]);
+	dp_plan_add_vias6(plan, mesh->vips6.at, mesh->vips6.count, plan->dp.vtep);
+	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		const struct balancing *o = &s->balancing;
+
+		for (uint32_t i = 0; !o->announce && i < o->address_count; i++)
+			if (!is_a_nodes(plan, vias, vias6, ip_address_of4((struct in_addr){o->addresses_be[i]})))
+				dp_plan_add_address(plan, (struct in_addr){o->addresses_be[i]});
+		for (uint32_t i = 0; !o->announce && i < o->address6_count; i++)
+			if (!is_a_nodes(plan, vias, vias6, ip_address_of6(o->addresses6[i])))
+				dp_plan_add_vias6(plan, &o->addresses6[i], 1, plan->dp.vtep);
+	}
+}
+
+/* Returns the services that this node directs, in the order of the pools. */
+static const struct dp_service *plan_pools(struct director *d, struct dp_plan *plan)
+{
+	struct dp_service *all = plan->services, *pools = dp_plan_take(plan, d->mesh.service_count, sizeof(*pools));
+	struct in_addr *peers = dp_plan_take(plan, d->mesh.node_count, sizeof(*peers));
+	const uint32_t count = plan->dp.service_count;
+
+	if (!pools || !peers)
+		return NULL;
+	take_verdicts(d);
+	plan->services = pools;
+	plan->dp.service_count = 0;
+	if (d->mesh.service_count) {
+		static_add_services(&d->mesh, &d->host, plan);
+		add_own_addresses(&d->mesh, plan);
+	}
+	mesh_parts_size_rings(pools, plan->dp.service_count, 0);
+	take_out_ejected(d, plan);
+	plan->services = all;
+	plan->dp.service_count = count;
+	plan->dp.directors = peers;
+	for (uint32_t i = 1; i < d->mesh.node_count; i++)
+		peers[plan->dp.director_count++] = d->mesh.nodes[i].vtep;
+	return pools;
+}
+
+static bool has_tasks(const struct dp_service *s)
+{
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (s->backends[i].state != DP_DOWN)
+			return true;
+	return false;
+}
+
+/* A task's node must know each address at which another node takes its clients. */
+static void add_ways_in(const struct director *d, const struct pool *pool, const struct balancing *o, struct dp_plan *plan)
+{
+	for (size_t n = 0; n < d->state->nodes.count; n++) {
+		const Fl__MeshNode *node = mesh_state_node_at(d->state, n);
+		const struct in_addr vtep = {node->vtep};
+
+		if (vtep.s_addr == d->vtep.s_addr || !pool_is_directed_by(pool->told, node->id))
+			continue;
+		for (uint32_t i = 0; i < o->address_count + d->mesh.vip_count; i++)
+			dp_plan_add_via(
+			    plan, i < o->address_count ? (struct in_addr){o->addresses_be[i]} : d->mesh.vips[i - o->address_count],
+			    vtep);
+		dp_plan_add_vias6(plan, o->addresses6, o->address6_count, vtep);
+		dp_plan_add_vias6(plan, d->mesh.vips6.at, d->mesh.vips6.count, vtep);
+	}
+}
+
+/* The tasks' ports follow a rolling update. */
+static struct dp_service join(struct dp_service servers, const struct dp_service *tasks, uint32_t share)
+{
+	servers.ports = tasks->ports;
+	servers.port_count = tasks->port_count;
+	servers.backends = tasks->backends;
+	servers.backend_count = tasks->backend_count;
+	servers.given = tasks->given;
+	servers.task_share = (uint16_t)share;
+	return servers;
+}
+
+/* The plan begins with the state's services. A node that does not direct one keeps it only for its tasks. */
+void director_plan(void *director, struct dp_plan *plan)
+{
+	struct director *d = director;
+	const struct dp_service *directed = d->checks ? plan_pools(d, plan) : NULL;
+	const struct pool *pool = d->pools;
+	uint32_t kept = 0;
+
+	if (!directed)
+		return;
+	for (uint32_t i = 0; i < plan->dp.service_count; i++) {
+		struct dp_service s = plan->services[i];
+
+		if (i >= d->state->services.count || !mesh_state_service(d->state, i)->pool) {
+			plan->services[kept++] = s;
+			continue;
+		}
+		if (has_tasks(&s))
+			add_ways_in(d, pool, &s.balancing, plan);
+		if (pool->is_directed) {
+			plan->services[kept++] = has_tasks(&s) ? join(*directed, &s, pool->told->task_share) : *directed;
+			directed++;
+		} else if (has_tasks(&s)) {
+			s.balancing = mesh_parts_beside_servers(&s);
+			s.balancing.announce = BALANCING_ANNOUNCE_NONE;
+			plan->services[kept++] = s;
+		}
+		pool++;
+	}
+	plan->dp.service_count = kept;
+}

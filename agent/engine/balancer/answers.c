@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/engine/balancer/answers.h"
+
+#include "agent/static/field.h"
+#include "control/base/json_auto.h"
+#include "control/scheduler/constraint.h"
+
+#define FOR_EACH_NODE(view, i, node) for (store_iterate(view, STORE_NODE, &(i)); ((node) = store_next(&(i)));)
+
+bool answers_are_due_from(const Fl__Node *node)
+{
+	return node->description && node->description->balancing_level >= BALANCING_SERVERS_LEVEL && node->status &&
+	       node->status->state != FL__NODE_STATUS__STATE__DOWN;
+}
+
+static const char *name_of(const Fl__Node *node)
+{
+	return node->description && node->description->hostname ? node->description->hostname : node->id;
+}
+
+static json_t *said_of(const json_t *answers, const Fl__Node *node, const char *service)
+{
+	return json_object_get(json_object_get(json_object_get(answers, node->id), "services"), service);
+}
+
+/* notes: the nodes that say each text, so that it is printed once. */
+static void note(json_t *notes, const char *text, const Fl__Node *node)
+{
+	const char *others = text ? json_text(notes, text) : NULL;
+
+	if (text)
+		json_object_set_new(notes, text, json_sprintf("%s%s%s", others ?: "", others ? ", " : "", name_of(node)));
+}
+
+static void warn(json_t *notes, struct change *change)
+{
+	const char *text;
+	json_t *nodes;
+
+	json_object_foreach (notes, text, nodes)
+		json_array_append_new(change->warnings, json_sprintf("%s (on %s)", text, json_string_value(nodes)));
+}
+
+/* A warning that many services share, as that of a failover, is given for the first. */
+int answers_judge(const struct store_view *view, json_t *answers, struct change *change)
+{
+	AUTO_JSON json_t *notes = json_object(), *firsts = json_object();
+	struct store_iterator i;
+	const Fl__Node *node;
+	json_t *entry;
+	size_t index;
+
+	json_array_foreach (json_object_get(change->file, "services"), index, entry) {
+		const Fl__Node *refuser = NULL;
+		bool is_taken = false;
+		struct error why;
+
+		FOR_EACH_NODE(view, i, node)
+		{
+			const json_t *said = said_of(answers, node, json_text(entry, "name"));
+			const char *text = json_text(said, "refusal") ?: json_text(said, "warning");
+
+			is_taken |= said && !json_text(said, "refusal");
+			if (!text)
+				continue;
+			refuser = node;
+			change_refuse(change, index, text, &why);
+			if (!json_object_get(firsts, text))
+				json_object_set(firsts, text, entry);
+			if (json_object_get(firsts, text) == entry)
+				note(notes, why.message, node);
+		}
+		if (refuser && !is_taken)
+			return error_set(&change->error, why.code, "%s (on %s)", why.message, name_of(refuser));
+	}
+	warn(notes, change);
+	return 0;
+}
+
+json_t *answers_nodes(const struct store_view *view, json_t *answers, struct change *change)
+{
+	AUTO_JSON json_t *notes = json_object();
+	json_t *nodes = json_array(), *position;
+	struct store_iterator i;
+	const Fl__Node *node;
+	const char *service;
+
+	FOR_EACH_NODE(view, i, node)
+	{
+		const json_t *answer = json_object_get(answers, node->id);
+		const char *failure = json_text(answer, "failure");
+
+		json_array_append_new(nodes, json_pack("{ss ss ss*}", "node", name_of(node), "state",
+						       failure                      ? "failed"
+						       : answer                     ? "applied"
+						       : answers_are_due_from(node) ? "pending"
+										    : "down",
+						       "reason", failure));
+		json_object_foreach (change->touched, service, position)
+			note(notes, json_text(said_of(answers, node, service), "problem"), node);
+	}
+	warn(notes, change);
+	return nodes;
+}
+
+/* from: a node's row, or a backend of the file. */
+static json_t *row_of(json_t *rows, const char *service, const char *server, const json_t *from)
+{
+	if (!json_object_get(rows, server))
+		json_object_set_new(rows, server,
+				    json_pack("{ss ss ss* ss sI si si s[]}", "service", service, "server", server, "name",
+					      json_text(from, "name"), "state", json_text(from, "state") ?: "active", "weight",
+					      json_number_or(from, "weight", 1), "up", 0, "connections", 0, "directors"));
+	return json_object_get(rows, server);
+}
+
+/* Directors that copy their flows each count all connections. */
+static void add_director(json_t *rows, const json_t *answers, const Fl__Node *node, const char *service)
+{
+	const json_t *said = said_of(answers, node, service);
+	const bool copies = json_is_true(json_object_get(json_object_get(answers, node->id), "copies"));
+	AUTO_JSON json_t *own = json_object();
+	const char *server;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach (json_object_get(said, "servers"), i, row)
+		json_object_set(own, json_text(row, "server"), row);
+	json_object_foreach (rows, server, row) {
+		const json_t *from = json_object_get(own, server);
+		const json_int_t sum = json_number_or(row, "connections", 0), more = json_number_or(from, "connections", 0);
+		const bool is_up = json_is_true(json_object_get(from, "up"));
+
+		json_integer_set(json_object_get(row, "up"), json_number_or(row, "up", 0) + is_up);
+		json_integer_set(json_object_get(row, "connections"), !copies ? sum + more : sum > more ? sum : more);
+		json_array_append_new(json_object_get(row, "directors"),
+				      json_pack("{ss sb ss sI sI ss*}", "node", name_of(node), "up", is_up, "state",
+						json_text(from, "state")
+						    ?: said || !answers_are_due_from(node) ? "absent"
+											   : "unknown",
+						"weight", json_number_or(from, "weight", 0), "connections", more, "reason",
+						is_up  ? NULL
+						: said ? json_text(from, "reason") ?: json_text(said, "problem")
+						       : "the node does not answer"));
+	}
+}
+
+/* A name has a row of its own only while it has no address. */
+static void list_service(const struct store_view *view, const json_t *answers, const json_t *entry, json_t *list)
+{
+	const char *service = json_text(entry, "name"), *server;
+	const Fl__Placement *placement = service_named(view, service)->spec->task_template->placement;
+	AUTO_JSON json_t *rows = json_object(), *resolved = json_object();
+	struct store_iterator nodes;
+	const Fl__Node *node;
+	struct host_port at;
+	json_t *row;
+	size_t i;
+
+	json_array_foreach (json_object_get(entry, "backends"), i, row)
+		row_of(rows, service, mesh_field_backend(row).text, row);
+	FOR_EACH_NODE(view, nodes, node)
+	json_array_foreach (json_object_get(said_of(answers, node, service), "servers"), i, row)
+		json_object_set(resolved, json_text(row, "name") ?: "", row_of(rows, service, json_text(row, "server") ?: "", row));
+	FOR_EACH_NODE(view, nodes, node)
+	if (!placement || constraints_match(placement->constraints, placement->n_constraints, node))
+		add_director(rows, answers, node, service);
+	json_object_foreach (rows, server, row)
+		if (host_port_parse(server, &at) && !json_object_get(resolved, at.host))
+			json_array_append(list, row);
+}
+
+json_t *answers_servers(const struct store_view *view, json_t *answers, const char *service)
+{
+	AUTO_JSON json_t *names = service ? json_pack("{sn}", service) : NULL, *file = file_export(view, names, NULL);
+	json_t *list = json_array(), *entry;
+	size_t i;
+
+	json_array_foreach (json_object_get(file, "services"), i, entry)
+		list_service(view, answers, entry, list);
+	return list;
+}

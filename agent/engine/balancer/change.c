@@ -1,0 +1,245 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/engine/balancer/change.h"
+
+#include <errno.h>
+
+#include "agent/static/field.h"
+#include "control/base/cleanup.h"
+#include "control/base/clock.h"
+#include "control/base/json_auto.h"
+#include "lbtables/array.h"
+
+void change_clear(struct change *c)
+{
+	transaction_free(steal_ptr(&c->transaction));
+	json_decref(steal_ptr(&c->file));
+	json_decref(steal_ptr(&c->touched));
+	json_decref(steal_ptr(&c->lines));
+	json_decref(steal_ptr(&c->warnings));
+	while (c->proposal_count)
+		fl__mesh_pool__free_unpacked(c->proposal[--c->proposal_count], NULL);
+	free((void *)steal_ptr(&c->proposal));
+}
+
+int change_plan(struct change *c, change_planner *planner)
+{
+	change_clear(c);
+	c->transaction = transaction_new(clock_wall_ns(), true);
+	c->touched = json_object();
+	c->lines = json_array();
+	c->warnings = json_array();
+	error_set(&c->error, -ENOMEM, "out of memory");
+	return c->error.code = c->transaction && c->touched && c->lines && c->warnings ? planner(c) : -ENOMEM;
+}
+
+/* The keys with which static mode describes its nodes. */
+static int drop_node_keys(struct change *c)
+{
+	static const char *const keys[][2] = {{"key"},
+					      {"nodes"},
+					      {"node"},
+					      {"uplink", "start each node with fairleadd --uplink NAME"},
+					      {"vxlan_port", "a cluster gets it by swarm init --data-path-port"},
+					      {"vni", "a cluster chooses its own"},
+					      {"limits", "a cluster's tables have the default sizes"}};
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+		if (json_object_del(c->file, keys[i][0]))
+			continue;
+		if (keys[i][1])
+			return error_set(&c->error, -EINVAL, "%s: %s: applies only to static mode; remove it: %s", c->file_name,
+					 keys[i][0], keys[i][1]);
+		json_array_append_new(c->warnings,
+				      json_sprintf("%s: %s: ignored, because the cluster has its own", c->file_name, keys[i][0]));
+	}
+	return 0;
+}
+
+/* A service without "backends" keeps those that it has, which may have registered themselves. */
+static int complete_backends(struct change *c, size_t index, json_t *entry)
+{
+	const Fl__Service *old = service_named(c->view, json_text(entry, "name") ?: "");
+	AUTO_JSON json_t *stored = NULL;
+
+	if (json_object_get(json_array_get(json_object_get(entry, "backends"), 0), "node"))
+		return change_refuse(
+		    c, index,
+		    ".backends[0].node: only static mode has network namespaces as backends; list servers, or create a service of containers",
+		    &c->error);
+	if (json_object_get(entry, "backends"))
+		return 0;
+	stored = old ? servers_entry(old->spec, NULL) : json_pack("{s[]}", "backends");
+	json_object_set(entry, "backends", json_object_get(stored, "backends"));
+	return 0;
+}
+
+/* A setting that the file leaves out stays, unless it prunes. "families" is the tasks' too, so it always stays. */
+int change_apply(struct change *c)
+{
+	AUTO_JSON json_t *stored = servers_file(store_cluster(c->view)->spec);
+	const char *key;
+	json_t *value;
+	size_t i;
+
+	c->file = json_deep_copy(c->body);
+	json_object_del(stored, "services");
+	json_object_foreach (stored, key, value)
+		if (!json_object_get(c->file, key) && (!c->prunes || !strcmp(key, "families")))
+			json_object_set(c->file, key, value);
+	json_array_foreach (json_object_get(c->file, "services"), i, value)
+		if (complete_backends(c, i, value))
+			return c->error.code;
+	return drop_node_keys(c) ?: change_write(c);
+}
+
+/* Sets file to the stored service that the request names, or to all. */
+static int load(struct change *c, struct overrides *overrides, struct mesh **mesh)
+{
+	const Fl__Service *service = NULL;
+	AUTO_JSON json_t *names = NULL;
+
+	if (c->service && !(service = service_named(c->view, c->service) ?: store_get(c->view, STORE_SERVICE, c->service)))
+		return error_set(&c->error, -ENOENT, "no service is called \"%s\"; see: fairlead service ls",
+				 json_shown(c->service).text);
+	if (service && !service_has_pool(service->spec))
+		return error_set(&c->error, -EINVAL,
+				 "service %s has tasks and no servers; use `service scale` or `node update --availability drain`",
+				 service->spec->name);
+	names = service ? json_pack("{sn}", service->spec->name) : NULL;
+	c->file = file_export(c->view, names, overrides);
+	return mesh_read_for_cluster(c->file, "the stored services", mesh, &c->error);
+}
+
+static json_t *backends_of(const struct change *c, size_t service)
+{
+	return json_object_get(json_array_get(json_object_get(c->file, "services"), service), "backends");
+}
+
+static void remove_backend(json_t *backends, const struct host_port *at)
+{
+	for (size_t i = json_array_size(backends); i-- > 0;)
+		if (!strcmp(mesh_field_backend(json_array_get(backends, i)).text, host_port_text(at).text))
+			json_array_remove(backends, i);
+}
+
+int change_put_server(struct change *c)
+{
+	AUTO_OVERRIDES struct overrides overrides = {0};
+	AUTO_MESH struct mesh *mesh = NULL;
+	AUTO_JSON json_t *server = NULL;
+	struct host_port at;
+
+	if (!host_port_parse(c->server, &at))
+		return error_set(&c->error, -EINVAL, "\"%s\" is not a server; write HOST or HOST:PORT, for IPv6 [ADDRESS]:PORT",
+				 json_shown(c->server).text);
+	if (!json_is_object(c->body) || json_object_get(c->body, "address") || json_object_get(c->body, "port"))
+		return error_set(&c->error, -EINVAL,
+				 "the body must be an object such as {\"weight\": 2}; the path has the address and the port");
+	if (load(c, &overrides, &mesh))
+		return c->error.code;
+	remove_backend(backends_of(c, 0), &at);
+	server = json_pack("{ss so*}", "address", at.host, "port", at.port ? json_integer(at.port) : NULL);
+	return json_object_update(server, c->body) || json_array_append(backends_of(c, 0), server) ? -ENOMEM : change_write(c);
+}
+
+struct removal {
+	const struct change *change;
+	struct mesh *mesh;
+};
+
+static int remove_selected(void *context, const struct static_service *service, const struct static_backend *server,
+			   struct error *error)
+{
+	const struct removal *r = context;
+	const struct host_port at = overrides_host_port(server);
+
+	(void)error;
+	remove_backend(backends_of(r->change, (size_t)(service - r->mesh->services)), &at);
+	return 0;
+}
+
+int change_remove_server(struct change *c)
+{
+	AUTO_OVERRIDES struct overrides overrides = {0};
+	AUTO_MESH struct mesh *mesh = NULL;
+
+	if (load(c, &overrides, &mesh) || !mesh)
+		return c->error.code;
+	return overrides_select(mesh, c->service ? mesh->services->name : NULL, c->server, remove_selected,
+				&(struct removal){c, mesh}, &c->error)
+		   ?: change_write(c);
+}
+
+static int add_resolved(const struct change *c, struct static_service *s)
+{
+	const json_t *row;
+	size_t i;
+
+	if (s->named_count && !c->servers)
+		return -EAGAIN;
+	for (const struct static_backend *entry = s->named; s->named && entry < s->named + s->named_count; entry++) {
+		json_array_foreach (c->servers, i, row) {
+			struct static_backend b = *entry;
+			struct host_port at;
+
+			if (strcmp(json_text(row, "service"), s->name) != 0 ||
+			    strcmp(json_text(row, "name") ?: "", entry->name) != 0 ||
+			    !host_port_parse(json_text(row, "server"), &at) || !ip_address_parse(at.host, &b.address) ||
+			    mesh_find_backend(s, b.address, at.port))
+				continue;
+			if (!array_resize((void *)&s->backends, s->backend_count + 1, sizeof(b)))
+				return -ENOMEM;
+			b.port = at.port;
+			s->backends[s->backend_count++] = b;
+		}
+	}
+	return 0;
+}
+
+static int run_command(struct change *c, const struct mesh *mesh, struct overrides *overrides, const char *verb, const char *weight)
+{
+	const char *words[4] = {verb, c->service ? mesh->services->name : NULL};
+	size_t count = c->service ? 2 : 1;
+	struct override_result last;
+
+	words[count++] = c->server;
+	words[count] = weight;
+	if (overrides_command(overrides, mesh, NULL, words, count + (weight != NULL), &last, &c->error))
+		return c->error.code;
+	json_array_clear(c->lines);
+	return json_array_append_new(c->lines, json_string(c->error.message)) ? -ENOMEM : 0;
+}
+
+int change_override(struct change *c)
+{
+	const char *state = json_text(c->body, "state");
+	AUTO_FREE char *weight = json_dumps(json_object_get(c->body, "weight"), JSON_ENCODE_ANY);
+	AUTO_OVERRIDES struct overrides overrides = {0};
+	AUTO_MESH struct mesh *mesh = NULL;
+	int err = 0;
+
+	if ((!state && !weight) || json_object_size(c->body) != (size_t)(state != NULL) + (weight != NULL) ||
+	    (state && strcmp(state, "drain") != 0 && strcmp(state, "active") != 0))
+		return error_set(&c->error, -EINVAL,
+				 "the body must have a \"state\" of \"drain\" or \"active\", a \"weight\", or both");
+	if (load(c, &overrides, &mesh) || !mesh)
+		return c->error.code;
+	for (uint32_t i = 0; !err && i < mesh->service_count; i++)
+		err = add_resolved(c, &mesh->services[i]);
+	if (!err && state)
+		err = run_command(c, mesh, &overrides, strcmp(state, "drain") ? "enable" : "drain", NULL);
+	if (!err && weight)
+		err = run_command(c, mesh, &overrides, "weight", weight);
+	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
+		Fl__Service service = *service_named(c->view, mesh->services[i].name);
+		AUTO_FREE char *text = overrides_text(&overrides, service.spec->name);
+
+		if (text && !strcmp(text, service.server_overrides ?: ""))
+			continue;
+		service.server_overrides = text;
+		err = text ? transaction_update(c->transaction, &service.base) : -ENOMEM;
+		if (err)
+			error_set(&c->error, err, "cannot store the change: %s", strerror(-err));
+	}
+	return err;
+}

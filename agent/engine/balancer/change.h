@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_ENGINE_BALANCER_CHANGE_H
+#define FL_AGENT_ENGINE_BALANCER_CHANGE_H
+/* From a request and a view of the store to one atomic transaction. Pure but for new IDs, so it runs beside the loop. */
+#include "agent/engine/balancer/file.h"
+#include "control/json/map.h"
+#include "control/store/transaction.h"
+
+#include "control/proto/cluster.pb-c.h"
+
+struct change {
+	/* The request. */
+	const struct store_view *view;
+	const struct json_map *json;
+	json_t *body;
+	const char *file_name;        /* NULL: the request is about one server */
+	const char *service, *server; /* service NULL: all that have the server */
+	bool prunes;
+	json_t *servers; /* as GET /fairlead/servers has them; NULL: the nodes have not been asked */
+
+	/* The result, until change_clear. */
+	struct transaction *transaction;
+	json_t *file;    /* with the services that the request is about */
+	json_t *touched; /* the position there of each that changes, by its name; -1: it is removed */
+	json_t *lines, *warnings;
+	Fl__MeshPool **proposal; /* for the nodes to try */
+	size_t proposal_count;
+	struct error error;
+};
+
+/* Each returns 0 or error.code. */
+typedef int change_planner(struct change *change);
+change_planner change_apply, change_put_server, change_remove_server;
+/* -EAGAIN: it needs change.servers, because only the nodes know the addresses of names. */
+change_planner change_override;
+
+int change_plan(struct change *change, change_planner *planner);
+void change_clear(struct change *change);
+
+/* write.c: stores change.file. */
+int change_write(struct change *change);
+/* Begins a message with the position of one of the file's services. rest: continues that, as ": why" or ".key: why". */
+int change_refuse(const struct change *change, size_t index, const char *rest, struct error *error);
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_RESOLVER_RESOLVER_H
+#define FL_AGENT_RESOLVER_RESOLVER_H
+/* Follows the names of a mesh's servers. One thread makes all calls, and none blocks. */
+#include "dataplane/library/fit.h"
+
+struct resolver;
+
+/* Reads the answers that the previous daemon had. run_dir NULL: it keeps no file. NULL: no memory or descriptors. */
+struct resolver *resolver_open(const char *run_dir, void (*log)(void *context, const char *line), void *context);
+void resolver_close(struct resolver *resolver); /* takes NULL */
+
+/* Begins to look up the mesh's names. drops_others: this mesh is in force. 0 or -ENOMEM. */
+int resolver_set(struct resolver *resolver, const struct mesh *mesh, bool drops_others);
+/* True for up to 2 s while a new name has no result. A mesh applied before then would have an empty pool. */
+bool resolver_is_pending(const struct resolver *resolver);
+
+int resolver_fd(const struct resolver *resolver);
+/* When that is readable, and once a second. True: a name has other addresses, or its first result. */
+bool resolver_work(struct resolver *resolver);
+
+/* Replaces the service's servers that have come of names. Those that the rules or the machine refuse are left out, with a warning. */
+void resolver_expand(const struct resolver *resolver, const struct fit *fit, struct static_service *service);
+
+/* For the metrics, on any thread. */
+void resolver_read_file(const char *run_dir, void (*each)(void *context, const char *name, bool prefers_ipv6, bool fails),
+			void *context);
+#endif

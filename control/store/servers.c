@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "control/store/servers.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "control/base/cleanup.h"
+#include "control/base/host_port.h"
+#include "control/base/json_auto.h"
+#include "lbtables/rules/access.h"
+
+#define LABEL(name)  BALANCING_LABEL_PREFIX name
+#define CHECKS_LABEL LABEL("check.")
+
+enum { RANGE_MIN = 3 }; /* ports in a row that are written as a range */
+
+/* WORD: "30s", 5 or true. LIST: "a,b" for ["a", "b"]. PAIRS: "a=1,b" for {"a": 1, "b": true}. */
+enum form { WORD, LIST, PAIRS, JSON };
+
+struct row {
+	const char *label, *key;
+	enum form form;
+};
+
+/* The first row of each list applies to tasks too. */
+static const struct row service_rows[] = {
+    {ACCESS_LABEL, "allow", LIST},
+    {LABEL("forward"), "forward", WORD},
+    {LABEL("sources"), "sources", LIST},
+    {LABEL("gue-port"), "gue_port", WORD},
+    {LABEL("timeouts"), "timeouts", PAIRS},
+    {LABEL("port-reuse"), "port_reuse", WORD},
+    {LABEL("proxy-protocol"), "proxy_protocol", WORD},
+    {LABEL("udp-one-reply"), "udp_one_reply", WORD},
+    {LABEL("udp-per-datagram"), "udp_per_datagram", WORD},
+    {LABEL("on-down"), "on_down", WORD},
+    {LABEL("hairpin"), "hairpin", WORD},
+    {LABEL("ring-size"), "ring_size", WORD},
+    {LABEL("check"), "check", JSON},
+    {0},
+};
+static const struct row cluster_rows[] = {
+    {BALANCING_FAMILIES_LABEL, "families", LIST},
+    {LABEL("timeouts"), "timeouts", PAIRS},
+    {LABEL("vips"), "vips", LIST},
+    {LABEL("floating"), "floating", LIST},
+    {LABEL("sync"), "sync", WORD},
+    {LABEL("sync-port"), "sync_port", WORD},
+    {0},
+};
+
+static struct row row_of(const struct balancing_option *option)
+{
+	return (struct row){option->label, option->key, option->is_list ? LIST : WORD};
+}
+
+static bool has_row(const struct row *rows, const char *key)
+{
+	while (rows->label && strcmp(rows->label, key) != 0)
+		rows++;
+	return rows->label;
+}
+
+/* What follows the prefix, or NULL. */
+static const char *after(const char *prefix, const char *key)
+{
+	return strncmp(key, prefix, strlen(prefix)) ? NULL : key + strlen(prefix);
+}
+
+bool servers_is_label(const char *key)
+{
+	return after(SERVERS_LABEL, key) || after(CHECKS_LABEL, key) || !strcmp(key, SERVERS_APPLIED_LABEL) ||
+	       has_row(service_rows + 1, key);
+}
+
+bool servers_is_cluster_label(const char *key)
+{
+	return has_row(cluster_rows + 1, key);
+}
+
+bool service_has_pool(const Fl__ServiceSpec *spec)
+{
+	for (size_t i = 0; spec && i < spec->n_labels; i++)
+		if (servers_is_label(spec->labels[i]->key))
+			return true;
+	return false;
+}
+
+static json_t *read_word(const char *text)
+{
+	if (!strcmp(text, "true") || !strcmp(text, "false"))
+		return json_boolean(*text == 't');
+	return *text && !text[strspn(text, "0123456789")] ? json_integer(strtoll(text, NULL, 10)) : json_string(text);
+}
+
+/* Text that is no JSON stays a string, which the parser refuses. */
+static json_t *read_value(const char *text, enum form form)
+{
+	AUTO_FREE char *copy = NULL;
+	json_t *value;
+
+	if (form == WORD || form == JSON)
+		return form == WORD ? read_word(text) : json_loads(text, JSON_REJECT_DUPLICATES, NULL) ?: json_string(text);
+	copy = strdup(text);
+	value = form == LIST ? json_array() : json_object();
+	for (char *rest = copy, *word; (word = strsep(&rest, ", "));) {
+		const char *name = form == LIST ? word : strsep(&word, "=");
+
+		if (*name && form == LIST)
+			json_array_append_new(value, json_string(name));
+		else if (*name)
+			json_object_set_new(value, name, word ? read_word(word) : json_true());
+	}
+	return value;
+}
+
+static void read_row(struct row row, Fl__KeyValue *const *labels, size_t count, json_t *to)
+{
+	for (size_t i = 0; row.key && i < count; i++)
+		if (!strcmp(labels[i]->key, row.label))
+			json_object_set_new(to, row.key, read_value(labels[i]->value ?: "", row.form));
+}
+
+static json_t *read_ports(const Fl__EndpointSpec *endpoint)
+{
+	json_t *ports = json_array();
+
+	for (size_t i = 0, run; endpoint && i < endpoint->n_ports; i += run < RANGE_MIN ? 1 : run) {
+		Fl__PortConfig *const *p = endpoint->ports + i;
+		const uint32_t first = p[0]->published_port;
+
+		for (run = 0; i + run < endpoint->n_ports && p[run]->protocol == p[0]->protocol &&
+			      p[run]->published_port == first + run && p[run]->target_port == first + run;)
+			run++;
+		json_array_append_new(
+		    ports, json_pack("{so so* ss*}", "published",
+				     run < RANGE_MIN ? json_integer(first) : json_sprintf("%u-%zu", first, first + run - 1),
+				     "target", run ? NULL : json_integer(p[0]->target_port), "protocol",
+				     p[0]->protocol == FL__PORT_CONFIG__PROTOCOL__TCP   ? NULL
+				     : p[0]->protocol == FL__PORT_CONFIG__PROTOCOL__UDP ? "udp"
+											: "sctp"));
+	}
+	return ports;
+}
+
+static int compare_labels(const void *a, const void *b)
+{
+	return strverscmp((*(Fl__KeyValue *const *)a)->key, (*(Fl__KeyValue *const *)b)->key);
+}
+
+/* Labels have no order, so the servers get that of their addresses. */
+static int read_servers(const Fl__ServiceSpec *spec, json_t *servers, struct error *error)
+{
+	AUTO_FREE Fl__KeyValue **labels = (Fl__KeyValue **)calloc(spec->n_labels + 1, sizeof(Fl__KeyValue *));
+	AUTO_JSON json_t *by_name = json_object();
+
+	if (!labels || !by_name || !servers)
+		return error_set(error, -ENOMEM, "out of memory");
+	for (size_t i = 0; i < spec->n_labels; i++)
+		labels[i] = spec->labels[i];
+	qsort((void *)labels, spec->n_labels, sizeof(Fl__KeyValue *), compare_labels);
+	for (Fl__KeyValue **label = labels; *label; label++) {
+		const char *name = after(SERVERS_LABEL, (*label)->key);
+		AUTO_JSON json_t *keys = name ? read_value((*label)->value ?: "", PAIRS) : NULL, *server = NULL;
+		struct host_port at;
+
+		if (!name)
+			continue;
+		if (!host_port_parse(name, &at) || json_object_get(keys, "address") || json_object_get(keys, "port"))
+			return error_set(error, -EINVAL,
+					 "label %.128s: name the server in the label's key, as in " SERVERS_LABEL
+					 "10.0.0.11:80=weight=2",
+					 (*label)->key);
+		server = json_pack("{ss so*}", "address", at.host, "port", at.port ? json_integer(at.port) : NULL);
+		if (json_object_update(server, keys) || json_array_append(servers, server) ||
+		    json_object_set(by_name, name, server))
+			return error_set(error, -ENOMEM, "out of memory");
+	}
+	for (Fl__KeyValue **label = labels; *label; label++) {
+		const char *name = after(CHECKS_LABEL, (*label)->key);
+
+		if (name && json_object_set_new(json_object_get(by_name, name), "check", read_value((*label)->value ?: "", JSON)))
+			return error_set(error, -EINVAL,
+					 "label %.128s: there is no label " SERVERS_LABEL "%.128s; add that, or remove this",
+					 (*label)->key, name);
+	}
+	return 0;
+}
+
+json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error)
+{
+	const Fl__Placement *placement = spec->task_template ? spec->task_template->placement : NULL;
+	AUTO_JSON json_t *entry = json_pack("{ss so}", "name", spec->name, "ports", read_ports(spec->endpoint_spec)),
+			 *constraints = json_array();
+
+	for (size_t i = 0; placement && i < placement->n_constraints; i++)
+		json_array_append_new(constraints, json_string(placement->constraints[i]));
+	if (json_array_size(constraints))
+		json_object_set(entry, "constraints", constraints);
+	BALANCING_FOR_EACH (option)
+		read_row(row_of(option), spec->labels, spec->n_labels, entry);
+	for (const struct row *row = service_rows; row->label; row++)
+		read_row(*row, spec->labels, spec->n_labels, entry);
+	json_object_set_new(entry, "backends", json_array());
+	return read_servers(spec, json_object_get(entry, "backends"), error) ? NULL : steal_ptr(&entry);
+}
+
+json_t *servers_file(const Fl__ClusterSpec *spec)
+{
+	json_t *file = json_object();
+
+	for (const struct row *row = cluster_rows; spec && row->label; row++)
+		read_row(*row, spec->labels, spec->n_labels, file);
+	json_object_set_new(file, "services", json_array());
+	return file;
+}
+
+static void print_value(json_t *value, enum form form, FILE *out)
+{
+	const char *key;
+	size_t count = 0;
+	json_t *item;
+
+	if (json_is_string(value)) {
+		fputs(json_string_value(value), out);
+	} else if (form == LIST) {
+		json_array_foreach (value, count, item)
+			fprintf(out, "%s%s", count ? "," : "", json_string_value(item));
+	} else if (form == PAIRS) {
+		json_object_foreach (value, key, item) {
+			fprintf(out, "%s%s%s", count++ ? "," : "", key, json_is_true(item) ? "" : "=");
+			if (!json_is_true(item))
+				print_value(item, WORD, out);
+		}
+	} else {
+		json_dumpf(value, out, JSON_ENCODE_ANY | JSON_COMPACT);
+	}
+}
+
+/* value NULL removes the label. */
+static void write_label(const char *label, json_t *value, enum form form, json_t *labels)
+{
+	AUTO_FREE char *text = NULL;
+	size_t size;
+	FILE *out = value ? open_memstream(&text, &size) : NULL;
+
+	json_object_del(labels, label);
+	if (!out)
+		return;
+	print_value(value, form, out);
+	if (!fclose(out))
+		json_object_set_new(labels, label, json_string(text));
+}
+
+static void write_server(json_t *server, json_t *labels)
+{
+	AUTO_JSON json_t *keys = json_copy(server);
+	char label[sizeof(SERVERS_LABEL) + sizeof(struct host_port_text)];
+	struct host_port at;
+
+	if (!host_port_parse(json_text(server, "address"), &at))
+		return;
+	at.port = (uint16_t)json_number_or(server, "port", 0);
+	json_object_del(keys, "address");
+	json_object_del(keys, "port");
+	json_object_del(keys, "check");
+	snprintf(label, sizeof(label), SERVERS_LABEL "%s", host_port_text(&at).text);
+	write_label(label, keys, PAIRS, labels);
+	snprintf(label, sizeof(label), CHECKS_LABEL "%s", host_port_text(&at).text);
+	write_label(label, json_object_get(server, "check"), JSON, labels);
+}
+
+void servers_write_labels(const json_t *entry, json_t *labels)
+{
+	const char *key;
+	json_t *value;
+	void *next;
+	size_t i;
+
+	json_object_foreach_safe(labels, next, key, value) if (after(SERVERS_LABEL, key) || after(CHECKS_LABEL, key))
+	    json_object_del(labels, key);
+	BALANCING_FOR_EACH (option)
+		if (option->key)
+			write_label(option->label, json_object_get(entry, option->key), row_of(option).form, labels);
+	for (const struct row *row = service_rows; row->label; row++)
+		write_label(row->label, json_object_get(entry, row->key), row->form, labels);
+	json_array_foreach (json_object_get(entry, "backends"), i, value)
+		write_server(value, labels);
+	json_object_foreach (labels, key, value)
+		if (servers_is_label(key))
+			return;
+	json_object_set_new(labels, LABEL("forward"), json_string("fullnat")); /* it keeps its pool */
+}
+
+void servers_write_cluster_labels(const json_t *file, json_t *labels)
+{
+	for (const struct row *row = cluster_rows; row->label; row++)
+		write_label(row->label, json_object_get(file, row->key), row->form, labels);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_CONTROL_STORE_SERVERS_H
+#define FL_CONTROL_STORE_SERVERS_H
+/*
+ * A service with ordinary servers keeps them in its labels (docs/balancers.md). This file translates between those and the JSON of a
+ * mesh file. It judges no value: the file's parser does, in the API and on the nodes. Pure.
+ */
+#include <jansson.h>
+
+#include "control/store/balancing.h"
+
+#define SERVERS_IMAGE         "scratch" /* of a service without tasks of its own */
+#define SERVERS_LABEL         BALANCING_LABEL_PREFIX "server."
+#define SERVERS_APPLIED_LABEL BALANCING_LABEL_PREFIX "applied" /* `fairlead apply` has made it, and may prune it */
+
+/* Whether only a service with servers, or only a cluster with such services, has a use for the label. */
+bool servers_is_label(const char *key);
+bool servers_is_cluster_label(const char *key);
+/* Whether it has such a label. Its list of servers may be empty. spec may be NULL. */
+bool service_has_pool(const Fl__ServiceSpec *spec);
+
+/* The service's entry of a mesh file, with its "constraints". A new reference; NULL: a label has no such form. */
+json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error);
+/* A mesh file with the cluster's settings and no service. spec may be NULL. */
+json_t *servers_file(const Fl__ClusterSpec *spec);
+
+/* The way back, for what the parser has accepted. labels: an object, in which these replace the labels that a file can express. */
+void servers_write_labels(const json_t *entry, json_t *labels);
+void servers_write_cluster_labels(const json_t *file, json_t *labels);
+#endif
