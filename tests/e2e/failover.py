@@ -87,7 +87,7 @@ class Balancers(Premises):
     @staticmethod
     def metric(host, name):
         """The sum of the series that match."""
-        return sum(map(float, re.findall(rf"^fairlead_{name}\S* (\S+)$", host.curl(f"http://{METRICS}/metrics"), re.MULTILINE)))
+        return sum(map(float, re.findall(rf"^(?:fairlead|swarm)_{name}\S* (\S+)$", host.curl(f"http://{METRICS}/metrics"), re.MULTILINE)))
 
     def active(self, host):
         return sum(row["active"] for row in json.loads(host.fairlead("backends", "--json")) if not (row["service"] or "web").startswith("web"))

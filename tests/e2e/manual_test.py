@@ -178,6 +178,18 @@ class PagesTest(unittest.TestCase):
             done = reader.lab.host(1).run([BUILD / PROGRAMS[0], "--static", "/dev/stdin", "--node", "host1", "--check"], input=pair.text)
             self.assertEqual(done.stderr, "")
 
+    def test_balancers(self):
+        with Reader("docs/balancers.md", hosts=3, servers=2) as reader:
+            reader.run("Create it")
+            for host in reader.lab.hosts:
+                host.engine.start()
+            reader.create_cluster("Create it")
+            self.assertNotIn("warning", reader.run("Apply a file"))
+            wait_for(lambda: len(reader.servers_at("10.99.0.200")) == 2, PATIENCE_S, "both servers answer")
+            self.assertRegex(reader.run("Change servers"), "10.99.0.12 .* 3 of 3 nodes")
+            self.assertEqual(reader.run("The HTTP API").count("applied"), 3)
+            self.assertNotIn("tc-filters", reader.lab.host(1).fairlead("doctor"))
+
     def test_load_balancer(self):
         with Reader("docs/load-balancer.md", hosts=2) as reader:
             first, second = reader.lab.hosts
@@ -254,6 +266,9 @@ class PagesTest(unittest.TestCase):
             wait_for(lambda: first.engine.ask("GET", "/nodes")[0] == 200, PATIENCE_S, "the managers have a leader")
             shutil.copytree(f"/proc/{first.spaces.pid}/root/etc/fairlead/tls", client.folder / ".docker")
             self.assertEqual(re.findall(r"host\d", reader.run("From another host")), ["host1", "host2"])
+            keys, url = client.folder / ".docker", f"https://{first.ip}:2376/fairlead/mesh"
+            self.assertIn("services", client.curl(url, "--cacert", keys / "ca.pem", "--cert", keys / "cert.pem", "--key", keys / "key.pem"))
+            self.assertNotIn("services", client.curl(url, "--cacert", keys / "ca.pem", check=False))
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ from dpdk_test import DPDK
 from lab.announced import filter_macs
 from lab.lab import KEY
 from lab.machine import twin
+from lab.members import make_members
 from lab.servers import HTTP, VIP, VIP6, Farm, service
 from lab.tools import BUILD, program
 
@@ -42,11 +43,15 @@ def body_of(machine, address, port=HTTP, path="/whoami", timeout=0.7, padding=0,
 
 class Premises:
     hosts, servers, mode = 1, ("one", "two"), "xdp"
+    watch_loops = True
+    managers = 0  # of a cluster of balancers; 0: static mode
 
     @classmethod
     def setUpClass(cls):
-        cls.lab = lab = start_lab(cls, hosts=cls.hosts, routed=True, ipv6=True)
+        cls.lab = lab = start_lab(cls, hosts=cls.hosts, routed=True, ipv6=True, watch_loops=cls.watch_loops)
         lab.uplink_arguments = (*lab.uplink_arguments, *DPDK) if cls.mode == "dpdk" else ("--uplink-mode", cls.mode)
+        if cls.managers:
+            make_members(lab, cls.managers)
         cls.node, cls.client, cls.router, cls.farm = lab.host(1), lab.client, lab.router, Farm(lab)
         for name in cls.servers:
             setattr(cls, name, cls.farm.add(name, PLACES[name]).start())

@@ -19,6 +19,7 @@ from support import (KERNEL_PORTS, OWN_PORTS, Http, Lab, checksum_errors, connec
 from lab.announced import filter_macs, wait_router_sends_to
 from lab.connections import Connections
 from lab.lab import KEY
+from lab.members import make_members
 from lab.servers import ECHO, GATEWAY_INSIDE, HTTP, LINES, VIP, Farm, Programs, service
 
 ONE_WAY = ("dr", "ipip", "gue")
@@ -35,8 +36,10 @@ class Stage:
     """The lab of the picture. Classes of one mode share it, because loading the programs takes longer than their scenes."""
     current = None
 
-    def __init__(self, mode, offloads):
-        self.kind, self.lab = (mode, offloads), Lab(hosts=1, routed=True, offloads=offloads)
+    def __init__(self, mode, offloads, in_cluster):
+        self.kind, self.lab = (mode, offloads, in_cluster), Lab(hosts=1, routed=True, offloads=offloads)
+        if in_cluster:
+            make_members(self.lab)
         self.lab.uplink_arguments = ("--uplink-mode", mode)
         self.node, self.client, self.farm = self.lab.host(1), self.lab.client, Farm(self.lab)
         self.client.run(f"echo '{KERNEL_PORTS}' > /proc/sys/net/ipv4/ip_local_port_range")
@@ -48,11 +51,11 @@ class Stage:
         self.digests, self.mesh = {}, None
 
     @classmethod
-    def of(cls, mode, offloads):
-        if cls.current and cls.current.kind != (mode, offloads):
+    def of(cls, mode, offloads, in_cluster=False):
+        if cls.current and cls.current.kind != (mode, offloads, in_cluster):
             cls.close()
         if not cls.current:
-            cls.current = cls(mode, offloads)
+            cls.current = cls(mode, offloads, in_cluster)
             unittest.addModuleCleanup(cls.close)
         return cls.current
 
@@ -85,7 +88,7 @@ def not_for(*forwards):
 
 class Scene:
     """forward may be "local". Each test names its service differently, so that it inherits no server's state."""
-    forward, mode = "fullnat", "xdp"
+    forward, mode, in_cluster = "fullnat", "xdp", False
     offloads = False  # frames cross the links merged and with unfinished checksums, as between virtual machines
 
     def __init_subclass__(cls):
@@ -96,7 +99,7 @@ class Scene:
 
     @classmethod
     def setUpClass(cls):
-        cls.stage = stage = Stage.of(cls.mode, cls.offloads)
+        cls.stage = stage = Stage.of(cls.mode, cls.offloads, cls.in_cluster)
         cls.lab, cls.node, cls.client = stage.lab, stage.node, stage.client
         cls.remote_forward = "fullnat" if cls.forward == "local" else cls.forward
         for server in stage.farm.servers:

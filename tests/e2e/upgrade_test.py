@@ -6,7 +6,9 @@ import unittest
 
 import upgrades
 from lab import releases
-from support import BUILD
+from lab.meshes import SETTLE_S, Cluster, found_cluster
+from lab.servers import HTTP, Farm, service
+from support import BUILD, wait_for
 
 CONNECTIONS = 24
 PARTS = 8
@@ -40,6 +42,24 @@ class UpgradeTest(unittest.TestCase):
 
     def test_servers_beside_tasks(self):
         self.assertEqual(upgrades.servers(self.before, CONNECTIONS, has_tasks=True), [])
+
+    def test_cluster_takes_servers_once_all_nodes_know_them(self):
+        with upgrades.lab_of(self.before, hosts=2) as lab:
+            found_cluster(lab, managers=1)
+            mesh, server = Cluster(lab), Farm(lab).add("one").start()
+            file = {"services": [service("web", 8080, HTTP, [server])]}
+            mesh.create(2)
+            with mesh.connections() as connections:
+                connections.open([host.ip for host in lab.hosts], CONNECTIONS)
+                mesh.restart(lab.host(1), connections, BUILD)
+                status, reply = lab.host(1).engine.ask("PUT", "/fairlead/mesh", file)
+                self.assertEqual((status, "host2" in reply["message"]), (400, True), reply)
+                lab.host(2).engine.stop()
+                lab.host(2).use_build(BUILD)
+                lab.host(2).engine.start()
+                wait_for(lambda: lab.host(1).engine.ask("PUT", "/fairlead/mesh", file, SETTLE_S)[0] == 200, SETTLE_S, "the file is applied")
+                self.assertEqual([lab.client.curl(f"http://{host.ip}:8080/whoami").split()[0] for host in lab.hosts], ["one"] * 2)
+                self.assertEqual(len(connections.verdict().fine), CONNECTIONS)
 
     def test_cluster(self):
         broken, wrong = upgrades.cluster(self.before, BUILD, 3 * CONNECTIONS, lambda cluster, _: cluster.scale(12))

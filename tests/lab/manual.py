@@ -6,13 +6,15 @@ The shell blocks of the manual, for the tests that run them. `manual.py RUNNER` 
 A block whose first line is "# on host1 and host2" runs on these machines of the lab. Every other block needs a whole
 machine, and ELSEWHERE must name its runner.
 """
+import contextlib
 import dataclasses
+import json
 import pathlib
 import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/load-balancer.md", "docs/cluster.md")
+PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/balancers.md", "docs/load-balancer.md", "docs/cluster.md")
 # A page may use no other language, or a block marked "bash" would escape the tests.
 LANGUAGES = ("sh", "text", "json", "ini")
 PART = re.compile(r"^#+ (?P<heading>[^\n]+)$|^(?P<indent> *)(?P<fence>```|~~~)(?P<language>[^\n]*)\n(?P<text>.*?)^ *(?P=fence)$",
@@ -60,6 +62,18 @@ def parse(page, text):
 
 def blocks(page):
     return parse(page, (ROOT / page).read_text())
+
+
+def mesh_files(pattern="*.md"):
+    """Every whole mesh file in the blocks of these pages."""
+    found = []
+    for page in sorted({ROOT / "README.md", *ROOT.glob("docs/*.md")}):
+        for part in PART.finditer(page.read_text() if page.match(pattern) else ""):
+            text = re.sub(r"\$KEY|\$\(openssl[^)]*\)", "0123456789abcdef" * 2, part["text"] or "")
+            for start in re.finditer(r"^ *(?={)", text, re.MULTILINE):
+                with contextlib.suppress(ValueError):
+                    found.append(json.JSONDecoder().raw_decode(text, start.end())[0])
+    return [mesh for mesh in found if "services" in mesh]
 
 
 def script(runner):

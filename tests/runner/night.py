@@ -25,7 +25,7 @@ UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 KERNELS = tuple(f"kernels/*.{test}" for test in (
     "differential", "director", "cards", "xdp", "dispatched6", "packets6", "e1000e", "bridge"))
 
-NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "host_changes", "offers")
+NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "host_changes", "offers", "servers_to_tasks")
 
 OTHER_UPLINKS = (
     "uplinks/tc",
@@ -83,6 +83,8 @@ LONGER = (
     "e2e/attached_test",  # run_test.Networks
     "e2e/capacity_test.LimitsTest.test_all_ipv6_*",  # test_all_services_and_servers_start
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
+    *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
+        "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
     "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # restart_rings_test
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
     "e2e/connections_test.StaticTest.test_connections_from_one_client_port_*",  # test_one_client_port_reaches_a_task_*
@@ -112,6 +114,7 @@ LONGER = (
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
+    "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request

@@ -3,7 +3,7 @@
 Fairlead's Debian packages, and the root file system of the guests that install them. Both are cached below the build folder.
 
 A guest has no route to Debian's archive, and an interpreted CPU needs minutes to unpack libraries. So apt installs the
-packages' Depends here, beforehand, and nothing else: no Recommends and no -dev package. A dependency that debian/control
+packages' Depends, crun and nftables here, beforehand, and nothing else: no other Recommends and no -dev package. A dependency that debian/control
 lacks is missing on the guest too.
 """
 import contextlib
@@ -96,7 +96,7 @@ def next_version(path, folder):
 def make_system(cache, debs, more=()):
     """A System for these .deb files. more: further packages from Debian, which a page of the manual asks for."""
     ours = {field(path, "Package") for path in debs}
-    wanted = {*more, *(relation.strip() for path in debs for relation in field(path, "Depends").split(","))}
+    wanted = {*more, "crun", "nftables", *(relation.strip() for path in debs for relation in field(path, "Depends").split(","))}
     depends = ", ".join(sorted(relation for relation in wanted if relation and relation.split()[0] not in ours))
     base = make_base(cache)
 
