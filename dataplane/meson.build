@@ -8,7 +8,7 @@ maps_dep = declare_dependency(dependencies: [lbtables_dep, bpf_dep],
 # Likewise, for the health checks.
 inject_dep = declare_dependency(link_with: static_library('inject', 'machine/inject.c', dependencies: lbtables_dep))
 dataplane = static_library('dataplane',
-  'mesh_parts.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
+  'mesh_parts.c', 'slow_start.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
   'dry_run.c', 'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
   'machine/conntrack.c', 'machine/cutter.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
   'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',

@@ -23,7 +23,7 @@ struct api {
 	char version[16];
 	char *text; /* the last answer */
 	size_t size;
-	long status;
+	long status, timeout_ms;
 	char *error;
 	const struct api_stream *stream; /* while one runs */
 };
@@ -223,6 +223,7 @@ static int perform(struct api *api, const char *method, const char *url, const c
 		curl_easy_setopt(api->curl, CURLOPT_HEADERDATA, api);
 	}
 	curl_easy_setopt(api->curl, CURLOPT_NOSIGNAL, 1L);
+	curl_easy_setopt(api->curl, CURLOPT_TIMEOUT_MS, api->timeout_ms);
 	curl_easy_setopt(api->curl, CURLOPT_PROXY, "");
 	if (!strcmp(method, "HEAD"))
 		curl_easy_setopt(api->curl, CURLOPT_NOBODY, 1L);
@@ -272,6 +273,11 @@ static int agree(struct api *api)
 	if (minor(api->version) > minor(API_VERSION))
 		strcpy(api->version, API_VERSION);
 	return 0;
+}
+
+void api_set_timeout(struct api *api, long ms)
+{
+	api->timeout_ms = ms;
 }
 
 const char *api_version(struct api *api)

@@ -18,6 +18,7 @@ struct api;
 struct api *api_open(const char *host);
 /* Another connection to the same server, for requests while a stream of the first one runs. */
 struct api *api_open_again(const struct api *api);
+void api_set_timeout(struct api *api, long ms); /* for each request; 0, as at first: none */
 void api_close(struct api *api); /* NULL is fine */
 
 /* 0, or -EPROTO if the server refuses, or another negative errno; api_error says why. *reply (may

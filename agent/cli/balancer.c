@@ -14,6 +14,9 @@
 #include "control/base/json_auto.h"
 #include "control/base/json_file.h"
 
+/* The views of the tables must work while the daemon hangs or has no leader. A survey waits 5 s for a node. */
+enum { SCALING_MS = 1000, SERVERS_MS = 7000 };
+
 /* A node that is down gets the change when it returns, so it is no failure. */
 static int report(const struct cli *cli, int err, json_t *reply)
 {
@@ -212,11 +215,39 @@ void balancer_print_cluster(const char *host, const char *service)
 	AUTO_JSON json_t *rows = NULL;
 
 	fflush(stdout);
+	if (cli.api)
+		api_set_timeout(cli.api, SERVERS_MS);
 	if (cli.api && !get_servers(&cli, service, &rows) && json_array_size(rows)) {
 		puts("\nOn all directors:");
 		print_servers(rows);
 	}
 	api_close(cli.api);
+}
+
+void balancer_print_scaling(const char *host, const char *service)
+{
+	struct api *api = api_open(host);
+	AUTO_JSON json_t *all = NULL;
+	const json_t *item;
+	size_t i;
+
+	fflush(stdout);
+	if (api) {
+		api_set_timeout(api, SCALING_MS);
+		(void)api_get(api, json_pack("{s{s[s]}}", "filters", "label", "fairlead.scale"), &all, "services");
+	}
+	json_array_foreach (all, i, item) {
+		const json_t *spec = json_object_get(item, "Spec"), *labels = json_object_get(spec, "Labels"),
+			     *status = json_object_get(item, "ScaleStatus");
+
+		if (service && strcmp(service, json_text(spec, "Name")) != 0)
+			continue;
+		printf("%s%s scales %s by %s", i && !service ? "" : "\n", json_text(spec, "Name"),
+		       json_text(labels, "fairlead.scale"), json_text(labels, "fairlead.scale.target"));
+		printf(status ? "; at %.19sZ from %s\n" : "%s%s\n", json_text(status, "ChangedAt") ?: "",
+		       json_text(status, "Message") ?: "");
+	}
+	api_close(api);
 }
 
 static const struct flag apply_flags[] = {

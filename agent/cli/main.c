@@ -146,14 +146,16 @@ static bool means_cluster(const struct cli *cli, char **argv)
 	       (strcmp(cli->host, HOST_STANDARD) != 0 || !access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK));
 }
 
-static int list_backends(const struct cli *cli, const struct local_view_program *program, int argc, char **argv)
+/* `backends` and `services`: this node's tables, and then what only the cluster knows. */
+static int list_both(const struct cli *cli, const struct local_view_program *program, int argc, char **argv)
 {
 	const bool asks = means_cluster(cli, argv) && !find_option(argv, "--json") && !find_option(argv, "--help");
 	const char *service = find_option(argv, "--service");
+	const bool lists_services = !strcmp(argv[1], "services");
 	const int status = local_view_run(program, argc, argv);
 
 	if (asks && !status)
-		balancer_print_cluster(cli->host, service);
+		(lists_services ? balancer_print_scaling : balancer_print_cluster)(cli->host, service);
 	return status;
 }
 
@@ -180,8 +182,8 @@ int main(int argc, char **argv)
 		return cli_fail(
 		    &cli,
 		    "static mode has its servers in its file; edit that and run `fairlead reload`. `fairlead backends` lists them");
-	if (!strcmp(argv[next], "backends"))
-		return list_backends(&cli, &program, argc, argv);
+	if (!strcmp(argv[next], "backends") || !strcmp(argv[next], "services"))
+		return list_both(&cli, &program, argc, argv);
 	if (argv[next][0] == '-' || local_view_is_command(argv[next]))
 		return local_view_run(&program, argc, argv);
 	return dispatch(&cli, argc - next, argv + next);

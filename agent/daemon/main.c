@@ -24,6 +24,8 @@
 #include "agent/daemon/state_folder.h"
 #include "agent/daemon/static_page.h"
 #include "agent/daemon/this_node.h"
+#include "agent/autoscale/autoscaler.h"
+#include "agent/autoscale/loads.h"
 #include "agent/director/director.h"
 #include "agent/engine/balancer/balancer.h"
 #include "agent/engine/node/node.h"
@@ -40,6 +42,8 @@ struct program {
 	struct node *node;
 	struct local *local;
 	struct balancer_api balancer_api;
+	struct autoscaler autoscaler;
+	struct load_meter load_meter;
 	struct api_server *servers[SETTINGS_LIST_MAX + 1]; /* ends with NULL */
 	size_t server_count; /* and docker_socket and page, if they are open */
 	struct docker_socket docker_socket;
@@ -109,6 +113,8 @@ static void begin_end(void *context)
 	uv_unref((uv_handle_t *)&program->last_moment);
 	uv_timer_start(&program->last_moment, end_now, END_MS_MAX, 0);
 	metrics_close(program->metrics);
+	autoscaler_stop(&program->autoscaler);
+	load_meter_stop(&program->load_meter);
 	if (program->has_docker_socket)
 		docker_socket_close(&program->docker_socket, served, program);
 	if (program->page)
@@ -258,13 +264,23 @@ static int open_worker(struct program *program, struct error *error)
 	    &program->worker, error);
 }
 
-static int open_balancer(struct program *program, struct error *error)
+static int open_surveys(struct program *program, struct error *error)
 {
 	const struct settings *s = &program->settings;
 
 	program->balancer_api =
 	    (struct balancer_api){.engine = &program->node->engine, .ask = node_survey, .context = &program->node};
+	program->autoscaler = (struct autoscaler){.engine = &program->node->engine, .ask = node_survey, .context = &program->node};
+	program->load_meter = (struct load_meter){.loop = &program->loop,
+						  .runtime = worker_runtime(program->worker),
+						  .pin_dir = s->pin_dir,
+						  .run_dir = s->run_dir,
+						  .answer = node_survey,
+						  .context = &program->node};
 	program->node->balancer_api = &program->balancer_api;
+	program->node->autoscaler = &program->autoscaler;
+	program->node->load_meter = &program->load_meter;
+	autoscaler_start(&program->autoscaler);
 	program->node->director = director_open(&(struct director_setup){.loop = &program->loop,
 									 .mesh = worker_mesh_apply(program->worker),
 									 .pin_dir = s->pin_dir,
@@ -452,7 +468,7 @@ static int run(struct program *program, struct error *error)
 	if (!rc)
 		rc = node_open_local(program->node, &program->registry, &program->local, error);
 	if (!rc)
-		rc = open_balancer(program, error) ?: open_api(program, error);
+		rc = open_surveys(program, error) ?: open_api(program, error);
 	if (!rc)
 		rc = open_metrics(program, error);
 	if (rc)

@@ -63,6 +63,8 @@ struct node {
 
 	struct cluster_counters counters; /* of its time as a manager */
 
+	struct autoscaler *autoscaler;
+	struct load_meter *load_meter;
 	struct director *director; /* the worker's mesh closes it */
 	struct balancer_api *balancer_api;
 	struct session *session;

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "control/base/clock.h"
+#include "agent/autoscale/autoscaler.h"
+#include "agent/autoscale/loads.h"
 #include "agent/daemon/site_report.h"
 #include "agent/daemon/this_node.h"
 #include "agent/director/director.h"
@@ -349,10 +351,14 @@ static void surveyed(void *context, const Fl__Survey *survey)
 {
 	const struct node *node = context;
 
-	if (survey->answer)
+	if (survey->answer) {
 		balancer_api_take(node->balancer_api, survey);
-	else
+		autoscaler_take(node->autoscaler, survey);
+	} else if (survey->n_loads_of) {
+		load_meter_ask(node->load_meter, survey);
+	} else {
 		director_survey(node->director, survey);
+	}
 }
 
 static void attached(void *context, const Fl__AttachmentAnswer *answer)

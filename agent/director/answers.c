@@ -90,7 +90,7 @@ static json_t *row_of(const struct static_service *s, const struct server_row *r
 	const bool is_up = !fails && row->entry.ifindex && row->entry.state != LB_SERVER_FAILED;
 
 	return json_pack("{ss ss* ss si sI sb ss*}", "server", row->name, "name", b ? b->name : NULL, "state",
-			 b ? mesh_state_names[b->state] : "removed", "weight", row->entry.weight, "connections",
+			 b ? mesh_state_names[b->state] : "removed", "weight", b ? b->weight : row->entry.weight, "connections",
 			 (json_int_t)row->active, "up", is_up, "reason",
 			 is_up                        ? NULL
 			 : !fails                     ? (b && b->failed ? NULL : row->state)

@@ -11,7 +11,7 @@
 #include "control/base/durable.h"
 #include "dataplane/library/daemon.h"
 
-enum { TICK_MS = 1000, PENDING_MS = 100, RETRY_MS = 5000 };
+enum { TICK_MS = 1000, PENDING_MS = 100, RAMP_MS = 250, RETRY_MS = 5000 };
 
 static void log_line(void *director, const char *line)
 {
@@ -75,7 +75,8 @@ static void on_timer(uv_timer_t *timer)
 		d->retries |= d->pools[i].cannot_check;
 	if (d->retries)
 		d->retry_at = uv_now(timer->loop) + RETRY_MS;
-	if (d->is_stale || d->has_new_names || d->retries)
+	uv_timer_set_repeat(timer, d->ramps.due_ms ? RAMP_MS : TICK_MS);
+	if (d->is_stale || d->has_new_names || d->retries || slow_start_is_due(&d->ramps))
 		mesh_apply_changed(d->setup.mesh);
 	d->is_stale = false;
 }
@@ -203,6 +204,7 @@ static void handle_closed(uv_handle_t *handle)
 	for (size_t i = 0; i < d->waiting_count; i++)
 		fl__survey__free_unpacked(d->waiting[i].question, NULL);
 	free(d->waiting);
+	ramps_free(&d->ramps);
 	free(d->own_dir);
 	close(d->events);
 	free(d);

@@ -7,6 +7,7 @@
 #include "agent/static/overrides.h"
 #include "dataplane/library/pace.h"
 #include "dataplane/outliers/filter.h"
+#include "dataplane/slow_start.h"
 
 /* One service with servers. */
 struct pool {
@@ -45,6 +46,7 @@ struct director {
 	uv_timer_t timer;
 	int handles;
 	struct pace pace;
+	struct ramps ramps;
 	bool is_stale; /* by a verdict, which waits for the pace */
 	uint64_t retry_at;
 

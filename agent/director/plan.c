@@ -32,13 +32,8 @@ static void take_out_ejected(struct director *d, struct dp_plan *plan)
 					   sizeof(digest));
 	if (digest != d->watched && !outliers_watch(d->outliers, &pools))
 		d->watched = digest;
-	for (struct dp_service *s = plan->services; s < plan->services + pools.service_count; s++) {
-		struct director_server *servers =
-		    s->balancing.eject_after ? dp_plan_take(plan, s->server_count, sizeof(*servers)) : NULL;
-
-		if (servers)
-			outliers_take_out_servers(d->outliers, s, servers);
-	}
+	for (uint32_t i = 0; i < pools.service_count; i++)
+		outliers_take_out_servers(d->outliers, &plan->services[i]);
 }
 
 static bool is_a_nodes(const struct dp_plan *plan, uint32_t vias, uint32_t vias6, struct ip_address address)
@@ -90,6 +85,7 @@ static const struct dp_service *plan_pools(struct director *d, struct dp_plan *p
 	}
 	mesh_parts_size_rings(pools, plan->dp.service_count, 0);
 	take_out_ejected(d, plan);
+	slow_start_apply(&d->ramps, plan);
 	plan->services = all;
 	plan->dp.service_count = count;
 	plan->dp.directors = peers;

@@ -516,6 +516,42 @@ void data_plane_metrics_release(struct data_plane_metrics *metrics)
 	ledger_release(&metrics->ledger);
 }
 
+struct visit {
+	const struct names *names;
+	connections_visitor *each;
+	void *context;
+};
+
+static void visit_member(void *visit, const struct lb_member_key *member, uint64_t connections)
+{
+	const struct visit *v = visit;
+	const struct names_vip *vip = names_vip_of(v->names, ntohl(member->vip.vni_be) >> 8, member->vip.addr_be);
+
+	if (vip)
+		v->each(v->context, vip->service, (uint64_t)(member->vip.addr_be ^ member->vip.vni_be) << 32 | member->index_be, 0,
+			connections);
+}
+
+bool data_plane_connections(const char *pin_dir, const char *run_dir, connections_visitor *each, void *context)
+{
+	struct reading r = {.metrics = &(struct data_plane_metrics){0}, .names = names_load(run_dir)};
+	const bool is_attached = r.names && !dp_view_glance(pin_dir, run_dir, &r.view, NULL);
+
+	if (is_attached) {
+		r.tables = dp_view_tables(r.view);
+		read_tasks(&r);
+		dp_view_vip_counts(r.view, visit_member, &(struct visit){r.names, each, context});
+		dp_view_close(r.view);
+	}
+	for (size_t i = 0; i < r.task_count; i++)
+		each(context, r.tasks[i].service, r.tasks[i].entry, r.tasks[i].open, r.counts[i].task.flows);
+	free(r.metrics->open);
+	names_free(r.names);
+	free(r.tasks);
+	free(r.counts);
+	return is_attached;
+}
+
 void data_plane_print(void *context, FILE *page)
 {
 	struct data_plane_metrics *metrics = context;

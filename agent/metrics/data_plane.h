@@ -23,4 +23,9 @@ void data_plane_metrics_release(struct data_plane_metrics *metrics);
 /* For struct metrics_source; context: struct data_plane_metrics *. Where no data plane is attached,
  * fairlead_dataplane_attached is 0 and the rest is missing. */
 void data_plane_print(void *context, FILE *page);
+
+/* For each task of this node, and each backend of a virtual IP: a number that names it, its open connections, and all so far. */
+typedef void connections_visitor(void *context, const char *service, uint64_t series, uint64_t open, uint64_t total);
+/* False: the tables cannot be read. */
+bool data_plane_connections(const char *pin_dir, const char *run_dir, connections_visitor *each, void *context);
 #endif

@@ -144,6 +144,8 @@ char *describe_service(const Fl__Service *service, uint8_t default_families)
 	balancing_format_line(&options, line);
 	if (object && *line)
 		json_object_set_new(object, "options", json_string(line));
+	if (object && service->scale_status)
+		json_object_set_new(object, "scaled", said(service->scale_status->message));
 	if (object && families & BALANCING_IPV6 && service->endpoint && service->endpoint->n_ports)
 		json_object_set_new(object, "families", json_string(balancing_families_text(families)));
 	if (object && mode && mode->replicated)

@@ -242,6 +242,7 @@ function drawService(element, service) {
 		ports: service.ports.map(port => `${port.published}→${port.target}${port.protocol === "tcp" ? "" : "/" + port.protocol}`)
 			.concat({"ipv4,ipv6": "IPv4+6", "ipv6": "IPv6"}[service.families] ?? []).join(" "),
 		options: service.options,
+		scaled: service.scaled ? `scaled from ${service.scaled}` : "",
 		image: lastName(service.image),
 		update: going ? `${state === "updating" ? "updating" : "rolling back"}: ${fresh} of ${wanted} new` : stands ? "update paused" : "",
 		troubles: troubles.slice(0, TROUBLES).join(", ") + (troubles.length > TROUBLES ? `, ${troubles.length - TROUBLES} more` : ""),

@@ -48,33 +48,40 @@ static bool was_in_names(const struct task *task)
 {
 	struct network_plan plan;
 
-	if (task->order->own || !task->order->service_id ||
-	    (task->status.state != FL__TASK_STATE__RUNNING && !task->status.healthy))
-		return false;
 	task_plan(task, &plan);
 	return task_has_names(&plan);
 }
 
+/* At a published port the delay lets open connections end, so there is none without the label. */
+static uint64_t delay_of_service(const Fl__MeshUpdate *mesh, const struct task *task)
+{
+	const Fl__OverlayService *service = was_in_names(task) ? service_of(mesh, task) : NULL;
+
+	/* Without another task a proxy has no choice, and a delay would only prolong the outage. */
+	if (service)
+		return service->has_stop_delay_ms             ? service->stop_delay_ms
+		       : has_other_active_task(service, task) ? STOP_DELAY_DEFAULT_MS
+							      : 0;
+	for (size_t i = 0; i < mesh->n_services; i++)
+		if (!strcmp(mesh->services[i]->id, task->order->service_id))
+			return mesh->services[i]->stop_delay_ms;
+	return 0;
+}
+
 static uint64_t stop_delay_ms(const struct task *task)
 {
-	const Fl__OverlayService *service;
 	const Fl__MeshUpdate *mesh;
+	uint64_t delay_ms;
 
-	if (!task->worker->in_cluster || !was_in_names(task))
+	if (!task->worker->in_cluster || task->order->own || !task->order->service_id ||
+	    (task->status.state != FL__TASK_STATE__RUNNING && !task->status.healthy))
 		return 0;
 	mesh = mesh_apply_current(task->worker->mesh);
 	if (!mesh) /* between the parts of a large update */
-		return task->stop_delay_ms;
-	service = service_of(mesh, task);
-	if (!service)
-		return 0;
-	/* Without another task a proxy has no choice, and a delay would only prolong the outage. */
-	if (!service->has_stop_delay_ms)
-		return has_other_active_task(service, task) ? STOP_DELAY_DEFAULT_MS : 0;
+		return task->unlisted_at || was_in_names(task) ? task->stop_delay_ms : 0;
+	delay_ms = delay_of_service(mesh, task);
 	/* A machine that shuts down needs its time for the grace periods. */
-	if (task->worker->ends && service->stop_delay_ms > STOP_DELAY_DEFAULT_MS)
-		return STOP_DELAY_DEFAULT_MS;
-	return service->stop_delay_ms;
+	return task->worker->ends && delay_ms > STOP_DELAY_DEFAULT_MS ? STOP_DELAY_DEFAULT_MS : delay_ms;
 }
 
 /* -- the steps -------------------------------------------------------------------------------- */

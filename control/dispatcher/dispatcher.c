@@ -285,8 +285,11 @@ static void tell_nodes(struct dispatcher *d)
 	}
 	if (d->mesh_broken && begin_mesh(d, view))
 		return;
+	d->mesh_changed |= mesh_table_set_time(d->mesh, uv_now(d->loop));
 	if ((d->mesh_changed || d->gathers_at) && may_change(d))
 		build_mesh(d);
+	if (mesh_table_due_ms(d->mesh))
+		turn_at(d, mesh_table_due_ms(d->mesh));
 	if (d->mesh_broken)
 		return;
 	if (d->mesh_sent != mesh_table_version(d->mesh) || d->info_sent != d->info)

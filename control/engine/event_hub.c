@@ -8,6 +8,7 @@
 #include "control/base/list.h"
 #include "control/base/nanoseconds.h"
 #include "control/store/object.h"
+#include "control/store/scale.h"
 
 enum {
 	ATTRIBUTES_MAX = 12, /* pairs of an event of the store */
@@ -277,6 +278,8 @@ static const char *describe_service(struct changes *changes, const Fl__Service *
 	    replicas_of(before)->replicas != replicas_of(after)->replicas) {
 		add(changes, "replicas.old", number(changes, replicas_of(before)->replicas));
 		add(changes, "replicas.new", number(changes, replicas_of(after)->replicas));
+		if (service_was_scaled(before, after))
+			add(changes, "replicas.reason", after->scale_status->message);
 	}
 	old = before->update_status;
 	now = after->update_status;

@@ -45,6 +45,7 @@ void mesh_overlay_free(struct mesh_overlay *overlay)
 		free(overlay->members[i].told);
 	free(overlay->members);
 	free(overlay->head);
+	ramps_free(&overlay->item.ramps);
 	free(overlay->item.id);
 	free(overlay);
 }
@@ -60,6 +61,7 @@ struct presence {
 struct member {
 	const Fl__Task *task;
 	enum mesh_standing standing;
+	uint32_t step; /* of its ramp */
 };
 
 struct draft {
@@ -325,7 +327,7 @@ static int tell_member(const struct draft *draft, const struct member *member,
 						 : FL__MESH_BACKEND__STATE__DRAIN;
 	message.has_ejected = message.ejected =
 	    message.state == FL__MESH_BACKEND__STATE__DRAIN && mesh_task_is_ejected(draft->table, task);
-	message.weight = mesh_node_of(draft->table, task)->weight;
+	message.weight = mesh_node_of(draft->table, task)->weight * (telling->overlay->item.ramps.due_ms ? member->step : 1);
 	message.has_weight = message.weight != 1;
 	message.names = names;
 	message.endpoints = list;
@@ -348,6 +350,19 @@ static int tell_member(const struct draft *draft, const struct member *member,
 
 /* -- the whole -------------------------------------------------------------------------------- */
 
+/* By a standing that a daemon's restart does not change. */
+static void ramp_members(struct mesh_item *item, const struct draft *draft, uint32_t slow_start_s)
+{
+	ramps_begin(&item->ramps, draft->table->now_ms);
+	ramps_enter(&item->ramps, 0, slow_start_s);
+	for (size_t i = 0; slow_start_s && i < draft->member_count; i++) {
+		const Fl__Task *task = draft->members[i].task;
+
+		draft->members[i].step = mesh_task_standing(draft->table, task) == MESH_SERVES ? mesh_ramp_step(item, task) : 1;
+	}
+	ramps_end(&item->ramps);
+}
+
 static int tell_draft(struct mesh_overlay *overlay, const struct draft *draft, uint64_t change)
 {
 	Fl__OverlayService service = FL__OVERLAY_SERVICE__INIT;
@@ -357,6 +372,7 @@ static int tell_draft(struct mesh_overlay *overlay, const struct draft *draft, u
 	struct mesh_telling telling;
 	int rc, changed;
 
+	ramp_members(&overlay->item, draft, options.slow_start_s);
 	balancing_format_line(&options, balancing);
 	service.balancing = *balancing ? balancing : NULL;
 	service.has_stop_delay_ms = stop_delay_ms >= 0;

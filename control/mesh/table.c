@@ -430,6 +430,7 @@ static int item_build(struct mesh_table *table, struct mesh_item *item)
 		return mesh_item_remove(table, item);
 	if (item->kind == MESH_SERVICE)
 		follow_families(table, balancing_families(&((struct mesh_service *)item)->balancing, 0));
+	mesh_ramp_note(table, item);
 	if (rc || !item->changed)
 		mesh_item_changed(table, item);
 	return 0;

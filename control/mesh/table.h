@@ -67,6 +67,9 @@ int mesh_table_build(struct mesh_table *table);
  */
 void mesh_table_be_patient(struct mesh_table *table, bool patient);
 bool mesh_table_gathers(const struct mesh_table *table);
+/* For slow start. True: a ramp's next step is due, so build. The second says when that will be; 0: never. */
+bool mesh_table_set_time(struct mesh_table *table, uint64_t now_ms);
+uint64_t mesh_table_due_ms(const struct mesh_table *table);
 uint64_t mesh_table_version(const struct mesh_table *table); /* never 0; differs between leaders */
 enum { MESH_CHANGE_BITS = 40 }; /* of a version: what changed; above them, under which leader */
 /* Whether who has version `has` has all that came with version `wanted`. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/orchestrator/last_task.h"
 #include "control/orchestrator/mode.h"
 #include "control/orchestrator/reaper.h"
 #include "control/orchestrator/restart.h"
@@ -212,6 +213,7 @@ static int plan(struct roster *roster)
 
 	reaper_write_off(roster);
 	rc = plan_instances(roster);
+	last_task_spare(roster);
 	for (size_t i = 0; !rc && i < roster->instance_count; i++) {
 		if (roster->instances[i].fate == INSTANCE_DROP)
 			drop(roster, &roster->instances[i]);

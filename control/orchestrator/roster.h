@@ -78,6 +78,7 @@ struct roster {
 	struct instance *instances; /* by slot and node id */
 	size_t instance_count, instance_capacity;
 	size_t with_tasks; /* of the instances: the first, and these are in order */
+	uint64_t stoppable; /* serving tasks that an update may stop (last_task.h) */
 	/* Of an update, by the updater. */
 	bool stop_first;     /* a new task may not run beside an old one */
 	uint64_t due;        /* instances that had no new task before this pass */

@@ -82,12 +82,13 @@ static struct progress look_at(const struct roster *roster, const struct instanc
 
 		if (entry->desired == FL__TASK_STATE__REMOVE)
 			continue;
-		if (entry->task->spec_version == current)
+		/* A change of the replicas or the labels makes a new version, but must not free the place of a task that is still starting. */
+		if (entry->task->spec_version == current || (live && !entry->dirty && !task_running_at(entry->task)))
 			progress.is_touched |= after_dirty;
 		if (progress.is_touched)
 			look_at_current(roster, &progress, entry->task,
 					i + 1 < instance->count ? entry[1].task : NULL, monitor);
-		after_dirty = entry->dirty;
+		after_dirty = entry->dirty || (after_dirty && !live && !task_running_at(entry->task));
 		live_clean |= live && !entry->dirty;
 		live_dirty |= live && entry->dirty;
 		progress.serves |= live && task_serves(entry->task);
@@ -293,7 +294,7 @@ void updater_plan(struct roster *roster)
 
 		room = room > busy ? room - busy : 0;
 		room = replace(roster, false, room, start_first);
-		replace(roster, true, room, start_first);
+		replace(roster, true, start_first || room < roster->stoppable ? room : roster->stoppable, start_first);
 	} else if (roster_is_updating(roster) && !tally.untried) {
 		const int64_t at =
 		    tally.touched ? tally.tried_at + monitor_of(config) : roster->now;

@@ -7,6 +7,7 @@
 #include "control/orchestrator/succession.h"
 #include "control/orchestrator/task.h"
 #include "control/store/object.h"
+#include "control/store/scale.h"
 
 void write_clear(struct write *write)
 {
@@ -151,10 +152,11 @@ static int write_service(struct write *write, const struct roster *roster)
 {
 	Fl__Service service = *roster->service;
 	Fl__UpdateStatus status = roster->update_status;
+	struct scaled_spec scaled;
 
 	service.update_status = &status;
 	if (roster->roll_back) {
-		service.spec = service.previous_spec;
+		service.spec = scale_keep_replicas(service.spec, service.previous_spec, &scaled);
 		service.previous_spec = NULL;
 		service.has_previous_spec_version = false;
 	}

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "control/store/scale.h"
 #include "control/store/servers.h"
 #include "lbtables/rules/access.h"
 
@@ -162,6 +163,8 @@ static int check_level(const struct store_view *view, uint32_t level, const char
 /* An older manager cannot read a list with IPv6, and would block all clients when it leads. */
 int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
 {
+	if (scale_is_automatic(spec))
+		return check_level(view, SCALE_LEVEL, SCALE_LABEL, error);
 	if (service_has_pool(spec))
 		return check_level(view, BALANCING_SERVERS_LEVEL, SERVERS_LABEL "*", error);
 	return allows_ipv6(spec) ? check_level(view, BALANCING_IPV6_LEVEL, ACCESS_LABEL " with IPv6 addresses", error) : 0;
@@ -249,6 +252,8 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 					 option->later_values, option->label, service->spec->name);
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
+		if (level < SCALE_LEVEL && scale_is_automatic(service->spec))
+			return refuse_node(SCALE_LABEL, "service", service->spec->name, error);
 		if (level < BALANCING_SERVERS_LEVEL && service_has_pool(service->spec))
 			return refuse_node(SERVERS_LABEL "*", "service", service->spec->name, error);
 		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))

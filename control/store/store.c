@@ -9,6 +9,7 @@
 #include "control/base/id.h"
 #include "control/proto/store.pb-c.h"
 #include "control/store/message.h"
+#include "control/store/scale.h"
 #include "control/store/transaction.h"
 #include "control/store/view.h"
 
@@ -169,7 +170,9 @@ static int stamp(const struct application *a, ProtobufCMessage *message,
 	object->updated_at = a->time;
 	if (message->descriptor != &fl__service__descriptor)
 		return 0;
-	if (old)
+	if (old && service_was_scaled(old, service))
+		same = 1; /* an update knows its own tasks by the version */
+	else if (old)
 		same = message_equal(service->spec ? &service->spec->base : NULL,
 				     old->spec ? &old->spec->base : NULL);
 	service->has_spec_version = true;

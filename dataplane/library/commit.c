@@ -165,8 +165,11 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	if (!mesh->has_key)
 		memcpy(m.dp.key, lb->key, sizeof(m.dp.key));
 	library_drop_view(lb);
-	err = lb->outliers ? outliers_apply(lb->outliers, lb->ops, lb->dp, &m.dp, &applied, error)
-			   : lb->ops->apply(lb->dp, &m.dp, &applied, error);
+	err = lb->outliers ? outliers_take_out(lb->outliers, &m) : 0;
+	slow_start_apply(&lb->ramps, &m);
+	err = err ? error_set(error, err, "out of memory") : lb->ops->apply(lb->dp, &m.dp, &applied, error);
+	if (!err && lb->outliers)
+		outliers_applied(lb->outliers);
 	dp_plan_free(&m);
 	lb->stale = lb->write_failed = err;
 	lb->makes_room &= err != 0;

@@ -274,6 +274,7 @@ void fairlead_close(struct fairlead *lb)
 	mesh_free(lb->staged);
 	mesh_free(lb->committed);
 	host_free(&lb->host);
+	ramps_free(&lb->ramps);
 	free(lb->copies);
 	free((void *)lb->dp_options.uplink);
 	free((void *)lb->dp_options.pin_dir);

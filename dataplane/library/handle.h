@@ -8,6 +8,7 @@
 #include "dataplane/library/pace.h"
 #include "dataplane/log.h"
 #include "dataplane/outliers/filter.h"
+#include "dataplane/slow_start.h"
 
 struct fairlead {
 	const struct dataplane_ops *ops;
@@ -45,6 +46,7 @@ struct fairlead {
 	bool stale; /* the tables do not hold the last commit with the present addresses */
 	bool write_failed;
 	struct pace pace;
+	struct ramps ramps;
 };
 
 /* handle.c. Opens the driver if it is not open, or not for the servers that this mesh has. */

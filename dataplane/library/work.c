@@ -135,7 +135,7 @@ static bool is_work_due(struct fairlead *lb)
 int fairlead_work(struct fairlead *lb)
 {
 	const bool grows = lb->ops->grow && (!lb->has_committed || (mesh_has_servers(lb->committed) && !lb->committed->flows_max));
-	const int tick_ms = grows ? GROW_MS : WORK_MS;
+	const int tick_ms = grows || lb->ramps.due_ms ? GROW_MS : WORK_MS;
 	const bool works = is_work_due(lb);
 	struct error errors[3] = {0};
 	int events;
@@ -144,7 +144,7 @@ int fairlead_work(struct fairlead *lb)
 	library_enter(lb);
 	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
-	if (lb->outliers && outliers_work(lb->outliers))
+	if ((lb->outliers && outliers_work(lb->outliers)) || slow_start_is_due(&lb->ramps))
 		lb->stale |= lb->has_committed;
 	if (lb->tick_ms != tick_ms) {
 		lb->tick_ms = tick_ms;

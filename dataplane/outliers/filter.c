@@ -69,26 +69,24 @@ int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh)
 	return outliers_commit(outliers);
 }
 
-void outliers_take_out_servers(const struct outliers *outliers, struct dp_service *s, struct director_server *servers)
+void outliers_take_out_servers(const struct outliers *outliers, const struct dp_service *s)
 {
-	for (uint32_t i = 0; i < s->server_count; i++) {
-		servers[i] = s->servers[i];
+	struct director_server *servers = (struct director_server *)s->servers;
+
+	for (uint32_t i = 0; s->balancing.eject_after && i < s->server_count; i++)
 		if (outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
 			servers[i].state = LB_SERVER_FAILED;
-	}
-	s->servers = s->servers ? servers : NULL;
 }
 
 /* A failed server keeps its TCP connections but loses its bound clients. A draining backend does the same, and its node
  * hands on the SYNs that other nodes still send to it. Its ring must therefore lack the other nodes' ejected backends too. */
-static void take_out(const struct outliers *outliers, struct dp_service *s, struct director_server *servers,
-		     struct dp_backend *backends)
+static void take_out(const struct outliers *outliers, const struct dp_service *s)
 {
+	struct dp_backend *backends = (struct dp_backend *)s->backends;
 	bool hands_on = false;
 
-	outliers_take_out_servers(outliers, s, servers);
+	outliers_take_out_servers(outliers, s);
 	for (uint32_t i = 0; i < s->backend_count; i++) {
-		backends[i] = s->backends[i];
 		backends[i].claimed =
 		    backends[i].local && outliers_is_claimed(outliers, s->name, ip_address_of4(backends[i].address));
 		if (backends[i].local && outliers_is_ejected(outliers, s->name, ip_address_of4(backends[i].address), 0)) {
@@ -99,40 +97,14 @@ static void take_out(const struct outliers *outliers, struct dp_service *s, stru
 	for (uint32_t i = 0; hands_on && i < s->backend_count; i++)
 		if (outliers_remote_is_out(outliers, s->name, (struct dp_remote){backends[i].address, backends[i].vtep}))
 			backends[i].state = DP_DRAIN;
-	s->backends = backends;
 }
 
-int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, struct dataplane *dp, const struct dp_mesh *mesh,
-		   struct dp_applied *applied, struct error *error)
+int outliers_take_out(struct outliers *outliers, struct dp_plan *plan)
 {
-	struct dp_service *services = calloc(mesh->service_count + 1, sizeof(*services));
-	struct director_server *servers;
-	struct dp_backend *backends;
-	size_t server_count = 0, backend_count = 0;
-	struct dp_mesh filtered = *mesh;
-	int err;
+	const int err = outliers_set_remotes(outliers, &plan->dp) ?: outliers_watch(outliers, &plan->dp);
 
-	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		server_count += mesh->services[i].balancing.eject_after ? mesh->services[i].server_count : 0;
-		backend_count += mesh->services[i].balancing.eject_after ? mesh->services[i].backend_count : 0;
-	}
-	servers = calloc(server_count + 1, sizeof(*servers));
-	backends = calloc(backend_count + 1, sizeof(*backends));
-	err = services && servers && backends ? outliers_set_remotes(outliers, mesh) ?: outliers_watch(outliers, mesh) : -ENOMEM;
-	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
-		services[i] = mesh->services[i];
-		if (!services[i].balancing.eject_after)
-			continue;
-		server_count -= services[i].server_count;
-		backend_count -= services[i].backend_count;
-		take_out(outliers, &services[i], servers + server_count, backends + backend_count);
-	}
-	filtered.services = services;
-	err = err ? error_set(error, err, "out of memory") : ops->apply(dp, &filtered, applied, error);
-	if (!err)
-		outliers_applied(outliers);
-	free(services);
-	free(servers);
-	free(backends);
+	for (uint32_t i = 0; !err && i < plan->dp.service_count; i++)
+		if (plan->services[i].balancing.eject_after)
+			take_out(outliers, &plan->services[i]);
 	return err;
 }

@@ -3,14 +3,14 @@
 #define FL_DATAPLANE_OUTLIERS_FILTER_H
 /* Ejection on a node that builds its own rings. */
 #include "dataplane/outliers/outliers.h"
+#include "dataplane/plan.h"
 
 /*
- * Makes the mesh's servers and local backends the watched ones, and applies the mesh with the ejected ones out of the
- * rings. Call it in place of ops->apply, and again whenever outliers_work returns true.
+ * Makes the plan's servers and local backends the watched ones, and takes the ejected ones out of its lists. Call it before each
+ * apply, and apply whenever outliers_work returns true. 0 or -ENOMEM.
  */
-int outliers_apply(struct outliers *outliers, const struct dataplane_ops *ops, struct dataplane *dp, const struct dp_mesh *mesh,
-		   struct dp_applied *applied, struct error *error);
-/* Its steps, for a caller that applies on another thread and watches only servers. servers: room for the service's new list. */
+int outliers_take_out(struct outliers *outliers, struct dp_plan *plan);
+/* Its steps, for a caller that watches only servers. */
 int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh);
-void outliers_take_out_servers(const struct outliers *outliers, struct dp_service *s, struct director_server *servers);
+void outliers_take_out_servers(const struct outliers *outliers, const struct dp_service *s);
 #endif

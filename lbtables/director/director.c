@@ -270,7 +270,7 @@ uint32_t director_ring_size(const struct director_service *service)
 {
 	const uint8_t scheduler = schedulers[service->balancing.scheduler];
 
-	if (!service->server_count || (scheduler != LB_POOL_HASH && scheduler != LB_POOL_TWOS))
+	if (!service->server_count || (scheduler != LB_POOL_HASH && scheduler != LB_POOL_TWOS && !service->balancing.slow_start_s))
 		return 0;
 	if (service->ring_size)
 		return service->ring_size;

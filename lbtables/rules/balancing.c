@@ -11,7 +11,7 @@
 
 #include "lbtables/frontend/lb_flood_types.h"
 
-enum { AFFINITY_S_MAX = 24 * 3600, NUMBER_MAX = 1000000, HOST_PREFIX = 32, HOST_PREFIX6 = 128 };
+enum { AFFINITY_S_MAX = 24 * 3600, SLOW_START_S_MAX = 3600, NUMBER_MAX = 1000000, HOST_PREFIX = 32, HOST_PREFIX6 = 128 };
 enum { EJECT_AFTER = 3, EJECT_AFTER_MAX = 1000, EJECT_S = 5, EJECT_S_MAX = 3600 };
 
 /* -- parts of values -------------------------------------------------------------------------- */
@@ -202,35 +202,51 @@ static void format_scheduler(const struct balancing *from, char text[BALANCING_T
 }
 
 /* "90s", "10m", "1h30m", or seconds without a unit as in `ipvsadm -p`. */
+static bool take_time(const char **text, uint32_t max_s, uint32_t *seconds)
+{
+	uint32_t number;
+
+	for (*seconds = 0; *seconds <= max_s && take_number(text, 0, max_s, &number);) {
+		const uint32_t unit = **text == 'h' ? 3600 : **text == 'm' ? 60 : **text == 's';
+
+		if (!unit && *seconds)
+			return false;
+		*seconds += number * (unit ? unit : 1);
+		*text += unit != 0;
+	}
+	return *seconds > 0 && *seconds <= max_s;
+}
+
+static void format_time(uint32_t seconds, char text[BALANCING_TEXT_SIZE])
+{
+	if (seconds % 60)
+		FORMAT(text, "%us", seconds);
+	else if (seconds % 3600)
+		FORMAT(text, "%um", seconds / 60);
+	else if (seconds)
+		FORMAT(text, "%uh", seconds / 3600);
+}
+
 static bool parse_affinity(const char *text, struct balancing *to)
 {
-	uint32_t total = 0, number;
-
-	while (total <= AFFINITY_S_MAX && take_number(&text, 0, AFFINITY_S_MAX, &number)) {
-		const uint32_t unit = *text == 'h' ? 3600 : *text == 'm' ? 60 : *text == 's';
-
-		if (!unit && total)
-			return false;
-		total += number * (unit ? unit : 1);
-		text += unit != 0;
-	}
-	to->affinity_s = total;
-	return total > 0 && total <= AFFINITY_S_MAX && parse_prefix(text, &to->affinity_prefix, &to->affinity_prefix6);
+	return take_time(&text, AFFINITY_S_MAX, &to->affinity_s) && parse_prefix(text, &to->affinity_prefix, &to->affinity_prefix6);
 }
 
 static void format_affinity(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
 {
-	const uint32_t seconds = from->affinity_s;
+	format_time(from->affinity_s, text);
+	if (from->affinity_s)
+		append_prefix(text, from->affinity_prefix, from->affinity_prefix6);
+}
 
-	if (!seconds)
-		return;
-	if (seconds % 3600 == 0)
-		FORMAT(text, "%uh", seconds / 3600);
-	else if (seconds % 60 == 0)
-		FORMAT(text, "%um", seconds / 60);
-	else
-		FORMAT(text, "%us", seconds);
-	append_prefix(text, from->affinity_prefix, from->affinity_prefix6);
+static bool parse_slow_start(const char *text, struct balancing *to)
+{
+	return take_time(&text, SLOW_START_S_MAX, &to->slow_start_s) && !*text;
+}
+
+static void format_slow_start(const struct balancing *from, char text[BALANCING_TEXT_SIZE])
+{
+	format_time(from->slow_start_s, text);
 }
 
 static const char *const returns[] = {"symmetric", "dsr"};
@@ -422,6 +438,9 @@ static const struct balancing_option table[] = {
      .help = "Send no new connections to a task that refuses or ignores them: on, or FAILURES[,TIME] (3,5s)",
      .values = "on, off, or 1 to 1000 failures and an optional time from 1s to 60m, such as 5 or 5,30s", .parse = parse_eject,
      .format = format_eject},
+    {NAMED("slow-start"), .key = "slow_start", .level = BALANCING_SLOW_START_LEVEL,
+     .help = "A new task rises to its share over this time: 30s", .values = "a time from 1s to 1h, such as 30s",
+     .parse = parse_slow_start, .format = format_slow_start},
     {NAMED("canary-of"), .level = 1, .help = "Take a share of this service's new connections", .values = "the name of a service",
      .parse = parse_canary_of, .format = format_canary_of},
     {NAMED("share"), .level = 1, .help = "The canary's share: 10%",
@@ -449,6 +468,9 @@ int balancing_check(const struct balancing *options, struct error *error)
 		return error_set(error, -EINVAL,
 				 "the scheduler fo uses one task, and cannot spill over at max-connections; "
 				 "use wlc or no limit");
+	if (options->scheduler == BALANCING_FO && options->slow_start_s)
+		return error_set(error, -EINVAL,
+				 "the scheduler fo gives all connections to one backend; use another, or no slow start");
 	if (*options->canary_of && !options->has_share)
 		return error_set(error, -EINVAL, "canary-of needs a share, such as share=10%%");
 	if (options->has_share && !*options->canary_of)

@@ -26,6 +26,7 @@ enum {
 	BALANCING_EJECT_LEVEL = 3,
 	BALANCING_ROUTE_ALWAYS_LEVEL = 4,
 	BALANCING_SERVERS_LEVEL = 4,
+	BALANCING_SLOW_START_LEVEL = 4,
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,
@@ -69,6 +70,7 @@ struct balancing {
 	uint8_t families;                       /* BALANCING_IPV*; 0: not set */
 	uint8_t affinity_prefix6, rate_prefix6; /* 1 to 128; 0: the default */
 	uint32_t affinity_s;                    /* 0: none */
+	uint32_t slow_start_s;                  /* 0: none */
 	uint32_t max_connections;               /* for each task; 0: no limit */
 	uint32_t rate;                          /* new connections a second from one source; 0: no limit */
 	uint32_t syn_cookies;                   /* SYNs a second to a task, or LB_SYN_COOKIES_OFF; 0: the default */
@@ -81,7 +83,7 @@ struct balancing {
 	uint8_t dsr;
 	char canary_of[BALANCING_NAME_SIZE]; /* a service's name, padded with zeros */
 };
-_Static_assert(sizeof(struct balancing) == 20 * BALANCING_ADDRESSES_MAX + 36 + BALANCING_NAME_SIZE, "no padding");
+_Static_assert(sizeof(struct balancing) == 20 * BALANCING_ADDRESSES_MAX + 40 + BALANCING_NAME_SIZE, "no padding");
 
 struct balancing_option {
 	const char *name;

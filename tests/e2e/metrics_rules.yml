@@ -447,3 +447,19 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="FairleadDpdkLosesFrames",instance="host1"}', value: 1}
+  # api has room to grow.
+  - name: FairleadServiceAtMaximum
+    interval: 15s
+    input_series:
+      - {series: 'service:fairlead_tasks_wanted:leader{service="web"}', values: 5x70}
+      - {series: 'service:fairlead_tasks_wanted:leader{service="api"}', values: 4x70}
+      - {series: 'fairlead_service_scale_replicas{service="web",bound="min"}', values: 2x70}
+      - {series: 'fairlead_service_scale_replicas{service="web",bound="max"}', values: 5x70}
+      - {series: 'fairlead_service_scale_replicas{service="api",bound="min"}', values: 2x70}
+      - {series: 'fairlead_service_scale_replicas{service="api",bound="max"}', values: 5x70}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 14m, exp_samples: []}
+      - expr: 'sum by (alertname, service) (ALERTS{alertstate="firing"})'
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="FairleadServiceAtMaximum",service="web"}', value: 1}

@@ -44,10 +44,10 @@ while True:
 """
 
 
-def haproxy_image(path):
+def haproxy_image(path, frontend=FRONTEND):
     backend = re.search(r"## HAProxy.*?```\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1]
     layers = [debian.base(), debian.layer([*debian.files("/usr/sbin/haproxy"),
-                                           debian.entry("haproxy.cfg", FRONTEND + backend, mode=0o644)])]
+                                           debian.entry("haproxy.cfg", frontend + backend, mode=0o644)])]
     debian.save(path, [(["haproxy:1"], debian.config(layers, Cmd=["/usr/sbin/haproxy", "-W", "-db", "-f", "/haproxy.cfg"]), layers)])
     return path
 

@@ -15,7 +15,7 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(?:"([^"\n]+)"|<([^>\n]+)>)', 
 # Folders of one line do not use each other. What is not named here belongs to the folder that it lies in.
 FLOORS = """
     agent/daemon agent/cli
-    agent/page agent/daemon/metrics agent/balancer
+    agent/page agent/daemon/metrics agent/autoscale agent/balancer
     agent/engine/image agent/engine/container agent/engine/balancer
     agent/engine/node agent/import agent/director
     agent/worker agent/static agent/show

@@ -81,6 +81,7 @@ LONGER = (
     "e2e/addresses_test.HalfTranslatedTest",
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
     "e2e/attached_test",  # run_test.Networks
+    "e2e/autoscale_test.CpuTest",  # ConnectionsTest
     "e2e/capacity_test.LimitsTest.test_all_ipv6_*",  # test_all_services_and_servers_start
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
@@ -116,6 +117,7 @@ LONGER = (
     "e2e/scale_test",  # connections_test.ClusterTest
     "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
     "e2e/shortage_test",  # the unit tests named refused
+    "e2e/slow_start_test.ClusterServersTest",  # ServersTest
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
     "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test

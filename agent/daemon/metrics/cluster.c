@@ -6,6 +6,7 @@
 #include "control/engine/cluster/service_show.h"
 #include "agent/daemon/metrics/state.h"
 #include "control/orchestrator/task.h"
+#include "control/store/scale.h"
 
 static void print_one(FILE *page, const char *name, enum page_type type, const char *help,
 		      uint64_t value)
@@ -61,6 +62,27 @@ static void print_counts(FILE *page, const struct store_view *view)
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		print_one(page, all[i].name, PAGE_UNTYPED, all[i].help,
 			  store_count(view, all[i].table));
+}
+
+static void print_scaling(FILE *page, const struct store_view *view)
+{
+	static const char bounds[] = "fairlead_service_scale_replicas", scaled[] = "fairlead_service_scaled_timestamp_seconds";
+	const Fl__Service *service;
+	struct store_iterator i;
+	struct scale_rule rule;
+
+	page_family(page, bounds, PAGE_GAUGE, "The bounds of a service that scales by itself.");
+	for (store_iterate(view, STORE_SERVICE, &i); (service = store_next(&i));) {
+		if (scale_rule_read(service->spec, &rule, NULL) || !rule.max)
+			continue;
+		page_count(page, bounds, rule.min, "service", service->spec->name, "bound", "min", NULL);
+		page_count(page, bounds, rule.max, "service", service->spec->name, "bound", "max", NULL);
+	}
+	page_family(page, scaled, PAGE_GAUGE, "When autoscaling last changed the service's replicas, and why.");
+	for (store_iterate(view, STORE_SERVICE, &i); (service = store_next(&i));)
+		if (service->scale_status)
+			page_count(page, scaled, (uint64_t)service->scale_status->changed_at / 1000000000, "service",
+				   service->spec->name, "reason", service->scale_status->message, NULL);
 }
 
 static void print_nodes(FILE *page, const struct store_view *view)
@@ -190,6 +212,7 @@ void cluster_print(FILE *page, const struct node_state *state)
 	print_raft(page, state);
 	print_counts(page, state->view);
 	print_nodes(page, state->view);
+	print_scaling(page, state->view);
 	print_tasks(page, state->view);
 	print_services(page, state);
 	tasks_print(page, state->view);

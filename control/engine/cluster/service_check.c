@@ -8,6 +8,7 @@
 #include "control/base/clean_path.h"
 #include "control/engine/cluster/service_spec.h"
 #include "control/scheduler/constraint.h"
+#include "control/store/scale.h"
 #include "control/store/servers.h"
 #include "control/store/stop_delay.h"
 #include "lbtables/rules/access.h"
@@ -388,10 +389,10 @@ static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
 		if (strcmp(label->key, ACCESS_LABEL) == 0)
 			allow = label->value ? label->value : "";
 		else if (strncmp(label->key, ACCESS_PREFIX, strlen(ACCESS_PREFIX)) == 0 &&
-			 strcmp(label->key, STOP_DELAY_LABEL) != 0 &&
+			 strcmp(label->key, STOP_DELAY_LABEL) != 0 && strncmp(label->key, SCALE_LABEL, strlen(SCALE_LABEL)) != 0 &&
 			 strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) != 0)
-			return INVALID("label %.64s: of those that begin with " ACCESS_PREFIX " only "
-				       ACCESS_LABEL ", " STOP_DELAY_LABEL " and " BALANCING_LABEL_PREFIX "* are known",
+			return INVALID("label %.64s: of those that begin with " ACCESS_PREFIX " only " ACCESS_LABEL
+				       ", " STOP_DELAY_LABEL ", " SCALE_LABEL "* and " BALANCING_LABEL_PREFIX "* are known",
 				       label->key);
 	}
 	if (!allow)
@@ -431,6 +432,6 @@ int service_spec_check(const Fl__ServiceSpec *spec, struct error *problem)
 	if (!rc)
 		rc = stop_delay_check(spec, problem);
 	if (!rc)
-		rc = service_spec_check_balancing(spec, problem);
+		rc = service_spec_check_balancing(spec, problem) ?: service_spec_check_scale(spec, problem);
 	return rc ? rc : check_mode(spec, problem);
 }

@@ -45,4 +45,5 @@ bool service_spec_publishes(const Fl__EndpointSpec *endpoint);
 bool service_spec_is_image(const char *image);
 /* Whether a name can be a service's or a network's: -EINVAL. */
 int service_spec_check_name(const char *name, struct error *error);
+int service_spec_check_scale(const Fl__ServiceSpec *spec, struct error *problem);
 #endif

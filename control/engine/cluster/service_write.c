@@ -13,6 +13,7 @@
 #include "control/engine/cluster/service_spec.h"
 #include "control/engine/cluster/shortage.h"
 #include "control/store/message.h"
+#include "control/store/scale.h"
 #include "control/store/servers.h"
 
 /* With more services than this a random name may be taken, which is then said. */
@@ -170,11 +171,17 @@ static Fl__ServiceSpec *read_spec(struct engine *engine, struct api_request *req
 }
 
 /* Returns the answer's body, which may be NULL. */
-static json_t *with_warnings(json_t *body, const struct store_view *view, const char *service_id,
-			     const Fl__ServiceSpec *spec)
+static json_t *with_warnings(json_t *body, const struct store_view *view, const char *service_id, const Fl__ServiceSpec *spec,
+			     const Fl__ServiceSpec *asked)
 {
 	json_t *warnings = json_array();
 	struct error warning;
+
+	if (spec != asked && spec->mode->replicated->replicas != asked->mode->replicated->replicas)
+		json_array_append_new(
+		    warnings,
+		    json_sprintf("%s scales by itself and has %zu replicas; to set the number, change its label " SCALE_LABEL,
+				 spec->name, (size_t)spec->mode->replicated->replicas));
 
 	if (service_spec_warns(view, spec, &warning))
 		json_array_append_new(warnings, json_string(warning.message));
@@ -222,12 +229,13 @@ void services_create(struct engine *engine, struct api_request *request,
 	Fl__ServiceSpec *spec = read_spec(engine, request, view, NULL);
 	Fl__Service service = FL__SERVICE__INIT;
 	Fl__JobStatus job = FL__JOB_STATUS__INIT;
+	struct scaled_spec scaled;
 	char id[ID_SIZE];
 	json_t *body;
 
 	if (!spec)
 		return;
-	service.spec = spec;
+	service.spec = scale_keep_replicas(spec, spec, &scaled);
 	body =
 	    check_servers(engine, request, view, &service, NULL) &&
 		    take_credentials(request, spec->task_template->container_spec, api_request_header(request, "X-Registry-Auth"))
@@ -239,7 +247,7 @@ void services_create(struct engine *engine, struct api_request *request,
 		job.last_execution = clock_wall_ns();
 		service.job_status = is_job(spec) ? &job : NULL;
 		call_create(engine, request, &service.base, spec->name,
-			    (struct call_answer){201, with_warnings(body, view, NULL, spec)});
+			    (struct call_answer){201, with_warnings(body, view, NULL, service.spec, service.spec)});
 	}
 	fl__service_spec__free_unpacked(spec, NULL);
 }
@@ -282,11 +290,17 @@ static int count_run(const Fl__Service *service, Fl__Service *changed, Fl__JobSt
 }
 
 static void propose_update(struct engine *engine, struct api_request *request, const struct store_view *view,
-			   const Fl__Service *service, Fl__Service *changed)
+			   const Fl__Service *service, Fl__Service copy)
 {
+	Fl__Service *changed = &copy;
 	Fl__JobStatus job = FL__JOB_STATUS__INIT;
 	const int rc = count_run(service, changed, &job);
+	const Fl__ServiceSpec *asked = changed->spec;
 	AUTO_FREE char *overrides = NULL;
+	struct scaled_spec scaled;
+
+	changed->spec = scale_keep_replicas(service->spec, changed->spec, &scaled);
+	changed->scale_status = changed->spec == asked ? NULL : service->scale_status;
 
 	if (!check_servers(engine, request, view, changed, &overrides))
 		return;
@@ -298,8 +312,8 @@ static void propose_update(struct engine *engine, struct api_request *request, c
 		call_fail(request, rc);
 	else
 		call_update(engine, request, &changed->base,
-			    (struct call_answer){200, with_warnings(json_pack("{s:n}", "Warnings"), view, service->id,
-								    changed->spec)});
+			    (struct call_answer){
+				200, with_warnings(json_pack("{s:n}", "Warnings"), view, service->id, changed->spec, asked)});
 }
 
 static void roll_back(struct engine *engine, struct api_request *request, const struct store_view *view,
@@ -327,7 +341,7 @@ static void roll_back(struct engine *engine, struct api_request *request, const 
 	changed.version = version;
 	changed.spec = service->previous_spec;
 	changed.update_status = &status;
-	propose_update(engine, request, view, service, &changed);
+	propose_update(engine, request, view, service, changed);
 }
 
 static void change_spec(struct engine *engine, struct api_request *request,
@@ -352,7 +366,7 @@ static void change_spec(struct engine *engine, struct api_request *request,
 		changed.version = version;
 		changed.spec = spec;
 		changed.update_status = NULL;
-		propose_update(engine, request, view, service, &changed);
+		propose_update(engine, request, view, service, changed);
 	}
 	fl__service_spec__free_unpacked(spec, NULL);
 }

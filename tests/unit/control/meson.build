@@ -27,8 +27,10 @@ if cmocka_dep.found()
     test(name, executable('test_' + name, 'store' / name + '_test.c', dependencies: [store_dep, unit_deps]),
       timeout: 300)
   endforeach
-  test('store_format', executable('test_store_format', 'store/format_test.c', dependencies: [store_dep, unit_deps]),
-    args: files('store/6699dbd.entry', 'store/6699dbd.snapshot'))
+  store_format = executable('test_store_format', 'store/format_test.c', dependencies: [store_dep, unit_deps])
+  foreach commit, fields : {'6699dbd': '987', 'c1a4dab5': '1086'}
+    test('store_format_' + commit, store_format, args: [fields, files('store' / commit + '.entry', 'store' / commit + '.snapshot')])
+  endforeach
   foreach name : ['random', 'scale', 'nomem']
     test('store_' + name, executable('test_store_' + name, 'store' / name + '_test.c',
       dependencies: [store_dep, unit_deps], link_args: name == 'nomem' ? nomem : []), timeout: 300)
@@ -61,6 +63,7 @@ if cmocka_dep.found()
     dependencies: [orchestrator_dep, unit_deps]), timeout: 300)
   test('succession', executable('test_succession', 'orchestrator/succession_test.c',
     dependencies: [orchestrator_dep, scheduler_dep, unit_deps]), timeout: 300)
+  test('autoscale', executable('test_autoscale', 'orchestrator/autoscale_test.c', dependencies: [orchestrator_dep, m_dep, unit_deps]))
   test('restart', executable('test_restart', 'orchestrator/restart_test.c', dependencies: [orchestrator_dep, unit_deps]))
 
   test('link', executable('test_link', 'link/link_test.c', dependencies: [link_dep, unit_deps]), timeout: 300)

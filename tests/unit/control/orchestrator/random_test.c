@@ -4,9 +4,10 @@
  * decision and the log, at random moments.
  *
  *   test_orchestrator_random [COUNT]            seeds from 1 on
- *   test_orchestrator_random storm|calm SEED    this one, told line by line
+ *   test_orchestrator_random KIND SEED          this one, told line by line
  *
  * storm: anything happens, then nothing more, and all is mended: what runs must be what is wanted.
+ * overlap: drains, updates and scaling at once; a published service always has a task.
  * calm: nothing fails but leaders; updates never take more than they may.
  */
 #include "tests/unit/control/orchestrator/sim_users.h"
@@ -419,7 +420,46 @@ static struct sim *calm(uint64_t of_seed)
 			spec.image = sim->images[below(sim, 3)].name;
 			sim_update(sim, &spec);
 		}
+		while (sim_chance(sim, 50)) {
+			sim_run(sim, (int64_t)below(sim, 300) * SIM_MS);
+			spec = sim_spec_of(sim_service_named(sim, "s0"));
+			spec.has_label = !spec.has_label;
+			sim_update(sim, &spec);
+		}
 		sim_run(sim, (int64_t)below(sim, 4000) * SIM_MS);
+	}
+	trouble(sim, false);
+	CHECK(sim, sim_settle(sim));
+	sim->check_context = NULL;
+	check_rest(sim);
+	return sim;
+}
+
+/* --- Overlap --- */
+
+static struct sim *overlap(uint64_t of_seed)
+{
+	struct sim *sim = begin(of_seed, "overlap");
+	struct sim_spec spec = {.name = "s0", .mode = "replicated", .replicas = 3, .image = "good:1", .publishes = true};
+	struct promise promise = {.replicas = 1};
+	char drained[16] = "n0";
+
+	sim_create_service(sim, &spec);
+	CHECK(sim, sim_settle(sim));
+	sim->check_context = &promise;
+	sim->check = check_calm;
+	for (unsigned i = 0; i < STEPS; i++) {
+		trouble(sim, true);
+		if (sim_chance(sim, 50)) {
+			sim_set_availability(sim, drained, FL__NODE_SPEC__AVAILABILITY__ACTIVE);
+			snprintf(drained, sizeof(drained), "n%u", (unsigned)below(sim, NODES));
+			sim_set_availability(sim, drained, FL__NODE_SPEC__AVAILABILITY__DRAIN);
+		} else {
+			spec.replicas = 2 + below(sim, 3);
+			spec.force += sim_chance(sim, 30);
+			sim_update(sim, &spec);
+		}
+		sim_run(sim, (int64_t)below(sim, 800) * SIM_MS);
 	}
 	trouble(sim, false);
 	CHECK(sim, sim_settle(sim));
@@ -460,9 +500,15 @@ static void test_calms(void **state)
 	run_all(calm, "calm");
 }
 
+static void test_overlaps(void **state)
+{
+	(void)state;
+	run_all(overlap, "overlap");
+}
+
 static void test_one(void **state)
 {
-	struct sim *(*history)(uint64_t) = strcmp(kind, "calm") ? storm : calm;
+	struct sim *(*history)(uint64_t) = !strcmp(kind, "overlap") ? overlap : strcmp(kind, "calm") ? storm : calm;
 
 	(void)state;
 	sim_free(history(seed));
@@ -470,8 +516,8 @@ static void test_one(void **state)
 
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_storms),
-					   cmocka_unit_test(test_calms)};
+	const struct CMUnitTest tests[] = {cmocka_unit_test(test_storms), cmocka_unit_test(test_calms),
+					   cmocka_unit_test(test_overlaps)};
 	const struct CMUnitTest one[] = {cmocka_unit_test(test_one)};
 
 	if (argc == 2)

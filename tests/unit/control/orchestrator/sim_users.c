@@ -270,6 +270,15 @@ static void build_task(struct built *b, const struct sim_spec *from)
 	b->task.placement = &b->placement;
 }
 
+static Fl__EndpointSpec *one_port(void)
+{
+	static Fl__PortConfig port = FL__PORT_CONFIG__INIT, *ports[] = {&port};
+	static Fl__EndpointSpec endpoint = {
+	    .base = PROTOBUF_C_MESSAGE_INIT(&fl__endpoint_spec__descriptor), .n_ports = 1, .ports = ports};
+
+	return &endpoint;
+}
+
 static Fl__ServiceSpec *build(struct built *b, const struct sim_spec *from)
 {
 	fl__service_spec__init(&b->spec);
@@ -287,6 +296,7 @@ static Fl__ServiceSpec *build(struct built *b, const struct sim_spec *from)
 	b->labels[0] = &b->label;
 	b->spec.n_labels = from->has_label;
 	b->spec.labels = b->labels;
+	b->spec.endpoint_spec = from->publishes ? one_port() : NULL;
 	return &b->spec;
 }
 
@@ -319,6 +329,7 @@ struct sim_spec sim_spec_of(const Fl__Service *service)
 	    .has_rollback = spec->rollback_config != NULL,
 	    .grace = task->container_spec->stop_grace_period,
 	    .has_label = spec->n_labels != 0,
+	    .publishes = spec->endpoint_spec != NULL,
 	};
 
 	fl__restart_policy__init(&found.policy);

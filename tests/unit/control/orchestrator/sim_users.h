@@ -16,7 +16,7 @@ struct sim_spec {
 	bool has_update, has_rollback;
 	Fl__UpdateConfig update, rollback;
 	int64_t grace; /* 0: the default */
-	bool has_label;
+	bool has_label, publishes;
 	const char *pull; /* how to; NULL: nothing is said */
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * What an earlier release stored opens whole. The arguments are a log entry and a snapshot of that release, with one
+ * What an earlier release stored opens whole. The arguments are a count of fields, a log entry and a snapshot of that release, with one
  * object of each table. Each of their fields is set, to a value that follows from its name.
  *
  * To add a format, build this file at its last commit and run it with --write ENTRY SNAPSHOT.
@@ -9,12 +9,13 @@
 
 #include <stdlib.h>
 
-enum { BYTES_MAX = 1 << 20, FIELDS_OF_6699DBD = 987 };
+enum { BYTES_MAX = 1 << 20 };
 
 static const ProtobufCMessageDescriptor *const types[] = {
     &fl__cluster__descriptor, &fl__node__descriptor,   &fl__network__descriptor, &fl__service__descriptor,
     &fl__task__descriptor,    &fl__secret__descriptor, &fl__config__descriptor,  &fl__volume__descriptor};
 static const char *entry_path, *snapshot_path;
+static unsigned long field_count;
 static uint8_t bytes[BYTES_MAX];
 
 union value {
@@ -195,7 +196,7 @@ static void the_log_entry_applies_whole(void **state)
 	(void)state;
 	assert_int_equal(store_apply(store, 1, bytes, read_file(entry_path), &result), 0);
 	store_result_clear(&result);
-	assert_int_equal(check_store(), FIELDS_OF_6699DBD);
+	assert_int_equal(check_store(), field_count);
 }
 
 static void the_snapshot_restores_whole(void **state)
@@ -206,7 +207,7 @@ static void the_snapshot_restores_whole(void **state)
 	assert_int_equal(store_restore_write(restore, bytes, read_file(snapshot_path)), 0);
 	assert_int_equal(store_restore_finish(restore, store), 0);
 	store_restore_free(restore);
-	assert_int_equal(check_store(), FIELDS_OF_6699DBD);
+	assert_int_equal(check_store(), field_count);
 }
 
 int main(int argc, char **argv)
@@ -214,9 +215,10 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {STORE_TEST(the_log_entry_applies_whole), STORE_TEST(the_snapshot_restores_whole)};
 	const struct CMUnitTest writer[] = {STORE_TEST(write_fixture)};
 
-	if (argc != 3 && (argc != 4 || strcmp(argv[1], "--write") != 0))
+	if (argc != 4)
 		return 2;
+	field_count = strtoul(argv[1], NULL, 10);
 	entry_path = argv[argc - 2];
 	snapshot_path = argv[argc - 1];
-	return argc == 4 ? cmocka_run_group_tests(writer, NULL, NULL) : cmocka_run_group_tests(tests, NULL, NULL);
+	return !strcmp(argv[1], "--write") ? cmocka_run_group_tests(writer, NULL, NULL) : cmocka_run_group_tests(tests, NULL, NULL);
 }

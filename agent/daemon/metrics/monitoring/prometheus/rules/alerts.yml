@@ -155,6 +155,15 @@ groups:
         annotations:
           summary: "{{ $labels.service }} has {{ $value }} tasks, and is to have more"
           description: "`docker service ps {{ $labels.service }} --no-trunc` says why."
+      - alert: FairleadServiceAtMaximum
+        expr: >-
+          service:fairlead_tasks_wanted:leader >= max by (service) (fairlead_service_scale_replicas{bound="max"})
+          > max by (service) (fairlead_service_scale_replicas{bound="min"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} stays at its maximum of {{ $value }} replicas"
+          description: Raise its label fairlead.scale, unless a slow database or a flood causes the load.
       # By slot, so that a long rolling update stays quiet.
       - alert: FairleadTaskMissing
         expr: max by (service, name) (fairlead_slot_missing_task and on (instance) swarm_manager_leader == 1)

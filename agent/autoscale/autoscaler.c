@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/autoscale/autoscaler.h"
+
+#include <sys/param.h>
+
+#include "control/base/cleanup.h"
+#include "control/base/clock.h"
+#include "control/base/json_auto.h"
+#include "control/orchestrator/autoscale.h"
+#include "control/orchestrator/task.h"
+
+enum { ANSWER_MS = 1000 };
+
+struct scaled {
+	const char *id;
+	char own_id[ID_SIZE];
+	struct autoscale_history history;
+};
+
+static bool is_asked(const Fl__Node *node)
+{
+	return node->description && node->description->balancing_level >= SCALE_LEVEL && !node->description->no_containers &&
+	       node->status && node->status->state != FL__NODE_STATUS__STATE__DOWN;
+}
+
+static struct autoscale_report report_of(const struct autoscaler *a, const struct store_view *view, const Fl__Service *service,
+					 const struct scale_rule *rule)
+{
+	const Fl__UpdateStatus *update = service->update_status;
+	struct autoscale_report report = {.at_ms = uv_now(a->timer.loop),
+					  .replicas = (uint32_t)service->spec->mode->replicated->replicas,
+					  .is_complete = true,
+					  .is_updating = update && (update->state == FL__UPDATE_STATUS__STATE__UPDATING ||
+								    update->state == FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED)};
+	struct store_iterator i;
+	const Fl__Node *node;
+	const Fl__Task *task;
+	bool any_runs = false;
+
+	for (store_iterate(view, STORE_NODE, &i); (node = store_next(&i));) {
+		const json_t *load = json_object_get(json_object_get(a->answers, node->id), service->spec->name);
+
+		report.is_complete &= load || !is_asked(node) || rule->targets[SCALE_RATE] <= 0;
+		for (int m = 0; m < SCALE_METRICS; m++)
+			report.totals[m] += MAX(0, json_number_value(json_object_get(load, scale_metric_names[m])));
+	}
+	for (store_iterate_index(view, STORE_TASKS_BY_SERVICE, service->id, &i); (task = store_next(&i));) {
+		if (task_desired(task) != FL__TASK_STATE__RUNNING)
+			continue;
+		report.awaits_node |= task_state(task) <= FL__TASK_STATE__PENDING;
+		any_runs |= task_state(task) == FL__TASK_STATE__RUNNING;
+		report.is_complete &=
+		    task_state(task) != FL__TASK_STATE__RUNNING ||
+		    json_object_get(json_object_get(json_object_get(a->answers, task_node_id(task)), service->spec->name),
+				    task->id);
+	}
+	report.is_complete &= any_runs; /* an outage is no lack of clients */
+	return report;
+}
+
+static void decide(const struct autoscaler *a, const struct store_view *view, const Fl__Service *service, struct scaled *scaled,
+		   struct transaction *transaction)
+{
+	Fl__ScaleStatus status = FL__SCALE_STATUS__INIT;
+	char reason[AUTOSCALE_REASON_SIZE];
+	Fl__Service changed = *service;
+	struct scaled_spec copy;
+	struct scale_rule rule;
+	uint32_t replicas;
+
+	(void)scale_rule_read(service->spec, &rule, NULL);
+	replicas = autoscale_decide(&scaled->history, &rule, report_of(a, view, service, &rule), reason);
+	if (replicas == service->spec->mode->replicated->replicas)
+		return;
+	status.message = reason;
+	status.has_changed_at = true;
+	status.changed_at = clock_wall_ns();
+	changed.scale_status = &status;
+	changed.spec = scale_spec(service->spec, replicas, &copy);
+	(void)transaction_update(transaction, &changed.base);
+}
+
+static void forget(struct autoscaler *a)
+{
+	struct scaled *scaled;
+
+	for (size_t slot = 0; (scaled = id_map_next(&a->services, &slot));)
+		free(scaled);
+	id_map_clear(&a->services);
+	json_decref(steal_ptr(&a->answers));
+}
+
+/* What is lost, or loses against a user's change, is decided again in the next period. */
+static void on_proposed(void *context, const struct manager_outcome *outcome)
+{
+	(void)context, (void)outcome;
+}
+
+static void decide_all(struct autoscaler *a, struct manager *manager)
+{
+	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
+	const struct store_view *view = manager_view(manager);
+	struct id_map kept = {0};
+	const Fl__Service *service;
+	struct store_iterator i;
+
+	for (store_iterate(view, STORE_SERVICE, &i); transaction && (service = store_next(&i));) {
+		struct scaled *scaled =
+		    scale_is_automatic(service->spec) ? id_map_get(&a->services, service->id) ?: calloc(1, sizeof(*scaled)) : NULL;
+
+		if (!scaled)
+			continue;
+		id_map_remove(&a->services, service->id);
+		snprintf(scaled->own_id, sizeof(scaled->own_id), "%s", service->id);
+		scaled->id = scaled->own_id;
+		decide(a, view, service, scaled, transaction);
+		if (id_map_add(&kept, scaled))
+			free(scaled);
+	}
+	forget(a);
+	a->services = kept;
+	if (transaction && transaction_count(transaction))
+		manager_propose(manager, transaction, on_proposed, NULL);
+	transaction_free(transaction);
+}
+
+static void ask_all(struct autoscaler *a, const struct store_view *view)
+{
+	AUTO_FREE char **nodes = (char **)calloc(store_count(view, STORE_NODE) + 1, sizeof(char *)),
+		       **names = (char **)calloc(store_count(view, STORE_SERVICE) + 1, sizeof(char *));
+	Fl__Survey question = FL__SURVEY__INIT;
+	const Fl__Service *service;
+	struct store_iterator i;
+	const Fl__Node *node;
+
+	for (store_iterate(view, STORE_SERVICE, &i); names && (service = store_next(&i));)
+		if (scale_is_automatic(service->spec))
+			names[question.n_loads_of++] = service->spec->name;
+	if (!question.n_loads_of) {
+		forget(a);
+		return;
+	}
+	for (store_iterate(view, STORE_NODE, &i); nodes && (node = store_next(&i));)
+		if (is_asked(node))
+			nodes[question.n_to++] = node->id;
+	question.to = nodes;
+	question.loads_of = names;
+	question.has_number = true;
+	question.number = a->number = uv_hrtime();
+	a->answers = json_object();
+	a->ask(a->context, &question);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+	struct autoscaler *a = timer->data;
+	struct manager *manager = a->engine->manager;
+
+	if (!manager || !manager_leads(manager))
+		forget(a);
+	else if (a->answers)
+		decide_all(a, manager);
+	else
+		ask_all(a, manager_view(manager));
+	uv_timer_start(timer, on_timer, a->answers ? ANSWER_MS : AUTOSCALE_PERIOD_MS - ANSWER_MS, 0);
+}
+
+void autoscaler_take(struct autoscaler *a, const Fl__Survey *answer)
+{
+	if (a->answers && answer->number == a->number)
+		json_object_set_new(a->answers, answer->from, json_loads(answer->answer, 0, NULL));
+}
+
+void autoscaler_start(struct autoscaler *a)
+{
+	uv_timer_init(a->engine->loop, &a->timer);
+	a->timer.data = a;
+	on_timer(&a->timer);
+}
+
+void autoscaler_stop(struct autoscaler *a)
+{
+	forget(a);
+	uv_close((uv_handle_t *)&a->timer, NULL);
+}

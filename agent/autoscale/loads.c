@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/autoscale/loads.h"
+
+#include <inttypes.h>
+
+#include "agent/engine/container/cgroup_stats.h"
+#include "agent/metrics/data_plane.h"
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
+#include "control/base/message_copy.h"
+#include "control/store/scale.h"
+
+static void add(json_t *load, enum scale_metric metric, double amount)
+{
+	json_t *total = json_object_get(load, scale_metric_names[metric]);
+
+	json_object_set_new(load, scale_metric_names[metric], json_real(json_number_value(total) + amount));
+}
+
+/* A counter's rise a second; 0 if it is new, or has begun again. */
+static double rate_of(const struct load_meter *m, const char *key, json_int_t counter)
+{
+	const json_int_t last = json_number_or(m->last_counters, key, counter);
+
+	json_object_set_new(m->counters, key, json_integer(counter));
+	return counter > last ? (double)(counter - last) / m->elapsed_s : 0;
+}
+
+static void add_connections(void *meter, const char *service, uint64_t series, uint64_t open, uint64_t total)
+{
+	const struct load_meter *m = meter;
+	json_t *load = json_object_get(m->loads, service);
+	char key[24];
+
+	if (!load)
+		return;
+	snprintf(key, sizeof(key), "%" PRIx64, series);
+	add(load, SCALE_CONNECTIONS, (double)open);
+	add(load, SCALE_RATE, rate_of(m, key, (json_int_t)total));
+}
+
+static void measure(uv_work_t *work)
+{
+	struct load_meter *m = work->data;
+	const enum cgroup_kind kind = cgroup_kind_of_host();
+	const uint64_t now_ns = uv_hrtime();
+	const json_t *container;
+	const char *task;
+	bool has_tables;
+
+	m->elapsed_s = (double)(now_ns - m->measured_ns) / 1e9;
+	m->measured_ns = now_ns;
+	m->counters = json_object();
+	has_tables = data_plane_connections(m->pin_dir, m->run_dir, add_connections, m);
+	json_object_foreach (m->containers, task, container) {
+		AUTO_JSON json_t *cpu = cgroup_stats_cpu(kind, json_text(container, "cgroup"));
+		json_t *load = json_object_get(m->loads, json_text(container, "service"));
+
+		add(load, SCALE_CPU, rate_of(m, task, json_number_or(json_object_get(cpu, "cpu_usage"), "total_usage", 0)) / 1e9);
+		if (has_tables && json_object_get(m->last_counters, task))
+			json_object_set_new(load, task, json_true());
+	}
+	json_decref(m->last_counters);
+	m->last_counters = m->counters;
+}
+
+static void on_measured(uv_work_t *work, int status)
+{
+	struct load_meter *m = work->data;
+	Fl__Survey reply = FL__SURVEY__INIT;
+
+	reply.has_number = true;
+	reply.number = m->question->number;
+	reply.to = &m->question->from;
+	reply.n_to = 1;
+	reply.answer = json_dumps(m->loads, JSON_COMPACT | JSON_REAL_PRECISION(9));
+	if (reply.answer && !status && !m->is_stopped)
+		m->answer(m->context, &reply);
+	free(reply.answer);
+	json_decref(m->loads);
+	json_decref(m->containers);
+	fl__survey__free_unpacked(steal_ptr(&m->question), NULL);
+	if (m->is_stopped)
+		load_meter_stop(m);
+}
+
+static void list_container(void *meter, struct container *container)
+{
+	const struct load_meter *m = meter;
+	const struct container_view view = container_view(container);
+	const char *service = json_text(view.record->labels, "com.docker.swarm.service.name");
+
+	if (view.state == CONTAINER_RUNNING && json_object_get(m->loads, service))
+		json_object_set_new(m->containers, json_text(view.record->labels, "com.docker.swarm.task.id"),
+				    json_pack("{ss ss}", "service", service, "cgroup", view.record->cgroup_path));
+}
+
+void load_meter_ask(struct load_meter *m, const Fl__Survey *question)
+{
+	if (m->is_stopped || m->question || !(m->question = message_copy(&question->base)))
+		return;
+	m->loads = json_object();
+	m->containers = json_object();
+	for (size_t i = 0; i < question->n_loads_of; i++)
+		json_object_set_new(m->loads, question->loads_of[i], json_object());
+	runtime_each(m->runtime, list_container, m);
+	m->work.data = m;
+	uv_queue_work(m->loop, &m->work, measure, on_measured);
+}
+
+void load_meter_stop(struct load_meter *m)
+{
+	m->is_stopped = true;
+	if (!m->question)
+		json_decref(steal_ptr(&m->last_counters));
+}
