@@ -206,6 +206,8 @@ bool encryption_work(const struct encryption *encryption)
 
 	if (!encryption->flags || !since_s)
 		return false;
+	if (encryption->applied_s <= encryption->flushed_s)
+		return true;
 	if (key_devices_are_lost(status) || (status->peers_on_old_key && now_s - status->made_s <= ROTATION_S_MAX))
 		return true;
 	return since_s >= RETRY_S &&

@@ -19,6 +19,7 @@ struct encryption {
 	uint32_t mtu[DP_KEY_SLOTS];
 	struct in_addr awaited; /* a live peer that the rotation waits for; 0: none */
 	uint64_t applied_s;
+	uint64_t flushed_s; /* by then the old device has sent the packets in its queues */
 };
 
 /* After the tables are open. */

@@ -16,6 +16,7 @@
 #include "lbtables/packet/lb_encryption.h"
 
 enum { KEEPALIVE_S = 5 }; /* until the first handshake on a new device */
+enum { FLUSH_S = 2 };     /* on a clock of whole seconds, so at least one passes */
 
 /* Not "fl*", which the firewall takes for the links of tasks. */
 static const char *const names[DP_KEY_SLOTS] = {"wgfl0", "wgfl1"};
@@ -28,6 +29,7 @@ struct pass {
 	struct wireguard wg;
 	struct wireguard_device device[DP_KEY_SLOTS]; /* as they were found */
 	uint32_t *way;                                /* by peer: the epoch by which to send */
+	bool flushes; /* the old device may still have packets to send */
 };
 
 int dp_encryption_probe(struct error *error)
@@ -201,7 +203,10 @@ static void choose_ways(struct pass *p)
 		const struct wireguard_peer *known = wireguard_find(&p->device[newest], peer->keys.slot[newest].public_key);
 
 		p->way[i] = rotation_way(own, &peer->keys, before ? before->epoch : 0, known && known->has_shaken_hands);
+		if (before && before->epoch != p->way[i])
+			p->dp->encryption.flushed_s = encryption_now_s() + FLUSH_S;
 	}
+	p->flushes = encryption_now_s() < p->dp->encryption.flushed_s;
 }
 
 /* Marks the peers that stay by clearing `remove`. *count: how many the device needs. */
@@ -223,7 +228,7 @@ static int add_peers(struct pass *p, unsigned int slot, uint32_t *count)
 		    .keepalive_s = newest && p->way[i] != own->slot[slot].epoch ? KEEPALIVE_S : 0,
 		};
 
-		if (!rotation_keeps_peer(own, slot, &from->keys, p->way[i]))
+		if (!rotation_keeps_peer(own, slot, &from->keys, p->way[i]) && !(known && p->flushes))
 			continue;
 		++*count;
 		memcpy(peer.public_key, from->keys.slot[slot].public_key, DP_KEY_SIZE);
@@ -272,7 +277,7 @@ static int write_ways(struct pass *p)
 	if (!err)
 		err = mirror_apply(&encryption->ways, p->dp->maps.fd[XDP_MAP_KEY_WAYS], LB_KEY_WAYS_MAX, &ways);
 	mirror_free(&ways);
-	older->idle = older->epoch && !err && !encryption->awaited.s_addr;
+	older->idle = older->epoch && !err && !encryption->awaited.s_addr && !p->flushes;
 	return err;
 }
 

@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_KERNEL_TUNNEL_ROTATION_H
 #define FL_DATAPLANE_KERNEL_TUNNEL_ROTATION_H
 /*
- * How nodes replace their WireGuard keys without losing a packet. Pure. No node leads, and no step waits for a time:
+ * How nodes replace their WireGuard keys without losing a packet. Pure. No node leads:
  *
  *   1. A node whose key is due makes one of the next epoch, if the last rotation is over on all live nodes.
  *   2. A node that sees a newer epoch makes a key of it. Both of its devices now accept packets.
@@ -10,6 +10,7 @@
  *   4. When it sends to all live peers that way, it publishes its old key as idle.
  *   5. It removes a peer from the old device when it has done 3 and the peer 4. The empty device is deleted.
  *
+ * The caller lets a second pass after 3, because the old device's queues may still hold packets.
  * A node that is down keeps its place on the old device until the next rotation, which does not wait for it.
  */
 #include "dataplane/encryption.h"
