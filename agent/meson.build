@@ -4,6 +4,7 @@ subdir('checks')
 subdir('resolver')
 subdir('metrics')
 subdir('static')
+subdir('library')
 subdir('show')
 subdir('balancer')
 if not cluster

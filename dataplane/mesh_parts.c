@@ -201,6 +201,7 @@ struct director_service mesh_parts_pool(const struct dp_service *s)
 	    .ring_size = s->ring_size,
 	    .balancing = s->balancing,
 	    .options = s->server_options,
+	    .is_settled = s->is_settled,
 	};
 }
 
@@ -216,15 +217,18 @@ uint64_t mesh_parts_pool_digest(const struct dp_service *s)
 	return ring_name(parts, sizeof(parts));
 }
 
-void mesh_parts_size_rings(struct dp_service *services, uint32_t count, uint64_t slots)
+bool mesh_parts_size_rings(struct dp_service *services, uint32_t count, uint64_t slots)
 {
 	uint64_t cells = 0;
 
 	for (uint32_t i = 0; i < count; i++)
 		cells += director_cells((const struct director_service[]){mesh_parts_pool(&services[i])});
-	for (uint32_t i = 0; cells >= LB_CELLS_DEFAULT && cells >= slots && i < count; i++)
+	if (cells < LB_CELLS_DEFAULT || cells < slots)
+		return false;
+	for (uint32_t i = 0; i < count; i++)
 		if (services[i].server_count && !services[i].ring_size)
 			services[i].ring_size = director_ring_size_small(services[i].server_count);
+	return true;
 }
 
 int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s, director_added *added, void *context,

@@ -10,7 +10,7 @@ inject_dep = declare_dependency(link_with: static_library('inject', 'machine/inj
 dataplane = static_library('dataplane',
   'mesh_parts.c', 'slow_start.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
   'dry_run.c', 'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
-  'machine/conntrack.c', 'machine/cutter.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
+  'machine/conntrack.c', 'machine/cutter.c', 'machine/fork_close.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
   'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'kernel/apply/apply.c', 'kernel/load/attach.c', 'kernel/apply/compiled.c',
   'kernel/overlay/dns_names.c', 'kernel/overlay/dns_port.c', 'kernel/apply/flow_room.c', 'kernel/overlay/links.c', 'kernel/apply/liveness.c', 'kernel/apply/mirror.c', 'kernel/apply/namespaces.c', 'kernel/overlay/networks.c',

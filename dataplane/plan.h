@@ -25,6 +25,7 @@ struct dp_plan {
 /* Starts a plan with room for so many nodes and services. False: no memory. Free it either way. */
 bool dp_plan_begin(struct dp_plan *plan, size_t nodes, size_t services);
 void dp_plan_free(struct dp_plan *plan);
+#define AUTO_PLAN __attribute__((cleanup(dp_plan_free)))
 /* Zeroed room that lasts as long as the plan. NULL: no memory. */
 void *dp_plan_take(struct dp_plan *plan, size_t count, size_t size);
 

@@ -141,4 +141,13 @@ static inline socklen_t ip_address_socket(struct ip_address address, uint16_t po
 	memcpy(to, ip_address_is6(address) ? (const void *)&in6 : &in, length);
 	return length;
 }
+
+/* For an error's sake: is it like 192.0.2.1:80 or [2001:db8::1]:80? */
+static inline bool ip_text_has_port(const char *text)
+{
+	const char *colon = strrchr(text, ':');
+
+	return colon && colon > text &&
+	       (colon[-1] == ']' || (colon == strchr(text, ':') && memchr(text, '.', (size_t)(colon - text))));
+}
 #endif

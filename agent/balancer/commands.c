@@ -88,7 +88,7 @@ static int read_running(const char *run_dir, json_t **file, struct overrides *ov
 {
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/" MESH_APPLIED_FILE, run_dir);
+	snprintf(path, sizeof(path), "%s/" DP_APPLIED_FILE, run_dir);
 	if (access(path, F_OK))
 		return error_set(error, -ENOENT,
 				 "no `fairleadd --static` has applied a file here, and no cluster's daemon answers; start one");

@@ -82,6 +82,12 @@ int main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	if (balancer_is_command(argc, argv))
 		return balancer_main(program.name, argc, argv);
+	if (argc == 2 && !strcmp(argv[1], "version"))
+		return puts("fairlead-balancer " FL_VERSION) < 0;
+	if (argc > 1 && !strcmp(argv[1], "import")) {
+		fputs("fairlead-balancer: the package fairlead has `fairlead import`, which runs on any machine\n", stderr);
+		return 2;
+	}
 	if (argc < 2 || has_option(argv, "--help")) {
 		fputs(usage, argc < 2 ? stderr : stdout);
 		return argc < 2 ? 2 : 0;

@@ -17,6 +17,7 @@ struct check_attempt {
 	uint16_t port;
 	struct check_way way;
 	const struct ip_address *frontends; /* the service's addresses, way.frontend_count of them */
+	const char *service;                /* only of a notice (notices.h) */
 
 	enum check_result result;
 	char reason[CHECK_REASON_SIZE];

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "agent/checks/heap.h"
-#include "agent/checks/roster.h"
-#include "agent/checks/runner.h"
+#include "agent/checks/notices.h"
+#include "agent/checks/quorum.h"
 #include "control/base/clock.h"
 
 /* Checks start on this grid, so that they share wake-ups. While one runs, the timer fires at least
@@ -38,6 +38,7 @@ struct checks {
 	struct check_roster roster, staged;         /* staged.links is NULL if there is none */
 	struct check_heap heap;                     /* every probe of the roster */
 	struct check_probe *waiting, **waiting_end; /* commands, for room */
+	struct check_notices notices;
 	size_t running;
 	bool changed;
 
@@ -66,11 +67,6 @@ static int64_t earlier(int64_t a, int64_t b)
 	return a < b ? a : b;
 }
 
-static struct check_verdict *verdict_of(const struct checks *checks, const struct check_link *link)
-{
-	return &checks->roster.verdicts.list[link - checks->roster.links];
-}
-
 static int64_t interval_ns(const struct check_probe *probe)
 {
 	return probe->attempt.plan->spec.timing.interval_ms * NS_PER_MS;
@@ -87,8 +83,8 @@ static void complain(struct checks *checks, const struct check_probe *probe, con
 	if (checks->now_ns < checks->complain_ns)
 		return;
 	checks->complain_ns = checks->now_ns + COMPLAINT_NS;
-	say(checks, "%s was not checked, and keeps its state: %s",
-	    check_server_text(&verdict_of(checks, probe->servers)->server).text, reason);
+	say(checks, "%s was not checked, and keeps its state: %s", check_server_text(&probe->servers->verdict->server).text,
+	    reason);
 }
 
 static void read_clock(struct checks *checks)
@@ -131,20 +127,40 @@ static void save_within(struct checks *checks, int64_t pause_ns)
 	checks->save_ns = earlier(checks->save_ns, checks->saved_ns + pause_ns);
 }
 
+static void notify(struct checks *checks, const struct check_link *server, enum check_role role)
+{
+	if (!check_notices_add(&checks->notices, server, role))
+		say(checks, "%s: a command is left out, because too many are waiting", server->verdict->server.service);
+}
+
+static void follow_quorum(struct checks *checks, struct check_link *service)
+{
+	if (!service->quorum)
+		return;
+	if (check_quorum_judge(service)) {
+		say(checks, "%s %s its quorum", service->verdict->server.service,
+		    service->quorum_state == CHECK_UP ? "has" : "lacks");
+		notify(checks, service, service->quorum_state == CHECK_UP ? CHECK_QUORUM_UP : CHECK_QUORUM_DOWN);
+	}
+	check_quorum_store(checks->options.run_dir, service, service->quorum_state);
+	checks->changed |= check_quorum_enforce(service);
+}
+
 static void publish(struct checks *checks, const struct check_probe *probe, bool changed)
 {
-	const bool up = probe->health.state == CHECK_UP;
-
 	for (const struct check_link *link = probe->servers; link; link = link->next) {
-		struct check_verdict *verdict = verdict_of(checks, link);
+		struct check_verdict *verdict = link->verdict;
+		const enum check_state before = verdict->health.state;
 
-		verdict->health = probe->health;
-		if (!changed)
+		verdict->health = check_roster_health(link->server);
+		if (verdict->health.state == before || verdict->health.state == CHECK_PENDING)
 			continue;
-		checks->changed |= verdict->usable != up;
-		verdict->usable = up;
-		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text, check_state_names[probe->health.state],
-		    probe->health.reason);
+		checks->changed |= verdict->usable != (verdict->health.state == CHECK_UP);
+		verdict->usable = verdict->health.state == CHECK_UP;
+		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text, check_state_names[verdict->health.state],
+		    verdict->health.reason);
+		notify(checks, link->server, verdict->usable ? CHECK_NOTIFY_UP : CHECK_NOTIFY_DOWN);
+		follow_quorum(checks, link->service);
 	}
 	checks->state_unsaved |= changed;
 	save_within(checks, changed ? SAVE_STATE_NS : SAVE_COUNTERS_NS);
@@ -166,9 +182,18 @@ static void conclude(struct checks *checks, struct check_probe *probe)
 		wake_ns = earlier(wake_ns, checks->now_ns + RETRY_NS);
 	}
 	publish(checks, probe, check_probe_record(probe, clock_wall_ns() / NS_PER_MS, (uint32_t)earlier(duration_us, UINT32_MAX)));
+	if (attempt->result == CHECK_FAILED && probe->health.state == CHECK_UP && attempt->plan->spec.timing.retry_ms)
+		wake_ns = checks->now_ns + attempt->plan->spec.timing.retry_ms * NS_PER_MS;
 	probe->phase = PROBE_IDLE;
 	checks->running--;
 	check_heap_move(&checks->heap, probe, wake_ns);
+}
+
+static void conclude_notice(struct checks *checks, const struct check_attempt *attempt)
+{
+	if (attempt->result != CHECK_PASSED)
+		say(checks, "%s: %s has failed: %s", attempt->service, attempt->plan->spec.request.command.bytes, attempt->reason);
+	check_notices_pop(&checks->notices, &checks->pool);
 }
 
 static void collect(struct checks *checks)
@@ -177,7 +202,10 @@ static void collect(struct checks *checks)
 
 	read_clock(checks);
 	while ((attempt = check_runner_finished(checks->runner)))
-		conclude(checks, (struct check_probe *)attempt);
+		if (attempt->service)
+			conclude_notice(checks, attempt);
+		else
+			conclude(checks, (struct check_probe *)attempt);
 }
 
 /* Slots keep their phase, so the time that a check takes does not stretch the interval. */
@@ -247,6 +275,10 @@ static bool step(struct checks *checks)
 {
 	struct check_probe *probe;
 
+	if (check_notices_due_ns(&checks->notices, checks->runner, checks->now_ns) <= checks->now_ns) {
+		check_notices_step(&checks->notices, checks->runner, checks->now_ns);
+		return true;
+	}
 	if (may_dequeue(checks)) {
 		start_waiting(checks);
 		return true;
@@ -305,7 +337,7 @@ static void stop_unlinked(struct checks *checks)
 static void commit(struct checks *checks)
 {
 	struct check_link *links = checks->staged.links;
-	const size_t count = checks->staged.verdicts.count;
+	const size_t count = checks->staged.link_count;
 	size_t rank = 0;
 
 	for (size_t i = 0; i < checks->heap.count; i++)
@@ -317,6 +349,9 @@ static void commit(struct checks *checks)
 		links[i].probe->servers = &links[i];
 	}
 	stop_unlinked(checks);
+	for (size_t i = 0; i < checks->roster.link_count; i++)
+		if (checks->roster.links[i].quorum)
+			check_quorum_store(checks->options.run_dir, &checks->roster.links[i], CHECK_PENDING);
 	check_roster_free(&checks->pool, &checks->roster);
 	checks->roster = checks->staged;
 	checks->staged = (struct check_roster){0};
@@ -324,6 +359,7 @@ static void commit(struct checks *checks)
 	for (size_t i = 0; i < count; i++) {
 		struct check_probe *probe = links[i].probe;
 
+		follow_quorum(checks, &links[i]);
 		if (!probe || probe->servers != &links[i])
 			continue;
 		if (probe->phase == PROBE_NEW)
@@ -341,6 +377,7 @@ static int64_t next_wake_ns(const struct checks *checks)
 		return checks->now_ns;
 	if (checks->running)
 		at_ns = earlier(at_ns, (checks->now_ns / TICK_NS + 1) * TICK_NS);
+	at_ns = earlier(at_ns, check_notices_due_ns(&checks->notices, checks->runner, checks->now_ns));
 	return earlier(at_ns, check_runner_due_ns(checks->runner));
 }
 
@@ -390,9 +427,11 @@ int checks_open(const struct checks_options *options, struct checks **checks, st
 
 	if (!made)
 		return error_set(error, -ENOMEM, "out of memory");
-	raise_file_limit();
-	/* If our parent left it ignored, the kernel would discard the commands' exit statuses. */
-	signal(SIGCHLD, SIG_DFL);
+	if (!options->is_embedded) {
+		raise_file_limit();
+		/* If our parent left it ignored, the kernel would discard the commands' exit statuses. */
+		signal(SIGCHLD, SIG_DFL);
+	}
 	*made = (struct checks){.options = *options,
 				.epoll = epoll_create1(EPOLL_CLOEXEC),
 				.timer = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC),
@@ -422,6 +461,10 @@ void checks_close(struct checks *checks)
 	for (size_t i = 0; i < checks->heap.count; i++)
 		checks->heap.probes[i]->servers = NULL;
 	stop_unlinked(checks);
+	if (checks->notices.deadline_ns)
+		check_notices_step(&checks->notices, checks->runner, 0);
+	while (checks->notices.count)
+		check_notices_pop(&checks->notices, &checks->pool);
 	check_runner_close(checks->runner);
 	check_roster_free(&checks->pool, &checks->staged);
 	check_roster_free(&checks->pool, &checks->roster);
@@ -441,6 +484,12 @@ int checks_set(struct checks *checks, const struct check_target *targets, size_t
 		return rc;
 	checks_revert(checks);
 	checks->staged = made;
+	for (struct check_link *link = made.links; link->server; link++) {
+		if (!link->quorum)
+			continue;
+		link->quorum_state = check_quorum_load(checks->options.run_dir, link);
+		check_quorum_enforce(link);
+	}
 	arm(checks, earlier(checks->armed_ns, clock_steady_ns()));
 	return 0;
 }
@@ -452,7 +501,11 @@ void checks_revert(struct checks *checks)
 
 int checks_validate(const struct check_spec *spec, struct error *error)
 {
-	return spec ? check_request_validate(&spec->request, error) : 0;
+	int rc = 0;
+
+	for (uint32_t i = 0; spec && i <= spec->more && rc == 0; i++)
+		rc = check_request_validate(&spec[i].request, error);
+	return rc;
 }
 
 bool checks_usable(const struct checks *checks, const char *service, struct ip_address address, uint16_t port)
@@ -460,7 +513,7 @@ bool checks_usable(const struct checks *checks, const char *service, struct ip_a
 	const struct check_roster *roster = checks->staged.links ? &checks->staged : &checks->roster;
 	const struct check_verdict *verdict = check_verdicts_find(&roster->verdicts, service, address, port);
 
-	return !verdict || verdict->usable;
+	return !verdict || check_verdict_admits(verdict);
 }
 
 struct check_verdicts checks_verdicts_of(const struct checks *checks, const char *service)

@@ -23,6 +23,7 @@ struct checks_options {
 	/* Has the server just refused a client's datagram? It limits its ICMP errors, so a check may get none. */
 	bool (*refuses_clients)(void *context, struct ip_address server, uint16_t port);
 	void *context;
+	bool is_embedded; /* the process's limits and signals are not ours to change */
 };
 
 struct check_target {
@@ -35,7 +36,11 @@ struct check_target {
 	uint16_t real_port;
 	const struct check_spec *spec; /* NULL or CHECK_NONE: the server is always usable */
 	struct check_way way;
-	const struct ip_address *frontends; /* way.frontend_count of them */
+	const struct ip_address *frontends;    /* way.frontend_count of them */
+	bool continues;                        /* it is a further spec of the previous target's server */
+	const struct check_spec *service_spec; /* for its quorum; may be NULL */
+	uint16_t weight;
+	bool backup;
 };
 
 /* Reads the verdicts of the previous daemon. */

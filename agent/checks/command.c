@@ -20,6 +20,8 @@ struct launch {
 	const struct check_user *user;
 	const char *arguments[CHECK_ARGUMENTS_MAX + 1];
 	char address[32 + INET6_ADDRSTRLEN], port[32], name[CHECK_WORD_SIZE + 8], home[CHECK_TEXT_SIZE + 8];
+	char service[32 + CHECK_SERVICE_SIZE];
+	const char *environment[8];
 	pid_t parent;
 };
 
@@ -35,6 +37,16 @@ static void launch_init(struct launch *launch, const struct check_attempt *attem
 	snprintf(launch->port, sizeof(launch->port), "FAIRLEAD_PORT=%u", attempt->port);
 	snprintf(launch->name, sizeof(launch->name), "USER=%s", request->user);
 	snprintf(launch->home, sizeof(launch->home), "HOME=%s", launch->user->home);
+	snprintf(launch->service, sizeof(launch->service), "FAIRLEAD_SERVICE=%s", attempt->service ?: "");
+	count = 0;
+	launch->environment[count++] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+	if (attempt->plan->spec.role < CHECK_QUORUM_UP) {
+		launch->environment[count++] = launch->address;
+		launch->environment[count++] = launch->port;
+	}
+	launch->environment[count++] = launch->name;
+	launch->environment[count++] = launch->home;
+	launch->environment[count] = attempt->service ? launch->service : NULL;
 }
 
 /* Undoes what the daemon has set for itself. */
@@ -55,12 +67,6 @@ static void reset_process(void)
 
 static _Noreturn void run_child(const struct launch *launch, int output, int status)
 {
-	const char *const environment[] = {"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-					   launch->address,
-					   launch->port,
-					   launch->name,
-					   launch->home,
-					   NULL};
 	int number;
 
 	close(STDIN_FILENO);
@@ -69,7 +75,7 @@ static _Noreturn void run_child(const struct launch *launch, int output, int sta
 	    dup2(output, STDERR_FILENO) >= 0 && !fcntl(STDOUT_FILENO, F_SETFL, 0) && !close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) &&
 	    !chdir("/") && check_user_become(launch->user) && !prctl(PR_SET_PDEATHSIG, SIGKILL) && getppid() == launch->parent) {
 		reset_process();
-		execve(launch->arguments[0], (char *const *)launch->arguments, (char *const *)environment);
+		execve(launch->arguments[0], (char *const *)launch->arguments, (char *const *)launch->environment);
 	}
 	number = errno;
 	(void)!write(status, &number, sizeof(number));

@@ -3,6 +3,7 @@
 
 #include <curl/curl.h>
 #include <errno.h>
+#include <md5.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -48,7 +49,24 @@ int check_http_load(struct error *error)
 	return curl.slist_free_all ? 0 : shared_library_load(&library, error);
 }
 
+static struct {
+	__typeof__(MD5Init) *init;
+	__typeof__(MD5Update) *update;
+	__typeof__(MD5End) *end;
+} md5;
+
+int check_http_load_md5(struct error *error)
+{
+	static const struct shared_function functions[] = {
+	    {"MD5Init", &md5.init}, {"MD5Update", &md5.update}, {"MD5End", &md5.end}};
+
+	return md5.end
+		   ? 0
+		   : shared_library_load(&(struct shared_library){"libmd.so.0", "libmd0", "a check's digest", functions, 3}, error);
+}
+
 struct check_transfer {
+	MD5_CTX body;
 	CURL *easy;
 	struct curl_slist *headers, *connect_to;
 	size_t header_bytes;
@@ -124,7 +142,7 @@ static bool has_passed(const struct check_attempt *attempt)
 
 	curl.easy_getinfo(attempt->transfer->easy, CURLINFO_RESPONSE_CODE, &status);
 	return attempt->transfer->has_headers && check_status_passes(&attempt->plan->spec.request, status) &&
-	       !check_attempt_mismatch(attempt);
+	       !attempt->plan->spec.request.md5[0] && !check_attempt_mismatch(attempt);
 }
 
 /* A regex may match a part of a body and not the whole, so it waits for the end. */
@@ -140,6 +158,10 @@ static size_t on_body(char *bytes, size_t one, size_t size, void *context)
 		    attempt->answer_size == CHECK_ANSWER_BYTES_MAX || (!attempt->plan->pattern && has_passed(attempt));
 	else
 		transfer->trouble = ENOMEM;
+	if (attempt->plan->spec.request.md5[0]) {
+		md5.update(&transfer->body, (const uint8_t *)bytes, size);
+		transfer->enough = false;
+	}
 	return transfer->enough || transfer->trouble ? 0 : size;
 }
 
@@ -221,6 +243,8 @@ static bool set_options(struct check_attempt *attempt)
 	struct check_transfer *transfer = attempt->transfer;
 	CURL *easy = transfer->easy;
 
+	if (request->md5[0])
+		md5.init(&transfer->body);
 	curl.easy_setopt(easy, CURLOPT_PRIVATE, attempt);
 	curl.easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->message);
 	curl.easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
@@ -262,12 +286,15 @@ static void release(struct check_http *http, struct check_attempt *attempt)
 
 static void judge_response(struct check_io *io, struct check_attempt *attempt)
 {
-	const char *mismatch = check_attempt_mismatch(attempt);
+	const char *mismatch = check_attempt_mismatch(attempt), *wanted = attempt->plan->spec.request.md5;
+	char sum[MD5_DIGEST_STRING_LENGTH];
 	long status = 0;
 
 	curl.easy_getinfo(attempt->transfer->easy, CURLINFO_RESPONSE_CODE, &status);
 	if (!check_status_passes(&attempt->plan->spec.request, status))
 		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld", status);
+	else if (*wanted && strcasecmp(wanted, md5.end(&attempt->transfer->body, sum)) != 0)
+		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld, but the body has the digest %s", status, sum);
 	else if (mismatch)
 		check_attempt_finish(io, attempt, CHECK_FAILED, "status %ld, but the body %s", status, mismatch);
 	else

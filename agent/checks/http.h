@@ -12,6 +12,7 @@ struct check_http {
 
 /* Loads libcurl at the first call. */
 int check_http_load(struct error *error);
+int check_http_load_md5(struct error *error);
 /* fd: a connected socket, which it then owns; or -1. */
 void check_http_start(struct check_http *http, struct check_attempt *attempt, int fd);
 void check_http_ready(struct check_http *http, int fd, uint32_t events);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <grp.h>
+#include <limits.h>
 #include <pwd.h>
 #include <search.h>
 #include <string.h>
@@ -42,10 +43,37 @@ static int require_file(const char *noun, const char *path, int mode, struct err
 	return 0;
 }
 
+/* Cuts path down to the first file or directory that another user than root can change. False: there is none. */
+static bool find_unsafe(char *path)
+{
+	struct stat s;
+
+	for (; *path; *strrchr(path, '/') = 0)
+		if (!lstat(path, &s) && (s.st_uid || (!S_ISLNK(s.st_mode) && !(S_ISDIR(s.st_mode) && s.st_mode & S_ISVTX) &&
+						      s.st_mode & (s.st_gid ? S_IWGRP | S_IWOTH : S_IWOTH))))
+			return true;
+	return false;
+}
+
+/* As keepalived's enable_script_security. */
+static int require_safe(const char *program, struct error *error)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s", program);
+	if (!find_unsafe(path) && !(realpath(program, path) && find_unsafe(path)))
+		return 0;
+	return error_set(error, -EPERM,
+			 "%s would run as root, but other users can change %s; give that to root alone, or name another user",
+			 program, path);
+}
+
 static int resolve(const struct check_request *request, struct check_user *user, struct error *error)
 {
 	int rc = request->type == CHECK_HTTP || request->type == CHECK_HTTPS ? check_http_load(error) : 0;
 
+	if (rc == 0 && request->md5[0])
+		rc = check_http_load_md5(error);
 	if (rc < 0)
 		return rc;
 	if (request->ca[0])
@@ -53,7 +81,9 @@ static int resolve(const struct check_request *request, struct check_user *user,
 	if (request->type != CHECK_COMMAND)
 		return 0;
 	rc = require_file("program", (const char *)request->command.bytes, X_OK, error);
-	return rc < 0 ? rc : resolve_user(request->user, user, error);
+	if (rc == 0)
+		rc = resolve_user(request->user, user, error);
+	return rc < 0 || user->uid ? rc : require_safe((const char *)request->command.bytes, error);
 }
 
 bool check_user_become(const struct check_user *user)
@@ -142,6 +172,7 @@ int check_plan_get(void **plans, const struct check_spec *spec, struct check_pla
 	memcpy(&made->spec, spec, sizeof(*spec));
 	made->spec.address = made->spec.source = (struct ip_address){0};
 	made->spec.request.port = 0;
+	made->spec.more = made->spec.quorum = made->spec.hysteresis = 0;
 	rc = resolve(&spec->request, &made->user, error);
 	if (rc < 0)
 		return rc;

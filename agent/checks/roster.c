@@ -38,7 +38,8 @@ static int compare(uint64_t a, uint64_t b)
 
 static int by_server(const void *a, const void *b)
 {
-	return check_server_compare(a, b);
+	return check_server_compare(a, b)
+		   ?: compare((uintptr_t)((const struct candidate *)a)->target, (uintptr_t)((const struct candidate *)b)->target);
 }
 
 static int by_digest(const void *a, const void *b)
@@ -110,24 +111,27 @@ static struct check_probe *new_probe(const struct check_attempt *attempt)
 	return made;
 }
 
+static int get_plan(struct builder *builder, const struct candidate *candidate, struct error *error)
+{
+	struct check_plan *plan;
+	struct error cause;
+
+	if (candidate->target->spec == builder->spec)
+		return 0;
+	if (check_plan_get(&builder->pool->plans, candidate->target->spec, &plan, &cause))
+		return error_set(error, cause.code, "%s: %.300s", check_server_text(&candidate->server).text, cause.message);
+	check_plan_put(&builder->pool->plans, builder->plan);
+	builder->spec = candidate->target->spec;
+	builder->plan = plan;
+	return 0;
+}
+
 static int get_probe(struct builder *builder, const struct candidate *candidate, struct check_probe **probe, struct error *error)
 {
+	const struct check_attempt attempt = attempt_of(candidate->target, builder->plan);
 	struct check_pool *pool = builder->pool;
 	struct check_probe *made, **known;
-	struct check_attempt attempt;
 
-	if (candidate->target->spec != builder->spec) {
-		struct check_plan *plan;
-		struct error cause;
-
-		if (check_plan_get(&pool->plans, candidate->target->spec, &plan, &cause))
-			return error_set(error, cause.code, "%s: %.300s", check_server_text(&candidate->server).text,
-					 cause.message);
-		check_plan_put(&pool->plans, builder->plan);
-		builder->spec = candidate->target->spec;
-		builder->plan = plan;
-	}
-	attempt = attempt_of(candidate->target, builder->plan);
 	known = tfind(&attempt, &pool->probes, by_destination);
 	if (known) {
 		*probe = *known;
@@ -145,27 +149,78 @@ static int get_probe(struct builder *builder, const struct candidate *candidate,
 	return 0;
 }
 
-static int add_server(struct builder *builder, const struct candidate *candidate, struct check_roster *roster, struct error *error)
+struct check_health check_roster_health(const struct check_link *server)
 {
-	struct check_verdict *verdict = &roster->verdicts.list[roster->verdicts.count];
-	struct check_probe **probe = &roster->links[roster->verdicts.count].probe;
-	const struct check_spec *spec = candidate->target->spec;
+	struct check_health all = server->probe->health;
+
+	for (const struct check_link *link = server + 1; link->server == server && link->probe; link++) {
+		const struct check_health *one = &link->probe->health, sums = all;
+
+		if (one->state == all.state ? one->state == CHECK_UP && one->since_ms > all.since_ms
+					    : all.state == CHECK_UP || one->state == CHECK_DOWN)
+			all = *one;
+		all.runs = sums.runs + one->runs;
+		all.failures = sums.failures + one->failures;
+		all.skipped = sums.skipped + one->skipped;
+		all.transitions = sums.transitions + one->transitions;
+	}
+	return all;
+}
+
+/* The file has one verdict for all of a server's probes, so after a restart each begins with that. The first gets its counters. */
+static void finish_server(const struct builder *builder, const struct check_link *server)
+{
+	struct check_verdict *verdict = server->verdict;
+	const struct check_verdict *own = server[1].server == server ? previous(builder->before, &verdict->server) : NULL;
+	struct check_health health = own ? own->health : (struct check_health){0};
+
+	for (const struct check_link *link = server; own && own->digest == verdict->digest && link->server == server; link++) {
+		if (link->probe && link->probe->phase == PROBE_NEW && link->probe->health.state == CHECK_PENDING)
+			check_probe_inherit(link->probe, &health, builder->now_ms);
+		health.runs = health.failures = health.skipped = health.transitions = 0;
+	}
+	verdict->type = server->probe->attempt.plan->spec.request.type;
+	verdict->health = check_roster_health(server);
+	verdict->usable = verdict->health.state != CHECK_DOWN;
+}
+
+static int add_link(struct builder *builder, const struct candidate *candidate, struct check_roster *roster, struct error *error)
+{
+	const struct check_link *last = roster->link_count ? &roster->links[roster->link_count - 1] : NULL;
+	struct check_link *link = &roster->links[roster->link_count++];
+	const struct check_target *target = candidate->target;
+	const bool continues = last && !check_server_compare(&last->verdict->server, &candidate->server);
 	int rc;
 
-	if (roster->verdicts.count && !check_server_compare(&verdict[-1].server, &candidate->server))
+	if (continues && !target->continues)
 		return error_set(error, -EINVAL, "%s is listed twice; remove one", check_server_text(&candidate->server).text);
-	*verdict = (struct check_verdict){.server = candidate->server, .usable = true};
-	roster->verdicts.count++;
-	if (!spec || spec->request.type == CHECK_NONE)
+	if (!continues)
+		roster->verdicts.list[roster->verdicts.count++] =
+		    (struct check_verdict){.server = candidate->server, .usable = true};
+	*link = (struct check_link){
+	    .verdict = &roster->verdicts.list[roster->verdicts.count - 1],
+	    .server = continues ? last->server : link,
+	    .service = last && !strcmp(last->verdict->server.service, candidate->server.service) ? last->service : link,
+	    .port = target->real_port,
+	    .weight = target->weight,
+	    .backup = target->backup};
+	if (link->service == link && target->service_spec) {
+		link->quorum = target->service_spec->quorum;
+		link->hysteresis = target->service_spec->hysteresis;
+	}
+	if (!target->spec || target->spec->request.type == CHECK_NONE ||
+	    (target->spec->role >= CHECK_QUORUM_UP && link->server != link->service))
 		return 0;
-	rc = get_probe(builder, candidate, probe, error);
-	if (rc < 0)
-		return rc;
-	verdict->type = spec->request.type;
-	verdict->digest = (*probe)->digest;
-	verdict->health = (*probe)->health;
-	verdict->usable = verdict->health.state != CHECK_DOWN;
-	return 0;
+	rc = get_plan(builder, candidate, error)
+		 ?: target->spec->role == CHECK_REQUEST ? get_probe(builder, candidate, &link->probe, error)
+							: 0;
+	if (link->probe) {
+		link->verdict->digest += link->probe->digest;
+	} else if (rc == 0) {
+		link->command = builder->plan;
+		link->command->references++;
+	}
+	return rc;
 }
 
 /*
@@ -202,10 +257,13 @@ static int build(struct builder *builder, const struct candidate *candidates, si
 		builder->by_digest[i] = &before->list[i];
 	qsort(builder->by_digest, before->count, sizeof(void *), by_digest);
 	for (size_t i = 0; i < count && rc == 0; i++)
-		rc = add_server(builder, &candidates[i], roster, error);
+		rc = add_link(builder, &candidates[i], roster, error);
+	for (const struct check_link *link = roster->links; rc == 0 && link->server; link++)
+		if (link->server == link && link->probe)
+			finish_server(builder, link);
 	check_plan_put(&builder->pool->plans, builder->plan);
-	for (struct check_verdict *service = list; rc == 0 && service < list + count;)
-		service = admit_pending(before, service, list + count);
+	for (struct check_verdict *service = list; rc == 0 && service < list + roster->verdicts.count;)
+		service = admit_pending(before, service, list + roster->verdicts.count);
 	return rc;
 }
 
@@ -239,9 +297,10 @@ int check_roster_make(struct check_pool *pool, const struct check_roster *before
 
 void check_roster_free(struct check_pool *pool, struct check_roster *roster)
 {
-	for (size_t i = 0; roster->links && i < roster->verdicts.count; i++) {
+	for (size_t i = 0; roster->links && i < roster->link_count; i++) {
 		struct check_probe *probe = roster->links[i].probe;
 
+		check_plan_put(&pool->plans, roster->links[i].command);
 		if (!probe || --probe->references)
 			continue;
 		tdelete(probe, &pool->probes, by_destination);

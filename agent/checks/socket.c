@@ -3,6 +3,8 @@
 
 #include <arpa/nameser.h>
 #include <errno.h>
+#include <netinet/icmp6.h>
+#include <netinet/ip_icmp.h>
 #include <netinet/tcp.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -38,9 +40,19 @@ static int udp_socket(int family)
 	return fd;
 }
 
+/* Connected, it gets only the server's ICMP. */
+static int ping_socket(int family)
+{
+	const int fd =
+	    socket(family, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, family == AF_INET6 ? (int)IPPROTO_ICMPV6 : IPPROTO_ICMP);
+
+	return fd < 0 ? -errno : fd;
+}
+
 int check_socket_open(const struct check_attempt *attempt, bool tcp)
 {
-	const int fd = (tcp ? tcp_socket : udp_socket)(ip_address_is6(attempt->address) ? AF_INET6 : AF_INET);
+	const bool pings = attempt->plan->spec.request.type == CHECK_PING;
+	const int fd = (tcp ? tcp_socket : pings ? ping_socket : udp_socket)(ip_address_is6(attempt->address) ? AF_INET6 : AF_INET);
 	const int rc = fd < 0 ? 0 : source_bind(fd, attempt->source, attempt->way.is_for_fullnat);
 
 	if (rc == 0)
@@ -106,6 +118,27 @@ size_t check_socket_payload(const struct check_request *request, uint16_t dns_id
 	return request->send.size;
 }
 
+/* RFC 792 and 4443. The identifier and the sequence number cancel out in IPv4's checksum, and the kernel makes IPv6's. */
+static struct icmphdr echo_request(const struct check_attempt *attempt)
+{
+	return (struct icmphdr){.type = ip_address_is6(attempt->address) ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
+				.checksum = htons(0xffff - (ICMP_ECHO << 8)),
+				.un.echo = {attempt->socket.dns_id, (uint16_t)~attempt->socket.dns_id}};
+}
+
+/* In IPv4 the IP header comes before it. */
+static void echo_reply(struct check_io *io, struct check_attempt *attempt, const uint8_t *bytes, size_t size)
+{
+	struct icmphdr reply;
+
+	if (size < sizeof(reply))
+		return;
+	memcpy(&reply, bytes + size - sizeof(reply), sizeof(reply));
+	if (reply.type == (ip_address_is6(attempt->address) ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
+	    reply.un.gateway == echo_request(attempt).un.gateway)
+		finish(io, attempt, CHECK_PASSED, "replied", "");
+}
+
 /* A new socket's buffer takes the whole request. */
 static int send_request(struct check_attempt *attempt)
 {
@@ -117,6 +150,8 @@ static int send_request(struct check_attempt *attempt)
 	/* It tells a late response from this one. The kernel randomises the port. */
 	attempt->socket.dns_id = (uint16_t)(clock_steady_ns() / NS_PER_US);
 	size = check_socket_payload(request, attempt->socket.dns_id, bytes);
+	if (request->type == CHECK_PING)
+		memcpy(bytes, (struct icmphdr[]){echo_request(attempt)}, size = sizeof(struct icmphdr));
 	if (request->type == CHECK_TCP && !size)
 		return 0;
 	return send(attempt->socket.fd, bytes, size, MSG_NOSIGNAL) < 0 ? -errno : 0;
@@ -187,6 +222,8 @@ int check_socket_ready(struct check_io *io, struct check_attempt *attempt)
 	if (size < 0) {
 		if (errno != EAGAIN)
 			fail(io, attempt, errno);
+	} else if (type == CHECK_PING) {
+		echo_reply(io, attempt, bytes, (size_t)size);
 	} else if (type == CHECK_DNS) {
 		dns_response(io, attempt, bytes, (size_t)size);
 	} else if (!check_attempt_keep(attempt, bytes, (size_t)size)) {

@@ -6,7 +6,7 @@
 
 const char *const check_type_names[CHECK_TYPES + 1] = {
     [CHECK_NONE] = "none", [CHECK_TCP] = "tcp", [CHECK_HTTP] = "http",       [CHECK_HTTPS] = "https",
-    [CHECK_DNS] = "dns",   [CHECK_UDP] = "udp", [CHECK_COMMAND] = "command",
+    [CHECK_DNS] = "dns",   [CHECK_UDP] = "udp", [CHECK_COMMAND] = "command", [CHECK_PING] = "ping",
 };
 
 void check_statuses_add(struct check_request *request, unsigned int first, unsigned int last)

@@ -19,6 +19,7 @@ enum check_type {
 	CHECK_DNS,
 	CHECK_UDP,
 	CHECK_COMMAND,
+	CHECK_PING,
 	CHECK_TYPES,
 };
 /* By enum check_type; ends with NULL. */
@@ -41,7 +42,12 @@ enum {
 	CHECK_ARGUMENTS_MAX = 32,
 	CHECK_ANSWER_BYTES_MAX = 16384, /* searched for `expect` and `regex` */
 	CHECK_COMMANDS_MAX = 32,        /* running at once */
+	CHECK_REQUESTS_MAX = 8,         /* for one server */
+	CHECK_NOTICE_TIMEOUT_MS = 10000,
 };
+
+/* A request to the server, or a command that runs on a change of state. */
+enum check_role { CHECK_REQUEST, CHECK_NOTIFY_UP, CHECK_NOTIFY_DOWN, CHECK_QUORUM_UP, CHECK_QUORUM_DOWN, CHECK_ROLES };
 
 struct check_bytes {
 	uint16_t size;
@@ -53,6 +59,7 @@ struct check_spec {
 	struct check_timing {
 		uint32_t interval_ms, timeout_ms; /* timeout_ms <= interval_ms */
 		uint16_t rise, fall;
+		uint32_t retry_ms; /* after a failure of a server that is still up; 0: the interval */
 	} timing;
 	struct check_request {
 		enum check_type type;
@@ -71,9 +78,14 @@ struct check_spec {
 		char regex[CHECK_TEXT_SIZE];
 		struct check_bytes send, expect;
 		struct check_bytes headers, command; /* strings, each with its NUL */
+		char md5[CHECK_WORD_SIZE];           /* http: of the body, in hex */
 	} request;
 	struct ip_address address; /* none: the server's */
 	struct ip_address source;  /* none: the traffic's */
+	enum check_role role;
+	/* A `check` object is an array of specs, sorted by role. The first has these. */
+	uint32_t more;
+	uint32_t quorum, hysteresis; /* sums of weights; 0: none */
 };
 
 /* How traffic reaches one server. It has no padding, so memcmp compares it. */

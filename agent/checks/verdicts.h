@@ -50,7 +50,13 @@ struct check_verdict {
 	uint64_t digest; /* of the request and its destination */
 	bool usable;     /* the server may take new connections, as far as its check goes */
 	struct check_health health;
+	bool yields; /* to the backups, for lack of a quorum. It is not in the file */
 };
+
+static inline bool check_verdict_admits(const struct check_verdict *verdict)
+{
+	return verdict->usable && !verdict->yields;
+}
 
 /* Sorted by check_server_compare. */
 struct check_verdicts {

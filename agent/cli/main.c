@@ -79,6 +79,12 @@ static int run(struct cli *cli, int argc, char **argv)
 	if (count < command->args_min ||
 	    (command->args_max != ARGS_MANY && count > command->args_max))
 		return refuse_arguments(cli);
+	if (!strcmp(cli->host, HOST_STANDARD) && strncmp(command->name, "import", strlen("import")) != 0 &&
+	    access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK) && control_is_listening(DP_RUN_DIR))
+		return strcmp(command->name, "version")
+			   ? cli_fail(cli, "`%s` needs a cluster, and this node runs in static mode; see `fairlead services`",
+				      command->name)
+			   : puts("fairlead " FL_VERSION " (static mode)") < 0;
 	cli->api = api_open(cli->host);
 	if (!cli->api)
 		return cli_fail(cli, "out of memory");
@@ -138,12 +144,13 @@ static const char *find_option(char **argv, const char *name)
 	return NULL;
 }
 
-/* Both modes have `drain` and its like. */
+/* Both modes have `drain` and its like. Without any daemon, the help is the cluster's, which has more. */
 static bool means_cluster(const struct cli *cli, char **argv)
 {
 	return !find_option(argv, "--run-dir") && !find_option(argv, "--pin-dir") && !find_option(argv, "--local") &&
 	       !control_is_listening(DP_RUN_DIR) &&
-	       (strcmp(cli->host, HOST_STANDARD) != 0 || !access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK));
+	       (find_option(argv, "--help") || strcmp(cli->host, HOST_STANDARD) != 0 ||
+		!access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK));
 }
 
 /* `backends` and `services`: this node's tables, and then what only the cluster knows. */

@@ -125,7 +125,7 @@ static void close_parts(struct director *d)
 
 static int open_parts(struct director *d)
 {
-	const struct checks_options checks = {d->setup.run_dir, log_line, choose_source, refuses_clients, d};
+	const struct checks_options checks = {d->setup.run_dir, log_line, choose_source, refuses_clients, d, false};
 	const struct outliers_options outliers = {
 	    .pin_dir = d->setup.pin_dir, .run_dir = d->setup.run_dir, .report_dir = d->own_dir, .log = log_line, .context = d};
 	struct error error;

@@ -145,15 +145,12 @@ static bool may_run(const char *directory, const char *program)
 	return length && !strncmp(program, directory, length) && strrchr(program, '/') == program + length;
 }
 
-int pool_check_checks(const struct director *d, const struct mesh *mesh, struct static_service *s, bool await_network,
-		      struct error *error)
+static int check_commands(const struct director *d, const struct check_spec *all, struct error *error)
 {
-	struct mesh alone = *mesh;
+	for (uint32_t i = 0; all && i <= all->more; i++) {
+		const struct check_request *r = &all[i].request;
 
-	for (uint32_t i = 0; i <= s->backend_count + s->named_count; i++) {
-		const struct check_request *r = check_at(s, i) ? &check_at(s, i)->request : NULL;
-
-		if (!r || r->type != CHECK_COMMAND)
+		if (r->type != CHECK_COMMAND)
 			continue;
 		if (!may_run(d->setup.check_commands, (const char *)r->command.bytes))
 			return error_set(
@@ -162,8 +159,20 @@ int pool_check_checks(const struct director *d, const struct mesh *mesh, struct 
 			    r->command.bytes);
 		if (strcmp(r->user, CHECK_USER) != 0)
 			return error_set(error, -EPERM,
-					 "services[0]: in a cluster, a check's command runs as " CHECK_USER "; remove \"user\"");
+					 "services[0]: in a cluster, a check's command runs as " CHECK_USER
+					 "; remove \"user\" and \"notify_user\"");
 	}
+	return 0;
+}
+
+int pool_check_checks(const struct director *d, const struct mesh *mesh, struct static_service *s, bool await_network,
+		      struct error *error)
+{
+	struct mesh alone = *mesh;
+
+	for (uint32_t i = 0; i <= s->backend_count + s->named_count; i++)
+		if (check_commands(d, check_at(s, i), error))
+			return error->code;
 	alone.services = s;
 	alone.service_count = 1;
 	return targets_validate(&alone, &d->host, await_network, error);

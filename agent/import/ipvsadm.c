@@ -168,7 +168,7 @@ static bool read_frontend(const struct rule *rule, struct rule_endpoint *at)
 		return job_error(rule->job, rule->place, "the rule names no service; add -t or -u with ADDRESS:PORT");
 	if (option->key == 'f' || option->key == SCTP)
 		return rules_refuse(rule->job, rule->place, option->key == SCTP ? RULE_SCTP : RULE_FWMARK);
-	return read_endpoint(rule, rule->values[option->key], at) && rules_published_port(rule->job, rule->place, at->port);
+	return read_endpoint(rule, rule->values[option->key], at);
 }
 
 /* BALANCING_IPV*; 0: the rule names no address. */

@@ -9,7 +9,8 @@
 #include "control/base/json_auto.h"
 #include "lbtables/lb_limits.h"
 
-static const char *const method_names[] = {[RULE_NAT] = "nat", [RULE_DR] = "dr", [RULE_IPIP] = "ipip", [RULE_GUE] = "gue"};
+static const char *const method_names[] = {
+    [RULE_NAT] = "nat", [RULE_DR] = "dr", [RULE_IPIP] = "ipip", [RULE_GUE] = "gue", [RULE_FULLNAT] = "fullnat"};
 
 #define SERVERS_FOR_EACH(server, service) \
 	for (const struct rule_server *(server) = (service)->servers; server; (server) = (server)->next)
@@ -44,10 +45,15 @@ static const char *scheduler_of(const struct rule_options *options)
 	return name;
 }
 
+static bool translates(const struct rule_server *server)
+{
+	return server->forward.method == RULE_NAT || server->forward.method == RULE_FULLNAT;
+}
+
 /* Only NAT changes the port. */
 static uint16_t port_of(const struct rule_service *service, const struct rule_server *server)
 {
-	return server->forward.method == RULE_NAT && server->at.port ? server->at.port : service->port;
+	return translates(server) && server->at.port ? server->at.port : service->port;
 }
 
 static uint32_t heaviest(const struct rule_service *service)
@@ -131,7 +137,7 @@ static bool fits(struct job *job, const struct rule_service *service, const stru
 static uint16_t target_of(const struct rule_service *service)
 {
 	SERVERS_FOR_EACH (server, service)
-		if (server->forward.method != RULE_NAT)
+		if (!translates(server) || !service->port)
 			return service->port;
 	return service->servers ? port_of(service, service->servers) : service->port;
 }
@@ -159,26 +165,54 @@ static json_t *name_of(const struct rule_service *service)
 	return json_sprintf("%s-%u%s", name_part(service->addresses[0]).text, service->port, service->udp ? "-udp" : "");
 }
 
-/* A service without its backends. */
-static json_t *head_of(const struct rule_service *service, const json_t *announced)
+/* Port 0 stands for all that no other service has. A node cannot give away those of its own connections. */
+static json_t *ports_of(const struct rules *rules, const struct rule_service *service)
 {
-	json_t *head = job_need(json_object()), *addresses = json_array(), *port = json_object();
+	enum { LOCAL_FIRST = 32768, LOCAL_LAST = 60999, END = 65536 };
+	const char *protocol = service->udp ? "udp" : NULL;
+	bool *is_taken;
+	json_t *ports;
+
+	if (service->port)
+		return json_pack("[{si so* ss*}]", "published", service->port, "target",
+				 target_of(service) == service->port ? NULL : json_integer(target_of(service)), "protocol",
+				 protocol);
+	job_note(rules->job, service->place,
+		 "port 0 becomes all ports but %d-%d, from which the node connects; add the part of them that you need",
+		 LOCAL_FIRST, LOCAL_LAST);
+	job_spend(rules->job, service->place, (size_t)16 * END);
+	is_taken = job_alloc(rules->job, END + 1);
+	memset(is_taken + LOCAL_FIRST, true, LOCAL_LAST - LOCAL_FIRST + 1);
+	for (const struct rule_service *other = rules->first; other; other = other->next)
+		for (uint32_t i = 0; !other->deleted && other->udp == service->udp && i < other->address_count; i++)
+			is_taken[other->port] |= mesh_sources_have(service->addresses, service->address_count, other->addresses[i]);
+	ports = json_array();
+	for (uint32_t first = 1, port = 1; port <= END; port++) {
+		if (port < END && !is_taken[port])
+			continue;
+		if (first < port)
+			push(ports,
+			     json_pack("{so ss*}", "published", json_sprintf("%u-%u", first, port - 1), "protocol", protocol));
+		first = port + 1;
+	}
+	return ports;
+}
+
+/* A service without its backends. */
+static json_t *head_of(const struct rules *rules, const struct rule_service *service)
+{
+	json_t *head = job_need(json_object()), *addresses = json_array();
 	const struct rule_options *options = &service->options;
 	const struct rule_server *first = service->servers;
 	const bool ipv6 = ip_address_is6(service->addresses[0]);
 
 	for (uint32_t i = 0; i < service->address_count; i++)
 		push(addresses, json_string(ip_address_text(service->addresses[i]).text));
-	put(port, "published", json_integer(service->port));
-	if (target_of(service) != service->port)
-		put(port, "target", json_integer(target_of(service)));
-	if (service->udp)
-		put(port, "protocol", json_string("udp"));
 	put(head, "name", name_of(service));
 	put(head, "addresses", addresses);
-	if (json_object_get(announced, ip_address_text(service->addresses[0]).text))
+	if (json_object_get(rules->announced, ip_address_text(service->addresses[0]).text))
 		put(head, "announce", json_string("arp"));
-	put(head, "ports", json_pack("[o]", port));
+	put(head, "ports", ports_of(rules, service));
 	put(head, "scheduler", json_string(scheduler_of(options)));
 	if (options->persistence_s)
 		put(head, "affinity", duration(options->persistence_s, ipv6 ? options->prefix6 : options->prefix, ipv6));
@@ -188,8 +222,12 @@ static json_t *head_of(const struct rule_service *service, const json_t *announc
 		put(head, "udp_per_datagram", json_true());
 	if (gue_port_of(service))
 		put(head, "gue_port", json_integer(gue_port_of(service)));
-	if (first && first->check)
+	if (service->sources)
+		put(head, "sources", json_incref(service->sources));
+	if (first && (first->check || json_object_size(service->quorum))) {
 		put(head, "check", check_of(service, first));
+		json_object_update(json_object_get(head, "check"), service->quorum);
+	}
 	return head;
 }
 
@@ -234,15 +272,18 @@ static void verify(struct job *job, struct place place, json_t *service, struct 
 	}
 }
 
-static json_t *service_of(struct job *job, const struct rule_service *service, const json_t *announced)
+static json_t *service_of(const struct rules *rules, const struct rule_service *service)
 {
+	struct job *job = rules->job;
 	const uint16_t target = target_of(service), gue_port = gue_port_of(service);
-	json_t *made = head_of(service, announced), *backends = json_array();
+	json_t *made = head_of(rules, service), *backends = json_array();
 	struct place places[IMPORT_SERVICE_SERVERS_MAX];
 	const uint32_t most = heaviest(service);
 
 	if (most > LB_WEIGHT_MAX)
 		job_note(job, service->place, "the weights are scaled down to at most %d", LB_WEIGHT_MAX);
+	if (most > LB_WEIGHT_MAX && json_object_get(service->quorum, "quorum"))
+		job_error(job, service->place, "a quorum needs weights of at most %d; lower them", LB_WEIGHT_MAX);
 	if (!service->servers && !job->errors)
 		job_note(job, service->place, "the service has no servers, so it refuses connections");
 	put(made, "backends", backends);
@@ -331,7 +372,7 @@ const json_t *import_mesh(const struct rules *rules, struct place file)
 			put(seen, address.text, json_true());
 		}
 		if (!at->deleted)
-			push(services, service_of(job, at, rules->announced));
+			push(services, service_of(rules, at));
 	}
 	if (!json_array_size(vips))
 		json_object_del(mesh, "vips");

@@ -84,8 +84,8 @@ void rules_add_server(struct job *job, struct rule_server **list, const struct r
 bool rules_refuse(struct job *job, struct place place, enum rule_missing missing)
 {
 	static const char *const messages[] = {
-	    [RULE_FWMARK] = "firewall marks are not supported; define a service for each address "
-			    "and port that the mark stands for",
+	    [RULE_FWMARK] = "firewall marks are not supported; give one service all ports of the mark, as in "
+			    "\"ports\": [{\"published\": 21}, {\"published\": \"10000-20000\"}], with \"affinity\": \"6m\"",
 	    [RULE_SCTP] = "SCTP is not supported; remove the service, and leave it to IPVS",
 	    [RULE_ENGINE] = "persistence engines are not supported; remove the option, and "
 			    "persistence goes by the client's address",
@@ -112,6 +112,9 @@ bool rules_address(struct job *job, struct place place, const char *text, struct
 {
 	if (ip_address_parse(strcmp(text, "localhost") ? text : "127.0.0.1", address))
 		return true;
+	if (ip_text_has_port(text))
+		return job_error(job, place, "\"%.60s\" has a port; write the address alone, and the port as a word of its own",
+				 text);
 	return job_error(job, place, "\"%.60s\" is not an IPv%d address; %s", text, strchr(text, ':') ? 6 : 4,
 			 strchr(text, '$')               ? "define the variable, or write its value"
 			 : strchr(text, ':')             ? "write one such as 2001:db8::10"
@@ -136,13 +139,6 @@ bool rules_port(struct job *job, struct place place, const char *text, uint16_t 
 		return job_error(job, place, "port \"%.60s\" is not in /etc/services; write its number", text);
 	*port = ntohs((uint16_t)known->s_port);
 	return true;
-}
-
-bool rules_published_port(struct job *job, struct place place, uint16_t port)
-{
-	return port || job_error(job, place,
-				 "a service for all ports (port 0, or none) is not supported; "
-				 "define one for each port");
 }
 
 bool rules_scheduler(struct job *job, struct place place, const char *text, struct rule_options *options)

@@ -11,7 +11,7 @@
 
 enum { RULES_PERSISTENCE_DEFAULT_S = 360, RULES_WEIGHT_MAX = INT32_MAX };
 
-enum rule_method { RULE_NAT, RULE_DR, RULE_IPIP, RULE_GUE };
+enum rule_method { RULE_NAT, RULE_DR, RULE_IPIP, RULE_GUE, RULE_FULLNAT };
 
 struct rule_forward {
 	enum rule_method method;
@@ -45,8 +45,9 @@ struct rule_service {
 	struct place place;
 	struct ip_address addresses[BALANCING_ADDRESSES_MAX]; /* of one family */
 	uint32_t address_count;
-	uint16_t port;
+	uint16_t port; /* 0: all */
 	bool udp, deleted;
+	json_t *sources, *quorum; /* the latter: those keys of its check. Both may be NULL */
 	struct rule_options options;
 	struct rule_server *servers; /* several services may share the list */
 };
@@ -77,8 +78,6 @@ bool rules_number(struct job *job, struct place place, const char *what, const c
 bool rules_address(struct job *job, struct place place, const char *text, struct ip_address *address);
 /* A number from 0, or a name of /etc/services. */
 bool rules_port(struct job *job, struct place place, const char *text, uint16_t *port);
-/* Refuses port 0, which stands for all ports. */
-bool rules_published_port(struct job *job, struct place place, uint16_t port);
 bool rules_scheduler(struct job *job, struct place place, const char *text, struct rule_options *options);
 bool rules_scheduler_flag(struct job *job, struct place place, const char *text, struct rule_options *options);
 bool rules_persistence(struct job *job, struct place place, const char *text, struct rule_options *options);

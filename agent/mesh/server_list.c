@@ -103,7 +103,9 @@ static double ports_used(const struct lb_director_tables *t, const struct server
 	}
 	ports /= (pool->options >> LB_POOL_LAST_SHARE_SHIFT) + 1U;
 	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
-	return ports && held > 0 && row->entry.forward == LB_FORWARD_FULLNAT ? held / (double)ports : 0;
+	if (!ports || held <= 0 || row->entry.forward != LB_FORWARD_FULLNAT)
+		return 0;
+	return held < (double)ports ? held / (double)ports : 1;
 }
 
 static void read_route(struct server_row *row, const struct lb_director_tables *t)

@@ -17,8 +17,9 @@ struct backend {
 	const char *forward;        /* a server's as a task; else NULL */
 	char name[SERVER_NAME_SIZE];
 	bool unresolved; /* the way to its node is not known */
-	uint8_t sight;   /* enum backend_sight: which outcomes this node knows */
-	uint64_t entry;  /* tells it from other rows with the same labels (ledger.h) */
+	bool replies_bypass;
+	uint8_t sight;  /* enum backend_sight: which outcomes this node knows */
+	uint64_t entry; /* tells it from other rows with the same labels (ledger.h) */
 	uint64_t open;
 	struct lb_backend_counters led;
 	struct backend_counts *counts; /* of a task; else NULL */

@@ -46,6 +46,7 @@ struct reading {
 	struct backend_counts *counts; /* of the tasks */
 	size_t service_count, backend_count, task_count;
 	uint64_t open6;
+	bool has_histograms;
 };
 
 /* -- reading ----------------------------------------------------------------------------------- */
@@ -115,7 +116,8 @@ static void read_servers(struct reading *r)
 		b.forward = director_forward_name(row->entry.forward);
 		b.counts = &r->counts[r->task_count];
 		b.counts->task = *c;
-		if (!dp_view_server_outcomes(r->view, row->id, &b.counts->outcomes))
+		b.replies_bypass = row->entry.forward >= LB_FORWARD_DR;
+		if (r->servers.pools[row->entry.pool].tcp && !dp_view_server_outcomes(r->view, row->id, &b.counts->outcomes))
 			b.sight = row->entry.forward < LB_FORWARD_DR ? BACKEND_SEES_REPLIES : BACKEND_SEES_CLIENTS;
 		r->tasks[r->task_count++] = b;
 	}
@@ -401,11 +403,16 @@ static uint64_t value_of(const struct family *family, const struct backend *b)
 static void print_family(FILE *page, const struct family *family, const struct backend *all,
 			 size_t count, const char *label)
 {
+	const bool is_of_replies = strstr(family->name, "_transmit_");
+
 	page_family(page, family->name, family->type, family->help);
 	for (const struct backend *b = all; b < all + count; b++)
-		page_count(page, family->name, value_of(family, b),
-			   "service", b->service, label, b->name, b->forward ? "forward" : *b->node ? "node" : NULL,
-			   b->forward ? b->forward : b->node, NULL);
+		if (!is_of_replies || !b->replies_bypass)
+			page_count(page, family->name, value_of(family, b), "service", b->service, label, b->name,
+				   b->forward ? "forward"
+				   : *b->node ? "node"
+					      : NULL,
+				   b->forward ? b->forward : b->node, NULL);
 }
 
 static int compare_nodes(const void *a, const void *b)
@@ -503,7 +510,7 @@ static void print_all(struct reading *r)
 			     "backend");
 	for (size_t i = 0; i < sizeof(task_families) / sizeof(task_families[0]); i++)
 		print_family(r->page, &task_families[i], r->tasks, r->task_count, "task");
-	outcome_metrics_print(r->page, r->tasks, r->task_count);
+	outcome_metrics_print(r->page, r->tasks, r->task_count, r->has_histograms);
 	task_info_print(r->page, r->names);
 	vip_metrics_print(r->page, r->view, r->names, &r->metrics->ledger);
 	print_tunnels(r, self ? self : "");
@@ -552,11 +559,10 @@ bool data_plane_connections(const char *pin_dir, const char *run_dir, connection
 	return is_attached;
 }
 
-void data_plane_print(void *context, FILE *page)
+static void print(struct data_plane_metrics *metrics, bool has_histograms, FILE *page)
 {
-	struct data_plane_metrics *metrics = context;
 	const char *run_dir = metrics->run_dir ? metrics->run_dir : DP_RUN_DIR;
-	struct reading r = {.metrics = metrics, .page = page};
+	struct reading r = {.metrics = metrics, .page = page, .has_histograms = has_histograms};
 	const bool attached = !dp_view_glance(metrics->pin_dir, metrics->run_dir, &r.view, NULL);
 
 	page_family(page, "fairlead_dataplane_attached", PAGE_GAUGE,
@@ -581,4 +587,14 @@ void data_plane_print(void *context, FILE *page)
 	free(r.tasks);
 	free(r.counts);
 	dp_view_close(r.view);
+}
+
+void data_plane_print(void *context, FILE *page)
+{
+	print(context, true, page);
+}
+
+void data_plane_print_brief(void *context, FILE *page)
+{
+	print(context, false, page);
 }

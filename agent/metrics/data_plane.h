@@ -23,6 +23,8 @@ void data_plane_metrics_release(struct data_plane_metrics *metrics);
 /* For struct metrics_source; context: struct data_plane_metrics *. Where no data plane is attached,
  * fairlead_dataplane_attached is 0 and the rest is missing. */
 void data_plane_print(void *context, FILE *page);
+/* Without each backend's histogram. */
+void data_plane_print_brief(void *context, FILE *page);
 
 /* For each task of this node, and each backend of a virtual IP: a number that names it, its open connections, and all so far. */
 typedef void connections_visitor(void *context, const char *service, uint64_t series, uint64_t open, uint64_t total);

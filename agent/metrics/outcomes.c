@@ -30,7 +30,7 @@ static void print_histogram(FILE *page, const struct backend *b)
 	page_count(page, SECONDS "_count", count, LABELS(b), FORWARD(b), NULL);
 }
 
-void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count)
+void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count, bool has_histograms)
 {
 	static const char handshakes[] = "fairlead_task_handshakes_total", completed[] = "fairlead_task_handshakes_completed_total",
 			  resets[] = "fairlead_task_resets_total";
@@ -50,6 +50,8 @@ void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count
 	page_family(page, resets, PAGE_COUNTER, "Connections that the task answered, and reset before the client closed them.");
 	FOR_EACH_WITH (b, tasks, count, BACKEND_SEES_REPLIES)
 		page_count(page, resets, b->counts->outcomes.resets, LABELS(b), FORWARD(b), NULL);
+	if (!has_histograms)
+		return;
 	page_family(page, SECONDS, PAGE_HISTOGRAM,
 		    "Time from a client's first SYN to the task's SYN-ACK. Sampled above 64 handshakes a second and CPU.");
 	FOR_EACH_WITH (b, tasks, count, BACKEND_SEES_REPLIES)

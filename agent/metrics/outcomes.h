@@ -7,7 +7,7 @@
 #include "agent/metrics/backend.h"
 #include "agent/metrics/ledger.h"
 
-void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count);
+void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count, bool has_histograms);
 void task_info_print(FILE *page, const struct names *names);
 void vip_metrics_print(FILE *page, const struct dp_view *view, const struct names *names, struct ledger *ledger);
 #endif

@@ -25,6 +25,7 @@ enum {
 	BACKLOG = 32,
 	/* A page answers all who ask within this time: no client can keep a CPU busy. */
 	PAGE_MS = 200,
+	STALL_MS = 1000,
 };
 
 /* Shared by the clients that are sending it. */
@@ -40,8 +41,8 @@ struct client {
 	enum { FREE, READING, WRITING, CLOSING } phase;
 	int fd;
 	int64_t deadline_ms;
-	char start[sizeof("HEAD /metrics ")]; /* of the request: nothing else changes the response */
-	size_t received;
+	char start[384]; /* of the request, with its first line: nothing else changes the response */
+	size_t received, started;
 	unsigned int newlines; /* in a row: two end the request's head */
 	char head[192];
 	size_t head_size, sent;
@@ -54,7 +55,7 @@ struct metrics_server {
 	int listener, stop; /* stop: an eventfd */
 	pthread_t thread;
 	/* The thread's. */
-	struct page *page;
+	struct page *pages[2]; /* the whole one, and the brief one */
 	struct client clients[CONNECTIONS_MAX];
 	int64_t accepts_at_ms;
 };
@@ -140,7 +141,7 @@ static void release_page(struct page **page)
 }
 
 /* NULL: no memory. */
-static struct page *make_page(const struct metrics_server *server)
+static struct page *make_page(const struct metrics_server *server, bool is_brief)
 {
 	struct page *page = calloc(1, sizeof(*page));
 	FILE *file = page ? open_memstream(&page->text, &page->size) : NULL;
@@ -150,8 +151,8 @@ static struct page *make_page(const struct metrics_server *server)
 		return NULL;
 	}
 	__fsetlocking(file, FSETLOCKING_BYCALLER);
-	for (size_t i = 0; i < server->source_count; i++)
-		server->sources[i].print(server->sources[i].context, file);
+	for (const struct metrics_source *s = server->sources; s < server->sources + server->source_count; s++)
+		(is_brief && s->print_brief ? s->print_brief : s->print)(s->context, file);
 	page->users = 1;
 	page->made_ms = clock_steady_ms();
 	if (fclose(file))
@@ -168,14 +169,18 @@ static void drop(struct client *client)
 	client->phase = FREE;
 }
 
-static bool asks_for_page(const struct client *client, const char *method)
+/* What follows the path, or NULL for another request. The target may be in absolute form (section 3.2.2). */
+static const char *query_of(char *line, const char *method)
 {
-	static const char path[] = " /metrics";
-	const size_t length = strlen(method);
-	const char *next = client->start + length + strlen(path);
+	static const char scheme[] = "http://", path[] = "/metrics";
+	char *target = line + strlen(method);
 
-	return !strncmp(client->start, method, length) && !strncmp(client->start + length, path, strlen(path)) &&
-	       (*next == ' ' || *next == '?');
+	if (strncmp(line, method, strlen(method)) != 0)
+		return NULL;
+	target[strcspn(target, " \r\n")] = 0;
+	if (!strncasecmp(target, scheme, strlen(scheme)))
+		target = strchrnul(target + strlen(scheme), '/');
+	return strcspn(target, "?") == strlen(path) && !strncmp(target, path, strlen(path)) ? target + strlen(path) : NULL;
 }
 
 static void set_head(struct client *client, const char *status, const char *type, size_t size, const char *text)
@@ -191,20 +196,24 @@ static void respond(struct metrics_server *server, struct client *client)
 {
 	static const char not_found[] = "404 page not found\n";
 	const bool head_only = !strncmp(client->start, "HEAD ", 5);
+	const char *query = query_of(client->start, head_only ? "HEAD " : "GET ");
+	const bool is_brief = query && strstr(query, "histograms=false");
+	struct page **page = &server->pages[is_brief];
 
-	if (!asks_for_page(client, head_only ? "HEAD" : "GET")) {
+	if (!query) {
 		set_head(client, "404 Not Found", "text/plain", strlen(not_found), head_only ? "" : not_found);
 		return;
 	}
-	if (!server->page)
-		server->page = make_page(server);
-	if (!server->page) {
+	if (!*page)
+		*page = make_page(server, is_brief);
+	client->deadline_ms = clock_steady_ms() + TIMEOUT_MS;
+	if (!*page) {
 		set_head(client, "503 Service Unavailable", "text/plain", 0, "");
 		return;
 	}
-	set_head(client, "200 OK", "text/plain; version=0.0.4; charset=utf-8", server->page->size, "");
+	set_head(client, "200 OK", "text/plain; version=0.0.4; charset=utf-8", (*page)->size, "");
 	if (!head_only) {
-		client->body = server->page;
+		client->body = *page;
 		client->body->users++;
 	}
 }
@@ -218,8 +227,10 @@ static bool receive(struct metrics_server *server, struct client *client)
 	if (size <= 0)
 		return size && errno == EAGAIN;
 	for (ssize_t i = 0; i < size; i++, client->received++) {
-		if (client->received < sizeof(client->start) - 1)
-			client->start[client->received] = bytes[i];
+		if (!client->started && (bytes[i] == '\r' || bytes[i] == '\n')) /* section 2.2 */
+			continue;
+		if (client->started < sizeof(client->start) - 1)
+			client->start[client->started++] = bytes[i];
 		if (bytes[i] != '\r')
 			client->newlines = bytes[i] == '\n' ? client->newlines + 1 : 0;
 		if (client->phase == READING && client->newlines == 2)
@@ -247,18 +258,20 @@ static bool transmit(struct client *client)
 	return !shutdown(client->fd, SHUT_WR);
 }
 
-/* With every place taken, a client that has its response or sends no request makes room. NULL: all are being answered. */
+/* With every place taken, a client that has its response, sends no request or has stalled makes room. NULL: all are being answered. */
 static struct client *find_place(struct metrics_server *server)
 {
-	struct client *oldest = NULL;
+	struct client *oldest = NULL, *stalled = NULL;
 
 	for (struct client *c = server->clients; c < server->clients + CONNECTIONS_MAX; c++) {
 		if (c->phase == FREE)
 			return c;
 		if (c->phase != WRITING && (!oldest || c->deadline_ms < oldest->deadline_ms))
 			oldest = c;
+		if (c->deadline_ms - TIMEOUT_MS + STALL_MS < clock_steady_ms())
+			stalled = c;
 	}
-	return oldest;
+	return oldest ?: stalled;
 }
 
 static void accept_client(struct metrics_server *server)
@@ -280,7 +293,7 @@ static bool serve_once(struct metrics_server *server)
 {
 	enum { LISTENER = CONNECTIONS_MAX, STOP, COUNT };
 	const bool accepts = clock_steady_ms() >= server->accepts_at_ms;
-	bool idle = accepts && !server->page;
+	bool idle = accepts && !server->pages[0] && !server->pages[1];
 	struct pollfd fds[COUNT] = {[LISTENER] = {.fd = accepts ? server->listener : -1, .events = POLLIN},
 				    [STOP] = {.fd = server->stop, .events = POLLIN}};
 
@@ -292,8 +305,9 @@ static bool serve_once(struct metrics_server *server)
 	}
 	if (poll(fds, COUNT, idle ? -1 : PAGE_MS) < 0) /* ENOMEM, or a limit on descriptors below COUNT */
 		(void)poll(&fds[STOP], 1, PAGE_MS);
-	if (server->page && clock_steady_ms() - server->page->made_ms >= PAGE_MS)
-		release_page(&server->page);
+	for (int i = 0; i < 2; i++)
+		if (server->pages[i] && clock_steady_ms() - server->pages[i]->made_ms >= PAGE_MS)
+			release_page(&server->pages[i]);
 	for (int i = 0; i < CONNECTIONS_MAX; i++) {
 		struct client *c = &server->clients[i];
 
@@ -318,7 +332,8 @@ static void *serve(void *context)
 	for (int i = 0; i < CONNECTIONS_MAX; i++)
 		if (server->clients[i].phase != FREE)
 			drop(&server->clients[i]);
-	release_page(&server->page);
+	release_page(&server->pages[0]);
+	release_page(&server->pages[1]);
 	return NULL;
 }
 

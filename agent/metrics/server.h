@@ -18,6 +18,7 @@ enum { METRICS_SOURCES_MAX = 4 };
 struct metrics_source {
 	void (*print)(void *context, FILE *page);
 	void *context;
+	void (*print_brief)(void *context, FILE *page); /* for ?histograms=false; NULL: print */
 };
 
 struct metrics_address {

@@ -63,6 +63,7 @@ static void print_checks(FILE *page, const struct server_list *list)
 static void print_pools(FILE *page, const struct server_list *list)
 {
 	static const char usable[] = "fairlead_service_usable_servers", ports[] = "fairlead_service_source_ports_used_ratio";
+	static const char udp[] = "fairlead_service_udp_info";
 	const struct server_pool *end = list->pools + LB_POOLS_MAX;
 
 	page_family(page, usable, PAGE_GAUGE, "Servers that take the service's new connections.");
@@ -72,6 +73,10 @@ static void print_pools(FILE *page, const struct server_list *list)
 		page_count(page, usable, pool->primaries, "service", pool->service, "role", "primary", NULL);
 		page_count(page, usable, pool->backups, "service", pool->service, "role", "backup", NULL);
 	}
+	page_family(page, udp, PAGE_GAUGE, "1 for a service of servers with a UDP port, whose flows count as connections.");
+	for (const struct server_pool *pool = list->pools; pool < end; pool++)
+		if (pool->udp && servers_are_named(pool->service))
+			page_count(page, udp, 1, "service", pool->service, NULL);
 	page_family(page, ports, PAGE_GAUGE, "The share of fullnat's source ports in use, at the service's busiest server.");
 	for (const struct server_pool *pool = list->pools; pool < end; pool++) {
 		double most = -1;

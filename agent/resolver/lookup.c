@@ -78,9 +78,7 @@ static void add_targets(const struct parser *parser, struct name_answer *a)
 			continue;
 		memcpy(target + strlen(target), ".", 2);
 		add_addresses(a, target,
-			      (struct name_record){.priority = get16(data),
-						   .weight = get16(data + 2),
-						   .port = get16(data + 4)});
+			      (struct name_record){.priority = get16(data), .weight = get16(data + 2), .port = get16(data + 4)});
 	}
 }
 

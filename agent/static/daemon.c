@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/metrics/data_plane.h"
+#include "agent/metrics/process.h"
 #include "agent/metrics/server.h"
 #include "agent/static/control.h"
 #include "agent/static/running.h"
@@ -30,12 +31,13 @@ struct daemon {
 static int serve_metrics(const struct static_options *o, struct metrics_server **server)
 {
 	static struct data_plane_metrics metrics;
+	const struct metrics_source sources[] = {{.print = process_print}, {data_plane_print, &metrics, data_plane_print_brief}};
 	struct error error = {0};
 
 	if (!o->metrics_address)
 		return 0;
 	metrics = (struct data_plane_metrics){.pin_dir = o->pin_dir, .run_dir = o->run_dir};
-	if (metrics_server_start(o->metrics_address, &(struct metrics_source){data_plane_print, &metrics}, 1, server, &error))
+	if (metrics_server_start(o->metrics_address, sources, 2, server, &error))
 		static_log("%s", error.message);
 	return error.code;
 }

@@ -155,6 +155,10 @@ int mesh_field_address6(const struct json_place *place, struct in6_addr *address
 
 	if (rc < 0)
 		return rc;
+	if (ip_text_has_port(text))
+		return json_place_error(place, -EINVAL,
+					"\"%s\" has a port; write the address alone, and the port under its own key",
+					json_shown(text).text);
 	if (inet_pton(AF_INET6, text, &read) != 1)
 		return json_place_error(place, -EINVAL, "\"%s\" is not an IPv6 address like \"2001:db8::1\"", json_shown(text).text);
 	if (mesh_address6_fault(&read))

@@ -1,518 +1,141 @@
-/* SPDX-License-Identifier: BSD-2-Clause */
+// SPDX-License-Identifier: BSD-2-Clause
 #include "agent/static/health.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
-#include "agent/checks/pattern.h"
-#include "agent/static/field.h"
+#include "agent/static/health_keys.h"
 #include "control/base/cleanup.h"
-#include "control/base/duration.h"
-#include "control/base/nanoseconds.h"
 
-#define ALPHANUMERIC "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
+/* The commands stand at their enum check_role. */
+static const char *const own_keys[MESH_HEALTH_OTHER_KEYS_MAX + 1] = {"also",        "notify_up",   "notify_down", "quorum_up",
+								     "quorum_down", "notify_user", "quorum",      "hysteresis"};
 
-static int read_duration(const struct json_place *place, uint32_t min_ms, uint32_t *ms)
+/* Without a type, it changes single keys of base, which may be NULL. */
+static int read_request(const struct json_place *place, const struct check_spec *base, bool is_first, struct check_spec *spec)
 {
-	const char *text = json_string_value(place->value);
-	struct error error;
-	int64_t ns;
-
-	if (!text || duration_parse(text, &ns, &error) || ns < min_ms * NS_PER_MS || ns > CHECK_INTERVAL_MS_MAX * NS_PER_MS)
-		return json_place_error(place, -EINVAL,
-					"must be a duration from %ums to 1h, with its unit, such as "
-					"\"2s\" or \"500ms\"",
-					min_ms);
-	*ms = (uint32_t)(ns / NS_PER_MS);
-	return 0;
-}
-
-static int read_streak(const struct json_place *place, uint16_t *streak)
-{
-	static const struct json_range range = {1, CHECK_STREAK_MAX, "a number of checks", NULL};
-	int64_t number;
-	int rc = json_place_integer(place, &range, &number);
-
-	if (rc == 0)
-		*streak = (uint16_t)number;
-	return rc;
-}
-
-static int read_flag(const struct json_place *place, bool *flag)
-{
-	if (!json_is_boolean(place->value))
-		return json_place_error(place, -EINVAL, "must be true or false, without quotes");
-	*flag = json_is_true(place->value);
-	return 0;
-}
-
-enum { PROXY_YES = 1, PROXY_NO }; /* until mesh_health_follow_proxy */
-
-static int read_proxy_protocol(const struct json_place *place, struct check_spec *spec)
-{
-	bool flag = false;
-	const int rc = read_flag(place, &flag);
-
-	spec->request.proxy_protocol = flag ? PROXY_YES : PROXY_NO;
-	return rc;
-}
-
-/* Pads with zeros. */
-static int read_text(const struct json_place *place, char *to, size_t size)
-{
-	const char *text;
-	int rc = json_place_string(place, &text);
-
-	if (rc < 0)
-		return rc;
-	if (!text[0] || strlen(text) >= size)
-		return json_place_error(place, -EINVAL, "has %zu bytes; must have 1 to %zu", strlen(text), size - 1);
-	memset(to, 0, size);
-	strcpy(to, text);
-	return 0;
-}
-
-static int refuse(const struct json_place *place, const char *cure)
-{
-	return json_place_error(place, -EINVAL, "\"%s\" %s", json_shown(json_string_value(place->value)).text, cure);
-}
-
-static bool consists_of(const char *text, const char *characters)
-{
-	return !text[strspn(text, characters)];
-}
-
-static int read_interval(const struct json_place *place, struct check_spec *spec)
-{
-	struct check_timing *timing = &spec->timing;
-	const bool follows = timing->timeout_ms == check_default_timeout_ms(timing->interval_ms);
-	int rc = read_duration(place, CHECK_INTERVAL_MS_MIN, &timing->interval_ms);
-
-	if (follows)
-		timing->timeout_ms = check_default_timeout_ms(timing->interval_ms);
-	return rc;
-}
-
-static int read_timeout(const struct json_place *place, struct check_spec *spec)
-{
-	return read_duration(place, CHECK_TIMEOUT_MS_MIN, &spec->timing.timeout_ms);
-}
-
-static int read_rise(const struct json_place *place, struct check_spec *spec)
-{
-	return read_streak(place, &spec->timing.rise);
-}
-
-static int read_fall(const struct json_place *place, struct check_spec *spec)
-{
-	return read_streak(place, &spec->timing.fall);
-}
-
-/* The node itself connects, so loopback is as good as any address. */
-static int read_address(const struct json_place *place, struct check_spec *spec)
-{
-	return mesh_field_server_address(place, &spec->address);
-}
-
-static int read_source(const struct json_place *place, struct check_spec *spec)
-{
-	return mesh_field_any_address(place, &spec->source);
-}
-
-static int read_port(const struct json_place *place, struct check_spec *spec)
-{
-	return mesh_field_port(place, &spec->request.port);
-}
-
-static int read_path(const struct json_place *place, struct check_spec *spec)
-{
-	char *path = spec->request.path;
-	int rc = read_text(place, path, sizeof(spec->request.path));
-
-	if (rc == 0 && (path[0] != '/' || !consists_of(path, ALPHANUMERIC "/?%-._~!$&'()*+,;=:@[]|")))
-		return refuse(place, "is not a URL's path; begin with \"/\", and write blanks and "
-				     "special characters as %20 and the like");
-	return rc;
-}
-
-/* A name, an IPv4 address, or an IPv6 address in brackets (RFC 3986, section 3.2.2). */
-static const char *skip_host(const char *host)
-{
-	const char *end = *host == '[' ? strchr(host, ']') : NULL;
-	char inside[CHECK_TEXT_SIZE];
-	struct in6_addr address;
-
-	if (!end)
-		return host + strspn(host, ALPHANUMERIC "-._");
-	snprintf(inside, sizeof(inside), "%.*s", (int)(end - host - 1), host + 1);
-	return inet_pton(AF_INET6, inside, &address) == 1 ? end + 1 : host;
-}
-
-static int read_host(const struct json_place *place, struct check_spec *spec)
-{
-	char *host = spec->request.host;
-	int rc = read_text(place, host, sizeof(spec->request.host));
-	const char *rest = skip_host(host);
-
-	if (rc == 0 && (rest == host || (*rest && (*rest != ':' || !rest[1] || !consists_of(rest + 1, "0123456789")))))
-		return refuse(place, "is not a host; write a name such as \"www.example.com\", or an IPv6 address in brackets");
-	return rc;
-}
-
-static int read_method(const struct json_place *place, struct check_spec *spec)
-{
-	int rc = read_text(place, spec->request.method, sizeof(spec->request.method));
-
-	if (rc == 0 && !consists_of(spec->request.method, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
-		return refuse(place, "is not a method; use capitals, such as \"HEAD\"");
-	return rc;
-}
-
-/* Values can be secrets, so no message repeats them. */
-static int read_header(const struct json_place *place, struct check_bytes *headers)
-{
-	char line[CHECK_LONG_SIZE + 1];
-	const char *value;
-	int rc = json_place_string(place, &value);
-
-	if (rc < 0)
-		return rc;
-	if (!place->key[0] || !consists_of(place->key, ALPHANUMERIC "-_"))
-		return json_place_error(place, -EINVAL, "is not a header's name; use letters, digits and \"-\"");
-	if (!strcasecmp(place->key, "host"))
-		return json_place_error(place, -EINVAL, "use the check's key \"host\" instead");
-	if (consists_of(value, " \t") || strpbrk(value, "\r\n"))
-		return json_place_error(place, -EINVAL, "must be one line of text");
-	snprintf(line, sizeof(line), "%s: %s", place->key, value);
-	if (!check_bytes_add_string(headers, line))
-		return json_place_error(place, -EINVAL, "the headers have more than %d bytes in all", CHECK_LONG_SIZE);
-	return 0;
-}
-
-static int read_headers(const struct json_place *place, struct check_spec *spec)
-{
-	const char *name;
-	json_t *value;
-
-	if (!json_is_object(place->value))
-		return json_place_error(place, -EINVAL, "must be an object, such as {\"Accept\": \"text/plain\"}");
-	memset(&spec->request.headers, 0, sizeof(spec->request.headers));
-	json_object_foreach (place->value, name, value) {
-		const struct json_place header = json_place_member(place, name);
-		int rc = read_header(&header, &spec->request.headers);
-
-		if (rc < 0)
-			return rc;
-	}
-	return 0;
-}
-
-static int read_status_range(const struct json_place *place, struct check_request *request)
-{
-	const char *text = json_string_value(place->value);
-	long long first = json_integer_value(place->value), last = first;
-
-	if (text && consists_of(text, "0123456789-")) {
-		char *end;
-
-		first = last = strtoll(text, &end, 10);
-		if (*end == '-')
-			last = strtoll(end + 1, &end, 10);
-		if (*end)
-			first = 0;
-	}
-	if (first < CHECK_STATUS_MIN || first > last || last > CHECK_STATUS_MAX)
-		return json_place_error(place, -EINVAL,
-					"must be a status from 100 to 599, a range, or a list such "
-					"as [\"200-299\", 401]");
-	check_statuses_add(request, (unsigned int)first, (unsigned int)last);
-	return 0;
-}
-
-static int read_status(const struct json_place *place, struct check_spec *spec)
-{
-	const size_t count = json_array_size(place->value);
+	unsigned int choice = CHECK_NONE;
+	struct json_place type;
 	int rc = 0;
 
-	memset(spec->request.statuses, 0, sizeof(spec->request.statuses));
-	if (!count)
-		return read_status_range(place, &spec->request);
-	for (size_t i = 0; i < count && rc == 0; i++) {
-		const struct json_place item = json_place_item(place, i);
-
-		rc = read_status_range(&item, &spec->request);
+	if (!json_is_object(place->value))
+		return json_place_error(place, -EINVAL, "must be an object, such as {\"type\": \"tcp\"}");
+	type = json_place_member(place, "type");
+	if (base && !json_place_given(&type)) {
+		memcpy(spec, base, sizeof(*spec));
+	} else {
+		rc = json_place_choice(&type, check_type_names, &choice);
+		check_spec_init(spec, (enum check_type)choice);
 	}
-	return rc;
+	if (base && !is_first)
+		spec->timing = base->timing;
+	spec->more = spec->quorum = spec->hysteresis = 0;
+	return rc ?: mesh_health_read_keys(place, own_keys + (is_first ? 0 : MESH_HEALTH_OTHER_KEYS_MAX), spec);
 }
 
-/* Text, or hex digits if the key ends in _hex. */
-static int read_bytes(const struct json_place *place, struct check_bytes *to)
-{
-	char text[2 * CHECK_LONG_SIZE + 1];
-	const bool hex = strstr(place->key, "_hex");
-	int rc = read_text(place, text, hex ? sizeof(text) : CHECK_LONG_SIZE + 1);
-
-	if (rc < 0)
-		return rc;
-	if (hex && (strlen(text) % 2 || !consists_of(text, "0123456789abcdefABCDEF")))
-		return refuse(place, "is not pairs of hex digits, such as \"00ff\"");
-	memset(to, 0, sizeof(*to));
-	for (const char *at = text; *at; at += hex ? 2 : 1)
-		to->bytes[to->size++] = hex ? (uint8_t)strtoul((char[]){at[0], at[1], 0}, NULL, 16) : (uint8_t)*at;
-	return 0;
-}
-
-static int read_send(const struct json_place *place, struct check_spec *spec)
-{
-	spec->request.require_reply = spec->request.type == CHECK_UDP;
-	return read_bytes(place, &spec->request.send);
-}
-
-static int read_expect(const struct json_place *place, struct check_spec *spec)
-{
-	spec->request.require_reply = spec->request.type == CHECK_UDP;
-	return read_bytes(place, &spec->request.expect);
-}
-
-static int read_regex(const struct json_place *place, struct check_spec *spec)
-{
-	int rc = read_text(place, spec->request.regex, sizeof(spec->request.regex));
-	struct check_pattern *pattern;
-	struct error error;
-
-	if (rc < 0)
-		return rc;
-	rc = check_pattern_compile(spec->request.regex, &pattern, &error);
-	if (rc < 0)
-		return json_place_error(place, rc, "%s", error.message);
-	check_pattern_free(pattern);
-	spec->request.require_reply = spec->request.type == CHECK_UDP;
-	return 0;
-}
-
-static int read_require_reply(const struct json_place *place, struct check_spec *spec)
-{
-	return read_flag(place, &spec->request.require_reply);
-}
-
-static int read_ca(const struct json_place *place, struct check_spec *spec)
-{
-	int rc = read_text(place, spec->request.ca, sizeof(spec->request.ca));
-
-	spec->request.verify = true;
-	if (rc == 0 && spec->request.ca[0] != '/')
-		return refuse(place, "is not an absolute path; begin with \"/\"");
-	return rc;
-}
-
-static int read_verify(const struct json_place *place, struct check_spec *spec)
-{
-	const struct json_place ca = json_place_member(place->parent, "ca");
-	int rc = read_flag(place, &spec->request.verify);
-
-	if (rc < 0 || spec->request.verify)
-		return rc;
-	if (json_place_given(&ca))
-		return json_place_error(&ca, -EINVAL, "is unused with \"verify\": false; remove one");
-	memset(spec->request.ca, 0, sizeof(spec->request.ca));
-	return 0;
-}
-
-/* RFC 1035, section 2.3.4. */
-static int read_name(const struct json_place *place, struct check_spec *spec)
-{
-	const char *label = spec->request.name;
-	int rc = read_text(place, spec->request.name, sizeof(spec->request.name));
-
-	while (rc == 0 && *label && strcmp(spec->request.name, ".")) {
-		const size_t length = strspn(label, ALPHANUMERIC "-_");
-
-		label += length;
-		if (!length || length > 63 || label - spec->request.name > 253)
-			return refuse(place, "is not a domain name, such as \"example.com\"");
-		label += *label == '.';
-	}
-	return rc;
-}
-
-static int read_record(const struct json_place *place, struct check_spec *spec)
-{
-	static const char *const names[] = {"A", "NS", "CNAME", "SOA", "PTR", "MX", "TXT", "AAAA", "SRV", NULL};
-	static const uint16_t types[] = {1, 2, 5, 6, 12, 15, 16, 28, 33};
-	unsigned int choice;
-	int rc = json_place_choice(place, names, &choice);
-
-	if (rc == 0)
-		spec->request.record = types[choice];
-	return rc;
-}
-
-static int read_command(const struct json_place *place, struct check_spec *spec)
+static int read_also(const struct json_place *list, struct check_spec *all)
 {
 	size_t count = 0;
-	int rc;
+	int rc = json_place_array(list, 0, CHECK_REQUESTS_MAX - 1, &count);
 
-	if (json_is_string(place->value))
-		return json_place_error(place, -EINVAL,
-					"must be a list, because no shell splits it: "
-					"[\"/usr/local/bin/check\", \"argument\"]");
-	rc = json_place_array(place, 1, CHECK_ARGUMENTS_MAX, &count);
-	memset(&spec->request.command, 0, sizeof(spec->request.command));
 	for (size_t i = 0; i < count && rc == 0; i++) {
-		const struct json_place item = json_place_item(place, i);
-		const char *text;
+		const struct json_place item = json_place_item(list, i);
 
-		rc = json_place_string(&item, &text);
-		if (rc == 0 && i == 0 && text[0] != '/')
-			return refuse(&item, "is not an absolute path; begin with \"/\"");
-		if (rc == 0 && !check_bytes_add_string(&spec->request.command, text))
-			return json_place_error(place, -EINVAL, "has more than %d bytes; move it into a script", CHECK_LONG_SIZE);
+		rc = read_request(&item, all, false, &all[++all->more]);
+		if (rc == 0 && all[all->more].request.type == CHECK_NONE)
+			rc = json_place_error(&item, -EINVAL, "checks nothing; remove it");
 	}
 	return rc;
 }
 
-static int read_user(const struct json_place *place, struct check_spec *spec)
+/* Appends the specs of one role: the object's, or else those of `inherited`, which may be NULL. */
+static int read_role(const struct json_place *object, enum check_role role, const struct check_spec *inherited,
+		     struct check_spec *all)
 {
-	int rc = read_text(place, spec->request.user, sizeof(spec->request.user));
+	const struct json_place place = json_place_member(object, own_keys[role]);
+	struct check_spec *command;
 
-	if (rc == 0 && !consists_of(spec->request.user, ALPHANUMERIC "-_.@$"))
-		return refuse(place, "is not a user's name");
+	if (!json_place_given(&place)) {
+		for (uint32_t i = 1; inherited && role < CHECK_QUORUM_UP && i <= inherited->more; i++)
+			if (inherited[i].role == role)
+				memcpy(&all[++all->more], &inherited[i], sizeof(*all));
+		return 0;
+	}
+	if (all->request.type == CHECK_NONE && role < CHECK_QUORUM_UP)
+		return json_place_error(&place, -EINVAL,
+					"does not apply to a check of type \"none\"; remove it, or change \"type\"");
+	if (role == CHECK_REQUEST)
+		return read_also(&place, all);
+	command = &all[++all->more];
+	check_spec_init(command, CHECK_COMMAND);
+	command->role = role;
+	command->timing.timeout_ms = CHECK_NOTICE_TIMEOUT_MS;
+	all->quorum |= role >= CHECK_QUORUM_UP;
+	return mesh_health_read_command(&place, command);
+}
+
+static int read_notify_user(const struct json_place *object, struct check_spec *all)
+{
+	const struct json_place user = json_place_member(object, "notify_user");
+	int rc = 0;
+
+	if (json_place_given(&user) && all[all->more].role == CHECK_REQUEST)
+		return json_place_error(&user, -EINVAL, "no command would run as this user; add \"notify_down\" or the like");
+	for (uint32_t i = 1; json_place_given(&user) && i <= all->more && rc == 0; i++)
+		rc = all[i].role == CHECK_REQUEST ? 0 : mesh_health_read_user(&user, &all[i]);
 	return rc;
 }
 
-enum {
-	WEB = 1 << CHECK_HTTP | 1 << CHECK_HTTPS,
-	RAW = 1 << CHECK_TCP | 1 << CHECK_UDP,
-	ALL = WEB | RAW | 1 << CHECK_DNS | 1 << CHECK_COMMAND,
-};
-
-/* Read in this order: a key that changes another's default stands before it. */
-static const struct key {
-	const char *name;
-	unsigned int types;
-	int (*read)(const struct json_place *place, struct check_spec *spec);
-} keys[] = {
-    {"interval", ALL, read_interval},
-    {"timeout", ALL, read_timeout},
-    {"rise", ALL, read_rise},
-    {"fall", ALL, read_fall},
-    {"address", ALL, read_address},
-    {"port", ALL, read_port},
-    {"source", ALL & ~(1 << CHECK_COMMAND), read_source},
-    {"proxy_protocol", WEB | 1 << CHECK_TCP, read_proxy_protocol},
-    {"path", WEB, read_path},
-    {"host", WEB, read_host},
-    {"method", WEB, read_method},
-    {"headers", WEB, read_headers},
-    {"status", WEB, read_status},
-    {"ca", 1 << CHECK_HTTPS, read_ca},
-    {"verify", 1 << CHECK_HTTPS, read_verify},
-    {"send", RAW, read_send},
-    {"send_hex", RAW, read_send},
-    {"expect", WEB | RAW, read_expect},
-    {"expect_hex", RAW, read_expect},
-    {"regex", WEB | RAW, read_regex},
-    {"require_reply", 1 << CHECK_UDP, read_require_reply},
-    {"name", 1 << CHECK_DNS, read_name},
-    {"record", 1 << CHECK_DNS, read_record},
-    {"command", 1 << CHECK_COMMAND, read_command},
-    {"user", 1 << CHECK_COMMAND, read_user},
-};
-enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
-
-static int read_keys(const struct json_place *place, struct check_spec *spec)
+static int read_quorum(const struct json_place *object, struct check_spec *spec)
 {
-	const enum check_type type = spec->request.type;
-	const char *names[KEYS + 2] = {"type"};
-	size_t count = 1;
-	int rc;
+	const struct json_place quorum = json_place_member(object, "quorum"), hysteresis = json_place_member(object, "hysteresis");
+	int64_t weight = spec->quorum, margin = 0;
+	int rc = 0;
 
-	for (const struct key *key = keys; key < keys + KEYS; key++) {
-		const struct json_place member = json_place_member(place, key->name);
-
-		if (key->types & 1U << type)
-			names[count++] = key->name;
-		else if (json_place_given(&member))
-			return json_place_error(&member, -EINVAL,
-						"does not apply to a check of type \"%s\"; remove "
-						"it, or change \"type\"",
-						check_type_names[type]);
-	}
-	rc = json_place_object(place, names);
-	for (const struct key *key = keys; key < keys + KEYS && rc == 0; key++) {
-		const struct json_place member = json_place_member(place, key->name);
-
-		if (json_place_given(&member))
-			rc = key->read(&member, spec);
-	}
+	if (json_place_given(&quorum))
+		rc = json_place_integer(&quorum, &(struct json_range){1, INT32_MAX, "a sum of weights", NULL}, &weight);
+	if (rc == 0 && json_place_given(&hysteresis))
+		rc = json_place_integer(
+		    &hysteresis, &(struct json_range){0, (weight ?: 1) - 1, "a margin", ", which is below \"quorum\""}, &margin);
+	spec->quorum = (uint32_t)weight;
+	spec->hysteresis = (uint32_t)margin;
 	return rc;
-}
-
-static const char *conflict_of(const json_t *object, const struct check_spec *spec)
-{
-	const struct check_request *request = &spec->request;
-	const bool reads = request->expect.size || request->regex[0];
-
-	if (spec->timing.timeout_ms > spec->timing.interval_ms)
-		return "\"timeout\" is longer than \"interval\"; shorten it, or check less often";
-	if (json_object_get(object, "send") && json_object_get(object, "send_hex"))
-		return "has both \"send\" and \"send_hex\"; remove one";
-	if (json_object_get(object, "expect") && json_object_get(object, "expect_hex"))
-		return "has both \"expect\" and \"expect_hex\"; remove one";
-	if (reads && !strcmp(request->method, "HEAD"))
-		return "a response to HEAD has no body for \"expect\" or \"regex\"; use GET";
-	if (reads && request->type == CHECK_UDP && !request->require_reply)
-		return "\"expect\" and \"regex\" need a reply; remove \"require_reply\"";
-	if (request->type == CHECK_COMMAND && !request->command.size)
-		return "\"command\" is missing; give the program and its arguments as a list";
-	return NULL;
 }
 
 int mesh_health_read(const struct json_place *place, const struct check_spec *service, struct check_spec **spec)
 {
-	AUTO_FREE struct check_spec *made = NULL;
-	struct json_place type;
-	const char *conflict;
-	unsigned int choice;
+	AUTO_FREE struct check_spec *all = NULL;
 	int rc;
 
-	if (!json_place_given(place)) {
-		*spec = NULL;
+	*spec = NULL;
+	if (!json_place_given(place))
 		return 0;
-	}
-	if (!json_is_object(place->value))
-		return json_place_error(place, -EINVAL, "must be an object, such as {\"type\": \"tcp\"}");
-	rc = json_place_room(place, 1, sizeof(*made), &made);
-	if (rc < 0)
+	rc = json_place_room(place, CHECK_REQUESTS_MAX + CHECK_ROLES, sizeof(*all), (void *)&all)
+		 ?: read_request(place, service, true, all);
+	for (enum check_role role = CHECK_REQUEST; role < CHECK_ROLES && rc == 0; role++)
+		rc = read_role(place, role, json_object_get(place->value, "type") ? NULL : service, all);
+	if (rc == 0)
+		rc = read_notify_user(place, all) ?: read_quorum(place, all);
+	if (rc)
 		return rc;
-	type = json_place_member(place, "type");
-	if (service && !json_place_given(&type)) {
-		memcpy(made, service, sizeof(*made));
-	} else {
-		rc = json_place_choice(&type, check_type_names, &choice);
-		if (rc < 0)
-			return rc;
-		check_spec_init(made, (enum check_type)choice);
-	}
-	rc = read_keys(place, made);
-	if (rc < 0)
-		return rc;
-	conflict = conflict_of(place->value, made);
-	if (conflict)
-		return json_place_error(place, -EINVAL, "%s", conflict);
-	*spec = steal_ptr(&made);
+	*spec = realloc(all, (all->more + 1) * sizeof(*all)) ?: all;
+	all = NULL;
 	return 0;
 }
 
-void mesh_health_follow_proxy(const struct static_service *service, struct check_spec *spec)
+int mesh_health_finish(const struct static_service *service, struct error *error)
 {
-	if (spec && spec->request.proxy_protocol)
-		spec->request.proxy_protocol = spec->request.proxy_protocol == PROXY_YES;
-	else if (spec && (WEB | 1 << CHECK_TCP) >> spec->request.type & 1 && !spec->request.port &&
-		 !ip_address_is_set(spec->address))
-		spec->request.proxy_protocol = (service->server_options.flags & LB_POOL_PROXY) != 0;
+	for (uint32_t i = 0; i <= service->backend_count; i++) {
+		struct check_spec *all = i ? service->backends[i - 1].check : service->check;
+
+		if (i && all && all->quorum)
+			return error_set(error, -EINVAL,
+					 "backends[%u].check: a quorum counts all servers; move its keys to the service's check",
+					 i - 1);
+		for (uint32_t part = 0; all && part <= all->more; part++)
+			mesh_health_follow_proxy(service->server_options.flags & LB_POOL_PROXY, &all[part]);
+	}
+	return 0;
 }
 
 const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec)
@@ -520,7 +143,7 @@ const struct dp_port *mesh_health_port(const struct static_service *service, con
 	const enum check_type type = spec ? spec->request.type : CHECK_NONE;
 	const int protocol = type == CHECK_DNS || type == CHECK_UDP ? IPPROTO_UDP : IPPROTO_TCP;
 
-	for (uint32_t i = 0; i < service->port_count && type != CHECK_COMMAND; i++)
+	for (uint32_t i = 0; i < service->port_count && type != CHECK_COMMAND && type != CHECK_PING; i++)
 		if (service->ports[i].protocol == protocol)
 			return &service->ports[i];
 	return service->ports;

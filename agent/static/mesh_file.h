@@ -10,8 +10,6 @@
 #include "agent/checks/spec.h"
 #include "dataplane/library/mesh.h"
 
-#define MESH_APPLIED_FILE "applied" /* in the run directory: static mode's copy of the file in force */
-
 enum { MESH_FILE_BYTES_MAX = 64 << 20 };
 
 /* "active", "drain", "down"; ends with NULL. */

@@ -223,6 +223,13 @@ static void print_bytes(FILE *file, const void *config)
 	fwrite(((const struct static_config *)config)->bytes, 1, ((const struct static_config *)config)->length, file);
 }
 
+static void print_path(FILE *file, const void *name)
+{
+	AUTO_FREE char *folder = *(const char *)name == '/' ? NULL : get_current_dir_name();
+
+	fprintf(file, "%s%s%s\n", folder ?: "", folder ? "/" : "", (const char *)name);
+}
+
 /* Drops the overrides that the file has ended, so that a later file cannot revive them. */
 static void write_files(struct running *r)
 {
@@ -230,7 +237,8 @@ static void write_files(struct running *r)
 
 	write_journal(r);
 	if (overrides_store(r->options->run_dir, &r->config.overrides, &error) ||
-	    (r->config.bytes && run_file_write(r->options->run_dir, MESH_APPLIED_FILE, print_bytes, &r->config, &error)))
+	    run_file_write(r->options->run_dir, DP_APPLIED_FILE ".path", print_path, r->options->file, &error) ||
+	    (r->config.bytes && run_file_write(r->options->run_dir, DP_APPLIED_FILE, print_bytes, &r->config, &error)))
 		static_log("%s", error.message);
 	free(steal_ptr(&r->config.bytes));
 }

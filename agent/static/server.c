@@ -256,6 +256,7 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 	const struct json_place backends = json_place_member(place, "backends");
 	const struct json_place sources = json_place_member(place, "sources");
 	const struct json_place gue_port = json_place_member(place, "gue_port");
+	struct error error;
 	int rc;
 
 	service->forward = LB_FORWARD_FULLNAT;
@@ -268,7 +269,7 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 		rc = read_sources(&sources, service);
 	if (rc == 0 && json_place_given(&gue_port))
 		rc = mesh_field_port(&gue_port, &service->gue_port);
-	for (uint32_t i = 0; rc == 0 && i <= service->backend_count; i++)
-		mesh_health_follow_proxy(service, i ? service->backends[i - 1].check : service->check);
+	if (rc == 0 && mesh_health_finish(service, &error))
+		rc = json_place_error(place, error.code, "%s", error.message);
 	return rc < 0 ? rc : refuse_mesh_options(place, service);
 }

@@ -7,6 +7,7 @@
 #include "control/base/cleanup.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/machine/source.h"
+#include "lbtables/array.h"
 
 static const char *source_fault(const struct mesh *mesh, const struct host *host, const struct check_spec *spec,
 				struct ip_address server)
@@ -33,8 +34,12 @@ int targets_validate(const struct mesh *mesh, const struct host *host, bool awai
 						 s->named[i].name, why.message);
 		for (uint32_t i = 0; i < s->backend_count; i++) {
 			const struct check_spec *spec = mesh_server_check(s, &s->backends[i]);
-			const char *fault = source_fault(mesh, await_network ? NULL : host, spec, s->backends[i].address);
+			const char *fault = NULL;
 
+			for (uint32_t left = spec ? spec->more : 0;
+			     !(fault = source_fault(mesh, await_network ? NULL : host, spec, s->backends[i].address)) && left;
+			     left--)
+				spec++;
 			if (checks_validate(s->backends[i].check, &why))
 				return error_set(error, -EINVAL, "services[%td].backends[%u].check: %s", s - mesh->services, i,
 						 why.message);
@@ -53,11 +58,11 @@ bool targets_take_verdicts(struct static_service *s, const struct checks *checks
 	bool any_failed = false, changed = false;
 
 	for (size_t i = 0; i < verdicts.count; i++)
-		any_failed |= !verdicts.list[i].usable;
+		any_failed |= !check_verdict_admits(&verdicts.list[i]);
 	for (struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++) {
 		const struct check_verdict *verdict =
 		    any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
-		const bool failed = verdict && !verdict->usable && b->state != DP_DOWN;
+		const bool failed = verdict && !check_verdict_admits(verdict) && b->state != DP_DOWN;
 
 		changed |= failed != b->failed;
 		b->failed = failed;
@@ -124,36 +129,62 @@ static void set_way(struct check_target *target, const struct host *host, const 
 			way->port = request->port;
 }
 
+struct target_list {
+	const struct host *host;
+	struct check_target *all;
+	size_t count;
+	bool failed;
+};
+
+static void add_target(struct target_list *list, const struct static_service *s, const struct static_backend *b,
+		       const struct check_spec *spec, const struct frontends *own)
+{
+	struct check_target target = {
+	    .service = s->name,
+	    .address = b->address,
+	    .port = b->port,
+	    .real_address = static_server_address(list->host, b),
+	    .real_port = mesh_server_port(b, mesh_health_port(s, spec)),
+	    .spec = spec,
+	    .continues = spec != mesh_server_check(s, b),
+	    .service_spec = s->check,
+	    .weight = b->file_state == DP_DOWN ? 0 : b->file_weight,
+	    .backup = b->backup,
+	};
+
+	if (spec)
+		set_way(&target, list->host, s, static_server_forward(list->host, b), &own[ip_address_is6(b->address)]);
+	list->failed |= !ARRAY_ADD(list->all, list->count, target);
+}
+
+static void add_server(struct target_list *list, const struct static_service *s, const struct static_backend *b,
+		       const struct frontends *own)
+{
+	const struct check_spec *spec = mesh_server_check(s, b);
+
+	add_target(list, s, b, spec, own);
+	for (uint32_t i = 1; spec && i <= spec->more; i++)
+		add_target(list, s, b, &spec[i], own);
+	for (uint32_t i = 1; b->check && s->check && i <= s->check->more; i++)
+		if (s->check[i].role >= CHECK_QUORUM_UP)
+			add_target(list, s, b, &s->check[i], own);
+}
+
 int targets_set(struct checks *checks, const struct mesh *mesh, const struct host *host, struct error *error)
 {
 	AUTO_FREE struct frontends *frontends = calloc(2 * (size_t)mesh->service_count + 1, sizeof(*frontends));
-	AUTO_FREE struct check_target *targets = NULL;
-	size_t count = 0;
+	struct target_list list = {.host = host, .failed = !frontends};
+	int err;
 
-	for (uint32_t i = 0; i < mesh->service_count; i++)
-		count += mesh->services[i].has_servers ? mesh->services[i].backend_count : 0;
-	targets = calloc(count + 1, sizeof(*targets));
-	if (!targets || !frontends)
-		return error_set(error, -ENOMEM, "out of memory");
-	count = 0;
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+	for (const struct static_service *s = mesh->services; frontends && s < mesh->services + mesh->service_count; s++) {
 		struct frontends *own = &frontends[2 * (s - mesh->services)];
 
 		for (int ipv6 = 0; ipv6 <= 1; ipv6++)
 			own[ipv6] = frontends_of(mesh, &s->balancing, ipv6);
-		for (const struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count;
-		     b++, count++) {
-			targets[count] = (struct check_target){
-			    .service = s->name,
-			    .address = b->address,
-			    .port = b->port,
-			    .real_address = static_server_address(host, b),
-			    .real_port = mesh_server_port(b, mesh_health_port(s, mesh_server_check(s, b))),
-			    .spec = mesh_server_check(s, b),
-			};
-			if (targets[count].spec)
-				set_way(&targets[count], host, s, static_server_forward(host, b), &own[ip_address_is6(b->address)]);
-		}
+		for (uint32_t i = 0; s->has_servers && i < s->backend_count; i++)
+			add_server(&list, s, &s->backends[i], own);
 	}
-	return checks_set(checks, targets, count, error);
+	err = list.failed ? error_set(error, -ENOMEM, "out of memory") : checks_set(checks, list.all, list.count, error);
+	free(list.all);
+	return err;
 }

@@ -179,13 +179,56 @@ static int syntax_error(const json_error_t *json, const char *name, struct error
 			 json->column, text, syntax_cure(code));
 }
 
-static int parse(const char *bytes, size_t length, const char *name, json_t **document,
-		 struct error *error)
+/* 0: none begins here, or it has no end. */
+static size_t comment_length(const char *at, size_t left)
 {
+	const bool is_block = left > 1 && !memcmp(at, "/*", 2);
+	const char *end;
+
+	if (!is_block && *at != '#' && (left < 2 || memcmp(at, "//", 2) != 0))
+		return 0;
+	if (!is_block)
+		return strcspn(at, "\r\n");
+	end = memmem(at + 2, left - 2, "*/", 2);
+	return end ? (size_t)(end + 2 - at) : 0;
+}
+
+/* Turns comments, and a comma behind a list's last value, into blanks, so that errors keep their lines. A 0 follows the text. */
+static void blank_extensions(char *text, size_t length)
+{
+	char *comma = NULL, previous = ',';
+
+	for (size_t i = 0, comment; i < length; i++) {
+		if (strchr(" \t\r\n", text[i]))
+			continue;
+		comment = comment_length(text + i, length - i);
+		for (size_t k = i; k < i + comment; k++)
+			text[k] = text[k] == '\n' ? '\n' : ' ';
+		if (comment)
+			continue;
+		if (text[i] == '/') /* jansson refuses it */
+			return;
+		if (comma && (text[i] == '}' || text[i] == ']'))
+			*comma = ' ';
+		comma = text[i] == ',' && !strchr(",:[{", previous) ? &text[i] : NULL;
+		previous = text[i];
+		while (previous == '"' && ++i < length && text[i] != '"')
+			i += text[i] == '\\';
+	}
+}
+
+static int parse(const char *given, size_t length, const char *name, json_t **document, struct error *error)
+{
+	__attribute__((cleanup(bytes_release))) char *bytes = calloc(length + 1, 1);
 	json_error_t json;
 	json_t *root;
-	int rc = check_content(bytes, length, name, error);
+	int rc;
 
+	if (!bytes)
+		return error_set(error, -ENOMEM, "%s: not enough memory to read it", name);
+	if (length)
+		blank_extensions(memcpy(bytes, given, length), length);
+	rc = check_content(bytes, length, name, error);
 	if (rc == 0)
 		rc = check_size(bytes, length, name, error);
 	if (rc < 0)

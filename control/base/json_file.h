@@ -30,7 +30,7 @@ int json_file_read(const char *path, size_t bytes_max, char **bytes, size_t *len
 		   struct error *error);
 /*
  * The document, of any type, with a key at most once in each object: UTF-8, with a byte order mark or without, or
- * UTF-16 with one. name is a json_file_name's
+ * UTF-16 with one. It may have comments and trailing commas. name is a json_file_name's
  * text. The caller drops the reference (json_decref).
  */
 int json_file_parse(const char *bytes, size_t length, const char *name, json_t **document,

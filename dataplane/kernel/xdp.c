@@ -434,6 +434,7 @@ const struct dataplane_ops dataplane_xdp = {
     .name = "xdp",
     .open = xdp_open,
     .apply = xdp_apply,
+    .set_servers = servers_set_alone,
     .fd = xdp_fd,
     .work = xdp_work,
     .grow = xdp_grow,

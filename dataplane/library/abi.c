@@ -9,6 +9,18 @@ enum { STRUCT_BYTES_MAX = 4096 };
 _Static_assert(FAIRLEAD_ADDRESS_TEXT_SIZE == INET6_ADDRSTRLEN, "");
 
 static _Thread_local struct error last;
+static _Thread_local unsigned int failures;
+
+struct library_call library_call_begin(struct error *kept)
+{
+	return (struct library_call){kept, failures};
+}
+
+void library_call_end(const struct library_call *call)
+{
+	if (call->failures != failures)
+		*call->kept = last;
+}
 
 const char *fairlead_version(void)
 {
@@ -23,6 +35,7 @@ const char *fairlead_last_error(void)
 int library_fail(const struct error *error)
 {
 	last = *error;
+	failures++;
 	return error->code;
 }
 
@@ -38,6 +51,16 @@ int library_refuse(int code, const char *format, ...)
 		if ((unsigned char)*c < ' ')
 			*c = '?';
 	return library_fail(&error);
+}
+
+int library_out_of_memory(void)
+{
+	return library_refuse(-ENOMEM, "out of memory");
+}
+
+int library_refuse_null(const char *what)
+{
+	return library_refuse(-EINVAL, "%s: is NULL", what);
 }
 
 int library_within(int code, const char *format, ...)
@@ -60,7 +83,7 @@ static size_t size_of(const void *object)
 int library_check_out(const void *out, const char *what)
 {
 	if (!out)
-		return library_refuse(-EINVAL, "%s: is NULL", what);
+		return library_refuse_null(what);
 	if (size_of(out) <= sizeof(size_t) || size_of(out) > STRUCT_BYTES_MAX || size_of(out) % sizeof(size_t))
 		return library_refuse(-EINVAL, "%s: has the size %zu; set size to the struct's sizeof, as FAIRLEAD_INIT does", what,
 				      size_of(out));
@@ -108,6 +131,13 @@ void library_copy_out(void *array, size_t index, const void *from, size_t known)
 	memcpy(item, &size, sizeof(size));
 }
 
+/* AF_INET equals FAIRLEAD_IPV6. Four bytes and then zeros are no IPv6 address in use, unless they are global or unique local. */
+static bool is_af_inet(const struct fairlead_address *a)
+{
+	return a->family == AF_INET && a->bytes[0] && a->bytes[0] >> 4 != 2 && a->bytes[0] < 0xfc &&
+	       !memcmp(a->bytes + 4, &in6addr_any, sizeof(a->bytes) - 4);
+}
+
 bool library_address_in(const struct fairlead_address *from, struct ip_address *to)
 {
 	struct in6_addr in6;
@@ -117,7 +147,7 @@ bool library_address_in(const struct fairlead_address *from, struct ip_address *
 	memcpy(&in6, from->bytes, sizeof(in6));
 	*to = from->family == FAIRLEAD_IPV4 ? ip_address_of4(in) : ip_address_of6(in6);
 	if (from->family == FAIRLEAD_IPV6)
-		return !IN6_IS_ADDR_V4MAPPED(&in6);
+		return !IN6_IS_ADDR_V4MAPPED(&in6) && !is_af_inet(from);
 	return from->family == FAIRLEAD_IPV4 || (!from->family && !ip_address_is_set(*to));
 }
 
@@ -154,7 +184,7 @@ const char *library_range_in(const struct fairlead_range *from, struct access_ra
 {
 	const uint32_t family = from->first.family;
 
-	if ((family != FAIRLEAD_IPV4 && family != FAIRLEAD_IPV6) || from->last.family != family)
+	if ((family != FAIRLEAD_IPV4 && family != FAIRLEAD_IPV6) || from->last.family != family || is_af_inet(&from->last))
 		return "needs two addresses of one family; fill it in with fairlead_range_parse()";
 	*to = (struct access_range){number_of(&from->first), number_of(&from->last)};
 	if (to->first > to->last)
@@ -184,6 +214,8 @@ int fairlead_address_parse(const char *text, struct fairlead_address *address)
 {
 	struct ip_address parsed;
 
+	if (!address)
+		return library_refuse_null("address");
 	*address = (struct fairlead_address){.family = NO_FAMILY};
 	if (!text || !ip_address_parse(text, &parsed))
 		return library_refuse(-EINVAL, "\"%.60s\" is not an address like 192.0.2.1 or 2001:db8::1", text ? text : "");
@@ -198,6 +230,8 @@ int fairlead_range_parse(const char *text, struct fairlead_range *range)
 	struct access_range parsed;
 	struct error error;
 
+	if (!range)
+		return library_refuse_null("range");
 	*range = (struct fairlead_range){.first.family = NO_FAMILY};
 	if (access_range_parse(text ? text : "", &parsed, &error))
 		return library_refuse(error.code, "%s", error.message);
@@ -207,8 +241,10 @@ int fairlead_range_parse(const char *text, struct fairlead_range *range)
 
 const char *fairlead_address_format(const struct fairlead_address *address, char text[FAIRLEAD_ADDRESS_TEXT_SIZE])
 {
+	if (!text)
+		return "";
 	*text = 0;
-	if (address->family == FAIRLEAD_IPV4 || address->family == FAIRLEAD_IPV6)
+	if (address && (address->family == FAIRLEAD_IPV4 || address->family == FAIRLEAD_IPV6))
 		inet_ntop(address->family == FAIRLEAD_IPV4 ? AF_INET : AF_INET6, address->bytes, text, FAIRLEAD_ADDRESS_TEXT_SIZE);
 	return text;
 }

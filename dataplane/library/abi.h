@@ -9,7 +9,19 @@
 #include "lbtables/ip_address.h"
 #include "lbtables/rules/access.h"
 
-/* All three return the code. */
+#define LIBRARY_NO_ADDRESS "is not a valid address; fill it in with fairlead_address_parse(), and use FAIRLEAD_IPV4, not AF_INET"
+
+/* Copies the thread's last error to *kept, if the call has set one. */
+struct library_call {
+	struct error *kept;
+	unsigned int failures;
+};
+struct library_call library_call_begin(struct error *kept);
+void library_call_end(const struct library_call *call);
+
+/* All of these return the code. */
+int library_out_of_memory(void);
+int library_refuse_null(const char *what);
 int library_fail(const struct error *error);
 __attribute__((format(printf, 2, 3))) int library_refuse(int code, const char *format, ...);
 /* Puts a position in front of the last error. */

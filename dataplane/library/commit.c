@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "dataplane/kernel/load/sizes.h"
 #include "dataplane/library/check.h"
@@ -14,11 +15,6 @@
 #include "dataplane/rehearsal.h"
 
 #define SERVICES "services["
-
-static const struct mesh *newest(const struct fairlead *lb)
-{
-	return lb->staged ? lb->staged : lb->committed;
-}
 
 /* The rules give a service's index. That is its position in a file, but other callers know it by its name. */
 static void locate(const struct fairlead *lb, struct error *error)
@@ -36,10 +32,10 @@ static void locate(const struct fairlead *lb, struct error *error)
 	while ((at = strstr(rest, SERVICES)) && length < sizeof(error->message)) {
 		const unsigned long index = strtoul(at + strlen(SERVICES), &end, 10);
 
-		if (*end != ']' || index >= newest(lb)->service_count)
+		if (*end != ']' || index >= library_newest(lb)->service_count)
 			break;
 		length += (size_t)snprintf(error->message + length, sizeof(error->message) - length, "%.*s" SERVICES "\"%s\"",
-					   (int)(at - rest), rest, newest(lb)->services[index].name);
+					   (int)(at - rest), rest, library_newest(lb)->services[index].name);
 		rest = end;
 	}
 	if (length < sizeof(error->message))
@@ -57,11 +53,13 @@ static void warn(void *context, struct error *warning)
 		lb->log.write(lb->log.context, line);
 }
 
-static int make_plan(const struct fairlead *lb, const struct mesh *mesh, struct dp_plan *plan, struct error *error)
+static int make_plan(struct fairlead *lb, const struct mesh *mesh, struct dp_plan *plan, bool *has_small_rings, struct error *error)
 {
 	if (static_mesh_make(mesh, &lb->host, plan))
 		return error_set(error, -ENOMEM, "out of memory");
-	mesh_parts_size_rings(plan->services, plan->dp.service_count, lb->dp_options.slots);
+	*has_small_rings = mesh_parts_size_rings(plan->services, plan->dp.service_count, lb->dp_options.slots);
+	for (uint32_t i = 0; lb->agent && i < mesh->service_count; i++)
+		library_agent->mark_failed(lb, &mesh->services[i], &plan->services[i]);
 	return 0;
 }
 
@@ -83,15 +81,14 @@ static int rehearse(struct fairlead *lb, struct dp_mesh *mesh, struct error *err
 	return err;
 }
 
-static int fit(struct fairlead *lb, const struct mesh *mesh, struct error *error)
+static struct fit fit_of(struct fairlead *lb)
 {
-	return fit_check(&(struct fit){.mesh = mesh,
-				       .running = library_committed(lb),
-				       .host = &lb->host,
-				       .await_network = lb->await_network && !lb->has_committed,
-				       .warn = warn,
-				       .context = lb},
-			 error);
+	return (struct fit){.mesh = library_newest(lb),
+			    .running = library_committed(lb),
+			    .host = &lb->host,
+			    .await_network = lb->await_network && !lb->has_committed,
+			    .warn = warn,
+			    .context = lb};
 }
 
 /* The rehearsal is quicker than a route lookup for each server, but fit_check explains an invalid entry better. */
@@ -99,20 +96,21 @@ static int ask_driver(struct fairlead *lb, const struct mesh *mesh, struct error
 {
 	struct error unfit = {0};
 	struct dp_plan m;
-	int err = make_plan(lb, mesh, &m, error);
+	const struct fit fit = fit_of(lb);
+	int err = make_plan(lb, mesh, &m, &(bool){0}, error);
 
 	if (err)
 		return err;
 	err = (lb->check_driver ? lb->check_driver(lb->dp, &m.dp, error) : 0) ?: rehearse(lb, &m.dp, error);
 	dp_plan_free(&m);
-	if ((!err || err == -EINVAL) && fit(lb, mesh, &unfit))
+	if ((!err || err == -EINVAL) && fit_check(&fit, &unfit))
 		err = error_set(error, unfit.code, "%s", unfit.message);
 	return err;
 }
 
 static int check(struct fairlead *lb, struct error *error)
 {
-	const struct mesh *mesh = newest(lb);
+	const struct mesh *mesh = library_newest(lb);
 
 	if (mesh->node_count > 1 && !mesh->has_key)
 		return error_set(error, -EINVAL,
@@ -124,11 +122,12 @@ static int check(struct fairlead *lb, struct error *error)
 					 SERVICES "%u].eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
 						  "and set a failing server's state yourself",
 					 i);
-	return mesh_check(mesh, error) ?: library_read_addresses(lb, error) ?: ask_driver(lb, mesh, error);
+	return mesh_check(mesh, error) ?: library_read_addresses(lb, error) ?: ask_driver(lb, mesh, error) ?: library_agent ? library_agent->validate(lb, mesh, error) : 0;
 }
 
 int fairlead_check(struct fairlead *lb)
 {
+	LIBRARY_CALL(lb);
 	struct error error;
 
 	if (check(lb, &error)) {
@@ -158,7 +157,7 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	int err = mesh->has_key ? 0 : draw_key(lb, error);
 
 	if (!err)
-		err = library_attach(lb, mesh, error) ?: make_plan(lb, mesh, &m, error);
+		err = library_attach(lb, mesh, error) ?: make_plan(lb, mesh, &m, &lb->has_small_rings, error);
 	if (err)
 		return err;
 	m.dp.makes_room = lb->makes_room;
@@ -178,48 +177,86 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	return err;
 }
 
+void library_follow_outliers(struct fairlead *lb)
+{
+	AUTO_PLAN struct dp_plan m = {0};
+
+	lb->outliers_are_stale = make_plan(lb, lb->committed, &m, &(bool){0}, NULL) || outliers_watch(lb->outliers, &m.dp);
+	if (!lb->stale)
+		outliers_applied(lb->outliers);
+}
+
 /* Some services may have been changed before one did not fit. */
 static int go_back(struct fairlead *lb, int code, const struct error *cause)
 {
 	struct error error;
 
-	lb->stale = lb->has_committed && library_write(lb, lb->committed, &error);
+	lb->stale = lb->stale && lb->has_committed && library_write(lb, lb->committed, &error);
 	if (!lb->stale)
 		return library_refuse(code, "%s", cause->message);
 	return library_refuse(-ENOTRECOVERABLE, "%s; the mesh that ran is not whole again: %s", cause->message, error.message);
 }
 
-int fairlead_commit(struct fairlead *lb)
+/* needs_check: only the changed services have been checked. */
+static int write_newest(struct fairlead *lb, bool is_partial, bool needs_check, struct error *error)
+{
+	int err = library_agent ? library_agent->begin(lb, library_newest(lb), error) : 0;
+
+	if (!err && is_partial && library_write_partial(lb))
+		return 0;
+	if (!err && needs_check)
+		err = check(lb, error);
+	if (err) {
+		locate(lb, error);
+		return err;
+	}
+	lb->stale = true;
+	return library_write(lb, library_newest(lb), error);
+}
+
+static int commit(struct fairlead *lb, bool is_partial, bool needs_check)
 {
 	struct error error;
-	int err = lb->unchecked || (!lb->has_committed && !lb->staged) ? fairlead_check(lb) : 0;
+	const int err = write_newest(lb, is_partial, needs_check, &error);
+
+	if (!err) {
+		if (lb->staged)
+			library_promote(lb);
+		lb->has_committed = true;
+		library_save(lb);
+	}
+	if (lb->agent)
+		library_agent->end(lb, !err);
+	return err ? go_back(lb, err, &error) : 0;
+}
+
+int fairlead_commit(struct fairlead *lb)
+{
+	LIBRARY_CALL(lb);
+	const struct fit fit = fit_of(lb);
+	const bool is_partial = library_is_partial(lb) && (!lb->unchecked || library_check_partial(lb, &fit));
+	const bool is_new = !lb->dp && !lb->file && access(lb->dp_options.pin_dir ?: DP_PIN_DIR, F_OK);
+	int err = !is_partial && (lb->unchecked || (!lb->has_committed && !lb->staged)) ? fairlead_check(lb) : 0;
 
 	if (!err) {
 		library_enter(lb);
-		err = library_write(lb, newest(lb), &error);
-		if (err)
-			err = go_back(lb, err, &error);
+		err = commit(lb, is_partial, lb->unchecked);
 		library_leave(lb);
+		if (err && is_new && lb->ops->detach)
+			(void)fairlead_detach(lb);
 	}
-	if (err) {
-		fairlead_abort(lb);
-		return err;
-	}
-	if (lb->staged) {
-		mesh_free(lb->committed);
-		lb->committed = lb->staged;
-		lb->staged = NULL;
-	}
-	lb->has_committed = true;
-	return 0;
+	fairlead_abort(lb);
+	lb->unchecked = false;
+	return err;
 }
 
 void fairlead_abort(struct fairlead *lb)
 {
-	if (!lb->staged)
+	if (!lb || !lb->staged)
 		return;
 	library_forget_names(lb);
 	mesh_free(lb->staged);
 	lb->staged = NULL;
 	lb->unchecked = false;
+	lb->changes = (struct library_changes){0};
 }

@@ -55,6 +55,11 @@ struct in_addr static_lone_vtep(const struct host *host)
 	return host->primary.s_addr ? host->primary : (struct in_addr){htonl(DUMMY_ADDRESS)};
 }
 
+struct in_addr static_vtep(const struct mesh *mesh, const struct host *host)
+{
+	return mesh->node_count ? mesh->nodes[mesh->self].vtep : static_lone_vtep(host);
+}
+
 bool static_is_own(const struct host *host, struct ip_address address)
 {
 	return mesh_either_has(host->addresses, host->address_count, &host->addresses6, address);
@@ -233,7 +238,7 @@ static struct dp_backend backend_of(const struct mesh *mesh, const struct static
 	return out;
 }
 
-static void add_service(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_plan *plan)
+void static_add_service(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_plan *plan)
 {
 	const uint32_t count = from->has_servers ? 0 : from->backend_count;
 	struct dp_backend *backends = dp_plan_take(plan, count, sizeof(*backends));
@@ -259,7 +264,7 @@ static void add_service(const struct mesh *mesh, const struct host *host, const 
 void static_add_services(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
 {
 	for (uint32_t i = 0; i < mesh->service_count; i++)
-		add_service(mesh, host, &mesh->services[i], plan);
+		static_add_service(mesh, host, &mesh->services[i], plan);
 	static_add_substitutes(mesh, host, plan);
 	add_floating(mesh, plan);
 	plan->dp.sync_port = failover_sync_port(mesh);
@@ -272,7 +277,7 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp
 	struct dp_mesh *dp = &out->dp;
 
 	if (dp_plan_begin(out, mesh->node_count, mesh->service_count)) {
-		dp->vtep = mesh->node_count ? mesh->nodes[mesh->self].vtep : static_lone_vtep(host);
+		dp->vtep = static_vtep(mesh, host);
 		for (uint32_t i = 0; i < mesh->node_count; i++)
 			add_node(mesh, &mesh->nodes[i], out);
 		if (!mesh->node_count)

@@ -11,11 +11,14 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp
 
 /* The part of it that a cluster's director shares: the services and all that their servers need. The plan has its VTEP. */
 void static_add_services(const struct mesh *mesh, const struct host *host, struct dp_plan *plan);
-/* A part of that: plan->dp.substitutes. */
+/* Parts of that: one service, and plan->dp.substitutes. */
+void static_add_service(const struct mesh *mesh, const struct host *host, const struct static_service *service,
+			struct dp_plan *plan);
 void static_add_substitutes(const struct mesh *mesh, const struct host *host, struct dp_plan *plan);
 
 /* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */
 struct in_addr static_lone_vtep(const struct host *host);
+struct in_addr static_vtep(const struct mesh *mesh, const struct host *host);
 bool static_is_own(const struct host *host, struct ip_address address);
 /* The server's address in the tables: a loopback address stands for the uplink's. */
 struct ip_address static_server_address(const struct host *host, const struct static_backend *server);

@@ -22,16 +22,22 @@ int library_check_attached(const struct fairlead *lb)
 
 int fairlead_status_get(struct fairlead *lb, struct fairlead_status *status)
 {
+	LIBRARY_CALL(lb);
 	const int err = library_check_out(status, "status") ?: library_check_attached(lb);
 	struct fairlead_status made = {.services = lb->applied.services,
 				       .ports = lb->applied.ports,
 				       .backends = lb->applied.backends,
 				       .services_changed = lb->applied.generations,
 				       .slots_moved = lb->applied.slots_moved};
+	struct dp_status pinned = {0};
 	struct dp_sync sync;
 
 	if (err)
 		return err;
+	if (!lb->host.unknown)
+		dp_status_read(lb->dp_options.pin_dir ?: DP_PIN_DIR, &pinned);
+	made.hook = lb->host.unknown ? FAIRLEAD_MODE_IN_PROCESS : pinned.tc_cause ? FAIRLEAD_MODE_TC : FAIRLEAD_MODE_XDP;
+	made.hook_reason = memcpy(lb->hook_reason, pinned.reason, sizeof(lb->hook_reason));
 	made.awaits_flows = !lb->host.unknown && failover_sync_port(lb->committed) && dp_sync_read(lb->dp_options.pin_dir, &sync) &&
 			    sync.awaits_flows;
 	made.description = lb->ops->describe(lb->dp) ?: "";
@@ -57,6 +63,7 @@ static int unreadable(int err)
 
 int fairlead_node_counters(struct fairlead *lb, struct fairlead_reason *reasons, size_t count)
 {
+	LIBRARY_CALL(lb);
 	struct lb_reason_counters sums = {0};
 	int err = (count ? library_check_out(reasons, "reasons[0]") : 0) ?: open_view(lb);
 
@@ -267,6 +274,7 @@ static int count_backends(struct fairlead *lb, const char *name, struct fairlead
 
 int fairlead_backend_counters(struct fairlead *lb, const char *service, struct fairlead_counters *backends, size_t count)
 {
+	LIBRARY_CALL(lb);
 	struct fairlead_counters *each = NULL;
 	const int total = (count ? library_check_out(backends, "backends[0]") : 0) ?: count_backends(lb, service, &each);
 
@@ -278,6 +286,7 @@ int fairlead_backend_counters(struct fairlead *lb, const char *service, struct f
 
 int fairlead_service_counters(struct fairlead *lb, const char *service, struct fairlead_counters *sum)
 {
+	LIBRARY_CALL(lb);
 	struct fairlead_counters *each = NULL, all = {0};
 	const int total = library_check_out(sum, "sum") ?: count_backends(lb, service, &each);
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "dataplane/library/abi.h"
+#include "dataplane/library/agent.h"
 #include "dataplane/library/values.h"
 #include "lbtables/director/director.h"
 #include "lbtables/lb_limits.h"
@@ -66,7 +67,7 @@ static int read_address(const char *field, const struct fairlead_address *from, 
 	const char *fault;
 
 	if (!library_address_in(from, to))
-		return REFUSE("%s: is not a valid address; fill it in with fairlead_address_parse()", field);
+		return REFUSE("%s: " LIBRARY_NO_ADDRESS, field);
 	if (!from->family)
 		return accepts & OPTIONAL ? 0 : REFUSE("%s: missing", field);
 	if (!(accepts & from->family))
@@ -210,6 +211,15 @@ static int read_forward(uint32_t forward, uint8_t standard, uint8_t *to)
 	return 0;
 }
 
+static int keep_check(const char *text, char **to)
+{
+	if (text && !library_agent)
+		return library_refuse(-EOPNOTSUPP,
+				      ".check: libfairlead runs no health checks; link with libfairlead-agent in its place");
+	*to = text ? strdup(text) : NULL;
+	return *to || !text ? 0 : library_refuse(-ENOMEM, ": out of memory");
+}
+
 static bool has_mac(const struct fairlead_backend *b)
 {
 	static const uint8_t none[ETH_ALEN];
@@ -228,6 +238,7 @@ static int read_server(const struct fairlead_backend *b, const struct static_ser
 	to->max_connections = b->max_connections;
 	return read_address(".address", &b->address, ANY_FAMILY | LOOPBACK, &to->address)
 		   ?: check_number(".max_connections", b->max_connections, 1, MESH_CONNECTIONS_MAX)
+		   ?: keep_check(b->check, &to->check_text)
 		   ?: read_forward(b->forward, service->forward, &to->forward);
 }
 
@@ -236,9 +247,9 @@ static int read_namespace(const struct fairlead_backend *b, const struct mesh *m
 	struct ip_address gateway, address6;
 	int err;
 
-	if (b->port || b->forward || b->max_connections || b->flags || b->state == FAIRLEAD_FAILED)
+	if (b->port || b->forward || b->max_connections || b->flags || b->check || b->state == FAIRLEAD_FAILED)
 		return REFUSE(
-		    ": port, forward, max_connections, flags and FAIRLEAD_FAILED apply only to servers, which are backends "
+		    ": port, forward, max_connections, check, flags and FAIRLEAD_FAILED apply only to servers, which are backends "
 		    "without a node");
 	to->node = entries_find_node(mesh->nodes, mesh->node_count, b->node);
 	if (to->node == MESH_NO_NODE)
@@ -279,9 +290,9 @@ static int read_backend(const struct fairlead_backend *backends, size_t index, c
 			      "services",
 			      b.node ? "given" : "missing");
 	service->has_servers = !b.node;
-	to->weight = (uint16_t)(b.weight || b.flags & FAIRLEAD_WEIGHT_ZERO ? b.weight : 1);
+	to->weight = to->file_weight = (uint16_t)(b.weight || b.flags & FAIRLEAD_WEIGHT_ZERO ? b.weight : 1);
 	to->failed = b.state == FAIRLEAD_FAILED;
-	to->state = to->failed ? DP_ACTIVE : (enum dp_state)b.state;
+	to->state = to->file_state = to->failed ? DP_ACTIVE : (enum dp_state)b.state;
 	return b.node ? read_namespace(&b, mesh, to) : read_server(&b, service, to);
 }
 
@@ -380,7 +391,8 @@ _Static_assert((int)FAIRLEAD_PROXY_PROTOCOL == LB_POOL_PROXY && (int)FAIRLEAD_NO
 
 static int read_service(const struct fairlead_service *s, const struct mesh *mesh, struct static_service *to)
 {
-	const bool for_servers = s->forward || s->gue_port || s->source_count || s->tcp_timeout_s || s->udp_timeout_s || s->flags;
+	const bool for_servers =
+	    s->forward || s->gue_port || s->source_count || s->tcp_timeout_s || s->udp_timeout_s || s->flags || s->check;
 	int err;
 
 	to->has_servers = for_servers || !mesh->node_count; /* until a backend shows its kind */
@@ -393,23 +405,27 @@ static int read_service(const struct fairlead_service *s, const struct mesh *mes
 		  ?: check_flags(s->flags, 2 * FAIRLEAD_NO_HAIRPIN - 1)
 		  ?: check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
 		  ?: check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
+		  ?: keep_check(s->check, &to->check_text)
 		  ?: allocate_lists(s, to)
 		  ?: read_lists(s, mesh, to);
 	if (err)
 		return err;
 	if (for_servers && !to->has_servers)
 		return REFUSE(
-		    ": forward, gue_port, sources, timeouts and flags apply only to servers, which are backends without a node");
+		    ": forward, gue_port, sources, check, timeouts and flags apply only to servers, which are backends without a node");
 	return to->has_servers ? check_count(".backends", s->backends, s->backend_count, LB_POOL_SERVERS_MAX) : 0;
 }
 
 int entries_read_service(const struct fairlead_service *service, const struct mesh *mesh, struct static_service *to)
 {
 	struct fairlead_service s;
+	struct error error;
 	int err = library_copy_in(&s, sizeof(s), service, "") ?: read_name(s.name, to->name);
 
 	if (err)
 		return library_within(err, "service");
 	err = read_service(&s, mesh, to);
+	if (!err && library_agent && library_agent->read_checks(to, &error))
+		err = library_refuse(error.code, ".%s", error.message);
 	return err ? library_within(err, "services[\"%s\"]", to->name) : 0;
 }

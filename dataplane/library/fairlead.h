@@ -11,7 +11,7 @@
  *		fairlead_work(lb);
  *
  * Errors.  A function that returns int returns a negative errno on failure, and fairlead_last_error() then names the
- * fault and its cure.
+ * fault and its cure. So does fairlead_error(), for a caller that changes threads, as one in Go does.
  *
  * Structs.  Each begins with its size, so that later releases can append fields. Zero the struct, set size to its
  * sizeof (FAIRLEAD_INIT does both), and fill in the fields that you need: zero always selects the default. The elements
@@ -21,7 +21,8 @@
  * Memory.  The library copies its arguments, and keeps no pointer but the log callback and its context.
  *
  * Threads.  One thread at a time may use a handle; it need not always be the same, but it must be in the same network
- * namespace. Functions without a handle are thread-safe. A child of fork() must not use its parent's handle.
+ * namespace. Functions without a handle are thread-safe. A child of fork() must not use its parent's handle. It
+ * does not inherit the writer's lock.
  *
  * The process.  The library prints nothing, starts no process and installs no signal handler. It may start threads of
  * its own, which block all signals and end in fairlead_close(). Its descriptors are close-on-exec.
@@ -119,6 +120,9 @@ struct fairlead_options {
  * -EBUSY: another handle or a fairleadd is the writer. -ENODEV: there is no such uplink.
  */
 int fairlead_open(const struct fairlead_options *options, struct fairlead **lb);
+
+/* The last failure of a call with this handle, other than fairlead_worker_open(). Never NULL; valid until its next failure. */
+const char *fairlead_error(const struct fairlead *lb);
 
 /* Frees the handle, which may be NULL. The kernel goes on forwarding, and the next writer adopts its connections. */
 void fairlead_close(struct fairlead *lb);
@@ -227,6 +231,8 @@ struct fairlead_backend {
 	const char *interface;            /* the host side of its veth; its own node needs that unless it is down */
 	struct fairlead_address gateway;  /* its next hop, for which the node answers ARP; optional */
 	struct fairlead_address address6; /* without it, IPv6 clients are translated to IPv4 */
+
+	const char *check; /* of a server, as in struct fairlead_service; NULL: the service's */
 };
 
 enum fairlead_service_flags {
@@ -261,6 +267,7 @@ struct fairlead_service {
 	size_t source_count;
 	uint32_t tcp_timeout_s, udp_timeout_s; /* of its idle flows; 0: as in struct fairlead_settings */
 	uint64_t flags;                        /* enum fairlead_service_flags */
+	const char *check;                     /* with libfairlead-agent: the JSON object of health-checks.md; NULL: none */
 };
 
 /* Adds the service, or replaces the one with its name. Backends that stay keep their connections and counters. */
@@ -270,11 +277,30 @@ int fairlead_service_remove(struct fairlead *lb, const char *name);
 /* Removes all services, for a caller that stages its whole configuration each time. */
 int fairlead_services_clear(struct fairlead *lb);
 
+/* Adds the backend to a service, or replaces the one with its address and port. */
+int fairlead_backend_set(struct fairlead *lb, const char *service, const struct fairlead_backend *backend);
+/* -ENOENT: there is no such service or backend. */
+int fairlead_backend_remove(struct fairlead *lb, const char *service, const struct fairlead_address *address, uint16_t port);
+
+/* Stages the last commit of the previous handle with this run_dir. Call it first. -ENOENT: there is none since the boot or a detach. */
+int fairlead_restore(struct fairlead *lb);
+
+/*
+ * These read the configuration, with its staged changes. Those with arrays fill in at most count elements, and return how many there
+ * are; set the size of the first element only. Pointers in a result are valid until the next change, commit or abort, or the next call of
+ * the same function. A service comes with the counts of its ports and backends, but with NULL for the two arrays. self may be NULL.
+ */
+int fairlead_settings_get(struct fairlead *lb, struct fairlead_settings *settings);
+int fairlead_nodes_get(struct fairlead *lb, struct fairlead_node *nodes, size_t count, const char **self);
+int fairlead_services_get(struct fairlead *lb, struct fairlead_service *services, size_t count);
+int fairlead_ports_get(struct fairlead *lb, const char *service, struct fairlead_port *ports, size_t count);
+int fairlead_backends_get(struct fairlead *lb, const char *service, struct fairlead_backend *backends, size_t count);
+
 /* ---- Committing ----------------------------------------------------------------------------------------------- */
 
 /*
  * Checks the staged configuration as a whole, also against the machine's interfaces, addresses and routes and the tables' room,
- * and then writes what differs into the tables. A commit that changes only weights and states skips the checks.
+ * and then writes what differs into the tables. If only servers have changed, it checks and writes just their services.
  *
  * The first commit attaches the data plane, or adopts the one that an earlier writer left. It removes every service
  * that is not staged, so stage them all first.
@@ -286,8 +312,8 @@ int fairlead_services_clear(struct fairlead *lb);
  *
  * Failure.  The staged changes are discarded. If a check fails, no table has changed. If the data plane fails halfway,
  * the library writes the previous commit again, and packets may have seen a part of the new one meanwhile. Should that
- * fail too, the result is -ENOTRECOVERABLE and fairlead_work() keeps trying. A first commit has no previous one to go
- * back to.
+ * fail too, the result is -ENOTRECOVERABLE and fairlead_work() keeps trying. A first commit removes a data plane that it has
+ * attached itself.
  */
 int fairlead_commit(struct fairlead *lb);
 /* Runs the checks of fairlead_commit() alone. The changes stay staged, whatever the result. */
@@ -324,7 +350,9 @@ struct fairlead_status {
 	const char *description; /* one line: driver, uplink, hook. Valid until the next call with the handle */
 	uint64_t services, ports, backends;
 	uint64_t services_changed, slots_moved; /* rings that the last write changed, and their slots with a new owner */
-	uint64_t awaits_flows; /* 1: the node has started and still lacks its peers' flows, so attract no traffic yet */
+	uint64_t awaits_flows;   /* 1: the node has started and still lacks its peers' flows, so attract no traffic yet */
+	uint64_t hook;           /* FAIRLEAD_MODE_XDP, _TC or _IN_PROCESS */
+	const char *hook_reason; /* why it is tc, or "". Valid as description is */
 };
 
 int fairlead_status_get(struct fairlead *lb, struct fairlead_status *status);
@@ -344,7 +372,7 @@ struct fairlead_counters {
 	uint64_t reply_packets, reply_bytes; /* of servers by fullnat or nat, and of namespaces on this node */
 	uint64_t active_connections;         /* servers only: open TCP connections; of a draining one, UDP flows in use too */
 	/* The backend's answers to TCP handshakes: a SYN-ACK, a reset, or none within 2 seconds; and its resets of
-	 * connections that it had answered. Counted in the kernel modes, wherever replies are. */
+	 * connections that it had answered. Counted wherever replies are. */
 	uint64_t answered, refused, unanswered, resets;
 };
 

@@ -18,7 +18,7 @@ static int open_flows(struct fairlead *lb, size_t imports)
 		return err;
 	lb->copies = lb->copies ?: calloc(1, sizeof(*lb->copies));
 	if (!lb->copies)
-		return library_refuse(-ENOMEM, "out of memory");
+		return library_out_of_memory();
 	library_drop_view(lb);
 	library_enter(lb);
 	while ((err = lb->ops->open_flows(lb->dp, imports, lb->copies)) > 0 && !library_write(lb, lb->committed, &error))
@@ -40,6 +40,7 @@ static int close_flows(struct fairlead *lb, int result)
 /* The cursor has the table's size above the index. After a change of size the export begins anew. */
 int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead_flow *flows, size_t count)
 {
+	LIBRARY_CALL(lb);
 	int made =
 	    cursor && flows && count ? open_flows(lb, 0) : library_refuse(-EINVAL, "give a cursor, and room for a flow at least");
 	uint32_t entries, index;
@@ -57,6 +58,7 @@ int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead
 
 int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows, size_t count, uint32_t age_ms)
 {
+	LIBRARY_CALL(lb);
 	struct copy copy;
 	int taken;
 

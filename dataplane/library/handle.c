@@ -13,10 +13,13 @@
 #include "dataplane/library/failover.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/library/values.h"
+#include "dataplane/machine/fork_close.h"
 
 _Static_assert((int)FAIRLEAD_MODE_AUTO == DP_UPLINK_AUTO && (int)FAIRLEAD_MODE_XDP == DP_UPLINK_XDP &&
 		   (int)FAIRLEAD_MODE_TC == DP_UPLINK_TC,
 	       "");
+
+const struct library_agent_ops *library_agent;
 
 static int check_limit(const char *name, uint64_t value, uint64_t least, uint64_t most)
 {
@@ -90,10 +93,10 @@ static int lock_pins(struct fairlead *lb, struct error *error)
 
 	if (lb->pin_lock >= 0 || lb->file || lb->host.unknown)
 		return 0;
-	lb->pin_lock = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	lb->pin_lock = fork_close_add(open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	if (lb->pin_lock < 0 || !flock(lb->pin_lock, LOCK_EX | LOCK_NB))
 		return 0;
-	close(lb->pin_lock);
+	fork_close_now(lb->pin_lock);
 	lb->pin_lock = -1;
 	return error_set(error, -EBUSY, "another handle of libfairlead writes the tables in %s; close it first", dir);
 }
@@ -104,7 +107,7 @@ static void unlock_pins(struct fairlead *lb)
 	if (lb->pin_lock < 0)
 		return;
 	flock(lb->pin_lock, LOCK_UN);
-	close(lb->pin_lock);
+	fork_close_now(lb->pin_lock);
 	lb->pin_lock = -1;
 }
 
@@ -154,6 +157,8 @@ int library_open_for_daemon(const struct fairlead_options *options, const struct
 	struct error error;
 	int err = options ? library_copy_in(&o, sizeof(o), options, "options") : 0;
 
+	if (!out)
+		return library_refuse_null("lb");
 	*out = NULL;
 	if (!err)
 		err = check_options(&o);
@@ -161,7 +166,7 @@ int library_open_for_daemon(const struct fairlead_options *options, const struct
 		return err;
 	lb = make_handle(&o);
 	if (!lb)
-		return library_refuse(-ENOMEM, "out of memory");
+		return library_out_of_memory();
 	if (o.mode == FAIRLEAD_MODE_IN_PROCESS ? daemon->open_in_process(lb, &o, &error)
 					       : open_on_machine(lb, &o, daemon, &error)) {
 		fairlead_close(lb);
@@ -233,6 +238,7 @@ int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *e
 
 int fairlead_detach(struct fairlead *lb)
 {
+	LIBRARY_CALL(lb);
 	struct error error;
 	int err;
 
@@ -244,7 +250,10 @@ int fairlead_detach(struct fairlead *lb)
 	close_driver(lb);
 	err = lb->ops->detach(lb->dp_options.pin_dir, lb->dp_options.run_dir, &error);
 	library_leave(lb);
-	lb->has_committed = lb->stale = false;
+	if (lb->agent)
+		library_agent->close(lb);
+	library_unsave(lb);
+	lb->has_committed = lb->stale = lb->outliers_are_stale = false;
 	(void)outliers_commit(lb->outliers); /* none is left to watch */
 	outliers_applied(lb->outliers);
 	unlock_pins(lb);
@@ -265,6 +274,8 @@ void fairlead_close(struct fairlead *lb)
 	close_driver(lb);
 	library_leave(lb);
 	unlock_pins(lb);
+	if (lb->agent)
+		library_agent->close(lb);
 	outliers_close(lb->outliers);
 	run_file_release(lb->run_lock);
 	close_fd(lb->events);
@@ -273,6 +284,9 @@ void fairlead_close(struct fairlead *lb)
 	library_forget_names(lb);
 	mesh_free(lb->staged);
 	mesh_free(lb->committed);
+	mesh_free(lb->spare);
+	for (int i = 0; i < LIBRARY_RESULTS; i++)
+		dp_plan_free(&lb->results[i]);
 	host_free(&lb->host);
 	ramps_free(&lb->ramps);
 	free(lb->copies);
@@ -281,6 +295,11 @@ void fairlead_close(struct fairlead *lb)
 	free((void *)lb->dp_options.run_dir);
 	free((void *)lb->dp_options.cgroup);
 	free(lb);
+}
+
+const char *fairlead_error(const struct fairlead *lb)
+{
+	return lb ? lb->error.message : fairlead_last_error();
 }
 
 const struct mesh *library_committed(const struct fairlead *lb)

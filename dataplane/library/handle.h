@@ -3,12 +3,26 @@
 #define FL_DATAPLANE_LIBRARY_HANDLE_H
 /* struct fairlead, for the library's own files. */
 #include "dataplane/library/abi.h"
+#include "dataplane/library/agent.h"
 #include "dataplane/library/daemon.h"
 #include "dataplane/library/driver.h"
 #include "dataplane/library/pace.h"
 #include "dataplane/log.h"
 #include "dataplane/outliers/filter.h"
 #include "dataplane/slow_start.h"
+#include "dataplane/status.h"
+
+enum { LIBRARY_CHANGES_MAX = 64 };
+enum library_result { LIBRARY_SETTINGS, LIBRARY_NODES, LIBRARY_SERVICES, LIBRARY_RESULTS };
+
+/* How the staged mesh differs from the committed one. */
+struct library_changes {
+	bool all;     /* else only in the backends of these services */
+	bool members; /* else only in their weights and states */
+	uint32_t count, services[LIBRARY_CHANGES_MAX];
+};
+
+struct fit;
 
 struct fairlead {
 	const struct dataplane_ops *ops;
@@ -37,6 +51,15 @@ struct fairlead {
 	bool makes_room;        /* as in struct dp_mesh, by the last check */
 	bool has_committed;     /* since the handle was opened or detached */
 	struct dp_applied applied;
+	struct library_changes changes;
+	struct mesh *spare; /* a copy of committed, for the next change; may be NULL */
+	bool has_small_rings, outliers_are_stale;
+	size_t saved_room; /* bytes that saved.c may still append */
+
+	struct error error;
+	struct dp_plan results[LIBRARY_RESULTS]; /* what the last fairlead_*_get has lent */
+	char hook_reason[sizeof(((struct dp_status *)NULL)->reason)];
+	struct agent *agent; /* may be NULL */
 
 	int events, timer, addresses; /* the epoll set, and two of its members; -1: not open */
 	int tick_ms, unworked_ms;     /* the timer's period; the ticks since the driver's last work() */
@@ -49,6 +72,17 @@ struct fairlead {
 	struct ramps ramps;
 };
 
+/* Begins each public function that takes a handle and can fail. It returns from that function if there is no handle. */
+#define LIBRARY_CALL(lb)                          \
+	if (!(lb))                                \
+		return library_refuse_null("lb"); \
+	__attribute__((cleanup(library_call_end), unused)) const struct library_call call = library_call_begin(&(lb)->error)
+
+static inline const struct mesh *library_newest(const struct fairlead *lb)
+{
+	return lb->staged ? lb->staged : lb->committed;
+}
+
 /* handle.c. Opens the driver if it is not open, or not for the servers that this mesh has. */
 int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *error);
 void library_drop_view(struct fairlead *lb);
@@ -57,9 +91,23 @@ void library_drop_view(struct fairlead *lb);
 void library_forget_names(struct fairlead *lb);
 /* NULL: no such service is committed, and the last error says so. */
 const struct static_service *library_committed_service(struct fairlead *lb, const char *name);
+const struct static_service *library_newest_service(struct fairlead *lb, const char *name);
+/* Makes the staged mesh the committed one. */
+void library_promote(struct fairlead *lb);
+
+/* partial.c. If one of them is false, a whole commit follows, which also explains a failure. */
+bool library_is_partial(const struct fairlead *lb);
+bool library_check_partial(const struct fairlead *lb, const struct fit *fit);
+bool library_write_partial(struct fairlead *lb);
+
+/* saved.c */
+void library_save(struct fairlead *lb);
+void library_unsave(struct fairlead *lb);
 
 /* commit.c. Writes a mesh into the tables. */
 int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *error);
+/* Tells the watcher of outliers what partial commits have changed. */
+void library_follow_outliers(struct fairlead *lb);
 
 /* counters.c */
 int library_check_attached(const struct fairlead *lb);

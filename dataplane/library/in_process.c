@@ -11,7 +11,7 @@
 static int add_address(struct host *host, const struct fairlead_address *given, size_t index, struct error *error)
 {
 	struct ip_address address;
-	const char *fault = "has no family; fill it in with fairlead_address_parse()";
+	const char *fault = given->family ? LIBRARY_NO_ADDRESS : "has no family; fill it in with fairlead_address_parse()";
 
 	if (library_address_in(given, &address) && given->family)
 		fault = ip_address_is6(address) ? mesh_address6_fault(&address.in6) : mesh_address_fault(ip_address_to4(address));
@@ -115,7 +115,7 @@ static int set_route(struct fairlead *lb, const struct fairlead_range *prefix, e
 
 	if (err)
 		return err;
-	if (!prefix || !read_prefix(*prefix, &key))
+	if (!prefix || !library_address_in(&prefix->last, &(struct ip_address){0}) || !read_prefix(*prefix, &key))
 		return library_refuse(-EINVAL,
 				      "prefix: is no prefix; fill it in with fairlead_range_parse(), as from \"0.0.0.0/0\"");
 	if (mac && mesh_mac_fault(mac))
@@ -126,26 +126,32 @@ static int set_route(struct fairlead *lb, const struct fairlead_range *prefix, e
 
 int fairlead_next_hop_set(struct fairlead *lb, const struct fairlead_range *prefix, const uint8_t mac[6])
 {
+	LIBRARY_CALL(lb);
 	return set_route(lb, prefix, mac ? USER_ROUTE_BY_MAC : USER_ROUTE_ON_LINK, mac);
 }
 
 int fairlead_next_hop_remove(struct fairlead *lb, const struct fairlead_range *prefix)
 {
+	LIBRARY_CALL(lb);
 	return set_route(lb, prefix, USER_ROUTE_NONE, NULL);
 }
 
 int fairlead_worker_open(struct fairlead *lb, struct fairlead_worker **worker)
 {
-	const int err = check_mode(lb);
+	const int err = lb ? check_mode(lb) : 0;
 
+	if (!lb || !worker)
+		return library_refuse_null(lb ? "worker" : "lb");
 	*worker = err ? NULL : user_worker_open(lb->dp);
-	return err || *worker ? err : library_refuse(-ENOMEM, "out of memory");
+	return err || *worker ? err : library_out_of_memory();
 }
 
 int fairlead_split(struct fairlead_frame *frame, struct fairlead_frame *rest)
 {
 	struct error error;
 
+	if (!frame || !frame->data || !rest || !rest->data)
+		return library_refuse_null("frame, rest or their data");
 	return user_split(frame, rest, &error) ? library_fail(&error) : 0;
 }
 

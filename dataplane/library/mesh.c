@@ -49,6 +49,7 @@ static void free_backends(struct static_backend *backends, uint32_t count)
 		if (mesh_is_resolved(&backends[i]))
 			continue;
 		free(backends[i].check);
+		free(backends[i].check_text);
 		free(backends[i].name);
 	}
 	free(backends);
@@ -64,6 +65,7 @@ void mesh_service_release(struct static_service *service)
 	free(service->allowed);
 	free(service->sources);
 	free(service->check);
+	free(service->check_text);
 	free(service->owners);
 }
 

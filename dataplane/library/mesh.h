@@ -3,7 +3,7 @@
 #define FL_DATAPLANE_LIBRARY_MESH_H
 /*
  * A load balancer's configuration, as the library's rules read it. The library stages one from its caller's structs,
- * and static mode parses one from its file. Health checks, names and the file_* fields are the daemon's alone.
+ * and static mode parses one from its file. Names and the file_* fields are the daemon's alone, and check_text the library's.
  *
  * A mesh is a value: make it, look at it, free it. One thread at a time.
  */
@@ -74,7 +74,8 @@ struct static_backend {
 	bool failed;              /* by its health check */
 	uint32_t max_connections; /* 0: the service's */
 	struct check_spec *check; /* NULL: the service's */
-	char *name;               /* in DNS. With an address too, it has come of the entry that owns this and the check */
+	char *check_text;
+	char *name; /* in DNS. With an address too, it has come of the entry that owns this and the check */
 };
 
 struct static_service {
@@ -93,7 +94,8 @@ struct static_service {
 	struct ip_address *sources;
 	uint32_t source_count;
 	struct director_options server_options;
-	struct check_spec *check;     /* NULL: none */
+	struct check_spec *check; /* NULL: none */
+	char *check_text;
 	struct static_backend *named; /* the entries that have a name in place of an address */
 	uint32_t named_count;
 	uint32_t idle_nodes; /* a bit for each of the first nodes that does not direct it */

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dataplane/machine/fork_close.h"
+
 enum { KEY_BYTES = 16 };
 
 FILE *run_file_open(const char *dir, const char *name)
@@ -62,7 +64,7 @@ int run_file_claim(const char *dir, struct error *error)
 		return error_set(error, -errno,
 				 "cannot open %s/daemon.lock: %s; run as root, and give a run_dir whose parent exists", dir,
 				 strerror(errno));
-	return take_lock(fd, F_OFD_SETLK, (struct flock){.l_type = F_WRLCK}, error) ?: fd;
+	return take_lock(fd, F_OFD_SETLK, (struct flock){.l_type = F_WRLCK}, error) ?: fork_close_add(fd);
 }
 
 /* A child of the caller may still have the descriptor, so closing it is not enough. */
@@ -71,7 +73,7 @@ void run_file_release(int fd)
 	if (fd < 0)
 		return;
 	(void)fcntl(fd, F_OFD_SETLK, &(struct flock){.l_type = F_UNLCK});
-	close(fd);
+	fork_close_now(fd);
 }
 
 static int print_to(const char *path, void (*print)(FILE *file, const void *context), const void *context)

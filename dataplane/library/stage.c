@@ -12,11 +12,6 @@ struct name {
 	uint32_t index;
 };
 
-static int out_of_memory(void)
-{
-	return library_refuse(-ENOMEM, "out of memory");
-}
-
 static int compare_names(const void *a, const void *b)
 {
 	return strcmp(a, b);
@@ -74,24 +69,58 @@ const struct static_service *library_committed_service(struct fairlead *lb, cons
 	return service;
 }
 
+const struct static_service *library_newest_service(struct fairlead *lb, const char *text)
+{
+	const struct name *name = text && index_names(lb, library_newest(lb)) ? find_name(lb, text) : NULL;
+	const struct static_service *service = name   ? &library_newest(lb)->services[name->index]
+					       : text ? mesh_find_service(library_newest(lb), text)
+						      : NULL;
+
+	if (!service)
+		library_refuse(-ENOENT, "no staged service is called \"%.70s\"", text ? text : "");
+	return service;
+}
+
+/* After a few changes the old mesh catches up, which is quicker than the next copy. */
+void library_promote(struct fairlead *lb)
+{
+	struct mesh *old = lb->committed;
+
+	lb->committed = lb->staged;
+	lb->staged = NULL;
+	if (lb->changes.all) {
+		mesh_free(old);
+		return;
+	}
+	for (const uint32_t *i = lb->changes.services; i < lb->changes.services + lb->changes.count; i++) {
+		mesh_service_release(&old->services[*i]);
+		old->services[*i] = lb->committed->services[*i];
+		++*old->services[*i].owners;
+	}
+	lb->spare = old;
+}
+
 /* NULL: no memory. */
 static struct mesh *stage(struct fairlead *lb)
 {
 	if (!lb->staged) {
-		lb->staged = mesh_copy(lb->committed);
+		lb->staged = lb->spare ?: mesh_copy(lb->committed);
+		lb->spare = NULL;
 		lb->service_room = lb->committed->service_count;
 		lb->unchecked = lb->staged && !lb->has_committed;
+		lb->changes = (struct library_changes){.all = !lb->has_committed};
 	}
 	return lb->staged && index_names(lb, lb->staged) ? lb->staged : NULL;
 }
 
 int fairlead_settings_set(struct fairlead *lb, const struct fairlead_settings *settings)
 {
+	LIBRARY_CALL(lb);
 	struct mesh *mesh = stage(lb), next;
 	int err;
 
 	if (!mesh)
-		return out_of_memory();
+		return library_out_of_memory();
 	next = *mesh;
 	next.vips = NULL;
 	next.vip_count = 0;
@@ -102,15 +131,16 @@ int fairlead_settings_set(struct fairlead *lb, const struct fairlead_settings *s
 	if (err)
 		return err;
 	*mesh = next;
-	lb->unchecked = true;
+	lb->unchecked = lb->changes.all = true;
 	return 0;
 }
 
 int library_rules_set(struct fairlead *lb, const struct access_rules *rules)
 {
 	if (!stage(lb))
-		return out_of_memory();
+		return library_out_of_memory();
 	lb->staged->rules = *rules;
+	lb->changes.all = true;
 	return 0;
 }
 
@@ -163,7 +193,7 @@ static int renumber_backends(struct mesh *mesh, const uint32_t *moves)
 						      "that service first",
 						      mesh->nodes[node].name, s->name);
 			if (moves[node] != node && !unshare_service(s))
-				return out_of_memory();
+				return library_out_of_memory();
 		}
 	}
 	for (struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
@@ -184,7 +214,7 @@ static int replace_nodes(struct mesh *mesh, struct static_node *nodes, uint32_t 
 		return library_refuse(-EINVAL, "self: missing; say which of the nodes this machine is");
 	moves = calloc(mesh->node_count + 1, sizeof(*moves));
 	if (!moves)
-		return out_of_memory();
+		return library_out_of_memory();
 	for (uint32_t i = 0; i < mesh->node_count; i++)
 		moves[i] = i < count && !strcmp(nodes[i].name, mesh->nodes[i].name)
 			       ? i
@@ -202,6 +232,7 @@ static int replace_nodes(struct mesh *mesh, struct static_node *nodes, uint32_t 
 
 int fairlead_nodes_set(struct fairlead *lb, const struct fairlead_node *nodes, size_t count, const char *self)
 {
+	LIBRARY_CALL(lb);
 	struct static_node *read;
 	int err = 0;
 
@@ -209,7 +240,7 @@ int fairlead_nodes_set(struct fairlead *lb, const struct fairlead_node *nodes, s
 		return library_refuse(-EINVAL, "nodes: has %zu elements; the limit is %d", count, MESH_NODES_MAX);
 	read = stage(lb) ? calloc(count + 1, sizeof(*read)) : NULL;
 	if (!read)
-		return out_of_memory();
+		return library_out_of_memory();
 	for (size_t i = 0; i < count && !err; i++)
 		err = entries_read_node(nodes, i, &read[i]);
 	if (!err)
@@ -217,38 +248,80 @@ int fairlead_nodes_set(struct fairlead *lb, const struct fairlead_node *nodes, s
 	if (err)
 		mesh_nodes_free(read, (uint32_t)count);
 	lb->unchecked |= !err;
+	lb->changes.all |= !err;
 	return err;
 }
 
-/* The one rule about a state is that a namespace without an interface is down. Padding is zero in both. */
-static bool is_same_backend(const struct static_backend *a, const struct static_backend *b)
+static bool is_same_text(const char *a, const char *b)
+{
+	return a && b ? !strcmp(a, b) : a == b;
+}
+
+/* The rules need not see a new weight or state, except that a namespace without an interface is down. Padding is zero in both. */
+static bool is_same_backend(const struct static_backend *a, const struct static_backend *b, bool for_rules)
 {
 	struct static_backend like;
 
 	memcpy(&like, a, sizeof(like));
-	like.weight = b->weight;
-	like.failed = b->failed;
-	if (a->node == MESH_NO_NODE || *a->interface)
-		like.state = b->state;
-	return !memcmp(&like, b, sizeof(like)); // NOLINT(*-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c)
+	like.check = b->check;
+	like.check_text = b->check_text;
+	if (for_rules) {
+		like.weight = like.file_weight = b->weight;
+		like.failed = b->failed;
+	}
+	if (for_rules && (a->node == MESH_NO_NODE || *a->interface))
+		like.state = like.file_state = b->state;
+	// NOLINTNEXTLINE(*-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c)
+	return !memcmp(&like, b, sizeof(like)) && is_same_text(a->check_text, b->check_text);
 }
 
-/* Whether the two differ in weights and states at most, so that the rules need not run again. */
-static bool is_same_service(const struct static_service *a, const struct static_service *b)
+static bool has_same_backends(const struct static_service *a, const struct static_service *b, bool for_rules)
 {
-	if (a->port_count != b->port_count || a->backend_count != b->backend_count || a->source_count != b->source_count ||
-	    a->allowed_count != b->allowed_count || a->ring_size != b->ring_size || a->has_servers != b->has_servers ||
-	    a->forward != b->forward || a->gue_port != b->gue_port ||
-	    memcmp(&a->server_options, &b->server_options, sizeof(a->server_options)) != 0 ||
-	    memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) != 0 ||
-	    memcmp(a->ports, b->ports, a->port_count * sizeof(*a->ports)) != 0 ||
-	    memcmp(a->sources, b->sources, a->source_count * sizeof(*a->sources)) != 0 ||
-	    memcmp(a->allowed, b->allowed, a->allowed_count * sizeof(*a->allowed)) != 0)
-		return false;
-	for (uint32_t i = 0; i < a->backend_count; i++)
-		if (!is_same_backend(&a->backends[i], &b->backends[i]))
-			return false;
-	return true;
+	bool is_same = a->backend_count == b->backend_count;
+
+	for (uint32_t i = 0; is_same && i < a->backend_count; i++)
+		is_same = is_same_backend(&a->backends[i], &b->backends[i], for_rules);
+	return is_same;
+}
+
+/* All but the backends. */
+static bool has_same_settings(const struct static_service *a, const struct static_service *b)
+{
+	return a->port_count == b->port_count && a->source_count == b->source_count && a->allowed_count == b->allowed_count &&
+	       a->ring_size == b->ring_size && a->has_servers == b->has_servers && a->forward == b->forward &&
+	       a->gue_port == b->gue_port && is_same_text(a->check_text, b->check_text) &&
+	       !memcmp(&a->server_options, &b->server_options, sizeof(a->server_options)) &&
+	       !memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) &&
+	       !memcmp(a->ports, b->ports, a->port_count * sizeof(*a->ports)) &&
+	       !memcmp(a->sources, b->sources, a->source_count * sizeof(*a->sources)) &&
+	       !memcmp(a->allowed, b->allowed, a->allowed_count * sizeof(*a->allowed));
+}
+
+static void note_change(struct library_changes *changes, uint32_t index)
+{
+	for (uint32_t i = 0; i < changes->count; i++)
+		if (changes->services[i] == index)
+			return;
+	changes->all |= changes->count == LIBRARY_CHANGES_MAX;
+	if (!changes->all)
+		changes->services[changes->count++] = index;
+}
+
+static void replace_service(struct fairlead *lb, uint32_t index, struct static_service *next)
+{
+	struct static_service *old = &lb->staged->services[index];
+
+	if (!has_same_settings(old, next)) {
+		lb->unchecked = lb->changes.all = true;
+	} else if (has_same_backends(old, next, false)) {
+		mesh_service_release(next);
+		return;
+	}
+	if (!has_same_backends(old, next, true))
+		lb->unchecked = lb->changes.members = true;
+	note_change(&lb->changes, index);
+	mesh_service_release(old);
+	*old = *next;
 }
 
 static int append_service(struct fairlead *lb, const struct static_service *service)
@@ -262,29 +335,26 @@ static int append_service(struct fairlead *lb, const struct static_service *serv
 		struct static_service *larger = reallocarray(mesh->services, room, sizeof(*larger));
 
 		if (!larger)
-			return out_of_memory();
+			return library_out_of_memory();
 		mesh->services = larger;
 		lb->service_room = room;
 	}
 	if (!add_name(lb, service, mesh->service_count))
-		return out_of_memory();
+		return library_out_of_memory();
 	mesh->services[mesh->service_count++] = *service;
-	lb->unchecked = true;
+	lb->unchecked = lb->changes.all = true;
 	return 0;
 }
 
 int fairlead_service_set(struct fairlead *lb, const struct fairlead_service *service)
 {
+	LIBRARY_CALL(lb);
 	struct static_service read = {0};
-	int err = stage(lb) ? entries_read_service(service, lb->staged, &read) : out_of_memory();
+	int err = stage(lb) ? entries_read_service(service, lb->staged, &read) : library_out_of_memory();
 	const struct name *name = err ? NULL : find_name(lb, read.name);
 
 	if (name) {
-		struct static_service *old = &lb->staged->services[name->index];
-
-		lb->unchecked |= !is_same_service(old, &read);
-		mesh_service_release(old);
-		*old = read;
+		replace_service(lb, name->index, &read);
 		return 0;
 	}
 	if (!err)
@@ -296,12 +366,13 @@ int fairlead_service_set(struct fairlead *lb, const struct fairlead_service *ser
 
 int fairlead_service_remove(struct fairlead *lb, const char *text)
 {
+	LIBRARY_CALL(lb);
 	struct mesh *mesh = stage(lb);
 	struct name *name = mesh && text ? find_name(lb, text) : NULL;
 	const struct static_service *last;
 
 	if (!mesh)
-		return out_of_memory();
+		return library_out_of_memory();
 	if (!name)
 		return library_refuse(-ENOENT, "no staged service is called \"%.70s\"", text ? text : "");
 	last = &mesh->services[--mesh->service_count];
@@ -310,19 +381,20 @@ int fairlead_service_remove(struct fairlead *lb, const char *text)
 	memmove(&mesh->services[name->index], last, sizeof(*last));
 	tdelete(name, &lb->names, compare_names);
 	free(name);
-	lb->unchecked = true;
+	lb->unchecked = lb->changes.all = true;
 	return 0;
 }
 
 int fairlead_services_clear(struct fairlead *lb)
 {
+	LIBRARY_CALL(lb);
 	struct mesh *mesh = stage(lb);
 
 	if (!mesh)
-		return out_of_memory();
+		return library_out_of_memory();
 	while (mesh->service_count)
 		mesh_service_release(&mesh->services[--mesh->service_count]);
 	library_forget_names(lb);
-	lb->unchecked = true;
+	lb->unchecked = lb->changes.all = true;
 	return 0;
 }

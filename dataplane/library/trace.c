@@ -120,6 +120,7 @@ static struct fairlead_trace_result decide(const struct fairlead *lb, struct dry
 
 int fairlead_trace(struct fairlead *lb, const struct fairlead_packet *packet, struct fairlead_trace_result *result)
 {
+	LIBRARY_CALL(lb);
 	const struct library_view_ops *ops = lb->view_ops;
 	struct trace t = {0};
 	struct dry_run run;

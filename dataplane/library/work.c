@@ -57,7 +57,7 @@ int library_open_events(struct fairlead *lb, struct error *error)
 
 int fairlead_fd(const struct fairlead *lb)
 {
-	return lb->events;
+	return lb ? lb->events : library_refuse_null("lb");
 }
 
 /* A node that loses its last address keeps its primary one, which names its VTEP and its local servers. */
@@ -119,7 +119,8 @@ static bool is_work_due(struct fairlead *lb)
 {
 	struct pollfd fds[] = {{lb->outliers ? outliers_fd(lb->outliers) : -1, POLLIN, 0},
 			       {lb->timer, POLLIN, 0},
-			       {lb->dp && lb->ops->fd ? lb->ops->fd(lb->dp) : -1, POLLIN, 0}};
+			       {lb->dp && lb->ops->fd ? lb->ops->fd(lb->dp) : -1, POLLIN, 0},
+			       {lb->agent ? library_agent->fd(lb) : -1, POLLIN, 0}};
 	const bool is_asked = poll(fds, sizeof(fds) / sizeof(fds[0]), 0) <= 0 || fds[2].revents;
 	uint64_t ticks = 0;
 
@@ -134,6 +135,7 @@ static bool is_work_due(struct fairlead *lb)
 /* A step that fails does not hold up the others. */
 int fairlead_work(struct fairlead *lb)
 {
+	LIBRARY_CALL(lb);
 	const bool grows = lb->ops->grow && (!lb->has_committed || (mesh_has_servers(lb->committed) && !lb->committed->flows_max));
 	const int tick_ms = grows || lb->ramps.due_ms ? GROW_MS : WORK_MS;
 	const bool works = is_work_due(lb);
@@ -144,6 +146,10 @@ int fairlead_work(struct fairlead *lb)
 	library_enter(lb);
 	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
+	if (works && lb->outliers_are_stale)
+		library_follow_outliers(lb);
+	if (lb->agent && library_agent->work(lb))
+		lb->stale |= lb->has_committed;
 	if ((lb->outliers && outliers_work(lb->outliers)) || slow_start_is_due(&lb->ramps))
 		lb->stale |= lb->has_committed;
 	if (lb->tick_ms != tick_ms) {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
+#include "dataplane/machine/fork_close.h"
 
 enum {
 	/* Between these, the scans take a fortieth of a core. */
@@ -307,7 +308,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 
 	all->copies.now_ns = dp_clock_ns(CLOCK_MONOTONIC);
 	if (all->listener < 0)
-		all->listener = open_socket(all, all->status.port);
+		all->listener = fork_close_add(open_socket(all, all->status.port));
 	if (now_of(all) >= all->scan_ms)
 		scan(all);
 	for (int i = 0; i < SYNC_FDS_MAX && all->listener >= 0 && accept_one(all);)
@@ -363,7 +364,7 @@ void sync_peers_open(struct sync_peers *all)
 {
 	all->copies.send = add_to_batch;
 	all->copies.context = all;
-	all->listener = open_socket(all, all->status.port);
+	all->listener = fork_close_add(open_socket(all, all->status.port));
 	all->opened_ms = dp_now_ms();
 	FOR_EACH_PEER (all, p)
 		p->scan_ms = all->opened_ms;
@@ -374,7 +375,6 @@ void sync_peers_close(struct sync_peers *all)
 	FOR_EACH_PEER (all, p)
 		for (int which = 0; which < SYNC_CHANNELS; which++)
 			channel_close(&p->channels[which]);
-	if (all->listener >= 0)
-		close(all->listener);
+	fork_close_now(all->listener);
 	copies_free(&all->copies);
 }

@@ -255,6 +255,20 @@ static int pool_of(void *user, const struct dp_service *service, struct error *e
 	return pool;
 }
 
+bool user_set_servers(struct dataplane *dp, const struct dp_service *services, uint32_t count)
+{
+	struct user *u = user_of(dp);
+	bool is_set = true;
+
+	if (u->collected)
+		user_grace(u);
+	u->collected = false;
+	for (uint32_t i = 0; is_set && i < count; i++)
+		is_set = pool_of(u, &services[i], NULL) > 0;
+	tables_reclaim(u->tables);
+	return is_set;
+}
+
 static int set_director(struct user *u, const struct dp_mesh *mesh)
 {
 	struct director_config config = {.tcp_timeout_s = mesh->tcp_timeout_s,

@@ -2,6 +2,8 @@
 /* Sums over the workers' counters, and the library's view of the driver. */
 #include "dataplane/user/worker.h"
 
+#include <errno.h>
+
 /* A counter is an aligned word that one worker increments without an atomic instruction. Any value that it has had will do. */
 __attribute__((noinline, no_sanitize("thread"))) static uint64_t read_counter(const uint64_t *counter)
 {
@@ -53,6 +55,8 @@ void user_counters_clear_server(struct user *u, uint32_t id)
 	const struct lb_task_counters now = server_sum(u, id), zero = {0};
 
 	rebase(&u->server_bases[id], &now, &zero, sizeof(now));
+	USER_FOR_EACH_WORKER (u, w) /* no flow has this server */
+		w->outcomes[id] = (struct lb_outcome_counters){0};
 }
 
 static int view_open(struct dataplane *dp, const struct dp_options *options, bool with_flows, void **view, struct error *error)
@@ -111,6 +115,22 @@ static int view_server(void *view, uint32_t id, struct lb_task_counters *out)
 	return 0;
 }
 
+static int view_outcomes(void *view, bool is_server, uint32_t id, struct lb_outcomes *out)
+{
+	const uint32_t epoch = (uint32_t)(env_read_clock() >> LB_TICK_SHIFT);
+
+	if (!is_server)
+		return -ENOENT;
+	USER_FOR_EACH_WORKER ((const struct user *)view, w) {
+		struct lb_outcome_counters copy = {0};
+
+		add(&copy, &w->outcomes[id], sizeof(copy));
+		lb_outcomes_add(out, &copy, epoch);
+	}
+	lb_outcomes_end(out);
+	return 0;
+}
+
 static uint32_t view_ticks(void *view)
 {
 	(void)view;
@@ -130,6 +150,7 @@ const struct library_view_ops library_view_user = {
     .backends = view_backends,
     .task = view_task,
     .server = view_server,
+    .outcomes = view_outcomes,
     .ticks = view_ticks,
     .floods = view_floods,
 };

@@ -151,6 +151,7 @@ static const char *user_describe(const struct dataplane *dp)
 const struct dataplane_ops dataplane_user = {
     .name = "user",
     .apply = user_apply,
+    .set_servers = user_set_servers,
     .fd = user_fd,
     .work = user_work,
     .grow = user_work,

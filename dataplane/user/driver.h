@@ -80,6 +80,7 @@ void user_publish(struct user *u);
 
 /* apply.c */
 void user_server_added(void *user, uint32_t id);
+bool user_set_servers(struct dataplane *dp, const struct dp_service *services, uint32_t count);
 int user_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied, struct error *error);
 
 /* flows.c: moves the flows to so many groups, or goes on with an earlier move. */

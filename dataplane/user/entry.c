@@ -6,9 +6,10 @@
 
 void fairlead_burst(struct fairlead_worker *worker, struct fairlead_frame *frames, size_t count)
 {
-	struct forwarder *f = &worker->forwarder;
-
-	while (count) {
+	for (size_t i = 0; !worker && frames && i < count; i++)
+		frames[i].verdict = FAIRLEAD_PASS;
+	while (worker && frames && count) {
+		struct forwarder *f = &worker->forwarder;
 		const uint16_t part = count < BURST_MAX ? (uint16_t)count : BURST_MAX;
 		const struct user_snapshot *snapshot;
 		struct fairlead_frame *in[BURST_MAX];

@@ -30,6 +30,7 @@ struct fairlead_worker *user_worker_open(struct dataplane *dp)
 	worker->forwarder.env = (struct lb_env){
 	    .counters = user_worker_counters(worker), .fragments = u->fragments, .floods = u->floods, .search = &worker->search};
 	worker->forwarder.env.other_reasons = &worker->other_reasons;
+	worker->forwarder.env.outcomes = worker->outcomes;
 	worker->next = __atomic_load_n(&u->workers, __ATOMIC_RELAXED);
 	while (!__atomic_compare_exchange_n(&u->workers, &worker->next, worker, true, __ATOMIC_ACQ_REL, __ATOMIC_RELAXED))
 		continue;

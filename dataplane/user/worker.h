@@ -25,6 +25,7 @@ struct fairlead_worker {
 	struct burst_search search;
 	struct lb_reason_counters other_reasons;
 	struct dpdk_director_counters director_counters;
+	struct lb_outcome_counters outcomes[LB_SERVERS_MAX];
 	/* A struct dpdk_counters follows. */
 };
 

@@ -130,6 +130,7 @@ uint32_t director_find(const struct lb_director_tables *t, uint64_t name)
 struct plan {
 	uint32_t pool, count, ring_size;
 	uint64_t members, ring, digest;
+	bool keeps_members;
 	const struct director_server *server[LB_POOL_SERVERS_MAX];
 	uint16_t id[LB_POOL_SERVERS_MAX];
 	uint8_t state[LB_POOL_SERVERS_MAX];
@@ -210,6 +211,22 @@ static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
 		}
 	}
 	return 0;
+}
+
+/* With the same servers in the same order, the pool keeps its ids and cells, and no other entry need be read. */
+static bool plan_in_place(const struct lb_director_tables *t, struct plan *plan)
+{
+	const struct lb_pool *pool = &t->pools[plan->pool];
+
+	if (!t->cells || lb_run_count(pool->members) != plan->count || lb_run_count(pool->ring) != plan->ring_size)
+		return false;
+	for (uint32_t i = 0; i < plan->count; i++)
+		if (!is_same(&t->servers[t->cells[lb_run_first(pool->members) + i]], plan->server[i]))
+			return false;
+	memcpy(plan->id, &t->cells[lb_run_first(pool->members)], plan->count * sizeof(*plan->id));
+	plan->members = pool->members;
+	plan->ring = pool->ring;
+	return true;
 }
 
 static uint32_t units_of(uint32_t count)
@@ -363,7 +380,7 @@ static void lower_servers(struct lb_director_tables *t, const struct plan *plan)
 		STORE(t->servers[plan->id[i]].weight, plan->server[i]->weight);
 		listed[plan->id[i] / 64] |= 1ULL << (plan->id[i] % 64);
 	}
-	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
+	for (uint32_t id = 1; !plan->keeps_members && id < LB_SERVERS_MAX; id++)
 		if (t->servers[id].pool == plan->pool && t->servers[id].state != LB_SERVER_FREE &&
 		    !(listed[id / 64] >> (id % 64) & 1))
 			STORE(t->servers[id].state, LB_SERVER_REMOVED);
@@ -474,13 +491,14 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 	plan->count = service->server_count;
 	plan->ring_size = ring_size;
 	err = plan->pool ? plan_servers(plan, service) : -EMFILE;
-	if (!err)
+	plan->keeps_members = !err && service->is_settled && plan_in_place(t, plan);
+	if (!err && !plan->keeps_members)
 		err = plan_ids(t, plan);
 	if (!err) {
 		plan->digest = digest_of(plan, service);
 		changes = plan->digest != t->pools[plan->pool].digest;
 	}
-	if (changes)
+	if (changes && !plan->keeps_members)
 		err = plan_cells(t, plan);
 	if (changes && !err && t->cells)
 		err = plan_ring(plan);

@@ -60,6 +60,7 @@ struct director_service {
 	uint32_t ring_size;         /* 0: by the number of servers */
 	struct balancing balancing; /* of which scheduler, affinity and max_connections count */
 	struct director_options options;
+	bool is_settled; /* the last write of its pool has run to its end */
 };
 
 /* Called for a new server's entry before any flow can use it, to set its route and clear its counters. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lbtables/ip_address.h"
 #include "lbtables/packet/lb_packet.h"
 #include "lbtables/rules/access.h"
 #include "lbtables/rules/balancing.h"
@@ -35,6 +36,9 @@ static int read_address(const char *text, size_t length, struct address *out, st
 	snprintf(word, sizeof(word), "%.*s", (int)(length < WORD_MAX ? length : WORD_MAX - 1),
 		 text);
 	*out = (struct address){.is_ipv6 = strchr(word, ':') != NULL};
+	if (ip_text_has_port(word))
+		return error_set(error, -EINVAL, "\"%s\" has a port; write the address alone, and in a rule add: port NUMBER",
+				 word);
 	if (inet_pton(out->is_ipv6 ? AF_INET6 : AF_INET, word, &out->bytes) != 1)
 		return error_set(error, -EINVAL, "\"%s\" is not an IPv%d address", word, out->is_ipv6 ? 6 : 4);
 	for (int i = 0; i < (out->is_ipv6 ? 16 : 4); i++)

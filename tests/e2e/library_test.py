@@ -12,9 +12,10 @@ import json
 import os
 import pathlib
 import subprocess
+import sys
 import unittest
 
-from support import BUILD, start_lab
+from support import BUILD, Http, start_lab, wait_for
 from lab.servers import HTTP, Farm
 
 COMPILERS = {"c": ["gcc", "-x", "c", "-std=c11"], "c++": ["g++", "-x", "c++", "-std=c++11"]}
@@ -73,6 +74,39 @@ class LibraryTest(unittest.TestCase):
                 said = balancer.communicate(timeout=WAIT_S)[0]
                 self.assertEqual(said, "".join(f"{server.ip}: answered {CONNECTIONS // 2} connections\n" for server in servers))
                 self.assertEqual(balancer.returncode, 0)
+
+    def test_the_controller_forwards_through_its_own_death(self):
+        node, listed, (one, two) = self.lab.host(1), self.lab.dir / "servers", self.servers
+
+        def start():
+            process = node.popen(["env", f"LD_LIBRARY_PATH={self.libdir}", sys.executable, next(self.root.rglob("controller.py")), HTTP, listed,
+                                  '--check={"type": "http", "path": "/whoami", "rise": 1, "fall": 1}'], stdout=subprocess.DEVNULL)
+            self.addCleanup(process.wait)
+            self.addCleanup(process.kill)
+            return process
+
+        def wait_usable(count):
+            wait_for(lambda: f'usable_servers{{service="web",role="primary"}} {count}\n' in
+                     node.run(["curl", "-s", "http://127.0.0.1:9323/metrics"], check=False).stdout, WAIT_S, f"{count} are usable")
+        self.addCleanup(node.fairlead, "detach")
+        listed.write_text(one.ip)
+        controller = start()
+        wait_usable(1)
+        with Http(self.lab.client, node.ip, HTTP) as first:
+            first.whoami()
+            listed.write_text(f"{one.ip}\n{two.ip} 3\n")
+            wait_usable(2)
+            controller.kill()
+            controller.wait()
+            listed.unlink()
+            start()
+            wait_usable(2)
+            with Http(self.lab.client, node.ip, HTTP) as second:
+                self.assertEqual((first.whoami()[0], second.whoami()[0]), ("web1", "web2"))
+        two.programs.stop()
+        self.addCleanup(two.start)
+        wait_usable(1)
+        self.assertEqual(self.lab.client.flows(f"{node.ip}:{HTTP}", CONNECTIONS).answers, {"web1": CONNECTIONS})
 
     def test_the_packet_loop_forwards_without_privileges(self):
         node, address = self.lab.host(1), "192.0.2.2"

@@ -380,7 +380,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'swarm_manager_leader{instance="host1"}', values: 1x20}
-      - {series: 'swarm_node_info{instance="host2"}', values: 1x20}
+      - {series: 'fairlead_task_info{instance="host2",service="web",task="10.0.0.2"}', values: 1x20}
       - {series: 'fairlead_task_ejected{instance="host2",service="web",task="10.0.0.2"}', values: 0x7 1x12}
       - {series: 'fairlead_slot_failing_task{instance="host1",service="web",name="web.2",ejected="true"}', values: _x8 1x12}
       - {series: 'fairlead_slot_failing_task{instance="host1",service="web",name="web.3",ejected="false"}', values: 1x20}
@@ -463,3 +463,70 @@ tests:
         eval_time: 16m
         exp_samples:
           - {labels: '{alertname="FairleadServiceAtMaximum",service="web"}', value: 1}
+  - name: FairleadBackendsFull
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_packets_total{instance="host1",verdict="servers_full"}', values: 0x7 0+900x40}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="servers_full"}', values: 9x48}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="FairleadBackendsFull",instance="host1"}', value: 1}
+  - name: FairleadClientsRefused
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_packets_total{instance="host1",verdict="icmp_unreachable"}', values: 0x7 0+900x40}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="icmp_unreachable"}', values: 9x48}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="FairleadClientsRefused",instance="host1"}', value: 1}
+  - name: FairleadClientsBlocked
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dropped_packets_total{instance="host1",reason="rate"}', values: 0x7 0+900x40}
+      - {series: 'fairlead_dropped_packets_total{instance="host2",reason="rate"}', values: 9x48}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="FairleadClientsBlocked",instance="host1"}', value: 1}
+  - name: FairleadConnectionsReset
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_packets_total{instance="host1",verdict="server_reset"}', values: 0x7 0+900x40}
+      - {series: 'fairlead_packets_total{instance="host2",verdict="server_reset"}', values: 9x48}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="FairleadConnectionsReset",instance="host1"}', value: 1}
+  - name: FairleadServerSynFlood
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_task_connections_total{instance="host1",service="web",forward="dr"}', values: 0x7 0+900x40}
+      - {series: 'fairlead_task_handshakes_completed_total{instance="host1",service="web",forward="dr"}', values: 0x48}
+      - {series: 'fairlead_task_connections_total{instance="host2",service="web",forward="dr"}', values: 0+900x48}
+      - {series: 'fairlead_task_handshakes_completed_total{instance="host2",service="web",forward="dr"}', values: 0+800x48}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="FairleadServerSynFlood",instance="host1"}', value: 1}
+  - name: FairleadServerNameFails
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_server_name_resolves{instance="host1",name="web.example"}', values: 1x7 0x40}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 2m, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="FairleadServerNameFails",instance="host1"}', value: 1}

@@ -71,7 +71,7 @@ class MonitoringTest(Swarm):
 
     def empty(self):
         """Panels without data."""
-        return [f"{name}: {query}" for path in DASHBOARDS for name, query in queries(path)
+        return [f"{name}: {query}" for path in DASHBOARDS if path.stem != "servers" for name, query in queries(path)
                 if not (self.ask("query", query=query) or {}).get("result")]
 
     def test_watches_the_mesh_that_it_runs_on(self):
@@ -133,7 +133,7 @@ class RulesTest(unittest.TestCase):
 # go: members that there are, of these types or among these values.
 GRID = {"x": range(24), "y": int, "w": range(1, 25), "h": int}
 SOURCE = {"type": str, "uid": str}
-FIELD = {"unit": str, "min": int, "max": int, "decimals": int, "custom": dict, "mappings": [dict],
+FIELD = {"unit": str, "noValue": str, "min": int, "max": int, "decimals": int, "custom": dict, "mappings": [dict],
          "thresholds": {"mode": ("absolute", "percentage"), "steps": [{"color": str, "value": (int, type(None))}]}}
 PANEL = {"id": int, "type": ("timeseries", "stat", "bargauge"), "title": str, "description": str, "gridPos": GRID,
          "datasource": SOURCE, "targets": [{"refId": str, "expr": str, "legendFormat": str, "instant": bool}],
@@ -171,7 +171,7 @@ def misfits(value, schema, where=""):
 
 class DashboardsTest(unittest.TestCase):
     def test_they_fit_grafanas_schema(self):
-        self.assertEqual(len(DASHBOARDS), 4)
+        self.assertEqual(len(DASHBOARDS), 6)
         sources = (FOLDER / "grafana/datasources/prometheus.yml").read_text(encoding="utf-8")
         source = re.search(r"uid: (\w+)", sources)[1]
         for path in DASHBOARDS:

@@ -17,7 +17,7 @@ FLOORS = """
     agent/daemon agent/cli
     agent/page agent/daemon/metrics agent/autoscale agent/balancer
     agent/engine/image agent/engine/container agent/engine/balancer
-    agent/engine/node agent/import agent/director
+    agent/engine/node agent/import agent/director agent/library
     agent/worker agent/static agent/show
     agent/metrics
     agent/container agent/mesh

@@ -51,7 +51,7 @@ STEPS = [
     Step("scale", "FL_ROUNDS=20 env -C tests/e2e python3 -m unittest scale_test.ScaleTest.test_many_rounds"),
     *scripts("connections", "addresses", "schedulers", "checks", "faults"),
     Step("ejection", "FL_ROUNDS=100 tests/nightly/ejection"),
-    *scripts("flood", "servers", "busy-site", "failover", "apply"),
+    *scripts("flood", "servers", "busy-site", "failover", "apply", "alerts"),
     Step("published", f"tests/nightly/published --before {releases.UNSEARCHING}"),
     *e2e("late", "LAB_LATE=1"),
 

@@ -64,6 +64,7 @@ DPDK_AGAIN = (
 # Benchmarks, and large programs of others: Prometheus, Chromium, databases, HAProxy, tshark.
 TOOLS = (
     "e2e/balancers_test.BalancersTest.test_report",
+    "e2e/balancer_dashboards_test.ClusterTest",
     "e2e/connections_test.StaticTest.test_haproxy_*",
     "e2e/metrics_stack_test.MonitoringTest",
     "e2e/page_test.BrowserTest",

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "agent/metrics/page.h"
+#include "agent/metrics/process.h"
 #include "agent/metrics/server.h"
 #include "agent/daemon/metrics/state.h"
 
@@ -130,7 +131,7 @@ static void print(void *context, FILE *page)
 	    page, "fairlead_daemon_answers", PAGE_GAUGE,
 	    "Whether the daemon's event loop answered in time; 0: only its data plane is shown.");
 	page_count(page, "fairlead_daemon_answers", state != NULL, NULL);
-	process_print(page);
+	process_print(NULL, page);
 	if (state) {
 		state->kernel_dns = dp_dns_read_counters(metrics->options.data_plane.pin_dir);
 		engine_print(page, state);
@@ -169,8 +170,8 @@ int metrics_open(const struct metrics_options *options, struct metrics **out, st
 	uv_async_init(options->loop, &metrics->asked, on_asked);
 	uv_unref((uv_handle_t *)&metrics->asked);
 	metrics->asked.data = metrics;
-	sources[0] = (struct metrics_source){print, metrics};
-	sources[1] = (struct metrics_source){data_plane_print, &metrics->options.data_plane};
+	sources[0] = (struct metrics_source){print, metrics, NULL};
+	sources[1] = (struct metrics_source){data_plane_print, &metrics->options.data_plane, data_plane_print_brief};
 	rc = metrics_server_start(options->address, sources, 2, &metrics->server, error);
 	if (rc)
 		metrics_close(metrics);

@@ -36,6 +36,4 @@ void engine_print(FILE *page, const struct node_state *state);
 void cluster_print(FILE *page, const struct node_state *state);
 /* tasks.c */
 void tasks_print(FILE *page, const struct store_view *view);
-/* process.c: as Prometheus' client libraries have it. */
-void process_print(FILE *page);
 #endif

@@ -25,7 +25,7 @@ struct kind {
 	uint32_t retry, retry_delay_ms; /* keepalived's defaults; a delay of 0 is the interval */
 	/* Reads a keyword that only this kind has. False: it is none. */
 	bool (*read)(struct checker *checker, const struct statement *line);
-	const char *required; /* a keyword that must come exactly once, or NULL */
+	const char *required; /* a keyword that must come, or NULL */
 };
 
 struct checker_settings checker_defaults(struct place service, const struct statement *user)
@@ -139,12 +139,10 @@ static void read_url(struct checker *checker, const struct statement *block)
 	set(checker, block, "path", json_string("/"));
 	set(checker, block, "status", json_string("200-299"));
 	STATEMENTS_FOR_EACH (line, block) {
-		if (statement_is(line, "path regex virtualhost"))
+		if (statement_is(line, "path regex digest virtualhost"))
 			set_text(checker, line, statement_is(line, "virtualhost") ? "host" : line->words[0]);
 		else if (statement_is(line, "status_code"))
 			read_statuses(checker, line);
-		else if (statement_is(line, "digest"))
-			refuse(checker, line, "check status_code, or a text of the page with regex");
 		else if (statement_is(line, "regex_no_match regex_options regex_min_offset regex_max_offset"))
 			refuse(checker, line, "put it into the regex, such as (?i) for caseless");
 		else if (!statement_is(line, "regex_stack tls_compliant"))
@@ -170,8 +168,6 @@ static bool read_smtp(struct checker *checker, const struct statement *block)
 {
 	if (!statement_is(block, "host"))
 		return statement_is(block, "helo_name");
-	if (checker->required_lines++)
-		job_error(checker->job, block->place, "a check has one host; keep one");
 	if (statement_opens(checker->job, block, 0, 0))
 		STATEMENTS_FOR_EACH (line, block)
 			if (!read_connection(checker, line))
@@ -219,11 +215,14 @@ static bool read_udp(struct checker *checker, const struct statement *line)
 }
 
 /* Splits the command as keepalived does: at blanks, with quotes and backslashes. */
-static void read_command(struct checker *checker, const struct statement *line)
+static void read_command(struct checker *checker, const struct statement *line, const char *key)
 {
 	AUTO_JSON json_t *words = job_need(json_array());
 	char word[IMPORT_LINE_SIZE], quote = 0;
 
+	if (strcmp(key, "command") != 0 &&
+	    line->words[1][strspn(line->words[1], TEXT_BLANKS "'")] != '/') /* keepalived searches the PATH */
+		json_array_append_new(words, json_string("/usr/bin/env"));
 	for (const char *at = line->words[1]; *(at += strspn(at, TEXT_BLANKS));) {
 		size_t length = 0;
 
@@ -246,14 +245,14 @@ static void read_command(struct checker *checker, const struct statement *line)
 	}
 	if (quote)
 		job_error(checker->job, line->place, "a quote is not closed; add a %c", quote);
-	set(checker, line, "command", json_incref(words));
+	set(checker, line, key, json_incref(words));
 }
 
 static bool read_misc(struct checker *checker, const struct statement *line)
 {
 	if (statement_is(line, "misc_path")) {
 		if (statement_takes(checker->job, line, 1, 1))
-			read_command(checker, line);
+			read_command(checker, line, "command");
 	} else if (statement_is(line, "misc_timeout")) {
 		read_timer(checker->job, line, 0, &checker->settings.timeout_ms);
 	} else if (statement_is(line, "user")) {
@@ -267,13 +266,10 @@ static bool read_misc(struct checker *checker, const struct statement *line)
 }
 
 static const struct kind kinds[] = {
-    {"TCP_CHECK", "tcp", 1, 1000, NULL, NULL},
-    {"HTTP_GET", "http", 1, 3000, read_http, "url"},
-    {"SSL_GET", "https", 1, 3000, read_http, "url"},
-    {"SMTP_CHECK", "tcp", 1, 1000, read_smtp, NULL},
-    {"DNS_CHECK", "dns", 3, 0, read_dns, NULL},
-    {"UDP_CHECK", "udp", 1, 1000, read_udp, NULL},
-    {"MISC_CHECK", "command", 0, 1000, read_misc, "misc_path"},
+    {"TCP_CHECK", "tcp", 1, 1000, NULL, NULL},       {"HTTP_GET", "http", 1, 3000, read_http, "url"},
+    {"SSL_GET", "https", 1, 3000, read_http, "url"}, {"SMTP_CHECK", "tcp", 1, 1000, read_smtp, NULL},
+    {"DNS_CHECK", "dns", 3, 0, read_dns, NULL},      {"UDP_CHECK", "udp", 1, 1000, read_udp, NULL},
+    {"PING_CHECK", "ping", 1, 1000, NULL, NULL},     {"MISC_CHECK", "command", 0, 1000, read_misc, "misc_path"},
 };
 
 static const struct kind *kind_of(const struct statement *line)
@@ -286,7 +282,7 @@ static const struct kind *kind_of(const struct statement *line)
 
 bool checker_is(const struct statement *line)
 {
-	return kind_of(line) || statement_is(line, "PING_CHECK BFD_CHECK FILE_CHECK");
+	return kind_of(line) || statement_is(line, "BFD_CHECK FILE_CHECK");
 }
 
 static void set_user(struct checker *checker)
@@ -333,22 +329,24 @@ static json_t *timing(const struct checker *checker)
 	const uint32_t retry = from->retry == BY_TYPE ? checker->kind->retry : from->retry;
 	const uint32_t delay_ms =
 	    from->retry_delay_ms == BY_TYPE ? checker->kind->retry_delay_ms ?: from->interval_ms : from->retry_delay_ms;
-	const uint32_t before_ms = from->interval_ms + retry * delay_ms;
-	const uint32_t now_ms = (retry + 1) * interval_ms;
+	json_t *delay =
+	    retry && delay_ms != interval_ms ? duration(delay_ms > CHECK_INTERVAL_MS_MIN ? delay_ms : CHECK_INTERVAL_MS_MIN) : NULL;
 
 	if (interval_ms != from->interval_ms)
 		job_note(checker->job, from->service, "the interval becomes %g s, because it cannot be shorter than the timeout",
 			 interval_ms / 1000.0);
-	else if (now_ms != before_ms)
-		job_note(checker->job, from->service,
-			 "retries come at the interval, so a failed server is out within %g s instead "
-			 "of %g s; adjust \"interval\" or \"fall\"",
-			 now_ms / 1000.0, before_ms / 1000.0);
-	return json_pack("{so so si si}", "interval", duration(interval_ms), "timeout", duration(timeout_ms), "rise", 1, "fall",
-			 (int)retry + 1);
+	return json_pack("{so so si si so*}", "interval", duration(interval_ms), "timeout", duration(timeout_ms), "rise", 1, "fall",
+			 (int)retry + 1, "retry_interval", delay);
 }
 
-static json_t *read_checker(struct checker *checker, const struct statement *block)
+/* Each of these blocks becomes a request of its own. */
+static bool is_request(const struct kind *kind, const struct statement *line)
+{
+	return statement_is(line, kind->read == read_http ? "url" : kind->read == read_smtp ? "host" : "");
+}
+
+/* request: the one to read; may be NULL. */
+static json_t *read_checker(struct checker *checker, const struct statement *block, const struct statement *request)
 {
 	const struct kind *kind = checker->kind;
 	json_t *check;
@@ -356,19 +354,64 @@ static json_t *read_checker(struct checker *checker, const struct statement *blo
 	if (kind->read == read_misc)
 		checker->settings.timeout_ms = 0;
 	STATEMENTS_FOR_EACH (line, block) {
+		if (is_request(kind, line))
+			continue;
 		if (kind->required && statement_is(line, kind->required) && checker->required_lines++)
-			job_error(checker->job, line->place, "a check has one %s; keep one, or check all in a MISC_CHECK script",
-				  kind->required);
+			job_error(checker->job, line->place, "a check has one %s; keep one", kind->required);
 		if (!(kind->read && kind->read(checker, line)) && !read_connection(checker, line))
 			statement_unknown(checker->job, line, block);
 	}
-	if (kind->required && !checker->required_lines)
+	if (request && kind->read)
+		kind->read(checker, request);
+	else if (kind->required && !checker->required_lines)
 		job_error(checker->job, block->place, "%s has no %s; add one", kind->keyword, kind->required);
 	set_implied(checker, block);
 	check = job_keep(checker->job, json_pack("{ss}", "type", kind->type));
 	json_object_update(check, checker->keys);
 	json_object_update_new(check, timing(checker));
 	return check;
+}
+
+/* *check: the server's so far, or NULL. */
+static void add_request(struct checker checker, const struct statement *block, const struct statement *request, json_t **check)
+{
+	AUTO_JSON json_t *keys = job_need(json_object());
+	json_t *made;
+
+	checker.keys = keys;
+	if (json_array_size(json_object_get(*check, "also")) + 1 == CHECK_REQUESTS_MAX) {
+		job_error(checker.job, block->place, "a server has at most %d checks and URLs; remove some", CHECK_REQUESTS_MAX);
+		return;
+	}
+	made = read_checker(&checker, block, request);
+	if (!*check) {
+		*check = made;
+		return;
+	}
+	if (json_object_get(*check, "retry_interval") && !json_object_get(made, "retry_interval")) /* it would inherit that */
+		json_object_set(made, "retry_interval", json_object_get(made, "interval"));
+	if (!json_object_get(*check, "also"))
+		json_object_set_new(*check, "also", json_array());
+	json_array_append(json_object_get(*check, "also"), made);
+}
+
+/* KEYWORD COMMAND [USER [GROUP]] */
+static void read_notify(struct job *job, const struct statement *line, const struct checker_settings *settings, json_t *keys)
+{
+	const char *user = line->count > 2 ? line->words[2] : settings->user ? settings->user->words[1] : NULL;
+
+	if (!statement_takes(job, line, 1, 3))
+		return;
+	read_command(&(struct checker){.job = job, .kind = kinds, .keys = keys}, line, line->words[0]);
+	if (!user)
+		job_note(job, settings->service,
+			 "%s names no user, so it will run as nobody; set \"notify_user\" if it needs more rights", line->words[0]);
+	if (line->count > 3)
+		job_note(job, line->place, "commands run with the group of their user");
+	if (json_text(keys, "notify_user") && strcmp(json_text(keys, "notify_user"), user ?: CHECK_USER) != 0)
+		job_error(job, line->place, "the commands of a service share one user; name %s here too",
+			  json_text(keys, "notify_user"));
+	json_object_set_new(keys, "notify_user", json_string(user ?: CHECK_USER));
 }
 
 json_t *checker_read(struct job *job, const struct statement *block, struct rule_endpoint server,
@@ -378,8 +421,8 @@ json_t *checker_read(struct job *job, const struct statement *block, struct rule
 	json_t *check = NULL;
 
 	STATEMENTS_FOR_EACH (line, block) {
-		struct checker checker = {job, kind_of(line), server, *settings, NULL, 0};
-		AUTO_JSON json_t *keys = NULL;
+		const struct checker checker = {job, kind_of(line), server, *settings, NULL, 0};
+		size_t requests = 0;
 
 		if (!checker_is(line) || !job_spend(job, line->place, 16 * IMPORT_STEP_BYTES))
 			continue;
@@ -387,14 +430,38 @@ json_t *checker_read(struct job *job, const struct statement *block, struct rule
 			refuse(&checker, line, "use TCP_CHECK, or a MISC_CHECK script");
 			continue;
 		}
-		if (check)
-			job_error(job, line->place,
-				  "a server has one check; keep one, or join them in a MISC_CHECK "
-				  "script");
-		checker.keys = keys = job_need(json_object());
 		/* A TCP_CHECK without braces is valid. */
-		if (line->has_block ? statement_opens(job, line, 0, 0) : statement_takes(job, line, 0, 0))
-			check = read_checker(&checker, line);
+		if (line->has_block ? !statement_opens(job, line, 0, 0) : !statement_takes(job, line, 0, 0))
+			continue;
+		STATEMENTS_FOR_EACH (request, line)
+			if (is_request(checker.kind, request) && requests++ <= CHECK_REQUESTS_MAX)
+				add_request(checker, line, request, &check);
+		if (!requests)
+			add_request(checker, line, NULL, &check);
 	}
+	STATEMENTS_FOR_EACH (line, block)
+		if (statement_is(line, "notify_up notify_down") && check)
+			read_notify(job, line, settings, check);
+		else if (statement_is(line, "notify_up notify_down"))
+			job_note(job, line->place, "%s is left out: the server has no check, so its state never changes",
+				 line->words[0]);
 	return job->errors == errors ? check : NULL;
+}
+
+json_t *checker_read_quorum(struct job *job, const struct statement *block, const struct checker_settings *settings,
+			    const json_t *first)
+{
+	json_t *keys = job_keep(job, json_pack("{sO*}", "notify_user", json_object_get(first, "notify_user")));
+	uint32_t quorum = 1, hysteresis = 0;
+
+	STATEMENTS_FOR_EACH (line, block)
+		if (statement_is(line, "quorum_up quorum_down"))
+			read_notify(job, line, settings, keys);
+		else if (statement_is(line, "quorum hysteresis"))
+			statement_number(job, line, 0, INT32_MAX, statement_is(line, "quorum") ? &quorum : &hysteresis);
+	if (quorum > 1)
+		json_object_set_new(keys, "quorum", json_integer(quorum));
+	if (quorum > 1 && hysteresis) /* keepalived lowers it too */
+		json_object_set_new(keys, "hysteresis", json_integer(hysteresis < quorum ? hysteresis : quorum - 1));
+	return keys;
 }

@@ -21,4 +21,7 @@ bool checker_is(const struct statement *line);
 /* The check of a real_server block, or NULL. */
 json_t *checker_read(struct job *job, const struct statement *block, struct rule_endpoint server,
 		     const struct checker_settings *settings);
+/* The keys for the quorum of a virtual_server block. They will join `first`, its first server's check, which may be NULL. */
+json_t *checker_read_quorum(struct job *job, const struct statement *block, const struct checker_settings *settings,
+			    const json_t *first);
 #endif

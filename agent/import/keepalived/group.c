@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/import/import_limits.h"
+#include "lbtables/director/director.h"
 
 typedef unsigned __int128 number128;
 
@@ -97,8 +98,7 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 			continue;
 		}
 		if (!statement_takes(job, line, 0, 1) || !read_range(job, line, &first, &last) ||
-		    (line->words[1] && !rules_port(job, line->place, line->words[1], &port)) ||
-		    !rules_published_port(job, line->place, port))
+		    (line->words[1] && !rules_port(job, line->place, line->words[1], &port)))
 			continue;
 		if (last - first >= IMPORT_GROUP_FRONTENDS_MAX - count) {
 			job_error(job, line->place, "a group has at most %d addresses; narrow the range",
@@ -113,6 +113,28 @@ void keepalived_group_read(struct job *job, json_t *groups, const struct stateme
 			json_array_append_new(json_object_get(ports, key),
 					      json_string(ip_address_text(address_of(first + i)).text));
 	}
+}
+
+json_t *keepalived_group_sources(struct job *job, const struct statement *root, const struct statement *name)
+{
+	json_t *sources = job_keep(job, json_array());
+	number128 first, last;
+
+	if (!statement_takes(job, name, 1, 1))
+		return NULL;
+	STATEMENTS_FOR_EACH (block, root) {
+		if (!job_spend(job, name->place, 1) || !statement_is(block, "local_address_group") ||
+		    strcmp(block->words[1] ?: "", name->words[1]) != 0)
+			continue;
+		STATEMENTS_FOR_EACH (line, block) /* the mesh file's reader refuses one too many */
+			if (json_array_size(sources) <= LB_POOL_SOURCES_MAX && read_range(job, line, &first, &last))
+				for (size_t i = 0; i <= last - first && i <= LB_POOL_SOURCES_MAX; i++)
+					json_array_append_new(sources, json_string(ip_address_text(address_of(first + i)).text));
+		job_note(job, block->place, "these become \"sources\"; give the node the addresses, or list them in \"floating\"");
+		return sources;
+	}
+	job_error(job, name->place, "there is no local_address_group \"%.60s\"; define or include it", name->words[1]);
+	return NULL;
 }
 
 uint8_t keepalived_group_families(const json_t *groups, const char *name)

@@ -7,6 +7,9 @@
 
 void keepalived_group_read(struct job *job, json_t *groups, const struct statement *block);
 
+/* DPVS: the addresses of the local_address_group that a line laddr_group_name names. NULL after an error. */
+json_t *keepalived_group_sources(struct job *job, const struct statement *root, const struct statement *name);
+
 /* BALANCING_IPV* of the group's addresses; 0: there is no such group. */
 uint8_t keepalived_group_families(const json_t *groups, const char *name);
 

@@ -21,6 +21,7 @@ struct reader {
 	struct rules *rules;
 	json_t *groups;                      /* see group.h */
 	const struct statement *script_user; /* of global_defs, or NULL */
+	const struct statement *root;
 };
 
 /* What a virtual server hands down to its real servers, and these may change. */
@@ -38,14 +39,12 @@ static void read_method(struct job *job, const struct statement *line, struct ru
 
 	if (!statement_takes(job, line, 1, method && !strcmp(method, "TUN") ? 6 : 1))
 		return;
-	if (text_among(method, "NAT DR")) {
-		*to = (struct rule_forward){*method == 'N' ? RULE_NAT : RULE_DR, 0};
+	if (text_among(method, "NAT DR FNAT FULLNAT")) {
+		*to = (struct rule_forward){*method == 'N' ? RULE_NAT : *method == 'F' ? RULE_FULLNAT : RULE_DR, 0};
 		return;
 	}
 	if (strcmp(method, "TUN")) {
-		job_error(job, line->place, "%s: \"%.60s\" is not valid; use NAT, DR or TUN%s", line->words[0], method,
-			  text_among(method, "FNAT FULLNAT") ? ", and then set \"forward\": \"fullnat\" in the mesh file"
-							     : ", in capitals");
+		job_error(job, line->place, "%s: \"%.60s\" is not valid; use NAT, DR or TUN, in capitals", line->words[0], method);
 		return;
 	}
 	for (const char *const *word = line->words + 2; *word; word++) {
@@ -68,11 +67,6 @@ static bool read_inherited(struct job *job, const struct statement *line, struct
 		read_method(job, line, &to->forward);
 	else if (statement_is(line, "weight"))
 		statement_number(job, line, 0, RULES_WEIGHT_MAX, &to->weight);
-	else if (statement_is(line, "notify_up notify_down quorum_up quorum_down"))
-		job_error(job, line->place,
-			  "%s: Fairlead runs no script when a state changes; remove the line, and "
-			  "alert on the metrics",
-			  line->words[0]);
 	else if (statement_is(line, "smtp_alert")) {
 		if (statement_switch(job, line))
 			job_note(job, line->place, "Fairlead sends no mail; alert on the metrics");
@@ -99,7 +93,8 @@ static void read_real_server(struct job *job, const struct statement *block, str
 		else if (statement_is(line, "lthreshold")) {
 			if (statement_number(job, line, 0, INT32_MAX, &lower) && lower)
 				rules_refuse(job, line->place, RULE_LOWER_THRESHOLD);
-		} else if (!checker_is(line) && !read_inherited(job, line, &settings))
+		} else if (!checker_is(line) && !statement_is(line, "notify_up notify_down") &&
+			   !read_inherited(job, line, &settings))
 			statement_unknown(job, line, block);
 	}
 	server.forward = settings.forward;
@@ -139,20 +134,14 @@ static bool read_option(struct job *job, const struct statement *line, uint8_t f
 /* The keywords of a virtual server that leave no trace in the mesh file. */
 static bool read_unused(struct job *job, const struct statement *line)
 {
-	uint32_t number = 0;
-
-	if (statement_is(line, "quorum hysteresis")) {
-		if (statement_number(job, line, 0, UINT32_MAX, &number) && number > (statement_is(line, "quorum") ? 1 : 0))
-			job_error(job, line->place,
-				  "%s is not supported; remove it, and the sorry server takes over "
-				  "when no other server is left",
-				  line->words[0]);
+	if (statement_is(line, "omega")) {
+		job_note(job, line->place, "omega is left out: no command runs when the daemon stops, because forwarding goes on");
 	} else if (statement_is(line, "nat_mask net_mask")) {
 		job_note(job, line->place, "%s is left out: keepalived ignores it too", line->words[0]);
 	} else if (statement_is(line, "ha_suspend")) {
 		job_note(job, line->place, "ha_suspend is left out: standby nodes check servers too");
 	} else {
-		return statement_is(line, "omega hashed sorry_server_inhibit");
+		return statement_is(line, "hashed sorry_server_inhibit");
 	}
 	return true;
 }
@@ -236,12 +225,16 @@ static void read_virtual_server(const struct reader *reader, const struct statem
 			protocol = line;
 		else if (statement_is(line, "ip_family"))
 			check_family(job, line, families);
+		else if (statement_is(line, "laddr_group_name"))
+			service.sources = keepalived_group_sources(job, reader->root, line);
 		else if (!statement_is(line, "real_server sorry_server sorry_server_lvs_method") &&
+			 !statement_is(line, "quorum hysteresis quorum_up quorum_down") &&
 			 !read_option(job, line, families, &service.options) && !read_unused(job, line) &&
 			 !read_inherited(job, line, &settings))
 			statement_unknown(job, line, block);
 	}
 	read_servers(job, block, &settings, &service.servers);
+	service.quorum = checker_read_quorum(job, block, &settings.checker, service.servers ? service.servers->check : NULL);
 	if (!strcmp(block->words[1], "fwmark")) {
 		rules_refuse(job, block->place, RULE_FWMARK);
 		return;
@@ -249,7 +242,7 @@ static void read_virtual_server(const struct reader *reader, const struct statem
 	read_protocol(job, block, protocol, &service);
 	if (!strcmp(block->words[1], "group")) {
 		keepalived_group_add(reader->rules, reader->groups, block->words[2] ?: "", &service);
-	} else if (read_endpoint(job, block, &at) && rules_published_port(job, block->place, at.port)) {
+	} else if (read_endpoint(job, block, &at)) {
 		service.addresses[0] = at.address;
 		service.port = at.port;
 		rules_add(reader->rules, &service);
@@ -299,6 +292,13 @@ static void read_other(struct reader *reader, const struct statement *block)
 			reader->script_user = line;
 		else if (statement_is(line, "lvs_sync_daemon"))
 			reader->rules->peers_place = line->place;
+		else if (
+		    statement_is(
+			line,
+			"notification_email smtp_alert smtp_alert_checker notify_fifo notify_fifo_script lvs_notify_fifo lvs_notify_fifo_script enable_snmp_checker enable_traps"))
+			job_note(reader->job, line->place,
+				 "%s no longer reports on the servers; alert on the metrics, or use \"notify_down\"",
+				 line->words[0]);
 	}
 }
 
@@ -313,7 +313,16 @@ static void read_ssl(struct job *job, const struct statement *block)
 void keepalived_read(struct text *text, const struct import_input *input, struct rules *rules)
 {
 	const struct statement *root = keepalived_tree(text, input);
-	struct reader reader = {text->job, rules, job_keep(text->job, json_object()), NULL};
+	struct reader reader = {text->job, rules, job_keep(text->job, json_object()), NULL, root};
+
+	STATEMENTS_FOR_EACH (block, root)
+		if (!strncmp(block->words[0], "virtual=", strlen("virtual=")) || statement_is(block, "virtual frontend listen")) {
+			job_error(reader.job, block->place, "this is %s's format, which cannot be imported%s",
+				  *block->words[0] == 'v' ? "ldirectord" : "HAProxy",
+				  *block->words[0] == 'v' ? "; use ipvsadm -S -n | fairlead import ipvsadm -, and add the checks"
+							  : "; write a mesh file");
+			return;
+		}
 
 	STATEMENTS_FOR_EACH (block, root) {
 		if (statement_is(block, "-A -a ipvsadm IP")) {
@@ -328,7 +337,7 @@ void keepalived_read(struct text *text, const struct import_input *input, struct
 			read_ssl(reader.job, block);
 		else if (statement_is(block, "virtual_server_group"))
 			keepalived_group_read(reader.job, reader.groups, block);
-		else if (!statement_is(block, "virtual_server"))
+		else if (!statement_is(block, "virtual_server local_address_group"))
 			statement_unknown(reader.job, block, root);
 	}
 	STATEMENTS_FOR_EACH (block, root)

@@ -201,6 +201,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 		read_peers(&facts, dp_view_tables(view), pin_dir, names);
 	if (view)
 		facts_of_ipv6(&facts, dp_view_tables(view), names);
+	if (view)
+		facts_of_settings(&facts, dp_view_tables(view), run_dir);
 	if (view && names)
 		facts_of_servers(&facts, view, names, run_dir);
 	if (counts)

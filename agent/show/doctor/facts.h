@@ -129,6 +129,9 @@ struct facts {
 
 	struct ipv6_facts ipv6;
 
+	char edited_file[256];   /* static mode's, if it differs from the one in force */
+	char bypassed_rule[160]; /* the first rule of the host's firewall that would filter a frontend */
+
 	/* The host. */
 	bool missing[FEATURES];
 	enum firewall firewall;
@@ -143,6 +146,8 @@ void facts_of_uplink(struct facts *facts, uint32_t ifindex);
 void facts_of_paths(struct facts *facts, struct ip_address source);
 /* The servers, and what their flows show. names must outlive the facts. */
 void facts_of_servers(struct facts *facts, const struct dp_view *view, const struct names *names, const char *run_dir);
+/* Settings that someone has made and that have no effect. */
+void facts_of_settings(struct facts *facts, const struct lb_tables *tables, const char *run_dir);
 /* After facts_of_uplink. names may be NULL. */
 void facts_of_ipv6(struct facts *facts, const struct lb_tables *tables, const struct names *names);
 

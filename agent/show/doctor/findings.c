@@ -209,6 +209,19 @@ static void judge_features(json_t *all, const struct facts *f)
 		findings_add(all, FINDING_OK, "features", "no kernel feature or program is missing");
 }
 
+static void judge_settings(json_t *all, const struct facts *f)
+{
+	if (*f->edited_file) {
+		findings_add(all, FINDING_WARNING, "settings", "%s has been edited, but not reloaded", f->edited_file);
+		findings_cure(all, "fairlead reload");
+	}
+	if (*f->bypassed_rule) {
+		findings_add(all, FINDING_WARNING, "settings", "published ports bypass the host's firewall, and so its rule: %s",
+			     f->bypassed_rule);
+		findings_cure(all, "editor /etc/fairlead/access.rules   # move the rule there");
+	}
+}
+
 json_t *findings_of(const struct facts *facts)
 {
 	json_t *all = json_array();
@@ -222,6 +235,7 @@ json_t *findings_of(const struct facts *facts)
 	findings_of_ipv6(all, facts);
 	findings_of_servers(all, facts);
 	findings_of_sync(all, facts);
+	judge_settings(all, facts);
 	judge_features(all, facts);
 	return all;
 }

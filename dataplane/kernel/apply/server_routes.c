@@ -192,16 +192,29 @@ int server_routes_begin(struct dataplane *dp, const struct dp_mesh *mesh)
 	return 0;
 }
 
-void server_routes_end(struct dataplane *dp)
+static void note_usable(struct dataplane *dp, uint32_t id)
 {
-	const struct lb_server *servers = dp->maps.tables.director.servers;
+	const struct lb_server *s = &dp->maps.tables.director.servers[id];
 	struct server_routes *r = &dp->servers.routes;
 
-	memset(r->usable_pools, 0, sizeof(r->usable_pools));
+	if ((s->state == LB_SERVER_ACTIVE || s->state == LB_SERVER_DRAIN) && !(r->unreachable[id / 64] >> id % 64 & 1))
+		set_bit(r->usable_pools, s->pool, true);
+}
+
+void server_routes_end(struct dataplane *dp)
+{
+	memset(dp->servers.routes.usable_pools, 0, sizeof(dp->servers.routes.usable_pools));
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++)
-		if ((servers[id].state == LB_SERVER_ACTIVE || servers[id].state == LB_SERVER_DRAIN) &&
-		    !(r->unreachable[id / 64] >> id % 64 & 1))
-			set_bit(r->usable_pools, servers[id].pool, true);
+		note_usable(dp, id);
+}
+
+void server_routes_end_pool(struct dataplane *dp, uint32_t pool)
+{
+	const struct lb_director_tables *t = &dp->maps.tables.director;
+
+	set_bit(dp->servers.routes.usable_pools, pool, false);
+	for (uint32_t i = 0; i < lb_run_count(t->pools[pool].members); i++)
+		note_usable(dp, t->cells[lb_run_first(t->pools[pool].members) + i]);
 }
 
 void server_routes_work(struct dataplane *dp, bool heard)

@@ -30,6 +30,7 @@ struct server_routes {
 int server_routes_begin(struct dataplane *dp, const struct dp_mesh *mesh);
 void server_routes_add(struct dataplane *dp, uint32_t id);
 void server_routes_end(struct dataplane *dp);
+void server_routes_end_pool(struct dataplane *dp, uint32_t pool);
 /* Once a second, and after events. heard: of routes, rules, neighbours or links. */
 void server_routes_work(struct dataplane *dp, bool heard);
 #endif

@@ -116,6 +116,32 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 	return pool;
 }
 
+/* Only an apply grows the tables. */
+static bool has_room(const struct lb_director_tables *t, const struct dp_service *s)
+{
+	return t->server_count == LB_SERVERS_MAX || t->director->next_server + s->server_count < t->server_count;
+}
+
+bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, uint32_t count)
+{
+	bool is_set = dp->tables && dp->has_applied && tables_of(dp) && !xdp_maps_wake_one(&dp->maps, XDP_MAP_CELLS);
+
+	if (!is_set)
+		return false;
+	sync_hold_imports(dp->sync, true);
+	dp->servers.routes.hop = (struct server_hop){0};
+	for (uint32_t i = 0; is_set && i < count; i++) {
+		const int pool = has_room(tables_of(dp), &services[i]) ? servers_set(dp, &services[i], NULL) : 0;
+
+		is_set = pool > 0;
+		if (is_set)
+			server_routes_end_pool(dp, (uint32_t)pool);
+	}
+	sync_hold_imports(dp->sync, false);
+	announcer_work(dp->announcer, false, xdp_is_alone(dp));
+	return is_set;
+}
+
 void servers_follow_sync(struct dataplane *dp, bool addresses_changed)
 {
 	dp->servers.awaits_flows = sync_work(dp->sync, addresses_changed, server_added, dp);

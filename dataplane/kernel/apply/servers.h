@@ -24,6 +24,9 @@ struct servers {
 	uint32_t uplink;
 };
 
+/* dataplane_ops.set_servers */
+bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, uint32_t count);
+
 /* In an apply, in this order. On a node without a director only servers_set has an effect: it fails. */
 int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 /* Returns the service's pool, or a negative errno. */

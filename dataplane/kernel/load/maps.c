@@ -153,16 +153,21 @@ void xdp_maps_rest(struct xdp_maps *m)
 	}
 }
 
+int xdp_maps_wake_one(struct xdp_maps *m, enum xdp_map map)
+{
+	const int err = m->rests[map] ? map_part(m, map, 0, m->here[map]) : 0;
+
+	m->rests[map] = err != 0;
+	return err;
+}
+
 static int wake(struct xdp_maps *m, uint32_t features)
 {
 	int err = 0;
 
-	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
-		if (!m->rests[i] || !(map_feature(i) & features))
-			continue;
-		err = map_part(m, i, 0, m->here[i]);
-		m->rests[i] = err != 0;
-	}
+	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++)
+		if (map_feature(i) & features)
+			err = xdp_maps_wake_one(m, i);
 	return err;
 }
 

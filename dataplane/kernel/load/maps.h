@@ -57,6 +57,7 @@ void xdp_maps_close(struct xdp_maps *maps);
 
 /* A writer's: tables that rest are not used until the next wake, which may fail. */
 void xdp_maps_rest(struct xdp_maps *maps);
+int xdp_maps_wake_one(struct xdp_maps *maps, enum xdp_map map);
 int xdp_maps_wake(struct xdp_maps *maps);
 int xdp_maps_wake_servers(struct xdp_maps *maps);
 

@@ -22,10 +22,10 @@ int pins_make_folder(const char *pin_dir, const char *name, struct error *error)
 	if (!slash || slash == path)
 		return error_set(error, -EINVAL, "%s is not a directory on a BPF file system", pin_dir);
 	*slash = 0;
+	/* A mount on any other parent could hide its files. */
 	if (statfs(path, &fs) || fs.f_type != BPF_FS_MAGIC)
-		return error_set(error, -ENODEV,
-				 "%s is not a BPF file system; mount one: mount -t bpf bpf %s",
-				 path, path);
+		return error_set(error, -ENODEV, "%s is not a BPF file system; %s: mount -t bpf bpf /sys/fs/bpf", path,
+				 strcmp(path, "/sys/fs/bpf") ? "pin below /sys/fs/bpf, and if that is not mounted" : "mount one");
 	if (mkdir(pin_dir, 0700) && errno != EEXIST)
 		return error_set(error, -errno, "cannot make %s: %s", pin_dir, strerror(errno));
 	snprintf(path, sizeof(path), "%s/%s", pin_dir, name);

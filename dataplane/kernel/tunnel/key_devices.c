@@ -29,7 +29,7 @@ struct pass {
 	struct wireguard wg;
 	struct wireguard_device device[DP_KEY_SLOTS]; /* as they were found */
 	uint32_t *way;                                /* by peer: the epoch by which to send */
-	bool flushes; /* the old device may still have packets to send */
+	bool flushes;                                 /* the old device may still have packets to send */
 };
 
 int dp_encryption_probe(struct error *error)

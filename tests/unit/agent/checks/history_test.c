@@ -21,7 +21,7 @@ enum behaviour { ANSWERS, REFUSES, SILENT, NODE_TROUBLE, BEHAVIOURS };
 
 static const char *const service_names[SERVICES] = {"a", "b", "c"};
 static const char *const requests[REQUESTS] = {"{'type':'tcp'}", "{'type':'http'}", "{'type':'command','command':['/bin/true']}"};
-static const struct check_timing timings[] = {{2000, 1000, 2, 3}, {500, 500, 1, 1}, {330, 100, 3, 2}};
+static const struct check_timing timings[] = {{2000, 1000, 2, 3, 0}, {500, 500, 1, 1, 0}, {330, 100, 3, 2, 0}};
 
 static char run_dir[] = "/dev/shm/fairlead-checks-XXXXXX";
 static struct check_spec *specs[REQUESTS];

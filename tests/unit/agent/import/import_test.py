@@ -129,6 +129,26 @@ class MistakesTest(Case):
 
 
 class OptionsTest(Case):
+    def test_several_checks_commands_a_quorum_and_full_nat(self):
+        text = "local_address_group own {\n10.2.0.200-201 dpdk0\n}\n" + SERVICE % (
+            'lb_kind FNAT\nladdr_group_name own\nquorum 3\nhysteresis 1\nquorum_down "birdc disable web" root\nreal_server 10.2.0.1 81 {\n'
+            f'notify_up /bin/true root\nHTTP_GET {{\nurl {{\ndigest {"a" * 32}\n}}\nurl {{\npath /b\n}}\nretry 3\n}}\nPING_CHECK\n}}')
+        made = json.loads(run("keepalived", text=text)[1])["services"][0]
+        check = made["check"]
+        self.assertEqual((made["forward"], made["sources"], made["ports"][0]["target"]), ("fullnat", ["10.2.0.200", "10.2.0.201"], 81))
+        self.assertEqual([(one.get("path"), "digest" in one, one["fall"], one["retry_interval"]) for one in (check, *check["also"])],
+                         [("/", True, 4, "3s"), ("/b", False, 4, "3s"), (None, False, 2, "1s")])
+        self.assertEqual([check[key] for key in ("quorum", "hysteresis", "quorum_down", "notify_up", "notify_user")],
+                         [3, 1, ["/usr/bin/env", "birdc", "disable", "web"], ["/bin/true"], "root"])
+
+    def test_port_0_leaves_other_services_their_ports(self):
+        made = json.loads(run("ipvsadm", text="-A -t 192.0.2.10:0 -p\n-a -t 192.0.2.10:0 -r 10.2.0.1\n-A -t 192.0.2.10:80\n")[1])
+        self.assertEqual([port["published"] for port in made["services"][0]["ports"]], ["1-79", "81-32767", "61000-65535"])
+
+    def test_errors_name_the_cause(self):
+        self.assert_refused("has a port", "keepalived", text=SERVICE % "real_server 10.0.0.11:80 {\n}")
+        self.assert_refused("ldirectord", "keepalived", text="checktimeout=3\nvirtual=192.0.2.10:80\n\treal=10.0.0.11:80 gate\n")
+
     def test_one_packet_scheduling_and_a_checks_source_are_converted(self):
         text = (SERVICE % "lb_algo rr\nops\nreal_server 10.2.0.1 {\nTCP_CHECK {\nbindto 10.2.0.254\n}\n}").replace("TCP\n", "UDP\n")
         made = json.loads(run("keepalived", text=text)[1])["services"][0]
@@ -191,7 +211,7 @@ class IncludesTest(Case):
 
     def test_errors_name_the_included_file_in_the_order_of_reading(self):
         main = self.write({"main.conf": SERVICE % "include a.conf\ninclude gone.conf\nincludea *.none\ninclude pipe",
-                           "a.conf": "\n" * 8 + "quorum 2\ninclude ../*/main.conf"})
+                           "a.conf": "\n" * 8 + "quorum x\ninclude ../*/main.conf"})
         os.mkfifo(main.parent / "pipe")
         said = self.assert_refused("would include itself", "keepalived", "main.conf", cwd=main.parent)
         self.assertEqual([line.split(": error: ")[0] for line in said.splitlines()],

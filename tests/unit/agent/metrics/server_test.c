@@ -77,7 +77,7 @@ static const char *ask(uint16_t port, const char *request)
 static void a_scrape(void **state)
 {
 	char first[] = "one 1\n", second[] = "two 2\n", address[32];
-	const struct metrics_source sources[] = {{print, first}, {print, second}};
+	const struct metrics_source sources[] = {{print, first, NULL}, {print, second, NULL}};
 	const uint16_t port = loopback_free_port();
 	struct metrics_server *server, *other;
 	const char *answer;
@@ -147,7 +147,7 @@ static void slow_clients(void **state)
 
 	(void)state;
 	snprintf(address, sizeof(address), "127.0.0.1:%u", port);
-	assert_int_equal(metrics_server_start(address, &(struct metrics_source){print_large, NULL}, 1, &server, &error), 0);
+	assert_int_equal(metrics_server_start(address, &(struct metrics_source){.print = print_large}, 1, &server, &error), 0);
 	unread = call(port, "GET /metrics" END "bytes after the request");
 	assert_int_equal(recv(unread, &first, 1, MSG_PEEK), 1);
 	for (size_t i = 0; i < sizeof(silent) / sizeof(silent[0]); i++)
@@ -159,6 +159,12 @@ static void slow_clients(void **state)
 	assert_int_equal(write(in_parts, "ics" END, strlen("ics" END)), strlen("ics" END));
 	assert_large_page(in_parts);
 	assert_large_page(unread);
+	for (size_t i = 0; i < sizeof(silent) / sizeof(silent[0]); i++) {
+		close(silent[i]);
+		silent[i] = call(port, "GET /metrics" END);
+		assert_int_equal(recv(silent[i], &first, 1, MSG_PEEK), 1);
+	}
+	assert_large_page(call(port, "\r\nGET http://a:9323/metrics?histograms=false" END));
 	metrics_server_stop(server);
 	for (size_t i = 0; i < sizeof(silent) / sizeof(silent[0]); i++)
 		close(silent[i]);

@@ -63,12 +63,14 @@ static void write_files(void)
 	     CHECK_HTTP,
 	     1,
 	     true,
-	     {CHECK_UP, 0, since_ms, now_ms, 1500, 9, 0, 0, 0, "status 200"}},
+	     {CHECK_UP, 0, since_ms, now_ms, 1500, 9, 0, 0, 0, "status 200"},
+	     false},
 	    {{"shop", ip_address_of4((struct in_addr){SERVER(13)}), 0},
 	     CHECK_TCP,
 	     2,
 	     false,
-	     {CHECK_DOWN, 0, since_ms, since_ms, 70, 9, 4, 2, 1, "connection refused"}},
+	     {CHECK_DOWN, 0, since_ms, since_ms, 70, 9, 4, 2, 1, "connection refused"},
+	     false},
 	};
 	char lines[512];
 

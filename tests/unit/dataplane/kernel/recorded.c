@@ -780,6 +780,11 @@ int servers_open_flows(struct dataplane *dp, size_t imports, struct copies *copi
 	(void)dp, (void)imports, (void)copies;
 	abort();
 }
+bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, uint32_t count)
+{
+	(void)dp, (void)services, (void)count;
+	return false;
+}
 void servers_close_flows(struct dataplane *dp)
 {
 	(void)dp;

@@ -5,3 +5,5 @@ if not sanitize
   test('library_exports', find_program('exports_test.py'), args: libfairlead)
   test('library_compatible', find_program('compatible_test.py'), args: libfairlead)
 endif
+test('library_changes', executable('test_library_changes', '../../agent/library/changes_test.c', alone,
+  link_with: libfairlead_agent, dependencies: [base_dep, unit_deps]), timeout: 300)

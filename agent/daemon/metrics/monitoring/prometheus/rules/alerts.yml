@@ -21,7 +21,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} answers no published port"
-          description: "`docker info` on it says why, under WARNING."
+          description: "`fairlead doctor` on it says why."
       - alert: FairleadDpdkDown
         expr: fairlead_dpdk_up == 0
         for: 30s
@@ -257,6 +257,55 @@ groups:
           description: >-
             Established connections continue. Lower timeouts.tcp in the mesh file, or raise limits.flows, which sets
             the size of a new table.
+
+  - name: fairlead-clients
+    rules:
+      - alert: FairleadBackendsFull
+        expr: increase(fairlead_packets_total{verdict=~"servers_full|tasks_full"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses clients because all backends of a service are at their limit"
+          description: "`fairlead backends` shows which. Add backends, or raise max_connections."
+      - alert: FairleadClientsRefused
+        expr: >-
+          increase(fairlead_packets_total{verdict=~"icmp_unreachable|socket_refused|vip_refused|vip_no_task"}[1m]) > 0
+          or increase(fairlead_dropped_packets_total{reason=~"no_backend|server_route|vip_full|flow_conflict"}[1m]) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} finds no backend for clients: {{ $labels.verdict }}{{ $labels.reason }}"
+          description: "`fairlead backends` gives the states, and the manual's page counters.md the cure."
+      - alert: FairleadClientsBlocked
+        expr: rate(fairlead_dropped_packets_total{reason=~"access|rate"}[1m]) > 10
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} blocks {{ $value | humanize }} packets/s by your rules: {{ $labels.reason }}"
+          description: "`fairlead watch` shows the sources. If they are clients, allow them or raise the rate."
+      - alert: FairleadConnectionsReset
+        expr: rate(fairlead_packets_total{verdict=~"server_reset|vip_no_flow|awaits_copy"}[1m]) > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} ends {{ $value | humanize }} unknown connections/s"
+          description: "Unless it is a scan, raise timeouts.tcp, or run `fairlead doctor` for the copies of flows."
+      - alert: FairleadServerSynFlood
+        expr: >-
+          sum by (instance, service) (rate(fairlead_task_connections_total{forward!=""}[1m]) unless on (instance, service) fairlead_service_udp_info
+          or sum without (outcome) (rate(fairlead_task_handshakes_total{forward!=""}[1m])))
+          > 10 + 2 * sum by (instance, service) (rate(fairlead_task_handshakes_completed_total[1m]))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Most handshakes with {{ $labels.service }} at {{ $labels.instance }} are never completed"
+          description: "It is a SYN flood, or replies do not reach the clients. Run `fairlead doctor`, and turn on the servers' SYN cookies."
+      - alert: FairleadServerNameFails
+        expr: fairlead_server_name_resolves == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot resolve {{ $labels.name }}"
+          description: "The daemon's log has the error. Correct the name or the resolver."
 
   - name: fairlead-managers
     rules:

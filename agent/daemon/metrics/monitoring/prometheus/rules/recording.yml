@@ -18,11 +18,15 @@ groups:
         expr: >-
           sum by (service, name) (task:fairlead_handshakes:rate1m{outcome!="answered"})
           / (sum by (service, name) (task:fairlead_handshakes:rate1m) > 0)
-      # The leader knows the ejected tasks of a cluster by name. In static mode each node ejects by itself.
+      - record: task:fairlead_failing:info
+        expr: >-
+          group by (service, name) (task:fairlead_failed_handshakes:ratio1m > 0.2
+          or label_replace(fairlead_server_up == 0, "name", "$1", "backend", "(.*)"))
+      # The leader knows the ejected tasks of a cluster by name. Each node ejects servers and namespaces by itself.
       - record: task:fairlead_ejected:info
         expr: >-
           group by (service, name) (fairlead_slot_failing_task{ejected="true"} and on (instance) swarm_manager_leader == 1)
-          or group by (service, name) (label_replace(fairlead_task_ejected == 1 unless on (instance) swarm_node_info,
+          or group by (service, name) (label_replace(fairlead_task_ejected == 1 unless on (instance, service, task) fairlead_task_info,
           "name", "$1", "task", "(.*)"))
       - record: service:fairlead_receive_bytes:rate1m
         expr: sum by (service) (rate(fairlead_task_receive_bytes_total[1m]))

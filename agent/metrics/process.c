@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
+#include "agent/metrics/process.h"
+
 #include <dirent.h>
 #include <inttypes.h>
 #include <string.h>
@@ -8,8 +10,6 @@
 
 #include "agent/metrics/page.h"
 #include "control/base/cleanup.h"
-#include "agent/daemon/metrics/state.h"
-
 /* Seconds since 1970 when this process began; 0: not to be had. */
 static double started_s(void)
 {
@@ -54,7 +54,7 @@ static void print_one(FILE *page, const char *name, enum page_type type, const c
 	page_number(page, name, value, NULL);
 }
 
-void process_print(FILE *page)
+void process_print(void *unused, FILE *page)
 {
 	AUTO_FILE FILE *file = fopen("/proc/self/statm", "re");
 	uint64_t virtual_pages = 0, resident_pages = 0;
@@ -62,6 +62,9 @@ void process_print(FILE *page)
 	struct rlimit files = {0};
 	struct timespec cpu;
 
+	(void)unused;
+	page_family(page, "fairlead_build_info", PAGE_GAUGE, "The release that runs.");
+	page_count(page, "fairlead_build_info", 1, "version", FL_VERSION, NULL);
 	if (file && fscanf(file, "%" SCNu64 " %" SCNu64, &virtual_pages, &resident_pages) != 2)
 		resident_pages = 0;
 	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
