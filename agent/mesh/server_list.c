@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/clock.h"
 #include "lbtables/director/ends.h"
@@ -181,8 +182,9 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;
-	uint32_t room = 0, ended[LB_SERVERS_MAX] = {0}, udp[LB_SERVERS_MAX] = {0};
-	bool has_removed = false, has_udp = false;
+	uint32_t room = 0, ended[LB_SERVERS_MAX] = {0};
+	int32_t corrections[LB_SERVERS_MAX] = {0};
+	bool has_removed = false;
 
 	*list = (struct server_list){.outliers = outlier_report_read(run_dir)};
 	if (!t->director)
@@ -197,10 +199,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		return -ENOMEM;
 	name_pools(list, tables, names, has_removed);
 	count_ended(t, ended);
-	for (uint32_t id = 1; id < LB_POOLS_MAX; id++)
-		has_udp |= list->pools[id].udp;
-	if (has_udp && t->conns)
-		director_count_udp(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), udp);
+	if (t->conns)
+		director_correct_active(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), corrections);
 	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
 		const struct lb_server entry = t->servers[id];
 		struct server_row *row = &list->rows[list->count];
@@ -211,8 +211,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		read_route(row, t);
 		describe(list, row, t, names);
 		row->ports_used = ports_used(t, row, &list->pools[entry.pool], ended[id]);
-		row->active += udp[id];
-		row->inactive -= udp[id] < row->inactive ? udp[id] : row->inactive;
+		row->active = (uint32_t)MAX((int64_t)row->active + corrections[id], 0);
+		row->inactive = (uint32_t)MAX((int64_t)row->inactive - corrections[id], 0);
 		dp_view_server(view, id, &row->traffic);
 		list->count++;
 	}

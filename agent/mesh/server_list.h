@@ -29,7 +29,7 @@ struct server_row {
 	const struct check_verdict *check; /* NULL: it has none */
 	const struct outlier_row *outlier; /* NULL: it is well, and lacks the option eject */
 	uint32_t position;
-	uint32_t active, inactive; /* open TCP connections; closing ones and UDP flows */
+	uint32_t active, inactive; /* open connections and UDP flows in use; all other flows */
 	double share;              /* intended, of new connections */
 	double ports_used;         /* fullnat: the share of its source ports that flows hold, at least */
 	struct lb_task_counters traffic;

@@ -89,7 +89,6 @@ static void print_pools(FILE *page, const struct server_list *list)
 	}
 }
 
-/* From the servers' loads, because the table itself takes milliseconds to read. */
 static void print_flows(FILE *page, const struct server_list *list, const struct lb_director_tables *tables)
 {
 	static const char used[] = "fairlead_server_flow_entries", max[] = "fairlead_server_flow_entries_max";

@@ -94,22 +94,24 @@ static int count_outcomes(struct fairlead *lb, bool is_server, uint32_t id, stru
 }
 
 /* It reads all flows, once for each view. */
-static uint32_t count_udp(struct fairlead *lb, uint32_t id)
+static int32_t correction_of(struct fairlead *lb, uint32_t id)
 {
 	struct error error;
 	void *view;
 
-	if (!lb->udp_flows && (lb->udp_flows = calloc(LB_SERVERS_MAX, sizeof(*lb->udp_flows))) &&
+	if (!lb->corrections && (lb->corrections = calloc(LB_SERVERS_MAX, sizeof(*lb->corrections))) &&
 	    !lb->view_ops->open(lb->dp, &lb->dp_options, true, &view, &error)) {
-		director_count_udp(&lb->view_ops->tables(view)->director, dp_clock_ns(CLOCK_MONOTONIC_COARSE), lb->udp_flows);
+		director_correct_active(&lb->view_ops->tables(view)->director, dp_clock_ns(CLOCK_MONOTONIC_COARSE),
+					lb->corrections);
 		lb->view_ops->close(view);
 	}
-	return lb->udp_flows ? lb->udp_flows[id] : 0;
+	return lb->corrections ? lb->corrections[id] : 0;
 }
 
 static int count_server(struct fairlead *lb, const struct lb_director_tables *t, uint32_t id, struct fairlead_counters *to)
 {
-	const int32_t active = (int32_t)lb_read_once(&t->loads[id]); /* a close may be counted before its open */
+	const int32_t correction = t->servers[id].state == LB_SERVER_DRAIN ? correction_of(lb, id) : 0;
+	const int32_t active = (int32_t)lb_read_once(&t->loads[id]) + correction; /* a close may be counted before its open */
 	struct lb_task_counters c;
 	const int err = lb->view_ops->server(lb->view, id, &c);
 
@@ -120,8 +122,7 @@ static int count_server(struct fairlead *lb, const struct lb_director_tables *t,
 	to->bytes = c.rx_bytes;
 	to->reply_packets = c.tx_packets;
 	to->reply_bytes = c.tx_bytes;
-	to->active_connections =
-	    (active > 0 ? (uint64_t)active : 0) + (t->servers[id].state == LB_SERVER_DRAIN ? count_udp(lb, id) : 0);
+	to->active_connections = active > 0 ? (uint64_t)active : 0;
 	return t->servers[id].forward < LB_FORWARD_DR ? count_outcomes(lb, true, id, to) : 0;
 }
 

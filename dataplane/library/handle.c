@@ -183,8 +183,8 @@ void library_drop_view(struct fairlead *lb)
 	lb->view = NULL;
 	free(lb->servers);
 	lb->servers = NULL;
-	free(lb->udp_flows);
-	lb->udp_flows = NULL;
+	free(lb->corrections);
+	lb->corrections = NULL;
 }
 
 static int driver_fd(const struct fairlead *lb)

@@ -33,7 +33,7 @@ struct fairlead {
 	void *view;                     /* for counters, until the tables may change */
 	struct library_server *servers; /* an index of the view's; NULL: not built */
 	uint32_t server_count;
-	uint32_t *udp_flows;       /* by server; NULL: not counted */
+	int32_t *corrections;      /* by server; NULL: not counted */
 	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */
 	struct copies *copies;     /* NULL: no flow has been exported or imported */
 	struct dp_log log;

@@ -117,8 +117,11 @@ void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t
 void director_free_unused(struct lb_director_tables *t);
 /* The same, once a second. It also times drains, and forgets old path MTUs and refusals. */
 void director_collect(struct lb_director_tables *t, uint64_t now_ns);
-/* Adds each server's UDP flows that are still in use, which its load counts as inactive. It reads the whole table. */
-void director_count_udp(const struct lb_director_tables *t, uint64_t now_ns, uint32_t counts[LB_SERVERS_MAX]);
+/*
+ * A server's load counts handshakes as active, for the schedulers, and UDP flows as inactive. This adds to counts what turns
+ * the load into open connections and UDP flows in use. It reads the whole table.
+ */
+void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns, int32_t counts[LB_SERVERS_MAX]);
 
 /*
  * Brings a larger flow table, with a struct lb_director and loads of its own, up to date with one that it replaces.

@@ -75,13 +75,15 @@ void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t
 			sweep_entry(&env, group * LB_CONN_WAYS + lb_tags_way(used), (uint32_t)(now_ns >> LB_TICK_SHIFT));
 }
 
-void director_count_udp(const struct lb_director_tables *t, uint64_t now_ns, uint32_t counts[LB_SERVERS_MAX])
+void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns, int32_t counts[LB_SERVERS_MAX])
 {
 	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++) {
 		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
 		const uint32_t id = lb_conn_server(word) % LB_SERVERS_MAX;
 
-		if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_UDP) && t->servers[id].state <= LB_SERVER_DRAIN)
+		if ((word & LB_CONN_KIND) == LB_CONN_LIVE)
+			counts[id] -= lb_conn_load(word) == LB_LOAD_ACTIVE && lb_conn_is_half_open(word);
+		else if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_UDP) && t->servers[id].state <= LB_SERVER_DRAIN)
 			counts[id] += lb_conn_idle(word, (uint32_t)(now_ns >> LB_TICK_SHIFT)) <
 				      (word & LB_CONN_COUNTED ? LB_TICKS_SETTLED : LB_TICKS_UNANSWERED);
 	}
