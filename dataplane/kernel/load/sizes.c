@@ -31,7 +31,10 @@ static const struct fl_sizes least = {.halvings = {
 				      }};
 
 /* A node that begins with servers seldom has namespaces too. */
-enum { BESIDE_SERVERS = 3 };
+static const uint8_t beside_servers[FL_SIZE_COUNT] = {
+    [FL_SIZE_SLOTS] = 5, [FL_SIZE_BACKENDS] = 2, [FL_SIZE_TASKS] = 3,     [FL_SIZE_INDEX] = 3,   [FL_SIZE_ACCESS] = 3,
+    [FL_SIZE_FLOWS] = 3, [FL_SIZE_BINDINGS] = 3, [FL_SIZE_REDIRECTS] = 3, [FL_SIZE_SOCKETS] = 2,
+};
 
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group)
 {
@@ -98,10 +101,8 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 		return err;
 	if (err && o->grows && !is_pinned(pin_dir, XDP_MAP_CONFIG)) {
 		*sizes = least;
-		if (o->servers) {
-			sizes->halvings[FL_SIZE_SLOTS] += BESIDE_SERVERS;
-			sizes->halvings[FL_SIZE_FLOWS] += BESIDE_SERVERS;
-		}
+		for (enum fl_size group = 0; o->servers && group < FL_SIZE_COUNT; group++)
+			sizes->halvings[group] += beside_servers[group];
 		if (o->copies_flows) /* as demand_of_mesh will ask */
 			sizes->halvings[FL_SIZE_CONNS] = sizes->halvings[FL_SIZE_BINDINGS] = 0;
 	}
@@ -148,6 +149,8 @@ static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, e
 		return pinned_entries(pin_dir, XDP_MAP_SPILL);
 	case XDP_MAP_INDEX:
 		return LB_INDEX_BUCKETS_DEFAULT;
+	case XDP_MAP_SAMPLES:
+		return o->grows && o->servers ? map_rows[map].entries / 4 : 0;
 	case XDP_MAP_TASK_OUTCOMES:
 		return OUTCOMES_TASK_IDS;
 	case XDP_MAP_SLOTS:
