@@ -154,7 +154,9 @@ static int add(void **plans, struct check_plan *plan, struct error *error)
 		rc = check_pattern_compile(request->regex, &plan->pattern, error);
 	if (rc < 0)
 		return rc;
-	plan->digest = digest_add(UINT64_C(0xcbf29ce484222325), request, sizeof(*request));
+	/* Without an MD5 sum it is the digest of 0.2.0, whose verdicts thus outlive an upgrade. */
+	plan->digest =
+	    digest_add(UINT64_C(0xcbf29ce484222325), request, offsetof(struct check_request, md5) + strlen(request->md5));
 	if (tsearch(plan, plans, by_spec))
 		return 0;
 	check_pattern_free(plan->pattern);
