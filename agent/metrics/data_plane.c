@@ -488,6 +488,7 @@ static void print_all(struct reading *r)
 {
 	const char *self = names_node_of_vtep(r->names, r->tables->config->vtep_be);
 
+	dp_view_reach_server_flows(r->view);
 	if (server_list_read(&r->servers, r->view, r->names, r->metrics->run_dir))
 		server_list_free(&r->servers);
 	read_services(r);

@@ -178,6 +178,7 @@ void page_static_round(struct board *board, const char *pin_dir, const char *run
 		r.tables = dp_view_tables(view);
 		vtep_be = r.tables->config->vtep_be;
 		name = names_node_of_vtep(names, vtep_be);
+		dp_view_reach_server_flows(view);
 		if (!dp_view_reach(view, LB_PART_RINGS, r.tables->ring_count) &&
 		    !server_list_read(&r.servers, view, names, run_dir)) {
 			put_services(&r);

@@ -74,7 +74,7 @@ static int map_table(struct xdp_maps *m, enum xdp_map map)
 	m->entries[map] = info.max_entries;
 	m->bytes[map] = (entry_size * info.max_entries + page - 1) / page * page;
 	m->span[map] = m->bytes[map] > full ? m->bytes[map] : full;
-	if (m->mode == XDP_MAPS_GLANCE && map_rows[map].mapping >= MAPPING_LARGE)
+	if (m->mode == XDP_MAPS_GLANCE && map_rows[map].mapping >= MAPPING_LARGE && !m->has_server_flows)
 		return 0;
 	at = reserve(NULL, m->span[map], PROT_READ);
 	if (at == MAP_FAILED)
@@ -235,6 +235,13 @@ static void fill_tables(struct xdp_maps *m)
 	    .director.groups = entries[XDP_MAP_TAGS],
 	    .director.ipv6 = {at[XDP_MAP_POOLS6], at[XDP_MAP_SERVERS6], at[XDP_MAP_CONNS6]},
 	};
+}
+
+void xdp_maps_reach_server_flows(struct xdp_maps *m)
+{
+	m->has_server_flows = true;
+	if (m->at[XDP_MAP_DIRECTOR] && !m->at[XDP_MAP_TAGS] && !map_table(m, XDP_MAP_TAGS) && !map_table(m, XDP_MAP_CONNS))
+		fill_tables(m);
 }
 
 static void begin(struct xdp_maps *m, enum xdp_maps_mode mode)

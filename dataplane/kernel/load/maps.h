@@ -39,7 +39,8 @@ struct xdp_maps {
 	struct lb_tables tables;
 	enum xdp_maps_mode mode;
 	int cpus;
-	bool is_small; /* the tables grow, so MAPPING_LARGE_AWAKE ones may rest */
+	bool has_server_flows; /* a glance has asked for them */
+	bool is_small;         /* the tables grow, so MAPPING_LARGE_AWAKE ones may rest */
 };
 
 /* Adds what is pinned to closed or adopted maps. But for XDP_MAPS_READ *maps must stay where it is. -ENOENT with a cure
@@ -61,6 +62,8 @@ int xdp_maps_wake_one(struct xdp_maps *maps, enum xdp_map map);
 int xdp_maps_wake(struct xdp_maps *maps);
 int xdp_maps_wake_servers(struct xdp_maps *maps);
 
+/* For a glance. After a failure, tables.director.conns stays NULL. */
+void xdp_maps_reach_server_flows(struct xdp_maps *m);
 /* Maps fl_floods until xdp_maps_close, in any mode also for writing. NULL: errno says why not. */
 struct lb_floods *xdp_maps_floods(struct xdp_maps *maps);
 /* Maps the flows, loads and bindings until the next xdp_maps_rest. */

@@ -70,6 +70,11 @@ int dp_view_reach(struct dp_view *view, enum lb_part part, uint32_t count)
 				       : 0;
 }
 
+void dp_view_reach_server_flows(struct dp_view *view)
+{
+	xdp_maps_reach_server_flows(&view->maps);
+}
+
 void dp_view_close(struct dp_view *view)
 {
 	if (!view)

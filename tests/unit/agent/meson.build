@@ -86,7 +86,8 @@ if cmocka_dep.found()
     link_args: '-Wl,--wrap=task_push'))
   # Of tables that stand in for the kernel's.
   view_wraps = []
-  foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reasons', 'samples', 'tables', 'task',
+  foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reach_server_flows',
+                  'reasons', 'samples', 'tables', 'task',
       'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server',
       'spilled6', 'task_outcomes', 'server_outcomes', 'vip_counts']
     view_wraps += '-Wl,--wrap=dp_view_' + name

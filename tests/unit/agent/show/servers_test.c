@@ -151,7 +151,7 @@ static void services_and_backends(void **state)
 	assert_shown("backends",
 		     "\n\nSERVICE SERVER FORWARD STATE WEIGHT ACTIVE INACTIVE CONNECTIONS BYTES IN BYTES OUT HEALTH\n"
 		     "shop 10.0.0.11 fullnat active 1 0 1 7 10 1000 up for 2h5m: status 200\n"
-		     "shop 10.0.0.12:8080 nat active 3 1 0 14 20 2000 - (file: drain, weight 1)\n"
+		     "shop 10.0.0.12:8080 nat active 3 0 1 14 20 2000 - (file: drain, weight 1)\n"
 		     "shop 10.0.0.13 fullnat failed 1 0 0 21 30 3000 down for 2h5m: connection refused (last checked 2h5m ago)\n"
 		     "shop 127.0.0.1:81 local standby 1 0 0 28 40 4000 - (backup)\n");
 	assert_shown("backends --json --service shop",
@@ -168,7 +168,7 @@ static void a_removed_server_is_shown_while_it_has_flows(void **state)
 	shop.server_count = 1;
 	apply();
 	director_collect(tables, show_now_ns());
-	assert_shown("backends", "status 200\nshop 10.0.0.12:8080 nat removed 3 1 0 14 20 2000 -\n");
+	assert_shown("backends", "status 200\nshop 10.0.0.12:8080 nat removed 3 0 1 14 20 2000 -\n");
 	write_names("w", "");
 	assert_shown("backends", "7000/tcp 10.0.0.11 fullnat active 1 0 0 7 10 1000 -\n");
 }
@@ -297,6 +297,10 @@ static void metrics(void **state)
 
 	(void)state;
 	segment(4000, LB_TCP_SYN, 0);
+	scrape();
+	says("fairlead_server_flow_entries{state=\"active\"} 0\n");
+	for (uint32_t i = 0; i < tables->groups * LB_CONN_WAYS; i++) /* the handshake completes */
+		tables->conns[i].word |= tables->conns[i].word ? LB_CONN_ESTABLISHED : 0;
 	scrape();
 	says(
 	    "fairlead_server_up{service=\"shop\",backend=\"10.0.0.13\"} 0\nfairlead_server_up{service=\"shop\",backend=\"127.0.0.1:81\"} 1\n");

@@ -35,6 +35,12 @@ int __wrap_dp_view_glance(const char *pin_dir, const char *run_dir, struct dp_vi
 	return __wrap_dp_view_open(pin_dir, run_dir, out, error);
 }
 
+void __wrap_dp_view_reach_server_flows(struct dp_view *at);
+void __wrap_dp_view_reach_server_flows(struct dp_view *at)
+{
+	(void)at;
+}
+
 int __wrap_dp_view_reach(struct dp_view *at, enum lb_part part, uint32_t count);
 int __wrap_dp_view_reach(struct dp_view *at, enum lb_part part, uint32_t count)
 {
