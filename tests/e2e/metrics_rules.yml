@@ -179,7 +179,7 @@ tests:
       - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
       - expr: 'sum by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 10m
-        exp_samples: [{labels: '{alertname="FairleadPacketsDropped"}', value: 1}]
+        exp_samples: [{labels: '{alertname="FairleadPacketsDropped"}', value: 1}, {labels: '{alertname="FairleadClientsBlocked"}', value: 1}]
   - name: FairleadLoopBusy
     interval: 15s
     input_series:

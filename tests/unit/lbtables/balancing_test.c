@@ -58,6 +58,8 @@ static const struct example {
     {"syn-cookies", "off", "off"},
     {"syn-cookies", "0", NULL},
     {"syn-cookies", "1k", NULL},
+    {"slow-start", "30s", "30s"},
+    {"slow-start", "soon", NULL},
     {"eject", "on", "3,5s"},
     {"eject", "off", ""},
     {"eject", "5", "5,5s"},

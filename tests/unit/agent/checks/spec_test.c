@@ -54,7 +54,7 @@ static void checks_that_cannot_work_are_refused(void **state)
 	static const char *const cases[][2] = {
 	    {"'tcp'", "must be an object"},
 	    {"{}", "type: missing"},
-	    {"{'type':'ping'}", "use one of"},
+	    {"{'type':'smtp'}", "use one of"},
 	    {"{'type':'tcp','intervall':'1s'}", "did you mean \"interval\""},
 	    {"{'type':'tcp','path':'/'}", "path: does not apply to a check of type \"tcp\""},
 	    {"{'type':'none','rise':1}", "does not apply"},

@@ -329,7 +329,9 @@ static double median_ms(uint32_t services, bool adds)
 		times[i] += clock_steady_ns();
 	}
 	qsort(times, COUNT(times), sizeof(*times), compare_times);
-	return (double)times[COUNT(times) / 2] / 1e6;
+	const int64_t median = times[COUNT(times) / 2];
+
+	return (double)median / 1e6;
 }
 
 static void print_cost(uint32_t services, const char *scheduler)

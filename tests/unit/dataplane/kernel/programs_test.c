@@ -326,7 +326,7 @@ static void test_refusals(void **state)
 	assert_non_null(strstr(error.message, "no data plane is pinned under " PINS));
 	o.pin_dir = "/tmp/pins";
 	assert_int_equal(dataplane_xdp.open(&o, &dp, &error), -ENODEV);
-	assert_non_null(strstr(error.message, "/tmp is not a BPF file system; mount one"));
+	assert_non_null(strstr(error.message, "/tmp is not a BPF file system; pin below /sys/fs/bpf"));
 	assert_int_equal(pins_make_folder("fairlead", "maps", &error), -EINVAL);
 	/* A map of the same name, of another version. */
 	for (int i = 0; i < 2; i++)
