@@ -23,7 +23,7 @@ int fairlead_agent_stage_file(struct fairlead *lb, const char *text, size_t leng
 
 enum fairlead_metrics_flags { FAIRLEAD_NO_HISTOGRAMS = 1 << 0 };
 
-/* The page for Prometheus (monitoring.md). Returns its length. *text is valid until the next call with the handle. */
+/* The page for Prometheus (metrics.md). Returns its length. *text is valid until the next call with the handle. */
 int fairlead_agent_metrics(struct fairlead *lb, unsigned int flags, const char **text);
 
 #ifdef __cplusplus

@@ -85,8 +85,7 @@ int network_uplink(struct in_addr address, char name[IF_NAMESIZE])
 	return rc;
 }
 
-/* XDP's redirect reaches a veth only where it receives by NAPI, which GRO switches on. The kernel
- * tells the other end of it only if the interface is up. */
+/* Delivery by tc does not need GRO. The redirect from XDP of 0.1.0 does, after a downgrade. The interface must be up. */
 static int switch_gro_on(int control, const char *name)
 {
 	struct ethtool_value value = {.cmd = ETHTOOL_SGRO, .data = 1};

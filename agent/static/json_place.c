@@ -10,7 +10,7 @@
 enum {
 	PLACE_TEXT_MAX = 192, /* the deepest place with the longest shown key */
 	WORD_MAX = 32,        /* longer words get no suggestion */
-	LIST_TEXT_MAX = 192,
+	LIST_TEXT_MAX = 384,
 };
 
 struct json_shown json_shown(const char *text)

@@ -173,8 +173,9 @@ static int read_timeouts(struct mesh *mesh, const struct json_place *root)
 
 static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node, const char *uplink, bool in_cluster)
 {
-	static const char *const keys[] = {"node",   "uplink",   "vni",      "vxlan_port", "key",  "vips",      "nodes", "services",
-					   "limits", "timeouts", "families", "floating",   "sync", "sync_port", NULL};
+	static const char *const keys[] = {"node",  "uplink",    "vni",     "vxlan_port", "key",      "vips",
+					   "nodes", "services",  "limits",  "timeouts",   "families", "floating",
+					   "sync",  "sync_port", "$schema", NULL};
 	__attribute__((cleanup(mesh_node_index_close))) struct mesh_node_index index = {0};
 	const struct json_place vips = json_place_member(root, "vips");
 	const struct json_place families = json_place_member(root, "families");

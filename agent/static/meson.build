@@ -15,3 +15,4 @@ static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: s
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: 'lib/systemd/system')
+install_data('mesh.schema.json', install_dir: get_option('datadir') / 'fairlead')

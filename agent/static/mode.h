@@ -5,28 +5,28 @@
 #include "dataplane/dataplane.h"
 #include "lbtables/error.h"
 
-#define STATIC_MODE_OPTIONS \
-    "      --static FILE     mesh file: nodes, services, backends (docs/load-balancer.md)\n" \
-    "      --node NAME       name of this node; overrides the file's \"node\"\n" \
-    "      --uplink NAME     interface towards clients and nodes; overrides the file's \"uplink\"\n" \
-    "                        (default: the interface of the default route)\n" \
-    "      --uplink-mode MODE  hook on the uplink: xdp, tc, or auto to choose by the NIC\n" \
-    "                        (default: auto)\n" \
-    "      --dataplane NAME  xdp, or dpdk: fairlead-dpdk also forwards packets to other nodes\n" \
-    "                        (default: xdp)\n" \
-    "      --dpdk ARGS       arguments for fairlead-dpdk, e.g. \"--cores 2,3 --huge\"\n" \
-    "      --access-rules FILE  access rules for published ports (default: " ACCESS_FILE ")\n" \
-    "      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n" \
-    "      --page-addr HOST:PORT  listen address of the live page (default: off)\n" \
-    "      --page-token-file FILE  file with the access token of the live page\n" \
-    "      --check           validate the file and exit\n" \
-    "      --await-network   start although routes or addresses that the file needs are missing\n" \
-    "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n" \
-    "      --socket-cgroup DIR  cgroup v2 in which processes reach published ports at localhost\n" \
-    "                        (default: the root)\n" \
-    "      --run-dir DIR     directory for a copy of the applied file, which fairlead reads\n" \
-    "                        (default: /run/fairlead)\n" \
-    "      --version, --help\n"
+#define STATIC_MODE_OPTIONS                                                                              \
+	"      --static FILE     mesh file: nodes, services, backends (docs/mesh-file.md)\n"             \
+	"      --node NAME       name of this node; overrides the file's \"node\"\n"                     \
+	"      --uplink NAME     interface towards clients and nodes; overrides the file's \"uplink\"\n" \
+	"                        (default: the interface of the default route)\n"                        \
+	"      --uplink-mode MODE  hook on the uplink: xdp, tc, or auto to choose by the NIC\n"          \
+	"                        (default: auto)\n"                                                      \
+	"      --dataplane NAME  xdp, or dpdk: fairlead-dpdk also forwards packets to other nodes\n"     \
+	"                        (default: xdp)\n"                                                       \
+	"      --dpdk ARGS       arguments for fairlead-dpdk, e.g. \"--cores 2,3 --huge\"\n"             \
+	"      --access-rules FILE  access rules for published ports (default: " ACCESS_FILE ")\n"       \
+	"      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n"     \
+	"      --page-addr HOST:PORT  listen address of the live page (default: off)\n"                  \
+	"      --page-token-file FILE  file with the access token of the live page\n"                    \
+	"      --check           validate the file and exit\n"                                           \
+	"      --await-network   start although routes or addresses that the file needs are missing\n"   \
+	"      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"        \
+	"      --socket-cgroup DIR  cgroup v2 in which processes reach published ports at localhost\n"   \
+	"                        (default: the root)\n"                                                  \
+	"      --run-dir DIR     directory for a copy of the applied file, which fairlead reads\n"       \
+	"                        (default: /run/fairlead)\n"                                             \
+	"      --version, --help\n"
 
 struct static_page_options {
 	const char *address, *token_file; /* NULL: not given */

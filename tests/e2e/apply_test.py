@@ -53,7 +53,6 @@ class CommandsTest(Cluster, unittest.TestCase):
         """A file with namespaces, or with a key that describes one node, is static mode's: server_names_test has those."""
         files = [mesh for mesh in manual.mesh_files() if not re.search('"(interface|uplink|limits)"', json.dumps(mesh))]
         self.assertGreater(len(files), 3)
-        self.add(self.node, "route", "10.2.0.0/24 dev eth0")  # the servers of docs/import.md
         for mesh in files:
             with self.subTest(mesh=mesh):
                 said = self.apply(mesh.pop("services"), "--prune", **mesh)

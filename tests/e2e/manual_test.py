@@ -13,6 +13,7 @@ import subprocess
 import sys
 import unittest
 
+from support import Http
 from swarm_support import Lab, load_images, wait_for
 from lab import dockercli, manual
 from lab.servers import Farm
@@ -78,7 +79,7 @@ class Reader:
 
     def wait_ready(self):
         for host in self.lab.hosts:
-            wait_for(lambda host=host: "fairleadd: ready" in self.log(host), PATIENCE_S, f"{host.name} is ready")
+            wait_for(lambda host=host: ": ready" in self.log(host), PATIENCE_S, f"{host.name} is ready")
 
     def reload(self, heading):
         """Runs a block that edits the mesh file, and waits until its nodes have applied the file."""
@@ -140,43 +141,55 @@ class PagesTest(unittest.TestCase):
         done = subprocess.run(["bash", "-ec", manual.script("quickstart")], cwd=ROOT, text=True, capture_output=True,
                               env={**os.environ, "FAIRLEAD_BUILD": str(BUILD)}, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        rows = re.findall(r"^  (\S+):8000 +(\S+) +\d+ +(\S+)$", done.stdout, re.MULTILINE)
-        self.assertEqual(rows, 2 * [(node, backend, "10.99.0.101") for node in ("10.99.0.1", "10.99.0.2")
-                                    for backend in ("web1", "web2")])
+        rows = re.findall(r"^  (\S+) answers on (\d+) connections$", done.stdout, re.MULTILINE)
+        self.assertEqual([name for name, _ in rows], 3 * ["server1", "server2"])
+        self.assertEqual(rows[2:4], rows[4:])
 
-    def test_readme(self):
-        with Reader("README.md", hosts=1, servers=2) as reader:
-            reader.run("A load balancer in front of your servers")
+    def test_readme_and_forwarding(self):
+        with Reader("README.md", hosts=1, servers=2, routed=True) as reader:
+            reader.run("A load balancer in front of two servers")
             reader.wait_ready()
             self.assertEqual(reader.servers_at("10.99.0.1:8000"), {("server1", "10.99.0.1"), ("server2", "10.99.0.1")})
 
-            reader.new_lab(hosts=2)
-            reader.start_engines()
-            reader.create_cluster("A cluster")
-            reader.run("A cluster")
+            reader.left[:0] = [block for block in manual.blocks("docs/servers.md") if block.machines]
+            reader.run("nat")
+            reader.run("dr", 2)
+            both = {(name, reader.lab.client.ip) for name in ("server1", "server2")}
+            wait_for(lambda: reader.servers_at("10.99.0.200") == both, PATIENCE_S, "both servers see the client")
+
+            reader.new_lab(hosts=3, servers=2)
             for host in reader.lab.hosts:
-                reader.wait_served(host, reader.lab.client.ip)
+                host.engine.start()
+            reader.create_cluster("Three nodes that survive the loss of one")
+            reader.run("Three nodes that survive the loss of one")
+            wait_for(lambda: len(reader.servers_at("10.99.0.200")) == 2, PATIENCE_S, "both servers answer")
 
     def test_install(self):
         with Reader("docs/install.md", hosts=1) as reader:
             reader.lab.host(1).engine.start()
             self.assertIn("Swarm: inactive", reader.run("Check the installation"))
 
-    def test_servers(self):
-        with Reader("docs/servers.md", hosts=1, servers=2, routed=True) as reader:
+    def test_load_balancer(self):
+        with Reader("docs/load-balancer.md", hosts=2, servers=2) as reader:
+            hosts, client = reader.lab.hosts, reader.lab.client
             reader.run("Start")
             reader.wait_ready()
-            self.assertIn("10.99.0.12", reader.run("Day to day"))
-            self.assertEqual(reader.servers_at("10.99.0.1:8000"), {("server2", "10.99.0.1")})
-            reader.run("Day to day")
-            self.assertEqual(reader.servers_at("10.99.0.1:8000"), {("server1", "10.99.0.1"), ("server2", "10.99.0.1")})
-            reader.run("nat")
-            reader.run("dr", 2)
-            both = {(name, reader.lab.client.ip) for name in ("server1", "server2")}
-            wait_for(lambda: reader.servers_at("10.99.0.200") == both, PATIENCE_S, "both servers see the client")
-            pair, = (block for block in manual.blocks("docs/failover.md") if block.language == "json")
-            done = reader.lab.host(1).run([BUILD / PROGRAMS[0], "--static", "/dev/stdin", "--node", "host1", "--check"], input=pair.text)
-            self.assertEqual(done.stderr, "")
+            holder, = wait_for(lambda: [host for host in hosts if " holder " in host.fairlead("addresses")], PATIENCE_S, "a holder")
+            reader.run("Drain a server")
+            self.assertEqual(reader.servers_at("10.99.0.200"), {("server2", "10.99.0.200")})
+            reader.run("Drain a server")
+            self.assertEqual(len(reader.servers_at("10.99.0.200")), 2)
+            self.assertIn("10.99.0.200", reader.run("Lose a balancer"))
+            with Http(client, "10.99.0.200", 80) as connection:
+                before = connection.whoami()
+                source = f"{client.ip}:{connection.socket.getsockname()[1]} "
+                wait_for(lambda: all(re.search(f"{source}.* established", host.fairlead("flows")) for host in hosts), PATIENCE_S,
+                         "both nodes have the connection")
+                holder.run("ip link set eth0 down")
+                wait_for(lambda: any(" holder " in host.fairlead("addresses") for host in hosts if host != holder), PATIENCE_S, "a successor")
+                self.assertEqual(connection.whoami(), before)
+                shutil.copytree(ROOT / "agent/daemon/metrics/monitoring", client.folder / "monitoring")
+                self.assertIn('service="web"} => ', reader.run("Ask Prometheus"))
 
     def test_balancers(self):
         with Reader("docs/balancers.md", hosts=3, servers=2) as reader:
@@ -190,8 +203,8 @@ class PagesTest(unittest.TestCase):
             self.assertEqual(reader.run("The HTTP API").count("applied"), 3)
             self.assertNotIn("tc-filters", reader.lab.host(1).fairlead("doctor"))
 
-    def test_load_balancer(self):
-        with Reader("docs/load-balancer.md", hosts=2) as reader:
+    def test_namespaces(self):
+        with Reader("docs/namespaces.md", hosts=2) as reader:
             first, second = reader.lab.hosts
 
             def column(command, key):
@@ -227,7 +240,7 @@ class PagesTest(unittest.TestCase):
 
             reader.run("Stop forwarding")
             self.assertEqual(reader.lab.client.curl(f"http://{first.ip}:8000/", check=False), "")
-            drop_in, = (block for block in manual.blocks("docs/load-balancer.md") if block.language == "ini")
+            drop_in, = (block for block in manual.blocks("docs/install.md") if block.language == "ini")
             options = re.search(r'OPTIONS=(.*)"', drop_in.text)[1].replace("%H", first.name)
             command = re.search(r"ExecStart=\S*/(.*)", (BUILD / "agent/static/fairlead-balancer.service").read_text())[1]
             reader.shell(first, f"{command.replace('$OPTIONS', options)} --check", drop_in)

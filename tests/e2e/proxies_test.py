@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-HAProxy follows tasks.web with the configuration of docs/proxies.md, and without retries.
+HAProxy follows tasks.web with the configuration of docs/networking.md, and without retries.
 
     client ---> host1:8000 ---> proxy ---> tasks of web on host1 and host2, network "app"
 """
@@ -18,7 +18,7 @@ from swarm_support import Swarm, wait_for
 
 from lab import debian
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/proxies.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/networking.md"
 FRONTEND = """global
     nbthread 1
     maxconn 100

@@ -98,7 +98,6 @@ class StaticNamesTest(Names, unittest.TestCase):
 
     def test_files_of_the_manual_come_back(self):
         self.serve([])
-        self.add(self.node, "route", "10.2.0.0/24 dev eth0")  # the servers of docs/import.md
         for mesh in (mesh for mesh in manual.mesh_files() if "constraints" not in json.dumps(mesh)):
             with self.subTest(mesh=mesh):
                 if mesh.get("nodes"):

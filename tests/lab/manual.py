@@ -14,7 +14,8 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/balancers.md", "docs/load-balancer.md", "docs/cluster.md")
+PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/balancers.md", "docs/load-balancer.md", "docs/namespaces.md",
+         "docs/cluster.md")
 # A page may use no other language, or a block marked "bash" would escape the tests.
 LANGUAGES = ("sh", "text", "json", "ini")
 PART = re.compile(r"^#+ (?P<heading>[^\n]+)$|^(?P<indent> *)(?P<fence>```|~~~)(?P<language>[^\n]*)\n(?P<text>.*?)^ *(?P=fence)$",
@@ -24,7 +25,7 @@ WHERE = re.compile(r"# on ((?:host|client|server)\d(?:(?:, | and )(?:host|client
 ELSEWHERE = {
     "quickstart": [("README.md", "Try it")],  # e2e/manual_test.py, outside the lab
     "ci": [("README.md", "Run the tests")],   # .ci/run
-    "package": [("README.md", "Install the package"), ("docs/install.md", "Build and install the package")],
+    "package": [("docs/install.md", "Build and install the package")],
     "balancer": [("docs/install.md", "Install only the load balancer")],
     "source": [("docs/install.md", "Install from source"), ("docs/install.md", "Copy a build to other nodes")],
     "machines": [("docs/install.md", "Install the package on further nodes"), ("docs/install.md", "Start the daemon")],

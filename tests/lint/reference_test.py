@@ -57,6 +57,11 @@ def quoted(text):
     return re.findall(r"`([^`]+)`", text)
 
 
+def names(text):
+    """Those in the first column of the tables, sorted."""
+    return sorted(name for row in rows(text) for name in quoted(row[0]))
+
+
 def docker_commands():
     """{command: options} of the CLI. A short form such as "ps" is a command of its own."""
     found = {}
@@ -77,11 +82,11 @@ class OptionsTest(unittest.TestCase):
 
     @unittest.skipUnless(FORWARDER.exists(), "built without DPDK")
     def test_forwarder(self):
-        self.assertEqual(documented(section(page("dpdk.md"), "Options")), declared(usage(FORWARDER)))
+        self.assertEqual(documented(section(page("fairleadd.md"), "The DPDK forwarder")), declared(usage(FORWARDER)))
 
     def test_data_plane_commands(self):
         text, told = section(page("fairlead.md"), "Data plane commands"), usage(CLI, "counters")
-        self.assertEqual(set(re.findall(r"^### fairlead (.+)", text, re.MULTILINE)), set(COMMAND.findall(told)))
+        self.assertEqual({name for name in names(text) if name[0] != "-"}, set(COMMAND.findall(told)))
         self.assertEqual(documented(text), set(OPTION.findall(told)))
 
     def test_docker_commands(self):
@@ -105,21 +110,20 @@ class OptionsTest(unittest.TestCase):
 class NamesTest(unittest.TestCase):
     maxDiff = None
 
-    def test_each_counter_has_a_meaning_and_an_action(self):
+    def test_each_counter_has_a_full_row(self):
         real = re.findall(r'X\(\w+, "(\w+)"', (ROOT / "lbtables/lb_reason.h").read_text(encoding="utf-8"))
-        listed = [row for row in rows(page("counters.md")) if re.fullmatch(r"`\w+`", row[0])]
         self.assertIn("entry_local", real)
-        self.assertEqual(sorted(row[0].strip("`") for row in listed), sorted(real))
-        self.assertEqual([row for row in listed if len(row) != 3 or not all(row)], [])
+        self.assertEqual(names(page("counters.md")), sorted(real))
+        self.assertEqual([row for row in rows(page("counters.md")) if not all(row)], [])
 
     def test_metrics(self):
         sources = [*(ROOT / "agent/metrics").glob("*.c"), *(ROOT / "agent/daemon/metrics").glob("*.c")]
         real = {name for path in sources for name in re.findall(r'"(fairlead_\w+)"', path.read_text(encoding="utf-8"))}
-        self.assertEqual({name for row in rows(section(page("monitoring.md"), "Metrics")) for name in quoted(row[0])}, real)
+        self.assertEqual({name for row in rows(section(page("metrics.md"), "Metrics")) for name in quoted(row[0])}, real)
 
     def test_alerts(self):
         real = re.findall(r"- alert: (\w+)", ALERTS.read_text(encoding="utf-8"))
-        self.assertEqual(sorted(row[0].strip("`") for row in rows(section(page("monitoring.md"), "Alerts"))), sorted(real))
+        self.assertEqual(names(section(page("metrics.md"), "Alerts")), sorted(real))
 
 
 if __name__ == "__main__":

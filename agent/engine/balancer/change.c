@@ -82,6 +82,7 @@ int change_apply(struct change *c)
 	size_t i;
 
 	c->file = json_deep_copy(c->body);
+	json_object_del(c->file, "$schema");
 	json_object_del(stored, "services");
 	json_object_foreach (stored, key, value)
 		if (!json_object_get(c->file, key) && (!c->prunes || !strcmp(key, "families")))

@@ -21,7 +21,7 @@ from kernels import archive
 SOURCES = pathlib.Path(__file__).resolve().parents[3]
 BASE = ("systemd-sysv", "udev", "dbus", "systemd-resolved", "apparmor", "linux-image-amd64", "qemu-guest-agent", "iproute2",
         "iputils-ping", "kmod", "procps", "curl",
-        "busybox", "ethtool", "jq")  # docs/load-balancer.md asks for these
+        "busybox", "ethtool", "jq")  # docs/namespaces.md asks for these
 # A small initramfs, because an interpreted CPU has to unpack it.
 INITRAMFS = """mkdir -p "$1/etc/initramfs-tools/conf.d"
 printf 'MODULES=list\\nCOMPRESS=gzip\\n' > "$1/etc/initramfs-tools/conf.d/small"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Static mode: docs/load-balancer.md on two machines, and then the same nodes under systemd.
+Static mode: docs/namespaces.md on two machines, and then the same nodes under systemd.
 
     client1 (namespace)      host1, e1000e          host2, virtio-net
     10.99.0.101              10.99.0.1              10.99.0.2
@@ -21,7 +21,7 @@ BACKENDS = {"host1": "web3 10.1.0.3 10.1.0.1", "host2": "web2 10.2.0.2 10.2.0.1"
 
 class Balancer:
     def __init__(self, stage):
-        self.stage, self.page = stage, stage.page("docs/load-balancer.md")
+        self.stage, self.page = stage, stage.page("docs/namespaces.md")
         self.guests = self.first, self.second = stage.guest(1, Hardware(cards=(Card("e1000e"),))), stage.guest(2)
 
     def backends_at(self, address):
@@ -50,10 +50,10 @@ class Balancer:
             ("When a node fails", 0): lambda _: self.wait_backends("web3", first.ip),
         })
         still = [guest.name for guest in self.guests if stage.answer(guest.ip, PORT)]
-        stage.judge("docs/load-balancer.md", not still, f"{count} blocks typed; forwarding after the last: {', '.join(still) or 'none'}")
+        stage.judge("docs/namespaces.md", not still, f"{count} blocks typed; forwarding after the last: {', '.join(still) or 'none'}")
 
     def under_systemd(self):
-        drop_in, = self.page.under("Run it under systemd", "ini")
+        drop_in, = self.stage.page("docs/install.md").under("Run it under systemd", "ini")
 
         def start(guest):
             guest.write(f"{DROP_INS}/override.conf", drop_in.text)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-A dedicated NIC: the set-up of docs/dpdk.md on a guest, which then joins a cluster as an entry node without tasks.
+A dedicated NIC: the set-up of docs/dpdk-nic.md on a guest, which then joins a cluster as an entry node without tasks.
 
     client1 (namespace)      host1 (guest): virtio-net, later e1000e, on VFIO      host2 (namespace): manager, web
     10.99.0.101              fl0 10.99.0.1                                         10.99.0.2
@@ -32,7 +32,7 @@ grep -qF -- "$GRUB_CMDLINE_LINUX" /proc/cmdline
 
 class Entry:
     def __init__(self, stage):
-        self.stage, self.page = stage, stage.page("docs/dpdk.md")
+        self.stage, self.page = stage, stage.page("docs/dpdk-nic.md")
         self.guest = stage.guest(1, HARDWARE, ("fairlead", "fairlead-balancer", "fairlead-dpdk"), ("driverctl", *DRIVERS))
         self.manager = stage.lab.add_host(2)
 
@@ -83,7 +83,7 @@ class Entry:
                         "Configure the daemon"):
             self.page.type(heading, on=[guest])
         guest.run(f"sed -i 's/--huge/& {IDLE}/' {SETTINGS}")
-        self.reboot("docs/dpdk.md, outside a cluster")
+        self.reboot("docs/dpdk-nic.md, outside a cluster")
 
     def start_manager(self):
         subprocess.run(["ninja", "-C", BUILD, *PROGRAMS], check=True, stdout=subprocess.DEVNULL)

@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""docs/mesh-file.md, docs/features.md and the mesh file's JSON Schema against the daemon and the library."""
+import copy
+import ctypes
+import json
+import re
+import subprocess
+import unittest
+
+from swarm_support import Lab
+from lab import manual
+from lab.tools import BUILD, ROOT
+
+SCHEMA = json.loads((ROOT / "agent/static/mesh.schema.json").read_text())
+VALIDATE = """import json, sys, jsonschema
+schema, files = json.load(sys.stdin)
+jsonschema.Draft7Validator.check_schema(schema)
+print(json.dumps([jsonschema.Draft7Validator(schema).is_valid(file) for file in files]))"""
+TRUE, FRONT = ["/bin/true"], "10.99.0.200"
+NODES = {"key": "0123456789abcdef" * 2, "node": "host1", "vips": [FRONT],
+         "nodes": [{"name": "host1", "vtep": "10.99.0.1", "addresses": ["10.99.0.1"], "mtu": 1500, "state": "up"},
+                   {"name": "host2", "vtep": "10.99.0.2"}]}
+SERVER, NAMESPACE = {"address": "10.99.0.11"}, {"node": "host2", "address": "10.2.0.2"}
+CHECK = {"type": "https", "interval": "2s", "timeout": "1s", "retry_interval": "1s", "rise": 1, "fall": 2, "address": "10.99.0.12", "port": 1,
+         "source": "10.99.0.1", "proxy_protocol": False, "path": "/", "host": "a", "method": "GET", "headers": {"A": "b"}, "status": [200],
+         "ca": "/etc/passwd", "verify": True, "expect": "a", "regex": "a", "digest": "0" * 32, "quorum": 2, "hysteresis": 0,
+         "notify_up": TRUE, "notify_down": TRUE, "quorum_up": TRUE, "quorum_down": TRUE, "notify_user": "nobody",
+         "also": [{"type": "udp", "send_hex": "00", "expect_hex": "00", "require_reply": True}, {"type": "tcp", "send": "a"},
+                  {"type": "dns", "name": "a", "record": "A"}, {"type": "command", "command": TRUE, "user": "nobody"}]}
+FULL = json.loads(json.dumps({
+    **NODES, "$schema": "mesh.schema.json", "uplink": "eth0", "floating": ["10.99.0.201"], "families": ["ipv4"], "sync": True,
+    "sync_port": 4790, "vni": 7, "vxlan_port": 4789, "timeouts": {"tcp": "1h", "udp": "1m"},
+    "limits": {"flows": 1024, "slots": 1 << 18, "backends": 1024},
+    "services": [{"name": "a", "ports": [{"published": 80, "target": 80, "protocol": "tcp"}, {"published": 53, "protocol": "udp"}],
+                  "addresses": [FRONT], "families": ["ipv4"], "announce": "arp", "allow": ["10.0.0.0/8"], "scheduler": "mh",
+                  "affinity": "10m", "max_connections": 9, "rate": 9, "eject": True, "slow_start": "9s", "ring_size": 1031,
+                  "forward": "nat", "check": CHECK, "sources": ["10.99.0.201"], "port_reuse": True, "udp_one_reply": True,
+                  "udp_per_datagram": False, "on_down": "keep", "hairpin": True, "proxy_protocol": False, "timeouts": {"tcp": "1h"},
+                  "backends": [{**SERVER, "port": 81, "weight": 2, "state": "active", "backup": False, "forward": "fullnat",
+                                "check": {"port": 2}, "max_connections": 9}, {"address": "10.99.0.12"}]},
+                 {"name": "b", "ports": [{"published": 81}], "return": "dsr", "syn_cookies": 9,
+                  "backends": [{**NAMESPACE, "address6": "fd00::2", "mac": "02:00:00:00:00:01", "interface": "veth0", "gateway": "10.2.0.1",
+                                "weight": 1, "state": "active"}]},
+                 {"name": "c", "ports": [{"published": 82}], "addresses": [FRONT], "forward": "gue", "gue_port": 1, "backends": [SERVER]}]}))
+# The reference's heading: the schema's definition, a place in FULL, the library's structs.
+OBJECTS = {"The file": (None, (), "settings|options"), "Table sizes": ("limits", ("limits",), "options"),
+           "A node": ("node", ("nodes", 0), "node"), "A service": ("service", ("services", 0), "service"),
+           "A port": ("port", ("services", 0, "ports", 0), "port"), "A server": ("server", ("services", 0, "backends", 0), "backend"),
+           "A namespace": ("namespace", ("services", 1, "backends", 0), "backend"), "A check": ("check", ("services", 0, "check"), "")}
+UNKNOWN = "zzzzzzzzzzzz"
+
+
+def fits_schema(files):
+    return json.loads(subprocess.check_output(["/usr/bin/python3", "-c", VALIDATE], input=json.dumps([SCHEMA, files]), text=True))
+
+
+def table(page, heading):
+    """The rows below a heading, by the columns' names."""
+    text = (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1]
+    head, _, *rows = (line.strip("|").split("|") for line in re.search(r"(?m)(^\|.*\n)+", text)[0].splitlines())
+    return [{name.strip(): cell.strip() for name, cell in zip(head, row, strict=True)} for row in rows]
+
+
+def quoted(text):
+    return re.findall(r"`([^`]+)`", text)
+
+
+def places(value, path=()):
+    yield path, value
+    for key, inner in value.items() if isinstance(value, dict) else enumerate(value) if isinstance(value, list) else ():
+        yield from places(inner, (*path, key))
+
+
+def changed(path, value):
+    mesh = copy.deepcopy(FULL)
+    dict(places(mesh))[path[:-1]][path[-1]] = value
+    return mesh
+
+
+class Options(ctypes.Structure):
+    _fields_ = [("size", ctypes.c_size_t), ("mode", ctypes.c_uint32), ("unused", ctypes.c_uint64 * 9), ("addresses", ctypes.c_char_p),
+                ("address_count", ctypes.c_size_t), ("min_flows", ctypes.c_uint64), ("mac", ctypes.c_char * 6), ("mtu", ctypes.c_uint16)]
+
+
+def works_in_process(mesh):
+    library, handle, text = ctypes.CDLL(str(BUILD / "agent/library/libfairlead-agent.so")), ctypes.c_void_p(), json.dumps(mesh).encode()
+    library.fairlead_last_error.restype = ctypes.c_char_p
+    address = ctypes.create_string_buffer(20)
+    assert library.fairlead_address_parse(b"10.99.0.1", address) == 0
+    options = Options(ctypes.sizeof(Options), mode=3, addresses=address.raw, address_count=1, mac=b"\2" * 6, mtu=1500)
+    assert library.fairlead_open(ctypes.byref(options), ctypes.byref(handle)) == 0, library.fairlead_last_error()
+    result = library.fairlead_agent_stage_file(handle, text, ctypes.c_size_t(len(text)), None) or library.fairlead_commit(handle)
+    library.fairlead_close(handle)
+    return result == 0
+
+
+class ReferenceTest(unittest.TestCase):
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls):
+        cls.host, cls.manager = cls.enterClassContext(Lab(hosts=2)).hosts
+        cls.manager.engine.start()
+        cls.manager.fairlead("swarm", "init", "--advertise-addr", cls.manager.ip)
+
+    def refusal(self, mesh, *options):
+        done = self.host.run([BUILD / "agent/balancer/fairlead-balancer", "--static", "/dev/stdin", "--check", *options],
+                             input=json.dumps(mesh), check=False)
+        return done.stderr if done.returncode else ""
+
+    def test_page_schema_and_daemon_have_the_same_keys(self):
+        header = (ROOT / "dataplane/library/fairlead.h").read_text()
+        for heading, (name, path, structs) in OBJECTS.items():
+            with self.subTest(heading):
+                rows, keys = table("mesh-file.md", heading), set(SCHEMA["definitions"].get(name, SCHEMA)["properties"])
+                self.assertEqual({key for row in rows for key in quoted(row["key"])}, keys)
+                paths = [path, *((*path, "also", i) for i in range(len(CHECK["also"])) if name == "check")]
+                known = " ".join(self.refusal(changed((*at, UNKNOWN), 1)).split("known are")[1] for at in paths)
+                self.assertEqual(set(re.findall(r"[\w$]+", known)) - {"or", "and", "node"}, keys - {"constraints", "node"})
+                fields = "".join(re.findall(rf"(?s)\nstruct fairlead_(?:{structs}) {{.*?\n}}", header))
+                for field in (field for row in rows for field in quoted(row.get("library", ""))):
+                    self.assertRegex(header if field.lower().startswith("fairlead_") else fields, rf"\b{field}( =|[;,(\[])")
+
+    def test_labels(self):
+        services = [{**FULL["services"][0], "check": {"type": "tcp"}}, FULL["services"][2]]
+        mesh = {"services": services, **{key: FULL[key] for key in ("$schema", "vips", "floating", "sync", "sync_port", "timeouts")}}
+        self.manager.run([BUILD / "agent/cli/fairlead", "apply", "-f", "-"], input=json.dumps(mesh))
+        self.addCleanup(self.manager.fairlead, "service", "rm", "a", "c")
+        for heading, given, route in (("The file", mesh, "/swarm"), *(("A service", s, f"/services/{s['name']}") for s in services)):
+            listed = {f"fairlead.{label}" for row in table("mesh-file.md", heading) if quoted(row["key"])[0] in given
+                      for label in quoted(row["label"]) if "HOST" not in label}
+            self.assertEqual({label for label in self.manager.engine.get(route)["Spec"]["Labels"] if not re.search(r"\d|applied", label)}, listed)
+
+    def test_examples(self):
+        files = [*manual.mesh_files(), FULL]
+        self.assertEqual(fits_schema(files), [True] * len(files))
+        self.assertEqual([self.refusal(mesh, *(("--node", "host1") if "nodes" in mesh else ())) for mesh in files], [""] * len(files))
+
+    def test_schema_and_daemon_agree_on_shapes(self):
+        changes = [(path, other) for path, value in places(FULL) if path for other in (None, True, -1, 1.5, "", [None], {UNKNOWN: 1})]
+        changes += [((*path, UNKNOWN), 1) for path, value in places(FULL) if isinstance(value, dict)]
+        changes = [(path, other) for path, other in changes if not (other is True and isinstance(dict(places(FULL))[path], bool))]
+        files = [changed(*change) for change in changes]
+        self.assertEqual([change for change, mesh, fits in zip(changes, files, fits_schema(files)) if fits == bool(self.refusal(mesh))], [])
+
+    def works_for_tasks(self, keys):
+        labels = {quoted(row["key"])[0]: quoted(row["label"]) for row in table("mesh-file.md", "A service")}
+        texts = {f"fairlead.{labels[key][0]}": ",".join(value) if isinstance(value, list) else json.dumps(value).strip('"')
+                 for key, value in keys.items()}
+        status = self.manager.engine.ask("POST", "/services/create", {
+            "Name": "tasks", "Labels": texts, "Mode": {"Replicated": {"Replicas": 1}},
+            "TaskTemplate": {"ContainerSpec": {"Image": "nginx"}, "Placement": {"Constraints": ["node.role==worker"]}},
+            "EndpointSpec": {"Ports": [{"PublishedPort": 90, "TargetPort": 90, "Protocol": name} for name in ("tcp", "udp")]}})[0]
+        self.manager.engine.ask("DELETE", "/services/tasks")
+        return status == 201
+
+    def test_what_works_where(self):
+        for row in table("features.md", "What works where"):
+            keys = {"addresses": [FRONT], **json.loads(f"{{{quoted(row['example'])[0]}}}")}
+            service = {"name": "a", "ports": [{"published": 90}, {"published": 90, "protocol": "udp"}], **keys}
+            servers, namespaces = ({**NODES, "services": [{**service, "backends": [backend]}]} for backend in (SERVER, NAMESPACE))
+            mesh = namespaces if row["servers"] == "no" else servers
+            found = {"servers": not self.refusal(servers), "namespaces": not self.refusal(namespaces), "tasks": self.works_for_tasks(keys),
+                     "XDP": not self.refusal(mesh, "--uplink-mode", "xdp"), "tc": not self.refusal(mesh, "--uplink-mode", "tc"),
+                     "DPDK": not self.refusal(mesh, "--dataplane", "dpdk"), "in process": works_in_process(mesh)}
+            with self.subTest(row["example"]):
+                self.assertEqual({column: row[column] != "no" for column in found}, found)
+
+
+if __name__ == "__main__":
+    unittest.main()
