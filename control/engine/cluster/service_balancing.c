@@ -54,18 +54,13 @@ static int check_without_tcp(const Fl__ServiceSpec *spec, struct balancing optio
 	return balancing_check_without_tcp(&options, problem);
 }
 
-/* Clients may add a tag or a digest to the image. */
 static int check_pool(const Fl__ServiceSpec *spec, const struct balancing *options, struct error *problem)
 {
-	const char *image = spec->task_template->container_spec->image;
-	bool lacks_tasks = strcspn(image, ":@") == strlen(SERVERS_IMAGE) && !strncmp(image, SERVERS_IMAGE, strlen(SERVERS_IMAGE));
-
-	for (size_t i = 0; i < spec->n_labels; i++)
-		lacks_tasks |= !strncmp(spec->labels[i]->key, SERVERS_LABEL, strlen(SERVERS_LABEL));
-	if (lacks_tasks && (!spec->mode->replicated || spec->mode->replicated->replicas))
+	if (!spec->mode->replicated || spec->mode->replicated->replicas)
 		return error_set(
 		    problem, -EINVAL,
-		    "a service with servers has no tasks of its own; give it 0 replicas. For tasks beside the servers, create a "
+		    "a service with servers has no tasks of its own; give it 0 replicas, or remove all labels for servers, such as "
+		    "check and forward. For tasks beside the servers, create a "
 		    "service with the label " BALANCING_LABEL_PREFIX "canary-of=%s",
 		    spec->name);
 	if (*options->canary_of || !spec->endpoint_spec->n_ports)
