@@ -129,6 +129,8 @@ class CommandsTest(Cluster, unittest.TestCase):
                          [[self.one.backend(state="drain")], [self.one.backend(), self.two.backend()]])
 
     def test_drain_waits_for_another_nodes_connections(self):
+        wait_for(lambda: not any("established" in host.fairlead("flows") for host in self.lab.hosts), WAIT_S,
+                 "the nodes have copied the ends of earlier connections")
         self.apply([self.web(self.one) | {"ports": [{"published": LINES}]}], sync=False)
         with Connections(self.client, LINES) as connections:
             connections.open([host.ip for host in self.lab.hosts[1:]], 4)

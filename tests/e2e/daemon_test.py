@@ -36,6 +36,10 @@ class DaemonCase(unittest.TestCase):
         cls.mesh = cls.lab.mesh([cls.lab.service("web", WEB, 80, cls.webs)])
         cls.lab.start_daemons(cls.mesh)
 
+    def wait_until_back(self):
+        """A node that missed three probes gets no new connections until it has answered one."""
+        wait_for(lambda: all(len(self.client.flows(f"{host.ip}:{WEB}", 30).answers) == 2 for host in self.lab.hosts), 30, "both nodes serve")
+
     def all_answer(self):
         for host in self.lab.hosts:
             found = self.client.flows(f"{host.ip}:{WEB}", 30)
@@ -193,6 +197,7 @@ class BadFileTest(DaemonCase):
         host.kill_daemon()
         host.fairlead("detach")
         host.start_daemon({**self.mesh, "limits": {"backends": 128}})
+        self.wait_until_back()
         before = services(host)
         first = self.mesh["services"][0]
         more = [{**first, "name": f"more{number}", "ports": [{"published": 20000 + number, "target": 80}]}
@@ -207,6 +212,7 @@ class BadFileTest(DaemonCase):
         host.kill_daemon()
         host.fairlead("detach")
         host.start_daemon(self.mesh)
+        self.wait_until_back()
 
     def test_file_that_is_gone(self):
         host = self.lab.host(1)
@@ -292,6 +298,7 @@ class DetachTest(DaemonCase):
         host.run("ip address delete 10.2.0.1/32 dev veth-web2")
         host.fairlead("detach")  # once more: nothing to do is no error
         host.start_daemon(self.mesh)
+        self.wait_until_back()
         self.all_answer()
 
     def test_detach_under_a_running_daemon(self):
@@ -302,6 +309,7 @@ class DetachTest(DaemonCase):
         self.assertTrue(self.client.ping(host.ip))
         host.kill_daemon()
         host.start_daemon(self.mesh)
+        self.wait_until_back()
         self.all_answer()
 
 
