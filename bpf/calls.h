@@ -26,7 +26,7 @@ static __always_inline int fl_drop_uncalled(void)
 }
 
 /* The caller lacks the IPv6 tables. So the kernel gets only the TCP and UDP that a socket awaits, and resets nothing. */
-__noinline int fl_skb_lacks_ipv6(struct __sk_buff *skb)
+lb_global int fl_skb_lacks_ipv6(struct __sk_buff *skb)
 {
 	uint8_t ip[LB_IP6_LEN + LB_TCP_MIN] __attribute__((aligned(8))) = {0};
 	struct bpf_sock_tuple *tuple = (struct bpf_sock_tuple *)(ip + LB_IP6_SADDR);

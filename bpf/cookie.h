@@ -6,7 +6,7 @@
 #include "lbtables/mesh/lb_uplink.h"
 
 /* Writes the Ethernet addresses towards the client into this CPU's scratch. 0: tc has to find the way. */
-__noinline int fl_cookie_route(struct xdp_md *ctx)
+lb_global int fl_cookie_route(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_arrival *a = FL_CPU(arrival);
@@ -32,7 +32,7 @@ __noinline int fl_cookie_route(struct xdp_md *ctx)
 }
 
 /* Replaces the frame by the SYN-ACK, behind the scratch's Ethernet or outer header. 0: it failed. */
-__noinline int fl_cookie_store(struct xdp_md *ctx, int tunnelled)
+lb_global int fl_cookie_store(struct xdp_md *ctx, int tunnelled)
 {
 	union lb_backend *scratch = FL_CPU(outer);
 	struct lb_arrival *a = FL_CPU(arrival);

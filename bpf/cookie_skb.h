@@ -6,7 +6,7 @@
 #include "lbtables/mesh/lb_cookie.h"
 
 /* Writes the SYN-ACK over the SYN, inside the tunnel header if there is one. 0: the skb is to be dropped. */
-__noinline int fl_skb_cookie_write(struct __sk_buff *skb, uint32_t strip)
+lb_global int fl_skb_cookie_write(struct __sk_buff *skb, uint32_t strip)
 {
 	struct lb_arrival *a = FL_CPU(arrival);
 	const uint32_t front = LB_ETH_LEN + strip;

@@ -13,7 +13,7 @@
 #include "bpf/reorder.h"
 
 /* To flcut0; there, twice to itself. Without it the kernel says that nobody listens. */
-__noinline int fl_cut(struct __sk_buff *skb, uint32_t mtu)
+lb_global int fl_cut(struct __sk_buff *skb, uint32_t mtu)
 {
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
 	const uint32_t mark = FL_CUT | skb->cb[FL_CB_HAIRPIN] | (mtu & 0xffff);
@@ -33,7 +33,7 @@ __noinline int fl_cut(struct __sk_buff *skb, uint32_t mtu)
 }
 
 /* Makes the frame the part that its mark says. 0, or what is not as it was. */
-__noinline int fl_take_part(struct __sk_buff *skb)
+lb_global int fl_take_part(struct __sk_buff *skb)
 {
 	const uint32_t mark = skb->mark;
 	uint32_t part = ((mark & 0xffff) - LB_IP_MIN) & ~7U, total, place;

@@ -44,7 +44,7 @@ static __always_inline struct fl_route *fl_route_place(uint64_t addrs)
 }
 
 /* 0: the route has no resolved next hop, or does not take the packet. A result that depends on the ports serves once. */
-__noinline int fl_route_learn(LB_ENV_HOOK *ctx, uint64_t addrs, uint32_t ports, uint32_t length)
+lb_global int fl_route_learn(LB_ENV_HOOK *ctx, uint64_t addrs, uint32_t ports, uint32_t length)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
@@ -87,7 +87,7 @@ static __always_inline bool fl_direct_is_for_node(const struct lb_config *config
 }
 
 /* For `fairlead watch`. The sample's backend is the server. */
-__noinline int fl_direct_sample(uint32_t action, uint32_t length)
+lb_global int fl_direct_sample(uint32_t action, uint32_t length)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct fl_directed *s = FL_CPU(directed);

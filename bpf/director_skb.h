@@ -26,7 +26,7 @@ static __always_inline uint32_t fl_request_ports(const struct lb_directed *d, co
  * The route of a packet to an IPv4 client or server, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. length and a resulting
  * MTU leave a tunnel's headers out.
  */
-__noinline int fl_skb_direct_route(struct __sk_buff *skb, uint32_t length)
+lb_global int fl_skb_direct_route(struct __sk_buff *skb, uint32_t length)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct fl_directed *s = FL_CPU(directed);
@@ -67,7 +67,7 @@ static __always_inline int fl_direct_redirect(struct __sk_buff *skb)
 }
 
 /* After lb_direct_write, for a reply whose route fl_direct_fib has found. */
-__noinline int fl_skb_to_server_client(struct __sk_buff *skb)
+lb_global int fl_skb_to_server_client(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct fl_directed *s = FL_CPU(directed);
@@ -85,7 +85,7 @@ static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 }
 
 /* Carries out LB_DIRECT_EDIT, and returns the next action. */
-__noinline int fl_skb_edit(struct __sk_buff *skb)
+lb_global int fl_skb_edit(struct __sk_buff *skb)
 {
 	struct lb_directed *d = &FL_CPU(directed)->d;
 	const struct lb_segment *s = &d->segment;
@@ -104,7 +104,7 @@ __noinline int fl_skb_edit(struct __sk_buff *skb)
 }
 
 /* LB_DIRECT_ICMP or LB_DIRECT_RESET. By route, because the frame may have come through the cutter. */
-__noinline int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
+lb_global int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct fl_directed *s = FL_CPU(directed);

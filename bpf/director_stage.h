@@ -7,7 +7,7 @@
 #include "bpf/stages.h"
 
 /* After lb_direct_write. */
-__noinline int fl_skb_to_server(struct __sk_buff *skb)
+lb_global int fl_skb_to_server(struct __sk_buff *skb)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
@@ -33,7 +33,7 @@ __noinline int fl_skb_to_server(struct __sk_buff *skb)
 }
 
 /* Decides, and translates a packet that goes on. opened and the result: as for lb_direct_find. */
-__noinline int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
+lb_global int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 {
 	const bool addressed = skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);

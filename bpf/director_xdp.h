@@ -26,7 +26,7 @@ static __always_inline int fl_xdp_to_server(struct xdp_md *ctx, const struct lb_
 }
 
 /* An action of XDP, or FL_NOT_DIRECTED, FL_DIRECT_OPEN, FL_DIRECT_TRACK or FL_DIRECT_HANDED_OVER. opened: as for lb_direct_find. */
-__noinline int fl_direct(struct xdp_md *ctx, int opened)
+lb_global int fl_direct(struct xdp_md *ctx, int opened)
 {
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -114,7 +114,7 @@ static __always_inline int fl_direct_reply_fast(struct xdp_md *ctx, const struct
 }
 
 /* As fl_direct for the commonest packets, or LB_DIRECT_UNDECIDED. FL_DIRECT_OPEN: lb_direct_syn goes on. */
-__noinline int fl_direct_fast(struct xdp_md *ctx)
+lb_global int fl_direct_fast(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
@@ -141,7 +141,7 @@ __noinline int fl_direct_fast(struct xdp_md *ctx)
 }
 
 /* The same after lb_direct_decide has said LB_DIRECT_TO_SERVER. It spares a new flow's packet the second parse. */
-__noinline int fl_direct_decided(struct xdp_md *ctx)
+lb_global int fl_direct_decided(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);

@@ -26,7 +26,7 @@ static __always_inline bool fl_hairpin_parse(struct __sk_buff *skb, struct lb_ip
 }
 
 /* Translates by fl_cpu.directed. */
-__noinline int fl_hairpin_write(struct __sk_buff *skb)
+lb_global int fl_hairpin_write(struct __sk_buff *skb)
 {
 	struct fl_directed *s = FL_CPU(directed);
 	struct lb_verdict v;
@@ -43,7 +43,7 @@ __noinline int fl_hairpin_write(struct __sk_buff *skb)
 }
 
 /* 1: the frame is a reply, and fl_cpu.directed has its translation. direct: it came from a backend without the tunnel. */
-__noinline int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
+lb_global int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct fl_directed *s = FL_CPU(directed);
@@ -94,7 +94,7 @@ static __always_inline bool fl_has_receiver(struct __sk_buff *skb, uint64_t addr
 }
 
 /* enum lb_hairpin_verdict. With LB_HAIRPIN_TAKE, fl_cpu.directed has the translation. */
-__noinline int fl_hairpin_request(struct __sk_buff *skb)
+lb_global int fl_hairpin_request(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct fl_directed *s = FL_CPU(directed);
@@ -123,7 +123,7 @@ __noinline int fl_hairpin_request(struct __sk_buff *skb)
 }
 
 /* The reply of a server on the node itself gets its frontend's address first. */
-__noinline int fl_hairpin_local_server(struct __sk_buff *skb)
+lb_global int fl_hairpin_local_server(struct __sk_buff *skb)
 {
 	return fl_translate_local(skb, LB_ETH_LEN, false);
 }

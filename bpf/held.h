@@ -24,13 +24,13 @@ static __always_inline struct fl_held *fl_held_find(const struct fl_held_key *ke
 	return held && bpf_ktime_get_coarse_ns() - held->at_ns < FL_HELD_NS ? held : 0;
 }
 
-__noinline int fl_has_held(const struct lb_fragment_key *datagram)
+lb_global int fl_has_held(const struct lb_fragment_key *datagram)
 {
 	return datagram && fl_held_find(&(struct fl_held_key){*datagram, 0});
 }
 
 /* Keeps a copy of the frame's packet. The caller drops the frame. */
-__noinline int fl_hold(struct __sk_buff *skb, const struct lb_fragment_key *datagram)
+lb_global int fl_hold(struct __sk_buff *skb, const struct lb_fragment_key *datagram)
 {
 	struct fl_held *copy = FL_CPU(held);
 	uint64_t length = skb->len - LB_ETH_LEN;
@@ -73,7 +73,7 @@ static __always_inline bool fl_held_resize(struct __sk_buff *skb, uint32_t lengt
 }
 
 /* Makes the frame a held fragment, with the source address saddr_be unless that is 0. Returns 0 if there is none. */
-__noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *wanted, uint32_t saddr_be)
+lb_global int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *wanted, uint32_t saddr_be)
 {
 	struct fl_held_key key; /* Linux 6.1 takes no argument's memory as a key */
 	struct fl_held *held;
@@ -103,8 +103,8 @@ __noinline int fl_held_take(struct __sk_buff *skb, const struct fl_held_key *wan
 
 /* Sends the frame, a first fragment, and then the held fragments of its datagram to an interface, as
  * bpf_clone_redirect does with these flags. The caller drops the frame. */
-__noinline int fl_release(struct __sk_buff *skb, const struct lb_fragment_key *datagram, uint32_t ifindex, uint32_t flags,
-			  uint32_t saddr_be)
+lb_global int fl_release(struct __sk_buff *skb, const struct lb_fragment_key *datagram, uint32_t ifindex, uint32_t flags,
+			 uint32_t saddr_be)
 {
 	struct fl_held_key key;
 

@@ -23,7 +23,7 @@ enum {
 };
 
 /* Of the flow in the scratch space. */
-__noinline int fl_ipsec_covers(void)
+lb_global int fl_ipsec_covers(void)
 {
 	const struct lb_policy_flow *flow = FL_CPU(policy_flow);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
@@ -76,7 +76,7 @@ static __always_inline int fl_ipsec_drop(void)
 }
 
 /* Before the decision. TC_ACT_UNSPEC: a policy covers the packet or the reply to it, so it is the kernel's. */
-__noinline int fl_ipsec_arrived(struct __sk_buff *skb)
+lb_global int fl_ipsec_arrived(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
@@ -115,7 +115,7 @@ __noinline int fl_ipsec_arrived(struct __sk_buff *skb)
 
 /* Sends the uncovered packet that the scratch flow describes, as fl_skb_route does. bpf_redirect_neigh must be given the
  * next hop: its own lookup asks the policies without ports, and so misses a bypass for one port. */
-__noinline int fl_ipsec_bypass(struct __sk_buff *skb)
+lb_global int fl_ipsec_bypass(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_policy_flow *flow = FL_CPU(policy_flow);
@@ -133,7 +133,7 @@ __noinline int fl_ipsec_bypass(struct __sk_buff *skb)
 }
 
 /* A finished reply or ICMP error. */
-__noinline int fl_ipsec_to_client(struct __sk_buff *skb)
+lb_global int fl_ipsec_to_client(struct __sk_buff *skb)
 {
 	if (!fl_ipsec_parse(skb, LB_OUTBOUND) || fl_ipsec_covers())
 		return fl_ipsec_drop();
@@ -149,7 +149,7 @@ static __always_inline bool fl_ipsec_covers_peer(const struct lb_config *config,
 }
 
 /* A frame for the peer that the outer header in fl_cpu.outer names. */
-__noinline int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
+lb_global int fl_ipsec_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);

@@ -10,7 +10,7 @@
 #include "bpf/env.h"
 
 /* 1: the frame is dropped. */
-__noinline int fl_is_made_up(struct __sk_buff *skb)
+lb_global int fl_is_made_up(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	uint8_t head[LB_IP_MIN + 4];

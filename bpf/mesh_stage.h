@@ -115,17 +115,17 @@ static __always_inline int fl_uplink_begin(struct __sk_buff *skb, bool tunnelled
 }
 
 /* These three stand side by side, each with most of the stack. */
-__noinline int fl_uplink_entry(struct __sk_buff *skb)
+lb_global int fl_uplink_entry(struct __sk_buff *skb)
 {
 	return fl_uplink_begin(skb, false);
 }
 
-__noinline int fl_uplink_tunnel(struct __sk_buff *skb)
+lb_global int fl_uplink_tunnel(struct __sk_buff *skb)
 {
 	return fl_uplink_begin(skb, true);
 }
 
-__noinline int fl_uplink_missed(struct __sk_buff *skb)
+lb_global int fl_uplink_missed(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);

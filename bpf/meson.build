@@ -1,15 +1,17 @@
-# BPF objects and their skeletons. clang-16 by choice (a newer one is as good, 14 works too).
+# BPF objects and their skeletons. Any clang from 16 to 21 builds them.
 bpf_clang = [find_program(get_option('bpf_clang'))]
 ccache = find_program('ccache', required: false) # as meson does for C: the objects are the same in every build folder
 if ccache.found()
   bpf_clang = [ccache] + bpf_clang
 endif
 bpftool = find_program('bpftool', '/usr/sbin/bpftool')
-llvm_strip = find_program('llvm-strip-16', 'llvm-strip-19', 'llvm-strip')
+llvm_strip = find_program('llvm-strip-16', 'llvm-strip-19', 'llvm-strip-21', 'llvm-strip-20', 'llvm-strip-18', 'llvm-strip-17',
+  'llvm-strip')
 skeleton_py = find_program('skeleton.py')
 multiarch = run_command(cc, '-print-multiarch', check: false).stdout().strip()
 bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
   '-Wno-unused-function', '-ffreestanding',
+  '-ftrivial-auto-var-init=zero', # clang may spill a variable that has no value yet, and the verifier refuses that
   '-iquote' + source_root]
 if host_machine.cpu_family() == 'x86_64'
   bpf_args += '-D__TARGET_ARCH_x86' # needs no instructions for memory order (lbtables/packet/lb_bytes.h)
@@ -19,6 +21,8 @@ foreach dir : [multiarch, host_machine.cpu_family() + '-linux-gnu']
     bpf_args += '-I/usr/include/' + dir
   endif
 endforeach
+
+bpf_args += '-idirafter/usr/include' # for a clang with a sysroot of its own
 
 bpf_skeletons = []
 foreach path : ['xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'ipv6/overlay6', 'ipv6/director_xdp6', 'ipv6/director_tc6',

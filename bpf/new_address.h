@@ -41,7 +41,7 @@ static __always_inline bool fl_is_nobodys(struct __sk_buff *skb, const struct lb
 }
 
 /* Asked about what is not the mesh's. Headers have been pulled. */
-__noinline int fl_is_early(struct __sk_buff *skb)
+lb_global int fl_is_early(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint8_t *data = (const uint8_t *)(long)skb->data, *ip = data + LB_ETH_LEN;

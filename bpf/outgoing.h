@@ -29,7 +29,7 @@ static __always_inline bool fl_is_outgoing(const uint8_t *data, const uint8_t *e
 }
 
 /* The same for the hook's frame. An skb's headers have been pulled. */
-__noinline int fl_answers_outgoing(LB_ENV_HOOK *ctx)
+lb_global int fl_answers_outgoing(LB_ENV_HOOK *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 

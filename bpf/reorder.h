@@ -9,7 +9,7 @@
 #include "bpf/skb.h"
 
 /* For a fragment. side: one of LB_SIDE_ORDER*. Returns FL_IN_ORDER or an action of tc. */
-__noinline int fl_reorder(struct __sk_buff *skb, uint32_t side)
+lb_global int fl_reorder(struct __sk_buff *skb, uint32_t side)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);
@@ -22,17 +22,17 @@ __noinline int fl_reorder(struct __sk_buff *skb, uint32_t side)
 	if (!config || eth + LB_AT_L4 > frame.end ||
 	    !lb_reorder_key(eth, frame.end, (enum lb_fragment_side)side, side == LB_SIDE_ORDER_TASK ? skb->ifindex : 0, &key))
 		return FL_IN_ORDER;
-	later = lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
-	total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL));
 	/* A server's reply may be for any address, also after the cutter. */
 	if (side == LB_SIDE_ORDER && !(fl_directs && (skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex))) &&
 	    !lb_is_own(&env, config, key.daddr_be))
 		return FL_IN_ORDER;
+	later = lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
+	total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL));
 	return fl_put_in_order(skb, &key, later, total);
 }
 
 /* Before a frame goes to the cutter, where a first fragment falls behind the short ones that follow it. */
-__noinline int fl_reorder_note_cut(struct __sk_buff *skb, uint32_t mtu)
+lb_global int fl_reorder_note_cut(struct __sk_buff *skb, uint32_t mtu)
 {
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_fragment_key key;

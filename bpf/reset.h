@@ -25,7 +25,7 @@ static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const str
 }
 
 /* The frame is the client's segment, without a tunnel. */
-__noinline int fl_reset_unknown(struct __sk_buff *skb)
+lb_global int fl_reset_unknown(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct lb_frame frame;
@@ -62,7 +62,7 @@ static __always_inline void fl_write_echo_reply(uint8_t *ip, const struct lb_ip 
 enum { FL_ANSWER_RESET = 64 }; /* no action of tc: fl_reset_unknown goes on */
 
 /* A frame that no service takes. An announced address answers ping, and refuses at its closed ports. */
-__noinline int fl_answer_announced(struct __sk_buff *skb)
+lb_global int fl_answer_announced(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);

@@ -5,7 +5,7 @@
 #include "bpf/env.h"
 
 /* what: | hook | reason | action | */
-__noinline int fl_sample_send(LB_ENV_HOOK *ctx, uint32_t length, uint32_t what, uint32_t backend)
+lb_global int fl_sample_send(LB_ENV_HOOK *ctx, uint32_t length, uint32_t what, uint32_t backend)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint8_t *ip = (const uint8_t *)(long)ctx->data + LB_ETH_LEN;

@@ -151,8 +151,7 @@ static __always_inline int fl_skb_follow_route(struct __sk_buff *skb, struct bpf
 }
 
 /* To a client by the node's routes, as seen from the uplink. */
-__noinline int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t saddr_be,
-			    uint32_t daddr_be)
+lb_global int fl_skb_route(struct __sk_buff *skb, uint32_t uplink, uint32_t saddr_be, uint32_t daddr_be)
 {
 	struct bpf_fib_lookup *fib = FL_CPU(fib);
 

@@ -157,7 +157,7 @@ static __noinline void fl_remember(struct bpf_sock *sk, const struct lb_dial *di
 }
 
 /* Does a program of the node listen at the loopback address and port that a socket asks for? */
-__noinline int fl_has_listener(struct bpf_sock_addr *ctx, const struct lb_dial *dial, uint32_t six)
+lb_global int fl_has_listener(struct bpf_sock_addr *ctx, const struct lb_dial *dial, uint32_t six)
 {
 	struct bpf_sock_tuple tuple = {0};
 	struct bpf_sock *sk;

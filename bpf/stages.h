@@ -23,7 +23,7 @@ static __always_inline bool fl_is_reply_of_server(struct lb_env *env, const stru
 }
 
 /* The kernel empties an array that has lost its pin. It would then reset the connections whose packets it gets. */
-__noinline int fl_lacks_stage(struct __sk_buff *skb)
+lb_global int fl_lacks_stage(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);

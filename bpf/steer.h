@@ -21,7 +21,7 @@ static __always_inline bool fl_returns_to_client(const struct lb_config *config,
 }
 
 /* Is the tunnelled reply's client behind another interface? */
-__noinline int fl_returns_elsewhere(struct xdp_md *ctx)
+lb_global int fl_returns_elsewhere(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint8_t *ip = (const uint8_t *)(long)ctx->data + LB_OUTER_LEN + LB_AT_IP;

@@ -22,7 +22,7 @@ static __always_inline bool fl_steer_flow(struct lb_env *env, const struct lb_co
 }
 
 /* enum fl_steer, for an unfragmented TCP or UDP packet. */
-__noinline int fl_steer_director(struct xdp_md *ctx)
+lb_global int fl_steer_director(struct xdp_md *ctx)
 {
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);

@@ -67,7 +67,7 @@ static __always_inline int fl_tunnel6_redirect(struct __sk_buff *skb, union lb_b
 }
 
 /* A frame for the peer that the outer header in fl_cpu.outer names. */
-__noinline int fl_tunnel6_send(struct __sk_buff *skb, uint32_t has_outer)
+lb_global int fl_tunnel6_send(struct __sk_buff *skb, uint32_t has_outer)
 {
 	union lb_backend *outer = FL_CPU(outer);
 
@@ -75,7 +75,7 @@ __noinline int fl_tunnel6_send(struct __sk_buff *skb, uint32_t has_outer)
 }
 
 /* A direct reply to another node's own socket. No route leads to an alias, so it goes as a symmetric reply. */
-__noinline int fl_tunnel6_return(struct __sk_buff *skb, uint32_t alias_be)
+lb_global int fl_tunnel6_return(struct __sk_buff *skb, uint32_t alias_be)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	union lb_backend *outer = FL_CPU(outer);
@@ -89,7 +89,7 @@ __noinline int fl_tunnel6_return(struct __sk_buff *skb, uint32_t alias_be)
 }
 
 /* For fl_unwrap. Writes the outer header of a frame from flvxlan into fl_cpu.outer. 0: no node has sent it. */
-__noinline int fl_tunnel6_receive(struct __sk_buff *skb)
+lb_global int fl_tunnel6_receive(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	union lb_backend *outer = FL_CPU(outer);
@@ -115,7 +115,7 @@ static __always_inline int fl_tunnel6_arrived(const struct __sk_buff *skb)
 }
 
 /* As fl_is_made_up, for any IPv6 packet with a node's data path address as its source. 1: the frame is dropped. */
-__noinline int fl_is_made_up6(struct __sk_buff *skb)
+lb_global int fl_is_made_up6(struct __sk_buff *skb)
 {
 	struct bpf_fib_lookup fib = {.family = 10 /* AF_INET6 */, .ifindex = skb->ifindex};
 	long found;

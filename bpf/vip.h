@@ -6,8 +6,8 @@
 #include "lbtables/frontend/lb_socket.h"
 
 /* As fl_dial, for an address that lb_is_near. False: it is no virtual IP. UDP is left to vip_packet.h. */
-static __always_inline bool fl_dial_vip(struct bpf_sock *sk, uint64_t namespace, const struct lb_dial *dial,
-					struct lb_peer *to, enum lb_dialled *verdict)
+static __noinline bool fl_dial_vip(struct bpf_sock *sk, uint64_t namespace, const struct lb_dial *dial, struct lb_peer *to,
+				   enum lb_dialled *verdict)
 {
 	struct lb_env env = {0};
 	struct lb_endpoint_key key;

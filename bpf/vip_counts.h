@@ -5,7 +5,7 @@
  * entries of tasks that are gone (dataplane/kernel/overlay/vip_counts.h). A full table counts no new member. */
 #include "bpf/overlay_maps.h"
 
-__noinline int fl_vip_count(uint32_t vni_be, uint32_t vip_be, uint32_t backend_be)
+lb_global int fl_vip_count(uint32_t vni_be, uint32_t vip_be, uint32_t backend_be)
 {
 	const struct lb_member_key key = {{vni_be, vip_be}, backend_be};
 	uint64_t *count = bpf_map_lookup_elem(&fl_vip_counts, &key);

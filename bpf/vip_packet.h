@@ -7,7 +7,7 @@
 #include "bpf/vip_maps.h"
 #include "lbtables/overlay/lb_vip_packet.h"
 
-__noinline int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
+lb_global int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
 {
 	struct lb_frame frame;
 
@@ -17,7 +17,7 @@ __noinline int fl_vip_read(struct __sk_buff *skb, uint32_t ifindex, int inbound,
 	return 0;
 }
 
-__noinline int fl_vip_rewrite_answer(struct __sk_buff *skb, const struct lb_vip_query *q)
+lb_global int fl_vip_rewrite_answer(struct __sk_buff *skb, const struct lb_vip_query *q)
 {
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_verdict v = {0};
@@ -29,7 +29,7 @@ __noinline int fl_vip_rewrite_answer(struct __sk_buff *skb, const struct lb_vip_
 }
 
 /* Delivers a frame to a task that may have flows. */
-__noinline int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
+lb_global int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
 {
 	struct lb_vip_query *q = FL_CPU(vip_query);
 
@@ -46,7 +46,7 @@ __noinline int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
 	return TC_ACT_SHOT;
 }
 
-__noinline int fl_vip_rewrite_request(struct __sk_buff *skb, const struct lb_vip_query *q, struct lb_verdict *v)
+lb_global int fl_vip_rewrite_request(struct __sk_buff *skb, const struct lb_vip_query *q, struct lb_verdict *v)
 {
 	union lb_backend *outer = FL_CPU(outer);
 	const struct lb_frame frame = fl_skb_pulled(skb);

@@ -38,7 +38,7 @@ static __always_inline void fl_wireguard_translate(uint8_t *ip, uint32_t at, uin
 }
 
 /* A frame for the peer that the outer header in fl_cpu.outer names. TC_ACT_UNSPEC: its network is plain. */
-__noinline int fl_wireguard_tunnel(struct __sk_buff *skb, uint32_t has_outer)
+lb_global int fl_wireguard_tunnel(struct __sk_buff *skb, uint32_t has_outer)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	union lb_backend *outer = FL_CPU(outer);
@@ -67,7 +67,7 @@ static __always_inline bool fl_is_decrypted(const struct __sk_buff *skb)
 }
 
 /* Before the decision, in place of fl_ipsec_arrived, whose results it has. TC_ACT_SHOT: the frame is refused. */
-__noinline int fl_wireguard_arrived(struct __sk_buff *skb)
+lb_global int fl_wireguard_arrived(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct lb_frame frame;
@@ -92,7 +92,7 @@ __noinline int fl_wireguard_arrived(struct __sk_buff *skb)
 
 /* A task's packet that its overlay network leaves to the kernel. If it is for an address of an encrypted network that
  * this node has not heard of yet, the kernel would send it by the default route. */
-__noinline int fl_wireguard_contain(struct __sk_buff *skb)
+lb_global int fl_wireguard_contain(struct __sk_buff *skb)
 {
 	const uint32_t ifindex = skb->ifindex;
 	const struct lb_link *link = bpf_map_lookup_elem(&fl_links, &ifindex);

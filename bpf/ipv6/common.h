@@ -19,7 +19,7 @@ static __always_inline int fl_lookup_route6(LB_ENV_HOOK *hook, struct lb_addr6 f
 }
 
 /* The route from the current packet's frontend to its client. */
-__noinline int fl_route6(LB_ENV_HOOK *hook)
+lb_global int fl_route6(LB_ENV_HOOK *hook)
 {
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 
@@ -27,7 +27,7 @@ __noinline int fl_route6(LB_ENV_HOOK *hook)
 }
 
 /* what: | hook | reason | action |. The ports are those that the frame has by now. */
-__noinline int fl_sample6(LB_ENV_HOOK *hook, uint32_t at, uint32_t length, uint32_t what, uint32_t backend)
+lb_global int fl_sample6(LB_ENV_HOOK *hook, uint32_t at, uint32_t length, uint32_t what, uint32_t backend)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);

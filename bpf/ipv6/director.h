@@ -13,21 +13,15 @@
 #include "bpf/director_skb.h"
 #include "bpf/ipv6/skb.h"
 #define FL_DIRECT6_FRAME(ctx) fl_skb_pulled(ctx)
-#define FL_DIRECT6_ENV(ctx)                                                     \
-	{                                                                       \
-		.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN] \
-	}
+#define FL_DIRECT6_ENV(ctx)   {.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN]}
 #else
 #include "bpf/xdp_frame.h"
 #define FL_DIRECT6_FRAME(ctx) fl_frame(ctx, (uint8_t *)(long)(ctx)->data, (uint8_t *)(long)(ctx)->data_end)
-#define FL_DIRECT6_ENV(ctx) \
-	{                   \
-		0           \
-	}
+#define FL_DIRECT6_ENV(ctx)   {0}
 #endif
 
 /* These return enum lb_direct_action. */
-__noinline int fl_direct6_find(LB_ENV_HOOK *ctx, uint32_t addressed)
+lb_global int fl_direct6_find(LB_ENV_HOOK *ctx, uint32_t addressed)
 {
 	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
@@ -36,7 +30,7 @@ __noinline int fl_direct6_find(LB_ENV_HOOK *ctx, uint32_t addressed)
 	return lb_direct6_find(&env, ctx, &frame, addressed, &s->d);
 }
 
-__noinline int fl_direct6_resume(LB_ENV_HOOK *ctx, uint32_t picked)
+lb_global int fl_direct6_resume(LB_ENV_HOOK *ctx, uint32_t picked)
 {
 	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
@@ -45,7 +39,7 @@ __noinline int fl_direct6_resume(LB_ENV_HOOK *ctx, uint32_t picked)
 	return lb_direct6_resume(&env, ctx, &frame, picked, &s->d);
 }
 
-__noinline int fl_direct6_opened(LB_ENV_HOOK *ctx, uint32_t ipv6, int action)
+lb_global int fl_direct6_opened(LB_ENV_HOOK *ctx, uint32_t ipv6, int action)
 {
 	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
 	struct lb_env env = FL_DIRECT6_ENV(ctx);
@@ -90,7 +84,7 @@ static __always_inline int fl_direct6_lookup(LB_ENV_HOOK *ctx, const struct lb_a
 }
 
 /* The route of a reply, into fl_cpu.directed.fib. Returns as bpf_fib_lookup. */
-__noinline int fl_direct6_fib(LB_ENV_HOOK *ctx)
+lb_global int fl_direct6_fib(LB_ENV_HOOK *ctx)
 {
 	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -126,18 +120,18 @@ static __always_inline int fl_direct6_write(LB_ENV_HOOK *ctx, uint32_t at, bool 
 	return 1;
 }
 
-__noinline int fl_direct6_write_ipv6(LB_ENV_HOOK *ctx, uint32_t at, uint32_t hop)
+lb_global int fl_direct6_write_ipv6(LB_ENV_HOOK *ctx, uint32_t at, uint32_t hop)
 {
 	return fl_direct6_write(ctx, (uint32_t)lb_bounded(at, LB_ETH_LEN), true, hop);
 }
 
-__noinline int fl_direct6_write_ipv4(LB_ENV_HOOK *ctx)
+lb_global int fl_direct6_write_ipv4(LB_ENV_HOOK *ctx)
 {
 	return fl_direct6_write(ctx, LB_ETH_LEN, false, 1);
 }
 
 /* Both, for a packet that is forwarded, and then its front. 0: it is to be dropped. */
-__noinline int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
+lb_global int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
 {
 	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	struct fl_directed *s = FL_CPU(directed);
@@ -148,7 +142,7 @@ __noinline int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
 }
 
 /* For `fairlead watch`, before the packet changes. */
-__noinline int fl_direct6_sample(LB_ENV_HOOK *ctx, uint32_t ipv6, uint32_t action, uint32_t length)
+lb_global int fl_direct6_sample(LB_ENV_HOOK *ctx, uint32_t ipv6, uint32_t action, uint32_t length)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 

@@ -14,7 +14,7 @@
 #include "bpf/ipv6/not_ours.h"
 
 /* As fl_skb_direct_route, to a server of either family. */
-__noinline int fl_skb_route_request6(struct __sk_buff *skb, uint32_t length)
+lb_global int fl_skb_route_request6(struct __sk_buff *skb, uint32_t length)
 {
 	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
@@ -50,7 +50,7 @@ static __always_inline int fl_direct_redirect6(struct __sk_buff *skb)
 }
 
 /* Puts this CPU's front before the packet, as the headers of a tunnel. 0: it failed. */
-__noinline int fl_skb_put_tunnel6(struct __sk_buff *skb)
+lb_global int fl_skb_put_tunnel6(struct __sk_buff *skb)
 {
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	uint64_t flags = BPF_F_ADJ_ROOM_FIXED_GSO, length;
@@ -68,7 +68,7 @@ __noinline int fl_skb_put_tunnel6(struct __sk_buff *skb)
 	       !bpf_skb_store_bytes(skb, LB_ETH_TYPE, &type_be, sizeof(type_be), 0);
 }
 
-__noinline int fl_skb_to_server6(struct __sk_buff *skb)
+lb_global int fl_skb_to_server6(struct __sk_buff *skb)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(s->d.flow.conn.word));
@@ -82,7 +82,7 @@ __noinline int fl_skb_to_server6(struct __sk_buff *skb)
 }
 
 /* routed: fl_direct6_fib has found the next hop. */
-__noinline int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
+lb_global int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -95,7 +95,7 @@ __noinline int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 }
 
 /* An IPv6 frame that is not forwarded. */
-__noinline int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
+lb_global int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
@@ -140,7 +140,7 @@ static __always_inline int fl_direct6_fit_request(struct __sk_buff *skb, struct 
 }
 
 /* Carries out the verdict of a lookup. Returns an action of tc. */
-__noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
+lb_global int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 {
 	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -173,13 +173,16 @@ __noinline int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 }
 
 /* An action of tc, or FL_NOT_DIRECTED. */
-static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb, const struct lb_config *config)
+static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb)
 {
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const bool addressed = skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_frame frame;
 	int action;
 
+	if (!config)
+		return TC_ACT_UNSPEC;
 	skb->cb[FL_CB_HAIRPIN] = 0;
 	fl_skb_frame(skb, &frame);
 	if (fl_mark_read(&frame, 0, config) || (skb->vlan_tci & FL_VLAN_ID))
@@ -201,19 +204,18 @@ static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb, const stru
 SEC("tc")
 int fl_direct6_skb(struct __sk_buff *skb)
 {
-	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint32_t picked = skb->cb[FL_CB_PICKED];
 	int action;
 
 	if (skb->protocol != LB_ETHERTYPE_IPV6_BE)
 		return fl_skb_direct6_act(skb, fl_direct6_open(skb, fl_direct6_resume(skb, picked), picked));
-	if (!config || (skb->cb[0] == FL_CB_BARE && !fl_skb_add_ethernet6(skb)))
+	if (skb->cb[0] == FL_CB_BARE && !fl_skb_add_ethernet6(skb))
 		return TC_ACT_UNSPEC;
-	action = fl_skb_direct6_ipv6(skb, config);
+	action = fl_skb_direct6_ipv6(skb);
 	return action == FL_NOT_DIRECTED ? fl_skb_call_ipv6(skb, FL_IPV6_UPLINK) : action;
 }
 
-__noinline int fl_local6_find(struct __sk_buff *skb, uint32_t at)
+lb_global int fl_local6_find(struct __sk_buff *skb, uint32_t at)
 {
 	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = fl_skb_pulled(skb);

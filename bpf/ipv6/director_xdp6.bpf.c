@@ -14,7 +14,7 @@
 #include "bpf/vlan.h"
 
 /* Gives the packet this CPU's front and the EtherType for it. The Ethernet addresses are undefined then. 0: it failed. */
-__noinline int fl_xdp_put_front(struct xdp_md *ctx)
+lb_global int fl_xdp_put_front(struct xdp_md *ctx)
 {
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	uint8_t *data, *check;
@@ -38,7 +38,7 @@ __noinline int fl_xdp_put_front(struct xdp_md *ctx)
 }
 
 /* Writes the Ethernet addresses of the packet's way out into fl_cpu.directed.fib. 0: tc has to find it. */
-__noinline int fl_direct6_way(struct xdp_md *ctx)
+lb_global int fl_direct6_way(struct xdp_md *ctx)
 {
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	const struct lb_directed6 *d6 = FL_CPU(directed6);
@@ -60,7 +60,7 @@ __noinline int fl_direct6_way(struct xdp_md *ctx)
 }
 
 /* Carries out the verdict of a lookup. Returns an action of XDP. */
-__noinline int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
+lb_global int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -91,7 +91,7 @@ __noinline int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 }
 
 /* Parses an IPv6 frame. Returns 0, XDP_PASS or FL_NOT_DIRECTED. */
-__noinline int fl_direct6_parse(struct xdp_md *ctx)
+lb_global int fl_direct6_parse(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 

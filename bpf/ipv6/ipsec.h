@@ -6,7 +6,7 @@
 #include "lbtables/mesh/lb_uplink6.h"
 
 /* Fills fl_cpu.ipsec6 from the IPv6 packet behind the Ethernet header. 0: it is too short. */
-__noinline int fl_ipsec6_parse(struct __sk_buff *skb, uint32_t direction)
+lb_global int fl_ipsec6_parse(struct __sk_buff *skb, uint32_t direction)
 {
 	struct fl_ipsec6 *s = FL_CPU(ipsec6);
 	const bool out = direction == LB_OUTBOUND;
@@ -38,7 +38,7 @@ __noinline int fl_ipsec6_parse(struct __sk_buff *skb, uint32_t direction)
 }
 
 /* Global, so that the verifier follows the masks once and not for each selector. */
-__noinline int fl_ipsec6_name_local(uint32_t bits)
+lb_global int fl_ipsec6_name_local(uint32_t bits)
 {
 	struct fl_ipsec6 *s = FL_CPU(ipsec6);
 
@@ -47,7 +47,7 @@ __noinline int fl_ipsec6_name_local(uint32_t bits)
 }
 
 /* Of the flow in fl_cpu.ipsec6. */
-__noinline int fl_ipsec6_covers(uint32_t direction)
+lb_global int fl_ipsec6_covers(uint32_t direction)
 {
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
 	struct fl_ipsec6 *s = FL_CPU(ipsec6);
@@ -74,7 +74,7 @@ static __always_inline bool fl_ipsec6_withholds(struct __sk_buff *skb, const str
 }
 
 /* Before the decision. 1: a policy covers the packet or the reply to it, so it is the kernel's. */
-__noinline int fl_ipsec6_arrived(struct __sk_buff *skb)
+lb_global int fl_ipsec6_arrived(struct __sk_buff *skb)
 {
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	const struct fl_ipsec6 *s = FL_CPU(ipsec6);

@@ -20,7 +20,7 @@ static __always_inline bool fl_read_ports6(LB_ENV_HOOK *ctx, struct lb_packet6 *
 	return true;
 }
 
-__noinline int fl_answers_outgoing6(LB_ENV_HOOK *ctx)
+lb_global int fl_answers_outgoing6(LB_ENV_HOOK *ctx)
 {
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct fl_outgoing_key key;
@@ -36,7 +36,7 @@ __noinline int fl_answers_outgoing6(LB_ENV_HOOK *ctx)
 #include "bpf/new_address.h"
 
 /* The state of the node's own TCP socket for the current packet; BPF_TCP_CLOSE: it has none. */
-__noinline int fl_node_socket6(struct __sk_buff *skb)
+lb_global int fl_node_socket6(struct __sk_buff *skb)
 {
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct bpf_sock *socket;
@@ -56,7 +56,7 @@ __noinline int fl_node_socket6(struct __sk_buff *skb)
 }
 
 /* Is it TCP for an address that the node's kernel has got before the mesh? Then it is to be dropped. */
-__noinline int fl_is_early6(struct __sk_buff *skb)
+lb_global int fl_is_early6(struct __sk_buff *skb)
 {
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	const uint64_t *until = FL_LOOKUP(fl_follows, 0);

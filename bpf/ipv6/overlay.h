@@ -7,7 +7,7 @@
 #include "bpf/vip_maps.h"
 #include "lbtables/overlay/lb_vip6.h"
 
-__noinline int fl_overlay6_decide(struct __sk_buff *skb)
+lb_global int fl_overlay6_decide(struct __sk_buff *skb)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	union lb_backend *outer = FL_CPU(outer);
@@ -17,7 +17,7 @@ __noinline int fl_overlay6_decide(struct __sk_buff *skb)
 	return 0;
 }
 
-__noinline int fl_overlay6_decide_tunnel(struct __sk_buff *skb)
+lb_global int fl_overlay6_decide_tunnel(struct __sk_buff *skb)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
@@ -26,7 +26,7 @@ __noinline int fl_overlay6_decide_tunnel(struct __sk_buff *skb)
 	return 0;
 }
 
-__noinline int fl_vip6_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
+lb_global int fl_vip6_read(struct __sk_buff *skb, uint32_t ifindex, int inbound, struct lb_vip_query *q)
 {
 	const struct lb_frame frame = fl_skb_pulled(skb);
 
@@ -35,7 +35,7 @@ __noinline int fl_vip6_read(struct __sk_buff *skb, uint32_t ifindex, int inbound
 	return 0;
 }
 
-__noinline int fl_vip6_send(struct __sk_buff *skb, const struct lb_vip_query *q)
+lb_global int fl_vip6_send(struct __sk_buff *skb, const struct lb_vip_query *q)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	union lb_backend *outer = FL_CPU(outer);
@@ -46,7 +46,7 @@ __noinline int fl_vip6_send(struct __sk_buff *skb, const struct lb_vip_query *q)
 	return 0;
 }
 
-__noinline int fl_vip6_apply(struct __sk_buff *skb, const struct lb_vip_query *q)
+lb_global int fl_vip6_apply(struct __sk_buff *skb, const struct lb_vip_query *q)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -75,7 +75,7 @@ static __always_inline int fl_overlay6_deliver(struct __sk_buff *skb, const stru
 	return fl_skb_to_task(skb, v->ifindex);
 }
 
-__noinline int fl_overlay6_reset(struct __sk_buff *skb)
+lb_global int fl_overlay6_reset(struct __sk_buff *skb)
 {
 	uint8_t *data;
 

@@ -19,7 +19,7 @@ static __always_inline void fl_skb_checksum6(struct __sk_buff *skb, const struct
 }
 
 /* Gives the packet this CPU's front, in either family. 0: it is to be dropped. */
-__noinline int fl_skb_put_front(struct __sk_buff *skb)
+lb_global int fl_skb_put_front(struct __sk_buff *skb)
 {
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_front *front;
@@ -49,7 +49,7 @@ __noinline int fl_skb_put_front(struct __sk_buff *skb)
 }
 
 /* To the current packet's client, by the node's routes. */
-__noinline int fl_skb_to_client6(struct __sk_buff *skb)
+lb_global int fl_skb_to_client6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct bpf_fib_lookup *fib = FL_CPU(fib);
@@ -70,7 +70,7 @@ __noinline int fl_skb_to_client6(struct __sk_buff *skb)
 }
 
 /* The frame, without a tunnel, becomes the ICMPv6 error about it. by_route: else it goes back where it came from. */
-__noinline int fl_skb_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu, uint32_t by_route)
+lb_global int fl_skb_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu, uint32_t by_route)
 {
 	uint8_t *data;
 
@@ -86,7 +86,7 @@ __noinline int fl_skb_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu, 
 }
 
 /* A rewritten packet, without a tunnel, to its task. task_id may have LB_TASK_TRANSLATED. */
-__noinline int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
+lb_global int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
 {
 	const struct lb_task *task = FL_LOOKUP(fl_tasks, task_id % LB_TASKS_MAX);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -101,7 +101,7 @@ __noinline int fl_skb_deliver6(struct __sk_buff *skb, uint32_t task_id)
 }
 
 /* As fl_reorder, for the fragment that lb_parse6 has read. */
-__noinline int fl_reorder6(struct __sk_buff *skb, uint32_t side)
+lb_global int fl_reorder6(struct __sk_buff *skb, uint32_t side)
 {
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	struct lb_fragment_key key;

@@ -57,7 +57,7 @@ static __always_inline void fl_tell_address6(struct bpf_sock_addr *ctx, uint32_t
 		fl_set_address6(ctx, &entry->addr);
 }
 
-__noinline int fl_connect_server6(struct bpf_sock_addr *ctx, uint32_t id, uint32_t port_be)
+lb_global int fl_connect_server6(struct bpf_sock_addr *ctx, uint32_t id, uint32_t port_be)
 {
 	const struct lb_server *server = FL_LOOKUP(fl_servers, id);
 

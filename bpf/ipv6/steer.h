@@ -14,7 +14,7 @@ static __always_inline bool fl_returns_elsewhere6(struct xdp_md *ctx, const stru
 }
 
 /* Does the forwarder take the frame? */
-__noinline int fl_steered6(struct xdp_md *ctx)
+lb_global int fl_steered6(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const uint8_t *data = (const uint8_t *)(long)ctx->data, *end = (const uint8_t *)(long)ctx->data_end;

@@ -5,7 +5,7 @@
 #include "bpf/ipv6/skb.h"
 #include "lbtables/mesh/lb_reply6.h"
 
-__noinline int fl_reply6_native(struct __sk_buff *skb)
+lb_global int fl_reply6_native(struct __sk_buff *skb)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
@@ -14,7 +14,7 @@ __noinline int fl_reply6_native(struct __sk_buff *skb)
 	return 0;
 }
 
-__noinline int fl_reply6_translated(struct __sk_buff *skb)
+lb_global int fl_reply6_translated(struct __sk_buff *skb)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);
@@ -35,7 +35,7 @@ static __always_inline bool fl_reply_to_ipv6(struct __sk_buff *skb, const struct
 	return true;
 }
 
-__noinline int fl_reply6_send(struct __sk_buff *skb)
+lb_global int fl_reply6_send(struct __sk_buff *skb)
 {
 	const struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);

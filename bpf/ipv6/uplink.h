@@ -31,7 +31,7 @@ static __always_inline int fl_xdp_outer6(struct xdp_md *ctx, const struct lb_con
 }
 
 /* Writes the Ethernet header towards the client into this CPU's scratch. 0: tc has to find the way. */
-__noinline int fl_xdp_route6(struct xdp_md *ctx)
+lb_global int fl_xdp_route6(struct xdp_md *ctx)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct bpf_fib_lookup *fib = FL_CPU(fib);
@@ -46,7 +46,7 @@ __noinline int fl_xdp_route6(struct xdp_md *ctx)
 }
 
 /* After fl_xdp_route6. */
-__noinline int fl_xdp_return6(struct xdp_md *ctx)
+lb_global int fl_xdp_return6(struct xdp_md *ctx)
 {
 	const union lb_backend *scratch = FL_CPU(outer);
 	uint8_t *data;
@@ -62,7 +62,7 @@ __noinline int fl_xdp_return6(struct xdp_md *ctx)
 }
 
 /* Replaces the frame by the scratch's Ethernet or outer headers, and this CPU's front. 0: it failed. */
-__noinline int fl_xdp_replace6(struct xdp_md *ctx, int tunnelled)
+lb_global int fl_xdp_replace6(struct xdp_md *ctx, int tunnelled)
 {
 	union lb_backend *scratch = FL_CPU(outer);
 	struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -78,7 +78,7 @@ __noinline int fl_xdp_replace6(struct xdp_md *ctx, int tunnelled)
 }
 
 /* Turns the frame round as an ICMPv6 error. It grows at its head, where there is always room. */
-__noinline int fl_xdp_icmp6(struct xdp_md *ctx, uint32_t kind, uint32_t mtu)
+lb_global int fl_xdp_icmp6(struct xdp_md *ctx, uint32_t kind, uint32_t mtu)
 {
 	union lb_backend *scratch = FL_CPU(outer);
 	const uint8_t *data = (const uint8_t *)(long)ctx->data;
@@ -115,7 +115,7 @@ static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_c
 }
 
 /* Carries out this CPU's verdict, as fl_xdp_act. */
-__noinline int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
+lb_global int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
 {
 	const struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -163,17 +163,17 @@ static __always_inline int fl_decide6_begin(struct xdp_md *ctx, bool tunnelled)
 	return v->action == LB_MISS;
 }
 
-__noinline int fl_decide6_entry(struct xdp_md *ctx)
+lb_global int fl_decide6_entry(struct xdp_md *ctx)
 {
 	return fl_decide6_begin(ctx, false);
 }
 
-__noinline int fl_decide6_tunnel(struct xdp_md *ctx)
+lb_global int fl_decide6_tunnel(struct xdp_md *ctx)
 {
 	return fl_decide6_begin(ctx, true);
 }
 
-__noinline int fl_decide6_end(struct xdp_md *ctx)
+lb_global int fl_decide6_end(struct xdp_md *ctx)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_frame_now(ctx);

@@ -8,7 +8,7 @@
 #include "bpf/ipv6/skb.h"
 
 /* The SYN-ACK takes the SYN's place, inside the tunnel's header if there is one (bpf/cookie_skb.h). */
-__noinline int fl_skb_cookie_write6(struct __sk_buff *skb, uint32_t strip)
+lb_global int fl_skb_cookie_write6(struct __sk_buff *skb, uint32_t strip)
 {
 	struct lb_packet6 *p6 = FL_CPU(packet6);
 	const uint64_t length = lb_syn_within(p6->front.length, LB_IP6_LEN, sizeof(p6->front.bytes));
@@ -35,7 +35,7 @@ static __always_inline int fl_skb_cookie6(struct __sk_buff *skb, const struct lb
 
 /* No task has the segment's connection. The node's kernel would reset it only at an address that it owns, so tc does,
  * unless the connection is the node's own. */
-__noinline int fl_reset_unknown6(struct __sk_buff *skb)
+lb_global int fl_reset_unknown6(struct __sk_buff *skb)
 {
 	const int state = fl_node_socket6(skb);
 	struct lb_env env = {0};
@@ -46,7 +46,7 @@ __noinline int fl_reset_unknown6(struct __sk_buff *skb)
 }
 
 /* As fl_answer_announced. The kernel answers at an address that it has too, and forwards no packet to that. */
-__noinline int fl_answer_announced6(struct __sk_buff *skb)
+lb_global int fl_answer_announced6(struct __sk_buff *skb)
 {
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	const struct lb_address6 *address = lb_env_address6(&(struct lb_env){0}, lb_handle_id(p6->handle_be));
@@ -75,7 +75,7 @@ __noinline int fl_answer_announced6(struct __sk_buff *skb)
 }
 
 /* Carries out this CPU's verdict, as fl_skb_act. */
-__noinline int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
+lb_global int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 {
 	const struct lb_verdict *stored = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -136,17 +136,17 @@ static __always_inline int fl_uplink6_begin(struct __sk_buff *skb, bool tunnelle
 	return v->action == LB_MISS;
 }
 
-__noinline int fl_uplink6_entry(struct __sk_buff *skb)
+lb_global int fl_uplink6_entry(struct __sk_buff *skb)
 {
 	return fl_uplink6_begin(skb, false);
 }
 
-__noinline int fl_uplink6_tunnel(struct __sk_buff *skb)
+lb_global int fl_uplink6_tunnel(struct __sk_buff *skb)
 {
 	return fl_uplink6_begin(skb, true);
 }
 
-__noinline int fl_uplink6_missed(struct __sk_buff *skb)
+lb_global int fl_uplink6_missed(struct __sk_buff *skb)
 {
 	struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_frame frame = fl_skb_pulled(skb);

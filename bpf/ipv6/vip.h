@@ -15,7 +15,7 @@ static __always_inline bool fl_is_vip6(struct bpf_sock_addr *ctx, uint64_t names
 }
 
 /* Returns what the hook does. */
-__noinline int fl_connect_vip6(struct bpf_sock_addr *ctx)
+lb_global int fl_connect_vip6(struct bpf_sock_addr *ctx)
 {
 	struct lb_dial dial = {.addr_be = ctx->user_ip6[3], .port_be = (uint16_t)ctx->user_port};
 	struct bpf_sock *sk = ctx->sk;

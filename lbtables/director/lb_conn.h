@@ -190,20 +190,23 @@ lb_inline bool lb_conn_search(struct lb_env *env, uint32_t group, struct lb_look
 }
 
 /* Searches by the tags for l->hash. */
+lb_inline bool lb_conn_search_groups(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+{
+	if (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) ||
+	    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l))
+		return true;
+	for (uint32_t old = LB_ENV_OLD_GROUPS(env); old; old &= old - 1)
+		for (uint32_t choice = 0; choice < 2; choice++)
+			if (lb_conn_search(env, lb_conn_group_by((old & (0 - old)) - 1, l->hash, choice), l))
+				return true;
+	return false;
+}
+
 lb_cold int lb_conn_find_by_tag(struct lb_env *env, struct lb_lookup *l)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
 
-	if (!director)
-		return 0;
-	if (lb_conn_search(env, lb_conn_group(director, l->hash, 0), l) ||
-	    lb_conn_search(env, lb_conn_group(director, l->hash, 1), l))
-		return 1;
-	for (uint32_t old = LB_ENV_OLD_GROUPS(env); old; old &= old - 1)
-		for (uint32_t choice = 0; choice < 2; choice++)
-			if (lb_conn_search(env, lb_conn_group_by((old & (0 - old)) - 1, l->hash, choice), l))
-				return 1;
-	return 0;
+	return director && lb_conn_search_groups(env, director, l);
 }
 
 /* It sets l->hash either way. */
@@ -233,12 +236,16 @@ lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *dire
 	       lb_conn_find_by_tag(env, l);
 }
 
-/* The same, for paths that few packets take. */
+/* The same, for paths that few packets take. It ends the deepest chains of calls, so in BPF it calls no function. */
 lb_cold int lb_conn_find(struct lb_env *env, struct lb_lookup *l)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;
 
-	return director && lb_conn_lookup(env, director, l);
+	if (!director)
+		return 0;
+	if (lb_conn_at_home(env, director, l))
+		return 1;
+	return lb_conn_search_groups(env, director, l);
 }
 
 lb_inline void lb_server_load_add(struct lb_env *env, uint64_t word, uint64_t change)

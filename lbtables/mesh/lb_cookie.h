@@ -146,6 +146,7 @@ lb_inline bool lb_cookie_port_is_free(struct lb_env *env, struct lb_arrival *a)
 		return true;
 	if (lb_flow_find(env, a) != LB_SEEK_NOTHING)
 		return false;
+	lb_barrier(); /* else clang 19 merges the next line into that search's loop, which Linux 6.1 then refuses */
 	lb_alias_choose(env, a, 0);
 	return lb_flow_seek(env, a) == LB_SEEK_NOTHING;
 }

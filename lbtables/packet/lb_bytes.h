@@ -19,14 +19,15 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #endif
 /* Rare paths: out of line so that they cost the common ones no registers. */
 #ifdef __bpf__
-/* Not static: the verifier then looks at each once and not once per call. Such functions take and
- * return no pointers into packets or maps, and check those that they take for NULL. */
-#ifdef LB_ENV_HAS_IPV6
-/* Weak, or clang would not pass the IPv4 arguments, which these leave unused, and the verifier would miss them. */
-#define lb_cold __attribute__((noinline, weak))
-#else
-#define lb_cold __attribute__((noinline))
-#endif
+/*
+ * A global function, which the verifier checks once and on its own. It takes and returns no pointers into packets or maps,
+ * and checks those that it takes for NULL.
+ *
+ * It is weak, so that the compiler knows as little about a call as the verifier does. Otherwise clang learns the range of
+ * the result and drops the caller's bounds check, and does not pass an argument that the function leaves unused.
+ */
+#define lb_global    __attribute__((noinline, weak))
+#define lb_cold      lb_global
 #define LB_NO_UNROLL _Pragma("nounroll")
 #else
 #define lb_cold static __attribute__((noinline, unused))

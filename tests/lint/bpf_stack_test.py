@@ -27,7 +27,7 @@ STEP = 32
 LD, LDX, ST, STX, ALU64, MOV, ADD, REGISTER = 0x00, 0x01, 0x02, 0x03, 0x07, 0xb0, 0x00, 0x08
 CALL, OWN_FUNCTION, FRAME = 0x85, 1, 10
 JUMPS, GOTO, EXIT = (0x05, 0x06), 0x05, 0x95
-SYMBOLS, RELOCATIONS, FUNCTION = 2, 9, 2  # of ELF
+SYMBOLS, RELOCATIONS, FUNCTION, GLOBAL = 2, 9, 2, 1  # of ELF
 
 Section = collections.namedtuple("Section", "name kind flags address offset size link info align entry")
 Symbol = collections.namedtuple("Symbol", "name info other section value size")
@@ -131,6 +131,11 @@ class Object:
         return [f"{program}: {part} {needed} of {allowed}: {detail}"
                 for part, needed, allowed, detail in zip(Needs._fields, self.needs(program), budget, details) if needed > allowed]
 
+    def strong_functions(self):
+        """The global functions that are not weak. The compiler knows more about their calls than the verifier does."""
+        return [self._name(symbol) for symbol in self._functions.values()
+                if symbol.info >> 4 == GLOBAL and self._titles[symbol.section] == ".text"]
+
     def refused_loops(self):
         """The functions that have one."""
         return [self._name(symbol) for symbol in self._functions.values() if has_refused_loop(
@@ -172,6 +177,8 @@ class BudgetTest(unittest.TestCase):
                 self.assertTrue(found.programs)
                 self.assertEqual([line for program in found.programs for line in found.excess(program, BUDGET)], [])
                 self.assertEqual(found.refused_loops(), [], "the compiler enters this loop in its middle: rephrase it")
+                if path.name != "probe.bpf.o":  # its function is only there to be replaced
+                    self.assertEqual(found.strong_functions(), [], "declare these with lb_global")
         print("{:40}{:4}{:6}{:7}".format("budget", *BUDGET))
 
     def test_socket_hooks_use_no_scratch_space(self):
@@ -209,6 +216,7 @@ class SelfTest(unittest.TestCase):
         found = self.compiled(top=256, middle=160, leaf=96)
         self.assertEqual(found.deepest("top"), (512, ["top 256", "middle 160", "leaf 96"]))
         self.assertEqual(found.programs, ["top"])
+        self.assertEqual(found.strong_functions(), ["middle"])
         self.assertEqual(found.excess("top", Needs(maps=2, stack=512, frames=3)), [])
         self.assertEqual(found.excess("top", Needs(maps=1, stack=512, frames=2)),
                          ["top: maps 2 of 1: own shared", "top: frames 3 of 2: top > middle > leaf"])
