@@ -23,7 +23,7 @@ static inline bool array_resize(void *array, size_t count, size_t size)
 
 /* Makes room for items[count]. */
 #define ARRAY_ROOM(items, count) \
-	(((count) & ((count)-1)) || array_resize((void *)&(items), (count) ? 2 * (size_t)(count) : 1, sizeof(*(items))))
+	(((count) & ((count) - 1)) || array_resize((void *)&(items), (count) ? 2 * (size_t)(count) : 1, sizeof(*(items))))
 #define ARRAY_ADD(items, count, ...) (ARRAY_ROOM(items, count) && ((items)[(count)++] = (__VA_ARGS__), true))
 
 /* For bytes that arrive in pieces. A 0 follows them, which *length does not count. */

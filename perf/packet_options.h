@@ -26,11 +26,17 @@ enum packet_option_port {
 /* task: the local one. 0 or a negative errno. */
 int packet_options_fill(struct tables *t, uint32_t task);
 
-#define OPTION(name_, text_, port_, frame_, flows_, effect_, verdict_, reason_)                                          \
-	{                                                                                                                \
-		.name = name_, .text = text_, .program = PACKET_UPLINK, .frame = frame_, .port = port_, .flows = flows_, \
-		.effect = effect_, .verdict = verdict_, .reason = reason_, .goal_case = -1                               \
-	}
+#define OPTION(name_, text_, port_, frame_, flows_, effect_, verdict_, reason_) \
+	{.name = name_,                                                         \
+	 .text = text_,                                                         \
+	 .program = PACKET_UPLINK,                                              \
+	 .frame = frame_,                                                       \
+	 .port = port_,                                                         \
+	 .flows = flows_,                                                       \
+	 .effect = effect_,                                                     \
+	 .verdict = verdict_,                                                   \
+	 .reason = reason_,                                                     \
+	 .goal_case = -1}
 #define ENTRY_OPTION(name, text, port, frame, flows) \
 	OPTION(name, text, port, frame, flows, PACKET_ENTERED, XDP_TX, LB_REASON_ENTRY_REMOTE)
 #define HOST_OPTION(name, text, port) \

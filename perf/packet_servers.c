@@ -31,11 +31,15 @@ enum {
 	GUE = PACKET_FORWARD_PORT + LB_FORWARD_GUE,
 };
 
-#define CASE(name_, text_, flows_, program_, ...)                                                                       \
-	{                                                                                                               \
-		.name = name_, .text = text_, .flows = flows_, .program = program_, .verdict = XDP_TX, .goal_case = -1, \
-		.frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, __VA_ARGS__                        \
-	}
+#define CASE(name_, text_, flows_, program_, ...)                             \
+	{.name = name_,                                                       \
+	 .text = text_,                                                       \
+	 .flows = flows_,                                                     \
+	 .program = program_,                                                 \
+	 .verdict = XDP_TX,                                                   \
+	 .goal_case = -1,                                                     \
+	 .frame = flows_ == PACKET_NEW ? PACKET_ENTRY_SYN : PACKET_ENTRY_ACK, \
+	 __VA_ARGS__}
 #define REQUEST(name, text, flows, program, ...) CASE(name, text, flows, program, .reason = LB_REASON_SERVER_REQUEST, __VA_ARGS__)
 #define XDP(name, text, flows, ...)              REQUEST(name, text, flows, PACKET_UPLINK, __VA_ARGS__)
 #define REPLY(name, text, flows, program)        CASE(name, text, flows, program, .reason = LB_REASON_SERVER_REPLY, .port = FULLNAT)

@@ -53,7 +53,7 @@ struct director {
 	uint64_t in_force;
 	struct {
 		Fl__Survey *question;
-	} * waiting;
+	} *waiting;
 	size_t waiting_count;
 };
 

@@ -131,7 +131,7 @@ struct dispatcher {
 
 	struct {
 		Fl__Survey *question;
-	} * surveys; /* that wait for the mesh's next build */
+	} *surveys; /* that wait for the mesh's next build */
 	size_t survey_count;
 
 	struct list logs;

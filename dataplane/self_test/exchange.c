@@ -125,7 +125,7 @@ static uint16_t header_checksum(const struct iphdr *ip)
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
 		sum += words[i];
 	sum = (sum & 0xffff) + (sum >> 16);
-	return (uint16_t) ~(sum + (sum >> 16));
+	return (uint16_t)~(sum + (sum >> 16));
 }
 
 static const char *try_tunnel(const struct bed *bed, const struct exchange *x)

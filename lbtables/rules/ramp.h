@@ -12,7 +12,7 @@ enum { RAMP_STEPS = 20 };
 struct ramp_list {
 	struct ramp {
 		uint64_t key, since_ms; /* 0: it is warm */
-	} * at;
+	} *at;
 	size_t count;
 };
 

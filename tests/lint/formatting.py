@@ -16,7 +16,7 @@ import history
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
-CLANG_FORMAT = "clang-format-14"  # Debian 12's; other versions lay some code out differently
+CLANG_FORMAT = "clang-format-19"  # Debian 12 and 13 have it; other versions lay some code out differently
 FILES_SINCE, LINES_SINCE = "6699dbd", "c1a4dab5"
 BATCH, ROUNDS_MAX = 50, 10
 

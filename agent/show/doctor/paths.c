@@ -122,7 +122,7 @@ static void send_ping(struct pinger *p, const struct search *search)
 
 	sum = (sum & 0xffff) + (sum >> 16);
 	p->out.icmp = (struct icmphdr){.type = p->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
-				       .checksum = htons((uint16_t) ~(sum + (sum >> 16))),
+				       .checksum = htons((uint16_t)~(sum + (sum >> 16))),
 				       .un.echo = {htons(id), htons((uint16_t)search->size)}};
 	sendto(p->fd, &p->out, search->size - (p->ipv6 ? sizeof(struct ip6_hdr) : sizeof(struct iphdr)), 0,
 	       (const struct sockaddr *)&to, length);

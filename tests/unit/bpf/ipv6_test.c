@@ -186,10 +186,7 @@ static int fill_in(void **state)
 	return be_silent(state);
 }
 
-#define OPEN_TEST(name)                                                   \
-	{                                                                 \
-#name ", open checksums", name, leave_open, fill_in, NULL \
-	}
+#define OPEN_TEST(name) {#name ", open checksums", name, leave_open, fill_in, NULL}
 
 int main(int argc, char **argv)
 {

@@ -259,7 +259,7 @@ static struct range random_range(uint64_t *seed, bool v6, char *text)
 	APPEND(text, "/%u", bits);
 	range.last = range.first;
 	for (uint32_t bit = bits; bit < width; bit++) {
-		range.first.bytes[bit / 8] &= (uint8_t) ~(0x80 >> bit % 8);
+		range.first.bytes[bit / 8] &= (uint8_t)~(0x80 >> bit % 8);
 		range.last.bytes[bit / 8] |= (uint8_t)(0x80 >> bit % 8);
 	}
 	return range;

@@ -171,18 +171,12 @@ struct argument {
 	uintptr_t good, wrong;
 	bool optional;
 };
-#define ARG(good, wrong)                                     \
-	{                                                    \
-		(uintptr_t)(good), (uintptr_t)(wrong), false \
-	}
-#define OPTIONAL(good, wrong)                               \
-	{                                                   \
-		(uintptr_t)(good), (uintptr_t)(wrong), true \
-	}
-#define POINTER(good)      ARG(good, 0)
-#define NUMBER(good)       OPTIONAL(good, 0)
-#define SIZED(good)        ARG(&(good), sizeless)
-#define TRY(function, ...) try_arguments(#function, (void (*)(void))fairlead_##function, (struct argument[4]){__VA_ARGS__})
+#define ARG(good, wrong)      {(uintptr_t)(good), (uintptr_t)(wrong), false}
+#define OPTIONAL(good, wrong) {(uintptr_t)(good), (uintptr_t)(wrong), true}
+#define POINTER(good)         ARG(good, 0)
+#define NUMBER(good)          OPTIONAL(good, 0)
+#define SIZED(good)           ARG(&(good), sizeless)
+#define TRY(function, ...)    try_arguments(#function, (void (*)(void))fairlead_##function, (struct argument[4]){__VA_ARGS__})
 
 __attribute__((no_sanitize("undefined"))) static void try_arguments(const char *name, void (*function)(void),
 								    const struct argument *all)

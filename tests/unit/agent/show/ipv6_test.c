@@ -296,7 +296,11 @@ static void assert_finding(struct ipv6_facts ipv6, uint32_t mtu, uint32_t path_m
 
 static void the_doctors_rules(void **state)
 {
-#define FACTS(...) (struct ipv6_facts){__VA_ARGS__}
+#define FACTS(...)          \
+	(struct ipv6_facts) \
+	{                   \
+		__VA_ARGS__ \
+	}
 	(void)state;
 	assert_finding(FACTS(.tunnel_mtu = 1280), 1330, 1330, "ok ipv6: -");
 	assert_finding(FACTS(.tunnel_mtu = 0), 1280, 1280, "ok ipv6: -");

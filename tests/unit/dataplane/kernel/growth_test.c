@@ -28,7 +28,7 @@ static struct model {
 	bool mixed;           /* a filter has been replaced in this pause */
 	uint32_t kills, pauses;
 	uint32_t unfinished; /* handshakes of held SYNs */
-} * model;
+} *model;
 static bool watching; /* the node forwards, and this is no step inside a step */
 
 static bool holds;    /* this daemon has begun a pause */

@@ -26,7 +26,7 @@ static struct traffic {
 	uint64_t requests; /* packets that backends have received */
 	uint32_t count;
 	struct connection connections[CONNECTIONS_MAX];
-} * traffic;
+} *traffic;
 
 static void traffic_begin(void)
 {

@@ -39,14 +39,8 @@ static inline struct fairlead_address address(const char *text)
 	return parsed;
 }
 
-#define SERVER(text, ...)                                                                      \
-	{                                                                                      \
-		.size = sizeof(struct fairlead_backend), .address = address(text), __VA_ARGS__ \
-	}
-#define NODE(called, text, ...)                                                                            \
-	{                                                                                                  \
-		.size = sizeof(struct fairlead_node), .name = (called), .vtep = address(text), __VA_ARGS__ \
-	}
+#define SERVER(text, ...)       {.size = sizeof(struct fairlead_backend), .address = address(text), __VA_ARGS__}
+#define NODE(called, text, ...) {.size = sizeof(struct fairlead_node), .name = (called), .vtep = address(text), __VA_ARGS__}
 
 /* A service with one TCP port. */
 static inline int set_service(struct fairlead *lb, const char *name, uint16_t published, const char *options,

@@ -21,7 +21,7 @@
 #define VIRTUAL_IP(i)     (IP4(198, 51, 100, 80) + (i)) /* on all nodes, by ECMP */
 #define FLOATING_IP       IP4(198, 51, 100, 99)         /* on one node at a time */
 #define NODE_VTEP(number) (IP4(10, 9, 0, 0) + (number))
-#define NODE_NUMBER(vtep) ((vtep)&0xffff)
+#define NODE_NUMBER(vtep) ((vtep) & 0xffff)
 /* For calls that return 0 or a negative errno. */
 #define MUST(call) cluster_must((call), #call)
 

@@ -56,10 +56,8 @@ static void assert_findings(const struct facts *f, const char *expected)
 
 static void test_nics(void **state)
 {
-#define NIC(driver_, mtu_, queues_, max_, ...)                                                                             \
-	{                                                                                                                  \
-		.name = "eth0", .driver = {driver_}, .mtu = (mtu_), .queues = (queues_), .queues_max = (max_), __VA_ARGS__ \
-	}
+#define NIC(driver_, mtu_, queues_, max_, ...) \
+	{.name = "eth0", .driver = {driver_}, .mtu = (mtu_), .queues = (queues_), .queues_max = (max_), __VA_ARGS__}
 #define REFUSED "warning mode: -; "
 	static const struct {
 		enum dp_tc_cause cause;
