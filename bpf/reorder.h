@@ -8,26 +8,34 @@
 #include "bpf/release.h"
 #include "bpf/skb.h"
 
+/* Out of line, because fl_reorder's frame is part of fl_task's deepest chain of calls. */
+lb_global int fl_may_be_ours(struct __sk_buff *skb, uint32_t daddr_be)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN]};
+
+	/* A server's reply may be for any address, also after the cutter. */
+	if (fl_directs && (skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex)))
+		return 1;
+	return config && lb_is_own(&env, config, daddr_be);
+}
+
 /* For a fragment. side: one of LB_SIDE_ORDER*. Returns FL_IN_ORDER or an action of tc. */
 lb_global int fl_reorder(struct __sk_buff *skb, uint32_t side)
 {
-	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	const uint8_t *eth = side == LB_SIDE_ORDER_TUNNEL ? frame.data + LB_OUTER_LEN : frame.data;
-	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN]};
 	struct lb_fragment_key key;
 	uint32_t total;
 	bool later;
 
-	if (!config || eth + LB_AT_L4 > frame.end ||
+	if (eth + LB_AT_L4 > frame.end ||
 	    !lb_reorder_key(eth, frame.end, (enum lb_fragment_side)side, side == LB_SIDE_ORDER_TASK ? skb->ifindex : 0, &key))
-		return FL_IN_ORDER;
-	/* A server's reply may be for any address, also after the cutter. */
-	if (side == LB_SIDE_ORDER && !(fl_directs && (skb->pkt_type == FL_PACKET_HOST || fl_is_cutter(skb->ifindex))) &&
-	    !lb_is_own(&env, config, key.daddr_be))
 		return FL_IN_ORDER;
 	later = lb_load16(eth + LB_AT_IP + LB_IP_FRAGMENT) & LB_IP_OFFSET_BE;
 	total = lb_swap16(lb_load16(eth + LB_AT_IP + LB_IP_TOTAL));
+	if (side == LB_SIDE_ORDER && !fl_may_be_ours(skb, key.daddr_be))
+		return FL_IN_ORDER;
 	return fl_put_in_order(skb, &key, later, total);
 }
 
