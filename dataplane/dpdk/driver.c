@@ -259,11 +259,17 @@ static void supervise(struct dpdk *d)
 }
 
 /* Only once a forwarder has the IPv6 tables, as all its successors will. The kernel forwards IPv6 until then. */
+static bool must_steer_ipv6(const struct dpdk *d)
+{
+	return d->lives && d->state.shared->has_ipv6 && !d->xdp->loader.constants.steers;
+}
+
+/* Not in work(), because the verifier would hold the daemon's event loop. */
 static void steer_ipv6(struct dpdk *d)
 {
 	struct error error;
 
-	if (d->xdp->loader.constants.steers || !d->state.shared->has_ipv6)
+	if (!must_steer_ipv6(d))
 		return;
 	if (programs_steer_ipv6(d->xdp, &error))
 		fprintf(stderr, "IPv6 stays with the kernel: %s\n", error.message);
@@ -283,7 +289,6 @@ static void keep_running(struct dpdk *d)
 	else if (d->lives && d->xdp->loader.features & FOR_IPV6 && !d->state.shared->has_ipv6)
 		retire(d, "the node has got its first IPv6 frontend");
 	if (d->lives) {
-		steer_ipv6(d);
 		supervise(d);
 		return;
 	}
@@ -345,6 +350,7 @@ static int dpdk_open(const struct dp_options *o, struct dataplane **out, struct 
 	}
 	follow_servers(d); /* the xdp driver may have changed them */
 	adopt_or_start(d);
+	steer_ipv6(d);
 	*out = (struct dataplane *)d;
 	return 0;
 }
@@ -358,6 +364,7 @@ static int dpdk_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct d
 	follow_servers(d);
 	if (follow_uplink(d) && look(d)) /* the next work() starts its successor */
 		retire(d, "the uplink has changed");
+	steer_ipv6(d);
 	return err;
 }
 
@@ -375,7 +382,7 @@ static bool dpdk_work(struct dataplane *dp)
 	again = dataplane_xdp.work(d->xdp);
 	if (d->reached_ms != d->xdp->servers.swept_ms)
 		follow_servers(d);
-	return again;
+	return again || must_steer_ipv6(d);
 }
 
 static uint16_t dpdk_ask_claims(struct dataplane *dp, uint16_t batch, const struct dp_remote *backends, uint32_t count)
