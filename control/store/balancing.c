@@ -120,24 +120,42 @@ int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpe
 	return 0;
 }
 
+/* The store learns of an upgrade only after the node's restart, so the first node of a refusal may not be the one to upgrade. */
+static void name_further_node(const Fl__Node *node, bool is_first, struct error *error)
+{
+	size_t length;
+
+	if (!error)
+		return;
+	length = strlen(error->message);
+	snprintf(error->message + length, sizeof(error->message) - length, "%s %.64s", is_first ? "; likewise" : ",",
+		 name_of(node));
+}
+
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error)
 {
 	struct store_iterator nodes;
 	const Fl__Node *node;
+	unsigned int older = 0;
 
 	store_iterate(view, STORE_NODE, &nodes);
 	while ((node = store_next(&nodes))) {
 		const struct balancing_option *option = balancing_unknown_at(options, level_of(node->description));
 
-		if (option && option->level <= level_of(node->description))
-			return error_set(error, -EINVAL,
-					 "label %s: node %.64s runs an older release that knows no %s in it; "
-					 "upgrade all nodes first, or remove that node",
-					 option->label, name_of(node), option->later_values);
-		if (option)
-			return refuse_label(option->label, node, error);
+		if (!option)
+			continue;
+		if (older)
+			name_further_node(node, older == 1, error);
+		else if (option->level <= level_of(node->description))
+			error_set(error, -EINVAL,
+				  "label %s: node %.64s runs an older release that knows no %s in it; "
+				  "upgrade all nodes first, or remove that node",
+				  option->label, name_of(node), option->later_values);
+		else
+			refuse_label(option->label, node, error);
+		older++;
 	}
-	return 0;
+	return older ? -EINVAL : 0;
 }
 
 static bool allows_ipv6(const Fl__ServiceSpec *spec)

@@ -501,8 +501,12 @@ static void an_older_node_and_an_option_exclude_each_other(void **state)
 	struct error error = {0};
 
 	(void)state;
-	upgrade("n1");
+	put_node(&bed.c, "n1", "192.0.2.1", true);
 	put_node(&bed.c, "n2", "192.0.2.2", true);
+	assert_int_equal(balancing_check_nodes(view(&bed.c), &dsr, &error), -EINVAL);
+	assert_non_null(strstr(error.message, "node n1 runs an older release"));
+	assert_non_null(strstr(error.message, "likewise n2"));
+	upgrade("n1");
 	assert_int_equal(balancing_check_nodes(view(&bed.c), &none, &error), 0);
 	assert_int_equal(balancing_check_nodes(view(&bed.c), &dsr, &error), -EINVAL);
 	assert_non_null(strstr(error.message, "fairlead.lb.return: node n2 runs an older release"));
