@@ -7,6 +7,10 @@ maps_dep = declare_dependency(dependencies: [lbtables_dep, bpf_dep],
     dependencies: [lbtables_dep, bpf_dep]))
 # Likewise, for the health checks.
 inject_dep = declare_dependency(link_with: static_library('inject', 'machine/inject.c', dependencies: lbtables_dep))
+capabilities_dep = declare_dependency(link_with: static_library('own_capabilities', 'machine/capabilities.c'))
+# Likewise, so that a commit relinks only the programs that print it.
+version_dep = declare_dependency(link_with: static_library('version', vcs_tag(input: 'version.c.in', output: 'version.c',
+  command: [meson.project_source_root() / 'packaging/version', meson.project_version()])))
 dataplane = static_library('dataplane',
   'mesh_parts.c', 'slow_start.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
   'dry_run.c', 'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
@@ -22,12 +26,14 @@ dataplane = static_library('dataplane',
   'announce/offers.c', 'kernel/apply/routing.c', 'kernel/apply/server_routes.c', 'kernel/apply/sysctls.c', 'kernel/apply/tickles.c',
   'rehearsal.c', 'table_memory.c', 'sync/channel.c', 'sync/peers.c', 'sync/pinned.c', 'sync/sync.c',
   'kernel/load/loader.c', 'kernel/load/object.c', 'kernel/load/object_overlay6.c', 'kernel/load/stages.c',
+  'kernel/load/dispatcher.c', 'kernel/load/ownership.c', 'kernel/load/program_pins.c', 'kernel/load/tc_filter.c',
+  'kernel/load/verifier.c',
   'kernel/load/carry.c', 'kernel/load/demand.c', 'kernel/load/growth.c', 'kernel/load/held.c',
   'kernel/view/view.c', 'kernel/overlay/vip_counts.c', 'kernel/xdp.c', 'dpdk/driver.c', 'dpdk/process.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'kernel/load/refusal.c', 'kernel/view/status.c',
   'outliers/counters.c', 'outliers/filter.c', 'outliers/outliers.c', 'outliers/probe.c', 'outliers/report.c', 'outliers/rounds.c',
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
-  dependencies: [maps_dep, xdp_dep, netlink_client_dep, inject_dep, cc.find_library('elf'), threads_dep])
+  dependencies: [maps_dep, xdp_dep, netlink_client_dep, inject_dep, capabilities_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [maps_dep, xdp_dep, netlink_client_dep])
 subdir('user')

@@ -20,6 +20,7 @@ enum dp_tc_cause {
 	DP_TC_REFUSED, /* the driver has XDP, but not with its present settings */
 	DP_TC_OTHER_PROGRAM,
 	DP_TC_SELF_TEST,
+	DP_TC_VERIFIER,
 };
 
 struct dp_status {
@@ -35,7 +36,8 @@ _Static_assert(sizeof(struct dp_status) == 1420, "a record of another size is ig
 /* Could the uplink run XDP, and was it meant to? */
 static inline bool dp_status_is_fallback(const struct dp_status *status)
 {
-	return status->tc_cause == DP_TC_REFUSED || status->tc_cause == DP_TC_OTHER_PROGRAM || status->tc_cause == DP_TC_SELF_TEST;
+	return status->tc_cause == DP_TC_REFUSED || status->tc_cause == DP_TC_OTHER_PROGRAM ||
+	       status->tc_cause == DP_TC_SELF_TEST || status->tc_cause == DP_TC_VERIFIER;
 }
 
 /* As the next two, for any pinned record. */

@@ -13,6 +13,6 @@
 /* On each link with a node_addr_be, the first link last. Replaces an earlier copy. With inside_ifindex, the first link's
  * index in the network namespace task_fd, TCP listeners at the other links' addresses answer at the first link's too.
  * 0 or a negative errno. */
-int dp_task_links_attach(const struct fl_task_links *links, int task_fd, uint32_t inside_ifindex);
+int dp_task_links_attach(const char *pin_dir, const struct fl_task_links *links, int task_fd, uint32_t inside_ifindex);
 bool dp_task_link_is_attached(uint32_t ifindex);
 #endif

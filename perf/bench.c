@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dataplane/version.h"
 #include "perf/bench_load.h"
 #include "perf/bench_packet.h"
 #include "perf/bench_paths.h"
 #include "perf/bench_ring.h"
-#include "perf/bench_version.h"
 
 /* Runs the program at this path from our own directory. Returns only if it fails, with errno set. */
 static void run_beside(const char *relative, char **argv)
@@ -76,7 +76,7 @@ int main(int argc, char **argv)
 		return 0;
 	}
 	if (argc > 1 && !strcmp(argv[1], "--version")) {
-		printf("fairlead-bench %s\n", bench_version);
+		printf("fairlead-bench %s\n", build_version);
 		return 0;
 	}
 	for (int i = 0; argc > 1 && i < COMMANDS; i++)

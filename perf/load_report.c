@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "perf/bench_version.h"
+#include "dataplane/version.h"
 #include "perf/harness.h"
 
 /* A percentile is known once at least one sample lies beyond it. */
@@ -217,7 +217,7 @@ void load_report_print(const struct load_plan *plan, struct load_row *rows, unsi
 	for (unsigned int i = 0; i < count; i++)
 		if ((int)strlen(rows[i].target->name) > width)
 			width = (int)strlen(rows[i].target->name);
-	printf("fairlead-bench %s: rounds %u x %g s, connections %u, threads %u", bench_version, plan->rounds, plan->seconds,
+	printf("fairlead-bench %s: rounds %u x %g s, connections %u, threads %u", build_version, plan->rounds, plan->seconds,
 	       plan->connections, plan->threads);
 	if (plan->rate > 0)
 		printf(", rate %.10g", plan->rate);
@@ -293,7 +293,7 @@ static json_t *row_json(const struct load_plan *plan, struct load_row *row)
 			   "target", row->target->name, "mode", load_mode_names[row->mode], "per_second", rate.median,
 			   "per_second_p10", rate.p10, "per_second_p90", rate.p90, "latency_ms", latency, "backends", backends,
 			   "share", "least", number(share.least), "most", number(share.most), "client_busy", result->busy,
-			   "client_waited", result->waited, "notes", notes_of(plan, row), "version", bench_version, "rounds",
+			   "client_waited", result->waited, "notes", notes_of(plan, row), "version", build_version, "rounds",
 			   (int)row->rounds, "seconds", plan->seconds, "connections", (int)plan->connections, "threads",
 			   (int)plan->threads, "rate", number(plan->rate > 0 ? plan->rate : NAN));
 	set_counts(object, result);

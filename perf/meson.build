@@ -10,22 +10,20 @@ bench_scripts = get_option('datadir') / 'fairlead-bench'
 relative_to = ['realpath', '--canonicalize-missing', '--no-symlinks', '--relative-to']
 configure_file(output: 'bench_paths.h', configuration: {'FL_BENCH_LIBEXEC': '"@0@"'.format(run_command(relative_to,
   get_option('prefix') / get_option('bindir'), get_option('prefix') / bench_libexec, check: true).stdout().strip())})
-bench_version = vcs_tag(input: 'bench_version.c.in', output: 'bench_version.c', fallback: 'unknown',
-  command: ['git', '-C', meson.project_source_root(), '--git-dir=.git', 'describe', '--always', '--dirty', '--exclude=*'])
 load_sources = files('bench_load.c', 'load_answer.c', 'load_client.c', 'load_plan.c', 'load_report.c', 'load_request.c',
   'load_result.c', 'load_run.c', 'load_stream.c', 'load_target.c')
 fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_packet.c', 'harness.c',
-  'histogram.c', load_sources, bench_version, 'packet_bed.c',
+  'histogram.c', load_sources, 'packet_bed.c',
   'packet_cases.c', 'packet_director.c',
   'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
   'packet_options.c', 'packet_world.c', '../dataplane/machine/rtnl.c',
   floors_skeleton, bpf_skeletons,
-    dependencies: [maps_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
+    dependencies: [maps_dep, version_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
 if dpdk_dep.found()
   fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c', 'dpdk_servers.c',
     'dpdk_pktgen.c', 'pktgen_frames.c', 'pktgen_options.c', 'pktgen_report.c', 'pktgen_run.c', 'pktgen_search.c',
-    bench_version, 'histogram.c', 'harness.c',
-    dependencies: [dpdk_forward_dep, library_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)
+    'histogram.c', 'harness.c',
+    dependencies: [dpdk_forward_dep, version_dep, library_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)
 endif
 executable('connect-cost', 'connect_cost.c')
 

@@ -6,7 +6,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "perf/bench_version.h"
+#include "dataplane/version.h"
 #include "perf/harness.h"
 
 enum { RFC2544_SECONDS = 60, LAG_MS = 1 };
@@ -31,7 +31,7 @@ bool pktgen_report_begin(struct pktgen_report *r, const struct pktgen_options *o
 		return cannot_write(o->json);
 	harness_machine(&machine);
 	*r = (struct pktgen_report){.options = o, .trials = json_array()};
-	r->root = json_pack("{ss ss ss ss ss sI si sf si s[]}", "version", bench_version, "kernel", machine.kernel, "processor",
+	r->root = json_pack("{ss ss ss ss ss sI si sf si s[]}", "version", build_version, "kernel", machine.kernel, "processor",
 			    machine.processor, "device", o->device, "kind", pktgen_kind_names[o->plan.kind], "flows",
 			    (json_int_t)o->plan.flows, "cores", (int)o->cores, "seconds", o->seconds, "wait_ms", (int)o->wait_ms,
 			    "results");

@@ -12,6 +12,7 @@
 #include "agent/show/local_view.h"
 #include "agent/static/mode.h"
 #include "control/base/notify.h"
+#include "dataplane/version.h"
 
 static const char usage[] = "Usage: fairlead-balancer --static FILE [OPTIONS]\n"
 			    "  or:  fairlead-balancer COMMAND [OPTIONS]\n"
@@ -83,7 +84,7 @@ int main(int argc, char **argv)
 	if (balancer_is_command(argc, argv))
 		return balancer_main(program.name, argc, argv);
 	if (argc == 2 && !strcmp(argv[1], "version"))
-		return puts("fairlead-balancer " FL_VERSION) < 0;
+		return printf("fairlead-balancer %s\n", build_version) < 0;
 	if (argc > 1 && !strcmp(argv[1], "import")) {
 		fputs("fairlead-balancer: the package fairlead has `fairlead import`, which runs on any machine\n", stderr);
 		return 2;

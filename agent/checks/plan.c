@@ -13,6 +13,7 @@
 
 #include "agent/checks/http.h"
 #include "control/base/cleanup.h"
+#include "dataplane/machine/capabilities.h"
 
 static int resolve_user(const char *name, struct check_user *user, struct error *error)
 {
@@ -88,20 +89,20 @@ static int resolve(const struct check_request *request, struct check_user *user,
 
 bool check_user_become(const struct check_user *user)
 {
+	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 	if (user->uid == geteuid())
 		return true;
-	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
 	return !setgroups((size_t)user->group_count, user->groups) && !setgid(user->gid) && !setuid(user->uid);
 }
 
-/* A script below /root is the usual mistake. Only root can ask on behalf of another user. */
+/* A script below /root is the usual mistake. Only a privileged process can ask on behalf of another user. */
 static int require_permission(const struct check_request *request, const struct check_user *user, struct error *error)
 {
 	const char *program = (const char *)request->command.bytes;
 	int status = 0;
 	pid_t child;
 
-	if (request->type != CHECK_COMMAND || geteuid())
+	if (request->type != CHECK_COMMAND || !capabilities_have(CAPABILITIES_TO_CHANGE_USER))
 		return 0;
 	child = fork();
 	if (child == 0)
@@ -163,6 +164,16 @@ static int add(void **plans, struct check_plan *plan, struct error *error)
 	return error_set(error, -ENOMEM, "out of memory");
 }
 
+static int require_capabilities(const struct check_request *request, const struct check_user *user, struct error *error)
+{
+	char subject[CHECK_WORD_SIZE + 64];
+
+	if (request->type != CHECK_COMMAND || user->uid == geteuid())
+		return 0;
+	snprintf(subject, sizeof(subject), "a command whose \"user\" is %s, and not the daemon's,", request->user);
+	return capabilities_require(CAPABILITIES_TO_CHANGE_USER, subject, error);
+}
+
 int check_plan_get(void **plans, const struct check_spec *spec, struct check_plan **plan, struct error *error)
 {
 	AUTO_FREE struct check_plan *made = calloc(1, sizeof(*made));
@@ -176,6 +187,8 @@ int check_plan_get(void **plans, const struct check_spec *spec, struct check_pla
 	made->spec.request.port = 0;
 	made->spec.more = made->spec.quorum = made->spec.hysteresis = 0;
 	rc = resolve(&spec->request, &made->user, error);
+	if (rc == 0)
+		rc = require_capabilities(&spec->request, &made->user, error);
 	if (rc < 0)
 		return rc;
 	known = tfind(made, plans, by_spec);

@@ -32,6 +32,7 @@
 #include "agent/daemon/metrics/metrics.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/addresses.h"
+#include "dataplane/version.h"
 
 enum { DPDK_ARGUMENTS_MAX = 32, TABLES = HANDLERS_TABLES + LOCAL_TABLES + 1, SIGNALS = 3, END_MS_MAX = 5000 };
 
@@ -502,7 +503,7 @@ int main(int argc, char **argv)
 	if (program.settings.help)
 		settings_usage();
 	if (program.settings.version)
-		puts("fairleadd " FL_VERSION);
+		printf("fairleadd %s\n", build_version);
 	if (program.settings.check) {
 		struct access_rules rules = {0};
 

@@ -569,6 +569,7 @@ static void print(struct data_plane_metrics *metrics, bool has_histograms, FILE 
 	page_family(page, "fairlead_dataplane_attached", PAGE_GAUGE,
 		    "Whether this node takes part in the mesh.");
 	page_count(page, "fairlead_dataplane_attached", attached, NULL);
+	mode_metrics_print_refusals(page, metrics->pin_dir);
 	if (!attached)
 		return;
 	r.tables = dp_view_tables(r.view);

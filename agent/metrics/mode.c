@@ -5,6 +5,7 @@
 
 #include "agent/metrics/page.h"
 #include "dataplane/ipsec.h"
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/status.h"
 
 static void print_hooks(FILE *page, const struct dp_view *view)
@@ -44,6 +45,16 @@ static void print_encryption(FILE *page, const struct dp_view *view)
 	page_family(page, "fairlead_encryption_problem", PAGE_GAUGE,
 		    "1 if WireGuard cannot be set up, or a key rotation is stuck.");
 	page_count(page, "fairlead_encryption_problem", *status.problem != 0, NULL);
+}
+
+void mode_metrics_print_refusals(FILE *page, const char *pin_dir)
+{
+	static const char name[] = "fairlead_dataplane_refused_programs";
+	struct verifier_refusals refusals;
+
+	verifier_read(pin_dir, &refusals);
+	page_family(page, name, PAGE_GAUGE, "BPF programs that the kernel's verifier has refused.");
+	page_count(page, name, refusals.count, NULL);
 }
 
 void mode_metrics_print(FILE *page, const struct dp_view *view)

@@ -7,4 +7,6 @@
 #include "dataplane/dataplane.h"
 
 void mode_metrics_print(FILE *page, const struct dp_view *view);
+/* Also without a data plane, which a refusal may have prevented. */
+void mode_metrics_print_refusals(FILE *page, const char *pin_dir);
 #endif

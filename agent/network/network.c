@@ -164,7 +164,7 @@ static int attach_translation(const struct making *at)
 						      network_mask(link->prefix), index_of(link->node_address)};
 		any = true;
 	}
-	return any ? dp_task_links_attach(&links, at->namespace_, steers ? (uint32_t)at->first : 0) : 0;
+	return any ? dp_task_links_attach(plan->pin_dir, &links, at->namespace_, steers ? (uint32_t)at->first : 0) : 0;
 }
 
 /* -- a new network ---------------------------------------------------------------------------- */

@@ -57,6 +57,7 @@ struct network_plan {
 	unsigned int link_count;
 	bool publishes;               /* clients reach it by its first link */
 	uint16_t udp_first, udp_last; /* the range of its published UDP target ports; 0: none */
+	const char *pin_dir;          /* the data plane's; NULL: the default */
 };
 
 static inline uint32_t network_mask(unsigned int prefix)

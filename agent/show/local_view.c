@@ -10,11 +10,13 @@
 #include "agent/network/firewall.h"
 #include "agent/network/forwarding.h"
 #include "agent/network/forwarding6.h"
+#include "dataplane/kernel/load/ownership.h"
 #include "dataplane/status.h"
 #include "agent/show/addresses.h"
 #include "agent/show/dial.h"
 #include "agent/show/doctor/doctor.h"
 #include "agent/show/family.h"
+#include "dataplane/version.h"
 #include "agent/show/local_view.h"
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
@@ -292,6 +294,21 @@ static void stop_forwarding(const char *pin_dir, const char *run_dir)
 	dp_view_close(view);
 }
 
+static int detach(const struct options *o, struct error *error)
+{
+	/* The driver asks too, but by then the node would have given its addresses away. */
+	int err = ownership_check_detach(o->pin_dir ? o->pin_dir : DP_PIN_DIR, error);
+
+	if (err)
+		return err;
+	dp_addresses_hand_over_and_wait(o->pin_dir);
+	stop_forwarding(o->pin_dir, o->run_dir);
+	if (firewall_guards_ipv6())
+		forwarding6_release();
+	err = dataplane_dpdk.detach(o->pin_dir, o->run_dir, error);
+	return err ? err : firewall_remove(error);
+}
+
 int local_view_run(const struct local_view_program *caller, int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -318,7 +335,7 @@ int local_view_run(const struct local_view_program *caller, int argc, char **arg
 	program = caller;
 	while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
 		if (option == 'v') {
-			printf("%s " FL_VERSION "\n", program->name);
+			printf("%s %s\n", program->name, build_version);
 			return 0;
 		}
 		if (option == 'h') {
@@ -338,12 +355,7 @@ int local_view_run(const struct local_view_program *caller, int argc, char **arg
 		return complain(optind < argc ? "too many arguments: " : "which command?",
 				optind < argc ? argv[optind + 1] : "");
 	if (!strcmp(argv[optind], "detach")) {
-		dp_addresses_hand_over_and_wait(o.pin_dir);
-		stop_forwarding(o.pin_dir, o.run_dir);
-		if (firewall_guards_ipv6())
-			forwarding6_release();
-		if (!dataplane_dpdk.detach(o.pin_dir, o.run_dir, &error) &&
-		    !firewall_remove(&error))
+		if (!detach(&o, &error))
 			return 0;
 		fprintf(stderr, "fairlead: %s\n", error.message);
 		return 1;

@@ -17,6 +17,7 @@
 #include "agent/static/running.h"
 #include "control/base/notify.h"
 #include "dataplane/addresses.h"
+#include "dataplane/kernel/load/ownership.h"
 #include "dataplane/library/pace.h"
 #include "dataplane/library/run_file.h"
 
@@ -171,6 +172,14 @@ static int open_events(struct daemon *d)
 	return -EIO;
 }
 
+/* Before the checks and the run directory fail for the same reason, with a less helpful message. */
+static int claim_node(const struct static_options *options, struct error *error)
+{
+	const int err = ownership_check_start(options->pin_dir ? options->pin_dir : DP_PIN_DIR, error);
+
+	return err ? err : run_file_lock(options->run_dir, true, error);
+}
+
 int static_daemon_run(const struct static_options *options)
 {
 	struct daemon d = {.running.options = options, .control = -1};
@@ -178,7 +187,7 @@ int static_daemon_run(const struct static_options *options)
 	struct error error = {0};
 	int err = open_events(&d);
 
-	if (!err && !options->check && (err = run_file_lock(options->run_dir, true, &error)))
+	if (!err && !options->check && (err = claim_node(options, &error)))
 		static_log("%s", error.message);
 	if (!err)
 		err = running_reload(&d.running, &error);

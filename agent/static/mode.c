@@ -9,6 +9,7 @@
 #include "agent/metrics/server.h"
 #include "agent/static/daemon.h"
 #include "agent/static/running.h"
+#include "dataplane/version.h"
 
 static const char usage[] =
     "Usage: fairleadd --static FILE [--node NAME] [--uplink INTERFACE]\n"
@@ -151,7 +152,7 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 			}
 			break;
 		case 'v':
-			printf("%s " FL_VERSION "\n", program_invocation_short_name);
+			printf("%s %s\n", program_invocation_short_name, build_version);
 			return 0;
 		case 'h':
 			fputs(usage, stdout);

@@ -191,7 +191,7 @@ int task_plan(const struct task *task, struct network_plan *plan)
 	const struct worker *worker = task->worker;
 	int ingress = -1;
 
-	*plan = (struct network_plan){.task_id = task->order->id};
+	*plan = (struct network_plan){.task_id = task->order->id, .pin_dir = worker->options.dataplane_options.pin_dir};
 	for (size_t i = 0; i < task->order->n_networks_attachments; i++) {
 		const Fl__NetworkAttachment *attachment = task->order->networks_attachments[i];
 		const Fl__Network *network = network_of(worker, attachment);

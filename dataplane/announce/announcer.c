@@ -12,6 +12,7 @@
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
 #include "dataplane/clock.h"
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/log.h"
 #include "dataplane/machine/groups6.h"
 #include "dataplane/machine/routes.h"
@@ -340,20 +341,20 @@ static void close_family(struct family *a)
 	free(a);
 }
 
-static int load_arp(struct family *a, const char *path)
+static int load_arp(struct family *a, const char *pin_dir, const char *path)
 {
 	a->arp = fl_announce__open();
 	if (!a->arp)
 		return -errno;
-	return bpf_map__set_pin_path(a->arp->maps.fl_announced, path) ?: fl_announce__load(a->arp);
+	return bpf_map__set_pin_path(a->arp->maps.fl_announced, path) ?: verifier_load(a->arp->obj, pin_dir);
 }
 
-static int load_nd(struct family *a, const char *path)
+static int load_nd(struct family *a, const char *pin_dir, const char *path)
 {
 	a->nd = fl_announce6__open();
 	if (!a->nd)
 		return -errno;
-	return bpf_map__set_pin_path(a->nd->maps.fl_announced6, path) ?: fl_announce6__load(a->nd);
+	return bpf_map__set_pin_path(a->nd->maps.fl_announced6, path) ?: verifier_load(a->nd->obj, pin_dir);
 }
 
 static int open_family(const char *pin_dir, bool ipv6, struct family **out)
@@ -365,7 +366,7 @@ static int open_family(const char *pin_dir, bool ipv6, struct family **out)
 	if (!a)
 		return -ENOMEM;
 	pinned_announce_path(pin_dir, ipv6, path);
-	err = ipv6 ? load_nd(a, path) : load_arp(a, path);
+	err = ipv6 ? load_nd(a, pin_dir, path) : load_arp(a, pin_dir, path);
 	if (!err) {
 		a->pinned = pinned_announce_map(pin_dir, ipv6);
 		a->table = a->pinned.table;

@@ -7,10 +7,12 @@
 #include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
+#include <string.h>
 
+#include "dataplane/kernel/load/tc_filter.h"
 #include "dataplane/machine/rtnl.h"
 
-enum { HANDLE = 0xf1, ARP_PRIORITY = 0xf0, IPV6_PRIORITY = 0xef, REQUEST_BYTES = 256 };
+enum { IPV6_PRIORITY = ANNOUNCE_FILTER_PRIORITY_MIN, ARP_PRIORITY, REQUEST_BYTES = 256 };
 
 static uint32_t info_of(bool ipv6)
 {
@@ -22,6 +24,16 @@ bool announce_filter_is_at(uint32_t info)
 	return info == info_of(false) || info == info_of(true);
 }
 
+static const char *name_of(bool ipv6)
+{
+	return ipv6 ? "fl_nd" : "fl_arp";
+}
+
+bool announce_filter_is_named(const char *name)
+{
+	return !strcmp(name, name_of(false)) || !strcmp(name, name_of(true));
+}
+
 static struct nlmsghdr *filter_request(char *bytes, uint16_t type, bool ipv6, uint32_t ifindex)
 {
 	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
@@ -29,7 +41,7 @@ static struct nlmsghdr *filter_request(char *bytes, uint16_t type, bool ipv6, ui
 
 	request->nlmsg_type = type;
 	filter->tcm_ifindex = (int)ifindex;
-	filter->tcm_handle = HANDLE;
+	filter->tcm_handle = TC_FILTER_HANDLE;
 	filter->tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_INGRESS);
 	filter->tcm_info = info_of(ipv6);
 	mnl_attr_put_strz(request, TCA_KIND, "bpf");
@@ -44,7 +56,7 @@ int announce_filter_attach(bool ipv6, uint32_t ifindex, int prog_fd)
 
 	request->nlmsg_flags = NLM_F_CREATE | NLM_F_REPLACE;
 	mnl_attr_put_u32(request, TCA_BPF_FD, (uint32_t)prog_fd);
-	mnl_attr_put_strz(request, TCA_BPF_NAME, ipv6 ? "fl_nd" : "fl_arp");
+	mnl_attr_put_strz(request, TCA_BPF_NAME, name_of(ipv6));
 	mnl_attr_put_u32(request, TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT);
 	mnl_attr_nest_end(request, options);
 	return rtnl_talk(request);

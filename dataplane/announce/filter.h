@@ -5,9 +5,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum { ANNOUNCE_FILTER_PRIORITY_MIN = 0xef };
+
 /* Adds or replaces one, on an interface that has the data plane's clsact. 0 or a negative errno. */
 int announce_filter_attach(bool ipv6, uint32_t ifindex, int prog_fd);
 void announce_filter_remove_all(bool ipv6);
 /* info: a filter's priority and protocol, as in tcm_info. */
 bool announce_filter_is_at(uint32_t info);
+bool announce_filter_is_named(const char *name);
 #endif

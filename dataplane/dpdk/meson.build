@@ -7,5 +7,7 @@ dpdk_forward_dep = declare_dependency(link_with: dpdk_forward,
 # The driver's plug-in must see the xsk_socket__create() of xsk.c.
 fairlead_dpdk = executable('fairlead-dpdk', 'fairlead-dpdk.c', 'cores.c', 'device.c', 'eal.c', 'options.c', 'resolve.c',
   'tap.c', 'telemetry.c', 'xsk.c', link_args: '-Wl,--export-dynamic-symbol=xsk_socket__create',
-  dependencies: [dpdk_forward_dep, dataplane_dep, lbtables_dep, bpf_dep, dependency('libxdp', include_type: 'system')],
+  dependencies: [dpdk_forward_dep, dataplane_dep, lbtables_dep, bpf_dep, version_dep,
+    dependency('libxdp', include_type: 'system')],
   install: true, install_dir: get_option('sbindir'))
+install_data('dpdk.conf', install_dir: 'lib/systemd/system/fairlead-balancer.service.d')

@@ -9,6 +9,7 @@
 
 #include "dataplane/dataplane.h"
 #include "dataplane/dpdk/devargs.h"
+#include "dataplane/version.h"
 
 enum { MEMORY_MIB_MAX = 1 << 20, IDLE_US_MAX = 999999 };
 
@@ -144,7 +145,10 @@ int options_parse(int argc, char **argv, struct dpdk_options *out)
 	/* "+" keeps the order of argv, which the daemon compares; ":" leaves the messages to us. */
 	while (!err && (option = getopt_long(argc, argv, "+:", options, NULL)) != -1) {
 		if (option == 'v' || option == 'h') {
-			fputs(option == 'v' ? "fairlead-dpdk " FL_VERSION "\n" : usage, stdout);
+			if (option == 'v')
+				printf("fairlead-dpdk %s\n", build_version);
+			else
+				fputs(usage, stdout);
 			return 0;
 		}
 		if (option == '?' || option == ':')

@@ -20,6 +20,7 @@
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
 #include "dataplane/kernel/apply/peers.h"
+#include "dataplane/kernel/load/ownership.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/programs.h"
 #include "dataplane/kernel/load/stages.h"
@@ -254,7 +255,9 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 		return error_set(error, -EINVAL, "no uplink; name it with --uplink or \"uplink\"");
 	if (strlen(pin_dir) >= sizeof(dp->pin_dir))
 		return error_set(error, -ENAMETOOLONG, "path too long: %s", pin_dir);
-	err = pins_make_folder(pin_dir, "maps", error);
+	err = ownership_check_start(pin_dir, error);
+	if (!err)
+		err = pins_make_folder(pin_dir, "maps", error);
 	if (err)
 		return err;
 	attach_warnings_only();
@@ -407,6 +410,9 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	(void)run_dir;
 	if (!pin_dir)
 		pin_dir = DP_PIN_DIR;
+	err = ownership_check_detach(pin_dir, error);
+	if (err)
+		return err;
 	/* First: without it, a running daemon does not put the filters back. */
 	snprintf(path, sizeof(path), "%s/status", pin_dir);
 	unlink(path);
@@ -420,6 +426,9 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	hairpin_remove();
 	cutter_remove();
 	tunnel_port_remove();
+	err = ownership_end(pin_dir, error);
+	if (err)
+		return err;
 	unreserve(pin_dir);
 	sysctls_restore(pin_dir);
 	stages_unpin(pin_dir);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/machine/capabilities.h"
 #include "dataplane/self_test.h"
 
 #include <errno.h>
@@ -128,6 +129,11 @@ void self_test_begin(struct self_test *test, bool xdp, struct self_test_result *
 	int ends[2];
 	pid_t pid;
 
+	if (!capabilities_have(CAPABILITY(SYS_ADMIN))) {
+		*result =
+		    result_of(SELF_TEST_NOT_RUN, "its namespaces need CAP_SYS_ADMIN; `doctor` runs it for an unconfined root");
+		return;
+	}
 	if (pipe2(ends, O_CLOEXEC)) {
 		*result = result_of(SELF_TEST_NOT_RUN, strerror(errno));
 		return;

@@ -29,6 +29,16 @@ tests:
       - expr: 'sum by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 3m
         exp_samples: [{labels: '{alertname="FairleadDataPlaneDetached"}', value: 1}]
+  - name: FairleadProgramRefused
+    interval: 15s
+    input_series:
+      - {series: 'fairlead_dataplane_refused_programs{instance="host1"}', values: 0x3 1x20}
+      - {series: 'fairlead_dataplane_refused_programs{instance="host2"}', values: 0x24}
+    promql_expr_test:
+      - {expr: 'sum by (alertname) (ALERTS{alertstate="firing"})', eval_time: 1m15s, exp_samples: []}
+      - expr: 'sum by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="FairleadProgramRefused",instance="host1"}', value: 1}]
   # host2's forwarder is only restarted.
   - name: FairleadDpdkDown
     interval: 15s

@@ -15,7 +15,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/balancers.md", "docs/load-balancer.md", "docs/namespaces.md",
-         "docs/cluster.md")
+         "docs/cluster.md", "docs/privileges.md")
 # A page may use no other language, or a block marked "bash" would escape the tests.
 LANGUAGES = ("sh", "text", "json", "ini")
 PART = re.compile(r"^#+ (?P<heading>[^\n]+)$|^(?P<indent> *)(?P<fence>```|~~~)(?P<language>[^\n]*)\n(?P<text>.*?)^ *(?P=fence)$",
@@ -27,7 +27,10 @@ ELSEWHERE = {
     "ci": [("README.md", "Run the tests")],   # .ci/run
     "package": [("docs/install.md", "Build and install the package")],
     "balancer": [("docs/install.md", "Install only the load balancer")],
-    "source": [("docs/install.md", "Install from source"), ("docs/install.md", "Copy a build to other nodes")],
+    "source": [("docs/install.md", "Install from source")],
+    "release": [("docs/install.md", "Make a release")],
+    "archive": [("docs/install.md", "Install the archive")],
+    "user": [("docs/privileges.md", "As an ordinary user")],
     "machines": [("docs/install.md", "Install the package on further nodes"), ("docs/install.md", "Start the daemon")],
 }
 

@@ -11,6 +11,7 @@
 #include "agent/show/doctor/findings.h"
 #include "agent/show/show.h"
 #include "dataplane/ipsec.h"
+#include "dataplane/machine/capabilities.h"
 #include "dataplane/vtep6.h"
 #include "lbtables/mesh/lb_backend.h"
 #include "lbtables/write/frontends.h"
@@ -127,6 +128,7 @@ static void run_self_test(struct facts *facts)
 	const bool xdp = !facts->attached || facts->xdp || facts->status.tc_cause == DP_TC_SELF_TEST;
 	struct self_test test = {0};
 
+	facts->is_confined = !capabilities_have(CAPABILITY(SYS_ADMIN));
 	self_test_begin(&test, xdp, &facts->self_test);
 	self_test_end(&test, true, &facts->self_test);
 }
@@ -177,8 +179,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	bool counts;
 	int code;
 
-	if (geteuid()) {
-		fputs("fairlead: doctor needs root; run: sudo fairlead doctor\n", stderr);
+	if (capabilities_require(CAPABILITIES_TO_FORWARD, "doctor", &error)) {
+		fprintf(stderr, "fairlead: %s\n", error.message);
 		return 1;
 	}
 	code = dp_view_open(pin_dir, run_dir, &view, &error);
@@ -195,6 +197,7 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 		read_mode(&facts, view);
 	else
 		facts_of_uplink(&facts, 0);
+	verifier_read(pin_dir, &facts.refusals);
 	run_self_test(&facts);
 	names = names_load(run_dir);
 	if (view)

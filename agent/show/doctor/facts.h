@@ -13,6 +13,7 @@
 
 #include "agent/mesh/server_list.h"
 #include "dataplane/ipsec.h"
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/status.h"
 #include "dataplane/sync_status.h"
 #include "lbtables/ip_address.h"
@@ -101,9 +102,11 @@ struct facts {
 	struct dp_sync sync;
 	bool attached, xdp; /* xdp: as the tables say */
 	struct dp_status status;
+	struct verifier_refusals refusals;
 	bool uplink_gone, xdp_program_missing, tc_filter_missing;
 	uint16_t vxlan_port;
 	struct self_test_result self_test; /* of this run */
+	bool is_confined;                  /* this command may not run the self-test */
 	char dpdk_error[DP_DPDK_WHY_MAX];  /* fairlead-dpdk is wanted and does not run */
 	char ipsec[DP_IPSEC_TEXT_MAX];     /* the effects of the host's IPsec policies */
 	bool ipsec_cuts_off;

@@ -68,7 +68,17 @@ static void judge_self_test(json_t *all, const struct facts *f)
 		cure_by_kernel(all);
 		break;
 	default:
-		findings_add(all, f->attached ? FINDING_WARNING : FINDING_FAULT, "self-test", "it could not run: %s", detail);
+		findings_add(all, f->attached || f->is_confined ? FINDING_WARNING : FINDING_FAULT, "self-test",
+			     "it could not run: %s", detail);
+	}
+}
+
+static void judge_verifier(json_t *all, const struct facts *f)
+{
+	for (size_t i = 0; i < f->refusals.count; i++) {
+		findings_add(all, FINDING_FAULT, "verifier", "the kernel's verifier refuses the BPF program %s: %s",
+			     f->refusals.at[i].program, f->refusals.at[i].reason);
+		findings_cure(all, FINDING_RESTART "   # after installing a build by clang 16 to 21, on Linux 6.1 or newer");
 	}
 }
 
@@ -227,6 +237,7 @@ json_t *findings_of(const struct facts *facts)
 	json_t *all = json_array();
 
 	judge_self_test(all, facts);
+	judge_verifier(all, facts);
 	judge_mode(all, facts);
 	judge_traffic(all, facts);
 	judge_uplink(all, facts);

@@ -16,6 +16,7 @@
 
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/sizes.h"
+#include "dataplane/kernel/load/verifier.h"
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wconversion"
@@ -147,8 +148,10 @@ static int load(struct fl_socket **out, const struct xdp_maps *maps, const char 
 		socket->rodata->fl_all = all;
 		socket->rodata->fl_directs = maps->tables.director.director != NULL;
 		socket->rodata->fl_ipv6 = maps->tables.ipv6.config != NULL;
-		err = xdp_maps_share(maps, socket->obj) ?: pin_maps(socket, pin_dir) ?: size_maps(socket, pin_dir) ?: fl_socket__load(socket);
+		err = xdp_maps_share(maps, socket->obj) ?: pin_maps(socket, pin_dir) ?: size_maps(socket, pin_dir);
 	}
+	if (!err)
+		err = verifier_load(socket->obj, pin_dir);
 	if (err) {
 		fl_socket__destroy(socket);
 		return err;
@@ -242,8 +245,7 @@ int sockets_attach(const char *pin_dir, const char *cgroup, bool all, const stru
 		return 0;
 	if (!sockets_try_again(err))
 		sockets_detach(pin_dir); /* all of them or none */
-	return error_set(error, err, "the kernel refuses the hooks for sockets: %s",
-			 strerror(-err));
+	return error_set(error, err, "the kernel refuses the hooks for sockets: %s", verifier_strerror(err));
 }
 
 int sockets_namespaces_map(const char *pin_dir)

@@ -72,6 +72,8 @@ static int switch_on(const struct dataplane *dp, const char *name, bool is_repai
 		routes6_allow_lookups();
 	if (is_repair && sysctls_read(name) > 0)
 		dp_log("another program has set net/%s to 0, which stops replies; it is 1 again", name);
+	if (!is_repair && !dp->has_applied && !sysctls_read(name))
+		dp_log("net/%s stays 0, and replies need it; run on the host: sysctl -w net/%s=1", name, name);
 	return err;
 }
 
@@ -85,6 +87,10 @@ static int set_ipv4(const struct dataplane *dp, bool is_repair, struct error *er
 		(void)switch_on(dp, ROUTE_MTU, is_repair);
 	snprintf(name, sizeof(name), "ipv4/conf/%s/forwarding", dp->uplink.name);
 	err = switch_on(dp, name, is_repair);
+	if (err == -EROFS)
+		return error_set(
+		    error, err, "/proc/sys is read-only; make it writable in the container, or run on the host: sysctl -w net/%s=1",
+		    name);
 	return err ? error_set(error, err, "cannot write 1 to " FOLDER "%s: %s", name, strerror(-err)) : 0;
 }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/task_links.h"
 
 #include <errno.h>
@@ -80,7 +81,7 @@ static int attach_inside(const struct fl_link *bpf, int task_fd, uint32_t ifinde
 	return err;
 }
 
-int dp_task_links_attach(const struct fl_task_links *links, int task_fd, uint32_t inside_ifindex)
+int dp_task_links_attach(const char *pin_dir, const struct fl_task_links *links, int task_fd, uint32_t inside_ifindex)
 {
 	struct fl_link *bpf = fl_link__open();
 	int err;
@@ -89,7 +90,7 @@ int dp_task_links_attach(const struct fl_task_links *links, int task_fd, uint32_
 		return -errno;
 	bpf->rodata->fl_own = *links;
 	bpf_program__set_autoload(bpf->progs.fl_link_listen, inside_ifindex);
-	err = fl_link__load(bpf);
+	err = verifier_load(bpf->obj, pin_dir);
 	if (!err && inside_ifindex)
 		err = attach_inside(bpf, task_fd, inside_ifindex);
 	for (int i = FL_LINKS_MAX - 1; i >= 0 && !err; i--) {

@@ -12,20 +12,23 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dataplane/announce/filter.h"
+#include "dataplane/kernel/load/dispatcher.h"
 #include "dataplane/kernel/load/object.h"
+#include "dataplane/kernel/load/program_pins.h"
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/log.h"
+#include "dataplane/machine/capabilities.h"
+#include "lbtables/lb_types.h"
 
 #if FL_HAVE_LIBXDP
 #include <xdp/libxdp.h>
-
-#include "lbtables/lb_types.h"
 #endif
 
 enum {
-	TC_HANDLE = 0xf1,
+	TC_HANDLE = TC_FILTER_HANDLE,
 	TC_PRIORITY = ATTACH_TC_PRIORITY,
 	TC_PRIORITY_BEHIND,
-	DISPATCHER_PRIORITY = 20, /* before libxdp's default of 50 */
 };
 
 static int quiet(enum libbpf_print_level level, const char *format, va_list args)
@@ -99,55 +102,52 @@ static unsigned int link_ifindex(int link_fd)
 	return bpf_obj_get_info_by_fd(link_fd, &info, &length) ? 0 : info.xdp.ifindex;
 }
 
-static int name_of(uint32_t prog_id, char name[BPF_OBJ_NAME_LEN])
+uint32_t attach_xdp_program(unsigned int ifindex)
 {
-	struct bpf_prog_info info = {0};
-	uint32_t length = sizeof(info);
-	const int fd = bpf_prog_get_fd_by_id(prog_id);
-	const int err = fd < 0 ? fd : bpf_obj_get_info_by_fd(fd, &info, &length);
+	LIBBPF_OPTS(bpf_xdp_query_opts, query);
 
-	if (fd >= 0)
-		close(fd);
-	memcpy(name, info.name, BPF_OBJ_NAME_LEN);
-	return err;
+	if (bpf_xdp_query((int)ifindex, 0, &query))
+		return 0;
+	return query.drv_prog_id ? query.drv_prog_id : query.skb_prog_id;
 }
 
-static bool is_for_hook(uint32_t prog_id, enum program_hook hook)
+bool attach_is_own_xdp(const char *pin_dir, unsigned int ifindex, uint32_t prog_id)
 {
-	char name[BPF_OBJ_NAME_LEN];
-	const enum program_id program = name_of(prog_id, name) ? FL_PROGRAM_COUNT : program_named(name);
+	const int fd = program_pins_open(pin_dir, prog_id);
+	bool is_own;
 
-	return program < FL_PROGRAM_COUNT ? program_rows[program].hook == hook : hook == HOOK_XDP && !strcmp(name, "fl_afxdp");
+	if (fd < 0)
+		return xdp_dispatcher_use(ifindex, prog_id) == DISPATCHER_ONLY_OURS;
+	is_own = program_is_for_xdp(fd);
+	close(fd);
+	return is_own;
 }
 
 /*
- * The forwarder of release 0.2 attached fl_afxdp by netlink. A link cannot replace such a program, and
- * detaching it resets many NICs, so our programs take its place by netlink until it is detached.
+ * libxdp attaches its dispatcher by netlink, as the forwarder of release 0.2 did with fl_afxdp. A link cannot replace such a
+ * program, and detaching it resets many NICs, so our programs take its place by netlink until it is detached.
  * Puts prog_fd there, or detaches with -1. -ENOENT: the interface has no program of ours. -EBUSY: it has
  * one by link.
  */
-static int replace_unlinked(unsigned int ifindex, int prog_fd)
+static int replace_unlinked(const char *pin_dir, unsigned int ifindex, int prog_fd)
 {
-	LIBBPF_OPTS(bpf_xdp_query_opts, query);
-	LIBBPF_OPTS(bpf_xdp_attach_opts, opts);
+	const uint32_t id = attach_xdp_program(ifindex);
 	libbpf_print_fn_t print;
-	uint32_t id;
 	int err;
 
-	if (bpf_xdp_query((int)ifindex, 0, &query))
+	if (!id || !attach_is_own_xdp(pin_dir, ifindex, id))
 		return -ENOENT;
-	id = query.drv_prog_id ? query.drv_prog_id : query.skb_prog_id;
-	if (!id || !is_for_hook(id, HOOK_XDP))
-		return -ENOENT;
-	opts.old_prog_fd = bpf_prog_get_fd_by_id(id);
-	if (opts.old_prog_fd < 0)
-		return -ENOENT;
+	err = prog_fd < 0 ? 0 : program_pins_add(pin_dir, prog_fd);
+	if (err)
+		return err;
 	print = libbpf_set_print(quiet);
-	err = bpf_xdp_attach((int)ifindex, prog_fd,
-			     query.drv_prog_id ? XDP_FLAGS_DRV_MODE : XDP_FLAGS_SKB_MODE, &opts);
+	err = bpf_xdp_attach((int)ifindex, prog_fd, is_generic(ifindex) ? XDP_FLAGS_SKB_MODE : XDP_FLAGS_DRV_MODE, NULL);
 	libbpf_set_print(print);
-	close(opts.old_prog_fd);
-	return err;
+	if (err)
+		return err;
+	program_pins_remove(pin_dir, id);
+	xdp_dispatcher_unpin(ifindex, id);
+	return 0;
 }
 
 static int create_link(unsigned int ifindex, int prog_fd, uint32_t mode)
@@ -179,7 +179,7 @@ static int attach_link(const char *pin_dir, unsigned int ifindex, int prog_fd, b
 		close(fd);
 		unlink(path);
 	}
-	if (!replace_unlinked(ifindex, mode_fits ? prog_fd : -1) && mode_fits)
+	if (!replace_unlinked(pin_dir, ifindex, mode_fits ? prog_fd : -1) && mode_fits)
 		return 0;
 	fd = create_link(ifindex, prog_fd, XDP_FLAGS_DRV_MODE);
 	if (fd == -EOPNOTSUPP && or_generic)
@@ -198,71 +198,6 @@ int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, stru
 {
 	return attach_link(pin_dir, ifindex, prog_fd, false, error);
 }
-
-#if FL_HAVE_LIBXDP
-/* Ours that hangs in the interface's dispatcher since before, or NULL. */
-static struct xdp_program *dispatcher_find(struct xdp_multiprog *all)
-{
-	struct xdp_program *p = NULL;
-
-	while ((p = xdp_multiprog__next_prog(p, all)))
-		if (!strcmp(xdp_program__name(p), program_rows[FL_PROGRAM_XDP].name))
-			return p;
-	return NULL;
-}
-
-int attach_xdp_dispatcher(struct bpf_object *object, unsigned int ifindex, struct error *error)
-{
-	const char *program = program_rows[FL_PROGRAM_XDP].name;
-	struct xdp_multiprog *before = xdp_multiprog__get_from_ifindex((int)ifindex);
-	struct xdp_program *mine = xdp_program__from_bpf_obj(object, "xdp.frags"), *old = NULL;
-	int err = (int)libxdp_get_error(mine);
-
-	if (err)
-		return error_set(error, err, "libxdp cannot use %s: %s", program, strerror(-err));
-	xdp_program__set_run_prio(mine, DISPATCHER_PRIORITY);
-	xdp_program__set_chain_call_enabled(mine, XDP_PASS, true);
-	if (!libxdp_get_error(before))
-		old = dispatcher_find(before);
-	/* New first: for a moment both run, and what the first handles the second never sees. */
-	err = xdp_program__attach(mine, (int)ifindex, XDP_MODE_NATIVE, 0);
-	if (!err && old)
-		xdp_program__detach(old, (int)ifindex, XDP_MODE_NATIVE, 0);
-	if (!libxdp_get_error(before))
-		xdp_multiprog__close(before);
-	xdp_program__close(mine);
-	return err ? error_set(error, err, "libxdp cannot attach %s: %s", program, strerror(-err))
-		   : 0;
-}
-
-/* 0 as well where there is none. */
-static int dispatcher_remove(unsigned int ifindex)
-{
-	struct xdp_multiprog *all = xdp_multiprog__get_from_ifindex((int)ifindex);
-	struct xdp_program *mine;
-	int err = 0;
-
-	if (libxdp_get_error(all))
-		return 0;
-	mine = xdp_multiprog__is_legacy(all) ? NULL : dispatcher_find(all);
-	if (mine)
-		err = xdp_program__detach(mine, (int)ifindex, xdp_multiprog__attach_mode(all), 0);
-	xdp_multiprog__close(all);
-	return err;
-}
-#else
-int attach_xdp_dispatcher(struct bpf_object *object, unsigned int ifindex, struct error *error)
-{
-	(void)object;
-	(void)ifindex;
-	return error_set(error, -EOPNOTSUPP, "built without libxdp");
-}
-static int dispatcher_remove(unsigned int ifindex)
-{
-	(void)ifindex;
-	return 0;
-}
-#endif
 
 static int pinned(char *path, size_t size, const char *pin_dir, const char *name, struct error *error)
 {
@@ -285,7 +220,7 @@ int attach_sockets_map(struct bpf_map *map, const char *pin_dir, struct error *e
 
 int attach_xdp_steering(const char *pin_dir, unsigned int ifindex, int prog_fd, struct error *error)
 {
-	(void)dispatcher_remove(ifindex); /* of the xdp driver; from now on the link stays */
+	(void)xdp_dispatcher_remove(ifindex); /* of the xdp driver; from now on the link stays */
 	return attach_link(pin_dir, ifindex, prog_fd, true, error);
 }
 
@@ -325,7 +260,7 @@ static int attach_at(enum bpf_tc_attach_point point, uint32_t priority, unsigned
 
 	libbpf_set_print(print);
 	if (prog_fd < 0)
-		return error_set(error, prog_fd, "the kernel refuses the BPF programs: %s", strerror(-prog_fd));
+		return error_set(error, prog_fd, "the kernel refuses the BPF programs: %s", verifier_strerror(prog_fd));
 	if (err && err != -EEXIST)
 		return error_set(error, err, "cannot add clsact to interface %u: %s", ifindex,
 				 strerror(-err));
@@ -378,7 +313,6 @@ int attach_list_tc(struct tc_filter **filters, uint32_t *count)
 						  {.point = BPF_TC_EGRESS, .priority = TC_PRIORITY}};
 	enum { PLACES = sizeof(places) / sizeof(places[0]) };
 	struct if_nameindex *all = if_nameindex();
-	libbpf_print_fn_t print;
 	size_t interfaces = 0;
 	int err;
 
@@ -389,22 +323,15 @@ int attach_list_tc(struct tc_filter **filters, uint32_t *count)
 	*filters = calloc(interfaces * PLACES + 1, sizeof(**filters));
 	err = *filters ? 0 : -ENOMEM;
 	*count = 0;
-	print = libbpf_set_print(quiet);
 	for (size_t i = 0; !err && i < interfaces * PLACES; i++) {
 		struct tc_filter f = places[i % PLACES];
-		LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)all[i / PLACES].if_index, .attach_point = f.point);
-		LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = f.priority);
 
-		if (bpf_tc_query(&hook, &opts))
-			continue;
-		f.ifindex = (uint32_t)hook.ifindex;
-		f.id = opts.prog_id;
-		err = name_of(f.id, f.program);
+		f.ifindex = all[i / PLACES].if_index;
+		err = tc_filter_read(&f);
 		if (!err)
 			(*filters)[(*count)++] = f;
-		err = err == -ENOENT ? 0 : err; /* its interface has just gone */
+		err = err == -ENOENT ? 0 : err;
 	}
-	libbpf_set_print(print);
 	if_freenameindex(all);
 	return err;
 }
@@ -419,13 +346,14 @@ static void remove_at(enum bpf_tc_attach_point point, uint32_t priority, unsigne
 {
 	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)ifindex, .attach_point = point);
 	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = TC_HANDLE, .priority = priority);
+	struct tc_filter filter = {.ifindex = ifindex, .point = point, .priority = priority};
+	enum program_id program;
 
-	if (bpf_tc_query(&hook, &opts) || !is_for_hook(opts.prog_id, kind))
+	if (tc_filter_read(&filter))
 		return;
-	opts.prog_fd = 0;
-	opts.prog_id = 0;
-	opts.flags = 0;
-	bpf_tc_detach(&hook, &opts);
+	program = program_named(filter.program);
+	if (program < FL_PROGRAM_COUNT && program_rows[program].hook == kind)
+		bpf_tc_detach(&hook, &opts);
 }
 
 static void tc_remove(unsigned int ifindex, enum program_hook kind)
@@ -468,18 +396,23 @@ void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *other
 
 /* A program stays where an interface above has one in generic mode: those go first, in whatever order they are
  * listed, if failures are tried again. Returns the interface where one stays, 0: none. */
-static unsigned int remove_xdp(const struct if_nameindex *all, unsigned int but)
+static unsigned int remove_xdp(const char *pin_dir, const struct if_nameindex *all, unsigned int but)
 {
 	enum { FLOORS = 4 }; /* card, bond, VLAN, bridge */
+	const bool has_libxdp = capabilities_have(CAPABILITY(SYS_ADMIN));
 	unsigned int stays = 0;
 
 	for (int round = 0; round < FLOORS; round++) {
 		stays = 0;
 		for (const struct if_nameindex *i = all; i->if_index; i++) {
+			int err;
+
 			if (i->if_index == but)
 				continue;
-			(void)replace_unlinked(i->if_index, -1);
-			if (dispatcher_remove(i->if_index))
+			err = replace_unlinked(pin_dir, i->if_index, -1);
+			if (err == -ENOENT)
+				err = has_libxdp ? xdp_dispatcher_remove(i->if_index) : 0;
+			if (err)
 				stays = i->if_index;
 		}
 		if (!stays)
@@ -488,12 +421,12 @@ static unsigned int remove_xdp(const struct if_nameindex *all, unsigned int but)
 	return stays;
 }
 
-void attach_remove_xdp(unsigned int but)
+void attach_remove_xdp(const char *pin_dir, unsigned int but)
 {
 	struct if_nameindex *all = if_nameindex();
 
 	if (all)
-		remove_xdp(all, but);
+		remove_xdp(pin_dir, all, but);
 	if_freenameindex(all);
 }
 
@@ -510,13 +443,15 @@ int attach_remove_all(const char *pin_dir, struct error *error)
 	print = libbpf_set_print(quiet);
 	/* The uplink first: what it delivers must find its way back until it stops. */
 	attach_remove_link(pin_dir);
-	stays = remove_xdp(all, 0);
+	stays = remove_xdp(pin_dir, all, 0);
 	for (const struct if_nameindex *i = all; i->if_index; i++) {
 		tc_remove(i->if_index, HOOK_INGRESS);
 		tc_remove(i->if_index, HOOK_EGRESS);
 		tc_remove(i->if_index, HOOK_TASK);
 		remove_at(BPF_TC_INGRESS, TC_PRIORITY_BEHIND, i->if_index, HOOK_TASK);
 	}
+	announce_filter_remove_all(false); /* the announcer removes them only while it finds its pins */
+	announce_filter_remove_all(true);
 	if_freenameindex(all);
 	libbpf_set_print(print);
 	if (!stays)

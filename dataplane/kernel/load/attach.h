@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dataplane/kernel/load/tc_filter.h"
 #include "dataplane/machine/interfaces.h"
 #include "lbtables/error.h"
 
@@ -24,8 +25,10 @@ void attach_warnings_only(void);
 bool attach_has_link(const char *pin_dir);
 /* A loaded program on the uplink by link; -EOPNOTSUPP: its driver runs none. */
 int attach_xdp_link(const char *pin_dir, unsigned int ifindex, int prog_fd, struct error *error);
-/* An object that is opened but not loaded: libxdp loads it for its dispatcher. */
-int attach_xdp_dispatcher(struct bpf_object *object, unsigned int ifindex, struct error *error);
+/* The id of the interface's XDP program; 0: it has none. */
+uint32_t attach_xdp_program(unsigned int ifindex);
+/* Is that program known to be Fairlead's? Without CAP_SYS_ADMIN, a dispatcher that runs no other counts too. */
+bool attach_is_own_xdp(const char *pin_dir, unsigned int ifindex, uint32_t prog_id);
 
 enum { ATTACH_TC_PRIORITY = 0xf1 }; /* filters with a lower number run first */
 int attach_tc(unsigned int ifindex, int prog_fd, struct error *error);
@@ -39,18 +42,11 @@ void attach_remove_loopback(void);
 int attach_tc_egress(unsigned int ifindex, int prog_fd, struct error *error);
 bool attach_has_tc_egress(unsigned int ifindex);
 void attach_remove_tc_egress(unsigned int uplink, const struct interfaces *others);
-/* One of the filters above, as it is attached. */
-struct tc_filter {
-	uint32_t ifindex, priority, id; /* id: of its program */
-	enum bpf_tc_attach_point point;
-	char program[BPF_OBJ_NAME_LEN];
-	int successor; /* the caller's: the program for attach_replace_tc */
-};
-/* Of all interfaces. The caller frees *filters, also after an error. 0 or a negative errno. */
+/* The filters above, of all interfaces. The caller frees *filters, also after an error. 0 or a negative errno. */
 int attach_list_tc(struct tc_filter **filters, uint32_t *count);
 int attach_replace_tc(const struct tc_filter *filter);
 /* Takes our XDP programs off all interfaces but one (0: off that, too); the pinned link's stays. */
-void attach_remove_xdp(unsigned int but);
+void attach_remove_xdp(const char *pin_dir, unsigned int but);
 
 /* Before the object is loaded: the map of AF_XDP sockets, pinned under <pin_dir>/dpdk for the forwarder
  * to fill. */

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/kernel/xdp.h"
 #include "dataplane/mesh_parts.h"
 
@@ -12,7 +13,7 @@ int ipv6_start(struct dataplane *dp, uint32_t more, struct error *error)
 
 	if (dp->maps.tables.ipv6.config)
 		flow_room_begin6(&dp->flow_room, &dp->maps);
-	return err ? error_set(error, err, "the kernel refuses the BPF programs for IPv6: %s", strerror(-err)) : 0;
+	return err ? error_set(error, err, "the kernel refuses the BPF programs for IPv6: %s", verifier_strerror(err)) : 0;
 }
 
 static bool has_servers6(const struct dp_mesh *mesh)

@@ -9,12 +9,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "dataplane/kernel/load/program_pins.h"
 #include "dataplane/kernel/load/sizes.h"
+#include "dataplane/kernel/load/verifier.h"
 #include "dataplane/kernel/xdp.h"
 #include "dataplane/log.h"
+#include "dataplane/machine/capabilities.h"
 
 /* One load, which saves the kernel a copy of the BTF for each program. */
 struct load {
+	const char *pin_dir;
 	struct object_constants constants;
 	uint64_t programs;        /* 1 << enum program_id */
 	int fd[FL_PROGRAM_COUNT]; /* 0: not loaded */
@@ -56,7 +60,7 @@ static int load_object(struct load *load, enum object_id id, struct xdp_maps *ma
 	if (!err && features)
 		err = sizes_prepare(object.bpf, dp->pin_dir, &dp->growth.options, features & FOR_PINNED);
 	if (!err)
-		err = bpf_object__load(object.bpf);
+		err = verifier_load(object.bpf, load->pin_dir);
 	if (!err && features) /* the caller of loader_open maps the pinned tables itself, with their earlier counters */
 		err = xdp_maps_adopt(maps, object.bpf, features & FOR_THIS_START ?: features);
 	for (enum program_id i = 0; i < FL_PROGRAM_COUNT && !err; i++) {
@@ -91,6 +95,8 @@ static int finish(struct dataplane *dp, const struct load *load, int err)
 			continue;
 		if (!err && program_rows[i].hook == HOOK_SLOT)
 			err = fill_slot(&dp->maps, &program_rows[i], load->fd[i]);
+		if (!err && program_rows[i].hook == HOOK_INGRESS && !capabilities_have(CAPABILITY(SYS_ADMIN)))
+			err = program_pins_add(dp->pin_dir, load->fd[i]); /* for stages_prune */
 		if (err)
 			close(load->fd[i]);
 		else
@@ -115,7 +121,8 @@ static void join(struct dataplane *dp)
 /* Loads what these features lack, and the programs in `more`. */
 static int load_missing(struct dataplane *dp, uint32_t features, uint64_t more)
 {
-	struct load load = {.constants = dp->loader.constants, .programs = missing(&dp->loader, features) | more};
+	struct load load = {
+	    .pin_dir = dp->pin_dir, .constants = dp->loader.constants, .programs = missing(&dp->loader, features) | more};
 	int err = 0;
 
 	for (enum object_id id = 0; id < OBJECT_COUNT && !err; id++)
@@ -126,7 +133,9 @@ static int load_missing(struct dataplane *dp, uint32_t features, uint64_t more)
 
 int loader_open(struct dataplane *dp, uint32_t features)
 {
-	return load_object(&(struct load){.constants = dp->loader.constants}, OBJECT_tc, &dp->maps, dp, features | FOR_THIS_START);
+	struct load load = {.pin_dir = dp->pin_dir, .constants = dp->loader.constants};
+
+	return load_object(&load, OBJECT_tc, &dp->maps, dp, features | FOR_THIS_START);
 }
 
 void loader_close(struct dataplane *dp)
@@ -164,7 +173,7 @@ void loader_begin(struct dataplane *dp, uint32_t features)
 	dp->loader.features |= features;
 	if (!job) /* here and below: the next load does the work */
 		return;
-	*job = (struct loader_job){.load = {dp->loader.constants, missing(&dp->loader, dp->loader.features), {0}},
+	*job = (struct loader_job){.load = {dp->pin_dir, dp->loader.constants, missing(&dp->loader, dp->loader.features), {0}},
 				   .maps = dp->maps,
 				   .is_quiet = dp_log_is_redirected()};
 	sigfillset(&all);

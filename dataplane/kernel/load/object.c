@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "dataplane/kernel/load/object.h"
 
+#include <bpf/bpf.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,17 @@ enum program_id program_named(const char *name)
 	while (id < FL_PROGRAM_COUNT && strcmp(program_rows[id].name, name) != 0)
 		id++;
 	return id;
+}
+
+bool program_is_for_xdp(int prog_fd)
+{
+	struct bpf_prog_info info = {0};
+	enum program_id id;
+
+	if (bpf_obj_get_info_by_fd(prog_fd, &info, &(uint32_t){sizeof(info)}))
+		return false;
+	id = program_named(info.name);
+	return id < FL_PROGRAM_COUNT ? program_rows[id].hook == HOOK_XDP : !strcmp(info.name, "fl_afxdp");
 }
 
 OBJECT_OPENER(director_tc6)

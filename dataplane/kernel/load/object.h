@@ -33,6 +33,8 @@ extern const struct program_row program_rows[FL_PROGRAM_COUNT];
 
 /* The first program of that name; FL_PROGRAM_COUNT: there is none. */
 enum program_id program_named(const char *name);
+/* Is the loaded program one of these for XDP, or that of 0.2.0's forwarder? */
+bool program_is_for_xdp(int prog_fd);
 
 /* Those of the same names in bpf/constants.h. */
 struct object_constants {

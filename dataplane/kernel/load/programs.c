@@ -8,9 +8,12 @@
 #include <unistd.h>
 
 #include "dataplane/ipsec.h"
+#include "dataplane/kernel/load/dispatcher.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/refusal.h"
 #include "dataplane/kernel/load/stages.h"
+#include "dataplane/kernel/load/verifier.h"
+#include "dataplane/machine/capabilities.h"
 #include "dataplane/machine/offloads.h"
 #include "dataplane/machine/probe.h"
 
@@ -21,7 +24,7 @@ static int load_error(struct error *error, int err, const char *pin_dir)
 				 "the tables pinned under %s are of another version; remove them "
 				 "with: fairlead detach",
 				 pin_dir);
-	return error_set(error, err, "the kernel refuses the BPF programs: %s", strerror(-err));
+	return error_set(error, err, "the kernel refuses the BPF programs: %s", verifier_strerror(err));
 }
 
 /* A result holds until the kernel or the build changes: a restart does not attach XDP that has failed. */
@@ -54,6 +57,7 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 	dp->status.containers = options->namespaces != NULL;
 	dp->tests_itself = options->self_test && self_test_is_enabled();
 	recall_self_test(dp);
+	verifier_forget(dp->pin_dir);
 	err = loader_open(dp, dp->loader.constants.directs ? FOR_NODE | FOR_SERVERS : FOR_NODE);
 	if (err)
 		return load_error(error, err, dp->pin_dir);
@@ -177,7 +181,7 @@ static int load_xdp(struct dataplane *dp, struct attempt *attempt)
 
 	if (err)
 		return err;
-	err = bpf_object__load(attempt->xdp.bpf);
+	err = verifier_load(attempt->xdp.bpf, dp->pin_dir);
 	return err ? load_error(&attempt->why, err, dp->pin_dir) : 0;
 }
 
@@ -191,11 +195,11 @@ static int attach_steering(struct dataplane *dp, struct attempt *attempt)
 
 static int attach_xdp(struct dataplane *dp, struct attempt *attempt)
 {
-	if (!attach_has_link(dp->pin_dir) && probe_dispatcher()) {
+	if (!attach_has_link(dp->pin_dir) && capabilities_have(CAPABILITY(SYS_ADMIN)) && probe_dispatcher()) {
 		int err;
 
 		dp->mode = XDP_ATTACH_DISPATCHER;
-		err = open_xdp(dp, attempt) ?: attach_xdp_dispatcher(attempt->xdp.bpf, xdp_interface(dp), &attempt->why);
+		err = open_xdp(dp, attempt) ?: xdp_dispatcher_attach(attempt->xdp.bpf, xdp_interface(dp), &attempt->why);
 		if (!err || err == -EOPNOTSUPP)
 			return err;
 	}
@@ -208,7 +212,7 @@ static int add_callees(struct dataplane *dp, struct error *error)
 {
 	const int err = loader_add(dp, FOR_XDP | (dp->mode == XDP_ATTACH_DISPATCHER ? FOR_XDP_DISPATCHED : FOR_XDP_ALONE));
 
-	return err ? error_set(error, err, "the kernel refuses the XDP program for IPv6: %s", strerror(-err)) : 0;
+	return err ? error_set(error, err, "the kernel refuses the XDP program for IPv6: %s", verifier_strerror(err)) : 0;
 }
 
 static int follow_xdp(struct dataplane *dp, const struct attempt *attempt, struct error *error)
@@ -233,7 +237,7 @@ int programs_steer_ipv6(struct dataplane *dp, struct error *error)
 static void leave_to_tc(struct dataplane *dp)
 {
 	attach_remove_link(dp->pin_dir);
-	attach_remove_xdp(0);
+	attach_remove_xdp(dp->pin_dir, 0);
 	forget_xdp(dp);
 	dp->mode = XDP_ATTACH_NONE;
 }
@@ -261,6 +265,10 @@ static void note_refusal(struct dataplane *dp, const struct attempt *attempt)
 	const char *driver = *dp->uplink.driver ? dp->uplink.driver : "its driver";
 	char message[256] = "";
 
+	if (why->code == VERIFIER_REFUSED) {
+		note_cause(dp, DP_TC_VERIFIER, "%s", why->message);
+		return;
+	}
 	if (why->code == -EBUSY || why->code == -EEXIST) {
 		note_cause(dp, DP_TC_OTHER_PROGRAM, "%s", why->message);
 		return;
@@ -293,7 +301,7 @@ static int choose_hook(struct dataplane *dp, struct attempt *attempt, struct err
 	}
 	if (dp->hooks.steer) {
 		if (!attach_steering(dp, attempt)) {
-			attach_remove_xdp(dp->uplink.ifindex);
+			attach_remove_xdp(dp->pin_dir, dp->uplink.ifindex);
 			return follow_xdp(dp, attempt, error);
 		}
 		note_refusal(dp, attempt);
@@ -305,7 +313,7 @@ static int choose_hook(struct dataplane *dp, struct attempt *attempt, struct err
 		note_cause(dp, DP_TC_BIG_FRAMES, "%s hands on big frames, which XDP would cut",
 			   dp->uplink.driver);
 	} else if (!attach_xdp(dp, attempt)) {
-		attach_remove_xdp(xdp_interface(dp));
+		attach_remove_xdp(dp->pin_dir, xdp_interface(dp));
 		return follow_xdp(dp, attempt, error);
 	} else {
 		note_refusal(dp, attempt);

@@ -11,9 +11,8 @@
 #include "dataplane/kernel/load/attach.h"
 #include "dataplane/kernel/load/object.h"
 #include "dataplane/kernel/load/pins.h"
+#include "dataplane/kernel/load/program_pins.h"
 #include "dataplane/machine/grace.h"
-
-enum { PROGRAM_MAPS_MAX = 64 }; /* the kernel's limit */
 
 static const char *folder_path(char path[PATH_MAX], const char *pin_dir)
 {
@@ -42,33 +41,23 @@ int stages_pin(const char *pin_dir, int array, struct error *error)
 }
 
 /* Also true when that cannot be known. */
-static bool uses(const struct tc_filter *filter, uint32_t array_id)
+static bool uses(const char *pin_dir, const struct tc_filter *filter, uint32_t array_id)
 {
 	const enum program_id program = program_named(filter->program);
-	uint32_t ids[PROGRAM_MAPS_MAX] = {0};
-	struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uintptr_t)ids};
-	bool used;
-	int fd;
 
 	if (program == FL_PROGRAM_COUNT || program_rows[program].hook != HOOK_INGRESS)
 		return false;
-	fd = bpf_prog_get_fd_by_id(filter->id);
-	used = fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)});
-	if (fd >= 0)
-		close(fd);
-	for (int i = 0; i < PROGRAM_MAPS_MAX; i++)
-		used |= ids[i] == array_id;
-	return used;
+	return program_pins_uses(pin_dir, filter->id, array_id) != 0;
 }
 
-static bool is_used(uint32_t array_id)
+static bool is_used(const char *pin_dir, uint32_t array_id)
 {
 	struct tc_filter *filters = NULL;
 	uint32_t count = 0;
 	bool used = attach_list_tc(&filters, &count) != 0;
 
 	for (uint32_t i = 0; i < count && !used; i++)
-		used = uses(&filters[i], array_id);
+		used = uses(pin_dir, &filters[i], array_id);
 	free(filters);
 	return used;
 }
@@ -83,9 +72,10 @@ void stages_prune(const char *pin_dir, int array, uint32_t spared)
 	for (const struct dirent *e; folder && (e = readdir(folder));) {
 		const uint32_t id = (uint32_t)strtoul(e->d_name, NULL, 10);
 
-		if (!id || id == own || ++others <= spared || is_used(id))
+		if (!id || id == own || ++others <= spared || is_used(pin_dir, id))
 			continue;
 		grace_wait(); /* for the packets that are still in a replaced filter */
+		program_pins_remove_users(pin_dir, id);
 		unlinkat(dirfd(folder), e->d_name, 0);
 	}
 	if (folder)

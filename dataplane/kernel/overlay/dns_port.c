@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/dns_port.h"
+#include "dataplane/kernel/load/verifier.h"
 
 #include <bpf/bpf.h>
 #include <errno.h>
@@ -77,7 +78,7 @@ static int load(const char *pin_dir, struct fl_dns **out)
 						    path);
 	}
 	if (!err)
-		err = fl_dns__load(bpf);
+		err = verifier_load(bpf->obj, pin_dir);
 	if (err) {
 		fl_dns__destroy(bpf);
 		return err;
@@ -145,10 +146,7 @@ static int open_tables(struct dp_dns *dns, const char *pin_dir, struct error *er
 	}
 	if (!err)
 		err = read_askers(dns);
-	return err ? error_set(error, err,
-			       "the kernel refuses the program for tasks' name server: %s",
-			       strerror(-err))
-		   : 0;
+	return err ? error_set(error, err, "the kernel refuses the program for tasks' name server: %s", verifier_strerror(err)) : 0;
 }
 
 int dp_dns_open(const char *pin_dir, struct dp_dns **out, struct error *error)

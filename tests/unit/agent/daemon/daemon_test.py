@@ -65,7 +65,7 @@ class StartTest(Case):
         def run(*words):
             done = subprocess.run([self.node.program, *map(str, words)], capture_output=True, text=True, check=False)
             return done.returncode, done.stdout, done.stderr
-        self.assertRegex(run("--version")[1], r"^fairleadd \d+\.\d+\.\d+\n$")
+        self.assertRegex(run("--version")[1], r"^fairleadd \d+\.\d+\.\d+( \(commit [\w-]+\))?\n$")
         usage = run("--help")[1]
         self.assertTrue(usage.startswith("Usage: fairleadd [OPTIONS]\n"))
         self.assertRegex(usage, r"(?m)^  -H, --host URL +Engine API listen address")

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* The words that `fairlead` takes for this node's data plane, and a packet's way through the tables. */
+#include "dataplane/version.h"
 #include "tests/unit/agent/show/view.h"
 
 #include "agent/show/local_view.h"
@@ -40,7 +41,10 @@ static void words(void **state)
 	strcat(longest, ":1");
 	assert_refused(longest, 2, "trace needs --src ADDRESS:PORT, not aaa");
 	assert_shown("--help", "Usage: fairlead COMMAND [OPTIONS]");
-	assert_shown("--version", "fairlead " FL_VERSION "\n");
+	char version[80];
+
+	snprintf(version, sizeof(version), "fairlead %s\n", build_version);
+	assert_shown("--version", version);
 	assert_true(local_view_is_command("trace"));
 	assert_false(local_view_is_command("service"));
 }

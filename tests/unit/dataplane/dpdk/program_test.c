@@ -268,14 +268,13 @@ static void what_it_cannot_do_it_says(void **state)
 		int status;
 		const char *words;
 	} cases[] = {
-	    {"--version", 0, "fairlead-dpdk " FL_VERSION "\n"},
+	    {"--version", 0, "fairlead-dpdk " FL_VERSION},
 	    {"--help", 0, "Usage: fairlead-dpdk --uplink INTERFACE"},
 	    {"", 2, "--uplink INTERFACE is required"},
 	    {"--uplink up0 more", 2, "too many arguments"},
 	    {"--nonsense", 2, "See 'fairlead-dpdk --help'."},
 	    {"--uplink up0 --kernel net_tap0,iface=fl0", 2, "--kernel goes with --device"},
-	    {"--uplink up0 --device net_null0 --kernel net_tap0,iface=fl0", 2,
-	     "but the uplink is up0"},
+	    {"--uplink up0 --device net_null0 --kernel net_tap0,iface=fl0", 2, "but the uplink is up0"},
 	    {"--uplink up0 --device net_null0 --copy", 2, "--copy is for AF_XDP"},
 	    {"--uplink up0 --memory 1G", 2, "--memory 1G: not a number from 1 to "},
 	    {"--uplink up0 --queues 65537", 2, "--queues 65537: not a number from 1 to 65535"},

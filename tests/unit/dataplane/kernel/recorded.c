@@ -10,6 +10,7 @@
 
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/kernel/load/ownership.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/programs.h"
 #include "dataplane/kernel/load/stages.h"
@@ -476,6 +477,24 @@ int attach_tc_behind(unsigned int ifindex, int prog_fd, struct error *error)
 	(void)ifindex, (void)prog_fd, (void)error;
 	abort(); /* no task here is on an overlay network */
 }
+int ownership_check_start(const char *pin_dir, struct error *error)
+{
+	(void)pin_dir, (void)error;
+	return 0;
+}
+
+int ownership_check_detach(const char *pin_dir, struct error *error)
+{
+	(void)pin_dir, (void)error;
+	return 0;
+}
+
+int ownership_end(const char *pin_dir, struct error *error)
+{
+	(void)pin_dir, (void)error;
+	return 0;
+}
+
 int attach_remove_all(const char *pin_dir, struct error *error)
 {
 	if (fails(__func__, error))

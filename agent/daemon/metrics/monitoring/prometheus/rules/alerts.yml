@@ -22,6 +22,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} answers no published port"
           description: "`fairlead doctor` on it says why."
+      - alert: FairleadProgramRefused
+        expr: fairlead_dataplane_refused_programs > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The kernel of {{ $labels.instance }} refuses a BPF program"
+          description: "`fairlead doctor` on it names the program and the verifier's reason."
       - alert: FairleadDpdkDown
         expr: fairlead_dpdk_up == 0
         for: 30s
