@@ -58,16 +58,7 @@ def build_packages(cache):
     commit = subprocess.check_output(["git", "-C", SOURCES, "rev-parse", "--short=12", "HEAD"], text=True).strip()
 
     def build(work):
-        tree = cache / "source/fairlead"  # always the same path, so that ccache hits
-        shutil.rmtree(tree.parent, ignore_errors=True)
-        tree.mkdir(parents=True)
-        subprocess.run(["tar", "-x", "-C", tree], check=True, input=subprocess.check_output(["git", "-C", SOURCES, "archive", commit]))
-        with open(work / "log", "wb") as log:
-            if subprocess.run(["dpkg-buildpackage", "-us", "-uc", "-b"], cwd=tree, stdout=log, stderr=log, env={
-                    **os.environ, "PATH": f"/usr/lib/ccache:{os.environ['PATH']}", "DEB_BUILD_OPTIONS": "noautodbgsym"}).returncode:
-                raise OSError(f"dpkg-buildpackage failed: see {work / 'log'}")
-        for path in tree.parent.glob("*fairlead*_*"):
-            shutil.move(path, work)
+        subprocess.run([SOURCES / "packaging/release", work], check=True)
     return _cached(cache / f"packages-{commit}", build, lock=cache / "packages.lock")
 
 
