@@ -123,6 +123,8 @@ class ClaimTest(unittest.TestCase):
     def test_nightly_tests_run_their_blocks(self):
         for runner, path, call in (("package", "package", "run_blocks package"), ("source", "package", "run_blocks source"),
                                    ("balancer", "package", "run_blocks balancer"),
+                                   ("release", "fresh", 'script("release")'), ("archive", "../e2e/artifacts.py", 'script("archive")'),
+                                   ("user", "../e2e/privileges_test.py", 'script("user")'),
                                    *(("machines", "guests/package.py", f'"{heading}"') for _, heading in manual.ELSEWHERE["machines"])):
             with self.subTest(runner=runner):
                 self.assertTrue(manual.script(runner))
@@ -142,8 +144,9 @@ class PagesTest(unittest.TestCase):
                               env={**os.environ, "FAIRLEAD_BUILD": str(BUILD)}, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         rows = re.findall(r"^  (\S+) answers on (\d+) connections$", done.stdout, re.MULTILINE)
-        self.assertEqual([name for name, _ in rows], 3 * ["server1", "server2"])
-        self.assertEqual(rows[2:4], rows[4:])
+        self.assertEqual([name for name, _ in rows], 4 * ["server1", "server2"])
+        self.assertEqual(rows[4:6], rows[6:])
+        self.assertEqual(re.findall(r"forwards by (\w+) on eth0", done.stdout), ["tc", "xdp", "tc"])
 
     def test_readme_and_forwarding(self):
         with Reader("README.md", hosts=1, servers=2, routed=True) as reader:
