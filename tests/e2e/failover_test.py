@@ -118,7 +118,7 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.judge({"late": late})
 
 
-@unittest.skipIf(releases.why_missing(releases.LATEST), "the last release is not in this checkout")
+@unittest.skipIf(releases.why_missing(releases.UNCOPYING), "a release without copies is not in this checkout")
 class OldPeerTest(Balancers, unittest.TestCase):
     mode, forwards = "tc", ("dr",)
 
@@ -129,9 +129,9 @@ class OldPeerTest(Balancers, unittest.TestCase):
         mesh = super().mesh()
         return {"key": KEY, "nodes": mesh["nodes"], "services": [each for each in mesh["services"] if each["forward"] == "dr"]}
 
-    def test_connections_of_the_last_release_survive_after_its_upgrade(self):
+    def test_connections_of_a_release_without_copies_survive_after_its_upgrade(self):
         old, new = self.lab.hosts
-        old.use_build(releases.build(releases.LATEST))
+        old.use_build(releases.build(releases.UNCOPYING))
         self.start(old)
         for address in in_both(FRONT):
             wait_holder([old], address)

@@ -43,8 +43,18 @@ class UpgradeTest(unittest.TestCase):
     def test_servers_beside_tasks(self):
         self.assertEqual(upgrades.servers(self.before, CONNECTIONS, has_tasks=True), [])
 
+    def test_cluster_of_balancers(self):
+        self.assertEqual(upgrades.balancers(self.before, CONNECTIONS), [])
+
+    def test_cluster(self):
+        broken, wrong = upgrades.cluster(self.before, BUILD, 3 * CONNECTIONS, lambda cluster, _: cluster.scale(12))
+        self.assertEqual([*map(str, broken), *wrong], [])
+
+
+@unittest.skipIf(releases.why_missing(releases.UNCOPYING), "a release without servers in a cluster is not in this checkout")
+class ServersInClusterTest(unittest.TestCase):
     def test_cluster_takes_servers_once_all_nodes_know_them(self):
-        with upgrades.lab_of(self.before, hosts=2) as lab:
+        with upgrades.lab_of(releases.build(releases.UNCOPYING), hosts=2) as lab:
             found_cluster(lab, managers=1)
             mesh, server = Cluster(lab), Farm(lab).add("one").start()
             file = {"services": [service("web", 8080, HTTP, [server])]}
@@ -54,16 +64,14 @@ class UpgradeTest(unittest.TestCase):
                 mesh.restart(lab.host(1), connections, BUILD)
                 status, reply = lab.host(1).engine.ask("PUT", "/fairlead/mesh", file)
                 self.assertEqual((status, "host2" in reply["message"]), (400, True), reply)
+                wait_for(lambda: "host1" not in lab.host(1).engine.ask("PUT", "/fairlead/mesh", file)[1]["message"], SETTLE_S,
+                         "the refusal names host2 alone")
                 lab.host(2).engine.stop()
                 lab.host(2).use_build(BUILD)
                 lab.host(2).engine.start()
                 wait_for(lambda: lab.host(1).engine.ask("PUT", "/fairlead/mesh", file, SETTLE_S)[0] == 200, SETTLE_S, "the file is applied")
                 self.assertEqual([lab.client.curl(f"http://{host.ip}:8080/whoami").split()[0] for host in lab.hosts], ["one"] * 2)
                 self.assertEqual(len(connections.verdict().fine), CONNECTIONS)
-
-    def test_cluster(self):
-        broken, wrong = upgrades.cluster(self.before, BUILD, 3 * CONNECTIONS, lambda cluster, _: cluster.scale(12))
-        self.assertEqual([*map(str, broken), *wrong], [])
 
 
 if __name__ == "__main__":

@@ -10,7 +10,8 @@ import signal
 import socket
 
 from support import BUILD, Lab, connect, make_socket, send_until_answered, wait_for
-from lab import releases
+from lab import manual, releases
+from lab.announced import wait_holder
 from lab.connections import Connections
 from lab.meshes import PORT as TASKS, SETTLE_S, VIP, VIP6, Cluster, found_cluster
 from lab.servers import ECHO, LINES, Farm, service
@@ -67,6 +68,31 @@ def cluster(before, after, count, afterwards):
             wrong += not_reset(connections, mesh.end_task_silently(connections))
             afterwards(mesh, connections)
             return lost, wrong + [f"after the upgrade: {connection}" for connection in connections.verdict().broken[len(lost):]]
+
+
+def balancers(before, count):
+    """README.md's three nodes become this build one by one. Each takes a change, and opens connections, in between."""
+    with lab_of(before) as lab, Connections(lab.client, LINES) as connections:
+        found_cluster(lab, managers=3)
+        farm, file = Farm(lab), manual.mesh_files("README.md")[1]
+        for name in "one", "two":
+            farm.add(name).start()
+        web, = file["services"]
+        web["ports"].append({"published": LINES})
+
+        def change_and_connect(host):
+            web["backends"][0]["weight"] = web["backends"][0].get("weight", 0) + 1
+            wait_for(lambda: host.engine.ask("PUT", "/fairlead/mesh", file, SETTLE_S)[0] == 200, SETTLE_S, "the file is applied")
+            wait_holder(lab.hosts, *web["addresses"])
+            connections.open(web["addresses"], count)
+
+        change_and_connect(lab.host(1))
+        for host in reversed(lab.hosts):
+            host.engine.kill(signal.SIGINT)  # as the unit restarts it
+            host.use_build(BUILD)
+            host.engine.start()
+            change_and_connect(host)
+        return list(map(str, connections.verdict().broken))
 
 
 class Directors:

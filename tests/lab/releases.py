@@ -11,11 +11,13 @@ from .tools import BUILD, ROOT
 
 FIRST = "53aaa27"        # every later release opens its state
 UNSEARCHING = "6699dbd"  # the last commit whose nodes do not search for connections
-LATEST = "c1a4dab5"      # the first with ordinary servers, IPv6 and the library
-ALL = (FIRST, UNSEARCHING, LATEST)
+UNCOPYING = "c1a4dab5"   # the first with the library and ordinary servers, but only in static mode and without copied flows
+LATEST = "9bc188d2"      # the first with servers in a cluster
+ALL = (FIRST, UNSEARCHING, UNCOPYING, LATEST)
 FOLDER = pathlib.Path(os.environ.get("FAIRLEAD_RELEASES", BUILD / "upgrade")).resolve()
 PROGRAMS = ("fairleadd", "fairlead", "fairlead-shim", "fairlead-init")
 CHEAP = ("-Doptimization=0", "-Ddebug=false", "-Ddpdk=disabled", "-Dwerror=false")  # the BPF programs are always optimized
+CLANGS = "clang-16,clang-17"  # the verifier refuses what a newer one makes of these commits
 
 
 def why_missing(commit):
@@ -40,7 +42,7 @@ def build(commit, share=1):
             shutil.rmtree(source, ignore_errors=True)
             source.mkdir()
             _run("tar", "-x", "-C", source, input=_run("git", "-C", ROOT, "archive", commit))
-            _run("meson", "setup", folder, source, *CHEAP)
+            _run("meson", "setup", folder, source, *CHEAP, f"-Dbpf_clang={CLANGS}")
         targets = json.loads((folder / "meson-info/intro-targets.json").read_text())
         wanted = [os.path.relpath(target["filename"][0], folder) for target in targets
                   if target["type"] == "executable" and target["name"] in PROGRAMS]

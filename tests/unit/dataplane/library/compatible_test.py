@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""A program that was built with the last release's fairlead.h works with this library. Usage: compatible_test.py LIBRARY"""
+"""A program that was built with an earlier release's fairlead.h works with this library. Usage: compatible_test.py LIBRARY"""
 import pathlib
 import re
 import subprocess
@@ -31,9 +31,11 @@ def facts(code):
 
 
 class CompatibleTest(unittest.TestCase):
+    release = releases.LATEST
+
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.released, self.present = releases.read(releases.LATEST, HEADER), (ROOT / HEADER).read_text(encoding="utf-8")
+        self.released, self.present = releases.read(self.release, HEADER), (ROOT / HEADER).read_text(encoding="utf-8")
         self.code = re.sub(r"/\*.*?\*/", "", self.released, flags=re.DOTALL)
 
     def check(self, *words, **options):
@@ -60,6 +62,10 @@ class CompatibleTest(unittest.TestCase):
         self.assertEqual(len(prototypes), len(re.findall(r"\bfairlead_\w+\(", self.code)))
         self.play(self.present, "#include <fairlead.h>\n" + "\n".join(prototypes) + "\nint main(void) {}")
 
+
+class FirstReleaseTest(CompatibleTest):
+    release = releases.UNCOPYING
+
     def test_a_program_forwards(self):
         source = (HERE / "released_caller.c").read_text(encoding="utf-8")
         self.assertEqual([name for name in re.findall(r"\bfairlead_\w+\(", self.code) if name not in source], [])
@@ -67,7 +73,7 @@ class CompatibleTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if reason := releases.why_missing(releases.LATEST):
+    if reason := releases.why_missing(releases.UNCOPYING):
         print(reason)
         sys.exit(SKIPPED)
     unittest.main()
