@@ -8,6 +8,7 @@ Builds and runs the tests (tests/all installs and configures first, and then com
     lab     the lab's own                         fuzz        tests/fuzz, each for 5 s
     uplinks the main ones of e2e on uplinks without XDP
     e2e     tests/e2e: a mesh of namespaces       fault   tests/fault: real members, kill -9 and the like
+    fresh   tests/fresh: a build with only the listed packages, and the BPF programs of a second clang
     kernels the BPF programs on Debian's own kernels, under qemu
 
 "quick" in place of the groups checks only the files that differ from the upstream branch.
@@ -22,6 +23,7 @@ import contextlib
 import dataclasses
 import os
 import pathlib
+import shutil
 import signal
 import sys
 import time
@@ -29,13 +31,14 @@ import time
 TESTS = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(TESTS))
 from kernels import suite  # noqa: E402
-from runner import builds, command, fuzz, jobs, night, pytests, quick, syntax, units  # noqa: E402
+from lab import dockercli  # noqa: E402
+from runner import builds, command, fresh, fuzz, jobs, night, pytests, quick, syntax, units  # noqa: E402
 from runner.choice import Choice, is_listed  # noqa: E402
 from runner.report import Report, Result  # noqa: E402
 from runner.timings import Timings  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", TESTS.parent / "build")).resolve()
-GROUPS = ("unit", "lint", "kernels", "lab", "fault", "uplinks", "e2e", "asan", "tsan", "clang", "fuzz")
+GROUPS = ("unit", "lint", "fresh", "kernels", "lab", "fault", "uplinks", "e2e", "asan", "tsan", "clang", "fuzz")
 TOTAL_S_MAX = (240 if command.LONG else 85) * 60  # a busy machine is no reason to fail
 LABS_AT_ONCE = 2  # a daemon's start keeps a CPU in the verifier, and the daemons' own timeouts do not stretch
 UNITS_AT_ONCE = os.cpu_count() + 1  # many of them wait
@@ -67,7 +70,7 @@ def choose(groups, word):
 
 
 def lab_jobs(choice):
-    found = [*suite.jobs(choice, BUILD), *pytests.jobs("lab", [TESTS / "lab/selftest.py"], choice)]
+    found = [*suite.jobs(choice, BUILD), *fresh.jobs(choice), *pytests.jobs("lab", [TESTS / "lab/selftest.py"], choice)]
     for group in ("lint", "fault", "e2e"):
         found += pytests.jobs(group, (TESTS / group).glob("*_test.py"), choice)
     for kind, names in UPLINKS.items():
@@ -78,6 +81,8 @@ def lab_jobs(choice):
 def run(groups, word, timings):
     """Yields the Results. The sanitizers' builds fill the time that the labs leave, so the unit tests come last."""
     choice, unbuilt = choose(groups, word)
+    if not shutil.which("docker"):  # some tests take the machine's own client, which is often newer
+        os.environ["PATH"] += f":{dockercli.program().parent}"
     release, sanitized = units.batches(BUILD, choice, is_once=not (command.LONG or word))
     targets = [file for file in builds.lab_targets(BUILD) if not is_listed(file, unbuilt)]
     yield (made := builds.make("build/release", BUILD, targets + suite.programs(choice) + release.targets()))

@@ -59,7 +59,7 @@ class LibraryTest(unittest.TestCase):
     def test_the_header_stands_alone_and_has_no_padding(self):
         """A caller need not zero padding, so a field could never be put there."""
         header, = self.root.rglob("include/fairlead.h")
-        for compiler in (["gcc", "-x", "c", "-std=c99"], ["clang-16", "-x", "c", "-std=c99"], COMPILERS["c++"]):
+        for compiler in (["gcc", "-x", "c", "-std=c99"], ["clang-19", "-x", "c", "-std=c99"], COMPILERS["c++"]):
             run([*compiler, *STRICT, "-Wpadded", "-fsyntax-only", header])
 
     def test_the_example_forwards(self):

@@ -42,7 +42,7 @@ class OwnPort(Swarm):
         log.touch()
         self.manager.docker("load", "-i", debian.python(self.lab.dir / "udp.tar", "udp:1", PROGRAM))
         self.docker("network", "create", "-d", "overlay", "app")
-        create, program = ("service", "create", "-d", "--network", "app"), ("udp:1", "python3.11", "/app.py")
+        create, program = ("service", "create", "-d", "--network", "app"), ("udp:1", "python3", "/app.py")
         self.docker(*create, "--name", "echo", "--publish=5353:53/udp", *program, "echo")
         self.docker(*create, "--name", "client", "--restart-condition=none", "--mount", f"type=bind,source={log},target=/log",
                     *program, self.manager.ip)

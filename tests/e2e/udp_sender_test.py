@@ -65,7 +65,7 @@ class ConnectedSender(Swarm):
     def create(self, name, *options, words=()):
         self.docker("service", "create", "-d", "--name", name, "--network", "app", "--restart-delay", "0s",
                     "--mount", f"type=bind,source={self.log},target=/log", *options,
-                    "statsd:1", "python3.11", "/app.py", "/log", name, *words)
+                    "statsd:1", "python3", "/app.py", "/log", name, *words)
 
     def wait_for_collector(self, count):
         """Until so many have started, the last one alone is left, and it gets the datagrams of each sender."""

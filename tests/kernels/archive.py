@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 
 FETCH_S_MAX = 600
+KERNELS_RELEASE = "bookworm"  # it has the oldest kernel that Fairlead supports
 
 
 class NoKernel(Exception):
@@ -32,7 +33,7 @@ def fetch(series, folder, flavour="amd64"):
 
 
 class Archive:
-    """apt with settings, lists and sources of its own. listed: the sources; by default this release with its backports."""
+    """apt with settings, lists and sources of its own. listed: the sources; by default Debian 12 with its backports."""
 
     def __init__(self, folder, listed=None, architecture="amd64"):
         self._folder = folder
@@ -42,7 +43,7 @@ class Archive:
             f"Dir::State::Lists={folder}/lists", f"Dir::Cache={folder}/cache", "Dir::Etc::SourceParts=/dev/null",
             f"Dir::Etc::SourceList={folder}/sources.list", "APT::Sandbox::User=root", "Acquire::Languages=none",
             "Acquire::Retries=3", f"APT::Architecture={architecture}", f"APT::Architectures={architecture}") for word in ("-o", setting)]
-        (folder / "sources.list").write_text(listed or sources(backports=True)[1])
+        (folder / "sources.list").write_text(listed or sources(KERNELS_RELEASE, backports=True)[1])
         self._said = _run("apt-get", *self._options, "update", "-q", check=False)
 
     def newest(self, series, package):
@@ -63,17 +64,18 @@ class Archive:
         return next(self._folder.glob("*.deb"))
 
 
-def sources(backports=False):
-    """This machine's release, and its own sources of it; backports: the suite of that name beside them."""
-    release = re.search(r"^VERSION_CODENAME=(\w+)", pathlib.Path("/etc/os-release").read_text(), re.MULTILINE)[1]
+def sources(release=None, backports=False):
+    """A release, by default this machine's, and its sources in this machine's archives; backports: the suite of that name beside them."""
+    own = re.search(r"^VERSION_CODENAME=(\w+)", pathlib.Path("/etc/os-release").read_text(), re.MULTILINE)[1]
+    release = release or own
     said = _run("apt-get", "indextargets", "--format", "$(REPO_URI) $(RELEASE) $(COMPONENT) $(ORIGIN)",
                 "Created-By: Packages")
     found = set()
     for uri, name, component, *origin in map(str.split, said.splitlines()):
         # Before the first "apt-get update" nobody knows the origin.
-        if name.split("-")[0] == release and component == "main" and origin in (["Debian"], ["$(ORIGIN)"]):
-            found.add((uri, name))
-            if backports and name == release:
+        if name.split("-")[0] == own and component == "main" and origin in (["Debian"], ["$(ORIGIN)"]):
+            found.add((uri, name.replace(own, release)))
+            if backports and name == own:
                 found.add((uri, f"{release}-backports"))
     return release, "".join(f"deb {uri} {name} main\n" for uri, name in sorted(found))
 

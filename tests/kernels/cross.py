@@ -15,7 +15,7 @@ import subprocess
 
 from lab.tools import ROOT
 
-from . import archive, root
+from . import chroot, root
 
 TRIPLET = "aarch64-linux-gnu"
 SOURCES, TESTS = "/packages/fairlead", "obj-tests"
@@ -28,24 +28,12 @@ ENVIRONMENT = {"PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": 
 ENTER = 'mount --bind "$1" "$1" && mount -t proc proc "$1/proc" && mount --bind -o ro /sys "$1/sys" && exec chroot "$1" sh -ec "$2"'
 
 
-def _bootstrap(ready, *options):
-    if not ready.is_dir():
-        work = ready.with_suffix(".new")
-        shutil.rmtree(work, ignore_errors=True)
-        ready.parent.mkdir(parents=True, exist_ok=True)
-        release, sources = archive.sources()
-        subprocess.run(["unshare", "--mount", "mmdebstrap", "--quiet", "--mode=root", "--dpkgopt=force-unsafe-io", *options,
-                        release, work, "-"], input=sources, text=True, check=True)
-        work.rename(ready)
-    return ready
-
-
 class Builder:
     """The chroot, with the checkout's files as they are now and their build dependencies."""
 
     def __init__(self, folder):
         self.folder = folder
-        self.root = _bootstrap(folder / "builder", "--variant=apt", "--architectures=amd64,arm64", f"--include={','.join(BUILDER)}")
+        self.root = chroot.bootstrap(folder / "builder", "--variant=apt", "--architectures=amd64,arm64", f"--include={','.join(BUILDER)}")
         self.sources = self.root / SOURCES.lstrip("/")
         self.build = self.sources / TESTS
         self._copy_sources()
@@ -91,7 +79,7 @@ class System(root.System):
 
     def __init__(self, builder):
         self._builder = builder
-        self._tools = _bootstrap(builder.folder / "tools", "--variant=extract", "--architectures=arm64", f"--include={','.join(TOOLS)}")
+        self._tools = chroot.bootstrap(builder.folder / "tools", "--variant=extract", "--architectures=arm64", f"--include={','.join(TOOLS)}")
 
     def which(self, name):
         paths = [self._tools / folder / name for folder in ("usr/sbin", "usr/bin", "sbin", "bin")]

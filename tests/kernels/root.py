@@ -11,7 +11,8 @@ from lab import tools
 HERE = pathlib.Path(__file__).resolve().parent
 BUILT = ("agent/daemon/fairleadd", "agent/cli/fairlead")
 OBJECTS = "bpf/*.bpf.o"
-TOOLS = ("busybox", "dash", "ip", "ethtool", "bpftool", "nsenter")  # busybox's own shell would take its own ip
+FEATURES = ("fl_directs", "fl_ipv6", "fl_knows_tasks", "fl_reorders", "fl_steers", "fl_vlan_be")  # constants of those
+TOOLS = ("busybox", "dash", "ip", "ethtool", "bpftool", "nsenter", "setpriv")  # busybox's own shell would take its own ip
 DATA = ("/usr/lib/*/bpf/xdp-dispatcher.o",)  # libxdp loads it
 # The kernel asks for the rest by itself, as on a machine.
 MODULES = ("virtio_pci", "virtio_net", "e1000e", "veth", "bridge", "sch_ingress", "cls_bpf", "nf_tables", "crc32c_generic",
@@ -40,8 +41,8 @@ class System:
         return {library.lstrip("/"): library for library in re.findall(r"(/\S+) \(0x", said)}
 
 
-def make(kernel, build, folder, more=(), system=System()):
-    """Writes folder/initramfs for the unpacked kernel package and returns its path. more: as BUILT."""
+def make(kernel, build, folder, more=(), system=System(), objects=None):
+    """Writes folder/initramfs for the unpacked kernel package and returns its path. more: as BUILT; objects: another build."""
     root, image = folder / "root", folder / "initramfs"
     for name in FOLDERS:
         (root / name).mkdir(parents=True)
@@ -52,10 +53,7 @@ def make(kernel, build, folder, more=(), system=System()):
         files.update(system.libraries(program))
     for target, path in files.items():
         _copy(path, root / target)
-    for path in build.glob(OBJECTS):
-        _copy(path, root / "objects" / path.name)
-        _switch_on(root / "objects" / path.name, "fl_directs")
-        _switch_on(root / "objects" / path.name, "fl_ipv6")
+    copy_objects(objects or build, root / "objects")
     for path in (HERE / "guest").iterdir():
         _copy(path, root / ("" if path.name == "init" else "bin") / path.name)
     for name in subprocess.check_output([_which("busybox"), "--list"], text=True).split():
@@ -69,6 +67,14 @@ def make(kernel, build, folder, more=(), system=System()):
                        stderr=subprocess.DEVNULL, check=True)
     shutil.rmtree(root)
     return image
+
+
+def copy_objects(build, folder):
+    """With all features switched on."""
+    for path in build.glob(OBJECTS):
+        _copy(path, folder / path.name)
+        for constant in FEATURES:
+            _switch_on(folder / path.name, constant)
 
 
 def _which(name):

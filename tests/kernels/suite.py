@@ -19,6 +19,7 @@ TESTS = {  # words for guest/init
     "cards": "test_cards,stacked",
     "xdp": "uplink,virtio_net,xdp",
     "dispatched6": "uplink,virtio_net,xdp,ipv6",
+    "confined": "confined",
     "packets6": "test_bpf_ipv6",
     "e1000e": "uplink,e1000e",
     "bridge": "uplink,virtio_net,bridge",
@@ -28,7 +29,7 @@ TEST_S = 90  # a guess: each load of the programs takes an emulated CPU half a m
 
 def jobs(choice, build):
     """One for each kernel, which boots once, on one CPU."""
-    return [Job(f"kernels/{series}", functools.partial(_boot, series, tests, build), TEST_S * len(tests))
+    return [Job(f"kernels/{series}", functools.partial(boot, series, tests, build), TEST_S * len(tests))
             for series in KERNELS if (tests := _chosen(series, choice))]
 
 
@@ -51,7 +52,8 @@ def _name(series, test):
     return f"kernels/{series}.{test}"
 
 
-def _boot(series, tests, build):
+def boot(series, tests, build, objects=None):
+    """Yields the tests' Results. objects: as for root.make."""
     if not shutil.which("qemu-system-x86_64"):
         yield Result(_name(series, "*"), "skipped", 0, "qemu-system-x86_64 is not installed")
         return
@@ -62,5 +64,5 @@ def _boot(series, tests, build):
         return
     with tempfile.TemporaryDirectory(prefix="fairlead-kernel-") as folder:
         folder = pathlib.Path(folder)
-        initramfs = root.make(kernel, build, folder, _own_programs(tests))
+        initramfs = root.make(kernel, build, folder, _own_programs(tests), objects=objects)
         yield from guest.run(kernel, initramfs, {TESTS[test]: _name(series, test) for test in tests}, folder, command.STOP)

@@ -8,11 +8,11 @@ import subprocess
 
 from .image import NGINX_CONF, busybox_entries, config, entry, late_entries, layer, save
 
-PYTHON = pathlib.Path("/usr/lib/python3.11")
-POSTGRES = pathlib.Path("/usr/lib/postgresql/15")
+PYTHON = pathlib.Path("/usr/lib") / pathlib.Path("/usr/bin/python3").resolve().name
+POSTGRES = pathlib.Path("/usr/lib/postgresql") / ("17" if pathlib.Path("/usr/lib/postgresql/17/bin/postgres").exists() else "15")
 PACKAGES = pathlib.Path("/usr/lib/python3/dist-packages")
 NOT_NEEDED = {"__pycache__", "test", "tests", "idlelib", "lib2to3", "ensurepip", "distutils", "pydoc_data", "bitcode",
-              "tkinter", "config-3.11-x86_64-linux-gnu", "unittest"}
+              "tkinter", f"config-{PYTHON.name.removeprefix('python')}-x86_64-linux-gnu", "unittest"}
 USERS = {"postgres": 999, "redis": 998, "mysql": 997, "nobody": 65534}
 PATH = f"PATH=/bin:/usr/bin:{POSTGRES}/bin"
 
@@ -83,7 +83,7 @@ def base():
 def postgres(path, name="postgres:15"):
     programs = [POSTGRES / "bin" / program for program in ("postgres", "initdb", "pg_ctl", "psql")]
     modules = [POSTGRES / "lib" / module for module in ("plpgsql.so", "dict_snowball.so")]
-    layers = [base(), layer(files(*programs, *modules, "/usr/share/postgresql/15", "/usr/share/zoneinfo/Etc")),
+    layers = [base(), layer(files(*programs, *modules, f"/usr/share/postgresql/{POSTGRES.name}", "/usr/share/zoneinfo/Etc")),
               layer([entry("usr/local"), entry("usr/local/bin"), entry("var"), entry("var/run"),
                      entry("var/run/postgresql", uid=USERS["postgres"], mode=0o1777),
                      entry("usr/local/bin/docker-entrypoint.sh", POSTGRES_ENTRYPOINT)])]
@@ -98,7 +98,8 @@ def postgres(path, name="postgres:15"):
 def mariadb(path, name="mariadb:10"):
     programs = ["/usr/sbin/mariadbd", *(f"/usr/bin/{program}" for program in (
         "mariadb", "mariadb-install-db", "my_print_defaults", "resolveip"))]
-    layers = [base(), layer([*files(*programs, "/usr/share/mysql"), entry("run/mysqld", uid=USERS["mysql"]),
+    data = filter(pathlib.Path.exists, map(pathlib.Path, ("/usr/share/mysql", "/usr/share/mariadb")))
+    layers = [base(), layer([*files(*programs, *data), entry("run/mysqld", uid=USERS["mysql"]),
                              entry("usr/local"), entry("usr/local/bin"),
                              entry("usr/local/bin/docker-entrypoint.sh", MARIADB_ENTRYPOINT)])]
     save(path, [([name], config(layers, Env=[f"{PATH}:/usr/sbin"], Volumes={"/var/lib/mysql": {}},
@@ -137,8 +138,8 @@ def web(path, name="web:1"):
 
 def python(path, name, source, packages=(), **run):
     """A program in Python, with packages of Debian's, as an image of its own."""
-    layers = [base(), layer(files("/usr/bin/python3.11", PYTHON, *(PACKAGES / package for package in packages))),
+    layers = [base(), layer(files("/usr/bin/python3", PYTHON, *(PACKAGES / package for package in packages))),
               layer([entry("app.py", source, mode=0o644)])]
     save(path, [([name], config(layers, Env=[PATH, "PYTHONUNBUFFERED=1"],
-                                Cmd=["python3.11", "/app.py"], **run), layers)])
+                                Cmd=["python3", "/app.py"], **run), layers)])
     return path

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Docker's command line: the client out of Debian's docker.io package, without installing the package,
+Docker's command line: the client out of Debian's package, without installing the package,
 whose daemon has no business on a developer's machine. It is kept in the build folder.
 """
 import functools
@@ -11,7 +11,7 @@ import tempfile
 
 from .tools import BUILD
 
-PACKAGE = "docker.io"
+PACKAGES = ("docker-cli", "docker.io")  # Debian 12 has only the second
 
 
 @functools.cache
@@ -30,10 +30,12 @@ def program():
 def _fetch(folder):
     def run(*words):
         subprocess.run(words, cwd=folder, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-    try:
-        run("apt-get", "download", "-q", PACKAGE)
-    except subprocess.CalledProcessError:  # the list of packages is old, or there is none yet
+
+    def download():
+        return any(not subprocess.run(["apt-get", "download", "-q", name], cwd=folder, capture_output=True).returncode for name in PACKAGES)
+    if not download():  # the list of packages is old, or there is none yet
         run("apt-get", "update", "-q")
-        run("apt-get", "download", "-q", PACKAGE)
+        if not download():
+            raise OSError(f"apt-get cannot download {' or '.join(PACKAGES)}")
     package, = folder.glob("*.deb")
     run("dpkg-deb", "-x", package.name, "tree")

@@ -173,7 +173,7 @@ class Server(Machine):
         """A BPF program stands in for the devices of ipip and gue, which many kernels lack. The server is prepared as for dr."""
         program = self.lab.static / "unwrap.o"
         if not program.exists():
-            self.run(["clang", "-O2", "-target", "bpf", f"-I/usr/include/{platform.machine()}-linux-gnu", "-c",
+            self.run(["clang-19", "-O2", "-target", "bpf", f"-I/usr/include/{platform.machine()}-linux-gnu", "-c",
                       pathlib.Path(__file__).with_name("unwrap.bpf.c"), "-o", program])
         self.run(f"tc qdisc replace dev eth0 clsact; tc filter replace dev eth0 ingress pref 1 handle 1 bpf da obj {program} sec tc")
 

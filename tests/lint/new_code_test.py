@@ -23,7 +23,7 @@ import history
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
-LINTED = "c1a4dab5"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
+LINTED = "9bc188d2"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
 BATCH = 4  # files for one clang-tidy
 PARTS = 12
 
@@ -41,7 +41,7 @@ def check(linter, files):
 def tidy(build, files):
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         batches = [files[i:i + BATCH] for i in range(0, len(files), BATCH)]
-        return "".join(pool.map(lambda batch: run("clang-tidy-16", "-p", build, "--quiet", *batch), batches))
+        return "".join(pool.map(lambda batch: run("clang-tidy-19", "-p", build, "--quiet", *batch), batches))
 
 
 def interpreter(path):
@@ -128,7 +128,7 @@ class SelfTest(unittest.TestCase):
     def test_c(self):
         path = self.write("a.c", "int f(int a)\n{\n\tif (a)\n\t\treturn 1;\n\telse\n\t\treturn 1;\n}\n")
         self.write("compile_commands.json", json.dumps([{"directory": str(self.folder), "file": "a.c", "command": "cc -c a.c"}]))
-        self.assertIn("bugprone-branch-clone", run("clang-tidy-16", "-p", self.folder, "--config-file", ROOT / ".clang-tidy", path))
+        self.assertIn("bugprone-branch-clone", run("clang-tidy-19", "-p", self.folder, "--config-file", ROOT / ".clang-tidy", path))
 
     def test_only_layout_is_no_change(self):
         self.assertEqual(code(b'#include "a.h"\nint f(int a,\n\tint b);\n'), code(b'#include "b/a.h"\nint f(int a, int b);\n'))

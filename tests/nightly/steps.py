@@ -55,6 +55,8 @@ STEPS = [
     Step("published", f"tests/nightly/published --before {releases.UNSEARCHING}"),
     *e2e("late", "LAB_LATE=1"),
 
+    *(Step(f"fresh/{number}", f"tests/nightly/fresh --debian {number}") for number in (12, 13)),
+    Step("compilers", "tests/fresh/compilers --kernels"),
     *scripts("package", "ipsec", "encrypted", "ipvs", "machines", "arm64"),
 
     Step("footprint", "tests/nightly/footprint || echo 'an edge node misses a goal'"),

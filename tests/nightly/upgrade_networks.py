@@ -88,7 +88,7 @@ def play(lab, counters):
 
     def create(name, host, options, words):
         first.docker("service", "create", "-d", "--name", name, "--network", "app", "--stop-signal=SIGKILL",
-                     f"--constraint=node.hostname=={host.name}", *options, "sockets:1", "python3.11", "/app.py", *words)
+                     f"--constraint=node.hostname=={host.name}", *options, "sockets:1", "python3", "/app.py", *words)
         wait_for(lambda: first.engine.tasks(name), WAIT_S, f"{name} runs")
 
     def check(event):

@@ -42,7 +42,7 @@ MEMORY_MIB_MAX = 2048
 
 def find_compiler():
     """A clang that has libFuzzer's runtime, or None."""
-    for name in ("clang-16", "clang-19", "clang", "clang-14"):
+    for name in ("clang-19", "clang-16", "clang", "clang-14"):
         path = shutil.which(name)
         if path and _links(path):
             return path

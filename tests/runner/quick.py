@@ -42,6 +42,8 @@ AREAS = {
     "control/mesh": ("e2e/mesh_test", "e2e/balancing_test"),
     "control/orchestrator": ("e2e/replace_test",),
     "raft": ("fault/raft_test",),
+    "debian": ("fresh/minimal-root",),
+    "packaging": ("e2e/artifacts_test",),
     "perf": ("e2e/balancers_test",),
     "tests/lab": ("lab",),
     "docs": ("e2e/manual_test.ClaimTest",),

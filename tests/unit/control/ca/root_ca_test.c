@@ -63,9 +63,9 @@ static void test_issuer(void **state)
 	(void)state;
 	assert_int_equal(issuer_of_pem(pem_of(bed_golden_roots[0]), &issuer, NULL), 0);
 	EVP_EncodeBlock(text, issuer.subject, (int)issuer.subject_size);
-	assert_string_equal(text, BED_GOLDEN_SUBJECT);
+	assert_string_equal((const char *)text, BED_GOLDEN_SUBJECT);
 	EVP_EncodeBlock(text, issuer.public_key, (int)issuer.public_key_size);
-	assert_string_equal(text, BED_GOLDEN_PUBLIC_KEY);
+	assert_string_equal((const char *)text, BED_GOLDEN_PUBLIC_KEY);
 
 	assert_int_equal(issuer_of_bytes(issuer.subject, issuer.subject_size, issuer.public_key,
 					 issuer.public_key_size, &again),
