@@ -11,6 +11,7 @@ skeleton_py = find_program('skeleton.py')
 multiarch = run_command(cc, '-print-multiarch', check: false).stdout().strip()
 bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
   '-Wno-unused-function', '-ffreestanding',
+  '-fno-strict-aliasing', # as for the host: checksums read in 32 bits what was written in 16
   '-ftrivial-auto-var-init=zero', # clang may spill a variable that has no value yet, and the verifier refuses that
   '-iquote' + source_root]
 if host_machine.cpu_family() == 'x86_64'

@@ -29,6 +29,14 @@ lb_inline uint32_t lb_index_find(struct lb_env *env, const struct lb_config *con
 	return 0;
 }
 
+/* The same, outside the fast paths. */
+lb_verified_once uint32_t lb_index_search(struct lb_env *env, uint64_t key, enum lb_index_kind kind)
+{
+	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
+
+	return config ? lb_index_find(env, config, key, kind) : 0;
+}
+
 lb_inline uint64_t lb_via_key(uint32_t addr_be, uint32_t vtep_be)
 {
 	return (uint64_t)vtep_be << 32 | addr_be;

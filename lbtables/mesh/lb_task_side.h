@@ -17,23 +17,20 @@ enum lb_hit {
 	LB_HIT_NONE,   /* no flow in the bucket has the packet's key */
 };
 
-/* Notes the packet in its flow, if that is open, not aliased, and has come in the same way before. */
-lb_inline enum lb_hit lb_flow_hit(struct lb_env *env, const struct lb_config *config, const struct lb_ip *p,
-				  struct lb_port port, uint32_t task, uint32_t via)
+/* The search of lb_flow_hit; returns enum lb_hit. want: the upper half of the flow's value. */
+lb_verified_once int lb_flow_hit_in_bucket(struct lb_env *env, uint64_t key, uint32_t want, uint32_t ring, uint8_t tcp_flags)
 {
-	const bool udp = p->proto == LB_PROTO_UDP;
-	const uint64_t key = lb_flow_key(p->saddr_be, p->sport_be, task, udp);
-	struct lb_flow_bucket *bucket = lb_flow_bucket_of(env, config, key);
-	const uint32_t want = via << 16 | p->dport_be;
-	struct lb_packet6 *p6 = lb_packet6(env);
+	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
+	struct lb_flow_bucket *bucket = config ? lb_flow_bucket_of(env, config, key) : (struct lb_flow_bucket *)0;
+	const bool udp = lb_flow_is_udp(key);
 	enum lb_hit miss = LB_HIT_NONE;
+	struct lb_packet6 *p6;
 
-	if (!bucket || !via || p->icmp || ((udp || p->tcp_flags & LB_TCP_SYN) && lb_task_drains(env, task)))
+	if (!bucket)
 		return LB_HIT_UNSURE;
+	p6 = lb_packet6(env);
 	if (p6)
 		lb_flow6_fetch(bucket, LB_WAYS);
-	if (p6 && udp && !lb_family_is_known(env, p6, task, true, port.target_port_be))
-		return LB_HIT_UNSURE;
 #pragma GCC unroll 8
 	for (uint32_t i = 0; i < LB_WAYS; i++) {
 		const uint64_t value = lb_flow_read(p6, bucket, i, key);
@@ -47,13 +44,26 @@ lb_inline enum lb_hit lb_flow_hit(struct lb_env *env, const struct lb_config *co
 		if (p6 && !udp)
 			p6->translated = value & LB_FLOW_TRANSLATED;
 		lb_flow_update_load(env, &bucket->way[i], key, value,
-				    lb_flow_changed(value, lb_flow_next_ticks(env, value, p->tcp_flags),
-						    lb_flow_next_state(lb_flow_state(value), udp,
-								       p->tcp_flags, false)),
-				    port.ring, false);
+				    lb_flow_changed(value, lb_flow_next_ticks(env, value, tcp_flags),
+						    lb_flow_next_state(lb_flow_state(value), udp, tcp_flags, false)),
+				    ring, false);
 		return LB_HIT;
 	}
-	return miss;
+	return (int)miss;
+}
+
+/* Notes the packet in its flow, if that is open, not aliased, and has come in the same way before. */
+lb_inline enum lb_hit lb_flow_hit(struct lb_env *env, const struct lb_ip *p, struct lb_port port, uint32_t task, uint32_t via)
+{
+	const bool udp = p->proto == LB_PROTO_UDP;
+	const uint64_t key = lb_flow_key(p->saddr_be, p->sport_be, task, udp);
+	struct lb_packet6 *p6 = lb_packet6(env);
+
+	if (!via || p->icmp || ((udp || p->tcp_flags & LB_TCP_SYN) && lb_task_drains(env, task)))
+		return LB_HIT_UNSURE;
+	if (p6 && udp && !lb_family_is_known(env, p6, task, true, port.target_port_be))
+		return LB_HIT_UNSURE;
+	return (enum lb_hit)lb_flow_hit_in_bucket(env, key, via << 16 | p->dport_be, port.ring, p->tcp_flags);
 }
 
 /* Later fragments carry no ports: they go where their first fragment went. */
@@ -237,10 +247,10 @@ lb_inline void lb_to_task(struct lb_env *env, const struct lb_config *config,
 		return;
 	}
 	if (!via)
-		via = lb_via_find(env, config, p->daddr_be, v->vtep_be);
+		via = lb_index_search(env, lb_via_key(p->daddr_be, v->vtep_be), LB_INDEX_VIA);
 	/* Only a packet that its origin has addressed: the origin needs to hear of any other hit. */
 	if (port.ring && !p->fragment_first && lb_search_is_addressed(&v->search))
-		hit = lb_flow_hit(env, config, p, port, task, via);
+		hit = lb_flow_hit(env, p, port, task, via);
 	if (hit != LB_HIT) {
 		lb_task_side_miss(env, config, frame, p, port, task, via, hit == LB_HIT_NONE, v);
 		return;

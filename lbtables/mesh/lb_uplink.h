@@ -338,7 +338,7 @@ lb_inline void lb_tunnel_request(struct lb_env *env, const struct lb_config *con
 	}
 	/* A task that is not known any more is no reason to drop: the connection may be another's. */
 	if (v->search.step < LB_STEP_REDIRECT)
-		task = lb_index_find(env, config, lb_load_mac(p->ip - LB_ETH_LEN), LB_INDEX_TASK_MAC);
+		task = lb_index_search(env, lb_load_mac(p->ip - LB_ETH_LEN), LB_INDEX_TASK_MAC);
 	else if (v->search.step == LB_STEP_REDIRECT && lb_task_runs(env, v->search.word))
 		task = v->search.word;
 	v->strip = LB_OUTER_LEN;

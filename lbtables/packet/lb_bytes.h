@@ -33,6 +33,12 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #define lb_cold static __attribute__((noinline, unused))
 #define LB_NO_UNROLL
 #endif
+/* Loops over a bucket, in the whole decision. Linux 6.1 would verify an inlined one for each of the many paths that reach it. */
+#ifdef __bpf__
+#define lb_verified_once lb_global
+#else
+#define lb_verified_once lb_inline
+#endif
 
 #define LB_BE16(x) ((uint16_t)((((x)&0xffU) << 8) | (((x) >> 8) & 0xffU)))
 #define LB_BE32(x) __builtin_bswap32(x)
