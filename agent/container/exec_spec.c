@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/container/crun_error.h"
 #include "agent/container/files/rootfs.h"
 #include "agent/oci/capabilities.h"
 #include "agent/oci/spec_internal.h"
@@ -107,9 +108,11 @@ void exec_spec_refusal(const char *words, const char *program, char *out, size_t
 	static const char before[] = "OCI runtime exec failed: exec failed: unable to start "
 				     "container process: ";
 
-	if (strstr(words, "not found in $PATH"))
+	if (crun_lacks_program(words))
 		snprintf(out, size, "%sexec: \"%s\": executable file not found in $PATH: unknown",
 			 before, program);
+	else if (crun_may_not_execute(words) && !strstr(words, "ermission denied")) /* clients look for these words */
+		snprintf(out, size, "%sexec: \"%s\": permission denied: unknown", before, program);
 	else
 		snprintf(out, size, "%s%.*s: unknown", before, (int)strcspn(words, "\n"), words);
 }

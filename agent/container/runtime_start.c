@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "agent/container/child.h"
+#include "agent/container/crun_error.h"
 #include "agent/container/runtime_internal.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
@@ -92,7 +93,7 @@ void container_not_started(struct container *container, const char *words, struc
 {
 	const struct bundle_place *place = &container->runtime->place;
 	const bool missing = strstr(words, "not found") || strstr(words, "No such file");
-	const bool refused = strstr(words, "ermission denied") || strstr(words, "xec format error");
+	const bool refused = crun_may_not_execute(words) || strstr(words, "xec format error");
 
 	uv_timer_stop(&container->start_timer);
 	uv_timer_stop(&container->stop_timer);

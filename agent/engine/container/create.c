@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/container/crun_error.h"
 #include "agent/worker/message_files.h"
 #include "agent/worker/standalone.h"
 #include "control/attachment/attachments.h"
@@ -237,14 +238,14 @@ static void reply_not_started(struct api_request *request, const char *program,
 	static const char before[] = "OCI runtime create failed: unable to start container process";
 	const char *words = error->message;
 
-	if (strstr(words, "not found in $PATH"))
+	if (crun_lacks_program(words))
 		api_reply_error(request, 400,
 				"%s: exec: \"%s\": executable file not found in $PATH: unknown",
 				before, program);
 	else if (strstr(words, "No such file or directory"))
 		api_reply_error(request, 400, "%s: exec: \"%s\": no such file or directory: %s",
 				before, program, words);
-	else if (strstr(words, "ermission denied"))
+	else if (crun_may_not_execute(words))
 		api_reply_error(request, 400, "%s: exec: \"%s\": permission denied: unknown",
 				before, program);
 	else
