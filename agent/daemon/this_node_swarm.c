@@ -387,7 +387,7 @@ static bool look_up(struct node *node, const Fl__SwarmJoinRequest *request,
 		    const struct address *manager)
 {
 	node->wish = message_copy(&request->base);
-	if (node->wish && !lookup_start(node->loop, manager, looked_up, node, &node->lookup))
+	if (node->wish && !lookup_start(node->loop, manager, 0, looked_up, node, &node->lookup))
 		return true;
 	fl__swarm_join_request__free_unpacked(node->wish, NULL);
 	node->wish = NULL;

@@ -21,6 +21,7 @@ enum {
 	HANDSHAKE_MS = 10000,  /* with a listener to whom a thousand nodes come back at once */
 	LINGER_MS = 1000,
 	HANDLES = 2,
+	NAME_ATTEMPTS_MAX = 4,
 };
 _Static_assert((int)RAFT_ADDRESS_MAX <= (int)LINK_ADDRESS_SIZE, "any address that can be dialled");
 
@@ -36,6 +37,7 @@ struct link {
 	struct link_identity *identity;
 	struct stream *stream; /* NULL: a name is looked up, or it is gone */
 	struct lookup *lookup;
+	unsigned int refusals;        /* by the name's addresses */
 	const struct link_door *door; /* came in by it, and has not entered yet */
 	struct link_crowd *crowd;
 	unsigned int place; /* in the crowd */
@@ -384,11 +386,29 @@ static void was_drained(void *owner)
 		write_some(link);
 }
 
+static lookup_done looked_up;
+
+/* A name often has an IPv6 address first, and a manager listens on IPv4 by default. False: the link has failed. */
+static bool try_next_address(struct link *link, int err)
+{
+	struct address address;
+
+	if (err != -ECONNREFUSED || link->stage != OPENING)
+		return false;
+	if (raft_address_parse(link->peer.address, &address) || address.numeric)
+		return false;
+	if (++link->refusals == NAME_ATTEMPTS_MAX)
+		return false;
+	return !lookup_start(link->home.loop, &address, link->refusals, looked_up, link, &link->lookup);
+}
+
 static void was_closed(void *owner, int err, const char *why)
 {
 	struct link *link = owner;
 
 	link->stream = NULL;
+	if (try_next_address(link, err))
+		return;
 	fail(link, err, why);
 }
 
@@ -454,7 +474,7 @@ int link_dial(uv_loop_t *loop, const char *text, struct link_identity *identity,
 	link->roles = roles;
 	link->timeout_ms = timeout_ms;
 	err = address.numeric ? dial(link, (const struct sockaddr *)&address.sockaddr)
-			      : lookup_start(loop, &address, looked_up, link, &link->lookup);
+			      : lookup_start(loop, &address, 0, looked_up, link, &link->lookup);
 	if (!err)
 		err = uv_timer_start(&link->timer, timed_out, timeout_ms, 0);
 	if (err)

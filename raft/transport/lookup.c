@@ -9,19 +9,31 @@ struct lookup {
 	uv_getaddrinfo_t request;
 	lookup_done *done; /* NULL: cancelled */
 	void *owner;
+	unsigned int attempt;
 };
+
+static const struct sockaddr *choose(const struct addrinfo *found, unsigned int attempt)
+{
+	unsigned int count = 1;
+
+	for (const struct addrinfo *other = found->ai_next; other; other = other->ai_next)
+		count++;
+	for (unsigned int i = 0; i < attempt % count; i++)
+		found = found->ai_next;
+	return found->ai_addr;
+}
 
 static void looked_up(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
 {
 	struct lookup *lookup = (struct lookup *)request;
 
 	if (lookup->done)
-		lookup->done(lookup->owner, status, status ? NULL : found->ai_addr);
+		lookup->done(lookup->owner, status, status ? NULL : choose(found, lookup->attempt));
 	uv_freeaddrinfo(found);
 	free(lookup);
 }
 
-int lookup_start(uv_loop_t *loop, const struct address *address, lookup_done *done, void *owner,
+int lookup_start(uv_loop_t *loop, const struct address *address, unsigned int attempt, lookup_done *done, void *owner,
 		 struct lookup **out)
 {
 	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
@@ -32,6 +44,7 @@ int lookup_start(uv_loop_t *loop, const struct address *address, lookup_done *do
 		return -ENOMEM;
 	lookup->done = done;
 	lookup->owner = owner;
+	lookup->attempt = attempt;
 	err =
 	    uv_getaddrinfo(loop, &lookup->request, looked_up, address->host, address->port, &hints);
 	if (err)

@@ -23,6 +23,7 @@ struct peer {
 	struct outbox outbox;
 	uv_timer_t pause;
 	struct lookup *lookup; /* under way, or NULL */
+	unsigned int lookups;
 };
 
 static void dial(struct peer *peer);
@@ -197,8 +198,7 @@ static void dial(struct peer *peer)
 	} else if (address.numeric) {
 		dial_sockaddr(peer, (const struct sockaddr *)&address.sockaddr);
 	} else {
-		err = lookup_start(peer->home->streams->loop, &address, looked_up, peer,
-				   &peer->lookup);
+		err = lookup_start(peer->home->streams->loop, &address, peer->lookups++, looked_up, peer, &peer->lookup);
 		if (err)
 			lose(peer, uv_strerror(err));
 	}
