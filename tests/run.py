@@ -40,7 +40,7 @@ from runner.timings import Timings  # noqa: E402
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", TESTS.parent / "build")).resolve()
 GROUPS = ("unit", "lint", "fresh", "kernels", "lab", "fault", "uplinks", "e2e", "asan", "tsan", "clang", "fuzz")
 TOTAL_S_MAX = (240 if command.LONG else 85) * 60  # a busy machine is no reason to fail
-LABS_AT_ONCE = 2  # a daemon's start keeps a CPU in the verifier, and the daemons' own timeouts do not stretch
+LABS_AT_ONCE = 3  # two leave a third of two CPUs idle; with more, the daemons' own timeouts would have to stretch
 UNITS_AT_ONCE = os.cpu_count() + 1  # many of them wait
 # Where XDP does not run the tc programs do all of it: files of e2e once more. tests/lab/lab.py has the uplinks' names.
 UPLINKS = {"tc": ("swarm", "access", "ipv6"), "bridge": ("published_port", "edge")}

@@ -21,9 +21,9 @@ SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
 # Tests of the tests, and of a benchmark.
 UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 
-# CI loads all programs on both kernels.
-KERNELS = tuple(f"kernels/*.{test}" for test in (
-    "differential", "director", "cards", "xdp", "dispatched6", "confined", "packets6", "e1000e", "bridge"))
+# CI loads all programs on the oldest kernel, and on the machine's own.
+KERNELS = ("kernels/6.12", *(f"kernels/*.{test}" for test in (
+    "differential", "director", "cards", "xdp", "dispatched6", "confined", "packets6", "e1000e", "bridge")))
 
 NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "host_changes", "offers", "servers_to_tasks")
 
@@ -126,6 +126,7 @@ LONGER = (
     "e2e/systemd_test.Hanging",  # Notify, Failing
     "e2e/udp_sender_test",  # localhost_test.LifeTest
     "e2e/upgrade_test.ServersInClusterTest",  # unit test mesh_balancing
+    "e2e/upgrade_test.UpgradeTest.test_servers",  # test_servers_beside_tasks
     "e2e/walkthrough_test",  # manual_test, conformance_test
     "e2e/weights_test",  # balancing_test, schedulers_test
     "fault/cluster_test",  # swarm_test.LoadTest, restart_rings_test

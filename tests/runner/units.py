@@ -67,8 +67,8 @@ class Batch:
             yield Result(f"{self._name(test)}.{case}", "skipped", 0)
 
 
-# -Og, because inlining triples the compiler's time for the tests of the packet path.
-ASAN = Variant("asan", builds.ROOT / "build-asan", ("-Db_sanitize=address,undefined", "-Doptimization=g", LINES),
+# -Og and -fno-inline, because inlining triples the compiler's time for the tests of the packet path.
+ASAN = Variant("asan", builds.ROOT / "build-asan", ("-Db_sanitize=address,undefined", "-Doptimization=g", f"{LINES} -fno-inline -fno-sanitize-recover=all"),
                builds.SANITIZER_SLOWER,
                {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0:strict_string_checks=1",
                 "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1"}, without=UNSANITIZED)
