@@ -43,7 +43,7 @@ def forwarder(host):
 def xdp_link(host):
     """The ID of the uplink's XDP link. Another ID means a detach and an attach, each of which resets many NICs."""
     assert "prog/xdp" in host.output("ip link show eth0"), "the link is detached"
-    return json.loads(host.output("bpftool -j link show pinned /sys/fs/bpf/fairlead/xdp"))["id"]
+    return json.loads(host.output("bpftool -j link show pinned /sys/fs/bpf/fairlead/xdp", check=False))["id"]  # 7.5 exits with 255
 
 
 def wait_replaced(host, pid):

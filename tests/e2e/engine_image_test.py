@@ -145,6 +145,8 @@ class Images(Engine):
         self.assertEqual((self.docker("images", "-aq"), list((self.state / "images/tmp").iterdir())), (before, []))
 
     def test_load_for_a_platform(self):
+        if "--platform" not in self.docker("load", "--help"):
+            self.skipTest("docker load has --platform from version 28 on")
         path = self.make("one:1", [entry("x", "1")])
         self.assertIn(f"requested platform (linux/s390x) not found: an image of the archive is for linux/{image.ARCHITECTURE}",
                       self.refused("load", "--platform", "linux/s390x", "-i", path))

@@ -419,7 +419,7 @@ class Registry(Node):
                              (huge_manifest, "larger than 4 MiB"),
                              (denied, "repository does not exist or may require 'docker login'"),
                              (no_platform, "no matching manifest for linux/"),
-                             (to_a_file, 'Protocol "file" not supported')):
+                             (to_a_file, 'Protocol "file" ')):  # "not supported" or "disabled", by libcurl's version
             with self.subTest(change=change.__name__):
                 before = self.fl("images")
                 self.assertIn(says, self.fails("pull", self.lying(change)))

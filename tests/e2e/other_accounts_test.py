@@ -95,7 +95,7 @@ class OtherAccounts(Swarm):
             with self.subTest(umask=umask):
                 group = host.output(["stat", "-c", "%g", SOCKET])
                 self.assertEqual(as_other(host, *ask, group=group), "OK")
-                self.assertIn("Couldn't connect", as_other(host, *ask))
+                self.assertIn("curl: (7) ", as_other(host, *ask))  # it cannot connect
 
     def test_tasks_have_what_is_theirs(self):
         """Also those of users: they come to their files by mounts, and not by the folders."""

@@ -12,7 +12,7 @@ from small_node import START_S, SmallNode
 # The goal is 5 MB, which tests/nightly/footprint checks. The page cache's state moves the figure by half a megabyte.
 RSS_BYTES_MAX = 6_000_000
 METRICS = "127.0.0.1:9323"
-LIBRARIES = {"bpf", "c", "elf", "jansson", "m", "mnl", "pcre2", "xdp", "z"}
+LIBRARIES = {"bpf", "c", "elf", "jansson", "m", "mnl", "pcre2", "xdp", "z", "zstd"}  # Debian 13's libelf needs the last
 
 
 class SmallNodeTest(unittest.TestCase):

@@ -16,7 +16,8 @@ from swarm_support import Swarm, image, wait_for
 from lab import debian
 
 APP = pathlib.Path(__file__).with_name("stack_app.py")
-PACKAGES = ("redis", "psycopg2", "async_timeout", "deprecated", "wrapt", "packaging")
+OF_REDIS = ("async_timeout", "deprecated", "wrapt", "packaging")  # it needs fewer in Debian 13
+PACKAGES = ("redis", "psycopg2", *(name for name in OF_REDIS if (debian.PACKAGES / name).exists()))
 FRONT = image.NGINX_CONF.replace('location / { return 200 "$hostname $remote_addr VERSION\\n"; }',
                                  "location / { proxy_pass http://app:8000; }").replace("VERSION", "front")
 STACK = """

@@ -172,7 +172,7 @@ class RefusalTest(Swarm):
     def refused(self, *words, says):
         before = [self.manager.engine.get(path) for path in ("/services", "/networks", "/secrets")]
         output = self.docker(*words, check=False)
-        self.assertIn(says, output)
+        self.assertRegex(output, says if isinstance(says, re.Pattern) else re.escape(says))
         self.assertEqual([self.manager.engine.get(path) for path in ("/services", "/networks", "/secrets")], before)
 
     def test_command_line(self):
@@ -181,7 +181,7 @@ class RefusalTest(Swarm):
                 (["--name=web", "nginx"], "name conflicts with an existing object: service web already exists"),
                 (["--name=a/b", "nginx"], "name must be valid as a DNS name component"),
                 (["--name=x", "-p", "8000:80", "nginx"], "port '8000' is already in use by service 'web'"),
-                (["--name=x", "--network=nowhere", "nginx"], "No such network: nowhere"),
+                (["--name=x", "--network=nowhere", "nginx"], re.compile("No such network: nowhere|network nowhere not found")),  # by the client's version
                 (["--name=x", "--secret=none", "nginx"], "secret not found: none"),
                 (["--name=x", "--hostname={{.Node.Name}}", "nginx"],
                  "expanding hostname failed: template: can't evaluate field .Node.Name"),

@@ -78,7 +78,8 @@ static void judge_verifier(json_t *all, const struct facts *f)
 	for (size_t i = 0; i < f->refusals.count; i++) {
 		findings_add(all, FINDING_FAULT, "verifier", "the kernel's verifier refuses the BPF program %s: %s",
 			     f->refusals.at[i].program, f->refusals.at[i].reason);
-		findings_cure(all, FINDING_RESTART "   # after installing a build by clang 16 to 21, on Linux 6.1 or newer");
+		findings_cure(all,
+			      FINDING_RESTART "   # after installing a build by clang 16 to 21, on Linux 6.1 or newer with BTF");
 	}
 }
 

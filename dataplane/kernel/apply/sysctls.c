@@ -88,9 +88,9 @@ static int set_ipv4(const struct dataplane *dp, bool is_repair, struct error *er
 	snprintf(name, sizeof(name), "ipv4/conf/%s/forwarding", dp->uplink.name);
 	err = switch_on(dp, name, is_repair);
 	if (err == -EROFS)
-		return error_set(
-		    error, err, "/proc/sys is read-only; make it writable in the container, or run on the host: sysctl -w net/%s=1",
-		    name);
+		return error_set(error, err,
+				 "cannot write 1 to " FOLDER "%s, which is read-only here; run on the host: sysctl -w net/%s=1",
+				 name, name);
 	return err ? error_set(error, err, "cannot write 1 to " FOLDER "%s: %s", name, strerror(-err)) : 0;
 }
 
