@@ -55,7 +55,7 @@ static void collect(struct offers *to, struct pinned_announce pinned, const stru
 
 			if (named != (s->balancing.address_count || s->balancing.address6_count))
 				continue;
-			for (offer = offer_of(list, s); offer.entry < pinned.table->count; offer.entry++) {
+			for (offer = offer_of(list, s); offer.entry < (uint16_t)pinned.table->count; offer.entry++) {
 				const struct ip_address address = pinned_announce_address(pinned, offer.entry);
 
 				if (!pinned.table->entries[offer.entry].addr_be ||
