@@ -90,8 +90,10 @@ def run(groups, word, timings):
         return
     with concurrent.futures.ThreadPoolExecutor(1) as builder, command.stopping():
         compiled = [builder.submit(batch.make, () if groups or word else builds.LOW_PRIORITY) for batch in sanitized]
-        yield from jobs.run_together(jobs.longest_first(lab_jobs(choice), timings), LABS_AT_ONCE)
-        ready = release.jobs()
+        # The release build's unit tests take the places that the last labs leave.
+        first = jobs.longest_first(lab_jobs(choice), timings) + jobs.longest_first(release.jobs(), timings)
+        yield from jobs.run_together(first, LABS_AT_ONCE)
+        ready = []
         for batch, future in zip(sanitized, compiled):
             yield (made := future.result())
             ready += batch.jobs() if made.status == "built" else []

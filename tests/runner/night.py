@@ -30,6 +30,7 @@ NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "ho
 OTHER_UPLINKS = (
     "uplinks/tc",
     *(f"e2e/{name}_test.*TcTest" for name in NETWORKS_AS_THEY_ARE),
+    "e2e/overlay_test.OverlayByTc",
     "uplinks/bridge/edge_test",
     "uplinks/bridge/published_port_test.*DsrTest",
     "uplinks/bridge/published_port_test.RoutedSymmetricTest",
@@ -52,6 +53,7 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.DpdkDsrTest",
     "e2e/dpdk_test.DpdkSpreadTest",
     "e2e/dpdk_test.DpdkVethQueuesTest",
+    "e2e/dpdk_test.DpdkLifeTest.test_a_task_of_its_own",
     "e2e/dpdk_test.DpdkLifeTest.test_backends_change",
     "e2e/dpdk_test.DpdkLifeTest.test_forwarder_stands_still",
     "e2e/dpdk_test.DpdkLifeTest.test_other_arguments",
@@ -59,6 +61,7 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.OwnDeviceJumboTest",
     "e2e/dpdk_test.OwnDeviceQueuesTest",
     "e2e/ipv6_dpdk_test",
+    "e2e/proxy_protocol_test.DpdkTest",
 )
 
 # Benchmarks, and large programs of others: Prometheus, Chromium, databases, HAProxy, tshark.
@@ -77,13 +80,15 @@ TOOLS = (
 
 # The comment names the test in CI that has the same feature.
 LONGER = (
+    "e2e/access_swarm_test.AccessSwarmTest.test_rules_of_a_node",  # access_test.AccessTest.test_rules
+    "e2e/access_test.AccessTest.test_a_thousand_prefixes",  # test_service, unit test tables_access
     "e2e/access_test.AccessTest.test_no_moment_of_openness",  # test_open_connections
     "e2e/addresses_test.ApartTest",  # TranslatedTest
     "e2e/addresses_test.HalfTranslatedTest",
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
     "e2e/attached_test",  # run_test.Networks
     "e2e/autoscale_test.CpuTest",  # ConnectionsTest
-    "e2e/capacity_test.LimitsTest.test_all_ipv6_*",  # test_all_services_and_servers_start
+    "e2e/capacity_test.LimitsTest",  # AgreementTest, RangesTest
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
         "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
@@ -105,6 +110,7 @@ LONGER = (
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
     "e2e/failover_test.BadPeersTest.test_s[elp]*",  # unit tests director_copies and sync_channel
+    "e2e/failover_test.BadPeersTest.test_full_peer_*",  # unit test director_copies
     "e2e/failover_test.OldPeerTest",  # upgrade_test
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
