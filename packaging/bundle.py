@@ -47,12 +47,15 @@ def copies_below(folder: pathlib.Path, name: str) -> Tree:
     return {f"{name}/{path.relative_to(folder)}": copy_of(path) for path in folder.rglob("*") if path.is_file()}
 
 
+def folders_of(tree: Tree) -> Tree:
+    return {str(parent): FOLDER for name in tree for parent in pathlib.PurePath(name).parents[:-1]}
+
+
 def pack(tree: Tree, mtime: int) -> bytes:
     """The same tree and time give the same bytes."""
-    folders = {str(parent): FOLDER for name in tree for parent in pathlib.PurePath(name).parents[:-1]}
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w") as tar:
-        for name, entry in sorted((folders | tree).items()):
+        for name, entry in sorted(tree.items()):
             info = tarfile.TarInfo(name)
             info.type = entry.kind
             info.mode = entry.mode
@@ -112,6 +115,8 @@ def archive(prefix: pathlib.Path, top: str, mtime: int) -> bytes:
         tree |= copies_below(prefix / folder, folder)
     for name, unit in copies_below(prefix / UNITS, UNITS).items():
         tree[name] = Entry(re.sub(rb"/usr/(?=\S*fairlead)", b"/usr/local/", unit.data))
+    # An entry for a shared folder such as sbin would reset its mode, or replace the distribution's symbolic link.
+    tree |= {name: FOLDER for name in folders_of(tree) if "fairlead" in name}
     return gzip.compress(pack({f"{top}/{name}": entry for name, entry in tree.items()}, mtime), GZIP_LEVEL, mtime=0)
 
 
@@ -131,7 +136,7 @@ def image_root(prefix: pathlib.Path) -> Tree:
     tree[f"usr/{BALANCER}"] = copy_of(prefix / BALANCER)
     tree["etc/passwd"] = Entry(b"root:x:0:0::/:/sbin/nologin\nnobody:x:65534:65534::/:/sbin/nologin\n")
     tree["etc/group"] = Entry(b"root:x:0:\nnogroup:x:65534:\n")
-    return tree
+    return folders_of(tree) | tree
 
 
 def image(prefix: pathlib.Path, version: str, architecture: str, mtime: int) -> bytes:
@@ -168,7 +173,7 @@ def image(prefix: pathlib.Path, version: str, architecture: str, mtime: int) -> 
     tree["oci-layout"] = Entry(encode({"imageLayoutVersion": "1.0.0"}))
     tree["index.json"] = Entry(encode({"schemaVersion": 2, "manifests": [manifest]}))
     tree["manifest.json"] = Entry(encode([{"Config": path_of(config), "RepoTags": [name], "Layers": [path_of(layer)]}]))
-    return pack(tree, mtime)
+    return pack(folders_of(tree) | tree, mtime)
 
 
 def digest(data: bytes) -> str:

@@ -32,6 +32,14 @@ class BundlesTest(unittest.TestCase):
     def test_archive_forwards_beside_busybox(self):
         self.site.try_root(self.root)
 
+    def test_archive_leaves_shared_folders_alone(self):
+        prefix = self.folder / "local"
+        (prefix / "bin").mkdir(0o750, parents=True)
+        (prefix / "sbin").symlink_to("bin")
+        subprocess.run(["tar", "-xzf", *self.folder.glob("*.tar.gz"), "-C", prefix, "--strip-components=1"], check=True)
+        self.assertEqual(((prefix / "sbin").is_symlink(), (prefix / "bin").stat().st_mode & 0o777), (True, 0o750))
+        self.assertRegex(subprocess.check_output([prefix / "sbin/fairleadd", "--version"], text=True), r"^fairleadd \d")
+
     def test_image_forwards_under_crun(self):
         self.site.try_image(self.folder, self.folder / "image")
 
