@@ -166,11 +166,12 @@ static int add(void **plans, struct check_plan *plan, struct error *error)
 
 static int require_capabilities(const struct check_request *request, const struct check_user *user, struct error *error)
 {
-	char subject[CHECK_WORD_SIZE + 64];
+	char subject[CHECK_WORD_SIZE + 96];
 
 	if (request->type != CHECK_COMMAND || user->uid == geteuid())
 		return 0;
-	snprintf(subject, sizeof(subject), "a command whose \"user\" is %s, and not the daemon's,", request->user);
+	snprintf(subject, sizeof(subject), "a command whose \"user\" or \"notify_user\" is %s, and not the daemon's,",
+		 request->user);
 	return capabilities_require(CAPABILITIES_TO_CHANGE_USER, subject, error);
 }
 

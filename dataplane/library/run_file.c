@@ -37,7 +37,9 @@ static int take_lock(int fd, int command, struct flock lock, struct error *error
 		return 0;
 	(void)fcntl(fd, F_OFD_GETLK, &lock);
 	close(fd);
-	if (lock.l_pid <= 0)
+	if (!lock.l_pid) /* its holder is in another PID namespace */
+		return error_set(error, -EBUSY, "another daemon runs on this node, outside this container; stop it first");
+	if (lock.l_pid < 0)
 		return error_set(error, -EBUSY,
 				 "a program that embeds libfairlead drives this node; end it, or close its handle, first");
 	return error_set(error, -EBUSY,

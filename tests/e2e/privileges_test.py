@@ -44,8 +44,8 @@ class PrivilegesTest(Premises, unittest.TestCase):
                       "mount -t tmpfs tmpfs /var/log; chmod 700 /sys/fs/bpf; echo 0 > /proc/sys/net/ipv4/ip_forward")
         self.addCleanup(self.node.run, f"{PROGRAM} detach; rm -rf /run/fairlead; userdel --force balancer")
         self.addCleanup(self.node.kill_daemon)
-        preparation, self.documented_start = manual.script("user").split("setpriv")
-        self.node.run(["bash", "-ec", preparation])
+        self.preparation, self.documented_start = manual.script("user").split("setpriv")
+        self.node.run(["bash", "-ec", self.preparation])
         self.write()
 
     def write(self, more=0, **keys):
@@ -120,6 +120,20 @@ class PrivilegesTest(Premises, unittest.TestCase):
             said = wait_for(lambda: self.node.output(["cat", f"/run/lock/{user}"], check=False), START_S, "the check has run")
             self.assertEqual(said.split(), [user, "CapPrm:", "0" * 16])
             self.node.kill_daemon()
+
+    def test_a_user_takes_over_from_root_and_detach_needs_the_pins(self):
+        self.start([], "tc")
+        self.assertIn("outside this container", self.command(["unshare", "--pid", "--fork"], "--static", MESH, status=1))
+        self.node.kill_daemon()
+        self.node.run(["bash", "-c", self.preparation])  # the user exists by now
+        self.start(as_user(), "tc")
+        self.node.kill_daemon()
+        self.command([], "detach", "--pin-dir", "/sys/fs/bpf/other", status=1)
+        self.assertIn("fl_uplink_skb", self.attached())
+        self.node.run(["rm", "-r", PINS])
+        self.node.run(self.command([], "detach", status=1).partition("first run: ")[2])
+        self.command([], "detach")
+        self.assertEqual(self.attached(), "")
 
     def test_the_unit_takes_over_from_root_and_detach_is_honest(self):
         self.assertNotIn("sys_admin", OF_UNIT)

@@ -35,9 +35,10 @@ class RefusalTest(Premises, unittest.TestCase):
 
         # Without this one the daemon cannot start, and the programs of the one before go on.
         self.assertRaisesRegex(RuntimeError, f"fl_direct_skb: {REASON}", self.start, "fl_direct_skb")
-        self.assertIn("fl_direct_skb", self.faults())
+        self.assertEqual(self.faults(), ["fl_connect6", "fl_direct_skb", "fl_uplink"])  # a start that fails forgets none
         self.wait_served(self.node.ip)
 
+        self.lab.uplink_arguments = ("--uplink-mode", "tc")  # fl_uplink is no longer needed, and the others load
         self.start()
         self.assertEqual((self.faults(), self.gauge()), ([], 0))
 

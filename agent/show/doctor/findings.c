@@ -216,7 +216,7 @@ static void judge_features(json_t *all, const struct facts *f)
 	}
 	if (*f->status.no_sockets && !f->missing[FEATURE_CGROUP2])
 		findings_add(all, FINDING_WARNING, "features", "%s: %s", features[FEATURE_CGROUP2].effect, f->status.no_sockets);
-	if (json_array_size(all) == before)
+	if (json_array_size(all) == before && !f->is_confined) /* else it could not try them all */
 		findings_add(all, FINDING_OK, "features", "no kernel feature or program is missing");
 }
 

@@ -14,6 +14,7 @@ struct loader {
 	uint32_t features;        /* enum xdp_feature: those whose programs are loaded, or being loaded */
 	int fd[FL_PROGRAM_COUNT]; /* 0: not loaded */
 	struct loader_job *job;   /* the thread of loader_begin */
+	uint64_t began_ns;        /* for verifier_forget */
 };
 
 /* Makes the maps of these features unless they are pinned, and those of this start. Loads no program. */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "dataplane/announce/filter.h"
+#include "dataplane/dataplane.h"
 #include "dataplane/kernel/load/attach.h"
 #include "dataplane/kernel/load/dispatcher.h"
 #include "dataplane/kernel/load/object.h"
@@ -42,7 +43,9 @@ static int check_folder(const char *pin_dir, const char *name, struct error *err
 	if (errno == EROFS)
 		return error_set(error, -EROFS, "%s is read-only; mount the BPF file system for writing", path);
 	if (errno == EACCES)
-		return error_set(error, -EACCES, "user %u may not change %s; use sudo, or run: chmod o+x %s/.. && chown -R %u %s",
+		return error_set(error, -EACCES,
+				 "user %u may not change %s; run as its owner, or hand it over with the run directory: "
+				 "chmod o+x %s/.. && chown -R %u %s " DP_RUN_DIR,
 				 geteuid(), path, pin_dir, geteuid(), pin_dir);
 	return 0;
 }
@@ -83,19 +86,35 @@ int ownership_check_start(const char *pin_dir, struct error *error)
 	return check_rights(pin_dir, CAPABILITIES_TO_FORWARD, "the data plane", error);
 }
 
-/* For a pin_dir without tables. A link ends only by its pin, and removing the filter behind it would leave half a data plane. */
+/* Another program may have taken our handle. */
+static bool is_ours(const struct tc_filter *filter)
+{
+	return program_named(filter->program) < FL_PROGRAM_COUNT || announce_filter_is_named(filter->program);
+}
+
+static bool may_have_own_xdp(const char *pin_dir, unsigned int ifindex)
+{
+	const uint32_t id = attach_xdp_program(ifindex);
+
+	if (!id)
+		return false;
+	return !capabilities_have(CAPABILITY(SYS_ADMIN)) || attach_is_own_xdp(pin_dir, ifindex, id);
+}
+
+/* For a pin_dir without tables. XDP and the socket hooks end only by their pins, so a detach would leave half a data plane. */
 static int check_pinned_elsewhere(const char *pin_dir, const struct if_nameindex *interface, struct error *error)
 {
-	const uint32_t id = attach_xdp_program(interface->if_index);
+	struct tc_filter filter = {.ifindex = interface->if_index, .point = BPF_TC_INGRESS, .priority = ATTACH_TC_PRIORITY};
+	const bool has_folder = !access(pin_dir, F_OK);
 
-	if (!id || !attach_has_tc(interface->if_index))
+	if (tc_filter_read(&filter) || !is_ours(&filter))
 		return 0;
-	if (capabilities_have(CAPABILITY(SYS_ADMIN)) && !attach_is_own_xdp(pin_dir, interface->if_index, id))
+	if (has_folder && !may_have_own_xdp(pin_dir, interface->if_index))
 		return 0;
-	return error_set(
-	    error, -EBUSY,
-	    "the data plane on %s is not pinned under %s; give the daemon's --pin-dir, or if that is gone, first run: ip link set %s xdp off",
-	    interface->if_name, pin_dir, interface->if_name);
+	return error_set(error, -EBUSY,
+			 "the data plane on %s is not pinned under %s; give the daemon's --pin-dir, and in a container its mounts. "
+			 "Only if the pins were deleted, first run: mkdir -p %s; ip link set %s xdp off",
+			 interface->if_name, pin_dir, pin_dir, interface->if_name);
 }
 
 int ownership_check_detach(const char *pin_dir, struct error *error)
@@ -107,19 +126,13 @@ int ownership_check_detach(const char *pin_dir, struct error *error)
 	return check_interfaces(check_pinned_elsewhere, pin_dir, error);
 }
 
-/* Another program may have taken our handle. */
-static bool must_be_gone(const struct tc_filter *filter)
-{
-	return program_named(filter->program) < FL_PROGRAM_COUNT || announce_filter_is_named(filter->program);
-}
-
 static int check_filter_is_gone(struct tc_filter filter, const char *interface, struct error *error)
 {
 	const int err = tc_filter_read(&filter);
 
 	if (err && err != -ENOENT)
 		return error_set(error, err, "cannot read the filters of %s: %s", interface, strerror(-err));
-	if (err || !must_be_gone(&filter))
+	if (err || !is_ours(&filter))
 		return 0;
 	return error_set(error, -EBUSY,
 			 "the filter %s stays on %s; stop the daemon and detach again, or run: tc filter delete dev %s %s pref %u",

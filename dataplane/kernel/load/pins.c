@@ -27,7 +27,8 @@ int pins_make_folder(const char *pin_dir, const char *name, struct error *error)
 		return error_set(error, -ENODEV, "%s is not a BPF file system; %s: mount -t bpf bpf /sys/fs/bpf", path,
 				 strcmp(path, "/sys/fs/bpf") ? "pin below /sys/fs/bpf, and if that is not mounted" : "mount one");
 	if (mkdir(pin_dir, 0700) && errno != EEXIST)
-		return error_set(error, -errno, "cannot make %s: %s", pin_dir, strerror(errno));
+		return error_set(error, -errno, "cannot make %s: %s%s", pin_dir, strerror(errno),
+				 errno == EACCES ? "; let root make it, and give it to this user" : "");
 	snprintf(path, sizeof(path), "%s/%s", pin_dir, name);
 	if (mkdir(path, 0700) && errno != EEXIST)
 		return error_set(error, -errno, "cannot make %s: %s", path, strerror(errno));

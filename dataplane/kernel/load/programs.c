@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/kernel/load/dispatcher.h"
 #include "dataplane/kernel/load/pins.h"
@@ -57,7 +58,7 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 	dp->status.containers = options->namespaces != NULL;
 	dp->tests_itself = options->self_test && self_test_is_enabled();
 	recall_self_test(dp);
-	verifier_forget(dp->pin_dir);
+	dp->loader.began_ns = dp_clock_ns(CLOCK_REALTIME_COARSE);
 	err = loader_open(dp, dp->loader.constants.directs ? FOR_NODE | FOR_SERVERS : FOR_NODE);
 	if (err)
 		return load_error(error, err, dp->pin_dir);
@@ -410,6 +411,8 @@ void programs_describe(struct dataplane *dp)
 	const struct uplink *u = &dp->uplink;
 	char name[IF_NAMESIZE], ipsec[DP_IPSEC_TEXT_MAX], encryption[DP_ENCRYPTION_TEXT_MAX];
 
+	if (!*dp->description) /* the first one ends a start that has succeeded */
+		verifier_forget(dp->pin_dir, dp->loader.began_ns);
 	*dp->description = 0;
 	if (dp->mode == XDP_ATTACH_NONE)
 		add(dp, "tc on %s (%s), MTU %u", u->name, dp->reason, u->mtu);

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "dataplane/dataplane.h"
@@ -131,14 +132,28 @@ void verifier_read(const char *pin_dir, struct verifier_refusals *refusals)
 	closedir(folder);
 }
 
-void verifier_forget(const char *pin_dir)
+static bool is_older(const char *pin_dir, const char *program, uint64_t than_ns)
+{
+	char path[PATH_MAX];
+	struct stat record;
+
+	if (lstat(record_path(path, pin_dir, program), &record))
+		return false;
+	return (uint64_t)record.st_mtim.tv_sec * 1000000000 + (uint64_t)record.st_mtim.tv_nsec < than_ns;
+}
+
+void verifier_forget(const char *pin_dir, uint64_t began_ns)
 {
 	struct verifier_refusals refusals;
 
 	verifier_read(pin_dir, &refusals);
-	for (size_t i = 0; i < refusals.count; i++)
-		if (strcmp(refusals.at[i].program, "fl_dns") != 0) /* the worker may have tried it before the driver starts */
-			remove_record(pin_dir, refusals.at[i].program);
+	for (size_t i = 0; i < refusals.count; i++) {
+		const char *program = refusals.at[i].program;
+
+		/* The worker may have tried fl_dns before the driver began. */
+		if (strcmp(program, "fl_dns") != 0 && is_older(pin_dir, program, began_ns))
+			remove_record(pin_dir, program);
+	}
 }
 
 void verifier_unpin(const char *pin_dir)

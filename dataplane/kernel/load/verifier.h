@@ -8,6 +8,7 @@
 #include <bpf/libbpf.h>
 #include <errno.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum {
 	VERIFIER_REFUSED = -ENOEXEC, /* the kernel's own codes also stand for tables of another version, or a missing right */
@@ -26,7 +27,7 @@ int verifier_load(struct bpf_object *object, const char *pin_dir);
 /* As strerror, for its result. */
 const char *verifier_strerror(int err);
 void verifier_read(const char *pin_dir, struct verifier_refusals *refusals);
-/* At the driver's start, which loads again all that it still needs. */
-void verifier_forget(const char *pin_dir);
+/* After a start has succeeded: unpins the refusals from before it began, by CLOCK_REALTIME_COARSE. */
+void verifier_forget(const char *pin_dir, uint64_t began_ns);
 void verifier_unpin(const char *pin_dir);
 #endif
