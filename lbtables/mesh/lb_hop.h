@@ -97,6 +97,8 @@ lb_cold uint32_t lb_older_owner(struct lb_env *env, struct lb_arrival *a, uint32
 		if (!ring)
 			return 0;
 		id = LB_PEEK(ring->prev);
+		/* Else clang 21 counts down from the lesser bound, and Linux 6.1 does not see that this reaches 0. */
+		__asm__ __volatile__("" : "+r"(i));
 	}
 	if (!ring)
 		return 0;
