@@ -180,6 +180,7 @@ static void confirm_others(const struct tick *k, const struct lb_announced *hear
 
 		if (old_ms < heard_ms && has_holder_of(e, heard) && __sync_bool_compare_and_swap(&e->holder_ms, old_ms, heard_ms)) {
 			e->holder_readiness = heard->holder_readiness;
+			e->holder_mac = heard->holder_mac;
 			e->holder_digest = 0;
 		}
 	}

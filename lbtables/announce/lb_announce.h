@@ -192,6 +192,36 @@ lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac
 	lb_release(&entry->foreign_ms, now_ms);
 }
 
+/*
+ * The node with this MAC has another key now. It is alive and keeps its addresses, so it counts as their foreign owner.
+ * Otherwise its frames would pass for a switch's answers in the name of a dead holder.
+ */
+lb_cold int lb_announce_holder_is_foreign(struct lb_announce *table, uint64_t mac, uint64_t now_ms)
+{
+	if (!table || !mac)
+		return 0;
+	for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
+		struct lb_announced *entry = &table->entries[i];
+
+		if (entry->holder_mac != mac || lb_acquire(entry, term))
+			continue;
+		entry->holder_mac = 0;
+		entry->foreign_mac = mac;
+		lb_release(&entry->foreign_ms, now_ms);
+	}
+	return 0;
+}
+
+/* Takes in the tag of a node with another key. False: the frame has no such tag. */
+lb_inline bool lb_announce_hear_other_cluster(struct lb_announce *table, const uint8_t *eth, uint64_t mac, uint64_t now_ms)
+{
+	if (lb_load16(eth + LB_TAG_MAGIC) != LB_TAG_MAGIC_BE || lb_load16(eth + LB_TAG_CLUSTER) == table->cluster)
+		return false;
+	if (lb_load32(eth + LB_TAG_TERM))
+		lb_announce_holder_is_foreign(table, mac, now_ms);
+	return true;
+}
+
 /* A tagged frame, from another node. True: it has become the answer. */
 lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_announced *entry, uint8_t *eth, uint64_t now_ms)
 {
@@ -228,6 +258,7 @@ lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_fr
 {
 	uint8_t *eth = frame->data, *arp = eth + LB_ETH_LEN;
 	struct lb_announced *claimed, *asked = (struct lb_announced *)0;
+	bool from_other_cluster = false;
 	uint64_t mac;
 
 	if (arp + LB_ARP_LEN > frame->end || lb_load32(arp) != LB_BE32(0x00010800U) || lb_load16(arp + 4) != LB_BE16(0x0604))
@@ -243,11 +274,15 @@ lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_fr
 		return entry && lb_announce_from_node(table, entry, eth, now_ms);
 	}
 	mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
+	if (eth + LB_ANNOUNCE_FRAME <= frame->end)
+		from_other_cluster = lb_announce_hear_other_cluster(table, eth, mac, now_ms);
 	if (claimed)
 		lb_announce_note_foreign(claimed, mac, now_ms);
 	if (!asked || asked == claimed || !lb_acquire(asked, term) || mac == lb_load_mac(asked->mac))
 		return false;
 	lb_write_arp_reply(eth, asked->mac);
+	if (from_other_cluster)
+		lb_write_tag(eth, table, asked, lb_acquire(asked, term), now_ms);
 	return true;
 }
 #endif

@@ -188,7 +188,7 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	enum lb_claim_answer answer = LB_CLAIM_DEFEND;
 	struct lb_announced *entry;
 	struct lb_nd_message m;
-	bool from_node;
+	bool has_tag, from_node, from_other_cluster;
 	uint32_t own, length;
 
 	if (at >= LB_ANNOUNCED_MAX)
@@ -197,7 +197,10 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	if (entry->ifindex != ifindex || !lb_nd_is_valid(eth))
 		return 0;
 	own = lb_acquire(entry, term);
-	from_node = lb_load16(eth + LB_ND_TAG_OPTION) == LB_ND_TAG_BE && lb_is_tag(&all->table, tagged);
+	has_tag = lb_load16(eth + LB_ND_TAG_OPTION) == LB_ND_TAG_BE;
+	from_node = has_tag && lb_is_tag(&all->table, tagged);
+	from_other_cluster =
+	    has_tag && lb_announce_hear_other_cluster(&all->table, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
 	if (from_node)
 		answer = lb_announce_hear(&all->table, entry, own, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
 	else if (eth[LB_ND_TYPE] == LB_ND_ADVERTISEMENT)
@@ -206,7 +209,7 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	    lb_load_mac(eth + LB_ETH_SOURCE) == lb_load_mac(entry->mac))
 		return 0;
 	m = answer == LB_CLAIM_YIELD ? lb_nd_probe(&all->addresses[at], own) : lb_nd_announcement(&all->addresses[at], own);
-	m.tagged = from_node;
+	m.tagged = from_node || from_other_cluster;
 	if (answer == LB_CLAIM_DEFEND && lb_load32(eth + LB_ETH_LEN + LB_IP6_SADDR)) {
 		m.to = lb_addr6_load(eth + LB_ETH_LEN + LB_IP6_SADDR);
 		m.flags |= LB_ND_SOLICITED;

@@ -76,6 +76,7 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.assertRegex(self.doctor(holder), 'warning: .* has another "key"')
         self.assertGreater(self.metric(holder, "sync_rejected_total"), before + 1)
         received = self.metric(other, 'sync_copies_total.*"received"')
+        wait_for(lambda: {row["state"] for row in announced(other).values()} == {"conflict"}, WAIT_S, "the standby leaves the addresses alone")
         self.judge(self.open())
         self.judge(made)
         self.assertEqual(self.metric(other, 'sync_copies_total.*"received"'), received)

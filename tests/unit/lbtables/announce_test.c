@@ -471,6 +471,45 @@ static void test_another_cluster_is_foreign(void **state)
 	assert_true(announce_has_foreign(entry_of(other), now_ms));
 }
 
+static uint32_t count_takeovers(void)
+{
+	uint32_t count = 0;
+
+	for (int i = 0; i < NODES; i++)
+		for (uint32_t a = 0; a < address_count; a++)
+			count += nodes[i].table.entries[a].takeovers;
+	return count;
+}
+
+/* Holders and standbys get one of three keys, in any order. A node with another key has no copies of the holder's flows. */
+static void test_changes_of_the_key_move_no_address(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 10; round++) {
+		uint32_t takeovers;
+		int first;
+
+		address_count = 1 + (uint32_t)random_below(30);
+		is_tied = random_below(2);
+		begin(false);
+		run(SETTLE_MS);
+		first = holder();
+		takeovers = count_takeovers();
+		for (int step = 0; step < 20; step++) {
+			nodes[random_below(NODES)].table.cluster = (uint16_t)random_below(3);
+			run(STEP_MS * (uint32_t)random_below(1000));
+			assert_int_equal(count_takeovers(), takeovers);
+		}
+		for (int i = 0; i < NODES; i++)
+			nodes[i].table.cluster = 7;
+		run(SETTLE_MS);
+		assert_int_equal(count_takeovers(), takeovers);
+		power_off(first);
+		run(FAILOVER_MS);
+		assert_int_not_equal(holder(), first);
+	}
+}
+
 static void test_terms_wrap_around(void **state)
 {
 	(void)state;
@@ -660,6 +699,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_foreign_address_is_reported_and_left_alone, seed),
 	    cmocka_unit_test_setup(test_holder_reports_a_newcomer_and_does_not_fight, seed),
 	    cmocka_unit_test_setup(test_another_cluster_is_foreign, seed),
+	    cmocka_unit_test_setup(test_changes_of_the_key_move_no_address, seed),
 	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
 	    cmocka_unit_test_setup(test_only_the_holder_broadcasts, seed),
 	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),
