@@ -129,12 +129,11 @@ class CommandsTest(Cluster, unittest.TestCase):
                          [[self.one.backend(state="drain")], [self.one.backend(), self.two.backend()]])
 
     def test_drain_waits_for_another_nodes_connections(self):
-        wait_for(lambda: not any("established" in host.fairlead("flows") for host in self.lab.hosts), WAIT_S,
-                 "the nodes have copied the ends of earlier connections")
-        self.apply([self.web(self.one) | {"ports": [{"published": LINES}]}], sync=False)
+        """Under a name of its own: copies of the flows of "web" may outlast an earlier test's power cut, or that service's removal."""
+        self.apply([self.web(self.one, name="lines") | {"ports": [{"published": LINES}]}], sync=False)
         with Connections(self.client, LINES) as connections:
             connections.open([host.ip for host in self.lab.hosts[1:]], 4)
-            self.assertIn("still has 4 open", self.run_on(None, "drain", "web", self.one.ip, "--timeout", "1s").stderr)
+            self.assertIn("still has 4 open", self.run_on(None, "drain", "lines", self.one.ip, "--timeout", "1s").stderr)
             self.assertEqual(len(connections.verdict().fine), 4)
         self.node.fairlead("drain", "--wait", self.one.ip)
 
