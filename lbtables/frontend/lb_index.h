@@ -30,7 +30,7 @@ lb_inline uint32_t lb_index_find(struct lb_env *env, const struct lb_config *con
 }
 
 /* The same, outside the fast paths. */
-lb_verified_once uint32_t lb_index_search(struct lb_env *env, uint64_t key, enum lb_index_kind kind)
+lb_global_in_xdp6 uint32_t lb_index_search(struct lb_env *env, uint64_t key, enum lb_index_kind kind)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 

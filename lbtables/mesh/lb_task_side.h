@@ -18,7 +18,7 @@ enum lb_hit {
 };
 
 /* The search of lb_flow_hit; returns enum lb_hit. want: the upper half of the flow's value. */
-lb_verified_once int lb_flow_hit_in_bucket(struct lb_env *env, uint64_t key, uint32_t want, uint32_t ring, uint8_t tcp_flags)
+lb_global_in_ipv6 int lb_flow_hit_in_bucket(struct lb_env *env, uint64_t key, uint32_t want, uint32_t ring, uint8_t tcp_flags)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 	struct lb_flow_bucket *bucket = config ? lb_flow_bucket_of(env, config, key) : (struct lb_flow_bucket *)0;

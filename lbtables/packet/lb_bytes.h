@@ -33,11 +33,19 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #define lb_cold static __attribute__((noinline, unused))
 #define LB_NO_UNROLL
 #endif
-/* Loops over a bucket, in the whole decision. Linux 6.1 would verify an inlined one for each of the many paths that reach it. */
-#ifdef __bpf__
-#define lb_verified_once lb_global
+/*
+ * For loops over a bucket. Linux 6.1 verifies an inlined one for each of the many paths that reach it, but a call costs a packet
+ * time. So they are global only in the programs that would near the verifier's limit: those for IPv6, and XDP's most of all.
+ */
+#if defined(__bpf__) && defined(LB_ENV_HAS_IPV6)
+#define lb_global_in_ipv6 lb_global
 #else
-#define lb_verified_once lb_inline
+#define lb_global_in_ipv6 lb_inline
+#endif
+#if defined(__bpf__) && !LB_ENV_SKB
+#define lb_global_in_xdp6 lb_global_in_ipv6
+#else
+#define lb_global_in_xdp6 lb_inline
 #endif
 
 #define LB_BE16(x) ((uint16_t)((((x)&0xffU) << 8) | (((x) >> 8) & 0xffU)))
