@@ -254,19 +254,28 @@ static void run_in_process(const struct lb_env *env, struct state *before, const
 	abort();
 }
 
-static struct outcome compare(struct lb_env *env, struct packet *p, bool from_node)
+static struct outcome run_on_host(struct lb_env *env, struct packet *p, bool from_node)
+{
+	return (env->tables->director.ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
+}
+
+/* The comparison runs at the kernel's time. It leaves no trace, or a seed's history would differ from run to run. */
+static void compare(const struct lb_env *history, const struct packet *frame, bool from_node)
 {
 	static struct state before, want, got;
-	const struct lb_director_tables *host = &env->tables->director;
-	const uint64_t now_ns = env->now_ns;
-	const struct packet in = *p;
+	static struct lb_env aligned;
+	const struct lb_director_tables *host = &history->tables->director;
+	const struct packet in = *frame;
+	struct packet by_host = in, *p = &by_host;
+	struct lb_env *env = &aligned;
 	struct outcome o;
 
+	aligned = *history;
 	align(env);
 	BED_CHECK(host->director->next_server < SERVERS);
 	publish(env->tables);
 	transfer(&before, host, false);
-	o = (host->ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
+	o = run_on_host(env, p, from_node);
 	transfer(&want, host, false);
 	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
 		uint64_t quarter, count;
@@ -303,23 +312,30 @@ static struct outcome compare(struct lb_env *env, struct packet *p, bool from_no
 	}
 	if (!from_node)
 		run_in_process(env, &before, &want, &in, &o, p);
-	env->now_ns = now_ns;
+	transfer(&before, host, true);
 	frames++;
 	actions[o.action]++;
-	return o;
 }
 
-/* The history does not see the damaged copy, so its effects are undone. */
-static void compare_damaged(struct lb_env *env, struct packet p, bool from_node)
+static struct outcome compare_and_run(struct lb_env *env, struct packet *p, bool from_node)
 {
-	static struct state kept;
+	compare(env, p, from_node);
+	return run_on_host(env, p, from_node);
+}
+
+static void pad_to_around_mtu(struct packet *p)
+{
+	memset(packet_at(p, p->length), 0, PACKET_MAX - p->length);
+	p->length = 14 + 1460 + bed_below(&seed, 50);
+}
+
+static void compare_damaged(const struct lb_env *env, struct packet p, bool from_node)
+{
 	uint8_t *ip = packet_at(&p, 14);
 
-	transfer(&kept, &env->tables->director, false);
-	switch (bed_below(&seed, 8)) {
-	case 0: /* around the MTU */
-		memset(packet_at(&p, p.length), 0, PACKET_MAX - p.length);
-		p.length = 14 + 1460 + bed_below(&seed, 50);
+	switch (bed_below(&seed, 9)) {
+	case 0:
+		pad_to_around_mtu(&p);
 		put16(ip + 2, p.length - 14);
 		break;
 	case 1:
@@ -327,6 +343,9 @@ static void compare_damaged(struct lb_env *env, struct packet p, bool from_node)
 		break;
 	case 2:
 		*packet_at(&p, bed_below(&seed, 6)) ^= 4;
+		break;
+	case 3: /* a trailer behind the IP packet */
+		pad_to_around_mtu(&p);
 		break;
 	default: /* not the fragment's fields: BPF remembers more fragments than the host */
 		for (uint32_t n = 1 + bed_below(&seed, 2); n; n--) {
@@ -338,10 +357,9 @@ static void compare_damaged(struct lb_env *env, struct packet p, bool from_node)
 	}
 	if (!(get16(ip + 6) & (FRAG_MF | 0x1fff)))
 		compare(env, &p, from_node);
-	transfer(&kept, &env->tables->director, true);
 }
 
-/* A router finds a tunnelled frame too big, and the client sends a longer one. This is undone too. */
+/* A router finds a tunnelled frame too big, and the client sends a longer one. The history does not see this. */
 static void compare_path_mtu(struct lb_env *env, const struct outcome *o, const struct packet *sent)
 {
 	static struct state kept;
@@ -350,7 +368,7 @@ static void compare_path_mtu(struct lb_env *env, const struct outcome *o, const 
 
 	transfer(&kept, &env->tables->director, false);
 	packet_icmp(&p, BED_ROUTER, BED_NODE, 3, 4, 1000, sent, 60);
-	compare(env, &p, false);
+	compare_and_run(env, &p, false);
 	s.fragment = FRAG_DF;
 	s.payload = (uint16_t)(920 + bed_below(&seed, 30));
 	packet_build(&p, &s);
@@ -384,7 +402,7 @@ static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 
 	if (!bed_below(&seed, 3))
 		compare_damaged(env, *p, from_node);
-	o = compare(env, p, from_node);
+	o = compare_and_run(env, p, from_node);
 	if (o.action == LB_DIRECT_TO_SERVER && o.forward >= LB_FORWARD_IPIP && !bed_below(&seed, 16))
 		compare_path_mtu(env, &o, p);
 	if (o.action == LB_DIRECT_TO_CLIENT && !from_node && !followed && *packet_at(p, 14 + 9) == LB_PROTO_UDP &&
@@ -402,15 +420,12 @@ static struct outcome tap6(struct lb_env *env, struct packet *p, bool from_node)
 	const uint32_t at = bed_below(&seed, 100);
 
 	if (!u.offset && !u.more && (at < 4 || at > 7 || ip_is_6(packet_at(p, 14))) && 14 + at < p->length) {
-		static struct state kept;
 		struct packet damaged = *p;
 
 		*packet_at(&damaged, 14 + at) ^= (uint8_t)(1U << bed_below(&seed, 8));
-		transfer(&kept, &env->tables->director, false);
 		compare(env, &damaged, from_node);
-		transfer(&kept, &env->tables->director, true);
 	}
-	return compare(env, p, from_node);
+	return compare_and_run(env, p, from_node);
 }
 
 /* A new history repeats the IP IDs of the last one, so the targets must forget their fragments too. */
