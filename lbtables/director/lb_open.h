@@ -204,10 +204,14 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 /* For a SYN that has been read and has its flow. */
 lb_cold int lb_open_edit(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
-	const bool proxies = env && d && (lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY);
+	const uint32_t options = env && d ? lb_conn_options(env, d->flow.conn.word) : 0;
+	const bool proxies = options & LB_POOL_PROXY;
 
 	if (!env || !d || (!proxies && !d->segment.unstamps))
 		return LB_DIRECT_TO_SERVER;
+	/* The choice of the port need not have read its record. lb_track_syn does, and must arrive at the same edit. */
+	if (!d->segment.unstamps && !(options & LB_POOL_RESTS_PORTS) && lb_conn_has_lease(&d->flow.conn))
+		d->segment.unstamps = lb_record_find(env, d, LB_RECORD_CLOSE) && lb_record_is_newer(d);
 	if (d->segment.unstamps)
 		lb_segment_blank(&d->segment, d->segment.stamp_at, LB_TCP_STAMP_LEN);
 	if (proxies && !lb_proxy_open(env, d))
