@@ -24,6 +24,11 @@ DOWNLOADS = 200
 PINS = "/sys/fs/bpf/fairlead"
 
 
+def probes_sent(host):
+    """The daemon's probes are the only datagrams that these hosts send."""
+    return host.snmp("UdpOutDatagrams")
+
+
 class DaemonCase(unittest.TestCase):
     """The lab of the picture. A test leaves all daemons running with cls.mesh."""
 
@@ -37,7 +42,13 @@ class DaemonCase(unittest.TestCase):
         cls.lab.start_daemons(cls.mesh)
 
     def wait_until_back(self):
-        """A node that missed three probes gets no new connections until it has answered one."""
+        """
+        A node that missed three probes gets no new connections until it has answered one. A daemon judges a probe when it
+        sends the next, so a node that is back can still be counted out, until two more rounds have passed.
+        """
+        hosts = self.lab.hosts
+        awaited = [probes_sent(host) + 2 * (len(hosts) - 1) for host in hosts]
+        wait_for(lambda: all(probes_sent(host) >= count for host, count in zip(hosts, awaited)), 30, "two rounds of probes")
         wait_for(lambda: all(len(self.client.flows(f"{host.ip}:{WEB}", 30).answers) == 2 for host in self.lab.hosts), 30, "both nodes serve")
 
     def all_answer(self):
