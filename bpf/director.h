@@ -31,7 +31,7 @@ static __always_inline long fl_lookup_route(LB_ENV_HOOK *ctx, const struct lb_co
 	return bpf_fib_lookup(ctx, fib, sizeof(*fib), 0);
 }
 
-/* The route of a reply, by its translated addresses. length: all that follows its Ethernet header, or 0 to skip the MTU. */
+/* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
 static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)
 {
 	return fl_lookup_route(ctx, config, &s->fib, s->d.flow.conn.to_addrs, s->d.flow.conn.to_ports,

@@ -49,7 +49,7 @@ lb_global int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 		return LB_DIRECT_SKIP;
 	action = lb_direct_find(&env, config, director, &frame, addressed, &p, &s->d, opened);
 	if (action == LB_DIRECT_TO_SERVER || (action == LB_DIRECT_TO_CLIENT && !fl_direct_is_for_node(config, s))) {
-		const int found = fl_skb_direct_route(skb, lb_longest(env.segment, &frame) - LB_ETH_LEN);
+		const int found = fl_skb_direct_route(skb, env.segment ? lb_longest(env.segment, &frame) - LB_ETH_LEN : p.total);
 
 		if (found == BPF_FIB_LKUP_RET_FRAG_NEEDED)
 			action = lb_direct_fit(&env, &s->d, &frame, &p, s->fib.mtu_result, LB_DIRECT_DROP);

@@ -50,8 +50,7 @@ lb_global int fl_direct(struct xdp_md *ctx, int opened)
 		if (!server || !(hop & LB_HOP_UPLINK))
 			return XDP_PASS;
 	} else if (action == LB_DIRECT_TO_CLIENT) {
-		if (fl_direct_fib(ctx, config, s, frame.length - LB_ETH_LEN) != BPF_FIB_LKUP_RET_SUCCESS ||
-		    s->fib.ifindex != config->uplink_ifindex)
+		if (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS || s->fib.ifindex != config->uplink_ifindex)
 			return XDP_PASS;
 	} else if (lb_direct_is_undecided(action)) {
 		return action == LB_DIRECT_OPEN ? FL_DIRECT_OPEN : FL_DIRECT_TRACK;
@@ -96,11 +95,10 @@ static __always_inline int fl_direct_send_fast(struct xdp_md *ctx, const struct 
 	return action == XDP_TX ? fl_xmit(config, ctx->ingress_ifindex) : action;
 }
 
-static __always_inline int fl_direct_reply_fast(struct xdp_md *ctx, const struct lb_config *config, const struct lb_frame *frame,
+static __always_inline int fl_direct_reply_fast(struct xdp_md *ctx, const struct lb_config *config, uint8_t *data,
 						struct lb_directed *d)
 {
-	const struct fl_route *route = fl_route_of(ctx, &d->flow.conn, frame->length - LB_ETH_LEN);
-	uint8_t *data = frame->data;
+	const struct fl_route *route = fl_route_of(ctx, &d->flow.conn, lb_swap16(lb_load16(data + LB_AT_IP + LB_IP_TOTAL)));
 	struct lb_verdict v;
 	struct lb_ip p;
 
@@ -132,7 +130,7 @@ lb_global int fl_direct_fast(struct xdp_md *ctx)
 	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
 	if (action == LB_DIRECT_TO_CLIENT)
-		return fl_direct_reply_fast(ctx, config, &frame, &d);
+		return fl_direct_reply_fast(ctx, config, frame.data, &d);
 	if (action == LB_DIRECT_OPEN) {
 		lb_direct_syn_describe(&env, &frame, port.port, &FL_CPU(directed)->d);
 		return FL_DIRECT_OPEN;
