@@ -52,8 +52,15 @@ lb_global_in_ipv6 int lb_flow_hit_in_bucket(struct lb_env *env, uint64_t key, ui
 	return (int)miss;
 }
 
+/* The same for a packet that has entered at this node. Most come through the tunnel, and are spared the call. */
+lb_global_in_xdp4 int lb_flow_hit_at_entry(struct lb_env *env, uint64_t key, uint32_t want, uint32_t ring, uint8_t tcp_flags)
+{
+	return lb_flow_hit_in_bucket(env, key, want, ring, tcp_flags);
+}
+
 /* Notes the packet in its flow, if that is open, not aliased, and has come in the same way before. */
-lb_inline enum lb_hit lb_flow_hit(struct lb_env *env, const struct lb_ip *p, struct lb_port port, uint32_t task, uint32_t via)
+lb_inline enum lb_hit lb_flow_hit(struct lb_env *env, const struct lb_ip *p, struct lb_port port, uint32_t task, uint32_t via,
+				  bool tunnelled)
 {
 	const bool udp = p->proto == LB_PROTO_UDP;
 	const uint64_t key = lb_flow_key(p->saddr_be, p->sport_be, task, udp);
@@ -63,6 +70,8 @@ lb_inline enum lb_hit lb_flow_hit(struct lb_env *env, const struct lb_ip *p, str
 		return LB_HIT_UNSURE;
 	if (p6 && udp && !lb_family_is_known(env, p6, task, true, port.target_port_be))
 		return LB_HIT_UNSURE;
+	if (!tunnelled)
+		return (enum lb_hit)lb_flow_hit_at_entry(env, key, via << 16 | p->dport_be, port.ring, p->tcp_flags);
 	return (enum lb_hit)lb_flow_hit_in_bucket(env, key, via << 16 | p->dport_be, port.ring, p->tcp_flags);
 }
 
@@ -235,9 +244,8 @@ lb_inline void lb_task_side_miss(struct lb_env *env, const struct lb_config *con
  * A packet for a task of this node; task 0: for none that is known here. port: its published port. via: its
  * frontend and entry node, if known. *v says how it came: reason, strip, vtep_be and search.
  */
-lb_inline void lb_to_task(struct lb_env *env, const struct lb_config *config,
-			  const struct lb_frame *frame, const struct lb_ip *p, struct lb_port port,
-			  uint32_t task, uint32_t via, struct lb_verdict *v)
+lb_inline void lb_to_task(struct lb_env *env, const struct lb_config *config, const struct lb_frame *frame, const struct lb_ip *p,
+			  struct lb_port port, uint32_t task, uint32_t via, bool tunnelled, struct lb_verdict *v)
 {
 	enum lb_hit hit = LB_HIT_UNSURE;
 
@@ -250,7 +258,7 @@ lb_inline void lb_to_task(struct lb_env *env, const struct lb_config *config,
 		via = lb_index_search(env, lb_via_key(p->daddr_be, v->vtep_be), LB_INDEX_VIA);
 	/* Only a packet that its origin has addressed: the origin needs to hear of any other hit. */
 	if (port.ring && !p->fragment_first && lb_search_is_addressed(&v->search))
-		hit = lb_flow_hit(env, p, port, task, via);
+		hit = lb_flow_hit(env, p, port, task, via, tunnelled);
 	if (hit != LB_HIT) {
 		lb_task_side_miss(env, config, frame, p, port, task, via, hit == LB_HIT_NONE, v);
 		return;

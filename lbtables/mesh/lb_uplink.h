@@ -126,7 +126,7 @@ lb_inline void lb_entry_backend(struct lb_env *env, const struct lb_config *conf
 	} else if (kind == LB_BACKEND_LOCAL) {
 		v->reason = LB_REASON_ENTRY_LOCAL;
 		v->vtep_be = config->vtep_be;
-		lb_to_task(env, config, frame, p, port, task, 0, v);
+		lb_to_task(env, config, frame, p, port, task, 0, false, v);
 	} else {
 		lb_refuse(v, LB_REASON_DROP_NO_BACKEND);
 	}
@@ -352,7 +352,7 @@ lb_inline void lb_tunnel_request(struct lb_env *env, const struct lb_config *con
 			return;
 		}
 	}
-	lb_to_task(env, config, frame, p, port, task, via, v);
+	lb_to_task(env, config, frame, p, port, task, via, true, v);
 }
 
 /* The IP header of a client's packet or of a reply, in the client's family. */

@@ -35,7 +35,7 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #endif
 /*
  * For loops over a bucket. Linux 6.1 verifies an inlined one for each of the many paths that reach it, but a call costs a packet
- * time. So they are global only in the programs that would near the verifier's limit: those for IPv6, and XDP's most of all.
+ * time. So they are global only in the programs that would near the verifier's limit: those for IPv6, and XDP's.
  */
 #if defined(__bpf__) && defined(LB_ENV_HAS_IPV6)
 #define lb_global_in_ipv6 lb_global
@@ -46,6 +46,11 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #define lb_global_in_xdp6 lb_global_in_ipv6
 #else
 #define lb_global_in_xdp6 lb_inline
+#endif
+#if defined(__bpf__) && !LB_ENV_SKB && !defined(LB_ENV_HAS_IPV6)
+#define lb_global_in_xdp4 lb_global
+#else
+#define lb_global_in_xdp4 lb_inline
 #endif
 
 #define LB_BE16(x) ((uint16_t)((((x)&0xffU) << 8) | (((x) >> 8) & 0xffU)))
