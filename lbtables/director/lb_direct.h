@@ -155,7 +155,7 @@ lb_inline uint32_t lb_server_mtu(const struct lb_server *server)
 	return path_mtu && path_mtu < LB_PEEK(server->mtu) ? path_mtu : LB_PEEK(server->mtu);
 }
 
-/* Turns a verdict into a refusal if the packet exceeds mtu. */
+/* Turns a verdict into a refusal if the packet exceeds mtu. A trailer counts only toward a server, where a tunnel may carry it. */
 lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const struct lb_frame *frame, const struct lb_ip *p,
 			    uint32_t mtu, int action)
 {
@@ -163,7 +163,7 @@ lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const str
 	if (frame->length <= mtu + LB_ETH_LEN || lb_longest(LB_ENV_SEGMENT(env), frame) <= mtu + LB_ETH_LEN)
 		return action;
 	if (p->total <= mtu)
-		return lb_direct_drop(d, LB_REASON_DROP_TOO_BIG);
+		return action == LB_DIRECT_TO_CLIENT ? action : lb_direct_drop(d, LB_REASON_DROP_TOO_BIG);
 	action = lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_NEEDS_FRAGMENTING, LB_REASON_ICMP_TOO_BIG);
 	d->icmp_mtu = (uint16_t)mtu;
 	if (!lb_may_cut(LB_ENV_SEGMENT(env), p))

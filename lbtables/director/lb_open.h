@@ -210,7 +210,7 @@ lb_cold int lb_open_edit(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 	if (!env || !d || (!proxies && !d->segment.unstamps))
 		return LB_DIRECT_TO_SERVER;
 	/* The choice of the port need not have read its record. lb_track_syn does, and must arrive at the same edit. */
-	if (!d->segment.unstamps && !(options & LB_POOL_RESTS_PORTS) && lb_conn_has_lease(&d->flow.conn))
+	if (d->segment.stamp_at && !d->segment.unstamps && !(options & LB_POOL_RESTS_PORTS) && lb_conn_has_lease(&d->flow.conn))
 		d->segment.unstamps = lb_record_find(env, d, LB_RECORD_CLOSE) && lb_record_is_newer(d);
 	if (d->segment.unstamps)
 		lb_segment_blank(&d->segment, d->segment.stamp_at, LB_TCP_STAMP_LEN);

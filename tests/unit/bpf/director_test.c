@@ -323,14 +323,19 @@ static struct outcome compare_and_run(struct lb_env *env, struct packet *p, bool
 	return run_on_host(env, p, from_node);
 }
 
+static void pad_to_around_mtu(struct packet *p)
+{
+	memset(packet_at(p, p->length), 0, PACKET_MAX - p->length);
+	p->length = 14 + 1460 + bed_below(&seed, 50);
+}
+
 static void compare_damaged(const struct lb_env *env, struct packet p, bool from_node)
 {
 	uint8_t *ip = packet_at(&p, 14);
 
-	switch (bed_below(&seed, 8)) {
-	case 0: /* around the MTU */
-		memset(packet_at(&p, p.length), 0, PACKET_MAX - p.length);
-		p.length = 14 + 1460 + bed_below(&seed, 50);
+	switch (bed_below(&seed, 9)) {
+	case 0:
+		pad_to_around_mtu(&p);
 		put16(ip + 2, p.length - 14);
 		break;
 	case 1:
@@ -338,6 +343,9 @@ static void compare_damaged(const struct lb_env *env, struct packet p, bool from
 		break;
 	case 2:
 		*packet_at(&p, bed_below(&seed, 6)) ^= 4;
+		break;
+	case 3: /* a trailer behind the IP packet */
+		pad_to_around_mtu(&p);
 		break;
 	default: /* not the fragment's fields: BPF remembers more fragments than the host */
 		for (uint32_t n = 1 + bed_below(&seed, 2); n; n--) {
