@@ -33,12 +33,13 @@ static struct dp_address read_arp(const struct lb_announce *table, const struct 
 {
 	struct dp_address out = {
 	    .address = address, .method = "arp", .holder_be = announce_holder(table, entry, now_ms), .takeovers = entry->takeovers};
+	const bool has_other_key = announce_holder_has_other_key(entry, now_ms);
 	uint8_t mac[6];
 
-	memcpy(mac, &entry->foreign_mac, sizeof(mac));
+	memcpy(mac, has_other_key ? &entry->holder_mac : &entry->foreign_mac, sizeof(mac));
 	if (entry->is_local)
 		snprintf(out.conflict, sizeof(out.conflict), "local");
-	else if (announce_has_foreign(entry, now_ms))
+	else if (has_other_key || announce_has_foreign(entry, now_ms))
 		snprintf(out.conflict, sizeof(out.conflict), "%02x:%02x:%02x:%02x:%02x:%02x", mac[0], mac[1], mac[2], mac[3],
 			 mac[4], mac[5]);
 	if (entry->ifindex)

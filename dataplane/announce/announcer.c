@@ -210,13 +210,16 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 {
 	const struct lb_announced *entry = &a->table->entries[i];
 	const bool held = lb_read_once32(&entry->term);
-	const bool contested = entry->is_local || announce_has_foreign(entry, now_ms);
+	const bool has_other_key = announce_holder_has_other_key(entry, now_ms);
+	const bool contested = entry->is_local || has_other_key || announce_has_foreign(entry, now_ms);
 	struct address *address = &a->addresses[i];
 	const bool is_useless = entry->addr_be && address->services.unserved && !address->services.served;
 
 	if (held != address->held)
 		say(a, i, "this node %s", held ? "holds it" : "no longer holds it");
-	if (contested && !address->contested)
+	if (has_other_key && !address->contested)
+		say(a, i, "conflict: its holder has another \"key\"; give all nodes the same one");
+	else if (contested && !address->contested)
 		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
 		    entry->is_local ? "an interface of this node" : "another machine");
 	if (entry->addr_be && address->is_useless != is_useless)

@@ -40,6 +40,12 @@ bool announce_has_foreign(const struct lb_announced *entry, uint64_t now_ms)
 	return is_within(lb_read_once(&entry->foreign_ms), FOREIGN_MS, now_ms);
 }
 
+bool announce_holder_has_other_key(const struct lb_announced *entry, uint64_t now_ms)
+{
+	return !lb_read_once32(&entry->term) && is_within(lb_read_once(&entry->holder_ms), HOLDER_MS, now_ms) &&
+	       entry->holder_has_other_key;
+}
+
 uint32_t announce_holder(const struct lb_announce *table, const struct lb_announced *entry, uint64_t now_ms)
 {
 	if (lb_read_once32(&entry->term))
@@ -180,7 +186,7 @@ static void confirm_others(const struct tick *k, const struct lb_announced *hear
 
 		if (old_ms < heard_ms && has_holder_of(e, heard) && __sync_bool_compare_and_swap(&e->holder_ms, old_ms, heard_ms)) {
 			e->holder_readiness = heard->holder_readiness;
-			e->holder_mac = heard->holder_mac;
+			e->holder_has_other_key = heard->holder_has_other_key;
 			e->holder_digest = 0;
 		}
 	}
@@ -209,6 +215,8 @@ static bool outranks_holder(const struct tick *k, const struct lb_announced *ent
 {
 	const int lead = rank(k->readiness, entry->unserved) - rank(entry->holder_readiness, entry->holder_unserved);
 
+	if (entry->holder_has_other_key) /* it would not yield */
+		return false;
 	if (is_homed(entry))
 		return entry->holder_unserved && lead > 0;
 	if (k->state->follows)
@@ -250,7 +258,8 @@ static bool tick_standby(const struct tick *k, const struct lb_announced *entry,
 	const uint64_t holder_ms = lb_read_once(&entry->holder_ms), foreign_ms = lb_read_once(&entry->foreign_ms);
 	const bool is_foreign = foreign_ms > holder_ms;
 	const uint64_t heard_ms = is_foreign ? foreign_ms : holder_ms;
-	const bool succeeds = !is_foreign && is_within(holder_ms, HOLDER_MS, k->now_ms);
+	/* Standbys with the holder's key go first: they have its flows. */
+	const bool succeeds = !is_foreign && !entry->holder_has_other_key && is_within(holder_ms, HOLDER_MS, k->now_ms);
 	const uint32_t probe_ticks = succeeds ? 1 : VACANT_PROBE_TICKS;
 	struct announce_timers *t = timers_of(k, entry);
 

@@ -57,6 +57,8 @@ void announce_write_frame6(uint8_t frame[LB_ND_FRAME], const struct lb_announce6
 uint32_t announce_holder(const struct lb_announce *table, const struct lb_announced *entry, uint64_t now_ms);
 /* Has a machine outside the cluster claimed the address lately? */
 bool announce_has_foreign(const struct lb_announced *entry, uint64_t now_ms);
+/* Does this standby follow a holder that no longer shares its key? */
+bool announce_holder_has_other_key(const struct lb_announced *entry, uint64_t now_ms);
 
 /* A service's announced address at index, of both families together; IPv4 comes first. Not set: there are no more. */
 struct ip_address announce_address(const struct balancing *options, uint32_t index);

@@ -64,7 +64,7 @@ struct lb_announced {
 	uint32_t holder_vtep_be, holder_term;
 	uint8_t holder_readiness, holder_unserved;
 	uint16_t holder_digest;
-	uint32_t unused;
+	uint32_t holder_has_other_key;
 	uint64_t holder_mac, holder_ms;
 	uint64_t foreign_mac, foreign_ms;
 };
@@ -175,6 +175,7 @@ lb_inline enum lb_claim_answer lb_announce_hear(const struct lb_announce *table,
 	entry->holder_readiness = eth[LB_TAG_READINESS];
 	entry->holder_unserved = eth[LB_TAG_UNSERVED];
 	entry->holder_digest = lb_load16(eth + LB_TAG_DIGEST);
+	entry->holder_has_other_key = lb_load16(eth + LB_TAG_CLUSTER) != table->cluster;
 	entry->holder_mac = mac;
 	lb_release(&entry->holder_ms, now_ms); /* the daemon reads it first */
 	if (!own)
@@ -183,42 +184,32 @@ lb_inline enum lb_claim_answer lb_announce_hear(const struct lb_announce *table,
 	return LB_CLAIM_YIELD;
 }
 
-/* A switch that suppresses ARP answers in the name of the last holder, dead or alive. */
-lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac, uint64_t now_ms)
+lb_inline void lb_announce_set_foreign(struct lb_announced *entry, uint64_t mac, uint64_t now_ms)
 {
-	if (mac == entry->holder_mac || mac == lb_load_mac(entry->mac))
-		return;
 	entry->foreign_mac = mac;
 	lb_release(&entry->foreign_ms, now_ms);
 }
 
-/*
- * The node with this MAC has another key now. It is alive and keeps its addresses, so it counts as their foreign owner.
- * Otherwise its frames would pass for a switch's answers in the name of a dead holder.
- */
-lb_cold int lb_announce_holder_is_foreign(struct lb_announce *table, uint64_t mac, uint64_t now_ms)
+/* A switch that suppresses ARP answers in the name of the last holder, dead or alive. */
+lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac, uint64_t now_ms)
 {
-	if (!table || !mac)
-		return 0;
-	for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
-		struct lb_announced *entry = &table->entries[i];
-
-		if (entry->holder_mac != mac || lb_acquire(entry, term))
-			continue;
-		entry->holder_mac = 0;
-		entry->foreign_mac = mac;
-		lb_release(&entry->foreign_ms, now_ms);
-	}
-	return 0;
+	if (mac != entry->holder_mac && mac != lb_load_mac(entry->mac))
+		lb_announce_set_foreign(entry, mac, now_ms);
 }
 
-/* Takes in the tag of a node with another key. False: the frame has no such tag. */
-lb_inline bool lb_announce_hear_other_cluster(struct lb_announce *table, const uint8_t *eth, uint64_t mac, uint64_t now_ms)
+/*
+ * Takes in the tag of a node with another key. A standby goes on following the holder that it knows, and any other holder
+ * is a foreign machine. False: the frame has no such tag.
+ */
+lb_inline bool lb_announce_hear_other_cluster(const struct lb_announce *table, struct lb_announced *entry, const uint8_t *eth,
+					      uint64_t mac, uint64_t now_ms)
 {
 	if (lb_load16(eth + LB_TAG_MAGIC) != LB_TAG_MAGIC_BE || lb_load16(eth + LB_TAG_CLUSTER) == table->cluster)
 		return false;
-	if (lb_load32(eth + LB_TAG_TERM))
-		lb_announce_holder_is_foreign(table, mac, now_ms);
+	if (mac == entry->holder_mac && !lb_acquire(entry, term))
+		lb_announce_hear(table, entry, 0, eth, mac, now_ms);
+	else if (lb_load32(eth + LB_TAG_TERM))
+		lb_announce_set_foreign(entry, mac, now_ms);
 	return true;
 }
 
@@ -257,7 +248,7 @@ lb_inline bool lb_is_tagged(const struct lb_announce *table, const struct lb_fra
 lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_frame *frame, uint32_t ifindex, uint64_t now_ms)
 {
 	uint8_t *eth = frame->data, *arp = eth + LB_ETH_LEN;
-	struct lb_announced *claimed, *asked = (struct lb_announced *)0;
+	struct lb_announced *entry, *claimed, *asked = (struct lb_announced *)0;
 	bool from_other_cluster = false;
 	uint64_t mac;
 
@@ -266,16 +257,16 @@ lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_fr
 	claimed = lb_announce_entry(table, lb_load32(arp + LB_ARP_SENDER), ifindex);
 	if (lb_is_arp_request(frame))
 		asked = lb_announce_entry(table, lb_load32(arp + LB_ARP_TARGET), ifindex);
-	if (lb_is_tagged(table, frame)) {
-		struct lb_announced *entry = claimed ? claimed : asked;
-
-		/* Else clang tests both pointers by one OR, which Linux 6.1's verifier refuses. */
-		__asm__ __volatile__("" : "+r"(entry));
-		return entry && lb_announce_from_node(table, entry, eth, now_ms);
-	}
+	entry = claimed ? claimed : asked;
+	/* Else clang tests both pointers by one OR, which Linux 6.1's verifier refuses. */
+	__asm__ __volatile__("" : "+r"(entry));
+	if (!entry)
+		return false;
+	if (lb_is_tagged(table, frame))
+		return lb_announce_from_node(table, entry, eth, now_ms);
 	mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
 	if (eth + LB_ANNOUNCE_FRAME <= frame->end)
-		from_other_cluster = lb_announce_hear_other_cluster(table, eth, mac, now_ms);
+		from_other_cluster = lb_announce_hear_other_cluster(table, entry, eth, mac, now_ms);
 	if (claimed)
 		lb_announce_note_foreign(claimed, mac, now_ms);
 	if (!asked || asked == claimed || !lb_acquire(asked, term) || mac == lb_load_mac(asked->mac))

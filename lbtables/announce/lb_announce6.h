@@ -200,7 +200,7 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	has_tag = lb_load16(eth + LB_ND_TAG_OPTION) == LB_ND_TAG_BE;
 	from_node = has_tag && lb_is_tag(&all->table, tagged);
 	from_other_cluster =
-	    has_tag && lb_announce_hear_other_cluster(&all->table, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
+	    has_tag && lb_announce_hear_other_cluster(&all->table, entry, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
 	if (from_node)
 		answer = lb_announce_hear(&all->table, entry, own, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
 	else if (eth[LB_ND_TYPE] == LB_ND_ADVERTISEMENT)

@@ -77,6 +77,7 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.assertGreater(self.metric(holder, "sync_rejected_total"), before + 1)
         received = self.metric(other, 'sync_copies_total.*"received"')
         wait_for(lambda: {row["state"] for row in announced(other).values()} == {"conflict"}, WAIT_S, "the standby leaves the addresses alone")
+        wait_for(lambda: 'its holder has another "key"' in other.daemon.log(), WAIT_S, "the standby logs the cause")
         self.judge(self.open())
         self.judge(made)
         self.assertEqual(self.metric(other, 'sync_copies_total.*"received"'), received)

@@ -510,6 +510,47 @@ static void test_changes_of_the_key_move_no_address(void **state)
 	}
 }
 
+/* A switch that suppresses ARP goes on answering for the dead holder. */
+static void run_with_answers_for(int dead, uint32_t ms)
+{
+	const struct lb_announced sender = station(dead);
+
+	for (uint32_t waited = 0; waited < ms; waited += ANNOUNCE_TICK_MS) {
+		for (int to = 0; to < NODES; to++) {
+			uint8_t frame[LB_ND_FRAME] = {0};
+
+			if (ipv6)
+				write_nd(frame, dead, LB_ND_ADVERTISEMENT);
+			else
+				lb_write_arp_request(frame, &sender, ADDRESS);
+			receive(to, frame);
+		}
+		run(ANNOUNCE_TICK_MS);
+	}
+}
+
+static void test_dead_holder_with_another_key_is_replaced(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 40; round++) {
+		int first, mate;
+
+		address_count = 1 + random_below(30);
+		is_tied = random_below(2);
+		begin(false);
+		run(SETTLE_MS);
+		first = holder();
+		mate = (int)random_below(NODES);
+		nodes[first].table.cluster = nodes[mate].table.cluster = 8;
+		run(STEP_MS * (50 + random_below(1000)));
+		power_off(first);
+		run_with_answers_for(first, 2500);
+		assert_int_not_equal(holder(), first);
+		if (mate != first)
+			assert_int_equal(holder(), mate);
+	}
+}
+
 static void test_terms_wrap_around(void **state)
 {
 	(void)state;
@@ -700,6 +741,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_reports_a_newcomer_and_does_not_fight, seed),
 	    cmocka_unit_test_setup(test_another_cluster_is_foreign, seed),
 	    cmocka_unit_test_setup(test_changes_of_the_key_move_no_address, seed),
+	    cmocka_unit_test_setup(test_dead_holder_with_another_key_is_replaced, seed),
 	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
 	    cmocka_unit_test_setup(test_only_the_holder_broadcasts, seed),
 	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),
