@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "control/store/scale.h"
+#include "control/store/older_nodes.h"
 #include "control/store/servers.h"
 #include "lbtables/rules/access.h"
 
@@ -91,71 +92,55 @@ static uint32_t level_of(const Fl__NodeDescription *description)
 	return description ? description->balancing_level : 0;
 }
 
-static const char *name_of(const Fl__Node *node)
+/* values: those of the label that the node does not know; NULL: it does not know the label. */
+static void refuse_label(struct older_nodes *older, const Fl__Node *node, const char *label, const char *values)
 {
-	return node->description && node->description->hostname ? node->description->hostname : node->id;
+	char setting[128], lack[128] = "that does not know it";
+
+	snprintf(setting, sizeof(setting), "label %.100s", label);
+	if (values)
+		snprintf(lack, sizeof(lack), "that knows no %.100s in it", values);
+	older_nodes_add(older, node, setting, lack);
 }
 
-static int refuse_label(const char *label, const Fl__Node *node, struct error *error)
+static int check_level(const struct store_view *view, uint32_t level, const char *label, struct error *error)
 {
-	return error_set(error, -EINVAL,
-			 "label %s: node %.64s runs an older release that does not know it; "
-			 "upgrade all nodes first, or remove that node",
-			 label, name_of(node));
+	struct older_nodes older = {.error = error};
+	struct store_iterator nodes;
+	const Fl__Node *node;
+
+	store_iterate(view, STORE_NODE, &nodes);
+	while ((node = store_next(&nodes)))
+		if (level_of(node->description) < level)
+			refuse_label(&older, node, label, NULL);
+	return older_nodes_verdict(&older);
 }
 
 int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpec *spec, struct error *error)
 {
-	struct store_iterator nodes;
-	const Fl__Node *node;
 	uint16_t weight = 1;
 
 	for (size_t i = 0; i < spec->n_labels; i++)
 		if (parse_node_label(spec->labels[i], &weight, error))
 			return -EINVAL;
-	store_iterate(view, STORE_NODE, &nodes);
-	while (weight != 1 && (node = store_next(&nodes)))
-		if (level_of(node->description) < BALANCING_WEIGHT_LEVEL)
-			return refuse_label(BALANCING_WEIGHT_LABEL, node, error);
-	return 0;
-}
-
-/* The store learns of an upgrade only after the node's restart, so the first node of a refusal may not be the one to upgrade. */
-static void name_further_node(const Fl__Node *node, bool is_first, struct error *error)
-{
-	size_t length;
-
-	if (!error)
-		return;
-	length = strlen(error->message);
-	snprintf(error->message + length, sizeof(error->message) - length, "%s %.64s", is_first ? "; likewise" : ",",
-		 name_of(node));
+	return weight == 1 ? 0 : check_level(view, BALANCING_WEIGHT_LEVEL, BALANCING_WEIGHT_LABEL, error);
 }
 
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error)
 {
+	struct older_nodes older = {.error = error};
 	struct store_iterator nodes;
 	const Fl__Node *node;
-	unsigned int older = 0;
 
 	store_iterate(view, STORE_NODE, &nodes);
 	while ((node = store_next(&nodes))) {
-		const struct balancing_option *option = balancing_unknown_at(options, level_of(node->description));
+		const uint32_t level = level_of(node->description);
+		const struct balancing_option *option = balancing_unknown_at(options, level);
 
-		if (!option)
-			continue;
-		if (older)
-			name_further_node(node, older == 1, error);
-		else if (option->level <= level_of(node->description))
-			error_set(error, -EINVAL,
-				  "label %s: node %.64s runs an older release that knows no %s in it; "
-				  "upgrade all nodes first, or remove that node",
-				  option->label, name_of(node), option->later_values);
-		else
-			refuse_label(option->label, node, error);
-		older++;
+		if (option)
+			refuse_label(&older, node, option->label, option->level <= level ? option->later_values : NULL);
 	}
-	return older ? -EINVAL : 0;
+	return older_nodes_verdict(&older);
 }
 
 static bool allows_ipv6(const Fl__ServiceSpec *spec)
@@ -164,18 +149,6 @@ static bool allows_ipv6(const Fl__ServiceSpec *spec)
 		if (strcmp(spec->labels[i]->key, ACCESS_LABEL) == 0)
 			return spec->labels[i]->value && strchr(spec->labels[i]->value, ':');
 	return false;
-}
-
-static int check_level(const struct store_view *view, uint32_t level, const char *label, struct error *error)
-{
-	struct store_iterator nodes;
-	const Fl__Node *node;
-
-	store_iterate(view, STORE_NODE, &nodes);
-	while ((node = store_next(&nodes)))
-		if (level_of(node->description) < level)
-			return refuse_label(label, node, error);
-	return 0;
 }
 
 /* An older manager cannot read a list with IPv6, and would block all clients when it leads. */
@@ -211,17 +184,15 @@ int balancing_check_cluster_labels(const struct store_view *view, const Fl__Clus
 
 int balancing_check_ipv6_network(const struct store_view *view, struct error *error)
 {
+	struct older_nodes older = {.error = error};
 	struct store_iterator nodes;
 	const Fl__Node *node;
 
 	store_iterate(view, STORE_NODE, &nodes);
 	while ((node = store_next(&nodes)))
 		if (level_of(node->description) < BALANCING_IPV6_LEVEL)
-			return error_set(
-			    error, -EINVAL,
-			    "--ipv6: node %.64s runs an older release without IPv6; upgrade all nodes first, or remove that node",
-			    name_of(node));
-	return 0;
+			older_nodes_add(&older, node, "--ipv6", "without IPv6");
+	return older_nodes_verdict(&older);
 }
 
 static int admit_to_networks(const struct store_view *view, uint32_t level, struct error *error)
@@ -280,6 +251,6 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 	store_iterate(view, STORE_NODE, &i);
 	while (level < BALANCING_WEIGHT_LEVEL && (node = store_next(&i)))
 		if (node_weight(node->spec) != 1)
-			return refuse_node(BALANCING_WEIGHT_LABEL, "node", name_of(node), error);
+			return refuse_node(BALANCING_WEIGHT_LABEL, "node", node_name_of(node), error);
 	return admit_to_networks(view, level, error);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "control/store/data_path.h"
+#include "control/store/older_nodes.h"
 
 static bool knows_encryption(const Fl__NodeDescription *description)
 {
@@ -12,6 +13,7 @@ static bool knows_encryption(const Fl__NodeDescription *description)
 
 int encryption_check_nodes(const struct store_view *view, struct error *error)
 {
+	struct older_nodes older = {.error = error};
 	struct store_iterator nodes;
 	const Fl__Node *node;
 
@@ -22,12 +24,9 @@ int encryption_check_nodes(const struct store_view *view, struct error *error)
 					 "--opt encrypted needs an IPv4 data path, and this swarm's is IPv6; "
 					 "protect the tunnel's UDP port with the hosts' IPsec policies instead");
 		if (!knows_encryption(node->description))
-			return error_set(error, -EINVAL,
-					 "--opt encrypted: node %.64s runs an older release that cannot encrypt; "
-					 "upgrade all nodes first, or remove that node",
-					 node->description && node->description->hostname ? node->description->hostname : node->id);
+			older_nodes_add(&older, node, "--opt encrypted", "that cannot encrypt");
 	}
-	return 0;
+	return older_nodes_verdict(&older);
 }
 
 int encryption_admit_node(const struct store_view *view, const Fl__NodeDescription *description, struct error *error)

@@ -534,6 +534,8 @@ static void an_older_node_and_an_ipv6_network_exclude_each_other(void **state)
 	cluster_put(&bed.c, &network.base);
 	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), -EINVAL);
 	assert_non_null(strstr(error.message, "has no IPv6"));
+	assert_int_equal(balancing_check_ipv6_network(view(&bed.c), &error), -EINVAL);
+	assert_non_null(strstr(error.message, "likewise n2"));
 	upgrade("n1");
 	put_node(&bed.c, "n2", "192.0.2.2", true);
 	assert_int_equal(balancing_check_ipv6_network(view(&bed.c), &error), -EINVAL);
@@ -555,6 +557,7 @@ static void an_older_node_and_an_ipv6_allow_list_exclude_each_other(void **state
 	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), -EINVAL);
 	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), -EINVAL);
 	assert_non_null(strstr(error.message, "fairlead.allow with IPv6 addresses: node n1 runs an older release"));
+	assert_non_null(strstr(error.message, "likewise n2"));
 	upgrade("n1");
 	upgrade("n2");
 	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), 0);
