@@ -37,6 +37,18 @@ static void copy_bytes(void *to, const void *from, size_t size)
 	copy_bytes(r->copy.table + (first), r->live->table ? r->live->table + (first) : NULL, \
 		   ((end) - (first)) * sizeof(*r->copy.table))
 
+/* The same for a table that the data plane writes meanwhile. */
+static void copy_words(uint64_t *to, const uint64_t *from, size_t size)
+{
+	for (size_t i = 0; from && i < size / sizeof(*from); i++) {
+		const uint64_t word = lb_read_once(&from[i]);
+
+		if (word)
+			to[i] = word;
+	}
+}
+#define COPY_SHARED(table, count) copy_words((void *)r->copy.table, (const void *)r->live->table, (count) * sizeof(*r->copy.table))
+
 /* While the writer adopts the copy, it asks for all of the big tables that is in use. */
 static int reach(struct lb_tables *copy, enum lb_part part, uint32_t count)
 {
@@ -70,10 +82,10 @@ static void copy_small_tables(struct rehearsal *r)
 	COPY(ipv6.config, 0, 1);
 	COPY(ipv6.ports, 0, LB_PORTS_MAX);
 	COPY(ipv6.addresses, 0, LB_ADDRESSES6_MAX);
-	COPY(director.director, 0, 1);
-	COPY(director.pools, 0, LB_POOLS_MAX);
-	COPY(director.servers, 0, LB_SERVERS_MAX);
-	COPY(director.loads, 0, LB_SERVERS_MAX);
+	COPY_SHARED(director.director, 1);
+	COPY_SHARED(director.pools, LB_POOLS_MAX);
+	COPY_SHARED(director.servers, LB_SERVERS_MAX);
+	COPY_SHARED(director.loads, LB_SERVERS_MAX);
 	tables_index_rehash(r->copy.index, r->copy.index_buckets, r->live->index, r->live->index_buckets, config->table_key);
 	config->index_mask = r->copy.index_buckets - 1;
 	config->flow_mask = r->copy.ipv6.config->flow_mask = 0;
