@@ -11,7 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void convert(enum import_format format, const char *bytes, size_t size)
 {
-	const struct import_input input = {format, "fuzz", bytes, size, "main", 1 << 16};
+	const struct import_input input = {
+	    .format = format, .path = "fuzz", .bytes = bytes, .length = size, .config_id = "main", .bytes_max = 1 << 16};
 	char *text, *said;
 	size_t text_size, said_size;
 	FILE *out = open_memstream(&text, &text_size), *messages = open_memstream(&said, &said_size);
