@@ -230,6 +230,17 @@ lb_inline void lb_open_count(struct lb_env *env, const struct lb_directed *d)
 		counters->flows++;
 }
 
+/*
+ * Only the entry for replies has found room. Those of refused SYNs would pass for a flood, in which admitted handshakes are
+ * evicted. A datagram's stays, because it may be shared.
+ */
+lb_inline int lb_open_give_up(struct lb_env *env, struct lb_directed *d)
+{
+	if (!(d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_UDP)))
+		lb_conn_remove(env, d->other.index, d->other.conn.word);
+	return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
+}
+
 /* The second half of lb_open, for d->pick.server. A server without a free port passes an unbound client to the next one. */
 lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
@@ -251,8 +262,10 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 		return lb_open_adopts(d) ? lb_direct_reset(d) : lb_direct_drop(d, LB_REASON_DROP_SOURCE_PORTS);
 	if (port == LB_PROBE_RACE)
 		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
-	if (port == LB_PROBE_FULL || lb_conn_insert(env, &d->flow) != LB_CLAIMED)
+	if (port == LB_PROBE_FULL)
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
+	if (lb_conn_insert(env, &d->flow) != LB_CLAIMED)
+		return lb_open_give_up(env, d);
 	if (lb_open_adopts(d))
 		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
 	lb_open_count(env, d);

@@ -317,6 +317,24 @@ static void a_flood_of_syns_evicts_no_open_connection(void **state)
 	}
 }
 
+static void a_syn_that_finds_no_room_leaves_no_entry(void **state)
+{
+	uint32_t admitted = 0;
+
+	(void)state;
+	bed_close(bed);
+	bed = bed_open(32, 1);
+	serve(BALANCING_RR, LB_FORWARD_FULLNAT, "111");
+	for (uint32_t i = 0; i < 1000; i++) {
+		if (server_of(client(i), TCP_SYN)) {
+			establish(client(i));
+			admitted++;
+		}
+		assert_int_equal(bed_audit(bed), 2 * admitted);
+	}
+	assert_in_range(admitted, 100, 128);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -334,6 +352,7 @@ int main(void)
 	    CASE(ports_run_out_late_and_rest_a_minute),
 	    CASE(ports_rest_in_a_crowded_table),
 	    CASE(a_flood_of_syns_evicts_no_open_connection),
+	    CASE(a_syn_that_finds_no_room_leaves_no_entry),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
