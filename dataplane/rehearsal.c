@@ -37,17 +37,28 @@ static void copy_bytes(void *to, const void *from, size_t size)
 	copy_bytes(r->copy.table + (first), r->live->table ? r->live->table + (first) : NULL, \
 		   ((end) - (first)) * sizeof(*r->copy.table))
 
-/* The same for a table that the data plane writes meanwhile. */
-static void copy_words(uint64_t *to, const uint64_t *from, size_t size)
+/* For an entry that the data plane writes meanwhile. */
+static void copy_words(void *to, const void *from, size_t size)
 {
-	for (size_t i = 0; from && i < size / sizeof(*from); i++) {
-		const uint64_t word = lb_read_once(&from[i]);
+	for (size_t i = 0; i < size / sizeof(uint64_t); i++)
+		((uint64_t *)to)[i] = lb_read_once((const uint64_t *)from + i);
+}
 
-		if (word)
-			to[i] = word;
+static void copy_director(struct lb_director_tables *copy, const struct lb_director_tables *live)
+{
+	if (!live->director)
+		return;
+	copy_words(copy->director, live->director, sizeof(*copy->director));
+	for (uint32_t id = 1; id < LB_POOLS_MAX; id++)
+		if (live->pools[id].name)
+			copy_words(&copy->pools[id], &live->pools[id], sizeof(*copy->pools));
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
+		if (live->servers[id].state == LB_SERVER_FREE)
+			continue;
+		copy_words(&copy->servers[id], &live->servers[id], sizeof(*copy->servers));
+		copy->loads[id] = lb_read_once(&live->loads[id]);
 	}
 }
-#define COPY_SHARED(table, count) copy_words((void *)r->copy.table, (const void *)r->live->table, (count) * sizeof(*r->copy.table))
 
 /* While the writer adopts the copy, it asks for all of the big tables that is in use. */
 static int reach(struct lb_tables *copy, enum lb_part part, uint32_t count)
@@ -82,10 +93,7 @@ static void copy_small_tables(struct rehearsal *r)
 	COPY(ipv6.config, 0, 1);
 	COPY(ipv6.ports, 0, LB_PORTS_MAX);
 	COPY(ipv6.addresses, 0, LB_ADDRESSES6_MAX);
-	COPY_SHARED(director.director, 1);
-	COPY_SHARED(director.pools, LB_POOLS_MAX);
-	COPY_SHARED(director.servers, LB_SERVERS_MAX);
-	COPY_SHARED(director.loads, LB_SERVERS_MAX);
+	copy_director(&r->copy.director, &r->live->director);
 	tables_index_rehash(r->copy.index, r->copy.index_buckets, r->live->index, r->live->index_buckets, config->table_key);
 	config->index_mask = r->copy.index_buckets - 1;
 	config->flow_mask = r->copy.ipv6.config->flow_mask = 0;
