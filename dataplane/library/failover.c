@@ -6,7 +6,7 @@
 #include "dataplane/sync_status.h"
 
 #define FOR_EACH_SERVICE(mesh, s) \
-	for (const struct static_service *(s) = (mesh)->services; (s) < (mesh)->services + (mesh)->service_count; (s)++)
+	for (const struct static_service *(s) = (mesh)->services; (s) && (s) < (mesh)->services + (mesh)->service_count; (s)++)
 
 static bool is_by_arp(const struct static_service *s)
 {
@@ -28,7 +28,7 @@ static uint8_t families_by(const struct static_service *s, enum lb_forward first
 {
 	uint8_t families = 0;
 
-	for (const struct static_backend *b = s->backends; s->has_servers && b < s->backends + s->backend_count; b++)
+	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++)
 		if (b->forward >= first && b->forward <= last && !ip_address_is_loopback(b->address))
 			families |= mesh_family_of(b->address);
 	return families;
@@ -146,7 +146,7 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 {
 	uint8_t found[DP_SYNC_NODES_MAX] = {0};
 
-	for (const struct ip_address *a = s->sources; a < s->sources + s->source_count; a++) {
+	for (const struct ip_address *a = s->sources; a && a < s->sources + s->source_count; a++) {
 		const struct in_addr home = failover_home(mesh, *a);
 
 		if (!is_vip(mesh, *a) && !failover_floats(mesh, *a))
