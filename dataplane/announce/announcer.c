@@ -220,8 +220,9 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	if (has_other_key && !address->contested)
 		say(a, i, "conflict: its holder has another \"key\"; give all nodes the same one");
 	else if (contested && !address->contested)
-		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
-		    entry->is_local ? "an interface of this node" : "another machine");
+		say(a, i, "conflict: %s has it too; remove it there%s (see `fairlead addresses`)",
+		    entry->is_local ? "an interface of this node" : "another machine",
+		    entry->is_local ? "" : ", or if that is a node, give all nodes the same \"key\"");
 	if (entry->addr_be && address->is_useless != is_useless)
 		say(a, i, "this node has %s", address->is_useless ? "a usable backend for it again" : "no usable backend for it");
 	address->is_useless = is_useless;

@@ -198,15 +198,16 @@ lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac
 }
 
 /*
- * Takes in the tag of a node with another key. A standby goes on following the holder that it knows, and any other holder
- * is a foreign machine. False: the frame has no such tag.
+ * Takes in the tag of a node with another key. A standby goes on following the holder that it knows, and then its successors.
+ * Any other holder is a foreign machine: one of an older release answers without a tag, and would seem dead.
+ * False: the frame has no such tag.
  */
 lb_inline bool lb_announce_hear_other_cluster(const struct lb_announce *table, struct lb_announced *entry, const uint8_t *eth,
 					      uint64_t mac, uint64_t now_ms)
 {
 	if (lb_load16(eth + LB_TAG_MAGIC) != LB_TAG_MAGIC_BE || lb_load16(eth + LB_TAG_CLUSTER) == table->cluster)
 		return false;
-	if (mac == entry->holder_mac && !lb_acquire(entry, term))
+	if ((mac == entry->holder_mac || entry->holder_has_other_key) && !lb_acquire(entry, term))
 		lb_announce_hear(table, entry, 0, eth, mac, now_ms);
 	else if (lb_load32(eth + LB_TAG_TERM))
 		lb_announce_set_foreign(entry, mac, now_ms);

@@ -510,13 +510,13 @@ static void test_changes_of_the_key_move_no_address(void **state)
 	}
 }
 
-/* A switch that suppresses ARP goes on answering for the dead holder. */
+/* A switch that suppresses ARP goes on answering for the dead holder, until a successor announces itself. */
 static void run_with_answers_for(int dead, uint32_t ms)
 {
 	const struct lb_announced sender = station(dead);
 
 	for (uint32_t waited = 0; waited < ms; waited += ANNOUNCE_TICK_MS) {
-		for (int to = 0; to < NODES; to++) {
+		for (int to = 0; to < NODES && router_cache == dead; to++) {
 			uint8_t frame[LB_ND_FRAME] = {0};
 
 			if (ipv6)
@@ -542,12 +542,19 @@ static void test_dead_holder_with_another_key_is_replaced(void **state)
 		first = holder();
 		mate = (int)random_below(NODES);
 		nodes[first].table.cluster = nodes[mate].table.cluster = 8;
+		for (int i = 0; i < NODES; i++)
+			if (i != first && random_below(2))
+				nodes[i].readiness = LB_NODE_DRAINED;
 		run(STEP_MS * (50 + random_below(1000)));
 		power_off(first);
 		run_with_answers_for(first, 2500);
 		assert_int_not_equal(holder(), first);
-		if (mate != first)
-			assert_int_equal(holder(), mate);
+		if (mate == first)
+			continue;
+		assert_int_equal(holder(), mate);
+		power_off(mate);
+		run_with_answers_for(mate, 2500);
+		assert_int_not_equal(holder(), mate);
 	}
 }
 
