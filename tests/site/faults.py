@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Faults of links, daemons and machines. Each is a context manager, which strikes on entry and repairs on exit.
+It yields the time at which it had taken effect. A fault knows no budget, because that depends on the node's role.
+"""
+import signal
+from contextlib import contextmanager
+
+from lab import switch
+
+FRAMES = {
+    "all": switch.EVERYTHING,
+    "ARP/ND": switch.NEIGHBOURS,
+    "4789/tcp": switch.port("tcp", 4789),
+    "4789/udp": switch.port("udp", 4789),
+    "2377": switch.port("tcp", 2377),
+    "7946": switch.port("tcp", 7946),
+}
+DIRECTIONS = ("in", "out", "in and out")
+
+
+@contextmanager
+def loss(site, node, frames="all", direction="in and out", percent=100, peer=None):
+    """peer: the name of the only machine whose frames with the node are lost."""
+    matches = []
+    if direction != "out":
+        matches += switch.between(peer, node.name, FRAMES[frames])
+    if direction != "in":
+        matches += switch.between(node.name, peer, FRAMES[frames])
+    with switch.dropping(site.lab, matches, percent):
+        yield site.note(f"  {node} loses {percent} % of {frames} frames, {direction}, with {peer or 'every machine'}")
+    site.note(f"  {node}'s loss of {frames} frames ends")
+
+
+@contextmanager
+def no_carrier(site, node):
+    node.host.link(False)
+    yield site.note(f"  {node} loses its carrier")
+    node.host.link(True)
+    site.note(f"  {node} has its carrier")
+
+
+@contextmanager
+def suppression(site):
+    """As with a leaf of EVPN for each node. The router and the servers still learn of a move, as from its control plane."""
+    matches = switch.flooded([*switch.PROBES, *switch.gratuitous(site.address)])
+    with switch.dropping(site.lab, switch.between("host*", "host*", matches)):
+        yield site.note("  the switch floods no probes and no announcements between the nodes")
+
+
+@contextmanager
+def stubborn_router(site):
+    with switch.dropping(site.lab, switch.between(None, "router", switch.gratuitous(site.address))):
+        yield site.note("  the router ignores gratuitous announcements")
+
+
+@contextmanager
+def hung(site, node):
+    node.daemon.process.send_signal(signal.SIGSTOP)
+    yield site.note(f"  {node}'s daemon hangs")
+    node.daemon.process.send_signal(signal.SIGCONT)
+    site.note(f"  {node}'s daemon goes on")
+
+
+@contextmanager
+def _down(site, node, number):
+    site.note(f"  {node}'s daemon gets {number.name}")
+    node.stop(number)
+    yield site.note(f"  {node}'s daemon has ended")
+    start(site, node)
+
+
+def start(site, node):
+    site.note(f"  {node}'s daemon starts")
+    site.start(node)
+    site.note(f"  {node}'s daemon is ready")
+
+
+def killed(site, node):
+    return _down(site, node, signal.SIGKILL)
+
+
+def stopped(site, node):
+    return _down(site, node, signal.SIGTERM)
+
+
+def restarted(site, node):
+    return _down(site, node, signal.SIGINT)
+
+
+@contextmanager
+def detached(site, node):
+    with stopped(site, node):
+        node.host.fairlead("detach")
+        yield site.note(f"  {node} is detached")
+
+
+def cut_power(site, *nodes):
+    site.lab.switch.ip_batch(*(f"link set {node} down" for node in nodes))
+    struck = site.note(f"  no power at {', '.join(map(str, nodes))}")
+    for node in nodes:
+        node.power_off()
+    return struck
+
+
+def boot(site, node):
+    node.power_on()
+    start(site, node)
+
+
+@contextmanager
+def no_power(site, node):
+    yield cut_power(site, node)
+    boot(site, node)
+
+
+@contextmanager
+def shut_down(site, node):
+    with stopped(site, node):
+        node.disk.sync()
+        yield cut_power(site, node)
+        node.power_on()
+
+
+@contextmanager
+def full_disk(site, node):
+    node.disk.fill()
+    yield site.note(f"  {node}'s disk is full")
+    node.disk.make_room()
+    site.note(f"  {node}'s disk has room")

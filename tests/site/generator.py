@@ -1,0 +1,179 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Draws a history from a seed. An episode is a method of Episode, which ROWS lists; it begins and ends with a settled site.
+
+No design survives these, so they are never drawn:
+- The holder dies while no standby has its flows.
+- A standby reaches the router, but hears nothing of the holder, not even through a third node.
+"""
+import itertools
+import random
+import time
+
+from . import changes, faults, members
+from .budgets import COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
+from .events import WATCH_S, event, overlap, suffer
+
+PORTS = {"pair": ("4789/tcp", "4789/udp"), "cluster": ("4789/tcp", "4789/udp", "2377", "7946")}
+OF_DAEMON = (faults.hung, faults.killed, faults.stopped, faults.restarted)
+GENTLE = (*OF_DAEMON, faults.detached, faults.shut_down, faults.full_disk)
+FATAL = (faults.no_power, faults.no_carrier)
+LENGTHS_S = ((0, 1), (1, 4), (4, 10), (10, 25))
+LONGEST_S = LENGTHS_S[-1][1]
+LOSSY_S_MAX = 12  # after a longer loss, TCP's own pauses outlast the client's patience
+
+
+class Episode:
+    def __init__(self, site, draw, longest_s):
+        self.site = site
+        self.draw = draw
+        self.longest_s = longest_s
+        self.ports = PORTS[site.plan.layout]
+        self.standby = draw.choice(site.standbys)
+
+    # -- ingredients -------------------------------------------------------------------------------
+    def _seconds(self):
+        shortest, longest = self.draw.choice(LENGTHS_S)
+        return min(self.draw.uniform(shortest, longest), self.longest_s)
+
+    def _one_of(self, ways, node):
+        return self.draw.choice(ways)(self.site, node)
+
+    def _loss(self, node, frames, percent=None, peer=None):
+        percent = percent or self.draw.choice((100, self.draw.randint(1, 99)))
+        return faults.loss(self.site, node, frames, self.draw.choice(faults.DIRECTIONS), percent, peer)
+
+    def _port_loss(self, node, *further_frames):
+        peer = self.draw.choice(self.site.others(node)).name
+        return self._loss(node, self.draw.choice((*self.ports, *further_frames)), peer=self.draw.choice((None, None, peer)))
+
+    def _standby_loss(self, node):
+        if self.draw.random() < 0.5:
+            return self._port_loss(node, "ARP/ND")
+        return self._loss(node, "all", peer=self.draw.choice((None, None, None, "router", "server*")))
+
+    def _standby_fault(self, node):
+        if self.draw.random() < 0.6:
+            return self._standby_loss(node)
+        return self._one_of(GENTLE + FATAL, node)
+
+    def _death(self):
+        if self.draw.random() < 0.5:
+            return self._loss(self.site.holder, "all", percent=100)
+        return self._one_of(FATAL, self.site.holder)
+
+    def _change(self):
+        return self.draw.choice(changes.WAYS)(self.site, self.draw.randint(1, len(self.site.server_addresses)))
+
+    def _suffer(self, name, budget, fault, nodes=None):
+        suffer(self.site, name, budget, fault, self._seconds(), nodes)
+
+    # -- only standbys are touched -----------------------------------------------------------------
+    def standby_fails(self):
+        self._suffer("a standby fails", STANDBY, self._standby_fault(self.standby))
+
+    def standbys_fail_at_once(self):
+        candidates = [self._standby_loss(node) for node in self.site.standbys]
+        candidates += [self._one_of(GENTLE + FATAL, node) for node in self.site.standbys]
+        chosen = self.draw.sample(candidates, self.draw.randint(2, len(candidates)))
+        with event(self.site, "faults of standbys overlap", STANDBY):
+            overlap([(fault, self.draw.uniform(0, 3), self._seconds()) for fault in chosen])
+
+    def standby_loses_peer(self):
+        peer = self.draw.choice(self.site.others(self.standby))
+        self._suffer("a standby loses one peer", STANDBY, self._loss(self.standby, "all", peer=peer.name))
+
+    def standby_leaves(self):
+        self._suffer("a standby goes and returns", STANDBY, self._one_of(members.WAYS[self.site.plan.layout], self.standby))
+
+    def node_visits(self):
+        self._suffer("a further node comes and goes", STANDBY, members.newcomer(self.site))
+
+    # -- the holder's kernel forwards, or it hands over --------------------------------------------
+    def holder_rests(self):
+        self._suffer("the holder's daemon or disk is out", ORDERLY, self._one_of(GENTLE, self.site.holder))
+
+    def holder_loses_port(self):
+        self._suffer("the holder loses a port", ORDERLY, self._port_loss(self.site.holder))
+
+    def holder_leaves(self):
+        self._suffer("the holder goes and returns", ORDERLY, self._one_of(members.WAYS[self.site.plan.layout], self.site.holder))
+
+    # -- the holder fails its clients --------------------------------------------------------------
+    def holder_dies(self):
+        self._suffer("the holder is lost", DEATH, self._death())
+
+    def holder_dies_with_one_heir(self):
+        with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby):
+            time.sleep(self._seconds())
+            self._suffer("the holder is lost", DEATH, self._death(), self.site.others(self.standby))
+
+    def holder_is_lossy(self):
+        """Without ARP, the holder loses its clients' packets too as soon as a neighbour's entry expires."""
+        if self.draw.random() < 0.3:
+            fault = self._loss(self.site.holder, "ARP/ND")
+        else:
+            fault = self._loss(self.site.holder, "all", percent=self.draw.randint(1, 99))
+        suffer(self.site, "the holder's link is lossy", LOSSY, fault, min(self._seconds(), LOSSY_S_MAX))
+
+    # -- commands ----------------------------------------------------------------------------------
+    def _undo(self, change):
+        with event(self.site, "the server is put back", COMMAND):
+            change.undo(self.draw.choice(self.site.nodes))
+
+    def server_changes(self):
+        change = self._change()
+        with event(self.site, "a server is taken out", COMMAND):
+            change.make(self.draw.choice(self.site.nodes))
+        self._undo(change)
+
+    def server_changes_past_holder(self):
+        change = self._change()
+        holder = self.site.holder
+        candidates = [self._port_loss(holder), faults.full_disk(self.site, holder)]
+        if self.site.plan.layout == "cluster":
+            candidates += [faults.loss(self.site, holder, "2377"), self._one_of(OF_DAEMON, holder)]
+        with event(self.site, "a server is taken out while the holder has trouble", ORDERLY), self.draw.choice(candidates):
+            time.sleep(self._seconds())
+            change.make(self.standby)
+            time.sleep(WATCH_S)
+        self._undo(change)
+
+    def server_changes_past_standby(self):
+        """The standby with the old file must not inherit the address."""
+        change = self._change()
+        with event(self.site, "a standby misses a change", STANDBY), faults.loss(self.site, self.standby, "2377"):
+            change.make(self.site.holder)
+            self._suffer("the holder is lost", DEATH, self._death(), self.site.others(self.standby))
+        self._undo(change)
+
+
+# The episodes and their weights. Each round plays one of every row, so that even a short history tries all budgets.
+ROWS = (
+    {Episode.standby_fails: 4, Episode.standbys_fail_at_once: 4, Episode.standby_loses_peer: 1, Episode.standby_leaves: 2,
+     Episode.node_visits: 1},
+    {Episode.holder_rests: 4, Episode.holder_loses_port: 1, Episode.holder_leaves: 2},
+    {Episode.holder_dies: 4, Episode.holder_dies_with_one_heir: 2, Episode.holder_is_lossy: 2},
+    {Episode.server_changes: 2, Episode.server_changes_past_holder: 3, Episode.server_changes_past_standby: 1},
+)
+NEED_CLUSTER = (Episode.standby_loses_peer, Episode.node_visits, Episode.holder_dies_with_one_heir, Episode.server_changes_past_standby)
+
+
+def play_episode(site, seed, number, longest_s=LONGEST_S):
+    """Its draws depend on the seed, its number and the layout alone, so that it can be replayed without the earlier ones."""
+    round_number, place = divmod(number - 1, len(ROWS))
+    row = random.Random(f"round {seed} {round_number}").sample(ROWS, len(ROWS))[place]
+    possible = [method for method in row if site.plan.layout == "cluster" or method not in NEED_CLUSTER]
+    draw = random.Random(f"episode {seed} {number}")
+    method, = draw.choices(possible, [row[each] for each in possible])
+    site.note(f"-- episode {number}")
+    method(Episode(site, draw, longest_s))
+
+
+def play(site, seed, seconds, first=1):
+    """Plays at least one episode, and begins none after so many seconds."""
+    end = time.monotonic() + seconds
+    for number in itertools.count(first):
+        play_episode(site, seed, number)
+        if time.monotonic() >= end:
+            return

@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Holds a History against the budgets. Pure: it uses no clock, file or lab."""
+import dataclasses
+import math
+
+from .budgets import CALM, COMMAND, LATE_S, RETRY_S, TAKEOVER_S, Budget, Outage
+from .history import Connection
+
+SAMPLE = 30     # so many new connections miss one of two servers once in a billion times
+HANDOVER_S = 1  # before and after a move, a packet may be ahead of its flow's copy
+
+
+@dataclasses.dataclass
+class Excess:
+    """Harm outside the budgets. suspects: the events that can have done it; several, if the connection slept through them."""
+    harm: str
+    at: float
+    budget: Budget
+    suspects: tuple
+    connection: Connection | None = None
+
+
+class Stalls:
+    """The times in which a control connection waited, and so the machine itself was late."""
+
+    def __init__(self, controls):
+        self.spans = []
+        for began, ended in sorted(wait for control in controls for wait in control.waits):
+            if self.spans and began <= self.spans[-1][1]:
+                self.spans[-1][1] = max(self.spans[-1][1], ended)
+            else:
+                self.spans.append([began, ended])
+
+    def after(self, start, seconds):
+        """The moment at which the machine has run for so many seconds since `start`."""
+        moment = start + seconds
+        for began, ended in self.spans:
+            if began < moment and ended > start:
+                moment += ended - max(began, start)
+        return moment
+
+
+class Judge:
+    def __init__(self, history, takeover_s=TAKEOVER_S):
+        self.history = history
+        self.takeover_s = takeover_s
+        self.controls = [each for each in history.connections if each.kind == "control"]
+        self.clients = [each for each in history.connections if each.kind != "control"]
+        self.stalls = Stalls(self.controls)
+        self.outages = [event for event in history.events if event.budget.outage is not Outage.NONE]
+
+    def excesses(self):
+        found = [*self._failures(), *self._delays(), *self._moves(), *self._broken_promises()]
+        return sorted(found, key=lambda excess: excess.at)
+
+    def is_sound(self):
+        """False if the lab itself has failed, so that the run says nothing about the balancers."""
+        return bool(self.clients) and {control.result for control in self.controls} == {"ok"}
+
+    def _outage_end(self, event):
+        if event.budget.outage is Outage.UNTIL_STRUCK:
+            return self.stalls.after(event.struck, self.takeover_s)
+        return self.stalls.after(event.repaired, self.takeover_s)
+
+    def _recovery_end(self, event):
+        """TCP doubles its pauses, so it may notice the end of an outage only after as long again."""
+        end = self._outage_end(event)
+        return self.stalls.after(end, end - event.began + LATE_S)
+
+    def _excess(self, harm, since, at, connection=None):
+        """The harm was done between `since` and `at`."""
+        earlier = [event for event in self.history.events if event.began <= at]
+        suspects = [event for event in earlier if event.ended >= since]
+        if not suspects:
+            return Excess(harm, at, CALM, tuple(earlier[-1:]), connection)
+        return Excess(harm, at, suspects[0].budget, tuple(suspects), connection)
+
+    # -- connections that broke, or never opened ---------------------------------------------------
+    def _failures(self):
+        for each in self.clients:
+            if each.result == "ok" or self._may_fail(each):
+                continue
+            if each.answered:
+                yield self._excess("broke", max(each.heard, each.answered), each.ended, each)
+            else:
+                yield self._excess("did not open", each.opened, each.opened, each)
+
+    def _may_fail(self, connection):
+        if connection.result == "foreign-data":
+            return False
+        if any(self._left_with_server(connection, removal) for removal in self.history.removals):
+            return True
+        return any(self._lost_in(connection, event) for event in self.outages)
+
+    @staticmethod
+    def _left_with_server(connection, removal):
+        if (connection.kind, connection.result, connection.server) != ("udp", "moved", removal.server):
+            return False
+        return removal.began <= connection.ended and connection.heard <= removal.ended
+
+    def _lost_in(self, connection, event):
+        is_young = event.began - event.budget.may_break_s <= connection.opened <= self._outage_end(event)
+        failed_before = connection.ended < event.began
+        has_survived = connection.heard > self._recovery_end(event)
+        return is_young and not failed_before and not has_survived
+
+    # -- answers that came late --------------------------------------------------------------------
+    def _delays(self):
+        for each in self.clients:
+            late = [(due, came) for due, came in each.waits if not self._may_wait(each, due, came)]
+            for due, _ in late:
+                yield self._excess("waited", due, due, each)
+
+    def _may_wait(self, connection, due, came):
+        if came <= self.stalls.after(due, LATE_S):
+            return True
+        if came <= self.stalls.after(due, RETRY_S) and self._is_at_handover(due):
+            return True
+        return any(self._delayed_by(connection, due, came, event) for event in self.outages)
+
+    def _is_at_handover(self, moment):
+        return any(abs(move.at - moment) <= HANDOVER_S and self._may_move(move) for move in self.history.moves)
+
+    def _delayed_by(self, connection, due, came, event):
+        if connection.opened > self._outage_end(event):
+            return False
+        if self.stalls.after(due, LATE_S) < event.began:
+            return False
+        if event.budget.outage is Outage.UNTIL_REPAIRED:  # random loss inflates TCP's estimate of the round trip
+            return due <= self._recovery_end(event)
+        return came <= self._recovery_end(event)
+
+    # -- the address -------------------------------------------------------------------------------
+    def _moves(self):
+        for move in self.history.moves:
+            if not self._may_move(move):
+                yield self._excess("the address moved", move.at, move.at)
+
+    def _may_move(self, move):
+        return any(event.budget.may_move and event.began <= move.at <= event.ended for event in self.history.events)
+
+    # -- commands ----------------------------------------------------------------------------------
+    def _broken_promises(self):
+        for promise in self.history.promises:
+            for excess in self._against(promise):
+                yield dataclasses.replace(excess, budget=COMMAND)
+
+    def _against(self, promise):
+        new = [each for each in self.clients if promise.began <= each.opened and 0 < each.answered <= promise.ended]
+        if not promise.is_used:
+            return [self._excess(f"reached server{promise.server}", each.opened, each.opened, each)
+                    for each in new if each.server == promise.server]
+        if len(new) >= SAMPLE and all(each.server != promise.server for each in new[:SAMPLE]):
+            return [self._excess(f"server{promise.server} stayed unused", promise.began, promise.began)]
+        return []
+
+    # -- figures -----------------------------------------------------------------------------------
+    def gap_s(self, event):
+        """For how long after the fault new connections failed or were late."""
+        harmed = [each.opened for each in self.clients
+                  if event.began <= each.opened <= event.ended and (each.answered or math.inf) > self.stalls.after(each.opened, LATE_S)]
+        return max(0, max(harmed, default=0) - event.struck)

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""What the site looks like from outside: the checked traffic, and the node to which each neighbour sends it."""
+import datetime
+import re
+import subprocess
+import time
+
+from lab import wait_for
+from lab.tools import BUILD
+
+from .history import Move, parse_connections
+
+START_S = 20
+END_S = 90  # more than the client's patience
+
+
+def start_server(machine, address, number):
+    machine.popen([BUILD / "tests/site-server", address, number])
+    wait_for(lambda: machine.output("ss -Hltn"), START_S, f"{machine.name} listens")
+
+
+class Traffic:
+    def __init__(self, client, address, servers):
+        self._path = client.folder / "traffic.log"
+        with open(self._path, "wb") as log:
+            self._process = client.popen([BUILD / "tests/site-client", address, *servers], stdin=subprocess.PIPE, stdout=log)
+
+    def finish(self):
+        """Asks each open connection once more, and returns all of the run."""
+        self._process.stdin.close()
+        if self._process.wait(END_S):
+            raise RuntimeError(f"site-client ended with {self._process.returncode}")
+        return parse_connections(self._path.read_text())
+
+
+class Neighbour:
+    """Follows the address in a machine's neighbour cache, which needs no word from a daemon."""
+
+    def __init__(self, machine, address, holder):
+        self._name = machine.name
+        self._address = address
+        self._first_holder = holder
+        self._path = machine.folder / "neighbours.log"
+        self._epoch = time.time() - time.monotonic()
+        with open(self._path, "wb") as log:
+            machine.popen(["ip", "-tshort", "monitor", "neigh"], stdout=log)
+
+    def moves(self):
+        """The MAC of a host ends in its number."""
+        entry = rf"^\[(\S+)\] {re.escape(self._address)} dev \S+ lladdr \S+:(\w\w) "
+        holder = self._first_holder
+        for stamp, last_byte in re.findall(entry, self._path.read_text(), re.MULTILINE):
+            node = f"host{int(last_byte, 16)}"
+            if node != holder:
+                yield Move(datetime.datetime.fromisoformat(stamp).timestamp() - self._epoch, self._name, node)
+            holder = node

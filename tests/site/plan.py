@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""The properties of a site, which last for a whole run."""
+import dataclasses
+import random
+
+from lab.machine import twin
+from lab.tools import BUILD
+
+LAYOUTS = ("cluster", "pair")
+HOOKS = ("tc", "xdp")
+FAMILIES = ("4", "6", "6-only")  # with "6" the nodes still talk to each other by IPv4
+
+
+@dataclasses.dataclass(frozen=True)
+class Plan:
+    """builds: build folders by the node's name, and under "" the one for all other nodes."""
+    layout: str = "cluster"
+    hook: str = "tc"
+    family: str = "4"
+    reset: bool = False
+    batches: bool = False
+    suppression: bool = False
+    builds: dict = dataclasses.field(default_factory=dict)
+
+    @classmethod
+    def drawn(cls, seed):
+        draw = random.Random(f"plan {seed}")
+        return cls(layout=draw.choice(LAYOUTS),
+                   hook=draw.choice(HOOKS),
+                   family=draw.choices(FAMILIES, (3, 2, 1))[0],
+                   reset=draw.random() < 0.3,
+                   batches=draw.random() < 0.5,
+                   suppression=draw.random() < 0.25)
+
+    def build_of(self, name):
+        return self.builds.get(name) or self.builds.get("", BUILD)
+
+    def service_address(self, ipv4):
+        return ipv4 if self.family == "4" else twin(ipv4)
+
+    def node_address(self, ipv4):
+        return twin(ipv4) if self.family == "6-only" else ipv4
+
+    def __str__(self):
+        """As options of tests/site/run."""
+        words = [f"--{name} {getattr(self, name)}" for name in ("layout", "hook", "family")]
+        words += [f"--{name}" if getattr(self, name) else f"--no-{name}" for name in ("reset", "batches", "suppression")]
+        words += [f"--build {name}={folder}" if name else f"--build {folder}" for name, folder in self.builds.items()]
+        return " ".join(words)

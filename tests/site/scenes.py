@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Fixed histories, each for one known way in which a failover can do harm. `tests/site/run --list` prints them."""
+import dataclasses
+import signal
+import time
+from collections.abc import Callable
+
+from lab.tools import BUILD
+
+from . import changes, faults, members
+from .budgets import BLACKOUT, COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
+from .events import WATCH_S, event, suffer
+from .plan import LAYOUTS
+
+LONG_S = 14  # longer than a health check needs to fail, and than any patience of the election
+BRIEF_S = 4
+SCENES = {}
+
+
+@dataclasses.dataclass(frozen=True)
+class Scene:
+    play: Callable
+    layouts: tuple
+    properties: dict
+
+
+def scene(layouts=LAYOUTS, **properties):
+    """properties: of the Plan, unless the command line has others."""
+    def register(play):
+        SCENES[play.__name__.replace("_", "-")] = Scene(play, layouts, properties)
+        return play
+    return register
+
+
+@scene()
+def clean(site):
+    """Quick restarts, each change of a server, and a clean power loss."""
+    suffer(site, "a standby is killed", STANDBY, faults.killed(site, site.standbys[0]), 1)
+    suffer(site, "the holder restarts", ORDERLY, faults.restarted(site, site.holder), 0)
+    for way in changes.WAYS:
+        with event(site, "a server goes and returns", COMMAND):
+            change = way(site, 1)
+            change.make(site.holder)
+            time.sleep(WATCH_S)
+            change.undo(site.holder)
+    suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
+
+
+@scene()
+def standby_cut_off(site):
+    """A standby is cut off with its carrier up, and returns."""
+    suffer(site, "a standby is cut off", STANDBY, faults.loss(site, site.standbys[0]), 12)
+
+
+@scene(reset=True)
+def standby_cut_off_reset(site):
+    """The same with on_down: reset."""
+    standby_cut_off(site)
+
+
+@scene()
+def standby_deaf(site):
+    """A standby sends, but does not receive."""
+    suffer(site, "a standby is deaf", STANDBY, faults.loss(site, site.standbys[0], direction="in"), LONG_S)
+
+
+@scene()
+def holder_deaf(site):
+    """The holder sends, but does not receive."""
+    suffer(site, "the holder is deaf", DEATH, faults.loss(site, site.holder, direction="in"), LONG_S)
+
+
+@scene()
+def holder_mute(site):
+    """The holder receives, but does not send."""
+    suffer(site, "the holder is mute", DEATH, faults.loss(site, site.holder, direction="out"), LONG_S)
+
+
+@scene()
+def holder_lossy(site):
+    """The holder's link loses 30 % of its frames."""
+    suffer(site, "the holder's link is lossy", LOSSY, faults.loss(site, site.holder, percent=30), LONG_S)
+
+
+@scene()
+def arp_suppressed(site):
+    """The switch begins to suppress ARP and ND. Later the holder loses power."""
+    with faults.suppression(site):
+        with event(site, "no node hears another's announcements", STANDBY):
+            time.sleep(BRIEF_S)
+        suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
+
+
+@scene()
+def holder_hung(site):
+    """The holder's daemon hangs, and its kernel forwards."""
+    suffer(site, "the holder's daemon hangs", ORDERLY, faults.hung(site, site.holder), LONG_S + BRIEF_S)
+
+
+@scene()
+def holder_killed(site):
+    """The holder's daemon stays down, and its kernel forwards."""
+    suffer(site, "the holder's daemon is down", ORDERLY, faults.killed(site, site.holder), LONG_S + BRIEF_S)
+
+
+@scene(layouts=("cluster",))
+def standby_without_copies(site):
+    """4789/tcp is blocked at one standby, and the holder is lost. First at the lower address, then at the higher."""
+    for index in (0, 1):
+        blocked = site.standbys[index]
+        with event(site, "a standby gets no copies", STANDBY), faults.loss(site, blocked, "4789/tcp"):
+            time.sleep(2 * BRIEF_S)
+            suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S, site.others(blocked))
+
+
+def _change_past_holder(site, change):
+    with event(site, "a server is drained while the holder lacks 2377", ORDERLY):
+        if site.holder.leads():
+            with faults.loss(site, site.holder, "7946"):  # a leader would not need the port
+                site.wait_leader(site.standbys)
+            site.settle()
+        with faults.loss(site, site.holder, "2377"):
+            time.sleep(LONG_S + BRIEF_S)
+            change.make(site.standbys[0])
+            time.sleep(BRIEF_S)
+
+
+@scene(layouts=("cluster",))
+def holder_without_managers(site):
+    """The holder loses 2377, and a server is drained."""
+    _change_past_holder(site, changes.Drain(site, 1))
+
+
+@scene(layouts=("cluster",))
+def holder_without_managers_wait(site):
+    """The same with drain --timeout."""
+    _change_past_holder(site, changes.AwaitedDrain(site, 1))
+
+
+@scene()
+def all_stopped(site):
+    """All daemons stop by SIGTERM. The holder's stops last, and starts last."""
+    with event(site, "all daemons stop", ORDERLY):
+        for node in site.standbys:
+            node.stop(signal.SIGTERM)
+        with faults.stopped(site, site.holder):
+            time.sleep(BRIEF_S)
+            for node in site.standbys:
+                faults.start(site, node)
+            time.sleep(LONG_S)
+
+
+@scene()
+def stubborn_router(site):
+    """The router ignores gratuitous ARP, and the holder stops in order."""
+    with event(site, "the holder stops, and the router does not follow", ORDERLY):
+        with faults.stubborn_router(site), faults.stopped(site, site.holder):
+            time.sleep(LONG_S)
+
+
+@scene()
+def blackout(site):
+    """All nodes lose power right after an apply. One boots alone, and later the others."""
+    first = site.standbys[0]
+    changes.Unlisting(site, 1).make(site.holder)
+    with event(site, "all nodes lose power", BLACKOUT, [first]):
+        faults.cut_power(site, *site.nodes)
+        faults.boot(site, first)
+        site.settle([first])
+    with event(site, "the other nodes boot", STANDBY):
+        for node in site.standbys:
+            faults.boot(site, node)
+
+
+@scene()
+def standby_leaves(site):
+    """A standby goes and returns in every way."""
+    for way in (faults.full_disk, faults.shut_down, *members.WAYS[site.plan.layout]):
+        suffer(site, f"a standby: {way.__name__}", STANDBY, way(site, site.standbys[0]), BRIEF_S)
+    if site.plan.layout == "cluster":
+        suffer(site, "a further node comes and goes", STANDBY, members.newcomer(site), BRIEF_S)
+
+
+@scene()
+def holder_leaves(site):
+    """The holder gives up its role in every orderly way."""
+    for way in (faults.stopped, faults.detached, faults.shut_down, *members.WAYS[site.plan.layout]):
+        suffer(site, f"the holder: {way.__name__}", ORDERLY, way(site, site.holder), BRIEF_S)
+
+
+@scene()
+def upgrade(site):
+    """The nodes of --build restart as this tree's build, one by one. Then the holder loses power."""
+    for node in site.nodes:
+        budget = ORDERLY if node is site.holder else STANDBY
+        with event(site, f"{node} is upgraded", budget), faults.restarted(site, node):
+            node.host.use_build(BUILD)
+    suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)

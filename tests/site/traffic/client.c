@@ -1,0 +1,287 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * site-client ADDRESS SERVER...: keeps opening connections of all kinds to ADDRESS, and checks each record that arrives.
+ * A control connection goes straight to each SERVER. It shares this process, so it suffers every stall that the others do.
+ *
+ * A connection ends with a last request, which must be answered. All do so when the standard input closes. The output:
+ *
+ *   wait ID FROM TO                                             an answer that was due at FROM came at TO
+ *   end ID KIND PORT RESULT SERVER OPENED ANSWERED HEARD ENDED  HEARD: the last good record; 0 stands for never
+ */
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "record.h"
+
+#define REPORTED_WAIT_S    0.05
+#define OPENING_PATIENCE_S 5.0
+#define PATIENCE_S         40.0 /* TCP's seventh retransmission comes after 26 s */
+
+enum { LIFELONG_PER_KIND = 4, FIRST_UDP_PORT = 10000 };
+
+static const struct {
+	const char *name;
+	double opens_every_s, asks_every_s; /* 0: never */
+} kinds[KIND_COUNT] = {
+    [KIND_SHORT] = {"short", 0.05, 0},     [KIND_IDLE] = {"idle", 0.5, 0},         [KIND_CHAT] = {"chat", 0.7, PERIOD_S},
+    [KIND_PUSH] = {"push", 1.1, 0},        [KIND_DOWNLOAD] = {"download", 3.1, 0}, [KIND_UDP] = {"udp", 0.9, PERIOD_S},
+    [KIND_CONTROL] = {"control", 0, 0.02},
+};
+
+/* The connections of a kind take these in turn. */
+static const double lifetimes_s[] = {20, 1, 60, 6};
+
+struct connection {
+	int fd; /* 0: the slot is free */
+	uint16_t port;
+	bool is_connected;
+	struct record request, first_answer, partial;
+	size_t partial_bytes;
+	uint32_t next_number;
+	double opened, answered, heard;
+	double awaited; /* when the next record is due; 0 if none is */
+	double ask_at, close_at;
+};
+
+struct client {
+	int epoll;
+	const struct addrinfo *service;
+	bool is_ending;
+	uint32_t next_id, open_count;
+	uint32_t opened[KIND_COUNT];
+	double open_at[KIND_COUNT];
+	struct connection by_fd[OPEN_MAX];
+};
+
+static void watch(const struct client *client, int operation, int fd, uint32_t events)
+{
+	struct epoll_event event = {.events = events, .data.fd = fd};
+
+	must(epoll_ctl(client->epoll, operation, fd, &event), "epoll_ctl");
+}
+
+static void finish(struct client *client, struct connection *connection, const char *result)
+{
+	printf("end %u %s %u %s %u %.4f %.4f %.4f %.4f\n", connection->request.connection, kinds[connection->request.kind].name,
+	       connection->port, result, connection->first_answer.server, connection->opened, connection->answered,
+	       connection->heard, now_s());
+	close(connection->fd);
+	connection->fd = 0;
+	client->open_count--;
+}
+
+static const char *result_of_error(int error)
+{
+	switch (error) {
+	case ECONNREFUSED:
+		return "refused";
+	case ECONNRESET:
+	case EPIPE:
+		return "reset";
+	default:
+		return "unreachable";
+	}
+}
+
+static void begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
+{
+	const int type = kind == KIND_UDP ? SOCK_DGRAM : SOCK_STREAM;
+	const int fd = must(socket(to->ai_family, type | SOCK_NONBLOCK, 0), "socket");
+	struct sockaddr_in6 own = {.sin6_family = (sa_family_t)to->ai_family}; /* IPv4 has its port in the same place */
+	socklen_t length = to->ai_addrlen;
+	const double now = now_s();
+
+	if (fd >= OPEN_MAX)
+		errx(2, "too many connections");
+	/* No UDP port is used twice, because the balancer would rightly continue the earlier flow. */
+	if (kind == KIND_UDP) {
+		own.sin6_port = htons((uint16_t)(FIRST_UDP_PORT + client->opened[kind]));
+		must(bind(fd, (struct sockaddr *)&own, length), "bind");
+	}
+	if (connect(fd, to->ai_addr, to->ai_addrlen) && errno != EINPROGRESS)
+		err(2, "connect");
+	must(getsockname(fd, (struct sockaddr *)&own, &length), "getsockname");
+	client->by_fd[fd] = (struct connection){
+	    .fd = fd,
+	    .port = ntohs(own.sin6_port),
+	    .request = {.connection = client->next_id++, .kind = (uint8_t)kind, .is_last = kind == KIND_SHORT},
+	    .opened = now,
+	    .awaited = now,
+	    .close_at = now + lifetime_s,
+	};
+	client->opened[kind]++;
+	client->open_count++;
+	watch(client, EPOLL_CTL_ADD, fd, EPOLLOUT);
+}
+
+/* due: when the request should have left. A stall of this process thus counts as a wait. */
+static void ask(struct client *client, struct connection *connection, double due)
+{
+	if (!connection->awaited)
+		connection->awaited = due;
+	connection->ask_at = now_s() + kinds[connection->request.kind].asks_every_s;
+	if (send(connection->fd, &connection->request, sizeof(struct record), MSG_NOSIGNAL) < 0)
+		finish(client, connection, result_of_error(errno));
+}
+
+/* Returns what is wrong with a record, or NULL. */
+static const char *check(const struct connection *connection, const struct record *record)
+{
+	const struct record *first = &connection->first_answer;
+
+	if (record->connection != connection->request.connection)
+		return "foreign-data";
+	if (record->server != first->server || record->source != first->source)
+		return "moved";
+	if (connection->request.kind != KIND_UDP && record->number != connection->next_number)
+		return "foreign-data";
+	return NULL;
+}
+
+static void take(struct client *client, struct connection *connection, const struct record *record, double now)
+{
+	if (!connection->answered) {
+		connection->answered = now;
+		connection->first_answer = *record;
+	}
+
+	const char *fault = check(connection, record);
+
+	if (fault) {
+		finish(client, connection, fault);
+		return;
+	}
+	if (connection->awaited && now - connection->awaited > REPORTED_WAIT_S)
+		printf("wait %u %.4f %.4f\n", record->connection, connection->awaited, now);
+	connection->next_number++;
+	connection->heard = now;
+	if (record->is_last)
+		finish(client, connection, "ok");
+	else if (connection->request.is_last)
+		connection->awaited = now;
+	else if (kind_pushed_records(connection->request.kind))
+		connection->awaited = now + PERIOD_S;
+	else
+		connection->awaited = 0;
+}
+
+static void receive(struct client *client, struct connection *connection)
+{
+	struct record input[BURST_RECORDS];
+
+	input[0] = connection->partial;
+
+	const ssize_t got =
+	    read(connection->fd, (char *)input + connection->partial_bytes, sizeof(input) - connection->partial_bytes);
+
+	if (got < 0 && errno == EAGAIN)
+		return;
+	if (got <= 0) {
+		finish(client, connection, got ? result_of_error(errno) : "closed");
+		return;
+	}
+
+	const size_t bytes = connection->partial_bytes + (size_t)got;
+	const size_t count = bytes / sizeof(struct record);
+	const double now = now_s();
+
+	connection->partial_bytes = bytes % sizeof(struct record);
+	memcpy(&connection->partial, input + count, connection->partial_bytes);
+	for (size_t i = 0; i < count && connection->fd; i++)
+		take(client, connection, &input[i], now);
+}
+
+static bool wants_to_ask(const struct connection *connection, double now)
+{
+	if (!connection->is_connected || now < connection->ask_at)
+		return false;
+	if (connection->request.kind == KIND_UDP)
+		return true;
+	return kinds[connection->request.kind].asks_every_s && !connection->awaited;
+}
+
+static void tick(struct client *client, struct connection *connection, double now)
+{
+	const bool is_over = client->is_ending || now >= connection->close_at;
+
+	if (!connection->answered && now > connection->opened + OPENING_PATIENCE_S) {
+		finish(client, connection, "timeout");
+	} else if (connection->awaited && now > connection->awaited + PATIENCE_S) {
+		finish(client, connection, "hung");
+	} else if (is_over && connection->answered && !connection->request.is_last) {
+		connection->request.is_last = true;
+		ask(client, connection, now);
+	} else if (wants_to_ask(connection, now)) {
+		ask(client, connection, connection->ask_at);
+	}
+}
+
+static void open_due(struct client *client, double now)
+{
+	const size_t lifetimes = sizeof(lifetimes_s) / sizeof(lifetimes_s[0]);
+
+	for (enum kind kind = 0; kind < KIND_CONTROL; kind++) {
+		if (now < client->open_at[kind])
+			continue;
+		client->open_at[kind] = now + kinds[kind].opens_every_s;
+		begin(client, kind, client->service, lifetimes_s[client->opened[kind] % lifetimes]);
+	}
+}
+
+static void handle(struct client *client, int fd)
+{
+	struct connection *connection = &client->by_fd[fd];
+
+	if (fd == STDIN_FILENO) {
+		client->is_ending = true;
+		watch(client, EPOLL_CTL_DEL, fd, 0);
+	} else if (connection->is_connected) {
+		receive(client, connection);
+	} else {
+		connection->is_connected = true;
+		watch(client, EPOLL_CTL_MOD, fd, EPOLLIN);
+		ask(client, connection, connection->opened);
+	}
+}
+
+static void turn(struct client *client)
+{
+	struct epoll_event ready[OPEN_MAX];
+	const int count = epoll_wait(client->epoll, ready, OPEN_MAX, TICK_MS);
+	const double now = now_s();
+
+	for (int i = 0; i < count; i++)
+		handle(client, ready[i].data.fd);
+	for (int fd = 0; fd < OPEN_MAX; fd++)
+		if (client->by_fd[fd].fd)
+			tick(client, &client->by_fd[fd], now);
+	if (!client->is_ending)
+		open_due(client, now);
+}
+
+int main(int argc, char **argv)
+{
+	static struct client client;
+
+	if (argc < 3)
+		errx(2, "usage: site-client ADDRESS SERVER...");
+	alarm(LIFE_S);
+	setlinebuf(stdout);
+	client.service = endpoint_parse(argv[1]);
+	client.epoll = must(epoll_create1(0), "epoll_create1");
+	watch(&client, EPOLL_CTL_ADD, STDIN_FILENO, EPOLLIN);
+	for (int i = 2; i < argc; i++)
+		begin(&client, KIND_CONTROL, endpoint_parse(argv[i]), LIFE_S);
+	for (enum kind kind = KIND_IDLE; kind < KIND_CONTROL; kind++)
+		for (int i = 0; i < LIFELONG_PER_KIND; i++)
+			begin(&client, kind, client.service, LIFE_S);
+	while (!client.is_ending || client.open_count)
+		turn(&client);
+	return 0;
+}
