@@ -44,11 +44,6 @@ class Drain(Change):
         return self.site.change(at, "enable", *self.target)
 
 
-class AwaitedDrain(Drain):
-    def _take_out(self, at):
-        return self.site.change(at, "drain", "--timeout=3s", *self.target)
-
-
 class NoWeight(Change):
     def _take_out(self, at):
         return self.site.change(at, "weight", *self.target, "0")

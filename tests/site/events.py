@@ -9,25 +9,45 @@ from .history import Event
 WATCH_S = YOUNG_S + 0.5  # of traffic, to see the effect of a repair or a command
 
 
-@contextmanager
-def event(site, name, budget, nodes=None):
-    """The body strikes and repairs. The event lasts until these nodes, or all, have settled and been watched."""
+def _begin(site, name, budget):
     name = f"#{len(site.history.events) + 1} {name}"
-    record = Event(name, budget, site.note(f"{name} (budget: {budget.name})"))
-    record.struck = record.began
+    began = site.note(f"{name} (budget: {budget.name})")
+    record = Event(name, budget, began, struck=began)
     site.history.events.append(record)
-    yield record
-    record.repaired = time.monotonic()
+    return record
+
+
+def _end(site, nodes=None):
+    """Ends all open events, once these nodes, or all, have been watched and have settled."""
     time.sleep(WATCH_S)
     site.settle(nodes)
-    record.ended = time.monotonic()
+    now = time.monotonic()
+    for record in site.history.events:
+        record.ended = min(record.ended, now)
 
 
-def suffer(site, name, budget, fault, seconds, nodes=None):
-    """An event of one fault, which lasts so long."""
-    with event(site, name, budget, nodes) as record, fault as struck:
+@contextmanager
+def event(site, name, budget, nodes=None):
+    """The body strikes and repairs. nodes: those that run afterwards, if not all do."""
+    record = _begin(site, name, budget)
+    yield
+    record.repaired = time.monotonic()
+    _end(site, nodes)
+
+
+def strike(site, name, budget, fault, seconds):
+    """An event of one fault inside another event, with which it ends."""
+    record = _begin(site, name, budget)
+    with fault as struck:
         record.struck = struck
         time.sleep(seconds)
+    record.repaired = time.monotonic()
+
+
+def suffer(site, name, budget, fault, seconds):
+    """An event of one fault, which lasts so long."""
+    strike(site, name, budget, fault, seconds)
+    _end(site)
 
 
 def overlap(spans):

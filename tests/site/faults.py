@@ -64,10 +64,14 @@ def hung(site, node):
 
 @contextmanager
 def _down(site, node, number):
+    yield stop(site, node, number)
+    start(site, node)
+
+
+def stop(site, node, number):
     site.note(f"  {node}'s daemon gets {number.name}")
     node.stop(number)
-    yield site.note(f"  {node}'s daemon has ended")
-    start(site, node)
+    return site.note(f"  {node}'s daemon has ended")
 
 
 def start(site, node):

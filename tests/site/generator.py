@@ -12,7 +12,7 @@ import time
 
 from . import changes, faults, members
 from .budgets import COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
-from .events import WATCH_S, event, overlap, suffer
+from .events import WATCH_S, event, overlap, strike, suffer
 
 PORTS = {"pair": ("4789/tcp", "4789/udp"), "cluster": ("4789/tcp", "4789/udp", "2377", "7946")}
 OF_DAEMON = (faults.hung, faults.killed, faults.stopped, faults.restarted)
@@ -65,8 +65,8 @@ class Episode:
     def _change(self):
         return self.draw.choice(changes.WAYS)(self.site, self.draw.randint(1, len(self.site.server_addresses)))
 
-    def _suffer(self, name, budget, fault, nodes=None):
-        suffer(self.site, name, budget, fault, self._seconds(), nodes)
+    def _suffer(self, name, budget, fault):
+        suffer(self.site, name, budget, fault, self._seconds())
 
     # -- only standbys are touched -----------------------------------------------------------------
     def standby_fails(self):
@@ -106,7 +106,7 @@ class Episode:
     def holder_dies_with_one_heir(self):
         with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby):
             time.sleep(self._seconds())
-            self._suffer("the holder is lost", DEATH, self._death(), self.site.others(self.standby))
+            strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
 
     def holder_is_lossy(self):
         """Without ARP, the holder loses its clients' packets too as soon as a neighbour's entry expires."""
@@ -114,7 +114,9 @@ class Episode:
             fault = self._loss(self.site.holder, "ARP/ND")
         else:
             fault = self._loss(self.site.holder, "all", percent=self.draw.randint(1, 99))
-        suffer(self.site, "the holder's link is lossy", LOSSY, fault, min(self._seconds(), LOSSY_S_MAX))
+        seconds = min(self._seconds(), LOSSY_S_MAX)
+        suffer(self.site, "the holder's link is lossy", LOSSY, fault, seconds)
+        time.sleep(seconds)  # TCP's backoff must not reach into the next fault
 
     # -- commands ----------------------------------------------------------------------------------
     def _undo(self, change):
@@ -144,7 +146,7 @@ class Episode:
         change = self._change()
         with event(self.site, "a standby misses a change", STANDBY), faults.loss(self.site, self.standby, "2377"):
             change.make(self.site.holder)
-            self._suffer("the holder is lost", DEATH, self._death(), self.site.others(self.standby))
+            strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
         self._undo(change)
 
 

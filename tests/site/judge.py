@@ -73,7 +73,8 @@ class Judge:
         suspects = [event for event in earlier if event.ended >= since]
         if not suspects:
             return Excess(harm, at, CALM, tuple(earlier[-1:]), connection)
-        return Excess(harm, at, suspects[0].budget, tuple(suspects), connection)
+        innermost = [event for event in suspects if event.ended == suspects[0].ended][-1]
+        return Excess(harm, at, innermost.budget, tuple(suspects), connection)
 
     # -- connections that broke, or never opened ---------------------------------------------------
     def _failures(self):

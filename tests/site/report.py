@@ -35,7 +35,7 @@ def _figures(judge):
     yield f"results: {_tally(each.result for each in judge.clients)}"
     yield f"the control connections stalled for {sum(stalls):.2f} s, at most {max(stalls, default=0):.2f} s at once"
     for event in judge.outages:
-        yield f"{event.name}: new connections were served after {judge.gap_s(event):.2f} s"
+        yield f"{event.name}: new connections failed or were late for {judge.gap_s(event):.2f} s"
 
 
 def _group(excesses, origin):

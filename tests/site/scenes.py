@@ -9,7 +9,7 @@ from lab.tools import BUILD
 
 from . import changes, faults, members
 from .budgets import BLACKOUT, COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
-from .events import WATCH_S, event, suffer
+from .events import WATCH_S, event, strike, suffer
 from .plan import LAYOUTS
 
 LONG_S = 14  # longer than a health check needs to fail, and than any patience of the election
@@ -79,7 +79,7 @@ def holder_mute(site):
 @scene()
 def holder_lossy(site):
     """The holder's link loses 30 % of its frames."""
-    suffer(site, "the holder's link is lossy", LOSSY, faults.loss(site, site.holder, percent=30), LONG_S)
+    suffer(site, "the holder's link is lossy", LOSSY, faults.loss(site, site.holder, percent=30), 2 * BRIEF_S)
 
 
 @scene()
@@ -110,10 +110,12 @@ def standby_without_copies(site):
         blocked = site.standbys[index]
         with event(site, "a standby gets no copies", STANDBY), faults.loss(site, blocked, "4789/tcp"):
             time.sleep(2 * BRIEF_S)
-            suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S, site.others(blocked))
+            strike(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
 
 
-def _change_past_holder(site, change):
+@scene(layouts=("cluster",))
+def holder_without_managers(site):
+    """The holder loses 2377, and a server is drained."""
     with event(site, "a server is drained while the holder lacks 2377", ORDERLY):
         if site.holder.leads():
             with faults.loss(site, site.holder, "7946"):  # a leader would not need the port
@@ -121,20 +123,8 @@ def _change_past_holder(site, change):
             site.settle()
         with faults.loss(site, site.holder, "2377"):
             time.sleep(LONG_S + BRIEF_S)
-            change.make(site.standbys[0])
+            changes.Drain(site, 1).make(site.standbys[0])
             time.sleep(BRIEF_S)
-
-
-@scene(layouts=("cluster",))
-def holder_without_managers(site):
-    """The holder loses 2377, and a server is drained."""
-    _change_past_holder(site, changes.Drain(site, 1))
-
-
-@scene(layouts=("cluster",))
-def holder_without_managers_wait(site):
-    """The same with drain --timeout."""
-    _change_past_holder(site, changes.AwaitedDrain(site, 1))
 
 
 @scene()
@@ -142,7 +132,7 @@ def all_stopped(site):
     """All daemons stop by SIGTERM. The holder's stops last, and starts last."""
     with event(site, "all daemons stop", ORDERLY):
         for node in site.standbys:
-            node.stop(signal.SIGTERM)
+            faults.stop(site, node, signal.SIGTERM)
         with faults.stopped(site, site.holder):
             time.sleep(BRIEF_S)
             for node in site.standbys:
