@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""The site test's judge and report, on made-up histories. The fault strikes at 100, is repaired at 110, and has settled at 115."""
+import pathlib
+import sys
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3]))
+from tests.site import report  # noqa: E402
+from tests.site.budgets import BLACKOUT, CALM, COMMAND, DEATH, LENIENT_TAKEOVER_S, LOSSY, ORDERLY, STANDBY  # noqa: E402
+from tests.site.history import Connection, Event, History, Move, Promise, Removal, parse_connections  # noqa: E402
+from tests.site.judge import SAMPLE, Judge, Stalls  # noqa: E402
+
+
+def served(opened, after=0.001, server=1):
+    came = opened + after
+    return Connection("short", 1024, "ok", server, opened, came, came, came, [(opened, came)])
+
+
+def refused(opened):
+    return Connection("short", 1024, "refused", 0, opened, 0, 0, opened)
+
+
+def broken(opened, heard=99.9, ended=103, kind="chat", result="reset"):
+    return Connection(kind, 1024, result, 1, opened, opened, heard, ended)
+
+
+def waiting(*waits, kind="chat"):
+    return Connection(kind, 1024, "ok", 1, 1, 1, 200, 200, list(waits))
+
+
+def stall(*waits):
+    return waiting(*waits, kind="control")
+
+
+def move(at):
+    return Move(at, "router", "host2")
+
+
+def history(budget, *connections, **more):
+    return History(list(connections), [Event("#1 fault", budget, 100, 100, 110, 115)], **more)
+
+
+def harms(budget, *connections, **more):
+    return [excess.harm for excess in Judge(history(budget, *connections, **more)).excesses()]
+
+
+class HarmlessEventTest(unittest.TestCase):
+    def test_the_event_is_no_excuse(self):
+        for budget in (STANDBY, ORDERLY, COMMAND):
+            self.assertEqual(harms(budget, served(100.1), waiting((100, 100.7))), [])
+            self.assertEqual(harms(budget, refused(100.1)), ["did not open"])
+            self.assertEqual(harms(budget, broken(99.5)), ["broke"])
+            self.assertEqual(harms(budget, served(100.1, after=1)), ["waited"])
+
+    def test_address_moves_only_in_an_event_of_the_holder(self):
+        self.assertEqual(harms(STANDBY, moves=[move(111)]), ["the address moved"])
+        self.assertEqual(harms(ORDERLY, moves=[move(111)]), [])
+        self.assertEqual(harms(ORDERLY, moves=[move(99), move(116)]), ["the address moved"] * 2)
+
+    def test_handover_may_cost_one_syn(self):
+        self.assertEqual(harms(ORDERLY, served(105, after=1), moves=[move(105)]), [])
+        self.assertEqual(harms(ORDERLY, served(105, after=2), moves=[move(105)]), ["waited"])
+        self.assertEqual(harms(ORDERLY, served(107, after=1), moves=[move(105)]), ["waited"])
+
+
+class OutageTest(unittest.TestCase):
+    def test_new_connections_after_the_takeover(self):
+        self.assertEqual(harms(DEATH, refused(101.4), served(101.4, after=1)), [])
+        self.assertEqual(harms(DEATH, refused(101.6)), ["did not open"])
+        self.assertEqual(harms(DEATH, served(101.6, after=1)), ["waited"])
+
+    def test_only_young_connections_break(self):
+        self.assertEqual(harms(DEATH, broken(98.1)), [])
+        self.assertEqual(harms(DEATH, broken(97.9)), ["broke"])
+
+    def test_young_connection_has_no_excuse_before_or_after(self):
+        self.assertEqual(harms(DEATH, refused(99)), ["did not open"])
+        self.assertEqual(harms(DEATH, waiting((97, 101))), ["waited"])
+        self.assertEqual(harms(DEATH, broken(99, heard=110, ended=111)), ["broke"])
+
+    def test_open_connections_go_on_after_their_backoff(self):
+        self.assertEqual(harms(DEATH, waiting((100, 103.2))), [])
+        self.assertEqual(harms(DEATH, waiting((100, 106.4))), ["waited"])
+
+    def test_lenience_is_only_for_time(self):
+        judge = Judge(history(DEATH, refused(105), broken(97)), LENIENT_TAKEOVER_S)
+        self.assertEqual([excess.harm for excess in judge.excesses()], ["broke"])
+
+    def test_lossy_link_delays_until_its_repair(self):
+        self.assertEqual(harms(LOSSY, refused(109), waiting((101, 127))), [])
+        self.assertEqual(harms(LOSSY, broken(97), refused(112)), ["broke", "did not open"])
+
+    def test_blackout_breaks_all_but_mixes_no_data(self):
+        self.assertEqual(harms(BLACKOUT, broken(1)), [])
+        self.assertEqual(harms(BLACKOUT, broken(1, result="foreign-data")), ["broke"])
+
+    def test_gap(self):
+        judge = Judge(history(DEATH, served(100.5, after=1), served(100.6)))
+        self.assertEqual(judge.gap_s(judge.outages[0]), 0.5)
+
+
+class StallTest(unittest.TestCase):
+    def test_stall_of_two_controls_counts_once(self):
+        stalls = Stalls([stall((1, 3), (4.5, 5)), stall((2, 4), (9, 10))])
+        self.assertEqual([stalls.after(start, 1) for start in (0, 2, 6)], [1, 5.5, 7])
+
+    def test_excuses_only_its_own_time(self):
+        self.assertEqual(harms(STANDBY, served(101, after=1.2), stall((101, 102))), [])
+        self.assertEqual(harms(STANDBY, served(101, after=2.2), stall((101, 102))), ["waited"])
+        self.assertEqual(harms(STANDBY, served(103, after=1.2), stall((101, 102))), ["waited"])
+
+    def test_prolongs_a_takeover(self):
+        self.assertEqual(harms(DEATH, refused(102.4), stall((100, 101))), [])
+
+    def test_excuses_no_failure(self):
+        self.assertEqual(harms(STANDBY, refused(101), broken(99), stall((100, 105))), ["did not open", "broke"])
+
+    def test_run_needs_traffic_and_its_control(self):
+        self.assertTrue(Judge(History([served(1), stall()])).is_sound())
+        for connections in ([served(1)], [stall()], [served(1), stall(), broken(1, kind="control")]):
+            self.assertFalse(Judge(History(connections)).is_sound())
+
+
+class CommandTest(unittest.TestCase):
+    def test_drained_server_gets_nothing_even_in_an_outage(self):
+        promises = [Promise(1, False, 101, 105)]
+        self.assertEqual(harms(DEATH, served(100.9), served(102, server=2), served(104.9, after=0.2), promises=promises), [])
+        self.assertEqual(harms(DEATH, served(101.1), promises=promises), ["reached server1"])
+
+    def test_enabled_server_gets_something(self):
+        promises = [Promise(1, True, 101)]
+        others = [served(103, server=2)] * SAMPLE
+        self.assertEqual(harms(COMMAND, *others[1:], promises=promises), [])
+        self.assertEqual(harms(COMMAND, served(102), *others, promises=promises), [])
+        self.assertEqual(harms(COMMAND, *others, served(104), promises=promises), ["server1 stayed unused"])
+
+    def test_only_udp_flows_leave_a_removed_server(self):
+        flow = broken(1, kind="udp", result="moved")
+        self.assertEqual(harms(COMMAND, flow, removals=[Removal(1, 100)]), [])
+        self.assertEqual(harms(COMMAND, flow, removals=[Removal(2, 100), Removal(1, 50, 60), Removal(1, 104)]), ["broke"])
+        self.assertEqual(harms(COMMAND, broken(1), removals=[Removal(1, 100)]), ["broke"])
+
+
+class ReportTest(unittest.TestCase):
+    def test_harm_between_events(self):
+        excess, = Judge(history(DEATH, refused(120))).excesses()
+        self.assertEqual(excess.budget, CALM)
+
+    def test_event_inside_another_has_the_budget(self):
+        nested = history(STANDBY, broken(90, heard=104.9, ended=106))
+        nested.events.append(Event("#2 death", DEATH, 105, 105, 108, 115))
+        excess, = Judge(nested).excesses()
+        self.assertEqual((excess.budget, len(excess.suspects)), (DEATH, 2))
+
+    def test_names_the_budget_the_event_the_connection_and_the_holder(self):
+        connections = parse_connections("wait 7 100.5 102\nend 7 chat 4242 reset 2 95 95.1 102 103\n")
+        text = "\n".join(report.lines(Judge(history(STANDBY, *connections, moves=[move(101)])), origin=90))
+        for part in ('budget "standby"', "after #1 fault", "chat from port 4242", "waited 1.50 s", "reset at 13.00", "to host2: router at 11.00"):
+            self.assertIn(part, text)
+
+
+if __name__ == "__main__":
+    unittest.main()
