@@ -11,6 +11,7 @@ DIRECTOR = f"{UNIT}/unit/lbtables/director"
 BENCH = '"$FAIRLEAD_BUILD"/perf/fairlead-bench'
 WITH_DPDK = f"[[ ! -e {BENCH}-dpdk ]] ||"
 RACES = "env -u FL_SEED tests/nightly/races"  # draws a seed for each round, and prints those that fail
+SITES = ("cluster", "pair")
 
 
 def scripts(*names):
@@ -52,6 +53,10 @@ STEPS = [
     *scripts("connections", "addresses", "schedulers", "checks", "faults"),
     Step("ejection", "FL_ROUNDS=100 tests/nightly/ejection"),
     *scripts("flood", "servers", "busy-site", "failover", "apply", "alerts"),
+    *(Step(f"site/{layout}/scenes", f"tests/site/run all --layout {layout}") for layout in SITES),
+    *(Step(f"site/{layout}/{hook}/{family}", f"tests/site/run --layout {layout} --hook {hook} --family {family}", times=2)
+      for layout in SITES for hook in ("tc", "xdp") for family in ("4", "6", "6-only")),
+    *(Step(f"site/{layout}/upgrade", f"tests/site/run upgrade --layout {layout} --build {releases.LATEST}") for layout in SITES),
     Step("published", f"tests/nightly/published --before {releases.UNSEARCHING}"),
     *e2e("late", "LAB_LATE=1"),
 
