@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-/* ARP for announced addresses. Its tc filter matches only ARP, so other packets never run it. */
-#include <stdint.h>
-
-#include <linux/bpf.h>
-#include <linux/if_packet.h>
-#include <linux/pkt_cls.h>
-
-#include <bpf/bpf_helpers.h>
-
-#include "lbtables/announce/lb_announce.h"
+/* ARP and the nodes' messages for announced addresses. Each tc filter matches its EtherType, so other packets run neither. */
+#include "bpf/announce.h"
 
 struct {
 	__uint(type, BPF_MAP_TYPE_ARRAY);
@@ -38,19 +30,38 @@ int fl_arp(struct __sk_buff *skb)
 {
 	const uint32_t key = 0;
 	struct lb_announce *table = bpf_map_lookup_elem(&fl_announced, &key);
+	struct lb_heard heard = heard_now(skb);
 	struct lb_frame frame;
+	bool answers;
 
 	if (!table || skb->pkt_type == PACKET_OTHERHOST ||
 	    bpf_skb_pull_data(skb, skb->len < LB_ANNOUNCE_FRAME ? skb->len : LB_ANNOUNCE_FRAME))
 		return TC_ACT_UNSPEC;
 	frame = (struct lb_frame){(uint8_t *)(long)skb->data, (uint8_t *)(long)skb->data_end, skb->len};
-	if (!lb_announce_receive(table, &frame, skb->ifindex, bpf_ktime_get_ns() / 1000000))
+	answers = lb_announce_receive(table, &frame, &heard);
+	tell_daemon(&heard);
+	if (!answers)
 		return TC_ACT_UNSPEC;
 	if (frame.data + LB_ETH_LEN + LB_ARP_LEN <= frame.end && frame.data[LB_ETH_LEN + LB_ARP_OPERATION_LOW] == 2 &&
 	    lb_load32(frame.data + LB_ETH_LEN + LB_ARP_TARGET) &&
 	    lb_load32(frame.data + LB_ETH_LEN + LB_ARP_TARGET) != lb_load32(frame.data + LB_ETH_LEN + LB_ARP_SENDER))
 		return answer_and_learn(skb);
 	return (int)bpf_redirect(skb->ifindex, 0);
+}
+
+SEC("tc")
+int fl_elect(struct __sk_buff *skb)
+{
+	const uint32_t key = 0;
+	struct lb_announce *table = bpf_map_lookup_elem(&fl_announced, &key);
+	uint8_t *eth;
+
+	if (!table)
+		return TC_ACT_UNSPEC;
+	eth = message_of(skb);
+	if (!eth)
+		return TC_ACT_UNSPEC;
+	return take_message(skb, table, lb_message_find(table, eth), eth);
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

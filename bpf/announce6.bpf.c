@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-/* Neighbour discovery for announced addresses. Its tc filter exists only while an IPv6 address is announced. */
-#include <stdint.h>
-
-#include <linux/bpf.h>
-#include <linux/if_packet.h>
-#include <linux/pkt_cls.h>
-
-#include <bpf/bpf_helpers.h>
-
-#include "lbtables/announce/lb_announce6.h"
+/* Neighbour discovery and the nodes' messages for announced addresses. Their tc filters exist only while an IPv6 address is announced. */
+#include "bpf/announce.h"
 
 struct {
 	__uint(type, BPF_MAP_TYPE_ARRAY);
@@ -35,6 +27,7 @@ static __always_inline int answer(struct __sk_buff *skb)
 	const uint32_t key = 0;
 	struct lb_announce6 *all = bpf_map_lookup_elem(&fl_announced6, &key);
 	struct frames *frames = bpf_map_lookup_elem(&fl_nd_frames, &key);
+	struct lb_heard heard = heard_now(skb);
 	uint64_t length;
 
 	if (!frames)
@@ -48,7 +41,8 @@ static __always_inline int answer(struct __sk_buff *skb)
 	    (length >= LB_ND_TAG_OPTION + 16 && bpf_skb_load_bytes(skb, 0, frames->in, LB_ND_TAG_OPTION + 16)) ||
 	    (length >= LB_ND_FRAME && bpf_skb_load_bytes(skb, 0, frames->in, LB_ND_FRAME)))
 		return TC_ACT_UNSPEC;
-	length = lb_announce6_receive(all, frames->in, frames->out, skb->ifindex, bpf_ktime_get_ns() / 1000000);
+	length = lb_announce6_receive(all, frames->in, frames->out, &heard);
+	tell_daemon(&heard);
 	if (!length)
 		return TC_ACT_UNSPEC;
 	if (lb_nd_readdress(all, frames->in) && !bpf_skb_store_bytes(skb, 0, frames->in, LB_ND_TAG_OPTION, 0))
@@ -67,6 +61,21 @@ int fl_nd(struct __sk_buff *skb)
 	if (eth + LB_ND_TYPE <= (const uint8_t *)(long)skb->data_end && eth[LB_ETH_LEN + LB_IP6_NEXT] != LB_ND_PROTO)
 		return TC_ACT_UNSPEC;
 	return skb->pkt_type == PACKET_OTHERHOST ? TC_ACT_UNSPEC : answer(skb);
+}
+
+SEC("tc")
+int fl_elect6(struct __sk_buff *skb)
+{
+	const uint32_t key = 0;
+	struct lb_announce6 *all = bpf_map_lookup_elem(&fl_announced6, &key);
+	uint8_t *eth;
+
+	if (!all)
+		return TC_ACT_UNSPEC;
+	eth = message_of(skb);
+	if (!eth)
+		return TC_ACT_UNSPEC;
+	return take_message(skb, &all->table, lb_message_find6(all, eth), eth);
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

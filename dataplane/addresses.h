@@ -42,6 +42,9 @@ struct dp_addresses {
 /* For free(); NULL and errno on failure. A node without announced addresses has a count of 0. */
 struct dp_addresses *dp_addresses_read(const char *pin_dir);
 
+/* Does the way to a server lead over a link on which the node has lost its neighbours? Then a failed check proves nothing. */
+bool dp_addresses_is_cut_off(const char *pin_dir, struct ip_address server);
+
 enum { DP_HAND_OVER_POLL_MS = 50 };
 /*
  * Withdraws the node's routes and has other nodes take its addresses over, until the next daemon starts.

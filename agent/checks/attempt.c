@@ -73,6 +73,7 @@ void check_attempt_finish_errno(struct check_io *io, struct check_attempt *attem
 {
 	const char *text = strerror(number);
 
+	attempt->is_refused = number == ECONNREFUSED;
 	/* Without a free port, connect(2) says EADDRNOTAVAIL for TCP and EAGAIN for UDP. */
 	if (number == EADDRNOTAVAIL && lacks_source(attempt))
 		check_attempt_finish(io, attempt, CHECK_FAILED, "the node has no IPv6 source address");

@@ -20,6 +20,7 @@ struct check_attempt {
 	const char *service;                /* only of a notice (notices.h) */
 
 	enum check_result result;
+	bool is_refused; /* by the server's machine */
 	char reason[CHECK_REASON_SIZE];
 	struct check_attempt *next_finished;
 

@@ -166,6 +166,14 @@ static void publish(struct checks *checks, const struct check_probe *probe, bool
 	save_within(checks, changed ? SAVE_STATE_NS : SAVE_COUNTERS_NS);
 }
 
+/* A node that returns must find its verdicts as it left them. A refusal has crossed the link, and counts. */
+static bool is_own_links_fault(const struct checks *checks, const struct check_probe *probe)
+{
+	if (probe->attempt.result != CHECK_FAILED || probe->attempt.is_refused || probe->health.state == CHECK_DOWN)
+		return false;
+	return checks->options.is_cut_off && checks->options.is_cut_off(checks->options.context, probe->attempt.address);
+}
+
 static void conclude(struct checks *checks, struct check_probe *probe)
 {
 	const int64_t duration_us = (checks->now_ns - probe->started_ns) / NS_PER_US;
@@ -176,6 +184,10 @@ static void conclude(struct checks *checks, struct check_probe *probe)
 	if (attempt->result == CHECK_FAILED && checks->stalled_ns - probe->stalled_ns > timeout_ns(probe) / 2) {
 		attempt->result = CHECK_SKIPPED;
 		strcpy(attempt->reason, "the daemon was stalled");
+	}
+	if (is_own_links_fault(checks, probe)) {
+		attempt->result = CHECK_SKIPPED;
+		strcpy(attempt->reason, "the node's own link loses frames");
 	}
 	if (attempt->result == CHECK_SKIPPED) {
 		complain(checks, probe, attempt->reason);
@@ -220,6 +232,7 @@ static void start(struct checks *checks, struct check_probe *probe)
 	probe->stalled_ns = checks->stalled_ns;
 	checks->running++;
 	check_heap_move(&checks->heap, probe, now + timeout_ns(probe));
+	probe->attempt.is_refused = false;
 	probe->attempt.source = probe->attempt.way.source;
 	if (!ip_address_is_set(probe->attempt.source) && checks->options.source_towards)
 		probe->attempt.source = checks->options.source_towards(checks->options.context, probe->attempt.address);

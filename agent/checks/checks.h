@@ -24,6 +24,8 @@ struct checks_options {
 	bool (*refuses_clients)(void *context, struct ip_address server, uint16_t port);
 	void *context;
 	bool is_embedded; /* the process's limits and signals are not ours to change */
+	/* May be NULL. Has the node's own link towards the server failed? */
+	bool (*is_cut_off)(void *context, struct ip_address server);
 };
 
 struct check_target {

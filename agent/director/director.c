@@ -9,6 +9,7 @@
 #include "agent/static/targets.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
+#include "dataplane/addresses.h"
 #include "dataplane/library/daemon.h"
 
 enum { TICK_MS = 1000, PENDING_MS = 100, RAMP_MS = 250, RETRY_MS = 5000 };
@@ -23,6 +24,11 @@ static void log_line(void *director, const char *line)
 static struct ip_address choose_source(void *director, struct ip_address server)
 {
 	return targets_source(&((struct director *)director)->sources.dp, server);
+}
+
+static bool is_cut_off(void *director, struct ip_address server)
+{
+	return dp_addresses_is_cut_off(((struct director *)director)->setup.pin_dir, server);
 }
 
 static bool refuses_clients(void *director, struct ip_address server, uint16_t port)
@@ -125,7 +131,7 @@ static void close_parts(struct director *d)
 
 static int open_parts(struct director *d)
 {
-	const struct checks_options checks = {d->setup.run_dir, log_line, choose_source, refuses_clients, d, false};
+	const struct checks_options checks = {d->setup.run_dir, log_line, choose_source, refuses_clients, d, false, is_cut_off};
 	const struct outliers_options outliers = {
 	    .pin_dir = d->setup.pin_dir, .run_dir = d->setup.run_dir, .report_dir = d->own_dir, .log = log_line, .context = d};
 	struct error error;

@@ -13,6 +13,7 @@
 #include "control/base/clock.h"
 #include "control/base/json_auto.h"
 #include "control/base/json_file.h"
+#include "dataplane/addresses.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/handle.h"
 
@@ -76,6 +77,11 @@ static struct ip_address choose_source(void *lb, struct ip_address server)
 	return targets_source(&((struct fairlead *)lb)->agent->sources.dp, server);
 }
 
+static bool is_cut_off(void *lb, struct ip_address server)
+{
+	return dp_addresses_is_cut_off(((struct fairlead *)lb)->dp_options.pin_dir, server);
+}
+
 static bool refuses_clients(void *lb, struct ip_address server, uint16_t port)
 {
 	return library_server_refuses(lb, server, port);
@@ -98,7 +104,8 @@ static void close_agent(struct fairlead *lb)
 
 static int open_agent(struct fairlead *lb, struct error *error)
 {
-	const struct checks_options options = {lb->dp_options.run_dir, log_line, choose_source, refuses_clients, lb, true};
+	const struct checks_options options = {
+	    lb->dp_options.run_dir, log_line, choose_source, refuses_clients, lb, true, is_cut_off};
 	AUTO_FREE struct agent *agent = calloc(1, sizeof(*agent));
 
 	if (!agent)

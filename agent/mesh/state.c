@@ -450,6 +450,8 @@ int mesh_state_update(struct mesh_state *state, const Fl__MeshUpdate *update)
 	state->tells_overlay = update->tells_overlay && (update->complete || state->tells_overlay);
 	rc = take(state, update);
 	state->version = rc ? 0 : update->version;
+	if (!rc && !update->more && update->has_store_index)
+		state->store_index = update->store_index;
 	state->more = !rc && update->more;
 	if (!rc && !update->more) {
 		drop_untold(state, &state->nodes);
@@ -483,6 +485,8 @@ Fl__MeshUpdate *mesh_state_message(const struct mesh_state *state)
 	fl__mesh_update__init(update);
 	update->has_version = update->has_complete = update->has_more = true;
 	update->version = state->version;
+	update->has_store_index = state->store_index != 0;
+	update->store_index = state->store_index;
 	update->complete = true;
 	update->more = state->more;
 	update->has_takes_starting = true;

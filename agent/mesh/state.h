@@ -33,6 +33,7 @@ struct mesh_state_list {
 
 struct mesh_state {
 	uint64_t version;    /* 0: nothing is known, or not all */
+	uint64_t store_index; /* of the last whole version that had one */
 	bool more;           /* the rest of it is on its way */
 	bool takes_starting; /* as the last message has it */
 	bool tells_overlay;  /* as all of them have since it was told completely */

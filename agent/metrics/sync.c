@@ -2,10 +2,25 @@
 #include "agent/metrics/sync.h"
 
 #include "agent/metrics/page.h"
+#include "dataplane/survival.h"
 #include "dataplane/sync_status.h"
 
 #define FOR_EACH_PEER(all, p) for (const struct dp_sync_peer *(p) = (all).peers; (p) < (all).peers + (all).peer_count; (p)++)
 #define PEER(p)               "peer", ip_address_text((p)->address).text
+
+static void print_survival(const char *pin_dir, FILE *page)
+{
+	static const char ready[] = "fairlead_failover_ready", obstacle[] = "fairlead_failover_obstacle";
+	const struct dp_survival survival = dp_survival_read(pin_dir);
+
+	if (survival.reason == DP_SURVIVAL_NO_SERVERS)
+		return;
+	page_family(page, ready, PAGE_GAUGE, "Whether connections to servers would survive the loss of this node now.");
+	page_count(page, ready, survival.reason == DP_SURVIVAL_ASSURED, NULL);
+	page_family(page, obstacle, PAGE_GAUGE, "1 for the reason why they would not.");
+	for (enum dp_survival_reason reason = DP_SURVIVAL_ALONE; reason < DP_SURVIVAL_ASSURED; reason++)
+		page_count(page, obstacle, survival.reason == reason, "reason", dp_survival_name(reason), NULL);
+}
 
 void sync_print(const char *pin_dir, FILE *page)
 {
@@ -14,6 +29,7 @@ void sync_print(const char *pin_dir, FILE *page)
 			  rejected[] = "fairlead_sync_rejected_total";
 	struct dp_sync sync;
 
+	print_survival(pin_dir, page);
 	if (!dp_sync_read(pin_dir, &sync))
 		return;
 	page_family(page, up, PAGE_GAUGE, "Whether this node and the peer copy their flows to each other.");

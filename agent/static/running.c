@@ -15,6 +15,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
 #include "control/base/notify.h"
+#include "dataplane/addresses.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/run_file.h"
 
@@ -175,6 +176,11 @@ static struct ip_address choose_source(void *running, struct ip_address server)
 	return targets_source(&((const struct running *)running)->sources.dp, server);
 }
 
+static bool is_cut_off(void *running, struct ip_address server)
+{
+	return dp_addresses_is_cut_off(((struct running *)running)->options->pin_dir, server);
+}
+
 static bool refuses_clients(void *running, struct ip_address server, uint16_t port)
 {
 	return library_server_refuses(((struct running *)running)->lb, server, port);
@@ -193,6 +199,7 @@ static int set_checks(struct running *r, const struct static_config *c, struct e
 					       .log = log_line,
 					       .source_towards = choose_source,
 					       .refuses_clients = refuses_clients,
+					       .is_cut_off = is_cut_off,
 					       .context = r};
 
 	return (r->checks ? 0 : checks_open(&options, &r->checks, error))

@@ -11,6 +11,7 @@
 #include "dataplane/announce/offers.h"
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
+#include "dataplane/announce/witnesses.h"
 #include "dataplane/clock.h"
 #include "dataplane/kernel/load/verifier.h"
 #include "dataplane/log.h"
@@ -28,15 +29,18 @@
 #include "bpf/announce6.skel.h"
 #pragma GCC diagnostic pop
 
-enum { REPAIR_MS = 10000 }; /* retries what failed, and restores what an administrator has flushed */
+enum {
+	REPAIR_MS = 10000, /* retries what failed, and restores what an administrator has flushed */
+	WITNESSES_MS = 1900,
+};
 
 /* This daemon's knowledge of an entry. */
 struct address {
 	uint32_t filtered; /* the interface that has this daemon's program */
 	bool is_vtep, is_away;
 	struct offer_count services;
-	bool is_useless;      /* as last logged */
-	bool held, contested; /* as last logged */
+	bool exports, has_no_witness;                  /* by the election */
+	bool is_useless, held, contested, unwitnessed; /* as last logged */
 	int link_error, route_error;
 };
 
@@ -48,17 +52,19 @@ struct family {
 	struct lb_announce *table; /* pinned.table */
 	struct speaker *speaker;
 	struct offers offers;
-	struct speaker_rules rules;
+	struct witnesses witnesses;
+	struct speaker_shares shares;
+	struct election_facts facts;
 	const bool *awaits_flows;
-	bool is_drained;
-	uint64_t repair_ms;
+	bool is_behind, is_in_doubt; /* by the election */
+	uint64_t repair_ms, witnesses_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
 };
 
 struct announcer {
 	struct family *families[2]; /* IPv4, IPv6; NULL: no address of it is announced */
 	uint32_t skipped;           /* as last logged */
-	uint8_t place;              /* for struct speaker_rules */
+	enum election_place place;  /* for struct speaker_shares */
 };
 
 __attribute__((format(printf, 3, 4))) static void say(const struct family *a, uint32_t i, const char *format, ...)
@@ -95,8 +101,7 @@ static void follow_routes(struct family *a, uint32_t i, bool forwards, bool repa
 	struct lb_announced *entry = &a->table->entries[i];
 	struct address *address = &a->addresses[i];
 	const bool routed = entry->methods & LB_ANNOUNCE_ROUTE && !address->is_vtep;
-	const bool exported = routed && address->services.keeps_route && !a->is_drained && !lb_read_once(&a->table->leaving_ms) &&
-			      (!a->rules.is_waiting || (entry->routes & ROUTE_EXPORTED));
+	const bool exported = routed && address->exports;
 	/* A standby reaches the address through the holder, and must not hide a foreign owner. */
 	const bool inward = a->pinned.ipv6 ? routed && forwards : routed || lb_read_once32(&entry->term);
 	const int first = set_route(a, i, ROUTE_INWARD, inward, repair);
@@ -124,7 +129,7 @@ static int attach_filter(struct family *a, uint32_t ifindex)
 	for (uint32_t i = 0; i < a->table->count; i++)
 		if (a->addresses[i].filtered == ifindex)
 			return 0;
-	return announce_filter_attach(a->nd, ifindex, bpf_program__fd(a->nd ? a->nd->progs.fl_nd : a->arp->progs.fl_arp));
+	return announce_filter_attach(a->nd ? a->nd->obj : a->arp->obj, ifindex);
 }
 
 static struct lb_addr6 group_of(const struct lb_announce6 *all, uint32_t i)
@@ -159,6 +164,7 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 	struct lb_announced *entry = &a->table->entries[i];
 	struct address *address = &a->addresses[i];
 	const bool by_arp = entry->methods & LB_ANNOUNCE_ARP;
+	struct election *e;
 	int err;
 
 	if (!by_arp || link.is_local)
@@ -171,7 +177,8 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 	address->filtered = err ? 0 : link.ifindex;
 	if (entry->ifindex != address->filtered)
 		leave_group(a->pinned, i);
-	speaker_lock(a->speaker);
+	e = speaker_lock(a->speaker);
+	e->addresses[i].offer.source_be = link.source_be;
 	if (a->pinned.ipv6)
 		a->pinned.ipv6->addresses[i].source = address6_pack(&link.source);
 	entry->is_local = by_arp && link.is_local;
@@ -179,7 +186,7 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 		lb_announce_set_term(entry, 0);
 		memcpy(entry->mac, link.mac, sizeof(link.mac));
 		entry->ifindex = address->filtered;
-		speaker_reset(a->speaker, i);
+		e->addresses[i].standby = (struct election_standby){0};
 	}
 	speaker_unlock(a->speaker);
 }
@@ -220,39 +227,76 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	if (has_other_key && !address->contested)
 		say(a, i, "conflict: its holder has another \"key\"; give all nodes the same one");
 	else if (contested && !address->contested)
-		say(a, i, "conflict: %s has it too; remove it there%s (see `fairlead addresses`)",
-		    entry->is_local ? "an interface of this node" : "another machine",
-		    entry->is_local ? "" : ", or if that is a node, give all nodes the same \"key\"");
+		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
+		    entry->is_local ? "an interface of this node" : "another machine");
 	if (entry->addr_be && address->is_useless != is_useless)
 		say(a, i, "this node has %s", address->is_useless ? "a usable backend for it again" : "no usable backend for it");
+	if (address->has_no_witness != address->unwitnessed && entry->ifindex)
+		say(a, i, "%s",
+		    address->unwitnessed ? "a neighbour on its link answers again"
+					 : "no neighbour on its link answers; check the link");
+	address->unwitnessed = address->has_no_witness;
 	address->is_useless = is_useless;
 	address->held = held;
 	address->contested = contested;
 }
 
-/* With the lock. Tied addresses share one count, to which each missing link adds. */
-static void count_unserved(struct family *a)
+static uint32_t lacks_link(const struct lb_announced *entry)
 {
-	struct offer_count counts[LB_ANNOUNCED_MAX];
-	uint32_t all = 0;
-
-	offers_count(&a->offers, counts);
-	for (uint32_t i = 0; i < a->table->count; i++)
-		if ((a->table->entries[i].methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) == LB_ANNOUNCE_ARP)
-			all += counts[i].unserved + !a->table->entries[i].ifindex;
-	for (uint32_t i = 0; i < a->table->count; i++) {
-		const bool is_homed = a->table->entries[i].methods & LB_ANNOUNCE_HOMED;
-		const uint32_t unserved = is_homed ? a->addresses[i].is_away : a->offers.is_tied ? all : counts[i].unserved;
-
-		a->addresses[i].services = counts[i];
-		a->table->entries[i].unserved = unserved < UINT8_MAX ? (uint8_t)unserved : UINT8_MAX;
-	}
-	a->rules.is_tied = a->offers.is_tied;
-	a->rules.is_waiting = a->awaits_flows && *a->awaits_flows;
-	speaker_set_rules(a->speaker, a->rules);
+	return (entry->methods & LB_ANNOUNCE_ARP) && !entry->ifindex;
 }
 
-static void work(struct family *a, bool links_changed, bool is_alone)
+/* Tied addresses share one count, to which each missing link adds. */
+static void tell_offers(struct family *a, struct election *e)
+{
+	struct offer_count counts[LB_ANNOUNCED_MAX];
+	struct offer_count tied = {0};
+
+	offers_count(&a->offers, counts);
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		if ((a->table->entries[i].methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) != LB_ANNOUNCE_ARP)
+			continue;
+		tied.served += counts[i].served;
+		tied.unserved += counts[i].unserved + lacks_link(&a->table->entries[i]);
+	}
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		const struct offer_count count = a->offers.is_tied ? tied : counts[i];
+		struct election_offer *offer = &e->addresses[i].offer;
+
+		a->addresses[i].services = counts[i];
+		offer->unserved = a->table->entries[i].methods & LB_ANNOUNCE_HOMED ? a->addresses[i].is_away : count.unserved;
+		offer->is_useless = count.unserved && !count.served;
+		offer->keeps_route = counts[i].keeps_route;
+	}
+}
+
+/* Tells the election what the driver knows, and takes its results. */
+static void consult_election(struct family *a, struct announcing_node node, uint64_t now_ms)
+{
+	struct election *e = speaker_lock(a->speaker);
+	const bool was_behind = a->is_behind;
+
+	a->facts.is_alone = node.is_alone;
+	a->facts.has_servers = node.has_servers;
+	a->facts.is_tied = a->offers.is_tied;
+	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
+	a->shares.board = node.board;
+	tell_offers(a, e);
+	election_set_facts(e, &a->facts, now_ms);
+	speaker_share(a->speaker, a->shares);
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		a->addresses[i].exports = election_exports(e, i, a->table->entries[i].routes & ROUTE_EXPORTED);
+		a->addresses[i].has_no_witness = e->addresses[i].link && witness_has_lost_all(e->addresses[i].link);
+	}
+	a->is_behind = e->is_behind;
+	a->is_in_doubt = e->is_in_doubt;
+	speaker_unlock(a->speaker);
+	if (a->is_behind && !was_behind)
+		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",
+		       a->nd ? 6 : 4);
+}
+
+static void work(struct family *a, bool links_changed, struct announcing_node node)
 {
 	const uint64_t now_ms = dp_now_ms();
 	const bool repair = now_ms >= a->repair_ms, forwards = a->nd && routes6_node_forwards();
@@ -261,23 +305,43 @@ static void work(struct family *a, bool links_changed, bool is_alone)
 		a->repair_ms = now_ms + REPAIR_MS;
 	if (repair || links_changed)
 		follow_links(a);
-	speaker_lock(a->speaker);
-	count_unserved(a);
-	a->table->is_alone = is_alone;
-	a->table->readiness = is_alone ? LB_NODE_ISOLATED : a->is_drained ? LB_NODE_DRAINED : LB_NODE_READY;
-	lb_write_once(&a->table->ready_until_ms, now_ms + ANNOUNCE_READY_MS);
-	speaker_unlock(a->speaker);
+	if (links_changed || now_ms >= a->witnesses_ms) {
+		a->witnesses_ms = now_ms + WITNESSES_MS;
+		witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
+	}
+	consult_election(a, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		follow_routes(a, i, forwards, repair);
 		log_changes(a, i, now_ms);
 	}
 }
 
-void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone)
+/* A peer gives its addresses up for a later configuration, so the node tells its own only while it could take them. */
+static void add_fitness(const struct family *a, struct sync_fitness *fitness)
 {
-	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++)
-		if (announcer->families[ipv6])
-			work(announcer->families[ipv6], links_changed, is_alone);
+	uint32_t served = 0;
+
+	fitness->is_cut_off |= a->is_in_doubt;
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		served += a->addresses[i].services.served;
+		fitness->unserved += a->addresses[i].services.unserved + lacks_link(&a->table->entries[i]);
+		fitness->is_cut_off |= a->addresses[i].has_no_witness;
+	}
+	if (served && !a->facts.is_drained && !a->facts.is_waiting && !lb_read_once(&a->table->leaving_ms))
+		fitness->revision = a->facts.revision;
+}
+
+void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node)
+{
+	struct sync_fitness fitness = {0};
+
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
+		if (!announcer->families[ipv6])
+			continue;
+		work(announcer->families[ipv6], links_changed, node);
+		add_fitness(announcer->families[ipv6], &fitness);
+	}
+	sync_board_set_fitness(node.board, fitness);
 }
 
 /* -- apply ------------------------------------------------------------------------------------- */
@@ -308,8 +372,7 @@ static void remove_unlisted(struct family *a, const struct announce_list *list)
 	}
 }
 
-/* With the lock. */
-static void put(struct family *a, const struct announce_item *item)
+static void put(struct family *a, struct election *e, const struct announce_item *item)
 {
 	struct lb_announce *table = a->table;
 	const struct lb_addr6 addr = address6_pack(&item->address.in6);
@@ -324,7 +387,7 @@ static void put(struct family *a, const struct announce_item *item)
 		table->entries[at] = (struct lb_announced){.addr_be = name};
 		if (a->nd)
 			a->pinned.ipv6->addresses[at] = (struct lb_announced6){.addr = addr};
-		speaker_reset(a->speaker, at);
+		e->addresses[at] = (struct election_address){0};
 	}
 	if (item->is_vtep && !a->addresses[at].is_vtep)
 		say(a, at, "conflict: it is another node's own address; choose another one");
@@ -339,6 +402,7 @@ static void close_family(struct family *a)
 		return;
 	speaker_stop(a->speaker);
 	free(a->offers.at);
+	free(a->witnesses.of_nodes);
 	pinned_announce_unmap(a->pinned);
 	fl_announce__destroy(a->arp);
 	fl_announce6__destroy(a->nd);
@@ -372,9 +436,11 @@ static int open_family(const char *pin_dir, bool ipv6, struct family **out)
 	pinned_announce_path(pin_dir, ipv6, path);
 	err = ipv6 ? load_nd(a, pin_dir, path) : load_arp(a, pin_dir, path);
 	if (!err) {
+		const struct bpf_map *queue = ipv6 ? a->nd->maps.fl_heard : a->arp->maps.fl_heard;
+
 		a->pinned = pinned_announce_map(pin_dir, ipv6);
 		a->table = a->pinned.table;
-		err = a->table ? speaker_start(a->pinned, &a->speaker) : -errno;
+		err = a->table ? speaker_start(a->pinned, bpf_map__fd(queue), &a->speaker) : -errno;
 	}
 	if (err) {
 		close_family(a);
@@ -419,11 +485,11 @@ static uint16_t cluster_of(const struct dp_mesh *mesh)
 	return (uint16_t)lb_flow_hash_words(key, 0, 0);
 }
 
-static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list,
-			bool is_alone)
+static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list)
 {
 	const uint32_t first = ipv6 ? list->ipv4_count : 0, end = ipv6 ? list->count : list->ipv4_count;
 	struct family **family = &announcer->families[ipv6], *a;
+	struct election *e;
 	int err;
 
 	if (first == end && (list->count || !list->skipped || ipv6)) { /* some table must have the count of skipped ones */
@@ -437,24 +503,25 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 		return err;
 	a = *family;
 	remove_unlisted(a, list);
-	speaker_lock(a->speaker);
+	e = speaker_lock(a->speaker);
 	a->table->vtep_be = list->mesh.vtep.s_addr;
 	a->table->cluster = cluster_of(&list->mesh);
 	a->table->skipped = list->skipped;
 	for (uint32_t i = first; i < end; i++)
-		put(a, &list->items[i]);
+		put(a, e, &list->items[i]);
 	speaker_unlock(a->speaker);
-	a->is_drained = list->mesh.drained;
+	a->facts.is_drained = list->mesh.drained;
+	a->facts.revision = list->mesh.revision;
+	a->facts.node_count = list->mesh.peer_count;
 	a->awaits_flows = list->awaits_flows;
-	a->rules.director = list->director ? list->director->director : NULL;
-	a->rules.place = list->mesh.ties_families && list->ipv4_count ? &announcer->place : NULL;
+	a->shares.director = list->director ? list->director->director : NULL;
+	a->shares.place = list->mesh.ties_families && list->ipv4_count ? &announcer->place : NULL;
 	err = offers_set(&a->offers, a->pinned, list);
-	work(a, true, is_alone); /* this apply may have added the clsact */
-	return err;
+	return err ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
 }
 
-int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list, bool is_alone,
-		    struct error *error)
+int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
+		    struct announcing_node node, struct error *error)
 {
 	int err = 0;
 
@@ -473,7 +540,8 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		       list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
-		err = apply_family(*announcer, ipv6, pin_dir, list, is_alone);
+		err = apply_family(*announcer, ipv6, pin_dir, list);
+	announcer_work(*announcer, true, node); /* this apply may have added the clsact */
 	return err ? error_set(error, err, "cannot announce addresses: %s", strerror(-err)) : 0;
 }
 

@@ -6,15 +6,25 @@
  * line with the mesh and the machine's interfaces. All three outlive the daemon. One thread at a time.
  */
 #include "dataplane/announce/list.h"
+#include "dataplane/machine/neighbours.h"
+#include "dataplane/sync/board.h"
 
 struct announcer; /* NULL while no address is announced */
 
+/* What the rest of the driver knows. The pointers outlive the announcer. */
+struct announcing_node {
+	bool is_alone; /* no other node is alive */
+	bool has_servers;
+	struct sync_board *board;
+	struct neighbours *neighbours;
+};
+
 /* Call it once the tables forward the list's addresses. It creates, adopts or removes *announcer.
- * is_alone: no other node is alive. pin_dir must outlive the announcer. */
-int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list, bool is_alone,
-		    struct error *error);
+ * pin_dir must outlive the announcer. */
+int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
+		    struct announcing_node node, struct error *error);
 /* At least once a second. links_changed: interfaces or their addresses may have changed. */
-void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone);
+void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node);
 /* The addresses stay announced. */
 void announcer_close(struct announcer *announcer);
 /* Removes routes, filters, multicast memberships and the tables at once. */

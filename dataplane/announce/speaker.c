@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/announce/speaker.h"
 
+#include <bpf/bpf.h>
 #include <errno.h>
 #include <netpacket/packet.h>
 #include <pthread.h>
@@ -13,53 +14,42 @@
 #include "dataplane/machine/aside.h"
 
 struct speaker {
-	struct pinned_announce pinned;
 	int socket; /* bound to no protocol, so it receives nothing */
+	int queue;
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	bool stops;
-	struct speaker_rules rules;
-	struct announce_state state;
+	struct speaker_shares shares;
+	struct election election;
 };
 
 /* A frame that cannot be sent counts as lost, which the election allows for. */
-static void send_frame(const struct speaker *s, uint32_t i, unsigned int kind, uint64_t now_ms)
+static void send_frame(void *speaker, uint32_t ifindex, const uint8_t *frame, uint32_t length)
 {
-	const struct lb_announced *entry = &s->pinned.table->entries[i];
-	const struct sockaddr_ll to = {.sll_family = AF_PACKET,
-				       .sll_protocol = s->pinned.ipv6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_ARP_BE,
-				       .sll_ifindex = (int)entry->ifindex};
-	uint8_t frame[LB_ND_FRAME];
+	const struct sockaddr_ll to = {
+	    .sll_family = AF_PACKET, .sll_protocol = lb_load16(frame + LB_ETH_TYPE), .sll_ifindex = (int)ifindex};
+	const struct speaker *s = speaker;
 
-	if (s->pinned.ipv6)
-		announce_write_frame6(frame, s->pinned.ipv6, i, kind, now_ms);
-	else
-		announce_write_frame(frame, s->pinned.table, entry, kind, now_ms);
-	(void)sendto(s->socket, frame, s->pinned.ipv6 ? LB_ND_FRAME : LB_ANNOUNCE_FRAME, 0, (const struct sockaddr *)&to,
-		     sizeof(to));
+	(void)sendto(s->socket, frame, length, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
-static void tick(struct speaker *s, uint64_t now_ms)
+static void tick(struct speaker *s)
 {
-	struct lb_announce *table = s->pinned.table;
-	uint8_t send[LB_ANNOUNCED_MAX];
+	struct lb_director *director = s->shares.director;
+	struct election *e = &s->election;
+	struct lb_heard heard;
 
-	s->state.is_tied = s->rules.is_tied;
-	s->state.is_waiting = s->rules.is_waiting;
-	s->state.follows = s->pinned.ipv6 && s->rules.place ? LB_ONCE(*s->rules.place) : 0;
-	announce_tick(table, &s->state, now_ms, send);
-	if (!s->pinned.ipv6 && s->rules.place)
-		LB_SET(*s->rules.place, s->state.place);
-	if (s->state.took_over && s->rules.director && LB_ONCE(s->rules.director->awaits))
-		LB_SET(s->rules.director->took_over,
-		       (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
-	for (uint32_t i = 0; i < table->count; i++) {
-		if (send[i] & ANNOUNCE_SEND_ANNOUNCEMENT)
-			send_frame(s, i, ANNOUNCE_SEND_ANNOUNCEMENT, now_ms);
-		if (send[i] & ANNOUNCE_SEND_PROBE)
-			send_frame(s, i, ANNOUNCE_SEND_PROBE, now_ms);
-	}
+	e->peers = sync_board_peers(s->shares.board);
+	e->follows = e->ipv6 && s->shares.place ? LB_ONCE(*s->shares.place) : ELECTION_NOWHERE;
+	for (int i = 0; i < LB_HEARD_QUEUE && !bpf_map_lookup_and_delete_elem(s->queue, NULL, &heard); i++)
+		election_hear(e, &heard);
+	election_tick(e, dp_now_ms());
+	if (!e->ipv6 && s->shares.place)
+		LB_SET(*s->shares.place, e->place);
+	if (e->took_over && director && LB_ONCE(director->awaits))
+		LB_SET(director->took_over, (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
+	election_send(e, send_frame, s);
 }
 
 static void *run(void *context)
@@ -68,10 +58,13 @@ static void *run(void *context)
 
 	pthread_mutex_lock(&s->lock);
 	while (!s->stops) {
-		const uint64_t now_ms = dp_now_ms(), next_ms = now_ms + ANNOUNCE_TICK_MS;
-		const struct timespec next = {(time_t)(next_ms / 1000), (long)(next_ms % 1000) * 1000000};
+		struct timespec next;
+		uint64_t next_ms;
 
-		tick(s, now_ms);
+		if (s->shares.board)
+			tick(s);
+		next_ms = dp_now_ms() + ELECTION_TICK_MS; /* the answers get a whole tick, however late the frames have left */
+		next = (struct timespec){(time_t)(next_ms / 1000), (long)(next_ms % 1000) * 1000000};
 		while (!s->stops && !pthread_cond_timedwait(&s->wake, &s->lock, &next))
 			continue;
 	}
@@ -88,7 +81,7 @@ static void release(struct speaker *s)
 	free(s);
 }
 
-int speaker_start(struct pinned_announce pinned, struct speaker **out)
+int speaker_start(struct pinned_announce pinned, int queue, struct speaker **out)
 {
 	struct speaker *s = calloc(1, sizeof(*s));
 	pthread_condattr_t monotonic;
@@ -96,8 +89,9 @@ int speaker_start(struct pinned_announce pinned, struct speaker **out)
 
 	if (!s)
 		return -ENOMEM;
-	s->pinned = pinned;
-	s->rules.is_waiting = true;
+	s->queue = queue;
+	s->election.table = pinned.table;
+	s->election.ipv6 = pinned.ipv6;
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_condattr_init(&monotonic);
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -124,9 +118,10 @@ void speaker_stop(struct speaker *s)
 	release(s);
 }
 
-void speaker_lock(struct speaker *s)
+struct election *speaker_lock(struct speaker *s)
 {
 	pthread_mutex_lock(&s->lock);
+	return &s->election;
 }
 
 void speaker_unlock(struct speaker *s)
@@ -134,12 +129,7 @@ void speaker_unlock(struct speaker *s)
 	pthread_mutex_unlock(&s->lock);
 }
 
-void speaker_reset(struct speaker *s, uint32_t entry)
+void speaker_share(struct speaker *s, struct speaker_shares shares)
 {
-	s->state.timers[entry] = (struct announce_timers){0};
-}
-
-void speaker_set_rules(struct speaker *s, struct speaker_rules rules)
-{
-	s->rules = rules;
+	s->shares = shares;
 }

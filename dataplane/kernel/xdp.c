@@ -101,6 +101,7 @@ static void xdp_close(struct dataplane *dp)
 	if (!dp)
 		return;
 	sync_close(dp->sync);
+	survival_close(dp);
 	release(dp);
 	if (dp->events >= 0)
 		close(dp->events);
@@ -352,7 +353,7 @@ static bool follow_machine(struct dataplane *dp)
 	applies |= follow_connections(dp);
 	servers_follow_sync(dp, addresses);
 	applies |= servers_work(dp, heard);
-	announcer_work(dp->announcer, addresses, xdp_is_alone(dp));
+	announcer_work(dp->announcer, addresses, xdp_announcing_node(dp));
 	if (applies || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);
@@ -433,6 +434,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	sysctls_restore(pin_dir);
 	stages_unpin(pin_dir);
 	sync_unpin(pin_dir);
+	dp_survival_write(pin_dir, &(struct dp_survival){.reason = DP_SURVIVAL_NO_SERVERS});
 	growth_unpin(pin_dir);
 	attach_remove_sockets_map(pin_dir);
 	rmdir(pin_dir);

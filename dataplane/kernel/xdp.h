@@ -83,6 +83,7 @@ struct dataplane {
 	struct flow_room flow_room;
 	struct sweep sweep, sweep6;
 	struct servers servers;
+	struct sync_board board;
 	struct sync *sync; /* it outlives xdp_reopen */
 	struct routing routing;
 	struct sysctls sysctls;
@@ -114,9 +115,12 @@ struct dataplane {
 	uint32_t missing; /* interfaces that the last apply did not find */
 };
 
-static inline bool xdp_is_alone(const struct dataplane *dp)
+static inline struct announcing_node xdp_announcing_node(struct dataplane *dp)
 {
-	return liveness_is_alone(&dp->liveness) && !sync_has_peer(dp->sync);
+	return (struct announcing_node){.is_alone = liveness_is_alone(&dp->liveness) && !sync_has_peer(dp->sync),
+					.has_servers = dp->servers.survival.now.reason != DP_SURVIVAL_NO_SERVERS,
+					.board = &dp->board,
+					.neighbours = dp->neighbours};
 }
 
 /* hooks may be NULL. */

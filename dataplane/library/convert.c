@@ -261,6 +261,16 @@ void static_add_service(const struct mesh *mesh, const struct host *host, const 
 		add_servers(mesh, host, from, to, plan);
 }
 
+/* A key without nodes means that other balancers run the same file. */
+static void add_gap(const struct mesh *mesh, struct dp_mesh *dp)
+{
+	dp->has_successors = mesh->has_key && mesh->node_count != 1;
+	for (uint32_t i = 0; i < mesh->service_count && !dp->gap.cause; i++) {
+		dp->gap.service = mesh->services[i].name;
+		dp->gap.cause = failover_gap(mesh, &mesh->services[i]);
+	}
+}
+
 void static_add_services(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
 {
 	for (uint32_t i = 0; i < mesh->service_count; i++)
@@ -270,6 +280,7 @@ void static_add_services(const struct mesh *mesh, const struct host *host, struc
 	plan->dp.sync_port = failover_sync_port(mesh);
 	plan->dp.tcp_timeout_s = mesh->tcp_timeout_s;
 	plan->dp.udp_timeout_s = mesh->udp_timeout_s;
+	add_gap(mesh, &plan->dp);
 }
 
 int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out)

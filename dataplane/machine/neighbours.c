@@ -254,6 +254,40 @@ static int parse_neighbour(const struct nlmsghdr *nlh, void *context)
 	return MNL_CB_OK;
 }
 
+struct listing {
+	neighbours_taker *take;
+	void *context;
+};
+
+static int list_neighbour(const struct nlmsghdr *nlh, void *context)
+{
+	const struct ndmsg *ndm = mnl_nlmsg_get_payload(nlh);
+	const struct listing *listing = context;
+	struct neighbour neighbour = {0};
+	struct nlattr *attr;
+
+	if (ndm->ndm_state & NUD_NOARP)
+		return MNL_CB_OK;
+	parse_neighbour(nlh, &neighbour);
+	mnl_attr_for_each (attr, nlh, sizeof(*ndm))
+		if (mnl_attr_get_type(attr) == NDA_DST)
+			listing->take(listing->context, (uint32_t)ndm->ndm_ifindex, get_address(attr, 0),
+				      neighbour.valid ? neighbour.mac : NULL);
+	return MNL_CB_OK;
+}
+
+int neighbours_list(struct neighbours *n, bool ipv6, neighbours_taker *take, void *context)
+{
+	char buffer[64] __attribute__((aligned(8))) = {0};
+	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);
+	struct ndmsg *ndm = mnl_nlmsg_put_extra_header(nlh, sizeof(*ndm));
+
+	nlh->nlmsg_type = RTM_GETNEIGH;
+	nlh->nlmsg_flags = NLM_F_DUMP;
+	ndm->ndm_family = ipv6 ? AF_INET6 : AF_INET;
+	return request(n, nlh, list_neighbour, &(struct listing){take, context});
+}
+
 static struct nlmsghdr *neighbour_message(char *buffer, uint16_t type, uint16_t flags, struct ip_address address, uint32_t ifindex)
 {
 	struct nlmsghdr *nlh = mnl_nlmsg_put_header(buffer);

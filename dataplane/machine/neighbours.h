@@ -43,6 +43,9 @@ int neighbours_route(struct neighbours *n, struct ip_address to, struct ip_addre
 int neighbours_mac(struct neighbours *n, struct ip_address hop, uint32_t ifindex, uint8_t mac[6]);
 /* The table's entry that neighbours_route would use. */
 int neighbours_match(struct neighbours *n, struct ip_address to, struct ip_address from, struct neighbours_route *route);
+/* Passes each unicast entry of a family's neighbour table to `take`. mac NULL: it is not resolved. */
+typedef void neighbours_taker(void *context, uint32_t ifindex, struct ip_address address, const uint8_t *mac);
+int neighbours_list(struct neighbours *n, bool ipv6, neighbours_taker *take, void *context);
 /* What the routing rules of both families select by: LB_ROUTING_RULES. It asks the kernel only after a change was heard. */
 uint16_t neighbours_rules(struct neighbours *n);
 

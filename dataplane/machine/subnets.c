@@ -54,6 +54,7 @@ struct subnet_link subnets_find(const struct ifaddrs *all, uint32_t addr_be)
 		if (!link)
 			continue;
 		longest = mask;
+		found.source_be = htonl(address_of(a->ifa_addr));
 		found.ifindex = (uint32_t)link->sll_ifindex;
 		memcpy(found.mac, link->sll_addr, sizeof(found.mac));
 	}

@@ -12,6 +12,7 @@ struct subnet_link {
 	uint32_t ifindex; /* Ethernet, with ARP and a carrier, of the longest prefix; 0: there is none */
 	uint8_t mac[6];
 	struct in6_addr source; /* IPv6: the interface's own address on the subnet */
+	uint32_t source_be;     /* the same for IPv4 */
 };
 
 /* all: from getifaddrs(). */

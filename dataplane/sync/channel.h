@@ -12,7 +12,12 @@ enum frame_type {
 	FRAME_COMPLETE, /* the receiver has had all flows */
 	FRAME_SCANNED,  /* and all changes up to this scan; value: its number */
 	FRAME_ACK,      /* value: the last such number */
+	/* These two come before each FRAME_ACK, but not from 9bc188d2. */
+	FRAME_FITNESS,  /* value: from the top, the configuration's digest in 32 bits, FITNESS_* in 16, and the unserved count */
+	FRAME_REVISION, /* value: the configuration's index */
 };
+
+enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17 };
 
 /* Its copies and its code follow. */
 struct frame {

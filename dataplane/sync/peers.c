@@ -16,7 +16,8 @@ enum {
 	TICK_MS = 250,
 	CONNECT_MS = 1500,
 	SILENCE_MS = 5000,
-	RENEW_MS = 30000, /* after a dropped copy, until the node asks for all again */
+	CONFIRMED_MS = 2000, /* connections older than this are to survive */
+	RENEW_MS = 30000,    /* after a dropped copy, until the node asks for all again */
 	FRAMES_AT_ONCE = 16,
 	QUEUE_LOW = 256 << 10,
 };
@@ -42,13 +43,14 @@ static uint64_t now_of(const struct sync_peers *all)
 
 static void send_frame(struct sync_peers *all, struct sync_peer *p, struct frame frame, const struct copy *copies)
 {
-	struct channel *c = p->channels[frame.type == FRAME_ACK ? SYNC_FROM : SYNC_TO];
+	struct channel *c = p->channels[frame.type >= FRAME_ACK ? SYNC_FROM : SYNC_TO];
 
 	if (!c || !c->received || (copies && !frame.count))
 		return;
 	frame.sent_ms = now_of(all);
 	channel_send(c, frame, copies);
-	channel_flush(c);
+	if (frame.type <= FRAME_ACK)
+		channel_flush(c);
 	status_of(all, p)->sent += frame.count;
 }
 
@@ -235,6 +237,41 @@ static bool is_held(const struct sync_peers *all, const struct channel *c)
 	return all->holds_imports && c->ends.dials && c->received;
 }
 
+static void acknowledge(struct sync_peers *all, struct sync_peer *p)
+{
+	const struct sync_fitness own = sync_board_fitness(all->board);
+	uint64_t fitness = (uint64_t)own.revision.digest << 32;
+
+	fitness |= own.unserved < UINT16_MAX ? own.unserved : UINT16_MAX;
+	if (own.is_cut_off)
+		fitness |= FITNESS_CUT_OFF;
+	if (p->renew_ms)
+		fitness |= FITNESS_INCOMPLETE;
+	p->acked_ms = now_of(all);
+	send_frame(all, p, (struct frame){.type = FRAME_FITNESS, .value = fitness}, NULL);
+	send_frame(all, p, (struct frame){.type = FRAME_REVISION, .value = own.revision.index}, NULL);
+	send_frame(all, p, (struct frame){.type = FRAME_ACK, .value = p->scan}, NULL);
+}
+
+static void take_answer(struct sync_peers *all, struct sync_peer *p, const struct frame *frame)
+{
+	switch (frame->type) {
+	case FRAME_ACK:
+		if (frame->value > p->acked_scan)
+			p->confirmed_ms = now_of(all);
+		p->acked_scan = frame->value;
+		break;
+	case FRAME_FITNESS:
+		p->fitness = frame->value;
+		break;
+	case FRAME_REVISION:
+		p->revision = frame->value;
+		break;
+	default: /* of a later release */
+		break;
+	}
+}
+
 static void receive_copies(struct sync_peers *all, struct sync_peer *p)
 {
 	const bool renews = p->renew_ms && now_of(all) >= p->renew_ms && status_of(all, p)->state == DP_SYNC_CURRENT;
@@ -248,10 +285,8 @@ static void receive_copies(struct sync_peers *all, struct sync_peer *p)
 		c->heard_ms = now_of(all);
 	for (int i = 0; c && !is_held(all, c) && i < FRAMES_AT_ONCE && (frame = channel_receive(c)); i++)
 		take_frame(all, p, frame);
-	if (now_of(all) < p->acked_ms + SCAN_MAX_MS)
-		return;
-	p->acked_ms = now_of(all);
-	send_frame(all, p, (struct frame){.type = FRAME_ACK, .value = p->scan}, NULL);
+	if (now_of(all) >= p->acked_ms + SCAN_MAX_MS)
+		acknowledge(all, p);
 }
 
 static void send_copies(struct sync_peers *all, struct sync_peer *p)
@@ -263,6 +298,7 @@ static void send_copies(struct sync_peers *all, struct sync_peer *p)
 		p->channels[SYNC_TO] = p->channels[SYNC_UNPROVEN];
 		p->channels[SYNC_UNPROVEN] = NULL;
 		p->to_id = frame->value;
+		p->fitness = p->revision = 0;
 		p->dial_ms = p->acked_scan = p->next_entry = 0;
 		if (p->from_id != p->to_id && p->channels[SYNC_FROM] && p->channels[SYNC_FROM]->received)
 			p->channels[SYNC_FROM]->error = -ESTALE; /* it has rebooted */
@@ -270,8 +306,7 @@ static void send_copies(struct sync_peers *all, struct sync_peer *p)
 	if (!p->channels[SYNC_TO])
 		return;
 	while ((frame = channel_receive(p->channels[SYNC_TO])))
-		if (frame->type == FRAME_ACK)
-			p->acked_scan = frame->value;
+		take_answer(all, p, frame);
 	if (p->next_entry != UINT32_MAX && channel_queued(p->channels[SYNC_TO]) < QUEUE_LOW)
 		send_table(all, p);
 }
@@ -300,6 +335,57 @@ static void sum_up(struct sync_peers *all)
 	awaits = is_copying || all->status.awaits_flows ? LB_AWAITS_ALL_COPIES : awaits;
 	if (director->awaits != awaits)
 		LB_SET(director->awaits, awaits);
+}
+
+static bool has_own_flows(const struct sync_peers *all, const struct sync_peer *p)
+{
+	return p->channels[SYNC_TO] && announce_is_within(p->confirmed_ms, CONFIRMED_MS, now_of(all));
+}
+
+static void tell_election(struct sync_peers *all)
+{
+	struct standing_peers peers = {0};
+
+	_Static_assert(STANDING_PEERS_MAX == DP_SYNC_NODES_MAX - 1, "the election knows of every peer");
+	FOR_EACH_PEER (all, p) {
+		struct standing_peer *peer = &peers.at[peers.count++];
+
+		peer->vtep_be = status_of(all, p)->vtep_be;
+		peer->is_incomplete = p->renew_ms;
+		if (status_of(all, p)->state == DP_SYNC_CURRENT)
+			peer->copied_ms = p->scan_ms;
+		if (has_own_flows(all, p))
+			peer->revision = (struct standing_revision){.index = p->revision, .digest = (uint32_t)(p->fitness >> 32)};
+	}
+	sync_board_set_peers(all->board, peers);
+}
+
+static enum dp_survival_reason judge(const struct sync_peers *all, const struct sync_peer *p)
+{
+	if (!has_own_flows(all, p))
+		return DP_SURVIVAL_NO_COPIES;
+	if (p->fitness & FITNESS_INCOMPLETE)
+		return DP_SURVIVAL_DROPPED_COPIES;
+	if (p->fitness & FITNESS_CUT_OFF)
+		return DP_SURVIVAL_PEER_CUT_OFF;
+	if ((uint16_t)p->fitness > sync_board_fitness(all->board).unserved)
+		return DP_SURVIVAL_PEER_UNSERVED;
+	return DP_SURVIVAL_ASSURED;
+}
+
+enum dp_survival_reason sync_peers_judge(struct sync_peers *all, struct ip_address *peer)
+{
+	enum dp_survival_reason best = DP_SURVIVAL_NO_COPIES;
+
+	FOR_EACH_PEER (all, p) {
+		const enum dp_survival_reason reason = judge(all, p);
+
+		if (reason <= best)
+			continue;
+		best = reason;
+		*peer = status_of(all, p)->address;
+	}
+	return best;
 }
 
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms)
@@ -334,6 +420,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 		}
 	}
 	sum_up(all);
+	tell_election(all);
 	*timeout_ms = all->scan_ms - now_of(all) < TICK_MS ? (int)(all->scan_ms - now_of(all)) : TICK_MS;
 	return count;
 }
@@ -368,6 +455,7 @@ void sync_peers_open(struct sync_peers *all)
 	all->opened_ms = dp_now_ms();
 	FOR_EACH_PEER (all, p)
 		p->scan_ms = all->opened_ms;
+	tell_election(all);
 }
 
 void sync_peers_close(struct sync_peers *all)

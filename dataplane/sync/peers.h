@@ -4,6 +4,8 @@
 /* The exchange of copies with all peers, as steps of an event loop. */
 #include <poll.h>
 
+#include "dataplane/survival.h"
+#include "dataplane/sync/board.h"
 #include "dataplane/sync/channel.h"
 #include "dataplane/sync_status.h"
 
@@ -17,7 +19,9 @@ struct sync_peer {
 	int64_t offset_ms; /* from its clock to this node's, by its quickest frame */
 	/* Of those to it. */
 	uint64_t to_id, acked_scan;
-	uint32_t next_entry; /* UINT32_MAX: it has had all */
+	uint64_t confirmed_ms;      /* when it last acknowledged a new scan */
+	uint64_t fitness, revision; /* the values of its frames */
+	uint32_t next_entry;        /* UINT32_MAX: it has had all */
 };
 
 /* The caller sets the first part, with the port and the peers' addresses in status, and then calls sync_peers_open. */
@@ -26,6 +30,7 @@ struct sync_peers {
 	struct dp_sync status;
 	struct channel_ends ends;
 	struct ip_address address;
+	struct sync_board *board;
 	bool holds_imports;
 
 	int listener;
@@ -41,6 +46,8 @@ void sync_peers_close(struct sync_peers *all);
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms);
 /* The tables have changed, so copies that were dropped may fit now. has_grown: the entries have other indexes. */
 void sync_peers_retry(struct sync_peers *all, bool has_grown);
+/* Could some peer carry this node's connections on? *peer: the one that comes closest. */
+enum dp_survival_reason sync_peers_judge(struct sync_peers *all, struct ip_address *peer);
 /* Schedules the last scan. True: all peers have it. */
 bool sync_peers_hand_over(struct sync_peers *all);
 #endif

@@ -15,6 +15,7 @@
 
 #define NOTES  "sync_notes"
 #define STATUS "sync"
+#define COPIED "sync_copied"
 
 enum { STATUS_LIFE_MS = 10000 };
 
@@ -85,6 +86,19 @@ void sync_status_write(const char *pin_dir, const struct dp_sync *status)
 	(void)dp_record_write(pin_dir, STATUS, status, sizeof(*status));
 }
 
+void sync_copied_write(const char *pin_dir, struct standing_peers peers)
+{
+	(void)dp_record_write(pin_dir, COPIED, &peers, sizeof(peers));
+}
+
+struct standing_peers sync_copied_read(const char *pin_dir)
+{
+	struct standing_peers peers;
+
+	dp_record_read(pin_dir, COPIED, &peers, sizeof(peers));
+	return peers;
+}
+
 bool dp_sync_read(const char *pin_dir, struct dp_sync *out)
 {
 	dp_record_read(pin_dir ?: DP_PIN_DIR, STATUS, out, sizeof(*out));
@@ -110,5 +124,6 @@ void sync_unpin(const char *pin_dir)
 	char path[PATH_MAX];
 
 	unlink(path_of(path, pin_dir, NOTES));
+	unlink(path_of(path, pin_dir, COPIED));
 	unlink(path_of(path, pin_dir, STATUS));
 }

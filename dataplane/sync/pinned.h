@@ -3,11 +3,15 @@
 #define FL_DATAPLANE_SYNC_PINNED_H
 /* What the copying keeps beside the tables: its notes, so that the next daemon knows whose each flow is, and its status. */
 #include "dataplane/sync_status.h"
+#include "lbtables/announce/standing.h"
 #include "lbtables/copies/copies.h"
 
 /* Gives *copies the notes for its table's size, unless it has them. 0 or a negative errno. */
 int sync_notes_map(const char *pin_dir, struct copies *copies);
 void sync_notes_unmap(struct copy_notes *notes, uint32_t entries);
 void sync_status_write(const char *pin_dir, const struct dp_sync *status);
+/* How old the copies in the table are, for the next daemon's election. */
+void sync_copied_write(const char *pin_dir, struct standing_peers peers);
+struct standing_peers sync_copied_read(const char *pin_dir);
 void sync_unpin(const char *pin_dir);
 #endif

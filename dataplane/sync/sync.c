@@ -73,6 +73,19 @@ bool sync_has_peer(const struct sync *s)
 	return s && has_peer(&s->logged);
 }
 
+enum dp_survival_reason sync_judge(struct sync *s, struct ip_address *peer)
+{
+	enum dp_survival_reason reason = DP_SURVIVAL_NO_COPIES;
+
+	if (!s)
+		return reason;
+	lock(s);
+	if (!s->map_error)
+		reason = sync_peers_judge(&s->peers, peer);
+	pthread_mutex_unlock(&s->lock);
+	return reason;
+}
+
 static bool has_ended(struct sync *s)
 {
 	return s->ends_ms && (s->map_error || sync_peers_hand_over(&s->peers) || dp_now_ms() >= s->ends_ms);
@@ -193,25 +206,29 @@ static void describe(struct sync_peers *all, const struct dp_mesh *mesh, const c
 	}
 }
 
-static int start(struct sync **out, const char *pin_dir, int events, const struct dp_mesh *mesh, bool awaits_flows)
+static int start(struct sync **out, struct sync_setup setup, const struct dp_mesh *mesh, bool awaits_flows)
 {
 	struct sync *s = calloc(1, sizeof(*s));
 	int err;
 
 	if (!s)
 		return -ENOMEM;
-	snprintf(s->pin_dir, sizeof(s->pin_dir), "%s", pin_dir);
+	snprintf(s->pin_dir, sizeof(s->pin_dir), "%s", setup.pin_dir);
 	s->lock = s->turn = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
 	s->map_error = -ENOENT;
 	s->peers.holds_imports = true;
 	s->peers.copies.tables = &s->maps.tables;
 	s->peers.copies.server_added = note_server;
 	s->peers.status.awaits_flows = awaits_flows;
-	describe(&s->peers, mesh, pin_dir);
+	s->peers.board = setup.board;
+	if (!sync_board_peers(setup.board).count)
+		sync_board_set_peers(setup.board, sync_copied_read(setup.pin_dir));
+	describe(&s->peers, mesh, setup.pin_dir);
 	sync_peers_open(&s->peers);
 	s->to_thread = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	s->to_driver = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	err = s->to_thread < 0 || epoll_ctl(events, EPOLL_CTL_ADD, s->to_driver, &(struct epoll_event){.events = EPOLLIN | EPOLLET})
+	err = s->to_thread < 0 ||
+		      epoll_ctl(setup.events, EPOLL_CTL_ADD, s->to_driver, &(struct epoll_event){.events = EPOLLIN | EPOLLET})
 		  ? -EMFILE
 		  : aside_start_thread(&s->thread, run, s);
 	if (err)
@@ -230,7 +247,7 @@ static uint64_t digest_peers(const struct dp_mesh *mesh)
 	return ring_name(parts, sizeof(parts));
 }
 
-static int follow_mesh(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error)
+static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error)
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
 	uint64_t services_digest = mesh->via6_count;
@@ -241,10 +258,11 @@ static int follow_mesh(struct sync **sync, const char *pin_dir, int events, cons
 		*sync = NULL;
 	}
 	if (!mesh->sync_port) {
-		sync_unpin(pin_dir);
+		sync_board_set_peers(setup.board, (struct standing_peers){0});
+		sync_unpin(setup.pin_dir);
 		return 0;
 	}
-	err = *sync ? 0 : start(sync, pin_dir, events, mesh, awaits_flows);
+	err = *sync ? 0 : start(sync, setup, mesh, awaits_flows);
 	if (err)
 		return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
 	sync_follow_tables(*sync);
@@ -260,14 +278,14 @@ static int follow_mesh(struct sync **sync, const char *pin_dir, int events, cons
 }
 
 /* A director that the leader has given up may be back before this node hears of it, so none counts as down. */
-int sync_apply(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error)
+int sync_apply(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error)
 {
 	struct dp_mesh among_directors = *mesh;
 
 	among_directors.peers = mesh->directors;
 	among_directors.peer_count = mesh->director_count;
 	among_directors.peers_down = NULL;
-	return follow_mesh(sync, pin_dir, events, mesh->directors ? &among_directors : mesh, error);
+	return follow_mesh(sync, setup, mesh->directors ? &among_directors : mesh, error);
 }
 
 static void spare_addresses(struct lb_director *director)
@@ -320,6 +338,7 @@ bool sync_work(struct sync *s, bool addresses_changed, director_added *added, vo
 	status.written_ms = dp_now_ms();
 	log_changes(&s->logged, &status);
 	sync_status_write(s->pin_dir, &status);
+	sync_copied_write(s->pin_dir, sync_board_peers(s->peers.board));
 	s->logged = status;
 	return status.awaits_flows;
 }

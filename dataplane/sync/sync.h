@@ -3,11 +3,19 @@
 #define FL_DATAPLANE_SYNC_SYNC_H
 /* The driver's thread that copies flows. It maps the tables by itself, and so goes on sending during an apply or a growth. */
 #include "dataplane/dataplane.h"
+#include "dataplane/survival.h"
+#include "dataplane/sync/board.h"
 
 struct sync; /* all functions take NULL: the node copies no flows */
 
-/* After an apply, with imports held. It starts, changes or ends *sync. events: an epoll set that wakes for sync_work. */
-int sync_apply(struct sync **sync, const char *pin_dir, int events, const struct dp_mesh *mesh, struct error *error);
+struct sync_setup {
+	const char *pin_dir;
+	int events; /* an epoll set that wakes for sync_work */
+	struct sync_board *board;
+};
+
+/* After an apply, with imports held. It starts, changes or ends *sync. */
+int sync_apply(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error);
 /* Sends the youngest flows first, which takes 2 s at most. */
 void sync_close(struct sync *sync);
 
@@ -20,4 +28,6 @@ void sync_follow_tables(struct sync *sync);
 bool sync_work(struct sync *sync, bool addresses_changed, director_added *added, void *context);
 /* As of that call. It is quicker than the tunnel's probes to notice a peer that has started. */
 bool sync_has_peer(const struct sync *sync);
+/* As sync_peers_judge. */
+enum dp_survival_reason sync_judge(struct sync *sync, struct ip_address *peer);
 #endif

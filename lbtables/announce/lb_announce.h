@@ -3,7 +3,7 @@
 #define FL_LBTABLES_ANNOUNCE_LB_ANNOUNCE_H
 /*
  * Announced addresses (docs/addresses.md): their table, and the handling of received ARP frames. The
- * kernel runs this half, so a node answers and yields without its daemon. announce.h has the daemon's half.
+ * kernel runs this half, so a node answers and yields without its daemon. election.h has the daemon's half.
  *
  * Nodes use the probes and announcements of RFC 5227. A tag in the frame's padding tells their frames from
  * a foreign machine's, and orders two holders:
@@ -15,6 +15,7 @@
  * authenticates nothing, like the rest of ARP. The digest covers all addresses that the sender holds on the link, so one
  * frame confirms them all. Version 0.2.0 sends zeros after the readiness.
  */
+#include "lbtables/announce/lb_heard.h"
 #include "lbtables/packet/lb_arp.h"
 
 enum {
@@ -34,7 +35,7 @@ enum {
 
 /* A node takes an address over from a holder with more unserved services, or else with a lower value. */
 enum lb_readiness {
-	LB_NODE_LEAVING,  /* its daemon stops or is gone */
+	LB_NODE_LEAVING,  /* its daemon stops. A node without servers says so too once its daemon is gone */
 	LB_NODE_ISOLATED, /* it reaches no other node through the tunnel */
 	LB_NODE_DRAINED,
 	LB_NODE_READY,
@@ -57,14 +58,16 @@ struct lb_announced {
 	uint32_t term;    /* 0: this node is not the holder. The daemon sets it, and both halves clear it */
 	uint32_t takeovers;
 	uint8_t is_local; /* an interface of this node has the address, so the kernel answers for it */
-	uint8_t unserved; /* the address's services for which this node has no backend */
+	uint8_t unserved; /* the address's services for which this node has no backend, plus standing.h's penalties */
 	uint16_t digest;  /* of a holder */
-	/* The kernel writes the rest. */
+	/* The kernel writes the rest, but for is_cut_off. */
 	uint32_t challenges; /* claims of other nodes that lost against this node's */
 	uint32_t holder_vtep_be, holder_term;
 	uint8_t holder_readiness, holder_unserved;
 	uint16_t holder_digest;
-	uint32_t holder_has_other_key;
+	uint8_t holder_has_other_key;
+	uint8_t is_cut_off; /* this node's link loses frames, so a failed check says nothing about a server there */
+	uint16_t spare;
 	uint64_t holder_mac, holder_ms;
 	uint64_t foreign_mac, foreign_ms;
 };
@@ -184,34 +187,13 @@ lb_inline enum lb_claim_answer lb_announce_hear(const struct lb_announce *table,
 	return LB_CLAIM_YIELD;
 }
 
-lb_inline void lb_announce_set_foreign(struct lb_announced *entry, uint64_t mac, uint64_t now_ms)
-{
-	entry->foreign_mac = mac;
-	lb_release(&entry->foreign_ms, now_ms);
-}
-
 /* A switch that suppresses ARP answers in the name of the last holder, dead or alive. */
 lb_inline void lb_announce_note_foreign(struct lb_announced *entry, uint64_t mac, uint64_t now_ms)
 {
-	if (mac != entry->holder_mac && mac != lb_load_mac(entry->mac))
-		lb_announce_set_foreign(entry, mac, now_ms);
-}
-
-/*
- * Takes in the tag of a node with another key. A standby goes on following the holder that it knows, and then its successors.
- * Any other holder is a foreign machine: one of an older release answers without a tag, and would seem dead.
- * False: the frame has no such tag.
- */
-lb_inline bool lb_announce_hear_other_cluster(const struct lb_announce *table, struct lb_announced *entry, const uint8_t *eth,
-					      uint64_t mac, uint64_t now_ms)
-{
-	if (lb_load16(eth + LB_TAG_MAGIC) != LB_TAG_MAGIC_BE || lb_load16(eth + LB_TAG_CLUSTER) == table->cluster)
-		return false;
-	if ((mac == entry->holder_mac || entry->holder_has_other_key) && !lb_acquire(entry, term))
-		lb_announce_hear(table, entry, 0, eth, mac, now_ms);
-	else if (lb_load32(eth + LB_TAG_TERM))
-		lb_announce_set_foreign(entry, mac, now_ms);
-	return true;
+	if (mac == entry->holder_mac || mac == lb_load_mac(entry->mac))
+		return;
+	entry->foreign_mac = mac;
+	lb_release(&entry->foreign_ms, now_ms);
 }
 
 /* A tagged frame, from another node. True: it has become the answer. */
@@ -236,8 +218,7 @@ lb_inline bool lb_announce_from_node(const struct lb_announce *table, struct lb_
 /* A foreign machine that answers in place returns this node's own tag. */
 lb_inline bool lb_is_tag(const struct lb_announce *table, const uint8_t *eth)
 {
-	return lb_load16(eth + LB_TAG_MAGIC) == LB_TAG_MAGIC_BE && lb_load16(eth + LB_TAG_CLUSTER) == table->cluster &&
-	       lb_load32(eth + LB_TAG_VTEP) != table->vtep_be;
+	return lb_load16(eth + LB_TAG_MAGIC) == LB_TAG_MAGIC_BE && lb_load32(eth + LB_TAG_VTEP) != table->vtep_be;
 }
 
 lb_inline bool lb_is_tagged(const struct lb_announce *table, const struct lb_frame *frame)
@@ -245,36 +226,39 @@ lb_inline bool lb_is_tagged(const struct lb_announce *table, const struct lb_fra
 	return frame->data + LB_ANNOUNCE_FRAME <= frame->end && lb_is_tag(table, frame->data);
 }
 
-/* An ARP frame that arrived on ifindex. True: it has become the answer, to be sent out there. */
-lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_frame *frame, uint32_t ifindex, uint64_t now_ms)
+/* An ARP frame. True: it has become the answer, to be sent out where it arrived. */
+lb_inline bool lb_announce_receive(struct lb_announce *table, const struct lb_frame *frame, struct lb_heard *heard)
 {
 	uint8_t *eth = frame->data, *arp = eth + LB_ETH_LEN;
 	struct lb_announced *entry, *claimed, *asked = (struct lb_announced *)0;
-	bool from_other_cluster = false;
-	uint64_t mac;
 
 	if (arp + LB_ARP_LEN > frame->end || lb_load32(arp) != LB_BE32(0x00010800U) || lb_load16(arp + 4) != LB_BE16(0x0604))
 		return false;
-	claimed = lb_announce_entry(table, lb_load32(arp + LB_ARP_SENDER), ifindex);
+	heard->mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
+	heard->addr = lb_heard_address4(lb_load32(arp + LB_ARP_SENDER));
+	claimed = lb_announce_entry(table, lb_load32(arp + LB_ARP_SENDER), heard->ifindex);
 	if (lb_is_arp_request(frame))
-		asked = lb_announce_entry(table, lb_load32(arp + LB_ARP_TARGET), ifindex);
+		asked = lb_announce_entry(table, lb_load32(arp + LB_ARP_TARGET), heard->ifindex);
+	else if (!(eth[0] & 1))
+		heard->kind = LB_HEARD_NEIGHBOUR_REPLY;
 	entry = claimed ? claimed : asked;
 	/* Else clang tests both pointers by one OR, which Linux 6.1's verifier refuses. */
 	__asm__ __volatile__("" : "+r"(entry));
 	if (!entry)
 		return false;
-	if (lb_is_tagged(table, frame))
-		return lb_announce_from_node(table, entry, eth, now_ms);
-	mac = lb_load_mac(arp + LB_ARP_SENDER_MAC);
-	if (eth + LB_ANNOUNCE_FRAME <= frame->end)
-		from_other_cluster = lb_announce_hear_other_cluster(table, entry, eth, mac, now_ms);
+	if (lb_is_tagged(table, frame)) {
+		heard->kind = LB_HEARD_NODE;
+		return lb_announce_from_node(table, entry, eth, heard->at_ms);
+	}
 	if (claimed)
-		lb_announce_note_foreign(claimed, mac, now_ms);
-	if (!asked || asked == claimed || !lb_acquire(asked, term) || mac == lb_load_mac(asked->mac))
+		lb_announce_note_foreign(claimed, heard->mac, heard->at_ms);
+	if (!asked || asked == claimed || heard->mac == lb_load_mac(asked->mac))
+		return false;
+	if (lb_load32(arp + LB_ARP_SENDER))
+		heard->kind = LB_HEARD_NEIGHBOUR_REQUEST;
+	if (!lb_acquire(asked, term))
 		return false;
 	lb_write_arp_reply(eth, asked->mac);
-	if (from_other_cluster)
-		lb_write_tag(eth, table, asked, lb_acquire(asked, term), now_ms);
 	return true;
 }
 #endif

@@ -176,40 +176,48 @@ lb_inline void lb_announce6_from_foreign(struct lb_announced *entry, const uint8
 }
 
 /*
- * eth: the first LB_ND_FRAME bytes of a frame that arrived on ifindex, with zeros behind the message. Returns the
+ * eth: the first LB_ND_FRAME bytes of a frame, with zeros behind the message. Returns the
  * length of the answer that it has written into the LB_ND_FRAME zeros at out, or 0.
  */
-lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t *eth, uint8_t *out, uint32_t ifindex,
-					uint64_t now_ms)
+lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t *eth, uint8_t *out, struct lb_heard *heard)
 {
 	const struct lb_addr6 target = lb_addr6_load(eth + LB_ND_TARGET);
 	const uint64_t at = (uint64_t)(int64_t)lb_announce6_find(all, target.half[0], target.half[1]);
 	const uint8_t *tagged = eth + LB_ND_TAG_SHIFT;
+	const uint64_t now_ms = heard->at_ms;
 	enum lb_claim_answer answer = LB_CLAIM_DEFEND;
 	struct lb_announced *entry;
 	struct lb_nd_message m;
-	bool has_tag, from_node, from_other_cluster;
 	uint32_t own, length;
+	bool from_node;
 
+	if (!lb_is_nd(eth))
+		return 0;
+	heard->mac = lb_load_mac(eth + LB_ETH_SOURCE);
+	heard->addr = target;
+	if (eth[LB_ND_TYPE] == LB_ND_ADVERTISEMENT && (eth[LB_ND_FLAGS] & LB_ND_SOLICITED))
+		heard->kind = LB_HEARD_NEIGHBOUR_REPLY;
 	if (at >= LB_ANNOUNCED_MAX)
 		return 0;
 	entry = &all->table.entries[at];
-	if (entry->ifindex != ifindex || !lb_nd_is_valid(eth))
+	if (entry->ifindex != heard->ifindex || !lb_nd_is_valid(eth))
 		return 0;
 	own = lb_acquire(entry, term);
-	has_tag = lb_load16(eth + LB_ND_TAG_OPTION) == LB_ND_TAG_BE;
-	from_node = has_tag && lb_is_tag(&all->table, tagged);
-	from_other_cluster =
-	    has_tag && lb_announce_hear_other_cluster(&all->table, entry, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
-	if (from_node)
-		answer = lb_announce_hear(&all->table, entry, own, tagged, lb_load_mac(eth + LB_ETH_SOURCE), now_ms);
-	else if (eth[LB_ND_TYPE] == LB_ND_ADVERTISEMENT)
+	from_node = lb_load16(eth + LB_ND_TAG_OPTION) == LB_ND_TAG_BE && lb_is_tag(&all->table, tagged);
+	if (from_node) {
+		heard->kind = LB_HEARD_NODE;
+		answer = lb_announce_hear(&all->table, entry, own, tagged, heard->mac, now_ms);
+	} else if (eth[LB_ND_TYPE] == LB_ND_ADVERTISEMENT) {
 		lb_announce6_from_foreign(entry, eth, now_ms);
+	} else if (lb_load32(eth + LB_ETH_LEN + LB_IP6_SADDR) && heard->mac != lb_load_mac(entry->mac)) {
+		heard->kind = LB_HEARD_NEIGHBOUR_REQUEST;
+		heard->addr = lb_addr6_load(eth + LB_ETH_LEN + LB_IP6_SADDR);
+	}
 	if (!own || (answer == LB_CLAIM_DEFEND && eth[LB_ND_TYPE] != LB_ND_SOLICITATION) ||
 	    lb_load_mac(eth + LB_ETH_SOURCE) == lb_load_mac(entry->mac))
 		return 0;
 	m = answer == LB_CLAIM_YIELD ? lb_nd_probe(&all->addresses[at], own) : lb_nd_announcement(&all->addresses[at], own);
-	m.tagged = from_node || from_other_cluster;
+	m.tagged = from_node;
 	if (answer == LB_CLAIM_DEFEND && lb_load32(eth + LB_ETH_LEN + LB_IP6_SADDR)) {
 		m.to = lb_addr6_load(eth + LB_ETH_LEN + LB_IP6_SADDR);
 		m.flags |= LB_ND_SOLICITED;

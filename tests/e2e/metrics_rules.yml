@@ -152,6 +152,21 @@ tests:
       - expr: count by (alertname, address) (ALERTS{alertstate="firing"})
         eval_time: 3m
         exp_samples: [{labels: '{alertname="FairleadAddressConflict",address="10.0.0.9"}', value: 1}]
+  - name: FairleadFailoverNotReady
+    interval: 1m
+    input_series:
+      - {series: 'fairlead_failover_ready{instance="blocked"}', values: 0x6}
+      - {series: 'fairlead_failover_ready{instance="peer-reboots"}', values: 1x3 0 0 1}
+      - {series: 'fairlead_failover_ready{instance="single"}', values: 0x6}
+      - {series: 'fairlead_failover_obstacle{instance="single", reason="alone"}', values: 1x6}
+      - {series: 'fairlead_failover_ready{instance="left-alone"}', values: 1 0x5}
+      - {series: 'fairlead_failover_obstacle{instance="left-alone", reason="alone"}', values: 0 1x5}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="FairleadFailoverNotReady",instance="blocked"}', value: 1}
+          - {labels: '{alertname="FairleadFailoverNotReady",instance="left-alone"}', value: 1}
   - name: FairleadFlowsNotCopied
     interval: 1m
     input_series:

@@ -83,6 +83,7 @@ static void read_peers(struct facts *facts, const struct lb_tables *tables, cons
 {
 	list_peers(facts, tables, names);
 	dp_sync_read(pin_dir, &facts->sync);
+	facts->survival = dp_survival_read(pin_dir);
 	read_ipsec(facts, tables->config, pin_dir);
 	for (size_t i = 0; i < facts->peer_count; i++)
 		facts->peers[i].vtep6 = ip_address_to6(dp_vtep_address(pin_dir, facts->peers[i].vtep_be));

@@ -15,6 +15,7 @@
 #include "dataplane/ipsec.h"
 #include "dataplane/kernel/load/verifier.h"
 #include "dataplane/status.h"
+#include "dataplane/survival.h"
 #include "dataplane/sync_status.h"
 #include "lbtables/ip_address.h"
 
@@ -100,6 +101,7 @@ enum firewall { FIREWALL_OTHER, FIREWALL_FIREWALLD, FIREWALL_UFW };
 struct facts {
 	/* The data plane. */
 	struct dp_sync sync;
+	struct dp_survival survival;
 	bool attached, xdp; /* xdp: as the tables say */
 	struct dp_status status;
 	struct verifier_refusals refusals;

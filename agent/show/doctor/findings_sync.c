@@ -23,7 +23,7 @@ static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_
 	const struct ip_endpoint_text peer = ip_endpoint_text(p->address, f->sync.port);
 
 	if (p->state != DP_SYNC_CURRENT || !p->is_subscribed) {
-		findings_add(all, FINDING_WARNING, "sync", "connections would not survive a failover, because %s %s", peer.text,
+		findings_add(all, FINDING_WARNING, "sync", "this node exchanges no flows with %s, which %s", peer.text,
 			     p->state == DP_SYNC_CURRENT ? "does not reach this node's port" : dp_sync_state_text(p->state));
 		if (p->state == DP_SYNC_WRONG_KEY)
 			findings_cure(all, "fairlead reload   # with the same file on all nodes");
@@ -41,11 +41,20 @@ static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_
 				      : "fairlead reload   # with the same file on all nodes");
 }
 
+/* A single balancer has promised no failover. */
+static void judge_survival(json_t *all, const struct dp_survival *survival)
+{
+	const bool is_as_meant = survival->reason == DP_SURVIVAL_ASSURED || survival->reason == DP_SURVIVAL_ALONE;
+
+	if (survival->reason != DP_SURVIVAL_NO_SERVERS)
+		findings_add(all, is_as_meant ? FINDING_OK : FINDING_WARNING, "failover", "%s", dp_survival_text(survival).text);
+}
+
 void findings_of_sync(json_t *all, const struct facts *f)
 {
+	judge_survival(all, &f->survival);
 	if (f->sync.peer_count && !f->sync.written_ms) {
-		findings_add(all, FINDING_WARNING, "sync",
-			     "no daemon copies this node's flows, so new connections would not survive a failover");
+		findings_add(all, FINDING_WARNING, "sync", "no daemon copies this node's flows");
 		return;
 	}
 	if (f->sync.error)

@@ -351,7 +351,7 @@ static int apply_and_announce(struct dataplane *dp, const struct dp_mesh *mesh, 
 	list.awaits_flows = &dp->servers.awaits_flows;
 	list.usable_pools = dp->servers.routes.usable_pools;
 	if (!err)
-		err = announcer_apply(&dp->announcer, dp->pin_dir, &list, xdp_is_alone(dp), error);
+		err = announcer_apply(&dp->announcer, dp->pin_dir, &list, xdp_announcing_node(dp), error);
 	announce_list_free(&list);
 	if (!err && dp->sockets_are_due) {
 		err = xdp_attach_sockets(dp, error);

@@ -138,13 +138,14 @@ bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, 
 			server_routes_end_pool(dp, (uint32_t)pool);
 	}
 	sync_hold_imports(dp->sync, false);
-	announcer_work(dp->announcer, false, xdp_is_alone(dp));
+	announcer_work(dp->announcer, false, xdp_announcing_node(dp));
 	return is_set;
 }
 
 void servers_follow_sync(struct dataplane *dp, bool addresses_changed)
 {
 	dp->servers.awaits_flows = sync_work(dp->sync, addresses_changed, server_added, dp);
+	survival_work(dp);
 }
 
 int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
@@ -155,7 +156,8 @@ int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *
 		return 0;
 	director_keep(tables_of(dp), dp->servers.kept);
 	server_routes_end(dp);
-	err = sync_apply(&dp->sync, dp->pin_dir, dp->events, mesh, error);
+	err = sync_apply(&dp->sync, (struct sync_setup){dp->pin_dir, dp->events, &dp->board}, mesh, error);
+	survival_apply(dp, mesh);
 	if (!dp->sync)
 		LB_SET(tables_of(dp)->director->awaits, LB_AWAITS_NOTHING);
 	servers_follow_sync(dp, true);

@@ -4,6 +4,7 @@
 /* The driver's part of the director: pools, the egress filter and expiry. */
 #include "dataplane/dataplane.h"
 #include "dataplane/kernel/apply/server_routes.h"
+#include "dataplane/kernel/apply/survival.h"
 #include "dataplane/kernel/apply/tickles.h"
 #include "dataplane/machine/interfaces.h"
 #include "dataplane/machine/reserve.h"
@@ -14,6 +15,7 @@ struct servers {
 	uint64_t lingering[LB_POOLS_MAX / 64]; /* pools of services that have gone over to tasks */
 	struct server_routes routes;
 	struct tickles tickles;
+	struct survival survival;
 	struct director_config config; /* as last applied */
 	uint64_t swept_ms;
 	uint32_t next_group;

@@ -229,17 +229,17 @@ void sweep_follow(struct sweep *sweep, const struct xdp_maps *maps, enum lb_fami
 }
 
 int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
-		    bool is_alone, struct error *error)
+		    struct announcing_node node, struct error *error)
 {
-	(void)announcer, (void)pin_dir, (void)is_alone, (void)error;
+	(void)announcer, (void)pin_dir, (void)node, (void)error;
 	if (list->count)
 		note("%u addresses announced", list->count);
 	return 0;
 }
 
-void announcer_work(struct announcer *announcer, bool links_changed, bool is_alone)
+void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node)
 {
-	(void)announcer, (void)links_changed, (void)is_alone;
+	(void)announcer, (void)links_changed, (void)node;
 }
 
 void announcer_close(struct announcer *announcer)
@@ -823,6 +823,14 @@ void sync_follow_tables(struct sync *sync)
 bool sync_has_peer(const struct sync *sync)
 {
 	return sync;
+}
+void survival_close(struct dataplane *dp)
+{
+	(void)dp;
+}
+void dp_survival_write(const char *pin_dir, const struct dp_survival *survival)
+{
+	(void)pin_dir, (void)survival;
 }
 void sync_unpin(const char *pin_dir)
 {

@@ -108,6 +108,15 @@ groups:
         annotations:
           summary: "Another machine answers ARP for {{ $labels.address }}"
           description: "`fairlead addresses` shows its MAC. Remove the address there."
+      - alert: FairleadFailoverNotReady
+        expr: >-
+          fairlead_failover_ready == 0 unless on (instance)
+          (fairlead_failover_obstacle{reason="alone"} == 1 and on (instance) max_over_time(fairlead_failover_ready[1d]) == 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connections would not survive the loss of {{ $labels.instance }}"
+          description: "`fairlead_failover_obstacle` has the reason, and `fairlead doctor` the cure."
       - alert: FairleadFlowsNotCopied
         expr: >-
           group by (instance, peer)
@@ -116,7 +125,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} and {{ $labels.peer }} lack each other's flows"
-          description: "A failover would break connections. `fairlead doctor` shows the cause."
+          description: "Neither can stand in for the other. `fairlead doctor` shows the cause."
       - alert: FairleadSynFlood
         expr: rate(fairlead_packets_total{verdict=~"syn_cookie_sent|syn_cookie_declined"}[5m]) > 10
         labels: {severity: warning}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_ANNOUNCE_WITNESSES_H
+#define FL_DATAPLANE_ANNOUNCE_WITNESSES_H
+/* Finds witnesses for an election (lbtables/announce/witness.h): the default router, and the kernel's neighbours. */
+#include "dataplane/announce/speaker.h"
+#include "dataplane/dataplane.h"
+#include "dataplane/machine/neighbours.h"
+
+/* All zeros at first. The owner frees `of_nodes`. */
+struct witnesses {
+	struct ip_address *of_nodes; /* the nodes' own addresses and the announced ones, ascending */
+	size_t count;
+};
+
+/* -ENOMEM changes nothing. */
+int witnesses_set_nodes(struct witnesses *witnesses, const struct dp_mesh *mesh);
+/* Without the speaker's lock. */
+void witnesses_find(const struct witnesses *witnesses, struct neighbours *neighbours, struct speaker *speaker, bool ipv6);
+#endif

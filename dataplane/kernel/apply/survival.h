@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_KERNEL_APPLY_SURVIVAL_H
+#define FL_DATAPLANE_KERNEL_APPLY_SURVIVAL_H
+/* The driver's part of dataplane/survival.h: it computes the fact, pins it and logs its changes. */
+#include "dataplane/dataplane.h"
+#include "dataplane/survival.h"
+
+struct survival {
+	struct dp_survival now;
+	uint64_t changed_ms;
+	enum dp_survival_reason logged;
+};
+
+/* What the configuration allows. */
+void survival_apply(struct dataplane *dp, const struct dp_mesh *mesh);
+/* Once a second. */
+void survival_work(struct dataplane *dp);
+void survival_close(struct dataplane *dp);
+#endif

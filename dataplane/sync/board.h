@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_SYNC_BOARD_H
+#define FL_DATAPLANE_SYNC_BOARD_H
+/* What the thread that copies flows and the election's threads tell each other. Any thread may call these. */
+#include <pthread.h>
+
+#include "lbtables/announce/standing.h"
+
+/* How well a node could serve in a peer's place. */
+struct sync_fitness {
+	struct standing_revision revision; /* zeros: not at all */
+	uint32_t unserved;                 /* services without a usable backend, and addresses without a link */
+	bool is_cut_off;
+};
+
+/* All zeros at first. It outlives both threads. */
+struct sync_board {
+	pthread_mutex_t lock;
+	struct standing_peers peers;
+	struct sync_fitness own;
+};
+
+struct standing_peers sync_board_peers(struct sync_board *board);
+/* A peer without a time of its copies keeps the one that the board has. */
+void sync_board_set_peers(struct sync_board *board, struct standing_peers peers);
+struct sync_fitness sync_board_fitness(struct sync_board *board);
+void sync_board_set_fitness(struct sync_board *board, struct sync_fitness fitness);
+#endif

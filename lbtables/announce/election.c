@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The order of a tick, and what the node says about itself. */
+#include "lbtables/announce/internal.h"
+
+enum { DAEMON_GONE_MS = 10000 };
+
+static uint8_t readiness_of(const struct election_facts *facts)
+{
+	if (facts->is_alone)
+		return LB_NODE_ISOLATED;
+	return facts->is_drained ? LB_NODE_DRAINED : LB_NODE_READY;
+}
+
+void election_set_facts(struct election *e, const struct election_facts *facts, uint64_t now_ms)
+{
+	e->facts = *facts;
+	e->is_behind = standing_is_behind(&e->lag, facts->revision, &e->peers, now_ms);
+	e->table->is_alone = facts->is_alone;
+	e->table->readiness = readiness_of(facts);
+	/* Rule 5. Without the daemon nobody copies the flows, so the kernel must not invite a successor. */
+	lb_write_once(&e->table->ready_until_ms, facts->has_servers ? UINT64_MAX : now_ms + DAEMON_GONE_MS);
+}
+
+static bool is_used(const struct election *e, const struct witness_link *link)
+{
+	FOR_EACH_ENTRY (e, entry)
+		if (entry->ifindex == link->ifindex)
+			return true;
+	return false;
+}
+
+static struct witness_link *find_link(struct election *e, uint32_t ifindex)
+{
+	for (uint32_t i = 0; i < e->link_count; i++)
+		if (e->links[i].ifindex == ifindex)
+			return &e->links[i];
+	return NULL;
+}
+
+/* A link keeps its witnesses while it has no carrier, unless room is short. */
+struct witness_link *election_link(struct election *e, uint32_t ifindex)
+{
+	struct witness_link *link = find_link(e, ifindex);
+
+	if (link)
+		return link;
+	if (e->link_count < LB_ANNOUNCED_MAX)
+		e->link_count++;
+	link = &e->links[e->link_count - 1];
+	while (link > e->links && link->ifindex && is_used(e, link))
+		link--;
+	*link = (struct witness_link){.ifindex = ifindex};
+	return link;
+}
+
+void election_hear(struct election *e, const struct lb_heard *heard)
+{
+	struct witness_link *link = find_link(e, heard->ifindex);
+
+	if (!link)
+		return;
+	witness_hear(link, heard);
+	if (heard->kind == LB_HEARD_ANSWER)
+		witness_note_round_trip(link, heard);
+	if (heard->kind != LB_HEARD_QUERY)
+		return;
+	if (!is_held(&e->table->entries[heard->entry]))
+		queries_hear(e, heard);
+	else if (heard->query.holder_age_ms < OVERDUE_MS)
+		witness_note_round_trip(link, heard);
+}
+
+static void tick_links(struct election *e)
+{
+	FOR_EACH_ENTRY (e, entry) {
+		const uint32_t ifindex = entry->ifindex;
+
+		ADDRESS_OF(e, entry)->link = ifindex ? election_link(e, ifindex) : NULL;
+	}
+	e->is_in_doubt = false;
+	for (struct witness_link *link = e->links; link < e->links + e->link_count; link++) {
+		if (!is_used(e, link)) {
+			witness_pause(link);
+			continue;
+		}
+		witness_tick(link, e->facts.node_count, e->now_ms);
+		e->is_in_doubt |= witness_is_in_doubt(link);
+	}
+}
+
+/* Rule 4. */
+static uint8_t unserved_of(const struct election *e, const struct lb_announced *entry)
+{
+	const struct election_address *a = ADDRESS_OF(e, entry);
+	uint32_t unserved = a->offer.unserved;
+
+	if (unserved > STANDING_UNSERVED_MAX)
+		unserved = STANDING_UNSERVED_MAX;
+	if (e->is_behind && !is_homed(entry))
+		unserved |= STANDING_BEHIND;
+	if (e->is_in_doubt && is_tied(e, entry))
+		unserved |= STANDING_IN_DOUBT;
+	if (a->link && witness_is_in_doubt(a->link))
+		unserved |= STANDING_IN_DOUBT;
+	return (uint8_t)unserved;
+}
+
+static bool is_cut_off(struct election *e, const struct lb_announced *entry)
+{
+	struct election_address *a = ADDRESS_OF(e, entry);
+
+	if (!a->link)
+		return a->had_sound_link && (entry->methods & LB_ANNOUNCE_ARP) && !entry->is_local;
+	a->had_sound_link = a->link->was_sound;
+	return witness_is_cut_off(a->link, e->now_ms);
+}
+
+void election_tick(struct election *e, uint64_t now_ms)
+{
+	e->now_ms = now_ms;
+	e->tick++;
+	e->took_over = false;
+	e->readiness = lb_announce_readiness(e->table, now_ms);
+	e->is_behind = standing_is_behind(&e->lag, e->facts.revision, &e->peers, now_ms);
+	tick_links(e);
+	FOR_EACH_ENTRY (e, entry) {
+		struct election_address *a = ADDRESS_OF(e, entry);
+
+		a->send = 0;
+		a->query_flags = 0;
+		entry->unserved = unserved_of(e, entry);
+		entry->is_cut_off = is_cut_off(e, entry);
+	}
+	queries_confirm(e);
+	standby_tick(e);
+	queries_merge(e);
+	holder_tick(e);
+}
+
+/* Rule 10. */
+bool election_exports(const struct election *e, uint32_t entry, bool is_exported)
+{
+	if (!e->addresses[entry].offer.keeps_route || e->is_behind)
+		return false;
+	if (e->facts.is_drained || lb_read_once(&e->table->leaving_ms))
+		return false;
+	return is_exported || !e->facts.is_waiting;
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_ANNOUNCE_ELECTION_H
+#define FL_LBTABLES_ANNOUNCE_ELECTION_H
+/*
+ * The daemon's half of the election, for one family. README.md states its rules. Pure: facts, frames and the time go in, and
+ * frames come out. Every ELECTION_TICK_MS the caller calls election_hear for what has arrived, election_tick, and election_send.
+ *
+ * Waits count ticks or answers, so a daemon that was paused concludes nothing.
+ */
+#include "lbtables/announce/lb_message.h"
+#include "lbtables/announce/standing.h"
+#include "lbtables/announce/witness.h"
+
+enum { ELECTION_TICK_MS = 100 };
+
+/* Which node holds a table's tied addresses. */
+enum election_place { ELECTION_NOWHERE, ELECTION_HERE, ELECTION_ELSEWHERE };
+
+/* What the node knows by other means. */
+struct election_facts {
+	uint32_t node_count; /* of the other nodes */
+	bool has_servers;    /* so its flows exist nowhere else until it has copied them */
+	bool is_tied;        /* one node holds all addresses, as with a sync group of keepalived */
+	bool is_waiting;     /* it has started, and lacks some peer's flows */
+	bool is_drained;
+	bool is_alone; /* it reaches no other node by IP */
+	struct standing_revision revision;
+};
+
+/* The same about one address. */
+struct election_offer {
+	uint32_t unserved;  /* services without a usable backend. Of a homed address: 1 away from home */
+	bool is_useless;    /* no service has one */
+	bool keeps_route;   /* some service has one, or wants its route regardless */
+	uint32_t source_be; /* IPv4: the node's own address on the subnet */
+};
+
+struct election_holder {
+	uint32_t term;                       /* as it took the address */
+	uint32_t taken, probed, announce_at; /* ticks */
+	uint32_t pause;                      /* in ticks, after the next announcement; 0: it was no holder at the last tick */
+	uint32_t challenges;
+	uint32_t recovered_ticks; /* since the reason for a lowered term has ended */
+	uint8_t unserved;         /* as last sent */
+};
+
+struct election_standby {
+	uint64_t heard_ms;     /* the last frame of a holder or a foreign machine, as of the last tick */
+	uint64_t vouched_ms;   /* when another standby last heard the holder */
+	uint64_t missed_ms;    /* when another one last missed it */
+	uint64_t outbid_ms;    /* the last bid that beat this node's */
+	uint64_t outranked_ms; /* since when this node outranks the holder; 0: it does not */
+	uint32_t silent_ticks, outranking_ticks, bidding_ticks;
+	uint32_t rounds; /* in which a witness answered and the holder did not */
+	bool is_in_round;
+};
+
+struct election_address {
+	struct election_offer offer; /* the caller sets it */
+	struct witness_link *link;   /* NULL: the node is no candidate */
+	uint64_t held_ms;            /* when it last held the address */
+	bool had_sound_link;
+	struct election_holder holder;
+	struct election_standby standby;
+	uint8_t send, query_flags; /* this tick's frames */
+};
+
+/* The caller zeroes it, and keeps the first part current. */
+struct election {
+	struct lb_announce *table;
+	struct lb_announce6 *ipv6; /* the same memory; NULL: the table is IPv4's */
+	struct standing_peers peers;
+	enum election_place follows; /* of the other family's addresses, if these must be there too */
+
+	/* The results of the last tick. */
+	enum election_place place;
+	bool took_over; /* from another node */
+	bool is_behind, is_in_doubt;
+
+	struct election_facts facts;
+	struct standing_lag lag;
+	uint64_t now_ms;
+	uint32_t tick;
+	uint8_t readiness, told_readiness;
+	uint32_t link_count;
+	struct election_address addresses[LB_ANNOUNCED_MAX];
+	struct witness_link links[LB_ANNOUNCED_MAX];
+};
+
+/* Before the first tick, and then at least once a second. */
+void election_set_facts(struct election *e, const struct election_facts *facts, uint64_t now_ms);
+/* The link with this index, which it adds if need be. */
+struct witness_link *election_link(struct election *e, uint32_t ifindex);
+
+void election_hear(struct election *e, const struct lb_heard *heard);
+void election_tick(struct election *e, uint64_t now_ms);
+typedef void election_sender(void *context, uint32_t ifindex, const uint8_t *frame, uint32_t length);
+void election_send(const struct election *e, election_sender *send, void *context);
+
+/* Is the node to export the route of an entry? is_exported: it does now. */
+bool election_exports(const struct election *e, uint32_t entry, bool is_exported);
+#endif

@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_LBTABLES_ANNOUNCE_REVISION_H
+#define FL_LBTABLES_ANNOUNCE_REVISION_H
+#include <stdint.h>
+
+/* A cluster's configuration as one node has it in force. All zeros in static mode, whose files have no order. */
+struct standing_revision {
+	uint64_t index;  /* of the Raft log */
+	uint32_t digest; /* of the services with servers */
+};
+#endif

@@ -1,0 +1,310 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* When a standby takes an address: rules 1 to 5 and 9 of README.md. */
+#include "lbtables/announce/internal.h"
+
+/*
+ * A dead holder is replaced after OVERDUE_MS and ROUNDS: within 0.75 s. That is before a client's third retransmission, and the
+ * fourth comes after 1.7 s.
+ */
+enum {
+	ROUNDS = 4,
+	ROUNDS_WITHOUT_FLOWS = 7, /* a standby of an earlier release does not bid, and may have them */
+	ROUNDS_IN_DOUBT = 8,
+	ROUNDS_OUTBID = 10,
+	ROUNDS_VACANT = 9, /* the owner may be a slower machine */
+	ROUNDS_VACANT_OUTBID = 20,
+	ARP_PROBES = 3,
+	ARP_PROBE_TICKS = 4, /* after those, and for a vacant address */
+	BIDDING_TICKS = 2,
+	BID_MS = 350,
+	INTRODUCTION_TICKS = 50,
+	/* Nodes see a backend fail, or learn of a new address, at different moments. */
+	DISAGREEMENT_TICKS = 30,
+	/* A node that returns must not replace a holder that has yet to notice the return. */
+	ISOLATED_TICKS = 50,
+	/* A holder that cannot serve waits this long for a successor with its flows. */
+	UNCOPIED_TICKS = 50,
+};
+
+/* Where the tied addresses are as a tick begins. */
+struct ties {
+	bool holds_some;
+	bool leaves_some; /* to a live holder that it does not outrank */
+};
+
+/* -- a holder that answers ---------------------------------------------------------------------- */
+
+/* With servers a move has a price, so a holder that leaves still goes before a node that would serve less. */
+static int rank(const struct election *e, uint8_t readiness, uint8_t unserved)
+{
+	if (readiness == LB_NODE_LEAVING && !e->facts.has_servers)
+		return 0;
+	return (UINT8_MAX - unserved) << 2 | readiness;
+}
+
+/* Rule 4. */
+static bool outranks_holder(const struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	const int lead = rank(e, e->readiness, entry->unserved) - rank(e, entry->holder_readiness, entry->holder_unserved);
+
+	if (entry->holder_has_other_key)
+		return false;
+	if (is_homed(entry))
+		return entry->holder_unserved && lead > 0;
+	if (e->follows)
+		return e->follows == ELECTION_HERE;
+	if (lead)
+		return lead > 0;
+	return ties.holds_some && e->table->vtep_be > entry->holder_vtep_be;
+}
+
+static uint32_t patience_ticks(const struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	if (entry->holder_readiness == LB_NODE_LEAVING)
+		return 0;
+	if (is_homed(entry) && !entry->unserved)
+		return 0;
+	if (is_tied(e, entry) && ties.holds_some)
+		return 0;
+	if (entry->holder_readiness >= e->readiness)
+		return DISAGREEMENT_TICKS;
+	return entry->holder_readiness == LB_NODE_ISOLATED ? ISOLATED_TICKS : 0;
+}
+
+/* Rule 5. Copies from after the holder's decline prove that its daemon runs, and will send the last ones too. */
+static bool gets_flows(const struct election *e, const struct lb_announced *entry)
+{
+	const uint64_t copied_ms = queries_copied_ms(e, entry, e->now_ms);
+
+	if (e->facts.is_waiting && (is_homed(entry) || !standing_peer(&e->peers, entry->holder_vtep_be)))
+		return false;
+	return copied_ms >= ADDRESS_OF(e, entry)->standby.outranked_ms && is_recent(e, copied_ms, STANDING_FRESH_MS);
+}
+
+/* Rule 5's exception. */
+static bool must_do_without_flows(const struct election *e, const struct lb_announced *entry)
+{
+	if (e->facts.is_waiting || ADDRESS_OF(e, entry)->standby.outranking_ticks < UNCOPIED_TICKS)
+		return false;
+	return entry->unserved < (entry->holder_unserved & STANDING_UNSERVED_MAX);
+}
+
+static void stop_outranking(struct election_standby *s)
+{
+	s->outranked_ms = 0;
+	s->outranking_ticks = 0;
+	s->bidding_ticks = 0;
+}
+
+/* True: the node takes the address. */
+static bool relieves(struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	struct election_address *a = ADDRESS_OF(e, entry);
+	struct election_standby *s = &a->standby;
+
+	if (!outranks_holder(e, entry, ties) || (ties.leaves_some && !is_homed(entry))) {
+		stop_outranking(s);
+		return false;
+	}
+	if (e->follows && !is_homed(entry))
+		return true;
+	if (!s->outranking_ticks++)
+		s->outranked_ms = e->now_ms;
+	if (!gets_flows(e, entry) && !must_do_without_flows(e, entry)) {
+		s->bidding_ticks = 0;
+		return false;
+	}
+	if (entry->holder_unserved & STANDING_IN_DOUBT) /* the witness may be at fault, so this link gets the same test */
+		witness_hurry(a->link, e->now_ms);
+	if (s->outranking_ticks <= patience_ticks(e, entry, ties))
+		return false;
+	a->send |= SEND_BROADCAST;
+	a->query_flags |= LB_QUERY_BIDS;
+	s->bidding_ticks++;
+	return s->bidding_ticks > (is_recent(e, s->outbid_ms, BID_MS) ? ROUNDS_OUTBID : BIDDING_TICKS);
+}
+
+/* The holder needs queries to know that it hears. A broadcast vouches for it, or tells the other standbys that this is a node. */
+static void keep_in_touch(const struct election *e, struct election_address *a)
+{
+	if (is_recent(e, a->standby.missed_ms, OVERDUE_MS) || e->tick % INTRODUCTION_TICKS == 0)
+		a->send |= SEND_BROADCAST;
+	else if (e->tick % HEARTBEAT_TICKS == 0)
+		a->send |= SEND_QUERY;
+}
+
+/* -- a holder that is silent, or none ----------------------------------------------------------- */
+
+static bool is_vacant(const struct election *e, const struct lb_announced *entry)
+{
+	return entry->foreign_ms > entry->holder_ms || !is_recent(e, entry->holder_ms, ANNOUNCE_HOLDER_MS);
+}
+
+/* As opposed to a holder that has dropped this one address. */
+static bool has_holder_left_link(const struct election *e, const struct lb_announced *entry)
+{
+	if (is_vacant(e, entry))
+		return false;
+	FOR_EACH_ENTRY (e, other)
+		if (queries_have_same_holder(other, entry) && hears_holder(e, other))
+			return false;
+	return true;
+}
+
+/* Rule 2. */
+static bool is_vouched_for(const struct election *e, const struct election_standby *s)
+{
+	return s->vouched_ms >= s->heard_ms + OVERDUE_MS && is_recent(e, s->vouched_ms, DEAD_MS);
+}
+
+static bool is_candidate(const struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	const struct election_standby *s = &ADDRESS_OF(e, entry)->standby;
+
+	if (is_vouched_for(e, s))
+		return false;
+	if (e->facts.is_waiting && !entry->holder_ms)
+		return false;
+	if (!ties.leaves_some || is_homed(entry) || s->silent_ticks > DISAGREEMENT_TICKS)
+		return true;
+	return has_holder_left_link(e, entry);
+}
+
+/* Rule 3. */
+static uint32_t rounds_needed(const struct election *e, const struct lb_announced *entry)
+{
+	const struct election_address *a = ADDRESS_OF(e, entry);
+	const bool is_outbid = is_recent(e, a->standby.outbid_ms, BID_MS);
+	const bool hears_all_standbys = witness_count_missing(a->link, e->now_ms) + 1 >= e->facts.node_count;
+
+	if (is_vacant(e, entry))
+		return is_outbid ? ROUNDS_VACANT_OUTBID : ROUNDS_VACANT;
+	if (is_outbid)
+		return ROUNDS_OUTBID;
+	if (!witness_is_sound(a->link))
+		return ROUNDS_IN_DOUBT;
+	if (announce_is_within(queries_copied_ms(e, entry, e->now_ms), STANDING_FRESH_MS, entry->holder_ms))
+		return ROUNDS;
+	return hears_all_standbys ? ROUNDS : ROUNDS_WITHOUT_FLOWS;
+}
+
+/* Rule 1. If all other nodes miss a holder too, there is none, and dead witnesses must not keep the address vacant. */
+static bool is_round_confirmed(const struct election *e, const struct witness_link *link)
+{
+	return link->is_confirmed || witness_count_missing(link, e->now_ms) >= e->facts.node_count;
+}
+
+/* Foreign machines and nodes of earlier releases answer only these. */
+static bool is_arp_probe_due(const struct election *e, const struct lb_announced *entry)
+{
+	const struct election_address *a = ADDRESS_OF(e, entry);
+
+	if (a->standby.silent_ticks < ARP_PROBES && !is_vacant(e, entry) && !witness_is_busy(a->link))
+		return true;
+	return a->standby.silent_ticks % ARP_PROBE_TICKS == 0;
+}
+
+/* True: the node takes the address. */
+static bool succeeds(struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	struct election_address *a = ADDRESS_OF(e, entry);
+	struct election_standby *s = &a->standby;
+
+	a->send |= SEND_BROADCAST;
+	a->query_flags |= LB_QUERY_MISSES;
+	if (is_arp_probe_due(e, entry))
+		a->send |= SEND_PROBE;
+	s->silent_ticks++;
+	if (!is_candidate(e, entry, ties)) {
+		s->rounds = 0;
+		s->is_in_round = false;
+		return false;
+	}
+	if (s->is_in_round && is_round_confirmed(e, a->link))
+		s->rounds++;
+	if (s->rounds && is_round_confirmed(e, a->link))
+		a->query_flags |= LB_QUERY_BIDS;
+	s->is_in_round = witness_hurry(a->link, e->now_ms);
+	if (s->is_in_round)
+		a->send |= SEND_BURST;
+	return s->rounds >= rounds_needed(e, entry) && is_round_confirmed(e, a->link);
+}
+
+/* -- a tick ------------------------------------------------------------------------------------- */
+
+/* True: the node takes the address. */
+static bool tick_address(struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	const uint64_t holder_ms = lb_read_once(&entry->holder_ms);
+	const uint64_t foreign_ms = lb_read_once(&entry->foreign_ms);
+	const uint64_t heard_ms = foreign_ms > holder_ms ? foreign_ms : holder_ms;
+	struct election_address *a = ADDRESS_OF(e, entry);
+	struct election_standby *s = &a->standby;
+
+	if (s->heard_ms != heard_ms) {
+		s->heard_ms = heard_ms;
+		s->silent_ticks = 0;
+		s->rounds = 0;
+		s->is_in_round = false;
+	}
+	if (is_recent(e, holder_ms, OVERDUE_MS)) {
+		keep_in_touch(e, a);
+		return relieves(e, entry, ties);
+	}
+	if (!is_recent(e, holder_ms, ANNOUNCE_HOLDER_MS))
+		stop_outranking(s);
+	if (foreign_ms > holder_ms && is_recent(e, foreign_ms, ANNOUNCE_FOREIGN_PROBE_MS))
+		return false;
+	return succeeds(e, entry, ties);
+}
+
+static bool is_tied_elsewhere(const struct election *e, const struct lb_announced *entry)
+{
+	return is_tied(e, entry) && entry->ifindex && !is_held(entry);
+}
+
+/* Rule 9. */
+static void take(struct election *e, struct lb_announced *entry)
+{
+	const bool is_holder_done = hears_holder(e, entry) || has_holder_left_link(e, entry);
+	const uint32_t holder_be = entry->holder_vtep_be;
+
+	holder_take(e, entry);
+	if (!is_tied(e, entry) || !is_holder_done)
+		return;
+	FOR_EACH_ENTRY (e, other) {
+		if (!is_tied_elsewhere(e, other) || is_vacant(e, other) || other->holder_vtep_be != holder_be)
+			continue;
+		if (other->unserved <= other->holder_unserved)
+			holder_take(e, other);
+	}
+}
+
+static struct ties find_ties(const struct election *e)
+{
+	struct ties ties = {.leaves_some = e->follows == ELECTION_ELSEWHERE};
+
+	FOR_EACH_ENTRY (e, entry)
+		ties.holds_some |= is_tied(e, entry) && is_held(entry);
+	FOR_EACH_ENTRY (e, entry)
+		if (is_tied_elsewhere(e, entry) && is_recent(e, lb_read_once(&entry->holder_ms), DEAD_MS))
+			ties.leaves_some |= !outranks_holder(e, entry, ties);
+	return ties;
+}
+
+void standby_tick(struct election *e)
+{
+	const struct ties ties = find_ties(e);
+
+	e->place = ties.leaves_some ? ELECTION_ELSEWHERE : ELECTION_NOWHERE;
+	FOR_EACH_ENTRY (e, entry) {
+		struct election_address *a = ADDRESS_OF(e, entry);
+
+		if (is_held(entry))
+			continue;
+		if (!a->link || e->readiness == LB_NODE_LEAVING)
+			a->standby = (struct election_standby){0};
+		else if (tick_address(e, entry, ties))
+			take(e, entry);
+	}
+}

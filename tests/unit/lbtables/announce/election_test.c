@@ -1,0 +1,526 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+/* Scenes of the election that histories.c does not draw. They run twice: by ARP, and by neighbour discovery. */
+#include <inttypes.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+/* order matters */
+#include <cmocka.h>
+
+#include "tests/unit/lbtables/announce/simulator.h"
+
+enum { FAILOVER_MS = 4000, SETTLE_MS = 18000, INSPECTED_FRAMES = 15 /* a second, as switches allow a port by default */ };
+
+#define ARRIVAL(link) (&(struct lb_heard){.at_ms = site.now_ms, .ifindex = (link)})
+
+static const struct loss all_lost = {100, 100, EVERYTHING, 0};
+static struct site_plan plan;
+
+static void begin(void)
+{
+	site_begin(plan);
+	site_run(FAILOVER_MS);
+}
+
+/* The only one, to which the router sends. */
+static int holder(void)
+{
+	const int found = site.router_cache[0];
+
+	assert_int_equal(site_count_holders(0), 1);
+	assert_in_range(found, 0, NODES - 1);
+	assert_true(site.nodes[found].is_powered && entry_of(found)->term);
+	return found;
+}
+
+static void test_a_node_with_only_tasks_keeps_the_address_for_a_restart(void **state)
+{
+	int first;
+
+	(void)state;
+	plan.has_only_tasks = true;
+	begin();
+	first = holder();
+	site.nodes[first].has_daemon = false;
+	site_run(9000);
+	assert_int_equal(holder(), first);
+	site_run(2000);
+	assert_int_not_equal(holder(), first);
+}
+
+static void test_holder_without_daemon_yields_after_a_partition(void **state)
+{
+	int first, second;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.nodes[first].has_daemon = false;
+	site.losses[first] = all_lost;
+	site_run(SETTLE_MS);
+	second = site.router_cache[0];
+	site.losses[first] = (struct loss){0};
+	site.router_cache[0] = first; /* it has answered a request before it heard its successor */
+	site_run(400);
+	assert_int_equal(holder(), second);
+	assert_int_not_equal(first, second);
+}
+
+static void test_holder_that_cannot_serve_is_replaced_without_its_flows(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.losses[first] = (struct loss){100, 100, COPIES, 0};
+	site.nodes[first].is_drained = true;
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+	site.nodes[first].unserved = 1;
+	site_run(6000);
+	assert_int_not_equal(holder(), first);
+}
+
+static void test_holder_whose_neighbours_cannot_resolve_it_is_replaced(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.losses[first] = (struct loss){100, 100, ARP, 0};
+	site_run(5000);
+	assert_int_not_equal(holder(), first);
+}
+
+/* The hardest case for rule 1: no third node vouches, and only the holder's kernel speaks. */
+static void test_hours_of_loss_at_a_standby_move_no_address(void **state)
+{
+	int first;
+
+	(void)state;
+	plan.node_count = 2;
+	begin();
+	first = holder();
+	site.nodes[first].is_hung = true;
+	for (int round = 0; round < 2000; round++) {
+		site.losses[1 - first] = (struct loss){random_below(100), 0, EVERYTHING, 0};
+		site_run(5000);
+		site.losses[1 - first] = (struct loss){0};
+		site_run(random_below(2000));
+		assert_int_equal(holder(), first);
+	}
+}
+
+static void test_lossy_witnesses_move_no_address(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.losses[SERVER] = (struct loss){100, 100, ARP, 0};
+	site.losses[ROUTER] = (struct loss){40, 0, ARP, 0};
+	site_run(600000);
+	assert_int_equal(holder(), first);
+	assert_int_equal(entry_of(first)->takeovers, 1);
+}
+
+static void test_nodes_whose_neighbours_are_all_off_elect_a_holder_and_trust_their_checks(void **state)
+{
+	(void)state;
+	for (uint32_t lifetime_ms = 0; lifetime_ms <= FAILOVER_MS; lifetime_ms += FAILOVER_MS) {
+		site_begin(plan);
+		site_run(lifetime_ms);
+		site.losses[ROUTER] = all_lost;
+		site.losses[SERVER] = all_lost;
+		site_run(SETTLE_MS);
+		assert_int_equal(site_count_holders(0), 1);
+		for (int i = 0; i < NODES; i++)
+			assert_true(site.nodes[i].finds_server_down);
+	}
+}
+
+/* With all frames, without a witness, and by ARP alone. */
+static void test_a_successor_comes_before_the_third_retransmission(void **state)
+{
+	(void)state;
+	for (uint32_t phase_ms = 0; phase_ms < 1200; phase_ms += STEP_MS) {
+		plan.knows_no_neighbour = phase_ms / 400 == 1;
+		plan.drops_messages = phase_ms / 400 == 2;
+		begin();
+		site_run(phase_ms);
+		node_power_off(holder());
+		site_run(770);
+		assert_int_equal(site_count_holders(0), 1);
+	}
+}
+
+static void test_a_node_that_boots_waits_for_its_peers_flows(void **state)
+{
+	(void)state;
+	site_begin(plan);
+	node_power_off(0);
+	site_run(4900);
+	assert_int_equal(site_count_holders(0), 0);
+	assert_false(site.nodes[1].exports);
+	site_run(1500);
+	assert_true(site.nodes[holder()].exports);
+}
+
+static void test_a_node_that_boots_with_another_key_stands_by(void **state)
+{
+	int first, other;
+
+	(void)state;
+	plan.node_count = 2;
+	begin();
+	first = holder();
+	other = 1 - first;
+	node_power_off(other);
+	node_start(other);
+	site.nodes[other].table.cluster++;
+	site.nodes[first].is_drained = true;
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+	assert_true(announce_holder_has_other_key(entry_of(other), site.now_ms));
+	site.losses[first] = all_lost;
+	site_run(1500);
+	assert_int_equal(site.router_cache[0], other);
+	site.losses[first] = (struct loss){0};
+	site_run(1000);
+	assert_int_equal(holder(), other);
+}
+
+/* The most that one node sends in each of so many seconds. */
+static uint32_t most_arp_frames(int seconds)
+{
+	uint32_t most = 0;
+
+	while (seconds--) {
+		for (int i = 0; i < NODES; i++)
+			site.nodes[i].arp_frames = 0;
+		site_run(1000);
+		for (int i = 0; i < NODES; i++)
+			if (site.nodes[i].arp_frames > most)
+				most = site.nodes[i].arp_frames;
+	}
+	return most;
+}
+
+static void test_arp_frames_do_not_grow_with_the_addresses(void **state)
+{
+	(void)state;
+	plan.address_count = ADDRESSES_MAX;
+	plan.is_tied = true;
+	begin();
+	site_run(SETTLE_MS);
+	assert_in_range(most_arp_frames(100), 5, 8);
+	site.nodes[holder()].has_daemon = false;
+	assert_in_range(most_arp_frames(20), 1, 2);
+}
+
+static void test_faults_pass_arp_inspection(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 100; round++) {
+		site_begin(plan);
+		assert_in_range(most_arp_frames(10), 1, INSPECTED_FRAMES);
+		site_run(random_below(1000));
+		site.losses[random_below(NODES)] = (struct loss){random_below(2) ? 100 : 50, 0, EVERYTHING, 0};
+		site_run(random_below(500));
+		assert_in_range(most_arp_frames(10), 1, INSPECTED_FRAMES);
+		memset(site.losses, 0, sizeof(site.losses));
+		assert_in_range(most_arp_frames(10), 1, INSPECTED_FRAMES);
+	}
+}
+
+/* A switch that suppresses ARP goes on answering for the dead holder, until a successor announces itself. */
+static void run_with_answers_for(int dead, uint32_t ms)
+{
+	for (uint32_t waited = 0; waited < ms; waited += ELECTION_TICK_MS) {
+		if (site.router_cache[0] == dead)
+			network_answer_for(dead);
+		site_run(ELECTION_TICK_MS);
+	}
+}
+
+static void test_foreign_address_is_reported_and_left_alone(void **state)
+{
+	(void)state;
+	plan.has_foreign = true;
+	begin();
+	for (int i = 0; i < 200; i++) {
+		site_run(ELECTION_TICK_MS);
+		assert_int_equal(site_count_holders(0), 0);
+		assert_true(announce_has_foreign(entry_of(i % NODES), site.now_ms));
+	}
+	assert_int_equal(entry_of(0)->foreign_mac, lb_load_mac(network_entry(FOREIGN, 0).mac));
+	assert_int_equal(network_resolve(), FOREIGN);
+	site.plan.has_foreign = false;
+	site_run(8000);
+	assert_false(announce_has_foreign(entry_of(holder()), site.now_ms));
+}
+
+static void test_holder_reports_a_newcomer_and_does_not_fight(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	site_run(SETTLE_MS);
+	first = holder();
+	site.plan.has_foreign = true;
+	site_run(1200);
+	assert_true(announce_has_foreign(entry_of(first), site.now_ms));
+	site.router_cache[0] = FOREIGN;
+	site_run(SETTLE_MS);
+	assert_int_equal(site.router_cache[0], FOREIGN);
+	site.plan.has_foreign = false;
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
+static uint32_t count_takeovers(void)
+{
+	uint32_t count = 0;
+
+	for (int i = 0; i < NODES; i++)
+		for (uint32_t a = 0; a < plan.address_count; a++)
+			count += site.nodes[i].table.entries[a].takeovers;
+	return count;
+}
+
+/* Holders and standbys get one of three keys, in any order. A node with another key has no copies of the holder's flows. */
+static void test_changes_of_the_key_move_no_address(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 10; round++) {
+		uint32_t takeovers;
+		int first;
+
+		plan.address_count = 1 + (uint32_t)random_below(30);
+		plan.is_tied = random_below(2);
+		begin();
+		site_run(SETTLE_MS);
+		first = holder();
+		takeovers = count_takeovers();
+		for (int step = 0; step < 20; step++) {
+			site.nodes[random_below(NODES)].table.cluster = (uint16_t)random_below(3);
+			site_run(STEP_MS * (uint32_t)random_below(1000));
+			assert_int_equal(count_takeovers(), takeovers);
+		}
+		for (int i = 0; i < NODES; i++)
+			site.nodes[i].table.cluster = 7;
+		site_run(SETTLE_MS);
+		assert_int_equal(count_takeovers(), takeovers);
+		node_power_off(first);
+		site_run(FAILOVER_MS);
+		assert_int_not_equal(holder(), first);
+	}
+}
+
+static void test_dead_holder_with_another_key_is_replaced(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 40; round++) {
+		int first, mate;
+
+		plan.address_count = 1 + random_below(30);
+		plan.is_tied = random_below(2);
+		begin();
+		site_run(SETTLE_MS);
+		first = holder();
+		mate = (int)random_below(NODES);
+		site.nodes[first].table.cluster = site.nodes[mate].table.cluster = 8;
+		for (int i = 0; i < NODES; i++)
+			if (i != first && random_below(2))
+				site.nodes[i].is_drained = true;
+		site_run(STEP_MS * (50 + random_below(1000)));
+		node_power_off(first);
+		run_with_answers_for(first, 1500);
+		assert_int_not_equal(holder(), first);
+		if (mate == first)
+			continue;
+		assert_int_equal(holder(), mate);
+		node_power_off(mate);
+		run_with_answers_for(mate, 1500);
+		assert_int_not_equal(holder(), mate);
+	}
+}
+
+static void test_terms_wrap_around(void **state)
+{
+	(void)state;
+	begin();
+	entry_of(holder())->term = UINT32_MAX;
+	node_start(holder());
+	site_run(1200);
+	site.nodes[holder()].is_drained = true;
+	site_run(1200);
+	assert_int_equal(entry_of(holder())->term, 3);
+}
+
+static void test_a_source_stays_at_home_while_that_node_forwards(void **state)
+{
+	int home;
+
+	(void)state;
+	begin();
+	home = (holder() + 1) % NODES;
+	for (int i = 0; i < NODES; i++) {
+		entry_of(i)->methods |= LB_ANNOUNCE_HOMED;
+		site.nodes[i].unserved = i != home;
+	}
+	site_run(1000);
+	site.nodes[home].has_daemon = false;
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), home);
+	node_power_off(home);
+	site_run(750);
+	assert_int_equal(site_count_holders(0), 1);
+}
+
+static void test_address_stays_while_nodes_see_a_failure_one_after_the_other(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.nodes[first].unserved = 1;
+	site_run(2500);
+	for (int i = 0; i < NODES; i++)
+		site.nodes[i].unserved = 1;
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
+static void test_owner_of_a_contested_address_gets_answers(void **state)
+{
+	struct lb_announce *table;
+
+	(void)state;
+	begin();
+	table = &site.nodes[holder()].table;
+	table->entries[table->count++] = (struct lb_announced){.addr_be = network_entry(ROUTER, ROUTER).addr_be, .ifindex = LINK};
+	assert_ptr_equal(&site.nodes[network_resolve()].table, table);
+	assert_true(announce_has_foreign(&table->entries[table->count - 1], site.now_ms));
+}
+
+static void test_other_frames_are_left_alone(void **state)
+{
+	const struct lb_announced router = network_entry(ROUTER, FIRST_ADDRESS);
+	uint8_t frame[LB_ETH_LEN + LB_ARP_LEN] = {0};
+	struct lb_frame parsed = {frame, frame + sizeof(frame), sizeof(frame)};
+	struct lb_announce *table;
+
+	(void)state;
+	begin();
+	table = &site.nodes[holder()].table;
+	lb_write_arp_request(frame, &router, 1);
+	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK + 1)));
+	parsed.end--;
+	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK)));
+	parsed.end++;
+	frame[LB_ETH_LEN + LB_ARP_TARGET]++;
+	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK)));
+	frame[LB_ETH_LEN + LB_ARP_TARGET]--;
+	assert_true(lb_announce_receive(table, &parsed, ARRIVAL(LINK)));
+}
+
+/* RFC 4861 sections 4.3 and 7.2.4: the router at fe80::1 asks, and then a host with no address yet (RFC 4862). */
+static void test_solicitations(void **state)
+{
+	static const uint8_t asking[LB_ND_FRAME] = {
+	    0x33, 0x33, 0xff,        0xab, 0xcd, 200, 2,    0,    0,    0,    0,        ROUTER, 0x86,  0xdd,
+	    0x60, 0,    0,           0,    0,    32,  58,   255,  0xfe, 0x80, [37] = 1, 0xff,   2,     [49] = 1,
+	    0xff, 0xab, 0xcd,        200,  135,  0,   0xae, 0x77, 0,    0,    0,        0,      0x20,  1,
+	    0x0d, 0xb8, [75] = 0xab, 0xcd, 200,  1,   1,    2,    0,    0,    0,        0,      ROUTER};
+	static const uint8_t answer[LB_ND_FRAME] = {
+	    2,    0,        0,   0, 0,    ROUTER, 2,    0,    0, 0,    0,    0,           0x86, 0xdd, 0x60,
+	    0,    0,        0,   0, 32,   58,     255,  0x20, 1, 0x0d, 0xb8, [35] = 0xab, 0xcd, 200,  0xfe,
+	    0x80, [53] = 1, 136, 0, 0x1c, 0xc8,   0x60, 0,    0, 0,    0x20, 1,           0x0d, 0xb8, [75] = 0xab,
+	    0xcd, 200,      2,   1, 2,    0,      0,    0,    0, 0};
+	static const int spoilt[] = {LB_ETH_LEN + LB_IP6_HOPS, LB_ETH_LEN + LB_IP6_NEXT, LB_ND_CHECKSUM};
+	struct lb_announce6 *table = &site.nodes[0].table6;
+	uint8_t in[LB_ND_FRAME], out[LB_ND_FRAME] = {0};
+
+	(void)state;
+	begin();
+	entry_of(0)->term = 0;
+	assert_int_equal(lb_announce6_receive(table, asking, out, ARRIVAL(LINK)), 0);
+	entry_of(0)->term = 1;
+	assert_int_equal(lb_announce6_receive(table, asking, out, ARRIVAL(LINK + 1)), 0);
+	for (size_t i = 0; i < sizeof(spoilt) / sizeof(spoilt[0]); i++) {
+		memcpy(in, asking, sizeof(in));
+		in[spoilt[i]]--;
+		assert_int_equal(lb_announce6_receive(table, in, out, ARRIVAL(LINK)), 0);
+	}
+	assert_int_equal(lb_announce6_receive(table, asking, out, ARRIVAL(LINK)), 86);
+	assert_memory_equal(out, answer, sizeof(out));
+	assert_true(
+	    lb_addr6_equal(lb_nd_solicited_node(table->addresses[0].addr), lb_addr6_load(asking + LB_ETH_LEN + LB_IP6_DADDR)));
+
+	memcpy(in, asking, sizeof(in));
+	memset(in + LB_ETH_LEN + LB_IP6_SADDR, 0, 16);
+	memset(in + LB_ND_MAC_OPTION, 0, 8);
+	in[LB_ETH_LEN + LB_IP6_PAYLOAD + 1] = 24;
+	lb_store16(in + LB_ND_CHECKSUM, 0);
+	lb_store16(in + LB_ND_CHECKSUM, (uint16_t)~lb_nd_sum(in));
+	memset(out, 0, sizeof(out));
+	assert_int_equal(lb_announce6_receive(table, in, out, ARRIVAL(LINK)), 86);
+	assert_memory_equal(out, "\x33\x33\0\0\0\1", 6);
+	assert_memory_equal(out + LB_ETH_LEN + LB_IP6_DADDR, ((uint8_t[16]){0xff, 2, [15] = 1}), 16);
+	assert_int_equal(out[LB_ND_FLAGS], LB_ND_OVERRIDE);
+	assert_false(announce_has_foreign(entry_of(0), site.now_ms));
+}
+
+static int seed(void **state)
+{
+	const char *given = getenv("FL_SEED");
+
+	(void)state;
+	plan = (struct site_plan){.node_count = NODES, .address_count = 1, .ipv6 = plan.ipv6};
+	site.random_state = given ? strtoull(given, NULL, 0) : 1;
+	print_message("FL_SEED=%" PRIu64 "\n", site.random_state);
+	return 0;
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup(test_a_node_with_only_tasks_keeps_the_address_for_a_restart, seed),
+	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
+	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
+	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
+	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
+	    cmocka_unit_test_setup(test_lossy_witnesses_move_no_address, seed),
+	    cmocka_unit_test_setup(test_nodes_whose_neighbours_are_all_off_elect_a_holder_and_trust_their_checks, seed),
+	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),
+	    cmocka_unit_test_setup(test_a_node_that_boots_waits_for_its_peers_flows, seed),
+	    cmocka_unit_test_setup(test_a_node_that_boots_with_another_key_stands_by, seed),
+	    cmocka_unit_test_setup(test_arp_frames_do_not_grow_with_the_addresses, seed),
+	    cmocka_unit_test_setup(test_faults_pass_arp_inspection, seed),
+	    cmocka_unit_test_setup(test_foreign_address_is_reported_and_left_alone, seed),
+	    cmocka_unit_test_setup(test_holder_reports_a_newcomer_and_does_not_fight, seed),
+	    cmocka_unit_test_setup(test_changes_of_the_key_move_no_address, seed),
+	    cmocka_unit_test_setup(test_dead_holder_with_another_key_is_replaced, seed),
+	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
+	    cmocka_unit_test_setup(test_a_source_stays_at_home_while_that_node_forwards, seed),
+	    cmocka_unit_test_setup(test_address_stays_while_nodes_see_a_failure_one_after_the_other, seed),
+	};
+	const struct CMUnitTest arp[] = {
+	    cmocka_unit_test_setup(test_owner_of_a_contested_address_gets_answers, seed),
+	    cmocka_unit_test_setup(test_other_frames_are_left_alone, seed),
+	};
+	const struct CMUnitTest nd[] = {cmocka_unit_test_setup(test_solicitations, seed)};
+	int failed = cmocka_run_group_tests(tests, NULL, NULL);
+
+	failed += cmocka_run_group_tests(arp, NULL, NULL);
+	plan.ipv6 = true;
+	failed += cmocka_run_group_tests(tests, NULL, NULL);
+	return failed + cmocka_run_group_tests(nd, NULL, NULL);
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_TESTS_UNIT_LBTABLES_ANNOUNCE_SIMULATOR_H
+#define FL_TESTS_UNIT_LBTABLES_ANNOUNCE_SIMULATOR_H
+/*
+ * A site in memory. The nodes run both halves of the real election; their copies, checks and configuration are models.
+ *
+ *   node 0 ... node 4     router     server     foreign machine
+ *      |         |          |          |           |
+ *      +---------+----------+----------+-----------+     a switch that loses frames
+ *
+ * The nodes announce site.address_count addresses by ARP or neighbour discovery, and one more by a route.
+ */
+#include "lbtables/announce/election.h"
+#include "tests/unit/lbtables/announce/earlier.h"
+
+enum { NODES = 5, ROUTER = NODES, SERVER, FOREIGN, STATIONS, NOBODY = -1 };
+enum { LINK = 2, STEP_MS = 10, ADDRESSES_MAX = 50, FIRST_ADDRESS = 200, INBOX = LB_HEARD_QUEUE };
+
+/* What a loss applies to. */
+enum traffic { ARP = 1, MESSAGES = 2, COPIES = 4, CONTROL = 8, CHECKS = 16, EVERYTHING = 31 };
+
+struct loss {
+	uint32_t in_percent, out_percent;
+	unsigned int traffic;
+	unsigned int spared; /* a bit for each station whose frames pass */
+};
+
+struct node {
+	bool is_powered, has_daemon, is_hung, is_drained;
+	bool is_earlier;   /* it runs 9bc188d2 */
+	uint32_t unserved; /* besides what its checks find */
+	bool finds_server_down;
+	uint32_t contrary_checks;
+	uint64_t revision;
+	uint64_t started_ms, tick_ms, check_ms, scan_ms;
+	uint64_t copied_ms[NODES];     /* when it last got each node's flows */
+	uint64_t peer_revision[NODES]; /* as told with those */
+	bool is_waiting, exports;
+	uint32_t arp_frames; /* that it has sent */
+	uint32_t inbox_first, inbox_end;
+	/* site_begin zeroes only what it uses of these. */
+	union {
+		struct lb_announce table;
+		struct lb_announce6 table6;
+	};
+	struct lb_heard inbox[INBOX];
+	struct election election;
+	struct earlier_node earlier;
+};
+
+struct site_plan {
+	int node_count;
+	uint32_t address_count;
+	bool ipv6, is_tied;
+	bool has_only_tasks;
+	bool knows_no_neighbour;
+	bool has_foreign;            /* which owns the first address */
+	bool suppresses_arp;         /* the switch passes no node's broadcast of it to another node */
+	bool drops_messages;         /* the switch passes only IP and ARP */
+	bool ignores_gratuitous_arp; /* the router */
+	unsigned int earlier_nodes;  /* a bit for each */
+};
+
+extern struct site {
+	struct site_plan plan;
+	uint64_t now_ms, random_state;
+	uint64_t revision; /* the leader's */
+	struct loss losses[STATIONS];
+	int router_cache[ADDRESSES_MAX]; /* it never expires */
+	const struct earlier_release *earlier;
+	struct node nodes[NODES];
+} site;
+
+uint32_t random_below(uint32_t bound);
+
+/* network.c */
+struct lb_announced network_entry(int station, int address);
+struct ip_address network_address(int number);
+bool network_passes(int from, int to, enum traffic traffic);
+void network_send(int from, const uint8_t *frame, uint32_t length);
+/* The router asks for the first address, and returns what its cache then has. */
+int network_resolve(void);
+/* An untagged claim to the first address, as a switch makes it in a station's name. */
+void network_answer_for(int station);
+
+/* nodes.c */
+void site_begin(struct site_plan plan);
+void site_step(void);
+void site_run(uint32_t ms);
+/* Of an address, among the nodes with power. */
+int site_count_holders(uint32_t address);
+/* It boots first if it is off. */
+void node_start(int node);
+void node_power_off(int node);
+void node_set_carrier(int node, bool is_up);
+/* True: the frame has become the answer. */
+bool node_receive(int node, uint8_t *frame);
+
+static inline struct lb_announced *entry_of(int node)
+{
+	return &site.nodes[node].table.entries[0];
+}
+#endif
