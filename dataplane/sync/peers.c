@@ -16,6 +16,7 @@ enum {
 	TICK_MS = 250,
 	CONNECT_MS = 1500,
 	SILENCE_MS = 5000,
+	FAREWELL_MS = 10000, /* a node that has left may be the holder, and its successor needs its last flows */
 	CONFIRMED_MS = 2000, /* connections older than this are to survive */
 	RENEW_MS = 30000,    /* after a dropped copy, until the node asks for all again */
 	FRAMES_AT_ONCE = 16,
@@ -204,7 +205,7 @@ static bool accept_one(struct sync_peers *all)
 	if (fd < 0)
 		return false;
 	FOR_EACH_PEER (all, p) {
-		if (ip_address_equals(status_of(all, p)->address, ip_address_of_socket((struct sockaddr *)&from))) {
+		if (!p->left_ms && ip_address_equals(status_of(all, p)->address, ip_address_of_socket((struct sockaddr *)&from))) {
 			open_channel(all, p, SYNC_UNPROVEN, fd);
 			return true;
 		}
@@ -352,6 +353,7 @@ static void tell_election(struct sync_peers *all)
 
 		peer->vtep_be = status_of(all, p)->vtep_be;
 		peer->is_incomplete = p->renew_ms;
+		peer->has_left = p->left_ms;
 		if (status_of(all, p)->state == DP_SYNC_CURRENT)
 			peer->copied_ms = p->scan_ms;
 		if (has_own_flows(all, p))
@@ -388,11 +390,23 @@ enum dp_survival_reason sync_peers_judge(struct sync_peers *all, struct ip_addre
 	return best;
 }
 
+static void drop_former_members(struct sync_peers *all)
+{
+	for (; all->status.peer_count; all->status.peer_count--) {
+		struct sync_peer *last = &all->at[all->status.peer_count - 1];
+
+		if (!last->left_ms || now_of(all) < last->left_ms + FAREWELL_MS)
+			return;
+		channel_close(&last->channels[SYNC_FROM]);
+	}
+}
+
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms)
 {
 	nfds_t count = 0;
 
 	all->copies.now_ns = dp_clock_ns(CLOCK_MONOTONIC);
+	drop_former_members(all);
 	if (all->listener < 0)
 		all->listener = fork_close_add(open_socket(all, all->status.port));
 	if (now_of(all) >= all->scan_ms)

@@ -13,6 +13,7 @@ enum { SYNC_FROM, SYNC_TO, SYNC_UNPROVEN, SYNC_CHANNELS, SYNC_FDS_MAX = SYNC_CHA
 
 struct sync_peer {
 	struct channel *channels[SYNC_CHANNELS];
+	uint64_t left_ms; /* when the configuration dropped it; 0: it is a member. Such peers come last */
 	/* Of the copies from it. */
 	uint64_t from_id, dial_ms, acked_ms, renew_ms;
 	uint64_t scan, scan_ms;

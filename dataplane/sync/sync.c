@@ -206,7 +206,60 @@ static void describe(struct sync_peers *all, const struct dp_mesh *mesh, const c
 	}
 }
 
-static int start(struct sync **out, struct sync_setup setup, const struct dp_mesh *mesh, bool awaits_flows)
+/* Peers that a new configuration has dropped. The node takes their copies for a while, and sends them none. */
+struct former_peers {
+	uint32_t count;
+	uint16_t port;
+	struct dp_sync_peer at[DP_SYNC_NODES_MAX - 1];
+	uint64_t left_ms[DP_SYNC_NODES_MAX - 1];
+};
+
+static bool has_peer_at(const struct dp_mesh *mesh, uint32_t vtep_be)
+{
+	for (uint32_t i = 0; i < mesh->peer_count; i++)
+		if (mesh->peers[i].s_addr == vtep_be)
+			return true;
+	return false;
+}
+
+static void find_former_peers(struct sync *s, const struct dp_mesh *mesh, struct former_peers *former)
+{
+	const struct dp_sync *status = &s->peers.status;
+
+	lock(s);
+	former->port = status->port;
+	for (uint32_t i = 0; i < status->peer_count; i++) {
+		if (has_peer_at(mesh, status->peers[i].vtep_be))
+			continue;
+		former->at[former->count] = status->peers[i];
+		former->left_ms[former->count++] = s->peers.at[i].left_ms ?: dp_now_ms();
+	}
+	pthread_mutex_unlock(&s->lock);
+}
+
+static void add_former_peers(struct sync_peers *all, const struct former_peers *former)
+{
+	if (!all->status.port) {
+		all->status.port = former->port;
+		all->status.peer_count = 0;
+	}
+	for (uint32_t i = 0; i < former->count && all->status.peer_count < DP_SYNC_NODES_MAX - 1; i++) {
+		struct dp_sync_peer *peer = &all->status.peers[all->status.peer_count];
+
+		*peer = former->at[i];
+		peer->state = DP_SYNC_UNREACHABLE;
+		peer->is_down = true;
+		all->at[all->status.peer_count++].left_ms = former->left_ms[i];
+	}
+}
+
+bool sync_is_idle(const struct sync *s)
+{
+	return s && s->logged.written_ms && !s->logged.peer_count;
+}
+
+static int start(struct sync **out, struct sync_setup setup, const struct dp_mesh *mesh, const struct former_peers *former,
+		 bool awaits_flows)
 {
 	struct sync *s = calloc(1, sizeof(*s));
 	int err;
@@ -224,6 +277,7 @@ static int start(struct sync **out, struct sync_setup setup, const struct dp_mes
 	if (!sync_board_peers(setup.board).count)
 		sync_board_set_peers(setup.board, sync_copied_read(setup.pin_dir));
 	describe(&s->peers, mesh, setup.pin_dir);
+	add_former_peers(&s->peers, former);
 	sync_peers_open(&s->peers);
 	s->to_thread = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	s->to_driver = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -250,19 +304,21 @@ static uint64_t digest_peers(const struct dp_mesh *mesh)
 static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error)
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
+	struct former_peers former = {0};
 	uint64_t services_digest = mesh->via6_count;
 	int err;
 
-	if (*sync && (*sync)->peers_digest != digest_peers(mesh)) {
+	if (*sync && ((*sync)->peers_digest != digest_peers(mesh) || sync_is_idle(*sync))) {
+		find_former_peers(*sync, mesh, &former);
 		stop(*sync, 0);
 		*sync = NULL;
 	}
-	if (!mesh->sync_port) {
+	if (!mesh->sync_port && !former.count && !*sync) {
 		sync_board_set_peers(setup.board, (struct standing_peers){0});
 		sync_unpin(setup.pin_dir);
 		return 0;
 	}
-	err = *sync ? 0 : start(sync, setup, mesh, awaits_flows);
+	err = *sync ? 0 : start(sync, setup, mesh, &former, awaits_flows);
 	if (err)
 		return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
 	sync_follow_tables(*sync);
@@ -308,7 +364,8 @@ static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 	if (now->error && now->error != was->error)
 		dp_log("cannot copy flows at TCP port %u: %s; see `fairlead doctor`", now->port, strerror(-now->error));
 	for (uint32_t i = 0; i < now->peer_count && !now->awaits_flows; i++)
-		if (now->peers[i].state != DP_SYNC_COPYING && (was->awaits_flows || now->peers[i].state != was->peers[i].state))
+		if (!now->peers[i].is_down && now->peers[i].state != DP_SYNC_COPYING &&
+		    (was->awaits_flows || now->peers[i].state != was->peers[i].state))
 			dp_log("peer %s %s", ip_endpoint_text(now->peers[i].address, now->port).text,
 			       dp_sync_state_text(now->peers[i].state));
 }

@@ -28,6 +28,8 @@ void sync_follow_tables(struct sync *sync);
 bool sync_work(struct sync *sync, bool addresses_changed, director_added *added, void *context);
 /* As of that call. It is quicker than the tunnel's probes to notice a peer that has started. */
 bool sync_has_peer(const struct sync *sync);
+/* Likewise: its last peer has gone, and the next apply ends it. */
+bool sync_is_idle(const struct sync *sync);
 /* As sync_peers_judge. */
 enum dp_survival_reason sync_judge(struct sync *sync, struct ip_address *peer);
 #endif

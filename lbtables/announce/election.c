@@ -53,6 +53,14 @@ struct witness_link *election_link(struct election *e, uint32_t ifindex)
 	return link;
 }
 
+static void hear_claim(struct election *e, const struct lb_heard *heard)
+{
+	const struct standing_revision revision = {.index = heard->revision.index, .digest = heard->revision.digest};
+
+	if (revision.index > e->claimed_revision.index && !e->table->entries[heard->entry].holder_has_other_key)
+		e->claimed_revision = revision;
+}
+
 void election_hear(struct election *e, const struct lb_heard *heard)
 {
 	struct witness_link *link = find_link(e, heard->ifindex);
@@ -62,6 +70,8 @@ void election_hear(struct election *e, const struct lb_heard *heard)
 	witness_hear(link, heard);
 	if (heard->kind == LB_HEARD_ANSWER)
 		witness_note_round_trip(link, heard);
+	if (heard->kind == LB_HEARD_NODE)
+		hear_claim(e, heard);
 	if (heard->kind != LB_HEARD_QUERY)
 		return;
 	if (!is_held(&e->table->entries[heard->entry]))

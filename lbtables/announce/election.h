@@ -79,6 +79,7 @@ struct election {
 
 	struct election_facts facts;
 	struct standing_lag lag;
+	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;
 	uint32_t tick;
 	uint8_t readiness, told_readiness;

@@ -79,9 +79,14 @@ static void send_messages(const struct output *o, uint32_t term, uint8_t send)
 	lb_store16(frame + LB_ETH_TYPE, LB_ETHERTYPE_MESSAGE_BE);
 	frame[LB_MESSAGE_FAMILY] = e->ipv6 ? 6 : 4;
 	lb_addr6_store(frame + LB_MESSAGE_ADDRESS, e->ipv6 ? address6_of(o)->addr : lb_heard_address4(o->entry->addr_be));
-	lb_store32(frame + LB_MESSAGE_HOLDER_AGE, LB_BE32(query.holder_age_ms));
-	lb_store32(frame + LB_MESSAGE_COPIES_AGE, LB_BE32(query.copies_age_ms));
-	frame[LB_MESSAGE_FLAGS] = query.flags;
+	if (term) {
+		lb_store32(frame + LB_MESSAGE_INDEX, LB_BE32((uint32_t)e->facts.revision.index));
+		lb_store32(frame + LB_MESSAGE_DIGEST, LB_BE32(e->facts.revision.digest));
+	} else {
+		lb_store32(frame + LB_MESSAGE_HOLDER_AGE, LB_BE32(query.holder_age_ms));
+		lb_store32(frame + LB_MESSAGE_COPIES_AGE, LB_BE32(query.copies_age_ms));
+		frame[LB_MESSAGE_FLAGS] = query.flags;
+	}
 	lb_write_tag(frame, e->table, o->entry, term, e->now_ms);
 	emit(o, frame, sizeof(frame), send & SEND_BROADCAST ? 0 : holder_mac);
 	for (int i = 1; (send & SEND_BURST) && i < BURST_QUERIES; i++)

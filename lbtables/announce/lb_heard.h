@@ -35,10 +35,13 @@ struct lb_heard {
 	uint64_t at_ms;
 	uint32_t ifindex;
 	uint16_t kind;
-	uint16_t entry; /* of a query */
+	uint16_t entry; /* of a message */
 	uint64_t mac;
 	struct lb_addr6 addr; /* of a neighbour */
 	struct lb_query query;
+	struct {
+		uint32_t index, digest;
+	} revision; /* of the configuration of a node that claims */
 };
 
 /* ::ffff:a.b.c.d */

@@ -8,7 +8,8 @@
  *   0          14       15          16        32             36            40      41     42    60
  *   | Ethernet | family | is_answer | address | holder's age | copies' age | flags | zero | tag |
  *
- * A message with a term is a claim. One without is a query, and has the fields of struct lb_query. An IPv4 address is mapped.
+ * A message without a term is a query, and has the fields of struct lb_query. One with a term is a claim. Unless it is an answer,
+ * it has the index and the digest of the sender's configuration in place of the ages. An IPv4 address is mapped.
  */
 #include "lbtables/announce/lb_announce6.h"
 
@@ -21,6 +22,8 @@ enum {
 	LB_MESSAGE_HOLDER_AGE = LB_MESSAGE_ADDRESS + 16,
 	LB_MESSAGE_COPIES_AGE = LB_MESSAGE_HOLDER_AGE + 4,
 	LB_MESSAGE_FLAGS = LB_MESSAGE_COPIES_AGE + 4,
+	LB_MESSAGE_INDEX = LB_MESSAGE_HOLDER_AGE,
+	LB_MESSAGE_DIGEST = LB_MESSAGE_COPIES_AGE,
 };
 _Static_assert(LB_MESSAGE_FLAGS + 2 == LB_TAG_MAGIC, "the tag lies where ARP has it");
 
@@ -46,6 +49,8 @@ lb_inline void lb_message_read(const uint8_t *eth, struct lb_heard *heard)
 	heard->mac = lb_load_mac(eth + LB_ETH_SOURCE);
 	if (lb_load32(eth + LB_TAG_TERM)) {
 		heard->kind = eth[LB_MESSAGE_IS_ANSWER] ? LB_HEARD_ANSWER : LB_HEARD_NODE;
+		heard->revision.index = LB_BE32(lb_load32(eth + LB_MESSAGE_INDEX));
+		heard->revision.digest = LB_BE32(lb_load32(eth + LB_MESSAGE_DIGEST));
 		return;
 	}
 	heard->kind = LB_HEARD_QUERY;

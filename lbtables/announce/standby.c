@@ -42,10 +42,17 @@ static int rank(const struct election *e, uint8_t readiness, uint8_t unserved)
 	return (UINT8_MAX - unserved) << 2 | readiness;
 }
 
+static uint8_t holder_readiness(const struct election *e, const struct lb_announced *entry)
+{
+	const struct standing_peer *peer = standing_peer(&e->peers, entry->holder_vtep_be);
+
+	return peer && peer->has_left ? LB_NODE_LEAVING : entry->holder_readiness;
+}
+
 /* Rule 4. */
 static bool outranks_holder(const struct election *e, const struct lb_announced *entry, struct ties ties)
 {
-	const int lead = rank(e, e->readiness, entry->unserved) - rank(e, entry->holder_readiness, entry->holder_unserved);
+	const int lead = rank(e, e->readiness, entry->unserved) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
 
 	if (entry->holder_has_other_key)
 		return false;
@@ -60,7 +67,7 @@ static bool outranks_holder(const struct election *e, const struct lb_announced 
 
 static uint32_t patience_ticks(const struct election *e, const struct lb_announced *entry, struct ties ties)
 {
-	if (entry->holder_readiness == LB_NODE_LEAVING)
+	if (holder_readiness(e, entry) == LB_NODE_LEAVING)
 		return 0;
 	if (is_homed(entry) && !entry->unserved)
 		return 0;
@@ -81,10 +88,12 @@ static bool gets_flows(const struct election *e, const struct lb_announced *entr
 	return copied_ms >= ADDRESS_OF(e, entry)->standby.outranked_ms && is_recent(e, copied_ms, STANDING_FRESH_MS);
 }
 
-/* Rule 5's exception. */
+/* Rule 5's exception. A node with an old configuration may merely not know the service that the holder cannot serve. */
 static bool must_do_without_flows(const struct election *e, const struct lb_announced *entry)
 {
 	if (e->facts.is_waiting || ADDRESS_OF(e, entry)->standby.outranking_ticks < UNCOPIED_TICKS)
+		return false;
+	if (standing_is_later(e->claimed_revision, e->facts.revision))
 		return false;
 	return entry->unserved < (entry->holder_unserved & STANDING_UNSERVED_MAX);
 }
@@ -114,10 +123,11 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		s->bidding_ticks = 0;
 		return false;
 	}
-	if (entry->holder_unserved & STANDING_IN_DOUBT) /* the witness may be at fault, so this link gets the same test */
-		witness_hurry(a->link, e->now_ms);
-	if (s->outranking_ticks <= patience_ticks(e, entry, ties))
+	if (s->outranking_ticks <= patience_ticks(e, entry, ties)) {
+		if (entry->holder_unserved & STANDING_IN_DOUBT) /* the witness may be at fault, so this link gets the same test */
+			witness_hurry(a->link, e->now_ms);
 		return false;
+	}
 	a->send |= SEND_BROADCAST;
 	a->query_flags |= LB_QUERY_BIDS;
 	s->bidding_ticks++;
@@ -224,10 +234,12 @@ static bool succeeds(struct election *e, const struct lb_announced *entry, struc
 		s->rounds++;
 	if (s->rounds && is_round_confirmed(e, a->link))
 		a->query_flags |= LB_QUERY_BIDS;
+	if (s->rounds >= rounds_needed(e, entry) && is_round_confirmed(e, a->link))
+		return true;
 	s->is_in_round = witness_hurry(a->link, e->now_ms);
 	if (s->is_in_round)
 		a->send |= SEND_BURST;
-	return s->rounds >= rounds_needed(e, entry) && is_round_confirmed(e, a->link);
+	return false;
 }
 
 /* -- a tick ------------------------------------------------------------------------------------- */

@@ -16,13 +16,13 @@ const struct standing_peer *standing_peer(const struct standing_peers *peers, ui
 	return NULL;
 }
 
-/* 0: no live peer has another configuration. */
+/* 0: no live peer has a later configuration. */
 static uint64_t latest_other_index(struct standing_revision own, const struct standing_peers *peers, uint64_t now_ms)
 {
 	uint64_t latest = 0;
 
 	for (const struct standing_peer *p = peers->at; p < peers->at + peers->count; p++) {
-		if (!announce_is_within(p->copied_ms, STANDING_FRESH_MS, now_ms) || p->revision.digest == own.digest)
+		if (!announce_is_within(p->copied_ms, STANDING_FRESH_MS, now_ms) || !standing_is_later(p->revision, own))
 			continue;
 		if (p->revision.index > latest)
 			latest = p->revision.index;
@@ -35,7 +35,7 @@ bool standing_is_behind(struct standing_lag *lag, struct standing_revision own, 
 {
 	const uint64_t latest = latest_other_index(own, peers, now_ms);
 
-	if (!own.index || latest <= own.index) {
+	if (!latest) {
 		*lag = (struct standing_lag){0};
 		return false;
 	}

@@ -18,6 +18,7 @@ enum {
 struct standing_peer {
 	uint32_t vtep_be;
 	bool is_incomplete;                /* this node has dropped some */
+	bool has_left;                     /* the configuration, which it may not know */
 	uint64_t copied_ms;                /* when this node last had all its flows; 0: never */
 	struct standing_revision revision; /* zeros: it could not serve in this node's place */
 };

@@ -68,10 +68,12 @@ void witness_add(struct witness_link *link, struct ip_address address, uint64_t 
 		w = find_room(link, mac, is_router);
 		if (!w)
 			return;
-		*w = (struct witness){.address = address, .mac = mac, .misses = mac ? 1 : 2};
+		*w = (struct witness){.address = address, .mac = mac, .misses = mac ? 1 : 2}; /* behind those that have answered */
 	}
-	if (is_router)
-		link->router = w;
+	if (!is_router || link->router == w)
+		return;
+	link->router = w;
+	w->misses = 0;
 }
 
 void witness_remove(struct witness_link *link, struct witness *witness)
@@ -189,7 +191,7 @@ static void retry_router(struct witness_link *link)
 	if (!link->router)
 		return;
 	link->silent_router_ticks++;
-	if (link->router->misses && link->tick % SOUND_PROBE_TICKS == 0)
+	if (link->router->misses && !witness_is_busy(link) && link->tick % SOUND_PROBE_TICKS == 0)
 		link->retried = link->router;
 }
 

@@ -225,7 +225,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 		if (s->lingering[pool / 64] >> (pool % 64) & 1 && !director_has_servers(t, pool))
 			return !programs_are_detached(dp);
 	reserve_local_range(&config.local_first, &config.local_last);
-	if (dp->routing.lacks_link ||
+	if (dp->routing.lacks_link || sync_is_idle(dp->sync) ||
 	    (s->config.has_fullnat && (config.local_first != s->config.local_first || config.local_last != s->config.local_last)))
 		return !programs_are_detached(dp);
 	if (!s->filtered || !lacks_filter(s) || programs_are_detached(dp))
