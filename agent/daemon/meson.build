@@ -2,7 +2,7 @@
 fairleadd = executable('fairleadd',
   'addresses.c', 'callers.c', 'cleanup.c', 'docker_socket.c', 'log.c', 'machine_end.c', 'main.c', 'node_record.c', 'own_addresses.c',
   'page_start.c', 'programs.c', 'secret_file.c', 'service_trial.c', 'settings.c', 'site_report.c',
-  'state_folder.c', 'static_page.c', 'this_node.c',
+  'state_folder.c', 'static_page.c', 'this_node.c', 'this_node_fallback.c',
   'this_node_local.c', 'this_node_manager.c', 'this_node_session.c', 'this_node_swarm.c',
   '../autoscale/autoscaler.c', '../autoscale/loads.c',
   dependencies: [membership_dep, joining_dep, attachments_dep, dispatcher_dep, session_dep, cluster_api_dep, node_api_dep, page_dep,

@@ -39,6 +39,7 @@ static bool decode(const json_t *json, struct node_record *r)
 	struct ip_address address;
 	size_t i;
 
+	copy_text(json, "id", r->id, sizeof(r->id));
 	copy_text(json, "listen", r->addresses.listen, sizeof(r->addresses.listen));
 	copy_text(json, "advertise", r->addresses.advertise, sizeof(r->addresses.advertise));
 	copy_text(json, "host", r->addresses.host, sizeof(r->addresses.host));
@@ -97,6 +98,8 @@ int node_record_write(const char *state, const struct node_record *record, struc
 			 record->addresses.host, "own", record->addresses.own, "data_path",
 			 data_path, "tunnel", tunnel, "gateway_created",
 			 (json_int_t)record->gateway_created, "managers", managers);
+	if (json && *record->id)
+		json_object_set_new(json, "id", json_string(record->id));
 	text = json ? json_dumps(json, JSON_INDENT(1)) : NULL;
 	rc = text ? durable_write(state, FILE_NAME, text, strlen(text), 0600) : -ENOMEM;
 	return rc ? error_set(error, rc, "cannot write %s/" FILE_NAME ": %s", state, strerror(-rc))

@@ -7,11 +7,13 @@
  * others are.
  */
 #include "agent/daemon/addresses.h"
+#include "control/base/id.h"
 #include "lbtables/error.h"
 
 enum { NODE_MANAGERS_MAX = 16, NODE_ADDRESS_SIZE = 272 };
 
 struct node_record {
+	char id[ID_SIZE]; /* for a start with a damaged certificate; "": not known */
 	struct node_addresses addresses;
 	char managers[NODE_MANAGERS_MAX][NODE_ADDRESS_SIZE]; /* HOST:PORT, as last heard */
 	unsigned int manager_count;

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
@@ -19,6 +18,8 @@ int state_folder_lock(const char *folder, struct error *error)
 	if (asprintf(&path, "%s/lock", folder) < 0)
 		return error_set(error, -ENOMEM, "out of memory");
 	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0 && errno == EROFS)
+		fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return error_set(error, -errno, "cannot open %s: %s", path, strerror(errno));
 	if (!flock(fd, LOCK_EX | LOCK_NB))
@@ -31,9 +32,9 @@ int state_folder_lock(const char *folder, struct error *error)
 
 static bool is_ours(const char *name)
 {
-	static const char *const names[] = {".",    "..",         "certificates", "images",
-					    "lock", "lost+found", "node.json",    "node.json.new",
-					    "raft", "tasks",      "volumes",      "worker"};
+	static const char *const names[] = {".",          "..",        "certificates",  "images", "lock",
+					    "lost+found", "node.json", "node.json.new", "raft",   "static",
+					    "tasks",      "volumes",   "worker"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (!strcmp(name, names[i]))
@@ -63,8 +64,8 @@ int state_folder_open(const char *folder, bool *shared, struct error *error)
 	if (rc < 0)
 		return rc;
 	rc = find_others(folder, shared);
-	if (!rc && !*shared && chmod(folder, 0700) < 0)
-		rc = -errno;
+	if (!rc && !*shared)
+		rc = durable_make_private(folder);
 	return rc < 0 ? error_set(error, rc, "cannot close %s to other accounts: %s", folder,
 				  strerror(-rc))
 		      : 0;

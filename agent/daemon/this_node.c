@@ -27,18 +27,6 @@ static bool is_in_force(const struct node *node)
 	return now >= node->who.not_before_s && now < node->who.not_after_s;
 }
 
-/* A certificate that is not valid now: since when, or not yet? */
-static enum api_swarm_state untimely(const struct node *node)
-{
-	struct node_identity who = {0};
-	struct error problem = {0};
-
-	if (!certificates_check(node->certificates, now_s(), true, &who, &problem) &&
-	    now_s() < who.not_before_s)
-		return API_SWARM_EARLY;
-	return API_SWARM_EXPIRED;
-}
-
 static uint32_t random_bits(void)
 {
 	uint32_t bits = 0;
@@ -135,36 +123,37 @@ static bool follow_address(struct node *node)
 int node_enter(struct node *node, const struct transaction *founding,
 	       const Fl__CertificateReply *known, bool force, struct error *problem)
 {
-	const bool moved = follow_address(node) || force;
-	int rc = take_identity(node, force, problem);
+	int rc;
 
+	node->moved |= follow_address(node) || force;
+	rc = take_identity(node, force, problem);
 	if (!rc && node->who.role == NODE_MANAGER)
 		rc = node_manager_start(node, founding, known, force, problem);
 	else if (!rc) /* of a manager that it was, and that was killed before it was done */
 		node_remove_log(node);
 	/* The session first: it takes what the worker reports of the tasks that it has. */
-	if (!rc)
+	if (!rc) {
+		node_close_session(node, false); /* that of a fallback */
 		rc = node_open_session(node);
+	}
 	if (!rc)
-		rc = worker_set_node(node->worker, node->who.node, node->engine.hostname,
-				     node->record.addresses.data_path,
-				     node->record.addresses.tunnel);
+		rc = node_serve(node, node->who.node);
 	if (rc) {
-		if (!problem->code)
+		if (!*problem->message)
 			error_set(problem, rc, "%s", strerror(-rc));
-		node_withdraw(node, false);
-		if (rc == -EKEYEXPIRED)
-			node->engine.state = untimely(node);
+		problem->code = rc;
 		return rc;
 	}
+	memcpy(node->record.id, node->engine.node_id, sizeof(node->record.id));
 	node->engine.state = node->engine.manager ? API_SWARM_MANAGER : API_SWARM_WORKER;
 	if (!node->record.gateway_created)
 		node->record.gateway_created = now_s() * NS_PER_S;
 	node->engine.gateway_created = node->record.gateway_created;
 	node_save_record(node);
 	uv_timer_start(&node->rest, rested, NODE_REST_MS, 0);
-	if (moved)
+	if (node->moved)
 		uv_timer_start(&node->renewal, renewal_due, 0, 0);
+	node->moved = false;
 	say(LOG_INFO, "node %s of swarm %s, a %s", node->who.node, node->who.cluster,
 	    node->engine.manager ? "manager" : "worker");
 	return 0;
@@ -180,6 +169,7 @@ void node_withdraw(struct node *node, bool orderly)
 	fl__swarm_join_request__free_unpacked(node->wish, NULL);
 	node->wish = NULL;
 	uv_timer_stop(&node->renewal);
+	uv_timer_stop(&node->fallback);
 	node_close_session(node, orderly);
 	node_manager_stop(node);
 	node->engine.state = API_SWARM_INACTIVE;
@@ -197,6 +187,7 @@ void node_forget(struct node *node)
 	attachments_set_leader(node->attachments, ATTACHMENTS_NO_SWARM);
 	link_identity_release(node->identity);
 	node->identity = NULL;
+	node->serves = node->moved = false;
 	node->who = (struct node_identity){0};
 	*node->engine.node_id = *node->engine.address = 0;
 	node->record = (struct node_record){.gateway_created = gateway};
@@ -286,11 +277,12 @@ static void close_rest(struct node *node)
 {
 	if (node->manager_closing)
 		return;
-	node->closing_parts = 3;
+	node->closing_parts = 4;
 	attachments_free(node->attachments);
 	own_addresses_close(node->own);
 	node->own = NULL;
 	uv_close((uv_handle_t *)&node->renewal, handle_closed);
+	uv_close((uv_handle_t *)&node->fallback, handle_closed);
 	uv_close((uv_handle_t *)&node->rest, handle_closed);
 	uv_close((uv_handle_t *)&node->request.timer, handle_closed);
 }
@@ -305,7 +297,7 @@ void node_manager_gone(struct node *node)
 	node->erases = false;
 	if (node->enters && !node->closing &&
 	    node_enter(node, NULL, node->known, node->forces, &problem)) {
-		say(LOG_ERROR, "%s", problem.message);
+		node_fall_back(node, &problem);
 		node_answer(node, 500, problem.message);
 	}
 	node->enters = node->forces = false;
@@ -374,42 +366,6 @@ void node_renew(struct node *node)
 
 /* -- opening and closing ----------------------------------------------------------------------- */
 
-/* A machine may begin with a clock that is years off, and be told the time a moment later. */
-static void wait_for_clock(uv_timer_t *timer)
-{
-	struct node *node = timer->data;
-	struct error problem = {0};
-
-	if (node->engine.state != API_SWARM_EXPIRED && node->engine.state != API_SWARM_EARLY)
-		return;
-	if (certificates_check(node->certificates, now_s(), false, &node->who, &problem))
-		uv_timer_start(timer, wait_for_clock, NODE_REST_MS, 0);
-	else if (node_enter(node, NULL, NULL, false, &problem))
-		say(LOG_ERROR, "%s", problem.message);
-}
-
-/* What the certificates on disk make of this node. */
-static int resume(struct node *node, struct error *problem)
-{
-	int rc = certificates_load(node->certificates, NULL, problem);
-
-	if (rc == -ENOENT)
-		return 0;
-	if (rc == -ENOKEY) {
-		node->engine.state = API_SWARM_LOCKED;
-		say(LOG_WARN, "%s", problem->message);
-		return 0;
-	}
-	if (!rc)
-		rc = node_enter(node, NULL, NULL, false, problem);
-	if (rc != -EKEYEXPIRED)
-		return rc;
-	/* Nobody talks to it any more, but its images and containers are still here. */
-	say(LOG_ERROR, "%s", problem->message);
-	uv_timer_start(&node->renewal, wait_for_clock, NODE_REST_MS, 0);
-	return 0;
-}
-
 static void init_engine(struct node *node)
 {
 	static char hostname[256];
@@ -477,7 +433,8 @@ int node_open(const struct settings *settings, uv_loop_t *loop, struct worker *w
 	uv_timer_init(loop, &node->renewal);
 	uv_timer_init(loop, &node->rest);
 	uv_timer_init(loop, &node->request.timer);
-	node->renewal.data = node->rest.data = node->request.timer.data = node;
+	uv_timer_init(loop, &node->fallback);
+	node->fallback.data = node->renewal.data = node->rest.data = node->request.timer.data = node;
 	uv_timer_start(&node->rest, rested, NODE_REST_MS, 0);
 	rc = own_addresses_open(
 	    loop, &(struct own_addresses_events){addresses_changed, addresses_told, node, addresses6_changed},
@@ -491,7 +448,7 @@ int node_open(const struct settings *settings, uv_loop_t *loop, struct worker *w
 	rc = certificates_open(settings->state_dir, id_random_system, NULL, &node->certificates,
 			       &problem);
 	if (!rc)
-		rc = resume(node, &problem);
+		node_resume(node);
 	*out = node;
 	return rc ? error_set(error, rc, "%s", problem.message) : 0;
 }

@@ -12,7 +12,7 @@
  *
  * this_node.c holds it together, _session.c is its line to the leader, _swarm.c what the API may
  * ask of it, _manager.c the manager's parts and the cluster's port, _local.c what its own Engine API
- * is told. All on the loop's thread.
+ * is told, _fallback.c how it serves while it cannot be what its certificate says. All on the loop's thread.
  */
 #include "control/base/message_copy.h"
 #include "control/engine/cluster/engine.h"
@@ -20,6 +20,7 @@
 #include "agent/worker/worker.h"
 #include "control/attachment/attachments.h"
 #include "control/base/list.h"
+#include "control/base/retry.h"
 #include "agent/daemon/callers.h"
 #include "agent/daemon/log.h"
 #include "agent/daemon/node_record.h"
@@ -80,6 +81,11 @@ struct node {
 	int64_t renewal_at_s;       /* by the machine's clock, */
 	uint64_t renewal_at_ms;     /* and by the loop's */
 	unsigned int renewal_failures;
+	bool moved; /* it has another address than the managers know */
+
+	uv_timer_t fallback; /* to the next try to enter */
+	struct retry retry;
+	bool serves; /* the worker knows who this node is */
 
 	struct link_listener *listener;
 	struct callers *callers;
@@ -127,9 +133,16 @@ int node_open_local(struct node *node, const struct registry_options *registry, 
 /* -- between the files ------------------------------------------------------------------------ */
 
 /* Begins to be what the certificates say. founding: of a new cluster, else NULL; known: managers of
- * one that is joined as a manager, or NULL; force: node_manager_start's. */
+ * one that is joined as a manager, or NULL; force: node_manager_start's. After an error the caller
+ * leaves or falls back. */
 int node_enter(struct node *node, const struct transaction *founding,
 	       const Fl__CertificateReply *known, bool force, struct error *problem);
+/* this_node_fallback.c */
+void node_resume(struct node *node);                    /* becomes what its files say, or falls back */
+int node_serve(struct node *node, const char *node_id); /* starts the data plane with the mesh that the node has */
+/* The node could not enter. It serves all the same, and tries again unless it is locked. */
+void node_fall_back(struct node *node, const struct error *problem);
+void node_fall_back_soon(struct node *node, const struct error *problem); /* from a callback of its manager */
 /* Stops being anything; what is on disk stays. orderly: the leader is told. */
 void node_withdraw(struct node *node, bool orderly);
 /* ... and forgets the cluster for good. */

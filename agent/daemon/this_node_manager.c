@@ -40,11 +40,11 @@ static void member_listen(const struct node *node, char address[NODE_ADDRESS_SIZ
 
 static void failed(void *context, int code, const char *why)
 {
-	(void)context;
-	(void)code;
-	/* What is on disk is right: the next start begins with it. */
-	say(LOG_ERROR, "the manager cannot go on: %s", why);
-	exit(EXIT_FAILURE);
+	struct error problem;
+
+	/* What is on disk is right: the next manager begins with it. */
+	error_set(&problem, code, "the manager cannot go on: %s", why);
+	node_fall_back_soon(context, &problem);
 }
 
 static void changed(void *context, const struct raft_status *status)

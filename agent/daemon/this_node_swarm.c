@@ -218,8 +218,11 @@ static int found(struct node *node, const Fl__SwarmInitRequest *request, struct 
 /* This manager alone goes on with what it has: the others are lost for good. */
 static int force(struct node *node, struct error *error)
 {
-	int rc = certificates_check(node->certificates, time(NULL), true, &node->who, error);
+	int rc;
 
+	if (!node->certificates->certificate)
+		return error_set(error, -EBADMSG, "%s; restore this manager's backup first", node->engine.failure.message);
+	rc = certificates_check(node->certificates, time(NULL), true, &node->who, error);
 	if (!rc && node->who.role != NODE_MANAGER)
 		rc = error_set(
 		    error, -EPERM,
@@ -457,6 +460,11 @@ static void swarm_leave(void *context, bool forced, engine_done *done, void *don
 		node_answer(node, 503, "This node is not part of a swarm");
 		return;
 	}
+	if (!forced && node->engine.state == API_SWARM_FAILED) {
+		node_answer(node, 503,
+			    "This node cannot open its swarm state, and leaving erases it. Use `--force` to leave anyway.");
+		return;
+	}
 	if (!forced && node->engine.membership &&
 	    membership_may_leave(node->engine.membership, node->who.node, &error)) {
 		refuse(node, 503, &error);
@@ -483,8 +491,11 @@ static void swarm_unlock(void *context, const char *text, engine_done *done, voi
 	rc = unlock_key_parse(text, &key, &error);
 	if (!rc)
 		rc = certificates_load(node->certificates, &key, &error);
-	if (!rc)
+	if (!rc) {
 		rc = node_enter(node, NULL, NULL, false, &error);
+		if (rc)
+			node_fall_back(node, &error);
+	}
 	if (!rc)
 		node_answer(node, 200, "");
 	else

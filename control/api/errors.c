@@ -10,10 +10,9 @@
 const char *api_swarm_word(enum api_swarm_state state)
 {
 	static const char *const words[] = {
-	    [API_SWARM_INACTIVE] = "inactive",      [API_SWARM_WORKER] = "active/worker",
-	    [API_SWARM_MANAGER] = "active/manager", [API_SWARM_LOCKED] = "locked",
-	    [API_SWARM_EXPIRED] = "error",          [API_SWARM_EARLY] = "error",
-	    [API_SWARM_PENDING] = "pending",
+	    [API_SWARM_INACTIVE] = "inactive", [API_SWARM_WORKER] = "active/worker", [API_SWARM_MANAGER] = "active/manager",
+	    [API_SWARM_LOCKED] = "locked",     [API_SWARM_EXPIRED] = "error",        [API_SWARM_EARLY] = "error",
+	    [API_SWARM_PENDING] = "pending",   [API_SWARM_FAILED] = "error",
 	};
 
 	return words[state];
@@ -26,18 +25,17 @@ void api_reply_not_manager(struct api_request *request, enum api_swarm_state sta
 	    "cluster state. Please run this command on a manager node or promote the current node "
 	    "to a manager.";
 	static const char *const words[] = {
-	    [API_SWARM_INACTIVE] =
-		"This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm "
-		"join\" to connect this node to swarm and try again.",
+	    [API_SWARM_INACTIVE] = "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm "
+				   "join\" to connect this node to swarm and try again.",
 	    [API_SWARM_PENDING] = no_worker,
 	    [API_SWARM_WORKER] = no_worker,
 	    [API_SWARM_MANAGER] = "This node is a swarm manager.",
-	    [API_SWARM_LOCKED] =
-		"Swarm is encrypted and needs to be unlocked before it can be used. Please use "
-		"\"docker swarm unlock\" to unlock it.",
+	    [API_SWARM_LOCKED] = "Swarm is encrypted and needs to be unlocked before it can be used. Please use "
+				 "\"docker swarm unlock\" to unlock it.",
 	    [API_SWARM_EXPIRED] = "Swarm certificates have expired. To replace them, leave the "
 				  "swarm and join again.",
 	    [API_SWARM_EARLY] = API_SWARM_EARLY_TEXT,
+	    [API_SWARM_FAILED] = "This node cannot open its swarm state. \"docker info\" names the cause; use another manager.",
 	};
 
 	api_reply_error(request, 503, "%s", words[state]);

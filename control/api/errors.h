@@ -16,6 +16,7 @@ enum api_swarm_state {
 	API_SWARM_EXPIRED, /* its certificate: nobody talks to it */
 	API_SWARM_EARLY,   /* the certificate is not valid yet: the clock is wrong */
 	API_SWARM_PENDING, /* it joins */
+	API_SWARM_FAILED,  /* its certificates or its manager cannot be opened */
 };
 
 /* What /_ping calls it: "inactive", "pending", "active/worker", "active/manager", "locked",

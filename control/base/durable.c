@@ -30,8 +30,14 @@ int durable_make_folder(const char *path, mode_t mode)
 int durable_make_private(const char *path)
 {
 	const int rc = durable_make_folder(path, 0700);
+	struct stat status;
 
-	return rc < 0 ? rc : chmod(path, 0700) < 0 ? -errno : 0;
+	if (rc < 0)
+		return rc;
+	/* A read-only disk refuses even a chmod that changes nothing. */
+	if (!stat(path, &status) && (status.st_mode & ALLPERMS) == 0700)
+		return 0;
+	return chmod(path, 0700) < 0 ? -errno : 0;
 }
 
 int durable_sync_folder(const char *path)
@@ -123,7 +129,8 @@ int durable_rename_at(int folder, const char *from, const char *to)
 
 int durable_remove_at(int folder, const char *name)
 {
-	if (unlinkat(folder, name, 0) < 0)
+	/* On a read-only disk, unlinkat fails with EROFS also for a name that is not there. */
+	if (fstatat(folder, name, &(struct stat){0}, AT_SYMLINK_NOFOLLOW) < 0 || unlinkat(folder, name, 0) < 0)
 		return errno == ENOENT ? 0 : -errno;
 	return fsync(folder) < 0 ? -errno : 0;
 }

@@ -57,7 +57,7 @@ struct manager_options {
 	const uint64_t *removed;
 	size_t removed_count;
 
-	/* The manager has failed for good: the daemon says why and ends, to begin anew from disk.
+	/* The manager has failed for good: the daemon closes it, to begin anew from disk.
 	 */
 	void (*failed)(void *context, int code, const char *why);
 	/* Leadership, term or membership changed; also when manager_leads begins to be true. */

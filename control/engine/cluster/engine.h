@@ -55,6 +55,7 @@ struct engine {
 	struct event_hub *events;
 
 	enum api_swarm_state state;
+	struct error failure;  /* the cause of API_SWARM_FAILED */
 	char node_id[ID_SIZE]; /* "": in no swarm */
 	char address[64];      /* the node's, without port; "" */
 	const char *hostname;

@@ -74,6 +74,8 @@ static const char *trouble_of(const struct engine *engine)
 		       "again.";
 	if (engine->state == API_SWARM_EARLY)
 		return API_SWARM_EARLY_TEXT;
+	if (engine->state == API_SWARM_FAILED)
+		return engine->failure.message;
 	if (engine->session && engine->session->removed)
 		return "This node was removed from the swarm. Use \"docker swarm leave\" to leave "
 		       "it.";
@@ -87,10 +89,9 @@ static const char *trouble_of(const struct engine *engine)
 json_t *handlers_swarm_info(const struct engine *engine)
 {
 	static const char *const states[] = {
-	    [API_SWARM_INACTIVE] = "inactive", [API_SWARM_WORKER] = "active",
-	    [API_SWARM_MANAGER] = "active",    [API_SWARM_LOCKED] = "locked",
-	    [API_SWARM_EXPIRED] = "error",     [API_SWARM_EARLY] = "error",
-	    [API_SWARM_PENDING] = "pending",
+	    [API_SWARM_INACTIVE] = "inactive", [API_SWARM_WORKER] = "active", [API_SWARM_MANAGER] = "active",
+	    [API_SWARM_LOCKED] = "locked",     [API_SWARM_EXPIRED] = "error", [API_SWARM_EARLY] = "error",
+	    [API_SWARM_PENDING] = "pending",   [API_SWARM_FAILED] = "error",
 	};
 	const bool is_manager = engine->state == API_SWARM_MANAGER;
 	const char *error = trouble_of(engine);

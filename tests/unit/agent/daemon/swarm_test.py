@@ -206,11 +206,13 @@ class SwarmTest(unittest.TestCase):
         log = min((self.one.folder / "state/raft").glob("*.wal"))
         whole = log.read_bytes()
         log.write_bytes(whole[:20] + bytes(byte ^ 1 for byte in whole[20:40]) + whole[40:])
-        status, said = self.one.fail_to_start()
-        log.write_bytes(whole)
+        damaged = log.read_bytes()
         self.one.start()
-        self.assertEqual(status, 1)
-        self.assertIn(f"{log}, offset 0: the header is damaged", said)
+        shown, left, found = self.one.swarm(), self.one.ask("POST", "/swarm/leave"), log.read_bytes()
+        log.write_bytes(whole)
+        eventually(lambda: self.one.ask("GET", "/nodes")[0] == 200, "it leads again")
+        self.assertEqual((shown["LocalNodeState"], left[0], found), ("error", 503, damaged))
+        self.assertIn(f"{log}, offset 0: the header is damaged", shown["Error"])
         self.assertEqual([node["ID"] for node in self.one.get("/nodes")], [made])
 
     def test_restarts(self):
