@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* fairleadd: one daemon for managers and workers. */
 #include <errno.h>
+#include <limits.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -59,6 +60,7 @@ struct program {
 	struct registry_options registry;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
 	char *crun, *shim, *init_program;
+	char director_state[PATH_MAX];
 	bool ending;
 };
 
@@ -282,10 +284,12 @@ static int open_surveys(struct program *program, struct error *error)
 	program->node->autoscaler = &program->autoscaler;
 	program->node->load_meter = &program->load_meter;
 	autoscaler_start(&program->autoscaler);
+	snprintf(program->director_state, sizeof(program->director_state), "%s/worker", s->state_dir);
 	program->node->director = director_open(&(struct director_setup){.loop = &program->loop,
 									 .mesh = worker_mesh_apply(program->worker),
 									 .pin_dir = s->pin_dir,
 									 .run_dir = s->run_dir,
+									 .state_dir = program->director_state,
 									 .check_commands = s->check_commands,
 									 .log = said_line,
 									 .answer = node_survey,

@@ -63,6 +63,7 @@ int state_folder_open(const char *folder, bool *shared, struct error *error)
 	rc = state_folder_lock(folder, error);
 	if (rc < 0)
 		return rc;
+	durable_sync_path(folder);
 	rc = find_others(folder, shared);
 	if (!rc && !*shared)
 		rc = durable_make_private(folder);

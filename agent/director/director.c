@@ -9,10 +9,17 @@
 #include "agent/static/targets.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
+#include "control/base/kept_file.h"
 #include "dataplane/addresses.h"
 #include "dataplane/library/daemon.h"
+#include "lbtables/array.h"
 
-enum { TICK_MS = 1000, PENDING_MS = 100, RAMP_MS = 250, RETRY_MS = 5000 };
+enum { TICK_MS = 1000, PENDING_MS = 100, RAMP_MS = 250, RETRY_MS = 5000, COMMANDS_MAX = 128 };
+
+struct local_command {
+	struct control_answer answer;
+	uint64_t change;
+};
 
 static void log_line(void *director, const char *line)
 {
@@ -49,11 +56,25 @@ static int take_command(void *director, const char *const *words, size_t count, 
 	struct director *d = director;
 	struct override_result last;
 
+	if (d->command_count == COMMANDS_MAX || !ARRAY_ROOM(d->commands, d->command_count))
+		return error_set(reply, -EBUSY, "too many commands wait for %s; check that disk", d->setup.state_dir);
 	if (overrides_command(&d->local, &d->mesh, d->own_dir, words, count, &last, reply))
 		return reply->code;
 	log_line(d, reply->message);
 	mesh_apply_changed(d->setup.mesh);
 	return 0;
+}
+
+static void serve_command(struct director *d)
+{
+	struct control_answer answer;
+
+	if (!control_take(d->control, take_command, d, &answer))
+		return;
+	if (answer.reply.code)
+		control_answer(&answer);
+	else
+		d->commands[d->command_count++] = (struct local_command){answer, mesh_apply_changes(d->setup.mesh)};
 }
 
 /* A node that loses its last address keeps its primary one, which names its local servers. */
@@ -102,7 +123,7 @@ static void on_events(uv_poll_t *poll, int status, int events)
 		else if (fd == outliers_fd(d->outliers))
 			changed |= outliers_work(d->outliers);
 		else if (fd == d->control)
-			control_serve(fd, take_command, d);
+			serve_command(d);
 		else if (fd == d->addresses && host_watch_drain(fd) && read_host(d))
 			changed = d->rereads = true;
 		else if (fd == resolver_fd(d->resolver) && resolver_work(d->resolver))
@@ -129,15 +150,34 @@ static void close_parts(struct director *d)
 	d->addresses = d->control = -1;
 }
 
+static int restore_overrides(struct director *d)
+{
+	const int err = kept_file_restore(d->own_dir, d->setup.state_dir, OVERRIDES_FILE);
+	struct error error;
+
+	if (err) {
+		error_set(&error, err, "cannot restore %s/" OVERRIDES_FILE ": %s; repeat the commands with --local",
+			  d->setup.state_dir, strerror(-err));
+		log_line(d, error.message);
+	}
+	return overrides_restore(d->own_dir, &d->local, &error);
+}
+
 static int open_parts(struct director *d)
 {
 	const struct checks_options checks = {d->setup.run_dir, log_line, choose_source, refuses_clients, d, false, is_cut_off};
 	const struct outliers_options outliers = {
 	    .pin_dir = d->setup.pin_dir, .run_dir = d->setup.run_dir, .report_dir = d->own_dir, .log = log_line, .context = d};
 	struct error error;
-	int err = durable_make_folder(d->own_dir, 0755) ?: checks_open(&checks, &d->checks, &error) ?: outliers_open(&outliers, &d->outliers) ?: overrides_restore(d->own_dir, &d->local, &error);
+	int err = durable_make_folder(d->own_dir, 0755);
 
-	d->resolver = resolver_open(d->setup.run_dir, log_line, d);
+	if (!err)
+		err = checks_open(&checks, &d->checks, &error);
+	if (!err)
+		err = outliers_open(&outliers, &d->outliers);
+	if (!err)
+		err = restore_overrides(d);
+	d->resolver = resolver_open(d->setup.run_dir, d->setup.state_dir, log_line, d);
 	d->addresses = host_watch();
 	d->control = control_listen(d->own_dir, &error);
 	if (!err)
@@ -186,14 +226,42 @@ static void print_names(void *director, FILE *file)
 		journal_print_backends(file, &d->mesh, &d->host, &d->mesh.services[i]);
 }
 
-static void applied(void *director, uint64_t version)
+static void applied(void *director)
 {
 	struct director *d = director;
 
-	d->in_force = version;
 	if (d->outliers && !d->is_stale)
 		outliers_applied(d->outliers);
+}
+
+static int save(void *director)
+{
+	const struct director *d = director;
+	const int err = kept_file_save(d->own_dir, d->setup.state_dir, OVERRIDES_FILE);
+
+	if (err)
+		return err;
+	return kept_file_save(d->setup.run_dir, d->setup.state_dir, RESOLVER_FILE);
+}
+
+static void saved(void *director, const struct mesh_mark *mark, const struct error *error)
+{
+	struct director *d = director;
+	size_t waiting = 0;
+
+	d->in_force = mark->version;
 	director_answer_waiting(d);
+	for (size_t i = 0; i < d->command_count; i++) {
+		struct local_command *command = &d->commands[i];
+
+		if (command->change > mark->changes) {
+			d->commands[waiting++] = *command;
+			continue;
+		}
+		control_warn(&command->answer.reply, error);
+		control_answer(&command->answer);
+	}
+	d->command_count = waiting;
 }
 
 static void handle_closed(uv_handle_t *handle)
@@ -210,6 +278,9 @@ static void handle_closed(uv_handle_t *handle)
 	for (size_t i = 0; i < d->waiting_count; i++)
 		fl__survey__free_unpacked(d->waiting[i].question, NULL);
 	free(d->waiting);
+	for (size_t i = 0; i < d->command_count; i++)
+		close(d->commands[i].answer.client);
+	free(d->commands);
 	ramps_free(&d->ramps);
 	free(d->own_dir);
 	close(d->events);
@@ -236,6 +307,7 @@ struct director *director_open(const struct director_setup *setup)
 	uv_timer_init(setup->loop, &d->timer);
 	d->poll.data = d->timer.data = d;
 	uv_poll_start(&d->poll, UV_READABLE, on_events);
-	mesh_apply_set_director(setup->mesh, &(struct mesh_director){follow, plan, print_names, applied, close_director, d});
+	mesh_apply_set_director(setup->mesh,
+				&(struct mesh_director){follow, plan, print_names, applied, save, saved, close_director, d});
 	return steal_ptr(&d);
 }

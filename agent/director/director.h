@@ -10,6 +10,7 @@ struct director_setup {
 	uv_loop_t *loop;
 	struct mesh_apply *mesh; /* it owns the director, and closes it */
 	const char *pin_dir, *run_dir;
+	const char *state_dir;      /* for the servers of names and the overrides of `--local`, which outlive a boot */
 	const char *check_commands; /* the directory of the programs that checks may run; NULL: none */
 	void (*log)(void *context, const char *line);
 	void (*answer)(void *context, const Fl__Survey *answer);

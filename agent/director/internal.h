@@ -38,6 +38,8 @@ struct director {
 
 	/* Open from the first pool on. */
 	char *own_dir;
+	struct local_command *commands; /* whose answers wait for the next save */
+	size_t command_count;
 	struct checks *checks;
 	struct resolver *resolver;
 	struct outliers *outliers;

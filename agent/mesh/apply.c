@@ -108,12 +108,13 @@ static void tell_drained(struct mesh_apply *mesh)
 static void tell_in_force(struct mesh_apply *mesh, uint64_t version, bool failed)
 {
 	if (mesh->director.context)
-		mesh->director.applied(mesh->director.context, version);
-	if (!mesh->options.in_force || (mesh->in_force == version && mesh->failed == failed))
+		mesh->director.applied(mesh->director.context);
+	if (mesh->in_force == version && mesh->failed == failed)
 		return;
 	mesh->in_force = version;
 	mesh->failed = failed;
-	mesh->options.in_force(mesh->options.context, version, failed);
+	if (mesh->options.in_force)
+		mesh->options.in_force(mesh->options.context, version, failed);
 }
 
 /* A node whose NIC belongs to DPDK needs the data plane before it can reach a cluster. */
@@ -178,6 +179,7 @@ static void follow_data_plane(struct mesh_apply *mesh)
 static void follow(struct mesh_apply *mesh)
 {
 	follow_data_plane(mesh);
+	mesh_apply_save(mesh);
 	follow_names(mesh);
 }
 
@@ -242,8 +244,10 @@ static void timer_closed(uv_handle_t *handle)
 		closed(context);
 }
 
-static void close_timers(struct mesh_apply *mesh)
+void mesh_apply_close_if_idle(struct mesh_apply *mesh)
 {
+	if (!mesh->closing || mesh->thread.busy || mesh->saving.busy)
+		return;
 	mesh_thread_let_go(&mesh->thread);
 	if (mesh->director.context)
 		mesh->director.close(mesh->director.context);
@@ -269,7 +273,7 @@ static void applied(void *context, const struct error *error, bool opened)
 	if (mesh->leaves)
 		take_off(mesh);
 	if (mesh->closing) {
-		close_timers(mesh);
+		mesh_apply_close_if_idle(mesh);
 		return;
 	}
 	tell_drained(mesh);
@@ -277,6 +281,7 @@ static void applied(void *context, const struct error *error, bool opened)
 		mesh->options.applied(mesh->options.context);
 	if (planned)
 		tell_in_force(mesh, mesh->planned_version, error->code != 0);
+	mesh_apply_save(mesh);
 	if (changed_since)
 		follow_soon(mesh);
 }
@@ -317,6 +322,11 @@ void mesh_apply_changed(struct mesh_apply *mesh)
 	follow_soon(mesh);
 }
 
+uint64_t mesh_apply_changes(const struct mesh_apply *mesh)
+{
+	return mesh->changes;
+}
+
 static void wants(void *context)
 {
 	mesh_apply_changed(context);
@@ -347,7 +357,7 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 					    .wants = wants,
 					    .prepare = mesh_apply_prepare_plan,
 					    .context = mesh};
-	rc = mesh_journal_open(&mesh->file, options->state, remember, mesh);
+	rc = mesh_journal_open(&mesh->file, options->state, run_folder(mesh), remember, mesh);
 	if (!rc && options->ops && !(mesh->failing = mesh_failing_open(&mesh->options)))
 		rc = -ENOMEM;
 	if (rc) {
@@ -379,8 +389,9 @@ void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), vo
 	uv_timer_stop(&mesh->tick);
 	if (mesh->leaves)
 		take_off(mesh);
-	if (!mesh->thread.busy)
-		close_timers(mesh);
+	if (mesh->file.is_dirty)
+		mesh_apply_save(mesh);
+	mesh_apply_close_if_idle(mesh);
 }
 
 bool mesh_apply_publishes_ipv6(const struct mesh_apply *mesh)

@@ -59,13 +59,24 @@ int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply 
 /* The data plane goes on forwarding. closed (may be NULL): from the loop, when all is free. */
 void mesh_apply_close(struct mesh_apply *mesh, void (*closed)(void *context), void *context);
 
+/* How far the node has come. */
+struct mesh_mark {
+	uint64_t version; /* of the leader's mesh */
+	uint64_t changes; /* as mesh_apply_changes counts them */
+};
+uint64_t mesh_apply_changes(const struct mesh_apply *mesh); /* the calls of mesh_apply_changed so far */
+
 /* The part for ordinary servers, which lies above this folder (agent/director/). */
 struct mesh_director {
 	/* Before each plan, and when the node leaves. Both pointers to state and uplink last. -EAGAIN: the apply must wait. */
 	int (*follow)(void *context, const struct mesh_state *state, const struct mesh_self *self, const char *uplink);
 	void (*plan)(void *context, struct dp_plan *plan);
 	void (*print_names)(void *context, FILE *file);
-	void (*applied)(void *context, uint64_t version); /* or mesh_apply_problem says why not */
+	void (*applied)(void *context); /* or mesh_apply_problem says why not */
+	/* After that, on another thread: brings its own files to the disk. 0 or a negative errno. */
+	int (*save)(void *context);
+	/* All up to the mark is applied, and on disk unless the error has a code. */
+	void (*saved)(void *context, const struct mesh_mark *mark, const struct error *error);
 	void (*close)(void *context);
 	void *context; /* NULL: there is none */
 };

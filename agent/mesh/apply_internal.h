@@ -15,10 +15,20 @@
 #include "agent/mesh/thread.h"
 #include "control/base/retry.h"
 
+struct mesh_saving {
+	uv_work_t work;
+	bool busy;
+	struct mesh_mark mark; /* what the save under way covers, or the last one */
+	int director_result;
+	struct error error; /* that was said last; code 0: all is well */
+	struct retry retry;
+};
+
 struct mesh_apply {
 	struct mesh_apply_options options;
 	struct mesh_state state;
 	struct mesh_journal file;
+	struct mesh_saving saving;
 	Fl__MeshUpdate *message; /* what mesh_apply_current gave out */
 
 	struct mesh_self self; /* owns node_id (NULL: in no cluster) and addresses; mesh_apply_self adds the rest */
@@ -40,8 +50,8 @@ struct mesh_apply {
 	bool publishes_ipv6; /* by the last plan */
 	bool leaves;         /* the data plane is to be taken off once the thread is done and addresses are handed over */
 
-	struct error error, disk_error; /* that were said last; code 0: all is well */
-	char description[1024];         /* what runs; "": nothing */
+	struct error error;     /* that was said last; code 0: all is well */
+	char description[1024]; /* what runs; "": nothing */
 	struct retry retry;
 	unsigned int uplink; /* what it looked like when that began (uplink_state) */
 	bool stale;          /* the data plane is not what it should be */
@@ -68,7 +78,12 @@ static inline void mesh_apply_forget_message(struct mesh_apply *mesh)
 /* apply.c */
 __attribute__((format(printf, 2, 3))) void mesh_apply_say(const struct mesh_apply *mesh, const char *format, ...);
 void mesh_apply_say_error(struct mesh_apply *mesh, struct error *said, const struct error *error);
-void mesh_apply_leave(struct mesh_apply *mesh); /* forgets the mesh, and takes the data plane off */
+void mesh_apply_leave(struct mesh_apply *mesh);         /* forgets the mesh, and takes the data plane off */
+void mesh_apply_close_if_idle(struct mesh_apply *mesh); /* goes on with mesh_apply_close, if that was called */
+
+/* saving.c */
+void mesh_apply_write(struct mesh_apply *mesh, const Fl__MeshUpdate *update); /* before the data plane follows (journal.h) */
+void mesh_apply_save(struct mesh_apply *mesh);                                /* begins a save, if one is due */
 
 /* apply_plan.c: between begin and end the thread has the plan, and prepare runs on it. */
 int mesh_apply_begin_plan(struct mesh_apply *mesh);

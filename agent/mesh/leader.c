@@ -4,23 +4,6 @@
 
 #include "agent/mesh/apply_internal.h"
 
-/* Before the data plane follows (journal.h). */
-static void keep(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
-{
-	int rc = mesh_journal_add(&mesh->file, update);
-
-	if (!rc && mesh_journal_is_long(&mesh->file) && mesh_apply_current(mesh))
-		rc = mesh_journal_replace(&mesh->file, mesh->message);
-	if (rc) {
-		struct error error;
-
-		error_set(&error, rc, "cannot keep it on disk: %s", strerror(-rc));
-		mesh_apply_say_error(mesh, &mesh->disk_error, &error);
-	} else {
-		mesh->disk_error = (struct error){0};
-	}
-}
-
 int mesh_apply_update(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
 {
 	int rc;
@@ -29,10 +12,8 @@ int mesh_apply_update(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
 	rc = mesh_state_update(&mesh->state, update);
 	if (rc == -ESTALE)
 		return rc;
-	if (rc)
-		mesh_journal_remove(&mesh->file);
-	else
-		keep(mesh, update);
+	if (!rc)
+		mesh_apply_write(mesh, update);
 	mesh->names.stale = true;
 	mesh->overlay_stale |= rc || update->complete || update->n_nodes || update->n_removed_nodes || update->n_overlay_services ||
 			       update->n_removed_overlay_services;

@@ -12,8 +12,6 @@
 #include "dataplane/library/run_file.h"
 #include "lbtables/array.h"
 
-#define NAMES_FILE "resolved"
-
 enum { INTERVAL_MS = 5000, FIRST_ANSWER_MS = 2000, MISSES_MAX = 3, THREADS_MAX = 32 };
 
 struct name {
@@ -73,13 +71,14 @@ static void save(const struct resolver *r)
 {
 	struct error error;
 
-	if (r->run_dir && run_file_write(r->run_dir, NAMES_FILE, print_names, r, &error))
+	if (r->run_dir && run_file_write(r->run_dir, RESOLVER_FILE, print_names, r, &error))
 		r->log(r->context, error.message);
 }
 
-static void load(struct resolver *r)
+/* False: the folder has no such file. */
+static bool load(struct resolver *r, const char *folder)
 {
-	AUTO_FILE FILE *file = r->run_dir ? run_file_open(r->run_dir, NAMES_FILE) : NULL;
+	AUTO_FILE FILE *file = folder ? run_file_open(folder, RESOLVER_FILE) : NULL;
 	char words[4][HOST_SIZE];
 	struct name *last = NULL;
 
@@ -93,6 +92,22 @@ static void load(struct resolver *r)
 		else if (last && ip_address_parse(words[0], &record.address) && ARRAY_ROOM(last->known.records, last->known.count))
 			last->known.records[last->known.count++] = record;
 	}
+	return file;
+}
+
+/* Answers from before a boot may be months old. They count only if DNS fails, and the first answer replaces them. */
+static void load_saved(struct resolver *r, const char *state_dir)
+{
+	if (!load(r, state_dir))
+		return;
+	for (size_t i = 0; i < r->count; i++) {
+		struct name *n = &r->names[i];
+
+		n->pending_ms = dp_now_ms() + FIRST_ANSWER_MS;
+		for (size_t j = 0; j < n->known.count; j++)
+			n->known.records[j].misses = MISSES_MAX - 1;
+	}
+	save(r);
 }
 
 static void free_names(struct resolver *r)
@@ -107,13 +122,14 @@ void resolver_read_file(const char *run_dir, void (*each)(void *context, const c
 {
 	struct resolver r = {.run_dir = run_dir};
 
-	load(&r);
+	load(&r, run_dir);
 	for (size_t i = 0; i < r.count; i++)
 		each(context, r.names[i].known.name, r.names[i].known.prefers_ipv6, r.names[i].known.error);
 	free_names(&r);
 }
 
-struct resolver *resolver_open(const char *run_dir, void (*log)(void *context, const char *line), void *context)
+struct resolver *resolver_open(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
+			       void *context)
 {
 	AUTO_FREE struct resolver *r = malloc(sizeof(*r));
 
@@ -122,7 +138,8 @@ struct resolver *resolver_open(const char *run_dir, void (*log)(void *context, c
 	*r = (struct resolver){.run_dir = run_dir, .log = log, .context = context};
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, r->sockets))
 		return NULL;
-	load(r);
+	if (!load(r, run_dir))
+		load_saved(r, state_dir);
 	return steal_ptr(&r);
 }
 

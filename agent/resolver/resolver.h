@@ -4,10 +4,14 @@
 /* Follows the names of a mesh's servers. One thread makes all calls, and none blocks. */
 #include "dataplane/library/fit.h"
 
+#define RESOLVER_FILE "resolved" /* in the run directory; the caller saves it (control/base/kept_file.h) */
+
 struct resolver;
 
-/* Reads the answers that the previous daemon had. run_dir NULL: it keeps no file. NULL: no memory or descriptors. */
-struct resolver *resolver_open(const char *run_dir, void (*log)(void *context, const char *line), void *context);
+/* Reads the answers that the previous daemon had, after a boot from state_dir. Either folder may be NULL.
+ * NULL: no memory or descriptors. */
+struct resolver *resolver_open(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
+			       void *context);
 void resolver_close(struct resolver *resolver); /* takes NULL */
 
 /* Begins to look up the mesh's names. drops_others: this mesh is in force. 0 or -ENOMEM. */

@@ -50,10 +50,10 @@ int control_listen(const char *run_dir, struct error *error)
 	return error_set(error, err, "cannot listen on %s/" SOCKET_NAME ": %s", run_dir, strerror(-err));
 }
 
-void control_serve(int fd, control_handler *handle, void *context)
+bool control_take(int fd, control_handler *handle, void *context, struct control_answer *answer)
 {
 	AUTO_FD int client = accept4(fd, NULL, NULL, SOCK_CLOEXEC);
-	char request[REQUEST_BYTES_MAX], answer[1 + sizeof(((struct error *)0)->message)];
+	char request[REQUEST_BYTES_MAX];
 	const char *words[CONTROL_WORDS_MAX];
 	socklen_t size = sizeof(struct ucred);
 	struct error reply = {0};
@@ -63,16 +63,42 @@ void control_serve(int fd, control_handler *handle, void *context)
 	int err;
 
 	if (client < 0 || getsockopt(client, SOL_SOCKET, SO_PEERCRED, &peer, &size) || (peer.uid && peer.uid != geteuid()))
-		return;
+		return false;
 	set_timeouts(client, REQUEST_WAIT_S);
 	length = recv(client, request, sizeof(request), MSG_TRUNC);
 	if (length <= 0 || length > (ssize_t)sizeof(request) || request[length - 1])
-		return;
+		return false;
 	for (; at < length && count < CONTROL_WORDS_MAX; at += (ssize_t)strlen(request + at) + 1)
 		words[count++] = request + at;
 	err = at < length ? error_set(&reply, -E2BIG, "too many arguments") : handle(context, words, count, &reply);
-	snprintf(answer, sizeof(answer), "%c%s", err ? '1' : '0', reply.message);
-	(void)send(client, answer, strlen(answer), MSG_NOSIGNAL);
+	reply.code = err;
+	*answer = (struct control_answer){.client = steal_fd(&client), .reply = reply};
+	return true;
+}
+
+void control_answer(const struct control_answer *answer)
+{
+	char text[1 + sizeof(answer->reply.message)];
+
+	snprintf(text, sizeof(text), "%c%s", answer->reply.code ? '1' : '0', answer->reply.message);
+	(void)send(answer->client, text, strlen(text), MSG_NOSIGNAL);
+	close(answer->client);
+}
+
+void control_warn(struct error *reply, const struct error *warning)
+{
+	const struct error said = *reply;
+
+	if (warning->code)
+		error_set(reply, said.code, "%s\nwarning: %s", said.message, warning->message);
+}
+
+void control_serve(int fd, control_handler *handle, void *context)
+{
+	struct control_answer answer;
+
+	if (control_take(fd, handle, context, &answer))
+		control_answer(&answer);
 }
 
 static int explain_no_connection(const char *run_dir, int err, struct error *reply)

@@ -22,6 +22,15 @@ typedef int control_handler(void *context, const char *const *words, size_t coun
 int control_listen(const char *run_dir, struct error *error);
 /* Answers one waiting client. A silent one delays the caller by a second at most. */
 void control_serve(int fd, control_handler *handle, void *context);
+/* The same in two steps, for an answer that has to wait. False: no command came. */
+struct control_answer {
+	int client;
+	struct error reply; /* with a code: refused */
+};
+bool control_take(int fd, control_handler *handle, void *context, struct control_answer *answer);
+void control_answer(const struct control_answer *answer);
+/* Adds a warning to a reply, if it has a code. */
+void control_warn(struct error *reply, const struct error *warning);
 
 /* False also where the caller may not connect. */
 bool control_is_listening(const char *run_dir);

@@ -15,6 +15,7 @@
 #include "agent/metrics/server.h"
 #include "agent/static/control.h"
 #include "agent/static/running.h"
+#include "agent/static/saving.h"
 #include "control/base/notify.h"
 #include "dataplane/addresses.h"
 #include "dataplane/kernel/load/ownership.h"
@@ -27,6 +28,7 @@ struct daemon {
 	bool stale;           /* a verdict has changed since the last commit */
 	bool refresh_failed, is_ready;
 	struct pace pace;
+	struct saving saving;
 };
 
 static int serve_metrics(const struct static_options *o, struct metrics_server **server)
@@ -54,9 +56,22 @@ static int reload(struct daemon *d, struct error *error)
 {
 	const int err = running_reload(&d->running, error);
 
+	if (!err)
+		saving_save_reload(&d->saving, d->running.options);
 	work_on_checks(d);
 	malloc_trim(0); /* libbpf and the parser have freed megabytes */
 	return err;
+}
+
+static int override(struct daemon *d, const char *const *words, size_t count, struct error *reply)
+{
+	const int err = running_override(&d->running, words, count, reply);
+
+	if (err)
+		return err;
+	saving_save(&d->saving, d->running.options);
+	control_warn(reply, &d->saving.error);
+	return 0;
 }
 
 static int take_command(void *context, const char *const *words, size_t count, struct error *reply)
@@ -69,7 +84,7 @@ static int take_command(void *context, const char *const *words, size_t count, s
 	if (!strcmp(words[0], "connections"))
 		return running_count(&d->running, words, count, reply);
 	if (count != 1 || strcmp(words[0], "reload") != 0)
-		return running_override(&d->running, words, count, reply);
+		return override(d, words, count, reply);
 	err = reload(d, reply);
 	return err ? err : error_set(reply, 0, "applied %s", d->running.options->file);
 }
@@ -146,8 +161,10 @@ static int run(struct daemon *d)
 		if ((fds[LIBRARY].revents || fds[NAMES].revents) && running_follow_names(r)) {
 			work_on_checks(d);
 			d->stale = true;
+			saving_save(&d->saving, r->options);
 		}
 		refresh_if_due(d);
+		saving_retry(&d->saving, r->options);
 		if (fds[SIGNALS].revents && !take_signal(d))
 			return 0;
 		if (fds[CONTROL].revents && !r->lost)
@@ -189,14 +206,17 @@ int static_daemon_run(const struct static_options *options)
 
 	if (!err && !options->check && (err = claim_node(options, &error)))
 		static_log("%s", error.message);
-	if (!err)
+	if (!err) {
+		saving_restore(options);
 		err = running_reload(&d.running, &error);
+	}
 	if (!err && !options->check)
 		err = serve_metrics(options, &metrics);
 	if (!err && !options->check) {
 		d.control = control_listen(options->run_dir, &error);
 		if (d.control < 0)
 			static_log("%s; `fairlead drain` and `reload` will not work", error.message);
+		saving_save_reload(&d.saving, options);
 		malloc_trim(0);
 		work_on_checks(&d);
 		err = run(&d);

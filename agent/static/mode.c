@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -69,6 +70,7 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	    {"uplink", required_argument, NULL, 'u'},
 	    {"pin-dir", required_argument, NULL, 'p'},
 	    {"run-dir", required_argument, NULL, 'r'},
+	    {"state-dir", required_argument, NULL, 'S'},
 	    {"check", no_argument, NULL, 'c'},
 	    {"await-network", no_argument, NULL, 'w'},
 	    {"socket-cgroup", required_argument, NULL, 'g'},
@@ -87,6 +89,8 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	struct static_page_options page = {0};
 	struct metrics_address address;
 	struct error error = {0};
+	const char *state_dir = NULL;
+	char own_state_dir[PATH_MAX];
 	int option;
 
 	setlinebuf(stderr);
@@ -106,6 +110,9 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 			break;
 		case 'r':
 			d.run_dir = optarg;
+			break;
+		case 'S':
+			state_dir = optarg;
 			break;
 		case 'g':
 			d.cgroup = optarg;
@@ -170,6 +177,13 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	if ((page.address || page.token_file) && !page_ops) {
 		static_log("the live page needs the package fairlead; install it, or leave out --page-addr and --page-token-file");
 		return 2;
+	}
+	/* Daemons with run directories of their own must not share one state. */
+	if (!state_dir && !strcmp(d.run_dir, DP_RUN_DIR))
+		state_dir = STATIC_STATE_DIR;
+	if (state_dir && !d.check) {
+		snprintf(own_state_dir, sizeof(own_state_dir), "%s/static", state_dir);
+		d.state_dir = own_state_dir;
 	}
 	page.pin_dir = d.pin_dir;
 	page.run_dir = d.run_dir;

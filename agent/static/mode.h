@@ -5,6 +5,8 @@
 #include "dataplane/dataplane.h"
 #include "lbtables/error.h"
 
+#define STATIC_STATE_DIR "/var/lib/fairlead"
+
 #define STATIC_MODE_OPTIONS                                                                              \
 	"      --static FILE     mesh file: nodes, services, backends (docs/mesh-file.md)\n"             \
 	"      --node NAME       name of this node; overrides the file's \"node\"\n"                     \
@@ -26,6 +28,8 @@
 	"                        (default: the root)\n"                                                  \
 	"      --run-dir DIR     directory for a copy of the applied file, which fairlead reads\n"       \
 	"                        (default: /run/fairlead)\n"                                             \
+	"      --state-dir DIR   directory for what outlives a boot: overrides, servers of names\n"      \
+	"                        (default: " STATIC_STATE_DIR ", but none with another --run-dir)\n"     \
 	"      --version, --help\n"
 
 struct static_page_options {

@@ -10,8 +10,6 @@
 #include "dataplane/library/run_file.h"
 #include "lbtables/array.h"
 
-#define OVERRIDES_FILE "overrides"
-
 enum { NO_VALUE = -1 };
 
 struct override {

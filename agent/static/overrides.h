@@ -15,6 +15,8 @@
 #include "agent/static/mesh_file.h"
 #include "control/base/host_port.h"
 
+#define OVERRIDES_FILE "overrides"
+
 /* It starts as zeros. */
 struct overrides {
 	struct override *at;

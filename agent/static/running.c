@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -118,7 +119,7 @@ static void expand_names(const struct running *r, struct mesh *mesh)
 static int resolve(struct running *r, struct mesh *mesh, struct error *error)
 {
 	if (!r->resolver)
-		r->resolver = resolver_open(r->options->check ? NULL : r->options->run_dir, log_line, NULL);
+		r->resolver = resolver_open(r->options->check ? NULL : r->options->run_dir, r->options->state_dir, log_line, NULL);
 	if (!r->resolver || resolver_set(r->resolver, mesh, false))
 		return error_set(error, -ENOMEM, "cannot look up names: %s", strerror(errno));
 	while (resolver_is_pending(r->resolver)) {
@@ -129,13 +130,40 @@ static int resolve(struct running *r, struct mesh *mesh, struct error *error)
 	return 0;
 }
 
+static int parse_file(const struct static_options *o, const char *path, struct static_config *c, struct error *error)
+{
+	const int err = json_file_read(path, MESH_FILE_BYTES_MAX, &c->bytes, &c->length, error);
+
+	if (err)
+		return err;
+	return mesh_parse(c->bytes, c->length, path, o->node, o->uplink, &c->mesh, error);
+}
+
+/* At a start that nobody attends, the last file in force stands in for one that was left damaged or half edited. */
+static int read_mesh(const struct running *r, struct static_config *c, struct error *error)
+{
+	const struct static_options *o = r->options;
+	const bool is_unattended = o->await_network && !o->check && !r->config.mesh;
+	const int err = parse_file(o, o->file, c, error);
+	char last[PATH_MAX];
+
+	if (!err || err == -ENOENT || !is_unattended)
+		return err;
+	free(steal_ptr(&c->bytes));
+	snprintf(last, sizeof(last), "%s/" DP_APPLIED_FILE, o->run_dir);
+	if (parse_file(o, last, c, &(struct error){0}))
+		return err;
+	static_log("%s", error->message);
+	static_log("warning: serving the last good version of %s; correct the file, and reload", o->file);
+	return 0;
+}
+
 /* Leaves the file staged and checked. */
 static int config_read(struct running *r, struct static_config *c, struct error *error)
 {
 	const struct static_options *o = r->options;
 
-	return json_file_read(o->file, MESH_FILE_BYTES_MAX, &c->bytes, &c->length, error)
-		   ?: mesh_parse(c->bytes, c->length, o->file, o->node, o->uplink, &c->mesh, error)
+	return read_mesh(r, c, error)
 		   ?: access_file_read(o->access_rules, &c->rules, error)
 		   ?: choose_uplink(r, c->mesh, error)
 		   ?: open_library(r, c->mesh, error)

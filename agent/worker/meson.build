@@ -5,6 +5,7 @@ worker_lib = static_library('worker',
   'message_files.c', 'names.c', 'older_links.c', 'outside.c', 'outside6.c', 'standalone.c', 'prepare.c', 'publish.c', 'ready.c', 'steps.c', 'task.c', 'task_files.c',
   'worker.c', 'options/log.c', 'options/mounts.c', 'options/options.c', 'options/template.c',
   '../mesh/apply.c', '../mesh/apply_plan.c', '../mesh/encryption.c', '../mesh/ipv6.c', '../mesh/journal.c', '../mesh/names_file.c', '../mesh/leader.c',
+  '../mesh/saving.c',
   '../mesh/overlay_change.c', '../mesh/overlay_plan.c', '../mesh/plan.c', '../mesh/state.c', '../mesh/tasks.c',
   '../mesh/failing.c', '../mesh/inside.c', '../mesh/this_node.c', '../mesh/thread.c',
   dependencies: worker_deps)

@@ -47,6 +47,20 @@ int durable_sync_folder(const char *path)
 	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
 }
 
+void durable_sync_path(const char *path)
+{
+	AUTO_FREE char *real = realpath(path, NULL);
+	AUTO_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+
+	if (!real || fd < 0)
+		return;
+	(void)fsync(fd);
+	for (char *slash; (slash = strrchr(real, '/')); *slash = '\0') {
+		slash[1] = '\0';
+		(void)durable_sync_folder(real);
+	}
+}
+
 int durable_write_all(int fd, const void *bytes, size_t length)
 {
 	const char *at = bytes;

@@ -29,6 +29,9 @@ int durable_make_private(const char *path);
 /* Makes what was renamed or made in a folder survive a power cut. */
 int durable_sync_folder(const char *path);
 
+/* The same for a file or folder that others have made, and for the folders that lead to it, as far as they allow it. */
+void durable_sync_path(const char *path);
+
 /* Replaces folder/name. On an error the old file is still there, and nothing else. */
 int durable_write(const char *folder, const char *name, const void *bytes, size_t length,
 		  mode_t mode);

@@ -37,7 +37,7 @@ static void open_again(void)
 {
 	mesh_journal_close(&journal);
 	count = 0;
-	assert_int_equal(mesh_journal_open(&journal, folder, each, NULL), 0);
+	assert_int_equal(mesh_journal_open(&journal, folder, folder, each, NULL), 0);
 }
 
 static int set_up(void **state)
@@ -61,6 +61,13 @@ static int tear_down(void **state)
 	mesh_journal_close(&journal);
 	snprintf(command, sizeof(command), "rm -r %s", folder);
 	return system(command);
+}
+
+static int save(void)
+{
+	mesh_journal_begin_sync(&journal);
+	mesh_journal_sync(&journal);
+	return mesh_journal_end_sync(&journal);
 }
 
 static int add(uint64_t version)
@@ -117,6 +124,7 @@ static void a_damaged_end_is_cut_off(void **state)
 
 	(void)state;
 	assert_int_equal(add(1) | add(2), 0);
+	assert_int_equal(save(), 0);
 	assert_int_equal(stat(path, &two), 0);
 	assert_int_equal(add(3), 0);
 	assert_int_equal(stat(path, &three), 0);
@@ -135,6 +143,7 @@ static void a_wrong_byte_is_noticed(void **state)
 
 	(void)state;
 	assert_int_equal(add(1) | add(2), 0);
+	assert_int_equal(save(), 0);
 	assert_int_equal(stat(path, &status), 0);
 	file = fopen(path, "r+");
 	fseek(file, status.st_size - 1, SEEK_SET);
@@ -143,7 +152,22 @@ static void a_wrong_byte_is_noticed(void **state)
 	holds(1, 1, 1);
 }
 
-/* No file is better than an old one: the leader tells everything again. */
+static void what_is_saved_outlives_a_power_cut(void **state)
+{
+	(void)state;
+	for (uint64_t version = 1; version <= 2; version++) {
+		assert_int_equal(add(version), 0);
+		assert_int_equal(save(), 0);
+	}
+	assert_int_equal(replace(3, 0), 0);
+	power_cut(folder);
+	holds(2, 1, 2);
+	assert_int_equal(replace(4, 0), 0);
+	assert_int_equal(save(), 0);
+	power_cut(folder);
+	holds(1, 4, 4);
+}
+
 static void who_dies_while_it_replaces_it(void **state)
 {
 	(void)state;
@@ -151,13 +175,12 @@ static void who_dies_while_it_replaces_it(void **state)
 	power_ends_at_rename(1);
 	assert_int_equal(replace(2, 0), -EIO);
 	power_reset();
-	open_again();
-	assert_int_equal(count, 0);
+	holds(1, 1, 1);
 	assert_int_equal(add(3), 0);
-	holds(1, 3, 3);
+	holds(2, 1, 3);
 }
 
-/* The same for one that lacks a change; who keeps it has to hear of that, and write it whole. */
+/* The old mesh stays, and no change follows a gap. */
 static void a_full_disk(void **state)
 {
 	struct rlimit before, none;
@@ -172,8 +195,27 @@ static void a_full_disk(void **state)
 	rc = add(2);
 	assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
 	assert_int_equal(rc, -EFBIG);
-	open_again();
-	assert_int_equal(count, 0);
+	assert_int_equal(add(3), -EFBIG);
+	holds(1, 1, 1);
+}
+
+static void the_run_folder_has_what_the_disk_refuses(void **state)
+{
+	char obstacle[128];
+
+	(void)state;
+	assert_int_equal(add(1), 0);
+	assert_int_equal(save(), 0);
+	snprintf(obstacle, sizeof(obstacle), "%s.new", path);
+	assert_int_equal(mkdir(obstacle, 0700), 0);
+	assert_int_equal(replace(2, 0), -EISDIR);
+	assert_int_equal(add(3), 0);
+	assert_int_equal(save(), -EISDIR);
+	holds(2, 2, 3);
+	assert_int_equal(rmdir(obstacle), 0);
+	assert_int_equal(replace(4, 0), 0);
+	assert_int_equal(save(), 0);
+	holds(1, 4, 4);
 }
 
 static void it_is_long_when_most_of_it_is_old(void **state)
@@ -201,9 +243,14 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 	const struct CMUnitTest tests[] = {
-	    CASE(in_the_order_in_which_it_came),     CASE(a_damaged_end_is_cut_off),
-	    CASE(a_wrong_byte_is_noticed),           CASE(who_dies_while_it_replaces_it),
-	    CASE(it_is_long_when_most_of_it_is_old), CASE(a_full_disk),
+	    CASE(in_the_order_in_which_it_came),
+	    CASE(a_damaged_end_is_cut_off),
+	    CASE(a_wrong_byte_is_noticed),
+	    CASE(who_dies_while_it_replaces_it),
+	    CASE(it_is_long_when_most_of_it_is_old),
+	    CASE(a_full_disk),
+	    CASE(what_is_saved_outlives_a_power_cut),
+	    CASE(the_run_folder_has_what_the_disk_refuses),
 	};
 
 	return cmocka_run_group_tests_name("journal", tests, NULL, NULL);

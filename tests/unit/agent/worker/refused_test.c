@@ -64,7 +64,7 @@ static int add_to_journal(void)
 	int rc;
 
 	found = 0;
-	rc = mesh_journal_open(&journal, "/tmp", count_update, NULL);
+	rc = mesh_journal_open(&journal, "/tmp", "/tmp", count_update, NULL);
 	rc = rc ? rc : mesh_journal_add(&journal, &update);
 	mesh_journal_close(&journal);
 	return rc;
@@ -72,7 +72,8 @@ static int add_to_journal(void)
 
 static void keep_a_mesh(void)
 {
-	unlink("/tmp/mesh");
+	unlink("/tmp/mesh.new");
+	unlink("/tmp/mesh.unsaved");
 	assert_int_equal(add_to_journal(), 0);
 }
 
