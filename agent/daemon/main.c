@@ -16,6 +16,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "control/base/notify.h"
+#include "control/base/watchdog.h"
 #include "agent/daemon/cleanup.h"
 #include "agent/daemon/docker_socket.h"
 #include "agent/daemon/machine_end.h"
@@ -56,7 +57,7 @@ struct program {
 	uv_signal_t signals[SIGNALS];
 	struct metrics *metrics; /* NULL: nobody asked for them */
 	struct machine_end machine_end;
-	uv_timer_t hand_over, last_moment;
+	uv_timer_t hand_over, last_moment, turn;
 	struct registry_options registry;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
 	char *crun, *shim, *init_program;
@@ -440,6 +441,25 @@ static void raise_limits(void)
 	(void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
+static void loop_turns(uv_timer_t *timer)
+{
+	(void)timer;
+	watchdog_expect(WATCHDOG_LOOP, WATCHDOG_TURN);
+}
+
+static int watch_loop(struct program *program, struct error *error)
+{
+	const int rc = watchdog_start();
+
+	if (rc)
+		return error_set(error, rc, "cannot start the watchdog's thread: %s", strerror(-rc));
+	if (watchdog_sleep_ms() < 0)
+		return 0;
+	uv_timer_init(&program->loop, &program->turn);
+	uv_unref((uv_handle_t *)&program->turn);
+	return uv_timer_start(&program->turn, loop_turns, 0, (uint64_t)watchdog_sleep_ms());
+}
+
 static int run(struct program *program, struct error *error)
 {
 	static const struct {
@@ -476,6 +496,8 @@ static int run(struct program *program, struct error *error)
 		rc = open_surveys(program, error) ?: open_api(program, error);
 	if (!rc)
 		rc = open_metrics(program, error);
+	if (!rc)
+		rc = watch_loop(program, error);
 	if (rc)
 		return rc;
 	for (int i = 0; i < SIGNALS; i++) {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "agent/daemon/this_node.h"
+#include "control/base/watchdog.h"
 #include "control/membership/founding.h"
 
 /* ":PORT" */
@@ -176,6 +177,7 @@ int node_manager_start(struct node *node, const struct transaction *founding,
 	int rc;
 
 	assert(!node->engine.manager && !node->manager_closing);
+	watchdog_expect(WATCHDOG_LOOP, WATCHDOG_LONG_WORK); /* it reads the whole log */
 	/* A new member begins with nothing. */
 	if (founding || known)
 		node_remove_log(node);

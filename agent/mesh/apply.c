@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/mesh/apply_internal.h"
+#include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
 
 enum { TICK_MS = 1000, GROW_TICKS = 4 /* a small table can fill up within a second */ };
@@ -202,6 +203,7 @@ static void take_off(struct mesh_apply *mesh)
 	mesh->leaves = mesh->thread.busy || (mesh->options.ops && !mesh->closing && !dp_addresses_hand_over(options->pin_dir));
 	if (mesh->leaves)
 		return;
+	watchdog_expect(WATCHDOG_LOOP, WATCHDOG_LONG_WORK);
 	mesh_thread_let_go(&mesh->thread);
 	if (mesh->director.context)
 		(void)mesh->director.follow(mesh->director.context, &mesh->state, &mesh->self, options->uplink);

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "control/base/watchdog.h"
+
 void mesh_thread_work(struct mesh_thread *thread)
 {
 	if (thread->dp && !thread->busy && thread->ops->work(thread->dp))
@@ -39,6 +41,7 @@ static void run(void *context)
 	struct dp_applied applied;
 	int rc = 0;
 
+	watchdog_expect(WATCHDOG_DATA_PLANE, WATCHDOG_LONG_WORK);
 	thread->error = (struct error){0};
 	thread->opened = !thread->dp;
 	if (thread->opened)
@@ -50,6 +53,7 @@ static void run(void *context)
 	else if (thread->mesh)
 		rc = thread->ops->apply(thread->dp, thread->mesh, &applied, &thread->error);
 	thread->error.code = rc;
+	watchdog_expect(WATCHDOG_DATA_PLANE, WATCHDOG_NOTHING);
 	uv_async_send(thread->end);
 }
 

@@ -17,6 +17,7 @@
 #include "agent/static/running.h"
 #include "agent/static/saving.h"
 #include "control/base/notify.h"
+#include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
 #include "dataplane/kernel/load/ownership.h"
 #include "dataplane/library/pace.h"
@@ -138,12 +139,31 @@ static void tell_if_ready(struct daemon *d)
 	notify_supervisor("READY=1");
 }
 
+/* -1: until an event. */
+static int sleep_ms(const struct daemon *d)
+{
+	const int limit_ms = watchdog_sleep_ms();
+	int pause_ms;
+
+	if (!d->stale)
+		return limit_ms;
+	pause_ms = pace_left_ms(&d->pace);
+	if (limit_ms >= 0 && limit_ms < pause_ms)
+		return limit_ms;
+	return pause_ms;
+}
+
 /* 0 when a signal ended it. */
 static int run(struct daemon *d)
 {
 	enum { SIGNALS, CONTROL, LIBRARY, CHECKS, NAMES, COUNT };
 	struct running *r = &d->running;
+	const int err = watchdog_start();
 
+	if (err) {
+		static_log("cannot start the watchdog's thread: %s", strerror(-err));
+		return err;
+	}
 	while (!r->lost) {
 		struct pollfd fds[COUNT] = {
 		    [SIGNALS] = {.fd = d->signals, .events = POLLIN},
@@ -153,9 +173,12 @@ static int run(struct daemon *d)
 		    [NAMES] = {.fd = resolver_fd(r->resolver), .events = POLLIN},
 		};
 
+		watchdog_expect(WATCHDOG_LOOP, WATCHDOG_TURN);
 		tell_if_ready(d);
-		if (poll(fds, COUNT, d->stale ? pace_left_ms(&d->pace) : -1) < 0 && errno != EINTR)
+		if (poll(fds, COUNT, sleep_ms(d)) < 0 && errno != EINTR)
 			return -errno;
+		/* Each event may lead to a commit, on this thread. */
+		watchdog_expect(WATCHDOG_LOOP, WATCHDOG_LONG_WORK);
 		if ((fds[LIBRARY].revents && running_work(r)) || fds[CHECKS].revents)
 			work_on_checks(d);
 		if ((fds[LIBRARY].revents || fds[NAMES].revents) && running_follow_names(r)) {

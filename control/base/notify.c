@@ -17,6 +17,7 @@
 static struct sockaddr_un supervisor = {.sun_family = AF_UNIX};
 static socklen_t supervisor_length; /* 0: there is none */
 static bool journal;
+static int watchdog_ms;
 enum { KEPT_FIRST = 3, KEPT_MAX = 16, KEPT_NAME_SIZE = 64 };
 static struct {
 	char name[KEPT_NAME_SIZE]; /* "": none, or it was taken */
@@ -93,8 +94,26 @@ static void read_kept(void)
 	}
 }
 
+/* sd_watchdog_enabled(3) */
+static void read_watchdog(void)
+{
+	const char *pid = getenv("WATCHDOG_PID"), *period_us = getenv("WATCHDOG_USEC");
+	unsigned long long period_ms;
+
+	if (!period_us || (pid && strtol(pid, NULL, 10) != getpid()))
+		return;
+	period_ms = strtoull(period_us, NULL, 10) / 1000;
+	watchdog_ms = period_ms < INT_MAX ? (int)period_ms : INT_MAX;
+}
+
+int notify_watchdog_ms(void)
+{
+	return watchdog_ms;
+}
+
 void notify_open(void)
 {
+	read_watchdog();
 	read_kept();
 	read_supervisor(getenv("NOTIFY_SOCKET"));
 	journal = is_journal(getenv("JOURNAL_STREAM"));

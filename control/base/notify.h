@@ -16,6 +16,9 @@ void notify_open(void);
 /* Whether systemd started the daemon, and waits to hear of it. */
 bool notify_has_supervisor(void);
 
+/* The period of its watchdog (watchdog.h). 0: there is none. */
+int notify_watchdog_ms(void);
+
 /* Whether standard error is the journal's, which reads priorities ("<6>"). */
 bool notify_has_journal(void);
 
