@@ -142,11 +142,18 @@ void node_fall_back_soon(struct node *node, const struct error *problem)
 	uv_timer_start(&node->fallback, manager_has_failed, 0, 0);
 }
 
+static bool lacks_record(const struct node *node)
+{
+	return !*node->record.addresses.listen;
+}
+
 void node_resume(struct node *node)
 {
 	struct error problem = {0};
 	int rc = 0;
 
+	if (lacks_record(node))
+		(void)node_record_read(node->settings->state_dir, &node->record, NULL);
 	if (!node->certificates->certificate)
 		rc = certificates_load(node->certificates, NULL, &problem);
 	if (rc == -ENOENT && !node->serves) {
@@ -155,6 +162,9 @@ void node_resume(struct node *node)
 	}
 	if (!rc)
 		rc = node_enter(node, NULL, NULL, false, &problem);
+	if (rc && node->identity && lacks_record(node))
+		error_set(&problem, rc, "%s/node.json lacks this node's addresses; restore it, or leave the swarm and join again",
+			  node->settings->state_dir);
 	if (rc)
 		node_fall_back(node, &problem);
 }
