@@ -11,14 +11,12 @@
 #include "control/base/clock.h"
 #include "control/base/notify.h"
 
-enum { FEEDS_A_PERIOD = 5 };
-
 /* One for the process, as systemd's watchdog is. 0: the thread is not expected. */
 static _Atomic int64_t deadlines_ms[WATCHDOG_THREADS];
 
 void watchdog_expect(enum watchdog_thread thread, enum watchdog_patience patience)
 {
-	const int64_t wait_ms = (int64_t)notify_watchdog_ms() * patience;
+	const int64_t wait_ms = (int64_t)notify_watchdog_ms() * patience / WATCHDOG_FEEDS;
 
 	deadlines_ms[thread] = wait_ms ? clock_steady_ms() + wait_ms : 0;
 }
@@ -27,7 +25,7 @@ int watchdog_sleep_ms(void)
 {
 	if (!notify_watchdog_ms())
 		return -1;
-	return notify_watchdog_ms() / FEEDS_A_PERIOD + 1;
+	return notify_watchdog_ms() / WATCHDOG_FEEDS + 1;
 }
 
 /* NULL: none. */

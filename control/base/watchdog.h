@@ -8,11 +8,13 @@
 
 enum watchdog_thread { WATCHDOG_LOOP, WATCHDOG_DATA_PLANE, WATCHDOG_THREADS };
 
-/* In periods of the watchdog. */
+enum { WATCHDOG_FEEDS = 5 }; /* in a period */
+
+/* In feeds. systemd then waits for one more period. */
 enum watchdog_patience {
 	WATCHDOG_NOTHING = 0, /* the thread has ended */
-	WATCHDOG_TURN = 1,
-	WATCHDOG_LONG_WORK = 60, /* it waits for the verifier, an apply or the disk */
+	WATCHDOG_TURN = 2,
+	WATCHDOG_LONG_WORK = 300, /* it waits for the verifier, an apply or the disk */
 };
 
 /* Once, after notify_open. 0 or a negative errno. */
