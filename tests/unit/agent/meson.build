@@ -160,7 +160,7 @@ if cmocka_dep.found()
     dependencies: [static_mode_dep, unit_deps]), timeout: 300)
   test('static_mode', executable('test_static_mode', 'static/mode_test.c', dependencies: [static_mode_dep, unit_deps],
     link_args: '-Wl,--wrap=dataplane_xdp,--wrap=dp_addresses_hand_over_and_wait'))
-  foreach name : ['apply', 'trouble']
+  foreach name : ['apply', 'saving', 'trouble']
     test('mesh_' + name, executable('test_mesh_' + name, 'mesh' / name + '_test.c',
       dependencies: [worker_dep, mesh_table_dep, unit_deps]))
   endforeach

@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "control/base/kept_file.h"
 #include "tests/unit/control/base/power.h"
 
 static char folder[64], path[96];
@@ -68,6 +69,33 @@ static void what_was_written_outlives_the_power(void **state)
 	holds("newer");
 	assert_int_equal(stat(path, &status), 0);
 	assert_int_equal(status.st_mode & 0777, 0600);
+}
+
+static void a_kept_file_returns_after_a_boot(void **state)
+{
+	char kept[96];
+
+	(void)state;
+	snprintf(kept, sizeof(kept), "%s/state", folder);
+	assert_int_equal(write_text("saved"), 0);
+	assert_int_equal(kept_file_save(folder, kept, "file"), 0);
+	assert_int_equal(write_text("newer"), 0);
+	assert_int_equal(kept_file_restore(folder, kept, "file"), 0);
+	holds("newer");
+	power_cut(folder);
+	assert_int_equal(unlink(path), 0);
+	assert_int_equal(kept_file_save(folder, kept, "file"), 0);
+	assert_int_equal(kept_file_restore(folder, kept, "file"), 0);
+	holds("saved");
+}
+
+static void a_file_that_others_wrote_is_synced(void **state)
+{
+	(void)state;
+	assert_int_equal(durable_replace(folder, "file", "edited", 6, 0600), 0);
+	durable_sync_path(path);
+	power_cut(folder);
+	holds("edited");
 }
 
 static void what_fails_leaves_the_old_one(void **state)
@@ -182,6 +210,8 @@ int main(void)
 	    CASE(a_replaced_one_is_whole),
 	    CASE(a_name_that_is_too_long),
 	    CASE(only_files_are_read_and_no_longer_ones),
+	    CASE(a_kept_file_returns_after_a_boot),
+	    CASE(a_file_that_others_wrote_is_synced),
 	    CASE(folders),
 	    CASE(a_folder_for_files_that_last),
 	};

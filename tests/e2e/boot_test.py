@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""A node that has a configuration serves it, whatever else is wrong when it boots. premises.py draws the site."""
+import json
+import unittest
+
+from premises import WAIT_S, Premises, body_of
+from support import wait_for
+from lab.servers import HTTP, service
+
+PORT = 8000
+YEAR_S = 365 * 24 * 3600
+STATE = "/var/lib/fairlead"
+READ_ONLY = f"mount -o remount,bind,ro {STATE}"
+WRITABLE = f"mount -o remount,bind,rw {STATE}"
+FULL = f"""set -e
+    cp -a {STATE} /run/state
+    mount -t tmpfs -o size=128m,mode=700 tmpfs {STATE}
+    cp -a /run/state/. {STATE}
+    head -c 128M /dev/zero > {STATE}/filler || true"""
+
+
+class Boots(Premises):
+    mode, arguments = "tc", ()
+
+    def setUp(self):
+        self.host = self.lab.hosts[-1]
+        self.state = self.host.folder / "state"
+        self.balance(self.one)
+
+    def balance(self, *servers):
+        self.mesh = {"services": [service("web", PORT, HTTP, servers, scheduler="rr")]}
+        for host in self.lab.hosts:
+            if not host.daemon.running:
+                host.start_daemon(self.mesh, self.arguments, WAIT_S)
+        self.node.reload(self.mesh, WAIT_S)
+        if not self.managers:
+            self.node.fairlead("reload")  # a signal has no answer
+
+    def boot(self, command="true"):
+        """The command runs before the daemon."""
+        self.lab.power_off(self.host)
+        self.lab.power_on(self.host)
+        self.host.run(command)
+        self.host.start_daemon(None if self.managers else self.mesh, self.arguments, WAIT_S)
+        for machine in (self.router, self.one, self.two):
+            machine.run("ip neighbour flush all")
+
+    def assert_serves(self, *names):
+        wait_for(lambda: body_of(self.client, self.host.ip, PORT), WAIT_S, "the node serves")
+        self.assertEqual(set(self.names(self.host.ip, port=PORT)), set(names))
+
+    def wait_state(self, state):
+        wait_for(lambda: self.swarm()["LocalNodeState"] == state, WAIT_S, f"the node's state is {state}")
+
+    def swarm(self):
+        return self.host.engine.get("/info")["Swarm"]
+
+
+class Names(Boots):
+    @staticmethod
+    def naming(*servers):
+        """A command after which "pool" resolves, until the next boot."""
+        lines = "".join(f"{server.ip} pool\\n" for server in servers)
+        return f"printf '{lines}' > /run/hosts; mount --bind /run/hosts /etc/hosts"
+
+    def test_names_and_overrides_outlive_a_boot_without_dns(self):
+        local = ("--local",) if self.managers else ()
+        self.host.run(self.naming(self.one))
+        self.balance({"address": "pool"}, self.two)
+        self.host.fairlead("drain", *local, "web", self.two.ip)
+        self.boot()
+        self.assert_serves("one")
+
+    def test_first_answer_after_a_boot_replaces_the_kept_one(self):
+        self.host.run(self.naming(self.one))
+        self.balance({"address": "pool"})
+        self.boot(self.naming(self.two))
+        self.assert_serves("two")
+
+
+class StaticTest(Names, unittest.TestCase):
+    arguments = ("--await-network",)
+
+    def test_damaged_file_and_read_only_disk(self):
+        self.balance(self.one, self.two)
+        good, self.mesh = self.mesh, "half a file"
+        self.boot(READ_ONLY)
+        self.assert_serves("one", "two")
+        self.assertEqual(json.loads(self.host.fairlead("export")), good)
+        self.assertIn("Read-only file system", self.host.fairlead("drain", self.one.ip))
+        self.assert_serves("two")
+        self.host.run(WRITABLE)
+        self.addCleanup(self.host.fairlead, "enable", self.one.ip)
+        kept = self.state / "static/overrides"
+        wait_for(lambda: kept.exists() and self.one.ip in kept.read_text(), WAIT_S, "the override is on disk")
+
+
+class ManagerTest(Names, unittest.TestCase):
+    managers = 1
+
+    def boot_with_clock(self, ahead_s):
+        self.host.engine.set_clock(ahead_s)
+        self.addCleanup(self.wait_state, "active")
+        self.addCleanup(self.host.engine.set_clock, 0)
+        self.boot()
+        self.assert_serves("one")
+        self.wait_state("error")
+
+    def test_clock_behind(self):
+        self.boot_with_clock(-YEAR_S)
+
+    def test_expired_certificate(self):
+        self.boot_with_clock(YEAR_S)
+
+    def test_locked(self):
+        self.host.fairlead("swarm", "update", "--autolock=true")
+        key = self.host.engine.get("/swarm/unlockkey")["UnlockKey"]
+        self.boot()
+        self.addCleanup(self.host.fairlead, "swarm", "update", "--autolock=false")
+        self.addCleanup(self.host.engine.ask, "POST", "/swarm/unlock", {"UnlockKey": key})
+        self.assert_serves("one")
+        self.wait_state("locked")
+        self.assertEqual(self.host.engine.ask("GET", "/secrets")[0], 503)
+
+    def boot_with_damage(self, pattern):
+        self.host.kill_daemon()
+        path = min(self.state.glob(pattern))
+        whole = path.read_bytes()
+        path.write_bytes(b"?" * 40 + whole[40:])
+        try:
+            self.boot()
+            self.assert_serves("one")
+            self.assertIn(path.name, self.swarm()["Error"])
+        finally:
+            path.write_bytes(whole)
+        self.wait_state("active")
+
+    def test_damaged_log(self):
+        self.boot_with_damage("raft/*.wal")
+
+    def test_damaged_certificate(self):
+        self.boot_with_damage("certificates/swarm-node.crt")
+
+    def test_damaged_record(self):
+        self.boot_with_damage("node.json")
+
+
+class DiskTest(Boots, unittest.TestCase):
+    """The third of three managers, which also runs containers, has the bad disk."""
+    hosts, managers = 3, 3
+
+    def setUp(self):
+        self.lab.hosts[-1].daemon.arguments = ()
+        super().setUp()
+
+    def follows_changes_after(self, command):
+        self.boot(command)
+        self.assert_serves("one")
+        wait_for(lambda: self.swarm()["RemoteManagers"] and self.node.daemon.is_ready(), WAIT_S, "the node has a leader")
+        self.balance(self.two)
+        wait_for(lambda: set(self.rows(self.host)) == {self.two.ip}, WAIT_S, "the node has the change")
+        self.assert_serves("two")
+
+    def test_full(self):
+        self.follows_changes_after(FULL)
+        self.host.kill_daemon()
+        self.host.run(f"set -e; rm -r {STATE}/filler /run/state; cp -a {STATE} /run/state; umount -l {STATE}; cp -a /run/state/. {STATE}")
+
+    def test_read_only(self):
+        self.follows_changes_after(READ_ONLY)
+        self.assertIn("Read-only file system", self.swarm()["Error"])
+        self.host.run(WRITABLE)
+        self.wait_state("active")
+
+
+if __name__ == "__main__":
+    unittest.main()
