@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """A node that has a configuration serves it, whatever else is wrong when it boots. premises.py draws the site."""
 import json
+import resource
 import unittest
 
 from premises import WAIT_S, Premises, body_of
@@ -136,6 +137,20 @@ class ManagerTest(Names, unittest.TestCase):
             path.write_bytes(whole)
         self.wait_state("active")
 
+    def test_log_fails_under_way(self):
+        engine = self.host.engine
+        engine.kill()
+        engine.starter = ("env", "--ignore-signal=XFSZ")
+        self.balance(self.one)
+        before = resource.prlimit(engine.process.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
+        self.assertEqual(engine.ask("POST", "/configs/create", {"Name": "refused", "Data": "eA=="})[0] // 100, 5)
+        self.wait_state("error")
+        self.assert_serves("one")
+        resource.prlimit(engine.process.pid, resource.RLIMIT_FSIZE, before)
+        wait_for(self.host.daemon.is_ready, WAIT_S, "the manager is back")
+        self.balance(self.two)
+        self.assert_serves("two")
+
     def test_damaged_log(self):
         self.boot_with_damage("raft/*.wal")
 
@@ -164,6 +179,16 @@ class DiskTest(Boots, unittest.TestCase):
 
     def test_full(self):
         self.follows_changes_after(FULL)
+        self.mesh["services"] += [service(f"more{i}", 9000 + i, HTTP, [self.one]) for i in range(50)]  # beyond the journal's last block
+        self.node.reload(self.mesh)
+        for host in self.lab.hosts:
+            host.kill_daemon()
+        self.host.daemon.start()
+        command = ("weight", "--local", "more49", self.one.ip, 2)
+        wait_for(lambda: "No space left" in self.host.fairlead(*command, check=False), WAIT_S, "the node has the last service, and warns")
+        self.assert_serves("two")
+        for host in self.lab.hosts[:-1]:
+            host.daemon.start()
         self.host.kill_daemon()
         self.host.run(f"set -e; rm -r {STATE}/filler /run/state; cp -a {STATE} /run/state; umount -l {STATE}; cp -a /run/state/. {STATE}")
 
