@@ -2,31 +2,37 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """A node that has a configuration serves it, whatever else is wrong when it boots. premises.py draws the site."""
 import json
+import pathlib
 import resource
 import unittest
 
 from premises import WAIT_S, Premises, body_of
 from support import wait_for
+from lab.disk import BALLAST, STATE, Disk
 from lab.servers import HTTP, service
 
 PORT = 8000
 YEAR_S = 365 * 24 * 3600
-STATE = "/var/lib/fairlead"
 READ_ONLY = f"mount -o remount,bind,ro {STATE}"
 WRITABLE = f"mount -o remount,bind,rw {STATE}"
-FULL = f"""set -e
-    cp -a {STATE} /run/state
-    mount -t tmpfs -o size=128m,mode=700 tmpfs {STATE}
-    cp -a /run/state/. {STATE}
-    head -c 128M /dev/zero > {STATE}/filler || true"""
 
 
 class Boots(Premises):
     mode, arguments = "tc", ()
 
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.host = cls.lab.hosts[-1]
+        cls.disk = Disk(cls.host)
+        cls.disk.mount()
+
+    @property
+    def state(self):
+        """Good until the next boot."""
+        return pathlib.Path(f"/proc/{self.host.spaces.pid}/root{STATE}")
+
     def setUp(self):
-        self.host = self.lab.hosts[-1]
-        self.state = self.host.folder / "state"
         self.balance(self.one)
 
     def balance(self, *servers):
@@ -39,9 +45,11 @@ class Boots(Premises):
             self.node.fairlead("reload")  # a signal has no answer
 
     def boot(self, command="true"):
-        """The command runs before the daemon."""
+        """After a power cut that loses unsynced data. The command runs before the daemon."""
+        self.disk.lose_cache()
         self.lab.power_off(self.host)
         self.lab.power_on(self.host)
+        self.disk.mount()
         self.host.run(command)
         self.host.start_daemon(None if self.managers else self.mesh, self.arguments, WAIT_S)
         for machine in (self.router, self.one, self.two):
@@ -100,16 +108,23 @@ class StaticTest(Names, unittest.TestCase):
 class ManagerTest(Names, unittest.TestCase):
     managers = 1
 
-    def boot_with_clock(self, ahead_s):
+    def boot_with_clock(self, ahead_s, server="one"):
         self.host.engine.set_clock(ahead_s)
         self.addCleanup(self.wait_state, "active")
         self.addCleanup(self.host.engine.set_clock, 0)
         self.boot()
-        self.assert_serves("one")
+        self.assert_serves(server)
         self.wait_state("error")
 
     def test_clock_behind(self):
         self.boot_with_clock(-YEAR_S)
+
+    def test_change_on_a_full_disk_outlives_the_power(self):
+        """With the wrong clock, only the journal can tell the node."""
+        self.disk.fill()
+        self.addCleanup(self.host.run, f"rm -f {BALLAST}")
+        self.balance(self.two)
+        self.boot_with_clock(-YEAR_S, "two")
 
     def test_expired_certificate(self):
         self.boot_with_clock(YEAR_S)
@@ -129,12 +144,13 @@ class ManagerTest(Names, unittest.TestCase):
         path = min(self.state.glob(pattern))
         whole = path.read_bytes()
         path.write_bytes(b"?" * 40 + whole[40:])
+        self.disk.sync()
         try:
             self.boot()
             self.assert_serves("one")
             self.assertIn(path.name, self.swarm()["Error"])
         finally:
-            path.write_bytes(whole)
+            min(self.state.glob(pattern)).write_bytes(whole)
         self.wait_state("active")
 
     def test_log_fails_under_way(self):
@@ -166,7 +182,7 @@ class DiskTest(Boots, unittest.TestCase):
     hosts, managers = 3, 3
 
     def setUp(self):
-        self.lab.hosts[-1].daemon.arguments = ()
+        self.host.daemon.arguments = ()
         super().setUp()
 
     def follows_changes_after(self, command):
@@ -178,7 +194,11 @@ class DiskTest(Boots, unittest.TestCase):
         self.assert_serves("two")
 
     def test_full(self):
-        self.follows_changes_after(FULL)
+        self.host.run(f"cd {STATE}/worker; cp mesh copy; mv copy mesh")  # without its reserve
+        self.disk.fill()
+        self.disk.sync()
+        self.addCleanup(self.disk.make_room)
+        self.follows_changes_after(f"head -c 16M /dev/zero >> {BALLAST} || true")
         self.mesh["services"] += [service(f"more{i}", 9000 + i, HTTP, [self.one]) for i in range(50)]  # beyond the journal's last block
         self.node.reload(self.mesh)
         for host in self.lab.hosts:
@@ -189,8 +209,6 @@ class DiskTest(Boots, unittest.TestCase):
         self.assert_serves("two")
         for host in self.lab.hosts[:-1]:
             host.daemon.start()
-        self.host.kill_daemon()
-        self.host.run(f"set -e; rm -r {STATE}/filler /run/state; cp -a {STATE} /run/state; umount -l {STATE}; cp -a /run/state/. {STATE}")
 
     def test_read_only(self):
         self.follows_changes_after(READ_ONLY)
