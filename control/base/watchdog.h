@@ -14,7 +14,7 @@ enum { WATCHDOG_FEEDS = 5 }; /* in a period */
 enum watchdog_patience {
 	WATCHDOG_NOTHING = 0, /* the thread has ended */
 	WATCHDOG_TURN = 2,
-	WATCHDOG_LONG_WORK = 300, /* it waits for the verifier, an apply or the disk */
+	WATCHDOG_LONG_WORK = 100, /* it waits for the verifier, an apply or the disk */
 };
 
 /* Once, after notify_open. 0 or a negative errno. */

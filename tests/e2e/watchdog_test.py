@@ -67,7 +67,7 @@ class Watchdog(Premises):
         wait_for(self.lives, WAIT_S, "the daemon lives again")
 
     def test_unit_restarts_only_the_daemon_and_never_gives_up(self):
-        wanted = {"StartLimitIntervalSec=0", "Restart=always", "WatchdogSec=5s", "WatchdogSignal=SIGKILL", "KillMode=process"}
+        wanted = {"StartLimitIntervalSec=0", "Restart=always", "WatchdogSec=15s", "WatchdogSignal=SIGKILL", "KillMode=process"}
         self.assertEqual(wanted - set((BUILD / self.unit).read_text().splitlines()), set())
 
 
