@@ -75,7 +75,7 @@ void election_hear(struct election *e, const struct lb_heard *heard)
 	if (heard->kind != LB_HEARD_QUERY)
 		return;
 	if (!is_held(&e->table->entries[heard->entry]))
-		queries_hear(e, heard);
+		queries_hear(e, link, heard);
 	else if (heard->query.holder_age_ms < OVERDUE_MS)
 		witness_note_round_trip(link, heard);
 }

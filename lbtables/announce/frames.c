@@ -102,7 +102,7 @@ static void send_for_address(const struct output *o)
 
 	if (announces)
 		send_tagged(o, term, true);
-	if (announces && (a->send & SEND_TO_ROUTER) && router && router->mac)
+	if (announces && (a->send & SEND_TO_ROUTER) && router)
 		ask_neighbour(o, router, true);
 	if (a->send & SEND_PROBE)
 		send_tagged(o, term, false);

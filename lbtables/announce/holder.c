@@ -15,6 +15,8 @@ static void announce_anew(struct election *e, const struct lb_announced *entry, 
 	struct election_holder *h = &ADDRESS_OF(e, entry)->holder;
 
 	h->pause = pause;
+	if (pause <= URGENT_PAUSE_TICKS)
+		h->urged = e->tick;
 	h->announce_at = e->tick;
 	h->challenges = lb_read_once32(&entry->challenges);
 }
@@ -72,12 +74,12 @@ static bool may_be_deaf(const struct election *e, const struct witness_link *lin
 	return e->facts.node_count && !is_recent(e, link->heard_ms, DEAF_MS);
 }
 
-/* A link that is not sound needs its ARP frames for the witnesses. */
-static bool has_arp_to_spare(const struct election *e, const struct witness_link *link)
+/* The witnesses' probes and urgent announcements go first. */
+static bool has_arp_to_spare(const struct election *e, const struct election_address *a)
 {
-	if (witness_is_busy(link))
+	if (witness_is_busy(a->link) || e->tick - a->holder.urged < SECOND_TICKS)
 		return false;
-	return witness_is_sound(link) || e->tick % SECOND_TICKS == 0;
+	return witness_is_sound(a->link) || e->tick % SECOND_TICKS == 0;
 }
 
 /* Rule 6. */
@@ -86,7 +88,7 @@ static void probe(struct election *e, const struct lb_announced *entry)
 	struct election_address *a = ADDRESS_OF(e, entry);
 
 	a->send |= SEND_BROADCAST;
-	if (has_arp_to_spare(e, a->link))
+	if (has_arp_to_spare(e, a))
 		a->send |= SEND_PROBE;
 	if (may_be_deaf(e, a->link) && !(a->send & SEND_ANNOUNCEMENT))
 		a->send |= SEND_NO_TERM;

@@ -73,7 +73,7 @@ bool queries_have_same_holder(const struct lb_announced *entry, const struct lb_
 /* When the node last had all flows of the entry's holder; 0: never. */
 uint64_t queries_copied_ms(const struct election *e, const struct lb_announced *entry, uint64_t now_ms);
 struct lb_query queries_make(const struct election *e, const struct lb_announced *entry, uint64_t now_ms);
-void queries_hear(struct election *e, const struct lb_heard *heard);
+void queries_hear(struct election *e, struct witness_link *link, const struct lb_heard *heard);
 /* Before the standby's rules: lets an answer count for all addresses of its holder. */
 void queries_confirm(struct election *e);
 /* After them: lets one address ask for all that are alike. */

@@ -73,12 +73,15 @@ static void hear_about(struct election *e, const struct lb_announced *entry, con
 	}
 }
 
-void queries_hear(struct election *e, const struct lb_heard *heard)
+void queries_hear(struct election *e, struct witness_link *link, const struct lb_heard *heard)
 {
 	const struct lb_announced *about = &e->table->entries[heard->entry];
 
-	if (heard->query.flags & LB_QUERY_MISSES)
+	if (heard->query.flags & LB_QUERY_MISSES) {
 		ADDRESS_OF(e, about)->standby.missed_ms = heard->at_ms;
+		if (!hears_holder(e, about))
+			witness_note_missing(link, heard);
+	}
 	FOR_EACH_ENTRY (e, entry)
 		if (entry == about || (are_alike(entry, about) && hears_holder(e, entry) == hears_holder(e, about)))
 			hear_about(e, entry, heard);

@@ -199,9 +199,13 @@ static uint32_t rounds_needed(const struct election *e, const struct lb_announce
 }
 
 /* Rule 1. If all other nodes miss a holder too, there is none, and dead witnesses must not keep the address vacant. */
-static bool is_round_confirmed(const struct election *e, const struct witness_link *link)
+static bool is_round_confirmed(const struct election *e, const struct lb_announced *entry)
 {
-	return link->is_confirmed || witness_count_missing(link, e->now_ms) >= e->facts.node_count;
+	const struct witness_link *link = ADDRESS_OF(e, entry)->link;
+
+	if (link->is_confirmed)
+		return true;
+	return is_vacant(e, entry) && witness_count_missing(link, e->now_ms) >= e->facts.node_count;
 }
 
 /* Foreign machines and nodes of earlier releases answer only these. */
@@ -209,7 +213,7 @@ static bool is_arp_probe_due(const struct election *e, const struct lb_announced
 {
 	const struct election_address *a = ADDRESS_OF(e, entry);
 
-	if (a->standby.silent_ticks < ARP_PROBES && !is_vacant(e, entry) && !witness_is_busy(a->link))
+	if (a->standby.silent_ticks < ARP_PROBES && !is_vacant(e, entry) && witness_is_sound(a->link) && !witness_is_busy(a->link))
 		return true;
 	return a->standby.silent_ticks % ARP_PROBE_TICKS == 0;
 }
@@ -219,6 +223,7 @@ static bool succeeds(struct election *e, const struct lb_announced *entry, struc
 {
 	struct election_address *a = ADDRESS_OF(e, entry);
 	struct election_standby *s = &a->standby;
+	const bool is_confirmed = is_round_confirmed(e, entry);
 
 	a->send |= SEND_BROADCAST;
 	a->query_flags |= LB_QUERY_MISSES;
@@ -230,11 +235,11 @@ static bool succeeds(struct election *e, const struct lb_announced *entry, struc
 		s->is_in_round = false;
 		return false;
 	}
-	if (s->is_in_round && is_round_confirmed(e, a->link))
+	if (s->is_in_round && is_confirmed)
 		s->rounds++;
-	if (s->rounds && is_round_confirmed(e, a->link))
+	if (s->rounds && is_confirmed)
 		a->query_flags |= LB_QUERY_BIDS;
-	if (s->rounds >= rounds_needed(e, entry) && is_round_confirmed(e, a->link))
+	if (s->rounds >= rounds_needed(e, entry) && is_confirmed)
 		return true;
 	s->is_in_round = witness_hurry(a->link, e->now_ms);
 	if (s->is_in_round)

@@ -122,7 +122,13 @@ static void hear_node(struct witness_link *link, const struct lb_heard *heard)
 	struct witness_node *node = find_node(link, heard->mac) ?: add_node(link, heard->mac);
 
 	node->heard_ms = heard->at_ms;
-	if (heard->query.flags & LB_QUERY_MISSES)
+}
+
+void witness_note_missing(struct witness_link *link, const struct lb_heard *heard)
+{
+	struct witness_node *node = find_node(link, heard->mac);
+
+	if (node)
 		node->missed_ms = heard->at_ms;
 }
 

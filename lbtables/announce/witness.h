@@ -49,6 +49,8 @@ struct witness_link {
 void witness_add(struct witness_link *link, struct ip_address address, uint64_t mac, bool is_router);
 void witness_remove(struct witness_link *link, struct witness *witness);
 void witness_hear(struct witness_link *link, const struct lb_heard *heard);
+/* The frame's sender misses a holder that this node misses too. */
+void witness_note_missing(struct witness_link *link, const struct lb_heard *heard);
 /* The frame proves that another node hears this one. */
 void witness_note_round_trip(struct witness_link *link, const struct lb_heard *heard);
 
