@@ -36,9 +36,9 @@ struct election_offer {
 };
 
 struct election_holder {
-	uint32_t term;                       /* as it took the address */
+	uint32_t term;                              /* as it took the address */
 	uint32_t taken, urged, probed, announce_at; /* ticks */
-	uint32_t pause;                      /* in ticks, after the next announcement; 0: it was no holder at the last tick */
+	uint32_t pause; /* in ticks, after the next announcement; 0: it was no holder at the last tick */
 	uint32_t challenges;
 	uint32_t recovered_ticks; /* since the reason for a lowered term has ended */
 	uint8_t unserved;         /* as last sent */

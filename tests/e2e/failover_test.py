@@ -105,6 +105,7 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.assertEqual(self.client.flows(f"{FRONT}:{ECHO}", 3000, udp=True, attempts=5, ports=(30000, 33000)).errors, {})
         self.wait_counted(other, 'sync_dropped_copies_total.*"table_full"')
         self.assertRegex(self.doctor(other), r"warning: .* [1-9]\d* for a full table")
+        self.wait_counted(holder, 'failover_obstacle.*"dropped_copies"')
         self.judge(made)
 
     def test_service_that_comes_later_gets_its_flows(self):

@@ -88,6 +88,11 @@ LONGER = (
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
     "e2e/attached_test",  # run_test.Networks
     "e2e/autoscale_test.CpuTest",  # ConnectionsTest
+    "e2e/boot_test.DiskTest",  # unit tests mesh_journal and mesh_saving
+    "e2e/boot_test.*.test_first_answer*",  # the other tests of their classes
+    "e2e/boot_test.StaticTest.test_damaged_file*",
+    *(f"e2e/boot_test.ManagerTest.test_{name}" for name in (
+        "clock_behind", "expired_certificate", "damaged_certificate", "damaged_record", "log_fails_under_way")),
     "e2e/capacity_test.LimitsTest",  # AgreementTest, RangesTest
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
@@ -116,7 +121,7 @@ LONGER = (
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
     "e2e/offers_test.OffersTest.test_address_leaves_*",  # test_addresses_of_nat_move_with_the_servers_gateway
-    "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test announce
+    "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test election
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill

@@ -1,0 +1,59 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""`doctor` and the metrics say whether connections would survive the loss of a node, and why not."""
+import json
+import signal
+import unittest
+
+from failover import FRONT, METRICS, SYNC_PORT, Balancers
+from premises import QUICK_CHECK, WAIT_S, Premises
+from support import wait_for
+from lab import switch
+from lab.lab import KEY
+from lab.servers import HTTP, service
+
+
+class SurvivalTest(Premises, unittest.TestCase):
+    hosts, servers, mode = 2, ("one",), "tc"
+
+    def mesh(self, hosts, **keys):
+        web = service("web", HTTP, HTTP, [self.one], addresses=[FRONT], announce="arp", check={"type": "tcp", **QUICK_CHECK}, **keys)
+        return {"key": KEY, "nodes": [{"name": host.name, "vtep": host.ip} for host in hosts], "services": [web]}
+
+    def doctor(self):
+        findings = json.loads(self.node.fairlead("doctor", "--json", check=False))["findings"]
+        return "".join(f"{finding['level']}: {finding['message']}" for finding in findings if finding["check"] == "failover")
+
+    def expect_survival(self):
+        wait_for(lambda: Balancers.metric(self.node, "failover_ready"), WAIT_S, "connections would survive")
+
+    def expect_obstacle(self, reason, words):
+        wait_for(lambda: Balancers.metric(self.node, f'failover_obstacle.*"{reason}"'), WAIT_S, f"the obstacle is {reason}")
+        self.assertEqual(Balancers.metric(self.node, "failover_ready"), 0)
+        self.assertRegex(self.doctor(), words)
+
+    def test_each_obstacle_is_named(self):
+        hosts = self.lab.hosts
+        peer = hosts[1]
+        mesh = self.mesh(hosts, sources=[FRONT])
+        for host in hosts:
+            host.start_daemon(mesh, ("--metrics-addr", METRICS), 3 * WAIT_S)
+        wait_for(lambda: f"ok: connections would survive the loss of this node: {peer.ip}" in self.doctor(), WAIT_S, "doctor is content")
+        for frames, reason, words in ((switch.port("tcp", SYNC_PORT), "no_copies", "warning: .* open the TCP port"),
+                                      (switch.port("tcp", HTTP), "peer_unserved", f"warning: .* {peer.ip} .* lacks"),
+                                      (switch.NEIGHBOURS, "peer_cut_off", f"warning: .* {peer.ip} .* loses frames")):
+            with switch.dropping(self.lab, switch.between(peer.name, None, frames)):
+                self.expect_obstacle(reason, words)
+            self.expect_survival()
+        self.node.reload(self.mesh(hosts))
+        self.expect_obstacle("configuration", 'warning: .* service web: .* set "sources"')
+        self.node.reload(self.mesh([self.node], sources=[FRONT]))
+        self.expect_obstacle("alone", "ok: .* the only balancer")
+        self.node.reload(mesh)
+        self.expect_survival()
+        self.node.kill_daemon(signal.SIGINT)
+        self.assertRegex(self.doctor(), "warning: .* no daemon copies")
+
+
+if __name__ == "__main__":
+    unittest.main()
