@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Frames that the lab's switch loses while every carrier stays up. A match is the beginning of an nftables rule."""
 import contextlib
+import ipaddress
 import itertools
 
 _tables = itertools.count()
@@ -20,6 +21,13 @@ def gratuitous(address):
     if ":" in address:
         return ("icmpv6 type nd-neighbor-advert @th,33,1 0",)
     return (f"arp saddr ip {address} arp daddr ip {address}",)
+
+
+def requests(address):
+    """Questions for the address's MAC. A solicitation has its target at bit 64."""
+    if ":" in address:
+        return (f"icmpv6 type nd-neighbor-solicit @th,64,128 {int(ipaddress.ip_address(address)):#x}",)
+    return (f"arp operation request arp daddr ip {address}",)
 
 
 def flooded(matches):
