@@ -38,11 +38,16 @@ def _figures(judge):
         yield f"{event.name}: new connections failed or were late for {judge.gap_s(event):.2f} s"
 
 
+def _suspects(events):
+    if len(events) > 2:
+        return f"one of the events from {events[0].name} to {events[-1].name}"
+    return " or ".join(event.name for event in events) or "the start"
+
+
 def _group(excesses, origin):
     first, last = excesses[0], excesses[-1]
-    suspects = " or ".join(event.name for event in first.suspects) or "the start"
     span = f"from {first.at - origin:.2f} to {last.at - origin:.2f}"
-    yield f'EXCEEDED: budget "{first.budget.name}" ({first.budget.text}), after {suspects}'
+    yield f'EXCEEDED: budget "{first.budget.name}" ({first.budget.text}), after {_suspects(first.suspects)}'
     if not first.connection:
         yield f"    {first.harm}, {span}"
         return

@@ -32,17 +32,20 @@ def scene(layouts=LAYOUTS, **properties):
     return register
 
 
+def _change_and_undo(site, change):
+    with event(site, "a server goes and returns", COMMAND):
+        change.make(site.holder)
+        time.sleep(WATCH_S)
+        change.undo(site.holder)
+
+
 @scene()
 def clean(site):
     """Quick restarts, each change of a server, and a clean power loss."""
     suffer(site, "a standby is killed", STANDBY, faults.killed(site, site.standbys[0]), 1)
     suffer(site, "the holder restarts", ORDERLY, faults.restarted(site, site.holder), 0)
     for way in changes.WAYS:
-        with event(site, "a server goes and returns", COMMAND):
-            change = way(site, 1)
-            change.make(site.holder)
-            time.sleep(WATCH_S)
-            change.undo(site.holder)
+        _change_and_undo(site, way(site, 1))
     suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
 
 
@@ -127,6 +130,21 @@ def holder_without_managers(site):
             time.sleep(BRIEF_S)
 
 
+@scene(layouts=("cluster",))
+def holder_hung_at_drain(site):
+    """The holder's daemon hangs, and a server is drained."""
+    with event(site, "a server is drained while the holder's daemon hangs", ORDERLY), faults.hung(site, site.holder):
+        time.sleep(BRIEF_S)
+        changes.Drain(site, 1).make(site.standbys[0])
+        time.sleep(BRIEF_S)
+
+
+@scene(layouts=("cluster",))
+def holder_removed(site):
+    """The holder is removed from the cluster while it runs."""
+    suffer(site, "the holder is removed", ORDERLY, members.removed(site, site.holder), LONG_S)
+
+
 @scene()
 def all_stopped(site):
     """All daemons stop by SIGTERM. The holder's stops last, and starts last."""
@@ -160,6 +178,13 @@ def blackout(site):
     with event(site, "the other nodes boot", STANDBY):
         for node in site.standbys:
             faults.boot(site, node)
+
+
+@scene(reset=True)
+def server_returns(site):
+    """With on_down: reset, a healthy server leaves the file and returns, while it has connections."""
+    for server in (1, 2) * 4:  # only a packet that comes before the first check is at risk
+        _change_and_undo(site, changes.Unlisting(site, server))
 
 
 @scene()
