@@ -123,7 +123,7 @@ static void begin(struct client *client, enum kind kind, const struct addrinfo *
 /* due: when the request should have left. A stall of this process thus counts as a wait. */
 static void ask(struct client *client, struct connection *connection, double due)
 {
-	if (!connection->awaited)
+	if (connection->awaited == 0)
 		connection->awaited = due;
 	connection->ask_at = now_s() + kinds[connection->request.kind].asks_every_s;
 	if (send(connection->fd, &connection->request, sizeof(struct record), MSG_NOSIGNAL) < 0)
@@ -146,7 +146,7 @@ static const char *check(const struct connection *connection, const struct recor
 
 static void take(struct client *client, struct connection *connection, const struct record *record, double now)
 {
-	if (!connection->answered) {
+	if (connection->answered == 0) {
 		connection->answered = now;
 		connection->first_answer = *record;
 	}
@@ -157,7 +157,7 @@ static void take(struct client *client, struct connection *connection, const str
 		finish(client, connection, fault);
 		return;
 	}
-	if (connection->awaited && now - connection->awaited > REPORTED_WAIT_S)
+	if (connection->awaited > 0 && now - connection->awaited > REPORTED_WAIT_S)
 		printf("wait %u %.4f %.4f\n", record->connection, connection->awaited, now);
 	connection->next_number++;
 	connection->heard = now;
@@ -203,18 +203,18 @@ static bool wants_to_ask(const struct connection *connection, double now)
 		return false;
 	if (connection->request.kind == KIND_UDP)
 		return true;
-	return kinds[connection->request.kind].asks_every_s && !connection->awaited;
+	return kinds[connection->request.kind].asks_every_s > 0 && connection->awaited == 0;
 }
 
 static void tick(struct client *client, struct connection *connection, double now)
 {
 	const bool is_over = client->is_ending || now >= connection->close_at;
 
-	if (!connection->answered && now > connection->opened + OPENING_PATIENCE_S) {
+	if (connection->answered == 0 && now > connection->opened + OPENING_PATIENCE_S) {
 		finish(client, connection, "timeout");
-	} else if (connection->awaited && now > connection->awaited + PATIENCE_S) {
+	} else if (connection->awaited > 0 && now > connection->awaited + PATIENCE_S) {
 		finish(client, connection, "hung");
-	} else if (is_over && connection->answered && !connection->request.is_last) {
+	} else if (is_over && connection->answered > 0 && !connection->request.is_last) {
 		connection->request.is_last = true;
 		ask(client, connection, now);
 	} else if (wants_to_ask(connection, now)) {

@@ -5,8 +5,8 @@
  *   0            4          8          12     13       14        15
  *   | connection | number   | source   | kind | server | is_last | - |
  */
-#ifndef TESTS_SITE_TRAFFIC_RECORD_H
-#define TESTS_SITE_TRAFFIC_RECORD_H
+#ifndef FL_TESTS_SITE_TRAFFIC_RECORD_H
+#define FL_TESTS_SITE_TRAFFIC_RECORD_H
 
 #include <err.h>
 #include <netdb.h>
