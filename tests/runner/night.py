@@ -86,6 +86,7 @@ LONGER = (
     "e2e/addresses_test.ApartTest",  # TranslatedTest
     "e2e/addresses_test.HalfTranslatedTest",
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
+    "e2e/apply_history_test",  # site_faults_test, apply_test
     "e2e/attached_test",  # run_test.Networks
     "e2e/autoscale_test.CpuTest",  # ConnectionsTest
     "e2e/boot_test.DiskTest",  # unit tests mesh_journal and mesh_saving

@@ -46,6 +46,7 @@ AREAS = {
     "packaging": ("e2e/artifacts_test",),
     "perf": ("e2e/balancers_test",),
     "tests/lab": ("lab",),
+    "tests/site": ("unit/site_judge", "e2e/site_faults_test"),
     "docs": ("e2e/manual_test.ClaimTest",),
 }
 # These parts of the build take minutes after a change in lbtables/, so only a change in ASIDE_SOURCES rebuilds them.
