@@ -156,6 +156,7 @@ static void publish(struct checks *checks, const struct check_probe *probe, bool
 		if (verdict->health.state == before || verdict->health.state == CHECK_PENDING)
 			continue;
 		checks->changed |= verdict->usable != (verdict->health.state == CHECK_UP);
+		checks->changed |= before == CHECK_PENDING && !verdict->usable; /* "on_down" has spared it so far */
 		verdict->usable = verdict->health.state == CHECK_UP;
 		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text, check_state_names[verdict->health.state],
 		    verdict->health.reason);

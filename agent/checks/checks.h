@@ -70,7 +70,7 @@ bool checks_usable(const struct checks *checks, const char *service, struct ip_a
 struct check_verdicts checks_verdicts_of(const struct checks *checks, const char *service);
 
 int checks_fd(const struct checks *checks);
-/* Does a bounded amount of work and never waits. True: checks_usable has changed for a server. */
+/* Does a bounded amount of work and never waits. True: checks_usable has changed for a server, or its first check has failed. */
 bool checks_work(struct checks *checks);
 /* Stores new verdicts for the next daemon, which would otherwise undo them in the tables after a crash. */
 void checks_write_ahead(struct checks *checks);

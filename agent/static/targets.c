@@ -55,6 +55,7 @@ int targets_validate(const struct mesh *mesh, const struct host *host, bool awai
 bool targets_take_verdicts(struct static_service *s, const struct checks *checks)
 {
 	const struct check_verdicts verdicts = checks_verdicts_of(checks, s->name);
+	const bool resets = s->server_options.flags & LB_POOL_RESETS;
 	bool any_failed = false, changed = false;
 
 	for (size_t i = 0; i < verdicts.count; i++)
@@ -63,8 +64,10 @@ bool targets_take_verdicts(struct static_service *s, const struct checks *checks
 		const struct check_verdict *verdict =
 		    any_failed ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
 		const bool failed = verdict && !check_verdict_admits(verdict) && b->state != DP_DOWN;
+		const bool is_pending = failed && resets && verdict->health.state == CHECK_PENDING;
 
-		changed |= failed != b->failed;
+		changed |= failed != b->failed || is_pending != b->is_pending;
+		b->is_pending = is_pending;
 		b->failed = failed;
 	}
 	return changed;

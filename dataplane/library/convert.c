@@ -153,9 +153,17 @@ static void mark_directors(const struct mesh *mesh, const struct static_service 
 		servers[i].is_director = servers[i].is_director && static_node_at(mesh, from->backends[i].address);
 }
 
-static struct director_server server_of(const struct host *host, const struct static_service *service, const struct static_backend *b)
+static uint8_t server_state(const struct static_service *service, const struct static_backend *b)
 {
 	static const uint8_t states[] = {[DP_ACTIVE] = LB_SERVER_ACTIVE, [DP_DRAIN] = LB_SERVER_DRAIN, [DP_DOWN] = LB_SERVER_DOWN};
+
+	if (!b->failed)
+		return states[b->state];
+	return b->is_pending ? LB_SERVER_FAILED : director_failed_state(&service->server_options);
+}
+
+static struct director_server server_of(const struct host *host, const struct static_service *service, const struct static_backend *b)
+{
 	const uint8_t forward = static_server_forward(host, b);
 
 	return (struct director_server){
@@ -166,7 +174,7 @@ static struct director_server server_of(const struct host *host, const struct st
 	    .max_connections = b->max_connections,
 	    .weight = b->weight,
 	    .forward = forward,
-	    .state = b->failed ? director_failed_state(&service->server_options) : states[b->state],
+	    .state = server_state(service, b),
 	    .backup = b->backup,
 	};
 }

@@ -93,6 +93,8 @@ static void describe_backend(const struct mesh *mesh, const struct static_backen
 	to->address = library_address_out(b->address);
 	to->weight = b->weight;
 	to->state = b->failed ? FAIRLEAD_FAILED : (uint32_t)b->state;
+	if (b->is_pending)
+		to->state = FAIRLEAD_PENDING;
 	if (b->node == MESH_NO_NODE) {
 		to->flags = FAIRLEAD_WEIGHT_ZERO | (b->backup ? FAIRLEAD_BACKUP : 0);
 		to->forward = forward_of(b->forward);

@@ -247,7 +247,7 @@ static int read_namespace(const struct fairlead_backend *b, const struct mesh *m
 	struct ip_address gateway, address6;
 	int err;
 
-	if (b->port || b->forward || b->max_connections || b->flags || b->check || b->state == FAIRLEAD_FAILED)
+	if (b->port || b->forward || b->max_connections || b->flags || b->check || b->state >= FAIRLEAD_FAILED)
 		return REFUSE(
 		    ": port, forward, max_connections, check, flags and FAIRLEAD_FAILED apply only to servers, which are backends "
 		    "without a node");
@@ -281,7 +281,7 @@ static int read_backend(const struct fairlead_backend *backends, size_t index, c
 	const int err = library_copy_item(&b, sizeof(b), backends, index, "")
 			    ?: check_flags(b.flags, FAIRLEAD_BACKUP | FAIRLEAD_WEIGHT_ZERO)
 			    ?: check_number(".weight", b.weight, 1, LB_WEIGHT_MAX)
-			    ?: check_number(".state", b.state, FAIRLEAD_ACTIVE, FAIRLEAD_FAILED);
+			    ?: check_number(".state", b.state, FAIRLEAD_ACTIVE, FAIRLEAD_PENDING);
 
 	if (err)
 		return err;
@@ -291,7 +291,8 @@ static int read_backend(const struct fairlead_backend *backends, size_t index, c
 			      b.node ? "given" : "missing");
 	service->has_servers = !b.node;
 	to->weight = to->file_weight = (uint16_t)(b.weight || b.flags & FAIRLEAD_WEIGHT_ZERO ? b.weight : 1);
-	to->failed = b.state == FAIRLEAD_FAILED;
+	to->is_pending = b.state == FAIRLEAD_PENDING;
+	to->failed = b.state == FAIRLEAD_FAILED || to->is_pending;
 	to->state = to->file_state = to->failed ? DP_ACTIVE : (enum dp_state)b.state;
 	return b.node ? read_namespace(&b, mesh, to) : read_server(&b, service, to);
 }

@@ -164,9 +164,10 @@ int fairlead_settings_set(struct fairlead *lb, const struct fairlead_settings *s
 
 enum fairlead_state {
 	FAIRLEAD_ACTIVE = 0,
-	FAIRLEAD_DRAIN = 1, /* keeps its connections, and gets no new ones */
-	FAIRLEAD_DOWN = 2,  /* its connections end */
-	FAIRLEAD_FAILED = 3 /* servers only: your health check of it fails */
+	FAIRLEAD_DRAIN = 1,  /* keeps its connections, and gets no new ones */
+	FAIRLEAD_DOWN = 2,   /* its connections end */
+	FAIRLEAD_FAILED = 3, /* servers only: your health check of it fails */
+	FAIRLEAD_PENDING = 4 /* the same before its first result, which FAIRLEAD_RESET_ON_DOWN spares */
 };
 
 struct fairlead_node {

@@ -72,6 +72,7 @@ struct static_backend {
 	uint8_t forward; /* enum lb_forward, never LB_FORWARD_LOCAL */
 	bool backup;
 	bool failed;              /* by its health check */
+	bool is_pending;          /* with failed: only for lack of a first result, so it keeps its connections */
 	uint32_t max_connections; /* 0: the service's */
 	struct check_spec *check; /* NULL: the service's */
 	char *check_text;

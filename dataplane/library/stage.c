@@ -268,6 +268,7 @@ static bool is_same_backend(const struct static_backend *a, const struct static_
 	if (for_rules) {
 		like.weight = like.file_weight = b->weight;
 		like.failed = b->failed;
+		like.is_pending = b->is_pending;
 	}
 	if (for_rules && (a->node == MESH_NO_NODE || *a->interface))
 		like.state = like.file_state = b->state;
