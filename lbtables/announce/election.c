@@ -57,6 +57,7 @@ static void hear_claim(struct election *e, const struct lb_heard *heard)
 {
 	const struct standing_revision revision = {.index = heard->revision.index, .digest = heard->revision.digest};
 
+	e->claimed_ms = heard->at_ms;
 	if (revision.index > e->claimed_revision.index && !e->table->entries[heard->entry].holder_has_other_key)
 		e->claimed_revision = revision;
 }
@@ -70,7 +71,7 @@ void election_hear(struct election *e, const struct lb_heard *heard)
 	witness_hear(link, heard);
 	if (heard->kind == LB_HEARD_ANSWER)
 		witness_note_round_trip(link, heard);
-	if (heard->kind == LB_HEARD_NODE)
+	if (heard->kind == LB_HEARD_CLAIM)
 		hear_claim(e, heard);
 	if (heard->kind != LB_HEARD_QUERY)
 		return;

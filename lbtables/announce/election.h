@@ -79,6 +79,7 @@ struct election {
 
 	struct election_facts facts;
 	struct standing_lag lag;
+	uint64_t claimed_ms;                       /* when it last heard the daemon of a holder */
 	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;
 	uint32_t tick;

@@ -10,9 +10,10 @@ enum lb_heard_kind {
 	LB_HEARD_NOTHING,
 	LB_HEARD_NEIGHBOUR_REPLY,   /* to a request of this machine */
 	LB_HEARD_NEIGHBOUR_REQUEST, /* for an announced address */
-	LB_HEARD_NODE,
-	LB_HEARD_ANSWER, /* a holder's, to a message of this node */
-	LB_HEARD_QUERY,  /* a standby's */
+	LB_HEARD_NODE,              /* by ARP or neighbour discovery */
+	LB_HEARD_CLAIM,             /* a message of a holder's daemon */
+	LB_HEARD_ANSWER,            /* a holder's, to a message of this node */
+	LB_HEARD_QUERY,             /* a standby's */
 };
 
 enum {

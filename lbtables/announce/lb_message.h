@@ -48,7 +48,7 @@ lb_inline void lb_message_read(const uint8_t *eth, struct lb_heard *heard)
 {
 	heard->mac = lb_load_mac(eth + LB_ETH_SOURCE);
 	if (lb_load32(eth + LB_TAG_TERM)) {
-		heard->kind = eth[LB_MESSAGE_IS_ANSWER] ? LB_HEARD_ANSWER : LB_HEARD_NODE;
+		heard->kind = eth[LB_MESSAGE_IS_ANSWER] ? LB_HEARD_ANSWER : LB_HEARD_CLAIM;
 		heard->revision.index = LB_BE32(lb_load32(eth + LB_MESSAGE_INDEX));
 		heard->revision.digest = LB_BE32(lb_load32(eth + LB_MESSAGE_DIGEST));
 		return;

@@ -17,6 +17,7 @@ enum {
 	ARP_PROBE_TICKS = 4, /* after those, and for a vacant address */
 	BIDDING_TICKS = 2,
 	BID_MS = 350,
+	LOSSY_CLAIM_MS = 4000,
 	INTRODUCTION_TICKS = 50,
 	/* Nodes see a backend fail, or learn of a new address, at different moments. */
 	DISAGREEMENT_TICKS = 30,
@@ -95,7 +96,15 @@ static bool must_do_without_flows(const struct election *e, const struct lb_anno
 		return false;
 	if (standing_is_later(e->claimed_revision, e->facts.revision))
 		return false;
+	if (entry->holder_unserved & ~entry->unserved & STANDING_IN_DOUBT) /* a kernel alone repeats an old doubt */
+		return is_recent(e, e->claimed_ms, LOSSY_CLAIM_MS);
 	return entry->unserved < (entry->holder_unserved & STANDING_UNSERVED_MAX);
+}
+
+/* The witness may be at fault for the holder's doubt, so this node's link gets the same test. */
+static bool is_testing_link(const struct lb_announced *entry, const struct election_standby *s)
+{
+	return (entry->holder_unserved & STANDING_IN_DOUBT) && s->outranking_ticks <= DISAGREEMENT_TICKS;
 }
 
 static void stop_outranking(struct election_standby *s)
@@ -119,15 +128,14 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		return true;
 	if (!s->outranking_ticks++)
 		s->outranked_ms = e->now_ms;
+	if (is_testing_link(entry, s))
+		witness_hurry(a->link, e->now_ms);
 	if (!gets_flows(e, entry) && !must_do_without_flows(e, entry)) {
 		s->bidding_ticks = 0;
 		return false;
 	}
-	if (s->outranking_ticks <= patience_ticks(e, entry, ties)) {
-		if (entry->holder_unserved & STANDING_IN_DOUBT) /* the witness may be at fault, so this link gets the same test */
-			witness_hurry(a->link, e->now_ms);
+	if (s->outranking_ticks <= patience_ticks(e, entry, ties))
 		return false;
-	}
 	a->send |= SEND_BROADCAST;
 	a->query_flags |= LB_QUERY_BIDS;
 	s->bidding_ticks++;

@@ -34,6 +34,7 @@ STEPS = [
     Step("dpdk-differential", f"{WITH_DPDK} FL_PACKETS=20000000 {UNIT}/test_dpdk"),
     Step("dpdk-headers", f"{WITH_DPDK} tests/nightly/dpdk-headers"),
     Step("tables-race", f"FL_RACE_SECONDS=300 {UNIT}/test_tables_race"),
+    Step("election", f"tests/unit/lbtables/announce/histories_test.py {UNIT}/election_histories 100000"),
     Step("director/history", f"FL_ROUNDS=250 {DIRECTOR}/test_director_history"),
     Step("director/failover", f"{DIRECTOR}/test_director_failover", times=50),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),

@@ -98,6 +98,22 @@ static void test_standby_that_lacks_a_failing_service_does_not_seem_better(void 
 	assert_int_equal(holder(), first);
 }
 
+static void test_holder_too_lossy_to_send_its_flows_is_replaced(void **state)
+{
+	(void)state;
+	plan.node_count = 2;
+	for (uint32_t percent = 40; percent < 100; percent++) {
+		int first;
+
+		begin();
+		first = holder();
+		site.losses[first] = (struct loss){percent, percent, EVERYTHING, 0};
+		site.losses[1 - first] = (struct loss){100, 100, COPIES, 0};
+		site_run(SETTLE_MS);
+		assert_int_not_equal(entry_of(1 - first)->term, 0);
+	}
+}
+
 static void test_holder_whose_neighbours_cannot_resolve_it_is_replaced(void **state)
 {
 	int first;
@@ -513,6 +529,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
 	    cmocka_unit_test_setup(test_standby_that_lacks_a_failing_service_does_not_seem_better, seed),
+	    cmocka_unit_test_setup(test_holder_too_lossy_to_send_its_flows_is_replaced, seed),
 	    cmocka_unit_test_setup(test_lossy_witnesses_move_no_address, seed),
 	    cmocka_unit_test_setup(test_nodes_whose_neighbours_are_all_off_elect_a_holder_and_trust_their_checks, seed),
 	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),
