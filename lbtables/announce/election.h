@@ -42,6 +42,7 @@ struct election_holder {
 	uint32_t challenges;
 	uint32_t recovered_ticks; /* since the reason for a lowered term has ended */
 	uint8_t unserved;         /* as last sent */
+	uint8_t told;             /* how many of the link's witnesses have had their own announcement */
 };
 
 struct election_standby {

@@ -104,6 +104,8 @@ static void send_for_address(const struct output *o)
 		send_tagged(o, term, true);
 	if (announces && (a->send & SEND_TO_ROUTER) && router)
 		ask_neighbour(o, router, true);
+	if (term && (a->send & SEND_TO_WITNESS))
+		ask_neighbour(o, &a->link->witnesses[a->holder.told - 1], true);
 	if (a->send & SEND_PROBE)
 		send_tagged(o, term, false);
 	if (a->send & (SEND_BROADCAST | SEND_QUERY))

@@ -124,8 +124,10 @@ static void tick_address(struct election *e, struct lb_announced *entry, bool is
 	struct election_address *a = ADDRESS_OF(e, entry);
 	struct election_holder *h = &a->holder;
 
-	if (!h->pause) /* the previous daemon took it */
+	if (!h->pause) { /* the previous daemon took it */
 		begin(e, entry, lb_read_once32(&entry->term), 2 * URGENT_PAUSE_TICKS);
+		h->told = WITNESSES_MAX;
+	}
 	follow_term(e, entry);
 	if (h->challenges != lb_read_once32(&entry->challenges))
 		announce_anew(e, entry, 1);
@@ -145,6 +147,36 @@ static bool may_announce(const struct election *e, const struct witness_link *li
 	if (link->is_blind)
 		return e->tick % SECOND_TICKS == 0 && !may_be_deaf(e, link);
 	return link->is_confirmed && witness_is_sound(link);
+}
+
+/* Any neighbour may ignore gratuitous ARP. False: all have had a request from each address. */
+static bool tell_next_witness(struct election *e, const struct witness_link *link)
+{
+	FOR_EACH_ENTRY (e, entry) {
+		struct election_address *a = ADDRESS_OF(e, entry);
+
+		while (is_held(entry) && a->link == link && a->holder.told < WITNESSES_MAX) {
+			const struct witness *w = &link->witnesses[a->holder.told++];
+
+			if (!ip_address_is_set(w->address) || w == link->router)
+				continue;
+			a->send |= SEND_TO_WITNESS;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A request to a neighbour takes the place of the probe's ARP frame. */
+static void beat(struct election *e, const struct lb_announced *entry)
+{
+	struct election_address *a = ADDRESS_OF(e, entry);
+
+	probe(e, entry);
+	if (!witness_is_sound(a->link) || witness_is_busy(a->link) || may_be_deaf(e, a->link))
+		return;
+	if (tell_next_witness(e, a->link))
+		a->send &= (uint8_t)~SEND_PROBE;
 }
 
 /*
@@ -175,7 +207,7 @@ static void tick_link(struct election *e, const struct witness_link *link)
 	if (may_announce(e, link))
 		announce_if_due(e, to_announce);
 	if (e->tick % HEARTBEAT_TICKS == 0 || e->told_readiness != e->readiness)
-		probe(e, to_probe);
+		beat(e, to_probe);
 	if (link->probed && !ADDRESS_OF(e, to_announce)->send)
 		ADDRESS_OF(e, to_announce)->send = SEND_BROADCAST | SEND_NO_TERM;
 }

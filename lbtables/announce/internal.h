@@ -17,12 +17,13 @@ enum {
 /* For election_address.send. */
 enum {
 	SEND_ANNOUNCEMENT = 1 << 0,
-	SEND_PROBE = 1 << 1,     /* by ARP or neighbour discovery */
-	SEND_BROADCAST = 1 << 2, /* a message to all */
-	SEND_QUERY = 1 << 3,     /* a message to the holder */
-	SEND_BURST = 1 << 4,     /* many of those */
-	SEND_NO_TERM = 1 << 5,   /* a holder's frames only ask */
-	SEND_TO_ROUTER = 1 << 6, /* the announcement, in a form that it cannot ignore */
+	SEND_PROBE = 1 << 1,      /* by ARP or neighbour discovery */
+	SEND_BROADCAST = 1 << 2,  /* a message to all */
+	SEND_QUERY = 1 << 3,      /* a message to the holder */
+	SEND_BURST = 1 << 4,      /* many of those */
+	SEND_NO_TERM = 1 << 5,    /* a holder's frames only ask */
+	SEND_TO_ROUTER = 1 << 6,  /* the announcement, in a form that it cannot ignore */
+	SEND_TO_WITNESS = 1 << 7, /* the same for the last one that election_holder.told counts */
 };
 
 #define FOR_EACH_ENTRY(e, entry) \

@@ -114,6 +114,21 @@ static void test_holder_too_lossy_to_send_its_flows_is_replaced(void **state)
 	}
 }
 
+static void test_another_router_that_ignores_gratuitous_arp_follows(void **state)
+{
+	int first;
+
+	(void)state;
+	plan.knows_no_neighbour = true;
+	plan.ignores_gratuitous_arp = true;
+	begin();
+	first = network_resolve();
+	site_run(FAILOVER_MS);
+	node_power_off(first);
+	site_run(1500);
+	assert_int_not_equal(holder(), first);
+}
+
 static void test_holder_whose_neighbours_cannot_resolve_it_is_replaced(void **state)
 {
 	int first;
@@ -530,6 +545,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
 	    cmocka_unit_test_setup(test_standby_that_lacks_a_failing_service_does_not_seem_better, seed),
 	    cmocka_unit_test_setup(test_holder_too_lossy_to_send_its_flows_is_replaced, seed),
+	    cmocka_unit_test_setup(test_another_router_that_ignores_gratuitous_arp_follows, seed),
 	    cmocka_unit_test_setup(test_lossy_witnesses_move_no_address, seed),
 	    cmocka_unit_test_setup(test_nodes_whose_neighbours_are_all_off_elect_a_holder_and_trust_their_checks, seed),
 	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),
