@@ -70,7 +70,7 @@ class Site:
         mesh = manual.mesh_files("README.md")[0]
         mesh["services"][0]["check"] = {"type": "http", "path": "/whoami", "interval": "1s", "timeout": "1s", "rise": 1, "fall": 2}
         mesh["services"].append({"name": "named", "ports": [{"published": NAMED_PORT}], "backends": [{"address": "_http._tcp.test"}]})
-        self.host.run(f"set -e; mkdir -p /etc/fairlead /run/fairlead; echo nameserver {self.client.ip} > /etc/resolv.conf\n"
+        self.host.run(f"set -e; mkdir -p /etc/fairlead /run/fairlead /var/lib/fairlead; echo nameserver {self.client.ip} > /etc/resolv.conf\n"
                       "cat > /etc/fairlead/mesh.json", input=json.dumps(mesh))
         return self
 
@@ -133,4 +133,4 @@ class Site:
         self.host.run(balancer("detach"))
         check.assertIsNone(self._answering(PORT))
         check.assertNotIn("xdp", self.host.output("ip link show eth0"))
-        self.host.run("rm -rf /run/fairlead/*")  # the next program must resolve and check by itself
+        self.host.run("rm -rf /run/fairlead/* /var/lib/fairlead/static")  # the next program must resolve and check by itself
