@@ -17,7 +17,7 @@
 /* The views of the tables must work while the daemon hangs or has no leader. A survey waits 5 s for a node. */
 enum { SCALING_MS = 1000, SERVERS_MS = 7000 };
 
-/* A node that is down gets the change when it returns, so it is no failure. */
+/* A node that is down gets the change when it returns. If it serves meanwhile, the API has failed. */
 static int report(const struct cli *cli, int err, json_t *reply)
 {
 	const json_t *item;

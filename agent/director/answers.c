@@ -6,8 +6,10 @@
 #include "control/base/json_auto.h"
 #include "control/base/message_copy.h"
 #include "control/mesh/table.h"
+#include "dataplane/addresses.h"
 #include "dataplane/library/failover.h"
 #include "lbtables/array.h"
+#include "lbtables/mesh/lb_backend.h"
 
 enum { WAITING_MAX = 1024 };
 
@@ -125,6 +127,56 @@ static void list_servers(const struct director *d, const char *only, json_t *ser
 	dp_view_close(view);
 }
 
+static struct ip_address_text vtep_text(uint32_t vtep_be)
+{
+	return ip_address_text(ip_address_of4((struct in_addr){vtep_be}));
+}
+
+static json_t *list_holders(const struct director *d)
+{
+	AUTO_FREE struct dp_addresses *all = dp_addresses_read(d->setup.pin_dir);
+	json_t *holders = json_object();
+
+	for (uint32_t i = 0; all && i < all->count; i++)
+		if (all->at[i].holder_be)
+			json_object_set_new(holders, ip_address_text(all->at[i].address).text,
+					    json_string(vtep_text(all->at[i].holder_be).text));
+	return holders;
+}
+
+/* The nodes whose data planes do not answer this one's probes. NULL: it cannot tell. */
+static json_t *list_silent(struct dp_view *view)
+{
+	const struct lb_tables *tables = dp_view_tables(view);
+	struct lb_roster roster;
+	json_t *silent;
+	uint32_t end;
+
+	if (dp_view_reach(view, LB_PART_BACKENDS, 1))
+		return NULL;
+	memcpy(&roster, &(uint64_t){lb_read_once(&tables->backends[0].word[0])}, sizeof(roster));
+	end = roster.first + 1 + roster.count;
+	if (!roster.first || end > tables->backend_count || dp_view_reach(view, LB_PART_BACKENDS, end))
+		return NULL;
+	silent = json_object();
+	for (const union lb_backend *entry = tables->backends + roster.first + 1; entry < tables->backends + end; entry++)
+		if (((const struct lb_roster_node *)entry)->flags & LB_NODE_SILENT)
+			json_object_set_new(silent, vtep_text(lb_backend_vtep(entry)).text, json_true());
+	return silent;
+}
+
+/* The manager must know whether a node that gives no answer serves clients. */
+static void tell_of_peers(const struct director *d, json_t *all)
+{
+	struct dp_view *view;
+
+	json_object_set_new(all, "holders", list_holders(d));
+	if (dp_view_glance(d->setup.pin_dir, d->setup.run_dir, &view, NULL))
+		return;
+	json_object_set_new(all, "silent", list_silent(view));
+	dp_view_close(view);
+}
+
 static void answer(struct director *d, const Fl__Survey *question)
 {
 	const char *failure = mesh_apply_problem(d->setup.mesh);
@@ -134,6 +186,8 @@ static void answer(struct director *d, const Fl__Survey *question)
 
 	if (question->n_proposal && d->state)
 		try_proposal(d, question, services);
+	if (!question->n_proposal)
+		tell_of_peers(d, all);
 	if (question->servers_of)
 		list_servers(d, question->servers_of, services);
 	for (const struct pool *p = d->pools; !question->n_proposal && p < d->pools + d->pool_count; p++) {

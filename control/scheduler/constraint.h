@@ -24,6 +24,14 @@ int constraints_check(char *const *texts, size_t count, struct error *error);
 /* Whether the node satisfies them all. One that is malformed or unknown is satisfied by none. */
 bool constraints_match(char *const *texts, size_t count, const Fl__Node *node);
 
+/* The same for a service's. */
+static inline bool constraints_admit(const Fl__ServiceSpec *spec, const Fl__Node *node)
+{
+	const Fl__Placement *placement = spec->task_template ? spec->task_template->placement : NULL;
+
+	return !placement || constraints_match(placement->constraints, placement->n_constraints, node);
+}
+
 /* The value of a descriptor of --placement-pref, node.labels.KEY or engine.labels.KEY, on the node;
  * "" where it has none. NULL: no such descriptor; such a preference is passed over. */
 const char *constraint_label(const char *descriptor, const Fl__Node *node);

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/engine/balancer/answers.h"
 
+#include <errno.h>
+
+#include "agent/engine/balancer/serving.h"
 #include "agent/static/field.h"
 #include "control/base/json_auto.h"
 #include "control/scheduler/constraint.h"
@@ -103,6 +106,46 @@ json_t *answers_nodes(const struct store_view *view, json_t *answers, struct cha
 	return nodes;
 }
 
+static bool serves_change(const struct store_view *view, json_t *answers, const Fl__Node *node, const struct change *change,
+			  const char **held)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach (json_object_get(change->file, "services"), i, entry)
+		if (serving_includes(answers, node, service_named(view, json_text(entry, "name")), held))
+			return true;
+	return change->concerns_all && serving_includes(answers, node, NULL, held);
+}
+
+#define NOT_APPLIED "the change is stored, but node %s has not applied it: "
+#define CURE        "; restart its daemon and let it reach the managers, or run `fairlead detach` there, or power it off"
+
+int answers_confirm(const struct store_view *view, json_t *answers, struct change *change)
+{
+	struct store_iterator nodes;
+	const Fl__Node *node;
+
+	store_iterate(view, STORE_NODE, &nodes);
+	while ((node = store_next(&nodes))) {
+		const json_t *answer = json_object_get(answers, node->id);
+		const char *failure = json_text(answer, "failure"), *held;
+
+		if (answer && !failure)
+			continue;
+		if (!serves_change(view, answers, node, change, &held) || serving_has_rejoined(view, answers, node))
+			continue;
+		if (failure)
+			return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "%s", name_of(node), failure);
+		if (held)
+			return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "it does not answer, and holds %s" CURE,
+					 name_of(node), held);
+		return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "it does not answer, and still forwards" CURE,
+				 name_of(node));
+	}
+	return 0;
+}
+
 /* from: a node's row, or a backend of the file. */
 static json_t *row_of(json_t *rows, const char *service, const char *server, const json_t *from)
 {
@@ -114,9 +157,22 @@ static json_t *row_of(json_t *rows, const char *service, const char *server, con
 	return json_object_get(rows, server);
 }
 
-/* Directors that copy their flows each count all connections. */
-static void add_director(json_t *rows, const json_t *answers, const Fl__Node *node, const char *service)
+/* Whether a node may have connections that no answer counts. */
+static bool is_unknown(const struct store_view *view, json_t *answers, const Fl__Node *node, const char *service)
 {
+	const char *held;
+
+	if (said_of(answers, node, service))
+		return false;
+	if (answers_are_due_from(node))
+		return true;
+	return serving_includes(answers, node, service_named(view, service), &held) && !serving_has_rejoined(view, answers, node);
+}
+
+/* Directors that copy their flows each count all connections. */
+static void add_director(const struct store_view *view, json_t *rows, json_t *answers, const Fl__Node *node, const char *service)
+{
+	const char *no_state = is_unknown(view, answers, node, service) ? "unknown" : "absent";
 	const json_t *said = said_of(answers, node, service);
 	const bool copies = json_is_true(json_object_get(json_object_get(answers, node->id), "copies"));
 	AUTO_JSON json_t *own = json_object();
@@ -135,10 +191,8 @@ static void add_director(json_t *rows, const json_t *answers, const Fl__Node *no
 		json_integer_set(json_object_get(row, "connections"), !copies ? sum + more : sum > more ? sum : more);
 		json_array_append_new(json_object_get(row, "directors"),
 				      json_pack("{ss sb ss sI sI ss*}", "node", name_of(node), "up", is_up, "state",
-						json_text(from, "state")
-						    ?: said || !answers_are_due_from(node) ? "absent"
-											   : "unknown",
-						"weight", json_number_or(from, "weight", 0), "connections", more, "reason",
+						json_text(from, "state") ?: no_state, "weight", json_number_or(from, "weight", 0),
+						"connections", more, "reason",
 						is_up  ? NULL
 						: said ? json_text(from, "reason") ?: json_text(said, "problem")
 						       : "the node does not answer"));
@@ -146,10 +200,10 @@ static void add_director(json_t *rows, const json_t *answers, const Fl__Node *no
 }
 
 /* A name has a row of its own only while it has no address. */
-static void list_service(const struct store_view *view, const json_t *answers, const json_t *entry, json_t *list)
+static void list_service(const struct store_view *view, json_t *answers, const json_t *entry, json_t *list)
 {
 	const char *service = json_text(entry, "name"), *server;
-	const Fl__Placement *placement = service_named(view, service)->spec->task_template->placement;
+	const Fl__ServiceSpec *spec = service_named(view, service)->spec;
 	AUTO_JSON json_t *rows = json_object(), *resolved = json_object();
 	struct store_iterator nodes;
 	const Fl__Node *node;
@@ -163,8 +217,8 @@ static void list_service(const struct store_view *view, const json_t *answers, c
 	json_array_foreach (json_object_get(said_of(answers, node, service), "servers"), i, row)
 		json_object_set(resolved, json_text(row, "name") ?: "", row_of(rows, service, json_text(row, "server") ?: "", row));
 	FOR_EACH_NODE(view, nodes, node)
-	if (!placement || constraints_match(placement->constraints, placement->n_constraints, node))
-		add_director(rows, answers, node, service);
+	if (constraints_admit(spec, node))
+		add_director(view, rows, answers, node, service);
 	json_object_foreach (rows, server, row)
 		if (host_port_parse(server, &at) && !json_object_get(resolved, at.host))
 			json_array_append(list, row);

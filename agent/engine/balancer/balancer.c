@@ -14,6 +14,8 @@ enum {
 	REPEAT_MS = 1000, /* of a question, and then ever later */
 	ANSWER_MS = 5000,
 	APPLY_MS = 60000, /* a node's first server loads its programs anew */
+	MOVE_MS = 10000,  /* for an address to leave a node that lacks the change, or for the probes to find it dead */
+	RECHECK_MS = 500,
 	CONFLICTS_MAX = 100,
 };
 
@@ -35,6 +37,7 @@ struct job {
 	json_t *answers, *objections;
 	job_step *surveyed; /* NULL: no survey runs */
 	uint64_t began_ms, ends_ms, repeats_ms;
+	uint64_t gives_up_ms; /* on a node that serves without the change; 0: none was seen */
 	char service[MESH_NAME_MAX];
 };
 
@@ -75,16 +78,25 @@ static void reply(struct job *job, json_t *body)
 	uv_close((uv_handle_t *)&job->timer, job_closed);
 }
 
+static unsigned int status_of(int err)
+{
+	switch (err) {
+	case -ENOENT:
+		return 404;
+	case -ENOMEM:
+		return 500;
+	case -ENOLINK:
+		return 503;
+	case -ETIMEDOUT:
+		return 504;
+	default:
+		return 400;
+	}
+}
+
 static void fail(struct job *job)
 {
-	const struct error *error = &job->change.error;
-
-	api_reply_error(job->request,
-			error->code == -ENOENT    ? 404
-			: error->code == -ENOMEM  ? 500
-			: error->code == -ENOLINK ? 503
-						  : 400,
-			"%s", error->message);
+	api_reply_error(job->request, status_of(job->change.error.code), "%s", job->change.error.message);
 	uv_close((uv_handle_t *)&job->timer, job_closed);
 }
 
@@ -163,11 +175,29 @@ static void reply_to_change(struct job *job, const struct store_view *view)
 	reply(job, json_pack("{sO sO so}", "changes", job->change.lines, "warnings", job->change.warnings, "nodes", nodes));
 }
 
+static void confirm(struct job *job, const struct store_view *view)
+{
+	const uint64_t now = uv_now(job->timer.loop);
+
+	if (!answers_confirm(view, job->answers, &job->change)) {
+		reply_to_change(job, view);
+		return;
+	}
+	if (!job->gives_up_ms)
+		job->gives_up_ms = now + MOVE_MS;
+	if (now >= job->gives_up_ms || now >= job->ends_ms || job->is_abandoned) {
+		fail(job);
+		return;
+	}
+	survey(job, (Fl__Survey){.has_mesh = true}, confirm);
+	job->repeats_ms = now + RECHECK_MS;
+}
+
 static void await_nodes(struct job *job)
 {
 	job->planner = NULL;
 	begin_next(job->api);
-	survey(job, (Fl__Survey){.has_mesh = true}, reply_to_change);
+	survey(job, (Fl__Survey){.has_mesh = true}, confirm);
 }
 
 static void on_proposed(void *context, const struct manager_outcome *outcome)

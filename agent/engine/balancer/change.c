@@ -24,6 +24,7 @@ void change_clear(struct change *c)
 int change_plan(struct change *c, change_planner *planner)
 {
 	change_clear(c);
+	c->concerns_all = false;
 	c->transaction = transaction_new(clock_wall_ns(), true);
 	c->touched = json_object();
 	c->lines = json_array();

@@ -126,6 +126,7 @@ static int update_service(struct change *c, size_t index, const struct mesh *mes
 		service.endpoint = &endpoint;
 		*claims = true;
 	}
+	c->concerns_all |= differ(was, is, "addresses") || differ(was, is, "announce") || differ(was, is, "constraints");
 	service.spec = &spec;
 	service.previous_spec = old->spec;
 	service.has_previous_spec_version = old->has_spec_version;
@@ -165,6 +166,7 @@ static int prune(struct change *c, const struct mesh *mesh)
 		if (!file_may_prune(service) || mesh_find_service(mesh, service->spec->name))
 			continue;
 		json_object_set_new(c->touched, service->spec->name, json_integer(-1));
+		c->concerns_all = true;
 		err = added(c, transaction_delete(c->transaction, STORE_SERVICE, service->id, service->version));
 	}
 	return err;
@@ -180,6 +182,7 @@ static int write_settings(struct change *c, bool claims, bool *changed)
 
 	servers_write_cluster_labels(c->file, json_object_get(json, "Labels"));
 	*changed = !json_equal(was, json_object_get(json, "Labels"));
+	c->concerns_all |= *changed;
 	if (!claims && !*changed)
 		return 0;
 	if (json_map_decode(c->json, &fl__cluster_spec__descriptor, json, (ProtobufCMessage **)&wanted, &c->error))

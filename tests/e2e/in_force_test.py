@@ -1,0 +1,59 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""A command succeeds only if its change is in force at the nodes that serve."""
+import signal
+import unittest
+
+from balancers import Cluster
+from failover import FRONT
+from support import wait_for
+from lab.announced import wait_holder
+from lab.members import START_S
+
+
+class InForceTest(Cluster, unittest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.apply([self.web(addresses=[FRONT], announce="arp", sources=[FRONT]), self.web(name="everywhere", port=8001)])
+        self.serving = wait_holder(self.lab.hosts, FRONT)
+        self.standby, self.manager = (host for host in self.lab.hosts if host is not self.serving)
+
+    def wait_down(self):
+        wait_for(lambda: "Down" in self.run_on(self.manager, "node", "ls").stdout, START_S, "a node is down")
+
+    def hang(self, host):
+        host.daemon.process.send_signal(signal.SIGSTOP)
+        self.addCleanup(host.kill_daemon)
+        self.wait_down()
+
+    def assert_drains_or_names_the_holder(self):
+        """The address may move, but never after the command's success."""
+        done = self.run_on(self.manager, "drain", "web", self.one.ip, "--timeout", "5s")
+        print(done.stderr)
+        if done.returncode:
+            self.assertRegex(done.stderr, f"node {self.serving.name} .*holds {FRONT}.*fairlead detach")
+        self.assertEqual(set(self.names(FRONT, 24, 8000)), {"one", "two"} if done.returncode else {"two"})
+
+    def test_holder_is_cut_off_from_the_managers(self):
+        rules = "".join(f"add rule inet cut out tcp {side} {{ 2377, 7946 }} drop;" for side in ("sport", "dport"))
+        self.change(self.serving, f"nft 'add table inet cut; add chain inet cut out {{ type filter hook output priority 0; }}; {rules}'",
+                    "nft delete table inet cut")
+        self.wait_down()
+        self.assert_drains_or_names_the_holder()
+
+    def test_holder_hangs(self):
+        self.hang(self.serving)
+        self.assert_drains_or_names_the_holder()
+
+    def test_standby_counts_only_where_clients_reach_it(self):
+        self.hang(self.standby)
+        self.manager.fairlead("drain", "web", self.one.ip, "--timeout", "5s")
+        status, body = self.manager.engine.ask("DELETE", f"/fairlead/services/everywhere/servers/{self.one.ip}")
+        self.assertEqual(status, 504, body)
+        self.assertRegex(body["message"], f"node {self.standby.name} .*still forwards")
+        self.cut_power(self.standby)
+        self.manager.fairlead("drain", "everywhere", self.two.ip, "--timeout", "5s")
+
+
+if __name__ == "__main__":
+    unittest.main()
