@@ -180,11 +180,12 @@ static struct director_server server_of(const struct host *host, const struct st
 }
 
 /* Replies to another node's source, or to one that the node lacks at the moment, would go elsewhere. */
-static bool takes_source(const struct mesh *mesh, const struct host *host, struct ip_address source, struct dp_mesh *dp)
+static bool takes_source(const struct mesh *mesh, const struct host *host, const struct static_service *service,
+			 struct ip_address source, struct dp_mesh *dp)
 {
 	const struct in_addr home = failover_home(mesh, source);
 
-	if (!failover_floats(mesh, source))
+	if (!failover_moves_source(mesh, service, source))
 		return host->unknown || static_is_own(host, source);
 	dp->ties_addresses |= !home.s_addr;
 	return !home.s_addr || home.s_addr == dp->vtep.s_addr;
@@ -218,7 +219,7 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	if (servers)
 		mark_directors(mesh, from, servers);
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
-		if (!takes_source(mesh, host, *a, &plan->dp))
+		if (!takes_source(mesh, host, from, *a, &plan->dp))
 			continue;
 		plan->dp.ties_families |= from->balancing.announce == BALANCING_ANNOUNCE_ARP && failover_floats(mesh, *a) &&
 					  (ip_address_is6(*a) ? from->balancing.address_count : from->balancing.address6_count);

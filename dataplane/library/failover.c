@@ -43,7 +43,7 @@ bool failover_floats(const struct mesh *mesh, struct ip_address source)
 {
 	FOR_EACH_SERVICE (mesh, s)
 		if (is_by_arp(s) && static_names_address(s, source))
-			return !is_vip(mesh, source);
+			return true;
 	return is_floating(mesh, source);
 }
 
@@ -125,6 +125,12 @@ static const char *source_fault(const struct mesh *mesh, const struct static_ser
 	return NULL;
 }
 
+bool failover_moves_source(const struct mesh *mesh, const struct static_service *service, struct ip_address source)
+{
+	return failover_floats(mesh, source) && !source_fault(mesh, service, source);
+}
+
+/* A source in "vips" is no error, because an interface may have it. failover_gap reports it. */
 int failover_check(const struct mesh *mesh, struct error *error)
 {
 	if (mesh->no_sync && mesh->sync_port)
@@ -135,10 +141,18 @@ int failover_check(const struct mesh *mesh, struct error *error)
 					 floating_fault(mesh, i));
 	FOR_EACH_SERVICE (mesh, s)
 		for (uint32_t i = 0; i < s->source_count; i++)
-			if (source_fault(mesh, s, s->sources[i]))
+			if (!is_vip(mesh, s->sources[i]) && source_fault(mesh, s, s->sources[i]))
 				return error_set(error, -EINVAL, "services[%td].sources[%u]: %s %s", s - mesh->services, i,
 						 ip_address_text(s->sources[i]).text, source_fault(mesh, s, s->sources[i]));
 	return 0;
+}
+
+static bool is_left_to_keepalived(const struct mesh *mesh, struct ip_address address)
+{
+	FOR_EACH_SERVICE (mesh, s)
+		if (s->balancing.announce && static_names_address(s, address))
+			return false;
+	return is_vip(mesh, address);
 }
 
 /* Does every node have a source in each of these families, and do all sources move? */
@@ -149,7 +163,7 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 	for (const struct ip_address *a = s->sources; a && a < s->sources + s->source_count; a++) {
 		const struct in_addr home = failover_home(mesh, *a);
 
-		if (!is_vip(mesh, *a) && !failover_floats(mesh, *a))
+		if (!is_left_to_keepalived(mesh, *a) && !failover_moves_source(mesh, s, *a))
 			return false;
 		for (uint32_t i = 0; i < mesh->node_count; i++)
 			if (!home.s_addr || home.s_addr == mesh->nodes[i].vtep.s_addr)

@@ -8,6 +8,8 @@
 uint16_t failover_sync_port(const struct mesh *mesh);
 /* Do the nodes announce this source by ARP? */
 bool failover_floats(const struct mesh *mesh, struct ip_address source);
+/* And can the service open flows from it? */
+bool failover_moves_source(const struct mesh *mesh, const struct static_service *service, struct ip_address source);
 /* The VTEP of the only node that opens flows from a floating address. 0: all do, because it moves with the clients' packets. */
 struct in_addr failover_home(const struct mesh *mesh, struct ip_address address);
 /* This node's share of the service's source ports, for lb_pool.options. */

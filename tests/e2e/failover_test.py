@@ -168,6 +168,8 @@ class CheckTest(Premises, unittest.TestCase):
         for words, said in (('"sources" to the service', self.says({}, {})), ('in "floating"', self.says({"forward": "nat"})),
                             ('in "nodes"', self.says({}, nodes=None)), ('remove "sync"', self.says({}, sync=False)),
                             ("for each node", self.says({**routed, "sources": SOURCES[:1]}, floating=SOURCES[:1])),
+                            ("for each node", self.says({**routed, "sources": [VIP]}, vips=[VIP])),
+                            ("stays behind", self.says({"sources": [FRONT]}, {"forward": "dr"}, vips=[FRONT])),
                             ("to one node", self.says({**routed, "forward": "nat"}))):
             self.assertRegex(said, f"^0 .*would not survive.*{words}")
         for said in (self.says({"sources": [FRONT]}), self.says({"forward": "nat"}, floating=[GATEWAY]), self.says({"forward": "dr"}),
