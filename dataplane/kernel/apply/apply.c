@@ -341,8 +341,11 @@ static int apply_and_announce(struct dataplane *dp, const struct dp_mesh *mesh, 
 			      struct error *error)
 {
 	struct announce_list list;
-	int err = announce_list_make(mesh, &list);
+	struct dp_mesh whole = *mesh;
+	int err;
 
+	old_sources_keep(&dp->servers.old_sources, &dp->maps.tables, dp->pin_dir, &whole);
+	err = announce_list_make(&whole, &list);
 	if (err)
 		error_set(error, err, "out of memory");
 	else

@@ -221,6 +221,8 @@ bool servers_work(struct dataplane *dp, bool heard)
 	sync_hold_imports(dp->sync, true);
 	director_collect(t, now);
 	sync_hold_imports(dp->sync, false);
+	if (old_sources_work(&s->old_sources, &dp->maps))
+		return !programs_are_detached(dp);
 	for (uint32_t pool = 1; pool < LB_POOLS_MAX; pool++)
 		if (s->lingering[pool / 64] >> (pool % 64) & 1 && !director_has_servers(t, pool))
 			return !programs_are_detached(dp);

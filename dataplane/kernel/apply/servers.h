@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
 /* The driver's part of the director: pools, the egress filter and expiry. */
 #include "dataplane/dataplane.h"
+#include "dataplane/kernel/apply/old_sources.h"
 #include "dataplane/kernel/apply/server_routes.h"
 #include "dataplane/kernel/apply/survival.h"
 #include "dataplane/kernel/apply/tickles.h"
@@ -14,6 +15,7 @@ struct servers {
 	uint64_t digests[LB_POOLS_MAX];        /* of each pool as it was last written */
 	uint64_t lingering[LB_POOLS_MAX / 64]; /* pools of services that have gone over to tasks */
 	struct server_routes routes;
+	struct old_sources old_sources;
 	struct tickles tickles;
 	struct survival survival;
 	struct director_config config; /* as last applied */
