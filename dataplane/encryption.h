@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "lbtables/error.h"
+#include "lbtables/rules/own_ports.h"
 
 enum {
 	DP_KEY_SIZE = 32,
@@ -44,7 +45,7 @@ static inline uint32_t dp_keys_newest(const struct dp_keys *keys)
 /* 4792 and 4793 by default. The two ports after 4789 belong to VXLAN-GPE and RoCE, which NICs intercept. */
 static inline uint16_t dp_encryption_port(uint16_t vxlan_port, unsigned int slot)
 {
-	return (uint16_t)(vxlan_port + 3 + slot);
+	return (uint16_t)(vxlan_port + OWN_PORTS_ENCRYPTED + slot);
 }
 
 struct dp_key_peer {

@@ -3,6 +3,7 @@
 #define FL_AGENT_DIRECTOR_DIRECTOR_H
 /* A cluster's node as a director of ordinary servers. All on the loop's thread. */
 #include "agent/mesh/apply.h"
+#include "dataplane/library/kept_ports.h"
 
 struct director;
 
@@ -14,6 +15,7 @@ struct director_setup {
 	const char *check_commands; /* the directory of the programs that checks may run; NULL: none */
 	void (*log)(void *context, const char *line);
 	void (*answer)(void *context, const Fl__Survey *answer);
+	void (*list_ports)(void *context, struct kept_ports *kept); /* adds the daemon's; may be NULL */
 	void *context;
 };
 struct director *director_open(const struct director_setup *setup); /* NULL: no memory */

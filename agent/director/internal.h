@@ -34,7 +34,8 @@ struct director {
 	struct dp_plan sources;       /* only its substitutes, for the checks */
 	struct overrides told, local; /* the cluster's, and those of `--local` */
 	bool has_new_names, has_new_servers, rereads, retries;
-	uint64_t watched; /* a digest of what the outliers have */
+	uint64_t watched;          /* a digest of what the outliers have */
+	struct error port_warning; /* as last logged */
 
 	/* Open from the first pool on. */
 	char *own_dir;

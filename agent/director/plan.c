@@ -133,9 +133,8 @@ static struct dp_service join(struct dp_service servers, const struct dp_service
 }
 
 /* The plan begins with the state's services. A node that does not direct one keeps it only for its tasks. */
-void director_plan(void *director, struct dp_plan *plan)
+static void add_pools(struct director *d, struct dp_plan *plan)
 {
-	struct director *d = director;
 	const struct dp_service *directed = d->checks ? plan_pools(d, plan) : NULL;
 	const struct pool *pool = d->pools;
 	uint32_t kept = 0;
@@ -162,4 +161,29 @@ void director_plan(void *director, struct dp_plan *plan)
 		pool++;
 	}
 	plan->dp.service_count = kept;
+}
+
+/* The node sees to this itself, because no leader could reach it to undo the service. */
+static void keep_own_ports(struct director *d, struct dp_plan *plan)
+{
+	struct kept_ports kept = {0};
+	struct error warning = {0};
+
+	if (d->setup.list_ports)
+		d->setup.list_ports(d->setup.context, &kept);
+	own_ports_add(&kept.ports, OWN_PORT_COPIES, plan->dp.sync_port);
+	if (plan->dp.peer_count) {
+		own_ports_add(&kept.ports, OWN_PORT_TUNNEL, plan->dp.vxlan_port);
+		own_ports_add_encrypted(&kept.ports, plan->dp.vxlan_port);
+	}
+	kept_ports_take_out(&kept, plan, &warning);
+	if (warning.code && strcmp(warning.message, d->port_warning.message) != 0)
+		d->setup.log(d->setup.context, warning.message);
+	d->port_warning = warning;
+}
+
+void director_plan(void *director, struct dp_plan *plan)
+{
+	add_pools(director, plan);
+	keep_own_ports(director, plan);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "dataplane/library/failover.h"
+#include "dataplane/library/kept_ports.h"
 
 #define DUMMY_ADDRESS 0xc0000008U /* 192.0.0.8, RFC 7600 */
 
@@ -292,6 +293,17 @@ void static_add_services(const struct mesh *mesh, const struct host *host, struc
 	add_gap(mesh, &plan->dp);
 }
 
+struct own_ports static_own_ports(const struct mesh *mesh)
+{
+	struct own_ports own = {0};
+
+	if (mesh->node_count > 1)
+		own_ports_add(&own, OWN_PORT_TUNNEL, mesh->vxlan_port);
+	if (mesh_has_servers(mesh))
+		own_ports_add(&own, OWN_PORT_COPIES, failover_sync_port(mesh));
+	return own;
+}
+
 int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out)
 {
 	struct dp_mesh *dp = &out->dp;
@@ -303,6 +315,7 @@ int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp
 		if (!mesh->node_count)
 			add_lone_node(mesh, host, out);
 		static_add_services(mesh, host, out);
+		kept_ports_take_out(&(struct kept_ports){.ports = static_own_ports(mesh)}, out, NULL);
 	}
 	if (out->failed) {
 		dp_plan_free(out);

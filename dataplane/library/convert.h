@@ -5,6 +5,7 @@
 #include "dataplane/library/host.h"
 #include "dataplane/library/mesh.h"
 #include "dataplane/plan.h"
+#include "lbtables/rules/own_ports.h"
 
 /* mesh must outlive out, which borrows from it. 0 or -ENOMEM; free with dp_plan_free. */
 int static_mesh_make(const struct mesh *mesh, const struct host *host, struct dp_plan *out);
@@ -16,6 +17,8 @@ void static_add_service(const struct mesh *mesh, const struct host *host, const 
 			struct dp_plan *plan);
 void static_add_substitutes(const struct mesh *mesh, const struct host *host, struct dp_plan *plan);
 
+/* The ports that the mesh's nodes use among themselves. */
+struct own_ports static_own_ports(const struct mesh *mesh);
 /* The VTEP of a node that is alone. Without an IPv4 address it is a dummy that no packet carries. */
 struct in_addr static_lone_vtep(const struct host *host);
 struct in_addr static_vtep(const struct mesh *mesh, const struct host *host);

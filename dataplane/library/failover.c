@@ -175,15 +175,6 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 	return true;
 }
 
-static bool publishes_sync_port(const struct mesh *mesh)
-{
-	FOR_EACH_SERVICE (mesh, s)
-		for (uint32_t i = 0; !s->balancing.address_count && !s->balancing.address6_count && i < s->port_count; i++)
-			if (s->ports[i].protocol == IPPROTO_TCP && dp_port_has(&s->ports[i], failover_sync_port(mesh)))
-				return true;
-	return false;
-}
-
 /* A key without nodes means that other balancers run the same file. */
 const char *failover_gap(const struct mesh *mesh, const struct static_service *s)
 {
@@ -198,8 +189,6 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 		return mesh->no_sync
 			   ? "no other node has their flows; remove \"sync\": false"
 			   : "no other node has their flows; list 2 to 16 balancers in \"nodes\", or in a cluster choose them by \"constraints\"";
-	if (publishes_sync_port(mesh))
-		return "a service takes the TCP port of the copies; set another \"sync_port\"";
 	if (!has_moving_sources(mesh, s, fullnat))
 		return is_by_arp(s)
 			   ? "fullnat's source stays behind; set \"sources\" to the service's address or a \"floating\" one"

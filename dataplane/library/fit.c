@@ -330,11 +330,50 @@ static int check_ipv6(struct place *at)
 	return -EINVAL;
 }
 
+static bool is_at_a_vtep(const struct mesh *mesh, const struct static_service *s)
+{
+	for (const struct static_node *n = mesh->nodes; n < mesh->nodes + mesh->node_count; n++)
+		if (own_ports_are_exposed(&s->balancing, ip_address_of4(n->vtep)) ||
+		    own_ports_are_exposed(&s->balancing, ip_address_of6(n->vtep6)))
+			return true;
+	return false;
+}
+
+static bool covers_own_port(const struct mesh *mesh, const struct static_service *s, struct error *why)
+{
+	const struct own_ports own = static_own_ports(mesh);
+	const struct own_port *covered = NULL;
+
+	for (uint32_t i = 0; i < s->port_count && !covered; i++)
+		covered = own_ports_find(&own, s->ports[i].protocol, s->ports[i].published, dp_port_last(&s->ports[i]));
+	if (!covered || !is_at_a_vtep(mesh, s))
+		return false;
+	own_port_refuse(covered, why);
+	return true;
+}
+
+/* A node that boots with such a file serves its other ports (kept_ports.h). */
+static int check_own_ports(struct place *at)
+{
+	const struct static_service *running;
+	struct error why;
+
+	if (!covers_own_port(at->fit->mesh, at->service, &why))
+		return 0;
+	refuse(at, ".ports", "%s", why.message);
+	running = running_service(at);
+	if (at->fit->await_network || (running && covers_own_port(at->fit->running, running, &why)))
+		return tolerate(at);
+	return -EINVAL;
+}
+
 static int check_service(struct place *at)
 {
 	const struct static_service *s = at->service;
 	int err = at->fit->host->unknown ? 0 : check_ipv6(at);
 
+	if (!err)
+		err = check_own_ports(at);
 	if (!err && s->source_count && !at->fit->host->unknown)
 		err = check_sources(at);
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {

@@ -93,6 +93,16 @@ class CommandsTest(Cluster, unittest.TestCase):
             self.assertEqual(self.node.engine.ask("PUT", "/fairlead/mesh?prune", body)[0], 400, body)
         self.assertEqual((self.export(), self.answers()), (before, [BOTH] * 3))
 
+    def test_own_ports_are_refused(self):
+        wide = self.web(name="wide") | {"ports": [{"published": "2000-8000"}]}
+        for keys in {}, {"addresses": [self.lab.host(2).ip]}:
+            self.assertIn("need port 2377/tcp", self.apply([wide | keys], "--dry-run", refused=True))
+        self.apply([wide | {"addresses": [FRONT]}, self.web(port=8001)])
+        for port in "7946/tcp", "4789/tcp", "4789/udp", "4793/udp":
+            self.assertIn(f"need port {port}", self.node.docker("service", "update", "-d", "--publish-add", port.replace("/", ":80/"), "web", check=False))
+        self.assertIn("need port 2377", self.node.docker("service", "create", "-d", "--no-resolve-image", "-p", "2377:80", "nginx", check=False))
+        self.assertIn("service web: the nodes need port 8001/tcp", self.apply([], sync_port=8001, refused=True))
+
     def test_only_allowed_programs_run(self):
         for host in self.lab.hosts:
             host.run("mkdir -p -m 777 /run/checks /run/marks; cd /run; printf '#!/bin/sh\\n: > /run/marks/$1\\n' | tee checks/mark checks-mark;"

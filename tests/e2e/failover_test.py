@@ -182,6 +182,7 @@ class CheckTest(Premises, unittest.TestCase):
                             ("its own", self.says({"sources": SOURCES}, routed, floating=SOURCES)),
                             ("no subnet", self.says({}, floating=[VIP])), ("node's own", self.says({}, floating=["10.99.0.2"])),
                             ("twice", self.says({}, floating=[GATEWAY] * 2)), ("a list", self.says({}, floating=GATEWAY)),
+                            ("need port 80/tcp", self.says({"addresses": [self.node.ip], "announce": "none"}, sync_port=HTTP)),
                             ("needs peers", self.says({}, nodes=None, sync=True)), ("true or false", self.says({}, sync="off"))):
             self.assertRegex(said, f"^1 .*{words}")
 

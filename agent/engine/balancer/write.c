@@ -10,6 +10,7 @@
 #include "control/engine/cluster/lookup.h"
 #include "control/engine/cluster/service_spec.h"
 #include "control/mesh/pool.h"
+#include "control/store/cluster_ports.h"
 #include "lbtables/array.h"
 
 enum { PORTS_MAX = 20000 }; /* a service's object holds each port four times */
@@ -225,6 +226,8 @@ static int review(struct change *c, const struct store_view *after, bool has_new
 	json_array_foreach (json_object_get(c->file, "services"), i, entry)
 		if ((has_new_settings || json_object_get(c->touched, json_text(entry, "name"))) && propose(c, after, entry))
 			return refuse(c, i);
+	if (cluster_ports_check_settings(after, store_cluster(c->view)->spec, store_cluster(after)->spec, &c->error))
+		return c->error.code;
 	json_decref(c->lines);
 	c->lines = mesh_difference(was, is);
 	return 0;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "control/engine/cluster/service_spec.h"
+#include "control/store/cluster_ports.h"
 #include "control/store/servers.h"
 #include "lbtables/announce/announce.h"
 
@@ -125,6 +126,7 @@ int service_spec_check_in_cluster(const struct store_view *view, const Fl__Servi
 	return balancing_check_nodes(view, &options, problem)
 		   ?: balancing_check_allowed(view, spec, problem)
 		   ?: check_announced(view, spec->name, &options, problem)
+		   ?: cluster_ports_check_service(view, spec, problem)
 		   ?: service_spec_check_host_network(view, spec, problem)
 		   ?: service_spec_check_canaries(view, spec, problem);
 }

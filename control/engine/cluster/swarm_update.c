@@ -10,6 +10,7 @@
 #include "control/engine/cluster/swarm_show.h"
 #include "control/membership/founding.h"
 #include "control/store/balancing.h"
+#include "control/store/cluster_ports.h"
 
 void swarm_unlock_key(struct engine *engine, struct api_request *request,
 		      const struct store_view *view)
@@ -154,6 +155,7 @@ void swarm_update(struct engine *engine, struct api_request *request, const stru
 		return;
 	founding_merge_spec(cluster->spec, spec, &merged);
 	if (balancing_check_cluster_labels(view, &merged.spec, &error) ||
+	    cluster_ports_check_settings(view, cluster->spec, &merged.spec, &error) ||
 	    (engine->ops->check_servers && engine->ops->check_servers(view, &merged.spec, NULL, NULL, &error)))
 		api_reply_rpc(request, API_RPC_INVALID_ARGUMENT, "%s", error.message);
 	else
