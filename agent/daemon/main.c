@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/container/monitors.h"
+#include "agent/daemon/this_node_ports.h"
 #include "agent/network/access_file.h"
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
@@ -292,6 +293,7 @@ static int open_surveys(struct program *program, struct error *error)
 									 .run_dir = s->run_dir,
 									 .state_dir = program->director_state,
 									 .check_commands = s->check_commands,
+									 .list_ports = node_list_ports,
 									 .log = said_line,
 									 .answer = node_survey,
 									 .context = &program->node});

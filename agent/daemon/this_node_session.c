@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/daemon/this_node_ports.h"
 #include "control/base/clock.h"
 #include "agent/autoscale/autoscaler.h"
 #include "agent/autoscale/loads.h"
@@ -104,7 +105,13 @@ Fl__NodeDescription *node_describe(struct node *node)
 		struct generic_resources generic = {.resources = *copy.resources};
 		struct joining_tls_info certificate;
 		struct site_report site;
+		struct kept_ports kept = {0};
+		uint32_t ports[OWN_PORTS_MAX];
 
+		node_list_ports(&node, &kept);
+		for (uint32_t i = 0; i < kept.ports.count; i++)
+			ports[copy.n_own_ports++] = kept.ports.at[i].number;
+		copy.own_ports = ports;
 		copy.vtep = vtep.text;
 		site_report_read(&site, &copy);
 		worker_each_problem(node->worker, note_problem, problem);
