@@ -67,6 +67,7 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 		return;
 	for (size_t i = 0; i < question->n_proposal; i++) {
 		proposed[i].told = question->proposal[i];
+		proposed[i].is_proposed = true;
 		pool_read(&proposed[i]);
 		proposed[i].is_directed = proposed[i].file && pool_is_directed_by(proposed[i].told, d->node_id);
 		if (proposed[i].file)
@@ -192,6 +193,8 @@ static void answer(struct director *d, const Fl__Survey *question)
 		list_servers(d, question->servers_of, services);
 	for (const struct pool *p = d->pools; !question->n_proposal && p < d->pools + d->pool_count; p++) {
 		failure = p->file ? failure : p->problem.message;
+		if (p->file && !p->is_directed && p->told->n_copiers && question->servers_of)
+			json_object_set_new(entry_of(services, p->file->services->name), "spare", json_true());
 		if (p->file && p->is_directed && p->problem.code)
 			json_object_set_new(entry_of(services, p->file->services->name), "problem",
 					    json_string(p->problem.message));

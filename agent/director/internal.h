@@ -15,6 +15,7 @@ struct pool {
 	Fl__MeshPool *told;
 	struct mesh *file; /* with its only service. NULL: this release cannot read it */
 	bool is_directed;  /* by this node */
+	bool is_proposed;  /* so the leader has yet to choose its copiers */
 	bool is_fitted;    /* to the machine */
 	bool cannot_check;
 	struct error problem; /* the first reason for which the node leaves servers out */

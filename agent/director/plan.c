@@ -3,7 +3,9 @@
 #include "agent/director/internal.h"
 #include "agent/static/targets.h"
 #include "dataplane/library/convert.h"
+#include "dataplane/library/failover.h"
 #include "dataplane/mesh_parts.h"
+#include "lbtables/announce/announce.h"
 #include "lbtables/rules/ring.h"
 
 static void take_verdicts(struct director *d)
@@ -89,7 +91,7 @@ static const struct dp_service *plan_pools(struct director *d, struct dp_plan *p
 	plan->services = all;
 	plan->dp.service_count = count;
 	plan->dp.directors = peers;
-	for (uint32_t i = 1; i < d->mesh.node_count; i++)
+	for (uint32_t i = 1; i < failover_node_count(&d->mesh); i++)
 		peers[plan->dp.director_count++] = d->mesh.nodes[i].vtep;
 	return pools;
 }
@@ -163,6 +165,30 @@ static void add_pools(struct director *d, struct dp_plan *plan)
 	plan->dp.service_count = kept;
 }
 
+static bool is_directed_at(const struct mesh *mesh, struct ip_address address)
+{
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (static_names_address(&mesh->services[i], address))
+			return true;
+	return false;
+}
+
+/* A service of tasks may announce the same address, but only the chosen directors can serve all its ports. */
+static void withhold_addresses(const struct director *d, struct dp_plan *plan)
+{
+	struct announce_tally *others = dp_plan_take(plan, 1, sizeof(*others));
+
+	if (!others)
+		return;
+	for (const struct pool *p = d->pools; p < d->pools + d->pool_count; p++)
+		if (p->file && !p->is_directed && p->told->n_copiers)
+			announce_tally_add(others, &p->file->services->balancing);
+	plan->dp.withheld = others->addresses;
+	for (uint32_t i = 0; i < others->count; i++)
+		if (!is_directed_at(&d->mesh, others->addresses[i]))
+			others->addresses[plan->dp.withheld_count++] = others->addresses[i];
+}
+
 /* The node sees to this itself, because no leader could reach it to undo the service. */
 static void keep_own_ports(struct director *d, struct dp_plan *plan)
 {
@@ -185,5 +211,6 @@ static void keep_own_ports(struct director *d, struct dp_plan *plan)
 void director_plan(void *director, struct dp_plan *plan)
 {
 	add_pools(director, plan);
+	withhold_addresses(director, plan);
 	keep_own_ports(director, plan);
 }

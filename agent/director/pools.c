@@ -7,15 +7,26 @@
 #include "control/base/json_auto.h"
 #include "control/base/message_copy.h"
 #include "dataplane/library/convert.h"
+#include "dataplane/sync_status.h"
 
 enum { SLICE_NS = 20000000 }; /* then the loop gets a turn, for Raft's heartbeats */
 
+static bool is_listed(char *const *ids, size_t count, const char *id)
+{
+	for (size_t i = 0; i < count; i++)
+		if (!strcmp(ids[i], id))
+			return true;
+	return false;
+}
+
 bool pool_is_directed_by(const Fl__MeshPool *told, const char *node_id)
 {
-	for (size_t i = 0; i < told->n_directors; i++)
-		if (!strcmp(told->directors[i], node_id))
-			return true;
-	return !told->is_constrained;
+	return !told->is_constrained || is_listed(told->directors, told->n_directors, node_id);
+}
+
+static bool is_copied_by(const Fl__MeshPool *told, const char *node_id)
+{
+	return told->n_copiers ? is_listed(told->copiers, told->n_copiers, node_id) : pool_is_directed_by(told, node_id);
 }
 
 void pool_read(struct pool *pool)
@@ -51,8 +62,17 @@ static uint32_t add_node(struct mesh *mesh, const Fl__MeshNode *from)
 	return (uint32_t)(node - mesh->nodes);
 }
 
-static void add_directors(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh)
+/* A node that announces the service needs its floating addresses, even without a peer. */
+static bool takes_part(const struct director *d, const struct pool *pool)
 {
+	return pool->is_directed && (pool->file->services->balancing.announce || is_copied_by(pool->told, d->node_id));
+}
+
+static void add_copiers(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh)
+{
+	/* For a proposal, any 16 stand for those that the leader will choose. */
+	const uint32_t room = count && pools[count - 1].is_proposed ? DP_SYNC_NODES_MAX : UINT32_MAX;
+
 	mesh->nodes[mesh->node_count++].vtep = d->vtep;
 	for (size_t n = 0; n < d->state->nodes.count; n++) {
 		const Fl__MeshNode *node = mesh_state_node_at(d->state, n);
@@ -62,12 +82,35 @@ static void add_directors(const struct director *d, const struct pool *pools, si
 		for (const struct pool *p = pools; p < pools + count; s += p++->is_directed) {
 			if (!p->is_directed || !pool_is_directed_by(p->told, node->id))
 				continue;
+			if (!is_copied_by(p->told, node->id) || !is_copied_by(p->told, d->node_id)) {
+				s->has_spares = true;
+				continue;
+			}
+			if (index == MESH_NO_NODE && mesh->node_count >= room)
+				continue;
 			index = index == MESH_NO_NODE ? add_node(mesh, node) : index;
 			s->idle_nodes &= index < 32 ? ~(1U << index) : ~0U;
 		}
 	}
 	for (uint32_t i = 0; mesh->node_count < 32 && i < mesh->service_count; i++)
 		mesh->services[i].idle_nodes &= (1U << mesh->node_count) - 1;
+}
+
+/* The rules for servers that are directors too must know the other directors as well. */
+static void add_spares(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh)
+{
+	const uint32_t copiers = mesh->node_count;
+
+	for (size_t n = 0; n < d->state->nodes.count; n++) {
+		const Fl__MeshNode *node = mesh_state_node_at(d->state, n);
+		bool directs = false;
+
+		for (const struct pool *p = pools; p < pools + count && !directs; p++)
+			directs = p->is_directed && pool_is_directed_by(p->told, node->id);
+		if (directs)
+			add_node(mesh, node);
+	}
+	mesh->spare_count = mesh->node_count - copiers;
 }
 
 /* 2: a source of the service; 1: maybe the gateway of its nat servers. */
@@ -81,16 +124,20 @@ static int use_of(const struct static_service *s, struct ip_address floating)
 }
 
 /* The list is the cluster's. This node leaves an address to other directors that have more use for it. */
-static void keep_own_floating(const struct pool *pools, size_t count, struct mesh *mesh)
+static void keep_own_floating(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh)
 {
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < mesh->floating_count; i++) {
 		int uses[2] = {0};
 
-		for (const struct pool *p = pools; p < pools + count; p++)
-			if (p->file && use_of(p->file->services, mesh->floating[i]) > uses[p->is_directed])
-				uses[p->is_directed] = use_of(p->file->services, mesh->floating[i]);
+		for (const struct pool *p = pools; p < pools + count; p++) {
+			const int use = p->file ? use_of(p->file->services, mesh->floating[i]) : 0;
+			const bool is_own = use && takes_part(d, p);
+
+			if (use > uses[is_own])
+				uses[is_own] = use;
+		}
 		if (uses[true] >= uses[false])
 			mesh->floating[kept++] = mesh->floating[i];
 	}
@@ -116,10 +163,13 @@ int pools_compose(const struct director *d, const struct pool *pools, size_t cou
 		if (!pools[i].is_directed || !pools[i].file)
 			continue;
 		mesh->services[mesh->service_count] = *pools[i].file->services;
-		mesh->services[mesh->service_count++].idle_nodes = ~1U; /* this node is the first */
+		mesh->services[mesh->service_count].has_spares = false;
+		mesh->services[mesh->service_count++].idle_nodes =
+		    takes_part(d, &pools[i]) ? ~1U : ~0U; /* this node is the first */
 	}
-	add_directors(d, pools, count, mesh);
-	keep_own_floating(pools, count, mesh);
+	add_copiers(d, pools, count, mesh);
+	add_spares(d, pools, count, mesh);
+	keep_own_floating(d, pools, count, mesh);
 	return 0;
 }
 

@@ -8,17 +8,19 @@
 #include "control/base/json_auto.h"
 #include "control/base/message_copy.h"
 #include "control/mesh/state.h"
+#include "control/mesh/teams.h"
 #include "control/scheduler/constraint.h"
 #include "control/store/message.h"
 #include "control/store/servers.h"
 
-Fl__MeshPool *mesh_pool_make(const struct store_view *view, const Fl__Service *service, json_t *entry)
+Fl__MeshPool *mesh_pool_make(const struct store_view *view, const Fl__Service *service, json_t *entry, const json_t *copiers)
 {
 	const Fl__Placement *placement = service->spec->task_template ? service->spec->task_template->placement : NULL;
 	AUTO_FREE char **directors = (char **)calloc(store_count(view, STORE_NODE) + 1, sizeof(char *));
 	AUTO_JSON json_t *file = servers_file(store_cluster(view) ? store_cluster(view)->spec : NULL);
 	AUTO_FREE char *text = json_array_append(json_object_get(file, "services"), entry) ? NULL : json_dumps(file, JSON_COMPACT);
 	Fl__MeshPool pool = FL__MESH_POOL__INIT;
+	char *chosen[TEAM_SIZE_MAX];
 	struct store_iterator nodes;
 	const Fl__Node *node;
 
@@ -32,6 +34,15 @@ Fl__MeshPool *mesh_pool_make(const struct store_view *view, const Fl__Service *s
 	while (pool.is_constrained && (node = store_next(&nodes)))
 		if (constraints_match(placement->constraints, placement->n_constraints, node))
 			directors[pool.n_directors++] = node->id;
+	pool.copiers = chosen;
+	for (size_t i = 0; i < json_array_size(copiers); i++)
+		chosen[pool.n_copiers++] = (char *)json_string_value(json_array_get(copiers, i));
+	/* A node without the flows must not attract the clients, unless no other could stand by. */
+	if (pool.n_copiers > 1 && service_balancing(service->spec).announce) {
+		pool.has_is_constrained = pool.is_constrained = true;
+		pool.directors = chosen;
+		pool.n_directors = pool.n_copiers;
+	}
 	return message_copy(&pool.base);
 }
 
@@ -56,7 +67,7 @@ int mesh_pool_take(struct mesh_service *service, const struct mesh_table *table,
 {
 	struct error error = {0};
 	AUTO_JSON json_t *entry = from && service_has_pool(from->spec) ? servers_entry(from->spec, &error) : NULL;
-	Fl__MeshPool *pool = entry ? mesh_pool_make(table->view, from, entry) : NULL;
+	Fl__MeshPool *pool = entry ? mesh_pool_make(table->view, from, entry, json_object_get(table->copiers, from->id)) : NULL;
 	int same;
 
 	if (entry ? !pool : error.code == -ENOMEM)

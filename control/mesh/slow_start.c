@@ -36,8 +36,7 @@ void mesh_ramp_places(struct mesh_service *service, const struct mesh_table *tab
 
 void mesh_ramp_note(struct mesh_table *table, const struct mesh_item *item)
 {
-	if (item->ramps.due_ms && (!table->due_ms || item->ramps.due_ms < table->due_ms))
-		table->due_ms = item->ramps.due_ms;
+	mesh_wake_at(table, item->ramps.due_ms);
 }
 
 static void mark_due(struct mesh_table *table, const struct id_map *items)
@@ -58,6 +57,7 @@ bool mesh_table_set_time(struct mesh_table *table, uint64_t now_ms)
 	if (!table->due_ms || now_ms < table->due_ms)
 		return false;
 	table->due_ms = 0;
+	table->pools_dirty = true;
 	mark_due(table, &table->services);
 	mark_due(table, &table->overlays);
 	return true;

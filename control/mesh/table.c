@@ -6,6 +6,7 @@
 #include "control/mesh/table.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
@@ -38,6 +39,8 @@ static void clear(struct mesh_table *table)
 	mesh_ejections_clear(&table->ejections);
 	store_view_release(table->view);
 	free(table->ingress);
+	json_decref(table->copiers);
+	table->copiers = NULL;
 	table->view = NULL;
 	table->ingress = NULL;
 }
@@ -191,6 +194,7 @@ static int handle_event(struct mesh_table *table, const struct store_event *even
 {
 	const void *object = event->after ? event->after : event->before;
 
+	table->pools_dirty |= event->table != STORE_TASK;
 	switch (event->table) {
 	case STORE_TASK: {
 		const Fl__Task *task = object;
@@ -268,6 +272,7 @@ int mesh_table_suspect(struct mesh_table *table, const char *node_id, bool suspe
 	if (!node || node->suspect == suspect)
 		return 0;
 	node->suspect = suspect;
+	table->pools_dirty = true;
 	return mesh_mark_services_on(table, node_id);
 }
 
@@ -278,6 +283,7 @@ int mesh_table_behind(struct mesh_table *table, const char *node_id, bool behind
 	if (!node || node->behind == behind)
 		return 0;
 	node->behind = behind;
+	table->pools_dirty = true;
 	return mesh_mark_services_on(table, node_id);
 }
 
@@ -397,6 +403,7 @@ int mesh_table_reset(struct mesh_table *table, const struct store_view *view,
 	    .view = store_view_hold(view),
 	    .leadership = new_leadership(other),
 	    .change = 1,
+	    .pools_dirty = true,
 	    .settings_dirty = true,
 	    .message_size = table->message_size,
 	};
@@ -497,6 +504,9 @@ int mesh_table_build(struct mesh_table *table)
 		rc = build_dirty(table, true);
 	if (!rc && has_news)
 		rc = mesh_ejections_follow(table);
+	if (!rc && table->pools_dirty)
+		rc = mesh_copiers_follow(table);
+	table->pools_dirty = rc != 0;
 	used_ipv6 = table->uses_ipv6;
 	if (!rc)
 		rc = build_dirty(table, false);

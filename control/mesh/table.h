@@ -67,7 +67,7 @@ int mesh_table_build(struct mesh_table *table);
  */
 void mesh_table_be_patient(struct mesh_table *table, bool patient);
 bool mesh_table_gathers(const struct mesh_table *table);
-/* For slow start. True: a ramp's next step is due, so build. The second says when that will be; 0: never. */
+/* True: a ramp's next step or a copier's replacement is due, so build. The second says when that will be; 0: never. */
 bool mesh_table_set_time(struct mesh_table *table, uint64_t now_ms);
 uint64_t mesh_table_due_ms(const struct mesh_table *table);
 uint64_t mesh_table_version(const struct mesh_table *table); /* never 0; differs between leaders */

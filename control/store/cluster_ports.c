@@ -29,7 +29,7 @@ static uint32_t sync_port_of(const struct store_view *view, const Fl__ClusterSpe
 {
 	AUTO_JSON json_t *settings = servers_file(spec);
 
-	if (json_is_false(json_object_get(settings, "sync")))
+	if (!servers_copy_flows(spec))
 		return 0;
 	return (uint32_t)json_number_or(settings, "sync_port", store_cluster(view)->data_path_port);
 }

@@ -297,3 +297,10 @@ void servers_write_cluster_labels(const json_t *file, json_t *labels)
 	for (const struct row *row = cluster_rows; row->label; row++)
 		write_label(row->label, json_object_get(file, row->key), row->form, labels);
 }
+
+bool servers_copy_flows(const Fl__ClusterSpec *spec)
+{
+	AUTO_JSON json_t *settings = servers_file(spec);
+
+	return !json_is_false(json_object_get(settings, "sync"));
+}

@@ -23,6 +23,8 @@ bool service_has_pool(const Fl__ServiceSpec *spec);
 json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error);
 /* A mesh file with the cluster's settings and no service. spec may be NULL. */
 json_t *servers_file(const Fl__ClusterSpec *spec);
+/* Its setting "sync". */
+bool servers_copy_flows(const Fl__ClusterSpec *spec);
 
 /* The way back, for what the parser has accepted. labels: an object, in which these replace the labels that a file can express. */
 void servers_write_labels(const json_t *entry, json_t *labels);

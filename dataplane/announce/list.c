@@ -136,6 +136,27 @@ static int add_vias6(struct announce_list *list, const struct dp_mesh *mesh)
 	return 0;
 }
 
+static bool is_withheld(const struct dp_mesh *mesh, struct ip_address address)
+{
+	for (uint32_t i = 0; i < mesh->withheld_count; i++)
+		if (ip_address_equals(mesh->withheld[i], address))
+			return true;
+	return false;
+}
+
+static void drop_withheld(struct announce_list *list)
+{
+	const uint32_t count = list->count;
+
+	list->count = list->ipv4_count = 0;
+	for (uint32_t i = 0; i < count; i++) {
+		if (is_withheld(&list->mesh, list->items[i].address))
+			continue;
+		list->ipv4_count += !ip_address_is6(list->items[i].address);
+		list->items[list->count++] = list->items[i];
+	}
+}
+
 int announce_list_make(const struct dp_mesh *mesh, struct announce_list *list)
 {
 	const uint32_t count = collect(mesh, NULL);
@@ -152,7 +173,10 @@ int announce_list_make(const struct dp_mesh *mesh, struct announce_list *list)
 	err = add_addresses(list, mesh);
 	if (!err)
 		err = add_vias(list, mesh);
-	return err ? err : add_vias6(list, mesh);
+	if (!err)
+		err = add_vias6(list, mesh);
+	drop_withheld(list);
+	return err;
 }
 
 void announce_list_free(struct announce_list *list)

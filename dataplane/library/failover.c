@@ -34,9 +34,16 @@ static uint8_t families_by(const struct static_service *s, enum lb_forward first
 	return families;
 }
 
+uint32_t failover_node_count(const struct mesh *mesh)
+{
+	return mesh->node_count - mesh->spare_count;
+}
+
 uint16_t failover_sync_port(const struct mesh *mesh)
 {
-	return mesh->no_sync || mesh->node_count < 2 || mesh->node_count > DP_SYNC_NODES_MAX ? 0 : mesh->sync_port ?: mesh->vxlan_port;
+	if (mesh->no_sync || failover_node_count(mesh) < 2 || failover_node_count(mesh) > DP_SYNC_NODES_MAX)
+		return 0;
+	return mesh->sync_port ?: mesh->vxlan_port;
 }
 
 bool failover_floats(const struct mesh *mesh, struct ip_address source)
@@ -54,7 +61,7 @@ static bool directs(const struct static_service *s, uint32_t node)
 
 static uint32_t director_count(const struct mesh *mesh, const struct static_service *s)
 {
-	return mesh->node_count - (uint32_t)__builtin_popcount(s->idle_nodes);
+	return failover_node_count(mesh) - (uint32_t)__builtin_popcount(s->idle_nodes);
 }
 
 /* Among the service's directors. By VTEP, so that the order of the list does not matter. */
@@ -62,7 +69,7 @@ static uint32_t rank_of(const struct mesh *mesh, const struct static_service *s,
 {
 	uint32_t rank = 0;
 
-	for (uint32_t i = 0; i < mesh->node_count; i++)
+	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
 		rank += directs(s, i) && ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
 	return rank;
 }
@@ -79,7 +86,7 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 			continue;
 		for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
 			turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
-		for (uint32_t i = 0; i < mesh->node_count; i++)
+		for (uint32_t i = 0; i < failover_node_count(mesh); i++)
 			if (directs(s, i) && rank_of(mesh, s, i) == turn % director_count(mesh, s))
 				return mesh->nodes[i].vtep;
 	}
@@ -88,7 +95,9 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 
 uint32_t failover_port_share(const struct mesh *mesh, const struct static_service *s)
 {
-	for (uint32_t i = 0; failover_sync_port(mesh) && i < s->source_count; i++)
+	if (!failover_sync_port(mesh) || !directs(s, mesh->self))
+		return 0;
+	for (uint32_t i = 0; i < s->source_count; i++)
 		if (is_vip(mesh, s->sources[i]) || (is_by_arp(s) && failover_floats(mesh, s->sources[i])))
 			return rank_of(mesh, s, mesh->self) << LB_POOL_SHARE_SHIFT | (director_count(mesh, s) - 1)
 											 << LB_POOL_LAST_SHARE_SHIFT;
@@ -115,7 +124,7 @@ static const char *floating_fault(const struct mesh *mesh, uint32_t index)
 
 static const char *source_fault(const struct mesh *mesh, const struct static_service *service, struct ip_address source)
 {
-	if (!failover_floats(mesh, source))
+	if (!failover_floats(mesh, source) || !directs(service, mesh->self))
 		return NULL;
 	FOR_EACH_SERVICE (mesh, s)
 		if (static_names_address(s, source) && families_by(s, LB_FORWARD_DR, LB_FORWARD_GUE))
@@ -127,7 +136,7 @@ static const char *source_fault(const struct mesh *mesh, const struct static_ser
 
 bool failover_moves_source(const struct mesh *mesh, const struct static_service *service, struct ip_address source)
 {
-	return failover_floats(mesh, source) && !source_fault(mesh, service, source);
+	return directs(service, mesh->self) && failover_floats(mesh, source) && !source_fault(mesh, service, source);
 }
 
 /* A source in "vips" is no error, because an interface may have it. failover_gap reports it. */
@@ -165,11 +174,11 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 
 		if (!is_left_to_keepalived(mesh, *a) && !failover_moves_source(mesh, s, *a))
 			return false;
-		for (uint32_t i = 0; i < mesh->node_count; i++)
+		for (uint32_t i = 0; i < failover_node_count(mesh); i++)
 			if (!home.s_addr || home.s_addr == mesh->nodes[i].vtep.s_addr)
 				found[i] |= mesh_family_of(*a);
 	}
-	for (uint32_t i = 0; i < mesh->node_count; i++)
+	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
 		if (directs(s, i) && families & ~found[i])
 			return false;
 	return true;
@@ -185,6 +194,8 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) || !mesh->has_key || mesh->node_count == 1 ||
 	    (is_adopted && !failover_sync_port(mesh)))
 		return NULL;
+	if (!directs(s, mesh->self) || (s->has_spares && director_count(mesh, s) == 1))
+		return "a node copies flows with at most 15 others; give the services fewer directors by \"constraints\"";
 	if (!failover_sync_port(mesh))
 		return mesh->no_sync
 			   ? "no other node has their flows; remove \"sync\": false"

@@ -4,6 +4,8 @@
 /* What a mesh needs so that connections to servers outlive a node (docs/failover.md). Pure. */
 #include "dataplane/library/mesh.h"
 
+/* This node and those with which it shares its flows. They come first in the mesh. */
+uint32_t failover_node_count(const struct mesh *mesh);
 /* 0: the nodes copy no flows. */
 uint16_t failover_sync_port(const struct mesh *mesh);
 /* Do the nodes announce this source by ARP? */

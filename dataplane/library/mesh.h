@@ -99,7 +99,8 @@ struct static_service {
 	char *check_text;
 	struct static_backend *named; /* the entries that have a name in place of an address */
 	uint32_t named_count;
-	uint32_t idle_nodes; /* a bit for each of the first nodes that does not direct it */
+	uint32_t idle_nodes; /* a bit for each of the first nodes that does not copy its flows */
+	bool has_spares;     /* some of its directors do not */
 	uint32_t *owners;    /* how many meshes share its arrays; NULL: one */
 };
 
@@ -120,7 +121,8 @@ struct mesh {
 	bool no_sync;
 	uint8_t families; /* of services that name none; 0: not given */
 	struct static_node *nodes;
-	uint32_t node_count; /* 0: this node is alone, and answers at all its addresses */
+	uint32_t node_count;  /* 0: this node is alone, and answers at all its addresses */
+	uint32_t spare_count; /* the last of the nodes, with which this one exchanges no flows */
 	struct static_service *services;
 	uint32_t service_count;
 	uint64_t flows_max, slots_max, backends_max; /* 0: default */

@@ -72,10 +72,10 @@ class Cluster(Premises):
             return len(holders) == 1 and holders[0]
         return wait_for(found, START_S, "one node holds the addresses")
 
-    def wait_copied(self):
+    def wait_copied(self, hosts=None):
         def active(host):
             return sum(row["active"] for row in json.loads(host.fairlead("backends", "--json")) if row["service"] == "lines")
         try:
-            wait_for(lambda: len({active(host) for host in self.lab.hosts}) == 1, WAIT_S, "all nodes have all flows")
+            wait_for(lambda: len({active(host) for host in hosts or self.lab.hosts}) == 1, WAIT_S, "all nodes have all flows")
         except TimeoutError:
             self.fail("".join(host.fairlead("backends") for host in self.lab.hosts))

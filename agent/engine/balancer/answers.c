@@ -199,6 +199,12 @@ static void add_director(const struct store_view *view, json_t *rows, json_t *an
 	}
 }
 
+/* The leader has chosen other directors. */
+static bool is_spare(const json_t *answers, const Fl__Node *node, const char *service)
+{
+	return json_is_true(json_object_get(said_of(answers, node, service), "spare"));
+}
+
 /* A name has a row of its own only while it has no address. */
 static void list_service(const struct store_view *view, json_t *answers, const json_t *entry, json_t *list)
 {
@@ -217,7 +223,7 @@ static void list_service(const struct store_view *view, json_t *answers, const j
 	json_array_foreach (json_object_get(said_of(answers, node, service), "servers"), i, row)
 		json_object_set(resolved, json_text(row, "name") ?: "", row_of(rows, service, json_text(row, "server") ?: "", row));
 	FOR_EACH_NODE(view, nodes, node)
-	if (constraints_admit(spec, node))
+	if (constraints_admit(spec, node) && !is_spare(answers, node, service))
 		add_director(view, rows, answers, node, service);
 	json_object_foreach (rows, server, row)
 		if (host_port_parse(server, &at) && !json_object_get(resolved, at.host))

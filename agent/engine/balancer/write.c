@@ -209,7 +209,7 @@ static int propose(struct change *c, const struct store_view *after, json_t *ent
 		    &c->error, -EINVAL,
 		    "the cluster has no ingress network; create one with: network create --ingress -d overlay ingress");
 	if (!array_resize((void *)&c->proposal, c->proposal_count + 1, sizeof(Fl__MeshPool *)) ||
-	    !(pool = mesh_pool_make(after, service, entry)))
+	    !(pool = mesh_pool_make(after, service, entry, NULL)))
 		return -ENOMEM;
 	c->proposal[c->proposal_count++] = pool;
 	return c->file_name && pool->is_constrained && !pool->n_directors

@@ -90,7 +90,7 @@ if cmocka_dep.found()
 
   # The leader's mesh, told to what agents keep of it.
   agent_mesh = files('../../../agent/mesh/state.c', '../../../agent/mesh/overlay_change.c')
-  foreach name : ['table', 'rolling', 'overlay', 'balancing', 'random', 'scale', 'refused']
+  foreach name : ['table', 'rolling', 'overlay', 'balancing', 'copiers', 'random', 'scale', 'refused']
     test('mesh_' + name, executable('test_mesh_' + name, 'mesh' / name + '_test.c', agent_mesh,
       dependencies: [name == 'refused' ? refusal_dep : [], mesh_table_dep, attachment_plan_dep, unit_deps]))
   endforeach
