@@ -152,6 +152,8 @@ int pools_compose(const struct director *d, const struct pool *pools, size_t cou
 		settings = pools[i].file ?: settings;
 	*mesh = *settings;
 	mesh->has_key = true;
+	if (count && pools[count - 1].told->sync_key.len == sizeof(mesh->sync_key))
+		memcpy(mesh->sync_key, pools[count - 1].told->sync_key.data, sizeof(mesh->sync_key));
 	mesh->vxlan_port = (uint16_t)d->state->vxlan_port;
 	snprintf(mesh->uplink, sizeof(mesh->uplink), "%s", d->uplink);
 	mesh->service_count = 0;

@@ -63,6 +63,18 @@ static uint32_t share_of_tasks(const struct mesh_service *service, const struct 
 	return share < BALANCING_SHARE_ALL ? share : BALANCING_SHARE_ALL;
 }
 
+static int add_sync_key(Fl__MeshPool *pool, const struct mesh_table *table)
+{
+	uint8_t *key = malloc(sizeof(table->sync_key));
+
+	if (!key)
+		return -ENOMEM;
+	memcpy(key, table->sync_key, sizeof(table->sync_key));
+	pool->has_sync_key = true;
+	pool->sync_key = (ProtobufCBinaryData){sizeof(table->sync_key), key};
+	return 0;
+}
+
 int mesh_pool_take(struct mesh_service *service, const struct mesh_table *table, const Fl__Service *from)
 {
 	struct error error = {0};
@@ -72,6 +84,10 @@ int mesh_pool_take(struct mesh_service *service, const struct mesh_table *table,
 
 	if (entry ? !pool : error.code == -ENOMEM)
 		return -ENOMEM;
+	if (pool && table->tells_sync_key && add_sync_key(pool, table)) {
+		fl__mesh_pool__free_unpacked(pool, NULL);
+		return -ENOMEM;
+	}
 	if (pool) {
 		pool->has_task_share = true;
 		pool->task_share = share_of_tasks(service, table);

@@ -409,6 +409,7 @@ int mesh_table_reset(struct mesh_table *table, const struct store_view *view,
 	};
 	list_init(&table->changes);
 	list_init(&table->dirty);
+	mesh_sync_key_begin(table, inherited);
 	if (inherited && inherited->complete && !inherited->more)
 		rc = inherit(table, inherited);
 	return rc ? rc : mark_all(table);
@@ -504,8 +505,10 @@ int mesh_table_build(struct mesh_table *table)
 		rc = build_dirty(table, true);
 	if (!rc && has_news)
 		rc = mesh_ejections_follow(table);
-	if (!rc && table->pools_dirty)
+	if (!rc && table->pools_dirty) {
+		mesh_sync_key_follow(table);
 		rc = mesh_copiers_follow(table);
+	}
 	table->pools_dirty = rc != 0;
 	used_ipv6 = table->uses_ipv6;
 	if (!rc)

@@ -288,6 +288,7 @@ void static_add_services(const struct mesh *mesh, const struct host *host, struc
 	static_add_substitutes(mesh, host, plan);
 	add_floating(mesh, plan);
 	plan->dp.sync_port = failover_sync_port(mesh);
+	memcpy(plan->dp.sync_key, mesh->sync_key, sizeof(plan->dp.sync_key));
 	plan->dp.tcp_timeout_s = mesh->tcp_timeout_s;
 	plan->dp.udp_timeout_s = mesh->udp_timeout_s;
 	add_gap(mesh, &plan->dp);

@@ -34,7 +34,7 @@ static struct fairlead_address *list_addresses(const struct ip_address *addresse
 
 struct fairlead_settings library_describe_settings(const struct mesh *mesh, struct dp_plan *room)
 {
-	return (struct fairlead_settings){
+	struct fairlead_settings settings = {
 	    .size = sizeof(struct fairlead_settings),
 	    .vips = join_addresses(mesh->vips, mesh->vip_count, &mesh->vips6, room),
 	    .vip_count = (size_t)mesh->vip_count + mesh->vips6.count,
@@ -49,6 +49,9 @@ struct fairlead_settings library_describe_settings(const struct mesh *mesh, stru
 	    .floating_count = mesh->floating_count,
 	    .sync_port = mesh->sync_port,
 	};
+
+	memcpy(settings.sync_key, mesh->sync_key, sizeof(settings.sync_key));
+	return settings;
 }
 
 struct fairlead_node *library_describe_nodes(const struct mesh *mesh, struct dp_plan *room)

@@ -133,6 +133,7 @@ int entries_read_settings(const struct fairlead_settings *settings, struct mesh 
 	to->udp_timeout_s = s.udp_timeout_s;
 	to->sync_port = (uint16_t)s.sync_port;
 	to->no_sync = s.flags & FAIRLEAD_NO_SYNC;
+	memcpy(to->sync_key, s.sync_key, sizeof(to->sync_key));
 	to->has_key = s.key;
 	if (s.key)
 		memcpy(to->key, s.key, sizeof(to->key));

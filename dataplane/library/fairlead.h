@@ -158,6 +158,8 @@ struct fairlead_settings {
 	const struct fairlead_address *floating; /* sources and gateways that the nodes announce by ARP (failover.md) */
 	size_t floating_count;
 	uint64_t sync_port; /* the TCP port of the copies; 0: the number of vxlan_port */
+	/* Authenticates the copies. Draw it apart from key, the same for all nodes. Zeros: key does. */
+	uint8_t sync_key[FAIRLEAD_KEY_SIZE];
 };
 
 int fairlead_settings_set(struct fairlead *lb, const struct fairlead_settings *settings);

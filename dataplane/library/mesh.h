@@ -112,6 +112,7 @@ struct mesh {
 	uint16_t vxlan_port;
 	bool has_key;
 	uint8_t key[16];
+	uint8_t sync_key[16]; /* zeros: not given */
 	struct in_addr *vips;
 	uint32_t vip_count;
 	struct mesh_addresses6 vips6;

@@ -19,7 +19,7 @@ UNCHECKED = "9bc188d2"  # a release that accepts such a service
 class StoredTest(Cluster, unittest.TestCase):
     @classmethod
     def start(cls, host):
-        host.engine.build = BUILD if host.daemon.has_joined else releases.build(UNCHECKED)
+        host.use_build(BUILD if host.daemon.has_joined else releases.build(UNCHECKED))
         super().start(host)
 
     def test_upgrade_recovers(self):

@@ -37,6 +37,7 @@ int change_plan(struct change *c, change_planner *planner)
 static int drop_node_keys(struct change *c)
 {
 	static const char *const keys[][2] = {{"key"},
+					      {"sync_key"},
 					      {"nodes"},
 					      {"node"},
 					      {"uplink", "start each node with fairleadd --uplink NAME"},

@@ -138,6 +138,33 @@ static void only_nodes_on_the_link_stand_by(void **state)
 	assert_int_equal(directors(), 3 << 18);
 }
 
+static void upgrade(int number)
+{
+	Fl__Node changed = stored(number);
+	Fl__NodeDescription description = *changed.description;
+
+	description.has_balancing_level = true;
+	description.balancing_level = BALANCING_SYNC_KEY_LEVEL;
+	changed.description = &description;
+	cluster_put(c, &changed.base);
+}
+
+static void the_copies_get_their_key_with_the_last_upgrade(void **state)
+{
+	uint8_t key[sizeof(node.key)];
+
+	(void)state;
+	for (int i = 0; i < 20; i++) {
+		assert_false(pool_of("wide")->has_sync_key);
+		upgrade(i);
+	}
+	assert_int_equal(pool_of("wide")->sync_key.len, sizeof(key));
+	memcpy(key, pool_of("wide")->sync_key.data, sizeof(key));
+	assert_memory_not_equal(key, node.key, sizeof(key));
+	elect_another_leader();
+	assert_memory_equal(key, pool_of("web")->sync_key.data, sizeof(key));
+}
+
 /* The first team is full. The second has one candidate in it, the third has two, and the last has all nodes. */
 static void overlapping_teams_give_no_node_too_many_peers(void **state)
 {
@@ -167,6 +194,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_dead_node_is_replaced_for_good, grow_to_20, teardown),
 	    cmocka_unit_test_setup_teardown(a_drained_node_hands_over_first, grow_to_20, teardown),
 	    cmocka_unit_test_setup_teardown(only_nodes_on_the_link_stand_by, grow_to_20, teardown),
+	    cmocka_unit_test_setup_teardown(the_copies_get_their_key_with_the_last_upgrade, grow_to_20, teardown),
 	    cmocka_unit_test(overlapping_teams_give_no_node_too_many_peers),
 	};
 
