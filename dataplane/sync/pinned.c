@@ -112,7 +112,7 @@ const char *dp_sync_state_text(enum dp_sync_state state)
 	static const char *const texts[] = {
 	    [DP_SYNC_UNREACHABLE] = "does not answer: it is offline, or a firewall drops the port",
 	    [DP_SYNC_REFUSES] = "refuses: its daemon is stopped or older, its file lacks this node, or a firewall rejects the port",
-	    [DP_SYNC_WRONG_KEY] = "has another \"key\"",
+	    [DP_SYNC_WRONG_KEY] = "has another \"key\" or \"sync_key\"",
 	    [DP_SYNC_COPYING] = "is sending its flows",
 	    [DP_SYNC_CURRENT] = "has sent all its flows"};
 

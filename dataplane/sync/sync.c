@@ -189,7 +189,7 @@ static void describe(struct sync_peers *all, const struct dp_mesh *mesh, const c
 
 	dp_sync_read(pin_dir, &old);
 	all->status.rejected = old.rejected;
-	memcpy(all->ends.key, mesh->key, sizeof(all->ends.key));
+	memcpy(all->ends.key, dp_sync_key(mesh), sizeof(all->ends.key));
 	all->ends.own_be = mesh->vtep.s_addr;
 	all->address = address_of(mesh, mesh->tunnel.s_addr ? mesh->tunnel : mesh->vtep);
 	all->status.port = mesh->sync_port;
@@ -295,7 +295,7 @@ static int start(struct sync **out, struct sync_setup setup, const struct dp_mes
 static uint64_t digest_peers(const struct dp_mesh *mesh)
 {
 	const uint64_t parts[] = {
-	    ring_name(mesh->key, sizeof(mesh->key)), ring_name(mesh->peers, mesh->peer_count * sizeof(*mesh->peers)),
+	    ring_name(dp_sync_key(mesh), sizeof(mesh->key)), ring_name(mesh->peers, mesh->peer_count * sizeof(*mesh->peers)),
 	    mesh->peers_down ? ring_name(mesh->peers_down, mesh->peer_count) : 0, mesh->vtep.s_addr, mesh->sync_port};
 
 	return ring_name(parts, sizeof(parts));
