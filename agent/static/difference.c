@@ -29,9 +29,10 @@ static void compare_keys(json_t *lines, const char *place, json_t *before, json_
 			continue;
 		from = json_dumps(was, JSON_ENCODE_ANY);
 		to = json_dumps(is, JSON_ENCODE_ANY);
-		json_array_append_new(lines, strcmp(key, "key")
-						 ? json_sprintf("~ %s%s: %s -> %s", place, key, from ?: "none", to ?: "none")
-						 : json_string("~ key"));
+		if (!strcmp(key, "key") || !strcmp(key, "sync_key")) /* secrets */
+			json_array_append_new(lines, json_sprintf("~ %s", key));
+		else
+			json_array_append_new(lines, json_sprintf("~ %s%s: %s -> %s", place, key, from ?: "none", to ?: "none"));
 	}
 }
 

@@ -102,6 +102,23 @@ static int read_tunnel(struct mesh *mesh, const struct json_place *root)
 	return 0;
 }
 
+static int read_sync_key(struct mesh *mesh, const struct json_place *root)
+{
+	static const uint8_t zeros[sizeof(mesh->sync_key)];
+	const struct json_place place = json_place_member(root, "sync_key");
+	int rc;
+
+	if (!json_place_given(&place))
+		return 0;
+	rc = mesh_field_key(&place, mesh->sync_key);
+	if (rc < 0)
+		return rc;
+	if (!memcmp(mesh->sync_key, zeros, sizeof(zeros)) || !memcmp(mesh->sync_key, mesh->key, sizeof(zeros)))
+		return json_place_error(&place, -EINVAL,
+					"must be random, and differ from \"key\"; make one with: openssl rand -hex 16");
+	return 0;
+}
+
 static int read_failover(struct mesh *mesh, const struct json_place *root, bool in_cluster)
 {
 	const struct json_place sync = json_place_member(root, "sync"), port = json_place_member(root, "sync_port");
@@ -173,9 +190,9 @@ static int read_timeouts(struct mesh *mesh, const struct json_place *root)
 
 static int read_mesh(struct mesh *mesh, const struct json_place *root, const char *node, const char *uplink, bool in_cluster)
 {
-	static const char *const keys[] = {"node",  "uplink",    "vni",     "vxlan_port", "key",      "vips",
-					   "nodes", "services",  "limits",  "timeouts",   "families", "floating",
-					   "sync",  "sync_port", "$schema", NULL};
+	static const char *const keys[] = {"node",  "uplink",    "vni",      "vxlan_port", "key",      "vips",
+					   "nodes", "services",  "limits",   "timeouts",   "families", "floating",
+					   "sync",  "sync_port", "sync_key", "$schema",    NULL};
 	__attribute__((cleanup(mesh_node_index_close))) struct mesh_node_index index = {0};
 	const struct json_place vips = json_place_member(root, "vips");
 	const struct json_place families = json_place_member(root, "families");
@@ -188,6 +205,8 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 		rc = read_uplink(mesh, root, uplink);
 	if (rc == 0)
 		rc = read_tunnel(mesh, root) ?: read_failover(mesh, root, in_cluster);
+	if (rc == 0)
+		rc = read_sync_key(mesh, root);
 	if (rc == 0 && json_place_given(&vips))
 		rc = mesh_field_any_addresses(&vips, &mesh->vips, &mesh->vip_count, &mesh->vips6);
 	if (rc == 0 && json_place_given(&families))

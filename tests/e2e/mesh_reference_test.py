@@ -31,7 +31,7 @@ CHECK = {"type": "https", "interval": "2s", "timeout": "1s", "retry_interval": "
 FULL = json.loads(json.dumps({
     **NODES, "$schema": "mesh.schema.json", "uplink": "eth0", "floating": ["10.99.0.201"], "families": ["ipv4"], "sync": True,
     "sync_port": 4790, "vni": 7, "vxlan_port": 4789, "timeouts": {"tcp": "1h", "udp": "1m"},
-    "limits": {"flows": 1024, "slots": 1 << 18, "backends": 1024},
+    "sync_key": "fedcba9876543210" * 2, "limits": {"flows": 1024, "slots": 1 << 18, "backends": 1024},
     "services": [{"name": "a", "ports": [{"published": 80, "target": 80, "protocol": "tcp"}, {"published": 53, "protocol": "udp"}],
                   "addresses": [FRONT], "families": ["ipv4"], "announce": "arp", "allow": ["10.0.0.0/8"], "scheduler": "mh",
                   "affinity": "10m", "max_connections": 9, "rate": 9, "eject": True, "slow_start": "9s", "ring_size": 1031,
