@@ -1,18 +1,36 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""A cluster that has stored a service over its own ports has a leader again after the upgrade."""
+"""Nodes keep their own ports from a service that is older than the rule."""
 import contextlib
 import signal
 import unittest
 
 from balancers import Cluster
+from failover import METRICS, SYNC_PORT, Balancers
 from premises import WAIT_S, body_of
 from support import wait_for
 from lab import releases
 from lab.members import START_S
+from lab.servers import HTTP, service
 from lab.tools import BUILD
 
 UNCHECKED = "9bc188d2"  # a release that accepts such a service
+
+
+class FileTest(Balancers, unittest.TestCase):
+    mode, forwards = "tc", ()
+
+    def setUp(self):
+        pass
+
+    def test_boot_serves_the_rest_of_a_range(self):
+        wide = service("web", 0, 0, [self.one.backend(port=HTTP)]) | {"ports": [{"published": f"{SYNC_PORT - 1}-{SYNC_PORT + 9}"}]}
+        for host in self.lab.hosts:
+            host.start_daemon(self.mesh(services=[wide], floating=[]), ("--metrics-addr", METRICS, "--await-network"), START_S)
+        self.wait_copied()
+        self.assertIn(f"need port {SYNC_PORT}/tcp", self.node.daemon.log())
+        for port in SYNC_PORT - 1, SYNC_PORT + 1, SYNC_PORT + 9:
+            self.wait_served(self.node.ip, port=port)
 
 
 @unittest.skipIf(releases.why_missing(UNCHECKED), "the release is not in this checkout")

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """The servers' replies find the holder, however a file names or changes its sources."""
+import json
 import signal
 import unittest
 
@@ -8,6 +9,7 @@ from failover import FRONT, SOURCES, Balancers, in_both
 from premises import FAMILIES, WAIT_S
 from support import wait_for
 from lab.announced import announced
+from lab.servers import VIP
 
 
 class SourcesTest(Balancers, unittest.TestCase):
@@ -56,6 +58,25 @@ class SourcesTest(Balancers, unittest.TestCase):
         self.judge(later)
         self.start(other, self.mesh(services=[], floating=[]))
         self.assertEqual(announced(other), {})
+
+
+class EcmpTest(Balancers, unittest.TestCase):
+    mode, address, forwards = "tc", VIP, ("fullnat",)
+
+    def test_each_nodes_own_source_is_replaced(self):
+        def is_held(address):
+            return any(announced(host).get(address, {}).get("state") == "holder" for host in self.lab.hosts)
+        wait_for(lambda: all(map(is_held, in_both(*SOURCES))), WAIT_S, "all sources have a holder")
+        self.farm.route(self.lab.hosts)
+        made, text = self.open(), json.dumps(self.mesh())
+        for old, new in zip(in_both(*SOURCES), in_both("10.99.0.212", "10.99.0.213", "10.99.0.214")):
+            text = text.replace(old, new)
+        self.start_all(json.loads(text))
+        self.cut_power(self.node)
+        self.farm.route(self.lab.hosts[1:])
+        for server in self.farm.servers:
+            server.run("ip neighbour flush all")
+        self.judge(made)
 
 
 if __name__ == "__main__":
