@@ -132,7 +132,7 @@ def image_root(prefix: pathlib.Path) -> Tree:
     tree = licences(libraries | {pathlib.Path("/usr/sbin/update-ca-certificates")}, "usr/share/doc/fairlead/licences")
     tree |= {str(path.relative_to("/")): copy_of(path) for path in libraries}
     tree |= public_authorities()
-    tree |= dict.fromkeys(("dev", "etc/fairlead", "proc", "run/fairlead", "sys"), FOLDER)
+    tree |= dict.fromkeys(("dev", "etc/fairlead", "proc", "run/fairlead", "sys", "var/lib/fairlead"), FOLDER)
     tree[f"usr/{BALANCER}"] = copy_of(prefix / BALANCER)
     tree["etc/passwd"] = Entry(b"root:x:0:0::/:/sbin/nologin\nnobody:x:65534:65534::/:/sbin/nologin\n")
     tree["etc/group"] = Entry(b"root:x:0:\nnogroup:x:65534:\n")
