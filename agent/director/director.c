@@ -100,6 +100,8 @@ static void on_timer(uv_timer_t *timer)
 	d->has_new_names |= resolver_work(d->resolver);
 	for (size_t i = 0; i < d->pool_count && uv_now(timer->loop) >= d->retry_at; i++)
 		d->retries |= d->pools[i].cannot_check;
+	for (size_t i = 0; i < d->pool_count; i++)
+		d->is_stale |= d->pools[i].leaves_at && uv_now(timer->loop) >= d->pools[i].leaves_at;
 	if (d->retries)
 		d->retry_at = uv_now(timer->loop) + RETRY_MS;
 	uv_timer_set_repeat(timer, d->ramps.due_ms ? RAMP_MS : TICK_MS);

@@ -18,6 +18,7 @@ struct pool {
 	bool is_proposed;  /* so the leader has yet to choose its copiers */
 	bool is_fitted;    /* to the machine */
 	bool cannot_check;
+	uint64_t leaves_at;   /* the leader has dropped this director, which goes on until then; 0: it has not */
 	struct error problem; /* the first reason for which the node leaves servers out */
 };
 

@@ -154,6 +154,7 @@ static void add_pools(struct director *d, struct dp_plan *plan)
 			add_ways_in(d, pool, &s.balancing, plan);
 		if (pool->is_directed) {
 			plan->services[kept++] = has_tasks(&s) ? join(*directed, &s, pool->told->task_share) : *directed;
+			plan->services[kept - 1].is_handed_over = pool->leaves_at;
 			directed++;
 		} else if (has_tasks(&s)) {
 			s.balancing = mesh_parts_beside_servers(&s);

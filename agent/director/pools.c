@@ -9,7 +9,10 @@
 #include "dataplane/library/convert.h"
 #include "dataplane/sync_status.h"
 
-enum { SLICE_NS = 20000000 }; /* then the loop gets a turn, for Raft's heartbeats */
+enum {
+	SLICE_NS = 20000000, /* then the loop gets a turn, for Raft's heartbeats */
+	HAND_OVER_MS = 6000,
+};
 
 static bool is_listed(char *const *ids, size_t count, const char *id)
 {
@@ -280,6 +283,39 @@ static void fit_pool(struct director *d, struct pool *pool, struct static_servic
 	pool->is_fitted = d->has_new_servers = true;
 }
 
+static int add_id(char ***ids, size_t *count, const char *id)
+{
+	char **more = (char **)reallocarray((void *)*ids, *count + 1, sizeof(**ids));
+
+	if (!more)
+		return -ENOMEM;
+	*ids = more;
+	more[*count] = strdup(id);
+	if (!more[*count])
+		return -ENOMEM;
+	++*count;
+	return 0;
+}
+
+/* A director that the leader drops may hold the service's address. It stays in its own lists until that and its flows have moved. */
+static int hand_over(const struct director *d, struct pool *pool, bool was_directed)
+{
+	const uint64_t now = uv_now(d->setup.loop);
+	const uint64_t leaves_at = pool->leaves_at ?: now + HAND_OVER_MS;
+	Fl__MeshPool *told = pool->told;
+
+	pool->leaves_at = 0;
+	if (pool->is_directed || !was_directed || !pool->file || now >= leaves_at)
+		return 0;
+	if (!pool->file->services->balancing.announce || !told->n_directors || told->n_directors >= DP_SYNC_NODES_MAX)
+		return 0;
+	pool->leaves_at = leaves_at;
+	pool->is_directed = true;
+	if (told->n_copiers && add_id(&told->copiers, &told->n_copiers, d->node_id))
+		return -ENOMEM;
+	return add_id(&told->directors, &told->n_directors, d->node_id);
+}
+
 /* old: what the node had of it, or zeros. Fitting changes a file, so it is read again for each. */
 static int take_pool(struct director *d, const Fl__MeshService *from, struct pool *old, struct pool *pool)
 {
@@ -296,8 +332,10 @@ static int take_pool(struct director *d, const Fl__MeshService *from, struct poo
 	if (!stays && pool->told)
 		pool_read(pool);
 	pool->is_directed = pool->file && pool_is_directed_by(from->pool, d->node_id);
+	if (!pool->id || !pool->told || hand_over(d, pool, old->is_directed))
+		return -ENOMEM;
 	d->has_new_servers |= pool->is_directed != old->is_directed;
-	return pool->id && pool->told ? overrides_parse(from->pool->overrides, &d->told) : -ENOMEM;
+	return overrides_parse(from->pool->overrides, &d->told);
 }
 
 void pools_clear(struct director *d)

@@ -10,6 +10,8 @@ static struct offer offer_of(const struct announce_list *list, const struct dp_s
 {
 	struct offer offer = {.keeps_route = s->balancing.announce == BALANCING_ANNOUNCE_ROUTE_ALWAYS};
 
+	if (s->is_handed_over)
+		return (struct offer){0};
 	if (list->director && s->server_count)
 		offer.pool = (uint16_t)director_find(list->director, ring_name(s->name, strlen(s->name)));
 	for (uint32_t i = 0; i < s->backend_count; i++)

@@ -16,7 +16,7 @@ from .events import WATCH_S, event, overlap, strike, suffer
 
 PORTS = {"pair": ("4789/tcp", "4789/udp"), "cluster": ("4789/tcp", "4789/udp", "2377", "7946")}
 OF_DAEMON = (faults.hung, faults.killed, faults.stopped, faults.restarted)
-GENTLE = (*OF_DAEMON, faults.detached, faults.shut_down)
+GENTLE = (*OF_DAEMON, faults.detached, faults.shut_down, faults.full_disk)
 FATAL = (faults.no_power, faults.no_carrier)
 LENGTHS_S = ((0, 1), (1, 4), (4, 10), (10, 25))
 LONGEST_S = LENGTHS_S[-1][1]
@@ -29,9 +29,6 @@ class Episode:
         self.draw = draw
         self.longest_s = longest_s
         self.ports = PORTS[site.plan.layout]
-        self.gentle = GENTLE
-        if site.plan.layout == "cluster":  # static mode has no state on the disk
-            self.gentle += (faults.full_disk,)
         self.standby = draw.choice(site.standbys)
 
     # -- ingredients -------------------------------------------------------------------------------
@@ -58,7 +55,7 @@ class Episode:
     def _standby_fault(self, node):
         if self.draw.random() < 0.6:
             return self._standby_loss(node)
-        return self._one_of(self.gentle + FATAL, node)
+        return self._one_of(GENTLE + FATAL, node)
 
     def _death(self):
         if self.draw.random() < 0.5:
@@ -77,7 +74,7 @@ class Episode:
 
     def standbys_fail_at_once(self):
         candidates = [self._standby_loss(node) for node in self.site.standbys]
-        candidates += [self._one_of(self.gentle + FATAL, node) for node in self.site.standbys]
+        candidates += [self._one_of(GENTLE + FATAL, node) for node in self.site.standbys]
         chosen = self.draw.sample(candidates, self.draw.randint(2, len(candidates)))
         with event(self.site, "faults of standbys overlap", STANDBY):
             overlap([(fault, self.draw.uniform(0, 3), self._seconds()) for fault in chosen])
@@ -94,7 +91,7 @@ class Episode:
 
     # -- the holder's kernel forwards, or it hands over --------------------------------------------
     def holder_rests(self):
-        self._suffer("the holder's daemon or disk is out", ORDERLY, self._one_of(self.gentle, self.site.holder))
+        self._suffer("the holder's daemon or disk is out", ORDERLY, self._one_of(GENTLE, self.site.holder))
 
     def holder_loses_port(self):
         self._suffer("the holder loses a port", ORDERLY, self._port_loss(self.site.holder))

@@ -153,7 +153,10 @@ class Cluster(Site):
         self.insist(first, "swarm", "init", "--advertise-addr", first.address)
         for node in others:
             self.join(node, first, "manager")
-        wait_for(lambda: self.apply(first), SETTLE_S, "the file is applied", every=1)
+        self.insist_on_apply(first)
+
+    def insist_on_apply(self, at):
+        wait_for(lambda: self.apply(at), SETTLE_S, "the file is applied", every=1)
 
     def start(self, node):
         node.daemon.start(*ARGUMENTS, timeout=START_S)

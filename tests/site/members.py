@@ -66,6 +66,16 @@ def removed(site, node):
 
 
 @contextmanager
+def excluded(site, node):
+    """It stays a member, but is no director of the service."""
+    site.service["constraints"] = [f"node.hostname != {node.name}"]
+    site.insist_on_apply(_manager(site, node))
+    yield site.note(f"  {node} is no director")
+    del site.service["constraints"]
+    site.insist_on_apply(_manager(site, node))
+
+
+@contextmanager
 def newcomer(site):
     """A further machine joins as a worker, and then leaves for good."""
     node = site.make_node(site.lab.add_host(20 + len(site.lab.hosts)))  # past the servers' addresses
@@ -88,4 +98,4 @@ def unlisted(site, node):
         peer.daemon.reload(site.mesh, SETTLE_S)
 
 
-WAYS = {"cluster": (drained, demoted, left, left_as_manager, removed), "pair": (unlisted,)}
+WAYS = {"cluster": (drained, demoted, left, left_as_manager, removed, excluded), "pair": (unlisted,)}

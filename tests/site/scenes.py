@@ -145,6 +145,13 @@ def holder_removed(site):
     suffer(site, "the holder is removed", ORDERLY, members.removed(site, site.holder), LONG_S)
 
 
+@scene(layouts=("cluster",))
+def holder_excluded(site):
+    """New constraints leave the holder out: for long, and for a moment."""
+    for seconds in (LONG_S + BRIEF_S, 2 * BRIEF_S, 1):
+        suffer(site, "the holder is no director", ORDERLY, members.excluded(site, site.holder), seconds)
+
+
 @scene()
 def all_stopped(site):
     """All daemons stop by SIGTERM. The holder's stops last, and starts last."""
