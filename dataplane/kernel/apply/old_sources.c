@@ -70,6 +70,16 @@ static void find_in_pools(const struct old_sources *old, const struct lb_directo
 	}
 }
 
+/* A peer's own source is in no pool of this node, and the copies of its youngest flows may be under way. */
+static void find_in_peers(const struct old_sources *old, struct uses *uses)
+{
+	if (dp_now_ms() >= old->removed_ms + LOOK_MS)
+		return;
+	for (uint32_t i = 0; i < old->count; i++)
+		if (old->at[i].home.s_addr)
+			note_use(old, old->at[i].address, uses);
+}
+
 /* The mesh of a list also has the announced addresses among its ways in. */
 static bool is_configured(const struct dp_mesh *mesh, struct ip_address address)
 {
@@ -124,6 +134,7 @@ static void drop_unused(struct old_sources *old, const struct lb_tables *tables)
 	uint32_t kept = 0;
 
 	find_in_pools(old, &tables->director, &uses);
+	find_in_peers(old, &uses);
 	if (uses.count)
 		old->looked_ms = dp_now_ms();
 	find_in_flows(old, tables, &uses);
@@ -135,6 +146,7 @@ static void drop_unused(struct old_sources *old, const struct lb_tables *tables)
 
 void old_sources_keep(struct old_sources *old, const struct lb_tables *tables, const char *pin_dir, struct dp_mesh *mesh)
 {
+	const uint32_t known = old->count;
 	struct announce_list list = {0};
 
 	old->count = 0;
@@ -145,6 +157,8 @@ void old_sources_keep(struct old_sources *old, const struct lb_tables *tables, c
 	announce_list_free(&list);
 	if (!old->count)
 		return;
+	if (old->count > known && mesh->sync_port)
+		old->removed_ms = dp_now_ms();
 	list_pools(old, &tables->director, mesh);
 	drop_unused(old, tables);
 	for (uint32_t i = 0; i < mesh->floating_count; i++)
@@ -158,13 +172,15 @@ void old_sources_keep(struct old_sources *old, const struct lb_tables *tables, c
 
 bool old_sources_work(struct old_sources *old, struct xdp_maps *maps)
 {
-	const uint32_t count = old->count;
+	struct uses uses = {0};
 
-	if (!count || dp_now_ms() < old->looked_ms + LOOK_MS)
+	if (!old->count || dp_now_ms() < old->looked_ms + LOOK_MS)
 		return false;
 	old->looked_ms = dp_now_ms();
-	if (!xdp_maps_wake(maps))
-		drop_unused(old, &maps->tables);
+	if (xdp_maps_wake(maps))
+		uses.count = old->count;
+	else
+		find_in_flows(old, &maps->tables, &uses);
 	xdp_maps_rest(maps);
-	return old->count < count;
+	return uses.count < old->count;
 }

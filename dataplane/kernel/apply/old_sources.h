@@ -11,8 +11,8 @@
 struct old_sources {
 	struct dp_floating at[LB_ANNOUNCED_MAX];
 	uint32_t count;
-	uint64_t pools[LB_POOLS_MAX / 64]; /* whose flows count: those of a removed service have ended */
-	uint64_t looked_ms;
+	uint64_t pools[LB_POOLS_MAX / 64];             /* whose flows count: those of a removed service have ended */
+	uint64_t looked_ms, removed_ms;                /* the second: when the last one left the configuration */
 	struct dp_floating floating[LB_ANNOUNCED_MAX]; /* the mesh's own, and these */
 };
 
