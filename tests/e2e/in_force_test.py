@@ -29,7 +29,6 @@ class InForceTest(Cluster, unittest.TestCase):
     def assert_drains_or_names_the_holder(self):
         """The address may move, but never after the command's success."""
         done = self.run_on(self.manager, "drain", "web", self.one.ip, "--timeout", "5s")
-        print(done.stderr)
         if done.returncode:
             self.assertRegex(done.stderr, f"node {self.serving.name} .*holds {FRONT}.*fairlead detach")
         self.assertEqual(set(self.names(FRONT, 24, 8000)), {"one", "two"} if done.returncode else {"two"})
