@@ -182,7 +182,6 @@ lb_inline void lb_announce6_from_foreign(struct lb_announced *entry, const uint8
 lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t *eth, uint8_t *out, struct lb_heard *heard)
 {
 	const struct lb_addr6 target = lb_addr6_load(eth + LB_ND_TARGET);
-	const uint64_t at = (uint64_t)(int64_t)lb_announce6_find(all, target.half[0], target.half[1]);
 	const uint8_t *tagged = eth + LB_ND_TAG_SHIFT;
 	const uint64_t now_ms = heard->at_ms;
 	enum lb_claim_answer answer = LB_CLAIM_DEFEND;
@@ -190,6 +189,7 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	struct lb_nd_message m;
 	uint32_t own, length;
 	bool from_node;
+	uint64_t at;
 
 	if (!lb_is_nd(eth))
 		return 0;
@@ -197,6 +197,8 @@ lb_inline uint32_t lb_announce6_receive(struct lb_announce6 *all, const uint8_t 
 	heard->addr = target;
 	if (eth[LB_ND_TYPE] == LB_ND_ADVERTISEMENT && (eth[LB_ND_FLAGS] & LB_ND_SOLICITED))
 		heard->kind = LB_HEARD_NEIGHBOUR_REPLY;
+	at = (uint64_t)(int64_t)lb_announce6_find(all, target.half[0], target.half[1]);
+	__asm__ __volatile__("" : "+r"(at)); /* else clang tests only 32 bits, which Linux 6.1's verifier refuses */
 	if (at >= LB_ANNOUNCED_MAX)
 		return 0;
 	entry = &all->table.entries[at];
