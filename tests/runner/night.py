@@ -110,8 +110,10 @@ LONGER = (
     "e2e/daemon_test.DeathTest.test_sigterm_*",
     "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
     "e2e/ejection_test",  # balancing_test
+    "e2e/in_force_test",  # site_faults_test
     "e2e/ipv6_nodes_test.ClusterTest",  # StaticPairTest
     "e2e/ipv6_test.Ipv6Test.test_bulk_each_way_over_a_narrow_path",  # ipv6_nodes_test.StaticPairTest
+    "e2e/large_cluster_test",  # unit test mesh_copiers
     "e2e/load_test",  # unit tests daemon_sizes and daemon_clients
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
@@ -125,16 +127,19 @@ LONGER = (
     "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test election
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
+    "e2e/own_ports_test",  # apply_test
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
     "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
+    "e2e/sources_test.EcmpTest",  # SourcesTest
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
     "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test
     "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
+    "e2e/sync_key_test",  # site_faults_test, manual_test
     "e2e/systemd_test.Hanging",  # Notify, Failing
     "e2e/udp_sender_test",  # localhost_test.LifeTest
     "e2e/upgrade_test.ServersInClusterTest",  # unit test mesh_balancing

@@ -53,6 +53,8 @@ class Site:
             backend["address"] = self.plan.service_address(backend["address"])
         for node in mesh.get("nodes", ()):
             node["vtep"] = self.plan.node_address(node["vtep"])
+        if self.plan.builds:
+            mesh.pop("sync_key", None)  # 9bc188d2 refuses it
         return mesh
 
     @property
