@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/container/monitors.h"
+#include "agent/daemon/readiness.h"
 #include "agent/daemon/this_node_ports.h"
 #include "agent/network/access_file.h"
 #include "control/api/server.h"
@@ -58,6 +59,7 @@ struct program {
 	uv_signal_t signals[SIGNALS];
 	struct metrics *metrics; /* NULL: nobody asked for them */
 	struct machine_end machine_end;
+	struct readiness readiness;
 	uv_timer_t hand_over, last_moment, turn;
 	struct registry_options registry;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
@@ -146,6 +148,7 @@ static void signalled(uv_signal_t *signal, int number)
 	if (program->ending)
 		return;
 	program->ending = true;
+	readiness_stop(&program->readiness);
 	notify_supervisor("STOPPING=1");
 	program->machine_end = (struct machine_end){.worker = program->worker,
 						    .node = program->node,
@@ -507,8 +510,7 @@ static int run(struct program *program, struct error *error)
 		program->signals[i].data = program;
 		uv_signal_start(&program->signals[i], signals[i].act, signals[i].number);
 	}
-	say(LOG_INFO, "ready");
-	notify_supervisor("READY=1");
+	readiness_start(&program->readiness, program->node);
 	uv_run(&program->loop, UV_RUN_DEFAULT);
 	return 0;
 }

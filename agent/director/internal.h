@@ -55,6 +55,7 @@ struct director {
 	bool is_stale; /* by a verdict, which waits for the pace */
 	uint64_t retry_at;
 
+	bool has_applied;
 	uint64_t in_force;
 	struct {
 		Fl__Survey *question;

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_DAEMON_READINESS_H
+#define FL_AGENT_DAEMON_READINESS_H
+/*
+ * Reports "ready" once the node could stand in for a peer: its servers are in force, and it has the peers' flows. Whoever reboots
+ * one node after the other relies on that. A node without servers is ready at once.
+ */
+#include "agent/daemon/this_node.h"
+
+struct readiness {
+	uv_timer_t timer;
+	const struct node *node;
+	uint64_t gives_up_at;
+};
+
+void readiness_start(struct readiness *readiness, const struct node *node);
+/* Before the node closes. */
+void readiness_stop(struct readiness *readiness);
+#endif
