@@ -32,6 +32,7 @@
 enum {
 	REPAIR_MS = 10000, /* retries what failed, and restores what an administrator has flushed */
 	WITNESSES_MS = 1900,
+	NO_ROUTE_HANDICAP = 128,
 };
 
 /* This daemon's knowledge of an entry. */
@@ -57,6 +58,7 @@ struct family {
 	struct election_facts facts;
 	const bool *awaits_flows;
 	bool is_behind, is_in_doubt; /* by the election */
+	bool has_default_route, had_default_route;
 	uint64_t repair_ms, witnesses_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
 };
@@ -270,6 +272,15 @@ static void tell_offers(struct family *a, struct election *e)
 	}
 }
 
+static uint8_t handicap_of(const struct family *a, struct announcing_node node)
+{
+	uint32_t handicap = node.unusable_servers < NO_ROUTE_HANDICAP ? node.unusable_servers : NO_ROUTE_HANDICAP - 1;
+
+	if (!a->has_default_route)
+		handicap += NO_ROUTE_HANDICAP;
+	return (uint8_t)handicap;
+}
+
 /* Tells the election what the driver knows, and takes its results. */
 static void consult_election(struct family *a, struct announcing_node node, uint64_t now_ms)
 {
@@ -278,6 +289,9 @@ static void consult_election(struct family *a, struct announcing_node node, uint
 
 	a->facts.is_alone = node.is_alone;
 	a->facts.has_servers = node.has_servers;
+	a->facts.handicap = handicap_of(a, node);
+	a->had_default_route |= a->has_default_route;
+	a->facts.has_lost_route = a->had_default_route && !a->has_default_route;
 	a->facts.is_tied = a->offers.is_tied;
 	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
 	a->shares.board = node.board;
@@ -307,7 +321,7 @@ static void work(struct family *a, bool links_changed, struct announcing_node no
 		follow_links(a);
 	if (links_changed || now_ms >= a->witnesses_ms) {
 		a->witnesses_ms = now_ms + WITNESSES_MS;
-		witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
+		a->has_default_route = witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
 	}
 	consult_election(a, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
@@ -322,6 +336,7 @@ static void add_fitness(const struct family *a, struct sync_fitness *fitness)
 	uint32_t served = 0;
 
 	fitness->is_cut_off |= a->is_in_doubt;
+	fitness->unserved += a->facts.handicap;
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		served += a->addresses[i].services.served;
 		fitness->unserved += a->addresses[i].services.unserved + lacks_link(&a->table->entries[i]);

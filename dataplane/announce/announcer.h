@@ -15,6 +15,7 @@ struct announcer; /* NULL while no address is announced */
 struct announcing_node {
 	bool is_alone; /* no other node is alive */
 	bool has_servers;
+	uint32_t unusable_servers;
 	struct sync_board *board;
 	struct neighbours *neighbours;
 };

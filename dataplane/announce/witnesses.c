@@ -79,7 +79,7 @@ static void remove_nodes(const struct witnesses *w, struct speaker *speaker)
 	speaker_unlock(speaker);
 }
 
-void witnesses_find(const struct witnesses *w, struct neighbours *neighbours, struct speaker *speaker, bool ipv6)
+bool witnesses_find(const struct witnesses *w, struct neighbours *neighbours, struct speaker *speaker, bool ipv6)
 {
 	struct ip_address far_away = {0};
 	struct neighbours_route route;
@@ -88,7 +88,8 @@ void witnesses_find(const struct witnesses *w, struct neighbours *neighbours, st
 	(void)neighbours_list(neighbours, ipv6, offer, &(struct search){w, speaker, false});
 	ip_address_parse(ipv6 ? FAR_AWAY6 : FAR_AWAY4, &far_away);
 	if (neighbours_route(neighbours, far_away, (struct ip_address){0}, &route))
-		return;
+		return false;
 	if (ip_address_is6(route.gateway) == ipv6)
 		offer(&(struct search){w, speaker, true}, route.ifindex, route.gateway, NULL);
+	return true;
 }

@@ -14,6 +14,6 @@ struct witnesses {
 
 /* -ENOMEM changes nothing. */
 int witnesses_set_nodes(struct witnesses *witnesses, const struct dp_mesh *mesh);
-/* Without the speaker's lock. */
-void witnesses_find(const struct witnesses *witnesses, struct neighbours *neighbours, struct speaker *speaker, bool ipv6);
+/* Without the speaker's lock. False: the node has no default route. */
+bool witnesses_find(const struct witnesses *witnesses, struct neighbours *neighbours, struct speaker *speaker, bool ipv6);
 #endif

@@ -9,7 +9,7 @@
 /* How well a node could serve in a peer's place. */
 struct sync_fitness {
 	struct standing_revision revision; /* zeros: not at all */
-	uint32_t unserved;                 /* services without a usable backend, and addresses without a link */
+	uint32_t unserved;                 /* services without a usable backend, addresses without a link, and the handicap */
 	bool is_cut_off;
 };
 

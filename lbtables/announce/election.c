@@ -107,6 +107,8 @@ static uint8_t unserved_of(const struct election *e, const struct lb_announced *
 
 	if (unserved > STANDING_UNSERVED_MAX)
 		unserved = STANDING_UNSERVED_MAX;
+	if (e->facts.has_lost_route)
+		unserved |= STANDING_LOST_ROUTE;
 	if (e->is_behind && !is_homed(entry))
 		unserved |= STANDING_BEHIND;
 	if (e->is_in_doubt && is_tied(e, entry))

@@ -23,7 +23,9 @@ struct election_facts {
 	bool is_tied;        /* one node holds all addresses, as with a sync group of keepalived */
 	bool is_waiting;     /* it has started, and lacks some peer's flows */
 	bool is_drained;
-	bool is_alone; /* it reaches no other node by IP */
+	bool has_lost_route; /* the default one */
+	bool is_alone;       /* it reaches no other node by IP */
+	uint8_t handicap;    /* the servers that it cannot use, and more if it has no default route */
 	struct standing_revision revision;
 };
 
@@ -42,7 +44,8 @@ struct election_holder {
 	uint32_t challenges;
 	uint32_t recovered_ticks; /* since the reason for a lowered term has ended */
 	uint8_t unserved;         /* as last sent */
-	uint8_t told;             /* how many of the link's witnesses have had their own announcement */
+	uint32_t telling, told; /* how many of the link's neighbours have had their own announcement: before this tick, and after */
+	uint32_t announcements; /* since the last urgent ones began */
 };
 
 struct election_standby {
@@ -63,7 +66,8 @@ struct election_address {
 	bool had_sound_link;
 	struct election_holder holder;
 	struct election_standby standby;
-	uint8_t send, query_flags; /* this tick's frames */
+	uint8_t query_flags;
+	uint16_t send; /* this tick's frames */
 };
 
 /* The caller zeroes it, and keeps the first part current. */

@@ -36,6 +36,7 @@ static void emit_nd(const struct output *o, struct lb_addr6 target, struct lb_nd
 
 static void send_tagged(const struct output *o, uint32_t term, bool announces)
 {
+	const struct election_address *a = ADDRESS_OF(o->election, o->entry);
 	uint8_t frame[LB_ANNOUNCE_FRAME] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
 	if (o->election->ipv6) {
@@ -45,12 +46,17 @@ static void send_tagged(const struct output *o, uint32_t term, bool announces)
 		return;
 	}
 	lb_write_arp_request(frame, o->entry, announces ? o->entry->addr_be : 0);
+	if (announces && (a->send & SEND_AS_REPLY)) { /* to the node itself, but all update their caches (RFC 826) */
+		frame[LB_ETH_LEN + LB_ARP_OPERATION_LOW] = 2;
+		memcpy(frame + LB_ETH_LEN + LB_ARP_TARGET_MAC, frame, sizeof(o->entry->mac));
+		lb_store32(frame + LB_ETH_LEN + LB_ARP_TARGET, a->offer.source_be);
+	}
 	lb_write_tag(frame, o->election->table, o->entry, term, o->election->now_ms);
 	emit(o, frame, sizeof(frame), 0);
 }
 
 /* An ordinary request. Its target must note the sender (RFC 826, RFC 4861 section 7.2.3), so it can serve as an announcement. */
-static void ask_neighbour(const struct output *o, const struct witness *neighbour, bool announces)
+static void ask_neighbour(const struct output *o, const struct witness_neighbour *neighbour, bool announces)
 {
 	uint8_t frame[LB_ANNOUNCE_FRAME] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
@@ -68,7 +74,12 @@ static void ask_neighbour(const struct output *o, const struct witness *neighbou
 	emit(o, frame, sizeof(frame), neighbour->mac);
 }
 
-static void send_messages(const struct output *o, uint32_t term, uint8_t send)
+static void ask_witness(const struct output *o, const struct witness *w, bool announces)
+{
+	ask_neighbour(o, &(struct witness_neighbour){w->address, w->is_sought ? 0 : w->mac}, announces);
+}
+
+static void send_messages(const struct output *o, uint32_t term, uint16_t send)
 {
 	const struct election *e = o->election;
 	const struct lb_query query = queries_make(e, o->entry, e->now_ms);
@@ -86,6 +97,7 @@ static void send_messages(const struct output *o, uint32_t term, uint8_t send)
 		lb_store32(frame + LB_MESSAGE_HOLDER_AGE, LB_BE32(query.holder_age_ms));
 		lb_store32(frame + LB_MESSAGE_COPIES_AGE, LB_BE32(query.copies_age_ms));
 		frame[LB_MESSAGE_FLAGS] = query.flags;
+		frame[LB_MESSAGE_HANDICAP] = query.handicap;
 	}
 	lb_write_tag(frame, e->table, o->entry, term, e->now_ms);
 	emit(o, frame, sizeof(frame), send & SEND_BROADCAST ? 0 : holder_mac);
@@ -103,9 +115,9 @@ static void send_for_address(const struct output *o)
 	if (announces)
 		send_tagged(o, term, true);
 	if (announces && (a->send & SEND_TO_ROUTER) && router)
-		ask_neighbour(o, router, true);
-	if (term && (a->send & SEND_TO_WITNESS))
-		ask_neighbour(o, &a->link->witnesses[a->holder.told - 1], true);
+		ask_witness(o, router, true);
+	for (uint32_t i = a->holder.telling; term && (a->send & SEND_TO_NEIGHBOURS) && i < a->holder.told; i++)
+		ask_neighbour(o, &a->link->neighbours[i], true);
 	if (a->send & SEND_PROBE)
 		send_tagged(o, term, false);
 	if (a->send & (SEND_BROADCAST | SEND_QUERY))
@@ -119,9 +131,9 @@ static void send_for_link(struct output *o, const struct witness_link *link)
 			continue;
 		o->entry = entry;
 		if (link->probed)
-			ask_neighbour(o, link->probed, false);
+			ask_witness(o, link->probed, false);
 		if (link->retried && link->retried != link->probed)
-			ask_neighbour(o, link->retried, false);
+			ask_witness(o, link->retried, false);
 		return;
 	}
 }

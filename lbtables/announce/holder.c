@@ -4,6 +4,7 @@
 
 enum {
 	DEAF_MS = 300,
+	SOLICITATIONS_MAX = 64, /* in a tick; no default of a switch limits these */
 	PAUSE_TICKS_MAX = 100,  /* between announcements; it doubles from one tick */
 	URGENT_PAUSE_TICKS = 2, /* after longer pauses, a link's addresses take turns */
 	SECOND_TICKS = 1000 / ELECTION_TICK_MS,
@@ -15,8 +16,11 @@ static void announce_anew(struct election *e, const struct lb_announced *entry, 
 	struct election_holder *h = &ADDRESS_OF(e, entry)->holder;
 
 	h->pause = pause;
-	if (pause <= URGENT_PAUSE_TICKS)
+	if (pause <= URGENT_PAUSE_TICKS) {
 		h->urged = e->tick;
+		h->announcements = 0;
+		h->told = 0;
+	}
 	h->announce_at = e->tick;
 	h->challenges = lb_read_once32(&entry->challenges);
 }
@@ -52,6 +56,8 @@ static uint32_t term_of(const struct election *e, const struct election_address 
 		return current;
 	if (witness_has_lost_router(a->link))
 		return TERM_WITHOUT_ROUTER;
+	if (e->facts.node_count > 1 && witness_has_lost_nodes(a->link))
+		return TERM_WITHOUT_STANDBY;
 	return a->holder.term;
 }
 
@@ -107,6 +113,8 @@ static void announce_if_due(struct election *e, const struct lb_announced *entry
 		a->send |= SEND_ANNOUNCEMENT | SEND_BROADCAST;
 	if (h->pause != URGENT_PAUSE_TICKS)
 		a->send |= SEND_TO_ROUTER;
+	if (h->announcements++ % 3) /* twice, because Linux ignores it for a second after an update */
+		a->send |= SEND_AS_REPLY;
 	h->announce_at = e->tick + h->pause;
 	h->pause = 2 * h->pause < PAUSE_TICKS_MAX ? 2 * h->pause : PAUSE_TICKS_MAX;
 }
@@ -126,7 +134,7 @@ static void tick_address(struct election *e, struct lb_announced *entry, bool is
 
 	if (!h->pause) { /* the previous daemon took it */
 		begin(e, entry, lb_read_once32(&entry->term), 2 * URGENT_PAUSE_TICKS);
-		h->told = WITNESSES_MAX;
+		h->told = WITNESS_NEIGHBOURS_MAX;
 	}
 	follow_term(e, entry);
 	if (h->challenges != lb_read_once32(&entry->challenges))
@@ -144,27 +152,32 @@ static void tick_address(struct election *e, struct lb_announced *entry, bool is
 /* Rule 7. A probe went out with the witness's, so a successor has answered by now too. */
 static bool may_announce(const struct election *e, const struct witness_link *link)
 {
+	if (may_be_deaf(e, link))
+		return false;
 	if (link->is_blind)
-		return e->tick % SECOND_TICKS == 0 && !may_be_deaf(e, link);
+		return e->tick % SECOND_TICKS == 0;
 	return link->is_confirmed && witness_is_sound(link);
 }
 
-/* Any neighbour may ignore gratuitous ARP. False: all have had a request from each address. */
-static bool tell_next_witness(struct election *e, const struct witness_link *link)
+/* Any neighbour may miss or ignore an announcement to all. False: each has had a request from each address. */
+static bool tell_neighbours(struct election *e, const struct witness_link *link, uint32_t most)
 {
+	uint32_t left = most;
+
+	if (!witness_is_sound(link) || may_be_deaf(e, link))
+		return false;
 	FOR_EACH_ENTRY (e, entry) {
 		struct election_address *a = ADDRESS_OF(e, entry);
 
-		while (is_held(entry) && a->link == link && a->holder.told < WITNESSES_MAX) {
-			const struct witness *w = &link->witnesses[a->holder.told++];
-
-			if (!ip_address_is_set(w->address) || w == link->router)
-				continue;
-			a->send |= SEND_TO_WITNESS;
-			return true;
+		if (!is_held(entry) || a->link != link)
+			continue;
+		a->holder.telling = a->holder.told;
+		for (; left && a->holder.told < link->neighbour_count; left--) {
+			a->holder.told++;
+			a->send |= SEND_TO_NEIGHBOURS;
 		}
 	}
-	return false;
+	return left < most;
 }
 
 /* A request to a neighbour takes the place of the probe's ARP frame. */
@@ -173,10 +186,8 @@ static void beat(struct election *e, const struct lb_announced *entry)
 	struct election_address *a = ADDRESS_OF(e, entry);
 
 	probe(e, entry);
-	if (!witness_is_sound(a->link) || witness_is_busy(a->link) || may_be_deaf(e, a->link))
-		return;
-	if (tell_next_witness(e, a->link))
-		a->send &= (uint8_t)~SEND_PROBE;
+	if (!e->ipv6 && !witness_is_busy(a->link) && tell_neighbours(e, a->link, 1))
+		a->send &= (uint16_t)~SEND_PROBE;
 }
 
 /*
@@ -208,6 +219,8 @@ static void tick_link(struct election *e, const struct witness_link *link)
 		announce_if_due(e, to_announce);
 	if (e->tick % HEARTBEAT_TICKS == 0 || e->told_readiness != e->readiness)
 		beat(e, to_probe);
+	if (e->ipv6)
+		tell_neighbours(e, link, SOLICITATIONS_MAX);
 	if (link->probed && !ADDRESS_OF(e, to_announce)->send)
 		ADDRESS_OF(e, to_announce)->send = SEND_BROADCAST | SEND_NO_TERM;
 }

@@ -8,22 +8,24 @@ enum {
 	HEARTBEAT_TICKS = 2, /* between a holder's probes, and between a standby's queries */
 	OVERDUE_MS = 250,
 	DEAD_MS = 550,
-	/* A holder that cannot serve lowers its term to one of the first two, and so loses against any that can. */
+	/* A holder that may be cut off lowers its term to one of the first three, and so loses against one that is less so. */
 	TERM_WITHOUT_WITNESS = 1,
 	TERM_WITHOUT_ROUTER = 2,
-	TERM_FIRST = 3,
+	TERM_WITHOUT_STANDBY = 3,
+	TERM_FIRST = 4,
 };
 
 /* For election_address.send. */
 enum {
 	SEND_ANNOUNCEMENT = 1 << 0,
-	SEND_PROBE = 1 << 1,      /* by ARP or neighbour discovery */
-	SEND_BROADCAST = 1 << 2,  /* a message to all */
-	SEND_QUERY = 1 << 3,      /* a message to the holder */
-	SEND_BURST = 1 << 4,      /* many of those */
-	SEND_NO_TERM = 1 << 5,    /* a holder's frames only ask */
-	SEND_TO_ROUTER = 1 << 6,  /* the announcement, in a form that it cannot ignore */
-	SEND_TO_WITNESS = 1 << 7, /* the same for the last one that election_holder.told counts */
+	SEND_PROBE = 1 << 1,         /* by ARP or neighbour discovery */
+	SEND_BROADCAST = 1 << 2,     /* a message to all */
+	SEND_QUERY = 1 << 3,         /* a message to the holder */
+	SEND_BURST = 1 << 4,         /* many of those */
+	SEND_NO_TERM = 1 << 5,       /* a holder's frames only ask */
+	SEND_TO_ROUTER = 1 << 6,     /* the announcement, in a form that it cannot ignore */
+	SEND_TO_NEIGHBOURS = 1 << 7, /* the same for those from election_holder.telling up to .told */
+	SEND_AS_REPLY = 1 << 8,      /* the announcement, in a form that no switch or neighbour takes for gratuitous ARP */
 };
 
 #define FOR_EACH_ENTRY(e, entry) \

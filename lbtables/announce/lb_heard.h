@@ -28,7 +28,7 @@ struct lb_query {
 	uint32_t vtep_be;
 	uint32_t holder_age_ms; /* since it last heard the holder itself */
 	uint32_t copies_age_ms; /* since it last had all of the holder's flows */
-	uint8_t flags, readiness, unserved, zero;
+	uint8_t flags, readiness, unserved, handicap;
 };
 
 /* The receiver of a frame sets the first two fields, and zeroes the rest. */

@@ -5,8 +5,8 @@
  * The nodes' own messages. Switches suppress ARP or limit its rate, so the tag of lb_announce.h also travels in frames of
  * IEEE 802's first local EtherType. The kernel answers and yields as it does by ARP.
  *
- *   0          14       15          16        32             36            40      41     42    60
- *   | Ethernet | family | is_answer | address | holder's age | copies' age | flags | zero | tag |
+ *   0          14       15          16        32             36            40      41         42    60
+ *   | Ethernet | family | is_answer | address | holder's age | copies' age | flags | handicap | tag |
  *
  * A message without a term is a query, and has the fields of struct lb_query. One with a term is a claim. Unless it is an answer,
  * it has the index and the digest of the sender's configuration in place of the ages. An IPv4 address is mapped.
@@ -22,10 +22,11 @@ enum {
 	LB_MESSAGE_HOLDER_AGE = LB_MESSAGE_ADDRESS + 16,
 	LB_MESSAGE_COPIES_AGE = LB_MESSAGE_HOLDER_AGE + 4,
 	LB_MESSAGE_FLAGS = LB_MESSAGE_COPIES_AGE + 4,
+	LB_MESSAGE_HANDICAP = LB_MESSAGE_FLAGS + 1,
 	LB_MESSAGE_INDEX = LB_MESSAGE_HOLDER_AGE,
 	LB_MESSAGE_DIGEST = LB_MESSAGE_COPIES_AGE,
 };
-_Static_assert(LB_MESSAGE_FLAGS + 2 == LB_TAG_MAGIC, "the tag lies where ARP has it");
+_Static_assert(LB_MESSAGE_HANDICAP + 1 == LB_TAG_MAGIC, "the tag lies where ARP has it");
 
 /* These two return the entry that a message of LB_ANNOUNCE_FRAME bytes is about, or -1. */
 lb_inline int lb_message_find(const struct lb_announce *table, const uint8_t *eth)
@@ -58,6 +59,7 @@ lb_inline void lb_message_read(const uint8_t *eth, struct lb_heard *heard)
 	heard->query.holder_age_ms = LB_BE32(lb_load32(eth + LB_MESSAGE_HOLDER_AGE));
 	heard->query.copies_age_ms = LB_BE32(lb_load32(eth + LB_MESSAGE_COPIES_AGE));
 	heard->query.flags = eth[LB_MESSAGE_FLAGS];
+	heard->query.handicap = eth[LB_MESSAGE_HANDICAP];
 	heard->query.readiness = eth[LB_TAG_READINESS];
 	heard->query.unserved = eth[LB_TAG_UNSERVED];
 }

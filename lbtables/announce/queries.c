@@ -47,7 +47,8 @@ struct lb_query queries_make(const struct election *e, const struct lb_announced
 				 .copies_age_ms = UINT32_MAX,
 				 .flags = a->query_flags,
 				 .readiness = e->readiness,
-				 .unserved = entry->unserved};
+				 .unserved = entry->unserved,
+				 .handicap = e->facts.handicap};
 
 	if (peer || (e->facts.has_servers && a->held_ms > entry->holder_ms))
 		query.copies_age_ms = age_of(queries_copied_ms(e, entry, now_ms), now_ms);
@@ -152,6 +153,6 @@ void queries_merge(struct election *e)
 		struct election_address *a = ADDRESS_OF(e, entry);
 
 		if ((a->send & SEND_BURST) && ++bursts > BURSTS_MAX)
-			a->send &= (uint8_t)~SEND_BURST;
+			a->send &= (uint16_t)~SEND_BURST;
 	}
 }

@@ -243,6 +243,8 @@ static bool succeeds(struct election *e, const struct lb_announced *entry, struc
 		s->is_in_round = false;
 		return false;
 	}
+	if (!is_confirmed && witness_has_lost_all(a->link)) /* stray answers must not add up */
+		s->rounds = 0;
 	if (s->is_in_round && is_confirmed)
 		s->rounds++;
 	if (s->rounds && is_confirmed)

@@ -65,5 +65,7 @@ bool standing_outbids(const struct lb_query *bid, const struct lb_query *other, 
 		return bid->unserved < other->unserved;
 	if (bid->readiness != other->readiness)
 		return bid->readiness > other->readiness;
+	if (bid->handicap != other->handicap)
+		return bid->handicap < other->handicap;
 	return lb_flow_hash_words(no_key, name, bid->vtep_be) < lb_flow_hash_words(no_key, name, other->vtep_be);
 }

@@ -9,7 +9,8 @@ enum {
 	STANDING_PEERS_MAX = 15,
 	STANDING_FRESH_MS = 1700, /* a peer scans its flows at least this often */
 	/* The tag's `unserved` is a count plus these penalties, so nodes of earlier releases rank by them too. */
-	STANDING_UNSERVED_MAX = 63,
+	STANDING_UNSERVED_MAX = 31,
+	STANDING_LOST_ROUTE = 32,
 	STANDING_BEHIND = 64,
 	STANDING_IN_DOUBT = 128,
 };

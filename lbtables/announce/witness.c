@@ -4,7 +4,8 @@
 #include "lbtables/write/address6.h"
 
 enum {
-	MISSES_MAX = 3, /* then a witness counts as dead */
+	MISSES_MAX = 3,     /* then a witness counts as dead */
+	SEEKING_PROBES = 4, /* one in so many to a dead witness is a broadcast, because it may have another MAC by now */
 	SOUND_PROBE_TICKS = 10,
 	SILENT_PROBE_TICKS = 3,
 	BUSY_PROBES = 4,
@@ -58,12 +59,27 @@ static struct witness *find_room(struct witness_link *link, uint64_t mac, bool i
 	return mac ? find_worst(link, MISSES_MAX) : NULL;
 }
 
+static void note_neighbour(struct witness_link *link, struct ip_address address, uint64_t mac)
+{
+	uint32_t i = 0;
+
+	while (i < link->neighbour_count && !ip_address_equals(link->neighbours[i].address, address))
+		i++;
+	if (i == WITNESS_NEIGHBOURS_MAX)
+		i = link->replaced_neighbours++ % WITNESS_NEIGHBOURS_MAX;
+	else if (i == link->neighbour_count)
+		link->neighbour_count++;
+	link->neighbours[i] = (struct witness_neighbour){address, mac};
+}
+
 void witness_add(struct witness_link *link, struct ip_address address, uint64_t mac, bool is_router)
 {
 	struct witness *w = find(link, address);
 
 	if (!ip_address_is_set(address) || find_node(link, mac))
 		return;
+	if (mac)
+		note_neighbour(link, address, mac);
 	if (!w) {
 		w = find_room(link, mac, is_router);
 		if (!w)
@@ -80,6 +96,8 @@ void witness_remove(struct witness_link *link, struct witness *witness)
 {
 	if (link->router == witness)
 		link->router = NULL;
+	if (link->retried == witness)
+		link->retried = NULL;
 	if (link->probed == witness)
 		link->probed = NULL;
 	*witness = (struct witness){0};
@@ -92,9 +110,12 @@ static void hear_reply(struct witness_link *link, struct witness *w, const struc
 		return;
 	}
 	w->mac = heard->mac;
+	if (w->is_sought || (w != link->probed && w != link->retried)) /* a switch's answer, or a late one */
+		return;
 	w->misses = 0;
 	w->answered_ms = heard->at_ms;
 	link->answered_ms = heard->at_ms;
+	link->heard_ms = heard->at_ms;
 	link->silent_ticks = 0;
 	if (w == link->router)
 		link->silent_router_ticks = 0;
@@ -137,13 +158,15 @@ void witness_note_round_trip(struct witness_link *link, const struct lb_heard *h
 	if (!announce_is_within(link->exchanged_ms, NODE_MS, heard->at_ms))
 		link->exchanges_since_ms = heard->at_ms;
 	link->exchanged_ms = heard->at_ms;
+	link->silent_nodes_ticks = 0;
 }
 
 void witness_hear(struct witness_link *link, const struct lb_heard *heard)
 {
 	const struct ip_address address = ip_address_of6(address6_unpack(heard->addr));
 
-	link->heard_ms = heard->at_ms;
+	if (heard->kind != LB_HEARD_NEIGHBOUR_REPLY)
+		link->heard_ms = heard->at_ms;
 	if (heard->kind == LB_HEARD_NEIGHBOUR_REQUEST) {
 		witness_add(link, address, heard->mac, false);
 	} else if (heard->kind == LB_HEARD_NEIGHBOUR_REPLY) {
@@ -157,12 +180,12 @@ void witness_hear(struct witness_link *link, const struct lb_heard *heard)
 }
 
 /* The node stays with a witness that answers. Those that do not take turns. */
-static bool is_better(const struct witness_link *link, const struct witness *w, const struct witness *other)
+static bool is_better(const struct witness *w, const struct witness *other)
 {
 	if (w->misses != other->misses)
 		return w->misses < other->misses;
 	if (!w->misses)
-		return w == link->router;
+		return w->probed_ms > other->probed_ms;
 	return w->probed_ms < other->probed_ms;
 }
 
@@ -171,7 +194,7 @@ static struct witness *choose(struct witness_link *link)
 	struct witness *best = NULL;
 
 	FOR_EACH_WITNESS (link, w)
-		if (ip_address_is_set(w->address) && (!best || is_better(link, w, best)))
+		if (ip_address_is_set(w->address) && (!best || is_better(w, best)))
 			best = w;
 	return best;
 }
@@ -188,17 +211,23 @@ static void judge_probe(struct witness_link *link)
 	link->streak = 0;
 	if (w->misses < MISSES_MAX)
 		w->misses++;
-	if (w->misses == MISSES_MAX) /* it may have another one by now */
-		w->mac = 0;
+}
+
+static void address_probe(struct witness *w)
+{
+	w->probes++;
+	w->is_sought = !w->mac || (w->misses == MISSES_MAX && w->probes % SEEKING_PROBES == 0);
 }
 
 static void retry_router(struct witness_link *link)
 {
-	if (!link->router)
+	if (!link->router || witness_is_busy(link))
 		return;
 	link->silent_router_ticks++;
-	if (link->router->misses && !witness_is_busy(link) && link->tick % SOUND_PROBE_TICKS == 0)
-		link->retried = link->router;
+	if (link->tick % SOUND_PROBE_TICKS || choose(link) == link->router)
+		return;
+	link->retried = link->router;
+	address_probe(link->router);
 }
 
 static int count_probes(const struct witness_link *link, int last_ticks)
@@ -210,6 +239,8 @@ void witness_tick(struct witness_link *link, bool has_peers, uint64_t now_ms)
 {
 	if (link->probed)
 		judge_probe(link);
+	if (witness_has_lost_router(link))
+		link->router->misses = MISSES_MAX;
 	link->tick++;
 	link->probing_ticks <<= 1;
 	link->is_blind = !has_peers || !choose(link);
@@ -220,6 +251,7 @@ void witness_tick(struct witness_link *link, bool has_peers, uint64_t now_ms)
 	if (link->is_blind)
 		return;
 	link->silent_ticks++;
+	link->silent_nodes_ticks++;
 	retry_router(link);
 	if (!witness_is_sound(link) || !count_probes(link, SOUND_PROBE_TICKS))
 		witness_hurry(link, now_ms);
@@ -233,6 +265,8 @@ bool witness_hurry(struct witness_link *link, uint64_t now_ms)
 		return false;
 	link->probed = choose(link);
 	link->probed->probed_ms = now_ms;
+	if (link->probed != link->retried)
+		address_probe(link->probed);
 	link->probing_ticks |= 1;
 	return true;
 }
@@ -272,6 +306,11 @@ bool witness_has_lost_all(const struct witness_link *link)
 bool witness_has_lost_router(const struct witness_link *link)
 {
 	return !link->is_blind && link->router && link->router->answered_ms && link->silent_router_ticks >= LOST_ROUTER_TICKS;
+}
+
+bool witness_has_lost_nodes(const struct witness_link *link)
+{
+	return link->exchanged_ms && link->silent_nodes_ticks >= LOST_TICKS;
 }
 
 uint32_t witness_count_missing(const struct witness_link *link, uint64_t now_ms)

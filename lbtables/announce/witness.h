@@ -10,6 +10,7 @@
 enum {
 	WITNESSES_MAX = 8,
 	WITNESS_NODES_MAX = 32,
+	WITNESS_NEIGHBOURS_MAX = 256,
 	WITNESS_STREAK = 8, /* answers in a row, after which a link is sound */
 };
 
@@ -18,6 +19,14 @@ struct witness {
 	uint64_t mac;              /* 0: not known */
 	uint64_t probed_ms, answered_ms;
 	uint8_t misses; /* in a row */
+	uint8_t probes;
+	bool is_sought; /* its last probe was a broadcast, which a switch may answer in its name */
+};
+
+/* One that may have the holder's MAC in its cache. */
+struct witness_neighbour {
+	struct ip_address address;
+	uint64_t mac;
 };
 
 /* Another node on the link. */
@@ -31,14 +40,16 @@ struct witness_link {
 	uint32_t ifindex;
 	struct witness witnesses[WITNESSES_MAX];
 	struct witness_node nodes[WITNESS_NODES_MAX];
+	struct witness_neighbour neighbours[WITNESS_NEIGHBOURS_MAX];
+	uint32_t neighbour_count, replaced_neighbours;
 	struct witness *router;
-	struct witness *probed, *retried;          /* whom this tick probes; the second is a router that has gone silent */
-	uint64_t heard_ms;                         /* any frame */
+	struct witness *probed, *retried;          /* whom this tick probes; the second is the router, beside another witness */
+	uint64_t heard_ms;                         /* any frame that the switch cannot have made */
 	uint64_t answered_ms;                      /* a witness */
 	uint64_t exchanged_ms, exchanges_since_ms; /* round trips with other nodes: the last, and the first after a gap */
 	uint32_t tick, streak;
 	uint32_t probing_ticks; /* a bit for each of the last ticks that had a probe */
-	uint32_t silent_ticks, silent_router_ticks;
+	uint32_t silent_ticks, silent_router_ticks, silent_nodes_ticks;
 	bool has_answer;   /* to the open probe */
 	bool is_confirmed; /* the last tick's probe has had its answer */
 	bool was_sound;
@@ -74,6 +85,7 @@ bool witness_is_cut_off(const struct witness_link *link, uint64_t now_ms);
 bool witness_is_busy(const struct witness_link *link);
 bool witness_has_lost_all(const struct witness_link *link);
 bool witness_has_lost_router(const struct witness_link *link);
+bool witness_has_lost_nodes(const struct witness_link *link);
 /* How many other nodes miss a holder now. */
 uint32_t witness_count_missing(const struct witness_link *link, uint64_t now_ms);
 #endif

@@ -55,6 +55,16 @@ def stubborn_router(site):
 
 
 @contextmanager
+def no_default_route(site, node):
+    family = "-6" if ":" in site.address else "-4"
+    route = node.host.output(f"ip {family} route show default")
+    node.host.run(f"ip {family} route delete default")
+    yield site.note(f"  {node} loses its default route")
+    node.host.run(f"ip {family} route add {route}")
+    site.note(f"  {node} has its default route")
+
+
+@contextmanager
 def hung(site, node):
     node.daemon.process.send_signal(signal.SIGSTOP)
     yield site.note(f"  {node}'s daemon hangs")

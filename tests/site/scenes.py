@@ -153,6 +153,26 @@ def holder_excluded(site):
 
 
 @scene()
+def rolling_reboot(site):
+    """Each node reboots as soon as the one before it is ready."""
+    with event(site, "all nodes reboot in turn", ORDERLY):
+        for node in (*site.standbys, site.holder, *site.standbys):
+            with faults.shut_down(site, node):
+                pass
+
+
+@scene(layouts=("cluster",), reset=True)
+def worse_standby(site):
+    """One standby lacks its default route or a server, and the holder stops. First at the lower address, then at the higher."""
+    for index in (0, 1):
+        for fault in (faults.no_default_route, lambda site, node: faults.loss(site, node, peer="server1")):
+            with event(site, "the holder stops beside a worse standby", ORDERLY), fault(site, site.standbys[index]):
+                time.sleep(LONG_S)
+                with faults.stopped(site, site.holder):
+                    time.sleep(BRIEF_S)
+
+
+@scene()
 def all_stopped(site):
     """All daemons stop by SIGTERM. The holder's stops last, and starts last."""
     with event(site, "all daemons stop", ORDERLY):

@@ -197,6 +197,21 @@ static bool lacks_filter(const struct servers *s)
 	return lacks;
 }
 
+static uint32_t count_unusable(const struct lb_director_tables *t, const struct server_routes *routes)
+{
+	uint32_t count = 0;
+
+	for (uint32_t id = 1; id < (t->server_count ?: LB_SERVERS_MAX); id++) {
+		const uint8_t state = t->servers[id].state;
+
+		if (state == LB_SERVER_FAILED || state == LB_SERVER_DOWN)
+			count++;
+		else if (state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN)
+			count += routes->unreachable[id / 64] >> id % 64 & 1;
+	}
+	return count;
+}
+
 bool servers_work(struct dataplane *dp, bool heard)
 {
 	struct lb_director_tables *t = tables_of(dp);
@@ -211,6 +226,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 	if (now_ms - s->swept_ms < WORK_MS)
 		return false;
 	s->swept_ms = now_ms;
+	s->unusable = count_unusable(t, &s->routes);
 	part = (t->groups + SWEEP_PARTS - 1) / SWEEP_PARTS;
 	if (!xdp_maps_wake_servers(&dp->maps))
 		director_sweep(t, s->next_group, part, now);

@@ -21,6 +21,7 @@ struct servers {
 	struct director_config config; /* as last applied */
 	uint64_t swept_ms;
 	uint32_t next_group;
+	uint32_t unusable; /* servers that are failed, down or unreachable */
 	bool awaits_flows; /* of its peers, since the start */
 	bool lacks_cells;  /* the last service has failed for that */
 	bool filtered;     /* the egress filter is attached, to these besides the uplink: */

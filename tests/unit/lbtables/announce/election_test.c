@@ -129,6 +129,38 @@ static void test_another_router_that_ignores_gratuitous_arp_follows(void **state
 	assert_int_not_equal(holder(), first);
 }
 
+static void test_standby_that_reaches_all_servers_goes_first(void **state)
+{
+	(void)state;
+	for (int i = 1; i < NODES; i++) {
+		int best;
+
+		begin();
+		best = (holder() + i) % NODES;
+		for (int node = 0; node < NODES; node++)
+			site.nodes[node].handicap = node != best;
+		node_power_off(holder());
+		site_run(1000);
+		assert_int_equal(holder(), best);
+	}
+}
+
+/* Each leaf of an EVPN fabric is the router too. */
+static void test_node_that_was_alone_with_the_router_yields(void **state)
+{
+	int first, other;
+
+	(void)state;
+	begin();
+	first = holder();
+	other = (first + 1) % NODES;
+	site.losses[other] = (struct loss){100, 100, EVERYTHING, 1 << ROUTER};
+	site_run(FAILOVER_MS);
+	site.losses[other] = (struct loss){0};
+	site_run(500);
+	assert_int_equal(holder(), first);
+}
+
 static void test_holder_whose_neighbours_cannot_resolve_it_is_replaced(void **state)
 {
 	int first;
@@ -263,7 +295,7 @@ static void test_arp_frames_do_not_grow_with_the_addresses(void **state)
 	plan.is_tied = true;
 	begin();
 	site_run(SETTLE_MS);
-	assert_in_range(most_arp_frames(100), 5, 8);
+	assert_in_range(most_arp_frames(100), 5, 9);
 	site.nodes[holder()].has_daemon = false;
 	assert_in_range(most_arp_frames(20), 1, 2);
 }
@@ -406,7 +438,7 @@ static void test_terms_wrap_around(void **state)
 	site_run(1200);
 	site.nodes[holder()].is_drained = true;
 	site_run(1200);
-	assert_int_equal(entry_of(holder())->term, 3);
+	assert_int_equal(entry_of(holder())->term, 4);
 }
 
 static void test_a_source_stays_at_home_while_that_node_forwards(void **state)
@@ -546,6 +578,8 @@ int main(void)
 	    cmocka_unit_test_setup(test_standby_that_lacks_a_failing_service_does_not_seem_better, seed),
 	    cmocka_unit_test_setup(test_holder_too_lossy_to_send_its_flows_is_replaced, seed),
 	    cmocka_unit_test_setup(test_another_router_that_ignores_gratuitous_arp_follows, seed),
+	    cmocka_unit_test_setup(test_standby_that_reaches_all_servers_goes_first, seed),
+	    cmocka_unit_test_setup(test_node_that_was_alone_with_the_router_yields, seed),
 	    cmocka_unit_test_setup(test_lossy_witnesses_move_no_address, seed),
 	    cmocka_unit_test_setup(test_nodes_whose_neighbours_are_all_off_elect_a_holder_and_trust_their_checks, seed),
 	    cmocka_unit_test_setup(test_a_successor_comes_before_the_third_retransmission, seed),

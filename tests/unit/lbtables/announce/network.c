@@ -127,6 +127,16 @@ static void exchange(int from, int to, const uint8_t *sent, uint32_t length, enu
 	}
 }
 
+static void answer_for_neighbour(int node, struct plain request)
+{
+	uint8_t frame[LB_ND_FRAME];
+
+	if (!request.is_request || (request.target != ROUTER && request.target != SERVER))
+		return;
+	write_plain(frame, request.target, node, (struct plain){.sender = request.target, .target = request.sender});
+	node_receive(node, frame);
+}
+
 void network_send(int from, const uint8_t *frame, uint32_t length)
 {
 	const enum traffic traffic = lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_MESSAGE_BE ? MESSAGES : ARP;
@@ -138,6 +148,8 @@ void network_send(int from, const uint8_t *frame, uint32_t length)
 		exchange(from, frame[5], frame, length, traffic);
 		return;
 	}
+	if (is_suppressed)
+		answer_for_neighbour(from, read_plain(frame));
 	for (int to = is_suppressed ? NODES : 0; to < (traffic == ARP ? STATIONS : NODES); to++)
 		if (to != from && is_on_link(to))
 			exchange(from, to, frame, length, traffic);

@@ -29,6 +29,7 @@ struct node {
 	bool is_powered, has_daemon, is_hung, is_drained;
 	bool is_earlier;   /* it runs 9bc188d2 */
 	uint32_t unserved; /* besides what its checks find */
+	uint8_t handicap;
 	bool finds_server_down;
 	uint32_t contrary_checks;
 	uint64_t revision;
@@ -54,9 +55,9 @@ struct site_plan {
 	bool ipv6, is_tied;
 	bool has_only_tasks;
 	bool knows_no_neighbour;
-	bool has_foreign;            /* which owns the first address */
-	bool suppresses_arp;         /* the switch passes no node's broadcast of it to another node */
-	bool drops_messages;         /* the switch passes only IP and ARP */
+	bool has_foreign;    /* which owns the first address */
+	bool suppresses_arp; /* the switch passes no node's broadcast of it to another node, and answers for the neighbours */
+	bool drops_messages; /* the switch passes only IP and ARP */
 	bool ignores_gratuitous_arp; /* the router */
 	unsigned int earlier_nodes;  /* a bit for each */
 };
