@@ -23,6 +23,7 @@ class Boots(Premises):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
+        cls.lab.watch_loops = False  # a manager opens its log on the loop, before it sends heartbeats, and here from a cold disk
         cls.host = cls.lab.hosts[-1]
         cls.disk = Disk(cls.host)
         cls.disk.mount()
@@ -129,12 +130,16 @@ class ManagerTest(Names, unittest.TestCase):
     def test_expired_certificate(self):
         self.boot_with_clock(YEAR_S)
 
+    def unlock(self, key):
+        status, answer = self.host.engine.ask("POST", "/swarm/unlock", {"UnlockKey": key})
+        self.assertEqual(status, 200, answer)
+
     def test_locked(self):
         self.host.fairlead("swarm", "update", "--autolock=true")
         key = self.host.engine.get("/swarm/unlockkey")["UnlockKey"]
         self.boot()
         self.addCleanup(self.host.fairlead, "swarm", "update", "--autolock=false")
-        self.addCleanup(self.host.engine.ask, "POST", "/swarm/unlock", {"UnlockKey": key})
+        self.addCleanup(self.unlock, key)
         self.assert_serves("one")
         self.wait_state("locked")
         self.assertEqual(self.host.engine.ask("GET", "/secrets")[0], 503)
@@ -151,6 +156,7 @@ class ManagerTest(Names, unittest.TestCase):
             self.assertIn(path.name, self.swarm()["Error"])
         finally:
             min(self.state.glob(pattern)).write_bytes(whole)
+            self.disk.sync()
         self.wait_state("active")
 
     def test_log_fails_under_way(self):
