@@ -99,11 +99,13 @@ class Judge:
             return False
         return removal.began <= connection.ended and connection.heard <= removal.ended
 
+    def _is_young(self, connection, event):
+        return event.began - event.budget.may_break_s <= connection.opened <= self._outage_end(event)
+
     def _lost_in(self, connection, event):
-        is_young = event.began - event.budget.may_break_s <= connection.opened <= self._outage_end(event)
         failed_before = connection.ended < event.began
         has_survived = connection.heard > self._recovery_end(event)
-        return is_young and not failed_before and not has_survived
+        return self._is_young(connection, event) and not failed_before and not has_survived
 
     # -- answers that came late --------------------------------------------------------------------
     def _delays(self):
@@ -128,6 +130,8 @@ class Judge:
         if self.stalls.after(due, LATE_S) < event.began:
             return False
         if event.budget.outage is Outage.UNTIL_REPAIRED:  # random loss inflates TCP's estimate of the round trip
+            return due <= self._recovery_end(event)
+        if self._is_young(connection, event):  # it may break, and so also rest until the old holder brings its flow
             return due <= self._recovery_end(event)
         return came <= self._recovery_end(event)
 
