@@ -824,6 +824,10 @@ bool sync_has_peer(const struct sync *sync)
 {
 	return sync;
 }
+void old_sources_keep(struct old_sources *old, const struct lb_tables *tables, const char *pin_dir, struct dp_mesh *mesh)
+{
+	(void)old, (void)tables, (void)pin_dir, (void)mesh;
+}
 void survival_close(struct dataplane *dp)
 {
 	(void)dp;
