@@ -142,7 +142,7 @@ int mesh_mark_services_on(struct mesh_table *table, const char *node_id)
 
 void mesh_item_changed(struct mesh_table *table, struct mesh_item *item)
 {
-	item->changed = ++table->change;
+	item->changed = mesh_next_change(table);
 	list_remove(&item->changes);
 	list_append(&table->changes, &item->changes);
 }

@@ -65,7 +65,7 @@ static void take_encryption(struct mesh_table *table, const Fl__Cluster *cluster
 		return;
 	table->encrypted_vni = vni;
 	table->rotation = rotation;
-	table->settings_changed = ++table->change;
+	table->settings_changed = mesh_next_change(table);
 }
 
 /* Until then a change of a node's IPv6 addresses is no news to the others. */
@@ -83,7 +83,7 @@ static void take_families(struct mesh_table *table, uint8_t families)
 	if (families == table->families)
 		return;
 	table->families = families;
-	table->settings_changed = ++table->change;
+	table->settings_changed = mesh_next_change(table);
 }
 
 /* The cluster's part: key, VNI, port, and which network it is. */
@@ -117,7 +117,7 @@ static int take_settings(struct mesh_table *table)
 		memcpy(table->key, key, MESH_KEY_SIZE);
 		table->vni = vni;
 		table->vxlan_port = port;
-		table->settings_changed = ++table->change;
+		table->settings_changed = mesh_next_change(table);
 	}
 	take_encryption(table, cluster, ingress);
 	take_families(table, cluster_families(cluster));
@@ -403,6 +403,7 @@ int mesh_table_reset(struct mesh_table *table, const struct store_view *view,
 	    .view = store_view_hold(view),
 	    .leadership = new_leadership(other),
 	    .change = 1,
+	    .store_index = store_view_index(view),
 	    .pools_dirty = true,
 	    .settings_dirty = true,
 	    .message_size = table->message_size,
