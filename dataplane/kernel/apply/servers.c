@@ -207,7 +207,7 @@ static uint32_t count_unusable(const struct lb_director_tables *t, const struct 
 		if (state == LB_SERVER_FAILED || state == LB_SERVER_DOWN)
 			count++;
 		else if (state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN)
-			count += routes->unreachable[id / 64] >> id % 64 & 1;
+			count += (uint32_t)(routes->unreachable[id / 64] >> id % 64 & 1);
 	}
 	return count;
 }
