@@ -146,7 +146,7 @@ static void values_are_refused_when_staged(void **state)
 	    {{.size = sizeof(struct fairlead_backend)}, NULL, ".address: missing"},
 	    {{0}, NULL, "backends[0]: has the size 0"},
 	    {SERVER("10.0.0.11", .weight = 65536), NULL, ".weight: 65536 is out of range"},
-	    {SERVER("10.0.0.11", .state = 4), NULL, ".state: 4"},
+	    {SERVER("10.0.0.11", .state = 5), NULL, ".state: 5"},
 	    {SERVER("10.0.0.11", .flags = 4), NULL, ".flags: 0x4"},
 	    {SERVER("10.0.0.11", .forward = 6), NULL, ".forward: 6"},
 	    {SERVER("10.0.0.11", .interface = "veth0"), NULL, "apply only to a network namespace"},
