@@ -5,6 +5,7 @@ A node with ordinary servers, from its first file to its detach, and the loss of
 
     client1, client2 -- router -- switch -- host1, web1 10.99.0.11, web2 10.99.0.12
 """
+import json
 import signal
 import unittest
 
@@ -48,6 +49,10 @@ class OptionsTest(NodeCase):
     def wait_answer(self, name):
         wait_for(lambda: self.client.flows(f"{VIP}:{WEB}", 3, wait_ms=200).answers == {name: 3}, WAIT_S, f"{name} answers")
 
+    def has_only_active_servers(self):
+        rows = json.loads(self.node.fairlead("backends", "--json"))
+        return {row["state"] for row in rows} - {"removed"} == {"active"}
+
     def assert_dropped(self, client, reason):
         before = reasons(self.node).get(reason, 0)
         with make_socket(client) as knocking:
@@ -58,6 +63,7 @@ class OptionsTest(NodeCase):
 
     def test_first_file(self):
         self.node.reload(FIRST_FILE)
+        wait_for(self.has_only_active_servers, WAIT_S, "both servers have passed their first check")
         answers = self.answers(f"{self.node.ip}:{WEB}", 600)
         self.assertAlmostEqual(answers["web2"], 400, delta=70, msg=answers)
 
