@@ -84,6 +84,41 @@ static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
+/*
+ * For LB_DIRECT_RELAY, after a lookup of the packet's destination. False: the node reaches it by another link, so no neighbour
+ * has mistaken the node for the holder. A former holder may still have its own route, which is a blackhole or leads to the cutter.
+ */
+static __always_inline bool fl_relay_is_on_link(const struct __sk_buff *skb, const struct bpf_fib_lookup *fib, long found)
+{
+	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
+
+	if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH)
+		return true;
+	return fib->ifindex == skb->ifindex || (cutter && fib->ifindex == cutter->out);
+}
+
+/* LB_DIRECT_RELAY in IPv4. The TTL ends a loop between two standbys. */
+lb_global int fl_skb_relay(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct bpf_fib_lookup *fib = &FL_CPU(directed)->fib;
+	uint8_t *ip = (uint8_t *)(long)skb->data + LB_AT_IP;
+	uint64_t addrs;
+	uint8_t ttl;
+
+	if (!config || ip + LB_IP_MIN > (uint8_t *)(long)skb->data_end)
+		return TC_ACT_SHOT;
+	addrs = ((const struct lb_u64 *)(ip + LB_IP_SADDR))->v;
+	if (!fl_relay_is_on_link(skb, fib, fl_lookup_route(skb, config, fib, addrs, 0, ip[LB_IP_PROTO], 0)))
+		return TC_ACT_UNSPEC;
+	ttl = ip[LB_IP_TTL];
+	ip[LB_IP_TTL] = (uint8_t)(ttl - 1);
+	lb_store16(ip + LB_IP_CHECK, lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff16(ttl, (uint8_t)(ttl - 1))));
+	*fib = (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ifindex = skb->ifindex, .ipv4_dst = (uint32_t)(addrs >> 32)};
+	lb_env_count(&(struct lb_env){0}, LB_REASON_RELAYED);
+	return fl_direct_redirect(skb);
+}
+
 /* Carries out LB_DIRECT_EDIT, and returns the next action. */
 lb_global int fl_skb_edit(struct __sk_buff *skb)
 {

@@ -97,6 +97,8 @@ int fl_direct_skb(struct __sk_buff *skb)
 		return fl_skb_to_server_client(skb);
 	case LB_DIRECT_TO_NODE:
 		return fl_skb_to_node(skb);
+	case LB_DIRECT_RELAY:
+		return fl_skb_relay(skb);
 	default:
 		return fl_skb_direct_refuse(skb, action);
 	}

@@ -56,7 +56,7 @@ lb_global int fl_steer_director(struct xdp_md *ctx)
 		return FL_STEER_SKIP;
 	if (!addressed || lb_access_keeps_out(&env, &port, p.saddr_be, p.daddr_be))
 		return FL_STEER_KERNEL;
-	if (p.total <= lb_read_once32(&director->steer_mtu) && !lb_ring_has_tasks(&env, port.ring))
+	if (p.total <= lb_read_once32(&director->steer_mtu) && !LB_PEEK(director->relays) && !lb_ring_has_tasks(&env, port.ring))
 		return FL_STEER_FORWARDER;
 	lb_direct_key(&s->d, &p, p.addrs, 0);
 	return !lb_is_opening(&p) && fl_steer_flow(&env, config, &s->d.flow, p.total) ? FL_STEER_FORWARDER : FL_STEER_KERNEL;

@@ -121,6 +121,7 @@ void trace_servers_say_verdict(const struct show *s, const struct dry_run *run)
 	    [LB_DIRECT_ICMP] = "answer by ICMP",
 	    [LB_DIRECT_RESET] = "reset",
 	    [LB_DIRECT_CUT] = "fragment",
+	    [LB_DIRECT_RELAY] = "relay to the holder",
 	};
 	const struct lb_host_frame *frame = &run->frame;
 	const struct lb_directed d = run->directed;

@@ -94,6 +94,28 @@ lb_global int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 	return routed ? fl_direct_redirect6(skb) : fl_skb_to_client6(skb);
 }
 
+/* As fl_skb_relay. */
+lb_global int fl_skb_relay6(struct __sk_buff *skb)
+{
+	struct bpf_fib_lookup *fib = &FL_CPU(directed)->fib;
+	struct lb_directed6 *d6 = FL_CPU(directed6);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	uint8_t header[LB_IP6_SADDR];
+
+	d6->to = p6->frontend;
+	if (!fl_relay_is_on_link(skb, fib, fl_direct6_lookup(skb, &p6->client, 0, p6->proto, 0)))
+		return TC_ACT_UNSPEC;
+	if (bpf_skb_load_bytes(skb, LB_ETH_LEN, header, sizeof(header)))
+		return TC_ACT_SHOT;
+	header[LB_IP6_HOPS]--;
+	if (bpf_skb_store_bytes(skb, LB_ETH_LEN, header, sizeof(header), BPF_F_RECOMPUTE_CSUM))
+		return TC_ACT_SHOT;
+	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = skb->ifindex};
+	lb_addr6_store((uint8_t *)fib->ipv6_dst, p6->frontend);
+	lb_env_count(&(struct lb_env){0}, LB_REASON_RELAYED);
+	return fl_direct_redirect6(skb);
+}
+
 /* An IPv6 frame that is not forwarded. */
 lb_global int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 {
@@ -167,6 +189,8 @@ lb_global int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 		return fl_skb_to_server_client6(skb, routed);
 	case LB_DIRECT_TO_NODE:
 		return fl_direct6_write_ipv6(skb, LB_ETH_LEN, 0) ? fl_skb_to_node(skb) : TC_ACT_SHOT;
+	case LB_DIRECT_RELAY:
+		return fl_skb_relay6(skb);
 	default:
 		return ipv6 ? fl_skb_direct_refuse6(skb, (uint32_t)action) : fl_skb_direct_refuse(skb, action);
 	}

@@ -34,6 +34,20 @@ static void send_frame(void *speaker, uint32_t ifindex, const uint8_t *frame, ui
 	(void)sendto(s->socket, frame, length, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
+/* Each family's speaker has one bit of the byte. */
+static void tell_relaying(const struct speaker *s)
+{
+	const uint8_t family = s->election.ipv6 ? LB_RELAYS_IPV6 : LB_RELAYS_IPV4;
+	struct lb_director *director = s->shares.director;
+	bool relays;
+
+	if (!director)
+		return;
+	relays = election_relays(&s->election);
+	if (relays != ((LB_ONCE(director->relays) & family) != 0))
+		__atomic_fetch_xor(&director->relays, family, __ATOMIC_RELEASE);
+}
+
 static void tick(struct speaker *s)
 {
 	struct lb_director *director = s->shares.director;
@@ -49,6 +63,7 @@ static void tick(struct speaker *s)
 		LB_SET(*s->shares.place, e->place);
 	if (e->took_over && director && LB_ONCE(director->awaits))
 		LB_SET(director->took_over, (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
+	tell_relaying(s);
 	election_send(e, send_frame, s);
 }
 
@@ -68,6 +83,7 @@ static void *run(void *context)
 		while (!s->stops && !pthread_cond_timedwait(&s->wake, &s->lock, &next))
 			continue;
 	}
+	tell_relaying(s);
 	pthread_mutex_unlock(&s->lock);
 	return NULL;
 }

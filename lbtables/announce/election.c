@@ -159,3 +159,24 @@ bool election_exports(const struct election *e, uint32_t entry, bool is_exported
 		return false;
 	return is_exported || !e->facts.is_waiting;
 }
+
+/* The address may be this node's by other means: an interface has it, or a route attracts it. */
+static bool is_left_to_holder(const struct election *e, const struct lb_announced *entry)
+{
+	const uint64_t holder_ms = lb_read_once(&entry->holder_ms);
+
+	if (!entry->ifindex || is_held(entry) || (entry->methods & LB_ANNOUNCE_ROUTE))
+		return false;
+	return holder_ms > lb_read_once(&entry->foreign_ms) && holder_ms >= ADDRESS_OF(e, entry)->held_ms;
+}
+
+/* Rule 12. */
+bool election_relays(const struct election *e)
+{
+	if (!e->facts.is_tied || e->table->skipped)
+		return false;
+	FOR_EACH_ENTRY (e, entry)
+		if ((entry->methods & LB_ANNOUNCE_ARP) && !is_homed(entry) && !is_left_to_holder(e, entry))
+			return false;
+	return true;
+}

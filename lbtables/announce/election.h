@@ -106,4 +106,6 @@ void election_send(const struct election *e, election_sender *send, void *contex
 
 /* Is the node to export the route of an entry? is_exported: it does now. */
 bool election_exports(const struct election *e, uint32_t entry, bool is_exported);
+/* Is the node to send unknown flows on to the holder? The kernel may yield between two ticks, so this needs none. */
+bool election_relays(const struct election *e);
 #endif

@@ -452,6 +452,7 @@ static void write_cells(struct lb_director_tables *t, const struct plan *plan, c
 static void write_options(struct lb_pool *pool, const struct director_service *service)
 {
 	const struct balancing *b = &service->balancing;
+	const bool is_by_arp = b->announce == BALANCING_ANNOUNCE_ARP && (b->address_count || b->address6_count);
 
 	STORE(pool->prefix, b->affinity_s ? b->affinity_prefix : b->scheduler == BALANCING_SH ? 32 : 0);
 	STORE(pool->prefix6, b->affinity_s && b->affinity_prefix6 ? b->affinity_prefix6 : (uint8_t)BALANCING_AFFINITY_PREFIX6);
@@ -459,7 +460,7 @@ static void write_options(struct lb_pool *pool, const struct director_service *s
 	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
 	STORE(pool->tcp_ticks, ticks_of(service->options.tcp_timeout_s));
 	STORE(pool->udp_ticks, ticks_of(service->options.udp_timeout_s));
-	STORE(pool->options, (uint16_t)service->options.flags);
+	STORE(pool->options, (uint16_t)(service->options.flags | (is_by_arp ? LB_POOL_BY_ARP : 0)));
 	for (uint32_t i = 0; i < service->source_count; i++)
 		STORE(pool->sources_be[i], service->sources_be[i]);
 	STORE(pool->source_count, (uint16_t)service->source_count);

@@ -58,7 +58,7 @@ struct director_service {
 	const struct in6_addr *sources6; /* the same for IPv6 servers */
 	uint32_t source6_count;
 	uint32_t ring_size;         /* 0: by the number of servers */
-	struct balancing balancing; /* of which scheduler, affinity and max_connections count */
+	struct balancing balancing; /* of which scheduler, affinity, max_connections and announce count */
 	struct director_options options;
 	bool is_settled; /* the last write of its pool has run to its end */
 };

@@ -8,6 +8,7 @@
  * tc, which finds the same flow again. The target that sends calls lb_direct_write.h.
  */
 #include "lbtables/director/lb_datagram.h"
+#include "lbtables/director/lb_relay.h"
 #include "lbtables/director/lb_task_share.h"
 #include "lbtables/director/lb_track.h"
 
@@ -69,6 +70,8 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->ring = port.ring;
 	if (action != LB_DIRECT_TRACK && lb_is_for_tasks(env, d, p->icmp != 0))
 		return LB_DIRECT_SKIP;
+	if (action != LB_DIRECT_TRACK && LB_PEEK(director->relays) && lb_is_for_holder(env, d, p->ipv6))
+		return lb_direct_relay(d);
 	if (p->icmp)
 		return lb_direct_drop(d, LB_REASON_DROP_ICMP_NO_FLOW);
 	d->target_port_be = port.target_port_be;

@@ -132,7 +132,7 @@ lb_cold int lb_direct_syn_first(struct lb_env *env, struct lb_directed *d)
 	bool prepared;
 	int action;
 
-	if (!director || lb_ring_has_tasks(env, d->ring))
+	if (!director || LB_PEEK(director->relays) || lb_ring_has_tasks(env, d->ring))
 		return LB_DIRECT_UNDECIDED;
 	d->flow.hash = lb_conn_hash(director, &d->flow.conn);
 	if (!lb_direct_syn_may_guess(env, d) && lb_direct_syn_may_find(env, director, &d->flow) && lb_direct_syn_repeats(env, d))
@@ -145,7 +145,7 @@ lb_cold int lb_direct_syn_first(struct lb_env *env, struct lb_directed *d)
 	return prepared && lb_direct_syn_adds(env, director, d) ? LB_DIRECT_TO_SERVER : action;
 }
 
-/* After lb_direct_syn_describe. Returns as lb_open, or LB_DIRECT_UNDECIDED if the SYN has a flow already, or may be a task's. */
+/* After lb_direct_syn_describe. Returns as lb_open, or LB_DIRECT_UNDECIDED if the SYN has a flow already, or may be a task's or the holder's. */
 lb_inline int lb_direct_syn(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
 	const int action = lb_direct_syn_first(env, d);

@@ -100,6 +100,7 @@ static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, st
 	case LB_DIRECT_SKIP:
 	case LB_DIRECT_LEAVE:
 	case LB_DIRECT_IPV6:
+	case LB_DIRECT_RELAY: /* tc carries it out */
 		return action;
 	case LB_DIRECT_TO_SERVER:
 	case LB_DIRECT_TO_CLIENT:

@@ -72,7 +72,7 @@ static inline int lb_host_direct6(struct lb_env *env, struct lb_host_frame *f, s
 		action = lb_direct6_route(env, d);
 	if (action == LB_DIRECT_TO_CLIENT)
 		action = lb_direct6_fit(d, env->directed6, env->tables->config->uplink_mtu, action);
-	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_LEAVE)
+	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_LEAVE || action == LB_DIRECT_RELAY)
 		return action;
 	if (action == LB_DIRECT_TO_SERVER || action == LB_DIRECT_TO_CLIENT || action == LB_DIRECT_TO_NODE)
 		return lb_host_forward6(env, f, d, action, action != LB_DIRECT_TO_NODE);

@@ -48,6 +48,9 @@ enum {
 enum lb_awaits { LB_AWAITS_NOTHING, LB_AWAITS_BRIEFLY, LB_AWAITS_ALL_COPIES };
 enum { LB_TICKS_COPY = 3 }; /* briefly: at least 2 s */
 
+/* The families in which another node holds the addresses of LB_POOL_BY_ARP, and gets the servers' replies (lb_relay.h). */
+enum { LB_RELAYS_IPV4 = 1 << 0, LB_RELAYS_IPV6 = 1 << 1 };
+
 /* One entry. Each field may change on its own. */
 struct lb_director {
 	uint64_t secret[2]; /* of the flow table's hash */
@@ -56,7 +59,8 @@ struct lb_director {
 	uint32_t tcp_ticks, udp_ticks; /* idle timeouts */
 	/* fullnat's ports at an address that the node's own sockets use too. */
 	uint16_t shared_first, shared_count;
-	uint16_t reserves;    /* the writer has made those reserved local ports */
+	uint8_t reserves;     /* the writer has made those reserved local ports */
+	uint8_t relays;       /* LB_RELAYS_* */
 	uint16_t took_over;   /* the tick in which the node took an address from a peer; 0: long ago */
 	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
 	/* The dpdk driver's: every server lies behind the uplink and takes packets of this length. 0: not so. */
@@ -98,6 +102,7 @@ enum {
 	LB_POOL_PER_DATAGRAM = 1 << 5,
 	LB_POOL_NO_HAIRPIN = 1 << 6,
 };
+enum { LB_POOL_BY_ARP = 1 << 7 }; /* the nodes announce each of its addresses so */
 /* Nodes that use the same sources divide their ports, so that no two give out the same. The options' top byte has this node's share. */
 enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MAX = 16 };
 
@@ -324,6 +329,7 @@ enum lb_direct_action {
 	LB_DIRECT_OPEN,  /* no verdict yet: a lookup has missed, and lb_open goes on */
 	LB_DIRECT_TRACK, /* the same for a segment of a handshake or a close: lb_track goes on */
 	LB_DIRECT_EDIT,  /* the target replaces the TCP segment by lb_directed.segment, and goes on with lb_direct_onward */
+	LB_DIRECT_RELAY, /* untranslated, to the neighbour that has the packet's destination */
 };
 
 enum { LB_TCP_MAX = 60, LB_PROXY_LEN = 16 + 12, LB_PROXY6_LEN = 16 + 36 };

@@ -11,7 +11,7 @@ import signal
 
 from premises import FAMILIES, WAIT_S, Premises
 from support import ask_udp, reasons, send_until_answered, wait_for
-from lab.announced import announced
+from lab.announced import announced, pinned
 from lab.connections import Connections
 from lab.lab import KEY
 from lab.machine import twin
@@ -143,6 +143,20 @@ class Pair(Balancers):
             connections.open(in_both(self.address), 2)
         self.boot(holder)
         self.judge(made)
+
+    def test_router_stays_with_the_former_holder(self):
+        holder, _ = self.holder()
+        for address in in_both(FRONT):
+            self.enterContext(pinned(self.router, address, holder))
+        made = self.open()
+        with self.keeps_udp():
+            self.wait_copied()
+            holder.kill_daemon(signal.SIGTERM)
+        for connections in made.values():
+            connections.open(in_both(FRONT), 4)
+        with self.keeps_udp():
+            self.judge(made)
+        self.assertGreater(reasons(holder)["relayed"], 0)
 
     def test_standby_reaches_the_service_itself(self):
         for host in self.holder():

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Announced addresses, as the nodes and the lab's router see them."""
+import contextlib
 import json
 
 from .machine import CommandError
@@ -41,3 +42,15 @@ def routes(host, address):
     """The tables in which Fairlead has a route to the address."""
     found = json.loads(host.output(f"ip -json -{6 if ':' in address else 4} route show table all protocol 241") or "[]")
     return {route.get("table", "main") for route in found if route["dst"] == address}
+
+
+@contextlib.contextmanager
+def pinned(machine, address, host):
+    """The machine sends the address's packets to that host, whatever it hears."""
+    mac = host.output(f"cat /sys/class/net/{host.uplink}/address")
+    link = json.loads(machine.output(f"ip -json route get {address}"))[0]["dev"]
+    machine.run(f"ip neighbour replace {address} dev {link} lladdr {mac} nud permanent")
+    try:
+        yield
+    finally:
+        machine.run(f"ip neighbour delete {address} dev {link}")

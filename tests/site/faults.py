@@ -7,6 +7,7 @@ import signal
 from contextlib import contextmanager
 
 from lab import switch
+from lab.announced import pinned
 
 FRAMES = {
     "all": switch.EVERYTHING,
@@ -52,6 +53,12 @@ def suppression(site):
 def stubborn_router(site):
     with switch.dropping(site.lab, switch.between(None, "router", switch.gratuitous(site.address))):
         yield site.note("  the router ignores gratuitous announcements")
+
+
+@contextmanager
+def pinned_entry(site, machine):
+    with pinned(machine, site.address, site.holder.host):
+        yield site.note(f"  {machine.name} sends to {site.holder}, whatever it hears")
 
 
 @contextmanager

@@ -194,6 +194,18 @@ def stubborn_router(site):
 
 
 @scene()
+def pinned_router(site):
+    """The router follows no announcement at all, and the holder gives up its role."""
+    ways = [faults.stopped]
+    if site.plan.layout == "cluster":
+        ways.append(members.drained)
+    for way in ways:
+        with event(site, f"the router stays with the holder: {way.__name__}", ORDERLY):
+            with faults.pinned_entry(site, site.lab.router), way(site, site.holder):
+                time.sleep(LONG_S)
+
+
+@scene()
 def blackout(site):
     """All nodes lose power right after an apply. One boots alone, and later the others."""
     first = site.standbys[0]

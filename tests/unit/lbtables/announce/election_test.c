@@ -67,6 +67,32 @@ static void test_holder_without_daemon_yields_after_a_partition(void **state)
 	assert_int_not_equal(first, second);
 }
 
+static void test_a_node_relays_only_while_another_one_holds_the_addresses(void **state)
+{
+	int first;
+
+	(void)state;
+	plan.is_tied = true;
+	plan.address_count = 2;
+	begin();
+	first = holder();
+	site.nodes[first].is_drained = true;
+	site_run(FAILOVER_MS);
+	assert_int_not_equal(holder(), first);
+	for (int node = 0; node < NODES; node++)
+		assert_int_equal(election_relays(&site.nodes[node].election), node != holder());
+
+	for (int node = 0; node < NODES; node++)
+		if (node != first)
+			node_power_off(node);
+	site_run(FAILOVER_MS);
+	node_set_carrier(first, false);
+	site_run(ELECTION_TICK_MS);
+	node_set_carrier(first, true);
+	assert_int_equal(site_count_holders(0), 0);
+	assert_false(election_relays(&site.nodes[first].election));
+}
+
 static void test_holder_that_cannot_serve_is_replaced_without_its_flows(void **state)
 {
 	int first;
@@ -572,6 +598,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(test_a_node_with_only_tasks_keeps_the_address_for_a_restart, seed),
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
+	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),

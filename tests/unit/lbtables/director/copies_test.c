@@ -190,6 +190,32 @@ static void an_unknown_reply_stays_from_the_kernel_just_after_a_takeover(void **
 	assert_int_equal(bed_request(bed, to_client, TCP_ACK).action, LB_DIRECT_SKIP);
 }
 
+static void a_standby_relays_the_flows_that_it_does_not_know(void **state)
+{
+	struct lb_director *director;
+
+	(void)state;
+	service.balancing.announce = BALANCING_ANNOUNCE_ARP;
+	service.balancing.address_count = 1;
+	service.balancing.addresses_be[0] = htonl(BED_VIP);
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	director = bed->tables.director.director;
+	establish(client(0));
+	director->relays = LB_RELAYS_IPV4;
+	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_TO_SERVER);
+	assert_int_equal(bed_request(bed, client(1), TCP_SYN).action, LB_DIRECT_RELAY);
+	assert_int_equal(bed_request(bed, client(1), TCP_ACK).action, LB_DIRECT_RELAY);
+	assert_int_equal(bed_request(bed, client(1), 0).action, LB_DIRECT_RELAY);
+
+	director->relays = LB_RELAYS_IPV6;
+	assert_int_equal(bed_request(bed, client(2), TCP_SYN).action, LB_DIRECT_TO_SERVER);
+
+	director->relays = LB_RELAYS_IPV4;
+	service.balancing.announce = BALANCING_ANNOUNCE_ROUTE;
+	families_set(bed, &service);
+	assert_int_equal(bed_request(bed, client(3), TCP_SYN).action, LB_DIRECT_TO_SERVER);
+}
+
 static void a_full_table_keeps_its_own_connections(void **state)
 {
 	(void)state;
@@ -279,6 +305,7 @@ int main(void)
 	    PAIR(an_unknown_connection_is_reset_when_no_copy_has_come),
 	    PAIR(a_closed_copy_does_not_take_the_next_connection_from_its_port),
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
+	    PAIR(a_standby_relays_the_flows_that_it_does_not_know),
 	    PAIR(a_full_table_keeps_its_own_connections),
 	    PAIR(a_flood_does_not_delay_real_connections),
 	    PAIR(a_node_that_is_the_server_keeps_its_own_flow),
