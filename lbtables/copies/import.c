@@ -87,6 +87,13 @@ static bool must_move(const struct import *i, const struct entry *e)
 	return (e->conn.word & (LB_CONN_UDP | LB_CONN_BINDING)) && state != LB_SERVER_ACTIVE && state != LB_SERVER_DRAIN;
 }
 
+/* A holder that cannot send opens flows that lead nowhere, and its successor opens them again within a second. */
+static uint32_t progress_of(const struct entry *e)
+{
+	_Static_assert(LB_CONN_ESTABLISHED > LB_CONN_ANSWERED, "");
+	return (uint32_t)e->conn.word & COPY_OPENED;
+}
+
 /* Does the copy replace another flow with the same client or source port? Two nodes that bind a client at once must agree. */
 static bool wins(const struct import *i, const struct entry *held)
 {
@@ -104,6 +111,8 @@ static bool wins(const struct import *i, const struct entry *held)
 	if ((lb_conn_is_half_open(i->in.conn.word) && !lb_conn_is_half_open(held->conn.word)) ||
 	    (is_closed(i->in.conn.word) && lead < LATER))
 		return false;
+	if (lead < LATER && progress_of(&i->in) != progress_of(held))
+		return progress_of(&i->in) > progress_of(held);
 	if (lead < LATER && (held->conn.word & LB_CONN_BINDING))
 		return (memcmp(&i->copy->server, &server, sizeof(server))
 			    ?: i->copy->server_port_be - server_of(i, held)->port_be) < 0;

@@ -136,6 +136,31 @@ static void a_handshake_goes_on_at_another_node(void **state)
 	}
 }
 
+/* A cannot send, so the client's first packet ends there, and its next one opens another flow at B. */
+static void a_flow_that_was_answered_replaces_a_mute_holders(void **state)
+{
+	for (int udp = 0; udp <= 1; udp++) {
+		const uint8_t first = udp ? 0 : TCP_SYN;
+		const uint8_t later = udp ? 0 : TCP_ACK;
+		struct outcome served;
+
+		start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+		bed_request(all.at[B].bed, client(1), first); /* so that B's turn is another server's */
+		peers_link(&all, A, B, false);
+		bed_request(all.at[A].bed, client(0), first);
+		bed = all.at[B].bed;
+		served = bed_request(bed, client(0), first);
+		bed_reply(bed, &served, udp ? 0 : TCP_SYN | TCP_ACK);
+		bed_request(bed, client(0), later);
+		peers_pass(&all, SETTLE_MS);
+		peers_link(&all, A, B, true);
+		settle_and_use(A);
+		assert_true(tuple_equals(bed_request(bed, client(0), later).tuple, served.tuple));
+		assert_true(tuple_equals(bed_request(all.at[B].bed, client(0), later).tuple, served.tuple));
+		stop(state);
+	}
+}
+
 static void an_unknown_connection_is_reset_when_no_copy_has_come(void **state)
 {
 	(void)state;
@@ -302,6 +327,7 @@ int main(void)
 	    PAIR(a_short_timeout_does_not_expire_a_busy_flows_copy),
 	    PAIR(connections_that_end_during_a_split_do_not_return),
 	    PAIR(a_handshake_goes_on_at_another_node),
+	    PAIR(a_flow_that_was_answered_replaces_a_mute_holders),
 	    PAIR(an_unknown_connection_is_reset_when_no_copy_has_come),
 	    PAIR(a_closed_copy_does_not_take_the_next_connection_from_its_port),
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
