@@ -132,7 +132,7 @@ class Judge:
         if event.budget.outage is Outage.UNTIL_REPAIRED:  # random loss inflates TCP's estimate of the round trip
             return due <= self._recovery_end(event)
         if self._is_young(connection, event):  # it may break, and so also rest until the old holder brings its flow
-            return due <= self._recovery_end(event)
+            return due <= max(self._recovery_end(event), event.ended)
         return came <= self._recovery_end(event)
 
     # -- the address -------------------------------------------------------------------------------

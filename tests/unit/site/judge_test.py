@@ -79,6 +79,14 @@ class OutageTest(unittest.TestCase):
         self.assertEqual(harms(DEATH, waiting((97, 101))), ["waited"])
         self.assertEqual(harms(DEATH, broken(99, heard=110, ended=111)), ["broke"])
 
+    def test_young_connection_may_rest_until_the_old_holder_is_back(self):
+        def resting(opened, due):
+            return Connection("idle", 1024, "ok", 1, opened, opened, 200, 200, [(due, due + 1.6)])
+
+        self.assertEqual(harms(DEATH, resting(99.9, 109)), [])
+        self.assertEqual(harms(DEATH, resting(97.9, 109)), ["waited"])
+        self.assertEqual(harms(DEATH, resting(99.9, 116)), ["waited"])
+
     def test_open_connections_go_on_after_their_backoff(self):
         self.assertEqual(harms(DEATH, waiting((100, 103.2))), [])
         self.assertEqual(harms(DEATH, waiting((100, 106.4))), ["waited"])
