@@ -57,7 +57,7 @@ struct family {
 	struct speaker_shares shares;
 	struct election_facts facts;
 	const bool *awaits_flows;
-	bool is_behind, is_in_doubt; /* by the election */
+	bool is_behind, is_in_doubt, has_silent_router; /* by the election */
 	bool has_default_route, had_default_route;
 	uint64_t repair_ms, witnesses_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
@@ -276,7 +276,7 @@ static uint8_t handicap_of(const struct family *a, struct announcing_node node)
 {
 	uint32_t handicap = node.unusable_servers < NO_ROUTE_HANDICAP ? node.unusable_servers : NO_ROUTE_HANDICAP - 1;
 
-	if (!a->has_default_route)
+	if (!a->has_default_route || a->has_silent_router)
 		handicap += NO_ROUTE_HANDICAP;
 	return (uint8_t)handicap;
 }
@@ -304,6 +304,7 @@ static void consult_election(struct family *a, struct announcing_node node, uint
 	}
 	a->is_behind = e->is_behind;
 	a->is_in_doubt = e->is_in_doubt;
+	a->has_silent_router = e->has_silent_router;
 	speaker_unlock(a->speaker);
 	if (a->is_behind && !was_behind)
 		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",

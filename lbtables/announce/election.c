@@ -2,7 +2,10 @@
 /* The order of a tick, and what the node says about itself. */
 #include "lbtables/announce/internal.h"
 
-enum { DAEMON_GONE_MS = 10000 };
+enum {
+	DAEMON_GONE_MS = 10000,
+	HOMECOMING_TICKS = 30, /* after which a node exports its routes although it lacks its source */
+};
 
 static uint8_t readiness_of(const struct election_facts *facts)
 {
@@ -89,6 +92,7 @@ static void tick_links(struct election *e)
 		ADDRESS_OF(e, entry)->link = ifindex ? election_link(e, ifindex) : NULL;
 	}
 	e->is_in_doubt = false;
+	e->has_silent_router = false;
 	for (struct witness_link *link = e->links; link < e->links + e->link_count; link++) {
 		if (!is_used(e, link)) {
 			witness_pause(link);
@@ -96,6 +100,7 @@ static void tick_links(struct election *e)
 		}
 		witness_tick(link, e->facts.node_count, e->now_ms);
 		e->is_in_doubt |= witness_is_in_doubt(link);
+		e->has_silent_router |= witness_has_silent_router(link);
 	}
 }
 
@@ -107,7 +112,7 @@ static uint8_t unserved_of(const struct election *e, const struct lb_announced *
 
 	if (unserved > STANDING_UNSERVED_MAX)
 		unserved = STANDING_UNSERVED_MAX;
-	if (e->facts.has_lost_route)
+	if (e->facts.has_lost_route || (a->link && witness_has_lost_router(a->link)))
 		unserved |= STANDING_LOST_ROUTE;
 	if (e->is_behind && !is_homed(entry))
 		unserved |= STANDING_BEHIND;
@@ -132,6 +137,8 @@ void election_tick(struct election *e, uint64_t now_ms)
 {
 	e->now_ms = now_ms;
 	e->tick++;
+	if (e->facts.is_waiting)
+		e->waited_tick = e->tick;
 	e->took_over = false;
 	e->readiness = lb_announce_readiness(e->table, now_ms);
 	e->is_behind = standing_is_behind(&e->lag, e->facts.revision, &e->peers, now_ms);
@@ -150,6 +157,17 @@ void election_tick(struct election *e, uint64_t now_ms)
 	holder_tick(e);
 }
 
+/* The replies to a flow from the node's own source would go to the stand-in, before the flow's copy. */
+static bool awaits_own_source(const struct election *e)
+{
+	if (e->tick - e->waited_tick >= HOMECOMING_TICKS)
+		return false;
+	FOR_EACH_ENTRY (e, entry)
+		if (is_homed(entry) && entry->ifindex && !ADDRESS_OF(e, entry)->offer.unserved && !is_held(entry))
+			return true;
+	return false;
+}
+
 /* Rule 10. */
 bool election_exports(const struct election *e, uint32_t entry, bool is_exported)
 {
@@ -157,7 +175,9 @@ bool election_exports(const struct election *e, uint32_t entry, bool is_exported
 		return false;
 	if (e->facts.is_drained || lb_read_once(&e->table->leaving_ms))
 		return false;
-	return is_exported || !e->facts.is_waiting;
+	if (is_exported)
+		return true;
+	return !e->facts.is_waiting && !awaits_own_source(e);
 }
 
 /* The address may be this node's by other means: an interface has it, or a route attracts it. */

@@ -25,7 +25,7 @@ struct election_facts {
 	bool is_drained;
 	bool has_lost_route; /* the default one */
 	bool is_alone;       /* it reaches no other node by IP */
-	uint8_t handicap;    /* the servers that it cannot use, and more if it has no default route */
+	uint8_t handicap;    /* the servers that it cannot use, and more if no default router answers it */
 	struct standing_revision revision;
 };
 
@@ -80,7 +80,7 @@ struct election {
 	/* The results of the last tick. */
 	enum election_place place;
 	bool took_over; /* from another node */
-	bool is_behind, is_in_doubt;
+	bool is_behind, is_in_doubt, has_silent_router;
 
 	struct election_facts facts;
 	struct standing_lag lag;
@@ -88,6 +88,7 @@ struct election {
 	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;
 	uint32_t tick;
+	uint32_t waited_tick; /* the last with facts.is_waiting */
 	uint8_t readiness, told_readiness;
 	uint32_t link_count;
 	struct election_address addresses[LB_ANNOUNCED_MAX];

@@ -303,9 +303,14 @@ bool witness_has_lost_all(const struct witness_link *link)
 	return !link->is_blind && link->silent_ticks >= LOST_TICKS;
 }
 
+bool witness_has_silent_router(const struct witness_link *link)
+{
+	return !link->is_blind && link->router && link->silent_router_ticks >= LOST_ROUTER_TICKS;
+}
+
 bool witness_has_lost_router(const struct witness_link *link)
 {
-	return !link->is_blind && link->router && link->router->answered_ms && link->silent_router_ticks >= LOST_ROUTER_TICKS;
+	return witness_has_silent_router(link) && link->router->answered_ms;
 }
 
 bool witness_has_lost_nodes(const struct witness_link *link)

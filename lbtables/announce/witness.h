@@ -84,6 +84,8 @@ bool witness_is_cut_off(const struct witness_link *link, uint64_t now_ms);
 /* Have its probes used most of the ARP frames that a switch allows in a second? */
 bool witness_is_busy(const struct witness_link *link);
 bool witness_has_lost_all(const struct witness_link *link);
+/* The router is silent if it does not answer, and lost if it once did. */
+bool witness_has_silent_router(const struct witness_link *link);
 bool witness_has_lost_router(const struct witness_link *link);
 bool witness_has_lost_nodes(const struct witness_link *link);
 /* How many other nodes miss a holder now. */

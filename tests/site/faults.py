@@ -18,6 +18,7 @@ FRAMES = {
     "7946": switch.port("tcp", 7946),
 }
 DIRECTIONS = ("in", "out", "in and out")
+UNUSED_ADDRESS = "10.99.0.253"
 
 
 @contextmanager
@@ -69,6 +70,25 @@ def no_default_route(site, node):
     yield site.note(f"  {node} loses its default route")
     node.host.run(f"ip {family} route add {route}")
     site.note(f"  {node} has its default route")
+
+
+@contextmanager
+def dead_gateway(site, node):
+    family = "-6" if ":" in site.address else "-4"
+    route = node.host.output(f"ip {family} route show default")
+    node.host.run(f"ip {family} route replace default via {site.plan.service_address(UNUSED_ADDRESS)}")
+    yield site.note(f"  {node}'s default route leads to no machine")
+    node.host.run(f"ip {family} route replace {route}")
+    site.note(f"  {node} has its default route")
+
+
+@contextmanager
+def drained_locally(site, node):
+    for address in site.server_addresses:
+        site.insist(node, "drain", "--local", site.service["name"], address)
+    yield site.note(f"  {node} has no server for new connections")
+    for address in site.server_addresses:
+        site.insist(node, "enable", "--local", site.service["name"], address)
 
 
 @contextmanager

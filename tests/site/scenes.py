@@ -172,6 +172,24 @@ def worse_standby(site):
                     time.sleep(BRIEF_S)
 
 
+@scene(layouts=("cluster",))
+def useless_standby(site):
+    """One standby's gateway is dead, or it has drained all servers, and the holder dies. First the lower address, then the higher."""
+    for index in (0, 1):
+        for fault in (faults.dead_gateway, faults.drained_locally):
+            with event(site, f"a standby: {fault.__name__}", STANDBY), fault(site, site.standbys[index]):
+                time.sleep(2 * BRIEF_S)
+                strike(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
+
+
+@scene(layouts=("pair",), layout="pair")
+def back_to_mute_holder(site):
+    """A mute holder opens flows that lead nowhere. It recovers, and soon gets the address back."""
+    for _ in range(3):
+        suffer(site, "the holder is mute", DEATH, faults.loss(site, site.holder, direction="out"), 2)
+        suffer(site, "its successor stops", ORDERLY, faults.stopped(site, site.holder), BRIEF_S)
+
+
 @scene()
 def all_stopped(site):
     """All daemons stop by SIGTERM. The holder's stops last, and starts last."""

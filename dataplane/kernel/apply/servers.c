@@ -197,6 +197,7 @@ static bool lacks_filter(const struct servers *s)
 	return lacks;
 }
 
+/* The servers that get no new flows. A drain counts, because it may be this node's alone. */
 static uint32_t count_unusable(const struct lb_director_tables *t, const struct server_routes *routes)
 {
 	uint32_t count = 0;
@@ -204,9 +205,9 @@ static uint32_t count_unusable(const struct lb_director_tables *t, const struct 
 	for (uint32_t id = 1; id < (t->server_count ?: LB_SERVERS_MAX); id++) {
 		const uint8_t state = t->servers[id].state;
 
-		if (state == LB_SERVER_FAILED || state == LB_SERVER_DOWN)
+		if (state == LB_SERVER_DRAIN || state == LB_SERVER_FAILED || state == LB_SERVER_DOWN)
 			count++;
-		else if (state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN)
+		else if (state == LB_SERVER_ACTIVE)
 			count += (uint32_t)(routes->unreachable[id / 64] >> id % 64 & 1);
 	}
 	return count;

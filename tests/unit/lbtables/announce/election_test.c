@@ -93,6 +93,18 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	assert_false(election_relays(&site.nodes[first].election));
 }
 
+static void test_holder_that_loses_only_the_router_is_relieved(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.losses[first] = (struct loss){100, 100, EVERYTHING, ~(1U << ROUTER)};
+	site_run(8000);
+	assert_int_not_equal(holder(), first);
+}
+
 static void test_holder_that_cannot_serve_is_replaced_without_its_flows(void **state)
 {
 	int first;
@@ -487,6 +499,25 @@ static void test_a_source_stays_at_home_while_that_node_forwards(void **state)
 	assert_int_equal(site_count_holders(0), 1);
 }
 
+static void test_a_node_that_boots_exports_its_route_only_with_its_source(void **state)
+{
+	const int home = 1;
+
+	(void)state;
+	begin();
+	node_power_off(home);
+	site_run(FAILOVER_MS);
+	node_start(home);
+	for (int i = 0; i < NODES; i++) {
+		entry_of(i)->methods |= LB_ANNOUNCE_HOMED;
+		site.nodes[i].unserved = i != home;
+	}
+	for (uint32_t ms = 0; ms < SETTLE_MS && !site.nodes[home].exports; ms += STEP_MS)
+		site_step();
+	assert_true(site.nodes[home].exports);
+	assert_int_not_equal(entry_of(home)->term, 0);
+}
+
 static void test_address_stays_while_nodes_see_a_failure_one_after_the_other(void **state)
 {
 	int first;
@@ -599,6 +630,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_node_with_only_tasks_keeps_the_address_for_a_restart, seed),
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
+	    cmocka_unit_test_setup(test_holder_that_loses_only_the_router_is_relieved, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
@@ -620,6 +652,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_dead_holder_with_another_key_is_replaced, seed),
 	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
 	    cmocka_unit_test_setup(test_a_source_stays_at_home_while_that_node_forwards, seed),
+	    cmocka_unit_test_setup(test_a_node_that_boots_exports_its_route_only_with_its_source, seed),
 	    cmocka_unit_test_setup(test_address_stays_while_nodes_see_a_failure_one_after_the_other, seed),
 	};
 	const struct CMUnitTest arp[] = {
