@@ -54,5 +54,23 @@ class InForceTest(Cluster, unittest.TestCase):
         self.manager.fairlead("drain", "everywhere", self.two.ip, "--timeout", "5s")
 
 
+class RemovedTest(Cluster, unittest.TestCase):
+    def test_removed_holder_still_forwards(self):
+        self.apply([self.web(addresses=[FRONT], announce="arp", sources=[FRONT]), self.web(name="other", port=8001)])
+        removed = wait_holder(self.lab.hosts, FRONT)
+        manager = next(host for host in self.lab.hosts if host is not removed)
+        removed.kill_daemon()
+        for command in (("demote",), ("rm", "--force")):
+            wait_for(lambda: not self.run_on(manager, "node", *command, removed.name).returncode, START_S, f"node {command[0]}")
+        done = self.run_on(manager, "drain", "web", self.one.ip)
+        self.assertRegex(done.stderr, f"{removed.ip} .*holds {FRONT}.*fairlead detach")
+        self.assertEqual(done.returncode, 1)
+        manager.fairlead("drain", "other", self.one.ip)
+        removed.fairlead("detach")
+        manager.fairlead("drain", "web", self.one.ip)
+        self.wait_served(FRONT, port=8000)
+        self.assertEqual(set(self.names(FRONT, 24, 8000)), {"two"})
+
+
 if __name__ == "__main__":
     unittest.main()

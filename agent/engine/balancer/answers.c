@@ -121,6 +121,36 @@ static bool serves_change(const struct store_view *view, json_t *answers, const 
 #define NOT_APPLIED "the change is stored, but node %s has not applied it: "
 #define CURE        "; restart its daemon and let it reach the managers, or run `fairlead detach` there, or power it off"
 
+static const char *find_outsider(const struct store_view *view, json_t *answers, const struct change *change, const char **held)
+{
+	const json_t *entry;
+	size_t i;
+
+	if (change->concerns_all)
+		return serving_find_outsider(view, answers, NULL, held);
+	json_array_foreach (json_object_get(change->file, "services"), i, entry) {
+		const char *vtep = serving_find_outsider(view, answers, service_named(view, json_text(entry, "name")), held);
+
+		if (vtep)
+			return vtep;
+	}
+	return NULL;
+}
+
+/* A node that was removed while its daemon was down has not heard of that, and its kernel keeps the address. */
+static int confirm_holders(const struct store_view *view, json_t *answers, struct change *change)
+{
+	const char *held;
+	const char *vtep = find_outsider(view, answers, change, &held);
+
+	if (!vtep)
+		return 0;
+	return error_set(&change->error, -ETIMEDOUT,
+			 "the change is stored, but the machine at %s has not applied it: it is no member of the cluster, "
+			 "and still holds %s; run `fairlead detach` there, or power it off",
+			 vtep, held);
+}
+
 int answers_confirm(const struct store_view *view, json_t *answers, struct change *change)
 {
 	struct store_iterator nodes;
@@ -143,7 +173,7 @@ int answers_confirm(const struct store_view *view, json_t *answers, struct chang
 		return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "it does not answer, and still forwards" CURE,
 				 name_of(node));
 	}
-	return 0;
+	return confirm_holders(view, answers, change);
 }
 
 /* from: a node's row, or a backend of the file. */

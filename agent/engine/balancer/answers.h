@@ -11,7 +11,7 @@ bool answers_are_due_from(const Fl__Node *node);
 int answers_judge(const struct store_view *view, json_t *answers, struct change *change);
 /* After a change: a new array with each node's state. It adds to the warnings. */
 json_t *answers_nodes(const struct store_view *view, json_t *answers, struct change *change);
-/* -ETIMEDOUT, in change->error: a node that serves does not have the change in force. */
+/* -ETIMEDOUT, in change->error: a node that serves, member or not, does not have the change in force. */
 int answers_confirm(const struct store_view *view, json_t *answers, struct change *change);
 /* A new array with the servers of a service, or with NULL of all. */
 json_t *answers_servers(const struct store_view *view, json_t *answers, const char *service);

@@ -80,3 +80,46 @@ bool serving_has_rejoined(const struct store_view *view, json_t *answers, const 
 	}
 	return false;
 }
+
+static bool is_member(const struct store_view *view, const char *vtep)
+{
+	struct store_iterator nodes;
+	const Fl__Node *node;
+
+	store_iterate(view, STORE_NODE, &nodes);
+	while ((node = store_next(&nodes)))
+		if (!strcmp(vtep_text(node).text, vtep))
+			return true;
+	return false;
+}
+
+static bool has_address(const Fl__Service *service, const char *text)
+{
+	const struct balancing options = service_balancing(service->spec);
+	struct ip_address address;
+
+	for (uint32_t i = 0; ip_address_is_set(address = announce_address(&options, i)); i++)
+		if (!strcmp(ip_address_text(address).text, text))
+			return true;
+	return false;
+}
+
+const char *serving_find_outsider(const struct store_view *view, json_t *answers, const Fl__Service *service, const char **held)
+{
+	const char *id, *address;
+	json_t *answer, *holder;
+
+	json_object_foreach (answers, id, answer) {
+		json_object_foreach (json_object_get(answer, "holders"), address, holder) {
+			const char *vtep = json_string_value(holder);
+
+			if (service && !has_address(service, address))
+				continue;
+			if (!vtep || is_member(view, vtep))
+				continue;
+			*held = address;
+			return vtep;
+		}
+	}
+	return NULL;
+}
