@@ -211,9 +211,23 @@ static void answer(struct director *d, const Fl__Survey *question)
 	free(reply.answer);
 }
 
+/* Whether the question's change is in force. Local overrides end only after the mesh has come, or the value before would show. */
+static bool bring_into_force(struct director *d, const Fl__Survey *question)
+{
+	struct overrides decided = {0};
+	int err;
+
+	if (!mesh_version_covers(d->in_force, question->mesh))
+		return false;
+	err = overrides_parse(question->decided, &decided);
+	director_end_overrides(d, &decided);
+	overrides_free(&decided);
+	return !err && d->saved_change >= d->ending_change;
+}
+
 void director_survey(struct director *d, const Fl__Survey *question)
 {
-	if (!question->has_mesh || mesh_version_covers(d->in_force, question->mesh))
+	if (!question->has_mesh || bring_into_force(d, question))
 		answer(d, question);
 	else if (d->waiting_count < WAITING_MAX && ARRAY_ROOM(d->waiting, d->waiting_count) &&
 		 (d->waiting[d->waiting_count].question = message_copy(&question->base)))
@@ -228,7 +242,7 @@ void director_answer_waiting(struct director *d)
 	for (size_t i = 0; i < d->waiting_count; i++) {
 		Fl__Survey *question = d->waiting[i].question;
 
-		if (mesh_version_covers(d->in_force, question->mesh)) {
+		if (bring_into_force(d, question)) {
 			answer(d, question);
 		} else if (mesh_version_covers(mesh_apply_version(d->setup.mesh), question->mesh)) {
 			d->waiting[kept++].question = question;

@@ -65,6 +65,19 @@ static int take_command(void *director, const char *const *words, size_t count, 
 	return 0;
 }
 
+void director_end_overrides(struct director *d, const struct overrides *decided)
+{
+	struct error error;
+
+	if (!overrides_end(&d->local, &d->mesh, decided))
+		return;
+	log_line(d, "a command to the cluster has ended an override that --local had set for the same server");
+	if (overrides_store(d->own_dir, &d->local, &error))
+		log_line(d, error.message);
+	mesh_apply_changed(d->setup.mesh);
+	d->ending_change = mesh_apply_changes(d->setup.mesh);
+}
+
 static void serve_command(struct director *d)
 {
 	struct control_answer answer;
@@ -258,6 +271,7 @@ static void saved(void *director, const struct mesh_mark *mark, const struct err
 	size_t waiting = 0;
 
 	d->in_force = mark->version;
+	d->saved_change = mark->changes;
 	director_answer_waiting(d);
 	for (size_t i = 0; i < d->command_count; i++) {
 		struct local_command *command = &d->commands[i];

@@ -57,11 +57,16 @@ struct director {
 
 	bool has_applied;
 	uint64_t in_force;
+	uint64_t saved_change, ending_change; /* of mesh_apply_changes: the last save's, and the last that ended a local override */
 	struct {
 		Fl__Survey *question;
 	} *waiting;
 	size_t waiting_count;
 };
+
+/* director.c */
+/* Ends the overrides of `--local` for these keys. The next apply shows it. */
+void director_end_overrides(struct director *d, const struct overrides *decided);
 
 /* pools.c */
 bool pool_is_directed_by(const Fl__MeshPool *told, const char *node_id);

@@ -316,6 +316,20 @@ static int hand_over(const struct director *d, struct pool *pool, bool was_direc
 	return add_id(&told->directors, &told->n_directors, d->node_id);
 }
 
+/* A node that was down has missed the command's survey, and sees only its result. */
+static int follow_overrides(struct director *d, const Fl__MeshPool *old, const Fl__MeshPool *told)
+{
+	struct overrides decided = {0};
+	int err;
+
+	if (!old || !d->local.count || !strcmp(old->overrides ?: "", told->overrides ?: ""))
+		return 0;
+	err = overrides_add_changed(&decided, old->overrides, told->overrides);
+	director_end_overrides(d, &decided);
+	overrides_free(&decided);
+	return err;
+}
+
 /* old: what the node had of it, or zeros. Fitting changes a file, so it is read again for each. */
 static int take_pool(struct director *d, const Fl__MeshService *from, struct pool *old, struct pool *pool)
 {
@@ -333,6 +347,8 @@ static int take_pool(struct director *d, const Fl__MeshService *from, struct poo
 		pool_read(pool);
 	pool->is_directed = pool->file && pool_is_directed_by(from->pool, d->node_id);
 	if (!pool->id || !pool->told || hand_over(d, pool, old->is_directed))
+		return -ENOMEM;
+	if (follow_overrides(d, old->told, pool->told))
 		return -ENOMEM;
 	d->has_new_servers |= pool->is_directed != old->is_directed;
 	return overrides_parse(from->pool->overrides, &d->told);

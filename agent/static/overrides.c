@@ -271,6 +271,118 @@ int overrides_select(const struct mesh *mesh, const char *service, const char *b
 					matches, backend, host_port_text(&at).text);
 }
 
+static bool has_same_key(const struct override *a, const struct override *b)
+{
+	return a->is_weight == b->is_weight && a->backend.port == b->backend.port && !strcmp(a->service, b->service) &&
+	       !strcmp(a->backend.host, b->backend.host);
+}
+
+static int append(struct overrides *all, const struct override *o)
+{
+	if (!ARRAY_ROOM(all->at, all->count))
+		return -ENOMEM;
+	all->at[all->count++] = *o;
+	return 0;
+}
+
+struct meant {
+	struct overrides *decided;
+	bool is_weight;
+};
+
+static int add_meant(void *context, const struct static_service *s, const struct static_backend *b, struct error *error)
+{
+	const struct meant *meant = context;
+	struct override o = {.backend = overrides_host_port(b), .is_weight = meant->is_weight, .was = NO_VALUE};
+
+	memcpy(o.service, s->name, sizeof(o.service));
+	if (append(meant->decided, &o))
+		return error_set(error, -ENOMEM, "out of memory");
+	return 0;
+}
+
+int overrides_add_meant(struct overrides *decided, const struct mesh *mesh, const char *service, const char *backend,
+			bool is_weight, struct error *error)
+{
+	return overrides_select(mesh, service, backend, add_meant, &(struct meant){decided, is_weight}, error);
+}
+
+static bool includes(const struct overrides *all, const struct override *o)
+{
+	for (size_t i = 0; i < all->count; i++)
+		if (all->at[i].value == o->value && has_same_key(&all->at[i], o))
+			return true;
+	return false;
+}
+
+static int add_missing(struct overrides *to, const struct overrides *from, const struct overrides *other)
+{
+	for (size_t i = 0; i < from->count; i++)
+		if (!includes(other, &from->at[i]) && append(to, &from->at[i]))
+			return -ENOMEM;
+	return 0;
+}
+
+int overrides_add_changed(struct overrides *decided, const char *before, const char *after)
+{
+	struct overrides old = {0}, new = {0};
+	int err = overrides_parse(before, &old);
+
+	if (!err)
+		err = overrides_parse(after, &new);
+	if (!err)
+		err = add_missing(decided, &old, &new);
+	if (!err)
+		err = add_missing(decided, &new, &old);
+	overrides_free(&old);
+	overrides_free(&new);
+	return err;
+}
+
+/* Whether the override sets this address, by itself or by its name. */
+static bool covers(const struct override *o, const struct static_service *s, const struct static_backend *b)
+{
+	const struct host_port at = overrides_host_port(b);
+
+	if (at.port == o->backend.port && !strcmp(at.host, o->backend.host))
+		return true;
+	for (uint32_t i = 0; i < s->named_count; i++)
+		if (s->named[i].name == b->name && s->named[i].port == o->backend.port && !strcmp(b->name, o->backend.host))
+			return true;
+	return false;
+}
+
+static bool overlaps(const struct override *a, const struct override *b, const struct mesh *mesh)
+{
+	const struct static_service *s;
+
+	if (has_same_key(a, b))
+		return true;
+	if (a->is_weight != b->is_weight || strcmp(a->service, b->service) != 0)
+		return false;
+	s = mesh_find_service(mesh, a->service);
+	for (uint32_t i = 0; s && s->named_count && i < s->backend_count; i++)
+		if (covers(a, s, &s->backends[i]) && covers(b, s, &s->backends[i]))
+			return true;
+	return false;
+}
+
+size_t overrides_end(struct overrides *all, const struct mesh *mesh, const struct overrides *decided)
+{
+	const size_t count = all->count;
+
+	all->count = 0;
+	for (size_t i = 0; i < count; i++) {
+		bool ends = false;
+
+		for (size_t d = 0; d < decided->count && !ends; d++)
+			ends = overlaps(&all->at[i], &decided->at[d], mesh);
+		if (!ends)
+			all->at[all->count++] = all->at[i];
+	}
+	return count - all->count;
+}
+
 struct command {
 	const struct mesh *mesh;
 	struct overrides next;
@@ -294,13 +406,9 @@ static int set_override(void *context, const struct static_service *s, const str
 	if (!suits(c->mesh, b, &o))
 		return error_set(error, -EINVAL, "%s: backend %s is down and has no \"interface\"; add that to the file", s->name,
 				 o.backend.host);
-	for (size_t i = 0; i < c->next.count; i++) {
-		const struct override *old = &c->next.at[i];
-
-		if (old->is_weight != o.is_weight || old->backend.port != b->port || strcmp(old->service, s->name) != 0 ||
-		    strcmp(old->backend.host, o.backend.host) != 0)
-			c->next.at[kept++] = *old;
-	}
+	for (size_t i = 0; i < c->next.count; i++)
+		if (!has_same_key(&c->next.at[i], &o))
+			c->next.at[kept++] = c->next.at[i];
 	c->next.count = kept;
 	c->last = (struct override_result){s, b, c->last.count + 1};
 	apply_to_service(&c->next, c->mesh, s);

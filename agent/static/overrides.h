@@ -34,6 +34,18 @@ void overrides_free(struct overrides *all);
 
 /* Sets each backend's state and weight, and drops the overrides that have ended. */
 void overrides_apply(struct overrides *all, const struct mesh *mesh);
+/*
+ * A later decision of the cluster ends a node's own override. `decided` lists keys: its values have no meaning. The two that append
+ * to it return 0 or a negative errno.
+ */
+/* Appends the key of each backend that a command means, as overrides_select finds them. */
+int overrides_add_meant(struct overrides *decided, const struct mesh *mesh, const char *service, const char *backend,
+			bool is_weight, struct error *error);
+/* Appends the keys whose overrides differ between two texts. */
+int overrides_add_changed(struct overrides *decided, const char *before, const char *after);
+/* Drops the overrides of those keys, and returns how many. A name and each of its addresses count as the same backend. */
+size_t overrides_end(struct overrides *all, const struct mesh *mesh, const struct overrides *decided);
+
 /* Writes them into a mesh file's backends. */
 void overrides_export(const struct overrides *all, json_t *file);
 

@@ -117,6 +117,15 @@ class ManagerTest(Names, unittest.TestCase):
         self.assert_serves(server)
         self.wait_state("error")
 
+    def test_command_ends_a_local_override_of_name_or_address(self):
+        self.host.run(self.naming(self.one))
+        self.balance({"address": "pool"}, self.two)
+        for local, later in (("pool", self.one.ip), (self.one.ip, "pool")):
+            self.host.fairlead("drain", "--local", "web", local)
+            self.assert_serves("two")
+            self.host.fairlead("enable", "web", later)
+            self.assert_serves("one", "two")
+
     def test_clock_behind(self):
         self.boot_with_clock(-YEAR_S)
 

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """A command succeeds only if its change is in force at the nodes that serve."""
+import json
 import signal
 import unittest
 
 from balancers import Cluster
 from failover import FRONT
+from premises import WAIT_S
 from support import wait_for
 from lab.announced import wait_holder
 from lab.members import START_S
@@ -52,6 +54,27 @@ class InForceTest(Cluster, unittest.TestCase):
         self.assertRegex(body["message"], f"node {self.standby.name} .*still forwards")
         self.cut_power(self.standby)
         self.manager.fairlead("drain", "everywhere", self.two.ip, "--timeout", "5s")
+
+    def test_command_ends_a_local_override(self):
+        self.serving.fairlead("drain", "--local", "web", self.one.ip)
+        self.manager.fairlead("weight", "web", self.one.ip, 1)
+        self.assertEqual(set(self.names(FRONT, 24, 8000)), {"two"}, "the weight is another key")
+        self.manager.fairlead("enable", "web", self.one.ip)  # the cluster's value stays
+        self.assertEqual(set(self.names(FRONT, 24, 8000)), {"one", "two"})
+        self.serving.fairlead("weight", "--local", "web", self.two.ip, 2)
+        self.manager.fairlead("weight", self.two.ip, 0)
+        self.assertEqual(set(self.names(FRONT, 24, 8000)), {"one"})
+
+    def test_missed_command_ends_a_local_override(self):
+        def weights():
+            return {row["address"]: row["weight"] for row in json.loads(self.standby.fairlead("backends", "--json", "--service", "web"))}
+        for server in (self.one, self.two):
+            self.standby.fairlead("weight", "--local", "web", server.ip, 2)
+        self.standby.kill_daemon()
+        self.wait_down()
+        self.manager.fairlead("weight", "web", self.one.ip, 3)
+        self.revive()
+        wait_for(lambda: weights() == {self.one.ip: 3, self.two.ip: 2}, WAIT_S, "only the first override has ended")
 
 
 class RemovedTest(Cluster, unittest.TestCase):

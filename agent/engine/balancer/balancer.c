@@ -189,7 +189,7 @@ static void confirm(struct job *job, const struct store_view *view)
 		fail(job);
 		return;
 	}
-	survey(job, (Fl__Survey){.has_mesh = true}, confirm);
+	survey(job, (Fl__Survey){.has_mesh = true, .decided = job->change.decided}, confirm);
 	job->repeats_ms = now + RECHECK_MS;
 }
 
@@ -197,7 +197,7 @@ static void await_nodes(struct job *job)
 {
 	job->planner = NULL;
 	begin_next(job->api);
-	survey(job, (Fl__Survey){.has_mesh = true}, confirm);
+	survey(job, (Fl__Survey){.has_mesh = true, .decided = job->change.decided}, confirm);
 }
 
 static void on_proposed(void *context, const struct manager_outcome *outcome)

@@ -14,6 +14,7 @@ void change_clear(struct change *c)
 	transaction_free(steal_ptr(&c->transaction));
 	json_decref(steal_ptr(&c->file));
 	json_decref(steal_ptr(&c->touched));
+	free(steal_ptr(&c->decided));
 	json_decref(steal_ptr(&c->lines));
 	json_decref(steal_ptr(&c->warnings));
 	while (c->proposal_count)
@@ -213,6 +214,22 @@ static int run_command(struct change *c, const struct mesh *mesh, struct overrid
 	return json_array_append_new(c->lines, json_string(c->error.message)) ? -ENOMEM : 0;
 }
 
+/* The store may stay as it is, as when `enable` meets a server that only one node drains. So the nodes are told what was meant. */
+static int note_decided(struct change *c, const struct mesh *mesh, bool sets_state, bool sets_weight)
+{
+	const char *service = c->service ? mesh->services->name : NULL;
+	AUTO_OVERRIDES struct overrides decided = {0};
+
+	if (sets_state && overrides_add_meant(&decided, mesh, service, c->server, false, &c->error))
+		return c->error.code;
+	if (sets_weight && overrides_add_meant(&decided, mesh, service, c->server, true, &c->error))
+		return c->error.code;
+	c->decided = overrides_text(&decided, NULL);
+	if (!c->decided)
+		return error_set(&c->error, -ENOMEM, "out of memory");
+	return 0;
+}
+
 int change_override(struct change *c)
 {
 	const char *state = json_text(c->body, "state");
@@ -233,6 +250,8 @@ int change_override(struct change *c)
 		err = run_command(c, mesh, &overrides, strcmp(state, "drain") ? "enable" : "drain", NULL);
 	if (!err && weight)
 		err = run_command(c, mesh, &overrides, "weight", weight);
+	if (!err)
+		err = note_decided(c, mesh, state != NULL, weight != NULL);
 	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
 		Fl__Service service = *service_named(c->view, mesh->services[i].name);
 		AUTO_FREE char *text = overrides_text(&overrides, service.spec->name);

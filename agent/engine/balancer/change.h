@@ -23,6 +23,7 @@ struct change {
 	json_t *file;      /* with the services that the request is about */
 	json_t *touched;   /* the position there of each that changes, by its name; -1: it is removed */
 	bool concerns_all; /* a setting changes, or where a service is published: the file does not tell who serves the old one */
+	char *decided;     /* the keys that an override's command sets, for Survey.decided; else NULL */
 	json_t *lines, *warnings;
 	Fl__MeshPool **proposal; /* for the nodes to try */
 	size_t proposal_count;
