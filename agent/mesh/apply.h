@@ -94,7 +94,7 @@ void mesh_apply_set_tunnel(struct mesh_apply *mesh, struct in_addr tunnel);
  * they are said: it goes by what the leader knows. -ENOMEM. */
 int mesh_apply_set_addresses(struct mesh_apply *mesh, const struct in_addr *addresses,
 			     size_t count);
-/* Its IPv6 addresses. The data plane follows them only while it has a port in IPv6. */
+/* Its IPv6 addresses. The data plane follows them only while it has a port in IPv6, or has failed. */
 void mesh_apply_set_addresses6(struct mesh_apply *mesh, const struct in6_addr *addresses, size_t count);
 /* BALANCING_IPV* of ports that name none: the cluster's setting. */
 uint8_t mesh_apply_families(const struct mesh_apply *mesh);

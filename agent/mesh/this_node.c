@@ -32,6 +32,13 @@ int mesh_apply_set_node(struct mesh_apply *mesh, const char *node_id, struct in_
 	return 0;
 }
 
+/* A failed apply may have lacked just this address, as when DHCP answers late in a boot. So its pause ends. */
+static void follow_addresses(struct mesh_apply *mesh)
+{
+	mesh->retry = (struct retry){0};
+	mesh_apply_changed(mesh);
+}
+
 int mesh_apply_set_addresses(struct mesh_apply *mesh, const struct in_addr *addresses, size_t count)
 {
 	struct in_addr *copy = addresses ? calloc(count + 1, sizeof(*copy)) : NULL;
@@ -44,7 +51,7 @@ int mesh_apply_set_addresses(struct mesh_apply *mesh, const struct in_addr *addr
 	mesh->self.addresses = copy;
 	mesh->self.address_count = count;
 	mesh->names.stale = true;
-	mesh_apply_changed(mesh);
+	follow_addresses(mesh);
 	return 0;
 }
 
@@ -58,8 +65,8 @@ void mesh_apply_set_addresses6(struct mesh_apply *mesh, const struct in6_addr *a
 	if (!address6_list_set(&mesh->addresses6, addresses, count * sizeof(*addresses)))
 		return;
 	mesh->names.stale = true;
-	if (mesh->publishes_ipv6)
-		mesh_apply_changed(mesh);
+	if (mesh->publishes_ipv6 || mesh->error.code)
+		follow_addresses(mesh);
 }
 
 void mesh_apply_set_rules(struct mesh_apply *mesh, struct access_rules *rules)

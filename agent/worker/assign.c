@@ -169,18 +169,24 @@ void worker_find_uplink(struct worker *worker, struct in_addr address)
 		worker->mtu = network_mtu(uplink);
 }
 
-int worker_set_addresses(struct worker *worker, const struct in_addr *addresses, size_t count)
+/* After a reboot the uplink may get its address later than the daemon starts. */
+static void find_late_uplink(struct worker *worker)
 {
-	/* After a reboot the uplink may get its address later than the daemon starts. */
 	if (worker->in_cluster && worker->lacks_uplink) {
 		worker_find_uplink(worker, worker->address);
 		outside_follow_nodes(&worker->outside);
 	}
+}
+
+int worker_set_addresses(struct worker *worker, const struct in_addr *addresses, size_t count)
+{
+	find_late_uplink(worker);
 	return mesh_apply_set_addresses(worker->mesh, addresses, count);
 }
 
 void worker_set_addresses6(struct worker *worker, const struct in6_addr *addresses, size_t count)
 {
+	find_late_uplink(worker);
 	mesh_apply_set_addresses6(worker->mesh, addresses, count);
 }
 

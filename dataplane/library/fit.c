@@ -469,11 +469,13 @@ static void warn_of_failover(const struct fit *fit, uint32_t first, uint32_t end
 static int check_services(const struct fit *fit, uint32_t first, uint32_t end, struct error *error)
 {
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
+	/* A cluster's node finds its uplink by the very address that it lacks. */
+	const char *uplink = *fit->mesh->uplink ? fit->mesh->uplink : "its uplink";
 	struct neighbours *routes;
 	int err = 0;
 
 	if (on_machine && !fit->host->address_count && (has_servers || !fit->mesh->node_count) && !suits_ipv6_alone(fit))
-		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one%s", fit->mesh->uplink,
+		return error_set(error, -EADDRNOTAVAIL, "the node has no IPv4 address; give %s one%s", uplink,
 				 fit->host->addresses6.count ? ", or set \"families\": [\"ipv6\"] and list only IPv6 servers" : "");
 	if (on_machine && (check_local_ports(fit->mesh, error) || check_floating(fit, error)))
 		return -EINVAL;

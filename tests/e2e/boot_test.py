@@ -126,6 +126,14 @@ class ManagerTest(Names, unittest.TestCase):
             self.host.fairlead("enable", "web", later)
             self.assert_serves("one", "two")
 
+    def test_late_address(self):
+        self.boot("ip -4 route save default > /run/routes; ip -4 address save dev eth0 > /run/addresses; ip -4 address flush dev eth0")
+        try:
+            wait_for(lambda: "no IPv4 address; give its uplink one" in self.host.daemon.log(), WAIT_S, "the node names the cure")
+        finally:
+            self.host.run("ip address restore < /run/addresses; ip route restore < /run/routes")
+        self.assert_serves("one")
+
     def test_clock_behind(self):
         self.boot_with_clock(-YEAR_S)
 

@@ -133,6 +133,23 @@ static void test_tries_again(void **state)
 	assert_string_equal(plane.text, "web");
 }
 
+/* As by DHCP after a boot: the pause that has grown meanwhile does not count. */
+static void test_late_address(void **state)
+{
+	(void)state;
+	plane.refused = -EINVAL;
+	mesh_apply_set_node(mesh, "n1", vtep);
+	hear();
+	assert_int_equal(plane.opened, 1);
+	mesh_apply_set_addresses6(mesh, &in6addr_loopback, 1);
+	turn();
+	assert_int_equal(plane.opened, 2);
+	plane.refused = 0;
+	assert_int_equal(mesh_apply_set_addresses(mesh, &vtep, 1), 0);
+	turn();
+	assert_string_equal(plane.text, "web");
+}
+
 /* A second of CPU for each try: not again for each change, and it is said once. */
 static void test_refused(void **state)
 {
@@ -210,13 +227,10 @@ int main(void)
 {
 #define MESH_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 	const struct CMUnitTest tests[] = {
-	    MESH_TEST(test_kept_on_disk),
-	    MESH_TEST(test_bad_updates),
-	    MESH_TEST(test_slow_data_plane),
-	    MESH_TEST(test_tries_again),
-	    MESH_TEST(test_refused),
-	    cmocka_unit_test(test_retry),
-	    MESH_TEST(test_open_without_a_cluster),
+	    MESH_TEST(test_kept_on_disk),    MESH_TEST(test_bad_updates),
+	    MESH_TEST(test_slow_data_plane), MESH_TEST(test_tries_again),
+	    MESH_TEST(test_late_address),    MESH_TEST(test_refused),
+	    cmocka_unit_test(test_retry),    MESH_TEST(test_open_without_a_cluster),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
