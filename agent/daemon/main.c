@@ -13,6 +13,7 @@
 #include "agent/container/monitors.h"
 #include "agent/daemon/readiness.h"
 #include "agent/daemon/this_node_ports.h"
+#include "agent/metrics/server.h"
 #include "agent/network/access_file.h"
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
@@ -60,7 +61,7 @@ struct program {
 	struct metrics *metrics; /* NULL: nobody asked for them */
 	struct machine_end machine_end;
 	struct readiness readiness;
-	uv_timer_t hand_over, last_moment, turn;
+	uv_timer_t hand_over, last_moment, turn, rebind;
 	struct registry_options registry;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
 	char *crun, *shim, *init_program;
@@ -149,6 +150,7 @@ static void signalled(uv_signal_t *signal, int number)
 		return;
 	program->ending = true;
 	readiness_stop(&program->readiness);
+	uv_close((uv_handle_t *)&program->rebind, NULL);
 	notify_supervisor("STOPPING=1");
 	program->machine_end = (struct machine_end){.worker = program->worker,
 						    .node = program->node,
@@ -408,12 +410,20 @@ static int open_api(struct program *program, struct error *error)
 		rc = strncmp(hosts[i], SETTINGS_TCP, strlen(SETTINGS_TCP))
 			 ? serve(program, hosts[i], NULL, error)
 			 : serve_tcp(program, hosts[i], error);
-	if (!rc && program->settings.page_address) {
-		rc = page_start(program->node, &program->page_token, &program->page, error);
-		program->server_count += !rc;
-	}
 	if (!rc)
 		serve_docker_socket(program);
+	return rc;
+}
+
+static int open_page(struct program *program, struct error *error)
+{
+	int rc;
+
+	if (!program->settings.page_address || program->page)
+		return 0;
+	free(steal_ptr(&program->page_token)); /* of the try before */
+	rc = page_start(program->node, &program->page_token, &program->page, error);
+	program->server_count += !rc;
 	return rc;
 }
 
@@ -421,7 +431,7 @@ static int open_metrics(struct program *program, struct error *error)
 {
 	const struct settings *s = &program->settings;
 
-	if (!s->metrics_address)
+	if (!s->metrics_address || program->metrics)
 		return 0;
 	return metrics_open(
 	    &(struct metrics_options){.loop = &program->loop,
@@ -432,6 +442,40 @@ static int open_metrics(struct program *program, struct error *error)
 				      .counters = &program->node->counters,
 				      .worker = program->worker},
 	    &program->metrics, error);
+}
+
+static void rebind(uv_timer_t *timer)
+{
+	struct error error;
+	const int page_rc = open_page(timer->data, &error);
+	const int metrics_rc = open_metrics(timer->data, &error);
+
+	if (page_rc || metrics_rc)
+		return;
+	say(LOG_INFO, "all listeners are open now");
+	uv_timer_stop(timer);
+}
+
+/* A node that has a configuration serves it, even if nobody can watch. */
+static int tolerate_listener(struct program *program, int rc, const struct error *error)
+{
+	if (!listener_may_bind_later(rc) || !mesh_apply_version(worker_mesh_apply(program->worker)))
+		return rc;
+	say(LOG_WARN, "%s" LISTENER_RETRIES, error->message);
+	return uv_timer_start(&program->rebind, rebind, LISTENER_RETRY_MS, LISTENER_RETRY_MS);
+}
+
+static int open_monitoring(struct program *program, struct error *error)
+{
+	int rc = open_page(program, error);
+
+	uv_timer_init(&program->loop, &program->rebind);
+	program->rebind.data = program;
+	rc = tolerate_listener(program, rc, error);
+	if (rc)
+		return rc;
+	rc = open_metrics(program, error);
+	return tolerate_listener(program, rc, error);
 }
 
 /* A thousand strangers may be at the door of a manager, and are to shut out nobody: whoever starts
@@ -500,7 +544,7 @@ static int run(struct program *program, struct error *error)
 	if (!rc)
 		rc = open_surveys(program, error) ?: open_api(program, error);
 	if (!rc)
-		rc = open_metrics(program, error);
+		rc = open_monitoring(program, error);
 	if (!rc)
 		rc = watch_loop(program, error);
 	if (rc)

@@ -16,6 +16,7 @@
 #include "agent/static/control.h"
 #include "agent/static/running.h"
 #include "agent/static/saving.h"
+#include "control/base/clock.h"
 #include "control/base/notify.h"
 #include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
@@ -30,20 +31,47 @@ struct daemon {
 	bool refresh_failed, is_ready;
 	struct pace pace;
 	struct saving saving;
+	struct metrics_server *metrics;
+	int64_t rebinds_at_ms; /* of the metrics' listener; 0: it is open, or not wanted */
 };
 
-static int serve_metrics(const struct static_options *o, struct metrics_server **server)
+static int serve_metrics(const struct static_options *o, struct metrics_server **server, struct error *error)
 {
 	static struct data_plane_metrics metrics;
 	const struct metrics_source sources[] = {{.print = process_print}, {data_plane_print, &metrics, data_plane_print_brief}};
-	struct error error = {0};
 
 	if (!o->metrics_address)
 		return 0;
 	metrics = (struct data_plane_metrics){.pin_dir = o->pin_dir, .run_dir = o->run_dir};
-	if (metrics_server_start(o->metrics_address, sources, 2, server, &error))
+	return metrics_server_start(o->metrics_address, sources, 2, server, error);
+}
+
+static int open_metrics(struct daemon *d)
+{
+	struct error error;
+	const int err = serve_metrics(d->running.options, &d->metrics, &error);
+
+	if (listener_may_bind_later(err) && d->running.options->await_network) {
+		static_log("%s" LISTENER_RETRIES, error.message);
+		d->rebinds_at_ms = clock_steady_ms() + LISTENER_RETRY_MS;
+		return 0;
+	}
+	if (err)
 		static_log("%s", error.message);
-	return error.code;
+	return err;
+}
+
+static void rebind_if_due(struct daemon *d)
+{
+	struct error error;
+
+	if (!d->rebinds_at_ms || clock_steady_ms() < d->rebinds_at_ms)
+		return;
+	d->rebinds_at_ms = clock_steady_ms() + LISTENER_RETRY_MS;
+	if (serve_metrics(d->running.options, &d->metrics, &error))
+		return;
+	d->rebinds_at_ms = 0;
+	static_log("the metrics are at %s now", d->running.options->metrics_address);
 }
 
 /* A failed reload takes the checks back to their last checks_work, so a good one is followed by that call. */
@@ -142,9 +170,11 @@ static void tell_if_ready(struct daemon *d)
 /* -1: until an event. */
 static int sleep_ms(const struct daemon *d)
 {
-	const int limit_ms = watchdog_sleep_ms();
+	int limit_ms = watchdog_sleep_ms();
 	int pause_ms;
 
+	if (d->rebinds_at_ms && (limit_ms < 0 || limit_ms > LISTENER_RETRY_MS))
+		limit_ms = LISTENER_RETRY_MS;
 	if (!d->stale)
 		return limit_ms;
 	pause_ms = pace_left_ms(&d->pace);
@@ -187,6 +217,7 @@ static int run(struct daemon *d)
 			saving_save(&d->saving, r->options);
 		}
 		refresh_if_due(d);
+		rebind_if_due(d);
 		saving_retry(&d->saving, r->options);
 		if (fds[SIGNALS].revents && !take_signal(d))
 			return 0;
@@ -223,7 +254,6 @@ static int claim_node(const struct static_options *options, struct error *error)
 int static_daemon_run(const struct static_options *options)
 {
 	struct daemon d = {.running.options = options, .control = -1};
-	struct metrics_server *metrics = NULL;
 	struct error error = {0};
 	int err = open_events(&d);
 
@@ -234,7 +264,7 @@ int static_daemon_run(const struct static_options *options)
 		err = running_reload(&d.running, &error);
 	}
 	if (!err && !options->check)
-		err = serve_metrics(options, &metrics);
+		err = open_metrics(&d);
 	if (!err && !options->check) {
 		d.control = control_listen(options->run_dir, &error);
 		if (d.control < 0)
@@ -244,7 +274,7 @@ int static_daemon_run(const struct static_options *options)
 		work_on_checks(&d);
 		err = run(&d);
 	}
-	metrics_server_stop(metrics);
+	metrics_server_stop(d.metrics);
 	running_close(&d.running);
 	close(d.signals);
 	if (d.control >= 0)

@@ -187,5 +187,6 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	}
 	page.pin_dir = d.pin_dir;
 	page.run_dir = d.run_dir;
+	page.await_network = d.await_network;
 	return page.address || page.token_file ? run_with_page(&d, &page, page_ops) : static_daemon_run(&d);
 }

@@ -4,6 +4,7 @@
 import json
 import pathlib
 import resource
+import signal
 import unittest
 
 from premises import WAIT_S, Premises, body_of
@@ -11,7 +12,8 @@ from support import wait_for
 from lab.disk import BALLAST, STATE, Disk
 from lab.servers import HTTP, service
 
-PORT = 8000
+PORT, METRICS, PAGE = 8000, 9323, 9324
+LATE = "10.99.0.77"  # the node gets this address after its daemon has started
 YEAR_S = 365 * 24 * 3600
 READ_ONLY = f"mount -o remount,bind,ro {STATE}"
 WRITABLE = f"mount -o remount,bind,rw {STATE}"
@@ -89,7 +91,24 @@ class Names(Boots):
         self.assert_serves("two")
 
 
-class StaticTest(Names, unittest.TestCase):
+class Listeners(Boots):
+    def test_metrics_and_page_wait_for_their_addresses(self):
+        self.host.kill_daemon()
+        self.addCleanup(self.host.kill_daemon)
+        self.host.fairlead("detach")
+        with self.listen(self.host, PAGE):
+            listeners = ("--metrics-addr", f"{LATE}:{METRICS}", "--page-addr", f"127.0.0.1:{PAGE}")
+            self.host.start_daemon(None if self.managers else self.mesh, (*self.arguments, *listeners), WAIT_S)
+            self.assert_serves("one")
+            self.assertRegex(self.host.daemon.log(), "--metrics-addr .*keeps trying")
+            self.assertRegex(self.host.daemon.log(), "--page-addr .*keeps trying")
+        wait_for(lambda: "<html" in self.host.curl(f"http://127.0.0.1:{PAGE}/", check=False), WAIT_S, "the page answers")
+        self.add(self.host, "address", f"{LATE}/32 dev lo")
+        wait_for(lambda: body_of(self.host, LATE, METRICS, "/metrics"), WAIT_S, "the metrics answer")
+        self.assertEqual(self.host.kill_daemon(signal.SIGINT), 0)
+
+
+class StaticTest(Names, Listeners, unittest.TestCase):
     arguments = ("--await-network",)
 
     def test_damaged_file_and_read_only_disk(self):
@@ -106,7 +125,7 @@ class StaticTest(Names, unittest.TestCase):
         wait_for(lambda: kept.exists() and self.one.ip in kept.read_text(), WAIT_S, "the override is on disk")
 
 
-class ManagerTest(Names, unittest.TestCase):
+class ManagerTest(Names, Listeners, unittest.TestCase):
     managers = 1
 
     def boot_with_clock(self, ahead_s, server="one"):
