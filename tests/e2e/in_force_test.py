@@ -88,6 +88,7 @@ class RemovedTest(Cluster, unittest.TestCase):
         done = self.run_on(manager, "drain", "web", self.one.ip)
         self.assertRegex(done.stderr, f"{removed.ip} .*holds {FRONT}.*fairlead detach")
         self.assertEqual(done.returncode, 1)
+        self.assertRegex(self.run_on(manager, "doctor").stdout, f"warning +holder .*{removed.ip} holds {FRONT}")
         manager.fairlead("drain", "other", self.one.ip)
         removed.fairlead("detach")
         manager.fairlead("drain", "web", self.one.ip)

@@ -10,6 +10,8 @@
 
 #include "agent/show/doctor/findings.h"
 #include "agent/show/show.h"
+#include "control/base/cleanup.h"
+#include "dataplane/addresses.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/machine/capabilities.h"
 #include "dataplane/vtep6.h"
@@ -65,6 +67,31 @@ static void read_ipsec(struct facts *facts, const struct lb_config *config, cons
 		facts->peers[i].ipsec = dp_ipsec_way(pin_dir, config, facts->peers[i].vtep_be) != DP_IPSEC_DIRECT;
 }
 
+static bool is_peer(const struct facts *facts, uint32_t vtep_be)
+{
+	for (size_t i = 0; i < facts->peer_count; i++)
+		if (facts->peers[i].vtep_be == vtep_be)
+			return true;
+	return false;
+}
+
+static void find_outsider(struct facts *facts, const char *pin_dir, const struct names *names)
+{
+	AUTO_FREE struct dp_addresses *all = dp_addresses_read(pin_dir);
+
+	for (uint32_t i = 0; all && i < all->count; i++) {
+		const struct dp_address *at = &all->at[i];
+
+		if (at->state != DP_ADDRESS_STANDBY || !at->holder_be)
+			continue;
+		if (is_peer(facts, at->holder_be) || names_node_of_vtep(names, at->holder_be))
+			continue;
+		facts->outsider = dp_vtep_address(pin_dir, at->holder_be);
+		facts->outsider_holds = at->address;
+		return;
+	}
+}
+
 static void read_mode(struct facts *facts, const struct dp_view *view)
 {
 	const struct lb_config *config = dp_view_tables(view)->config;
@@ -82,6 +109,8 @@ static void read_mode(struct facts *facts, const struct dp_view *view)
 static void read_peers(struct facts *facts, const struct lb_tables *tables, const char *pin_dir, const struct names *names)
 {
 	list_peers(facts, tables, names);
+	if (names)
+		find_outsider(facts, pin_dir, names);
 	dp_sync_read(pin_dir, &facts->sync);
 	facts->survival = dp_survival_read(pin_dir);
 	read_ipsec(facts, tables->config, pin_dir);

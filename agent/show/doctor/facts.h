@@ -127,6 +127,7 @@ struct facts {
 
 	struct peer_facts *peers; /* the caller frees it */
 	size_t peer_count;
+	struct ip_address outsider, outsider_holds; /* a machine that is no peer, and the first announced address that it holds */
 
 	struct server_list servers;         /* the caller frees these two */
 	struct handshake_facts *handshakes; /* by server id */

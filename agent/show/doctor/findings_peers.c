@@ -112,10 +112,20 @@ static void judge_mtu(json_t *all, const struct facts *f, const struct peer_fact
 	}
 }
 
+static void judge_holder(json_t *all, const struct facts *f)
+{
+	if (!ip_address_is_set(f->outsider))
+		return;
+	findings_add(all, FINDING_WARNING, "holder", "the machine at %s holds %s, but is no member, so changes do not reach it",
+		     ip_address_text(f->outsider).text, ip_address_text(f->outsider_holds).text);
+	findings_cure(all, "fairlead detach   # on that machine, or power it off");
+}
+
 void findings_of_peers(json_t *all, const struct facts *facts)
 {
 	size_t measured = 0, unmeasured = 0;
 
+	judge_holder(all, facts);
 	for (size_t i = 0; i < facts->peer_count; i++) {
 		const struct peer_facts *peer = &facts->peers[i];
 		const struct peer_text text = text_of(peer);
