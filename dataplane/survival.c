@@ -51,16 +51,19 @@ struct dp_survival_text dp_survival_text(const struct dp_survival *survival)
 	const bool survives = survival->reason == DP_SURVIVAL_ASSURED;
 	const char *why = reasons[survival->reason].text;
 	struct ip_address_text peer = {0};
+	char service[sizeof("service : ") + sizeof(survival->service)] = "";
 	struct dp_survival_text made;
 
+	if (*survival->service)
+		snprintf(service, sizeof(service), "service %s: ", survival->service);
 	if (survival->reason == DP_SURVIVAL_CONFIGURATION)
 		why = survival->gap;
 	else if (survives && !survival->needs_copies)
 		why = "a balancer with the same key adopts them by their hash";
 	else if (ip_address_is_set(survival->peer))
 		peer = ip_address_text(survival->peer);
-	snprintf(made.text, sizeof(made.text), "connections would %s the loss of this node: %s%s",
-		 survives ? "survive" : "not survive", peer.text, why);
+	snprintf(made.text, sizeof(made.text), "connections would %s the loss of this node: %s%s%s",
+		 survives ? "survive" : "not survive", service, peer.text, why);
 	return made;
 }
 

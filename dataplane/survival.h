@@ -7,6 +7,8 @@
  */
 #include "lbtables/ip_address.h"
 
+enum { DP_SURVIVAL_NAME_SIZE = 64 };
+
 /* A later one is closer to survival. */
 enum dp_survival_reason {
 	DP_SURVIVAL_NO_SERVERS, /* so the question does not arise */
@@ -23,13 +25,20 @@ enum dp_survival_reason {
 struct dp_survival {
 	uint64_t written_ms; /* 0: the daemon has ended */
 	uint32_t reason;
-	bool needs_copies;      /* else any balancer adopts the connections by their hash */
-	struct ip_address peer; /* the best successor, from DP_SURVIVAL_DROPPED_COPIES on */
-	char gap[320];          /* what the configuration lacks */
+	bool needs_copies;                   /* else any balancer adopts the connections by their hash */
+	struct ip_address peer;              /* the best successor, from DP_SURVIVAL_DROPPED_COPIES on */
+	char service[DP_SURVIVAL_NAME_SIZE]; /* which the reason is about; "": all */
+	char gap[320];                       /* what the configuration lacks */
+};
+
+/* Whether one peer could carry this node's connections on. */
+struct dp_successor {
+	enum dp_survival_reason reason;
+	struct ip_address address;
 };
 
 struct dp_survival_text {
-	char text[448];
+	char text[544];
 };
 
 /* pin_dir may be NULL. */

@@ -215,6 +215,7 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	to->sources6 = sources6;
 	to->server_options = from->server_options;
 	to->server_options.flags |= failover_port_share(mesh, from);
+	to->idle_directors = failover_idle_peers(mesh, from);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[to->server_count++] = server_of(host, from, &from->backends[i]);
 	if (servers)

@@ -64,6 +64,20 @@ static uint32_t director_count(const struct mesh *mesh, const struct static_serv
 	return failover_node_count(mesh) - (uint32_t)__builtin_popcount(s->idle_nodes);
 }
 
+uint32_t failover_idle_peers(const struct mesh *mesh, const struct static_service *s)
+{
+	uint32_t idle = 0, peer = 0;
+
+	for (uint32_t i = 0; i < failover_node_count(mesh) && i < DP_SYNC_NODES_MAX; i++) {
+		if (i == mesh->self)
+			continue;
+		if (!directs(s, i))
+			idle |= 1U << peer;
+		peer++;
+	}
+	return idle;
+}
+
 /* Among the service's directors. By VTEP, so that the order of the list does not matter. */
 static uint32_t rank_of(const struct mesh *mesh, const struct static_service *s, uint32_t node)
 {
@@ -191,8 +205,11 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	uint8_t nat = families_by(s, LB_FORWARD_NAT, LB_FORWARD_NAT);
 	const bool is_adopted = !fullnat && (s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH);
 
-	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) || !mesh->has_key || mesh->node_count == 1 ||
-	    (is_adopted && !failover_sync_port(mesh)))
+	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) || !mesh->has_key || mesh->node_count == 1)
+		return NULL;
+	if (directs(s, mesh->self) && !s->has_spares && director_count(mesh, s) == 1)
+		return "no other node directs it; let its \"constraints\" match a second node";
+	if (is_adopted && !failover_sync_port(mesh))
 		return NULL;
 	if (!directs(s, mesh->self) || (s->has_spares && director_count(mesh, s) == 1))
 		return "a node copies flows with at most 15 others; give the services fewer directors by \"constraints\"";

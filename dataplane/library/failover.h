@@ -8,6 +8,8 @@
 uint32_t failover_node_count(const struct mesh *mesh);
 /* 0: the nodes copy no flows. */
 uint16_t failover_sync_port(const struct mesh *mesh);
+/* A bit for each of the other nodes, in their order, that does not copy the service's flows. */
+uint32_t failover_idle_peers(const struct mesh *mesh, const struct static_service *service);
 /* Do the nodes announce this source by ARP? */
 bool failover_floats(const struct mesh *mesh, struct ip_address source);
 /* And can the service open flows from it? */

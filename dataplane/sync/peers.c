@@ -375,19 +375,10 @@ static enum dp_survival_reason judge(const struct sync_peers *all, const struct 
 	return DP_SURVIVAL_ASSURED;
 }
 
-enum dp_survival_reason sync_peers_judge(struct sync_peers *all, struct ip_address *peer)
+void sync_peers_judge(struct sync_peers *all, struct dp_successor successors[DP_SYNC_NODES_MAX - 1])
 {
-	enum dp_survival_reason best = DP_SURVIVAL_NO_COPIES;
-
-	FOR_EACH_PEER (all, p) {
-		const enum dp_survival_reason reason = judge(all, p);
-
-		if (reason <= best)
-			continue;
-		best = reason;
-		*peer = status_of(all, p)->address;
-	}
-	return best;
+	FOR_EACH_PEER (all, p)
+		successors[p - all->at] = (struct dp_successor){judge(all, p), status_of(all, p)->address};
 }
 
 static void drop_former_members(struct sync_peers *all)

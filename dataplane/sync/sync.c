@@ -73,17 +73,16 @@ bool sync_has_peer(const struct sync *s)
 	return s && has_peer(&s->logged);
 }
 
-enum dp_survival_reason sync_judge(struct sync *s, struct ip_address *peer)
+void sync_judge(struct sync *s, struct dp_successor successors[DP_SYNC_NODES_MAX - 1])
 {
-	enum dp_survival_reason reason = DP_SURVIVAL_NO_COPIES;
-
+	for (uint32_t i = 0; i < DP_SYNC_NODES_MAX - 1; i++)
+		successors[i] = (struct dp_successor){.reason = DP_SURVIVAL_NO_COPIES};
 	if (!s)
-		return reason;
+		return;
 	lock(s);
 	if (!s->map_error)
-		reason = sync_peers_judge(&s->peers, peer);
+		sync_peers_judge(&s->peers, successors);
 	pthread_mutex_unlock(&s->lock);
-	return reason;
 }
 
 static bool has_ended(struct sync *s)

@@ -5,6 +5,7 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/survival.h"
 #include "dataplane/sync/board.h"
+#include "dataplane/sync_status.h"
 
 struct sync; /* all functions take NULL: the node copies no flows */
 
@@ -30,6 +31,6 @@ bool sync_work(struct sync *sync, bool addresses_changed, director_added *added,
 bool sync_has_peer(const struct sync *sync);
 /* Likewise: its last peer has gone, and the next apply ends it. */
 bool sync_is_idle(const struct sync *sync);
-/* As sync_peers_judge. */
-enum dp_survival_reason sync_judge(struct sync *sync, struct ip_address *peer);
+/* As sync_peers_judge, in the order of the mesh's directors. The entries beyond them have DP_SURVIVAL_NO_COPIES. */
+void sync_judge(struct sync *sync, struct dp_successor successors[DP_SYNC_NODES_MAX - 1]);
 #endif

@@ -5,7 +5,8 @@ import json
 import signal
 import unittest
 
-from failover import FRONT, METRICS, SYNC_PORT, Balancers
+from balancers import Cluster
+from failover import FRONT, METRICS, SOURCES, SYNC_PORT, Balancers
 from premises import QUICK_CHECK, WAIT_S, Premises
 from support import wait_for
 from lab import switch
@@ -13,12 +14,8 @@ from lab.lab import KEY
 from lab.servers import HTTP, service
 
 
-class SurvivalTest(Premises, unittest.TestCase):
-    hosts, servers, mode = 2, ("one",), "tc"
-
-    def mesh(self, hosts, **keys):
-        web = service("web", HTTP, HTTP, [self.one], addresses=[FRONT], announce="arp", check={"type": "tcp", **QUICK_CHECK}, **keys)
-        return {"key": KEY, "nodes": [{"name": host.name, "vtep": host.ip} for host in hosts], "services": [web]}
+class Asking:
+    """About self.node."""
 
     def doctor(self):
         findings = json.loads(self.node.fairlead("doctor", "--json", check=False))["findings"]
@@ -31,6 +28,14 @@ class SurvivalTest(Premises, unittest.TestCase):
         wait_for(lambda: Balancers.metric(self.node, f'failover_obstacle.*"{reason}"'), WAIT_S, f"the obstacle is {reason}")
         self.assertEqual(Balancers.metric(self.node, "failover_ready"), 0)
         self.assertRegex(self.doctor(), words)
+
+
+class SurvivalTest(Asking, Premises, unittest.TestCase):
+    hosts, servers, mode = 2, ("one",), "tc"
+
+    def mesh(self, hosts, **keys):
+        web = service("web", HTTP, HTTP, [self.one], addresses=[FRONT], announce="arp", check={"type": "tcp", **QUICK_CHECK}, **keys)
+        return {"key": KEY, "nodes": [{"name": host.name, "vtep": host.ip} for host in hosts], "services": [web]}
 
     def test_each_obstacle_is_named(self):
         hosts = self.lab.hosts
@@ -53,6 +58,24 @@ class SurvivalTest(Premises, unittest.TestCase):
         self.expect_survival()
         self.node.kill_daemon(signal.SIGINT)
         self.assertRegex(self.doctor(), "warning: .* no daemon copies")
+
+
+class ClusterSurvivalTest(Asking, Cluster, unittest.TestCase):
+    def announced(self, name, address, *constraints, **keys):
+        return self.web(name=name, addresses=[address], announce="arp", sources=[address], constraints=constraints, **keys)
+
+    def test_each_service_needs_a_successor(self):
+        first, second, third = self.lab.hosts
+        everywhere = self.announced("everywhere", SOURCES[0], "node.role==manager")
+        said = self.apply([everywhere, self.announced("web", FRONT, f"node.hostname=={first.name}")])
+        self.assertRegex(said, "would not survive .* no other node directs it")
+        self.expect_obstacle("configuration", "warning: .* service web: no other node directs it")
+        self.apply([everywhere, self.announced("web", FRONT, f"node.hostname!={third.name}")])
+        self.expect_survival()
+        second.kill_daemon(signal.SIGTERM)
+        self.expect_obstacle("no_copies", "warning: .* service web: no peer has")
+        self.revive()
+        self.expect_survival()
 
 
 if __name__ == "__main__":

@@ -5,8 +5,16 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/survival.h"
 
+/* Services that the same peers direct. */
+struct survival_group {
+	uint32_t idle_directors;             /* as in struct dp_service */
+	char service[DP_SURVIVAL_NAME_SIZE]; /* the first */
+};
+
 struct survival {
 	struct dp_survival now;
+	uint32_t group_count;
+	struct survival_group groups[LB_POOLS_MAX];
 	uint64_t changed_ms;
 	enum dp_survival_reason logged;
 };
