@@ -22,6 +22,8 @@ static const struct {
     [DP_SURVIVAL_NO_COPIES] = {"no_copies", "no peer has its latest flows; start the peers, and open the TCP port of the copies"},
     [DP_SURVIVAL_DROPPED_COPIES] = {"dropped_copies", " drops copies of its flows; give all nodes the same file and limits"},
     [DP_SURVIVAL_PEER_CUT_OFF] = {"peer_cut_off", " has its flows, but loses frames on the link of an address; repair that link"},
+    [DP_SURVIVAL_PEER_BEHIND] =
+	{"peer_behind", " has its flows, but an older configuration; let it reach the managers, and run `fairlead doctor` there"},
     [DP_SURVIVAL_PEER_UNSERVED] =
 	{"peer_unserved", " has its flows, but lacks a link, a default route or some servers; run `fairlead doctor` there"},
     [DP_SURVIVAL_ASSURED] = {"assured", " has its flows and can serve them"},

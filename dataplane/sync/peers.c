@@ -18,6 +18,7 @@ enum {
 	SILENCE_MS = 5000,
 	FAREWELL_MS = 10000, /* a node that has left may be the holder, and its successor needs its last flows */
 	CONFIRMED_MS = 2000, /* connections older than this are to survive */
+	BEHIND_MS = 4000,    /* a change spreads in 1.5 s, is on the peer's board a second later, and then in its next answer */
 	RENEW_MS = 30000,    /* after a dropped copy, until the node asks for all again */
 	FRAMES_AT_ONCE = 16,
 	QUEUE_LOW = 256 << 10,
@@ -343,6 +344,11 @@ static bool has_own_flows(const struct sync_peers *all, const struct sync_peer *
 	return p->channels[SYNC_TO] && announce_is_within(p->confirmed_ms, CONFIRMED_MS, now_of(all));
 }
 
+static struct standing_revision revision_of(const struct sync_peer *p)
+{
+	return (struct standing_revision){.index = p->revision, .digest = (uint32_t)(p->fitness >> 32)};
+}
+
 static void tell_election(struct sync_peers *all)
 {
 	struct standing_peers peers = {0};
@@ -357,9 +363,25 @@ static void tell_election(struct sync_peers *all)
 		if (status_of(all, p)->state == DP_SYNC_CURRENT)
 			peer->copied_ms = p->scan_ms;
 		if (has_own_flows(all, p))
-			peer->revision = (struct standing_revision){.index = p->revision, .digest = (uint32_t)(p->fitness >> 32)};
+			peer->revision = revision_of(p);
 	}
 	sync_board_set_peers(all->board, peers);
+}
+
+/* In a busy cluster a peer is always a little behind. So the time runs for one index, until the peer has that one. */
+static void follow_lag(const struct sync_peers *all, struct sync_peer *p)
+{
+	if (!p->revision) /* it tells none, or has just connected again */
+		return;
+	if (!standing_is_later(all->revision, revision_of(p)))
+		p->lag = (struct standing_lag){0};
+	else if (p->lag.index <= p->revision)
+		p->lag = (struct standing_lag){.index = all->revision.index, .since_ms = now_of(all)};
+}
+
+static bool is_behind(const struct sync_peers *all, const struct sync_peer *p)
+{
+	return p->revision && p->lag.index && now_of(all) >= p->lag.since_ms + BEHIND_MS;
 }
 
 static enum dp_survival_reason judge(const struct sync_peers *all, const struct sync_peer *p)
@@ -370,6 +392,8 @@ static enum dp_survival_reason judge(const struct sync_peers *all, const struct 
 		return DP_SURVIVAL_DROPPED_COPIES;
 	if (p->fitness & FITNESS_CUT_OFF)
 		return DP_SURVIVAL_PEER_CUT_OFF;
+	if (is_behind(all, p))
+		return DP_SURVIVAL_PEER_BEHIND;
 	if ((uint16_t)p->fitness > sync_board_fitness(all->board).unserved)
 		return DP_SURVIVAL_PEER_UNSERVED;
 	return DP_SURVIVAL_ASSURED;
@@ -377,8 +401,10 @@ static enum dp_survival_reason judge(const struct sync_peers *all, const struct 
 
 void sync_peers_judge(struct sync_peers *all, struct dp_successor successors[DP_SYNC_NODES_MAX - 1])
 {
-	FOR_EACH_PEER (all, p)
+	FOR_EACH_PEER (all, p) {
+		follow_lag(all, p);
 		successors[p - all->at] = (struct dp_successor){judge(all, p), status_of(all, p)->address};
+	}
 }
 
 static void drop_former_members(struct sync_peers *all)

@@ -22,6 +22,7 @@ struct sync_peer {
 	uint64_t to_id, acked_scan;
 	uint64_t confirmed_ms;      /* when it last acknowledged a new scan */
 	uint64_t fitness, revision; /* the values of its frames */
+	struct standing_lag lag;    /* this node's revision that it has yet to reach */
 	uint32_t next_entry;        /* UINT32_MAX: it has had all */
 };
 
@@ -32,6 +33,7 @@ struct sync_peers {
 	struct channel_ends ends;
 	struct ip_address address;
 	struct sync_board *board;
+	struct standing_revision revision; /* the board has it only while this node could serve */
 	bool holds_imports;
 
 	int listener;
@@ -47,7 +49,7 @@ void sync_peers_close(struct sync_peers *all);
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms);
 /* The tables have changed, so copies that were dropped may fit now. has_grown: the entries have other indexes. */
 void sync_peers_retry(struct sync_peers *all, bool has_grown);
-/* Could each peer carry this node's connections on? In the order of status.peers. */
+/* Could each peer carry this node's connections on? In the order of status.peers. Call it once a second. */
 void sync_peers_judge(struct sync_peers *all, struct dp_successor successors[DP_SYNC_NODES_MAX - 1]);
 /* Schedules the last scan. True: all peers have it. */
 bool sync_peers_hand_over(struct sync_peers *all);

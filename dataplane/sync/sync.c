@@ -328,6 +328,7 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 		sync_peers_retry(&(*sync)->peers, false);
 	(*sync)->services_digest = services_digest;
 	(*sync)->peers_digest = digest_peers(mesh);
+	(*sync)->peers.revision = mesh->revision;
 	unlock_and_wake(*sync);
 	return 0;
 }

@@ -10,7 +10,9 @@ from failover import FRONT, METRICS, SOURCES, SYNC_PORT, Balancers
 from premises import QUICK_CHECK, WAIT_S, Premises
 from support import wait_for
 from lab import switch
+from lab.announced import wait_holder
 from lab.lab import KEY
+from lab.members import START_S
 from lab.servers import HTTP, service
 
 
@@ -75,6 +77,25 @@ class ClusterSurvivalTest(Asking, Cluster, unittest.TestCase):
         second.kill_daemon(signal.SIGTERM)
         self.expect_obstacle("no_copies", "warning: .* service web: no peer has")
         self.revive()
+        self.expect_survival()
+
+    def test_standby_with_an_older_configuration(self):
+        *directors, manager = self.lab.hosts
+
+        def change(limit):
+            self.apply([self.announced("web", FRONT, f"node.hostname!={manager.name}", max_connections=limit)], host=manager)
+        change(100)
+        self.node = wait_holder(directors, FRONT)
+        standby, = (host for host in directors if host is not self.node)
+        self.expect_survival()
+        for limit in range(101, 111):
+            change(limit)
+            self.assertEqual(self.metric(self.node, 'failover_obstacle.*"peer_behind"'), 0)
+        managers = [switch.between(standby.name, None, switch.port("tcp", port)) for port in (2377, 7946)]
+        with switch.dropping(self.lab, managers[0]), switch.dropping(self.lab, managers[1]):
+            wait_for(lambda: "Down" in self.run_on(manager, "node", "ls").stdout, START_S, "the standby is down")
+            change(200)
+            self.expect_obstacle("peer_behind", f"warning: .* {standby.ip} .* older configuration")
         self.expect_survival()
 
 
