@@ -13,7 +13,7 @@
 enum { LIFE_MS = 10000 }; /* an apply delays the next record */
 
 static const struct {
-	const char *name, *text; /* the text follows the peer, if there is one */
+	const char *name, *text; /* the text follows the peer or the number of flows, if there is one */
 } reasons[] = {
     [DP_SURVIVAL_NO_SERVERS] = {"no_servers", "it has no servers"},
     [DP_SURVIVAL_ALONE] = {"alone", "it is the only balancer"},
@@ -26,6 +26,9 @@ static const struct {
 	{"peer_behind", " has its flows, but an older configuration; let it reach the managers, and run `fairlead doctor` there"},
     [DP_SURVIVAL_PEER_UNSERVED] =
 	{"peer_unserved", " has its flows, but lacks a link, a default route or some servers; run `fairlead doctor` there"},
+    [DP_SURVIVAL_OLD_FLOWS] =
+	{"old_flows",
+	 " of its flows use an earlier source, which may not move; wait until they have ended, or reconnect their clients"},
     [DP_SURVIVAL_ASSURED] = {"assured", " has its flows and can serve them"},
 };
 
@@ -52,7 +55,7 @@ struct dp_survival_text dp_survival_text(const struct dp_survival *survival)
 {
 	const bool survives = survival->reason == DP_SURVIVAL_ASSURED;
 	const char *why = reasons[survival->reason].text;
-	struct ip_address_text peer = {0};
+	char subject[sizeof(struct ip_address_text)] = "";
 	char service[sizeof("service : ") + sizeof(survival->service)] = "";
 	struct dp_survival_text made;
 
@@ -62,10 +65,12 @@ struct dp_survival_text dp_survival_text(const struct dp_survival *survival)
 		why = survival->gap;
 	else if (survives && !survival->needs_copies)
 		why = "a balancer with the same key adopts them by their hash";
+	else if (survival->reason == DP_SURVIVAL_OLD_FLOWS)
+		snprintf(subject, sizeof(subject), "%u", survival->old_flows);
 	else if (ip_address_is_set(survival->peer))
-		peer = ip_address_text(survival->peer);
+		snprintf(subject, sizeof(subject), "%s", ip_address_text(survival->peer).text);
 	snprintf(made.text, sizeof(made.text), "connections would %s the loss of this node: %s%s%s",
-		 survives ? "survive" : "not survive", service, peer.text, why);
+		 survives ? "survive" : "not survive", service, subject, why);
 	return made;
 }
 

@@ -20,12 +20,14 @@ enum dp_survival_reason {
 	DP_SURVIVAL_PEER_CUT_OFF,
 	DP_SURVIVAL_PEER_BEHIND,
 	DP_SURVIVAL_PEER_UNSERVED,
+	DP_SURVIVAL_OLD_FLOWS,
 	DP_SURVIVAL_ASSURED,
 };
 
 struct dp_survival {
 	uint64_t written_ms; /* 0: the daemon has ended */
 	uint32_t reason;
+	uint32_t old_flows;                  /* their number, for DP_SURVIVAL_OLD_FLOWS */
 	bool needs_copies;                   /* else any balancer adopts the connections by their hash */
 	struct ip_address peer;              /* the best successor, from DP_SURVIVAL_DROPPED_COPIES on */
 	char service[DP_SURVIVAL_NAME_SIZE]; /* which the reason is about; "": all */

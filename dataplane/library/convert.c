@@ -203,6 +203,21 @@ static void add_floating(const struct mesh *mesh, struct dp_plan *plan)
 	}
 }
 
+static void add_fixed(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
+{
+	const uint32_t count = failover_sync_port(mesh) ? host->address_count + host->addresses6.count : 0;
+	struct ip_address *all = dp_plan_take(plan, count, sizeof(*all));
+
+	plan->dp.fixed = all;
+	for (uint32_t i = 0; all && i < count; i++) {
+		const struct ip_address address = own_address(host, i);
+		const bool is_vip = mesh_either_has(mesh->vips, mesh->vip_count, &mesh->vips6, address);
+
+		if (!is_vip && !failover_floats(mesh, address))
+			all[plan->dp.fixed_count++] = address;
+	}
+}
+
 static void add_servers(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_service *to,
 			struct dp_plan *plan)
 {
@@ -288,6 +303,7 @@ void static_add_services(const struct mesh *mesh, const struct host *host, struc
 		static_add_service(mesh, host, &mesh->services[i], plan);
 	static_add_substitutes(mesh, host, plan);
 	add_floating(mesh, plan);
+	add_fixed(mesh, host, plan);
 	plan->dp.sync_port = failover_sync_port(mesh);
 	memcpy(plan->dp.sync_key, mesh->sync_key, sizeof(plan->dp.sync_key));
 	plan->dp.tcp_timeout_s = mesh->tcp_timeout_s;

@@ -6,14 +6,15 @@ import signal
 import unittest
 
 from balancers import Cluster
-from failover import FRONT, METRICS, SOURCES, SYNC_PORT, Balancers
-from premises import QUICK_CHECK, WAIT_S, Premises
+from failover import FRONT, METRICS, SOURCES, SYNC_PORT, Balancers, in_both
+from premises import FAMILIES, QUICK_CHECK, WAIT_S, Premises
 from support import wait_for
 from lab import switch
 from lab.announced import wait_holder
+from lab.connections import Connections
 from lab.lab import KEY
 from lab.members import START_S
-from lab.servers import HTTP, service
+from lab.servers import HTTP, LINES, service
 
 
 class Asking:
@@ -60,6 +61,37 @@ class SurvivalTest(Asking, Premises, unittest.TestCase):
         self.expect_survival()
         self.node.kill_daemon(signal.SIGINT)
         self.assertRegex(self.doctor(), "warning: .* no daemon copies")
+
+    def lines_from(self, source):
+        """None: from the node's own address."""
+        services = [service(f"lines-{number}", LINES, LINES, [{"address": family(self.one.ip)}], addresses=[family(FRONT)], announce="arp",
+                            **({"sources": [family(source)]} if source else {})) for number, family in zip((4, 6), FAMILIES)]
+        return {**self.mesh(self.lab.hosts), "services": services, "floating": in_both(source) if source else []}
+
+    def test_flows_from_an_earlier_source_are_an_obstacle(self):
+        def use(source):
+            for host in self.lab.hosts:
+                host.reload(self.lines_from(source))
+        for host in self.lab.hosts:
+            host.kill_daemon()
+            host.start_daemon(self.lines_from(None), ("--metrics-addr", METRICS), 3 * WAIT_S)
+            self.addCleanup(host.kill_daemon)
+        self.node = wait_holder(self.lab.hosts, FRONT)
+        connections = self.enterContext(Connections(self.client, LINES))
+        old = connections.open([FRONT], 3)
+        use(SOURCES[0])
+        self.expect_obstacle("old_flows", "warning: .*: 3 of its flows .* wait until")
+        wait_for(lambda: wait_holder(self.lab.hosts, in_both(FRONT)[1]), WAIT_S, "both families are served")
+        newer = connections.open(in_both(FRONT), 4)
+        connections.close(old)
+        self.expect_survival()
+        use(SOURCES[1])
+        self.expect_obstacle("old_flows", ": 4 of its flows")
+        self.node.kill_daemon(signal.SIGINT)
+        self.node.start_daemon(self.lines_from(SOURCES[1]), ("--metrics-addr", METRICS), 3 * WAIT_S)
+        self.expect_obstacle("old_flows", ": 4 of its flows")
+        connections.close(newer)
+        self.expect_survival()
 
 
 class ClusterSurvivalTest(Asking, Cluster, unittest.TestCase):

@@ -3,7 +3,6 @@
 
 #include "dataplane/announce/pinned.h"
 #include "dataplane/clock.h"
-#include "lbtables/director/ends.h"
 #include "lbtables/rules/ring.h"
 
 enum { LOOK_MS = 4000 }; /* longer than a copy of the youngest flow takes */
@@ -23,9 +22,9 @@ static void note_use(const struct old_sources *old, struct ip_address source, st
 	}
 }
 
-static bool counts_pool(const struct old_sources *old, uint32_t pool)
+static bool has_pool(const uint64_t *pools, uint32_t pool)
 {
-	return old->pools[pool / 64] >> pool % 64 & 1;
+	return pools[pool / 64] >> pool % 64 & 1;
 }
 
 /* Whether the word is that of a client's entry, and replies may still come. */
@@ -38,20 +37,27 @@ static bool awaits_replies(uint64_t word)
 	return !(word & LB_CONN_RESET) && (word & LB_CONN_FINS) != LB_CONN_FINS;
 }
 
+const struct lb_server *old_sources_read_flow(const struct lb_tables *tables, const uint64_t pools[LB_POOLS_MAX / 64],
+					      uint32_t index, struct director_ends *ends)
+{
+	const struct lb_conn conn = tables->director.conns[index];
+	const struct lb_server *server = &tables->director.servers[lb_conn_server(conn.word) % LB_SERVERS_MAX];
+
+	if (!awaits_replies(conn.word) || !has_pool(pools, server->pool))
+		return NULL;
+	*ends = director_conn_ends(tables, index, &conn);
+	return server;
+}
+
 static void find_in_flows(const struct old_sources *old, const struct lb_tables *tables, struct uses *uses)
 {
 	const struct lb_director_tables *t = &tables->director;
 
 	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS && uses->count < old->count; i++) {
 		struct director_ends ends;
-		struct lb_conn conn;
 
-		if (!lb_read_once(&t->tags[i / LB_CONN_WAYS]))
+		if (!lb_read_once(&t->tags[i / LB_CONN_WAYS]) || !old_sources_read_flow(tables, old->pools, i, &ends))
 			continue;
-		conn = t->conns[i];
-		if (!awaits_replies(conn.word) || !counts_pool(old, t->servers[lb_conn_server(conn.word) % LB_SERVERS_MAX].pool))
-			continue;
-		ends = director_conn_ends(tables, i, &conn);
 		if (!IN6_ARE_ADDR_EQUAL(&ends.source, &ends.frontend)) /* else the flow has ended with its service's address */
 			note_use(old, ip_address_of6(ends.source), uses);
 	}
@@ -61,7 +67,7 @@ static void find_in_flows(const struct old_sources *old, const struct lb_tables 
 static void find_in_pools(const struct old_sources *old, const struct lb_director_tables *t, struct uses *uses)
 {
 	for (uint32_t pool = 1; pool < LB_POOLS_MAX; pool++) {
-		if (!counts_pool(old, pool))
+		if (!has_pool(old->pools, pool))
 			continue;
 		for (uint32_t i = 0; i < t->pools[pool].source_count; i++)
 			note_use(old, ip_address_of4((struct in_addr){t->pools[pool].sources_be[i]}), uses);

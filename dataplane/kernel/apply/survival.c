@@ -88,8 +88,11 @@ void survival_apply(struct dataplane *dp, const struct dp_mesh *mesh)
 	} else {
 		now->reason = mesh->has_successors ? DP_SURVIVAL_ASSURED : DP_SURVIVAL_ALONE;
 	}
-	if (now->needs_copies)
+	if (now->needs_copies) {
+		old_flows_apply(&dp->servers.survival.old_flows, &dp->servers.old_sources, mesh);
 		return;
+	}
+	old_flows_reset(&dp->servers.survival.old_flows);
 	now->peer = (struct ip_address){0};
 	dp_survival_write(dp->pin_dir, now);
 }
@@ -102,6 +105,10 @@ void survival_work(struct dataplane *dp)
 	if (!s->now.needs_copies || programs_are_detached(dp))
 		return;
 	judge_peers(s, dp->sync);
+	old_flows_work(&s->old_flows, &dp->servers.old_sources, dp->servers.kept, &dp->maps);
+	s->now.old_flows = s->old_flows.count;
+	if (s->now.reason == DP_SURVIVAL_ASSURED && s->now.old_flows)
+		s->now.reason = DP_SURVIVAL_OLD_FLOWS;
 	s->now.written_ms = dp_now_ms();
 	dp_survival_write(dp->pin_dir, &s->now);
 	if (s->now.reason != before)
@@ -116,6 +123,7 @@ void survival_close(struct dataplane *dp)
 {
 	struct dp_survival *now = &dp->servers.survival.now;
 
+	old_flows_reset(&dp->servers.survival.old_flows);
 	now->written_ms = 0;
 	if (now->needs_copies && !programs_are_detached(dp))
 		dp_survival_write(dp->pin_dir, now);

@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_KERNEL_APPLY_SURVIVAL_H
 /* The driver's part of dataplane/survival.h: it computes the fact, pins it and logs its changes. */
 #include "dataplane/dataplane.h"
+#include "dataplane/kernel/apply/old_flows.h"
 #include "dataplane/survival.h"
 
 /* Services that the same peers direct. */
@@ -13,6 +14,7 @@ struct survival_group {
 
 struct survival {
 	struct dp_survival now;
+	struct old_flows old_flows;
 	uint32_t group_count;
 	struct survival_group groups[LB_POOLS_MAX];
 	uint64_t changed_ms;
