@@ -111,7 +111,10 @@ class Site:
         roles = [node.role(self.address) for node in nodes]
         if roles.count("holder") != 1 or roles.count("standby") != len(nodes) - 1:
             return f"the roles are {roles}"
-        self.holder = nodes[roles.index("holder")]
+        holder = nodes[roles.index("holder")]
+        if len(nodes) > 1 and holder.sees_obstacle():
+            return f"{holder} says that its connections would not survive"
+        self.holder = holder
         return None
 
 

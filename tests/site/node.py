@@ -64,6 +64,10 @@ class Node:
     def peers_up(self):
         return self._count_true("fairlead_sync_peer_up")
 
+    def sees_obstacle(self):
+        """Does the node say that its connections would not survive it? 9bc188d2 says nothing."""
+        return self._count_true("fairlead_failover_obstacle") > 0
+
     def leads(self):
         return self._count_true("swarm_manager_leader") > 0
 
