@@ -61,6 +61,7 @@ class Removal(unittest.TestCase):
         self.host.run(f"ip address add {self.host.ip}/24 brd + dev {self.lab.uplink}")
         for name, port in ports.items():
             wait_for(lambda port=port: self.answers(port), PATIENCE_S, f"{name} answers again")
+            wait_for(lambda name=name: self.state(name)["Status"] == "running", PATIENCE_S, f"{name} counts as running")
             self.assertEqual(self.state(name)["Error"], "")
 
     def test_a_node_of_a_cluster(self):
