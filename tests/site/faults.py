@@ -63,23 +63,22 @@ def pinned_entry(site, machine):
 
 
 @contextmanager
-def no_default_route(site, node):
+def _default_route_changed(site, node, change, effect):
     family = "-6" if ":" in site.address else "-4"
     route = node.host.output(f"ip {family} route show default")
-    node.host.run(f"ip {family} route delete default")
-    yield site.note(f"  {node} loses its default route")
-    node.host.run(f"ip {family} route add {route}")
-    site.note(f"  {node} has its default route")
-
-
-@contextmanager
-def dead_gateway(site, node):
-    family = "-6" if ":" in site.address else "-4"
-    route = node.host.output(f"ip {family} route show default")
-    node.host.run(f"ip {family} route replace default via {site.plan.service_address(UNUSED_ADDRESS)}")
-    yield site.note(f"  {node}'s default route leads to no machine")
+    node.host.run(f"ip {family} route {change}")
+    yield site.note(f"  {node}'s default route {effect}")
     node.host.run(f"ip {family} route replace {route}")
     site.note(f"  {node} has its default route")
+
+
+def no_default_route(site, node):
+    return _default_route_changed(site, node, "delete default", "is gone")
+
+
+def dead_gateway(site, node):
+    gateway = site.plan.service_address(UNUSED_ADDRESS)
+    return _default_route_changed(site, node, f"replace default via {gateway}", "leads to no machine")
 
 
 @contextmanager
