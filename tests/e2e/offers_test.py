@@ -94,6 +94,8 @@ class OffersTest(Premises, unittest.TestCase):
 
     def test_neighbour_with_a_new_mac_is_served_at_once(self):
         self.serve(self.both([self.inner], address=FLOATING, announce="arp"))
+        for address in FLOATING, twin(FLOATING):
+            self.holder(address)  # by an old neighbour entry a vacant address is served too, but nobody answers for it
         self.wait_served(FLOATING, twin(FLOATING), by=self.one, within=WAIT_S)
         for host in self.lab.hosts:
             self.addCleanup(host.run, "ip neighbour flush all", check=False)  # it fails if the entries come back at once
