@@ -368,23 +368,17 @@ static void tell_election(struct sync_peers *all)
 	sync_board_set_peers(all->board, peers);
 }
 
-/* In a busy cluster a peer is always a little behind. So the time runs for one index, until the peer has that one. */
-static void follow_lag(const struct sync_peers *all, struct sync_peer *p)
+/* Returns for how long the peer has had an older configuration. */
+static uint64_t follow_lag(const struct sync_peers *all, struct sync_peer *p)
 {
+	const uint64_t later_index = standing_is_later(all->revision, revision_of(p)) ? all->revision.index : 0;
+
 	if (!p->revision) /* it tells none, or has just connected again */
-		return;
-	if (!standing_is_later(all->revision, revision_of(p)))
-		p->lag = (struct standing_lag){0};
-	else if (p->lag.index <= p->revision)
-		p->lag = (struct standing_lag){.index = all->revision.index, .since_ms = now_of(all)};
+		return 0;
+	return standing_follow_lag(&p->lag, p->revision, later_index, now_of(all));
 }
 
-static bool is_behind(const struct sync_peers *all, const struct sync_peer *p)
-{
-	return p->revision && p->lag.index && now_of(all) >= p->lag.since_ms + BEHIND_MS;
-}
-
-static enum dp_survival_reason judge(const struct sync_peers *all, const struct sync_peer *p)
+static enum dp_survival_reason judge(const struct sync_peers *all, const struct sync_peer *p, uint64_t lag_ms)
 {
 	if (!has_own_flows(all, p))
 		return DP_SURVIVAL_NO_COPIES;
@@ -392,7 +386,7 @@ static enum dp_survival_reason judge(const struct sync_peers *all, const struct 
 		return DP_SURVIVAL_DROPPED_COPIES;
 	if (p->fitness & FITNESS_CUT_OFF)
 		return DP_SURVIVAL_PEER_CUT_OFF;
-	if (is_behind(all, p))
+	if (lag_ms >= BEHIND_MS)
 		return DP_SURVIVAL_PEER_BEHIND;
 	if ((uint16_t)p->fitness > sync_board_fitness(all->board).unserved)
 		return DP_SURVIVAL_PEER_UNSERVED;
@@ -402,8 +396,9 @@ static enum dp_survival_reason judge(const struct sync_peers *all, const struct 
 void sync_peers_judge(struct sync_peers *all, struct dp_successor successors[DP_SYNC_NODES_MAX - 1])
 {
 	FOR_EACH_PEER (all, p) {
-		follow_lag(all, p);
-		successors[p - all->at] = (struct dp_successor){judge(all, p), status_of(all, p)->address};
+		const uint64_t lag_ms = follow_lag(all, p);
+
+		successors[p - all->at] = (struct dp_successor){judge(all, p, lag_ms), status_of(all, p)->address};
 	}
 }
 

@@ -31,17 +31,20 @@ static uint64_t latest_other_index(struct standing_revision own, const struct st
 }
 
 /* In a busy cluster some peer is always ahead. So the time runs for one index, until the node has that one. */
+uint64_t standing_follow_lag(struct standing_lag *lag, uint64_t index, uint64_t later_index, uint64_t now_ms)
+{
+	if (!later_index) {
+		*lag = (struct standing_lag){0};
+		return 0;
+	}
+	if (lag->index <= index)
+		*lag = (struct standing_lag){.index = later_index, .since_ms = now_ms};
+	return now_ms > lag->since_ms ? now_ms - lag->since_ms : 0;
+}
+
 bool standing_is_behind(struct standing_lag *lag, struct standing_revision own, const struct standing_peers *peers, uint64_t now_ms)
 {
-	const uint64_t latest = latest_other_index(own, peers, now_ms);
-
-	if (!latest) {
-		*lag = (struct standing_lag){0};
-		return false;
-	}
-	if (lag->index <= own.index)
-		*lag = (struct standing_lag){.index = latest, .since_ms = now_ms};
-	return now_ms >= lag->since_ms + SPREAD_MS;
+	return standing_follow_lag(lag, own.index, latest_other_index(own, peers, now_ms), now_ms) >= SPREAD_MS;
 }
 
 static bool has_later_copies(const struct lb_query *bid, const struct lb_query *other)

@@ -37,6 +37,8 @@ struct standing_lag {
 	uint64_t index, since_ms;
 };
 
+/* For how long a node at `index` has been behind. later_index 0: no other node has a later configuration. */
+uint64_t standing_follow_lag(struct standing_lag *lag, uint64_t index, uint64_t later_index, uint64_t now_ms);
 /* Has a live peer had a later configuration for longer than a change takes to spread? Call it at least once a second. */
 bool standing_is_behind(struct standing_lag *lag, struct standing_revision own, const struct standing_peers *peers,
 			uint64_t now_ms);
