@@ -19,7 +19,8 @@ static const struct {
     [DP_SURVIVAL_ALONE] = {"alone", "it is the only balancer"},
     [DP_SURVIVAL_CONFIGURATION] = {"configuration", ""},
     [DP_SURVIVAL_NO_DAEMON] = {"no_daemon", "no daemon copies its new flows; restart the daemon"},
-    [DP_SURVIVAL_NO_COPIES] = {"no_copies", "no peer has its latest flows; start the peers, and open the TCP port of the copies"},
+    [DP_SURVIVAL_NO_COPIES] = {"no_copies",
+			       "no peer has its latest flows; start the peers, open the TCP port of the copies, and check the MTU"},
     [DP_SURVIVAL_DROPPED_COPIES] = {"dropped_copies", " drops copies of its flows; give all nodes the same file and limits"},
     [DP_SURVIVAL_PEER_CUT_OFF] = {"peer_cut_off", " has its flows, but loses frames on the link of an address; repair that link"},
     [DP_SURVIVAL_PEER_BEHIND] =

@@ -11,7 +11,7 @@
 
 #define MAGIC "fairlead"
 
-enum { VERSION = 1, CODE_SIZE = sizeof(uint64_t), ROOM_KEPT = 1 << 20 };
+enum { VERSION = 1, CODE_SIZE = sizeof(uint64_t), ROOM_KEPT = 1 << 20, PROBE_MS = 1000 };
 
 static void fail(struct channel *c, int error)
 {
@@ -79,6 +79,21 @@ void channel_send(struct channel *c, struct frame frame, const struct copy *copi
 		memcpy(at + sizeof(frame), copies, size - sizeof(frame));
 	memcpy(at + size, &(uint64_t){siphash(c->keys[0], at, size)}, CODE_SIZE);
 	c->out.end += size + CODE_SIZE;
+}
+
+void channel_probe_path(struct channel *c, uint64_t now_ms)
+{
+	static const struct copy zeros[FRAME_COPIES_MAX];
+	struct frame frame = {.type = FRAME_PADDING, .sent_ms = now_ms};
+	uint32_t segment;
+
+	if (!c->received || now_ms < c->probed_ms + PROBE_MS)
+		return;
+	c->probed_ms = now_ms;
+	if (getsockopt(c->fd, IPPROTO_TCP, TCP_MAXSEG, &segment, &(socklen_t){sizeof(segment)}))
+		return;
+	frame.count = segment < sizeof(zeros) ? segment / (uint32_t)sizeof(*zeros) + 1 : FRAME_COPIES_MAX;
+	channel_send(c, frame, zeros);
 }
 
 void channel_flush(struct channel *c)

@@ -15,6 +15,7 @@ enum frame_type {
 	/* These two come before each FRAME_ACK, but not from 9bc188d2. */
 	FRAME_FITNESS,  /* value: from the top, the configuration's digest in 32 bits, FITNESS_* in 16, and the unserved count */
 	FRAME_REVISION, /* value: the configuration's index */
+	FRAME_PADDING,  /* its copies are zeros */
 };
 
 enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17 };
@@ -43,6 +44,7 @@ struct channel {
 	uint64_t greeting[4], keys[2][2]; /* for sending and receiving */
 	uint64_t sent, received;          /* frames */
 	uint64_t heard_ms;                /* of the last valid one, or the opening */
+	uint64_t probed_ms;
 	struct channel_buffer in, out;
 };
 
@@ -51,6 +53,8 @@ struct channel *channel_open(int fd, const struct channel_ends *ends);
 void channel_close(struct channel **channel);
 /* Queues a frame, once the peer's proof has come. */
 void channel_send(struct channel *channel, struct frame frame, const struct copy *copies);
+/* Once a second it queues a frame that fills a TCP segment. A path that drops large packets then fails before the load does it. */
+void channel_probe_path(struct channel *channel, uint64_t now_ms);
 void channel_flush(struct channel *channel);
 /* Valid until the next call. NULL: none has come, or channel->error is set. */
 const struct frame *channel_receive(struct channel *channel);

@@ -436,8 +436,10 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 			struct channel *c = p->channels[which];
 			bool writes;
 
-			if (c)
+			if (c) {
+				channel_probe_path(c, now_of(all));
 				channel_flush(c);
+			}
 			drop_if_failed(all, p, which);
 			c = p->channels[which];
 			writes = c && (channel_queued(c) || (which == SYNC_TO && p->next_entry != UINT32_MAX));

@@ -12,6 +12,7 @@ def port(protocol, number):
 
 
 EVERYTHING = ("",)
+LARGE = ("meta length > 1450",)
 NEIGHBOURS = ("ether type arp", "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert }")
 PROBES = ("arp saddr ip 0.0.0.0", "ip6 saddr :: icmpv6 type nd-neighbor-solicit")
 

@@ -35,6 +35,13 @@ def loss(site, node, frames="all", direction="in and out", percent=100, peer=Non
 
 
 @contextmanager
+def small_mtu(site, node):
+    with switch.dropping(site.lab, [*switch.between(None, node.name, switch.LARGE), *switch.between(node.name, None, switch.LARGE)]):
+        yield site.note(f"  {node}'s port drops large frames")
+    site.note(f"  {node}'s port passes large frames")
+
+
+@contextmanager
 def no_carrier(site, node):
     node.host.link(False)
     yield site.note(f"  {node} loses its carrier")

@@ -174,9 +174,9 @@ def worse_standby(site):
 
 @scene(layouts=("cluster",))
 def useless_standby(site):
-    """One standby's gateway is dead, or it has drained all servers, and the holder dies. First the lower address, then the higher."""
+    """One standby has a dead gateway, no server or a small MTU, and the holder dies. First the lower address, then the higher."""
     for index in (0, 1):
-        for fault in (faults.dead_gateway, faults.drained_locally):
+        for fault in (faults.dead_gateway, faults.drained_locally, faults.small_mtu):
             with event(site, f"a standby: {fault.__name__}", STANDBY), fault(site, site.standbys[index]):
                 time.sleep(2 * BRIEF_S)
                 strike(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
