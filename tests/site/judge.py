@@ -8,6 +8,7 @@ from .history import Connection
 
 SAMPLE = 30     # so many new connections miss one of two servers once in a billion times
 HANDOVER_S = 1  # before and after a move, a packet may be ahead of its flow's copy
+UDP_KINDS = ("udp", "call")
 
 
 @dataclasses.dataclass
@@ -95,7 +96,7 @@ class Judge:
 
     @staticmethod
     def _left_with_server(connection, removal):
-        if (connection.kind, connection.result, connection.server) != ("udp", "moved", removal.server):
+        if connection.kind not in UDP_KINDS or (connection.result, connection.server) != ("moved", removal.server):
             return False
         return removal.began <= connection.ended and connection.heard <= removal.ended
 

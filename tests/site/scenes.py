@@ -224,6 +224,14 @@ def pinned_router(site):
 
 
 @scene()
+def pinned_server(site):
+    """A server follows no announcement, and the holder stops in order."""
+    with event(site, "a server stays with the holder", ORDERLY):
+        with faults.pinned_entry(site, site.farm.servers[0]), faults.stopped(site, site.holder):
+            time.sleep(LONG_S)
+
+
+@scene()
 def blackout(site):
     """All nodes lose power right after an apply. One boots alone, and later the others."""
     first = site.standbys[0]
@@ -258,6 +266,13 @@ def holder_leaves(site):
     """The holder gives up its role in every orderly way."""
     for way in (faults.stopped, faults.detached, faults.shut_down, *members.WAYS[site.plan.layout]):
         suffer(site, f"the holder: {way.__name__}", ORDERLY, way(site, site.holder), BRIEF_S)
+
+
+@scene()
+def handovers(site):
+    """The holder stops in order ten times. Each time some UDP flow is younger than its copy."""
+    for _ in range(10):
+        suffer(site, "the holder stops", ORDERLY, faults.stopped(site, site.holder), 0)
 
 
 @scene()

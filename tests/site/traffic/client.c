@@ -28,10 +28,18 @@ enum { LIFELONG_PER_KIND = 4, FIRST_UDP_PORT = 10000 };
 static const struct {
 	const char *name;
 	double opens_every_s, asks_every_s; /* 0: never */
+	double lifetime_s;                  /* 0: one of lifetimes_s */
+	bool is_udp;
 } kinds[KIND_COUNT] = {
-    [KIND_SHORT] = {"short", 0.05, 0},     [KIND_IDLE] = {"idle", 0.5, 0},         [KIND_CHAT] = {"chat", 0.7, PERIOD_S},
-    [KIND_PUSH] = {"push", 1.1, 0},        [KIND_DOWNLOAD] = {"download", 3.1, 0}, [KIND_UDP] = {"udp", 0.9, PERIOD_S},
-    [KIND_CONTROL] = {"control", 0, 0.02},
+    [KIND_SHORT] = {"short", .opens_every_s = 0.05},
+    [KIND_IDLE] = {"idle", .opens_every_s = 0.5},
+    [KIND_CHAT] = {"chat", .opens_every_s = 0.7, .asks_every_s = PERIOD_S},
+    [KIND_PUSH] = {"push", .opens_every_s = 1.1},
+    [KIND_DOWNLOAD] = {"download", .opens_every_s = 3.1},
+    [KIND_UDP] = {"udp", .opens_every_s = 0.9, .asks_every_s = PERIOD_S, .is_udp = true},
+    /* Each move of the address meets one of these before its copy. */
+    [KIND_CALL] = {"call", .opens_every_s = 0.05, .asks_every_s = 0.01, .lifetime_s = 0.25, .is_udp = true},
+    [KIND_CONTROL] = {"control", .asks_every_s = 0.02},
 };
 
 /* The connections of a kind take these in turn. */
@@ -53,7 +61,7 @@ struct client {
 	int epoll;
 	const struct addrinfo *service;
 	bool is_ending;
-	uint32_t next_id, open_count;
+	uint32_t next_id, open_count, udp_ports_taken;
 	uint32_t opened[KIND_COUNT];
 	double open_at[KIND_COUNT];
 	struct connection by_fd[OPEN_MAX];
@@ -89,9 +97,28 @@ static const char *result_of_error(int error)
 	}
 }
 
+static bool uses_udp_port(const struct client *client, uint16_t port)
+{
+	for (const struct connection *each = client->by_fd; each < client->by_fd + OPEN_MAX; each++)
+		if (each->fd && each->port == port && kinds[each->request.kind].is_udp)
+			return true;
+	return false;
+}
+
+/* The balancer would rightly continue a port's earlier flow. The ports last for 40 minutes, by when that has expired. */
+static uint16_t take_udp_port(struct client *client)
+{
+	for (;;) {
+		const uint16_t port = (uint16_t)(FIRST_UDP_PORT + client->udp_ports_taken++ % (UINT16_MAX - FIRST_UDP_PORT));
+
+		if (!uses_udp_port(client, port))
+			return port;
+	}
+}
+
 static void begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
 {
-	const int type = kind == KIND_UDP ? SOCK_DGRAM : SOCK_STREAM;
+	const int type = kinds[kind].is_udp ? SOCK_DGRAM : SOCK_STREAM;
 	const int fd = must(socket(to->ai_family, type | SOCK_NONBLOCK, 0), "socket");
 	struct sockaddr_in6 own = {.sin6_family = (sa_family_t)to->ai_family}; /* IPv4 has its port in the same place */
 	socklen_t length = to->ai_addrlen;
@@ -99,9 +126,8 @@ static void begin(struct client *client, enum kind kind, const struct addrinfo *
 
 	if (fd >= OPEN_MAX)
 		errx(2, "too many connections");
-	/* No UDP port is used twice, because the balancer would rightly continue the earlier flow. */
-	if (kind == KIND_UDP) {
-		own.sin6_port = htons((uint16_t)(FIRST_UDP_PORT + client->opened[kind]));
+	if (kinds[kind].is_udp) {
+		own.sin6_port = htons(take_udp_port(client));
 		must(bind(fd, (struct sockaddr *)&own, length), "bind");
 	}
 	if (connect(fd, to->ai_addr, to->ai_addrlen) && errno != EINPROGRESS)
@@ -139,7 +165,7 @@ static const char *check(const struct connection *connection, const struct recor
 		return "foreign-data";
 	if (record->server != first->server || record->source != first->source)
 		return "moved";
-	if (connection->request.kind != KIND_UDP && record->number != connection->next_number)
+	if (!kinds[connection->request.kind].is_udp && record->number != connection->next_number)
 		return "foreign-data";
 	return NULL;
 }
@@ -201,7 +227,7 @@ static bool wants_to_ask(const struct connection *connection, double now)
 {
 	if (!connection->is_connected || now < connection->ask_at)
 		return false;
-	if (connection->request.kind == KIND_UDP)
+	if (kinds[connection->request.kind].is_udp)
 		return true;
 	return kinds[connection->request.kind].asks_every_s > 0 && connection->awaited == 0;
 }
@@ -230,7 +256,7 @@ static void open_due(struct client *client, double now)
 		if (now < client->open_at[kind])
 			continue;
 		client->open_at[kind] = now + kinds[kind].opens_every_s;
-		begin(client, kind, client->service, lifetimes_s[client->opened[kind] % lifetimes]);
+		begin(client, kind, client->service, kinds[kind].lifetime_s ?: lifetimes_s[client->opened[kind] % lifetimes]);
 	}
 }
 
@@ -278,7 +304,7 @@ int main(int argc, char **argv)
 	watch(&client, EPOLL_CTL_ADD, STDIN_FILENO, EPOLLIN);
 	for (int i = 2; i < argc; i++)
 		begin(&client, KIND_CONTROL, endpoint_parse(argv[i]), LIFE_S);
-	for (enum kind kind = KIND_IDLE; kind < KIND_CONTROL; kind++)
+	for (enum kind kind = KIND_IDLE; kind < KIND_CALL; kind++)
 		for (int i = 0; i < LIFELONG_PER_KIND; i++)
 			begin(&client, kind, client.service, LIFE_S);
 	while (!client.is_ending || client.open_count)

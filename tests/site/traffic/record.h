@@ -23,7 +23,7 @@ enum {
 	LIFE_S = 4 * 3600, /* after which a forgotten program ends */
 };
 
-enum kind { KIND_SHORT, KIND_IDLE, KIND_CHAT, KIND_PUSH, KIND_DOWNLOAD, KIND_UDP, KIND_CONTROL, KIND_COUNT };
+enum kind { KIND_SHORT, KIND_IDLE, KIND_CHAT, KIND_PUSH, KIND_DOWNLOAD, KIND_UDP, KIND_CALL, KIND_CONTROL, KIND_COUNT };
 
 struct record {
 	uint32_t connection;
