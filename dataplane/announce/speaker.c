@@ -34,18 +34,32 @@ static void send_frame(void *speaker, uint32_t ifindex, const uint8_t *frame, ui
 	(void)sendto(s->socket, frame, length, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
-/* Each family's speaker has one bit of the byte. */
-static void tell_relaying(const struct speaker *s)
+/* Each family's speaker has its own bits of the byte. */
+static void tell_director(const struct speaker *s, bool awaits_last_copies)
 {
-	const uint8_t family = s->election.ipv6 ? LB_RELAYS_IPV6 : LB_RELAYS_IPV4;
+	const int shift = s->election.ipv6 ? LB_DEFERS_IPV6_SHIFT : 0;
 	struct lb_director *director = s->shares.director;
-	bool relays;
+	uint8_t wanted = awaits_last_copies ? LB_DEFERS_TO_COPIES : 0;
+	uint8_t changed;
 
 	if (!director)
 		return;
-	relays = election_relays(&s->election);
-	if (relays != ((LB_ONCE(director->relays) & family) != 0))
-		__atomic_fetch_xor(&director->relays, family, __ATOMIC_RELEASE);
+	if (election_relays(&s->election))
+		wanted |= LB_DEFERS_TO_HOLDER;
+	changed = (LB_ONCE(director->defers) >> shift ^ wanted) & (LB_DEFERS_TO_HOLDER | LB_DEFERS_TO_COPIES);
+	if (changed)
+		__atomic_fetch_xor(&director->defers, (uint8_t)(changed << shift), __ATOMIC_RELEASE);
+}
+
+/* True: one is going on, so the data plane must learn of its end before the next tick. */
+static bool follow_handover(struct speaker *s)
+{
+	bool awaits_last_copies;
+
+	s->election.peers = sync_board_peers(s->shares.board);
+	awaits_last_copies = election_awaits_last_copies(&s->election, dp_now_ms());
+	tell_director(s, awaits_last_copies);
+	return awaits_last_copies || sync_board_is_handing_over(s->shares.board);
 }
 
 static void tick(struct speaker *s)
@@ -63,8 +77,18 @@ static void tick(struct speaker *s)
 		LB_SET(*s->shares.place, e->place);
 	if (e->took_over && director && LB_ONCE(director->awaits))
 		LB_SET(director->took_over, (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
-	tell_relaying(s);
+	sync_board_hand_over(s->shares.board, election_hands_over_until(e));
+	follow_handover(s);
 	election_send(e, send_frame, s);
+	election_note_sent(e, dp_now_ms());
+}
+
+static void sleep_until(struct speaker *s, uint64_t end_ms)
+{
+	const struct timespec end = {(time_t)(end_ms / 1000), (long)(end_ms % 1000) * 1000000};
+
+	while (!s->stops && !pthread_cond_timedwait(&s->wake, &s->lock, &end))
+		continue;
 }
 
 static void *run(void *context)
@@ -73,17 +97,16 @@ static void *run(void *context)
 
 	pthread_mutex_lock(&s->lock);
 	while (!s->stops) {
-		struct timespec next;
 		uint64_t next_ms;
 
 		if (s->shares.board)
 			tick(s);
 		next_ms = dp_now_ms() + ELECTION_TICK_MS; /* the answers get a whole tick, however late the frames have left */
-		next = (struct timespec){(time_t)(next_ms / 1000), (long)(next_ms % 1000) * 1000000};
-		while (!s->stops && !pthread_cond_timedwait(&s->wake, &s->lock, &next))
-			continue;
+		while (!s->stops && s->shares.board && dp_now_ms() < next_ms && follow_handover(s))
+			sleep_until(s, dp_now_ms() + 1);
+		sleep_until(s, next_ms);
 	}
-	tell_relaying(s);
+	tell_director(s, false);
 	pthread_mutex_unlock(&s->lock);
 	return NULL;
 }

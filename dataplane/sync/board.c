@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/sync/board.h"
 
+#include <sys/eventfd.h>
+
+#include "dataplane/clock.h"
+
 struct standing_peers sync_board_peers(struct sync_board *board)
 {
 	struct standing_peers peers;
@@ -39,4 +43,32 @@ void sync_board_set_fitness(struct sync_board *board, struct sync_fitness fitnes
 	pthread_mutex_lock(&board->lock);
 	board->own = fitness;
 	pthread_mutex_unlock(&board->lock);
+}
+
+void sync_board_set_waker(struct sync_board *board, const int *waker)
+{
+	pthread_mutex_lock(&board->lock);
+	board->waker = waker;
+	pthread_mutex_unlock(&board->lock);
+}
+
+void sync_board_hand_over(struct sync_board *board, uint64_t ends_ms)
+{
+	pthread_mutex_lock(&board->lock);
+	if (ends_ms > board->handover_ends_ms) {
+		board->handover_ends_ms = ends_ms;
+		if (board->waker)
+			eventfd_write(*board->waker, 1);
+	}
+	pthread_mutex_unlock(&board->lock);
+}
+
+bool sync_board_is_handing_over(struct sync_board *board)
+{
+	bool is_handing_over;
+
+	pthread_mutex_lock(&board->lock);
+	is_handing_over = dp_now_ms() < board->handover_ends_ms;
+	pthread_mutex_unlock(&board->lock);
+	return is_handing_over;
 }

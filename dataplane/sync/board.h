@@ -18,6 +18,8 @@ struct sync_board {
 	pthread_mutex_t lock;
 	struct standing_peers peers;
 	struct sync_fitness own;
+	uint64_t handover_ends_ms;
+	const int *waker; /* an eventfd of the thread that copies; NULL: there is none */
 };
 
 struct standing_peers sync_board_peers(struct sync_board *board);
@@ -25,4 +27,8 @@ struct standing_peers sync_board_peers(struct sync_board *board);
 void sync_board_set_peers(struct sync_board *board, struct standing_peers peers);
 struct sync_fitness sync_board_fitness(struct sync_board *board);
 void sync_board_set_fitness(struct sync_board *board, struct sync_fitness fitness);
+void sync_board_set_waker(struct sync_board *board, const int *waker);
+/* Until that time a successor may be waiting for this node's next scan. An earlier time than the board's changes nothing. */
+void sync_board_hand_over(struct sync_board *board, uint64_t ends_ms);
+bool sync_board_is_handing_over(struct sync_board *board);
 #endif

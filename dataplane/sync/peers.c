@@ -12,6 +12,7 @@ enum {
 	SCAN_MIN_MS = 200,
 	SCAN_MAX_MS = 1200,
 	SCAN_REST_FACTOR = 40,
+	HANDOVER_REST_MS = 2,
 	LAST_SCAN_MS = 100, /* the neighbours may still send to the old holder */
 	TICK_MS = 250,
 	CONNECT_MS = 1500,
@@ -78,12 +79,22 @@ static void scan(struct sync_peers *all)
 	uint64_t rest_ms;
 
 	all->scan++;
+	if (!all->last_scan && all->last_scan_ms && now_of(all) >= all->last_scan_ms)
+		all->last_scan = all->scan;
 	copies_scan(&all->copies, all->last_scan);
 	send_batch(all);
 	FOR_EACH_PEER (all, p)
 		send_frame(all, p, (struct frame){.type = FRAME_SCANNED, .value = all->scan}, NULL);
 	rest_ms = (dp_clock_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns) * SCAN_REST_FACTOR / 1000000;
 	all->scan_ms = now_of(all) + (rest_ms < SCAN_MIN_MS ? SCAN_MIN_MS : rest_ms < SCAN_MAX_MS ? rest_ms : SCAN_MAX_MS);
+	all->scanned_ms = dp_now_ms();
+}
+
+static uint64_t next_scan_ms(const struct sync_peers *all)
+{
+	if (sync_board_is_handing_over(all->board))
+		return all->scanned_ms + HANDOVER_REST_MS;
+	return all->last_scan_ms && !all->last_scan ? all->last_scan_ms : all->scan_ms;
 }
 
 /* The queue stays short, so that the scans' copies do not wait behind the whole table. */
@@ -120,6 +131,15 @@ static void import(struct sync_peers *all, struct sync_peer *p, const struct fra
 	}
 }
 
+/* The next quick frame takes this back, unless the peer's clock is the slower one. */
+static void allow_for_drift(struct sync_peer *p)
+{
+	if (p->scan_ms < p->drifted_ms + SCAN_MIN_MS)
+		return;
+	p->drifted_ms = p->scan_ms;
+	p->offset_ms++;
+}
+
 static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct frame *frame)
 {
 	const int64_t offset_ms = (int64_t)(now_of(all) - frame->sent_ms);
@@ -148,7 +168,8 @@ static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct
 		if (status_of(all, p)->state != DP_SYNC_CURRENT)
 			break;
 		p->scan = frame->value;
-		p->scan_ms = frame->sent_ms + (uint64_t)p->offset_ms++; /* the clocks may drift apart */
+		p->scan_ms = frame->sent_ms + (uint64_t)p->offset_ms;
+		allow_for_drift(p);
 		p->acked_ms = 0;
 		break;
 	default: /* of a later release */
@@ -413,6 +434,15 @@ static void drop_former_members(struct sync_peers *all)
 	}
 }
 
+static int timeout_of(const struct sync_peers *all)
+{
+	const int64_t left_ms = (int64_t)(next_scan_ms(all) - dp_now_ms());
+
+	if (left_ms < 0)
+		return 0;
+	return left_ms < TICK_MS ? (int)left_ms : TICK_MS;
+}
+
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms)
 {
 	nfds_t count = 0;
@@ -421,7 +451,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	drop_former_members(all);
 	if (all->listener < 0)
 		all->listener = fork_close_add(open_socket(all, all->status.port));
-	if (now_of(all) >= all->scan_ms)
+	if (now_of(all) >= next_scan_ms(all))
 		scan(all);
 	for (int i = 0; i < SYNC_FDS_MAX && all->listener >= 0 && accept_one(all);)
 		i++;
@@ -449,7 +479,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	}
 	sum_up(all);
 	tell_election(all);
-	*timeout_ms = all->scan_ms - now_of(all) < TICK_MS ? (int)(all->scan_ms - now_of(all)) : TICK_MS;
+	*timeout_ms = timeout_of(all);
 	return count;
 }
 
@@ -465,12 +495,10 @@ void sync_peers_retry(struct sync_peers *all, bool has_grown)
 
 bool sync_peers_hand_over(struct sync_peers *all)
 {
-	if (!all->last_scan) {
-		all->last_scan = all->scan + 1;
-		all->scan_ms = dp_now_ms() + LAST_SCAN_MS;
-	}
+	if (!all->last_scan_ms)
+		all->last_scan_ms = dp_now_ms() + LAST_SCAN_MS;
 	FOR_EACH_PEER (all, p)
-		if (p->channels[SYNC_TO] && p->acked_scan < all->last_scan)
+		if (p->channels[SYNC_TO] && (!all->last_scan || p->acked_scan < all->last_scan))
 			return false;
 	return true;
 }

@@ -16,7 +16,7 @@ struct sync_peer {
 	uint64_t left_ms; /* when the configuration dropped it; 0: it is a member. Such peers come last */
 	/* Of the copies from it. */
 	uint64_t from_id, dial_ms, acked_ms, renew_ms;
-	uint64_t scan, scan_ms;
+	uint64_t scan, scan_ms, drifted_ms;
 	int64_t offset_ms; /* from its clock to this node's, by its quickest frame */
 	/* Of those to it. */
 	uint64_t to_id, acked_scan;
@@ -38,7 +38,9 @@ struct sync_peers {
 
 	int listener;
 	struct sync_peer at[DP_SYNC_NODES_MAX - 1];
-	uint64_t opened_ms, scan, scan_ms, last_scan;
+	uint64_t opened_ms;
+	uint64_t scan, scanned_ms, scan_ms; /* the latest one's number and end, and when the next is due */
+	uint64_t last_scan, last_scan_ms;   /* before the thread ends; 0: not yet made, not yet wanted */
 	uint32_t batched;
 	struct copy batch[FRAME_COPIES_MAX];
 };

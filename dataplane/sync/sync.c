@@ -95,6 +95,7 @@ static void *run(void *context)
 	struct sync *s = context;
 
 	pthread_setname_np(pthread_self(), "sync");
+	sync_board_set_waker(s->peers.board, &s->to_thread);
 	for (lock(s); !has_ended(s); lock(s)) {
 		struct pollfd fds[1 + SYNC_FDS_MAX] = {{s->to_thread, POLLIN, 0}};
 		const bool awaited = s->peers.status.awaits_flows, had_peer = has_peer(&s->peers.status);
@@ -112,6 +113,7 @@ static void *run(void *context)
 			eventfd_read(s->to_thread, &(eventfd_t){0});
 	}
 	pthread_mutex_unlock(&s->lock);
+	sync_board_set_waker(s->peers.board, NULL);
 	return NULL;
 }
 

@@ -78,6 +78,7 @@ void election_hear(struct election *e, const struct lb_heard *heard)
 		hear_claim(e, heard);
 	if (heard->kind != LB_HEARD_QUERY)
 		return;
+	handover_hear(e, heard);
 	if (!is_held(&e->table->entries[heard->entry]))
 		queries_hear(e, link, heard);
 	else if (heard->query.holder_age_ms < OVERDUE_MS)
@@ -178,25 +179,4 @@ bool election_exports(const struct election *e, uint32_t entry, bool is_exported
 	if (is_exported)
 		return true;
 	return !e->facts.is_waiting && !awaits_own_source(e);
-}
-
-/* The address may be this node's by other means: an interface has it, or a route attracts it. */
-static bool is_left_to_holder(const struct election *e, const struct lb_announced *entry)
-{
-	const uint64_t holder_ms = lb_read_once(&entry->holder_ms);
-
-	if (!entry->ifindex || is_held(entry) || (entry->methods & LB_ANNOUNCE_ROUTE))
-		return false;
-	return holder_ms > lb_read_once(&entry->foreign_ms) && holder_ms >= ADDRESS_OF(e, entry)->held_ms;
-}
-
-/* Rule 12. */
-bool election_relays(const struct election *e)
-{
-	if (!e->facts.is_tied || e->table->skipped)
-		return false;
-	FOR_EACH_ENTRY (e, entry)
-		if ((entry->methods & LB_ANNOUNCE_ARP) && !is_homed(entry) && !is_left_to_holder(e, entry))
-			return false;
-	return true;
 }

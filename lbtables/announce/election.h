@@ -70,6 +70,12 @@ struct election_address {
 	uint16_t send; /* this tick's frames */
 };
 
+struct election_handover {
+	uint64_t bid_ms;    /* the last bid for an address of this node, by a standby that hears it */
+	uint64_t taken_ms;  /* when this node last relieved a holder that sends it copies */
+	uint32_t former_be; /* that holder's VTEP */
+};
+
 /* The caller zeroes it, and keeps the first part current. */
 struct election {
 	struct lb_announce *table;
@@ -84,6 +90,7 @@ struct election {
 
 	struct election_facts facts;
 	struct standing_lag lag;
+	struct election_handover handover;
 	uint64_t claimed_ms;                       /* when it last heard the daemon of a holder */
 	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;
@@ -104,9 +111,15 @@ void election_hear(struct election *e, const struct lb_heard *heard);
 void election_tick(struct election *e, uint64_t now_ms);
 typedef void election_sender(void *context, uint32_t ifindex, const uint8_t *frame, uint32_t length);
 void election_send(const struct election *e, election_sender *send, void *context);
+/* After election_send, which a busy machine may have delayed. */
+void election_note_sent(struct election *e, uint64_t now_ms);
 
 /* Is the node to export the route of an entry? is_exported: it does now. */
 bool election_exports(const struct election *e, uint32_t entry, bool is_exported);
 /* Is the node to send unknown flows on to the holder? The kernel may yield between two ticks, so this needs none. */
 bool election_relays(const struct election *e);
+/* Until this time a standby may relieve the node at any moment, and then waits for its next scan of the flows. */
+uint64_t election_hands_over_until(const struct election *e);
+/* Is the node to open no UDP flow, because the former holder may have it? The answer follows e->peers, and needs no tick. */
+bool election_awaits_last_copies(const struct election *e, uint64_t now_ms);
 #endif

@@ -39,6 +39,7 @@ static void begin(struct election *e, const struct lb_announced *entry, uint32_t
 
 void holder_take(struct election *e, struct lb_announced *entry)
 {
+	handover_take(e, entry);
 	begin(e, entry, entry->holder_term + 1, 1);
 	e->took_over |= entry->holder_ms != 0;
 	entry->takeovers++;

@@ -68,6 +68,11 @@ static inline uint16_t digest_part(const struct lb_announced *entry, uint32_t te
 void holder_take(struct election *e, struct lb_announced *entry);
 void holder_tick(struct election *e);
 
+/* handover.c */
+void handover_hear(struct election *e, const struct lb_heard *heard);
+/* Before the node takes the entry. */
+void handover_take(struct election *e, const struct lb_announced *entry);
+
 /* standby.c */
 void standby_tick(struct election *e);
 

@@ -8,7 +8,7 @@
  * tc, which finds the same flow again. The target that sends calls lb_direct_write.h.
  */
 #include "lbtables/director/lb_datagram.h"
-#include "lbtables/director/lb_relay.h"
+#include "lbtables/director/lb_defer.h"
 #include "lbtables/director/lb_task_share.h"
 #include "lbtables/director/lb_track.h"
 
@@ -70,11 +70,15 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->ring = port.ring;
 	if (action != LB_DIRECT_TRACK && lb_is_for_tasks(env, d, p->icmp != 0))
 		return LB_DIRECT_SKIP;
-	if (action != LB_DIRECT_TRACK && LB_PEEK(director->relays) && lb_is_for_holder(env, d, p->ipv6))
-		return lb_direct_relay(d);
+	d->target_port_be = port.target_port_be;
+	if (action != LB_DIRECT_TRACK && LB_PEEK(director->defers)) {
+		if (lb_is_for_holder(env, d, p->ipv6))
+			return lb_direct_relay(d);
+		if (lb_awaits_last_copies(env, d, p->ipv6))
+			return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	}
 	if (p->icmp)
 		return lb_direct_drop(d, LB_REASON_DROP_ICMP_NO_FLOW);
-	d->target_port_be = port.target_port_be;
 	if (action == LB_DIRECT_TRACK)
 		return action;
 	d->state = lb_direct_state(p->tcp_flags, 0);
@@ -239,9 +243,7 @@ lb_cold int lb_direct_stray(struct lb_env *env, struct lb_directed *d, uint32_t 
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
-	if (!director || (uint16_t)((lb_env_now_ns(env) >> LB_TICK_SHIFT) - LB_PEEK(director->took_over)) >= LB_TICKS_COPY ||
-	    !lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) ||
-	    lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = destination_be})))
+	if (!director || !lb_has_just_taken_over(env, director) || !lb_may_be_reply(director, d, destination_be))
 		return LB_DIRECT_SKIP;
 	return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 }
@@ -252,8 +254,12 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 {
 	int action = addressed ? lb_direct_reply(env, director, d, p, p->addrs) : LB_DIRECT_SKIP;
 
-	if (action == LB_DIRECT_SKIP && lb_is_own(env, config, p->daddr_be))
+	if (action == LB_DIRECT_SKIP && lb_is_own(env, config, p->daddr_be)) {
 		action = lb_direct_frontend(env, director, d, p, addressed);
+		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) &&
+		    lb_is_reply_for_holder(env, d, p->daddr_be, 0))
+			return lb_direct_relay(d);
+	}
 	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over) && lb_direct_stray(env, d, p->daddr_be))
 		return LB_DIRECT_DROP;
 	return action;

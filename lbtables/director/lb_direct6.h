@@ -93,6 +93,14 @@ lb_cold int lb_direct6_stray(struct lb_env *env, struct lb_directed *d)
 	return director && p6 ? lb_direct_stray(env, d, lb_conn_name(director, p6->frontend)) : LB_DIRECT_SKIP;
 }
 
+lb_cold int lb_direct6_is_reply_for_holder(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_packet6 *p6 = director ? lb_packet6(env) : (const struct lb_packet6 *)0;
+
+	return director && p6 && lb_is_reply_for_holder(env, d, lb_conn_name(director, p6->frontend), 1);
+}
+
 /* For an IPv6 frame. Returns enum lb_direct_action. addressed: as in lb_direct. */
 lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_frame *frame, bool addressed,
 			      struct lb_directed *d)
@@ -125,6 +133,8 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 			action = lb_direct_frontend(env, director, d, &p, addressed);
 		else if (addressed && lb_direct_find_fragment(env, lb_fragment_of(d, &p)))
 			action = LB_DIRECT_TO_SERVER;
+		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) && lb_direct6_is_reply_for_holder(env, d))
+			return lb_direct_relay(d);
 	}
 	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over))
 		return lb_direct6_stray(env, d);

@@ -48,8 +48,12 @@ enum {
 enum lb_awaits { LB_AWAITS_NOTHING, LB_AWAITS_BRIEFLY, LB_AWAITS_ALL_COPIES };
 enum { LB_TICKS_COPY = 3 }; /* briefly: at least 2 s */
 
-/* The families in which another node holds the addresses of LB_POOL_BY_ARP, and gets the servers' replies (lb_relay.h). */
-enum { LB_RELAYS_IPV4 = 1 << 0, LB_RELAYS_IPV6 = 1 << 1 };
+/* Why a node leaves the unknown flows of LB_POOL_BY_ARP alone (lb_defer.h). IPv6's bits lie above IPv4's. */
+enum {
+	LB_DEFERS_TO_HOLDER = 1 << 0, /* another node holds the addresses, and gets the servers' replies */
+	LB_DEFERS_TO_COPIES = 1 << 1, /* the former holder's last ones are on their way */
+	LB_DEFERS_IPV6_SHIFT = 2,
+};
 
 /* One entry. Each field may change on its own. */
 struct lb_director {
@@ -60,7 +64,7 @@ struct lb_director {
 	/* fullnat's ports at an address that the node's own sockets use too. */
 	uint16_t shared_first, shared_count;
 	uint8_t reserves;     /* the writer has made those reserved local ports */
-	uint8_t relays;       /* LB_RELAYS_* */
+	uint8_t defers;       /* LB_DEFERS_* */
 	uint16_t took_over;   /* the tick in which the node took an address from a peer; 0: long ago */
 	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
 	/* The dpdk driver's: every server lies behind the uplink and takes packets of this length. 0: not so. */

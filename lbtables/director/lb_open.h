@@ -154,10 +154,8 @@ lb_inline int lb_direct_onward(const struct lb_directed *d)
 	return d->flow.conn.word & LB_CONN_REPLY ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
 }
 
-lb_inline bool lb_open_has_one_reply(uint32_t options, const struct lb_conn *flow)
+lb_inline bool lb_expects_one_reply(uint32_t options, uint32_t published_be, uint32_t target_be)
 {
-	const uint32_t published_be = flow->ports >> 16, target_be = flow->to_ports >> 16;
-
 	return (options & LB_POOL_ONE_REPLY) ||
 	       (!(options & LB_POOL_MANY_REPLIES) && (published_be == LB_PORT_DNS_BE || published_be == LB_PORT_NTP_BE ||
 						      target_be == LB_PORT_DNS_BE || target_be == LB_PORT_NTP_BE));
@@ -193,7 +191,8 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 	if (d->opening && forward == LB_FORWARD_LOCAL &&
 	    (options & LB_POOL_PROXY)) /* it would take the client's bytes for a header */
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
-	if (!d->opening && forward == LB_FORWARD_FULLNAT && lb_open_has_one_reply(options, &d->flow.conn))
+	if (!d->opening && forward == LB_FORWARD_FULLNAT &&
+	    lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->flow.conn.to_ports >> 16))
 		d->flow.conn.word |= LB_CONN_COUNTED;
 	if (d->opening && ((options & LB_POOL_PROXY) || (forward == LB_FORWARD_FULLNAT && !(options & LB_POOL_RESTS_PORTS))) &&
 	    !lb_segment_read(env, hook, &d->segment))

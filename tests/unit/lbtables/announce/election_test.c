@@ -1,38 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Scenes of the election that histories.c does not draw. They run twice: by ARP, and by neighbour discovery. */
-#include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-/* order matters */
-#include <cmocka.h>
+#include "tests/unit/lbtables/announce/cases.h"
 
-#include "tests/unit/lbtables/announce/simulator.h"
-
-enum { FAILOVER_MS = 4000, SETTLE_MS = 18000, INSPECTED_FRAMES = 15 /* a second, as switches allow a port by default */ };
-
-#define ARRIVAL(link) (&(struct lb_heard){.at_ms = site.now_ms, .ifindex = (link)})
+enum { SETTLE_MS = 18000, INSPECTED_FRAMES = 15 /* a second, as switches allow a port by default */ };
 
 static const struct loss all_lost = {100, 100, EVERYTHING, 0};
-static struct site_plan plan;
-
-static void begin(void)
-{
-	site_begin(plan);
-	site_run(FAILOVER_MS);
-}
-
-/* The only one, to which the router sends. */
-static int holder(void)
-{
-	const int found = site.router_cache[0];
-
-	assert_int_equal(site_count_holders(0), 1);
-	assert_in_range(found, 0, NODES - 1);
-	assert_true(site.nodes[found].is_powered && entry_of(found)->term);
-	return found;
-}
 
 static void test_a_node_with_only_tasks_keeps_the_address_for_a_restart(void **state)
 {
@@ -91,6 +63,38 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	node_set_carrier(first, true);
 	assert_int_equal(site_count_holders(0), 0);
 	assert_false(election_relays(&site.nodes[first].election));
+}
+
+static void test_a_successor_awaits_the_last_copies_for_a_second_at_most(void **state)
+{
+	const struct election *successor;
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.nodes[first].is_drained = true;
+	while (site.router_cache[0] == first)
+		site_step();
+	successor = &site.nodes[site.router_cache[0]].election;
+	node_power_off(first);
+	site_run(900);
+	assert_true(election_awaits_last_copies(successor, site.now_ms));
+	site_run(200);
+	assert_false(election_awaits_last_copies(successor, site.now_ms));
+}
+
+static void test_the_successor_of_a_dead_holder_awaits_no_copies(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	node_power_off(first);
+	while (site.router_cache[0] == first)
+		site_step();
+	assert_false(election_awaits_last_copies(&site.nodes[holder()].election, site.now_ms));
 }
 
 static void test_holder_that_loses_only_the_router_is_relieved(void **state)
@@ -533,103 +537,14 @@ static void test_address_stays_while_nodes_see_a_failure_one_after_the_other(voi
 	assert_int_equal(holder(), first);
 }
 
-static void test_owner_of_a_contested_address_gets_answers(void **state)
-{
-	struct lb_announce *table;
-
-	(void)state;
-	begin();
-	table = &site.nodes[holder()].table;
-	table->entries[table->count++] = (struct lb_announced){.addr_be = network_entry(ROUTER, ROUTER).addr_be, .ifindex = LINK};
-	assert_ptr_equal(&site.nodes[network_resolve()].table, table);
-	assert_true(announce_has_foreign(&table->entries[table->count - 1], site.now_ms));
-}
-
-static void test_other_frames_are_left_alone(void **state)
-{
-	const struct lb_announced router = network_entry(ROUTER, FIRST_ADDRESS);
-	uint8_t frame[LB_ETH_LEN + LB_ARP_LEN] = {0};
-	struct lb_frame parsed = {frame, frame + sizeof(frame), sizeof(frame)};
-	struct lb_announce *table;
-
-	(void)state;
-	begin();
-	table = &site.nodes[holder()].table;
-	lb_write_arp_request(frame, &router, 1);
-	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK + 1)));
-	parsed.end--;
-	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK)));
-	parsed.end++;
-	frame[LB_ETH_LEN + LB_ARP_TARGET]++;
-	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK)));
-	frame[LB_ETH_LEN + LB_ARP_TARGET]--;
-	assert_true(lb_announce_receive(table, &parsed, ARRIVAL(LINK)));
-}
-
-/* RFC 4861 sections 4.3 and 7.2.4: the router at fe80::1 asks, and then a host with no address yet (RFC 4862). */
-static void test_solicitations(void **state)
-{
-	static const uint8_t asking[LB_ND_FRAME] = {
-	    0x33, 0x33, 0xff,        0xab, 0xcd, 200, 2,    0,    0,    0,    0,        ROUTER, 0x86,  0xdd,
-	    0x60, 0,    0,           0,    0,    32,  58,   255,  0xfe, 0x80, [37] = 1, 0xff,   2,     [49] = 1,
-	    0xff, 0xab, 0xcd,        200,  135,  0,   0xae, 0x77, 0,    0,    0,        0,      0x20,  1,
-	    0x0d, 0xb8, [75] = 0xab, 0xcd, 200,  1,   1,    2,    0,    0,    0,        0,      ROUTER};
-	static const uint8_t answer[LB_ND_FRAME] = {
-	    2,    0,        0,   0, 0,    ROUTER, 2,    0,    0, 0,    0,    0,           0x86, 0xdd, 0x60,
-	    0,    0,        0,   0, 32,   58,     255,  0x20, 1, 0x0d, 0xb8, [35] = 0xab, 0xcd, 200,  0xfe,
-	    0x80, [53] = 1, 136, 0, 0x1c, 0xc8,   0x60, 0,    0, 0,    0x20, 1,           0x0d, 0xb8, [75] = 0xab,
-	    0xcd, 200,      2,   1, 2,    0,      0,    0,    0, 0};
-	static const int spoilt[] = {LB_ETH_LEN + LB_IP6_HOPS, LB_ETH_LEN + LB_IP6_NEXT, LB_ND_CHECKSUM};
-	struct lb_announce6 *table = &site.nodes[0].table6;
-	uint8_t in[LB_ND_FRAME], out[LB_ND_FRAME] = {0};
-
-	(void)state;
-	begin();
-	entry_of(0)->term = 0;
-	assert_int_equal(lb_announce6_receive(table, asking, out, ARRIVAL(LINK)), 0);
-	entry_of(0)->term = 1;
-	assert_int_equal(lb_announce6_receive(table, asking, out, ARRIVAL(LINK + 1)), 0);
-	for (size_t i = 0; i < sizeof(spoilt) / sizeof(spoilt[0]); i++) {
-		memcpy(in, asking, sizeof(in));
-		in[spoilt[i]]--;
-		assert_int_equal(lb_announce6_receive(table, in, out, ARRIVAL(LINK)), 0);
-	}
-	assert_int_equal(lb_announce6_receive(table, asking, out, ARRIVAL(LINK)), 86);
-	assert_memory_equal(out, answer, sizeof(out));
-	assert_true(
-	    lb_addr6_equal(lb_nd_solicited_node(table->addresses[0].addr), lb_addr6_load(asking + LB_ETH_LEN + LB_IP6_DADDR)));
-
-	memcpy(in, asking, sizeof(in));
-	memset(in + LB_ETH_LEN + LB_IP6_SADDR, 0, 16);
-	memset(in + LB_ND_MAC_OPTION, 0, 8);
-	in[LB_ETH_LEN + LB_IP6_PAYLOAD + 1] = 24;
-	lb_store16(in + LB_ND_CHECKSUM, 0);
-	lb_store16(in + LB_ND_CHECKSUM, (uint16_t)~lb_nd_sum(in));
-	memset(out, 0, sizeof(out));
-	assert_int_equal(lb_announce6_receive(table, in, out, ARRIVAL(LINK)), 86);
-	assert_memory_equal(out, "\x33\x33\0\0\0\1", 6);
-	assert_memory_equal(out + LB_ETH_LEN + LB_IP6_DADDR, ((uint8_t[16]){0xff, 2, [15] = 1}), 16);
-	assert_int_equal(out[LB_ND_FLAGS], LB_ND_OVERRIDE);
-	assert_false(announce_has_foreign(entry_of(0), site.now_ms));
-}
-
-static int seed(void **state)
-{
-	const char *given = getenv("FL_SEED");
-
-	(void)state;
-	plan = (struct site_plan){.node_count = NODES, .address_count = 1, .ipv6 = plan.ipv6};
-	site.random_state = given ? strtoull(given, NULL, 0) : 1;
-	print_message("FL_SEED=%" PRIu64 "\n", site.random_state);
-	return 0;
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(test_a_node_with_only_tasks_keeps_the_address_for_a_restart, seed),
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
+	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),
+	    cmocka_unit_test_setup(test_the_successor_of_a_dead_holder_awaits_no_copies, seed),
 	    cmocka_unit_test_setup(test_holder_that_loses_only_the_router_is_relieved, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
@@ -655,15 +570,8 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_node_that_boots_exports_its_route_only_with_its_source, seed),
 	    cmocka_unit_test_setup(test_address_stays_while_nodes_see_a_failure_one_after_the_other, seed),
 	};
-	const struct CMUnitTest arp[] = {
-	    cmocka_unit_test_setup(test_owner_of_a_contested_address_gets_answers, seed),
-	    cmocka_unit_test_setup(test_other_frames_are_left_alone, seed),
-	};
-	const struct CMUnitTest nd[] = {cmocka_unit_test_setup(test_solicitations, seed)};
-	int failed = cmocka_run_group_tests(tests, NULL, NULL);
+	const int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
-	failed += cmocka_run_group_tests(arp, NULL, NULL);
 	plan.ipv6 = true;
-	failed += cmocka_run_group_tests(tests, NULL, NULL);
-	return failed + cmocka_run_group_tests(nd, NULL, NULL);
+	return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -328,10 +328,31 @@ static void expect_no_failback(int successor)
 	expect_to_serve(successor, SETTLE_MS);
 }
 
+/* Runs until just after the address has moved. The model tells a node of copies only at its tick. */
+static void expect_last_copies(int holder)
+{
+	const uint64_t began_ms = site.now_ms;
+	const struct node *successor;
+	uint64_t moved_ms;
+
+	while (serving() == holder && site.now_ms < began_ms + HAND_OVER_MS)
+		step();
+	expect(serving() != holder, "a successor serves in time");
+	successor = &site.nodes[serving()];
+	expect(announce_is_within(successor->copied_ms[holder], FLOWS_MS, site.now_ms), "the successor has the flows");
+	if (has_earlier_node())
+		return;
+	for (moved_ms = site.now_ms; election_awaits_last_copies(&successor->election, site.now_ms);)
+		step();
+	expect(successor->copied_ms[holder] > moved_ms, "the successor opens no UDP flow before the last copies");
+	expect(site.now_ms <= moved_ms + ELECTION_TICK_MS + 2ULL * STEP_MS, "the last copies come at once");
+}
+
 static void hand_over(int holder)
 {
 	disable_other_standbys(holder);
 	inflict(random_below(2) ? STOP : DRAIN, holder);
+	expect_last_copies(holder);
 	expect_successor(holder, HAND_OVER_MS, 0);
 	expect(!site.nodes[holder].exports, "a node that leaves withdraws the route");
 	expect_no_failback(serving());

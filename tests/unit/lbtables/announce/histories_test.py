@@ -32,6 +32,7 @@ PLANTED = {
     "a deaf holder goes on claiming": ("holder.c", "return e->facts.node_count &&", "return false &&", "a successor serves in time"),
     "the side without the router wins": ("holder.c", "if (witness_has_lost_router(a->link))", "if (false)", "a former holder leaves"),
     "an old configuration keeps its route": ("election.c", "keeps_route || e->is_behind", "keeps_route", "only nodes with the change"),
+    "a successor awaits no copies": ("handover.c", "if (!former ||", "if (true ||", "the successor opens no UDP flow"),
     "verdicts from isolation count": ("election.c", "= is_cut_off(e, entry)", "= false", "the successor refuses no client"),
 }
 

@@ -223,7 +223,7 @@ void site_step(void)
 
 		if (!runs(n))
 			continue;
-		if (site.now_ms >= n->scan_ms)
+		if (site.now_ms >= n->scan_ms || site.now_ms < election_hands_over_until(&n->election))
 			send_copies(node);
 		if (site.now_ms >= n->check_ms && !site.plan.has_only_tasks)
 			check_server(node);

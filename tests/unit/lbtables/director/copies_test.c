@@ -215,30 +215,82 @@ static void an_unknown_reply_stays_from_the_kernel_just_after_a_takeover(void **
 	assert_int_equal(bed_request(bed, to_client, TCP_ACK).action, LB_DIRECT_SKIP);
 }
 
+static void announce_by_arp(void)
+{
+	service.balancing.announce = BALANCING_ANNOUNCE_ARP;
+	service.balancing.address_count = 1;
+	service.balancing.addresses_be[0] = htonl(BED_VIP);
+}
+
 static void a_standby_relays_the_flows_that_it_does_not_know(void **state)
 {
 	struct lb_director *director;
 
 	(void)state;
-	service.balancing.announce = BALANCING_ANNOUNCE_ARP;
-	service.balancing.address_count = 1;
-	service.balancing.addresses_be[0] = htonl(BED_VIP);
+	announce_by_arp();
 	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
 	director = bed->tables.director.director;
 	establish(client(0));
-	director->relays = LB_RELAYS_IPV4;
+	director->defers = LB_DEFERS_TO_HOLDER;
 	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_TO_SERVER);
 	assert_int_equal(bed_request(bed, client(1), TCP_SYN).action, LB_DIRECT_RELAY);
 	assert_int_equal(bed_request(bed, client(1), TCP_ACK).action, LB_DIRECT_RELAY);
 	assert_int_equal(bed_request(bed, client(1), 0).action, LB_DIRECT_RELAY);
 
-	director->relays = LB_RELAYS_IPV6;
+	director->defers = LB_DEFERS_TO_HOLDER << LB_DEFERS_IPV6_SHIFT;
 	assert_int_equal(bed_request(bed, client(2), TCP_SYN).action, LB_DIRECT_TO_SERVER);
 
-	director->relays = LB_RELAYS_IPV4;
+	director->defers = LB_DEFERS_TO_HOLDER;
 	service.balancing.announce = BALANCING_ANNOUNCE_ROUTE;
 	families_set(bed, &service);
 	assert_int_equal(bed_request(bed, client(3), TCP_SYN).action, LB_DIRECT_TO_SERVER);
+}
+
+static void a_standby_relays_the_replies_that_it_does_not_know(void **state)
+{
+	const struct tuple to_source = {BED_SERVER(2), BED_VIP, BED_TARGET, 40000};
+	const struct tuple to_node = {BED_SERVER(2), BED_NODE, BED_TARGET, 40000};
+	const struct tuple to_service = {BED_SERVER(2), BED_VIP, BED_TARGET, BED_PORT};
+	const struct tuple from_stranger = {BED_CLIENT(1), BED_VIP, BED_TARGET, 40000};
+	const struct in6_addr own = bed_mapped(BED_NODE);
+	struct lb_director *director;
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	director = bed->tables.director.director;
+	establish(client(0));
+	copies_spare_address(director, &own);
+	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_SKIP);
+	director->defers = LB_DEFERS_TO_HOLDER;
+	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_RELAY);
+	assert_int_equal(bed_request(bed, to_node, TCP_ACK).action, LB_DIRECT_SKIP);
+	assert_int_equal(bed_request(bed, from_stranger, TCP_ACK).action, LB_DIRECT_SKIP);
+	assert_int_equal(bed_request(bed, to_service, TCP_SYN).action, LB_DIRECT_TO_SERVER);
+}
+
+static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
+{
+	struct lb_director *director;
+
+	(void)state;
+	announce_by_arp();
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	director = bed->tables.director.director;
+	assert_int_equal(bed_request(bed, client(0), 0).action, LB_DIRECT_TO_SERVER);
+	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	director->defers = LB_DEFERS_TO_COPIES;
+	assert_int_equal(bed_request(bed, client(1), 0).reason, LB_REASON_AWAITS_COPY);
+	assert_int_equal(bed_request(bed, client(0), 0).action, LB_DIRECT_TO_SERVER);
+	assert_int_equal(bed_request(bed, client(2), TCP_SYN).action, LB_DIRECT_TO_SERVER);
+
+	peers_pass(&all, 2 * SETTLE_MS); /* as if the daemon had hung */
+	assert_int_equal(bed_request(bed, client(1), 0).action, LB_DIRECT_TO_SERVER);
+
+	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	assert_int_equal(bed_request(bed, client(3), 0).reason, LB_REASON_AWAITS_COPY);
+	service.options.flags = LB_POOL_ONE_REPLY;
+	families_set(bed, &service);
+	assert_int_equal(bed_request(bed, client(3), 0).action, LB_DIRECT_TO_SERVER);
 }
 
 static void a_full_table_keeps_its_own_connections(void **state)
@@ -332,6 +384,8 @@ int main(void)
 	    PAIR(a_closed_copy_does_not_take_the_next_connection_from_its_port),
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
 	    PAIR(a_standby_relays_the_flows_that_it_does_not_know),
+	    PAIR(a_standby_relays_the_replies_that_it_does_not_know),
+	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
 	    PAIR(a_full_table_keeps_its_own_connections),
 	    PAIR(a_flood_does_not_delay_real_connections),
 	    PAIR(a_node_that_is_the_server_keeps_its_own_flow),

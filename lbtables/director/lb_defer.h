@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_DEFER_H
+#define FL_LBTABLES_DIRECTOR_LB_DEFER_H
+/*
+ * The packets that a node has no flow for, and makes none for, because another node may have it.
+ *
+ * A router or a server may go on sending to a former holder. A flow that opened there would get its replies at the successor, which
+ * has the copy late, or never if the former holder's daemon has ended. So a standby relays what it does not know to the holder.
+ *
+ * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
+ */
+#include "lbtables/director/lb_open.h"
+
+lb_inline bool lb_defers(const struct lb_director *director, uint32_t reason, uint32_t is_ipv6)
+{
+	return LB_PEEK(director->defers) & (is_ipv6 ? reason << LB_DEFERS_IPV6_SHIFT : reason);
+}
+
+/* A daemon may end at any moment of a takeover, so the data plane keeps the time itself. */
+lb_inline bool lb_has_just_taken_over(struct lb_env *env, const struct lb_director *director)
+{
+	return (uint16_t)((lb_env_now_ns(env) >> LB_TICK_SHIFT) - LB_PEEK(director->took_over)) < LB_TICKS_COPY;
+}
+
+/* The LB_POOL_* of the service with this ring. */
+lb_inline uint32_t lb_ring_options(struct lb_env *env, uint32_t ring)
+{
+	const struct lb_settings *settings = lb_env_settings(env, ring);
+	const struct lb_pool *pool = settings ? lb_env_pool(env, LB_PEEK(settings->pool)) : (const struct lb_pool *)0;
+
+	return pool ? LB_PEEK(pool->options) : 0;
+}
+
+/* For a client's packet whose lookup in d->flow has missed. The holder's packets for a server on this node, and the node's own, stay. */
+lb_cold int lb_is_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director || d->placed || LB_ENV_HAIRPIN(env) || !lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6))
+		return 0;
+	return (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP) != 0;
+}
+
+/* For the same packet, with d->target_port_be. A flow that ends with its first datagram or reply is never copied. */
+lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	uint32_t options;
+
+	if (!director || d->placed || !(d->flow.conn.word & LB_CONN_UDP))
+		return 0;
+	if (!lb_defers(director, LB_DEFERS_TO_COPIES, is_ipv6) || !lb_has_just_taken_over(env, director))
+		return 0;
+	options = lb_ring_options(env, d->ring);
+	if (!(options & LB_POOL_BY_ARP) || (options & LB_POOL_PER_DATAGRAM))
+		return 0;
+	return !lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->target_port_be);
+}
+
+/* Does the packet with the key in d->flow come from a server's port, and go to none of the machine's own addresses? */
+lb_inline bool lb_may_be_reply(const struct lb_director *director, const struct lb_directed *d, uint32_t destination_be)
+{
+	return lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) &&
+	       !lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = destination_be}));
+}
+
+/* For a packet to a frontend's address that has no flow. The kernel itself routes those to a floating address. */
+lb_cold int lb_is_reply_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t destination_be, uint32_t is_ipv6)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	uint32_t index;
+
+	if (!director || LB_ENV_HAIRPIN(env) || !lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6))
+		return 0;
+	if (!lb_may_be_reply(director, d, destination_be))
+		return 0;
+	index = lb_port_index((uint16_t)(d->flow.conn.ports >> 16), d->flow.conn.word & LB_CONN_UDP);
+	return !lb_port_read(env, index, (uint32_t)(d->flow.conn.addrs >> 32)).ring;
+}
+
+lb_inline int lb_direct_relay(struct lb_directed *d)
+{
+	d->reason = LB_REASON_RELAYED;
+	return LB_DIRECT_RELAY;
+}
+#endif
