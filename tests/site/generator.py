@@ -18,6 +18,8 @@ PORTS = {"pair": ("4789/tcp", "4789/udp"), "cluster": ("4789/tcp", "4789/udp", "
 OF_DAEMON = (faults.hung, faults.killed, faults.stopped, faults.restarted)
 GENTLE = (*OF_DAEMON, faults.detached, faults.shut_down, faults.full_disk)
 FATAL = (faults.no_power, faults.no_carrier)
+HANDICAPS = (faults.no_default_route, faults.dead_gateway, faults.drained_locally, faults.small_mtu)
+NOTICE_S = 8  # after which a node knows of its handicap
 LENGTHS_S = ((0, 1), (1, 4), (4, 10), (10, 25))
 LONGEST_S = LENGTHS_S[-1][1]
 LOSSY_S_MAX = 12  # after a longer loss, TCP's own pauses outlast the client's patience
@@ -86,6 +88,9 @@ class Episode:
     def standby_leaves(self):
         self._suffer("a standby goes and returns", STANDBY, self._one_of(members.WAYS[self.site.plan.layout], self.standby))
 
+    def standby_is_handicapped(self):
+        self._suffer("a standby could not serve well", STANDBY, self._one_of(HANDICAPS, self.standby))
+
     def node_visits(self):
         self._suffer("a further node comes and goes", STANDBY, members.newcomer(self.site))
 
@@ -99,6 +104,12 @@ class Episode:
     def holder_leaves(self):
         self._suffer("the holder goes and returns", ORDERLY, self._one_of(members.WAYS[self.site.plan.layout], self.site.holder))
 
+    def neighbour_misses_handover(self):
+        neighbour = self.draw.choice((self.site.lab.router, *self.site.farm.servers))
+        with event(self.site, "the holder stops, and a neighbour does not follow", ORDERLY):
+            with faults.pinned_entry(self.site, neighbour), faults.stopped(self.site, self.site.holder):
+                time.sleep(self._seconds())
+
     # -- the holder fails its clients --------------------------------------------------------------
     def holder_dies(self):
         self._suffer("the holder is lost", DEATH, self._death())
@@ -106,6 +117,11 @@ class Episode:
     def holder_dies_with_one_heir(self):
         with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby):
             time.sleep(self._seconds())
+            strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
+
+    def holder_dies_beside_handicapped(self):
+        with event(self.site, "one of two standbys could not serve well", STANDBY), self._one_of(HANDICAPS, self.standby):
+            time.sleep(NOTICE_S)
             strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
 
     def holder_is_lossy(self):
@@ -153,12 +169,13 @@ class Episode:
 # The episodes and their weights. Each round plays one of every row, so that even a short history tries all budgets.
 ROWS = (
     {Episode.standby_fails: 4, Episode.standbys_fail_at_once: 4, Episode.standby_loses_peer: 1, Episode.standby_leaves: 2,
-     Episode.node_visits: 1},
-    {Episode.holder_rests: 4, Episode.holder_loses_port: 1, Episode.holder_leaves: 2},
-    {Episode.holder_dies: 4, Episode.holder_dies_with_one_heir: 2, Episode.holder_is_lossy: 2},
+     Episode.standby_is_handicapped: 1, Episode.node_visits: 1},
+    {Episode.holder_rests: 4, Episode.holder_loses_port: 1, Episode.holder_leaves: 2, Episode.neighbour_misses_handover: 1},
+    {Episode.holder_dies: 4, Episode.holder_dies_with_one_heir: 2, Episode.holder_is_lossy: 2, Episode.holder_dies_beside_handicapped: 1},
     {Episode.server_changes: 2, Episode.server_changes_past_holder: 3, Episode.server_changes_past_standby: 1},
 )
-NEED_CLUSTER = (Episode.standby_loses_peer, Episode.node_visits, Episode.holder_dies_with_one_heir, Episode.server_changes_past_standby)
+NEED_CLUSTER = (Episode.standby_loses_peer, Episode.node_visits, Episode.holder_dies_with_one_heir,
+                Episode.holder_dies_beside_handicapped, Episode.server_changes_past_standby)
 
 
 def play_episode(site, seed, number, longest_s=LONGEST_S):
