@@ -5,7 +5,7 @@
  *   what is wrong                           state            hears the leader   tries again
  *   its key is locked                       LOCKED           no                 at `swarm unlock`
  *   its certificate is not valid now        EARLY, EXPIRED   no                 every NODE_REST_MS
- *   its certificates cannot be read         FAILED           no                 after a pause that grows
+ *   its certificates are lost or damaged    FAILED           no                 after a pause that grows
  *   its manager cannot start or go on       FAILED           yes, as a worker   after a pause that grows
  */
 #include <errno.h>
@@ -147,6 +147,12 @@ static bool lacks_record(const struct node *node)
 	return !*node->record.addresses.listen;
 }
 
+/* Leaving erases the mesh first and the ID last, so a node that has both has not begun to leave. */
+static bool was_member(const struct node *node)
+{
+	return node->serves || (*node->record.id && worker_mesh(node->worker));
+}
+
 void node_resume(struct node *node)
 {
 	struct error problem = {0};
@@ -156,10 +162,14 @@ void node_resume(struct node *node)
 		(void)node_record_read(node->settings->state_dir, &node->record, NULL);
 	if (!node->certificates->certificate)
 		rc = certificates_load(node->certificates, NULL, &problem);
-	if (rc == -ENOENT && !node->serves) {
+	if (rc == -ENOENT && !was_member(node)) {
 		node->engine.state = API_SWARM_INACTIVE;
 		return;
 	}
+	if (rc == -ENOENT)
+		error_set(&problem, rc,
+			  "%s/certificates lacks this node's files; restore them, or leave the swarm with --force and join again",
+			  node->settings->state_dir);
 	if (!rc)
 		rc = node_enter(node, NULL, NULL, false, &problem);
 	if (rc && node->identity && lacks_record(node))

@@ -128,10 +128,14 @@ void mesh_journal_close(struct mesh_journal *file)
 /* In this order a sync under way cannot bring a file back. */
 void mesh_journal_remove(struct mesh_journal *file)
 {
+	bool was_there = false;
+
 	leave_file(file);
 	file->error = 0;
 	for (enum mesh_journal_place place = 0; place < MESH_JOURNAL_PLACES; place++)
-		unlink(path_of(file, place).text);
+		was_there |= !unlink(path_of(file, place).text);
+	if (was_there)
+		(void)durable_sync_folder(file->folder);
 }
 
 /* *out is for free(). */

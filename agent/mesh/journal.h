@@ -10,7 +10,7 @@
  * It is written before the data plane follows: whoever finds that a killed agent left never has an
  * older mesh than the tables. No error removes it, because after a boot an old mesh is better than none.
  *
- * One thread makes all calls but mesh_journal_sync, which is the one that waits for the disk.
+ * One thread makes all calls but mesh_journal_sync. Only that and mesh_journal_remove wait for the disk.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -51,6 +51,7 @@ int mesh_journal_add(struct mesh_journal *file, const Fl__MeshUpdate *update);
 int mesh_journal_replace(struct mesh_journal *file, const Fl__MeshUpdate *whole);
 /* It is worth to do that. */
 bool mesh_journal_is_long(const struct mesh_journal *file);
+/* Also for a boot after a power cut, which would serve what it finds. */
 void mesh_journal_remove(struct mesh_journal *file);
 
 /* What was added before the first of these outlives a power cut if the last returns 0. The second may run on any thread. */

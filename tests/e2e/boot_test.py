@@ -47,16 +47,22 @@ class Boots(Premises):
         if not self.managers:
             self.node.fairlead("reload")  # a signal has no answer
 
-    def boot(self, command="true"):
-        """After a power cut that loses unsynced data. The command runs before the daemon."""
+    def power_cycle(self, command):
+        """The power cut loses unsynced data. The command runs where the daemon would start."""
         self.disk.lose_cache()
         self.lab.power_off(self.host)
         self.lab.power_on(self.host)
         self.disk.mount()
         self.host.run(command)
-        self.host.start_daemon(None if self.managers else self.mesh, self.arguments, WAIT_S)
         for machine in (self.router, self.one, self.two):
             machine.run("ip neighbour flush all")
+
+    def boot(self, command="true"):
+        """Returns what the daemon has logged."""
+        self.power_cycle(command)
+        since = self.host.daemon.log_path.stat().st_size
+        self.host.start_daemon(None if self.managers else self.mesh, self.arguments, WAIT_S)
+        return self.host.daemon.log(since)
 
     def assert_serves(self, *names):
         wait_for(lambda: body_of(self.client, self.host.ip, PORT), WAIT_S, "the node serves")
@@ -153,6 +159,16 @@ class ManagerTest(Names, Listeners, unittest.TestCase):
             self.host.run("ip address restore < /run/addresses; ip route restore < /run/routes")
         self.assert_serves("one")
 
+    def test_lost_certificates(self):
+        log = self.boot(f"mv {STATE}/certificates {STATE}/worker/aside")
+        try:
+            self.assert_serves("one")
+            for said in (log, self.swarm()["Error"]):
+                self.assertRegex(said, "certificates .*leave the swarm with --force")
+        finally:
+            self.host.run(f"cd {STATE}; mv worker/aside/* certificates; rmdir worker/aside")
+        self.wait_state("active")
+
     def test_clock_behind(self):
         self.boot_with_clock(-YEAR_S)
 
@@ -217,6 +233,20 @@ class ManagerTest(Names, Listeners, unittest.TestCase):
 
     def test_damaged_record(self):
         self.boot_with_damage("node.json")
+
+
+class LeavingTest(Boots, unittest.TestCase):
+    managers = 1
+
+    def test_node_without_certificates_leaves_for_good(self):
+        self.boot(f"rm -r {STATE}/certificates")
+        self.assert_serves("one")
+        self.host.run(f"cp {STATE}/node.json {STATE}/worker/aside")
+        self.host.fairlead("swarm", "leave", "--force")
+        for command in ("true", f"mv {STATE}/worker/aside {STATE}/node.json"):  # as if the power had failed before its last write
+            self.boot(command)
+            self.assertEqual(self.swarm()["LocalNodeState"], "inactive")
+            self.assertIsNone(body_of(self.client, self.host.ip, PORT))
 
 
 class DiskTest(Boots, unittest.TestCase):
