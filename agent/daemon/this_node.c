@@ -188,6 +188,7 @@ void node_forget(struct node *node)
 	link_identity_release(node->identity);
 	node->identity = NULL;
 	node->serves = node->moved = false;
+	node_note_lack_of_mesh(node, false);
 	node->who = (struct node_identity){0};
 	*node->engine.node_id = *node->engine.address = 0;
 	node->record = (struct node_record){.gateway_created = gateway};
@@ -449,6 +450,7 @@ int node_open(const struct settings *settings, uv_loop_t *loop, struct worker *w
 			       &problem);
 	if (!rc)
 		node_resume(node);
+	node_note_lack_of_mesh(node, node->serves && !worker_mesh(worker));
 	*out = node;
 	return rc ? error_set(error, rc, "%s", problem.message) : 0;
 }

@@ -85,7 +85,8 @@ struct node {
 
 	uv_timer_t fallback; /* to the next try to enter */
 	struct retry retry;
-	bool serves; /* the worker knows who this node is */
+	bool serves;     /* the worker knows who this node is */
+	bool lacks_mesh; /* since its start, although it is in a cluster */
 
 	struct link_listener *listener;
 	struct callers *callers;
@@ -140,6 +141,8 @@ int node_enter(struct node *node, const struct transaction *founding,
 /* this_node_fallback.c */
 void node_resume(struct node *node);                    /* becomes what its files say, or falls back */
 int node_serve(struct node *node, const char *node_id); /* starts the data plane with the mesh that the node has */
+/* Sets lacks_mesh, and tells the log and `doctor`. */
+void node_note_lack_of_mesh(struct node *node, bool lacks);
 /* The node could not enter. It serves all the same, and tries again unless it is locked. */
 void node_fall_back(struct node *node, const struct error *problem);
 void node_fall_back_soon(struct node *node, const struct error *problem); /* from a callback of its manager */

@@ -7,11 +7,15 @@
  *   its certificate is not valid now        EARLY, EXPIRED   no                 every NODE_REST_MS
  *   its certificates are lost or damaged    FAILED           no                 after a pause that grows
  *   its manager cannot start or go on       FAILED           yes, as a worker   after a pause that grows
+ *
+ * A manager that has lost its mesh makes none from its own store. Without a leader it cannot know how much of its log is committed,
+ * so it would undo the last commands, and the store has neither the rings nor the key of the flows' copies.
  */
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "agent/daemon/this_node.h"
 #include "control/base/cleanup.h"
@@ -38,6 +42,23 @@ int node_serve(struct node *node, const char *node_id)
 	rc = worker_set_node(node->worker, node_id, node->engine.hostname, vtep, tunnel);
 	node->serves = !rc;
 	return rc;
+}
+
+void node_note_lack_of_mesh(struct node *node, bool lacks)
+{
+	char path[PATH_MAX];
+
+	node->lacks_mesh = lacks;
+	if (!lacks) {
+		snprintf(path, sizeof(path), "%s/" DP_NO_MESH_FILE, node->settings->run_dir);
+		unlink(path);
+		return;
+	}
+	say(LOG_WARN,
+	    "%s/worker/mesh is missing or damaged, so the node serves nothing until it hears a leader; start a majority of the "
+	    "managers, or if they are lost for good, run `fairlead swarm init --force-new-cluster` on one",
+	    node->settings->state_dir);
+	(void)durable_replace(node->settings->run_dir, DP_NO_MESH_FILE, "", 0, 0644);
 }
 
 /* Whom the certificate names, without its key and unverified. Records of earlier releases have no ID. */

@@ -275,6 +275,8 @@ static void mesh(void *context, const Fl__MeshUpdate *update)
 	struct node *node = context;
 	const int rc = worker_set_mesh(node->worker, update);
 
+	if (node->lacks_mesh && worker_mesh(node->worker))
+		node_note_lack_of_mesh(node, false);
 	if (!rc)
 		return;
 	say(LOG_WARN, "a change of the routing mesh could not be taken: %s", strerror(-rc));

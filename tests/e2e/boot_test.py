@@ -11,12 +11,14 @@ from premises import WAIT_S, Premises, body_of
 from support import wait_for
 from lab.disk import BALLAST, STATE, Disk
 from lab.servers import HTTP, service
+from lab.tools import BUILD, program
 
 PORT, METRICS, PAGE = 8000, 9323, 9324
 LATE = "10.99.0.77"  # the node gets this address after its daemon has started
 YEAR_S = 365 * 24 * 3600
 READ_ONLY = f"mount -o remount,bind,ro {STATE}"
 WRITABLE = f"mount -o remount,bind,rw {STATE}"
+NO_JOURNAL = f": > {STATE}/worker/mesh; rm -f {STATE}/worker/mesh.new"
 
 
 class Boots(Premises):
@@ -247,6 +249,24 @@ class LeavingTest(Boots, unittest.TestCase):
             self.boot(command)
             self.assertEqual(self.swarm()["LocalNodeState"], "inactive")
             self.assertIsNone(body_of(self.client, self.host.ip, PORT))
+
+
+class NoQuorumTest(Boots, unittest.TestCase):
+    hosts, managers = 2, 2
+
+    def faults(self):
+        findings = json.loads(self.host.run([program(BUILD, "fairlead"), "doctor", "--json"], check=False).stdout)["findings"]
+        return [finding for finding in findings if finding["check"] == "cluster"]
+
+    def test_lost_journal_is_named_with_its_cure(self):
+        self.node.kill_daemon()
+        self.assertRegex(self.boot(NO_JOURNAL), "worker/mesh .*--force-new-cluster")
+        [fault] = self.faults()
+        self.assertEqual(fault["level"], "fault")
+        self.assertIn("--force-new-cluster", fault["cure"])
+        self.host.fairlead("swarm", "init", "--force-new-cluster")
+        self.assert_serves("one")
+        self.assertEqual(self.faults(), [])
 
 
 class DiskTest(Boots, unittest.TestCase):

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <bpf/libbpf.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -90,6 +91,14 @@ static void find_outsider(struct facts *facts, const char *pin_dir, const struct
 		facts->outsider_holds = at->address;
 		return;
 	}
+}
+
+static bool lacks_mesh(const char *run_dir)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" DP_NO_MESH_FILE, run_dir ?: DP_RUN_DIR);
+	return !access(path, F_OK);
 }
 
 static void read_mode(struct facts *facts, const struct dp_view *view)
@@ -227,6 +236,7 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 		read_mode(&facts, view);
 	else
 		facts_of_uplink(&facts, 0);
+	facts.lacks_mesh = lacks_mesh(run_dir);
 	verifier_read(pin_dir, &facts.refusals);
 	run_self_test(&facts);
 	names = names_load(run_dir);

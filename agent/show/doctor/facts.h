@@ -138,6 +138,8 @@ struct facts {
 	char edited_file[256];   /* static mode's, if it differs from the one in force */
 	char bypassed_rule[160]; /* the first rule of the host's firewall that would filter a frontend */
 
+	bool lacks_mesh; /* DP_NO_MESH_FILE */
+
 	/* The host. */
 	bool missing[FEATURES];
 	enum firewall firewall;

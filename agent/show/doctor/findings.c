@@ -92,12 +92,23 @@ static void judge_tc_alone(json_t *all, const struct facts *f)
 		findings_cure(all, "ip link set dev %s xdp off && " FINDING_RESTART, f->uplink);
 }
 
+static void judge_cluster(json_t *all, const struct facts *f)
+{
+	if (!f->lacks_mesh)
+		return;
+	findings_add(all, FINDING_FAULT, "cluster",
+		     "the node's saved configuration is missing or damaged, so it serves nothing until it hears a leader; start a "
+		     "majority of the managers");
+	findings_cure(all, "fairlead swarm init --force-new-cluster   # on one manager, and only if the others are lost for good");
+}
+
 static void judge_mode(json_t *all, const struct facts *f)
 {
 	if (!f->attached) {
-		findings_add(all, FINDING_OK, "mode",
-			     "no data plane is attached, which is normal until the node joins a cluster or starts in "
-			     "static mode");
+		if (!f->lacks_mesh)
+			findings_add(all, FINDING_OK, "mode",
+				     "no data plane is attached, which is normal until the node joins a cluster or starts in "
+				     "static mode");
 	} else if (f->uplink_gone) {
 		findings_add(all, FINDING_FAULT, "mode", "the uplink no longer exists, or the daemon has not set it up");
 		findings_cure(all, FINDING_RESTART);
@@ -239,6 +250,7 @@ json_t *findings_of(const struct facts *facts)
 
 	judge_self_test(all, facts);
 	judge_verifier(all, facts);
+	judge_cluster(all, facts);
 	judge_mode(all, facts);
 	judge_traffic(all, facts);
 	judge_uplink(all, facts);
