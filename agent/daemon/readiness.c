@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/daemon/readiness.h"
 
-#include "agent/director/director.h"
+#include "agent/mesh/apply.h"
 #include "control/base/notify.h"
 #include "dataplane/sync_status.h"
 
 enum {
 	LOOK_MS = 100,
+	USUAL_MS = 3000,     /* enough to find a leader, or to attach */
 	PATIENCE_MS = 60000, /* systemd has 90 s */
 };
 
@@ -20,26 +21,57 @@ static bool has_servers(const struct node *node)
 	return false;
 }
 
-static bool is_ready(const struct node *node)
+static bool has_address(const struct node *node)
+{
+	const struct in_addr own = node->record.addresses.tunnel; /* 0: the record is lost */
+	char interface[IF_NAMESIZE];
+
+	return !own.s_addr || !network_uplink(own, interface);
+}
+
+static bool serves_mesh(const struct node *node)
+{
+	return node->mesh_in_force && !node->mesh_failed && mesh_apply_has_followed(worker_mesh_apply(node->worker));
+}
+
+static bool awaits_flows(const struct node *node)
 {
 	struct dp_sync sync;
 
+	return dp_sync_read(node->settings->pin_dir, &sync) && sync.written_ms && sync.awaits_flows;
+}
+
+/* NULL: nothing. Without a mesh the node cannot know whether it has servers, and a leader may never come, as in a restore. */
+static const char *what_lacks(const struct node *node, uint64_t waited_ms)
+{
+	if (node->lacks_mesh && waited_ms < USUAL_MS)
+		return "a configuration";
 	if (!node->serves || !has_servers(node))
-		return true;
-	if (!director_has_applied(node->director))
-		return false;
-	return !dp_sync_read(node->settings->pin_dir, &sync) || !sync.written_ms || !sync.awaits_flows;
+		return NULL;
+	if (!has_address(node))
+		return "its address on the uplink";
+	if (!serves_mesh(node))
+		return "a working data plane";
+	if (awaits_flows(node))
+		return "its peers' flows";
+	return NULL;
 }
 
 static void look(uv_timer_t *timer)
 {
 	struct readiness *readiness = timer->data;
+	const uint64_t waited_ms = uv_now(timer->loop) - readiness->began_at;
+	const char *lack = what_lacks(readiness->node, waited_ms);
 
-	if (!is_ready(readiness->node)) {
-		if (uv_now(timer->loop) < readiness->gives_up_at)
-			return;
-		say(LOG_WARN, "the node cannot stand in for a peer yet; see `fairlead doctor`");
+	if (lack && waited_ms < PATIENCE_MS) {
+		if (waited_ms >= USUAL_MS && !readiness->has_explained) {
+			say(LOG_INFO, "the node waits for %s", lack);
+			readiness->has_explained = true;
+		}
+		return;
 	}
+	if (lack)
+		say(LOG_WARN, "the node cannot stand in for a peer yet, as it lacks %s; see `fairlead doctor`", lack);
 	uv_timer_stop(timer);
 	say(LOG_INFO, "ready");
 	notify_supervisor("READY=1");
@@ -47,7 +79,7 @@ static void look(uv_timer_t *timer)
 
 void readiness_start(struct readiness *readiness, const struct node *node)
 {
-	*readiness = (struct readiness){.node = node, .gives_up_at = uv_now(node->loop) + PATIENCE_MS};
+	*readiness = (struct readiness){.node = node, .began_at = uv_now(node->loop)};
 	uv_timer_init(node->loop, &readiness->timer);
 	readiness->timer.data = readiness;
 	uv_timer_start(&readiness->timer, look, LOOK_MS, LOOK_MS);

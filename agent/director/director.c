@@ -245,14 +245,8 @@ static void applied(void *director)
 {
 	struct director *d = director;
 
-	d->has_applied = true;
 	if (d->outliers && !d->is_stale)
 		outliers_applied(d->outliers);
-}
-
-bool director_has_applied(const struct director *d)
-{
-	return d->has_applied;
 }
 
 static int save(void *director)

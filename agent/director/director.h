@@ -20,8 +20,6 @@ struct director_setup {
 };
 struct director *director_open(const struct director_setup *setup); /* NULL: no memory */
 
-/* Has the data plane had a mesh since the start, with or without success? */
-bool director_has_applied(const struct director *director);
 /* Answers a manager's question, at once or when the mesh is in force. */
 void director_survey(struct director *director, const Fl__Survey *question);
 #endif

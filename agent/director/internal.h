@@ -55,7 +55,6 @@ struct director {
 	bool is_stale; /* by a verdict, which waits for the pace */
 	uint64_t retry_at;
 
-	bool has_applied;
 	uint64_t in_force;
 	uint64_t saved_change, ending_change; /* of mesh_apply_changes: the last save's, and the last that ended a local override */
 	struct {

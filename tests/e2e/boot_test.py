@@ -6,6 +6,7 @@ import pathlib
 import resource
 import signal
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from premises import WAIT_S, Premises, body_of
 from support import wait_for
@@ -18,6 +19,8 @@ LATE = "10.99.0.77"  # the node gets this address after its daemon has started
 YEAR_S = 365 * 24 * 3600
 READ_ONLY = f"mount -o remount,bind,ro {STATE}"
 WRITABLE = f"mount -o remount,bind,rw {STATE}"
+NO_ADDRESS = "ip -4 route save default > /run/routes; ip -4 address save dev eth0 > /run/addresses; ip -4 address flush dev eth0"
+ADDRESS_BACK = "ip address restore < /run/addresses; ip route restore < /run/routes"
 NO_JOURNAL = f": > {STATE}/worker/mesh; rm -f {STATE}/worker/mesh.new"
 
 
@@ -153,13 +156,30 @@ class ManagerTest(Names, Listeners, unittest.TestCase):
             self.host.fairlead("enable", "web", later)
             self.assert_serves("one", "two")
 
+    def boot_with_late_address(self, *arguments):
+        self.power_cycle(NO_ADDRESS)
+        since = self.host.daemon.log_path.stat().st_size
+        with ThreadPoolExecutor() as pool:
+            started = pool.submit(self.host.start_daemon, None, arguments, WAIT_S)
+            try:
+                wait_for(lambda: "waits for its address" in self.host.daemon.log(since) or started.done(), WAIT_S, "the node says why")
+                self.assertNotIn("info  ready", self.host.daemon.log(since))
+                self.assertRegex(self.host.daemon.log(since), "no IPv4 address; give (its uplink|eth0) one")
+            finally:
+                self.host.run(ADDRESS_BACK)
+            started.result()
+        self.assertEqual(self.names(self.host.ip, count=1, port=PORT), ["one"])
+
     def test_late_address(self):
-        self.boot("ip -4 route save default > /run/routes; ip -4 address save dev eth0 > /run/addresses; ip -4 address flush dev eth0")
-        try:
-            wait_for(lambda: "no IPv4 address; give its uplink one" in self.host.daemon.log(), WAIT_S, "the node names the cure")
-        finally:
-            self.host.run("ip address restore < /run/addresses; ip route restore < /run/routes")
-        self.assert_serves("one")
+        self.boot_with_late_address()
+
+    def test_late_address_of_a_named_uplink(self):
+        self.addCleanup(self.host.kill_daemon)
+        self.boot_with_late_address("--uplink", "eth0")
+
+    def test_ready_awaits_the_leader_without_a_journal(self):
+        self.assertRegex(self.boot(NO_JOURNAL), r"(?s)routing mesh: .*info  ready")
+        self.assertEqual(self.names(self.host.ip, count=1, port=PORT), ["one"])
 
     def test_lost_certificates(self):
         log = self.boot(f"mv {STATE}/certificates {STATE}/worker/aside")
