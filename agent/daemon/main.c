@@ -218,14 +218,9 @@ static int open_worker(struct program *program, struct error *error)
 	const struct settings *s = &program->settings;
 	const bool dpdk = !strcmp(s->dataplane, "dpdk");
 	int rc = set_dpdk(program, error);
-	enum dp_uplink_mode uplink_mode;
+	enum dp_uplink_mode uplink_mode = 0;
 
-	if (!dp_uplink_mode_parse(s->uplink_mode, &uplink_mode))
-		return error_set(error, -EINVAL, "--uplink-mode %.40s: auto, xdp and tc are known",
-				 s->uplink_mode);
-	if (!rc && !dpdk && strcmp(s->dataplane, "xdp"))
-		return error_set(error, -EINVAL, "--dataplane %.40s: xdp and dpdk are known",
-				 s->dataplane);
+	(void)dp_uplink_mode_parse(s->uplink_mode, &uplink_mode); /* settings_read has checked it */
 	program->crun = programs_find(s->crun);
 	program->shim = programs_find_helper("fairlead-shim");
 	program->init_program = programs_find_helper("fairlead-init");
@@ -554,6 +549,8 @@ static int run(struct program *program, struct error *error)
 		program->signals[i].data = program;
 		uv_signal_start(&program->signals[i], signals[i].act, signals[i].number);
 	}
+	if (settings_keep(&program->settings, error))
+		say(LOG_WARN, "%s", error->message);
 	readiness_start(&program->readiness, program->node);
 	uv_run(&program->loop, UV_RUN_DEFAULT);
 	return 0;
@@ -597,6 +594,8 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	said_open(program.settings.log_level);
+	if (program.settings.refusal.code)
+		say(LOG_ERROR, "%s", program.settings.refusal.message);
 	raise_limits();
 	uv_loop_init(&program.loop);
 	if (run(&program, &error)) {

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <getopt.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -15,6 +16,9 @@
 #include "agent/network/access_file.h"
 #include "control/base/json_file.h"
 #include "agent/page/guard.h"
+#include "control/base/cleanup.h"
+#include "control/base/durable.h"
+#include "dataplane/dataplane.h"
 
 enum kind { TEXT, LIST, FLAG, LEVEL };
 
@@ -72,6 +76,8 @@ static const struct setting table[] = {
      TEXT, false},
     {"log-level", "LEVEL", "debug, info, warn or error (default: info)", AT(log_level), 'l', LEVEL, false},
     {"config-file", "FILE", "JSON configuration file (default: " SETTINGS_FILE ")", AT(file), 0, TEXT, true},
+    {"last-good-config", "FILE", "keep a copy of the configuration file here, and start with it if that is invalid", AT(last_good),
+     0, TEXT, true},
     {"validate", NULL, "validate the configuration and exit", AT(check), 0, FLAG, true},
     {"cleanup", NULL, "stop all containers, remove their mounts and the data plane, and exit", AT(cleanup), 0, FLAG, true},
     {"version", NULL, "print the version and exit", AT(version), 'v', FLAG, true},
@@ -366,23 +372,30 @@ static int check_docker_socket(const char *path, struct error *error)
 			 "--docker-socket %.100s: the full path of a socket, or \"none\"", path);
 }
 
+static int check_data_plane(const struct settings *s, struct error *error)
+{
+	enum dp_uplink_mode mode;
+
+	if (s->uplink_mode && !dp_uplink_mode_parse(s->uplink_mode, &mode))
+		return error_set(error, -EINVAL, "--uplink-mode %.40s: auto, xdp and tc are known", s->uplink_mode);
+	if (s->dataplane && strcmp(s->dataplane, "xdp") != 0 && strcmp(s->dataplane, "dpdk") != 0)
+		return error_set(error, -EINVAL, "--dataplane %.40s: xdp and dpdk are known", s->dataplane);
+	return 0;
+}
+
 static void set_default(const char **at, const char *text)
 {
 	if (!*at)
 		*at = text;
 }
 
-int settings_read(int argc, char **argv, struct settings *settings, struct error *error)
+/* Adds the file and the defaults to the flags, and checks the whole. */
+static int complete(struct settings *settings, const bool *given, struct error *error)
 {
-	bool given[SETTINGS] = {0};
 	struct metrics_address metrics;
-	int rc;
+	int rc = 0;
 
-	*settings = (struct settings){.log_level = LOG_INFO};
-	rc = read_flags(argc, argv, settings, given, error);
-	if (!rc && !settings->file && !access(SETTINGS_FILE, F_OK))
-		settings->file = SETTINGS_FILE;
-	if (!rc && settings->file && !settings->help && !settings->version)
+	if (settings->file && !settings->help && !settings->version)
 		rc = read_file(settings, given, error);
 	for (size_t i = 0; !rc && settings->hosts[i]; i++)
 		rc = check_host(settings, settings->hosts[i], error);
@@ -399,6 +412,8 @@ int settings_read(int argc, char **argv, struct settings *settings, struct error
 		rc = check_resources(settings->generic_resources, error);
 	if (!rc)
 		rc = check_registries(settings->insecure_registries, error);
+	if (!rc)
+		rc = check_data_plane(settings, error);
 	set_default(&settings->state_dir, "/var/lib/fairlead");
 	set_default(&settings->run_dir, "/run/fairlead");
 	set_default(&settings->member_address, "0.0.0.0:7946");
@@ -407,6 +422,80 @@ int settings_read(int argc, char **argv, struct settings *settings, struct error
 	set_default(&settings->dataplane, "xdp");
 	set_default(&settings->uplink_mode, "auto");
 	return rc;
+}
+
+/* False: the copy is missing or no better, and settings stay as they are. */
+static bool take_last_good(struct settings *settings, const struct settings *flags, const bool *given, const struct error *why)
+{
+	struct settings former = *flags;
+
+	former.file = flags->last_good;
+	if (complete(&former, given, &(struct error){0})) {
+		settings_release(&former);
+		return false;
+	}
+	error_set(&former.refusal, why->code, "%s; the last good version of %s is in force: correct the file, and restart",
+		  why->message, flags->file);
+	settings_release(settings);
+	*settings = former;
+	return true;
+}
+
+int settings_read(int argc, char **argv, struct settings *settings, struct error *error)
+{
+	bool given[SETTINGS] = {0};
+	struct settings flags;
+	bool may_fall_back;
+	int rc;
+
+	*settings = (struct settings){.log_level = LOG_INFO};
+	rc = read_flags(argc, argv, settings, given, error);
+	if (rc)
+		return rc;
+	if (!settings->file && !access(SETTINGS_FILE, F_OK))
+		settings->file = SETTINGS_FILE;
+	flags = *settings;
+	may_fall_back = flags.last_good && !flags.check && flags.file && !access(flags.file, F_OK);
+	rc = complete(settings, given, error);
+	if (rc && may_fall_back && take_last_good(settings, &flags, given, error))
+		return 0;
+	return rc;
+}
+
+static bool file_holds(const char *path, const char *text)
+{
+	AUTO_FREE char *bytes = NULL;
+	size_t length;
+
+	return !durable_read(path, strlen(text), &bytes, &length) && !strcmp(bytes, text);
+}
+
+static int write_copy(const char *path, const char *text)
+{
+	AUTO_FREE char *folder = strdup(path), *name = strdup(path);
+
+	if (!folder || !name || !text)
+		return -ENOMEM;
+	if (file_holds(path, text))
+		return 0;
+	return durable_write(dirname(folder), basename(name), text, strlen(text), 0600);
+}
+
+int settings_keep(const struct settings *settings, struct error *error)
+{
+	AUTO_FREE char *text = NULL;
+	int rc;
+
+	if (!settings->last_good || settings->refusal.code)
+		return 0;
+	text = settings->document ? json_dumps(settings->document, JSON_INDENT(2)) : strdup("{}");
+	rc = write_copy(settings->last_good, text);
+	if (!rc)
+		return 0;
+	unlink(settings->last_good); /* it has settings that were given up */
+	return error_set(error, rc,
+			 "cannot write %s: %s; repair that and restart, or a boot with an invalid configuration file fails",
+			 settings->last_good, strerror(-rc));
 }
 
 void settings_release(struct settings *settings)

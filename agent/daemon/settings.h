@@ -44,12 +44,16 @@ struct settings {
 	const char *check_commands; /* directory; NULL: no check runs a program */
 	enum log_level log_level;
 	const char *file;
+	const char *last_good; /* the copy of the file with which the daemon last started; NULL: none is kept */
+	struct error refusal;  /* with a code: why that copy was read in place of the file */
 	bool check, cleanup, help, version;
 	json_t *document; /* the file's, whose texts are pointed to; may be NULL */
 };
 
 /* -EINVAL with the words for the user. settings_release is due in any case. */
 int settings_read(int argc, char **argv, struct settings *settings, struct error *error);
+/* Once the daemon has started with them: brings last_good up to date. Waits for the disk. */
+int settings_keep(const struct settings *settings, struct error *error);
 void settings_release(struct settings *settings);
 void settings_usage(void); /* to standard output */
 

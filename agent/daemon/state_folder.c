@@ -32,9 +32,9 @@ int state_folder_lock(const char *folder, struct error *error)
 
 static bool is_ours(const char *name)
 {
-	static const char *const names[] = {".",          "..",        "certificates",  "images", "lock",
-					    "lost+found", "node.json", "node.json.new", "raft",   "static",
-					    "tasks",      "volumes",   "worker"};
+	static const char *const names[] = {".",      "..",     "certificates", "daemon.json.good", "daemon.json.good.new",
+					    "images", "lock",   "lost+found",   "node.json",        "node.json.new",
+					    "raft",   "static", "tasks",        "volumes",          "worker"};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		if (!strcmp(name, names[i]))

@@ -33,6 +33,8 @@ static json_t *problems(void *context)
 	const struct node *node = context;
 	json_t *list = json_array();
 
+	if (node->settings->refusal.code)
+		add_problem(list, node->settings->refusal.message);
 	worker_each_problem(node->worker, add_problem, list);
 	if (node->engine.manager)
 		shortage_of_cluster(manager_view(node->engine.manager), list);

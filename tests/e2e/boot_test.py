@@ -181,6 +181,20 @@ class ManagerTest(Names, Listeners, unittest.TestCase):
         self.assertRegex(self.boot(NO_JOURNAL), r"(?s)routing mesh: .*info  ready")
         self.assertEqual(self.names(self.host.ip, count=1, port=PORT), ["one"])
 
+    def test_invalid_settings(self):
+        path = self.host.folder / "daemon.json"
+        self.arguments = ("--config-file", path, "--last-good-config", f"{STATE}/daemon.json.good")
+        self.addCleanup(self.host.kill_daemon)
+        path.write_text('{"labels": ["zone=a"]}')
+        self.boot()
+        for text, mistake in (('{"labels": ["zone=b"], "log-levle": "info"}', "log-levle"), ('{"dataplane": "xpd"}', "xpd")):
+            path.write_text(text)
+            self.assertRegex(self.boot(), f"error .*{mistake}.*correct")
+            self.assert_serves("one")
+            info = self.host.engine.get("/info")
+            self.assertEqual(info["Labels"], ["zone=a"])
+            self.assertIn(mistake, "".join(info["Warnings"]))
+
     def test_lost_certificates(self):
         log = self.boot(f"mv {STATE}/certificates {STATE}/worker/aside")
         try:

@@ -46,8 +46,8 @@ class StartTest(Case):
         self.node.stop()
         (self.folder / "bad.rules").write_text("8000 from nobody at all\n")
         for flags, status, says in (
-                (("--uplink-mode", "odd"), 1, "--uplink-mode odd: auto, xdp and tc are known"),
-                (("--dataplane", "odd"), 1, "--dataplane odd: xdp and dpdk are known"),
+                (("--uplink-mode", "odd"), 2, "--uplink-mode odd: auto, xdp and tc are known"),
+                (("--dataplane", "odd"), 2, "--dataplane odd: xdp and dpdk are known"),
                 (("--dpdk", " ".join("x" * 33)), 1, "--dpdk: more than 32 arguments"),
                 (("--crun", "nosuch"), 1, "nosuch, which runs containers, is not installed (Debian: crun)"),
                 (("--access-rules", self.folder / "bad.rules"), 1, "bad.rules"),
@@ -74,6 +74,10 @@ class StartTest(Case):
         config = ("--config-file", self.folder / "daemon.json")
         rules.write_text("")
         self.assertEqual(run("--validate", *config, "--access-rules", rules), (0, "configuration OK\n", ""))
+        good, bad = self.folder / "daemon.json", self.folder / "bad.json"
+        bad.write_text('{"uplink-mode": "odd"}')
+        for words in (("--validate", "--last-good-config", good), ("--last-good-config", self.folder / "absent")):
+            self.assertEqual(run("--config-file", bad, *words), (2, "", "fairleadd: --uplink-mode odd: auto, xdp and tc are known\n"))
         rules.write_text("odd odd odd\n")
         status, out, error = run("--validate", *config, "--access-rules", rules)
         self.assertEqual((status, out), (2, ""))
