@@ -13,7 +13,6 @@
 #include "agent/container/monitors.h"
 #include "agent/daemon/readiness.h"
 #include "agent/daemon/this_node_ports.h"
-#include "agent/metrics/server.h"
 #include "agent/network/access_file.h"
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
@@ -23,7 +22,7 @@
 #include "agent/daemon/cleanup.h"
 #include "agent/daemon/docker_socket.h"
 #include "agent/daemon/machine_end.h"
-#include "agent/daemon/page_start.h"
+#include "agent/daemon/monitoring.h"
 #include "agent/daemon/programs.h"
 #include "agent/daemon/secret_file.h"
 #include "agent/daemon/state_folder.h"
@@ -34,7 +33,6 @@
 #include "agent/director/director.h"
 #include "agent/engine/balancer/balancer.h"
 #include "agent/engine/node/node.h"
-#include "agent/daemon/metrics/metrics.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/addresses.h"
 #include "dataplane/version.h"
@@ -51,17 +49,15 @@ struct program {
 	struct autoscaler autoscaler;
 	struct load_meter load_meter;
 	struct api_server *servers[SETTINGS_LIST_MAX + 1]; /* ends with NULL */
-	size_t server_count; /* and docker_socket and page, if they are open */
+	size_t server_count;                               /* and monitoring, and docker_socket if it is open */
 	struct docker_socket docker_socket;
 	bool has_docker_socket;
-	struct page *page; /* NULL: there is none */
-	char *page_token;
+	struct monitoring monitoring;
 	struct api_routes tables[TABLES];
 	uv_signal_t signals[SIGNALS];
-	struct metrics *metrics; /* NULL: nobody asked for them */
 	struct machine_end machine_end;
 	struct readiness readiness;
-	uv_timer_t hand_over, last_moment, turn, rebind;
+	uv_timer_t hand_over, last_moment, turn;
 	struct registry_options registry;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
 	char *crun, *shim, *init_program;
@@ -120,13 +116,11 @@ static void begin_end(void *context)
 	uv_timer_init(&program->loop, &program->last_moment);
 	uv_unref((uv_handle_t *)&program->last_moment);
 	uv_timer_start(&program->last_moment, end_now, END_MS_MAX, 0);
-	metrics_close(program->metrics);
 	autoscaler_stop(&program->autoscaler);
 	load_meter_stop(&program->load_meter);
 	if (program->has_docker_socket)
 		docker_socket_close(&program->docker_socket, served, program);
-	if (program->page)
-		page_close(program->page, served, program);
+	monitoring_close(&program->monitoring, served, program);
 	for (size_t i = 0; program->servers[i]; i++)
 		api_server_stop(program->servers[i], served, program);
 }
@@ -150,7 +144,6 @@ static void signalled(uv_signal_t *signal, int number)
 		return;
 	program->ending = true;
 	readiness_stop(&program->readiness);
-	uv_close((uv_handle_t *)&program->rebind, NULL);
 	notify_supervisor("STOPPING=1");
 	program->machine_end = (struct machine_end){.worker = program->worker,
 						    .node = program->node,
@@ -410,67 +403,10 @@ static int open_api(struct program *program, struct error *error)
 	return rc;
 }
 
-static int open_page(struct program *program, struct error *error)
-{
-	int rc;
-
-	if (!program->settings.page_address || program->page)
-		return 0;
-	free(steal_ptr(&program->page_token)); /* of the try before */
-	rc = page_start(program->node, &program->page_token, &program->page, error);
-	program->server_count += !rc;
-	return rc;
-}
-
-static int open_metrics(struct program *program, struct error *error)
-{
-	const struct settings *s = &program->settings;
-
-	if (!s->metrics_address || program->metrics)
-		return 0;
-	return metrics_open(
-	    &(struct metrics_options){.loop = &program->loop,
-				      .address = s->metrics_address,
-				      .data_plane = {.pin_dir = s->pin_dir, .run_dir = s->run_dir},
-				      .engine = &program->node->engine,
-				      .cluster_id = program->node->who.cluster,
-				      .counters = &program->node->counters,
-				      .worker = program->worker},
-	    &program->metrics, error);
-}
-
-static void rebind(uv_timer_t *timer)
-{
-	struct error error;
-	const int page_rc = open_page(timer->data, &error);
-	const int metrics_rc = open_metrics(timer->data, &error);
-
-	if (page_rc || metrics_rc)
-		return;
-	say(LOG_INFO, "all listeners are open now");
-	uv_timer_stop(timer);
-}
-
-/* A node that has a configuration serves it, even if nobody can watch. */
-static int tolerate_listener(struct program *program, int rc, const struct error *error)
-{
-	if (!listener_may_bind_later(rc) || !mesh_apply_version(worker_mesh_apply(program->worker)))
-		return rc;
-	say(LOG_WARN, "%s" LISTENER_RETRIES, error->message);
-	return uv_timer_start(&program->rebind, rebind, LISTENER_RETRY_MS, LISTENER_RETRY_MS);
-}
-
 static int open_monitoring(struct program *program, struct error *error)
 {
-	int rc = open_page(program, error);
-
-	uv_timer_init(&program->loop, &program->rebind);
-	program->rebind.data = program;
-	rc = tolerate_listener(program, rc, error);
-	if (rc)
-		return rc;
-	rc = open_metrics(program, error);
-	return tolerate_listener(program, rc, error);
+	program->server_count++;
+	return monitoring_open(&program->monitoring, program->node, error);
 }
 
 /* A thousand strangers may be at the door of a manager, and are to shut out nobody: whoever starts

@@ -7,19 +7,16 @@
 #include <string.h>
 
 #include "agent/daemon/secret_file.h"
-#include "agent/metrics/server.h"
 #include "agent/page/guard.h"
 #include "agent/page/page.h"
-#include "agent/static/running.h"
 #include "dataplane/machine/aside.h"
 
 struct static_page {
 	uv_loop_t loop;
 	uv_async_t stop;
-	uv_timer_t rebind;
 	pthread_t thread;
 	struct page_options options;
-	struct page *page; /* NULL: its address cannot be bound yet */
+	struct page *page;
 	char *token;
 };
 
@@ -47,28 +44,12 @@ static void ignore_line(void *context, const char *line)
 	(void)context, (void)line;
 }
 
-static void close_page(struct static_page *p)
-{
-	if (p->page)
-		page_close(p->page, ignore, NULL);
-	uv_close((uv_handle_t *)&p->rebind, NULL);
-}
-
 static void on_stop(uv_async_t *stop)
 {
-	close_page(stop->data);
+	struct static_page *p = stop->data;
+
+	page_close(p->page, ignore, NULL);
 	uv_close((uv_handle_t *)stop, NULL);
-}
-
-static void rebind(uv_timer_t *timer)
-{
-	struct static_page *p = timer->data;
-	struct error error;
-
-	if (page_open(&p->options, &p->page, &error))
-		return;
-	static_log("the live page is at http://%s now", p->options.address);
-	uv_timer_stop(timer);
 }
 
 static void *run(void *context)
@@ -92,17 +73,12 @@ static int open_page(struct static_page *p, const struct static_page_options *o,
 	    .loop = &p->loop, .address = o->address, .pin_dir = o->pin_dir, .run_dir = o->run_dir, .said = ignore_line};
 	p->options.token = p->token;
 	rc = page_open(&p->options, &p->page, &problem);
-	if (rc && !(o->await_network && listener_may_bind_later(rc)))
+	if (rc)
 		return error_set(error, rc, "--page-addr %s", problem.message);
-	uv_timer_init(&p->loop, &p->rebind);
-	if (rc) {
-		static_log("--page-addr %s" LISTENER_RETRIES, problem.message);
-		uv_timer_start(&p->rebind, rebind, LISTENER_RETRY_MS, LISTENER_RETRY_MS);
-	}
-	p->stop.data = p->rebind.data = p;
+	p->stop.data = p;
 	rc = uv_async_init(&p->loop, &p->stop, on_stop);
 	if (rc)
-		close_page(p);
+		page_close(p->page, ignore, NULL);
 	else if ((rc = aside_start_thread(&p->thread, run, p)))
 		on_stop(&p->stop);
 	return rc ? error_set(error, rc, "cannot start the live page: %s", strerror(-rc)) : 0;

@@ -30,14 +30,6 @@ struct metrics_address {
 /* HOST:PORT, as dockerd's --metrics-addr has it: an address, "localhost", or nothing for all addresses. */
 int metrics_address_parse(const char *text, struct metrics_address *out, struct error *error);
 
-/* A port that is taken or an address that is missing may pass, so a daemon that serves clients warns of it and tries again. */
-enum { LISTENER_RETRY_MS = 1000 };
-#define LISTENER_RETRIES "; the daemon goes on without this listener, and keeps trying"
-static inline bool listener_may_bind_later(int err)
-{
-	return err == -EADDRINUSE || err == -EADDRNOTAVAIL;
-}
-
 struct metrics_server;
 int metrics_server_start(const char *address, const struct metrics_source *sources, size_t count,
 			 struct metrics_server **out, struct error *error);

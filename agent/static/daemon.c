@@ -16,7 +16,6 @@
 #include "agent/static/control.h"
 #include "agent/static/running.h"
 #include "agent/static/saving.h"
-#include "control/base/clock.h"
 #include "control/base/notify.h"
 #include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
@@ -32,46 +31,28 @@ struct daemon {
 	struct pace pace;
 	struct saving saving;
 	struct metrics_server *metrics;
-	int64_t rebinds_at_ms; /* of the metrics' listener; 0: it is open, or not wanted */
+	struct binder *binder;
 };
 
-static int serve_metrics(const struct static_options *o, struct metrics_server **server, struct error *error)
+static int serve_metrics(void *context, struct error *error)
 {
 	static struct data_plane_metrics metrics;
 	const struct metrics_source sources[] = {{.print = process_print}, {data_plane_print, &metrics, data_plane_print_brief}};
+	struct daemon *d = context;
+	const struct static_options *o = d->running.options;
 
-	if (!o->metrics_address)
-		return 0;
 	metrics = (struct data_plane_metrics){.pin_dir = o->pin_dir, .run_dir = o->run_dir};
-	return metrics_server_start(o->metrics_address, sources, 2, server, error);
+	return metrics_server_start(o->metrics_address, sources, 2, &d->metrics, error);
 }
 
 static int open_metrics(struct daemon *d)
 {
 	struct error error;
-	const int err = serve_metrics(d->running.options, &d->metrics, &error);
+	const int err = binder_open(d->binder, (struct binder_listener){"--metrics-addr", serve_metrics, d}, &error);
 
-	if (listener_may_bind_later(err) && d->running.options->await_network) {
-		static_log("%s" LISTENER_RETRIES, error.message);
-		d->rebinds_at_ms = clock_steady_ms() + LISTENER_RETRY_MS;
-		return 0;
-	}
 	if (err)
 		static_log("%s", error.message);
 	return err;
-}
-
-static void rebind_if_due(struct daemon *d)
-{
-	struct error error;
-
-	if (!d->rebinds_at_ms || clock_steady_ms() < d->rebinds_at_ms)
-		return;
-	d->rebinds_at_ms = clock_steady_ms() + LISTENER_RETRY_MS;
-	if (serve_metrics(d->running.options, &d->metrics, &error))
-		return;
-	d->rebinds_at_ms = 0;
-	static_log("the metrics are at %s now", d->running.options->metrics_address);
 }
 
 /* A failed reload takes the checks back to their last checks_work, so a good one is followed by that call. */
@@ -167,20 +148,22 @@ static void tell_if_ready(struct daemon *d)
 	notify_supervisor("READY=1");
 }
 
+/* -1 is never. */
+static int earlier_ms(int one_ms, int other_ms)
+{
+	if (one_ms < 0 || (other_ms >= 0 && other_ms < one_ms))
+		return other_ms;
+	return one_ms;
+}
+
 /* -1: until an event. */
 static int sleep_ms(const struct daemon *d)
 {
-	int limit_ms = watchdog_sleep_ms();
-	int pause_ms;
+	const int limit_ms = earlier_ms(watchdog_sleep_ms(), binder_sleep_ms(d->binder));
 
-	if (d->rebinds_at_ms && (limit_ms < 0 || limit_ms > LISTENER_RETRY_MS))
-		limit_ms = LISTENER_RETRY_MS;
 	if (!d->stale)
 		return limit_ms;
-	pause_ms = pace_left_ms(&d->pace);
-	if (limit_ms >= 0 && limit_ms < pause_ms)
-		return limit_ms;
-	return pause_ms;
+	return earlier_ms(limit_ms, pace_left_ms(&d->pace));
 }
 
 /* 0 when a signal ended it. */
@@ -217,7 +200,7 @@ static int run(struct daemon *d)
 			saving_save(&d->saving, r->options);
 		}
 		refresh_if_due(d);
-		rebind_if_due(d);
+		binder_retry(d->binder);
 		saving_retry(&d->saving, r->options);
 		if (fds[SIGNALS].revents && !take_signal(d))
 			return 0;
@@ -251,9 +234,9 @@ static int claim_node(const struct static_options *options, struct error *error)
 	return err ? err : run_file_lock(options->run_dir, true, error);
 }
 
-int static_daemon_run(const struct static_options *options)
+int static_daemon_run(const struct static_options *options, struct binder *binder)
 {
-	struct daemon d = {.running.options = options, .control = -1};
+	struct daemon d = {.running.options = options, .binder = binder, .control = -1};
 	struct error error = {0};
 	int err = open_events(&d);
 
@@ -263,7 +246,7 @@ int static_daemon_run(const struct static_options *options)
 		saving_restore(options);
 		err = running_reload(&d.running, &error);
 	}
-	if (!err && !options->check)
+	if (!err && !options->check && options->metrics_address)
 		err = open_metrics(&d);
 	if (!err && !options->check) {
 		d.control = control_listen(options->run_dir, &error);

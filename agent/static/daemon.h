@@ -2,6 +2,7 @@
 #ifndef FL_AGENT_STATIC_DAEMON_H
 #define FL_AGENT_STATIC_DAEMON_H
 /* The main loop of `fairleadd --static`. */
+#include "agent/metrics/binder.h"
 #include "dataplane/dataplane.h"
 
 enum { DPDK_ARGUMENTS_MAX = 32 };
@@ -16,6 +17,6 @@ struct static_options {
 	bool check, await_network;
 };
 
-/* Returns the exit status. */
-int static_daemon_run(const struct static_options *options);
+/* Returns the exit status. It opens the metrics by the binder, whose retries its loop runs. */
+int static_daemon_run(const struct static_options *options, struct binder *binder);
 #endif

@@ -44,21 +44,44 @@ static bool split(char *text, char **words)
 	return true;
 }
 
-/* The page starts first, so that a busy port changes nothing. */
-static int run_with_page(const struct static_options *d, const struct static_page_options *options,
-			 const struct static_page_ops *ops)
-{
-	struct static_page *page = NULL;
-	struct error error = {0};
-	int status = ops->check(options, &error) ? 2 : !d->check && ops->start(options, &page, &error);
+struct live_page {
+	const struct static_page_ops *ops;
+	const struct static_page_options *options;
+	struct static_page *open; /* NULL: not yet */
+};
 
-	if (status) {
+static int open_page(void *context, struct error *error)
+{
+	struct live_page *page = context;
+
+	return page->ops->start(page->options, &page->open, error);
+}
+
+static void log_line(bool is_warning, const char *line)
+{
+	static_log("%s%s", is_warning ? "warning: " : "", line);
+}
+
+/* The page starts first, so that a busy port changes nothing. */
+static int run(const struct static_options *d, const struct static_page_options *options, const struct static_page_ops *ops)
+{
+	struct binder binder = {.may_wait = d->await_network, .log = log_line};
+	struct live_page page = {.ops = ops, .options = options};
+	const bool has_page = options->address || options->token_file;
+	struct error error = {0};
+	int status;
+
+	if (has_page && ops->check(options, &error)) {
 		static_log("%s", error.message);
-		return status;
+		return 2;
 	}
-	status = static_daemon_run(d);
-	if (page)
-		ops->stop(page);
+	if (has_page && !d->check && binder_open(&binder, (struct binder_listener){"--page-addr", open_page, &page}, &error)) {
+		static_log("%s", error.message);
+		return 1;
+	}
+	status = static_daemon_run(d, &binder);
+	if (page.open)
+		ops->stop(page.open);
 	return status;
 }
 
@@ -187,6 +210,5 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	}
 	page.pin_dir = d.pin_dir;
 	page.run_dir = d.run_dir;
-	page.await_network = d.await_network;
-	return page.address || page.token_file ? run_with_page(&d, &page, page_ops) : static_daemon_run(&d);
+	return run(&d, &page, page_ops);
 }

@@ -35,7 +35,6 @@
 struct static_page_options {
 	const char *address, *token_file; /* NULL: not given */
 	const char *pin_dir, *run_dir;
-	bool await_network; /* an address that cannot be bound yet is tried again */
 };
 
 /* The live page, which lies above this folder. The first two return 0 or a negative errno. */
