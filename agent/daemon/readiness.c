@@ -8,6 +8,7 @@
 enum {
 	LOOK_MS = 100,
 	USUAL_MS = 3000,     /* enough to find a leader, or to attach */
+	PEERS_MS = 5000,     /* enough to connect to them */
 	PATIENCE_MS = 60000, /* systemd has 90 s */
 };
 
@@ -34,25 +35,40 @@ static bool serves_mesh(const struct node *node)
 	return node->mesh_in_force && !node->mesh_failed && mesh_apply_has_followed(worker_mesh_apply(node->worker));
 }
 
-static bool awaits_flows(const struct node *node)
+static bool lacks_a_peer(const struct dp_sync *sync)
+{
+	for (uint32_t i = 0; i < sync->peer_count; i++)
+		if (!sync->peers[i].is_down && sync->peers[i].state != DP_SYNC_CURRENT)
+			return true;
+	return false;
+}
+
+/* The data plane may have given its peers up while the node had no address from which to reach them. */
+static bool awaits_flows(const struct readiness *readiness, uint64_t now)
 {
 	struct dp_sync sync;
 
-	return dp_sync_read(node->settings->pin_dir, &sync) && sync.written_ms && sync.awaits_flows;
+	if (!dp_sync_read(readiness->node->settings->pin_dir, &sync) || !sync.written_ms)
+		return false;
+	return sync.awaits_flows || (now < readiness->reaches_peers_at && lacks_a_peer(&sync));
 }
 
 /* NULL: nothing. Without a mesh the node cannot know whether it has servers, and a leader may never come, as in a restore. */
-static const char *what_lacks(const struct node *node, uint64_t waited_ms)
+static const char *what_lacks(struct readiness *readiness, uint64_t now)
 {
-	if (node->lacks_mesh && waited_ms < USUAL_MS)
+	const struct node *node = readiness->node;
+
+	if (node->lacks_mesh && now < readiness->began_at + USUAL_MS)
 		return "a configuration";
 	if (!node->serves || !has_servers(node))
 		return NULL;
-	if (!has_address(node))
+	if (!has_address(node)) {
+		readiness->reaches_peers_at = now + PEERS_MS;
 		return "its address on the uplink";
+	}
 	if (!serves_mesh(node))
 		return "a working data plane";
-	if (awaits_flows(node))
+	if (awaits_flows(readiness, now))
 		return "its peers' flows";
 	return NULL;
 }
@@ -61,7 +77,7 @@ static void look(uv_timer_t *timer)
 {
 	struct readiness *readiness = timer->data;
 	const uint64_t waited_ms = uv_now(timer->loop) - readiness->began_at;
-	const char *lack = what_lacks(readiness->node, waited_ms);
+	const char *lack = what_lacks(readiness, uv_now(timer->loop));
 
 	if (lack && waited_ms < PATIENCE_MS) {
 		if (waited_ms >= USUAL_MS && !readiness->has_explained) {

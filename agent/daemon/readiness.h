@@ -11,6 +11,7 @@ struct readiness {
 	uv_timer_t timer;
 	const struct node *node;
 	uint64_t began_at;
+	uint64_t reaches_peers_at; /* at the latest, if its address has come late */
 	bool has_explained;
 };
 

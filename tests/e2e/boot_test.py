@@ -3,6 +3,7 @@
 """A node that has a configuration serves it, whatever else is wrong when it boots. premises.py draws the site."""
 import json
 import pathlib
+import re
 import resource
 import signal
 import unittest
@@ -301,6 +302,23 @@ class NoQuorumTest(Boots, unittest.TestCase):
         self.host.fairlead("swarm", "init", "--force-new-cluster")
         self.assert_serves("one")
         self.assertEqual(self.faults(), [])
+
+
+class LateAddressTest(Boots, unittest.TestCase):
+    hosts, managers = 2, 1
+
+    def test_ready_awaits_the_flows_again(self):
+        self.power_cycle(NO_ADDRESS)
+        since = self.host.daemon.log_path.stat().st_size
+        with ThreadPoolExecutor() as pool:
+            started = pool.submit(self.host.start_daemon, None, ("--uplink", "eth0"), 2 * WAIT_S)
+            try:
+                wait_for(lambda: f"peer {self.node.ip}" in self.host.daemon.log(since), WAIT_S, "the node has given its peer up")
+            finally:
+                self.host.run(ADDRESS_BACK)
+            started.result()
+        reports = re.findall(r"peer \S+ (.*)", self.host.daemon.log(since).split("info  ready")[0])
+        self.assertEqual(reports[-1], "has sent all its flows")
 
 
 class DiskTest(Boots, unittest.TestCase):

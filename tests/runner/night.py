@@ -95,6 +95,7 @@ LONGER = (
     *(f"e2e/boot_test.ManagerTest.test_{name}" for name in (
         "clock_behind", "expired_certificate", "damaged_certificate", "damaged_record", "log_fails_under_way",
         "lost_certificates", "late_address_of_a_named_uplink")),
+    "e2e/boot_test.LateAddressTest",  # ManagerTest.test_late_address
     "e2e/capacity_test.LimitsTest",  # AgreementTest, RangesTest
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
