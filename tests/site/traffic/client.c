@@ -248,15 +248,22 @@ static void tick(struct client *client, struct connection *connection, double no
 	}
 }
 
-static void open_due(struct client *client, double now)
+static double next_lifetime_s(const struct client *client, enum kind kind)
 {
 	const size_t lifetimes = sizeof(lifetimes_s) / sizeof(lifetimes_s[0]);
 
+	if (kinds[kind].lifetime_s > 0)
+		return kinds[kind].lifetime_s;
+	return lifetimes_s[client->opened[kind] % lifetimes];
+}
+
+static void open_due(struct client *client, double now)
+{
 	for (enum kind kind = 0; kind < KIND_CONTROL; kind++) {
 		if (now < client->open_at[kind])
 			continue;
 		client->open_at[kind] = now + kinds[kind].opens_every_s;
-		begin(client, kind, client->service, kinds[kind].lifetime_s ?: lifetimes_s[client->opened[kind] % lifetimes]);
+		begin(client, kind, client->service, next_lifetime_s(client, kind));
 	}
 }
 
