@@ -56,7 +56,7 @@ STEPS = [
     *scripts("flood", "servers", "busy-site", "failover", "apply", "alerts"),
     *(Step(f"site/{layout}/scenes", f"tests/site/run all --layout {layout}") for layout in SITES),
     *(Step(f"site/{layout}/{hook}/{family}", f"tests/site/run --layout {layout} --hook {hook} --family {family}", times=2)
-      for layout in SITES for hook in ("tc", "xdp") for family in ("4", "6", "6-only")),
+      for layout in SITES for hook in ("tc", "xdp") for family in ("4", "6", "6-only", "6-to-4")),
     *(Step(f"site/{layout}/upgrade", f"tests/site/run upgrade --layout {layout} --build {releases.LATEST}") for layout in SITES),
     Step("published", f"tests/nightly/published --before {releases.UNSEARCHING}"),
     *e2e("late", "LAB_LATE=1"),

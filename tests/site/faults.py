@@ -42,6 +42,14 @@ def small_mtu(site, node):
 
 
 @contextmanager
+def small_own_mtu(site, node):
+    node.host.run(f"ip link set {node.host.uplink} mtu {site.lab.mtu - 100}")
+    yield site.note(f"  {node}'s uplink has a smaller MTU")
+    node.host.run(f"ip link set {node.host.uplink} mtu {site.lab.mtu}")
+    site.note(f"  {node}'s uplink has its MTU")
+
+
+@contextmanager
 def no_carrier(site, node):
     node.host.link(False)
     yield site.note(f"  {node} loses its carrier")

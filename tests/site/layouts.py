@@ -39,7 +39,10 @@ class Site:
         self.nodes = [self.make_node(host) for host in lab.hosts]
         self.farm = Farm(lab)
         for number, address in enumerate(self.server_addresses, 1):
-            start_server(self.farm.add(f"server{number}"), address, number)
+            server = self.farm.add(f"server{number}")
+            start_server(server, address, number)
+            if plan.forward == "dr":
+                start_server(server.prepare("dr", vip=self.address), self.address, number)
 
     def _read_mesh(self):
         mesh = next(mesh for mesh in manual.mesh_files(self.page) if "announce" in mesh["services"][0])
@@ -47,10 +50,15 @@ class Site:
         service["ports"].append({"published": 80, "protocol": "udp"})
         if self.plan.reset:
             service["on_down"] = "reset"
-        for key in ("addresses", "sources"):
-            service[key] = [self.plan.service_address(address) for address in service[key]]
+        service["sources"] = [self.plan.server_address(address) for address in service["sources"]]
+        service["addresses"] = [self.plan.service_address(address) for address in service["addresses"]]
+        if self.plan.family == "6-to-4":
+            service["addresses"] += service["sources"]
+        if self.plan.forward == "dr":
+            service.update(forward="dr", scheduler="rr")  # a hash would find the server without the flow
+            del service["sources"]
         for backend in service["backends"]:
-            backend["address"] = self.plan.service_address(backend["address"])
+            backend["address"] = self.plan.server_address(backend["address"])
         for node in mesh.get("nodes", ()):
             node["vtep"] = self.plan.node_address(node["vtep"])
         if self.plan.builds:

@@ -16,7 +16,7 @@ END_S = 90  # more than the client's patience
 
 def start_server(machine, address, number):
     machine.popen([BUILD / "tests/site-server", address, number])
-    wait_for(lambda: machine.output("ss -Hltn"), START_S, f"{machine.name} listens")
+    wait_for(lambda: address in machine.output("ss -Hltn"), START_S, f"{machine.name} listens")
 
 
 class Traffic:

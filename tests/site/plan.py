@@ -8,7 +8,8 @@ from lab.tools import BUILD
 
 LAYOUTS = ("cluster", "pair")
 HOOKS = ("tc", "xdp")
-FAMILIES = ("4", "6", "6-only")  # with "6" the nodes still talk to each other by IPv4
+FAMILIES = ("4", "6", "6-only", "6-to-4")  # only with "6-only" do the nodes talk to each other by IPv6
+FORWARDS = ("fullnat", "dr")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -17,6 +18,7 @@ class Plan:
     layout: str = "cluster"
     hook: str = "tc"
     family: str = "4"
+    forward: str = "fullnat"
     reset: bool = False
     batches: bool = False
     suppression: bool = False
@@ -27,7 +29,7 @@ class Plan:
         draw = random.Random(f"plan {seed}")
         return cls(layout=draw.choice(LAYOUTS),
                    hook=draw.choice(HOOKS),
-                   family=draw.choices(FAMILIES, (3, 2, 1))[0],
+                   family=draw.choices(FAMILIES, (3, 2, 1, 1))[0],
                    reset=draw.random() < 0.3,
                    batches=draw.random() < 0.5,
                    suppression=draw.random() < 0.25)
@@ -38,12 +40,15 @@ class Plan:
     def service_address(self, ipv4):
         return ipv4 if self.family == "4" else twin(ipv4)
 
+    def server_address(self, ipv4):
+        return ipv4 if self.family == "6-to-4" else self.service_address(ipv4)
+
     def node_address(self, ipv4):
         return twin(ipv4) if self.family == "6-only" else ipv4
 
     def __str__(self):
         """As options of tests/site/run."""
-        words = [f"--{name} {getattr(self, name)}" for name in ("layout", "hook", "family")]
+        words = [f"--{name} {getattr(self, name)}" for name in ("layout", "hook", "family", "forward")]
         words += [f"--{name}" if getattr(self, name) else f"--no-{name}" for name in ("reset", "batches", "suppression")]
         words += [f"--build {name}={folder}" if name else f"--build {folder}" for name, folder in self.builds.items()]
         return " ".join(words)

@@ -5,6 +5,7 @@ import signal
 import time
 from collections.abc import Callable
 
+from lab import wait_for
 from lab.tools import BUILD
 
 from . import changes, faults, members
@@ -182,6 +183,31 @@ def useless_standby(site):
                 strike(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
 
 
+@scene(layouts=("cluster",))
+def standby_with_small_mtu(site):
+    """One standby's own uplink has a smaller MTU, and the holder stops. First at the lower address, then at the higher."""
+    for index in (0, 1):
+        standby = site.standbys[index]
+        with event(site, "the holder stops beside a standby with a small MTU", ORDERLY), faults.small_own_mtu(site, standby):
+            with faults.restarted(site, standby):  # its channels then agree on smaller segments
+                pass
+            time.sleep(2 * BRIEF_S)
+            with faults.stopped(site, site.holder):
+                time.sleep(BRIEF_S)
+
+
+@scene(layouts=("cluster",), family="6-to-4")
+def tied_families(site):
+    """IPv6 clients reach IPv4 servers. A node without an IPv6 router must neither win the addresses nor keep them."""
+    for index in (0, 1):
+        with event(site, "the holder stops beside a standby without IPv6", ORDERLY), faults.no_default_route(site, site.standbys[index]):
+            time.sleep(2 * BRIEF_S)
+            with faults.stopped(site, site.holder):
+                time.sleep(BRIEF_S)
+    with event(site, "the holder loses its IPv6 route", LOSSY), faults.no_default_route(site, site.holder):
+        wait_for(lambda: site.holder.role(site.address) == "standby", LONG_S, "the holder is relieved")
+
+
 @scene(layouts=("pair",), layout="pair")
 def back_to_mute_holder(site):
     """A mute holder opens flows that lead nowhere. It recovers, and soon gets the address back."""
@@ -221,6 +247,17 @@ def pinned_router(site):
         with event(site, f"the router stays with the holder: {way.__name__}", ORDERLY):
             with faults.pinned_entry(site, site.lab.router), way(site, site.holder):
                 time.sleep(LONG_S)
+
+
+@scene(forward="dr")
+def late_router(site):
+    """With dr, the holder stops in order, and the router follows some seconds later."""
+    with event(site, "the holder stops, and the router is late", ORDERLY):
+        with faults.pinned_entry(site, site.lab.router):
+            faults.stop(site, site.holder, signal.SIGTERM)
+            time.sleep(BRIEF_S)
+        time.sleep(BRIEF_S)
+        faults.start(site, site.holder)
 
 
 @scene()
