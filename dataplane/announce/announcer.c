@@ -57,7 +57,7 @@ struct family {
 	struct speaker_shares shares;
 	struct election_facts facts;
 	const bool *awaits_flows;
-	bool is_behind, is_in_doubt, has_silent_router; /* by the election */
+	bool is_behind, is_in_doubt, has_silent_router, has_lost_router; /* by the election */
 	bool has_default_route, had_default_route;
 	uint64_t repair_ms, witnesses_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
@@ -272,26 +272,41 @@ static void tell_offers(struct family *a, struct election *e)
 	}
 }
 
-static uint8_t handicap_of(const struct family *a, struct announcing_node node)
+static bool lacks_router(const struct family *a)
+{
+	return !a->has_default_route || a->has_silent_router;
+}
+
+static bool has_lost_route(const struct family *a)
+{
+	return a->had_default_route && !a->has_default_route;
+}
+
+static uint8_t handicap_of(const struct family *a, const struct family *follower, struct announcing_node node)
 {
 	uint32_t handicap = node.unusable_servers < NO_ROUTE_HANDICAP ? node.unusable_servers : NO_ROUTE_HANDICAP - 1;
 
-	if (!a->has_default_route || a->has_silent_router)
+	if (lacks_router(a) || (follower && lacks_router(follower)))
 		handicap += NO_ROUTE_HANDICAP;
 	return (uint8_t)handicap;
 }
 
-/* Tells the election what the driver knows, and takes its results. */
-static void consult_election(struct family *a, struct announcing_node node, uint64_t now_ms)
+/*
+ * Tells the election what the driver knows, and takes its results. follower: the other family if its addresses go wherever these
+ * do, so that this election must mind its clients too.
+ */
+static void consult_election(struct family *a, const struct family *follower, struct announcing_node node, uint64_t now_ms)
 {
 	struct election *e = speaker_lock(a->speaker);
 	const bool was_behind = a->is_behind;
 
 	a->facts.is_alone = node.is_alone;
 	a->facts.has_servers = node.has_servers;
-	a->facts.handicap = handicap_of(a, node);
+	a->facts.handicap = handicap_of(a, follower, node);
 	a->had_default_route |= a->has_default_route;
-	a->facts.has_lost_route = a->had_default_route && !a->has_default_route;
+	a->facts.has_lost_route = has_lost_route(a);
+	if (follower)
+		a->facts.has_lost_route |= has_lost_route(follower) || follower->has_lost_router;
 	a->facts.is_tied = a->offers.is_tied;
 	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
 	a->shares.board = node.board;
@@ -305,13 +320,14 @@ static void consult_election(struct family *a, struct announcing_node node, uint
 	a->is_behind = e->is_behind;
 	a->is_in_doubt = e->is_in_doubt;
 	a->has_silent_router = e->has_silent_router;
+	a->has_lost_router = e->has_lost_router;
 	speaker_unlock(a->speaker);
 	if (a->is_behind && !was_behind)
 		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",
 		       a->nd ? 6 : 4);
 }
 
-static void work(struct family *a, bool links_changed, struct announcing_node node)
+static void work(struct family *a, const struct family *follower, bool links_changed, struct announcing_node node)
 {
 	const uint64_t now_ms = dp_now_ms();
 	const bool repair = now_ms >= a->repair_ms, forwards = a->nd && routes6_node_forwards();
@@ -324,7 +340,7 @@ static void work(struct family *a, bool links_changed, struct announcing_node no
 		a->witnesses_ms = now_ms + WITNESSES_MS;
 		a->has_default_route = witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
 	}
-	consult_election(a, node, now_ms);
+	consult_election(a, follower, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		follow_routes(a, i, forwards, repair);
 		log_changes(a, i, now_ms);
@@ -351,11 +367,13 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 {
 	struct sync_fitness fitness = {0};
 
-	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
-		if (!announcer->families[ipv6])
+	for (int ipv6 = 1; announcer && ipv6 >= 0; ipv6--) {
+		struct family *a = announcer->families[ipv6];
+
+		if (!a)
 			continue;
-		work(announcer->families[ipv6], links_changed, node);
-		add_fitness(announcer->families[ipv6], &fitness);
+		work(a, !ipv6 && a->shares.place ? announcer->families[1] : NULL, links_changed, node);
+		add_fitness(a, &fitness);
 	}
 	sync_board_set_fitness(node.board, fitness);
 }

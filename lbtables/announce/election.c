@@ -94,6 +94,7 @@ static void tick_links(struct election *e)
 	}
 	e->is_in_doubt = false;
 	e->has_silent_router = false;
+	e->has_lost_router = false;
 	for (struct witness_link *link = e->links; link < e->links + e->link_count; link++) {
 		if (!is_used(e, link)) {
 			witness_pause(link);
@@ -102,6 +103,7 @@ static void tick_links(struct election *e)
 		witness_tick(link, e->facts.node_count, e->now_ms);
 		e->is_in_doubt |= witness_is_in_doubt(link);
 		e->has_silent_router |= witness_has_silent_router(link);
+		e->has_lost_router |= witness_has_lost_router(link);
 	}
 }
 

@@ -86,7 +86,7 @@ struct election {
 	/* The results of the last tick. */
 	enum election_place place;
 	bool took_over; /* from another node */
-	bool is_behind, is_in_doubt, has_silent_router;
+	bool is_behind, is_in_doubt, has_silent_router, has_lost_router;
 
 	struct election_facts facts;
 	struct standing_lag lag;
