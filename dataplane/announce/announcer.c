@@ -282,10 +282,23 @@ static bool has_lost_route(const struct family *a)
 	return a->had_default_route && !a->has_default_route;
 }
 
+/* A node drops the frames that exceed its MTU, and no sender learns of it. */
+static uint32_t count_larger_mtus(struct announcing_node node)
+{
+	const struct standing_peers peers = sync_board_peers(node.board);
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < peers.count; i++)
+		count += peers.at[i].mtu > node.mtu;
+	return count;
+}
+
 static uint8_t handicap_of(const struct family *a, const struct family *follower, struct announcing_node node)
 {
-	uint32_t handicap = node.unusable_servers < NO_ROUTE_HANDICAP ? node.unusable_servers : NO_ROUTE_HANDICAP - 1;
+	uint32_t handicap = node.unusable_servers + count_larger_mtus(node);
 
+	if (handicap >= NO_ROUTE_HANDICAP)
+		handicap = NO_ROUTE_HANDICAP - 1;
 	if (lacks_router(a) || (follower && lacks_router(follower)))
 		handicap += NO_ROUTE_HANDICAP;
 	return (uint8_t)handicap;
@@ -365,7 +378,7 @@ static void add_fitness(const struct family *a, struct sync_fitness *fitness)
 
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node)
 {
-	struct sync_fitness fitness = {0};
+	struct sync_fitness fitness = {.mtu = node.mtu};
 
 	for (int ipv6 = 1; announcer && ipv6 >= 0; ipv6--) {
 		struct family *a = announcer->families[ipv6];

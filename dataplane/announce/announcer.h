@@ -16,6 +16,7 @@ struct announcing_node {
 	bool is_alone; /* no other node is alive */
 	bool has_servers;
 	uint32_t unusable_servers;
+	uint32_t mtu; /* of the uplink */
 	struct sync_board *board;
 	struct neighbours *neighbours;
 };

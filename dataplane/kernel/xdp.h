@@ -120,6 +120,7 @@ static inline struct announcing_node xdp_announcing_node(struct dataplane *dp)
 	return (struct announcing_node){.is_alone = liveness_is_alone(&dp->liveness) && !sync_has_peer(dp->sync),
 					.has_servers = dp->servers.survival.now.reason != DP_SURVIVAL_NO_SERVERS,
 					.unusable_servers = dp->servers.unusable,
+					.mtu = dp->uplink.mtu,
 					.board = &dp->board,
 					.neighbours = dp->neighbours};
 }

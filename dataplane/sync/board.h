@@ -10,6 +10,7 @@
 struct sync_fitness {
 	struct standing_revision revision; /* zeros: not at all */
 	uint32_t unserved;                 /* services without a usable backend, addresses without a link, and the handicap */
+	uint32_t mtu;
 	bool is_cut_off;
 };
 

@@ -16,6 +16,7 @@ enum frame_type {
 	FRAME_FITNESS,  /* value: from the top, the configuration's digest in 32 bits, FITNESS_* in 16, and the unserved count */
 	FRAME_REVISION, /* value: the configuration's index */
 	FRAME_PADDING,  /* its copies are zeros */
+	FRAME_MTU,      /* before each FRAME_ACK too; value: the uplink's */
 };
 
 enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17 };

@@ -273,6 +273,7 @@ static void acknowledge(struct sync_peers *all, struct sync_peer *p)
 	p->acked_ms = now_of(all);
 	send_frame(all, p, (struct frame){.type = FRAME_FITNESS, .value = fitness}, NULL);
 	send_frame(all, p, (struct frame){.type = FRAME_REVISION, .value = own.revision.index}, NULL);
+	send_frame(all, p, (struct frame){.type = FRAME_MTU, .value = own.mtu}, NULL);
 	send_frame(all, p, (struct frame){.type = FRAME_ACK, .value = p->scan}, NULL);
 }
 
@@ -289,6 +290,9 @@ static void take_answer(struct sync_peers *all, struct sync_peer *p, const struc
 		break;
 	case FRAME_REVISION:
 		p->revision = frame->value;
+		break;
+	case FRAME_MTU:
+		p->mtu = (uint32_t)frame->value;
 		break;
 	default: /* of a later release */
 		break;
@@ -379,6 +383,7 @@ static void tell_election(struct sync_peers *all)
 		struct standing_peer *peer = &peers.at[peers.count++];
 
 		peer->vtep_be = status_of(all, p)->vtep_be;
+		peer->mtu = p->mtu;
 		peer->is_incomplete = p->renew_ms;
 		peer->has_left = p->left_ms;
 		if (status_of(all, p)->state == DP_SYNC_CURRENT)

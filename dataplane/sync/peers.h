@@ -23,6 +23,7 @@ struct sync_peer {
 	uint64_t confirmed_ms;      /* when it last acknowledged a new scan */
 	uint64_t fitness, revision; /* the values of its frames */
 	struct standing_lag lag;    /* this node's revision that it has yet to reach */
+	uint32_t mtu;               /* of its uplink */
 	uint32_t next_entry;        /* UINT32_MAX: it has had all */
 };
 

@@ -25,7 +25,7 @@ struct election_facts {
 	bool is_drained;
 	bool has_lost_route; /* the default one */
 	bool is_alone;       /* it reaches no other node by IP */
-	uint8_t handicap;    /* the servers that it cannot use, and more if no default router answers it */
+	uint8_t handicap;    /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */
 	struct standing_revision revision;
 };
 
