@@ -21,7 +21,7 @@ static bool is_left_to_holder(const struct election *e, const struct lb_announce
 /* Rule 12. */
 bool election_relays(const struct election *e)
 {
-	if (!e->facts.is_tied || e->table->skipped)
+	if (!e->facts.has_servers || e->table->skipped)
 		return false;
 	FOR_EACH_ENTRY (e, entry)
 		if ((entry->methods & LB_ANNOUNCE_ARP) && !is_homed(entry) && !is_left_to_holder(e, entry))
