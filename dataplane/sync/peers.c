@@ -73,6 +73,13 @@ static void add_to_batch(void *context, const struct copy *copy)
 		send_batch(all);
 }
 
+static enum copies_occasion occasion_of(const struct sync_peers *all)
+{
+	if (all->last_scan)
+		return COPIES_LAST;
+	return sync_board_is_handing_over(all->board) ? COPIES_HANDOVER : COPIES_ROUTINE;
+}
+
 static void scan(struct sync_peers *all)
 {
 	const uint64_t began_ns = dp_clock_ns(CLOCK_THREAD_CPUTIME_ID);
@@ -81,7 +88,7 @@ static void scan(struct sync_peers *all)
 	all->scan++;
 	if (!all->last_scan && all->last_scan_ms && now_of(all) >= all->last_scan_ms)
 		all->last_scan = all->scan;
-	copies_scan(&all->copies, all->last_scan);
+	copies_scan(&all->copies, occasion_of(all));
 	send_batch(all);
 	FOR_EACH_PEER (all, p)
 		send_frame(all, p, (struct frame){.type = FRAME_SCANNED, .value = all->scan}, NULL);
@@ -386,7 +393,8 @@ static void tell_election(struct sync_peers *all)
 		peer->mtu = p->mtu;
 		peer->is_incomplete = p->renew_ms;
 		peer->has_left = p->left_ms;
-		if (status_of(all, p)->state == DP_SYNC_CURRENT)
+		peer->is_sending = status_of(all, p)->state == DP_SYNC_CURRENT;
+		if (peer->is_sending)
 			peer->copied_ms = p->scan_ms;
 		if (has_own_flows(all, p))
 			peer->revision = revision_of(p);

@@ -4,7 +4,7 @@
 
 enum {
 	HANDOVER_MS = 500,     /* from a bid until both families have moved, and the last scan has begun */
-	LAST_FLOW_MS = 10,     /* after a takeover, until the former holder relays */
+	LAST_FLOW_MS = 5,      /* after a takeover, until the former holder relays */
 	LAST_COPIES_MS = 1000, /* it may have died just then */
 };
 
@@ -64,7 +64,7 @@ bool election_awaits_last_copies(const struct election *e, uint64_t now_ms)
 {
 	const struct standing_peer *former = standing_peer(&e->peers, e->handover.former_be);
 
-	if (!former || !announce_is_within(e->handover.taken_ms, LAST_COPIES_MS, now_ms))
+	if (!former || !former->is_sending || !announce_is_within(e->handover.taken_ms, LAST_COPIES_MS, now_ms))
 		return false;
 	return former->copied_ms < e->handover.taken_ms + LAST_FLOW_MS;
 }

@@ -68,8 +68,13 @@ struct copies {
 int copies_set_notes(struct copies *c, struct copy_notes *notes);
 void copies_free(struct copies *c);
 
-/* Sends what has changed since the last scan. is_last: also the youngest handshakes. */
-void copies_scan(struct copies *c, bool is_last);
+enum copies_occasion {
+	COPIES_ROUTINE,
+	COPIES_HANDOVER, /* also the UDP queries whose one reply may go to the successor */
+	COPIES_LAST,     /* those, and the youngest handshakes */
+};
+/* Sends what has changed since the last scan. */
+void copies_scan(struct copies *c, enum copies_occasion occasion);
 static inline uint32_t copies_export_end(const struct copies *c)
 {
 	return c->entries + (c->ended_count < COPIES_ENDED_MAX ? (uint32_t)c->ended_count : COPIES_ENDED_MAX);

@@ -12,8 +12,6 @@ static const uint32_t copies_a_second[URGENCIES] = {
 /* lasts: it has had packets in two ticks. A handshake that two scans have met may be going on at another node. */
 static enum urgency urgency_of_new(uint64_t word, int32_t idle, bool was_met, bool lasts)
 {
-	if ((word & LB_CONN_UDP) && (word & LB_CONN_COUNTED))
-		return NOT_DUE;
 	if (word & (LB_CONN_UDP | LB_CONN_BINDING))
 		return lasts ? AT_ONCE : WITHOUT_HANDSHAKE;
 	if (lb_conn_is_open(word))
@@ -23,7 +21,15 @@ static enum urgency urgency_of_new(uint64_t word, int32_t idle, bool was_met, bo
 	return idle <= LB_TICKS_COPY && (lb_conn_lingers(word) || (was_met && !is_closed(word))) ? UNFINISHED : NOT_DUE;
 }
 
-static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint32_t index, bool hurries)
+/* Such a flow ends with its reply, so only one that awaits it at a handover is worth a copy. */
+static enum urgency urgency_of_counted(uint64_t word, int32_t idle, enum copies_occasion occasion)
+{
+	if (occasion == COPIES_ROUTINE || (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)) || idle > LB_TICKS_COPY)
+		return NOT_DUE;
+	return WITHOUT_HANDSHAKE;
+}
+
+static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint32_t index, enum copies_occasion occasion)
 {
 	const struct lb_conn *conn = &env->tables->conns[index];
 	const uint32_t now = (uint32_t)(c->now_ns >> LB_TICK_SHIFT);
@@ -39,8 +45,11 @@ static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint
 	}
 	if (!seen.check || note->check != seen.check)
 		return NOT_DUE;
+	if (!note->is_shared && is_counted(conn->word))
+		return urgency_of_counted(conn->word, lb_conn_idle(conn->word, now), occasion);
 	if (!note->is_shared)
-		return urgency_of_new(conn->word, lb_conn_idle(conn->word, now), was_met || hurries, note->tick != seen.tick);
+		return urgency_of_new(conn->word, lb_conn_idle(conn->word, now), was_met || occasion == COPIES_LAST,
+				      note->tick != seen.tick);
 	if (note->state != seen.state)
 		return AT_ONCE;
 	if (note->tick == seen.tick)
@@ -94,7 +103,7 @@ static uint32_t least_ticks(const struct lb_director_tables *t)
 }
 
 /* Each scan begins elsewhere, so that no part of the table always finds the budgets spent. */
-void copies_scan(struct copies *c, bool is_last)
+void copies_scan(struct copies *c, enum copies_occasion occasion)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	const uint64_t ms = (c->now_ns - c->scanned_ns) / 1000000;
@@ -104,13 +113,13 @@ void copies_scan(struct copies *c, bool is_last)
 	c->scanned_ns = c->now_ns;
 	c->least_ticks = least_ticks(env.tables);
 	for (int i = 0; i < URGENCIES; i++)
-		budgets[i] = copies_a_second[i] * (is_last || ms >= 1000 ? 1000 : ms + 1) / 1000;
+		budgets[i] = copies_a_second[i] * (occasion == COPIES_LAST || ms >= 1000 ? 1000 : ms + 1) / 1000;
 	for (uint32_t i = 0; i < env.tables->groups; i++) {
 		const uint32_t group = (start + i) & (env.tables->groups - 1);
 
 		for (uint32_t ways = ways_to_visit(c, group); ways; ways &= ways - 1) {
 			const uint32_t index = group * LB_CONN_WAYS + (uint32_t)__builtin_ctz(ways);
-			uint64_t *budget = &budgets[urgency_of(c, &env, index, is_last)];
+			uint64_t *budget = &budgets[urgency_of(c, &env, index, occasion)];
 
 			if (*budget)
 				*budget -= send_own(c, index);
@@ -130,9 +139,9 @@ bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct cop
 	if (!lb_read_once(&env.tables->tags[index / LB_CONN_WAYS]) || !read_copied(c, index, &e))
 		return false;
 	if (!c->notes)
-		return copy_encode(c, &e, COPY_UPDATE, copy);
+		return !is_counted(e.conn.word) && copy_encode(c, &e, COPY_UPDATE, copy);
 	if (!notes_find(c, &e)) { /* no peer has it yet */
-		urgency = urgency_of(c, &env, index, false);
+		urgency = urgency_of(c, &env, index, COPIES_ROUTINE);
 		if (urgency != NOT_DUE && urgency != UNFINISHED)
 			send_own(c, index);
 		return false;

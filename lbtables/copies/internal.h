@@ -24,9 +24,16 @@ struct copy_ended {
 	uint64_t tick;
 };
 
-/* Each node decides by itself whether a connection is dormant. */
+static inline bool is_counted(uint64_t word)
+{
+	return (word & LB_CONN_UDP) && (word & LB_CONN_COUNTED);
+}
+
+/* Each node decides by itself whether a connection is dormant. The copy of a counted UDP flow is an ordinary one. */
 static inline uint32_t state_of(uint64_t word)
 {
+	if (word & LB_CONN_UDP)
+		return word & LB_CONN_ANSWERED;
 	return (word & LB_CONN_ONE_WAY ? word & ~(uint64_t)LB_CONN_DORMANT : word) & COPY_STATES;
 }
 

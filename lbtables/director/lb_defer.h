@@ -41,15 +41,33 @@ lb_cold int lb_is_for_holder(struct lb_env *env, const struct lb_directed *d, ui
 	return (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP) != 0;
 }
 
-/* For the same packet, with d->target_port_be. A flow that ends with its first datagram or reply is never copied. */
+/* Would each node give a client's flow the same server and source? A fullnat flow without sources survives no move anyway. */
+lb_inline bool lb_pool_needs_no_copies(struct lb_env *env, uint32_t id)
+{
+	const struct lb_pool *pool = lb_env_pool(env, id);
+	const struct lb_pool6 *pool6;
+
+	if (!pool || LB_PEEK(pool->scheduler) != LB_POOL_HASH || LB_PEEK(pool->source_count))
+		return false;
+	if (!LB_PEEK(pool->has_ipv6))
+		return true;
+	pool6 = lb_env_pool6(env, id);
+	return pool6 && !LB_PEEK(pool6->source_count);
+}
+
+/* For the same packet, with d->target_port_be. A flow that ends with its first datagram or reply has no later one. */
 lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_settings *settings;
 	uint32_t options;
 
 	if (!director || d->placed || !(d->flow.conn.word & LB_CONN_UDP))
 		return 0;
 	if (!lb_defers(director, LB_DEFERS_TO_COPIES, is_ipv6) || !lb_has_just_taken_over(env, director))
+		return 0;
+	settings = lb_env_settings(env, d->ring);
+	if (!settings || lb_pool_needs_no_copies(env, LB_PEEK(settings->pool)))
 		return 0;
 	options = lb_ring_options(env, d->ring);
 	if (!(options & LB_POOL_BY_ARP) || (options & LB_POOL_PER_DATAGRAM))

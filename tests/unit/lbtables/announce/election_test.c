@@ -65,6 +65,15 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	assert_false(election_relays(&site.nodes[first].election));
 }
 
+/* Runs until the moment in which the router follows. */
+static const struct election *relieve(int first)
+{
+	site.nodes[first].is_drained = true;
+	while (site.router_cache[0] == first)
+		site_step();
+	return &site.nodes[site.router_cache[0]].election;
+}
+
 static void test_a_successor_awaits_the_last_copies_for_a_second_at_most(void **state)
 {
 	const struct election *successor;
@@ -73,14 +82,26 @@ static void test_a_successor_awaits_the_last_copies_for_a_second_at_most(void **
 	(void)state;
 	begin();
 	first = holder();
-	site.nodes[first].is_drained = true;
-	while (site.router_cache[0] == first)
-		site_step();
-	successor = &site.nodes[site.router_cache[0]].election;
+	successor = relieve(first);
 	node_power_off(first);
 	site_run(900);
 	assert_true(election_awaits_last_copies(successor, site.now_ms));
 	site_run(200);
+	assert_false(election_awaits_last_copies(successor, site.now_ms));
+}
+
+static void test_a_successor_awaits_no_copies_of_a_daemon_that_has_ended(void **state)
+{
+	const struct election *successor;
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	successor = relieve(first);
+	site.nodes[first].has_daemon = false;
+	assert_true(election_awaits_last_copies(successor, site.now_ms));
+	site_run(2 * ELECTION_TICK_MS);
 	assert_false(election_awaits_last_copies(successor, site.now_ms));
 }
 
@@ -544,6 +565,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),
+	    cmocka_unit_test_setup(test_a_successor_awaits_no_copies_of_a_daemon_that_has_ended, seed),
 	    cmocka_unit_test_setup(test_the_successor_of_a_dead_holder_awaits_no_copies, seed),
 	    cmocka_unit_test_setup(test_holder_that_loses_only_the_router_is_relieved, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),

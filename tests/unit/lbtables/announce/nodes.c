@@ -175,9 +175,11 @@ static void tell_facts(int node)
 		lacks_flows |= n->copied_ms[peer] < n->started_ms;
 		facts.is_alone &= !announce_is_within(n->copied_ms[peer], ALONE_MS, site.now_ms);
 		if (facts.has_servers)
-			peers->at[peers->count++] = (struct standing_peer){.vtep_be = vtep_of(peer),
-									   .copied_ms = n->copied_ms[peer],
-									   .revision = revision_of(n->peer_revision[peer])};
+			peers->at[peers->count++] =
+			    (struct standing_peer){.vtep_be = vtep_of(peer),
+						   .is_sending = !site.nodes[peer].is_powered || site.nodes[peer].has_daemon,
+						   .copied_ms = n->copied_ms[peer],
+						   .revision = revision_of(n->peer_revision[peer])};
 	}
 	n->is_waiting &= lacks_flows && site.now_ms < n->started_ms + WAIT_MS;
 	facts.is_waiting = n->is_waiting;

@@ -128,7 +128,7 @@ static void a_handshake_goes_on_at_another_node(void **state)
 		start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
 		packet_build(&p, &spec);
 		syn = bed_send(bed, &p, false);
-		copies_scan(&all.at[A].copies, true);
+		copies_scan(&all.at[A].copies, COPIES_LAST);
 		settle_and_use(B);
 		assert_int_equal(bed_audit(bed), 2 + flags);
 		assert_true(tuple_equals(bed_request(bed, client(0), TCP_SYN).tuple, syn.tuple));
@@ -293,6 +293,43 @@ static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
 	assert_int_equal(bed_request(bed, client(3), 0).action, LB_DIRECT_TO_SERVER);
 }
 
+static void a_successor_opens_the_udp_flows_that_a_hash_decides(void **state)
+{
+	struct lb_director *director;
+
+	(void)state;
+	announce_by_arp();
+	start(BALANCING_MH, LB_FORWARD_DR, 64, 64);
+	director = bed->tables.director.director;
+	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	director->defers = LB_DEFERS_TO_COPIES;
+	assert_int_equal(bed_request(bed, client(0), 0).action, LB_DIRECT_TO_SERVER);
+
+	servers[0].forward = servers[1].forward = LB_FORWARD_FULLNAT;
+	service.sources_be = service.balancing.addresses_be;
+	service.source_count = 1;
+	families_set(bed, &service);
+	assert_int_equal(bed_request(bed, client(1), 0).reason, LB_REASON_AWAITS_COPY);
+}
+
+static void only_a_handover_copies_the_queries_that_await_their_reply(void **state)
+{
+	struct outcome answered, query;
+
+	(void)state;
+	service.options.flags = LB_POOL_ONE_REPLY;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	answered = bed_request(bed, client(0), 0);
+	bed_reply(bed, &answered, 0);
+	query = bed_request(bed, client(1), 0);
+	peers_pass(&all, SETTLE_MS);
+	assert_int_equal(bed_audit(all.at[B].bed), 0);
+	copies_scan(&all.at[A].copies, COPIES_HANDOVER);
+	settle_and_use(B);
+	assert_int_equal(bed_reply(bed, &query, 0).action, LB_DIRECT_TO_CLIENT);
+	assert_int_equal(bed_reply(bed, &answered, 0).action, LB_DIRECT_SKIP);
+}
+
 static void a_full_table_keeps_its_own_connections(void **state)
 {
 	(void)state;
@@ -319,7 +356,7 @@ static void a_flood_does_not_delay_real_connections(void **state)
 	}
 	for (uint32_t n = 0; n < REAL; n++)
 		establish(client(n));
-	copies_scan(&all.at[A].copies, true);
+	copies_scan(&all.at[A].copies, COPIES_LAST);
 	assert_int_equal(all.at[A].sent, REAL + 50000 + 10000);
 	all.at[A].scan_ms = all.now_ms + SETTLE_MS + PEERS_STEP_MS;
 	settle_and_use(B);
@@ -386,6 +423,8 @@ int main(void)
 	    PAIR(a_standby_relays_the_flows_that_it_does_not_know),
 	    PAIR(a_standby_relays_the_replies_that_it_does_not_know),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
+	    PAIR(a_successor_opens_the_udp_flows_that_a_hash_decides),
+	    PAIR(only_a_handover_copies_the_queries_that_await_their_reply),
 	    PAIR(a_full_table_keeps_its_own_connections),
 	    PAIR(a_flood_does_not_delay_real_connections),
 	    PAIR(a_node_that_is_the_server_keeps_its_own_flow),

@@ -179,7 +179,7 @@ static void work(struct peers *all, uint32_t node)
 		p->scan_ms = all->now_ms + PEERS_SCAN_MS - bed_below(&all->seed, 1000);
 		if (!bed_below(&all->seed, 4))
 			bed_sweep(p->bed);
-		copies_scan(&p->copies, false);
+		copies_scan(&p->copies, COPIES_ROUTINE);
 	}
 	for (uint32_t to = 0; to < PEERS_MAX; to++) {
 		if (scans)
