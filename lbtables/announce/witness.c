@@ -117,8 +117,10 @@ static void hear_reply(struct witness_link *link, struct witness *w, const struc
 	link->answered_ms = heard->at_ms;
 	link->heard_ms = heard->at_ms;
 	link->silent_ticks = 0;
-	if (w == link->router)
+	if (w == link->router) {
 		link->silent_router_ticks = 0;
+		link->had_router = true;
+	}
 	if (w == link->probed)
 		link->has_answer = true;
 }
@@ -310,7 +312,7 @@ bool witness_has_silent_router(const struct witness_link *link)
 
 bool witness_has_lost_router(const struct witness_link *link)
 {
-	return witness_has_silent_router(link) && link->router->answered_ms;
+	return witness_has_silent_router(link) && link->had_router;
 }
 
 bool witness_has_lost_nodes(const struct witness_link *link)

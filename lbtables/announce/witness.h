@@ -53,7 +53,8 @@ struct witness_link {
 	bool has_answer;   /* to the open probe */
 	bool is_confirmed; /* the last tick's probe has had its answer */
 	bool was_sound;
-	bool is_blind; /* it has no witness, and so counts as sound */
+	bool had_router; /* that answered; it may have been another one */
+	bool is_blind;   /* it has no witness, and so counts as sound */
 };
 
 /* Offers a neighbour as a witness. mac 0: it is not resolved. */

@@ -204,8 +204,9 @@ def tied_families(site):
             time.sleep(2 * BRIEF_S)
             with faults.stopped(site, site.holder):
                 time.sleep(BRIEF_S)
-    with event(site, "the holder loses its IPv6 route", LOSSY), faults.no_default_route(site, site.holder):
-        wait_for(lambda: site.holder.role(site.address) == "standby", LONG_S, "the holder is relieved")
+    for fault in (faults.no_default_route, faults.dead_gateway):
+        with event(site, f"the holder: {fault.__name__}", LOSSY), fault(site, site.holder):
+            wait_for(lambda: site.holder.role(site.address) == "standby", LONG_S, "the holder is relieved")
 
 
 @scene(layouts=("pair",), layout="pair")
