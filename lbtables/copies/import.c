@@ -215,6 +215,16 @@ static void take_gone(struct import *i, uint32_t age_ms)
 		note->state = 0;
 }
 
+/* For lb_awaits_last_copies. No node sees the replies of a one-way flow. */
+static void note_replies(const struct import *i)
+{
+	const uint64_t word = i->in.conn.word;
+
+	if (lb_conn_server(word) && (word & LB_CONN_UDP) && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
+		lb_server_filter_add(i->env.tables->director,
+				     lb_server_filter_bit_of_replies(server_of(i, &i->in)->pool, &i->in.conn));
+}
+
 enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32_t origin, uint32_t age_ms)
 {
 	struct import i = {.env.tables = &c->tables->director, .copies = c, .copy = copy, .origin = origin};
@@ -226,6 +236,7 @@ enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32
 		take_gone(&i, age_ms);
 	else
 		result = copy_decode(c, copy, age_ms, &i.in);
+	note_replies(&i);
 	for (int tries = 0; lb_conn_server(i.in.conn.word) && tries < LB_CONN_TRIES && !merge(&i, &result);)
 		tries++;
 	return result;

@@ -49,6 +49,11 @@ lb_inline uint32_t lb_server_filter_bit(const struct lb_conn *reply)
 {
 	return (uint32_t)((((uint64_t)(uint32_t)reply->addrs << 16 | (uint16_t)reply->ports) * 0x9e3779b97f4a7c15ULL) >> 48);
 }
+/* For a UDP port of a service whose servers may reply. No server has a pool's number as its address. */
+lb_inline uint32_t lb_server_filter_bit_of_replies(uint32_t pool, const struct lb_conn *request)
+{
+	return lb_server_filter_bit(&(struct lb_conn){.addrs = pool, .ports = request->ports >> 16});
+}
 lb_inline bool lb_server_filter_has(const struct lb_director *director, uint32_t bit)
 {
 	return lb_read_once(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS]) >> (bit % 64) & 1;

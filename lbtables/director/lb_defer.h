@@ -8,6 +8,7 @@
  * has the copy late, or never if the former holder's daemon has ended. So a standby relays what it does not know to the holder.
  *
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
+ * It does so only where servers reply, because nobody else repeats a dropped datagram.
  */
 #include "lbtables/director/lb_open.h"
 
@@ -68,6 +69,8 @@ lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *
 		return 0;
 	settings = lb_env_settings(env, d->ring);
 	if (!settings || lb_pool_needs_no_copies(env, LB_PEEK(settings->pool)))
+		return 0;
+	if (!lb_server_filter_has(director, lb_server_filter_bit_of_replies(LB_PEEK(settings->pool), &d->flow.conn)))
 		return 0;
 	options = lb_ring_options(env, d->ring);
 	if (!(options & LB_POOL_BY_ARP) || (options & LB_POOL_PER_DATAGRAM))

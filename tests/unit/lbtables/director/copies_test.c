@@ -268,17 +268,37 @@ static void a_standby_relays_the_replies_that_it_does_not_know(void **state)
 	assert_int_equal(bed_request(bed, to_service, TCP_SYN).action, LB_DIRECT_TO_SERVER);
 }
 
-static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
+static void take_over(void)
 {
-	struct lb_director *director;
+	bed->tables.director.director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	bed->tables.director.director->defers = LB_DEFERS_TO_COPIES;
+}
 
+static void take_over_a_udp_flow(bool is_answered)
+{
+	const struct outcome request = bed_request(bed, client(0), 0);
+
+	if (is_answered)
+		bed_reply(bed, &request, 0);
+	settle_and_use(B);
+	take_over();
+}
+
+static void a_successor_opens_the_udp_flows_of_servers_that_never_reply(void **state)
+{
 	(void)state;
 	announce_by_arp();
 	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
-	director = bed->tables.director.director;
-	assert_int_equal(bed_request(bed, client(0), 0).action, LB_DIRECT_TO_SERVER);
-	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
-	director->defers = LB_DEFERS_TO_COPIES;
+	take_over_a_udp_flow(false);
+	assert_int_equal(bed_request(bed, client(1), 0).action, LB_DIRECT_TO_SERVER);
+}
+
+static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
+{
+	(void)state;
+	announce_by_arp();
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	take_over_a_udp_flow(true);
 	assert_int_equal(bed_request(bed, client(1), 0).reason, LB_REASON_AWAITS_COPY);
 	assert_int_equal(bed_request(bed, client(0), 0).action, LB_DIRECT_TO_SERVER);
 	assert_int_equal(bed_request(bed, client(2), TCP_SYN).action, LB_DIRECT_TO_SERVER);
@@ -286,7 +306,7 @@ static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
 	peers_pass(&all, 2 * SETTLE_MS); /* as if the daemon had hung */
 	assert_int_equal(bed_request(bed, client(1), 0).action, LB_DIRECT_TO_SERVER);
 
-	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	take_over();
 	assert_int_equal(bed_request(bed, client(3), 0).reason, LB_REASON_AWAITS_COPY);
 	service.options.flags = LB_POOL_ONE_REPLY;
 	families_set(bed, &service);
@@ -295,15 +315,11 @@ static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
 
 static void a_successor_opens_the_udp_flows_that_a_hash_decides(void **state)
 {
-	struct lb_director *director;
-
 	(void)state;
 	announce_by_arp();
 	start(BALANCING_MH, LB_FORWARD_DR, 64, 64);
-	director = bed->tables.director.director;
-	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
-	director->defers = LB_DEFERS_TO_COPIES;
-	assert_int_equal(bed_request(bed, client(0), 0).action, LB_DIRECT_TO_SERVER);
+	take_over_a_udp_flow(false);
+	assert_int_equal(bed_request(bed, client(2), 0).action, LB_DIRECT_TO_SERVER);
 
 	servers[0].forward = servers[1].forward = LB_FORWARD_FULLNAT;
 	service.sources_be = service.balancing.addresses_be;
@@ -422,6 +438,7 @@ int main(void)
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
 	    PAIR(a_standby_relays_the_flows_that_it_does_not_know),
 	    PAIR(a_standby_relays_the_replies_that_it_does_not_know),
+	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
 	    PAIR(a_successor_opens_the_udp_flows_that_a_hash_decides),
 	    PAIR(only_a_handover_copies_the_queries_that_await_their_reply),
