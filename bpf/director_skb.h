@@ -97,7 +97,7 @@ static __always_inline bool fl_relay_is_on_link(const struct __sk_buff *skb, con
 	return fib->ifindex == skb->ifindex || (cutter && fib->ifindex == cutter->out);
 }
 
-/* LB_DIRECT_RELAY in IPv4. The TTL ends a loop between two standbys. */
+/* LB_DIRECT_RELAY in IPv4. */
 lb_global int fl_skb_relay(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);

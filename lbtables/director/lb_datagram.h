@@ -20,6 +20,9 @@ lb_inline uint16_t lb_datagram_id(struct lb_env *env, uint32_t count)
 	return none ? lb_swap16((uint16_t)__sync_fetch_and_add(&none->cursor, count)) : 0;
 }
 
+/* In a fragment's note, in place of its flow's kind. */
+enum { LB_FRAGMENT_RELAYED = LB_CONN_BINDING };
+
 /* In four ticks, above the flow's kind. */
 lb_inline uint16_t lb_fragment_time(struct lb_env *env)
 {
@@ -89,7 +92,7 @@ lb_cold int lb_direct_forget_fragment(struct lb_env *env, const struct lb_direct
 
 	if (!env || !d || lb_direct_fragment_get(env, d, &fragment))
 		return 0;
-	fragment.via &= (uint16_t)~LB_CONN_LIVE;
+	fragment.via &= (uint16_t)~LB_CONN_KIND;
 	lb_direct_fragment_put(env, d, &fragment);
 	return 0;
 }
@@ -106,6 +109,23 @@ lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d)
 	d->id_be = fragment.port_be;
 	return lb_conn_find(env, &d->flow) &&
 	       (!(d->flow.conn.word & LB_CONN_REPLY) || d->id_be == lb_fragment_client(&d->flow.conn));
+}
+
+/* A standby has relayed the first fragment, so the later ones are to follow it to the holder. */
+lb_cold int lb_direct_note_relayed(struct lb_env *env, const struct lb_directed *d)
+{
+	if (env && d)
+		lb_direct_fragment_put(env, d, &(struct lb_fragment){.via = lb_fragment_time(env) | LB_FRAGMENT_RELAYED});
+	return 0;
+}
+
+lb_cold int lb_direct_was_relayed(struct lb_env *env, const struct lb_directed *d)
+{
+	struct lb_fragment fragment = {0};
+
+	if (!env || !d || lb_direct_fragment_get(env, d, &fragment))
+		return 0;
+	return (fragment.via & LB_CONN_KIND) == LB_FRAGMENT_RELAYED && lb_fragment_is_fresh(env, &fragment);
 }
 
 /* Is it a client's entry that lasts for one datagram? */

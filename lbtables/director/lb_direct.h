@@ -39,6 +39,16 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
 }
 
+/* A packet for the holder. d->datagram is as the search for a reply has left it. The TTL ends a loop between two standbys. */
+lb_inline int lb_direct_to_holder(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p)
+{
+	if (p->ttl <= 1)
+		return lb_direct_drop(d, LB_REASON_DROP_TTL);
+	if (p->fragment_first)
+		lb_direct_note_relayed(env, d);
+	return lb_direct_relay(d);
+}
+
 /* A client's packet for a port with servers. */
 lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
 				const struct lb_ip *p, struct lb_port port)
@@ -73,7 +83,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->target_port_be = port.target_port_be;
 	if (action != LB_DIRECT_TRACK && LB_PEEK(director->defers)) {
 		if (lb_is_for_holder(env, d, p->ipv6))
-			return lb_direct_relay(d);
+			return lb_direct_to_holder(env, d, p);
 		if (lb_awaits_last_copies(env, d, p->ipv6))
 			return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	}
@@ -258,7 +268,7 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 		action = lb_direct_frontend(env, director, d, p, addressed);
 		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) &&
 		    lb_is_reply_for_holder(env, d, p->daddr_be, 0))
-			return lb_direct_relay(d);
+			return lb_direct_to_holder(env, d, p);
 	}
 	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over) && lb_direct_stray(env, d, p->daddr_be))
 		return LB_DIRECT_DROP;
@@ -311,8 +321,10 @@ lb_inline int lb_direct_find(struct lb_env *env, const struct lb_config *config,
 		action = opened;
 	} else if (p->fragment_later) {
 		d->flow.conn.addrs = p->addrs;
-		if (!addressed || !lb_direct_find_fragment(env, lb_fragment_of(d, p)))
+		if (!addressed)
 			return LB_DIRECT_SKIP;
+		if (!lb_direct_find_fragment(env, lb_fragment_of(d, p)))
+			return lb_direct_was_relayed(env, d) ? lb_direct_to_holder(env, d, p) : LB_DIRECT_SKIP;
 		action = d->flow.conn.word & LB_CONN_REPLY ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
 	} else {
 		action = lb_direct_ports(env, config, director, d, p, addressed);

@@ -126,6 +126,8 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	if (action != LB_DIRECT_SKIP)
 		return lb_direct6_found(env, d, &p, action);
 	if (p6->own) {
+		if (p.fragment_later && addressed && lb_direct_was_relayed(env, d))
+			return lb_direct_to_holder(env, d, &p);
 		p.daddr_be = p6->handle_be;
 		d6->flow = (struct lb_conn6){.client = p6->client};
 		lb_direct_key(d, &p, p.addrs, 0);
@@ -134,7 +136,7 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 		else if (addressed && lb_direct_find_fragment(env, lb_fragment_of(d, &p)))
 			action = LB_DIRECT_TO_SERVER;
 		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) && lb_direct6_is_reply_for_holder(env, d))
-			return lb_direct_relay(d);
+			return lb_direct_to_holder(env, d, &p);
 	}
 	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over))
 		return lb_direct6_stray(env, d);

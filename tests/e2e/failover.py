@@ -156,6 +156,9 @@ class Pair(Balancers):
             connections.open(in_both(FRONT), 4)
         with self.keeps_udp():
             self.judge(made)
+        for address in in_both(FRONT):
+            fragmented = "x" * 4000
+            self.assertTrue(send_until_answered(self.udp(address, ECHO), fragmented).endswith(fragmented))
         self.assertGreater(reasons(holder)["relayed"], 0)
 
     def test_standby_reaches_the_service_itself(self):

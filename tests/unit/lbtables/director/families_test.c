@@ -224,6 +224,76 @@ static void the_last_hop_is_answered(void **state)
 	assert_true(upper_check_valid(packet_at(&p, 14)));
 }
 
+/* Makes the node a standby with one server of each family. */
+static void stand_by(void)
+{
+	const struct balancing by_arp = {
+	    .scheduler = BALANCING_RR, .announce = BALANCING_ANNOUNCE_ARP, .address_count = 1, .addresses_be = {htonl(BED_VIP)}};
+
+	serve(bed, LB_FORWARD_FULLNAT, 2, by_arp);
+	for (uint16_t port = 100; port < 102; port++) /* replies are expected only from servers that have had flows */
+		assert_int_equal(send_to(bed, from6(IP6(0xc, 0, 2), port), TCP_SYN).action, LB_DIRECT_TO_SERVER);
+	bed->tables.director.director->defers = LB_DEFERS_TO_HOLDER | LB_DEFERS_TO_HOLDER << LB_DEFERS_IPV6_SHIFT;
+}
+
+enum { FIRST, LAST };
+
+/* One half of a datagram. Returns the action. */
+static int send_fragment(struct ends e, uint32_t id, uint32_t half, uint8_t hops)
+{
+	enum { HALF = 64, UDP_HEADER = 8 };
+	struct packet p;
+	uint8_t *ip;
+
+	families_build(&p, e, 0, 2 * HALF - UDP_HEADER);
+	ip = packet_at(&p, 14);
+	ip[ip_is_6(ip) ? 7 : 8] = hops;
+	packet_fragment(&p, id, half * HALF, (half + 1) * HALF);
+	return families_send(bed, &p, false).action;
+}
+
+/* Two requests and two replies, of flows that the node does not know. */
+static struct ends unknown_flow(uint32_t i)
+{
+	const struct ends flows[] = {
+	    from6(IP6(0xc, 0, 1), 1),
+	    from4(1),
+	    {families_server(1, LB_FORWARD_FULLNAT).address6, BED_VIP6, BED_TARGET, 40000},
+	    {bed_mapped(BED_SERVER(2)), bed_mapped(BED_VIP), BED_TARGET, 40000},
+	};
+
+	return flows[i];
+}
+
+static void a_standby_relays_all_fragments_of_a_datagram(void **state)
+{
+	(void)state;
+	stand_by();
+	for (uint32_t i = 0; i < 4; i++) {
+		struct ends e = unknown_flow(i);
+
+		assert_int_equal(send_fragment(e, 7, FIRST, 64), LB_DIRECT_RELAY);
+		assert_int_equal(send_fragment(e, 7, LAST, 64), LB_DIRECT_RELAY);
+		assert_int_equal(send_fragment(e, 8, LAST, 64), LB_DIRECT_SKIP);
+
+		e.sport = e.dport = 9; /* the ID again, in a datagram that is not the director's */
+		assert_int_equal(send_fragment(e, 7, FIRST, 64), LB_DIRECT_SKIP);
+		assert_int_equal(send_fragment(e, 7, LAST, 64), LB_DIRECT_SKIP);
+	}
+}
+
+/* Two standbys may each take the other for the holder. */
+static void a_standby_relays_nothing_beyond_its_last_hop(void **state)
+{
+	(void)state;
+	stand_by();
+	for (uint32_t i = 0; i < 4; i++) {
+		assert_int_not_equal(send_fragment(unknown_flow(i), 7, FIRST, 1), LB_DIRECT_RELAY);
+		assert_int_equal(send_fragment(unknown_flow(i), 7, FIRST, 64), LB_DIRECT_RELAY);
+		assert_int_equal(send_fragment(unknown_flow(i), 7, LAST, 1), LB_DIRECT_DROP);
+	}
+}
+
 static void nat_dr_and_local_do_not_cross_families(void **state)
 {
 	(void)state;
@@ -252,6 +322,8 @@ int main(void)
 	    CASE(a_reply_needs_the_whole_addresses),
 	    CASE(ipv4_udp_is_cut_for_ipv6_and_needs_a_checksum),
 	    CASE(the_last_hop_is_answered),
+	    CASE(a_standby_relays_all_fragments_of_a_datagram),
+	    CASE(a_standby_relays_nothing_beyond_its_last_hop),
 	    CASE(nat_dr_and_local_do_not_cross_families),
 	};
 
