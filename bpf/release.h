@@ -8,20 +8,22 @@
 
 enum { FL_IN_ORDER = -17 }; /* no action of tc */
 
-/* The first fragment arrives again, and the held ones after it. */
+/* For a first fragment. Returns FL_IN_ORDER or an action of tc. */
 static __always_inline int fl_reorder_release(struct __sk_buff *skb, const struct lb_fragment_key *key)
 {
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
 	const struct lb_ipsec *ipsec = FL_LOOKUP(fl_ipsec, 0);
+	const uint32_t mark = skb->mark;
 	uint32_t ifindex = skb->ifindex;
 
 	if (cutter && ipsec && ifindex == ipsec->device) /* fl_unwrap must not see a frame twice */
 		ifindex = cutter->in;
 	if (skb->cb[FL_CB_HAIRPIN])
 		skb->mark = FL_CUT | FL_CUT_HAIRPIN;
-	fl_release(skb, key, ifindex, BPF_F_INGRESS, 0);
-	bpf_map_delete_elem(&fl_held, &(struct fl_held_key){*key, 0}); /* if that failed, it must not be tried for ever */
-	return TC_ACT_STOLEN;
+	if (!fl_release_behind(skb, key, ifindex))
+		return TC_ACT_SHOT;
+	skb->mark = mark;
+	return FL_IN_ORDER;
 }
 
 /* total: the fragment's IP length. Returns FL_IN_ORDER or an action of tc. */
@@ -30,10 +32,8 @@ static __always_inline int fl_put_in_order(struct __sk_buff *skb, const struct l
 	struct lb_env env = {0};
 
 	if (!later) {
-		if (fl_has_held(key))
-			return fl_reorder_release(skb, key);
 		lb_reorder_note(&env, key, 0);
-		return FL_IN_ORDER;
+		return fl_has_held(key) ? fl_reorder_release(skb, key) : FL_IN_ORDER;
 	}
 	/* The kernel may still have a use for a fragment that cannot be held. */
 	if (!lb_reorder_is_early(&env, key, total) || skb->len - LB_ETH_LEN > FL_HELD_BYTES ||

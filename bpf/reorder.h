@@ -2,8 +2,8 @@
 #ifndef FL_BPF_REORDER_H
 #define FL_BPF_REORDER_H
 /*
- * tc holds the fragments that are ahead of their first one (lb_reorder.h). When that comes, they all arrive again on its
- * interface, in order. This runs before the decision, so it serves the mesh, the director and the node's own sockets alike.
+ * tc holds the fragments that are ahead of their first one (lb_reorder.h). When that comes, they arrive again on its
+ * interface, behind it. This runs before the decision, so it serves the mesh, the director and the node's own sockets alike.
  */
 #include "bpf/release.h"
 #include "bpf/skb.h"

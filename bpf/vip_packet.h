@@ -40,7 +40,7 @@ lb_global int fl_vip_receive(struct __sk_buff *skb, uint32_t ifindex)
 	if (q->result == LB_VIP_EARLY)
 		fl_hold(skb, &q->datagram);
 	else if (q->fragment_first && fl_has_held(&q->datagram))
-		fl_release(skb, &q->datagram, ifindex, 0, q->to.saddr_be);
+		fl_release(skb, &q->datagram, ifindex, q->to.saddr_be);
 	else
 		return fl_skb_to_task(skb, ifindex);
 	return TC_ACT_SHOT;
@@ -66,10 +66,8 @@ static __always_inline bool fl_vip_send(struct __sk_buff *skb, struct lb_env *en
 	struct lb_vip_query *q = FL_CPU(vip_query);
 
 	fl_vip_read(skb, skb->ifindex, false, q);
-	if (q->fragment_first && fl_has_held(&q->datagram)) { /* all of them come here again, now in order */
-		fl_release(skb, &q->datagram, skb->ifindex, BPF_F_INGRESS, 0);
+	if (q->fragment_first && fl_has_held(&q->datagram) && !fl_release_behind(skb, &q->datagram, skb->ifindex))
 		return false;
-	}
 	lb_vip_translate(env, q, false);
 	fl_vip_count_flow(q);
 	if (q->result == LB_VIP_EARLY)

@@ -7,9 +7,10 @@ A node with ordinary servers, from its first file to its detach, and the loss of
 """
 import json
 import signal
+import socket
 import unittest
 
-from support import WEB, Http, ask_udp, make_socket, reasons, start_lab, wait_for
+from support import WEB, Http, ask_udp, fragments, inside, make_socket, reasons, start_lab, wait_for
 from lab.announced import routes, wait_holder
 from lab.connections import Connections
 from lab.servers import ECHO, HTTP, LINES, VIP, Farm, Programs, service
@@ -129,6 +130,25 @@ class OptionsTest(NodeCase):
         self.assertEqual(self.answers(f"{FLOATING}:{WEB}"), {"web1": 20})
         self.assertEqual(self.answers(f"{VIP}:{WEB}"), {"web2": 20})
         self.assertEqual(self.client.flows(f"{self.node.ip}:{WEB}", 3).errors, {"refused": 3})
+
+
+class FragmentsTest(NodeCase):
+    def test_first_fragment_comes_late_and_is_too_long_for_the_tunnel(self):
+        """The others are released behind it, and have to wait again while it is fragmented."""
+        server = self.webs[0].prepare("dr")
+        server.unwrap()
+        self.node.start_daemon({"vips": [VIP], "services": [service("echo", ECHO, ECHO, [server], ("udp",), forward="ipip")]}, timeout=WAIT_S)
+        self.assertTrue(ask_udp(self.client, VIP, port=ECHO))
+        asking = self.enterContext(make_socket(self.client, socket.SOCK_DGRAM))
+        asking.connect((VIP, ECHO))
+        raw = self.enterContext(inside(self.client, lambda: socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)))
+        payload = b"".join(b"%04d" % i for i in range(1000))
+        for number, order in enumerate(((2, 0, 1), (2, 1, 0), (1, 0, 2)), 1):
+            parts = fragments(asking.getsockname(), (VIP, ECHO), payload, number, size=1480)
+            for index in order:
+                raw.sendto(parts[index], (VIP, 0))
+            self.assertTrue(asking.recv(65535).endswith(payload))
+        self.assertLess(reasons(self.node)["fragment_held"], 30)
 
 
 class LifeTest(NodeCase):

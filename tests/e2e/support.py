@@ -236,6 +236,14 @@ def ip_checksum(header):
     return ~total & 0xffff
 
 
+def fragments(source, destination, payload, number, size=1000):
+    """A UDP datagram without a checksum, in IP packets that carry `size` bytes. The kernel fills in their checksums."""
+    whole = struct.pack("!HHHH", source[1], destination[1], 8 + len(payload), 0) + payload
+    return [struct.pack("!BBHHHBBH4s4s", 0x45, 0, 0, number, at // 8 | (0x2000 if at + size < len(whole) else 0), 64,
+                        socket.IPPROTO_UDP, 0, socket.inet_aton(source[0]), socket.inet_aton(destination[0])) +
+            whole[at:at + size] for at in range(0, len(whole), size)]
+
+
 def checksum_errors(lab):
     """Where segments came with a wrong checksum: {place: {counter: how many}}."""
     places = [*lab.hosts, *lab.clients, *(task for host in lab.hosts for task in host.tasks.values())]

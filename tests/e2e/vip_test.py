@@ -11,11 +11,10 @@ import contextlib
 import errno
 import os
 import socket
-import struct
 import unittest
 
 from overlays import PORT, Member, Plane
-from support import inside, reasons, start_lab, wait_for
+from support import fragments, inside, reasons, start_lab, wait_for
 
 VNI, VIP, WAIT_S = 4097, "10.0.1.200", 20
 BEHIND = """set -e
@@ -30,14 +29,6 @@ nsenter --net=/run/netns/asker sh -ec 'echo 1 > /proc/sys/net/ipv4/ip_forward
 nft "add table ip gateway; add chain ip gateway out { type nat hook postrouting priority 100; }"
 nft "add rule ip gateway out ip saddr 192.168.7.0/24 masquerade"'
 """
-
-
-def fragments(source, destination, payload, number):
-    """A UDP datagram without a checksum, in IP packets of 1,000 bytes. The kernel fills in their checksums."""
-    whole = struct.pack("!HHHH", source[1], destination[1], 8 + len(payload), 0) + payload
-    return [struct.pack("!BBHHHBBH4s4s", 0x45, 0, 0, number, at // 8 | (0x2000 if at + 1000 < len(whole) else 0), 64,
-                        socket.IPPROTO_UDP, 0, socket.inet_aton(source[0]), socket.inet_aton(destination[0])) +
-            whole[at:at + 1000] for at in range(0, len(whole), 1000)]
 
 
 class VirtualIp(unittest.TestCase):
