@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Frames that the lab's switch loses while every carrier stays up. A match is the beginning of an nftables rule."""
 import contextlib
-import ipaddress
 import itertools
 
 _tables = itertools.count()
@@ -14,7 +13,8 @@ def port(protocol, number):
 EVERYTHING = ("",)
 LARGE = ("meta length > 1450",)
 NEIGHBOURS = ("ether type arp", "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert }")
-PROBES = ("arp saddr ip 0.0.0.0", "ip6 saddr :: icmpv6 type nd-neighbor-solicit")
+PROBES = ("arp saddr ip 0.0.0.0", "ip6 saddr :: icmpv6 type nd-neighbor-solicit",
+          "ip6 length > 32 icmpv6 type nd-neighbor-solicit")  # an ordinary solicitation has no option but the sender's MAC
 
 
 def gratuitous(address):
@@ -22,13 +22,6 @@ def gratuitous(address):
     if ":" in address:
         return ("icmpv6 type nd-neighbor-advert @th,33,1 0",)
     return (f"arp saddr ip {address} arp daddr ip {address}",)
-
-
-def requests(address):
-    """Questions for the address's MAC. A solicitation has its target at bit 64."""
-    if ":" in address:
-        return (f"icmpv6 type nd-neighbor-solicit @th,64,128 {int(ipaddress.ip_address(address)):#x}",)
-    return (f"arp operation request arp daddr ip {address}",)
 
 
 def flooded(matches):

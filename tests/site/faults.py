@@ -60,7 +60,7 @@ def no_carrier(site, node):
 @contextmanager
 def suppression(site):
     """As with a leaf of EVPN for each node. The router and the servers still learn of a move, as from its control plane."""
-    matches = switch.flooded([*switch.PROBES, *switch.requests(site.address), *switch.gratuitous(site.address)])
+    matches = switch.flooded([*switch.PROBES, *switch.gratuitous(site.address)])
     with switch.dropping(site.lab, switch.between("host*", "host*", matches)):
         yield site.note("  the switch floods no probes and no announcements between the nodes")
 
