@@ -393,8 +393,8 @@ static void tell_election(struct sync_peers *all)
 		peer->mtu = p->mtu;
 		peer->is_incomplete = p->renew_ms;
 		peer->has_left = p->left_ms;
-		peer->is_sending = status_of(all, p)->state == DP_SYNC_CURRENT;
-		if (peer->is_sending)
+		peer->has_no_daemon = status_of(all, p)->state == DP_SYNC_REFUSES;
+		if (status_of(all, p)->state == DP_SYNC_CURRENT)
 			peer->copied_ms = p->scan_ms;
 		if (has_own_flows(all, p))
 			peer->revision = revision_of(p);

@@ -64,7 +64,7 @@ bool election_awaits_last_copies(const struct election *e, uint64_t now_ms)
 {
 	const struct standing_peer *former = standing_peer(&e->peers, e->handover.former_be);
 
-	if (!former || !former->is_sending || !announce_is_within(e->handover.taken_ms, LAST_COPIES_MS, now_ms))
+	if (!former || former->has_no_daemon || !announce_is_within(e->handover.taken_ms, LAST_COPIES_MS, now_ms))
 		return false;
 	return former->copied_ms < e->handover.taken_ms + LAST_FLOW_MS;
 }

@@ -19,7 +19,7 @@ enum {
 struct standing_peer {
 	uint32_t vtep_be;
 	uint32_t mtu;                      /* of its uplink; 0: unknown */
-	bool is_sending;                   /* its channel is up, and has had the whole table */
+	bool has_no_daemon;                /* its machine refuses the channel */
 	bool is_incomplete;                /* this node has dropped some */
 	bool has_left;                     /* the configuration, which it may not know */
 	uint64_t copied_ms;                /* when this node last had all its flows; 0: never */

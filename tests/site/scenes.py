@@ -313,6 +313,13 @@ def handovers(site):
         suffer(site, "the holder stops", ORDERLY, faults.stopped(site, site.holder), 0)
 
 
+@scene(layouts=("cluster",))
+def leave_and_remove(site):
+    """The holder leaves and is removed at once, five times. Its peers then renew their channels during the handover."""
+    for _ in range(5):
+        suffer(site, "the holder leaves", ORDERLY, members.left(site, site.holder), 1)
+
+
 @scene()
 def upgrade(site):
     """The nodes of --build restart as this tree's build, one by one. Then the holder loses power."""

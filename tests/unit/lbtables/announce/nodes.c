@@ -177,7 +177,7 @@ static void tell_facts(int node)
 		if (facts.has_servers)
 			peers->at[peers->count++] =
 			    (struct standing_peer){.vtep_be = vtep_of(peer),
-						   .is_sending = !site.nodes[peer].is_powered || site.nodes[peer].has_daemon,
+						   .has_no_daemon = site.nodes[peer].is_powered && !site.nodes[peer].has_daemon,
 						   .copied_ms = n->copied_ms[peer],
 						   .revision = revision_of(n->peer_revision[peer])};
 	}
