@@ -2,7 +2,6 @@
 #include "dataplane/sync/sync.h"
 
 #include <errno.h>
-#include <ifaddrs.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -346,20 +345,6 @@ int sync_apply(struct sync **sync, struct sync_setup setup, const struct dp_mesh
 	return follow_mesh(sync, setup, mesh->directors ? &among_directors : mesh, error);
 }
 
-static void spare_addresses(struct lb_director *director)
-{
-	struct ifaddrs *all;
-
-	if (getifaddrs(&all))
-		return;
-	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
-		const struct ip_address address = ip_address_of_socket(a->ifa_addr);
-
-		copies_spare_address(director, &address.in6);
-	}
-	freeifaddrs(all);
-}
-
 /* Nothing is news while the node starts, or while a peer's connection is renewed. */
 static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 {
@@ -372,7 +357,7 @@ static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 			       dp_sync_state_text(now->peers[i].state));
 }
 
-bool sync_work(struct sync *s, bool addresses_changed, director_added *added, void *context)
+bool sync_work(struct sync *s, director_added *added, void *context)
 {
 	uint64_t ids[LB_SERVERS_MAX / 64];
 	struct dp_sync status;
@@ -381,8 +366,6 @@ bool sync_work(struct sync *s, bool addresses_changed, director_added *added, vo
 		return false;
 	if (s->map_error)
 		sync_follow_tables(s);
-	if (addresses_changed && !s->map_error)
-		spare_addresses(s->maps.tables.director.director);
 	eventfd_read(s->to_driver, &(eventfd_t){0});
 	lock(s);
 	status = s->peers.status;

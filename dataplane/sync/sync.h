@@ -26,7 +26,7 @@ void sync_hold_imports(struct sync *sync, bool holds);
 void sync_follow_tables(struct sync *sync);
 
 /* Once a second, and after events. It reports the servers that imports have added. True: the node still awaits its peers' flows. */
-bool sync_work(struct sync *sync, bool addresses_changed, director_added *added, void *context);
+bool sync_work(struct sync *sync, director_added *added, void *context);
 /* As of that call. It is quicker than the tunnel's probes to notice a peer that has started. */
 bool sync_has_peer(const struct sync *sync);
 /* Likewise: its last peer has gone, and the next apply ends it. */

@@ -21,12 +21,18 @@ static bool is_left_to_holder(const struct election *e, const struct lb_announce
 /* Rule 12. */
 bool election_relays(const struct election *e)
 {
+	bool has_holder = false;
+
 	if (!e->facts.has_servers || e->table->skipped)
 		return false;
-	FOR_EACH_ENTRY (e, entry)
-		if ((entry->methods & LB_ANNOUNCE_ARP) && !is_homed(entry) && !is_left_to_holder(e, entry))
+	FOR_EACH_ENTRY (e, entry) {
+		if (!(entry->methods & LB_ANNOUNCE_ARP) || is_homed(entry))
+			continue;
+		if (!is_left_to_holder(e, entry))
 			return false;
-	return true;
+		has_holder = true;
+	}
+	return has_holder;
 }
 
 void handover_hear(struct election *e, const struct lb_heard *heard)

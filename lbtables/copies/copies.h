@@ -93,6 +93,6 @@ uint32_t copies_origin(struct copies *c, uint64_t id);
 void copies_doubt(struct copies *c, uint32_t origin);
 void copies_purge(struct copies *c, uint32_t origin);
 
-/* The node's own sockets get their replies at this address, also just after a takeover (lb_direct_stray). */
+/* The node's own sockets get their replies at this address, also at a standby and just after a takeover (lb_may_be_reply). */
 void copies_spare_address(struct lb_director *director, const struct in6_addr *address);
 #endif

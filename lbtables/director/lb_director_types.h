@@ -71,7 +71,7 @@ struct lb_director {
 	uint32_t steer_mtu;
 	uint16_t routing; /* LB_ROUTING_* */
 	uint16_t awaits;  /* enum lb_awaits */
-	/* A bit for the address and port of each server whose replies are translated. With peers, one for port 0 of each own address,
+	/* A bit for the address and port of each server whose replies are translated. One for port 0 of each own address,
 	 * and one for each UDP port of a service that has had replies at a peer. */
 	uint64_t filter[LB_SERVER_FILTER_WORDS];
 };

@@ -11,7 +11,7 @@ from premises import FAMILIES, QUICK_CHECK, WAIT_S, Premises
 from support import connect, inside, make_socket, wait_for
 from lab.announced import announced, routes
 from lab.machine import twin
-from lab.servers import VIP, VIP6, service
+from lab.servers import HTTP, VIP, VIP6, service
 
 FLOATING, GATEWAY, EXPORTED = "10.99.0.200", "10.97.0.200", "241"
 
@@ -69,6 +69,18 @@ class OffersTest(Premises, unittest.TestCase):
         wait_for(lambda: EXPORTED in routes(self.node, VIP), WAIT_S, "the route is exported")
         self.add(self.node, "route", f"unreachable {self.one.ip}")
         wait_for(lambda: EXPORTED not in routes(self.node, VIP), WAIT_S, "the route is withdrawn")
+
+    def test_standby_without_peers_reaches_the_servers_itself(self):
+        check = {"type": "tcp", **QUICK_CHECK}
+        self.serve(self.both([self.one], address=FLOATING, announce="arp", check=check))
+        first = self.holder(FLOATING)
+        self.wait_served(FLOATING)
+        first.link(False)
+        self.addCleanup(first.link, True)
+        self.holder(FLOATING, other_than=first)
+        first.link(True)
+        wait_for(lambda: announced(first)[FLOATING]["state"] == "standby", WAIT_S, "the former holder stands by")
+        connect(first, self.one.ip, HTTP).close()
 
     def test_addresses_of_nat_move_with_the_servers_gateway(self):
         addresses = [f"10.99.0.{n}" for n in range(210, 218)]

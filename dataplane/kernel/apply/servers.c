@@ -2,6 +2,7 @@
 #include "dataplane/kernel/apply/servers.h"
 
 #include <errno.h>
+#include <ifaddrs.h>
 #include <string.h>
 
 #include "dataplane/clock.h"
@@ -142,9 +143,25 @@ bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, 
 	return is_set;
 }
 
+static void spare_addresses(struct lb_director *director)
+{
+	struct ifaddrs *all;
+
+	if (getifaddrs(&all))
+		return;
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		const struct ip_address address = ip_address_of_socket(a->ifa_addr);
+
+		copies_spare_address(director, &address.in6);
+	}
+	freeifaddrs(all);
+}
+
 void servers_follow_sync(struct dataplane *dp, bool addresses_changed)
 {
-	dp->servers.awaits_flows = sync_work(dp->sync, addresses_changed, server_added, dp);
+	if (addresses_changed && tables_of(dp))
+		spare_addresses(tables_of(dp)->director);
+	dp->servers.awaits_flows = sync_work(dp->sync, server_added, dp);
 	survival_work(dp);
 }
 
