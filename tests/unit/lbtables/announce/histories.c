@@ -345,6 +345,7 @@ static void expect_last_copies(int holder)
 	for (moved_ms = site.now_ms; election_awaits_last_copies(&successor->election, site.now_ms);)
 		step();
 	expect(successor->copied_ms[holder] > moved_ms, "the successor opens no UDP flow before the last copies");
+	moved_ms = successor->election.handover.taken_ms; /* another address may have moved a tick later */
 	expect(site.now_ms <= moved_ms + ELECTION_TICK_MS + 2ULL * STEP_MS, "the last copies come at once");
 }
 
