@@ -29,7 +29,7 @@ class CheckWaysTest(Premises, unittest.TestCase):
 
     def check_source(self, **keys):
         self.add(self.node, "address", f"{SOURCE}/24 dev eth0")
-        self.serve([service("web", 80, 80, [self.one], **keys)])
+        self.serve(self.both([self.one], **keys)[:1])
         self.wait_health("up", self.one.ip)
 
     def test_check_leaves_from_fullnats_source(self):
