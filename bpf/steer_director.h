@@ -31,7 +31,7 @@ lb_global int fl_steer_director(struct xdp_md *ctx)
 	struct lb_env env = {0};
 	struct lb_port port;
 	struct lb_ip p;
-	bool addressed, may_relay;
+	bool addressed;
 
 	if (!config || !director || frame.data + LB_AT_L4 > frame.end ||
 	    lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
@@ -41,6 +41,8 @@ lb_global int fl_steer_director(struct xdp_md *ctx)
 	/* Only the flow tells a reply from an answer to the node's own socket, such as a health check's. */
 	lb_direct_key(&s->d, &p, p.addrs, LB_CONN_REPLY);
 	if (addressed && lb_server_filter_has(director, lb_server_filter_bit(&s->d.flow.conn)) && lb_conn_find(&env, &s->d.flow)) {
+		if (lb_is_holders_flow(&env, director, s->d.flow.conn.word, 0))
+			return FL_STEER_KERNEL;
 		if (fl_direct_is_for_node(config, s) || (s->d.flow.conn.word & LB_CONN_IPV6) ||
 		    (director->routing & LB_ROUTING_RULES))
 			return FL_STEER_KERNEL;
@@ -56,8 +58,9 @@ lb_global int fl_steer_director(struct xdp_md *ctx)
 		return FL_STEER_SKIP;
 	if (!addressed || lb_access_keeps_out(&env, &port, p.saddr_be, p.daddr_be))
 		return FL_STEER_KERNEL;
-	may_relay = lb_defers(director, LB_DEFERS_TO_HOLDER, 0) && (lb_ring_options(&env, port.ring) & LB_POOL_BY_ARP);
-	if (p.total <= lb_read_once32(&director->steer_mtu) && !may_relay && !lb_ring_has_tasks(&env, port.ring))
+	if (lb_defers(director, LB_DEFERS_TO_HOLDER, 0) && (lb_ring_options(&env, port.ring) & LB_POOL_BY_ARP))
+		return FL_STEER_KERNEL;
+	if (p.total <= lb_read_once32(&director->steer_mtu) && !lb_ring_has_tasks(&env, port.ring))
 		return FL_STEER_FORWARDER;
 	lb_direct_key(&s->d, &p, p.addrs, 0);
 	return !lb_is_opening(&p) && fl_steer_flow(&env, config, &s->d.flow, p.total) ? FL_STEER_FORWARDER : FL_STEER_KERNEL;

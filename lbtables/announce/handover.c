@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* Where a packet goes whose flow the node lacks: rules 12 and 13 of README.md. The kernel may yield between two ticks, so these need none. */
+/* Where a packet goes after a move: rules 12 and 13 of README.md. The kernel may yield between two ticks, so these need none. */
 #include "lbtables/announce/internal.h"
 
 enum {

@@ -2,10 +2,10 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_DEFER_H
 #define FL_LBTABLES_DIRECTOR_LB_DEFER_H
 /*
- * The packets that a node has no flow for, and makes none for, because another node may have it.
+ * The packets that a node leaves to another node, or to that node's copies.
  *
- * A router or a server may go on sending to a former holder. A flow that opened there would get its replies at the successor, which
- * has the copy late, or never if the former holder's daemon has ended. So a standby relays what it does not know to the holder.
+ * A router or a server may go on sending to a former holder. That node cannot trust its flows: they lag, or have stopped with its daemon,
+ * and the holder gives their source ports to other clients. So a standby relays such packets, as if their sender had followed.
  *
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
  * It does so only where servers reply, because nobody else repeats a dropped datagram.
@@ -32,7 +32,7 @@ lb_inline uint32_t lb_ring_options(struct lb_env *env, uint32_t ring)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
-/* For a client's packet whose lookup in d->flow has missed. The holder's packets for a server on this node, and the node's own, stay. */
+/* For a client's packet, with d->ring. The holder's packets for a server on this node, and the node's own, stay. */
 lb_cold int lb_is_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
@@ -56,7 +56,7 @@ lb_inline bool lb_pool_needs_no_copies(struct lb_env *env, uint32_t id)
 	return pool6 && !LB_PEEK(pool6->source_count);
 }
 
-/* For the same packet, with d->target_port_be. A flow that ends with its first datagram or reply has no later one. */
+/* For a client's packet that has no flow, with d->target_port_be. A flow that ends with its first datagram or reply has no later one. */
 lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
@@ -78,15 +78,41 @@ lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *
 	return !lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->target_port_be);
 }
 
+lb_inline bool lb_is_machines_address(const struct lb_director *director, uint32_t address_be)
+{
+	return lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = address_be}));
+}
+
 /* Does the packet with the key in d->flow come from a server's port, and go to none of the machine's own addresses? */
 lb_inline bool lb_may_be_reply(const struct lb_director *director, const struct lb_directed *d, uint32_t destination_be)
 {
 	return lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) &&
-	       !lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = destination_be}));
+	       !lb_is_machines_address(director, destination_be);
+}
+
+/* Is the flow with this word one that the holder directs? */
+lb_inline bool lb_is_holders_flow(struct lb_env *env, const struct lb_director *director, uint64_t word, uint32_t is_ipv6)
+{
+	return lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6) && (lb_conn_options(env, word) & LB_POOL_BY_ARP);
+}
+
+/* For a reply whose entry is in d->flow. Only a source that has moved leads to the holder: a nat server names the client. */
+lb_cold int lb_is_known_reply_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director || LB_ENV_HAIRPIN(env) || (d->flow.conn.word & LB_CONN_LOCAL))
+		return 0;
+	if (!lb_is_holders_flow(env, director, d->flow.conn.word, is_ipv6))
+		return 0;
+	if (!((d->flow.conn.addrs ^ d->flow.conn.to_addrs) >> 32))
+		return 0;
+	return !lb_is_machines_address(director, (uint32_t)(d->flow.conn.addrs >> 32));
 }
 
 /* For a packet to a frontend's address that has no flow. The kernel itself routes those to a floating address. */
-lb_cold int lb_is_reply_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t destination_be, uint32_t is_ipv6)
+lb_cold int lb_is_unknown_reply_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t destination_be,
+					   uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 	uint32_t index;

@@ -57,6 +57,9 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 
 	d->opening = lb_is_opening(p);
 	d->placed = p->ttl == LB_TTL_PLACED;
+	d->ring = port.ring;
+	if (LB_PEEK(director->defers) && lb_is_for_holder(env, d, p->ipv6))
+		return lb_direct_to_holder(env, d, p);
 	if (lb_conn_lookup(env, director, &d->flow)) {
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 		const uint32_t state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_DOWN;
@@ -77,16 +80,11 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 			return action;
 		}
 	}
-	d->ring = port.ring;
 	if (action != LB_DIRECT_TRACK && lb_is_for_tasks(env, d, p->icmp != 0))
 		return LB_DIRECT_SKIP;
 	d->target_port_be = port.target_port_be;
-	if (action != LB_DIRECT_TRACK && LB_PEEK(director->defers)) {
-		if (lb_is_for_holder(env, d, p->ipv6))
-			return lb_direct_to_holder(env, d, p);
-		if (lb_awaits_last_copies(env, d, p->ipv6))
-			return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
-	}
+	if (action != LB_DIRECT_TRACK && LB_PEEK(director->defers) && lb_awaits_last_copies(env, d, p->ipv6))
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	if (p->icmp)
 		return lb_direct_drop(d, LB_REASON_DROP_ICMP_NO_FLOW);
 	if (action == LB_DIRECT_TRACK)
@@ -219,6 +217,8 @@ lb_inline int lb_direct_reply(struct lb_env *env, const struct lb_director *dire
 	lb_direct_key(d, p, addrs, LB_CONN_REPLY);
 	if (!lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) || !lb_conn_lookup(env, director, &d->flow))
 		return LB_DIRECT_SKIP;
+	if (LB_PEEK(director->defers) && lb_is_known_reply_for_holder(env, d, 0))
+		return lb_direct_to_holder(env, d, p);
 	d->now = LB_ENV_TICK(env);
 	return d->flow.conn.word & LB_CONN_IPV6 ? LB_DIRECT_TO_CLIENT
 						: lb_direct_follow(env, d, p, LB_DIRECT_TO_CLIENT); /* else lb_direct6 does */
@@ -267,7 +267,7 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 	if (action == LB_DIRECT_SKIP && lb_is_own(env, config, p->daddr_be)) {
 		action = lb_direct_frontend(env, director, d, p, addressed);
 		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) &&
-		    lb_is_reply_for_holder(env, d, p->daddr_be, 0))
+		    lb_is_unknown_reply_for_holder(env, d, p->daddr_be, 0))
 			return lb_direct_to_holder(env, d, p);
 	}
 	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over) && lb_direct_stray(env, d, p->daddr_be))

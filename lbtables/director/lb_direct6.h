@@ -69,6 +69,8 @@ lb_inline int lb_direct6_reply(struct lb_env *env, const struct lb_director *dir
 		return LB_DIRECT_SKIP;
 	if (!lb_direct6_is_from_server(env, d))
 		return LB_DIRECT_SKIP;
+	if (p->ipv6 && !p->fragment_later && LB_PEEK(director->defers) && lb_is_known_reply_for_holder(env, d, 1))
+		return lb_direct_to_holder(env, d, p);
 	d->now = LB_ENV_TICK(env);
 	return p->fragment_later ? LB_DIRECT_TO_CLIENT : lb_direct_follow(env, d, p, LB_DIRECT_TO_CLIENT);
 }
@@ -98,7 +100,7 @@ lb_cold int lb_direct6_is_reply_for_holder(struct lb_env *env, struct lb_directe
 	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
 	const struct lb_packet6 *p6 = director ? lb_packet6(env) : (const struct lb_packet6 *)0;
 
-	return director && p6 && lb_is_reply_for_holder(env, d, lb_conn_name(director, p6->frontend), 1);
+	return director && p6 && lb_is_unknown_reply_for_holder(env, d, lb_conn_name(director, p6->frontend), 1);
 }
 
 /* For an IPv6 frame. Returns enum lb_direct_action. addressed: as in lb_direct. */
@@ -125,9 +127,9 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 	action = addressed ? lb_direct6_reply(env, director, d, &p) : LB_DIRECT_SKIP;
 	if (action != LB_DIRECT_SKIP)
 		return lb_direct6_found(env, d, &p, action);
+	if (p.fragment_later && addressed && lb_direct_was_relayed(env, d))
+		return lb_direct_to_holder(env, d, &p);
 	if (p6->own) {
-		if (p.fragment_later && addressed && lb_direct_was_relayed(env, d))
-			return lb_direct_to_holder(env, d, &p);
 		p.daddr_be = p6->handle_be;
 		d6->flow = (struct lb_conn6){.client = p6->client};
 		lb_direct_key(d, &p, p.addrs, 0);

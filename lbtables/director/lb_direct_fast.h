@@ -120,6 +120,8 @@ lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config,
 	if ((!lb_conn_at_home(env, director, &d->flow) && !lb_direct_fast_away(env, director, &d->flow)) ||
 	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_FIN_SERVER | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
+	if (lb_is_holders_flow(env, director, flow->word, 0))
+		return LB_DIRECT_UNDECIDED;
 	if (flow->word & LB_CONN_REPLY) {
 		d->now = LB_ENV_TICK(env);
 		return lb_conn_idle(flow->word, d->now) <= 0 ? LB_DIRECT_TO_CLIENT : LB_DIRECT_UNDECIDED;

@@ -48,7 +48,7 @@ enum {
 enum lb_awaits { LB_AWAITS_NOTHING, LB_AWAITS_BRIEFLY, LB_AWAITS_ALL_COPIES };
 enum { LB_TICKS_COPY = 3 }; /* briefly: at least 2 s */
 
-/* Why a node leaves the unknown flows of LB_POOL_BY_ARP alone (lb_defer.h). IPv6's bits lie above IPv4's. */
+/* Why a node leaves packets of LB_POOL_BY_ARP alone (lb_defer.h). IPv6's bits lie above IPv4's. */
 enum {
 	LB_DEFERS_TO_HOLDER = 1 << 0, /* another node holds the addresses, and gets the servers' replies */
 	LB_DEFERS_TO_COPIES = 1 << 1, /* the former holder's last ones are on their way */

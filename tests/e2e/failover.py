@@ -19,6 +19,7 @@ from lab.servers import DIRECT_TABLE, ECHO, ECMP, HTTP, LINES, VIP, service
 
 FRONT, GATEWAY, SOURCES = "10.99.0.200", "10.99.0.201", ["10.99.0.202", "10.99.0.203", "10.99.0.204"]
 SYNC_PORT, METRICS = 4789, "127.0.0.1:9323"
+SOURCE_PORTS = 65536 - 1024  # the nodes divide them; clients' ports that lie one share apart compete for the same one
 
 
 def in_both(*addresses):
@@ -160,6 +161,30 @@ class Pair(Balancers):
             fragmented = "x" * 4000
             self.assertTrue(send_until_answered(self.udp(address, ECHO), fragmented).endswith(fragmented))
         self.assertGreater(reasons(holder)["relayed"], 0)
+
+    def test_server_stays_with_a_standby_whose_copies_are_stale(self):
+        """The standby's daemon has ended, and the holder gives the copied flows' source ports to other clients."""
+        addresses = in_both(SOURCES[1])  # the servers have FRONT themselves, for dr
+        services = [service(f"echo-{number}", ECHO, ECHO, [{"address": server}], ("udp",), addresses=[address], sources=[address], announce="arp")
+                    for number, address, server in zip((4, 6), addresses, in_both(self.one.ip))]
+        self.start_all(self.mesh(services=services, floating=[]))
+        holder, standby = self.holder()
+        for address in addresses:
+            self.enterContext(pinned(self.one, address, standby))
+
+        def sources_seen(client_port):
+            return [ask_udp(self.client, address, port=ECHO, source_port=client_port)[0][1] for address in addresses]
+
+        def flows(host):
+            rows = json.loads(host.fairlead("backends", "--json"))
+            return sum(row["active"] + row["inactive"] for row in rows if row["service"] in ("echo-4", "echo-6"))
+
+        copied = sources_seen(2000)
+        wait_for(lambda: flows(standby) == len(copied), WAIT_S, "the standby has the copies")
+        standby.kill_daemon(signal.SIGTERM)
+        self.start(holder, self.mesh(services=services, floating=[], timeouts={"udp": "3s"}))
+        wait_for(lambda: not flows(holder), WAIT_S, "the holder's flows have expired")
+        self.assertEqual(sources_seen(2000 + SOURCE_PORTS // self.hosts), copied)
 
     def test_standby_reaches_the_service_itself(self):
         for host in self.holder():

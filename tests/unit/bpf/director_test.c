@@ -46,7 +46,7 @@ static struct bpf_node node;
 static struct xdp_maps maps;
 static const struct dp_options sizes = {.flows = GROUPS * LB_CONN_WAYS / 2, .slots = CELLS};
 static uint64_t seed;
-static uint32_t frames, by_xdp, followed, actions[LB_DIRECT_CUT + 1];
+static uint32_t frames, by_xdp, followed, actions[LB_DIRECT_RELAY + 1];
 
 static void transfer(struct state *s, const struct lb_director_tables *t, bool to_tables)
 {
@@ -169,6 +169,8 @@ static const char *compare_frames(const struct outcome *o, struct packet *want, 
 		return NULL;
 	if (o->action == LB_DIRECT_DROP)
 		return got->retval == (xdp ? XDP_DROP : TC_ACT_SHOT) ? NULL : "not dropped";
+	if (o->action == LB_DIRECT_RELAY)
+		return !xdp && got->retval == TC_ACT_REDIRECT && got->length == want->length ? NULL : "not relayed";
 	if (xdp ? stays || got->retval != XDP_TX : got->retval != (uint32_t)(stays ? TC_ACT_UNSPEC : TC_ACT_REDIRECT))
 		return "the action";
 	if (xdp && o->action == LB_DIRECT_TO_CLIENT &&
@@ -200,7 +202,7 @@ static const char *compare_in_process(const struct outcome *o, struct packet *wa
 
 	if (o->action == LB_DIRECT_SKIP)
 		return got->reason < LB_REASON_DIRECTOR_FIRST ? NULL : "not skipped";
-	if (o->action == LB_DIRECT_LEAVE || o->action == LB_DIRECT_TO_NODE)
+	if (o->action == LB_DIRECT_LEAVE || o->action == LB_DIRECT_TO_NODE || o->action == LB_DIRECT_RELAY)
 		return got->verdict == FAIRLEAD_PASS ? NULL : "not passed";
 	if (got->verdict != (o->action == LB_DIRECT_DROP  ? FAIRLEAD_DROP
 			     : o->action == LB_DIRECT_CUT ? FAIRLEAD_SPLIT
@@ -395,6 +397,23 @@ static void follow_next_hop(const struct packet *reply)
 	followed++;
 }
 
+/* The same frame at a standby that has the same flows. Not a fragment, whose note would stay. */
+static void compare_at_standby(const struct lb_env *env, struct packet p)
+{
+	const struct upper_layer u = upper_layer(packet_at(&p, 14));
+	const struct lb_director_tables *t = &env->tables->director;
+	static struct state holder;
+
+	if (u.offset || u.more)
+		return;
+	transfer(&holder, t, false);
+	t->director->defers = LB_DEFERS_TO_HOLDER | LB_DEFERS_TO_HOLDER << LB_DEFERS_IPV6_SHIFT;
+	for (uint32_t pool = 1; pool < POOLS; pool += 1 + bed_below(&seed, 2))
+		t->pools[pool].options |= LB_POOL_BY_ARP;
+	compare(env, &p, false);
+	transfer(&holder, t, true);
+}
+
 static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 {
 	const struct packet in = *p;
@@ -402,6 +421,8 @@ static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 
 	if (!bed_below(&seed, 3))
 		compare_damaged(env, *p, from_node);
+	if (!from_node && !bed_below(&seed, 8))
+		compare_at_standby(env, *p);
 	o = compare_and_run(env, p, from_node);
 	if (o.action == LB_DIRECT_TO_SERVER && o.forward >= LB_FORWARD_IPIP && !bed_below(&seed, 16))
 		compare_path_mtu(env, &o, p);
@@ -425,6 +446,8 @@ static struct outcome tap6(struct lb_env *env, struct packet *p, bool from_node)
 		*packet_at(&damaged, 14 + at) ^= (uint8_t)(1U << bed_below(&seed, 8));
 		compare(env, &damaged, from_node);
 	}
+	if (!from_node && !bed_below(&seed, 8))
+		compare_at_standby(env, *p);
 	return compare_and_run(env, p, from_node);
 }
 
@@ -555,7 +578,7 @@ int main(void)
 		bed_close(b);
 	}
 	printf("%u frames, %u of them ended in XDP\n", frames, by_xdp);
-	BED_CHECK(by_xdp > frames / 2 && followed);
+	BED_CHECK(by_xdp > frames / 2 && followed && actions[LB_DIRECT_RELAY]);
 	for (int action = 0; action <= LB_DIRECT_CUT; action++)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
 	compare_site();

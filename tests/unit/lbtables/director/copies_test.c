@@ -222,7 +222,7 @@ static void announce_by_arp(void)
 	service.balancing.addresses_be[0] = htonl(BED_VIP);
 }
 
-static void a_standby_relays_the_flows_that_it_does_not_know(void **state)
+static void a_standby_relays_the_clients_packets(void **state)
 {
 	struct lb_director *director;
 
@@ -232,7 +232,7 @@ static void a_standby_relays_the_flows_that_it_does_not_know(void **state)
 	director = bed->tables.director.director;
 	establish(client(0));
 	director->defers = LB_DEFERS_TO_HOLDER;
-	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_TO_SERVER);
+	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_RELAY);
 	assert_int_equal(bed_request(bed, client(1), TCP_SYN).action, LB_DIRECT_RELAY);
 	assert_int_equal(bed_request(bed, client(1), TCP_ACK).action, LB_DIRECT_RELAY);
 	assert_int_equal(bed_request(bed, client(1), 0).action, LB_DIRECT_RELAY);
@@ -266,6 +266,39 @@ static void a_standby_relays_the_replies_that_it_does_not_know(void **state)
 	assert_int_equal(bed_request(bed, to_node, TCP_ACK).action, LB_DIRECT_SKIP);
 	assert_int_equal(bed_request(bed, from_stranger, TCP_ACK).action, LB_DIRECT_SKIP);
 	assert_int_equal(bed_request(bed, to_service, TCP_SYN).action, LB_DIRECT_TO_SERVER);
+}
+
+/* What a standby does with the reply to a datagram that it has forwarded as the holder. */
+static int action_for_known_reply(uint8_t forward, bool source_is_machines)
+{
+	const struct in6_addr own = bed_mapped(BED_NODE);
+	struct outcome request;
+
+	announce_by_arp();
+	start(BALANCING_RR, forward, 64, 64);
+	request = bed_request(bed, client(0), 0);
+	if (source_is_machines)
+		copies_spare_address(bed->tables.director.director, &own);
+	bed->tables.director.director->defers = LB_DEFERS_TO_HOLDER;
+	return bed_reply(bed, &request, 0).action;
+}
+
+static void a_standby_relays_a_known_reply_to_a_source_that_has_moved(void **state)
+{
+	(void)state;
+	assert_int_equal(action_for_known_reply(LB_FORWARD_FULLNAT, false), LB_DIRECT_RELAY);
+}
+
+static void a_standby_translates_a_reply_to_its_own_address(void **state)
+{
+	(void)state;
+	assert_int_equal(action_for_known_reply(LB_FORWARD_FULLNAT, true), LB_DIRECT_TO_CLIENT);
+}
+
+static void a_standby_translates_the_reply_of_a_nat_server(void **state)
+{
+	(void)state;
+	assert_int_equal(action_for_known_reply(LB_FORWARD_NAT, false), LB_DIRECT_TO_CLIENT);
 }
 
 static void take_over(void)
@@ -436,8 +469,11 @@ int main(void)
 	    PAIR(an_unknown_connection_is_reset_when_no_copy_has_come),
 	    PAIR(a_closed_copy_does_not_take_the_next_connection_from_its_port),
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
-	    PAIR(a_standby_relays_the_flows_that_it_does_not_know),
+	    PAIR(a_standby_relays_the_clients_packets),
 	    PAIR(a_standby_relays_the_replies_that_it_does_not_know),
+	    PAIR(a_standby_relays_a_known_reply_to_a_source_that_has_moved),
+	    PAIR(a_standby_translates_a_reply_to_its_own_address),
+	    PAIR(a_standby_translates_the_reply_of_a_nat_server),
 	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
 	    PAIR(a_successor_opens_the_udp_flows_that_a_hash_decides),
