@@ -19,6 +19,8 @@ enum {
 	BID_MS = 350,
 	LOSSY_CLAIM_MS = 4000,
 	INTRODUCTION_TICKS = 50,
+	/* A node that has lost one family's addresses hears of the other's at the next heartbeat, and then each family needs a tick. */
+	FOLLOWER_LAG_MS = 550,
 	/* Nodes see a backend fail, or learn of a new address, at different moments. */
 	DISAGREEMENT_TICKS = 30,
 	/* A node that returns must not replace a holder that has yet to notice the return. */
@@ -125,7 +127,7 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		return false;
 	}
 	if (e->follows && !is_homed(entry))
-		return true;
+		return !is_recent(e, a->held_ms, FOLLOWER_LAG_MS);
 	if (!s->outranking_ticks++)
 		s->outranked_ms = e->now_ms;
 	if (is_testing_link(entry, s))

@@ -8,6 +8,7 @@ from .history import Connection
 
 SAMPLE = 30     # so many new connections miss one of two servers once in a billion times
 HANDOVER_S = 1  # before and after a move, a packet may be ahead of its flow's copy
+BOUNCE_S = 0.3  # no handover follows another so soon
 UDP_KINDS = ("udp", "call")
 
 
@@ -51,7 +52,7 @@ class Judge:
         self.outages = [event for event in history.events if event.budget.outage is not Outage.NONE]
 
     def excesses(self):
-        found = [*self._failures(), *self._delays(), *self._moves(), *self._broken_promises()]
+        found = [*self._failures(), *self._delays(), *self._moves(), *self._bounces(), *self._broken_promises()]
         return sorted(found, key=lambda excess: excess.at)
 
     def is_sound(self):
@@ -141,6 +142,17 @@ class Judge:
         for move in self.history.moves:
             if not self._may_move(move):
                 yield self._excess("the address moved", move.at, move.at)
+
+    def _bounces(self):
+        """Only a lossy link can leave two nodes in dispute."""
+        last = {}
+        for move in sorted(self.history.moves, key=lambda move: move.at):
+            if move.at - last.get(move.neighbour, -math.inf) < BOUNCE_S and not self._is_in_lossy_event(move):
+                yield self._excess("the address bounced", move.at, move.at)
+            last[move.neighbour] = move.at
+
+    def _is_in_lossy_event(self, move):
+        return any(event.budget.outage is Outage.UNTIL_REPAIRED and event.began <= move.at <= event.ended for event in self.outages)
 
     def _may_move(self, move):
         return any(event.budget.may_move and event.began <= move.at <= event.ended for event in self.history.events)

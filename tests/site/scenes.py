@@ -198,7 +198,7 @@ def standby_with_small_mtu(site):
 
 @scene(layouts=("cluster",), family="6-to-4")
 def tied_families(site):
-    """IPv6 clients reach IPv4 servers. A node without an IPv6 router must neither win the addresses nor keep them."""
+    """IPv6 clients reach IPv4 servers. A node without an IPv6 router must neither win the addresses nor keep them. Nor may one that returns."""
     for index in (0, 1):
         with event(site, "the holder stops beside a standby without IPv6", ORDERLY), faults.no_default_route(site, site.standbys[index]):
             time.sleep(2 * BRIEF_S)
@@ -207,6 +207,8 @@ def tied_families(site):
     for fault in (faults.no_default_route, faults.dead_gateway):
         with event(site, f"the holder: {fault.__name__}", LOSSY), fault(site, site.holder):
             wait_for(lambda: site.holder.role(site.address) == "standby", LONG_S, "the holder is relieved")
+    for _ in range(3):
+        suffer(site, "the holder is cut off", DEATH, faults.loss(site, site.holder), BRIEF_S)
 
 
 @scene(layouts=("pair",), layout="pair")

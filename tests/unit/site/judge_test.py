@@ -58,6 +58,13 @@ class HarmlessEventTest(unittest.TestCase):
         self.assertEqual(harms(ORDERLY, moves=[move(111)]), [])
         self.assertEqual(harms(ORDERLY, moves=[move(99), move(116)]), ["the address moved"] * 2)
 
+    def test_address_does_not_bounce(self):
+        there_and_back = [move(110), Move(110.1, "router", "host1")]
+        self.assertEqual(harms(ORDERLY, moves=there_and_back), ["the address bounced"])
+        self.assertEqual(harms(DEATH, moves=there_and_back), ["the address bounced"])
+        self.assertEqual(harms(LOSSY, moves=there_and_back), [])
+        self.assertEqual(harms(ORDERLY, moves=[move(110), Move(110.1, "server1", "host2"), Move(111, "router", "host1")]), [])
+
     def test_handover_may_cost_one_syn(self):
         self.assertEqual(harms(ORDERLY, served(105, after=1), moves=[move(105)]), [])
         self.assertEqual(harms(ORDERLY, served(105, after=2), moves=[move(105)]), ["waited"])

@@ -65,6 +65,29 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	assert_false(election_relays(&site.nodes[first].election));
 }
 
+static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(void **state)
+{
+	int first, second;
+
+	(void)state;
+	plan.is_tied = true;
+	begin();
+	first = holder();
+	second = (first + 1) % NODES;
+	site.nodes[first].election.follows = ELECTION_HERE;
+	site.nodes[second].election.follows = ELECTION_HERE;
+	while (site.router_cache[0] == first)
+		site_step();
+	for (int ms = 0; ms < 4 * ELECTION_TICK_MS; ms += STEP_MS) {
+		site_step();
+		assert_int_equal(site.router_cache[0], second);
+	}
+
+	site.nodes[second].election.follows = ELECTION_ELSEWHERE;
+	site_run(4 * ELECTION_TICK_MS);
+	assert_int_equal(holder(), first);
+}
+
 /* Runs until the moment in which the router follows. */
 static const struct election *relieve(int first)
 {
@@ -564,6 +587,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_node_with_only_tasks_keeps_the_address_for_a_restart, seed),
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
+	    cmocka_unit_test_setup(test_a_former_holder_waits_until_its_other_family_has_yielded_too, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_no_copies_of_a_daemon_that_has_ended, seed),
 	    cmocka_unit_test_setup(test_the_successor_of_a_dead_holder_awaits_no_copies, seed),
