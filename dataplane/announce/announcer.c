@@ -8,10 +8,7 @@
 #include <unistd.h>
 
 #include "dataplane/announce/filter.h"
-#include "dataplane/announce/offers.h"
-#include "dataplane/announce/pinned.h"
-#include "dataplane/announce/speaker.h"
-#include "dataplane/announce/witnesses.h"
+#include "dataplane/announce/fitness.h"
 #include "dataplane/clock.h"
 #include "dataplane/kernel/load/verifier.h"
 #include "dataplane/log.h"
@@ -32,35 +29,6 @@
 enum {
 	REPAIR_MS = 10000, /* retries what failed, and restores what an administrator has flushed */
 	WITNESSES_MS = 1900,
-	NO_ROUTE_HANDICAP = 128,
-};
-
-/* This daemon's knowledge of an entry. */
-struct address {
-	uint32_t filtered; /* the interface that has this daemon's program */
-	bool is_vtep, is_away;
-	struct offer_count services;
-	bool exports, has_no_witness;                  /* by the election */
-	bool is_useless, held, contested, unwitnessed; /* as last logged */
-	int link_error, route_error;
-};
-
-/* The announced addresses of one family. */
-struct family {
-	struct fl_announce *arp; /* one of these two */
-	struct fl_announce6 *nd;
-	struct pinned_announce pinned;
-	struct lb_announce *table; /* pinned.table */
-	struct speaker *speaker;
-	struct offers offers;
-	struct witnesses witnesses;
-	struct speaker_shares shares;
-	struct election_facts facts;
-	const bool *awaits_flows;
-	bool is_behind, is_in_doubt, has_silent_router, has_lost_router; /* by the election */
-	bool has_default_route, had_default_route;
-	uint64_t repair_ms, witnesses_ms;
-	struct address addresses[LB_ANNOUNCED_MAX];
 };
 
 struct announcer {
@@ -243,103 +211,6 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	address->contested = contested;
 }
 
-static uint32_t lacks_link(const struct lb_announced *entry)
-{
-	return (entry->methods & LB_ANNOUNCE_ARP) && !entry->ifindex;
-}
-
-/* Tied addresses share one count, to which each missing link adds. */
-static void tell_offers(struct family *a, struct election *e)
-{
-	struct offer_count counts[LB_ANNOUNCED_MAX];
-	struct offer_count tied = {0};
-
-	offers_count(&a->offers, counts);
-	for (uint32_t i = 0; i < a->table->count; i++) {
-		if ((a->table->entries[i].methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) != LB_ANNOUNCE_ARP)
-			continue;
-		tied.served += counts[i].served;
-		tied.unserved += counts[i].unserved + lacks_link(&a->table->entries[i]);
-	}
-	for (uint32_t i = 0; i < a->table->count; i++) {
-		const struct offer_count count = a->offers.is_tied ? tied : counts[i];
-		struct election_offer *offer = &e->addresses[i].offer;
-
-		a->addresses[i].services = counts[i];
-		offer->unserved = a->table->entries[i].methods & LB_ANNOUNCE_HOMED ? a->addresses[i].is_away : count.unserved;
-		offer->is_useless = count.unserved && !count.served;
-		offer->keeps_route = counts[i].keeps_route;
-	}
-}
-
-static bool lacks_router(const struct family *a)
-{
-	return !a->has_default_route || a->has_silent_router;
-}
-
-static bool has_lost_route(const struct family *a)
-{
-	return a->had_default_route && !a->has_default_route;
-}
-
-/* A node drops the frames that exceed its MTU, and no sender learns of it. */
-static uint32_t count_larger_mtus(struct announcing_node node)
-{
-	const struct standing_peers peers = sync_board_peers(node.board);
-	uint32_t count = 0;
-
-	for (uint32_t i = 0; i < peers.count; i++)
-		count += peers.at[i].mtu > node.mtu;
-	return count;
-}
-
-static uint8_t handicap_of(const struct family *a, const struct family *follower, struct announcing_node node)
-{
-	uint32_t handicap = node.unusable_servers + count_larger_mtus(node);
-
-	if (handicap >= NO_ROUTE_HANDICAP)
-		handicap = NO_ROUTE_HANDICAP - 1;
-	if (lacks_router(a) || (follower && lacks_router(follower)))
-		handicap += NO_ROUTE_HANDICAP;
-	return (uint8_t)handicap;
-}
-
-/*
- * Tells the election what the driver knows, and takes its results. follower: the other family if its addresses go wherever these
- * do, so that this election must mind its clients too.
- */
-static void consult_election(struct family *a, const struct family *follower, struct announcing_node node, uint64_t now_ms)
-{
-	struct election *e = speaker_lock(a->speaker);
-	const bool was_behind = a->is_behind;
-
-	a->facts.is_alone = node.is_alone;
-	a->facts.has_servers = node.has_servers;
-	a->facts.handicap = handicap_of(a, follower, node);
-	a->had_default_route |= a->has_default_route;
-	a->facts.has_lost_route = has_lost_route(a);
-	if (follower)
-		a->facts.has_lost_route |= has_lost_route(follower) || follower->has_lost_router;
-	a->facts.is_tied = a->offers.is_tied;
-	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
-	a->shares.board = node.board;
-	tell_offers(a, e);
-	election_set_facts(e, &a->facts, now_ms);
-	speaker_share(a->speaker, a->shares);
-	for (uint32_t i = 0; i < a->table->count; i++) {
-		a->addresses[i].exports = election_exports(e, i, a->table->entries[i].routes & ROUTE_EXPORTED);
-		a->addresses[i].has_no_witness = e->addresses[i].link && witness_has_lost_all(e->addresses[i].link);
-	}
-	a->is_behind = e->is_behind;
-	a->is_in_doubt = e->is_in_doubt;
-	a->has_silent_router = e->has_silent_router;
-	a->has_lost_router = e->has_lost_router;
-	speaker_unlock(a->speaker);
-	if (a->is_behind && !was_behind)
-		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",
-		       a->nd ? 6 : 4);
-}
-
 static void work(struct family *a, const struct family *follower, bool links_changed, struct announcing_node node)
 {
 	const uint64_t now_ms = dp_now_ms();
@@ -353,27 +224,11 @@ static void work(struct family *a, const struct family *follower, bool links_cha
 		a->witnesses_ms = now_ms + WITNESSES_MS;
 		a->has_default_route = witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
 	}
-	consult_election(a, follower, node, now_ms);
+	fitness_consult_election(a, follower, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		follow_routes(a, i, forwards, repair);
 		log_changes(a, i, now_ms);
 	}
-}
-
-/* A peer gives its addresses up for a later configuration, so the node tells its own only while it could take them. */
-static void add_fitness(const struct family *a, struct sync_fitness *fitness)
-{
-	uint32_t served = 0;
-
-	fitness->is_cut_off |= a->is_in_doubt;
-	fitness->unserved += a->facts.handicap;
-	for (uint32_t i = 0; i < a->table->count; i++) {
-		served += a->addresses[i].services.served;
-		fitness->unserved += a->addresses[i].services.unserved + lacks_link(&a->table->entries[i]);
-		fitness->is_cut_off |= a->addresses[i].has_no_witness;
-	}
-	if (served && !a->facts.is_drained && !a->facts.is_waiting && !lb_read_once(&a->table->leaving_ms))
-		fitness->revision = a->facts.revision;
 }
 
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node)
@@ -386,7 +241,7 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 		if (!a)
 			continue;
 		work(a, !ipv6 && a->shares.place ? announcer->families[1] : NULL, links_changed, node);
-		add_fitness(a, &fitness);
+		fitness_add(a, &fitness);
 	}
 	sync_board_set_fitness(node.board, fitness);
 }

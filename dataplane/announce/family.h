@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_ANNOUNCE_FAMILY_H
+#define FL_DATAPLANE_ANNOUNCE_FAMILY_H
+/* The announcer's state. Only this folder includes it. */
+#include "dataplane/announce/offers.h"
+#include "dataplane/announce/pinned.h"
+#include "dataplane/announce/speaker.h"
+#include "dataplane/announce/witnesses.h"
+
+/* This daemon's knowledge of an entry. */
+struct address {
+	uint32_t filtered; /* the interface that has this daemon's program */
+	bool is_vtep, is_away;
+	struct offer_count services;
+	bool exports, has_no_witness;                  /* by the election */
+	bool is_useless, held, contested, unwitnessed; /* as last logged */
+	int link_error, route_error;
+};
+
+/* The announced addresses of one family. */
+struct family {
+	struct fl_announce *arp; /* one of these two */
+	struct fl_announce6 *nd;
+	struct pinned_announce pinned;
+	struct lb_announce *table; /* pinned.table */
+	struct speaker *speaker;
+	struct offers offers;
+	struct witnesses witnesses;
+	struct speaker_shares shares;
+	struct election_facts facts;
+	const bool *awaits_flows;
+	bool is_behind, is_in_doubt, has_silent_router, has_lost_router; /* by the election */
+	bool has_default_route, had_default_route;
+	uint64_t repair_ms, witnesses_ms;
+	struct address addresses[LB_ANNOUNCED_MAX];
+};
+#endif
