@@ -13,6 +13,7 @@
 #include "agent/container/monitors.h"
 #include "agent/daemon/readiness.h"
 #include "agent/daemon/this_node_ports.h"
+#include "agent/mesh/apply.h"
 #include "agent/network/access_file.h"
 #include "control/api/server.h"
 #include "control/base/cleanup.h"
@@ -21,6 +22,7 @@
 #include "control/base/watchdog.h"
 #include "agent/daemon/cleanup.h"
 #include "agent/daemon/docker_socket.h"
+#include "agent/daemon/listeners.h"
 #include "agent/daemon/machine_end.h"
 #include "agent/daemon/monitoring.h"
 #include "agent/daemon/programs.h"
@@ -39,6 +41,12 @@
 
 enum { DPDK_ARGUMENTS_MAX = 32, TABLES = HANDLERS_TABLES + LOCAL_TABLES + 1, SIGNALS = 3, END_MS_MAX = 5000 };
 
+/* A --host at tcp://. */
+struct tcp_host {
+	struct program *program;
+	const char *name;
+};
+
 struct program {
 	struct settings settings;
 	uv_loop_t loop;
@@ -50,6 +58,8 @@ struct program {
 	struct load_meter load_meter;
 	struct api_server *servers[SETTINGS_LIST_MAX + 1]; /* ends with NULL */
 	size_t server_count;                               /* and monitoring, and docker_socket if it is open */
+	struct tcp_host tcp_hosts[SETTINGS_LIST_MAX];
+	struct listeners listeners;
 	struct docker_socket docker_socket;
 	bool has_docker_socket;
 	struct monitoring monitoring;
@@ -116,6 +126,7 @@ static void begin_end(void *context)
 	uv_timer_init(&program->loop, &program->last_moment);
 	uv_unref((uv_handle_t *)&program->last_moment);
 	uv_timer_start(&program->last_moment, end_now, END_MS_MAX, 0);
+	listeners_close(&program->listeners);
 	autoscaler_stop(&program->autoscaler);
 	load_meter_stop(&program->load_meter);
 	if (program->has_docker_socket)
@@ -327,12 +338,14 @@ static int serve(struct program *program, const char *host, const struct api_tcp
 {
 	struct error problem = {0};
 	struct api_config config = api_config(program);
+	struct api_server **slot = program->servers;
 
 	config.path = tcp ? NULL : host + strlen(SETTINGS_UNIX);
 	config.tcp = tcp;
+	while (*slot)
+		slot++;
 
-	if (!api_server_start(&program->loop, &config, &program->servers[program->server_count],
-			      &problem)) {
+	if (!api_server_start(&program->loop, &config, slot, &problem)) {
 		say(LOG_INFO, "the Engine API answers at %s", host);
 		program->server_count++;
 		return 0;
@@ -340,8 +353,11 @@ static int serve(struct program *program, const char *host, const struct api_tcp
 	return error_set(error, problem.code, "%s", problem.message);
 }
 
-static int serve_tcp(struct program *program, const char *host, struct error *error)
+static int serve_tcp(void *context, struct error *error)
 {
+	const struct tcp_host *tcp_host = context;
+	struct program *program = tcp_host->program;
+	const char *host = tcp_host->name;
 	const struct settings *s = &program->settings;
 	AUTO_FREE char *ca = NULL, *certificate = NULL, *key = NULL;
 	int rc = secret_file_read(s->tls_ca, &ca, error);
@@ -394,10 +410,15 @@ static int open_api(struct program *program, struct error *error)
 		rc = serve(program, usual, NULL, error);
 		free(usual);
 	}
-	for (size_t i = 0; !rc && hosts[i]; i++)
-		rc = strncmp(hosts[i], SETTINGS_TCP, strlen(SETTINGS_TCP))
-			 ? serve(program, hosts[i], NULL, error)
-			 : serve_tcp(program, hosts[i], error);
+	for (size_t i = 0; !rc && hosts[i]; i++) {
+		const struct binder_listener listener = {hosts[i], serve_tcp, &program->tcp_hosts[i]};
+
+		program->tcp_hosts[i] = (struct tcp_host){program, hosts[i]};
+		if (strncmp(hosts[i], SETTINGS_TCP, strlen(SETTINGS_TCP)))
+			rc = serve(program, hosts[i], NULL, error);
+		else
+			rc = listeners_open(&program->listeners, listener, error);
+	}
 	if (!rc)
 		serve_docker_socket(program);
 	return rc;
@@ -406,7 +427,7 @@ static int open_api(struct program *program, struct error *error)
 static int open_monitoring(struct program *program, struct error *error)
 {
 	program->server_count++;
-	return monitoring_open(&program->monitoring, program->node, error);
+	return monitoring_open(&program->monitoring, program->node, &program->listeners, error);
 }
 
 /* A thousand strangers may be at the door of a manager, and are to shut out nobody: whoever starts
@@ -472,6 +493,8 @@ static int run(struct program *program, struct error *error)
 			       error);
 	if (!rc)
 		rc = node_open_local(program->node, &program->registry, &program->local, error);
+	if (!rc)
+		listeners_init(&program->listeners, &program->loop, mesh_apply_version(worker_mesh_apply(program->worker)) != 0);
 	if (!rc)
 		rc = open_surveys(program, error) ?: open_api(program, error);
 	if (!rc)

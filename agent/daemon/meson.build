@@ -1,6 +1,6 @@
 # The daemon. It joins control/ and the rest of agent/.
 fairleadd = executable('fairleadd',
-  'addresses.c', 'callers.c', 'cleanup.c', 'docker_socket.c', 'log.c', 'machine_end.c', 'main.c', 'node_record.c', 'own_addresses.c',
+  'addresses.c', 'callers.c', 'cleanup.c', 'docker_socket.c', 'listeners.c', 'log.c', 'machine_end.c', 'main.c', 'node_record.c', 'own_addresses.c',
   'monitoring.c', 'programs.c', 'readiness.c', 'secret_file.c', 'service_trial.c', 'settings.c', 'site_report.c',
   'state_folder.c', 'static_page.c', 'this_node.c', 'this_node_fallback.c',
   'this_node_local.c', 'this_node_manager.c', 'this_node_ports.c', 'this_node_session.c', 'this_node_swarm.c',

@@ -6,7 +6,6 @@
 #include "control/base/cleanup.h"
 #include "agent/daemon/metrics/metrics.h"
 #include "agent/daemon/secret_file.h"
-#include "agent/mesh/apply.h"
 #include "agent/page/guard.h"
 #include "agent/page/page.h"
 
@@ -84,44 +83,20 @@ static int open_metrics(void *context, struct error *error)
 	return metrics_open(&options, &monitoring->metrics, error);
 }
 
-static void log_line(bool is_warning, const char *line)
+int monitoring_open(struct monitoring *monitoring, const struct node *node, struct listeners *listeners, struct error *error)
 {
-	say(is_warning ? LOG_WARN : LOG_INFO, "%s", line);
-}
-
-static void retry(uv_timer_t *timer)
-{
-	struct binder *binder = timer->data;
-	int sleep_ms;
-
-	binder_retry(binder);
-	sleep_ms = binder_sleep_ms(binder);
-	if (sleep_ms >= 0)
-		uv_timer_start(timer, retry, (uint64_t)sleep_ms, 0);
-}
-
-int monitoring_open(struct monitoring *monitoring, const struct node *node, struct error *error)
-{
-	struct binder *binder = &monitoring->binder;
 	int rc = 0;
 
-	*monitoring = (struct monitoring){.node = node, .binder.log = log_line};
-	binder->may_wait = mesh_apply_version(worker_mesh_apply(node->worker)) != 0;
+	*monitoring = (struct monitoring){.node = node};
 	if (node->settings->page_address)
-		rc = binder_open(binder, (struct binder_listener){"--page-addr", open_page, monitoring}, error);
+		rc = listeners_open(listeners, (struct binder_listener){"--page-addr", open_page, monitoring}, error);
 	if (!rc && node->settings->metrics_address)
-		rc = binder_open(binder, (struct binder_listener){"--metrics-addr", open_metrics, monitoring}, error);
-	if (rc)
-		return rc;
-	uv_timer_init(node->loop, &monitoring->retry);
-	monitoring->retry.data = binder;
-	retry(&monitoring->retry);
-	return 0;
+		rc = listeners_open(listeners, (struct binder_listener){"--metrics-addr", open_metrics, monitoring}, error);
+	return rc;
 }
 
 void monitoring_close(struct monitoring *monitoring, void (*closed)(void *context), void *context)
 {
-	uv_close((uv_handle_t *)&monitoring->retry, NULL);
 	metrics_close(monitoring->metrics);
 	if (monitoring->page)
 		page_close(monitoring->page, closed, context);

@@ -12,7 +12,7 @@ enum { LINE_SIZE = sizeof(struct error) + 100 };
 int binder_open(struct binder *binder, struct binder_listener listener, struct error *error)
 {
 	const int err = listener.open(listener.context, error);
-	const bool may_pass = err == -EADDRINUSE || err == -EADDRNOTAVAIL;
+	const bool may_pass = err == -EADDRINUSE || err == -EADDRNOTAVAIL || err == -ENOENT;
 	char line[LINE_SIZE];
 
 	if (!may_pass || !binder->may_wait)

@@ -2,7 +2,7 @@
 #ifndef FL_AGENT_METRICS_BINDER_H
 #define FL_AGENT_METRICS_BINDER_H
 /*
- * Opens a daemon's listeners for monitoring: the metrics and the live page. A port that is taken or an address that is missing may
+ * Opens the listeners that a daemon's clients do not need, such as the metrics. A taken port, a missing address or a missing file may
  * pass, so a daemon that serves clients warns of it, goes on, and tries again. For one thread, whose loop has the timer.
  */
 #include <stdbool.h>
@@ -11,10 +11,10 @@
 
 #include "lbtables/error.h"
 
-enum { BINDER_MAX = 2, BINDER_RETRY_MS = 1000 };
+enum { BINDER_MAX = 34, BINDER_RETRY_MS = 1000 };
 
 struct binder_listener {
-	const char *name; /* its option */
+	const char *name; /* its option or address */
 	int (*open)(void *context, struct error *error);
 	void *context;
 };

@@ -10,12 +10,14 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from premises import WAIT_S, Premises, body_of
+from remote_api_test import authority
 from support import wait_for
 from lab.disk import BALLAST, STATE, Disk
+from lab.engine import SOCKET
 from lab.servers import HTTP, service
 from lab.tools import BUILD, program
 
-PORT, METRICS, PAGE = 8000, 9323, 9324
+PORT, METRICS, PAGE, API = 8000, 9323, 9324, 2376
 LATE = "10.99.0.77"  # the node gets this address after its daemon has started
 YEAR_S = 365 * 24 * 3600
 READ_ONLY = f"mount -o remount,bind,ro {STATE}"
@@ -195,6 +197,22 @@ class ManagerTest(Names, Listeners, unittest.TestCase):
             info = self.host.engine.get("/info")
             self.assertEqual(info["Labels"], ["zone=a"])
             self.assertIn(mistake, "".join(info["Warnings"]))
+
+    def test_api_over_tcp_waits_for_its_key_and_its_address(self):
+        pki, key = authority(self.lab.dir / "pki"), self.lab.dir / "late.key"
+        self.arguments = ("--host", f"unix://{SOCKET}", "--host", f"tcp://127.0.0.1:{API}", "--host", f"tcp://{LATE}:{API}", "--tlsverify",
+                          "--tlscacert", pki / "ca.pem", "--tlscert", pki / "server.pem", "--tlskey", key)
+        self.addCleanup(self.host.kill_daemon)
+        self.assertRegex(self.boot(), "late.key.*keeps trying")
+        self.assert_serves("one")
+        (pki / "server.key").rename(key)
+        wait_for(lambda: f"answers at tcp://127.0.0.1:{API}" in self.host.daemon.log(), WAIT_S, "the API listens")
+        self.host.docker("--tlsverify", "--tlscacert", pki / "ca.pem", "--tlscert", pki / "client.pem", "--tlskey", pki / "client.key",
+                         "-H", f"tcp://127.0.0.1:{API}", "version")
+        self.assertEqual(self.host.kill_daemon(signal.SIGINT), 0)
+        self.assertRegex(self.boot(), f"{LATE}.*keeps trying")
+        self.add(self.host, "address", f"{LATE}/32 dev lo")
+        wait_for(lambda: f"answers at tcp://{LATE}:{API}" in self.host.daemon.log(), WAIT_S, "the API listens at the late address")
 
     def test_lost_certificates(self):
         log = self.boot(f"mv {STATE}/certificates {STATE}/worker/aside")
