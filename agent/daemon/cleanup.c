@@ -86,7 +86,9 @@ static int remove_namespaces(struct cleanup *cleanup, struct error *error)
 /* Forwarding goes off first: without the rules, the node would route for its neighbours. */
 static int remove_firewall(struct cleanup *cleanup, struct error *error)
 {
-	if ((*cleanup->uplink || cleanup->had_namespaces) && !forwarding_is_wanted(cleanup->uplink))
+	const bool has_forwarded = *cleanup->uplink || cleanup->had_namespaces || firewall_guards_ipv4();
+
+	if (has_forwarded && !forwarding_is_wanted(cleanup->uplink))
 		(void)forwarding_set_outside(cleanup->uplink, false);
 	if (firewall_guards_ipv6())
 		forwarding6_release();

@@ -508,6 +508,13 @@ int firewall_plan_ipv6(const struct firewall_want *want, uint16_t tunnel_port, s
 	return 0;
 }
 
+bool firewall_guards_ipv4(void)
+{
+	struct look look = {0};
+
+	return !look_around(&look) && look.guards;
+}
+
 bool firewall_guards_ipv6(void)
 {
 	struct look look = {0};

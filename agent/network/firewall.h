@@ -81,7 +81,8 @@ void firewall_plan_entry(struct firewall_plan *plan);
 
 /* The script for the IPv6 table, by want's known, guard, source_ports and uplink. tunnel_port: 0 for none. */
 int firewall_plan_ipv6(const struct firewall_want *want, uint16_t tunnel_port, struct firewall_plan *plan);
-/* Whether IPv6 forwarding is on for tasks alone, by that table. */
+/* Whether a family's forwarding is on for tasks alone, by its table. */
+bool firewall_guards_ipv4(void);
 bool firewall_guards_ipv6(void);
 
 /* A socket that is readable when somebody has changed rules, or a negative errno. */

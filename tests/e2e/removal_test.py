@@ -90,6 +90,17 @@ class Removal(unittest.TestCase):
         self.comes_back_with_the_uplink(web=9001)
         self.assertEqual(self.state("slow")["ExitCode"], 7)
 
+    def test_a_daemon_that_ended_right_after_its_last_container(self):
+        """It has removed the namespace and the data plane, but neither the rules nor the forwarding."""
+        self.run_web("web", 9001)
+        rules = self.host.output("nft list chain ip fairlead strangers")
+        self.host.engine.stop()
+        self.cleanup()
+        self.host.run(["nft", rules])
+        self.host.run(f"ip route add default via {self.lab.client.ip} && sysctl -qw net.ipv4.conf.eth0.forwarding=1")
+        self.assertEqual(self.cleanup().returncode, 0)
+        self.assertEqual(self.host.output("sysctl -n net.ipv4.conf.eth0.forwarding"), "0")
+
     def test_a_node_alone(self):
         self.run_web("first", 9001)
         self.run_web("second", 9002)
