@@ -69,7 +69,8 @@ static void tick(struct speaker *s)
 	struct lb_heard heard;
 
 	e->peers = sync_board_peers(s->shares.board);
-	e->follows = e->ipv6 && s->shares.place ? LB_ONCE(*s->shares.place) : ELECTION_NOWHERE;
+	e->is_follower = e->ipv6 && s->shares.place;
+	e->follows = e->is_follower ? LB_ONCE(*s->shares.place) : ELECTION_NOWHERE;
 	for (int i = 0; i < LB_HEARD_QUEUE && !bpf_map_lookup_and_delete_elem(s->queue, NULL, &heard); i++)
 		election_hear(e, &heard);
 	election_tick(e, dp_now_ms());

@@ -81,7 +81,8 @@ struct election {
 	struct lb_announce *table;
 	struct lb_announce6 *ipv6; /* the same memory; NULL: the table is IPv4's */
 	struct standing_peers peers;
-	enum election_place follows; /* of the other family's addresses, if these must be there too */
+	bool is_follower;            /* its addresses must be where the other family's are */
+	enum election_place follows; /* of those */
 
 	/* The results of the last tick. */
 	enum election_place place;

@@ -190,11 +190,19 @@ static bool is_candidate(const struct election *e, const struct lb_announced *en
 	return has_holder_left_link(e, entry);
 }
 
+/* Rule 9: the other family's election decides for both. */
+static bool has_better_bidder(const struct election *e, const struct lb_announced *entry)
+{
+	if (e->is_follower && !is_homed(entry))
+		return e->follows != ELECTION_HERE;
+	return is_recent(e, ADDRESS_OF(e, entry)->standby.outbid_ms, BID_MS);
+}
+
 /* Rule 3. */
 static uint32_t rounds_needed(const struct election *e, const struct lb_announced *entry)
 {
 	const struct election_address *a = ADDRESS_OF(e, entry);
-	const bool is_outbid = is_recent(e, a->standby.outbid_ms, BID_MS);
+	const bool is_outbid = has_better_bidder(e, entry);
 	const bool hears_all_standbys = witness_count_missing(a->link, e->now_ms) + 1 >= e->facts.node_count;
 
 	if (is_vacant(e, entry))
