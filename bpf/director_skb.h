@@ -84,6 +84,15 @@ static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
+/* Where the holder is. What the node has routed into the cutter has come by no link. */
+static __always_inline uint32_t fl_relay_link(const struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const uint32_t arrival = LB_ONCE(skb->ifindex); /* else clang chooses between two pointers, which the verifier refuses */
+
+	return config && fl_is_cutter(arrival) ? config->uplink_ifindex : arrival;
+}
+
 /*
  * For LB_DIRECT_RELAY, after a lookup of the packet's destination. False: the node reaches it by another link, so no neighbour
  * has mistaken the node for the holder. A former holder may still have its own route, which is a blackhole or leads to the cutter.
@@ -94,7 +103,7 @@ static __always_inline bool fl_relay_is_on_link(const struct __sk_buff *skb, con
 
 	if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH)
 		return true;
-	return fib->ifindex == skb->ifindex || (cutter && fib->ifindex == cutter->out);
+	return fib->ifindex == fl_relay_link(skb) || (cutter && fib->ifindex == cutter->out);
 }
 
 /* LB_DIRECT_RELAY in IPv4. */
@@ -114,7 +123,8 @@ lb_global int fl_skb_relay(struct __sk_buff *skb)
 	ttl = ip[LB_IP_TTL];
 	ip[LB_IP_TTL] = (uint8_t)(ttl - 1);
 	lb_store16(ip + LB_IP_CHECK, lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff16(ttl, (uint8_t)(ttl - 1))));
-	*fib = (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ifindex = skb->ifindex, .ipv4_dst = (uint32_t)(addrs >> 32)};
+	*fib =
+	    (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ifindex = fl_relay_link(skb), .ipv4_dst = (uint32_t)(addrs >> 32)};
 	lb_env_count(&(struct lb_env){0}, LB_REASON_RELAYED);
 	return fl_direct_redirect(skb);
 }
