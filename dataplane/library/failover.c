@@ -198,6 +198,35 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 	return true;
 }
 
+/* The flows to such a server are `local` at its node, so that node neither sends nor takes their copies. */
+static bool has_server_on_director(const struct mesh *mesh, const struct static_service *s, enum lb_forward first,
+				   enum lb_forward last)
+{
+	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++) {
+		const struct static_node *node = static_node_at(mesh, b->address);
+
+		if (node && directs(s, (uint32_t)(node - mesh->nodes)) && b->forward >= first && b->forward <= last)
+			return true;
+	}
+	return false;
+}
+
+static bool has_loopback_server(const struct static_service *s)
+{
+	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++)
+		if (ip_address_is_loopback(b->address))
+			return true;
+	return false;
+}
+
+/* With dr or a tunnel, a hash leads the successor to the server's node, which has the flow. */
+static bool loses_local_flows(const struct mesh *mesh, const struct static_service *s, bool is_adopted)
+{
+	if (s->balancing.announce && has_loopback_server(s))
+		return true;
+	return has_server_on_director(mesh, s, LB_FORWARD_FULLNAT, is_adopted ? LB_FORWARD_NAT : LB_FORWARD_GUE);
+}
+
 /* A key without nodes means that other balancers run the same file. */
 const char *failover_gap(const struct mesh *mesh, const struct static_service *s)
 {
@@ -205,7 +234,11 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	uint8_t nat = families_by(s, LB_FORWARD_NAT, LB_FORWARD_NAT);
 	const bool is_adopted = !fullnat && (s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH);
 
-	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) || !mesh->has_key || mesh->node_count == 1)
+	if (!mesh->has_key || mesh->node_count == 1)
+		return NULL;
+	if (loses_local_flows(mesh, s, is_adopted))
+		return "a server runs on a balancer; move it, or list it by the node's address with \"forward\": \"dr\" and the scheduler mh";
+	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE))
 		return NULL;
 	if (directs(s, mesh->self) && !s->has_spares && director_count(mesh, s) == 1)
 		return "no other node directs it; let its \"constraints\" match a second node";
