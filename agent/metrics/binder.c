@@ -2,7 +2,6 @@
 #include "agent/metrics/binder.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
 #include "control/base/clock.h"
@@ -12,10 +11,9 @@ enum { LINE_SIZE = sizeof(struct error) + 100 };
 int binder_open(struct binder *binder, struct binder_listener listener, struct error *error)
 {
 	const int err = listener.open(listener.context, error);
-	const bool may_pass = err == -EADDRINUSE || err == -EADDRNOTAVAIL || err == -ENOENT;
 	char line[LINE_SIZE];
 
-	if (!may_pass || !binder->may_wait)
+	if (!err || !binder->may_wait)
 		return err;
 	assert(binder->waiting_count < BINDER_MAX);
 	binder->waiting[binder->waiting_count++] = listener;

@@ -204,6 +204,8 @@ class ManagerTest(Names, Listeners, unittest.TestCase):
                           "--tlscacert", pki / "ca.pem", "--tlscert", pki / "server.pem", "--tlskey", key)
         self.addCleanup(self.host.kill_daemon)
         self.assertRegex(self.boot(), "late.key.*keeps trying")
+        key.touch()
+        self.assertRegex(self.boot(), "no unencrypted private key.*keeps trying")
         self.assert_serves("one")
         (pki / "server.key").rename(key)
         wait_for(lambda: f"answers at tcp://127.0.0.1:{API}" in self.host.daemon.log(), WAIT_S, "the API listens")
