@@ -101,6 +101,12 @@ struct dp_addresses *dp_addresses_read(const char *pin_dir)
 	return all;
 }
 
+static void delete_route(struct pinned_announce pinned, uint32_t i, enum route_kind kind)
+{
+	if (!routes_delete(pinned_announce_address(pinned, i), kind))
+		pinned.table->entries[i].routes &= (uint8_t)~kind;
+}
+
 static bool hand_over(struct pinned_announce pinned, uint64_t now_ms)
 {
 	struct lb_announce *table = pinned.table;
@@ -109,15 +115,18 @@ static bool hand_over(struct pinned_announce pinned, uint64_t now_ms)
 	if (!lb_read_once(&table->leaving_ms))
 		lb_write_once(&table->leaving_ms, now_ms);
 	for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
-		struct lb_announced *entry = &table->entries[i];
+		const struct lb_announced *entry = &table->entries[i];
+		const bool is_held = lb_read_once32(&entry->term);
 
 		/* At every call, because an apply in another thread may just have added the route. */
 		if (entry->methods & LB_ANNOUNCE_ROUTE) {
-			if (!routes_delete(pinned_announce_address(pinned, i), ROUTE_EXPORTED))
-				entry->routes &= (uint8_t)~ROUTE_EXPORTED;
+			delete_route(pinned, i, ROUTE_EXPORTED);
 			wait_ms = wait_ms ? wait_ms : WITHDRAW_MS;
 		}
-		if (lb_read_once32(&entry->term) && (!(entry->methods & LB_ANNOUNCE_HOMED) || entry->unserved))
+		/* No daemon will be there to remove it, and it would keep the node's containers from the successor. */
+		if (entry->methods == LB_ANNOUNCE_ARP && !is_held && (entry->routes & ROUTE_INWARD))
+			delete_route(pinned, i, ROUTE_INWARD);
+		if (is_held && (!(entry->methods & LB_ANNOUNCE_HOMED) || entry->unserved))
 			wait_ms = HAND_OVER_MS;
 	}
 	return now_ms >= lb_read_once(&table->leaving_ms) + wait_ms;

@@ -11,7 +11,7 @@ import signal
 
 from premises import FAMILIES, WAIT_S, Premises
 from support import ask_udp, reasons, send_until_answered, wait_for
-from lab.announced import announced, pinned
+from lab.announced import announced, pinned, routes
 from lab.connections import Connections
 from lab.lab import KEY
 from lab.machine import twin
@@ -187,10 +187,11 @@ class Pair(Balancers):
         self.assertEqual(sources_seen(2000 + SOURCE_PORTS // self.hosts), copied)
 
     def test_container_of_a_former_holder_reaches_the_service(self):
-        """The daemon has left its route into the data plane. The container is masqueraded, as by dockerd."""
+        """The container is masqueraded, as by dockerd. Only a daemon that was killed leaves its route into the data plane."""
         holder, _ = self.holder()
         holder.kill_daemon(signal.SIGTERM)
-        holder.run(f"ip route replace {FRONT} dev flcut0 proto 241 metric {0xff000000}")
+        self.assertEqual(routes(holder, FRONT), set())
+        self.add(holder, "route", f"{FRONT} dev flcut0")
         self.change(holder, """
             ip netns add box
             ip link add box0 type veth peer eth0 netns box
