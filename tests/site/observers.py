@@ -15,6 +15,8 @@ END_S = 90  # more than the client's patience
 
 
 def start_server(machine, address, number):
+    # A namespace inherits the machine's choice. BBR can take a lossy spell for a policer, and then paces a download for a minute.
+    machine.run("sysctl -qw net.ipv4.tcp_congestion_control=reno")
     machine.popen([BUILD / "tests/site-server", address, number])
     wait_for(lambda: address in machine.output("ss -Hltn"), START_S, f"{machine.name} listens")
 
