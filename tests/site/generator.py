@@ -5,6 +5,7 @@ Draws a history from a seed. An episode is a method of Episode, which ROWS lists
 No design survives these, so they are never drawn:
 - The holder dies while no standby has its flows.
 - A standby reaches the router, but hears nothing of the holder, not even through a third node.
+- The holder dies while a standby loses frames with only the router or only the servers, and cannot know it yet.
 """
 import itertools
 import random
@@ -19,6 +20,7 @@ OF_DAEMON = (faults.hung, faults.killed, faults.stopped, faults.restarted)
 GENTLE = (*OF_DAEMON, faults.detached, faults.shut_down, faults.full_disk)
 FATAL = (faults.no_power, faults.no_carrier)
 HANDICAPS = (faults.no_default_route, faults.dead_gateway, faults.drained_locally, faults.small_mtu, faults.small_own_mtu)
+NEIGHBOURS = ("router", "server*")
 NOTICE_S = 8  # after which a node knows of its handicap
 LENGTHS_S = ((0, 1), (1, 4), (4, 10), (10, 25))
 LONGEST_S = LENGTHS_S[-1][1]
@@ -49,14 +51,14 @@ class Episode:
         peer = self.draw.choice(self.site.others(node)).name
         return self._loss(node, self.draw.choice((*self.ports, *further_frames)), peer=self.draw.choice((None, None, peer)))
 
-    def _standby_loss(self, node):
+    def _standby_loss(self, node, neighbours=NEIGHBOURS):
         if self.draw.random() < 0.5:
             return self._port_loss(node, "ARP/ND")
-        return self._loss(node, "all", peer=self.draw.choice((None, None, None, "router", "server*")))
+        return self._loss(node, "all", peer=self.draw.choice((None, None, None, *neighbours)))
 
-    def _standby_fault(self, node):
+    def _standby_fault(self, node, neighbours=NEIGHBOURS):
         if self.draw.random() < 0.6:
-            return self._standby_loss(node)
+            return self._standby_loss(node, neighbours)
         return self._one_of(GENTLE + FATAL, node)
 
     def _death(self):
@@ -115,12 +117,14 @@ class Episode:
         self._suffer("the holder is lost", DEATH, self._death())
 
     def holder_dies_with_one_heir(self):
-        with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby):
+        with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby, neighbours=()):
             time.sleep(self._seconds())
             strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
 
     def holder_dies_beside_handicapped(self):
-        with event(self.site, "one of two standbys could not serve well", STANDBY), self._one_of(HANDICAPS, self.standby):
+        handicaps = [handicap(self.site, self.standby) for handicap in HANDICAPS]
+        handicaps += [self._loss(self.standby, "all", percent=100, peer=neighbour) for neighbour in NEIGHBOURS]
+        with event(self.site, "one of two standbys could not serve well", STANDBY), self.draw.choice(handicaps):
             time.sleep(NOTICE_S)
             strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
 
