@@ -207,6 +207,7 @@ def tied_families(site):
     for fault in (faults.no_default_route, faults.dead_gateway):
         with event(site, f"the holder: {fault.__name__}", LOSSY), fault(site, site.holder):
             wait_for(lambda: site.holder.role(site.address) == "standby", LONG_S, "the holder is relieved")
+    time.sleep(2 * BRIEF_S)  # TCP's backoff must not reach into the next fault
     for _ in range(3):
         suffer(site, "the holder is cut off", DEATH, faults.loss(site, site.holder), BRIEF_S)
 
