@@ -117,7 +117,7 @@ void election_note_sent(struct election *e, uint64_t now_ms);
 
 /* Is the node to export the route of an entry? is_exported: it does now. */
 bool election_exports(const struct election *e, uint32_t entry, bool is_exported);
-/* Is the node to send unknown flows on to the holder? The kernel may yield between two ticks, so this needs none. */
+/* Is the node to send packets on to the holder? The kernel may yield between two ticks, so this needs none. */
 bool election_relays(const struct election *e);
 /* Until this time a standby may relieve the node at any moment, and then waits for its next scan of the flows. */
 uint64_t election_hands_over_until(const struct election *e);

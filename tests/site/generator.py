@@ -5,7 +5,9 @@ Draws a history from a seed. An episode is a method of Episode, which ROWS lists
 No design survives these, so they are never drawn:
 - The holder dies while no standby has its flows.
 - A standby reaches the router, but hears nothing of the holder, not even through a third node.
-- The holder dies while a standby loses frames with only the router or only the servers, and cannot know it yet.
+
+The election does not survive this yet, so it is not drawn either:
+- The holder dies while a standby loses frames with only the router or only the servers, and has not noticed it.
 """
 import itertools
 import random
