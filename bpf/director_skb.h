@@ -77,9 +77,10 @@ lb_global int fl_skb_to_server_client(struct __sk_buff *skb)
 	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb);
 }
 
+/* The holder's route to a moving source leads into the cutter, so a flow from one would fail a strict reverse-path check. */
 static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 {
-	if (skb->cb[FL_CB_HAIRPIN])
+	if (skb->cb[FL_CB_HAIRPIN] || !(FL_CPU(directed)->d.flow.conn.word & LB_CONN_LOCAL))
 		return fl_skb_to_loopback(skb);
 	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
@@ -95,7 +96,7 @@ static __always_inline uint32_t fl_relay_link(const struct __sk_buff *skb)
 
 /*
  * For LB_DIRECT_RELAY, after a lookup of the packet's destination. False: the node reaches it by another link, so no neighbour
- * has mistaken the node for the holder. A former holder may still have its own route, which is a blackhole or leads to the cutter.
+ * has mistaken the node for the holder. A former holder may still have its own route, which leads to the cutter.
  */
 static __always_inline bool fl_relay_is_on_link(const struct __sk_buff *skb, const struct bpf_fib_lookup *fib, long found)
 {

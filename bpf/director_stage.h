@@ -40,7 +40,7 @@ lb_global int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = fl_skb_pulled(skb);
-	struct lb_env env = {.segment = skb->gso_size, .hairpin = skb->cb[FL_CB_HAIRPIN]};
+	struct lb_env env = {.segment = skb->gso_size, .hairpin = skb->cb[FL_CB_HAIRPIN], .ifindex = skb->ifindex};
 	struct lb_verdict v;
 	struct lb_ip p = {0};
 	int action;
@@ -67,7 +67,7 @@ SEC("tc")
 int fl_direct_skb(struct __sk_buff *skb)
 {
 	const struct lb_config *config;
-	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN]};
+	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN], .ifindex = skb->ifindex};
 	int action = LB_DIRECT_SKIP, opened = LB_DIRECT_UNDECIDED;
 
 	if (skb->cb[FL_CB_SYN])

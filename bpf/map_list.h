@@ -29,6 +29,7 @@ enum {
 	FL_BACKEND_ENTRIES = LB_BACKENDS_DEFAULT + LB_ROSTER_ROOM,
 	FL_CONN_ENTRIES = LB_CONN_GROUPS_DEFAULT * LB_CONN_WAYS,
 	FL_HELD_MAX = 256,
+	FL_INNER_LINKS_MAX = 64,
 	FL_LAST_ASKED = 1 << 12,
 };
 
@@ -109,6 +110,7 @@ struct fl_encryption_status {
 	X(KEY_WAYS, fl_key_ways, HASH, uint32_t, struct lb_key_way, LB_KEY_WAYS_MAX, GROWS(NETWORKS, NOTHING), NEVER) \
 	X(KEY_DEVICES, fl_key_devices, ARRAY, uint32_t, uint32_t, 2, KEPT, NEVER) \
 	X(ENCRYPTION, fl_encryption, ARRAY, uint32_t, struct fl_encryption_status, 1, KEPT, NEVER) \
+	X(INNER_LINKS, fl_inner_links, HASH, uint32_t, uint8_t, FL_INNER_LINKS_MAX, KEPT, NEVER) /* by ifindex */ \
 	X(IPV6_TC, fl_ipv6_tc, CALLS, uint32_t, uint32_t, FL_IPV6_SLOTS, RENEWED(ANY, NOTHING), NEVER) \
 	X(HELD, fl_held, HASH, struct fl_held_key, struct fl_held, 2 * FL_HELD_MAX, UNPINNED, NEVER) /* the queue is the limit */ \
 	X(HELD_ORDER, fl_held_order, QUEUE, void, struct fl_held_key, FL_HELD_MAX, UNPINNED, NEVER) \

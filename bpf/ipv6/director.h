@@ -13,7 +13,7 @@
 #include "bpf/director_skb.h"
 #include "bpf/ipv6/skb.h"
 #define FL_DIRECT6_FRAME(ctx) fl_skb_pulled(ctx)
-#define FL_DIRECT6_ENV(ctx)   {.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN]}
+#define FL_DIRECT6_ENV(ctx)   {.segment = (ctx)->gso_size, .hairpin = (ctx)->cb[FL_CB_HAIRPIN], .ifindex = (ctx)->ifindex}
 #else
 #include "bpf/xdp_frame.h"
 #define FL_DIRECT6_FRAME(ctx) fl_frame(ctx, (uint8_t *)(long)(ctx)->data, (uint8_t *)(long)(ctx)->data_end)

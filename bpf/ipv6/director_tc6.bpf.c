@@ -86,12 +86,17 @@ lb_global int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 
-	if (!fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
+	if (!director || !fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
 		return TC_ACT_SHOT;
 	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
 		return fl_skb_to_server_client(skb);
-	return routed ? fl_direct_redirect6(skb) : fl_skb_to_client6(skb);
+	if (routed)
+		return fl_direct_redirect6(skb);
+	if (lb_is_machines_address(director, (uint32_t)(s->d.flow.conn.to_addrs >> 32)))
+		return fl_skb_to_loopback(skb);
+	return fl_skb_to_client6(skb);
 }
 
 /* As fl_skb_relay. */

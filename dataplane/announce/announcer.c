@@ -73,7 +73,7 @@ static void follow_routes(struct family *a, uint32_t i, bool forwards, bool repa
 	const bool routed = entry->methods & LB_ANNOUNCE_ROUTE && !address->is_vtep;
 	const bool exported = routed && address->exports;
 	/* A standby reaches the address through the holder, and must not hide a foreign owner. */
-	const bool inward = a->pinned.ipv6 ? routed && forwards : routed || lb_read_once32(&entry->term);
+	const bool inward = lb_read_once32(&entry->term) || (routed && (forwards || !a->pinned.ipv6));
 	const int first = set_route(a, i, ROUTE_INWARD, inward, repair);
 	const int second = set_route(a, i, ROUTE_EXPORTED, exported, repair), err = first ? first : second;
 
@@ -137,6 +137,7 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 	struct election *e;
 	int err;
 
+	address->subnet_link = by_arp ? link.ifindex : 0;
 	if (!by_arp || link.is_local)
 		link.ifindex = 0;
 	err = link.ifindex ? listen_on(a, i, link.ifindex) : 0;
@@ -216,6 +217,7 @@ static void work(struct family *a, const struct family *follower, bool links_cha
 	const uint64_t now_ms = dp_now_ms();
 	const bool repair = now_ms >= a->repair_ms, forwards = a->nd && routes6_node_forwards();
 
+	speaker_take_event(a->speaker);
 	if (repair)
 		a->repair_ms = now_ms + REPAIR_MS;
 	if (repair || links_changed)
@@ -244,6 +246,18 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 		fitness_add(a, &fitness);
 	}
 	sync_board_set_fitness(node.board, fitness);
+}
+
+bool announcer_has_subnet_on(const struct announcer *announcer, uint32_t ifindex)
+{
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
+		const struct family *a = announcer->families[ipv6];
+
+		for (uint32_t i = 0; a && i < a->table->count; i++)
+			if (a->addresses[i].subnet_link == ifindex)
+				return true;
+	}
+	return false;
 }
 
 /* -- apply ------------------------------------------------------------------------------------- */
@@ -327,7 +341,7 @@ static int load_nd(struct family *a, const char *pin_dir, const char *path)
 	return bpf_map__set_pin_path(a->nd->maps.fl_announced6, path) ?: verifier_load(a->nd->obj, pin_dir);
 }
 
-static int open_family(const char *pin_dir, bool ipv6, struct family **out)
+static int open_family(const char *pin_dir, bool ipv6, int events, struct family **out)
 {
 	struct family *a = calloc(1, sizeof(*a));
 	char path[PATH_MAX];
@@ -342,7 +356,7 @@ static int open_family(const char *pin_dir, bool ipv6, struct family **out)
 
 		a->pinned = pinned_announce_map(pin_dir, ipv6);
 		a->table = a->pinned.table;
-		err = a->table ? speaker_start(a->pinned, bpf_map__fd(queue), &a->speaker) : -errno;
+		err = a->table ? speaker_start(a->pinned, bpf_map__fd(queue), events, &a->speaker) : -errno;
 	}
 	if (err) {
 		close_family(a);
@@ -387,7 +401,7 @@ static uint16_t cluster_of(const struct dp_mesh *mesh)
 	return (uint16_t)lb_flow_hash_words(key, 0, 0);
 }
 
-static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list)
+static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list, int events)
 {
 	const uint32_t first = ipv6 ? list->ipv4_count : 0, end = ipv6 ? list->count : list->ipv4_count;
 	struct family **family = &announcer->families[ipv6], *a;
@@ -400,7 +414,7 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 		detach_family(pin_dir, ipv6);
 		return 0;
 	}
-	err = *family ? 0 : open_family(pin_dir, ipv6, family);
+	err = *family ? 0 : open_family(pin_dir, ipv6, events, family);
 	if (err)
 		return err;
 	a = *family;
@@ -442,7 +456,7 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		       list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
-		err = apply_family(*announcer, ipv6, pin_dir, list);
+		err = apply_family(*announcer, ipv6, pin_dir, list, node.events);
 	announcer_work(*announcer, true, node); /* this apply may have added the clsact */
 	return err ? error_set(error, err, "cannot announce addresses: %s", strerror(-err)) : 0;
 }

@@ -17,6 +17,7 @@ struct announcing_node {
 	bool has_servers;
 	uint32_t unusable_servers;
 	uint32_t mtu; /* of the uplink */
+	int events;   /* an epoll set that wakes for announcer_work */
 	struct sync_board *board;
 	struct neighbours *neighbours;
 };
@@ -27,6 +28,8 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		    struct announcing_node node, struct error *error);
 /* At least once a second. links_changed: interfaces or their addresses may have changed. */
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node);
+/* Does an address that the nodes announce by ARP lie in a subnet of this interface? */
+bool announcer_has_subnet_on(const struct announcer *announcer, uint32_t ifindex);
 /* The addresses stay announced. */
 void announcer_close(struct announcer *announcer);
 /* Removes routes, filters, multicast memberships and the tables at once. */

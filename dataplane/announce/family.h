@@ -9,7 +9,8 @@
 
 /* This daemon's knowledge of an entry. */
 struct address {
-	uint32_t filtered; /* the interface that has this daemon's program */
+	uint32_t subnet_link; /* of an address announced by ARP, also during a conflict */
+	uint32_t filtered;    /* the interface that has this daemon's program */
 	bool is_vtep, is_away;
 	struct offer_count services;
 	bool exports, has_no_witness;                  /* by the election */

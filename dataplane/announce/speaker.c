@@ -6,6 +6,8 @@
 #include <netpacket/packet.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,6 +18,8 @@
 struct speaker {
 	int socket; /* bound to no protocol, so it receives nothing */
 	int queue;
+	int to_driver; /* an eventfd */
+	uint32_t held_count;
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
@@ -62,6 +66,19 @@ static bool follow_handover(struct speaker *s)
 	return awaits_last_copies || sync_board_is_handing_over(s->shares.board);
 }
 
+/* The routes must follow at once, because a server on this node sends its replies by them. */
+static void tell_driver(struct speaker *s)
+{
+	const struct lb_announce *table = s->election.table;
+	uint32_t held_count = 0;
+
+	for (uint32_t i = 0; i < table->count; i++)
+		held_count += lb_read_once32(&table->entries[i].term) != 0;
+	if (held_count != s->held_count)
+		eventfd_write(s->to_driver, 1);
+	s->held_count = held_count;
+}
+
 static void tick(struct speaker *s)
 {
 	struct lb_director *director = s->shares.director;
@@ -82,6 +99,7 @@ static void tick(struct speaker *s)
 	follow_handover(s);
 	election_send(e, send_frame, s);
 	election_note_sent(e, dp_now_ms());
+	tell_driver(s);
 }
 
 static void sleep_until(struct speaker *s, uint64_t end_ms)
@@ -116,12 +134,23 @@ static void release(struct speaker *s)
 {
 	if (s->socket >= 0)
 		close(s->socket);
+	if (s->to_driver >= 0)
+		close(s->to_driver);
 	pthread_cond_destroy(&s->wake);
 	pthread_mutex_destroy(&s->lock);
 	free(s);
 }
 
-int speaker_start(struct pinned_announce pinned, int queue, struct speaker **out)
+static int open_descriptors(struct speaker *s, int events)
+{
+	s->socket = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	s->to_driver = s->socket < 0 ? -1 : eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (s->to_driver < 0 || epoll_ctl(events, EPOLL_CTL_ADD, s->to_driver, &(struct epoll_event){.events = EPOLLIN}))
+		return -errno;
+	return 0;
+}
+
+int speaker_start(struct pinned_announce pinned, int queue, int events, struct speaker **out)
 {
 	struct speaker *s = calloc(1, sizeof(*s));
 	pthread_condattr_t monotonic;
@@ -137,8 +166,7 @@ int speaker_start(struct pinned_announce pinned, int queue, struct speaker **out
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	pthread_cond_init(&s->wake, &monotonic);
 	pthread_condattr_destroy(&monotonic);
-	s->socket = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	err = s->socket < 0 ? -errno : aside_start_thread(&s->thread, run, s);
+	err = open_descriptors(s, events) ?: aside_start_thread(&s->thread, run, s);
 	if (err)
 		release(s);
 	else
@@ -156,6 +184,11 @@ void speaker_stop(struct speaker *s)
 	pthread_mutex_unlock(&s->lock);
 	pthread_join(s->thread, NULL);
 	release(s);
+}
+
+void speaker_take_event(struct speaker *s)
+{
+	eventfd_read(s->to_driver, &(eventfd_t){0});
 }
 
 struct election *speaker_lock(struct speaker *s)

@@ -12,9 +12,14 @@
 
 struct speaker;
 
-/* queue: the map of struct lb_heard. It and the table must outlive the speaker. 0 or a negative errno. */
-int speaker_start(struct pinned_announce pinned, int queue, struct speaker **out);
+/*
+ * queue: the map of struct lb_heard. It and the table must outlive the speaker. events: an epoll set, which wakes when the node
+ * has gained or lost an address. 0 or a negative errno.
+ */
+int speaker_start(struct pinned_announce pinned, int queue, int events, struct speaker **out);
 void speaker_stop(struct speaker *speaker); /* NULL is fine */
+/* The epoll set stays awake until this call. */
+void speaker_take_event(struct speaker *speaker);
 /* Hold the lock to use the election, or to change the table's entries. */
 struct election *speaker_lock(struct speaker *speaker);
 void speaker_unlock(struct speaker *speaker);

@@ -19,6 +19,7 @@
 #include "dataplane/clock.h"
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/kernel/apply/inner_links.h"
 #include "dataplane/kernel/apply/peers.h"
 #include "dataplane/kernel/load/ownership.h"
 #include "dataplane/kernel/load/pins.h"
@@ -354,6 +355,8 @@ static bool follow_machine(struct dataplane *dp)
 	servers_follow_sync(dp, addresses);
 	applies |= servers_work(dp, heard);
 	announcer_work(dp->announcer, addresses, xdp_announcing_node(dp));
+	if (addresses)
+		inner_links_follow(dp);
 	if (applies || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);

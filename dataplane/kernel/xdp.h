@@ -121,6 +121,7 @@ static inline struct announcing_node xdp_announcing_node(struct dataplane *dp)
 					.has_servers = dp->servers.survival.now.reason != DP_SURVIVAL_NO_SERVERS,
 					.unusable_servers = dp->servers.unusable,
 					.mtu = dp->uplink.mtu,
+					.events = dp->events,
 					.board = &dp->board,
 					.neighbours = dp->neighbours};
 }

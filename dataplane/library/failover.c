@@ -198,19 +198,6 @@ static bool has_moving_sources(const struct mesh *mesh, const struct static_serv
 	return true;
 }
 
-/* The flows to such a server are `local` at its node, so that node neither sends nor takes their copies. */
-static bool has_server_on_director(const struct mesh *mesh, const struct static_service *s, enum lb_forward first,
-				   enum lb_forward last)
-{
-	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++) {
-		const struct static_node *node = static_node_at(mesh, b->address);
-
-		if (node && directs(s, (uint32_t)(node - mesh->nodes)) && b->forward >= first && b->forward <= last)
-			return true;
-	}
-	return false;
-}
-
 static bool has_loopback_server(const struct static_service *s)
 {
 	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++)
@@ -219,12 +206,32 @@ static bool has_loopback_server(const struct static_service *s)
 	return false;
 }
 
-/* With dr or a tunnel, a hash leads the successor to the server's node, which has the flow. */
-static bool loses_local_flows(const struct mesh *mesh, const struct static_service *s, bool is_adopted)
+static bool has_udp_port(const struct static_service *s)
 {
-	if (s->balancing.announce && has_loopback_server(s))
-		return true;
-	return has_server_on_director(mesh, s, LB_FORWARD_FULLNAT, is_adopted ? LB_FORWARD_NAT : LB_FORWARD_GUE);
+	for (uint32_t i = 0; i < s->port_count; i++)
+		if (s->ports[i].protocol == IPPROTO_UDP)
+			return true;
+	return false;
+}
+
+static bool has_fullnat_server_on_director(const struct mesh *mesh, const struct static_service *s)
+{
+	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++) {
+		const struct static_node *node = static_node_at(mesh, b->address);
+
+		if (node && directs(s, (uint32_t)(node - mesh->nodes)) && b->forward == LB_FORWARD_FULLNAT)
+			return true;
+	}
+	return false;
+}
+
+/* keepalived assigns the address to an interface, so that node's kernel keeps what its own server sends there. */
+static bool has_source_of_keepalived(const struct mesh *mesh, const struct static_service *s)
+{
+	for (uint32_t i = 0; i < s->source_count; i++)
+		if (is_left_to_keepalived(mesh, s->sources[i]))
+			return true;
+	return false;
 }
 
 /* A key without nodes means that other balancers run the same file. */
@@ -232,13 +239,17 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 {
 	const uint8_t fullnat = families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_FULLNAT);
 	uint8_t nat = families_by(s, LB_FORWARD_NAT, LB_FORWARD_NAT);
-	const bool is_adopted = !fullnat && (s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH);
+	const bool moves_from_loopback = s->balancing.announce && has_loopback_server(s);
+	const bool hashes = s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH;
+	const bool is_adopted = hashes && !fullnat && !moves_from_loopback;
 
 	if (!mesh->has_key || mesh->node_count == 1)
 		return NULL;
-	if (loses_local_flows(mesh, s, is_adopted))
-		return "a server runs on a balancer; move it, or list it by the node's address with \"forward\": \"dr\" and the scheduler mh";
-	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE))
+	if (moves_from_loopback && has_udp_port(s)) /* to its peers it is a removed server, which keeps only TCP */
+		return "a UDP flow to a loopback address moves to the successor's server; list each node's own address instead";
+	if (has_fullnat_server_on_director(mesh, s) && has_source_of_keepalived(mesh, s))
+		return "a server on a balancer cannot answer a source that keepalived moves; use \"announce\": \"arp\", or \"forward\": \"dr\"";
+	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) && !moves_from_loopback)
 		return NULL;
 	if (directs(s, mesh->self) && !s->has_spares && director_count(mesh, s) == 1)
 		return "no other node directs it; let its \"constraints\" match a second node";

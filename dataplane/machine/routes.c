@@ -6,12 +6,18 @@
 #include <sys/socket.h>
 
 #include "dataplane/machine/cutter.h"
+#include "dataplane/machine/routes6.h"
 #include "dataplane/machine/rtnl.h"
 
 /* Any other route to the address wins. FRR reads the top byte as the distance, and exports only the best route. */
 #define METRIC 0xff000000U
 
 enum { REQUEST_BYTES = 128 };
+
+static bool is_blackhole(struct ip_address address, enum route_kind kind)
+{
+	return ip_address_is6(address) && kind == ROUTE_EXPORTED;
+}
 
 static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_address address, enum route_kind kind)
 {
@@ -24,7 +30,7 @@ static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_addr
 	route->rtm_dst_len = ipv6 ? 128 : 32;
 	route->rtm_protocol = ROUTES_PROTOCOL;
 	route->rtm_table = kind == ROUTE_EXPORTED ? ROUTES_TABLE : RT_TABLE_MAIN;
-	route->rtm_type = ipv6 ? RTN_BLACKHOLE : RTN_UNICAST;
+	route->rtm_type = is_blackhole(address, kind) ? RTN_BLACKHOLE : RTN_UNICAST;
 	route->rtm_scope = ipv6 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
 	if (ipv6)
 		mnl_attr_put(request, RTA_DST, sizeof(address.in6), &address.in6);
@@ -35,13 +41,15 @@ static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_addr
 	return request;
 }
 
-static int lead_to_cutter(struct nlmsghdr *request)
+static int lead_to_cutter(struct nlmsghdr *request, bool ipv6)
 {
 	struct cutter cutter = {0};
 	const int err = cutter_find(&cutter);
 
 	if (err || !cutter.out)
 		return err ? err : -ENODEV;
+	if (ipv6)
+		routes6_enable_without_address(CUTTER_OUT);
 	mnl_attr_put_u32(request, RTA_OIF, cutter.out);
 	return 0;
 }
@@ -50,7 +58,7 @@ int routes_add(struct ip_address address, enum route_kind kind)
 {
 	char bytes[REQUEST_BYTES] __attribute__((aligned(8)));
 	struct nlmsghdr *request = route_request(bytes, RTM_NEWROUTE, address, kind);
-	int err = ip_address_is6(address) ? 0 : lead_to_cutter(request);
+	int err = is_blackhole(address, kind) ? 0 : lead_to_cutter(request, ip_address_is6(address));
 
 	if (err)
 		return err;

@@ -61,23 +61,40 @@ struct copy copy_of_key(const struct copies *c, const struct entry *e)
 			     .flags = (e->conn.word & COPY_FLAGS & ~(uint32_t)COPY_STATES) | state_of(e->conn.word)};
 }
 
+/* Would the entry mean nothing to another node? */
+static bool is_private(const struct lb_conn *conn, const struct lb_server *server)
+{
+	const uint32_t frontend_be = (uint32_t)(conn->addrs >> 32);
+
+	if (conn->word & LB_CONN_BINDING) /* it may outlive its server */
+		return server->pool != conn->addrs >> 32 || server->addr_be != conn->to_addrs;
+	/* The node's own connections go to stand-ins, or are translated even for a dr server. */
+	return (uint16_t)frontend_be == LB_STAND_IN_BE || !(conn->word & LB_CONN_ONE_WAY) != (server->forward < LB_FORWARD_DR);
+}
+
+/* A flow to the node's own server that is not `local` was opened by a peer. */
+static void encode_forward(struct copy *copy, const struct lb_server *server, uint64_t word)
+{
+	copy->forward = server->forward;
+	if (server->forward != LB_FORWARD_LOCAL)
+		return;
+	copy->is_local = (word & (LB_CONN_LOCAL | LB_CONN_BINDING)) != 0;
+	copy->forward = copy->is_local ? LB_FORWARD_NAT : LB_FORWARD_FULLNAT;
+}
+
 bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role role, struct copy *copy)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	const uint64_t word = e->conn.word;
-	const struct lb_server *server = &env.tables->servers[lb_conn_server(word) % LB_SERVERS_MAX];
+	const struct lb_server *server = &env.tables->servers[lb_conn_server(word)];
 	const struct lb_pool *pool = &env.tables->pools[server->pool];
 	struct entry record;
 
-	/* A binding may outlive its server. The node's own connections go to stand-ins, or are translated even for a dr server. */
-	if (server->forward == LB_FORWARD_LOCAL ||
-	    (word & LB_CONN_BINDING ? server->pool != e->conn.addrs >> 32 || server->addr_be != e->conn.to_addrs
-				    : (uint16_t)(e->conn.addrs >> 32) == LB_STAND_IN_BE ||
-					  !(word & LB_CONN_ONE_WAY) != (server->forward < LB_FORWARD_DR)))
+	if (is_private(&e->conn, server))
 		return false;
 	*copy = copy_of_key(c, e);
 	copy->role = (uint8_t)role;
-	copy->forward = server->forward;
+	encode_forward(copy, server, word);
 	copy->service = pool->name;
 	copy->server = director_server_address(server);
 	copy->server_port_be = server->port_be;
@@ -87,6 +104,8 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 		memcpy(copy->handshake, record.conn.numbers, sizeof(record.conn.numbers));
 		copy->handshake[2] = record.conn.to_ports;
 	}
+	if (copy->is_local && IN6_ARE_ADDR_EQUAL(&copy->ends.frontend, &copy->server)) /* that address goes to no other node */
+		return false;
 	/* The flows of a removed service or address only wait for their timeouts. */
 	return (LB_ONCE(pool->members) || LB_ONCE(pool->digest)) &&
 	       ((word & LB_CONN_BINDING) || !IN6_IS_ADDR_UNSPECIFIED(&copy->ends.frontend)) && copy_is_valid(copy);
@@ -112,14 +131,26 @@ bool copy_is_valid(const struct copy *copy)
 	return copy->forward > LB_FORWARD_DR || server6 == (copy->forward == LB_FORWARD_DR ? client6 : is_ipv6(&copy->ends.source));
 }
 
-/* A server that is this node has its own flow for the same client, which must stay. */
+/* A server that runs on a node is `local` only there. */
 static bool is_server_of(const struct lb_director_tables *t, uint32_t id, const struct copy *copy)
 {
 	const struct lb_server *s = &t->servers[id];
 
-	return s->state != LB_SERVER_FREE && t->pools[s->pool].name == copy->service && s->port_be == copy->server_port_be &&
-	       ip_address_equals(ip_address_of6(director_server_address(s)), ip_address_of6(copy->server)) &&
-	       (s->forward == LB_FORWARD_LOCAL || (s->forward == copy->forward && s->tunnel_port_be == copy->tunnel_port_be));
+	if (s->state == LB_SERVER_FREE || t->pools[s->pool].name != copy->service || s->port_be != copy->server_port_be)
+		return false;
+	if (!ip_address_equals(ip_address_of6(director_server_address(s)), ip_address_of6(copy->server)))
+		return false;
+	if (s->forward == LB_FORWARD_LOCAL || copy->is_local)
+		return true;
+	return s->forward == copy->forward && s->tunnel_port_be == copy->tunnel_port_be;
+}
+
+/* A packet that a peer has placed on this node has made its own flow here. */
+static bool fits_local_server(const struct copy *copy)
+{
+	if (is_ipv6(&copy->ends.client) != is_ipv6(&copy->server))
+		return false;
+	return (copy->flags & LB_CONN_BINDING) || copy->forward < LB_FORWARD_DR;
 }
 
 static enum copy_result find_server(struct copies *c, const struct copy *copy, bool adds, uint32_t *id)
@@ -183,7 +214,7 @@ enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t
 		return COPY_UNKNOWN;
 	result = find_server(c, copy, is_tcp && copy->role != COPY_RETURNED, &id);
 	server = &t->servers[id];
-	if (result || !id || server->forward == LB_FORWARD_LOCAL)
+	if (result || !id || (server->forward == LB_FORWARD_LOCAL && !fits_local_server(copy)))
 		return result;
 	word = e->conn.word | id << 16;
 	if (word & LB_CONN_BINDING) {
@@ -200,6 +231,8 @@ enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t
 		e->conn.to_addrs = (uint64_t)server->addr_be << 32 | name_of(t->director, &copy->ends.source);
 		if (lb_server_is_ipv6(server))
 			e->whole.source = address6_pack(&copy->ends.source);
+		if (server->forward == LB_FORWARD_LOCAL && IN6_ARE_ADDR_EQUAL(&copy->ends.source, &copy->ends.client))
+			word |= LB_CONN_LOCAL;
 	}
 	e->conn.word = word | (lb_server_is_ipv6(server) && !(word & LB_CONN_BINDING) ? LB_CONN_SERVER6 : 0);
 	return COPY_TAKEN;

@@ -193,9 +193,9 @@ lb_inline int lb_direct_route(struct lb_env *env, struct lb_directed *d, const s
 	const struct lb_server *server;
 
 	d->reason = LB_REASON_SERVER_REQUEST;
-	if (d->flow.conn.word & LB_CONN_LOCAL)
-		return LB_DIRECT_TO_NODE;
 	server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	if (server && server->forward == LB_FORWARD_LOCAL)
+		return LB_DIRECT_TO_NODE;
 	if (!server || !LB_PEEK(server->ifindex))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	return lb_direct_fit(env, d, frame, p, lb_server_mtu(server), LB_DIRECT_TO_SERVER);

@@ -298,7 +298,7 @@ lb_cold int lb_direct6_route(struct lb_env *env, struct lb_directed *d)
 	d6->from = d6->flow.source;
 	d6->to = server->addr6;
 	d->reason = LB_REASON_SERVER_REQUEST;
-	if (word & LB_CONN_LOCAL)
+	if (server->forward == LB_FORWARD_LOCAL)
 		return LB_DIRECT_TO_NODE;
 	if (!LB_PEEK(server->ifindex))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);

@@ -180,6 +180,8 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
 	d->flow.conn.word |= d->state & lb_conn_awaited(&d->flow.conn);
 	options = lb_conn_options(env, d->flow.conn.word);
+	if ((options & LB_POOL_BY_ARP) && LB_ENV_INNER(env))
+		d->flow.conn.word |= LB_CONN_INNER;
 	if ((d->flow.conn.word & LB_CONN_UDP) && (options & LB_POOL_PER_DATAGRAM))
 		d->flow.conn.word |= LB_CONN_COUNTED;
 	if (forward >= LB_FORWARD_DR)

@@ -16,6 +16,8 @@ enum {
 /* A standby must get the replies to its own clients, so they use no source that nodes share. */
 lb_inline bool lb_port_skips_sources(struct lb_env *env, const struct lb_directed *d)
 {
+	if (d->flow.conn.word & LB_CONN_INNER)
+		return true;
 	return LB_ENV_HAIRPIN(env) && lb_conn_options(env, d->flow.conn.word) >> LB_POOL_LAST_SHARE_SHIFT;
 }
 
@@ -59,7 +61,9 @@ lb_cold int lb_port_is_for_neighbour(struct lb_env *env, const struct lb_directe
 /* Does the new flow get a source of the node? */
 lb_inline bool lb_port_masquerades(struct lb_env *env, const struct lb_directed *d, uint32_t forward)
 {
-	return forward == LB_FORWARD_FULLNAT || (forward == LB_FORWARD_NAT && lb_port_is_for_neighbour(env, d));
+	if (forward != LB_FORWARD_NAT)
+		return forward == LB_FORWARD_FULLNAT;
+	return (d->flow.conn.word & LB_CONN_INNER) || lb_port_is_for_neighbour(env, d);
 }
 
 /*

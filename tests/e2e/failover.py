@@ -11,7 +11,7 @@ import signal
 
 from premises import FAMILIES, WAIT_S, Premises
 from support import ask_udp, reasons, send_until_answered, wait_for
-from lab.announced import announced, pinned, routes
+from lab.announced import announced, pinned
 from lab.connections import Connections
 from lab.lab import KEY
 from lab.machine import twin
@@ -185,25 +185,6 @@ class Pair(Balancers):
         self.start(holder, self.mesh(services=services, floating=[], timeouts={"udp": "3s"}))
         wait_for(lambda: not flows(holder), WAIT_S, "the holder's flows have expired")
         self.assertEqual(sources_seen(2000 + SOURCE_PORTS // self.hosts), copied)
-
-    def test_container_of_a_former_holder_reaches_the_service(self):
-        """The container is masqueraded, as by dockerd. Only a daemon that was killed leaves its route into the data plane."""
-        holder, _ = self.holder()
-        holder.kill_daemon(signal.SIGTERM)
-        self.assertEqual(routes(holder, FRONT), set())
-        self.add(holder, "route", f"{FRONT} dev flcut0")
-        self.change(holder, """
-            ip netns add box
-            ip link add box0 type veth peer eth0 netns box
-            ip address add 172.17.0.1/24 dev box0
-            ip link set box0 up
-            ip -n box address add 172.17.0.2/24 dev eth0
-            ip -n box link set eth0 up
-            ip -n box route add default via 172.17.0.1
-            nft 'table ip box { chain out { type nat hook postrouting priority srcnat; ip saddr 172.17.0.2 masquerade; }; }'
-            """, "nft delete table ip box; ip link delete box0; ip netns delete box")
-        unhooked = "curl -sS --noproxy '*' --interface eth0"  # the socket hook leaves a socket alone that is bound to a device
-        self.assertIn(SOURCES[0], holder.output(f"nsenter --net=/run/netns/box {unhooked} -m 10 http://{FRONT}:{HTTP + 1}/whoami"))
 
     def test_standby_reaches_the_service_itself(self):
         for host in self.holder():

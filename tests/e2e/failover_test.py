@@ -166,19 +166,21 @@ class CheckTest(Premises, unittest.TestCase):
     def test_one_sentence_names_the_cure(self):
         routed = {"addresses": [VIP], "announce": "route"}
         on_nodes = [{"address": self.node.ip}, {"address": "10.99.0.2"}]
+        on_loopback = [{"address": "127.0.0.1"}]
         for words, said in (('"sources" to the service', self.says({}, {})), ('in "floating"', self.says({"forward": "nat"})),
                             ('in "nodes"', self.says({}, nodes=None)), ('remove "sync"', self.says({}, sync=False)),
                             ("for each node", self.says({**routed, "sources": SOURCES[:1]}, floating=SOURCES[:1])),
                             ("for each node", self.says({**routed, "sources": [VIP]}, vips=[VIP])),
                             ("stays behind", self.says({"sources": [FRONT]}, {"forward": "dr"}, vips=[FRONT])),
-                            ("runs on a balancer", self.says({"sources": [FRONT], "backends": [{"address": "10.99.0.2"}]})),
-                            ("runs on a balancer", self.says({"backends": [{"address": "127.0.0.1"}]})),
-                            ("runs on a balancer", self.says({"forward": "dr", "scheduler": "rr", "backends": on_nodes})),
+                            ("each node's own address", self.says({"backends": on_loopback, "ports": [{"published": 53, "protocol": "udp"}]})),
+                            ('remove "sync"', self.says({"backends": on_loopback}, sync=False)),
+                            ("keepalived moves", self.says({"announce": "none", "sources": [FRONT], "backends": on_nodes}, vips=[FRONT])),
                             ("to one node", self.says({**routed, "forward": "nat"}))):
             self.assertRegex(said, f"^0 .*would not survive.*{words}")
         for said in (self.says({"sources": [FRONT]}), self.says({"forward": "nat"}, floating=[GATEWAY]), self.says({"forward": "dr"}),
                      self.says({**routed, "sources": SOURCES}, floating=SOURCES), self.says({}, nodes=None, key=None),
-                     self.says({"forward": "dr", "scheduler": "mh", "backends": on_nodes})):
+                     self.says({"forward": "dr", "scheduler": "rr", "backends": on_nodes}),
+                     self.says({"sources": [FRONT], "backends": on_nodes}), self.says({"backends": on_loopback})):
             self.assertEqual(said, "0 ")
 
     def test_what_cannot_work_is_refused(self):

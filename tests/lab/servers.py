@@ -38,6 +38,7 @@ GUE_PORT = 6080
 NETWORKS = {"link": "10.99.0", "routed": "10.98.0", "inner": "10.97.0"}
 BRIDGES = {"link": "br0", "routed": "br-routed", "inner": "br-inner"}  # in the switch
 GATEWAY, GATEWAY_INSIDE = "10.99.0.253", "10.98.0.254"
+CONTAINER, CONTAINER_GATEWAY = "172.17.0.2", "172.17.0.1"
 FIRST_NUMBER = 11
 START_S = 20
 DIRECT_TABLE = 100  # routes replies from a VIP past the node
@@ -210,6 +211,25 @@ class Farm:
         self._plug(server, "eth0", name, place, server.ip, server.router)
         self.servers.append(server)
         return server
+
+    def add_container(self, host):
+        """A machine behind a bridge of the host, which masquerades it as dockerd does. The lab needs ipv6."""
+        container = self._boot(Machine(self.lab, f"{host.name}-container", CONTAINER), "")
+        host.run(f"""set -e
+            ip link add docker0 up type bridge
+            ip link add veth0 up master docker0 type veth peer name eth0 netns {container.network}
+            ip address add {CONTAINER_GATEWAY}/24 dev docker0
+            ip address add {twin(CONTAINER_GATEWAY)}/64 dev docker0 nodad
+            nft 'table inet docker {{ chain out {{ type nat hook postrouting priority srcnat; iifname docker0 masquerade; }}; }}'
+            """, only_net=True)
+        container.run(f"""set -e
+            ip link set eth0 up
+            ip address add {container.ip}/24 dev eth0
+            ip address add {container.ip6}/64 dev eth0 nodad
+            ip route add default via {CONTAINER_GATEWAY}
+            ip route add default via {twin(CONTAINER_GATEWAY)}
+            """)
+        return container
 
     @staticmethod
     def address_of(host, place):

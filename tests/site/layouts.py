@@ -40,8 +40,8 @@ class Site:
         self.farm = Farm(lab)
         for number, address in enumerate(self.server_addresses, 1):
             server = self.farm.add(f"server{number}")
-            start_server(server, address, number)
-            if plan.forward == "dr":
+            start_server(lab.host(number) if plan.on_nodes else server, address, number)
+            if plan.forward == "dr" and not plan.on_nodes:
                 start_server(server.prepare("dr", vip=self.address), self.address, number)
 
     def _read_mesh(self):
@@ -57,8 +57,8 @@ class Site:
         if self.plan.forward == "dr":
             service.update(forward="dr", scheduler="rr")  # a hash would find the server without the flow
             del service["sources"]
-        for backend in service["backends"]:
-            backend["address"] = self.plan.server_address(backend["address"])
+        for host, backend in zip(self.lab.hosts, service["backends"]):
+            backend["address"] = self.plan.server_address(host.ip if self.plan.on_nodes else backend["address"])
         for node in mesh.get("nodes", ()):
             node["vtep"] = self.plan.node_address(node["vtep"])
         if self.plan.builds:

@@ -19,6 +19,7 @@ class Plan:
     hook: str = "tc"
     family: str = "4"
     forward: str = "fullnat"
+    on_nodes: bool = False
     reset: bool = False
     batches: bool = False
     suppression: bool = False
@@ -50,5 +51,6 @@ class Plan:
         """As options of tests/site/run."""
         words = [f"--{name} {getattr(self, name)}" for name in ("layout", "hook", "family", "forward")]
         words += [f"--{name}" if getattr(self, name) else f"--no-{name}" for name in ("reset", "batches", "suppression")]
+        words += ["--on-nodes"] if self.on_nodes else []
         words += [f"--build {name}={folder}" if name else f"--build {folder}" for name, folder in self.builds.items()]
         return " ".join(words)

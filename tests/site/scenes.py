@@ -316,6 +316,20 @@ def handovers(site):
         suffer(site, "the holder stops", ORDERLY, faults.stopped(site, site.holder), 0)
 
 
+@scene(on_nodes=True)
+def servers_on_nodes(site):
+    """The servers run on two of the nodes. The holder stops in order, and loses power whenever it is the third node."""
+    for _ in range(6):
+        if site.holder in site.nodes[:2]:
+            suffer(site, "a holder with a server stops", ORDERLY, faults.stopped(site, site.holder), BRIEF_S)
+        else:
+            suffer(site, "the holder without a server loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
+        if site.plan.layout == "cluster" and site.holder in site.nodes[:2]:
+            rival = site.others(site.holder)[0]
+            with event(site, "the third node gets the address", ORDERLY), faults.stopped(site, rival), faults.stopped(site, site.holder):
+                time.sleep(BRIEF_S)
+
+
 @scene(layouts=("cluster",))
 def leave_and_remove(site):
     """The holder leaves and is removed at once, five times. Its peers then renew their channels during the handover."""

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "dataplane/kernel/apply/inner_links.h"
 #include "dataplane/kernel/apply/peers.h"
 #include "dataplane/kernel/apply/services.h"
 #include "dataplane/kernel/apply/tasks.h"
@@ -356,6 +357,8 @@ static int apply_and_announce(struct dataplane *dp, const struct dp_mesh *mesh, 
 	if (!err)
 		err = announcer_apply(&dp->announcer, dp->pin_dir, &list, xdp_announcing_node(dp), error);
 	announce_list_free(&list);
+	if (!err)
+		inner_links_apply(dp, mesh);
 	if (!err && dp->sockets_are_due) {
 		err = xdp_attach_sockets(dp, error);
 		programs_describe(dp);

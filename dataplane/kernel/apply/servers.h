@@ -22,6 +22,7 @@ struct servers {
 	uint64_t swept_ms;
 	uint32_t next_group;
 	uint32_t unusable; /* servers that are failed, down or unreachable */
+	bool has_peers;
 	bool awaits_flows; /* of its peers, since the start */
 	bool lacks_cells;  /* the last service has failed for that */
 	bool filtered;     /* the egress filter is attached, to these besides the uplink: */

@@ -10,6 +10,7 @@
 
 #include "dataplane/dns_port.h"
 #include "dataplane/dpdk/driver.h"
+#include "dataplane/kernel/apply/inner_links.h"
 #include "dataplane/kernel/load/ownership.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/load/programs.h"
@@ -240,6 +241,16 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node)
 {
 	(void)announcer, (void)links_changed, (void)node;
+}
+
+void inner_links_apply(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	(void)dp, (void)mesh;
+}
+
+void inner_links_follow(struct dataplane *dp)
+{
+	(void)dp;
 }
 
 void announcer_close(struct announcer *announcer)

@@ -428,7 +428,52 @@ static void a_node_that_is_the_server_keeps_its_own_flow(void **state)
 	bed_request(all.at[A].bed, client(0), TCP_ACK);
 	settle_and_use(B);
 	assert_int_equal(bed_request(bed, client(0), TCP_ACK).action, LB_DIRECT_TO_NODE);
-	assert_int_equal(all.at[B].sent, 0);
+	assert_int_equal(peers_active(&all, A), 1);
+	assert_int_equal(peers_active(&all, B), 1);
+}
+
+/* The only server runs on B. */
+static void start_with_local_server(uint8_t forward)
+{
+	start(BALANCING_RR, forward, 64, 64);
+	service.server_count = 1;
+	for (uint32_t node = A; node <= B; node++) {
+		servers[0].forward = node == A ? forward : LB_FORWARD_LOCAL;
+		families_set(all.at[node].bed, &service);
+	}
+}
+
+static void a_peer_sends_a_local_flow_on_to_its_node(void **state)
+{
+	static const uint8_t forwards[] = {LB_FORWARD_FULLNAT, LB_FORWARD_NAT, LB_FORWARD_DR, LB_FORWARD_IPIP};
+	const struct ends ends = {bed_mapped(BED_CLIENT(9)), bed_mapped(BED_VIP), 1, BED_PORT};
+
+	for (size_t i = 0; i < sizeof(forwards); i++) {
+		struct passage here, there;
+
+		start_with_local_server(forwards[i]);
+		here = peers_send(&all, B, ends, TCP_SYN);
+		peers_pass(&all, 2 * SETTLE_MS);
+		there = peers_send(&all, A, ends, TCP_ACK);
+		assert_int_equal(here.action, LB_DIRECT_TO_NODE);
+		assert_int_equal(there.action, LB_DIRECT_TO_SERVER);
+		assert_memory_equal(&there.ends, forwards[i] < LB_FORWARD_DR ? &here.ends : &ends, sizeof(ends));
+		stop(state);
+	}
+}
+
+static void the_servers_node_takes_over_a_fullnat_flow(void **state)
+{
+	const struct ends ends = {bed_mapped(BED_CLIENT(9)), bed_mapped(BED_VIP), 1, BED_PORT};
+	struct passage before, after;
+
+	(void)state;
+	start_with_local_server(LB_FORWARD_FULLNAT);
+	before = peers_send(&all, A, ends, TCP_SYN);
+	peers_pass(&all, 2 * SETTLE_MS);
+	after = peers_send(&all, B, ends, TCP_ACK);
+	assert_int_equal(after.action, LB_DIRECT_TO_NODE);
+	assert_memory_equal(&after.ends, &before.ends, sizeof(ends));
 }
 
 /* stop() audits the table. */
@@ -481,6 +526,8 @@ int main(void)
 	    PAIR(a_full_table_keeps_its_own_connections),
 	    PAIR(a_flood_does_not_delay_real_connections),
 	    PAIR(a_node_that_is_the_server_keeps_its_own_flow),
+	    cmocka_unit_test(a_peer_sends_a_local_flow_on_to_its_node),
+	    PAIR(the_servers_node_takes_over_a_fullnat_flow),
 	    PAIR(damaged_copies_leave_the_table_sound),
 	};
 
