@@ -432,6 +432,7 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 	a->awaits_flows = list->awaits_flows;
 	a->shares.director = list->director ? list->director->director : NULL;
 	a->shares.place = list->mesh.ties_families && list->ipv4_count ? &announcer->place : NULL;
+	survey_list_servers(&a->servers, &list->mesh);
 	err = offers_set(&a->offers, a->pinned, list);
 	return err ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
 }

@@ -27,6 +27,7 @@ struct family {
 	struct speaker *speaker;
 	struct offers offers;
 	struct witnesses witnesses;
+	struct survey_targets servers;
 	struct speaker_shares shares;
 	struct election_facts facts;
 	const bool *awaits_flows;

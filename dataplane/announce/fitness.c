@@ -4,7 +4,10 @@
 #include "dataplane/log.h"
 #include "dataplane/machine/routes.h"
 
-enum { NO_ROUTE_HANDICAP = 128 };
+enum {
+	NO_ROUTE_HANDICAP = 128,
+	HANDICAP_MAX = NO_ROUTE_HANDICAP - 1 - SURVEY_TARGETS_MAX, /* for the rest; the election adds a survey's result */
+};
 
 static uint32_t lacks_link(const struct lb_announced *entry)
 {
@@ -60,11 +63,24 @@ static uint8_t handicap_of(const struct family *a, const struct family *follower
 {
 	uint32_t handicap = node.unusable_servers + count_larger_mtus(node);
 
-	if (handicap >= NO_ROUTE_HANDICAP)
-		handicap = NO_ROUTE_HANDICAP - 1;
+	if (handicap > HANDICAP_MAX)
+		handicap = HANDICAP_MAX;
 	if (lacks_router(a) || (follower && lacks_router(follower)))
 		handicap += NO_ROUTE_HANDICAP;
 	return (uint8_t)handicap;
+}
+
+/* Only rivals need a survey, and only with servers does the choice between them matter. */
+static struct survey_targets targets_of(const struct family *a, const struct family *follower)
+{
+	struct survey_targets targets = a->servers;
+
+	if (!targets.count || a->facts.node_count < 2)
+		return (struct survey_targets){0};
+	survey_add_target(&targets, a->witnesses.router);
+	if (follower)
+		survey_add_target(&targets, follower->witnesses.router);
+	return targets;
 }
 
 void fitness_consult_election(struct family *a, const struct family *follower, struct announcing_node node, uint64_t now_ms)
@@ -82,6 +98,7 @@ void fitness_consult_election(struct family *a, const struct family *follower, s
 	a->facts.is_tied = a->offers.is_tied;
 	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
 	a->shares.board = node.board;
+	a->shares.targets = targets_of(a, follower);
 	tell_offers(a, e);
 	election_set_facts(e, &a->facts, now_ms);
 	speaker_share(a->speaker, a->shares);

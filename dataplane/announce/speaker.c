@@ -25,6 +25,7 @@ struct speaker {
 	pthread_cond_t wake;
 	bool stops;
 	struct speaker_shares shares;
+	struct survey survey;
 	struct election election;
 };
 
@@ -88,6 +89,7 @@ static void tick(struct speaker *s)
 	e->peers = sync_board_peers(s->shares.board);
 	e->is_follower = e->ipv6 && s->shares.place;
 	e->follows = e->is_follower ? LB_ONCE(*s->shares.place) : ELECTION_NOWHERE;
+	e->lossy_count = survey_count_lossy(&s->survey);
 	for (int i = 0; i < LB_HEARD_QUEUE && !bpf_map_lookup_and_delete_elem(s->queue, NULL, &heard); i++)
 		election_hear(e, &heard);
 	election_tick(e, dp_now_ms());
@@ -98,6 +100,10 @@ static void tick(struct speaker *s)
 	sync_board_hand_over(s->shares.board, election_hands_over_until(e));
 	follow_handover(s);
 	election_send(e, send_frame, s);
+	if (e->is_competing)
+		survey_send(&s->survey, &s->shares.targets);
+	else
+		survey_end(&s->survey);
 	election_note_sent(e, dp_now_ms());
 	tell_driver(s);
 }
@@ -126,6 +132,7 @@ static void *run(void *context)
 		sleep_until(s, next_ms);
 	}
 	tell_director(s, false);
+	survey_end(&s->survey);
 	pthread_mutex_unlock(&s->lock);
 	return NULL;
 }

@@ -6,6 +6,7 @@
  * must not wait for an apply, and the death of a node causes applies.
  */
 #include "dataplane/announce/pinned.h"
+#include "dataplane/announce/survey.h"
 #include "dataplane/sync/board.h"
 #include "lbtables/announce/election.h"
 #include "lbtables/director/lb_director_types.h"
@@ -26,6 +27,7 @@ void speaker_unlock(struct speaker *speaker);
 
 /* What the thread shares with others. The last two may be NULL. */
 struct speaker_shares {
+	struct survey_targets targets;
 	struct sync_board *board;
 	enum election_place *place;   /* IPv4's speaker writes it, and IPv6's follows it */
 	struct lb_director *director; /* learns of a takeover before the neighbours do */

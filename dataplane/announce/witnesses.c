@@ -37,7 +37,8 @@ int witnesses_set_nodes(struct witnesses *w, const struct dp_mesh *mesh)
 		all[count++] = ip_address_of6(mesh->vteps6[i]);
 	qsort(all, count, sizeof(*all), compare_addresses);
 	free(w->of_nodes);
-	*w = (struct witnesses){all, count};
+	w->of_nodes = all;
+	w->count = count;
 	return 0;
 }
 
@@ -79,7 +80,7 @@ static void remove_nodes(const struct witnesses *w, struct speaker *speaker)
 	speaker_unlock(speaker);
 }
 
-bool witnesses_find(const struct witnesses *w, struct neighbours *neighbours, struct speaker *speaker, bool ipv6)
+bool witnesses_find(struct witnesses *w, struct neighbours *neighbours, struct speaker *speaker, bool ipv6)
 {
 	struct ip_address far_away = {0};
 	struct neighbours_route route;
@@ -87,8 +88,10 @@ bool witnesses_find(const struct witnesses *w, struct neighbours *neighbours, st
 	remove_nodes(w, speaker);
 	(void)neighbours_list(neighbours, ipv6, offer, &(struct search){w, speaker, false});
 	ip_address_parse(ipv6 ? FAR_AWAY6 : FAR_AWAY4, &far_away);
+	w->router = (struct survey_target){0};
 	if (neighbours_route(neighbours, far_away, (struct ip_address){0}, &route))
 		return false;
+	w->router = (struct survey_target){route.gateway, route.ifindex};
 	if (ip_address_is6(route.gateway) == ipv6)
 		offer(&(struct search){w, speaker, true}, route.ifindex, route.gateway, NULL);
 	return true;

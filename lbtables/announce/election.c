@@ -143,6 +143,7 @@ void election_tick(struct election *e, uint64_t now_ms)
 	if (e->facts.is_waiting)
 		e->waited_tick = e->tick;
 	e->took_over = false;
+	e->is_competing = false;
 	e->readiness = lb_announce_readiness(e->table, now_ms);
 	e->is_behind = standing_is_behind(&e->lag, e->facts.revision, &e->peers, now_ms);
 	tick_links(e);

@@ -83,10 +83,12 @@ struct election {
 	struct standing_peers peers;
 	bool is_follower;            /* its addresses must be where the other family's are */
 	enum election_place follows; /* of those */
+	uint8_t lossy_count;         /* the routers and servers that have lost a ping since is_competing was set */
 
 	/* The results of the last tick. */
 	enum election_place place;
-	bool took_over; /* from another node */
+	bool took_over;    /* from another node */
+	bool is_competing; /* for another node's address */
 	bool is_behind, is_in_doubt, has_silent_router, has_lost_router;
 
 	struct election_facts facts;

@@ -48,7 +48,7 @@ struct lb_query queries_make(const struct election *e, const struct lb_announced
 				 .flags = a->query_flags,
 				 .readiness = e->readiness,
 				 .unserved = entry->unserved,
-				 .handicap = e->facts.handicap};
+				 .handicap = (uint8_t)(e->facts.handicap + e->lossy_count)};
 
 	if (peer || (e->facts.has_servers && a->held_ms > entry->holder_ms))
 		query.copies_age_ms = age_of(queries_copied_ms(e, entry, now_ms), now_ms);

@@ -138,10 +138,12 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 	}
 	if (s->outranking_ticks <= patience_ticks(e, entry, ties))
 		return false;
+	e->is_competing = true;
+	if (!s->bidding_ticks++) /* a bid tells of the last tick's pings */
+		return false;
 	a->send |= SEND_BROADCAST;
 	a->query_flags |= LB_QUERY_BIDS;
-	s->bidding_ticks++;
-	return s->bidding_ticks > (is_recent(e, s->outbid_ms, BID_MS) ? ROUNDS_OUTBID : BIDDING_TICKS);
+	return s->bidding_ticks - 1 > (is_recent(e, s->outbid_ms, BID_MS) ? ROUNDS_OUTBID : BIDDING_TICKS);
 }
 
 /* The holder needs queries to know that it hears. A broadcast vouches for it, or tells the other standbys that this is a node. */
@@ -253,6 +255,7 @@ static bool succeeds(struct election *e, const struct lb_announced *entry, struc
 		s->is_in_round = false;
 		return false;
 	}
+	e->is_competing |= !is_vacant(e, entry);
 	if (!is_confirmed && witness_has_lost_all(a->link)) /* stray answers must not add up */
 		s->rounds = 0;
 	if (s->is_in_round && is_confirmed)

@@ -5,9 +5,6 @@ Draws a history from a seed. An episode is a method of Episode, which ROWS lists
 No design survives these, so they are never drawn:
 - The holder dies while no standby has its flows.
 - A standby reaches the router, but hears nothing of the holder, not even through a third node.
-
-The election does not survive this yet, so it is not drawn either:
-- The holder dies while a standby loses frames with only the router or only the servers, and has not noticed it.
 """
 import itertools
 import random
@@ -53,14 +50,14 @@ class Episode:
         peer = self.draw.choice(self.site.others(node)).name
         return self._loss(node, self.draw.choice((*self.ports, *further_frames)), peer=self.draw.choice((None, None, peer)))
 
-    def _standby_loss(self, node, neighbours=NEIGHBOURS):
+    def _standby_loss(self, node):
         if self.draw.random() < 0.5:
             return self._port_loss(node, "ARP/ND")
-        return self._loss(node, "all", peer=self.draw.choice((None, None, None, *neighbours)))
+        return self._loss(node, "all", peer=self.draw.choice((None, None, None, *NEIGHBOURS)))
 
-    def _standby_fault(self, node, neighbours=NEIGHBOURS):
+    def _standby_fault(self, node):
         if self.draw.random() < 0.6:
-            return self._standby_loss(node, neighbours)
+            return self._standby_loss(node)
         return self._one_of(GENTLE + FATAL, node)
 
     def _death(self):
@@ -119,7 +116,7 @@ class Episode:
         self._suffer("the holder is lost", DEATH, self._death())
 
     def holder_dies_with_one_heir(self):
-        with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby, neighbours=()):
+        with event(self.site, "one of two standbys fails", STANDBY), self._standby_fault(self.standby):
             time.sleep(self._seconds())
             strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
 

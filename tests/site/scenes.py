@@ -184,6 +184,16 @@ def useless_standby(site):
 
 
 @scene(layouts=("cluster",))
+def lossy_standby(site):
+    """One standby has just begun to lose some frames with the router or a server, and the holder dies or stops. Each standby in turn."""
+    for index in (0, 1):
+        for peer in ("router", "server1"):
+            for budget, fault in ((DEATH, faults.no_power), (ORDERLY, faults.stopped)):
+                with event(site, "a standby is lossy", STANDBY), faults.loss(site, site.standbys[index], percent=25, peer=peer):
+                    strike(site, f"the holder: {fault.__name__}", budget, fault(site, site.holder), BRIEF_S)
+
+
+@scene(layouts=("cluster",))
 def standby_with_small_mtu(site):
     """One standby's own uplink has a smaller MTU, and the holder stops. First at the lower address, then at the higher."""
     for index in (0, 1):

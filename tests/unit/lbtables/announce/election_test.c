@@ -129,6 +129,24 @@ static void test_standby_that_reaches_all_servers_goes_first(void **state)
 	}
 }
 
+static void test_standby_that_has_just_begun_to_lose_a_servers_frames_does_not_win(void **state)
+{
+	(void)state;
+	for (int i = 1; i < NODES; i++) {
+		int first, best;
+
+		begin();
+		first = holder();
+		best = (first + i) % NODES;
+		for (int node = 0; node < NODES; node++)
+			if (node != first && node != best)
+				site.losses[node] = (struct loss){25, 25, EVERYTHING, ~(1U << SERVER)};
+		node_power_off(first);
+		site_run(1000);
+		assert_int_equal(holder(), best);
+	}
+}
+
 /* Each leaf of an EVPN fabric is the router too. */
 static void test_node_that_was_alone_with_the_router_yields(void **state)
 {
@@ -492,6 +510,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_too_lossy_to_send_its_flows_is_replaced, seed),
 	    cmocka_unit_test_setup(test_another_router_that_ignores_gratuitous_arp_follows, seed),
 	    cmocka_unit_test_setup(test_standby_that_reaches_all_servers_goes_first, seed),
+	    cmocka_unit_test_setup(test_standby_that_has_just_begun_to_lose_a_servers_frames_does_not_win, seed),
 	    cmocka_unit_test_setup(test_node_that_was_alone_with_the_router_yields, seed),
 	    cmocka_unit_test_setup(test_lossy_witnesses_move_no_address, seed),
 	    cmocka_unit_test_setup(test_nodes_whose_neighbours_are_all_off_elect_a_holder_and_trust_their_checks, seed),

@@ -197,6 +197,23 @@ static void send_frame(void *node, uint32_t ifindex, const uint8_t *frame, uint3
 	network_send((int)((struct node *)node - site.nodes), frame, length);
 }
 
+/* As dataplane/announce/survey.c. */
+static void survey(int node)
+{
+	struct node *n = &site.nodes[node];
+	const bool pings = n->election.is_competing && n->election.facts.has_servers && n->election.facts.node_count >= 2;
+
+	n->election.lossy_count = 0;
+	for (int target = ROUTER; target <= SERVER; target++) {
+		bool *has_lost = &n->has_lost_ping[target];
+
+		*has_lost &= pings;
+		for (int i = 0; pings && i < 32 && !*has_lost; i++)
+			*has_lost = !network_passes(node, target, CHECKS) || !network_passes(target, node, CHECKS);
+		n->election.lossy_count += *has_lost;
+	}
+}
+
 static void tick(int node)
 {
 	struct node *n = &site.nodes[node];
@@ -215,6 +232,7 @@ static void tick(int node)
 		election_hear(&n->election, &n->inbox[n->inbox_first++ % INBOX]);
 	election_tick(&n->election, site.now_ms);
 	election_send(&n->election, send_frame, n);
+	survey(node);
 }
 
 void site_step(void)

@@ -30,6 +30,7 @@ struct node {
 	bool is_earlier;   /* it runs 9bc188d2 */
 	uint32_t unserved; /* besides what its checks find */
 	uint8_t handicap;
+	bool has_lost_ping[STATIONS]; /* since it began to compete */
 	bool finds_server_down;
 	uint32_t contrary_checks;
 	uint64_t revision;

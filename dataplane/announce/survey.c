@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/announce/survey.h"
+
+#include <netinet/icmp6.h>
+#include <netinet/ip_icmp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "dataplane/clock.h"
+#include "lbtables/packet/lb_packet.h"
+
+enum {
+	ROUNDS_MAX = 10,
+	PINGS_A_ROUND = 96,
+	PINGS_A_TARGET = 32,
+	READS_MAX = 4 * PINGS_A_ROUND, /* a raw socket gets the node's other ICMP too */
+	BUFFER_BYTES = 1 << 20,        /* a reply may take a page */
+};
+
+void survey_add_target(struct survey_targets *targets, struct survey_target target)
+{
+	for (uint32_t i = 0; i < targets->count; i++)
+		if (ip_address_equals(targets->at[i].address, target.address))
+			return;
+	if (ip_address_is_set(target.address) && targets->count < SURVEY_TARGETS_MAX)
+		targets->at[targets->count++] = target;
+}
+
+static struct ip_address address_of(const struct director_server *server)
+{
+	return server->addr_be ? ip_address_of4((struct in_addr){server->addr_be}) : ip_address_of6(server->address6);
+}
+
+void survey_list_servers(struct survey_targets *targets, const struct dp_mesh *mesh)
+{
+	targets->count = 0;
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (s->balancing.announce != BALANCING_ANNOUNCE_ARP)
+			continue;
+		for (uint32_t i = 0; i < s->server_count && targets->count < SURVEY_SERVERS_MAX; i++)
+			survey_add_target(targets, (struct survey_target){.address = address_of(&s->servers[i])});
+	}
+}
+
+static int open_socket(int family, int protocol)
+{
+	const int fd = socket(family, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
+
+	if (fd >= 0)
+		(void)setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){BUFFER_BYTES}, sizeof(int));
+	return fd;
+}
+
+static void begin(struct survey *survey, const struct survey_targets *targets)
+{
+	survey->targets = *targets;
+	survey->sockets[0] = open_socket(AF_INET, IPPROTO_ICMP);
+	survey->sockets[1] = open_socket(AF_INET6, IPPROTO_ICMPV6);
+	survey->id = (uint16_t)dp_clock_ns(CLOCK_MONOTONIC);
+}
+
+/* A ping that cannot be sent counts as lost. Its sequence number names the target. The kernel makes IPv6's checksum. */
+static void ping(struct survey *survey, uint32_t index)
+{
+	const struct survey_target *target = &survey->targets.at[index];
+	const bool ipv6 = ip_address_is6(target->address);
+	struct icmphdr request = {.type = ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO, .un.echo = {survey->id, (uint16_t)index}};
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(target->address, 0, &to);
+
+	if (ipv6)
+		((struct sockaddr_in6 *)&to)->sin6_scope_id = target->ifindex;
+	else
+		request.checksum = (uint16_t)~lb_fold((uint64_t)htons(ICMP_ECHO << 8) + survey->id + index);
+	survey->unanswered[index]++;
+	(void)sendto(survey->sockets[ipv6], &request, sizeof(request), 0, (const struct sockaddr *)&to, length);
+}
+
+/* A target that has lost a ping gets no more, so its count stays. */
+void survey_send(struct survey *survey, const struct survey_targets *targets)
+{
+	if (!targets->count || survey->rounds == ROUNDS_MAX)
+		return;
+	if (!survey->rounds++)
+		begin(survey, targets);
+	for (uint32_t i = 0; i < survey->targets.count; i++) {
+		const uint32_t share = survey->unanswered[i] ? 0 : PINGS_A_ROUND / survey->targets.count;
+
+		for (uint32_t sent = 0; sent < share && sent < PINGS_A_TARGET; sent++)
+			ping(survey, i);
+	}
+}
+
+/* In IPv4 the IP header comes before the reply. */
+static void read_replies(struct survey *survey, bool ipv6)
+{
+	for (int i = 0; i < READS_MAX; i++) {
+		uint8_t bytes[128];
+		const ssize_t size = recv(survey->sockets[ipv6], bytes, sizeof(bytes), 0);
+		struct icmphdr reply;
+
+		if (size < (ssize_t)sizeof(reply))
+			return;
+		memcpy(&reply, bytes + size - sizeof(reply), sizeof(reply));
+		if (reply.type != (ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) || reply.un.echo.id != survey->id)
+			continue;
+		if (reply.un.echo.sequence < survey->targets.count && survey->unanswered[reply.un.echo.sequence])
+			survey->unanswered[reply.un.echo.sequence]--;
+	}
+}
+
+uint8_t survey_count_lossy(struct survey *survey)
+{
+	uint8_t count = 0;
+
+	if (!survey->rounds)
+		return 0;
+	read_replies(survey, false);
+	read_replies(survey, true);
+	for (uint32_t i = 0; i < survey->targets.count; i++)
+		if (survey->unanswered[i])
+			count++;
+	return count;
+}
+
+void survey_end(struct survey *survey)
+{
+	if (!survey->rounds)
+		return;
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
+		if (survey->sockets[ipv6] >= 0)
+			close(survey->sockets[ipv6]);
+	*survey = (struct survey){0};
+}
