@@ -153,11 +153,27 @@ static bool fits_local_server(const struct copy *copy)
 	return (copy->flags & LB_CONN_BINDING) || copy->forward < LB_FORWARD_DR;
 }
 
+/* 0: there is none. A local flow may fit several entries, and would keep a removed one from ever being freed. */
+static uint32_t search_server(const struct lb_director_tables *t, const struct copy *copy)
+{
+	uint32_t removed = 0;
+
+	for (uint32_t id = (t->server_count ?: LB_SERVERS_MAX) - 1; id; id--) {
+		if (!is_server_of(t, id, copy))
+			continue;
+		if (t->servers[id].state != LB_SERVER_REMOVED)
+			return id;
+		removed = removed ?: id;
+	}
+	return removed;
+}
+
 static enum copy_result find_server(struct copies *c, const struct copy *copy, bool adds, uint32_t *id)
 {
 	struct lb_director_tables *t = &c->tables->director;
-	const uint64_t hash =
-	    lb_flow_hash_words(t->director->secret, copy->service + copy->server_port_be, name_of(t->director, &copy->server));
+	const uint64_t epoch = copy->is_local ? t->director->next_server + 1ULL : 0; /* a new entry may fit better */
+	const uint64_t hash = lb_flow_hash_words(t->director->secret, copy->service + copy->server_port_be,
+						 epoch << 32 | name_of(t->director, &copy->server));
 	uint16_t *first = &c->server_ids[hash % (4 * LB_SERVERS_MAX - CACHE_PROBES)], *slot = first;
 	uint32_t pool;
 
@@ -167,8 +183,7 @@ static enum copy_result find_server(struct copies *c, const struct copy *copy, b
 	pool = director_find(t, copy->service);
 	if (!pool)
 		return COPY_UNKNOWN;
-	for (*id = (t->server_count ?: LB_SERVERS_MAX) - 1; *id && !is_server_of(t, *id, copy);)
-		--*id;
+	*id = search_server(t, copy);
 	if (!*id && adds) {
 		*id = director_add_removed(t, pool,
 					   &(struct director_server){.addr_be = ip_address_to4(ip_address_of6(copy->server)).s_addr,

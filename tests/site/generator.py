@@ -137,6 +137,17 @@ class Episode:
         suffer(self.site, "the holder's link is lossy", LOSSY, fault, seconds)
         time.sleep(seconds)  # TCP's backoff must not reach into the next fault
 
+    # -- the nodes run the servers, so they keep their links and their data planes -------------------
+    def _harmless_to_servers(self, node):
+        of_members = members.WAYS["cluster"] if self.site.plan.layout == "cluster" else ()
+        return self._one_of((*OF_DAEMON, faults.stopped, faults.full_disk, *of_members), node)
+
+    def standby_steps_aside(self):
+        self._suffer("a standby steps aside", STANDBY, self._harmless_to_servers(self.standby))
+
+    def holder_steps_aside(self):
+        self._suffer("the holder steps aside", ORDERLY, self._harmless_to_servers(self.site.holder))
+
     # -- commands ----------------------------------------------------------------------------------
     def _undo(self, change):
         with event(self.site, "the server is put back", COMMAND):
@@ -177,14 +188,21 @@ ROWS = (
     {Episode.holder_dies: 4, Episode.holder_dies_with_one_heir: 2, Episode.holder_is_lossy: 2, Episode.holder_dies_beside_handicapped: 1},
     {Episode.server_changes: 2, Episode.server_changes_past_holder: 3, Episode.server_changes_past_standby: 1},
 )
+ROWS_ON_NODES = (
+    {Episode.standby_steps_aside: 1},
+    {Episode.holder_steps_aside: 1},
+    {Episode.holder_steps_aside: 3, Episode.holder_loses_port: 1},
+    {Episode.server_changes: 2, Episode.server_changes_past_holder: 3},
+)
 NEED_CLUSTER = (Episode.standby_loses_peer, Episode.node_visits, Episode.holder_dies_with_one_heir,
                 Episode.holder_dies_beside_handicapped, Episode.server_changes_past_standby)
 
 
 def play_episode(site, seed, number, longest_s=LONGEST_S):
-    """Its draws depend on the seed, its number and the layout alone, so that it can be replayed without the earlier ones."""
-    round_number, place = divmod(number - 1, len(ROWS))
-    row = random.Random(f"round {seed} {round_number}").sample(ROWS, len(ROWS))[place]
+    """Its draws depend on the seed, its number and the plan alone, so that it can be replayed without the earlier ones."""
+    rows = ROWS_ON_NODES if site.plan.on_nodes else ROWS
+    round_number, place = divmod(number - 1, len(rows))
+    row = random.Random(f"round {seed} {round_number}").sample(rows, len(rows))[place]
     possible = [method for method in row if site.plan.layout == "cluster" or method not in NEED_CLUSTER]
     draw = random.Random(f"episode {seed} {number}")
     method, = draw.choices(possible, [row[each] for each in possible])

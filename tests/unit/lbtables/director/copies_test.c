@@ -462,6 +462,28 @@ static void a_peer_sends_a_local_flow_on_to_its_node(void **state)
 	}
 }
 
+/* As when a file replaces 127.0.0.1 by the nodes' addresses. A removed server would keep no UDP flow. */
+static void a_local_flow_goes_to_the_listed_entry_of_its_server(void **state)
+{
+	struct ends ends = {bed_mapped(BED_CLIENT(9)), bed_mapped(BED_VIP), 1, BED_PORT};
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	service.server_count = 1;
+	servers[0] = bed_server(3, LB_FORWARD_LOCAL, 1);
+	families_set(all.at[B].bed, &service);
+	peers_send(&all, B, ends, TCP_SYN);
+	peers_pass(&all, 2 * SETTLE_MS);
+	assert_int_equal(peers_send(&all, A, ends, TCP_ACK).forward, LB_FORWARD_NAT);
+
+	servers[0].forward = LB_FORWARD_FULLNAT;
+	families_set(all.at[A].bed, &service);
+	ends.sport++;
+	peers_send(&all, B, ends, TCP_SYN);
+	peers_pass(&all, 2 * SETTLE_MS);
+	assert_int_equal(peers_send(&all, A, ends, TCP_ACK).forward, LB_FORWARD_FULLNAT);
+}
+
 static void the_servers_node_takes_over_a_fullnat_flow(void **state)
 {
 	const struct ends ends = {bed_mapped(BED_CLIENT(9)), bed_mapped(BED_VIP), 1, BED_PORT};
@@ -527,6 +549,7 @@ int main(void)
 	    PAIR(a_flood_does_not_delay_real_connections),
 	    PAIR(a_node_that_is_the_server_keeps_its_own_flow),
 	    cmocka_unit_test(a_peer_sends_a_local_flow_on_to_its_node),
+	    PAIR(a_local_flow_goes_to_the_listed_entry_of_its_server),
 	    PAIR(the_servers_node_takes_over_a_fullnat_flow),
 	    PAIR(damaged_copies_leave_the_table_sound),
 	};
