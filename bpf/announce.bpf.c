@@ -64,4 +64,16 @@ int fl_elect(struct __sk_buff *skb)
 	return take_message(skb, table, lb_message_find(table, eth), eth);
 }
 
+SEC("lwt_xmit")
+int fl_inward(struct __sk_buff *skb)
+{
+	const uint32_t key = 0;
+	const struct lb_announce *table = bpf_map_lookup_elem(&fl_announced, &key);
+	uint32_t destination_be;
+
+	if (!table || bpf_skb_load_bytes(skb, LB_IP_DADDR, &destination_be, sizeof(destination_be)))
+		return BPF_OK;
+	return lead_inward(skb, table, lb_announce_find(table, destination_be));
+}
+
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -78,4 +78,16 @@ int fl_elect6(struct __sk_buff *skb)
 	return take_message(skb, &all->table, lb_message_find6(all, eth), eth);
 }
 
+SEC("lwt_xmit")
+int fl_inward6(struct __sk_buff *skb)
+{
+	const uint32_t key = 0;
+	const struct lb_announce6 *all = bpf_map_lookup_elem(&fl_announced6, &key);
+	struct lb_addr6 destination;
+
+	if (!all || bpf_skb_load_bytes(skb, LB_IP6_DADDR, &destination, sizeof(destination)))
+		return BPF_OK;
+	return lead_inward(skb, &all->table, lb_announce6_find(all, destination.half[0], destination.half[1]));
+}
+
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -31,11 +31,23 @@ static __always_inline long fl_lookup_route(LB_ENV_HOOK *ctx, const struct lb_co
 	return bpf_fib_lookup(ctx, fib, sizeof(*fib), 0);
 }
 
-/* The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. */
+/*
+ * The route of a reply, by its translated addresses. length: its IP length, or 0 to skip the MTU. For an address of the node
+ * it names the loopback interface.
+ */
 static __always_inline long fl_direct_fib(void *ctx, const struct lb_config *config, struct fl_directed *s, uint32_t length)
 {
-	return fl_lookup_route(ctx, config, &s->fib, s->d.flow.conn.to_addrs, s->d.flow.conn.to_ports,
-			       fl_flow_protocol(&s->d.flow.conn), length);
+	const long found = fl_lookup_route(ctx, config, &s->fib, s->d.flow.conn.to_addrs, s->d.flow.conn.to_ports,
+					   fl_flow_protocol(&s->d.flow.conn), length);
+	const struct lb_director *director;
+
+	if (!LB_ENV_SKB || found != BPF_FIB_LKUP_RET_NOT_FWDED)
+		return found;
+	director = FL_LOOKUP(fl_director, 0);
+	if (!director || !lb_is_machines_address(director, (uint32_t)(s->d.flow.conn.to_addrs >> 32)))
+		return found;
+	s->fib.ifindex = LB_LOOPBACK_IFINDEX;
+	return BPF_FIB_LKUP_RET_NO_NEIGH;
 }
 
 static __always_inline struct fl_route *fl_route_place(uint64_t addrs)

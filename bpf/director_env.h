@@ -10,12 +10,7 @@
 #include "lbtables/director/lb_director_env.h"
 
 #if LB_ENV_SKB
-lb_inline bool fl_is_inner(uint32_t ifindex)
-{
-	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-
-	return config && ifindex != config->uplink_ifindex && FL_LOOKUP(fl_inner_links, ifindex);
-}
+#include "bpf/inner.h"
 #endif
 
 /* The kernel inlines the jiffies, but the clock costs a call. */

@@ -66,6 +66,24 @@ static __always_inline int fl_direct_redirect(struct __sk_buff *skb)
 	return fl_redirect_by(&FL_CPU(directed)->fib);
 }
 
+/* Is a reply for the node one that it would get by the uplink if another node held the address? Those of the hairpin are not. */
+static __always_inline bool fl_direct_arrives_by_uplink(const struct lb_conn *flow)
+{
+	const uint32_t slot = (uint32_t)lb_swap16((uint16_t)(flow->to_ports >> 16)) - LB_HAIRPIN_PORT_FIRST;
+
+	return slot >= LB_HAIRPIN_SLOTS && (lb_conn_options(&(struct lb_env){0}, flow->word) & LB_POOL_BY_ARP);
+}
+
+/* For a translated packet whose reverse path the kernel may check. */
+static __always_inline int fl_skb_arrive_by_uplink(struct __sk_buff *skb, const struct lb_config *config)
+{
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+
+	if (!director || bpf_skb_store_bytes(skb, 0, &director->mac, LB_ETH_SOURCE, 0))
+		return TC_ACT_SHOT;
+	return (int)bpf_redirect(config->uplink_ifindex, BPF_F_INGRESS);
+}
+
 /* After lb_direct_write, for a reply whose route fl_direct_fib has found. */
 lb_global int fl_skb_to_server_client(struct __sk_buff *skb)
 {
@@ -74,29 +92,28 @@ lb_global int fl_skb_to_server_client(struct __sk_buff *skb)
 
 	if (!config)
 		return TC_ACT_SHOT;
-	return fl_direct_is_for_node(config, s) ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb);
+	if (fl_direct_is_for_node(config, s))
+		return fl_direct_arrives_by_uplink(&s->d.flow.conn) ? fl_skb_arrive_by_uplink(skb, config)
+								    : fl_skb_to_loopback(skb);
+	return s->fib.ifindex == LB_LOOPBACK_IFINDEX ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb);
 }
 
-/* The holder's route to a moving source leads into the cutter, so a flow from one would fail a strict reverse-path check. */
+/* No reverse path leads to the cutter, and it has no IPv6. A source that is not the client's lies on the uplink. */
 static __always_inline int fl_skb_to_node(struct __sk_buff *skb)
 {
-	if (skb->cb[FL_CB_HAIRPIN] || !(FL_CPU(directed)->d.flow.conn.word & LB_CONN_LOCAL))
-		return fl_skb_to_loopback(skb);
-	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
-}
-
-/* Where the holder is. What the node has routed into the cutter has come by no link. */
-static __always_inline uint32_t fl_relay_link(const struct __sk_buff *skb)
-{
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const uint32_t arrival = LB_ONCE(skb->ifindex); /* else clang chooses between two pointers, which the verifier refuses */
+	const bool is_local = FL_CPU(directed)->d.flow.conn.word & LB_CONN_LOCAL;
 
-	return config && fl_is_cutter(arrival) ? config->uplink_ifindex : arrival;
+	if (skb->cb[FL_CB_HAIRPIN])
+		return fl_skb_to_loopback(skb);
+	if (config && fl_is_cutter(skb->ifindex))
+		return is_local ? fl_skb_to_loopback(skb) : fl_skb_arrive_by_uplink(skb, config);
+	return skb->pkt_type != FL_PACKET_HOST && bpf_skb_change_type(skb, FL_PACKET_HOST) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 }
 
 /*
  * For LB_DIRECT_RELAY, after a lookup of the packet's destination. False: the node reaches it by another link, so no neighbour
- * has mistaken the node for the holder. A former holder may still have its own route, which leads to the cutter.
+ * has mistaken the node for the holder. A former holder may still have its own route, which the lookup does not follow.
  */
 static __always_inline bool fl_relay_is_on_link(const struct __sk_buff *skb, const struct bpf_fib_lookup *fib, long found)
 {
@@ -104,7 +121,7 @@ static __always_inline bool fl_relay_is_on_link(const struct __sk_buff *skb, con
 
 	if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH)
 		return true;
-	return fib->ifindex == fl_relay_link(skb) || (cutter && fib->ifindex == cutter->out);
+	return fib->ifindex == skb->ifindex || (cutter && fib->ifindex == cutter->out);
 }
 
 /* LB_DIRECT_RELAY in IPv4. */
@@ -124,8 +141,7 @@ lb_global int fl_skb_relay(struct __sk_buff *skb)
 	ttl = ip[LB_IP_TTL];
 	ip[LB_IP_TTL] = (uint8_t)(ttl - 1);
 	lb_store16(ip + LB_IP_CHECK, lb_csum_apply(lb_load16(ip + LB_IP_CHECK), lb_diff16(ttl, (uint8_t)(ttl - 1))));
-	*fib =
-	    (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ifindex = fl_relay_link(skb), .ipv4_dst = (uint32_t)(addrs >> 32)};
+	*fib = (struct bpf_fib_lookup){.family = 2 /* AF_INET */, .ifindex = skb->ifindex, .ipv4_dst = (uint32_t)(addrs >> 32)};
 	lb_env_count(&(struct lb_env){0}, LB_REASON_RELAYED);
 	return fl_direct_redirect(skb);
 }

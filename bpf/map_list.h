@@ -33,6 +33,9 @@ enum {
 	FL_LAST_ASKED = 1 << 12,
 };
 
+/* In fl_inner_links: the families that the kernel forwards from the link. */
+enum { FL_INNER_IPV4 = 1, FL_INNER_IPV6 = 2 };
+
 /* Four u16 slots of a ring: an array's element is 8 bytes at least. */
 struct fl_slots {
 	uint16_t slot[4];

@@ -6,6 +6,7 @@
  * route a packet for an announced address back into the data plane (dataplane/machine/routes.h). So tc answers there in the
  * kernel's place.
  */
+#include "bpf/inner.h"
 #include "bpf/wireguard.h"
 #include "lbtables/mesh/lb_uplink.h"
 #include "lbtables/packet/lb_reset.h"
@@ -21,6 +22,8 @@ static __always_inline bool fl_is_routed_inward(struct __sk_buff *skb, const str
 	const long found = bpf_fib_lookup(skb, &fib, sizeof(fib), 0);
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
 
+	if (found == BPF_FIB_LKUP_RET_UNSUPP_LWT) /* the holder's route */
+		return true;
 	return (found == BPF_FIB_LKUP_RET_SUCCESS || found == BPF_FIB_LKUP_RET_NO_NEIGH) && cutter && cutter->out == fib.ifindex;
 }
 
@@ -79,6 +82,8 @@ lb_global int fl_answer_announced(struct __sk_buff *skb)
 	lb_answer(&p, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE, 0, LB_REASON_NOT_OURS, LB_REASON_NOT_OURS, v);
 	if (v->action != LB_ICMP || !lb_is_own(&(struct lb_env){0}, config, p.daddr_be) ||
 	    (skb->pkt_type != FL_PACKET_HOST && !fl_is_cutter(skb->ifindex)))
+		return TC_ACT_UNSPEC;
+	if (fl_may_be_inner_reply(skb, false, ip[LB_IP_PROTO], l4, frame.end))
 		return TC_ACT_UNSPEC;
 	if (ip[LB_IP_PROTO] == LB_PROTO_TCP)
 		return l4 + LB_TCP_MIN <= frame.end && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_RST)) == LB_TCP_SYN

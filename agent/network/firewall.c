@@ -18,7 +18,6 @@
 
 #include "agent/network/firewall_rules6.h"
 #include "control/base/cleanup.h"
-#include "dataplane/machine/cutter.h"
 #include "dataplane/machine/netlink_client.h"
 
 #define TABLE FIREWALL_TABLE
@@ -42,6 +41,8 @@ static const char make_sets[] = "table ip " TABLE " {\n"
 				"map gateways { type ifname . ipv4_addr : ipv4_addr; }\n"
 				"}\n";
 
+#define CUTTER_OUT "flcut0" /* dataplane/machine/cutter.c */
+#define CUTTER_IN  "flcut1"
 /* The tunnel's device (dataplane/kernel/tunnel/tunnel_port.h) has a name like a task's link, and brings other nodes' replies. */
 #define PASS_TUNNEL "iifname \"flvxlan\" accept\n"
 #define CUTTER_MARK "0x666c0000" /* FL_CUT of bpf/cutter.h */

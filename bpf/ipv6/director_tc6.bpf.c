@@ -115,7 +115,7 @@ lb_global int fl_skb_relay6(struct __sk_buff *skb)
 	header[LB_IP6_HOPS]--;
 	if (bpf_skb_store_bytes(skb, LB_ETH_LEN, header, sizeof(header), BPF_F_RECOMPUTE_CSUM))
 		return TC_ACT_SHOT;
-	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = fl_relay_link(skb)};
+	*fib = (struct bpf_fib_lookup){.family = FL_AF_INET6, .ifindex = skb->ifindex};
 	lb_addr6_store((uint8_t *)fib->ipv6_dst, p6->frontend);
 	lb_env_count(&(struct lb_env){0}, LB_REASON_RELAYED);
 	return fl_direct_redirect6(skb);

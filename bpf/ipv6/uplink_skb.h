@@ -4,6 +4,7 @@
 /* As bpf/uplink_skb.h, for IPv6 clients. The caller has checked where a tunnelled frame comes from. */
 #include "bpf/calls.h"
 #include "bpf/handover.h"
+#include "bpf/inner.h"
 #include "bpf/ipv6/not_ours.h"
 #include "bpf/ipv6/skb.h"
 
@@ -55,7 +56,11 @@ lb_global int fl_answer_announced6(struct __sk_buff *skb)
 	int found;
 
 	if (!p6->valid || !p6->own || !address || !(address->flags & LB_ADDRESS6_ANNOUNCED) || p6->header != LB_IP6_LEN ||
-	    l4 + LB_UDP_LEN > frame.end || skb->pkt_type != FL_PACKET_HOST || !p6->client.half[0] || ip[LB_IP6_SADDR] == 0xff)
+	    l4 + LB_UDP_LEN > frame.end || !p6->client.half[0] || ip[LB_IP6_SADDR] == 0xff)
+		return TC_ACT_UNSPEC;
+	if (skb->pkt_type != FL_PACKET_HOST && !fl_is_cutter(skb->ifindex))
+		return TC_ACT_UNSPEC;
+	if (fl_may_be_inner_reply(skb, true, p6->proto, l4, frame.end))
 		return TC_ACT_UNSPEC;
 	found = fl_lookup_route6(skb, p6->client, p6->frontend);
 	if (found == BPF_FIB_LKUP_RET_NOT_FWDED || found == BPF_FIB_LKUP_RET_FWD_DISABLED)

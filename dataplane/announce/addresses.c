@@ -123,9 +123,11 @@ static bool hand_over(struct pinned_announce pinned, uint64_t now_ms)
 			delete_route(pinned, i, ROUTE_EXPORTED);
 			wait_ms = wait_ms ? wait_ms : WITHDRAW_MS;
 		}
-		/* No daemon will be there to remove it, and it would keep the node's containers from the successor. */
+		/* No daemon will be there to remove them, and the relay could not tell the address's link. */
 		if (entry->methods == LB_ANNOUNCE_ARP && !is_held && (entry->routes & ROUTE_INWARD))
 			delete_route(pinned, i, ROUTE_INWARD);
+		if (!is_held && (entry->routes & ROUTE_HELD))
+			delete_route(pinned, i, ROUTE_HELD);
 		if (is_held && (!(entry->methods & LB_ANNOUNCE_HOMED) || entry->unserved))
 			wait_ms = HAND_OVER_MS;
 	}

@@ -2,6 +2,7 @@
 #include "dataplane/announce/announcer.h"
 
 #include <arpa/inet.h>
+#include <bpf/bpf.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,11 +10,12 @@
 
 #include "dataplane/announce/filter.h"
 #include "dataplane/announce/fitness.h"
+#include "dataplane/announce/routing.h"
 #include "dataplane/clock.h"
 #include "dataplane/kernel/load/verifier.h"
 #include "dataplane/log.h"
+#include "dataplane/machine/cutter.h"
 #include "dataplane/machine/groups6.h"
-#include "dataplane/machine/routes.h"
 #include "dataplane/machine/routes6.h"
 #include "dataplane/machine/subnets.h"
 #include "lbtables/packet/lb_hash.h"
@@ -46,50 +48,6 @@ __attribute__((format(printf, 3, 4))) static void say(const struct family *a, ui
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
 	dp_log("announced address %s: %s", ip_address_text(pinned_announce_address(a->pinned, i)).text, text);
-}
-
-/* -- routes ------------------------------------------------------------------------------------ */
-
-/* The record is written before a route is added and after it is deleted, so a crash leaves none unknown. */
-static int set_route(struct family *a, uint32_t i, enum route_kind kind, bool wanted, bool repair)
-{
-	const struct ip_address ip = pinned_announce_address(a->pinned, i);
-	struct lb_announced *entry = &a->table->entries[i];
-	int err;
-
-	if (wanted == ((entry->routes & kind) != 0) && !(wanted && repair))
-		return 0;
-	entry->routes |= (uint8_t)kind;
-	err = wanted ? routes_add(ip, kind) : routes_delete(ip, kind);
-	if (wanted == (err != 0))
-		entry->routes &= (uint8_t)~kind;
-	return err;
-}
-
-static void follow_routes(struct family *a, uint32_t i, bool forwards, bool repair)
-{
-	struct lb_announced *entry = &a->table->entries[i];
-	struct address *address = &a->addresses[i];
-	const bool routed = entry->methods & LB_ANNOUNCE_ROUTE && !address->is_vtep;
-	const bool exported = routed && address->exports;
-	/* A standby reaches the address through the holder, and must not hide a foreign owner. */
-	const bool inward = lb_read_once32(&entry->term) || (routed && (forwards || !a->pinned.ipv6));
-	const int first = set_route(a, i, ROUTE_INWARD, inward, repair);
-	const int second = set_route(a, i, ROUTE_EXPORTED, exported, repair), err = first ? first : second;
-
-	if (err && err != address->route_error)
-		say(a, i, "cannot change its route: %s", strerror(-err));
-	address->route_error = err;
-}
-
-static void remove_routes(struct pinned_announce pinned, uint32_t i)
-{
-	const struct lb_announced *entry = &pinned.table->entries[i];
-
-	if (!entry->routes && !(entry->methods & LB_ANNOUNCE_ROUTE))
-		return;
-	(void)routes_delete(pinned_announce_address(pinned, i), ROUTE_EXPORTED);
-	(void)routes_delete(pinned_announce_address(pinned, i), ROUTE_INWARD);
 }
 
 /* -- interfaces -------------------------------------------------------------------------------- */
@@ -148,6 +106,7 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 	address->filtered = err ? 0 : link.ifindex;
 	if (entry->ifindex != address->filtered)
 		leave_group(a->pinned, i);
+	address->source = a->nd ? ip_address_of6(link.source) : ip_address_of4((struct in_addr){link.source_be});
 	e = speaker_lock(a->speaker);
 	e->addresses[i].offer.source_be = link.source_be;
 	if (a->pinned.ipv6)
@@ -180,6 +139,15 @@ static void follow_links(struct family *a)
 			follow_link(a, i, a->nd ? subnets_find6(all, &ip.in6) : subnets_find(all, ip_address_to4(ip).s_addr));
 	}
 	freeifaddrs(all);
+}
+
+static void follow_cutter(struct family *a)
+{
+	const int map = bpf_map__fd(a->nd ? a->nd->maps.fl_cutter_out : a->arp->maps.fl_cutter_out);
+	struct cutter cutter;
+
+	if (!cutter_find(&cutter))
+		bpf_map_update_elem(map, &(uint32_t){0}, &cutter.out, BPF_ANY);
 }
 
 /* -- once a second ----------------------------------------------------------------------------- */
@@ -220,15 +188,21 @@ static void work(struct family *a, const struct family *follower, bool links_cha
 	speaker_take_event(a->speaker);
 	if (repair)
 		a->repair_ms = now_ms + REPAIR_MS;
-	if (repair || links_changed)
+	if (repair || links_changed) {
 		follow_links(a);
+		follow_cutter(a);
+	}
 	if (links_changed || now_ms >= a->witnesses_ms) {
 		a->witnesses_ms = now_ms + WITNESSES_MS;
 		a->has_default_route = witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
 	}
 	fitness_consult_election(a, follower, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		follow_routes(a, i, forwards, repair);
+		const int err = announce_routing_follow(a, i, forwards, repair);
+
+		if (err && err != a->addresses[i].route_error)
+			say(a, i, "cannot change its route: %s", strerror(-err));
+		a->addresses[i].route_error = err;
 		log_changes(a, i, now_ms);
 	}
 }
@@ -277,7 +251,7 @@ static void remove_unlisted(struct family *a, const struct announce_list *list)
 
 		if (!entry->addr_be || is_listed(list, pinned_announce_address(a->pinned, i)))
 			continue;
-		remove_routes(a->pinned, i);
+		announce_routing_remove(a->pinned, i);
 		leave_group(a->pinned, i);
 		speaker_lock(a->speaker);
 		*entry = (struct lb_announced){0};
@@ -354,6 +328,7 @@ static int open_family(const char *pin_dir, bool ipv6, int events, struct family
 	if (!err) {
 		const struct bpf_map *queue = ipv6 ? a->nd->maps.fl_heard : a->arp->maps.fl_heard;
 
+		a->inward_program = bpf_program__fd(ipv6 ? a->nd->progs.fl_inward6 : a->arp->progs.fl_inward);
 		a->pinned = pinned_announce_map(pin_dir, ipv6);
 		a->table = a->pinned.table;
 		err = a->table ? speaker_start(a->pinned, bpf_map__fd(queue), events, &a->speaker) : -errno;
@@ -379,7 +354,7 @@ static void detach_family(const char *pin_dir, bool ipv6)
 		/* A daemon that still runs has the table mapped, and must neither claim nor export again. */
 		lb_write_once(&table->leaving_ms, dp_now_ms());
 		for (uint32_t i = 0; i < LB_ANNOUNCED_MAX; i++) {
-			remove_routes(pinned, i);
+			announce_routing_remove(pinned, i);
 			table->entries[i].methods = 0;
 			leave_group(pinned, i);
 			table->entries[i].ifindex = 0;
@@ -432,9 +407,9 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 	a->awaits_flows = list->awaits_flows;
 	a->shares.director = list->director ? list->director->director : NULL;
 	a->shares.place = list->mesh.ties_families && list->ipv4_count ? &announcer->place : NULL;
-	survey_list_servers(&a->servers, &list->mesh);
-	err = offers_set(&a->offers, a->pinned, list);
-	return err ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
+	err = offers_set(&a->offers, a->pinned, list) ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
+	witnesses_list_servers(&a->witnesses, &list->mesh);
+	return err;
 }
 
 int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,

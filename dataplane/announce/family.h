@@ -6,11 +6,14 @@
 #include "dataplane/announce/pinned.h"
 #include "dataplane/announce/speaker.h"
 #include "dataplane/announce/witnesses.h"
+#include "dataplane/machine/routes.h"
 
 /* This daemon's knowledge of an entry. */
 struct address {
-	uint32_t subnet_link; /* of an address announced by ARP, also during a conflict */
-	uint32_t filtered;    /* the interface that has this daemon's program */
+	uint32_t subnet_link;        /* of an address announced by ARP, also during a conflict */
+	uint32_t filtered;           /* the interface that has this daemon's program */
+	struct ip_address source;    /* the node's own address there */
+	struct route_way held_route; /* as this daemon has added it */
 	bool is_vtep, is_away;
 	struct offer_count services;
 	bool exports, has_no_witness;                  /* by the election */
@@ -22,12 +25,12 @@ struct address {
 struct family {
 	struct fl_announce *arp; /* one of these two */
 	struct fl_announce6 *nd;
+	int inward_program;
 	struct pinned_announce pinned;
 	struct lb_announce *table; /* pinned.table */
 	struct speaker *speaker;
 	struct offers offers;
 	struct witnesses witnesses;
-	struct survey_targets servers;
 	struct speaker_shares shares;
 	struct election_facts facts;
 	const bool *awaits_flows;

@@ -4,10 +4,7 @@
 #include "dataplane/log.h"
 #include "dataplane/machine/routes.h"
 
-enum {
-	NO_ROUTE_HANDICAP = 128,
-	HANDICAP_MAX = NO_ROUTE_HANDICAP - 1 - SURVEY_TARGETS_MAX, /* for the rest; the election adds a survey's result */
-};
+enum { NO_ROUTE_HANDICAP = 128 };
 
 static uint32_t lacks_link(const struct lb_announced *entry)
 {
@@ -63,8 +60,8 @@ static uint8_t handicap_of(const struct family *a, const struct family *follower
 {
 	uint32_t handicap = node.unusable_servers + count_larger_mtus(node);
 
-	if (handicap > HANDICAP_MAX)
-		handicap = HANDICAP_MAX;
+	if (handicap >= NO_ROUTE_HANDICAP)
+		handicap = NO_ROUTE_HANDICAP - 1;
 	if (lacks_router(a) || (follower && lacks_router(follower)))
 		handicap += NO_ROUTE_HANDICAP;
 	return (uint8_t)handicap;
@@ -73,9 +70,9 @@ static uint8_t handicap_of(const struct family *a, const struct family *follower
 /* Only rivals need a survey, and only with servers does the choice between them matter. */
 static struct survey_targets targets_of(const struct family *a, const struct family *follower)
 {
-	struct survey_targets targets = a->servers;
+	struct survey_targets targets = a->witnesses.servers;
 
-	if (!targets.count || a->facts.node_count < 2)
+	if (!a->facts.has_servers || a->facts.node_count < 2)
 		return (struct survey_targets){0};
 	survey_add_target(&targets, a->witnesses.router);
 	if (follower)

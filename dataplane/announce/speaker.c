@@ -6,6 +6,7 @@
 #include <netpacket/packet.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -18,8 +19,8 @@
 struct speaker {
 	int socket; /* bound to no protocol, so it receives nothing */
 	int queue;
-	int to_driver; /* an eventfd */
-	uint32_t held_count;
+	int to_driver;                        /* an eventfd */
+	uint64_t held[LB_ANNOUNCED_MAX / 64]; /* a bit for each entry, as last told */
 	pthread_t thread;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
@@ -71,13 +72,14 @@ static bool follow_handover(struct speaker *s)
 static void tell_driver(struct speaker *s)
 {
 	const struct lb_announce *table = s->election.table;
-	uint32_t held_count = 0;
+	uint64_t held[LB_ANNOUNCED_MAX / 64] = {0};
 
 	for (uint32_t i = 0; i < table->count; i++)
-		held_count += lb_read_once32(&table->entries[i].term) != 0;
-	if (held_count != s->held_count)
+		if (lb_read_once32(&table->entries[i].term))
+			held[i / 64] |= 1ULL << i % 64;
+	if (memcmp(held, s->held, sizeof(held)) != 0)
 		eventfd_write(s->to_driver, 1);
-	s->held_count = held_count;
+	memcpy(s->held, held, sizeof(held));
 }
 
 static void tick(struct speaker *s)

@@ -26,22 +26,6 @@ void survey_add_target(struct survey_targets *targets, struct survey_target targ
 		targets->at[targets->count++] = target;
 }
 
-static struct ip_address address_of(const struct director_server *server)
-{
-	return server->addr_be ? ip_address_of4((struct in_addr){server->addr_be}) : ip_address_of6(server->address6);
-}
-
-void survey_list_servers(struct survey_targets *targets, const struct dp_mesh *mesh)
-{
-	targets->count = 0;
-	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		if (s->balancing.announce != BALANCING_ANNOUNCE_ARP)
-			continue;
-		for (uint32_t i = 0; i < s->server_count && targets->count < SURVEY_SERVERS_MAX; i++)
-			survey_add_target(targets, (struct survey_target){.address = address_of(&s->servers[i])});
-	}
-}
-
 static int open_socket(int family, int protocol)
 {
 	const int fd = socket(family, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);

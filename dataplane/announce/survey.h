@@ -6,7 +6,6 @@
  * A witness gets too few probes to show a partial or a fresh loss, because switches limit ARP. A machine that is dead, or ignores
  * pings, counts against all bidders alike.
  */
-#include "dataplane/dataplane.h"
 #include "lbtables/ip_address.h"
 
 enum { SURVEY_SERVERS_MAX = 14, SURVEY_TARGETS_MAX = SURVEY_SERVERS_MAX + 2 };
@@ -30,8 +29,6 @@ struct survey {
 	uint8_t unanswered[SURVEY_TARGETS_MAX];
 };
 
-/* The same ones on every node: the first of the services that announce by ARP. */
-void survey_list_servers(struct survey_targets *targets, const struct dp_mesh *mesh);
 /* It skips a duplicate, and an address that is not set. */
 void survey_add_target(struct survey_targets *targets, struct survey_target target);
 

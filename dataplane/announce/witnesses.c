@@ -47,6 +47,26 @@ static bool is_a_nodes(const struct witnesses *w, struct ip_address address)
 	return w->count && bsearch(&address, w->of_nodes, w->count, sizeof(address), compare_addresses);
 }
 
+static void list_server(struct witnesses *w, const struct director_server *server)
+{
+	const struct ip_address address =
+	    server->addr_be ? ip_address_of4((struct in_addr){server->addr_be}) : ip_address_of6(server->address6);
+
+	if (server->forward != LB_FORWARD_LOCAL && !is_a_nodes(w, address))
+		survey_add_target(&w->servers, (struct survey_target){.address = address});
+}
+
+void witnesses_list_servers(struct witnesses *w, const struct dp_mesh *mesh)
+{
+	w->servers.count = 0;
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		if (s->balancing.announce != BALANCING_ANNOUNCE_ARP)
+			continue;
+		for (uint32_t i = 0; i < s->server_count && w->servers.count < SURVEY_SERVERS_MAX; i++)
+			list_server(w, &s->servers[i]);
+	}
+}
+
 static bool has_address_on(const struct lb_announce *table, uint32_t ifindex)
 {
 	for (uint32_t i = 0; i < table->count; i++)

@@ -11,10 +11,13 @@ struct witnesses {
 	struct ip_address *of_nodes; /* the nodes' own addresses and the announced ones, ascending */
 	size_t count;
 	struct survey_target router; /* the default one, as last found */
+	struct survey_targets servers;
 };
 
 /* -ENOMEM changes nothing. */
 int witnesses_set_nodes(struct witnesses *witnesses, const struct dp_mesh *mesh);
+/* After that. Every node lists the same ones: the first of the services that announce by ARP, but none that runs on a node. */
+void witnesses_list_servers(struct witnesses *witnesses, const struct dp_mesh *mesh);
 /* Without the speaker's lock. False: the node has no default route. */
 bool witnesses_find(struct witnesses *witnesses, struct neighbours *neighbours, struct speaker *speaker, bool ipv6);
 #endif

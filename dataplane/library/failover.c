@@ -245,8 +245,11 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 
 	if (!mesh->has_key || mesh->node_count == 1)
 		return NULL;
-	if (moves_from_loopback && has_udp_port(s)) /* to its peers it is a removed server, which keeps only TCP */
-		return "a UDP flow to a loopback address moves to the successor's server; list each node's own address instead";
+	/* To its node's peers it is a removed server, which keeps only TCP connections. */
+	if (moves_from_loopback && (has_udp_port(s) || s->balancing.affinity_s))
+		return "UDP flows and affinity do not stay with a server at a loopback address; list each node's own address instead";
+	if (has_fullnat_server_on_director(mesh, s) && (s->server_options.flags & LB_POOL_PROXY))
+		return "a server on a balancer gets no PROXY header from its own node; move it, or exclude that node by \"constraints\"";
 	if (has_fullnat_server_on_director(mesh, s) && has_source_of_keepalived(mesh, s))
 		return "a server on a balancer cannot answer a source that keepalived moves; use \"announce\": \"arp\", or \"forward\": \"dr\"";
 	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) && !moves_from_loopback)

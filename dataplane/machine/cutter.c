@@ -17,12 +17,15 @@
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/machine/uplink.h"
 
+#define OUT "flcut0"
+#define IN  "flcut1"
+
 enum { MTU = 65535 };
 
 static int make_pair(void)
 {
 	char bytes[512] __attribute__((aligned(8)));
-	struct nlmsghdr *request = rtnl_new_link(bytes, CUTTER_OUT);
+	struct nlmsghdr *request = rtnl_new_link(bytes, OUT);
 	struct nlattr *info, *data, *peer;
 
 	mnl_attr_put_u32(request, IFLA_MTU, MTU);
@@ -31,7 +34,7 @@ static int make_pair(void)
 	data = mnl_attr_nest_start(request, IFLA_INFO_DATA);
 	peer = mnl_attr_nest_start(request, VETH_INFO_PEER);
 	mnl_nlmsg_put_extra_header(request, sizeof(struct ifinfomsg));
-	mnl_attr_put_strz(request, IFLA_IFNAME, CUTTER_IN);
+	mnl_attr_put_strz(request, IFLA_IFNAME, IN);
 	mnl_attr_put_u32(request, IFLA_MTU, MTU);
 	mnl_attr_nest_end(request, peer);
 	mnl_attr_nest_end(request, data);
@@ -42,12 +45,12 @@ static int make_pair(void)
 static int set_up(void)
 {
 	struct ethtool_value off = {.cmd = ETHTOOL_STXCSUM};
-	struct ifreq ifr = {.ifr_name = CUTTER_OUT, .ifr_data = (void *)&off};
+	struct ifreq ifr = {.ifr_name = OUT, .ifr_data = (void *)&off};
 	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	int rc = fd < 0 || ioctl(fd, SIOCETHTOOL, &ifr) < 0 ? -errno : 0;
 
-	rc = rc ? rc : rtnl_bring_up(CUTTER_OUT);
-	rc = rc ? rc : rtnl_bring_up(CUTTER_IN);
+	rc = rc ? rc : rtnl_bring_up(OUT);
+	rc = rc ? rc : rtnl_bring_up(IN);
 	if (fd >= 0)
 		close(fd);
 	return rc;
@@ -56,9 +59,9 @@ static int set_up(void)
 int cutter_find(struct cutter *cutter)
 {
 	struct cutter found;
-	int rc = uplink_index(CUTTER_OUT, &found.out);
+	int rc = uplink_index(OUT, &found.out);
 
-	rc = rc ? rc : uplink_index(CUTTER_IN, &found.in);
+	rc = rc ? rc : uplink_index(IN, &found.in);
 	if (!rc)
 		*cutter = found;
 	return rc;
@@ -82,6 +85,6 @@ int cutter_follow(struct cutter *cutter)
 
 void cutter_remove(void)
 {
-	(void)rtnl_delete_link(CUTTER_OUT); /* with its other end */
-	(void)rtnl_delete_link(CUTTER_IN);
+	(void)rtnl_delete_link(OUT); /* with its other end */
+	(void)rtnl_delete_link(IN);
 }

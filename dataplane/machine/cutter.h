@@ -8,9 +8,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CUTTER_OUT "flcut0"
-#define CUTTER_IN  "flcut1"
-
 struct cutter {
 	uint32_t out, in; /* flcut0, flcut1 */
 };

@@ -2,21 +2,21 @@
 #include "dataplane/machine/routes.h"
 
 #include <errno.h>
+#include <linux/lwtunnel.h>
 #include <linux/rtnetlink.h>
 #include <sys/socket.h>
 
 #include "dataplane/machine/cutter.h"
-#include "dataplane/machine/routes6.h"
 #include "dataplane/machine/rtnl.h"
 
-/* Any other route to the address wins. FRR reads the top byte as the distance, and exports only the best route. */
-#define METRIC 0xff000000U
+enum { REQUEST_BYTES = 256 };
 
-enum { REQUEST_BYTES = 128 };
-
-static bool is_blackhole(struct ip_address address, enum route_kind kind)
+static void put_address(struct nlmsghdr *request, uint16_t type, struct ip_address address)
 {
-	return ip_address_is6(address) && kind == ROUTE_EXPORTED;
+	if (ip_address_is6(address))
+		mnl_attr_put(request, type, sizeof(address.in6), &address.in6);
+	else
+		mnl_attr_put_u32(request, type, ip_address_to4(address).s_addr);
 }
 
 static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_address address, enum route_kind kind)
@@ -30,26 +30,21 @@ static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_addr
 	route->rtm_dst_len = ipv6 ? 128 : 32;
 	route->rtm_protocol = ROUTES_PROTOCOL;
 	route->rtm_table = kind == ROUTE_EXPORTED ? ROUTES_TABLE : RT_TABLE_MAIN;
-	route->rtm_type = is_blackhole(address, kind) ? RTN_BLACKHOLE : RTN_UNICAST;
+	route->rtm_type = ipv6 && kind != ROUTE_HELD ? RTN_BLACKHOLE : RTN_UNICAST;
 	route->rtm_scope = ipv6 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
-	if (ipv6)
-		mnl_attr_put(request, RTA_DST, sizeof(address.in6), &address.in6);
-	else
-		mnl_attr_put_u32(request, RTA_DST, ip_address_to4(address).s_addr);
-	if (kind == ROUTE_INWARD)
-		mnl_attr_put_u32(request, RTA_PRIORITY, METRIC);
+	put_address(request, RTA_DST, address);
+	if (kind != ROUTE_EXPORTED)
+		mnl_attr_put_u32(request, RTA_PRIORITY, kind == ROUTE_HELD ? ROUTES_INWARD_METRIC + 1 : ROUTES_INWARD_METRIC);
 	return request;
 }
 
-static int lead_to_cutter(struct nlmsghdr *request, bool ipv6)
+static int lead_to_cutter(struct nlmsghdr *request)
 {
 	struct cutter cutter = {0};
 	const int err = cutter_find(&cutter);
 
 	if (err || !cutter.out)
 		return err ? err : -ENODEV;
-	if (ipv6)
-		routes6_enable_without_address(CUTTER_OUT);
 	mnl_attr_put_u32(request, RTA_OIF, cutter.out);
 	return 0;
 }
@@ -58,11 +53,38 @@ int routes_add(struct ip_address address, enum route_kind kind)
 {
 	char bytes[REQUEST_BYTES] __attribute__((aligned(8)));
 	struct nlmsghdr *request = route_request(bytes, RTM_NEWROUTE, address, kind);
-	int err = is_blackhole(address, kind) ? 0 : lead_to_cutter(request, ip_address_is6(address));
+	int err = ip_address_is6(address) ? 0 : lead_to_cutter(request);
 
 	if (err)
 		return err;
 	request->nlmsg_flags = NLM_F_CREATE | NLM_F_EXCL;
+	err = rtnl_talk(request);
+	return err == -EEXIST ? 0 : err;
+}
+
+static void put_program(struct nlmsghdr *request, int program)
+{
+	struct nlattr *encapsulation, *hook;
+
+	mnl_attr_put_u16(request, RTA_ENCAP_TYPE, LWTUNNEL_ENCAP_BPF);
+	encapsulation = mnl_attr_nest_start(request, RTA_ENCAP);
+	hook = mnl_attr_nest_start(request, LWT_BPF_XMIT);
+	mnl_attr_put_u32(request, LWT_BPF_PROG_FD, (uint32_t)program);
+	mnl_attr_put_strz(request, LWT_BPF_PROG_NAME, "fl_inward");
+	mnl_attr_nest_end(request, hook);
+	mnl_attr_nest_end(request, encapsulation);
+}
+
+int routes_add_held(struct ip_address address, struct route_way way, bool replaces)
+{
+	char bytes[REQUEST_BYTES] __attribute__((aligned(8))) = {0};
+	struct nlmsghdr *request = route_request(bytes, RTM_NEWROUTE, address, ROUTE_HELD);
+	int err;
+
+	mnl_attr_put_u32(request, RTA_OIF, way.ifindex);
+	put_address(request, RTA_PREFSRC, way.source);
+	put_program(request, way.program);
+	request->nlmsg_flags = NLM_F_CREATE | (replaces ? NLM_F_REPLACE : NLM_F_EXCL);
 	err = rtnl_talk(request);
 	return err == -EEXIST ? 0 : err;
 }

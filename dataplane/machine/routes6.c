@@ -46,15 +46,6 @@ bool routes6_is_enabled(const char *interface)
 	return get(interface, "disable_ipv6") == '0';
 }
 
-void routes6_enable_without_address(const char *interface)
-{
-	if (routes6_is_enabled(interface))
-		return;
-	set(interface, "addr_gen_mode", '1');
-	set(interface, "accept_ra", '0');
-	set(interface, "disable_ipv6", '0');
-}
-
 bool routes6_node_forwards(void)
 {
 	return get("all", "forwarding") > '0';

@@ -9,8 +9,6 @@
 
 /* False also for a kernel without IPv6. */
 bool routes6_is_enabled(const char *interface);
-/* So that routes may lead there. The interface gets no address, and sends nothing of its own. */
-void routes6_enable_without_address(const char *interface);
 /* Whether an administrator has made the node an IPv6 router. */
 bool routes6_node_forwards(void);
 /* Sets net.ipv6.conf.lo.forwarding. If that fails, tc sends all replies by the uplink. */

@@ -21,6 +21,8 @@ enum {
 	LB_QUERY_BIDS = 1 << 1,       /* it is about to take the address */
 	LB_QUERY_USELESS = 1 << 2,    /* it has no usable backend for the address */
 	LB_QUERY_INCOMPLETE = 1 << 3, /* it has dropped copies of the holder's flows */
+	LB_QUERY_LOSSY_SHIFT = 4,     /* the upper bits count the machines that have lost one of its pings */
+	LB_QUERY_LOSSY_MAX = 15,
 };
 
 /* A standby's view of one address. An age of UINT32_MAX means never. */

@@ -42,16 +42,18 @@ struct lb_query queries_make(const struct election *e, const struct lb_announced
 {
 	const struct standing_peer *peer = standing_peer(&e->peers, entry->holder_vtep_be);
 	const struct election_address *a = ADDRESS_OF(e, entry);
+	const uint32_t lossy_count = e->lossy_count < LB_QUERY_LOSSY_MAX ? e->lossy_count : LB_QUERY_LOSSY_MAX;
 	struct lb_query query = {.vtep_be = e->table->vtep_be,
 				 .holder_age_ms = age_of(lb_read_once(&entry->holder_ms), now_ms),
 				 .copies_age_ms = UINT32_MAX,
 				 .flags = a->query_flags,
 				 .readiness = e->readiness,
 				 .unserved = entry->unserved,
-				 .handicap = (uint8_t)(e->facts.handicap + e->lossy_count)};
+				 .handicap = e->facts.handicap};
 
 	if (peer || (e->facts.has_servers && a->held_ms > entry->holder_ms))
 		query.copies_age_ms = age_of(queries_copied_ms(e, entry, now_ms), now_ms);
+	query.flags |= (uint8_t)(lossy_count << LB_QUERY_LOSSY_SHIFT);
 	if (a->offer.is_useless)
 		query.flags |= LB_QUERY_USELESS;
 	if (entry->holder_has_other_key || (peer && peer->is_incomplete))

@@ -70,5 +70,7 @@ bool standing_outbids(const struct lb_query *bid, const struct lb_query *other, 
 		return bid->readiness > other->readiness;
 	if (bid->handicap != other->handicap)
 		return bid->handicap < other->handicap;
+	if (differing >> LB_QUERY_LOSSY_SHIFT)
+		return bid->flags >> LB_QUERY_LOSSY_SHIFT < other->flags >> LB_QUERY_LOSSY_SHIFT;
 	return lb_flow_hash_words(no_key, name, bid->vtep_be) < lb_flow_hash_words(no_key, name, other->vtep_be);
 }

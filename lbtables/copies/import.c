@@ -100,8 +100,6 @@ static bool wins(const struct import *i, const struct entry *held)
 	const struct in6_addr server = director_server_address(server_of(i, held));
 	const int32_t lead = lead_over(i, held);
 
-	if (held->conn.word & LB_CONN_INNER)
-		return false;
 	if (must_move(i, held) || must_move(i, &i->in))
 		return must_move(i, held);
 	if (lead <= -LATER)
@@ -178,8 +176,6 @@ static bool merge(struct import *i, enum copy_result *result)
 	struct entry held, lease, lessee;
 	const bool is_held = entry_find(&i->env, i->in, &held);
 
-	if (is_held && (held.conn.word & LB_CONN_INNER)) /* another client, with the same private address */
-		return true;
 	if (is_held && has_same_target(&held, &i->in) && (!is_translated(word) || find_mate(&i->env, &held, &lease)))
 		return update(i, &held);
 	if (i->copy->role == COPY_RETURNED || (is_held && !wins(i, &held)))

@@ -49,7 +49,7 @@ static inline struct copy_note note_for(const struct lb_conn *conn)
 	const uint64_t hash = (conn->addrs ^ (conn->to_addrs + conn->ports) * 0xbf58476d1ce4e5b9ULL ^ rest) * 0x9e3779b97f4a7c15ULL;
 	const uint32_t state = state_of(word);
 
-	if ((word & (LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_INNER)) != LB_CONN_LIVE)
+	if ((word & (LB_CONN_LIVE | LB_CONN_REPLY)) != LB_CONN_LIVE)
 		return (struct copy_note){0};
 	return (struct copy_note){.check = (uint32_t)(hash >> 32) | 1,
 				  .tick = (uint16_t)(word >> 32),

@@ -64,15 +64,17 @@ struct copy copy_of_key(const struct copies *c, const struct entry *e)
 /* Would the entry mean nothing to another node? */
 static bool is_private(const struct lb_conn *conn, const struct lb_server *server)
 {
-	const uint32_t frontend_be = (uint32_t)(conn->addrs >> 32);
+	const uint32_t client_be = (uint32_t)conn->addrs, frontend_be = (uint32_t)(conn->addrs >> 32);
 
 	if (conn->word & LB_CONN_BINDING) /* it may outlive its server */
 		return server->pool != conn->addrs >> 32 || server->addr_be != conn->to_addrs;
-	/* The node's own connections go to stand-ins, or are translated even for a dr server. */
+	/* The node's own connections go to stand-ins, leave from its address, or are translated even for a dr server. */
+	if (server->forward == LB_FORWARD_FULLNAT && client_be == server->source_be && client_be == (uint32_t)conn->to_addrs)
+		return true;
 	return (uint16_t)frontend_be == LB_STAND_IN_BE || !(conn->word & LB_CONN_ONE_WAY) != (server->forward < LB_FORWARD_DR);
 }
 
-/* A flow to the node's own server that is not `local` was opened by a peer. */
+/* A flow to the node's own server that is not `local` has another source than its client. */
 static void encode_forward(struct copy *copy, const struct lb_server *server, uint64_t word)
 {
 	copy->forward = server->forward;
@@ -86,7 +88,7 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	const uint64_t word = e->conn.word;
-	const struct lb_server *server = &env.tables->servers[lb_conn_server(word)];
+	const struct lb_server *server = &env.tables->servers[lb_conn_server(word) % LB_SERVERS_MAX];
 	const struct lb_pool *pool = &env.tables->pools[server->pool];
 	struct entry record;
 
@@ -151,6 +153,12 @@ static bool fits_local_server(const struct copy *copy)
 	if (is_ipv6(&copy->ends.client) != is_ipv6(&copy->server))
 		return false;
 	return (copy->flags & LB_CONN_BINDING) || copy->forward < LB_FORWARD_DR;
+}
+
+/* Does the server see the client's own address and port? */
+static bool keeps_client(const struct copy *copy)
+{
+	return IN6_ARE_ADDR_EQUAL(&copy->ends.source, &copy->ends.client) && (uint16_t)copy->to_ports == (uint16_t)copy->ports;
 }
 
 /* 0: there is none. A local flow may fit several entries, and would keep a removed one from ever being freed. */
@@ -246,7 +254,7 @@ enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t
 		e->conn.to_addrs = (uint64_t)server->addr_be << 32 | name_of(t->director, &copy->ends.source);
 		if (lb_server_is_ipv6(server))
 			e->whole.source = address6_pack(&copy->ends.source);
-		if (server->forward == LB_FORWARD_LOCAL && IN6_ARE_ADDR_EQUAL(&copy->ends.source, &copy->ends.client))
+		if (server->forward == LB_FORWARD_LOCAL && keeps_client(copy))
 			word |= LB_CONN_LOCAL;
 	}
 	e->conn.word = word | (lb_server_is_ipv6(server) && !(word & LB_CONN_BINDING) ? LB_CONN_SERVER6 : 0);

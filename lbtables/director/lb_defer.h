@@ -10,9 +10,9 @@
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
  * It does so only where servers reply, because nobody else repeats a dropped datagram.
  *
- * An inner link is neither the uplink nor on the subnet of an announced address: a container's bridge, say. Its clients come to this
- * node whoever holds the address, and other nodes may have no route to them. So the node directs their flows in any role, from its own
- * address, and copies none.
+ * An inner link is a bridge that is neither the uplink nor on the subnet of an announced address, such as Docker's. A standby's kernel
+ * forwards its packets to the holder, and may masquerade them. The holder leaves them to its kernel too, which routes them back into the
+ * data plane. So a container is the same client before and after a move.
  */
 #include "lbtables/director/lb_open.h"
 
@@ -36,14 +36,23 @@ lb_inline uint32_t lb_ring_options(struct lb_env *env, uint32_t ring)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
-/* For a client's packet, with d->ring. The holder's packets for a server on this node, and the node's own clients', stay. */
+/* For a client's packet, with d->ring. The holder's packets for a server on this node, and the node's own, stay. */
 lb_cold int lb_is_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
 	if (!director || d->placed || LB_ENV_HAIRPIN(env) || !lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6))
 		return 0;
-	return (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP) && !LB_ENV_INNER(env);
+	return (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP) != 0;
+}
+
+/* For a client's packet, with d->ring. */
+lb_cold int lb_is_for_kernel(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
+{
+	(void)is_ipv6;
+	if (!env || !d || d->placed || !LB_ENV_INNER(env, is_ipv6))
+		return 0;
+	return (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP) != 0;
 }
 
 /* Would each node give a client's flow the same server and source? A fullnat flow without sources survives no move anyway. */
@@ -77,14 +86,9 @@ lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *
 	if (!lb_server_filter_has(director, lb_server_filter_bit_of_replies(LB_PEEK(settings->pool), &d->flow.conn)))
 		return 0;
 	options = lb_ring_options(env, d->ring);
-	if (!(options & LB_POOL_BY_ARP) || (options & LB_POOL_PER_DATAGRAM) || LB_ENV_INNER(env))
+	if (!(options & LB_POOL_BY_ARP) || (options & LB_POOL_PER_DATAGRAM))
 		return 0;
 	return !lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->target_port_be);
-}
-
-lb_inline bool lb_is_machines_address(const struct lb_director *director, uint32_t address_be)
-{
-	return lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = address_be}));
 }
 
 /* Does the packet with the key in d->flow come from a server's port, and go to none of the machine's own addresses? */
@@ -97,9 +101,7 @@ lb_inline bool lb_may_be_reply(const struct lb_director *director, const struct 
 /* Is the flow with this word one that the holder directs? */
 lb_inline bool lb_is_holders_flow(struct lb_env *env, const struct lb_director *director, uint64_t word, uint32_t is_ipv6)
 {
-	if (!lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6) || (word & LB_CONN_INNER))
-		return false;
-	return lb_conn_options(env, word) & LB_POOL_BY_ARP;
+	return lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6) && (lb_conn_options(env, word) & LB_POOL_BY_ARP);
 }
 
 /* For a reply whose entry is in d->flow. Only a source that has moved leads to the holder: a nat server names the client. */

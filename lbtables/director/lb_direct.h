@@ -59,7 +59,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->placed = p->ttl == LB_TTL_PLACED;
 	d->ring = port.ring;
 	if (LB_PEEK(director->defers) && lb_is_for_holder(env, d, p->ipv6))
-		return lb_direct_to_holder(env, d, p);
+		return lb_is_for_kernel(env, d, p->ipv6) ? LB_DIRECT_LEAVE : lb_direct_to_holder(env, d, p);
 	if (lb_conn_lookup(env, director, &d->flow)) {
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 		const uint32_t state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_DOWN;
@@ -82,6 +82,8 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	}
 	if (action != LB_DIRECT_TRACK && lb_is_for_tasks(env, d, p->icmp != 0))
 		return LB_DIRECT_SKIP;
+	if (action != LB_DIRECT_TRACK && lb_is_for_kernel(env, d, p->ipv6))
+		return LB_DIRECT_LEAVE;
 	d->target_port_be = port.target_port_be;
 	if (action != LB_DIRECT_TRACK && LB_PEEK(director->defers) && lb_awaits_last_copies(env, d, p->ipv6))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);

@@ -134,7 +134,7 @@ lb_cold int lb_direct_syn_first(struct lb_env *env, struct lb_directed *d)
 
 	if (!director || lb_ring_has_tasks(env, d->ring))
 		return LB_DIRECT_UNDECIDED;
-	if ((LB_PEEK(director->defers) || LB_ENV_INNER(env)) && (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP))
+	if ((LB_PEEK(director->defers) || LB_ENV_INNER(env, false)) && (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP))
 		return LB_DIRECT_UNDECIDED;
 	d->flow.hash = lb_conn_hash(director, &d->flow.conn);
 	if (!lb_direct_syn_may_guess(env, d) && lb_direct_syn_may_find(env, director, &d->flow) && lb_direct_syn_repeats(env, d))

@@ -13,11 +13,48 @@ enum {
 	LB_PORT_FLOODED = 48,        /* after so many half-open or reset connections, the next one gives way at any age */
 };
 
+lb_inline bool lb_is_machines_address(const struct lb_director *director, uint32_t address_be)
+{
+	return lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = address_be}));
+}
+
+/*
+ * For a new flow to a local server. If the client has an address of the node, as a masqueraded container does, the replies would
+ * never pass the data plane. So the flow is not `local`, and gets its frontend's address as its source.
+ */
+lb_cold int lb_port_is_from_node(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	uint32_t client_be;
+
+	if (!director || LB_ENV_HAIRPIN(env) || !(lb_conn_options(env, d->flow.conn.word) & LB_POOL_BY_ARP))
+		return 0;
+	client_be = (uint32_t)d->flow.conn.addrs;
+	if (client_be == d->flow.conn.to_addrs >> 32) /* also if a former holder has relayed the packet */
+		return 1;
+	return LB_ENV_ROUTED(env) && lb_is_machines_address(director, client_be);
+}
+
+/* That source, as an entry has it. */
+lb_cold uint32_t lb_port_frontend_source(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	struct lb_directed6 *d6 = director ? LB_ENV_DIRECTED6(env) : (struct lb_directed6 *)0;
+	const struct lb_address6 *frontend;
+
+	if (!d || !director)
+		return 0;
+	if (!d6 || !(d->flow.conn.word & LB_CONN_SERVER6))
+		return (uint32_t)(d->flow.conn.addrs >> 32);
+	frontend = lb_env_address6(env, lb_handle_id((uint32_t)(d->flow.conn.addrs >> 32)));
+	if (frontend)
+		d6->flow.source = lb_addr6_read(&frontend->addr);
+	return lb_conn_name(director, d6->flow.source);
+}
+
 /* A standby must get the replies to its own clients, so they use no source that nodes share. */
 lb_inline bool lb_port_skips_sources(struct lb_env *env, const struct lb_directed *d)
 {
-	if (d->flow.conn.word & LB_CONN_INNER)
-		return true;
 	return LB_ENV_HAIRPIN(env) && lb_conn_options(env, d->flow.conn.word) >> LB_POOL_LAST_SHARE_SHIFT;
 }
 
@@ -61,9 +98,9 @@ lb_cold int lb_port_is_for_neighbour(struct lb_env *env, const struct lb_directe
 /* Does the new flow get a source of the node? */
 lb_inline bool lb_port_masquerades(struct lb_env *env, const struct lb_directed *d, uint32_t forward)
 {
-	if (forward != LB_FORWARD_NAT)
-		return forward == LB_FORWARD_FULLNAT;
-	return (d->flow.conn.word & LB_CONN_INNER) || lb_port_is_for_neighbour(env, d);
+	if (forward == LB_FORWARD_LOCAL)
+		return !(d->flow.conn.word & LB_CONN_LOCAL);
+	return forward == LB_FORWARD_FULLNAT || (forward == LB_FORWARD_NAT && lb_port_is_for_neighbour(env, d));
 }
 
 /*
@@ -91,7 +128,9 @@ lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_
 		      : (uint32_t)(lb_flow_hash_words(director->secret, flow->addrs, flow->ports >> 16) >> 40) +
 			    lb_swap16((uint16_t)flow->ports);
 	source_be = (uint32_t)flow->addrs;
-	if (masquerades && d6 && (flow->word & LB_CONN_SERVER6)) {
+	if (masquerades && server->forward == LB_FORWARD_LOCAL) {
+		source_be = lb_port_frontend_source(env, d);
+	} else if (masquerades && d6 && (flow->word & LB_CONN_SERVER6)) {
 		if (lb_port_source6(env, d, server->pool, probe)) {
 			first = director->shared_first;
 			count = director->shared_count;

@@ -4,11 +4,12 @@
 import contextlib
 import json
 import signal
+import socket
 import unittest
 
 from failover import FRONT, SOURCES, Balancers, in_both
 from premises import FAMILIES, WAIT_S
-from support import ask_udp, wait_for
+from support import ask_udp, make_socket, send_until_answered, wait_for
 from lab.announced import routes
 from lab.connections import Connections
 from lab.lab import KEY
@@ -16,18 +17,28 @@ from lab.servers import ECHO, LINES, Programs, service
 
 KINDS = ("fullnat", "dr", "loopback")
 PORTS = {kind: LINES + 1 + i for i, kind in enumerate(KINDS)}
+DNAT = """nft -f - <<'END'
+table inet published {{
+    chain entry {{
+        type nat hook prerouting priority dstnat
+        fib daddr type local meta l4proto {{ tcp, udp }} th dport {{ {ports} }} dnat ip to {container.ip}
+        fib daddr type local meta l4proto {{ tcp, udp }} th dport {{ {ports} }} dnat ip6 to {container.ip6}
+    }}
+}}
+END
+"""
 
 
 class Moving(Balancers):
     forwards = ("fullnat",)
 
     @contextlib.contextmanager
-    def moved(self):
+    def moved(self, mesh=None):
         """The holder stops in order, and returns after the body."""
         holder, _ = self.holder()
         holder.kill_daemon(signal.SIGTERM)
         yield
-        self.start(holder)
+        self.start(holder, mesh)
         self.wait_copied()
 
 
@@ -40,6 +51,7 @@ class ServersOnNodesTest(Moving, unittest.TestCase):
         cls.ports = PORTS
         for host in cls.lab.hosts:
             Programs(host).start(http=(), lines=[*PORTS.values()])
+            host.run(f"ip address add 10.96.0.{host.number}/32 dev lo")  # a wildcard socket must not answer from it
             host.run("sysctl -qw net.ipv4.conf.all.rp_filter=1")
 
     def mesh(self):
@@ -74,6 +86,18 @@ class ServersOnNodesTest(Moving, unittest.TestCase):
         for host in self.lab.hosts:
             wait_for(lambda host=host: not self.open_connections(host), WAIT_S, f"{host.name} counts no connection")
 
+    def test_nodes_own_sockets_reach_each_server(self):
+        """No socket hook redirects these, so their packets have the node's address as their client."""
+        for host in self.holder():
+            sockets = [self.enterContext(make_socket(host, socket.SOCK_DGRAM)) for _ in range(4)]
+            for asking in sockets:
+                asking.connect((FRONT, ECHO))
+            before = [send_until_answered(asking, "x") for asking in sockets]
+            with Connections(self.client, PORTS["fullnat"]) as later:
+                later.open([FRONT], 1)
+                self.wait_copied()
+            self.assertEqual([send_until_answered(asking, "x") for asking in sockets], before)
+
     def test_successors_own_server_keeps_its_connections_when_the_holder_dies(self):
         holder, other = self.holder()
         made = self.open(["fullnat", "dr"])
@@ -93,29 +117,53 @@ class ServersOnNodesXdpTest(ServersOnNodesTest):
 
 class ContainersTest(Moving, unittest.TestCase):
     """Each node has the same bridge and the same container address, as with dockerd."""
+    forwards = ("fullnat", "dr")
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.containers = [cls.farm.add_container(host) for host in cls.lab.hosts]
+        for host in cls.lab.hosts:
+            Programs(host).start(http=(), echo=(), lines=[PORTS["fullnat"]])
+            host.run("sysctl -qw net.ipv4.conf.all.rp_filter=1")
 
-    def active(self, host):
-        """No peer learns of a container's connections."""
-        return 0
+    def on_nodes(self, name, port, protocols=("tcp",)):
+        return [service(f"{name}-{number}", port, port, [{"address": family(host.ip)} for host in self.lab.hosts], protocols,
+                        addresses=[family(FRONT)], announce="arp", sources=[family(SOURCES[0])], scheduler="rr")
+                for number, family in zip((4, 6), FAMILIES)]
+
+    def mesh(self):
+        mesh = super().mesh()
+        mesh["services"] += self.on_nodes("on-nodes", PORTS["fullnat"])
+        return mesh
 
     def test_containers_keep_their_connections(self):
         self.holder()
-        port = self.ports["fullnat", "wlc"]
-        made = {container: self.enterContext(Connections(container, port)) for container in self.containers}
-        for move in range(3):
-            same_ports = range(20000 + 10 * move, 20004 + 10 * move)
+        ports = (self.ports["fullnat", "wlc"], self.ports["fullnat", "mh"], self.ports["dr", "wlc"], PORTS["fullnat"])
+        made = {(container.name, port): self.enterContext(Connections(container, port)) for container in self.containers for port in ports}
+        for _ in range(3):
+            for connections in made.values():
+                connections.open(in_both(FRONT), 8)
+            self.wait_copied()
             with self.moved():
-                for connections in made.values():
-                    connections.open(in_both(FRONT), 2 * len(same_ports), source_ports=same_ports)
                 self.judge(made)
             self.judge(made)
         holder, _ = self.holder()
         wait_for(lambda: self.metric(holder, "failover_ready"), WAIT_S, "the containers' flows are no obstacle")
+
+    def test_servers_behind_dnat_keep_their_flows(self):
+        """As Docker publishes a container's port."""
+        for host, container in zip(self.lab.hosts, self.containers):
+            self.addCleanup(Programs(container, host.name).start(http=(), lines=[PORTS["dr"]]).stop)
+            self.change(host, DNAT.format(container=container, ports=f"{PORTS['dr']}, {ECHO}"), "nft delete table inet published")
+        mesh = self.mesh() | {"services": [*self.on_nodes("dnat", PORTS["dr"]), *self.on_nodes("dnat-udp", ECHO, ("udp",))]}
+        self.start_all(mesh)
+        self.holder()
+        made = {"dnat": self.enterContext(Connections(self.client, PORTS["dr"]))}
+        for _ in range(2):
+            made["dnat"].open(in_both(FRONT), 8)
+            with self.keeps_udp(), self.moved(mesh):
+                self.judge(made)
 
     def test_holder_reaches_the_service_by_udp_in_both_families(self):
         holder, standby = self.holder()

@@ -216,6 +216,7 @@ class Farm:
         """A machine behind a bridge of the host, which masquerades it as dockerd does. The lab needs ipv6."""
         container = self._boot(Machine(self.lab, f"{host.name}-container", CONTAINER), "")
         host.run(f"""set -e
+            sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
             ip link add docker0 up type bridge
             ip link add veth0 up master docker0 type veth peer name eth0 netns {container.network}
             ip address add {CONTAINER_GATEWAY}/24 dev docker0

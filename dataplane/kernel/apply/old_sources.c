@@ -41,9 +41,9 @@ const struct lb_server *old_sources_read_flow(const struct lb_tables *tables, co
 					      uint32_t index, struct director_ends *ends)
 {
 	const struct lb_conn conn = tables->director.conns[index];
-	const struct lb_server *server = &tables->director.servers[lb_conn_server(conn.word)];
+	const struct lb_server *server = &tables->director.servers[lb_conn_server(conn.word) % LB_SERVERS_MAX];
 
-	if (!awaits_replies(conn.word) || (conn.word & LB_CONN_INNER) || !has_pool(pools, server->pool))
+	if (!awaits_replies(conn.word) || !has_pool(pools, server->pool))
 		return NULL;
 	*ends = director_conn_ends(tables, index, &conn);
 	return server;

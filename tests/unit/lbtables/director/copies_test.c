@@ -498,6 +498,27 @@ static void the_servers_node_takes_over_a_fullnat_flow(void **state)
 	assert_memory_equal(&after.ends, &before.ends, sizeof(ends));
 }
 
+/* An earlier release copies the flows of its own sockets, whose source differs from their client only in the port. */
+static void a_peers_own_flow_to_this_nodes_server_is_not_local(void **state)
+{
+	const struct ends ends = {bed_mapped(BED_CLIENT(9)), bed_mapped(BED_VIP), 1, BED_PORT};
+	const struct lb_director_tables *t;
+	struct copy copy;
+
+	(void)state;
+	start_with_local_server(LB_FORWARD_FULLNAT);
+	peers_link_all(&all, false);
+	peers_send(&all, A, ends, TCP_SYN);
+	peers_pass(&all, 2 * SETTLE_MS);
+	for (uint32_t index = 0; !copies_export(&all.at[A].copies, index, 1, &copy);)
+		index++;
+	copy.ends.source = copy.ends.client;
+	assert_int_equal(copies_import(&all.at[B].copies, &copy, 1, 0), COPY_TAKEN);
+	t = &all.at[B].bed->tables.director;
+	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++)
+		assert_false(t->conns[i].word & LB_CONN_LOCAL);
+}
+
 /* stop() audits the table. */
 static void damaged_copies_leave_the_table_sound(void **state)
 {
@@ -551,6 +572,7 @@ int main(void)
 	    cmocka_unit_test(a_peer_sends_a_local_flow_on_to_its_node),
 	    PAIR(a_local_flow_goes_to_the_listed_entry_of_its_server),
 	    PAIR(the_servers_node_takes_over_a_fullnat_flow),
+	    PAIR(a_peers_own_flow_to_this_nodes_server_is_not_local),
 	    PAIR(damaged_copies_leave_the_table_sound),
 	};
 
