@@ -74,6 +74,12 @@ static __always_inline bool fl_direct_arrives_by_uplink(const struct lb_conn *fl
 	return slot >= LB_HAIRPIN_SLOTS && (lb_conn_options(&(struct lb_env){0}, flow->word) & LB_POOL_BY_ARP);
 }
 
+/* For a reply that has its route. A firewall would find the connection invalid after a move if it had missed the replies. */
+static __always_inline bool fl_direct_returns_by_kernel(const struct fl_directed *s)
+{
+	return (s->d.flow.conn.word & LB_CONN_ROUTED) && fl_is_inner(s->fib.ifindex, s->d.flow.conn.word & LB_CONN_CLIENT6);
+}
+
 /* For a translated packet whose reverse path the kernel may check. */
 static __always_inline int fl_skb_arrive_by_uplink(struct __sk_buff *skb, const struct lb_config *config)
 {
@@ -95,6 +101,8 @@ lb_global int fl_skb_to_server_client(struct __sk_buff *skb)
 	if (fl_direct_is_for_node(config, s))
 		return fl_direct_arrives_by_uplink(&s->d.flow.conn) ? fl_skb_arrive_by_uplink(skb, config)
 								    : fl_skb_to_loopback(skb);
+	if (fl_direct_returns_by_kernel(s))
+		return fl_skb_arrive_by_uplink(skb, config);
 	return s->fib.ifindex == LB_LOOPBACK_IFINDEX ? fl_skb_to_loopback(skb) : fl_direct_redirect(skb);
 }
 

@@ -10,7 +10,6 @@
 
 #include "agent/network/network.h"
 #include "control/base/cleanup.h"
-#include "dataplane/machine/routes.h"
 
 enum {
 	ROUTES_READ_MAX = 4096, /* a router's table may have a million, and this runs on the loop */
@@ -72,19 +71,19 @@ static void read_addresses(struct site_report_list *list)
 	}
 }
 
-/* Of the main table. Routes to tasks and announced addresses, and those without an interface (blackholes), are not the site's. */
+/* Of the main table. Routes to tasks, and those without an interface (blackholes), are not the site's. */
 static void read_routes(struct site_report_list *list)
 {
 	FILE *file = fopen("/proc/thread-self/net/route", "re");
-	char line[256], name[IF_NAMESIZE], destination[9], metric[12], mask[9];
+	char line[256], name[IF_NAMESIZE], destination[9], mask[9];
 
 	if (!file)
 		return;
 	for (int i = 0; i < ROUTES_READ_MAX && list->count < SITE_REPORT_MAX && fgets(line, sizeof(line), file); i++) {
 		uint32_t bits;
 
-		if (!i || sscanf(line, "%15s %8s %*s %*s %*s %*s %11s %8s", name, destination, metric, mask) != 4 || *name == '*' ||
-		    network_is_interface(name) || (uint32_t)strtoll(metric, NULL, 10) >= ROUTES_INWARD_METRIC)
+		if (!i || sscanf(line, "%15s %8s %*s %*s %*s %*s %*s %8s", name, destination, mask) != 3 || *name == '*' ||
+		    network_is_interface(name))
 			continue;
 		bits = (uint32_t)strtoul(mask, NULL, 16);
 		if (__builtin_popcount(bits) >= ROUTE_LENGTH_MIN)

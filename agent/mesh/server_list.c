@@ -77,7 +77,7 @@ static void count_ended(const struct lb_director_tables *t, uint32_t *ended)
 
 	for (uint32_t i = 0; t->conns && i < groups * LB_CONN_WAYS; i++) {
 		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
-		const uint32_t id = lb_conn_server(word) % LB_SERVERS_MAX;
+		const uint32_t id = lb_conn_server(word);
 		const bool reuses = !(t->pools[t->servers[id].pool % LB_POOLS_MAX].options & LB_POOL_RESTS_PORTS);
 
 		if ((word & LB_CONN_RECORD) == LB_CONN_REPLY &&

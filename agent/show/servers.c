@@ -272,7 +272,7 @@ void show_server_flows(const struct show *s, json_t *all, uint64_t shown)
 
 		if (!lb_read_once(&t->tags[i / LB_CONN_WAYS]) || !copy_entry(&t->conns[i], &c) || (c.word & LB_CONN_REPLY))
 			continue;
-		row = by_id[lb_conn_server(c.word) % LB_SERVERS_MAX];
+		row = by_id[lb_conn_server(c.word)];
 		if (!row)
 			continue;
 		text = describe_flow(s, i, &c, row);

@@ -29,7 +29,8 @@
 #pragma GCC diagnostic pop
 
 enum {
-	REPAIR_MS = 10000, /* retries what failed, and restores what an administrator has flushed */
+	REPAIR_MS = 10000,    /* retries what failed, and restores what an administrator has flushed */
+	HELD_REPAIR_MS = 100, /* the same for the holder's routes, which carry traffic; it limits a storm of events */
 	WITNESSES_MS = 1900,
 };
 
@@ -180,15 +181,26 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	address->contested = contested;
 }
 
+static enum announce_repair plan_repair(struct family *a, bool links_changed, uint64_t now_ms)
+{
+	if (now_ms >= a->repair_ms) {
+		a->repair_ms = now_ms + REPAIR_MS;
+		return ANNOUNCE_REPAIR_ALL;
+	}
+	if (!links_changed && now_ms < a->held_repair_ms)
+		return ANNOUNCE_REPAIR_NONE;
+	a->held_repair_ms = now_ms + HELD_REPAIR_MS;
+	return ANNOUNCE_REPAIR_HELD;
+}
+
 static void work(struct family *a, const struct family *follower, bool links_changed, struct announcing_node node)
 {
 	const uint64_t now_ms = dp_now_ms();
-	const bool repair = now_ms >= a->repair_ms, forwards = a->nd && routes6_node_forwards();
+	const enum announce_repair repair = plan_repair(a, links_changed, now_ms);
+	const bool forwards = a->nd && routes6_node_forwards();
 
 	speaker_take_event(a->speaker);
-	if (repair)
-		a->repair_ms = now_ms + REPAIR_MS;
-	if (repair || links_changed) {
+	if (repair == ANNOUNCE_REPAIR_ALL || links_changed) {
 		follow_links(a);
 		follow_cutter(a);
 	}
@@ -222,16 +234,23 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 	sync_board_set_fitness(node.board, fitness);
 }
 
-bool announcer_has_subnet_on(const struct announcer *announcer, uint32_t ifindex)
+static bool has_subnet_on(const struct family *a, uint32_t ifindex)
+{
+	for (uint32_t i = 0; i < a->table->count; i++)
+		if (a->addresses[i].subnet_link == ifindex)
+			return true;
+	return false;
+}
+
+bool announcer_routes_from(const struct announcer *announcer, uint32_t ifindex)
 {
 	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
 		const struct family *a = announcer->families[ipv6];
 
-		for (uint32_t i = 0; a && i < a->table->count; i++)
-			if (a->addresses[i].subnet_link == ifindex)
-				return true;
+		if (a && (a->lacks_held_routes || has_subnet_on(a, ifindex)))
+			return false;
 	}
-	return false;
+	return announcer;
 }
 
 /* -- apply ------------------------------------------------------------------------------------- */

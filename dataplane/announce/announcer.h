@@ -28,8 +28,8 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		    struct announcing_node node, struct error *error);
 /* At least once a second. links_changed: interfaces or their addresses may have changed. */
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node);
-/* Does an address that the nodes announce by ARP lie in a subnet of this interface? */
-bool announcer_has_subnet_on(const struct announcer *announcer, uint32_t ifindex);
+/* Would the kernel route this interface's packets for an announced address by another link, and by the same one in any role? */
+bool announcer_routes_from(const struct announcer *announcer, uint32_t ifindex);
 /* The addresses stay announced. */
 void announcer_close(struct announcer *announcer);
 /* Removes routes, filters, multicast memberships and the tables at once. */

@@ -4,7 +4,10 @@
 /* Keeps the kernel's routes for an announced address (dataplane/machine/routes.h) in line with the node's role. */
 #include "dataplane/announce/family.h"
 
-/* forwards: the node is an IPv6 router. repair: it also restores what an administrator has flushed. 0 or a negative errno. */
-int announce_routing_follow(struct family *family, uint32_t entry, bool forwards, bool repair);
+/* Which routes to restore that an administrator may have flushed. */
+enum announce_repair { ANNOUNCE_REPAIR_NONE, ANNOUNCE_REPAIR_HELD, ANNOUNCE_REPAIR_ALL };
+
+/* forwards: the node is an IPv6 router. 0 or a negative errno. */
+int announce_routing_follow(struct family *family, uint32_t entry, bool forwards, enum announce_repair repair);
 void announce_routing_remove(struct pinned_announce pinned, uint32_t entry);
 #endif

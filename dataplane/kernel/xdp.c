@@ -355,8 +355,7 @@ static bool follow_machine(struct dataplane *dp)
 	servers_follow_sync(dp, addresses);
 	applies |= servers_work(dp, heard);
 	announcer_work(dp->announcer, addresses, xdp_announcing_node(dp));
-	if (addresses)
-		inner_links_follow(dp);
+	inner_links_follow(dp, addresses);
 	if (applies || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);

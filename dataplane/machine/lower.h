@@ -15,5 +15,6 @@ struct lower_members {
 	uint32_t count; /* at most LOWER_MEMBERS_MAX; further ones are left out */
 	uint32_t ifindex[LOWER_MEMBERS_MAX];
 };
+/* Also for the ports of a bridge. */
 int lower_of_bond(uint32_t ifindex, struct lower_members *out);
 #endif

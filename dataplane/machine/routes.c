@@ -9,7 +9,17 @@
 #include "dataplane/machine/cutter.h"
 #include "dataplane/machine/rtnl.h"
 
+/* Any other route to the address in its table wins. FRR reads the top byte as the distance, and exports only the best route. */
+#define METRIC 0xff000000U
+
 enum { REQUEST_BYTES = 256 };
+
+static uint8_t table_of(enum route_kind kind)
+{
+	if (kind == ROUTE_EXPORTED)
+		return ROUTES_TABLE;
+	return kind == ROUTE_HELD ? RT_TABLE_LOCAL : RT_TABLE_MAIN;
+}
 
 static void put_address(struct nlmsghdr *request, uint16_t type, struct ip_address address)
 {
@@ -29,12 +39,12 @@ static struct nlmsghdr *route_request(char *bytes, uint16_t type, struct ip_addr
 	route->rtm_family = ipv6 ? AF_INET6 : AF_INET;
 	route->rtm_dst_len = ipv6 ? 128 : 32;
 	route->rtm_protocol = ROUTES_PROTOCOL;
-	route->rtm_table = kind == ROUTE_EXPORTED ? ROUTES_TABLE : RT_TABLE_MAIN;
+	route->rtm_table = table_of(kind);
 	route->rtm_type = ipv6 && kind != ROUTE_HELD ? RTN_BLACKHOLE : RTN_UNICAST;
 	route->rtm_scope = ipv6 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK;
 	put_address(request, RTA_DST, address);
 	if (kind != ROUTE_EXPORTED)
-		mnl_attr_put_u32(request, RTA_PRIORITY, kind == ROUTE_HELD ? ROUTES_INWARD_METRIC + 1 : ROUTES_INWARD_METRIC);
+		mnl_attr_put_u32(request, RTA_PRIORITY, METRIC);
 	return request;
 }
 

@@ -6,9 +6,6 @@
 
 enum { ROUTES_TABLE = 241, ROUTES_PROTOCOL = 241 };
 
-/* Any other route to the address wins. FRR reads the top byte as the distance, and exports only the best route. */
-#define ROUTES_INWARD_METRIC 0xff000000U
-
 enum route_kind {
 	/* In ROUTES_TABLE, which no rule uses: a routing daemon exports it. It leads inward too, because FRR
 	 * copies it into the main table. */
@@ -17,7 +14,7 @@ enum route_kind {
 	 * no socket hook has redirected, and drops packets for unpublished ports, which would loop otherwise. */
 	ROUTE_INWARD = 2,
 	/* The same at the holder of an address, by its link and through a program (bpf/announce.h). It also carries the replies of
-	 * the node's own servers to a moving source. */
+	 * the node's own servers to a moving source. It lies in the local table, which comes before the administrator's rules. */
 	ROUTE_HELD = 4,
 };
 

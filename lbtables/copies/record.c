@@ -88,7 +88,7 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	const uint64_t word = e->conn.word;
-	const struct lb_server *server = &env.tables->servers[lb_conn_server(word) % LB_SERVERS_MAX];
+	const struct lb_server *server = &env.tables->servers[lb_conn_server(word)];
 	const struct lb_pool *pool = &env.tables->pools[server->pool];
 	struct entry record;
 

@@ -10,9 +10,9 @@
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
  * It does so only where servers reply, because nobody else repeats a dropped datagram.
  *
- * An inner link is a bridge that is neither the uplink nor on the subnet of an announced address, such as Docker's. A standby's kernel
- * forwards its packets to the holder, and may masquerade them. The holder leaves them to its kernel too, which routes them back into the
- * data plane. So a container is the same client before and after a move.
+ * An inner link is a bridge of containers or virtual machines, such as Docker's. A standby's kernel forwards its packets to the holder,
+ * and may masquerade them. The holder leaves them to its kernel too, which routes them back into the data plane. So a container is
+ * the same client before and after a move. Only a flow that began without the holder's kernel goes on without it.
  */
 #include "lbtables/director/lb_open.h"
 

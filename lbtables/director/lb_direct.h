@@ -64,6 +64,8 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 		const uint32_t state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_DOWN;
 
+		if ((d->flow.conn.word & LB_CONN_ROUTED) && lb_is_for_kernel(env, d, p->ipv6))
+			return LB_DIRECT_LEAVE;
 		if (!p->icmp &&
 		    (lb_direct_is_over(d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))

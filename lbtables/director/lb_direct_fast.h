@@ -118,7 +118,7 @@ lb_inline int lb_direct_fast(struct lb_env *env, const struct lb_config *config,
 	if (!(kind & LB_CONN_UDP) && (flags & ~(uint32_t)LB_TCP_ACK))
 		return flags == LB_TCP_SYN && !(kind & LB_CONN_REPLY) ? LB_DIRECT_OPEN : LB_DIRECT_UNDECIDED;
 	if ((!lb_conn_at_home(env, director, &d->flow) && !lb_direct_fast_away(env, director, &d->flow)) ||
-	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_FIN_SERVER | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
+	    (flow->word & (kind | LB_CONN_LOCAL | LB_CONN_ROUTED | LB_CONN_FIN_SERVER | LB_CONN_RESET | LB_CONN_IPV6)) != kind)
 		return LB_DIRECT_UNDECIDED;
 	if (lb_is_holders_flow(env, director, flow->word, 0))
 		return LB_DIRECT_UNDECIDED;

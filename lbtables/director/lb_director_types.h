@@ -227,8 +227,8 @@ struct lb_server6 {
 /*
  * One direction of a flow, or a client's binding. Addresses and ports lie as in the packet, source first.
  *
- *   word  63      32 31     16 15       0
- *         | tick    | server  | LB_CONN_* |     tick: of the last packet in either direction
+ *   word  63      32 31              30 29     16 15         0
+ *         | tick    | LB_CONN_ROUTED   | server  | LB_CONN_* |     tick: of the last packet in either direction
  *
  * A binding's addrs is pool << 32 | the masked client, and its ports the prefix length. A record (lb_record.h) has the
  * key of a reply, and TCP's numbers in place of the translation.
@@ -276,6 +276,7 @@ enum {
 	LB_CONN_SERVER6 = 1 << 14,
 	LB_CONN_AWAITED = 1 << 15, /* the word is as the first SYN has left it (lb_outcome_server.h) */
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
+	LB_CONN_ROUTED = 1 << 30, /* the node's conntrack has seen its first packet, and so must see the others (lb_defer.h) */
 
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
 	LB_CONN_MISSED = LB_CONN_REPLY, /* a kind without LB_CONN_LIVE: when an unknown connection's first packet came */
@@ -289,7 +290,7 @@ enum {
 
 lb_inline uint32_t lb_conn_server(uint64_t word)
 {
-	return (uint16_t)(word >> 16);
+	return (uint32_t)(word >> 16) % LB_SERVERS_MAX;
 }
 /* Another CPU may have read the clock later. */
 lb_inline int32_t lb_conn_idle(uint64_t word, uint32_t now)

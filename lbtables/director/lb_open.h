@@ -182,6 +182,8 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 		d->flow.conn.word &= ~(uint64_t)LB_CONN_LOCAL;
 	d->flow.conn.word |= d->state & lb_conn_awaited(&d->flow.conn);
 	options = lb_conn_options(env, d->flow.conn.word);
+	if ((options & LB_POOL_BY_ARP) && forward != LB_FORWARD_LOCAL && !LB_ENV_HAIRPIN(env) && LB_ENV_ROUTED(env))
+		d->flow.conn.word |= LB_CONN_ROUTED;
 	if ((d->flow.conn.word & LB_CONN_UDP) && (options & LB_POOL_PER_DATAGRAM))
 		d->flow.conn.word |= LB_CONN_COUNTED;
 	if (forward >= LB_FORWARD_DR)

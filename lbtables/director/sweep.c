@@ -79,7 +79,7 @@ void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns
 {
 	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++) {
 		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
-		const uint32_t id = lb_conn_server(word) % LB_SERVERS_MAX;
+		const uint32_t id = lb_conn_server(word);
 
 		if ((word & LB_CONN_KIND) == LB_CONN_LIVE)
 			counts[id] -= lb_conn_load(word) == LB_LOAD_ACTIVE && lb_conn_is_half_open(word);

@@ -17,6 +17,18 @@ from lab.servers import ECHO, LINES, Programs, service
 
 KINDS = ("fullnat", "dr", "loopback")
 PORTS = {kind: LINES + 1 + i for i, kind in enumerate(KINDS)}
+ROUTED_BEHIND_FIREWALL = """nft -f - <<'END'
+flush chain inet docker out
+table inet firewall {
+    chain passing {
+        type filter hook forward priority filter; policy drop
+        ct state established accept
+        ct state invalid drop
+        iifname docker0 accept
+    }
+}
+END
+"""
 DNAT = """nft -f - <<'END'
 table inet published {{
     chain entry {{
@@ -51,6 +63,7 @@ class ServersOnNodesTest(Moving, unittest.TestCase):
         cls.ports = PORTS
         for host in cls.lab.hosts:
             Programs(host).start(http=(), lines=[*PORTS.values()])
+            host.run(f"ip route add 10.99.0.0/24 dev eth0 table 100; ip rule add from {host.ip} table 100")  # as with several uplinks
             host.run(f"ip address add 10.96.0.{host.number}/32 dev lo")  # a wildcard socket must not answer from it
             host.run("sysctl -qw net.ipv4.conf.all.rp_filter=1")
 
@@ -150,6 +163,23 @@ class ContainersTest(Moving, unittest.TestCase):
             self.judge(made)
         holder, _ = self.holder()
         wait_for(lambda: self.metric(holder, "failover_ready"), WAIT_S, "the containers' flows are no obstacle")
+
+    def test_stateful_firewall_follows_a_routed_container(self):
+        holder, other = self.holder()
+        container = self.containers[self.lab.hosts.index(holder)]
+        self.change(holder, ROUTED_BEHIND_FIREWALL, "nft 'delete table inet firewall; add rule inet docker out iifname docker0 masquerade'")
+        for address, gateway in zip(in_both(container.ip), in_both(holder.ip)):
+            self.add(other, "route", f"{address} via {gateway}")
+        made = {"routed": self.enterContext(Connections(container, self.ports["fullnat", "wlc"]))}
+        made["routed"].open(in_both(FRONT), 4)
+        with self.moved():
+            self.judge(made)
+
+    def test_holder_restores_its_routes(self):
+        holder, _ = self.holder()
+        holder.run("ip route flush table all protocol 241; ip -6 route flush table all protocol 241")
+        for address in in_both(FRONT):
+            wait_for(lambda address=address: routes(holder, address) == {"local"}, WAIT_S, "the route is back")
 
     def test_servers_behind_dnat_keep_their_flows(self):
         """As Docker publishes a container's port."""

@@ -48,7 +48,7 @@ static void count_handshakes(struct handshake_facts *by_id, const struct lb_dire
 
 	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++) {
 		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
-		struct handshake_facts *server = &by_id[lb_conn_server(word) % LB_SERVERS_MAX];
+		struct handshake_facts *server = &by_id[lb_conn_server(word)];
 		const int32_t idle = lb_conn_idle(word, now);
 
 		if ((word & LB_CONN_KIND) != LB_CONN_LIVE || idle >= LB_TICKS_REST)

@@ -5,7 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/kernel/xdp.h"
+#include "dataplane/machine/lower.h"
+
+enum { LOOK_MS = 1900 }; /* forwarding is switched on without an event */
 
 _Static_assert((int)FL_INNER_LINKS_MAX == INTERFACES_MAX, "the map has room for all");
 
@@ -17,16 +21,30 @@ static bool forwards(const char *family, const char *interface)
 	return sysctls_read(name) > 0;
 }
 
+/* A bridge with a NIC is a network like any other, whose clients the node's firewall does not filter. */
+static bool has_outer_port(uint32_t bridge)
+{
+	struct lower_members ports = {0};
+	struct uplink port;
+
+	(void)lower_of_bond(bridge, &ports);
+	for (uint32_t i = 0; i < ports.count; i++)
+		if (!uplink_read_by_index(ports.ifindex[i], &port) && strcmp(port.driver, "veth") != 0 &&
+		    strcmp(port.driver, "tun") != 0)
+			return true;
+	return false;
+}
+
 /* FL_INNER_*; 0: it is no inner link. */
 static uint8_t families_of(const struct dataplane *dp, uint32_t ifindex)
 {
 	struct uplink link;
 
-	if (!dp->servers.has_peers || !dp->announcer || !interfaces_have(&dp->listed, ifindex))
+	if (!dp->servers.has_peers || !interfaces_have(&dp->listed, ifindex))
 		return 0;
-	if (announcer_has_subnet_on(dp->announcer, ifindex) || uplink_read_by_index(ifindex, &link))
+	if (!announcer_routes_from(dp->announcer, ifindex) || uplink_read_by_index(ifindex, &link))
 		return 0;
-	if (link.vlan_be || strcmp(link.driver, "bridge") != 0)
+	if (link.vlan_be || strcmp(link.driver, "bridge") != 0 || has_outer_port(ifindex))
 		return 0;
 	return (forwards("ipv4", link.name) ? FL_INNER_IPV4 : 0) | (forwards("ipv6", "all") ? FL_INNER_IPV6 : 0);
 }
@@ -44,12 +62,15 @@ static void remove_others(const struct dataplane *dp, int map)
 			bpf_map_delete_elem(map, &keys[i]);
 }
 
-void inner_links_follow(struct dataplane *dp)
+void inner_links_follow(struct dataplane *dp, bool links_changed)
 {
 	const int map = dp->maps.fd[XDP_MAP_INNER_LINKS];
 
 	if (!dp->has_applied || !dp->maps.tables.director.director)
 		return;
+	if (!links_changed && dp_now_ms() < dp->servers.inner_links_ms + LOOK_MS)
+		return;
+	dp->servers.inner_links_ms = dp_now_ms();
 	remove_others(dp, map);
 	for (uint32_t i = 0; i < dp->listed.count; i++) {
 		const uint8_t families = families_of(dp, dp->listed.at[i].ifindex);
@@ -62,5 +83,5 @@ void inner_links_follow(struct dataplane *dp)
 void inner_links_apply(struct dataplane *dp, const struct dp_mesh *mesh)
 {
 	dp->servers.has_peers = mesh->peer_count;
-	inner_links_follow(dp);
+	inner_links_follow(dp, true);
 }

@@ -4,7 +4,7 @@
 /* Tells the director which interfaces are inner links (lbtables/director/lb_defer.h). A node without peers has none. */
 #include "dataplane/dataplane.h"
 
-/* Both come after the announcer's turn. The second is for a change of the machine's interfaces. */
+/* Both come after the announcer's turn. The second is due once a second, and after events. */
 void inner_links_apply(struct dataplane *dp, const struct dp_mesh *mesh);
-void inner_links_follow(struct dataplane *dp);
+void inner_links_follow(struct dataplane *dp, bool links_changed);
 #endif

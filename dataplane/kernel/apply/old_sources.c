@@ -41,7 +41,7 @@ const struct lb_server *old_sources_read_flow(const struct lb_tables *tables, co
 					      uint32_t index, struct director_ends *ends)
 {
 	const struct lb_conn conn = tables->director.conns[index];
-	const struct lb_server *server = &tables->director.servers[lb_conn_server(conn.word) % LB_SERVERS_MAX];
+	const struct lb_server *server = &tables->director.servers[lb_conn_server(conn.word)];
 
 	if (!awaits_replies(conn.word) || !has_pool(pools, server->pool))
 		return NULL;

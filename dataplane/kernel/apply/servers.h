@@ -19,7 +19,7 @@ struct servers {
 	struct tickles tickles;
 	struct survival survival;
 	struct director_config config; /* as last applied */
-	uint64_t swept_ms;
+	uint64_t swept_ms, inner_links_ms;
 	uint32_t next_group;
 	uint32_t unusable; /* servers that are failed, down or unreachable */
 	bool has_peers;

@@ -53,7 +53,7 @@ void tickles_send(struct tickles *tickles, const struct lb_tables *tables)
 	for (uint32_t sent = 0; tickles->next < t->groups * LB_CONN_WAYS; tickles->next++) {
 		const struct lb_conn *entry = &t->conns[tickles->next];
 		const uint64_t word = lb_read_once(&t->tags[tickles->next / LB_CONN_WAYS]) ? lb_read_once(&entry->word) : 0;
-		const uint32_t id = lb_conn_server(word) % LB_SERVERS_MAX;
+		const uint32_t id = lb_conn_server(word);
 		struct lb_conn conn;
 
 		if ((word & (LB_CONN_KIND | LB_CONN_ESTABLISHED)) != (LB_CONN_LIVE | LB_CONN_ESTABLISHED) ||

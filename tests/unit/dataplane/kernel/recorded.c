@@ -248,9 +248,9 @@ void inner_links_apply(struct dataplane *dp, const struct dp_mesh *mesh)
 	(void)dp, (void)mesh;
 }
 
-void inner_links_follow(struct dataplane *dp)
+void inner_links_follow(struct dataplane *dp, bool links_changed)
 {
-	(void)dp;
+	(void)dp, (void)links_changed;
 }
 
 void announcer_close(struct announcer *announcer)
