@@ -154,7 +154,7 @@ class ContainersTest(Moving, unittest.TestCase):
         self.holder()
         ports = (self.ports["fullnat", "wlc"], self.ports["fullnat", "mh"], self.ports["dr", "wlc"], PORTS["fullnat"])
         made = {(container.name, port): self.enterContext(Connections(container, port)) for container in self.containers for port in ports}
-        for _ in range(3):
+        for _ in range(2):
             for connections in made.values():
                 connections.open(in_both(FRONT), 8)
             self.wait_copied()

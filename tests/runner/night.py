@@ -30,6 +30,7 @@ NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "ho
 OTHER_UPLINKS = (
     "uplinks/tc",
     *(f"e2e/{name}_test.*TcTest" for name in NETWORKS_AS_THEY_ARE),
+    "e2e/failover_local_test.ServersOnNodesXdpTest",
     "e2e/overlay_test.OverlayByTc",
     "uplinks/bridge/edge_test",
     "uplinks/bridge/published_port_test.*DsrTest",
