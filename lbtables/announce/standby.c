@@ -49,7 +49,14 @@ static uint8_t holder_readiness(const struct election *e, const struct lb_announ
 {
 	const struct standing_peer *peer = standing_peer(&e->peers, entry->holder_vtep_be);
 
-	return peer && peer->has_left ? LB_NODE_LEAVING : entry->holder_readiness;
+	if (!peer)
+		return entry->holder_readiness;
+	if (peer->has_left)
+		return LB_NODE_LEAVING;
+	/* Its copies arrive, so it is this node that fails to reach it. */
+	if (entry->holder_readiness == LB_NODE_ISOLATED && is_recent(e, peer->copied_ms, STANDING_FRESH_MS))
+		return LB_NODE_READY;
+	return entry->holder_readiness;
 }
 
 /* Rule 4. */

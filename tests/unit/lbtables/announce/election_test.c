@@ -67,6 +67,22 @@ static void test_holder_that_cannot_serve_is_replaced_without_its_flows(void **s
 	assert_int_not_equal(holder(), first);
 }
 
+static void test_holder_stays_while_copies_go_only_from_it(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	for (uint32_t done = 0; done < SETTLE_MS; done += STEP_MS) {
+		for (int node = 0; node < site.plan.node_count; node++)
+			site.nodes[node].scan_ms = node == first ? 0 : UINT64_MAX;
+		site_step();
+	}
+	assert_int_equal(site.nodes[first].table.readiness, LB_NODE_ISOLATED);
+	assert_int_equal(holder(), first);
+}
+
 static void test_standby_that_lacks_a_failing_service_does_not_seem_better(void **state)
 {
 	int first;
@@ -504,6 +520,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_holder_that_loses_only_the_router_is_relieved, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
+	    cmocka_unit_test_setup(test_holder_stays_while_copies_go_only_from_it, seed),
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
 	    cmocka_unit_test_setup(test_standby_that_lacks_a_failing_service_does_not_seem_better, seed),
