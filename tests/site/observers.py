@@ -3,6 +3,7 @@
 import datetime
 import re
 import subprocess
+import threading
 import time
 
 from lab import wait_for
@@ -42,17 +43,23 @@ class Neighbour:
         self._name = machine.name
         self._address = address
         self._first_holder = holder
-        self._path = machine.folder / "neighbours.log"
-        self._epoch = time.time() - time.monotonic()
-        with open(self._path, "wb") as log:
-            machine.popen(["ip", "-tshort", "monitor", "neigh"], stdout=log)
+        self._changes = []
+        monitor = machine.popen(["ip", "-tshort", "monitor", "neigh"], stdout=subprocess.PIPE, text=True)
+        threading.Thread(target=self._follow, args=(monitor.stdout, machine.folder / "neighbours.log"), daemon=True).start()
+
+    def _follow(self, lines, path):
+        """ip stamps a line with the wall clock, which may step during a run. The MAC of a host ends in its number."""
+        entry = re.compile(rf"\[(\S+)\] {re.escape(self._address)} dev \S+ lladdr \S+:(\w\w) ")
+        with lines, open(path, "w", buffering=1) as log:
+            for line in lines:
+                log.write(line)
+                if found := entry.match(line):
+                    age = time.time() - datetime.datetime.fromisoformat(found[1]).timestamp()
+                    self._changes.append((time.monotonic() - age, f"host{int(found[2], 16)}"))
 
     def moves(self):
-        """The MAC of a host ends in its number."""
-        entry = rf"^\[(\S+)\] {re.escape(self._address)} dev \S+ lladdr \S+:(\w\w) "
         holder = self._first_holder
-        for stamp, last_byte in re.findall(entry, self._path.read_text(), re.MULTILINE):
-            node = f"host{int(last_byte, 16)}"
+        for at, node in list(self._changes):
             if node != holder:
-                yield Move(datetime.datetime.fromisoformat(stamp).timestamp() - self._epoch, self._name, node)
+                yield Move(at, self._name, node)
             holder = node
