@@ -61,8 +61,8 @@ struct copy copy_of_key(const struct copies *c, const struct entry *e)
 			     .flags = (e->conn.word & COPY_FLAGS & ~(uint32_t)COPY_STATES) | state_of(e->conn.word)};
 }
 
-/* Would the entry mean nothing to another node? */
-static bool is_private(const struct lb_conn *conn, const struct lb_server *server)
+/* Would the entry mean nothing to another node? is_shared: a peer has it, and must hear of its end. */
+static bool is_private(const struct lb_conn *conn, const struct lb_server *server, bool is_shared)
 {
 	const uint32_t client_be = (uint32_t)conn->addrs, frontend_be = (uint32_t)(conn->addrs >> 32);
 
@@ -70,7 +70,7 @@ static bool is_private(const struct lb_conn *conn, const struct lb_server *serve
 		return server->pool != conn->addrs >> 32 || server->addr_be != conn->to_addrs;
 	/* The node's own connections go to stand-ins, leave from its address, or are translated even for a dr server. */
 	if (server->forward == LB_FORWARD_FULLNAT && client_be == server->source_be && client_be == (uint32_t)conn->to_addrs)
-		return true;
+		return !is_shared;
 	return (uint16_t)frontend_be == LB_STAND_IN_BE || !(conn->word & LB_CONN_ONE_WAY) != (server->forward < LB_FORWARD_DR);
 }
 
@@ -92,7 +92,7 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 	const struct lb_pool *pool = &env.tables->pools[server->pool];
 	struct entry record;
 
-	if (is_private(&e->conn, server))
+	if (is_private(&e->conn, server, notes_find(c, e) != NULL))
 		return false;
 	*copy = copy_of_key(c, e);
 	copy->role = (uint8_t)role;

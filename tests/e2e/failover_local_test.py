@@ -163,6 +163,10 @@ class ContainersTest(Moving, unittest.TestCase):
             self.judge(made)
         holder, _ = self.holder()
         wait_for(lambda: self.metric(holder, "failover_ready"), WAIT_S, "the containers' flows are no obstacle")
+        for connections in made.values():
+            connections.reset(connections.all())
+        for host in self.lab.hosts:
+            wait_for(lambda host=host: not self.active(host), WAIT_S, f"{host.name} counts no connection")
 
     def test_stateful_firewall_follows_a_routed_container(self):
         holder, other = self.holder()
@@ -176,10 +180,15 @@ class ContainersTest(Moving, unittest.TestCase):
             self.judge(made)
 
     def test_holder_restores_its_routes(self):
+        """The repair of all routes comes every 10 s, and would not do it that often."""
         holder, _ = self.holder()
-        holder.run("ip route flush table all protocol 241; ip -6 route flush table all protocol 241")
-        for address in in_both(FRONT):
-            wait_for(lambda address=address: routes(holder, address) == {"local"}, WAIT_S, "the route is back")
+        flushes = []
+
+        def flush_if_restored():
+            if all(routes(holder, address) == {"local"} for address in in_both(FRONT)):
+                flushes.append(holder.run("ip route flush table all protocol 241; ip -6 route flush table all protocol 241"))
+            return len(flushes) > WAIT_S // 10 + 2
+        wait_for(flush_if_restored, WAIT_S, "the routes are back after each flush")
 
     def test_servers_behind_dnat_keep_their_flows(self):
         """As Docker publishes a container's port."""

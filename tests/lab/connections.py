@@ -152,6 +152,12 @@ class Connections:
                 if not connection.failure:
                     self._close(connection)
 
+    def reset(self, connections):
+        """As close(), but by RST, which the server does not answer."""
+        for connection in connections:
+            connection.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.close(connections)
+
     def stream(self, connections=None):
         """The servers send on these connections, or on all, from now on, and the client only acknowledges."""
         with self._lock:

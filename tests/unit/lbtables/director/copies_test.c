@@ -519,6 +519,23 @@ static void a_peers_own_flow_to_this_nodes_server_is_not_local(void **state)
 		assert_false(t->conns[i].word & LB_CONN_LOCAL);
 }
 
+/* A's container has A's address, and opens its connection while B holds the service's. */
+static void a_copy_whose_client_is_this_node_ends_everywhere(void **state)
+{
+	struct tuple own = client(0);
+
+	(void)state;
+	own.saddr = BED_NODE;
+	start_with_local_server(LB_FORWARD_FULLNAT);
+	bed = all.at[B].bed;
+	establish(own);
+	peers_pass(&all, 2 * SETTLE_MS);
+	assert_int_equal(peers_active(&all, A), 1);
+	bed_request(all.at[A].bed, own, TCP_RST);
+	peers_pass(&all, SETTLE_MS);
+	assert_int_equal(peers_active(&all, B), 0);
+}
+
 /* stop() audits the table. */
 static void damaged_copies_leave_the_table_sound(void **state)
 {
@@ -573,6 +590,7 @@ int main(void)
 	    PAIR(a_local_flow_goes_to_the_listed_entry_of_its_server),
 	    PAIR(the_servers_node_takes_over_a_fullnat_flow),
 	    PAIR(a_peers_own_flow_to_this_nodes_server_is_not_local),
+	    PAIR(a_copy_whose_client_is_this_node_ends_everywhere),
 	    PAIR(damaged_copies_leave_the_table_sound),
 	};
 
