@@ -16,6 +16,8 @@ enum {
 	ARP_PROBES = 3,
 	ARP_PROBE_TICKS = 4, /* after those, and for a vacant address */
 	BIDDING_TICKS = 2,
+	BIDDING_TICKS_FLAWED = 9,
+	BIDDING_TICKS_OUTBID = 8, /* on top of either */
 	BID_MS = 350,
 	LOSSY_CLAIM_MS = 4000,
 	INTRODUCTION_TICKS = 50,
@@ -123,6 +125,16 @@ static void stop_outranking(struct election_standby *s)
 	s->bidding_ticks = 0;
 }
 
+/* Rule 3. A live holder leaves time to wait for a better standby, whose bid may be late. */
+static uint32_t bidding_ticks_needed(const struct election *e, const struct lb_announced *entry)
+{
+	const struct lb_query bid = queries_make(e, entry, e->now_ms);
+	const bool has_rivals = e->facts.has_servers && e->facts.node_count >= 2;
+	const uint32_t ticks = has_rivals && standing_is_flawed(&bid) ? BIDDING_TICKS_FLAWED : BIDDING_TICKS;
+
+	return is_recent(e, ADDRESS_OF(e, entry)->standby.outbid_ms, BID_MS) ? ticks + BIDDING_TICKS_OUTBID : ticks;
+}
+
 /* True: the node takes the address. */
 static bool relieves(struct election *e, const struct lb_announced *entry, struct ties ties)
 {
@@ -150,7 +162,7 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		return false;
 	a->send |= SEND_BROADCAST;
 	a->query_flags |= LB_QUERY_BIDS;
-	return s->bidding_ticks - 1 > (is_recent(e, s->outbid_ms, BID_MS) ? ROUNDS_OUTBID : BIDDING_TICKS);
+	return s->bidding_ticks - 1 > bidding_ticks_needed(e, entry);
 }
 
 /* The holder needs queries to know that it hears. A broadcast vouches for it, or tells the other standbys that this is a node. */

@@ -52,6 +52,13 @@ static bool has_later_copies(const struct lb_query *bid, const struct lb_query *
 	return (uint64_t)bid->copies_age_ms + COPIES_LEAD_MS < other->copies_age_ms;
 }
 
+bool standing_is_flawed(const struct lb_query *bid)
+{
+	if ((bid->flags & (LB_QUERY_USELESS | LB_QUERY_INCOMPLETE)) || bid->flags >> LB_QUERY_LOSSY_SHIFT)
+		return true;
+	return bid->unserved || bid->handicap || bid->readiness != LB_NODE_READY;
+}
+
 /* The hash spreads addresses over equal nodes. */
 bool standing_outbids(const struct lb_query *bid, const struct lb_query *other, uint32_t name)
 {

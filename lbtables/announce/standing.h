@@ -45,6 +45,8 @@ uint64_t standing_follow_lag(struct standing_lag *lag, uint64_t index, uint64_t 
 bool standing_is_behind(struct standing_lag *lag, struct standing_revision own, const struct standing_peers *peers,
 			uint64_t now_ms);
 
+/* Could another node with the same flows serve better? */
+bool standing_is_flawed(const struct lb_query *bid);
 /* Which of two bidders is to take an address? name: what both hash to break a tie. */
 bool standing_outbids(const struct lb_query *bid, const struct lb_query *other, uint32_t name);
 #endif

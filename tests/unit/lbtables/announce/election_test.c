@@ -2,6 +2,7 @@
 /* Scenes of the election that histories.c does not draw. They run twice: by ARP, and by neighbour discovery. */
 #include "tests/unit/lbtables/announce/cases.h"
 
+enum { HAND_OVER_MS = 3000 };
 enum { SETTLE_MS = 18000, INSPECTED_FRAMES = 15 /* a second, as switches allow a port by default */ };
 
 static const struct loss all_lost = {100, 100, EVERYTHING, 0};
@@ -143,6 +144,41 @@ static void test_standby_that_reaches_all_servers_goes_first(void **state)
 		site_run(1000);
 		assert_int_equal(holder(), best);
 	}
+}
+
+/* As on a busy machine, or when its copies wait for a lost segment. */
+static void test_handover_waits_for_a_better_standby_that_stalls(void **state)
+{
+	(void)state;
+	for (uint32_t stall_ms = 0; stall_ms <= 700; stall_ms += 50) {
+		int first, best;
+
+		begin();
+		first = holder();
+		best = (first + 1) % NODES;
+		for (int node = 0; node < NODES; node++)
+			site.nodes[node].handicap = node != best;
+		site.nodes[best].is_hung = true;
+		site.nodes[first].table.leaving_ms = site.now_ms;
+		site_run(stall_ms);
+		site.nodes[best].is_hung = false;
+		site_run(HAND_OVER_MS - stall_ms);
+		assert_int_equal(holder(), best);
+	}
+}
+
+static void test_standbys_that_all_lack_a_server_relieve_the_holder_in_time(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	for (int node = 0; node < NODES; node++)
+		site.nodes[node].handicap = 1;
+	site.nodes[first].table.leaving_ms = site.now_ms;
+	site_run(HAND_OVER_MS / 2);
+	assert_int_not_equal(holder(), first);
 }
 
 static void test_standby_that_has_just_begun_to_lose_a_servers_frames_does_not_win(void **state)
@@ -520,6 +556,8 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_holder_that_loses_only_the_router_is_relieved, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
+	    cmocka_unit_test_setup(test_handover_waits_for_a_better_standby_that_stalls, seed),
+	    cmocka_unit_test_setup(test_standbys_that_all_lack_a_server_relieve_the_holder_in_time, seed),
 	    cmocka_unit_test_setup(test_holder_stays_while_copies_go_only_from_it, seed),
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
