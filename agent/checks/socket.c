@@ -3,7 +3,6 @@
 
 #include <arpa/nameser.h>
 #include <errno.h>
-#include <netinet/icmp6.h>
 #include <netinet/ip_icmp.h>
 #include <netinet/tcp.h>
 #include <string.h>
@@ -11,6 +10,7 @@
 #include <sys/socket.h>
 
 #include "control/base/clock.h"
+#include "dataplane/machine/echo.h"
 #include "dataplane/machine/source.h"
 
 enum { DNS_QUERY_SIZE = NS_HFIXEDSZ + CHECK_TEXT_SIZE + 1 + NS_QFIXEDSZ };
@@ -118,24 +118,16 @@ size_t check_socket_payload(const struct check_request *request, uint16_t dns_id
 	return request->send.size;
 }
 
-/* RFC 792 and 4443. The identifier and the sequence number cancel out in IPv4's checksum, and the kernel makes IPv6's. */
-static struct icmphdr echo_request(const struct check_attempt *attempt)
+static struct icmphdr ping_of(const struct check_attempt *attempt)
 {
-	return (struct icmphdr){.type = ip_address_is6(attempt->address) ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
-				.checksum = htons(0xffff - (ICMP_ECHO << 8)),
-				.un.echo = {attempt->socket.dns_id, (uint16_t)~attempt->socket.dns_id}};
+	return echo_request(ip_address_is6(attempt->address), attempt->socket.dns_id, (uint16_t)~attempt->socket.dns_id);
 }
 
-/* In IPv4 the IP header comes before it. */
 static void echo_reply(struct check_io *io, struct check_attempt *attempt, const uint8_t *bytes, size_t size)
 {
-	struct icmphdr reply;
+	const struct icmphdr ping = ping_of(attempt);
 
-	if (size < sizeof(reply))
-		return;
-	memcpy(&reply, bytes + size - sizeof(reply), sizeof(reply));
-	if (reply.type == (ip_address_is6(attempt->address) ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
-	    reply.un.gateway == echo_request(attempt).un.gateway)
+	if (echo_read_reply(ip_address_is6(attempt->address), ping.un.echo.id, bytes, size) == ping.un.echo.sequence)
 		finish(io, attempt, CHECK_PASSED, "replied", "");
 }
 
@@ -151,7 +143,7 @@ static int send_request(struct check_attempt *attempt)
 	attempt->socket.dns_id = (uint16_t)(clock_steady_ns() / NS_PER_US);
 	size = check_socket_payload(request, attempt->socket.dns_id, bytes);
 	if (request->type == CHECK_PING)
-		memcpy(bytes, (struct icmphdr[]){echo_request(attempt)}, size = sizeof(struct icmphdr));
+		memcpy(bytes, (struct icmphdr[]){ping_of(attempt)}, size = sizeof(struct icmphdr));
 	if (request->type == CHECK_TCP && !size)
 		return 0;
 	return send(attempt->socket.fd, bytes, size, MSG_NOSIGNAL) < 0 ? -errno : 0;

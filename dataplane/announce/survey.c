@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/announce/survey.h"
 
-#include <netinet/icmp6.h>
-#include <netinet/ip_icmp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
-#include "lbtables/packet/lb_packet.h"
+#include "dataplane/machine/echo.h"
 
 enum {
 	ROUNDS_MAX = 10,
@@ -43,19 +41,17 @@ static void begin(struct survey *survey, const struct survey_targets *targets)
 	survey->id = (uint16_t)dp_clock_ns(CLOCK_MONOTONIC);
 }
 
-/* A ping that cannot be sent counts as lost. Its sequence number names the target. The kernel makes IPv6's checksum. */
+/* A ping that cannot be sent counts as lost. Its sequence number names the target. */
 static void ping(struct survey *survey, uint32_t index)
 {
 	const struct survey_target *target = &survey->targets.at[index];
 	const bool ipv6 = ip_address_is6(target->address);
-	struct icmphdr request = {.type = ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO, .un.echo = {survey->id, (uint16_t)index}};
+	const struct icmphdr request = echo_request(ipv6, survey->id, (uint16_t)index);
 	struct sockaddr_storage to;
 	const socklen_t length = ip_address_socket(target->address, 0, &to);
 
 	if (ipv6)
 		((struct sockaddr_in6 *)&to)->sin6_scope_id = target->ifindex;
-	else
-		request.checksum = (uint16_t)~lb_fold((uint64_t)htons(ICMP_ECHO << 8) + survey->id + index);
 	survey->unanswered[index]++;
 	(void)sendto(survey->sockets[ipv6], &request, sizeof(request), 0, (const struct sockaddr *)&to, length);
 }
@@ -75,21 +71,18 @@ void survey_send(struct survey *survey, const struct survey_targets *targets)
 	}
 }
 
-/* In IPv4 the IP header comes before the reply. */
 static void read_replies(struct survey *survey, bool ipv6)
 {
 	for (int i = 0; i < READS_MAX; i++) {
 		uint8_t bytes[128];
 		const ssize_t size = recv(survey->sockets[ipv6], bytes, sizeof(bytes), 0);
-		struct icmphdr reply;
+		int index;
 
-		if (size < (ssize_t)sizeof(reply))
+		if (size < 0)
 			return;
-		memcpy(&reply, bytes + size - sizeof(reply), sizeof(reply));
-		if (reply.type != (ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) || reply.un.echo.id != survey->id)
-			continue;
-		if (reply.un.echo.sequence < survey->targets.count && survey->unanswered[reply.un.echo.sequence])
-			survey->unanswered[reply.un.echo.sequence]--;
+		index = echo_read_reply(ipv6, survey->id, bytes, (size_t)size);
+		if (index >= 0 && index < (int)survey->targets.count && survey->unanswered[index])
+			survey->unanswered[index]--;
 	}
 }
 
