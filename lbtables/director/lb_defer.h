@@ -10,7 +10,7 @@
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
  * It does so only where servers reply, because nobody else repeats a dropped datagram.
  *
- * An inner link is a bridge of containers or virtual machines, such as Docker's. A standby's kernel forwards its packets to the holder,
+ * An inner link has no NIC, and leads to containers, guests or a VPN. A standby's kernel forwards its packets to the holder,
  * and may masquerade them. The holder leaves them to its kernel too, which routes them back into the data plane. So a container is
  * the same client before and after a move. Only a flow that began without the holder's kernel goes on without it.
  */

@@ -13,7 +13,8 @@ from support import ask_udp, make_socket, send_until_answered, wait_for
 from lab.announced import routes
 from lab.connections import Connections
 from lab.lab import KEY
-from lab.servers import ECHO, LINES, Programs, service
+from lab.servers import CONTAINER_LINK, ECHO, LINES, Programs, plug_by_bridge, plug_by_veth, service
+from lab.tun import TunLink
 
 KINDS = ("fullnat", "dr", "loopback")
 PORTS = {kind: LINES + 1 + i for i, kind in enumerate(KINDS)}
@@ -131,11 +132,12 @@ class ServersOnNodesXdpTest(ServersOnNodesTest):
 class ContainersTest(Moving, unittest.TestCase):
     """Each node has the same bridge and the same container address, as with dockerd."""
     forwards = ("fullnat", "dr")
+    plug = staticmethod(plug_by_bridge)
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.containers = [cls.farm.add_container(host) for host in cls.lab.hosts]
+        cls.containers = [cls.farm.add_container(host, cls.plug) for host in cls.lab.hosts]
         for host in cls.lab.hosts:
             Programs(host).start(http=(), echo=(), lines=[PORTS["fullnat"]])
             host.run("sysctl -qw net.ipv4.conf.all.rp_filter=1")
@@ -210,6 +212,19 @@ class ContainersTest(Moving, unittest.TestCase):
             wait_for(lambda address=address: routes(holder, address), WAIT_S, "the holder has its route")
             self.assertTrue(ask_udp(holder, address, port=ECHO))
             self.assertTrue(ask_udp(standby, address, port=ECHO))
+
+
+class RoutedContainersTest(ContainersTest):
+    """As with CNI's ptp plugin."""
+    plug = staticmethod(plug_by_veth)
+
+
+class VpnClientsTest(ContainersTest):
+    """The link has no Ethernet, as with WireGuard and OpenVPN."""
+
+    @classmethod
+    def plug(cls, host, container):
+        cls.enterClassContext(TunLink((host, container), CONTAINER_LINK))
 
 
 if __name__ == "__main__":

@@ -39,6 +39,7 @@ NETWORKS = {"link": "10.99.0", "routed": "10.98.0", "inner": "10.97.0"}
 BRIDGES = {"link": "br0", "routed": "br-routed", "inner": "br-inner"}  # in the switch
 GATEWAY, GATEWAY_INSIDE = "10.99.0.253", "10.98.0.254"
 CONTAINER, CONTAINER_GATEWAY = "172.17.0.2", "172.17.0.1"
+CONTAINER_LINK = "docker0"
 FIRST_NUMBER = 11
 START_S = 20
 DIRECT_TABLE = 100  # routes replies from a VIP past the node
@@ -49,6 +50,17 @@ NO_ARP = "cd /proc/sys/net/ipv4/conf; echo 1 > all/arp_ignore; echo 2 > all/arp_
 # By the 5-tuple. Policy 1 would take the sending socket's hash, which crosses a veth and changes with each timeout.
 ECMP = "cd /proc/sys/net/ipv4; echo 0x37 > fib_multipath_hash_fields; echo 3 > fib_multipath_hash_policy\n"
 DECAPSULATE = "ip link set tunl0 up; echo 0 | tee /proc/sys/net/ipv4/conf/*/rp_filter\n"
+
+
+def plug_by_bridge(host, container):
+    host.run(f"""set -e
+        ip link add {CONTAINER_LINK} type bridge
+        ip link add veth0 up master {CONTAINER_LINK} type veth peer name {CONTAINER_LINK} netns {container.network}
+        """, only_net=True)
+
+
+def plug_by_veth(host, container):
+    host.run(f"ip link add {CONTAINER_LINK} type veth peer name {CONTAINER_LINK} netns {container.network}", only_net=True)
 
 
 def service(name, published, target, servers, protocols=("tcp",), **keys):
@@ -212,24 +224,24 @@ class Farm:
         self.servers.append(server)
         return server
 
-    def add_container(self, host):
-        """A machine behind a bridge of the host, which masquerades it as dockerd does. The lab needs ipv6."""
+    def add_container(self, host, plug=plug_by_bridge):
+        """
+        A machine behind the host, which masquerades it as dockerd does. plug(host, container) makes the link CONTAINER_LINK in both.
+        The lab needs ipv6.
+        """
         container = self._boot(Machine(self.lab, f"{host.name}-container", CONTAINER), "")
+        plug(host, container)
+        for machine, address in ((host, CONTAINER_GATEWAY), (container, container.ip)):
+            machine.run(f"""set -e
+                ip link set {CONTAINER_LINK} up
+                ip address add {address}/24 dev {CONTAINER_LINK}
+                ip address add {twin(address)}/64 dev {CONTAINER_LINK} nodad
+                """, only_net=True)
         host.run(f"""set -e
             sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1
-            ip link add docker0 up type bridge
-            ip link add veth0 up master docker0 type veth peer name eth0 netns {container.network}
-            ip address add {CONTAINER_GATEWAY}/24 dev docker0
-            ip address add {twin(CONTAINER_GATEWAY)}/64 dev docker0 nodad
-            nft 'table inet docker {{ chain out {{ type nat hook postrouting priority srcnat; iifname docker0 masquerade; }}; }}'
+            nft 'table inet docker {{ chain out {{ type nat hook postrouting priority srcnat; iifname {CONTAINER_LINK} masquerade; }}; }}'
             """, only_net=True)
-        container.run(f"""set -e
-            ip link set eth0 up
-            ip address add {container.ip}/24 dev eth0
-            ip address add {container.ip6}/64 dev eth0 nodad
-            ip route add default via {CONTAINER_GATEWAY}
-            ip route add default via {twin(CONTAINER_GATEWAY)}
-            """)
+        container.run(f"set -e; ip route add default via {CONTAINER_GATEWAY}; ip route add default via {twin(CONTAINER_GATEWAY)}")
         return container
 
     @staticmethod

@@ -122,6 +122,8 @@ LONGER = (
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
     "e2e/failover_test.BadPeersTest.test_s[elp]*",  # unit tests director_copies and sync_channel
     "e2e/failover_test.BadPeersTest.test_full_peer_*",  # unit test director_copies
+    "e2e/failover_local_test.RoutedContainersTest",  # ContainersTest
+    "e2e/failover_local_test.VpnClientsTest",
     "e2e/failover_test.OldPeerTest",  # upgrade_test
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/metrics_test.ScaleTest",  # MeshFileTest

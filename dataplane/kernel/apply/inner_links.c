@@ -21,18 +21,24 @@ static bool forwards(const char *family, const char *interface)
 	return sysctls_read(name) > 0;
 }
 
-/* A bridge with a NIC is a network like any other, whose clients the node's firewall does not filter. */
-static bool has_outer_port(uint32_t bridge)
+static bool is_software_port(const struct uplink *link)
+{
+	return !strcmp(link->driver, "veth") || !strcmp(link->driver, "tun") || !strcmp(link->driver, "wireguard");
+}
+
+/* The clients behind a NIC keep the fast path, and the node's firewall does not filter them. */
+static bool is_software(const struct uplink *link)
 {
 	struct lower_members ports = {0};
 	struct uplink port;
 
-	(void)lower_of_bond(bridge, &ports);
+	if (strcmp(link->driver, "bridge") != 0)
+		return is_software_port(link);
+	(void)lower_of_bond(link->ifindex, &ports);
 	for (uint32_t i = 0; i < ports.count; i++)
-		if (!uplink_read_by_index(ports.ifindex[i], &port) && strcmp(port.driver, "veth") != 0 &&
-		    strcmp(port.driver, "tun") != 0)
-			return true;
-	return false;
+		if (!uplink_read_by_index(ports.ifindex[i], &port) && !is_software_port(&port))
+			return false;
+	return true;
 }
 
 /* FL_INNER_*; 0: it is no inner link. */
@@ -44,7 +50,7 @@ static uint8_t families_of(const struct dataplane *dp, uint32_t ifindex)
 		return 0;
 	if (!announcer_routes_from(dp->announcer, ifindex) || uplink_read_by_index(ifindex, &link))
 		return 0;
-	if (link.vlan_be || strcmp(link.driver, "bridge") != 0 || has_outer_port(ifindex))
+	if (!is_software(&link))
 		return 0;
 	return (forwards("ipv4", link.name) ? FL_INNER_IPV4 : 0) | (forwards("ipv6", "all") ? FL_INNER_IPV6 : 0);
 }
