@@ -521,9 +521,6 @@ void sync_peers_open(struct sync_peers *all)
 	all->copies.send = add_to_batch;
 	all->copies.context = all;
 	all->listener = fork_close_add(open_socket(all, all->status.port));
-	all->opened_ms = dp_now_ms();
-	FOR_EACH_PEER (all, p)
-		p->scan_ms = all->opened_ms;
 	tell_election(all);
 }
 

@@ -27,7 +27,7 @@ struct sync_peer {
 	uint32_t next_entry;        /* UINT32_MAX: it has had all */
 };
 
-/* The caller sets the first part, with the port and the peers' addresses in status, and then calls sync_peers_open. */
+/* The caller sets the first part, with the port in status, and then calls sync_roster_follow and sync_peers_open. */
 struct sync_peers {
 	struct copies copies;
 	struct dp_sync status;
@@ -39,7 +39,7 @@ struct sync_peers {
 
 	int listener;
 	struct sync_peer at[DP_SYNC_NODES_MAX - 1];
-	uint64_t opened_ms;
+	uint64_t opened_ms;                 /* when the latest peer was added */
 	uint64_t scan, scanned_ms, scan_ms; /* the latest one's number and end, and when the next is due */
 	uint64_t last_scan, last_scan_ms;   /* before the thread ends; 0: not yet made, not yet wanted */
 	uint32_t batched;

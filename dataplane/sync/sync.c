@@ -16,7 +16,7 @@
 #include "dataplane/machine/aside.h"
 #include "dataplane/sync/peers.h"
 #include "dataplane/sync/pinned.h"
-#include "lbtables/packet/vtep6.h"
+#include "dataplane/sync/roster.h"
 #include "lbtables/rules/ring.h"
 
 enum { HAND_OVER_MS = 2000 };
@@ -33,7 +33,7 @@ struct sync {
 	pthread_mutex_t lock, turn;
 	pthread_t thread;
 	int to_thread, to_driver; /* eventfds */
-	uint64_t peers_digest, services_digest;
+	uint64_t services_digest;
 	struct dp_sync logged;
 	char pin_dir[PATH_MAX / 2];
 };
@@ -174,82 +174,46 @@ void sync_close(struct sync *s)
 		stop(s, HAND_OVER_MS);
 }
 
-static struct ip_address address_of(const struct dp_mesh *mesh, struct in_addr vtep)
+static struct ip_address own_address(const struct dp_mesh *mesh)
 {
-	for (uint32_t i = 0; i < mesh->vtep6_count; i++)
-		if (vtep_of(ip_address_of6(mesh->vteps6[i])).s_addr == vtep.s_addr)
-			return ip_address_of6(mesh->vteps6[i]);
-	return ip_address_of4(vtep);
+	return sync_roster_address(mesh, mesh->tunnel.s_addr ? mesh->tunnel : mesh->vtep);
+}
+
+static void describe(struct sync_peers *all, const struct dp_mesh *mesh)
+{
+	memcpy(all->ends.key, dp_sync_key(mesh), sizeof(all->ends.key));
+	all->ends.own_be = mesh->vtep.s_addr;
+	all->address = own_address(mesh);
+	all->status.port = mesh->sync_port;
+	sync_roster_follow(all, mesh);
+}
+
+/* Would the connections be made as they are? The thread writes none of these fields. */
+static bool has_same_ends(const struct sync_peers *all, const struct dp_mesh *mesh)
+{
+	if (all->status.port != mesh->sync_port || all->ends.own_be != mesh->vtep.s_addr)
+		return false;
+	return ip_address_equals(all->address, own_address(mesh)) &&
+	       !memcmp(all->ends.key, dp_sync_key(mesh), sizeof(all->ends.key));
 }
 
 /* Counters outlive the daemon, as the data plane's do. */
-static void describe(struct sync_peers *all, const struct dp_mesh *mesh, const char *pin_dir)
+static void recall_counters(struct dp_sync *status, const char *pin_dir)
 {
 	struct dp_sync old;
 
 	dp_sync_read(pin_dir, &old);
-	all->status.rejected = old.rejected;
-	memcpy(all->ends.key, dp_sync_key(mesh), sizeof(all->ends.key));
-	all->ends.own_be = mesh->vtep.s_addr;
-	all->address = address_of(mesh, mesh->tunnel.s_addr ? mesh->tunnel : mesh->vtep);
-	all->status.port = mesh->sync_port;
-	for (uint32_t i = 0; i < mesh->peer_count && i < DP_SYNC_NODES_MAX - 1; i++) {
-		struct dp_sync_peer *peer = &all->status.peers[all->status.peer_count++];
+	status->rejected = old.rejected;
+	for (struct dp_sync_peer *peer = status->peers; peer < status->peers + status->peer_count; peer++) {
+		const struct dp_sync_peer *known = sync_roster_find(&old, peer->vtep_be);
 
-		for (uint32_t j = 0; j < old.peer_count; j++)
-			if (old.peers[j].vtep_be == mesh->peers[i].s_addr)
-				*peer = old.peers[j];
-		peer->address = address_of(mesh, mesh->peers[i]);
-		peer->vtep_be = mesh->peers[i].s_addr;
-		peer->state = DP_SYNC_UNREACHABLE;
-		peer->is_down = mesh->peers_down && mesh->peers_down[i];
-	}
-}
-
-/* Peers that a new configuration has dropped. The node takes their copies for a while, and sends them none. */
-struct former_peers {
-	uint32_t count;
-	uint16_t port;
-	struct dp_sync_peer at[DP_SYNC_NODES_MAX - 1];
-	uint64_t left_ms[DP_SYNC_NODES_MAX - 1];
-};
-
-static bool has_peer_at(const struct dp_mesh *mesh, uint32_t vtep_be)
-{
-	for (uint32_t i = 0; i < mesh->peer_count; i++)
-		if (mesh->peers[i].s_addr == vtep_be)
-			return true;
-	return false;
-}
-
-static void find_former_peers(struct sync *s, const struct dp_mesh *mesh, struct former_peers *former)
-{
-	const struct dp_sync *status = &s->peers.status;
-
-	lock(s);
-	former->port = status->port;
-	for (uint32_t i = 0; i < status->peer_count; i++) {
-		if (has_peer_at(mesh, status->peers[i].vtep_be))
+		if (!known)
 			continue;
-		former->at[former->count] = status->peers[i];
-		former->left_ms[former->count++] = s->peers.at[i].left_ms ?: dp_now_ms();
-	}
-	pthread_mutex_unlock(&s->lock);
-}
-
-static void add_former_peers(struct sync_peers *all, const struct former_peers *former)
-{
-	if (!all->status.port) {
-		all->status.port = former->port;
-		all->status.peer_count = 0;
-	}
-	for (uint32_t i = 0; i < former->count && all->status.peer_count < DP_SYNC_NODES_MAX - 1; i++) {
-		struct dp_sync_peer *peer = &all->status.peers[all->status.peer_count];
-
-		*peer = former->at[i];
-		peer->state = DP_SYNC_UNREACHABLE;
-		peer->is_down = true;
-		all->at[all->status.peer_count++].left_ms = former->left_ms[i];
+		peer->sent = known->sent;
+		peer->received = known->received;
+		peer->full = known->full;
+		peer->unknown = known->unknown;
+		peer->slow = known->slow;
 	}
 }
 
@@ -258,8 +222,7 @@ bool sync_is_idle(const struct sync *s)
 	return s && s->logged.written_ms && !s->logged.peer_count;
 }
 
-static int start(struct sync **out, struct sync_setup setup, const struct dp_mesh *mesh, const struct former_peers *former,
-		 bool awaits_flows)
+static int start(struct sync **out, struct sync_setup setup, const struct dp_mesh *mesh, bool awaits_flows)
 {
 	struct sync *s = calloc(1, sizeof(*s));
 	int err;
@@ -276,8 +239,8 @@ static int start(struct sync **out, struct sync_setup setup, const struct dp_mes
 	s->peers.board = setup.board;
 	if (!sync_board_peers(setup.board).count)
 		sync_board_set_peers(setup.board, sync_copied_read(setup.pin_dir));
-	describe(&s->peers, mesh, setup.pin_dir);
-	add_former_peers(&s->peers, former);
+	describe(&s->peers, mesh);
+	recall_counters(&s->peers.status, setup.pin_dir);
 	sync_peers_open(&s->peers);
 	s->to_thread = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	s->to_driver = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -292,33 +255,36 @@ static int start(struct sync **out, struct sync_setup setup, const struct dp_mes
 	return err;
 }
 
-static uint64_t digest_peers(const struct dp_mesh *mesh)
+/* False: the exchange must end. A mesh without a port may just have dropped the last peer, which then goes on sending. */
+static bool follow_peers(struct sync *s, const struct dp_mesh *mesh)
 {
-	const uint64_t parts[] = {
-	    ring_name(dp_sync_key(mesh), sizeof(mesh->key)), ring_name(mesh->peers, mesh->peer_count * sizeof(*mesh->peers)),
-	    mesh->peers_down ? ring_name(mesh->peers_down, mesh->peer_count) : 0, mesh->vtep.s_addr, mesh->sync_port};
+	bool has_peers;
 
-	return ring_name(parts, sizeof(parts));
+	if (mesh->sync_port && !has_same_ends(&s->peers, mesh))
+		return false;
+	lock(s);
+	sync_roster_follow(&s->peers, mesh);
+	has_peers = s->peers.status.peer_count;
+	unlock_and_wake(s);
+	return has_peers;
 }
 
 static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error)
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
-	struct former_peers former = {0};
 	uint64_t services_digest = mesh->via6_count;
 	int err;
 
-	if (*sync && ((*sync)->peers_digest != digest_peers(mesh) || sync_is_idle(*sync))) {
-		find_former_peers(*sync, mesh, &former);
+	if (*sync && !follow_peers(*sync, mesh)) {
 		stop(*sync, 0);
 		*sync = NULL;
 	}
-	if (!mesh->sync_port && !former.count && !*sync) {
+	if (!mesh->sync_port && !*sync) {
 		sync_board_set_peers(setup.board, (struct standing_peers){0});
 		sync_unpin(setup.pin_dir);
 		return 0;
 	}
-	err = *sync ? 0 : start(sync, setup, mesh, &former, awaits_flows);
+	err = *sync ? 0 : start(sync, setup, mesh, awaits_flows);
 	if (err)
 		return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
 	sync_follow_tables(*sync);
@@ -328,7 +294,6 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 	if ((*sync)->services_digest != services_digest)
 		sync_peers_retry(&(*sync)->peers, false);
 	(*sync)->services_digest = services_digest;
-	(*sync)->peers_digest = digest_peers(mesh);
 	(*sync)->peers.revision = mesh->revision;
 	unlock_and_wake(*sync);
 	return 0;
@@ -350,11 +315,15 @@ static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 {
 	if (now->error && now->error != was->error)
 		dp_log("cannot copy flows at TCP port %u: %s; see `fairlead doctor`", now->port, strerror(-now->error));
-	for (uint32_t i = 0; i < now->peer_count && !now->awaits_flows; i++)
-		if (!now->peers[i].is_down && now->peers[i].state != DP_SYNC_COPYING &&
-		    (was->awaits_flows || now->peers[i].state != was->peers[i].state))
-			dp_log("peer %s %s", ip_endpoint_text(now->peers[i].address, now->port).text,
-			       dp_sync_state_text(now->peers[i].state));
+	for (uint32_t i = 0; i < now->peer_count && !now->awaits_flows; i++) {
+		const struct dp_sync_peer *peer = &now->peers[i];
+		const struct dp_sync_peer *before = sync_roster_find(was, peer->vtep_be);
+
+		if (peer->is_down || peer->state == DP_SYNC_COPYING)
+			continue;
+		if (was->awaits_flows || peer->state != (before ? before->state : DP_SYNC_UNREACHABLE))
+			dp_log("peer %s %s", ip_endpoint_text(peer->address, now->port).text, dp_sync_state_text(peer->state));
+	}
 }
 
 bool sync_work(struct sync *s, director_added *added, void *context)

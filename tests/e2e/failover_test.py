@@ -61,6 +61,20 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.cut_power(self.holder()[0])
         self.judge(made)
 
+    def test_other_members_come_and_go_without_a_new_connection(self):
+        """A new connection begins with the whole table, and no address can be handed over meanwhile."""
+        def connections():
+            listed = self.node.output(f"ss -Htn state established '( sport = {SYNC_PORT} or dport = {SYNC_PORT} )'")
+            return sorted(line.split()[2:] for line in listed.splitlines())
+        before = wait_for(lambda: len(found := connections()) == 2 and found, WAIT_S, "each node has dialled the other")
+        larger = self.mesh()
+        larger["nodes"].insert(0, {"name": "absent", "vtep": "10.99.0.9"})
+        for mesh in (larger, self.mesh()):
+            for host in self.lab.hosts:
+                host.reload(mesh, WAIT_S)
+            self.wait_copied()
+            self.assertEqual(connections(), before)
+
     def test_strangers_and_a_wrong_key_are_counted(self):
         holder, other = self.holder()
         made = self.open()
