@@ -29,8 +29,7 @@
 #pragma GCC diagnostic pop
 
 enum {
-	REPAIR_MS = 10000,    /* retries what failed, and restores what an administrator has flushed */
-	HELD_REPAIR_MS = 100, /* the same for the holder's routes, which carry traffic; it limits a storm of events */
+	REPAIR_MS = 10000, /* retries what failed */
 	WITNESSES_MS = 1900,
 };
 
@@ -181,26 +180,15 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	address->contested = contested;
 }
 
-static enum announce_repair plan_repair(struct family *a, bool links_changed, uint64_t now_ms)
-{
-	if (now_ms >= a->repair_ms) {
-		a->repair_ms = now_ms + REPAIR_MS;
-		return ANNOUNCE_REPAIR_ALL;
-	}
-	if (!links_changed && now_ms < a->held_repair_ms)
-		return ANNOUNCE_REPAIR_NONE;
-	a->held_repair_ms = now_ms + HELD_REPAIR_MS;
-	return ANNOUNCE_REPAIR_HELD;
-}
-
 static void work(struct family *a, const struct family *follower, bool links_changed, struct announcing_node node)
 {
 	const uint64_t now_ms = dp_now_ms();
-	const enum announce_repair repair = plan_repair(a, links_changed, now_ms);
+	const bool repairs = links_changed || now_ms >= a->repair_ms;
 	const bool forwards = a->nd && routes6_node_forwards();
 
 	speaker_take_event(a->speaker);
-	if (repair == ANNOUNCE_REPAIR_ALL || links_changed) {
+	if (repairs) {
+		a->repair_ms = now_ms + REPAIR_MS;
 		follow_links(a);
 		follow_cutter(a);
 	}
@@ -210,7 +198,7 @@ static void work(struct family *a, const struct family *follower, bool links_cha
 	}
 	fitness_consult_election(a, follower, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		const int err = announce_routing_follow(a, i, forwards, repair);
+		const int err = announce_routing_follow(a, i, forwards, repairs);
 
 		if (err && err != a->addresses[i].route_error)
 			say(a, i, "cannot change its route: %s", strerror(-err));

@@ -37,7 +37,7 @@ struct family {
 	bool is_behind, is_in_doubt, has_silent_router, has_lost_router; /* by the election */
 	bool has_default_route, had_default_route;
 	bool lacks_held_routes; /* the kernel has refused one as unsupported */
-	uint64_t repair_ms, held_repair_ms, witnesses_ms;
+	uint64_t repair_ms, witnesses_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
 };
 #endif

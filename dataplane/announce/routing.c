@@ -43,18 +43,17 @@ static int set_route(struct family *a, uint32_t i, enum route_kind kind, bool wa
 }
 
 /* A standby reaches the address through the holder, and must not hide a foreign owner. */
-int announce_routing_follow(struct family *a, uint32_t i, bool forwards, enum announce_repair repair)
+int announce_routing_follow(struct family *a, uint32_t i, bool forwards, bool repairs)
 {
 	const struct lb_announced *entry = &a->table->entries[i];
 	const struct address *address = &a->addresses[i];
 	const bool is_routed = (entry->methods & LB_ANNOUNCE_ROUTE) && !address->is_vtep;
 	const bool is_held = entry->ifindex && lb_read_once32(&entry->term);
 	const bool has_other_way = !is_same_way(address->held_route, way_of(a, i));
-	const int held_error = set_route(a, i, ROUTE_HELD, is_held, repair != ANNOUNCE_REPAIR_NONE || has_other_way);
+	const int held_error = set_route(a, i, ROUTE_HELD, is_held, repairs || has_other_way);
 	const bool needs_cutter = is_routed || held_error == -EOPNOTSUPP;
-	const bool repairs_all = repair == ANNOUNCE_REPAIR_ALL;
-	const int inward_error = set_route(a, i, ROUTE_INWARD, a->pinned.ipv6 ? is_routed && forwards : needs_cutter, repairs_all);
-	const int exported_error = set_route(a, i, ROUTE_EXPORTED, is_routed && address->exports, repairs_all);
+	const int inward_error = set_route(a, i, ROUTE_INWARD, a->pinned.ipv6 ? is_routed && forwards : needs_cutter, repairs);
+	const int exported_error = set_route(a, i, ROUTE_EXPORTED, is_routed && address->exports, repairs);
 
 	a->lacks_held_routes |= held_error == -EOPNOTSUPP;
 	return inward_error ?: exported_error ?: held_error;

@@ -4,10 +4,7 @@
 /* Keeps the kernel's routes for an announced address (dataplane/machine/routes.h) in line with the node's role. */
 #include "dataplane/announce/family.h"
 
-/* Which routes to restore that an administrator may have flushed. */
-enum announce_repair { ANNOUNCE_REPAIR_NONE, ANNOUNCE_REPAIR_HELD, ANNOUNCE_REPAIR_ALL };
-
-/* forwards: the node is an IPv6 router. 0 or a negative errno. */
-int announce_routing_follow(struct family *family, uint32_t entry, bool forwards, enum announce_repair repair);
+/* forwards: the node is an IPv6 router. repairs: somebody may have deleted the routes. 0 or a negative errno. */
+int announce_routing_follow(struct family *family, uint32_t entry, bool forwards, bool repairs);
 void announce_routing_remove(struct pinned_announce pinned, uint32_t entry);
 #endif

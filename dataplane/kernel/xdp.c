@@ -356,6 +356,8 @@ static bool follow_machine(struct dataplane *dp)
 	applies |= servers_work(dp, heard);
 	announcer_work(dp->announcer, addresses, xdp_announcing_node(dp));
 	inner_links_follow(dp, addresses);
+	if (addresses && !programs_are_detached(dp))
+		hairpin_restore_route(dp->hairpin);
 	if (applies || programs_follow_self_test(dp) || outgoing_work(&dp->outgoing))
 		return true;
 	recount_follow(&dp->recount, &dp->maps, &dp->flow_room);

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #include "dataplane/machine/netlink_client.h"
+#include "dataplane/machine/routes.h"
 #include "lbtables/director/lb_director_types.h"
 
 /* mnl_attr_for_each() narrows a pointer difference. */
@@ -58,14 +59,21 @@ int neighbours_fd(const struct neighbours *n)
 	return mnl_socket_get_fd(n->events);
 }
 
+static bool deletes_own_route(const struct nlmsghdr *nlh)
+{
+	const struct rtmsg *route = mnl_nlmsg_get_payload(nlh);
+
+	return nlh->nlmsg_type == RTM_DELROUTE && route->rtm_protocol == ROUTES_PROTOCOL;
+}
+
 /* An interface counts once it is up, which may be after it got its address. */
 static bool is_about_addresses(const char *buffer, ssize_t length)
 {
 	const struct nlmsghdr *nlh = (const void *)buffer;
 
 	for (int rest = (int)length; mnl_nlmsg_ok(nlh, rest); nlh = mnl_nlmsg_next(nlh, &rest))
-		if (nlh->nlmsg_type == RTM_NEWADDR || nlh->nlmsg_type == RTM_DELADDR ||
-		    nlh->nlmsg_type == RTM_NEWLINK)
+		if (nlh->nlmsg_type == RTM_NEWADDR || nlh->nlmsg_type == RTM_DELADDR || nlh->nlmsg_type == RTM_NEWLINK ||
+		    deletes_own_route(nlh))
 			return true;
 	return false;
 }

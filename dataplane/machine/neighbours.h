@@ -16,7 +16,7 @@ struct neighbours *neighbours_open(void);
 void neighbours_close(struct neighbours *n);
 int neighbours_fd(const struct neighbours *n);
 /* Reads what was heard; true if something changed. addresses (may be NULL) is set if an interface
- * got or lost one, and is otherwise left as it is. */
+ * got or lost one, or a route of routes.h was deleted, and is otherwise left as it is. */
 bool neighbours_heard(struct neighbours *n, bool *addresses);
 /* Ethernet address of the next hop towards address out of ifindex. 0; -ENOENT: not known yet, and
  * the kernel was asked to find it; -EHOSTUNREACH: the route leads elsewhere. mtu (may be NULL): that the

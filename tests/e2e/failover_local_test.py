@@ -18,6 +18,7 @@ from lab.tun import TunLink
 
 KINDS = ("fullnat", "dr", "loopback")
 PORTS = {kind: LINES + 1 + i for i, kind in enumerate(KINDS)}
+STAND_INS = "0.241.0.0/16"  # of the node's own UDP sockets
 ROUTED_BEHIND_FIREWALL = """nft -f - <<'END'
 flush chain inet docker out
 table inet firewall {
@@ -187,7 +188,7 @@ class ContainersTest(Moving, unittest.TestCase):
         flushes = []
 
         def flush_if_restored():
-            if all(routes(holder, address) == {"local"} for address in in_both(FRONT)):
+            if all(routes(holder, address) == {"local"} for address in (*in_both(FRONT), STAND_INS)):
                 flushes.append(holder.run("ip route flush table all protocol 241; ip -6 route flush table all protocol 241"))
             return len(flushes) > WAIT_S // 10 + 2
         wait_for(flush_if_restored, WAIT_S, "the routes are back after each flush")

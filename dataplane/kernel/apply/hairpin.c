@@ -31,6 +31,12 @@ static int change_route(uint16_t message, uint16_t flags, uint8_t type)
 	return rtnl_talk(request);
 }
 
+/* It fails while the interface is down, and nothing uses it then. */
+static void add_route(void)
+{
+	(void)change_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, RTN_UNICAST);
+}
+
 int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct error *error)
 {
 	int err = 0;
@@ -38,8 +44,8 @@ int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct e
 	if (wanted) {
 		if (*state != HAIRPIN_ON || hairpin_is_lost(*state))
 			err = attach_tc(LB_LOOPBACK_IFINDEX, program, error);
-		if (!err) /* fails while the interface is down, and nothing uses it then */
-			(void)change_route(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, RTN_UNICAST);
+		if (!err)
+			add_route();
 	} else if (*state != HAIRPIN_OFF) {
 		/* Connected sockets keep their stand-in, and their datagrams must not leave by the default route. */
 		(void)change_route(RTM_NEWROUTE, NLM_F_REPLACE, RTN_UNREACHABLE);
@@ -52,6 +58,12 @@ int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct e
 bool hairpin_is_lost(enum hairpin_state state)
 {
 	return state == HAIRPIN_ON && !attach_has_tc(LB_LOOPBACK_IFINDEX);
+}
+
+void hairpin_restore_route(enum hairpin_state state)
+{
+	if (state == HAIRPIN_ON)
+		add_route();
 }
 
 void hairpin_remove(void)

@@ -15,5 +15,7 @@ enum hairpin_state { HAIRPIN_UNKNOWN, HAIRPIN_OFF, HAIRPIN_ON };
 int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct error *error);
 /* Has somebody removed the filter? hairpin_follow puts it back. */
 bool hairpin_is_lost(enum hairpin_state state);
+/* After a flush, or when the loopback interface has been down. */
+void hairpin_restore_route(enum hairpin_state state);
 void hairpin_remove(void);
 #endif

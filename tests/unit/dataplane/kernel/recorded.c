@@ -450,6 +450,11 @@ int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct e
 	*state = wanted ? HAIRPIN_ON : HAIRPIN_OFF;
 	return 0;
 }
+void hairpin_restore_route(enum hairpin_state state)
+{
+	(void)state;
+}
+
 void hairpin_remove(void)
 {
 }
