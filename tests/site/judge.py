@@ -135,7 +135,14 @@ class Judge:
             return due <= self._recovery_end(event)
         if self._is_young(connection, event):  # it may break, and so also rest until the old holder brings its flow
             return due <= max(self._recovery_end(event), event.ended)
-        return came <= self._recovery_end(event)
+        if due > self._outage_end(event):
+            return came <= self._recovery_end(event)
+        return came <= max(self._recovery_end(event), due + self._inherited_timeout_s(connection, due))
+
+    @staticmethod
+    def _inherited_timeout_s(connection, moment):
+        """TCP can take an earlier outage for the round trip, and then repeats a segment only after three times that (RFC 6298)."""
+        return 3 * max((came - due for due, came in connection.waits if came <= moment), default=0)
 
     # -- the address -------------------------------------------------------------------------------
     def _moves(self):

@@ -72,6 +72,14 @@ class HarmlessEventTest(unittest.TestCase):
 
 
 class OutageTest(unittest.TestCase):
+    def test_earlier_outage_slows_the_retransmission(self):
+        def late_ones(*waits):
+            return [excess.at for excess in Judge(history(DEATH, waiting(*waits))).excesses()]
+        self.assertEqual(late_ones((100.1, 107.7)), [100.1])
+        self.assertEqual(late_ones((50, 54), (100.1, 107.7)), [50])
+        self.assertEqual(late_ones((50, 54), (100.1, 113)), [50, 100.1])
+        self.assertEqual(late_ones((50, 54), (102, 107.7)), [50, 102])
+
     def test_new_connections_after_the_takeover(self):
         self.assertEqual(harms(DEATH, refused(101.4), served(101.4, after=1)), [])
         self.assertEqual(harms(DEATH, refused(101.6)), ["did not open"])
