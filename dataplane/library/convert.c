@@ -192,6 +192,16 @@ static bool takes_source(const struct mesh *mesh, const struct host *host, const
 	return !home.s_addr || home.s_addr == dp->vtep.s_addr;
 }
 
+/* Does the source move together with an address of the other family? */
+static bool ties_families(const struct mesh *mesh, const struct static_service *service, struct ip_address source)
+{
+	const struct balancing *balancing = &service->balancing;
+
+	if (balancing->announce != BALANCING_ANNOUNCE_ARP || !failover_floats(mesh, source) || failover_home(mesh, source).s_addr)
+		return false;
+	return ip_address_is6(source) ? balancing->address_count : balancing->address6_count;
+}
+
 static void add_floating(const struct mesh *mesh, struct dp_plan *plan)
 {
 	struct dp_floating *all = dp_plan_take(plan, mesh->floating_count, sizeof(*all));
@@ -238,8 +248,7 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
 		if (!takes_source(mesh, host, from, *a, &plan->dp))
 			continue;
-		plan->dp.ties_families |= from->balancing.announce == BALANCING_ANNOUNCE_ARP && failover_floats(mesh, *a) &&
-					  (ip_address_is6(*a) ? from->balancing.address_count : from->balancing.address6_count);
+		plan->dp.ties_families |= ties_families(mesh, from, *a);
 		if (ip_address_is6(*a))
 			sources6[to->source6_count++] = a->in6;
 		else

@@ -70,7 +70,7 @@ static bool outranks_holder(const struct election *e, const struct lb_announced 
 		return false;
 	if (is_homed(entry))
 		return entry->holder_unserved && lead > 0;
-	if (e->follows)
+	if (e->is_follower)
 		return e->follows == ELECTION_HERE;
 	if (lead)
 		return lead > 0;
@@ -145,7 +145,7 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		stop_outranking(s);
 		return false;
 	}
-	if (e->follows && !is_homed(entry))
+	if (e->is_follower && !is_homed(entry))
 		return !is_recent(e, a->held_ms, FOLLOWER_LAG_MS);
 	if (!s->outranking_ticks++)
 		s->outranked_ms = e->now_ms;

@@ -37,6 +37,8 @@ static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(vo
 	begin();
 	first = holder();
 	second = (first + 1) % NODES;
+	site.nodes[first].election.is_follower = true;
+	site.nodes[second].election.is_follower = true;
 	site.nodes[first].election.follows = ELECTION_HERE;
 	site.nodes[second].election.follows = ELECTION_HERE;
 	while (site.router_cache[0] == first)
@@ -66,6 +68,27 @@ static void test_a_dead_holders_address_goes_where_the_other_family_has_gone(voi
 		node_power_off(first);
 		site_run(800);
 		assert_int_equal(site.router_cache[0], first);
+		site.nodes[successor].election.follows = ELECTION_HERE;
+		site_run(2 * ELECTION_TICK_MS);
+		assert_int_equal(holder(), successor);
+	}
+}
+
+static void test_a_handover_waits_for_the_other_familys_election(void **state)
+{
+	(void)state;
+	plan.is_tied = true;
+	for (int distance = 1; distance < NODES; distance++) {
+		int first, successor;
+
+		begin();
+		first = holder();
+		successor = (first + distance) % NODES;
+		for (int node = 0; node < NODES; node++)
+			site.nodes[node].election.is_follower = true;
+		site.nodes[first].table.leaving_ms = site.now_ms;
+		site_run(2500);
+		assert_int_equal(holder(), first);
 		site.nodes[successor].election.follows = ELECTION_HERE;
 		site_run(2 * ELECTION_TICK_MS);
 		assert_int_equal(holder(), successor);
@@ -131,6 +154,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
 	    cmocka_unit_test_setup(test_a_former_holder_waits_until_its_other_family_has_yielded_too, seed),
 	    cmocka_unit_test_setup(test_a_dead_holders_address_goes_where_the_other_family_has_gone, seed),
+	    cmocka_unit_test_setup(test_a_handover_waits_for_the_other_familys_election, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_no_copies_of_a_daemon_that_has_ended, seed),
 	    cmocka_unit_test_setup(test_the_successor_of_a_dead_holder_awaits_no_copies, seed),
