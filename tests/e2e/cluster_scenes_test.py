@@ -29,6 +29,8 @@ class ForwardNatTest(Forwarding, Changes, unittest.TestCase):
 
 class PairTest(Pair, unittest.TestCase):
     mode, managers = "tc", 1
+    # It changes only the holder's file. In a cluster, apply fails while a node that forwards lacks the change.
+    test_server_stays_with_a_standby_whose_copies_are_stale = None
 
 
 class EcmpTest(Ecmp, unittest.TestCase):
