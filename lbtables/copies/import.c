@@ -35,12 +35,14 @@ static bool remove_flow(struct copies *c, const struct entry *e)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	struct entry mate;
+	/* Once e is gone its client may connect again, and the new flow's entry would pass for the mate. */
+	const bool has_mate = find_mate(&env, e, &mate);
 
 	if (!lb_conn_remove(&env, e->index, e->conn.word))
 		return false;
 	if (notes_find(c, e))
 		notes_retire(c, e->index, true);
-	return !find_mate(&env, e, &mate) || lb_conn_remove(&env, mate.index, mate.conn.word);
+	return !has_mate || lb_conn_remove(&env, mate.index, mate.conn.word);
 }
 
 static bool set_entry(struct lb_env *env, struct entry *e, uint64_t tick, uint32_t state)

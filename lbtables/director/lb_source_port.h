@@ -229,7 +229,10 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 	return !recorded || lb_port_accepts(d, options, probe);
 }
 
-/* Removes the client's entry of the flow whose reply's entry was d->other. A late packet of it must not reach the server. */
+/*
+ * Removes the entry of the port's last client, whose key is in d->record. A late packet of it must not reach the server.
+ * d->other must be in the table by now. While the port is free, that client may get it again, with an entry that looks the same.
+ */
 lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 {
 	struct lb_directed6 *d6 = env && d ? LB_ENV_DIRECTED6(env) : (struct lb_directed6 *)0;
@@ -242,7 +245,6 @@ lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 	}
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_CONN_TRIES; i++) {
-		lb_conn_key_opposite(&d->other.conn, &d->record.conn);
 		if (!lb_conn_find(env, &d->record) || lb_conn_opposite_addrs(&d->record.conn) != d->other.conn.addrs ||
 		    lb_swap_ports(d->record.conn.to_ports) != d->other.conn.ports ||
 		    lb_conn_remove(env, d->record.index, d->record.conn.word))
@@ -253,16 +255,14 @@ lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 	return 1;
 }
 
-/* Removes the flow in d->other, which holds the wanted port, if it may. */
-lb_inline bool lb_port_release(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+/* Removes the reply's entry in d->other, which holds the wanted port, if it may. returns: as for lb_port_yields_tcp. */
+lb_inline bool lb_port_release(struct lb_env *env, struct lb_directed *d, uint32_t probe, bool returns)
 {
-	const bool returns = lb_conn_is_mate(env, &d->flow.conn, &d->other.conn);
-
 	if (lb_conn_idle(d->other.conn.word, d->now) < lb_conn_timeout(env, 0, d->other.conn.word) &&
 	    !(d->other.conn.word & LB_CONN_UDP ? returns || lb_port_yields_udp(env, d, d->other.conn.word, probe)
 					       : lb_port_yields_tcp(env, d, probe, returns)))
 		return false;
-	return lb_conn_remove(env, d->other.index, d->other.conn.word) && (returns || lb_port_forget_client(env, d));
+	return lb_conn_remove(env, d->other.index, d->other.conn.word);
 }
 
 /* Completes the entry for replies in d->other, which has its key. */
@@ -290,6 +290,7 @@ lb_cold int lb_port_renews(struct lb_env *env, struct lb_directed *d)
 lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t probe)
 {
 	struct lb_director *director = env && d ? lb_env_director(env) : (struct lb_director *)0;
+	bool had_other_client = false;
 	int claim;
 
 	if (!director)
@@ -299,13 +300,17 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, uint32_t pro
 	if (lb_conn_find(env, &d->other)) {
 		if ((d->other.conn.word & LB_CONN_UDP) && lb_port_renews(env, d))
 			return LB_PROBE_TAKEN;
-		if (!lb_port_release(env, d, probe))
+		had_other_client = !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn);
+		if (!lb_port_release(env, d, probe, !had_other_client))
 			return LB_PROBE_BUSY;
+		lb_conn_key_opposite(&d->other.conn, &d->record.conn);
 	}
 	lb_port_describe(d);
 	claim = lb_conn_insert(env, &d->other);
 	if (claim != LB_CLAIMED)
 		return claim == LB_CLAIM_RACE ? LB_PROBE_RACE : LB_PROBE_FULL;
+	if (had_other_client)
+		lb_port_forget_client(env, d);
 	lb_server_filter_add(director, lb_server_filter_bit(&d->other.conn));
 	return LB_PROBE_TAKEN;
 }

@@ -39,6 +39,7 @@ STEPS = [
     Step("director/failover", f"{DIRECTOR}/test_director_failover", times=50),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),
     Step("director/race", f"FL_STEPS=20000000 {DIRECTOR}/test_director_race"),
+    Step("director/preemption", f"FL_STEPS=1000000 {DIRECTOR}/test_director_preemption", times=20),
     Step("director/builds", f"{UNIT}/test_bpf_director; {DIRECTOR}/test_director_pool", times=50),
     Step("growth", f"FL_ROUNDS=12 {UNIT}/test_growth 2>&1 | grep -E 'FL_SEED|growths|ERROR'", times=40),
     Step("rings", f"{UNIT}/test_ring > /dev/null; {UNIT}/test_ring_rebuild > /dev/null", times=200),
