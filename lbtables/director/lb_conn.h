@@ -350,6 +350,8 @@ lb_inline bool lb_conn_evict(struct lb_env *env, const struct lb_lookup *l)
 		half_open = lb_rank_max(half_open, rank & is_half_open);
 		count -= is_half_open;
 	}
+	if (lb_conn_group(director, l->hash, 0) == lb_conn_group(director, l->hash, 1)) /* each entry was counted twice */
+		count /= 2;
 	if (count >= LB_CONN_FLOODED && best >> 32 < 1 << 30)
 		best = half_open;
 	entry = best ? lb_env_conn(env, best & LB_RANK_INDEX) : (const struct lb_conn *)0;
