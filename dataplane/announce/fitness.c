@@ -6,43 +6,72 @@
 
 enum { NO_ROUTE_HANDICAP = 128 };
 
+/* What speaks against the node as the holder of addresses that move together. Tied families have one between them. */
+struct condition {
+	struct offer_count services; /* each missing link counts as an unserved one */
+	bool has_lost_link, has_lost_route, lacks_router, is_in_doubt;
+	struct survey_targets targets;
+};
+
 static uint32_t lacks_link(const struct lb_announced *entry)
 {
 	return (entry->methods & LB_ANNOUNCE_ARP) && !entry->ifindex;
 }
 
-/* Tied addresses share one count, to which each missing link adds. */
-static void tell_offers(struct family *a, struct election *e)
+static void take_stock(struct family *a)
 {
 	struct offer_count counts[LB_ANNOUNCED_MAX];
-	struct offer_count tied = {0};
 
 	offers_count(&a->offers, counts);
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		if ((a->table->entries[i].methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) != LB_ANNOUNCE_ARP)
-			continue;
-		tied.served += counts[i].served;
-		tied.unserved += counts[i].unserved + lacks_link(&a->table->entries[i]);
+		a->addresses[i].services = counts[i];
+		a->addresses[i].had_link |= a->table->entries[i].ifindex != 0;
 	}
+	a->had_default_route |= a->has_default_route;
+}
+
+static void add_family(struct condition *to, const struct family *a)
+{
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		const struct offer_count count = a->offers.is_tied ? tied : counts[i];
+		const struct lb_announced *entry = &a->table->entries[i];
+		const struct address *address = &a->addresses[i];
+
+		if ((entry->methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) != LB_ANNOUNCE_ARP)
+			continue;
+		to->services.served += address->services.served;
+		to->services.unserved += address->services.unserved + lacks_link(entry);
+		to->has_lost_link |= address->had_link && lacks_link(entry);
+	}
+	to->has_lost_route |= a->had_default_route && !a->has_default_route;
+	to->lacks_router |= !a->has_default_route || a->has_silent_router;
+	survey_add_target(&to->targets, a->witnesses.router);
+}
+
+static struct condition condition_of(const struct family *a, const struct family *follower)
+{
+	struct condition condition = {.targets = a->witnesses.servers};
+
+	add_family(&condition, a);
+	if (!follower)
+		return condition;
+	add_family(&condition, follower);
+	/* An election knows these of its own family's witnesses. */
+	condition.has_lost_route |= follower->has_lost_router;
+	condition.is_in_doubt = follower->is_in_doubt;
+	return condition;
+}
+
+static void tell_offers(const struct family *a, struct offer_count tied, struct election *e)
+{
+	for (uint32_t i = 0; i < a->table->count; i++) {
+		const struct offer_count own = a->addresses[i].services;
+		const struct offer_count count = a->offers.is_tied ? tied : own;
 		struct election_offer *offer = &e->addresses[i].offer;
 
-		a->addresses[i].services = counts[i];
 		offer->unserved = a->table->entries[i].methods & LB_ANNOUNCE_HOMED ? a->addresses[i].is_away : count.unserved;
 		offer->is_useless = count.unserved && !count.served;
-		offer->keeps_route = counts[i].keeps_route;
+		offer->keeps_route = own.keeps_route;
 	}
-}
-
-static bool lacks_router(const struct family *a)
-{
-	return !a->has_default_route || a->has_silent_router;
-}
-
-static bool has_lost_route(const struct family *a)
-{
-	return a->had_default_route && !a->has_default_route;
 }
 
 /* A node drops the frames that exceed its MTU, and no sender learns of it. */
@@ -56,47 +85,44 @@ static uint32_t count_larger_mtus(struct announcing_node node)
 	return count;
 }
 
-static uint8_t handicap_of(const struct family *a, const struct family *follower, struct announcing_node node)
+static uint8_t handicap_of(const struct condition *condition, struct announcing_node node)
 {
 	uint32_t handicap = node.unusable_servers + count_larger_mtus(node);
 
 	if (handicap >= NO_ROUTE_HANDICAP)
 		handicap = NO_ROUTE_HANDICAP - 1;
-	if (lacks_router(a) || (follower && lacks_router(follower)))
+	if (condition->lacks_router)
 		handicap += NO_ROUTE_HANDICAP;
 	return (uint8_t)handicap;
 }
 
-/* Only rivals need a survey, and only with servers does the choice between them matter. */
-static struct survey_targets targets_of(const struct family *a, const struct family *follower)
+static void note_facts(struct family *a, const struct condition *condition, struct announcing_node node)
 {
-	struct survey_targets targets = a->witnesses.servers;
+	/* Only rivals need a survey, and only with servers does the choice between them matter. */
+	const bool surveys = node.has_servers && a->facts.node_count >= 2;
 
-	if (!a->facts.has_servers || a->facts.node_count < 2)
-		return (struct survey_targets){0};
-	survey_add_target(&targets, a->witnesses.router);
-	if (follower)
-		survey_add_target(&targets, follower->witnesses.router);
-	return targets;
+	a->facts.is_alone = node.is_alone;
+	a->facts.has_servers = node.has_servers;
+	a->facts.handicap = handicap_of(condition, node);
+	a->facts.has_lost_link = condition->has_lost_link;
+	a->facts.has_lost_route = condition->has_lost_route;
+	a->facts.is_in_doubt = condition->is_in_doubt;
+	a->facts.is_tied = a->offers.is_tied;
+	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
+	a->shares.board = node.board;
+	a->shares.targets = surveys ? condition->targets : (struct survey_targets){0};
 }
 
 void fitness_consult_election(struct family *a, const struct family *follower, struct announcing_node node, uint64_t now_ms)
 {
 	struct election *e = speaker_lock(a->speaker);
 	const bool was_behind = a->is_behind;
+	struct condition condition;
 
-	a->facts.is_alone = node.is_alone;
-	a->facts.has_servers = node.has_servers;
-	a->facts.handicap = handicap_of(a, follower, node);
-	a->had_default_route |= a->has_default_route;
-	a->facts.has_lost_route = has_lost_route(a);
-	if (follower)
-		a->facts.has_lost_route |= has_lost_route(follower) || follower->has_lost_router;
-	a->facts.is_tied = a->offers.is_tied;
-	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
-	a->shares.board = node.board;
-	a->shares.targets = targets_of(a, follower);
-	tell_offers(a, e);
+	take_stock(a);
+	condition = condition_of(a, follower);
+	note_facts(a, &condition, node);
+	tell_offers(a, condition.services, e);
 	election_set_facts(e, &a->facts, now_ms);
 	speaker_share(a->speaker, a->shares);
 	for (uint32_t i = 0; i < a->table->count; i++) {

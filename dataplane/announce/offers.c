@@ -27,7 +27,7 @@ static bool is_published_at(const struct dp_mesh *mesh, const struct balancing *
 				       : balancing_has_address(options, ip_address_to4(address).s_addr);
 }
 
-/* With tied families, a source's election must count a service whose addresses are all of the other family. */
+/* A service counts at its IPv4 sources too, as it does on nodes of 9bc188d2. */
 static bool has_source(const struct dp_service *s, struct ip_address address)
 {
 	for (uint32_t i = 0; i < s->source_count; i++)

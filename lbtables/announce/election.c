@@ -11,6 +11,9 @@ static uint8_t readiness_of(const struct election_facts *facts)
 {
 	if (facts->is_alone)
 		return LB_NODE_ISOLATED;
+	/* Rule 9. It has given one address up already, so the others must follow without delay. */
+	if (facts->is_tied && facts->has_lost_link)
+		return LB_NODE_DRAINED;
 	return facts->is_drained ? LB_NODE_DRAINED : LB_NODE_READY;
 }
 
@@ -119,7 +122,7 @@ static uint8_t unserved_of(const struct election *e, const struct lb_announced *
 		unserved |= STANDING_LOST_ROUTE;
 	if (e->is_behind && !is_homed(entry))
 		unserved |= STANDING_BEHIND;
-	if (e->is_in_doubt && is_tied(e, entry))
+	if ((e->is_in_doubt || e->facts.is_in_doubt) && is_tied(e, entry))
 		unserved |= STANDING_IN_DOUBT;
 	if (a->link && witness_is_in_doubt(a->link))
 		unserved |= STANDING_IN_DOUBT;

@@ -23,6 +23,8 @@ struct election_facts {
 	bool is_tied;        /* one node holds all addresses, as with a sync group of keepalived */
 	bool is_waiting;     /* it has started, and lacks some peer's flows */
 	bool is_drained;
+	bool has_lost_link;  /* of some address, also of a family that follows this one */
+	bool is_in_doubt;    /* a link of that family */
 	bool has_lost_route; /* the default one */
 	bool is_alone;       /* it reaches no other node by IP */
 	uint8_t handicap;    /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */

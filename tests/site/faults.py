@@ -12,6 +12,7 @@ from lab.announced import pinned
 FRAMES = {
     "all": switch.EVERYTHING,
     "ARP/ND": switch.NEIGHBOURS,
+    "IPv6": ("ether type ip6",),
     "4789/tcp": switch.port("tcp", 4789),
     "4789/udp": switch.port("udp", 4789),
     "2377": switch.port("tcp", 2377),
@@ -55,6 +56,21 @@ def no_carrier(site, node):
     yield site.note(f"  {node} loses its carrier")
     node.host.link(True)
     site.note(f"  {node} has its carrier")
+
+
+@contextmanager
+def no_address(site, node):
+    """As while a network manager starts anew. The node's address is that of the clients' family."""
+    host = node.host
+    if ":" in site.address:
+        ip, address, options = "ip -6", f"{host.ip6}/64", "nodad"
+    else:
+        ip, address, options = "ip -4", f"{host.ip}/24", "broadcast +"
+    route = host.output(f"{ip} route show default")
+    host.run(f"{ip} address delete {address} dev {host.uplink}")
+    yield site.note(f"  {node} loses its address {address}")
+    host.run(f"{ip} address add {address} dev {host.uplink} {options} && {ip} route replace {route}")
+    site.note(f"  {node} has its address")
 
 
 @contextmanager

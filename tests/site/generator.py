@@ -18,7 +18,8 @@ PORTS = {"pair": ("4789/tcp", "4789/udp"), "cluster": ("4789/tcp", "4789/udp", "
 OF_DAEMON = (faults.hung, faults.killed, faults.stopped, faults.restarted)
 GENTLE = (*OF_DAEMON, faults.detached, faults.shut_down, faults.full_disk)
 FATAL = (faults.no_power, faults.no_carrier)
-HANDICAPS = (faults.no_default_route, faults.dead_gateway, faults.drained_locally, faults.small_mtu, faults.small_own_mtu)
+HANDICAPS = (faults.no_default_route, faults.dead_gateway, faults.drained_locally, faults.small_mtu, faults.small_own_mtu,
+             faults.no_address)
 NEIGHBOURS = ("router", "server*")
 NOTICE_S = 8  # after which a node knows of its handicap
 LENGTHS_S = ((0, 1), (1, 4), (4, 10), (10, 25))
@@ -63,7 +64,7 @@ class Episode:
     def _death(self):
         if self.draw.random() < 0.5:
             return self._loss(self.site.holder, "all", percent=100)
-        return self._one_of(FATAL, self.site.holder)
+        return self._one_of((*FATAL, faults.no_address), self.site.holder)
 
     def _change(self):
         return self.draw.choice(changes.WAYS)(self.site, self.draw.randint(1, len(self.site.server_addresses)))

@@ -222,6 +222,18 @@ def tied_families(site):
         suffer(site, "the holder is cut off", DEATH, faults.loss(site, site.holder), BRIEF_S)
 
 
+@scene(layouts=("cluster",), family="6-to-4")
+def one_family_lost(site):
+    """IPv6 clients reach IPv4 servers. Each standby in turn loses only IPv6, and must not win. Then the holder does."""
+    for index in (0, 1):
+        for budget, fault in ((ORDERLY, faults.stopped), (DEATH, faults.no_power)):
+            with event(site, "a standby has no IPv6 address", STANDBY), faults.no_address(site, site.standbys[index]):
+                strike(site, f"the holder: {fault.__name__}", budget, fault(site, site.holder), BRIEF_S)
+    suffer(site, "the holder has no IPv6 address", DEATH, faults.no_address(site, site.holder), 2 * BRIEF_S)
+    with event(site, "the holder loses IPv6 frames", LOSSY), faults.loss(site, site.holder, "IPv6", percent=30):
+        wait_for(lambda: site.holder.role(site.address) == "standby", 2 * LONG_S, "the holder is relieved")
+
+
 @scene(layouts=("pair",), layout="pair")
 def back_to_mute_holder(site):
     """A mute holder opens flows that lead nowhere. It recovers, and soon gets the address back."""
